@@ -44,7 +44,7 @@
 #define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */
 #define STATUS_CNT	256
 #define KILL_NS		(2 * NUM_NS_PER_S)	/* between TERM and KILL */
-#define TAIL_MIN	4096		/* bytes in which a last line is sought */
+#define TAIL_MIN	4096	/* bytes in which a last line is sought */
 #define TAIL_MAX	(64U << 20)
 #define BOOT_ID		"/proc/sys/kernel/random/boot_id"
 #define BOOT_ATTR	"user.lincheck.boot"
@@ -64,7 +64,7 @@ struct record {
 	struct job_signal caught;	/* Its number is 0 if none has come. */
 	int64_t start_ns, end_ns;
 	bool cut;			/* no longer waited for, or too long */
-	int out_errno;			/* our own output could not be written */
+	int out_errno;		/* our own output could not be written */
 	int status;			/* of wait(2) */
 };
 
@@ -292,13 +292,13 @@ last_time(const char *text, size_t len)
 		line = line == NULL ? text : line + 1;
 		len -= (size_t)(line - text);
 		tab = memchr(line, '\t', len);
-		if (tab == NULL || hist_time(line, (size_t)(tab - line), &ns) ==
-		    -1)
+		if (tab == NULL ||
+		    hist_parse_time(line, (size_t)(tab - line), &ns) == -1)
 			continue;
 		len -= (size_t)(++tab - line);
 		line = memchr(tab, '\t', len);
-		if (line == NULL || hist_time(tab, (size_t)(line - tab), &ret)
-		    == -1)
+		if (line == NULL ||
+		    hist_parse_time(tab, (size_t)(line - tab), &ret) == -1)
 			return ns;
 		return ret;
 	}

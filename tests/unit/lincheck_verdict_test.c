@@ -82,7 +82,7 @@ keeps_apart(int64_t from, int64_t until, double lag_ns)
 	    { .from = from, .until = until, .lag_ns = lag_ns } };
 	struct faults faults = { .spans = { .list = spans, .cnt = 2 } };
 
-	return experiment_ended_apart(&experiment, &faults);
+	return experiment_ended_under_fault(&experiment, &faults);
 }
 
 /* faults/experiment.c: CATCH_UP_TRIPS */

@@ -4,36 +4,43 @@
 
 #include "op.h"
 
+/* A cited operation shows this many bytes of each value and of its process. */
+#define CITED_VALUE_MAX		60
+#define CITED_PROCESS_MAX	40
+
 /* Return the first item to quote, so that the focus is in the middle. */
 static size_t
-find_first_quoted(const struct op_values *v, const struct op_focus *focus,
+find_first_quoted(const struct op_values *values, const struct op_focus *focus,
     size_t max)
 {
 	size_t cnt, first = focus->at, width = 0;
-	const uint32_t *items = op_items(v, focus->list, &cnt);
+	const uint32_t *items = op_items(values, focus->list, &cnt);
 
 	while (first > 0 && width < max / 2) {
 		size_t len;
 
 		first--;
-		(void)op_text(v, items[first], &len);
-		if (op_kind(v, items[first]) >= OP_LIST)
+		(void)op_text(values, items[first], &len);
+		if (op_kind(values, items[first]) >= OP_LIST)
 			len = max / 4;
-		else if (op_kind(v, items[first]) == OP_STRING)
+		else if (op_kind(values, items[first]) == OP_STRING)
 			len += strlen("\"\"");
 		width += len + 1;
 	}
 	return first;
 }
 
-/* "... 77 78 80 81 ...", with at least one item on each side of the focus. */
+/*
+ * Append the items around the focus, such as "... 77 78 80 81 ...", with at
+ * least one item on each side.
+ */
 static int
-quote_items(const struct op_values *v, const struct op_focus *focus, size_t max,
-    struct buf *out)
+quote_items(const struct op_values *values, const struct op_focus *focus,
+    size_t max, struct buf *out)
 {
 	size_t cnt, end = out->len + max;
-	const uint32_t *items = op_items(v, focus->list, &cnt);
-	size_t first = find_first_quoted(v, focus, max);
+	const uint32_t *items = op_items(values, focus->list, &cnt);
+	size_t first = find_first_quoted(values, focus, max);
 
 	if (first > 0 && buf_put_str(out, "...") == -1)
 		return -1;
@@ -42,77 +49,78 @@ quote_items(const struct op_values *v, const struct op_focus *focus, size_t max,
 			return buf_put_str(out, " ...");
 		if (i > 0 && buf_put_byte(out, ' ') == -1)
 			return -1;
-		if (op_print(v, items[i], max, out) == -1)
+		if (op_print(values, items[i], max, out) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 static int
-print_result(const struct op_history *h, uint32_t op,
+print_result(const struct op_history *history, uint32_t index,
     const struct op_focus *focus, size_t max, struct buf *out)
 {
 	size_t start = out->len;
 
-	if (op_print(h->values, h->ops[op].result, max, out) == -1)
+	if (op_print(history->values, history->ops[index].result, max,
+	    out) == -1)
 		return -1;
-	if (out->len - start <= max || focus == NULL || focus->op != op ||
+	if (out->len - start <= max || focus == NULL || focus->op != index ||
 	    focus->at == 0)
 		return 0;
 	out->len = start;
-	return quote_items(h->values, focus, max, out);
+	return quote_items(history->values, focus, max, out);
 }
 
 int
-op_describe(const struct op_history *h, uint32_t op,
+op_describe(const struct op_history *history, uint32_t index,
     const struct op_focus *focus, size_t max, struct buf *out)
 {
-	const struct op *o = &h->ops[op];
-	enum op_fn fn = op_fn(h->values, o->f);
+	const struct op *op = &history->ops[index];
+	enum op_fn fn = op_fn(history->values, op->f);
 	bool reads = fn == OP_READ || fn == OP_GET || fn == OP_DEQUEUE ||
 	    fn == OP_POP || fn == OP_DRAIN;
-	/* What a store says to a write is of no interest. */
-	bool result = o->class == OP_OK && (reads || (o->result != OP_NIL &&
-	    o->result != o->arg && fn != OP_WRITE && fn != OP_PUT &&
-	    fn != OP_ADD && fn != OP_REMOVE && fn != OP_ENQUEUE &&
-	    fn != OP_PUSH));
+	/* The store's reply to a write is not worth showing. */
+	bool shows_result = op->class == OP_OK &&
+	    (reads || (op->result != OP_NIL && op->result != op->arg &&
+	    fn != OP_WRITE && fn != OP_PUT && fn != OP_ADD && fn != OP_REMOVE &&
+	    fn != OP_ENQUEUE && fn != OP_PUSH));
 	size_t len;
-	const char *f = op_text(h->values, o->f, &len);
+	const char *f = op_text(history->values, op->f, &len);
 
 	if (buf_put(out, f, len) == -1)
 		return -1;
-	if (o->key != OP_NIL && (buf_put_byte(out, ' ') == -1 ||
-	    op_print(h->values, o->key, max, out) == -1))
+	if (op->key != OP_NIL && (buf_put_byte(out, ' ') == -1 ||
+	    op_print(history->values, op->key, max, out) == -1))
 		return -1;
-	if (o->arg != OP_NIL && (!result || o->arg != o->result) &&
+	if (op->arg != OP_NIL && (!shows_result || op->arg != op->result) &&
 	    (buf_put_byte(out, ' ') == -1 ||
-	    op_print(h->values, o->arg, max, out) == -1))
+	    op_print(history->values, op->arg, max, out) == -1))
 		return -1;
-	if (result && (buf_put_str(out, " -> ") == -1 ||
-	    print_result(h, op, focus, max, out) == -1))
+	if (shows_result && (buf_put_str(out, " -> ") == -1 ||
+	    print_result(history, index, focus, max, out) == -1))
 		return -1;
 	return 0;
 }
 
 int
-op_say_focused(const struct op_history *h, uint32_t op,
-    const struct op_focus *focus, struct buf *b)
+op_say_focused(const struct op_history *history, uint32_t index,
+    const struct op_focus *focus, struct buf *out)
 {
-	const struct op *o = &h->ops[op];
+	const struct op *op = &history->ops[index];
 
-	if (op_print_place(h, op, " and ", b) == -1 ||
-	    buf_put_str(b, ": ") == -1 ||
-	    op_describe(h, op, focus, 60, b) == -1)
+	if (op_print_place(history, index, " and ", out) == -1 ||
+	    buf_put_str(out, ": ") == -1 ||
+	    op_describe(history, index, focus, CITED_VALUE_MAX, out) == -1)
 		return -1;
-	if (op_kind(h->values, o->proc) == OP_KIND_NIL)
+	if (op_kind(history->values, op->proc) == OP_KIND_NIL)
 		return 0;
-	if (buf_put_str(b, " by process ") == -1)
+	if (buf_put_str(out, " by process ") == -1)
 		return -1;
-	return op_print(h->values, o->proc, 40, b);
+	return op_print(history->values, op->proc, CITED_PROCESS_MAX, out);
 }
 
 int
-op_say(const struct op_history *h, uint32_t op, struct buf *b)
+op_say(const struct op_history *history, uint32_t index, struct buf *out)
 {
-	return op_say_focused(h, op, NULL, b);
+	return op_say_focused(history, index, NULL, out);
 }

@@ -1,5 +1,5 @@
 /*
- * clock: decide whether the order of a file is the order of its events.
+ * event_order: decide whether a file lists its events in their true order.
  *
  * Threads read the clock before they append an event, so times step back a
  * little in ordinary histories.  They also step back where the files of several
@@ -21,100 +21,118 @@
 #include "lib/base/array.h"
 
 int
-hist_clock_event(struct hist_reader *r, const struct hist_event *e,
-    struct hist_seat *s)
+hist_note_timestamp(struct hist_reader *reader, const struct hist_event *event,
+    struct hist_process *process)
 {
-	struct hist_clock *c = &r->times;
-	struct hist_step step = { (uint32_t)e->line, c->latest_line };
+	struct hist_clock *clock = &reader->timestamps;
+	struct hist_step_back step =
+	    { (uint32_t)event->line, clock->latest_line };
 	/* An end that is less than its start is a duration, not a time. */
-	bool known = e->type == HIST_INVOKE ||
-	    (e->time > 0 && e->time >= s->call);
-	bool back = known && e->time > 0 && e->time < c->latest;
+	bool has_time = event->type == HIST_INVOKE ||
+	    (event->time > 0 && event->time >= process->call);
+	bool steps_back = has_time && event->time > 0 &&
+	    event->time < clock->latest_call;
 
-	if (array_room(&c->at, c->cnt, &c->cap, sizeof(*c->at)) == -1)
+	if (array_room(&clock->times, clock->cnt, &clock->cap,
+	    sizeof(*clock->times)) == -1)
 		return -1;
-	c->at[c->cnt++] = known ? e->time : DBL_MAX;
-	c->unindexed |= !e->has_index || (r->clock > 1 && e->index <= c->index);
-	c->index = e->index;
-	if (back && c->first.line == 0)
-		c->first = step;
-	if (back && e->time < s->call && c->seam.line == 0)
-		c->seam = step;
-	c->opposed |= back && e->type == HIST_OK && e->time < s->follows;
-	if (back && s->first == 0)
-		s->step = step;
-	if (s->first == 0)
-		s->first = r->clock;
-	s->last = r->clock;
-	if (e->type == HIST_INVOKE) {
-		s->call = e->time;
-		s->follows = c->latest;
-	} else if (s->open != 0 && s->call > c->latest) {
-		c->latest = s->call;
-		c->latest_line = r->h->ops[s->open - 1].call_line;
+	clock->times[clock->cnt++] = has_time ? event->time : DBL_MAX;
+	clock->lacks_rising_index |= !event->has_index ||
+	    (reader->events_cnt > 1 && event->index <= clock->index);
+	clock->index = event->index;
+	if (steps_back && clock->first_step.line == 0)
+		clock->first_step = step;
+	if (steps_back && event->time < process->call &&
+	    clock->step_in_process.line == 0)
+		clock->step_in_process = step;
+	clock->swaps_operations |= steps_back && event->type == HIST_OK &&
+	    event->time < process->latest_before_call;
+	if (steps_back && process->first_event == 0)
+		process->step = step;
+	if (process->first_event == 0)
+		process->first_event = reader->events_cnt;
+	process->last_event = reader->events_cnt;
+	if (event->type == HIST_INVOKE) {
+		process->call = event->time;
+		process->latest_before_call = clock->latest_call;
+	} else if (process->open_op != 0 &&
+	    process->call > clock->latest_call) {
+		clock->latest_call = process->call;
+		clock->latest_line =
+		    reader->history->ops[process->open_op - 1].call_line;
 	}
 	return 0;
 }
 
 int
-hist_clock_check(struct hist_reader *r)
+hist_check_event_order(struct hist_reader *reader)
 {
-	struct hist_step seam = r->times.seam;
-	int64_t last = 0;		/* event of the processes so far */
+	struct hist_step_back junction = reader->timestamps.step_in_process;
+	/* The last event of any process that the loop has passed. */
+	int64_t last = 0;
 
-	if (!r->times.unindexed)
+	if (!reader->timestamps.lacks_rising_index)
 		return 0;
-	r->note->steps_back = r->times.first.line;
-	for (size_t i = 0; i < r->seats_cnt && seam.line == 0; i++) {
-		if (r->seats[i].first > last)
-			seam = r->seats[i].step;
-		if (r->seats[i].last > last)
-			last = r->seats[i].last;
+	reader->note->steps_back = reader->timestamps.first_step.line;
+	for (size_t i = 0; i < reader->processes_cnt && junction.line == 0;
+	    i++) {
+		/* If all earlier processes had ended, a new file may begin. */
+		if (reader->processes[i].first_event > last)
+			junction = reader->processes[i].step;
+		if (reader->processes[i].last_event > last)
+			last = reader->processes[i].last_event;
 	}
-	if (seam.line == 0)
+	if (junction.line == 0)
 		return 0;
-	return hist_bad(r, seam.line, "by its time this comes before %s %u: "
+	return hist_refuse(reader, junction.line,
+	    "by its time this comes before %s %u: "
 	    "sort the events of concatenated files by time, or "
 	    "remove the times if the order is right",
-	    r->h->cites_records ? "record" : "line", seam.before);
+	    reader->history->cites_records ? "record" : "line",
+	    junction.before);
 }
 
 static int
-by_time(const void *a, const void *b)
+compare_times(const void *a, const void *b)
 {
 	const double *x = a, *y = b;
 
 	return *x < *y ? -1 : *x > *y;
 }
 
-/* The number of an event among the sorted times; equal times share one. */
+/* Return the rank of an event's timestamp.  Equal timestamps share a rank. */
 static int64_t
-rank(const struct hist_clock *c, const double *sorted, int64_t event)
+rank_event(const struct hist_clock *clock, const double *sorted, int64_t event)
 {
 	const double *found = event == OP_NEVER ? NULL :
-	    bsearch(&c->at[event - 1], sorted, c->cnt, sizeof(*sorted), by_time);
+	    bsearch(&clock->times[event - 1], sorted, clock->cnt,
+	    sizeof(*sorted), compare_times);
 
 	return found == NULL ? OP_NEVER : found - sorted + 1;
 }
 
 int
-hist_clock_second(struct hist_reader *r)
+hist_order_by_time(struct hist_reader *reader)
 {
-	const struct hist_clock *c = &r->times;
-	struct op_history *h = r->h;
+	const struct hist_clock *clock = &reader->timestamps;
+	struct op_history *history = reader->history;
 	double *sorted;
 
-	if (!c->unindexed || !c->opposed || h->cnt == 0)
+	if (!clock->lacks_rising_index || !clock->swaps_operations ||
+	    history->cnt == 0)
 		return 0;
-	if ((h->by_time = calloc(h->cnt, sizeof(*h->by_time))) == NULL ||
-	    (sorted = calloc(c->cnt, sizeof(*sorted))) == NULL)
+	if ((history->by_time =
+	    calloc(history->cnt, sizeof(*history->by_time))) == NULL ||
+	    (sorted = calloc(clock->cnt, sizeof(*sorted))) == NULL)
 		return -1;
-	memcpy(sorted, c->at, c->cnt * sizeof(*sorted));
-	qsort(sorted, c->cnt, sizeof(*sorted), by_time);
-	for (size_t i = 0; i < h->cnt; i++) {
-		h->by_time[i] = h->ops[i];
-		h->by_time[i].call = rank(c, sorted, h->ops[i].call);
-		h->by_time[i].ret = rank(c, sorted, h->ops[i].ret);
+	memcpy(sorted, clock->times, clock->cnt * sizeof(*sorted));
+	qsort(sorted, clock->cnt, sizeof(*sorted), compare_times);
+	for (size_t i = 0; i < history->cnt; i++) {
+		history->by_time[i] = history->ops[i];
+		history->by_time[i].call =
+		    rank_event(clock, sorted, history->ops[i].call);
+		history->by_time[i].ret =
+		    rank_event(clock, sorted, history->ops[i].ret);
 	}
 	free(sorted);
 	return 0;

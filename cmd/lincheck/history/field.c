@@ -1,10 +1,12 @@
-/* field: what all formats have in common: event types, times and escapes. */
+/* field: parse event types and times, and escape the fields of TSV. */
 
 #include <string.h>
 
 #include "inside.h"
 
-#define NS_DIGITS	15		/* so long an integer is in ns */
+/* An integer with at least this many digits is a time in nanoseconds. */
+#define NS_DIGITS	15
+#define FRACTION_DIGITS	9	/* A nanosecond is the ninth decimal. */
 
 int
 hist_type_parse(const char *text, size_t len, enum hist_type *type)
@@ -15,7 +17,7 @@ hist_type_parse(const char *text, size_t len, enum hist_type *type)
 		text++;
 		len--;
 	}
-	for (size_t i = 0; i < 4; i++)
+	for (size_t i = 0; i <= HIST_INFO; i++)
 		if (strlen(types[i]) == len &&
 		    memcmp(types[i], text, len) == 0) {
 			*type = (enum hist_type)i;
@@ -25,39 +27,40 @@ hist_type_parse(const char *text, size_t len, enum hist_type *type)
 }
 
 int
-hist_time(const char *text, size_t len, int64_t *ns)
+hist_parse_time(const char *text, size_t len, int64_t *ns)
 {
-	int64_t v = 0;
-	size_t i = 0, digits = 0, frac = 0;
-	bool dot = false;
+	int64_t value = 0;
+	size_t i = 0, digits = 0, decimals = 0;
+	bool has_dot = false;
 
 	for (; i < len; i++) {
-		if (text[i] == '.' && !dot) {
-			dot = true;
+		if (text[i] == '.' && !has_dot) {
+			has_dot = true;
 			continue;
 		}
 		if (text[i] < '0' || text[i] > '9')
 			return -1;
-		if (dot && frac == 9) {
+		/* A time may not be finer than a nanosecond. */
+		if (has_dot && decimals == FRACTION_DIGITS) {
 			if (text[i] != '0')
-				return -1;	/* finer than we can tell */
+				return -1;
 			continue;
 		}
-		frac += dot;
+		decimals += has_dot;
 		digits++;
-		if (__builtin_mul_overflow(v, 10, &v) ||
-		    __builtin_add_overflow(v, text[i] - '0', &v))
+		if (__builtin_mul_overflow(value, 10, &value) ||
+		    __builtin_add_overflow(value, text[i] - '0', &value))
 			return -1;
 	}
 	if (digits == 0)
 		return -1;
-	if (dot || digits < NS_DIGITS)
-		for (; frac < 9; frac++)
-			if (__builtin_mul_overflow(v, 10, &v))
+	if (has_dot || digits < NS_DIGITS)
+		for (; decimals < FRACTION_DIGITS; decimals++)
+			if (__builtin_mul_overflow(value, 10, &value))
 				return -1;
-	if (v == OP_NEVER)
+	if (value == OP_NEVER)
 		return -1;
-	*ns = v;
+	*ns = value;
 	return 0;
 }
 

@@ -9,9 +9,10 @@
 
 #include "inside.h"
 
-#define PEEK		(64U << 10)	/* bytes that decide the format */
+/* At least this many bytes are read to detect the format. */
+#define DETECT_LEN		(64U << 10)
 
-static const char *const names[] = {
+static const char *const format_names[] = {
 	[HIST_AUTO] = "auto", [HIST_EDN] = "edn", [HIST_LOG] = "log",
 	[HIST_TXT] = "txt", [HIST_JSON] = "json", [HIST_TSV] = "tsv",
 };
@@ -19,14 +20,15 @@ static const char *const names[] = {
 const char *
 hist_format_name(enum hist_format format)
 {
-	return names[format];
+	return format_names[format];
 }
 
 int
 hist_format_parse(const char *name, enum hist_format *format)
 {
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (strcmp(name, names[i]) == 0) {
+	for (size_t i = 0; i < sizeof(format_names) / sizeof(format_names[0]);
+	    i++)
+		if (strcmp(name, format_names[i]) == 0) {
 			*format = (enum hist_format)i;
 			return 0;
 		}
@@ -42,29 +44,32 @@ is_space(char c)
 	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-/* A time and a tab, and behind it another or a dash. */
+/* Does the line begin with a time, a tab, and then a digit or a dash? */
 static bool
-looks_tsv(const char *p, size_t len)
+looks_like_tsv(const char *p, size_t len)
 {
 	const char *tab = memchr(p, '\t', len);
 	int64_t ns;
 
 	return tab != NULL && (size_t)(tab - p) + 1 < len &&
 	    (tab[1] == '-' || (tab[1] >= '0' && tab[1] <= '9')) &&
-	    hist_time(p, (size_t)(tab - p), &ns) == 0;
+	    hist_parse_time(p, (size_t)(tab - p), &ns) == 0;
 }
 
-/* p is at { or [ of the first form: JSON has a string or nothing behind {. */
+/*
+ * Distinguish JSON from EDN by the first token after the opening brackets: in
+ * JSON it is a quoted key.  Return HIST_AUTO if the text is neither.
+ */
 static enum hist_format
-looks_nested(const char *p, const char *e)
+detect_json_or_edn(const char *p, const char *end)
 {
-	bool map = false;
+	bool is_in_map = false;
 
-	for (; p < e; p++) {
+	for (; p < end; p++) {
 		if (*p == '{')
-			map = true;
+			is_in_map = true;
 		else if (*p == '"')
-			return map ? HIST_JSON : HIST_AUTO;
+			return is_in_map ? HIST_JSON : HIST_AUTO;
 		else if (*p != '\0' && strchr(":#;(}]", *p) != NULL)
 			return HIST_EDN;
 		else if (*p != '[' && *p != ',' && !is_space(*p))
@@ -73,148 +78,158 @@ looks_nested(const char *p, const char *e)
 	return HIST_EDN;
 }
 
-/* A # begins an EDN tag when a symbol and a bracket follow at once. */
+/* Does the # at p begin an EDN tag before a record, and not a TSV comment? */
 static bool
-looks_tag(const char *p, const char *e)
+looks_like_edn_tag(const char *p, const char *end)
 {
-	for (p++; p < e && !is_space(*p); p++)
+	for (p++; p < end && !is_space(*p); p++)
 		if (strchr("{[(", *p) != NULL && *p != '\0')
 			return true;
-	return p < e && p[-1] != '#' && memchr(p, '{', (size_t)(e - p)) != NULL
-	    && looks_nested(p, e) == HIST_EDN;
+	return p < end && p[-1] != '#' && memchr(p, '{', (size_t)(end - p)) !=
+	    NULL && detect_json_or_edn(p, end) == HIST_EDN;
 }
 
 /*
- * Only the first line may tell, but for log text, which can begin with anything,
- * and interval lines, which may have a title.
+ * Return the format of the text, or HIST_AUTO if it is unknown.  The first line
+ * usually decides.  But a log can begin with any lines, and TSV with a header.
  */
 static enum hist_format
-detect(const char *p, const char *e)
+detect_format(const char *p, const char *end)
 {
-	bool header = hist_tsv_title(p, (size_t)(e - p));
-	bool txt = true, title = false;
+	bool has_header = hist_is_tsv_header(p, (size_t)(end - p));
+	bool is_first_line = true, is_second_line = false;
 
-	while (p < e) {
-		const char *nl = memchr(p, '\n', (size_t)(e - p));
-		const char *q = p, *end = nl == NULL ? e : nl;
+	while (p < end) {
+		const char *newline = memchr(p, '\n', (size_t)(end - p));
+		const char *start = p,
+		    *line_end = newline == NULL ? end : newline;
 		size_t at;
 
-		p = nl == NULL ? e : nl + 1;
-		while (q < end && is_space(*q))
-			q++;
-		if (q == end)
+		p = newline == NULL ? end : newline + 1;
+		while (start < line_end && is_space(*start))
+			start++;
+		if (start == line_end)
 			continue;
-		if (txt && (*q == '{' || *q == '['))
-			return looks_nested(q, e);
-		if (txt && (*q == '(' || *q == ';'))
+		if (is_first_line && (*start == '{' || *start == '['))
+			return detect_json_or_edn(start, end);
+		if (is_first_line && (*start == '(' || *start == ';'))
 			return HIST_EDN;
-		if (txt && *q == '#') {
-			if (looks_tag(q, e))
+		if (is_first_line && *start == '#') {
+			if (looks_like_edn_tag(start, end))
 				return HIST_EDN;
-			continue;	/* a comment of interval lines */
+			continue;	/* This is a TSV comment. */
 		}
-		if ((txt || title) && looks_tsv(q, (size_t)(end - q)))
+		if ((is_first_line || is_second_line) &&
+		    looks_like_tsv(start, (size_t)(line_end - start)))
 			return HIST_TSV;
-		if (hist_text_match(q, (size_t)(end - q), &at))
+		if (hist_is_event_line(start, (size_t)(line_end - start), &at))
 			return at == 0 ? HIST_TXT : HIST_LOG;
-		title = txt;
-		txt = false;
+		is_second_line = is_first_line;
+		is_first_line = false;
 	}
-	return header ? HIST_TSV : HIST_AUTO;
+	return has_header ? HIST_TSV : HIST_AUTO;
 }
 
-/* --- all of it ----------------------------------------------------------- */
+/* --- reading ------------------------------------------------------------- */
 
 static int
-read_all(struct hist_reader *r)
+read_records(struct hist_reader *reader)
 {
-	struct hist_src *s = &r->src;
-	enum hist_format format = r->conf->format;
+	struct hist_src *src = &reader->src;
+	enum hist_format format = reader->conf->format;
 
-	if (hist_fill(r, PEEK) == -1)
+	if (hist_fill_buffer(reader, DETECT_LEN) == -1)
 		return -1;
-	if (s->len >= 2 && (memcmp(s->data, "\xff\xfe", 2) == 0 ||
-	    memcmp(s->data, "\xfe\xff", 2) == 0 ||
-	    (s->data[0] == '\0') != (s->data[1] == '\0')))
-		return hist_bad(r, 1, "this is UTF-16; convert it to UTF-8 with "
+	/* UTF-16 begins with a byte order mark, or has a NUL in each pair. */
+	if (src->len >= 2 && (memcmp(src->data, "\xff\xfe", 2) == 0 ||
+	    memcmp(src->data, "\xfe\xff", 2) == 0 ||
+	    (src->data[0] == '\0') != (src->data[1] == '\0')))
+		return hist_refuse(reader, 1,
+		    "this is UTF-16; convert it to UTF-8 with "
 		    "iconv -f UTF-16 -t UTF-8");
-	if (s->len >= 3 && memcmp(s->data, "\xef\xbb\xbf", 3) == 0)
-		s->pos = 3;
+	/* Skip the byte order mark of UTF-8. */
+	if (src->len >= 3 && memcmp(src->data, "\xef\xbb\xbf", 3) == 0)
+		src->pos = 3;
 	if (format == HIST_AUTO) {
-		format = detect(s->data + s->pos, s->data + s->len);
-		r->note->format = format;
-		for (size_t i = s->pos; format == HIST_AUTO; i++) {
-			if (i == s->len)
-				return 0;	/* blank: no operations */
-			s->line += s->data[i] == '\n';
-			if (!is_space(s->data[i]))
-				return hist_bad(r, s->line, "not a history in "
-				    "any known format%s", hist_text_cause(
-				    s->data + i, s->len - i));
+		format =
+		    detect_format(src->data + src->pos, src->data + src->len);
+		reader->note->format = format;
+		for (size_t i = src->pos; format == HIST_AUTO; i++) {
+			if (i == src->len)
+				return 0;	/* The input is blank. */
+			src->line += src->data[i] == '\n';
+			if (!is_space(src->data[i]))
+				return hist_refuse(reader, src->line,
+				    "not a history in any known format%s",
+				    hist_explain_unknown_format( src->data + i,
+				    src->len - i));
 		}
 	}
-	r->note->format = format;
-	if (format != HIST_EDN && format != HIST_JSON && s->eof &&
-	    s->len > 0 && memchr(s->data, '\n', s->len) == NULL &&
-	    memchr(s->data, '\r', s->len - 1) != NULL)
-		return hist_bad(r, 1, "lines end with CR alone; convert them "
+	reader->note->format = format;
+	if (format != HIST_EDN && format != HIST_JSON && src->eof &&
+	    src->len > 0 && memchr(src->data, '\n', src->len) == NULL &&
+	    memchr(src->data, '\r', src->len - 1) != NULL)
+		return hist_refuse(reader, 1,
+		    "lines end with CR alone; convert them "
 		    "with tr '\\r' '\\n'");
 	switch (format) {
 	case HIST_AUTO:
 		break;
 	case HIST_EDN:
-		return hist_edn_read(r);
+		return hist_edn_read(reader);
 	case HIST_LOG:
-		return hist_text_read(r, false);
+		return hist_text_read(reader, false);
 	case HIST_TXT:
-		return hist_text_read(r, true);
+		return hist_text_read(reader, true);
 	case HIST_JSON:
-		return hist_json_read(r);
+		return hist_json_read(reader);
 	case HIST_TSV:
-		return hist_tsv_read(r);
+		return hist_tsv_read(reader);
 	}
 	return 0;
 }
 
 int
-hist_read(int fd, const struct hist_conf *conf, struct op_history *h,
+hist_read(int fd, const struct hist_conf *conf, struct op_history *history,
     struct hist_note *note)
 {
-	struct hist_reader r = { .conf = conf, .h = h, .note = note };
-	int rc = -1, saved;
+	struct hist_reader reader =
+	    { .conf = conf, .history = history, .note = note };
+	int rc = -1, saved_errno;
 
 	*note = (struct hist_note){ .format = conf->format };
-	*h = (struct op_history){ 0 };
-	r.src.fd = fd;
-	r.src.line = 1;
-	r.v = h->values = op_values_open();
-	if (h->values == NULL)
+	*history = (struct op_history){ 0 };
+	reader.src.fd = fd;
+	reader.src.line = 1;
+	reader.values = history->values = op_values_open();
+	if (history->values == NULL)
 		return -1;
-	rc = read_all(&r);
+	rc = read_records(&reader);
 	if (rc == 0)
-		rc = hist_finish(&r);
-	saved = errno;
-	free(r.src.data);
-	op_numbers_release(&r.procs);
-	free(r.seats);
-	free(r.times.at);
-	free(r.stack);
-	buf_release(&r.scratch);
+		rc = hist_finish_history(&reader);
+	saved_errno = errno;
+	free(reader.src.data);
+	op_numbers_release(&reader.procs);
+	free(reader.processes);
+	free(reader.timestamps.times);
+	free(reader.stack);
+	buf_release(&reader.scratch);
 	if (rc == -1)
-		op_history_release(h);
-	errno = saved;
+		op_history_release(history);
+	errno = saved_errno;
 	return rc;
 }
 
 int
-hist_value(struct op_history *h, enum hist_format format, const char *text,
-    uint32_t *id)
+hist_parse_value(struct op_history *history, enum hist_format format,
+    const char *text, uint32_t *id)
 {
 	struct hist_note note = { 0 };
 	struct hist_conf conf = { 0 };
-	struct hist_reader r = { .conf = &conf, .h = h, .note = &note,
-	    .v = h->values };
-	char *copy = strdup(text);	/* escapes are undone in place */
+	struct hist_reader reader = { .conf = &conf, .history = history,
+	    .note = &note, .values = history->values };
+	/* The TSV parser removes escapes in place, so it needs a copy. */
+	char *copy = strdup(text);
 	size_t len = strlen(text);
 	const char *p = copy;
 	int rc;
@@ -222,16 +237,16 @@ hist_value(struct op_history *h, enum hist_format format, const char *text,
 	if (copy == NULL)
 		return -1;
 	if (format == HIST_TSV) {
-		rc = hist_tsv_value(&r, 1, copy, len, id);
+		rc = hist_parse_tsv_value(&reader, 1, copy, len, id);
 	} else if (format == HIST_JSON) {
-		rc = hist_json_value(&r, copy, len, id);
+		rc = hist_parse_json_value(&reader, copy, len, id);
 	} else {
-		rc = hist_edn_value(&r, &p, copy + len, 1, id);
+		rc = hist_parse_edn_value(&reader, &p, copy + len, 1, id);
 		if (rc == 0 && p != copy + len)
-			rc = hist_bad(&r, 1, "more than one value");
+			rc = hist_refuse(&reader, 1, "more than one value");
 	}
 	free(copy);
-	free(r.stack);
-	buf_release(&r.scratch);
+	free(reader.stack);
+	buf_release(&reader.scratch);
 	return rc;
 }

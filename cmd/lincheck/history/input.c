@@ -9,93 +9,101 @@
 
 #include "inside.h"
 
-#define CHUNK		((size_t)256 << 10)	/* bytes a read asks for */
+/* Each read(2) asks for at least this many bytes. */
+#define READ_LEN_MIN		((size_t)256 << 10)
 
 int
-hist_bad(struct hist_reader *r, uint64_t line, const char *format, ...)
+hist_refuse(struct hist_reader *reader, uint64_t line, const char *format, ...)
 {
 	va_list ap;
 
 	va_start(ap, format);
-	(void)vsnprintf(r->note->text, sizeof(r->note->text), format, ap);
+	(void)vsnprintf(reader->note->text, sizeof(reader->note->text), format,
+	    ap);
 	va_end(ap);
-	r->note->line = line;
+	reader->note->line = line;
 	errno = EBADMSG;
 	return -1;
 }
 
 int
-hist_fill(struct hist_reader *r, size_t want)
+hist_fill_buffer(struct hist_reader *reader, size_t want)
 {
-	struct hist_src *s = &r->src;
+	struct hist_src *src = &reader->src;
 	size_t cap;
-	ssize_t n;
-	char *p;
+	ssize_t read_len;
+	char *grown;
 
-	while (s->len - s->pos < want) {
-		if (s->eof)
+	while (src->len - src->pos < want) {
+		if (src->eof)
 			return 0;
-		if (s->pos > 0 && (s->pos > s->cap / 2 || s->len == s->pos)) {
-			memmove(s->data, s->data + s->pos, s->len - s->pos);
-			s->len -= s->pos;
-			s->pos = 0;
+		if (src->pos > 0 &&
+		    (src->pos > src->cap / 2 || src->len == src->pos)) {
+			memmove(src->data, src->data + src->pos,
+			    src->len - src->pos);
+			src->len -= src->pos;
+			src->pos = 0;
 		}
-		if (s->cap - s->len < CHUNK) {
-			cap = s->cap * 2 + 2 * CHUNK;
-			p = realloc(s->data, cap);
-			if (p == NULL)
+		if (src->cap - src->len < READ_LEN_MIN) {
+			cap = src->cap * 2 + 2 * READ_LEN_MIN;
+			grown = realloc(src->data, cap);
+			if (grown == NULL)
 				return -1;
-			s->data = p;
-			s->cap = cap;
+			src->data = grown;
+			src->cap = cap;
 		}
-		n = read(s->fd, s->data + s->len, s->cap - s->len);
-		if (n == -1 && errno == EINTR)
+		read_len =
+		    read(src->fd, src->data + src->len, src->cap - src->len);
+		if (read_len == -1 && errno == EINTR)
 			continue;
-		if (n == -1)
+		if (read_len == -1)
 			return -1;
-		if (n == 0)
-			s->eof = true;
-		s->len += (size_t)n;
+		if (read_len == 0)
+			src->eof = true;
+		src->len += (size_t)read_len;
 	}
 	return 1;
 }
 
 int
-hist_line(struct hist_reader *r, char **text, size_t *len, uint64_t *line)
+hist_read_line(struct hist_reader *reader, char **text, size_t *len,
+    uint64_t *line)
 {
-	struct hist_src *s = &r->src;
-	size_t seen = 0;
-	char *nl;
+	struct hist_src *src = &reader->src;
+	size_t searched_len = 0;
+	char *newline;
 	int rc;
 
 	for (;;) {
-		nl = s->len - s->pos > seen ? memchr(s->data + s->pos + seen,
-		    '\n', s->len - s->pos - seen) : NULL;
-		if (nl != NULL)
+		newline = src->len - src->pos > searched_len ?
+		    memchr(src->data + src->pos + searched_len, '\n',
+		    src->len - src->pos - searched_len) : NULL;
+		if (newline != NULL)
 			break;
-		seen = s->len - s->pos;
-		if (seen > HIST_RECORD_MAX)
-			return hist_too_long(r);
-		rc = hist_fill(r, seen + 1);
+		searched_len = src->len - src->pos;
+		if (searched_len > HIST_RECORD_MAX)
+			return hist_refuse_long_record(reader);
+		rc = hist_fill_buffer(reader, searched_len + 1);
 		if (rc == -1)
 			return -1;
 		if (rc == 0)
 			break;
 	}
-	if (nl == NULL && seen == 0)
+	if (newline == NULL && searched_len == 0)
 		return 0;
-	*text = s->data + s->pos;
-	*len = nl == NULL ? seen : (size_t)(nl - *text);
-	*line = s->line++;
-	s->pos += *len + (nl != NULL);
+	*text = src->data + src->pos;
+	*len = newline == NULL ? searched_len : (size_t)(newline - *text);
+	*line = src->line++;
+	src->pos += *len + (newline != NULL);
 	if (*len > 0 && (*text)[*len - 1] == '\r')
 		--*len;
-	return nl == NULL ? 2 : 1;
+	return newline == NULL ? HIST_LINE_UNTERMINATED : 1;
 }
 
 int
-hist_too_long(struct hist_reader *r)
+hist_refuse_long_record(struct hist_reader *reader)
 {
-	return hist_bad(r, r->src.line, "a record longer than %u MiB, which is "
+	return hist_refuse(reader, reader->src.line,
+	    "a record longer than %u MiB, which is "
 	    "the limit, or one that has no end", HIST_RECORD_MAX >> 20);
 }

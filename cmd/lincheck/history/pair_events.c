@@ -1,7 +1,7 @@
 /*
- * pair: make operations of records.  Each invocation is paired with its
- * completion.  Repeated lines are skipped and counted.  Jepsen's independent
- * values are split into key and value.
+ * pair_events: turn records into operations.  Each invocation is paired with
+ * its completion.  Duplicate lines are skipped and counted.  The values of
+ * jepsen.independent are split into key and value.
  */
 
 #include <errno.h>
@@ -11,89 +11,101 @@
 #include "inside.h"
 #include "lib/base/array.h"
 
-#define LATE_MAX	4096	/* operations back that a late answer may be for */
-#define TWICE_MAX	16	/* operations of one process at one time */
+/* A late completion is matched against this many of the newest operations. */
+#define LATE_WINDOW	4096
+/* An operation is compared with this many earlier ones to find a duplicate. */
+#define DUPLICATE_WINDOW	16
+/* A time that is a multiple of this may come from a coarse clock. */
 #define COARSE_NS	1000000
 
 int
-hist_push(struct hist_reader *r, uint32_t id)
+hist_push_item(struct hist_reader *reader, uint32_t id)
 {
-	if (array_room(&r->stack, r->stack_cnt, &r->stack_cap,
-	    sizeof(*r->stack)) == -1)
+	if (array_room(&reader->stack, reader->stack_cnt, &reader->stack_cap,
+	    sizeof(*reader->stack)) == -1)
 		return -1;
-	r->stack[r->stack_cnt++] = id;
+	reader->stack[reader->stack_cnt++] = id;
 	return 0;
 }
 
 int
-hist_add(struct hist_reader *r, const struct op *op)
+hist_add_op(struct hist_reader *reader, const struct op *op)
 {
-	struct op_history *h = r->h;
+	struct op_history *history = reader->history;
 
-	if (h->cnt == UINT32_MAX - 1) {
+	if (history->cnt == UINT32_MAX - 1) {
 		errno = EOVERFLOW;
 		return -1;
 	}
-	if (array_room(&h->ops, h->cnt, &h->cap, sizeof(*h->ops)) == -1)
+	if (array_room(&history->ops, history->cnt, &history->cap,
+	    sizeof(*history->ops)) == -1)
 		return -1;
-	h->ops[h->cnt++] = *op;
+	history->ops[history->cnt++] = *op;
 	return 0;
 }
 
-/* Where the open operation of a process is kept. */
-static struct hist_seat *
-seat(struct hist_reader *r, uint32_t proc)
+/* Find or add the state of a process.  Return NULL if memory runs out. */
+static struct hist_process *
+get_process_state(struct hist_reader *reader, uint32_t proc)
 {
-	uint32_t at;
+	uint32_t index;
 
-	if (op_number(&r->procs, proc, &at) == -1 || array_room(&r->seats, at,
-	    &r->seats_cap, sizeof(*r->seats)) == -1)
+	if (op_number(&reader->procs, proc, &index) == -1 ||
+	    array_room(&reader->processes, index, &reader->processes_cap,
+	    sizeof(*reader->processes)) == -1)
 		return NULL;
-	if (at == r->seats_cnt)
-		r->seats[r->seats_cnt++] = (struct hist_seat){ 0 };
-	return &r->seats[at];
+	if (index == reader->processes_cnt)
+		reader->processes[reader->processes_cnt++] =
+		    (struct hist_process){ 0 };
+	return &reader->processes[index];
 }
 
 int
-hist_interval(struct hist_reader *r, const struct op *op)
+hist_add_interval(struct hist_reader *reader, const struct op *op)
 {
-	if (hist_skip(r, op->proc, op->f, op->class != OP_FAIL &&
+	if (hist_skip_record(reader, op->proc, op->f, op->class != OP_FAIL &&
 	    (op->arg != OP_NIL || op->result != OP_NIL)))
 		return 0;
-	return hist_add(r, op);
+	return hist_add_op(reader, op);
 }
 
 /* --- events -------------------------------------------------------------- */
 
 static int
-invoke(struct hist_reader *r, const struct hist_event *e, struct hist_seat *s)
+begin_operation(struct hist_reader *reader, const struct hist_event *event,
+    struct hist_process *process)
 {
 	struct op op = {
-		.call = r->clock, .ret = OP_NEVER, .proc = e->proc, .f = e->f,
-		.key = e->key, .arg = e->value,
-		.call_line = hist_place(r, e->line), .class = OP_INFO,
-		.lacks = e->has_value ? 0 : OP_NO_ARG, .final = e->final,
+		.call = reader->events_cnt, .ret = OP_NEVER,
+		    .proc = event->proc, .f = event->f,
+		.key = event->key, .arg = event->value,
+		.call_line = hist_cite_record(reader, event->line),
+		    .class = OP_INFO,
+		.lacks = event->has_value ? 0 : OP_NO_ARG,
+		    .final = event->final,
 	};
 	size_t len;
 
-	if (s->open != 0 && !r->conf->reuse)
-		return hist_bad(r, e->line, "process %.40s invokes again, but "
+	if (process->open_op != 0 && !reader->conf->reuse)
+		return hist_refuse(reader, event->line,
+		    "process %.40s invokes again, but "
 		    "its operation of %s %u has no completion (--reuse takes "
-		    "that one as indeterminate)", op_text(r->v, e->proc, &len),
-		    r->h->cites_records ? "record" : "line",
-		    r->h->ops[s->open - 1].call_line);
-	if (hist_add(r, &op) == -1)
+		    "that one as indeterminate)",
+		    op_text(reader->values, event->proc, &len),
+		    reader->history->cites_records ? "record" : "line",
+		    reader->history->ops[process->open_op - 1].call_line);
+	if (hist_add_op(reader, &op) == -1)
 		return -1;
-	s->open = (uint32_t)r->h->cnt;
+	process->open_op = (uint32_t)reader->history->cnt;
 	return 0;
 }
 
 /*
- * Does the completion of such a function repeat the value it was given?  Some
- * stores say something of their own when an item is added: an offset, a number.
+ * Must a completion of this function repeat the argument of its invocation?  A
+ * store may answer an added item with something else, such as its offset.
  */
 static bool
-repeats(const struct hist_reader *r, enum op_fn fn)
+must_echo_argument(const struct hist_reader *reader, enum op_fn fn)
 {
 	switch (fn) {
 	case OP_WRITE:
@@ -105,213 +117,238 @@ repeats(const struct hist_reader *r, enum op_fn fn)
 	case OP_PUSH:
 	case OP_ADD:
 	case OP_REMOVE:
-		return r->conf->reuse;	/* which one was answered? */
+		/*
+		 * With --reuse, only the value shows which call was answered.
+		 */
+		return reader->conf->reuse;
 	default:
 		return false;
 	}
 }
 
-/* Can this be the completion of that operation? */
+/* Can the event be the completion of this operation? */
 static bool
-belongs(struct hist_reader *r, const struct op *op, const struct hist_event *e)
+can_complete(struct hist_reader *reader, const struct op *op,
+    const struct hist_event *event)
 {
-	enum op_kind kind = op_kind(r->v, e->value);
+	enum op_kind kind = op_kind(reader->values, event->value);
 
-	if (op->f != e->f || (op->key != OP_NIL && e->key != OP_NIL &&
-	    op->key != e->key))
+	if (op->f != event->f || (op->key != OP_NIL && event->key != OP_NIL &&
+	    op->key != event->key))
 		return false;
-	if (e->value == op->arg || e->value == OP_NIL || op->arg == OP_NIL ||
-	    e->type == HIST_INFO || !repeats(r, op_fn(r->v, op->f)))
+	if (event->value == op->arg || event->value == OP_NIL ||
+	    op->arg == OP_NIL || event->type == HIST_INFO ||
+	    !must_echo_argument(reader, op_fn(reader->values, op->f)))
 		return true;
-	/* Why it failed, or what the store said, is of another kind. */
-	if (kind != op_kind(r->v, op->arg) && (e->type == HIST_FAIL ||
-	    kind == OP_KEYWORD || op_kind(r->v, op->arg) == OP_LIST))
+	/* A value of another kind is an error or a status, not the argument. */
+	if (kind != op_kind(reader->values, op->arg) &&
+	    (event->type == HIST_FAIL || kind == OP_KEYWORD ||
+	    op_kind(reader->values, op->arg) == OP_LIST))
 		return true;
-	return op_is(r->v, e->value, "OK") || op_is(r->v, e->value, "ok") ||
-	    op_is(r->v, e->value, "true");
+	return op_is(reader->values, event->value, "OK") ||
+	    op_is(reader->values, event->value, "ok") ||
+	    op_is(reader->values, event->value, "true");
 }
 
-/* With --reuse, the operation left behind that this completes, or NULL. */
+/*
+ * With --reuse, a process may go on without an answer.  Return the abandoned
+ * operation that the event completes, or NULL.
+ */
 static struct op *
-left_behind(struct hist_reader *r, const struct hist_event *e)
+find_abandoned_operation(struct hist_reader *reader,
+    const struct hist_event *event)
 {
-	size_t i = r->h->ops == NULL ? 0 : r->h->cnt;
+	size_t i = reader->history->ops == NULL ? 0 : reader->history->cnt;
 
-	for (int n = 0; r->conf->reuse && i > 0 && n < LATE_MAX; n++) {
-		struct op *op = &r->h->ops[--i];
+	for (int n = 0; reader->conf->reuse && i > 0 && n < LATE_WINDOW; n++) {
+		struct op *op = &reader->history->ops[--i];
 
-		if (op->proc == e->proc && op->ret_line == 0 &&
-		    belongs(r, op, e))
+		if (op->proc == event->proc && op->ret_line == 0 &&
+		    can_complete(reader, op, event))
 			return op;
 	}
 	return NULL;
 }
 
 static void
-leave_open(struct op *op)
+make_indeterminate(struct op *op)
 {
 	op->class = OP_INFO;
 	op->ret = OP_NEVER;
 }
 
 /*
- * This late answer, and the one that a newer operation had before, may each be
- * that of the other.  If both asked the same, either was answered after the
- * older call; else nobody knows what was done.
+ * A late completion may have been swapped with that of a newer operation of the
+ * same process.  If both made the same request, let the newer one begin as
+ * early as the older one.  Otherwise make both indeterminate.
  */
 static void
-mix_up(struct hist_reader *r, struct op *late, const struct hist_event *e)
+allow_for_swapped_completions(struct hist_reader *reader, struct op *late,
+    const struct hist_event *event)
 {
-	const struct op *end = r->h->ops + r->h->cnt;
-	bool other = false;
+	const struct op *end = reader->history->ops + reader->history->cnt;
+	bool requests_differ = false;
 
 	for (struct op *op = late + 1; op < end; op++) {
-		const struct hist_event its = { .type = op->class == OP_OK ?
-		    HIST_OK : HIST_FAIL, .f = op->f, .key = op->key,
-		    .value = op->result };
+		const struct hist_event its_completion =
+		    { .type = op->class == OP_OK ? HIST_OK : HIST_FAIL,
+		    .f = op->f, .key = op->key, .value = op->result };
 
 		if (op->proc != late->proc || op->class == OP_INFO ||
-		    !belongs(r, op, e) || !belongs(r, late, &its))
+		    !can_complete(reader, op, event) ||
+		    !can_complete(reader, late, &its_completion))
 			continue;
 		if (op->arg == late->arg && op->key == late->key) {
 			op->call = late->call;
 		} else {
-			leave_open(op);
-			other = true;
+			make_indeterminate(op);
+			requests_differ = true;
 		}
 	}
-	if (other)
-		leave_open(late);
+	if (requests_differ)
+		make_indeterminate(late);
 }
 
+/* Report a completion that does not match its process's open operation. */
 static int
-no_match(struct hist_reader *r, const struct hist_event *e,
+report_mismatch(struct hist_reader *reader, const struct hist_event *event,
     const struct op *op)
 {
-	struct buf b = { 0 };
-	const uint32_t said[2][3] = { { e->f, e->key, e->value },
+	struct buf message = { 0 };
+	const uint32_t fields[2][3] = { { event->f, event->key, event->value },
 	    { op->f, op->key, op->arg } };
 	size_t len;
-	int rc = buf_put_str(&b, "completion of ");
+	int rc = buf_put_str(&message, "completion of ");
 
 	for (int i = 0; i < 2 && rc == 0; i++) {
 		for (int j = 0; j < 3 && rc == 0; j++) {
-			const char *text = op_text(r->v, said[i][j], &len);
+			const char *text =
+			    op_text(reader->values, fields[i][j], &len);
 
 			if (j == 0)
-				rc = op_print_text(text, len, false, 40, &b);
-			else if (said[i][j] != OP_NIL &&
-			    (rc = buf_put_byte(&b, ' ')) == 0)
-				rc = op_print(r->v, said[i][j], 40, &b);
+				rc = op_print_text(text, len, false,
+				    HIST_QUOTE_MAX, &message);
+			else if (fields[i][j] != OP_NIL &&
+			    (rc = buf_put_byte(&message, ' ')) == 0)
+				rc = op_print(reader->values, fields[i][j],
+				    HIST_QUOTE_MAX, &message);
 		}
 		if (rc == 0 && i == 0)
-			rc = buf_printf(&b, ", but the open operation of "
-			    "process %.40s (%s %u) is ",
-			    op_text(r->v, e->proc, &len), r->h->cites_records ?
+			rc = buf_printf(&message, ", but the open operation of "
+			    "process %.40s (%s %u) is ", op_text(reader->values,
+			    event->proc, &len), reader->history->cites_records ?
 			    "record" : "line", op->call_line);
 	}
 	if (rc == 0)
-		rc = hist_bad(r, e->line, "%.*s", (int)b.len, b.data);
-	buf_release(&b);
+		rc = hist_refuse(reader, event->line, "%.*s", (int)message.len,
+		    message.data);
+	buf_release(&message);
 	return rc;
 }
 
 int
-hist_default_f(struct hist_reader *r, struct hist_event *e)
+hist_infer_txn_function(struct hist_reader *reader, struct hist_event *event)
 {
-	if (op_kind(r->v, e->value) != OP_LIST && !r->without_f)
+	if (op_kind(reader->values, event->value) != OP_LIST &&
+	    !reader->has_implicit_txn)
 		return 0;
-	r->without_f = true;
-	return op_scalar(r->v, OP_KEYWORD, "txn", 3, &e->f) == -1 ? -1 : 1;
+	reader->has_implicit_txn = true;
+	return op_scalar(reader->values, OP_KEYWORD, "txn", 3,
+	    &event->f) == -1 ? -1 : 1;
 }
 
 int
-hist_pair(struct hist_reader *r, const struct hist_event *e)
+hist_add_event(struct hist_reader *reader, const struct hist_event *event)
 {
-	struct hist_seat *s;
+	struct hist_process *process;
 	struct op *op, *late = NULL;
 	size_t len;
 
-	if (e->line > UINT32_MAX)
-		return hist_bad(r, e->line, "the history has too many lines");
-	if (hist_skip(r, e->proc, e->f, (e->type == HIST_INVOKE ||
-	    e->type == HIST_OK) && e->value != OP_NIL))
+	if (event->line > UINT32_MAX)
+		return hist_refuse(reader, event->line,
+		    "the history has too many lines");
+	if (hist_skip_record(reader, event->proc, event->f, (event->type ==
+	    HIST_INVOKE || event->type == HIST_OK) && event->value != OP_NIL))
 		return 0;
-	if (e->proc == OP_NIL)
-		return hist_bad(r, e->line, "the process is nil; every event "
+	if (event->proc == OP_NIL)
+		return hist_refuse(reader, event->line,
+		    "the process is nil; every event "
 		    "must name the client that it belongs to");
-	s = seat(r, e->proc);
-	if (s == NULL)
+	process = get_process_state(reader, event->proc);
+	if (process == NULL)
 		return -1;
-	r->clock++;
-	if (hist_clock_event(r, e, s) == -1)
+	reader->events_cnt++;
+	if (hist_note_timestamp(reader, event, process) == -1)
 		return -1;
-	if (e->type == HIST_INVOKE)
-		return invoke(r, e, s);
-	op = s->open == 0 ? NULL : &r->h->ops[s->open - 1];
-	if (op == NULL || !belongs(r, op, e)) {
-		late = left_behind(r, e);
-		if (late == NULL && hist_skip_unpaired(r, e))
+	if (event->type == HIST_INVOKE)
+		return begin_operation(reader, event, process);
+	op = process->open_op == 0 ? NULL :
+	    &reader->history->ops[process->open_op - 1];
+	if (op == NULL || !can_complete(reader, op, event)) {
+		late = find_abandoned_operation(reader, event);
+		if (late == NULL && hist_skip_unpaired(reader, event))
 			return 0;
 		if (late == NULL && op != NULL)
-			return no_match(r, e, op);
+			return report_mismatch(reader, event, op);
 		if (late == NULL)
-			return hist_bad(r, e->line, "completion for process "
+			return hist_refuse(reader, event->line,
+			    "completion for process "
 			    "%.40s, which has no open operation",
-			    op_text(r->v, e->proc, &len));
+			    op_text(reader->values, event->proc, &len));
 		op = late;
 	} else {
-		s->open = 0;
+		process->open_op = 0;
 	}
-	op->ret_line = hist_place(r, e->line);
-	op->result = e->value;
-	op->final |= e->final;
-	if (!e->has_value)
+	op->ret_line = hist_cite_record(reader, event->line);
+	op->result = event->value;
+	op->final |= event->final;
+	if (!event->has_value)
 		op->lacks |= OP_NO_RESULT;
 	if (op->key == OP_NIL)
-		op->key = e->key;
-	if (e->type == HIST_INFO)
+		op->key = event->key;
+	if (event->type == HIST_INFO)
 		return 0;
-	op->class = e->type == HIST_OK ? OP_OK : OP_FAIL;
-	op->ret = r->clock;
+	op->class = event->type == HIST_OK ? OP_OK : OP_FAIL;
+	op->ret = reader->events_cnt;
 	if (late != NULL)
-		mix_up(r, late, e);
+		allow_for_swapped_completions(reader, late, event);
 	return 0;
 }
 
 /* --- keys ---------------------------------------------------------------- */
 
-/* Is the value [key x] or nothing? */
+/* Is the value a list of exactly two items? */
 static bool
-is_pair(const struct op_values *v, uint32_t id)
+is_pair(const struct op_values *values, uint32_t id)
 {
 	size_t cnt;
 
-	return op_kind(v, id) == OP_LIST && op_items(v, id, &cnt) != NULL &&
-	    cnt == 2;
+	return op_kind(values, id) == OP_LIST &&
+	    op_items(values, id, &cnt) != NULL && cnt == 2;
 }
 
 /*
- * What is called and what is answered are pairs, and one of them can be nothing
- * but a key and a value: what takes no argument is invoked with [key nil], a cas
- * with [key [old new]].  What failed or timed out may say anything.
+ * Guess whether the values are [key value] pairs.  All arguments, and all
+ * results of successful operations, must be pairs.  At least one must allow no
+ * other reading: [key nil] for a function without an argument, or [key [old
+ * new]] for a cas.
  */
 static bool
-looks_independent(const struct op_history *h)
+has_key_value_pairs(const struct op_history *history)
 {
-	bool proof = false;
+	bool is_certain = false;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *op = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 		const uint32_t *item;
 		size_t cnt;
 
-		if (op->key != OP_NIL || !is_pair(h->values, op->arg) ||
+		if (op->key != OP_NIL || !is_pair(history->values, op->arg) ||
 		    (op->class == OP_OK && op->result != OP_NIL &&
-		    !is_pair(h->values, op->result)))
+		    !is_pair(history->values, op->result)))
 			return false;
-		item = op_items(h->values, op->arg, &cnt);
-		switch (op_fn(h->values, op->f)) {
+		item = op_items(history->values, op->arg, &cnt);
+		switch (op_fn(history->values, op->f)) {
 		case OP_READ:
 		case OP_GET:
 		case OP_DEQUEUE:
@@ -319,10 +356,10 @@ looks_independent(const struct op_history *h)
 		case OP_DRAIN:
 		case OP_ACQUIRE:
 		case OP_RELEASE:
-			proof |= item[1] == OP_NIL;
+			is_certain |= item[1] == OP_NIL;
 			break;
 		case OP_CAS:
-			proof |= is_pair(h->values, item[1]);
+			is_certain |= is_pair(history->values, item[1]);
 			break;
 		case OP_TXN:
 			return false;
@@ -330,36 +367,38 @@ looks_independent(const struct op_history *h)
 			break;
 		}
 	}
-	return proof;
+	return is_certain;
 }
 
 static int
-take_keys(struct hist_reader *r)
+split_off_keys(struct hist_reader *reader)
 {
-	struct op_history *h = r->h;
+	struct op_history *history = reader->history;
 
-	if (r->conf->independent == HIST_NO ||
-	    (r->conf->independent == HIST_DETECT && !looks_independent(h)))
+	if (reader->conf->independent == HIST_NO ||
+	    (reader->conf->independent == HIST_DETECT &&
+	    !has_key_value_pairs(history)))
 		return 0;
-	for (size_t i = 0; i < h->cnt; i++) {
-		struct op *op = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		struct op *op = &history->ops[i];
 		const uint32_t *item;
 		size_t cnt;
 
 		if (op->class != OP_OK)
 			op->result = OP_NIL;
-		if (!is_pair(h->values, op->arg) ||
-		    (op->result != OP_NIL && !is_pair(h->values, op->result)))
-			return hist_bad(r, op->call_line,
+		if (!is_pair(history->values, op->arg) || (op->result !=
+		    OP_NIL && !is_pair(history->values, op->result)))
+			return hist_refuse(reader, op->call_line,
 			    "the value is not a [key value] pair");
-		item = op_items(h->values, op->arg, &cnt);
+		item = op_items(history->values, op->arg, &cnt);
 		op->key = item[0];
 		op->arg = item[1];
 		if (op->result == OP_NIL)
 			continue;
-		item = op_items(h->values, op->result, &cnt);
+		item = op_items(history->values, op->result, &cnt);
 		if (item[0] != op->key)
-			return hist_bad(r, op->ret_line, "the completion's key "
+			return hist_refuse(reader, op->ret_line,
+			    "the completion's key "
 			    "differs from that of the invocation of line %u",
 			    op->call_line);
 		op->result = item[1];
@@ -367,133 +406,141 @@ take_keys(struct hist_reader *r)
 	return 0;
 }
 
-/* --- all of it ----------------------------------------------------------- */
+/* --- sorting, and duplicates --------------------------------------------- */
 
-struct place {				/* of an operation that is sorted */
+struct sort_key {
 	int64_t call;
-	uint32_t at;
+	uint32_t index;
 };
 
 static int
-by_call(const void *a, const void *b, void *ops)
+compare_by_invocation(const void *a, const void *b, void *ops)
 {
-	const struct place *p = a, *q = b;
-	const struct op *sorted = ops, *x, *y;
+	const struct sort_key *left = a, *right = b;
+	const struct op *sorted = ops, *left_op, *right_op;
 
-	if (p->call != q->call)
-		return p->call < q->call ? -1 : 1;
-	x = &sorted[p->at];
-	y = &sorted[q->at];
-	if (x->ret != y->ret)
-		return x->ret < y->ret ? -1 : 1;
-	if (x->proc != y->proc)
-		return x->proc < y->proc ? -1 : 1;
-	return p->at < q->at ? -1 : p->at > q->at;
+	if (left->call != right->call)
+		return left->call < right->call ? -1 : 1;
+	left_op = &sorted[left->index];
+	right_op = &sorted[right->index];
+	if (left_op->ret != right_op->ret)
+		return left_op->ret < right_op->ret ? -1 : 1;
+	if (left_op->proc != right_op->proc)
+		return left_op->proc < right_op->proc ? -1 : 1;
+	return left->index < right->index ? -1 : left->index > right->index;
 }
 
-/* Moves each operation once: sorting them as they are takes twice the memory. */
+/*
+ * Sort small keys, and then move each operation once.  Sorting the operations
+ * directly would take twice the memory.
+ */
 static int
 sort_ops(struct op *ops, size_t cnt)
 {
-	struct place *p = calloc(cnt, sizeof(*p));
+	struct sort_key *keys = calloc(cnt, sizeof(*keys));
 
-	if (p == NULL)
+	if (keys == NULL)
 		return -1;
 	for (uint32_t i = 0; i < cnt; i++)
-		p[i] = (struct place){ ops[i].call, i };
-	qsort_r(p, cnt, sizeof(*p), by_call, ops);
+		keys[i] = (struct sort_key){ ops[i].call, i };
+	qsort_r(keys, cnt, sizeof(*keys), compare_by_invocation, ops);
 	for (uint32_t i = 0; i < cnt; i++) {
 		struct op first;
 		uint32_t to = i;
 
-		if (p[i].at == i)
+		if (keys[i].index == i)
 			continue;
+		/* Rotate the operations along this cycle of the permutation. */
 		first = ops[i];
-		while (p[to].at != i) {
-			uint32_t from = p[to].at;
+		while (keys[to].index != i) {
+			uint32_t from = keys[to].index;
 
 			ops[to] = ops[from];
-			p[to].at = to;
+			keys[to].index = to;
 			to = from;
 		}
 		ops[to] = first;
-		p[to].at = to;
+		keys[to].index = to;
 	}
-	free(p);
+	free(keys);
 	return 0;
 }
 
-/* Does it say no more than the first when it is there twice? */
+/* Is this a drain or an empty dequeue, whose repetition shows nothing new? */
 static bool
-adds_nothing(struct hist_reader *r, const struct op *o)
+is_redundant_if_repeated(struct hist_reader *reader, const struct op *op)
 {
-	enum op_fn fn = op_fn(r->v, o->f);
+	enum op_fn fn = op_fn(reader->values, op->f);
 
-	return fn == OP_DRAIN || (o->result == OP_NIL && (fn == OP_DEQUEUE ||
+	return fn == OP_DRAIN || (op->result == OP_NIL && (fn == OP_DEQUEUE ||
 	    fn == OP_POP));
 }
 
 /*
- * A process cannot do the same twice in one interval: that is one record, copied.
- * Only a coarse clock may give it two in no time at all.  Then nobody knows whether
- * the second is one, so it is left open.  What has no end is left open anyway, if
- * its start has no fraction of a millisecond.
+ * Drop records that were copied: a process cannot perform the same operation
+ * twice in the same interval.
+ *
+ * A coarse clock allows two exceptions.  If an operation took no time, its
+ * duplicate may be real, and is kept as indeterminate.  If it has no end and
+ * began on a whole millisecond, its duplicate is kept too.
  */
 static void
-drop_twins(struct hist_reader *r)
+drop_duplicates(struct hist_reader *reader)
 {
-	struct op_history *h = r->h;
-	size_t cnt = 0;
+	struct op_history *history = reader->history;
+	size_t kept_cnt = 0;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		struct op *a = &h->ops[i];
-		const struct op *b;
-		bool twin = false;
+	for (size_t i = 0; i < history->cnt; i++) {
+		struct op *op = &history->ops[i];
+		const struct op *earlier;
+		bool is_duplicate = false;
 
-		for (size_t j = cnt; j > 0 && cnt - j < TWICE_MAX && !twin;
-		    j--) {
-			b = &h->ops[j - 1];
-			if (a->proc == OP_NIL ||
-			    (a->ret == OP_NEVER && a->call % COARSE_NS == 0) ||
-			    a->call != b->call ||
-			    a->ret != b->ret || a->proc != b->proc)
+		for (size_t j = kept_cnt; j > 0 &&
+		    kept_cnt - j < DUPLICATE_WINDOW && !is_duplicate; j--) {
+			earlier = &history->ops[j - 1];
+			if (op->proc == OP_NIL || (op->ret == OP_NEVER &&
+			    op->call % COARSE_NS == 0) || op->call !=
+			    earlier->call || op->ret != earlier->ret ||
+			    op->proc != earlier->proc)
 				break;
-			twin = a->f == b->f && a->key == b->key &&
-			    a->arg == b->arg && a->result == b->result &&
-			    (a->class == b->class || b->class == OP_INFO);
+			is_duplicate = op->f == earlier->f && op->key ==
+			    earlier->key && op->arg == earlier->arg &&
+			    op->result == earlier->result && (op->class ==
+			    earlier->class || earlier->class == OP_INFO);
 		}
-		if (twin && a->call == a->ret && a->class == OP_OK &&
-		    !adds_nothing(r, a)) {
-			a->class = OP_INFO;
-			twin = false;
+		if (is_duplicate && op->call == op->ret && op->class == OP_OK &&
+		    !is_redundant_if_repeated(reader, op)) {
+			op->class = OP_INFO;
+			is_duplicate = false;
 		}
-		if (!twin && cnt++ != i)
-			h->ops[cnt - 1] = h->ops[i];
-		else if (twin && (r->note->twice++ == 0 ||
-		    a->call_line < r->note->twice_line))
-			r->note->twice_line = a->call_line;
+		if (!is_duplicate && kept_cnt++ != i)
+			history->ops[kept_cnt - 1] = history->ops[i];
+		else if (is_duplicate && (reader->note->duplicates++ == 0 ||
+		    op->call_line < reader->note->first_duplicate_line))
+			reader->note->first_duplicate_line = op->call_line;
 	}
-	h->cnt = cnt;
-	for (size_t i = 0; i < cnt; i++)
-		if (h->ops[i].class == OP_INFO)
-			h->ops[i].ret = OP_NEVER;
+	history->cnt = kept_cnt;
+	for (size_t i = 0; i < kept_cnt; i++)
+		if (history->ops[i].class == OP_INFO)
+			history->ops[i].ret = OP_NEVER;
 }
 
 int
-hist_finish(struct hist_reader *r)
+hist_finish_history(struct hist_reader *reader)
 {
-	struct op_history *h = r->h;
+	struct op_history *history = reader->history;
 
-	hist_skip_strays(r);
-	if (hist_clock_check(r) == -1 || take_keys(r) == -1 ||
-	    hist_clock_second(r) == -1 ||
-	    (h->by_time != NULL && sort_ops(h->by_time, h->cnt) == -1))
+	hist_skip_ambiguous_functions(reader);
+	if (hist_check_event_order(reader) == -1 ||
+	    split_off_keys(reader) == -1 || hist_order_by_time(reader) == -1 ||
+	    (history->by_time != NULL &&
+	    sort_ops(history->by_time, history->cnt) == -1))
 		return -1;
-	if (h->cnt == 0 || (!h->timed && !r->conf->reuse))
+	if (history->cnt == 0 || (!history->timed && !reader->conf->reuse))
 		return 0;
-	if (sort_ops(h->ops, h->cnt) == -1)
+	if (sort_ops(history->ops, history->cnt) == -1)
 		return -1;
-	if (h->timed)
-		drop_twins(r);
+	if (history->timed)
+		drop_duplicates(reader);
 	return 0;
 }

@@ -1,91 +1,102 @@
 /*
- * skip: count and leave out what no model judges: the nemesis, and unknown
- * functions.
+ * skip_records: count and leave out the records that no model can judge, namely
+ * those of the nemesis and those with unknown functions.
  *
- * Broadcast, generate and transfer belong to a model only in a workload of their
- * own.  Beside other functions they mean something else, such as a transfer of
- * leadership, and are unknown, too.
+ * Broadcast, generate and transfer belong to a model only in a workload of
+ * their own.  Beside other functions they mean something else, such as a
+ * transfer of leadership, and count as unknown too.
  */
 
 #include "inside.h"
 
 static void
-note_unknown(struct hist_note *n, uint32_t f, bool said)
+count_unknown_function(struct hist_note *note, uint32_t f, bool has_value)
 {
 	size_t i = 0;
 
-	n->unknown++;
-	n->unknown_op |= said;
-	while (i < n->unknown_cnt && n->unknown_f[i] != f)
+	note->unknown++;
+	note->unknown_op |= has_value;
+	while (i < note->unknown_cnt && note->unknown_f[i] != f)
 		i++;
-	if (i == n->unknown_cnt && i < HIST_UNKNOWN_MAX)
-		n->unknown_f[n->unknown_cnt++] = f;
+	if (i == note->unknown_cnt && i < HIST_UNKNOWN_MAX)
+		note->unknown_f[note->unknown_cnt++] = f;
 }
 
+/* Is the function broadcast, generate or transfer? */
 static bool
-is_workload(struct op_values *v, uint32_t f)
+is_ambiguous_function(struct op_values *values, uint32_t f)
 {
-	enum op_fn fn = op_fn(v, f);
+	enum op_fn fn = op_fn(values, f);
 
 	return fn == OP_GENERATE || fn == OP_TRANSFER ||
-	    (fn == OP_ADD && op_is(v, f, "broadcast"));
+	    (fn == OP_ADD && op_is(values, f, "broadcast"));
 }
 
 bool
-hist_skip(struct hist_reader *r, uint32_t proc, uint32_t f, bool said)
+hist_skip_record(struct hist_reader *reader, uint32_t proc, uint32_t f,
+    bool has_value)
 {
-	enum op_fn fn = op_fn(r->v, f);
+	enum op_fn fn = op_fn(reader->values, f);
 
-	if (op_fn(r->v, proc) == OP_NEMESIS)
-		r->note->nemesis++;
+	if (op_fn(reader->values, proc) == OP_NEMESIS)
+		reader->note->nemesis++;
 	else if (fn == OP_FN_OTHER || fn == OP_NEMESIS)
-		note_unknown(r->note, f, said);
+		count_unknown_function(reader->note, f, has_value);
 	else
 		return false;
 	return true;
 }
 
 bool
-hist_skip_unpaired(struct hist_reader *r, const struct hist_event *e)
+hist_skip_unpaired(struct hist_reader *reader, const struct hist_event *event)
 {
-	if (e->type != HIST_INFO || !is_workload(r->v, e->f))
+	if (event->type != HIST_INFO ||
+	    !is_ambiguous_function(reader->values, event->f))
 		return false;
-	note_unknown(r->note, e->f, false);
+	count_unknown_function(reader->note, event->f, false);
 	return true;
 }
 
 static bool
-has_value(const struct op *o)
+carries_value(const struct op *op)
 {
-	return o->arg != OP_NIL || (o->class == OP_OK && o->result != OP_NIL);
+	return op->arg != OP_NIL ||
+	    (op->class == OP_OK && op->result != OP_NIL);
 }
 
 void
-hist_skip_strays(struct hist_reader *r)
+hist_skip_ambiguous_functions(struct hist_reader *reader)
 {
-	struct op_history *h = r->h;
-	bool any = false, others = false, said = r->conf->bank;
+	struct op_history *history = reader->history;
+	bool has_ambiguous = false, has_other_functions = false,
+	    has_values = reader->conf->bank;
 	size_t cnt = 0;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		if (is_workload(r->v, h->ops[i].f)) {
-			any = true;
-			said |= has_value(&h->ops[i]);
+	for (size_t i = 0; i < history->cnt; i++) {
+		if (is_ambiguous_function(reader->values, history->ops[i].f)) {
+			has_ambiguous = true;
+			has_values |= carries_value(&history->ops[i]);
 		} else {
-			others |= op_fn(r->v, h->ops[i].f) != OP_READ;
+			has_other_functions |=
+			    op_fn(reader->values, history->ops[i].f) != OP_READ;
 		}
 	}
-	if (!any || (said && !others))
+	if (!has_ambiguous || (has_values && !has_other_functions))
 		return;
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op o = h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op op = history->ops[i];
 
-		if (!is_workload(r->v, o.f)) {
-			h->ops[cnt++] = o;
+		if (!is_ambiguous_function(reader->values, op.f)) {
+			history->ops[cnt++] = op;
 			continue;
 		}
-		note_unknown(r->note, o.f, o.class != OP_FAIL && has_value(&o));
-		r->note->unknown += !h->timed && o.ret_line != 0;
+		count_unknown_function(reader->note, op.f,
+		    op.class != OP_FAIL && carries_value(&op));
+		/*
+		 * The completion was a second record, if the history has
+		 * events.
+		 */
+		reader->note->unknown += !history->timed && op.ret_line != 0;
 	}
-	h->cnt = cnt;
+	history->cnt = cnt;
 }

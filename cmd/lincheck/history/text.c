@@ -10,7 +10,10 @@
 
 #include "inside.h"
 
-#define TSV_FIELDS	8
+enum {
+	TSV_START, TSV_END, TSV_PROCESS, TSV_FUNCTION, TSV_KEY, TSV_ARGUMENT,
+	TSV_RESULT, TSV_CLASS, TSV_FIELDS
+};
 
 struct token {
 	const char *p;
@@ -23,71 +26,74 @@ is_blank(char c)
 	return c == ' ' || c == '\t';
 }
 
-/* The next word of the line, *p moved behind it; length 0 at the end. */
+/* Return the next word, and advance *p.  At the end, the word is empty. */
 static struct token
-next(const char **p, const char *e)
+read_word(const char **p, const char *end)
 {
-	struct token t;
+	struct token word;
 
-	while (*p < e && is_blank(**p))
+	while (*p < end && is_blank(**p))
 		++*p;
-	t.p = *p;
-	while (*p < e && !is_blank(**p))
+	word.p = *p;
+	while (*p < end && !is_blank(**p))
 		++*p;
-	t.len = (size_t)(*p - t.p);
-	return t;
+	word.len = (size_t)(*p - word.p);
+	return word;
 }
 
 static bool
-is_number(struct token t)
+is_number(struct token word)
 {
-	for (size_t i = 0; i < t.len; i++)
-		if (t.p[i] < '0' || t.p[i] > '9')
+	for (size_t i = 0; i < word.len; i++)
+		if (word.p[i] < '0' || word.p[i] > '9')
 			return false;
-	return t.len > 0;
+	return word.len > 0;
 }
 
 /*
- * Jepsen's own lines name the process by a number or as nemesis; the type has
- * its colon.  *process and *type are the words, *p is behind the type.
+ * Search the line for an event type with its colon, such as ":ok".  The word
+ * before it is the process.  On success, *p points after the type.
  */
 static bool
-match(const char **p, const char *e, struct token *process,
+find_process_and_type(const char **p, const char *end, struct token *process,
     enum hist_type *type)
 {
-	struct token t, before = { *p, 0 };
+	struct token word, before = { *p, 0 };
 
-	for (; (t = next(p, e)).len > 0; before = t)
-		if (t.p[0] == ':' && before.len > 0 &&
-		    hist_type_parse(t.p, t.len, type) == 0) {
+	for (; (word = read_word(p, end)).len > 0; before = word)
+		if (word.p[0] == ':' && before.len > 0 &&
+		    hist_type_parse(word.p, word.len, type) == 0) {
 			*process = before;
 			return true;
 		}
 	return false;
 }
 
-/* A name is a process only where a tab follows, as in all that Jepsen logs. */
+/*
+ * Can this word name a process?  A number or a keyword can.  Any other word
+ * must be followed by a tab, as it is in the events that Jepsen logs.
+ */
 static bool
-is_process(struct token t)
+is_process_name(struct token word)
 {
-	return is_number(t) || t.p[0] == ':' || t.p[t.len] == '\t';
+	return is_number(word) || word.p[0] == ':' || word.p[word.len] == '\t';
 }
 
 bool
-hist_text_match(const char *text, size_t len, size_t *at)
+hist_is_event_line(const char *text, size_t len, size_t *at)
 {
 	struct token process;
 	enum hist_type type;
 	const char *p = text;
 
-	if (!match(&p, text + len, &process, &type))
+	if (!find_process_and_type(&p, text + len, &process, &type))
 		return false;
 	*at = (size_t)(process.p - text);
-	return is_process(process);
+	return is_process_name(process);
 }
 
 const char *
-hist_text_cause(const char *text, size_t len)
+hist_explain_unknown_format(const char *text, size_t len)
 {
 	static const char seps[] = ",;|\t";
 	const char *end = memchr(text, '\n', len);
@@ -107,126 +113,142 @@ hist_text_cause(const char *text, size_t len)
 	return "";
 }
 
-/* Is the next word a type?  Then a line was cut off, and another joined it. */
+/* Does another event begin here?  Then the previous record was cut off. */
 static bool
-another(const char *p, const char *e)
+is_at_another_event(const char *p, const char *end)
 {
-	struct token t = next(&p, e);
+	struct token word = read_word(&p, end);
 	enum hist_type type;
 
-	return t.len > 0 && t.p[0] == ':' &&
-	    hist_type_parse(t.p, t.len, &type) == 0 && next(&p, e).len > 0;
+	return word.len > 0 && word.p[0] == ':' && hist_type_parse(word.p,
+	    word.len, &type) == 0 && read_word(&p, end).len > 0;
 }
 
-/* An event whose characters have two bytes each, as in UTF-16? */
+/* Return 1 if the line is an event in UTF-16, 0 if not, and -1 on error. */
 static int
-is_wide(struct hist_reader *r, const char *p, const char *e)
+detect_utf16_event(struct hist_reader *reader, const char *p, const char *end)
 {
-	struct buf *b = &r->scratch;
+	struct buf *narrowed = &reader->scratch;
 	size_t at;
 
-	if (memchr(p, '\0', (size_t)(e - p)) == NULL)
+	if (memchr(p, '\0', (size_t)(end - p)) == NULL)
 		return 0;
-	b->len = 0;
-	for (; p < e; p++)
-		if (*p != '\0' && buf_put_byte(b, (unsigned char)*p) == -1)
+	narrowed->len = 0;
+	for (; p < end; p++)
+		if (*p != '\0' &&
+		    buf_put_byte(narrowed, (unsigned char)*p) == -1)
 			return -1;
-	/* Behind the last word there is another byte. */
-	if (buf_put_byte(b, '\0') == -1)
+	/* is_process_name() reads one byte past the end of a word. */
+	if (buf_put_byte(narrowed, '\0') == -1)
 		return -1;
-	return hist_text_match((char *)b->data, b->len - 1, &at);
+	return hist_is_event_line((char *)narrowed->data, narrowed->len - 1,
+	    &at);
 }
 
 #define CR_WITHIN	"a carriage return within the line; if it ends one, " \
 	"convert them with tr '\\r' '\\n'"
 
-/* Others than at the end?  What is behind one may be another record. */
+/* Is there a carriage return inside the line?  It may hide another record. */
 static bool
-holds_cr(const char *p, const char *e)
+has_inner_carriage_return(const char *p, const char *end)
 {
-	while (e > p && e[-1] == '\r')
-		e--;
-	return memchr(p, '\r', (size_t)(e - p)) != NULL;
+	while (end > p && end[-1] == '\r')
+		end--;
+	return memchr(p, '\r', (size_t)(end - p)) != NULL;
 }
 
-/* A number and a keyword: a damaged event, not a further line of an error. */
+/*
+ * Does the line begin with a number and a keyword?  Then it is a damaged event,
+ * and not the continuation of an error message.
+ */
 static bool
-begins_event(const char *p, const char *e)
+begins_event(const char *p, const char *end)
 {
-	struct token process = next(&p, e), type = next(&p, e);
+	struct token process = read_word(&p, end), type = read_word(&p, end);
 
 	return is_number(process) && type.len > 0 && type.p[0] == ':';
 }
 
 static int
-text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
-    bool strict)
+parse_event_line(struct hist_reader *reader, const char *p, const char *end,
+    uint64_t line, bool is_history_txt)
 {
-	struct hist_event ev = { .line = line };
+	struct hist_event event = { .line = line };
 	struct token process, f;
 	const char *from = p;
 	uint32_t id = OP_NIL;
 
-	if (!match(&p, e, &process, &ev.type) || !is_process(process) ||
-	    (strict && process.p != from)) {
-		int rc = strict ? 0 : is_wide(r, from, e);
+	if (!find_process_and_type(&p, end, &process, &event.type) ||
+	    !is_process_name(process) ||
+	    (is_history_txt && process.p != from)) {
+		int rc = is_history_txt ? 0 :
+		    detect_utf16_event(reader, from, end);
 
-		if (strict && (!r->in_error || begins_event(from, e)))
-			return hist_bad(r, line, "expected \"process :type f "
+		if (is_history_txt &&
+		    (!reader->is_in_error_text || begins_event(from, end)))
+			return hist_refuse(reader, line,
+			    "expected \"process :type f "
 			    "value\", where :type is :invoke, :ok, :fail or "
 			    ":info");
-		return rc == 1 ? hist_bad(r, line, "this is UTF-16, but the "
+		return rc == 1 ?
+		    hist_refuse(reader, line, "this is UTF-16, but the "
 		    "earlier lines are not; convert this part to UTF-8 with "
 		    "iconv") : rc;
 	}
-	while (e > p && e[-1] == '\r')
-		e--;
-	if (holds_cr(process.p, e))
-		return hist_bad(r, line, CR_WITHIN);
-	f = next(&p, e);
+	while (end > p && end[-1] == '\r')
+		end--;
+	if (has_inner_carriage_return(process.p, end))
+		return hist_refuse(reader, line, CR_WITHIN);
+	f = read_word(&p, end);
 	if (f.len > 0 && f.p[0] == ':') {
 		f.p++;
 		f.len--;
 	}
 	if (f.len == 0)
-		return hist_bad(r, line,
+		return hist_refuse(reader, line,
 		    "the operation names no function, such as read or write");
-	if (op_scalar(r->v, OP_ATOM, process.p, process.len, &ev.proc) == -1 ||
-	    op_scalar(r->v, OP_KEYWORD, f.p, f.len, &ev.f) == -1)
+	if (op_scalar(reader->values, OP_ATOM, process.p, process.len,
+	    &event.proc) == -1 ||
+	    op_scalar(reader->values, OP_KEYWORD, f.p, f.len, &event.f) == -1)
 		return -1;
-	ev.has_value = next(&(const char *){ p }, e).len > 0;
-	if (!another(p, e) && hist_edn_value(r, &p, e, line, &id) == -1)
+	event.has_value = read_word(&(const char *){ p }, end).len > 0;
+	if (!is_at_another_event(p, end) &&
+	    hist_parse_edn_value(reader, &p, end, line, &id) == -1)
 		return -1;
-	if (another(p, e))
-		return hist_bad(r, line, "two records share this line, and "
+	if (is_at_another_event(p, end))
+		return hist_refuse(reader, line,
+		    "two records share this line, and "
 		    "the first is cut off; delete the incomplete one");
-	ev.value = id;
-	r->in_error = ev.type >= HIST_FAIL && next(&p, e).len > 0;
-	return hist_pair(r, &ev);
+	event.value = id;
+	reader->is_in_error_text = event.type >= HIST_FAIL &&
+	    read_word(&p, end).len > 0;
+	return hist_add_event(reader, &event);
 }
 
 int
-hist_text_read(struct hist_reader *r, bool strict)
+hist_text_read(struct hist_reader *reader, bool is_history_txt)
 {
 	uint64_t line;
 	char *text;
 	size_t len;
 	int rc;
 
-	while ((rc = hist_line(r, &text, &len, &line)) > 0) {
+	while ((rc = hist_read_line(reader, &text, &len, &line)) > 0) {
 		const char *p = text;
 
-		if (next(&p, text + len).len == 0)
+		if (read_word(&p, text + len).len == 0)
 			continue;
-		if (rc == 2) {		/* of a value only the half, perhaps */
-			r->note->dropped = line;
+		/* The value in an unterminated line may be incomplete. */
+		if (rc == HIST_LINE_UNTERMINATED) {
+			reader->note->dropped = line;
 			return 0;
 		}
-		while (strict && is_blank(*text)) {
+		while (is_history_txt && is_blank(*text)) {
 			text++;
 			len--;
 		}
-		if (text_line(r, text, text + len, line, strict) == -1)
+		if (parse_event_line(reader, text, text + len, line,
+		    is_history_txt) == -1)
 			return -1;
 	}
 	return rc;
@@ -234,24 +256,25 @@ hist_text_read(struct hist_reader *r, bool strict)
 
 /* --- interval lines ------------------------------------------------------ */
 
-/* Undo the escapes in place; the new length, or -1. */
+/* Remove the escapes in place.  Return the new length, or -1 for a bad one. */
 static ssize_t
 unescape(char *p, size_t len)
 {
 	static const char from[] = "tnr0\\-", to[] = "\t\n\r\0\\-";
-	char *out = memchr(p, '\\', len), *in = out, *e = p + len;
-	const char *d;
+	char *out = memchr(p, '\\', len), *in = out, *end = p + len;
+	const char *escape;
 
 	if (out == NULL)
 		return (ssize_t)len;
-	while (in < e) {
+	while (in < end) {
 		if (*in != '\\') {
 			*out++ = *in++;
 			continue;
 		}
-		if (++in == e || *in == '\0' || (d = strchr(from, *in)) == NULL)
+		if (++in == end || *in == '\0' ||
+		    (escape = strchr(from, *in)) == NULL)
 			return -1;
-		*out++ = to[d - from];
+		*out++ = to[escape - from];
 		in++;
 	}
 	return out - p;
@@ -259,7 +282,7 @@ unescape(char *p, size_t len)
 
 /* Does the field look like "a ""b""", as spreadsheets write quotes? */
 static bool
-is_quoted(const char *p, size_t len)
+has_spreadsheet_quotes(const char *p, size_t len)
 {
 	bool doubled = false;
 
@@ -274,34 +297,35 @@ is_quoted(const char *p, size_t len)
 	return doubled;
 }
 
-/* A field as a value: nil when it is a bare "-". */
+/* Parse a TSV field as a value.  A bare "-" is nil. */
 int
-hist_tsv_value(struct hist_reader *r, uint64_t line, char *p, size_t len,
-    uint32_t *id)
+hist_parse_tsv_value(struct hist_reader *reader, uint64_t line, char *p,
+    size_t len, uint32_t *id)
 {
 	ssize_t n;
 
 	*id = OP_NIL;
 	if (len == 1 && *p == '-')
 		return 0;
-	if (is_quoted(p, len))
-		return hist_bad(r, line, "a value in the quotes of a "
+	if (has_spreadsheet_quotes(p, len))
+		return hist_refuse(reader, line, "a value in the quotes of a "
 		    "spreadsheet: use the original file, or export it without "
 		    "quotes");
 	n = unescape(p, len);
 	if (n == -1)
-		return hist_bad(r, line, "unknown escape; a backslash is "
-		    "written \\\\");
-	return op_scalar(r->v, OP_ATOM, p, (size_t)n, id);
+		return hist_refuse(reader, line,
+		    "unknown escape; a backslash is written \\\\");
+	return op_scalar(reader->values, OP_ATOM, p, (size_t)n, id);
 }
 
 /*
- * The values of a cas: a text is divided when it is judged, but there a dash is
- * nil.  Where one is written \-, it becomes a list here.
+ * Parse the "old new" argument of a cas.  Usually it stays one text, which the
+ * judge splits.  But the judge takes a dash for nil, so an argument with an
+ * escaped dash is split into a list here.
  */
 static int
-tsv_pair(struct hist_reader *r, uint64_t line, char *p, size_t len,
-    uint32_t *id)
+parse_cas_argument(struct hist_reader *reader, uint64_t line, char *p,
+    size_t len, uint32_t *id)
 {
 	const char *sep = memmem(p, len, "\\n", 2) != NULL ? "\\n" :
 	    memmem(p, len, "\\t", 2) != NULL ? "\\t" : " ";
@@ -310,58 +334,62 @@ tsv_pair(struct hist_reader *r, uint64_t line, char *p, size_t len,
 	size_t skip = strlen(sep);
 
 	if (at == NULL || memmem(p, len, "\\-", 2) == NULL)
-		return hist_tsv_value(r, line, p, len, id);
+		return hist_parse_tsv_value(reader, line, p, len, id);
 	while (*sep == ' ' && at + skip < p + len && at[skip] == ' ')
 		skip++;
-	if (hist_tsv_value(r, line, p, (size_t)(at - p), &pair[0]) == -1 ||
-	    hist_tsv_value(r, line, at + skip, len - skip - (size_t)(at - p),
-	    &pair[1]) == -1)
+	if (hist_parse_tsv_value(reader, line, p, (size_t)(at - p),
+	    &pair[0]) == -1 || hist_parse_tsv_value(reader, line, at + skip,
+	    len - skip - (size_t)(at - p), &pair[1]) == -1)
 		return -1;
-	return op_compound(r->v, OP_LIST, pair, 2, id);
+	return op_compound(reader->values, OP_LIST, pair, 2, id);
 }
 
 static int
-tsv_class(struct hist_reader *r, uint64_t line, const char *p, size_t len,
-    enum op_class *class)
+parse_tsv_outcome(struct hist_reader *reader, uint64_t line, const char *p,
+    size_t len, enum op_class *class)
 {
 	enum hist_type type;
 
 	if (hist_type_parse(p, len, &type) == -1 || type == HIST_INVOKE)
-		return hist_bad(r, line, "class is \"%.*s\", not ok, fail or "
-		    "info", len > 40 ? 40 : (int)len, p);
+		return hist_refuse(reader, line,
+		    "class is \"%.*s\", not ok, fail or info",
+		    len > HIST_QUOTE_MAX ? HIST_QUOTE_MAX : (int)len, p);
 	*class = type == HIST_OK ? OP_OK : type == HIST_FAIL ? OP_FAIL :
 	    OP_INFO;
 	return 0;
 }
 
 static int
-tsv_times(struct hist_reader *r, uint64_t line, char *const *field,
+parse_tsv_times(struct hist_reader *reader, uint64_t line, char *const *field,
     const size_t *len, struct op *op)
 {
-	bool open = len[1] == 1 && *field[1] == '-';
+	bool has_no_end = len[TSV_END] == 1 && *field[TSV_END] == '-';
 
-	if (hist_time(field[0], len[0], &op->call) == -1)
-		return hist_bad(r, line, "start is \"%.*s\", not a decimal "
-		    "number of seconds", len[0] > 40 ? 40 : (int)len[0],
-		    field[0]);
+	if (hist_parse_time(field[TSV_START], len[TSV_START], &op->call) == -1)
+		return hist_refuse(reader, line,
+		    "start is \"%.*s\", not a decimal number of seconds",
+		    len[TSV_START] > HIST_QUOTE_MAX ? HIST_QUOTE_MAX :
+		    (int)len[TSV_START], field[TSV_START]);
 	op->ret = OP_NEVER;
-	if (!open && hist_time(field[1], len[1], &op->ret) == -1)
-		return hist_bad(r, line, "end is \"%.*s\", neither a decimal "
-		    "number of seconds nor -", len[1] > 40 ? 40 : (int)len[1],
-		    field[1]);
+	if (!has_no_end &&
+	    hist_parse_time(field[TSV_END], len[TSV_END], &op->ret) == -1)
+		return hist_refuse(reader, line,
+		    "end is \"%.*s\", neither a decimal "
+		    "number of seconds nor -", len[TSV_END] > HIST_QUOTE_MAX ?
+		    HIST_QUOTE_MAX : (int)len[TSV_END], field[TSV_END]);
 	if (op->ret < op->call)
-		return hist_bad(r, line, "it ends before it starts");
-	if (open && op->class == OP_OK)
-		return hist_bad(r, line,
+		return hist_refuse(reader, line, "it ends before it starts");
+	if (has_no_end && op->class == OP_OK)
+		return hist_refuse(reader, line,
 		    "the operation's class is ok, but there is no end time");
 	if (op->class == OP_INFO)
 		op->ret = OP_NEVER;
 	return 0;
 }
 
-/* Is the class, and with it the line, complete? */
+/* Does the line have all its fields, and a complete outcome in the last one? */
 static bool
-is_whole(const char *text, size_t len)
+is_complete_tsv_line(const char *text, size_t len)
 {
 	const char *class = memrchr(text, '\t', len);
 	enum hist_type type;
@@ -374,77 +402,85 @@ is_whole(const char *text, size_t len)
 }
 
 static int
-tsv_line(struct hist_reader *r, char *text, size_t len, uint64_t line)
+parse_tsv_line(struct hist_reader *reader, char *text, size_t len,
+    uint64_t line)
 {
-	char *field[TSV_FIELDS], *tab, *p = text, *e = text + len;
+	char *field[TSV_FIELDS], *tab, *p = text, *end = text + len;
 	size_t lens[TSV_FIELDS];
 	struct op op = { 0 };
 	enum op_class class = OP_OK;
 	int cnt = 0;
 
 	for (;; p = tab + 1) {
-		tab = memchr(p, '\t', (size_t)(e - p));
+		tab = memchr(p, '\t', (size_t)(end - p));
 		if (cnt == TSV_FIELDS)
-			return hist_bad(r, line,
+			return hist_refuse(reader, line,
 			    "the line has more than %d fields", TSV_FIELDS);
 		field[cnt] = p;
-		lens[cnt++] = (size_t)((tab == NULL ? e : tab) - p);
+		lens[cnt++] = (size_t)((tab == NULL ? end : tab) - p);
 		if (tab == NULL)
 			break;
 	}
 	if (cnt != TSV_FIELDS)
-		return hist_bad(r, line, "%d fields, not %d: a line must have "
+		return hist_refuse(reader, line,
+		    "%d fields, not %d: a line must have "
 		    "start, end, process, f, key, argument, result and class, "
 		    "separated by tabs", cnt, TSV_FIELDS);
-	if (lens[3] == 0)
-		return hist_bad(r, line,
+	if (lens[TSV_FUNCTION] == 0)
+		return hist_refuse(reader, line,
 		    "the operation names no function, such as read or write");
 	if (line > UINT32_MAX)
-		return hist_bad(r, line, "the history has too many lines");
+		return hist_refuse(reader, line,
+		    "the history has too many lines");
 	op.call_line = op.ret_line = (uint32_t)line;
-	if (tsv_class(r, line, field[7], lens[7], &class) == -1)
+	if (parse_tsv_outcome(reader, line, field[TSV_CLASS], lens[TSV_CLASS],
+	    &class) == -1)
 		return -1;
 	op.class = class;
-	if (tsv_times(r, line, field, lens, &op) == -1 ||
-	    hist_tsv_value(r, line, field[2], lens[2], &op.proc) == -1 ||
-	    hist_tsv_value(r, line, field[3], lens[3], &op.f) == -1 ||
-	    hist_tsv_value(r, line, field[4], lens[4], &op.key) == -1 ||
-	    (op_fn(r->v, op.f) == OP_CAS ? tsv_pair : hist_tsv_value)(r, line,
-	    field[5], lens[5], &op.arg) == -1 ||
-	    hist_tsv_value(r, line, field[6], lens[6], &op.result) == -1)
+	if (parse_tsv_times(reader, line, field, lens, &op) == -1 ||
+	    hist_parse_tsv_value(reader, line, field[TSV_PROCESS],
+	    lens[TSV_PROCESS], &op.proc) == -1 || hist_parse_tsv_value(reader,
+	    line, field[TSV_FUNCTION], lens[TSV_FUNCTION], &op.f) == -1 ||
+	    hist_parse_tsv_value(reader, line, field[TSV_KEY], lens[TSV_KEY],
+	    &op.key) == -1 || (op_fn(reader->values, op.f) == OP_CAS ?
+	    parse_cas_argument : hist_parse_tsv_value)(reader, line,
+	    field[TSV_ARGUMENT], lens[TSV_ARGUMENT], &op.arg) == -1 ||
+	    hist_parse_tsv_value(reader, line, field[TSV_RESULT],
+	    lens[TSV_RESULT], &op.result) == -1)
 		return -1;
-	return hist_interval(r, &op);
+	return hist_add_interval(reader, &op);
 }
 
 bool
-hist_tsv_title(const char *text, size_t len)
+hist_is_tsv_header(const char *text, size_t len)
 {
-	const char *e = text + len;
-	struct token t = next(&text, e);
+	const char *end = text + len;
+	struct token word = read_word(&text, end);
 
-	while (text < e && *text == ' ')
+	while (text < end && *text == ' ')
 		text++;
-	return t.len == 5 && strncasecmp(t.p, "start", 5) == 0 && text < e &&
-	    *text == '\t';
+	return word.len == 5 && strncasecmp(word.p, "start", 5) == 0 &&
+	    text < end && *text == '\t';
 }
 
 /* Where the histories of several runs were joined, the earliest time counts. */
 static void
-note_final_comment(struct op_history *h, const char *text, size_t len)
+parse_end_of_load_comment(struct op_history *history, const char *text,
+    size_t len)
 {
 	size_t words_len = strlen(HIST_FINAL_COMMENT);
 	int64_t time;
 
 	if (len <= words_len ||
 	    memcmp(text, HIST_FINAL_COMMENT, words_len) != 0 ||
-	    hist_time(text + words_len, len - words_len, &time) == -1)
+	    hist_parse_time(text + words_len, len - words_len, &time) == -1)
 		return;
-	if (h->final_from == 0 || time < h->final_from)
-		h->final_from = time;
+	if (history->final_from == 0 || time < history->final_from)
+		history->final_from = time;
 }
 
 int
-hist_tsv_read(struct hist_reader *r)
+hist_tsv_read(struct hist_reader *reader)
 {
 	uint64_t line;
 	char *text;
@@ -452,25 +488,27 @@ hist_tsv_read(struct hist_reader *r)
 	bool first = true;
 	int rc;
 
-	r->h->timed = r->h->texts = true;
-	while ((rc = hist_line(r, &text, &len, &line)) > 0) {
+	reader->history->timed = reader->history->texts = true;
+	while ((rc = hist_read_line(reader, &text, &len, &line)) > 0) {
 		const char *p = text;
-		bool title = first && hist_tsv_title(text, len);
+		bool is_header = first && hist_is_tsv_header(text, len);
 
-		if ((*text == '#' || title) && holds_cr(text, text + len))
-			return hist_bad(r, line, CR_WITHIN);
-		note_final_comment(r->h, text, len);
-		if (*text == '#' || next(&p, text + len).len == 0)
+		if ((*text == '#' || is_header) &&
+		    has_inner_carriage_return(text, text + len))
+			return hist_refuse(reader, line, CR_WITHIN);
+		parse_end_of_load_comment(reader->history, text, len);
+		if (*text == '#' || read_word(&p, text + len).len == 0)
 			continue;
 		first = false;
-		if (title)		/* the names of the fields */
+		if (is_header)
 			continue;
-		if (rc == 2 && !is_whole(text, len)) {
-			r->note->dropped = line;
-			r->note->lost_op = true;
+		if (rc == HIST_LINE_UNTERMINATED &&
+		    !is_complete_tsv_line(text, len)) {
+			reader->note->dropped = line;
+			reader->note->lost_op = true;
 			return 0;
 		}
-		if (tsv_line(r, text, len, line) == -1)
+		if (parse_tsv_line(reader, text, len, line) == -1)
 			return -1;
 	}
 	return rc;

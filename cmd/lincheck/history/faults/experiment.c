@@ -1,4 +1,4 @@
-/* experiment: see experiment.h. */
+/* experiment: collect the warnings of a run, and merge repeated ones. */
 
 #include "experiment.h"
 
@@ -10,7 +10,10 @@
 #include "cmd/lincheck/common/need.h"
 
 #define WARNING_LEN_MAX	2048
-#define CATCH_UP_TRIPS	20	/* One way: to connect, log in, ask and load. */
+/*
+ * A replica may need this many one-way trips to connect, log in and catch up.
+ */
+#define CATCH_UP_TRIPS	20
 
 static bool
 is_same_warning(const struct warning *warning, const char *kind,
@@ -34,7 +37,10 @@ add_subject(struct warning *warning, const char *subject)
 		    need_memory(strdup(subject));
 }
 
-/* Kind and subject are both NULL, or neither is. */
+/*
+ * Find or add a warning, count one occurrence, and return it.  kind and subject
+ * are both NULL, or neither is.
+ */
 static struct warning *
 count_warning(struct experiment *experiment, const char *kind,
     const char *subject, const char *text)
@@ -111,26 +117,27 @@ warn_if_writes_ceased(struct experiment *experiment,
 }
 
 void
-experiment_review(struct experiment *experiment, const struct faults *faults)
+experiment_add_log_warnings(struct experiment *experiment,
+    const struct faults *faults)
 {
 	if (experiment->is_reviewed)
 		return;
 	experiment->is_reviewed = true;
 	warn_if_writes_ceased(experiment, &faults->verbs);
-	for (size_t i = 0; i < faults->mishaps.cnt; i++) {
-		const struct fault_event *mishap = &faults->mishaps.list[i];
+	for (size_t i = 0; i < faults->problems.cnt; i++) {
+		const struct fault_event *problem = &faults->problems.list[i];
 		struct warning *warning;
 
-		if (mishap->at < experiment->from)
+		if (problem->at < experiment->from)
 			continue;
-		warning = count_warning(experiment, mishap->kind,
-		    mishap->subject, mishap->text);
-		warning->concerns_pass = mishap->concerns_pass;
+		warning = count_warning(experiment, problem->kind,
+		    problem->subject, problem->text);
+		warning->concerns_pass = problem->concerns_pass;
 	}
 }
 
 bool
-experiment_ended_apart(const struct experiment *experiment,
+experiment_ended_under_fault(const struct experiment *experiment,
     const struct faults *faults)
 {
 	int64_t reading_ns = experiment->until - experiment->settled_from;

@@ -1,5 +1,6 @@
 /*
- * experiment: what a run knows that its history does not show.
+ * experiment: the facts about a run that are not in its history, such as its
+ * seed, the injected faults and the warnings.
  *
  * Units:   times are nanoseconds of the monotonic clock, as in the history.
  * Errors:  the program ends if memory runs out.
@@ -9,47 +10,56 @@
 
 #include "faults.h"
 
-#define EXPERIMENT_WARNINGS_MAX	40	/* The last one counts all others. */
+/* The last of this many warnings stands for all that did not fit. */
+#define EXPERIMENT_WARNINGS_MAX	40
 #define WARNING_SUBJECTS_MAX	9
 #define STRIKE_NOT_RECOVERED	(-1)
 #define STRIKE_INTERRUPTED	(-2)
 
-/* One fault of the nemesis. */
+/* One fault that the nemesis has injected, and its effect on the store. */
 struct strike {
 	const char *fault;
-	bool is_compound;		/* It is no single verb of partsim. */
-	char *victims;			/* Their names, with commas. */
+	bool is_compound;		/* It takes several verbs of partsim. */
+	char *victims;			/* The nodes' names, with commas. */
 	int64_t at, lasted_ns;
 	/* The writes that began and were acknowledged during the fault. */
 	uint64_t victim_writes, other_writes;
-	int64_t recovery_ns;		/* or one of the two values above */
-	char *undone;		/* Lines on the files that were cut, or NULL. */
+	/* A duration, STRIKE_NOT_RECOVERED or STRIKE_INTERRUPTED. */
+	int64_t recovery_ns;
+	/*
+	 * A line for each node on the files that a power cut changed, or NULL.
+	 */
+	char *undone;
 };
 
 struct warning {
-	char *text;			/* of its first time */
+	char *text;			/* The text of its first occurrence. */
 	size_t times;
-	const char *kind;		/* NULL if only the same text counts */
-	/* What it was about: first the subject of the text, then the others. */
+	/* Warnings of one kind are merged.  With NULL, only equal texts are. */
+	const char *kind;
+	/* The nodes, keys or files concerned.  The text names the first one. */
 	char *subjects[WARNING_SUBJECTS_MAX];
 	size_t subjects_cnt;
 	bool has_more_subjects;
-	bool concerns_pass;		/* A violation makes it pointless. */
+	/* The warning is not shown if the run finds a violation. */
+	bool concerns_pass;
 };
 
 struct experiment {			/* It begins zeroed. */
 	uint64_t seed;
-	char *client;			/* Its command, for a shell. */
-	int64_t to_wall_ns;		/* Add it for the time of day. */
+	char *client;		/* The client's command, shell-quoted. */
+	/* Adding this to a monotonic time gives the time of day. */
+	int64_t to_wall_ns;
 	int64_t from, until;
-	/* When the last write began, and the last one that succeeded. */
+	/* The start times of the last write, and of the last successful one. */
 	int64_t last_attempt, last_write;
-	int64_t settled_from;		/* Later final reads count. */
+	/* A final read before this time may have met a recovering store. */
+	int64_t settled_from;
 
 	struct strike *strikes;
 	size_t strikes_cnt, strikes_cap;
 
-	/* What weakens the result. */
+	/* These warnings give reasons to doubt the verdict. */
 	struct warning warnings[EXPERIMENT_WARNINGS_MAX];
 	size_t warnings_cnt;
 	bool is_reviewed;
@@ -59,7 +69,7 @@ struct experiment {			/* It begins zeroed. */
 void	experiment_warn(struct experiment *experiment, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 
-/* The same, but all warnings with this format count as one. */
+/* Add a warning about a subject.  Warnings with the same format are merged. */
 void	experiment_warn_of(struct experiment *experiment, const char *subject,
 	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
@@ -67,12 +77,12 @@ void	experiment_warn_of(struct experiment *experiment, const char *subject,
 void	experiment_warn_of_pass(struct experiment *experiment,
 	    const char *text);
 
-/* Add the warnings that follow from the log of the net, once. */
-void	experiment_review(struct experiment *experiment,
+/* Add the warnings that follow from partsim's log.  Later calls do nothing. */
+void	experiment_add_log_warnings(struct experiment *experiment,
 	    const struct faults *faults);
 
 /* Could a fault have kept a replica from catching up for the final reads? */
-bool	experiment_ended_apart(const struct experiment *experiment,
+bool	experiment_ended_under_fault(const struct experiment *experiment,
 	    const struct faults *faults);
 
 void	experiment_release(struct experiment *experiment);

@@ -21,21 +21,23 @@
 
 /* The sum of two times of a log must not overflow. */
 #define TIME_MAX	(INT64_MAX / 2)
-#define SERVERS_MAX	256	/* commands that are kept */
+#define SERVERS_MAX	256	/* At most this many commands are kept. */
 
 struct log {
 	struct faults *faults;
-	int64_t clock, wall;		/* when the net began; -1: not said */
+	/* The net's start on the monotonic clock and the wall clock, or -1. */
+	int64_t clock, wall;
 };
 
 static bool
 parse_time(const char *text, size_t len, int64_t *ns)
 {
-	return hist_time(text, len, ns) == 0 && *ns < TIME_MAX;
+	return hist_parse_time(text, len, ns) == 0 && *ns < TIME_MAX;
 }
 
+/* Return the time that follows this word in the text, or -1. */
 static int64_t
-time_after(const char *text, const char *word)
+parse_time_after(const char *text, const char *word)
 {
 	const char *p = strstr(text, word);
 	int64_t ns;
@@ -62,7 +64,7 @@ add_verb(struct faults *faults, int64_t at, const char *text)
 }
 
 static void __attribute__((format(printf, 4, 5)))
-add_mishap(struct faults *faults, int64_t at, const char *subject,
+add_problem(struct faults *faults, int64_t at, const char *subject,
     const char *format, ...)
 {
 	struct fault_event event = { .at = at, .kind = format };
@@ -72,7 +74,7 @@ add_mishap(struct faults *faults, int64_t at, const char *subject,
 	need(vasprintf(&event.text, format, args));
 	va_end(args);
 	event.subject = need_memory(strdup(subject));
-	add_event(&faults->mishaps, event);
+	add_event(&faults->problems, event);
 }
 
 static void
@@ -108,7 +110,7 @@ begins_with(const char *text, const char *prefix)
 }
 
 static void
-take_verb(struct faults *faults, int64_t at, const struct netctl *verb,
+record_verb(struct faults *faults, int64_t at, const struct netctl *verb,
     const char *result)
 {
 	uint64_t missed;
@@ -123,7 +125,7 @@ take_verb(struct faults *faults, int64_t at, const struct netctl *verb,
 	if (spans_add_verb(&faults->spans, at, verb))
 		add_verb(faults, at, verb->text);
 	if (netctl_find_number(result, "missed", &missed))
-		add_mishap(faults, at, verb->text, "%s: partsim could not "
+		add_problem(faults, at, verb->text, "%s: partsim could not "
 		    "undo all writes; see partsim-start(1)", verb->text);
 }
 
@@ -132,7 +134,7 @@ add_skipped_fault(struct faults *faults, int64_t at, const char *text)
 {
 	char *victim = need_memory(strndup(text, strcspn(text, ":")));
 
-	add_mishap(faults, at, victim, "chaos skipped a fault of %s", victim);
+	add_problem(faults, at, victim, "chaos skipped a fault of %s", victim);
 	free(victim);
 }
 
@@ -140,15 +142,19 @@ static void
 add_replaced_file(struct faults *faults, int64_t at, const char *node,
     const char *file)
 {
-	add_mishap(faults, at, file, "%s replaced %s with unsynced data, and a "
+	add_problem(faults, at, file,
+	    "%s replaced %s with unsynced data, and a "
 	    "strict power cut restored the old file; a real one can lose both, "
 	    "so also run without --strict", node, file);
-	faults->mishaps.list[faults->mishaps.cnt - 1].concerns_pass = true;
+	faults->problems.list[faults->problems.cnt - 1].concerns_pass = true;
 }
 
-/* These events are no verbs.  A daemon exits with 0 whenever it starts. */
+/*
+ * Record a log entry that casts doubt on the run.  An exit with status 0 does
+ * not, because the parent of a daemon exits so at each start.
+ */
 static void
-take_mishap(struct faults *faults, int64_t at, const char *text,
+record_problem(struct faults *faults, int64_t at, const char *text,
     const char *result)
 {
 	const char *rest = strchr(text, ' ');
@@ -159,16 +165,16 @@ take_mishap(struct faults *faults, int64_t at, const char *text,
 	rest++;
 	(void)netctl_find_number(result, "status", &status);
 	if (begins_with(text, "exit ") && status != 0)
-		add_mishap(faults, at, rest, "a server of %s exited by itself "
+		add_problem(faults, at, rest, "a server of %s exited by itself "
 		    "with status %ju", rest, (uintmax_t)status);
 	else if (begins_with(text, "failed: "))
-		add_mishap(faults, at, rest, "a fault could not be made: %s",
+		add_problem(faults, at, rest, "a fault could not be made: %s",
 		    rest);
 	else if (begins_with(text, "unused "))
-		add_mishap(faults, at, rest, "the power cut of %s undid "
+		add_problem(faults, at, rest, "the power cut of %s undid "
 		    "nothing: the node never wrote to its disk", rest);
 	else if (begins_with(text, "spared "))
-		add_mishap(faults, at, result, "the power cut of %s could not "
+		add_problem(faults, at, result, "the power cut of %s could not "
 		    "undo %s", rest, result);
 	else if (begins_with(text, "replaced "))
 		add_replaced_file(faults, at, rest, result);
@@ -177,15 +183,16 @@ take_mishap(struct faults *faults, int64_t at, const char *text,
 }
 
 static void
-take_event(struct log *l, int64_t at, const char *text, const char *result)
+record_log_entry(struct log *log, int64_t at, const char *text,
+    const char *result)
 {
-	struct faults *faults = l->faults;
+	struct faults *faults = log->faults;
 	char error[NETCTL_ERR_MAX];
 	struct netctl verb;
 
 	if (begins_with(text, "partsim ")) {
-		l->clock = time_after(text, "clock=");
-		l->wall = time_after(text, "wall=");
+		log->clock = parse_time_after(text, "clock=");
+		log->wall = parse_time_after(text, "wall=");
 	} else if (begins_with(text, "start ")) {
 		const char *node = text + strlen("start ");
 
@@ -195,9 +202,9 @@ take_event(struct log *l, int64_t at, const char *text, const char *result)
 	} else if (begins_with(text, "strict ")) {
 		add_strict_node(faults, text + strlen("strict "));
 	} else if (netctl_parse(&verb, text, error) == 1) {
-		take_verb(faults, at, &verb, result);
+		record_verb(faults, at, &verb, result);
 	} else {
-		take_mishap(faults, at, text, result);
+		record_problem(faults, at, text, result);
 	}
 }
 
@@ -213,7 +220,7 @@ decode_member(const struct json_value *member, struct buf *decoded)
 }
 
 static bool
-read_json_line(struct log *l, const char *line)
+read_json_line(struct log *log, const char *line)
 {
 	struct json_value event, time, text, result;
 	struct buf decoded_text = { 0 }, decoded_result = { 0 };
@@ -228,16 +235,19 @@ read_json_line(struct log *l, const char *line)
 	    !parse_time(time.text, time.len, &at))
 		return false;
 	result = json_find_member(&event, "result");
-	take_event(l, at, decode_member(&text, &decoded_text),
+	record_log_entry(log, at, decode_member(&text, &decoded_text),
 	    decode_member(&result, &decoded_result));
 	buf_release(&decoded_text);
 	buf_release(&decoded_result);
 	return true;
 }
 
-/* "at 3.201 cut n1 n3 # conns=2", "# at ..." or the same as JSON. */
+/*
+ * Parse a line such as "at 3.201 cut n1 n3 # conns=2", which may also be a
+ * comment or JSON.  Return false if it is malformed.
+ */
 static bool
-read_line(struct log *l, char *line)
+read_line(struct log *log, char *line)
 {
 	int64_t at;
 	size_t len;
@@ -245,7 +255,7 @@ read_line(struct log *l, char *line)
 	bool comment;
 
 	if (*line == '{')
-		return read_json_line(l, line);
+		return read_json_line(log, line);
 	comment = *line == '#';
 	if (comment)
 		line += 1 + strspn(line + 1, " ");
@@ -261,59 +271,61 @@ read_line(struct log *l, char *line)
 	line[strcspn(line, "#")] = '\0';
 	for (len = strlen(line); len > 0 && line[len - 1] == ' '; len--)
 		line[len - 1] = '\0';
-	take_event(l, at, line, result);
+	record_log_entry(log, at, line, result);
 	return true;
 }
 
+/* Return the distance between two times, or INT64_MAX if a is unknown. */
 static int64_t
-distance(int64_t a, int64_t b)
+measure_distance(int64_t a, int64_t b)
 {
 	return a < 0 ? INT64_MAX : a < b ? b - a : a - b;
 }
 
 void
-faults_read(const char *path, const struct op_history *h,
+faults_read(const char *path, const struct op_history *history,
     struct faults *faults)
 {
-	struct log l = { .faults = faults, .clock = -1,
+	struct log log = { .faults = faults, .clock = -1,
 	    .wall = -1 };
 	char *line = NULL;
 	size_t cap = 0, number = 0;
 	int64_t start;
 	ssize_t len;
-	FILE *f;
+	FILE *file;
 
-	if (h->cnt == 0)
+	if (history->cnt == 0)
 		return;
-	if (!h->timed)
+	if (!history->timed)
 		errx(EX_USAGE, "--faults: this history has no times; record "
 		    "the start and end time of each operation");
-	f = fopen(path, "re");
-	if (f == NULL)
+	file = fopen(path, "re");
+	if (file == NULL)
 		err(exit_status(errno), "%s", path);
-	while ((len = getline(&line, &cap, f)) != -1) {
+	while ((len = getline(&line, &cap, file)) != -1) {
 		number++;
 		if (len > 0 && line[len - 1] == '\n')
 			line[len - 1] = '\0';
-		if (!read_line(&l, line))
+		if (!read_line(&log, line))
 			errx(EX_DATAERR, "%s: line %zu: not a line of "
 			    "partsim's log", path, number);
 	}
-	if (!feof(f))
+	if (!feof(file))
 		err(EX_IOERR, "%s", path);
 	free(line);
-	(void)fclose(f);
-	start = distance(l.clock, h->ops[0].call) <
-	    distance(l.wall, h->ops[0].call) ? l.clock : l.wall;
+	(void)fclose(file);
+	start = measure_distance(log.clock, history->ops[0].call) <
+	    measure_distance(log.wall, history->ops[0].call) ? log.clock :
+	    log.wall;
 	if (start < 0)
 		errx(EX_DATAERR, "%s: this log does not say when the net "
 		    "began: there is no \"clock=\" in its first line", path);
 	for (size_t i = 0; i < faults->verbs.cnt; i++)
 		faults->verbs.list[i].at += start;
-	for (size_t i = 0; i < faults->mishaps.cnt; i++)
-		faults->mishaps.list[i].at += start;
-	faults->has_wall = l.wall >= 0;
-	faults->to_wall_ns = l.wall - start;
+	for (size_t i = 0; i < faults->problems.cnt; i++)
+		faults->problems.list[i].at += start;
+	faults->has_wall = log.wall >= 0;
+	faults->to_wall_ns = log.wall - start;
 	spans_finish(&faults->spans, start);
 	faults->known = true;
 }
@@ -332,7 +344,7 @@ void
 faults_release(struct faults *faults)
 {
 	release_events(&faults->verbs);
-	release_events(&faults->mishaps);
+	release_events(&faults->problems);
 	release_events(&faults->servers);
 	buf_release(&faults->strict_nodes);
 	spans_release(&faults->spans);

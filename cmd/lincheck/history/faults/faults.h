@@ -1,4 +1,4 @@
-/* faults: what a log of partsim says, at the times of a history. */
+/* faults: the events in a log of partsim, on the clock of a history. */
 #ifndef CMD_LINCHECK_HISTORY_FAULTS_FAULTS_H
 #define CMD_LINCHECK_HISTORY_FAULTS_FAULTS_H
 
@@ -6,39 +6,44 @@
 #include "spans.h"
 
 struct fault_event {
-	int64_t at;			/* on the history's clock */
+	int64_t at;			/* A time on the history's clock. */
 	char *text;
-	/* Of a mishap: which ones are alike, and what sets this one apart. */
+	/* Problems of one kind become one warning that lists their subjects. */
 	const char *kind;
 	char *subject;
-	bool concerns_pass;		/* It only casts doubt on a pass. */
+	/* The problem is not shown if the run finds a violation. */
+	bool concerns_pass;
 };
 
 struct fault_events {
-	struct fault_event *list;	/* by time */
+	struct fault_event *list;	/* The oldest event is first. */
 	size_t cnt, cap;
 };
 
 struct faults {				/* It begins zeroed. */
 	bool known;			/* A log was read. */
-	struct fault_events verbs;	/* They begin or end faults. */
-	struct fault_events mishaps;	/* Crashes and flawed faults. */
+	/* The verbs of partsim that began or ended a fault. */
+	struct fault_events verbs;
+	/* Servers that crashed, and faults that failed or were incomplete. */
+	struct fault_events problems;
 	/* The commands of partsim start, with the node as their subject. */
 	struct fault_events servers;
 	bool has_more_servers;
-	struct buf strict_nodes;	/* Their names, with commas. */
+	/* The names of the nodes that have strict disks, with commas. */
+	struct buf strict_nodes;
 	struct spans spans;
 	bool has_seed;
-	uint64_t seed;			/* The first one of the net. */
+	uint64_t seed;			/* The first seed in the log. */
 	bool has_wall;
-	int64_t to_wall_ns;		/* Add it for the time of day. */
+	/* Adding this to a time of the history gives the time of day. */
+	int64_t to_wall_ns;
 };
 
 /*
- * Read partsim's log at path.  Ends the program if it cannot be read, or has no
- * place in h.
+ * Read partsim's log at path.  End the program if the log cannot be read, or if
+ * its times cannot be related to those of the history.
  */
-void	faults_read(const char *path, const struct op_history *h,
+void	faults_read(const char *path, const struct op_history *history,
 	    struct faults *faults);
 void	faults_release(struct faults *faults);
 

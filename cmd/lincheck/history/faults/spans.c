@@ -1,4 +1,4 @@
-/* spans: see spans.h. */
+/* spans: replay the verbs of partsim's log to find when each fault ended. */
 
 #include "spans.h"
 
@@ -11,20 +11,26 @@
 #include "lib/base/num.h"
 #include "lib/netctl/change.h"
 
-#define NODES_MAX	(NETCTL_NODES_MAX + 1)	/* One of them is "?". */
+/* The log has one more name than the net has nodes: "?". */
+#define NODES_MAX	(NETCTL_NODES_MAX + 1)
 #define CHAOS_SUFFIX	" chaos"
-#define HEAVY_LOSS	0.2		/* TCP then backs off for seconds. */
-#define MESSAGE_LEN	16384.0		/* A replica may need this much. */
+/* With this share of packets lost, TCP backs off for seconds. */
+#define HEAVY_LOSS	0.2
+/* A replica may need a message of this many bytes to catch up. */
+#define MESSAGE_LEN	16384.0
 
-/* A link or a node.  For each kind of fault, it has a span's index + 1. */
-struct place {
+/*
+ * A link or a node.  For each kind of fault, owner has the index of the active
+ * span plus 1, or 0.
+ */
+struct target {
 	uint32_t owner[FAULT_KINDS];
 };
 
 struct known_node {
 	char name[NETCTL_NAME_MAX + 1];
 	bool has_server;
-	struct place itself, link_to[NODES_MAX];
+	struct target itself, link_to[NODES_MAX];
 };
 
 struct owners {
@@ -42,7 +48,7 @@ get_owners(struct spans *spans)
 
 /* Find or add a node.  Returns NULL if no net can have it. */
 static struct known_node *
-learn_node(struct owners *owners, const char *name, size_t len)
+find_or_add_node(struct owners *owners, const char *name, size_t len)
 {
 	struct known_node *node = owners->nodes;
 
@@ -58,22 +64,22 @@ learn_node(struct owners *owners, const char *name, size_t len)
 }
 
 static void
-learn_nodes(struct owners *owners, const char *set)
+add_named_nodes(struct owners *owners, const char *set)
 {
 	if (set == NULL || strcmp(set, "all") == 0)
 		return;
 	while (*set != '\0') {
 		size_t len = strcspn(set, ",/");
 
-		(void)learn_node(owners, set, len);
+		(void)find_or_add_node(owners, set, len);
 		set += len;
 		set += strspn(set, ",/");
 	}
 }
 
-/* Returns true if the place had a fault of one of these kinds. */
+/* End these kinds of fault on a link or node.  Return true if it had any. */
 static bool
-end_faults(struct spans *spans, struct place *place, unsigned int kinds,
+end_faults(struct spans *spans, struct target *target, unsigned int kinds,
     int64_t at)
 {
 	bool had_fault = false;
@@ -81,10 +87,10 @@ end_faults(struct spans *spans, struct place *place, unsigned int kinds,
 	for (unsigned int kind = 0; kind < FAULT_KINDS; kind++) {
 		struct span *span;
 
-		if (!(kinds & FAULT_BIT(kind)) || place->owner[kind] == 0)
+		if (!(kinds & FAULT_BIT(kind)) || target->owner[kind] == 0)
 			continue;
-		span = &spans->list[place->owner[kind] - 1];
-		place->owner[kind] = 0;
+		span = &spans->list[target->owner[kind] - 1];
+		target->owner[kind] = 0;
 		span->owned_cnt--;
 		if (span->owned_cnt == 0)
 			span->until = at;
@@ -93,26 +99,30 @@ end_faults(struct spans *spans, struct place *place, unsigned int kinds,
 	return had_fault;
 }
 
-/* The faults that begin go to the newest span.  Returns true if any ended. */
+/*
+ * Apply a change to a link or node; new faults belong to the newest span.
+ * Return true if an earlier fault has ended.
+ */
 static bool
-change_place(struct spans *spans, struct place *place,
+apply_to_target(struct spans *spans, struct target *target,
     struct netctl_change change, int64_t at)
 {
-	bool ended = end_faults(spans, place, change.begins | change.ends, at);
+	bool ended = end_faults(spans, target, change.begins | change.ends, at);
 
 	for (unsigned int kind = 0; kind < FAULT_KINDS; kind++) {
 		if (!(change.begins & ~FAULT_EVENTS & FAULT_BIT(kind)))
 			continue;
-		place->owner[kind] = (uint32_t)spans->cnt;
+		target->owner[kind] = (uint32_t)spans->cnt;
 		spans->list[spans->cnt - 1].owned_cnt++;
 		spans->list[spans->cnt - 1].until = SPAN_OPEN;
 	}
 	return ended;
 }
 
-/* Returns true if the fault of a node has ended. */
+/* Apply a verb to all links and nodes.  Return true if a node's fault ended. */
 static bool
-change_all_places(struct spans *spans, int64_t at, const struct netctl *c)
+apply_to_all_targets(struct spans *spans, int64_t at,
+    const struct netctl *command)
 {
 	struct owners *owners = spans->owners;
 	bool ended = false;
@@ -121,16 +131,16 @@ change_all_places(struct spans *spans, int64_t at, const struct netctl *c)
 		struct known_node *from = &owners->nodes[i];
 
 		/* Most lines of a large net concern few of its nodes. */
-		if (c->b != NULL && !netctl_set_has(c->a, from->name) &&
-		    !netctl_set_has(c->b, from->name))
+		if (command->b != NULL && !netctl_set_has(command->a,
+		    from->name) && !netctl_set_has(command->b, from->name))
 			continue;
-		ended |= change_place(spans, &from->itself,
-		    netctl_node_change(c, from->name), at);
+		ended |= apply_to_target(spans, &from->itself,
+		    netctl_node_change(command, from->name), at);
 		for (size_t j = 0; j < owners->nodes_cnt; j++) {
 			const char *to = owners->nodes[j].name;
 
-			(void)change_place(spans, &from->link_to[j],
-			    netctl_link_change(c, from->name, to), at);
+			(void)apply_to_target(spans, &from->link_to[j],
+			    netctl_link_change(command, from->name, to), at);
 		}
 	}
 	return ended;
@@ -138,56 +148,62 @@ change_all_places(struct spans *spans, int64_t at, const struct netctl *c)
 
 /* The lag is infinite if the fault may let no message through. */
 static double
-estimate_lag_ns(const struct netctl *c)
+estimate_lag_ns(const struct netctl *command)
 {
-	if ((netctl_change(c).begins & FAULT_BLOCKS) != 0 ||
-	    netctl_table[c->verb].nodes.begins != 0)
+	if ((netctl_change(command).begins & FAULT_BLOCKS) != 0 ||
+	    netctl_table[command->verb].nodes.begins != 0)
 		return INFINITY;
-	switch (c->verb) {
+	switch (command->verb) {
 	case NETCTL_DELAY:
-		return (double)c->time_ns + (double)c->time2_ns;
+		return (double)command->time_ns + (double)command->time2_ns;
 	case NETCTL_RATE:
-		return MESSAGE_LEN / (double)c->number * NUM_NS_PER_S;
+		return MESSAGE_LEN / (double)command->number * NUM_NS_PER_S;
 	case NETCTL_SLICE:
-		return MESSAGE_LEN / (double)c->number * (double)c->time2_ns;
+		return MESSAGE_LEN / (double)command->number *
+		    (double)command->time2_ns;
 	case NETCTL_LIMIT:
-		return (double)c->number < MESSAGE_LEN ? INFINITY : 0;
+		return (double)command->number < MESSAGE_LEN ? INFINITY : 0;
 	case NETCTL_LOSS:
 	case NETCTL_CORRUPT:
 		/* With a count, the fault ends without a line in the log. */
-		return c->p >= HEAVY_LOSS && c->count == 0 ? INFINITY : 0;
+		return command->p >= HEAVY_LOSS &&
+		    command->count == 0 ? INFINITY : 0;
 	default:
 		return 0;
 	}
 }
 
-/* The links between a node and all others are a fault of that node. */
+/*
+ * Return the malloc'd names of the affected nodes, or NULL for all nodes.  A
+ * fault between one node and "all" affects only that node.
+ */
 static char *
-name_victims(const struct netctl *c)
+name_victims(const struct netctl *command)
 {
-	bool names_a = c->a != NULL && strcmp(c->a, "all") != 0;
-	bool names_b = c->b != NULL && strcmp(c->b, "all") != 0;
+	bool names_a = command->a != NULL && strcmp(command->a, "all") != 0;
+	bool names_b = command->b != NULL && strcmp(command->b, "all") != 0;
 	char *victims = NULL;
 
-	if (c->verb == NETCTL_PARTITION)
+	if (command->verb == NETCTL_PARTITION)
 		return NULL;
 	if (names_a && names_b)
-		need(asprintf(&victims, "%s,%s", c->a, c->b));
+		need(asprintf(&victims, "%s,%s", command->a, command->b));
 	else if (names_a || names_b)
-		victims = need_memory(strdup(names_a ? c->a : c->b));
+		victims =
+		    need_memory(strdup(names_a ? command->a : command->b));
 	return victims;
 }
 
 /* The span has no duration until its fault is set on a link or a node. */
 static void
-begin_span(struct spans *spans, int64_t at, const struct netctl *c)
+begin_span(struct spans *spans, int64_t at, const struct netctl *command)
 {
-	struct span span = { .from = at, .until = at, .verb = c->verb };
+	struct span span = { .from = at, .until = at, .verb = command->verb };
 	char *last_word;
 
-	span.lag_ns = estimate_lag_ns(c);
-	span.text = need_memory(strdup(c->text));
-	span.victims = name_victims(c);
+	span.lag_ns = estimate_lag_ns(command);
+	span.text = need_memory(strdup(command->text));
+	span.victims = name_victims(command);
 	last_word = strrchr(span.text, ' ');
 	if (last_word != NULL && strcmp(last_word, CHAOS_SUFFIX) == 0)
 		*last_word = '\0';
@@ -196,33 +212,33 @@ begin_span(struct spans *spans, int64_t at, const struct netctl *c)
 }
 
 bool
-spans_add_verb(struct spans *spans, int64_t at, const struct netctl *c)
+spans_add_verb(struct spans *spans, int64_t at, const struct netctl *command)
 {
 	struct owners *owners = get_owners(spans);
-	struct netctl_change links = netctl_change(c);
-	struct netctl_change nodes = netctl_table[c->verb].nodes;
+	struct netctl_change links = netctl_change(command);
+	struct netctl_change nodes = netctl_table[command->verb].nodes;
 	bool begins = links.begins != 0 || nodes.begins != 0;
 	bool revived;
 
-	learn_nodes(owners, c->a);
-	learn_nodes(owners, c->b);
+	add_named_nodes(owners, command->a);
+	add_named_nodes(owners, command->b);
 	if (!begins && links.ends == 0 && nodes.ends == 0)
 		return false;
-	for (size_t i = 0; i < c->list_cnt; i++)
-		learn_nodes(owners, c->list[i]);
+	for (size_t i = 0; i < command->list_cnt; i++)
+		add_named_nodes(owners, command->list[i]);
 	if (begins)
-		begin_span(spans, at, c);
-	revived = change_all_places(spans, at, c);
+		begin_span(spans, at, command);
+	revived = apply_to_all_targets(spans, at, command);
 	/* A restart is a fault of its own only if the node was running. */
-	if (c->verb == NETCTL_RESTART && !revived)
-		begin_span(spans, at, c);
+	if (command->verb == NETCTL_RESTART && !revived)
+		begin_span(spans, at, command);
 	return true;
 }
 
 bool
 spans_add_start(struct spans *spans, int64_t at, const char *name)
 {
-	struct known_node *node = learn_node(get_owners(spans), name,
+	struct known_node *node = find_or_add_node(get_owners(spans), name,
 	    strlen(name));
 
 	if (node == NULL)

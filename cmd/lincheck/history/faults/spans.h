@@ -16,24 +16,30 @@ struct span {
 	int64_t from, until;		/* They are equal for a reset. */
 	enum netctl_verb verb;
 	char *text;
-	char *victims;			/* with commas; NULL for all nodes */
-	double lag_ns;			/* It may delay a message this long. */
+	/* The names of the affected nodes, with commas, or NULL for all. */
+	char *victims;
+	/* The fault may delay a message by this much. */
+	double lag_ns;
+	/* The number of links and nodes on which the fault is still active. */
 	size_t owned_cnt;
 };
 
 struct spans {				/* It begins zeroed. */
-	struct span *list;		/* by their beginning */
+	struct span *list;		/* They are sorted by start time. */
 	size_t cnt, cap;
 	struct owners *owners;
 };
 
-/* Take the next verb of the log.  Returns true if it is about faults. */
-bool	spans_add_verb(struct spans *spans, int64_t at, const struct netctl *c);
+/*
+ * Apply the next verb of the log.  Return true if it can begin or end a fault.
+ */
+bool	spans_add_verb(struct spans *spans, int64_t at,
+	    const struct netctl *command);
 
 /* A server was started.  Returns true if its node had been killed. */
 bool	spans_add_start(struct spans *spans, int64_t at, const char *node);
 
-/* After the last verb: add the offset to all times. */
+/* Call this after the last verb.  It adds the offset to all times. */
 void	spans_finish(struct spans *spans, int64_t offset);
 void	spans_release(struct spans *spans);
 
