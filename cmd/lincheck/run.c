@@ -141,9 +141,9 @@ parse_nodes(struct run *run)
 	run->node_list = rest;
 	plan->nodes_cnt = 0;
 	while ((node = strsep(&rest, ",")) != NULL) {
-		if (*node == '\0' || strlen(node) > SEAT_NODE_MAX)
+		if (*node == '\0' || strlen(node) > SLOT_NODE_MAX)
 			opt_refuse("each node's name must be 1 to %d bytes "
-			    "long", SEAT_NODE_MAX);
+			    "long", SLOT_NODE_MAX);
 		if (plan->nodes_cnt == DRIVE_NODES_MAX)
 			opt_refuse("too many nodes (limit: %d)",
 			    DRIVE_NODES_MAX);
@@ -403,7 +403,7 @@ run_main(int argc, char *argv[])
 	choose_judge(&run);
 	run.experiment.seed = run.plan.seed;
 	spell_commands(&run, argv + 1);
-	status = conduct_run(&run);
+	status = orchestrate_run(&run);
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
 	experiment_release(&run.experiment);

@@ -155,8 +155,8 @@ test_tally(void)
 	is_uint(tally.writing, NODE_BIT(last), "tally: but it is no write");
 	is_uint(tally.reading, NODE_BIT(4) | NODE_BIT(6), "tally: and no read");
 	is_uint(tally.unread, NODE_BIT(5), "tally: a probe was missed");
-	ok(tally.vain_writes[1] == 1 && tally.vain_writes[2] == 1 &&
-	    tally.vain_writes[3] == 0, "tally: the vain writes");
+	ok(tally.unacked_writes[1] == 1 && tally.unacked_writes[2] == 1 &&
+	    tally.unacked_writes[3] == 0, "tally: the vain writes");
 	ok(tally_count_writes(&tally, NODE_BIT(last)) == 1 &&
 	    tally_count_writes(&tally, ~NODE_BIT(last)) == 0,
 	    "tally: the writes of some nodes");

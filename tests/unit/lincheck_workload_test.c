@@ -186,7 +186,7 @@ test_refusals(void)
 	read_both(1, NULL, "2");
 	read_both(2, "1", NULL);
 	read_both(3, NULL, NULL);
-	is_uint(coverage_find_deserters(workload_coverage(workload)),
+	is_uint(coverage_find_refusing_nodes(workload_coverage(workload)),
 	    NODE_BIT(0) | NODE_BIT(3), "two refuse a key that they served");
 	is_int(judge(0), COVERAGE_IDLE, "the primary may have been deposed");
 	is_int(judge(3), COVERAGE_UNREAD, "a replica has no excuse");
@@ -196,7 +196,7 @@ test_refusals(void)
 static void
 test_last_key_and_node(void)
 {
-	struct uptake *uptake;
+	struct writable_keys *writable;
 	char item[24];
 
 	begin_run(&set_workload, COVERAGE_KEYS_MAX);
@@ -214,32 +214,33 @@ test_last_key_and_node(void)
 	ok(!has_final(LAST_NODE) && judge(LAST_NODE) == COVERAGE_DONE &&
 	    workload_has_settled(workload), "last: then all is done");
 
-	uptake = workload_uptake(workload);
-	uptake_await_writes(uptake);
-	uptake->is_urgent = true;
+	writable = workload_writable_keys(workload);
+	writable_await_writes(writable);
+	writable->is_urgent = true;
 	is_uint(make_load(0, NULL).key_index, LAST_KEY, "last: it is awaited");
-	is_uint(uptake->awaited_cnt, 1, "last: a refusal is no recovery");
+	is_uint(writable->awaited_cnt, 1, "last: a refusal is no recovery");
 	(void)make_load(0, "");
-	is_uint(uptake->awaited_cnt, 0, "last: a write is");
+	is_uint(writable->awaited_cnt, 0, "last: a write is");
 }
 
-/* workload/writable_keys.c: VAIN_WRITES_PER_NODE */
+/* workload/writable_keys.c: UNACKED_WRITES_PER_NODE */
 static void
 test_stuck_key(void)
 {
-	const struct uptake *uptake;
+	const struct writable_keys *writable;
 
 	begin_run(&set_workload, 1);
-	uptake = workload_uptake(workload);
+	writable = workload_writable_keys(workload);
 	for (size_t i = 0; i < 11; i++)
 		(void)make_load(i % 2, NULL);
-	ok(!uptake_is_stuck(uptake, 0, 2), "stuck: not after 11 refusals");
+	ok(!writable_is_stuck(writable, 0, 2), "stuck: not after 11 refusals");
 	(void)make_load(1, NULL);
-	ok(uptake_is_stuck(uptake, 0, 2), "stuck: after six for each node");
+	ok(writable_is_stuck(writable, 0, 2), "stuck: after six for each node");
 	(void)make_load(1, "");
 	for (size_t i = 0; i < 12; i++)
 		(void)make_load(0, NULL);
-	ok(!uptake_is_stuck(uptake, 0, 2), "stuck: not if one node may write");
+	ok(!writable_is_stuck(writable, 0, 2),
+	    "stuck: not if one node may write");
 }
 
 static void

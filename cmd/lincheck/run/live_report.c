@@ -1,4 +1,4 @@
-/* live_report: see live_report.h. */
+/* live_report: print each fault as it ends, and judge the history so far. */
 
 #include "live_report.h"
 
@@ -9,11 +9,16 @@
 
 #include "cmd/lincheck/show/show.h"
 
-#define VICTIMS_LEN_MAX	30	/* A longer list shifts its row. */
+/* The victims' column is at most this wide.  A longer list shifts its row. */
+#define VICTIMS_LEN_MAX	30
 #define SEARCH_NS	(500 * NUM_NS_PER_MS)
-#define REST_FACTOR	10	/* The load rests while we judge. */
+/* Judging pauses the load, so the next one waits this many times as long. */
+#define REST_FACTOR	10
 
-/* The rows come one by one, so there is room for all nodes. */
+/*
+ * Return the width of the victims' column.  Later rows are not yet known, so it
+ * has room for all nodes.
+ */
 static size_t
 measure_victims(const struct drive_plan *plan)
 {
@@ -25,41 +30,41 @@ measure_victims(const struct drive_plan *plan)
 }
 
 static void
-print_newest_row(const struct follower *follower, FILE *out)
+print_newest_row(const struct live_report *live, FILE *out)
 {
-	const struct experiment *experiment = follower->judging->experiment;
+	const struct experiment *experiment = live->judging->experiment;
 	const struct report report = { .experiment = experiment };
-	size_t victims_len = measure_victims(follower->drive->plan);
-	size_t newest = experiment->strikes_cnt - 1;
+	size_t victims_len = measure_victims(live->drive->plan);
+	size_t newest = experiment->injections_cnt - 1;
 
 	if (newest == 0)
-		strikes_print_heading(victims_len, out);
-	strikes_print_row(&report, &experiment->strikes[newest], victims_len,
-	    out);
-	strikes_print_undone(&experiment->strikes[newest], out);
+		fault_table_print_heading(victims_len, out);
+	fault_table_print_row(&report, &experiment->injections[newest],
+	    victims_len, out);
+	fault_table_print_undone(&experiment->injections[newest], out);
 	(void)fflush(out);
 }
 
 static void
-announce_violation(struct follower *follower, const char *violation)
+announce_violation(struct live_report *live, const char *violation)
 {
-	const struct recorder *recorder = follower->recorder;
+	const struct recorder *recorder = live->recorder;
 
 	fprintf(recorder->log, "lincheck: %s\n", violation);
 	(void)fflush(recorder->log);
-	if (!follower->judging->quiet)
+	if (!live->judging->quiet)
 		warnx("%s: %s; the run goes on", recorder->history_path,
 		    violation);
-	follower->has_announced = true;
+	live->has_announced = true;
 }
 
 /* Errors do not matter here, because the whole history is judged at the end. */
 static void
-judge_so_far(struct follower *follower)
+judge_so_far(struct live_report *live)
 {
-	struct options judging = *follower->judging;
+	struct options judging = *live->judging;
 	struct mono start = mono_now();
-	FILE *history = drive_copy_history(follower->drive, 0);
+	FILE *history = drive_copy_history(live->drive, 0);
 	char *violation;
 
 	if (history == NULL)
@@ -68,23 +73,23 @@ judge_so_far(struct follower *follower)
 	violation = check_for_violation(&judging, fileno(history));
 	(void)fclose(history);
 	if (violation != NULL)
-		announce_violation(follower, violation);
+		announce_violation(live, violation);
 	free(violation);
-	follower->next_judging = mono_after(REST_FACTOR *
+	live->next_judging = mono_after(REST_FACTOR *
 	    (mono_now().ns - start.ns));
 }
 
 void
-follow_strike(void *arg)
+live_report_fault(void *arg)
 {
-	struct follower *follower = arg;
-	const struct drive *drive = follower->drive;
+	struct live_report *live = arg;
+	const struct drive *drive = live->drive;
 
-	print_newest_row(follower, follower->recorder->log);
-	if (follower->shows_rows)
-		print_newest_row(follower, stderr);
+	print_newest_row(live, live->recorder->log);
+	if (live->shows_rows)
+		print_newest_row(live, stderr);
 	if (drive->plan->workload.type->is_judged_after_faults &&
-	    !follower->has_announced && !drive_is_aborted(drive) &&
-	    mono_passed(follower->next_judging))
-		judge_so_far(follower);
+	    !live->has_announced && !drive_is_aborted(drive) &&
+	    mono_passed(live->next_judging))
+		judge_so_far(live);
 }

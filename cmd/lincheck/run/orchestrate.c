@@ -1,4 +1,4 @@
-/* orchestrate: see orchestrate.h. */
+/* orchestrate: run the load, the faults and the final reads, and then judge. */
 
 #include "orchestrate.h"
 
@@ -17,10 +17,14 @@
 #include "lib/os/durable_file.h"
 
 /* After a signal, the report has to be written within two seconds. */
-#define HASTY_SEARCH_NS	(200 * NUM_NS_PER_MS)
-#define HASTY_LEN_MAX	(16 << 20)	/* bytes of the history */
+#define INTERIM_SEARCH_NS	(200 * NUM_NS_PER_MS)
+/* That report covers at most this many bytes from the end of the history. */
+#define INTERIM_LEN_MAX	(16 << 20)
 
-/* The report of an earlier run must not pass for this one's. */
+/*
+ * Create the history and the log.  Empty the report too, so that an earlier
+ * run's report is not mistaken for this one's.
+ */
 static void
 create_files(const struct run *run, struct recorder *recorder)
 {
@@ -40,7 +44,7 @@ create_files(const struct run *run, struct recorder *recorder)
 	    run->workload, run->plan.seed);
 }
 
-/* No fault has met the data of such a node. */
+/* Warn of nodes that held no data, because their faults have tested nothing. */
 static void
 warn_of_idle_nodes(struct run *run, uint64_t involved)
 {
@@ -62,23 +66,23 @@ warn_of_idle_nodes(struct run *run, uint64_t involved)
 }
 
 static void
-warn_of_deserters(struct run *run, uint64_t deserters)
+warn_of_refusing_nodes(struct run *run, uint64_t refusing_nodes)
 {
 	for (size_t i = 0; i < run->plan.nodes_cnt; i++) {
 		const char *name = run->plan.nodes[i];
 
-		if (deserters & NODE_BIT(i))
+		if (refusing_nodes & NODE_BIT(i))
 			experiment_warn_of(&run->experiment, name, "%s refused "
 			    "the final read of keys that it had served; is it "
 			    "a deposed primary?", name);
 	}
 }
 
-/* The other keys may hide a shard that takes no writes. */
+/* Warn of keys that take no writes; the other keys may hide a dead shard. */
 static void
 warn_of_idle_keys(struct run *run, struct workload *workload)
 {
-	const struct uptake *uptake = workload_uptake(workload);
+	const struct writable_keys *writable = workload_writable_keys(workload);
 	size_t asked_cnt = run->plan.workload.keys_cnt;
 	size_t keys_cnt = MAX(asked_cnt, workload_coverage(workload)->keys_cnt);
 	char name[WORKLOAD_KEY_MAX];
@@ -87,17 +91,17 @@ warn_of_idle_keys(struct run *run, struct workload *workload)
 		return;
 	for (size_t key = 0; key < keys_cnt; key++) {
 		workload_name_key(workload, key, name);
-		if (asked_cnt > 1 && !uptake->keys[key].is_written)
+		if (asked_cnt > 1 && !writable->keys[key].is_written)
 			experiment_warn_of(&run->experiment, name, "the key %s "
 			    "never took a write", name);
-		else if (uptake_is_stuck(uptake, key, run->plan.nodes_cnt))
+		else if (writable_is_stuck(writable, key, run->plan.nodes_cnt))
 			experiment_warn_of(&run->experiment, name, "the key %s "
 			    "took no writes at the end", name);
 	}
 }
 
 static void
-review_workload(struct run *run, struct workload *workload)
+add_workload_warnings(struct run *run, struct workload *workload)
 {
 	const char *warning = workload_warning(workload);
 
@@ -109,24 +113,24 @@ review_workload(struct run *run, struct workload *workload)
 		experiment_warn(&run->experiment, "%s", warning);
 }
 
-/* nemesis may be NULL. */
+/* Generate the load, and then make the final reads.  nemesis may be NULL. */
 static void
-load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
-    struct final_result *reads)
+run_load_and_final_reads(struct run *run, struct nemesis *nemesis,
+    struct drive *drive, struct final_result *reads)
 {
 	struct experiment *experiment = &run->experiment;
 	struct recorder *recorder = drive->recorder;
 	struct final_plan final_plan = { 0 };
-	struct follower follower = { .judging = &run->judging, .drive = drive,
+	struct live_report live = { .judging = &run->judging, .drive = drive,
 	    .recorder = recorder };
 
-	follower.shows_rows = run->plan.is_verbose ||
+	live.shows_rows = run->plan.is_verbose ||
 	    (!run->plan.quiet && isatty(STDERR_FILENO));
 	experiment->from = mono_now().ns;
 	experiment->to_wall_ns = wall_now_ns() - experiment->from;
 	if (nemesis != NULL)
-		final_plan = nemesis_attack(nemesis, drive, follow_strike,
-		    &follower);
+		final_plan = nemesis_attack(nemesis, drive, live_report_fault,
+		    &live);
 	drive_finish_load(drive);
 	if (workload_needs_end_mark(drive->workload))
 		recorder_end_load(recorder);
@@ -136,9 +140,9 @@ load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
 	experiment->settled_from = reads->settled_from.ns;
 	experiment->last_attempt = drive->tally.last_attempt.ns;
 	experiment->last_write = drive->tally.last_write.ns;
-	warn_of_deserters(run, reads->deserters);
-	review_workload(run, drive->workload);
-	drive_dismiss(drive, 0);
+	warn_of_refusing_nodes(run, reads->refusing_nodes);
+	add_workload_warnings(run, drive->workload);
+	drive_end_clients(drive, 0);
 }
 
 /* The server may have exited before the run, or with status 0. */
@@ -154,8 +158,8 @@ warn_of_dead_servers(const struct net_status *status,
 }
 
 /*
- * Returns the malloc'd name of the copy of partsim's log, or NULL.  Without a
- * net, the status stays as it is.
+ * Copy partsim's log to HISTORY.faults, and read the status of the net.  Return
+ * the malloc'd path, or NULL if there is no net or the copy fails.
  */
 static char *
 save_faults(const char *history, struct net_status *status)
@@ -181,14 +185,15 @@ save_faults(const char *history, struct net_status *status)
 }
 
 /*
- * Return the malloc'd doubt of the final reads, or NULL.  A nemesis restarts
- * the servers that exit, so it knows more of them than the status does.
+ * Return a malloc'd explanation of why the final reads are incomplete, or NULL
+ * if they are complete.  A nemesis restarts servers that exit, so it knows more
+ * about them than the net's last status does.
  */
 static char *
-explain_unread(const struct run *run, const struct nemesis *nemesis,
+explain_incomplete_reads(const struct run *run, const struct nemesis *nemesis,
     const struct net_status *status, const struct final_result *reads)
 {
-	struct servers_text servers = { "" };
+	struct diagnosis servers = { "" };
 	char *doubt;
 
 	if (reads->doubt[0] == '\0')
@@ -196,7 +201,7 @@ explain_unread(const struct run *run, const struct nemesis *nemesis,
 	if (reads->suspects != 0 && nemesis != NULL)
 		servers = nemesis_describe_servers(nemesis, reads->suspects);
 	else if (reads->suspects != 0)
-		servers = servers_describe_net(status, &run->plan,
+		servers = diagnose_net(status, &run->plan,
 		    reads->suspects);
 	need(asprintf(&doubt, "%s%s", servers.text, reads->doubt));
 	return doubt;
@@ -223,17 +228,20 @@ warn_of_unjudged_order(struct run *run)
 		    "not judged; add -c linearizable");
 }
 
-/* This report calls no item lost, and no store correct. */
+/*
+ * Write a quick report in case the run is interrupted.  Such a report never
+ * counts an item as lost, or the store as correct.
+ */
 static void
-write_hasty_report(const struct run *run, const struct drive *drive)
+write_interim_report(const struct run *run, const struct drive *drive)
 {
 	const char *history = drive->recorder->history_path;
 	struct options judging = run->judging;
 	off_t skipped_len = 0;
 	struct stat st;
 
-	if (stat(history, &st) == 0 && st.st_size > HASTY_LEN_MAX)
-		skipped_len = st.st_size - HASTY_LEN_MAX;
+	if (stat(history, &st) == 0 && st.st_size > INTERIM_LEN_MAX)
+		skipped_len = st.st_size - INTERIM_LEN_MAX;
 	judging.copy = drive_copy_history(drive, skipped_len);
 	if (judging.copy == NULL) {
 		warn("cannot copy %s for the report", history);
@@ -242,13 +250,13 @@ write_hasty_report(const struct run *run, const struct drive *drive)
 	judging.lacks_beginning = skipped_len > 0;
 	judging.quiet = true;
 	judging.doubts.was_interrupted = true;
-	judging.wait_ns = MIN(judging.wait_ns, HASTY_SEARCH_NS);
+	judging.wait_ns = MIN(judging.wait_ns, INTERIM_SEARCH_NS);
 	(void)check_file(&judging, history);
 	(void)fclose(judging.copy);
 }
 
 static bool
-needs_hasty_report(const struct run *run, struct drive_result result)
+needs_interim_report(const struct run *run, struct drive_result result)
 {
 	const char *path = run->judging.report;
 	struct stat st;
@@ -308,7 +316,7 @@ end_interrupted_run(const struct run *run, const char *history, int signal)
 }
 
 int
-conduct_run(struct run *run)
+orchestrate_run(struct run *run)
 {
 	struct nemesis *nemesis = NULL;
 	struct verdict_doubts doubts = { 0 };
@@ -324,18 +332,18 @@ conduct_run(struct run *run)
 		    &run->experiment);
 	create_files(run, &recorder);
 	drive = drive_open(&run->plan, &recorder);
-	load_and_read(run, nemesis, drive, &reads);
+	run_load_and_final_reads(run, nemesis, drive, &reads);
 	warn_of_unjudged_order(run);
 	faults = save_faults(recorder.history_path, &status);
 	warn_of_dead_servers(&status, &run->experiment);
 	run->judging.faults = faults;
 	/* After a signal, the report must not wait for the clients to end. */
-	if (needs_hasty_report(run, drive->result))
-		write_hasty_report(run, drive);
+	if (needs_interim_report(run, drive->result))
+		write_interim_report(run, drive);
 	result = drive_close(drive);
 	if (result.signal != 0)
 		end_interrupted_run(run, recorder.history_path, result.signal);
-	unread = explain_unread(run, nemesis, &status, &reads);
+	unread = explain_incomplete_reads(run, nemesis, &status, &reads);
 	doubts.unread = unread;
 	if (nemesis != NULL)
 		doubts.untested = nemesis_doubt(nemesis);

@@ -18,11 +18,14 @@ struct run {
 	struct experiment experiment;
 	char *workload;
 	const char *model, *level;
-	const char *history;		/* of -o, or NULL */
+	const char *history;		/* The argument of -o, or NULL. */
 	char *node_list;		/* The plan's nodes point into it. */
 };
 
-/* Returns the exit status.  After a signal, the program dies of it. */
-int	conduct_run(struct run *run);
+/*
+ * Run the experiment, and return the exit status.  If a signal interrupts the
+ * run, the program dies of that signal instead.
+ */
+int	orchestrate_run(struct run *run);
 
 #endif /* CMD_LINCHECK_RUN_ORCHESTRATE_H */

@@ -139,12 +139,12 @@ find_compound_fault(const struct experiment *experiment,
 {
 	if (experiment == NULL)
 		return NULL;
-	for (size_t i = 0; i < experiment->strikes_cnt; i++) {
-		const struct strike *strike = &experiment->strikes[i];
+	for (size_t i = 0; i < experiment->injections_cnt; i++) {
+		const struct injection *injection = &experiment->injections[i];
 
-		if (strike->is_compound && span->until >= strike->at &&
-		    span->from <= strike->at + strike->lasted_ns)
-			return strike->fault;
+		if (injection->is_compound && span->until >= injection->at &&
+		    span->from <= injection->at + injection->lasted_ns)
+			return injection->fault;
 	}
 	return NULL;
 }

@@ -47,7 +47,7 @@ width_of_victims(size_t victims_len)
 }
 
 void
-strikes_print_heading(size_t victims_len, FILE *out)
+fault_table_print_heading(size_t victims_len, FILE *out)
 {
 	fprintf(out, "time          fault     %-*s  lasted  writes: victims  "
 	    "others  recovery\n", width_of_victims(victims_len),
@@ -55,27 +55,28 @@ strikes_print_heading(size_t victims_len, FILE *out)
 }
 
 void
-strikes_print_row(const struct report *p, const struct strike *strike,
+fault_table_print_row(const struct report *p, const struct injection *injection,
     size_t victims_len, FILE *out)
 {
 	char recovery[24] = "none";
 
-	if (strike->recovery_ns == STRIKE_INTERRUPTED)
+	if (injection->recovery_ns == INJECTION_INTERRUPTED)
 		(void)strlcpy(recovery, "unknown", sizeof(recovery));
-	else if (strike->recovery_ns != STRIKE_NOT_RECOVERED)
+	else if (injection->recovery_ns != INJECTION_NOT_RECOVERED)
 		(void)snprintf(recovery, sizeof(recovery), "%.1fs",
-		    (double)strike->recovery_ns / 1e9);
-	fprintf(out, "%s  %-8s  %-*s  %5.1fs  %15" PRIu64 "  %6" PRIu64
-	    "  %8s\n", time_of_day(p, strike->at, false).text, strike->fault,
-	    width_of_victims(victims_len), strike->victims,
-	    (double)strike->lasted_ns / 1e9, strike->victim_writes,
-	    strike->other_writes, recovery);
+		    (double)injection->recovery_ns / 1e9);
+	fprintf(out,
+	    "%s  %-8s  %-*s  %5.1fs  %15" PRIu64 "  %6" PRIu64 "  %8s\n",
+	    time_of_day(p, injection->at, false).text, injection->fault,
+	    width_of_victims(victims_len), injection->victims,
+	    (double)injection->lasted_ns / 1e9, injection->victim_writes,
+	    injection->other_writes, recovery);
 }
 
 void
-strikes_print_undone(const struct strike *strike, FILE *out)
+fault_table_print_undone(const struct injection *injection, FILE *out)
 {
-	const char *line = strike->undone;
+	const char *line = injection->undone;
 
 	while (line != NULL && *line != '\0') {
 		size_t len = strcspn(line, "\n");
@@ -89,29 +90,29 @@ strikes_print_undone(const struct strike *strike, FILE *out)
 static void
 print_table(const struct report *p, bool with_files, FILE *out)
 {
-	const struct strike *strikes = p->experiment->strikes;
-	size_t cnt = p->experiment->strikes_cnt, victims_len = 0;
+	const struct injection *injections = p->experiment->injections;
+	size_t cnt = p->experiment->injections_cnt, victims_len = 0;
 
 	if (cnt == 0)
 		return;
 	for (size_t i = 0; i < cnt; i++)
-		victims_len = MAX(victims_len, strlen(strikes[i].victims));
-	strikes_print_heading(victims_len, out);
+		victims_len = MAX(victims_len, strlen(injections[i].victims));
+	fault_table_print_heading(victims_len, out);
 	for (size_t i = 0; i < cnt; i++) {
-		strikes_print_row(p, &strikes[i], victims_len, out);
+		fault_table_print_row(p, &injections[i], victims_len, out);
 		if (with_files)
-			strikes_print_undone(&strikes[i], out);
+			fault_table_print_undone(&injections[i], out);
 	}
 }
 
 void
-strikes_print(const struct report *p, FILE *out)
+fault_table_print(const struct report *p, FILE *out)
 {
 	print_table(p, false, out);
 }
 
 void
-strikes_print_with_files(const struct report *p, FILE *out)
+fault_table_print_with_files(const struct report *p, FILE *out)
 {
 	print_table(p, true, out);
 }

@@ -29,14 +29,14 @@ void	report_json(const struct report *p, FILE *out);
 void	summary_print(const struct report *p, FILE *out);
 
 /* Print a row for each fault of a run's nemesis. */
-void	strikes_print(const struct report *p, FILE *out);
-void	strikes_print_with_files(const struct report *p, FILE *out);
+void	fault_table_print(const struct report *p, FILE *out);
+void	fault_table_print_with_files(const struct report *p, FILE *out);
 
 /* Print a part of that table, with room for so many bytes of victims. */
-void	strikes_print_heading(size_t victims_len, FILE *out);
-void	strikes_print_row(const struct report *p, const struct strike *strike,
-	    size_t victims_len, FILE *out);
-void	strikes_print_undone(const struct strike *strike, FILE *out);
+void	fault_table_print_heading(size_t victims_len, FILE *out);
+void	fault_table_print_row(const struct report *p,
+	    const struct injection *injection, size_t victims_len, FILE *out);
+void	fault_table_print_undone(const struct injection *injection, FILE *out);
 
 /* Print a no in one line, with its anomaly and its time of day. */
 void	summary_print_violation(const struct report *p, FILE *out);

@@ -179,9 +179,9 @@ page_html(const struct report *p, FILE *out)
 	}
 	if (p->verdict->answer == VERDICT_NO)
 		write_proof(p, out);
-	if (p->experiment != NULL && p->experiment->strikes_cnt > 0) {
+	if (p->experiment != NULL && p->experiment->injections_cnt > 0) {
 		fputs("<h2>The faults</h2>\n", out);
-		write_block(p, strikes_print_with_files, out);
+		write_block(p, fault_table_print_with_files, out);
 	}
 	fputs("</html>\n", out);
 }

@@ -156,9 +156,9 @@ experiment_ended_under_fault(const struct experiment *experiment,
 void
 experiment_release(struct experiment *experiment)
 {
-	for (size_t i = 0; i < experiment->strikes_cnt; i++) {
-		free(experiment->strikes[i].victims);
-		free(experiment->strikes[i].undone);
+	for (size_t i = 0; i < experiment->injections_cnt; i++) {
+		free(experiment->injections[i].victims);
+		free(experiment->injections[i].undone);
 	}
 	for (size_t i = 0; i < experiment->warnings_cnt; i++) {
 		struct warning *warning = &experiment->warnings[i];
@@ -167,6 +167,6 @@ experiment_release(struct experiment *experiment)
 			free(warning->subjects[j]);
 		free(warning->text);
 	}
-	free(experiment->strikes);
+	free(experiment->injections);
 	free(experiment->client);
 }

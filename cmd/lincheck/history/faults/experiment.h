@@ -13,18 +13,18 @@
 /* The last of this many warnings stands for all that did not fit. */
 #define EXPERIMENT_WARNINGS_MAX	40
 #define WARNING_SUBJECTS_MAX	9
-#define STRIKE_NOT_RECOVERED	(-1)
-#define STRIKE_INTERRUPTED	(-2)
+#define INJECTION_NOT_RECOVERED	(-1)
+#define INJECTION_INTERRUPTED	(-2)
 
 /* One fault that the nemesis has injected, and its effect on the store. */
-struct strike {
+struct injection {
 	const char *fault;
 	bool is_compound;		/* It takes several verbs of partsim. */
 	char *victims;			/* The nodes' names, with commas. */
 	int64_t at, lasted_ns;
 	/* The writes that began and were acknowledged during the fault. */
 	uint64_t victim_writes, other_writes;
-	/* A duration, STRIKE_NOT_RECOVERED or STRIKE_INTERRUPTED. */
+	/* A duration, INJECTION_NOT_RECOVERED or INJECTION_INTERRUPTED. */
 	int64_t recovery_ns;
 	/*
 	 * A line for each node on the files that a power cut changed, or NULL.
@@ -56,8 +56,8 @@ struct experiment {			/* It begins zeroed. */
 	/* A final read before this time may have met a recovering store. */
 	int64_t settled_from;
 
-	struct strike *strikes;
-	size_t strikes_cnt, strikes_cap;
+	struct injection *injections;
+	size_t injections_cnt, injections_cap;
 
 	/* These warnings give reasons to doubt the verdict. */
 	struct warning warnings[EXPERIMENT_WARNINGS_MAX];

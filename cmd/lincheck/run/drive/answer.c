@@ -1,4 +1,4 @@
-/* answer: see answer.h. */
+/* answer: parse a client's answer into an outcome and a result. */
 
 #include "answer.h"
 
@@ -22,7 +22,10 @@ parse_outcome(const char *word, size_t len, enum op_class *outcome)
 	return false;
 }
 
-/* In a history, each list that a transaction read is a line of its own. */
+/*
+ * Replace the semicolons between a transaction's lists by newlines, as a
+ * history requires.  Return false unless there are wanted_cnt lists.
+ */
 static bool
 split_lists(char *result, const char *end, size_t wanted_cnt)
 {

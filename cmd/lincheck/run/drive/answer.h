@@ -10,7 +10,8 @@
 
 struct answer {
 	enum op_class outcome;
-	const char *result;		/* as a history has it; "" is nil */
+	/* The result in the syntax of a history; "" means nil. */
+	const char *result;
 };
 
 /*

@@ -1,4 +1,4 @@
-/* client: see client.h. */
+/* client: start a client's command, send it requests, and read its answers. */
 
 #include "client.h"
 
@@ -17,12 +17,13 @@
 #include "lib/base/num.h"
 
 #define ANSWER_FD	3
-#define GRACE_NS	NUM_NS_PER_S	/* between TERM and KILL */
+/* SIGKILL follows SIGTERM after this time. */
+#define GRACE_NS	NUM_NS_PER_S
 #define READ_LEN	4096
 #define KEEP_MAX	65536		/* A larger buffer is freed. */
 
 static char *
-insert_node(const char *word, const char *node)
+substitute_node_name(const char *word, const char *node)
 {
 	struct buf out = { 0 };
 	const char *mark;
@@ -50,7 +51,7 @@ client_init(struct client *client, char *const *command, const char *node)
 	if (client->argv == NULL)
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < words_cnt; i++)
-		client->argv[i] = insert_node(command[i], node);
+		client->argv[i] = substitute_node_name(command[i], node);
 }
 
 void
@@ -133,7 +134,7 @@ client_has_read_request(const struct client *client)
 	return unread_len == 0;
 }
 
-enum client_news
+enum client_event
 client_receive(struct client *client)
 {
 	struct buf *received = &client->received;

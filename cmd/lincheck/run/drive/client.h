@@ -14,15 +14,17 @@
 
 struct client {
 	char **argv;			/* The command, with the node's name. */
-	struct job *job;		/* NULL while it has no processes. */
+	/* This is NULL while the client has no processes. */
+	struct job *job;
 	int request_fd, answer_fd;	/* Each is -1 when closed. */
-	struct buf received;		/* What it wrote since the request. */
+	/* The client's output since the last request. */
+	struct buf received;
 };
 
-enum client_news {
-	CLIENT_SILENT,			/* It has not completed a line. */
-	CLIENT_WROTE,			/* It has, or the line is too long. */
-	CLIENT_GONE,			/* It has closed its pipe. */
+enum client_event {
+	CLIENT_SILENT,			/* No complete line has arrived. */
+	CLIENT_WROTE,			/* A line is complete, or too long. */
+	CLIENT_GONE,			/* The client has closed its pipe. */
 };
 
 /* Each "{node}" in the command becomes node.  Ends the program on ENOMEM. */
@@ -30,24 +32,27 @@ void	client_init(struct client *client, char *const *command,
 	    const char *node);
 void	client_release(struct client *client);
 
-/* Its output and errors go to log_fd.  Returns what job_start() returns. */
+/*
+ * Start the command, with its output and errors going to log_fd.  Return the
+ * status of job_start().
+ */
 int	client_start(struct client *client, int log_fd);
 
-/* A failure shows later, because the client is gone or does not answer. */
+/* Write a request.  A failed write shows later, as an exit or a timeout. */
 void	client_send(struct client *client, const struct request *request);
 bool	client_has_read_request(const struct client *client);
 
 /* Append what the client wrote to client->received. */
-enum client_news client_receive(struct client *client);
+enum client_event client_receive(struct client *client);
 void	client_forget_received(struct client *client);
 
-/* Give it end of file, on which a client normally exits. */
+/* Close the client's standard input, which normally makes it exit. */
 void	client_close_input(struct client *client);
 
-/* Begin to end all its processes.  Until then it can still write. */
+/* Begin to end all processes of the client.  An answer may still arrive. */
 void	client_stop(struct client *client);
 
-/* Has the command exited, or after client_stop() every process? */
+/* Has the command exited?  After client_stop(), all its processes must have. */
 bool	client_has_ended(struct client *client);
 
 /* Forget a client that was stopped and has ended.  It can then start again. */

@@ -1,5 +1,5 @@
 /*
- * client_slot: see client_slot.h.
+ * client_slot: follow one operation from its request to its recorded outcome.
  *
  * A correct store must never be blamed for what happened to a client.  So an
  * operation begins before the request is sent and ends after the answer has
@@ -13,108 +13,112 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define START_NS	(10 * NUM_NS_PER_S)	/* to read the first request */
+/* A new client has at least this long to read its first request. */
+#define START_NS	(10 * NUM_NS_PER_S)
 #define SLOW_START_NS	(2 * NUM_NS_PER_S)
 #define RESTART_MIN_NS	(50 * NUM_NS_PER_MS)
 #define RESTART_MAX_NS	NUM_NS_PER_S
 
-/* A new client is a new process, which need not see what the old one wrote. */
+/*
+ * Start a client.  It usually gets a new process name in the history, because
+ * it need not see what its predecessor wrote.
+ */
 static int
-start_client(struct seat *seat)
+start_client(struct client_slot *slot)
 {
-	if (!seat->client_state.keeps_name)
-		seat->starts_cnt++;
-	(void)snprintf(seat->name, sizeof(seat->name), "%s.%u.%u", seat->node,
-	    seat->number, seat->starts_cnt);
-	seat->starting = true;
-	if (!seat->start_has_failed)
-		seat->starting_since = mono_now();
-	seat->start_has_failed = false;
-	seat->start_deadline = mono_after(MAX(START_NS, seat->timeout_ns));
-	return client_start(&seat->client, fileno(seat->recorder->log));
+	if (!slot->client_state.keeps_name)
+		slot->starts_cnt++;
+	(void)snprintf(slot->name, sizeof(slot->name), "%s.%u.%u", slot->node,
+	    slot->number, slot->starts_cnt);
+	slot->starting = true;
+	if (!slot->start_has_failed)
+		slot->starting_since = mono_now();
+	slot->start_has_failed = false;
+	slot->start_deadline = mono_after(MAX(START_NS, slot->timeout_ns));
+	return client_start(&slot->client, fileno(slot->recorder->log));
 }
 
 static void
-restart_timeout(struct seat *seat)
+restart_timeout(struct client_slot *slot)
 {
-	if (seat->request.is_probe)
-		seat->deadline = mono_after(seat->probe_timeout_ns);
+	if (slot->request.is_probe)
+		slot->deadline = mono_after(slot->probe_timeout_ns);
 	else
-		seat->deadline = mono_after(seat->timeout_ns);
+		slot->deadline = mono_after(slot->timeout_ns);
 }
 
 int
-seat_send(struct seat *seat, const struct request *request)
+slot_send(struct client_slot *slot, const struct request *request)
 {
-	if (seat->client.job == NULL) {
-		int status = start_client(seat);
+	if (slot->client.job == NULL) {
+		int status = start_client(slot);
 
 		if (status != EX_OK)
 			return status;
 	}
-	seat->state = SEAT_WAITING;
-	seat->request = *request;
-	seat->unrecorded = true;
-	seat->sent = mono_now();
-	restart_timeout(seat);
-	client_send(&seat->client, request);
+	slot->state = SLOT_WAITING;
+	slot->request = *request;
+	slot->unrecorded = true;
+	slot->sent = mono_now();
+	restart_timeout(slot);
+	client_send(&slot->client, request);
 	return EX_OK;
 }
 
 static void
-record_outcome(struct seat *seat, const struct answer *answer)
+record_outcome(struct client_slot *slot, const struct answer *answer)
 {
-	size_t node = seat->client_state.node;
+	size_t node = slot->client_state.node;
 
-	if (seat->request.is_probe) {
-		tally_add_probe(seat->tally, node, seat->sent, answer->outcome);
+	if (slot->request.is_probe) {
+		tally_add_probe(slot->tally, node, slot->sent, answer->outcome);
 	} else {
-		recorder_add(seat->recorder, seat->name, seat->sent,
-		    &seat->request, answer);
-		tally_add(seat->tally, node, seat->sent, answer->outcome,
-		    seat->request.is_write);
+		recorder_add(slot->recorder, slot->name, slot->sent,
+		    &slot->request, answer);
+		tally_add(slot->tally, node, slot->sent, answer->outcome,
+		    slot->request.is_write);
 	}
 	if (answer->outcome == OP_OK)
-		workload_observe(seat->workload, &seat->client_state,
-		    &seat->request, answer->result);
+		workload_observe(slot->workload, &slot->client_state,
+		    &slot->request, answer->result);
 	else if (answer->outcome == OP_FAIL)
-		workload_observe_failure(seat->workload, &seat->client_state,
-		    &seat->request);
-	seat->unrecorded = false;
-	seat->last_outcome = answer->outcome;
+		workload_observe_failure(slot->workload, &slot->client_state,
+		    &slot->request);
+	slot->unrecorded = false;
+	slot->last_outcome = answer->outcome;
 }
 
 static const char *
-parse_received(struct seat *seat, struct answer *answer)
+parse_received(struct client_slot *slot, struct answer *answer)
 {
-	struct buf *received = &seat->client.received;
+	struct buf *received = &slot->client.received;
 
 	if (received->len > ANSWER_MAX)
 		return "the answer is longer than 30M";
 	return answer_parse((char *)received->data, received->len,
-	    &seat->request, answer);
+	    &slot->request, answer);
 }
 
 /* --- replacing a client -------------------------------------------------- */
 
 static void
-stop_client(struct seat *seat)
+stop_client(struct client_slot *slot)
 {
-	client_stop(&seat->client);
-	seat->state = SEAT_STOPPING;
+	client_stop(&slot->client);
+	slot->state = SLOT_STOPPING;
 }
 
 /* The delay grows, so that clients of a dead node do not use up the machine. */
 static void
-replace_client(struct seat *seat, const char *reason)
+replace_client(struct client_slot *slot, const char *reason)
 {
-	recorder_log_restart(seat->recorder, seat->name, reason,
-	    &seat->client.received);
-	seat->restart_delay_ns = MAX(2 * seat->restart_delay_ns,
+	recorder_log_restart(slot->recorder, slot->name, reason,
+	    &slot->client.received);
+	slot->restart_delay_ns = MAX(2 * slot->restart_delay_ns,
 	    RESTART_MIN_NS);
-	seat->restart_delay_ns = MIN(seat->restart_delay_ns, RESTART_MAX_NS);
-	seat->restart_at = mono_after(seat->restart_delay_ns);
-	stop_client(seat);
+	slot->restart_delay_ns = MIN(slot->restart_delay_ns, RESTART_MAX_NS);
+	slot->restart_at = mono_after(slot->restart_delay_ns);
+	stop_client(slot);
 }
 
 /*
@@ -122,63 +126,63 @@ replace_client(struct seat *seat, const char *reason)
  * stopped.  That item never comes again, so the late answer has to count.
  */
 static bool
-take_late_delivery(struct seat *seat, struct answer *answer)
+take_late_delivery(struct client_slot *slot, struct answer *answer)
 {
-	if (!seat->request.consumes ||
-	    client_receive(&seat->client) != CLIENT_WROTE ||
-	    parse_received(seat, answer) != NULL)
+	if (!slot->request.consumes ||
+	    client_receive(&slot->client) != CLIENT_WROTE ||
+	    parse_received(slot, answer) != NULL)
 		return false;
 	return answer->result[0] != '\0';
 }
 
 static void
-finish_stopping(struct seat *seat)
+finish_stopping(struct client_slot *slot)
 {
 	struct answer answer;
 
-	/* Its end may have done what it owed, such as releasing a lock. */
-	if (seat->client_state.owed != NULL && !seat->unrecorded) {
-		(void)workload_choose(seat->workload, &seat->client_state,
-		    &seat->request);
-		seat->unrecorded = true;
-		seat->sent = seat->last_answer;
+	/* The client's exit may have released the lock that it held. */
+	if (slot->client_state.owed_function != NULL && !slot->unrecorded) {
+		(void)workload_choose(slot->workload, &slot->client_state,
+		    &slot->request);
+		slot->unrecorded = true;
+		slot->sent = slot->last_answer;
 	}
-	if (seat->unrecorded) {
-		if (!take_late_delivery(seat, &answer))
+	if (slot->unrecorded) {
+		if (!take_late_delivery(slot, &answer))
 			answer = (struct answer){ OP_INFO, "" };
-		record_outcome(seat, &answer);
+		record_outcome(slot, &answer);
 	}
-	seat->client_state.owed = NULL;
-	client_close(&seat->client);
-	seat->state = SEAT_IDLE;
+	slot->client_state.owed_function = NULL;
+	client_close(&slot->client);
+	slot->state = SLOT_IDLE;
 }
 
 /* --- what a running client does ------------------------------------------ */
 
 static void
-take_answer(struct seat *seat)
+handle_answer(struct client_slot *slot)
 {
 	struct answer answer;
-	const char *fault;
+	const char *problem;
 
-	if (seat->state != SEAT_WAITING ||
-	    !client_has_read_request(&seat->client)) {
-		replace_client(seat, "it answered before reading a request");
+	if (slot->state != SLOT_WAITING ||
+	    !client_has_read_request(&slot->client)) {
+		replace_client(slot, "it answered before reading a request");
 		return;
 	}
-	fault = parse_received(seat, &answer);
-	if (fault == NULL && answer.outcome == OP_INFO)
-		fault = "it does not know the outcome";
-	if (fault != NULL) {
-		replace_client(seat, fault);
+	problem = parse_received(slot, &answer);
+	if (problem == NULL && answer.outcome == OP_INFO)
+		problem = "it does not know the outcome";
+	if (problem != NULL) {
+		replace_client(slot, problem);
 		return;
 	}
-	record_outcome(seat, &answer);
-	client_forget_received(&seat->client);
-	seat->last_answer = mono_now();
-	seat->starting = false;
-	seat->restart_delay_ns = 0;
-	seat->state = SEAT_IDLE;
+	record_outcome(slot, &answer);
+	client_forget_received(&slot->client);
+	slot->last_answer = mono_now();
+	slot->starting = false;
+	slot->restart_delay_ns = 0;
+	slot->state = SLOT_IDLE;
 }
 
 /*
@@ -186,128 +190,131 @@ take_answer(struct seat *seat)
  * its request is unread, so that time counts neither as latency nor for -T.
  */
 static void
-check_start(struct seat *seat, struct mono now)
+check_start(struct client_slot *slot, struct mono now)
 {
-	restart_timeout(seat);
-	if (client_has_read_request(&seat->client)) {
-		seat->starting = false;
-	} else if (now.ns >= seat->start_deadline.ns) {
-		seat->start_has_failed = true;
-		replace_client(seat, "it did not read its request");
+	restart_timeout(slot);
+	if (client_has_read_request(&slot->client)) {
+		slot->starting = false;
+	} else if (now.ns >= slot->start_deadline.ns) {
+		slot->start_has_failed = true;
+		replace_client(slot, "it did not read its request");
 	} else {
-		seat->sent = now;
+		slot->sent = now;
 	}
 }
 
 static void
-check_timeout(struct seat *seat, struct mono now)
+check_timeout(struct client_slot *slot, struct mono now)
 {
-	if (seat->starting) {
-		check_start(seat, now);
-	} else if (now.ns >= seat->deadline.ns) {
+	if (slot->starting) {
+		check_start(slot, now);
+	} else if (now.ns >= slot->deadline.ns) {
 		/* Reading a large set may simply take longer. */
-		if (seat->request.is_final)
-			seat->timeout_ns *= 2;
-		else if (seat->request.is_probe)
-			seat->probe_timeout_ns *= 2;
-		replace_client(seat, "no answer on descriptor 3 within -T");
+		if (slot->request.is_final)
+			slot->timeout_ns *= 2;
+		else if (slot->request.is_probe)
+			slot->probe_timeout_ns *= 2;
+		replace_client(slot, "no answer on descriptor 3 within -T");
 	}
 }
 
 static void
-watch_client(struct seat *seat, bool readable, struct mono now)
+watch_client(struct client_slot *slot, bool readable, struct mono now)
 {
-	enum client_news news = CLIENT_SILENT;
-	bool exited = client_has_ended(&seat->client);
+	enum client_event event = CLIENT_SILENT;
+	bool exited = client_has_ended(&slot->client);
 
 	if (readable || exited)
-		news = client_receive(&seat->client);
-	if (news == CLIENT_WROTE) {
-		take_answer(seat);
-	} else if (news == CLIENT_GONE || exited) {
-		/* It may have ended before we asked for what it owed. */
-		if (seat->client_state.owed != NULL)
-			seat->sent = seat->last_answer;
-		replace_client(seat, "it has ended, or closed descriptor 3");
-	} else if (seat->state == SEAT_WAITING) {
-		check_timeout(seat, now);
+		event = client_receive(&slot->client);
+	if (event == CLIENT_WROTE) {
+		handle_answer(slot);
+	} else if (event == CLIENT_GONE || exited) {
+		/*
+		 * The exit may have released a lock before we asked for that.
+		 */
+		if (slot->client_state.owed_function != NULL)
+			slot->sent = slot->last_answer;
+		replace_client(slot, "it has ended, or closed descriptor 3");
+	} else if (slot->state == SLOT_WAITING) {
+		check_timeout(slot, now);
 	}
 }
 
 void
-seat_step(struct seat *seat, bool readable, struct mono now)
+slot_step(struct client_slot *slot, bool readable, struct mono now)
 {
-	if (seat->client.job == NULL)
+	if (slot->client.job == NULL)
 		return;
-	if (seat->state == SEAT_IDLE || seat->state == SEAT_WAITING)
-		watch_client(seat, readable, now);
-	if (seat->state == SEAT_LEAVING &&
-	    (client_has_ended(&seat->client) || now.ns >= seat->deadline.ns))
-		stop_client(seat);
-	if (seat->state == SEAT_STOPPING && client_has_ended(&seat->client))
-		finish_stopping(seat);
+	if (slot->state == SLOT_IDLE || slot->state == SLOT_WAITING)
+		watch_client(slot, readable, now);
+	if (slot->state == SLOT_LEAVING &&
+	    (client_has_ended(&slot->client) || now.ns >= slot->deadline.ns))
+		stop_client(slot);
+	if (slot->state == SLOT_STOPPING && client_has_ended(&slot->client))
+		finish_stopping(slot);
 }
 
 int
-seat_poll_fd(const struct seat *seat)
+slot_poll_fd(const struct client_slot *slot)
 {
-	if (seat->state == SEAT_IDLE || seat->state == SEAT_WAITING)
-		return seat->client.answer_fd;
+	if (slot->state == SLOT_IDLE || slot->state == SLOT_WAITING)
+		return slot->client.answer_fd;
 	return -1;
 }
 
 struct mono
-seat_deadline(const struct seat *seat)
+slot_deadline(const struct client_slot *slot)
 {
-	if (seat->state == SEAT_IDLE)
+	if (slot->state == SLOT_IDLE)
 		return MONO_NEVER;
-	if (seat->state == SEAT_STOPPING)
-		return job_deadline(seat->client.job);
-	return seat->deadline;
+	if (slot->state == SLOT_STOPPING)
+		return job_deadline(slot->client.job);
+	return slot->deadline;
 }
 
-/* A client that is slow to start does not hang; more would slow it further. */
+/* A starting client does not count, since spare ones would slow it further. */
 bool
-seat_is_hanging(const struct seat *seat, int64_t patience_ns)
+slot_is_hanging(const struct client_slot *slot, int64_t patience_ns)
 {
-	if (!seat->unrecorded || seat->starting)
+	if (!slot->unrecorded || slot->starting)
 		return false;
-	return mono_now().ns - seat->sent.ns >= patience_ns;
+	return mono_now().ns - slot->sent.ns >= patience_ns;
 }
 
 bool
-seat_is_slow_to_start(const struct seat *seat)
+slot_is_slow_to_start(const struct client_slot *slot)
 {
-	if (seat->start_has_failed)
+	if (slot->start_has_failed)
 		return true;
-	return seat->state == SEAT_WAITING && seat->starting &&
-	    mono_now().ns - seat->starting_since.ns >= SLOW_START_NS;
+	return slot->state == SLOT_WAITING && slot->starting &&
+	    mono_now().ns - slot->starting_since.ns >= SLOW_START_NS;
 }
 
-/* A client may have ended, and so have done what it owed. */
+/* A lock's holder may have exited, so its release counts as under way. */
 void
-seat_copy_open(const struct seat *seat, FILE *copy)
+slot_copy_pending_op(const struct client_slot *slot, FILE *copy)
 {
-	struct request request = seat->request;
-	struct mono sent = seat->sent;
+	struct request request = slot->request;
+	struct mono sent = slot->sent;
 
-	if (seat->client_state.owed != NULL) {
-		request.function = seat->client_state.owed;
-		sent = seat->last_answer;
-	} else if (!seat->unrecorded || request.is_probe) {
+	if (slot->client_state.owed_function != NULL) {
+		request.function = slot->client_state.owed_function;
+		sent = slot->last_answer;
+	} else if (!slot->unrecorded || request.is_probe) {
 		return;
 	}
-	recorder_copy_open(seat->recorder, copy, seat->name, sent, &request);
+	recorder_copy_pending_op(slot->recorder, copy, slot->name, sent,
+	    &request);
 }
 
 void
-seat_dismiss(struct seat *seat, int64_t leave_ns)
+slot_dismiss(struct client_slot *slot, int64_t leave_ns)
 {
-	if (seat->state == SEAT_WAITING) {
-		stop_client(seat);
-	} else if (seat->state == SEAT_IDLE && seat->client.job != NULL) {
-		client_close_input(&seat->client);
-		seat->deadline = mono_after(leave_ns);
-		seat->state = SEAT_LEAVING;
+	if (slot->state == SLOT_WAITING) {
+		stop_client(slot);
+	} else if (slot->state == SLOT_IDLE && slot->client.job != NULL) {
+		client_close_input(&slot->client);
+		slot->deadline = mono_after(leave_ns);
+		slot->state = SLOT_LEAVING;
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * client_slot: the place of one client in a run.  A seat carries out one
+ * client_slot: the place of one client in a run.  A slot carries out one
  * operation at a time, records its outcome, and replaces a client that gave no
  * clear answer.
  */
@@ -11,16 +11,16 @@
 #include "recorder.h"
 #include "tally.h"
 
-#define SEAT_NODE_MAX	255		/* bytes in the name of a node */
+#define SLOT_NODE_MAX	255	/* The longest name of a node, in bytes. */
 
-enum seat_state {
-	SEAT_IDLE,			/* It can take an operation. */
-	SEAT_WAITING,			/* The client owes an answer. */
-	SEAT_LEAVING,			/* The client has got end of file. */
-	SEAT_STOPPING,			/* Its processes are being ended. */
+enum slot_state {
+	SLOT_IDLE,			/* The slot can take an operation. */
+	SLOT_WAITING,			/* The client owes an answer. */
+	SLOT_LEAVING,		/* The client's input has been closed. */
+	SLOT_STOPPING,			/* The client is being killed. */
 };
 
-struct seat {
+struct client_slot {
 	/* The caller sets these, and zeroes the rest. */
 	const char *node;
 	unsigned int number;
@@ -32,49 +32,52 @@ struct seat {
 	int64_t timeout_ns, probe_timeout_ns;
 
 	/* The caller may read these. */
-	enum seat_state state;
+	enum slot_state state;
 	enum op_class last_outcome;
 	struct mono last_answer;
 	struct mono restart_at;		/* No new client starts earlier. */
 
-	char name[SEAT_NODE_MAX + 24];	/* The process of the history. */
+	/* The client's process name in the history. */
+	char name[SLOT_NODE_MAX + 24];
 	unsigned int starts_cnt;
 	int64_t restart_delay_ns;
 	struct request request;
 	bool unrecorded;		/* The request is not yet recorded. */
 	bool starting;			/* The client has read no request. */
 	struct mono sent, deadline, start_deadline;
-	struct mono starting_since;	/* No client has read a request. */
-	bool start_has_failed;		/* The last one never read its own. */
+	/* The slot has waited since then for a client to read a request. */
+	struct mono starting_since;
+	/* The last client never read its first request. */
+	bool start_has_failed;
 };
 
 /*
- * Give an idle seat an operation, and start its client if there is none.
+ * Give an idle slot an operation, and start its client if there is none.
  * Returns EX_OK, or what job_start() returned.
  */
-int	seat_send(struct seat *seat, const struct request *request);
+int	slot_send(struct client_slot *slot, const struct request *request);
 
-/* Call seat_step() when this descriptor is readable, or at this time. */
-int	seat_poll_fd(const struct seat *seat);
-struct mono seat_deadline(const struct seat *seat);
-void	seat_step(struct seat *seat, bool readable, struct mono now);
+/* Call slot_step() when this descriptor is readable, or at this time. */
+int	slot_poll_fd(const struct client_slot *slot);
+struct mono slot_deadline(const struct client_slot *slot);
+void	slot_step(struct client_slot *slot, bool readable, struct mono now);
 
 /* Has the client owed its answer for this long? */
-bool	seat_is_hanging(const struct seat *seat, int64_t patience_ns);
+bool	slot_is_hanging(const struct client_slot *slot, int64_t patience_ns);
 
 /*
- * Have its clients been starting for seconds, without reading a request?  This
- * is no evidence against them: a client may wait for its server first.
+ * Has the slot waited for seconds for a client to read its first request?  The
+ * client need not be at fault, because it may be waiting for its server.
  */
-bool	seat_is_slow_to_start(const struct seat *seat);
+bool	slot_is_slow_to_start(const struct client_slot *slot);
 
 /* Add the operation that may be under way to a copy of the history. */
-void	seat_copy_open(const struct seat *seat, FILE *copy);
+void	slot_copy_pending_op(const struct client_slot *slot, FILE *copy);
 
 /*
  * Begin to end the client; an open operation becomes indeterminate.  An idle
  * client has leave_ns to exit by itself.
  */
-void	seat_dismiss(struct seat *seat, int64_t leave_ns);
+void	slot_dismiss(struct client_slot *slot, int64_t leave_ns);
 
 #endif /* CMD_LINCHECK_RUN_DRIVE_CLIENT_SLOT_H */

@@ -1,4 +1,4 @@
-/* drive: see drive.h. */
+/* drive: schedule the operations of all clients, and wait for their answers. */
 
 #include "drive.h"
 
@@ -19,13 +19,20 @@
 #include "lib/cli/progress.h"
 #include "lib/service/ready.h"
 
-#define TICK_NS		(100 * NUM_NS_PER_MS)	/* for flushes and progress */
-#define HINT_NS		(10 * NUM_NS_PER_S)	/* without any success */
-#define HOLD_MIN_NS	(5 * NUM_NS_PER_MS)	/* so that holders overlap */
-#define PROBE_GAP_NS	(200 * NUM_NS_PER_MS)	/* at one node */
-#define PASS_NS		(10 * NUM_NS_PER_MS)	/* after a turn without work */
-#define LEAVE_NS	(2 * NUM_NS_PER_S)	/* to exit at end of file */
-#define HASTY_LEAVE_NS	(200 * NUM_NS_PER_MS)	/* after a signal */
+/* The history is flushed, and the progress redrawn, at this interval. */
+#define TICK_NS		(100 * NUM_NS_PER_MS)
+/* The user gets a hint if no operation succeeds for this long. */
+#define HINT_NS		(10 * NUM_NS_PER_S)
+/* A client holds a lock at least this long, so that others contend for it. */
+#define HOLD_MIN_NS	(5 * NUM_NS_PER_MS)
+/* The probes of one node are at least this far apart. */
+#define PROBE_GAP_NS	(200 * NUM_NS_PER_MS)
+/* A client that had nothing to do waits up to this much longer. */
+#define SKIP_NS		(10 * NUM_NS_PER_MS)
+/* A client has this long to exit after its input is closed. */
+#define LEAVE_NS	(2 * NUM_NS_PER_S)
+/* It has only this long if the run is aborted. */
+#define ABORT_LEAVE_NS	(200 * NUM_NS_PER_MS)
 #define SPARES_PER_NODE	8
 
 bool
@@ -44,16 +51,16 @@ abort_run(struct drive *drive, int status, const char *object)
 	drive->result.status = status;
 }
 
-/* --- what an idle seat does next ----------------------------------------- */
+/* --- what an idle slot does next ----------------------------------------- */
 
 static void
-send_request(struct drive *drive, struct seat *seat,
+send_request(struct drive *drive, struct client_slot *slot,
     const struct request *request)
 {
-	int status = seat_send(seat, request);
+	int status = slot_send(slot, request);
 
 	if (status != EX_OK)
-		abort_run(drive, status, seat->client.argv[0]);
+		abort_run(drive, status, slot->client.argv[0]);
 }
 
 /* Random pauses keep the clients from falling into step. */
@@ -70,25 +77,25 @@ draw_gap_ns(const struct drive_plan *plan, struct client_state *client)
 
 /* The pause is random, so that no node's reader always asks first. */
 static void
-pass_turn(struct seat *seat, struct turn *turn)
+skip_turn(struct client_slot *slot, struct turn *turn)
 {
-	double share = erand48(seat->client_state.random);
-	int64_t extra_ns = (int64_t)(PASS_NS * share);
+	double share = erand48(slot->client_state.random);
+	int64_t extra_ns = (int64_t)(SKIP_NS * share);
 
 	turn->due = mono_after(turn->gap_ns + extra_ns);
-	seat->request.is_probe = false;		/* It may probe again. */
+	slot->request.is_probe = false;		/* The slot may probe again. */
 }
 
 static void
-take_load_turn(struct drive *drive, struct seat *seat, struct turn *turn)
+take_load_turn(struct drive *drive, struct client_slot *slot, struct turn *turn)
 {
-	struct client_state *client = &seat->client_state;
+	struct client_state *client = &slot->client_state;
 	struct request request;
 	bool has_request;
 
-	/* A client still does what it owes, because others may wait for it. */
+	/* A client still releases its lock, since others may wait for it. */
 	if (mono_passed(drive->end)) {
-		turn->finished = turn->is_last || client->owed == NULL;
+		turn->finished = turn->is_last || client->owed_function == NULL;
 		turn->is_last = true;
 	}
 	if (turn->finished)
@@ -97,9 +104,9 @@ take_load_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 	turn->gap_ns = draw_gap_ns(drive->plan, client);
 	turn->due = mono_after(turn->gap_ns);
 	if (has_request)
-		send_request(drive, seat, &request);
+		send_request(drive, slot, &request);
 	else
-		pass_turn(seat, turn);
+		skip_turn(slot, turn);
 }
 
 /* The final reads get more time for as long as they find new items. */
@@ -113,125 +120,128 @@ extend_on_progress(struct drive *drive)
 }
 
 /*
- * A node that does not answer waits for the next round.  Otherwise it is asked
- * for all keys; only reads that consume might never come to an end.
+ * Send a node its next final read.  A node that did not answer waits for the
+ * next round.  Dequeues might never find the queue empty, so only they also
+ * stop at the deadline.
  */
 static void
-take_final_turn(struct drive *drive, struct seat *seat, struct turn *turn)
+take_final_turn(struct drive *drive, struct client_slot *slot,
+    struct turn *turn)
 {
 	struct request request;
 
 	extend_on_progress(drive);
-	if (!workload_has_final(drive->workload, &seat->client_state))
+	if (!workload_has_final(drive->workload, &slot->client_state))
 		turn->finished = true;
 	else if (turn->has_acted)
-		turn->finished = seat->last_outcome == OP_INFO ||
-		    (seat->request.consumes && mono_passed(drive->end));
+		turn->finished = slot->last_outcome == OP_INFO ||
+		    (slot->request.consumes && mono_passed(drive->end));
 	if (turn->finished)
 		return;
 	turn->has_acted = true;
-	workload_choose_final(drive->workload, &seat->client_state, &request);
-	send_request(drive, seat, &request);
+	workload_choose_final(drive->workload, &slot->client_state, &request);
+	send_request(drive, slot, &request);
 }
 
 static struct mono
-time_of_turn(const struct drive *drive, const struct seat *seat,
+find_next_turn_time(const struct drive *drive, const struct client_slot *slot,
     const struct turn *turn)
 {
-	int64_t due_ns = MAX(turn->due.ns, seat->restart_at.ns);
+	int64_t due_ns = MAX(turn->due.ns, slot->restart_at.ns);
 
-	if (seat->client_state.owed != NULL)
-		due_ns = seat->last_answer.ns + MAX(turn->gap_ns, HOLD_MIN_NS);
+	if (slot->client_state.owed_function != NULL)
+		due_ns = slot->last_answer.ns + MAX(turn->gap_ns, HOLD_MIN_NS);
 	return (struct mono){ MIN(due_ns, drive->end.ns) };
 }
 
 /*
- * A spare seat acts while all earlier seats of its node hang.  Readers and
- * writers are counted apart, because a node may still serve one of the two.
+ * Should this slot send operations now?  A spare slot does so only while all
+ * earlier slots of its node hang.  Readers and writers count separately,
+ * because a node may still serve one kind.
  */
 static bool
-is_needed(const struct drive *drive, const struct seat *seat)
+is_slot_needed(const struct drive *drive, const struct client_slot *slot)
 {
-	const struct client_state *client = &seat->client_state;
-	size_t index = (size_t)(seat - drive->seats);
+	const struct client_state *client = &slot->client_state;
+	size_t index = (size_t)(slot - drive->slots);
 	bool has_peer = false;
 
-	if (client->owed != NULL)
+	if (client->owed_function != NULL)
 		return true;
 	if (drive->resting & NODE_BIT(client->node))
 		return false;
 	if (index < drive->plan->clients_cnt)
 		return true;
 	for (size_t i = client->node; i < index; i += drive->plan->nodes_cnt) {
-		const struct seat *earlier = &drive->seats[i];
+		const struct client_slot *earlier = &drive->slots[i];
 		bool prefers_reads = earlier->client_state.prefers_reads;
 
 		if (prefers_reads != client->prefers_reads)
 			continue;
-		if (!seat_is_hanging(earlier, drive->patience_ns))
+		if (!slot_is_hanging(earlier, drive->patience_ns))
 			return false;
 		has_peer = true;
 	}
-	return has_peer || seat_is_hanging(&drive->seats[client->node],
+	return has_peer || slot_is_hanging(&drive->slots[client->node],
 	    drive->patience_ns);
 }
 
 /*
- * Probes must not displace the load.  So a node has one at a time, and no seat
+ * Probes must not displace the load.  So a node has one at a time, and no slot
  * makes two in a row.
  */
 static bool
-is_probe_due(const struct drive *drive, const struct seat *seat)
+is_probe_due(const struct drive *drive, const struct client_slot *slot)
 {
-	size_t node = seat->client_state.node;
+	size_t node = slot->client_state.node;
 
 	if (!(drive->probed & ~drive->tally.reading & NODE_BIT(node)))
 		return false;
-	if (seat->request.is_probe || !mono_passed(seat->restart_at) ||
+	if (slot->request.is_probe || !mono_passed(slot->restart_at) ||
 	    !mono_passed(drive->next_probe[node]))
 		return false;
-	for (size_t i = node; i < drive->seats_cnt; i += drive->plan->nodes_cnt)
-		if (drive->seats[i].request.is_probe &&
-		    drive->seats[i].state != SEAT_IDLE)
+	for (size_t i = node; i < drive->slots_cnt; i += drive->plan->nodes_cnt)
+		if (drive->slots[i].request.is_probe &&
+		    drive->slots[i].state != SLOT_IDLE)
 			return false;
 	return true;
 }
 
 static void
-send_probe(struct drive *drive, struct seat *seat)
+send_probe(struct drive *drive, struct client_slot *slot)
 {
 	struct request request;
 
-	workload_choose_probe(drive->workload, &seat->client_state, &request);
-	drive->next_probe[seat->client_state.node] = mono_after(PROBE_GAP_NS);
-	send_request(drive, seat, &request);
+	workload_choose_probe(drive->workload, &slot->client_state, &request);
+	drive->next_probe[slot->client_state.node] = mono_after(PROBE_GAP_NS);
+	send_request(drive, slot, &request);
 }
 
-/* Let a seat act if it is due.  Returns when it next needs attention. */
+/* Let a slot act if it is due.  Returns when it next needs attention. */
 static struct mono
-serve_seat(struct drive *drive, struct seat *seat, struct turn *turn)
+serve_slot(struct drive *drive, struct client_slot *slot, struct turn *turn)
 {
 	struct mono due;
 
-	if (seat->state != SEAT_IDLE || turn->finished)
-		return seat_deadline(seat);
-	if (drive->phase == PHASE_LOAD && !is_needed(drive, seat) &&
+	if (slot->state != SLOT_IDLE || turn->finished)
+		return slot_deadline(slot);
+	if (drive->phase == PHASE_LOAD && !is_slot_needed(drive, slot) &&
 	    !mono_passed(drive->end))
 		return drive->end;
-	if (is_probe_due(drive, seat)) {
-		send_probe(drive, seat);
-		return seat_deadline(seat);
+	if (is_probe_due(drive, slot)) {
+		send_probe(drive, slot);
+		return slot_deadline(slot);
 	}
-	due = time_of_turn(drive, seat, turn);
+	due = find_next_turn_time(drive, slot, turn);
 	if (!mono_passed(due))
 		return due;
 	if (drive->phase == PHASE_LOAD)
-		take_load_turn(drive, seat, turn);
+		take_load_turn(drive, slot, turn);
 	else
-		take_final_turn(drive, seat, turn);
-	if (seat->state == SEAT_IDLE && !turn->finished)
-		return time_of_turn(drive, seat, turn);
-	return seat_deadline(seat);
+		take_final_turn(drive, slot, turn);
+	if (slot->state == SLOT_IDLE && !turn->finished)
+		return find_next_turn_time(drive, slot, turn);
+	return slot_deadline(slot);
 }
 
 /* --- the loop of a phase ------------------------------------------------- */
@@ -295,16 +305,16 @@ do_periodic_work(struct drive *drive)
 static void
 wait_for_events(struct drive *drive, int fd, struct mono until)
 {
-	size_t cnt = drive->seats_cnt;
+	size_t cnt = drive->slots_cnt;
 	int64_t left_ns = mono_left_ns(until);
 	struct timespec left = { .tv_sec = left_ns / NUM_NS_PER_S,
 	    .tv_nsec = left_ns % NUM_NS_PER_S };
-	struct pollfd fds[DRIVE_SEATS_MAX + 2];
+	struct pollfd fds[DRIVE_SLOTS_MAX + 2];
 	struct job_signal received;
 	struct mono now;
 
 	for (size_t i = 0; i < cnt; i++)
-		fds[i] = (struct pollfd){ .fd = seat_poll_fd(&drive->seats[i]),
+		fds[i] = (struct pollfd){ .fd = slot_poll_fd(&drive->slots[i]),
 		    .events = POLLIN };
 	fds[cnt] = (struct pollfd){ .fd = drive->signal_fd, .events = POLLIN };
 	fds[cnt + 1] = (struct pollfd){ .fd = fd, .events = POLLIN };
@@ -314,11 +324,11 @@ wait_for_events(struct drive *drive, int fd, struct mono until)
 	while (fds[cnt].revents != 0 && job_signals_next(&received))
 		drive->result.signal = received.number;
 	for (size_t i = 0; i < cnt; i++)
-		seat_step(&drive->seats[i], fds[i].revents != 0, now);
+		slot_step(&drive->slots[i], fds[i].revents != 0, now);
 }
 
 static void
-say_ready_once(struct drive *drive)
+announce_ready_once(struct drive *drive)
 {
 	if (drive->said_ready || drive->plan->ready_fd == -1 ||
 	    drive->recorder->outcomes[OP_OK] == 0)
@@ -335,17 +345,17 @@ drive_step(struct drive *drive, int fd)
 
 	if (drive->phase != PHASE_CLOSE && drive_is_aborted(drive))
 		return false;
-	for (size_t i = 0; i < drive->seats_cnt; i++) {
-		struct seat *seat = &drive->seats[i];
+	for (size_t i = 0; i < drive->slots_cnt; i++) {
+		struct client_slot *slot = &drive->slots[i];
 		struct turn *turn = &drive->turns[i];
 
-		wake = mono_earlier(wake, serve_seat(drive, seat, turn));
-		busy |= !turn->finished || seat->state != SEAT_IDLE;
+		wake = mono_earlier(wake, serve_slot(drive, slot, turn));
+		busy |= !turn->finished || slot->state != SLOT_IDLE;
 	}
 	if (!busy)
 		return false;
 	wait_for_events(drive, fd, wake);
-	say_ready_once(drive);
+	announce_ready_once(drive);
 	if (mono_passed(drive->next_tick))
 		do_periodic_work(drive);
 	return true;
@@ -357,12 +367,12 @@ drive_find_slow_starters(const struct drive *drive)
 	uint64_t slow = 0, started = 0;
 
 	for (size_t i = 0; i < drive->plan->clients_cnt; i++) {
-		const struct seat *seat = &drive->seats[i];
+		const struct client_slot *slot = &drive->slots[i];
 
-		if (seat_is_slow_to_start(seat))
-			slow |= NODE_BIT(seat->client_state.node);
+		if (slot_is_slow_to_start(slot))
+			slow |= NODE_BIT(slot->client_state.node);
 		else
-			started |= NODE_BIT(seat->client_state.node);
+			started |= NODE_BIT(slot->client_state.node);
 	}
 	return slow & ~started;
 }
@@ -374,8 +384,8 @@ drive_copy_history(const struct drive *drive, off_t skipped_len)
 
 	if (copy == NULL)
 		return NULL;
-	for (size_t i = 0; i < drive->seats_cnt; i++)
-		seat_copy_open(&drive->seats[i], copy);
+	for (size_t i = 0; i < drive->slots_cnt; i++)
+		slot_copy_pending_op(&drive->slots[i], copy);
 	if (fflush(copy) == EOF || ferror(copy) ||
 	    lseek(fileno(copy), 0, SEEK_SET) == -1) {
 		(void)fclose(copy);
@@ -386,7 +396,7 @@ drive_copy_history(const struct drive *drive, off_t skipped_len)
 
 /* --- the phases ---------------------------------------------------------- */
 
-/* The first active_cnt seats begin to act at start. */
+/* The first active_cnt slots begin to act at start. */
 static void
 begin_phase(struct drive *drive, enum drive_phase phase, size_t active_cnt,
     struct mono start)
@@ -394,7 +404,7 @@ begin_phase(struct drive *drive, enum drive_phase phase, size_t active_cnt,
 	drive->phase = phase;
 	if (phase != PHASE_FINAL)
 		drive->long_wait_at = MONO_NEVER;
-	for (size_t i = 0; i < drive->seats_cnt; i++)
+	for (size_t i = 0; i < drive->slots_cnt; i++)
 		drive->turns[i] = (struct turn){ .due = start,
 		    .finished = i >= active_cnt };
 }
@@ -424,37 +434,37 @@ drive_read_round(struct drive *drive, struct mono start)
 }
 
 void
-drive_dismiss(struct drive *drive, size_t kept_cnt)
+drive_end_clients(struct drive *drive, size_t kept_cnt)
 {
 	if (drive_is_aborted(drive))
 		return;
-	for (size_t i = kept_cnt; i < drive->seats_cnt; i++)
-		seat_dismiss(&drive->seats[i], LEAVE_NS);
+	for (size_t i = kept_cnt; i < drive->slots_cnt; i++)
+		slot_dismiss(&drive->slots[i], LEAVE_NS);
 	begin_phase(drive, PHASE_DISMISS, 0, mono_now());
 	finish_phase(drive);
 }
 
 static void
-prepare_seat(struct drive *drive, unsigned int index)
+prepare_slot(struct drive *drive, unsigned int index)
 {
 	const struct drive_plan *plan = drive->plan;
-	struct seat *seat = &drive->seats[index];
+	struct client_slot *slot = &drive->slots[index];
 	uint64_t seed = XXH64(&index, sizeof(index), plan->seed);
-	struct client_state *client = &seat->client_state;
+	struct client_state *client = &slot->client_state;
 
 	client->node = index % plan->nodes_cnt;
-	seat->node = plan->nodes[client->node];
-	seat->tally = &drive->tally;
-	seat->number = index + 1;
-	seat->workload = drive->workload;
-	seat->recorder = drive->recorder;
-	seat->timeout_ns = plan->timeout_ns;
-	seat->probe_timeout_ns = plan->timeout_ns;
+	slot->node = plan->nodes[client->node];
+	slot->tally = &drive->tally;
+	slot->number = index + 1;
+	slot->workload = drive->workload;
+	slot->recorder = drive->recorder;
+	slot->timeout_ns = plan->timeout_ns;
+	slot->probe_timeout_ns = plan->timeout_ns;
 	memcpy(client->random, &seed, sizeof(client->random));
 	/* Otherwise all clients of a node that is cut off hang in a write. */
 	client->prefers_reads = plan->workload.has_readers &&
 	    index / plan->nodes_cnt % 2 == 1;
-	client_init(&seat->client, plan->command, seat->node);
+	client_init(&slot->client, plan->command, slot->node);
 }
 
 struct drive *
@@ -475,15 +485,15 @@ drive_open(const struct drive_plan *plan, struct recorder *recorder)
 	drive->signal_fd = job_signals_open(&signals);
 	if (drive->signal_fd == -1)
 		err(EX_OSERR, "cannot set up signal handling");
-	drive->seats_cnt = plan->clients_cnt;
+	drive->slots_cnt = plan->clients_cnt;
 	if (plan->has_spares)
-		drive->seats_cnt += MIN(SPARES_PER_NODE * plan->nodes_cnt,
+		drive->slots_cnt += MIN(SPARES_PER_NODE * plan->nodes_cnt,
 		    DRIVE_SPARES_MAX);
-	for (unsigned int i = 0; i < drive->seats_cnt; i++)
-		prepare_seat(drive, i);
+	for (unsigned int i = 0; i < drive->slots_cnt; i++)
+		prepare_slot(drive, i);
 	drive->patience_ns = DRIVE_PATIENCE_NS;
 	drive->end = mono_after(plan->load_ns);
-	begin_phase(drive, PHASE_LOAD, drive->seats_cnt, mono_now());
+	begin_phase(drive, PHASE_LOAD, drive->slots_cnt, mono_now());
 	return drive;
 }
 
@@ -493,16 +503,16 @@ drive_close(struct drive *drive)
 	struct recorder *recorder = drive->recorder;
 	struct drive_result result;
 
-	for (size_t i = 0; i < drive->seats_cnt; i++)
-		seat_dismiss(&drive->seats[i], HASTY_LEAVE_NS);
+	for (size_t i = 0; i < drive->slots_cnt; i++)
+		slot_dismiss(&drive->slots[i], ABORT_LEAVE_NS);
 	begin_phase(drive, PHASE_CLOSE, 0, mono_now());
 	finish_phase(drive);
 	if (recorder_flush(recorder) == -1)
 		abort_run(drive, EX_IOERR, recorder->history_path);
 	progress_erase();
 	job_signals_close();
-	for (size_t i = 0; i < drive->seats_cnt; i++)
-		client_release(&drive->seats[i].client);
+	for (size_t i = 0; i < drive->slots_cnt; i++)
+		client_release(&drive->slots[i].client);
 	workload_close(drive->workload);
 	result = drive->result;
 	free(drive);

@@ -1,4 +1,6 @@
-/* final_reads: see final_reads.h. */
+/*
+ * final_reads: repeat rounds of reads after the load, and explain missing ones.
+ */
 
 #include "final_reads.h"
 
@@ -6,13 +8,17 @@
 
 #include <string.h>
 
-#define PAUSE_MIN_NS	(100 * NUM_NS_PER_MS)	/* between two rounds */
-#define PAUSES_MIN	5			/* They fit into --settle. */
+/* Two rounds are at least this far apart, unless --settle is short. */
+#define PAUSE_MIN_NS	(100 * NUM_NS_PER_MS)
+/* At least this many pauses fit into --settle. */
+#define PAUSES_MIN	5
 
 struct rounds {
 	struct drive *drive;
 	const struct final_plan *plan;
-	/* When the last round began that a node completed, or might refuse. */
+	/*
+	 * The start of the last round in which each node was read or excused.
+	 */
 	struct mono done_at[DRIVE_NODES_MAX];
 };
 
@@ -84,7 +90,7 @@ explain_unread_node(const struct drive *drive, size_t node,
 		(void)snprintf(result->doubt, sizeof(result->doubt),
 		    "every node refused the final read of the key %s",
 		    key_name);
-	} else if (seat_is_slow_to_start(&drive->seats[node])) {
+	} else if (slot_is_slow_to_start(&drive->slots[node])) {
 		result->suspects = NODE_BIT(node);
 		(void)snprintf(result->doubt, sizeof(result->doubt),
 		    "the final reads at %s did not begin: either its server "
@@ -98,19 +104,20 @@ explain_unread_node(const struct drive *drive, size_t node,
 }
 
 /*
- * A node that answered only early may still have been recovering.  But it need
- * not answer in the very last round, or one error would hide a loss.
+ * Report a node that completed no round in the second half of --settle; before
+ * that, it may still have been recovering.  It need not complete the very last
+ * round, or one error would hide a loss.
  *
- * Nodes that refuse a key are unread if its own node is silent, so a silent
- * node is named first.
+ * A silent node is named first, because the nodes that refuse its keys count as
+ * unread too.
  */
 static void
-doubt_unread_node(const struct rounds *rounds, struct final_result *result)
+report_unread_node(const struct rounds *rounds, struct final_result *result)
 {
 	const struct drive *drive = rounds->drive;
 
 	for (size_t i = 0; i < drive->plan->nodes_cnt; i++) {
-		bool is_silent = drive->seats[i].last_outcome == OP_INFO;
+		bool is_silent = drive->slots[i].last_outcome == OP_INFO;
 
 		if (rounds->done_at[i].ns >= result->settled_from.ns)
 			continue;
@@ -140,14 +147,14 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 		return;
 	}
 	/* An idle client might keep items of a queue from the others. */
-	drive_dismiss(drive, drive->plan->nodes_cnt);
+	drive_end_clients(drive, drive->plan->nodes_cnt);
 	if (plan->needs_new_clients)
-		drive_dismiss(drive, 0);
+		drive_end_clients(drive, 0);
 	if (repeat_rounds(&rounds))
 		return;
 	result->settled_from.ns = drive->end.ns - drive->plan->settle_ns / 2;
-	doubt_unread_node(&rounds, result);
+	report_unread_node(&rounds, result);
 	if (result->doubt[0] == '\0' && !plan->accepts_refusals)
-		result->deserters = coverage_find_deserters(
+		result->refusing_nodes = coverage_find_refusing_nodes(
 		    workload_coverage(drive->workload));
 }

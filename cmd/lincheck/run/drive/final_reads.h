@@ -1,4 +1,4 @@
-/* final_reads: read everything back at each node, until the store has settled. */
+/* final_reads: read all data back at each node, until the store has settled. */
 #ifndef CMD_LINCHECK_RUN_DRIVE_FINAL_READS_H
 #define CMD_LINCHECK_RUN_DRIVE_FINAL_READS_H
 
@@ -14,13 +14,14 @@ struct final_plan {
 };
 
 struct final_result {
-	struct mono settled_from;	/* Earlier reads may be too early. */
-	/* These nodes of shards were not read for keys that they had served. */
-	uint64_t deserters;
-	/* Either the clients or the servers of these nodes cause the doubt. */
+	/* A read before this time may have met a store that was recovering. */
+	struct mono settled_from;
+	/* These nodes refused the final read of keys that they had served. */
+	uint64_t refusing_nodes;
+	/* The clients of these nodes did not start, or wait for a server. */
 	uint64_t suspects;
-	/* Why the history cannot show that the store is right, or "". */
-	char doubt[SEAT_NODE_MAX + 128];
+	/* The reason why the final reads are inconclusive, or "". */
+	char doubt[SLOT_NODE_MAX + 128];
 };
 
 void	final_read_all(struct drive *drive, const struct final_plan *plan,

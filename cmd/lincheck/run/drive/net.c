@@ -1,4 +1,4 @@
-/* net: see net.h, and partsim-log(5) for the status. */
+/* net: query partsim, and parse its status; see partsim-log(5). */
 
 #include "net.h"
 
@@ -23,8 +23,9 @@ net_directory(void)
 	return directory;
 }
 
+/* Return the index of the node with this name or address, or nodes_cnt. */
 static size_t
-find_place(const struct net_status *status, const char *word)
+find_node_index(const struct net_status *status, const char *word)
 {
 	size_t i = 0;
 
@@ -38,9 +39,9 @@ find_place(const struct net_status *status, const char *word)
 const struct net_node *
 net_find_node(const struct net_status *status, const char *word)
 {
-	size_t place = find_place(status, word);
+	size_t index = find_node_index(status, word);
 
-	return place < status->nodes_cnt ? &status->nodes[place] : NULL;
+	return index < status->nodes_cnt ? &status->nodes[index] : NULL;
 }
 
 /* Returns false if the line has no such string. */
@@ -70,7 +71,7 @@ is_member_true(const struct json_value *line, const char *name)
 
 /* The proxy has a line for each registered process, without a count. */
 static bool
-tells_of_process(const struct json_value *line)
+shows_live_process(const struct json_value *line)
 {
 	if (json_find_member(line, "processes").kind != JSON_ABSENT)
 		return is_member_true(line, "processes");
@@ -90,29 +91,29 @@ find_exit_status(const struct json_value *line)
 
 /* A node of the proxy without a process appears only in its links. */
 static void
-take_status_line(struct net_status *status, const struct json_value *line)
+parse_status_line(struct net_status *status, const struct json_value *line)
 {
 	char name[NETCTL_NAME_MAX + 1];
-	bool of_node = copy_member(line, "node", name, sizeof(name));
+	bool is_node_line = copy_member(line, "node", name, sizeof(name));
 	struct json_value syncs = json_find_member(line, "syncs");
 	struct net_node *node;
-	size_t place;
+	size_t index;
 
-	if (!of_node && !copy_member(line, "from", name, sizeof(name)))
+	if (!is_node_line && !copy_member(line, "from", name, sizeof(name)))
 		return;
-	place = find_place(status, name);
-	if (place == NETCTL_NODES_MAX || !netctl_name_ok(name))
+	index = find_node_index(status, name);
+	if (index == NETCTL_NODES_MAX || !netctl_name_ok(name))
 		return;
-	node = &status->nodes[place];
-	if (place == status->nodes_cnt) {
+	node = &status->nodes[index];
+	if (index == status->nodes_cnt) {
 		(void)strlcpy(node->name, name, sizeof(node->name));
 		node->exit_status = -1;
 		status->nodes_cnt++;
 	}
-	if (!of_node)
+	if (!is_node_line)
 		return;
 	(void)copy_member(line, "addr", node->address, sizeof(node->address));
-	node->has_processes |= tells_of_process(line);
+	node->has_processes |= shows_live_process(line);
 	node->has_servers = is_member_true(line, "servers");
 	node->has_disk = is_member_true(line, "disk");
 	(void)json_to_uint64(&syncs, &node->syncs);
@@ -135,7 +136,7 @@ net_parse_status(struct net_status *status, const char *body)
 		const char *why;
 
 		if (json_parse(body, len, &line, &why) == 0)
-			take_status_line(status, &line);
+			parse_status_line(status, &line);
 		body += len;
 		body += strspn(body, "\n");
 	}

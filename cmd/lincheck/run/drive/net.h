@@ -1,4 +1,4 @@
-/* net: what a run reads from its net of partsim. */
+/* net: read the status and the log of the partsim net that a run uses. */
 #ifndef CMD_LINCHECK_RUN_DRIVE_NET_H
 #define CMD_LINCHECK_RUN_DRIVE_NET_H
 
@@ -8,21 +8,25 @@
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 
-/* A restart may take the net half of this. */
+/* The longest wait for a reply.  partsim may need half of it for a restart. */
 #define NET_REPLY_NS	(60 * NUM_NS_PER_S)
 #define NET_STATUS_VERB	"status json"
-#define NET_UNDONE_MAX	400	/* bytes that are kept of the names of files */
-#define NET_OUTPUTS_MAX	160	/* likewise */
+/* The two lists of file names in struct net_node are cut at these lengths. */
+#define NET_UNDONE_MAX	400
+#define NET_OUTPUTS_MAX	160
 
 struct net_node {
 	char name[NETCTL_NAME_MAX + 1];
-	char address[INET6_ADDRSTRLEN];	/* of a host, or "" */
+	/* The node's IP address, or "" in proxy mode. */
+	char address[INET6_ADDRSTRLEN];
 	bool has_processes, has_servers, has_disk;
-	uint64_t syncs;			/* of anything on its disk */
+	uint64_t syncs;			/* The number of syncs on its disk. */
 	bool has_crashed;		/* A server has exited by itself. */
-	int exit_status;		/* of a server that has ended, or -1 */
+	/* The status of a server that has ended, or -1. */
+	int exit_status;
 	char outputs[NET_OUTPUTS_MAX];	/* The logs of its servers, or "". */
-	char undone[NET_UNDONE_MAX];	/* by its last power cut, or "" */
+	/* The files that the node's last power cut changed, or "". */
+	char undone[NET_UNDONE_MAX];
 };
 
 struct net_status {
@@ -33,7 +37,9 @@ struct net_status {
 /* Return the directory of the net, or NULL if the run has none. */
 const char *net_directory(void);
 
-/* Update the status, which begins zeroed.  Its nodes keep their places. */
+/*
+ * Update a status, initially zeroed, from a reply.  Nodes keep their indexes.
+ */
 void	net_parse_status(struct net_status *status, const char *body);
 
 /* Find a node by its name or address; returns NULL if there is none. */

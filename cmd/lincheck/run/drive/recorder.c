@@ -1,4 +1,4 @@
-/* recorder: see recorder.h. */
+/* recorder: write the history of a run, and the log of its clients. */
 
 #include "recorder.h"
 
@@ -21,7 +21,8 @@
 #include "lib/os/durable_file.h"
 
 #define PIECE_LEN	65536	/* A long result is escaped in pieces. */
-#define QUOTE_MAX	200	/* bytes of a wrong answer in the log */
+/* The log quotes this many bytes of a malformed answer. */
+#define QUOTE_MAX	200
 
 /* Creating the file keeps a concurrent run from choosing the same name. */
 static char *
@@ -152,7 +153,7 @@ recorder_end_load(struct recorder *recorder)
 	keep_first_error(recorder);
 }
 
-/* Go on after the first newline from this offset on. */
+/* Seek to just after the first newline at or beyond this offset. */
 static void
 skip_lines(int fd, off_t offset)
 {
@@ -202,8 +203,8 @@ recorder_copy_history(struct recorder *recorder, off_t skipped_len)
 }
 
 void
-recorder_copy_open(struct recorder *recorder, FILE *copy, const char *process,
-    struct mono start, const struct request *request)
+recorder_copy_pending_op(struct recorder *recorder, FILE *copy,
+    const char *process, struct mono start, const struct request *request)
 {
 	const struct answer unknown = { OP_INFO, "" };
 

@@ -15,9 +15,10 @@
 struct recorder {
 	char *history_path, *log_path;
 	FILE *history, *log;
-	uint64_t outcomes[OP_FAIL + 1];	/* The operations recorded so far. */
+	/* The number of recorded operations with each outcome. */
+	uint64_t outcomes[OP_FAIL + 1];
 	struct buf escaped;
-	int write_errno;		/* of the first failed write, or 0 */
+	int write_errno;	/* The error of the first failed write, or 0. */
 };
 
 /*
@@ -42,7 +43,7 @@ void	recorder_end_load(struct recorder *recorder);
  * the operations that are still open.
  */
 FILE	*recorder_copy_history(struct recorder *recorder, off_t skipped_len);
-void	recorder_copy_open(struct recorder *recorder, FILE *copy,
+void	recorder_copy_pending_op(struct recorder *recorder, FILE *copy,
 	    const char *process, struct mono start,
 	    const struct request *request);
 

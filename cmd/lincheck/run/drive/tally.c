@@ -1,4 +1,6 @@
-/* tally: see tally.h. */
+/*
+ * tally: count the answers of each node, from which the nemesis sees recovery.
+ */
 
 #include "tally.h"
 
@@ -15,19 +17,22 @@ tally_restart(struct tally *tally)
 }
 
 static void
-join_set(struct tally *tally, uint64_t *set, size_t node)
+add_node_to_set(struct tally *tally, uint64_t *set, size_t node)
 {
 	if (!(*set & NODE_BIT(node)))
 		tally->last_joined = mono_now();
 	*set |= NODE_BIT(node);
 }
 
-/* A node that serves its first probe may have been ready long before. */
+/*
+ * Note that a node serves reads.  That marks the time of a recovery only after
+ * a failed probe, because otherwise the node may have been ready long before.
+ */
 static void
 add_reader(struct tally *tally, size_t node)
 {
 	if (tally->unread & NODE_BIT(node))
-		join_set(tally, &tally->reading, node);
+		add_node_to_set(tally, &tally->reading, node);
 	tally->reading |= NODE_BIT(node);
 }
 
@@ -44,14 +49,14 @@ tally_add(struct tally *tally, size_t node, struct mono sent,
 	if (sent.ns < tally->since.ns)
 		return;
 	if (outcome != OP_INFO)
-		join_set(tally, &tally->answering, node);
+		add_node_to_set(tally, &tally->answering, node);
 	if (has_written) {
-		join_set(tally, &tally->writing, node);
+		add_node_to_set(tally, &tally->writing, node);
 		if (tally->writes[node] == 0)
 			tally->first_write[node] = mono_now();
 		tally->writes[node]++;
 	} else if (is_write) {
-		tally->vain_writes[node]++;
+		tally->unacked_writes[node]++;
 	} else if (outcome == OP_OK) {
 		add_reader(tally, node);
 	}

@@ -1,4 +1,4 @@
-/* tally: how each node has answered the operations that began after a time. */
+/* tally: count how each node has answered since a given time. */
 #ifndef CMD_LINCHECK_RUN_DRIVE_TALLY_H
 #define CMD_LINCHECK_RUN_DRIVE_TALLY_H
 
@@ -8,19 +8,20 @@
 
 struct tally {
 	struct mono since;
-	uint64_t answering;		/* The nodes that said ok or fail. */
-	uint64_t writing;		/* Those that acknowledged a write. */
-	uint64_t reading;		/* Those that served a read. */
-	uint64_t unread;		/* Those that missed a probe. */
-	/* When a node last began to answer, to write, or to read again. */
+	uint64_t answering;		/* These nodes answered ok or fail. */
+	uint64_t writing;		/* These nodes acknowledged a write. */
+	uint64_t reading;		/* These nodes served a read. */
+	uint64_t unread;		/* A probe of these nodes failed. */
+	/* The last time that a node began to answer, write or read again. */
 	struct mono last_joined;
 	uint64_t writes[NODE_SET_MAX];
-	struct mono first_write[NODE_SET_MAX];	/* When it was acknowledged. */
-	uint64_t vain_writes[NODE_SET_MAX];
+	/* The time at which each node acknowledged its first write. */
+	struct mono first_write[NODE_SET_MAX];
+	uint64_t unacked_writes[NODE_SET_MAX];
 
 	/*
-	 * These outlast a restart of the tally: when the last write began, and
-	 * the last one that succeeded.
+	 * The start times of the last write, and of the last successful one.
+	 * tally_restart() keeps them.
 	 */
 	struct mono last_attempt, last_write;
 };

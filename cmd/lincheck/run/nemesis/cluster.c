@@ -1,4 +1,4 @@
-/* cluster: see cluster.h. */
+/* cluster: send the verbs of faults to partsim, and restart crashed servers. */
 
 #include "cluster.h"
 
@@ -9,7 +9,8 @@
 
 #include "cmd/lincheck/common/need.h"
 
-#define CHECK_NS	NUM_NS_PER_S	/* between two looks for crashes */
+/* The servers are checked for crashes at this interval. */
+#define CHECK_NS	NUM_NS_PER_S
 
 void
 cluster_connect(struct cluster *cluster, const struct drive_plan *load)
@@ -39,7 +40,7 @@ cluster_connect(struct cluster *cluster, const struct drive_plan *load)
 }
 
 struct cluster_names
-cluster_name(const struct cluster *cluster, uint64_t nodes)
+cluster_format_names(const struct cluster *cluster, uint64_t nodes)
 {
 	struct cluster_names names = { "" };
 
@@ -55,7 +56,7 @@ cluster_name(const struct cluster *cluster, uint64_t nodes)
 }
 
 void
-cluster_doubt(struct cluster *cluster, const char *format, ...)
+cluster_forbid_pass(struct cluster *cluster, const char *format, ...)
 {
 	char text[CLUSTER_DOUBT_MAX];
 	va_list args;
@@ -94,7 +95,7 @@ await_reply(struct cluster *cluster, struct netctl_reply *reply,
 	return 0;
 }
 
-/* Returns false if the net is gone. */
+/* Send a line to partsim, and await the reply.  Return false if none comes. */
 static bool
 ask_net(struct cluster *cluster, const char *line, struct netctl_reply *reply)
 {
@@ -105,7 +106,8 @@ ask_net(struct cluster *cluster, const char *line, struct netctl_reply *reply)
 	if (netctl_send(&cluster->net, line, deadline) == 0 &&
 	    await_reply(cluster, reply, deadline) == 0)
 		return true;
-	cluster_doubt(cluster, "the net does not answer: %s", strerror(errno));
+	cluster_forbid_pass(cluster, "the net does not answer: %s",
+	    strerror(errno));
 	cluster->is_halted = true;
 	netctl_close(&cluster->net);
 	return false;
@@ -120,11 +122,11 @@ send_verb(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 	if (nodes == 0)
 		return;
 	(void)snprintf(line, sizeof(line), "%s %s%s", netctl_verb_name(verb),
-	    cluster_name(cluster, nodes).text,
+	    cluster_format_names(cluster, nodes).text,
 	    verb == NETCTL_HEAL ? " all" : "");
 	if (!ask_net(cluster, line, &reply) || reply.status == 0)
 		return;
-	cluster_doubt(cluster, "\"%s\" failed: %s", line, reply.text);
+	cluster_forbid_pass(cluster, "\"%s\" failed: %s", line, reply.text);
 	cluster->is_halted = true;
 }
 
@@ -135,7 +137,7 @@ has_touched_traffic(struct cluster *cluster, uint64_t isolated)
 	struct netctl_reply reply;
 
 	(void)snprintf(line, sizeof(line), "assert bit %s all",
-	    cluster_name(cluster, isolated).text);
+	    cluster_format_names(cluster, isolated).text);
 	return ask_net(cluster, line, &reply) && reply.status == 0;
 }
 
@@ -146,7 +148,10 @@ cluster_note_exit(struct server_exit *last, const struct net_node *node)
 {
 	if (!node->has_crashed && node->exit_status == -1)
 		return;
-	/* After its restart, a launcher's 0 must not hide a crash. */
+	/*
+	 * A daemon's launcher exits at each restart; that must not hide a
+	 * crash.
+	 */
 	if (!node->has_crashed && last->has_happened)
 		return;
 	*last = (struct server_exit){
@@ -238,12 +243,13 @@ note_undone_files(struct cluster *cluster, uint64_t nodes)
 }
 
 void
-cluster_break(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
+cluster_begin_fault(struct cluster *cluster, enum netctl_verb verb,
+    uint64_t nodes)
 {
 	if (cluster_is_halted(cluster))
 		return;
 	memset(cluster->exits, 0, sizeof(cluster->exits));
-	/* Even a verb that fails may have struck some of its nodes. */
+	/* Even a verb that fails may have affected some of its nodes. */
 	if (verb == NETCTL_ISOLATE)
 		cluster->isolated |= nodes;
 	else if (verb == NETCTL_PAUSE)
@@ -265,7 +271,7 @@ cluster_repair(struct cluster *cluster, uint64_t nodes)
 	uint64_t isolated = cluster->isolated & nodes;
 
 	if (isolated != 0 && has_touched_traffic(cluster, isolated))
-		cluster->isolation_has_bitten = true;
+		cluster->isolation_touched_traffic = true;
 	send_verb(cluster, NETCTL_HEAL, isolated);
 	send_verb(cluster, NETCTL_RESUME, cluster->paused & nodes);
 	send_verb(cluster, NETCTL_RESTART, cluster->down & nodes);

@@ -1,5 +1,5 @@
 /*
- * cluster: the nodes of a run in their net, and the faults that they have now.
+ * cluster: inject and repair faults through partsim, and track the nodes.
  *
  * Errors:  the first verb that fails halts the cluster.  After that, as after a
  *          signal, no fault begins and no wait lasts, but faults are still
@@ -14,11 +14,11 @@
 
 #define CLUSTER_DOUBT_MAX	2048
 
-/* The last time that a server of a node ended by itself. */
+/* The most recent exit of a node's server that no fault had caused. */
 struct server_exit {
 	bool has_happened;
 	bool left_processes;		/* It may have started a daemon. */
-	int status;			/* or -1 if partsim does not say */
+	int status;			/* The exit status, or -1 if unknown. */
 };
 
 struct cluster {
@@ -26,43 +26,51 @@ struct cluster {
 	struct experiment *experiment;
 	struct netctl_client net;
 	struct net_status status;
-	const struct net_node *nodes[DRIVE_NODES_MAX];	/* as in -n */
+	/* The nodes, in the order of -n. */
+	const struct net_node *nodes[DRIVE_NODES_MAX];
 	size_t nodes_cnt;
 	uint64_t all, isolated, paused, down;	/* Sets of nodes. */
-	uint64_t crashed;		/* They exited; the reader clears it. */
-	/* How servers have ended since the last fault began. */
+	/* A server of these nodes has exited.  Each survey clears the set. */
+	uint64_t crashed;
+	/* The exits of servers since the last fault began. */
 	struct server_exit exits[DRIVE_NODES_MAX];
-	/* What power cuts undid, a line for each node; the reader clears it. */
+	/* A line for each node on what power cuts undid; inject.c clears it. */
 	struct buf undone;
 	uint64_t ever_cut;		/* These nodes have lost power. */
-	/* The files that a node's first cut emptied; the reader clears it. */
+	/* The files that a node's first cut emptied; inject.c clears it. */
 	struct buf first_emptied;
-	bool isolation_has_bitten;
-	struct mono next_check;		/* for servers that have exited */
+	bool isolation_touched_traffic;
+	/* The time of the next check for servers that have exited. */
+	struct mono next_check;
 	bool is_halted;
-	char doubt[CLUSTER_DOUBT_MAX];	/* Why the run cannot pass, or "". */
+	/* The first reason why the run cannot pass, or "". */
+	char doubt[CLUSTER_DOUBT_MAX];
 };
 
-struct cluster_names {			/* It lasts until its statement ends. */
+/* A list of names with commas, in a struct so that a function can return it. */
+struct cluster_names {
 	char text[DRIVE_NODES_MAX * (NETCTL_NAME_MAX + 1)];
 };
 
 /* Find the nodes in the net, or end the program. */
 void	cluster_connect(struct cluster *cluster, const struct drive_plan *load);
 
-struct cluster_names cluster_name(const struct cluster *cluster,
+struct cluster_names cluster_format_names(const struct cluster *cluster,
 	    uint64_t nodes);
 
 /* Keep the run from passing.  Each reason also becomes a warning. */
-void	cluster_doubt(struct cluster *cluster, const char *format, ...)
+void	cluster_forbid_pass(struct cluster *cluster, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 
 bool	cluster_is_halted(const struct cluster *cluster);
 
-/* Carry the load on for a moment.  Returns false once the wait has to end. */
+/*
+ * Run the load for one step.  Return false if the deadline has passed or the
+ * cluster is halted.
+ */
 bool	cluster_step(struct cluster *cluster, struct mono deadline);
 
-/* If the status of the node shows that a server has ended, keep that. */
+/* Update *last if the node's status shows that a server has ended. */
 void	cluster_note_exit(struct server_exit *last,
 	    const struct net_node *node);
 
@@ -70,10 +78,10 @@ void	cluster_note_exit(struct server_exit *last,
 void	cluster_check_servers(struct cluster *cluster);
 
 /* Isolate, pause or kill the nodes, or cut their power. */
-void	cluster_break(struct cluster *cluster, enum netctl_verb verb,
+void	cluster_begin_fault(struct cluster *cluster, enum netctl_verb verb,
 	    uint64_t nodes);
 
-/* End the faults that cluster_break() has given these nodes. */
+/* End the faults that cluster_begin_fault() has given these nodes. */
 void	cluster_repair(struct cluster *cluster, uint64_t nodes);
 
 #endif /* CMD_LINCHECK_RUN_NEMESIS_CLUSTER_H */

@@ -1,4 +1,4 @@
-/* diagnose: see diagnose.h. */
+/* diagnose: describe which servers have exited, and where their logs are. */
 
 #include "diagnose.h"
 
@@ -6,11 +6,12 @@
 
 #include "cmd/lincheck/common/need.h"
 
-#define DESCRIBED_MAX	3		/* nodes */
-#define LEFT_OUT_MAX	100		/* bytes of the names of the others */
+#define DESCRIBED_MAX	3	/* At most this many nodes are described. */
+/* The other nodes are only named, in this many bytes. */
+#define LEFT_OUT_MAX	100
 
-/* What is known of the servers of one node. */
-struct node_news {
+/* The state of the servers of one node. */
+struct node_state {
 	const struct net_node *node;
 	struct server_exit last;
 	bool is_suspect;
@@ -20,7 +21,8 @@ struct node_news {
 enum rank { RANK_EXITED, RANK_SUSPECT, RANK_NONE };
 
 static void
-put_exit(struct buf *text, const char *name, const struct server_exit *last)
+describe_exit(struct buf *text, const char *name,
+    const struct server_exit *last)
 {
 	need(buf_printf(text, "a server of %s exited", name));
 	if (last->status != -1)
@@ -30,12 +32,12 @@ put_exit(struct buf *text, const char *name, const struct server_exit *last)
 }
 
 static void
-put_node(struct buf *text, const struct node_news *news)
+describe_node(struct buf *text, const struct node_state *state)
 {
-	const struct net_node *node = news->node;
+	const struct net_node *node = state->node;
 
-	if (news->last.has_happened)
-		put_exit(text, node->name, &news->last);
+	if (state->last.has_happened)
+		describe_exit(text, node->name, &state->last);
 	else if (!node->has_processes)
 		need(buf_printf(text, "no server of %s is running",
 		    node->name));
@@ -60,31 +62,31 @@ append_name(char list[LEFT_OUT_MAX], const char *name)
 }
 
 static enum rank
-rank_node(const struct node_news *news)
+rank_node(const struct node_state *state)
 {
-	if (news->last.has_happened && !news->last.left_processes)
+	if (state->last.has_happened && !state->last.left_processes)
 		return RANK_EXITED;
-	if (news->is_suspect && news->node->has_servers)
+	if (state->is_suspect && state->node->has_servers)
 		return RANK_SUSPECT;
 	return RANK_NONE;
 }
 
-static struct servers_text
-describe_nodes(const struct node_news *news, size_t cnt)
+static struct diagnosis
+describe_nodes(const struct node_state *state, size_t cnt)
 {
-	struct servers_text result;
+	struct diagnosis result;
 	struct buf text = { 0 };
 	char left_out[LEFT_OUT_MAX] = "";
 	size_t described_cnt = 0;
 
 	for (enum rank rank = 0; rank < RANK_NONE; rank++) {
 		for (size_t i = 0; i < cnt; i++) {
-			if (rank_node(&news[i]) != rank)
+			if (rank_node(&state[i]) != rank)
 				continue;
 			if (described_cnt++ < DESCRIBED_MAX)
-				put_node(&text, &news[i]);
+				describe_node(&text, &state[i]);
 			else
-				append_name(left_out, news[i].node->name);
+				append_name(left_out, state[i].node->name);
 		}
 	}
 	if (left_out[0] != '\0')
@@ -96,16 +98,16 @@ describe_nodes(const struct node_news *news, size_t cnt)
 	return result;
 }
 
-struct servers_text
-servers_describe(const struct cluster *cluster, uint64_t suspects)
+struct diagnosis
+diagnose_cluster(const struct cluster *cluster, uint64_t suspects)
 {
-	struct node_news news[DRIVE_NODES_MAX] = { 0 };
+	struct node_state state[DRIVE_NODES_MAX] = { 0 };
 
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		news[i] = (struct node_news){ .node = cluster->nodes[i],
+		state[i] = (struct node_state){ .node = cluster->nodes[i],
 		    .last = cluster->exits[i],
 		    .is_suspect = (suspects & NODE_BIT(i)) != 0 };
-	return describe_nodes(news, cluster->nodes_cnt);
+	return describe_nodes(state, cluster->nodes_cnt);
 }
 
 static bool
@@ -124,19 +126,19 @@ may_be_suspect(const struct net_status *status, const struct net_node *node,
 	return false;
 }
 
-struct servers_text
-servers_describe_net(const struct net_status *status,
+struct diagnosis
+diagnose_net(const struct net_status *status,
     const struct drive_plan *load, uint64_t suspects)
 {
-	struct node_news news[NETCTL_NODES_MAX] = { 0 };
+	struct node_state state[NETCTL_NODES_MAX] = { 0 };
 
 	for (size_t i = 0; i < status->nodes_cnt; i++) {
 		const struct net_node *node = &status->nodes[i];
 
-		news[i].node = node;
-		news[i].is_suspect = may_be_suspect(status, node, load,
+		state[i].node = node;
+		state[i].is_suspect = may_be_suspect(status, node, load,
 		    suspects);
-		cluster_note_exit(&news[i].last, node);
+		cluster_note_exit(&state[i].last, node);
 	}
-	return describe_nodes(news, status->nodes_cnt);
+	return describe_nodes(state, status->nodes_cnt);
 }

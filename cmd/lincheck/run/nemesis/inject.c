@@ -1,4 +1,4 @@
-/* inject: see inject.h. */
+/* inject: begin one fault, decide when it ends, and measure the recovery. */
 
 #include "inject.h"
 
@@ -10,13 +10,17 @@
 #include "cmd/lincheck/common/need.h"
 #include "lib/base/array.h"
 
-#define OUTAGE_NS	NUM_NS_PER_S	/* of a fault that leaves no majority */
-#define ALONE_NS	(3 * NUM_NS_PER_S)	/* of load on the stale node */
+/* A fault that leaves no majority lasts this long. */
+#define OUTAGE_NS	NUM_NS_PER_S
+/* In the fault "stale", only the isolated node gets load for this long. */
+#define ALONE_NS	(3 * NUM_NS_PER_S)
 #define ALONE_PATIENCE_NS (250 * NUM_NS_PER_MS)
-#define OVERTIME_NS	NUM_NS_PER_S	/* after the timeouts of a victim */
-#define CALM_NS		(500 * NUM_NS_PER_MS)	/* after a recovery */
+/* A first isolation outlasts its victim's timeouts by this much. */
+#define OVERTIME_NS	NUM_NS_PER_S
+/* The store stays healthy for this long after each recovery. */
+#define CALM_NS		(500 * NUM_NS_PER_MS)
 
-const struct strike_kind strike_kinds[KINDS] = {
+const struct injection_kind injection_kinds[KINDS] = {
 	[ISOLATE] = { "isolate", NETCTL_ISOLATE, 2, false },
 	[PAUSE] = { "pause", NETCTL_PAUSE, 1, false },
 	[KILL] = { "kill", NETCTL_KILL, 1, true },
@@ -25,7 +29,7 @@ const struct strike_kind strike_kinds[KINDS] = {
 };
 
 uint64_t
-strike_choose_majority(const struct cluster *cluster, size_t first)
+inject_choose_majority(const struct cluster *cluster, size_t first)
 {
 	uint64_t nodes = 0;
 
@@ -41,30 +45,31 @@ is_majority(const struct cluster *cluster, uint64_t nodes)
 }
 
 static void
-keep_loading(struct striker *striker, int64_t duration_ns)
+run_load_for(struct injector *injector, int64_t duration_ns)
 {
-	struct mono end = mono_after(MIN(duration_ns, striker->limit_ns));
+	struct mono end = mono_after(MIN(duration_ns, injector->limit_ns));
 
-	while (cluster_step(striker->cluster, end))
+	while (cluster_step(injector->cluster, end))
 		;
 }
 
 bool
-strike_is_over(const struct striker *striker)
+inject_must_stop(const struct injector *injector)
 {
-	return cluster_is_halted(striker->cluster) || mono_passed(striker->end);
+	return cluster_is_halted(injector->cluster) ||
+	    mono_passed(injector->end);
 }
 
 /* Returns false, after a warning, if too few nodes serve reads in time. */
 static bool
-await_readers(struct striker *striker, struct mono deadline)
+await_readers(struct injector *injector, struct mono deadline)
 {
-	struct cluster *cluster = striker->cluster;
+	struct cluster *cluster = injector->cluster;
 	uint64_t lapsed;
 
 	drive_begin_wait(cluster->drive, "the nodes to serve reads again after "
-	    "%s", striker->last_fault);
-	lapsed = watch_readers(striker->watch, deadline);
+	    "%s", injector->last_fault);
+	lapsed = watch_readers(injector->watch, deadline);
 	if (cluster_is_halted(cluster))
 		return false;
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -73,72 +78,73 @@ await_readers(struct striker *striker, struct mono deadline)
 		if (lapsed & NODE_BIT(i))
 			experiment_warn_of(cluster->experiment, name, "%s "
 			    "served reads at the start, but not after %s%s",
-			    name, striker->last_fault, striker->last_damage);
+			    name, injector->last_fault, injector->last_damage);
 	}
 	return lapsed == 0;
 }
 
-/* Returns the row of the new fault, or NULL if there is no new fault. */
-static struct strike *
-begin_strike(struct striker *striker, enum kind kind, uint64_t victims)
+/* Begin a fault, and return its record.  Return NULL if faults have to stop. */
+static struct injection *
+begin_injection(struct injector *injector, enum kind kind, uint64_t victims)
 {
-	struct cluster *cluster = striker->cluster;
+	struct cluster *cluster = injector->cluster;
 	struct experiment *experiment = cluster->experiment;
 	struct drive *drive = cluster->drive;
-	struct cluster_names names = cluster_name(cluster, victims);
-	struct strike *strike;
+	struct cluster_names names = cluster_format_names(cluster, victims);
+	struct injection *injection;
 
-	if (strike_is_over(striker))
+	if (inject_must_stop(injector))
 		return NULL;
-	/* A node may have dropped out since it recovered from the last one. */
-	if (experiment->strikes_cnt > 0) {
+	/* A node may have stopped serving reads since the last recovery. */
+	if (experiment->injections_cnt > 0) {
 		tally_restart(&drive->tally);
-		(void)await_readers(striker, mono_after(striker->recovery_ns));
+		(void)await_readers(injector,
+		    mono_after(injector->recovery_ns));
 	}
-	(void)snprintf(striker->last_fault, sizeof(striker->last_fault),
-	    "%s %.100s", strike_kinds[kind].name, names.text);
+	(void)snprintf(injector->last_fault, sizeof(injector->last_fault),
+	    "%s %.100s", injection_kinds[kind].name, names.text);
 	(void)snprintf(drive->activity, sizeof(drive->activity), "%.29s",
-	    striker->last_fault);
+	    injector->last_fault);
 	drive_begin_wait(drive, "a failover during %s; see --fault-limit",
-	    striker->last_fault);
-	cluster_break(cluster, strike_kinds[kind].verb, victims);
+	    injector->last_fault);
+	cluster_begin_fault(cluster, injection_kinds[kind].verb, victims);
 	if (cluster_is_halted(cluster))
 		return NULL;
 	tally_restart(&drive->tally);
-	need(array_room(&experiment->strikes, experiment->strikes_cnt,
-	    &experiment->strikes_cap, sizeof(*strike)));
-	strike = &experiment->strikes[experiment->strikes_cnt++];
-	*strike = (struct strike){
-		.fault = strike_kinds[kind].name,
+	need(array_room(&experiment->injections, experiment->injections_cnt,
+	    &experiment->injections_cap, sizeof(*injection)));
+	injection = &experiment->injections[experiment->injections_cnt++];
+	*injection = (struct injection){
+		.fault = injection_kinds[kind].name,
 		.is_compound = kind == STALE,
 		.victims = need_memory(strdup(names.text)),
 		.at = drive->tally.since.ns,
-		.recovery_ns = STRIKE_NOT_RECOVERED,
+		.recovery_ns = INJECTION_NOT_RECOVERED,
 	};
-	return strike;
+	return injection;
 }
 
 static void
-warn_of_limit(const struct striker *striker)
+warn_of_no_failover(const struct injector *injector)
 {
-	if (!cluster_is_halted(striker->cluster))
-		experiment_warn_of(striker->cluster->experiment,
-		    striker->last_fault, "%s: a majority took no write within "
-		    "--fault-limit", striker->last_fault);
+	if (!cluster_is_halted(injector->cluster))
+		experiment_warn_of(injector->cluster->experiment,
+		    injector->last_fault, "%s: a majority took no write within "
+		    "--fault-limit", injector->last_fault);
 }
 
 static void
-count_writes(const struct striker *striker, struct strike *strike,
+count_writes(const struct injector *injector, struct injection *injection,
     uint64_t victims)
 {
-	const struct cluster *cluster = striker->cluster;
+	const struct cluster *cluster = injector->cluster;
 	const struct tally *tally = &cluster->drive->tally;
 	uint64_t others = cluster->all & ~victims;
 
-	strike->victim_writes = tally_count_writes(tally, victims);
-	strike->other_writes = tally_count_writes(tally, others);
-	if (strike->other_writes == 0 && is_majority(cluster, others))
-		warn_of_limit(striker);
+	injection->victim_writes = tally_count_writes(tally, victims);
+	injection->other_writes = tally_count_writes(tally, others);
+	if (injection->other_writes == 0 && is_majority(cluster, others))
+		warn_of_no_failover(injector);
 }
 
 /* The history names the wrong node if a client fails over by itself. */
@@ -149,7 +155,8 @@ warn_of_roaming_clients(struct cluster *cluster)
 	uint64_t writing = stopped & cluster->drive->tally.writing;
 
 	if (stopped == cluster->all && writing != 0) {
-		cluster_doubt(cluster, "writes succeeded while all nodes were "
+		cluster_forbid_pass(cluster,
+		    "writes succeeded while all nodes were "
 		    "stopped; the client must talk to the servers in the net");
 		return;
 	}
@@ -164,10 +171,10 @@ warn_of_roaming_clients(struct cluster *cluster)
 }
 
 static void
-doubt_recovery(struct striker *striker)
+report_failed_recovery(struct injector *injector)
 {
-	struct cluster *cluster = striker->cluster;
-	const struct watch *watch = striker->watch;
+	struct cluster *cluster = injector->cluster;
+	const struct watch *watch = injector->watch;
 	const struct buf *emptied = &cluster->first_emptied;
 	char limit[24], advice[CLUSTER_DOUBT_MAX] = "";
 
@@ -176,53 +183,55 @@ doubt_recovery(struct striker *striker)
 		(void)snprintf(advice, sizeof(advice), "; if only the set-up "
 		    "wrote %.*s, run partsim sync all first", (int)emptied->len,
 		    (const char *)emptied->data);
-	(void)num_format_duration(striker->recovery_ns, limit, sizeof(limit));
-	cluster_doubt(cluster, "the store did not recover from %s within %s: "
-	    "%s%s%s%s", striker->last_fault, limit,
-	    servers_describe(cluster, watch->suspects).text, watch->complaint,
-	    striker->last_damage, advice);
+	(void)num_format_duration(injector->recovery_ns, limit, sizeof(limit));
+	cluster_forbid_pass(cluster,
+	    "the store did not recover from %s within %s: %s%s%s%s",
+	    injector->last_fault, limit,
+	    diagnose_cluster(cluster, watch->suspects).text, watch->complaint,
+	    injector->last_damage, advice);
 	cluster->is_halted = true;
 }
 
 /* Wait until the store takes writes and serves reads as it did at the start. */
 static void
-await_recovery(struct striker *striker, struct strike *strike)
+await_recovery(struct injector *injector, struct injection *injection)
 {
-	struct cluster *cluster = striker->cluster;
-	struct mono deadline = mono_after(striker->recovery_ns), recovered;
+	struct cluster *cluster = injector->cluster;
+	struct mono deadline = mono_after(injector->recovery_ns), recovered;
 
-	if (!watch_recovery(striker->watch, deadline)) {
+	if (!watch_recovery(injector->watch, deadline)) {
 		if (!cluster_is_halted(cluster))
-			doubt_recovery(striker);
+			report_failed_recovery(injector);
 		return;
 	}
-	if (!await_readers(striker, deadline))
+	if (!await_readers(injector, deadline))
 		return;
 	recovered = cluster->drive->tally.last_joined;
-	strike->recovery_ns = recovered.ns - (strike->at + strike->lasted_ns);
-	/* Reads must see what is left, before the next fault. */
+	injection->recovery_ns =
+	    recovered.ns - (injection->at + injection->lasted_ns);
+	/* Let reads see which data has survived, before the next fault. */
 	recovered.ns += CALM_NS;
-	keep_loading(striker, mono_left_ns(recovered));
+	run_load_for(injector, mono_left_ns(recovered));
 }
 
-/* A file that a power cut emptied is often the whole explanation. */
+/* Save the list of files that power cuts changed; it often explains a loss. */
 static void
-keep_undone_files(struct striker *striker, struct strike *strike)
+keep_undone_files(struct injector *injector, struct injection *injection)
 {
-	struct buf *undone = &striker->cluster->undone;
+	struct buf *undone = &injector->cluster->undone;
 	char *rest, *line;
 
-	striker->last_damage[0] = '\0';
+	injector->last_damage[0] = '\0';
 	if (undone->len == 0)
 		return;
 	need(buf_put_byte(undone, '\0'));
 	rest = (char *)undone->data;
-	strike->undone = need_memory(strdup(rest));
+	injection->undone = need_memory(strdup(rest));
 	while ((line = strsep(&rest, "\n")) != NULL) {
-		(void)strlcat(striker->last_damage, "; ",
-		    sizeof(striker->last_damage));
-		(void)strlcat(striker->last_damage, line,
-		    sizeof(striker->last_damage));
+		(void)strlcat(injector->last_damage, "; ",
+		    sizeof(injector->last_damage));
+		(void)strlcat(injector->last_damage, line,
+		    sizeof(injector->last_damage));
 	}
 	undone->len = 0;
 }
@@ -233,35 +242,35 @@ keep_undone_files(struct striker *striker, struct strike *strike)
  * can leave it without the final reads that would show the loss.
  */
 static void
-await_merge(struct striker *striker, const struct strike *strike)
+await_merge(struct injector *injector, const struct injection *injection)
 {
-	int64_t timeout_ns = striker->cluster->drive->plan->timeout_ns;
-	struct mono merged = { strike->at + strike->lasted_ns };
+	int64_t timeout_ns = injector->cluster->drive->plan->timeout_ns;
+	struct mono merged = { injection->at + injection->lasted_ns };
 
-	if (strike->victim_writes == 0 || strike->other_writes == 0)
+	if (injection->victim_writes == 0 || injection->other_writes == 0)
 		return;
-	merged.ns += MIN(strike->lasted_ns, timeout_ns);
-	keep_loading(striker, mono_left_ns(merged));
+	merged.ns += MIN(injection->lasted_ns, timeout_ns);
+	run_load_for(injector, mono_left_ns(merged));
 }
 
 static void
-end_strike(struct striker *striker, struct strike *strike)
+end_injection(struct injector *injector, struct injection *injection)
 {
-	struct cluster *cluster = striker->cluster;
+	struct cluster *cluster = injector->cluster;
 	struct drive *drive = cluster->drive;
 
-	strike->lasted_ns = mono_now().ns - strike->at;
-	keep_undone_files(striker, strike);
+	injection->lasted_ns = mono_now().ns - injection->at;
+	keep_undone_files(injector, injection);
 	drive_begin_wait(drive, "the store to recover from %s",
-	    striker->last_fault);
+	    injector->last_fault);
 	cluster_repair(cluster, cluster->all);
 	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
-	await_recovery(striker, strike);
+	await_recovery(injector, injection);
 	cluster->first_emptied.len = 0;
-	if (strike->recovery_ns == STRIKE_NOT_RECOVERED &&
+	if (injection->recovery_ns == INJECTION_NOT_RECOVERED &&
 	    drive_is_aborted(drive))
-		strike->recovery_ns = STRIKE_INTERRUPTED;
-	striker->after_strike(striker->arg);
+		injection->recovery_ns = INJECTION_INTERRUPTED;
+	injector->after_injection(injector->arg);
 }
 
 /*
@@ -270,18 +279,18 @@ end_strike(struct striker *striker, struct strike *strike)
  * wait whose end a client would see.
  */
 static void
-outlast_timeouts(struct striker *striker, size_t node)
+outlast_timeouts(struct injector *injector, size_t node)
 {
-	struct cluster *cluster = striker->cluster;
+	struct cluster *cluster = injector->cluster;
 	const struct tally *tally = &cluster->drive->tally;
-	int64_t limit_ns = striker->limit_ns;
+	int64_t limit_ns = injector->limit_ns;
 	int64_t wait_ns = MIN(cluster->drive->plan->timeout_ns, limit_ns);
 	int64_t spent_ns = mono_now().ns - tally->since.ns;
 
 	drive_begin_wait(cluster->drive, "the node's timeouts during %s; "
-	    "see -T", striker->last_fault);
+	    "see -T", injector->last_fault);
 	if (tally->writes[node] == 0 && spent_ns < wait_ns)
-		(void)watch_one_write(striker->watch, NODE_BIT(node),
+		(void)watch_one_write(injector->watch, NODE_BIT(node),
 		    mono_after(wait_ns - spent_ns));
 	if (tally->writes[node] > 0)
 		wait_ns = MIN(wait_ns,
@@ -289,42 +298,42 @@ outlast_timeouts(struct striker *striker, size_t node)
 	wait_ns += MIN(OVERTIME_NS, limit_ns - wait_ns);
 	spent_ns = mono_now().ns - tally->since.ns;
 	if (spent_ns < wait_ns)
-		keep_loading(striker, wait_ns - spent_ns);
+		run_load_for(injector, wait_ns - spent_ns);
 }
 
 static void
-prolong_first_isolation(struct striker *striker, uint64_t victims)
+prolong_first_isolation(struct injector *injector, uint64_t victims)
 {
-	for (size_t i = 0; i < striker->cluster->nodes_cnt; i++)
-		if (victims & ~striker->ever_isolated & NODE_BIT(i))
-			outlast_timeouts(striker, i);
-	striker->ever_isolated |= victims;
+	for (size_t i = 0; i < injector->cluster->nodes_cnt; i++)
+		if (victims & ~injector->ever_isolated & NODE_BIT(i))
+			outlast_timeouts(injector, i);
+	injector->ever_isolated |= victims;
 }
 
 struct failover
-strike_nodes(struct striker *striker, enum kind kind, uint64_t victims,
+inject_fault(struct injector *injector, enum kind kind, uint64_t victims,
     int64_t hold_ns)
 {
-	struct cluster *cluster = striker->cluster;
-	struct strike *strike = begin_strike(striker, kind, victims);
+	struct cluster *cluster = injector->cluster;
+	struct injection *injection = begin_injection(injector, kind, victims);
 	struct mono hold_until = mono_after(hold_ns);
 	struct failover failover = { .others_stalled = true };
 
-	if (strike == NULL)
+	if (injection == NULL)
 		return failover;
 	if (is_majority(cluster, cluster->all & ~victims))
-		failover = watch_failover(striker->watch, victims,
-		    mono_after(striker->limit_ns));
+		failover = watch_failover(injector->watch, victims,
+		    mono_after(injector->limit_ns));
 	else
-		keep_loading(striker, OUTAGE_NS);
-	keep_loading(striker, mono_left_ns(hold_until));
+		run_load_for(injector, OUTAGE_NS);
+	run_load_for(injector, mono_left_ns(hold_until));
 	if (kind == ISOLATE)
-		prolong_first_isolation(striker, victims);
-	count_writes(striker, strike, victims);
+		prolong_first_isolation(injector, victims);
+	count_writes(injector, injection, victims);
 	warn_of_roaming_clients(cluster);
-	end_strike(striker, strike);
+	end_injection(injector, injection);
 	if (kind == ISOLATE)
-		await_merge(striker, strike);
+		await_merge(injector, injection);
 	return failover;
 }
 
@@ -334,33 +343,33 @@ strike_nodes(struct striker *striker, enum kind kind, uint64_t victims,
  * write that they have acknowledged.
  */
 void
-strike_stale(struct striker *striker, size_t node, enum netctl_verb verb)
+inject_stale_node(struct injector *injector, size_t node, enum netctl_verb verb)
 {
-	struct cluster *cluster = striker->cluster;
+	struct cluster *cluster = injector->cluster;
 	struct drive *drive = cluster->drive;
 	uint64_t victim = NODE_BIT(node), others = cluster->all & ~victim;
-	int64_t limit_ns = striker->limit_ns;
-	struct strike *strike = begin_strike(striker, STALE, victim);
+	int64_t limit_ns = injector->limit_ns;
+	struct injection *injection = begin_injection(injector, STALE, victim);
 
-	if (strike == NULL)
+	if (injection == NULL)
 		return;
 	drive->resting = others;
 	drive->patience_ns = ALONE_PATIENCE_NS;
-	keep_loading(striker, ALONE_NS);
+	run_load_for(injector, ALONE_NS);
 	drive->patience_ns = DRIVE_PATIENCE_NS;
 
 	drive->resting = 0;
-	(void)watch_one_write(striker->watch, others, mono_after(limit_ns));
+	(void)watch_one_write(injector->watch, others, mono_after(limit_ns));
 	drive->resting = others;
-	cluster_break(cluster, verb, others);
-	count_writes(striker, strike, victim);
+	cluster_begin_fault(cluster, verb, others);
+	count_writes(injector, injection, victim);
 
-	cluster_repair(cluster, strike_choose_majority(cluster, node));
+	cluster_repair(cluster, inject_choose_majority(cluster, node));
 	drive->resting = cluster->down;
 	tally_restart(&drive->tally);
-	if (!watch_one_write(striker->watch, cluster->all,
+	if (!watch_one_write(injector->watch, cluster->all,
 	    mono_after(limit_ns)))
-		warn_of_limit(striker);
+		warn_of_no_failover(injector);
 	drive->resting = 0;
-	end_strike(striker, strike);
+	end_injection(injector, injection);
 }

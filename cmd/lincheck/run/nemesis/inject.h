@@ -6,44 +6,50 @@
 
 enum kind { ISOLATE, PAUSE, KILL, POWERCUT, STALE, KINDS };
 
-struct strike_kind {
+struct injection_kind {
 	const char *name;
-	enum netctl_verb verb;		/* The fault begins with it. */
+	enum netctl_verb verb;		/* This verb begins the fault. */
 	size_t nodes_min;
-	bool strikes_groups;
+	bool applies_to_groups;
 };
 
-extern const struct strike_kind strike_kinds[KINDS];
+extern const struct injection_kind injection_kinds[KINDS];
 
-struct striker {
+struct injector {
 	struct cluster *cluster;
 	struct watch *watch;
-	int64_t limit_ns;		/* of one fault */
-	int64_t recovery_ns;		/* for the store to start or recover */
+	int64_t limit_ns;		/* The longest duration of one fault. */
+	/* The store has this long to start or to recover. */
+	int64_t recovery_ns;
 	struct mono end;		/* No fault begins later. */
-	uint64_t ever_isolated;		/* A set of nodes. */
-	void (*after_strike)(void *arg);	/* Its row is complete. */
+	uint64_t ever_isolated;		/* These nodes have been isolated. */
+	/* This is called after each fault and the wait for its recovery. */
+	void (*after_injection)(void *arg);
 	void *arg;
 	/* For complaints about the last fault: its name, and what it undid. */
 	char last_fault[128], last_damage[CLUSTER_DOUBT_MAX];
 };
 
 /* Has the time for faults passed, or is the cluster halted? */
-bool	strike_is_over(const struct striker *striker);
+bool	inject_must_stop(const struct injector *injector);
 
 /* Return a bare majority, with a bit for each node, from "first" onwards. */
-uint64_t strike_choose_majority(const struct cluster *cluster, size_t first);
+uint64_t inject_choose_majority(const struct cluster *cluster, size_t first);
 
 /*
- * The fault lasts until the other nodes have taken over, but at least hold_ns.
- * A node's first isolation also outlasts that node's timeouts.
- * Returns what it did to the writes.
+ * Inject a fault on the victims, repair it, and await the recovery.  The fault
+ * lasts until the other nodes have taken over, but at least hold_ns.  A node's
+ * first isolation also outlasts that node's timeouts.  Return the fault's
+ * effect on the writes.
  */
-struct failover strike_nodes(struct striker *striker, enum kind kind,
+struct failover inject_fault(struct injector *injector, enum kind kind,
 	    uint64_t victims, int64_t hold_ns);
 
-/* The other nodes are stopped with this verb: a kill or a power cut. */
-void	strike_stale(struct striker *striker, size_t node,
+/*
+ * Inject the fault "stale" on a node.  verb, a kill or a power cut, stops the
+ * other nodes.
+ */
+void	inject_stale_node(struct injector *injector, size_t node,
 	    enum netctl_verb verb);
 
 #endif /* CMD_LINCHECK_RUN_NEMESIS_INJECT_H */

@@ -1,4 +1,7 @@
-/* nemesis: see nemesis.h. */
+/*
+ * nemesis: choose the faults that the net supports, and their order and
+ * victims.
+ */
 
 #include "nemesis.h"
 
@@ -12,8 +15,10 @@
 #include "cmd/lincheck/common/need.h"
 
 #define ROUNDS_MAX	3
-#define LONE_CUTS	3		/* power cuts of a single node */
-#define HOLD_FACTOR	2		/* times the longest failover */
+/* A store with a single node gets this many power cuts. */
+#define LONE_CUTS	3
+/* A prolonged isolation lasts this many times the longest failover. */
+#define HOLD_FACTOR	2
 
 #define KIND_BIT(kind)	(1U << (kind))
 
@@ -21,11 +26,14 @@ struct nemesis {
 	const struct nemesis_plan *plan;
 	struct cluster cluster;
 	struct watch watch;
-	struct striker striker;
-	unsigned int chosen;		/* A bit for each kind that is made. */
-	size_t passes_cnt;		/* The plan was completed so often. */
-	bool leader_is_hidden;		/* An isolation stalled nobody. */
-	int64_t failover_ns;		/* The longest that a fault showed. */
+	struct injector injector;
+	/* A bit for each kind of fault that will be injected. */
+	unsigned int chosen;
+	/* The number of completed passes through the plan. */
+	size_t passes_cnt;
+	/* Isolations stalled no writes, so the leader is unknown. */
+	bool leader_is_hidden;
+	int64_t failover_ns;		/* The longest failover so far. */
 };
 
 static bool
@@ -42,7 +50,7 @@ nemesis_parse(struct nemesis_plan *plan, const char *list)
 		enum kind kind = 0;
 
 		while (kind < KINDS &&
-		    !is_word(list, len, strike_kinds[kind].name))
+		    !is_word(list, len, injection_kinds[kind].name))
 			kind++;
 		if (kind < KINDS)
 			plan->named |= KIND_BIT(kind);
@@ -63,7 +71,7 @@ nemesis_open(const struct nemesis_plan *plan, const struct drive_plan *load,
 	struct nemesis *nemesis = need_memory(calloc(1, sizeof(*nemesis)));
 
 	nemesis->plan = plan;
-	nemesis->striker = (struct striker){
+	nemesis->injector = (struct injector){
 		.cluster = &nemesis->cluster,
 		.watch = &nemesis->watch,
 		.limit_ns = plan->limit_ns,
@@ -100,7 +108,7 @@ nemesis_doubt(const struct nemesis *nemesis)
 
 /* Return what the node lacks for this kind of fault, or NULL. */
 static const char *
-find_lack(const struct net_node *node, enum kind kind)
+find_missing_requirement(const struct net_node *node, enum kind kind)
 {
 	if (kind == ISOLATE || (kind == PAUSE && node->has_processes))
 		return NULL;
@@ -111,21 +119,23 @@ find_lack(const struct net_node *node, enum kind kind)
 	return NULL;
 }
 
+/* Add a kind of fault to the plan if it was requested and is possible. */
 static void
-consider_kind(struct nemesis *nemesis, enum kind kind)
+choose_if_possible(struct nemesis *nemesis, enum kind kind)
 {
 	struct cluster *cluster = &nemesis->cluster;
 	bool is_named = (nemesis->plan->named & KIND_BIT(kind)) != 0;
-	const char *name = strike_kinds[kind].name;
-	size_t nodes_min = strike_kinds[kind].nodes_min;
+	const char *name = injection_kinds[kind].name;
+	size_t nodes_min = injection_kinds[kind].nodes_min;
 
 	if (!is_named && !nemesis->plan->wants_all)
 		return;
 	if (cluster->nodes_cnt < nodes_min) {
 		/* A single node has no peers, so it misses no isolation. */
 		if (is_named && kind != ISOLATE)
-			cluster_doubt(cluster, "%s could not be made: it needs "
-			    "%zu nodes", name, nodes_min);
+			cluster_forbid_pass(cluster,
+			    "%s could not be made: it needs %zu nodes", name,
+			    nodes_min);
 		else if (is_named)
 			experiment_warn(cluster->experiment, "%s was left out: "
 			    "it needs %zu nodes", name, nodes_min);
@@ -133,13 +143,14 @@ consider_kind(struct nemesis *nemesis, enum kind kind)
 	}
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
 		const struct net_node *node = cluster->nodes[i];
-		const char *lack = find_lack(node, kind);
+		const char *lack = find_missing_requirement(node, kind);
 
 		if (lack == NULL)
 			continue;
 		if (is_named)
-			cluster_doubt(cluster, "%s could not be made: %s has "
-			    "no %s", name, node->name, lack);
+			cluster_forbid_pass(cluster,
+			    "%s could not be made: %s has no %s", name,
+			    node->name, lack);
 		else
 			experiment_warn(cluster->experiment, "%s was left out: "
 			    "%s has no %s", name, node->name, lack);
@@ -148,9 +159,9 @@ consider_kind(struct nemesis *nemesis, enum kind kind)
 	nemesis->chosen |= KIND_BIT(kind);
 }
 
-/* A replica that is never struck gives the others their lost data back. */
+/* A replica that gets no faults can give the others their lost data back. */
 static void
-warn_of_spared_nodes(const struct cluster *cluster)
+warn_of_unlisted_nodes(const struct cluster *cluster)
 {
 	for (size_t i = 0; i < cluster->status.nodes_cnt; i++) {
 		const struct net_node *node = &cluster->status.nodes[i];
@@ -167,14 +178,14 @@ warn_of_spared_nodes(const struct cluster *cluster)
 
 /* --- the plan ------------------------------------------------------------ */
 
-/* Strike each node once.  Returns all that the faults did to the writes. */
+/* Inject the fault on each node in turn, and return the combined effect. */
 static struct failover
-make_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
+inject_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
 {
 	struct failover round = { 0 };
 
 	for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++) {
-		struct failover one = strike_nodes(&nemesis->striker, kind,
+		struct failover one = inject_fault(&nemesis->injector, kind,
 		    NODE_BIT(i), hold_ns);
 
 		round.others_stalled |= one.others_stalled;
@@ -191,12 +202,12 @@ make_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
  * Returns true in that case.
  */
 static bool
-strike_each_node(struct nemesis *nemesis, enum kind kind)
+inject_until_stall(struct nemesis *nemesis, enum kind kind)
 {
 	bool stalled_nobody = false;
 
 	for (int i = 0; i < ROUNDS_MAX; i++) {
-		struct failover round = make_round(nemesis, kind, 0);
+		struct failover round = inject_round(nemesis, kind, 0);
 
 		if (kind != ISOLATE)
 			nemesis->failover_ns = MAX(nemesis->failover_ns,
@@ -210,18 +221,21 @@ strike_each_node(struct nemesis *nemesis, enum kind kind)
 	return stalled_nobody;
 }
 
-/* No fixed time would do: a failover takes a second, or a minute. */
+/*
+ * Isolate each node again, for long enough to cause a failover.  No fixed time
+ * would do, because a failover may take a second or a minute.
+ */
 static void
-hold_isolations(struct nemesis *nemesis)
+inject_long_isolations(struct nemesis *nemesis)
 {
 	const struct nemesis_plan *plan = nemesis->plan;
 
 	nemesis->leader_is_hidden = true;
 	if (nemesis->failover_ns > 0)
-		(void)make_round(nemesis, ISOLATE,
+		(void)inject_round(nemesis, ISOLATE,
 		    HOLD_FACTOR * nemesis->failover_ns);
 	else if (plan->has_limit)
-		(void)make_round(nemesis, ISOLATE, plan->limit_ns);
+		(void)inject_round(nemesis, ISOLATE, plan->limit_ns);
 	else if (!cluster_is_halted(&nemesis->cluster))
 		experiment_warn_of_pass(nemesis->cluster.experiment, "no "
 		    "isolation stalled any writes, so none may have lasted "
@@ -229,28 +243,30 @@ hold_isolations(struct nemesis *nemesis)
 		    "than the store's failover");
 }
 
+/* Inject the fault on a majority at once, and then on all nodes. */
 static void
-strike_groups(struct nemesis *nemesis, enum kind kind)
+inject_on_groups(struct nemesis *nemesis, enum kind kind)
 {
 	const struct cluster *cluster = &nemesis->cluster;
-	uint64_t majority = strike_choose_majority(cluster,
+	uint64_t majority = inject_choose_majority(cluster,
 	    nemesis->passes_cnt);
 
 	if (majority != cluster->all)
-		(void)strike_nodes(&nemesis->striker, kind, majority, 0);
+		(void)inject_fault(&nemesis->injector, kind, majority, 0);
 	if (cluster->nodes_cnt > 1)
-		(void)strike_nodes(&nemesis->striker, kind, cluster->all, 0);
+		(void)inject_fault(&nemesis->injector, kind, cluster->all, 0);
 }
 
 /*
- * A cut shows an early answer only if the node serves a write in its last
- * moment, and if no later write hides the loss.  One chance is too little.
+ * Cut the power of a single node several times.  A cut exposes an answer that
+ * precedes its sync only if a write is under way, and no later one hides the
+ * loss.
  */
 static void
-repeat_lone_cut(struct nemesis *nemesis)
+repeat_single_node_cut(struct nemesis *nemesis)
 {
 	for (int made = 1; made < LONE_CUTS; made++)
-		(void)strike_nodes(&nemesis->striker, POWERCUT,
+		(void)inject_fault(&nemesis->injector, POWERCUT,
 		    nemesis->cluster.all, 0);
 }
 
@@ -259,35 +275,40 @@ make_each_node_stale(struct nemesis *nemesis)
 {
 	enum netctl_verb verb = NETCTL_KILL;
 
-	/* Only a follower may come back, so it must have synced the write. */
+	/*
+	 * With power cuts, test that a follower has synced the write too: the
+	 * old leader may not be among the nodes that restart.
+	 */
 	if (nemesis->chosen & KIND_BIT(POWERCUT))
 		verb = NETCTL_POWERCUT;
 	for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++)
-		strike_stale(&nemesis->striker, i, verb);
+		inject_stale_node(&nemesis->injector, i, verb);
 }
 
 static void
-make_pass(struct nemesis *nemesis)
+inject_all_kinds(struct nemesis *nemesis)
 {
 	bool needs_longer_isolations = false;
 
 	for (enum kind kind = 0; kind < STALE; kind++) {
 		if (!(nemesis->chosen & KIND_BIT(kind)))
 			continue;
-		needs_longer_isolations |= strike_each_node(nemesis, kind);
-		if (strike_kinds[kind].strikes_groups)
-			strike_groups(nemesis, kind);
+		needs_longer_isolations |= inject_until_stall(nemesis, kind);
+		if (injection_kinds[kind].applies_to_groups)
+			inject_on_groups(nemesis, kind);
 		if (kind == POWERCUT && nemesis->cluster.nodes_cnt == 1)
-			repeat_lone_cut(nemesis);
+			repeat_single_node_cut(nemesis);
 	}
 	if (needs_longer_isolations)
-		hold_isolations(nemesis);
+		inject_long_isolations(nemesis);
 	if (nemesis->chosen & KIND_BIT(STALE))
 		make_each_node_stale(nemesis);
 	nemesis->passes_cnt++;
 }
 
-/* Such a node may just keep no data, so the run can still pass. */
+/*
+ * A node that never syncs may simply keep no data, so this is only a warning.
+ */
 static void
 warn_of_unsynced_disks(const struct cluster *cluster)
 {
@@ -301,21 +322,23 @@ warn_of_unsynced_disks(const struct cluster *cluster)
 	}
 }
 
-/* A store that bypasses its disks or the net was not attacked. */
+/* Keep the run from passing if the store has bypassed its disks or the net. */
 static void
-doubt_idle_faults(struct nemesis *nemesis, bool bypasses_disks)
+check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 {
 	struct cluster *cluster = &nemesis->cluster;
 
 	if (bypasses_disks)
-		cluster_doubt(cluster, "writes succeeded without a sync on the "
+		cluster_forbid_pass(cluster,
+		    "writes succeeded without a sync on the "
 		    "disk: the store does not sync them, or partsim disk is "
 		    "not its data directory");
 	else if (nemesis->chosen & KIND_BIT(POWERCUT))
 		warn_of_unsynced_disks(cluster);
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
-	    !cluster->isolation_has_bitten)
-		cluster_doubt(cluster, "no isolation touched any traffic; the "
+	    !cluster->isolation_touched_traffic)
+		cluster_forbid_pass(cluster,
+		    "no isolation touched any traffic; the "
 		    "nodes must talk through partsim");
 }
 
@@ -326,13 +349,13 @@ await_start(struct nemesis *nemesis)
 
 	drive_begin_wait(nemesis->cluster.drive, "all nodes to answer, before "
 	    "the first fault");
-	if (watch_start(watch, mono_after(nemesis->striker.recovery_ns)))
+	if (watch_start(watch, mono_after(nemesis->injector.recovery_ns)))
 		return true;
 	if (drive_is_aborted(nemesis->cluster.drive))
 		return false;
-	cluster_doubt(&nemesis->cluster, "the store was never ready for a "
-	    "fault: %s%s",
-	    servers_describe(&nemesis->cluster, watch->suspects).text,
+	cluster_forbid_pass(&nemesis->cluster,
+	    "the store was never ready for a fault: %s%s",
+	    diagnose_cluster(&nemesis->cluster, watch->suspects).text,
 	    watch->complaint);
 	return false;
 }
@@ -347,32 +370,32 @@ carry_out_plan(struct nemesis *nemesis)
 	if (!await_start(nemesis))
 		return;
 	for (enum kind kind = 0; kind < KINDS; kind++)
-		consider_kind(nemesis, kind);
-	warn_of_spared_nodes(cluster);
+		choose_if_possible(nemesis, kind);
+	warn_of_unlisted_nodes(cluster);
 	if (nemesis->chosen == 0) {
 		if (nemesis_doubt(nemesis) == NULL)
-			cluster_doubt(cluster, "no fault could be made");
+			cluster_forbid_pass(cluster, "no fault could be made");
 		return;
 	}
 	if (nemesis->chosen & KIND_BIT(POWERCUT)) {
 		drive_begin_wait(cluster->drive, "writes that show whether the "
 		    "store syncs");
 		bypasses_disks = !watch_syncs(&nemesis->watch,
-		    nemesis->striker.recovery_ns);
+		    nemesis->injector.recovery_ns);
 	}
 	/* The first pass is completed even if --time is too short for it. */
-	make_pass(nemesis);
-	nemesis->striker.end = repeat_until;
-	while (!strike_is_over(&nemesis->striker))
-		make_pass(nemesis);
+	inject_all_kinds(nemesis);
+	nemesis->injector.end = repeat_until;
+	while (!inject_must_stop(&nemesis->injector))
+		inject_all_kinds(nemesis);
 	if (!cluster_is_halted(cluster))
-		doubt_idle_faults(nemesis, bypasses_disks);
+		check_faults_had_effect(nemesis, bypasses_disks);
 }
 
-struct servers_text
+struct diagnosis
 nemesis_describe_servers(const struct nemesis *nemesis, uint64_t suspects)
 {
-	return servers_describe(&nemesis->cluster, suspects);
+	return diagnose_cluster(&nemesis->cluster, suspects);
 }
 
 static void
@@ -383,13 +406,13 @@ check_servers(void *cluster)
 
 struct final_plan
 nemesis_attack(struct nemesis *nemesis, struct drive *drive,
-    void (*after_strike)(void *arg), void *arg)
+    void (*after_injection)(void *arg), void *arg)
 {
 	struct cluster *cluster = &nemesis->cluster;
 
 	cluster->drive = drive;
-	nemesis->striker.after_strike = after_strike;
-	nemesis->striker.arg = arg;
+	nemesis->injector.after_injection = after_injection;
+	nemesis->injector.arg = arg;
 	drive->end = MONO_NEVER;
 	(void)strlcpy(drive->activity, "waiting for the store",
 	    sizeof(drive->activity));

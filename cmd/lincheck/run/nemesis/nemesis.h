@@ -1,5 +1,5 @@
 /*
- * nemesis: make the faults of a run by plan; see lincheck-nemesis(7).
+ * nemesis: inject the faults of a run in order; see lincheck-nemesis(7).
  *
  * Layout:  nemesis.c has the plan, inject.c makes one fault, watch.c waits for
  *          what the store does, and cluster.c talks to partsim.  All are
@@ -17,10 +17,12 @@
 
 struct nemesis_plan {
 	unsigned int named;		/* A bit for each kind of fault. */
-	bool wants_all;			/* Add all that the net can do. */
-	int64_t limit_ns;		/* of one fault */
-	bool has_limit;			/* The user has chosen that. */
-	int64_t repeat_ns;		/* With 0, the plan runs once. */
+	/* Also inject every fault that the net supports. */
+	bool wants_all;
+	int64_t limit_ns;		/* The longest duration of one fault. */
+	bool has_limit;			/* --fault-limit was given. */
+	/* The plan is repeated for this long; with 0, it runs once. */
+	int64_t repeat_ns;
 };
 
 struct nemesis;
@@ -28,21 +30,21 @@ struct nemesis;
 /* Add the faults of a list with commas.  Returns false if a name is wrong. */
 bool	nemesis_parse(struct nemesis_plan *plan, const char *list);
 
-/* Ends the program if there is no net, or if it lacks one of the nodes. */
+/* Connect to the net.  End the program if there is none, or it lacks a node. */
 struct nemesis *nemesis_open(const struct nemesis_plan *plan,
 	    const struct drive_plan *load, struct experiment *experiment);
 void	nemesis_close(struct nemesis *nemesis);	/* NULL is allowed. */
 
 /*
  * Carry out the plan, heal the net, and end the load.  The faults become rows
- * of the experiment, and after_strike is called when a row is complete.
+ * of the experiment, and after_injection is called when a row is complete.
  * Returns how the final reads are to be made.
  */
 struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive,
-	    void (*after_strike)(void *arg), void *arg);
+	    void (*after_injection)(void *arg), void *arg);
 
-/* Say what became of the servers since the last fault; see diagnose.h. */
-struct servers_text nemesis_describe_servers(const struct nemesis *nemesis,
+/* Describe the exits of servers since the last fault; see diagnose.h. */
+struct diagnosis nemesis_describe_servers(const struct nemesis *nemesis,
 	    uint64_t suspects);
 
 /* Return why the run must not pass, or NULL. */

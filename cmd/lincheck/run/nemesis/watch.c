@@ -1,5 +1,5 @@
 /*
- * watch: see watch.h.
+ * watch: detect stalls, failovers and recoveries from the clients' answers.
  *
  * One refused write says little about a node, because transactions abort and
  * locks are taken.  So the nodes are judged in surveys: a survey lasts until
@@ -10,55 +10,67 @@
 
 #include <sys/param.h>
 
-#define FIRST_SURVEY_NS	NUM_NS_PER_S		/* at least */
-#define SURVEY_NS	(500 * NUM_NS_PER_MS)	/* likewise */
-#define GRACE_NS	(2 * NUM_NS_PER_S)	/* for one that began late */
-#define VAIN_WRITES_MIN	3		/* Then a node takes no writes. */
-#define VAIN_WRITES_MAX	32		/* A shard must meet one of its keys. */
-#define STEADY_NS	NUM_NS_PER_S	/* of writes, to end a fault */
+/* The least duration of a survey before the first fault, and after a fault. */
+#define FIRST_SURVEY_NS	NUM_NS_PER_S
+#define SURVEY_NS	(500 * NUM_NS_PER_MS)
+/* A wait that begins near its deadline still gets this long. */
+#define GRACE_NS	(2 * NUM_NS_PER_S)
+/*
+ * A node counts as taking no writes after one unacknowledged write for each
+ * key, because a shard accepts only its own keys.  These are the bounds of that
+ * number.
+ */
+#define UNACKED_WRITES_MIN	3
+#define UNACKED_WRITES_MAX	32
+/* A fault ends once the other nodes have taken writes for this long. */
+#define STEADY_NS	NUM_NS_PER_S
 #define STALL_MIN_NS	(200 * NUM_NS_PER_MS)
-#define STALL_FACTOR	3		/* times the longest healthy pause */
-#define CLEAR_STALL_NS	NUM_NS_PER_S	/* Shorter ones may be hiccups. */
-#define STEP_MAX_NS	(150 * NUM_NS_PER_MS)	/* unless we are held up */
-#define SYNC_VOTES	8		/* writes that show if a store syncs */
+/* A stall is this many times the longest pause of the healthy store. */
+#define STALL_FACTOR	3
+/* A shorter stall may be caused by a busy machine, and not by a failover. */
+#define CLEAR_STALL_NS	NUM_NS_PER_S
+/* A longer step of the event loop means that lincheck itself was delayed. */
+#define STEP_MAX_NS	(150 * NUM_NS_PER_MS)
+/* This many writes must agree on whether the store syncs. */
+#define SYNC_VOTES	8
 
 /*
  * The pauses between the writes that some nodes acknowledge.  While we are held
  * up ourselves, the store gets no requests, so that time is no part of a pause.
  */
-struct rhythm {
+struct write_pauses {
 	uint64_t nodes, writes;
-	struct mono last_write, last_look;
+	struct mono last_write, last_update;
 	int64_t pause_ns, longest_pause_ns;
 };
 
-static struct rhythm
-begin_rhythm(uint64_t nodes)
+static struct write_pauses
+begin_measuring_pauses(uint64_t nodes)
 {
 	struct mono now = mono_now();
 
-	return (struct rhythm){ .nodes = nodes, .last_write = now,
-	    .last_look = now };
+	return (struct write_pauses){ .nodes = nodes, .last_write = now,
+	    .last_update = now };
 }
 
 /* Take note of new writes.  Returns true if they end the longest pause yet. */
 static bool
-follow_rhythm(struct rhythm *rhythm, const struct tally *tally)
+update_pauses(struct write_pauses *pauses, const struct tally *tally)
 {
-	uint64_t writes = tally_count_writes(tally, rhythm->nodes);
+	uint64_t writes = tally_count_writes(tally, pauses->nodes);
 	struct mono now = mono_now();
 	bool is_longest;
 
-	rhythm->pause_ns += MIN(now.ns - rhythm->last_look.ns, STEP_MAX_NS);
-	rhythm->last_look = now;
-	if (writes == rhythm->writes)
+	pauses->pause_ns += MIN(now.ns - pauses->last_update.ns, STEP_MAX_NS);
+	pauses->last_update = now;
+	if (writes == pauses->writes)
 		return false;
-	is_longest = rhythm->pause_ns >= rhythm->longest_pause_ns;
+	is_longest = pauses->pause_ns >= pauses->longest_pause_ns;
 	if (is_longest)
-		rhythm->longest_pause_ns = rhythm->pause_ns;
-	rhythm->writes = writes;
-	rhythm->last_write = now;
-	rhythm->pause_ns = 0;
+		pauses->longest_pause_ns = pauses->pause_ns;
+	pauses->writes = writes;
+	pauses->last_write = now;
+	pauses->pause_ns = 0;
 	return is_longest;
 }
 
@@ -75,24 +87,24 @@ watch_one_write(struct watch *watch, uint64_t nodes, struct mono deadline)
 }
 
 /*
- * A few writes may succeed before the store notices the fault, so the second
- * counts from the end of the longest stall.  Returns when that was, or
- * MONO_NEVER if the nodes have not taken over.
+ * Wait until the nodes have taken writes for STEADY_NS.  A few writes may
+ * succeed before the store notices the fault, so that time counts from the end
+ * of the longest stall.  Return when it ended, or MONO_NEVER if no write came.
  */
 static struct mono
-await_steady_writes(struct watch *watch, struct rhythm *rhythm,
+await_steady_writes(struct watch *watch, struct write_pauses *pauses,
     struct mono deadline)
 {
 	const struct tally *tally = &watch->cluster->drive->tally;
 	struct mono resumed = MONO_NEVER;
 
 	while (cluster_step(watch->cluster, deadline)) {
-		bool is_first = rhythm->writes == 0;
+		bool is_first = pauses->writes == 0;
 
-		if (follow_rhythm(rhythm, tally) &&
-		    (is_first || rhythm->longest_pause_ns > watch->stall_ns))
-			resumed = rhythm->last_write;
-		if (rhythm->last_write.ns - STEADY_NS >= resumed.ns)
+		if (update_pauses(pauses, tally) &&
+		    (is_first || pauses->longest_pause_ns > watch->stall_ns))
+			resumed = pauses->last_write;
+		if (pauses->last_write.ns - STEADY_NS >= resumed.ns)
 			break;
 	}
 	return resumed;
@@ -107,18 +119,19 @@ watch_failover(struct watch *watch, uint64_t victims, struct mono deadline)
 {
 	const struct tally *tally = &watch->cluster->drive->tally;
 	struct mono begun = mono_now();
-	struct rhythm rhythm = begin_rhythm(watch->cluster->all & ~victims);
-	struct mono resumed = await_steady_writes(watch, &rhythm, deadline);
+	struct write_pauses pauses =
+	    begin_measuring_pauses(watch->cluster->all & ~victims);
+	struct mono resumed = await_steady_writes(watch, &pauses, deadline);
 	int64_t stall_ns = watch->stall_ns;
 	struct failover failover = { 0 };
 
 	failover.victims_went_on = (tally->writing & victims) != 0;
 	if (failover.victims_went_on)
 		stall_ns = MAX(stall_ns, CLEAR_STALL_NS);
-	if (rhythm.longest_pause_ns > MAX(stall_ns, CLEAR_STALL_NS))
+	if (pauses.longest_pause_ns > MAX(stall_ns, CLEAR_STALL_NS))
 		failover.took_ns = resumed.ns - begun.ns;
-	failover.others_stalled = (watch->writers & rhythm.nodes) == 0 ||
-	    MAX(rhythm.longest_pause_ns, rhythm.pause_ns) > stall_ns;
+	failover.others_stalled = (watch->writers & pauses.nodes) == 0 ||
+	    MAX(pauses.longest_pause_ns, pauses.pause_ns) > stall_ns;
 	return failover;
 }
 
@@ -167,31 +180,33 @@ watch_readers(struct watch *watch, struct mono deadline)
 
 /* --- surveys ------------------------------------------------------------- */
 
-/* Return the nodes of which the survey knows too little yet. */
+/* Return the nodes that have not yet shown whether they take writes. */
 static uint64_t
-find_silent_nodes(const struct cluster *cluster)
+find_undecided_nodes(const struct cluster *cluster)
 {
 	const struct tally *tally = &cluster->drive->tally;
-	uint64_t silent = cluster->all & ~tally->answering;
-	size_t vain_min = cluster->drive->plan->workload.keys_cnt;
+	uint64_t undecided = cluster->all & ~tally->answering;
+	size_t unacked_min = cluster->drive->plan->workload.keys_cnt;
 
-	vain_min = MIN(MAX(vain_min, VAIN_WRITES_MIN), VAIN_WRITES_MAX);
+	unacked_min =
+	    MIN(MAX(unacked_min, UNACKED_WRITES_MIN), UNACKED_WRITES_MAX);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		if (tally->writes[i] == 0 && tally->vain_writes[i] < vain_min)
-			silent |= NODE_BIT(i);
-	return silent;
+		if (tally->writes[i] == 0 &&
+		    tally->unacked_writes[i] < unacked_min)
+			undecided |= NODE_BIT(i);
+	return undecided;
 }
 
 /*
  * Find the nodes that take writes.  Returns the longest pause between writes,
- * or -1 with a complaint.
+ * or -1 after setting watch->complaint.
  */
 static int64_t
 survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	struct tally *tally = &cluster->drive->tally;
-	struct rhythm rhythm = begin_rhythm(cluster->all);
+	struct write_pauses pauses = begin_measuring_pauses(cluster->all);
 	struct mono earliest_end = mono_after(least_ns);
 	uint64_t culprits = cluster->all, slow;
 	const char *problem;
@@ -200,8 +215,8 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	tally_restart(tally);
 	cluster->crashed = 0;
 	while (cluster_step(cluster, culprits == 0 ? earliest_end : deadline)) {
-		(void)follow_rhythm(&rhythm, tally);
-		culprits = find_silent_nodes(cluster);
+		(void)update_pauses(&pauses, tally);
+		culprits = find_undecided_nodes(cluster);
 	}
 	/* The client of a dead server may answer, too: with a refusal. */
 	cluster_check_servers(cluster);
@@ -220,11 +235,11 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 		culprits = cluster->all;
 		problem = "no write succeeds on";
 	} else {
-		return rhythm.longest_pause_ns;
+		return pauses.longest_pause_ns;
 	}
 	watch->suspects = culprits;
 	(void)snprintf(watch->complaint, sizeof(watch->complaint), "%s %.200s",
-	    problem, cluster_name(cluster, culprits).text);
+	    problem, cluster_format_names(cluster, culprits).text);
 	return -1;
 }
 
@@ -267,33 +282,34 @@ has_usual_writers(const struct watch *watch)
 
 /*
  * Wait for the keys of a set that took no write in the last survey.  Many keys
- * need time, so the patience begins again with each one that takes a write.
+ * need time, so the timeout begins again with each one that takes a write.
  */
 static bool
 await_keys(struct watch *watch, int64_t patience_ns)
 {
 	struct drive *drive = watch->cluster->drive;
-	struct uptake *uptake = workload_uptake(drive->workload);
+	struct writable_keys *writable =
+	    workload_writable_keys(drive->workload);
 	struct mono deadline = mono_after(patience_ns);
-	size_t left_cnt = uptake->awaited_cnt;
+	size_t left_cnt = writable->awaited_cnt;
 	char name[WORKLOAD_KEY_MAX];
 
-	uptake->is_urgent = true;
+	writable->is_urgent = true;
 	while (left_cnt > 0 && cluster_step(watch->cluster, deadline)) {
-		if (uptake->awaited_cnt == left_cnt)
+		if (writable->awaited_cnt == left_cnt)
 			continue;
-		left_cnt = uptake->awaited_cnt;
+		left_cnt = writable->awaited_cnt;
 		drive->tally.last_joined = mono_now();
 		deadline = mono_after(patience_ns);
 	}
-	uptake->is_urgent = false;
-	if (uptake->awaited_cnt == 0)
+	writable->is_urgent = false;
+	if (writable->awaited_cnt == 0)
 		return true;
-	workload_name_key(drive->workload, uptake_next_awaited(uptake, 0),
+	workload_name_key(drive->workload, writable_next_awaited(writable, 0),
 	    name);
 	(void)snprintf(watch->complaint, sizeof(watch->complaint),
 	    "writes no longer succeed on %zu of the keys, such as %s",
-	    uptake->awaited_cnt, name);
+	    writable->awaited_cnt, name);
 	return false;
 }
 
@@ -306,7 +322,8 @@ watch_recovery(struct watch *watch, struct mono deadline)
 	do {
 		/* A register is written too rarely to wait for each key. */
 		if (drive->plan->workload.keys_cnt > 1)
-			uptake_await_writes(workload_uptake(drive->workload));
+			writable_await_writes(
+			    workload_writable_keys(drive->workload));
 		if (survey_nodes(watch, SURVEY_NS, deadline) == -1)
 			continue;
 		if (has_usual_writers(watch))
@@ -335,8 +352,8 @@ count_syncs_of_writers(const struct watch *watch)
 
 /*
  * A durable store syncs its data during each write, but a pid file or a
- * configuration only now and then.  Some writes change nothing, so most of
- * them are enough.
+ * configuration only now and then.  Some writes change nothing and need no
+ * sync, so the majority of the writes decides.
  */
 bool
 watch_syncs(struct watch *watch, int64_t patience_ns)

@@ -1,4 +1,4 @@
-/* watch: wait for what the store does, as its clients see it. */
+/* watch: wait until the clients see the store start, fail over or recover. */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_WATCH_H
 #define CMD_LINCHECK_RUN_NEMESIS_WATCH_H
 
@@ -6,27 +6,36 @@
 
 struct watch {
 	struct cluster *cluster;
-	size_t usual_writers_cnt;	/* before the first fault */
-	int64_t stall_ns;		/* Writes usually pause for less. */
-	uint64_t writers;		/* Those of the last survey. */
-	uint64_t usual_readers;		/* before the first fault */
-	uint64_t lapsed_readers;	/* We gave up waiting for them. */
-	/* Why watch_start() or watch_recovery() has failed. */
+	/* This many nodes took writes before the first fault. */
+	size_t usual_writers_cnt;
+	/* A longer pause between two writes counts as a stall. */
+	int64_t stall_ns;
+	/* These nodes took writes in the last survey. */
+	uint64_t writers;
+	/* These nodes served reads before the first fault. */
+	uint64_t usual_readers;
+	/* These nodes stopped serving reads, and are no longer waited for. */
+	uint64_t lapsed_readers;
+	/* The reason why watch_start() or watch_recovery() has failed. */
 	char complaint[CLUSTER_DOUBT_MAX / 4];
-	uint64_t suspects;		/* The complaint is about these. */
+	uint64_t suspects;	/* The complaint is about these nodes. */
 };
 
-/* What a fault did to the writes. */
+/* The effect of a fault on the writes at its victims and at the other nodes. */
 struct failover {
 	bool others_stalled;
 	bool victims_went_on;
-	int64_t took_ns;		/* to the end of a clear stall, or 0 */
+	/* The time until writes resumed after a clear stall, or 0. */
+	int64_t took_ns;
 };
 
 /* Learn how the healthy store behaves.  Returns false if it is not healthy. */
 bool	watch_start(struct watch *watch, struct mono deadline);
 
-/* Wait until it takes writes like that again; the tally then says when. */
+/*
+ * Wait until the store takes writes as it did at the start, or return false.
+ * The tally's last_joined then has the time of the recovery.
+ */
 bool	watch_recovery(struct watch *watch, struct mono deadline);
 
 /*
@@ -35,7 +44,7 @@ bool	watch_recovery(struct watch *watch, struct mono deadline);
  */
 uint64_t watch_readers(struct watch *watch, struct mono deadline);
 
-/* Wait for one more write of these nodes in the tally. */
+/* Wait until one of the nodes acknowledges a new write, or return false. */
 bool	watch_one_write(struct watch *watch, uint64_t nodes,
 	    struct mono deadline);
 

@@ -1,4 +1,4 @@
-/* bits: see bits.h. */
+/* bits: a growing bitmap of item numbers. */
 
 #include "bits.h"
 

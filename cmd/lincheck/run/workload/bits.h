@@ -11,7 +11,7 @@
 bool	bits_set(struct buf *bits, uint64_t index);
 bool	bits_are_subset(const struct buf *part, const struct buf *whole);
 
-/* Take the next word of a result as an item; it is 0 if it is no number. */
+/* Parse the next word of *result as a number, or return 0.  Advance *result. */
 uint64_t bits_parse_item(const char **result);
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_BITS_H */

@@ -1,4 +1,4 @@
-/* ask: the keys and requests that several workloads use; see inside.h. */
+/* build_request: name keys, and fill the requests that workloads share. */
 
 #include <inttypes.h>
 #include <stdio.h>

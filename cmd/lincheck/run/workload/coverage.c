@@ -1,4 +1,4 @@
-/* coverage: see coverage.h. */
+/* coverage: decide whether each node has answered enough of the final reads. */
 
 #include "coverage.h"
 
@@ -53,19 +53,22 @@ coverage_next_key(const struct coverage *coverage, size_t node)
 	return key;
 }
 
-/* The node of a shard reads some keys, and refuses some that it never had. */
+/*
+ * A store seems sharded if a node reads some keys, and refuses others that it
+ * has never served.
+ */
 static bool
 has_shards(const struct coverage *coverage)
 {
-	uint64_t readers = 0, strangers = 0;
+	uint64_t readers = 0, non_owners = 0;
 
 	for (size_t i = 0; i < coverage->keys_cnt; i++) {
 		const struct key_coverage *key = &coverage->keys[i];
 
 		readers |= key->read;
-		strangers |= key->refused & ~key->served;
+		non_owners |= key->refused & ~key->served;
 	}
-	return (readers & strangers) != 0;
+	return (readers & non_owners) != 0;
 }
 
 static bool
@@ -78,19 +81,19 @@ has_read_any_key(const struct coverage *coverage, size_t node)
 }
 
 uint64_t
-coverage_find_deserters(const struct coverage *coverage)
+coverage_find_refusing_nodes(const struct coverage *coverage)
 {
-	uint64_t deserters = 0;
+	uint64_t refusing_nodes = 0;
 
 	for (size_t i = 0; i < coverage->keys_cnt; i++) {
 		const struct key_coverage *key = &coverage->keys[i];
 
-		deserters |= key->served & key->refused & ~key->ever_read;
+		refusing_nodes |= key->served & key->refused & ~key->ever_read;
 	}
-	return deserters;
+	return refusing_nodes;
 }
 
-/* Has the node read the key, or else left it to a node that has? */
+/* Has the node read the key, or refused a key that another node has read? */
 static bool
 is_answered(const struct key_coverage *key, uint64_t node)
 {
@@ -118,7 +121,7 @@ coverage_judge_node(const struct coverage *coverage, size_t node,
 		return COVERAGE_DONE;
 	if (!has_shards(coverage))
 		return COVERAGE_UNREAD;
-	if (coverage_find_deserters(coverage) & bit) {
+	if (coverage_find_refusing_nodes(coverage) & bit) {
 		/* Only a node that took writes can be a deposed primary. */
 		if (coverage->writers & bit)
 			return COVERAGE_IDLE;

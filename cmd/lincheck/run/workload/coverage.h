@@ -1,6 +1,6 @@
 /*
- * coverage: which node has served which key, and so which refusals of a final
- * read are in order.
+ * coverage: track which node has served which key, to decide whether a node may
+ * refuse a final read.
  *
  * A node may refuse a key because the key belongs to another shard, or because
  * only the leader reads.  But it may also be a replica that is still loading,
@@ -16,22 +16,27 @@
 #define COVERAGE_KEYS_MAX	1024
 
 struct key_coverage {			/* Each member is a set of nodes. */
-	uint64_t served;		/* An operation on it succeeded. */
-	uint64_t read;			/* Their final read counts. */
-	uint64_t ever_read;		/* in any round */
-	uint64_t refused;		/* in this round */
+	/* An operation on the key has succeeded at these nodes. */
+	uint64_t served;
+	/* These nodes have answered a final read that still counts. */
+	uint64_t read;
+	/* These nodes have answered a final read in any round. */
+	uint64_t ever_read;
+	/* These nodes have refused the final read in this round. */
+	uint64_t refused;
 };
 
 struct coverage {			/* It begins zeroed. */
 	struct key_coverage keys[COVERAGE_KEYS_MAX];
-	size_t keys_cnt;		/* The final reads cover these. */
+	size_t keys_cnt;	/* The final reads cover this many keys. */
 	uint64_t writers;		/* These nodes have taken a write. */
 };
 
-/* What a round of final reads has got from a node, from worst to best. */
+/* The result of a round of final reads at one node, from worst to best. */
 enum coverage_state {
 	COVERAGE_UNREAD,
-	COVERAGE_IDLE,			/* It is excused, but may be loading. */
+	/* The node may refuse, but is asked again in case it is loading. */
+	COVERAGE_IDLE,
 	COVERAGE_DONE,
 };
 
@@ -53,7 +58,7 @@ enum coverage_state coverage_judge_node(const struct coverage *coverage,
 	    size_t node, bool has_leader);
 
 /* Return the nodes that refuse the final read of a key that they served. */
-uint64_t coverage_find_deserters(const struct coverage *coverage);
+uint64_t coverage_find_refusing_nodes(const struct coverage *coverage);
 
 /* Return a key that all nodes have refused in this round, or keys_cnt. */
 size_t	coverage_find_refused_key(const struct coverage *coverage,

@@ -1,5 +1,5 @@
 /*
- * inside: what the file of a workload works with.
+ * inside: the state and the helpers that every workload can use.
  *
  * Write every value only once, so that the fast judges apply.  The keys are new
  * in each run, so that the data of an earlier run does no harm.
@@ -10,7 +10,8 @@
 #include "table.h"
 #include "workload.h"
 
-#define ACTIVE_KEYS	3	/* Few keys make operations meet. */
+/* With few keys, concurrent operations often use the same one. */
+#define ACTIVE_KEYS	3
 
 struct workload {
 	struct workload_plan plan;
@@ -19,20 +20,25 @@ struct workload {
 	uint64_t progress;		/* See observe_final() in type.h. */
 
 	/* A workload's file only reads these. */
-	uint64_t keys_cnt;		/* The final reads cover these. */
+	uint64_t keys_cnt;		/* The number of keys used so far. */
 	uint64_t writes_done;
 	bool only_writes;		/* A power cut is about to happen. */
-	struct uptake uptake;
+	struct writable_keys writable;
 
 	/* The rest belongs to workload.c and build_request.c. */
-	unsigned int run_id;		/* It is a part of each key. */
+	/* This random number is part of each key's name. */
+	unsigned int run_id;
 	struct coverage coverage;
 	uint64_t involved_nodes;
-	size_t probe_key[NODE_SET_MAX];	/* The node probably serves it. */
+	/* The key for each node's next probe, preferably one that it serves. */
+	size_t probe_key[NODE_SET_MAX];
 	bool has_read_under_load;
 };
 
-/* Draw from the client's seeded sequence.  Use no other source of chance. */
+/*
+ * Return a random number below limit, from the client's seeded sequence.  A
+ * workload must use no other source of randomness.
+ */
 unsigned int draw_below(struct client_state *client, unsigned int limit);
 
 /* Name a key, and have the final reads cover it.  Keys count from 0. */
@@ -45,7 +51,7 @@ void	ask_to_read(struct workload *workload, const char *function,
 void	ask_to_write(struct workload *workload, const char *function,
 	    uint64_t key, uint64_t item, struct request *request);
 
-/* choose_final() and choose_probe() for keys that answer "read key -". */
+/* These implement choose_final() and choose_probe() with "read key -". */
 void	ask_for_unread_key(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 void	ask_for_probe_key(struct workload *workload,

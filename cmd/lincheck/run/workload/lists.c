@@ -6,11 +6,13 @@
 
 #include "inside.h"
 
-#define TXNS_PER_LIST	16	/* Then a new list replaces the oldest one. */
-#define STEPS_MAX	4	/* in a transaction */
+/* After this many writing transactions, a new list replaces the oldest. */
+#define TXNS_PER_LIST	16
+#define STEPS_MAX	4	/* A transaction has at most this many steps. */
 
 struct final_reads {
-	uint64_t next_key[NODE_SET_MAX];	/* at each node */
+	/* The first list that each node has yet to read. */
+	uint64_t next_key[NODE_SET_MAX];
 };
 
 static void

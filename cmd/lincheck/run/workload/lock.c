@@ -7,7 +7,7 @@
 
 #define NEVER_RELEASED	"the lock was never acquired and released"
 
-/* The note of an acquire that was sent while another client held the lock. */
+/* request.note has this value if another client held the lock at the time. */
 #define MEETS_HOLDER	1
 
 struct lock_use {
@@ -18,7 +18,7 @@ struct lock_use {
 static bool
 holds_lock(const struct client_state *client)
 {
-	return client->owed != NULL;
+	return client->owed_function != NULL;
 }
 
 static void
@@ -30,7 +30,7 @@ choose_next_call(struct workload *workload, const struct client_state *client,
 	*request = (struct request){ .argument = "-", .is_write = true };
 	use_key(workload, 0, request->key);
 	if (holds_lock(client)) {
-		request->function = client->owed;
+		request->function = client->owed_function;
 		lock->is_held = false;
 	} else {
 		request->function = "acquire";
@@ -39,7 +39,7 @@ choose_next_call(struct workload *workload, const struct client_state *client,
 }
 
 static bool
-choose_step(struct workload *workload, struct client_state *client,
+choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	choose_next_call(workload, client, request);
@@ -47,7 +47,7 @@ choose_step(struct workload *workload, struct client_state *client,
 }
 
 static void
-observe_step(struct workload *workload, struct client_state *client,
+observe_success(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct lock_use *lock = workload->state;
@@ -55,10 +55,10 @@ observe_step(struct workload *workload, struct client_state *client,
 	(void)result;
 	if (holds_lock(client)) {
 		lock->was_released = true;
-		client->owed = NULL;
+		client->owed_function = NULL;
 	} else {
 		lock->is_held = true;
-		client->owed = "release";
+		client->owed_function = "release";
 	}
 	/* A client may wait for the lock, and then it is never refused. */
 	if (request->note == MEETS_HOLDER)
@@ -69,12 +69,14 @@ static bool
 observe_final_step(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
-	observe_step(workload, client, request, result);
+	observe_success(workload, client, request, result);
 	workload->progress++;
 	return !holds_lock(client);
 }
 
-/* A refused acquire says something about the store: the lock is taken. */
+/*
+ * A refused acquire is a proper answer, since it means that the lock is held.
+ */
 static bool
 was_acquiring(const struct client_state *client)
 {
@@ -110,11 +112,11 @@ const struct workload_type lock_workload = {
 	.model = "lock",
 	.level = "linearizable",
 	.no_write_reason = NEVER_RELEASED,
-	.choose = choose_step,
+	.choose = choose_operation,
 	.choose_final = choose_next_call,
 	.needs_two_clients = true,
 	.state_size = sizeof(struct lock_use),
-	.observe = observe_step,
+	.observe = observe_success,
 	.observe_failure = observe_refusal,
 	.observe_final = observe_final_step,
 	.accepts_refusal = was_acquiring,

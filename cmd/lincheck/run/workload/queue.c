@@ -34,7 +34,7 @@ choose_dequeue(struct workload *workload, const struct client_state *client,
 }
 
 static bool
-choose_step(struct workload *workload, struct client_state *client,
+choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	if (erand48(client->random) < ENQUEUE_SHARE) {
@@ -47,9 +47,9 @@ choose_step(struct workload *workload, struct client_state *client,
 	return true;
 }
 
-/* Words that are no items are left to the judge. */
+/* Note the enqueued or dequeued items.  Unknown words are left to the judge. */
 static void
-observe_step(struct workload *workload, struct client_state *client,
+observe_success(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct queue_items *items = workload->state;
@@ -73,7 +73,7 @@ static bool
 observe_drain(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
-	observe_step(workload, client, request, result);
+	observe_success(workload, client, request, result);
 	return *result == '\0';
 }
 
@@ -91,11 +91,11 @@ const struct workload_type queue_workload = {
 	.model = "at-least-once",
 	.level = "eventual",
 	.no_write_reason = "no enqueue succeeded",
-	.choose = choose_step,
+	.choose = choose_operation,
 	.choose_final = choose_dequeue,
 	.state_size = sizeof(struct queue_items),
 	.release_state = release_items,
-	.observe = observe_step,
+	.observe = observe_success,
 	.observe_final = observe_drain,
 	.has_settled = has_delivered_all,
 };

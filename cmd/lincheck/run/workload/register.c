@@ -2,15 +2,18 @@
 
 #include "inside.h"
 
-#define WRITE_ODDS	2	/* One in so many operations is a write, */
-#define UNREAD_ODDS	16	/* or in so many, until the key is read. */
+/* One in this many operations of a writer is a write. */
+#define WRITE_ODDS	2
+/* After a fault, writes to a key are this rare until it has been read. */
+#define UNREAD_ODDS	16
 
 struct registers {
-	bool is_unread[ACTIVE_KEYS];	/* since the last fault */
+	/* The key has not been read since the last fault. */
+	bool is_unread[ACTIVE_KEYS];
 };
 
 static bool
-choose_step(struct workload *workload, struct client_state *client,
+choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	const struct registers *registers = workload->state;
@@ -30,7 +33,7 @@ choose_step(struct workload *workload, struct client_state *client,
 }
 
 static void
-observe_step(struct workload *workload, struct client_state *client,
+observe_success(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct registers *registers = workload->state;
@@ -41,7 +44,7 @@ observe_step(struct workload *workload, struct client_state *client,
 		registers->is_unread[request->key_index] = false;
 }
 
-/* A new write would hide that the fault has lost the one before it. */
+/* Read first after a fault, because a new write would hide a lost one. */
 static void
 prefer_reads(struct workload *workload)
 {
@@ -57,7 +60,7 @@ const struct workload_type register_workload = {
 	.model = "register",
 	.level = "linearizable",
 	.no_write_reason = "no write succeeded",
-	.choose = choose_step,
+	.choose = choose_operation,
 	.choose_final = ask_for_unread_key,
 	.choose_probe = ask_for_probe_key,
 	.allows_regular = true,
@@ -65,6 +68,6 @@ const struct workload_type register_workload = {
 	.has_readers = true,
 	.is_judged_after_faults = true,
 	.state_size = sizeof(struct registers),
-	.observe = observe_step,
+	.observe = observe_success,
 	.observe_fault = prefer_reads,
 };

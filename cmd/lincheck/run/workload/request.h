@@ -11,31 +11,35 @@
 
 struct request {
 	const char *function;
-	char key[WORKLOAD_KEY_MAX];		/* "-" if it has none */
-	char argument[WORKLOAD_ARGUMENT_MAX];	/* likewise */
+	/* The key and the argument are "-" if the request has none. */
+	char key[WORKLOAD_KEY_MAX];
+	char argument[WORKLOAD_ARGUMENT_MAX];
 	uint64_t item;			/* The last value it writes, or 0. */
-	uint64_t key_index;		/* unless it is a transaction */
-	size_t reads_cnt;		/* How many results the answer has. */
-	bool is_write;			/* Its success shows a working store. */
+	uint64_t key_index;	/* The key's number; a transaction has none. */
+	size_t reads_cnt;	/* The number of results in the answer. */
+	/* It changes the store, so its success shows that the store works. */
+	bool is_write;
 	bool is_transaction;		/* Semicolons separate its results. */
 	bool consumes;			/* It removes what it reads. */
 	bool is_final;
-	bool is_probe;			/* It is no part of the history. */
+	/* It only tests whether a node serves reads, and is not recorded. */
+	bool is_probe;
 	uint64_t note;			/* The workload may use it freely. */
 };
 
-/* What the workload knows of one client.  It begins zeroed. */
+/* The workload's state for one client.  It begins zeroed. */
 struct client_state {
 	unsigned short random[3];	/* The state of erand48(3). */
-	size_t node;			/* Its place in -n. */
+	size_t node;			/* The index of its node in -n. */
 	bool prefers_reads;		/* It leaves writing to others. */
-	bool keeps_name;		/* Its restarts are the same process. */
+	/* After a restart, the client keeps its process name in the history. */
+	bool keeps_name;
 	/*
 	 * The function that the client must call next, or NULL.  It is called
 	 * even after the load has ended, and the client's exit counts as a call
 	 * with an unknown outcome.
 	 */
-	const char *owed;
+	const char *owed_function;
 };
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_REQUEST_H */

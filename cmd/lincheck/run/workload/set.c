@@ -15,34 +15,43 @@
 #include "cmd/lincheck/common/need.h"
 #include "inside.h"
 
-/* The manual promises 16 MiB; reads may be longer than we expected. */
+/*
+ * The reads of the load may fill this much of the history.  The manual promises
+ * 16 MiB, and a read may be longer than its estimate.
+ */
 #define READS_LEN_MAX	(15.0 * 1024 * 1024)
-#define HALF_WAY_ITEMS	20000	/* Until then, reads get half of that. */
-#define LINE_LEN	100	/* of a read in the history, without items */
-#define READ_ODDS	4	/* A writer reads once in so many turns. */
+/* After this many adds, the reads may have used half of READS_LEN_MAX. */
+#define HALF_WAY_ITEMS	20000
+/* The estimated length of a read's line in the history, without its items. */
+#define LINE_LEN	100
+#define READ_ODDS	4	/* A writer reads once in this many turns. */
 
 struct set {
 	uint64_t items_cnt, acknowledged_cnt;
 	struct buf acknowledged;
-	struct buf first_read;		/* in this round */
+	struct buf first_read;		/* The first result of this round. */
 	bool has_first_read;
 };
 
 struct replica {
-	size_t next_key;		/* It gets the next add. */
-	bool was_read;			/* in a final read */
-	uint64_t items_read;		/* from all sets, in this round */
-	uint64_t most_items;		/* in any round */
+	size_t next_key;		/* The key of the node's next add. */
+	bool was_read;			/* It has answered a final read. */
+	/* The number of items that it returned in this round, from all sets. */
+	uint64_t items_read;
+	uint64_t most_items;	/* The highest items_read of any round. */
 };
 
 struct sets {
 	struct set keys[COVERAGE_KEYS_MAX];
 	struct replica nodes[NODE_SET_MAX];
-	size_t freshest_key;		/* It took the last add. */
-	uint64_t reads_len;		/* in the history, or reserved */
+	size_t freshest_key;	/* The key of the last acknowledged add. */
+	/* The bytes that reads have used or reserved in the history. */
+	uint64_t reads_len;
 	struct buf last_read;
-	bool reads_differ;		/* in this round */
-	bool are_mixed;			/* A set had the item of another. */
+	/* Two reads of a key have differed in this round. */
+	bool reads_differ;
+	/* A read has returned an item that belongs to another key. */
+	bool are_mixed;
 };
 
 static void
@@ -104,8 +113,8 @@ correct_reservation(struct sets *sets, const struct request *request,
 }
 
 /*
- * A replica that lags differs only in the keys that were just written.  Returns
- * false if the history has no room for a read now.
+ * Read the key that was written last, because only there can a lagging replica
+ * differ.  Return false if the history has no room for a read now.
  */
 static bool
 choose_read(struct workload *workload, struct request *request)
@@ -120,18 +129,18 @@ choose_read(struct workload *workload, struct request *request)
 	return true;
 }
 
-/* A node gets the keys in turn, so it soon meets one of its own shard. */
+/* Each node gets the keys in turn, so it soon gets a key of its own shard. */
 static void
 choose_add(struct workload *workload, size_t node, struct request *request)
 {
 	struct sets *sets = workload->state;
-	const struct uptake *uptake = &workload->uptake;
+	const struct writable_keys *writable = &workload->writable;
 	size_t keys_cnt = workload->plan.keys_cnt;
 	size_t key = sets->nodes[node].next_key;
 	uint64_t index;
 
-	if (uptake->is_urgent)
-		key = uptake_next_awaited(uptake, key);
+	if (writable->is_urgent)
+		key = writable_next_awaited(writable, key);
 	index = sets->keys[key].items_cnt++;
 	ask_to_write(workload, "add", key, index * keys_cnt + key + 1, request);
 	sets->nodes[node].next_key = (key + 1) % keys_cnt;
@@ -142,7 +151,7 @@ choose_add(struct workload *workload, size_t node, struct request *request)
  * that still serves stale reads.
  */
 static bool
-choose_step(struct workload *workload, struct client_state *client,
+choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	bool may_read = workload->plan.has_readers && !workload->only_writes;
@@ -157,7 +166,7 @@ choose_step(struct workload *workload, struct client_state *client,
 }
 
 static void
-observe_step(struct workload *workload, struct client_state *client,
+observe_success(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct sets *sets = workload->state;
@@ -205,7 +214,10 @@ is_known_item(const struct workload *workload, uint64_t item)
 	    sets->keys[key_of_item(workload, item)].items_cnt;
 }
 
-/* Returns the number of items.  Other words are left to the judge. */
+/*
+ * Parse a result into last_read, and return the number of its items.  Unknown
+ * words are left to the judge.
+ */
 static uint64_t
 parse_read(struct workload *workload, size_t key, const char *result)
 {
@@ -292,7 +304,7 @@ const struct workload_type set_workload = {
 	.model = "set",
 	.level = "eventual",
 	.no_write_reason = "no add succeeded",
-	.choose = choose_step,
+	.choose = choose_operation,
 	.choose_final = ask_for_unread_key,
 	.choose_probe = ask_for_probe_key,
 	.has_separate_keys = true,
@@ -300,7 +312,7 @@ const struct workload_type set_workload = {
 	.has_readers = true,
 	.state_size = sizeof(struct sets),
 	.release_state = release_sets,
-	.observe = observe_step,
+	.observe = observe_success,
 	.observe_failure = observe_refusal,
 	.observe_final = observe_final_read,
 	.begin_round = begin_round,

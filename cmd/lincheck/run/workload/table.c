@@ -1,4 +1,4 @@
-/* table: see table.h. */
+/* table: the array of all workloads, built from the list in table.h. */
 
 #include "table.h"
 

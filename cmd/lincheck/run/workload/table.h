@@ -14,7 +14,7 @@
 #define WORKLOAD_DECLARE(name)	extern const struct workload_type name;
 WORKLOAD_TABLE(WORKLOAD_DECLARE)
 
-/* The same as an array, which ends with NULL. */
+/* This array lists all workloads, and ends with NULL. */
 extern const struct workload_type *const workload_types[];
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_TABLE_H */

@@ -1,6 +1,6 @@
 /*
- * type: all that sets one workload apart from the others.  Each workload is a
- * file that defines one of these, and a row in table.h.
+ * type: the interface of a workload.  Each workload is a file that defines a
+ * struct workload_type, and a row in table.h.
  *
  * The members up to choose_final() are required.  The others may be zero.
  */
@@ -15,9 +15,10 @@ struct workload_type {
 	const char *name;
 	const char *requests;		/* For -h: "add key N; read key -" */
 	const char *model, *level;	/* The defaults of -m and -c. */
-	const char *no_write_reason;	/* of the verdict: "no add succeeded" */
+	/* The verdict's reason if no write succeeds: "no add succeeded". */
+	const char *no_write_reason;
 
-	/* Choose a client's next operation.  False: it has none just now. */
+	/* Choose a client's next operation, or return false to skip a turn. */
 	bool (*choose)(struct workload *workload, struct client_state *client,
 	    struct request *request);
 	/* Choose its next final read; ask_for_unread_key() suits plain keys. */
@@ -33,30 +34,35 @@ struct workload_type {
 	 * that has has_settled() can also be judged as eventual.
 	 */
 	bool allows_regular, allows_isolation_levels;
-	bool has_separate_keys;		/* They may be in different shards. */
+	/* Each request has one key, and keys may be in different shards. */
+	bool has_separate_keys;
 	bool takes_keys_option;		/* It uses plan.keys_cnt keys. */
 	bool has_readers;		/* Half of the clients prefer reads. */
 	bool needs_two_clients;
-	/* Also judged during the run: no late answer undoes a violation. */
+	/*
+	 * The history can be judged after each fault, because no later answer
+	 * can undo a violation.
+	 */
 	bool is_judged_after_faults;
 
-	/* workload->state points to so many bytes, which begin zeroed. */
+	/* workload->state points to this many bytes, which begin zeroed. */
 	size_t state_size;
 	void (*release_state)(struct workload *workload);
 
 	/* Take note of an operation of the load that succeeded, or a probe. */
 	void (*observe)(struct workload *workload, struct client_state *client,
 	    const struct request *request, const char *result);
-	/* The same for one that definitely failed. */
+	/* Take note of such an operation that definitely failed. */
 	void (*observe_failure)(struct workload *workload,
 	    const struct client_state *client, const struct request *request);
 	/* A fault has begun or ended. */
 	void (*observe_fault)(struct workload *workload);
 
 	/*
-	 * Take note of a final read that succeeded.  Returns false if the node
-	 * needs more of them for this key, or without separate keys, at all.
-	 * Increment workload->progress to give the store more time.
+	 * Take note of a final read that succeeded.  Return false if the node
+	 * must be read again: for this key if keys are separate, and otherwise
+	 * for the whole workload.  Increment workload->progress to give the
+	 * store more time.
 	 */
 	bool (*observe_final)(struct workload *workload,
 	    struct client_state *client, const struct request *request,

@@ -1,4 +1,7 @@
-/* workload: see workload.h. */
+/*
+ * workload: call the chosen workload, and keep the counts that all of them
+ * need.
+ */
 
 #include "workload.h"
 
@@ -24,7 +27,7 @@ workload_open(const struct workload_plan *plan)
 	if (type->state_size > 0)
 		workload->state = need_memory(calloc(1, type->state_size));
 	coverage_use_key(&workload->coverage, 0);
-	/* The other workloads belong to all nodes, as a whole. */
+	/* Without separate keys, every node is expected to serve the data. */
 	if (!type->has_separate_keys)
 		workload->coverage.keys[0].served = UINT64_MAX;
 	return workload;
@@ -39,7 +42,7 @@ workload_close(struct workload *workload)
 	free(workload);
 }
 
-/* An item may turn up late, so such a workload reads again in each round. */
+/* A workload whose items may appear late reads all keys in every round. */
 static bool
 rereads_each_round(const struct workload *workload)
 {
@@ -47,7 +50,7 @@ rereads_each_round(const struct workload *workload)
 }
 
 static size_t
-covered_key(const struct workload *workload, const struct request *request)
+get_coverage_key(const struct workload *workload, const struct request *request)
 {
 	return workload->plan.type->has_separate_keys ? request->key_index : 0;
 }
@@ -61,8 +64,8 @@ workload_choose(struct workload *workload, struct client_state *client,
 	if (!workload->plan.type->choose(workload, client, request))
 		return false;
 	if (request->is_write)
-		uptake_note_attempt(&workload->uptake,
-		    covered_key(workload, request), client->node);
+		writable_note_attempt(&workload->writable,
+		    get_coverage_key(workload, request), client->node);
 	else if (!request->consumes)
 		workload->has_read_under_load = true;
 	return true;
@@ -112,7 +115,7 @@ observe_final(struct workload *workload, struct client_state *client,
 		workload->progress++;
 	if (is_complete)
 		coverage_note_read(&workload->coverage,
-		    covered_key(workload, request), client->node);
+		    get_coverage_key(workload, request), client->node);
 	/*
 	 * The last read of each process counts as final.  Only a later read
 	 * under the same name can replace this one.
@@ -128,11 +131,11 @@ workload_observe(struct workload *workload, struct client_state *client,
 	const struct workload_type *type = workload->plan.type;
 	/* Newlines separate the lists of a transaction. */
 	bool has_value = result[strspn(result, " \n")] != '\0';
-	size_t key = covered_key(workload, request);
+	size_t key = get_coverage_key(workload, request);
 
 	if (request->is_write) {
 		workload->writes_done++;
-		uptake_note_write(&workload->uptake, key);
+		writable_note_write(&workload->writable, key);
 	}
 	if (has_value || request->is_write)
 		workload->involved_nodes |= NODE_BIT(client->node);
@@ -150,7 +153,7 @@ workload_observe_failure(struct workload *workload,
     const struct client_state *client, const struct request *request)
 {
 	const struct workload_type *type = workload->plan.type;
-	size_t key = covered_key(workload, request);
+	size_t key = get_coverage_key(workload, request);
 
 	if (!request->is_final) {
 		if (type->observe_failure != NULL)
@@ -189,10 +192,10 @@ workload_involved_nodes(const struct workload *workload)
 	return workload->involved_nodes;
 }
 
-struct uptake *
-workload_uptake(struct workload *workload)
+struct writable_keys *
+workload_writable_keys(struct workload *workload)
 {
-	return &workload->uptake;
+	return &workload->writable;
 }
 
 /* --- final reads --------------------------------------------------------- */

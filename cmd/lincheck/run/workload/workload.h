@@ -18,18 +18,18 @@
 
 struct workload_plan {
 	const struct workload_type *type;
-	size_t keys_cnt;		/* of --keys, or 1 */
+	size_t keys_cnt;		/* The argument of --keys, or 1. */
 	bool has_readers;		/* The level needs reads under load. */
 };
 
 struct workload *workload_open(const struct workload_plan *plan);
 void	workload_close(struct workload *workload);
 
-/* Choose the client's next operation of the load.  False: it has none now. */
+/* Choose the client's next operation.  Return false if it has none just now. */
 bool	workload_choose(struct workload *workload, struct client_state *client,
 	    struct request *request);
 
-/* Has the workload a read that changes nothing?  Then it can make probes. */
+/* Does the workload have a read that changes nothing, to probe nodes with? */
 bool	workload_can_probe(const struct workload *workload);
 void	workload_choose_probe(struct workload *workload,
 	    const struct client_state *client, struct request *request);
@@ -51,14 +51,16 @@ void	workload_observe_failure(struct workload *workload,
 /* Return why the answers so far cannot show a violation, or NULL. */
 const char *workload_missing_evidence(const struct workload *workload);
 
-/* Return what else the user should know of the answers, or NULL. */
+/* Return the workload's own warning about the answers, or NULL. */
 const char *workload_warning(const struct workload *workload);
 
 /* Return the nodes that took a write, or returned a value to a read. */
 uint64_t workload_involved_nodes(const struct workload *workload);
 
-/* Like the coverage, it tells keys apart only if they are separate. */
-struct uptake *workload_uptake(struct workload *workload);
+/*
+ * Return which keys take writes.  Without has_separate_keys, all count as one.
+ */
+struct writable_keys *workload_writable_keys(struct workload *workload);
 
 /* Might the judge take a read of the load for a final one? */
 bool	workload_needs_end_mark(const struct workload *workload);
@@ -70,7 +72,10 @@ bool	workload_has_final(const struct workload *workload,
 void	workload_choose_final(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 
-/* The coverage has a single key, unless the keys are separate. */
+/*
+ * Return which nodes were read.  Without has_separate_keys, all keys count as
+ * one.
+ */
 const struct coverage *workload_coverage(const struct workload *workload);
 void	workload_name_key(const struct workload *workload, uint64_t key,
 	    char name[WORKLOAD_KEY_MAX]);

@@ -1,50 +1,54 @@
-/* writable_keys: see writable_keys.h. */
+/* writable_keys: count the attempted and acknowledged writes of each key. */
 
 #include "writable_keys.h"
 
-#define VAIN_WRITES_PER_NODE	6	/* Fewer may be bad luck. */
+/*
+ * A key counts as stuck after this many failures a node; fewer may be chance.
+ */
+#define UNACKED_WRITES_PER_NODE	6
 
 void
-uptake_note_attempt(struct uptake *uptake, size_t key, size_t node)
+writable_note_attempt(struct writable_keys *writable, size_t key, size_t node)
 {
-	uptake->keys[key].vain_writes++;
-	uptake->keys[key].vain_nodes |= NODE_BIT(node);
+	writable->keys[key].unacked_writes++;
+	writable->keys[key].unacked_nodes |= NODE_BIT(node);
 }
 
 void
-uptake_note_write(struct uptake *uptake, size_t key)
+writable_note_write(struct writable_keys *writable, size_t key)
 {
-	if (uptake->keys[key].is_awaited)
-		uptake->awaited_cnt--;
-	uptake->keys[key] = (struct key_uptake){ .is_written = true };
+	if (writable->keys[key].is_awaited)
+		writable->awaited_cnt--;
+	writable->keys[key] = (struct key_writes){ .is_written = true };
 }
 
 void
-uptake_await_writes(struct uptake *uptake)
+writable_await_writes(struct writable_keys *writable)
 {
-	uptake->awaited_cnt = 0;
+	writable->awaited_cnt = 0;
 	for (size_t i = 0; i < COVERAGE_KEYS_MAX; i++) {
-		struct key_uptake *key = &uptake->keys[i];
+		struct key_writes *key = &writable->keys[i];
 
 		key->is_awaited = key->is_written;
 		if (key->is_awaited)
-			uptake->awaited_cnt++;
+			writable->awaited_cnt++;
 	}
 }
 
 size_t
-uptake_next_awaited(const struct uptake *uptake, size_t key)
+writable_next_awaited(const struct writable_keys *writable, size_t key)
 {
-	while (uptake->awaited_cnt > 0 && !uptake->keys[key].is_awaited)
+	while (writable->awaited_cnt > 0 && !writable->keys[key].is_awaited)
 		key = (key + 1) % COVERAGE_KEYS_MAX;
 	return key;
 }
 
 bool
-uptake_is_stuck(const struct uptake *uptake, size_t key, size_t nodes_cnt)
+writable_is_stuck(const struct writable_keys *writable, size_t key,
+    size_t nodes_cnt)
 {
-	const struct key_uptake *state = &uptake->keys[key];
+	const struct key_writes *state = &writable->keys[key];
 
-	return count_nodes(state->vain_nodes) == nodes_cnt &&
-	    state->vain_writes >= VAIN_WRITES_PER_NODE * nodes_cnt;
+	return count_nodes(state->unacked_nodes) == nodes_cnt &&
+	    state->unacked_writes >= UNACKED_WRITES_PER_NODE * nodes_cnt;
 }

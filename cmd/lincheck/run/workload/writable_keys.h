@@ -1,6 +1,6 @@
 /*
- * writable_keys: which keys take writes.  The nodes do not show that, because a
- * client may reach all shards through each of them.
+ * writable_keys: track which keys take writes.  Counting by node would not show
+ * a dead shard, because a client may reach all shards through each node.
  */
 #ifndef CMD_LINCHECK_RUN_WORKLOAD_WRITABLE_KEYS_H
 #define CMD_LINCHECK_RUN_WORKLOAD_WRITABLE_KEYS_H
@@ -9,30 +9,35 @@
 
 #include "coverage.h"
 
-struct key_uptake {
+struct key_writes {
 	bool is_written;		/* A write has succeeded. */
-	bool is_awaited;		/* See uptake_await_writes(). */
+	bool is_awaited;		/* See writable_await_writes(). */
 	/* The writes since the last one that succeeded, and their nodes. */
-	uint64_t vain_writes, vain_nodes;
+	uint64_t unacked_writes, unacked_nodes;
 };
 
-struct uptake {				/* It begins zeroed. */
-	struct key_uptake keys[COVERAGE_KEYS_MAX];
+struct writable_keys {			/* It begins zeroed. */
+	struct key_writes keys[COVERAGE_KEYS_MAX];
 	size_t awaited_cnt;
-	bool is_urgent;			/* Sets get only the awaited writes. */
+	/* The set workload must write only the awaited keys. */
+	bool is_urgent;
 };
 
-void	uptake_note_attempt(struct uptake *uptake, size_t key, size_t node);
-void	uptake_note_write(struct uptake *uptake, size_t key);
+void	writable_note_attempt(struct writable_keys *writable, size_t key,
+	    size_t node);
+void	writable_note_write(struct writable_keys *writable, size_t key);
 
 /* Await one more write of each key that has ever taken one. */
-void	uptake_await_writes(struct uptake *uptake);
+void	writable_await_writes(struct writable_keys *writable);
 
-/* Return the next awaited key from this one on, in a circle; else this one. */
-size_t	uptake_next_awaited(const struct uptake *uptake, size_t key);
+/*
+ * Return the first awaited key from "key" on, wrapping around at the end.  If
+ * none is awaited, return "key".
+ */
+size_t	writable_next_awaited(const struct writable_keys *writable, size_t key);
 
 /* Have the last writes of the key failed, often and on all nodes? */
-bool	uptake_is_stuck(const struct uptake *uptake, size_t key,
+bool	writable_is_stuck(const struct writable_keys *writable, size_t key,
 	    size_t nodes_cnt);
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_WRITABLE_KEYS_H */
