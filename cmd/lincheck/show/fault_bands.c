@@ -1,6 +1,6 @@
 /*
- * fault_bands: the faults in the picture of a run.  A fault covers the lanes of
- * its victims, and its label begins where its shade does.
+ * fault_bands: draw the faults in the picture of a run.  A fault is a band over
+ * the lanes of its victims, and its label begins where the band does.
  */
 
 #include <sys/param.h>
@@ -10,20 +10,22 @@
 #include "lib/netctl/change.h"
 #include "overview.h"
 
-#define SPANS_MAX	1000		/* faults that are drawn */
+/* After this many bands, those that cover nothing new are left out. */
+#define SPANS_MAX	1000
 #define HEAD_ROWS_MAX	24
 #define LANE_BIT(lane)	(1U << (lane))
 
 /* One pass over the faults.  Without a file, it only places the labels. */
-struct shading {
+struct band_pass {
 	const struct overview *view;
 	FILE *out;
-	int free_from[LANES_MAX][HEAD_ROWS_MAX];	/* in each row */
-	int shaded_until[LANES_MAX];
+	/* The first x that no label occupies, in each row of each lane. */
+	int free_from[LANES_MAX][HEAD_ROWS_MAX];
+	int covered_until[LANES_MAX];
 	size_t drawn_cnt, unlabelled_cnt;
 };
 
-struct shade {
+struct band {
 	int from, to;
 	int first_lane, end_lane;
 	const char *label;
@@ -62,54 +64,54 @@ find_lanes(const struct overview *view, const struct span *span)
 
 /* A label goes into the first row that is free.  Returns false if none is. */
 static bool
-place_label(struct shading *shading, const struct shade *shade)
+place_label(struct band_pass *pass, const struct band *band)
 {
-	int *free_from = shading->free_from[shade->first_lane];
-	int width = LETTER_WIDTH * (int)strlen(shade->label);
-	int x = MIN(shade->from, WIDTH - width), row = 0;
+	int *free_from = pass->free_from[band->first_lane];
+	int width = LETTER_WIDTH * (int)strlen(band->label);
+	int x = MIN(band->from, WIDTH - width), row = 0;
 
 	while (row < HEAD_ROWS_MAX && x < free_from[row])
 		row++;
 	if (row == HEAD_ROWS_MAX)
 		return false;
 	free_from[row] = x + width + LETTER_WIDTH;
-	if (shading->out != NULL)
-		xml_draw_text(shading->out, x, (row + 1) * LINE +
-		    top_of_lane(shading->view, shade->first_lane),
-		    "fill=\"#54427e\"", shade->label);
+	if (pass->out != NULL)
+		xml_draw_text(pass->out, x, (row + 1) * LINE +
+		    top_of_lane(pass->view, band->first_lane),
+		    "fill=\"#54427e\"", band->label);
 	return true;
 }
 
 static void
-draw_shade(struct shading *shading, const struct shade *shade)
+draw_band(struct band_pass *pass, const struct band *band)
 {
-	int top = top_of_lane(shading->view, shade->first_lane);
-	int bottom = top_of_lane(shading->view, shade->end_lane);
-	bool adds_shade = false;
+	int top = top_of_lane(pass->view, band->first_lane);
+	int bottom = top_of_lane(pass->view, band->end_lane);
+	bool covers_more = false;
 
-	for (int lane = shade->first_lane; lane < shade->end_lane; lane++) {
-		adds_shade |= shade->to > shading->shaded_until[lane];
-		shading->shaded_until[lane] = MAX(shade->to,
-		    shading->shaded_until[lane]);
+	for (int lane = band->first_lane; lane < band->end_lane; lane++) {
+		covers_more |= band->to > pass->covered_until[lane];
+		pass->covered_until[lane] = MAX(band->to,
+		    pass->covered_until[lane]);
 	}
-	/* Of very many faults, only those that add shade are drawn. */
-	if (shading->drawn_cnt >= SPANS_MAX && !adds_shade)
+	if (pass->drawn_cnt >= SPANS_MAX && !covers_more)
 		return;
-	shading->drawn_cnt++;
-	fprintf(shading->out, "<rect class=\"fault\" x=\"%d\" y=\"%d\" "
-	    "width=\"%d\" height=\"%d\" " SHADE_STYLE "><title>", shade->from,
-	    top, shade->to - shade->from, bottom - top);
-	xml_write_text(shading->out, shade->label);
-	fputs("</title></rect>\n", shading->out);
+	pass->drawn_cnt++;
+	fprintf(pass->out, "<rect class=\"fault\" x=\"%d\" y=\"%d\" "
+	    "width=\"%d\" height=\"%d\" " BAND_STYLE "><title>", band->from,
+	    top, band->to - band->from, bottom - top);
+	xml_write_text(pass->out, band->label);
+	fputs("</title></rect>\n", pass->out);
 }
 
-/* Neighbouring lanes share one shade. */
+/* Place the bands of one fault.  Neighbouring lanes share a band. */
 static void
-shade_span(struct shading *shading, const struct span *span, const char *label)
+place_fault_bands(struct band_pass *pass, const struct span *span,
+    const char *label)
 {
-	const struct overview *view = shading->view;
+	const struct overview *view = pass->view;
 	unsigned int lanes = find_lanes(view, span);
-	struct shade shade = { .label = label,
+	struct band band = { .label = label,
 	    .from = x_of_column(column_of_time(view, span->from)),
 	    .to = x_of_column(column_of_time(view, span->until) + 1) };
 	bool has_label = false;
@@ -117,21 +119,22 @@ shade_span(struct shading *shading, const struct span *span, const char *label)
 	for (int lane = 0; lane < view->lanes_cnt; lane++) {
 		if (!(lanes & LANE_BIT(lane)))
 			continue;
-		shade.first_lane = lane;
+		band.first_lane = lane;
 		while (lanes & LANE_BIT(lane))
 			lane++;
-		shade.end_lane = lane;
-		if (shading->out != NULL)
-			draw_shade(shading, &shade);
-		has_label |= place_label(shading, &shade);
+		band.end_lane = lane;
+		if (pass->out != NULL)
+			draw_band(pass, &band);
+		has_label |= place_label(pass, &band);
 	}
 	if (!has_label)
-		shading->unlabelled_cnt++;
+		pass->unlabelled_cnt++;
 }
 
 /*
- * The nemesis makes some of its faults out of other verbs, and the log of
- * partsim has only these.  Returns the name of such a fault, or NULL.
+ * The fault "stale" appears in partsim's log only as its separate verbs.  If
+ * the span is part of such a compound fault, return its name; otherwise return
+ * NULL.
  */
 static const char *
 find_compound_fault(const struct experiment *experiment,
@@ -150,20 +153,20 @@ find_compound_fault(const struct experiment *experiment,
 }
 
 static void
-shade_all(struct shading *shading)
+place_all_bands(struct band_pass *pass)
 {
-	const struct overview *view = shading->view;
+	const struct overview *view = pass->view;
 	const struct spans *spans = &view->report->faults->spans;
 	struct buf label = { 0 };
 
 	for (int lane = 0; lane < view->lanes_cnt; lane++)
-		shading->free_from[lane][0] = LANE_NAME_X + (LETTER_WIDTH + 1) *
+		pass->free_from[lane][0] = LANE_NAME_X + (LETTER_WIDTH + 1) *
 		    ((int)strlen(view->lanes[lane].name) + 1);
 	for (size_t i = 0; i < spans->cnt; i++) {
 		const struct span *span = &spans->list[i];
 		const char *compound;
 
-		if (!summary_meets_span(&view->summary, span))
+		if (!summary_overlaps_span(&view->summary, span))
 			continue;
 		label.len = 0;
 		compound = find_compound_fault(view->report->experiment, span);
@@ -172,28 +175,28 @@ shade_all(struct shading *shading)
 		need(op_print_text(span->text, strlen(span->text), false,
 		    NAME_MAX_LEN, &label));
 		need(buf_put_byte(&label, '\0'));
-		shade_span(shading, span, (const char *)label.data);
+		place_fault_bands(pass, span, (const char *)label.data);
 	}
 	buf_release(&label);
 }
 
 void
-shades_make_room(struct overview *view)
+fault_bands_make_room(struct overview *view)
 {
-	struct shading shading = { .view = view };
+	struct band_pass pass = { .view = view };
 
-	shade_all(&shading);
+	place_all_bands(&pass);
 	for (int lane = 0; lane < view->lanes_cnt; lane++)
 		for (int row = 0; row < HEAD_ROWS_MAX; row++)
-			if (shading.free_from[lane][row] > 0)
+			if (pass.free_from[lane][row] > 0)
 				view->lanes[lane].head_rows = row + 1;
 }
 
 size_t
-shades_draw(const struct overview *view)
+fault_bands_draw(const struct overview *view)
 {
-	struct shading shading = { .view = view, .out = view->out };
+	struct band_pass pass = { .view = view, .out = view->out };
 
-	shade_all(&shading);
-	return shading.unlabelled_cnt;
+	place_all_bands(&pass);
+	return pass.unlabelled_cnt;
 }

@@ -1,4 +1,4 @@
-/* strikes: the rows of the nemesis, and times of day. */
+/* fault_table: print the table of injected faults, and format times of day. */
 
 #include <sys/param.h>
 
@@ -10,10 +10,10 @@
 #include "lib/base/num.h"
 
 #define VICTIMS_HEADING	"victims"
-#define UNDONE_INDENT	14		/* the width of the time */
+#define UNDONE_INDENT	14	/* This is the width of the time column. */
 
 struct time_text
-time_of_day(const struct report *p, int64_t at, bool with_date)
+format_time_of_day(const struct report *report, int64_t at, bool with_date)
 {
 	struct time_text result = { "" };
 	char seconds[32], zone[8] = "";
@@ -21,10 +21,10 @@ time_of_day(const struct report *p, int64_t at, bool with_date)
 	int64_t wall_ns;
 	time_t wall_s;
 
-	if (p->experiment != NULL)
-		wall_ns = at + p->experiment->to_wall_ns;
-	else if (!p->faults->has_wall ||
-	    __builtin_add_overflow(at, p->faults->to_wall_ns, &wall_ns))
+	if (report->experiment != NULL)
+		wall_ns = at + report->experiment->to_wall_ns;
+	else if (!report->faults->has_wall ||
+	    __builtin_add_overflow(at, report->faults->to_wall_ns, &wall_ns))
 		return result;
 	wall_s = wall_ns / NUM_NS_PER_S;
 	if (wall_ns < 0 || localtime_r(&wall_s, &local) == NULL)
@@ -41,7 +41,7 @@ time_of_day(const struct report *p, int64_t at, bool with_date)
 }
 
 static int
-width_of_victims(size_t victims_len)
+measure_victims_column(size_t victims_len)
 {
 	return (int)MAX(victims_len, strlen(VICTIMS_HEADING));
 }
@@ -50,13 +50,13 @@ void
 fault_table_print_heading(size_t victims_len, FILE *out)
 {
 	fprintf(out, "time          fault     %-*s  lasted  writes: victims  "
-	    "others  recovery\n", width_of_victims(victims_len),
+	    "others  recovery\n", measure_victims_column(victims_len),
 	    VICTIMS_HEADING);
 }
 
 void
-fault_table_print_row(const struct report *p, const struct injection *injection,
-    size_t victims_len, FILE *out)
+fault_table_print_row(const struct report *report,
+    const struct injection *injection, size_t victims_len, FILE *out)
 {
 	char recovery[24] = "none";
 
@@ -67,10 +67,10 @@ fault_table_print_row(const struct report *p, const struct injection *injection,
 		    (double)injection->recovery_ns / 1e9);
 	fprintf(out,
 	    "%s  %-8s  %-*s  %5.1fs  %15" PRIu64 "  %6" PRIu64 "  %8s\n",
-	    time_of_day(p, injection->at, false).text, injection->fault,
-	    width_of_victims(victims_len), injection->victims,
-	    (double)injection->lasted_ns / 1e9, injection->victim_writes,
-	    injection->other_writes, recovery);
+	    format_time_of_day(report, injection->at, false).text,
+	    injection->fault, measure_victims_column(victims_len),
+	    injection->victims, (double)injection->lasted_ns / 1e9,
+	    injection->victim_writes, injection->other_writes, recovery);
 }
 
 void
@@ -88,10 +88,10 @@ fault_table_print_undone(const struct injection *injection, FILE *out)
 }
 
 static void
-print_table(const struct report *p, bool with_files, FILE *out)
+print_table(const struct report *report, bool with_files, FILE *out)
 {
-	const struct injection *injections = p->experiment->injections;
-	size_t cnt = p->experiment->injections_cnt, victims_len = 0;
+	const struct injection *injections = report->experiment->injections;
+	size_t cnt = report->experiment->injections_cnt, victims_len = 0;
 
 	if (cnt == 0)
 		return;
@@ -99,20 +99,20 @@ print_table(const struct report *p, bool with_files, FILE *out)
 		victims_len = MAX(victims_len, strlen(injections[i].victims));
 	fault_table_print_heading(victims_len, out);
 	for (size_t i = 0; i < cnt; i++) {
-		fault_table_print_row(p, &injections[i], victims_len, out);
+		fault_table_print_row(report, &injections[i], victims_len, out);
 		if (with_files)
 			fault_table_print_undone(&injections[i], out);
 	}
 }
 
 void
-fault_table_print(const struct report *p, FILE *out)
+fault_table_print(const struct report *report, FILE *out)
 {
-	print_table(p, false, out);
+	print_table(report, false, out);
 }
 
 void
-fault_table_print_with_files(const struct report *p, FILE *out)
+fault_table_print_with_files(const struct report *report, FILE *out)
 {
-	print_table(p, true, out);
+	print_table(report, true, out);
 }

@@ -76,9 +76,9 @@ print_pass(const struct verdict *verdict, FILE *out)
 }
 
 void
-headline_print(const struct report *p, FILE *out)
+headline_print(const struct report *report, FILE *out)
 {
-	const struct verdict *verdict = p->verdict;
+	const struct verdict *verdict = report->verdict;
 	const struct finding_items *items = verdict->items;
 
 	if (verdict->answer == VERDICT_UNKNOWN)

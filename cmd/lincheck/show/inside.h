@@ -12,42 +12,43 @@ void	xml_write_text(FILE *f, const char *s);
 void	xml_draw_text(FILE *out, int x, int y, const char *style,
 	    const char *text);
 
-struct time_text {			/* It lasts until its statement ends. */
+/* The text is in a struct so that a function can return it. */
+struct time_text {
 	char text[56];
 };
 
 /* Return the local time for a time of the history, or "" if it is unknown. */
-struct time_text time_of_day(const struct report *p, int64_t at,
+struct time_text format_time_of_day(const struct report *report, int64_t at,
 	    bool with_date);
 
-/* Estimate when the store went wrong.  The verdict must be a no. */
-int64_t	timeline_find_violation(const struct report *p);
+/* Estimate when the store went wrong.  The verdict must be VERDICT_NO. */
+int64_t	timeline_find_violation(const struct report *report);
 
 void	report_items(const struct finding_items *items, FILE *out);
 
-/* A space-time diagram of the window: 80 columns of text, an SVG image. */
-void	timeline_text(const struct report *p, FILE *out);
-void	timeline_svg(const struct report *p, FILE *out);
+/* Draw the proof as a space-time diagram, in 80 columns of text or as SVG. */
+void	timeline_draw_text(const struct report *report, FILE *out);
+void	timeline_draw_svg(const struct report *report, FILE *out);
 
-/* The same for the operations of a finding, and the cycle that they form. */
-void	cycle_text(const struct report *p, FILE *out);
-void	cycle_svg(const struct report *p, FILE *out);
+/* Show the operations of a finding and their cycle, as text or as SVG. */
+void	cycle_print_text(const struct report *report, FILE *out);
+void	cycle_draw_svg(const struct report *report, FILE *out);
 
 struct summary {
 	int64_t from, until;		/* The first start and the last end. */
 	uint64_t outcomes[OP_FAIL + 1];
 };
 
-struct summary summary_of(const struct op_history *h);
-bool	summary_meets_span(const struct summary *summary,
+struct summary summarize_history(const struct op_history *history);
+bool	summary_overlaps_span(const struct summary *summary,
 	    const struct span *span);
 
 /* Print the verdict as a sentence.  It has no text from the history. */
-void	headline_print(const struct report *p, FILE *out);
+void	headline_print(const struct report *report, FILE *out);
 
-void	setup_html(const struct report *p, FILE *out);
+void	tested_setup_write_html(const struct report *report, FILE *out);
 
 /* Draw all operations and faults; the history must not be empty. */
-void	overview_svg(const struct report *p, FILE *out);
+void	overview_draw_svg(const struct report *report, FILE *out);
 
 #endif /* CMD_LINCHECK_SHOW_INSIDE_H */

@@ -16,7 +16,8 @@
 
 #define LEGEND_Y	20
 #define AXIS		44
-#define OPEN_ROWS	8		/* at the top of a lane: "no answer" */
+/* The top rows of a lane are for operations that got no answer. */
+#define OPEN_ROWS	8
 #define RINGS_MAX	16
 
 /* Of the operations in one cell, the one with the highest mark shows. */
@@ -51,19 +52,23 @@ strip_number(const char *name, size_t len)
 	return end - 1;
 }
 
-/* The process "n1.4.2" is a client of the node n1.  Others are their own. */
+/*
+ * Name the lane of a process.  A client such as "n1.4.2" belongs to the lane of
+ * its node, n1.  Any other process has a lane of its own.
+ */
 static void
-name_lane(const struct op_history *h, uint32_t process, struct buf *name)
+name_lane(const struct op_history *history, uint32_t process, struct buf *name)
 {
 	size_t len;
-	const char *text = op_text(h->values, process, &len);
+	const char *text = op_text(history->values, process, &len);
 	size_t node_len = strip_number(text, strip_number(text, len));
 
 	if (node_len > 0) {
 		need(op_print_text(text, node_len, false, NAME_MAX_LEN, name));
 	} else {
 		need(buf_put_str(name, "process "));
-		need(op_print(h->values, process, NAME_MAX_LEN / 2, name));
+		need(op_print(history->values, process, NAME_MAX_LEN / 2,
+		    name));
 	}
 	need(buf_put_byte(name, '\0'));
 }
@@ -94,7 +99,7 @@ lane_of_op(struct overview *view, const struct op *op)
 	struct buf name = { 0 };
 
 	if (*known == 0) {
-		name_lane(view->report->h, op->proc, &name);
+		name_lane(view->report->history, op->proc, &name);
 		*known = (uint8_t)(find_lane(view, (char *)name.data) + 1);
 		buf_release(&name);
 	}
@@ -113,37 +118,37 @@ compare_lanes(const void *a, const void *b)
 static void
 choose_lanes(struct overview *view)
 {
-	const struct op_history *h = view->report->h;
+	const struct op_history *history = view->report->history;
 	size_t named_cnt;
 
-	for (size_t i = 0; i < h->cnt; i++)
-		(void)lane_of_op(view, &h->ops[i]);
+	for (size_t i = 0; i < history->cnt; i++)
+		(void)lane_of_op(view, &history->ops[i]);
 	named_cnt = (size_t)view->lanes_cnt;
 	if (strcmp(view->lanes[LANES_MAX - 1].name, OTHERS) == 0)
 		named_cnt--;
 	qsort(view->lanes, named_cnt, sizeof(*view->lanes), compare_lanes);
-	memset(view->lane_of_process, 0, op_values_count(h->values));
+	memset(view->lane_of_process, 0, op_values_count(history->values));
 }
 
 /* --- scales -------------------------------------------------------------- */
 
 static double
-log_latency(const struct op *op)
+log10_of_latency(const struct op *op)
 {
 	return log10(fmax((double)op->ret - (double)op->call, 1));
 }
 
 static void
-choose_decades(struct overview *view)
+choose_latency_range(struct overview *view)
 {
-	const struct op_history *h = view->report->h;
+	const struct op_history *history = view->report->history;
 	double low = INFINITY, high = 0;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		if (h->ops[i].ret == OP_NEVER)
+	for (size_t i = 0; i < history->cnt; i++) {
+		if (history->ops[i].ret == OP_NEVER)
 			continue;
-		low = fmin(low, log_latency(&h->ops[i]));
-		high = fmax(high, log_latency(&h->ops[i]));
+		low = fmin(low, log10_of_latency(&history->ops[i]));
+		high = fmax(high, log10_of_latency(&history->ops[i]));
 	}
 	view->low = (int)fmin(low, high);
 	view->high = (int)high + 1;
@@ -162,7 +167,7 @@ row_of_op(const struct overview *view, const struct op *op)
 {
 	if (op->ret == OP_NEVER)
 		return 0;
-	return row_of_latency(view, log_latency(op));
+	return row_of_latency(view, log10_of_latency(op));
 }
 
 static int
@@ -194,12 +199,12 @@ has_only_reads(const struct op_values *values, uint32_t txn)
 }
 
 static bool
-is_read(const struct op_history *h, const struct op *op)
+is_read(const struct op_history *history, const struct op *op)
 {
-	enum op_fn fn = op_fn(h->values, op->f);
+	enum op_fn fn = op_fn(history->values, op->f);
 
 	if (fn == OP_TXN)
-		return has_only_reads(h->values, op->arg);
+		return has_only_reads(history->values, op->arg);
 	return fn == OP_READ || fn == OP_GET || fn == OP_DEQUEUE ||
 	    fn == OP_POP || fn == OP_DRAIN;
 }
@@ -208,7 +213,7 @@ static enum mark
 mark_of_op(const struct report *report, size_t index)
 {
 	const struct finding_items *items = report->verdict->items;
-	const struct op *op = &report->h->ops[index];
+	const struct op *op = &report->history->ops[index];
 
 	if (items != NULL && items->is_lost[index])
 		return MARK_LOST;
@@ -216,16 +221,16 @@ mark_of_op(const struct report *report, size_t index)
 		return MARK_FAILED;
 	if (op->class == OP_INFO)
 		return MARK_OPEN;
-	return is_read(report->h, op) ? MARK_READ : MARK_WRITE;
+	return is_read(report->history, op) ? MARK_READ : MARK_WRITE;
 }
 
 static void
 fill_cells(struct overview *view)
 {
-	const struct op_history *h = view->report->h;
+	const struct op_history *history = view->report->history;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *op = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 		struct lane *lane = &view->lanes[lane_of_op(view, op)];
 		int column = column_of_time(view, op->call);
 		uint8_t *cell = &lane->cells[row_of_op(view, op)][column];
@@ -266,7 +271,7 @@ draw_legend(const struct overview *view)
 	}
 	if (view->report->faults->known) {
 		fprintf(out, "<rect x=\"%d\" y=\"%d\" width=\"12\" "
-		    "height=\"12\" " SHADE_STYLE "/>", x - 6, LEGEND_Y - 6);
+		    "height=\"12\" " BAND_STYLE "/>", x - 6, LEGEND_Y - 6);
 		(void)draw_legend_name(out, x, "fault");
 	}
 }
@@ -274,7 +279,7 @@ draw_legend(const struct overview *view)
 static void
 draw_faults(const struct overview *view, int bottom)
 {
-	size_t unlabelled_cnt = shades_draw(view);
+	size_t unlabelled_cnt = fault_bands_draw(view);
 	char note[64];
 
 	if (unlabelled_cnt == 0)
@@ -293,7 +298,7 @@ format_length(const struct overview *view, double length, char *text,
 	static const char *const units[] = { "ns", "us", "ms", "s" };
 	size_t unit = 0;
 
-	if (!view->report->h->timed || length < 1) {
+	if (!view->report->history->timed || length < 1) {
 		(void)snprintf(text, size, "%.0f", length);
 		return;
 	}
@@ -395,7 +400,7 @@ draw_time_axis(const struct overview *view)
 		xml_draw_text(view->out, x, y + 17, "text-anchor=\"middle\"",
 		    label);
 	}
-	if (!view->report->h->timed)
+	if (!view->report->history->timed)
 		caption = "Each dot is an operation: its start runs to the "
 		    "right, and its length upwards, both counted in events.";
 	xml_draw_text(view->out, LEFT, y + AXIS - 8, "fill=\"#666\"", caption);
@@ -404,7 +409,7 @@ draw_time_axis(const struct overview *view)
 static void
 draw_ring(struct overview *view, uint32_t index)
 {
-	const struct op *op = &view->report->h->ops[index];
+	const struct op *op = &view->report->history->ops[index];
 
 	fprintf(view->out, "<circle cx=\"%d\" cy=\"%d\" " RING_STYLE "/>\n",
 	    x_of_column(column_of_time(view, op->call)),
@@ -421,22 +426,23 @@ draw_proof_rings(struct overview *view)
 }
 
 void
-overview_svg(const struct report *p, FILE *out)
+overview_draw_svg(const struct report *report, FILE *out)
 {
 	struct overview *view = calloc(1, sizeof(*view));
-	uint8_t *lanes = calloc(op_values_count(p->h->values), sizeof(*lanes));
+	uint8_t *lanes =
+	    calloc(op_values_count(report->history->values), sizeof(*lanes));
 	int height;
 
 	if (view == NULL || lanes == NULL)
 		err(EX_OSERR, NULL);
-	view->report = p;
+	view->report = report;
 	view->out = out;
 	view->lane_of_process = lanes;
-	view->summary = summary_of(p->h);
+	view->summary = summarize_history(report->history);
 	choose_lanes(view);
-	choose_decades(view);
+	choose_latency_range(view);
 	fill_cells(view);
-	shades_make_room(view);
+	fault_bands_make_room(view);
 	height = top_of_lane(view, view->lanes_cnt) + AXIS;
 	fprintf(out, "<svg id=\"run\" xmlns=\"http://www.w3.org/2000/svg\" "
 	    "width=\"%d\" height=\"%d\" viewBox=\"0 0 %d %d\" "

@@ -13,21 +13,23 @@
 #define COLUMNS		420
 #define LEFT		84
 #define WIDTH		(LEFT + COLUMNS * CELL + 26)
-#define TOP		38		/* Where the first lane begins. */
+#define TOP		38		/* The first lane begins here. */
 #define LINE		14
 #define LANE_NAME_X	8
 #define LETTER_WIDTH	7
 
-#define LANE_ROWS	48		/* cells in the height of a lane */
-#define LANES_MAX	9		/* The last takes all further nodes. */
+#define LANE_ROWS	48		/* A lane is this many cells high. */
+/* The last of these lanes is shared by all further nodes. */
+#define LANES_MAX	9
 #define OTHERS		"all others"
 #define NAME_MAX_LEN	60
 
-#define SHADE_STYLE	"fill=\"#7b68a8\" fill-opacity=\"0.16\""
+#define BAND_STYLE	"fill=\"#7b68a8\" fill-opacity=\"0.16\""
 
 struct lane {
 	char name[NAME_MAX_LEN + sizeof("...")];
-	int head_rows;			/* for its name and those of faults */
+	/* The rows of text above the dots, for its name and faults' labels. */
+	int head_rows;
 	uint8_t cells[LANE_ROWS][COLUMNS];
 };
 
@@ -37,8 +39,10 @@ struct overview {
 	struct summary summary;
 	struct lane lanes[LANES_MAX];
 	int lanes_cnt;
-	uint8_t *lane_of_process;	/* by value id: its lane + 1, or 0 */
-	int low, high;			/* The decades of all latencies. */
+	/* For each value id of a process, its lane plus 1, or 0. */
+	uint8_t *lane_of_process;
+	/* All latencies lie between 10^low and 10^high. */
+	int low, high;
 };
 
 static inline double
@@ -82,9 +86,12 @@ top_of_lane(const struct overview *view, int lane)
 }
 
 /* Give each lane the rows that the labels of its faults need. */
-void	shades_make_room(struct overview *view);
+void	fault_bands_make_room(struct overview *view);
 
-/* Shade the faults in the lanes of their victims.  Counts unlabelled ones. */
-size_t	shades_draw(const struct overview *view);
+/*
+ * Draw each fault as a band over the lanes of its victims.  Return the number
+ * of faults whose label did not fit.
+ */
+size_t	fault_bands_draw(const struct overview *view);
 
 #endif /* CMD_LINCHECK_SHOW_OVERVIEW_H */

@@ -1,5 +1,5 @@
 /*
- * secrets: see secrets.h.
+ * secrets: find and mask the passwords in a shell command line.
  *
  * The line is split into words as a shell would do it.  A word with blanks may
  * be a script or a connection string, and is split again.  Each byte of a word
@@ -18,22 +18,25 @@
 
 #define BLANKS		" \t\n"
 #define SEPARATORS	BLANKS ";&|<>()"
-#define DEPTH_MAX	4		/* of scripts within scripts */
+/* Scripts within scripts are split to this depth. */
+#define DEPTH_MAX	4
 
 /* The line, or a part of it without its quotes. */
 struct piece {
 	char *text;			/* It ends with a NUL. */
-	size_t *places;			/* of each byte in the line */
+	size_t *places;		/* Each byte's offset in the whole line. */
 	size_t len;
-	bool *is_secret;		/* By place; all pieces share it. */
+	/* A flag for each byte of the whole line, shared by all pieces. */
+	bool *is_secret;
 };
 
-/* What a word says about the word that follows it. */
-enum lead {
-	LEAD_NONE,
-	LEAD_SECRET,			/* as "--password" or "token:" does */
-	LEAD_SETTING,			/* as "requirepass" does in its line */
-	LEAD_SCRIPT,			/* as the "-c" of a shell does */
+/* The kind of word that is expected next, judging by the previous one. */
+enum expected {
+	EXPECT_NONE,
+	EXPECT_SECRET,		/* A secret follows "--password" or "token:". */
+	/* A secret follows a setting such as "requirepass" on the same line. */
+	EXPECT_SETTING,
+	EXPECT_SCRIPT,		/* A script follows the -c of a shell. */
 };
 
 static struct piece
@@ -79,7 +82,7 @@ measure_name(const char *text)
 }
 
 static bool
-has_at(const char *name, size_t len, size_t at, const char *part)
+has_text_at(const char *name, size_t len, size_t at, const char *part)
 {
 	size_t part_len = strlen(part);
 
@@ -95,11 +98,13 @@ is_secret_name(const char *name, size_t len)
 
 	for (size_t at = 0; at < len; at++) {
 		for (size_t i = 0; parts[i] != NULL; i++)
-			if (has_at(name, len, at, parts[i]))
+			if (has_text_at(name, len, at, parts[i]))
 				return true;
-		if (at + strlen("key") == len && has_at(name, len, at, "key"))
+		if (at + strlen("key") == len &&
+		    has_text_at(name, len, at, "key"))
 			return true;
-		if (at + strlen("_pwd") == len && has_at(name, len, at, "_pwd"))
+		if (at + strlen("_pwd") == len &&
+		    has_text_at(name, len, at, "_pwd"))
 			return true;
 	}
 	return false;
@@ -108,8 +113,9 @@ is_secret_name(const char *name, size_t len)
 /* --- one word ------------------------------------------------------------ */
 
 /*
- * The URL goes on at this offset, after "://".  A lone name before the "@" may
- * be a token, as in NATS.  Returns where the host begins.
+ * Mask the password of a URL; "from" is the offset after its "://".  A lone
+ * name before the "@" is masked too, because NATS takes it as a token.  Return
+ * the offset of the host.
  */
 static size_t
 mask_login(const struct piece *word, size_t from)
@@ -134,7 +140,10 @@ mask_login(const struct piece *word, size_t from)
 	return from + (size_t)(at_sign - url) + 1;
 }
 
-/* A value may contain anything, so it lasts to the end of the word. */
+/*
+ * Mask the logins of URLs, and the value after a secret name.  Such a value may
+ * contain anything, so the mask extends to the end of the word.
+ */
 static void
 mask_within_word(const struct piece *word)
 {
@@ -160,7 +169,10 @@ mask_within_word(const struct piece *word)
 	}
 }
 
-/* As in "PASSWORD=a b", "Authorization: Bearer a" or "requirepass a". */
+/*
+ * If the word is one secret setting, such as "PASSWORD=a b" or "requirepass a",
+ * mask all of its value and return true.
+ */
 static bool
 mask_if_one_setting(const struct piece *word)
 {
@@ -173,14 +185,16 @@ mask_if_one_setting(const struct piece *word)
 	return true;
 }
 
-/* As in the middle of "password = a". */
+/* Is the word only "=" or ":", as in the middle of "password = a"? */
 static bool
 is_lone_sign(const struct piece *word)
 {
 	return word->len > 0 && strspn(word->text, "=:") == word->len;
 }
 
-/* As in "--token" or "ARGS=--token". */
+/*
+ * Does the text end in an option that takes a secret, as "ARGS=--token" does?
+ */
 static bool
 ends_in_secret_option(const char *text)
 {
@@ -191,37 +205,42 @@ ends_in_secret_option(const char *text)
 	return name[0] == '-' && name[len] == '\0' && is_secret_name(name, len);
 }
 
-/* Outside a script, a name without any sign is an operand, such as a file. */
-static enum lead
-find_lead(const struct piece *word, enum lead previous, bool is_in_script)
+/*
+ * Predict the kind of the next word.  Outside a script, a bare name such as
+ * "password" is an operand, such as a file, and no secret follows it.
+ */
+static enum expected
+predict_next_word(const struct piece *word, enum expected previous,
+    bool is_in_script)
 {
 	const char *text = word->text + strspn(word->text, "{");
 	size_t len = measure_name(text);
 	const char *rest = text + len;
 
-	if (previous == LEAD_SETTING && is_lone_sign(word))
-		return LEAD_SECRET;
+	if (previous == EXPECT_SETTING && is_lone_sign(word))
+		return EXPECT_SECRET;
 	if (ends_in_secret_option(text))
-		return LEAD_SECRET;
+		return EXPECT_SECRET;
 	if (is_secret_name(text, len)) {
 		if (strcmp(rest, ":") == 0)
-			return LEAD_SECRET;
+			return EXPECT_SECRET;
 		if (is_in_script && rest[strspn(rest, "=")] == '\0')
-			return LEAD_SETTING;
+			return EXPECT_SETTING;
 	}
 	if (text[0] == '-' && text[1] != '-' && *rest == '\0' &&
 	    text[len - 1] == 'c')
-		return LEAD_SCRIPT;
-	return LEAD_NONE;
+		return EXPECT_SCRIPT;
+	return EXPECT_NONE;
 }
 
 /* --- the options of well-known clients ----------------------------------- */
 
-/* Other programs have the same options, with harmless values. */
+/* These options take a password, but only in the programs named here. */
 static const struct client_option {
 	const char *program;		/* The beginning of its name. */
 	const char *name;
-	const char *flags;		/* They may precede it, as in -su. */
+	/* These flags may come before it in the same word, as in -su. */
+	const char *flags;
 	bool has_user;			/* The value is user:password. */
 	bool is_attached;		/* The next word is never its value. */
 } client_options[] = {
@@ -244,10 +263,14 @@ static const struct client_option {
 
 #define CLIENT_OPTIONS	(sizeof(client_options) / sizeof(client_options[0]))
 
-/* The words of a command so far.  A program may follow others, such as env. */
+/*
+ * The state of the current command.  Any word may name its program, which can
+ * follow a wrapper such as env.
+ */
 struct command {
 	bool has_program[CLIENT_OPTIONS];
-	const struct client_option *pending;	/* Its value comes next. */
+	/* The next word is the value of this option. */
+	const struct client_option *pending;
 };
 
 /* Return what follows the option in this word, or NULL if it is another. */
@@ -296,7 +319,7 @@ mask_client_options(const struct piece *word, struct command *command)
 		const struct client_option *option = &client_options[i];
 		const char *value = skip_option(word->text, option);
 
-		if (has_at(base, strlen(base), 0, option->program))
+		if (has_text_at(base, strlen(base), 0, option->program))
 			command->has_program[i] = true;
 		if (!command->has_program[i] || value == NULL)
 			continue;
@@ -370,14 +393,14 @@ read_word(const struct piece *line, size_t at, size_t limit, struct piece *word)
 
 /* Returns where the next word begins.  A setting ends with its command. */
 static size_t
-skip_gap(const struct piece *line, size_t at, enum lead *lead,
+skip_gap(const struct piece *line, size_t at, enum expected *expected,
     struct command *command)
 {
 	for (;;) {
 		const char *text = line->text + at;
 
-		if (*lead == LEAD_SETTING && is_one_of(*text, ";&|\n"))
-			*lead = LEAD_NONE;
+		if (*expected == EXPECT_SETTING && is_one_of(*text, ";&|\n"))
+			*expected = EXPECT_NONE;
 		if (is_one_of(*text, ";&|\n"))
 			*command = (struct command){ 0 };
 		if (is_continuation(text) || is_escaped_blank(text) ||
@@ -391,11 +414,11 @@ skip_gap(const struct piece *line, size_t at, enum lead *lead,
 }
 
 static bool
-is_secret_value(const struct piece *word, enum lead lead)
+is_secret_value(const struct piece *word, enum expected expected)
 {
-	if (lead == LEAD_SETTING && is_lone_sign(word))
+	if (expected == EXPECT_SETTING && is_lone_sign(word))
 		return false;
-	return (lead == LEAD_SECRET || lead == LEAD_SETTING) &&
+	return (expected == EXPECT_SECRET || expected == EXPECT_SETTING) &&
 	    strncmp(word->text, "--", 2) != 0;
 }
 
@@ -403,9 +426,9 @@ static void
 mask_words(const struct piece *line, int depth)
 {
 	struct piece word = allocate_piece(line->len, line->is_secret);
-	enum lead lead = LEAD_NONE;
+	enum expected expected = EXPECT_NONE;
 	struct command command = { 0 };
-	size_t at = skip_gap(line, 0, &lead, &command);
+	size_t at = skip_gap(line, 0, &expected, &command);
 	size_t comment_end = 0;
 
 	while (at < line->len) {
@@ -419,16 +442,17 @@ mask_words(const struct piece *line, int depth)
 			limit = comment_end;
 		at = read_word(line, at, limit, &word);
 		has_blanks = strpbrk(word.text, BLANKS) != NULL;
-		if (lead != LEAD_SCRIPT || !has_blanks)
+		if (expected != EXPECT_SCRIPT || !has_blanks)
 			mask_client_options(&word, &command);
-		if (is_secret_value(&word, lead))
+		if (is_secret_value(&word, expected))
 			mark_secret(&word, 0, word.len);
 		else if (!has_blanks || depth == DEPTH_MAX)
 			mask_within_word(&word);
-		else if (lead == LEAD_SCRIPT || !mask_if_one_setting(&word))
+		else if (expected == EXPECT_SCRIPT ||
+		    !mask_if_one_setting(&word))
 			mask_words(&word, depth + 1);
-		lead = find_lead(&word, lead, depth > 0);
-		at = skip_gap(line, at, &lead, &command);
+		expected = predict_next_word(&word, expected, depth > 0);
+		at = skip_gap(line, at, &expected, &command);
 	}
 	release_piece(&word);
 }

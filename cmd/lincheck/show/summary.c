@@ -5,14 +5,14 @@
 #include "inside.h"
 
 struct summary
-summary_of(const struct op_history *h)
+summarize_history(const struct op_history *history)
 {
 	struct summary summary = { 0 };
 
-	if (h->cnt > 0)
-		summary.from = summary.until = h->ops[0].call;
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *op = &h->ops[i];
+	if (history->cnt > 0)
+		summary.from = summary.until = history->ops[0].call;
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 		int64_t end = op->ret == OP_NEVER ? op->call : op->ret;
 
 		summary.outcomes[op->class]++;
@@ -23,17 +23,17 @@ summary_of(const struct op_history *h)
 }
 
 bool
-summary_meets_span(const struct summary *summary, const struct span *span)
+summary_overlaps_span(const struct summary *summary, const struct span *span)
 {
 	return span->from <= summary->until && span->until >= summary->from;
 }
 
 static void
-print_operations(const struct op_history *h, const struct summary *summary,
-    FILE *out)
+print_operations(const struct op_history *history,
+    const struct summary *summary, FILE *out)
 {
-	fprintf(out, "operations: %zu", h->cnt);
-	if (h->timed)
+	fprintf(out, "operations: %zu", history->cnt);
+	if (history->timed)
 		fprintf(out, " in %.1fs",
 		    ((double)summary->until - (double)summary->from) / 1e9);
 	fprintf(out, ": %" PRIu64 " ok, %" PRIu64 " failed, %" PRIu64
@@ -42,27 +42,28 @@ print_operations(const struct op_history *h, const struct summary *summary,
 }
 
 static void
-print_seeds(const struct report *p, FILE *out)
+print_seeds(const struct report *report, FILE *out)
 {
-	fprintf(out, " (seed %" PRIu64, p->experiment->seed);
-	if (p->faults->has_seed)
-		fprintf(out, ", partsim %" PRIu64, p->faults->seed);
+	fprintf(out, " (seed %" PRIu64, report->experiment->seed);
+	if (report->faults->has_seed)
+		fprintf(out, ", partsim %" PRIu64, report->faults->seed);
 	fputc(')', out);
 }
 
-/* "faults: 2 partition, 1 kill" */
+/* Print a line such as "faults: 2 partition, 1 kill". */
 static void
 print_faults(const struct faults *faults,
     const struct summary *summary, FILE *out)
 {
-	enum netctl_verb verbs[NETCTL_VERBS];	/* as they first appear */
+	/* The verbs, in the order of their first appearance. */
+	enum netctl_verb verbs[NETCTL_VERBS];
 	size_t counts[NETCTL_VERBS] = { 0 };
 	size_t verbs_cnt = 0, lasting_cnt = 0;
 
 	for (size_t i = 0; i < faults->spans.cnt; i++) {
 		const struct span *span = &faults->spans.list[i];
 
-		if (!summary_meets_span(summary, span))
+		if (!summary_overlaps_span(summary, span))
 			continue;
 		if (counts[span->verb] == 0)
 			verbs[verbs_cnt++] = span->verb;
@@ -84,38 +85,38 @@ print_faults(const struct faults *faults,
 }
 
 static void
-print_verdict(const struct report *p, FILE *out)
+print_verdict(const struct report *report, FILE *out)
 {
-	fprintf(out, "verdict: %s", verdict_word(p->verdict).text);
-	if (p->verdict->answer == VERDICT_UNKNOWN)
-		fprintf(out, " (%s)", p->verdict->reason);
-	else if (p->verdict->answer == VERDICT_NO)
-		fprintf(out, " (%s)", p->verdict->anomaly);
-	else if (p->verdict->no_evidence != NULL)
+	fprintf(out, "verdict: %s", verdict_word(report->verdict).text);
+	if (report->verdict->answer == VERDICT_UNKNOWN)
+		fprintf(out, " (%s)", report->verdict->reason);
+	else if (report->verdict->answer == VERDICT_NO)
+		fprintf(out, " (%s)", report->verdict->anomaly);
+	else if (report->verdict->no_evidence != NULL)
 		fprintf(out, " (this proves nothing: %s)",
-		    p->verdict->no_evidence);
+		    report->verdict->no_evidence);
 	fputc('\n', out);
 }
 
 void
-summary_print_violation(const struct report *p, FILE *out)
+summary_print_violation(const struct report *report, FILE *out)
 {
-	fprintf(out, "%s (%s) at %s", verdict_word(p->verdict).text,
-	    p->verdict->anomaly,
-	    time_of_day(p, timeline_find_violation(p), false).text);
+	fprintf(out, "%s (%s) at %s", verdict_word(report->verdict).text,
+	    report->verdict->anomaly, format_time_of_day(report,
+	    timeline_find_violation(report), false).text);
 }
 
 void
-summary_print(const struct report *p, FILE *out)
+summary_print(const struct report *report, FILE *out)
 {
-	struct summary summary = summary_of(p->h);
+	struct summary summary = summarize_history(report->history);
 
-	print_operations(p->h, &summary, out);
-	if (p->experiment != NULL)
-		print_seeds(p, out);
+	print_operations(report->history, &summary, out);
+	if (report->experiment != NULL)
+		print_seeds(report, out);
 	fputc('\n', out);
-	print_faults(p->faults, &summary, out);
-	print_verdict(p, out);
-	if (p->verdict->items != NULL)
-		report_items(p->verdict->items, out);
+	print_faults(report->faults, &summary, out);
+	print_verdict(report, out);
+	if (report->verdict->items != NULL)
+		report_items(report->verdict->items, out);
 }

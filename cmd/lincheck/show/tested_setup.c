@@ -1,4 +1,4 @@
-/* setup: the part of the web page that says what was tested. */
+/* tested_setup: the part of the web page that says what was tested. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -60,18 +60,18 @@ write_strict_disks(const struct buf *nodes, FILE *out)
 }
 
 void
-setup_html(const struct report *p, FILE *out)
+tested_setup_write_html(const struct report *report, FILE *out)
 {
 	fputs("<h2>What was tested</h2>\n<table>\n", out);
-	write_servers(p->faults, out);
-	write_strict_disks(&p->faults->strict_nodes, out);
-	if (p->experiment != NULL)
-		write_command("client", p->experiment->client, out);
-	write_command("lincheck", p->command, out);
-	if (p->faults->has_seed)
+	write_servers(report->faults, out);
+	write_strict_disks(&report->faults->strict_nodes, out);
+	if (report->experiment != NULL)
+		write_command("client", report->experiment->client, out);
+	write_command("lincheck", report->command, out);
+	if (report->faults->has_seed)
 		fprintf(out, "<tr><th>partsim</th><td>with the seed "
 		    "<code>-s %ju</code></td></tr>\n",
-		    (uintmax_t)p->faults->seed);
+		    (uintmax_t)report->faults->seed);
 	fputs("<tr><th>version</th><td>dsutils " VERSION "</td></tr>\n"
 	    "</table>\n", out);
 }

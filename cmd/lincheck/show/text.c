@@ -1,4 +1,4 @@
-/* text: a verdict in words. */
+/* text: explain a verdict in plain text. */
 
 #include <sys/param.h>
 
@@ -11,58 +11,62 @@
 #include "inside.h"
 #include "lib/cli/column_escape.h"
 
-#define VALUE_MAX	60		/* bytes of a value that are shown */
-#define LOST_NAMED	20		/* lost items that are listed */
-#define ORDER_MAX	40	/* steps of a partial order, from its end */
+#define VALUE_MAX	60	/* A value is cut after this many bytes. */
+#define LOST_NAMED	20	/* At most this many lost items are listed. */
+/* Only this many of the last steps of a partial order are printed. */
+#define ORDER_MAX	40
 
 static void
-print_buf(const char *indent, const struct buf *b, FILE *out)
+print_indented(const char *indent, const struct buf *text, FILE *out)
 {
-	const char *p = (const char *)b->data, *e = p + b->len, *nl;
+	const char *line = (const char *)text->data, *end = line + text->len,
+	    *newline;
 
-	for (; b->len > 0 && p < e; p = nl + 1) {
-		nl = memchr(p, '\n', (size_t)(e - p));
-		if (nl == NULL)
-			nl = e;
-		fprintf(out, "%s%.*s\n", indent, (int)(nl - p), p);
+	for (; text->len > 0 && line < end; line = newline + 1) {
+		newline = memchr(line, '\n', (size_t)(end - line));
+		if (newline == NULL)
+			newline = end;
+		fprintf(out, "%s%.*s\n", indent, (int)(newline - line), line);
 	}
 }
 
 static void
-print_op(const struct op_history *h, uint32_t op, FILE *out)
+print_op(const struct op_history *history, uint32_t op, FILE *out)
 {
-	struct buf b = { 0 };
+	struct buf text = { 0 };
 
-	need(op_describe(h, op, NULL, VALUE_MAX, &b));
-	fprintf(out, "%.*s", (int)b.len, b.data);
-	buf_release(&b);
+	need(op_describe(history, op, NULL, VALUE_MAX, &text));
+	fprintf(out, "%.*s", (int)text.len, text.data);
+	buf_release(&text);
 }
 
 static void
-print_key(const struct report *p, FILE *out)
+print_key(const struct report *report, FILE *out)
 {
-	struct buf b = { 0 };
+	struct buf text = { 0 };
 
-	if (!p->verdict->window.keyed)
+	if (!report->verdict->window.keyed)
 		return;
-	need(op_print(p->h->values, p->verdict->window.key, VALUE_MAX, &b));
-	fprintf(out, "key %.*s: ", (int)b.len, b.data);
-	buf_release(&b);
+	need(op_print(report->history->values, report->verdict->window.key,
+	    VALUE_MAX, &text));
+	fprintf(out, "key %.*s: ", (int)text.len, text.data);
+	buf_release(&text);
 }
 
 static void
-print_unknown(const struct report *p, FILE *out)
+explain_unknown_verdict(const struct report *report, FILE *out)
 {
-	const struct window *w = &p->verdict->window;
+	const struct window *window = &report->verdict->window;
 
-	print_key(p, out);
-	fprintf(out, "%s", p->verdict->reason);
-	if (w->other_model != NULL)
-		fprintf(out, " %s or -m %s", p->verdict->model, w->other_model);
-	if (w->to_place > 0 && w->hit_limit)
+	print_key(report, out);
+	fprintf(out, "%s", report->verdict->reason);
+	if (window->other_model != NULL)
+		fprintf(out, " %s or -m %s", report->verdict->model,
+		    window->other_model);
+	if (window->to_place > 0 && window->hit_limit)
 		fprintf(out, "; at most %" PRIu64 " of %" PRIu64 " operations "
-		    "placed, %" PRIu64 " states explored", w->placed,
-		    w->to_place, p->verdict->states);
+		    "placed, %" PRIu64 " states explored", window->placed,
+		    window->to_place, report->verdict->states);
 	fprintf(out, "\n");
 }
 
@@ -77,90 +81,92 @@ print_level(const struct verdict_level *level, bool is_last, FILE *out)
 	fputs(is_last ? "\n" : ", ", out);
 }
 
-/* What a cropped window begins with: of a lock, who holds it. */
+/* Print the operation that is assumed to precede a cropped window. */
 static void
-print_start(const struct report *p, FILE *out)
+print_assumed_start(const struct report *report, FILE *out)
 {
-	const struct window *w = &p->verdict->window;
-	struct buf b = { 0 };
+	const struct window *window = &report->verdict->window;
+	struct buf text = { 0 };
 
-	if (w->of_lock) {
-		fprintf(out, w->start == 0 ? "a release" : "an acquire");
+	if (window->of_lock) {
+		fprintf(out, window->start == 0 ? "a release" : "an acquire");
 		return;
 	}
-	need(op_print(p->h->values, w->start, VALUE_MAX, &b));
-	fprintf(out, "a write of %.*s", (int)b.len, b.data);
-	buf_release(&b);
+	need(op_print(report->history->values, window->start, VALUE_MAX,
+	    &text));
+	fprintf(out, "a write of %.*s", (int)text.len, text.data);
+	buf_release(&text);
 }
 
-/* The longest order, its end if it is long. */
+/* Print the longest valid order that was found, or its end if it is long. */
 static void
-print_placed(const struct report *p, FILE *out)
+print_longest_order(const struct report *report, FILE *out)
 {
-	const struct window *w = &p->verdict->window;
-	size_t from = w->longest_cnt - MIN(w->longest_cnt, ORDER_MAX);
+	const struct window *window = &report->verdict->window;
+	size_t from = window->longest_cnt - MIN(window->longest_cnt, ORDER_MAX);
 
-	if (w->longest_cnt == 0 && w->why->len == 0)
-		return;			/* it would take too long */
-	fprintf(out, "the longest order places %zu of them", w->longest_cnt);
-	if (w->cropped) {
+	if (window->longest_cnt == 0 && window->why->len == 0)
+		return;			/* The judge did not look for one. */
+	fprintf(out, "the longest order places %zu of them",
+	    window->longest_cnt);
+	if (window->cropped) {
 		fprintf(out, ", after ");
-		print_start(p, out);
+		print_assumed_start(report, out);
 	}
-	if (w->longest_cnt > 0)
+	if (window->longest_cnt > 0)
 		fprintf(out, ": ");
 	if (from > 0)
 		fprintf(out, "(%zu before) ", from);
-	for (size_t i = from; i < w->longest_cnt; i++) {
+	for (size_t i = from; i < window->longest_cnt; i++) {
 		if (i > from)
 			fprintf(out, "; ");
-		print_op(p->h, w->longest[i], out);
+		print_op(report->history, window->longest[i], out);
 	}
 	fprintf(out, "\n");
-	print_buf("  ", w->why, out);
+	print_indented("  ", window->why, out);
 }
 
 static void
-print_result(const struct report *p, FILE *out)
+print_window_proof(const struct report *report, FILE *out)
 {
-	const struct window *w = &p->verdict->window;
-	const struct verdict_levels *levels = &p->verdict->levels;
+	const struct window *window = &report->verdict->window;
+	const struct verdict_levels *levels = &report->verdict->levels;
 
-	if (p->verdict->answer == VERDICT_YES)
+	if (report->verdict->answer == VERDICT_YES)
 		return;
 	for (size_t i = 0; i < levels->cnt; i++)
 		print_level(&levels->list[i], i + 1 == levels->cnt, out);
-	if (p->verdict->answer == VERDICT_UNKNOWN)
-		print_unknown(p, out);
-	if (p->verdict->answer != VERDICT_NO)
+	if (report->verdict->answer == VERDICT_UNKNOWN)
+		explain_unknown_verdict(report, out);
+	if (report->verdict->answer != VERDICT_NO)
 		return;
-	print_key(p, out);
-	fprintf(out, "%s\n", p->verdict->anomaly);
-	print_buf("  ", p->verdict->words, out);
-	fprintf(out, "%zu of %" PRIu64 " operations show it", w->cnt,
-	    p->verdict->ops);
-	if (w->cropped && w->of_lock)
+	print_key(report, out);
+	fprintf(out, "%s\n", report->verdict->anomaly);
+	print_indented("  ", report->verdict->words, out);
+	fprintf(out, "%zu of %" PRIu64 " operations show it", window->cnt,
+	    report->verdict->ops);
+	if (window->cropped && window->of_lock)
 		fputs(", whoever held the lock before", out);
-	else if (w->cropped)
+	else if (window->cropped)
 		fputs(", whatever the value was before", out);
-	fputs(w->is_least ? ":\n" : " (perhaps fewer would):\n", out);
-	timeline_text(p, out);
-	if (w->needs_one_order)
-		print_placed(p, out);
+	fputs(window->is_least ? ":\n" : " (perhaps fewer would):\n", out);
+	timeline_draw_text(report, out);
+	if (window->needs_one_order)
+		print_longest_order(report, out);
 }
 
 static void
-print_finding(const struct report *p, FILE *out)
+print_cycle_proof(const struct report *report, FILE *out)
 {
-	const struct verdict_levels *levels = &p->verdict->levels;
+	const struct verdict_levels *levels = &report->verdict->levels;
 
-	if (p->verdict->answer == VERDICT_UNKNOWN)
-		fprintf(out, "%s\n", p->verdict->reason);
-	if (p->verdict->answer != VERDICT_NO)
+	if (report->verdict->answer == VERDICT_UNKNOWN)
+		fprintf(out, "%s\n", report->verdict->reason);
+	if (report->verdict->answer != VERDICT_NO)
 		return;
 	for (size_t i = levels->cnt; levels->asked && i > 0; i--)
 		print_level(&levels->list[i - 1], i == 1, out);
-	cycle_text(p, out);
+	cycle_print_text(report, out);
 }
 
 void
@@ -180,24 +186,25 @@ report_items(const struct finding_items *items, FILE *out)
 }
 
 static void
-print_items(const struct report *p, FILE *out)
+print_items(const struct report *report, FILE *out)
 {
 	struct buf line = { 0 };
 	uint64_t named = 0;
 
-	report_items(p->verdict->items, out);
-	for (size_t i = 0; i < p->h->cnt && named <= LOST_NAMED; i++) {
-		if (!p->verdict->items->is_lost[i])
+	report_items(report->verdict->items, out);
+	for (size_t i = 0; i < report->history->cnt && named <= LOST_NAMED;
+	    i++) {
+		if (!report->verdict->items->is_lost[i])
 			continue;
 		need(buf_put_str(&line, named == 0 ? "missing: " : ", "));
 		named++;
 		if (named > LOST_NAMED)
 			need(buf_put_str(&line, "..."));
 		else
-			need(op_print(p->h->values, p->h->ops[i].arg, VALUE_MAX,
-			    &line));
+			need(op_print(report->history->values,
+			    report->history->ops[i].arg, VALUE_MAX, &line));
 	}
-	print_buf("  ", &line, out);
+	print_indented("  ", &line, out);
 	buf_release(&line);
 }
 
@@ -216,34 +223,38 @@ report_file_name(const char *name, FILE *out)
 }
 
 void
-report_text(const struct report *p, FILE *out)
+report_text(const struct report *report, FILE *out)
 {
-	if (p->verdict->proof == PROOF_CYCLE)
-		print_finding(p, out);
+	if (report->verdict->proof == PROOF_CYCLE)
+		print_cycle_proof(report, out);
 	else
-		print_result(p, out);
-	if (p->verdict->items != NULL && p->verdict->answer != VERDICT_YES)
-		print_items(p, out);
-	print_buf("", &p->verdict->advice, out);
+		print_window_proof(report, out);
+	if (report->verdict->items != NULL &&
+	    report->verdict->answer != VERDICT_YES)
+		print_items(report, out);
+	print_indented("", &report->verdict->advice, out);
 }
 
 void
-report_order(const struct report *p, FILE *out)
+report_order(const struct report *report, FILE *out)
 {
-	struct buf b = { 0 };
+	struct buf text = { 0 };
 
-	for (size_t i = 0; i < p->verdict->order_cnt; i++) {
-		const struct op *o = &p->h->ops[p->verdict->order[i]];
+	for (size_t i = 0; i < report->verdict->order_cnt; i++) {
+		const struct op *op =
+		    &report->history->ops[report->verdict->order[i]];
 		size_t len;
-		const char *name = op_text(p->h->values, o->proc, &len);
+		const char *name =
+		    op_text(report->history->values, op->proc, &len);
 
-		b.len = 0;
-		need(op_kind(p->h->values, o->proc) == OP_KIND_NIL ?
-		    buf_put_str(&b, "-") : op_print_text(name, len, false,
-		    NAME_MAX, &b));
-		fprintf(out, "%u\t%.*s\t", o->call_line, (int)b.len, b.data);
-		print_op(p->h, p->verdict->order[i], out);
+		text.len = 0;
+		need(op_kind(report->history->values, op->proc) == OP_KIND_NIL ?
+		    buf_put_str(&text, "-") : op_print_text(name, len, false,
+		    NAME_MAX, &text));
+		fprintf(out, "%u\t%.*s\t", op->call_line, (int)text.len,
+		    text.data);
+		print_op(report->history, report->verdict->order[i], out);
 		fprintf(out, "\n");
 	}
-	buf_release(&b);
+	buf_release(&text);
 }

@@ -16,47 +16,55 @@
 
 #define COLUMNS		80
 #define NAME_MAX_COLS	10
-#define OPS_MAX		16		/* operations drawn */
-#define LIST_MAX	100		/* operations listed */
+#define OPS_MAX		16	/* The most operations that are drawn. */
+#define LIST_MAX	100	/* The most operations that are listed. */
 #define LABEL_MAX	24
-#define VALUE_MAX	200		/* bytes of a value that are listed */
-#define FOCUS_MAX	6		/* bytes around a gap, in a label */
-#define DOTS		2		/* where a label is shortened */
-#define FAULTS_MAX	8		/* faults drawn, A to H */
+#define VALUE_MAX	200	/* A listed value is cut at this length. */
+/* A label quotes this many bytes around the focus of a long result. */
+#define FOCUS_MAX	6
+#define DOTS		2	/* This many dots mark a shortened label. */
+#define FAULTS_MAX	8	/* The most faults that are drawn, A to H. */
 #define POINTS_MAX	(2 * OPS_MAX + FAULTS_MAX)
 
+/* One operation in the diagram. */
 struct bar {
 	uint32_t op;
 	int64_t call, ret;
 	bool open, culprit;
-	int from, to;			/* points, then columns */
+	int from, to;			/* The indexes of its two points. */
 	int row;
 	char label[LABEL_MAX + 1];
-	char brief[LABEL_MAX + 1];	/* where there is no room for it */
+	/* This shorter label is used if the full one does not fit. */
+	char brief[LABEL_MAX + 1];
 };
 
 struct diagram {
-	const struct report *p;
+	const struct report *report;
 	struct bar bars[OPS_MAX];
 	int bars_cnt, rows;
 	size_t left_out;
 	struct { char name[NAME_MAX_COLS + 1]; uint32_t proc; int last; }
 	    row[OPS_MAX];
-	const struct fault_event *faults;	/* the last of them */
-	int faults_cnt, fault_at[FAULTS_MAX];	/* points */
+	/* The first of the faults_cnt faults that are drawn. */
+	const struct fault_event *faults;
+	/* fault_at has the index of each fault's point. */
+	int faults_cnt, fault_at[FAULTS_MAX];
 	int points;
-	int column[POINTS_MAX + 1];	/* of each point */
+	int column[POINTS_MAX + 1];	/* The column of each point. */
 };
 
+/* A moment that gets a column: a call, a return or a fault. */
 struct point {
 	int64_t at;
-	int bar;			/* or fault */
-	enum { FAULT, CALL, RET } what;
+	int bar;			/* The index of its bar or fault. */
+	enum { FAULT, CALL, RET } kind;
 };
 
-/* A column a character: what is not ASCII becomes one question mark. */
+/*
+ * Replace each non-ASCII character by "?", so that a byte is one column wide.
+ */
 static void
-narrow(char *s)
+replace_non_ascii(char *s)
 {
 	char *out = s;
 
@@ -94,27 +102,29 @@ shorten_text(char *to, const char *text, size_t max)
 	memcpy(to + max - tail, text + len - tail, tail);
 }
 
-/* "write 3" and "w3"; the heading names the key. */
+/* Set both labels, such as "write 3" and "w3".  The heading names the key. */
 static void
-set_label(struct diagram *d, struct bar *b)
+set_label(struct diagram *diagram, struct bar *bar)
 {
-	struct buf t = { 0 };
-	struct op_history one = *d->p->h;
-	struct op copy = d->p->h->ops[b->op];
-	struct op_focus focus = d->p->verdict->focus;
+	struct buf description = { 0 };
+	struct op_history single_op_history = *diagram->report->history;
+	struct op copy = diagram->report->history->ops[bar->op];
+	struct op_focus focus = diagram->report->verdict->focus;
 	char *text, *value;
 
 	copy.key = OP_NIL;
-	one.ops = &copy;
-	need(op_describe(&one, 0, NULL, VALUE_MAX, &t));
-	if (t.len > LABEL_MAX && focus.op == b->op && focus.at > 0) {
+	single_op_history.ops = &copy;
+	need(op_describe(&single_op_history, 0, NULL, VALUE_MAX, &description));
+	if (description.len > LABEL_MAX && focus.op == bar->op &&
+	    focus.at > 0) {
 		focus.op = 0;
-		t.len = 0;
-		need(op_describe(&one, 0, &focus, FOCUS_MAX, &t));
+		description.len = 0;
+		need(op_describe(&single_op_history, 0, &focus, FOCUS_MAX,
+		    &description));
 	}
-	need(buf_put_byte(&t, 0));
-	text = (char *)t.data;
-	narrow(text);
+	need(buf_put_byte(&description, 0));
+	text = (char *)description.data;
+	replace_non_ascii(text);
 	value = strstr(text, " -> ");
 	if (value != NULL)
 		memmove(value, value + 3, strlen(value + 3) + 1);
@@ -122,62 +132,64 @@ set_label(struct diagram *d, struct bar *b)
 		value = strchrnul(text, ' ');
 	if (*value == ' ')
 		value++;
-	shorten_text(b->label, text, LABEL_MAX);
-	b->brief[0] = text[0];
-	shorten_text(b->brief + 1, value, LABEL_MAX - 1);
-	buf_release(&t);
+	shorten_text(bar->label, text, LABEL_MAX);
+	bar->brief[0] = text[0];
+	shorten_text(bar->brief + 1, value, LABEL_MAX - 1);
+	buf_release(&description);
 }
 
-/* Which part of a long window is drawn: the end, and the culprit. */
+/* Choose the bars of a window.  A long one keeps its end and its culprit. */
 static void
-take_bars(struct diagram *d)
+choose_window_bars(struct diagram *diagram)
 {
-	const struct window *w = &d->p->verdict->window;
-	size_t from = w->cnt > OPS_MAX ? w->cnt - OPS_MAX : 0;
-	size_t culprit = w->cnt;
+	const struct window *window = &diagram->report->verdict->window;
+	size_t from = window->cnt > OPS_MAX ? window->cnt - OPS_MAX : 0;
+	size_t culprit = window->cnt;
 
-	d->left_out = from;
+	diagram->left_out = from;
 	for (size_t i = 0; i < from; i++)
-		if (w->steps[i].op == w->culprit)
+		if (window->steps[i].op == window->culprit)
 			culprit = i;
-	for (size_t i = from; i < w->cnt; i++) {
-		struct bar *b = &d->bars[d->bars_cnt++];
-		uint32_t op = w->steps[i == from && culprit < from ? culprit :
-		    i].op;
-		const struct op *o = &d->p->h->ops[op];
+	for (size_t i = from; i < window->cnt; i++) {
+		struct bar *bar = &diagram->bars[diagram->bars_cnt++];
+		uint32_t index =
+		    window->steps[i == from && culprit < from ? culprit : i].op;
+		const struct op *op = &diagram->report->history->ops[index];
 
-		*b = (struct bar){ .op = op, .call = o->call,
-		    .ret = o->ret, .open = o->ret == OP_NEVER,
-		    .culprit = op == w->culprit };
-		set_label(d, b);
+		*bar = (struct bar){ .op = index, .call = op->call,
+		    .ret = op->ret, .open = op->ret == OP_NEVER,
+		    .culprit = index == window->culprit };
+		set_label(diagram, bar);
 	}
 }
 
-/* The operations of a finding, by their names. */
+/* Make a bar for each operation of a finding, labelled with its name. */
 static void
-take_named_bars(struct diagram *d)
+choose_finding_bars(struct diagram *diagram)
 {
-	const struct cycle *c = &d->p->verdict->cycle;
+	const struct cycle *cycle = &diagram->report->verdict->cycle;
 
-	for (size_t i = 0; i < c->shown_cnt && i < OPS_MAX; i++) {
-		const struct op *o = &d->p->h->ops[c->shown[i].op];
-		struct bar *b = &d->bars[d->bars_cnt++];
+	for (size_t i = 0; i < cycle->shown_cnt && i < OPS_MAX; i++) {
+		const struct op *op =
+		    &diagram->report->history->ops[cycle->shown[i].op];
+		struct bar *bar = &diagram->bars[diagram->bars_cnt++];
 
-		*b = (struct bar){ .op = c->shown[i].op, .call = o->call,
-		    .ret = o->ret, .open = o->ret == OP_NEVER };
-		(void)strlcpy(b->label, c->shown[i].name, sizeof(b->label));
+		*bar = (struct bar){ .op = cycle->shown[i].op, .call = op->call,
+		    .ret = op->ret, .open = op->ret == OP_NEVER };
+		(void)strlcpy(bar->label, cycle->shown[i].name,
+		    sizeof(bar->label));
 	}
-	d->left_out = c->shown_cnt - (size_t)d->bars_cnt;
+	diagram->left_out = cycle->shown_cnt - (size_t)diagram->bars_cnt;
 }
 
 /* Return when the last item of the first series of lost items was added. */
 static int64_t
-find_end_of_loss(const struct op_history *h, const bool *is_lost)
+find_end_of_loss(const struct op_history *history, const bool *is_lost)
 {
 	const struct op *last = NULL;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *op = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 
 		if (is_lost[i])
 			last = op;
@@ -192,19 +204,22 @@ find_end_of_loss(const struct op_history *h, const bool *is_lost)
  * missing item shows only in a final read, which may come many faults later.
  */
 int64_t
-timeline_find_violation(const struct report *p)
+timeline_find_violation(const struct report *report)
 {
-	const struct finding_items *items = p->verdict->items;
+	const struct finding_items *items = report->verdict->items;
 	int64_t first = INT64_MAX, last = INT64_MIN;
 
-	for (size_t i = 0; i < verdict_proof_cnt(p->verdict); i++) {
-		int64_t call = p->h->ops[verdict_proof_op(p->verdict, i)].call;
+	for (size_t i = 0; i < verdict_proof_cnt(report->verdict); i++) {
+		int64_t call =
+		    report->history->ops[verdict_proof_op(report->verdict,
+		    i)].call;
 
 		first = MIN(first, call);
 		last = MAX(last, call);
 	}
 	if (items != NULL && items->lost > 0)
-		return MIN(last, find_end_of_loss(p->h, items->is_lost));
+		return MIN(last,
+		    find_end_of_loss(report->history, items->is_lost));
 	if (items != NULL && items->diverged > 0)
 		return first;
 	return last;
@@ -212,163 +227,172 @@ timeline_find_violation(const struct report *p)
 
 /* Of the faults before the diagram ends, take those around the violation. */
 static void
-take_faults(struct diagram *d)
+choose_faults(struct diagram *diagram)
 {
-	const struct fault_events *verbs = &d->p->faults->verbs;
+	const struct fault_events *verbs = &diagram->report->faults->verbs;
 	int64_t violation, end = INT64_MIN;
 	size_t cnt = 0;
 
-	for (int i = 0; i < d->bars_cnt; i++) {
-		const struct bar *b = &d->bars[i];
+	for (int i = 0; i < diagram->bars_cnt; i++) {
+		const struct bar *bar = &diagram->bars[i];
 
-		end = MAX(end, b->open ? b->call : b->ret);
+		end = MAX(end, bar->open ? bar->call : bar->ret);
 	}
 	while (cnt < verbs->cnt && verbs->list[cnt].at <= end)
 		cnt++;
 	if (cnt == 0)
 		return;
-	violation = timeline_find_violation(d->p);
+	violation = timeline_find_violation(diagram->report);
 	while (cnt > FAULTS_MAX &&
 	    verbs->list[cnt - 1 - FAULTS_MAX / 2].at > violation)
 		cnt--;
-	d->faults_cnt = (int)MIN(cnt, FAULTS_MAX);
-	d->faults = verbs->list + cnt - d->faults_cnt;
+	diagram->faults_cnt = (int)MIN(cnt, FAULTS_MAX);
+	diagram->faults = verbs->list + cnt - diagram->faults_cnt;
 }
 
-/* A row for each process; another one when it overlaps itself. */
+/* Give each process a row, and further rows if its operations overlap. */
 static void
-set_rows(struct diagram *d)
+assign_rows(struct diagram *diagram)
 {
-	for (int i = 0; i < d->bars_cnt; i++) {
-		struct bar *b = &d->bars[i];
-		uint32_t proc = d->p->h->ops[b->op].proc;
-		struct buf t = { 0 };
-		int r;
+	for (int i = 0; i < diagram->bars_cnt; i++) {
+		struct bar *bar = &diagram->bars[i];
+		uint32_t proc = diagram->report->history->ops[bar->op].proc;
+		struct buf text = { 0 };
+		int row;
 
-		for (r = 0; r < d->rows; r++)
-			if (d->row[r].proc == proc &&
-			    !d->bars[d->row[r].last].open &&
-			    d->bars[d->row[r].last].ret < b->call)
+		for (row = 0; row < diagram->rows; row++)
+			if (diagram->row[row].proc == proc &&
+			    !diagram->bars[diagram->row[row].last].open &&
+			    diagram->bars[diagram->row[row].last].ret <
+			    bar->call)
 				break;
-		if (r == d->rows) {
-			d->rows++;
-			d->row[r].proc = proc;
-			if (op_print(d->p->h->values, proc, VALUE_MAX,
-			    &t) == -1 || buf_put_byte(&t, 0) == -1)
+		if (row == diagram->rows) {
+			diagram->rows++;
+			diagram->row[row].proc = proc;
+			if (op_print(diagram->report->history->values, proc,
+			    VALUE_MAX, &text) == -1 ||
+			    buf_put_byte(&text, 0) == -1)
 				err(EX_OSERR, NULL);
-			narrow((char *)t.data);
-			shorten_text(d->row[r].name, (char *)t.data,
+			replace_non_ascii((char *)text.data);
+			shorten_text(diagram->row[row].name, (char *)text.data,
 			    NAME_MAX_COLS);
-			buf_release(&t);
+			buf_release(&text);
 		}
-		d->row[r].last = i;
-		b->row = r;
+		diagram->row[row].last = i;
+		bar->row = row;
 	}
 }
 
 static int
-by_at(const void *a, const void *b)
+compare_points(const void *left, const void *right)
 {
-	const struct point *x = a, *y = b;
+	const struct point *x = left, *y = right;
 
 	if (x->at != y->at)
 		return x->at < y->at ? -1 : 1;
-	/* What is at once overlaps: calls come before returns. */
-	if (x->what != y->what)
-		return x->what < y->what ? -1 : 1;
+	/* Calls come first, so that operations with equal times overlap. */
+	if (x->kind != y->kind)
+		return x->kind < y->kind ? -1 : 1;
 	return x->bar - y->bar;
 }
 
-/* Calls and returns in order; those of open operations behind all. */
+/* Sort the calls, returns and faults.  Indeterminate operations end last. */
 static void
-set_points(struct diagram *d)
+order_points(struct diagram *diagram)
 {
-	struct point pt[POINTS_MAX] = { { 0 } };
+	struct point points[POINTS_MAX] = { { 0 } };
 	int cnt = 0;
 
-	for (int i = 0; d->faults != NULL && i < d->faults_cnt; i++)
-		pt[cnt++] = (struct point){ d->faults[i].at, i, FAULT };
-	for (int i = 0; i < d->bars_cnt; i++) {
-		pt[cnt++] = (struct point){ d->bars[i].call, i, CALL };
-		if (!d->bars[i].open)
-			pt[cnt++] = (struct point){ d->bars[i].ret, i, RET };
+	for (int i = 0; diagram->faults != NULL && i < diagram->faults_cnt; i++)
+		points[cnt++] =
+		    (struct point){ diagram->faults[i].at, i, FAULT };
+	for (int i = 0; i < diagram->bars_cnt; i++) {
+		points[cnt++] =
+		    (struct point){ diagram->bars[i].call, i, CALL };
+		if (!diagram->bars[i].open)
+			points[cnt++] =
+			    (struct point){ diagram->bars[i].ret, i, RET };
 	}
-	qsort(pt, (size_t)cnt, sizeof(*pt), by_at);
+	qsort(points, (size_t)cnt, sizeof(*points), compare_points);
 	for (int i = 0; i < cnt; i++) {
-		if (pt[i].what == FAULT)
-			d->fault_at[pt[i].bar] = i;
-		else if (pt[i].what == RET)
-			d->bars[pt[i].bar].to = i;
+		if (points[i].kind == FAULT)
+			diagram->fault_at[points[i].bar] = i;
+		else if (points[i].kind == RET)
+			diagram->bars[points[i].bar].to = i;
 		else
-			d->bars[pt[i].bar].from = i;
+			diagram->bars[points[i].bar].from = i;
 	}
-	for (int i = 0; i < d->bars_cnt; i++)
-		if (d->bars[i].open)
-			d->bars[i].to = cnt;
-	d->points = cnt + 1;
+	for (int i = 0; i < diagram->bars_cnt; i++)
+		if (diagram->bars[i].open)
+			diagram->bars[i].to = cnt;
+	diagram->points = cnt + 1;
 }
 
-/* Room for the labels, as far as the width allows. */
+/*
+ * Give each point a column, with as much room for labels as the width allows.
+ */
 static void
-set_columns(struct diagram *d, int width)
+assign_columns(struct diagram *diagram, int width)
 {
 	int total;
 
-	for (int i = 0; i < d->points; i++)
-		d->column[i] = 2 * i;
-	for (int to = 1; to < d->points; to++)
-		for (int i = 0; i < d->bars_cnt; i++) {
-			const struct bar *b = &d->bars[i];
+	for (int i = 0; i < diagram->points; i++)
+		diagram->column[i] = 2 * i;
+	for (int to = 1; to < diagram->points; to++)
+		for (int i = 0; i < diagram->bars_cnt; i++) {
+			const struct bar *bar = &diagram->bars[i];
 			int lack;
 
-			if (b->to != to)
+			if (bar->to != to)
 				continue;
-			lack = (int)strlen(b->label) + 4 -
-			    (d->column[b->to] - d->column[b->from]);
-			for (int j = to; lack > 0 && j < d->points; j++)
-				d->column[j] += lack;
+			lack = (int)strlen(bar->label) + 4 -
+			    (diagram->column[bar->to] -
+			    diagram->column[bar->from]);
+			for (int j = to; lack > 0 && j < diagram->points; j++)
+				diagram->column[j] += lack;
 		}
-	total = d->column[d->points - 1];
+	total = diagram->column[diagram->points - 1];
 	if (total < width || total == 0)
 		return;
-	for (int i = 0; i < d->points; i++) {
-		d->column[i] = d->column[i] * (width - 1) / total;
-		if (i > 0 && d->column[i] <= d->column[i - 1])
-			d->column[i] = d->column[i - 1] + 1;
+	for (int i = 0; i < diagram->points; i++) {
+		diagram->column[i] = diagram->column[i] * (width - 1) / total;
+		if (i > 0 && diagram->column[i] <= diagram->column[i - 1])
+			diagram->column[i] = diagram->column[i - 1] + 1;
 	}
-	for (int i = d->points - 1, most = width - 1; i >= 0; i--, most--)
-		if (d->column[i] > most)
-			d->column[i] = most;
+	for (int i = diagram->points - 1, most = width - 1; i >= 0; i--, most--)
+		if (diagram->column[i] > most)
+			diagram->column[i] = most;
 }
 
 static void
-draw(const struct diagram *d, const struct bar *b, char *line)
+draw_text_bar(const struct diagram *diagram, const struct bar *bar, char *line)
 {
-	int from = d->column[b->from], to = d->column[b->to];
-	int room = to - from - 1, len = (int)strlen(b->label), at;
+	int from = diagram->column[bar->from], to = diagram->column[bar->to];
+	int room = to - from - 1, len = (int)strlen(bar->label), at;
 	char label[LABEL_MAX + 1];
 
-	shorten_text(label, len <= room ? b->label : b->brief, (size_t)room);
+	shorten_text(label, len <= room ? bar->label : bar->brief,
+	    (size_t)room);
 	len = (int)strlen(label);
 	for (int i = from; i <= to; i++)
-		line[i] = b->culprit ? '!' : '-';
+		line[i] = bar->culprit ? '!' : '-';
 	line[from] = '|';
-	line[to] = b->open ? '?' : '|';
+	line[to] = bar->open ? '?' : '|';
 	at = from + 1 + (room - len) / 2;
 	memcpy(line + at, label, (size_t)len);
 }
 
-/* Their letters above the operations. */
+/* Print the row of letters that mark the faults above the operations. */
 static void
-print_faults(const struct diagram *d, int name_cols, FILE *out)
+print_faults(const struct diagram *diagram, int name_cols, FILE *out)
 {
 	int at = 0;
 
-	if (d->faults_cnt == 0)
+	if (diagram->faults_cnt == 0)
 		return;
 	fprintf(out, "%-*s  ", name_cols, "faults");
-	for (int i = 0; i < d->faults_cnt; i++) {
-		int column = d->column[d->fault_at[i]];
+	for (int i = 0; i < diagram->faults_cnt; i++) {
+		int column = diagram->column[diagram->fault_at[i]];
 
 		fprintf(out, "%*s%c", column > at ? column - at : 0, "",
 		    'A' + i);
@@ -378,196 +402,204 @@ print_faults(const struct diagram *d, int name_cols, FILE *out)
 }
 
 static const char *
-unit_of_offsets(const struct report *p)
+get_time_unit(const struct report *report)
 {
-	return p->names_units ? " s" : "";
+	return report->names_units ? " s" : "";
 }
 
-/* What they were; times as those of the operations. */
+/* List each fault with its letter, and its time in seconds since "first". */
 static void
-list_faults(const struct diagram *d, int64_t first, FILE *out)
+list_faults(const struct diagram *diagram, int64_t first, FILE *out)
 {
-	struct buf t = { 0 };
+	struct buf text = { 0 };
 
-	for (int i = 0; i < d->faults_cnt; i++) {
-		const struct fault_event *f = &d->faults[i];
+	for (int i = 0; i < diagram->faults_cnt; i++) {
+		const struct fault_event *fault = &diagram->faults[i];
 
-		t.len = 0;
-		if (op_print_text(f->text, strlen(f->text), false, 200, &t) ==
-		    -1)
+		text.len = 0;
+		if (op_print_text(fault->text, strlen(fault->text), false,
+		    VALUE_MAX, &text) == -1)
 			err(EX_OSERR, NULL);
 		fprintf(out, "  fault %c: %.*s [%.6f%s]\n", 'A' + i,
-		    (int)t.len, t.data, (double)(f->at - first) / 1e9,
-		    unit_of_offsets(d->p));
+		    (int)text.len, text.data, (double)(fault->at - first) / 1e9,
+		    get_time_unit(diagram->report));
 	}
-	buf_release(&t);
+	buf_release(&text);
 }
 
-/* Seconds since the first call that is shown. */
+/* Print the start and end of an operation, in seconds since "first". */
 static void
-print_times(const struct op *o, int64_t first, const char *unit, FILE *out)
+print_times(const struct op *op, int64_t first, const char *unit, FILE *out)
 {
-	double from = (double)(o->call - first) / 1e9;
+	double from = (double)(op->call - first) / 1e9;
 
-	if (o->ret == OP_NEVER)
+	if (op->ret == OP_NEVER)
 		fprintf(out, " [%.6f%s, ?]", from, unit);
 	else
 		fprintf(out, " [%.6f%s, %.6f%s]", from, unit,
-		    (double)(o->ret - first) / 1e9, unit);
+		    (double)(op->ret - first) / 1e9, unit);
 }
 
 static void
-list(const struct diagram *d, FILE *out)
+list_operations(const struct diagram *diagram, FILE *out)
 {
-	const struct report *p = d->p;
-	const struct window *w = &p->verdict->window;
-	const struct op_focus *focus = &p->verdict->focus;
-	size_t from = w->cnt > LIST_MAX ? w->cnt - LIST_MAX : 0;
-	int64_t first = p->h->ops[w->steps[from].op].call;
-	struct buf t = { 0 };
+	const struct report *report = diagram->report;
+	const struct window *window = &report->verdict->window;
+	const struct op_focus *focus = &report->verdict->focus;
+	size_t from = window->cnt > LIST_MAX ? window->cnt - LIST_MAX : 0;
+	int64_t first = report->history->ops[window->steps[from].op].call;
+	struct buf text = { 0 };
 
-	list_faults(d, first, out);
+	list_faults(diagram, first, out);
 	if (from > 0)
 		fprintf(out, "  (%zu before these)\n", from);
-	for (size_t i = from; i < w->cnt; i++) {
-		uint32_t op = w->steps[i].op;
-		const struct op *o = &p->h->ops[op];
+	for (size_t i = from; i < window->cnt; i++) {
+		uint32_t index = window->steps[i].op;
+		const struct op *op = &report->history->ops[index];
 
-		t.len = 0;
-		if (op_print_place(p->h, op, ", ", &t) == -1 ||
-		    buf_put_str(&t, ": ") == -1 ||
-		    op_describe(p->h, op, focus, VALUE_MAX, &t) == -1)
+		text.len = 0;
+		if (op_print_place(report->history, index, ", ", &text) == -1 ||
+		    buf_put_str(&text, ": ") == -1 ||
+		    op_describe(report->history, index, focus, VALUE_MAX,
+		    &text) == -1)
 			err(EX_OSERR, NULL);
-		fprintf(out, "  %.*s", (int)t.len, t.data);
-		if (p->h->timed)
-			print_times(o, first, unit_of_offsets(p), out);
-		fprintf(out, "%s%s\n", o->ret == OP_NEVER ? " indeterminate" :
-		    w->steps[i].optional ? " (may be left out)" : "",
-		    op == w->culprit ? " <- no order from here on" : "");
+		fprintf(out, "  %.*s", (int)text.len, text.data);
+		if (report->history->timed)
+			print_times(op, first, get_time_unit(report), out);
+		fprintf(out, "%s%s\n", op->ret == OP_NEVER ? " indeterminate" :
+		    window->steps[i].optional ? " (may be left out)" : "",
+		    index == window->culprit ? " <- no order from here on" :
+		    "");
 	}
-	buf_release(&t);
+	buf_release(&text);
 }
 
 static void
-lay_out(struct diagram *d, const struct report *p, int columns,
-    int *name_cols)
+lay_out_diagram(struct diagram *diagram, const struct report *report,
+    int columns, int *name_cols)
 {
-	*d = (struct diagram){ .p = p };
-	if (p->verdict->proof == PROOF_CYCLE)
-		take_named_bars(d);
+	*diagram = (struct diagram){ .report = report };
+	if (report->verdict->proof == PROOF_CYCLE)
+		choose_finding_bars(diagram);
 	else
-		take_bars(d);
-	take_faults(d);
-	set_rows(d);
-	set_points(d);
-	*name_cols = d->faults_cnt > 0 ? (int)strlen("faults") : 0;
-	for (int r = 0; r < d->rows; r++)
-		if ((int)strlen(d->row[r].name) > *name_cols)
-			*name_cols = (int)strlen(d->row[r].name);
-	set_columns(d, columns - *name_cols - 2);
+		choose_window_bars(diagram);
+	choose_faults(diagram);
+	assign_rows(diagram);
+	order_points(diagram);
+	*name_cols = diagram->faults_cnt > 0 ? (int)strlen("faults") : 0;
+	for (int row = 0; row < diagram->rows; row++)
+		if ((int)strlen(diagram->row[row].name) > *name_cols)
+			*name_cols = (int)strlen(diagram->row[row].name);
+	assign_columns(diagram, columns - *name_cols - 2);
 }
 
 void
-timeline_text(const struct report *p, FILE *out)
+timeline_draw_text(const struct report *report, FILE *out)
 {
 	char line[COLUMNS + POINTS_MAX + 2];
-	struct diagram d;
+	struct diagram diagram;
 	int name_cols, end;
 
-	lay_out(&d, p, COLUMNS, &name_cols);
-	print_faults(&d, name_cols, out);
-	for (int r = 0; r < d.rows; r++) {
+	lay_out_diagram(&diagram, report, COLUMNS, &name_cols);
+	print_faults(&diagram, name_cols, out);
+	for (int row = 0; row < diagram.rows; row++) {
 		memset(line, ' ', sizeof(line));
-		for (int i = 0; i < d.bars_cnt; i++)
-			if (d.bars[i].row == r)
-				draw(&d, &d.bars[i], line);
+		for (int i = 0; i < diagram.bars_cnt; i++)
+			if (diagram.bars[i].row == row)
+				draw_text_bar(&diagram, &diagram.bars[i], line);
 		for (end = sizeof(line) - 1; end > 0 && line[end - 1] == ' ';
 		    end--)
 			;
-		fprintf(out, "%-*s  %.*s\n", name_cols, d.row[r].name, end,
-		    line);
+		fprintf(out, "%-*s  %.*s\n", name_cols, diagram.row[row].name,
+		    end, line);
 	}
-	if (d.left_out > 0)
+	if (diagram.left_out > 0)
 		fprintf(out, "  (the diagram leaves out %zu of them)\n",
-		    d.left_out);
-	if (p->verdict->proof == PROOF_CYCLE)
-		list_faults(&d, d.bars[0].call, out);
+		    diagram.left_out);
+	if (report->verdict->proof == PROOF_CYCLE)
+		list_faults(&diagram, diagram.bars[0].call, out);
 	else
-		list(&d, out);
-	if (p->names_units && p->h->timed &&
-	    (p->verdict->proof == PROOF_WINDOW || d.faults_cnt > 0))
+		list_operations(&diagram, out);
+	if (report->names_units && report->history->timed &&
+	    (report->verdict->proof == PROOF_WINDOW || diagram.faults_cnt > 0))
 		fputs("  (times count from the start of the first operation "
 		    "listed)\n", out);
 }
 
 /* --- SVG ----------------------------------------------------------------- */
 
-#define UNIT		9		/* pixels a column */
-#define ROW		44		/* pixels a row */
+#define COLUMN_WIDTH		9	/* The width of a column, in pixels. */
+#define ROW_HEIGHT		44	/* The height of a row, in pixels. */
 #define LEFT		100
-#define SVG_COLUMNS	1000		/* room for every label */
-#define HEADING_MIN	560		/* pixels, for the longest name */
+#define SVG_COLUMNS	1000	/* This is wide enough for all labels. */
+/* The least width in pixels, which fits the longest name of an anomaly. */
+#define HEADING_MIN	560
 
 static void
-draw_svg(const struct diagram *d, const struct bar *b, FILE *f)
+draw_svg_bar(const struct diagram *diagram, const struct bar *bar, FILE *out)
 {
-	int x = LEFT + d->column[b->from] * UNIT, y = 40 + b->row * ROW;
-	int w = (d->column[b->to] - d->column[b->from]) * UNIT;
+	int x = LEFT + diagram->column[bar->from] * COLUMN_WIDTH,
+	    y = 40 + bar->row * ROW_HEIGHT;
+	int width = (diagram->column[bar->to] - diagram->column[bar->from]) *
+	    COLUMN_WIDTH;
 
-	fprintf(f, "<rect x=\"%d\" y=\"%d\" width=\"%d\" height=\"26\" rx=\"3\""
+	fprintf(out,
+	    "<rect x=\"%d\" y=\"%d\" width=\"%d\" height=\"26\" rx=\"3\""
 	    " fill=\"%s\" stroke=\"#333\"%s><title>line %u</title></rect>\n", x,
-	    y, w, b->culprit ? "#f6b3a8" : "#cfe3f5",
-	    b->open ? " stroke-dasharray=\"4 3\"" : "",
-	    d->p->h->ops[b->op].call_line);
-	fprintf(f, "<text x=\"%d\" y=\"%d\" text-anchor=\"middle\">",
-	    x + w / 2, y + 17);
-	xml_write_text(f, b->label);
-	fprintf(f, "</text>\n");
+	    y, width, bar->culprit ? "#f6b3a8" : "#cfe3f5",
+	    bar->open ? " stroke-dasharray=\"4 3\"" : "",
+	    diagram->report->history->ops[bar->op].call_line);
+	fprintf(out, "<text x=\"%d\" y=\"%d\" text-anchor=\"middle\">",
+	    x + width / 2, y + 17);
+	xml_write_text(out, bar->label);
+	fprintf(out, "</text>\n");
 }
 
-/* A line down through all rows, and below them what it was. */
+/* Draw a fault as a vertical line through all rows, with a caption below. */
 static void
-draw_fault(const struct diagram *d, int i, FILE *f)
+draw_fault(const struct diagram *diagram, int i, FILE *out)
 {
-	int x = LEFT + d->column[d->fault_at[i]] * UNIT, end = 44 + d->rows * ROW;
+	int x = LEFT + diagram->column[diagram->fault_at[i]] * COLUMN_WIDTH,
+	    end = 44 + diagram->rows * ROW_HEIGHT;
 
-	fprintf(f, "<line x1=\"%d\" y1=\"34\" x2=\"%d\" y2=\"%d\" "
+	fprintf(out, "<line x1=\"%d\" y1=\"34\" x2=\"%d\" y2=\"%d\" "
 	    "stroke=\"#c0392b\" stroke-dasharray=\"2 3\"/>\n"
 	    "<text x=\"%d\" y=\"%d\" fill=\"#c0392b\">%c</text>\n"
 	    "<text x=\"10\" y=\"%d\" fill=\"#c0392b\">%c: ", x, x, end,
 	    x - 3, end + 12, 'A' + i, end + 30 + 16 * i, 'A' + i);
-	xml_write_text(f, d->faults[i].text);
-	fprintf(f, "</text>\n");
+	xml_write_text(out, diagram->faults[i].text);
+	fprintf(out, "</text>\n");
 }
 
 void
-timeline_svg(const struct report *p, FILE *out)
+timeline_draw_svg(const struct report *report, FILE *out)
 {
-	struct diagram d;
+	struct diagram diagram;
 	int name_cols, width;
 
-	lay_out(&d, p, SVG_COLUMNS, &name_cols);
-	width = LEFT + (d.column[d.points - 1] + 2) * UNIT;
+	lay_out_diagram(&diagram, report, SVG_COLUMNS, &name_cols);
+	width = LEFT + (diagram.column[diagram.points - 1] + 2) * COLUMN_WIDTH;
 	if (width < HEADING_MIN)
 		width = HEADING_MIN;
 	fprintf(out, "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" "
 	    "height=\"%d\" font-family=\"monospace\" font-size=\"12\">\n"
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n"
-	    "<text x=\"10\" y=\"22\">%s: ", width, 50 + d.rows * ROW +
-	    (d.faults_cnt > 0 ? 30 + 16 * d.faults_cnt : 0),
-	    verdict_word(p->verdict).text);
-	xml_write_text(out, p->verdict->anomaly);
-	if (d.left_out > 0)
-		fprintf(out, " (%zu operations before these)", d.left_out);
+	    "<text x=\"10\" y=\"22\">%s: ", width,
+	    50 + diagram.rows * ROW_HEIGHT + (diagram.faults_cnt > 0 ? 30 + 16 *
+	    diagram.faults_cnt : 0), verdict_word(report->verdict).text);
+	xml_write_text(out, report->verdict->anomaly);
+	if (diagram.left_out > 0)
+		fprintf(out, " (%zu operations before these)",
+		    diagram.left_out);
 	fprintf(out, "</text>\n");
-	for (int r = 0; r < d.rows; r++) {
-		fprintf(out, "<text x=\"10\" y=\"%d\">", 57 + r * ROW);
-		xml_write_text(out, d.row[r].name);
+	for (int row = 0; row < diagram.rows; row++) {
+		fprintf(out, "<text x=\"10\" y=\"%d\">", 57 + row * ROW_HEIGHT);
+		xml_write_text(out, diagram.row[row].name);
 		fprintf(out, "</text>\n");
 	}
-	for (int i = 0; i < d.bars_cnt; i++)
-		draw_svg(&d, &d.bars[i], out);
-	for (int i = 0; i < d.faults_cnt; i++)
-		draw_fault(&d, i, out);
+	for (int i = 0; i < diagram.bars_cnt; i++)
+		draw_svg_bar(&diagram, &diagram.bars[i], out);
+	for (int i = 0; i < diagram.faults_cnt; i++)
+		draw_fault(&diagram, i, out);
 	fprintf(out, "</svg>\n");
 }

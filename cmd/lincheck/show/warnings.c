@@ -1,4 +1,6 @@
-/* warnings: what weakens a verdict, in the same words for every printer. */
+/*
+ * warnings: word the warnings about a verdict, for text, JSON and the web page.
+ */
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -7,7 +9,7 @@
 #include "inside.h"
 
 static void __attribute__((format(printf, 3, 4)))
-say_warning(warning_taker *take, void *arg, const char *format, ...)
+emit_warning(warning_handler *handle, void *arg, const char *format, ...)
 {
 	va_list args;
 	char *text;
@@ -15,36 +17,40 @@ say_warning(warning_taker *take, void *arg, const char *format, ...)
 	va_start(args, format);
 	need(vasprintf(&text, format, args));
 	va_end(args);
-	take(text, arg);
+	handle(text, arg);
 	free(text);
 }
 
 static void
-warn_of_weak_yes(const struct verdict *verdict, warning_taker *take, void *arg)
+warn_of_weak_pass(const struct verdict *verdict, warning_handler *handle,
+    void *arg)
 {
 	const struct finding_items *items = verdict->items;
 
 	if (verdict->no_evidence != NULL)
-		say_warning(take, arg, "the verdict proves nothing: %s",
+		emit_warning(handle, arg, "the verdict proves nothing: %s",
 		    verdict->no_evidence);
 	if (items != NULL && items->lost > 0)
-		say_warning(take, arg, "the level holds, but %ju of %ju "
+		emit_warning(handle, arg, "the level holds, but %ju of %ju "
 		    "acknowledged items are lost; see -c eventual",
 		    (uintmax_t)items->lost, (uintmax_t)items->acknowledged);
 	if (items != NULL && items->diverged > 0)
-		say_warning(take, arg, "the level holds, but some final reads "
+		emit_warning(handle, arg,
+		    "the level holds, but some final reads "
 		    "lack %ju of the items; see -c eventual",
 		    (uintmax_t)items->diverged);
 	if (verdict->missing_appends > 0)
-		say_warning(take, arg, "the level holds, but the last reads "
+		emit_warning(handle, arg, "the level holds, but the last reads "
 		    "lack %ju of the acknowledged appends; see "
 		    "-c strict-serializable",
 		    (uintmax_t)verdict->missing_appends);
 }
 
-/* "n1 never synced its disk (3 times; also n2, n3)" */
+/*
+ * Emit a repeated warning: "n1 never synced its disk (3 times; also n2, n3)".
+ */
 static void
-say_counted_warning(const struct warning *warning, warning_taker *take,
+emit_repeated_warning(const struct warning *warning, warning_handler *handle,
     void *arg)
 {
 	struct buf others = { 0 };
@@ -55,22 +61,24 @@ say_counted_warning(const struct warning *warning, warning_taker *take,
 	if (warning->has_more_subjects)
 		need(buf_put_str(&others, ", ..."));
 	need(buf_put_byte(&others, '\0'));
-	say_warning(take, arg, "%s (%zu times%s)", warning->text,
+	emit_warning(handle, arg, "%s (%zu times%s)", warning->text,
 	    warning->times, (const char *)others.data);
 	buf_release(&others);
 }
 
 void
-warnings_each(const struct report *p, warning_taker *take, void *arg)
+warnings_for_each(const struct report *report, warning_handler *handle,
+    void *arg)
 {
-	const struct verdict *verdict = p->verdict;
+	const struct verdict *verdict = report->verdict;
 
 	if (verdict->answer == VERDICT_YES)
-		warn_of_weak_yes(verdict, take, arg);
-	if (p->experiment == NULL)
+		warn_of_weak_pass(verdict, handle, arg);
+	if (report->experiment == NULL)
 		return;
-	for (size_t i = 0; i < p->experiment->warnings_cnt; i++) {
-		const struct warning *warning = &p->experiment->warnings[i];
+	for (size_t i = 0; i < report->experiment->warnings_cnt; i++) {
+		const struct warning *warning =
+		    &report->experiment->warnings[i];
 
 		/* The verdict itself gives its reason. */
 		if (verdict->answer == VERDICT_UNKNOWN &&
@@ -79,8 +87,8 @@ warnings_each(const struct report *p, warning_taker *take, void *arg)
 		if (verdict->answer == VERDICT_NO && warning->concerns_pass)
 			continue;
 		if (warning->times == 1)
-			take(warning->text, arg);
+			handle(warning->text, arg);
 		else
-			say_counted_warning(warning, take, arg);
+			emit_repeated_warning(warning, handle, arg);
 	}
 }

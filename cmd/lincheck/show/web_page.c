@@ -1,6 +1,6 @@
 /*
- * page: the web page of --report.  It has no script and loads nothing, and all
- * text from the history is escaped.
+ * web_page: write the page of --report.  It has no script and loads nothing,
+ * and all text from the history is escaped.
  */
 
 #include <stdlib.h>
@@ -8,7 +8,8 @@
 
 #include "inside.h"
 
-#define TEXT_MAX	65536		/* bytes of a proof that are shown */
+/* A block of text is cut after this many bytes. */
+#define TEXT_MAX	65536
 #define BOXES_MAX	50		/* A longer cycle is not drawn. */
 
 static const char head[] =
@@ -33,9 +34,9 @@ static const char head[] =
     "svg[viewBox] { max-width: 100%; min-width: 600px; height: auto }\n"
     "</style>\n";
 
-/* Show as text what this function prints. */
+/* Write the output of print() as an escaped <pre> block. */
 static void
-write_block(const struct report *p, report_writer *print, FILE *out)
+write_block(const struct report *report, report_writer *print, FILE *out)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -43,7 +44,7 @@ write_block(const struct report *p, report_writer *print, FILE *out)
 
 	if (memory == NULL)
 		err(EX_OSERR, NULL);
-	print(p, memory);
+	print(report, memory);
 	if (ferror(memory) || fclose(memory) == EOF)
 		err(EX_OSERR, NULL);
 	if (len > TEXT_MAX)
@@ -57,14 +58,14 @@ write_block(const struct report *p, report_writer *print, FILE *out)
 }
 
 static void
-write_title(const struct report *p, const char *element, FILE *out)
+write_title(const struct report *report, const char *element, FILE *out)
 {
 	fprintf(out, "<%s>", element);
-	if (strcmp(p->file, "-") != 0) {
-		xml_write_text(out, p->file);
+	if (strcmp(report->file, "-") != 0) {
+		xml_write_text(out, report->file);
 		fputs(": ", out);
 	}
-	fprintf(out, "%s</%s>\n", verdict_word(p->verdict).text, element);
+	fprintf(out, "%s</%s>\n", verdict_word(report->verdict).text, element);
 }
 
 static void
@@ -76,10 +77,10 @@ write_warning(const char *text, void *out)
 }
 
 static void
-write_proof_time(const struct report *p, FILE *out)
+write_proof_time(const struct report *report, FILE *out)
 {
-	struct time_text time = time_of_day(p, timeline_find_violation(p),
-	    true);
+	struct time_text time =
+	    format_time_of_day(report, timeline_find_violation(report), true);
 
 	if (time.text[0] != '\0')
 		fprintf(out, "<p>In the logs of the servers, look around "
@@ -92,68 +93,72 @@ write_proof_time(const struct report *p, FILE *out)
 struct sorted_proof {
 	struct report report;
 	struct verdict verdict;
-	struct finding_op *shown;	/* malloc'd, or NULL */
+	struct finding_op *shown;	/* A malloc'd sorted copy, or NULL. */
 };
 
 static int
-compare_calls(const void *a, const void *b, void *history)
+compare_calls(const void *a, const void *b, void *arg)
 {
-	const struct op_history *h = history;
+	const struct op_history *history = arg;
 	const struct finding_op *first = a, *second = b;
-	int64_t first_call = h->ops[first->op].call;
-	int64_t second_call = h->ops[second->op].call;
+	int64_t first_call = history->ops[first->op].call;
+	int64_t second_call = history->ops[second->op].call;
 
 	if (first_call != second_call)
 		return first_call < second_call ? -1 : 1;
 	return first->op < second->op ? -1 : first->op > second->op;
 }
 
-/* A window is sorted already, and a cycle has to follow its edges. */
+/*
+ * Copy the report, with the operations of its proof sorted by time.  A window
+ * is already sorted, and a cycle must stay in the order of its edges.
+ */
 static void
-sort_proof(const struct report *p, struct sorted_proof *sorted)
+sort_proof(const struct report *report, struct sorted_proof *sorted)
 {
-	const struct cycle *cycle = &p->verdict->cycle;
-	struct op_history h = *p->h;
+	const struct cycle *cycle = &report->verdict->cycle;
+	struct op_history history = *report->history;
 	size_t size = sizeof(*sorted->shown);
 
-	*sorted = (struct sorted_proof){ .report = *p, .verdict = *p->verdict };
+	*sorted = (struct sorted_proof){ .report = *report,
+	    .verdict = *report->verdict };
 	sorted->report.verdict = &sorted->verdict;
 	sorted->report.names_units = true;
-	if (p->verdict->proof != PROOF_CYCLE || cycle->shown_cnt == 0 ||
+	if (report->verdict->proof != PROOF_CYCLE || cycle->shown_cnt == 0 ||
 	    cycle->shown[0].edge != NULL)
 		return;
 	sorted->shown = need_memory(calloc(cycle->shown_cnt, size));
 	memcpy(sorted->shown, cycle->shown, cycle->shown_cnt * size);
-	qsort_r(sorted->shown, cycle->shown_cnt, size, compare_calls, &h);
+	qsort_r(sorted->shown, cycle->shown_cnt, size, compare_calls, &history);
 	sorted->verdict.cycle.shown = sorted->shown;
 }
 
 void
-page_proof_svg(const struct report *p, FILE *out)
+page_write_proof_svg(const struct report *report, FILE *out)
 {
 	struct sorted_proof sorted;
 
-	sort_proof(p, &sorted);
-	if (p->verdict->proof == PROOF_CYCLE)
-		cycle_svg(&sorted.report, out);
+	sort_proof(report, &sorted);
+	if (report->verdict->proof == PROOF_CYCLE)
+		cycle_draw_svg(&sorted.report, out);
 	else
-		timeline_svg(&sorted.report, out);
+		timeline_draw_svg(&sorted.report, out);
 	free(sorted.shown);
 }
 
 static void
-write_proof(const struct report *p, FILE *out)
+write_proof(const struct report *report, FILE *out)
 {
 	struct sorted_proof sorted;
 
 	fputs("<h2>The proof</h2>\n", out);
-	write_proof_time(p, out);
+	write_proof_time(report, out);
 	fputs("<figure>\n", out);
-	if (p->verdict->proof == PROOF_WINDOW ||
-	    p->verdict->cycle.shown_cnt <= BOXES_MAX)
-		page_proof_svg(p, out);
+	if (report->verdict->proof == PROOF_WINDOW ||
+	    report->verdict->cycle.shown_cnt <= BOXES_MAX)
+		page_write_proof_svg(report, out);
 	fputs("</figure>\n", out);
-	sort_proof(p, &sorted);
+	sort_proof(report, &sorted);
 	write_block(&sorted.report, report_text, out);
 	free(sorted.shown);
 }
@@ -161,27 +166,28 @@ write_proof(const struct report *p, FILE *out)
 /* --- the page ------------------------------------------------------------ */
 
 void
-page_html(const struct report *p, FILE *out)
+page_write_html(const struct report *report, FILE *out)
 {
 	fputs(head, out);
-	write_title(p, "title", out);
+	write_title(report, "title", out);
 	fputs("<h1>", out);
-	headline_print(p, out);
+	headline_print(report, out);
 	fputs("</h1>\n", out);
-	write_title(p, "p", out);
-	write_block(p, summary_print, out);
-	warnings_each(p, write_warning, out);
-	setup_html(p, out);
-	if (p->h->cnt > 0) {
+	write_title(report, "p", out);
+	write_block(report, summary_print, out);
+	warnings_for_each(report, write_warning, out);
+	tested_setup_write_html(report, out);
+	if (report->history->cnt > 0) {
 		fputs("<h2>The whole run</h2>\n<figure>\n", out);
-		overview_svg(p, out);
+		overview_draw_svg(report, out);
 		fputs("</figure>\n", out);
 	}
-	if (p->verdict->answer == VERDICT_NO)
-		write_proof(p, out);
-	if (p->experiment != NULL && p->experiment->injections_cnt > 0) {
+	if (report->verdict->answer == VERDICT_NO)
+		write_proof(report, out);
+	if (report->experiment != NULL &&
+	    report->experiment->injections_cnt > 0) {
 		fputs("<h2>The faults</h2>\n", out);
-		write_block(p, fault_table_print_with_files, out);
+		write_block(report, fault_table_print_with_files, out);
 	}
 	fputs("</html>\n", out);
 }

@@ -1,4 +1,4 @@
-/* xml: text from a history stays text in a picture and in a page. */
+/* xml: escape text for SVG and HTML. */
 
 #include <string.h>
 
@@ -7,43 +7,43 @@
 
 /* XML has no control characters, and neither U+FFFE nor U+FFFF. */
 static bool
-is_xml_char(const char *s, size_t len)
+is_xml_char(const char *text, size_t len)
 {
 	if (len == 1)
-		return *s >= ' ' || *s == '\n' || *s == '\t';
-	return len > 0 && strncmp(s, "\xef\xbf\xbe", 3) != 0 &&
-	    strncmp(s, "\xef\xbf\xbf", 3) != 0;
+		return *text >= ' ' || *text == '\n' || *text == '\t';
+	return len > 0 && strncmp(text, "\xef\xbf\xbe", 3) != 0 &&
+	    strncmp(text, "\xef\xbf\xbf", 3) != 0;
 }
 
 void
-xml_write_text(FILE *f, const char *s)
+xml_write_text(FILE *out, const char *text)
 {
-	const char *end = s + strlen(s);
+	const char *end = text + strlen(text);
 
-	while (s < end) {
-		size_t len = utf8_next(s, (size_t)(end - s));
+	while (text < end) {
+		size_t len = utf8_next(text, (size_t)(end - text));
 
-		switch (*s) {
+		switch (*text) {
 		case '<':
-			fputs("&lt;", f);
+			fputs("&lt;", out);
 			break;
-		case '>':		/* "]]>" is no text either */
-			fputs("&gt;", f);
+		case '>':		/* XML forbids "]]>" in text. */
+			fputs("&gt;", out);
 			break;
 		case '&':
-			fputs("&amp;", f);
+			fputs("&amp;", out);
 			break;
 		case '"':
-			fputs("&quot;", f);
+			fputs("&quot;", out);
 			break;
 		default:
-			if (is_xml_char(s, len))
-				fwrite(s, 1, len, f);
+			if (is_xml_char(text, len))
+				fwrite(text, 1, len, out);
 			else
-				fputc('?', f);
+				fputc('?', out);
 			break;
 		}
-		s += len > 0 ? len : 1;
+		text += len > 0 ? len : 1;
 	}
 }
 
