@@ -2,8 +2,8 @@
  * lincheck: judge recorded histories of a store; see lincheck(1).
  *
  * One half is a filter: check/ has history/ read a file, judge/ give a verdict,
- * and show/ print it.  The other half produces histories: record.c of single
- * commands, and run.c with run/ of a store under load.
+ * and show/ print it.  The other half produces histories: record.c records
+ * single commands, and run.c and run/ put a store under load.
  */
 
 #include <sys/stat.h>
@@ -88,7 +88,7 @@ static const char *const synopses[] = {
 };
 
 static void
-more(void)
+print_isolation_levels(void)
 {
 	puts("\nThe isolation levels of transactions:");
 	for (enum txn_level i = 0; i < TXN_LEVELS; i += 2)
@@ -115,7 +115,7 @@ static const struct opt_set set = {
 	    "history of Jepsen or Maelstrom, or lines with tabs between start, "
 	    "end, process, function, key, argument, result and outcome.",
 	.verbs = verbs,
-	.more = more,
+	.more = print_isolation_levels,
 	.examples = {
 		"printf '1\\t2\\ta\\tput\\tk\\t7\\t-\\tok\\n"
 		    "3\\t4\\tb\\tget\\tk\\t-\\t7\\tok\\n' | lincheck",
@@ -124,98 +124,105 @@ static const struct opt_set set = {
 	.page = "lincheck(1)",
 };
 
-/* What cannot be read is above all, then no, then no verdict. */
+/*
+ * Return the more serious of two exit statuses.  An error outranks a violation,
+ * which outranks a missing verdict.
+ */
 static int
-worse(int a, int b)
+choose_worse_status(int a, int b)
 {
 	static const int order[] = { EX_OK, EX_NOVERDICT, EX_NO };
-	int ia = 3, ib = 3;
+	int rank_a = 3, rank_b = 3;
 
 	for (int i = 0; i < 3; i++) {
 		if (a == order[i])
-			ia = i;
+			rank_a = i;
 		if (b == order[i])
-			ib = i;
+			rank_b = i;
 	}
-	return ib > ia ? b : a;
+	return rank_b > rank_a ? b : a;
 }
 
 /* --- options ------------------------------------------------------------- */
 
 static void
-parse(struct options *o, int argc, char *argv[])
+parse_options(struct options *settings, int argc, char *argv[])
 {
-	struct question *q = &o->question;
+	struct question *question = &settings->question;
 	int id;
 
 	while ((id = opt_next(&set, argc, argv)) != -1) {
 		switch (id) {
 		case 'c':
-			options_set_level(o, optarg);
+			options_set_level(settings, optarg);
 			break;
 		case 'f':
-			if (hist_format_parse(optarg, &o->hist.format) == -1)
+			if (hist_format_parse(optarg,
+			    &settings->hist.format) == -1)
 				opt_refuse("expected edn, log, txt, json or "
 				    "tsv");
 			break;
 		case 'J':
-			o->json = true;
+			settings->json = true;
 			break;
 		case 'm':
-			options_set_model(o, optarg);
+			options_set_model(settings, optarg);
 			break;
 		case 'q':
-			o->quiet = true;
+			settings->quiet = true;
 			break;
 		case 'v':
-			o->verbose = true;
-			o->explains_waits = true;
+			settings->verbose = true;
+			settings->explains_waits = true;
 			break;
 		case 'W':
-			o->wait_ns = opt_duration(0);
+			settings->wait_ns = opt_duration(0);
 			break;
 		case FAULTS:
-			o->faults = optarg;
+			settings->faults = optarg;
 			break;
 		case INDEPENDENT:
-			o->hist.independent = HIST_YES;
+			settings->hist.independent = HIST_YES;
 			break;
 		case INIT:
-			o->init = optarg;
+			settings->init = optarg;
 			break;
 		case INIT_UNKNOWN:
-			q->linz.init_unknown = true;
+			question->linz.init_unknown = true;
 			break;
 		case LOG_BASE:
-			q->linz.log_base = opt_number(0, INT64_MAX);
+			question->linz.log_base = opt_number(0, INT64_MAX);
 			break;
 		case MEMORY:
-			q->linz.memory_max = opt_size(MEMORY_MIN, SIZE_MAX / 2);
+			question->linz.memory_max =
+			    opt_size(MEMORY_MIN, SIZE_MAX / 2);
 			break;
 		case NIL:
-			q->linz.nil_any = strcmp(optarg, "any") == 0;
-			if (!q->linz.nil_any && strcmp(optarg, "absent") != 0)
+			question->linz.nil_any = strcmp(optarg, "any") == 0;
+			if (!question->linz.nil_any &&
+			    strcmp(optarg, "absent") != 0)
 				opt_refuse("expected \"absent\" or \"any\"");
-			q->bank.nil_any = q->linz.nil_any;
+			question->bank.nil_any = question->linz.nil_any;
 			break;
 		case OVERDRAFT:
-			q->bank.overdraft = true;
+			question->bank.overdraft = true;
 			break;
 		case REPORT:
-			o->report = opt_output_path();
+			settings->report = opt_output_path();
 			break;
 		case REUSE:
-			o->hist.reuse = true;
+			settings->hist.reuse = true;
 			break;
 		case STATES:
-			q->linz.states_max = opt_number(1, UINT64_MAX);
+			question->linz.states_max = opt_number(1, UINT64_MAX);
 			break;
 		case SVG:
-			o->svg = opt_output_path();
+			settings->svg = opt_output_path();
 			break;
 		case TOTAL:
-			q->bank.has_total = true;
-			q->bank.total = (int64_t)opt_number(0, INT64_MAX);
+			question->bank.has_total = true;
+			question->bank.total =
+			    (int64_t)opt_number(0, INT64_MAX);
 			break;
 		}
 	}
@@ -230,7 +237,7 @@ is_verb(const char *word)
 	return false;
 }
 
-/* A history that has the name of such a verb is still judged. */
+/* Is the word this verb, and not the name of an existing history file? */
 static bool
 is_meant_as_verb(const char *word, const char *verb)
 {
@@ -244,7 +251,7 @@ is_meant_as_verb(const char *word, const char *verb)
 static void
 suggest_no_verb(char *const *words)
 {
-	char *command = options_spell("lincheck", words);
+	char *command = options_quote_command("lincheck", words);
 
 	warnx("judging needs no verb: %s%s", command,
 	    words[0] == NULL ? " history" : "");
@@ -266,38 +273,41 @@ translate_help(int *argc, char *argv[])
 int
 main(int argc, char *argv[])
 {
-	struct options o;
+	struct options settings;
 	int status = EX_OK;
 
 	standard_streams();
 	translate_help(&argc, argv);
 	if (argc > 1 && strcmp(argv[1], "record") == 0) {
-		argv[1] = argv[0];	/* complaints are in its name */
+		/* Errors must name the program, and not the verb. */
+		argv[1] = argv[0];
 		return record_main(argc - 1, argv + 1);
 	}
-	if (run_is_meant(argv + 1)) {
+	if (run_is_requested(argv + 1)) {
 		argv[1] = argv[0];
 		return run_main(argc - 1, argv + 1);
 	}
-	options_init(&o);
-	parse(&o, argc, argv);
-	o.command = options_spell("lincheck", argv + 1);
+	options_init(&settings);
+	parse_options(&settings, argc, argv);
+	settings.command = options_quote_command("lincheck", argv + 1);
 	argc -= optind;
 	argv += optind;
-	o.many = argc > 1;
-	if (o.svg != NULL && o.many)
+	settings.has_many_files = argc > 1;
+	if (settings.svg != NULL && settings.has_many_files)
 		errx(EX_USAGE, "--svg works with only one history at a time");
-	if (o.report != NULL && o.many)
+	if (settings.report != NULL && settings.has_many_files)
 		errx(EX_USAGE,
 		    "--report works with only one history at a time");
-	if (o.report != NULL)
-		options_check_report(&o, argc == 0 ? "/dev/stdin" : argv[0]);
-	if (o.init != NULL && o.question.linz.init_unknown)
+	if (settings.report != NULL)
+		options_check_report(&settings,
+		    argc == 0 ? "/dev/stdin" : argv[0]);
+	if (settings.init != NULL && settings.question.linz.init_unknown)
 		errx(EX_USAGE, "--init and --init-unknown exclude each other");
 	if (argc == 0)
-		status = check_file(&o, "-");
+		status = check_file(&settings, "-");
 	for (int i = 0; i < argc; i++) {
-		status = worse(status, check_file(&o, argv[i]));
+		status =
+		    choose_worse_status(status, check_file(&settings, argv[i]));
 		if (fflush(stdout) == EOF)
 			break;
 	}
@@ -305,6 +315,6 @@ main(int argc, char *argv[])
 		err(EX_IOERR, "stdout");
 	if (optind == 1 && is_meant_as_verb(argv[0], "check"))
 		suggest_no_verb(argv + 1);
-	free(o.command);
+	free(settings.command);
 	return status;
 }

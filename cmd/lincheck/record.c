@@ -41,10 +41,13 @@
 #include "lib/cli/opt.h"
 #include "lib/proc/job.h"
 
-#define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */
+/* Longer output of the command makes the operation indeterminate. */
+#define RESULT_MAX	(16U << 20)
 #define STATUS_CNT	256
-#define KILL_NS		(2 * NUM_NS_PER_S)	/* between TERM and KILL */
-#define TAIL_MIN	4096	/* bytes in which a last line is sought */
+/* SIGKILL follows SIGTERM after this time. */
+#define KILL_NS		(2 * NUM_NS_PER_S)
+/* The last line of the history is sought in a tail between these sizes. */
+#define TAIL_MIN	4096
 #define TAIL_MAX	(64U << 20)
 #define BOOT_ID		"/proc/sys/kernel/random/boot_id"
 #define BOOT_ATTR	"user.lincheck.boot"
@@ -54,18 +57,20 @@ struct record {
 	int64_t wait_ns;
 	bool fails[STATUS_CNT], nils[STATUS_CNT];
 	bool keep_empty;
-	int fd;				/* of the history */
-	bool named;			/* it had a name when we began */
+	int fd;				/* The descriptor of the history. */
+	/* The history was not yet deleted when the command started. */
+	bool was_linked;
 	char **command;
 	struct buf result;
 	struct job *job;
-	int out;			/* The pipe from its stdout. */
+	int out;		/* The pipe from the command's stdout. */
 	int signals_fd;
 	struct job_signal caught;	/* Its number is 0 if none has come. */
 	int64_t start_ns, end_ns;
-	bool cut;			/* no longer waited for, or too long */
-	int out_errno;		/* our own output could not be written */
-	int status;			/* of wait(2) */
+	/* A timeout, a signal or too much output has ended the wait. */
+	bool is_abandoned;
+	int out_errno;	/* The error of a write to our own stdout, or 0. */
+	int status;			/* The command's status from wait(2). */
 };
 
 enum { FAIL_STATUS = 256, KEEP_EMPTY, NIL_STATUS };
@@ -103,9 +108,9 @@ static const struct opt_set set = {
 	.page = "lincheck-record(1)",
 };
 
-/* "1,69,75" */
+/* Parse optarg, a list such as "1,69,75", and set the flag of each status. */
 static void
-set_statuses(bool *statuses)
+parse_status_list(bool *statuses)
 {
 	char *copy = strdup(optarg), *rest = copy, *word;
 	uint64_t n;
@@ -122,37 +127,37 @@ set_statuses(bool *statuses)
 }
 
 static void
-parse(struct record *r, int argc, char *argv[])
+parse_options(struct record *record, int argc, char *argv[])
 {
 	int id;
 
 	while ((id = opt_next(&set, argc, argv)) != -1) {
 		switch (id) {
 		case 'o':
-			r->history = opt_output_path();
+			record->history = opt_output_path();
 			break;
 		case 'p':
-			r->process = optarg;
+			record->process = optarg;
 			break;
 		case 'W':
-			r->wait_ns = opt_duration(0);
+			record->wait_ns = opt_duration(0);
 			break;
 		case FAIL_STATUS:
-			set_statuses(r->fails);
+			parse_status_list(record->fails);
 			break;
 		case KEEP_EMPTY:
-			r->keep_empty = true;
+			record->keep_empty = true;
 			break;
 		case NIL_STATUS:
-			set_statuses(r->nils);
+			parse_status_list(record->nils);
 			break;
 		}
 	}
 	for (int i = 0; i < STATUS_CNT; i++)
-		if (r->fails[i] && r->nils[i])
+		if (record->fails[i] && record->nils[i])
 			errx(EX_USAGE, "status %d is both in --fail-status and "
 			    "in --nil-status", i);
-	if (r->history == NULL)
+	if (record->history == NULL)
 		opt_usage_because(&set, "name the history with -o file");
 	opt_check_operands(&set, argv + optind, 4, -1);
 }
@@ -161,127 +166,136 @@ parse(struct record *r, int argc, char *argv[])
 
 /* Returns 0, or the errno for which the command definitely did not run. */
 static int
-start_command(struct record *r)
+start_command(struct record *record)
 {
 	const struct job_signal_options signals = { .all_fatal = true };
 	struct child_fd output = { .its = STDOUT_FILENO };
 	struct job_plan plan = {
-		.command = { .argv = r->command, .fds = &output, .fds_cnt = 1,
-		    .foreground = child_foreground() },
+		.command = { .argv = record->command, .fds = &output,
+		    .fds_cnt = 1, .foreground = child_foreground() },
 		.scope = JOB_ADOPTED_TREE,
 		.grace_ns = KILL_NS,
 	};
 	int ends[2], status;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	r->signals_fd = job_signals_open(&signals);
-	if (r->signals_fd == -1 || pipe2(ends, O_CLOEXEC) == -1)
-		err(EX_OSERR, "%s", r->command[0]);
+	record->signals_fd = job_signals_open(&signals);
+	if (record->signals_fd == -1 || pipe2(ends, O_CLOEXEC) == -1)
+		err(EX_OSERR, "%s", record->command[0]);
 	output.ours = ends[1];
-	r->out = ends[0];
-	r->start_ns = mono_now().ns;
-	status = job_start(&r->job, &plan);
+	record->out = ends[0];
+	record->start_ns = mono_now().ns;
+	status = job_start(&record->job, &plan);
 	if (status == EX_OSERR)
-		err(EX_OSERR, "%s", r->command[0]);
+		err(EX_OSERR, "%s", record->command[0]);
 	if (status != EX_OK) {
-		r->end_ns = mono_now().ns;
+		record->end_ns = mono_now().ns;
 		return errno;
 	}
 	(void)close(ends[1]);
 	return 0;
 }
 
-/* What the command wrote, passed on to our own output as it comes. */
+/*
+ * Read some of the command's output, save it, and copy it to stdout.  Return
+ * false at the end of the output or on a read error.
+ */
 static bool
-take(struct record *r)
+forward_output(struct record *record)
 {
 	char data[65536];
-	ssize_t n = read(r->out, data, sizeof(data)), done = 0, w;
+	ssize_t n = read(record->out, data, sizeof(data)), done = 0, written;
 
 	if (n == -1)
 		return errno == EINTR || errno == EAGAIN;
 	if (n == 0)
 		return false;
-	if (r->result.len + (size_t)n > RESULT_MAX ||
-	    buf_put(&r->result, data, (size_t)n) == -1)
-		r->cut = true;
-	for (; done < n && r->out_errno == 0; done += w) {
-		w = write(STDOUT_FILENO, data + done, (size_t)(n - done));
-		if (w == -1 && errno != EINTR)
-			r->out_errno = errno;	/* the command goes on */
-		if (w == -1)
-			w = 0;
+	if (record->result.len + (size_t)n > RESULT_MAX ||
+	    buf_put(&record->result, data, (size_t)n) == -1)
+		record->is_abandoned = true;
+	for (; done < n && record->out_errno == 0; done += written) {
+		written = write(STDOUT_FILENO, data + done, (size_t)(n - done));
+		if (written == -1 && errno != EINTR)
+			/* The command goes on. */
+			record->out_errno = errno;
+		if (written == -1)
+			written = 0;
 	}
 	return true;
 }
 
 static void
-read_signals(struct record *r)
+read_signals(struct record *record)
 {
 	struct job_signal received;
 
 	while (job_signals_next(&received))
-		if (r->caught.number == 0)
-			r->caught = received;
-	if (job_wants_terminal(r->job))
-		warnx("%s: " CHILD_NO_TERMINAL, r->command[0]);
+		if (record->caught.number == 0)
+			record->caught = received;
+	if (job_wants_terminal(record->job))
+		warnx("%s: " CHILD_NO_TERMINAL, record->command[0]);
 }
 
 /* Wait until the command exits, -W runs out, or a signal asks us to end. */
 static void
-wait_for_command(struct record *r)
+wait_for_command(struct record *record)
 {
-	struct mono deadline = mono_after(r->wait_ns);
-	struct pollfd fds[2] = { { .fd = r->signals_fd, .events = POLLIN },
-	    { .fd = r->out, .events = POLLIN } };
+	struct mono deadline = mono_after(record->wait_ns);
+	struct pollfd fds[2] = { { .fd = record->signals_fd, .events = POLLIN },
+	    { .fd = record->out, .events = POLLIN } };
 
-	while (!r->cut && !mono_passed(deadline)) {
+	while (!record->is_abandoned && !mono_passed(deadline)) {
 		if (poll(fds, 2, mono_left_ms(deadline)) == -1)
 			continue;
-		read_signals(r);
-		if (r->caught.number != 0)
+		read_signals(record);
+		if (record->caught.number != 0)
 			break;
-		if (job_step(r->job) == JOB_ENDED) {
-			r->end_ns = mono_now().ns;
-			r->status = job_wait_status(r->job);
+		if (job_step(record->job) == JOB_ENDED) {
+			record->end_ns = mono_now().ns;
+			record->status = job_wait_status(record->job);
 			/* Other processes may keep the pipe open for ever. */
-			while (!r->cut && fds[1].fd != -1 &&
-			    poll(fds + 1, 1, 0) == 1 && take(r))
+			while (!record->is_abandoned && fds[1].fd != -1 &&
+			    poll(fds + 1, 1, 0) == 1 && forward_output(record))
 				;
 			return;
 		}
-		if (fds[1].revents != 0 && !take(r))
+		if (fds[1].revents != 0 && !forward_output(record))
 			fds[1].fd = -1;
 	}
-	r->cut = true;
+	record->is_abandoned = true;
 }
 
 /* End all processes of a command whose outcome we no longer wait for. */
 static void
-stop_command(struct record *r)
+stop_command(struct record *record)
 {
-	struct pollfd signals = { .fd = r->signals_fd, .events = POLLIN };
+	struct pollfd signals = { .fd = record->signals_fd, .events = POLLIN };
 
-	job_stop(r->job, r->caught.number != 0 ? &r->caught : NULL);
-	while (job_step(r->job) != JOB_ENDED) {
-		(void)poll(&signals, 1, mono_left_ms(job_deadline(r->job)));
-		read_signals(r);
+	job_stop(record->job,
+	    record->caught.number != 0 ? &record->caught : NULL);
+	while (job_step(record->job) != JOB_ENDED) {
+		(void)poll(&signals, 1,
+		    mono_left_ms(job_deadline(record->job)));
+		read_signals(record);
 	}
 }
 
 /* --- the clock ------------------------------------------------------------ */
 
 static void
-lock(const struct record *r)
+lock_history(const struct record *record)
 {
-	while (flock(r->fd, LOCK_EX) == -1)
+	while (flock(record->fd, LOCK_EX) == -1)
 		if (errno != EINTR)
-			err(exit_status(errno), "%s", r->history);
+			err(exit_status(errno), "%s", record->history);
 }
 
-/* The later time of the last line that has one; 0: there is none. */
+/*
+ * Return the end time of the last operation in the text, or its start time if
+ * it has no end.  Return 0 if the text has no operation.
+ */
 static int64_t
-last_time(const char *text, size_t len)
+find_last_time(const char *text, size_t len)
 {
 	const char *line, *tab;
 	int64_t ns, ret;
@@ -305,9 +319,9 @@ last_time(const char *text, size_t len)
 	return 0;
 }
 
-/* Is the end of the file later than now?  Then its clock was another. */
+/* Refuse a history that ends in the future, since it is from another clock. */
 static void
-check_clock(const struct record *r, off_t size)
+check_clock(const struct record *record, off_t size)
 {
 	int64_t last = 0;
 	size_t want = TAIL_MIN;
@@ -322,14 +336,14 @@ check_clock(const struct record *r, off_t size)
 		text = malloc(len + 1);
 		if (text == NULL)
 			err(EX_OSERR, NULL);
-		n = pread(r->fd, text, len, size - (off_t)len);
+		n = pread(record->fd, text, len, size - (off_t)len);
 		if (n == -1)
-			err(exit_status(errno), "%s", r->history);
-		/* What it begins with may be the rest of a line. */
+			err(exit_status(errno), "%s", record->history);
+		/* The tail may begin in the middle of a line. */
 		from = len == (size_t)size ? text : memchr(text, '\n',
 		    (size_t)n);
 		if (from != NULL)
-			last = last_time(from, (size_t)(text + n - from));
+			last = find_last_time(from, (size_t)(text + n - from));
 		if (len == (size_t)size)
 			break;
 	}
@@ -337,43 +351,46 @@ check_clock(const struct record *r, off_t size)
 	if (last > mono_now().ns)
 		errx(EX_DATAERR, "%s: its last line is later than this "
 		    "machine's clock, which begins again at each restart; "
-		    "record to a new file", r->history);
+		    "record to a new file", record->history);
 }
 
-/* Before anything is done: can this be one history with what is there? */
+/* Refuse a history from another boot, and mark the file with this boot's id. */
 static void
-check_history(struct record *r)
+check_history(struct record *record)
 {
-	char now[64] = "", then[64] = "";
+	char current_boot[64] = "", recorded_boot[64] = "";
 	struct stat st;
 	ssize_t n, len = -1;
 	int fd;
 
-	lock(r);
-	if (fstat(r->fd, &st) == -1)
-		err(exit_status(errno), "%s", r->history);
-	r->named = st.st_nlink > 0;
+	lock_history(record);
+	if (fstat(record->fd, &st) == -1)
+		err(exit_status(errno), "%s", record->history);
+	record->was_linked = st.st_nlink > 0;
 	fd = open(BOOT_ID, O_RDONLY | O_CLOEXEC);
 	if (fd != -1) {
-		len = read(fd, now, sizeof(now) - 1);
+		len = read(fd, current_boot, sizeof(current_boot) - 1);
 		(void)close(fd);
 	}
 	if (S_ISREG(st.st_mode) && st.st_size > 0) {
-		n = fgetxattr(r->fd, BOOT_ATTR, then, sizeof(then) - 1);
-		if (n > 0 && len > 0 && strcmp(now, then) != 0)
+		n = fgetxattr(record->fd, BOOT_ATTR, recorded_boot,
+		    sizeof(recorded_boot) - 1);
+		if (n > 0 && len > 0 &&
+		    strcmp(current_boot, recorded_boot) != 0)
 			errx(EX_DATAERR, "%s: recorded before a restart, or on "
 			    "another machine; the clocks differ, record to a "
-			    "new file", r->history);
-		check_clock(r, st.st_size);
+			    "new file", record->history);
+		check_clock(record, st.st_size);
 	}
 	if (S_ISREG(st.st_mode) && len > 0)
-		(void)fsetxattr(r->fd, BOOT_ATTR, now, (size_t)len, 0);
-	(void)flock(r->fd, LOCK_UN);
+		(void)fsetxattr(record->fd, BOOT_ATTR, current_boot,
+		    (size_t)len, 0);
+	(void)flock(record->fd, LOCK_UN);
 }
 
 /* --- the line ------------------------------------------------------------ */
 
-/* From the command line: "-" alone is nil, "\-" a dash. */
+/* Append a value from the command line, where "-" is nil and "\-" is a dash. */
 static void
 put_value(struct buf *line, const char *text, size_t len)
 {
@@ -385,7 +402,9 @@ put_value(struct buf *line, const char *text, size_t len)
 		need(hist_escape(line, text + dash, len - dash));
 }
 
-/* A cas has two values. */
+/*
+ * Append a field and its tab.  The two values of a cas are escaped separately.
+ */
 static void
 put_field(struct buf *line, const char *text, bool cas)
 {
@@ -410,55 +429,56 @@ put_time(struct buf *line, int64_t ns)
 }
 
 static bool
-is_nil(const struct record *r)
+has_nil_status(const struct record *record)
 {
-	return WIFEXITED(r->status) && r->nils[WEXITSTATUS(r->status)];
+	return WIFEXITED(record->status) &&
+	    record->nils[WEXITSTATUS(record->status)];
 }
 
 static void
-put_result(struct record *r, struct buf *line)
+put_result(struct record *record, struct buf *line)
 {
-	size_t len = is_nil(r) ? 0 : r->result.len;
+	size_t len = has_nil_status(record) ? 0 : record->result.len;
 
-	if (len > 0 && r->result.data[len - 1] == '\n')
+	if (len > 0 && record->result.data[len - 1] == '\n')
 		len--;
-	if (len == 0 && (!r->keep_empty || is_nil(r)))
+	if (len == 0 && (!record->keep_empty || has_nil_status(record)))
 		need(buf_put_str(line, "-"));
 	else
-		need(hist_escape(line, r->result.data == NULL ? "" :
-		    (const char *)r->result.data, len));
+		need(hist_escape(line, record->result.data == NULL ? "" :
+		    (const char *)record->result.data, len));
 	need(buf_put_byte(line, '\t'));
 }
 
 static enum op_class
-class_of(const struct record *r)
+classify_outcome(const struct record *record)
 {
-	if (r->cut || !WIFEXITED(r->status))
+	if (record->is_abandoned || !WIFEXITED(record->status))
 		return OP_INFO;
-	if (WEXITSTATUS(r->status) == 0 || is_nil(r))
+	if (WEXITSTATUS(record->status) == 0 || has_nil_status(record))
 		return OP_OK;
-	return r->fails[WEXITSTATUS(r->status)] ? OP_FAIL : OP_INFO;
+	return record->fails[WEXITSTATUS(record->status)] ? OP_FAIL : OP_INFO;
 }
 
 static void
-make_line(struct record *r, char *const *operand, enum op_class class,
+format_line(struct record *record, char *const *operand, enum op_class class,
     struct buf *line)
 {
-	put_time(line, r->start_ns);
+	put_time(line, record->start_ns);
 	need(buf_put_byte(line, '\t'));
 	if (class == OP_INFO)
 		need(buf_put_str(line, "-"));
 	else
-		put_time(line, r->end_ns);
+		put_time(line, record->end_ns);
 	need(buf_put_byte(line, '\t'));
-	/* "-" is a name here: who has none holds no lock. */
-	need(hist_escape(line, r->process, strlen(r->process)));
+	/* A process "-" is a name and not nil, so that it can hold a lock. */
+	need(hist_escape(line, record->process, strlen(record->process)));
 	need(buf_put_byte(line, '\t'));
 	for (int i = 0; i < 3; i++)
 		put_field(line, operand[i], i == 2 &&
 		    strcmp(operand[0], "cas") == 0);
 	if (class == OP_OK)
-		put_result(r, line);
+		put_result(record, line);
 	else
 		need(buf_put_str(line, "-\t"));
 	need(buf_put_str(line, op_class_name(class)));
@@ -467,52 +487,57 @@ make_line(struct record *r, char *const *operand, enum op_class class,
 
 /* Does the file end within a line? */
 static bool
-torn(const struct record *r, const struct stat *st)
+ends_in_partial_line(const struct record *record, const struct stat *st)
 {
 	char last;
 
 	return S_ISREG(st->st_mode) && st->st_size > 0 &&
-	    pread(r->fd, &last, 1, st->st_size - 1) == 1 && last != '\n';
+	    pread(record->fd, &last, 1, st->st_size - 1) == 1 && last != '\n';
 }
 
-/* All of it or nothing; the status that tells which. */
+/*
+ * Append the whole line or nothing.  Return EX_OK, or EX_IOERR after a warning.
+ */
 static int
-append(struct record *r, struct buf *line)
+append_line(struct record *record, struct buf *line)
 {
 	struct stat st;
 	ssize_t n;
 	int saved;
 
-	lock(r);
-	if (fstat(r->fd, &st) == -1)
+	lock_history(record);
+	if (fstat(record->fd, &st) == -1)
 		goto fail;
-	if (r->named && st.st_nlink == 0) {
+	if (record->was_linked && st.st_nlink == 0) {
 		warnx("%s was removed or replaced meanwhile: the operation is "
-		    "not recorded", r->history);
+		    "not recorded", record->history);
 		return EX_IOERR;
 	}
-	if (torn(r, &st)) {
+	if (ends_in_partial_line(record, &st)) {
 		need(buf_put_byte(line, 0));
 		memmove(line->data + 1, line->data, line->len - 1);
 		line->data[0] = '\n';
 	}
 	do
-		n = write(r->fd, line->data, line->len);
+		n = write(record->fd, line->data, line->len);
 	while (n == -1 && errno == EINTR);
 	if (n == (ssize_t)line->len)
 		return EX_OK;
 	saved = n == -1 ? errno : ENOSPC;
 	if (n > 0 && S_ISREG(st.st_mode))
-		(void)!ftruncate(r->fd, st.st_size);
+		(void)!ftruncate(record->fd, st.st_size);
 	errno = saved;
 fail:
-	warn("%s: the operation is not recorded", r->history);
+	warn("%s: the operation is not recorded", record->history);
 	return EX_IOERR;
 }
 
-/* Hosts of partsim repeat process numbers, and a parent outside is number 0. */
+/*
+ * Return the default process name, which is the parent's pid.  Under partsim it
+ * gets a prefix, because hosts reuse pids, and a parent outside a host is 0.
+ */
 static const char *
-parent_name(void)
+name_parent_process(void)
 {
 	static char name[96];
 	const char *caller = getenv("PARTSIM_CALLER");
@@ -525,45 +550,46 @@ parent_name(void)
 int
 record_main(int argc, char *argv[])
 {
-	struct record r = { .wait_ns = -1 };
+	struct record record = { .wait_ns = -1 };
 	struct buf line = { 0 };
 	enum op_class class;
 	int errnum, rc;
 
-	parse(&r, argc, argv);
+	parse_options(&record, argc, argv);
 	argv += optind;
-	r.command = argv + 3;
-	if (strcmp(r.command[0], "--") == 0)
-		r.command++;
-	if (r.command[0] == NULL)
+	record.command = argv + 3;
+	if (strcmp(record.command[0], "--") == 0)
+		record.command++;
+	if (record.command[0] == NULL)
 		opt_usage_because(&set, "a command is missing after --");
-	if (r.process == NULL)
-		r.process = parent_name();
-	r.fd = open(r.history, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-	if (r.fd == -1)
-		err(exit_status_made(errno), "%s", r.history);
-	check_history(&r);
-	errnum = start_command(&r);
+	if (record.process == NULL)
+		record.process = name_parent_process();
+	record.fd =
+	    open(record.history, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+	if (record.fd == -1)
+		err(exit_status_made(errno), "%s", record.history);
+	check_history(&record);
+	errnum = start_command(&record);
 	if (errnum == 0)
-		wait_for_command(&r);
-	class = errnum != 0 ? OP_FAIL : class_of(&r);
-	make_line(&r, argv, class, &line);
-	rc = append(&r, &line);
-	if (r.cut)
-		stop_command(&r);
-	job_close(r.job);
+		wait_for_command(&record);
+	class = errnum != 0 ? OP_FAIL : classify_outcome(&record);
+	format_line(&record, argv, class, &line);
+	rc = append_line(&record, &line);
+	if (record.is_abandoned)
+		stop_command(&record);
+	job_close(record.job);
 	buf_release(&line);
-	buf_release(&r.result);
+	buf_release(&record.result);
 	if (rc != EX_OK)
 		return rc;
-	if (r.caught.number != 0)
-		exit_by_signal(r.caught.number);
+	if (record.caught.number != 0)
+		exit_by_signal(record.caught.number);
 	if (errnum != 0)
-		errc(child_status_of(errnum), errnum, "%s", r.command[0]);
-	if (r.cut)
+		errc(child_status_of(errnum), errnum, "%s", record.command[0]);
+	if (record.is_abandoned)
 		return EX_UNKNOWN;
-	/* Who asked for less is served. */
-	if (r.out_errno != 0 && r.out_errno != EPIPE)
-		errc(EX_IOERR, r.out_errno, "stdout");
-	return child_shell_status(r.status);
+	/* A reader that closes the pipe early, as head(1) does, is no error. */
+	if (record.out_errno != 0 && record.out_errno != EPIPE)
+		errc(EX_IOERR, record.out_errno, "stdout");
+	return child_shell_status(record.status);
 }

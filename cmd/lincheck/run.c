@@ -18,7 +18,8 @@
 
 #define RATE_DEFAULT	200
 #define RATE_MAX	10000000
-#define CLIENTS_MIN	4		/* by default, for a single node */
+/* A single node gets this many clients by default. */
+#define CLIENTS_MIN	4
 #define LOAD_DEFAULT	(10 * NUM_NS_PER_S)
 #define TIMEOUT_DEFAULT	(5 * NUM_NS_PER_S)
 #define SETTLE_DEFAULT	(30 * NUM_NS_PER_S)
@@ -115,7 +116,7 @@ static const struct opt_set set = {
 /* --- the command line ---------------------------------------------------- */
 
 bool
-run_is_meant(char *const *words)
+run_is_requested(char *const *words)
 {
 	struct stat st;
 
@@ -375,16 +376,18 @@ choose_judge(struct run *run)
 	judging->experiment = &run->experiment;
 }
 
-/* With its seed, the line repeats the run. */
+/*
+ * Quote the command lines for the report, with the seed that repeats the run.
+ */
 static void
-spell_commands(struct run *run, char *const *words)
+quote_commands(struct run *run, char *const *words)
 {
 	char prefix[48];
 
 	(void)snprintf(prefix, sizeof(prefix), "lincheck run -s %" PRIu64,
 	    run->plan.seed);
-	run->judging.command = options_spell(prefix, words);
-	run->experiment.client = options_spell("", run->plan.command);
+	run->judging.command = options_quote_command(prefix, words);
+	run->experiment.client = options_quote_command("", run->plan.command);
 }
 
 int
@@ -402,7 +405,7 @@ run_main(int argc, char *argv[])
 	choose_clients(&run.plan);
 	choose_judge(&run);
 	run.experiment.seed = run.plan.seed;
-	spell_commands(&run, argv + 1);
+	quote_commands(&run, argv + 1);
 	status = orchestrate_run(&run);
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");

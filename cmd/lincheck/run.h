@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 /* Is the first word the verb run, and not the first of some history files? */
-bool	run_is_meant(char *const *words);
+bool	run_is_requested(char *const *words);
 int	run_main(int argc, char *argv[]);
 
 #endif /* CMD_LINCHECK_RUN_H */

@@ -12,37 +12,40 @@ struct options {
 	struct hist_conf hist;
 	struct question question;
 	const char *init, *svg, *report, *faults;
-	char *command;			/* The whole line, for a shell. */
+	char *command;		/* lincheck's own command line, shell-quoted. */
 	int64_t wait_ns;
-	bool quiet, verbose, json, many;
-	bool explains_waits;		/* Say that a long search goes on. */
-	/* Only lincheck run has these.  Its yes needs evidence. */
+	bool quiet, verbose, json, has_many_files;
+	bool explains_waits;		/* Report that a long search goes on. */
+	/* Only lincheck run sets the remaining members. */
 	struct experiment *experiment;
 	struct verdict_doubts doubts;
-	bool omits_fault_table;		/* The terminal has it already. */
-	FILE *copy;			/* It is read in place of the file. */
+	/* The terminal has already shown each fault as it ended. */
+	bool omits_fault_table;
+	/* If set, this copy of the history is read instead of the file. */
+	FILE *copy;
 	bool lacks_beginning;		/* The copy has only the last lines. */
 };
 
-void	options_init(struct options *o);
+void	options_init(struct options *options);
 
 /* These two end the program if text, the argument of an option, is wrong. */
-void	options_set_level(struct options *o, const char *text);
-void	options_set_model(struct options *o, const char *text);
+void	options_set_level(struct options *options, const char *text);
+void	options_set_model(struct options *options, const char *text);
 
 /* Return the prefix and the quoted words, as a malloc'd line for a shell. */
-char	*options_spell(const char *prefix, char *const *words);
+char	*options_quote_command(const char *prefix, char *const *words);
 
 /* End the program if --report names the history itself. */
-void	options_check_report(const struct options *o, const char *history);
+void	options_check_report(const struct options *options,
+	    const char *history);
 
 /* Read, judge and report one file; returns the exit status. */
-int	check_file(const struct options *o, const char *name);
+int	check_file(const struct options *options, const char *name);
 
 /*
  * Judge the history of a run from fd, and print nothing.  Returns a malloc'd
  * line that names a violation, or NULL.
  */
-char	*check_for_violation(const struct options *o, int fd);
+char	*check_for_violation(const struct options *options, int fd);
 
 #endif /* CMD_LINCHECK_CHECK_CHECK_H */

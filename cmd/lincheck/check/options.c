@@ -13,69 +13,70 @@
 #define MEMORY_DEFAULT	(UINT64_C(1) << 30)
 
 void
-options_init(struct options *o)
+options_init(struct options *options)
 {
-	*o = (struct options){ .wait_ns = WAIT_DEFAULT };
-	o->question.isolation = TXN_STRICT;
-	o->question.linz.memory_max = MEMORY_DEFAULT;
+	*options = (struct options){ .wait_ns = WAIT_DEFAULT };
+	options->question.isolation = TXN_STRICT;
+	options->question.linz.memory_max = MEMORY_DEFAULT;
 }
 
 void
-options_set_level(struct options *o, const char *text)
+options_set_level(struct options *options, const char *text)
 {
-	/* What the levels of objects mean for transactions. */
-	static const enum txn_level same[] = { [LINZ_LINEARIZABLE] = TXN_STRICT,
-	    [LINZ_SEQUENTIAL] = TXN_SESSION_SERIAL,
-	    [LINZ_REGULAR] = TXN_LEVELS };
-	struct question *q = &o->question;
+	/* The isolation level that corresponds to each consistency level. */
+	static const enum txn_level isolation_of[] =
+	    { [LINZ_LINEARIZABLE] = TXN_STRICT, [LINZ_SEQUENTIAL] =
+	    TXN_SESSION_SERIAL, [LINZ_REGULAR] = TXN_LEVELS };
+	struct question *question = &options->question;
 
-	q->ask = strcmp(text, "all") == 0 ? ASK_ALL :
+	question->ask = strcmp(text, "all") == 0 ? ASK_ALL :
 	    strcmp(text, "eventual") == 0 ? ASK_EVENTUAL : ASK_DEFAULT;
-	q->level = q->ask == ASK_ALL ? NULL : text;
-	q->isolation = q->ask == ASK_ALL ? TXN_STRICT : TXN_LEVELS;
-	q->linz.level = LINZ_LINEARIZABLE;
+	question->level = question->ask == ASK_ALL ? NULL : text;
+	question->isolation = question->ask == ASK_ALL ? TXN_STRICT :
+	    TXN_LEVELS;
+	question->linz.level = LINZ_LINEARIZABLE;
 	for (enum linz_level i = 0; i <= LINZ_REGULAR; i++)
 		if (strcmp(text, linz_level_name(i)) == 0) {
-			q->ask = ASK_ORDER;
-			q->linz.level = i;
-			q->isolation = same[i];
+			question->ask = ASK_ORDER;
+			question->linz.level = i;
+			question->isolation = isolation_of[i];
 		}
 	for (enum txn_level i = 0; i < TXN_LEVELS; i++)
 		if (strcmp(text, txn_level_name(i)) == 0) {
-			q->ask = ASK_ISOLATION;
-			q->isolation = i;
+			question->ask = ASK_ISOLATION;
+			question->isolation = i;
 		}
 	if (strcmp(text, "repeatable-read") == 0)
 		opt_refuse("this level means different things in different "
 		    "databases; for PostgreSQL, use snapshot-isolation");
-	if (q->ask == ASK_DEFAULT)
+	if (question->ask == ASK_DEFAULT)
 		opt_refuse("not a level; lincheck -h lists them");
 }
 
 void
-options_set_model(struct options *o, const char *text)
+options_set_model(struct options *options, const char *text)
 {
-	struct question *q = &o->question;
+	struct question *question = &options->question;
 
-	q->linz.model = LINZ_AUTO;
+	question->linz.model = LINZ_AUTO;
 	if (strcmp(text, "list-append") == 0)
-		q->model = MODEL_LISTS;
+		question->model = MODEL_LISTS;
 	else if (strcmp(text, "unique-ids") == 0)
-		q->model = MODEL_IDS;
+		question->model = MODEL_IDS;
 	else if (strcmp(text, "bank") == 0)
-		q->model = MODEL_BANK;
+		question->model = MODEL_BANK;
 	else if (linz_model_parse(strcmp(text, "broadcast") == 0 ? "set" : text,
-	    &q->linz.model) == -1)
+	    &question->linz.model) == -1)
 		opt_refuse("not a model; lincheck -h lists them");
-	else if (q->linz.model == LINZ_AUTO)
-		q->model = MODEL_AUTO;
+	else if (question->linz.model == LINZ_AUTO)
+		question->model = MODEL_AUTO;
 	else
-		q->model = MODEL_OBJECT;
-	o->hist.bank = q->model == MODEL_BANK;
+		question->model = MODEL_OBJECT;
+	options->hist.bank = question->model == MODEL_BANK;
 }
 
 char *
-options_spell(const char *prefix, char *const *words)
+options_quote_command(const char *prefix, char *const *words)
 {
 	struct buf line = { 0 };
 
@@ -90,12 +91,12 @@ options_spell(const char *prefix, char *const *words)
 }
 
 void
-options_check_report(const struct options *o, const char *history)
+options_check_report(const struct options *options, const char *history)
 {
 	struct stat report, input;
 
-	if (stat(o->report, &report) == 0 && stat(history, &input) == 0 &&
+	if (stat(options->report, &report) == 0 && stat(history, &input) == 0 &&
 	    report.st_dev == input.st_dev && report.st_ino == input.st_ino)
 		errx(EX_USAGE, "--report %s: that would overwrite the history",
-		    o->report);
+		    options->report);
 }

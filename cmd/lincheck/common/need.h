@@ -1,4 +1,4 @@
-/* need: above its judges, lincheck ends when memory runs out. */
+/* need: end the program when memory runs out.  The judges return -1 instead. */
 #ifndef CMD_LINCHECK_COMMON_NEED_H
 #define CMD_LINCHECK_COMMON_NEED_H
 

@@ -1,4 +1,4 @@
-/* nodes: a set of nodes is a uint64_t, with a bit for each place in -n. */
+/* nodes: a set of nodes is a uint64_t, in which bit i is node i of -n. */
 #ifndef CMD_LINCHECK_COMMON_NODES_H
 #define CMD_LINCHECK_COMMON_NODES_H
 

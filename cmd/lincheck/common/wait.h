@@ -1,4 +1,4 @@
-/* wait: with -v, lincheck says what it waits for after this time. */
+/* wait: the time after which -v reports what lincheck is waiting for. */
 #ifndef CMD_LINCHECK_COMMON_WAIT_H
 #define CMD_LINCHECK_COMMON_WAIT_H
 
