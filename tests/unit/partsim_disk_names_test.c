@@ -73,7 +73,7 @@ main(void)
 	/* Until the child runs, /proc may show it in another call, kill(). */
 	while (!*is_awake)
 		(void)sched_yield();
-	names_settle(names);
+	names_await_pending(names);
 	(void)waitpid(call.made.thread, &status, 0);
 	is_int(status, 0, "the rename succeeds");
 	names_undo(names, &report);

@@ -55,7 +55,7 @@ write_file(const struct disk *disk, int64_t offset)
 	struct stat st;
 
 	if (undo_track(disk->undo, link_to_file, &file, &st) != 1 ||
-	    undo_save(file, (uint64_t)offset, WRITE_LEN) == -1 ||
+	    undo_save_range(file, (uint64_t)offset, WRITE_LEN) == -1 ||
 	    pwrite(fd, bytes, WRITE_LEN, offset) != WRITE_LEN)
 		tap_bail("write");
 }

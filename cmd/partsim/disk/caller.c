@@ -1,4 +1,4 @@
-/* caller: see caller.h. */
+/* caller: read the memory, paths and state of an intercepted thread. */
 
 #include "caller.h"
 
@@ -16,10 +16,10 @@
 #define PROC_PATH_LEN	64
 #define PROC_TEXT_LEN	256
 #define PIECE_LEN	512U	/* This divides the size of every page. */
-#define LONG_RUN_TICKS	3
+#define LONG_RUN_TICKS	3	/* A tick is 10 ms of processor time. */
 
 int
-caller_read(pid_t thread, uint64_t address, void *to, size_t len)
+caller_read_memory(pid_t thread, uint64_t address, void *to, size_t len)
 {
 	struct iovec theirs = { (void *)(uintptr_t)address, len };
 	struct iovec ours = { to, len };
@@ -61,7 +61,8 @@ read_string(pid_t thread, uint64_t address, char text[PATH_MAX])
 
 		if (piece > PATH_MAX - len)
 			piece = PATH_MAX - len;
-		if (caller_read(thread, address + len, text + len, piece) == -1)
+		if (caller_read_memory(thread, address + len, text + len,
+		    piece) == -1)
 			return -1;
 		if (memchr(text + len, '\0', piece) != NULL)
 			return 0;
@@ -114,13 +115,12 @@ caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
 	return caller_translate_path(thread, at, given, path);
 }
 
-/* A tick is 10 ms. */
 bool
 caller_has_run_for_long(pid_t thread, uint64_t *first_ticks)
 {
 	struct proc_stat stat;
 
-	/* Here and below, a failed look proves nothing about the call. */
+	/* A failure to read /proc proves nothing about the call. */
 	if (proc_stat(thread, &stat) != 1)
 		return false;
 	if (*first_ticks == CALLER_NO_TICKS)

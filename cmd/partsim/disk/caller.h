@@ -1,5 +1,5 @@
 /*
- * caller: a look into the thread whose system call is held.
+ * caller: inspect the thread whose system call is held.
  *
  * Source:  process_vm_readv(2), proc(5).
  * Errors:  0, or -1 with errno; EFAULT is a bad address in the thread.
@@ -23,19 +23,20 @@ struct caller_call {
 	uint64_t arguments[CALLER_ARGUMENTS];
 };
 
-int	caller_read(pid_t thread, uint64_t address, void *to, size_t len);
+int	caller_read_memory(pid_t thread, uint64_t address, void *to,
+	    size_t len);
 
 /* Find the position of a descriptor, and its flags as open(2) has them. */
 int	caller_describe_fd(pid_t thread, int fd, uint64_t *position,
 	    uint64_t *flags);
 
 /*
- * Make a path that leads this process where the given one leads the thread
- * from its descriptor at, or from AT_FDCWD.  It begins with "/proc/THREAD/".
+ * Convert a path of the thread, relative to its descriptor "at" or AT_FDCWD,
+ * into a path below /proc/THREAD/ that this process can use.
  */
 int	caller_translate_path(pid_t thread, int at, const char *given,
 	    char path[PATH_MAX]);
-/* Do the same with a path in the thread's memory. */
+/* Read a path from the thread's memory, and convert it in the same way. */
 int	caller_read_path(pid_t thread, int at, uint64_t address,
 	    char path[PATH_MAX]);
 

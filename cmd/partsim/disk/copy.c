@@ -1,4 +1,4 @@
-/* copy: see copy.h. */
+/* copy: recreate a deleted file from a descriptor that is still open. */
 
 #include "copy.h"
 
@@ -22,7 +22,7 @@ format_link(int fd, char link[LINK_LEN])
 }
 
 static int
-reopen(int fd, int flags)
+reopen_file(int fd, int flags)
 {
 	char link[LINK_LEN];
 
@@ -52,7 +52,7 @@ copy_extents(int from, int to, off_t size)
 static int
 copy_content(int original, int to, off_t size)
 {
-	int from = reopen(original, O_RDONLY), rc;
+	int from = reopen_file(original, O_RDONLY), rc;
 
 	if (from == -1)
 		return -1;
@@ -72,7 +72,7 @@ make_regular_file(int original, const struct stat *st, int directory,
 	if (to == -1)
 		return -1;
 	if (copy_content(original, to, st->st_size) == 0)
-		copy = reopen(to, O_PATH);
+		copy = reopen_file(to, O_PATH);
 	errnum = errno;
 	if (copy == -1)
 		(void)unlinkat(directory, name, 0);

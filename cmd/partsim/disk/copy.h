@@ -1,6 +1,6 @@
 /*
- * copy: a new file that is like a deleted one, in type, content, holes, owner,
- * mode, times and extended attributes.  The copy of a directory is empty.
+ * copy: recreate a deleted file with its type, content, holes, owner, mode,
+ * times and extended attributes.  The copy of a directory is empty.
  */
 #ifndef CMD_PARTSIM_DISK_COPY_H
 #define CMD_PARTSIM_DISK_COPY_H

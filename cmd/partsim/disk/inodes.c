@@ -1,4 +1,4 @@
-/* inodes: see inodes.h. */
+/* inodes: hold deleted files open, so that a power cut can restore them. */
 
 #include "inodes.h"
 
@@ -73,7 +73,7 @@ inodes_clear(struct inodes *inodes)
 	inodes->by_number = NULL;
 	inodes->first = NULL;
 	inodes->is_unsorted = false;
-	inodes->spare_bytes = 0;
+	inodes->deleted_bytes = 0;
 }
 
 struct inode *
@@ -125,14 +125,15 @@ inodes_count_space(struct inodes *inodes, struct inode *inode)
 
 	if (fstat(inode->fd, &st) == -1 || st.st_nlink > 0)
 		return;
-	inodes->spare_bytes -= inode->spare_bytes;
-	inode->spare_bytes = (uint64_t)st.st_blocks * S_BLKSIZE;
-	inodes->spare_bytes += inode->spare_bytes;
+	inodes->deleted_bytes -= inode->deleted_bytes;
+	inode->deleted_bytes = (uint64_t)st.st_blocks * S_BLKSIZE;
+	inodes->deleted_bytes += inode->deleted_bytes;
 }
 
 /*
- * The copy takes the place of the deleted file, for older changes and for its
- * unsynced writes.  Its new number spoils the tree, which a cut never searches.
+ * Recreate a deleted file as a copy, which inherits its older changes and
+ * unsynced writes.  The new inode number breaks the order of the tree, but a
+ * cut never searches the tree.
  */
 static int
 restore_as_copy(struct inodes *inodes, struct inode *inode, int directory,
@@ -143,7 +144,8 @@ restore_as_copy(struct inodes *inodes, struct inode *inode, int directory,
 
 	if (copy == -1)
 		return -1;
-	undo_move(inodes->undo, inode->device, inode->number, inode->fd, copy);
+	undo_move_to_copy(inodes->undo, inode->device, inode->number, inode->fd,
+	    copy);
 	close(inode->fd);
 	inode->fd = copy;
 	if (fstat(copy, &st) == -1)

@@ -23,11 +23,11 @@
 struct inode {
 	dev_t device;
 	ino_t number;
-	int fd;			/* With O_PATH, or -1 if it is not held. */
-	bool is_on_disk;	/* It is a directory, and was found there. */
+	int fd;		/* An O_PATH descriptor, or -1 if it is not held. */
+	bool is_on_disk;	/* It is a directory within the disk. */
 	bool is_new;		/* An unsynced change has created it. */
 	bool had_content;	/* It had data when it was first seen. */
-	uint64_t spare_bytes;	/* The space that only fd keeps in use. */
+	uint64_t deleted_bytes;	/* The space that only fd keeps in use. */
 	struct inode *next;
 };
 
@@ -37,7 +37,7 @@ struct inodes {
 	void *by_number;	/* A tree of tsearch(3), which owns them. */
 	bool is_unsorted;	/* A cut has changed a number in the tree. */
 	size_t fds_cnt, fds_max;
-	uint64_t spare_bytes;
+	uint64_t deleted_bytes;
 };
 
 /* The struct must stay where it is: undo asks it which files to keep. */
@@ -48,9 +48,12 @@ void	inodes_clear(struct inodes *inodes);
 struct inode *inodes_find(const struct inodes *inodes, const struct stat *st);
 struct inode *inodes_get(struct inodes *inodes, const struct stat *st);
 
-/* Hold the file behind fd, which is always taken.  fd may be a failed open. */
+/*
+ * Keep the file of fd open, and return its inode.  This takes over fd even on
+ * failure.  If fd is -1, return NULL.
+ */
 struct inode *inodes_hold(struct inodes *inodes, int fd);
-/* Bring spare_bytes up to date for a file that is held. */
+/* Bring deleted_bytes up to date for a file that is held. */
 void	inodes_count_space(struct inodes *inodes, struct inode *inode);
 
 /* Give a held file a name again.  A failure leaves nothing at that name. */

@@ -1,4 +1,4 @@
-/* intercept: see intercept.h. */
+/* intercept: receive a write or sync from seccomp, note it, and let it run. */
 
 #include "intercept.h"
 
@@ -27,7 +27,7 @@
 #define RWF_NOAPPEND		0x20		/* Linux has it since 6.9. */
 #endif
 
-/* A call that waits for us. */
+/* A system call that the kernel holds until we answer. */
 struct held_call {
 	const struct call *call;
 	const struct seccomp_data *data;
@@ -46,20 +46,20 @@ struct target {
 	uint64_t position, open_flags;
 };
 
-/* An argument that the call does not have is 0. */
+/* Return an argument, counting from 1.  Index 0 means none, and gives 0. */
 static uint64_t
-get_argument(const struct held_call *held, int place)
+get_argument(const struct held_call *held, int index)
 {
-	if (place == 0)
+	if (index == 0)
 		return 0;
-	return held->data->args[place - 1];
+	return held->data->args[index - 1];
 }
 
 static int
 read_memory(const struct held_call *held, uint64_t address, void *to,
     size_t len)
 {
-	return caller_read(held->thread, address, to, len);
+	return caller_read_memory(held->thread, address, to, len);
 }
 
 static int
@@ -125,7 +125,10 @@ is_appending(const struct target *target, uint64_t call_flags)
 	return (target->open_flags & O_APPEND) || (call_flags & RWF_APPEND);
 }
 
-/* Return 1, or 0 if a write to the descriptor need not be noted, or -1. */
+/*
+ * Find the file that the call writes.  Return 1 if the write must be noted, 0
+ * if it need not be, and -1 on error.
+ */
 static int
 find_target(struct held_call *held, struct target *target)
 {
@@ -147,7 +150,7 @@ find_target(struct held_call *held, struct target *target)
 	return is_writable(target->open_flags);
 }
 
-/* The functions from here on have the results of syncs.h. */
+/* The note_*() functions return 0, -1 or SYNCS_HANG, as those of syncs.h do. */
 static int
 note_outside_write(const struct held_call *held, const struct target *target)
 {
@@ -177,7 +180,10 @@ note_write(struct held_call *held)
 
 	if (found != 1)
 		return found;
-	/* A copy for another thread's write could be older than these two. */
+	/*
+	 * These two kinds of write exempt the whole file: restoring a block
+	 * that was copied for another thread's write could undo them.
+	 */
 	if (is_synchronous(&target, call_flags))
 		return note_unseen_write(held, &target, UNDO_SYNCHRONOUS, true);
 	if (target.open_flags & O_DIRECT)
@@ -189,7 +195,7 @@ note_write(struct held_call *held)
 	offset = target.position;
 	if (find_offset(held, &offset) == -1 || find_length(held, &len) == -1)
 		return -1;
-	return undo_save(target.file, offset, len);
+	return undo_save_range(target.file, offset, len);
 }
 
 static int
@@ -212,7 +218,8 @@ note_clone(struct held_call *held)
 	/* The length 0 stands for all the rest of the source. */
 	if (range.src_length == 0)
 		range.src_length = UINT64_MAX;
-	return undo_save(target.file, range.dest_offset, range.src_length);
+	return undo_save_range(target.file, range.dest_offset,
+	    range.src_length);
 }
 
 /*
@@ -372,7 +379,7 @@ note_call(struct held_call *held)
 
 /* Does this errno mean that the call has a bad descriptor, or was killed? */
 static bool
-is_futile(int listener, uint64_t id, int errnum)
+will_call_fail(int listener, uint64_t id, int errnum)
 {
 	return errnum == ENOENT ||
 	    ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &id) == -1;
@@ -393,14 +400,14 @@ intercept_serve(int listener, struct disk *disk)
 		return;
 	held.call = filter_find_call(request.data.nr);
 	held.thread = (pid_t)request.pid;
-	names_check(disk->names, held.thread);
+	names_check_pending(disk->names, held.thread);
 	if (held.call != NULL)
 		rc = note_call(&held);
 	else
 		rc = path_calls_note(&request, disk);
-	if (rc == -1 && !is_futile(listener, request.id, errno)) {
-		undo_miss(disk->undo, errno);
-		names_miss(disk->names);
+	if (rc == -1 && !will_call_fail(listener, request.id, errno)) {
+		undo_note_missed_call(disk->undo, errno);
+		names_note_missed_call(disk->names);
 	}
 	if (held.has_written)
 		names_note_write(disk->names, &held.written);

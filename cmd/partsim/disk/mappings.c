@@ -1,4 +1,4 @@
-/* mappings: see mappings.h. */
+/* mappings: read a thread's shared file mappings from /proc, for msync(2). */
 
 #include "mappings.h"
 
@@ -58,7 +58,10 @@ parse_region(char *line)
 	return region;
 }
 
-/* Find the first shared file that ends after address: 1, 0 for none, or -1. */
+/*
+ * Find the first shared file mapping that ends after address, in the text of
+ * /proc.  Return 1 if there is one, 0 if not, and -1 on error.
+ */
 static int
 read_region(struct reader *reader, uint64_t address, struct region *region)
 {
@@ -70,7 +73,10 @@ read_region(struct reader *reader, uint64_t address, struct region *region)
 	return feof(reader->maps) ? 0 : -1;
 }
 
-/* Do the same without the text, which can take as long as a quick msync. */
+/*
+ * Like read_region(), but try an ioctl first, because reading the text can take
+ * as long as a quick msync.
+ */
 static int
 find_region(struct reader *reader, uint64_t address, struct region *region)
 {

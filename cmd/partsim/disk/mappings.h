@@ -1,5 +1,5 @@
 /*
- * mappings: the files that a range of a thread's memory shares.
+ * mappings: find the files that are mapped shared in a range of memory.
  *
  * Source:  /proc/pid/maps in proc(5); PROCMAP_QUERY in <linux/fs.h>.
  */

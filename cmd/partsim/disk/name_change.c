@@ -1,4 +1,4 @@
-/* name_change: see name_change.h. */
+/* name_change: undo one creation, link, deletion or rename, and report it. */
 
 #include "name_change.h"
 
@@ -47,10 +47,12 @@ place_describe(const struct place *place, const struct undo *undo,
 		(void)strlcat(whole, "/", sizeof(whole));
 	}
 	(void)strlcat(whole, place->name, sizeof(whole));
-	undo_abbreviate(text, whole, text_len);
+	undo_abbreviate_path(text, whole, text_len);
 }
 
-/* Is the place on the disk, and does it hold this inode, or with NULL none? */
+/*
+ * Is the place on the disk, with this inode in it?  NULL asks if it is vacant.
+ */
 static bool
 place_holds(const struct place *place, const struct inode *inode,
     const struct undo *undo, struct stat *st)
@@ -64,7 +66,7 @@ place_holds(const struct place *place, const struct inode *inode,
 	return place_examine(place, st) == 1 && inode_is(inode, st);
 }
 
-/* Is all as the change has left it?  *st describes its new file, if any. */
+/* Are the names still as the change left them?  Set *st to its new file. */
 static bool
 is_undisturbed(const struct change *change, const struct undo *undo,
     struct stat *st)
@@ -75,7 +77,7 @@ is_undisturbed(const struct change *change, const struct undo *undo,
 		return false;
 	switch (change->action) {
 	case NAMES_LINK:
-		/* A name outside the disk is gone, and cannot come back. */
+		/* Removing the file's last name would destroy it. */
 		return st->st_nlink > 1;
 	case NAMES_RENAME:
 		return place_holds(&change->old_place, NULL, undo, &old);
@@ -134,7 +136,7 @@ undo_rename(const struct change *change, struct inodes *inodes)
 		return -1;
 	if (change->before == NULL || restore_deleted(change, inodes) == 0)
 		return 0;
-	/* No file system leaves half of a rename. */
+	/* A rename is atomic, so redo it rather than leave it half undone. */
 	errnum = errno;
 	(void)move_file(&change->old_place, &change->place, 0);
 	errno = errnum;

@@ -1,28 +1,31 @@
-/* name_change: one change of a name on the disk, and its reversal; see names.h. */
+/* name_change: one change of a name on the disk, and its reversal. */
 #ifndef CMD_PARTSIM_DISK_NAME_CHANGE_H
 #define CMD_PARTSIM_DISK_NAME_CHANGE_H
 
 #include "inodes.h"
 #include "names.h"
 
+/* A place is one entry of a directory, whether or not a file has that name. */
 struct place {
-	struct inode *directory;	/* It is held; NULL is off the disk. */
+	/* The open directory, or NULL if it is outside the disk. */
+	struct inode *directory;
 	char *name;			/* One component, from malloc(3). */
-	bool lacks_directory;		/* The path leads nowhere as yet. */
+	bool lacks_directory;		/* The directory does not exist yet. */
 };
 
 struct change {
 	enum names_action action;
 	struct place place;
-	struct inode *before, *after;	/* What the place holds, or NULL. */
-	struct place old_place;		/* Where a renamed file came from. */
-	bool has_marked_data;		/* undo_mark() has noted its rename. */
+	/* The file at the place before and after the change, or NULL. */
+	struct inode *before, *after;
+	struct place old_place;		/* The source of a rename. */
+	bool has_marked_data;	/* undo_mark_rename() has noted its rename. */
 	const struct place *replaced;	/* See change_find_replacement(). */
 };
 
-/* Find what a place holds: 1, 0 for nothing, or -1 with errno. */
+/* Stat the file at a place.  Return 1, 0 if there is none, or -1 with errno. */
 int	place_examine(const struct place *place, struct stat *st);
-/* Write its path within the disk, or only its name if it has left the disk. */
+/* Format a place's path within the disk, or only its name if it is outside. */
 void	place_describe(const struct place *place, const struct undo *undo,
 	    char *text, size_t text_len);
 

@@ -1,4 +1,4 @@
-/* names: see names.h. */
+/* names: keep the list of unsynced changes of names, and undo it at a cut. */
 
 #include "names.h"
 
@@ -18,14 +18,17 @@
 
 #define SETTLE_NS	(5 * NUM_NS_PER_S)
 #define SETTLE_REST_US	20
+#define FDS_PER_CALL	3	/* A call can hold 2 directories and a file. */
 
 struct names {
 	struct undo *undo;
 	struct inodes inodes;
 	struct change *changes;		/* The oldest is first. */
 	size_t changes_cnt, changes_cap;
-	struct change pending;		/* All 0 if it will change nothing. */
-	struct caller_call waited_for;	/* Thread 0: no call is pending. */
+	/* The pending call's change; it is zeroed if there will be none. */
+	struct change pending;
+	/* The pending call; its thread is 0 if there is none. */
+	struct caller_call waited_for;
 	bool were_changed;
 	uint64_t cuts;
 	struct names_report report;
@@ -95,19 +98,22 @@ commit_changes(struct names *names, enum names_gap gap)
 	keep_changes(names, gap, NULL);
 }
 
-/* A call may have renamed a file over another, and so have kept its data. */
+/*
+ * Let all names and writes survive after a call whose effect is unknown.  It
+ * may have renamed a file over another, which keeps the file's data.
+ */
 static void
-lose_track(struct names *names)
+keep_all_after_unknown_call(struct names *names)
 {
-	undo_miss(names->undo, errno);
+	undo_note_missed_call(names->undo, errno);
 	keep_changes(names, NAMES_UNSEEN, NULL);
 	drop_pending(names);
 }
 
 static void
-limit_spare_disk(struct names *names)
+limit_deleted_bytes(struct names *names)
 {
-	if (names->inodes.spare_bytes > NAMES_BYTES_MAX)
+	if (names->inodes.deleted_bytes > NAMES_BYTES_MAX)
 		keep_changes(names, NAMES_TOO_LARGE, NULL);
 }
 
@@ -115,7 +121,7 @@ void
 names_await_change(struct names *names)
 {
 	if (names != NULL && may_pending_change(names))
-		names_settle(names);
+		names_await_pending(names);
 }
 
 bool
@@ -159,7 +165,7 @@ names_spare(struct names *names)
 	if (names == NULL)
 		return;
 	names_await_change(names);
-	/* An earlier gap is still open, and says more. */
+	/* Do not overwrite an earlier gap, which is more informative. */
 	if (names_are_unsynced(names) && names->report.gap == NAMES_NO_GAP)
 		commit_changes(names, NAMES_SPARED);
 	else
@@ -167,7 +173,7 @@ names_spare(struct names *names)
 }
 
 void
-names_miss(struct names *names)
+names_note_missed_call(struct names *names)
 {
 	if (names != NULL)
 		keep_changes(names, NAMES_UNSEEN, NULL);
@@ -192,7 +198,7 @@ replaces_file(const struct change *change)
 	return change->action == NAMES_RENAME && change->before != NULL;
 }
 
-/* The pending call has changed its place, which now holds now, or nothing. */
+/* Add the pending change to the list.  "now" describes its new file, if any. */
 static void
 record_pending(struct names *names, const struct stat *now)
 {
@@ -212,25 +218,28 @@ record_pending(struct names *names, const struct stat *now)
 	if ((change->after == NULL && change->action != NAMES_DELETE) ||
 	    array_room(&names->changes, names->changes_cnt,
 	    &names->changes_cap, sizeof(*change)) == -1) {
-		lose_track(names);
+		keep_all_after_unknown_call(names);
 		return;
 	}
 	/* A file that has data already is an older one, from O_TMPFILE. */
 	if (change->action == NAMES_CREATE)
 		change->after->is_new = now->st_size == 0;
 	if (replaces_file(change))
-		change->has_marked_data = undo_mark(names->undo,
+		change->has_marked_data = undo_mark_rename(names->undo,
 		    change->after->device, change->after->number);
 	if (change->before != NULL && change->before->fd != -1)
 		inodes_count_space(&names->inodes, change->before);
 	names->changes[names->changes_cnt++] = *change;
 	*change = (struct change){ 0 };
-	limit_spare_disk(names);
+	limit_deleted_bytes(names);
 }
 
-/* If the call is over and has had no effect, it has failed. */
+/*
+ * Record the pending change if it has become visible.  If it has not and the
+ * call is over, the call has failed.
+ */
 static void
-look_for_effect(struct names *names, bool is_over)
+check_pending_effect(struct names *names, bool is_over)
 {
 	const struct inode *before = names->pending.before;
 	struct stat now = { 0 };
@@ -239,7 +248,7 @@ look_for_effect(struct names *names, bool is_over)
 	if (may_pending_change(names))
 		found = place_examine(&names->pending.place, &now);
 	if (found == -1)
-		lose_track(names);
+		keep_all_after_unknown_call(names);
 	else if (before != NULL ? !found || !inode_is(before, &now) : found)
 		record_pending(names, &now);
 	else if (is_over)
@@ -247,10 +256,10 @@ look_for_effect(struct names *names, bool is_over)
 }
 
 void
-names_check(struct names *names, pid_t thread)
+names_check_pending(struct names *names, pid_t thread)
 {
 	if (names != NULL && names->waited_for.thread != 0)
-		look_for_effect(names, thread == names->waited_for.thread);
+		check_pending_effect(names, thread == names->waited_for.thread);
 }
 
 /*
@@ -268,7 +277,7 @@ is_pending_over(const struct names *names, uint64_t *first_ticks)
 }
 
 void
-names_settle(struct names *names)
+names_await_pending(struct names *names)
 {
 	uint64_t first_ticks = CALLER_NO_TICKS;
 	struct mono deadline;
@@ -278,16 +287,16 @@ names_settle(struct names *names)
 	deadline = mono_after(SETTLE_NS);
 	/* The thread has usually been woken on this processor. */
 	(void)sched_yield();
-	look_for_effect(names, false);
+	check_pending_effect(names, false);
 	while (names->waited_for.thread != 0) {
 		if (is_pending_over(names, &first_ticks)) {
-			look_for_effect(names, true);
+			check_pending_effect(names, true);
 		} else if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;
-			lose_track(names);
+			keep_all_after_unknown_call(names);
 		} else {
 			(void)usleep(SETTLE_REST_US);
-			look_for_effect(names, false);
+			check_pending_effect(names, false);
 		}
 	}
 }
@@ -333,7 +342,10 @@ find_directory(struct names *names, const char *path, struct place *place)
 	return 0;
 }
 
-/* A path of caller_read_path() has a slash before its last component. */
+/*
+ * Split a path from caller_read_path(), which always has a slash, into its
+ * directory and its last component.
+ */
 static int
 find_place(struct names *names, const char *path, struct place *place)
 {
@@ -355,7 +367,10 @@ find_place(struct names *names, const char *path, struct place *place)
 	return place->name != NULL ? 0 : -1;
 }
 
-/* Most renames stay in one directory, and a path through /proc is slow. */
+/*
+ * Find the source of a rename.  Most renames stay in one directory, which saves
+ * a second slow lookup through /proc.
+ */
 static int
 find_old_place(struct names *names, const struct names_call *call,
     struct change *change)
@@ -385,7 +400,9 @@ find_inode(struct names *names, const struct place *place, struct inode **inode)
 	return *inode != NULL ? 0 : -1;
 }
 
-/* Do likewise for a file that the call will delete. */
+/*
+ * Like find_inode(), but keep the file open, because the call will delete it.
+ */
 static int
 hold_inode(struct names *names, const struct place *place, struct inode **inode)
 {
@@ -453,12 +470,11 @@ may_be_on_disk(const struct place *place)
 	return place->directory != NULL || place->lacks_directory;
 }
 
-/* One call holds at most two directories and a file. */
 static bool
-is_full(const struct names *names)
+is_list_full(const struct names *names)
 {
 	return names->changes_cnt == NAMES_CHANGES_MAX ||
-	    names->inodes.fds_cnt + 3 > names->inodes.fds_max;
+	    names->inodes.fds_cnt + FDS_PER_CALL > names->inodes.fds_max;
 }
 
 void
@@ -468,11 +484,11 @@ names_note(struct names *names, const struct names_call *call)
 
 	assert(names->waited_for.thread == 0);
 	assert(!may_pending_change(names));
-	if (is_full(names))
+	if (is_list_full(names))
 		keep_changes(names, NAMES_TOO_MANY, NULL);
 	prepared = prepare_change(names, call, &names->pending);
 	if (prepared == -1) {
-		lose_track(names);
+		keep_all_after_unknown_call(names);
 		return;
 	}
 	if (may_be_on_disk(&names->pending.place) ||
@@ -493,9 +509,9 @@ names_note_write(struct names *names, const struct stat *st)
 	if (inode == NULL || inode->fd == -1)
 		return;
 	inodes_count_space(&names->inodes, inode);
-	if (names->inodes.spare_bytes > NAMES_BYTES_MAX)
-		names_settle(names);
-	limit_spare_disk(names);
+	if (names->inodes.deleted_bytes > NAMES_BYTES_MAX)
+		names_await_pending(names);
+	limit_deleted_bytes(names);
 }
 
 bool
@@ -518,7 +534,7 @@ names_undo(struct names *names, struct names_report *report)
 	assert(names->cuts == undo_count_cuts(names->undo));
 	names->cuts++;
 	if (names->waited_for.thread != 0)
-		look_for_effect(names, true);
+		check_pending_effect(names, true);
 	assert(!may_pending_change(names));
 	for (size_t i = 0; i < names->changes_cnt; i++)
 		change_find_replacement(&names->changes[i], names->undo);

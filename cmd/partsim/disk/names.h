@@ -1,6 +1,6 @@
 /*
- * names: the creations, renames, links and deletions on a strict disk since its
- * last sync, and how a power cut takes them back.
+ * names: record the creations, renames, links and deletions on a strict disk
+ * since its last sync, so that a power cut can undo them.
  *
  * The model is ext4 with data=ordered.  Its journal commits changes of names in
  * their order, so a power cut loses only the newest ones.  Here any sync
@@ -58,7 +58,7 @@ struct names_call {
 	const char *old_path;		/* NULL unless it is a rename. */
 };
 
-/* Why changes have survived without a sync. */
+/* A gap is a reason why changes of names have survived without a sync. */
 enum names_gap {
 	NAMES_NO_GAP,
 	NAMES_SPARED,		/* This is routine; see syncs.h. */
@@ -73,7 +73,7 @@ enum names_gap {
 
 /* The counts since the previous power cut. */
 struct names_report {
-	uint64_t changes;	/* All that took effect, synced or not. */
+	uint64_t changes;	/* The number of changes, synced or not. */
 	/* These three name the newest changes that were undone. */
 	struct undo_changed removed, restored, renamed;
 	/* Unsynced data had replaced these synced files, which are back. */
@@ -83,30 +83,43 @@ struct names_report {
 	char gap_name[UNDO_NAME_LEN];	/* The newest change kept, or "". */
 };
 
-/* undo is that of the same disk, and must outlive this.  NULL: no memory. */
+/*
+ * Return NULL if memory runs out.  undo belongs to the same disk, and must
+ * outlive the result.
+ */
 struct names *names_open(struct undo *undo);
 void	names_close(struct names *names);
 
-/* Call this first for every call of the node: it may show an effect. */
-void	names_check(struct names *names, pid_t thread);
-/* Wait until the pending call is over.  Then paths lead where they will. */
-void	names_settle(struct names *names);
-/* Do so only if the pending call may change a name. */
+/*
+ * Check whether the pending call has taken effect.  Call this first for each
+ * system call of the node.
+ */
+void	names_check_pending(struct names *names, pid_t thread);
+/*
+ * Wait until the pending call is over, so that it cannot alter a path lookup.
+ */
+void	names_await_pending(struct names *names);
+/* Wait for the pending call only if it may change a name. */
 void	names_await_change(struct names *names);
-/* Note a call that is about to run.  names_settle() must come before. */
+/* Note a call that is about to run.  names_await_pending() must come before. */
 void	names_note(struct names *names, const struct names_call *call);
-/* A file is about to be written; if it is deleted, it takes spare disk. */
+/*
+ * Note a coming write.  In a deleted file, it counts towards NAMES_BYTES_MAX.
+ */
 void	names_note_write(struct names *names, const struct stat *st);
 
 /* Would a cut undo a change?  names_await_change() must come before. */
 bool	names_are_unsynced(const struct names *names);
-/* Let all changes so far survive: with a sync, without, or for a lost call. */
+/* Let all changes so far survive, because they have been synced. */
 void	names_sync(struct names *names);
+/* Let all changes so far survive, although they have not been synced. */
 void	names_spare(struct names *names);
-void	names_miss(struct names *names);
+/* Let all changes so far survive, because a call could not be followed. */
+void	names_note_missed_call(struct names *names);
 /*
- * Do so for the sync of one file.  ext4 is sure to commit its journal for a
- * directory or a new file.  For any other, the report has NAMES_SPARED.
+ * Let all changes survive because one file is synced.  ext4 is sure to commit
+ * its journal only for a directory or a new file.  For any other file, the
+ * report has NAMES_SPARED.
  */
 void	names_sync_file(struct names *names, const struct stat *st);
 

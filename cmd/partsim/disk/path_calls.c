@@ -1,4 +1,4 @@
-/* path_calls: see path_calls.h. */
+/* path_calls: decode intercepted calls that create, rename or delete a name. */
 
 #include "path_calls.h"
 
@@ -118,23 +118,24 @@ struct held_call {
 	char path[PATH_MAX];
 };
 
-/* An argument that the call does not have is 0. */
+/* Return an argument, counting from 1.  Position 0 means none, and gives 0. */
 static uint64_t
-get_argument(const struct held_call *held, int place)
+get_argument(const struct held_call *held, int position)
 {
-	if (place == 0)
+	if (position == 0)
 		return 0;
-	return held->data->args[place - 1];
+	return held->data->args[position - 1];
 }
 
 static int
-read_path(const struct held_call *held, int at_place, int path_place,
+read_path(const struct held_call *held, int at_position, int path_position,
     char path[PATH_MAX])
 {
-	int at = at_place != 0 ? (int)get_argument(held, at_place) : AT_FDCWD;
+	int at = at_position != 0 ? (int)get_argument(held, at_position) :
+	    AT_FDCWD;
 
 	return caller_read_path(held->thread, at,
-	    get_argument(held, path_place), path);
+	    get_argument(held, path_position), path);
 }
 
 static void
@@ -238,8 +239,8 @@ note_bind(struct held_call *held)
 
 	if (len > sizeof(given.address))
 		return 0;
-	if (caller_read(held->thread, get_argument(held, held->call->path),
-	    &given, len) == -1)
+	if (caller_read_memory(held->thread,
+	    get_argument(held, held->call->path), &given, len) == -1)
 		return -1;
 	if (given.address.sun_family != AF_UNIX ||
 	    given.address.sun_path[0] == '\0')
@@ -247,7 +248,7 @@ note_bind(struct held_call *held)
 	if (caller_translate_path(held->thread, AT_FDCWD,
 	    given.address.sun_path, held->path) == -1)
 		return -1;
-	names_settle(held->disk->names);
+	names_await_pending(held->disk->names);
 	note_action(held, NAMES_CREATE, NULL);
 	return 0;
 }
@@ -288,8 +289,8 @@ find_flags(struct held_call *held)
 	held->flags = get_argument(held, held->call->flags);
 	switch (held->call->kind) {
 	case OPENS_BY_STRUCT:
-		return caller_read(held->thread, held->flags, &held->flags,
-		    sizeof(held->flags));
+		return caller_read_memory(held->thread, held->flags,
+		    &held->flags, sizeof(held->flags));
 	case OPENS_AS_CREAT:
 		held->flags = O_CREAT | O_TRUNC;
 		return 0;
@@ -315,7 +316,7 @@ note_call(struct held_call *held)
 		return 0;
 	if (read_path(held, call->at, call->path, held->path) == -1)
 		return -1;
-	names_settle(held->disk->names);
+	names_await_pending(held->disk->names);
 	switch (call->kind) {
 	case CREATES:
 		note_action(held, NAMES_CREATE, NULL);

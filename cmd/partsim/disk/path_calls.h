@@ -13,7 +13,7 @@
 /* Like libseccomp, this returns 0 or a negative errno. */
 int	path_calls_add_rules(scmp_filter_ctx filter, bool strict);
 
-/* Note the change that a held call will make.  The results are in syncs.h. */
+/* Note the change that a held call will make.  Return 0, -1 or SYNCS_HANG. */
 int	path_calls_note(const struct seccomp_notif *request, struct disk *disk);
 
 #endif /* CMD_PARTSIM_DISK_PATH_CALLS_H */

@@ -1,4 +1,4 @@
-/* rollback: the power cut of undo.h, and its report. */
+/* rollback: undo the unsynced writes at a power cut, and list the files. */
 
 #include <assert.h>
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include "lib/base/utf8.h"
 
 void
-undo_abbreviate(char *text, const char *path, size_t text_len)
+undo_abbreviate_path(char *text, const char *path, size_t text_len)
 {
 	const char *mark = strlen(path) < text_len ? "" : "...";
 	size_t len = strlen(path);
@@ -46,7 +46,7 @@ report_changed(struct undo *undo, const struct undo_file *file,
 	if ((oldest != NULL ? oldest->snapshot.size : file->latest.size) == 0)
 		changed = &undo->report.emptied;
 	if (changed->files < UNDO_NAMES_MAX)
-		undo_abbreviate(changed->names[changed->files],
+		undo_abbreviate_path(changed->names[changed->files],
 		    shorten_path(undo, path), UNDO_NAME_LEN);
 	changed->files++;
 	undo->report.files++;
@@ -59,14 +59,16 @@ report_spared(struct undo *undo, enum undo_reason reason, const char *path,
 	struct undo_spared *spared = &undo->report.spared[reason];
 
 	if (spared->files == 0 || size > spared->size) {
-		undo_abbreviate(spared->name, shorten_path(undo, path),
+		undo_abbreviate_path(spared->name, shorten_path(undo, path),
 		    sizeof(spared->name));
 		spared->size = size;
 	}
 	spared->files++;
 }
 
-/* Return 0, or the errno of the step that failed. */
+/*
+ * Undo the writes to a file.  Return 0, or the errno of the step that failed.
+ */
 static int
 restore_file(struct undo *undo, struct undo_file *file, const char *path,
     off_t size)
@@ -96,22 +98,29 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 	return errnum;
 }
 
-/* A file that is exempt is reported as such, and an empty one has no data. */
+/*
+ * Report a file whose unsynced data survives.  An empty file has no data, and
+ * an exempt one is reported by visit_hard_link().
+ */
 static void
-report_if_kept(struct undo *undo, const char *path, const struct stat *st)
+report_if_spared(struct undo *undo, const char *path, const struct stat *st)
 {
 	const struct undo_file *file = tracked_find(undo, st);
 	enum undo_reason reason;
 
-	if (!kept_take(&undo->kept, st->st_dev, st->st_ino, path, &reason))
+	if (!spared_take(&undo->spared_files, st->st_dev, st->st_ino, path,
+	    &reason))
 		return;
 	if (st->st_size > 0 && (file == NULL || !file->exempt))
 		report_spared(undo, reason, path, st->st_size);
 }
 
-/* Deal with a file once all its names have been found: 0, or an errno. */
+/*
+ * Count one hard link of a file, and restore the file once all its links have
+ * been found on the disk.  Return 0, or an errno.
+ */
 static int
-visit_name(struct undo *undo, const char *path, const struct stat *st)
+visit_hard_link(struct undo *undo, const char *path, const struct stat *st)
 {
 	struct undo_file *file = tracked_find(undo, st);
 	int errnum = 0;
@@ -136,8 +145,9 @@ compare_names(const FTSENT **a, const FTSENT **b)
 }
 
 /*
- * A descriptor knows only the name by which it was opened, and that is gone
- * after link(2) and unlink(2).  So search the directory.  0, or an errno.
+ * Walk the directory, and restore each tracked file.  Its descriptor cannot
+ * show where a file is, since link(2) and unlink(2) may have replaced the name
+ * by which it was opened.  Return 0, or the first errno.
  */
 static int
 restore_directory(struct undo *undo)
@@ -148,7 +158,7 @@ restore_directory(struct undo *undo)
 
 	if (walk == NULL)
 		return errno;
-	while (undo->files_cnt > 0 || undo->kept.cnt > 0) {
+	while (undo->files_cnt > 0 || undo->spared_files.cnt > 0) {
 		const FTSENT *entry = fts_read(walk);
 		int errnum;
 
@@ -156,8 +166,9 @@ restore_directory(struct undo *undo)
 			break;
 		if (entry->fts_info != FTS_F)
 			continue;
-		report_if_kept(undo, entry->fts_path, entry->fts_statp);
-		errnum = visit_name(undo, entry->fts_path, entry->fts_statp);
+		report_if_spared(undo, entry->fts_path, entry->fts_statp);
+		errnum =
+		    visit_hard_link(undo, entry->fts_path, entry->fts_statp);
 		if (first_errnum == 0)
 			first_errnum = errnum;
 	}
@@ -166,7 +177,7 @@ restore_directory(struct undo *undo)
 }
 
 static void
-spare_outsider(struct undo *undo, struct undo_file *file)
+spare_outside_file(struct undo *undo, struct undo_file *file)
 {
 	char link[TRACKED_LINK_LEN], path[PATH_MAX] = "?";
 	struct stat st = { 0 };
@@ -185,11 +196,11 @@ undo_apply(struct undo *undo, struct undo_report *report)
 
 	tracked_visit(undo, tracked_drop_if_deleted);
 	first_errnum = restore_directory(undo);
-	tracked_visit(undo, spare_outsider);
+	tracked_visit(undo, spare_outside_file);
 	assert(undo->files_cnt == 0 && undo->blocks_cnt == 0);
 	undo->cuts++;
-	undo->report.may_have_spared_more = undo->kept.is_incomplete;
-	kept_clear(&undo->kept);
+	undo->report.may_have_spared_more = undo->spared_files.is_incomplete;
+	spared_clear(&undo->spared_files);
 	*report = undo->report;
 	undo->report = (struct undo_report){ 0 };
 	errno = first_errnum;

@@ -1,4 +1,4 @@
-/* seccomp_filter: see seccomp_filter.h. */
+/* seccomp_filter: build and install the filter that holds writes and syncs. */
 
 #include "seccomp_filter.h"
 

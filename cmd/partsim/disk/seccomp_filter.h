@@ -1,5 +1,5 @@
 /*
- * seccomp_filter: the system calls that are held on a host with a disk, and the seccomp
+ * seccomp_filter: the system calls that are held on a host with a disk, and the
  * filter that holds them; see intercept.h.
  *
  * Errors:  -1 with errno; never prints, never exits.
@@ -35,10 +35,10 @@ struct call {
 	int vectors;		/* The next argument is their number. */
 	int offset;
 	int offset_pointer;
-	int flags;		/* RWF_* */
+	int flags;		/* The RWF_* flags of pwritev2(2). */
 };
 
-/* Return NULL for a call of path_calls.h. */
+/* Look up a system call.  Return NULL for one that path_calls.c handles. */
 const struct call *filter_find_call(int number);
 
 /*

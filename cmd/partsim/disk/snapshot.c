@@ -1,4 +1,6 @@
-/* snapshot: see snapshot.h. */
+/*
+ * snapshot: copy a file's blocks before they are overwritten, and restore them.
+ */
 
 #include "snapshot.h"
 

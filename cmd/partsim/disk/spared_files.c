@@ -1,4 +1,4 @@
-/* spared_files: see spared_files.h. */
+/* spared_files: a tree of the files whose unsynced data survives, by inode. */
 
 #include "spared_files.h"
 
@@ -11,7 +11,7 @@
 
 #include "lib/base/num.h"
 
-struct kept_file {
+struct spared_file {
 	dev_t device;
 	ino_t inode;
 	uint64_t birth_ns;
@@ -21,7 +21,7 @@ struct kept_file {
 static int
 compare_files(const void *a, const void *b)
 {
-	const struct kept_file *first = a, *second = b;
+	const struct spared_file *first = a, *second = b;
 
 	if (first->inode != second->inode)
 		return first->inode < second->inode ? -1 : 1;
@@ -30,17 +30,17 @@ compare_files(const void *a, const void *b)
 	return 0;
 }
 
-static struct kept_file *
-find_file(const struct kept *kept, dev_t device, ino_t inode)
+static struct spared_file *
+find_file(const struct spared_files *spared_files, dev_t device, ino_t inode)
 {
-	const struct kept_file key = { .device = device, .inode = inode };
-	struct kept_file *const *found;
+	const struct spared_file key = { .device = device, .inode = inode };
+	struct spared_file *const *found;
 
-	found = tfind(&key, &kept->by_inode, compare_files);
+	found = tfind(&key, &spared_files->by_inode, compare_files);
 	return found != NULL ? *found : NULL;
 }
 
-/* Return 0 if the file system does not record it. */
+/* Return a file's creation time, or 0 if the file system does not record it. */
 static uint64_t
 read_birth_ns(const char *path)
 {
@@ -54,10 +54,10 @@ read_birth_ns(const char *path)
 }
 
 bool
-kept_add_reason(struct kept *kept, dev_t device, ino_t inode,
+spared_add_reason(struct spared_files *spared_files, dev_t device, ino_t inode,
     enum undo_reason reason)
 {
-	struct kept_file *file = find_file(kept, device, inode);
+	struct spared_file *file = find_file(spared_files, device, inode);
 
 	if (file == NULL)
 		return false;
@@ -67,69 +67,69 @@ kept_add_reason(struct kept *kept, dev_t device, ino_t inode,
 }
 
 void
-kept_add(struct kept *kept, dev_t device, ino_t inode, const char *path,
-    enum undo_reason reason)
+spared_add(struct spared_files *spared_files, dev_t device, ino_t inode,
+    const char *path, enum undo_reason reason)
 {
-	struct kept_file *file;
+	struct spared_file *file;
 
-	if (kept_add_reason(kept, device, inode, reason))
+	if (spared_add_reason(spared_files, device, inode, reason))
 		return;
-	if (kept->cnt == KEPT_FILES_MAX) {
-		kept_clear(kept);
-		kept->is_incomplete = true;
+	if (spared_files->cnt == SPARED_FILES_MAX) {
+		spared_clear(spared_files);
+		spared_files->is_incomplete = true;
 	}
 	file = malloc(sizeof(*file));
 	if (file == NULL) {
-		kept->is_incomplete = true;
+		spared_files->is_incomplete = true;
 		return;
 	}
-	*file = (struct kept_file){ .device = device, .inode = inode,
+	*file = (struct spared_file){ .device = device, .inode = inode,
 	    .birth_ns = read_birth_ns(path), .reason = reason };
-	if (tsearch(file, &kept->by_inode, compare_files) == NULL) {
+	if (tsearch(file, &spared_files->by_inode, compare_files) == NULL) {
 		free(file);
-		kept->is_incomplete = true;
+		spared_files->is_incomplete = true;
 		return;
 	}
-	kept->cnt++;
+	spared_files->cnt++;
 }
 
 bool
-kept_has(const struct kept *kept, dev_t device, ino_t inode)
+spared_has(const struct spared_files *spared_files, dev_t device, ino_t inode)
 {
-	return find_file(kept, device, inode) != NULL;
+	return find_file(spared_files, device, inode) != NULL;
 }
 
 void
-kept_remove(struct kept *kept, dev_t device, ino_t inode)
+spared_remove(struct spared_files *spared_files, dev_t device, ino_t inode)
 {
-	struct kept_file *file = find_file(kept, device, inode);
+	struct spared_file *file = find_file(spared_files, device, inode);
 
 	if (file == NULL)
 		return;
-	assert(kept->cnt > 0);
-	(void)tdelete(file, &kept->by_inode, compare_files);
+	assert(spared_files->cnt > 0);
+	(void)tdelete(file, &spared_files->by_inode, compare_files);
 	free(file);
-	kept->cnt--;
+	spared_files->cnt--;
 }
 
 bool
-kept_take(struct kept *kept, dev_t device, ino_t inode, const char *path,
-    enum undo_reason *reason)
+spared_take(struct spared_files *spared_files, dev_t device, ino_t inode,
+    const char *path, enum undo_reason *reason)
 {
-	const struct kept_file *file = find_file(kept, device, inode);
+	const struct spared_file *file = find_file(spared_files, device, inode);
 	bool is_same_file;
 
 	if (file == NULL)
 		return false;
 	is_same_file = file->birth_ns == read_birth_ns(path);
 	*reason = file->reason;
-	kept_remove(kept, device, inode);
+	spared_remove(spared_files, device, inode);
 	return is_same_file;
 }
 
 void
-kept_clear(struct kept *kept)
+spared_clear(struct spared_files *spared_files)
 {
-	tdestroy(kept->by_inode, free);
-	*kept = (struct kept){ 0 };
+	tdestroy(spared_files->by_inode, free);
+	*spared_files = (struct spared_files){ 0 };
 }

@@ -1,4 +1,6 @@
-/* syncs: see syncs.h. */
+/*
+ * syncs: apply each kind of sync or resize to the writes and names of a disk.
+ */
 
 #include "syncs.h"
 

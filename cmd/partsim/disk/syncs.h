@@ -40,11 +40,12 @@ struct disk {
 	struct undo *undo;
 	struct names *names;	/* NULL unless the disk is strict. */
 	bool stall_syncs;	/* Its power is about to be cut. */
-	uint64_t syncs;		/* Those of its files and directories. */
-	uint64_t spared_marks;	/* Their count at the last sync of data. */
+	uint64_t syncs;	/* The number of syncs of its files and directories. */
+	/* The value of undo_count_spared_marks() at the last sync of data. */
+	uint64_t spared_marks;
 };
 
-/* A link is as in undo.h, and may lead anywhere. */
+/* link is a path such as /proc/7/fd/3, and may lead outside the disk. */
 int	syncs_note_fsync(struct disk *disk, const char *link);
 int	syncs_note_sync(struct disk *disk);
 int	syncs_note_syncfs(struct disk *disk, const char *link);

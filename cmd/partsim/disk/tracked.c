@@ -1,4 +1,4 @@
-/* tracked: see tracked.h. */
+/* tracked: the hash table of the files that have unsynced writes. */
 
 #include "tracked.h"
 
@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SWEEP_MIN	16U	/* New files between two sweeps, at least. */
+/* At least this many files are added between two sweeps for deleted ones. */
+#define SWEEP_MIN	16U
 
 struct undo_file *
 tracked_find_inode(const struct undo *undo, dev_t device, ino_t inode)
@@ -52,7 +53,8 @@ tracked_note_spared(struct undo *undo, const struct undo_file *file,
 	char link[TRACKED_LINK_LEN];
 
 	tracked_format_link(file->fd, link);
-	kept_add(&undo->kept, file->device, file->inode, link, reason);
+	spared_add(&undo->spared_files, file->device, file->inode, link,
+	    reason);
 }
 
 void
@@ -93,7 +95,7 @@ tracked_drop_if_deleted(struct undo *undo, struct undo_file *file)
 
 	if (fstat(file->fd, &st) == -1 || st.st_nlink > 0)
 		return;
-	/* Such a file may yet get its first name. */
+	/* A file from O_TMPFILE may still be linked into the disk. */
 	if (file->was_nameless)
 		tracked_note_spared(undo, file, UNDO_IMPORTED);
 	tracked_drop(undo, file);

@@ -25,11 +25,13 @@ struct undo_file {
 	dev_t device;
 	ino_t inode;
 	int fd;			/* Read-only, so the file can be executed. */
-	bool was_nameless;	/* It may be from O_TMPFILE. */
+	/* It had no name when first written, as with O_TMPFILE. */
+	bool was_nameless;
 	bool exempt;
 	enum undo_reason reason;	/* This is valid if it is exempt. */
-	nlink_t names_inside;		/* The power cut counts them. */
-	struct snapshot latest;		/* At its last sync or mark. */
+	/* The number of its hard links that the cut has found on the disk. */
+	nlink_t names_inside;
+	struct snapshot latest;	/* Its state at the last sync or mark. */
 	TAILQ_HEAD(earliers, earlier) earlier;	/* The oldest is first. */
 };
 
@@ -41,12 +43,12 @@ struct undo {
 	size_t files_max;	/* Half of the limit of open descriptors. */
 	size_t sweep_at;	/* Deleted files are closed at this count. */
 	size_t blocks_cnt;
-	undo_question *may_return;	/* It may be NULL. */
+	undo_file_predicate *may_return;	/* It may be NULL. */
 	const void *may_return_arg;
 	bool was_written;
 	uint64_t cuts;
 	uint64_t spared_marks;
-	struct kept kept;
+	struct spared_files spared_files;
 	struct undo_report report;
 };
 
@@ -73,7 +75,10 @@ void	tracked_drop_copies(struct undo_file *file);
 void	tracked_drop(struct undo *undo, struct undo_file *file);
 void	tracked_drop_if_deleted(struct undo *undo, struct undo_file *file);
 
-/* Read a link into path: 1 if it leads below the directory, else 0 or -1. */
+/*
+ * Read a link into path.  Return 1 if it leads below the directory, 0 if it
+ * does not, and -1 on error.
+ */
 int	tracked_resolve(const struct undo *undo, const char *link,
 	    char path[PATH_MAX]);
 void	tracked_format_link(int fd, char link[TRACKED_LINK_LEN]);

@@ -1,4 +1,4 @@
-/* undo: see undo.h. */
+/* undo: note the writes, syncs and resizes of the files on a disk. */
 
 #include "undo.h"
 
@@ -40,7 +40,7 @@ undo_close(struct undo *undo)
 	assert(undo->may_return == NULL);
 	tracked_visit(undo, tracked_drop);
 	assert(undo->blocks_cnt == 0);
-	kept_clear(&undo->kept);
+	spared_clear(&undo->spared_files);
 	free(undo->directory);
 	free(undo);
 }
@@ -58,11 +58,14 @@ undo_examine(struct undo *undo, const char *link, struct stat *st)
 	if (!S_ISREG(st->st_mode))
 		return 0;
 	if (st->st_size == 0)
-		kept_remove(&undo->kept, st->st_dev, st->st_ino);
+		spared_remove(&undo->spared_files, st->st_dev, st->st_ino);
 	file = tracked_find(undo, st);
 	if (file == NULL)
 		return tracked_resolve(undo, link, path);
-	/* Unless the disk is strict, O_TRUNC shows only now.  It survives. */
+	/*
+	 * A plain disk does not intercept O_TRUNC, so a truncation shows only
+	 * now.  It survives the cut.
+	 */
 	if (st->st_size < file->latest.size) {
 		tracked_drop_copies(file);
 		file->latest.size = st->st_size;
@@ -91,7 +94,7 @@ undo_track(struct undo *undo, const char *link, struct undo_file **filep,
 }
 
 int
-undo_save(struct undo_file *file, uint64_t offset, uint64_t len)
+undo_save_range(struct undo_file *file, uint64_t offset, uint64_t len)
 {
 	if (file->exempt)
 		return 0;
@@ -122,14 +125,15 @@ bool
 undo_may_import(const struct undo *undo, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) && undo_shares_device(undo, st) &&
-	    !kept_has(&undo->kept, st->st_dev, st->st_ino);
+	    !spared_has(&undo->spared_files, st->st_dev, st->st_ino);
 }
 
 void
 undo_note_outside_write(struct undo *undo, const char *link,
     const struct stat *st)
 {
-	kept_add(&undo->kept, st->st_dev, st->st_ino, link, UNDO_IMPORTED);
+	spared_add(&undo->spared_files, st->st_dev, st->st_ino, link,
+	    UNDO_IMPORTED);
 }
 
 /* --- syncing and sparing ------------------------------------------------- */
@@ -148,7 +152,7 @@ undo_sync(struct undo *undo, const struct stat *st)
 
 	if (file != NULL)
 		note_sync(undo, file);
-	kept_remove(&undo->kept, st->st_dev, st->st_ino);
+	spared_remove(&undo->spared_files, st->st_dev, st->st_ino);
 }
 
 void
@@ -157,7 +161,7 @@ undo_sync_all(struct undo *undo)
 	tracked_visit(undo, note_sync);
 	/* No copy outlives a sync, and an exempt file has none. */
 	assert(undo->blocks_cnt == 0);
-	kept_clear(&undo->kept);
+	spared_clear(&undo->spared_files);
 }
 
 static void
@@ -191,7 +195,7 @@ undo_spare_all(struct undo *undo)
 }
 
 void
-undo_miss(struct undo *undo, int errnum)
+undo_note_missed_call(struct undo *undo, int errnum)
 {
 	undo->report.missed_errnum = errnum;
 	undo->report.missed++;
@@ -203,7 +207,8 @@ undo_miss(struct undo *undo, int errnum)
 void
 undo_resize(struct undo *undo, const char *link, const struct stat *st)
 {
-	kept_add(&undo->kept, st->st_dev, st->st_ino, link, UNDO_RESIZED);
+	spared_add(&undo->spared_files, st->st_dev, st->st_ino, link,
+	    UNDO_RESIZED);
 	undo_spare(undo, st, UNDO_RESIZED);
 }
 
@@ -251,14 +256,14 @@ undo_is_unsynced(const struct undo *undo, dev_t device, ino_t inode)
 }
 
 bool
-undo_mark(struct undo *undo, dev_t device, ino_t inode)
+undo_mark_rename(struct undo *undo, dev_t device, ino_t inode)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 	struct earlier *earlier;
 	struct stat st;
 
 	if (file == NULL)
-		return kept_has(&undo->kept, device, inode);
+		return spared_has(&undo->spared_files, device, inode);
 	if (file->exempt)
 		return false;
 	earlier = malloc(sizeof(*earlier));
@@ -284,7 +289,7 @@ undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
 		tracked_drop_oldest_snapshot(file);
 	}
 	/* A resize or a flush may have spared the data before the rename. */
-	if (kept_add_reason(&undo->kept, device, inode, UNDO_RENAMED))
+	if (spared_add_reason(&undo->spared_files, device, inode, UNDO_RENAMED))
 		undo->spared_marks++;
 }
 
@@ -295,7 +300,7 @@ undo_count_spared_marks(const struct undo *undo)
 }
 
 void
-undo_hold_deleted(struct undo *undo, undo_question *may_return,
+undo_hold_deleted(struct undo *undo, undo_file_predicate *may_return,
     const void *arg)
 {
 	undo->may_return = may_return;
@@ -312,29 +317,31 @@ undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode)
 }
 
 static void
-move_kept(struct kept *kept, dev_t device, ino_t inode, int original, int copy)
+move_spared_entry(struct spared_files *spared_files, dev_t device, ino_t inode,
+    int original, int copy)
 {
 	char link[TRACKED_LINK_LEN];
 	enum undo_reason reason;
 	struct stat st;
 
 	tracked_format_link(original, link);
-	if (!kept_take(kept, device, inode, link, &reason) ||
+	if (!spared_take(spared_files, device, inode, link, &reason) ||
 	    fstat(copy, &st) == -1)
 		return;
 	tracked_format_link(copy, link);
-	kept_remove(kept, st.st_dev, st.st_ino);
-	kept_add(kept, st.st_dev, st.st_ino, link, reason);
+	spared_remove(spared_files, st.st_dev, st.st_ino);
+	spared_add(spared_files, st.st_dev, st.st_ino, link, reason);
 }
 
 void
-undo_move(struct undo *undo, dev_t device, ino_t inode, int original, int copy)
+undo_move_to_copy(struct undo *undo, dev_t device, ino_t inode, int original,
+    int copy)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 	char link[TRACKED_LINK_LEN];
 	struct stat st;
 
-	move_kept(&undo->kept, device, inode, original, copy);
+	move_spared_entry(&undo->spared_files, device, inode, original, copy);
 	if (file == NULL)
 		return;
 	tracked_format_link(copy, link);

@@ -1,5 +1,5 @@
 /*
- * undo: what it takes to put the files below one directory back to the state of
+ * undo: record enough to restore the files below one directory to the state of
  * their last sync.
  *
  * Before the first write after a sync, the size of the file is noted.  Before
@@ -11,7 +11,7 @@
  * Names:   a "link" is a path such as /proc/7/fd/3, which leads to an open
  *          file.  From then on the file is held by a descriptor.
  * Limits:  ENOMEM beyond SNAPSHOT_BYTES_MAX of copies; EMFILE when the files
- *          take half of the descriptors.  undo_miss() makes room again.
+ *          take half of the descriptors.  undo_note_missed_call() frees both.
  * Errors:  -1 with errno; never prints, never exits.
  */
 #ifndef CMD_PARTSIM_DISK_UNDO_H
@@ -49,7 +49,7 @@ enum undo_reason {
 
 struct undo_spared {
 	uint64_t files;
-	char name[UNDO_NAME_LEN];	/* That of the largest. */
+	char name[UNDO_NAME_LEN];	/* The name of the largest such file. */
 	int64_t size;			/* The size of that file. */
 };
 
@@ -63,7 +63,8 @@ struct undo_changed {
 /* The counts since the previous power cut. */
 struct undo_report {
 	uint64_t writes;	/* Writes to files below the directory. */
-	uint64_t missed;	/* Times when all had to count as synced. */
+	/* The number of calls that could not be followed. */
+	uint64_t missed;
 	uint64_t files;		/* Files that the cut has changed. */
 	uint64_t bytes;		/* Bytes that it has cut off or changed back. */
 	int missed_errnum;	/* The cause of the last miss. */
@@ -74,51 +75,57 @@ struct undo_report {
 };
 
 /* Copy a path for a report.  If it is too long, "..." replaces its start. */
-void	undo_abbreviate(char *text, const char *path, size_t text_len);
+void	undo_abbreviate_path(char *text, const char *path, size_t text_len);
 
-/* directory is a result of realpath(3), and is copied.  NULL has errno. */
+/*
+ * Track a directory, given as by realpath(3).  Return NULL with errno on error.
+ */
 struct undo *undo_open(const char *directory);
 void	undo_close(struct undo *undo);
 
-/* Look up a file: 1, or 0 if it is no regular file below the directory. */
+/*
+ * Stat a file.  Return 1 if it is a regular file below the directory, 0 if it
+ * is not, and -1 on error.
+ */
 int	undo_examine(struct undo *undo, const char *link, struct stat *st);
 /*
- * Do the same for a file that is about to be written.  *file is valid for one
- * call of the next two functions.
+ * Like undo_examine(), but also track the file, which is about to be written.
+ * *file is valid for one call of undo_save_range() or undo_exempt().
  */
 int	undo_track(struct undo *undo, const char *link,
 	    struct undo_file **file, struct stat *st);
 /* Keep the bytes that a write will replace. */
-int	undo_save(struct undo_file *file, uint64_t offset, uint64_t len);
+int	undo_save_range(struct undo_file *file, uint64_t offset, uint64_t len);
 /* Let all writes to the file survive the next power cut, later ones too. */
 void	undo_exempt(struct undo_file *file, enum undo_reason reason);
 /* Has any file below the directory been written since undo_open()? */
 bool	undo_was_written(const struct undo *undo);
 
 /*
- * A file elsewhere may be moved or linked into the directory later.  If the
- * first function says so, tell the second of an unsynced write to the file.
+ * A file elsewhere may be moved or linked into the directory later.  If
+ * undo_may_import() is true of it, report an unsynced write to it with
+ * undo_note_outside_write().
  */
 bool	undo_may_import(const struct undo *undo, const struct stat *st);
 void	undo_note_outside_write(struct undo *undo, const char *link,
 	    const struct stat *st);
 
-/* The writes so far are synced, to one file or to all. */
+/* Note that the writes so far are synced, for one file or for all files. */
 void	undo_sync(struct undo *undo, const struct stat *st);
 void	undo_sync_all(struct undo *undo);
-/* Let them survive although they are not. */
+/* Let the writes so far survive, although they are not synced. */
 void	undo_spare(struct undo *undo, const struct stat *st,
 	    enum undo_reason reason);
 void	undo_spare_all(struct undo *undo);	/* With UNDO_OTHER_SYNC. */
 /* A system call could not be followed, and may have been a sync of any file. */
-void	undo_miss(struct undo *undo, int errnum);
+void	undo_note_missed_call(struct undo *undo, int errnum);
 
-/* A file of undo_examine() is resized.  That is spared, with its writes. */
+/* Note that a file on the disk is resized.  Its new size and writes survive. */
 void	undo_resize(struct undo *undo, const char *link, const struct stat *st);
-/* Does it have writes that could still be undone if it had this length? */
+/* Could the file's writes still be undone after a resize to this length? */
 bool	undo_copies_fit(const struct undo *undo, const struct stat *st,
 	    int64_t length);
-/* Would a cut undo a write in its first length bytes, since its last mark? */
+/* Does the file have unsynced writes below this length, since its last mark? */
 bool	undo_has_writes_below(const struct undo *undo, const struct stat *st,
 	    int64_t length);
 
@@ -136,25 +143,28 @@ const char *undo_locate(const struct undo *undo, const char *link,
 bool	undo_is_unsynced(const struct undo *undo, dev_t device, ino_t inode);
 
 /*
- * A mark divides the unsynced writes of a file; false means that it has none.
- * The second function spares those before the oldest mark, and removes that
- * mark.
+ * Mark the point in a file's writes at which it is renamed over another file.
+ * Return false if it has no unsynced writes.
  */
-bool	undo_mark(struct undo *undo, dev_t device, ino_t inode);
+bool	undo_mark_rename(struct undo *undo, dev_t device, ino_t inode);
+/*
+ * Let the writes before the file's oldest mark survive, and remove that mark.
+ */
 void	undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode);
 uint64_t undo_count_spared_marks(const struct undo *undo);
 
 /*
- * Deleted files are forgotten from time to time, unless may_return says so of
- * their device and inode.  Such a file ends with one of the next two functions:
- * the last lets the descriptor of a copy take its place.
+ * Deleted files are dropped from time to time, except those for which
+ * may_return is true.  For each of those, the caller later calls
+ * undo_forget_deleted(), or undo_move_to_copy() if it has restored the file as
+ * a copy.
  */
-typedef bool undo_question(const void *arg, const struct stat *st);
-void	undo_hold_deleted(struct undo *undo, undo_question *may_return,
+typedef bool undo_file_predicate(const void *arg, const struct stat *st);
+void	undo_hold_deleted(struct undo *undo, undo_file_predicate *may_return,
 	    const void *arg);
 void	undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode);
-void	undo_move(struct undo *undo, dev_t device, ino_t inode, int original,
-	    int copy);
+void	undo_move_to_copy(struct undo *undo, dev_t device, ino_t inode,
+	    int original, int copy);
 
 /*
  * Undo the writes, and begin again.  No writer may be alive.  A file that has
