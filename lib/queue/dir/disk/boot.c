@@ -149,7 +149,7 @@ boot_wall_ns(const struct disk *disk)
 }
 
 void
-boot_testify(struct disk *disk)
+boot_write_witness(struct disk *disk)
 {
 	struct witness w;
 	char id[64];
@@ -197,18 +197,18 @@ has_reader(void *why, int dirfd, const char *name)
 static bool
 others(const struct disk *disk, int *why)
 {
-	int found = text_locked(&disk->files, TEXT_OPEN);
+	int found = settings_byte_is_locked(&disk->files, BYTE_QUEUE_OPEN);
 
 	if (found == 0 && disk->files.holders_fd != -1)
-		found = names_each(disk->files.holders_fd, ".", has_reader,
-		    why);
+		found = for_each_dir_entry(disk->files.holders_fd, ".",
+		    has_reader, why);
 	if (found == -1)
 		*why = errno;
 	return found == 1;
 }
 
 bool
-boot_others(const struct disk *disk)
+boot_may_have_other_users(const struct disk *disk)
 {
 	int why = 0;
 
@@ -217,7 +217,7 @@ boot_others(const struct disk *disk)
 
 /* --- the verdict --------------------------------------------------------- */
 
-static enum worth
+static enum page_validity
 judge(struct disk *disk, int *why)
 {
 	struct page *page = &disk->page;
@@ -238,31 +238,31 @@ judge(struct disk *disk, int *why)
 		    others(disk, why);
 	if (!same || !known) {
 		page->stamp = stamp;
-		return same ? WORTH_NOTHING : WORTH_BOOT;
+		return same ? PAGE_RECREATED : PAGE_OF_OTHER_BOOT;
 	}
 	page->stamp = word_get(&page->ctl->stamp);
-	if (!page_whole(page))
-		return WORTH_LOGS;
+	if (!page_is_consistent(page))
+		return PAGE_INCONSISTENT;
 	log = wal_check_end(&disk->log, why);
 	journal = wal_check_end(&disk->journal, why);
 	if (((told && then.dirs != now.dirs) || log != WAL_END_RIGHT ||
 	    journal != WAL_END_RIGHT) && !others(disk, why)) {
 		if ((told && then.dirs != now.dirs) || journal == WAL_END_EARLY)
-			return WORTH_OTHER;
+			return PAGE_OF_OTHER_FILES;
 		if (log == WAL_END_LATE || journal == WAL_END_LATE)
-			return WORTH_OLD;
+			return PAGE_OLDER_THAN_LOGS;
 	}
-	return WORTH_ALL;
+	return PAGE_VALID;
 }
 
-enum worth
-boot_judge(struct disk *disk)
+enum page_validity
+boot_check_page(struct disk *disk)
 {
 	int why = 0;
-	enum worth worth = judge(disk, &why);
+	enum page_validity worth = judge(disk, &why);
 
 	if (why == 0)
 		return worth;
 	errno = why;
-	return WORTH_FAILED;
+	return PAGE_CHECK_FAILED;
 }

@@ -29,7 +29,8 @@ mirror_put(_Atomic uint64_t *w, uint64_t v)
 }
 
 void
-page_mirror(struct page *page, const struct totals *t, const uint64_t *values)
+page_update_mirror(struct page *page, const struct totals *t,
+    const uint64_t *values)
 {
 	struct mirror *now = &page->ctl->now;
 
@@ -42,7 +43,7 @@ page_mirror(struct page *page, const struct totals *t, const uint64_t *values)
 }
 
 bool
-page_whole(const struct page *page)
+page_is_consistent(const struct page *page)
 {
 	const struct control *c = page->ctl;
 	const _Atomic uint64_t *w = (const _Atomic uint64_t *)&c->now;
@@ -54,7 +55,7 @@ page_whole(const struct page *page)
 }
 
 void
-page_ring(struct page *page)
+page_wake_waiters(struct page *page)
 {
 	uint64_t bell = word_get(&page->ctl->bell) + 1;
 
@@ -105,7 +106,7 @@ page_unwatch_bell(struct page *page)
 }
 
 bool
-page_gone(const struct page *page)
+page_is_removed(const struct page *page)
 {
 	struct stat st;
 

@@ -100,17 +100,17 @@ struct totals {				/* as in the index's struct root */
 
 void	page_close(struct page *page);
 /* Was the file removed, alone or with the queue? */
-bool	page_gone(const struct page *page);
+bool	page_is_removed(const struct page *page);
 /* Does every word agree with its complement? */
-bool	page_whole(const struct page *page);
+bool	page_is_consistent(const struct page *page);
 /* Wake every waiting process. */
-void	page_ring(struct page *page);
+void	page_wake_waiters(struct page *page);
 /* Open inotify_fd if needed.  It stays -1 if the user has none left. */
 void	page_watch_bell(struct page *page);
 /* Give up inotify_fd.  The earlier this is called, the sooner we can exit. */
 void	page_unwatch_bell(struct page *page);
 /* Under INDEX: publish totals, and ATTR_CACHED attribute values unless NULL. */
-void	page_mirror(struct page *page, const struct totals *t,
+void	page_update_mirror(struct page *page, const struct totals *t,
 	    const uint64_t *values);
 
 #endif /* LIB_QUEUE_DIR_DISK_CONTROL_PAGE_H */

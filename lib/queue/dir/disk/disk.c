@@ -37,7 +37,7 @@ on_slow(void *arg, unsigned int which, pid_t owner)
 static void
 on_commit(void *arg)
 {
-	page_ring(arg);
+	page_wake_waiters(arg);
 }
 
 static void
@@ -55,8 +55,8 @@ set_up_log(struct disk *disk, struct wal *w, bool messages)
 	w->lock_commit = messages ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
 	w->on_visible = messages ? on_commit : NULL;
 	w->on_visible_arg = &disk->page;
-	w->fixup = messages ? msg_fixup : jrn_fixup;
-	w->verify = messages ? msg_verify : jrn_verify;
+	w->fixup = messages ? msg_finish_batch : journal_checksum_batch;
+	w->verify = messages ? msg_verify_batch : journal_verify_batch;
 	w->salvage = disk->files.mode == QUEUE_MEND;
 	wal_init(w);
 }
@@ -142,7 +142,7 @@ disk_map(struct disk *disk, int prot, bool snapshot)
 		return -1;
 	page->ctl = p;
 	page->lock.page = (prot & PROT_WRITE) != 0 &&
-	    fs_moves(&disk->files) ? p : NULL;
+	    fs_may_copy_on_write(&disk->files) ? p : NULL;
 	page->lock.page_len = CONTROL_SIZE;
 	page->witness = (struct witness *)(void *)((char *)p + CONTROL_SIZE -
 	    sizeof(*page->witness));
@@ -197,14 +197,14 @@ disk_unlock(struct disk *disk, unsigned int which)
 }
 
 int
-disk_guard(const struct disk *disk, int op)
+disk_flock_journal(const struct disk *disk, int op)
 {
 	if (disk->page.snapshot)
 		return 0;
 	while (flock(disk->files.journal_fd, op) == -1)
 		if (errno != EINTR)
 			return -1;
-	if (op == LOCK_UN || !page_gone(&disk->page))
+	if (op == LOCK_UN || !page_is_removed(&disk->page))
 		return 0;
 	errno = ENOENT;
 	return -1;
@@ -258,21 +258,21 @@ disk_announce_segments(struct disk *disk)
 }
 
 uint64_t
-attr_now(const struct disk *disk, enum attr which)
+attr_cached(const struct disk *disk, enum attr which)
 {
 	assert(which < ATTR_CACHED);
 	return word_get(&disk->page.ctl->now.attr[which]);
 }
 
 int
-disk_failed(const struct disk *disk)
+disk_translate_errno(const struct disk *disk)
 {
 	int errnum = errno;
 
 	/* ESTALE comes from network file systems. */
 	if (errnum == ESTALE)
 		errnum = EIO;
-	else if (errnum == ENOENT && !page_gone(&disk->page) &&
+	else if (errnum == ENOENT && !page_is_removed(&disk->page) &&
 	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0)
 		return queue_fail(EBADMSG, "a file of its log or journal is "
 		    "missing; run qctl repair");

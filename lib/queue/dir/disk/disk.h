@@ -24,7 +24,7 @@ struct disk {
 	struct wal_reader data_rd;	/* delivering */
 	struct wal_reader jrn_rd;
 	struct wal_mark last_found;	/* by msg_find() */
-	uint64_t skipped, skipped_first;	/* see msg_skipped() */
+	uint64_t skipped, skipped_first;	/* see msg_note_damaged() */
 	uint64_t holder;		/* this process's (holder.h), or 0 */
 	int holder_fd;
 	bool has_pushed;		/* The log may have messages of ours. */
@@ -69,16 +69,16 @@ disk_is_unlocked(const struct disk *disk)
  * The locks vanish if the page is removed, so there is also a flock(2): LOCK_EX
  * to recover, LOCK_SH to journal, LOCK_UN.  ENOENT: our page was removed.
  */
-int	disk_guard(const struct disk *disk, int op);
+int	disk_flock_journal(const struct disk *disk, int op);
 
 /* An attribute below ATTR_CACHED, from the page's mirror. */
-uint64_t attr_now(const struct disk *disk, enum attr which);
+uint64_t attr_cached(const struct disk *disk, enum attr which);
 /* Recompute ctl->freed_bytes from the sizes of the log's files. */
 int	disk_count_freed(struct disk *disk);
 /*
  * Return -1 after a failed call.  In queue.h, ENOENT means "no queue" and ESTALE
  * "the claim has ended": replace such an errno if it has another cause.
  */
-int	disk_failed(const struct disk *disk);
+int	disk_translate_errno(const struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_DISK_DISK_H */

@@ -45,7 +45,7 @@ due_as_past(const struct now *now, int64_t time_ns)
 }
 
 int64_t
-due_by_now(const struct disk *disk, int64_t due_ns)
+due_limit_to_now(const struct disk *disk, int64_t due_ns)
 {
 	struct now now;
 

@@ -12,7 +12,7 @@ struct now {
 struct now due_now(const struct disk *disk);
 bool	due_passed(const struct now *now, uint64_t due_ns);
 /* due_ns, or now if that is earlier: for a message that was kicked. */
-int64_t	due_by_now(const struct disk *disk, int64_t due_ns);
+int64_t	due_limit_to_now(const struct disk *disk, int64_t due_ns);
 /* A time that has passed, as the wall clock shows it after being set back. */
 int64_t	due_as_past(const struct now *now, int64_t time_ns);
 

@@ -23,15 +23,15 @@ read_text(struct files *files, const char *name, bool *force)
 {
 	struct stat st;
 
-	files->text_fd = text_open(files, name, force);
-	if (files->text_fd == -1) {
+	files->settings_fd = settings_open(files, name, force);
+	if (files->settings_fd == -1) {
 		if (errno == ENOENT)
-			errno = ours_why_none(files->dirfd);
+			errno = owned_errno_without_settings(files->dirfd);
 		if (errno != ENOTDIR)
 			return -1;
 		/* It may have become one while we looked. */
-		files->text_fd = text_open(files, name, force);
-		if (files->text_fd == -1) {
+		files->settings_fd = settings_open(files, name, force);
+		if (files->settings_fd == -1) {
 			if (errno == ENOENT)
 				errno = ENOTDIR;
 			return -1;
@@ -41,7 +41,7 @@ read_text(struct files *files, const char *name, bool *force)
 		return 0;
 	if (fstat(files->dirfd, &st) == -1)
 		return -1;
-	files->gid = ours_group(&st);
+	files->gid = owned_default_gid(&st);
 	return 0;
 }
 
@@ -56,12 +56,12 @@ open_dirs(struct files *files)
 		bool derived = fds[i] == &files->index_fd ||
 		    fds[i] == &files->holders_fd;
 
-		*fds[i] = openat(files->dirfd, ours_subdirs[i],
+		*fds[i] = openat(files->dirfd, owned_subdirs[i],
 		    O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
 		/* Derived, and gone: nothing is lost. */
 		if (*fds[i] == -1 && errno == ENOENT && derived)
-			*fds[i] = share_dir(files->dirfd, ours_subdirs[i],
-			    ours_dir_mode(files->file_mode), files->gid);
+			*fds[i] = share_dir(files->dirfd, owned_subdirs[i],
+			    owned_dir_mode(files->file_mode), files->gid);
 		if (*fds[i] != -1 || (derived && files->mode == QUEUE_READ &&
 		    (errno == EACCES || errno == EROFS)))
 			continue;
@@ -69,7 +69,7 @@ open_dirs(struct files *files)
 		if (errno == ENOENT &&
 		    faccessat(files->dirfd, "queue", F_OK, 0) == 0)
 			return queue_fail(EBADMSG,
-			    "its directory %s is " "missing", ours_subdirs[i]);
+			    "its directory %s is " "missing", owned_subdirs[i]);
 		return -1;
 	}
 	return 0;
@@ -80,13 +80,14 @@ files_open(struct files *files, const char *path, const char *text)
 {
 	bool force;
 
-	files->dirfd = files->text_fd = files->log_fd = files->journal_fd = -1;
+	files->dirfd = files->settings_fd = files->log_fd = files->journal_fd =
+	    -1;
 	files->state_fd = files->index_fd = files->holders_fd = -1;
 	if ((files->path = strdup(path)) == NULL)
 		return -1;
 	files->dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (files->dirfd == -1 || read_text(files, text, &force) == -1 ||
-	    fs_look(files, files->dirfd, false, force) == -1)
+	    fs_check_type(files, files->dirfd, false, force) == -1)
 		return -1;
 	return open_dirs(files);
 }
@@ -99,7 +100,7 @@ files_close(struct files *files)
 	close_fd(files->state_fd);
 	close_fd(files->journal_fd);
 	close_fd(files->log_fd);
-	close_fd(files->text_fd);
+	close_fd(files->settings_fd);
 	close_fd(files->dirfd);
 	free(files->first_groups);
 	free(files->path);

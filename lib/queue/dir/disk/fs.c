@@ -60,7 +60,7 @@ static const struct {
 };
 
 int
-fs_look(struct files *files, int fd, bool make, bool force)
+fs_check_type(struct files *files, int fd, bool make, bool force)
 {
 	const char *test = fault_fs_name();
 	enum where where = LOCAL;
@@ -83,7 +83,7 @@ fs_look(struct files *files, int fd, bool make, bool force)
 	if (where == REMOTE || make)
 		return queue_fail(ENOTSUP, "on a network file system; "
 		    "qctl create --force-fs allows it");
-	files_notice(files, QUEUE_WARNING,
+	files_warn(files, QUEUE_WARNING,
 	    "it is on a network file system (%s): "
 	    "only programs of one machine may use it", files->fs);
 	return 0;
@@ -107,13 +107,13 @@ void
 fs_warn_if_no_fifos(struct files *files)
 {
 	if (files->slow != NULL && fs_lacks_fifos(files))
-		files_notice(files, QUEUE_WARNING_ONCE, "its file system has "
+		files_warn(files, QUEUE_WARNING_ONCE, "its file system has "
 		    "no FIFOs, so only qpop -l can take messages; for other "
 		    "consumers, create the queue on another file system");
 }
 
 bool
-fs_has_less(const struct files *files, uint64_t bytes)
+fs_has_less_free(const struct files *files, uint64_t bytes)
 {
 	struct statvfs fs;
 	uint64_t blocks;
@@ -130,13 +130,13 @@ fs_has_less(const struct files *files, uint64_t bytes)
 bool
 fs_full(const struct files *files)
 {
-	return fs_has_less(files, FULL);
+	return fs_has_less_free(files, FULL);
 }
 
 bool
 fs_nearly_full(const struct files *files)
 {
-	return fs_has_less(files, NEARLY_FULL);
+	return fs_has_less_free(files, NEARLY_FULL);
 }
 
 bool
@@ -146,7 +146,7 @@ fs_refused_space(int errnum)
 }
 
 bool
-fs_moves(const struct files *files)
+fs_may_copy_on_write(const struct files *files)
 {
 	return strcmp(files->fs, "ext4") != 0 && files->fs_durable;
 }

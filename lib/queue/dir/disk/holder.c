@@ -63,7 +63,7 @@ lock_at(uint64_t id)
 }
 
 bool
-holder_has_lock(uint64_t id)
+holder_uses_lock(uint64_t id)
 {
 	return (id & MARK_MASK) == mark_of(id);
 }
@@ -72,8 +72,8 @@ holder_has_lock(uint64_t id)
 static int
 lives_without(const struct disk *disk, uint64_t id)
 {
-	return holder_has_lock(id) ? text_locked(&disk->files, lock_at(id)) :
-	    id >> 48 << 48 == boot_bits(disk);
+	return holder_uses_lock(id) ? settings_byte_is_locked(&disk->files,
+	    lock_at(id)) : id >> 48 << 48 == boot_bits(disk);
 }
 
 /*
@@ -84,9 +84,10 @@ static int
 take_lock(struct disk *disk, uint64_t id, int *lock)
 {
 	if (lock == NULL)
-		return text_lock(disk->files.text_fd, lock_at(id), true);
+		return settings_lock_byte(disk->files.settings_fd, lock_at(id),
+		    true);
 	*lock = openat(disk->files.dirfd, "queue", O_RDONLY | FSDUR_INSIDE);
-	return *lock == -1 ? -1 : text_lock(*lock, lock_at(id), true);
+	return *lock == -1 ? -1 : settings_lock_byte(*lock, lock_at(id), true);
 }
 
 /* Return -1 with the same errno, and explain it if FIFOs are impossible. */
@@ -126,14 +127,14 @@ holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
 	if (take_lock(disk, *id, lock) == 0)
 		return 0;
 	saved = errno;
-	holder_end(disk, *id, *fd);
+	holder_remove(disk, *id, *fd);
 	*fd = -1;
 	errno = saved;
 	return -1;
 }
 
 void
-holder_end(struct disk *disk, uint64_t id, int fd)
+holder_remove(struct disk *disk, uint64_t id, int fd)
 {
 	char name[24];
 
@@ -142,7 +143,8 @@ holder_end(struct disk *disk, uint64_t id, int fd)
 	holder_name(id, name);
 	(void)unlinkat(disk->files.holders_fd, name, 0);
 	if (KIND(id) == HOLDER_PRODUCER)
-		(void)text_lock(disk->files.text_fd, lock_at(id), false);
+		(void)settings_lock_byte(disk->files.settings_fd, lock_at(id),
+		    false);
 	if (fd != -1)
 		close(fd);
 }
@@ -192,18 +194,18 @@ attendance_at(uint64_t id)
  * exec.  Older releases see both kinds of lock.
  */
 int
-holder_attend(const struct disk *disk, uint64_t id, bool on)
+holder_mark_consumer_alive(const struct disk *disk, uint64_t id, bool on)
 {
 	struct flock lock = { .l_type = on ? F_RDLCK : F_UNLCK,
 	    .l_whence = SEEK_SET, .l_start = attendance_at(id), .l_len = 1 };
 
-	return fcntl(disk->files.text_fd, F_SETLK, &lock);
+	return fcntl(disk->files.settings_fd, F_SETLK, &lock);
 }
 
 int
-holder_is_attended(const struct disk *disk, uint64_t id)
+holder_consumer_is_alive(const struct disk *disk, uint64_t id)
 {
-	return text_locked(&disk->files, attendance_at(id));
+	return settings_byte_is_locked(&disk->files, attendance_at(id));
 }
 
 /* --- the directory ------------------------------------------------------- */
@@ -219,13 +221,14 @@ holder_fifo_gone(const struct disk *disk, uint64_t id)
 }
 
 int
-holder_locked(const struct disk *disk, uint64_t id)
+holder_is_locked(const struct disk *disk, uint64_t id)
 {
-	return holder_has_lock(id) ? text_locked(&disk->files, lock_at(id)) : 0;
+	return holder_uses_lock(id) ?
+	    settings_byte_is_locked(&disk->files, lock_at(id)) : 0;
 }
 
 void
-holder_tell(const struct disk *disk, uint64_t id)
+holder_notify_cancel(const struct disk *disk, uint64_t id)
 {
 	char name[24];
 	int fd;
@@ -265,7 +268,7 @@ holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt)
 	struct counting c = { .disk = disk, .kind = kind };
 	int fd = disk->files.holders_fd;
 
-	if (fd != -1 && names_each(fd, ".", count_alive, &c) == -1)
+	if (fd != -1 && for_each_dir_entry(fd, ".", count_alive, &c) == -1)
 		return -1;
 	*cnt = c.cnt;
 	return 0;
@@ -285,5 +288,6 @@ remove_fifo(void *arg, int dirfd, const char *name)
 int
 holder_remove_all(const struct disk *disk)
 {
-	return names_each(disk->files.holders_fd, ".", remove_fifo, NULL);
+	return for_each_dir_entry(disk->files.holders_fd, ".", remove_fifo,
+	    NULL);
 }

@@ -28,7 +28,7 @@ sum_step(uint32_t sum, uint32_t crc)
 }
 
 uint32_t
-msg_fixup(const struct wal *w, unsigned char *body, size_t body_len,
+msg_finish_batch(const struct wal *w, unsigned char *body, size_t body_len,
     const struct wal_place *at)
 {
 	uint64_t pos = at->pos + WAL_BATCH_SIZE, seq = at->seq;
@@ -81,7 +81,7 @@ msg_decode(const struct wal *w, const unsigned char *p, size_t avail,
 }
 
 int
-msg_verify(const struct wal *w, const unsigned char *body,
+msg_verify_batch(const struct wal *w, const unsigned char *body,
     const struct wal_batch *b, uint64_t pos)
 {
 	struct queue_message m;
@@ -108,14 +108,14 @@ msg_verify(const struct wal *w, const unsigned char *body,
 }
 
 uint32_t
-jrn_fixup(const struct wal *w, unsigned char *body, size_t body_len,
-    const struct wal_place *at)
+journal_checksum_batch(const struct wal *w, unsigned char *body,
+    size_t body_len, const struct wal_place *at)
 {
 	return crc32c(body, body_len) ^ crc_place(w->seed, at->pos, at->seq);
 }
 
 int
-jrn_verify(const struct wal *w, const unsigned char *body,
+journal_verify_batch(const struct wal *w, const unsigned char *body,
     const struct wal_batch *b, uint64_t pos)
 {
 	if (b->body_crc != (crc32c(body, b->body_len) ^
@@ -165,7 +165,7 @@ resync(struct wal_reader *r, uint64_t *pos, uint64_t limit)
 	return 0;
 }
 
-/* What lies at *pos: as msg_item, but ITEM_DAMAGE leaves *pos there. */
+/* What lies at *pos: as msg_read_item, but ITEM_DAMAGE leaves *pos there. */
 static int
 item_at(struct wal_reader *r, uint64_t *pos, uint64_t limit,
     struct wal_batch *b, struct msg_head *h, struct queue_message *m)
@@ -200,7 +200,7 @@ item_at(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 }
 
 int
-msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
+msg_read_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
     struct wal_batch *b, struct msg_head *h, struct queue_message *m)
 {
 	int got = item_at(r, pos, limit, b, h, m);
@@ -240,7 +240,7 @@ msg_extend_run(const struct wal_reader *r, struct entry *e, uint64_t max_count,
  * position, and tells.  It is not visible yet, so no other reader is to keep it.
  */
 int
-msg_end(struct disk *disk, uint64_t *pos, uint64_t *seq)
+msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq)
 {
 	struct wal_mark visible = wal_visible(&disk->log);
 	uint64_t at = visible.pos;
@@ -263,7 +263,8 @@ msg_end(struct disk *disk, uint64_t *pos, uint64_t *seq)
 }
 
 int
-msg_at(struct disk *disk, uint64_t pos, uint64_t seq, struct queue_message *m)
+msg_read_from(struct disk *disk, uint64_t pos, uint64_t seq,
+    struct queue_message *m)
 {
 	uint64_t limit = wal_visible(&disk->log).pos;
 	struct wal_batch b;
@@ -271,7 +272,7 @@ msg_at(struct disk *disk, uint64_t pos, uint64_t seq, struct queue_message *m)
 	int got;
 
 	while (pos < limit) {
-		got = msg_item(&disk->data_rd, &pos, limit, &b, &h, m);
+		got = msg_read_item(&disk->data_rd, &pos, limit, &b, &h, m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -297,10 +298,10 @@ walk(struct disk *disk, uint64_t at, uint64_t seq, uint64_t ts_ns,
 	struct msg_head h;
 	int got;
 
-	if (msg_end(disk, &limit, &last) == -1)
+	if (msg_find_log_end(disk, &limit, &last) == -1)
 		return -1;
 	while (at < limit) {
-		got = msg_item(&disk->data_rd, &at, limit, &b, &h, &m);
+		got = msg_read_item(&disk->data_rd, &at, limit, &b, &h, &m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -394,7 +395,7 @@ msg_find(struct disk *disk, uint64_t seq, uint64_t *found, uint64_t *pos)
 }
 
 int
-msg_entry(struct disk *disk, uint64_t seq, struct entry *e)
+msg_find_entry(struct disk *disk, uint64_t seq, struct entry *e)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, found, pos;
 	struct queue_message m;
@@ -406,7 +407,7 @@ msg_entry(struct disk *disk, uint64_t seq, struct entry *e)
 		return -1;
 	if (found != seq || pos >= limit)
 		return 0;
-	got = msg_item(&disk->data_rd, &pos, limit, &b, &h, &m);
+	got = msg_read_item(&disk->data_rd, &pos, limit, &b, &h, &m);
 	if (got != ITEM_MESSAGE)
 		return got == -1 ? -1 : 0;
 	*e = msg_as_entry(pos, &h, &m);
@@ -438,7 +439,7 @@ msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 }
 
 void
-msg_skipped(struct disk *disk, uint64_t start, uint64_t end)
+msg_note_damaged(struct disk *disk, uint64_t start, uint64_t end)
 {
 	if (disk->skipped == 0)
 		disk->skipped_first = start;

@@ -13,13 +13,13 @@ struct entry {			/* a message, or a run of them without keys */
 };
 
 /* The wal_fixup and wal_verify of the log and of the journal. */
-uint32_t msg_fixup(const struct wal *w, unsigned char *body, size_t body_len,
-	    const struct wal_place *at);
-int	msg_verify(const struct wal *w, const unsigned char *body,
+uint32_t msg_finish_batch(const struct wal *w, unsigned char *body,
+	    size_t body_len, const struct wal_place *at);
+int	msg_verify_batch(const struct wal *w, const unsigned char *body,
 	    const struct wal_batch *b, uint64_t pos);
-uint32_t jrn_fixup(const struct wal *w, unsigned char *body, size_t body_len,
-	    const struct wal_place *at);
-int	jrn_verify(const struct wal *w, const unsigned char *body,
+uint32_t journal_checksum_batch(const struct wal *w, unsigned char *body,
+	    size_t body_len, const struct wal_place *at);
+int	journal_verify_batch(const struct wal *w, const unsigned char *body,
 	    const struct wal_batch *b, uint64_t pos);
 /* Never 0. */
 uint64_t msg_key_hash(const void *key, size_t len);
@@ -40,7 +40,7 @@ enum item { ITEM_NONE, ITEM_BATCH, ITEM_MESSAGE, ITEM_DAMAGE };
  * ITEM_MESSAGE: *h and *m, checked.  ITEM_DAMAGE: *pos is where something
  * whole begins again (or limit).  -1: errno.
  */
-int	msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
+int	msg_read_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 	    struct wal_batch *b, struct msg_head *h, struct queue_message *m);
 
 /*
@@ -51,14 +51,14 @@ void	msg_extend_run(const struct wal_reader *r, struct entry *e,
 	    uint64_t max_count, uint64_t max_bytes);
 
 /* As wal_visible(), but the number is exactly the one at that position. */
-int	msg_end(struct disk *disk, uint64_t *pos, uint64_t *seq);
+int	msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq);
 /* Note that [start, end) is damaged, for queue_skipped() to report. */
-void	msg_skipped(struct disk *disk, uint64_t start, uint64_t end);
+void	msg_note_damaged(struct disk *disk, uint64_t start, uint64_t end);
 
 /* The rest use data_rd, and so invalidate the message last read with it. */
 
 /* The first message from pos on whose number is at least seq: 1, 0, -1. */
-int	msg_at(struct disk *disk, uint64_t pos, uint64_t seq,
+int	msg_read_from(struct disk *disk, uint64_t pos, uint64_t seq,
 	    struct queue_message *m);
 /* The first stored message from that number or time on; else the log's end. */
 int	msg_find(struct disk *disk, uint64_t seq, uint64_t *found,
@@ -66,6 +66,6 @@ int	msg_find(struct disk *disk, uint64_t seq, uint64_t *found,
 int	msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found,
 	    uint64_t *pos);
 /* Exactly that message: 1, 0, -1. */
-int	msg_entry(struct disk *disk, uint64_t seq, struct entry *e);
+int	msg_find_entry(struct disk *disk, uint64_t seq, struct entry *e);
 
 #endif /* LIB_QUEUE_DIR_DISK_MSG_H */

@@ -6,7 +6,7 @@
 #include "files.h"
 
 void
-files_notice(struct files *files, pid_t kind, const char *format, ...)
+files_warn(struct files *files, pid_t kind, const char *format, ...)
 {
 	char text[512];
 	va_list ap;

@@ -20,7 +20,7 @@
 #include "lib/queue/log/wal.h"
 #include "lib/queue/ops.h"
 
-const char *const ours_subdirs[QUEUE_SUBDIRS] = { "log", "journal", "state",
+const char *const owned_subdirs[QUEUE_SUBDIRS] = { "log", "journal", "state",
 	"index", "holders" };
 
 void
@@ -40,7 +40,7 @@ open_dir(int dirfd, const char *name)
 }
 
 int
-ours_text(int dirfd, const char *name)
+owned_is_settings_file(int dirfd, const char *name)
 {
 	char begin[8];
 	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
@@ -84,14 +84,14 @@ our_name(int sub, const char *name)
 
 	if (sub == -1) {
 		for (int i = 0; i < QUEUE_SUBDIRS; i++)
-			if (strcmp(name, ours_subdirs[i]) == 0)
+			if (strcmp(name, owned_subdirs[i]) == 0)
 				return true;
 		return strcmp(name, "queue") == 0 ||
 		    strcmp(name, "control") == 0 ||
 		    strcmp(name, MAKING) == 0 || strcmp(name, REMOVED) == 0 ||
 		    begins(name, FSDUR_TMP_PREFIX);
 	}
-	if (strcmp(ours_subdirs[sub], "index") == 0)
+	if (strcmp(owned_subdirs[sub], "index") == 0)
 		return is_number(name);
 	return wal_name_parse(name, &base) == 0 || is_half_made(name);
 }
@@ -162,7 +162,7 @@ is_foreign(const struct files *files, int dirfd, const char *name, char id[33])
 }
 
 int
-names_each(int dirfd, const char *name,
+for_each_dir_entry(int dirfd, const char *name,
     int (*fn)(void *arg, int fd, const char *name), void *arg)
 {
 	int fd = open_dir(dirfd, name), r = 0, saved;
@@ -193,7 +193,7 @@ static int
 look_at(void *arg, int fd, const char *name)
 {
 	const struct looking *l = arg;
-	const char *dir = l->sub == -1 ? "" : ours_subdirs[l->sub];
+	const char *dir = l->sub == -1 ? "" : owned_subdirs[l->sub];
 	char id[33];
 	int foreign = 0;
 
@@ -208,13 +208,13 @@ look_at(void *arg, int fd, const char *name)
 }
 
 int
-ours_only(const struct files *files)
+owned_check_no_foreign(const struct files *files)
 {
 	struct looking l = { .files = files };
 
 	for (l.sub = -1; l.sub < QUEUE_SUBDIRS; l.sub++)
-		if (names_each(files->dirfd, l.sub == -1 ? "." :
-		    ours_subdirs[l.sub], look_at, &l) == -1)
+		if (for_each_dir_entry(files->dirfd, l.sub == -1 ? "." :
+		    owned_subdirs[l.sub], look_at, &l) == -1)
 			return -1;
 	return 0;
 }
@@ -236,30 +236,30 @@ count_subdir(void *arg, int fd, const char *name)
 	if (begins(name, FSDUR_TMP_PREFIX))
 		return 0;
 	for (int i = 0; i < QUEUE_SUBDIRS; i++)
-		if (strcmp(name, ours_subdirs[i]) == 0) {
+		if (strcmp(name, owned_subdirs[i]) == 0) {
 			++*cnt;
-			return names_each(fd, name, stop, NULL);
+			return for_each_dir_entry(fd, name, stop, NULL);
 		}
 	return 1;
 }
 
 int
-ours_empty(int dirfd)
+owned_dir_is_empty(int dirfd)
 {
-	int cnt = 0, r = names_each(dirfd, ".", count_subdir, &cnt);
+	int cnt = 0, r = for_each_dir_entry(dirfd, ".", count_subdir, &cnt);
 
 	return r == -1 ? -1 : r == 0 && (cnt == 0 || cnt == QUEUE_SUBDIRS);
 }
 
 int
-ours_why_none(int dirfd)
+owned_errno_without_settings(int dirfd)
 {
 	int r;
 
 	/* `removed` goes last, and `making` comes first. */
-	if ((r = ours_text(dirfd, REMOVED)) == 1)
+	if ((r = owned_is_settings_file(dirfd, REMOVED)) == 1)
 		return ENOENT;
-	if (r == -1 || (r = ours_empty(dirfd)) == -1)
+	if (r == -1 || (r = owned_dir_is_empty(dirfd)) == -1)
 		return errno;
 	return r == 1 || faccessat(dirfd, MAKING, F_OK, 0) == 0 ? ENOENT :
 	    ENOTDIR;
@@ -286,19 +286,20 @@ move_aside(void *arg, int fd, const char *name)
 	snprintf(to, sizeof(to), "%s.%s", name, id);
 	if (renameat(fd, name, fd, to) == -1)
 		return -1;
-	files_notice(m->files, QUEUE_WARNING_ONCE,
+	files_warn(m->files, QUEUE_WARNING_ONCE,
 	    "%s/%s belongs to another queue; " "it is %s/%s now", m->dir, name,
 	    m->dir, to);
 	return 0;
 }
 
 int
-ours_move_aside(struct files *files)
+owned_rename_foreign(struct files *files)
 {
 	for (int i = 0; i < 3; i++) {	/* log, journal, state */
-		struct moving m = { files, ours_subdirs[i] };
+		struct moving m = { files, owned_subdirs[i] };
 
-		if (names_each(files->dirfd, m.dir, move_aside, &m) == -1)
+		if (for_each_dir_entry(files->dirfd, m.dir, move_aside,
+		    &m) == -1)
 			return -1;
 	}
 	return 0;
@@ -326,20 +327,20 @@ remove_half_made(void *arg, int fd, const char *name)
 }
 
 void
-ours_sweep(int dirfd)
+owned_remove_incomplete(int dirfd)
 {
-	(void)names_each(dirfd, ".", remove_half_made, NULL);
+	(void)for_each_dir_entry(dirfd, ".", remove_half_made, NULL);
 }
 
 int
-ours_remove(int dirfd)
+owned_remove_files(int dirfd)
 {
 	if (unlinkat(dirfd, "control", 0) == -1 && errno != ENOENT)
 		return -1;
 	for (int i = 0; i < QUEUE_SUBDIRS; i++)
-		if (names_each(dirfd, ours_subdirs[i], remove_one, &i) == -1 ||
-		    (unlinkat(dirfd, ours_subdirs[i], AT_REMOVEDIR) == -1 &&
-		    errno != ENOENT))
+		if (for_each_dir_entry(dirfd, owned_subdirs[i],
+		    remove_one, &i) == -1 || (unlinkat(dirfd, owned_subdirs[i],
+		    AT_REMOVEDIR) == -1 && errno != ENOENT))
 			return -1;
 	return 0;
 }
@@ -347,20 +348,20 @@ ours_remove(int dirfd)
 /* --- mode, group, and the name of the directory itself -------------------- */
 
 mode_t
-ours_dir_mode(mode_t mode)
+owned_dir_mode(mode_t mode)
 {
 	return 0700 | mode | (mode & 0444) >> 2;
 }
 
 gid_t
-ours_group(const struct stat *dir)
+owned_default_gid(const struct stat *dir)
 {
 	return geteuid() == 0 || group_member(dir->st_gid) ? dir->st_gid :
 	    getegid();
 }
 
 int
-ours_sync_name(int dirfd)
+owned_sync_dir_name(int dirfd)
 {
 	int fd = openat(dirfd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
 

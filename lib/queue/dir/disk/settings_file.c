@@ -42,7 +42,7 @@ groups_ok(const char *list)
 
 /* For a new queue: its text is read as a whole, and no group comes twice. */
 bool
-text_groups_ok(const char *list)
+settings_groups_are_valid(const char *list)
 {
 	size_t len;
 
@@ -60,7 +60,7 @@ text_groups_ok(const char *list)
 }
 
 int
-text_write(const struct files *files, const char *name, bool force)
+settings_write(const struct files *files, const char *name, bool force)
 {
 	struct buf b = { .len = 0 };
 	int r = -1;
@@ -182,7 +182,7 @@ bad:
 }
 
 int
-text_open(struct files *files, const char *name, bool *force)
+settings_open(struct files *files, const char *name, bool *force)
 {
 	char text[QUEUE_FILE_MAX + 1];
 	int fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE), r, saved;
@@ -208,9 +208,9 @@ text_open(struct files *files, const char *name, bool *force)
 }
 
 int
-text_read(struct files *files, const char *name, bool *force)
+settings_read(struct files *files, const char *name, bool *force)
 {
-	int fd = text_open(files, name, force);
+	int fd = settings_open(files, name, force);
 
 	if (fd == -1)
 		return -1;
@@ -228,13 +228,13 @@ lock_text(int fd, int cmd, short type, off_t at)
 }
 
 int
-text_locked(const struct files *files, off_t at)
+settings_byte_is_locked(const struct files *files, off_t at)
 {
-	return lock_text(files->text_fd, F_OFD_GETLK, F_WRLCK, at);
+	return lock_text(files->settings_fd, F_OFD_GETLK, F_WRLCK, at);
 }
 
 int
-text_lock(int fd, off_t at, bool on)
+settings_lock_byte(int fd, off_t at, bool on)
 {
 	return lock_text(fd, F_OFD_SETLK, on ? F_RDLCK : F_UNLCK, at) == -1 ?
 	    -1 : 0;

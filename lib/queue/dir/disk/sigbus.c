@@ -13,7 +13,7 @@ static pthread_mutex_t watched_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct disk *watched;
 
 void
-refusal_watch(struct disk *disk)
+sigbus_watch_page(struct disk *disk)
 {
 	pthread_mutex_lock(&watched_lock);
 	disk->next_watched = watched;
@@ -22,7 +22,7 @@ refusal_watch(struct disk *disk)
 }
 
 void
-refusal_unwatch(struct disk *disk)
+sigbus_unwatch_page(struct disk *disk)
 {
 	struct disk **link = &watched;
 
@@ -56,7 +56,7 @@ report_and_exit(const struct disk *disk)
 }
 
 void
-refusal_exit_if_watched(const void *address)
+sigbus_exit_if_watched(const void *address)
 {
 	const struct disk *disk;
 

@@ -14,9 +14,9 @@
 
 #include "disk.h"
 
-void	refusal_watch(struct disk *disk);
-void	refusal_unwatch(struct disk *disk);
+void	sigbus_watch_page(struct disk *disk);
+void	sigbus_unwatch_page(struct disk *disk);
 /* For the handler of SIGBUS.  Returns unless address is in a watched page. */
-void	refusal_exit_if_watched(const void *address);
+void	sigbus_exit_if_watched(const void *address);
 
 #endif /* LIB_QUEUE_DIR_DISK_SIGBUS_H */

@@ -26,7 +26,7 @@ on_fault(int sig, siginfo_t *info, void *context)
 		siglongjmp(index_jump, 1);
 	}
 	if (sig == SIGBUS && !sent_by_process)
-		refusal_exit_if_watched(info->si_addr);
+		sigbus_exit_if_watched(info->si_addr);
 	/* The queue is not the cause.  The instruction will fault again. */
 	sigaction(sig, &earlier_actions[sig], NULL);
 	if (sent_by_process)

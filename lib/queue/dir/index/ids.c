@@ -109,7 +109,7 @@ expired(const struct txn *tx, uint64_t stored_ns)
 	uint64_t then = stored_ns > now.wall ? now.steady : now.wall;
 
 	return (then > stored_ns ? then - stored_ns :
-	    stored_ns - then) > attr_now(tx->disk, ATTR_DEDUP_NS);
+	    stored_ns - then) > attr_cached(tx->disk, ATTR_DEDUP_NS);
 }
 
 /* Delete some ids that are too old, or not among the last `most`. */
@@ -284,7 +284,7 @@ ids_lacking(const struct txn *tx, uint64_t pos)
 uint64_t
 ids_room_for_lag(const struct txn *tx)
 {
-	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	uint64_t entered = tx->root->ids_next - tx->root->ids_first;
 
 	if (entered >= window)
@@ -295,20 +295,20 @@ ids_room_for_lag(const struct txn *tx)
 bool
 ids_should_load(const struct txn *tx)
 {
-	return attr_now(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX &&
+	return attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX &&
 	    lag(tx) / MSG_HEAD_SIZE > tx->load_step &&
 	    ids_room_for_lag(tx) > 0 && !index_is_in_memory(tx->index) &&
-	    !fs_has_less(&tx->disk->files, LAG_ROOM);
+	    !fs_has_less_free(&tx->disk->files, LAG_ROOM);
 }
 
 int
 ids_may_lag(struct txn *tx, uint64_t more)
 {
-	bool large = attr_now(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX;
+	bool large = attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX;
 
 	if (lag(tx) == 0 || lag(tx) >= LAG_MAX ||
 	    (large && more > ids_room_for_lag(tx)) ||
-	    fs_has_less(&tx->disk->files, LAG_ROOM))
+	    fs_has_less_free(&tx->disk->files, LAG_ROOM))
 		return 0;
 	if (follow(tx) == -1)
 		return -1;
@@ -338,7 +338,7 @@ ids_count(const struct txn *tx)
 uint64_t
 ids_to_reserve(const struct txn *tx, uint64_t more)
 {
-	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	uint64_t next = tx->root->ids_first + ids_count(tx);
 	uint64_t then = next + more - tx->root->ids_first;
 
@@ -363,7 +363,7 @@ int
 ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
     struct id_original *original)
 {
-	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	struct queue_message m;
 	struct id_row row;
 	int got;

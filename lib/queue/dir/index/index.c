@@ -479,5 +479,6 @@ void
 index_remove_all(const struct disk *disk)
 {
 	assert(disk_holds(disk, LOCK_INDEX));
-	(void)names_each(disk->files.index_fd, ".", remove_numbered, NULL);
+	(void)for_each_dir_entry(disk->files.index_fd, ".", remove_numbered,
+	    NULL);
 }

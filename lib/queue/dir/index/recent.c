@@ -41,7 +41,8 @@ id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
 
 	while (at->pos < end) {
 		uint64_t expected = at->pos;
-		int got = msg_item(&disk->log_rd, &at->pos, end, &b, &h, m);
+		int got = msg_read_item(&disk->log_rd, &at->pos, end, &b, &h,
+		    m);
 
 		if (got == -1)
 			return -1;
@@ -151,8 +152,8 @@ recent_find(struct recent *r, const void *id, size_t len, uint64_t within,
 		if (link->check != hash >> 32)
 			continue;
 		pos = link->at.pos;
-		got = msg_item(&r->disk->log_rd, &pos, pos + link->size, &b, &h,
-		    m);
+		got = msg_read_item(&r->disk->log_rd, &pos, pos + link->size,
+		    &b, &h, m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_MESSAGE && m->id != NULL && m->id_len == len &&

@@ -66,6 +66,7 @@ txn_mirror(struct txn *tx)
 	assert(disk_holds(tx->disk, LOCK_INDEX));
 	if (tx->attrs_changed && attrs_load(tx, attrs) == -1)
 		return -1;
-	page_mirror(&tx->disk->page, &totals, tx->attrs_changed ? attrs : NULL);
+	page_update_mirror(&tx->disk->page, &totals,
+	    tx->attrs_changed ? attrs : NULL);
 	return 0;
 }

@@ -182,7 +182,7 @@ sweep_some(struct txn *tx, bool all, bool *any)
 	if (journal_commit(tx) == -1)
 		return -1;
 	while (dead_cnt > 0)
-		holder_end(disk, dead[--dead_cnt], -1);
+		holder_remove(disk, dead[--dead_cnt], -1);
 	if (index_is_broken(tx->index)) {
 		errno = EBADMSG;
 		return -1;
@@ -220,7 +220,7 @@ sweep_missing(struct txn *tx)
 		id = found + 1;
 		if (found == 0 || !holder_fifo_gone(tx->disk, found))
 			continue;
-		if ((got = holder_locked(tx->disk, found)) == 1)
+		if ((got = holder_is_locked(tx->disk, found)) == 1)
 			continue;
 		if (got == -1 || back_all(tx, found) == -1)
 			return -1;
@@ -236,7 +236,7 @@ sweep_next_unknown(struct txn *tx, uint64_t *id)
 	int got;
 
 	while ((got = next_holder(tx, *id, id)) == 1 && (*id == 0 ||
-	    holder_has_lock(*id) || !holder_fifo_gone(tx->disk, *id)))
+	    holder_uses_lock(*id) || !holder_fifo_gone(tx->disk, *id)))
 		++*id;
 	return got;
 }

@@ -187,7 +187,7 @@ batch_at(struct disk *disk, uint64_t *pos, uint64_t tail,
 		if (got == -1)
 			return -1;
 		if (got == 1 && *pos == at && avail >= WAL_BATCH_SIZE +
-		    (size_t)b->body_len && jrn_verify(&disk->journal,
+		    (size_t)b->body_len && journal_verify_batch(&disk->journal,
 		    p + WAL_BATCH_SIZE, b, at) == 0) {
 			*body = p + WAL_BATCH_SIZE;
 			return 1;
@@ -277,7 +277,7 @@ journal_redo(struct txn *tx)
 	}
 	tx->root->applied = tail;
 	if (lost)
-		files_notice(&tx->disk->files, QUEUE_WARNING_ONCE,
+		files_warn(&tx->disk->files, QUEUE_WARNING_ONCE,
 		    "part of the journal is lost or damaged; "
 		    "messages may be delivered again");
 	return 0;

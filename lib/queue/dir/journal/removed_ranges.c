@@ -29,7 +29,7 @@ reclaim_lock(struct disk *disk)
 		if (errno != EWOULDBLOCK && errno != EINTR)
 			return -1;
 		if (mono_passed(slow)) {
-			files_notice(&disk->files, QUEUE_WARNING, "another "
+			files_warn(&disk->files, QUEUE_WARNING, "another "
 			    "process returns space to the disk; waiting");
 			slow = MONO_NEVER;
 		}
@@ -72,8 +72,8 @@ gone_find(struct disk *disk, uint64_t seq, uint64_t pos, struct buf *ranges)
 	disk_unlock(disk, LOCK_APPEND);
 	if (got == -1)
 		return -1;
-	while (pos < limit && (got = msg_item(&disk->data_rd, &pos, limit, &b,
-	    &h, &m)) != ITEM_NONE) {
+	while (pos < limit && (got = msg_read_item(&disk->data_rd, &pos, limit,
+	    &b, &h, &m)) != ITEM_NONE) {
 		if (got == -1)
 			return -1;
 		if (got == ITEM_DAMAGE)

@@ -23,7 +23,7 @@ gap(struct txn *tx, uint64_t start, uint64_t end, uint64_t end_pos)
 		errno = EBADMSG;
 		return -1;
 	}
-	msg_skipped(tx->disk, start, end);
+	msg_note_damaged(tx->disk, start, end);
 	return 0;
 }
 
@@ -136,7 +136,7 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 			return -1;
 		pos = g->cursor_pos;
 		got = pos >= limit ? ITEM_NONE :
-		    msg_item(&tx->disk->log_rd, &pos, limit, &b, &h, &m);
+		    msg_read_item(&tx->disk->log_rd, &pos, limit, &b, &h, &m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE) {
@@ -206,7 +206,7 @@ scan_read(struct disk *disk, struct wal_mark from, struct scanned *s)
 	struct msg_head h;
 
 	while (pos < limit) {
-		int got = msg_item(&disk->log_rd, &pos, limit, &b, &h, &m);
+		int got = msg_read_item(&disk->log_rd, &pos, limit, &b, &h, &m);
 
 		if (got == ITEM_MESSAGE && h.seq >= from.seq) {
 			s->e = msg_as_entry(pos, &h, &m);
@@ -236,7 +236,7 @@ scan_to(struct disk *disk, uint64_t seq, uint64_t pos, uint64_t *count,
 	int got;
 
 	*end = pos;
-	while ((got = msg_item(&disk->log_rd, &pos, limit, &b, &h,
+	while ((got = msg_read_item(&disk->log_rd, &pos, limit, &b, &h,
 	    &m)) != ITEM_NONE) {
 		if (got == -1)
 			return -1;

@@ -102,5 +102,5 @@ reach_is_too_costly(const struct txn *tx, const struct group *g,
 		return false;
 	/* Slow takes are better than an index that fills the disk. */
 	return !index_is_in_memory(tx->index) &&
-	    !fs_has_less(&tx->disk->files, entries * VIEW_BYTES);
+	    !fs_has_less_free(&tx->disk->files, entries * VIEW_BYTES);
 }

@@ -25,7 +25,7 @@ first_number(struct disk *disk, uint64_t base, uint64_t end, uint64_t *seq)
 	int got;
 
 	do {
-		got = msg_item(&disk->data_rd, &base, end, &b, &h, &m);
+		got = msg_read_item(&disk->data_rd, &base, end, &b, &h, &m);
 		*seq = got == ITEM_BATCH ? b.seq : h.seq;
 	} while (got == ITEM_DAMAGE);
 	return got == -1 ? -1 : got != ITEM_NONE;

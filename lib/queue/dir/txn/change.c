@@ -160,7 +160,7 @@ attempt_locked(struct txn *tx, struct change *c)
 	}
 	if (r == -1 && index_outgrew_map(tx->index))
 		return INDEX_TOO_SMALL;
-	if (r == -1 && saved == ENOENT && page_gone(&tx->disk->page))
+	if (r == -1 && saved == ENOENT && page_is_removed(&tx->disk->page))
 		return PAGE_GONE;
 	errno = saved;
 	return r == -1 ? FAILED : DONE;
@@ -179,12 +179,12 @@ attempt(struct engine *engine, struct change *c)
 	assert(!engine->is_in_txn);
 	engine->is_in_txn = true;
 	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
-	    disk_guard(tx->disk, LOCK_SH) == 0)
+	    disk_flock_journal(tx->disk, LOCK_SH) == 0)
 		outcome = attempt_locked(tx, c);
 	assert(!disk_holds(tx->disk, LOCK_APPEND));
 	engine->is_in_txn = false;
 	saved = errno;
-	(void)disk_guard(tx->disk, LOCK_UN);
+	(void)disk_flock_journal(tx->disk, LOCK_UN);
 	disk_unlock(tx->disk, LOCK_INDEX);
 	errno = saved;
 	return outcome;
@@ -202,7 +202,7 @@ change_run(struct engine *engine, struct change *c)
 	}
 	while (tries < RUN_TRIES) {
 		if (!page->snapshot && engine_fresh(engine) == -1)
-			return disk_failed(engine->disk);
+			return disk_translate_errno(engine->disk);
 		switch (attempt(engine, c)) {
 		case DONE:
 			return c->result;
@@ -212,11 +212,11 @@ change_run(struct engine *engine, struct change *c)
 			errno = ENOSPC;
 			return -1;
 		case FAILED:
-			return disk_failed(engine->disk);
+			return disk_translate_errno(engine->disk);
 		case PAGE_GONE:
 		case INDEX_DAMAGED:
 			/* A removed page that we can replace costs no try. */
-			if (page->lock.held_cnt > 0 || !page_gone(page))
+			if (page->lock.held_cnt > 0 || !page_is_removed(page))
 				tries++;
 			break;
 		}

@@ -32,8 +32,8 @@ checkpoint_cost_of_ids(const struct engine *engine)
 	uint64_t bytes = (root->ids_next - root->ids_first) * ID_BYTES;
 
 	if (bytes == 0 || word_get(&disk->page.ctl->no_space) != 0 ||
-	    attr_now(disk, ATTR_MAX_BYTES) != 0 ||
-	    fs_has_less(&disk->files, bytes * DUE_CHECKPOINTS * 2))
+	    attr_cached(disk, ATTR_MAX_BYTES) != 0 ||
+	    fs_has_less_free(&disk->files, bytes * DUE_CHECKPOINTS * 2))
 		return 0;
 	return bytes;
 }
@@ -57,6 +57,6 @@ engine_publish(struct engine *engine, bool checkpoint)
 {
 	if (engine_sync(engine) == -1)
 		return -1;
-	page_ring(&engine->disk->page);
+	page_wake_waiters(&engine->disk->page);
 	return checkpoint ? checkpoint_make(engine) : 0;
 }

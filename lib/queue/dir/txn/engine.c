@@ -29,7 +29,7 @@
 static int
 map_others(struct disk *disk)
 {
-	enum worth worth;
+	enum page_validity worth;
 	struct stat st;
 
 	disk->page.fd = openat(disk->files.dirfd, "control",
@@ -41,13 +41,13 @@ map_others(struct disk *disk)
 	if (st.st_size < (off_t)CONTROL_SIZE)
 		return 0;
 	if (disk_map(disk, PROT_READ, false) == -1 ||
-	    (worth = boot_judge(disk)) == WORTH_FAILED)
+	    (worth = boot_check_page(disk)) == PAGE_CHECK_FAILED)
 		return -1;
 	/* Words that do not agree may be about to be changed, or be damaged. */
-	for (int i = 0; worth == WORTH_LOGS && i < LOOKS; i++)
-		worth = boot_judge(disk);
-	/* WORTH_OLD may only mean that somebody is appending. */
-	return worth == WORTH_ALL || worth == WORTH_OLD;
+	for (int i = 0; worth == PAGE_INCONSISTENT && i < LOOKS; i++)
+		worth = boot_check_page(disk);
+	/* PAGE_OLDER_THAN_LOGS may only mean that somebody is appending. */
+	return worth == PAGE_VALID || worth == PAGE_OLDER_THAN_LOGS;
 }
 
 /*
@@ -91,13 +91,15 @@ open_page(struct engine *engine)
 		return -1;
 	/* Show batches that a killed producer left, or that the page forgot. */
 	if (wal_visible(&disk->log).pos < wal_tail(&disk->log) &&
-	    !boot_others(disk) && wal_commit_orphans(&disk->log) == -1)
+	    !boot_may_have_other_users(disk) &&
+	    wal_commit_orphans(&disk->log) == -1)
 		return -1;
 	if (wal_repair_tail(&disk->log) == -1 ||
 	    wal_repair_tail(&disk->journal) == -1)
 		return -1;
 	disk->page.trusted = true;
-	(void)text_lock(disk->files.text_fd, TEXT_OPEN, true);
+	(void)settings_lock_byte(disk->files.settings_fd, BYTE_QUEUE_OPEN,
+	    true);
 	return 0;
 }
 
@@ -113,7 +115,7 @@ static bool
 page_alone(const struct disk *disk)
 {
 	int saved = errno;
-	bool alone = saved == ENOENT && page_gone(&disk->page) &&
+	bool alone = saved == ENOENT && page_is_removed(&disk->page) &&
 	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0;
 
 	errno = saved;
@@ -154,7 +156,7 @@ engine_fresh(struct engine *engine)
 	if (page->snapshot)
 		return mono_passed(page->snapshot_until) ? open_again(engine) :
 		    0;
-	if (page_gone(page)) {
+	if (page_is_removed(page)) {
 		if (faccessat(engine->disk->files.dirfd, "queue", F_OK,
 		    0) == -1)
 			return -1;
@@ -181,7 +183,7 @@ engine_open(struct engine **enginep, struct disk *disk)
 	if (engine == NULL)
 		return -1;
 	engine->disk = disk;
-	refusal_watch(disk);
+	sigbus_watch_page(disk);
 	index_catch_faults();
 	if (txn_init(&engine->txn, disk, &engine->journal) == -1)
 		return -1;
@@ -193,7 +195,7 @@ engine_close(struct engine *engine)
 {
 	if (engine == NULL)
 		return;
-	refusal_unwatch(engine->disk);
+	sigbus_unwatch_page(engine->disk);
 	txn_release(&engine->txn);
 	buf_release(&engine->journal.batch);
 	free(engine);

@@ -175,7 +175,7 @@ may_return_to_disk(const struct txn *tx)
 	return index_is_in_memory(tx->index) &&
 	    tx->disk->page.lock.depth[LOCK_INDEX] == 1 &&
 	    mono_passed(tx->stay_in_memory) &&
-	    !fs_has_less(&tx->disk->files, estimate_room(tx));
+	    !fs_has_less_free(&tx->disk->files, estimate_room(tx));
 }
 
 int

@@ -33,7 +33,7 @@ static uint64_t
 longest_step(const struct disk *disk)
 {
 	if (word_get(&disk->page.ctl->no_space) != 0 ||
-	    attr_now(disk, ATTR_MAX_BYTES) != 0)
+	    attr_cached(disk, ATTR_MAX_BYTES) != 0)
 		return shortest_step(disk);
 	return MAX(disk->log.limit, STEP_MAX);
 }
@@ -44,7 +44,8 @@ choose_step(const struct disk *disk, uint64_t kept_cnt)
 	uint64_t checkpoint = word_get(&disk->page.ctl->checkpoint_bytes);
 	uint64_t step = STEP_CHECKPOINTS * checkpoint + STEP_SEGMENT * kept_cnt;
 
-	if (step < shortest_step(disk) || fs_has_less(&disk->files, 4 * step))
+	if (step < shortest_step(disk) ||
+	    fs_has_less_free(&disk->files, 4 * step))
 		return shortest_step(disk);
 	return MIN(step, longest_step(disk));
 }
@@ -69,7 +70,7 @@ run_pass(struct engine *engine, bool force, uint64_t *freed)
 		(void)disk_count_freed(disk);
 		disk_announce_segments(disk);
 		disk_close_stale(disk);
-		page_ring(&disk->page);
+		page_wake_waiters(&disk->page);
 	}
 	(void)reserve_fill(disk);
 	if (rc == 0)
@@ -154,7 +155,8 @@ reclaim_waiting(struct engine *engine, struct reclaim_seen *seen)
 	    freed;
 	bool idle = finished == seen->finished;
 
-	if (attr_now(engine->disk, ATTR_MAX_BYTES) == 0 || (idle && seen->idle))
+	if (attr_cached(engine->disk, ATTR_MAX_BYTES) == 0 ||
+	    (idle && seen->idle))
 		return;
 	seen->finished = finished;
 	seen->idle = idle;

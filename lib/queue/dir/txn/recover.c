@@ -160,7 +160,7 @@ seal_page(struct disk *disk)
 	assert(disk->page.lock.held_cnt == LOCK_MAX);
 	word_put(&disk->page.ctl->magic, CONTROL_MAGIC);
 	word_put(&disk->page.ctl->stamp, disk->page.stamp);
-	boot_testify(disk);
+	boot_write_witness(disk);
 }
 
 /* Commit locks come first, because their holders may wait for the others. */
@@ -170,24 +170,25 @@ static const unsigned int lock_order[LOCK_MAX] = {
 
 /* Call fn with all locks held, if the page still needs it then: 1, 0, -1. */
 static int
-with_all_locks(struct txn *tx, int (*fn)(struct txn *tx, enum worth worth))
+with_all_locks(struct txn *tx,
+    int (*fn)(struct txn *tx, enum page_validity worth))
 {
-	enum worth worth = WORTH_FAILED;
+	enum page_validity worth = PAGE_CHECK_FAILED;
 	size_t n = 0;
 	int r, saved;
 
 	while (n < LOCK_MAX && disk_lock(tx->disk, lock_order[n]) == 0)
 		n++;
-	if (n == LOCK_MAX && disk_guard(tx->disk, LOCK_EX) == 0)
-		worth = boot_judge(tx->disk);
-	if (worth == WORTH_ALL)
+	if (n == LOCK_MAX && disk_flock_journal(tx->disk, LOCK_EX) == 0)
+		worth = boot_check_page(tx->disk);
+	if (worth == PAGE_VALID)
 		r = 0;
 	else
-		r = worth == WORTH_FAILED || fn(tx, worth) == -1 ? -1 : 1;
+		r = worth == PAGE_CHECK_FAILED || fn(tx, worth) == -1 ? -1 : 1;
 	saved = errno;
 	if (r == -1)
 		index_close(tx->index);
-	(void)disk_guard(tx->disk, LOCK_UN);
+	(void)disk_flock_journal(tx->disk, LOCK_UN);
 	while (n-- > 0)
 		disk_unlock(tx->disk, lock_order[n]);
 	errno = saved;
@@ -240,7 +241,7 @@ later_aside(struct disk *disk, uint64_t end)
 		r = renameat(disk->files.state_fd, name, disk->files.state_fd,
 		    to);
 		if (r == 0)
-			files_notice(&disk->files, QUEUE_WARNING_ONCE,
+			files_warn(&disk->files, QUEUE_WARNING_ONCE,
 			    "state/%s is younger than the journal; "
 			    "it is state/%s now", name, to);
 	}
@@ -252,23 +253,24 @@ later_aside(struct disk *disk, uint64_t end)
 static int
 clear_leftovers(struct disk *disk)
 {
-	ours_sweep(disk->files.log_fd);
-	ours_sweep(disk->files.journal_fd);
-	ours_sweep(disk->files.state_fd);
+	owned_remove_incomplete(disk->files.log_fd);
+	owned_remove_incomplete(disk->files.journal_fd);
+	owned_remove_incomplete(disk->files.state_fd);
 	index_remove_all(disk);
-	return ours_move_aside(&disk->files);
+	return owned_rename_foreign(&disk->files);
 }
 
 /* Find the ends of both logs, and begin new segments there. */
 static int
-recover_logs(struct disk *disk, enum worth worth, struct wal_mark *end)
+recover_logs(struct disk *disk, enum page_validity worth, struct wal_mark *end)
 {
 	const struct control *c = disk->page.ctl;
 	struct wal_mark log_floor = { 0, 0 };
 	uint64_t journal_floor = 0, seq;
 
 	/* However old the page is, what it calls durable was durable. */
-	if (word_get(&c->magic) == CONTROL_MAGIC && worth != WORTH_OTHER) {
+	if (word_get(&c->magic) == CONTROL_MAGIC &&
+	    worth != PAGE_OF_OTHER_FILES) {
 		if (wal_offsets_intact(&c->log))
 			log_floor = wal_durable(&disk->log);
 		journal_floor = wal_floor(&c->journal);
@@ -280,7 +282,7 @@ recover_logs(struct disk *disk, enum worth worth, struct wal_mark *end)
 	    find_log_end(disk, log_floor, end) == -1 ||
 	    wal_recover(&disk->journal, journal_floor, new_epoch(), &seq) == -1)
 		return -1;
-	if (worth == WORTH_OTHER &&
+	if (worth == PAGE_OF_OTHER_FILES &&
 	    later_aside(disk, wal_tail(&disk->journal)) == -1)
 		return -1;
 	return skip_lost_journal(disk, journal_floor, seq);
@@ -288,7 +290,7 @@ recover_logs(struct disk *disk, enum worth worth, struct wal_mark *end)
 
 /* On a full disk, the reserve and the index make room for the new segments. */
 static int
-recover_logs_with_room(struct disk *disk, enum worth worth,
+recover_logs_with_room(struct disk *disk, enum page_validity worth,
     struct wal_mark *end)
 {
 	if (recover_logs(disk, worth, end) == 0)
@@ -302,10 +304,10 @@ recover_logs_with_room(struct disk *disk, enum worth worth,
 }
 
 static int
-fill_shared(struct txn *tx, enum worth worth)
+fill_shared(struct txn *tx, enum page_validity worth)
 {
 	struct control *c = tx->disk->page.ctl;
-	bool boot = worth == WORTH_BOOT || worth == WORTH_OTHER;
+	bool boot = worth == PAGE_OF_OTHER_BOOT || worth == PAGE_OF_OTHER_FILES;
 	struct wal_mark end;
 
 	if (boot && clear_leftovers(tx->disk) == -1)
@@ -314,12 +316,12 @@ fill_shared(struct txn *tx, enum worth worth)
 	 * An old page would look right once its logs are recovered.  Spoil a
 	 * complement, so that the next process recovers again if we are killed.
 	 */
-	if (worth == WORTH_OLD) {
+	if (worth == PAGE_OLDER_THAN_LOGS) {
 		word_put(&c->index_bad, 1);
 		word_put(&c->now_not.finished, word_get(&c->now.finished));
 	}
 	if (recover_logs_with_room(tx->disk, worth, &end) == -1 ||
-	    reset_words(tx->disk, worth != WORTH_LOGS) == -1)
+	    reset_words(tx->disk, worth != PAGE_INCONSISTENT) == -1)
 		return -1;
 	while (begin_index(tx) == -1 || commit_index(tx, boot, end) == -1) {
 		if (index_lacks_room(tx->index))
@@ -336,15 +338,15 @@ fill_shared(struct txn *tx, enum worth worth)
 int
 recover_shared(struct txn *tx)
 {
-	enum worth worth = boot_judge(tx->disk);
+	enum page_validity worth = boot_check_page(tx->disk);
 	int recovered;
 
-	if (worth == WORTH_ALL)
+	if (worth == PAGE_VALID)
 		return 0;
-	if (worth == WORTH_FAILED ||
+	if (worth == PAGE_CHECK_FAILED ||
 	    (recovered = with_all_locks(tx, fill_shared)) == -1)
 		return -1;
-	page_ring(&tx->disk->page);
+	page_wake_waiters(&tx->disk->page);
 	/* Take back the blocks of the old files before another program does. */
 	if (recovered == 1)
 		(void)reserve_fill(tx->disk);
@@ -354,7 +356,7 @@ recover_shared(struct txn *tx)
 /* --- a private snapshot --------------------------------------------------- */
 
 static int
-fill_snapshot(struct txn *tx, enum worth worth)
+fill_snapshot(struct txn *tx, enum page_validity worth)
 {
 	static const struct wal_mark no_floor;
 	struct wal_mark end;
@@ -372,7 +374,7 @@ fill_snapshot(struct txn *tx, enum worth worth)
 	if (find_log_end(tx->disk, no_floor, &end) == -1)
 		return -1;
 	word_put(&tx->disk->page.ctl->ids_end, end.pos);
-	if (commit_index(tx, worth == WORTH_BOOT, end) == -1)
+	if (commit_index(tx, worth == PAGE_OF_OTHER_BOOT, end) == -1)
 		return -1;
 	seal_page(tx->disk);
 	return 0;

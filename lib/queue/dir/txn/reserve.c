@@ -157,7 +157,7 @@ room_size(const struct disk *disk, uint64_t ids_cnt)
 	if (ids == 0)
 		return room;
 	ample = MAX(ids, 3 * ids - saved_ids);
-	if (!fs_has_less(&disk->files, (uint64_t)ample + AMPLE))
+	if (!fs_has_less_free(&disk->files, (uint64_t)ample + AMPLE))
 		return room + ample;
 	return room + MAX(0, 2 * ids - saved_ids - measure_index(disk));
 }
@@ -219,8 +219,9 @@ void
 reserve_free_abandoned(struct disk *disk)
 {
 	assert(disk_holds(disk, LOCK_INDEX));
-	(void)names_each(disk->files.state_fd, ".", remove_abandoned, NULL);
-	ours_sweep(disk->files.journal_fd);
+	(void)for_each_dir_entry(disk->files.state_fd, ".", remove_abandoned,
+	    NULL);
+	owned_remove_incomplete(disk->files.journal_fd);
 }
 
 void

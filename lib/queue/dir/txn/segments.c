@@ -85,8 +85,8 @@ out:
 static bool
 is_retained(const struct disk *disk, const struct segment *s)
 {
-	uint64_t ns = attr_now(disk, ATTR_RETAIN_NS);
-	uint64_t bytes = attr_now(disk, ATTR_RETAIN_BYTES);
+	uint64_t ns = attr_cached(disk, ATTR_RETAIN_NS);
+	uint64_t bytes = attr_cached(disk, ATTR_RETAIN_BYTES);
 
 	if (ns != 0 && s->newest_ns + ns > (uint64_t)wall_now_ns())
 		return true;

@@ -26,7 +26,7 @@ space_ran_out(const struct disk *disk)
 
 	if (errnum == ENOSPC)
 		full = fs_nearly_full(&disk->files) ||
-		    fs_has_less(&disk->files, needed);
+		    fs_has_less_free(&disk->files, needed);
 	errno = errnum;
 	return full;
 }

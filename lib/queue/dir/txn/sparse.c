@@ -193,8 +193,8 @@ copy_items(struct copy *c)
 	struct msg_head h;
 	int got;
 
-	while (pos < c->s->end && (got = msg_item(&c->rd, &pos, c->s->end, &b,
-	    &h, &m)) != ITEM_NONE) {
+	while (pos < c->s->end && (got = msg_read_item(&c->rd, &pos, c->s->end,
+	    &b, &h, &m)) != ITEM_NONE) {
 		if (got == -1)
 			return -1;
 		if (got == ITEM_BATCH) {
@@ -329,5 +329,6 @@ remove_abandoned_copy(void *arg, int dirfd, const char *name)
 void
 sparse_remove_abandoned(struct disk *disk)
 {
-	(void)names_each(disk->files.log_fd, ".", remove_abandoned_copy, NULL);
+	(void)for_each_dir_entry(disk->files.log_fd, ".", remove_abandoned_copy,
+	    NULL);
 }

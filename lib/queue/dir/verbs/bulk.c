@@ -131,8 +131,8 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 		int item = ITEM_NONE;
 
 		if (at.pos < end.pos)
-			item = msg_item(&tx->disk->log_rd, &at.pos, end.pos,
-			    &batch, &head, &m);
+			item = msg_read_item(&tx->disk->log_rd, &at.pos,
+			    end.pos, &batch, &head, &m);
 		if (item == -1)
 			return -1;
 		if (item == ITEM_BATCH) {
@@ -194,6 +194,6 @@ void
 bulk_lengthen_journal(struct disk *disk, const struct taking *t)
 {
 	if (t->c->messages >= t->taker->tuning.lengthen_min &&
-	    !fs_has_less(&disk->files, AMPLE_SPACE))
+	    !fs_has_less_free(&disk->files, AMPLE_SPACE))
 		wal_lengthen(&disk->journal, LONG_SEGMENT);
 }

@@ -40,7 +40,7 @@ find_entry(struct txn *tx, const struct group *g, uint64_t seq, struct entry *e)
 	struct entry waits;
 	int got;
 
-	if ((got = msg_entry(tx->disk, seq, e)) != 1)
+	if ((got = msg_find_entry(tx->disk, seq, e)) != 1)
 		return got;
 	due[0] = e->due_ns;
 	if (note_get(tx, g, seq, &tries, &due[1]) == -1)
@@ -158,7 +158,7 @@ kick_one(struct txn *tx, struct cancel *a, const struct group *g, uint64_t seq)
 
 	if ((got = claim_covers(tx, a->group, seq, &c)) != 0 ||
 	    (got = done_find(tx, a->group, seq, &r)) != 0 ||
-	    (got = msg_entry(tx->disk, seq, &pushed)) != 1 ||
+	    (got = msg_find_entry(tx->disk, seq, &pushed)) != 1 ||
 	    (got = find_entry(tx, g, seq, &e)) != 1)
 		return got == -1 ? -1 : ENOMSG;
 	if ((got = note_get(tx, g, seq, &tries, &due)) == -1)
@@ -198,7 +198,7 @@ tell(struct disk *disk, const struct buf *holders)
 
 	for (size_t at = 0; at < holders->len; at += sizeof(id)) {
 		memcpy(&id, holders->data + at, sizeof(id));
-		holder_tell(disk, id);
+		holder_notify_cancel(disk, id);
 	}
 }
 
@@ -218,7 +218,7 @@ in_steps(struct queue *q, struct cancel a, const uint64_t *seqs, int *errnums,
 	buf_release(&a.told);
 	if (r == -1 || engine_sync(q->engine) == -1)
 		return -1;
-	page_ring(&q->disk.page);
+	page_wake_waiters(&q->disk.page);
 	(void)reclaim_if_due(q->engine);
 	return 0;
 }

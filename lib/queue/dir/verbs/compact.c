@@ -50,7 +50,7 @@ shrink_index(struct queue *q, uint64_t *freed_bytes)
 	if (after < before)
 		*freed_bytes += before - after;
 	/* Waiting consumers keep the old file open until they wake. */
-	page_ring(&q->disk.page);
+	page_wake_waiters(&q->disk.page);
 	(void)reserve_fill(&q->disk);
 	return 0;
 }
@@ -66,6 +66,6 @@ dir_compact(struct queue *q, uint64_t *freed_bytes)
 	rc = reclaim_all(q->engine, freed_bytes);
 	reclaim_unlock(&q->disk);
 	if (rc == -1)
-		return disk_failed(&q->disk);
+		return disk_translate_errno(&q->disk);
 	return shrink_index(q, freed_bytes);
 }

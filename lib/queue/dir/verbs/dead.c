@@ -57,7 +57,7 @@ dir_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
 	if (got != 1)
 		return got;
 	d->damaged = false;
-	got = msg_at(&q->disk, a.pos, *seq, &d->m);
+	got = msg_read_from(&q->disk, a.pos, *seq, &d->m);
 	if (got == -1)
 		return -1;
 	if (got == 0 || d->m.seq != *seq) {	/* its bytes are damaged */
@@ -75,7 +75,7 @@ replaced(struct txn *tx, uint64_t seq, uint64_t pos, bool *early)
 {
 	struct now now = due_now(tx->disk);
 	struct queue_message m;
-	int got = msg_at(tx->disk, pos, seq, &m);
+	int got = msg_read_from(tx->disk, pos, seq, &m);
 
 	if (got == 1 && !due_passed(&now, (uint64_t)m.due_ns))
 		*early = true;

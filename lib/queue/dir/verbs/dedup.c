@@ -38,7 +38,7 @@ struct dedup {
 static int
 check_window(const struct txn *tx, const struct dedup *d)
 {
-	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 
 	if (ids_count(tx) + d->ids_cnt < window)
 		return 0;
@@ -75,13 +75,13 @@ static int
 judge_message(struct txn *tx, struct dedup *d, const struct queue_message *m,
     uint32_t i)
 {
-	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	struct seen_entry *entry;
 	int got;
 
 	d->outcomes[i] = KEPT;
 	if (m->id == NULL || window == 0 ||
-	    attr_now(tx->disk, ATTR_DEDUP_NS) == 0)
+	    attr_cached(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
 	got = find_in_queue(tx, d, m, &d->seqs[i]);
 	if (got == -1)

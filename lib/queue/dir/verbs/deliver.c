@@ -49,7 +49,7 @@ next_copy(struct queue *q, struct queue_claim *c, struct queue_message *m)
 	c->at_pos = x->pos;
 	m->attempt = x->attempt;
 	if (m->due_ns != 0)
-		m->due_ns = due_by_now(&q->disk, m->due_ns);
+		m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
 	return 1;
 }
 
@@ -85,13 +85,14 @@ next_from_log(struct queue *q, struct queue_claim *c, struct queue_message *m)
 		if (c->at_pos >= x->end)
 			got = ITEM_NONE;
 		else
-			got = msg_item(&q->disk.data_rd, &c->at_pos,
+			got = msg_read_item(&q->disk.data_rd, &c->at_pos,
 			    read_limit(c), &b, &h, m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE || (got == ITEM_MESSAGE &&
 		    h.seq >= x->seq + x->count)) {
-			msg_skipped(&q->disk, c->at_seq, x->seq + x->count);
+			msg_note_damaged(&q->disk, c->at_seq,
+			    x->seq + x->count);
 			c->at_seq = x->seq + x->count;
 			c->at_pos = x->end;
 			c->at++;
@@ -101,10 +102,10 @@ next_from_log(struct queue *q, struct queue_claim *c, struct queue_message *m)
 			c->at_pos += h.size;
 			if (h.seq < c->at_seq)
 				continue;
-			msg_skipped(&q->disk, c->at_seq, h.seq);
+			msg_note_damaged(&q->disk, c->at_seq, h.seq);
 			c->at_seq = h.seq + 1;
 			m->attempt = x->attempt;
-			m->due_ns = due_by_now(&q->disk, m->due_ns);
+			m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
 			return 1;
 		}
 	}

@@ -72,12 +72,12 @@ may_have_come_back(struct txn *tx, uint64_t seq,
 
 	if ((flags & QUEUE_PUSH_UNDATED) != 0)
 		return 1;
-	got = text_locked(&tx->disk->files, TEXT_RELAY);
+	got = settings_byte_is_locked(&tx->disk->files, BYTE_RELAY);
 	if (got != 0)
 		return got;
 	if (msg_find(tx->disk, seq, &found, &pos) == -1)
 		return -1;
-	got = msg_at(tx->disk, pos, seq, &original);
+	got = msg_read_from(tx->disk, pos, seq, &original);
 	if (got != 1)
 		return got;
 	return original.seq == seq && original.ts_ns == pushed->ts_ns;

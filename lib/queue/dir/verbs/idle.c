@@ -61,7 +61,7 @@ idle_is_current(const struct idle *idle, const struct disk *disk)
 		return false;
 	marks = read_change_marks(disk);
 	return memcmp(&marks, &idle->marks, sizeof(marks)) == 0 &&
-	    !page_gone(&disk->page);
+	    !page_is_removed(&disk->page);
 }
 
 bool

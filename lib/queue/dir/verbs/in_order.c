@@ -209,7 +209,7 @@ report_long_wait(struct txn *tx, struct taker *taker, uint64_t seq)
 	if (!mono_passed(taker->tell_orphans_at))
 		return;
 	taker->tell_orphans_at = MONO_NEVER;
-	files_notice(&tx->disk->files, QUEUE_WARNING, "waiting for message %"
+	files_warn(&tx->disk->files, QUEUE_WARNING, "waiting for message %"
 	    PRIu64 ", which a command of a dead consumer still holds; see "
 	    "qctl ls", seq);
 }
@@ -230,7 +230,7 @@ in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
 		    (row.flags & (CLAIM_RUN | CLAIM_ACKED)) != 0)
 			continue;
 		last_checked = row.holder;
-		got = holder_is_attended(tx->disk, row.holder);
+		got = holder_consumer_is_alive(tx->disk, row.holder);
 		if (got == -1)
 			return -1;
 		if (got == 0) {
@@ -285,7 +285,7 @@ obey_pause_and_rate(struct txn *tx, uint32_t group, int64_t *wait_ns)
 	*wait_ns = 0;
 	if (pace_get(tx, group, &pace) == -1)
 		return -1;
-	if (attr_now(tx->disk, ATTR_PAUSED) != 0)
+	if (attr_cached(tx->disk, ATTR_PAUSED) != 0)
 		*wait_ns = PAUSE_POLL_NS;
 	else if (pace.next_ns > now_ns)
 		*wait_ns = pace.next_ns - now_ns;

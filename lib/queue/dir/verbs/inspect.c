@@ -239,7 +239,8 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	bool any;
 	int got;
 
-	if (*pos == 0 && msg_end(&q->disk, &limit, &q->browser.seen) == -1)
+	if (*pos == 0 &&
+	    msg_find_log_end(&q->disk, &limit, &q->browser.seen) == -1)
 		return -1;
 	/* What dead consumers had is not in flight. */
 	if (*pos == 0 && limit > 0 &&
@@ -248,7 +249,7 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	for (;;) {
 		if (*pos >= limit)
 			return 0;
-		got = msg_item(&q->disk.data_rd, pos, limit, &b, &h, m);
+		got = msg_read_item(&q->disk.data_rd, pos, limit, &b, &h, m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -267,7 +268,7 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 		return -1;
 	m->ready_ns = s.due_ns;
 	if (s.due_ns != m->due_ns || s.state == QUEUE_IN_FLIGHT)
-		m->due_ns = due_by_now(&q->disk, m->due_ns);
+		m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
 	m->attempt = s.tries + 1;
 	m->id_passed_on = s.id_passed_on;
 	*state = s.state;
@@ -285,7 +286,7 @@ dir_find(struct queue *q, uint32_t group, uint64_t seq,
 	if (engine_fresh(q->engine) == -1 ||
 	    txn_run(q->engine, sweep_dead_fn, &any) == -1)
 		return -1;
-	if (msg_end(&q->disk, &pos, &q->browser.seen) == -1 ||
+	if (msg_find_log_end(&q->disk, &pos, &q->browser.seen) == -1 ||
 	    msg_find(&q->disk, seq, &found, &pos) == -1)
 		return -1;
 	return found != seq ? 0 : dir_browse(q, group, &pos, m, state);

@@ -53,7 +53,7 @@ int
 key_limit_init(struct key_limit *limit, struct txn *tx, uint32_t cnt)
 {
 	*limit = (struct key_limit){
-	    .most = attr_now(tx->disk, ATTR_MAX_PER_KEY) };
+	    .most = attr_cached(tx->disk, ATTR_MAX_PER_KEY) };
 	if (limit->most == 0)
 		return 0;
 	if (scan_to_end(tx) == -1)

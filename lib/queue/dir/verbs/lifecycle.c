@@ -78,8 +78,8 @@ static int
 make_dirs(const struct files *files)
 {
 	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
-		int fd = share_dir(files->dirfd, ours_subdirs[i],
-		    ours_dir_mode(files->file_mode), files->gid);
+		int fd = share_dir(files->dirfd, owned_subdirs[i],
+		    owned_dir_mode(files->file_mode), files->gid);
 
 		if (fd == -1)
 			return -1;
@@ -106,7 +106,7 @@ make_top(struct files *files, const struct name *n)
 		files->gid = (st.st_mode & S_ISGID) != 0 ||
 		    (geteuid() == 0 && st.st_uid != 0) ? st.st_gid : getegid();
 	files->dirfd = share_create_dir(n->parent,
-	    ours_dir_mode(files->file_mode), files->gid, tmp);
+	    owned_dir_mode(files->file_mode), files->gid, tmp);
 	if (files->dirfd == -1)
 		return -1;
 	if (flock(files->dirfd, LOCK_EX) == 0 &&
@@ -127,9 +127,9 @@ clear(struct files *files)
 	bool force;
 	int r;
 
-	if (text_read(&left, MAKING, &force) == -1) {
+	if (settings_read(&left, MAKING, &force) == -1) {
 		if (errno == ENOENT) {
-			if ((r = ours_empty(files->dirfd)) == 0)
+			if ((r = owned_dir_is_empty(files->dirfd)) == 0)
 				errno = ENOTEMPTY;
 			return r == 1 ? 0 : -1;
 		}
@@ -138,14 +138,14 @@ clear(struct files *files)
 			return -1;
 		left.id_hex[0] = '?';
 	}
-	r = ours_only(&left);
+	r = owned_check_no_foreign(&left);
 	free(left.first_groups);
 	if (r == -1 && errno == ENOTEMPTY) {
 		(void)snprintf(why, sizeof(why), "%s", queue_why(ENOTEMPTY));
 		return queue_fail(EEXIST,
 		    "the directory holds an incomplete queue, and %s", why);
 	}
-	return r == -1 ? -1 : ours_remove(files->dirfd);
+	return r == -1 ? -1 : owned_remove_files(files->dirfd);
 }
 
 /*
@@ -155,7 +155,7 @@ clear(struct files *files)
 static int
 take_top(struct files *files, struct stat *was)
 {
-	mode_t mode = ours_dir_mode(files->file_mode);
+	mode_t mode = owned_dir_mode(files->file_mode);
 	struct stat st;
 	int r;
 
@@ -170,7 +170,7 @@ take_top(struct files *files, struct stat *was)
 		errno = EEXIST;
 		return -1;
 	}
-	if ((r = ours_text(files->dirfd, REMOVED)) == -1)
+	if ((r = owned_is_settings_file(files->dirfd, REMOVED)) == -1)
 		return -1;
 	if (r == 1)
 		return queue_fail(EBUSY, "it is being removed; if that removal "
@@ -179,7 +179,7 @@ take_top(struct files *files, struct stat *was)
 		return -1;
 	*was = st;
 	if (files->gid == (gid_t)-1)
-		files->gid = ours_group(&st);
+		files->gid = owned_default_gid(&st);
 	if ((st.st_mode & 0777) == mode &&
 	    (st.st_gid == files->gid || no_matter(mode)))
 		return 0;
@@ -192,10 +192,10 @@ find_once(struct files *files, const char *path, const struct name *n,
 {
 	files->dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (files->dirfd == -1 && errno == ENOENT)
-		return fs_look(files, n->parent, true, force) == -1 ? -1 :
+		return fs_check_type(files, n->parent, true, force) == -1 ? -1 :
 		    make_top(files, n);
 	if (files->dirfd == -1 ||
-	    fs_look(files, files->dirfd, true, force) == -1)
+	    fs_check_type(files, files->dirfd, true, force) == -1)
 		return -1;
 	return take_top(files, was);
 }
@@ -251,17 +251,17 @@ fill(struct files *files, const char *path, const struct queue_create *how)
 	/* Released versions set the group that is named, member or not. */
 	if (how->gid == (gid_t)-1 && no_matter(files->file_mode))
 		files->gid = (gid_t)-1;
-	ours_sweep(files->dirfd);
+	owned_remove_incomplete(files->dirfd);
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
-	if (text_write(files, MAKING, how->force_fs) == 0 &&
+	if (settings_write(files, MAKING, how->force_fs) == 0 &&
 	    make_dirs(files) == 0 && set_all(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
 	    fsdur_rename(files->dirfd, MAKING, "queue") == 0)
-		return ours_sync_name(files->dirfd);
+		return owned_sync_dir_name(files->dirfd);
 	saved = errno;
 	if (faccessat(files->dirfd, "queue", F_OK, 0) == -1 &&
-	    ours_remove(files->dirfd) == 0)
+	    owned_remove_files(files->dirfd) == 0)
 		(void)unlinkat(files->dirfd, MAKING, 0);
 	errno = saved;
 	return -1;
@@ -349,7 +349,7 @@ dir_create(const char *path, const struct queue_create *how)
 	files.segment = how->segment == 0 ? QUEUE_SEGMENT_DEFAULT :
 	    how->segment;
 	if (files.segment < QUEUE_SEGMENT_MIN ||
-	    (how->groups != NULL && !text_groups_ok(how->groups)))
+	    (how->groups != NULL && !settings_groups_are_valid(how->groups)))
 		return queue_fail(EINVAL,
 		    "invalid value for groups= or segment=");
 	files.first_groups = strdup(how->groups == NULL ? "main" : how->groups);
@@ -402,7 +402,7 @@ may_empty(int dirfd)
 	if (faccessat(dirfd, ".", W_OK | X_OK, AT_EACCESS) == -1)
 		return -1;
 	for (int i = 0; i < QUEUE_SUBDIRS; i++)
-		if (faccessat(dirfd, ours_subdirs[i], W_OK | X_OK,
+		if (faccessat(dirfd, owned_subdirs[i], W_OK | X_OK,
 		    AT_EACCESS) == -1 && errno != ENOENT)
 			return -1;
 	return 0;
@@ -416,31 +416,33 @@ remove_at(const struct name *n, int dirfd)
 	int r;
 
 	/* What was one is left by a removal that was killed: see below. */
-	if ((r = ours_text(dirfd, "queue")) == 0)
-		r = ours_text(dirfd, REMOVED);
+	if ((r = owned_is_settings_file(dirfd, "queue")) == 0)
+		r = owned_is_settings_file(dirfd, REMOVED);
 	if (r == 0)
-		errno = ours_why_none(dirfd);
+		errno = owned_errno_without_settings(dirfd);
 	if (r != 1)
 		return -1;
 	/* Its id tells what is its own.  Without one, because the text is damaged
 	 * or of a newer version, all is that has the right name. */
-	if ((r = text_read(&files, "queue", &force)) == -1 && errno == ENOENT)
-		r = text_read(&files, REMOVED, &force);
+	if ((r = settings_read(&files, "queue", &force)) == -1 &&
+	    errno == ENOENT)
+		r = settings_read(&files, REMOVED, &force);
 	free(files.first_groups);
 	if (r == -1 && errno != EBADMSG && errno != EPROTONOSUPPORT)
 		return -1;
 	if (may_unname(n, dirfd) == -1 || may_empty(dirfd) == -1 ||
-	    ours_only(&files) == -1)
+	    owned_check_no_foreign(&files) == -1)
 		return -1;
 	/* From here on it is none: whoever waits in it is told by control.
 	 * If we are killed, the name tells that what is left may go. */
 	if (renameat(dirfd, "queue", dirfd, REMOVED) == -1 && errno != ENOENT)
 		return -1;
-	if (ours_remove(dirfd) == -1 || fsdur_fault_point("unlink") == -1 ||
+	if (owned_remove_files(dirfd) == -1 ||
+	    fsdur_fault_point("unlink") == -1 ||
 	    (unlinkat(dirfd, REMOVED, 0) == -1 && errno != ENOENT) ||
-	    ours_sync_name(dirfd) == -1)
+	    owned_sync_dir_name(dirfd) == -1)
 		return -1;
-	ours_sweep(dirfd);
+	owned_remove_incomplete(dirfd);
 	return unlinkat(n->parent, n->base, AT_REMOVEDIR);
 }
 

@@ -18,7 +18,7 @@ open_all(struct queue *q, const char *path, const char *text)
 	if (engine_open(&q->engine, &q->disk) == -1)
 		return -1;
 	/* A bounded queue gives space back in small pieces. */
-	most = attr_now(&q->disk, ATTR_MAX_BYTES) / 8;
+	most = attr_cached(&q->disk, ATTR_MAX_BYTES) / 8;
 	if (most != 0 && most < q->disk.log.limit)
 		q->disk.log.limit = most < QUEUE_SEGMENT_MIN ?
 		    QUEUE_SEGMENT_MIN : most;
@@ -71,7 +71,7 @@ dir_close(struct queue *q)
 	free(q->taker.rows);
 	/* What is still taken waits again once the FIFO has no reader. */
 	if (q->taker.open_claims == 0)
-		holder_end(&q->disk, q->disk.holder, -1);
+		holder_remove(&q->disk, q->disk.holder, -1);
 	disk_close(&q->disk);
 	free(q);
 }

@@ -49,10 +49,10 @@ used_bytes(const struct disk *disk)
 uint64_t
 dir_room(struct queue *q)
 {
-	uint64_t max = attr_now(&q->disk, ATTR_MAX_MESSAGES), used;
+	uint64_t max = attr_cached(&q->disk, ATTR_MAX_MESSAGES), used;
 
-	if (attr_now(&q->disk, ATTR_MAX_BYTES) != 0 &&
-	    used_bytes(&q->disk) >= attr_now(&q->disk, ATTR_MAX_BYTES))
+	if (attr_cached(&q->disk, ATTR_MAX_BYTES) != 0 &&
+	    used_bytes(&q->disk) >= attr_cached(&q->disk, ATTR_MAX_BYTES))
 		return 0;
 	if (max == 0)
 		return UINT64_MAX;
@@ -64,7 +64,7 @@ dir_room(struct queue *q)
 static int
 messages_full(struct disk *disk, uint64_t count)
 {
-	uint64_t most = attr_now(disk, ATTR_MAX_MESSAGES), tail, seq;
+	uint64_t most = attr_cached(disk, ATTR_MAX_MESSAGES), tail, seq;
 
 	if (most == 0 || used_messages(disk) + count <= most)
 		return 0;
@@ -76,7 +76,7 @@ messages_full(struct disk *disk, uint64_t count)
 static int
 bytes_full(struct disk *disk, size_t len)
 {
-	uint64_t most = attr_now(disk, ATTR_MAX_BYTES);
+	uint64_t most = attr_cached(disk, ATTR_MAX_BYTES);
 
 	if (most == 0 || used_bytes(disk) + len <= most)
 		return 0;
@@ -88,11 +88,11 @@ bytes_full(struct disk *disk, size_t len)
 static int
 check_room(struct disk *disk, const struct queue_batch *b, bool more)
 {
-	uint64_t most = attr_now(disk, ATTR_MAX_MESSAGES);
-	uint64_t most_bytes = attr_now(disk, ATTR_MAX_BYTES);
+	uint64_t most = attr_cached(disk, ATTR_MAX_MESSAGES);
+	uint64_t most_bytes = attr_cached(disk, ATTR_MAX_BYTES);
 	int full;
 
-	if (attr_now(disk, ATTR_CLOSED) != 0) {
+	if (attr_cached(disk, ATTR_CLOSED) != 0) {
 		errno = ESHUTDOWN;
 		return -1;
 	}
@@ -133,9 +133,9 @@ static bool
 is_cluttered(const struct disk *disk)
 {
 	return used_messages(disk) == 0 && used_bytes(disk) >= CLUTTER_MIN &&
-	    attr_now(disk, ATTR_RETAIN_NS) == 0 &&
-	    attr_now(disk, ATTR_RETAIN_BYTES) == 0 &&
-	    fs_has_less(&disk->files, used_bytes(disk));
+	    attr_cached(disk, ATTR_RETAIN_NS) == 0 &&
+	    attr_cached(disk, ATTR_RETAIN_BYTES) == 0 &&
+	    fs_has_less_free(&disk->files, used_bytes(disk));
 }
 
 /* One look a second is enough, whoever has it. */
@@ -332,7 +332,7 @@ push_fn(struct txn *tx, void *arg)
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
 	p->unsynced = loss_open(disk) ||
-	    (attr_now(disk, ATTR_MAX_PER_KEY) != 0 &&
+	    (attr_cached(disk, ATTR_MAX_PER_KEY) != 0 &&
 	    wal_visible(&disk->log).pos < wal_tail(&disk->log));
 	p->out->end = 0;
 	p->out->lost_gen = wal_losses(&disk->log);
@@ -410,7 +410,7 @@ no_room(struct queue *q)
 	if (saved == EAGAIN)
 		(void)wal_commit_orphans(&q->disk.log);
 	if (saved == ENOSPC || saved == EDQUOT ||
-	    (saved == EAGAIN && attr_now(&q->disk, ATTR_MAX_BYTES) != 0))
+	    (saved == EAGAIN && attr_cached(&q->disk, ATTR_MAX_BYTES) != 0))
 		(void)clear_out(q);
 	errno = saved;
 	return -1;
@@ -422,7 +422,7 @@ dir_push(struct queue *q, struct queue_batch *b, int flags,
 {
 	bool indexed = (b->flags & MSG_IDS) != 0 ||
 	    ((b->flags & MSG_KEYED) != 0 &&
-	    attr_now(&q->disk, ATTR_MAX_PER_KEY) != 0);
+	    attr_cached(&q->disk, ATTR_MAX_PER_KEY) != 0);
 	uint32_t cnt = b->count;
 	int r;
 
@@ -467,7 +467,7 @@ link_name(struct disk *disk)
 	if (word_get(&disk->page.ctl->linked) != 0)
 		return 0;
 	r = fsdur_sync_dir(disk->files.dirfd) == -1 ? -1 :
-	    ours_sync_name(disk->files.dirfd);
+	    owned_sync_dir_name(disk->files.dirfd);
 	if (r == 0)
 		word_put(&disk->page.ctl->linked, 1);
 	return r;
@@ -479,7 +479,7 @@ dir_push_commit(struct queue *q, const struct queue_pushed *p)
 	struct wal_place at = { .end = p->end, .lost_gen = p->lost_gen };
 
 	if (link_name(&q->disk) == 0 && wal_commit(&q->disk.log, &at) == 0) {
-		if (!page_gone(&q->disk.page))
+		if (!page_is_removed(&q->disk.page))
 			return 0;
 		errno = ENOENT;
 	}
@@ -515,7 +515,7 @@ dir_push_finish(struct queue *q)
 bool
 dir_announce_relay(struct queue *q)
 {
-	(void)text_lock(q->disk.files.text_fd, TEXT_RELAY, true);
+	(void)settings_lock_byte(q->disk.files.settings_fd, BYTE_RELAY, true);
 	return true;
 }
 
@@ -532,7 +532,7 @@ dir_waiting(struct queue *q, bool on)
 			q->producer.waiting_fd = -1;
 		}
 	} else if (!on && q->producer.waiting_id != 0) {
-		holder_end(&q->disk, q->producer.waiting_id,
+		holder_remove(&q->disk, q->producer.waiting_id,
 		    q->producer.waiting_fd);
 		q->producer.waiting_id = 0;
 		q->producer.waiting_fd = -1;

@@ -29,7 +29,7 @@ read_and_compare(struct search *search, const struct entry *e)
 {
 	struct queue_message m;
 	int64_t since_ns;
-	int got = msg_at(search->tx->disk, e->pos, e->seq, &m);
+	int got = msg_read_from(search->tx->disk, e->pos, e->seq, &m);
 
 	if (got != 1)
 		return got;

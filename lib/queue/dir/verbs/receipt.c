@@ -96,7 +96,7 @@ one_receipt(struct txn *tx, const struct receipts *a, const char *text)
 {
 	static const struct queue_fate spent = { .kind = QUEUE_DIE,
 		.reason = "tries" };
-	uint64_t tries = attr_now(tx->disk, ATTR_TRIES);
+	uint64_t tries = attr_cached(tx->disk, ATTR_TRIES);
 	struct claim_row row;
 	struct receipt r;
 	int got;

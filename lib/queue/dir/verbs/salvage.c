@@ -95,12 +95,12 @@ mark_lost(struct queue *q, struct salvage *s)
 			return -1;
 	s->lost_gen = wal_losses(&q->disk.log);
 	disk_unlock(&q->disk, LOCK_APPEND);
-	if (msg_end(&q->disk, &limit, &last) == -1)
+	if (msg_find_log_end(&q->disk, &limit, &last) == -1)
 		return -1;
 	s->start = 0;
 	do {
 		got = pos >= limit ? ITEM_NONE :
-		    msg_item(&q->disk.data_rd, &pos, limit, &b, &h, &m);
+		    msg_read_item(&q->disk.data_rd, &pos, limit, &b, &h, &m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_DAMAGE)

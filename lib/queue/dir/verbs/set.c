@@ -53,7 +53,7 @@ dir_get(struct queue *q, enum attr which, uint64_t *value)
 	struct attr_setting setting = { .which = which };
 
 	if (which < ATTR_CACHED)
-		setting.value = attr_now(&q->disk, which);
+		setting.value = attr_cached(&q->disk, which);
 	else if (txn_run(q->engine, load_setting, &setting) == -1)
 		return -1;
 	*value = setting.value;
@@ -67,7 +67,7 @@ dir_limits(struct queue *q, struct queue_limits *l)
 	uint64_t values[ATTR_CACHED];
 
 	for (enum attr which = 0; which < ATTR_CACHED; which++)
-		values[which] = attr_now(&q->disk, which);
+		values[which] = attr_cached(&q->disk, which);
 	*l = queue_limits_from_values(values);
 	l->ahead_ns = (int64_t)(now.steady - now.wall);
 }

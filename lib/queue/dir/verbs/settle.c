@@ -235,7 +235,7 @@ let_go(struct queue *q, struct queue_claim *c)
 	if (c->shared != NULL)
 		c->shared->claims_cnt--;
 	else if ((c->flags & CLAIM_RUN) != 0)
-		holder_end(&q->disk, c->holder, -1);
+		holder_remove(&q->disk, c->holder, -1);
 	else if (c->holder == q->disk.holder && q->taker.open_claims > 0)
 		q->taker.open_claims--;
 }
@@ -247,7 +247,7 @@ dir_holder_init(struct queue *q, struct queue_holder *holder)
 	    &holder->lock_fd) == -1)
 		return -1;
 	/* Without this lock, others that keep the order only wait longer. */
-	(void)holder_attend(&q->disk, holder->id, true);
+	(void)holder_mark_consumer_alive(&q->disk, holder->id, true);
 	return 0;
 }
 
@@ -256,8 +256,8 @@ void
 dir_holder_release(struct queue *q, struct queue_holder *holder)
 {
 	if (holder->claims_cnt == 0)
-		holder_end(&q->disk, holder->id, -1);
-	(void)holder_attend(&q->disk, holder->id, false);
+		holder_remove(&q->disk, holder->id, -1);
+	(void)holder_mark_consumer_alive(&q->disk, holder->id, false);
 	(void)close(holder->fifo_fd);
 	(void)close(holder->lock_fd);
 }
@@ -267,7 +267,7 @@ settle_announce(struct queue *q)
 {
 	int saved = errno;
 
-	page_ring(&q->disk.page);
+	page_wake_waiters(&q->disk.page);
 	(void)reclaim_if_due(q->engine);
 	errno = saved;
 }

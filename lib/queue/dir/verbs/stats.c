@@ -30,7 +30,7 @@ oldest(struct txn *tx, const struct group *g, int64_t *ts_ns)
 		return 0;
 	if (done_find(tx, g->no, 0, &r) == -1)
 		return -1;
-	if ((got = msg_at(tx->disk, r.end_pos, r.end, &m)) != 1)
+	if ((got = msg_read_from(tx->disk, r.end_pos, r.end, &m)) != 1)
 		return got;
 	now = due_now(tx->disk);
 	*ts_ns = due_as_past(&now, m.ts_ns);
@@ -60,7 +60,8 @@ delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 			*partly = true;
 			break;
 		}
-		got = msg_item(&tx->disk->data_rd, &pos, limit, &b, &h, &m);
+		got = msg_read_item(&tx->disk->data_rd, &pos, limit, &b, &h,
+		    &m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -245,9 +246,11 @@ measure_disk_bytes(const struct disk *disk, struct queue_stats *st)
 	if (cnt > 0)
 		st->disk_bytes += wal_tail(&disk->journal) - bases[0];
 	free(bases);
-	if (names_each(dirfd, "index", add_file_size, &st->disk_bytes) == -1)
+	if (for_each_dir_entry(dirfd, "index", add_file_size,
+	    &st->disk_bytes) == -1)
 		return -1;
-	return names_each(dirfd, "state", add_file_size, &st->disk_bytes);
+	return for_each_dir_entry(dirfd, "state", add_file_size,
+	    &st->disk_bytes);
 }
 
 static int
@@ -265,7 +268,7 @@ gather_stats(struct queue *q, struct queue_stats *st)
 	    wal_tail_seq(&disk->log), st->finished);
 	st->push_rate = rates.pushed;
 	st->finish_rate = rates.finished;
-	if (attr_now(disk, ATTR_PAUSED) == 0)
+	if (attr_cached(disk, ATTR_PAUSED) == 0)
 		st->drain_rate = rates.drained;
 	st->durable = disk->files.fs_durable;
 	st->fs = disk->files.fs;

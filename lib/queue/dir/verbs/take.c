@@ -245,7 +245,7 @@ take_fn(struct txn *tx, void *arg)
 	if ((t->g = group_find(tx, t->group)) == NULL)
 		return -1;
 	t->taker->paced = t->held_back = false;
-	if (attr_now(tx->disk, ATTR_PAUSED) != 0) {
+	if (attr_cached(tx->disk, ATTR_PAUSED) != 0) {
 		if (idle_confirm(&t->taker->idle, tx, t->g, 0) == -1)
 			return -1;
 		return journal_commit(tx);
@@ -444,7 +444,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	/* A claim that stands keeps its FIFO: closed, it frees the key; gone,
 	 * it would count as held. */
 	if (queue_runs_command(how) && !claimed && claim->shared == NULL)
-		holder_end(&q->disk, claim->holder, -1);
+		holder_remove(&q->disk, claim->holder, -1);
 	queue_claim_release(claim);
 	errno = saved;
 	return r;

@@ -121,11 +121,11 @@ verify_log(struct queue *q, struct verifying *v)
 	struct msg_head h;
 	int got;
 
-	if (msg_end(&q->disk, &limit, &last) == -1)
+	if (msg_find_log_end(&q->disk, &limit, &last) == -1)
 		return -1;
 	while (pos < limit) {
 		before = pos;
-		got = msg_item(&q->disk.data_rd, &pos, limit, &b, &h, &m);
+		got = msg_read_item(&q->disk.data_rd, &pos, limit, &b, &h, &m);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -354,6 +354,6 @@ dir_repair(struct queue *q)
 	} while (r == -1 && engine_again(q->engine));
 	if (r == -1)
 		return -1;
-	page_ring(&q->disk.page);
+	page_wake_waiters(&q->disk.page);
 	return 0;
 }

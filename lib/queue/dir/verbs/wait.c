@@ -1,7 +1,7 @@
 /*
  * wait: sleep until there may be something to do.
  *
- * Whoever changes something writes to the control page (page_ring), which
+ * Whoever changes something writes to the control page, which
  * inotify reports; the death of a holder is reported by its FIFO.  All is one
  * poll().  Every wait ends after a second at the latest, for a ring that a
  * killed process owed.  When the user has no inotify instance left, a futex
@@ -32,7 +32,7 @@ enum { P_BELL, P_TIMER, P_USER, P_CNT };
 static int
 removed(const struct disk *disk)
 {
-	if (!page_gone(&disk->page) ||
+	if (!page_is_removed(&disk->page) ||
 	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0)
 		return 0;
 	errno = ENOENT;
