@@ -107,7 +107,7 @@ void	seqs_release(struct seqs *s);
 uint64_t	shown_at_most(const struct options *o, const struct seqs *seqs,
 	    uint64_t usual);
 
-/* --- walk.c ---------------------------------------------------------- */
+/* --- walk_messages.c ------------------------------------------------- */
 
 /* What a walk in ascending order leaves out because it cannot be read. */
 struct damage {
@@ -154,7 +154,7 @@ void	walk_release(struct walk *w);
 /* 0; or 1: nothing was found, or something was damaged. */
 int	walk_status(const struct walk *w);
 
-/* --- out.c ----------------------------------------------------------- */
+/* --- output.c -------------------------------------------------------- */
 
 /* A column of a listing on stdout; see column_escape.h. */
 void	put_column(const void *data, size_t len, bool last);

@@ -4,7 +4,7 @@
  * Layout:  a batch begins with room for the log's own header (wal.h); then a
  *          record for each message, padded to 8 bytes; dsqueue(5) gives every
  *          byte.  The checksum covers what follows the number; place, epoch and
- *          number are mixed in once they are known (dir/disk/msg.c).
+ *          number are mixed in once they are known (dir/disk/msg_reader.c).
  * Errors:  -1 with errno; EBADMSG: that is no record.
  */
 #ifndef LIB_QUEUE_BATCH_H

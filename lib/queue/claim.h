@@ -28,7 +28,7 @@ struct queue_claim {
 	struct queue_extent *extents;	/* ascending; owned by the claim */
 	size_t extents_cnt, extents_cap;
 	uint64_t messages;
-	bool bulk;			/* See dir/verbs/bulk.h. */
+	bool bulk;			/* See dir/verbs/bulk_take.h. */
 	/* reading */
 	size_t at;			/* extent */
 	size_t near;			/* the last one that is read with it */

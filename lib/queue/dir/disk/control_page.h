@@ -2,7 +2,7 @@
  * control_page: the file `control`, which every process maps.  It caches what
  * the other files say, and carries the locks.
  *
- * Layout:  shared with released programs; ../layout.c pins it.
+ * Layout:  shared with released programs; ../layout_asserts.c pins it.
  * Locks:   bytes 0 to 3, exclusive, by open file description.  INDEX also covers
  *          the journal's tail, and comes before APPEND.  The commit locks are only
  *          ever tried, except by recovery, which waits for them first.  flock(2)

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "msg.h"
+#include "msg_reader.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
 #include "lib/queue/ops.h"

@@ -10,7 +10,7 @@
 
 #include "due.h"
 
-#include "boot.h"
+#include "boot_check.h"
 #include "lib/base/num.h"
 #include "lib/queue/ops.h"
 

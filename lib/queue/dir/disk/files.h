@@ -65,7 +65,7 @@ int	settings_lock_byte(int fd, off_t at, bool on);
 /* 1 if the byte is locked through another open file. */
 int	settings_byte_is_locked(const struct files *files, off_t at);
 
-/* --- fs.c ------------------------------------------------------------ */
+/* --- file_system.c --------------------------------------------------- */
 
 /* Set fs and fs_durable.  ENOTSUP: no queue can be made or used there. */
 int	fs_check_type(struct files *files, int fd, bool make, bool force);

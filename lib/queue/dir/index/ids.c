@@ -26,7 +26,7 @@
 #include <string.h>
 
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "attr.h"
 #include "id_rows.h"
 #include "recent.h"

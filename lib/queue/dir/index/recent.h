@@ -7,7 +7,7 @@
 #ifndef LIB_QUEUE_DIR_INDEX_RECENT_H
 #define LIB_QUEUE_DIR_INDEX_RECENT_H
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 
 #define RECENT_MAX	(UINT64_C(1) << 18)	/* older ids are only counted */
 

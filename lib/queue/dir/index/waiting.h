@@ -6,7 +6,7 @@
 #define LIB_QUEUE_DIR_INDEX_WAITING_H
 
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "txn.h"
 
 /* A message and its key take at most this many bytes of the index. */

@@ -5,7 +5,7 @@
  * stream deletes them a few milliseconds later.  So streams only journal their
  * claims, and list them in the entry T_DEFERRED.  Other streams read the busy
  * keys from the journal.  Any other transaction first applies the claims.
- * Large batches of commands are deferred, too; see verbs/bulk.h.
+ * Large batches of commands are deferred, too; see verbs/bulk_take.h.
  *
  * Released programs do not know the list.  For them, the stored root->applied
  * stays at the oldest deferred claim, as if its writer had been killed.  They

@@ -11,7 +11,7 @@
 
 #include <assert.h>
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 
 #define REDO_STEP	256	/* batches a transaction */
 

@@ -17,7 +17,7 @@
 
 #include "journal.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 
 int
 reclaim_lock(struct disk *disk)

@@ -8,7 +8,7 @@
 #ifndef LIB_QUEUE_DIR_JOURNAL_SCAN_H
 #define LIB_QUEUE_DIR_JOURNAL_SCAN_H
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/txn.h"
 
 struct scanned {

@@ -12,7 +12,7 @@
 
 #include "segments.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 
 /* Of a segment that has lost its header: what its first whole item tells. */

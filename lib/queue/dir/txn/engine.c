@@ -19,7 +19,7 @@
 
 #include "inside.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/disk/boot.h"
+#include "lib/queue/dir/disk/boot_check.h"
 #include "lib/queue/dir/disk/sigbus.h"
 
 #define SNAPSHOT_NS	INT64_C(500000000)	/* then look again */

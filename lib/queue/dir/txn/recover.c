@@ -21,7 +21,7 @@
 #include "inside.h"
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/disk/boot.h"
+#include "lib/queue/dir/disk/boot_check.h"
 #include "lib/queue/dir/disk/holder.h"
 
 /* --- steps of both kinds -------------------------------------------------- */

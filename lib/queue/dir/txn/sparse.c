@@ -15,7 +15,7 @@
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 
 #define RUN_SIZE	24U		/* A row of the table has this size. */
 #define TRAILER_MAGIC	0x534e5552U	/* "RUNS" */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "verbs.h"

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 #include "id_rule.h"
 #include "key_limit.h"
-#include "seen.h"
+#include "seen_table.h"
 
 /* What becomes of a message, and what seqs[] has until dedup_number(). */
 enum outcome {

@@ -6,7 +6,7 @@
  */
 
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "verbs.h"
 
 #define GAP_MAX		4096U	/* bytes that cost less than a read of their own */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "verbs.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 

@@ -2,7 +2,7 @@
 
 #include "id_rule.h"
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/rows.h"
 
 /* What the groups still have to do with a message. */

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/scan.h"
 

@@ -3,7 +3,7 @@
 #define LIB_QUEUE_DIR_VERBS_KEY_LIMIT_H
 
 #include "lib/queue/dir/index/txn.h"
-#include "seen.h"
+#include "seen_table.h"
 
 struct key_limit {
 	uint64_t most;		/* max-per-key, or 0 */

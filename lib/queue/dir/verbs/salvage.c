@@ -16,7 +16,7 @@
 
 #include "verbs.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/journal.h"
 
 struct salvage {

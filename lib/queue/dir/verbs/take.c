@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bulk.h"
+#include "bulk_take.h"
 #include "choose.h"
 #include "settle.h"
 #include "lib/base/num.h"

@@ -3,7 +3,7 @@
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
 #include "idle.h"
-#include "plan.h"
+#include "take_plan.h"
 #include "lib/base/buf.h"
 #include "lib/queue/dir/index/rows.h"
 #include "lib/queue/dir/lookahead/ahead.h"
@@ -101,7 +101,7 @@ int	ready_find_oldest(struct txn *tx, const struct group *g,
 
 OP(create); OP(remove);					/* lifecycle.c */
 OP(open); OP(close);					/* open.c */
-OP(get); OP(limits);					/* set.c */
+OP(get); OP(limits);					/* attributes.c */
 int	dir_set(struct queue *q, struct attr_setting setting);
 /* The first step of dir_set(), which engine_publish() makes durable. */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);

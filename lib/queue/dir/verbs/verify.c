@@ -16,7 +16,7 @@
 
 #include "verbs.h"
 #include "lib/base/crc.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 #include "lib/queue/dir/journal/journal.h"
 

@@ -1,5 +1,5 @@
 /*
- * layout: structures whose memory is a format.
+ * layout_asserts: structures whose memory is a format.
  *
  * Released programs map the same control page, and rows are copied word for
  * word into the index and its checkpoints.  Moving a member breaks the build

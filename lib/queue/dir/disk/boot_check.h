@@ -1,6 +1,6 @@
-/* boot: decide whether the control page can be trusted. */
-#ifndef LIB_QUEUE_DIR_DISK_BOOT_H
-#define LIB_QUEUE_DIR_DISK_BOOT_H
+/* boot_check: decide whether the control page can be trusted. */
+#ifndef LIB_QUEUE_DIR_DISK_BOOT_CHECK_H
+#define LIB_QUEUE_DIR_DISK_BOOT_CHECK_H
 
 #include "disk.h"
 
@@ -26,4 +26,4 @@ bool	boot_may_have_other_users(const struct disk *disk);
 /* The wall clock, had nobody set it since the witness; 0 if unknown. */
 uint64_t boot_wall_ns(const struct disk *disk);
 
-#endif /* LIB_QUEUE_DIR_DISK_BOOT_H */
+#endif /* LIB_QUEUE_DIR_DISK_BOOT_CHECK_H */

@@ -1,4 +1,4 @@
-/* out: what goes to stdout: records, lines, JSON. */
+/* output: what goes to stdout: records, lines, JSON. */
 
 #include "qctl.h"
 

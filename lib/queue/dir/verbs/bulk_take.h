@@ -1,5 +1,5 @@
 /*
- * bulk: take a large batch for a command without entering it in the index.
+ * bulk_take: take a large batch for a command without entering it in the index.
  *
  * Each message of a command has a row of its own, so that it can fail or be
  * cancelled alone.  But most batches succeed as a whole, and then those rows
@@ -7,8 +7,8 @@
  * delay or earlier try becomes a deferred claim; see journal/defer.c.  Its
  * record in the journal is the usual one, and the group's cursor stays behind.
  */
-#ifndef LIB_QUEUE_DIR_VERBS_BULK_H
-#define LIB_QUEUE_DIR_VERBS_BULK_H
+#ifndef LIB_QUEUE_DIR_VERBS_BULK_TAKE_H
+#define LIB_QUEUE_DIR_VERBS_BULK_TAKE_H
 
 #include "choose.h"
 
@@ -24,4 +24,4 @@ int	bulk_choose(struct txn *tx, struct taking *t);
  */
 void	bulk_lengthen_journal(struct disk *disk, const struct taking *t);
 
-#endif /* LIB_QUEUE_DIR_VERBS_BULK_H */
+#endif /* LIB_QUEUE_DIR_VERBS_BULK_TAKE_H */

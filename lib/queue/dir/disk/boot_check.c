@@ -1,5 +1,5 @@
 /*
- * boot: what is the control page worth?
+ * boot_check: what is the control page worth?
  *
  * It is a cache in memory that the kernel writes out when it likes.  As long as
  * the machine runs and the file system stays mounted it is exact.  After a boot
@@ -15,7 +15,7 @@
  * A call that fails decides nothing: its errno is kept in *why, and goes up.
  */
 
-#include "boot.h"
+#include "boot_check.h"
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>

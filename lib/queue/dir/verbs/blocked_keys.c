@@ -1,5 +1,5 @@
 /*
- * blocked: count the keys whose messages wait for an earlier one.
+ * blocked_keys: count the keys whose messages wait for an earlier one.
  *
  * The view counts those below the group's cursor.  The others are known only to
  * the consumers' own cursors, so a new such cursor has to find them again.

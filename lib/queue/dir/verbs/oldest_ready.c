@@ -1,5 +1,5 @@
 /*
- * ready: find the message that has been ready for the longest time.
+ * oldest_ready: find the message that has been ready for the longest time.
  *
  * A message is ready from its push, or from the end of its delay or backoff.
  * Each lane, each key and the rest of the log are in the order of the pushes.

@@ -1,12 +1,12 @@
-/* bulk: see bulk.h. */
+/* bulk_take: see bulk_take.h. */
 
-#include "bulk.h"
+#include "bulk_take.h"
 
 #include <sys/param.h>
 
 #include "lib/base/array.h"
 #include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/journal.h"
 
 #define LONG_SEGMENT	(8 * JOURNAL_SEGMENT)

@@ -1,4 +1,4 @@
-/* set: change and read the queue's attributes. */
+/* attributes: change and read the queue's attributes. */
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/index/attr.h"

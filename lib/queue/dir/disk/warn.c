@@ -1,4 +1,4 @@
-/* notice: tell the user something, through whoever opened the queue. */
+/* warn: tell the user something, through whoever opened the queue. */
 
 #include <stdarg.h>
 #include <stdio.h>

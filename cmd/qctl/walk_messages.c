@@ -1,5 +1,5 @@
 /*
- * walk: through the messages that options ask for.
+ * walk_messages: through the messages that options ask for.
  *
  * Damaged ones cannot be shown: the index knows that they are there, but their
  * bytes are not those that were pushed.  They are reported.

@@ -1,6 +1,6 @@
-/* seen: a hash table of the ids or the keys within one batch. */
-#ifndef LIB_QUEUE_DIR_VERBS_SEEN_H
-#define LIB_QUEUE_DIR_VERBS_SEEN_H
+/* seen_table: a hash table of the ids or the keys within one batch. */
+#ifndef LIB_QUEUE_DIR_VERBS_SEEN_TABLE_H
+#define LIB_QUEUE_DIR_VERBS_SEEN_TABLE_H
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -59,4 +59,4 @@ seen_find(const struct seen *seen, const void *bytes, size_t len)
 	}
 }
 
-#endif /* LIB_QUEUE_DIR_VERBS_SEEN_H */
+#endif /* LIB_QUEUE_DIR_VERBS_SEEN_TABLE_H */

@@ -1,4 +1,4 @@
-/* fs: on which file system is the queue, and can it be there? */
+/* file_system: on which file system is the queue, and can it be there? */
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>

@@ -1,6 +1,6 @@
-/* msg: a message's record in the log, built, checked and found. */
+/* msg_reader: a message's record in the log, built, checked and found. */
 
-#include "msg.h"
+#include "msg_reader.h"
 
 #include <errno.h>
 #include <stdlib.h>

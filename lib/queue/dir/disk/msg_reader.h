@@ -1,6 +1,6 @@
-/* msg: read and find messages in the log; the checksums of both logs. */
-#ifndef LIB_QUEUE_DIR_DISK_MSG_H
-#define LIB_QUEUE_DIR_DISK_MSG_H
+/* msg_reader: read and find messages in the log; the checksums of both logs. */
+#ifndef LIB_QUEUE_DIR_DISK_MSG_READER_H
+#define LIB_QUEUE_DIR_DISK_MSG_READER_H
 
 #include "lib/queue/batch.h"
 #include "disk.h"
@@ -68,4 +68,4 @@ int	msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found,
 /* Exactly that message: 1, 0, -1. */
 int	msg_find_entry(struct disk *disk, uint64_t seq, struct entry *e);
 
-#endif /* LIB_QUEUE_DIR_DISK_MSG_H */
+#endif /* LIB_QUEUE_DIR_DISK_MSG_READER_H */

@@ -1,11 +1,11 @@
 /*
- * plan: what a take does for each kind of consumer, and its shortcuts.
+ * take_plan: what a take does for each kind of consumer, and its shortcuts.
  *
  * Each shortcut avoids a different cost of the index:
  *
  *   defer    journal/defer.c   The rows of a stream's keys, which would be
  *                              deleted a few milliseconds later.
- *   bulk     bulk.h            The row of each message in a large batch.
+ *   bulk     bulk_take.h            The row of each message in a large batch.
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
  *   ahead    lookahead/        An entry in the view for each blocked message.
  *
@@ -23,8 +23,8 @@
  * A blank keeps the taker's entry.  (1) A worker gets bulk claims, too.
  * The plan only allows a shortcut; the state of the queue may still forbid it.
  */
-#ifndef LIB_QUEUE_DIR_VERBS_PLAN_H
-#define LIB_QUEUE_DIR_VERBS_PLAN_H
+#ifndef LIB_QUEUE_DIR_VERBS_TAKE_PLAN_H
+#define LIB_QUEUE_DIR_VERBS_TAKE_PLAN_H
 
 #include "lib/queue/consume.h"
 
@@ -63,4 +63,4 @@ struct take_plan {
 struct take_plan take_plan(const struct queue_take *how,
 	    const struct tuning *tuning);
 
-#endif /* LIB_QUEUE_DIR_VERBS_PLAN_H */
+#endif /* LIB_QUEUE_DIR_VERBS_TAKE_PLAN_H */

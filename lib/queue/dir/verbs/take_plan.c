@@ -1,6 +1,6 @@
-/* plan: see plan.h. */
+/* take_plan: see take_plan.h. */
 
-#include "plan.h"
+#include "take_plan.h"
 
 #include "lib/queue/dir/index/rows.h"
 
