@@ -23,7 +23,7 @@ has_own_status(const struct job_end *end, int status)
 	return end->reason == END_BY_ITSELF && end->status == status;
 }
 
-/* --- the reason and the status ------------------------------------------- */
+/* --- the reason and the status -------------------------------------------- */
 
 static int
 apply_ok_list(int status, const struct job_policy *policy)
@@ -90,7 +90,7 @@ has_sink_lost_output(const struct job_end *end, const struct job_facts *facts)
 	return facts->disk_was_full && end->reason == END_BY_ITSELF;
 }
 
-/* --- the disposition ----------------------------------------------------- */
+/* --- the disposition ------------------------------------------------------ */
 
 static bool
 is_rejected(const struct job_end *end)

@@ -103,7 +103,7 @@ missing_advise_appending(const struct options *options)
 	warnx("to keep the output so far, append that of the next run with >>");
 }
 
-/* --- earlier runs -------------------------------------------------------- */
+/* --- earlier runs --------------------------------------------------------- */
 
 /*
  * The queue counts cancelled and removed jobs as done, but they have no result,
@@ -244,7 +244,7 @@ missing_report_file(const void *arg, const struct memo_news *from_memo)
 		advise_starting_over(consumer, &news);
 }
 
-/* --- this run ------------------------------------------------------------ */
+/* --- this run ------------------------------------------------------------- */
 
 /* If all jobs have started, cron may just be waiting for an ordinary retry. */
 void

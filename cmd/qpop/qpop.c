@@ -12,7 +12,7 @@
 
 #include "missing_results.h"
 #include "qpop.h"
-#include "cmd/qpop/io/copier.h"
+#include "cmd/qpop/io/results_copier.h"
 #include "cmd/qpop/sink/sink.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -4,7 +4,7 @@
  * One rule: a message stays in the queue until its output is safe.
  *
  *	            print/
- *	take.c  ->    or    ->  sink/  ->  pending.c  ->  acknowledged
+ *	take.c  ->    or    ->  sink/  ->  pending_acks.c  ->  acknowledged
  *	            run/
  *
  * 1. take.c claims messages.  They stay in the queue, in flight, for as long as
@@ -15,7 +15,7 @@
  *    and the way ends here.
  * 3. The output is written to sink/, which gives it a mark.  If the write
  *    fails, the message returns to the queue, and qpop takes no more.
- * 4. pending.c keeps the message until the sink calls its mark safe, and then
+ * 4. pending_acks.c keeps the message until the sink calls its mark safe, and then
  *    has it acknowledged.  If the sink fails first, the message returns without
  *    a counted try.  So its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
@@ -99,7 +99,7 @@ struct options {
 	int64_t limit_ns;		/* -T; -1: none */
 };
 
-/* --- take.c: the queue, and what -a, -f, -n and -W mean --------------- */
+/* --- take.c: the queue, and what -a, -f, -n and -W mean ------------------- */
 
 struct consumer {
 	struct queue *q;
@@ -167,12 +167,12 @@ int	take_end_by_signal(struct consumer *c, int sig);
 /* The exit status when nothing has failed. */
 int	take_verdict(const struct consumer *c);
 
-/* --- print/ and run/: the exit status -------------------------------- */
+/* --- print/ and run/: the exit status ------------------------------------- */
 
 int	stream_main(struct consumer *c);
 int	run_main(struct consumer *c);
 
-/* --- usage_errors.c --------------------------------------------------- */
+/* --- usage_errors.c ------------------------------------------------------- */
 
 /* Is the queue's name probably the command of "qpush | qpop - command"? */
 bool	misuse_lacks_dash(const struct options *o);
@@ -183,7 +183,7 @@ void	misuse_check_dash(const struct options *o, int status);
 /* End the program if -x or -e cannot pass messages safely to the command. */
 void	misuse_check_placeholders(const struct options *o);
 
-/* --- usage_warnings.c ------------------------------------------------- */
+/* --- usage_warnings.c ----------------------------------------------------- */
 
 /*
  * Warn about the command, whose file has this path.  True: it will skip a
@@ -194,7 +194,7 @@ bool	slips_check(const struct options *o, const char *path);
 /* Does slips_check() name -x, or has the command no need to read its input? */
 bool	slips_explain_unread_input(const struct options *o);
 
-/* --- empty_queue.c ---------------------------------------------------- */
+/* --- empty_queue.c -------------------------------------------------------- */
 
 /* On a terminal, say why none could be taken; again_ns as of queue_take(). */
 void	empty_tell(struct queue *q, const struct options *o, int64_t again_ns);

@@ -3,11 +3,11 @@
  * ends, finds no "while read" once stdin has been replaced, and invents no
  * parameter.
  *
- * Words:   cmd/qpop/command/script.c cmd/qpop/command/token.c
+ * Words:   cmd/qpop/command/script_scan.c cmd/qpop/command/shell_token.c
  */
 
 #include "fuzz.h"
-#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/script_scan.h"
 #include "lib/base/buf.h"
 
 int

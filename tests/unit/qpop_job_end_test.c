@@ -64,7 +64,7 @@ decide(const struct input *input)
 	return job_end_decide(&facts, &policy);
 }
 
-/* --- examples ------------------------------------------------------------ */
+/* --- examples ------------------------------------------------------------- */
 
 #define EXITED(status, flags) { END_BY_ITSELF, EXIT(status), NO_ANSWER, flags }
 #define ANSWERED(answer, flags)	{ END_BY_ITSELF, EXIT(1), answer, flags }
@@ -155,7 +155,7 @@ test_examples(void)
 	}
 }
 
-/* --- all combinations ---------------------------------------------------- */
+/* --- all combinations ----------------------------------------------------- */
 
 static bool
 is_work_done(const struct input *input)

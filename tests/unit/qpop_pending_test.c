@@ -2,7 +2,7 @@
  * qpop_pending: no work is acknowledged before the sink calls its output safe.
  */
 
-#include "cmd/qpop/pending.h"
+#include "cmd/qpop/pending_acks.h"
 #include "tap.h"
 
 #define JOBS		6U

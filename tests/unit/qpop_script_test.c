@@ -3,7 +3,7 @@
  * script that is FIXED, so no row may ever become that, or cease to be it.
  */
 
-#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/script_scan.h"
 
 #include "tap.h"
 

@@ -22,7 +22,7 @@ static const char *const fixed_names[PLACEHOLDER_FIELD] = {
 	[PLACEHOLDER_SLOT] = "%",
 };
 
-/* --- reading ------------------------------------------------------------- */
+/* --- reading -------------------------------------------------------------- */
 
 /* "{.c,.h}" and "{.items[0]}" are meant for other programs. */
 static bool
@@ -80,7 +80,7 @@ placeholder_uses_message(const struct placeholder *placeholder)
 	    placeholder->kind != PLACEHOLDER_SLOT;
 }
 
-/* --- parts of a path ----------------------------------------------------- */
+/* --- parts of a path ------------------------------------------------------ */
 
 /* Return the length of the path up to and including its last slash. */
 static size_t
@@ -129,7 +129,7 @@ keep_directory(struct field_value *path)
 	}
 }
 
-/* --- fields and numbers -------------------------------------------------- */
+/* --- fields and numbers --------------------------------------------------- */
 
 /* Replace the record by its field.  Returns NULL, or why that fails. */
 static const char *

@@ -61,7 +61,7 @@ shell_find_script(char *const *command)
 	return script;
 }
 
-/* --- script files -------------------------------------------------------- */
+/* --- script files --------------------------------------------------------- */
 
 /* A text without "#!" is run by sh, too.  A binary has a NUL near its start. */
 static bool
@@ -137,7 +137,7 @@ shell_read_script(char *const *command, const char *path,
 	return text;
 }
 
-/* --- other languages ----------------------------------------------------- */
+/* --- other languages ------------------------------------------------------ */
 
 bool
 shell_is_foreign_code(char *const *command, char *const *word)

@@ -56,7 +56,7 @@ append_bytes(struct buf *buf, const void *data, size_t len)
 		err(EX_OSERR, NULL);
 }
 
-/* --- reading the command ------------------------------------------------- */
+/* --- reading the command -------------------------------------------------- */
 
 /*
  * Halve the backslashes before a placeholder, which end the literal text.
@@ -178,7 +178,7 @@ template_moves_words(const struct template *template, size_t word_index)
 	return false;
 }
 
-/* --- the size of a batch ------------------------------------------------- */
+/* --- the size of a batch -------------------------------------------------- */
 
 /* Upper bounds for the bytes that the arguments need. */
 struct cost {
@@ -222,7 +222,7 @@ template_limit_batch(const struct template *template, size_t room,
 	*bytes = MAX(*bytes, 1);
 }
 
-/* --- one job ------------------------------------------------------------- */
+/* --- one job -------------------------------------------------------------- */
 
 /* Append one argument.  Returns NULL, or why the message cannot give one. */
 static const char *

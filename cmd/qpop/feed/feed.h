@@ -1,7 +1,7 @@
 /*
  * feed: the qpush that writes to qpop's standard input; see dsqueue-pipe(7).
  *
- * Layout:  nameless.c serves "qpush | qpop", and named.c serves
+ * Layout:  nameless_queue.c serves "qpush | qpop", and named_queue.c serves
  *          "qpush jobs | qpop jobs".  Neither reads from standard input.
  * Threads: A process has one standard input, so the state is static.
  */
@@ -14,7 +14,7 @@
 #include "lib/cli/opt.h"
 #include "lib/queue/queue.h"
 
-/* --- nameless.c ---------------------------------------------------------- */
+/* --- nameless_queue.c ----------------------------------------------------- */
 
 struct nameless_request {
 	const struct opt_set *usage;
@@ -45,7 +45,7 @@ int	nameless_fd(void);
  */
 int	nameless_leave(void);
 
-/* --- named.c ------------------------------------------------------------- */
+/* --- named_queue.c -------------------------------------------------------- */
 
 enum named_advice {
 	NAMED_GIVE_UP,		/* No more messages are expected. */
@@ -78,7 +78,7 @@ void	named_add_queue(struct queue *queue, const int64_t *again_ns);
  */
 enum named_advice	named_advise(uint64_t taken, struct mono deadline);
 
-/* --- wait.c -------------------------------------------------------------- */
+/* --- wait_for_qpush.c ----------------------------------------------------- */
 
 /* Like queue_wait(), but also return 0 when feed_fd (-1: none) hangs up. */
 int	feed_wait(struct queue *queue, int64_t due_ns, int fd, int feed_fd,

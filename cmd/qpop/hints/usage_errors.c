@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/script_scan.h"
 #include "cmd/qpop/command/shell.h"
 #include "cmd/qpop/command/template.h"
 #include "cmd/qpop/qpop.h"
@@ -19,7 +19,7 @@
 #include "lib/cli/quote.h"
 #include "lib/proc/child.h"
 
-/* --- "qpush | qpop command", without the "-" ----------------------------- */
+/* --- "qpush | qpop command", without the "-" ------------------------------ */
 
 bool
 misuse_lacks_dash(const struct options *o)
@@ -58,7 +58,7 @@ misuse_check_dash(const struct options *o, int status)
 	    (const char *)line.data);
 }
 
-/* --- placeholders -------------------------------------------------------- */
+/* --- placeholders --------------------------------------------------------- */
 
 /* Such code gets the message from its arguments, so the braces are its own. */
 static bool

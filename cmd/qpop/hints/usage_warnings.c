@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/script_scan.h"
 #include "cmd/qpop/command/shell.h"
 #include "cmd/qpop/qpop.h"
 

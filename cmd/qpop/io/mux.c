@@ -216,7 +216,7 @@ relay_renew_channel(struct relay_channel *channel)
 	return channel;
 }
 
-/* --- our standard output ------------------------------------------------- */
+/* --- our standard output -------------------------------------------------- */
 
 /* Ask to be woken by a writable stdout only while output waits for it. */
 static void
@@ -324,7 +324,7 @@ write_some_outgoing(struct relay *relay)
 	return done > 0;
 }
 
-/* --- the channels -------------------------------------------------------- */
+/* --- the channels --------------------------------------------------------- */
 
 /* Returns whether anything was read. */
 static bool

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "copier.h"
+#include "results_copier.h"
 #include "events.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
@@ -59,7 +59,7 @@ struct result {
 	bool superseded;	/* The files in the directory are not ours. */
 };
 
-/* --- the directory ------------------------------------------------------- */
+/* --- the directory -------------------------------------------------------- */
 
 /* Does the test accept each entry of this directory, temporary files aside? */
 static bool
@@ -239,7 +239,7 @@ results_close(struct results *results)
 	free(results);
 }
 
-/* --- the files of one try ------------------------------------------------ */
+/* --- the files of one try ------------------------------------------------- */
 
 /* Put a new file under this name, with the bytes of the one that we had. */
 static int
@@ -381,7 +381,7 @@ result_open(struct results *results, const struct queue_message *message)
 	return result;
 }
 
-/* --- the output ---------------------------------------------------------- */
+/* --- the output ----------------------------------------------------------- */
 
 int
 result_stdout(const struct result *result)
@@ -405,7 +405,7 @@ result_stderr_file(const struct result *result)
 	return result->fds[FILE_STDERR];
 }
 
-/* --- completing ---------------------------------------------------------- */
+/* --- completing ----------------------------------------------------------- */
 
 int
 result_end_output(struct result *result)

@@ -1,7 +1,7 @@
 /*
  * stream: the loop that prints messages.
  *
- * It takes a claim, lets writer.c print it, and hands it to window.c, which
+ * It takes a claim, lets writer.c print it, and hands it to claim_window.c, which
  * settles it.  A claim holds only as much as the reader reads in a few
  * hundredths of a second, so that a slow reader leaves the other messages to
  * other consumers.
@@ -55,7 +55,7 @@ watch_reader(void)
 	return fd;
 }
 
-/* --- one claim ----------------------------------------------------------- */
+/* --- one claim ------------------------------------------------------------ */
 
 static struct queue_take
 plan_take(const struct stream *s)
@@ -113,7 +113,7 @@ print_next_claim(struct stream *s)
 	return true;
 }
 
-/* --- the loop ------------------------------------------------------------ */
+/* --- the loop ------------------------------------------------------------- */
 
 /* Take nothing until at most this many claims are not yet safe. */
 static void

@@ -35,7 +35,7 @@ writer_release(struct writer *writer)
 	buf_release(&writer->out);
 }
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 /* Return the index of the last message so far that has any output. */
 static size_t
@@ -183,7 +183,7 @@ flush_buffer(struct writer *writer)
 	return rc;
 }
 
-/* --- one message --------------------------------------------------------- */
+/* --- one message ---------------------------------------------------------- */
 
 /* Make room to note the next message before it is written. */
 static int
@@ -259,7 +259,7 @@ put_message(struct writer *writer, const struct queue_message *m)
 	return writer->out.len > writer->out_max ? flush_buffer(writer) : 0;
 }
 
-/* --- a claim ------------------------------------------------------------- */
+/* --- a claim -------------------------------------------------------------- */
 
 /* The sink reports its own failures, and the loop sees a signal. */
 static void

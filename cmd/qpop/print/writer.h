@@ -14,7 +14,7 @@
 #define CMD_QPOP_PRINT_WRITER_H
 
 #include "format.h"
-#include "window.h"
+#include "claim_window.h"
 
 struct writer {
 	struct consumer *consumer;

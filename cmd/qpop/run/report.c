@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/io/meter.h"
+#include "cmd/qpop/io/progress_meter.h"
 #include "cmd/qpop/missing_results.h"
 #include "cmd/qpop/run/slot/spawn.h"
 #include "lib/cli/progress.h"
@@ -86,7 +86,7 @@ report_interrupt(const struct options *options, size_t busy_cnt)
 		    busy_cnt);
 }
 
-/* --- the summary --------------------------------------------------------- */
+/* --- the summary ---------------------------------------------------------- */
 
 /* All figures are 0 if the queue cannot be read. */
 static struct queue_group_stats

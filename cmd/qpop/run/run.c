@@ -50,7 +50,7 @@ enum fill_result {
 	FILL_UNFINISHED,	/* Events come first; then filling goes on. */
 };
 
-/* --- signals ------------------------------------------------------------- */
+/* --- signals -------------------------------------------------------------- */
 
 /* A suspended qpop must hold no lock of a queue. */
 static void
@@ -128,7 +128,7 @@ handle_signals(void *arg)
 	}
 }
 
-/* --- the slots ----------------------------------------------------------- */
+/* --- the slots ------------------------------------------------------------ */
 
 static bool
 may_take_more(const struct run *run)
@@ -332,7 +332,7 @@ fill_slots_in_order(struct run *run)
 	return filled;
 }
 
-/* --- the loop ------------------------------------------------------------ */
+/* --- the loop ------------------------------------------------------------- */
 
 static struct mono
 next_deadline(const struct run *run)

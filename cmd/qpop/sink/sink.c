@@ -102,7 +102,7 @@ sink_limits(void)
 	return &limits_of_kinds[sink.kind];
 }
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 uint64_t
 sink_credit(void)
@@ -230,7 +230,7 @@ sink_mark(const struct sink_output *output)
 	return mark;
 }
 
-/* --- waiting ------------------------------------------------------------- */
+/* --- waiting -------------------------------------------------------------- */
 
 void
 sink_step(void)
@@ -316,7 +316,7 @@ sink_give_up(void)
 	sink.has_given_up = true;
 }
 
-/* --- failures ------------------------------------------------------------ */
+/* --- failures ------------------------------------------------------------- */
 
 static bool
 has_reader_left(void)

@@ -3,11 +3,11 @@
  *
  * A caller writes the output of some messages, calls sink_end(), and takes a
  * mark.  The messages may be acknowledged once sink_look() calls that mark
- * safe; pending.h does the waiting.  Callers only state facts: what they have
+ * safe; pending_acks.h does the waiting.  Callers only state facts: what they have
  * written, and whether more will come.  The sink alone concludes from these
  * that output is safe, or that it is broken.  Output is safe
  *
- *	in a pipe or terminal	once it is written		plain.c
+ *	in a pipe or terminal	once it is written		plain_pipe.c
  *	in a pipe, with -u	once the reader reads on	unbuffered.c
  *	in a regular file	after a sync			file.c
  *	in the file of --into	after a commit			file.c, into/
@@ -110,7 +110,7 @@ void	sink_close(void);
 /* The limits change if a qpush starts late. */
 const struct sink_limits *sink_limits(void);
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 /* How many messages are worth taking now?  With 0, the reader is behind. */
 uint64_t sink_credit(void);
@@ -150,7 +150,7 @@ void	sink_break_off(uint64_t len);
 /* Return the mark for which the messages of this output must wait. */
 uint64_t sink_mark(const struct sink_output *output);
 
-/* --- waiting ------------------------------------------------------------- */
+/* --- waiting -------------------------------------------------------------- */
 
 /* Do what is due, such as a sync.  Call this in each turn of a loop. */
 void	sink_step(void);
@@ -185,7 +185,7 @@ void	sink_interrupt(void);
 /* Wait no longer for a reader, and count no more output as safe for it. */
 void	sink_give_up(void);
 
-/* --- failures ------------------------------------------------------------ */
+/* --- failures ------------------------------------------------------------- */
 
 /*
  * Is a write likely to fail, because the reader has left or the disk is almost

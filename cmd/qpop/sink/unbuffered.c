@@ -93,7 +93,7 @@ measure_reader(struct sink *sink)
 		end_chunk();
 }
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 /* A reader that was idle has not shown how quick it is. */
 static uint64_t
@@ -176,7 +176,7 @@ mark_output(struct sink *sink, const struct sink_output *output)
 	return sink->written - output->printed_since;
 }
 
-/* --- waiting ------------------------------------------------------------- */
+/* --- waiting -------------------------------------------------------------- */
 
 /* The reader has read all output, and no more will follow for now. */
 static void

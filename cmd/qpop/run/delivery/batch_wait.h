@@ -8,7 +8,7 @@
 #ifndef CMD_QPOP_RUN_DELIVERY_BATCH_WAIT_H
 #define CMD_QPOP_RUN_DELIVERY_BATCH_WAIT_H
 
-#include "source.h"
+#include "source_queue.h"
 #include "lib/base/num.h"
 
 /* While a batch is filling, ask gather_puts_off() this often. */

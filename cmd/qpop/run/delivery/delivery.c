@@ -154,7 +154,7 @@ deliveries_count(const struct deliveries *list)
 	return cnt;
 }
 
-/* --- bundles ------------------------------------------------------------- */
+/* --- bundles -------------------------------------------------------------- */
 
 bool
 delivery_bundle(struct delivery *delivery, const struct queue_message *message)

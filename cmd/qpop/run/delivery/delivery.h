@@ -1,9 +1,9 @@
 /*
  * delivery: one message, from the moment it is taken until it is settled.
  *
- * source.c makes it, a slot gives it to a command, job_end.c decides its
- * fate, and source.c settles and frees it.  It is always on one list, which may
- * be that of pending.h.
+ * source_queue.c makes it, a slot gives it to a command, job_end.c decides its
+ * fate, and source_queue.c settles and frees it.  It is always on one list, which may
+ * be that of pending_acks.h.
  *
  * Most large batches succeed as a whole, and a delivery for each line would be
  * most of their cost.  So a delivery can be a bundle: it also stands for the
@@ -16,7 +16,7 @@
 #include <sys/queue.h>
 
 #include "cmd/qpop/job_end.h"
-#include "cmd/qpop/pending.h"
+#include "cmd/qpop/pending_acks.h"
 #include "lib/base/buf.h"
 #include "lib/qpipe/snooze.h"
 #include "lib/queue/queue.h"
@@ -95,7 +95,7 @@ void	delivery_free(struct delivery *delivery);
 /* Count the messages, including those in bundles. */
 size_t	deliveries_count(const struct deliveries *list);
 
-/* --- bundles ------------------------------------------------------------- */
+/* --- bundles -------------------------------------------------------------- */
 
 /*
  * Add a message to the delivery, without its key, id and times.  Returns false

@@ -85,7 +85,7 @@ supply_release(struct supply *supply)
 	}
 }
 
-/* --- taking and settling ------------------------------------------------- */
+/* --- taking and settling -------------------------------------------------- */
 
 static void
 record_collected_fates(struct supply *supply)
@@ -190,7 +190,7 @@ supply_flush(struct supply *supply)
 	return again;
 }
 
-/* --- output that is not yet safe ----------------------------------------- */
+/* --- output that is not yet safe ------------------------------------------ */
 
 void
 supply_settle_pending(struct supply *supply)
@@ -224,7 +224,7 @@ supply_is_crowded(const struct supply *supply)
 	return false;
 }
 
-/* --- waiting ------------------------------------------------------------- */
+/* --- waiting -------------------------------------------------------------- */
 
 bool
 supply_expects_more(struct supply *supply)
@@ -292,7 +292,7 @@ supply_wait(struct supply *supply, bool idle, struct mono deadline)
 			events_unwatch(fds[i]);
 }
 
-/* --- the exit status ----------------------------------------------------- */
+/* --- the exit status ------------------------------------------------------ */
 
 int
 supply_error(const struct supply *supply)

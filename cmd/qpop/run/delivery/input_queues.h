@@ -8,7 +8,7 @@
 #define CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H
 
 #include "batch_wait.h"
-#include "source.h"
+#include "source_queue.h"
 
 #define SUPPLY_SOURCES_MAX	(QPOP_FIRST_MAX + 1)
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "source.h"
+#include "source_queue.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/base/random.h"

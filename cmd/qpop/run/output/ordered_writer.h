@@ -8,7 +8,7 @@
 
 #include "cmd/qpop/io/mux.h"
 #include "cmd/qpop/io/spool.h"
-#include "cmd/qpop/run/delivery/source.h"
+#include "cmd/qpop/run/delivery/source_queue.h"
 
 struct outlet {
 	struct relay *relay;

@@ -41,7 +41,7 @@ output_release(struct output *output)
 	relay_close_channel(output->channel);
 }
 
-/* --- a running process --------------------------------------------------- */
+/* --- a running process ---------------------------------------------------- */
 
 static int
 open_result(struct output *output, const struct queue_message *message)
@@ -100,7 +100,7 @@ output_has_writer(const struct output *output)
 	return relay_has_writer(output->channel);
 }
 
-/* --- an ended process ---------------------------------------------------- */
+/* --- an ended process ----------------------------------------------------- */
 
 /* A status of --ok is shown as it was, but a postponed success as 75. */
 static void
@@ -216,7 +216,7 @@ output_close(struct output *output)
 	output->kind = choose_kind(output->destinations);
 }
 
-/* --- the messages -------------------------------------------------------- */
+/* --- the messages --------------------------------------------------------- */
 
 bool
 output_take_place(struct output *output, struct deliveries *messages)

@@ -53,7 +53,7 @@ void	output_init(struct output *output, struct destinations *destinations,
 	    const struct options *options);
 void	output_release(struct output *output);
 
-/* --- one process --------------------------------------------------------- */
+/* --- one process ---------------------------------------------------------- */
 
 /*
  * Set stdout_fd and stderr_fd for a process with these messages.  Returns
@@ -91,7 +91,7 @@ void	output_check_arrival(struct output *output,
 /* Free all that belongs to one process.  This is allowed without an open. */
 void	output_close(struct output *output);
 
-/* --- the messages -------------------------------------------------------- */
+/* --- the messages --------------------------------------------------------- */
 
 /*
  * Under -k, move the earliest job that may start into the empty list, and keep

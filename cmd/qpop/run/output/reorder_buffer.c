@@ -108,7 +108,7 @@ order_error(const struct order *order)
 	return order->error_status;
 }
 
-/* --- places -------------------------------------------------------------- */
+/* --- places --------------------------------------------------------------- */
 
 static struct place *
 make_place(struct order *order, enum place_state state, uint64_t least_seq)
@@ -286,7 +286,7 @@ order_add(struct order *order, struct deliveries *taken)
 	remove_if_empty(place);
 }
 
-/* --- starting a job ------------------------------------------------------ */
+/* --- starting a job ------------------------------------------------------- */
 
 static bool
 has_room_for_output(const struct order *order)
@@ -423,7 +423,7 @@ order_start_job(struct order *order, struct deliveries *messages)
 	return NULL;
 }
 
-/* --- a running job ------------------------------------------------------- */
+/* --- a running job -------------------------------------------------------- */
 
 int
 place_connect(struct place *place)
@@ -518,7 +518,7 @@ place_leave(struct place *place)
 	remove_if_empty(place);
 }
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 /* Could further output be written right after that of this place? */
 static enum sink_outlook
@@ -648,7 +648,7 @@ order_count(const struct order *order, struct meter_counts *counts)
 	}
 }
 
-/* --- giving messages up -------------------------------------------------- */
+/* --- giving messages up --------------------------------------------------- */
 
 void
 order_interrupt(struct order *order)

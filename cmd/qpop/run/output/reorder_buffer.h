@@ -16,9 +16,9 @@
 #ifndef CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
 #define CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
 
-#include "cmd/qpop/io/meter.h"
+#include "cmd/qpop/io/progress_meter.h"
 #include "cmd/qpop/io/mux.h"
-#include "cmd/qpop/run/delivery/source.h"
+#include "cmd/qpop/run/delivery/source_queue.h"
 
 /* With fewer descriptors than this, the line may be shorter. */
 #define ORDER_FILES_WANTED	4000U
@@ -33,7 +33,7 @@ void	order_close(struct order *order);	/* NULL is allowed. */
 /* All takes use this holder, and all commands inherit it. */
 struct queue_holder *order_holder(const struct order *order);
 
-/* --- for a slot ---------------------------------------------------------- */
+/* --- for a slot ----------------------------------------------------------- */
 
 /* The done_below of the next take; see struct queue_take. */
 uint64_t order_find_done_below(const struct order *order);
@@ -69,7 +69,7 @@ void	place_put_off(struct place *place, struct deliveries *unseen);
 /* The slot has handed over all messages, and uses the place no longer. */
 void	place_leave(struct place *place);
 
-/* --- for the loop -------------------------------------------------------- */
+/* --- for the loop --------------------------------------------------------- */
 
 /* May the line get more messages? */
 bool	order_has_room(const struct order *order);

@@ -8,7 +8,7 @@
 #define CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H
 
 #include "cmd/qpop/io/results.h"
-#include "cmd/qpop/run/delivery/source.h"
+#include "cmd/qpop/run/delivery/source_queue.h"
 
 #define FINISHER_RESULTS_MAX	8U
 

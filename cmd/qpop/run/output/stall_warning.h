@@ -6,7 +6,7 @@
 #ifndef CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H
 #define CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H
 
-#include "cmd/qpop/run/delivery/source.h"
+#include "cmd/qpop/run/delivery/source_queue.h"
 
 /* A stall starts zeroed. */
 struct stall {

@@ -51,7 +51,7 @@ struct slot {
 	struct queue_holder *holders[SUPPLY_SOURCES_MAX];
 };
 
-/* --- slot.c -------------------------------------------------------------- */
+/* --- slot.c --------------------------------------------------------------- */
 
 /* Does the command or the worker owe us the outcome of a message? */
 bool	slot_is_working(const struct slot *slot);
@@ -73,12 +73,12 @@ void	slot_decide_fates(struct slot *slot, struct deliveries *list);
 /* Put back the messages for which no process will be started. */
 void	slot_return_unstarted(struct slot *slot);
 
-/* --- start.c ------------------------------------------------------------- */
+/* --- start.c -------------------------------------------------------------- */
 
 /* Send the worker its waiting messages, and start it if need be. */
 void	slot_feed_worker(struct slot *slot);
 
-/* --- linger.c ------------------------------------------------------------ */
+/* --- linger.c ------------------------------------------------------------- */
 
 /* The command has ended.  Returns true as long as slot_end_job() must wait. */
 bool	slot_linger(struct slot *slot);
@@ -86,7 +86,7 @@ bool	slot_linger(struct slot *slot);
 /* The time by which slot_linger() must be called again. */
 struct mono slot_linger_deadline(const struct slot *slot);
 
-/* --- finish.c ------------------------------------------------------------ */
+/* --- finish.c ------------------------------------------------------------- */
 
 /* The job has ended.  Its messages now wait for slot_settle(). */
 void	slot_end_job(struct slot *slot);

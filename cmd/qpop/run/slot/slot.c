@@ -124,7 +124,7 @@ slot_release_process(struct slot *slot)
 	slot->cause = END_BY_ITSELF;
 }
 
-/* --- giving messages up -------------------------------------------------- */
+/* --- giving messages up --------------------------------------------------- */
 
 void
 slot_add_to_held(struct slot *slot, const struct deliveries *list)

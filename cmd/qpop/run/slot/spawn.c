@@ -153,7 +153,7 @@ spawn_limit_demand(const struct spawner *spawner, struct demand *demand)
 		    &demand->messages, &demand->bytes);
 }
 
-/* --- the environment ----------------------------------------------------- */
+/* --- the environment ------------------------------------------------------ */
 
 /* A variable cannot hold a NUL, so the value ends at the first one. */
 static void
@@ -233,7 +233,7 @@ finish_environment(struct spawner *spawner, const struct snooze_ticket *ticket)
 	spawner->envp[cnt] = NULL;
 }
 
-/* --- the input ----------------------------------------------------------- */
+/* --- the input ------------------------------------------------------------ */
 
 static int
 write_single_message(struct spawner *spawner, int fd,
@@ -307,7 +307,7 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 	return fd;
 }
 
-/* --- the arguments ------------------------------------------------------- */
+/* --- the arguments -------------------------------------------------------- */
 
 /* {#} counts from 1, as a server does; a directory numbers from 0. */
 static uint64_t
@@ -367,7 +367,7 @@ make_arguments(struct spawner *spawner, struct deliveries *messages,
 	return passed_cnt;
 }
 
-/* --- the process --------------------------------------------------------- */
+/* --- the process ---------------------------------------------------------- */
 
 bool
 spawn_shares_terminal(const struct options *options)

@@ -122,7 +122,7 @@ slot_step(struct slot *slot)
 		slot_end_job(slot);
 }
 
-/* --- qctl snooze --------------------------------------------------------- */
+/* --- qctl snooze ---------------------------------------------------------- */
 
 enum snooze_answer
 slot_snooze(struct slot *slot, const struct snooze_request *request)
@@ -151,7 +151,7 @@ slot_snooze(struct slot *slot, const struct snooze_request *request)
 	return SNOOZE_ACCEPTED;
 }
 
-/* --- qctl cancel, and lost holds ----------------------------------------- */
+/* --- qctl cancel, and lost holds ------------------------------------------ */
 
 static bool
 has_cancelled_message(struct slot *slot)

@@ -98,7 +98,7 @@ worker_close(struct worker *worker)
 	free(worker);
 }
 
-/* --- messages ------------------------------------------------------------ */
+/* --- messages ------------------------------------------------------------- */
 
 const struct deliveries *
 worker_sent(const struct worker *worker)
@@ -272,7 +272,7 @@ worker_deadline(const struct worker *worker)
 	return (struct mono){ start_ns + limit_ns };
 }
 
-/* --- answers ------------------------------------------------------------- */
+/* --- answers -------------------------------------------------------------- */
 
 static const char *
 describe_malformed_answer(const struct options *options)
@@ -389,7 +389,7 @@ worker_read_answers(struct worker *worker, bool force,
 	return 0;
 }
 
-/* --- processes ----------------------------------------------------------- */
+/* --- processes ------------------------------------------------------------ */
 
 /*
  * Opening our end of a pipe through /proc gives a new end of that pipe.  Only

@@ -12,7 +12,7 @@
 #define CMD_QPOP_RUN_SLOT_WORKER_H
 
 #include "worker_health.h"
-#include "cmd/qpop/run/delivery/source.h"
+#include "cmd/qpop/run/delivery/source_queue.h"
 
 struct worker;
 
@@ -20,7 +20,7 @@ struct worker *worker_open(const struct options *options,
 	    struct health *health, unsigned int number);
 void	worker_close(struct worker *worker);	/* NULL is allowed. */
 
-/* --- messages ------------------------------------------------------------ */
+/* --- messages ------------------------------------------------------------- */
 
 /* False while a suspect runs alone, or waits for its turn. */
 bool	worker_accepts_more(const struct worker *worker);
@@ -57,7 +57,7 @@ void	worker_withdraw(struct worker *worker, struct deliveries *withdrawn);
 /* The time at which the oldest sent message exceeds -T, or MONO_NEVER. */
 struct mono worker_deadline(const struct worker *worker);
 
-/* --- processes ----------------------------------------------------------- */
+/* --- processes ------------------------------------------------------------ */
 
 /* Make the pipes for a new process; its ends become the caller's.  0, or -1. */
 int	worker_connect(struct worker *worker, int *stdin_fd, int *answer_fd);

@@ -45,7 +45,7 @@ static bool is_interrupted;
 static struct mono give_up_at;
 static bool has_failed;
 
-/* --- positions ----------------------------------------------------------- */
+/* --- positions ------------------------------------------------------------ */
 
 static void
 drain_socket(void)
@@ -139,7 +139,7 @@ chain_doubt_mark(uint64_t mark)
 	return mark;
 }
 
-/* --- joining ------------------------------------------------------------- */
+/* --- joining -------------------------------------------------------------- */
 
 static const char *
 name_reader(void)
@@ -242,7 +242,7 @@ chain_fd(void)
 	return reader_fd;
 }
 
-/* --- confirmations ------------------------------------------------------- */
+/* --- confirmations -------------------------------------------------------- */
 
 void
 chain_link_init(struct chain_link *link, const struct queue *queue,

@@ -24,7 +24,7 @@ ledger_release(struct ledger *ledger)
 	*ledger = (struct ledger){ .ranges = NULL };
 }
 
-/* --- the messages -------------------------------------------------------- */
+/* --- the messages --------------------------------------------------------- */
 
 static bool
 ends_before(const struct ledger_range *range, uint64_t epoch, uint64_t seq)
@@ -94,7 +94,7 @@ ledger_add(struct ledger *ledger, uint32_t epoch, uint64_t seq)
 	return 0;
 }
 
-/* --- the text ------------------------------------------------------------ */
+/* --- the text ------------------------------------------------------------- */
 
 static int
 fail_with(int errnum)

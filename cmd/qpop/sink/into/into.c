@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "memo.h"
-#include "target.h"
+#include "target_file.h"
 #include "lib/base/crc.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

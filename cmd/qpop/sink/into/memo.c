@@ -51,7 +51,7 @@ hash_program(const struct into_origin *origin)
 	return hash;
 }
 
-/* --- the file ------------------------------------------------------------ */
+/* --- the file ------------------------------------------------------------- */
 
 /* Consume the line "name number". */
 static bool
@@ -162,7 +162,7 @@ stamp_record(const struct target *target, const char *path,
 	return hash64(&st.st_mtim, sizeof(st.st_mtim), ledger->length);
 }
 
-/* --- the comparison ------------------------------------------------------ */
+/* --- the comparison ------------------------------------------------------- */
 
 /* A crash can leave jobs in the file that the queue does not count as done. */
 static uint64_t

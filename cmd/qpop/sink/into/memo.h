@@ -14,7 +14,7 @@
 #define CMD_QPOP_INTO_MEMO_H
 
 #include "into.h"
-#include "target.h"
+#include "target_file.h"
 
 struct memo {
 	/* These are hashes, or 0 if there is no command. */

@@ -1,5 +1,5 @@
 /*
- * copier: a process that copies the output of one command into files.
+ * results_copier: a process that copies the output of one command into files.
  *
  * The command writes to pipes, because it would truncate a file by opening
  * /dev/stdout.  The copier reads them until their last writer has gone, so the
@@ -7,8 +7,8 @@
  *
  * Errors:  0, or -1 with errno.
  */
-#ifndef CMD_QPOP_IO_COPIER_H
-#define CMD_QPOP_IO_COPIER_H
+#ifndef CMD_QPOP_IO_RESULTS_COPIER_H
+#define CMD_QPOP_IO_RESULTS_COPIER_H
 
 #define COPIER_STREAMS	2	/* They are stdout and stderr. */
 
@@ -37,4 +37,4 @@ int	copier_flush(const struct copier *copier);
 /* Close the pipes.  The process serves another command, or ends by itself. */
 void	copier_release(struct copier *copier);
 
-#endif /* CMD_QPOP_IO_COPIER_H */
+#endif /* CMD_QPOP_IO_RESULTS_COPIER_H */

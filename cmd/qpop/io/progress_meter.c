@@ -1,6 +1,6 @@
-/* meter: see meter.h. */
+/* progress_meter: see progress_meter.h. */
 
-#include "meter.h"
+#include "progress_meter.h"
 
 #include <inttypes.h>
 #include <stdio.h>

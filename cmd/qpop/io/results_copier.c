@@ -1,5 +1,5 @@
 /*
- * copier: see copier.h.
+ * results_copier: see results_copier.h.
  *
  * qpop sends the factory a socket for each new copier.  On that socket, a
  * request with descriptors begins a command.  A request without any asks for a
@@ -9,7 +9,7 @@
  * another.  It forks only if a process of the last command can still print.
  */
 
-#include "copier.h"
+#include "results_copier.h"
 
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
@@ -53,7 +53,7 @@ static size_t idle_cnt;
 static int factory_socket = -1;
 static pid_t factory_pid;
 
-/* --- in a copier --------------------------------------------------------- */
+/* --- in a copier ---------------------------------------------------------- */
 
 /* Returns 0, or an errno. */
 static int
@@ -168,7 +168,7 @@ run_copier(int sock)
 	_exit(EX_OK);
 }
 
-/* --- in the factory ------------------------------------------------------ */
+/* --- in the factory ------------------------------------------------------- */
 
 /* Ignore the signals that are meant for qpop, and keep only sock, as stdin. */
 static void
@@ -208,7 +208,7 @@ run_factory(int sock)
 	_exit(EX_OK);
 }
 
-/* --- in qpop ------------------------------------------------------------- */
+/* --- in qpop -------------------------------------------------------------- */
 
 int
 copier_start_factory(void)

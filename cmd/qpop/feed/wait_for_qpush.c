@@ -1,4 +1,4 @@
-/* wait: wait for the queue and for the end of qpush at once. */
+/* wait_for_qpush: wait for the queue and for the end of qpush at once. */
 
 #include <sys/epoll.h>
 

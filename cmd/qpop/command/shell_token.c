@@ -1,6 +1,6 @@
-/* token: see token.h. */
+/* shell_token: see shell_token.h. */
 
-#include "token.h"
+#include "shell_token.h"
 
 #include <err.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
-/* source: see source.h. */
+/* source_queue: see source_queue.h. */
 
-#include "source.h"
+#include "source_queue.h"
 
 #include <sys/param.h>
 
@@ -52,7 +52,7 @@ allocate_zeroed(size_t cnt, size_t size)
 	return memory;
 }
 
-/* --- the end of a try ---------------------------------------------------- */
+/* --- the end of a try ----------------------------------------------------- */
 
 void
 source_decide_end(struct delivery *delivery)
@@ -77,7 +77,7 @@ source_name_failure(const struct delivery *delivery)
 	return job_end_name_failure(&delivery->end);
 }
 
-/* --- waiting for safe output --------------------------------------------- */
+/* --- waiting for safe output ---------------------------------------------- */
 
 static uint64_t
 mark_output(struct delivery *delivery)
@@ -133,7 +133,7 @@ source_is_crowded(const struct source *source)
 	    source->pending_messages_cnt >= PENDING_MESSAGES_MAX;
 }
 
-/* --- a source ------------------------------------------------------------ */
+/* --- a source ------------------------------------------------------------- */
 
 void
 source_init(struct source *source, struct consumer *consumer)
@@ -244,7 +244,7 @@ source_format_record(const struct delivery *delivery, struct buf *out)
 	return msgjson_finish(&source->json, &options->frame, out);
 }
 
-/* --- batches ------------------------------------------------------------- */
+/* --- batches -------------------------------------------------------------- */
 
 const struct queue_claim *
 source_claim_of(const struct delivery *delivery)
@@ -353,7 +353,7 @@ return_whole_batch(struct source *source, struct batch *batch,
 	close_batch(source, batch);
 }
 
-/* --- settling ------------------------------------------------------------ */
+/* --- settling ------------------------------------------------------------- */
 
 void
 source_collect(struct delivery *delivery, struct deliveries *list)
@@ -583,7 +583,7 @@ source_has_failures(struct source *source)
 	return false;
 }
 
-/* --- taking -------------------------------------------------------------- */
+/* --- taking --------------------------------------------------------------- */
 
 /* The queue has buried a message whose consumer died during the last try. */
 static void

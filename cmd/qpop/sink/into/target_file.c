@@ -1,6 +1,6 @@
-/* target: see target.h. */
+/* target_file: see target_file.h. */
 
-#include "target.h"
+#include "target_file.h"
 
 #include <sys/file.h>
 #include <sys/param.h>
@@ -53,7 +53,7 @@ modified_ns_of(const struct stat *st)
 	    (uint64_t)st->st_mtim.tv_nsec;
 }
 
-/* --- opening ------------------------------------------------------------- */
+/* --- opening -------------------------------------------------------------- */
 
 static char *
 add_suffix(const char *path, const char *suffix)
@@ -384,7 +384,7 @@ target_release(struct target *target)
 	free(target->memo_path);
 }
 
-/* --- committing ---------------------------------------------------------- */
+/* --- committing ----------------------------------------------------------- */
 
 int
 target_check(const struct target *target, uint64_t length,

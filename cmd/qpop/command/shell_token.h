@@ -1,11 +1,11 @@
 /*
- * token: split a shell script into words and operators.  No other code of qpop
+ * shell_token: split a shell script into words and operators.  No other code of qpop
  * knows quotes, comments, expansions and here-documents.
  *
  * Source:  sh(1p), "Quoting" and "Token Recognition".
  */
-#ifndef CMD_QPOP_COMMAND_TOKEN_H
-#define CMD_QPOP_COMMAND_TOKEN_H
+#ifndef CMD_QPOP_COMMAND_SHELL_TOKEN_H
+#define CMD_QPOP_COMMAND_SHELL_TOKEN_H
 
 #include <stdbool.h>
 
@@ -44,4 +44,4 @@ struct token {
 /* Replace the token by the next one.  The program ends if it has no memory. */
 void	token_next(struct token *token);
 
-#endif /* CMD_QPOP_COMMAND_TOKEN_H */
+#endif /* CMD_QPOP_COMMAND_SHELL_TOKEN_H */

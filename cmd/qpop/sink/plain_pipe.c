@@ -1,5 +1,5 @@
 /*
- * plain: a pipe or a terminal, in which output is safe once it is written.
+ * plain_pipe: a pipe or a terminal, in which output is safe once it is written.
  *
  * Few people expect that of a pipe.  So at a terminal we tell them once, if the
  * reader is slow enough for it to matter.

@@ -1,19 +1,19 @@
 /*
- * script: see script.h.
+ * script_scan: see script_scan.h.
  *
  * Each scan_*() function consumes a part of the script, and returns the first
  * thing in it that reads the script's own standard input.  A part that follows
  * a pipe, or has a "<", reads something else, except after a plain cat.
  */
 
-#include "script.h"
+#include "script_scan.h"
 
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "shell.h"
-#include "token.h"
+#include "shell_token.h"
 #include "lib/base/exits.h"
 
 #define NESTING_MAX	32U
@@ -70,7 +70,7 @@ keep_first(enum reader first, enum reader later)
 	return first != READER_NONE ? first : later;
 }
 
-/* --- tokens -------------------------------------------------------------- */
+/* --- tokens --------------------------------------------------------------- */
 
 /* Return the parameter with which the text after a "$" begins, or 0. */
 static unsigned int
@@ -130,7 +130,7 @@ ends_list(const struct scanner *scanner)
 	    is_word(scanner, "@(}|done|esac|fi)");
 }
 
-/* --- simple commands ----------------------------------------------------- */
+/* --- simple commands ------------------------------------------------------ */
 
 static bool
 names_standard_input(const struct scanner *scanner)
@@ -237,7 +237,7 @@ find_reader(const struct scanner *scanner, const struct simple_command *command)
 	return READER_NONE;
 }
 
-/* --- compound commands --------------------------------------------------- */
+/* --- compound commands ---------------------------------------------------- */
 
 /* A function reads nothing until it is called. */
 static void
@@ -360,7 +360,7 @@ scan_list(struct scanner *scanner)
 	return first;
 }
 
-/* --- the refusal of a batch ---------------------------------------------- */
+/* --- the refusal of a batch ----------------------------------------------- */
 
 static unsigned int
 find_parameters(const char *text)

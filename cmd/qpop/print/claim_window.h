@@ -1,16 +1,16 @@
 /*
- * window: the claims that a stream has printed and not yet settled.
+ * claim_window: the claims that a stream has printed and not yet settled.
  *
- * Each claim waits in pending.h until its output is safe, and the next ones are
+ * Each claim waits in pending_acks.h until its output is safe, and the next ones are
  * printed meanwhile.  If the sink fails, the messages of a claim that are safe
  * are acknowledged, and the rest returns to the queue.
  *
  * Errors:  A failure of the queue is printed, and sets consumer->status.
  */
-#ifndef CMD_QPOP_PRINT_WINDOW_H
-#define CMD_QPOP_PRINT_WINDOW_H
+#ifndef CMD_QPOP_PRINT_CLAIM_WINDOW_H
+#define CMD_QPOP_PRINT_CLAIM_WINDOW_H
 
-#include "cmd/qpop/pending.h"
+#include "cmd/qpop/pending_acks.h"
 #include "cmd/qpop/qpop.h"
 
 /* qpush reads more than this ahead, so a full queue blocks no write of ours. */
@@ -75,4 +75,4 @@ bool	window_has_keys(const struct window *window);
 /* Does the queue have no other messages than those in the window? */
 bool	window_holds_all(const struct window *window);
 
-#endif /* CMD_QPOP_PRINT_WINDOW_H */
+#endif /* CMD_QPOP_PRINT_CLAIM_WINDOW_H */

@@ -1,11 +1,11 @@
 /*
- * script: read a shell script once, to learn how it gets its message.
+ * script_scan: read a shell script once, to learn how it gets its message.
  *
  * Source:  sh(1p), "Shell Grammar".
  * Errors:  Any text is accepted.  The program ends if it has no memory.
  */
-#ifndef CMD_QPOP_COMMAND_SCRIPT_H
-#define CMD_QPOP_COMMAND_SCRIPT_H
+#ifndef CMD_QPOP_COMMAND_SCRIPT_SCAN_H
+#define CMD_QPOP_COMMAND_SCRIPT_SCAN_H
 
 #include <stdbool.h>
 
@@ -48,4 +48,4 @@ enum script_reach {
 
 enum script_reach script_guess_reach(const struct script *script);
 
-#endif /* CMD_QPOP_COMMAND_SCRIPT_H */
+#endif /* CMD_QPOP_COMMAND_SCRIPT_SCAN_H */

@@ -1,4 +1,4 @@
-/* nameless: qpop's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
+/* nameless_queue: qpop's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
 
 #include <sys/socket.h>
 

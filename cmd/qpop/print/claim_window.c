@@ -1,6 +1,6 @@
-/* window: see window.h. */
+/* claim_window: see claim_window.h. */
 
-#include "window.h"
+#include "claim_window.h"
 
 #include <sys/param.h>
 
@@ -59,7 +59,7 @@ sync_acknowledgements(struct window *window)
 		    "come again after a crash");
 }
 
-/* --- adding -------------------------------------------------------------- */
+/* --- adding --------------------------------------------------------------- */
 
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
@@ -127,7 +127,7 @@ window_add(struct window *window, struct printout *printout)
 		consumer->taken += delivered_cnt - printout->skipped_cnt;
 }
 
-/* --- settling ------------------------------------------------------------ */
+/* --- settling ------------------------------------------------------------- */
 
 /*
  * An administrator has ended the claim.  Of the printed messages, the purged
@@ -259,7 +259,7 @@ window_holds_all(const struct window *window)
 	return queue_depth(consumer->q, 0, &depth) == 0 && depth <= held;
 }
 
-/* --- the window's life --------------------------------------------------- */
+/* --- the window's life ---------------------------------------------------- */
 
 void
 window_init(struct window *window, struct consumer *consumer)

@@ -1,11 +1,11 @@
 /*
- * target: the file of --into, and the files beside it.
+ * target_file: the file of --into, and the files beside it.
  *
  * Layout:  qpop-into(5).
  * Errors:  functions return an exit status, and have reported a failure.
  */
-#ifndef CMD_QPOP_SINK_INTO_TARGET_H
-#define CMD_QPOP_SINK_INTO_TARGET_H
+#ifndef CMD_QPOP_SINK_INTO_TARGET_FILE_H
+#define CMD_QPOP_SINK_INTO_TARGET_FILE_H
 
 #include "commit_record.h"
 
@@ -46,4 +46,4 @@ int	target_publish_record(const struct target *target);
 /* Report errno for this file, and return the exit status for it. */
 int	target_report(const char *path);
 
-#endif /* CMD_QPOP_SINK_INTO_TARGET_H */
+#endif /* CMD_QPOP_SINK_INTO_TARGET_FILE_H */

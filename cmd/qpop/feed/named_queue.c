@@ -1,5 +1,5 @@
 /*
- * named: qpop's side of "qpush jobs | qpop jobs".
+ * named_queue: qpop's side of "qpush jobs | qpop jobs".
  *
  * A running qpush shows itself on the pipe; see lib/qpipe/presence.h.  But a
  * shell starts both programs at once, so qpop may look too early.  It therefore

@@ -1,12 +1,12 @@
 /*
- * pending: finished work that waits until its output is safe.
+ * pending_acks: finished work that waits until its output is safe.
  *
  * This is the one place that decides when such work is acknowledged.  Each
  * item has a mark of sink/sink.h, and is settled in the order of the list: as
  * safe once the sink says so, or as unsafe when the sink has failed.
  */
-#ifndef CMD_QPOP_PENDING_H
-#define CMD_QPOP_PENDING_H
+#ifndef CMD_QPOP_PENDING_ACKS_H
+#define CMD_QPOP_PENDING_ACKS_H
 
 #include <sys/queue.h>
 
@@ -63,4 +63,4 @@ uint64_t pending_apply(struct pending *pending, const struct sink_news *news);
 /* Ask the sink for news, apply them, and report a message that returns. */
 void	pending_settle(struct pending *pending);
 
-#endif /* CMD_QPOP_PENDING_H */
+#endif /* CMD_QPOP_PENDING_ACKS_H */

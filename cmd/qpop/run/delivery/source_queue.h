@@ -1,5 +1,5 @@
 /*
- * source: one queue from which commands get their messages.
+ * source_queue: one queue from which commands get their messages.
  *
  * Fates are collected, and are written with the next take, so that a job costs
  * one transaction.  A thread makes claims durable while their commands start,
@@ -7,8 +7,8 @@
  *
  * Errors:  a failure of the queue is printed, and sets consumer->status.
  */
-#ifndef CMD_QPOP_RUN_DELIVERY_SOURCE_H
-#define CMD_QPOP_RUN_DELIVERY_SOURCE_H
+#ifndef CMD_QPOP_RUN_DELIVERY_SOURCE_QUEUE_H
+#define CMD_QPOP_RUN_DELIVERY_SOURCE_QUEUE_H
 
 #include "delivery.h"
 #include "sync_thread.h"
@@ -95,4 +95,4 @@ void	source_warn(const struct source *source, uint64_t seq,
 /* Has a message failed here that no consumer has finished since? */
 bool	source_has_failures(struct source *source);
 
-#endif /* CMD_QPOP_RUN_DELIVERY_SOURCE_H */
+#endif /* CMD_QPOP_RUN_DELIVERY_SOURCE_QUEUE_H */

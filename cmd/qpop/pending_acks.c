@@ -1,6 +1,6 @@
-/* pending: see pending.h. */
+/* pending_acks: see pending_acks.h. */
 
-#include "pending.h"
+#include "pending_acks.h"
 
 void
 pending_init(struct pending *pending, pending_settler settle, void *arg)

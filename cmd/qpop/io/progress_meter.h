@@ -1,9 +1,9 @@
 /*
- * meter: the text of the progress line, which shows how the jobs go.
+ * progress_meter: the text of the progress line, which shows how the jobs go.
  * lib/cli/progress.h says when it is due, and draws it.
  */
-#ifndef CMD_QPOP_IO_METER_H
-#define CMD_QPOP_IO_METER_H
+#ifndef CMD_QPOP_IO_PROGRESS_METER_H
+#define CMD_QPOP_IO_PROGRESS_METER_H
 
 #include <stdint.h>
 
@@ -18,4 +18,4 @@ struct meter_counts {
 void	meter_start(void);
 void	meter_show(const struct meter_counts *counts);
 
-#endif /* CMD_QPOP_IO_METER_H */
+#endif /* CMD_QPOP_IO_PROGRESS_METER_H */
