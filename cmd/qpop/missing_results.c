@@ -33,34 +33,35 @@
 static uint64_t earlier_jobs;
 /* The group had so many dead letters before this run, which made new_dead. */
 static uint64_t earlier_dead, new_dead;
-static bool told_to_append;
+static bool warned_to_append;
 
 static bool
-is_rule_in_force(const struct options *options)
+are_warnings_enabled(const struct options *options)
 {
 	return options->keep_order && !options->quiet;
 }
 
 /* cron routinely meets a new file, dated arguments and old dead letters. */
 static bool
-is_attended(const struct options *options)
+is_user_watching(const struct options *options)
 {
 	return options->verbose || isatty(STDERR_FILENO);
 }
 
 /* All figures are 0 if the queue cannot be read. */
 static struct queue_group_stats
-read_figures(const struct consumer *consumer)
+read_group_stats(const struct consumer *consumer)
 {
 	struct queue_group_stats group = { .depth = 0 };
 
-	(void)queue_stats_of_group(consumer->q, consumer->o->group, &group);
+	(void)queue_stats_of_group(consumer->queue, consumer->options->group,
+	    &group);
 	return group;
 }
 
 /* Print "NAME: 3 results are missing, because ...", unless cnt is 0. */
 static void __attribute__((format(printf, 3, 4)))
-say_missing(const char *name, uint64_t cnt, const char *format, ...)
+warn_of_missing(const char *name, uint64_t cnt, const char *format, ...)
 {
 	va_list arguments;
 	char *reason;
@@ -95,11 +96,11 @@ missing_advise_appending(const struct options *options)
 	struct stat st;
 
 	/* A terminal and /dev/null have nothing to lose. */
-	if (told_to_append || options->into != NULL ||
+	if (warned_to_append || options->into != NULL ||
 	    options->results != NULL || fstat(STDOUT_FILENO, &st) == -1 ||
 	    S_ISCHR(st.st_mode))
 		return;
-	told_to_append = true;
+	warned_to_append = true;
 	warnx("to keep the output so far, append that of the next run with >>");
 }
 
@@ -110,28 +111,30 @@ missing_advise_appending(const struct options *options)
  * and qpush --resume stores them anew.  Take them out of both figures.
  */
 static void
-deduct_withdrawn(const struct consumer *consumer, struct memo_news *news)
+deduct_withdrawn(const struct consumer *consumer,
+    struct memo_findings *findings)
 {
 	uint64_t withdrawn, deducted;
 
-	if (news->missing + news->unrecorded == 0 ||
-	    queue_count_forgotten(consumer->q, &withdrawn) == -1)
+	if (findings->missing + findings->unrecorded == 0 ||
+	    queue_count_forgotten(consumer->queue, &withdrawn) == -1)
 		return;
-	deducted = MIN(withdrawn, news->missing);
-	news->missing -= deducted;
-	news->unrecorded -= MIN(withdrawn - deducted, news->unrecorded);
+	deducted = MIN(withdrawn, findings->missing);
+	findings->missing -= deducted;
+	findings->unrecorded -= MIN(withdrawn - deducted, findings->unrecorded);
 }
 
 /* Leave only the news that is unusual in a line that runs each night. */
 static void
-deduct_routine(struct memo_news *news)
+drop_routine_findings(struct memo_findings *findings)
 {
-	uint64_t deducted = MIN(news->earlier, news->unrecorded);
+	uint64_t deducted = MIN(findings->earlier, findings->unrecorded);
 
-	news->unrecorded -= deducted;
-	news->missing -= MIN(news->earlier - deducted, news->missing);
-	if (news->has_same_program)
-		news->by_other_command = 0;
+	findings->unrecorded -= deducted;
+	findings->missing -= MIN(findings->earlier - deducted,
+	    findings->missing);
+	if (findings->has_same_program)
+		findings->by_other_command = 0;
 }
 
 /*
@@ -143,8 +146,8 @@ can_run_again(const struct consumer *consumer)
 {
 	struct queue_stats stats;
 
-	if (consumer->o->command == NULL ||
-	    queue_stats(consumer->q, &stats) == -1)
+	if (consumer->options->command == NULL ||
+	    queue_stats(consumer->queue, &stats) == -1)
 		return false;
 	free(stats.groups);
 	return stats.groups_cnt == 1;
@@ -153,21 +156,21 @@ can_run_again(const struct consumer *consumer)
 /* The advice keeps the file, and never overwrites one that it kept earlier. */
 static void
 advise_starting_over(const struct consumer *consumer,
-    const struct memo_news *news)
+    const struct memo_findings *findings)
 {
-	const char *queue = quote_path(consumer->o->path);
+	const char *queue = quote_path(consumer->options->path);
 
 	/* After a rotation, starting over would repeat every old job. */
 	if (!can_run_again(consumer) ||
-	    (news->earlier > 0 && !is_attended(consumer->o)))
+	    (findings->earlier > 0 && !is_user_watching(consumer->options)))
 		warnx("see \"Missing results\" in qpop-output(7)");
-	else if (news->path == NULL)
+	else if (findings->path == NULL)
 		warnx(START_OVER "qctl rm %s", queue);
 	else
 		warnx(START_OVER "mv --backup=t %s %s.old && rm %s && "
-		    "qctl rm %s", quote_path(news->path),
-		    quote_path(news->path), quote_path(news->record_path),
-		    queue);
+		    "qctl rm %s", quote_path(findings->path),
+		    quote_path(findings->path),
+		    quote_path(findings->record_path), queue);
 }
 
 /*
@@ -190,58 +193,62 @@ is_stdout_new_file(void)
 static bool
 expects_all_results(const struct consumer *consumer)
 {
-	return queue_is_resumable(consumer->q) && consumer->o->parts <= 1;
+	return queue_is_resumable(consumer->queue) &&
+	    consumer->options->parts <= 1;
 }
 
 void
 missing_report_stdout(const struct consumer *consumer)
 {
-	struct memo_news news = { .path = NULL };
+	struct memo_findings findings = { .path = NULL };
 	struct queue_group_stats group;
 
-	if (!is_rule_in_force(consumer->o))
+	if (!are_warnings_enabled(consumer->options))
 		return;
-	group = read_figures(consumer);
+	group = read_group_stats(consumer);
 	earlier_jobs = group.done;
 	earlier_dead = group.dead;
-	if (!is_attended(consumer->o) || !expects_all_results(consumer) ||
-	    !is_stdout_new_file())
+	if (!is_user_watching(consumer->options) ||
+	    !expects_all_results(consumer) || !is_stdout_new_file())
 		return;
-	news.missing = earlier_jobs;
-	deduct_withdrawn(consumer, &news);
-	say_missing("stdout", news.missing, "jobs were finished before this "
-	    "file was created");
-	if (news.missing > 0)
-		advise_starting_over(consumer, &news);
+	findings.missing = earlier_jobs;
+	deduct_withdrawn(consumer, &findings);
+	warn_of_missing("stdout", findings.missing,
+	    "jobs were finished before this " "file was created");
+	if (findings.missing > 0)
+		advise_starting_over(consumer, &findings);
 }
 
 void
-missing_report_file(const void *arg, const struct memo_news *from_memo)
+missing_report_file(const void *arg, const struct memo_findings *from_memo)
 {
 	const struct consumer *consumer = arg;
-	struct memo_news news = *from_memo;
+	struct memo_findings findings = *from_memo;
 
-	if (!is_rule_in_force(consumer->o))
+	if (!are_warnings_enabled(consumer->options))
 		return;
 	if (expects_all_results(consumer))
-		deduct_withdrawn(consumer, &news);
-	if (!is_attended(consumer->o))
-		deduct_routine(&news);
-	if (news.by_other_command > 0)
+		deduct_withdrawn(consumer, &findings);
+	if (!is_user_watching(consumer->options))
+		drop_routine_findings(&findings);
+	if (findings.by_other_command > 0)
 		warnx("%s: the command has changed; %" PRIu64 " %s from an "
-		    "earlier one", news.path, news.by_other_command,
-		    news.by_other_command == 1 ? "result is" : "results are");
+		    "earlier one", findings.path, findings.by_other_command,
+		    findings.by_other_command == 1 ? "result is"
+		    : "results are");
 	if (!expects_all_results(consumer))
 		return;
-	earlier_jobs = news.jobs;
-	say_missing(news.path, news.missing, "jobs were finished before this "
+	earlier_jobs = findings.jobs;
+	warn_of_missing(findings.path, findings.missing,
+	    "jobs were finished before this "
 	    "file was created, or by another consumer");
-	if (news.unrecorded > 0)
+	if (findings.unrecorded > 0)
 		warnx("%s: up to %" PRIu64 " of the results may be missing, "
 		    "because jobs were finished before qpop began its record "
-		    "of this file", news.path, news.unrecorded);
-	if (news.by_other_command + news.missing + news.unrecorded > 0)
-		advise_starting_over(consumer, &news);
+		    "of this file", findings.path, findings.unrecorded);
+	if (findings.by_other_command + findings.missing + findings.unrecorded >
+	    0)
+		advise_starting_over(consumer, &findings);
 }
 
 /* --- this run ------------------------------------------------------------- */
@@ -251,17 +258,17 @@ void
 missing_report_stall(const struct consumer *consumer, uint64_t seq,
     uint64_t in_hand, bool is_endless)
 {
-	const struct options *options = consumer->o;
-	static bool was_said;
+	const struct options *options = consumer->options;
+	static bool has_warned;
 	uint64_t depth;
 
-	if (was_said || !is_rule_in_force(options) ||
-	    queue_depth(consumer->q, options->group, &depth) == -1)
+	if (has_warned || !are_warnings_enabled(options) ||
+	    queue_depth(consumer->queue, options->group, &depth) == -1)
 		return;
 	if (depth <= in_hand && !is_endless && !isatty(STDERR_FILENO))
 		return;
-	was_said = true;
-	say_missing(options->path, depth, "all output waits for a retry of "
+	has_warned = true;
+	warn_of_missing(options->path, depth, "all output waits for a retry of "
 	    "message %" PRIu64, seq);
 	if (queue_is_directory(options->path))
 		warnx("to go on without it: qctl cancel %s %" PRIu64,
@@ -278,11 +285,12 @@ report_failed_qpush(const struct consumer *consumer)
 	/* The signal that ends qpop has usually reached qpush, too. */
 	if (consumer->fatal_signal != 0 || !presence_has_failed())
 		return;
-	if (queue_is_resumable(consumer->q))
+	if (queue_is_resumable(consumer->queue))
 		advice = "run the whole pipeline again";
 	warnx("%s: results may be missing, because qpush failed or was killed "
-	    "before it had stored all input; %s", consumer->o->path, advice);
-	missing_advise_appending(consumer->o);
+	    "before it had stored all input; %s", consumer->options->path,
+	    advice);
+	missing_advise_appending(consumer->options);
 }
 
 /* The queue has finished more jobs than this run has written or lost. */
@@ -293,7 +301,8 @@ report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
 	    consumer->cancelled;
 
 	if (expects_all_results(consumer) && done > known)
-		say_missing(consumer->o->path, done - known, "jobs were "
+		warn_of_missing(consumer->options->path, done - known,
+		    "jobs were "
 		    "removed, or finished by another consumer, during this "
 		    "run");
 }
@@ -312,18 +321,18 @@ missing_add_dead_letters(uint64_t cnt)
 static void
 report_dead_letters(const struct options *options, uint64_t cnt)
 {
-	if (options->into == NULL && !is_attended(options))
+	if (options->into == NULL && !is_user_watching(options))
 		cnt = MAX(MIN(new_dead, cnt), cnt - MIN(earlier_dead, cnt));
-	say_missing(options->path, cnt, "of %" PRIu64 " dead letter%s; see "
+	warn_of_missing(options->path, cnt, "of %" PRIu64 " dead letter%s; see "
 	    "\"qctl dead ls %s\"", cnt, cnt == 1 ? "" : "s",
 	    quote_source(options));
 }
 
 /* Did qpop end because it found nothing more to take? */
 static bool
-has_run_dry(const struct consumer *consumer, int status)
+has_run_out_of_messages(const struct consumer *consumer, int status)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 
 	if (consumer->taken == options->count ||
 	    (options->follow && options->wait_ns < 0))
@@ -341,28 +350,32 @@ missing_suggest_following(const struct options *options)
 static void
 report_held_by_server(const struct consumer *consumer, uint64_t cnt)
 {
-	say_missing(consumer->o->path, cnt, "the server holds messages for a "
+	warn_of_missing(consumer->options->path, cnt,
+	    "the server holds messages for a "
 	    "retry or for another consumer, which may have died; run qpop "
-	    "again after ack-wait%s", missing_suggest_following(consumer->o));
+	    "again after ack-wait%s",
+	    missing_suggest_following(consumer->options));
 }
 
 /* Explain messages that are neither delayed nor held. */
 static void
 report_untaken(const struct consumer *consumer, uint64_t cnt)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 	struct queue_limits limits;
 
-	queue_limits(consumer->q, &limits);
+	queue_limits(consumer->queue, &limits);
 	if (limits.paused)
-		say_missing(options->path, cnt, "the queue is paused; to go "
+		warn_of_missing(options->path, cnt,
+		    "the queue is paused; to go "
 		    "on, type: qctl set %s paused=no",
 		    quote_path(options->path));
 	else if (consumer->taken == options->count)
-		say_missing(options->path, cnt, "-n has ended qpop; run it "
+		warn_of_missing(options->path, cnt, "-n has ended qpop; run it "
 		    "again to continue");
 	else
-		say_missing(options->path, cnt, "jobs are left in the queue; "
+		warn_of_missing(options->path, cnt,
+		    "jobs are left in the queue; "
 		    "run qpop again to continue");
 }
 
@@ -370,16 +383,17 @@ static void
 report_to_terminal(const struct consumer *consumer,
     const struct queue_group_stats *group)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 
 	/* A server counts the messages that we have put back as in flight. */
 	if (!queue_is_directory(options->path)) {
 		report_untaken(consumer, group->depth);
 		return;
 	}
-	say_missing(options->path, group->delayed, "jobs are not yet due; run "
-	    "qpop again later%s", missing_suggest_following(options));
-	say_missing(options->path, group->in_flight, "other consumers have "
+	warn_of_missing(options->path, group->delayed,
+	    "jobs are not yet due; run " "qpop again later%s",
+	    missing_suggest_following(options));
+	warn_of_missing(options->path, group->in_flight, "other consumers have "
 	    "messages; see \"qctl ls %s\"", quote_source(options));
 	report_untaken(consumer, group->ready);
 }
@@ -387,21 +401,22 @@ report_to_terminal(const struct consumer *consumer,
 static void
 report_jobs_left(const struct consumer *consumer, int status)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 	struct queue_group_stats group;
 
-	if (!is_rule_in_force(options))
+	if (!are_warnings_enabled(options))
 		return;
-	say_missing(options->path, consumer->cancelled, "jobs were cancelled");
+	warn_of_missing(options->path, consumer->cancelled,
+	    "jobs were cancelled");
 	/* tempqueue.h reports all that is left of "qpush | qpop". */
 	if (options->nameless || consumer->status != 0)
 		return;
 	report_failed_qpush(consumer);
-	group = read_figures(consumer);
+	group = read_group_stats(consumer);
 	report_finished_elsewhere(consumer, group.done);
 	report_dead_letters(options, group.dead);
 	if (!queue_is_directory(options->path) && group.in_flight > 0 &&
-	    has_run_dry(consumer, status))
+	    has_run_out_of_messages(consumer, status))
 		report_held_by_server(consumer, group.depth);
 	else if (isatty(STDERR_FILENO) && status != EX_NO) /* empty_queue.c */
 		report_to_terminal(consumer, &group);
@@ -422,7 +437,7 @@ would_allow_into(const struct options *options)
 static void
 report_interrupted_reader(const struct consumer *consumer)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 	bool has_printed = consumer->taken > 0 && options->results == NULL;
 
 	if (options->keep_order)
@@ -431,7 +446,7 @@ report_interrupted_reader(const struct consumer *consumer)
 	    !has_printed || !sink_has_unconfirming_reader())
 		return;
 	/* tempqueue.h gives its own advice to append. */
-	if (!told_to_append && !options->keep_order && !options->nameless)
+	if (!warned_to_append && !options->keep_order && !options->nameless)
 		return;
 	warnx("if the reader of the pipe was interrupted too, it may have lost "
 	    "results, and the next run will not repeat them");
@@ -444,6 +459,6 @@ void
 missing_report_end(const struct consumer *consumer, int status)
 {
 	report_jobs_left(consumer, status);
-	if (is_attended(consumer->o))
+	if (is_user_watching(consumer->options))
 		report_interrupted_reader(consumer);
 }

@@ -14,13 +14,14 @@
 
 #include "qpop.h"
 
-struct memo_news;
+struct memo_findings;
 
 /* Before any output: results of earlier runs that standard output lacks. */
 void	missing_report_stdout(const struct consumer *consumer);
 
 /* The same for the file of --into.  The argument is the struct consumer. */
-void	missing_report_file(const void *arg, const struct memo_news *news);
+void	missing_report_file(const void *arg,
+	    const struct memo_findings *findings);
 
 /* How long a retry may stop all new jobs before the user is told. */
 #define MISSING_STALL_NS	INT64_C(10000000000)

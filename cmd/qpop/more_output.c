@@ -3,8 +3,9 @@
 #include "more_output.h"
 
 /* Our own keys hold back no take; see struct sink_limits. */
-enum sink_outlook
-outlook_find(struct consumer *consumer, const struct outlook_facts *facts)
+enum sink_forecast
+more_output_predict(struct consumer *consumer,
+    const struct more_output_facts *facts)
 {
 	if (facts->has_jobs)
 		return SINK_MORE_LATER;
@@ -12,7 +13,7 @@ outlook_find(struct consumer *consumer, const struct outlook_facts *facts)
 		return SINK_NO_MORE;
 	if (facts->is_taking)
 		return SINK_MORE_LATER;
-	if (queue_paced(consumer->q) && take_patient(consumer))
+	if (queue_paced(consumer->queue) && take_should_wait(consumer))
 		return SINK_MORE_LATER;
 	return SINK_NO_MORE;
 }

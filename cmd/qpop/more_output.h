@@ -11,7 +11,7 @@
 #include "cmd/qpop/sink/sink.h"
 #include "qpop.h"
 
-struct outlook_facts {
+struct more_output_facts {
 	/* A job is running, or waits for its retry or for its turn. */
 	bool has_jobs;
 	/* Neither -n, a signal nor the pending output forbids a take. */
@@ -20,7 +20,7 @@ struct outlook_facts {
 	bool is_taking;
 };
 
-enum sink_outlook outlook_find(struct consumer *consumer,
-	    const struct outlook_facts *facts);
+enum sink_forecast more_output_predict(struct consumer *consumer,
+	    const struct more_output_facts *facts);
 
 #endif /* CMD_QPOP_MORE_OUTPUT_H */

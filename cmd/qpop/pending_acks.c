@@ -63,7 +63,7 @@ pending_find_newest(const struct pending *pending)
 
 /* Parallel jobs do not arrive in the order of their output. */
 uint64_t
-pending_apply(struct pending *pending, const struct sink_news *news)
+pending_apply(struct pending *pending, const struct sink_progress *progress)
 {
 	uint64_t first_returned = PENDING_NO_RETURN, its_mark = 0;
 	struct pending_item *item, *next = NULL;
@@ -71,9 +71,9 @@ pending_apply(struct pending *pending, const struct sink_news *news)
 	TAILQ_FOREACH_SAFE(item, &pending->items, link, next) {
 		uint64_t mark = item->mark, unsafe_len = 0, returned;
 
-		if (mark > news->safe)
-			unsafe_len = mark - news->safe;
-		if (unsafe_len > 0 && !news->is_final)
+		if (mark > progress->safe)
+			unsafe_len = mark - progress->safe;
+		if (unsafe_len > 0 && !progress->is_final)
 			break;
 		TAILQ_REMOVE(&pending->items, item, link);
 		pending->cnt--;
@@ -92,15 +92,15 @@ pending_apply(struct pending *pending, const struct sink_news *news)
 void
 pending_settle(struct pending *pending)
 {
-	struct sink_news news;
+	struct sink_progress progress;
 	uint64_t returned;
 
 	if (chain_feeds_queue() && !pending->has_announced)
 		announce_late_qpush(pending);
 	if (pending->cnt == 0)
 		return;
-	sink_look(&pending->link, &news);
-	returned = pending_apply(pending, &news);
-	if (returned != PENDING_NO_RETURN && news.is_final)
+	sink_poll(&pending->link, &progress);
+	returned = pending_apply(pending, &progress);
+	if (returned != PENDING_NO_RETURN && progress.is_final)
 		sink_report_return(&pending->link, returned);
 }

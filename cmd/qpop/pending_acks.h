@@ -58,7 +58,8 @@ void	*pending_find_newest(const struct pending *pending);
  * Settle the items whose fate follows from the news.  Returns the returned
  * message whose output came first, or PENDING_NO_RETURN.
  */
-uint64_t pending_apply(struct pending *pending, const struct sink_news *news);
+uint64_t pending_apply(struct pending *pending,
+	    const struct sink_progress *progress);
 
 /* Ask the sink for news, apply them, and report a message that returns. */
 void	pending_settle(struct pending *pending);

@@ -22,14 +22,14 @@
 #include "lib/queue/admin.h"
 
 #define TRIES_MAX	UINT32_MAX
-#define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
+#define DURATION_MIN_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
 enum {
 	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_KEPT, OPT_LINES, OPT_OK,
 	OPT_RESULTS, OPT_STRICT_HOLD, OPT_WORKER
 };
 
-static const struct opt options[] = {
+static const struct opt option_table[] = {
 	OPT_HEADING("Which messages to take"),
 	{ 'a', "all", NULL, "take every message that is ready" },
 	{ 'f', "follow", NULL, "keep waiting for messages" },
@@ -122,9 +122,9 @@ static const struct opt_guess guesses[] = {
 	{ NULL, NULL }
 };
 
-static const struct opt_set set = {
+static const struct opt_set usage = {
 	.guesses = guesses,
-	.options = options,
+	.options = option_table,
 	.synopses = (const char *const[]){
 	    "[-0afJkLmquvw] [-d delim] [-n count] [-W wait] [-g group] "
 	    "[-p i/n] [-o format] [-l lease] [--into file] [--kept input] "
@@ -156,7 +156,7 @@ struct given {
 
 /* -p i/n */
 static void
-set_part(struct options *o)
+read_part_option(struct options *options)
 {
 	char *text = strdup(optarg), *slash;
 	uint64_t i = 0, n = 0;
@@ -171,13 +171,13 @@ set_part(struct options *o)
 		opt_refuse("expected i/n, such as 2/4, with 1 <= i <= n <= %u",
 		    QUEUE_PARTS_MAX);
 	free(text);
-	o->part = (unsigned int)i;
-	o->parts = (unsigned int)n;
+	options->part = (unsigned int)i;
+	options->parts = (unsigned int)n;
 }
 
 /* --ok 1,2 */
 static void
-add_ok_statuses(struct options *o)
+add_ok_statuses(struct options *options)
 {
 	char *list = strdup(optarg), *rest = list;
 	uint64_t status;
@@ -188,184 +188,185 @@ add_ok_statuses(struct options *o)
 		if (num_u64(strsep(&rest, ","), 0, UINT8_MAX, &status) == -1)
 			opt_refuse("not a list of exit statuses from 0 to 255, "
 			    "such as 1,2");
-		o->policy.is_ok[status] = true;
+		options->policy.is_ok[status] = true;
 	}
 	free(list);
 }
 
 /* Options that only commands know. */
 static void
-command_option(struct options *o, int ch)
+read_command_option(struct options *options, int ch)
 {
 	switch (ch) {
 	case 'B':
-		o->backoff_ns = opt_duration(0);
-		o->has_backoff = true;
+		options->backoff_ns = opt_duration(0);
+		options->has_backoff = true;
 		break;
 	case 'b':
-		o->batch = (unsigned int)opt_number(1, QPOP_BATCH_MAX);
+		options->batch = (unsigned int)opt_number(1, QPOP_BATCH_MAX);
 		break;
 	case 'e':
-		o->argument = true;
-		o->expand = true;
+		options->argument = true;
+		options->expand = true;
 		break;
 	case 'P':
-		o->jobs = (unsigned int)opt_number(1, QPOP_JOBS_MAX);
+		options->jobs = (unsigned int)opt_number(1, QPOP_JOBS_MAX);
 		break;
 	case 'r':
-		o->tries = opt_number(0, TRIES_MAX);
-		o->has_tries = true;
+		options->tries = opt_number(0, TRIES_MAX);
+		options->has_tries = true;
 		break;
 	case 'T':
-		o->limit_ns = opt_duration(LEAST_NS);
+		options->limit_ns = opt_duration(DURATION_MIN_NS);
 		break;
 	case 'x':
-		o->argument = true;
+		options->argument = true;
 		break;
 	}
 }
 
 static void
-one_option(struct options *o, struct given *g, int ch)
+read_option(struct options *options, struct given *given, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&o->frame, ch, optarg) == -1)
+		if (frame_option(&options->frame, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		if (ch == 'w')
-			g->stream = ch;
+			given->stream = ch;
 		break;
 	case 'a':
-		o->all = true;
+		options->all = true;
 		break;
 	case 'f':
-		o->follow = true;
+		options->follow = true;
 		break;
 	case 'g':
-		o->group_name = optarg;
-		g->needs_name = "-g";
+		options->group_name = optarg;
+		given->needs_name = "-g";
 		break;
 	case 'J':
-		o->json = true;
+		options->json = true;
 		break;
 	case 'k':
-		o->keep_order = true;
+		options->keep_order = true;
 		break;
 	case 'l':
-		o->lease_ns = opt_duration(LEAST_NS);
-		g->needs_name = "-l";
-		g->stream = ch;
+		options->lease_ns = opt_duration(DURATION_MIN_NS);
+		given->needs_name = "-l";
+		given->stream = ch;
 		break;
 	case 'm':
-		o->once = true;
+		options->once = true;
 		break;
 	case 'n':
-		o->count = opt_number(1, UINT64_MAX - 1);
-		g->count = true;
+		options->count = opt_number(1, UINT64_MAX - 1);
+		given->count = true;
 		break;
 	case 'o':
-		o->format = optarg;
-		g->stream = ch;
+		options->format = optarg;
+		given->stream = ch;
 		break;
 	case 'p':
-		set_part(o);
-		g->needs_name = "-p";
+		read_part_option(options);
+		given->needs_name = "-p";
 		break;
 	case 'q':
-		o->quiet = true;
+		options->quiet = true;
 		break;
 	case 'u':
-		o->unbuffered = true;
+		options->unbuffered = true;
 		break;
 	case 'v':
-		o->verbose = true;
+		options->verbose = true;
 		break;
 	case 'W':
-		o->wait_ns = opt_duration(0);
+		options->wait_ns = opt_duration(0);
 		break;
 	case OPT_FIRST:
-		if (o->first_cnt == QPOP_FIRST_MAX)
+		if (options->first_cnt == QPOP_FIRST_MAX)
 			opt_refuse("too many queues (limit: %u)",
 			    QPOP_FIRST_MAX);
-		o->first[o->first_cnt++] = optarg;
+		options->first[options->first_cnt++] = optarg;
 		break;
 	case OPT_OK:
-		add_ok_statuses(o);
-		g->ok = true;
+		add_ok_statuses(options);
+		given->ok = true;
 		break;
 	case OPT_DIRECT:
-		o->direct = true;
+		options->direct = true;
 		break;
 	case OPT_INTO:
-		o->into = opt_output_path();
-		o->keep_order = true;
+		options->into = opt_output_path();
+		options->keep_order = true;
 		break;
 	case OPT_KEPT:
-		o->kept = true;
-		o->all = true;
-		o->partial = strcmp(optarg, "partial") == 0;
-		if (!o->partial && strcmp(optarg, "whole") != 0)
+		options->kept = true;
+		options->all = true;
+		options->partial = strcmp(optarg, "partial") == 0;
+		if (!options->partial && strcmp(optarg, "whole") != 0)
 			opt_refuse("expected \"whole\" or \"partial\"");
-		g->needs_name = "--kept";
+		given->needs_name = "--kept";
 		break;
 	case OPT_LINES:
-		o->lines = true;
+		options->lines = true;
 		break;
 	case OPT_STRICT_HOLD:
-		o->strict_hold = true;
+		options->strict_hold = true;
 		break;
 	case OPT_RESULTS:
-		o->results = opt_output_path();
+		options->results = opt_output_path();
 		break;
 	case OPT_WORKER:
-		o->worker = true;
+		options->worker = true;
 		break;
 	default:
-		g->batch |= ch == 'b';
-		g->command = ch;
-		command_option(o, ch);
+		given->batch |= ch == 'b';
+		given->command = ch;
+		read_command_option(options, ch);
 	}
 }
 
 static bool
-expects_command(const struct options *o, const struct given *g)
+expects_command(const struct options *options, const struct given *given)
 {
-	return g->command != 0 || g->ok || o->lines || o->worker ||
-	    o->results != NULL;
+	return given->command != 0 || given->ok || options->lines ||
+	    options->worker || options->results != NULL;
 }
 
 /* Return the option that cannot keep the order, with the reason; or NULL. */
 static const char *
-find_obstacle_to_order(const struct options *o)
+find_obstacle_to_order(const struct options *options)
 {
-	if (o->worker)
+	if (options->worker)
 		return "--worker, because a worker's output has no end for "
 		    "each message";
-	if (o->first_cnt > 0)
+	if (options->first_cnt > 0)
 		return "--first, because several queues have no common order";
-	if (o->results != NULL)
+	if (options->results != NULL)
 		return "--results, because that keeps the output elsewhere";
-	if (o->once)
+	if (options->once)
 		return "-m, because that acknowledges before the output";
-	if (o->lease_ns > 0)
+	if (options->lease_ns > 0)
 		return "-l, because a message returns when its lease ends";
 	return NULL;
 }
 
 static void
-check_order(const struct options *o)
+check_keep_order(const struct options *options)
 {
-	const char *obstacle = find_obstacle_to_order(o);
+	const char *obstacle = find_obstacle_to_order(options);
 
 	if (obstacle != NULL)
 		errx(EX_USAGE, "%s excludes %s",
-		    o->into != NULL ? "--into" : "-k", obstacle);
-	if (o->into != NULL && (o->path == NULL || strcmp(o->path, "-") == 0))
+		    options->into != NULL ? "--into" : "-k", obstacle);
+	if (options->into != NULL &&
+	    (options->path == NULL || strcmp(options->path, "-") == 0))
 		errx(EX_USAGE, "--into needs a named queue, because the next "
 		    "run must find it: qpush --resume jobs | qpop --into file "
 		    "jobs");
-	if (o->into != NULL && !queue_is_directory(o->path))
+	if (options->into != NULL && !queue_is_directory(options->path))
 		errx(EX_USAGE, "--into needs a queue in a directory, "
 		    "because a NATS server may lose an acknowledgement; "
 		    "use -k");
@@ -373,19 +374,19 @@ check_order(const struct options *o)
 
 /* Return what keeps -u from following a reader, with the reason; or NULL. */
 static const char *
-find_obstacle_to_following(const struct options *o)
+find_obstacle_to_unbuffered(const struct options *options)
 {
 	struct stat st;
 
-	if (o->once)
+	if (options->once)
 		return "excludes -m, because that acknowledges before the "
 		    "output";
-	if (o->lease_ns > 0)
+	if (options->lease_ns > 0)
 		return "excludes -l, because the reader then acknowledges";
-	if (o->command != NULL && !o->keep_order)
+	if (options->command != NULL && !options->keep_order)
 		return "needs -k with a command, because otherwise the output "
 		    "of a job has no place of its own in the pipe";
-	if (o->into == NULL && fstat(STDOUT_FILENO, &st) == 0 &&
+	if (options->into == NULL && fstat(STDOUT_FILENO, &st) == 0 &&
 	    S_ISSOCK(st.st_mode))
 		return "needs a pipe, because a socket does not show what its "
 		    "reader has read; run the reader as qpop's command";
@@ -393,9 +394,9 @@ find_obstacle_to_following(const struct options *o)
 }
 
 static void
-check_following(const struct options *o)
+check_unbuffered(const struct options *options)
 {
-	const char *obstacle = find_obstacle_to_following(o);
+	const char *obstacle = find_obstacle_to_unbuffered(options);
 
 	if (obstacle != NULL)
 		errx(EX_USAGE, "-u %s", obstacle);
@@ -403,64 +404,66 @@ check_following(const struct options *o)
 
 /* Batches, workers and -J have lines anyway, so there the option is allowed. */
 static void
-check_lines(const struct options *o)
+check_lines(const struct options *options)
 {
-	if (o->command == NULL)
+	if (options->command == NULL)
 		errx(EX_USAGE, "--lines needs a command; to limit the number "
 		    "of messages, use -n");
-	if (o->argument)
+	if (options->argument)
 		errx(EX_USAGE, "--lines excludes -x and -e, because those pass "
 		    "the message as an argument");
-	if (o->frame.kind != FRAME_DELIM || o->frame.delim != '\n')
+	if (options->frame.kind != FRAME_DELIM || options->frame.delim != '\n')
 		errx(EX_USAGE, "--lines excludes -0, -d and -L");
 }
 
 static void
-check_options(const struct options *o, const struct given *g)
+check_options(const struct options *options, const struct given *given)
 {
-	int passing = o->expand ? 'e' : 'x';
+	int passing = options->expand ? 'e' : 'x';
 
-	if (o->command == NULL && expects_command(o, g))
-		misuse_check_dash(o, EX_USAGE);
-	if (o->command != NULL && g->stream != 0)
-		errx(EX_USAGE, "-%c cannot be used with a command", g->stream);
-	if (o->command == NULL && g->command != 0)
-		errx(EX_USAGE, "-%c needs a command", g->command);
-	if (o->command == NULL && (o->worker || o->results != NULL))
-		errx(EX_USAGE, "--%s needs a command", o->worker ? "worker" :
-		    "results");
-	if (o->command == NULL && o->strict_hold)
+	if (options->command == NULL && expects_command(options, given))
+		usage_check_dash(options, EX_USAGE);
+	if (options->command != NULL && given->stream != 0)
+		errx(EX_USAGE, "-%c cannot be used with a command",
+		    given->stream);
+	if (options->command == NULL && given->command != 0)
+		errx(EX_USAGE, "-%c needs a command", given->command);
+	if (options->command == NULL &&
+	    (options->worker || options->results != NULL))
+		errx(EX_USAGE, "--%s needs a command",
+		    options->worker ? "worker" : "results");
+	if (options->command == NULL && options->strict_hold)
 		errx(EX_USAGE, "--strict-hold needs a command");
-	if (o->worker && o->argument)
+	if (options->worker && options->argument)
 		errx(EX_USAGE, "--worker and -%c exclude each other", passing);
-	if (o->tagged && !o->json)
+	if (options->tagged && !options->json)
 		errx(EX_USAGE, "--worker with -b needs -J, because the JSON "
 		    "has the tag with which the worker answers each message");
-	if (o->tagged && o->once)
+	if (options->tagged && options->once)
 		errx(EX_USAGE, "--worker with -b excludes -m (at most once), "
 		    "because the messages of a worker that crashes are run "
 		    "again");
-	if (o->first_cnt > 0 && o->command == NULL)
+	if (options->first_cnt > 0 && options->command == NULL)
 		errx(EX_USAGE, "--first needs a command, because an urgent "
 		    "message cannot pass those already printed into a pipe");
-	if (o->first_cnt > 0 && o->results != NULL)
+	if (options->first_cnt > 0 && options->results != NULL)
 		errx(EX_USAGE, "--first excludes --results, because a "
 		    "directory of results serves one queue");
-	if (o->results != NULL && (o->worker || o->batch > 1))
+	if (options->results != NULL && (options->worker || options->batch > 1))
 		errx(EX_USAGE, "--results needs one command for each message: "
 		    "not --worker or -b");
-	if (o->direct && o->results == NULL)
+	if (options->direct && options->results == NULL)
 		errx(EX_USAGE, "--direct needs --results");
-	if (o->lease_ns > 0 && o->once)
+	if (options->lease_ns > 0 && options->once)
 		errx(EX_USAGE, "-l and -m exclude each other");
-	if (o->json && o->format != NULL)
+	if (options->json && options->format != NULL)
 		errx(EX_USAGE, "-J and -o exclude each other");
-	if (o->argument && o->json)
+	if (options->argument && options->json)
 		errx(EX_USAGE, "-%c and -J exclude each other", passing);
-	if (g->ok && (o->command == NULL || o->worker))
+	if (given->ok && (options->command == NULL || options->worker))
 		errx(EX_USAGE, "--ok needs a command that exits after each "
 		    "job");
-	misuse_check_placeholders(o);
+	usage_check_placeholders(options);
 }
 
 /* No command looks like an option, so scripts get these hints, too. */
@@ -469,7 +472,7 @@ explain_late_option(const char *queue, const char *word)
 {
 	const char *advice = opt_find_advice(guesses, word);
 
-	if (opt_looks_taken(&set, word))
+	if (opt_looks_taken(&usage, word))
 		warnx("%s is not read as an option, because it comes after %s; "
 		    "options go first", word, queue);
 	else if (advice != NULL)
@@ -477,75 +480,76 @@ explain_late_option(const char *queue, const char *word)
 }
 
 static void
-parse(struct options *o, struct given *g, int argc, char *argv[])
+parse_command_line(struct options *options, struct given *given, int argc,
+    char *argv[])
 {
 	int ch;
 
-	while ((ch = opt_next(&set, argc, argv)) != -1)
-		one_option(o, g, ch);
-	o->arguments = argv + 1;
+	while ((ch = opt_next(&usage, argc, argv)) != -1)
+		read_option(options, given, ch);
+	options->arguments = argv + 1;
 	argc -= optind;
 	argv += optind;
-	o->operands = argv;
-	o->path = argv[0];
+	options->operands = argv;
+	options->path = argv[0];
 	if (argc > 1 && argv[1][0] == '-' &&
-	    !(expects_command(o, g) && misuse_lacks_dash(o)))
+	    !(expects_command(options, given) && usage_lacks_dash(options)))
 		explain_late_option(argv[0], argv[1]);
 	if (argc > 1) {
-		o->command = argv + 1;
-		if (strcmp(o->command[0], "--") == 0)
-			o->command++;
-		if (o->command[0] == NULL)
-			opt_usage_because(&set,
+		options->command = argv + 1;
+		if (strcmp(options->command[0], "--") == 0)
+			options->command++;
+		if (options->command[0] == NULL)
+			opt_usage_because(&usage,
 			    "a command is missing after --");
 	}
-	o->policy.at_most_once = o->once;
-	o->policy.has_workers = o->worker;
-	o->tagged = o->worker && g->batch;
-	o->fills_batches = o->argument || o->keep_order;
-	if (o->keep_order)
-		check_order(o);
-	check_options(o, g);
-	if (o->lines)
-		check_lines(o);
-	if (o->unbuffered)
-		check_following(o);
-	if (o->keep_order && !o->follow && !g->count)
-		o->all = true;
+	options->policy.at_most_once = options->once;
+	options->policy.has_workers = options->worker;
+	options->tagged = options->worker && given->batch;
+	options->fills_batches = options->argument || options->keep_order;
+	if (options->keep_order)
+		check_keep_order(options);
+	check_options(options, given);
+	if (options->lines)
+		check_lines(options);
+	if (options->unbuffered)
+		check_unbuffered(options);
+	if (options->keep_order && !options->follow && !given->count)
+		options->all = true;
 }
 
 /* In "qpush | qpop", take all messages from the queue that qpush makes. */
 static void
-choose_queue(struct options *o, const struct given *g, char *argv[])
+choose_queue(struct options *options, const struct given *given, char *argv[])
 {
-	struct nameless_request request = { .usage = &set, .options = argv + 1,
-	    .options_cnt = (size_t)optind - 1, .queue = o->path,
-	    .command = o->command, .needs_name = g->needs_name,
-	    .results = o->results, .quiet = o->quiet };
+	struct nameless_request request = { .usage = &usage, .options = argv +
+	    1, .options_cnt = (size_t)optind - 1, .queue = options->path,
+	    .command = options->command, .needs_name = given->needs_name,
+	    .results = options->results, .quiet = options->quiet };
 	const char *path = nameless_join(&request);
 
 	if (path != NULL) {
-		o->path = path;
-		o->nameless = true;
-	} else if (!g->count && !o->all && !o->follow) {
-		o->count = 1;
-		o->one_by_default = true;
+		options->path = path;
+		options->nameless = true;
+	} else if (!given->count && !options->all && !options->follow) {
+		options->count = 1;
+		options->one_by_default = true;
 	}
 }
 
 /* Under -k, only qpop writes to stdout, so a closed one must stay closed. */
 static void
-prepare_streams_for_commands(const struct options *o)
+prepare_streams_for_commands(const struct options *options)
 {
 	standard_stream_command(STDIN_FILENO);
 	standard_stream_command(STDERR_FILENO);
-	if (!o->keep_order)
+	if (!options->keep_order)
 		standard_stream_command(STDOUT_FILENO);
 }
 
 /* Whatever is opened from now on is none of the numbers that a command has. */
 static void
-low_descriptors(void)
+reserve_low_descriptors(void)
 {
 	int fd;
 
@@ -560,18 +564,18 @@ low_descriptors(void)
 static void
 open_sink(const struct consumer *consumer)
 {
-	const struct options *o = consumer->o;
+	const struct options *options = consumer->options;
 	const struct sink_options sink = {
 		.into = consumer->into,
-		.group_name = o->group_name,
-		.syncs_file = o->command == NULL || o->keep_order,
-		.shares_syncs = o->command != NULL,
+		.group_name = options->group_name,
+		.syncs_file = options->command == NULL || options->keep_order,
+		.shares_syncs = options->command != NULL,
 		/* With these, no acknowledgement relies on stdout. */
-		.awaits_qpush = !o->once && o->lease_ns == 0 &&
-		    o->results == NULL,
-		.follows_reader = o->unbuffered,
-		.could_follow = find_obstacle_to_following(o) == NULL,
-		.quiet = o->quiet,
+		.awaits_qpush = !options->once && options->lease_ns == 0 &&
+		    options->results == NULL,
+		.follows_reader = options->unbuffered,
+		.could_follow = find_obstacle_to_unbuffered(options) == NULL,
+		.quiet = options->quiet,
 	};
 
 	sink_open(&sink);
@@ -581,55 +585,55 @@ open_sink(const struct consumer *consumer)
 static int
 open_into(struct consumer *consumer)
 {
-	const struct options *o = consumer->o;
-	struct into_origin origin = { .queue = consumer->q, .path = o->path,
-	    .group_name = o->group_name, .group = o->group,
-	    .command = o->command, .report_news = missing_report_file,
-	    .arg = consumer };
+	const struct options *options = consumer->options;
+	struct into_origin origin = { .queue = consumer->queue,
+	    .path = options->path, .group_name = options->group_name,
+	    .group = options->group, .command = options->command,
+	    .report_findings = missing_report_file, .arg = consumer };
 
-	if (o->argument)
-		origin.passing = o->expand ? 'e' : 'x';
-	return into_open(&consumer->into, o->into, &origin);
+	if (options->argument)
+		origin.passing = options->expand ? 'e' : 'x';
+	return into_open(&consumer->into, options->into, &origin);
 }
 
 /* In "qpush q | qpop q", the user probably expects all messages. */
 static void
 explain_single_message(const struct consumer *consumer)
 {
-	const struct options *o = consumer->o;
+	const struct options *options = consumer->options;
 	struct queue_group_stats group = { .ready = 0 };
 
-	if (!o->one_by_default || o->quiet || !isatty(STDERR_FILENO) ||
-	    !presence_has_begun())
+	if (!options->one_by_default || options->quiet ||
+	    !isatty(STDERR_FILENO) || !presence_has_begun())
 		return;
-	(void)queue_stats_of_group(consumer->q, o->group, &group);
+	(void)queue_stats_of_group(consumer->queue, options->group, &group);
 	if (group.ready > 0)
 		warnx("%s: more messages are ready, but qpop takes one by "
-		    "default; add -a to take all", o->path);
+		    "default; add -a to take all", options->path);
 }
 
 /* Returns the exit status. */
 static int
 consume_messages(struct consumer *consumer)
 {
-	const struct options *o = consumer->o;
+	const struct options *options = consumer->options;
 	int status = EX_OK, into_status;
 
-	if (o->into != NULL)
+	if (options->into != NULL)
 		status = open_into(consumer);
 	else
 		missing_report_stdout(consumer);
 	if (status != EX_OK)
 		return status;
 	open_sink(consumer);
-	if (o->command == NULL)
+	if (options->command == NULL)
 		status = stream_main(consumer);
 	else
 		status = run_main(consumer);
 	sink_close();
 	into_status = into_close(consumer->into, consumer->status != 0);
 	missing_report_end(consumer, status);
-	if (o->command == NULL && status == EX_OK)
+	if (options->command == NULL && status == EX_OK)
 		explain_single_message(consumer);
 	return into_status != EX_OK ? into_status : status;
 }
@@ -637,40 +641,42 @@ consume_messages(struct consumer *consumer)
 int
 main(int argc, char *argv[])
 {
-	struct options o = { .group_name = "main", .frame = FRAME_LINES,
+	struct options options = { .group_name = "main", .frame = FRAME_LINES,
 	    .count = UINT64_MAX, .wait_ns = -1, .limit_ns = -1, .jobs = 1,
 	    .batch = 1 };
-	struct given g = { 0 };
-	struct consumer c;
+	struct given given = { 0 };
+	struct consumer consumer;
 	int rc, input_status;
 
 	standard_streams();
-	parse(&o, &g, argc, argv);
-	if (o.command != NULL) {
-		prepare_streams_for_commands(&o);
-		low_descriptors();
-	} else if (o.into == NULL &&
+	parse_command_line(&options, &given, argc, argv);
+	if (options.command != NULL) {
+		prepare_streams_for_commands(&options);
+		reserve_low_descriptors();
+	} else if (options.into == NULL &&
 	    (fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
-		errc(EX_IOERR, EBADF, "stdout");	/* before any is taken */
+		/* before any is taken */
+		errc(EX_IOERR, EBADF, "stdout");
 	}
 	/* A limit on the size of files is an error like a full disk. */
 	(void)signal(SIGXFSZ, SIG_IGN);
-	if (o.results != NULL && !o.direct && copier_start_factory() == -1)
+	if (options.results != NULL && !options.direct &&
+	    copier_start_factory() == -1)
 		err(EX_OSERR, NULL);
-	choose_queue(&o, &g, argv);
-	take_open(&c, &o);
-	rc = consume_messages(&c);
-	take_tell_skipped(&c);
-	queue_close(c.q);
+	choose_queue(&options, &given, argv);
+	take_open(&consumer, &options);
+	rc = consume_messages(&consumer);
+	take_report_skipped(&consumer);
+	queue_close(consumer.queue);
 	copier_stop_factory();
 	input_status = nameless_leave();
-	if (o.partial) {
+	if (options.partial) {
 		warnx("the input was cut short: the pipe ended before qpush "
 		    "had stored all of it");
 		input_status = EX_IOERR;
 	}
-	if (c.fatal_signal != 0)
-		exit_by_signal(c.fatal_signal);
+	if (consumer.fatal_signal != 0)
+		exit_by_signal(consumer.fatal_signal);
 	if (rc == EX_OK)
 		return input_status;
 	return rc;

@@ -15,8 +15,8 @@
  *    and the way ends here.
  * 3. The output is written to sink/, which gives it a mark.  If the write
  *    fails, the message returns to the queue, and qpop takes no more.
- * 4. pending_acks.c keeps the message until the sink calls its mark safe, and then
- *    has it acknowledged.  If the sink fails first, the message returns without
+ * 4. pending_acks.c keeps the message until the sink calls its mark safe, and
+ *    then has it acknowledged.  If the sink fails first, it returns without
  *    a counted try.  So its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
  *
@@ -84,7 +84,7 @@ struct options {
 	bool lines;			/* --lines */
 	bool fills_batches;		/* See run/delivery/batch_wait.h. */
 	struct job_policy policy;
-	bool worker;			/* the command stays for many messages */
+	bool worker;	/* the command stays for many messages */
 	bool tagged;			/* The worker has -b. */
 	const char *first[QPOP_FIRST_MAX];	/* The queues of --first. */
 	size_t first_cnt;
@@ -102,86 +102,87 @@ struct options {
 /* --- take.c: the queue, and what -a, -f, -n and -W mean ------------------- */
 
 struct consumer {
-	struct queue *q;
-	const struct options *o;
+	struct queue *queue;
+	const struct options *options;
 	struct into *into;		/* The file of --into, or NULL. */
 	uint64_t taken;			/* messages, for -n */
 	uint64_t cancelled;		/* Their jobs ended without a result. */
 	struct mono deadline;		/* of -W */
 	int64_t again_ns;		/* as of queue_take() */
-	bool armed;			/* queue_arm() came before the last take */
+	bool armed;	/* queue_arm() came before the last take */
 	bool drained;			/* closed, and nothing will come */
 	enum named_advice advice;	/* It holds for the next rest. */
 	int fatal_signal;		/* qpop will die of it, or 0. */
 	int status;			/* of the first failure; 0: none */
 };
 
-/* Open the queue and find o->group, or end the program. */
-void	take_open(struct consumer *c, struct options *o);
+/* Open the queue and find options->group, or end the program. */
+void	take_open(struct consumer *consumer, struct options *options);
 
 /*
  * Take up to how->max_messages, as -m, -n and -p allow; the caller adds them to
- * c->taken.  False: there is none now, or c->status is set.
+ * consumer->taken.  False: there is none now, or consumer->status is set.
  */
-bool	take_messages(struct consumer *c, struct queue_take *how,
+bool	take_messages(struct consumer *consumer, struct queue_take *how,
 	    struct queue_claim *claim);
 
 /* Carry out the settlements, and then take_messages(), in one transaction. */
-bool	take_after_settling(struct consumer *c,
+bool	take_after_settling(struct consumer *consumer,
 	    struct queue_settlement *settlements, size_t settlements_cnt,
 	    struct queue_take *how, struct queue_claim *claim);
 
-/* For take_failed(), when a settlement has failed. */
+/* For take_report_failure(), when a settlement has failed. */
 #define TAKE_UNSETTLED	"a message will come again"
 
 /* Work was done: -W counts from now. */
-void	take_busy(struct consumer *c);
+void	take_restart_timeout(struct consumer *consumer);
 
 /* With nothing in hand and nothing to take: is there something to wait for? */
-bool	take_patient(struct consumer *c);
+bool	take_should_wait(struct consumer *consumer);
 
 /*
  * After a take that gave nothing: return when another is worth trying, at the
  * latest at until, or if idle when -W ends.  True: fd is readable.
  */
-bool	take_rest(struct consumer *c, bool idle, int fd, struct mono until);
+bool	take_await_change(struct consumer *consumer, bool idle, int fd,
+	    struct mono until);
 
 /*
- * Is the message, which an administrator took away, waiting, taken again or dead?
- * Without its group it is none of that.
+ * Is the message, which an administrator took away, waiting, taken again or
+ * dead?  Without its group it is none of that.
  */
-bool	take_waits(const struct consumer *c, uint64_t seq);
+bool	take_is_unfinished(const struct consumer *consumer, uint64_t seq);
 
 /* Report the damaged messages that were skipped since the last call. */
-void	take_tell_skipped(const struct consumer *c);
+void	take_report_skipped(const struct consumer *consumer);
 
 /*
  * A function of queue.h has failed: print errno and what the failure means (or
  * NULL), and set the exit status.  Only the first failure is reported.
  */
-void	take_failed(struct consumer *c, const char *what);
+void	take_report_failure(struct consumer *consumer, const char *what);
 
 /* Let main() die of the signal after its last steps; returns an exit status. */
-int	take_end_by_signal(struct consumer *c, int sig);
+int	take_end_by_signal(struct consumer *consumer, int sig);
 
 /* The exit status when nothing has failed. */
-int	take_verdict(const struct consumer *c);
+int	take_choose_status(const struct consumer *consumer);
 
 /* --- print/ and run/: the exit status ------------------------------------- */
 
-int	stream_main(struct consumer *c);
-int	run_main(struct consumer *c);
+int	stream_main(struct consumer *consumer);
+int	run_main(struct consumer *consumer);
 
 /* --- usage_errors.c ------------------------------------------------------- */
 
 /* Is the queue's name probably the command of "qpush | qpop - command"? */
-bool	misuse_lacks_dash(const struct options *o);
+bool	usage_lacks_dash(const struct options *options);
 
 /* If so, show the corrected line, and end the program with this status. */
-void	misuse_check_dash(const struct options *o, int status);
+void	usage_check_dash(const struct options *options, int status);
 
 /* End the program if -x or -e cannot pass messages safely to the command. */
-void	misuse_check_placeholders(const struct options *o);
+void	usage_check_placeholders(const struct options *options);
 
 /* --- usage_warnings.c ----------------------------------------------------- */
 
@@ -189,14 +190,18 @@ void	misuse_check_placeholders(const struct options *o);
  * Warn about the command, whose file has this path.  True: it will skip a
  * message that lacks a newline.
  */
-bool	slips_check(const struct options *o, const char *path);
+bool	usage_warn_of_command(const struct options *options, const char *path);
 
-/* Does slips_check() name -x, or has the command no need to read its input? */
-bool	slips_explain_unread_input(const struct options *o);
+/*
+ * Does usage_warn_of_command() name -x, or has the command no need to read its
+ * input?
+ */
+bool	usage_explains_unread_input(const struct options *options);
 
 /* --- empty_queue.c -------------------------------------------------------- */
 
 /* On a terminal, say why none could be taken; again_ns as of queue_take(). */
-void	empty_tell(struct queue *q, const struct options *o, int64_t again_ns);
+void	empty_queue_explain(struct queue *queue, const struct options *options,
+	    int64_t again_ns);
 
 #endif /* CMD_QPOP_QPOP_H */

@@ -8,16 +8,16 @@
 #include "lib/base/utf8.h"
 
 static int
-number(char **rest, uint64_t min, uint64_t max, uint64_t *n)
+parse_number(char **rest, uint64_t min, uint64_t max, uint64_t *value)
 {
-	return *rest == NULL ? -1 : num_u64(strsep(rest, " "), min, max, n);
+	return *rest == NULL ? -1 : num_u64(strsep(rest, " "), min, max, value);
 }
 
 int
-answer_decode(struct answer *a, char *line, size_t len, bool numbered)
+answer_decode(struct answer *answer, char *line, size_t len, bool numbered)
 {
 	size_t step;
-	uint64_t n, message = 0;
+	uint64_t value, message = 0;
 
 	line[--len] = '\0';
 	/* The reason becomes a column of listings, and a string in JSON. */
@@ -28,14 +28,14 @@ answer_decode(struct answer *a, char *line, size_t len, bool numbered)
 		else if (step == 0 || (unsigned char)line[i] < ' ')
 			line[i] = '?';
 	}
-	if ((numbered && number(&line, 0, UINT64_MAX, &message) == -1) ||
-	    number(&line, 0, UINT8_MAX, &n) == -1)
+	if ((numbered && parse_number(&line, 0, UINT64_MAX, &message) == -1) ||
+	    parse_number(&line, 0, UINT8_MAX, &value) == -1)
 		return -1;
-	*a = (struct answer){ .number = message, .status = (int)n,
+	*answer = (struct answer){ .number = message, .status = (int)value,
 	    .text = line == NULL ? "" : line };
-	len = strnlen(a->text, sizeof(a->reason) - 1);
-	while ((a->text[len] & 0xc0) == 0x80)
+	len = strnlen(answer->text, sizeof(answer->reason) - 1);
+	while ((answer->text[len] & 0xc0) == 0x80)
 		len--;			/* not in the middle of a character */
-	memcpy(a->reason, a->text, len);
+	memcpy(answer->reason, answer->text, len);
 	return 0;
 }

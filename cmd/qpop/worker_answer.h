@@ -15,7 +15,7 @@
 struct answer {
 	uint64_t number;		/* The seq or tag of its message. */
 	int status;
-	const char *text;		/* the whole reason; points into the line */
+	const char *text;	/* the whole reason; points into the line */
 	char reason[32];		/* as much as a dead letter holds */
 };
 
@@ -23,6 +23,7 @@ struct answer {
  * Read a line of len bytes, of which the last is its newline, and overwrite it.
  * numbered says that it begins with a number.  0, or -1: it is malformed.
  */
-int	answer_decode(struct answer *a, char *line, size_t len, bool numbered);
+int	answer_decode(struct answer *answer, char *line, size_t len,
+	    bool numbered);
 
 #endif /* CMD_QPOP_WORKER_ANSWER_H */

@@ -13,40 +13,42 @@
 #include "lib/base/crc.h"
 
 static void
-check_round_trip(const struct ledger *ledger)
+check_round_trip(const struct commit_record *record)
 {
-	struct ledger copy = { .ranges = NULL };
+	struct commit_record copy = { .ranges = NULL };
 	struct buf text = { 0 };
 
-	must(ledger_encode(ledger, &text) == 0);
-	must(ledger_decode(&copy, text.data, text.len) == 0);
-	must(copy.length == ledger->length && copy.closed == ledger->closed &&
-	    copy.ranges_cnt == ledger->ranges_cnt);
-	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
-		const struct ledger_range *range = &ledger->ranges[i];
+	must(commit_record_encode(record, &text) == 0);
+	must(commit_record_decode(&copy, text.data, text.len) == 0);
+	must(copy.length == record->length && copy.closed == record->closed &&
+	    copy.ranges_cnt == record->ranges_cnt);
+	for (size_t i = 0; i < record->ranges_cnt; i++) {
+		const struct committed_range *range = &record->ranges[i];
 
-		must(ledger_has(&copy, (uint32_t)range->epoch, range->first));
-		must(ledger_has(&copy, (uint32_t)range->epoch, range->last));
+		must(commit_record_has(&copy, (uint32_t)range->epoch,
+		    range->first));
+		must(commit_record_has(&copy, (uint32_t)range->epoch,
+		    range->last));
 	}
-	ledger_release(&copy);
+	commit_record_release(&copy);
 	buf_release(&text);
 }
 
 static void
 decode_and_extend(const uint8_t *text, size_t len)
 {
-	struct ledger ledger = { .ranges = NULL };
+	struct commit_record record = { .ranges = NULL };
 
-	if (ledger_decode(&ledger, text, len) == 0) {
+	if (commit_record_decode(&record, text, len) == 0) {
 		for (size_t i = 0; i < len; i++) {
-			must(ledger_add(&ledger, i % 2, text[i]) == 0);
-			must(ledger_has(&ledger, i % 2, text[i]));
+			must(commit_record_add(&record, i % 2, text[i]) == 0);
+			must(commit_record_has(&record, i % 2, text[i]));
 		}
-		check_round_trip(&ledger);
+		check_round_trip(&record);
 	} else {
 		must(errno == EBADMSG || errno == EPROTONOSUPPORT);
 	}
-	ledger_release(&ledger);
+	commit_record_release(&record);
 }
 
 int

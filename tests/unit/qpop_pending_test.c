@@ -53,9 +53,10 @@ add_job(struct scene *scene, unsigned int index, uint64_t mark)
 static uint64_t
 bring_news(struct scene *scene, uint64_t safe, bool is_final)
 {
-	const struct sink_news news = { .safe = safe, .is_final = is_final };
+	const struct sink_progress progress = { .safe = safe,
+	    .is_final = is_final };
 
-	return pending_apply(&scene->pending, &news);
+	return pending_apply(&scene->pending, &progress);
 }
 
 /* Each job is settled once, in order, and knows how much of it is not safe. */

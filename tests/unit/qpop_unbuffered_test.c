@@ -59,14 +59,14 @@ end_reader(void)
 
 /* Offer the output of one job, and write as much as the sink admits. */
 static enum sink_turn
-offer(const char *text, size_t messages_cnt, enum sink_outlook outlook)
+offer(const char *text, size_t messages_cnt, enum sink_forecast forecast)
 {
 	const struct sink_piece piece = { .len = strlen(text),
 	    .messages_cnt = messages_cnt, .records_cnt = 1 };
 	uint64_t admitted_len;
 	enum sink_turn turn;
 
-	sink_expect(outlook);
+	sink_expect(forecast);
 	turn = sink_admit(&piece, &admitted_len);
 	if (turn == SINK_GO)
 		(void)sink_write(text, admitted_len);
@@ -84,24 +84,24 @@ take_mark(void)
 
 /* Write one message into the empty pipe, and return its mark. */
 static uint64_t
-print_message(const char *text, enum sink_outlook outlook)
+print_message(const char *text, enum sink_forecast forecast)
 {
-	if (offer(text, 1, outlook) != SINK_GO)
+	if (offer(text, 1, forecast) != SINK_GO)
 		tap_bail("an empty pipe admits no message");
 	return take_mark();
 }
 
 /* Do what a loop does when it has nothing to write. */
-static struct sink_news
-wait_with(enum sink_outlook outlook)
+static struct sink_progress
+wait_with(enum sink_forecast forecast)
 {
-	struct sink_news news;
+	struct sink_progress progress;
 
-	sink_expect(outlook);
+	sink_expect(forecast);
 	sink_flush();
 	sink_step();
-	sink_look(NULL, &news);
-	return news;
+	sink_poll(NULL, &progress);
+	return progress;
 }
 
 static void
@@ -133,15 +133,15 @@ test_proof(void)
 static void
 test_early_outlook(void)
 {
-	struct sink_news news;
+	struct sink_progress progress;
 
 	begin_scene();
 	(void)print_message("1\n", SINK_MORE_LATER);
 	sink_expect(SINK_NO_MORE);
 	(void)read_all();
 	sink_step();
-	sink_look(NULL, &news);
-	is_uint(news.safe, 0, "SINK_NO_MORE counts only for an empty pipe");
+	sink_poll(NULL, &progress);
+	is_uint(progress.safe, 0, "SINK_NO_MORE counts only for an empty pipe");
 }
 
 static void
@@ -185,15 +185,15 @@ test_silent_jobs(void)
 static void
 test_reader_that_leaves(void)
 {
-	struct sink_news news;
+	struct sink_progress progress;
 
 	begin_scene();
 	(void)print_message("1\n", SINK_MORE_LATER);
 	(void)read_all();
 	end_reader();
 	sink_probe_reader();
-	news = wait_with(SINK_NO_MORE);
-	ok(news.safe == 0 && news.is_final && sink_is_broken(),
+	progress = wait_with(SINK_NO_MORE);
+	ok(progress.safe == 0 && progress.is_final && sink_is_broken(),
 	    "after a job has failed for want of a reader, nothing is safe");
 
 	begin_scene();
@@ -201,8 +201,8 @@ test_reader_that_leaves(void)
 	(void)read_all();
 	end_reader();
 	(void)offer("2\n", 1, SINK_MORE_LATER);
-	news = wait_with(SINK_NO_MORE);
-	ok(news.safe == 0 && news.is_final && sink_is_broken(),
+	progress = wait_with(SINK_NO_MORE);
+	ok(progress.safe == 0 && progress.is_final && sink_is_broken(),
 	    "a failed write does not make the message before it the last");
 
 	begin_scene();
@@ -210,8 +210,8 @@ test_reader_that_leaves(void)
 	ok(sink_needs_last_message(), "SINK_MORE_READY is a promise");
 	(void)read_all();
 	end_reader();
-	news = wait_with(SINK_NO_MORE);
-	ok(news.safe == 0 && news.is_final,
+	progress = wait_with(SINK_NO_MORE);
+	ok(progress.safe == 0 && progress.is_final,
 	    "output that did not go alone is not safe if the reader has left");
 }
 
@@ -230,7 +230,7 @@ interrupt_after_read(void)
 static void
 test_signal(void)
 {
-	struct sink_news news;
+	struct sink_progress progress;
 	struct mono limit;
 	uint64_t mark;
 
@@ -241,21 +241,23 @@ test_signal(void)
 		(void)wait_with(SINK_NO_MORE);
 	} while (mono_passed(limit));
 	end_reader();
-	news = wait_with(SINK_NO_MORE);
-	ok(news.safe == 0 && news.is_final,
+	progress = wait_with(SINK_NO_MORE);
+	ok(progress.safe == 0 && progress.is_final,
 	    "a reader that dies just after the signal keeps its message");
 
 	mark = interrupt_after_read();
-	for (news.safe = 0; news.safe == 0; news = wait_with(SINK_NO_MORE)) {
+	for (progress.safe = 0; progress.safe == 0;
+	    progress = wait_with(SINK_NO_MORE)) {
 		sink_expect(SINK_NO_MORE);
 		sink_wait();
 	}
-	is_uint(news.safe, mark, "a reader that survives it has finished");
+	is_uint(progress.safe, mark, "a reader that survives it has finished");
 
 	(void)interrupt_after_read();
 	sink_give_up();
-	news = wait_with(SINK_NO_MORE);
-	ok(news.safe == 0 && news.is_final, "a second signal ends all proof");
+	progress = wait_with(SINK_NO_MORE);
+	ok(progress.safe == 0 &&
+	    progress.is_final, "a second signal ends all proof");
 }
 
 int

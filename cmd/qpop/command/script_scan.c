@@ -378,7 +378,7 @@ find_parameters(const char *text)
  * It splits the code at blanks and separators, and knows no grammar.
  */
 static bool
-is_fixed(const struct token *token)
+uses_only_fixed_arguments(const struct token *token)
 {
 	const char *text = token->text;
 	char *code = token->code, *command, *rest;
@@ -428,7 +428,7 @@ script_read(struct script *script)
 	while (scanner.token.kind != TOKEN_END)
 		(void)scan_list(&scanner);
 	script->mentions = find_parameters(script->text);
-	script->is_fixed = is_fixed(&scanner.token);
+	script->is_fixed = uses_only_fixed_arguments(&scanner.token);
 	free(scanner.token.code);
 }
 

@@ -18,7 +18,7 @@ skip_past(const char *at, char byte)
 
 /* These bytes are only text to the shell.  Return their end. */
 static const char *
-mask(const struct token *token, const char *at, size_t len)
+mask_literal_text(const struct token *token, const char *at, size_t len)
 {
 	bool joins_lines = len == 2 && strncmp(at, "\\\n", len) == 0;
 
@@ -58,7 +58,7 @@ static const char *
 read_expansion(struct token *token, const char *at)
 {
 	if (at[0] == '\\' && at[1] != '\0')
-		return mask(token, at, 2);
+		return mask_literal_text(token, at, 2);
 	if (at[0] == '$' && at[1] == '(')
 		return read_substitution(token, at + 2);
 	if (at[0] == '`' || (at[0] == '$' && at[1] == '\''))
@@ -123,11 +123,12 @@ read_word(struct token *token, const char *start)
 			in_braces = *at == '$';
 		/* Releases take the " #" of ${line%% #*} for a comment. */
 		if (in_braces && !in_quotes && strncmp(at, " #", 2) == 0)
-			(void)mask(token, at, strcspn(at, "\n"));
+			(void)mask_literal_text(token, at, strcspn(at, "\n"));
 		if (*at == '\'' && !in_quotes)
-			at = mask(token, at, skip_past(at + 1, '\'') - at);
+			at = mask_literal_text(token, at,
+			    skip_past(at + 1, '\'') - at);
 		else if (in_quotes && strchr(TOKEN_SEPARATORS, *at) != NULL)
-			at = mask(token, at, 1);
+			at = mask_literal_text(token, at, 1);
 		else
 			at = read_expansion(token, at);
 	}
@@ -141,8 +142,9 @@ skip_blanks_and_comment(const struct token *token, const char *at)
 {
 	at += strspn(at, " \t");
 	while (at[0] == '\\' && at[1] == '\n')
-		at = mask(token, at, 2) + strspn(at + 2, " \t");
-	return *at == '#' ? mask(token, at, strcspn(at, "\n")) : at;
+		at = mask_literal_text(token, at, 2) + strspn(at + 2, " \t");
+	return *at == '#' ? mask_literal_text(token, at,
+	    strcspn(at, "\n")) : at;
 }
 
 void

@@ -1,6 +1,6 @@
 /*
- * shell_token: split a shell script into words and operators.  No other code of qpop
- * knows quotes, comments, expansions and here-documents.
+ * shell_token: split a shell script into words and operators.  No other code of
+ * qpop knows quotes, comments, expansions and here-documents.
  *
  * Source:  sh(1p), "Quoting" and "Token Recognition".
  */

@@ -49,7 +49,7 @@ int	nameless_leave(void);
 
 enum named_advice {
 	NAMED_GIVE_UP,		/* No more messages are expected. */
-	NAMED_LOOK_AGAIN,	/* qpush may have pushed before it ended. */
+	NAMED_TAKE_AGAIN,	/* qpush may have pushed before it ended. */
 	NAMED_WAIT,		/* Wait, at most NAMED_ASK_NS, and ask again. */
 };
 

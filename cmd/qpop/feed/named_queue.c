@@ -159,16 +159,16 @@ expects_messages(uint64_t taken, struct mono deadline)
 enum named_advice
 named_advise(uint64_t taken, struct mono deadline)
 {
-	static bool looked_again;
-	static uint64_t taken_before_look;
+	static bool advised_last_take;
+	static uint64_t taken_before_advice;
 
 	if (!may_have_qpush || mono_passed(deadline))
 		return NAMED_GIVE_UP;
-	if (looked_again && taken == taken_before_look)
+	if (advised_last_take && taken == taken_before_advice)
 		return NAMED_GIVE_UP;
 	if (expects_messages(taken, deadline))
 		return NAMED_WAIT;
-	looked_again = true;
-	taken_before_look = taken;
-	return NAMED_LOOK_AGAIN;
+	advised_last_take = true;
+	taken_before_advice = taken;
+	return NAMED_TAKE_AGAIN;
 }

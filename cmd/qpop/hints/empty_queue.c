@@ -15,12 +15,12 @@
 #include "lib/cli/quote.h"
 #include "lib/queue/admin.h"
 
-#define LOOK_MAX	1000U		/* messages, for one that is delayed */
+#define BROWSED_MAX	1000U		/* messages, for one that is delayed */
 #define DAY_S		86400
 
 /* "18:30:05", or with its date when that is a day or more away. */
 static const char *
-clock_time(int64_t ns, char *text, size_t len)
+format_clock_time(int64_t ns, char *text, size_t len)
 {
 	time_t at = (time_t)(ns / NUM_NS_PER_S);
 	struct tm tm;
@@ -34,15 +34,15 @@ clock_time(int64_t ns, char *text, size_t len)
 /* How many of the delayed ones wait for a retry, and not for the time they were
  * pushed for? */
 static uint64_t
-retries(struct queue *q, const struct options *o)
+count_retries(struct queue *queue, const struct options *options)
 {
-	struct queue_message m;
+	struct queue_message message;
 	enum queue_state state;
 	uint64_t pos = 0, cnt = 0;
 
-	for (unsigned int i = 0; i < LOOK_MAX &&
-	    queue_browse(q, o->group, &pos, &m, &state) == 1; i++)
-		cnt += state == QUEUE_DELAYED && m.attempt > 1;
+	for (unsigned int i = 0; i < BROWSED_MAX && queue_browse(queue,
+	    options->group, &pos, &message, &state) == 1; i++)
+		cnt += state == QUEUE_DELAYED && message.attempt > 1;
 	return cnt;
 }
 
@@ -55,52 +55,57 @@ put_cause(struct buf *text, uint64_t cnt, const char *what)
 }
 
 static int
-put_causes(struct buf *text, struct queue *q, const struct options *o,
-    const struct queue_group_stats *g, int64_t again_ns)
+put_causes(struct buf *text, struct queue *queue, const struct options *options,
+    const struct queue_group_stats *group, int64_t again_ns)
 {
-	uint64_t again = g->delayed > 0 ? retries(q, o) : 0;
+	uint64_t retries = group->delayed > 0 ? count_retries(queue,
+	    options) : 0;
 	char when[32];
 
-	if (again > g->delayed)		/* it has changed meanwhile */
-		again = g->delayed;
-	if (put_cause(text, g->in_flight, "in flight") == -1 ||
-	    put_cause(text, g->delayed - again, "delayed") == -1 ||
-	    put_cause(text, again, "waiting for a retry") == -1 ||
-	    put_cause(text, g->ready, queue_paced(q) ? "held back by the "
-	    "queue's rate" : o->parts > 0 ? "for another part, or behind one "
+	if (retries > group->delayed)		/* it has changed meanwhile */
+		retries = group->delayed;
+	if (put_cause(text, group->in_flight, "in flight") == -1 ||
+	    put_cause(text, group->delayed - retries, "delayed") == -1 ||
+	    put_cause(text, retries, "waiting for a retry") == -1 ||
+	    put_cause(text, group->ready,
+	    queue_paced(queue) ? "held back by the " "queue's rate"
+	    : options->parts > 0 ? "for another part, or behind one "
 	    "with the same key" : "behind one with the same key") == -1)
 		return -1;
 	if (text->len == 0)
 		return buf_put_str(text, "it is empty");
 	return again_ns == 0 ? 0 : buf_printf(text, "; the next is due at %s",
-	    clock_time(again_ns, when, sizeof(when)));
+	    format_clock_time(again_ns, when, sizeof(when)));
 }
 
 void
-empty_tell(struct queue *q, const struct options *o, int64_t again_ns)
+empty_queue_explain(struct queue *queue, const struct options *options,
+    int64_t again_ns)
 {
 	struct queue_limits limits;
-	struct queue_stats st;
+	struct queue_stats stats;
 	struct buf text = { 0 };
 	int rc = -1;
 
-	if (o->quiet || !isatty(STDERR_FILENO))
+	if (options->quiet || !isatty(STDERR_FILENO))
 		return;
-	queue_limits(q, &limits);
+	queue_limits(queue, &limits);
 	if (limits.paused) {
 		warnx("%s: nothing to take: it is paused; \"qctl set %s "
-		    "paused=no\" resumes it", o->path, quote_path(o->path));
+		    "paused=no\" resumes it", options->path,
+		    quote_path(options->path));
 		return;
 	}
-	if (queue_stats(q, &st) == -1)
+	if (queue_stats(queue, &stats) == -1)
 		return;
-	for (size_t i = 0; i < st.groups_cnt; i++)
-		if (st.groups[i].group == o->group)
-			rc = put_causes(&text, q, o, &st.groups[i], again_ns);
+	for (size_t i = 0; i < stats.groups_cnt; i++)
+		if (stats.groups[i].group == options->group)
+			rc = put_causes(&text, queue, options, &stats.groups[i],
+			    again_ns);
 	if (rc == 0)
-		warnx("%s: nothing to take: %.*s%s", o->path, (int)text.len,
-		    (const char *)text.data, limits.closed ?
-		    "; it is closed for pushes" : "");
+		warnx("%s: nothing to take: %.*s%s", options->path,
+		    (int)text.len, (const char *)text.data,
+		    limits.closed ? "; it is closed for pushes" : "");
 	buf_release(&text);
-	free(st.groups);
+	free(stats.groups);
 }

@@ -19,14 +19,14 @@ static bool is_hint_due;
 static bool has_excused_job;
 
 void
-unread_init(const struct options *options)
+unread_input_init(const struct options *options)
 {
 	is_hint_due = !options->argument && !options->quiet &&
-	    isatty(STDERR_FILENO) && !slips_explain_unread_input(options);
+	    isatty(STDERR_FILENO) && !usage_explains_unread_input(options);
 }
 
 bool
-unread_watch(int input_fd)
+unread_input_watch(int input_fd)
 {
 	static const struct timespec never_read[2] = { { .tv_sec = 0 },
 	    { .tv_nsec = UTIME_OMIT } };
@@ -48,7 +48,7 @@ has_worked_long(const struct stat *input)
 }
 
 void
-unread_check(int input_fd)
+unread_input_check(int input_fd)
 {
 	struct stat st;
 

@@ -9,15 +9,15 @@
 
 #include "cmd/qpop/qpop.h"
 
-void	unread_init(const struct options *options);
+void	unread_input_init(const struct options *options);
 
 /*
  * A command is about to get this file as its stdin.  Returns true if the caller
- * should keep it open for unread_check().
+ * should keep it open for unread_input_check().
  */
-bool	unread_watch(int input_fd);
+bool	unread_input_watch(int input_fd);
 
 /* The command has succeeded. */
-void	unread_check(int input_fd);
+void	unread_input_check(int input_fd);
 
 #endif /* CMD_QPOP_HINTS_UNREAD_INPUT_H */

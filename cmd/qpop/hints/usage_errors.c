@@ -22,17 +22,17 @@
 /* --- "qpush | qpop command", without the "-" ------------------------------ */
 
 bool
-misuse_lacks_dash(const struct options *o)
+usage_lacks_dash(const struct options *options)
 {
 	int saved_errno = errno;
 	char *program = NULL;
 	struct stat st;
 	bool found;
 
-	if (o->path != NULL && o->path == o->operands[0] &&
+	if (options->path != NULL && options->path == options->operands[0] &&
 	    fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode) &&
-	    (stat(o->path, &st) == -1 || !S_ISDIR(st.st_mode)))
-		program = child_find(o->path);
+	    (stat(options->path, &st) == -1 || !S_ISDIR(st.st_mode)))
+		program = child_find(options->path);
 	found = program != NULL;
 	free(program);
 	errno = saved_errno;
@@ -40,21 +40,21 @@ misuse_lacks_dash(const struct options *o)
 }
 
 void
-misuse_check_dash(const struct options *o, int status)
+usage_check_dash(const struct options *options, int status)
 {
 	static struct buf line;
 
-	if (!misuse_lacks_dash(o))
+	if (!usage_lacks_dash(options))
 		return;
-	for (char *const *word = o->arguments; *word != NULL; word++) {
-		const char *gap = word == o->operands ? " - " : " ";
+	for (char *const *word = options->arguments; *word != NULL; word++) {
+		const char *gap = word == options->operands ? " - " : " ";
 
 		if (buf_put_str(&line, gap) == -1 ||
 		    quote_shell(&line, *word) == -1)
 			err(EX_OSERR, NULL);
 	}
 	errx(status, "%s: no such queue; to run this command after "
-	    "\"qpush |\", type: qpop%.*s", o->path, (int)line.len,
+	    "\"qpush |\", type: qpop%.*s", options->path, (int)line.len,
 	    (const char *)line.data);
 }
 
@@ -71,19 +71,19 @@ is_code_with_arguments(char *const *command, char *const *word)
 
 /* The message is a word of its own: nobody shall mistake it for a script. */
 static void
-check_whole_words(const struct options *o)
+check_whole_words(const struct options *options)
 {
-	char *const *script = shell_find_script(o->command);
+	char *const *script = shell_find_script(options->command);
 
-	for (char *const *word = o->command; *word != NULL; word++) {
+	for (char *const *word = options->command; *word != NULL; word++) {
 		if (strstr(*word, "{}") == NULL ||
-		    is_code_with_arguments(o->command, word))
+		    is_code_with_arguments(options->command, word))
 			continue;
 		if (strcmp(*word, "{}") != 0)
 			errx(EX_USAGE, "-x: %s: {} must be a word of its own; "
 			    "-e replaces it inside words, but in a script of "
 			    "sh -c, use \"$1\"", *word);
-		if (word == script && o->batch > 1)
+		if (word == script && options->batch > 1)
 			errx(EX_USAGE, "-b: the shell would run only the first "
 			    "message of each batch as its script");
 	}
@@ -101,23 +101,23 @@ refuse_script(const char *script, const char *name)
 }
 
 static void
-check_expanded_words(const struct options *o)
+check_expanded_words(const struct options *options)
 {
-	struct template *template = template_open(o->command, true);
-	char *const *script = o->command;
+	struct template *template = template_open(options->command, true);
+	char *const *script = options->command;
 
 	if (template_first_placeholder(template, 0) != NULL) {
-		misuse_check_dash(o, EX_USAGE);
-		if (strchr(o->command[0], ' ') != NULL)
+		usage_check_dash(options, EX_USAGE);
+		if (strchr(options->command[0], ' ') != NULL)
 			errx(EX_USAGE, "-e: %s: no shell reads the command; "
 			    "write sh -c '... \"$1\" ...' sh {}",
-			    o->command[0]);
+			    options->command[0]);
 		errx(EX_USAGE, "-e: %s: the name of the command cannot have a "
-		    "placeholder; put env before it", o->command[0]);
+		    "placeholder; put env before it", options->command[0]);
 	}
 	while ((script = shell_find_script(script)) != NULL) {
 		const char *name = template_first_placeholder(template,
-		    (size_t)(script - o->command));
+		    (size_t)(script - options->command));
 
 		if (name != NULL)
 			refuse_script(*script, name);
@@ -127,9 +127,9 @@ check_expanded_words(const struct options *o)
 
 /* In a batch, sh -c 'zcat "$1" >"$2"' sh {} {.} would overwrite an input. */
 static void
-check_script_of_batch(const struct options *o)
+check_script_of_batch(const struct options *options)
 {
-	char *const *script = shell_find_script(o->command);
+	char *const *script = shell_find_script(options->command);
 	struct script facts = { 0 };
 	struct template *template;
 	enum script_reach reach;
@@ -137,9 +137,9 @@ check_script_of_batch(const struct options *o)
 
 	if (script == NULL)
 		return;
-	template = template_open(o->command, o->expand);
+	template = template_open(options->command, options->expand);
 	moves_words = template_moves_words(template,
-	    (size_t)(script - o->command));
+	    (size_t)(script - options->command));
 	template_close(template);
 	facts.text = *script;
 	script_read(&facts);
@@ -154,12 +154,12 @@ check_script_of_batch(const struct options *o)
 }
 
 void
-misuse_check_placeholders(const struct options *o)
+usage_check_placeholders(const struct options *options)
 {
-	if (o->expand)
-		check_expanded_words(o);
-	else if (o->argument)
-		check_whole_words(o);
-	if (o->argument && o->batch > 1)
-		check_script_of_batch(o);
+	if (options->expand)
+		check_expanded_words(options);
+	else if (options->argument)
+		check_whole_words(options);
+	if (options->argument && options->batch > 1)
+		check_script_of_batch(options);
 }

@@ -72,17 +72,17 @@ read_inline_script(char *const *command, struct script *script)
 
 /* Does the word after a script, which becomes its $0, hold the message? */
 static bool
-passes_message_as_name(const struct options *o, char *const *script)
+passes_message_as_name(const struct options *options, char *const *script)
 {
 	if (script[1] == NULL)
 		return true;
-	if (o->expand)
+	if (options->expand)
 		return matches(script[1], "*{*}*");
 	return strcmp(script[1], "{}") == 0 && script[2] == NULL;
 }
 
 static void
-check_argument(const struct options *o, char *const *word,
+check_argument(const struct options *options, char *const *word,
     const struct script *script)
 {
 	/* The script's commands inherit the variables. */
@@ -91,7 +91,7 @@ check_argument(const struct options *o, char *const *word,
 
 	if (script->is_unclear)
 		used |= script->mentions;
-	if (passes_message_as_name(o, word)) {
+	if (passes_message_as_name(options, word)) {
 		if ((used & SCRIPT_NAME) == 0)
 			warnx("the message becomes $0 of the script, not $1; "
 			    "put the word sh after the script");
@@ -103,11 +103,11 @@ check_argument(const struct options *o, char *const *word,
 
 /* A script may name each message of a small batch, as in: diff "$1" "$2". */
 static void
-check_batch(const struct options *o, const struct script *script)
+check_batch(const struct options *options, const struct script *script)
 {
-	if (o->batch == 1 || script_guess_reach(script) != SCRIPT_FIXED)
+	if (options->batch == 1 || script_guess_reach(script) != SCRIPT_FIXED)
 		return;
-	if (o->batch > 9 || (script->mentions & SCRIPT_LATER) == 0)
+	if (options->batch > 9 || (script->mentions & SCRIPT_LATER) == 0)
 		warnx("the script uses only the first messages of a batch; all "
 		    "of them are in \"$@\"");
 }
@@ -146,17 +146,17 @@ check_unknown_placeholders(char *const *command)
 }
 
 static void
-check_foreign_placeholders(const struct options *o)
+check_foreign_placeholders(const struct options *options)
 {
-	if (names_program(o->command, "@(parallel|fd|fdfind)"))
+	if (names_program(options->command, "@(parallel|fd|fdfind)"))
 		return;
-	if (find_word(o->command, ANY(":::?(:)?(+)")) != NULL)
+	if (find_word(options->command, ANY(":::?(:)?(+)")) != NULL)
 		warnx("::: is passed on as it is; put the arguments into the "
 		    "queue with qpush");
-	if (o->expand)
-		check_unknown_placeholders(o->command);
+	if (options->expand)
+		check_unknown_placeholders(options->command);
 	else
-		check_unexpanded_placeholders(o->command);
+		check_unexpanded_placeholders(options->command);
 }
 
 /* Some programs have a {} of their own. */
@@ -185,14 +185,15 @@ may_need_only_size(char *const *command)
 }
 
 bool
-slips_explain_unread_input(const struct options *o)
+usage_explains_unread_input(const struct options *options)
 {
 	struct script script;
 
-	(void)read_inline_script(o->command, &script);
-	return has_bare_braces(o->command) || uses_absent_argument(&script) ||
-	    find_word(o->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL ||
-	    may_need_only_size(o->command);
+	(void)read_inline_script(options->command, &script);
+	return has_bare_braces(options->command) ||
+	    uses_absent_argument(&script) ||
+	    find_word(options->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL ||
+	    may_need_only_size(options->command);
 }
 
 /* A file may be long and have several uses, so the guess is more careful. */
@@ -211,29 +212,29 @@ file_skips_last_line(char *const *command, const char *path)
 }
 
 bool
-slips_check(const struct options *o, const char *path)
+usage_warn_of_command(const struct options *options, const char *path)
 {
 	struct script script;
 	char *const *word;
 
-	if (o->quiet)
+	if (options->quiet)
 		return false;
-	word = read_inline_script(o->command, &script);
-	check_foreign_placeholders(o);
-	if (o->argument && word != NULL) {
-		check_argument(o, word, &script);
-		check_batch(o, &script);
+	word = read_inline_script(options->command, &script);
+	check_foreign_placeholders(options);
+	if (options->argument && word != NULL) {
+		check_argument(options, word, &script);
+		check_batch(options, &script);
 	}
-	if (o->argument || o->worker)
+	if (options->argument || options->worker)
 		return false;
-	if (has_bare_braces(o->command))
+	if (has_bare_braces(options->command))
 		warnx("{} stands for the message only with -x or -e");
 	if (uses_absent_argument(&script))
 		warnx("the script uses $1, which is the message only with -x "
 		    "or -e");
-	if (o->batch > 1 || o->json || o->lines)
+	if (options->batch > 1 || options->json || options->lines)
 		return false;
 	if (word != NULL)
 		return script.skips_last_line;
-	return file_skips_last_line(o->command, path);
+	return file_skips_last_line(options->command, path);
 }

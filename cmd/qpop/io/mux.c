@@ -32,9 +32,9 @@
 #define OUTGOING_MAX	(64U << 10)
 #define LINGER_MS	100
 
-struct relay_channel {
-	TAILQ_ENTRY(relay_channel) link;
-	struct relay *relay;
+struct mux_channel {
+	TAILQ_ENTRY(mux_channel) link;
+	struct mux *mux;
 	int read_fd, write_fd;	/* Our ends of the pipe, or -1. */
 	uint64_t read_len;
 	bool is_orphan;		/* No slot has this channel any more. */
@@ -50,41 +50,41 @@ struct relay_channel {
 	uint64_t flush_end;	/* Where in stdout the flush is complete. */
 };
 
-TAILQ_HEAD(relay_channels, relay_channel);
+TAILQ_HEAD(mux_channels, mux_channel);
 
-struct relay {
+struct mux {
 	struct buf outgoing;
 	uint64_t written;	/* Bytes written to stdout so far. */
 	uint64_t record_end;	/* A line or a flush has ended at this count. */
 	/* The channel whose long line is partly outgoing, or NULL. */
-	const struct relay_channel *in_mid_line;
+	const struct mux_channel *in_mid_line;
 	bool watches_stdout;
 	bool stdout_writable;
 	bool to_terminal;
 	bool mixed_binary;	/* Other output came in the middle of some. */
 	bool is_serial;
-	struct relay_channels channels;
+	struct mux_channels channels;
 	size_t orphans_cnt, orphans_max;
 };
 
-struct relay *
-relay_open(bool is_serial)
+struct mux *
+mux_open(bool is_serial)
 {
-	struct relay *relay = calloc(1, sizeof(*relay));
+	struct mux *mux = calloc(1, sizeof(*mux));
 	size_t files_max = (size_t)sysconf(_SC_OPEN_MAX);
 
-	if (relay == NULL)
+	if (mux == NULL)
 		return NULL;
-	relay->to_terminal = sink_may_block() && isatty(STDOUT_FILENO);
-	relay->is_serial = is_serial;
-	relay->orphans_max = MIN(RELAY_ORPHANS_MAX, files_max / 16);
-	TAILQ_INIT(&relay->channels);
-	return relay;
+	mux->to_terminal = sink_may_block() && isatty(STDOUT_FILENO);
+	mux->is_serial = is_serial;
+	mux->orphans_max = MIN(MUX_ORPHANS_MAX, files_max / 16);
+	TAILQ_INIT(&mux->channels);
+	return mux;
 }
 
 /* Does a process that outlived its command still use the pipe? */
 static bool
-has_other_writer(const struct relay_channel *channel)
+has_other_writer(const struct mux_channel *channel)
 {
 	struct pollfd pipe_end = { .fd = channel->read_fd, .events = POLLIN };
 
@@ -97,60 +97,60 @@ has_other_writer(const struct relay_channel *channel)
 }
 
 static void
-free_orphan(struct relay_channel *channel)
+free_orphan(struct mux_channel *channel)
 {
 	assert(channel->is_orphan);
-	channel->relay->orphans_cnt--;
-	TAILQ_REMOVE(&channel->relay->channels, channel, link);
+	channel->mux->orphans_cnt--;
+	TAILQ_REMOVE(&channel->mux->channels, channel, link);
 	close_watched_fd(&channel->read_fd);
 	buf_release(&channel->incoming);
 	free(channel);
 }
 
 void
-relay_close(struct relay *relay, bool quiet)
+mux_close(struct mux *mux, bool quiet)
 {
-	struct relay_channel *channel, *next = NULL;
+	struct mux_channel *channel, *next = NULL;
 	bool left_behind = false;
 
-	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
+	TAILQ_FOREACH_SAFE(channel, &mux->channels, link, next) {
 		if (!left_behind)
 			left_behind = has_other_writer(channel);
 		free_orphan(channel);
 	}
 	if (left_behind && !quiet)
-		warnx(RELAY_LEFT_BEHIND);
-	if (relay->mixed_binary && !quiet)
+		warnx(MUX_LEFT_BEHIND);
+	if (mux->mixed_binary && !quiet)
 		warnx("binary output of parallel jobs was mixed, and may be "
 		    "corrupt; -k keeps each job's output whole");
-	buf_release(&relay->outgoing);
-	free(relay);
+	buf_release(&mux->outgoing);
+	free(mux);
 }
 
-struct relay_channel *
-relay_open_channel(struct relay *relay)
+struct mux_channel *
+mux_open_channel(struct mux *mux)
 {
-	struct relay_channel *channel = malloc(sizeof(*channel));
+	struct mux_channel *channel = malloc(sizeof(*channel));
 
 	if (channel == NULL)
 		err(EX_OSERR, NULL);
-	*channel = (struct relay_channel){ .relay = relay, .read_fd = -1,
+	*channel = (struct mux_channel){ .mux = mux, .read_fd = -1,
 	    .write_fd = -1 };
-	TAILQ_INSERT_TAIL(&relay->channels, channel, link);
+	TAILQ_INSERT_TAIL(&mux->channels, channel, link);
 	return channel;
 }
 
 void
-relay_close_channel(struct relay_channel *channel)
+mux_close_channel(struct mux_channel *channel)
 {
 	close_if_open(&channel->write_fd);
 	channel->readable = channel->read_fd != -1;
 	channel->is_orphan = true;
-	channel->relay->orphans_cnt++;
+	channel->mux->orphans_cnt++;
 }
 
 int
-relay_connect(struct relay_channel *channel)
+mux_connect(struct mux_channel *channel)
 {
 	if (channel->write_fd != -1)
 		return channel->write_fd;
@@ -161,14 +161,14 @@ relay_connect(struct relay_channel *channel)
 	 * A serial job is used to a file.  Node's process.exit() drops all that
 	 * a pipe has not taken, so this one takes as much as the disk could.
 	 */
-	if (channel->relay->is_serial)
+	if (channel->mux->is_serial)
 		(void)fcntl(channel->write_fd, F_SETPIPE_SZ, SINK_ROOM_MIN);
 	channel->was_connected = true;
 	return channel->write_fd;
 }
 
 static size_t
-count_unread_bytes(const struct relay_channel *channel)
+count_unread_bytes(const struct mux_channel *channel)
 {
 	int cnt = 0;
 
@@ -178,38 +178,38 @@ count_unread_bytes(const struct relay_channel *channel)
 }
 
 void
-relay_hand_over(struct relay_channel *channel)
+mux_hand_over(struct mux_channel *channel)
 {
-	if (channel->relay->orphans_cnt < channel->relay->orphans_max)
+	if (channel->mux->orphans_cnt < channel->mux->orphans_max)
 		close_if_open(&channel->write_fd);
 }
 
 bool
-relay_has_writer(const struct relay_channel *channel)
+mux_has_writer(const struct mux_channel *channel)
 {
 	return channel->write_fd == -1 && pipe_has_writer(channel->read_fd);
 }
 
 bool
-relay_is_backed_up(const struct relay_channel *channel)
+mux_is_backed_up(const struct mux_channel *channel)
 {
 	return count_unread_bytes(channel) >= PIPE_BUF;
 }
 
 uint64_t
-relay_count_read(const struct relay_channel *channel)
+mux_count_read(const struct mux_channel *channel)
 {
 	return channel->read_len;
 }
 
-struct relay_channel *
-relay_renew_channel(struct relay_channel *channel)
+struct mux_channel *
+mux_renew_channel(struct mux_channel *channel)
 {
 	if (channel->write_fd != -1)
 		return channel;
-	if (relay_has_writer(channel) || count_unread_bytes(channel) > 0) {
-		relay_close_channel(channel);
-		return relay_open_channel(channel->relay);
+	if (mux_has_writer(channel) || count_unread_bytes(channel) > 0) {
+		mux_close_channel(channel);
+		return mux_open_channel(channel->mux);
 	}
 	close_watched_fd(&channel->read_fd);
 	channel->readable = false;
@@ -220,28 +220,28 @@ relay_renew_channel(struct relay_channel *channel)
 
 /* Ask to be woken by a writable stdout only while output waits for it. */
 static void
-update_stdout_watch(struct relay *relay, bool waiting)
+update_stdout_watch(struct mux *mux, bool waiting)
 {
-	if (waiting && !relay->watches_stdout)
+	if (waiting && !mux->watches_stdout)
 		(void)events_watch(STDOUT_FILENO, EPOLLOUT,
-		    &relay->stdout_writable);
-	if (!waiting && relay->watches_stdout)
+		    &mux->stdout_writable);
+	if (!waiting && mux->watches_stdout)
 		events_unwatch(STDOUT_FILENO);
-	relay->watches_stdout = waiting;
+	mux->watches_stdout = waiting;
 }
 
 /* Closing the pipes tells the commands that nobody reads their output. */
 static void
-give_up_output(struct relay *relay)
+give_up_output(struct mux *mux)
 {
-	struct relay_channel *channel;
+	struct mux_channel *channel;
 
-	TAILQ_FOREACH(channel, &relay->channels, link) {
+	TAILQ_FOREACH(channel, &mux->channels, link) {
 		close_watched_fd(&channel->read_fd);
 		close_if_open(&channel->write_fd);
 	}
-	relay->outgoing.len = 0;
-	update_stdout_watch(relay, false);
+	mux->outgoing.len = 0;
+	update_stdout_watch(mux, false);
 }
 
 /* Return how many of len bytes can be written without blocking. */
@@ -258,7 +258,7 @@ count_writable_bytes(size_t len)
 }
 
 size_t
-relay_write(struct relay *relay, const void *data, size_t len)
+mux_write(struct mux *mux, const void *data, size_t len)
 {
 	size_t done = 0;
 
@@ -269,57 +269,57 @@ relay_write(struct relay *relay, const void *data, size_t len)
 
 		if (piece_len == 0)
 			break;
-		if (relay->to_terminal)
+		if (mux->to_terminal)
 			progress_make_way(piece, piece_len);
 		n = sink_write(piece, piece_len);
 		if (n == -1)
 			break;
 		done += (size_t)n;
-		relay->written += (uint64_t)n;
+		mux->written += (uint64_t)n;
 	}
-	update_stdout_watch(relay, done < len && !sink_is_broken());
+	update_stdout_watch(mux, done < len && !sink_is_broken());
 	return done;
 }
 
 /* Output that was flushed is a whole record, even without a newline. */
 static void
-note_completed_flush(const struct relay_channel *channel)
+note_completed_flush(const struct mux_channel *channel)
 {
-	struct relay *relay = channel->relay;
+	struct mux *mux = channel->mux;
 
-	if (channel->flush_end <= relay->written)
-		relay->record_end = MAX(relay->record_end, channel->flush_end);
+	if (channel->flush_end <= mux->written)
+		mux->record_end = MAX(mux->record_end, channel->flush_end);
 }
 
 static void
-break_off_record(struct relay *relay)
+abandon_record(struct mux *mux)
 {
-	const struct relay_channel *channel;
+	const struct mux_channel *channel;
 
-	TAILQ_FOREACH(channel, &relay->channels, link)
+	TAILQ_FOREACH(channel, &mux->channels, link)
 		note_completed_flush(channel);
-	sink_break_off(relay->written - relay->record_end);
+	sink_abandon_record(mux->written - mux->record_end);
 }
 
 /* Returns whether anything was written. */
 static bool
-write_some_outgoing(struct relay *relay)
+write_some_outgoing(struct mux *mux)
 {
-	struct buf *outgoing = &relay->outgoing;
-	uint64_t start = relay->written;
+	struct buf *outgoing = &mux->outgoing;
+	uint64_t start = mux->written;
 	const unsigned char *newline;
 	size_t done;
 
 	if (outgoing->len == 0)
 		return false;
-	done = relay_write(relay, outgoing->data, outgoing->len);
+	done = mux_write(mux, outgoing->data, outgoing->len);
 	newline = memrchr(outgoing->data, '\n', done);
 	if (newline != NULL)
-		relay->record_end = start + (newline - outgoing->data) + 1;
+		mux->record_end = start + (newline - outgoing->data) + 1;
 	buf_drop(outgoing, done);
 	if (sink_is_broken()) {
-		break_off_record(relay);
-		give_up_output(relay);
+		abandon_record(mux);
+		give_up_output(mux);
 	}
 	return done > 0;
 }
@@ -328,7 +328,7 @@ write_some_outgoing(struct relay *relay)
 
 /* Returns whether anything was read. */
 static bool
-read_pipe(struct relay_channel *channel)
+read_pipe(struct mux_channel *channel)
 {
 	struct buf *incoming = &channel->incoming;
 	ssize_t n;
@@ -365,26 +365,26 @@ looks_binary(const unsigned char *bytes, size_t len)
 }
 
 static void
-move_to_outgoing(struct relay_channel *channel, size_t len)
+move_to_outgoing(struct mux_channel *channel, size_t len)
 {
-	struct relay *relay = channel->relay;
+	struct mux *mux = channel->mux;
 
 	if (len == 0)
 		return;
 	if (!channel->is_binary)
 		channel->is_binary = looks_binary(channel->incoming.data, len);
-	else if (channel->queued_end != relay->written + relay->outgoing.len)
-		relay->mixed_binary = true;
-	if (buf_put(&relay->outgoing, channel->incoming.data, len) == -1)
+	else if (channel->queued_end != mux->written + mux->outgoing.len)
+		mux->mixed_binary = true;
+	if (buf_put(&mux->outgoing, channel->incoming.data, len) == -1)
 		err(EX_OSERR, NULL);
 	buf_drop(&channel->incoming, len);
-	channel->queued_end = relay->written + relay->outgoing.len;
+	channel->queued_end = mux->written + mux->outgoing.len;
 }
 
 static void
-move_lines(struct relay_channel *channel)
+move_lines(struct mux_channel *channel)
 {
-	struct relay *relay = channel->relay;
+	struct mux *mux = channel->mux;
 	const struct buf *incoming = &channel->incoming;
 	const unsigned char *newline;
 
@@ -394,16 +394,16 @@ move_lines(struct relay_channel *channel)
 	if (newline != NULL) {
 		move_to_outgoing(channel,
 		    (size_t)(newline - incoming->data) + 1);
-		relay->in_mid_line = NULL;
+		mux->in_mid_line = NULL;
 	}
 	if (incoming->len >= KEPT_LINE_MAX)
-		relay->in_mid_line = channel;
-	if (relay->in_mid_line == channel)
+		mux->in_mid_line = channel;
+	if (mux->in_mid_line == channel)
 		move_to_outgoing(channel, incoming->len);
 }
 
 static void
-move_nul_records(struct relay_channel *channel)
+move_nul_records(struct mux_channel *channel)
 {
 	const struct buf *incoming = &channel->incoming;
 	const unsigned char *nul;
@@ -416,13 +416,13 @@ move_nul_records(struct relay_channel *channel)
 }
 
 static void
-advance_flush(struct relay_channel *channel)
+advance_flush(struct mux_channel *channel)
 {
 	if (!channel->flush_requested || channel->flush_unread > 0)
 		return;
 	if (channel->flush_last_line) {
 		move_to_outgoing(channel, channel->incoming.len);
-		channel->relay->in_mid_line = NULL;
+		channel->mux->in_mid_line = NULL;
 		channel->is_binary = false;
 	} else {
 		move_nul_records(channel);
@@ -436,9 +436,9 @@ advance_flush(struct relay_channel *channel)
  * unfinished.  The other channels must not wait for the end of that line.
  */
 static void
-advance_orphan(struct relay_channel *channel)
+advance_orphan(struct mux_channel *channel)
 {
-	channel->relay->in_mid_line = NULL;
+	channel->mux->in_mid_line = NULL;
 	if (channel->read_fd != -1)
 		return;
 	move_to_outgoing(channel, channel->incoming.len);
@@ -447,34 +447,34 @@ advance_orphan(struct relay_channel *channel)
 }
 
 bool
-relay_copy(struct relay *relay)
+mux_copy(struct mux *mux)
 {
-	const struct relay_channel *in_mid_line = relay->in_mid_line;
-	bool has_room = relay->outgoing.len < OUTGOING_MAX;
-	struct relay_channel *channel, *next = NULL;
+	const struct mux_channel *in_mid_line = mux->in_mid_line;
+	bool has_room = mux->outgoing.len < OUTGOING_MAX;
+	struct mux_channel *channel, *next = NULL;
 	bool advanced = false;
 
 	if (sink_is_broken()) {
-		give_up_output(relay);
+		give_up_output(mux);
 		return false;
 	}
-	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
+	TAILQ_FOREACH_SAFE(channel, &mux->channels, link, next) {
 		if (has_room && read_pipe(channel))
 			advanced = true;
-		if (relay->in_mid_line != NULL && relay->in_mid_line != channel)
+		if (mux->in_mid_line != NULL && mux->in_mid_line != channel)
 			continue;
 		move_lines(channel);
 		advance_flush(channel);
 		if (channel->is_orphan)
 			advance_orphan(channel);
 	}
-	if (write_some_outgoing(relay))
+	if (write_some_outgoing(mux))
 		advanced = true;
-	return advanced || relay->in_mid_line != in_mid_line;
+	return advanced || mux->in_mid_line != in_mid_line;
 }
 
 void
-relay_request_flush(struct relay_channel *channel, bool last_line)
+mux_request_flush(struct mux_channel *channel, bool last_line)
 {
 	note_completed_flush(channel);
 	channel->flush_requested = true;
@@ -485,22 +485,22 @@ relay_request_flush(struct relay_channel *channel, bool last_line)
 }
 
 static bool
-is_flush_complete(const struct relay_channel *channel)
+is_flush_complete(const struct mux_channel *channel)
 {
 	return !channel->flush_requested &&
-	    channel->relay->written >= channel->flush_end;
+	    channel->mux->written >= channel->flush_end;
 }
 
 bool
-relay_is_flushed(const struct relay_channel *channel)
+mux_is_flushed(const struct mux_channel *channel)
 {
 	return sink_is_broken() || is_flush_complete(channel);
 }
 
 uint64_t
-relay_count_since_flush(const struct relay_channel *channel)
+mux_count_since_flush(const struct mux_channel *channel)
 {
-	uint64_t written = channel->relay->written;
+	uint64_t written = channel->mux->written;
 
 	/* The output has taken another way, or there was none. */
 	if (channel->queued_end == 0)
@@ -513,7 +513,7 @@ relay_count_since_flush(const struct relay_channel *channel)
 
 /* A write to the closed pipe leaves no trace, and the command may ignore it. */
 bool
-relay_lost_output(const struct relay_channel *channel)
+mux_lost_output(const struct mux_channel *channel)
 {
 	return sink_is_broken() && channel->was_connected &&
 	    !is_flush_complete(channel);

@@ -63,7 +63,8 @@ struct result {
 
 /* Does the test accept each entry of this directory, temporary files aside? */
 static bool
-has_only(int parent_fd, const char *name, bool (*test)(int, const char *))
+has_only_entries(int parent_fd, const char *name,
+    bool (*test)(int, const char *))
 {
 	int fd = openat(parent_fd, name, OPEN_DIRECTORY | O_NOFOLLOW);
 	struct dirent **entries = NULL;
@@ -105,7 +106,7 @@ is_result(int directory_fd, const char *name)
 	uint64_t seq;
 
 	return num_u64(name, 0, UINT64_MAX, &seq) == 0 &&
-	    has_only(directory_fd, name, is_file_of_result);
+	    has_only_entries(directory_fd, name, is_file_of_result);
 }
 
 static int
@@ -133,7 +134,8 @@ check_or_write_owner(const struct results *results, bool used_before)
 	char found[OWNER_MAX] = "";
 
 	if (fd == -1 && errno == ENOENT) {
-		if (!used_before && !has_only(results->fd, ".", is_result))
+		if (!used_before &&
+		    !has_only_entries(results->fd, ".", is_result))
 			return "holds other files than results; name a new or "
 			    "empty directory";
 		return write_owner(results) == -1 ? strerror(errno) : NULL;
@@ -222,7 +224,7 @@ results_check_unused(const char *path)
 
 	if (rc == -1) {
 		warn("%s", path);
-	} else if (!has_only(results.fd, ".", is_result)) {
+	} else if (!has_only_entries(results.fd, ".", is_result)) {
 		warnx("%s: holds the results of another queue, or other files; "
 		    "name a new or empty directory", path);
 		rc = -1;

@@ -236,7 +236,7 @@ copier_stop_factory(void)
 }
 
 static int
-order_from_factory(struct copier *copier)
+request_new_copier(struct copier *copier)
 {
 	char request = 0;
 	int ends[2], rc;
@@ -254,7 +254,7 @@ order_from_factory(struct copier *copier)
 
 /* Send the descriptors to an idle copier, or else to a new one. */
 static int
-hand_over(struct copier *copier, const int fds[FDS_CNT])
+send_descriptors(struct copier *copier, const int fds[FDS_CNT])
 {
 	char request = 0;
 
@@ -264,7 +264,7 @@ hand_over(struct copier *copier, const int fds[FDS_CNT])
 			return 0;
 		close_if_open(&copier->socket);
 	}
-	if (order_from_factory(copier) == -1)
+	if (request_new_copier(copier) == -1)
 		return -1;
 	return pass_send(copier->socket, &request, 1, fds, FDS_CNT);
 }
@@ -293,7 +293,7 @@ copier_start(struct copier *copier, const int file_fds[COPIER_STREAMS])
 	*copier = COPIER_NONE;
 	rc = make_pipes(copier, fds);
 	if (rc == 0)
-		rc = hand_over(copier, fds);
+		rc = send_descriptors(copier, fds);
 	for (int i = FIRST_PIPE; i < FDS_CNT; i++)
 		close_if_open(&fds[i]);
 	return rc;

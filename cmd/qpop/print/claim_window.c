@@ -53,8 +53,8 @@ static void
 sync_acknowledgements(struct window *window)
 {
 	window->sync_at = MONO_NEVER;
-	if (queue_sync(window->consumer->q) == -1)
-		take_failed(window->consumer,
+	if (queue_sync(window->consumer->queue) == -1)
+		take_report_failure(window->consumer,
 		    "cannot sync the queue, so the printed messages may "
 		    "come again after a crash");
 }
@@ -106,7 +106,7 @@ count_delivered(const struct window *window, const struct printout *printout)
 {
 	size_t cnt = printout_count_complete(printout);
 
-	if (window->consumer->o->once && cnt < printout->cnt &&
+	if (window->consumer->options->once && cnt < printout->cnt &&
 	    printout->written > printout_measure(printout, cnt))
 		cnt++;
 	return cnt;
@@ -137,18 +137,18 @@ static void
 report_taken_away(struct window *window, const struct printout *printout,
     size_t done)
 {
-	const struct options *options = window->consumer->o;
+	const struct options *options = window->consumer->options;
 
 	for (size_t i = 0; i < done; i++) {
 		uint64_t seq = printout->messages[i].seq;
 
-		if (!take_waits(window->consumer, seq))
+		if (!take_is_unfinished(window->consumer, seq))
 			continue;
 		if (!options->quiet)
 			warnx("%s: messages from %" PRIu64 " on were taken "
 			    "away while they were printed, and come again",
 			    options->path, seq);
-		window->in_vain = true;
+		window->was_revoked = true;
 		return;
 	}
 }
@@ -170,22 +170,22 @@ settle_printout(struct window *window, struct printout *printout)
 	struct consumer *consumer = window->consumer;
 	size_t done = count_delivered(window, printout);
 	uint64_t end = find_first_undone(printout, done);
-	bool is_leased = consumer->o->lease_ns > 0;
+	bool is_leased = consumer->options->lease_ns > 0;
 	int rc;
 
 	/* Leased messages stay taken if their receipts were printed. */
 	if (is_leased)
-		rc = queue_put_back(consumer->q, printout->claim, end);
+		rc = queue_put_back(consumer->queue, printout->claim, end);
 	else
-		rc = queue_settle(consumer->q, printout->claim, end);
+		rc = queue_settle(consumer->queue, printout->claim, end);
 	if (rc == -1 && errno != ESTALE)
-		take_failed(consumer, "cannot update the queue, so the "
+		take_report_failure(consumer, "cannot update the queue, so the "
 		    "printed messages may come again");
 	else if (rc == -1 && !is_leased && consumer->into == NULL)
 		report_taken_away(window, printout, done);
 	queue_claim_release(printout->claim);
 	window->sync_at = mono_earlier(window->sync_at, mono_after(SYNC_NS));
-	take_busy(consumer);
+	take_restart_timeout(consumer);
 }
 
 /* Are the first cnt messages safe?  The claim's mark is that of len bytes. */
@@ -209,10 +209,11 @@ settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
 	size_t done;
 
 	/* Under -m, nothing that may have arrived is repeated. */
-	if (unsafe_len > 0 && !window->consumer->o->once)
+	if (unsafe_len > 0 && !window->consumer->options->once)
 		printout->written = len - MIN(len, unsafe_len);
 	done = printout_count_complete(printout);
-	assert(window->consumer->o->once || are_safe(printout, done, len));
+	assert(window->consumer->options->once ||
+	    are_safe(printout, done, len));
 	/* Without any output to confirm, qpush is just a reader that left. */
 	if (has_output && done < printout->cnt)
 		returned = printout->messages[done].seq;
@@ -256,7 +257,7 @@ window_holds_all(const struct window *window)
 	for (size_t i = 0; i < WINDOW_CLAIMS; i++)
 		if (window->printouts[i].is_pending)
 			held += window->printouts[i].cnt;
-	return queue_depth(consumer->q, 0, &depth) == 0 && depth <= held;
+	return queue_depth(consumer->queue, 0, &depth) == 0 && depth <= held;
 }
 
 /* --- the window's life ---------------------------------------------------- */
@@ -267,7 +268,8 @@ window_init(struct window *window, struct consumer *consumer)
 	*window = (struct window){ .consumer = consumer,
 	    .sync_at = MONO_NEVER };
 	pending_init(&window->pending, settle_safe_part, window);
-	pending_name_queue(&window->pending, consumer->q, consumer->o->path);
+	pending_name_queue(&window->pending, consumer->queue,
+	    consumer->options->path);
 }
 
 void

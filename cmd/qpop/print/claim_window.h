@@ -1,9 +1,9 @@
 /*
  * claim_window: the claims that a stream has printed and not yet settled.
  *
- * Each claim waits in pending_acks.h until its output is safe, and the next ones are
- * printed meanwhile.  If the sink fails, the messages of a claim that are safe
- * are acknowledged, and the rest returns to the queue.
+ * Each claim waits in pending_acks.h until its output is safe, and the next
+ * ones are printed meanwhile.  If the sink fails, the messages of a claim that
+ * are safe are acknowledged, and the rest returns to the queue.
  *
  * Errors:  A failure of the queue is printed, and sets consumer->status.
  */
@@ -39,7 +39,7 @@ struct window {
 	struct printout printouts[WINDOW_CLAIMS];
 	struct pending pending;
 	struct mono sync_at;	/* When acknowledgements must become durable. */
-	bool in_vain;		/* Printed messages were taken away from us. */
+	bool was_revoked;	/* Printed messages were taken away from us. */
 };
 
 /* The number of messages that have been written completely. */

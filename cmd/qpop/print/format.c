@@ -18,82 +18,85 @@
 #define TOKENS	"sSRkKTthpoia"
 
 static int
-literal(struct form *f, unsigned char c)
+compile_literal(struct format *format, unsigned char byte)
 {
-	return buf_put_byte(&f->code, '\0') == -1 ||
-	    buf_put_byte(&f->code, c) == -1 ? -1 : 0;
+	return buf_put_byte(&format->code, '\0') == -1 ||
+	    buf_put_byte(&format->code, byte) == -1 ? -1 : 0;
 }
 
 /* Read what follows a backslash; returns its length, 0 if it is not valid. */
 static size_t
-escape(const char *p, unsigned char *c)
+parse_escape(const char *rest, unsigned char *byte)
 {
 	char text[5] = "\\";
-	size_t len = *p == 'x' ? 3 : 1;
+	size_t len = *rest == 'x' ? 3 : 1;
 
-	if (strlen(p) < len)
+	if (strlen(rest) < len)
 		return 0;
-	memcpy(text + 1, p, len);
+	memcpy(text + 1, rest, len);
 	text[1 + len] = '\0';
-	return num_delim(text, c) == -1 ? 0 : len;
+	return num_delim(text, byte) == -1 ? 0 : len;
 }
 
 static int
-compile(struct form *f, const char *p, const char **why)
+compile_format(struct format *format, const char *rest, const char **why)
 {
-	unsigned char c;
+	unsigned char byte;
 	size_t len;
 
-	for (; *p != '\0'; p++) {
-		c = (unsigned char)*p;
-		if (c == '%') {
-			if (*++p == '\0' || strchr(TOKENS "%", *p) == NULL) {
+	for (; *rest != '\0'; rest++) {
+		byte = (unsigned char)*rest;
+		if (byte == '%') {
+			if (*++rest == '\0' ||
+			    strchr(TOKENS "%", *rest) == NULL) {
 				*why = "after % stands none of " TOKENS "%";
 				return -1;
 			}
-			if (*p != '%') {
-				if (buf_put_byte(&f->code,
-				    (unsigned char)*p) == -1)
+			if (*rest != '%') {
+				if (buf_put_byte(&format->code,
+				    (unsigned char)*rest) == -1)
 					return -1;
 				continue;
 			}
-		} else if (c == '\\') {
-			if ((len = escape(p + 1, &c)) == 0) {
+		} else if (byte == '\\') {
+			if ((len = parse_escape(rest + 1, &byte)) == 0) {
 				*why = "after \\ stands none of n t r 0 \\ a "
 				    "xHH";
 				return -1;
 			}
-			p += len;
+			rest += len;
 		}
-		if (literal(f, c) == -1)
+		if (compile_literal(format, byte) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 int
-form_init(struct form *f, const struct options *o, const struct queue *q,
-    const char **why)
+format_init(struct format *format, const struct options *options,
+    const struct queue *queue, const char **why)
 {
-	*f = (struct form){ .o = o, .q = q };
+	*format = (struct format){ .options = options, .queue = queue };
 	*why = "out of memory";
-	return o->format == NULL ? 0 : compile(f, o->format, why);
+	return options->format == NULL ? 0 : compile_format(format,
+	    options->format, why);
 }
 
 void
-form_release(struct form *f)
+format_release(struct format *format)
 {
-	buf_release(&f->code);
+	buf_release(&format->code);
 }
 
 static int
-put_id(const struct form *f, struct buf *out, const struct queue_message *m)
+put_id(const struct format *format, struct buf *out,
+    const struct queue_message *message)
 {
 	char id[QUEUE_ID_MAX];
 
-	if (m->id != NULL)
-		return buf_put(out, m->id, m->id_len);
-	queue_default_id(f->q, m, id);
+	if (message->id != NULL)
+		return buf_put(out, message->id, message->id_len);
+	queue_default_id(format->queue, message, id);
 	return buf_put_str(out, id);
 }
 
@@ -111,35 +114,37 @@ put_length(struct buf *out, size_t len)
 }
 
 static int
-put_token(const struct form *f, struct buf *out,
-    const struct queue_message *m, unsigned char token)
+put_token(const struct format *format, struct buf *out,
+    const struct queue_message *message, unsigned char token)
 {
 	switch (token) {
 	case 's':
-		return buf_put(out, m->payload, m->payload_len);
+		return buf_put(out, message->payload, message->payload_len);
 	case 'S':
-		return buf_printf(out, "%zu", m->payload_len);
+		return buf_printf(out, "%zu", message->payload_len);
 	case 'R':
-		return put_length(out, m->payload_len);
+		return put_length(out, message->payload_len);
 	case 'k':
-		return m->key == NULL ? 0 : buf_put(out, m->key, m->key_len);
+		return message->key == NULL ? 0 : buf_put(out, message->key,
+		    message->key_len);
 	case 'K':
-		return m->key == NULL ? buf_put_str(out, "-1") :
-		    buf_printf(out, "%zu", m->key_len);
+		return message->key == NULL ? buf_put_str(out, "-1") :
+		    buf_printf(out, "%zu", message->key_len);
 	case 'T':
-		return buf_printf(out, "%" PRId64, m->ts_ns / NUM_NS_PER_MS);
+		return buf_printf(out, "%" PRId64,
+		    message->ts_ns / NUM_NS_PER_MS);
 	case 't':
-		return buf_put_str(out, f->o->path);
+		return buf_put_str(out, format->options->path);
 	case 'h':
 		return 0;		/* there are no headers */
 	case 'p':
-		return buf_printf(out, "%u", f->o->part);
+		return buf_printf(out, "%u", format->options->part);
 	case 'o':
-		return buf_printf(out, "%" PRIu64, m->seq);
+		return buf_printf(out, "%" PRIu64, message->seq);
 	case 'i':
-		return put_id(f, out, m);
+		return put_id(format, out, message);
 	case 'a':
-		return buf_printf(out, "%" PRIu32, m->attempt);
+		return buf_printf(out, "%" PRIu32, message->attempt);
 	default:
 		errno = EINVAL;
 		return -1;
@@ -147,73 +152,75 @@ put_token(const struct form *f, struct buf *out,
 }
 
 static int
-put_format(const struct form *f, struct buf *out,
-    const struct queue_message *m)
+put_format(const struct format *format, struct buf *out,
+    const struct queue_message *message)
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < f->code.len && rc == 0; i++) {
-		if (f->code.data[i] != '\0')
-			rc = put_token(f, out, m, f->code.data[i]);
+	for (size_t i = 0; i < format->code.len && rc == 0; i++) {
+		if (format->code.data[i] != '\0')
+			rc = put_token(format, out, message,
+			    format->code.data[i]);
 		else
-			rc = buf_put_byte(out, f->code.data[++i]);
+			rc = buf_put_byte(out, format->code.data[++i]);
 	}
 	return rc;
 }
 
 static int
-put_json(const struct form *f, struct buf *out, const char *receipt,
-    const struct queue_message *m)
+put_json(const struct format *format, struct buf *out, const char *receipt,
+    const struct queue_message *message)
 {
 	struct json_writer writer = { 0 };
 	int rc;
 
-	msgjson_start(&writer, f->q, m);
+	msgjson_start(&writer, format->queue, message);
 	if (receipt[0] != '\0')
 		json_add_bytes(&writer, "receipt", receipt, strlen(receipt));
-	rc = msgjson_finish(&writer, &f->o->frame, out);
+	rc = msgjson_finish(&writer, &format->options->frame, out);
 	json_release(&writer);
 	return rc;
 }
 
 /*
- * The message, behind its receipt and a tab if it has one, framed as one record; a
- * format has its own end.
+ * The message, behind its receipt and a tab if it has one, framed as one
+ * record; a format has its own end.
  */
 static int
-put_record(const struct form *f, struct buf *out, const char *receipt,
-    const struct queue_message *m)
+put_record(const struct format *format, struct buf *out, const char *receipt,
+    const struct queue_message *message)
 {
-	struct frame frame = f->o->frame;
+	struct frame frame = format->options->frame;
 	struct buf record = { 0 };
 	int rc = -1;
 
-	if (f->o->format != NULL && frame.kind == FRAME_DELIM)
+	if (format->options->format != NULL && frame.kind == FRAME_DELIM)
 		frame.kind = FRAME_WHOLE;
 	if ((receipt[0] == '\0' || (buf_put_str(&record, receipt) == 0 &&
-	    buf_put_byte(&record, '\t') == 0)) && (f->o->format != NULL ?
-	    put_format(f, &record, m) :
-	    buf_put(&record, m->payload, m->payload_len)) == 0)
+	    buf_put_byte(&record, '\t') == 0)) && (format->options->format !=
+	    NULL ? put_format(format, &record, message) : buf_put(&record,
+	    message->payload, message->payload_len)) == 0)
 		rc = frame_put(&frame, out, record.data, record.len);
 	buf_release(&record);
 	return rc;
 }
 
 int
-form_put(const struct form *f, struct buf *out, const struct queue_claim *c,
-    const struct queue_message *m)
+format_append_message(const struct format *format, struct buf *out,
+    const struct queue_claim *claim, const struct queue_message *message)
 {
 	char receipt[QUEUE_RECEIPT_MAX];
 
 	receipt[0] = '\0';
-	if (f->o->lease_ns > 0)
-		queue_receipt(f->q, c, m, receipt);
-	if (f->o->json)
-		return put_json(f, out, receipt, m);
-	if (receipt[0] != '\0' || (f->o->format != NULL &&
-	    f->o->frame.kind == FRAME_LENGTH))
-		return put_record(f, out, receipt, m);
-	if (f->o->format != NULL)
-		return put_format(f, out, m);
-	return frame_put(&f->o->frame, out, m->payload, m->payload_len);
+	if (format->options->lease_ns > 0)
+		queue_receipt(format->queue, claim, message, receipt);
+	if (format->options->json)
+		return put_json(format, out, receipt, message);
+	if (receipt[0] != '\0' || (format->options->format != NULL &&
+	    format->options->frame.kind == FRAME_LENGTH))
+		return put_record(format, out, receipt, message);
+	if (format->options->format != NULL)
+		return put_format(format, out, message);
+	return frame_put(&format->options->frame, out, message->payload,
+	    message->payload_len);
 }

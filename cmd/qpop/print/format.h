@@ -4,19 +4,20 @@
 
 #include "cmd/qpop/qpop.h"
 
-struct form {
-	const struct options *o;
-	const struct queue *q;
+struct format {
+	const struct options *options;
+	const struct queue *queue;
 	struct buf code;		/* of -o: see format.c */
 };
 
-/* -1: o->format cannot be read; *why says what is wrong with it. */
-int	form_init(struct form *f, const struct options *o,
-	    const struct queue *q, const char **why);
-void	form_release(struct form *f);
+/* -1: options->format cannot be read; *why says what is wrong with it. */
+int	format_init(struct format *format, const struct options *options,
+	    const struct queue *queue, const char **why);
+void	format_release(struct format *format);
 
 /* Append m as it is printed.  ENOMEM, EMSGSIZE. */
-int	form_put(const struct form *f, struct buf *out,
-	    const struct queue_claim *c, const struct queue_message *m);
+int	format_append_message(const struct format *format, struct buf *out,
+	    const struct queue_claim *claim,
+	    const struct queue_message *message);
 
 #endif /* CMD_QPOP_PRINT_FORMAT_H */

@@ -56,7 +56,7 @@ signals_latest(void)
 
 /* The alarm of a signal uses the same timer. */
 void
-signals_tick(bool on)
+signals_set_ticking(bool on)
 {
 	const struct timeval gap = { .tv_usec = on ? TICK_US : 0 };
 	const struct itimerval timer = { .it_interval = gap, .it_value = gap };
@@ -67,7 +67,7 @@ signals_tick(bool on)
 }
 
 void
-signals_tell_sink(void)
+signals_forward_to_sink(void)
 {
 	if (caught_cnt > 0)
 		sink_interrupt();

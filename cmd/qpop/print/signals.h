@@ -17,9 +17,9 @@ int	signals_count(void);
 int	signals_latest(void);	/* It is 0 before the first. */
 
 /* While this is on, a call that blocks is interrupted five times a second. */
-void	signals_tick(bool on);
+void	signals_set_ticking(bool on);
 
 /* Let the sink know of the signals so far. */
-void	signals_tell_sink(void);
+void	signals_forward_to_sink(void);
 
 #endif /* CMD_QPOP_PRINT_SIGNALS_H */

@@ -1,8 +1,8 @@
 /*
  * stream: the loop that prints messages.
  *
- * It takes a claim, lets writer.c print it, and hands it to claim_window.c, which
- * settles it.  A claim holds only as much as the reader reads in a few
+ * It takes a claim, lets writer.c print it, and hands it to claim_window.c,
+ * which settles it.  A claim holds only as much as the reader reads in a few
  * hundredths of a second, so that a slow reader leaves the other messages to
  * other consumers.
  */
@@ -30,14 +30,14 @@
 #define SLOW_NS		(50 * NUM_NS_PER_MS)
 
 struct stream {
-	struct consumer *c;
-	const struct options *o;
+	struct consumer *consumer;
+	const struct options *options;
 	struct writer writer;
 	struct window window;
 	uint32_t claim_bytes;	/* The size of the next claim. */
-	int watch;		/* It is readable once the reader is gone. */
+	int hangup_fd;		/* It is readable once the reader is gone. */
 	bool sigpipe_was_ignored;
-	bool gone;		/* The reader left while the queue was empty. */
+	bool reader_has_left;	/* The reader left while the queue was empty. */
 };
 
 /* Returns -1 for a file or /dev/null, which nobody can leave. */
@@ -58,58 +58,60 @@ watch_reader(void)
 /* --- one claim ------------------------------------------------------------ */
 
 static struct queue_take
-plan_take(const struct stream *s)
+plan_take(const struct stream *stream)
 {
 	const struct sink_limits *limits = sink_limits();
 	uint64_t credit = sink_credit();
 	struct queue_take how = {
 		.max_messages = MIN(limits->claim_messages, credit),
-		.max_bytes = s->claim_bytes,
-		.taker = s->o->lease_ns > 0 ? QUEUE_LEASE : QUEUE_STREAM,
-		.lease_ns = s->o->lease_ns,
+		.max_bytes = stream->claim_bytes,
+		.taker = stream->options->lease_ns > 0 ? QUEUE_LEASE :
+		    QUEUE_STREAM,
+		.lease_ns = stream->options->lease_ns,
 	};
 
-	how.may_give_way = limits->may_give_way &&
-	    (s->o->all || s->o->follow) && s->o->wait_ns < 0;
-	if (limits->needs_next_output && window_has_keys(&s->window))
+	how.may_give_way = limits->may_give_way && (stream->options->all ||
+	    stream->options->follow) && stream->options->wait_ns < 0;
+	if (limits->needs_next_output && window_has_keys(&stream->window))
 		how.done_below = UINT64_MAX;
-	if (s->o->once)
+	if (stream->options->once)
 		how.max_bytes = MIN(how.max_bytes, CLAIM_MAX_ONCE);
 	return how;
 }
 
 /* Unless the sink has fixed sizes, claim less for a slow reader. */
 static void
-adapt_claim(struct stream *s, const struct printout *printout, int64_t took_ns)
+adapt_claim_size(struct stream *stream, const struct printout *printout,
+    int64_t took_ns)
 {
 	const struct sink_limits *limits = sink_limits();
 
 	if (limits->claim_bytes > 0 && printout->has_keys)
-		s->claim_bytes = limits->keyed_claim_bytes;
+		stream->claim_bytes = limits->keyed_claim_bytes;
 	else if (limits->claim_bytes > 0)
-		s->claim_bytes = limits->claim_bytes;
-	else if (took_ns < QUICK_NS && s->claim_bytes < CLAIM_MAX)
-		s->claim_bytes *= 2;
-	else if (took_ns > SLOW_NS && s->claim_bytes > CLAIM_MIN)
-		s->claim_bytes /= 2;
+		stream->claim_bytes = limits->claim_bytes;
+	else if (took_ns < QUICK_NS && stream->claim_bytes < CLAIM_MAX)
+		stream->claim_bytes *= 2;
+	else if (took_ns > SLOW_NS && stream->claim_bytes > CLAIM_MIN)
+		stream->claim_bytes /= 2;
 }
 
 /* Returns false if no claim can be taken now. */
 static bool
-print_next_claim(struct stream *s)
+print_next_claim(struct stream *stream)
 {
-	struct printout *printout = window_prepare(&s->window);
-	struct queue_take how = plan_take(s);
+	struct printout *printout = window_prepare(&stream->window);
+	struct queue_take how = plan_take(stream);
 	struct mono began;
 
 	if (printout == NULL || how.max_messages == 0 ||
-	    !take_messages(s->c, &how, printout->claim))
+	    !take_messages(stream->consumer, &how, printout->claim))
 		return false;
 	began = mono_now();
 	sink_step();
-	writer_print(&s->writer, printout);
-	adapt_claim(s, printout, mono_now().ns - began.ns);
-	window_add(&s->window, printout);
+	writer_print(&stream->writer, printout);
+	adapt_claim_size(stream, printout, mono_now().ns - began.ns);
+	window_add(&stream->window, printout);
 	return true;
 }
 
@@ -117,31 +119,33 @@ print_next_claim(struct stream *s)
 
 /* Take nothing until at most this many claims are not yet safe. */
 static void
-await_safe_output(struct stream *s, size_t claims_left)
+await_safe_output(struct stream *stream, size_t claims_left)
 {
-	const struct outlook_facts facts = { .may_take = false };
+	const struct more_output_facts facts = { .may_take = false };
 
-	while (s->window.pending.cnt > claims_left) {
-		signals_tell_sink();
-		sink_expect(outlook_find(s->c, &facts));
+	while (stream->window.pending.cnt > claims_left) {
+		signals_forward_to_sink();
+		sink_expect(more_output_predict(stream->consumer, &facts));
 		sink_flush();
-		window_wait(&s->window);
+		window_wait(&stream->window);
 	}
 }
 
 static bool
-may_take_more(const struct stream *s)
+may_take_more(const struct stream *stream)
 {
-	return s->c->taken < s->o->count && s->c->status == 0 && !s->gone &&
+	return stream->consumer->taken < stream->options->count &&
+	    stream->consumer->status == 0 && !stream->reader_has_left &&
 	    signals_count() == 0 && !sink_has_failed();
 }
 
 static void
-rest_until_news(struct stream *s)
+wait_for_queue(struct stream *stream)
 {
-	s->gone = take_rest(s->c, true, s->watch,
-	    mono_earlier(s->window.sync_at, sink_deadline(false)));
-	if (s->gone)
+	stream->reader_has_left = take_await_change(stream->consumer, true,
+	    stream->hangup_fd,
+	    mono_earlier(stream->window.sync_at, sink_deadline(false)));
+	if (stream->reader_has_left)
 		sink_give_up();
 }
 
@@ -151,78 +155,81 @@ rest_until_news(struct stream *s)
  * ring of queues could bring our own messages back for ever.
  */
 static bool
-await_messages(struct stream *s)
+await_messages(struct stream *stream)
 {
-	struct window *window = &s->window;
+	struct window *window = &stream->window;
 	size_t pending_cnt = window->pending.cnt;
-	struct outlook_facts facts = { .may_take = window_has_room(window) };
+	struct more_output_facts facts =
+	    { .may_take = window_has_room(window) };
 
 	if (sink_is_behind()) {
-		while (sink_is_behind() && may_take_more(s))
+		while (sink_is_behind() && may_take_more(stream))
 			window_wait(window);
 		return true;
 	}
 	/* The next message is about to prove that the reader has come back. */
 	if (sink_limits()->needs_next_output &&
-	    outlook_find(s->c, &facts) == SINK_MORE_LATER) {
-		rest_until_news(s);
+	    more_output_predict(stream->consumer, &facts) == SINK_MORE_LATER) {
+		wait_for_queue(stream);
 		return true;
 	}
-	if (pending_cnt > 0 && (s->o->follow || !window_holds_all(window))) {
-		await_safe_output(s, pending_cnt - 1);
+	if (pending_cnt > 0 &&
+	    (stream->options->follow || !window_holds_all(window))) {
+		await_safe_output(stream, pending_cnt - 1);
 		return true;
 	}
-	await_safe_output(s, 0);
-	if (sink_has_failed() || !take_patient(s->c))
+	await_safe_output(stream, 0);
+	if (sink_has_failed() || !take_should_wait(stream->consumer))
 		return false;
-	rest_until_news(s);
+	wait_for_queue(stream);
 	return true;
 }
 
 static int
-choose_exit_status(struct stream *s)
+choose_exit_status(struct stream *stream)
 {
 	int caught = signals_latest();
 
-	if (s->c->status != 0)
-		return s->c->status;
+	if (stream->consumer->status != 0)
+		return stream->consumer->status;
 	if (sink_error() != 0)
 		return sink_error();
-	if (caught != 0 && !(caught == SIGTERM && s->o->follow))
-		return take_end_by_signal(s->c, caught);
+	if (caught != 0 && !(caught == SIGTERM && stream->options->follow))
+		return take_end_by_signal(stream->consumer, caught);
 	if (sink_has_lost_qpush() && caught == 0)
 		return EX_IOERR;
-	if (s->gone || sink_has_lost_reader()) {
-		if (!s->sigpipe_was_ignored)
-			return take_end_by_signal(s->c, SIGPIPE);
+	if (stream->reader_has_left || sink_has_lost_reader()) {
+		if (!stream->sigpipe_was_ignored)
+			return take_end_by_signal(stream->consumer, SIGPIPE);
 		warnx("stdout: the reader is gone");
 		return EX_IOERR;
 	}
-	if (s->window.in_vain && caught == 0)
+	if (stream->window.was_revoked && caught == 0)
 		return EX_SOMEFAILED;
-	return caught != 0 ? EX_OK : take_verdict(s->c);
+	return caught != 0 ? EX_OK : take_choose_status(stream->consumer);
 }
 
 int
-stream_main(struct consumer *c)
+stream_main(struct consumer *consumer)
 {
-	struct stream s = { .c = c, .o = c->o, .watch = -1,
+	struct stream stream = { .consumer = consumer,
+	    .options = consumer->options, .hangup_fd = -1,
 	    .claim_bytes = sink_limits()->first_claim_bytes };
 
-	writer_init(&s.writer, c);
-	s.sigpipe_was_ignored = signals_catch();
-	if (c->into == NULL)
-		s.watch = watch_reader();
-	window_init(&s.window, c);
-	while (may_take_more(&s)) {
-		if (!print_next_claim(&s) && !await_messages(&s))
+	writer_init(&stream.writer, consumer);
+	stream.sigpipe_was_ignored = signals_catch();
+	if (consumer->into == NULL)
+		stream.hangup_fd = watch_reader();
+	window_init(&stream.window, consumer);
+	while (may_take_more(&stream)) {
+		if (!print_next_claim(&stream) && !await_messages(&stream))
 			break;
-		window_settle(&s.window);
+		window_settle(&stream.window);
 	}
-	await_safe_output(&s, 0);
-	window_finish(&s.window);
-	if (s.watch != -1)
-		(void)close(s.watch);
-	writer_release(&s.writer);
-	return choose_exit_status(&s);
+	await_safe_output(&stream, 0);
+	window_finish(&stream.window);
+	if (stream.hangup_fd != -1)
+		(void)close(stream.hangup_fd);
+	writer_release(&stream.writer);
+	return choose_exit_status(&stream);
 }

@@ -19,19 +19,20 @@
 void
 writer_init(struct writer *writer, struct consumer *consumer)
 {
-	const struct options *o = consumer->o;
+	const struct options *options = consumer->options;
 	const char *why;
 
 	*writer = (struct writer){ .consumer = consumer };
-	if (form_init(&writer->form, o, consumer->q, &why) == -1)
-		errx(EX_USAGE, "-o %s: %s", o->format, why);
-	writer->is_bare = !o->json && o->format == NULL && o->lease_ns == 0;
+	if (format_init(&writer->format, options, consumer->queue, &why) == -1)
+		errx(EX_USAGE, "-o %s: %s", options->format, why);
+	writer->is_bare = !options->json && options->format == NULL &&
+	    options->lease_ns == 0;
 }
 
 void
 writer_release(struct writer *writer)
 {
-	form_release(&writer->form);
+	format_release(&writer->format);
 	buf_release(&writer->out);
 }
 
@@ -54,7 +55,7 @@ find_last_message(const struct printout *printout)
 static bool
 may_begin_message(void)
 {
-	signals_tell_sink();
+	signals_forward_to_sink();
 	return signals_count() == 0 ||
 	    (signals_count() == 1 && sink_needs_last_message());
 }
@@ -127,7 +128,7 @@ count_allowed_bytes(struct writer *writer, size_t len)
 
 /* A write that blocks must not keep the sink from watching its reader. */
 static ssize_t
-write_or_tick(const void *data, size_t len)
+write_interruptibly(const void *data, size_t len)
 {
 	bool ticks = sink_watches_reader();
 	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
@@ -135,14 +136,14 @@ write_or_tick(const void *data, size_t len)
 	int errnum;
 
 	if (ticks)
-		signals_tick(true);
+		signals_set_ticking(true);
 	n = sink_write(data, len);
 	errnum = errno;
 	/* Another process may have made the shared descriptor non-blocking. */
 	if (n == -1 && errnum == EAGAIN)
 		(void)poll(&out, 1, -1);
 	if (ticks) {
-		signals_tick(false);
+		signals_set_ticking(false);
 		sink_step();
 	}
 	errno = errnum;
@@ -161,7 +162,7 @@ write_bytes(struct writer *writer, const unsigned char *data, size_t len)
 			errno = EINTR;
 			return -1;
 		}
-		n = write_or_tick(data, allowed);
+		n = write_interruptibly(data, allowed);
 		if (n == -1 && errno != EINTR && errno != EAGAIN)
 			return -1;
 		if (n > 0) {
@@ -187,75 +188,78 @@ flush_buffer(struct writer *writer)
 
 /* Make room to note the next message before it is written. */
 static int
-make_room_for_note(struct printout *p)
+make_room_for_message(struct printout *printout)
 {
-	if (p->cnt < p->cap)
+	if (printout->cnt < printout->cap)
 		return 0;
-	return array_room(&p->messages, p->cnt, &p->cap, sizeof(*p->messages));
+	return array_room(&printout->messages, printout->cnt, &printout->cap,
+	    sizeof(*printout->messages));
 }
 
 static void
-note_message(struct printout *p, const struct queue_message *m)
+record_message(struct printout *printout, const struct queue_message *message)
 {
 	/* Nothing of it is written yet. */
-	p->messages[p->cnt++] = (struct printed){ m->seq, UINT64_MAX };
-	if (m->key != NULL)
-		p->has_keys = true;
+	printout->messages[printout->cnt++] = (struct printed){ message->seq,
+	    UINT64_MAX };
+	if (message->key != NULL)
+		printout->has_keys = true;
 }
 
 /* The latest message ends this many bytes after the buffer. */
 static void
-note_end(struct writer *writer, uint64_t unbuffered_len)
+record_message_end(struct writer *writer, uint64_t unbuffered_len)
 {
-	struct printout *p = writer->printout;
+	struct printout *printout = writer->printout;
 
-	p->messages[p->cnt - 1].end = writer->start + writer->out.len +
-	    unbuffered_len;
+	printout->messages[printout->cnt - 1].end = writer->start +
+	    writer->out.len + unbuffered_len;
 }
 
 /* Write a large payload without copying it. */
 static int
-put_directly(struct writer *writer, const struct queue_message *m)
+put_directly(struct writer *writer, const struct queue_message *message)
 {
-	const struct frame *f = &writer->consumer->o->frame;
+	const struct frame *frame = &writer->consumer->options->frame;
 	uint32_t head;
 
-	if (f->kind == FRAME_LENGTH) {
-		head = htobe32((uint32_t)m->payload_len);
+	if (frame->kind == FRAME_LENGTH) {
+		head = htobe32((uint32_t)message->payload_len);
 		if (buf_put(&writer->out, &head, sizeof(head)) == -1)
 			return -1;
 	}
-	note_end(writer, m->payload_len + (f->kind == FRAME_DELIM));
+	record_message_end(writer,
+	    message->payload_len + (frame->kind == FRAME_DELIM));
 	if (flush_buffer(writer) == -1)
 		return -1;
-	if (write_bytes(writer, m->payload, m->payload_len) == -1)
+	if (write_bytes(writer, message->payload, message->payload_len) == -1)
 		return -1;
-	writer->start += m->payload_len;
-	if (f->kind == FRAME_DELIM &&
-	    buf_put_byte(&writer->out, f->delim) == -1)
+	writer->start += message->payload_len;
+	if (frame->kind == FRAME_DELIM &&
+	    buf_put_byte(&writer->out, frame->delim) == -1)
 		return -1;
 	return 0;
 }
 
 static int
-put_message(struct writer *writer, const struct queue_message *m)
+put_message(struct writer *writer, const struct queue_message *message)
 {
 	size_t before = writer->out.len;
 	int rc;
 
-	if (writer->is_bare && m->payload_len >= DIRECT_MIN)
-		return put_directly(writer, m);
+	if (writer->is_bare && message->payload_len >= DIRECT_MIN)
+		return put_directly(writer, message);
 	if (writer->is_bare)
-		rc = frame_put(&writer->consumer->o->frame, &writer->out,
-		    m->payload, m->payload_len);
+		rc = frame_put(&writer->consumer->options->frame, &writer->out,
+		    message->payload, message->payload_len);
 	else
-		rc = form_put(&writer->form, &writer->out,
-		    writer->printout->claim, m);
+		rc = format_append_message(&writer->format, &writer->out,
+		    writer->printout->claim, message);
 	if (rc == -1) {
 		writer->out.len = before;
 		return -1;
 	}
-	note_end(writer, 0);
+	record_message_end(writer, 0);
 	return writer->out.len > writer->out_max ? flush_buffer(writer) : 0;
 }
 
@@ -280,24 +284,24 @@ put_messages(struct writer *writer)
 {
 	struct printout *printout = writer->printout;
 	struct into *into = writer->consumer->into;
-	struct queue *queue = writer->consumer->q;
-	struct queue_message m;
+	struct queue *queue = writer->consumer->queue;
+	struct queue_message message;
 
-	while (make_room_for_note(printout) == 0) {
-		int got = queue_claim_next(queue, printout->claim, &m);
+	while (make_room_for_message(printout) == 0) {
+		int got = queue_claim_next(queue, printout->claim, &message);
 
 		if (got != 1)
 			return got;
-		note_message(printout, &m);
-		if (into != NULL && into_has(into, &m)) {
-			note_end(writer, 0);
+		record_message(printout, &message);
+		if (into != NULL && into_has(into, &message)) {
+			record_message_end(writer, 0);
 			printout->skipped_cnt++;
 			continue;
 		}
-		if (put_message(writer, &m) == -1)
+		if (put_message(writer, &message) == -1)
 			return 1;
 		if (into != NULL)
-			into_add(into, &m);
+			into_add(into, &message);
 	}
 	return -1;
 }
@@ -315,12 +319,12 @@ writer_print(struct writer *writer, struct printout *printout)
 	rc = put_messages(writer);
 	printout->is_whole = rc == 0;
 	if (rc == -1)
-		take_failed(writer->consumer, NULL);
+		take_report_failure(writer->consumer, NULL);
 	if (rc == 1)
 		report_format_failure(writer->consumer);
 	/* Write what came before the message that failed. */
 	(void)flush_buffer(writer);
 	if (printout_measure_incomplete(printout) > 0)
-		sink_break_off(printout_measure_incomplete(printout));
+		sink_abandon_record(printout_measure_incomplete(printout));
 	sink_end(printout->cnt);
 }

@@ -18,7 +18,7 @@
 
 struct writer {
 	struct consumer *consumer;
-	struct form form;
+	struct format format;
 	bool is_bare;		/* Only the payloads are printed. */
 	struct printout *printout;	/* The claim in hand. */
 	struct buf out;

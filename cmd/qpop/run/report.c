@@ -47,26 +47,27 @@ add_counts(struct meter_counts *counts, const struct source *source)
 	counts->running += source->in_hand;
 	counts->failed += tally->dead + tally->lost + tally->retries_cnt;
 	/* Under -m, a running message has already left the queue. */
-	if (!consumer->o->once)
+	if (!consumer->options->once)
 		counted += source->in_hand;
-	if (queue_depth(consumer->q, consumer->o->group, &depth) == 0 &&
-	    depth > counted)
+	if (queue_depth(consumer->queue, consumer->options->group,
+	    &depth) == 0 && depth > counted)
 		counts->left += depth - counted;
 }
 
 void
-report_progress(const struct supply *supply, const struct order *order)
+report_progress(const struct input_queues *inputs,
+    const struct reorder_buffer *reorder)
 {
-	const struct consumer *operand = supply->operand;
+	const struct consumer *operand = inputs->operand;
 	struct meter_counts counts = { 0 };
 
 	if (progress_is_due()) {
-		for (size_t i = 0; i < supply->sources_cnt; i++)
-			add_counts(&counts, &supply->sources[i]);
+		for (size_t i = 0; i < inputs->sources_cnt; i++)
+			add_counts(&counts, &inputs->sources[i]);
 		counts.left = MIN(counts.left,
-		    operand->o->count - operand->taken);
-		if (order != NULL)
-			order_count(order, &counts);
+		    operand->options->count - operand->taken);
+		if (reorder != NULL)
+			reorder_count(reorder, &counts);
 		meter_show(&counts);
 	}
 	progress_restore();
@@ -94,7 +95,8 @@ read_group_stats(const struct consumer *consumer)
 {
 	struct queue_group_stats group = { .depth = 0 };
 
-	(void)queue_stats_of_group(consumer->q, consumer->o->group, &group);
+	(void)queue_stats_of_group(consumer->queue, consumer->options->group,
+	    &group);
 	return group;
 }
 
@@ -130,7 +132,7 @@ report_jobs_for_later(const struct options *options, uint64_t cnt,
 static void
 report_waiting_jobs(const struct source *source)
 {
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	struct queue_group_stats group = read_group_stats(source->consumer);
 	uint64_t retries = MIN(source->tally.retries_cnt, group.depth);
 	bool meant_many = options->jobs > 1 || options->batch > 1 ||
@@ -149,7 +151,7 @@ report_waiting_jobs(const struct source *source)
 static void
 explain_count(const struct consumer *consumer)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 
 	if (consumer->taken == options->count && options->batch == 1 &&
 	    read_group_stats(consumer).depth > 0)
@@ -158,17 +160,17 @@ explain_count(const struct consumer *consumer)
 }
 
 void
-report_summary(const struct supply *supply, bool halted)
+report_summary(const struct input_queues *inputs, bool halted)
 {
 	progress_erase();
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		missing_add_dead_letters(supply->sources[i].tally.dead);
-	if (supply->operand->o->quiet || supply->operand->taken == 0 ||
-	    supply_error(supply) != 0 || !isatty(STDERR_FILENO))
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		missing_add_dead_letters(inputs->sources[i].tally.dead);
+	if (inputs->operand->options->quiet || inputs->operand->taken == 0 ||
+	    inputs_error(inputs) != 0 || !isatty(STDERR_FILENO))
 		return;
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		const struct source *source = &supply->sources[i];
-		const struct options *options = source->consumer->o;
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		const struct source *source = &inputs->sources[i];
+		const struct options *options = source->consumer->options;
 		uint64_t depth;
 
 		/* feed/ reports on the queue of "qpush | qpop". */
@@ -184,7 +186,7 @@ report_summary(const struct supply *supply, bool halted)
 		    "allows no retry");
 		if (!halted)
 			report_waiting_jobs(source);
-		else if (queue_depth(source->consumer->q, options->group,
+		else if (queue_depth(source->consumer->queue, options->group,
 		    &depth) == 0)
 			report_jobs_left(options, depth, "left; run qpop again "
 			    "to continue");

@@ -9,12 +9,13 @@
 void	report_begin(const struct options *options);
 
 /* Bring the progress line up to date, if that is due. */
-void	report_progress(const struct supply *supply, const struct order *order);
+void	report_progress(const struct input_queues *inputs,
+	    const struct reorder_buffer *reorder);
 
 /* After the first signal, say that qpop waits for so many commands. */
 void	report_interrupt(const struct options *options, size_t busy_cnt);
 
 /* Say what is left to do and what to type for it, after source_finish(). */
-void	report_summary(const struct supply *supply, bool halted);
+void	report_summary(const struct input_queues *inputs, bool halted);
 
 #endif /* CMD_QPOP_RUN_REPORT_H */

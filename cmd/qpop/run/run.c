@@ -31,7 +31,7 @@
 #define REPLACED_SLOTS_MAX	256U
 
 struct run {
-	struct supply supply;
+	struct input_queues inputs;
 	struct pool pool;
 	/* The first -P slots take jobs.  The others have been replaced. */
 	struct slot *slots[QPOP_JOBS_MAX + REPLACED_SLOTS_MAX];
@@ -56,20 +56,20 @@ enum fill_result {
 static void
 before_suspend(void *arg)
 {
-	const struct supply *supply = arg;
+	const struct input_queues *inputs = arg;
 
 	progress_erase();
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		syncer_rest(supply->sources[i].syncer);
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		sync_thread_pause(inputs->sources[i].sync_thread);
 }
 
 static void
 after_suspend(void *arg)
 {
-	const struct supply *supply = arg;
+	const struct input_queues *inputs = arg;
 
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		syncer_go_on(supply->sources[i].syncer);
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		sync_thread_resume(inputs->sources[i].sync_thread);
 }
 
 static void
@@ -79,7 +79,7 @@ watch_signals(struct run *run)
 		.report_ignored = spawn_shares_terminal(run->pool.options),
 		.before_suspend = before_suspend,
 		.after_suspend = after_suspend,
-		.arg = &run->supply,
+		.arg = &run->inputs,
 	};
 	int fd = job_signals_open(&options);
 
@@ -122,8 +122,8 @@ handle_signals(void *arg)
 		}
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_interrupt(run->slots[i], &received);
-		if (run->pool.out.order != NULL)
-			order_interrupt(run->pool.out.order);
+		if (run->pool.out.reorder != NULL)
+			reorder_interrupt(run->pool.out.reorder);
 		sink_give_up();
 	}
 }
@@ -134,7 +134,7 @@ static bool
 may_take_more(const struct run *run)
 {
 	return !run->exhausted && !pool_is_halting(&run->pool) &&
-	    run->supply.operand->taken < run->pool.options->count;
+	    run->inputs.operand->taken < run->pool.options->count;
 }
 
 static bool
@@ -143,11 +143,11 @@ is_idle(const struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
-	if (finisher_count_busy(run->pool.out.finisher) > 0 ||
-	    supply_has_pending(&run->supply))
+	if (results_sync_count_busy(run->pool.out.syncs) > 0 ||
+	    inputs_have_pending(&run->inputs))
 		return false;
-	return run->pool.out.order == NULL ||
-	    order_is_empty(run->pool.out.order);
+	return run->pool.out.reorder == NULL ||
+	    reorder_is_empty(run->pool.out.reorder);
 }
 
 static struct mono
@@ -210,24 +210,24 @@ serve_slots(struct run *run)
 {
 	bool more_output;
 
-	if (finisher_step(run->pool.out.finisher) == -1)
+	if (results_sync_step(run->pool.out.syncs) == -1)
 		run->pool.error_status = EX_IOERR;
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_step(run->slots[i]);
 	if (mono_passed(next_inspection(run))) {
-		if (run->pool.out.order != NULL)
-			order_inspect(run->pool.out.order);
+		if (run->pool.out.reorder != NULL)
+			reorder_inspect(run->pool.out.reorder);
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_inspect(run->slots[i]);
 		run->inspected_at = mono_now();
 	}
-	more_output = relay_copy(run->pool.out.relay);
+	more_output = mux_copy(run->pool.out.mux);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_settle(run->slots[i]);
 	close_replaced_slots(run);
 	replace_lingering_slots(run);
-	if (run->pool.out.order != NULL)
-		more_output = order_step(run->pool.out.order);
+	if (run->pool.out.reorder != NULL)
+		more_output = reorder_step(run->pool.out.reorder);
 	return more_output;
 }
 
@@ -258,7 +258,7 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
 static bool
 must_await_results(const struct run *run)
 {
-	size_t syncing_cnt = finisher_count_busy(run->pool.out.finisher);
+	size_t syncing_cnt = results_sync_count_busy(run->pool.out.syncs);
 
 	return syncing_cnt > 0 &&
 	    syncing_cnt + count_busy_slots(run) >= run->slots_cnt;
@@ -273,7 +273,8 @@ fill_slots(struct run *run)
 {
 	size_t takes_left = run->pool.options->worker ? run->slots_cnt : 1;
 
-	while (may_take_more(run) && !supply_is_crowded(&run->supply)) {
+	while (may_take_more(run) &&
+	    !inputs_have_too_many_pending(&run->inputs)) {
 		uint64_t total_room;
 		struct slot *slot = find_roomiest_slot(run, &total_room);
 
@@ -285,26 +286,26 @@ fill_slots(struct run *run)
 			return FILL_NO_MESSAGE;
 		takes_left--;
 	}
-	supply_want_nothing(&run->supply);
+	inputs_stop_prefetch(&run->inputs);
 	return FILL_NO_ROOM;
 }
 
 /* A starved slot may need a key, or room, that pending output holds. */
 static void
-advise_sink(struct run *run, enum fill_result filled)
+send_forecast_to_sink(struct run *run, enum fill_result filled)
 {
-	const struct supply *supply = &run->supply;
-	const struct outlook_facts facts = {
-		.has_jobs = !order_is_empty(run->pool.out.order),
+	const struct input_queues *inputs = &run->inputs;
+	const struct more_output_facts facts = {
+		.has_jobs = !reorder_is_empty(run->pool.out.reorder),
 		.may_take = filled != FILL_NO_ROOM,
 		.is_taking = filled == FILL_UNFINISHED ||
-		    supply->awaited != NULL || supply->gather.waiting,
+		    inputs->awaited != NULL || inputs->batch_wait.waiting,
 	};
-	bool awaits_server = facts.may_take && supply->awaited != NULL;
+	bool awaits_server = facts.may_take && inputs->awaited != NULL;
 
-	sink_expect(outlook_find(supply->operand, &facts));
+	sink_expect(more_output_predict(inputs->operand, &facts));
 	if (run->starved && !awaits_server &&
-	    !order_has_output(run->pool.out.order))
+	    !reorder_has_output(run->pool.out.reorder))
 		sink_flush();
 }
 
@@ -312,23 +313,23 @@ advise_sink(struct run *run, enum fill_result filled)
 static enum fill_result
 fill_slots_in_order(struct run *run)
 {
-	struct order *order = run->pool.out.order;
+	struct reorder_buffer *reorder = run->pool.out.reorder;
 	uint64_t total_room;
 	struct slot *slot = find_roomiest_slot(run, &total_room);
 	enum fill_result filled = FILL_NO_ROOM;
 
 	if (slot != NULL && !pool_is_halting(&run->pool) &&
-	    slot_fill_from_order(slot))
+	    slot_start_waiting_job(slot))
 		filled = FILL_UNFINISHED;
-	else if (order_has_room(order))
+	else if (reorder_has_room(reorder))
 		filled = fill_slots(run);
 	else
-		supply_want_nothing(&run->supply);
+		inputs_stop_prefetch(&run->inputs);
 	if (pool_is_halting(&run->pool))
-		order_halt(order);
+		reorder_halt(reorder);
 	run->starved = filled != FILL_UNFINISHED &&
 	    find_roomiest_slot(run, &total_room) != NULL;
-	advise_sink(run, filled);
+	send_forecast_to_sink(run, filled);
 	return filled;
 }
 
@@ -340,12 +341,12 @@ next_deadline(const struct run *run)
 	struct mono at = mono_earlier(next_inspection(run),
 	    progress_deadline());
 
-	at = mono_earlier(at, sink_deadline(supply_has_pending(&run->supply)));
+	at = mono_earlier(at, sink_deadline(inputs_have_pending(&run->inputs)));
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		at = mono_earlier(at, slot_deadline(run->slots[i]));
-	if (run->pool.out.order != NULL)
+	if (run->pool.out.reorder != NULL)
 		at = mono_earlier(at,
-		    order_deadline(run->pool.out.order, run->starved));
+		    reorder_deadline(run->pool.out.reorder, run->starved));
 	return at;
 }
 
@@ -359,18 +360,18 @@ run_one_turn(struct run *run)
 
 	if (run->signals_readable)
 		handle_signals(run);
-	snoozers_serve(snooze_job, run);
+	snooze_listener_serve(snooze_job, run);
 	more_output = serve_slots(run);
-	supply_settle_pending(&run->supply);
-	if (run->pool.out.order != NULL)
+	inputs_settle_pending(&run->inputs);
+	if (run->pool.out.reorder != NULL)
 		filled = fill_slots_in_order(run);
 	else
 		filled = fill_slots(run);
-	deadline = supply_flush(&run->supply);
+	deadline = inputs_flush(&run->inputs);
 	if (filled == FILL_NO_MESSAGE && is_idle(run))
-		run->exhausted = !supply_expects_more(&run->supply);
+		run->exhausted = !inputs_expect_more(&run->inputs);
 	if (!may_take_more(run)) {
-		supply_want_nothing(&run->supply);
+		inputs_stop_prefetch(&run->inputs);
 		if (filled == FILL_NO_MESSAGE)
 			filled = FILL_NO_ROOM;
 		for (size_t i = 0; i < run->slots_cnt; i++)
@@ -378,12 +379,12 @@ run_one_turn(struct run *run)
 		if (is_idle(run))
 			return false;
 	}
-	report_progress(&run->supply, run->pool.out.order);
+	report_progress(&run->inputs, run->pool.out.reorder);
 	deadline = mono_earlier(deadline, next_deadline(run));
 	if (more_output || filled == FILL_UNFINISHED) {
 		events_wait(mono_now());
 	} else if (filled == FILL_NO_MESSAGE) {
-		supply_wait(&run->supply, is_idle(run), deadline);
+		inputs_wait(&run->inputs, is_idle(run), deadline);
 		events_wait(mono_now());
 	} else {
 		events_wait(deadline);
@@ -404,7 +405,7 @@ raise_file_limit(const struct options *options)
 	rlim_t wanted = needed + per_slot * REPLACED_SLOTS_MAX;
 	struct rlimit files;
 
-	wanted += options->keep_order ? ORDER_FILES_WANTED : RELAY_ORPHANS_MAX;
+	wanted += options->keep_order ? REORDER_FILES_WANTED : MUX_ORPHANS_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == -1)
 		return 0;
 	if (files.rlim_cur < wanted) {
@@ -420,15 +421,15 @@ static int
 choose_exit_status(struct run *run)
 {
 	const struct pool *pool = &run->pool;
-	struct consumer *consumer = run->supply.operand;
+	struct consumer *consumer = run->inputs.operand;
 	bool lost_reader = sink_has_lost_reader();
 
-	if (supply_error(&run->supply) != 0)
-		return supply_error(&run->supply);
+	if (inputs_error(&run->inputs) != 0)
+		return inputs_error(&run->inputs);
 	if (pool->error_status != 0)
 		return pool->error_status;
-	if (pool->out.order != NULL && order_error(pool->out.order) != 0)
-		return order_error(pool->out.order);
+	if (pool->out.reorder != NULL && reorder_error(pool->out.reorder) != 0)
+		return reorder_error(pool->out.reorder);
 	if (sink_error() != 0)
 		return sink_error();
 	if (pool->signal.number == SIGTERM && pool->options->follow)
@@ -443,55 +444,55 @@ choose_exit_status(struct run *run)
 		return EX_IOERR;
 	if (pool->stop_status != 0)
 		return pool->stop_status;
-	return supply_verdict(&run->supply);
+	return inputs_choose_status(&run->inputs);
 }
 
 static int
 run_commands(struct run *run, struct consumer *consumer)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 	struct pool *pool = &run->pool;
 	int status;
 
 	run->slots_max = options->jobs + raise_file_limit(options);
-	supply_init(&run->supply, consumer);
-	pool->supply = &run->supply;
+	inputs_init(&run->inputs, consumer);
+	pool->inputs = &run->inputs;
 	pool->read_signals = handle_signals;
 	pool->run = run;
-	pool->out.relay = relay_open(options->jobs == 1);
-	if (pool->out.relay == NULL || events_open() == -1)
+	pool->out.mux = mux_open(options->jobs == 1);
+	if (pool->out.mux == NULL || events_open() == -1)
 		err(EX_OSERR, NULL);
 	if (options->keep_order)
-		pool->out.order = order_open(&run->supply.sources[0],
-		    pool->out.relay);
+		pool->out.reorder = reorder_open(&run->inputs.sources[0],
+		    pool->out.mux);
 	/* Without -P, a job finds the results of all earlier ones complete. */
 	if (pool->out.results != NULL && options->jobs > 1 && !options->once)
-		pool->out.finisher = finisher_open();
+		pool->out.syncs = results_sync_open();
 	for (unsigned int number = 1; number <= options->jobs; number++)
 		run->slots[run->slots_cnt++] = slot_open(pool, number);
 	watch_signals(run);
-	snoozers_listen();
-	for (size_t i = 0; i < run->supply.sources_cnt; i++)
-		outcome_check_backoff(options,
-		    source_read_limits(&run->supply.sources[i]).backoff_ns);
+	snooze_listener_open();
+	for (size_t i = 0; i < run->inputs.sources_cnt; i++)
+		retry_policy_check_backoff(options,
+		    source_read_limits(&run->inputs.sources[i]).backoff_ns);
 	report_begin(options);
 	run->inspected_at = mono_now();
 
 	while (run_one_turn(run))
 		;
 
-	snoozers_close();
-	for (size_t i = 0; i < run->supply.sources_cnt; i++)
-		source_finish(&run->supply.sources[i]);
+	snooze_listener_close();
+	for (size_t i = 0; i < run->inputs.sources_cnt; i++)
+		source_finish(&run->inputs.sources[i]);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_close(run->slots[i]);
-	report_summary(&run->supply, pool_is_halting(pool));
+	report_summary(&run->inputs, pool_is_halting(pool));
 	status = choose_exit_status(run);
-	finisher_close(pool->out.finisher);
-	order_close(pool->out.order);
-	relay_close(pool->out.relay,
+	results_sync_close(pool->out.syncs);
+	reorder_close(pool->out.reorder);
+	mux_close(pool->out.mux,
 	    options->quiet || pool->signal.number != 0);
-	supply_release(&run->supply);
+	inputs_release(&run->inputs);
 	events_close();
 	return status;
 }
@@ -499,7 +500,7 @@ run_commands(struct run *run, struct consumer *consumer)
 int
 run_main(struct consumer *consumer)
 {
-	const struct options *options = consumer->o;
+	const struct options *options = consumer->options;
 	struct run run = { .pool.options = options };
 	int status = spawner_open(&run.pool.spawner, options);
 
@@ -507,7 +508,7 @@ run_main(struct consumer *consumer)
 		return status;
 	if (options->results != NULL) {
 		run.pool.out.results = results_open(options->results,
-		    consumer->q, options->group_name, options->direct);
+		    consumer->queue, options->group_name, options->direct);
 		if (run.pool.out.results == NULL)
 			status = EX_CANTCREAT;
 	}

@@ -7,66 +7,66 @@
 #include <stdbool.h>
 
 #define GROWTH_MAX		8
-#define RESTS_AFTER_TRIAL	32U
+#define CHUNKS_BETWEEN_TRIALS	32U
 
 /*
  * A shell reads a chunk while it works on it, but Python works on the one
  * before.  So a time says something only if both have about the same size.
  */
 static bool
-are_alike(uint64_t cnt, uint64_t other_cnt)
+have_similar_size(uint64_t cnt, uint64_t other_cnt)
 {
 	return 4 * MIN(cnt, other_cnt) >= 3 * MAX(cnt, other_cnt);
 }
 
 /* This is under twice the least time, so a slow reader gets one message. */
 static int64_t
-choose_target_ns(const struct pace *pace)
+choose_target_ns(const struct chunk_size *chunk_size)
 {
-	return MAX(PACE_CHUNK_NS, pace->least_ns / 4 * 7);
+	return MAX(CHUNK_TARGET_NS, chunk_size->least_ns / 4 * 7);
 }
 
 static void
-shrink_credit(struct pace *pace, uint64_t fitting_cnt)
+shrink_credit(struct chunk_size *chunk_size, uint64_t fitting_cnt)
 {
-	pace->credit = MAX(fitting_cnt, 1);
-	if (pace->credit == 1)
-		pace->rests_left = RESTS_AFTER_TRIAL;
+	chunk_size->credit = MAX(fitting_cnt, 1);
+	if (chunk_size->credit == 1)
+		chunk_size->chunks_until_trial = CHUNKS_BETWEEN_TRIALS;
 }
 
 /* If twice as many may not fit, doubling is a trial, and those are rare. */
 static void
-grow_credit(struct pace *pace, uint64_t cnt, uint64_t fitting_cnt)
+grow_credit(struct chunk_size *chunk_size, uint64_t cnt, uint64_t fitting_cnt)
 {
 	uint64_t wanted_cnt = MIN(fitting_cnt, GROWTH_MAX * cnt);
 
-	if (wanted_cnt < 2 * cnt && pace->rests_left > 0) {
-		pace->rests_left--;
+	if (wanted_cnt < 2 * cnt && chunk_size->chunks_until_trial > 0) {
+		chunk_size->chunks_until_trial--;
 		return;
 	}
 	wanted_cnt = MAX(wanted_cnt, 2 * cnt);
-	pace->credit = MAX(pace->credit, wanted_cnt);
-	pace->credit = MIN(pace->credit, PACE_CREDIT_MAX);
+	chunk_size->credit = MAX(chunk_size->credit, wanted_cnt);
+	chunk_size->credit = MIN(chunk_size->credit, CHUNK_CREDIT_MAX);
 }
 
 void
-pace_record(struct pace *pace, uint64_t cnt, int64_t took_ns)
+chunk_size_adapt(struct chunk_size *chunk_size, uint64_t cnt, int64_t took_ns)
 {
-	bool is_telling = are_alike(cnt, pace->previous_cnt);
+	bool is_comparable = have_similar_size(cnt, chunk_size->previous_cnt);
 	uint64_t fitting_cnt;
 	int64_t target_ns;
 
-	pace->previous_cnt = cnt;
-	if (!is_telling)
+	chunk_size->previous_cnt = cnt;
+	if (!is_comparable)
 		return;
 	took_ns = MAX(took_ns, 1);
-	if (cnt == 1 || took_ns < pace->least_ns)
-		pace->least_ns = took_ns;
-	target_ns = choose_target_ns(pace);
+	if (cnt == 1 || took_ns < chunk_size->least_ns)
+		chunk_size->least_ns = took_ns;
+	target_ns = choose_target_ns(chunk_size);
 	fitting_cnt = (uint64_t)((double)cnt * (double)target_ns /
 	    (double)took_ns);
 	if (took_ns > target_ns)
-		shrink_credit(pace, fitting_cnt);
+		shrink_credit(chunk_size, fitting_cnt);
 	else if (took_ns < target_ns / 5 * 4)
-		grow_credit(pace, cnt, fitting_cnt);
+		grow_credit(chunk_size, cnt, fitting_cnt);
 }

@@ -10,20 +10,21 @@
 
 #include <stdint.h>
 
-#define PACE_CHUNK_NS		INT64_C(50000000)
-#define PACE_CREDIT_MAX	UINT64_C(65536)
+#define CHUNK_TARGET_NS		INT64_C(50000000)
+#define CHUNK_CREDIT_MAX	UINT64_C(65536)
 
-struct pace {
+struct chunk_size {
 	uint64_t credit;	/* How many messages to write next. */
 	uint64_t previous_cnt;	/* How many the last chunk had. */
 	int64_t least_ns;	/* No chunk seems to take less. */
 	/* How many chunks must pass before we try one that may be too large. */
-	unsigned int rests_left;
+	unsigned int chunks_until_trial;
 };
 
-#define PACE_START	((struct pace){ .credit = 1 })
+#define CHUNK_SIZE_START	((struct chunk_size){ .credit = 1 })
 
 /* A chunk of cnt messages has stayed in the pipe for took_ns. */
-void	pace_record(struct pace *pace, uint64_t cnt, int64_t took_ns);
+void	chunk_size_adapt(struct chunk_size *chunk_size, uint64_t cnt,
+	    int64_t took_ns);
 
 #endif /* CMD_QPOP_SINK_CHUNK_SIZE_H */

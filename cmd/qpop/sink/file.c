@@ -69,7 +69,8 @@ must_await_end(const struct sink *sink)
 static bool
 can_never_commit(const struct sink *sink)
 {
-	return file.has_failed || (must_await_end(sink) && sink->is_broken_off);
+	return file.has_failed ||
+	    (must_await_end(sink) && sink->has_abandoned_record);
 }
 
 static struct mono
@@ -140,11 +141,11 @@ mark_output(struct sink *sink, const struct sink_output *output)
 
 static void
 report_committed(struct sink *sink, struct chain_link *link,
-    struct sink_news *news)
+    struct sink_progress *progress)
 {
 	(void)link;
-	news->safe = file.safe;
-	news->is_final = can_never_commit(sink);
+	progress->safe = file.safe;
+	progress->is_final = can_never_commit(sink);
 }
 
 const struct sink_operations file_operations = {
@@ -152,7 +153,7 @@ const struct sink_operations file_operations = {
 	.end = count_ended_output,
 	.mark = mark_output,
 	.step = commit_if_due,
-	.look = report_committed,
+	.poll = report_committed,
 	.flush = make_commit_due,
 	.deadline = find_commit_time,
 };

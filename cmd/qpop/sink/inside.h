@@ -4,7 +4,8 @@
 
 #include "sink.h"
 
-enum sink_kind { SINK_PLAIN, SINK_READER, SINK_FILE, SINK_INTO, SINK_QPUSH };
+enum sink_kind { SINK_PLAIN, SINK_UNBUFFERED, SINK_FILE, SINK_INTO,
+	    SINK_QPUSH };
 
 /* What is known of any sink. */
 struct sink {
@@ -13,7 +14,7 @@ struct sink {
 	mode_t stdout_type;	/* S_IFREG, S_IFIFO, ...; 0 with --into. */
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_in_message;	/* Some of them came after the last end. */
-	bool is_broken_off;
+	bool has_abandoned_record;
 	bool is_broken;
 	uint64_t highest_mark, highest_safe_mark;
 	bool watches_reader;
@@ -29,15 +30,15 @@ struct sink_operations {
 	void (*open)(struct sink *sink);
 	void (*close)(struct sink *sink);
 	uint64_t (*credit)(struct sink *sink);
-	void (*expect)(struct sink *sink, enum sink_outlook outlook);
+	void (*expect)(struct sink *sink, enum sink_forecast forecast);
 	enum sink_turn (*admit)(struct sink *sink,
 	    const struct sink_piece *piece, uint64_t *admitted_len);
 	bool (*needs_last_message)(void);
 	void (*end)(struct sink *sink, size_t messages_cnt);
 	uint64_t (*mark)(struct sink *sink, const struct sink_output *output);
 	void (*step)(struct sink *sink);
-	void (*look)(struct sink *sink, struct chain_link *link,
-	    struct sink_news *news);
+	void (*poll)(struct sink *sink, struct chain_link *link,
+	    struct sink_progress *progress);
 	bool (*is_behind)(const struct sink *sink);
 	void (*flush)(struct sink *sink);
 	struct mono (*deadline)(const struct sink *sink, bool marks_wait);
@@ -47,7 +48,7 @@ struct sink_operations {
 extern const struct sink_limits limits_of_kinds[];
 
 extern const struct sink_operations plain_operations;
-extern const struct sink_operations reader_operations;
+extern const struct sink_operations unbuffered_operations;
 extern const struct sink_operations file_operations;
 extern const struct sink_operations qpush_operations;
 

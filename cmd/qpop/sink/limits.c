@@ -17,7 +17,7 @@ const struct sink_limits limits_of_kinds[] = {
 		.may_give_way = true,
 	},
 	/* sink_credit() keeps the claims of a slow reader small. */
-	[SINK_READER] = {
+	[SINK_UNBUFFERED] = {
 		.claim_messages = CLAIM_MESSAGES,
 		.first_claim_bytes = MIB,
 		.claim_bytes = MIB,

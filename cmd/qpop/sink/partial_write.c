@@ -22,7 +22,7 @@ measure_file(void)
 }
 
 ssize_t
-tail_write(const void *data, size_t len)
+partial_write_track(const void *data, size_t len)
 {
 	off_t size = measure_file();
 	ssize_t done;
@@ -40,7 +40,7 @@ tail_write(const void *data, size_t len)
 }
 
 int
-tail_cut(uint64_t len)
+partial_write_undo(uint64_t len)
 {
 	if (len > own_len || lseek(STDOUT_FILENO, 0, SEEK_CUR) != own_end)
 		return -1;

@@ -15,13 +15,13 @@
 #include <stdint.h>
 
 /* Write to the file as write(2) does, and note where the bytes have gone. */
-ssize_t	tail_write(const void *data, size_t len);
+ssize_t	partial_write_track(const void *data, size_t len);
 
 /*
  * Remove the last len bytes of our writes, and seek back to the new end.
  * Returns -1, with the file unchanged, if they are not its last bytes or if it
  * cannot be truncated.
  */
-int	tail_cut(uint64_t len);
+int	partial_write_undo(uint64_t len);
 
 #endif /* CMD_QPOP_SINK_PARTIAL_WRITE_H */

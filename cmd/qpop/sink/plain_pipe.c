@@ -13,21 +13,21 @@
 #include "lib/base/num.h"
 
 #define SLOW_NS			(200 * NUM_NS_PER_MS)
-#define LOOK_GAP_FIRST_NS	INT64_C(50000)
-#define LOOK_GAP_MAX_NS		(10 * NUM_NS_PER_MS)
+#define POLL_GAP_FIRST_NS	INT64_C(50000)
+#define POLL_GAP_MAX_NS		(10 * NUM_NS_PER_MS)
 
-static struct gauge gauge;
+static struct read_position position;
 /* The reader should have read this much by that time. */
 static uint64_t awaited_len;
 static struct mono overdue_at;
 
 static void
 report_all_safe(struct sink *sink, struct chain_link *link,
-    struct sink_news *news)
+    struct sink_progress *progress)
 {
 	(void)sink;
 	(void)link;
-	*news = (struct sink_news){ .safe = UINT64_MAX };
+	*progress = (struct sink_progress){ .safe = UINT64_MAX };
 }
 
 static void
@@ -35,8 +35,8 @@ check_for_slow_reader(struct sink *sink)
 {
 	if (!sink->watches_reader)
 		return;
-	gauge_measure(&gauge, sink->written);
-	if (gauge.read >= awaited_len) {
+	read_position_measure(&position, sink->written);
+	if (position.read >= awaited_len) {
 		awaited_len = sink->written;
 		overdue_at = mono_after(SLOW_NS);
 	} else if (mono_passed(overdue_at)) {
@@ -51,7 +51,7 @@ static struct mono
 find_next_check(const struct sink *sink, bool marks_wait)
 {
 	(void)marks_wait;
-	if (!sink->watches_reader || gauge.read >= awaited_len)
+	if (!sink->watches_reader || position.read >= awaited_len)
 		return MONO_NEVER;
 	return overdue_at;
 }
@@ -60,14 +60,14 @@ find_next_check(const struct sink *sink, bool marks_wait)
 static void
 check_last_output(struct sink *sink)
 {
-	struct timespec gap = { .tv_nsec = LOOK_GAP_FIRST_NS };
+	struct timespec gap = { .tv_nsec = POLL_GAP_FIRST_NS };
 	struct mono give_up_at = mono_after(SLOW_NS);
 
 	check_for_slow_reader(sink);
-	while (sink->watches_reader && gauge.read < sink->written &&
-	    !gauge.is_closed) {
+	while (sink->watches_reader && position.read < sink->written &&
+	    !position.is_closed) {
 		(void)nanosleep(&gap, NULL);
-		if (gap.tv_nsec < LOOK_GAP_MAX_NS)
+		if (gap.tv_nsec < POLL_GAP_MAX_NS)
 			gap.tv_nsec *= 2;
 		overdue_at = mono_earlier(overdue_at, give_up_at);
 		check_for_slow_reader(sink);
@@ -77,6 +77,6 @@ check_last_output(struct sink *sink)
 const struct sink_operations plain_operations = {
 	.close = check_last_output,
 	.step = check_for_slow_reader,
-	.look = report_all_safe,
+	.poll = report_all_safe,
 	.deadline = find_next_check,
 };

@@ -34,27 +34,27 @@ mark_output(struct sink *sink, const struct sink_output *output)
 
 	(void)sink;
 	if (output->is_unchecked && !output->is_lost)
-		position = chain_doubt_mark(position);
+		position = chain_void_mark_if_ended(position);
 	return shift_position(position);
 }
 
 static void
 report_stored(struct sink *sink, struct chain_link *link,
-    struct sink_news *news)
+    struct sink_progress *progress)
 {
-	struct chain_news chain_news;
+	struct chain_progress chain_progress;
 
 	(void)sink;
-	chain_look(link, &chain_news);
-	news->safe = shift_position(chain_news.safe);
-	news->is_final = chain_news.is_final;
+	chain_poll(link, &chain_progress);
+	progress->safe = shift_position(chain_progress.safe);
+	progress->is_final = chain_progress.is_final;
 }
 
 static struct mono
-find_next_look(const struct sink *sink, bool marks_wait)
+find_next_poll(const struct sink *sink, bool marks_wait)
 {
 	(void)sink;
-	return marks_wait ? mono_after(CHAIN_LOOK_NS) : MONO_NEVER;
+	return marks_wait ? mono_after(CHAIN_POLL_NS) : MONO_NEVER;
 }
 
 static void
@@ -67,7 +67,7 @@ limit_wait(struct sink *sink)
 const struct sink_operations qpush_operations = {
 	.open = begin_chain,
 	.mark = mark_output,
-	.look = report_stored,
-	.deadline = find_next_look,
+	.poll = report_stored,
+	.deadline = find_next_poll,
 	.interrupt = limit_wait,
 };

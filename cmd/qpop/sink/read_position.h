@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct gauge {
+struct read_position {
 	uint64_t read;		/* The reader has read at least this much. */
 	uint64_t finished;	/* It has read again after this much. */
 	bool is_closed;		/* The reader has left. */
@@ -25,9 +25,10 @@ struct gauge {
 	uint64_t up_to_ours;	/* At most so many precede or are our last. */
 };
 
-void	gauge_update(struct gauge *gauge, uint64_t written, uint64_t unread);
+void	read_position_update(struct read_position *position, uint64_t written,
+	    uint64_t unread);
 
 /* Update the gauge from standard output.  A failure ends the program. */
-void	gauge_measure(struct gauge *gauge, uint64_t written);
+void	read_position_measure(struct read_position *position, uint64_t written);
 
 #endif /* CMD_QPOP_SINK_READ_POSITION_H */

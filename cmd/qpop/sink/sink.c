@@ -23,7 +23,7 @@
 
 static const struct sink_operations *const kinds[] = {
 	[SINK_PLAIN] = &plain_operations,
-	[SINK_READER] = &reader_operations,
+	[SINK_UNBUFFERED] = &unbuffered_operations,
 	[SINK_FILE] = &file_operations,
 	[SINK_INTO] = &file_operations,
 	[SINK_QPUSH] = &qpush_operations,
@@ -51,10 +51,10 @@ may_hint(const struct sink_options *options)
 }
 
 static void
-become_kind(enum sink_kind kind)
+switch_to_kind(enum sink_kind kind)
 {
 	sink.kind = kind;
-	sink.watches_reader = kind == SINK_READER ||
+	sink.watches_reader = kind == SINK_UNBUFFERED ||
 	    (kind == SINK_PLAIN && may_hint(&sink.options));
 	operations = kinds[kind];
 	if (operations->open != NULL)
@@ -73,7 +73,7 @@ choose_kind(const struct sink_options *options)
 	if (options->syncs_file && type == S_IFREG)
 		return SINK_FILE;
 	if (options->follows_reader && type == S_IFIFO)
-		return SINK_READER;
+		return SINK_UNBUFFERED;
 	return SINK_PLAIN;
 }
 
@@ -85,7 +85,7 @@ sink_open(const struct sink_options *options)
 		sink.stdout_type = find_type_of_stdout();
 	if (options->awaits_qpush && options->into == NULL)
 		chain_open(options->quiet);
-	become_kind(choose_kind(options));
+	switch_to_kind(choose_kind(options));
 }
 
 void
@@ -113,10 +113,10 @@ sink_credit(void)
 }
 
 void
-sink_expect(enum sink_outlook outlook)
+sink_expect(enum sink_forecast forecast)
 {
 	if (operations->expect != NULL)
-		operations->expect(&sink, outlook);
+		operations->expect(&sink, forecast);
 }
 
 enum sink_turn
@@ -159,7 +159,7 @@ write_to_stdout(const void *data, size_t len)
 	int errnum;
 
 	if (sink.stdout_type == S_IFREG)
-		done = tail_write(data, len);
+		done = partial_write_track(data, len);
 	else
 		done = write(STDOUT_FILENO, data, len);
 	errnum = errno;
@@ -209,11 +209,12 @@ sink_count_messages(void)
 }
 
 void
-sink_break_off(uint64_t len)
+sink_abandon_record(uint64_t len)
 {
 	assert(len <= sink.written);
-	sink.is_broken_off = true;
-	if (len > 0 && sink.stdout_type == S_IFREG && tail_cut(len) == -1)
+	sink.has_abandoned_record = true;
+	if (len > 0 && sink.stdout_type == S_IFREG &&
+	    partial_write_undo(len) == -1)
 		warnx("stdout: %" PRIu64 " bytes of an incomplete record are "
 		    "left in the file; remove them before you append to it",
 		    len);
@@ -237,17 +238,17 @@ sink_step(void)
 {
 	chain_retry();
 	if (chain_is_joined() && sink.kind != SINK_QPUSH)
-		become_kind(SINK_QPUSH);
+		switch_to_kind(SINK_QPUSH);
 	if (operations->step != NULL)
 		operations->step(&sink);
 }
 
 void
-sink_look(struct chain_link *link, struct sink_news *news)
+sink_poll(struct chain_link *link, struct sink_progress *progress)
 {
-	operations->look(&sink, link, news);
+	operations->poll(&sink, link, progress);
 	sink.highest_safe_mark = MAX(sink.highest_safe_mark,
-	    MIN(news->safe, sink.highest_mark));
+	    MIN(progress->safe, sink.highest_mark));
 }
 
 bool
@@ -292,12 +293,12 @@ sink_deadline(bool marks_wait)
 void
 sink_wait(void)
 {
-	struct pollfd news = { .fd = sink_fd(), .events = POLLIN };
+	struct pollfd progress = { .fd = sink_fd(), .events = POLLIN };
 	int64_t left_ns = mono_left_ns(sink_deadline(true));
 	struct timespec left = { .tv_sec = left_ns / NUM_NS_PER_S,
 	    .tv_nsec = left_ns % NUM_NS_PER_S };
 
-	(void)ppoll(&news, 1, &left, NULL);
+	(void)ppoll(&progress, 1, &left, NULL);
 }
 
 void
@@ -361,7 +362,7 @@ sink_is_disk_full(void)
 bool
 sink_has_unconfirming_reader(void)
 {
-	if (sink.kind != SINK_PLAIN && sink.kind != SINK_READER)
+	if (sink.kind != SINK_PLAIN && sink.kind != SINK_UNBUFFERED)
 		return false;
 	return sink.stdout_type == S_IFIFO || sink.stdout_type == S_IFSOCK;
 }

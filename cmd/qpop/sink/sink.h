@@ -2,10 +2,10 @@
  * sink: where the output goes, and up to which mark it is safe.
  *
  * A caller writes the output of some messages, calls sink_end(), and takes a
- * mark.  The messages may be acknowledged once sink_look() calls that mark
- * safe; pending_acks.h does the waiting.  Callers only state facts: what they have
- * written, and whether more will come.  The sink alone concludes from these
- * that output is safe, or that it is broken.  Output is safe
+ * mark.  The messages may be acknowledged once sink_poll() calls that mark
+ * safe; pending_acks.h does the waiting.  Callers only state facts: what they
+ * have written, and whether more will come.  The sink alone concludes from
+ * these that output is safe, or that it is broken.  Output is safe
  *
  *	in a pipe or terminal	once it is written		plain_pipe.c
  *	in a pipe, with -u	once the reader reads on	unbuffered.c
@@ -69,7 +69,7 @@ struct sink_limits {
 };
 
 /* What will follow the output that is in hand, or else the written output? */
-enum sink_outlook {
+enum sink_forecast {
 	SINK_MORE_LATER,	/* More may come.  Say this when in doubt. */
 	SINK_MORE_READY,	/* More is ready, and will be written next. */
 	SINK_NO_MORE,		/* None can come before an acknowledgement. */
@@ -98,7 +98,7 @@ enum sink_turn {
 	SINK_STOP,		/* The reader has left, or qpop must stop. */
 };
 
-struct sink_news {
+struct sink_progress {
 	uint64_t safe;		/* The marks so far are safe up to this one. */
 	bool is_final;		/* No further mark will become safe. */
 };
@@ -116,7 +116,7 @@ const struct sink_limits *sink_limits(void);
 uint64_t sink_credit(void);
 
 /* State the outlook before sink_admit().  SINK_NO_MORE lasts for one step. */
-void	sink_expect(enum sink_outlook outlook);
+void	sink_expect(enum sink_forecast forecast);
 
 /*
  * May the piece be written?  After SINK_GO, *admitted_len says how much of it.
@@ -145,7 +145,7 @@ uint64_t sink_count_messages(void);
  * The last len bytes that were written begin a record that will never be
  * complete.  A regular file loses them again, or the user is told.
  */
-void	sink_break_off(uint64_t len);
+void	sink_abandon_record(uint64_t len);
 
 /* Return the mark for which the messages of this output must wait. */
 uint64_t sink_mark(const struct sink_output *output);
@@ -156,9 +156,9 @@ uint64_t sink_mark(const struct sink_output *output);
 void	sink_step(void);
 
 /* Report how far the output of one queue's messages is safe. */
-void	sink_look(struct chain_link *link, struct sink_news *news);
+void	sink_poll(struct chain_link *link, struct sink_progress *progress);
 
-/* Has sink_look() called this mark safe?  This is for assertions. */
+/* Has sink_poll() called this mark safe?  This is for assertions. */
 bool	sink_is_safe(uint64_t mark);
 
 /* Must a write that blocks be interrupted now and then, for sink_step()? */

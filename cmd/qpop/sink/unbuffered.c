@@ -26,22 +26,22 @@
 #include "read_position.h"
 #include "lib/base/num.h"
 
-#define LOOKS_PER_CHUNK	32
-#define LOOK_GAP_MIN_NS		INT64_C(20000)
-#define LOOK_GAP_MAX_NS		(50 * NUM_NS_PER_MS)
+#define POLLS_PER_CHUNK	32
+#define POLL_GAP_MIN_NS		INT64_C(20000)
+#define POLL_GAP_MAX_NS		(50 * NUM_NS_PER_MS)
 #define SURVIVAL_NS		(200 * NUM_NS_PER_MS)
 
 struct reader {
-	struct gauge gauge;
-	struct pace pace;
-	struct sink_news news;
+	struct read_position position;
+	struct chunk_size chunk_size;
+	struct sink_progress progress;
 	uint64_t chunk_cnt;	/* The messages of the current chunk. */
 	int64_t chunk_ns;	/* They have been in the pipe for so long. */
 	int64_t last_chunk_ns;
 	struct mono measured_at;
 	struct mono idle_since;	/* All output has been safe since then. */
 	struct mono survived_at;
-	enum sink_outlook outlook;
+	enum sink_forecast forecast;
 	bool last_went_alone;
 	bool holds_last_byte;
 	bool has_read_last;	/* The pipe was empty before SINK_NO_MORE. */
@@ -54,13 +54,14 @@ static void
 begin_following(struct sink *sink)
 {
 	(void)sink;
-	reader = (struct reader){ .pace = PACE_START, .last_went_alone = true };
+	reader = (struct reader){ .chunk_size = CHUNK_SIZE_START,
+	    .last_went_alone = true };
 }
 
 static bool
 is_behind(const struct sink *sink)
 {
-	return reader.gauge.read < sink->written;
+	return reader.position.read < sink->written;
 }
 
 static void
@@ -68,7 +69,7 @@ end_chunk(void)
 {
 	if (reader.chunk_cnt == 0)
 		return;
-	pace_record(&reader.pace, reader.chunk_cnt, reader.chunk_ns);
+	chunk_size_adapt(&reader.chunk_size, reader.chunk_cnt, reader.chunk_ns);
 	reader.last_chunk_ns = reader.chunk_ns;
 	reader.chunk_cnt = 0;
 	reader.chunk_ns = 0;
@@ -82,14 +83,15 @@ measure_reader(struct sink *sink)
 	if (is_behind(sink))
 		reader.chunk_ns += now.ns - reader.measured_at.ns;
 	reader.measured_at = now;
-	gauge_measure(&reader.gauge, sink->written);
-	reader.news.safe = MAX(reader.news.safe, reader.gauge.finished);
-	if (reader.gauge.is_closed && is_behind(sink))
+	read_position_measure(&reader.position, sink->written);
+	reader.progress.safe = MAX(reader.progress.safe,
+	    reader.position.finished);
+	if (reader.position.is_closed && is_behind(sink))
 		sink->has_lost_reader = true;
 	if (sink->has_lost_reader || sink->is_broken || sink->has_given_up)
-		reader.news.is_final = true;
-	assert(reader.news.safe <= sink->written);
-	if (!is_behind(sink) && reader.chunk_cnt >= reader.pace.credit)
+		reader.progress.is_final = true;
+	assert(reader.progress.safe <= sink->written);
+	if (!is_behind(sink) && reader.chunk_cnt >= reader.chunk_size.credit)
 		end_chunk();
 }
 
@@ -100,33 +102,34 @@ static uint64_t
 find_credit(struct sink *sink)
 {
 	measure_reader(sink);
-	if (reader.news.safe == sink->written &&
-	    mono_now().ns - reader.idle_since.ns > PACE_CHUNK_NS)
-		reader.pace = PACE_START;
-	if (is_behind(sink) && reader.chunk_cnt >= reader.pace.credit)
+	if (reader.progress.safe == sink->written &&
+	    mono_now().ns - reader.idle_since.ns > CHUNK_TARGET_NS)
+		reader.chunk_size = CHUNK_SIZE_START;
+	if (is_behind(sink) && reader.chunk_cnt >= reader.chunk_size.credit)
 		return 0;
-	return reader.pace.credit;
+	return reader.chunk_size.credit;
 }
 
 /* Messages may arrive until the pipe is empty, so the caller says it again. */
 static void
-note_outlook(struct sink *sink, enum sink_outlook outlook)
+record_forecast(struct sink *sink, enum sink_forecast forecast)
 {
-	reader.outlook = outlook;
-	reader.has_read_last = outlook == SINK_NO_MORE && !is_behind(sink) &&
-	    reader.news.safe < sink->written;
+	reader.forecast = forecast;
+	reader.has_read_last = forecast == SINK_NO_MORE && !is_behind(sink) &&
+	    reader.progress.safe < sink->written;
 }
 
 static enum sink_turn
 choose_turn(const struct sink *sink, size_t records_cnt, bool is_last)
 {
-	if (reader.news.is_final)
+	if (reader.progress.is_final)
 		return SINK_STOP;
 	if (!is_behind(sink))
 		return SINK_GO;
 	if (sink->is_interrupted && reader.last_went_alone && records_cnt > 0)
 		return SINK_STOP;
-	if (is_last || reader.chunk_cnt + records_cnt > reader.pace.credit)
+	if (is_last ||
+	    reader.chunk_cnt + records_cnt > reader.chunk_size.credit)
 		return SINK_WAIT;
 	return SINK_GO;
 }
@@ -137,7 +140,7 @@ admit_piece(struct sink *sink, const struct sink_piece *piece,
 {
 	bool is_held_byte = reader.holds_last_byte && piece->len == 1;
 	size_t records_cnt = is_held_byte ? 0 : piece->records_cnt;
-	bool is_last = reader.outlook != SINK_MORE_READY || is_held_byte ||
+	bool is_last = reader.forecast != SINK_MORE_READY || is_held_byte ||
 	    sink->is_interrupted;
 	enum sink_turn turn;
 
@@ -161,7 +164,7 @@ admit_piece(struct sink *sink, const struct sink_piece *piece,
 static bool
 needs_last_message(void)
 {
-	return !reader.last_went_alone && !reader.news.is_final;
+	return !reader.last_went_alone && !reader.progress.is_final;
 }
 
 /*
@@ -184,15 +187,15 @@ decide_on_last_message(struct sink *sink)
 {
 	bool is_doubtful = sink->is_interrupted || !reader.last_went_alone;
 
-	if (is_doubtful && reader.gauge.is_closed) {
+	if (is_doubtful && reader.position.is_closed) {
 		sink->has_lost_reader = !sink->is_interrupted;
-		reader.news.is_final = true;
+		reader.progress.is_final = true;
 	} else if (sink->is_interrupted && !reader.last_went_alone) {
-		reader.news.is_final = true;
+		reader.progress.is_final = true;
 	} else if (sink->is_interrupted && !mono_passed(reader.survived_at)) {
 		return;
 	} else {
-		reader.news.safe = sink->written;
+		reader.progress.safe = sink->written;
 		reader.idle_since = mono_now();
 	}
 	reader.has_read_last = false;
@@ -205,54 +208,54 @@ follow_reader(struct sink *sink)
 
 	measure_reader(sink);
 	reader.has_emptied = was_behind && !is_behind(sink);
-	if (reader.has_read_last && !reader.news.is_final)
+	if (reader.has_read_last && !reader.progress.is_final)
 		decide_on_last_message(sink);
 }
 
 static void
 report_finished(struct sink *sink, struct chain_link *link,
-    struct sink_news *news)
+    struct sink_progress *progress)
 {
 	(void)sink;
 	(void)link;
-	*news = reader.news;
+	*progress = reader.progress;
 }
 
 static struct mono
-find_next_look(const struct sink *sink, bool marks_wait)
+find_next_poll(const struct sink *sink, bool marks_wait)
 {
 	int64_t gap_ns = MAX(reader.chunk_ns, reader.last_chunk_ns);
 
-	if (reader.news.is_final || sink->is_broken || sink->has_given_up)
+	if (reader.progress.is_final || sink->is_broken || sink->has_given_up)
 		return marks_wait ? mono_now() : MONO_NEVER;
 	if (reader.has_emptied ||
-	    (marks_wait && reader.news.safe == sink->written))
+	    (marks_wait && reader.progress.safe == sink->written))
 		return mono_now();
 	if (reader.has_read_last)
 		return sink->is_interrupted ? reader.survived_at : mono_now();
 	if (!is_behind(sink))
 		return MONO_NEVER;
-	gap_ns = MAX(gap_ns / LOOKS_PER_CHUNK, LOOK_GAP_MIN_NS);
-	return mono_after(MIN(gap_ns, LOOK_GAP_MAX_NS));
+	gap_ns = MAX(gap_ns / POLLS_PER_CHUNK, POLL_GAP_MIN_NS);
+	return mono_after(MIN(gap_ns, POLL_GAP_MAX_NS));
 }
 
 static void
-await_survival(struct sink *sink)
+start_survival_timer(struct sink *sink)
 {
 	(void)sink;
 	reader.survived_at = mono_after(SURVIVAL_NS);
 }
 
-const struct sink_operations reader_operations = {
+const struct sink_operations unbuffered_operations = {
 	.open = begin_following,
 	.credit = find_credit,
-	.expect = note_outlook,
+	.expect = record_forecast,
 	.admit = admit_piece,
 	.needs_last_message = needs_last_message,
 	.mark = mark_output,
 	.step = follow_reader,
-	.look = report_finished,
+	.poll = report_finished,
 	.is_behind = is_behind,
-	.deadline = find_next_look,
-	.interrupt = await_survival,
+	.deadline = find_next_poll,
+	.interrupt = start_survival_timer,
 };

@@ -15,15 +15,16 @@
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 
-#define REPORTS_MAX	(4U << 20)	/* bytes read from descriptor 3 */
-#define REPORT_LINE_MAX	40U
-#define UNREPORTED	(-1)
+/* bytes read from descriptor 3 */
+#define ANSWERS_BYTES_MAX	(4U << 20)
+#define ANSWER_LINE_MAX	40U
+#define UNANSWERED	(-1)
 
 /* Read one line "record status" into the cnt statuses.  Returns 0, or -1. */
 static int
 parse_record_status(const char *line, size_t len, int *statuses, size_t cnt)
 {
-	char text[REPORT_LINE_MAX], *space;
+	char text[ANSWER_LINE_MAX], *space;
 	uint64_t record, status;
 
 	if (len >= sizeof(text) || memchr(line, '\0', len) != NULL)
@@ -52,9 +53,9 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 	if (fstat(fd, &st) == -1 || st.st_size == 0)
 		return;
 	/* A later line may correct an earlier one, so a part is of no use. */
-	if (st.st_size > (off_t)REPORTS_MAX) {
+	if (st.st_size > (off_t)ANSWERS_BYTES_MAX) {
 		warnx("ignored the command's answers on descriptor 3: more "
-		    "than %u bytes", REPORTS_MAX);
+		    "than %u bytes", ANSWERS_BYTES_MAX);
 		return;
 	}
 	text = malloc((size_t)st.st_size);
@@ -73,7 +74,7 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 		    !quiet)
 			warnx("the command wrote an invalid line to descriptor "
 			    "3 (expected a position in the batch and a "
-			    "status): %.*s", (int)MIN(len, REPORT_LINE_MAX),
+			    "status): %.*s", (int)MIN(len, ANSWER_LINE_MAX),
 			    line);
 		left -= (ssize_t)len + 1;
 	}
@@ -89,15 +90,15 @@ collect_statuses(int fd, size_t cnt, bool quiet)
 	if (statuses == NULL)
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < cnt; i++)
-		statuses[i] = UNREPORTED;
+		statuses[i] = UNANSWERED;
 	read_statuses(fd, statuses, cnt, quiet);
 	return statuses;
 }
 
 static bool
-is_reported_failure(const struct options *options, int status)
+is_answered_failure(const struct options *options, int status)
 {
-	return status != UNREPORTED && status != 0 &&
+	return status != UNANSWERED && status != 0 &&
 	    !options->policy.is_ok[status];
 }
 
@@ -109,11 +110,12 @@ static bool
 would_repeat_for_ever(const struct deliveries *batch, const int *statuses,
     size_t cnt)
 {
-	const struct options *options = TAILQ_FIRST(batch)->source->consumer->o;
+	const struct options *options =
+	    TAILQ_FIRST(batch)->source->consumer->options;
 
 	for (size_t i = 0; i < cnt; i++)
-		if (statuses[i] == UNREPORTED ||
-		    is_reported_failure(options, statuses[i]))
+		if (statuses[i] == UNANSWERED ||
+		    is_answered_failure(options, statuses[i]))
 			return false;
 	return options->keep_order;
 }
@@ -133,7 +135,7 @@ batch_answers_read(struct deliveries *batch, int fd, bool quiet)
 	TAILQ_FOREACH(delivery, batch, link) {
 		int status = statuses[index++];
 
-		if (status == UNREPORTED)
+		if (status == UNANSWERED)
 			continue;
 		delivery->facts.has_answer = true;
 		delivery->facts.answer = (uint8_t)status;
@@ -150,7 +152,8 @@ warn_of_failures(const struct delivery *delivery, const int *statuses)
 	bool has_warned = false;
 
 	for (size_t i = 0; delivery_next_payload(delivery, &cursor); i++) {
-		if (!is_reported_failure(source->consumer->o, statuses[i]))
+		if (!is_answered_failure(source->consumer->options,
+		    statuses[i]))
 			continue;
 		source_warn(source, delivery->message.seq + i, "status %d on "
 		    "descriptor 3, but acknowledged%s", statuses[i],

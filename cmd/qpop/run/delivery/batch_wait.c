@@ -17,7 +17,7 @@
 static bool
 has_exact_depth(const struct source *source)
 {
-	return queue_needs_sync(source->consumer->q);
+	return queue_needs_sync(source->consumer->queue);
 }
 
 /* After an error the result is UINT64_MAX, so that a take reports it. */
@@ -27,51 +27,52 @@ count_untaken(const struct source *source)
 	const struct consumer *consumer = source->consumer;
 	uint64_t depth, ours = 0;
 
-	if (queue_depth(consumer->q, consumer->o->group, &depth) == -1)
+	if (queue_depth(consumer->queue, consumer->options->group,
+	    &depth) == -1)
 		return UINT64_MAX;
 	/* Under -m, a taken message has already left the queue. */
-	if (!consumer->o->once)
+	if (!consumer->options->once)
 		ours = source->in_hand + deliveries_count(&source->decided);
 	return depth - MIN(depth, ours);
 }
 
 bool
-gather_puts_off(struct gather *gather, const struct source *source,
-    uint64_t wanted)
+batch_wait_delays_take(struct batch_wait *batch_wait,
+    const struct source *source, uint64_t wanted)
 {
 	struct consumer *consumer = source->consumer;
-	bool was_waiting = gather->waiting;
+	bool was_waiting = batch_wait->waiting;
 	uint64_t untaken;
 
-	gather->waiting = false;
-	if (!consumer->o->fills_batches || wanted <= 1 ||
-	    presence_look(consumer->q) != PRESENCE_PUSHING)
+	batch_wait->waiting = false;
+	if (!consumer->options->fills_batches || wanted <= 1 ||
+	    presence_look(consumer->queue) != PRESENCE_PUSHING)
 		return false;
 	untaken = count_untaken(source);
 	if (untaken == 0 && has_exact_depth(source)) {
 		/* The wait begins with the first message. */
-		gather->overdue_cnt = 0;
+		batch_wait->overdue_cnt = 0;
 		consumer->again_ns = 0;
 		return true;
 	}
-	if (untaken >= wanted || gather->overdue_cnt > 0)
+	if (untaken >= wanted || batch_wait->overdue_cnt > 0)
 		return false;
 	if (!was_waiting)
-		gather->until = mono_after(WAIT_NS);
-	if (mono_passed(gather->until)) {
-		gather->overdue_cnt = MAX(untaken, 1);
+		batch_wait->until = mono_after(WAIT_NS);
+	if (mono_passed(batch_wait->until)) {
+		batch_wait->overdue_cnt = MAX(untaken, 1);
 		return false;
 	}
-	gather->waiting = true;
+	batch_wait->waiting = true;
 	return true;
 }
 
 void
-gather_count_take(struct gather *gather, const struct source *source,
-    uint64_t wanted, uint64_t taken)
+batch_wait_count_take(struct batch_wait *batch_wait,
+    const struct source *source, uint64_t wanted, uint64_t taken)
 {
-	gather->overdue_cnt -= MIN(gather->overdue_cnt, taken);
+	batch_wait->overdue_cnt -= MIN(batch_wait->overdue_cnt, taken);
 	/* A full batch suggests more messages than an old depth shows. */
 	if (taken == wanted && !has_exact_depth(source))
-		gather->overdue_cnt = MAX(gather->overdue_cnt, 1);
+		batch_wait->overdue_cnt = MAX(batch_wait->overdue_cnt, 1);
 }

@@ -62,8 +62,8 @@ relocate_part(const void **part, size_t len, void *room)
 void
 delivery_keep_bytes(struct delivery *delivery)
 {
-	struct queue_message *m = &delivery->message;
-	size_t len = m->payload_len + m->key_len + m->id_len;
+	struct queue_message *message = &delivery->message;
+	size_t len = message->payload_len + message->key_len + message->id_len;
 	void *room = delivery->small;
 
 	if (len > sizeof(delivery->small)) {
@@ -72,9 +72,9 @@ delivery_keep_bytes(struct delivery *delivery)
 			err(EX_OSERR, NULL);
 		delivery->bytes = room;
 	}
-	room = relocate_part(&m->payload, m->payload_len, room);
-	room = relocate_part(&m->key, m->key_len, room);
-	(void)relocate_part(&m->id, m->id_len, room);
+	room = relocate_part(&message->payload, message->payload_len, room);
+	room = relocate_part(&message->key, message->key_len, room);
+	(void)relocate_part(&message->id, message->id_len, room);
 }
 
 void
@@ -213,7 +213,7 @@ delivery_measure_payloads(const struct delivery *delivery)
 }
 
 static struct delivery *
-make_successor(const struct delivery *previous,
+make_next_delivery(const struct delivery *previous,
     const struct payload_cursor *payload)
 {
 	struct delivery *delivery = delivery_make();
@@ -243,7 +243,7 @@ delivery_split(struct delivery *delivery, struct deliveries *list)
 	struct delivery *last = delivery;
 
 	while (delivery_next_payload(delivery, &payload)) {
-		struct delivery *next = make_successor(last, &payload);
+		struct delivery *next = make_next_delivery(last, &payload);
 
 		TAILQ_INSERT_AFTER(list, last, next, link);
 		last = next;

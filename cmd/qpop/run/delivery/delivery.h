@@ -2,8 +2,8 @@
  * delivery: one message, from the moment it is taken until it is settled.
  *
  * source_queue.c makes it, a slot gives it to a command, job_end.c decides its
- * fate, and source_queue.c settles and frees it.  It is always on one list, which may
- * be that of pending_acks.h.
+ * fate, and source_queue.c settles and frees it.  It is always on one list,
+ * which may be that of pending_acks.h.
  *
  * Most large batches succeed as a whole, and a delivery for each line would be
  * most of their cost.  So a delivery can be a bundle: it also stands for the
@@ -32,7 +32,7 @@ struct delivery {
 	struct buf bundled;	/* Each further payload, after its length. */
 	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
-	bool told_unheld;	/* We have reported its unrenewed hold. */
+	bool warned_of_hold;	/* We have reported its unrenewed hold. */
 	struct snooze_wait snooze;
 	off_t stderr_from;	/* The worker's stderr had this size before. */
 
@@ -41,7 +41,7 @@ struct delivery {
 		uint64_t tag;
 		struct mono at;
 		uint64_t start, end;	/* Its offsets in the worker's input. */
-		bool behind_others;	/* Earlier ones were unanswered. */
+		bool waited_for_others;	/* Earlier ones were unanswered. */
 		LIST_ENTRY(delivery) same_hash;
 	} sent;
 

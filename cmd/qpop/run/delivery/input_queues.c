@@ -23,125 +23,127 @@ is_same_queue(const struct consumer *a, const struct consumer *b)
 {
 	struct stat x, y;
 
-	if (strcmp(queue_id(a->q), queue_id(b->q)) != 0)
+	if (strcmp(queue_id(a->queue), queue_id(b->queue)) != 0)
 		return false;
-	if (stat(a->o->path, &x) == -1 || stat(b->o->path, &y) == -1)
+	if (stat(a->options->path, &x) == -1 ||
+	    stat(b->options->path, &y) == -1)
 		return true;
 	return x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
 static void
-add_source(struct supply *supply, struct consumer *consumer)
+add_source(struct input_queues *inputs, struct consumer *consumer)
 {
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		const struct consumer *other = supply->sources[i].consumer;
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		const struct consumer *other = inputs->sources[i].consumer;
 
 		if (is_same_queue(other, consumer))
 			errx(EX_USAGE, "--first: %s and %s are the same queue",
-			    other->o->path, consumer->o->path);
+			    other->options->path, consumer->options->path);
 	}
-	source_init(&supply->sources[supply->sources_cnt++], consumer);
+	source_init(&inputs->sources[inputs->sources_cnt++], consumer);
 }
 
 /* Count taken messages for -n, and let -W count from now, in all queues. */
 static void
-record_work(struct supply *supply, size_t taken_cnt)
+record_work(struct input_queues *inputs, size_t taken_cnt)
 {
-	take_busy(supply->operand);
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		struct consumer *consumer = supply->sources[i].consumer;
+	take_restart_timeout(inputs->operand);
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		struct consumer *consumer = inputs->sources[i].consumer;
 
 		consumer->taken += taken_cnt;
-		consumer->deadline = supply->operand->deadline;
+		consumer->deadline = inputs->operand->deadline;
 	}
 }
 
 void
-supply_init(struct supply *supply, struct consumer *operand)
+inputs_init(struct input_queues *inputs, struct consumer *operand)
 {
-	*supply = (struct supply){ .operand = operand };
-	for (size_t i = 0; i < operand->o->first_cnt; i++) {
-		struct options *options = &supply->first[i].options;
+	*inputs = (struct input_queues){ .operand = operand };
+	for (size_t i = 0; i < operand->options->first_cnt; i++) {
+		struct options *options = &inputs->first[i].options;
 
-		*options = *operand->o;
+		*options = *operand->options;
 		options->path = options->first[i];
 		options->urgent = true;
-		take_open(&supply->first[i].consumer, options);
-		add_source(supply, &supply->first[i].consumer);
+		take_open(&inputs->first[i].consumer, options);
+		add_source(inputs, &inputs->first[i].consumer);
 	}
-	add_source(supply, operand);
-	record_work(supply, 0);
+	add_source(inputs, operand);
+	record_work(inputs, 0);
 }
 
 void
-supply_release(struct supply *supply)
+inputs_release(struct input_queues *inputs)
 {
-	callers_dismiss();
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		source_release(&supply->sources[i]);
-	for (size_t i = 0; i < supply->operand->o->first_cnt; i++) {
-		take_tell_skipped(&supply->first[i].consumer);
-		queue_close(supply->first[i].consumer.q);
+	push_listener_release_callers();
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		source_release(&inputs->sources[i]);
+	for (size_t i = 0; i < inputs->operand->options->first_cnt; i++) {
+		take_report_skipped(&inputs->first[i].consumer);
+		queue_close(inputs->first[i].consumer.queue);
 	}
 }
 
 /* --- taking and settling -------------------------------------------------- */
 
 static void
-record_collected_fates(struct supply *supply)
+restart_wait_if_settling(struct input_queues *inputs)
 {
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (!TAILQ_EMPTY(&supply->sources[i].decided))
-			record_work(supply, 0);
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (!TAILQ_EMPTY(&inputs->sources[i].decided))
+			record_work(inputs, 0);
 }
 
 /* A server must not reserve messages for us that other consumers could do. */
 static void
-want_nothing_from(struct supply *supply, size_t first_index)
+stop_prefetch_from(struct input_queues *inputs, size_t first_index)
 {
-	for (size_t i = first_index; i < supply->sources_cnt; i++)
-		queue_want(supply->sources[i].consumer->q, 0);
+	for (size_t i = first_index; i < inputs->sources_cnt; i++)
+		queue_want(inputs->sources[i].consumer->queue, 0);
 }
 
 void
-supply_want_nothing(struct supply *supply)
+inputs_stop_prefetch(struct input_queues *inputs)
 {
-	want_nothing_from(supply, 0);
+	stop_prefetch_from(inputs, 0);
 }
 
 bool
-supply_take(struct supply *supply, const struct demand *demand,
+inputs_take(struct input_queues *inputs, const struct demand *demand,
     uint64_t total_room, struct deliveries *taken)
 {
-	uint64_t allowed = supply->operand->o->count - supply->operand->taken;
+	uint64_t allowed = inputs->operand->options->count -
+	    inputs->operand->taken;
 	uint64_t wanted = MIN(demand->messages, allowed);
 
-	supply->awaited = NULL;
-	record_collected_fates(supply);
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		struct source *source = &supply->sources[i];
+	inputs->awaited = NULL;
+	restart_wait_if_settling(inputs);
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		struct source *source = &inputs->sources[i];
 		struct queue_take how = { .max_messages = demand->messages,
 		    .max_bytes = demand->bytes, .holder = demand->holders[i],
 		    .done_below = demand->done_below };
-		bool is_operand = source->consumer == supply->operand;
+		bool is_operand = source->consumer == inputs->operand;
 
 		if (is_operand &&
-		    gather_puts_off(&supply->gather, source, wanted))
+		    batch_wait_delays_take(&inputs->batch_wait, source, wanted))
 			break;
-		queue_want(source->consumer->q, MIN(total_room, allowed));
+		queue_want(source->consumer->queue, MIN(total_room, allowed));
 		if (source_take(source, &how, taken)) {
 			size_t cnt = deliveries_count(taken);
 
-			want_nothing_from(supply, i + 1);
-			record_work(supply, cnt);
+			stop_prefetch_from(inputs, i + 1);
+			record_work(inputs, cnt);
 			if (is_operand)
-				gather_count_take(&supply->gather, source,
-				    wanted, cnt);
+				batch_wait_count_take(&inputs->batch_wait,
+				    source, wanted, cnt);
 			return true;
 		}
-		if (queue_pending(source->consumer->q))
-			supply->awaited = source->consumer;
-		if (supply->awaited != NULL || source->consumer->status != 0)
+		if (queue_pending(source->consumer->queue))
+			inputs->awaited = source->consumer;
+		if (inputs->awaited != NULL || source->consumer->status != 0)
 			break;
 	}
 	return false;
@@ -149,13 +151,13 @@ supply_take(struct supply *supply, const struct demand *demand,
 
 /* As long as this returns false, the server's answer ends a sleep. */
 static bool
-announce_relay(struct supply *supply, struct queue *queue)
+announce_chained_consumer(struct input_queues *inputs, struct queue *queue)
 {
 	bool is_known = queue_announce_relay(queue);
 
 	if (!is_known)
 		(void)events_watch(queue_wait_fd(queue), EPOLLIN | EPOLLET,
-		    &supply->woken);
+		    &inputs->woken);
 	else if (!queue_needs_sync(queue))
 		events_unwatch(queue_wait_fd(queue));
 	return is_known;
@@ -163,29 +165,30 @@ announce_relay(struct supply *supply, struct queue *queue)
 
 /* A job that stores ids may send its message back, so tell the queues. */
 static void
-answer_callers(struct supply *supply)
+answer_waiting_qpushes(struct input_queues *inputs)
 {
 	bool all_know = true;
 
-	if (!callers_are_waiting())
+	if (!push_listener_has_caller())
 		return;
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (!announce_relay(supply, supply->sources[i].consumer->q))
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (!announce_chained_consumer(inputs,
+		    inputs->sources[i].consumer->queue))
 			all_know = false;
 	if (all_know)
-		callers_dismiss();
+		push_listener_release_callers();
 }
 
 struct mono
-supply_flush(struct supply *supply)
+inputs_flush(struct input_queues *inputs)
 {
 	struct mono again = MONO_NEVER;
 
-	answer_callers(supply);
-	record_collected_fates(supply);
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		source_flush(&supply->sources[i]);
-		again = mono_earlier(again, supply->sources[i].sync_at);
+	answer_waiting_qpushes(inputs);
+	restart_wait_if_settling(inputs);
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		source_flush(&inputs->sources[i]);
+		again = mono_earlier(again, inputs->sources[i].sync_at);
 	}
 	return again;
 }
@@ -193,33 +196,33 @@ supply_flush(struct supply *supply)
 /* --- output that is not yet safe ------------------------------------------ */
 
 void
-supply_settle_pending(struct supply *supply)
+inputs_settle_pending(struct input_queues *inputs)
 {
 	sink_step();
-	if (!supply->watches_sink && sink_fd() != -1) {
+	if (!inputs->watches_sink && sink_fd() != -1) {
 		if (events_watch(sink_fd(), EPOLLIN | EPOLLET,
-		    &supply->woken) == -1)
+		    &inputs->woken) == -1)
 			err(EX_OSERR, NULL);
-		supply->watches_sink = true;
+		inputs->watches_sink = true;
 	}
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		pending_settle(&supply->sources[i].pending);
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		pending_settle(&inputs->sources[i].pending);
 }
 
 bool
-supply_has_pending(const struct supply *supply)
+inputs_have_pending(const struct input_queues *inputs)
 {
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (supply->sources[i].pending.cnt > 0)
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (inputs->sources[i].pending.cnt > 0)
 			return true;
 	return false;
 }
 
 bool
-supply_is_crowded(const struct supply *supply)
+inputs_have_too_many_pending(const struct input_queues *inputs)
 {
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (source_is_crowded(&supply->sources[i]))
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (source_has_too_many_pending(&inputs->sources[i]))
 			return true;
 	return false;
 }
@@ -227,14 +230,14 @@ supply_is_crowded(const struct supply *supply)
 /* --- waiting -------------------------------------------------------------- */
 
 bool
-supply_expects_more(struct supply *supply)
+inputs_expect_more(struct input_queues *inputs)
 {
 	bool expects = false;
 
-	if (supply->awaited != NULL || supply->gather.waiting)
+	if (inputs->awaited != NULL || inputs->batch_wait.waiting)
 		return true;
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (take_patient(supply->sources[i].consumer))
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (take_should_wait(inputs->sources[i].consumer))
 			expects = true;
 	return expects;
 }
@@ -244,49 +247,54 @@ supply_expects_more(struct supply *supply)
  * forward to its next delayed message.  Returns the watched descriptor, or -1.
  */
 static int
-watch_queue(struct supply *supply, struct consumer *consumer,
+watch_queue(struct input_queues *inputs, struct consumer *consumer,
     struct mono *deadline)
 {
-	int fd = queue_wait_fd(consumer->q);
+	int fd = queue_wait_fd(consumer->queue);
 	int64_t now_ns = wall_now_ns();
 	int64_t due_in_ns = MAX(consumer->again_ns - now_ns, 0);
 
-	if (queue_wait(consumer->q, 0, -1, mono_now()) == 0)
+	if (queue_wait(consumer->queue, 0, -1, mono_now()) == 0)
 		*deadline = mono_now();
 	else if (errno != ETIMEDOUT && errno != EINTR)
-		take_failed(consumer, NULL);
+		take_report_failure(consumer, NULL);
 	if (consumer->again_ns != 0)
 		*deadline = mono_earlier(*deadline, mono_after(due_in_ns));
-	if (fd == -1 || events_watch(fd, EPOLLIN, &supply->woken) == -1)
+	if (fd == -1 || events_watch(fd, EPOLLIN, &inputs->woken) == -1)
 		*deadline = mono_earlier(*deadline, mono_after(POLL_GAP_NS));
 	return fd;
 }
 
-/* Like take_rest(), this arms the queues in one call and sleeps in the next. */
+/*
+ * Like take_await_change(), this arms the queues in one call and sleeps in the
+ * next.
+ */
 void
-supply_wait(struct supply *supply, bool idle, struct mono deadline)
+inputs_wait(struct input_queues *inputs, bool idle, struct mono deadline)
 {
-	size_t first_cnt = supply->operand->o->first_cnt;
+	size_t first_cnt = inputs->operand->options->first_cnt;
 	int fds[QPOP_FIRST_MAX];
 
-	if (supply->awaited != NULL) {
-		(void)take_rest(supply->awaited, false, events_fd(), deadline);
+	if (inputs->awaited != NULL) {
+		(void)take_await_change(inputs->awaited, false, events_fd(),
+		    deadline);
 		return;
 	}
-	if (supply->gather.waiting) {
-		events_wait(mono_earlier(deadline, mono_after(GATHER_LOOK_NS)));
+	if (inputs->batch_wait.waiting) {
+		events_wait(mono_earlier(deadline,
+		    mono_after(BATCH_WAIT_POLL_NS)));
 		return;
 	}
 	for (size_t i = 0; i < first_cnt; i++) {
-		struct consumer *consumer = &supply->first[i].consumer;
+		struct consumer *consumer = &inputs->first[i].consumer;
 
 		fds[i] = -1;
-		if (supply->operand->armed)
-			fds[i] = watch_queue(supply, consumer, &deadline);
-		else if (queue_arm(consumer->q) == -1)
-			take_failed(consumer, NULL);
+		if (inputs->operand->armed)
+			fds[i] = watch_queue(inputs, consumer, &deadline);
+		else if (queue_arm(consumer->queue) == -1)
+			take_report_failure(consumer, NULL);
 	}
-	(void)take_rest(supply->operand, idle, events_fd(), deadline);
+	(void)take_await_change(inputs->operand, idle, events_fd(), deadline);
 	for (size_t i = 0; i < first_cnt; i++)
 		if (fds[i] != -1)
 			events_unwatch(fds[i]);
@@ -295,24 +303,24 @@ supply_wait(struct supply *supply, bool idle, struct mono deadline)
 /* --- the exit status ------------------------------------------------------ */
 
 int
-supply_error(const struct supply *supply)
+inputs_error(const struct input_queues *inputs)
 {
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (supply->sources[i].consumer->status != 0)
-			return supply->sources[i].consumer->status;
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (inputs->sources[i].consumer->status != 0)
+			return inputs->sources[i].consumer->status;
 	return 0;
 }
 
 int
-supply_verdict(struct supply *supply)
+inputs_choose_status(struct input_queues *inputs)
 {
 	int status = EX_OK;
 
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (source_has_failures(&supply->sources[i]))
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (source_has_failures(&inputs->sources[i]))
 			return EX_SOMEFAILED;
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (take_verdict(supply->sources[i].consumer) != EX_OK)
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		if (take_choose_status(inputs->sources[i].consumer) != EX_OK)
 			status = EX_NO;
 	return status;
 }

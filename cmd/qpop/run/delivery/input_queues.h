@@ -10,10 +10,10 @@
 #include "batch_wait.h"
 #include "source_queue.h"
 
-#define SUPPLY_SOURCES_MAX	(QPOP_FIRST_MAX + 1)
+#define INPUT_QUEUES_MAX	(QPOP_FIRST_MAX + 1)
 
-struct supply {
-	struct source sources[SUPPLY_SOURCES_MAX];
+struct input_queues {
+	struct source sources[INPUT_QUEUES_MAX];
 	size_t sources_cnt;
 	struct consumer *operand;	/* The consumer of the last source. */
 	struct {
@@ -22,7 +22,7 @@ struct supply {
 	} first[QPOP_FIRST_MAX];
 	/* The consumer whose server has yet to answer a take, or NULL. */
 	struct consumer *awaited;
-	struct gather gather;	/* It concerns only the operand. */
+	struct batch_wait batch_wait;	/* It concerns only the operand. */
 	bool woken;		/* A queue or the sink has ended a sleep. */
 	bool watches_sink;
 };
@@ -37,43 +37,44 @@ struct demand {
 };
 
 /* Open the queues of --first, or end the program. */
-void	supply_init(struct supply *supply, struct consumer *operand);
-void	supply_release(struct supply *supply);
+void	inputs_init(struct input_queues *inputs, struct consumer *operand);
+void	inputs_release(struct input_queues *inputs);
 
 /*
  * Take from the most urgent queue that has a message, as source_take() does.
  * total_room is the number of messages that all slots together could start.
  */
-bool	supply_take(struct supply *supply, const struct demand *demand,
+bool	inputs_take(struct input_queues *inputs, const struct demand *demand,
 	    uint64_t total_room, struct deliveries *taken);
 
 /* Tell the servers that no slot can start a message now. */
-void	supply_want_nothing(struct supply *supply);
+void	inputs_stop_prefetch(struct input_queues *inputs);
 
 /* Collect the fates that have waited for safe output. */
-void	supply_settle_pending(struct supply *supply);
-bool	supply_has_pending(const struct supply *supply);
-bool	supply_is_crowded(const struct supply *supply);
+void	inputs_settle_pending(struct input_queues *inputs);
+bool	inputs_have_pending(const struct input_queues *inputs);
+bool	inputs_have_too_many_pending(const struct input_queues *inputs);
 
 /*
  * Serve push_listener.h, and call source_flush() for each source.  This is due
  * in each turn of the loop, and again at the returned time.
  */
-struct mono supply_flush(struct supply *supply);
+struct mono inputs_flush(struct input_queues *inputs);
 
 /* With nothing in hand and nothing to take: is a message worth waiting for? */
-bool	supply_expects_more(struct supply *supply);
+bool	inputs_expect_more(struct input_queues *inputs);
 
 /*
  * After a take that gave nothing, sleep until another is worth trying, until
  * events.h has an event, or until the deadline.  -W applies only when idle.
  */
-void	supply_wait(struct supply *supply, bool idle, struct mono deadline);
+void	inputs_wait(struct input_queues *inputs, bool idle,
+	    struct mono deadline);
 
 /* The exit status for a queue that has failed, or 0. */
-int	supply_error(const struct supply *supply);
+int	inputs_error(const struct input_queues *inputs);
 
 /* The exit status that the fates of the messages call for. */
-int	supply_verdict(struct supply *supply);
+int	inputs_choose_status(struct input_queues *inputs);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H */

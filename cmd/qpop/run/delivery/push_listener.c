@@ -17,7 +17,7 @@ static int parent_fd = -1;	/* Our own call to an outer qpop. */
 static bool listener_is_readable, parent_has_hung_up;
 
 const char *
-callers_listen(void)
+push_listener_open(void)
 {
 	if (listener != -1)
 		return name;
@@ -42,7 +42,7 @@ accept_first_caller(void)
 }
 
 bool
-callers_are_waiting(void)
+push_listener_has_caller(void)
 {
 	if (listener_is_readable && caller_fd == -1)
 		accept_first_caller();
@@ -54,7 +54,7 @@ callers_are_waiting(void)
 
 /* The listener stays open, so that no other user can take its name. */
 void
-callers_dismiss(void)
+push_listener_release_callers(void)
 {
 	if (listener == -1)
 		return;

@@ -11,15 +11,16 @@
 #include <stdbool.h>
 
 /* Listen from now on.  Returns the name for jobs, or NULL without a socket. */
-const char *callers_listen(void);
+const char *push_listener_open(void);
 
 /*
- * Does a caller wait for callers_dismiss()?  If we run within a job ourselves,
- * this becomes true only when that job's qpop has been told, too.
+ * Does a caller wait for push_listener_release_callers()?  If we run within a
+ * job ourselves, this becomes true only when that job's qpop has been told,
+ * too.
  */
-bool	callers_are_waiting(void);
+bool	push_listener_has_caller(void);
 
 /* Let all present and future callers go on.  A second call is harmless. */
-void	callers_dismiss(void);
+void	push_listener_release_callers(void);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H */

@@ -31,15 +31,15 @@ choose_backoff_ns(int64_t base_ns, uint32_t attempt)
 }
 
 void
-outcome_check_backoff(const struct options *options, int64_t base_ns)
+retry_policy_check_backoff(const struct options *options, int64_t base_ns)
 {
-	static bool was_said;
+	static bool has_warned;
 
-	if (base_ns <= BACKOFF_MAX_NS || was_said || options->once)
+	if (base_ns <= BACKOFF_MAX_NS || has_warned || options->once)
 		return;
 	if (options->quiet || (!options->verbose && !isatty(STDERR_FILENO)))
 		return;
-	was_said = true;
+	has_warned = true;
 	warnx("%s is limited to 10 minutes; for a longer wait, call \"qctl "
 	    "snooze\" in the job",
 	    options->has_backoff ? "-B" : "the queue's backoff");
@@ -56,9 +56,9 @@ choose_due_ns(const struct delivery *delivery)
 	    delivery->snooze.due_ns > wall_now_ns())
 		return delivery->snooze.due_ns;
 	if (delivery->facts.is_snoozed)
-		return queue_due(consumer->q, delivery->snooze.delay_ns);
-	outcome_check_backoff(consumer->o, base_ns);
-	return queue_due(consumer->q,
+		return queue_due(consumer->queue, delivery->snooze.delay_ns);
+	retry_policy_check_backoff(consumer->options, base_ns);
+	return queue_due(consumer->queue,
 	    choose_backoff_ns(base_ns, delivery->message.attempt));
 }
 
@@ -108,21 +108,21 @@ show_message(const struct delivery *delivery)
 static void
 report_unusable_message(const struct delivery *delivery)
 {
-	const struct options *options = delivery->source->consumer->o;
+	const struct options *options = delivery->source->consumer->options;
 	const char *form = options->worker ? "a record" : "an argument";
-	const char *fate = options->once ? "lost" : "dead";
+	const char *disposition = options->once ? "lost" : "dead";
 
 	if (!options->quiet)
 		source_warn(delivery->source, delivery->message.seq,
-		    "cannot be %s: %s (%s)%s", form, fate, delivery->reason,
-		    show_message(delivery));
+		    "cannot be %s: %s (%s)%s", form, disposition,
+		    delivery->reason, show_message(delivery));
 }
 
 static void
 report_failure(const struct delivery *delivery)
 {
 	const struct source *source = delivery->source;
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	enum queue_fate_kind disposition = delivery->end.disposition;
 	uint32_t attempt = delivery->message.attempt;
 	uint64_t seq = delivery->message.seq;
@@ -154,7 +154,7 @@ is_last_try(const struct delivery *delivery)
 }
 
 void
-outcome_decide(struct delivery *delivery, const struct errlog *errlog)
+retry_policy_apply(struct delivery *delivery, const struct errlog *errlog)
 {
 	const struct job_end *end = &delivery->end;
 
@@ -175,7 +175,7 @@ outcome_decide(struct delivery *delivery, const struct errlog *errlog)
 }
 
 int
-outcome_check_stop(const struct delivery *delivery)
+retry_policy_check_stop(const struct delivery *delivery)
 {
 	int stop_status = job_end_find_stop_status(&delivery->end);
 

@@ -10,15 +10,17 @@
 #include "delivery.h"
 
 /* Tell a person, once, if this first backoff is beyond the limit. */
-void	outcome_check_backoff(const struct options *options, int64_t base_ns);
+void	retry_policy_check_backoff(const struct options *options,
+	    int64_t base_ns);
 
 /* After source_decide_end(), prepare and report a retry or a dead letter. */
-void	outcome_decide(struct delivery *delivery, const struct errlog *errlog);
+void	retry_policy_apply(struct delivery *delivery,
+	    const struct errlog *errlog);
 
 /*
  * If the delivery's status asks qpop to take no more messages, say so and
  * return qpop's exit status.  Otherwise return 0.
  */
-int	outcome_check_stop(const struct delivery *delivery);
+int	retry_policy_check_stop(const struct delivery *delivery);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_RETRY_POLICY_H */

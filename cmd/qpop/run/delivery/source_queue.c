@@ -58,7 +58,7 @@ void
 source_decide_end(struct delivery *delivery)
 {
 	delivery->end = job_end_decide(&delivery->facts,
-	    &delivery->source->consumer->o->policy);
+	    &delivery->source->consumer->options->policy);
 }
 
 void
@@ -87,7 +87,8 @@ mark_output(struct delivery *delivery)
 	printed->is_lost = delivery->end.disposition != QUEUE_ACK;
 	if (printed->is_lost && delivery->end.reason != END_OUTPUT_LOST)
 		return SINK_SAFE_MARK;
-	printed->is_unchecked = !delivery->source->consumer->o->keep_order;
+	printed->is_unchecked =
+	    !delivery->source->consumer->options->keep_order;
 	return sink_mark(printed);
 }
 
@@ -123,11 +124,11 @@ end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
 }
 
 bool
-source_is_crowded(const struct source *source)
+source_has_too_many_pending(const struct source *source)
 {
 	size_t takes_max = PENDING_TAKES_MAX;
 
-	if (!source->consumer->o->worker)
+	if (!source->consumer->options->worker)
 		takes_max = MIN(takes_max, sink_limits()->pending_commands);
 	return source->pending_takes_cnt >= takes_max ||
 	    source->pending_messages_cnt >= PENDING_MESSAGES_MAX;
@@ -145,14 +146,15 @@ source_init(struct source *source, struct consumer *consumer)
 	    .sync_at = MONO_NEVER };
 	TAILQ_INIT(&source->decided);
 	pending_init(&source->pending, end_wait_for_output, source);
-	pending_name_queue(&source->pending, consumer->q, consumer->o->path);
-	source->pending.link.has_batches = consumer->o->batch > 1;
-	if (queue_needs_sync(consumer->q))
-		path = consumer->o->path;
-	if (consumer->o->worker)
+	pending_name_queue(&source->pending, consumer->queue,
+	    consumer->options->path);
+	source->pending.link.has_batches = consumer->options->batch > 1;
+	if (queue_needs_sync(consumer->queue))
+		path = consumer->options->path;
+	if (consumer->options->worker)
 		gap_ns = WORKER_SYNC_GAP_NS;
-	source->syncer = syncer_start(path, gap_ns);
-	if (source->syncer == NULL)
+	source->sync_thread = sync_thread_start(path, gap_ns);
+	if (source->sync_thread == NULL)
 		err(EX_OSERR, NULL);
 }
 
@@ -161,16 +163,17 @@ source_finish(struct source *source)
 {
 	struct consumer *consumer = source->consumer;
 
-	syncer_stop(source->syncer);
-	if (consumer->taken == 0 && queue_needs_sync(consumer->q))
+	sync_thread_stop(source->sync_thread);
+	if (consumer->taken == 0 && queue_needs_sync(consumer->queue))
 		return;
-	if (queue_sync(consumer->q) == 0)
+	if (queue_sync(consumer->queue) == 0)
 		return;
-	if (queue_needs_sync(consumer->q))
-		take_failed(consumer, "cannot sync the queue, so finished "
+	if (queue_needs_sync(consumer->queue))
+		take_report_failure(consumer,
+		    "cannot sync the queue, so finished "
 		    "messages may come again after a crash");
 	else
-		take_failed(consumer, TAKE_UNSETTLED);
+		take_report_failure(consumer, TAKE_UNSETTLED);
 }
 
 void
@@ -185,10 +188,10 @@ source_release(struct source *source)
 struct queue_limits
 source_read_limits(const struct source *source)
 {
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	struct queue_limits limits;
 
-	queue_limits(source->consumer->q, &limits);
+	queue_limits(source->consumer->queue, &limits);
 	if (options->has_tries)
 		limits.tries = options->tries;
 	if (options->has_backoff)
@@ -199,7 +202,7 @@ source_read_limits(const struct source *source)
 void
 source_warn(const struct source *source, uint64_t seq, const char *format, ...)
 {
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	char text[160];
 	va_list args;
 
@@ -228,12 +231,12 @@ int
 source_format_record(const struct delivery *delivery, struct buf *out)
 {
 	struct source *source = delivery->source;
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	const struct queue_message *message = &delivery->message;
 
 	if (!options->json)
 		return frame_payloads(delivery, &options->frame, out);
-	msgjson_start(&source->json, source->consumer->q, message);
+	msgjson_start(&source->json, source->consumer->queue, message);
 	if (options->first_cnt > 0)
 		json_add_text(&source->json, "queue", options->path);
 	if (options->tagged)
@@ -259,7 +262,7 @@ source_is_revoked(const struct delivery *delivery)
 	struct queue_hold hold;
 
 	for (size_t i = 0; i < delivery->messages_cnt; i++)
-		if (queue_hold(consumer->q, consumer->o->group,
+		if (queue_hold(consumer->queue, consumer->options->group,
 		    delivery->message.seq + i, &hold) == 1 && hold.fenced)
 			return true;
 	return false;
@@ -277,31 +280,31 @@ source_any_revoked(const struct deliveries *list)
 }
 
 static void
-report_weak_grip(struct delivery *delivery, enum queue_grip grip)
+report_unsafe_hold(struct delivery *delivery, enum queue_grip safety)
 {
-	bool strict = delivery->source->consumer->o->strict_hold;
+	bool strict = delivery->source->consumer->options->strict_hold;
 
-	if (delivery->told_unheld || (!strict && grip != QUEUE_GRIP_LOST))
+	if (delivery->warned_of_hold || (!strict && safety != QUEUE_GRIP_LOST))
 		return;
-	delivery->told_unheld = true;
+	delivery->warned_of_hold = true;
 	source_warn(delivery->source, delivery->message.seq,
 	    "the hold on the server could not be renewed; %s", strict ?
 	    "stopping its command" : "it may run twice (see --strict-hold)");
 }
 
 enum queue_grip
-source_check_grip(const struct deliveries *list)
+source_check_holds(const struct deliveries *list)
 {
-	enum queue_grip weakest = QUEUE_GRIP_FIRM, grip;
+	enum queue_grip weakest = QUEUE_GRIP_FIRM, safety;
 	struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, list, link) {
-		grip = queue_grip(delivery->source->consumer->q,
+		safety = queue_grip(delivery->source->consumer->queue,
 		    delivery->batch->claim, delivery->message.seq);
-		if (grip != QUEUE_GRIP_FIRM)
-			report_weak_grip(delivery, grip);
-		if (grip > weakest)
-			weakest = grip;
+		if (safety != QUEUE_GRIP_FIRM)
+			report_unsafe_hold(delivery, safety);
+		if (safety > weakest)
+			weakest = safety;
 	}
 	return weakest;
 }
@@ -310,9 +313,9 @@ source_check_grip(const struct deliveries *list)
 static void
 settle_rest_of_batch(struct source *source, struct batch *batch, uint64_t end)
 {
-	if (queue_settle(source->consumer->q, batch->claim, end) == -1 &&
+	if (queue_settle(source->consumer->queue, batch->claim, end) == -1 &&
 	    errno != ESTALE)
-		take_failed(source->consumer, NULL);
+		take_report_failure(source->consumer, NULL);
 	batch->has_damaged = false;
 }
 
@@ -381,7 +384,7 @@ source_return_unseen(struct deliveries *list)
 	const struct delivery *first = TAILQ_FIRST(list);
 
 	/* Only a whole claim can be put back under -m; a slot has just one. */
-	if (first != NULL && first->source->consumer->o->once)
+	if (first != NULL && first->source->consumer->options->once)
 		return_whole_batch(first->source, first->batch, list);
 	while (!TAILQ_EMPTY(list))
 		return_unseen(TAILQ_FIRST(list), list);
@@ -410,23 +413,23 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 }
 
 static void
-add_fates(struct settling *settling, const struct delivery *delivery)
+add_dispositions(struct settling *settling, const struct delivery *delivery)
 {
-	struct queue_fate fate = { .seq = delivery->message.seq,
+	struct queue_fate disposition = { .seq = delivery->message.seq,
 	    .kind = delivery->end.disposition, .status = delivery->end.status,
 	    .due_ns = delivery->due_ns, .output = delivery->output,
 	    .output_len = delivery->output_len };
 
-	if (fate.kind == QUEUE_ACK) {
+	if (disposition.kind == QUEUE_ACK) {
 		assert(delivery->end.succeeded || delivery->facts.is_appended ||
-		    delivery->source->consumer->o->once);
+		    delivery->source->consumer->options->once);
 		assert(sink_is_safe(delivery->pending.mark));
 	}
-	if (fate.kind == QUEUE_DIE)
-		fate.reason = source_name_failure(delivery);
+	if (disposition.kind == QUEUE_DIE)
+		disposition.reason = source_name_failure(delivery);
 	for (size_t i = 0; i < delivery->messages_cnt; i++) {
-		settling->fates[settling->fates_cnt++] = fate;
-		fate.seq++;
+		settling->fates[settling->fates_cnt++] = disposition;
+		disposition.seq++;
 	}
 }
 
@@ -465,12 +468,13 @@ begin_settling(struct source *source, struct settling *settling)
 			last->fates = &settling->fates[settling->fates_cnt];
 		}
 		last->fates_cnt += delivery->messages_cnt;
-		add_fates(settling, delivery);
+		add_dispositions(settling, delivery);
 	}
 }
 
 static void
-tally_fate(struct tally *tally, const struct delivery *delivery, uint64_t seq)
+tally_disposition(struct tally *tally, const struct delivery *delivery,
+    uint64_t seq)
 {
 	enum end_reason end = delivery->end.reason;
 
@@ -501,18 +505,19 @@ tally_fate(struct tally *tally, const struct delivery *delivery, uint64_t seq)
  * acknowledgement was in vain.  Otherwise it was cancelled, and has not failed.
  */
 static void
-report_stale_fate(struct source *source, const struct queue_fate *fate)
+report_revoked_claim(struct source *source,
+    const struct queue_fate *disposition)
 {
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 
 	if (!options->quiet)
 		warnx("%s: message %" PRIu64 " was taken away from its command",
-		    options->path, fate->seq);
-	if (!take_waits(source->consumer, fate->seq)) {
-		tally_forget_return(&source->tally, fate->seq);
-		if (fate->kind != QUEUE_ACK)
+		    options->path, disposition->seq);
+	if (!take_is_unfinished(source->consumer, disposition->seq)) {
+		tally_forget_return(&source->tally, disposition->seq);
+		if (disposition->kind != QUEUE_ACK)
 			source->consumer->cancelled++;
-	} else if (fate->kind == QUEUE_ACK) {
+	} else if (disposition->kind == QUEUE_ACK) {
 		source->tally.untracked++;
 	}
 }
@@ -520,16 +525,18 @@ report_stale_fate(struct source *source, const struct queue_fate *fate)
 static void
 end_settling(struct source *source, struct settling *settling)
 {
-	const struct queue_fate *fate = settling->fates;
+	const struct queue_fate *disposition = settling->fates;
 
 	for (size_t i = 0; i < settling->deliveries_cnt; i++) {
 		struct delivery *delivery = settling->deliveries[i];
 
-		for (size_t j = 0; j < delivery->messages_cnt; j++, fate++) {
+		for (size_t j = 0; j < delivery->messages_cnt;
+		    j++, disposition++) {
 			if (delivery->end.reason != END_UNSEEN)
-				tally_fate(&source->tally, delivery, fate->seq);
-			if (fate->stale)
-				report_stale_fate(source, fate);
+				tally_disposition(&source->tally, delivery,
+				    disposition->seq);
+			if (disposition->stale)
+				report_revoked_claim(source, disposition);
 		}
 		discard_delivery(delivery);
 	}
@@ -543,7 +550,7 @@ end_settling(struct source *source, struct settling *settling)
 static void
 start_sync(struct source *source)
 {
-	syncer_want(source->syncer);
+	sync_thread_request(source->sync_thread);
 	source->sync_at = MONO_NEVER;
 }
 
@@ -554,17 +561,17 @@ source_flush(struct source *source)
 
 	if (!TAILQ_EMPTY(&source->decided)) {
 		begin_settling(source, &settling);
-		if (queue_settle_and_take(source->consumer->q,
+		if (queue_settle_and_take(source->consumer->queue,
 		    settling.settlements, settling.settlements_cnt, 0, NULL,
 		    NULL, NULL) == -1)
-			take_failed(source->consumer, TAKE_UNSETTLED);
+			take_report_failure(source->consumer, TAKE_UNSETTLED);
 		end_settling(source, &settling);
 	}
 	if (mono_passed(source->sync_at))
 		start_sync(source);
-	errno = syncer_error(source->syncer);
+	errno = sync_thread_error(source->sync_thread);
 	if (errno != 0)
-		take_failed(source->consumer, NULL);
+		take_report_failure(source->consumer, NULL);
 }
 
 bool
@@ -578,7 +585,7 @@ source_has_failures(struct source *source)
 	/* In a drained queue, another consumer has done or buried them. */
 	while (tally_pop_return(tally, &seq))
 		if (!source->consumer->drained ||
-		    take_waits(source->consumer, seq))
+		    take_is_unfinished(source->consumer, seq))
 			return true;
 	return false;
 }
@@ -587,13 +594,13 @@ source_has_failures(struct source *source)
 
 /* The queue has buried a message whose consumer died during the last try. */
 static void
-on_message_buried(void *arg, uint64_t seq, uint32_t tries)
+on_dead_letter(void *arg, uint64_t seq, uint32_t tries)
 {
 	struct source *source = arg;
 
 	source->tally.dead++;
 	tally_forget_return(&source->tally, seq);
-	if (!source->consumer->o->quiet)
+	if (!source->consumer->options->quiet)
 		source_warn(source, seq, "not done after try %" PRIu32
 		    ": dead (tries)", tries);
 }
@@ -605,22 +612,22 @@ on_message_buried(void *arg, uint64_t seq, uint32_t tries)
 static bool
 allows_bundles(const struct consumer *consumer)
 {
-	return !consumer->o->json && !consumer->o->worker &&
-	    queue_needs_sync(consumer->q);
+	return !consumer->options->json && !consumer->options->worker &&
+	    queue_needs_sync(consumer->queue);
 }
 
 /* Make deliveries of the messages that can be read.  Returns 0, or -1. */
 static int
 read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 {
-	const struct options *options = source->consumer->o;
+	const struct options *options = source->consumer->options;
 	bool bundles = allows_bundles(source->consumer);
 	struct delivery *delivery = NULL;
 	struct queue_message message;
 	int got;
 
 	for (;;) {
-		got = queue_claim_next(source->consumer->q, batch->claim,
+		got = queue_claim_next(source->consumer->queue, batch->claim,
 		    &message);
 		if (got != 1)
 			return got;
@@ -673,12 +680,12 @@ source_take(struct source *source, struct queue_take *how,
 	batch->claim = queue_claim_open();
 	if (batch->claim == NULL)
 		err(EX_OSERR, NULL);
-	how->taker = consumer->o->worker ? QUEUE_WORKER : QUEUE_COMMAND;
-	how->retry_alone = !consumer->o->worker && !consumer->o->once &&
-	    !consumer->o->keep_order;
-	how->strict_hold = consumer->o->strict_hold;
+	how->taker = consumer->options->worker ? QUEUE_WORKER : QUEUE_COMMAND;
+	how->retry_alone = !consumer->options->worker &&
+	    !consumer->options->once && !consumer->options->keep_order;
+	how->strict_hold = consumer->options->strict_hold;
 	how->tries = source_read_limits(source).tries;
-	how->died = on_message_buried;
+	how->died = on_dead_letter;
 	how->arg = source;
 	begin_settling(source, &settling);
 	took = take_after_settling(consumer, settling.settlements,
@@ -689,10 +696,10 @@ source_take(struct source *source, struct queue_take *how,
 		return false;
 	}
 	/* Under -k, a crash counts no try. */
-	if (!consumer->o->keep_order)
+	if (!consumer->options->keep_order)
 		start_sync(source);
 	if (read_batch(source, batch, taken) == -1) {
-		take_failed(consumer, NULL);
+		take_report_failure(consumer, NULL);
 		return_whole_batch(source, batch, taken);
 		return false;
 	}

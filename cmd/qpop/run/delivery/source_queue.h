@@ -25,7 +25,7 @@ struct source {
 	size_t pending_takes_cnt;
 	struct deliveries decided;	/* Their fates are yet to be written. */
 	struct buf fates;	/* Each settling reuses this memory. */
-	struct syncer *syncer;
+	struct sync_thread *sync_thread;
 	struct mono sync_at;	/* When written fates must become durable. */
 	struct json_writer json;
 };
@@ -61,7 +61,7 @@ void	source_reset_try(struct delivery *delivery);
 void	source_collect(struct delivery *delivery, struct deliveries *list);
 
 /* Should qpop take no message until more output is safe? */
-bool	source_is_crowded(const struct source *source);
+bool	source_has_too_many_pending(const struct source *source);
 
 /* Put back, even with -m, all these messages, which no command has seen. */
 void	source_return_unseen(struct deliveries *list);
@@ -74,7 +74,7 @@ bool	source_is_revoked(const struct delivery *delivery);
 bool	source_any_revoked(const struct deliveries *list);
 
 /* The weakest grip on these messages.  Each weak one is reported once. */
-enum queue_grip source_check_grip(const struct deliveries *list);
+enum queue_grip source_check_holds(const struct deliveries *list);
 
 /* The claim that holds the message. */
 const struct queue_claim *source_claim_of(const struct delivery *delivery);

@@ -10,132 +10,134 @@
 #include "lib/os/thread.h"
 #include "lib/queue/consume.h"
 
-struct syncer {
+struct sync_thread {
 	pthread_t thread;
 	pthread_mutex_t mutex;
-	pthread_cond_t cond;		/* something is wanted */
-	pthread_cond_t rests;		/* the thread does not sync now */
+	pthread_cond_t has_request;		/* something is wanted */
+	pthread_cond_t is_idle;		/* the thread does not sync now */
 	const char *path;
-	struct queue *q;		/* the thread's own */
+	struct queue *queue;		/* the thread's own */
 	struct timespec gap;
 	bool wanted, busy, quit;
 	int errnum;
 };
 
 static int
-sync_once(struct syncer *s)
+sync_once(struct sync_thread *syncer)
 {
-	if (s->q == NULL &&
-	    queue_open(&s->q, s->path, QUEUE_READ, NULL, NULL) == -1)
+	if (syncer->queue == NULL && queue_open(&syncer->queue, syncer->path,
+	    QUEUE_READ, NULL, NULL) == -1)
 		return errno;
-	return queue_sync(s->q) == -1 ? errno : 0;
+	return queue_sync(syncer->queue) == -1 ? errno : 0;
 }
 
 static void *
-work(void *arg)
+run_sync_thread(void *arg)
 {
-	struct syncer *s = arg;
+	struct sync_thread *syncer = arg;
 	int errnum;
 
-	(void)pthread_mutex_lock(&s->mutex);
+	(void)pthread_mutex_lock(&syncer->mutex);
 	for (;;) {
-		while (!s->wanted && !s->quit)
-			(void)pthread_cond_wait(&s->cond, &s->mutex);
-		if (s->quit)
+		while (!syncer->wanted && !syncer->quit)
+			(void)pthread_cond_wait(&syncer->has_request,
+			    &syncer->mutex);
+		if (syncer->quit)
 			break;
-		s->wanted = false;
-		s->busy = true;
-		(void)pthread_mutex_unlock(&s->mutex);
-		errnum = sync_once(s);
-		(void)pthread_mutex_lock(&s->mutex);
-		s->busy = false;
-		(void)pthread_cond_signal(&s->rests);
+		syncer->wanted = false;
+		syncer->busy = true;
+		(void)pthread_mutex_unlock(&syncer->mutex);
+		errnum = sync_once(syncer);
+		(void)pthread_mutex_lock(&syncer->mutex);
+		syncer->busy = false;
+		(void)pthread_cond_signal(&syncer->is_idle);
 		if (errnum != 0) {
-			s->errnum = errnum;
+			syncer->errnum = errnum;
 			break;
 		}
-		if (s->gap.tv_nsec > 0) {
-			(void)pthread_mutex_unlock(&s->mutex);
-			(void)nanosleep(&s->gap, NULL);
-			(void)pthread_mutex_lock(&s->mutex);
+		if (syncer->gap.tv_nsec > 0) {
+			(void)pthread_mutex_unlock(&syncer->mutex);
+			(void)nanosleep(&syncer->gap, NULL);
+			(void)pthread_mutex_lock(&syncer->mutex);
 		}
 	}
-	(void)pthread_mutex_unlock(&s->mutex);
+	(void)pthread_mutex_unlock(&syncer->mutex);
 	return NULL;
 }
 
-struct syncer *
-syncer_start(const char *path, int64_t gap_ns)
+struct sync_thread *
+sync_thread_start(const char *path, int64_t gap_ns)
 {
-	struct syncer *s = calloc(1, sizeof(*s));
+	struct sync_thread *syncer = calloc(1, sizeof(*syncer));
 	const struct thread_options options = { .receives_sigbus = true };
 
-	if (s == NULL)
+	if (syncer == NULL)
 		return NULL;
-	s->path = path;
-	s->gap.tv_nsec = gap_ns;
-	(void)pthread_mutex_init(&s->mutex, NULL);
-	(void)pthread_cond_init(&s->cond, NULL);
-	(void)pthread_cond_init(&s->rests, NULL);
-	if (thread_start(&s->thread, work, s, &options) == -1) {
-		free(s);
+	syncer->path = path;
+	syncer->gap.tv_nsec = gap_ns;
+	(void)pthread_mutex_init(&syncer->mutex, NULL);
+	(void)pthread_cond_init(&syncer->has_request, NULL);
+	(void)pthread_cond_init(&syncer->is_idle, NULL);
+	if (thread_start(&syncer->thread, run_sync_thread, syncer,
+	    &options) == -1) {
+		free(syncer);
 		return NULL;
 	}
-	return s;
+	return syncer;
 }
 
 void
-syncer_want(struct syncer *s)
+sync_thread_request(struct sync_thread *syncer)
 {
-	if (s->path == NULL)
+	if (syncer->path == NULL)
 		return;
-	(void)pthread_mutex_lock(&s->mutex);
-	if (!s->wanted) {
-		s->wanted = true;
-		(void)pthread_cond_signal(&s->cond);
+	(void)pthread_mutex_lock(&syncer->mutex);
+	if (!syncer->wanted) {
+		syncer->wanted = true;
+		(void)pthread_cond_signal(&syncer->has_request);
 	}
-	(void)pthread_mutex_unlock(&s->mutex);
+	(void)pthread_mutex_unlock(&syncer->mutex);
 }
 
 int
-syncer_error(struct syncer *s)
+sync_thread_error(struct sync_thread *syncer)
 {
 	int errnum;
 
-	(void)pthread_mutex_lock(&s->mutex);
-	errnum = s->errnum;
-	(void)pthread_mutex_unlock(&s->mutex);
+	(void)pthread_mutex_lock(&syncer->mutex);
+	errnum = syncer->errnum;
+	(void)pthread_mutex_unlock(&syncer->mutex);
 	return errnum;
 }
 
 void
-syncer_rest(struct syncer *s)
+sync_thread_pause(struct sync_thread *syncer)
 {
-	(void)pthread_mutex_lock(&s->mutex);
-	while (s->busy)
-		(void)pthread_cond_wait(&s->rests, &s->mutex);
+	(void)pthread_mutex_lock(&syncer->mutex);
+	while (syncer->busy)
+		(void)pthread_cond_wait(&syncer->is_idle, &syncer->mutex);
 }
 
 void
-syncer_go_on(struct syncer *s)
+sync_thread_resume(struct sync_thread *syncer)
 {
-	(void)pthread_mutex_unlock(&s->mutex);
+	(void)pthread_mutex_unlock(&syncer->mutex);
 }
 
 void
-syncer_stop(struct syncer *s)
+sync_thread_stop(struct sync_thread *syncer)
 {
-	if (s == NULL)
+	if (syncer == NULL)
 		return;
-	(void)pthread_mutex_lock(&s->mutex);
-	s->quit = true;
-	(void)pthread_cond_signal(&s->cond);
-	(void)pthread_mutex_unlock(&s->mutex);
-	(void)pthread_join(s->thread, NULL);
+	(void)pthread_mutex_lock(&syncer->mutex);
+	syncer->quit = true;
+	(void)pthread_cond_signal(&syncer->has_request);
+	(void)pthread_mutex_unlock(&syncer->mutex);
+	(void)pthread_join(syncer->thread, NULL);
 	/* Closing this handle while jobs run would make qpop -k look dead. */
-	queue_close(s->q);
-	(void)pthread_mutex_destroy(&s->mutex);
-	(void)pthread_cond_destroy(&s->cond);
-	(void)pthread_cond_destroy(&s->rests);
-	free(s);
+	queue_close(syncer->queue);
+	(void)pthread_mutex_destroy(&syncer->mutex);
+	(void)pthread_cond_destroy(&syncer->has_request);
+	(void)pthread_cond_destroy(&syncer->is_idle);
+	free(syncer);
 }

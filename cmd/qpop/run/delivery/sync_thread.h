@@ -7,19 +7,21 @@
 
 #include <stdint.h>
 
-struct syncer;
+struct sync_thread;
 
 /*
  * gap_ns, under a second, passes between two syncs.  Without a path, the queue
  * needs none.  NULL with errno.
  */
-struct syncer *syncer_start(const char *path, int64_t gap_ns);
+struct sync_thread *sync_thread_start(const char *path, int64_t gap_ns);
 /* Make durable what has been journaled until now; do not wait for it. */
-void	syncer_want(struct syncer *s);
-/* Wait for the current sync, and start no other before syncer_go_on(). */
-void	syncer_rest(struct syncer *s);
-void	syncer_go_on(struct syncer *s);
-int	syncer_error(struct syncer *s);	/* 0, or the errno that ended it */
-void	syncer_stop(struct syncer *s);	/* and free; NULL is allowed */
+void	sync_thread_request(struct sync_thread *syncer);
+/* Wait for the current sync, and start no other before sync_thread_resume(). */
+void	sync_thread_pause(struct sync_thread *syncer);
+void	sync_thread_resume(struct sync_thread *syncer);
+/* 0, or the errno that ended it */
+int	sync_thread_error(struct sync_thread *syncer);
+/* and free; NULL is allowed */
+void	sync_thread_stop(struct sync_thread *syncer);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_SYNC_THREAD_H */

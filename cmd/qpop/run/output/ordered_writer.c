@@ -6,42 +6,42 @@
 
 #define BYTES_PER_TURN	(1U << 20)
 
-static enum outlet_progress
-ask_for_turn(struct outlet *outlet, const struct spool *output,
-    const struct deliveries *messages, enum sink_outlook outlook)
+static enum ordered_progress
+request_admission(struct ordered_writer *writer, const struct spool *output,
+    const struct deliveries *messages, enum sink_forecast forecast)
 {
-	const struct sink_piece piece = { .len = output->len - outlet->written,
+	const struct sink_piece piece = { .len = output->len - writer->written,
 	    .messages_cnt = deliveries_count(messages), .records_cnt = 1 };
 	uint64_t admitted_len;
 	enum sink_turn turn;
 
-	sink_expect(outlook);
+	sink_expect(forecast);
 	turn = sink_admit(&piece, &admitted_len);
 	if (turn == SINK_STOP)
-		return OUTLET_BROKEN;
+		return ORDERED_BROKEN;
 	if (turn == SINK_WAIT)
-		return OUTLET_BLOCKED;
-	outlet->admitted += admitted_len;
-	return OUTLET_UNFINISHED;
+		return ORDERED_BLOCKED;
+	writer->admitted += admitted_len;
+	return ORDERED_UNFINISHED;
 }
 
-static enum outlet_progress
-write_chunk(struct outlet *outlet, const struct spool *output)
+static enum ordered_progress
+write_chunk(struct ordered_writer *writer, const struct spool *output)
 {
 	const void *data;
-	ssize_t len = spool_read(output, outlet->written, &data);
+	ssize_t len = spool_read(output, writer->written, &data);
 	size_t accepted;
 
 	if (len == -1) {
-		sink_break_off(outlet->written);
-		return OUTLET_UNREADABLE;
+		sink_abandon_record(writer->written);
+		return ORDERED_UNREADABLE;
 	}
-	len = (ssize_t)MIN((uint64_t)len, outlet->admitted - outlet->written);
-	accepted = relay_write(outlet->relay, data, (size_t)len);
-	outlet->written += accepted;
+	len = (ssize_t)MIN((uint64_t)len, writer->admitted - writer->written);
+	accepted = mux_write(writer->mux, data, (size_t)len);
+	writer->written += accepted;
 	if (accepted == (size_t)len)
-		return OUTLET_UNFINISHED;
-	return sink_is_broken() ? OUTLET_BROKEN : OUTLET_BLOCKED;
+		return ORDERED_UNFINISHED;
+	return sink_is_broken() ? ORDERED_BROKEN : ORDERED_BLOCKED;
 }
 
 static void
@@ -60,19 +60,20 @@ add_to_record(struct into *into, const struct deliveries *messages)
 }
 
 static void
-collect_written(struct outlet *outlet, struct deliveries *messages)
+collect_written(struct ordered_writer *writer, struct deliveries *messages)
 {
-	if (outlet->into != NULL)
-		add_to_record(outlet->into, messages);
+	if (writer->into != NULL)
+		add_to_record(writer->into, messages);
 	sink_end(deliveries_count(messages));
 	while (!TAILQ_EMPTY(messages))
 		source_collect(TAILQ_FIRST(messages), messages);
 }
 
 static void
-collect_unwritten(const struct outlet *outlet, struct deliveries *messages)
+collect_unwritten(const struct ordered_writer *writer,
+    struct deliveries *messages)
 {
-	sink_break_off(outlet->written);
+	sink_abandon_record(writer->written);
 	while (!TAILQ_EMPTY(messages)) {
 		struct delivery *delivery = TAILQ_FIRST(messages);
 
@@ -82,28 +83,28 @@ collect_unwritten(const struct outlet *outlet, struct deliveries *messages)
 	}
 }
 
-enum outlet_progress
-outlet_write(struct outlet *outlet, const struct spool *output,
-    struct deliveries *messages, enum sink_outlook outlook)
+enum ordered_progress
+ordered_writer_write(struct ordered_writer *writer, const struct spool *output,
+    struct deliveries *messages, enum sink_forecast forecast)
 {
-	uint64_t pause_at = outlet->written + BYTES_PER_TURN;
+	uint64_t pause_at = writer->written + BYTES_PER_TURN;
 
-	while (outlet->written < output->len) {
-		enum outlet_progress progress = OUTLET_UNFINISHED;
+	while (writer->written < output->len) {
+		enum ordered_progress progress = ORDERED_UNFINISHED;
 
-		if (outlet->written == outlet->admitted)
-			progress = ask_for_turn(outlet, output, messages,
-			    outlook);
-		if (outlet->written < outlet->admitted)
-			progress = write_chunk(outlet, output);
-		if (progress == OUTLET_BROKEN)
-			collect_unwritten(outlet, messages);
-		if (progress != OUTLET_UNFINISHED ||
-		    outlet->written >= pause_at)
+		if (writer->written == writer->admitted)
+			progress = request_admission(writer, output, messages,
+			    forecast);
+		if (writer->written < writer->admitted)
+			progress = write_chunk(writer, output);
+		if (progress == ORDERED_BROKEN)
+			collect_unwritten(writer, messages);
+		if (progress != ORDERED_UNFINISHED ||
+		    writer->written >= pause_at)
 			return progress;
 	}
-	outlet->written = 0;
-	outlet->admitted = 0;
-	collect_written(outlet, messages);
-	return OUTLET_WRITTEN;
+	writer->written = 0;
+	writer->admitted = 0;
+	collect_written(writer, messages);
+	return ORDERED_WRITTEN;
 }

@@ -10,19 +10,19 @@
 #include "cmd/qpop/io/spool.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
-struct outlet {
-	struct relay *relay;
+struct ordered_writer {
+	struct mux *mux;
 	struct into *into;	/* It is NULL for standard output. */
 	uint64_t written;	/* The offset in the current job's output. */
 	uint64_t admitted;	/* The sink accepts it up to this offset. */
 };
 
-enum outlet_progress {
-	OUTLET_WRITTEN,
-	OUTLET_UNFINISHED,	/* Call again, after looking at events. */
-	OUTLET_BLOCKED,		/* Call again in the next turn of the loop. */
-	OUTLET_BROKEN,		/* The sink takes no more. */
-	OUTLET_UNREADABLE,	/* The spool has failed with errno. */
+enum ordered_progress {
+	ORDERED_WRITTEN,
+	ORDERED_UNFINISHED,	/* Call again, after looking at events. */
+	ORDERED_BLOCKED,	/* Call again in the next turn of the loop. */
+	ORDERED_BROKEN,		/* The sink takes no more. */
+	ORDERED_UNREADABLE,	/* The spool has failed with errno. */
 };
 
 /*
@@ -30,8 +30,8 @@ enum outlet_progress {
  * output is written, or when the sink has broken.  The outlook says what
  * follows this output.
  */
-enum outlet_progress outlet_write(struct outlet *outlet,
+enum ordered_progress ordered_writer_write(struct ordered_writer *writer,
 	    const struct spool *output, struct deliveries *messages,
-	    enum sink_outlook outlook);
+	    enum sink_forecast forecast);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H */

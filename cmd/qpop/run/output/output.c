@@ -17,7 +17,7 @@ choose_kind(const struct destinations *destinations)
 {
 	if (destinations->results != NULL)
 		return OUTPUT_RESULTS;
-	if (destinations->order != NULL)
+	if (destinations->reorder != NULL)
 		return OUTPUT_ORDERED;
 	return OUTPUT_MULTIPLEXED;
 }
@@ -31,14 +31,14 @@ output_init(struct output *output, struct destinations *destinations,
 		.destinations = destinations,
 		.kind = choose_kind(destinations),
 		.errlog.fd = -1,
-		.channel = relay_open_channel(destinations->relay),
+		.channel = mux_open_channel(destinations->mux),
 	};
 }
 
 void
 output_release(struct output *output)
 {
-	relay_close_channel(output->channel);
+	mux_close_channel(output->channel);
 }
 
 /* --- a running process ---------------------------------------------------- */
@@ -69,7 +69,7 @@ output_open(struct output *output, const struct deliveries *messages)
 	if (output->kind == OUTPUT_ORDERED) {
 		output->stdout_fd = place_connect(output->place);
 	} else if (output->options->jobs > 1 || sink_is_at_risk()) {
-		output->stdout_fd = relay_connect(output->channel);
+		output->stdout_fd = mux_connect(output->channel);
 	} else {
 		output->kind = OUTPUT_DIRECT;
 		return EX_OK;
@@ -83,7 +83,7 @@ output_hand_over(struct output *output)
 	if (output->kind == OUTPUT_ORDERED)
 		close_if_open(&output->stdout_fd);
 	else
-		relay_hand_over(output->channel);
+		mux_hand_over(output->channel);
 }
 
 bool
@@ -97,7 +97,7 @@ output_has_writer(const struct output *output)
 {
 	if (output->kind == OUTPUT_ORDERED)
 		return place_has_writer(output->place);
-	return relay_has_writer(output->channel);
+	return mux_has_writer(output->channel);
 }
 
 /* --- an ended process ----------------------------------------------------- */
@@ -119,7 +119,7 @@ format_result_status(char line[RESULT_STATUS_MAX], const struct job_end *end,
 	(void)snprintf(line, RESULT_STATUS_MAX, "%d%s\n", status, remark);
 }
 
-static enum output_outcome
+static enum output_state
 finish_result(struct output *output, const struct job_end *end,
     struct deliveries *messages)
 {
@@ -131,7 +131,7 @@ finish_result(struct output *output, const struct job_end *end,
 	if (result_end_output(result) == -1)
 		return OUTPUT_RESULT_FAILED;
 	errlog_copy(&output->errlog, false);
-	if (end->succeeded && finisher_accept(output->destinations->finisher,
+	if (end->succeeded && results_sync_accept(output->destinations->syncs,
 	    result, status, messages)) {
 		output->result = NULL;
 		output->errlog.fd = -1;
@@ -142,30 +142,30 @@ finish_result(struct output *output, const struct job_end *end,
 	return OUTPUT_FINISHED;
 }
 
-enum output_outcome
+enum output_state
 output_finish(struct output *output, const struct job_end *end,
     struct deliveries *messages)
 {
-	enum output_outcome outcome = OUTPUT_FINISHED;
+	enum output_state state = OUTPUT_FINISHED;
 	struct delivery *delivery;
 	bool failed = false;
 
 	if (output->kind == OUTPUT_RESULTS) {
-		outcome = finish_result(output, end, messages);
-		failed = outcome == OUTPUT_RESULT_FAILED;
+		state = finish_result(output, end, messages);
+		failed = state == OUTPUT_RESULT_FAILED;
 	} else if (output->kind == OUTPUT_ORDERED) {
 		failed = place_end_output(output->place, end->succeeded) == -1;
 	}
 	TAILQ_FOREACH(delivery, messages, link)
 		delivery->facts.store_failed = failed;
-	relay_request_flush(output->channel, true);
-	return outcome;
+	mux_request_flush(output->channel, true);
+	return state;
 }
 
 bool
 output_is_flushed(const struct output *output)
 {
-	return relay_is_flushed(output->channel);
+	return mux_is_flushed(output->channel);
 }
 
 /* The next try prints through the mux, and so shows whether a write fails. */
@@ -176,10 +176,10 @@ check_for_full_disk(struct output *output, struct deliveries *messages)
 
 	if (output->options->once || !sink_is_disk_full())
 		return;
-	if (!output->destinations->told_full_disk)
+	if (!output->destinations->warned_full_disk)
 		warnx("stdout: the disk filled up while a job ran; the job "
 		    "stays in the queue, and the file may have half a line");
-	output->destinations->told_full_disk = true;
+	output->destinations->warned_full_disk = true;
 	TAILQ_FOREACH(delivery, messages, link)
 		delivery->facts.disk_was_full = true;
 }
@@ -187,18 +187,18 @@ check_for_full_disk(struct output *output, struct deliveries *messages)
 void
 output_check_arrival(struct output *output, struct deliveries *messages)
 {
-	const struct relay_channel *channel = output->channel;
+	const struct mux_channel *channel = output->channel;
 	struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, messages, link) {
 		delivery->printed.printed_since =
-		    relay_count_since_flush(channel);
+		    mux_count_since_flush(channel);
 		/* A job may have failed only because our reader has left. */
 		source_decide_end(delivery);
 		if (!delivery->end.succeeded)
 			sink_probe_reader();
 		delivery->facts.sink_is_broken = sink_is_broken();
-		delivery->facts.write_failed = relay_lost_output(channel);
+		delivery->facts.write_failed = mux_lost_output(channel);
 	}
 	if (output->kind == OUTPUT_DIRECT)
 		check_for_full_disk(output, messages);
@@ -212,7 +212,7 @@ output_close(struct output *output)
 	if (output->errlog.temporary)
 		close_if_open(&output->errlog.fd);
 	output->errlog = (struct errlog){ .fd = -1 };
-	output->channel = relay_renew_channel(output->channel);
+	output->channel = mux_renew_channel(output->channel);
 	output->kind = choose_kind(output->destinations);
 }
 
@@ -222,7 +222,8 @@ bool
 output_take_place(struct output *output, struct deliveries *messages)
 {
 	assert(output->kind == OUTPUT_ORDERED && output->place == NULL);
-	output->place = order_start_job(output->destinations->order, messages);
+	output->place = reorder_start_job(output->destinations->reorder,
+	    messages);
 	return output->place != NULL;
 }
 
@@ -248,7 +249,7 @@ void
 output_return_unseen(struct output *output, struct deliveries *unseen)
 {
 	if (output->kind == OUTPUT_ORDERED)
-		place_put_off(output->place, unseen);
+		place_postpone(output->place, unseen);
 	else
 		source_return_unseen(unseen);
 }
@@ -263,6 +264,6 @@ output_is_job_cancelled(struct output *output,
 	if (output->kind == OUTPUT_ORDERED)
 		return place_was_notified(output->place) &&
 		    source_any_revoked(messages);
-	return queue_cancelled(first->source->consumer->q,
+	return queue_cancelled(first->source->consumer->queue,
 	    source_claim_of(first));
 }

@@ -22,11 +22,11 @@
 
 /* All slots share these. */
 struct destinations {
-	struct relay *relay;
-	struct order *order;		/* It is NULL without -k. */
+	struct mux *mux;
+	struct reorder_buffer *reorder;		/* It is NULL without -k. */
 	struct results *results;	/* It is NULL without --results. */
-	struct finisher *finisher;	/* It serves --results with -P. */
-	bool told_full_disk;
+	struct results_sync *syncs;	/* It serves --results with -P. */
+	bool warned_full_disk;
 };
 
 enum output_kind {
@@ -42,7 +42,7 @@ struct output {
 	enum output_kind kind;
 	struct errlog errlog;
 	/* Every kind has a channel.  An unused one counts as flushed. */
-	struct relay_channel *channel;
+	struct mux_channel *channel;
 	struct place *place;	/* Only OUTPUT_ORDERED has one. */
 	struct result *result;	/* Only OUTPUT_RESULTS has one. */
 	/* A new process gets these.  With -1, it inherits qpop's stdout. */
@@ -70,7 +70,7 @@ bool	output_is_at_risk(const struct output *output);
 /* Can a process of the job still print into a pipe that we must wait for? */
 bool	output_has_writer(const struct output *output);
 
-enum output_outcome {
+enum output_state {
 	OUTPUT_FINISHED,
 	OUTPUT_SYNCING,		/* results_sync.h has taken the message over. */
 	OUTPUT_RESULT_FAILED,	/* qpop must end with EX_IOERR. */
@@ -80,7 +80,7 @@ enum output_outcome {
  * The process has ended, and the messages have the facts about it.  Store or
  * flush the rest of its output, and add a failure to those facts.
  */
-enum output_outcome output_finish(struct output *output,
+enum output_state output_finish(struct output *output,
 	    const struct job_end *end, struct deliveries *messages);
 bool	output_is_flushed(const struct output *output);
 

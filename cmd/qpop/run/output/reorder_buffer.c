@@ -28,7 +28,7 @@ enum place_state { PLACE_WAITING, PLACE_RUNNING, PLACE_DONE };
 
 struct place {
 	TAILQ_ENTRY(place) link;
-	struct order *order;
+	struct reorder_buffer *buffer;
 	enum place_state state;
 	/* While the job runs, its slot has them. */
 	struct deliveries messages;
@@ -51,7 +51,7 @@ struct backlog {
 	uint64_t files;
 };
 
-struct order {
+struct reorder_buffer {
 	struct source *source;
 	struct queue *queue;
 	struct queue_holder *holder;
@@ -59,76 +59,77 @@ struct order {
 	struct backlog backlog;
 	uint64_t files_max, output_max;
 	struct stall stall;
-	struct outlet outlet;
+	struct ordered_writer writer;
 	struct mono paced_until;	/* The queue allows no retry before. */
 	bool has_seen_keys;
 	bool halted;
 	bool interrupted;
 	bool blocked;		/* The first place waits for our reader. */
 	bool has_gap;		/* A job is missing, so nothing may follow. */
-	bool told_left_behind;
+	bool warned_left_behind;
 	int error_status;
 };
 
-struct order *
-order_open(struct source *source, struct relay *relay)
+struct reorder_buffer *
+reorder_open(struct source *source, struct mux *mux)
 {
 	const struct consumer *consumer = source->consumer;
-	struct order *order = malloc(sizeof(*order));
+	struct reorder_buffer *buffer = malloc(sizeof(*buffer));
 
-	if (order == NULL)
+	if (buffer == NULL)
 		err(EX_OSERR, NULL);
-	*order = (struct order){ .source = source, .queue = consumer->q,
-	    .outlet = { .relay = relay, .into = consumer->into },
-	    .output_max = tempqueue_choose_bound(),
+	*buffer = (struct reorder_buffer){ .source = source,
+	    .queue = consumer->queue, .writer = { .mux = mux,
+	    .into = consumer->into }, .output_max = tempqueue_choose_bound(),
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
-	TAILQ_INIT(&order->line);
-	if (queue_holder_open(order->queue, &order->holder) == -1)
-		exit(queue_warn(consumer->o->path, NULL));
-	return order;
+	TAILQ_INIT(&buffer->line);
+	if (queue_holder_open(buffer->queue, &buffer->holder) == -1)
+		exit(queue_warn(consumer->options->path, NULL));
+	return buffer;
 }
 
 void
-order_close(struct order *order)
+reorder_close(struct reorder_buffer *buffer)
 {
-	if (order != NULL)
-		queue_holder_close(order->queue, order->holder);
-	free(order);
+	if (buffer != NULL)
+		queue_holder_close(buffer->queue, buffer->holder);
+	free(buffer);
 }
 
 struct queue_holder *
-order_holder(const struct order *order)
+reorder_holder(const struct reorder_buffer *buffer)
 {
-	return order->holder;
+	return buffer->holder;
 }
 
 int
-order_error(const struct order *order)
+reorder_error(const struct reorder_buffer *buffer)
 {
-	return order->error_status;
+	return buffer->error_status;
 }
 
 /* --- places --------------------------------------------------------------- */
 
 static struct place *
-make_place(struct order *order, enum place_state state, uint64_t least_seq)
+make_place(struct reorder_buffer *buffer, enum place_state state,
+    uint64_t least_seq)
 {
 	struct place *place = malloc(sizeof(*place));
 
 	if (place == NULL)
 		err(EX_OSERR, NULL);
-	*place = (struct place){ .order = order, .state = state,
+	*place = (struct place){ .buffer = buffer, .state = state,
 	    .least_seq = least_seq, .output = SPOOL_EMPTY };
 	TAILQ_INIT(&place->messages);
 	if (state != PLACE_RUNNING)
-		order->backlog.places++;
+		buffer->backlog.places++;
 	return place;
 }
 
 static void
 discard_output(struct place *place)
 {
-	struct backlog *backlog = &place->order->backlog;
+	struct backlog *backlog = &place->buffer->backlog;
 
 	if (place->state == PLACE_DONE) {
 		backlog->output -= place->output.len;
@@ -144,9 +145,9 @@ remove_if_empty(struct place *place)
 	if (!TAILQ_EMPTY(&place->messages))
 		return;
 	discard_output(place);
-	place->order->backlog.places--;
-	place->order->backlog.memory -= place->memory;
-	TAILQ_REMOVE(&place->order->line, place, link);
+	place->buffer->backlog.places--;
+	place->buffer->backlog.memory -= place->memory;
+	TAILQ_REMOVE(&place->buffer->line, place, link);
 	free(place);
 }
 
@@ -154,10 +155,11 @@ remove_if_empty(struct place *place)
 static uint64_t
 measure_message(const struct delivery *delivery)
 {
-	const struct queue_message *m = &delivery->message;
+	const struct queue_message *message = &delivery->message;
 
 	return delivery->messages_cnt * sizeof(*delivery) +
-	    delivery_measure_payloads(delivery) + m->key_len + m->id_len;
+	    delivery_measure_payloads(delivery) + message->key_len +
+	    message->id_len;
 }
 
 static void
@@ -165,7 +167,7 @@ keep_message(struct place *place, struct delivery *delivery,
     struct deliveries *from)
 {
 	place->memory += measure_message(delivery);
-	place->order->backlog.memory += measure_message(delivery);
+	place->buffer->backlog.memory += measure_message(delivery);
 	delivery_move(delivery, from, &place->messages);
 }
 
@@ -173,7 +175,7 @@ static void
 uncount_message(struct place *place, const struct delivery *delivery)
 {
 	place->memory -= measure_message(delivery);
-	place->order->backlog.memory -= measure_message(delivery);
+	place->buffer->backlog.memory -= measure_message(delivery);
 }
 
 /* The message is ready at once, or the next qpop would pass it as delayed. */
@@ -183,7 +185,7 @@ return_message(struct place *place, struct delivery *delivery)
 	delivery->facts.is_abandoned = true;
 	source_decide_end(delivery);
 	if (delivery->end.disposition == QUEUE_RETRY)
-		delivery->due_ns = queue_due(place->order->queue, 0);
+		delivery->due_ns = queue_due(place->buffer->queue, 0);
 	uncount_message(place, delivery);
 	source_collect(delivery, &place->messages);
 }
@@ -222,9 +224,9 @@ has_any_appended(const struct into *into, const struct deliveries *messages)
 
 /* Acknowledge the messages that are in the file of --into; returns how many. */
 static size_t
-skip_appended(struct place *place)
+acknowledge_appended(struct place *place)
 {
-	const struct into *into = place->order->outlet.into;
+	const struct into *into = place->buffer->writer.into;
 	struct delivery *delivery, *next = NULL;
 	size_t cnt = 0;
 
@@ -244,7 +246,7 @@ skip_appended(struct place *place)
 }
 
 static void
-keep_unseen(struct place *place, struct deliveries *unseen)
+keep_unseen_messages(struct place *place, struct deliveries *unseen)
 {
 	while (!TAILQ_EMPTY(unseen)) {
 		struct delivery *delivery = TAILQ_FIRST(unseen);
@@ -256,54 +258,54 @@ keep_unseen(struct place *place, struct deliveries *unseen)
 
 /* Under -u, only the next output of a key can prove that the last was read. */
 uint64_t
-order_find_done_below(const struct order *order)
+reorder_find_done_below(const struct reorder_buffer *buffer)
 {
 	uint64_t least_seq = UINT64_MAX;
 	const struct place *place;
 
-	if (!sink_limits()->needs_next_output || !order->has_seen_keys)
+	if (!sink_limits()->needs_next_output || !buffer->has_seen_keys)
 		return 0;
-	TAILQ_FOREACH(place, &order->line, link)
+	TAILQ_FOREACH(place, &buffer->line, link)
 		least_seq = MIN(least_seq, place->least_seq);
 	return least_seq;
 }
 
 void
-order_add(struct order *order, struct deliveries *taken)
+reorder_add(struct reorder_buffer *buffer, struct deliveries *taken)
 {
-	struct place *place = make_place(order, PLACE_WAITING, UINT64_MAX);
+	struct place *place = make_place(buffer, PLACE_WAITING, UINT64_MAX);
 	const struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, taken, link) {
 		place->least_seq = MIN(place->least_seq, delivery->message.seq);
-		order->has_seen_keys |= delivery->message.key != NULL;
+		buffer->has_seen_keys |= delivery->message.key != NULL;
 	}
-	TAILQ_INSERT_TAIL(&order->line, place, link);
-	keep_unseen(place, taken);
-	stall_end(&order->stall);
+	TAILQ_INSERT_TAIL(&buffer->line, place, link);
+	keep_unseen_messages(place, taken);
+	stall_end(&buffer->stall);
 	/* The work of an earlier qpop does not count for -n. */
-	order->source->consumer->taken -= skip_appended(place);
+	buffer->source->consumer->taken -= acknowledge_appended(place);
 	remove_if_empty(place);
 }
 
 /* --- starting a job ------------------------------------------------------- */
 
 static bool
-has_room_for_output(const struct order *order)
+has_room_for_output(const struct reorder_buffer *buffer)
 {
-	return order->backlog.output < order->output_max &&
-	    order->backlog.files < order->files_max;
+	return buffer->backlog.output < buffer->output_max &&
+	    buffer->backlog.files < buffer->files_max;
 }
 
 bool
-order_has_room(const struct order *order)
+reorder_has_room(const struct reorder_buffer *buffer)
 {
-	const struct backlog *backlog = &order->backlog;
+	const struct backlog *backlog = &buffer->backlog;
 
-	if (!has_room_for_output(order))
+	if (!has_room_for_output(buffer))
 		return false;
 	/* However large the batches are, each slot may be one job ahead. */
-	if (backlog->places < order->source->consumer->o->jobs)
+	if (backlog->places < buffer->source->consumer->options->jobs)
 		return true;
 	return backlog->places < BACKLOG_PLACES_MAX &&
 	    backlog->memory < BACKLOG_MEMORY_MAX;
@@ -313,16 +315,16 @@ order_has_room(const struct order *order)
 static bool
 limits_allow_start(const struct place *place)
 {
-	const struct order *order = place->order;
+	const struct reorder_buffer *buffer = place->buffer;
 	const struct delivery *first = TAILQ_FIRST(&place->messages);
 
-	if (place == TAILQ_FIRST(&order->line))
+	if (place == TAILQ_FIRST(&buffer->line))
 		return true;
-	if (!has_room_for_output(order))
+	if (!has_room_for_output(buffer))
 		return false;
 	if (TAILQ_NEXT(first, link) == NULL && first->messages_cnt == 1)
 		return true;
-	return order->backlog.places < SPLIT_PLACES_MAX;
+	return buffer->backlog.places < SPLIT_PLACES_MAX;
 }
 
 /* When may the place's next job start?  The answer may be MONO_NEVER. */
@@ -330,7 +332,7 @@ static struct mono
 find_start_time(const struct place *place)
 {
 	const struct delivery *first = TAILQ_FIRST(&place->messages);
-	const struct order *order = place->order;
+	const struct reorder_buffer *buffer = place->buffer;
 	int64_t left_ns = 0;
 
 	if (place->state != PLACE_WAITING || !limits_allow_start(place))
@@ -338,10 +340,10 @@ find_start_time(const struct place *place)
 	if (first->end.reason == END_UNSEEN)
 		return mono_now();
 	if (first->due_ns != 0)
-		left_ns = queue_due_left(order->queue, first->due_ns);
+		left_ns = queue_due_left(buffer->queue, first->due_ns);
 	if (left_ns > 0)
 		return mono_after(left_ns);
-	return order->paced_until;
+	return buffer->paced_until;
 }
 
 static uint32_t
@@ -354,24 +356,24 @@ count_tries(const struct delivery *delivery)
 
 /* Does the queue let the first message run now?  If not, the place may go. */
 static bool
-ask_for_try(struct place *place)
+request_next_try(struct place *place)
 {
 	struct delivery *first = TAILQ_FIRST(&place->messages);
-	struct order *order = place->order;
+	struct reorder_buffer *buffer = place->buffer;
 	int64_t wait_ns;
 
 	if (first->end.reason == END_UNSEEN)
 		return true;
-	if (queue_try_again(order->queue, source_claim_of(first),
+	if (queue_try_again(buffer->queue, source_claim_of(first),
 	    first->message.seq, count_tries(first), &wait_ns) == 0) {
-		order->paced_until = mono_after(wait_ns);
+		buffer->paced_until = mono_after(wait_ns);
 		return wait_ns == 0;
 	}
 	if (errno == ESTALE) {
 		return_message(place, first);
 		remove_if_empty(place);
 	} else {
-		take_failed(order->source->consumer, NULL);
+		take_report_failure(buffer->source->consumer, NULL);
 	}
 	return false;
 }
@@ -391,7 +393,7 @@ shares_job_with_next(const struct delivery *delivery)
 static struct place *
 split_off_job(struct place *waiting, struct deliveries *messages)
 {
-	struct place *job = make_place(waiting->order, PLACE_RUNNING,
+	struct place *job = make_place(waiting->buffer, PLACE_RUNNING,
 	    waiting->least_seq);
 	bool more = true;
 
@@ -410,15 +412,16 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 }
 
 struct place *
-order_start_job(struct order *order, struct deliveries *messages)
+reorder_start_job(struct reorder_buffer *buffer, struct deliveries *messages)
 {
-	struct place *place = TAILQ_FIRST(&order->line), *next = NULL;
+	struct place *place = TAILQ_FIRST(&buffer->line), *next = NULL;
 
 	if (place != NULL && place->state == PLACE_WAITING)
-		stall_watch(&order->stall, TAILQ_FIRST(&place->messages));
-	TAILQ_FOREACH_SAFE(place, &order->line, link, next)
+		stall_watch(&buffer->stall, TAILQ_FIRST(&place->messages));
+	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next)
 		if (place->state == PLACE_WAITING &&
-		    mono_passed(find_start_time(place)) && ask_for_try(place))
+		    mono_passed(find_start_time(place)) &&
+		    request_next_try(place))
 			return split_off_job(place, messages);
 	return NULL;
 }
@@ -449,12 +452,12 @@ place_was_notified(struct place *place)
 static void
 report_lost_output(struct place *place)
 {
-	struct order *order = place->order;
+	struct reorder_buffer *buffer = place->buffer;
 
 	place->lost_output = true;
-	if (order->error_status != 0)
+	if (buffer->error_status != 0)
 		return;
-	order->error_status = exit_status_made(errno);
+	buffer->error_status = exit_status_made(errno);
 	warnx("%s: cannot keep the output of a job: %s; set TMPDIR to another "
 	    "directory", fsdur_temp_dir(), strerror(errno));
 }
@@ -462,7 +465,7 @@ report_lost_output(struct place *place)
 int
 place_end_output(struct place *place, bool succeeded)
 {
-	struct order *order = place->order;
+	struct reorder_buffer *buffer = place->buffer;
 	int has_writer = spool_finish(&place->output);
 
 	if (has_writer == -1)
@@ -470,10 +473,10 @@ place_end_output(struct place *place, bool succeeded)
 	if (place->lost_output)
 		return -1;
 	place->succeeded = succeeded;
-	if (succeeded && has_writer == 1 && !order->told_left_behind &&
-	    !order->source->consumer->o->quiet) {
-		warnx(RELAY_LEFT_BEHIND);
-		order->told_left_behind = true;
+	if (succeeded && has_writer == 1 && !buffer->warned_left_behind &&
+	    !buffer->source->consumer->options->quiet) {
+		warnx(MUX_LEFT_BEHIND);
+		buffer->warned_left_behind = true;
 	}
 	return 0;
 }
@@ -490,20 +493,20 @@ place_collect(struct place *place, struct delivery *delivery,
 }
 
 void
-place_put_off(struct place *place, struct deliveries *unseen)
+place_postpone(struct place *place, struct deliveries *unseen)
 {
-	struct place *next = make_place(place->order, PLACE_WAITING,
+	struct place *next = make_place(place->buffer, PLACE_WAITING,
 	    place->least_seq);
 
-	TAILQ_INSERT_AFTER(&place->order->line, place, next, link);
-	keep_unseen(next, unseen);
+	TAILQ_INSERT_AFTER(&place->buffer->line, place, next, link);
+	keep_unseen_messages(next, unseen);
 	remove_if_empty(next);
 }
 
 void
 place_leave(struct place *place)
 {
-	struct backlog *backlog = &place->order->backlog;
+	struct backlog *backlog = &place->buffer->backlog;
 
 	backlog->places++;
 	if (place->succeeded) {
@@ -521,8 +524,8 @@ place_leave(struct place *place)
 /* --- writing -------------------------------------------------------------- */
 
 /* Could further output be written right after that of this place? */
-static enum sink_outlook
-look_beyond(const struct place *place)
+static enum sink_forecast
+predict_output_after(const struct place *place)
 {
 	const struct place *next = TAILQ_NEXT(place, link);
 
@@ -541,24 +544,24 @@ describe_output(struct place *place)
 
 	TAILQ_FOREACH(delivery, &place->messages, link) {
 		delivery->printed.is_empty = place->output.len == 0;
-		delivery->printed.has_keys = place->order->has_seen_keys;
+		delivery->printed.has_keys = place->buffer->has_seen_keys;
 	}
 }
 
-static enum outlet_progress
+static enum ordered_progress
 write_place(struct place *place)
 {
-	struct outlet *outlet = &place->order->outlet;
-	enum outlet_progress progress = OUTLET_WRITTEN;
+	struct ordered_writer *writer = &place->buffer->writer;
+	enum ordered_progress progress = ORDERED_WRITTEN;
 
 	describe_output(place);
 	/* After qctl nack --force, a message can be in the line twice. */
-	if (outlet->written == 0 && skip_appended(place) > 0)
+	if (writer->written == 0 && acknowledge_appended(place) > 0)
 		discard_output(place);
 	else
-		progress = outlet_write(outlet, &place->output,
-		    &place->messages, look_beyond(place));
-	if (progress == OUTLET_UNREADABLE)
+		progress = ordered_writer_write(writer, &place->output,
+		    &place->messages, predict_output_after(place));
+	if (progress == ORDERED_UNREADABLE)
 		report_lost_output(place);
 	remove_if_empty(place);
 	return progress;
@@ -566,81 +569,81 @@ write_place(struct place *place)
 
 /* Returns true if more can be written without waiting. */
 static bool
-write_done_places(struct order *order)
+write_done_places(struct reorder_buffer *buffer)
 {
 	struct place *place, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &order->line, link, next) {
-		enum outlet_progress progress;
+	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
+		enum ordered_progress progress;
 
-		if (order->has_gap || place->state != PLACE_DONE ||
-		    place != TAILQ_FIRST(&order->line))
+		if (buffer->has_gap || place->state != PLACE_DONE ||
+		    place != TAILQ_FIRST(&buffer->line))
 			break;
 		progress = write_place(place);
-		order->blocked = progress == OUTLET_BLOCKED;
-		if (progress == OUTLET_UNFINISHED)
+		buffer->blocked = progress == ORDERED_BLOCKED;
+		if (progress == ORDERED_UNFINISHED)
 			return true;
-		if (order->blocked && !order->interrupted)
+		if (buffer->blocked && !buffer->interrupted)
 			break;
-		if (progress != OUTLET_WRITTEN)
-			order->has_gap = true;
+		if (progress != ORDERED_WRITTEN)
+			buffer->has_gap = true;
 	}
 	return false;
 }
 
 bool
-order_step(struct order *order)
+reorder_step(struct reorder_buffer *buffer)
 {
 	struct place *place;
 	bool more = false;
 
-	TAILQ_FOREACH(place, &order->line, link) {
+	TAILQ_FOREACH(place, &buffer->line, link) {
 		if (place->output.readable && spool_fill(&place->output) == -1)
 			report_lost_output(place);
 		if (place->output.readable)
 			more = true;
 	}
-	if (write_done_places(order))
+	if (write_done_places(buffer))
 		more = true;
 	return more;
 }
 
 struct mono
-order_deadline(const struct order *order, bool starved)
+reorder_deadline(const struct reorder_buffer *buffer, bool starved)
 {
-	const struct place *first = TAILQ_FIRST(&order->line);
+	const struct place *first = TAILQ_FIRST(&buffer->line);
 	struct mono at = MONO_NEVER;
 	const struct place *place;
 
 	/* The place before it has left the line since the last step. */
-	if (first != NULL && first->state == PLACE_DONE && !order->blocked)
+	if (first != NULL && first->state == PLACE_DONE && !buffer->blocked)
 		return mono_now();
-	if (starved && !order->halted)
-		TAILQ_FOREACH(place, &order->line, link)
+	if (starved && !buffer->halted)
+		TAILQ_FOREACH(place, &buffer->line, link)
 			at = mono_earlier(at, find_start_time(place));
 	return at;
 }
 
 bool
-order_is_empty(const struct order *order)
+reorder_is_empty(const struct reorder_buffer *buffer)
 {
-	return TAILQ_EMPTY(&order->line);
+	return TAILQ_EMPTY(&buffer->line);
 }
 
 bool
-order_has_output(const struct order *order)
+reorder_has_output(const struct reorder_buffer *buffer)
 {
-	const struct place *first = TAILQ_FIRST(&order->line);
+	const struct place *first = TAILQ_FIRST(&buffer->line);
 
-	return first != NULL && first->state == PLACE_DONE && !order->has_gap;
+	return first != NULL && first->state == PLACE_DONE && !buffer->has_gap;
 }
 
 void
-order_count(const struct order *order, struct meter_counts *counts)
+reorder_count(const struct reorder_buffer *buffer, struct meter_counts *counts)
 {
 	const struct place *place;
 
-	TAILQ_FOREACH(place, &order->line, link) {
+	TAILQ_FOREACH(place, &buffer->line, link) {
 		size_t cnt = deliveries_count(&place->messages);
 
 		counts->running -= cnt;
@@ -651,22 +654,22 @@ order_count(const struct order *order, struct meter_counts *counts)
 /* --- giving messages up --------------------------------------------------- */
 
 void
-order_interrupt(struct order *order)
+reorder_interrupt(struct reorder_buffer *buffer)
 {
-	order->interrupted = true;
+	buffer->interrupted = true;
 }
 
 void
-order_halt(struct order *order)
+reorder_halt(struct reorder_buffer *buffer)
 {
-	struct place *place = TAILQ_FIRST(&order->line), *next = NULL;
+	struct place *place = TAILQ_FIRST(&buffer->line), *next = NULL;
 
-	order->halted = true;
+	buffer->halted = true;
 	if (place != NULL && place->state == PLACE_WAITING)
-		order->has_gap = true;
-	if (!order->has_gap)
+		buffer->has_gap = true;
+	if (!buffer->has_gap)
 		return;
-	TAILQ_FOREACH_SAFE(place, &order->line, link, next) {
+	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
 		if (place->state == PLACE_RUNNING)
 			continue;
 		while (!TAILQ_EMPTY(&place->messages))
@@ -676,16 +679,16 @@ order_halt(struct order *order)
 }
 
 void
-order_inspect(struct order *order)
+reorder_inspect(struct reorder_buffer *buffer)
 {
-	bool notified = queue_holder_notified(order->holder);
+	bool notified = queue_holder_notified(buffer->holder);
 	struct place *place, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &order->line, link, next) {
-		bool half_written = place == TAILQ_FIRST(&order->line) &&
-		    order->outlet.written > 0;
+	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
+		bool half_written = place == TAILQ_FIRST(&buffer->line) &&
+		    buffer->writer.written > 0;
 
-		(void)source_check_grip(&place->messages);
+		(void)source_check_holds(&place->messages);
 		if (notified && place->state == PLACE_RUNNING) {
 			place->notified = true;
 			place->slot_knows = false;

@@ -21,31 +21,32 @@
 #include "cmd/qpop/run/delivery/source_queue.h"
 
 /* With fewer descriptors than this, the line may be shorter. */
-#define ORDER_FILES_WANTED	4000U
+#define REORDER_FILES_WANTED	4000U
 
-struct order;
+struct reorder_buffer;
 struct place;
 
 /* Failures end the program. */
-struct order *order_open(struct source *source, struct relay *relay);
-void	order_close(struct order *order);	/* NULL is allowed. */
+struct reorder_buffer *reorder_open(struct source *source, struct mux *mux);
+void	reorder_close(struct reorder_buffer *buffer);	/* NULL is allowed. */
 
 /* All takes use this holder, and all commands inherit it. */
-struct queue_holder *order_holder(const struct order *order);
+struct queue_holder *reorder_holder(const struct reorder_buffer *buffer);
 
 /* --- for a slot ----------------------------------------------------------- */
 
 /* The done_below of the next take; see struct queue_take. */
-uint64_t order_find_done_below(const struct order *order);
+uint64_t reorder_find_done_below(const struct reorder_buffer *buffer);
 
 /* Put the messages of one take at the end of the line. */
-void	order_add(struct order *order, struct deliveries *taken);
+void	reorder_add(struct reorder_buffer *buffer, struct deliveries *taken);
 
 /*
  * Move the messages of the earliest job that may start now into the empty list.
  * Returns the job's place, or NULL.
  */
-struct place *order_start_job(struct order *order, struct deliveries *messages);
+struct place *reorder_start_job(struct reorder_buffer *buffer,
+	    struct deliveries *messages);
 
 /* Returns the stdout for the job's command, which the caller closes; or -1. */
 int	place_connect(struct place *place);
@@ -64,7 +65,7 @@ void	place_collect(struct place *place, struct delivery *delivery,
 	    struct deliveries *list);
 
 /* Let messages that the command will not get wait right after its place. */
-void	place_put_off(struct place *place, struct deliveries *unseen);
+void	place_postpone(struct place *place, struct deliveries *unseen);
 
 /* The slot has handed over all messages, and uses the place no longer. */
 void	place_leave(struct place *place);
@@ -72,34 +73,35 @@ void	place_leave(struct place *place);
 /* --- for the loop --------------------------------------------------------- */
 
 /* May the line get more messages? */
-bool	order_has_room(const struct order *order);
-bool	order_is_empty(const struct order *order);
+bool	reorder_has_room(const struct reorder_buffer *buffer);
+bool	reorder_is_empty(const struct reorder_buffer *buffer);
 
 /* Is the output of a job ready to be written? */
-bool	order_has_output(const struct order *order);
+bool	reorder_has_output(const struct reorder_buffer *buffer);
 
 /* Store and write output.  Returns true if more can be done without waiting. */
-bool	order_step(struct order *order);
+bool	reorder_step(struct reorder_buffer *buffer);
 
 /* No job will start any more.  Call this in each turn from then on. */
-void	order_halt(struct order *order);
+void	reorder_halt(struct reorder_buffer *buffer);
 
 /* Stop waiting for the reader of standard output. */
-void	order_interrupt(struct order *order);
+void	reorder_interrupt(struct reorder_buffer *buffer);
 
 /* Look for qctl cancel, and for holds that a server has ended. */
-void	order_inspect(struct order *order);
+void	reorder_inspect(struct reorder_buffer *buffer);
 
 /*
  * The time by which the loop must run again, or MONO_NEVER.  A slot that is
  * starved waits for a retry.
  */
-struct mono order_deadline(const struct order *order, bool starved);
+struct mono reorder_deadline(const struct reorder_buffer *buffer, bool starved);
 
 /* Count the messages that wait for a retry or for their turn as left. */
-void	order_count(const struct order *order, struct meter_counts *counts);
+void	reorder_count(const struct reorder_buffer *buffer,
+	    struct meter_counts *counts);
 
 /* The exit status for output that could not be stored, or 0. */
-int	order_error(const struct order *order);
+int	reorder_error(const struct reorder_buffer *buffer);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H */

@@ -27,39 +27,39 @@ struct task {
 	atomic_bool ended;
 };
 
-struct finisher {
-	struct task tasks[FINISHER_RESULTS_MAX];
+struct results_sync {
+	struct task tasks[RESULTS_SYNC_MAX];
 	size_t busy_cnt;
 	int wake_fd;
 	bool woken;
 };
 
-struct finisher *
-finisher_open(void)
+struct results_sync *
+results_sync_open(void)
 {
-	struct finisher *finisher = calloc(1, sizeof(*finisher));
+	struct results_sync *syncs = calloc(1, sizeof(*syncs));
 
-	if (finisher == NULL)
+	if (syncs == NULL)
 		err(EX_OSERR, NULL);
-	finisher->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (finisher->wake_fd == -1 ||
-	    events_watch(finisher->wake_fd, EPOLLIN, &finisher->woken) == -1)
+	syncs->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (syncs->wake_fd == -1 ||
+	    events_watch(syncs->wake_fd, EPOLLIN, &syncs->woken) == -1)
 		err(EX_OSERR, NULL);
-	return finisher;
+	return syncs;
 }
 
 void
-finisher_close(struct finisher *finisher)
+results_sync_close(struct results_sync *syncs)
 {
-	if (finisher != NULL)
-		close_watched_fd(&finisher->wake_fd);
-	free(finisher);
+	if (syncs != NULL)
+		close_watched_fd(&syncs->wake_fd);
+	free(syncs);
 }
 
 size_t
-finisher_count_busy(const struct finisher *finisher)
+results_sync_count_busy(const struct results_sync *syncs)
 {
-	return finisher == NULL ? 0 : finisher->busy_cnt;
+	return syncs == NULL ? 0 : syncs->busy_cnt;
 }
 
 static void *
@@ -82,18 +82,18 @@ start_thread(struct task *task)
 }
 
 bool
-finisher_accept(struct finisher *finisher, struct result *result,
+results_sync_accept(struct results_sync *syncs, struct result *result,
     const char *status, struct deliveries *message)
 {
 	struct task *task;
 
-	if (finisher == NULL || finisher->busy_cnt == FINISHER_RESULTS_MAX)
+	if (syncs == NULL || syncs->busy_cnt == RESULTS_SYNC_MAX)
 		return false;
-	task = finisher->tasks;
+	task = syncs->tasks;
 	while (task->result != NULL)
 		task++;
 	task->result = result;
-	task->wake_fd = finisher->wake_fd;
+	task->wake_fd = syncs->wake_fd;
 	(void)strlcpy(task->status, status, sizeof(task->status));
 	atomic_store(&task->ended, false);
 	if (!start_thread(task)) {
@@ -102,7 +102,7 @@ finisher_accept(struct finisher *finisher, struct result *result,
 	}
 	TAILQ_INIT(&task->message);
 	TAILQ_CONCAT(&task->message, message, link);
-	finisher->busy_cnt++;
+	syncs->busy_cnt++;
 	return true;
 }
 
@@ -116,7 +116,7 @@ end_task(struct task *task)
 	rc = result_finish(task->result, task->status, task->errnum);
 	delivery->facts.store_failed = rc == -1;
 	source_decide_end(delivery);
-	outcome_decide(delivery, &(struct errlog){ .fd = -1 });
+	retry_policy_apply(delivery, &(struct errlog){ .fd = -1 });
 	source_collect(delivery, &task->message);
 	result_close(task->result);
 	task->result = NULL;
@@ -124,23 +124,23 @@ end_task(struct task *task)
 }
 
 int
-finisher_step(struct finisher *finisher)
+results_sync_step(struct results_sync *syncs)
 {
 	eventfd_t count;
 	int rc = 0;
 
-	if (finisher == NULL || !finisher->woken)
+	if (syncs == NULL || !syncs->woken)
 		return 0;
-	finisher->woken = false;
-	(void)eventfd_read(finisher->wake_fd, &count);
-	for (size_t i = 0; i < FINISHER_RESULTS_MAX; i++) {
-		struct task *task = &finisher->tasks[i];
+	syncs->woken = false;
+	(void)eventfd_read(syncs->wake_fd, &count);
+	for (size_t i = 0; i < RESULTS_SYNC_MAX; i++) {
+		struct task *task = &syncs->tasks[i];
 
 		if (task->result == NULL || !atomic_load(&task->ended))
 			continue;
 		if (end_task(task) == -1)
 			rc = -1;
-		finisher->busy_cnt--;
+		syncs->busy_cnt--;
 	}
 	return rc;
 }

@@ -10,31 +10,31 @@
 #include "cmd/qpop/io/results.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
-#define FINISHER_RESULTS_MAX	8U
+#define RESULTS_SYNC_MAX	8U
 
-struct finisher;
+struct results_sync;
 
 /* Failures end the program. */
-struct finisher *finisher_open(void);
+struct results_sync *results_sync_open(void);
 
 /* The finisher must be idle.  NULL is allowed, here and below. */
-void	finisher_close(struct finisher *finisher);
+void	results_sync_close(struct results_sync *syncs);
 
 /*
  * After result_end_output(), take over the result of a successful job and the
  * list of its one message.
  * Returns false if the caller must complete the result itself.
  */
-bool	finisher_accept(struct finisher *finisher, struct result *result,
+bool	results_sync_accept(struct results_sync *syncs, struct result *result,
 	    const char *status, struct deliveries *message);
 
 /*
  * Acknowledge the messages whose results are durable by now.  Returns -1 if a
  * result has failed; its message returns to the queue.
  */
-int	finisher_step(struct finisher *finisher);
+int	results_sync_step(struct results_sync *syncs);
 
-/* The number of results that finisher_step() has yet to complete. */
-size_t	finisher_count_busy(const struct finisher *finisher);
+/* The number of results that results_sync_step() has yet to complete. */
+size_t	results_sync_count_busy(const struct results_sync *syncs);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H */

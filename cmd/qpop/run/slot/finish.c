@@ -31,7 +31,7 @@ find_cause_of_worker_end(struct slot *slot)
 
 /* Move the messages that end with the worker's process to slot->running. */
 static void
-recall_from_worker(struct slot *slot)
+take_back_worker_messages(struct slot *slot)
 {
 	int status = child_shell_status(job_wait_status(slot->job));
 	struct pool *pool = slot->pool;
@@ -97,16 +97,16 @@ slot_end_job(struct slot *slot)
 	/* The command's last words come before our own report. */
 	errlog_copy(&slot->output.errlog, false);
 	if (end.succeeded && slot->input_fd != -1)
-		unread_check(slot->input_fd);
+		unread_input_check(slot->input_fd);
 	if (slot->worker != NULL)
-		recall_from_worker(slot);
+		take_back_worker_messages(slot);
 	TAILQ_FOREACH(delivery, &slot->running, link)
 		delivery->facts.process = process;
 	finish_output(slot, &end);
-	if (slot->report_fd != -1 && end.succeeded)
-		batch_answers_warn(&slot->running, slot->report_fd);
-	else if (slot->report_fd != -1)
-		batch_answers_read(&slot->running, slot->report_fd,
+	if (slot->answer_fd != -1 && end.succeeded)
+		batch_answers_warn(&slot->running, slot->answer_fd);
+	else if (slot->answer_fd != -1)
+		batch_answers_read(&slot->running, slot->answer_fd,
 		    slot->pool->options->quiet);
 	if (end.may_be_unfinished)
 		warn_of_unfinished_job(slot);
@@ -130,7 +130,7 @@ slot_settle(struct slot *slot)
 	if (flushed && !TAILQ_EMPTY(&slot->ended)) {
 		slot_copy_stderr(slot);
 		output_check_arrival(&slot->output, &slot->ended);
-		slot_decide_fates(slot, &slot->ended);
+		slot_dispose_of_messages(slot, &slot->ended);
 	}
 	if (flushed && slot->state == SLOT_ENDED) {
 		slot_release_process(slot);

@@ -33,7 +33,7 @@ struct slot {
 	struct job *job;	/* It is NULL while the slot is empty. */
 	uint64_t job_number;	/* "qctl snooze" names the process by this. */
 	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
-	uint64_t read_at_exit;	/* relay_count_read() when lingering began. */
+	uint64_t read_at_exit;	/* mux_count_read() when lingering began. */
 
 	struct deliveries running;	/* A command works on these. */
 	struct deliveries ended;	/* These wait for their output. */
@@ -44,11 +44,11 @@ struct slot {
 	struct output output;
 	bool must_restart;	/* The worker gets no further message. */
 	int input_fd;		/* Its stdin for unread_input.h, or -1. */
-	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
+	int answer_fd;		/* Descriptor 3 of a command with -b, or -1. */
 
 	struct worker *worker;	/* It is NULL without --worker. */
 	/* A worker inherits these, to keep its messages if qpop is killed. */
-	struct queue_holder *holders[SUPPLY_SOURCES_MAX];
+	struct queue_holder *holders[INPUT_QUEUES_MAX];
 };
 
 /* --- slot.c --------------------------------------------------------------- */
@@ -68,7 +68,7 @@ void	slot_release_process(struct slot *slot);
 void	slot_add_to_held(struct slot *slot, const struct deliveries *list);
 
 /* Give up the messages of the list, whose facts are recorded. */
-void	slot_decide_fates(struct slot *slot, struct deliveries *list);
+void	slot_dispose_of_messages(struct slot *slot, struct deliveries *list);
 
 /* Put back the messages for which no process will be started. */
 void	slot_return_unstarted(struct slot *slot);

@@ -17,7 +17,7 @@ expects_hangup(const struct slot *slot)
 }
 
 static bool
-expects_more(const struct slot *slot)
+expects_output_or_hangup(const struct slot *slot)
 {
 	if (slot->cause != END_BY_ITSELF)
 		return false;
@@ -30,10 +30,10 @@ expects_more(const struct slot *slot)
 static bool
 deserves_more_time(const struct slot *slot)
 {
-	const struct relay_channel *channel = slot->output.channel;
-	uint64_t len = relay_count_read(channel) - slot->read_at_exit;
+	const struct mux_channel *channel = slot->output.channel;
+	uint64_t len = mux_count_read(channel) - slot->read_at_exit;
 
-	return len < LATE_BYTES_MAX && relay_is_backed_up(channel);
+	return len < LATE_BYTES_MAX && mux_is_backed_up(channel);
 }
 
 bool
@@ -42,12 +42,12 @@ slot_linger(struct slot *slot)
 	/* The successor of a worker that has retired must start at once. */
 	if (slot->worker != NULL && slot->state == SLOT_RUNNING)
 		return false;
-	if (!expects_more(slot))
+	if (!expects_output_or_hangup(slot))
 		return false;
 	if (slot->state != SLOT_LINGERING) {
 		slot->state = SLOT_LINGERING;
 		slot->time_limit = mono_after(LINGER_NS);
-		slot->read_at_exit = relay_count_read(slot->output.channel);
+		slot->read_at_exit = mux_count_read(slot->output.channel);
 	}
 	if (deserves_more_time(slot))
 		slot->time_limit = mono_after(LINGER_NS);
@@ -58,7 +58,7 @@ slot_linger(struct slot *slot)
 struct mono
 slot_linger_deadline(const struct slot *slot)
 {
-	return expects_more(slot) ? slot->time_limit : mono_now();
+	return expects_output_or_hangup(slot) ? slot->time_limit : mono_now();
 }
 
 bool

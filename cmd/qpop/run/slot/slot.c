@@ -17,10 +17,10 @@
 bool
 pool_is_halting(const struct pool *pool)
 {
-	if (pool->out.order != NULL && order_error(pool->out.order) != 0)
+	if (pool->out.reorder != NULL && reorder_error(pool->out.reorder) != 0)
 		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
-	    pool->stop_status != 0 || supply_error(pool->supply) != 0 ||
+	    pool->stop_status != 0 || inputs_error(pool->inputs) != 0 ||
 	    sink_has_failed();
 }
 
@@ -32,7 +32,7 @@ slot_open(struct pool *pool, unsigned int number)
 	if (slot == NULL)
 		err(EX_OSERR, NULL);
 	*slot = (struct slot){ .pool = pool, .number = number,
-	    .cause = END_BY_ITSELF, .input_fd = -1, .report_fd = -1 };
+	    .cause = END_BY_ITSELF, .input_fd = -1, .answer_fd = -1 };
 	output_init(&slot->output, &pool->out, pool->options);
 	TAILQ_INIT(&slot->running);
 	TAILQ_INIT(&slot->ended);
@@ -45,10 +45,10 @@ slot_open(struct pool *pool, unsigned int number)
 void
 slot_close(struct slot *slot)
 {
-	const struct supply *supply = slot->pool->supply;
+	const struct input_queues *inputs = slot->pool->inputs;
 
-	for (size_t i = 0; i < supply->sources_cnt; i++)
-		queue_holder_close(supply->sources[i].consumer->q,
+	for (size_t i = 0; i < inputs->sources_cnt; i++)
+		queue_holder_close(inputs->sources[i].consumer->queue,
 		    slot->holders[i]);
 	worker_close(slot->worker);
 	output_release(&slot->output);
@@ -117,7 +117,7 @@ slot_release_process(struct slot *slot)
 	slot->job = NULL;
 	output_close(&slot->output);
 	close_if_open(&slot->input_fd);
-	close_if_open(&slot->report_fd);
+	close_if_open(&slot->answer_fd);
 	slot->must_restart = false;
 	slot->terminal_signal = 0;
 	slot->state = SLOT_EMPTY;
@@ -149,7 +149,7 @@ subtract_from_held(struct slot *slot, const struct deliveries *list)
 }
 
 void
-slot_decide_fates(struct slot *slot, struct deliveries *list)
+slot_dispose_of_messages(struct slot *slot, struct deliveries *list)
 {
 	subtract_from_held(slot, list);
 	while (!TAILQ_EMPTY(list)) {
@@ -159,8 +159,9 @@ slot_decide_fates(struct slot *slot, struct deliveries *list)
 		if (!delivery->end.succeeded)
 			delivery_split(delivery, list);
 		if (slot->pool->stop_status == 0)
-			slot->pool->stop_status = outcome_check_stop(delivery);
-		outcome_decide(delivery, &slot->output.errlog);
+			slot->pool->stop_status =
+			    retry_policy_check_stop(delivery);
+		retry_policy_apply(delivery, &slot->output.errlog);
 		output_collect(&slot->output, delivery, list);
 	}
 }

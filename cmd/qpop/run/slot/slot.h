@@ -20,11 +20,12 @@
 /* What all slots share. */
 struct pool {
 	const struct options *options;
-	struct supply *supply;
+	struct input_queues *inputs;
 	struct spawner *spawner;
 	struct destinations out;
 	struct health health;
-	bool told_no_terminal;	/* The user knows that a command wants one. */
+	/* The user knows that a command wants one. */
+	bool warned_no_terminal;
 	/* Act on the signals that have come during this turn of the loop. */
 	void (*read_signals)(void *run);
 	void *run;
@@ -53,11 +54,11 @@ bool	slot_can_be_replaced(const struct slot *slot);
 /* The number of messages that the slot could start now. */
 uint64_t slot_room(const struct slot *slot);
 
-/* Take messages and start them.  The rest is as for supply_take(). */
+/* Take messages and start them.  The rest is as for inputs_take(). */
 bool	slot_fill(struct slot *slot, uint64_t total_room);
 
 /* Under -k, start a job that waits in the line.  False: none may start now. */
-bool	slot_fill_from_order(struct slot *slot);
+bool	slot_start_waiting_job(struct slot *slot);
 
 /* Act on answers, on the exit of the command, and on time limits. */
 void	slot_step(struct slot *slot);

@@ -16,22 +16,23 @@ static struct snooze_ticket last_ticket;
 static int listener = -1;
 static int caller_fds[CALLERS_MAX];
 static size_t callers_cnt;
-static bool has_news;
+static bool is_readable;
 
 void
-snoozers_listen(void)
+snooze_listener_open(void)
 {
 	char name[ENDPOINT_NAME_MAX];
 
 	last_ticket.endpoint = random64();
 	snooze_name_endpoint(name, last_ticket.endpoint);
 	listener = endpoint_listen(name);
-	if (listener != -1 && events_watch(listener, EPOLLIN, &has_news) == -1)
+	if (listener != -1 &&
+	    events_watch(listener, EPOLLIN, &is_readable) == -1)
 		close_if_open(&listener);
 }
 
 void
-snoozers_close(void)
+snooze_listener_close(void)
 {
 	close_watched_fd(&listener);
 	while (callers_cnt > 0)
@@ -39,7 +40,7 @@ snoozers_close(void)
 }
 
 struct snooze_ticket
-snoozers_issue_ticket(void)
+snooze_listener_issue_ticket(void)
 {
 	last_ticket.job++;
 	return last_ticket;
@@ -53,7 +54,7 @@ accept_callers(void)
 
 		if (fd == -1)
 			return;
-		if (events_watch(fd, EPOLLIN, &has_news) == 0)
+		if (events_watch(fd, EPOLLIN, &is_readable) == 0)
 			caller_fds[callers_cnt++] = fd;
 		else
 			close_if_open(&fd);
@@ -78,13 +79,13 @@ answer_caller(int fd, snooze_handler *handle, void *arg)
 }
 
 void
-snoozers_serve(snooze_handler *handle, void *arg)
+snooze_listener_serve(snooze_handler *handle, void *arg)
 {
 	size_t kept_cnt = 0;
 
-	if (!has_news)
+	if (!is_readable)
 		return;
-	has_news = false;
+	is_readable = false;
 	accept_callers();
 	for (size_t i = 0; i < callers_cnt; i++) {
 		if (answer_caller(caller_fds[i], handle, arg))

@@ -10,16 +10,16 @@
 #include "lib/qpipe/snooze.h"
 
 /* If no socket can be made, jobs still run, and their calls fail. */
-void	snoozers_listen(void);
-void	snoozers_close(void);
+void	snooze_listener_open(void);
+void	snooze_listener_close(void);
 
 /* Return a ticket that no other job of ours has had. */
-struct snooze_ticket snoozers_issue_ticket(void);
+struct snooze_ticket snooze_listener_issue_ticket(void);
 
 typedef enum snooze_answer snooze_handler(void *arg,
 	    const struct snooze_request *request);
 
 /* Answer the requests that have arrived. */
-void	snoozers_serve(snooze_handler *handle, void *arg);
+void	snooze_listener_serve(snooze_handler *handle, void *arg);
 
 #endif /* CMD_QPOP_RUN_SLOT_SNOOZE_LISTENER_H */

@@ -29,7 +29,7 @@
 #include "lib/qcli/diagnostics.h"
 #include "lib/qpipe/parent.h"
 
-#define REPORT_FILENO	3
+#define ANSWER_FILENO	3
 #define WRITE_BYTES	60000U	/* Such a buffer stays in the cache. */
 #define GRACE_NS	(5 * NUM_NS_PER_S)
 /* execve(2) accepts no more than this, however large the stack may be. */
@@ -129,8 +129,8 @@ spawner_open(struct spawner **spawnerp, const struct options *options)
 		spawner->template = template_open(options->command,
 		    options->expand);
 	spawner->argv_room = measure_argv_room(spawner);
-	spawner->expects_newline = slips_check(options, path);
-	unread_init(options);
+	spawner->expects_newline = usage_warn_of_command(options, path);
+	unread_input_init(options);
 	*spawnerp = spawner;
 	return EX_OK;
 }
@@ -185,7 +185,7 @@ static void
 begin_environment(struct spawner *spawner, const char *queue_path,
     unsigned int slot_number)
 {
-	const char *our_name = callers_listen();
+	const char *our_name = push_listener_open();
 
 	spawner->variables.len = 0;
 	if (our_name != NULL)
@@ -204,7 +204,8 @@ export_message(struct spawner *spawner, const struct delivery *delivery)
 	if (message->id != NULL) {
 		export_bytes(spawner, "Q_ID", message->id, message->id_len);
 	} else {
-		queue_default_id(delivery->source->consumer->q, message, id);
+		queue_default_id(delivery->source->consumer->queue, message,
+		    id);
 		export_text(spawner, "Q_ID", id);
 	}
 	export_number(spawner, "Q_SEQ", message->seq);
@@ -311,9 +312,9 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 
 /* {#} counts from 1, as a server does; a directory numbers from 0. */
 static uint64_t
-number_job(const struct delivery *first)
+find_job_number(const struct delivery *first)
 {
-	if (queue_needs_sync(first->source->consumer->q))
+	if (queue_needs_sync(first->source->consumer->queue))
 		return first->message.seq + 1;
 	return first->message.seq;
 }
@@ -339,7 +340,7 @@ fill_template(struct template *template, struct deliveries *messages,
 	struct delivery *delivery = TAILQ_FIRST(messages);
 
 	*passed_cnt = 0;
-	template_begin_job(template, number_job(delivery), slot_number);
+	template_begin_job(template, find_job_number(delivery), slot_number);
 	TAILQ_FOREACH(delivery, messages, link) {
 		const char *problem = add_arguments(template, delivery);
 
@@ -395,9 +396,9 @@ list_descriptors(const struct spawn_plan *plan, bool foreground,
 		fds[cnt++] = (struct child_fd){ plan->stdout_fd,
 		    STDOUT_FILENO };
 	fds[cnt++] = (struct child_fd){ plan->stderr_fd, STDERR_FILENO };
-	if (plan->report_fd != -1)
-		fds[cnt++] = (struct child_fd){ plan->report_fd,
-		    REPORT_FILENO };
+	if (plan->answer_fd != -1)
+		fds[cnt++] = (struct child_fd){ plan->answer_fd,
+		    ANSWER_FILENO };
 	for (size_t i = 0; i < plan->held_fds_cnt; i++)
 		fds[cnt++] = (struct child_fd){ plan->held_fds[i],
 		    plan->held_fds[i] };
@@ -409,7 +410,7 @@ static int
 start_job(struct spawner *spawner, const struct spawn_plan *plan,
     struct job **jobp)
 {
-	struct child_fd fds[4 + SUPPLY_SOURCES_MAX * QUEUE_CLAIM_FDS];
+	struct child_fd fds[4 + INPUT_QUEUES_MAX * QUEUE_CLAIM_FDS];
 	const struct options *options = spawner->options;
 	bool foreground = spawn_shares_terminal(options) && child_foreground();
 	struct job_plan job_plan = {
@@ -441,7 +442,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
     struct deliveries *messages, struct job **jobp)
 {
 	struct delivery *first = TAILQ_FIRST(messages);
-	const char *queue_path = first->source->consumer->o->path;
+	const char *queue_path = first->source->consumer->options->path;
 	size_t passed_cnt;
 	bool is_watched;
 	int status;
@@ -461,7 +462,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	plan->stdin_fd = make_input(spawner, messages);
 	if (plan->stdin_fd == -1)
 		return queue_warn(queue_path, NULL);
-	is_watched = unread_watch(plan->stdin_fd);
+	is_watched = unread_input_watch(plan->stdin_fd);
 	status = start_job(spawner, plan, jobp);
 	if (!is_watched)
 		close_if_open(&plan->stdin_fd);

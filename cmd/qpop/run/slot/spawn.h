@@ -20,9 +20,9 @@ struct spawn_plan {
 	int stdin_fd;
 	int stdout_fd;		/* With -1, the command inherits our stdout. */
 	int stderr_fd;
-	int report_fd;		/* The command's descriptor 3, or -1. */
+	int answer_fd;		/* The command's descriptor 3, or -1. */
 	/* While these are open, the command's messages stay in flight. */
-	int held_fds[SUPPLY_SOURCES_MAX * QUEUE_CLAIM_FDS];
+	int held_fds[INPUT_QUEUES_MAX * QUEUE_CLAIM_FDS];
 	size_t held_fds_cnt;
 };
 

@@ -17,7 +17,7 @@ open_outputs(struct slot *slot, struct spawn_plan *plan)
 
 	*plan = (struct spawn_plan){ .slot_number = slot->number,
 	    .stdin_fd = -1, .stdout_fd = slot->output.stdout_fd,
-	    .stderr_fd = slot->output.stderr_fd, .report_fd = -1 };
+	    .stderr_fd = slot->output.stderr_fd, .answer_fd = -1 };
 	if (status == EX_OSERR)
 		return spawn_report_errno(slot->pool->spawner);
 	return status;
@@ -31,14 +31,14 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 	int status;
 
 	if (pool->options->batch > 1) {
-		slot->report_fd = memory_file_make_log("fates");
-		if (slot->report_fd == -1)
+		slot->answer_fd = memory_file_make_log("fates");
+		if (slot->answer_fd == -1)
 			return spawn_report_errno(pool->spawner);
 	}
-	plan->report_fd = slot->report_fd;
-	if (pool->out.order != NULL)
+	plan->answer_fd = slot->answer_fd;
+	if (pool->out.reorder != NULL)
 		plan->held_fds_cnt = queue_holder_fds(
-		    order_holder(pool->out.order), plan->held_fds);
+		    reorder_holder(pool->out.reorder), plan->held_fds);
 	else
 		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
 		    plan->held_fds);
@@ -59,16 +59,16 @@ launch_worker(struct slot *slot, struct spawn_plan *plan)
 	struct worker *worker = slot->worker;
 	int status;
 
-	for (size_t i = 0; i < pool->supply->sources_cnt; i++)
+	for (size_t i = 0; i < pool->inputs->sources_cnt; i++)
 		plan->held_fds_cnt += queue_holder_fds(slot->holders[i],
 		    plan->held_fds + plan->held_fds_cnt);
-	if (worker_connect(worker, &plan->stdin_fd, &plan->report_fd) == -1)
+	if (worker_connect(worker, &plan->stdin_fd, &plan->answer_fd) == -1)
 		status = spawn_report_errno(pool->spawner);
 	else
 		status = spawn_worker(pool->spawner, plan,
 		    worker_answer_path(worker), &slot->job);
 	close_if_open(&plan->stdin_fd);
-	close_if_open(&plan->report_fd);
+	close_if_open(&plan->answer_fd);
 	return status;
 }
 
@@ -80,7 +80,7 @@ on_failed_start(struct slot *slot, int status)
 	slot_release_process(slot);
 	if (status == EX_DATAERR && first != NULL &&
 	    first->facts.process.cause == END_REFUSED) {
-		slot_decide_fates(slot, &slot->running);
+		slot_dispose_of_messages(slot, &slot->running);
 		return;
 	}
 	if (slot->worker != NULL)
@@ -94,7 +94,7 @@ on_failed_start(struct slot *slot, int status)
 
 /* The command runs without the messages that cannot be its arguments. */
 static void
-give_up_refused(struct slot *slot)
+dispose_of_refused(struct slot *slot)
 {
 	struct deliveries refused = TAILQ_HEAD_INITIALIZER(refused);
 	struct delivery *delivery, *next = NULL;
@@ -102,7 +102,7 @@ give_up_refused(struct slot *slot)
 	TAILQ_FOREACH_SAFE(delivery, &slot->running, link, next)
 		if (delivery->facts.process.cause == END_REFUSED)
 			delivery_move(delivery, &slot->running, &refused);
-	slot_decide_fates(slot, &refused);
+	slot_dispose_of_messages(slot, &refused);
 }
 
 /*
@@ -130,7 +130,7 @@ start_process(struct slot *slot)
 		return;
 	}
 	status = open_outputs(slot, &plan);
-	plan.ticket = snoozers_issue_ticket();
+	plan.ticket = snooze_listener_issue_ticket();
 	slot->job_number = plan.ticket.job;
 	if (status == EX_OK && slot->worker != NULL)
 		status = launch_worker(slot, &plan);
@@ -143,7 +143,7 @@ start_process(struct slot *slot)
 	}
 	slot->state = SLOT_RUNNING;
 	if (slot->pool->options->argument)
-		give_up_refused(slot);
+		dispose_of_refused(slot);
 }
 
 void
@@ -156,7 +156,7 @@ slot_feed_worker(struct slot *slot)
 	if (pool_is_halting(slot->pool))
 		slot_return_unstarted(slot);
 	worker_send_waiting(slot->worker, slot->output.errlog.copied, &refused);
-	slot_decide_fates(slot, &refused);
+	slot_dispose_of_messages(slot, &refused);
 	if (slot->state == SLOT_EMPTY && slot_is_working(slot))
 		start_process(slot);
 	worker_write_input(slot->worker);
@@ -184,14 +184,15 @@ slot_room(const struct slot *slot)
 static int
 open_holders(struct slot *slot)
 {
-	const struct supply *supply = slot->pool->supply;
+	const struct input_queues *inputs = slot->pool->inputs;
 
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		struct consumer *consumer = supply->sources[i].consumer;
+	for (size_t i = 0; i < inputs->sources_cnt; i++) {
+		struct consumer *consumer = inputs->sources[i].consumer;
 
 		if (slot->holders[i] == NULL &&
-		    queue_holder_open(consumer->q, &slot->holders[i]) == -1) {
-			take_failed(consumer, NULL);
+		    queue_holder_open(consumer->queue,
+		    &slot->holders[i]) == -1) {
+			take_report_failure(consumer, NULL);
 			return -1;
 		}
 	}
@@ -199,7 +200,7 @@ open_holders(struct slot *slot)
 }
 
 bool
-slot_fill_from_order(struct slot *slot)
+slot_start_waiting_job(struct slot *slot)
 {
 	if (!output_take_place(&slot->output, &slot->running))
 		return false;
@@ -217,7 +218,7 @@ slot_fill(struct slot *slot, uint64_t total_room)
 	struct demand demand = { .messages = slot_room(slot),
 	    .bytes = HELD_BYTES_MAX - slot->held_bytes,
 	    .holders = slot->holders };
-	struct order *order = slot->pool->out.order;
+	struct reorder_buffer *reorder = slot->pool->out.reorder;
 	struct queue_holder *shared_holder;
 
 	/* Only a new process can print through the relay. */
@@ -226,19 +227,19 @@ slot_fill(struct slot *slot, uint64_t total_room)
 		slot_dismiss_worker(slot);
 		return true;
 	}
-	if (order != NULL) {
-		shared_holder = order_holder(order);
+	if (reorder != NULL) {
+		shared_holder = reorder_holder(reorder);
 		demand.holders = &shared_holder;
-		demand.done_below = order_find_done_below(order);
+		demand.done_below = reorder_find_done_below(reorder);
 	}
 	if (slot->worker != NULL && open_holders(slot) == -1)
 		return false;
 	spawn_limit_demand(slot->pool->spawner, &demand);
-	if (!supply_take(slot->pool->supply, &demand, total_room, &taken))
+	if (!inputs_take(slot->pool->inputs, &demand, total_room, &taken))
 		return false;
-	if (order != NULL) {
-		order_add(order, &taken);
-		(void)slot_fill_from_order(slot);
+	if (reorder != NULL) {
+		reorder_add(reorder, &taken);
+		(void)slot_start_waiting_job(slot);
 		return true;
 	}
 	slot_add_to_held(slot, &taken);

@@ -63,7 +63,7 @@ read_answers(struct slot *slot, bool force)
 		return;
 	TAILQ_CONCAT(&slot->ended, &answered, link);
 	/* An unfinished line must not mix with the output of other workers. */
-	relay_request_flush(slot->output.channel,
+	mux_request_flush(slot->output.channel,
 	    slot->pool->options->jobs == 1 || !slot_is_working(slot));
 }
 
@@ -112,9 +112,9 @@ slot_step(struct slot *slot)
 
 	if (!has_processes(slot))
 		return;
-	if (job_wants_terminal(slot->job) && !pool->told_no_terminal) {
+	if (job_wants_terminal(slot->job) && !pool->warned_no_terminal) {
 		warnx("%s: " CHILD_NO_TERMINAL, pool->options->command[0]);
-		pool->told_no_terminal = true;
+		pool->warned_no_terminal = true;
 	}
 	if (slot->state == SLOT_RUNNING || slot->state == SLOT_DISMISSED)
 		supervise_command(slot);
@@ -160,7 +160,7 @@ has_cancelled_message(struct slot *slot)
 
 	if (slot->worker == NULL)
 		return output_is_job_cancelled(&slot->output, &slot->running);
-	for (size_t i = 0; i < slot->pool->supply->sources_cnt; i++)
+	for (size_t i = 0; i < slot->pool->inputs->sources_cnt; i++)
 		if (queue_holder_notified(slot->holders[i]))
 			notified = true;
 	/* The notice may be for a message that has been answered since. */
@@ -173,17 +173,17 @@ static void
 enforce_hold(struct slot *slot)
 {
 	static const struct job_signal kill_now = { .number = SIGKILL };
-	enum queue_grip grip = source_check_grip(&slot->running);
+	enum queue_grip safety = source_check_holds(&slot->running);
 
 	if (slot->worker != NULL)
-		grip = source_check_grip(worker_sent(slot->worker));
-	if (slot->worker != NULL && grip == QUEUE_GRIP_FIRM)
-		grip = source_check_grip(worker_waiting(slot->worker));
-	if (grip == QUEUE_GRIP_FIRM || !slot->pool->options->strict_hold)
+		safety = source_check_holds(worker_sent(slot->worker));
+	if (slot->worker != NULL && safety == QUEUE_GRIP_FIRM)
+		safety = source_check_holds(worker_waiting(slot->worker));
+	if (safety == QUEUE_GRIP_FIRM || !slot->pool->options->strict_hold)
 		return;
 	if (slot->state != SLOT_STOPPING)
 		stop_processes(slot, END_HOLD_LOST);
-	if (grip == QUEUE_GRIP_LOST)
+	if (safety == QUEUE_GRIP_LOST)
 		job_forward(slot->job, &kill_now);
 }
 

@@ -38,7 +38,7 @@ struct connection {
 	uint64_t known_read;	/* Bytes that the process has certainly read. */
 	bool input_full;	/* The last write did not fit into the pipe. */
 	bool input_writable;
-	struct buf heard;	/* Answers that are read, but not decoded. */
+	struct buf answers;	/* Answers that are read, but not decoded. */
 	bool answers_readable;
 	bool has_answered;
 	bool broke_protocol;
@@ -63,7 +63,7 @@ reset_connection(struct connection *process)
 {
 	close_watched_fd(&process->input_fd);
 	buf_release(&process->input);
-	buf_release(&process->heard);
+	buf_release(&process->answers);
 	*process = (struct connection){ .input_fd = -1,
 	    .reading_since = MONO_NEVER };
 }
@@ -194,7 +194,7 @@ worker_send_waiting(struct worker *worker, off_t stderr_size,
 			continue;
 		}
 		delivery->sent.at = mono_now();
-		delivery->sent.behind_others = busy;
+		delivery->sent.waited_for_others = busy;
 		bucket = find_bucket(worker, delivery->sent.tag);
 		LIST_INSERT_HEAD(bucket, delivery, sent.same_hash);
 		delivery_move(delivery, &worker->waiting, &worker->sent);
@@ -335,13 +335,13 @@ accept_answer(struct worker *worker, char *line, size_t len,
 static const char *
 accept_answers(struct worker *worker, struct deliveries *answered)
 {
-	struct buf *heard = &worker->process.heard;
+	struct buf *answers = &worker->process.answers;
 	const char *fault = NULL;
 	size_t done = 0;
 
-	while (fault == NULL && done < heard->len) {
-		char *line = (char *)heard->data + done;
-		size_t left = heard->len - done, len;
+	while (fault == NULL && done < answers->len) {
+		char *line = (char *)answers->data + done;
+		size_t left = answers->len - done, len;
 		const char *newline = memchr(line, '\n', MIN(left, ANSWER_MAX));
 
 		if (TAILQ_EMPTY(&worker->sent))
@@ -356,7 +356,7 @@ accept_answers(struct worker *worker, struct deliveries *answered)
 		fault = accept_answer(worker, line, len, answered);
 		done += len;
 	}
-	buf_drop(heard, done);
+	buf_drop(answers, done);
 	return fault;
 }
 
@@ -376,7 +376,7 @@ worker_read_answers(struct worker *worker, bool force,
 		process->answers_readable = n == (ssize_t)sizeof(data);
 		if (n <= 0)
 			break;
-		if (buf_put(&process->heard, data, (size_t)n) == -1)
+		if (buf_put(&process->answers, data, (size_t)n) == -1)
 			err(EX_OSERR, NULL);
 		fault = accept_answers(worker, answered);
 		if (fault != NULL) {
@@ -475,10 +475,10 @@ worker_check_startup(struct worker *worker)
 	if (process->has_answered)
 		return;
 	(void)has_read_up_to(process, 1);	/* This sets reading_since. */
-	if (worker->health->told_silence || worker->options->quiet ||
+	if (worker->health->warned_silence || worker->options->quiet ||
 	    mono_now().ns - process->started_at.ns < SILENCE_NS)
 		return;
-	worker->health->told_silence = true;
+	worker->health->warned_silence = true;
 	warnx("waiting for worker %u to %s", worker->number,
 	    describe_awaited_step(worker));
 }
@@ -494,10 +494,10 @@ hint_that_launcher_closes_fd(struct worker *worker)
 {
 	struct health *health = worker->health;
 
-	if (health->ever_answered || health->told_descriptor ||
+	if (health->ever_answered || health->warned_descriptor ||
 	    worker->process.broke_protocol || worker->options->quiet)
 		return;
-	health->told_descriptor = true;
+	health->warned_descriptor = true;
 	warnx("worker %u ended without any answer on descriptor 3; if a "
 	    "launcher such as npm closes that descriptor, write the answers to "
 	    "the file $Q_ANSWER", worker->number);
@@ -514,13 +514,13 @@ worker_find_culprit(struct worker *worker, bool timed_out,
 	/* A process may retire after an answer, and leave a message unread. */
 	if (!worker_has_begun_message(worker)) {
 		if (!process->has_answered)
-			health_record_false_start(worker->health);
+			health_record_failed_start(worker->health);
 		return;
 	}
 	if (!timed_out && !worker->health->output_broke)
 		hint_that_launcher_closes_fd(worker);
 	/* A message may have spent its time waiting for earlier ones. */
-	if (timed_out && oldest->sent.behind_others)
+	if (timed_out && oldest->sent.waited_for_others)
 		was_alone = false;
 	if (was_alone) {
 		health_record_culprit(worker->health, oldest, timed_out);

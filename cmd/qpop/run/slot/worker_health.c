@@ -6,14 +6,14 @@ void
 health_record_answer(struct health *health)
 {
 	health->ever_answered = true;
-	health->false_starts = 0;
+	health->failed_starts = 0;
 	health->culprits_cnt = 0;
 }
 
 void
-health_record_false_start(struct health *health)
+health_record_failed_start(struct health *health)
 {
-	health->false_starts++;
+	health->failed_starts++;
 }
 
 void
@@ -22,7 +22,7 @@ health_record_culprit(struct health *health, const struct delivery *culprit,
 {
 	size_t cnt = health->culprits_cnt;
 
-	health->false_starts = 0;
+	health->failed_starts = 0;
 	/*
 	 * Once the worker has shown that it works, a time limit or a repeated
 	 * failure is the fault of the job.  Retries of bad jobs come in a row.
@@ -46,7 +46,7 @@ health_diagnose(const struct health *health)
 {
 	if (health->output_broke)
 		return NULL;
-	if (health->false_starts >= HEALTH_ENDS_MAX)
+	if (health->failed_starts >= HEALTH_ENDS_MAX)
 		return "ended three times before it read a message";
 	if (health->culprits_cnt == HEALTH_ENDS_MAX)
 		return "ended on three different messages without an answer";

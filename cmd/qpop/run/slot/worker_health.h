@@ -14,21 +14,21 @@ struct health {
 	bool ever_answered;	/* Some worker has answered a message. */
 	bool output_broke;	/* This explains why workers end. */
 	/* The number of workers in a row that ended before their first read. */
-	unsigned int false_starts;
+	unsigned int failed_starts;
 	/* Workers have ended on these messages since the last answer. */
 	struct {
 		const struct source *source;
 		uint64_t seq;
 	} culprits[HEALTH_ENDS_MAX];
 	size_t culprits_cnt;
-	bool told_silence;	/* The user knows that we wait for an answer. */
-	bool told_descriptor;	/* The user has been told of Q_ANSWER. */
+	bool warned_silence;	/* The user knows that we wait for an answer. */
+	bool warned_descriptor;	/* The user has been told of Q_ANSWER. */
 };
 
 void	health_record_answer(struct health *health);
 
 /* A new worker has ended before it read a message. */
-void	health_record_false_start(struct health *health);
+void	health_record_failed_start(struct health *health);
 
 /* A worker has ended while it had only this message. */
 void	health_record_culprit(struct health *health,

@@ -30,13 +30,13 @@
 #define GRACE_NS	(3 * NUM_NS_PER_S)
 
 static char endpoint[ENDPOINT_NAME_MAX];
-static bool may_join, is_quiet, told_of_wait;
+static bool may_join, is_quiet, warned_of_wait;
 static struct mono retry_at;
 
 static int reader_fd = -1;
 static bool is_proposer;		/* The reader is raftctl propose. */
-static struct ledger empty_ledger;	/* It serves if we receive none. */
-static struct ledger *ledger = &empty_ledger;
+static struct ledger empty_offsets;	/* It serves if we receive none. */
+static struct ledger *offsets = &empty_offsets;
 static bool reader_has_ended;
 static uint64_t last_mark;
 static uint64_t stopped_read_limit;	/* We gave up waiting for this read. */
@@ -81,12 +81,12 @@ has_hung_up(void)
 static bool
 estimate_end(uint64_t *end)
 {
-	uint64_t read_before = ledger->read, read_limit;
+	uint64_t read_before = offsets->read, read_limit;
 	int unread;
 
 	if (ioctl(STDOUT_FILENO, FIONREAD, &unread) == -1)
 		err(EX_IOERR, "stdout");
-	read_limit = ledger->read_limit;
+	read_limit = offsets->read_limit;
 	*end = read_limit + (uint64_t)unread;
 	return read_limit == read_before;
 }
@@ -100,8 +100,8 @@ measure_end(void)
 
 	for (int tries = 0; !estimate_end(&end); tries++) {
 		if (mono_now().ns - since.ns > READ_NS || has_hung_up())
-			stopped_read_limit = ledger->read_limit;
-		if (stopped_read_limit == ledger->read_limit)
+			stopped_read_limit = offsets->read_limit;
+		if (stopped_read_limit == offsets->read_limit)
 			break;
 		if (tries >= READ_SPINS)
 			partner_pause(since);
@@ -122,9 +122,10 @@ chain_mark(uint64_t len, uint64_t printed_since)
 	if (len > 0 && mark < last_mark + len && has_hung_up())
 		mark = last_mark + len;
 	last_mark = mark;
-	relied_on = ledger->relied_on;
+	relied_on = offsets->relied_on;
 	while (relied_on < mark &&
-	    !atomic_compare_exchange_weak(&ledger->relied_on, &relied_on, mark))
+	    !atomic_compare_exchange_weak(&offsets->relied_on, &relied_on,
+	    mark))
 		;
 	if (is_interrupted)
 		give_up_at = mono_after(GRACE_NS);
@@ -132,9 +133,9 @@ chain_mark(uint64_t len, uint64_t printed_since)
 }
 
 uint64_t
-chain_doubt_mark(uint64_t mark)
+chain_void_mark_if_ended(uint64_t mark)
 {
-	if (has_hung_up() && mark <= ledger->stored)
+	if (has_hung_up() && mark <= offsets->stored)
 		return UINT64_MAX;
 	return mark;
 }
@@ -148,7 +149,7 @@ name_reader(void)
 }
 
 static void
-receive_ledger(void)
+receive_offsets(void)
 {
 	struct pollfd greeted = { .fd = reader_fd, .events = POLLIN };
 	char greeting;
@@ -162,11 +163,11 @@ receive_ledger(void)
 		reader_has_ended = true;
 		return;
 	}
-	ledger = ledger_map(fd);
-	if (ledger == NULL)
+	offsets = ledger_map(fd);
+	if (offsets == NULL)
 		err(EX_OSERR, "cannot connect to %s", name_reader());
 	(void)close(fd);
-	ledger->writers++;
+	offsets->writers++;
 	last_mark = measure_end();
 }
 
@@ -183,7 +184,7 @@ try_to_join(void)
 	may_join = false;
 	is_proposer = had_proposer || ledger_has_proposer();
 	if (reader_fd != -1)
-		receive_ledger();
+		receive_offsets();
 	else if (!is_quiet)
 		warnx("%s runs as another user and cannot confirm; messages "
 		    "are lost if it fails", name_reader());
@@ -221,7 +222,7 @@ void
 chain_close(void)
 {
 	if (chain_is_joined() && !has_failed)
-		ledger->writers--;
+		offsets->writers--;
 }
 
 bool
@@ -265,9 +266,9 @@ chain_link_release(struct chain_link *link)
 static void
 explain_wait(const struct chain_link *link)
 {
-	if (is_quiet || told_of_wait)
+	if (is_quiet || warned_of_wait)
 		return;
-	told_of_wait = true;
+	warned_of_wait = true;
 	warnx("%s: waiting until qpush has stored the output; its queue is "
 	    "full, and needs a running consumer or a higher limit", link->path);
 }
@@ -276,7 +277,7 @@ explain_wait(const struct chain_link *link)
 static bool
 is_deadlocked(struct chain_link *link, uint64_t stored)
 {
-	bool is_full = ledger->is_full && stored < last_mark;
+	bool is_full = offsets->is_full && stored < last_mark;
 
 	if (!is_full || stored != link->stalled_at)
 		chain_link_release(link);
@@ -287,8 +288,9 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 	if (!mono_passed(link->search_at))
 		return false;
 	chain_link_release(link);
-	link->waiting_fd = ring_announce(link->fingerprint, ledger->queue);
-	if (!ring_has_path(ledger->queue, link->fingerprint)) {
+	link->waiting_fd = deadlock_announce_wait(link->fingerprint,
+	    offsets->queue);
+	if (!deadlock_has_wait_path(offsets->queue, link->fingerprint)) {
 		explain_wait(link);
 		return false;
 	}
@@ -300,26 +302,26 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 }
 
 void
-chain_look(struct chain_link *link, struct chain_news *news)
+chain_poll(struct chain_link *link, struct chain_progress *progress)
 {
 	uint64_t end, stored;
 	bool is_exact;
 
-	*news = (struct chain_news){ .safe = UINT64_MAX };
+	*progress = (struct chain_progress){ .safe = UINT64_MAX };
 	if (!chain_is_joined())
 		return;
 	/* Only a reader that lives after the estimate has emptied the pipe. */
 	is_exact = estimate_end(&end);
 	drain_socket();
-	stored = ledger->stored;
-	if (ledger->queue == link->fingerprint)
+	stored = offsets->stored;
+	if (offsets->queue == link->fingerprint)
 		return;
 	if (reader_has_ended)
 		chain_link_release(link);
 	else if (is_deadlocked(link, stored) || (is_exact && end <= stored))
 		return;
-	news->safe = stored;
-	news->is_final = reader_has_ended ||
+	progress->safe = stored;
+	progress->is_final = reader_has_ended ||
 	    (is_interrupted && mono_passed(give_up_at));
 }
 
@@ -367,11 +369,11 @@ chain_report_return(const struct chain_link *link, const char *group,
 	if (has_failed)
 		return;
 	has_failed = true;
-	if (ledger->has_refused && link->has_batches)
+	if (offsets->has_refused && link->has_batches)
 		warnx("%s: %s stopped at message %" PRIu64 " or a later one "
 		    "of its batch, which stays in the queue; look for the bad "
 		    "one with qctl peek", link->path, name_reader(), seq);
-	else if (ledger->has_refused)
+	else if (offsets->has_refused)
 		warnx("%s: %s stopped at message %" PRIu64 ", which stays in "
 		    "the queue with the later ones; see qctl peek%s",
 		    link->path, name_reader(), seq,
@@ -380,7 +382,7 @@ chain_report_return(const struct chain_link *link, const char *group,
 		warnx("%s: %s has not confirmed message %" PRIu64 ", which "
 		    "stays in the queue with the later ones", link->path,
 		    name_reader(), seq);
-	if (ledger->has_refused && is_proposer)
+	if (offsets->has_refused && is_proposer)
 		advise_removal(link, group, seq);
 }
 

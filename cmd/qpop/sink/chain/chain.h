@@ -3,7 +3,7 @@
  * It is qpush or raftctl propose; see dsqueue-pipe(7).
  *
  * After the output of a message is written, its caller takes a mark.  The
- * message may be acknowledged once chain_look() calls that mark safe.  Without
+ * message may be acknowledged once chain_poll() calls that mark safe.  Without
  * such a reader, every mark is safe at once.
  *
  * Source:  lib/chain/confirmed_offset.h.
@@ -18,21 +18,21 @@
 #include "lib/base/clock.h"
 #include "lib/queue/queue.h"
 
-/* While a mark is not safe, call chain_look() at least this often. */
-#define CHAIN_LOOK_NS	INT64_C(250000000)
+/* While a mark is not safe, call chain_poll() at least this often. */
+#define CHAIN_POLL_NS	INT64_C(250000000)
 
 /* One queue from which this qpop feeds the chain. */
 struct chain_link {
 	const char *path;
 	uint64_t fingerprint;
-	int waiting_fd;		/* See ring_announce(); or -1. */
+	int waiting_fd;		/* See deadlock_announce_wait(); or -1. */
 	uint64_t stalled_at;	/* The safe mark of the previous look. */
 	struct mono search_at;	/* The next search for a ring. */
 	bool has_batches;	/* One mark may stand for several messages. */
 	bool is_in_ring;	/* Full queues have waited for each other. */
 };
 
-struct chain_news {
+struct chain_progress {
 	uint64_t safe;		/* The marks so far are safe up to this one. */
 	bool is_final;		/* No further mark will become safe. */
 };
@@ -69,10 +69,10 @@ uint64_t chain_mark(uint64_t len, uint64_t printed_since);
  * A command may ignore a broken pipe, and still succeed.  Return its mark, or
  * one that will never be safe if the reader has ended first.
  */
-uint64_t chain_doubt_mark(uint64_t mark);
+uint64_t chain_void_mark_if_ended(uint64_t mark);
 
 /* Find out how far the reader has come.  This does not wait. */
-void	chain_look(struct chain_link *link, struct chain_news *news);
+void	chain_poll(struct chain_link *link, struct chain_progress *progress);
 
 /* qpop was told to stop: soon give up on a reader that does not confirm. */
 void	chain_interrupt(void);

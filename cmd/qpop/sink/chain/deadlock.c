@@ -21,7 +21,7 @@ struct search {
 };
 
 int
-ring_announce(uint64_t from, uint64_t to)
+deadlock_announce_wait(uint64_t from, uint64_t to)
 {
 	char name[ENDPOINT_NAME_MAX];
 
@@ -76,7 +76,7 @@ add_awaited_queues(struct search *search, uint64_t from)
 }
 
 bool
-ring_has_path(uint64_t from, uint64_t to)
+deadlock_has_wait_path(uint64_t from, uint64_t to)
 {
 	struct search search = { .queues = { from }, .cnt = 1 };
 

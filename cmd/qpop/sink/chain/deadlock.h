@@ -16,9 +16,9 @@
 #include <stdint.h>
 
 /* The announcement lasts until the returned descriptor is closed; or -1. */
-int	ring_announce(uint64_t from, uint64_t to);
+int	deadlock_announce_wait(uint64_t from, uint64_t to);
 
 /* Does one queue wait for the other, perhaps through further queues? */
-bool	ring_has_path(uint64_t from, uint64_t to);
+bool	deadlock_has_wait_path(uint64_t from, uint64_t to);
 
 #endif /* CMD_QPOP_SINK_CHAIN_DEADLOCK_H */

@@ -18,16 +18,16 @@
 #define SEQ_MAX		(UINT64_MAX - 1)
 
 void
-ledger_release(struct ledger *ledger)
+commit_record_release(struct commit_record *record)
 {
-	free(ledger->ranges);
-	*ledger = (struct ledger){ .ranges = NULL };
+	free(record->ranges);
+	*record = (struct commit_record){ .ranges = NULL };
 }
 
 /* --- the messages --------------------------------------------------------- */
 
 static bool
-ends_before(const struct ledger_range *range, uint64_t epoch, uint64_t seq)
+ends_before(const struct committed_range *range, uint64_t epoch, uint64_t seq)
 {
 	if (range->epoch != epoch)
 		return range->epoch < epoch;
@@ -35,14 +35,15 @@ ends_before(const struct ledger_range *range, uint64_t epoch, uint64_t seq)
 }
 
 static size_t
-count_ranges_before(const struct ledger *ledger, uint64_t epoch, uint64_t seq)
+count_ranges_before(const struct commit_record *record, uint64_t epoch,
+    uint64_t seq)
 {
-	size_t low = 0, high = ledger->ranges_cnt;
+	size_t low = 0, high = record->ranges_cnt;
 
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
-		if (ends_before(&ledger->ranges[middle], epoch, seq))
+		if (ends_before(&record->ranges[middle], epoch, seq))
 			low = middle + 1;
 		else
 			high = middle;
@@ -51,46 +52,48 @@ count_ranges_before(const struct ledger *ledger, uint64_t epoch, uint64_t seq)
 }
 
 static bool
-is_in_range(const struct ledger *ledger, size_t at, uint32_t epoch,
+is_in_range(const struct commit_record *record, size_t at, uint32_t epoch,
     uint64_t seq)
 {
-	return at < ledger->ranges_cnt && ledger->ranges[at].epoch == epoch &&
-	    ledger->ranges[at].first <= seq;
+	return at < record->ranges_cnt && record->ranges[at].epoch == epoch &&
+	    record->ranges[at].first <= seq;
 }
 
 bool
-ledger_has(const struct ledger *ledger, uint32_t epoch, uint64_t seq)
+commit_record_has(const struct commit_record *record, uint32_t epoch,
+    uint64_t seq)
 {
-	size_t at = count_ranges_before(ledger, epoch, seq);
+	size_t at = count_ranges_before(record, epoch, seq);
 
-	return is_in_range(ledger, at, epoch, seq);
+	return is_in_range(record, at, epoch, seq);
 }
 
 static int
-insert_range(struct ledger *ledger, size_t at, struct ledger_range range)
+insert_range(struct commit_record *record, size_t at,
+    struct committed_range range)
 {
-	if (array_room(&ledger->ranges, ledger->ranges_cnt, &ledger->ranges_cap,
+	if (array_room(&record->ranges, record->ranges_cnt, &record->ranges_cap,
 	    sizeof(range)) == -1)
 		return -1;
-	memmove(&ledger->ranges[at + 1], &ledger->ranges[at],
-	    (ledger->ranges_cnt - at) * sizeof(range));
-	ledger->ranges[at] = range;
-	ledger->ranges_cnt++;
+	memmove(&record->ranges[at + 1], &record->ranges[at],
+	    (record->ranges_cnt - at) * sizeof(range));
+	record->ranges[at] = range;
+	record->ranges_cnt++;
 	return 0;
 }
 
 int
-ledger_add(struct ledger *ledger, uint32_t epoch, uint64_t seq)
+commit_record_add(struct commit_record *record, uint32_t epoch, uint64_t seq)
 {
-	size_t at = count_ranges_before(ledger, epoch, seq);
-	struct ledger_range single = { epoch, seq, seq };
+	size_t at = count_ranges_before(record, epoch, seq);
+	struct committed_range single = { epoch, seq, seq };
 
-	if (is_in_range(ledger, at, epoch, seq))
+	if (is_in_range(record, at, epoch, seq))
 		return 0;
-	if (at == 0 || ledger->ranges[at - 1].epoch != epoch ||
-	    ledger->ranges[at - 1].last + 1 != seq)
-		return insert_range(ledger, at, single);
-	ledger->ranges[at - 1].last = seq;
+	if (at == 0 || record->ranges[at - 1].epoch != epoch ||
+	    record->ranges[at - 1].last + 1 != seq)
+		return insert_range(record, at, single);
+	record->ranges[at - 1].last = seq;
 	return 0;
 }
 
@@ -104,21 +107,21 @@ fail_with(int errnum)
 }
 
 int
-ledger_encode(const struct ledger *ledger, struct buf *text)
+commit_record_encode(const struct commit_record *record, struct buf *text)
 {
 	if (buf_printf(text, "qpop-into %u\nqueue %s\ngroup %s\nclosed %d\n"
 	    "length %" PRIu64 "\ncontent %" PRIu32 "\nmodified %" PRIu64 "\n",
-	    FORMAT_VERSION, ledger->queue_id, ledger->group, ledger->closed,
-	    ledger->length, ledger->content_crc, ledger->modified_ns) == -1)
+	    FORMAT_VERSION, record->queue_id, record->group, record->closed,
+	    record->length, record->content_crc, record->modified_ns) == -1)
 		return -1;
-	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
-		const struct ledger_range *range = &ledger->ranges[i];
+	for (size_t i = 0; i < record->ranges_cnt; i++) {
+		const struct committed_range *range = &record->ranges[i];
 
 		if (buf_printf(text, "messages %" PRIu64 " %" PRIu64 " %" PRIu64
 		    "\n", range->epoch, range->first, range->last) == -1)
 			return -1;
 	}
-	if (text->len + CRC_LINE_LEN > LEDGER_TEXT_MAX)
+	if (text->len + CRC_LINE_LEN > COMMIT_RECORD_TEXT_MAX)
 		return fail_with(EFBIG);
 	return buf_printf(text, CRC_LINE, crc32c(text->data, text->len));
 }
@@ -156,23 +159,23 @@ read_text(char **rest, const char *name, char *text, size_t size)
 }
 
 static int
-read_range(struct ledger *ledger, char **rest)
+read_range(struct commit_record *record, char **rest)
 {
 	char *words = read_value(rest, "messages");
-	size_t cnt = ledger->ranges_cnt;
-	struct ledger_range range;
+	size_t cnt = record->ranges_cnt;
+	struct committed_range range;
 
 	if (!parse_number(strsep(&words, " "), UINT32_MAX, &range.epoch) ||
 	    !parse_number(strsep(&words, " "), SEQ_MAX, &range.first) ||
 	    !parse_number(words, SEQ_MAX, &range.last) ||
 	    range.last < range.first ||
-	    count_ranges_before(ledger, range.epoch, range.first) != cnt)
+	    count_ranges_before(record, range.epoch, range.first) != cnt)
 		return fail_with(EBADMSG);
-	return insert_range(ledger, cnt, range);
+	return insert_range(record, cnt, range);
 }
 
 static int
-read_lines(struct ledger *ledger, char *rest)
+read_lines(struct commit_record *record, char *rest)
 {
 	uint64_t version, closed, content_crc;
 
@@ -180,23 +183,23 @@ read_lines(struct ledger *ledger, char *rest)
 		return fail_with(EBADMSG);
 	if (version != FORMAT_VERSION)
 		return fail_with(EPROTONOSUPPORT);
-	if (!read_text(&rest, "queue", ledger->queue_id, QUEUE_ID_MAX) ||
-	    !read_text(&rest, "group", ledger->group, sizeof(ledger->group)) ||
+	if (!read_text(&rest, "queue", record->queue_id, QUEUE_ID_MAX) ||
+	    !read_text(&rest, "group", record->group, sizeof(record->group)) ||
 	    !read_number(&rest, "closed", 1, &closed) ||
-	    !read_number(&rest, "length", INT64_MAX, &ledger->length) ||
+	    !read_number(&rest, "length", INT64_MAX, &record->length) ||
 	    !read_number(&rest, "content", UINT32_MAX, &content_crc) ||
-	    !read_number(&rest, "modified", UINT64_MAX, &ledger->modified_ns))
+	    !read_number(&rest, "modified", UINT64_MAX, &record->modified_ns))
 		return fail_with(EBADMSG);
-	ledger->closed = closed == 1;
-	ledger->content_crc = (uint32_t)content_crc;
+	record->closed = closed == 1;
+	record->content_crc = (uint32_t)content_crc;
 	while (rest != NULL && *rest != '\0')
-		if (read_range(ledger, &rest) == -1)
+		if (read_range(record, &rest) == -1)
 			return -1;
 	return 0;
 }
 
 int
-ledger_decode(struct ledger *ledger, const void *text, size_t len)
+commit_record_decode(struct commit_record *record, const void *text, size_t len)
 {
 	char crc_line[CRC_LINE_LEN + 1], *lines;
 	int rc;
@@ -210,7 +213,7 @@ ledger_decode(struct ledger *ledger, const void *text, size_t len)
 	lines = strndup(text, len);
 	if (lines == NULL)
 		return -1;
-	rc = read_lines(ledger, lines);
+	rc = read_lines(record, lines);
 	free(lines);
 	return rc;
 }

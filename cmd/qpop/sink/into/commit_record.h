@@ -11,16 +11,16 @@
 #include "lib/base/buf.h"
 #include "lib/queue/queue.h"
 
-#define LEDGER_TEXT_MAX	(16 << 20)
+#define COMMIT_RECORD_TEXT_MAX	(16 << 20)
 
 /* After a power cut a number can be used again, but not with the same epoch. */
-struct ledger_range {
+struct committed_range {
 	uint64_t epoch;
 	uint64_t first, last;
 };
 
 /* A zeroed struct has no messages. */
-struct ledger {
+struct commit_record {
 	char queue_id[QUEUE_ID_MAX];
 	char group[QUEUE_NAME_MAX + 1];
 	bool closed;		/* The last qpop has ended in order. */
@@ -32,22 +32,26 @@ struct ledger {
 	 * These messages are in the file, and may not be acknowledged yet.
 	 * The ranges are sorted by epoch and number, and do not overlap.
 	 */
-	struct ledger_range *ranges;
+	struct committed_range *ranges;
 	size_t ranges_cnt, ranges_cap;
 };
 
-void	ledger_release(struct ledger *ledger);
+void	commit_record_release(struct commit_record *record);
 
-bool	ledger_has(const struct ledger *ledger, uint32_t epoch, uint64_t seq);
-int	ledger_add(struct ledger *ledger, uint32_t epoch, uint64_t seq);
+bool	commit_record_has(const struct commit_record *record, uint32_t epoch,
+	    uint64_t seq);
+int	commit_record_add(struct commit_record *record, uint32_t epoch,
+	    uint64_t seq);
 
-/* The buffer must be empty.  EFBIG: the text exceeds LEDGER_TEXT_MAX. */
-int	ledger_encode(const struct ledger *ledger, struct buf *text);
+/* The buffer must be empty.  EFBIG: the text exceeds COMMIT_RECORD_TEXT_MAX. */
+int	commit_record_encode(const struct commit_record *record,
+	    struct buf *text);
 
 /*
  * Fill a zeroed ledger, which must be released even after a failure.
  * EBADMSG: the text is damaged.  EPROTONOSUPPORT: its version is newer.
  */
-int	ledger_decode(struct ledger *ledger, const void *text, size_t len);
+int	commit_record_decode(struct commit_record *record, const void *text,
+	    size_t len);
 
 #endif /* CMD_QPOP_SINK_INTO_COMMIT_RECORD_H */

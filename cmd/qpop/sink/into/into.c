@@ -23,9 +23,9 @@
 struct into {
 	struct into_origin origin;
 	struct target target;
-	struct ledger ledger;	/* The next commit records this. */
+	struct commit_record record;	/* The next commit records this. */
 	struct memo memo;
-	bool has_news;		/* The ledger differs from the record. */
+	bool has_changes;	/* The ledger differs from the record. */
 	uint64_t committed_length;
 	uint64_t writeback_from;	/* See start_writeback(). */
 	/* The bytes after committed_length may be recorded, or not be ours. */
@@ -38,7 +38,7 @@ static void
 free_into(struct into *into)
 {
 	target_release(&into->target);
-	ledger_release(&into->ledger);
+	commit_record_release(&into->record);
 	free(into);
 }
 
@@ -46,27 +46,27 @@ free_into(struct into *into)
 static int
 replace_record(struct into *into)
 {
-	struct ledger *ledger = &into->ledger;
+	struct commit_record *record = &into->record;
 	int status;
 
-	status = target_check(&into->target, ledger->length,
-	    &ledger->modified_ns);
+	status = target_check(&into->target, record->length,
+	    &record->modified_ns);
 	if (status != EX_OK) {
 		into->keeps_tail = true;
 		return status;
 	}
-	status = target_draft_record(&into->target, ledger);
+	status = target_draft_record(&into->target, record);
 	if (status != EX_OK)
 		return status;
-	memo_save(&into->memo, &into->target, ledger, &into->origin);
+	memo_save(&into->memo, &into->target, record, &into->origin);
 	status = target_publish_record(&into->target);
 	if (status != EX_OK) {
 		into->keeps_tail = true;
 		return status;
 	}
-	into->committed_length = ledger->length;
-	into->writeback_from = ledger->length;
-	into->has_news = false;
+	into->committed_length = record->length;
+	into->writeback_from = record->length;
+	into->has_changes = false;
 	return EX_OK;
 }
 
@@ -74,7 +74,7 @@ int
 into_open(struct into **intop, const char *path,
     const struct into_origin *origin)
 {
-	struct ledger *ledger;
+	struct commit_record *record;
 	struct into *into;
 	int status;
 
@@ -83,13 +83,13 @@ into_open(struct into **intop, const char *path,
 		err(EX_OSERR, NULL);
 	into->origin = *origin;
 	into->forget_at = mono_after(FORGET_GAP_NS);
-	ledger = &into->ledger;
-	(void)strlcpy(ledger->queue_id, queue_id(origin->queue), QUEUE_ID_MAX);
-	(void)strlcpy(ledger->group, origin->group_name, sizeof(ledger->group));
-	status = target_open(&into->target, path, ledger);
+	record = &into->record;
+	(void)strlcpy(record->queue_id, queue_id(origin->queue), QUEUE_ID_MAX);
+	(void)strlcpy(record->group, origin->group_name, sizeof(record->group));
+	status = target_open(&into->target, path, record);
 	if (status == EX_OK) {
-		memo_open(&into->memo, &into->target, ledger, origin);
-		ledger->closed = false;
+		memo_open(&into->memo, &into->target, record, origin);
+		record->closed = false;
 		status = replace_record(into);
 	}
 	if (status == EX_OK)
@@ -102,16 +102,17 @@ into_open(struct into **intop, const char *path,
 bool
 into_has(const struct into *into, const struct queue_message *message)
 {
-	return ledger_has(&into->ledger, message->epoch, message->seq);
+	return commit_record_has(&into->record, message->epoch, message->seq);
 }
 
 void
 into_add(struct into *into, const struct queue_message *message)
 {
-	if (ledger_add(&into->ledger, message->epoch, message->seq) == -1)
+	if (commit_record_add(&into->record, message->epoch,
+	    message->seq) == -1)
 		err(EX_OSERR, NULL);
 	memo_add(&into->memo, &into->target, &into->origin);
-	into->has_news = true;
+	into->has_changes = true;
 }
 
 /* A full disk needs the room at once, to record that the messages return. */
@@ -127,7 +128,7 @@ remove_uncommitted(struct into *into)
 static void
 start_writeback(struct into *into)
 {
-	uint64_t end = into->ledger.length / WRITEBACK_SIZE * WRITEBACK_SIZE;
+	uint64_t end = into->record.length / WRITEBACK_SIZE * WRITEBACK_SIZE;
 
 	if (end <= into->writeback_from)
 		return;
@@ -139,19 +140,19 @@ start_writeback(struct into *into)
 int
 into_write(struct into *into, const void *data, size_t len)
 {
-	struct ledger *ledger = &into->ledger;
+	struct commit_record *record = &into->record;
 
 	if (into->status != EX_OK)
 		return -1;
-	into->has_news = true;
+	into->has_changes = true;
 	if (fsdur_pwrite_all(into->target.fd, data, len,
-	    (off_t)ledger->length) == -1) {
-		into->status = target_report(into->target.path);
+	    (off_t)record->length) == -1) {
+		into->status = target_report_error(into->target.path);
 		remove_uncommitted(into);
 		return -1;
 	}
-	ledger->length += len;
-	ledger->content_crc = crc32c_extend(ledger->content_crc, data, len);
+	record->length += len;
+	record->content_crc = crc32c_extend(record->content_crc, data, len);
 	start_writeback(into);
 	return 0;
 }
@@ -161,11 +162,11 @@ static int
 forget_acknowledged(struct into *into)
 {
 	const struct into_origin *origin = &into->origin;
-	struct ledger *ledger = &into->ledger;
+	struct commit_record *record = &into->record;
 	size_t kept = 0;
 
-	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
-		struct ledger_range range = ledger->ranges[i];
+	for (size_t i = 0; i < record->ranges_cnt; i++) {
+		struct committed_range range = record->ranges[i];
 		enum queue_state state;
 		int unfinished = queue_expect(origin->queue, origin->group,
 		    &range.first, range.last + 1, &state);
@@ -173,9 +174,9 @@ forget_acknowledged(struct into *into)
 		if (unfinished == -1)
 			return queue_warn(into->origin.path, NULL);
 		if (unfinished == 1)
-			ledger->ranges[kept++] = range;
+			record->ranges[kept++] = range;
 	}
-	ledger->ranges_cnt = kept;
+	record->ranges_cnt = kept;
 	into->forget_at = mono_after(FORGET_GAP_NS);
 	if (queue_sync(origin->queue) == -1)
 		return queue_warn(into->origin.path, NULL);
@@ -184,7 +185,7 @@ forget_acknowledged(struct into *into)
 
 /* Returns an exit status. */
 static int
-commit_news(struct into *into)
+commit_changes(struct into *into)
 {
 	int status = EX_OK;
 
@@ -195,7 +196,7 @@ commit_news(struct into *into)
 	if (queue_push_finish(into->origin.queue) == -1)
 		return queue_warn(into->origin.path, NULL);
 	if (mono_passed(into->forget_at) ||
-	    into->ledger.ranges_cnt > RANGES_KEPT_MAX)
+	    into->record.ranges_cnt > RANGES_KEPT_MAX)
 		status = forget_acknowledged(into);
 	if (status == EX_OK)
 		status = replace_record(into);
@@ -205,8 +206,8 @@ commit_news(struct into *into)
 int
 into_commit(struct into *into)
 {
-	if (into->status == EX_OK && into->has_news) {
-		into->status = commit_news(into);
+	if (into->status == EX_OK && into->has_changes) {
+		into->status = commit_changes(into);
 		if (into->status != EX_OK)
 			remove_uncommitted(into);
 	}
@@ -228,10 +229,10 @@ into_close(struct into *into, bool queue_failed)
 	if (into == NULL)
 		return EX_OK;
 	status = into->status;
-	if (status == EX_OK && into->has_news) {
+	if (status == EX_OK && into->has_changes) {
 		remove_uncommitted(into);
 	} else if (status == EX_OK && !queue_failed) {
-		into->ledger.closed = true;
+		into->record.closed = true;
 		status = forget_acknowledged(into);
 		if (status == EX_OK)
 			status = replace_record(into);

@@ -16,7 +16,7 @@
 #include "lib/queue/consume.h"
 
 struct into;
-struct memo_news;
+struct memo_findings;
 
 /* Where the messages come from.  All of it stays the caller's. */
 struct into_origin {
@@ -26,7 +26,8 @@ struct into_origin {
 	char *const *command;	/* NULL if messages are printed. */
 	char passing;		/* The option 'x' or 'e', or 0. */
 	/* into_open() calls this with what memo.h knows of earlier runs. */
-	void (*report_news)(const void *arg, const struct memo_news *news);
+	void (*report_findings)(const void *arg,
+	    const struct memo_findings *findings);
 	const void *arg;
 };
 

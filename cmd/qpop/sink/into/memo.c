@@ -153,30 +153,30 @@ write_memo(const struct memo *memo, const struct target *target,
 
 /* Each new record has a new stamp, which survives a rename or "cp -p". */
 static uint64_t
-stamp_record(const struct target *target, const char *path,
-    const struct ledger *ledger)
+compute_stamp(const struct target *target, const char *path,
+    const struct commit_record *record)
 {
 	struct stat st = { .st_ino = 0 };
 
 	(void)fstatat(target->directory_fd, basename(path), &st, 0);
-	return hash64(&st.st_mtim, sizeof(st.st_mtim), ledger->length);
+	return hash64(&st.st_mtim, sizeof(st.st_mtim), record->length);
 }
 
 /* --- the comparison ------------------------------------------------------- */
 
 /* A crash can leave jobs in the file that the queue does not count as done. */
 static uint64_t
-count_unacknowledged(const struct ledger *ledger,
+count_unacknowledged(const struct commit_record *record,
     const struct into_origin *origin)
 {
 	enum queue_state state;
 	uint64_t cnt = 0;
 
-	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
-		uint64_t seq = ledger->ranges[i].first;
+	for (size_t i = 0; i < record->ranges_cnt; i++) {
+		uint64_t seq = record->ranges[i].first;
 
 		while (queue_expect(origin->queue, origin->group, &seq,
-		    ledger->ranges[i].last + 1, &state) == 1) {
+		    record->ranges[i].last + 1, &state) == 1) {
 			cnt++;
 			seq++;
 		}
@@ -196,21 +196,22 @@ sum_jobs(const struct memo *memo)
  * the latest jobs that the memo counts.
  */
 static bool
-is_file_set_back(const struct memo *memo, const struct ledger *ledger,
+is_file_set_back(const struct memo *memo, const struct commit_record *record,
     uint64_t jobs)
 {
-	return ledger->length < memo->length &&
-	    (ledger->closed || jobs >= sum_jobs(memo));
+	return record->length < memo->length &&
+	    (record->closed || jobs >= sum_jobs(memo));
 }
 
 /* Does the memo count this file?  A plain copy has lost the record's time. */
 static bool
 is_count_current(const struct memo *memo, const struct target *target,
-    const struct ledger *ledger)
+    const struct commit_record *record)
 {
 	if (target->is_copy)
-		return memo->length == ledger->length;
-	return memo->stamp == stamp_record(target, target->record_path, ledger);
+		return memo->length == record->length;
+	return memo->stamp == compute_stamp(target, target->record_path,
+	    record);
 }
 
 /* Divide the jobs among the counts.  A reset of the group leaves fewer jobs. */
@@ -242,15 +243,15 @@ count_earlier_jobs(const struct into_origin *origin, uint64_t jobs)
 /* Compare this run's command with the earlier ones, and note it as tried. */
 static void
 compare_commands(struct memo *memo, const struct into_origin *origin,
-    struct memo_news *news)
+    struct memo_findings *findings)
 {
 	uint64_t command = hash_command(origin), program = hash_program(origin);
 
 	if (command == memo->command)
 		memo->program = program;
 	else if (command != memo->tried)
-		news->by_other_command = memo->results;
-	news->has_same_program = program != NO_COMMAND &&
+		findings->by_other_command = memo->results;
+	findings->has_same_program = program != NO_COMMAND &&
 	    (program == memo->program || program == memo->tried_program);
 	memo->tried = command;
 	memo->tried_program = program;
@@ -258,9 +259,9 @@ compare_commands(struct memo *memo, const struct into_origin *origin,
 
 void
 memo_open(struct memo *memo, const struct target *target,
-    const struct ledger *ledger, const struct into_origin *origin)
+    const struct commit_record *record, const struct into_origin *origin)
 {
-	struct memo_news news = { .path = target->path,
+	struct memo_findings findings = { .path = target->path,
 	    .record_path = target->record_path };
 	uint64_t command = hash_command(origin), jobs = 0;
 	struct queue_group_stats group = { .done = 0 };
@@ -270,29 +271,29 @@ memo_open(struct memo *memo, const struct target *target,
 	has_jobs = queue_stats_of_group(origin->queue, origin->group,
 	    &group) == 0;
 	if (has_jobs)
-		jobs = group.done + count_unacknowledged(ledger, origin);
-	has_memo = read_memo(memo, target, ledger->queue_id);
+		jobs = group.done + count_unacknowledged(record, origin);
+	has_memo = read_memo(memo, target, record->queue_id);
 	is_adopted = target->is_adopted ||
-	    (has_memo && is_file_set_back(memo, ledger, jobs));
+	    (has_memo && is_file_set_back(memo, record, jobs));
 	is_new = is_adopted || !has_memo;
 	if (is_new)
 		*memo = (struct memo){ .command = command, .tried = command };
 	old = *memo;
 	if (has_jobs) {
-		if (is_adopted && ledger->length > 0)
+		if (is_adopted && record->length > 0)
 			memo->unrecorded = jobs;
 		/* A file without a memo is new, even if it has a header. */
-		if (target->is_adopted && (ledger->length == 0 || !has_memo))
+		if (target->is_adopted && (record->length == 0 || !has_memo))
 			memo->earlier = count_earlier_jobs(origin, jobs);
 		recount_jobs(memo, jobs, is_adopted ||
-		    (has_memo && is_count_current(memo, target, ledger)));
+		    (has_memo && is_count_current(memo, target, record)));
 	}
-	compare_commands(memo, origin, &news);
-	news.jobs = jobs;
-	news.missing = memo->missing;
-	news.unrecorded = memo->unrecorded;
-	news.earlier = memo->earlier;
-	origin->report_news(origin->arg, &news);
+	compare_commands(memo, origin, &findings);
+	findings.jobs = jobs;
+	findings.missing = memo->missing;
+	findings.unrecorded = memo->unrecorded;
+	findings.earlier = memo->earlier;
+	origin->report_findings(origin->arg, &findings);
 	if (is_new || memo->missing != old.missing || memo->tried != old.tried)
 		write_memo(memo, target, origin, true);
 }
@@ -312,9 +313,9 @@ memo_add(struct memo *memo, const struct target *target,
 /* If a power cut loses this write, the old stamp shows it. */
 void
 memo_save(struct memo *memo, const struct target *target,
-    const struct ledger *ledger, const struct into_origin *origin)
+    const struct commit_record *record, const struct into_origin *origin)
 {
-	memo->length = ledger->length;
-	memo->stamp = stamp_record(target, target->draft_path, ledger);
+	memo->length = record->length;
+	memo->stamp = compute_stamp(target, target->draft_path, record);
 	write_memo(memo, target, origin, false);
 }

@@ -36,7 +36,7 @@ struct memo {
 bool	memo_parse(char *text, const char *queue_id, struct memo *memo);
 
 /* What the user may not know about the file.  These are numbers of jobs. */
-struct memo_news {
+struct memo_findings {
 	const char *path, *record_path;
 	uint64_t jobs;		/* These are done, or in the file. */
 	uint64_t by_other_command;
@@ -50,7 +50,8 @@ struct memo_news {
  * this before the first record is written.
  */
 void	memo_open(struct memo *memo, const struct target *target,
-	    const struct ledger *ledger, const struct into_origin *origin);
+	    const struct commit_record *record,
+	    const struct into_origin *origin);
 
 /* This run has added a result to the file. */
 void	memo_add(struct memo *memo, const struct target *target,
@@ -58,6 +59,7 @@ void	memo_add(struct memo *memo, const struct target *target,
 
 /* Save the count for the draft of a record, just before it is published. */
 void	memo_save(struct memo *memo, const struct target *target,
-	    const struct ledger *ledger, const struct into_origin *origin);
+	    const struct commit_record *record,
+	    const struct into_origin *origin);
 
 #endif /* CMD_QPOP_INTO_MEMO_H */

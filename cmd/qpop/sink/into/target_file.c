@@ -28,7 +28,7 @@
 #define LOCK_POLL_MS	20
 
 int
-target_report(const char *path)
+target_report_error(const char *path)
 {
 	int status = exit_status_made(errno);
 
@@ -74,7 +74,7 @@ open_directory(struct target *target, const char *path)
 
 	if (stat(path, &st) == -1) {
 		if (errno != ENOENT)
-			return target_report(path);
+			return target_report_error(path);
 	} else if (!S_ISREG(st.st_mode)) {
 		warnx("%s: --into needs a regular file; for others use -k",
 		    path);
@@ -85,7 +85,7 @@ open_directory(struct target *target, const char *path)
 	else
 		target->path = strdup(path);
 	if (target->path == NULL)
-		return target_report(path);
+		return target_report_error(path);
 	target->record_path = add_suffix(target->path, ".qpop");
 	target->draft_path = add_suffix(target->path, ".qpop-new");
 	target->cut_path = add_suffix(target->path, ".qpop-cut");
@@ -95,7 +95,7 @@ open_directory(struct target *target, const char *path)
 		err(EX_OSERR, NULL);
 	target->directory_fd = open(directory, O_DIRECTORY | O_CLOEXEC);
 	free(directory);
-	return target->directory_fd == -1 ? target_report(path) : EX_OK;
+	return target->directory_fd == -1 ? target_report_error(path) : EX_OK;
 }
 
 static int
@@ -115,7 +115,7 @@ open_file(struct target *target)
 	target->fd = share_open(target->directory_fd, name, PRIVATE_MODE,
 	    (gid_t)-1);
 	if (target->fd == -1 || fcntl(target->fd, F_SETFL, O_APPEND) == -1)
-		return target_report(target->path);
+		return target_report_error(target->path);
 	return EX_OK;
 }
 
@@ -133,9 +133,9 @@ check_permission(const struct target *target, const char *path)
 	int status = EX_OK;
 
 	if (fd == -1)
-		return target_report(path);
+		return target_report_error(path);
 	if (fstat(fd, &permitted) == -1 || fstat(target->fd, &ours) == -1) {
-		status = target_report(path);
+		status = target_report_error(path);
 	} else if (ours.st_dev != permitted.st_dev ||
 	    ours.st_ino != permitted.st_ino) {
 		warnx("%s: another program has just replaced the file", path);
@@ -152,7 +152,7 @@ lock_file(const struct target *target)
 
 	while (flock(target->fd, LOCK_EX | LOCK_NB) == -1) {
 		if (errno != EWOULDBLOCK)
-			return target_report(target->path);
+			return target_report_error(target->path);
 		if (mono_passed(deadline)) {
 			warnx("%s: another qpop appends to this file; wait for "
 			    "it, or name another file", target->path);
@@ -163,9 +163,9 @@ lock_file(const struct target *target)
 	return EX_OK;
 }
 
-/* Returns 0, or -1 with errno as for ledger_decode(). */
+/* Returns 0, or -1 with errno as for commit_record_decode(). */
 static int
-read_record(const struct target *target, struct ledger *ledger)
+read_record(const struct target *target, struct commit_record *record)
 {
 	int fd = openat(target->directory_fd, basename(target->record_path),
 	    O_RDONLY | O_NONBLOCK | FSDUR_INSIDE);
@@ -178,13 +178,13 @@ read_record(const struct target *target, struct ledger *ledger)
 	if (fd == -1)
 		return -1;
 	if (fstat(fd, &st) == 0) {
-		size = (size_t)MIN(st.st_size, LEDGER_TEXT_MAX) + 1;
+		size = (size_t)MIN(st.st_size, COMMIT_RECORD_TEXT_MAX) + 1;
 		text = malloc(size);
 	}
 	if (text != NULL)
 		len = fsdur_pread_all(fd, text, size, 0);
 	if (len != -1)
-		rc = ledger_decode(ledger, text, (size_t)len);
+		rc = commit_record_decode(record, text, (size_t)len);
 	free(text);
 	(void)close(fd);
 	return rc;
@@ -215,7 +215,7 @@ compute_crc(const struct target *target, uint64_t length, uint32_t *crc)
 		ssize_t n = read_chunk(target, chunk, at, length);
 
 		if (n == -1)
-			return target_report(target->path);
+			return target_report_error(target->path);
 		*crc = crc32c_extend(*crc, chunk, (size_t)n);
 		at += (uint64_t)n;
 	}
@@ -224,7 +224,7 @@ compute_crc(const struct target *target, uint64_t length, uint32_t *crc)
 
 /* A copy of the file has another time, so only the bytes can condemn it. */
 static int
-compare_with_record(struct target *target, const struct ledger *ledger,
+compare_with_record(struct target *target, const struct commit_record *record,
     const struct stat *st)
 {
 	uint64_t size = (uint64_t)st->st_size;
@@ -232,18 +232,18 @@ compare_with_record(struct target *target, const struct ledger *ledger,
 	uint32_t crc;
 	int status;
 
-	if (size < ledger->length ||
-	    (ledger->closed && size > ledger->length)) {
+	if (size < record->length ||
+	    (record->closed && size > record->length)) {
 		(void)snprintf(cause, sizeof(cause), "the file was changed: it "
 		    "has %" PRIu64 " bytes, but qpop left %" PRIu64, size,
-		    ledger->length);
+		    record->length);
 		return refuse_file(target, cause, EX_CANTCREAT);
 	}
-	if (ledger->closed && ledger->modified_ns == modified_ns_of(st))
+	if (record->closed && record->modified_ns == modified_ns_of(st))
 		return EX_OK;
-	target->is_copy = ledger->closed;
-	status = compute_crc(target, ledger->length, &crc);
-	if (status == EX_OK && crc != ledger->content_crc)
+	target->is_copy = record->closed;
+	status = compute_crc(target, record->length, &crc);
+	if (status == EX_OK && crc != record->content_crc)
 		return refuse_file(target, "the file was changed: its content "
 		    "differs from what qpop wrote", EX_CANTCREAT);
 	return status;
@@ -284,11 +284,11 @@ move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 	int status = EX_OK;
 
 	if (fd == -1)
-		return target_report(target->cut_path);
+		return target_report_error(target->cut_path);
 	if (copy_part(target, length, size, fd) == -1)
-		status = target_report(target->cut_path);
+		status = target_report_error(target->cut_path);
 	else if (fsdur_truncate(target->fd, (off_t)length) == -1)
-		status = target_report(target->path);
+		status = target_report_error(target->path);
 	else
 		warnx("%s: the last run was interrupted; moved %" PRIu64
 		    " unrecorded bytes to %s", target->path, size - length,
@@ -298,13 +298,14 @@ move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 }
 
 static int
-adopt_file(const struct target *target, struct ledger *ledger, uint64_t size)
+adopt_file(const struct target *target, struct commit_record *record,
+    uint64_t size)
 {
 	/* No power cut may leave the record without the file. */
 	if (fsdur_sync_dir(target->directory_fd) == -1)
-		return target_report(target->path);
-	ledger->length = size;
-	return compute_crc(target, size, &ledger->content_crc);
+		return target_report_error(target->path);
+	record->length = size;
+	return compute_crc(target, size, &record->content_crc);
 }
 
 static int
@@ -314,45 +315,46 @@ refuse_record(const struct target *target)
 		return refuse_file(target, "its record is damaged, so its last "
 		    "output may be incomplete, or come again", EX_DATAERR);
 	if (errno != EPROTONOSUPPORT)
-		return target_report(target->record_path);
+		return target_report_error(target->record_path);
 	warnx("%s: written by a newer version of qpop", target->record_path);
 	return EX_CONFIG;
 }
 
 static int
-recover_file(struct target *target, struct ledger *ledger)
+recover_file(struct target *target, struct commit_record *record)
 {
-	const struct ledger wanted = *ledger;
+	const struct commit_record wanted = *record;
 	struct stat st;
 	uint64_t size;
 	int status;
 
 	if (fstat(target->fd, &st) == -1)
-		return target_report(target->path);
+		return target_report_error(target->path);
 	size = (uint64_t)st.st_size;
 	target->gid = st.st_gid;
 	if ((st.st_mode & S_IWGRP) != 0)
 		target->mode = st.st_mode & DEFFILEMODE;
-	if (read_record(target, ledger) == -1) {
+	if (read_record(target, record) == -1) {
 		target->is_adopted = errno == ENOENT;
 		if (target->is_adopted)
-			return adopt_file(target, ledger, size);
+			return adopt_file(target, record, size);
 		return refuse_record(target);
 	}
-	if (strcmp(ledger->queue_id, wanted.queue_id) != 0)
+	if (strcmp(record->queue_id, wanted.queue_id) != 0)
 		return refuse_file(target, "holds the output of another queue",
 		    EX_CANTCREAT);
-	if (strcmp(ledger->group, wanted.group) != 0)
+	if (strcmp(record->group, wanted.group) != 0)
 		return refuse_file(target, "holds the output of another group",
 		    EX_CANTCREAT);
-	status = compare_with_record(target, ledger, &st);
-	if (status == EX_OK && size > ledger->length)
-		return move_tail_aside(target, ledger->length, size);
+	status = compare_with_record(target, record, &st);
+	if (status == EX_OK && size > record->length)
+		return move_tail_aside(target, record->length, size);
 	return status;
 }
 
 int
-target_open(struct target *target, const char *path, struct ledger *ledger)
+target_open(struct target *target, const char *path,
+    struct commit_record *record)
 {
 	int status;
 
@@ -366,7 +368,7 @@ target_open(struct target *target, const char *path, struct ledger *ledger)
 	if (status == EX_OK)
 		status = lock_file(target);
 	if (status == EX_OK)
-		status = recover_file(target, ledger);
+		status = recover_file(target, record);
 	return status;
 }
 
@@ -393,10 +395,10 @@ target_check(const struct target *target, uint64_t length,
 	struct stat ours, named = { .st_ino = 0 };
 
 	if (fstat(target->fd, &ours) == -1)
-		return target_report(target->path);
+		return target_report_error(target->path);
 	if (fstatat(target->directory_fd, basename(target->path), &named,
 	    0) == -1 && errno != ENOENT)
-		return target_report(target->path);
+		return target_report_error(target->path);
 	*modified_ns = modified_ns_of(&ours);
 	if (named.st_ino == ours.st_ino && (uint64_t)ours.st_size == length)
 		return EX_OK;
@@ -406,21 +408,22 @@ target_check(const struct target *target, uint64_t length,
 }
 
 int
-target_draft_record(const struct target *target, const struct ledger *ledger)
+target_draft_record(const struct target *target,
+    const struct commit_record *record)
 {
 	const char *name = basename(target->draft_path);
 	struct buf text = { 0 };
 	int fd, status = EX_OK;
 
 	if (fsdur_sync(target->fd) == -1)
-		return target_report(target->path);
+		return target_report_error(target->path);
 	fd = share_new(target->directory_fd, name, target->mode, target->gid);
 	if (fd == -1)
-		return target_report(target->record_path);
-	if (ledger_encode(ledger, &text) == -1 ||
+		return target_report_error(target->record_path);
+	if (commit_record_encode(record, &text) == -1 ||
 	    fsdur_pwrite_all(fd, text.data, text.len, 0) == -1 ||
 	    fsdur_sync(fd) == -1) {
-		status = target_report(target->record_path);
+		status = target_report_error(target->record_path);
 		(void)unlinkat(target->directory_fd, name, 0);
 	}
 	(void)close(fd);
@@ -433,6 +436,6 @@ target_publish_record(const struct target *target)
 {
 	if (fsdur_rename(target->directory_fd, basename(target->draft_path),
 	    basename(target->record_path)) == -1)
-		return target_report(target->record_path);
+		return target_report_error(target->record_path);
 	return EX_OK;
 }

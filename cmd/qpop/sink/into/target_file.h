@@ -26,7 +26,7 @@ struct target {
  * whole file.  Release both even after a failure.
  */
 int	target_open(struct target *target, const char *path,
-	    struct ledger *ledger);
+	    struct commit_record *record);
 void	target_release(struct target *target);
 
 /*
@@ -38,12 +38,12 @@ int	target_check(const struct target *target, uint64_t length,
 
 /* Sync the file, and write the next record under another name. */
 int	target_draft_record(const struct target *target,
-	    const struct ledger *ledger);
+	    const struct commit_record *record);
 
 /* Make the draft the record.  After a failure, either of them may be it. */
 int	target_publish_record(const struct target *target);
 
 /* Report errno for this file, and return the exit status for it. */
-int	target_report(const char *path);
+int	target_report_error(const char *path);
 
 #endif /* CMD_QPOP_SINK_INTO_TARGET_FILE_H */
