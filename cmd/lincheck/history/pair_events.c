@@ -209,39 +209,48 @@ allow_for_swapped_completions(struct hist_reader *reader, struct op *late,
 		make_indeterminate(late);
 }
 
+/* Append "write x 3", and leave out a key or value that is nil. */
+static int
+describe_call(const struct op_values *values, uint32_t f, uint32_t key,
+    uint32_t value, struct buf *out)
+{
+	const uint32_t operands[] = { key, value };
+	size_t len;
+	const char *name = op_text(values, f, &len);
+
+	if (op_print_text(name, len, false, HIST_QUOTE_MAX, out) == -1)
+		return -1;
+	for (size_t i = 0; i < sizeof(operands) / sizeof(*operands); i++) {
+		if (operands[i] == OP_NIL)
+			continue;
+		if (buf_put_byte(out, ' ') == -1 ||
+		    op_print(values, operands[i], HIST_QUOTE_MAX, out) == -1)
+			return -1;
+	}
+	return 0;
+}
+
 /* Report a completion that does not match its process's open operation. */
 static int
 report_mismatch(struct hist_reader *reader, const struct hist_event *event,
     const struct op *op)
 {
+	const struct op_values *values = reader->values;
+	const char *noun = reader->history->cites_records ? "record" : "line";
 	struct buf message = { 0 };
-	const uint32_t fields[2][3] = { { event->f, event->key, event->value },
-	    { op->f, op->key, op->arg } };
 	size_t len;
-	int rc = buf_put_str(&message, "completion of ");
+	int rc = describe_call(values, event->f, event->key, event->value,
+	    &message);
 
-	for (int i = 0; i < 2 && rc == 0; i++) {
-		for (int j = 0; j < 3 && rc == 0; j++) {
-			const char *text =
-			    op_text(reader->values, fields[i][j], &len);
-
-			if (j == 0)
-				rc = op_print_text(text, len, false,
-				    HIST_QUOTE_MAX, &message);
-			else if (fields[i][j] != OP_NIL &&
-			    (rc = buf_put_byte(&message, ' ')) == 0)
-				rc = op_print(reader->values, fields[i][j],
-				    HIST_QUOTE_MAX, &message);
-		}
-		if (rc == 0 && i == 0)
-			rc = buf_printf(&message, ", but the open operation of "
-			    "process %.40s (%s %u) is ", op_text(reader->values,
-			    event->proc, &len), reader->history->cites_records ?
-			    "record" : "line", op->call_line);
-	}
 	if (rc == 0)
-		rc = hist_refuse(reader, event->line, "%.*s", (int)message.len,
-		    message.data);
+		rc = buf_printf(&message, ", but the open operation of process "
+		    "%.40s (%s %u) is ", op_text(values, event->proc, &len),
+		    noun, op->call_line);
+	if (rc == 0)
+		rc = describe_call(values, op->f, op->key, op->arg, &message);
+	if (rc == 0)
+		rc = hist_refuse(reader, event->line, "completion of %.*s",
+		    (int)message.len, message.data);
 	buf_release(&message);
 	return rc;
 }
@@ -476,13 +485,41 @@ is_redundant_if_repeated(struct hist_reader *reader, const struct op *op)
 	    fn == OP_POP));
 }
 
+/* Does the operation repeat one of the cnt sorted operations before it? */
+static bool
+is_duplicate(const struct op *op, const struct op *before, size_t cnt)
+{
+	if (op->proc == OP_NIL)
+		return false;
+	/* With a coarse clock, two unanswered operations may begin together. */
+	if (op->ret == OP_NEVER && op->call % COARSE_NS == 0)
+		return false;
+	for (size_t i = cnt; i > 0 && cnt - i < DUPLICATE_WINDOW; i--) {
+		const struct op *earlier = &before[i - 1];
+
+		if (op->call != earlier->call || op->ret != earlier->ret ||
+		    op->proc != earlier->proc)
+			return false;
+		if (op->f == earlier->f && op->key == earlier->key &&
+		    op->arg == earlier->arg && op->result == earlier->result &&
+		    (op->class == earlier->class || earlier->class == OP_INFO))
+			return true;
+	}
+	return false;
+}
+
+static void
+count_duplicate(struct hist_note *note, uint32_t line)
+{
+	if (note->duplicates == 0 || line < note->first_duplicate_line)
+		note->first_duplicate_line = line;
+	note->duplicates++;
+}
+
 /*
  * Drop records that were copied: a process cannot perform the same operation
- * twice in the same interval.
- *
- * A coarse clock allows two exceptions.  If an operation took no time, its
- * duplicate may be real, and is kept as indeterminate.  If it has no end and
- * began on a whole millisecond, its duplicate is kept too.
+ * twice in the same interval.  But if a coarse clock says that the operation
+ * took no time, its duplicate may be real, and is kept as indeterminate.
  */
 static void
 drop_duplicates(struct hist_reader *reader)
@@ -492,32 +529,18 @@ drop_duplicates(struct hist_reader *reader)
 
 	for (size_t i = 0; i < history->cnt; i++) {
 		struct op *op = &history->ops[i];
-		const struct op *earlier;
-		bool is_duplicate = false;
 
-		for (size_t j = kept_cnt; j > 0 &&
-		    kept_cnt - j < DUPLICATE_WINDOW && !is_duplicate; j--) {
-			earlier = &history->ops[j - 1];
-			if (op->proc == OP_NIL || (op->ret == OP_NEVER &&
-			    op->call % COARSE_NS == 0) || op->call !=
-			    earlier->call || op->ret != earlier->ret ||
-			    op->proc != earlier->proc)
-				break;
-			is_duplicate = op->f == earlier->f && op->key ==
-			    earlier->key && op->arg == earlier->arg &&
-			    op->result == earlier->result && (op->class ==
-			    earlier->class || earlier->class == OP_INFO);
-		}
-		if (is_duplicate && op->call == op->ret && op->class == OP_OK &&
-		    !is_redundant_if_repeated(reader, op)) {
+		if (is_duplicate(op, history->ops, kept_cnt)) {
+			if (op->call != op->ret || op->class != OP_OK ||
+			    is_redundant_if_repeated(reader, op)) {
+				count_duplicate(reader->note, op->call_line);
+				continue;
+			}
 			op->class = OP_INFO;
-			is_duplicate = false;
 		}
-		if (!is_duplicate && kept_cnt++ != i)
-			history->ops[kept_cnt - 1] = history->ops[i];
-		else if (is_duplicate && (reader->note->duplicates++ == 0 ||
-		    op->call_line < reader->note->first_duplicate_line))
-			reader->note->first_duplicate_line = op->call_line;
+		if (kept_cnt != i)
+			history->ops[kept_cnt] = *op;
+		kept_cnt++;
 	}
 	history->cnt = kept_cnt;
 	for (size_t i = 0; i < kept_cnt; i++)

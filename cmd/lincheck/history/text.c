@@ -92,24 +92,30 @@ hist_is_event_line(const char *text, size_t len, size_t *at)
 	return is_process_name(process);
 }
 
+/* Does this separator split the first line into as many fields as TSV has? */
+static bool
+has_tsv_field_count(const char *text, size_t len, char separator)
+{
+	size_t fields_cnt = 1;
+
+	for (size_t i = 0; i < len && text[i] != '\n'; i++)
+		if (text[i] == separator)
+			fields_cnt++;
+	return fields_cnt == TSV_FIELDS;
+}
+
 const char *
 hist_explain_unknown_format(const char *text, size_t len)
 {
-	static const char seps[] = ",;|\t";
-	const char *end = memchr(text, '\n', len);
-	size_t cnt[sizeof(seps)] = { 0 };
-
-	for (const char *p = text; p < (end == NULL ? text + len : end); p++)
-		if (*p != '\0' && strchr(seps, *p) != NULL)
-			cnt[strchr(seps, *p) - seps]++;
-	for (size_t i = 0; i + 1 < sizeof(seps); i++)
-		if (cnt[i] + 1 == TSV_FIELDS)
-			return seps[i] == ',' ? ": a table with commas, where "
-			    "interval lines have tabs" : seps[i] == '\t' ?
-			    ": it has the fields of interval lines, but does "
-			    "not begin with two times" : ": a table without "
-			    "tabs between its fields, which interval lines "
-			    "have";
+	if (has_tsv_field_count(text, len, ','))
+		return ": a table with commas, where interval lines have tabs";
+	if (has_tsv_field_count(text, len, ';') ||
+	    has_tsv_field_count(text, len, '|'))
+		return ": a table without tabs between its fields, which "
+		    "interval lines have";
+	if (has_tsv_field_count(text, len, '\t'))
+		return ": it has the fields of interval lines, but does not "
+		    "begin with two times";
 	return "";
 }
 
@@ -344,6 +350,13 @@ parse_cas_argument(struct hist_reader *reader, uint64_t line, char *p,
 	return op_compound(reader->values, OP_LIST, pair, 2, id);
 }
 
+/* Return how many bytes of a field an error message quotes. */
+static int
+limit_quote(size_t len)
+{
+	return len > HIST_QUOTE_MAX ? HIST_QUOTE_MAX : (int)len;
+}
+
 static int
 parse_tsv_outcome(struct hist_reader *reader, uint64_t line, const char *p,
     size_t len, enum op_class *class)
@@ -353,9 +366,13 @@ parse_tsv_outcome(struct hist_reader *reader, uint64_t line, const char *p,
 	if (hist_type_parse(p, len, &type) == -1 || type == HIST_INVOKE)
 		return hist_refuse(reader, line,
 		    "class is \"%.*s\", not ok, fail or info",
-		    len > HIST_QUOTE_MAX ? HIST_QUOTE_MAX : (int)len, p);
-	*class = type == HIST_OK ? OP_OK : type == HIST_FAIL ? OP_FAIL :
-	    OP_INFO;
+		    limit_quote(len), p);
+	if (type == HIST_OK)
+		*class = OP_OK;
+	else if (type == HIST_FAIL)
+		*class = OP_FAIL;
+	else
+		*class = OP_INFO;
 	return 0;
 }
 
@@ -368,15 +385,14 @@ parse_tsv_times(struct hist_reader *reader, uint64_t line, char *const *field,
 	if (hist_parse_time(field[TSV_START], len[TSV_START], &op->call) == -1)
 		return hist_refuse(reader, line,
 		    "start is \"%.*s\", not a decimal number of seconds",
-		    len[TSV_START] > HIST_QUOTE_MAX ? HIST_QUOTE_MAX :
-		    (int)len[TSV_START], field[TSV_START]);
+		    limit_quote(len[TSV_START]), field[TSV_START]);
 	op->ret = OP_NEVER;
 	if (!has_no_end &&
 	    hist_parse_time(field[TSV_END], len[TSV_END], &op->ret) == -1)
 		return hist_refuse(reader, line,
 		    "end is \"%.*s\", neither a decimal "
-		    "number of seconds nor -", len[TSV_END] > HIST_QUOTE_MAX ?
-		    HIST_QUOTE_MAX : (int)len[TSV_END], field[TSV_END]);
+		    "number of seconds nor -", limit_quote(len[TSV_END]),
+		    field[TSV_END]);
 	if (op->ret < op->call)
 		return hist_refuse(reader, line, "it ends before it starts");
 	if (has_no_end && op->class == OP_OK)
