@@ -26,8 +26,7 @@ struct workload {
 	struct writable_keys writable;
 
 	/* The rest belongs to workload.c and build_request.c. */
-	/* This random number is part of each key's name. */
-	unsigned int run_id;
+	unsigned int run_id;		/* The random part of the keys. */
 	struct coverage coverage;
 	uint64_t involved_nodes;
 	/* The key for each node's next probe, preferably one that it serves. */

@@ -1,7 +1,7 @@
 /*
- * text: read formats with one record a line: Jepsen's log text and history.txt
- * (process type f value error), and interval lines (start end process f key
- * argument result class).
+ * line_formats: read the formats with one record a line: Jepsen's log and
+ * history.txt (process type f value error), and TSV, also called interval lines
+ * (start end process f key argument result class).
  */
 
 #include <inttypes.h>
