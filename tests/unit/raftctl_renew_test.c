@@ -5,7 +5,7 @@
  * sent.  A holder that counted from a later time could outlive its lock.
  */
 
-#include "cmd/raftctl/client/renew.h"
+#include "cmd/raftctl/client/renew_lease.h"
 
 #include <sys/socket.h>
 

@@ -4,7 +4,7 @@
 
 #include "client.h"
 #include "link.h"
-#include "local.h"
+#include "local_nodes.h"
 
 /* A way into the cluster. */
 struct door {
@@ -26,7 +26,7 @@ struct client {
 
 	/* the connection */
 	struct link *link;
-	struct call *calls;	/* greetings that are still open; see conn.c */
+	struct call *calls;	/* greetings that are still open; see choose_node.c */
 	bool fresh;		/* it may go to another cluster than the last one */
 	char at[CLUSTER_ADDRESS_MAX];	/* where it goes, for messages */
 	int refused;		/* a node does not take us: the status; 0 */
@@ -69,7 +69,7 @@ void	door_rescan(struct client *c);
 /* Follow this reply to MEMBER LIST.  Only the door in use is certain to stay. */
 void	door_set_members(struct client *c, const redisReply *members);
 
-/* refusal.c: nodes get a new password one by one, so another may take us. */
+/* access_refusal.c: nodes get a new password one by one, so another may take us. */
 void	refusal_note(struct client *c, int status, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	refusal_note_owner(struct client *c);	/* The nodes are not ours. */
@@ -81,7 +81,7 @@ void	refusal_note_owner(struct client *c);	/* The nodes are not ours. */
 redisReply	*refusal_check(struct client *c, struct link *link,
 		    const char *node, redisReply *r);
 
-/* conn.c */
+/* choose_node.c */
 /* Keep the connection, or make one to the first node that answers. */
 bool	client_connect_any(struct client *c, int64_t timeout_ns);
 /* The node in use serves us, so the greetings of the others are needless. */
@@ -94,7 +94,7 @@ redisReply	*client_heard(struct client *c, redisReply *r);	/* notes a refusal */
 /* Does the node in use answer on a second connection? */
 bool	client_node_is_alive(const struct client *c, int64_t timeout_ns);
 
-/* node.c: info_members() of the first node that knows them, or of our file. */
+/* node_query.c: info_members() of the first node that knows them, or of our file. */
 size_t	client_members(struct client *c, uint64_t ids[], size_t cnt,
     size_t max);
 

@@ -16,7 +16,7 @@
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
-#include "cmd/raftctl/client/local.h"
+#include "cmd/raftctl/client/local_nodes.h"
 #include "lib/base/exits.h"
 #include "lib/os/sock.h"
 

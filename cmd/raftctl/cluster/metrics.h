@@ -2,7 +2,7 @@
 #ifndef CMD_RAFTCTL_CLUSTER_METRICS_H
 #define CMD_RAFTCTL_CLUSTER_METRICS_H
 
-#include "cmd/raftctl/client/view.h"
+#include "cmd/raftctl/client/cluster_view.h"
 
 /* healthy: the voters that count for the majority. */
 void	metrics_print(const struct view *v, unsigned int voters, unsigned int healthy);

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/raftctl/client/local.h"
+#include "cmd/raftctl/client/local_nodes.h"
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"

@@ -27,7 +27,7 @@
 #include "verbs.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/usage.h"
-#include "cmd/raftctl/client/local.h"
+#include "cmd/raftctl/client/local_nodes.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/proc/child.h"

@@ -13,7 +13,7 @@
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
-#include "cmd/raftctl/client/view.h"
+#include "cmd/raftctl/client/cluster_view.h"
 #include "cmd/raftctl/monitor/monitor.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

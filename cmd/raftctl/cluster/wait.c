@@ -14,7 +14,7 @@
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
-#include "cmd/raftctl/client/view.h"
+#include "cmd/raftctl/client/cluster_view.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 

@@ -5,14 +5,14 @@
 #include "cmd/raftctl/client/client.h"
 
 verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;	/* kv.c */
-verb_fn	ctl_watch, ctl_tail;				/* stream.c */
+verb_fn	ctl_watch, ctl_tail;				/* watch_and_tail.c */
 verb_fn	ctl_propose;					/* propose.c */
-verb_fn	ctl_follow;		/* follow.c; without a command, ctl_watch() */
+verb_fn	ctl_follow;		/* watch_command.c; without a command, ctl_watch() */
 verb_fn	ctl_dump;					/* dump.c */
 verb_fn	ctl_load;					/* load.c */
 
 /*
- * stream.c: changes of keys that begin so, from a revision on: an array of the
+ * watch_and_tail.c: changes of keys that begin so, from a revision on: an array of the
  * revision to go on from and the changes, none if a second brought none; or an
  * error of the node, such as COMPACTED.  NULL: the cluster was made again, and this
  * revision is another one.

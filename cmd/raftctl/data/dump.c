@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "backup.h"
+#include "backup_entries.h"
 #include "data.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/usage.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "caller.h"
 #include "data.h"
+#include "shared_stdin.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/base/usage.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "backup.h"
+#include "backup_entries.h"
 #include "data.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"

@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "guard.h"
-#include "observe.h"
+#include "follow_election.h"
+#include "guardian.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/base/usage.h"

@@ -2,8 +2,8 @@
 #ifndef CMD_RAFTCTL_MONITOR_SAMPLES_H
 #define CMD_RAFTCTL_MONITOR_SAMPLES_H
 
-#include "cmd/raftctl/client/observer.h"
-#include "cmd/raftctl/client/view.h"
+#include "cmd/raftctl/client/cluster_view.h"
+#include "cmd/raftctl/client/node_observer.h"
 
 #define BOARD_CELLS	240
 #define BOARD_CELL_MS	500

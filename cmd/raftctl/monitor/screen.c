@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "entries.h"
+#include "log_grid.h"
 
 #define GO_HOME		"\033[H"
 #define ERASE_RIGHT	"\033[K"

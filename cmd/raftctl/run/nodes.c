@@ -23,7 +23,7 @@
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
-#include "cmd/raftctl/client/local.h"
+#include "cmd/raftctl/client/local_nodes.h"
 #include "cmd/raftctl/cluster/verbs.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -1,6 +1,6 @@
-/* backup: the keys of a dump, in memory.  Without memory the program ends. */
-#ifndef CMD_RAFTCTL_DATA_BACKUP_H
-#define CMD_RAFTCTL_DATA_BACKUP_H
+/* backup_entries: the keys of a dump, in memory.  Without memory the program ends. */
+#ifndef CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H
+#define CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -26,4 +26,4 @@ char	*backup_copy_bytes(const void *data, size_t len);
 void	backup_settle(struct entries *all);
 void	backup_release(struct entries *all);
 
-#endif /* CMD_RAFTCTL_DATA_BACKUP_H */
+#endif /* CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H */

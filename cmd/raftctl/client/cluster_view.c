@@ -1,6 +1,6 @@
-/* view: see view.h. */
+/* cluster_view: see cluster_view.h. */
 
-#include "view.h"
+#include "cluster_view.h"
 
 #include <err.h>
 #include <inttypes.h>

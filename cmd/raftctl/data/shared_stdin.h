@@ -1,6 +1,6 @@
-/* caller: the program that has started raftctl. */
-#ifndef CMD_RAFTCTL_DATA_CALLER_H
-#define CMD_RAFTCTL_DATA_CALLER_H
+/* shared_stdin: the program that has started raftctl. */
+#ifndef CMD_RAFTCTL_DATA_SHARED_STDIN_H
+#define CMD_RAFTCTL_DATA_SHARED_STDIN_H
 
 #include <stdbool.h>
 
@@ -10,4 +10,4 @@
  */
 bool	caller_reads_input(void);
 
-#endif /* CMD_RAFTCTL_DATA_CALLER_H */
+#endif /* CMD_RAFTCTL_DATA_SHARED_STDIN_H */

@@ -1,6 +1,6 @@
-/* backup: see backup.h. */
+/* backup_entries: see backup_entries.h. */
 
-#include "backup.h"
+#include "backup_entries.h"
 
 #include <err.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 /*
- * renew: ask the cluster to renew a lease.
+ * renew_lease: ask the cluster to renew a lease.
  *
  * A silent node may be cut off, so the next node is asked soon.  But the whole
  * cluster may just be slow, so the earlier requests stay open, and the first
  * confirmation counts, whichever request it answers.
  */
 
-#include "renew.h"
+#include "renew_lease.h"
 
 #include <poll.h>
 

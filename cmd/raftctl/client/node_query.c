@@ -1,4 +1,4 @@
-/* node: what single nodes say of themselves. */
+/* node_query: what single nodes say of themselves. */
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /*
- * follow: run a command at the start, and after each change of a key or below a
+ * watch_command: run a command at the start, and after each change of a key or below a
  * prefix.  Only the newest state counts: what changed while the command ran is
  * read once, and a gap in the history does no harm.
  */

@@ -1,6 +1,6 @@
-/* entries: a term that its node has not given is a question mark. */
+/* log_grid: a term that its node has not given is a question mark. */
 
-#include "entries.h"
+#include "log_grid.h"
 
 #include <sys/param.h>
 

@@ -1,5 +1,5 @@
 /*
- * guard: run a command while a lease is good.
+ * guardian: run a command while a lease is good.
  *
  * Three processes.  raftctl answers to signals and to the terminal, and can be
  * stopped there.  The guardian starts the command, renews the lease and ends the
@@ -15,7 +15,7 @@
  * not renewed when raftctl has been killed: nobody would give it back.
  */
 
-#include "guard.h"
+#include "guardian.h"
 
 #include <sys/mman.h>
 #include <sys/prctl.h>

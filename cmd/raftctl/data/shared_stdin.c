@@ -1,6 +1,6 @@
-/* caller: see caller.h. */
+/* shared_stdin: see shared_stdin.h. */
 
-#include "caller.h"
+#include "shared_stdin.h"
 
 #include <sys/stat.h>
 

@@ -1,4 +1,4 @@
-/* stream: watch and tail, which print what the cluster commits. */
+/* watch_and_tail: watch and tail, which print what the cluster commits. */
 
 #include <err.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* local: the nodes that have a directory on this machine. */
-#ifndef CMD_RAFTCTL_CLIENT_LOCAL_H
-#define CMD_RAFTCTL_CLIENT_LOCAL_H
+/* local_nodes: the nodes that have a directory on this machine. */
+#ifndef CMD_RAFTCTL_CLIENT_LOCAL_NODES_H
+#define CMD_RAFTCTL_CLIENT_LOCAL_NODES_H
 
 #include <stdbool.h>
 
@@ -31,4 +31,4 @@ bool	local_is_left(const char *dir, const struct cluster *cl);
 /* Exit if raftnode would refuse the log in dir, given this cluster file. */
 void	local_check_log(const char *dir, const struct cluster *cl);
 
-#endif /* CMD_RAFTCTL_CLIENT_LOCAL_H */
+#endif /* CMD_RAFTCTL_CLIENT_LOCAL_NODES_H */

@@ -1,6 +1,6 @@
-/* local: see local.h. */
+/* local_nodes: see local_nodes.h. */
 
-#include "local.h"
+#include "local_nodes.h"
 
 #include <dirent.h>
 #include <err.h>

@@ -1,9 +1,9 @@
 /*
- * entries: the ends of the logs as rows of text, with a column for each index.
+ * log_grid: the ends of the logs as rows of text, with a column for each index.
  * A cell has the term of its entry, in brackets if the node knows it committed.
  */
-#ifndef CMD_RAFTCTL_MONITOR_ENTRIES_H
-#define CMD_RAFTCTL_MONITOR_ENTRIES_H
+#ifndef CMD_RAFTCTL_MONITOR_LOG_GRID_H
+#define CMD_RAFTCTL_MONITOR_LOG_GRID_H
 
 #include "samples.h"
 
@@ -22,4 +22,4 @@ void	entries_format_heading(const struct entry_grid *grid,
 void	entries_format_row(const struct entry_grid *grid,
 	    const struct sample *node, char row[ENTRIES_ROW_MAX]);
 
-#endif /* CMD_RAFTCTL_MONITOR_ENTRIES_H */
+#endif /* CMD_RAFTCTL_MONITOR_LOG_GRID_H */

@@ -1,6 +1,6 @@
-/* renew: the renewal of a lock's lease. */
-#ifndef CMD_RAFTCTL_CLIENT_RENEW_H
-#define CMD_RAFTCTL_CLIENT_RENEW_H
+/* renew_lease: the renewal of a lock's lease. */
+#ifndef CMD_RAFTCTL_CLIENT_RENEW_LEASE_H
+#define CMD_RAFTCTL_CLIENT_RENEW_LEASE_H
 
 #include "client.h"
 
@@ -24,4 +24,4 @@ enum renew_result { RENEW_DONE, RENEW_OPEN, RENEW_LOST };
 /* Ask one more node, and wait at most within_ns for any of those asked. */
 enum renew_result	renew_try(struct renewal *r, int64_t within_ns);
 
-#endif /* CMD_RAFTCTL_CLIENT_RENEW_H */
+#endif /* CMD_RAFTCTL_CLIENT_RENEW_LEASE_H */

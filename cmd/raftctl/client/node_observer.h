@@ -1,9 +1,9 @@
 /*
- * observer: a process that asks one node for its state, again and again.  The
+ * node_observer: a process that asks one node for its state, again and again.  The
  * client blocks, so each node has its own: a silent one holds up no other.
  */
-#ifndef CMD_RAFTCTL_CLIENT_OBSERVER_H
-#define CMD_RAFTCTL_CLIENT_OBSERVER_H
+#ifndef CMD_RAFTCTL_CLIENT_NODE_OBSERVER_H
+#define CMD_RAFTCTL_CLIENT_NODE_OBSERVER_H
 
 #include <sys/types.h>
 
@@ -51,4 +51,4 @@ size_t	observer_find_nodes(struct client *c, uint64_t ids[], size_t max);
 /* The process writes whole samples to the pipe fd, and dies with its parent. */
 pid_t	observer_start(struct client *c, uint64_t id, int fd);
 
-#endif /* CMD_RAFTCTL_CLIENT_OBSERVER_H */
+#endif /* CMD_RAFTCTL_CLIENT_NODE_OBSERVER_H */

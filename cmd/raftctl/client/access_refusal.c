@@ -1,4 +1,4 @@
-/* refusal: why a node does not take this client. */
+/* access_refusal: why a node does not take this client. */
 
 #include <err.h>
 #include <stdarg.h>

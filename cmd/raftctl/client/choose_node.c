@@ -1,5 +1,5 @@
 /*
- * conn: one connection at a time, to any node that answers.
+ * choose_node: one connection at a time, to any node that answers.
  *
  * A request that was sent to a hung node may still be carried out, so a node
  * must answer a greeting first.  If it is slow to do so, the next node is

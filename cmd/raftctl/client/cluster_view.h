@@ -1,13 +1,13 @@
 /*
- * view: what each node says about itself and the cluster.  Members that are on
+ * cluster_view: what each node says about itself and the cluster.  Members that are on
  * other machines are asked through a node that answers, so a silent one may be
  * down or cut off from that node.
  */
-#ifndef CMD_RAFTCTL_CLIENT_VIEW_H
-#define CMD_RAFTCTL_CLIENT_VIEW_H
+#ifndef CMD_RAFTCTL_CLIENT_CLUSTER_VIEW_H
+#define CMD_RAFTCTL_CLIENT_CLUSTER_VIEW_H
 
 #include "client.h"
-#include "local.h"
+#include "local_nodes.h"
 
 #define HEARD_MS	200		/* what the leader has just heard of */
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
@@ -43,4 +43,4 @@ bool	view_is_outside(const struct view *v, uint64_t id);
 /* Warn of useless addresses in the list; exit if they are of two clusters. */
 void	view_check_addresses(struct client *c, const struct view *v);
 
-#endif /* CMD_RAFTCTL_CLIENT_VIEW_H */
+#endif /* CMD_RAFTCTL_CLIENT_CLUSTER_VIEW_H */

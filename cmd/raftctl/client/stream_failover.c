@@ -1,4 +1,4 @@
-/* stream: follow revisions or records from node to node, within one cluster. */
+/* stream_failover: follow revisions or records from node to node, within one cluster. */
 
 #include <err.h>
 #include <string.h>

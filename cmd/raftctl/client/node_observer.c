@@ -1,9 +1,9 @@
 /*
- * observer: it keeps a connection to its node.  If the node is on another
+ * node_observer: it keeps a connection to its node.  If the node is on another
  * machine and cannot be called, some other node asks it for us.
  */
 
-#include "observer.h"
+#include "node_observer.h"
 
 #include <sys/prctl.h>
 

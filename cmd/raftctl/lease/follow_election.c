@@ -1,12 +1,12 @@
 /*
- * observe: see observe.h.
+ * follow_election: see follow_election.h.
  *
  * A node answers HOLDERWAIT from its own copy, which may be old.  So that
  * answer only ends the wait, and a linearizable HOLDER says what is printed.
  * The same read shows, once a second, that the node still reaches a majority.
  */
 
-#include "observe.h"
+#include "follow_election.h"
 
 #include <err.h>
 #include <poll.h>

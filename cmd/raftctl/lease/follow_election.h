@@ -1,0 +1,11 @@
+/* follow_election: follow an election without taking part in it; raftctl elect -f. */
+#ifndef CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H
+#define CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H
+
+#include "cmd/raftctl/client/client.h"
+
+/* Print the elected value now and after each change, until an error. */
+_Noreturn void	observe_election(struct client *c, const struct options *opt,
+		    const char *name);
+
+#endif /* CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H */
