@@ -326,7 +326,8 @@ on_hangup(uv_signal_t *h, int sig)
 	(void)sig;
 	stream_end_withdrawn();
 	if (access_reload(&node) && good)
-		log_info("reloaded peer_keys=%s", keys_names(trust_keys()));
+		log_info("reloaded peer_keys=%s",
+		    keys_format_names(trust_keys()));
 }
 
 static void

@@ -62,14 +62,14 @@ cluster_parse_member(const char *text, uint64_t *id,
 }
 
 int
-cluster_mark(const struct cluster *c, char text[CLUSTER_MARK_LEN])
+cluster_format_owner(const struct cluster *c, char text[CLUSTER_OWNER_LEN])
 {
-	return snprintf(text, CLUSTER_MARK_LEN, "%s n%" PRIu64 "\n", c->name,
+	return snprintf(text, CLUSTER_OWNER_LEN, "%s n%" PRIu64 "\n", c->name,
 	    c->id);
 }
 
 int
-cluster_name(char name[CLUSTER_NAME_LEN + 1])
+cluster_generate_name(char name[CLUSTER_NAME_LEN + 1])
 {
 	unsigned char bytes[CLUSTER_NAME_LEN / 2];
 	size_t i;

@@ -48,13 +48,14 @@ int	cluster_parse_id(const char *text, uint64_t *id);
 int	cluster_parse_member(const char *text, uint64_t *id,
 	    char address[CLUSTER_ADDRESS_MAX]);
 
-#define CLUSTER_MARK_LEN	64
+#define CLUSTER_OWNER_LEN	64
 
 /* What the file data/log/owner of this node contains; returns its length. */
-int	cluster_mark(const struct cluster *c, char text[CLUSTER_MARK_LEN]);
+int	cluster_format_owner(const struct cluster *c,
+    char text[CLUSTER_OWNER_LEN]);
 
 /* A random name. */
-int	cluster_name(char name[CLUSTER_NAME_LEN + 1]);
+int	cluster_generate_name(char name[CLUSTER_NAME_LEN + 1]);
 
 /* dir is the cluster's directory; c->id names the node. */
 int	cluster_read(const char *dir, uint64_t id, struct cluster *c);

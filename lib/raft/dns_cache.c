@@ -92,11 +92,11 @@ refresh_name(struct name *name, int64_t pause_ns)
 }
 
 void
-names_find(const char *address, struct name_answer *answer)
+dns_cache_find(const char *address, struct dns_answer *answer)
 {
 	struct name *name = find_or_add_name(address);
 
-	*answer = (struct name_answer){ .lookup_fd = -1 };
+	*answer = (struct dns_answer){ .lookup_fd = -1 };
 	if (name == NULL) {
 		answer->why = gai_strerror(EAI_MEMORY);
 		return;
@@ -114,7 +114,7 @@ names_find(const char *address, struct name_answer *answer)
 }
 
 void
-names_keep_fresh(const char *address)
+dns_cache_keep_fresh(const char *address)
 {
 	struct name *name = find_or_add_name(address);
 

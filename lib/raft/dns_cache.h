@@ -11,7 +11,7 @@
 
 #include "lib/os/sock.h"
 
-struct name_answer {
+struct dns_answer {
 	/* Their order stays the same until they change. */
 	struct sock_places places;
 	/* Why there are no places, or NULL if there are some. */
@@ -26,9 +26,9 @@ struct name_answer {
 };
 
 /* Report what is known of an address now, and begin to look it up again. */
-void	names_find(const char *address, struct name_answer *answer);
+void	dns_cache_find(const char *address, struct dns_answer *answer);
 
 /* Keep an address ready for later: it is looked up every 30 seconds. */
-void	names_keep_fresh(const char *address);
+void	dns_cache_keep_fresh(const char *address);
 
 #endif /* LIB_RAFT_DNS_CACHE_H */

@@ -31,7 +31,7 @@ password_read(const char *path, char password[PASSWORD_MAX])
 }
 
 const char *
-password_error(int errnum)
+password_strerror(int errnum)
 {
 	return errnum == EBADMSG ? "the first line is empty, too long, or has a "
 	    "NUL byte" : strerror(errnum);

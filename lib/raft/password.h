@@ -11,6 +11,6 @@
 #define PASSWORD_MAX	512		/* with its NUL */
 
 int	password_read(const char *path, char password[PASSWORD_MAX]);
-const char	*password_error(int errnum);	/* its errno, in words */
+const char	*password_strerror(int errnum);	/* its errno, in words */
 
 #endif /* LIB_RAFT_PASSWORD_H */

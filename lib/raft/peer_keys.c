@@ -27,9 +27,9 @@ set_name(struct peer_key *key)
 }
 
 int
-keys_make(struct keys *k)
+keys_generate(struct keys *k)
 {
-	*k = (struct keys){ .cnt = 1, .filed = true };
+	*k = (struct keys){ .cnt = 1, .has_file = true };
 	if (getrandom(k->list[0].secret, KEYS_SECRET_LEN, 0) != KEYS_SECRET_LEN)
 		return -1;
 	set_name(&k->list[0]);
@@ -72,12 +72,12 @@ parse(char *text, struct keys *k)
 int
 keys_read(const char *dir, uint64_t id, struct keys *k)
 {
-	struct keys found = { .filed = true };
+	struct keys found = { .has_file = true };
 	char text[CLUSTER_FILE_MAX];
 	int len = cluster_file_read(dir, id, CLUSTER_KEYS, text);
 
 	if (len == -1) {
-		if (errno == ENOENT && (k->filed ||
+		if (errno == ENOENT && (k->has_file ||
 		    cluster_file_read(dir, id, CLUSTER_KEYED, text) != -1))
 			errno = ENOKEY;
 		if (errno != ENOENT)
@@ -93,7 +93,7 @@ keys_read(const char *dir, uint64_t id, struct keys *k)
 }
 
 const char *
-keys_error(int errnum)
+keys_strerror(int errnum)
 {
 	if (errnum == ENOKEY)
 		return "the key file is missing; copy it from another node";
@@ -102,7 +102,7 @@ keys_error(int errnum)
 }
 
 int
-keys_require(const char *dir, uint64_t id)
+keys_mark_required(const char *dir, uint64_t id)
 {
 	char text[CLUSTER_FILE_MAX];
 
@@ -111,7 +111,7 @@ keys_require(const char *dir, uint64_t id)
 }
 
 const char *
-keys_text(const struct keys *k)
+keys_format_file(const struct keys *k)
 {
 	static char text[KEYS_MAX * (DIGITS + 1) + 1];
 	char *end = text;
@@ -127,7 +127,7 @@ keys_text(const struct keys *k)
 }
 
 const char *
-keys_names(const struct keys *k)
+keys_format_names(const struct keys *k)
 {
 	static char text[KEYS_NAMES_SIZE];
 	char *end = text;
@@ -147,7 +147,7 @@ keys_find(const struct keys *k, const char *name)
 }
 
 const struct peer_key *
-keys_first(const struct keys *k)
+keys_get_outgoing(const struct keys *k)
 {
 	return strcmp(k->list[0].name, KEYS_PLAIN) == 0 ? NULL : &k->list[0];
 }

@@ -26,23 +26,23 @@ struct peer_key {
 struct keys {
 	struct peer_key list[KEYS_MAX];	/* all are accepted; the first calls */
 	size_t cnt;
-	bool filed;			/* without a file, the list is "plain" */
+	bool has_file;			/* without a file, the list is "plain" */
 };
 
-int	keys_make(struct keys *k);	/* one random key */
+int	keys_generate(struct keys *k);	/* one random key */
 
 /* k is zeroed or was read before, and stays as it is after a failure. */
 int	keys_read(const char *dir, uint64_t id, struct keys *k);
-const char	*keys_error(int errnum);	/* its errno, in words */
+const char	*keys_strerror(int errnum);	/* its errno, in words */
 
 /* Note that the node must not start without a key file. */
-int	keys_require(const char *dir, uint64_t id);
+int	keys_mark_required(const char *dir, uint64_t id);
 /* The text of a key file, and the names with commas; good until the next call. */
-const char	*keys_text(const struct keys *k);
-const char	*keys_names(const struct keys *k);
+const char	*keys_format_file(const struct keys *k);
+const char	*keys_format_names(const struct keys *k);
 
 const struct peer_key	*keys_find(const struct keys *k, const char *name);
 /* The key to call with; NULL: call without TLS. */
-const struct peer_key	*keys_first(const struct keys *k);
+const struct peer_key	*keys_get_outgoing(const struct keys *k);
 
 #endif /* LIB_RAFT_PEER_KEYS_H */

@@ -30,7 +30,7 @@ static SSL_CTX *by_key, *by_certificate;
 static char error[512];
 
 const char *
-tls_error(void)
+tls_last_error(void)
 {
 	return error;
 }
@@ -129,7 +129,7 @@ read_files(SSL_CTX *ctx, const struct tls_files *f, bool server)
 }
 
 int
-tls_load(const struct tls_files *files, bool server)
+tls_load_certificates(const struct tls_files *files, bool server)
 {
 	SSL_CTX *ctx = new_context(TLS1_2_VERSION);
 
@@ -156,7 +156,7 @@ read_expiry(const X509 *certificate)
 }
 
 int64_t
-tls_expiry(void)
+tls_get_expiry(void)
 {
 	int64_t first = read_expiry(SSL_CTX_get0_certificate(by_certificate));
 	STACK_OF(X509) *chain = NULL;
@@ -194,7 +194,7 @@ store_has_one_of(X509_STORE *store, STACK_OF(X509) *chain)
 
 /* Checking the signatures of all clients again could cost an election. */
 bool
-tls_review_client(struct tls *t)
+tls_recheck_client(struct tls *t)
 {
 	X509_STORE *store = SSL_CTX_get_cert_store(by_certificate);
 	STACK_OF(X509) *chain = SSL_get0_verified_chain(t->ssl);
@@ -205,7 +205,7 @@ tls_review_client(struct tls *t)
 }
 
 struct tls *
-tls_call_host(const char *host)
+tls_connect_host(const char *host)
 {
 	struct tls *t = new_end(by_certificate, SSL_set_connect_state);
 	char name[TLSEXT_MAXLEN_host_name + 1];
@@ -294,7 +294,7 @@ tls_accept_peer(const struct keys *k)
 }
 
 struct tls *
-tls_call_peer(const struct peer_key *key)
+tls_connect_peer(const struct peer_key *key)
 {
 	struct tls *t = new_end(key_context(), SSL_set_connect_state);
 
@@ -304,7 +304,7 @@ tls_call_peer(const struct peer_key *key)
 }
 
 const char *
-tls_key_name(const struct tls *t)
+tls_get_key_name(const struct tls *t)
 {
 	return t->key.name;
 }
@@ -388,7 +388,7 @@ tls_receive(struct tls *t, const void *data, size_t len, struct buf *plain,
 }
 
 bool
-tls_ready(const struct tls *t)
+tls_is_ready(const struct tls *t)
 {
 	return t->ready;
 }
@@ -411,7 +411,7 @@ tls_send(struct tls *t, const void *data, size_t len, struct buf *wire)
 }
 
 void
-tls_goodbye(struct tls *t, struct buf *wire)
+tls_send_close_notify(struct tls *t, struct buf *wire)
 {
 	if (SSL_shutdown(t->ssl) < 0)
 		ERR_clear_error();

@@ -3,7 +3,7 @@
  * Peer ports use a pre-shared key, and ports for clients use certificates.
  *
  * Source:  RFC 8446; SSL_CTX_set_psk_find_session_callback(3); raft-wire(5).
- * Errors:  NULL or -1, and tls_error() has the cause until the next failure.
+ * Errors:  NULL or -1, and tls_last_error() has the cause until the next failure.
  * Threads: one.
  */
 #ifndef LIB_RAFT_TLS_H
@@ -23,17 +23,17 @@ struct tls_files {
 
 struct tls;
 
-const char	*tls_error(void);
+const char	*tls_last_error(void);
 
 /* Use these files for new connections.  After a failure the last ones stay. */
-int	tls_load(const struct tls_files *files, bool server);
+int	tls_load_certificates(const struct tls_files *files, bool server);
 /* When the first certificate of our own chain ends, in seconds since 1970. */
-int64_t	tls_expiry(void);
+int64_t	tls_get_expiry(void);
 
-struct tls	*tls_accept_client(void);		/* both after tls_load() */
-struct tls	*tls_call_host(const char *host);	/* a name or an IP address */
+struct tls	*tls_accept_client(void);		/* both after tls_load_certificates() */
+struct tls	*tls_connect_host(const char *host);	/* a name or an IP address */
 struct tls	*tls_accept_peer(const struct keys *k);	/* k must outlive it */
-struct tls	*tls_call_peer(const struct peer_key *key);
+struct tls	*tls_connect_peer(const struct peer_key *key);
 void	tls_close(struct tls *t);			/* NULL is allowed */
 
 /*
@@ -45,16 +45,16 @@ int	tls_receive(struct tls *t, const void *data, size_t len, struct buf *plain,
 	    struct buf *wire);
 
 /*
- * Apply the last tls_load() to an accepted client.  Returns false if its
+ * Apply the last tls_load_certificates() to an accepted client.  Returns false if its
  * authority is gone.  An unfinished handshake goes on with the new authorities.
  */
-bool	tls_review_client(struct tls *t);
+bool	tls_recheck_client(struct tls *t);
 
-bool	tls_ready(const struct tls *t);		/* has the handshake succeeded? */
-const char	*tls_key_name(const struct tls *t);	/* "": none yet */
+bool	tls_is_ready(const struct tls *t);		/* has the handshake succeeded? */
+const char	*tls_get_key_name(const struct tls *t);	/* "": none yet */
 
 /* Once it is ready. */
 int	tls_send(struct tls *t, const void *data, size_t len, struct buf *wire);
-void	tls_goodbye(struct tls *t, struct buf *wire);
+void	tls_send_close_notify(struct tls *t, struct buf *wire);
 
 #endif /* LIB_RAFT_TLS_H */

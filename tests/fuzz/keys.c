@@ -36,8 +36,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	(void)mkdir("n1/data", 0700);
 	if (read_from(data, size, &k) == -1)
 		return 0;
-	must(k.filed && k.cnt > 0 && strlen(keys_names(&k)) < KEYS_NAMES_SIZE);
-	text = keys_text(&k);
+	must(k.has_file && k.cnt > 0 &&
+	    strlen(keys_format_names(&k)) < KEYS_NAMES_SIZE);
+	text = keys_format_file(&k);
 	must(read_from(text, strlen(text), &again) == 0 && again.cnt == k.cnt &&
 	    memcmp(k.list, again.list, sizeof(k.list)) == 0);
 	return 0;

@@ -43,7 +43,7 @@ file(void)
 	struct cluster c = { .id = 2, .state = CLUSTER_RECOVERING,
 	    .voters = { 2, 3 }, .voters_cnt = 2 }, d;
 
-	if (mkdtemp(dir) == NULL || cluster_name(c.name) == -1)
+	if (mkdtemp(dir) == NULL || cluster_generate_name(c.name) == -1)
 		tap_bail("set up");
 	(void)strlcpy(c.address, "tcp:127.0.0.1:5", sizeof(c.address));
 	(void)strlcpy(c.addresses[0], c.address, sizeof(c.address));

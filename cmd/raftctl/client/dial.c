@@ -16,7 +16,7 @@ begin_lookup(struct dial *dial, const char *address, int64_t timeout_ns)
 {
 	*dial = (struct dial){ .state = DIAL_RESOLVING };
 	(void)strlcpy(dial->address, address, sizeof(dial->address));
-	names_find(address, &dial->name);
+	dns_cache_find(address, &dial->name);
 	if (dial->name.places.cnt > 0)
 		timeout_ns = MIN(timeout_ns, REFRESH_NS);
 	dial->due = mono_after(timeout_ns);
@@ -25,7 +25,7 @@ begin_lookup(struct dial *dial, const char *address, int64_t timeout_ns)
 static bool
 has_lookup_ended(struct dial *dial)
 {
-	names_find(dial->address, &dial->name);
+	dns_cache_find(dial->address, &dial->name);
 	dial->event.fd = dial->name.lookup_fd;
 	dial->event.events = POLLIN;
 	return dial->name.lookup_fd == -1 || mono_passed(dial->due);

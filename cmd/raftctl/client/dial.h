@@ -14,7 +14,7 @@ struct dial {
 	/* The next step is due at this event, or at that time. */
 	struct pollfd event;
 	struct mono due;
-	struct name_answer name;	/* what the lookup has found */
+	struct dns_answer name;	/* what the lookup has found */
 
 	char address[SOCK_ADDRESS_MAX];
 	size_t first_place;

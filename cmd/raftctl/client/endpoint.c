@@ -68,7 +68,8 @@ door_read_keys(struct client *c)
 {
 	int rc = keys_read(c->dir, c->home.id, &c->keys);
 
-	for (size_t i = 0; rc == -1 && c->keys.filed && i < c->doors_cnt; i++)
+	for (size_t i = 0; rc == -1 && c->keys.has_file && i < c->doors_cnt;
+	    i++)
 		if (!c->doors[i].inner)
 			rc = keys_read(c->dir, c->doors[i].id, &c->keys);
 	return c->keys.cnt > 0;
@@ -182,13 +183,13 @@ add_next_place(struct client *c)
 {
 	struct door next = c->doors[c->next_door];
 	char address[CLUSTER_ADDRESS_MAX];
-	struct name_answer name;
+	struct dns_answer name;
 
 	next.place = 0;
 	for (size_t i = 0; i < c->doors_cnt; i++)
 		next.place += strcmp(c->doors[i].address, next.address) == 0;
 	(void)door_tcp(next.address, address);
-	names_find(address, &name);
+	dns_cache_find(address, &name);
 	if (next.place >= name.places.cnt)
 		return;
 	add_door(c, 0, next.address, false);
@@ -203,7 +204,7 @@ client_keep_names(const struct client *c)
 	for (size_t i = 0; i < c->doors_cnt; i++) {
 		(void)door_tcp(c->doors[i].address, address);
 		if (address[0] != '\0')
-			names_keep_fresh(address);
+			dns_cache_keep_fresh(address);
 	}
 }
 

@@ -49,7 +49,7 @@ read_password(struct client *c)
 		int status = errno == EBADMSG ? EX_DATAERR : exit_status(errno);
 
 		refusal_note(c, status, "%s: %s", c->password_file,
-		    password_error(errno));
+		    password_strerror(errno));
 		return NULL;
 	}
 	return password;
@@ -75,9 +75,9 @@ load_certificates(struct client *c)
 	static bool loaded;
 
 	if (!loaded || can_read_again(f))
-		loaded = tls_load(f, false) == 0 || loaded;
+		loaded = tls_load_certificates(f, false) == 0 || loaded;
 	if (!loaded)
-		refusal_note(c, EX_CONFIG, "%s", tls_error());
+		refusal_note(c, EX_CONFIG, "%s", tls_last_error());
 	return loaded;
 }
 
@@ -88,7 +88,7 @@ load_peer_keys(struct client *c)
 		return true;
 	refusal_note(c, errno == EACCES ? EX_NOPERM : EX_CONFIG,
 	    "%s/n%" PRIu64 "/data/" CLUSTER_KEYS ": %s", c->dir, c->home.id,
-	    keys_error(errno));
+	    keys_strerror(errno));
 	return false;
 }
 
@@ -178,7 +178,7 @@ static void
 fail_with_link(struct client *c, struct greeting *g)
 {
 	if (g->link->state == LINK_BAD_TLS)
-		refusal_note(c, EX_NOPERM, "%s: %s", g->name, tls_error());
+		refusal_note(c, EX_NOPERM, "%s: %s", g->name, tls_last_error());
 	if (g->link->state == LINK_CLOSED && g->door.inner)
 		note_hint(c, g, "it hangs up; only one side may have a key, or "
 		    "it is of another cluster");
@@ -192,9 +192,10 @@ begin_tls(const struct client *c, struct greeting *g)
 
 	if (door_tcp(g->door.address, address)) {
 		(void)sock_tcp_split(address, host);
-		link_secure(g->link, tls_call_host(host));
-	} else if (g->door.inner && keys_first(&c->keys) != NULL) {
-		link_secure(g->link, tls_call_peer(keys_first(&c->keys)));
+		link_secure(g->link, tls_connect_host(host));
+	} else if (g->door.inner && keys_get_outgoing(&c->keys) != NULL) {
+		link_secure(g->link,
+		    tls_connect_peer(keys_get_outgoing(&c->keys)));
 	}
 }
 
@@ -265,7 +266,7 @@ advance_talk(struct client *c, struct greeting *g)
 		else
 			g->step = GREETING_FAILED;
 	} else if (is_good && g->step == GREETING_TLS &&
-	    tls_ready(g->link->tls)) {
+	    tls_is_ready(g->link->tls)) {
 		begin_next_step(c, g);
 	} else if (!is_good || is_late) {
 		fail_with_link(c, g);

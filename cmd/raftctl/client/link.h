@@ -16,7 +16,7 @@ enum link_state { LINK_GOOD, LINK_SILENT, LINK_CLOSED, LINK_BAD_TLS };
 
 struct link {
 	int fd;
-	enum link_state state;	/* LINK_BAD_TLS: see tls_error() */
+	enum link_state state;	/* LINK_BAD_TLS: see tls_last_error() */
 	struct tls *tls;
 	struct buf plain, wire;
 	redisReader *reader;

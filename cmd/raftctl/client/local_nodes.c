@@ -142,7 +142,7 @@ local_has(const struct local *here, uint64_t id)
 void
 local_check_log(const char *dir, const struct cluster *cl)
 {
-	char path[PATH_MAX], want[CLUSTER_MARK_LEN], have[sizeof(want)] = "";
+	char path[PATH_MAX], want[CLUSTER_OWNER_LEN], have[sizeof(want)] = "";
 	int fd;
 
 	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
@@ -159,7 +159,7 @@ local_check_log(const char *dir, const struct cluster *cl)
 	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
 		err(exit_status_made(errno), "%s", path);
 	(void)close(fd);
-	(void)cluster_mark(cl, want);
+	(void)cluster_format_owner(cl, want);
 	if (strcmp(have, want) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
 		    "another node or cluster; move it away first", dir, cl->id);

@@ -95,13 +95,14 @@ create(const struct options *opt, struct cluster *cl)
 	size_t i;
 	int errnum;
 
-	if (keys_make(&keys) == -1)
+	if (keys_generate(&keys) == -1)
 		err(EX_OSERR, "cannot get random bytes");
 	for (i = 0; i < cl->voters_cnt; i++) {
 		cl->id = cl->voters[i];
 		(void)strlcpy(cl->address, cl->addresses[i],
 		    sizeof(cl->address));
-		if (cluster_create(opt->dir, cl, opt->plain ? NULL : keys_text(&keys)) == -1)
+		if (cluster_create(opt->dir, cl,
+		    opt->plain ? NULL : keys_format_file(&keys)) == -1)
 			break;
 	}
 	if (i == cl->voters_cnt)
@@ -126,7 +127,7 @@ ctl_init(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (cnt > CLUSTER_NODES_MAX)
 		errx(EX_USAGE,
 		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
-	if (cluster_name(cl.name) == -1)
+	if (cluster_generate_name(cl.name) == -1)
 		err(EX_OSERR, "cannot get random bytes");
 	for (i = 0; i < cnt; i++) {
 		if (argc > 0)

@@ -95,8 +95,8 @@ find_keys(const struct options *opt, uint64_t id, const char *in_use)
 		struct keys k = { 0 };
 
 		if (keys_read(top, here.ids[i], &k) == 0 &&
-		    strcmp(keys_names(&k), in_use) == 0)
-			return keys_text(&k);
+		    strcmp(keys_format_names(&k), in_use) == 0)
+			return keys_format_file(&k);
 	}
 	warnx("the keys in use are not here: copy data/" CLUSTER_KEYS " of a member "
 	    "to %s/n%" PRIu64 "/data before the new node starts", top, id);

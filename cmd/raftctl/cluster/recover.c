@@ -329,7 +329,7 @@ go_on_with(const struct options *opt, struct survivor *all, size_t best)
 			warn("cannot mark n%" PRIu64 " as retired",
 			    here.ids[i]);
 	}
-	if (cluster_name(cl->name) == -1)
+	if (cluster_generate_name(cl->name) == -1)
 		err(EX_OSERR, "cannot get random bytes");
 	cl->state = CLUSTER_RECOVERING;
 	cl->voters_cnt = 1;

@@ -32,8 +32,8 @@ void
 data_own(void *arg)
 {
 	const struct disk *d = arg;
-	char text[CLUSTER_MARK_LEN];
-	int len = cluster_mark(&d->cluster, text);
+	char text[CLUSTER_OWNER_LEN];
+	int len = cluster_format_owner(&d->cluster, text);
 
 	if (share_write(d->log_fd, "owner", text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
@@ -95,9 +95,9 @@ data_sweep(struct disk *d)
 static void
 check_mark(struct disk *d)
 {
-	char want[CLUSTER_MARK_LEN], have[CLUSTER_MARK_LEN] = "";
+	char want[CLUSTER_OWNER_LEN], have[CLUSTER_OWNER_LEN] = "";
 	size_t from = 0;
-	int fd, len = cluster_mark(&d->cluster, want);
+	int fd, len = cluster_format_owner(&d->cluster, want);
 	ssize_t got;
 
 	fd = openat(d->log_fd, "owner", O_RDONLY | O_CLOEXEC);

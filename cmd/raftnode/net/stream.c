@@ -194,12 +194,12 @@ decrypt(struct stream *s, const unsigned char *data, size_t len)
 	rc = s->tls == NULL ? -1 : tls_receive(s->tls, data, len, &plain, &s->out);
 	(void)flush(s);
 	if (rc == -1) {
-		stream_refuse(s, tls_error());
+		stream_refuse(s, tls_last_error());
 		return;
 	}
 	if (rc == 0)		/* the end comes when the owner reads on */
 		(void)shutdown(s->fd, SHUT_RD);
-	if (s->step == SHAKING && tls_ready(s->tls))
+	if (s->step == SHAKING && tls_is_ready(s->tls))
 		opened(s);
 	stream_deliver(s, plain.data, plain.len);
 }
@@ -276,12 +276,12 @@ stream_pause(struct stream *s, bool paused)
 static void
 dial_on(struct stream *s)
 {
-	const struct peer_key *key = keys_first(trust_keys());
-	struct name_answer name = { 0 };
+	const struct peer_key *key = keys_get_outgoing(trust_keys());
+	struct dns_answer name = { 0 };
 	int fd;
 
 	if (s->step == LOOKING) {
-		names_find(s->address, &name);
+		dns_cache_find(s->address, &name);
 		s->places = name.places;
 	}
 	if (name.why != NULL) {
@@ -295,7 +295,7 @@ dial_on(struct stream *s)
 		opened(s);
 	} else {
 		s->step = SHAKING;
-		s->tls = tls_call_peer(key);
+		s->tls = tls_connect_peer(key);
 		decrypt(s, NULL, 0);
 	}
 }
@@ -339,11 +339,11 @@ stream_open(int fd, enum stream_role role, bool tcp, bool stranger)
 struct stream *
 stream_dial(const char *address)
 {
-	struct name_answer name;
+	struct dns_answer name;
 	struct stream *s;
 	int fd = -1;
 
-	names_find(address, &name);
+	dns_cache_find(address, &name);
 	if (name.why == NULL)
 		fd = sock_tcp_connect(&name.places);
 	else if (name.lookup_fd != -1)
@@ -383,7 +383,7 @@ void
 stream_close(struct stream *s)
 {
 	if (s->step == OPEN && s->tls != NULL && s->out.len == 0) {
-		tls_goodbye(s->tls, &s->out);
+		tls_send_close_notify(s->tls, &s->out);
 		(void)flush(s);
 	}
 	s->step = CLOSED;
@@ -435,7 +435,7 @@ static const char *
 key_name(const struct stream *s)
 {
 	if (s->tls != NULL)
-		return tls_key_name(s->tls);
+		return tls_get_key_name(s->tls);
 	return s->tcp && (s->role == STREAM_CALL ? s->step == OPEN :
 	    s->role == STREAM_GUEST && s->got > 0) ? KEYS_PLAIN : "";
 }
@@ -497,7 +497,7 @@ stream_end_withdrawn(void)
 
 	TAILQ_FOREACH(s, &streams, entry)
 		if (s->role == STREAM_CLIENT && s->tls != NULL)
-			s->lost_authority = !tls_review_client(s->tls);
+			s->lost_authority = !tls_recheck_client(s->tls);
 	refuse_all(has_lost_authority, "its authority was withdrawn");
 	refuse_all(is_withdrawn, "its key was withdrawn");
 }

@@ -45,12 +45,12 @@ trust_load(const char *dir, uint64_t id, const struct tls_files *files)
 	char why[PATH_MAX];
 
 	if (keys_read(dir, id, &keys) == -1 ||
-	    (keys.filed && keys_require(dir, id) == -1)) {
+	    (keys.has_file && keys_mark_required(dir, id) == -1)) {
 		int status = errno == ENOKEY || errno == EBADMSG ? EX_CONFIG :
 		    exit_status(errno);
 
 		(void)snprintf(why, sizeof(why), "%s/n%" PRIu64 "/data/" CLUSTER_KEYS
-		    ": %s", dir, id, keys_error(errno));
+		    ": %s", dir, id, keys_strerror(errno));
 		load_failed(first, status, why);
 		good = false;
 	}
@@ -60,12 +60,12 @@ trust_load(const char *dir, uint64_t id, const struct tls_files *files)
 		good = false;
 	}
 	certified = files->cert != NULL;
-	if (certified && tls_load(files, true) == -1) {
-		load_failed(first, EX_CONFIG, tls_error());
+	if (certified && tls_load_certificates(files, true) == -1) {
+		load_failed(first, EX_CONFIG, tls_last_error());
 		good = false;
 	}
 	/* The other nodes still need this one's vote. */
-	if (certified && tls_expiry() <= time(NULL))
+	if (certified && tls_get_expiry() <= time(NULL))
 		log_warn("certificate_expired file=%s",
 		    log_quote(files->cert, why, sizeof(why)));
 	return good;

@@ -57,7 +57,7 @@ static const char *
 address_of(const struct peers *p, const struct consensus_members *m, uint64_t id)
 {
 	struct consensus_status s;
-	const char *said = "", *filed = NULL;
+	const char *said = "", *has_file = NULL;
 	size_t i;
 
 	for (i = 0; i < CLUSTER_NODES_MAX; i++) {
@@ -69,14 +69,14 @@ address_of(const struct peers *p, const struct consensus_members *m, uint64_t id
 	}
 	for (i = 0; i < p->disk->cluster.voters_cnt; i++)
 		if (p->disk->cluster.voters[i] == id)
-			filed = p->disk->cluster.addresses[i];
+			has_file = p->disk->cluster.addresses[i];
 	consensus_status(p->consensus, &s);
-	if (filed != NULL && s.joining)
-		return filed;
+	if (has_file != NULL && s.joining)
+		return has_file;
 	for (i = 0; i < m->cnt; i++)
 		if (m->list[i].id == id)
 			return m->list[i].address;
-	return filed != NULL ? filed : said;
+	return has_file != NULL ? has_file : said;
 }
 
 void
@@ -176,7 +176,7 @@ call_sweep(const struct peers *p)
 
 		if (!find_route(p, member->id, HELLO_ASK, &route))
 			continue;
-		names_keep_fresh(route.address);
+		dns_cache_keep_fresh(route.address);
 		if (route.to == p->disk->id || member->role != CONSENSUS_VOTER)
 			continue;
 		prepare_standby(p, &route);

@@ -42,7 +42,7 @@ access_load(struct node *n)
 	if (n->o.password_file != NULL &&
 	    password_read(n->o.password_file, n->password) == -1)
 		errx(errno == EBADMSG ? EX_DATAERR : exit_status(errno),
-		    "%s: %s", n->o.password_file, password_error(errno));
+		    "%s: %s", n->o.password_file, password_strerror(errno));
 	if (n->o.users_file == NULL)
 		return;
 	status = read_users(n->o.users_file, &n->users, why);

@@ -82,11 +82,12 @@ put_raft(struct node *n, struct buf *out)
 	(void)buf_printf(out, "pre_vote:%d\r\nterm_is_led:%d\r\n",
 	    s.pre_vote, s.term_is_led);
 	put_log_end(n, out);
-	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n", keys_names(trust_keys()),
+	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n",
+	    keys_format_names(trust_keys()),
 	    n->disk.cluster.address[0] != '\0' && trust_plain_peers());
 	if (!trust_plain_clients())
 		(void)buf_printf(out, "certificate_expiry:%" PRId64 "\r\n",
-		    tls_expiry());
+		    tls_get_expiry());
 	for (size_t i = 0; i < m.cnt; i++)
 		put_peer(n, m.list[i].id, s.last, out);
 }
