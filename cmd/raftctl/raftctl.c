@@ -132,8 +132,8 @@ static const struct opt_meaning meanings[] = {
 /* Every verb accepts ANY_VERB.  One that asks no node needs only LOCAL_VERB. */
 #define LOCAL_VERB	"[-q] [-C dir] verb [arg ...]"
 #define ANY_VERB	"[-qv] [-C dir] [-c consistency] [-i id] [-W wait] " \
-	"[--password-file file] [--tls-ca file] [--tls-cert file] [--tls-key file] " \
-	"[--user name] verb [arg ...]"
+	"[--password-file file] [--tls-ca file] [--tls-cert file] " \
+	"[--tls-key file] [--user name] verb [arg ...]"
 
 /* The common verbs come first, so that they are on the first screen of -h. */
 static const struct verb {
@@ -159,7 +159,7 @@ static const struct verb {
 	    ctl_list, true, "raftctl(1)",
 	    { "list [-J | -l] [-0 | -L | -d delim] [prefix]" } },
 	{ "watch", "Print changes as they are committed, or run a command.",
-	    ctl_follow, true, "raftctl(1)",
+	    ctl_watch, true, "raftctl(1)",
 	    { "watch [-J] [-0 | -L | -d delim] [-n count] [-r rev] "
 	    "[prefix]", "watch [-n count] key command ...",
 	    "watch --prefix [-n count] prefix command ..." } },
@@ -199,9 +199,9 @@ static const struct verb {
 	{ "leader", "Print the leader that a majority confirms.",
 	    ctl_leader, true, "raftctl(1)",
 	    { "leader" } },
-	{ "init", "Write the directories of a new cluster.",
-	    ctl_init, false, "raftctl-member(1)",
-	    { "init [--plain] -n voters", "init [--plain] nK=tcp:HOST:PORT ..." } },
+	{ "init", "Write the directories of a new cluster.", ctl_init, false,
+	    "raftctl-member(1)", { "init [--plain] -n voters",
+	    "init [--plain] nK=tcp:HOST:PORT ..." } },
 	{ "member", "List or change the members.",
 	    ctl_member, true, "raftctl-member(1)",
 	    { "member [list]", "member add node[=tcp:HOST:PORT]",
@@ -295,20 +295,20 @@ static struct opt_set set = {
 };
 
 static void
-use_verb(const struct verb *v)
+use_verb(const struct verb *verb)
 {
 	size_t i;
 
-	for (i = 0; v->forms[i] != NULL; i++)
-		synopses[i] = v->forms[i];
-	synopses[i] = v->needs_nodes ? ANY_VERB : LOCAL_VERB;
-	set.about = v->about;
+	for (i = 0; verb->forms[i] != NULL; i++)
+		synopses[i] = verb->forms[i];
+	synopses[i] = verb->needs_nodes ? ANY_VERB : LOCAL_VERB;
+	set.about = verb->about;
 	set.brief = NULL;
 	set.verbs = NULL;
-	set.verb = v->name;
-	set.page = v->page;
+	set.verb = verb->name;
+	set.page = verb->page;
 	memset(set.examples, 0, sizeof(set.examples));
-	if (v->fn == ctl_run)
+	if (verb->fn == ctl_run)
 		set.guesses = run_guesses;
 }
 
@@ -317,7 +317,7 @@ use_verb(const struct verb *v)
 static void
 frame_how(struct options *opt, int ch)
 {
-	if (frame_option(&opt->how, ch, optarg) == -1)
+	if (frame_option(&opt->framing, ch, optarg) == -1)
 		opt_refuse("not one byte; give a delimiter such as : or '\\t'");
 }
 
@@ -327,9 +327,9 @@ add_lost(struct options *opt)
 {
 	static struct buf all;
 
-	ctl_must(buf_printf(&all, "%s%s", opt->lost == NULL ? "" : ",",
+	ctl_check_alloc(buf_printf(&all, "%s%s", opt->lost == NULL ? "" : ",",
 	    optarg));
-	ctl_must(buf_put_byte(&all, '\0'));
+	ctl_check_alloc(buf_put_byte(&all, '\0'));
 	all.len--;
 	opt->lost = (const char *)all.data;
 }
@@ -367,7 +367,7 @@ verb_option(struct options *opt, int ch)
 		opt->json = true;
 		break;
 	case 'l':
-		opt->longer = true;
+		opt->long_format = true;
 		break;
 	case 'm':
 		opt->value = optarg;
@@ -465,7 +465,7 @@ one_option(struct options *opt, int ch)
 		break;
 	case 'W':
 		opt->wait_ns = opt_duration(0);
-		opt->sure_ns = 0;
+		opt->overtime_ns = 0;
 		break;
 	default:
 		verb_option(opt, ch);
@@ -613,17 +613,18 @@ static _Noreturn void
 refuse_missing_cluster(const struct verb *verb)
 {
 	if (verb->fn == ctl_init)
-		ctl_usage("no cluster is given: name its directory, as in "
-		    "raftctl -C cluster init -n 3; " CTL_TRY_RUN);
-	ctl_usage("no cluster is given: use -C dir, or set RAFT_DIR; "
+		ctl_usage_error("no cluster is given: name its directory, "
+		    "as in raftctl -C cluster init -n 3; " CTL_TRY_RUN);
+	ctl_usage_error("no cluster is given: use -C dir, or set RAFT_DIR; "
 	    CTL_TRY_RUN);
 }
 
 int
 main(int argc, char *argv[])
 {
-	static struct options opt = { .wait_ns = WAIT_NS, .sure_ns = SURE_NS,
-	    .busy_status = EX_TEMPFAIL, .how = { FRAME_DELIM, '\n' } };
+	static struct options opt =
+	    { .wait_ns = WAIT_NS, .overtime_ns = SURE_NS,
+	    .busy_status = EX_TEMPFAIL, .framing = { FRAME_DELIM, '\n' } };
 	struct client *client = NULL;
 	const struct verb *verb;
 	const char *last_arg = NULL;	/* of an option: it may be "--" too */
@@ -632,8 +633,8 @@ main(int argc, char *argv[])
 	standard_streams();
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "cannot set up signal handling");
-	ctl_be_mortal();
-	ctl_set = &set;
+	ctl_allow_signals_as_pid1();
+	ctl_option_set = &set;
 	fill_listed_verbs();
 	if ((verb = take_verb(&argc, argv)) != NULL)
 		use_verb(verb);
@@ -642,7 +643,7 @@ main(int argc, char *argv[])
 		last_arg = optarg;
 	}
 	if (verb == NULL)
-		ctl_usage("name a verb, as in: raftctl run");
+		ctl_usage_error("name a verb, as in: raftctl run");
 	if (verb->fn == ctl_member)
 		help_after_action(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
@@ -664,14 +665,15 @@ main(int argc, char *argv[])
 	set_default(&opt.tls.ca, "RAFT_TLS_CA");
 	set_default(&opt.tls.cert, "RAFT_TLS_CERT");
 	set_default(&opt.tls.key, "RAFT_TLS_KEY");
-	opt.away = strncmp(opt.dir, "tcp:", 4) == 0 || strncmp(opt.dir, "tls:", 4) == 0;
+	opt.by_address = strncmp(opt.dir, "tcp:", 4) == 0 ||
+	    strncmp(opt.dir, "tls:", 4) == 0;
 	if (verb->fn == ctl_propose)
-		ctl_admit_qpop();
+		ctl_offer_confirms_to_qpop();
 	if (verb->fn == ctl_wait)
 		ctl_wait_for_directory(&opt);
 	if (verb->needs_nodes)
 		client = client_open(&opt);
-	else if (opt.away)
+	else if (opt.by_address)
 		errx(EX_USAGE, "%s needs a directory: -C dir", verb->name);
 	return verb->fn(client, &opt, argc - optind, argv + optind);
 }

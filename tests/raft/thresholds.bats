@@ -49,7 +49,7 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# state/read.c: LIST_MAX; data/dump.c: PAGE; client/message.h: CTL_ARGS_MAX
+# state/read.c: LIST_MAX; data/dump.c: PAGE; client/arguments.h: CTL_ARGS_MAX
 # bats test_tags=quick
 @test "thresholds: list, dump and load have every key of more than a page" {
 	fill 1001 4
@@ -70,7 +70,7 @@ survives_backup() {
 	assert_eq "$(ctl list)" k0502
 }
 
-# data/stream.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/ring.c: REPLY_CNT and
+# data/propose.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/ring.c: REPLY_CNT and
 # REPLY_BYTES
 # bats test_tags=quick
 @test "thresholds: propose and tail have every record of several batches" {
@@ -79,7 +79,7 @@ survives_backup() {
 	ctl tail -r 1 | cmp - in
 }
 
-# data/follow.c: PAGE
+# data/watch_command.c: PAGE
 # bats test_tags=quick
 @test "thresholds: watch prints every change of more than a page" {
 	fill 1001 4

@@ -8,21 +8,21 @@
 #define VOTERS		5
 #define TIME_LEN	(sizeof("00:00:00.000 ") - 1)
 
-static struct board board;
+static struct samples samples;
 static struct events events;
 
 static void
 see_sample(struct sample sample)
 {
-	struct lane *lane = board_find_lane(&board, sample.id);
+	struct timeline *timeline = samples_find_timeline(&samples, sample.id);
 
-	for (size_t i = 0; i < VOTERS && sample_answers(&sample); i++) {
+	for (size_t i = 0; i < VOTERS && sample_has_answer(&sample); i++) {
 		sample.members[sample.members_cnt++] = i + 1;
 		sample.is_voter[i] = true;
 	}
-	events_compare(&events, &board, lane, &sample);
-	board_update(&board, lane, &sample);
-	events_review(&events, &board, &sample);
+	events_report_node(&events, &samples, timeline, &sample);
+	samples_update_node(&samples, timeline, &sample);
+	events_report_cluster(&events, &samples, &sample);
 }
 
 static void
@@ -35,10 +35,10 @@ see_node(uint64_t id, enum node_role role, uint64_t term, uint64_t vote)
 static void
 begin_board(void)
 {
-	board.cnt = 0;
+	samples.cnt = 0;
 	events = (struct events){ .output = EVENTS_DRAWN };
 	for (uint64_t id = 1; id <= VOTERS; id++)
-		(void)board_add_lane(&board, id);
+		(void)samples_add_timeline(&samples, id);
 }
 
 /* n1 and n2 have two votes each, and n5 has not voted. */
@@ -155,12 +155,13 @@ test_reach(void)
 }
 
 static void
-expect_row(const struct entry_grid *grid, uint64_t id, const char *want,
+expect_row(const struct log_grid *grid, uint64_t id, const char *want,
     const char *title)
 {
-	char row[ENTRIES_ROW_MAX];
+	char row[LOG_GRID_ROW_MAX];
 
-	entries_format_row(grid, &board_find_lane(&board, id)->now, row);
+	log_grid_format_row(grid, &samples_find_timeline(&samples, id)->now,
+	    row);
 	is_str(row, want, "%s", title);
 }
 
@@ -176,8 +177,8 @@ see_log(struct sample sample)
 static void
 test_entries(void)
 {
-	char heading[ENTRIES_ROW_MAX];
-	struct entry_grid grid;
+	char heading[LOG_GRID_ROW_MAX];
+	struct log_grid grid;
 
 	begin_board();
 	see_log((struct sample){ .id = 1, .commit = 7, .last = 8,
@@ -188,8 +189,8 @@ test_entries(void)
 	see_log((struct sample){ .id = 4, .commit = 2, .last = 3,
 	    .terms = { 1, 1, 1 } });
 	see_node(5, ROLE_DOWN, 0, 0);
-	grid = entries_choose_grid(&board, 40);
-	entries_format_heading(&grid, heading);
+	grid = log_grid_choose_columns(&samples, 40);
+	log_grid_format_heading(&grid, heading);
 	is_str(heading, "   6    7    8    9   terms; [committed]", "indexes");
 	expect_row(&grid, 1, " [ 1] [ 2]   2 ", "an uncommitted entry");
 	expect_row(&grid, 2, " [ 1] [ 2] [10] [10]", "the longest log");
@@ -199,8 +200,8 @@ test_entries(void)
 	expect_row(&grid, 5, "", "a node that is down");
 
 	see_log((struct sample){ .id = 2, .last = 123456, .terms = { 3 } });
-	grid = entries_choose_grid(&board, 40);
-	entries_format_heading(&grid, heading);
+	grid = log_grid_choose_columns(&samples, 40);
+	log_grid_format_heading(&grid, heading);
 	is_str(heading, "     123454  123456   terms; [committed]",
 	    "wide indexes leave columns out");
 }

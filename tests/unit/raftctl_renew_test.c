@@ -25,7 +25,7 @@ expect_renewal(size_t index, const char *answer, enum renew_result result,
 {
 	struct client client = { 0 };
 	struct renewal renewal = { .client = &client, .token = TOKEN,
-	    .sent_ns = GRANTED_NS, .open_cnt = REQUESTS_CNT };
+	    .sent_ns = GRANTED_NS, .pending_cnt = REQUESTS_CNT };
 	int node_fds[REQUESTS_CNT];
 
 	for (size_t i = 0; i < REQUESTS_CNT; i++) {
@@ -33,19 +33,19 @@ expect_renewal(size_t index, const char *answer, enum renew_result result,
 
 		if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == -1)
 			tap_bail("socketpair");
-		renewal.open[i].link = link_open(ends[0]);
-		renewal.open[i].sent_ns = sent_ns[i];
+		renewal.pending[i].link = link_open(ends[0]);
+		renewal.pending[i].sent_ns = sent_ns[i];
 		node_fds[i] = ends[1];
 	}
 	if (dprintf(node_fds[index], "%s\r\n", answer) < 0)
 		tap_bail("answer");
 
-	is_int(renew_try(&renewal, 0), result, "%s: the result", title);
+	is_int(renew_lease(&renewal, 0), result, "%s: the result", title);
 	is_int(renewal.sent_ns, lease_start_ns, "%s: the start", title);
 
 	link_close(client.link);
-	for (size_t i = 0; i < renewal.open_cnt; i++)
-		link_close(renewal.open[i].link);
+	for (size_t i = 0; i < renewal.pending_cnt; i++)
+		link_close(renewal.pending[i].link);
 	for (size_t i = 0; i < REQUESTS_CNT; i++)
 		(void)close(node_fds[i]);
 }
@@ -57,7 +57,7 @@ main(void)
 	    "the lease counts from the request");
 	expect_renewal(0, ":7", RENEW_DONE, sent_ns[0],
 	    "a late answer counts from its own request");
-	expect_renewal(1, "-CLUSTERDOWN no leader", RENEW_OPEN, GRANTED_NS,
+	expect_renewal(1, "-CLUSTERDOWN no leader", RENEW_PENDING, GRANTED_NS,
 	    "an error does not extend the lease");
 	expect_renewal(1, ":8", RENEW_LOST, GRANTED_NS,
 	    "another token means that the lock was lost");

@@ -12,13 +12,13 @@
 
 struct options {
 	const char *dir;	/* or tcp:HOST:PORT,... */
-	bool away;		/* dir is such a list of addresses */
+	bool by_address;		/* dir is such a list of addresses */
 	uint64_t id;		/* -i: only this node; 0: any */
 	const char *consistency, *password_file;
 	const char *user;	/* whose password that is; NULL: default */
 	struct tls_files tls;
 	int64_t wait_ns;
-	int64_t sure_ns;	/* longer, when a write may be done; 0 with -W */
+	int64_t overtime_ns;	/* longer, when a write may be done; 0 with -W */
 	bool quiet, verbose;
 
 	/* options of verbs */
@@ -27,15 +27,16 @@ struct options {
 	int64_t election_ns;	/* 0: the default */
 	uint64_t rev, count;
 	int busy_status;
-	bool has_rev, absent, follow, longer, json, yes, hold, metrics, plain;
+	bool has_rev, absent, follow, long_format, json, yes, hold, metrics,
+	    plain;
 	bool check, prefix, all;
-	struct frame how;	/* of records, read or written */
+	struct frame framing;	/* of records, read or written */
 };
 
 struct client;
 
 /* A verb: gets its operands, and returns the exit status. */
-typedef int verb_fn(struct client *c, const struct options *opt, int argc,
+typedef int verb_fn(struct client *client, const struct options *opt, int argc,
     char *argv[]);
 
 #endif /* CMD_RAFTCTL_BASE_OPTIONS_H */

@@ -21,7 +21,7 @@
  * ends us as it would any filter.
  */
 void
-ctl_stdout_failed(void)
+ctl_exit_on_stdout_error(void)
 {
 	if (errno == EPIPE) {
 		(void)signal(SIGPIPE, SIG_DFL);
@@ -31,7 +31,7 @@ ctl_stdout_failed(void)
 }
 
 void
-ctl_must(int rc)
+ctl_check_alloc(int rc)
 {
 	if (rc != 0)
 		err(EX_OSERR, NULL);
@@ -43,7 +43,7 @@ put(const struct buf *b)
 {
 	if (b->len > 0 && (fwrite(b->data, 1, b->len, stdout) != b->len ||
 	    ferror(stdout)))
-		ctl_stdout_failed();
+		ctl_exit_on_stdout_error();
 }
 
 /*
@@ -52,57 +52,58 @@ put(const struct buf *b)
  * or not at all; during a longer record, signals wait.
  */
 void
-ctl_record(const struct options *opt, const struct buf *record)
+ctl_print_record(const struct options *opt, const struct buf *record)
 {
 	static struct buf b;
 	sigset_t before;
 
 	b.len = 0;
-	if (frame_put(&opt->how, &b, record->data, record->len) == -1)
+	if (frame_put(&opt->framing, &b, record->data, record->len) == -1)
 		err(EX_OSERR, NULL);
 	if (__fpending(stdout) + b.len > PIPE_BUF)
-		ctl_flush();
+		ctl_flush_stdout();
 	if (b.len <= PIPE_BUF) {
 		put(&b);
 		return;
 	}
-	ctl_block(&before);
+	ctl_block_signals(&before);
 	put(&b);
-	ctl_flush();
+	ctl_flush_stdout();
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 void
-ctl_column(const struct options *opt, struct buf *line, const redisReply *r,
-    bool last)
+ctl_add_column(const struct options *opt, struct buf *line,
+    const redisReply *reply, bool last)
 {
-	bool lines = opt->how.kind == FRAME_DELIM && opt->how.delim == '\n';
+	bool lines = opt->framing.kind == FRAME_DELIM &&
+	    opt->framing.delim == '\n';
 
-	ctl_must(lines ? column_put(line, r->str, r->len, last) :
-	    buf_put(line, r->str, r->len));
+	ctl_check_alloc(lines ? column_put(line, reply->str, reply->len, last) :
+	    buf_put(line, reply->str, reply->len));
 }
 
 void
-ctl_flush(void)
+ctl_flush_stdout(void)
 {
 	if (fflush(stdout) == EOF)
-		ctl_stdout_failed();
+		ctl_exit_on_stdout_error();
 }
 
 void
-ctl_flush_stream(void)
+ctl_flush_and_check_reader(void)
 {
 	struct pollfd out = { .fd = STDOUT_FILENO };
 
-	ctl_flush();
+	ctl_flush_stdout();
 	if (poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0) {
 		errno = EPIPE;
-		ctl_stdout_failed();
+		ctl_exit_on_stdout_error();
 	}
 }
 
 struct json_writer *
-ctl_json(void)
+ctl_json_begin(void)
 {
 	static struct json_writer writer;
 
@@ -111,28 +112,30 @@ ctl_json(void)
 }
 
 void
-ctl_json_bytes(struct json_writer *o, const char *name, const redisReply *r)
+ctl_json_add_reply(struct json_writer *json, const char *name,
+    const redisReply *reply)
 {
-	json_add_bytes(o, name, r->str, r->len);
+	json_add_bytes(json, name, reply->str, reply->len);
 }
 
 void
-ctl_json_text(struct json_writer *o, const char *name, const char *text)
+ctl_json_add_text(struct json_writer *json, const char *name, const char *text)
 {
-	json_add_bytes(o, name, text, strlen(text));
+	json_add_bytes(json, name, text, strlen(text));
 }
 
 void
-ctl_json_record(const struct options *opt, struct json_writer *o)
+ctl_json_print_record(const struct options *opt, struct json_writer *json)
 {
-	ctl_must(json_finish(o));
-	ctl_record(opt, &o->text);
+	ctl_check_alloc(json_finish(json));
+	ctl_print_record(opt, &json->text);
 }
 
 void
-ctl_json_line(struct json_writer *o)
+ctl_json_print_line(struct json_writer *json)
 {
-	static const struct options lines = { .how = { FRAME_DELIM, '\n' } };
+	static const struct options lines =
+	    { .framing = { FRAME_DELIM, '\n' } };
 
-	ctl_json_record(&lines, o);
+	ctl_json_print_record(&lines, json);
 }

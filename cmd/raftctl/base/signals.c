@@ -41,26 +41,26 @@ handle(void (*handler)(int))
 
 /* The kernel drops a signal for process 1 unless that has a handler. */
 void
-ctl_be_mortal(void)
+ctl_allow_signals_as_pid1(void)
 {
 	if (getpid() == 1)
 		handle(exit_by_signal);
 }
 
 void
-ctl_catch(void)
+ctl_catch_signals(void)
 {
 	handle(on_signal);
 }
 
 int
-ctl_caught(void)
+ctl_get_caught_signal(void)
 {
 	return caught;
 }
 
 void
-ctl_block(sigset_t *before)
+ctl_block_signals(sigset_t *before)
 {
 	sigset_t set;
 	size_t i;
@@ -79,16 +79,16 @@ die(void)
 }
 
 void
-ctl_tell(void (*tell)(void))
+ctl_report_at_exit(void (*tell)(void))
 {
 	/* The last one that is registered is called first. */
 	if (atexit(die) != 0 || atexit(tell) != 0)
 		err(EX_OSERR, "cannot register the exit handler");
-	ctl_catch();
+	ctl_catch_signals();
 }
 
 void
-ctl_stop_if_caught(void)
+ctl_exit_if_signalled(void)
 {
 	if (caught != 0)
 		exit(128 + caught);	/* or what die() makes of it */
@@ -101,15 +101,15 @@ ctl_await_input(int fd)
 	sigset_t before;
 
 	/* None can come between the question and the wait. */
-	ctl_block(&before);
+	ctl_block_signals(&before);
 	if (caught == 0)
 		(void)ppoll(&in, 1, NULL, &before);
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
-	ctl_stop_if_caught();
+	ctl_exit_if_signalled();
 }
 
 void
-ctl_nap(void)
+ctl_sleep_briefly(void)
 {
 	struct timespec ts = { .tv_nsec = NAP_NS };
 

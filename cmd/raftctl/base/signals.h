@@ -7,18 +7,18 @@
 
 #include <signal.h>
 
-void	ctl_tell(void (*tell)(void));
-void	ctl_stop_if_caught(void);
+void	ctl_report_at_exit(void (*tell)(void));
+void	ctl_exit_if_signalled(void);
 void	ctl_await_input(int fd);	/* or stop */
 
 /* Without that, they end us at once, also as process 1 of a container. */
-void	ctl_be_mortal(void);
+void	ctl_allow_signals_as_pid1(void);
 
 /* The steps of it: note a signal; which one came, or 0; hold them back. */
-void	ctl_catch(void);
-int	ctl_caught(void);
-void	ctl_block(sigset_t *before);
+void	ctl_catch_signals(void);
+int	ctl_get_caught_signal(void);
+void	ctl_block_signals(sigset_t *before);
 
-void	ctl_nap(void);		/* 20 ms, or until a signal comes */
+void	ctl_sleep_briefly(void);		/* 20 ms, or until a signal comes */
 
 #endif /* CMD_RAFTCTL_BASE_SIGNALS_H */

@@ -2,17 +2,17 @@
 
 #include "usage.h"
 
-const struct opt_set *ctl_set;
+const struct opt_set *ctl_option_set;
 
 _Noreturn void
-ctl_usage(const char *why)
+ctl_usage_error(const char *why)
 {
-	opt_usage_because(ctl_set, "%s", why);
+	opt_usage_because(ctl_option_set, "%s", why);
 }
 
 void
 ctl_check_operands(int argc, char *const argv[], int min, int max)
 {
 	if (argc < min || argc > max)
-		opt_check_operands(ctl_set, argv, min, max);
+		opt_check_operands(ctl_option_set, argv, min, max);
 }

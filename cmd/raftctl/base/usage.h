@@ -4,8 +4,8 @@
 
 #include "lib/cli/opt.h"
 
-extern const struct opt_set	*ctl_set;	/* the verb's, for ctl_usage() */
-_Noreturn void	ctl_usage(const char *why);
+extern const struct opt_set	*ctl_option_set;	/* the verb's, for ctl_usage_error() */
+_Noreturn void	ctl_usage_error(const char *why);
 /* End with a usage error unless there are min to max operands. */
 void	ctl_check_operands(int argc, char *const argv[], int min, int max);
 

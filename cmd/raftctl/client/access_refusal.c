@@ -9,48 +9,48 @@
 #include "lib/base/exits.h"
 
 void
-refusal_note(struct client *c, int status, const char *fmt, ...)
+refusal_record(struct client *client, int status, const char *fmt, ...)
 {
 	va_list args;
 
-	c->refused = status;
+	client->refusal_status = status;
 	va_start(args, fmt);
-	(void)vsnprintf(c->refusal, sizeof(c->refusal), fmt, args);
+	(void)vsnprintf(client->refusal, sizeof(client->refusal), fmt, args);
 	va_end(args);
 }
 
 void
-refusal_note_owner(struct client *c)
+refusal_record_wrong_owner(struct client *client)
 {
-	refusal_note(c, EX_NOPERM, "%s: these nodes belong to another user",
-	    c->dir);
+	refusal_record(client, EX_NOPERM,
+	    "%s: these nodes belong to another user", client->dir);
 }
 
 void
-client_refused(const struct client *c)
+client_exit_if_refused(const struct client *client)
 {
-	if (c->refused != 0)
-		errx(c->refused, "%s", c->refusal);
+	if (client->refusal_status != 0)
+		errx(client->refusal_status, "%s", client->refusal);
 }
 
 redisReply *
-refusal_check(struct client *c, struct link *link, const char *node,
-    redisReply *r)
+refusal_check(struct client *client, struct link *link, const char *node,
+    redisReply *reply)
 {
-	redisReply *said = r != NULL ? r : link_last_words(link);
+	redisReply *said = reply != NULL ? reply : link_read_final_reply(link);
 
 	if (said == NULL)
 		return NULL;
-	if (reply_is(said, "NOPERM user"))
-		refusal_note(c, EX_NOPERM, "%s: %s", node, said->str);
-	else if (reply_is(said, "NOPERM"))
-		refusal_note_owner(c);
-	if (reply_is(said, "DENIED"))
-		refusal_note(c, EX_NOPERM, "%s: %s; use tls:HOST:PORT", node,
-		    said->str);
-	if (reply_is_crowded(said))	/* perhaps in answer to a greeting */
-		(void)strlcpy(c->error, said->str, sizeof(c->error));
-	if (said == r || reply_is_crowded(said))
+	if (reply_is_error(said, "NOPERM user"))
+		refusal_record(client, EX_NOPERM, "%s: %s", node, said->str);
+	else if (reply_is_error(said, "NOPERM"))
+		refusal_record_wrong_owner(client);
+	if (reply_is_error(said, "DENIED"))
+		refusal_record(client, EX_NOPERM, "%s: %s; use tls:HOST:PORT",
+		    node, said->str);
+	if (reply_is_connection_limit(said))	/* perhaps in answer to a greeting */
+		(void)strlcpy(client->error, said->str, sizeof(client->error));
+	if (said == reply || reply_is_connection_limit(said))
 		return said;
 	freeReplyObject(said);
 	return NULL;

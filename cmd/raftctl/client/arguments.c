@@ -10,23 +10,24 @@
 #include "lib/base/exits.h"
 
 void
-words_add_bytes(struct words *w, const void *data, size_t len)
+arguments_add_bytes(struct arguments *request, const void *data, size_t len)
 {
-	if (w->cnt == CTL_ARGS_MAX)
+	if (request->cnt == CTL_ARGS_MAX)
 		errx(EX_USAGE, "too many operands");
-	w->v[w->cnt] = data;
-	w->len[w->cnt++] = len;
+	request->values[request->cnt] = data;
+	request->len[request->cnt++] = len;
 }
 
 void
-words_add(struct words *w, const char *text)
+arguments_add(struct arguments *request, const char *text)
 {
-	words_add_bytes(w, text, strlen(text));
+	arguments_add_bytes(request, text, strlen(text));
 }
 
 void
-words_add_int(struct words *w, char *room, size_t room_len, int64_t v)
+arguments_add_int(struct arguments *request, char *buffer, size_t buffer_size,
+    int64_t v)
 {
-	(void)snprintf(room, room_len, "%" PRId64, v);
-	words_add(w, room);
+	(void)snprintf(buffer, buffer_size, "%" PRId64, v);
+	arguments_add(request, buffer);
 }

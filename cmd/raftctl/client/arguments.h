@@ -7,14 +7,16 @@
 
 #define CTL_ARGS_MAX	1000
 
-struct words {
-	const char *v[CTL_ARGS_MAX];
+struct arguments {
+	const char *values[CTL_ARGS_MAX];
 	size_t len[CTL_ARGS_MAX];
 	int cnt;
 };
 
-void	words_add(struct words *w, const char *text);
-void	words_add_bytes(struct words *w, const void *data, size_t len);
-void	words_add_int(struct words *w, char *room, size_t room_len, int64_t v);
+void	arguments_add(struct arguments *request, const char *text);
+void	arguments_add_bytes(struct arguments *request, const void *data,
+    size_t len);
+void	arguments_add_int(struct arguments *request, char *buffer,
+    size_t buffer_size, int64_t values);
 
 #endif /* CMD_RAFTCTL_CLIENT_ARGUMENTS_H */

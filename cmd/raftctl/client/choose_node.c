@@ -21,121 +21,123 @@
 #define LEARN_NS		(2 * NUM_NS_PER_S)
 
 /* A node that has been greeted, and has got no request yet. */
-struct call {
-	struct call *next;
-	size_t door;
+struct attempt {
+	struct attempt *next;
+	size_t endpoint;
 	struct mono head_start;	/* Until then, no other node is greeted. */
 	struct greeting greeting;
 };
 
 static void
-end_call(struct call **place)
+end_call(struct attempt **place)
 {
-	struct call *call = *place;
+	struct attempt *attempt = *place;
 
-	*place = call->next;
-	greeting_close(&call->greeting);
-	free(call);
+	*place = attempt->next;
+	greeting_close(&attempt->greeting);
+	free(attempt);
 }
 
 void
-client_end_calls(struct client *c)
+client_cancel_attempts(struct client *client)
 {
-	while (c->calls != NULL)
-		end_call(&c->calls);
+	while (client->attempts != NULL)
+		end_call(&client->attempts);
 }
 
 static void
-close_link(struct client *c)
+close_link(struct client *client)
 {
-	link_close(c->link);
-	c->link = NULL;
+	link_close(client->link);
+	client->link = NULL;
 }
 
 void
-client_drop(struct client *c)
+client_disconnect(struct client *client)
 {
-	close_link(c);
-	client_end_calls(c);
+	close_link(client);
+	client_cancel_attempts(client);
 }
 
 void
-client_rotate(struct client *c)
+client_switch_node(struct client *client)
 {
-	close_link(c);
-	door_rescan(c);
-	c->next_door = (c->next_door + 1) % c->doors_cnt;
-	c->doors_tried++;
+	close_link(client);
+	endpoint_rescan(client);
+	client->current = (client->current + 1) % client->endpoints_cnt;
+	client->endpoints_tried++;
 }
 
 redisReply *
-client_heard(struct client *c, redisReply *r)
+client_check_refusal(struct client *client, redisReply *reply)
 {
-	return refusal_check(c, c->link, c->at, r);
+	return refusal_check(client, client->link, client->node_name, reply);
 }
 
 static void
-turn_to_node(struct client *c, const struct greeting *g)
+turn_to_node(struct client *client, const struct greeting *greeting)
 {
-	(void)strlcpy(c->at, g->name, sizeof(c->at));
-	if (c->verbose)
-		warnx("asking %s", c->at);
+	(void)strlcpy(client->node_name, greeting->name,
+	    sizeof(client->node_name));
+	if (client->verbose)
+		warnx("asking %s", client->node_name);
 }
 
 static void
-take_link(struct client *c, struct greeting *g, int64_t timeout_ns)
+take_link(struct client *client, struct greeting *greeting, int64_t timeout_ns)
 {
-	if (strcmp(c->at, g->name) != 0)
-		turn_to_node(c, g);
-	c->link = g->link;
-	g->link = NULL;
-	link_set_timeout(c->link, timeout_ns);
-	c->refused = 0;
-	c->fresh = true;
+	if (strcmp(client->node_name, greeting->name) != 0)
+		turn_to_node(client, greeting);
+	client->link = greeting->link;
+	greeting->link = NULL;
+	link_set_timeout(client->link, timeout_ns);
+	client->refusal_status = 0;
+	client->is_unverified = true;
 }
 
 /* --- a certain node ------------------------------------------------------ */
 
 bool
-client_connect(struct client *c, const struct door *d, int64_t timeout_ns)
+client_connect(struct client *client, const struct endpoint *endpoint,
+    int64_t timeout_ns)
 {
-	struct greeting g;
+	struct greeting greeting;
 
-	client_drop(c);
-	if (!greeting_begin(c, &g, d, timeout_ns, false))
+	client_disconnect(client);
+	if (!greeting_begin(client, &greeting, endpoint, timeout_ns, false))
 		return false;
-	turn_to_node(c, &g);
-	greeting_advance(c, &g);
-	while (g.step < GREETING_DONE) {
-		(void)poll(&g.event, 1, mono_left_ms(g.due));
-		greeting_advance(c, &g);
+	turn_to_node(client, &greeting);
+	greeting_advance(client, &greeting);
+	while (greeting.step < GREETING_DONE) {
+		(void)poll(&greeting.event, 1, mono_left_ms(greeting.due));
+		greeting_advance(client, &greeting);
 	}
-	if (g.step == GREETING_DONE)
-		take_link(c, &g, timeout_ns);
-	greeting_close(&g);
-	return c->link != NULL;
+	if (greeting.step == GREETING_DONE)
+		take_link(client, &greeting, timeout_ns);
+	greeting_close(&greeting);
+	return client->link != NULL;
 }
 
 bool
-client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns)
+client_connect_local(struct client *client, uint64_t id, int64_t timeout_ns)
 {
-	struct door d = { .id = id };
+	struct endpoint endpoint = { .id = id };
 
-	c->consistency = NULL;		/* so only connect(2) can fail */
-	return client_connect(c, &d, timeout_ns);
+	client->consistency = NULL;		/* so only connect(2) can fail */
+	return client_connect(client, &endpoint, timeout_ns);
 }
 
 /* --- the first node that answers ----------------------------------------- */
 
 /* Returns NULL if the door has no call. */
-static const struct call *
-find_call(const struct client *c, size_t door)
+static const struct attempt *
+find_call(const struct client *client, size_t endpoint)
 {
-	const struct call *call = c->calls;
+	const struct attempt *attempt = client->attempts;
 
-	while (call != NULL && call->door != door)
-		call = call->next;
-	return call;
+	while (attempt != NULL && attempt->endpoint != endpoint)
+		attempt = attempt->next;
+	return attempt;
 }
 
 /*
@@ -143,68 +145,70 @@ find_call(const struct client *c, size_t door)
  * node must not send the read to another.
  */
 static int64_t
-choose_head_start_ns(const struct client *c)
+choose_head_start_ns(const struct client *client)
 {
-	if (c->consistency != NULL && strcmp(c->consistency, "stale") == 0)
+	if (client->consistency != NULL &&
+	    strcmp(client->consistency, "stale") == 0)
 		return STALE_HEAD_START_NS;
 	return HEAD_START_NS;
 }
 
 static void
-begin_call(struct client *c, int64_t timeout_ns)
+begin_call(struct client *client, int64_t timeout_ns)
 {
-	struct call *call = calloc(1, sizeof(*call)), **end = &c->calls;
-	bool has_choice = c->doors_cnt > 1;
+	struct attempt *attempt = calloc(1, sizeof(*attempt)),
+	    **end = &client->attempts;
+	bool has_choice = client->endpoints_cnt > 1;
 
-	if (call == NULL)
+	if (attempt == NULL)
 		err(EX_OSERR, NULL);
-	if (!greeting_begin(c, &call->greeting, &c->doors[c->next_door],
-	    timeout_ns, has_choice)) {
-		free(call);
+	if (!greeting_begin(client, &attempt->greeting,
+	    &client->endpoints[client->current], timeout_ns, has_choice)) {
+		free(attempt);
 		return;
 	}
-	turn_to_node(c, &call->greeting);
-	call->door = c->next_door;
-	call->head_start = mono_after(choose_head_start_ns(c));
+	turn_to_node(client, &attempt->greeting);
+	attempt->endpoint = client->current;
+	attempt->head_start = mono_after(choose_head_start_ns(client));
 	while (*end != NULL)
 		end = &(*end)->next;
-	*end = call;
+	*end = attempt;
 }
 
 /* Failed calls end, and the oldest one that is done becomes the connection. */
 static void
-advance_calls(struct client *c, int64_t timeout_ns)
+advance_calls(struct client *client, int64_t timeout_ns)
 {
-	struct call **place = &c->calls;
+	struct attempt **place = &client->attempts;
 
-	while (*place != NULL && c->link == NULL) {
-		struct call *call = *place;
+	while (*place != NULL && client->link == NULL) {
+		struct attempt *attempt = *place;
 
-		greeting_advance(c, &call->greeting);
-		if (call->greeting.step == GREETING_DONE) {
-			take_link(c, &call->greeting, timeout_ns);
-			c->next_door = call->door;
+		greeting_advance(client, &attempt->greeting);
+		if (attempt->greeting.step == GREETING_DONE) {
+			take_link(client, &attempt->greeting, timeout_ns);
+			client->current = attempt->endpoint;
 		}
-		if (call->greeting.step >= GREETING_DONE)
+		if (attempt->greeting.step >= GREETING_DONE)
 			end_call(place);
 		else
-			place = &call->next;
+			place = &attempt->next;
 	}
 }
 
 /* Sleep until some call can advance, but not beyond that time. */
 static void
-poll_calls(const struct client *c, struct mono until)
+poll_calls(const struct client *client, struct mono until)
 {
-	struct pollfd *events = calloc(c->doors_cnt, sizeof(*events));
+	struct pollfd *events = calloc(client->endpoints_cnt, sizeof(*events));
 	size_t cnt = 0;
 
 	if (events == NULL)
 		err(EX_OSERR, NULL);
-	for (const struct call *call = c->calls; call != NULL;
-	    call = call->next) {
-		events[cnt++] = call->greeting.event;
-		until = mono_earlier(until, call->greeting.due);
+	for (const struct attempt *attempt = client->attempts; attempt != NULL;
+	    attempt = attempt->next) {
+		events[cnt++] = attempt->greeting.event;
+		until = mono_earlier(until, attempt->greeting.due);
 	}
 	(void)poll(events, cnt, mono_left_ms(until));
 	free(events);
@@ -212,79 +216,84 @@ poll_calls(const struct client *c, struct mono until)
 
 /* The last door's turn lasts as long as any node may still answer. */
 static struct mono
-end_of_turn(const struct client *c, bool is_last)
+end_of_turn(const struct client *client, bool is_last)
 {
-	const struct call *call = find_call(c, c->next_door);
+	const struct attempt *attempt = find_call(client, client->current);
 
-	if (is_last && c->calls != NULL)
+	if (is_last && client->attempts != NULL)
 		return MONO_NEVER;
-	return call != NULL ? call->head_start : mono_now();
+	return attempt != NULL ? attempt->head_start : mono_now();
 }
 
 static void
-give_turn(struct client *c, int64_t timeout_ns, bool is_last)
+give_turn(struct client *client, int64_t timeout_ns, bool is_last)
 {
-	if (find_call(c, c->next_door) == NULL)
-		begin_call(c, timeout_ns);
-	advance_calls(c, timeout_ns);
-	while (c->link == NULL && !mono_passed(end_of_turn(c, is_last))) {
-		poll_calls(c, end_of_turn(c, is_last));
-		advance_calls(c, timeout_ns);
+	if (find_call(client, client->current) == NULL)
+		begin_call(client, timeout_ns);
+	advance_calls(client, timeout_ns);
+	while (client->link == NULL &&
+	    !mono_passed(end_of_turn(client, is_last))) {
+		poll_calls(client, end_of_turn(client, is_last));
+		advance_calls(client, timeout_ns);
 	}
 }
 
 bool
-client_connect_any(struct client *c, int64_t timeout_ns)
+client_connect_any(struct client *client, int64_t timeout_ns)
 {
 	struct mono deadline = mono_after(timeout_ns);
 
-	for (size_t i = 0; c->link == NULL && i < c->doors_cnt; i++) {
-		bool is_here = c->doors[c->next_door].address[0] == '\0';
+	for (size_t i = 0; client->link == NULL && i < client->endpoints_cnt;
+	    i++) {
+		bool is_here =
+		    client->endpoints[client->current].address[0] == '\0';
 
-		give_turn(c, timeout_ns, i + 1 == c->doors_cnt);
-		if (c->link == NULL)
-			client_rotate(c);
+		give_turn(client, timeout_ns, i + 1 == client->endpoints_cnt);
+		if (client->link == NULL)
+			client_switch_node(client);
 		/* Nodes here share the time; each address has its own. */
 		if (is_here && mono_passed(deadline))
 			break;
 	}
-	return c->link != NULL;
+	return client->link != NULL;
 }
 
 /* --- the node in use ----------------------------------------------------- */
 
 void
-client_learn(struct client *c, int64_t timeout_ns)
+client_refresh_members(struct client *client, int64_t timeout_ns)
 {
-	redisReply *r;
+	redisReply *reply;
 
-	client_keep_names(c);
-	if (!c->spread || c->link == NULL || !mono_passed(c->learn))
+	client_refresh_dns(client);
+	if (!client->has_remote_nodes || client->link == NULL ||
+	    !mono_passed(client->next_member_list))
 		return;
-	c->learn = mono_after(LEARN_NS);
-	client_end_calls(c);	/* The doors may get other numbers. */
-	link_set_timeout(c->link, timeout_ns);
-	if ((r = link_ask(c->link, "MEMBER LIST")) == NULL)
-		client_rotate(c);
-	else if (r->type == REDIS_REPLY_ARRAY && r->elements > 0)
-		door_set_members(c, r);
-	freeReplyObject(r);
+	client->next_member_list = mono_after(LEARN_NS);
+	client_cancel_attempts(client);	/* The doors may get other numbers. */
+	link_set_timeout(client->link, timeout_ns);
+	if ((reply = link_run_command(client->link, "MEMBER LIST")) == NULL)
+		client_switch_node(client);
+	else if (reply->type == REDIS_REPLY_ARRAY && reply->elements > 0)
+		endpoint_set_members(client, reply);
+	freeReplyObject(reply);
 }
 
 bool
-client_node_is_alive(const struct client *c, int64_t timeout_ns)
+client_node_is_alive(const struct client *client, int64_t timeout_ns)
 {
-	struct client second = *c;
-	redisReply *r = NULL;
+	struct client second = *client;
+	redisReply *reply = NULL;
 	bool alive;
 
 	second.link = NULL;
-	second.calls = NULL;
+	second.attempts = NULL;
 	second.verbose = false;
-	if (client_connect(&second, &c->doors[c->next_door], timeout_ns))
-		r = link_ask(second.link, "PING");
-	alive = r != NULL;
-	freeReplyObject(r);
-	client_drop(&second);
+	if (client_connect(&second, &client->endpoints[client->current],
+	    timeout_ns))
+		reply = link_run_command(second.link, "PING");
+	alive = reply != NULL;
+	freeReplyObject(reply);
+	client_disconnect(&second);
 	return alive;
 }

@@ -9,106 +9,107 @@
 struct client *
 client_open(const struct options *opt)
 {
-	static struct client c;
+	static struct client client;
 
-	c = (struct client){ .dir = opt->dir, .away = opt->away, .id = opt->id,
-	    .consistency = opt->consistency, .user = opt->user,
+	client =
+	    (struct client){ .dir = opt->dir, .by_address = opt->by_address,
+	    .id = opt->id, .consistency = opt->consistency, .user = opt->user,
 	    .password_file = opt->password_file, .tls = opt->tls,
-	    .wait_ns = opt->wait_ns, .try_ns = CLIENT_TRY_NS,
-	    .sure_ns = opt->sure_ns, .quiet = opt->quiet,
-	    .verbose = opt->verbose };
-	door_find_all(&c);
-	(void)strlcpy(c.followed, c.home.name, sizeof(c.followed));
-	return &c;
+	    .wait_ns = opt->wait_ns, .try_ns = CLIENT_TRY_NS, .overtime_ns =
+	    opt->overtime_ns, .quiet = opt->quiet, .verbose = opt->verbose };
+	endpoint_find_all(&client);
+	(void)strlcpy(client.cluster_name, client.local_file.name,
+	    sizeof(client.cluster_name));
+	return &client;
 }
 
 void
-client_set_linear(struct client *c)
+client_set_linear(struct client *client)
 {
-	c->consistency = NULL;
+	client->consistency = NULL;
 }
 
 void
-client_set_quiet(struct client *c)
+client_set_quiet(struct client *client)
 {
-	c->quiet = true;
+	client->quiet = true;
 }
 
 void
-client_set_patient(struct client *c)
+client_extend_try_timeout(struct client *client)
 {
-	if (c->try_ns < c->wait_ns)
-		c->try_ns = c->wait_ns;
+	if (client->try_ns < client->wait_ns)
+		client->try_ns = client->wait_ns;
 }
 
 void
-client_set_undo(struct client *c, void (*undo)(void))
+client_set_undo(struct client *client, void (*undo)(void))
 {
-	c->undo = undo;
+	client->undo = undo;
 }
 
 bool
-client_begun(const struct client *c)
+client_is_partly_done(const struct client *client)
 {
-	return c->begun;
+	return client->is_partly_done;
 }
 
 void
-client_set_begun(struct client *c, bool begun)
+client_set_partly_done(struct client *client, bool is_partly_done)
 {
-	c->begun = begun;
+	client->is_partly_done = is_partly_done;
 }
 
 bool
-client_repeated(const struct client *c)
+client_was_write_resent(const struct client *client)
 {
-	return c->again;
+	return client->was_resent;
 }
 
 const char *
-client_error(const struct client *c)
+client_get_error(const struct client *client)
 {
-	return c->error;
+	return client->error;
 }
 
 void
-client_set_error(struct client *c, const char *text)
+client_set_error(struct client *client, const char *text)
 {
-	(void)strlcpy(c->error, text, sizeof(c->error));
+	(void)strlcpy(client->error, text, sizeof(client->error));
 }
 
 const char *
-client_at(const struct client *c)
+client_get_node_name(const struct client *client)
 {
-	return c->at;
+	return client->node_name;
 }
 
 size_t
-client_door(const struct client *c)
+client_get_endpoint(const struct client *client)
 {
-	return c->next_door;
+	return client->current;
 }
 
 bool
-client_is_fresh(const struct client *c)
+client_is_cluster_unverified(const struct client *client)
 {
-	return c->fresh;
+	return client->is_unverified;
 }
 
 void
-client_set_known(struct client *c)
+client_set_cluster_verified(struct client *client)
 {
-	c->fresh = false;
+	client->is_unverified = false;
 }
 
 bool
-client_is_spread(const struct client *c)
+client_has_remote_nodes(const struct client *client)
 {
-	return c->spread || c->away;
+	return client->has_remote_nodes || client->by_address;
 }
 
 bool
-client_is_here(const struct client *c, uint64_t id)
+client_is_local_node(const struct client *client, uint64_t id)
 {
-	return local_has(&c->here, id);
+	return local_has_node(&client->local, id);
 }

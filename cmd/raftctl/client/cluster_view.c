@@ -18,246 +18,258 @@
 
 /* The newest leader knows the members best, then the node with the longest log. */
 static void
-choose(struct view *v)
+choose(struct view *view)
 {
 	uint64_t commit, most = 0;
-	char room[64];
+	char buffer[64];
 	size_t i;
 
-	v->leader = v->best = NULL;
-	for (i = 0; i < v->cnt; i++) {
+	view->leader = view->best_info = NULL;
+	for (i = 0; i < view->cnt; i++) {
 		const char *info;
 
-		if (v->info[i] == NULL)
+		if (view->info[i] == NULL)
 			continue;
-		info = v->info[i]->str;
-		if (info_is(info, "role", "leader") &&
-		    info_is(info, "serving", "1") && (v->leader == NULL ||
-		    info_number(info, "term") >
-		    info_number(v->leader, "term")))
-			v->leader = info;
-		commit = info_number(info, "commit");
-		if (v->best == NULL || commit > most ||
-		    info_is(v->best, "members", "")) {
-			v->best = info;
+		info = view->info[i]->str;
+		if (info_field_equals(info, "role", "leader") &&
+		    info_field_equals(info, "serving", "1") &&
+		    (view->leader == NULL || info_get_number(info,
+		    "term") > info_get_number(view->leader, "term")))
+			view->leader = info;
+		commit = info_get_number(info, "commit");
+		if (view->best_info == NULL || commit > most ||
+		    info_field_equals(view->best_info, "members", "")) {
+			view->best_info = info;
 			most = commit;
 		}
 	}
-	if (v->leader != NULL)
-		v->best = v->leader;
-	v->led = v->leader != NULL;
-	v->leader_silent = false;
-	for (i = 0; i < v->cnt && v->best != NULL; i++) {
-		(void)snprintf(room, sizeof(room), "n%" PRIu64, v->ids[i]);
-		if (v->info[i] != NULL || !info_is(v->best, "leader", room))
+	if (view->leader != NULL)
+		view->best_info = view->leader;
+	view->has_leader = view->leader != NULL;
+	view->leader_silent = false;
+	for (i = 0; i < view->cnt && view->best_info != NULL; i++) {
+		(void)snprintf(buffer, sizeof(buffer), "n%" PRIu64,
+		    view->ids[i]);
+		if (view->info[i] != NULL ||
+		    !info_field_equals(view->best_info, "leader", buffer))
 			continue;
-		if (v->why[i] == node_older)
-			v->led = true;
+		if (view->why[i] == node_too_old)
+			view->has_leader = true;
 		else
-			v->leader_silent = true;
+			view->leader_silent = true;
 	}
 }
 
 void
-view_ask(struct client *c, struct view *v, size_t i)
+view_query_node(struct client *client, struct view *view, size_t i)
 {
-	redisReply *r = client_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
+	redisReply *reply = client_query_node(client, view->ids[i], LOOK_NS,
+	    "INFO", &view->why[i]);
 
-	if (r != NULL && r->type != REDIS_REPLY_STRING) {
-		v->why[i] = node_silent;
-		freeReplyObject(r);
-		r = NULL;
+	if (reply != NULL && reply->type != REDIS_REPLY_STRING) {
+		view->why[i] = node_silent;
+		freeReplyObject(reply);
+		reply = NULL;
 	}
-	v->info[i] = r;
+	view->info[i] = reply;
 }
 
 /* Is it silent, and was it asked through another node? */
 static bool
-is_unreached(const struct client *c, const struct view *v, size_t i)
+is_unreached(const struct client *client, const struct view *view, size_t i)
 {
-	return v->info[i] == NULL && v->why[i] == node_silent &&
-	    !local_has(&c->here, v->ids[i]);
+	return view->info[i] == NULL && view->why[i] == node_silent &&
+	    !local_has_node(&client->local, view->ids[i]);
 }
 
 /* The node that asked the others for us may be the one that is cut off. */
 static void
-look_elsewhere(struct client *c, struct view *v)
+look_elsewhere(struct client *client, struct view *view)
 {
-	size_t first = c->next_door;
+	size_t first = client->current;
 
-	for (size_t door = 0; door < c->doors_cnt && !v->led; door++) {
-		for (size_t i = 0; door != first && i < v->cnt; i++) {
-			if (!is_unreached(c, v, i))
+	for (size_t endpoint = 0;
+	    endpoint < client->endpoints_cnt && !view->has_leader; endpoint++) {
+		for (size_t i = 0; endpoint != first && i < view->cnt; i++) {
+			if (!is_unreached(client, view, i))
 				continue;
-			if (!client_connect(c, &c->doors[door], LOOK_NS))
+			if (!client_connect(client,
+			    &client->endpoints[endpoint], LOOK_NS))
 				break;
-			c->next_door = door;
-			view_ask(c, v, i);
-			if (v->why[i] == node_unasked)	/* the first one could */
-				v->why[i] = node_silent;
+			client->current = endpoint;
+			view_query_node(client, view, i);
+			if (view->why[i] == node_unasked)	/* the first one could */
+				view->why[i] = node_silent;
 		}
-		choose(v);
+		choose(view);
 	}
 }
 
 const char *
-view_peer(const struct view *v, uint64_t id, const char *field,
-    char room[128])
+view_get_peer_field(const struct view *view, uint64_t id, const char *field,
+    char buffer[128])
 {
 	char name[32];
 	const char *p;
 
-	if (v->leader == NULL)
+	if (view->leader == NULL)
 		return NULL;
 	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
-	p = strstr(info_field(v->leader, name, room, 128), field);
+	p = strstr(info_get_field(view->leader, name, buffer, 128), field);
 	return p == NULL ? NULL : p + strlen(field);
 }
 
 int64_t
-view_peer_number(const struct view *v, uint64_t id, const char *field)
+view_get_peer_number(const struct view *view, uint64_t id, const char *field)
 {
-	char room[128];
-	const char *text = view_peer(v, id, field, room);
+	char buffer[128];
+	const char *text = view_get_peer_field(view, id, field, buffer);
 
 	return text == NULL ? -1 : strtoll(text, NULL, 10);
 }
 
 int64_t
-view_get_lag(const struct view *v, size_t i)
+view_get_lag(const struct view *view, size_t i)
 {
 	uint64_t leader_last, own_commit;
 
 	/* The match index stays 0 until the node has answered this leader. */
-	if (view_peer_number(v, v->ids[i], "match=") != 0)
-		return view_peer_number(v, v->ids[i], "lag=");
-	if (v->info[i] == NULL)
+	if (view_get_peer_number(view, view->ids[i], "match=") != 0)
+		return view_get_peer_number(view, view->ids[i], "lag=");
+	if (view->info[i] == NULL)
 		return -1;
 	/* The node's uncommitted entries may differ from the leader's. */
-	own_commit = info_number(v->info[i]->str, "commit");
-	leader_last = info_number(v->leader, "last");
+	own_commit = info_get_number(view->info[i]->str, "commit");
+	leader_last = info_get_number(view->leader, "last");
 	if (own_commit > leader_last)
 		return 0;
 	return (int64_t)(leader_last - own_commit);
 }
 
 bool
-view_is_outside(const struct view *v, uint64_t id)
+view_is_non_member(const struct view *view, uint64_t id)
 {
 	char members[1024] = "", name[32];
 
-	if (v->leader != NULL)
-		(void)info_field(v->leader, "members", members, sizeof(members));
+	if (view->leader != NULL)
+		(void)info_get_field(view->leader, "members", members,
+		    sizeof(members));
 	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
 	return members[0] != '\0' && strstr(members, name) == NULL;
 }
 
 /* The directory of a former member may still be here. */
 static void
-forget_former(struct view *v)
+forget_former(struct view *view)
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; i < v->cnt; i++) {
-		if (v->info[i] == NULL && view_is_outside(v, v->ids[i]))
+	for (size_t i = 0; i < view->cnt; i++) {
+		if (view->info[i] == NULL &&
+		    view_is_non_member(view, view->ids[i]))
 			continue;
-		v->ids[kept] = v->ids[i];
-		v->info[kept] = v->info[i];
-		v->why[kept++] = v->why[i];
+		view->ids[kept] = view->ids[i];
+		view->info[kept] = view->info[i];
+		view->why[kept++] = view->why[i];
 	}
-	v->cnt = kept;
+	view->cnt = kept;
 }
 
 static void
-ask_all_nodes(struct client *c, struct view *v)
+ask_all_nodes(struct client *client, struct view *view)
 {
 	size_t i = 0;
 
-	if (c->id != 0)
-		v->ids[v->cnt++] = c->id;
-	for (; c->id == 0 && v->cnt < c->here.cnt; v->cnt++)
-		v->ids[v->cnt] = c->here.ids[v->cnt];
+	if (client->id != 0)
+		view->ids[view->cnt++] = client->id;
+	for (; client->id == 0 && view->cnt < client->local.cnt; view->cnt++)
+		view->ids[view->cnt] = client->local.ids[view->cnt];
 	do {
-		for (; i < v->cnt; i++)
-			view_ask(c, v, i);
-		choose(v);
-		look_elsewhere(c, v);
-		v->cnt = v->best != NULL ? info_members(v->best, v->ids,
-		    v->cnt, SEEN_MAX) : i == v->cnt ? client_members(c, v->ids,
-		    v->cnt, SEEN_MAX) : v->cnt;
-	} while (i < v->cnt);
-	forget_former(v);
+		for (; i < view->cnt; i++)
+			view_query_node(client, view, i);
+		choose(view);
+		look_elsewhere(client, view);
+		view->cnt = view->best_info != NULL ?
+		    info_add_members(view->best_info, view->ids, view->cnt,
+		    VIEW_NODES_MAX) : i == view->cnt ?
+		    client_find_members(client, view->ids, view->cnt,
+		    VIEW_NODES_MAX) : view->cnt;
+	} while (i < view->cnt);
+	forget_former(view);
 }
 
 void
-view_release(struct view *v)
+view_release(struct view *view)
 {
-	while (v->cnt > 0)
-		freeReplyObject(v->info[--v->cnt]);
+	while (view->cnt > 0)
+		freeReplyObject(view->info[--view->cnt]);
 }
 
 void
-view_look(struct client *c, struct view *v)
+view_collect(struct client *client, struct view *view)
 {
-	ask_all_nodes(c, v);
-	if (v->led || !client_lacks_names(c))
+	ask_all_nodes(client, view);
+	if (view->has_leader || !client_has_dns_timeout(client))
 		return;
 	/* A slow name server must not make the cluster seem down. */
-	view_release(v);
-	client_await_names(c);
-	ask_all_nodes(c, v);
+	view_release(view);
+	client_await_dns(client);
+	ask_all_nodes(client, view);
 }
 
 size_t
-client_all_nodes(struct client *c, const uint64_t **ids)
+client_list_nodes(struct client *client, const uint64_t **ids)
 {
-	static struct view v;
+	static struct view view;
 
-	view_look(c, &v);
-	if (v.best != NULL && info_is(v.best, "members", ""))
+	view_collect(client, &view);
+	if (view.best_info != NULL &&
+	    info_field_equals(view.best_info, "members", ""))
 		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
-	for (size_t i = 0; i < v.cnt; i++)
-		freeReplyObject(v.info[i]);
-	*ids = v.ids;
-	return v.cnt;
+	for (size_t i = 0; i < view.cnt; i++)
+		freeReplyObject(view.info[i]);
+	*ids = view.ids;
+	return view.cnt;
 }
 
 void
-view_look_again(struct client *c, struct view *v)
+view_refresh_leader(struct client *client, struct view *view)
 {
-	struct mono later = mono_after(NUM_NS_PER_MS * HEARD_MS * 2);
-	size_t i, leader = v->cnt;
+	struct mono later = mono_after(NUM_NS_PER_MS * RECENT_CONTACT_MS * 2);
+	size_t i, leader = view->cnt;
 	bool silent = false;
 
-	for (i = 0; i < v->cnt; i++)
-		if (v->info[i] == NULL)
-			silent = silent || (v->why[i] != node_down &&
-			    v->why[i] != node_older);
-		else if (v->info[i]->str == v->leader)
+	for (i = 0; i < view->cnt; i++)
+		if (view->info[i] == NULL)
+			silent = silent || (view->why[i] != node_down &&
+			    view->why[i] != node_too_old);
+		else if (view->info[i]->str == view->leader)
 			leader = i;
-	if (!silent || leader == v->cnt)
+	if (!silent || leader == view->cnt)
 		return;
 	while (!mono_passed(later))
-		ctl_nap();
-	freeReplyObject(v->info[leader]);
-	view_ask(c, v, leader);
-	choose(v);
+		ctl_sleep_briefly();
+	freeReplyObject(view->info[leader]);
+	view_query_node(client, view, leader);
+	choose(view);
 }
 
 /* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
 static uint64_t
-node_at(struct client *c, const struct door *d, char *name, size_t name_len)
+node_at(struct client *client, const struct endpoint *endpoint, char *name,
+    size_t name_len)
 {
-	redisReply *r = client_connect(c, d, LOOK_NS) ?
-	    link_ask(c->link, "INFO") : NULL;
+	redisReply *reply = client_connect(client, endpoint, LOOK_NS) ?
+	    link_run_command(client->link, "INFO") : NULL;
 	uint64_t id = 0;
-	char room[32];
+	char buffer[32];
 
 	name[0] = '\0';
-	if (r != NULL && r->type == REDIS_REPLY_STRING &&
-	    cluster_parse_id(info_field(r->str, "id", room, sizeof(room)), &id) == 0)
-		(void)info_field(r->str, "cluster", name, name_len);
-	freeReplyObject(r);
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING &&
+	    cluster_parse_id(info_get_field(reply->str, "id", buffer,
+	    sizeof(buffer)), &id) == 0)
+		(void)info_get_field(reply->str, "cluster", name, name_len);
+	freeReplyObject(reply);
 	return id;
 }
 
@@ -267,37 +279,40 @@ node_at(struct client *c, const struct door *d, char *name, size_t name_len)
  * node does that too, but it serves no other request.
  */
 void
-view_check_addresses(struct client *c, const struct view *v)
+view_check_addresses(struct client *client, const struct view *view)
 {
-	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
+	char first[sizeof(client->local_file.name)] = "", name[sizeof(first)];
 	const char *known = NULL;
 	static struct buf silent;	/* no leak when errx() ends us */
 
-	for (size_t i = 0; i < c->doors_cnt; i++) {
-		uint64_t id = node_at(c, &c->doors[i], name, sizeof(name));
+	for (size_t i = 0; i < client->endpoints_cnt; i++) {
+		uint64_t id =
+		    node_at(client, &client->endpoints[i], name, sizeof(name));
 
-		if (name[0] == '\0' && c->doors[i].place > 0)
+		if (name[0] == '\0' && client->endpoints[i].ip_index > 0)
 			continue;
 		if (name[0] == '\0') {
-			ctl_must(buf_printf(&silent, "%s%s", silent.len > 0 ?
-			    "," : "", c->doors[i].address));
+			ctl_check_alloc(buf_printf(&silent, "%s%s", silent.len >
+			    0 ? "," : "", client->endpoints[i].address));
 			continue;
 		}
 		if (known != NULL && strcmp(name, first) != 0)
 			errx(EX_DATAERR, "%s and %s belong to different "
 			    "clusters; take one of them out of the list", known,
-			    c->doors[i].address);
-		if (view_is_outside(v, id) && info_is(v->leader, "cluster", name) &&
-		    !c->quiet)
-			warnx("%s: n%" PRIu64 " is not a member; take it out of "
-			    "the list", c->doors[i].address, id);
-		known = c->doors[i].address;
+			    client->endpoints[i].address);
+		if (view_is_non_member(view, id) &&
+		    info_field_equals(view->leader, "cluster", name) &&
+		    !client->quiet)
+			warnx("%s: n%" PRIu64 " is not a member; take it out "
+			    "of the list", client->endpoints[i].address, id);
+		known = client->endpoints[i].address;
 		(void)strlcpy(first, name, sizeof(first));
 	}
 	/* With -i, the addresses of the other nodes count as silent, too. */
-	if (known != NULL && silent.len > 0 && c->id == 0 && !c->quiet)
+	if (known != NULL && silent.len > 0 && client->id == 0 &&
+	    !client->quiet)
 		warnx("%.*s: not checked: no node answers there, or it refuses "
 		    "this client", (int)silent.len, (const char *)silent.data);
 	buf_release(&silent);
-	client_drop(c);
+	client_disconnect(client);
 }

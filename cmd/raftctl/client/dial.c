@@ -42,12 +42,12 @@ dial_await_name(const char *address, int64_t timeout_ns)
 }
 
 void
-dial_begin(struct dial *dial, const char *address, size_t first_place,
+dial_begin(struct dial *dial, const char *address, size_t first_ip,
     int64_t timeout_ns)
 {
 	/* A result that left no time to connect would be wasted. */
 	begin_lookup(dial, address, timeout_ns / 4 * 3);
-	dial->first_place = first_place;
+	dial->first_ip = first_ip;
 	dial->deadline = mono_after(timeout_ns);
 }
 
@@ -95,7 +95,7 @@ enum dial_state
 dial_advance(struct dial *dial)
 {
 	if (dial->state == DIAL_RESOLVING && has_lookup_ended(dial)) {
-		rotate_places(&dial->name.places, dial->first_place);
+		rotate_places(&dial->name.places, dial->first_ip);
 		connect_next_place(dial);
 	}
 	if (dial->state == DIAL_CONNECTING)

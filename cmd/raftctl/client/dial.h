@@ -17,12 +17,12 @@ struct dial {
 	struct dns_answer name;	/* what the lookup has found */
 
 	char address[SOCK_ADDRESS_MAX];
-	size_t first_place;
+	size_t first_ip;
 	struct mono deadline;
 };
 
-/* All places of the name are tried in a circle, beginning with first_place. */
-void	dial_begin(struct dial *dial, const char *address, size_t first_place,
+/* All places of the name are tried in a circle, beginning with first_ip. */
+void	dial_begin(struct dial *dial, const char *address, size_t first_ip,
 	    int64_t timeout_ns);
 /* It may be called at any time.  With DIAL_DONE, event.fd is the caller's. */
 enum dial_state	dial_advance(struct dial *dial);

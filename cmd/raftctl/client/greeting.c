@@ -37,18 +37,18 @@ is_regular(const char *path)
  * and in a guardian /dev/fd/N may be a pipe of its own.
  */
 static const char *
-read_password(struct client *c)
+read_password(struct client *client)
 {
 	static char password[PASSWORD_MAX];
 	char newest[PASSWORD_MAX];
 
-	if ((password[0] == '\0' || is_regular(c->password_file)) &&
-	    password_read(c->password_file, newest) == 0) {
+	if ((password[0] == '\0' || is_regular(client->password_file)) &&
+	    password_read(client->password_file, newest) == 0) {
 		(void)strlcpy(password, newest, sizeof(password));
 	} else if (password[0] == '\0') {
 		int status = errno == EBADMSG ? EX_DATAERR : exit_status(errno);
 
-		refusal_note(c, status, "%s: %s", c->password_file,
+		refusal_record(client, status, "%s: %s", client->password_file,
 		    password_strerror(errno));
 		return NULL;
 	}
@@ -69,222 +69,235 @@ can_read_again(const struct tls_files *files)
 
 /* Certificates may be renewed while we run; see read_password(). */
 static bool
-load_certificates(struct client *c)
+load_certificates(struct client *client)
 {
-	const struct tls_files *f = &c->tls;
+	const struct tls_files *f = &client->tls;
 	static bool loaded;
 
 	if (!loaded || can_read_again(f))
 		loaded = tls_load_certificates(f, false) == 0 || loaded;
 	if (!loaded)
-		refusal_note(c, EX_CONFIG, "%s", tls_last_error());
+		refusal_record(client, EX_CONFIG, "%s", tls_last_error());
 	return loaded;
 }
 
 static bool
-load_peer_keys(struct client *c)
+load_peer_keys(struct client *client)
 {
-	if (door_read_keys(c))
+	if (endpoint_read_keys(client))
 		return true;
-	refusal_note(c, errno == EACCES ? EX_NOPERM : EX_CONFIG,
-	    "%s/n%" PRIu64 "/data/" CLUSTER_KEYS ": %s", c->dir, c->home.id,
-	    keys_strerror(errno));
+	refusal_record(client, errno == EACCES ? EX_NOPERM : EX_CONFIG,
+	    "%s/n%" PRIu64 "/data/" CLUSTER_KEYS ": %s", client->dir,
+	    client->local_file.id, keys_strerror(errno));
 	return false;
 }
 
 /* --- what each step sends ------------------------------------------------ */
 
 static bool
-is_tcp(const struct greeting *g)
+is_tcp(const struct greeting *greeting)
 {
-	return g->door.address[0] != '\0';
+	return greeting->endpoint.address[0] != '\0';
 }
 
 static bool
-is_step_needed(const struct client *c, const struct greeting *g)
+is_step_needed(const struct client *client, const struct greeting *greeting)
 {
-	switch (g->step) {
+	switch (greeting->step) {
 	case GREETING_TLS:
-		return g->link->tls != NULL;
+		return greeting->link->tls != NULL;
 	case GREETING_PASSWORD:
-		return is_tcp(g) && !g->door.inner && c->password_file != NULL;
+		return is_tcp(greeting) && !greeting->endpoint.is_peer_port &&
+		    client->password_file != NULL;
 	case GREETING_PING:	/* TCP tells late that nobody is there. */
-		return is_tcp(g) || g->must_ping;
+		return is_tcp(greeting) || greeting->must_ping;
 	case GREETING_IDENTITY:	/* An address may not be that of -i. */
-		return c->id != 0 && g->door.id == 0;
+		return client->id != 0 && greeting->endpoint.id == 0;
 	case GREETING_CONSISTENCY:
-		return c->consistency != NULL;
+		return client->consistency != NULL;
 	default:
 		return true;
 	}
 }
 
 static bool
-send_password(struct client *c, struct greeting *g)
+send_password(struct client *client, struct greeting *greeting)
 {
-	const char *password = read_password(c);
+	const char *password = read_password(client);
 
 	if (password == NULL)
 		return false;
-	if (c->user != NULL)
-		link_tell(g->link, "AUTH %s %s", c->user, password);
+	if (client->user != NULL)
+		link_send_command(greeting->link, "AUTH %s %s", client->user,
+		    password);
 	else
-		link_tell(g->link, "AUTH %s", password);
+		link_send_command(greeting->link, "AUTH %s", password);
 	return true;
 }
 
 /* On its port for other nodes, a node must first be told who calls. */
 static void
-send_ping(const struct client *c, struct greeting *g)
+send_ping(const struct client *client, struct greeting *greeting)
 {
-	struct hello h = { c->home.name, c->home.id, g->door.id, HELLO_CLIENT };
+	struct hello h = { client->local_file.name, client->local_file.id,
+	    greeting->endpoint.id, HELLO_CLIENT };
 	unsigned char hello[HELLO_LEN];
 
-	if (g->door.inner) {
+	if (greeting->endpoint.is_peer_port) {
 		hello_write(&h, hello);
-		(void)link_write(g->link, hello, sizeof(hello));
+		(void)link_write(greeting->link, hello, sizeof(hello));
 	}
-	link_tell(g->link, "PING");
+	link_send_command(greeting->link, "PING");
 }
 
 /* A write that fails shows in the state of the link. */
 static void
-begin_next_step(struct client *c, struct greeting *g)
+begin_next_step(struct client *client, struct greeting *greeting)
 {
 	do
-		g->step++;
-	while (!is_step_needed(c, g));
-	g->event = (struct pollfd){ .fd = g->link->fd, .events = POLLIN };
-	g->due = mono_after(g->step_ns);
-	if (g->step == GREETING_PASSWORD && !send_password(c, g))
-		g->step = GREETING_FAILED;
-	else if (g->step == GREETING_PING)
-		send_ping(c, g);
-	else if (g->step == GREETING_IDENTITY)
-		link_tell(g->link, "INFO");
-	else if (g->step == GREETING_CONSISTENCY)
-		link_tell(g->link, "READCONSISTENCY %s", c->consistency);
+		greeting->step++;
+	while (!is_step_needed(client, greeting));
+	greeting->event =
+	    (struct pollfd){ .fd = greeting->link->fd, .events = POLLIN };
+	greeting->due = mono_after(greeting->step_ns);
+	if (greeting->step == GREETING_PASSWORD &&
+	    !send_password(client, greeting))
+		greeting->step = GREETING_FAILED;
+	else if (greeting->step == GREETING_PING)
+		send_ping(client, greeting);
+	else if (greeting->step == GREETING_IDENTITY)
+		link_send_command(greeting->link, "INFO");
+	else if (greeting->step == GREETING_CONSISTENCY)
+		link_send_command(greeting->link, "READCONSISTENCY %s",
+		    client->consistency);
 }
 
 /* --- what ends a step ---------------------------------------------------- */
 
 static void
-note_hint(struct client *c, const struct greeting *g, const char *why)
+note_hint(struct client *client, const struct greeting *greeting,
+    const char *why)
 {
-	(void)snprintf(c->hint, sizeof(c->hint), " (%s: %s)", g->name, why);
+	(void)snprintf(client->hint, sizeof(client->hint), " (%s: %s)",
+	    greeting->name, why);
 }
 
 static void
-fail_with_link(struct client *c, struct greeting *g)
+fail_with_link(struct client *client, struct greeting *greeting)
 {
-	if (g->link->state == LINK_BAD_TLS)
-		refusal_note(c, EX_NOPERM, "%s: %s", g->name, tls_last_error());
-	if (g->link->state == LINK_CLOSED && g->door.inner)
-		note_hint(c, g, "it hangs up; only one side may have a key, or "
-		    "it is of another cluster");
-	g->step = GREETING_FAILED;
+	if (greeting->link->state == LINK_BAD_TLS)
+		refusal_record(client, EX_NOPERM, "%s: %s", greeting->name,
+		    tls_last_error());
+	if (greeting->link->state == LINK_CLOSED &&
+	    greeting->endpoint.is_peer_port)
+		note_hint(client, greeting, "it hangs up; only one side may "
+		    "have a key, or it is of another cluster");
+	greeting->step = GREETING_FAILED;
 }
 
 static void
-begin_tls(const struct client *c, struct greeting *g)
+begin_tls(const struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX], host[SOCK_ADDRESS_MAX];
 
-	if (door_tcp(g->door.address, address)) {
+	if (endpoint_strip_tls(greeting->endpoint.address, address)) {
 		(void)sock_tcp_split(address, host);
-		link_secure(g->link, tls_connect_host(host));
-	} else if (g->door.inner && keys_get_outgoing(&c->keys) != NULL) {
-		link_secure(g->link,
-		    tls_connect_peer(keys_get_outgoing(&c->keys)));
+		link_start_tls(greeting->link, tls_connect_host(host));
+	} else if (greeting->endpoint.is_peer_port &&
+	    keys_get_outgoing(&client->keys) != NULL) {
+		link_start_tls(greeting->link,
+		    tls_connect_peer(keys_get_outgoing(&client->keys)));
 	}
 }
 
 static void
-advance_dial(struct client *c, struct greeting *g)
+advance_dial(struct client *client, struct greeting *greeting)
 {
-	enum dial_state state = dial_advance(&g->dial);
+	enum dial_state state = dial_advance(&greeting->dial);
 
-	g->event = g->dial.event;
-	g->due = g->dial.due;
+	greeting->event = greeting->dial.event;
+	greeting->due = greeting->dial.due;
 	if (state == DIAL_RESOLVING || state == DIAL_CONNECTING)
 		return;
 	if (state == DIAL_DONE)
-		g->link = link_open(g->event.fd);
-	if (g->link == NULL) {
-		c->unresolved |= g->dial.name.unanswered;
-		if (g->dial.name.why != NULL)
-			note_hint(c, g, g->dial.name.why);
-		g->step = GREETING_FAILED;
+		greeting->link = link_open(greeting->event.fd);
+	if (greeting->link == NULL) {
+		client->has_dns_timeout |= greeting->dial.name.unanswered;
+		if (greeting->dial.name.why != NULL)
+			note_hint(client, greeting, greeting->dial.name.why);
+		greeting->step = GREETING_FAILED;
 		return;
 	}
-	link_set_timeout(g->link, g->step_ns);
-	begin_tls(c, g);
-	begin_next_step(c, g);
+	link_set_timeout(greeting->link, greeting->step_ns);
+	begin_tls(client, greeting);
+	begin_next_step(client, greeting);
 }
 
 static bool
-is_node_of_option(const struct client *c, const redisReply *info)
+is_node_of_option(const struct client *client, const redisReply *info)
 {
 	char line[32];
 
-	(void)snprintf(line, sizeof(line), "\nid:n%" PRIu64 "\r", c->id);
+	(void)snprintf(line, sizeof(line), "\nid:n%" PRIu64 "\r", client->id);
 	return info->type == REDIS_REPLY_STRING &&
 	    strstr(info->str, line) != NULL;
 }
 
 static bool
-accept_reply(struct client *c, const struct greeting *g, const redisReply *r)
+accept_reply(struct client *client, const struct greeting *greeting,
+    const redisReply *reply)
 {
-	if (reply_is(r, "WRONGPASS")) {
-		refusal_note(c, EX_NOPERM, "%s: the password in %s is wrong "
-		    "for the user %s", g->name, c->password_file,
-		    c->user != NULL ? c->user : "default");
+	if (reply_is_error(reply, "WRONGPASS")) {
+		refusal_record(client, EX_NOPERM,
+		    "%s: the password in %s is wrong for the user %s",
+		    greeting->name, client->password_file,
+		    client->user != NULL ? client->user : "default");
 		return false;
 	}
-	if (g->step == GREETING_PASSWORD)
+	if (greeting->step == GREETING_PASSWORD)
 		return true;	/* Another error means that it wants none. */
-	if (reply_is(r, "NOAUTH"))
-		refusal_note(c, EX_NOPERM, "%s: this node asks for a password; "
-		    "see --password-file", g->name);
-	if (g->step == GREETING_IDENTITY)
-		return is_node_of_option(c, r);
-	return r->type == REDIS_REPLY_STATUS;
+	if (reply_is_error(reply, "NOAUTH"))
+		refusal_record(client, EX_NOPERM, "%s: this node asks for a "
+		    "password; see --password-file", greeting->name);
+	if (greeting->step == GREETING_IDENTITY)
+		return is_node_of_option(client, reply);
+	return reply->type == REDIS_REPLY_STATUS;
 }
 
 /* An answer counts even if it is read late: this process may have been busy. */
 static void
-advance_talk(struct client *c, struct greeting *g)
+advance_talk(struct client *client, struct greeting *greeting)
 {
-	bool is_late = mono_passed(g->due);
-	redisReply *r = link_poll(g->link);
-	bool is_good = g->link->state == LINK_GOOD;
+	bool is_late = mono_passed(greeting->due);
+	redisReply *reply = link_poll_reply(greeting->link);
+	bool is_good = greeting->link->state == LINK_GOOD;
 
-	r = refusal_check(c, g->link, g->name, r);
-	if (r != NULL && g->step != GREETING_TLS) {
-		if (accept_reply(c, g, r))
-			begin_next_step(c, g);
+	reply = refusal_check(client, greeting->link, greeting->name, reply);
+	if (reply != NULL && greeting->step != GREETING_TLS) {
+		if (accept_reply(client, greeting, reply))
+			begin_next_step(client, greeting);
 		else
-			g->step = GREETING_FAILED;
-	} else if (is_good && g->step == GREETING_TLS &&
-	    tls_is_ready(g->link->tls)) {
-		begin_next_step(c, g);
+			greeting->step = GREETING_FAILED;
+	} else if (is_good && greeting->step == GREETING_TLS &&
+	    tls_is_ready(greeting->link->tls)) {
+		begin_next_step(client, greeting);
 	} else if (!is_good || is_late) {
-		fail_with_link(c, g);
+		fail_with_link(client, greeting);
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 }
 
 void
-greeting_advance(struct client *c, struct greeting *g)
+greeting_advance(struct client *client, struct greeting *greeting)
 {
-	while (g->step < GREETING_DONE) {
-		enum greeting_step before = g->step;
+	while (greeting->step < GREETING_DONE) {
+		enum greeting_step before = greeting->step;
 
-		if (g->step == GREETING_DIAL)
-			advance_dial(c, g);
+		if (greeting->step == GREETING_DIAL)
+			advance_dial(client, greeting);
 		else
-			advance_talk(c, g);
-		if (g->step == before)
+			advance_talk(client, greeting);
+		if (greeting->step == before)
 			return;
 	}
 }
@@ -292,86 +305,91 @@ greeting_advance(struct client *c, struct greeting *g)
 /* --- beginning and end --------------------------------------------------- */
 
 static bool
-begin_at_address(struct client *c, struct greeting *g)
+begin_at_address(struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX];
-	bool has_certificate = door_tcp(g->door.address, address);
+	bool has_certificate =
+	    endpoint_strip_tls(greeting->endpoint.address, address);
 
-	(void)strlcpy(g->name, g->door.address, sizeof(g->name));
-	if (has_certificate && !load_certificates(c))
+	(void)strlcpy(greeting->name, greeting->endpoint.address,
+	    sizeof(greeting->name));
+	if (has_certificate && !load_certificates(client))
 		return false;
-	if (g->door.inner && !load_peer_keys(c))
+	if (greeting->endpoint.is_peer_port && !load_peer_keys(client))
 		return false;
-	g->step = GREETING_DIAL;
-	g->step_ns = MIN(g->step_ns, TCP_STEP_NS);
-	dial_begin(&g->dial, address, g->door.place, g->step_ns);
+	greeting->step = GREETING_DIAL;
+	greeting->step_ns = MIN(greeting->step_ns, TCP_STEP_NS);
+	dial_begin(&greeting->dial, address, greeting->endpoint.ip_index,
+	    greeting->step_ns);
 	return true;
 }
 
 static int
-open_socket(const struct client *c, const struct door *d)
+open_socket(const struct client *client, const struct endpoint *endpoint)
 {
 	char path[PATH_MAX];
 
-	if (c->away) {
+	if (client->by_address) {
 		errno = ENOENT;
 		return -1;
 	}
-	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", c->dir,
-	    d->id) >= (int)sizeof(path))
-		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", c->dir);
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", client->dir,
+	    endpoint->id) >= (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", client->dir);
 	return sock_connect(path);
 }
 
 /* raftctl init starts no node, which may surprise a user.  Keeps errno. */
 static void
-note_if_never_started(struct client *c, const struct greeting *g)
+note_if_never_started(struct client *client, const struct greeting *greeting)
 {
-	struct cluster cl;
+	struct cluster cluster;
 	int errnum = errno;
 
-	if (cluster_read(c->dir, g->door.id, &cl) == 0 &&
-	    cl.state == CLUSTER_NEW)
-		(void)snprintf(c->hint, sizeof(c->hint), " (%s has never run; "
-		    "start each node, as in: raftnode -C %s -i %" PRIu64 " &)",
-		    g->name, quote_word(c->dir), g->door.id);
+	if (cluster_read(client->dir, greeting->endpoint.id, &cluster) == 0 &&
+	    cluster.state == CLUSTER_NEW)
+		(void)snprintf(client->hint, sizeof(client->hint),
+		    " (%s has never run; start each node, as in: "
+		    "raftnode -C %s -i %" PRIu64 " &)", greeting->name,
+		    quote_word(client->dir), greeting->endpoint.id);
 	errno = errnum;
 }
 
 static bool
-begin_at_socket(struct client *c, struct greeting *g)
+begin_at_socket(struct client *client, struct greeting *greeting)
 {
-	(void)snprintf(g->name, sizeof(g->name), "n%" PRIu64, g->door.id);
-	g->link = link_open(open_socket(c, &g->door));
-	if (g->link == NULL) {
+	(void)snprintf(greeting->name, sizeof(greeting->name), "n%" PRIu64,
+	    greeting->endpoint.id);
+	greeting->link = link_open(open_socket(client, &greeting->endpoint));
+	if (greeting->link == NULL) {
 		if (errno == EACCES)
-			refusal_note_owner(c);
-		else if (errno == ENOENT && !c->away)
-			note_if_never_started(c, g);
+			refusal_record_wrong_owner(client);
+		else if (errno == ENOENT && !client->by_address)
+			note_if_never_started(client, greeting);
 		return false;
 	}
-	link_set_timeout(g->link, g->step_ns);
-	g->step = GREETING_DIAL;
-	begin_next_step(c, g);
+	link_set_timeout(greeting->link, greeting->step_ns);
+	greeting->step = GREETING_DIAL;
+	begin_next_step(client, greeting);
 	return true;
 }
 
 bool
-greeting_begin(struct client *c, struct greeting *g, const struct door *door,
-    int64_t timeout_ns, bool must_ping)
+greeting_begin(struct client *client, struct greeting *greeting,
+    const struct endpoint *endpoint, int64_t timeout_ns, bool must_ping)
 {
-	*g = (struct greeting){ .step = GREETING_FAILED, .door = *door,
-	    .step_ns = timeout_ns, .must_ping = must_ping };
-	if (is_tcp(g))
-		return begin_at_address(c, g);
-	return begin_at_socket(c, g);
+	*greeting = (struct greeting){ .step = GREETING_FAILED, .endpoint =
+	    *endpoint, .step_ns = timeout_ns, .must_ping = must_ping };
+	if (is_tcp(greeting))
+		return begin_at_address(client, greeting);
+	return begin_at_socket(client, greeting);
 }
 
 void
-greeting_close(struct greeting *g)
+greeting_close(struct greeting *greeting)
 {
-	dial_cancel(&g->dial);
-	link_close(g->link);
-	g->link = NULL;
-	g->step = GREETING_FAILED;
+	dial_cancel(&greeting->dial);
+	link_close(greeting->link);
+	greeting->link = NULL;
+	greeting->step = GREETING_FAILED;
 }

@@ -31,7 +31,7 @@ struct greeting {
 	struct link *link;	/* with GREETING_DONE, the caller may take it */
 	char name[CLUSTER_ADDRESS_MAX];	/* of the node, for messages */
 
-	struct door door;
+	struct endpoint endpoint;
 	struct dial dial;
 	int64_t step_ns;	/* the time for each step */
 	bool must_ping;
@@ -41,10 +41,10 @@ struct greeting {
  * A node on another machine must always answer PING, and one on this machine
  * only with must_ping.  False: it has failed at once; for a socket, see errno.
  */
-bool	greeting_begin(struct client *c, struct greeting *g,
-	    const struct door *door, int64_t timeout_ns, bool must_ping);
+bool	greeting_begin(struct client *client, struct greeting *greeting,
+    const struct endpoint *endpoint, int64_t timeout_ns, bool must_ping);
 /* Take the steps that need no waiting.  It may be called at any time. */
-void	greeting_advance(struct client *c, struct greeting *g);
-void	greeting_close(struct greeting *g);
+void	greeting_advance(struct client *client, struct greeting *greeting);
+void	greeting_close(struct greeting *greeting);
 
 #endif /* CMD_RAFTCTL_CLIENT_GREETING_H */

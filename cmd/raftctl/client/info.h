@@ -7,12 +7,14 @@
 #include <stdint.h>
 
 /* The value of "name:" in the text of INFO; "" if it is not there. */
-const char	*info_field(const char *info, const char *name, char *room,
-		    size_t room_len);
-uint64_t info_number(const char *info, const char *name);	/* or 0 */
-bool	info_is(const char *info, const char *name, const char *value);
+const char	*info_get_field(const char *info, const char *name,
+    char *buffer, size_t buffer_size);
+uint64_t info_get_number(const char *info, const char *name);	/* or 0 */
+bool	info_field_equals(const char *info, const char *name,
+    const char *value);
 
 /* Add the members that this text names to ids; how many there are now. */
-size_t	info_members(const char *info, uint64_t ids[], size_t cnt, size_t max);
+size_t	info_add_members(const char *info, uint64_t ids[], size_t cnt,
+    size_t max);
 
 #endif /* CMD_RAFTCTL_CLIENT_INFO_H */

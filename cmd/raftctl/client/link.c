@@ -19,35 +19,35 @@
 struct link *
 link_open(int fd)
 {
-	struct link *l;
+	struct link *link;
 
 	if (fd == -1)
 		return NULL;
-	if ((l = calloc(1, sizeof(*l))) == NULL || fcntl(fd, F_SETFL, 0) == -1 ||
-	    (l->reader = redisReaderCreate()) == NULL) {
+	if ((link = calloc(1, sizeof(*link))) == NULL || fcntl(fd, F_SETFL,
+	    0) == -1 || (link->reader = redisReaderCreate()) == NULL) {
 		(void)close(fd);
-		free(l);
+		free(link);
 		return NULL;
 	}
-	l->fd = fd;
-	return l;
+	link->fd = fd;
+	return link;
 }
 
 void
-link_close(struct link *l)
+link_close(struct link *link)
 {
-	if (l == NULL)
+	if (link == NULL)
 		return;
-	(void)close(l->fd);
-	tls_close(l->tls);
-	buf_release(&l->plain);
-	buf_release(&l->wire);
-	redisReaderFree(l->reader);
-	free(l);
+	(void)close(link->fd);
+	tls_close(link->tls);
+	buf_release(&link->plain);
+	buf_release(&link->wire);
+	redisReaderFree(link->reader);
+	free(link);
 }
 
 void
-link_set_timeout(struct link *l, int64_t ns)
+link_set_timeout(struct link *link, int64_t ns)
 {
 	struct timeval tv;
 
@@ -55,109 +55,113 @@ link_set_timeout(struct link *l, int64_t ns)
 		ns = NUM_NS_PER_MS;
 	tv.tv_sec = ns / NUM_NS_PER_S;
 	tv.tv_usec = (ns % NUM_NS_PER_S) / 1000;
-	(void)setsockopt(l->fd, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv));
-	(void)setsockopt(l->fd, SOL_SOCKET, SO_SNDTIMEO, &tv, sizeof(tv));
+	(void)setsockopt(link->fd, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv));
+	(void)setsockopt(link->fd, SOL_SOCKET, SO_SNDTIMEO, &tv, sizeof(tv));
 }
 
 /* The most telling of its failures counts. */
 static void
-fail(struct link *l, enum link_state state)
+fail(struct link *link, enum link_state state)
 {
-	if (state > l->state)
-		l->state = state;
+	if (state > link->state)
+		link->state = state;
 }
 
 static void
-put(struct link *l, const unsigned char *data, size_t len)
+put(struct link *link, const unsigned char *data, size_t len)
 {
-	for (size_t at = 0; at < len && l->state == LINK_GOOD;) {
-		ssize_t n = write(l->fd, data + at, len - at);
+	for (size_t at = 0; at < len && link->state == LINK_GOOD;) {
+		ssize_t n = write(link->fd, data + at, len - at);
 
 		if (n >= 0)
 			at += (size_t)n;
 		else if (errno != EINTR)
-			fail(l, errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
+			fail(link, errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
 	}
 }
 
 /* After a call of TLS that has returned rc. */
 static void
-put_wire(struct link *l, int rc)
+put_wire(struct link *link, int rc)
 {
-	put(l, l->wire.data, l->wire.len);
-	l->wire.len = 0;
+	put(link, link->wire.data, link->wire.len);
+	link->wire.len = 0;
 	if (rc == -1)
-		fail(l, LINK_BAD_TLS);
+		fail(link, LINK_BAD_TLS);
 }
 
 static void
-receive(struct link *l, int flags)
+receive(struct link *link, int flags)
 {
 	char raw[16384];
 	const char *data = raw;
-	ssize_t n = recv(l->fd, raw, sizeof(raw), flags);
+	ssize_t n = recv(link->fd, raw, sizeof(raw), flags);
 
 	if (n == 0 || (n == -1 && errno != EINTR))
-		fail(l, n == -1 && errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
-	if (n > 0 && l->tls != NULL) {
-		l->plain.len = 0;
-		put_wire(l, tls_receive(l->tls, raw, (size_t)n, &l->plain, &l->wire));
-		data = (const char *)l->plain.data;
-		n = (ssize_t)l->plain.len;
+		fail(link, n == -1 &&
+		    errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
+	if (n > 0 && link->tls != NULL) {
+		link->plain.len = 0;
+		put_wire(link, tls_receive(link->tls, raw, (size_t)n,
+		    &link->plain, &link->wire));
+		data = (const char *)link->plain.data;
+		n = (ssize_t)link->plain.len;
 	}
-	if (n > 0 && redisReaderFeed(l->reader, data, (size_t)n) != REDIS_OK)
-		fail(l, LINK_SILENT);
+	if (n > 0 && redisReaderFeed(link->reader, data, (size_t)n) != REDIS_OK)
+		fail(link, LINK_SILENT);
 }
 
 void
-link_secure(struct link *l, struct tls *tls)
+link_start_tls(struct link *link, struct tls *tls)
 {
-	l->tls = tls;
-	put_wire(l, tls == NULL ? -1 : tls_receive(tls, NULL, 0, &l->plain, &l->wire));
+	link->tls = tls;
+	put_wire(link, tls == NULL ? -1 :
+	    tls_receive(tls, NULL, 0, &link->plain, &link->wire));
 }
 
 bool
-link_write(struct link *l, const void *data, size_t len)
+link_write(struct link *link, const void *data, size_t len)
 {
-	if (l->tls == NULL)
-		put(l, data, len);
-	else if (l->state == LINK_GOOD)
-		put_wire(l, tls_send(l->tls, data, len, &l->wire));
-	return l->state == LINK_GOOD;
+	if (link->tls == NULL)
+		put(link, data, len);
+	else if (link->state == LINK_GOOD)
+		put_wire(link, tls_send(link->tls, data, len, &link->wire));
+	return link->state == LINK_GOOD;
 }
 
 static bool
-send_formatted(struct link *l, char *request, int len)
+send_formatted(struct link *link, char *encoded, int len)
 {
-	bool sent = len >= 0 && link_write(l, request, (size_t)len);
+	bool sent = len >= 0 && link_write(link, encoded, (size_t)len);
 
-	redisFreeCommand(request);
+	redisFreeCommand(encoded);
 	return sent;
 }
 
 bool
-link_send(struct link *l, const struct words *w)
+link_send(struct link *link, const struct arguments *request)
 {
-	struct words copy = *w;		/* hiredis lacks a const */
-	char *request = NULL;
-	int len = (int)redisFormatCommandArgv(&request, copy.cnt, copy.v, copy.len);
+	struct arguments copy = *request;		/* hiredis lacks a const */
+	char *encoded = NULL;
+	int len = (int)redisFormatCommandArgv(&encoded, copy.cnt, copy.values,
+	    copy.len);
 
-	return send_formatted(l, request, len);
+	return send_formatted(link, encoded, len);
 }
 
 size_t
-link_undelivered(const struct link *l)
+link_count_undelivered(const struct link *link)
 {
 	int queued = 0;
 
-	(void)ioctl(l->fd, TIOCOUTQ, &queued);
+	(void)ioctl(link->fd, TIOCOUTQ, &queued);
 	return (size_t)queued;
 }
 
 bool
-link_await(const struct link *l, int64_t ns)
+link_await_input(const struct link *link, int64_t ns)
 {
-	struct pollfd p = { .fd = l->fd, .events = POLLIN };
+	struct pollfd p = { .fd = link->fd, .events = POLLIN };
 	struct mono deadline = mono_after(ns);
 	int rc;
 
@@ -168,15 +172,15 @@ link_await(const struct link *l, int64_t ns)
 }
 
 redisReply *
-link_poll(struct link *l)
+link_poll_reply(struct link *link)
 {
 	void *r = NULL;
 
-	while (l->state == LINK_GOOD && r == NULL) {
-		if (redisReaderGetReply(l->reader, &r) != REDIS_OK)
-			fail(l, LINK_SILENT);
-		else if (r == NULL && link_await(l, 0))
-			receive(l, 0);
+	while (link->state == LINK_GOOD && r == NULL) {
+		if (redisReaderGetReply(link->reader, &r) != REDIS_OK)
+			fail(link, LINK_SILENT);
+		else if (r == NULL && link_await_input(link, 0))
+			receive(link, 0);
 		else
 			break;
 	}
@@ -184,58 +188,58 @@ link_poll(struct link *l)
 }
 
 redisReply *
-link_reply(struct link *l)
+link_read_reply(struct link *link)
 {
 	void *r = NULL;
 
-	while (l->state == LINK_GOOD && r == NULL) {
-		if (redisReaderGetReply(l->reader, &r) != REDIS_OK)
-			fail(l, LINK_SILENT);
+	while (link->state == LINK_GOOD && r == NULL) {
+		if (redisReaderGetReply(link->reader, &r) != REDIS_OK)
+			fail(link, LINK_SILENT);
 		else if (r == NULL)
-			receive(l, 0);
+			receive(link, 0);
 	}
 	return r;
 }
 
 static void
-send_command(struct link *l, const char *format, va_list args)
+send_command(struct link *link, const char *format, va_list args)
 {
-	char *request = NULL;
-	int len = redisvFormatCommand(&request, format, args);
+	char *encoded = NULL;
+	int len = redisvFormatCommand(&encoded, format, args);
 
-	if (!send_formatted(l, request, len))
-		fail(l, LINK_SILENT);
+	if (!send_formatted(link, encoded, len))
+		fail(link, LINK_SILENT);
 }
 
 void
-link_tell(struct link *l, const char *format, ...)
+link_send_command(struct link *link, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	send_command(l, format, args);
+	send_command(link, format, args);
 	va_end(args);
 }
 
 redisReply *
-link_ask(struct link *l, const char *format, ...)
+link_run_command(struct link *link, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	send_command(l, format, args);
+	send_command(link, format, args);
 	va_end(args);
-	return link_reply(l);
+	return link_read_reply(link);
 }
 
 redisReply *
-link_last_words(struct link *l)
+link_read_final_reply(struct link *link)
 {
 	void *r = NULL;
 
-	if (l->state == LINK_CLOSED) {
-		receive(l, MSG_DONTWAIT);
-		(void)redisReaderGetReply(l->reader, &r);
+	if (link->state == LINK_CLOSED) {
+		receive(link, MSG_DONTWAIT);
+		(void)redisReaderGetReply(link->reader, &r);
 	}
 	return r;
 }

@@ -23,22 +23,22 @@ struct link {
 };
 
 struct link	*link_open(int fd);	/* takes fd, which may be -1 */
-void	link_close(struct link *l);	/* NULL is allowed */
-void	link_set_timeout(struct link *l, int64_t ns);	/* of each wait */
-/* Begin the handshake, which link_poll() continues.  Takes tls, or NULL. */
-void	link_secure(struct link *l, struct tls *tls);
+void	link_close(struct link *link);	/* NULL is allowed */
+void	link_set_timeout(struct link *link, int64_t ns);	/* of each wait */
+/* Begin the handshake, which link_poll_reply() continues.  Takes tls, or NULL. */
+void	link_start_tls(struct link *link, struct tls *tls);
 
-bool	link_write(struct link *l, const void *data, size_t len);
-bool	link_send(struct link *l, const struct words *w);
-size_t	link_undelivered(const struct link *l);	/* of the bytes sent */
-bool	link_await(const struct link *l, int64_t ns);	/* something to read */
-redisReply	*link_reply(struct link *l);
+bool	link_write(struct link *link, const void *data, size_t len);
+bool	link_send(struct link *link, const struct arguments *request);
+size_t	link_count_undelivered(const struct link *link);	/* of the bytes sent */
+bool	link_await_input(const struct link *link, int64_t ns);	/* something to read */
+redisReply	*link_read_reply(struct link *link);
 /* Read what has arrived.  NULL with LINK_GOOD: no reply is complete yet. */
-redisReply	*link_poll(struct link *l);
-/* The format is that of redisCommand(); link_ask() waits for the reply. */
-void	link_tell(struct link *l, const char *format, ...);
-redisReply	*link_ask(struct link *l, const char *format, ...);
+redisReply	*link_poll_reply(struct link *link);
+/* The format is that of redisCommand(); link_run_command() waits for the reply. */
+void	link_send_command(struct link *link, const char *format, ...);
+redisReply	*link_run_command(struct link *link, const char *format, ...);
 /* After a failure: what the node has said before it hung up. */
-redisReply	*link_last_words(struct link *l);
+redisReply	*link_read_final_reply(struct link *link);
 
 #endif /* CMD_RAFTCTL_CLIENT_LINK_H */

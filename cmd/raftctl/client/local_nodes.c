@@ -31,14 +31,14 @@ by_number(const void *a, const void *b)
 static bool
 is_retired(const char *dir, uint64_t id)
 {
-	struct cluster cl;
+	struct cluster cluster;
 
-	return cluster_read(dir, id, &cl) == 0 &&
-	    cl.state == CLUSTER_RETIRED;
+	return cluster_read(dir, id, &cluster) == 0 &&
+	    cluster.state == CLUSTER_RETIRED;
 }
 
 int
-local_scan(struct local *here, const char *dir)
+local_scan(struct local_nodes *here, const char *dir)
 {
 	struct dirent *e;
 	uint64_t id;
@@ -65,19 +65,19 @@ local_scan(struct local *here, const char *dir)
 }
 
 void
-local_find_all(struct local *here, const char *dir)
+local_find_all(struct local_nodes *here, const char *dir)
 {
 	if (local_scan(here, dir) == 0)
 		return;
 	if (errno == E2BIG)
-		errx(EX_DATAERR, "%s: more than %d nodes; delete the directories "
-		    "of former members", dir, CTL_NODES_MAX);
+		errx(EX_DATAERR, "%s: more than %d nodes; delete the "
+		    "directories of former members", dir, CTL_NODES_MAX);
 	err(exit_status(errno), "%s", dir);
 }
 
 /* List the nodes that are not retired, in the order of their ids. */
 static void
-list_active_nodes(struct local *here, const char *dir)
+list_active_nodes(struct local_nodes *here, const char *dir)
 {
 	size_t i, kept = 0;
 
@@ -104,7 +104,7 @@ exit_without_nodes(const char *dir)
 }
 
 void
-local_find(struct local *here, const char *dir)
+local_find_active(struct local_nodes *here, const char *dir)
 {
 	list_active_nodes(here, dir);
 	if (here->cnt > 0)
@@ -116,16 +116,16 @@ local_find(struct local *here, const char *dir)
 void
 local_await_node(const char *dir, uint64_t id, struct mono deadline)
 {
-	struct local here;
+	struct local_nodes here;
 
 	list_active_nodes(&here, dir);
 	if (here.cnt > 0)
 		return;
 	warn_if_address(dir);
 	while (!mono_passed(deadline)) {
-		ctl_nap();
+		ctl_sleep_briefly();
 		list_active_nodes(&here, dir);
-		if (id == 0 ? here.cnt > 0 : local_has(&here, id))
+		if (id == 0 ? here.cnt > 0 : local_has_node(&here, id))
 			return;
 	}
 	if (here.cnt == 0)
@@ -133,36 +133,37 @@ local_await_node(const char *dir, uint64_t id, struct mono deadline)
 }
 
 bool
-local_has(const struct local *here, uint64_t id)
+local_has_node(const struct local_nodes *here, uint64_t id)
 {
 	return here->cnt > 0 && bsearch(&id, here->ids, here->cnt,
 	    sizeof(here->ids[0]), by_number) != NULL;
 }
 
 void
-local_check_log(const char *dir, const struct cluster *cl)
+local_check_log(const char *dir, const struct cluster *cluster)
 {
 	char path[PATH_MAX], want[CLUSTER_OWNER_LEN], have[sizeof(want)] = "";
 	int fd;
 
 	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
-	    cl->id) >= (int)sizeof(path))
+	    cluster->id) >= (int)sizeof(path))
 		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", dir);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd == -1 && (errno == ENOENT || errno == ENOTDIR)) {
-		if (cl->state == CLUSTER_STARTED)
-			errx(EX_CANTCREAT, "%s/n%" PRIu64 " has started before, "
-			    "and its log is gone; add a node with a new number",
-			    dir, cl->id);
+		if (cluster->state == CLUSTER_STARTED)
+			errx(EX_CANTCREAT, "%s/n%" PRIu64
+			    " has started before, and its log is gone; "
+			    "add a node with a new number", dir, cluster->id);
 		return;
 	}
 	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
 		err(exit_status_made(errno), "%s", path);
 	(void)close(fd);
-	(void)cluster_format_owner(cl, want);
+	(void)cluster_format_owner(cluster, want);
 	if (strcmp(have, want) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
-		    "another node or cluster; move it away first", dir, cl->id);
+		    "another node or cluster; move it away first", dir,
+		    cluster->id);
 }
 
 /*
@@ -170,12 +171,12 @@ local_check_log(const char *dir, const struct cluster *cl)
  * nothing: a start that fails, as it does on the wrong machine, leaves it behind.
  */
 bool
-local_is_left(const char *dir, const struct cluster *cl)
+local_is_leftover_copy(const char *dir, const struct cluster *cluster)
 {
 	char path[PATH_MAX];
 
-	return cl->address[0] != '\0' &&
-	    (cl->state == CLUSTER_NEW || cl->state == CLUSTER_JOINING) &&
-	    snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", dir,
-	    cl->id) < (int)sizeof(path) && sock_probe(path) != 1;
+	return cluster->address[0] != '\0' && (cluster->state == CLUSTER_NEW ||
+	    cluster->state == CLUSTER_JOINING) && snprintf(path, sizeof(path),
+	    "%s/n%" PRIu64 "/client", dir, cluster->id) < (int)sizeof(path) &&
+	    sock_probe(path) != 1;
 }

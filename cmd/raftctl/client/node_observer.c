@@ -43,13 +43,13 @@ struct observer {
 static enum node_role
 read_role(const char *info)
 {
-	if (info_is(info, "role", "leader"))
+	if (info_field_equals(info, "role", "leader"))
 		return ROLE_LEADER;
-	if (info_is(info, "role", "learner"))
+	if (info_field_equals(info, "role", "learner"))
 		return ROLE_LEARNER;
-	if (!info_is(info, "role", "candidate"))
+	if (!info_field_equals(info, "role", "candidate"))
 		return ROLE_FOLLOWER;
-	if (info_is(info, "pre_vote", "1"))
+	if (info_field_equals(info, "pre_vote", "1"))
 		return ROLE_PRE_CANDIDATE;
 	return ROLE_CANDIDATE;
 }
@@ -59,7 +59,7 @@ read_log_end(const char *info, struct sample *sample)
 {
 	char text[LOG_TERMS_MAX * 24], *rest = text;
 
-	(void)info_field(info, "last_terms", text, sizeof(text));
+	(void)info_get_field(info, "last_terms", text, sizeof(text));
 	while (rest != NULL && sample->terms_cnt < LOG_TERMS_MAX) {
 		if (num_u64(strsep(&rest, ","), 1, UINT64_MAX,
 		    &sample->terms[sample->terms_cnt]) == -1)
@@ -67,10 +67,10 @@ read_log_end(const char *info, struct sample *sample)
 		sample->terms_cnt++;
 	}
 	sample->dropped = (struct drop){
-		.first = info_number(info, "dropped_first"),
-		.last = info_number(info, "dropped_last"),
-		.first_term = info_number(info, "dropped_first_term"),
-		.last_term = info_number(info, "dropped_last_term"),
+		.first = info_get_number(info, "dropped_first"),
+		.last = info_get_number(info, "dropped_last"),
+		.first_term = info_get_number(info, "dropped_first_term"),
+		.last_term = info_get_number(info, "dropped_last_term"),
 	};
 }
 
@@ -78,12 +78,12 @@ read_log_end(const char *info, struct sample *sample)
 static bool
 is_unheard(const char *info, uint64_t id)
 {
-	uint64_t limit_ms = info_number(info, "election_ms");
+	uint64_t limit_ms = info_get_number(info, "election_ms");
 	char name[32], text[128];
 	const char *heard;
 
 	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
-	heard = strstr(info_field(info, name, text, sizeof(text)), HEARD);
+	heard = strstr(info_get_field(info, name, text, sizeof(text)), HEARD);
 	if (heard == NULL)
 		return false;
 	heard += strlen(HEARD);
@@ -98,19 +98,19 @@ read_info(const char *info, struct sample *sample)
 	char text[1024], voter[32];
 
 	sample->role = read_role(info);
-	sample->term = info_number(info, "term");
-	sample->vote = info_number(info, "voted_for");
-	sample->commit = info_number(info, "commit");
-	sample->last = info_number(info, "last");
+	sample->term = info_get_number(info, "term");
+	sample->vote = info_get_number(info, "voted_for");
+	sample->commit = info_get_number(info, "commit");
+	sample->last = info_get_number(info, "last");
 	read_log_end(info, sample);
-	(void)info_field(info, "leader", text, sizeof(text));
+	(void)info_get_field(info, "leader", text, sizeof(text));
 	/* A voter names its old leader until it hears the new one. */
 	if (cluster_parse_id(text, &sample->leader) == -1 ||
-	    info_is(info, "term_is_led", "0"))
+	    info_field_equals(info, "term_is_led", "0"))
 		sample->leader = 0;
-	sample->members_cnt = info_members(info, sample->members, 0,
+	sample->members_cnt = info_add_members(info, sample->members, 0,
 	    CLUSTER_NODES_MAX);
-	(void)info_field(info, "members", text, sizeof(text));
+	(void)info_get_field(info, "members", text, sizeof(text));
 	for (size_t i = 0; i < sample->members_cnt; i++) {
 		(void)snprintf(voter, sizeof(voter), "n%" PRIu64 "=voter",
 		    sample->members[i]);
@@ -123,20 +123,20 @@ read_info(const char *info, struct sample *sample)
 static void
 call_node(struct observer *observer)
 {
-	struct client *c = observer->cluster, *direct = &observer->direct;
+	struct client *client = observer->cluster, *direct = &observer->direct;
 
-	door_rescan(c);
-	direct->doors = c->doors;
-	direct->refused = 0;
-	for (size_t i = 0; i < c->doors_cnt; i++) {
-		size_t number = (direct->next_door + i) % c->doors_cnt;
-		const struct door *door = &c->doors[number];
+	endpoint_rescan(client);
+	direct->endpoints = client->endpoints;
+	direct->refusal_status = 0;
+	for (size_t i = 0; i < client->endpoints_cnt; i++) {
+		size_t number = (direct->current + i) % client->endpoints_cnt;
+		const struct endpoint *endpoint = &client->endpoints[number];
 
-		if (door->id != 0 && door->id != direct->id)
+		if (endpoint->id != 0 && endpoint->id != direct->id)
 			continue;
-		observer->is_here = door->address[0] == '\0';
-		if (client_connect(direct, door, ANSWER_NS)) {
-			direct->next_door = number;
+		observer->is_here = endpoint->address[0] == '\0';
+		if (client_connect(direct, endpoint, ANSWER_NS)) {
+			direct->current = number;
 			return;
 		}
 		observer->is_down = observer->is_here &&
@@ -155,67 +155,68 @@ ask_directly(struct client *direct, redisReply **reply)
 
 	if (direct->link == NULL)
 		return false;
-	*reply = client_heard(direct, link_ask(direct->link, "INFO"));
+	*reply = client_check_refusal(direct,
+	    link_run_command(direct->link, "INFO"));
 	closed = *reply == NULL && direct->link->state == LINK_CLOSED;
 	if (*reply == NULL || (*reply)->type != REDIS_REPLY_STRING)
-		client_drop(direct);
+		client_disconnect(direct);
 	return !closed;
 }
 
 static redisReply *
 ask_node(struct observer *observer)
 {
-	struct client *c = observer->cluster, *direct = &observer->direct;
-	bool may_call = c->id == 0 || c->id == direct->id;
+	struct client *client = observer->cluster, *direct = &observer->direct;
+	bool may_call = client->id == 0 || client->id == direct->id;
 	const char *why;
-	redisReply *r;
+	redisReply *reply;
 
 	observer->is_down = false;
-	if (ask_directly(direct, &r))
-		return r;
+	if (ask_directly(direct, &reply))
+		return reply;
 	if (may_call && mono_passed(observer->relayed))
 		call_node(observer);
-	if (ask_directly(direct, &r))
-		return r;
+	if (ask_directly(direct, &reply))
+		return reply;
 	if (observer->is_here)
 		return NULL;
-	r = client_node(c, direct->id, ANSWER_NS, "INFO", &why);
-	if (r == NULL)
+	reply = client_query_node(client, direct->id, ANSWER_NS, "INFO", &why);
+	if (reply == NULL)
 		observer->relayed = mono_now();
 	else if (mono_passed(observer->relayed))
 		observer->relayed = mono_after(RELAYED_NS);
-	return r;
+	return reply;
 }
 
 static void
 take_sample(struct observer *observer, struct sample *sample)
 {
 	const struct client *direct = &observer->direct;
-	redisReply *r = ask_node(observer);
+	redisReply *reply = ask_node(observer);
 
 	memset(sample, 0, sizeof(*sample));
 	sample->id = direct->id;
 	sample->wall_ns = wall_now_ns();
-	if (r != NULL && r->type == REDIS_REPLY_STRING) {
-		read_info(r->str, sample);
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
+		read_info(reply->str, sample);
 	} else {
 		sample->role = observer->is_down ? ROLE_DOWN : ROLE_SILENT;
-		sample->refused = direct->refused;
+		sample->refusal_status = direct->refusal_status;
 		(void)strlcpy(sample->refusal, direct->refusal,
 		    sizeof(sample->refusal));
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 }
 
 static _Noreturn void
-observe(struct client *c, uint64_t id, int fd)
+observe(struct client *client, uint64_t id, int fd)
 {
-	struct observer observer = { .cluster = c };
+	struct observer observer = { .cluster = client };
 	struct sample sample;
 
-	c->consistency = NULL;
-	c->begun = true;	/* A refusal must not end this process. */
-	observer.direct = *c;
+	client->consistency = NULL;
+	client->is_partly_done = true;	/* A refusal must not end this process. */
+	observer.direct = *client;
 	observer.direct.id = id;
 	for (;;) {
 		take_sample(&observer, &sample);
@@ -229,34 +230,35 @@ observe(struct client *c, uint64_t id, int fd)
 }
 
 pid_t
-observer_start(struct client *c, uint64_t id, int fd)
+observer_start(struct client *client, uint64_t id, int fd)
 {
 	pid_t parent = getpid(), pid;
 
-	client_drop(c);
+	client_disconnect(client);
 	if ((pid = fork()) == -1)
 		err(EX_OSERR, "cannot start a process");
 	if (pid != 0)
 		return pid;
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == -1 || getppid() != parent)
 		_exit(EX_OSERR);
-	observe(c, id, fd);
+	observe(client, id, fd);
 }
 
 size_t
-observer_find_nodes(struct client *c, uint64_t ids[], size_t max)
+observer_find_nodes(struct client *client, uint64_t ids[], size_t max)
 {
-	struct retry retry = retry_begin(c, c->wait_ns);
+	struct retry retry = retry_begin(client, client->wait_ns);
 	size_t cnt = 0;
 
-	for (size_t i = 0; i < c->doors_cnt && cnt < max; i++)
-		if (c->doors[i].id != 0)
-			ids[cnt++] = c->doors[i].id;
+	for (size_t i = 0; i < client->endpoints_cnt && cnt < max; i++)
+		if (client->endpoints[i].id != 0)
+			ids[cnt++] = client->endpoints[i].id;
 	/* A list of addresses does not say which nodes are there. */
 	while (cnt == 0) {
-		cnt = client_members(c, ids, 0, max);
+		cnt = client_find_members(client, ids, 0, max);
 		if (cnt == 0 && !retry_pause(&retry))
-			errx(EX_UNAVAILABLE, "%s", client_reason(c));
+			errx(EX_UNAVAILABLE, "%s",
+			    client_describe_failure(client));
 	}
 	return cnt;
 }

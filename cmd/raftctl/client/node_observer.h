@@ -41,14 +41,14 @@ struct sample {
 	uint64_t members[CLUSTER_NODES_MAX];
 	bool is_voter[CLUSTER_NODES_MAX];
 	bool is_unheard[CLUSTER_NODES_MAX];	/* by this node, if it leads */
-	int refused;		/* the exit status if the node refuses us */
+	int refusal_status;		/* the exit status if the node refuses us */
 	char refusal[512];
 };
 
 /* Find the nodes to begin with, and return their number; it is at least 1. */
-size_t	observer_find_nodes(struct client *c, uint64_t ids[], size_t max);
+size_t	observer_find_nodes(struct client *client, uint64_t ids[], size_t max);
 
 /* The process writes whole samples to the pipe fd, and dies with its parent. */
-pid_t	observer_start(struct client *c, uint64_t id, int fd);
+pid_t	observer_start(struct client *client, uint64_t id, int fd);
 
 #endif /* CMD_RAFTCTL_CLIENT_NODE_OBSERVER_H */

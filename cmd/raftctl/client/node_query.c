@@ -13,170 +13,179 @@
 
 const char node_down[] = "down";
 const char node_silent[] = "no answer";
-const char node_older[] = "answers, but is too old to say more";
+const char node_too_old[] = "answers, but is too old to say more";
 const char node_unasked[] = "not known: older nodes cannot ask others";
 
 /*
  * The first node may be silent, crowded, or too old for that; another may not be.
  */
 static redisReply *
-through_others(struct client *c, uint64_t id, int64_t timeout_ns,
+through_others(struct client *client, uint64_t id, int64_t timeout_ns,
     const char *command, const char **why)
 {
 	char name[24], ms[24], copy[32], *rest = copy, *word;
-	struct words w = { 0 };
-	redisReply *r = NULL;
+	struct arguments request = { 0 };
+	redisReply *reply = NULL;
 	size_t i;
-	bool maybe;
+	bool may_have_arrived;
 
 	if (timeout_ns > RELAY_NS_MAX)
 		timeout_ns = RELAY_NS_MAX;
 	(void)snprintf(name, sizeof(name), "n%" PRIu64, id);
 	(void)strlcpy(copy, command, sizeof(copy));
-	words_add(&w, "NODE");
-	words_add(&w, name);
-	words_add_int(&w, ms, sizeof(ms), timeout_ns / NUM_NS_PER_MS);
+	arguments_add(&request, "NODE");
+	arguments_add(&request, name);
+	arguments_add_int(&request, ms, sizeof(ms), timeout_ns / NUM_NS_PER_MS);
 	while ((word = strsep(&rest, " ")) != NULL)
-		words_add(&w, word);
-	for (i = 0; i < c->doors_cnt; i++) {
-		maybe = false;
-		r = client_try(c, &w, mono_after(timeout_ns + DOOR_NS),
-		    timeout_ns + DOOR_NS, &maybe);
-		if (r == NULL && maybe)
+		arguments_add(&request, word);
+	for (i = 0; i < client->endpoints_cnt; i++) {
+		may_have_arrived = false;
+		reply = client_try_request(client, &request,
+		    mono_after(timeout_ns + DOOR_NS), timeout_ns + DOOR_NS,
+		    &may_have_arrived);
+		if (reply == NULL && may_have_arrived)
 			continue;
-		if (r != NULL && reply_is(r, "ERR") &&
-		    strstr(r->str, "unknown command") != NULL)
+		if (reply != NULL && reply_is_error(reply, "ERR") &&
+		    strstr(reply->str, "unknown command") != NULL)
 			*why = node_unasked;
-		else if (!reply_is_crowded(r))
+		else if (!reply_is_connection_limit(reply))
 			break;
-		freeReplyObject(r);
-		r = NULL;
-		client_rotate(c);
+		freeReplyObject(reply);
+		reply = NULL;
+		client_switch_node(client);
 	}
-	return r;
+	return reply;
 }
 
 redisReply *
-client_node(struct client *c, uint64_t id, int64_t timeout_ns,
+client_query_node(struct client *client, uint64_t id, int64_t timeout_ns,
     const char *command, const char **why)
 {
-	redisReply *r = NULL;
+	redisReply *reply = NULL;
 
 	*why = node_silent;
-	if (local_has(&c->here, id) && (c->id == 0 || c->id == id)) {
-		if (client_connect_here(c, id, timeout_ns)) {
-			r = client_heard(c, link_ask(c->link, command));
-			client_refused(c);
+	if (local_has_node(&client->local, id) &&
+	    (client->id == 0 || client->id == id)) {
+		if (client_connect_local(client, id, timeout_ns)) {
+			reply = client_check_refusal(client,
+			    link_run_command(client->link, command));
+			client_exit_if_refused(client);
 		} else if (errno == ECONNREFUSED || errno == ENOENT ||
 		    errno == ENOTDIR) {
 			*why = node_down;
 		}
-		client_drop(c);
-		if (!reply_is_crowded(r))
-			return r;
+		client_disconnect(client);
+		if (!reply_is_connection_limit(reply))
+			return reply;
 		/* It still takes calls from other nodes. */
 		*why = "too many connections";
-		freeReplyObject(r);
+		freeReplyObject(reply);
 	}
-	r = through_others(c, id, timeout_ns, command, why);
-	if (r != NULL && reply_is(r, "NOANSWER")) {
-		freeReplyObject(r);
-		r = NULL;
-	} else if (r != NULL && reply_is(r, "ERR") &&
-	    strstr(r->str, "not a forwarded request") != NULL) {
-		*why = node_older;
-		freeReplyObject(r);
-		r = NULL;
+	reply = through_others(client, id, timeout_ns, command, why);
+	if (reply != NULL && reply_is_error(reply, "NOANSWER")) {
+		freeReplyObject(reply);
+		reply = NULL;
+	} else if (reply != NULL && reply_is_error(reply, "ERR") &&
+	    strstr(reply->str, "not a forwarded request") != NULL) {
+		*why = node_too_old;
+		freeReplyObject(reply);
+		reply = NULL;
 	}
-	return r;
+	return reply;
 }
 
 /* INFO of a node that knows the members, or NULL.  A new node knows none yet. */
 static redisReply *
-ask_for_members(struct client *c)
+ask_for_members(struct client *client)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 
-	words_add(&w, "INFO");
-	for (size_t i = 0; i < c->doors_cnt; i++) {
-		bool maybe = false;
+	arguments_add(&request, "INFO");
+	for (size_t i = 0; i < client->endpoints_cnt; i++) {
+		bool may_have_arrived = false;
 
-		r = client_try(c, &w, mono_after(2 * DOOR_NS), DOOR_NS, &maybe);
-		if (r == NULL || r->type != REDIS_REPLY_STRING ||
-		    !info_is(r->str, "members", ""))
-			return r;
-		freeReplyObject(r);
-		(void)strlcpy(c->error, CTL_NO_MEMBERS, sizeof(c->error));
-		client_rotate(c);
+		reply = client_try_request(client, &request,
+		    mono_after(2 * DOOR_NS), DOOR_NS, &may_have_arrived);
+		if (reply == NULL || reply->type != REDIS_REPLY_STRING ||
+		    !info_field_equals(reply->str, "members", ""))
+			return reply;
+		freeReplyObject(reply);
+		(void)strlcpy(client->error, CTL_NO_MEMBERS,
+		    sizeof(client->error));
+		client_switch_node(client);
 	}
 	return NULL;
 }
 
 size_t
-client_members(struct client *c, uint64_t ids[], size_t cnt, size_t max)
+client_find_members(struct client *client, uint64_t ids[], size_t cnt,
+    size_t max)
 {
-	redisReply *r = ask_for_members(c);
+	redisReply *reply = ask_for_members(client);
 	size_t i, j;
 
-	if (r != NULL && r->type == REDIS_REPLY_STRING)
-		cnt = info_members(r->str, ids, cnt, max);
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING)
+		cnt = info_add_members(reply->str, ids, cnt, max);
 	/* Nobody answers: the cluster file names those whom we asked. */
-	for (i = 0; r == NULL && c->id == 0 && i < c->home.voters_cnt &&
-	    cnt < max; i++) {
-		for (j = 0; j < cnt && ids[j] != c->home.voters[i]; j++)
+	for (i = 0; reply == NULL && client->id == 0 &&
+	    i < client->local_file.voters_cnt && cnt < max; i++) {
+		for (j = 0; j < cnt && ids[j] != client->local_file.voters[i];
+		    j++)
 			;
 		if (j == cnt)
-			ids[cnt++] = c->home.voters[i];
+			ids[cnt++] = client->local_file.voters[i];
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	return cnt;
 }
 
 /* Returns INFO of the node behind this door, or NULL. */
 static redisReply *
-ask_door_for_info(struct client *c, const struct door *door)
+ask_door_for_info(struct client *client, const struct endpoint *endpoint)
 {
-	redisReply *r;
+	redisReply *reply;
 
-	if (!client_connect(c, door, CLIENT_TRY_NS))
+	if (!client_connect(client, endpoint, CLIENT_TRY_NS))
 		return NULL;
-	r = client_heard(c, link_ask(c->link, "INFO"));
-	if (r != NULL && r->type == REDIS_REPLY_STRING)
-		return r;
-	freeReplyObject(r);
+	reply = client_check_refusal(client,
+	    link_run_command(client->link, "INFO"));
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING)
+		return reply;
+	freeReplyObject(reply);
 	return NULL;
 }
 
 uint64_t
-client_choose_copy(struct client *c)
+client_choose_newest_replica(struct client *client)
 {
 	uint64_t most_entries = 0, chosen_id = 0;
 	size_t chosen_door = 0;
 
-	for (size_t i = 0; i < c->doors_cnt; i++) {
-		redisReply *r = ask_door_for_info(c, &c->doors[i]);
+	for (size_t i = 0; i < client->endpoints_cnt; i++) {
+		redisReply *reply =
+		    ask_door_for_info(client, &client->endpoints[i]);
 		uint64_t entries;
 		char name[24];
 
-		if (r == NULL)
+		if (reply == NULL)
 			continue;
-		entries = info_number(r->str, "entries");
-		(void)info_field(r->str, "id", name, sizeof(name));
+		entries = info_get_number(reply->str, "entries");
+		(void)info_get_field(reply->str, "id", name, sizeof(name));
 		if (entries > most_entries &&
 		    cluster_parse_id(name, &chosen_id) == 0) {
 			most_entries = entries;
 			chosen_door = i;
 		}
-		freeReplyObject(r);
+		freeReplyObject(reply);
 	}
-	client_drop(c);
+	client_disconnect(client);
 	if (chosen_id == 0)
 		return 0;
-	c->doors[0] = c->doors[chosen_door];
-	c->doors_cnt = 1;
-	c->next_door = 0;
-	c->id = chosen_id;
-	c->consistency = "stale";
+	client->endpoints[0] = client->endpoints[chosen_door];
+	client->endpoints_cnt = 1;
+	client->current = 0;
+	client->id = chosen_id;
+	client->consistency = "stale";
 	return chosen_id;
 }

@@ -15,88 +15,93 @@
 
 /* Send the request to the next node that can be reached. */
 static void
-ask(struct renewal *r, int64_t within_ns)
+ask(struct renewal *renewal, int64_t within_ns)
 {
-	struct client *c = r->client;
+	struct client *client = renewal->client;
 	int64_t sent_ns = boot_now_ns();
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 
-	for (size_t i = 0; c->link == NULL; i++) {
-		if (i == c->doors_cnt || boot_now_ns() - sent_ns >= within_ns)
+	for (size_t i = 0; client->link == NULL; i++) {
+		if (i == client->endpoints_cnt ||
+		    boot_now_ns() - sent_ns >= within_ns)
 			return;
-		if (!client_connect(c, &c->doors[c->next_door], within_ns))
-			client_rotate(c);
+		if (!client_connect(client, &client->endpoints[client->current],
+		    within_ns))
+			client_switch_node(client);
 	}
-	words_add(&w, "KEEPALIVE");
-	words_add(&w, r->name);
-	words_add(&w, r->owner);
-	if (link_send(c->link, &w)) {
+	arguments_add(&request, "KEEPALIVE");
+	arguments_add(&request, renewal->name);
+	arguments_add(&request, renewal->owner);
+	if (link_send(client->link, &request)) {
 		/* A slow cluster answers the oldest ones first. */
-		if (r->open_cnt == RENEW_OPEN_MAX)
-			link_close(r->open[--r->open_cnt].link);
-		r->open[r->open_cnt++] = (struct request){ .link = c->link,
-		    .door = c->next_door, .sent_ns = sent_ns };
-		c->link = NULL;
+		if (renewal->pending_cnt == RENEW_PENDING_MAX)
+			link_close(
+			    renewal->pending[--renewal->pending_cnt].link);
+		renewal->pending[renewal->pending_cnt++] =
+		    (struct request){ .link = client->link,
+		    .endpoint = client->current, .sent_ns = sent_ns };
+		client->link = NULL;
 	}
-	client_rotate(c);
+	client_switch_node(client);
 }
 
 /* Take the request out of the open ones, and read its answer. */
 static enum renew_result
-read_answer(struct renewal *r, size_t i)
+read_answer(struct renewal *renewal, size_t i)
 {
-	struct request q = r->open[i];
-	enum renew_result result = RENEW_OPEN;
+	struct request q = renewal->pending[i];
+	enum renew_result result = RENEW_PENDING;
 	redisReply *reply;
 
-	for (r->open_cnt--; i < r->open_cnt; i++)
-		r->open[i] = r->open[i + 1];
-	if ((reply = link_reply(q.link)) != NULL && reply->type != REDIS_REPLY_ERROR)
+	for (renewal->pending_cnt--; i < renewal->pending_cnt; i++)
+		renewal->pending[i] = renewal->pending[i + 1];
+	if ((reply = link_read_reply(q.link)) != NULL &&
+	    reply->type != REDIS_REPLY_ERROR)
 		result = reply->type == REDIS_REPLY_INTEGER &&
-		    reply->integer == r->token ? RENEW_DONE : RENEW_LOST;
+		    reply->integer == renewal->token ? RENEW_DONE : RENEW_LOST;
 	freeReplyObject(reply);
 	if (result != RENEW_DONE) {
 		link_close(q.link);
 		return result;
 	}
-	while (r->open_cnt > 0)
-		link_close(r->open[--r->open_cnt].link);
-	r->sent_ns = q.sent_ns;
-	r->client->link = q.link;		/* this node is asked next time, too */
-	r->client->next_door = q.door;
+	while (renewal->pending_cnt > 0)
+		link_close(renewal->pending[--renewal->pending_cnt].link);
+	renewal->sent_ns = q.sent_ns;
+	renewal->client->link = q.link;		/* this node is asked next time, too */
+	renewal->client->current = q.endpoint;
 	return result;
 }
 
 static enum renew_result
-hear(struct renewal *r, int64_t within_ns)
+hear(struct renewal *renewal, int64_t within_ns)
 {
-	struct pollfd p[RENEW_OPEN_MAX];
-	enum renew_result result = RENEW_OPEN;
-	size_t i, cnt = r->open_cnt;
+	struct pollfd p[RENEW_PENDING_MAX];
+	enum renew_result result = RENEW_PENDING;
+	size_t i, cnt = renewal->pending_cnt;
 
 	for (i = 0; i < cnt; i++)
-		p[i] = (struct pollfd){ .fd = r->open[i].link->fd,
+		p[i] = (struct pollfd){ .fd = renewal->pending[i].link->fd,
 		    .events = POLLIN };
 	if (cnt == 0 || poll(p, cnt, (int)(within_ns / NUM_NS_PER_MS)) <= 0)
 		return result;
-	while (result == RENEW_OPEN && cnt-- > 0)
+	while (result == RENEW_PENDING && cnt-- > 0)
 		if (p[cnt].revents != 0)
-			result = read_answer(r, cnt);
+			result = read_answer(renewal, cnt);
 	return result;
 }
 
 enum renew_result
-renew_try(struct renewal *r, int64_t within_ns)
+renew_lease(struct renewal *renewal, int64_t within_ns)
 {
-	int64_t half_ns = r->sent_ns + r->ttl_ns / 2;
-	enum renew_result result = hear(r, 0);
+	int64_t half_ns = renewal->sent_ns + renewal->ttl_ns / 2;
+	enum renew_result result = hear(renewal, 0);
 
-	if (result != RENEW_OPEN)
+	if (result != RENEW_PENDING)
 		return result;
-	ask(r, within_ns);
-	result = hear(r, within_ns);
+	ask(renewal, within_ns);
+	result = hear(renewal, within_ns);
 	/* Until we return, the caller still counts on the old lease. */
 	if (result == RENEW_DONE && boot_now_ns() < half_ns)
-		client_learn(r->client, within_ns);
+		client_refresh_members(renewal->client, within_ns);
 	return result;
 }

@@ -4,7 +4,7 @@
 
 #include "client.h"
 
-#define RENEW_OPEN_MAX	4
+#define RENEW_PENDING_MAX	4
 
 struct renewal {
 	struct client *client;
@@ -13,15 +13,15 @@ struct renewal {
 	int64_t sent_ns;	/* when the last confirmed request was sent */
 	struct request {
 		struct link *link;
-		size_t door;
+		size_t endpoint;
 		int64_t sent_ns;
-	} open[RENEW_OPEN_MAX];	/* not answered yet, the oldest first */
-	size_t open_cnt;
+	} pending[RENEW_PENDING_MAX];	/* not answered yet, the oldest first */
+	size_t pending_cnt;
 };
 
-enum renew_result { RENEW_DONE, RENEW_OPEN, RENEW_LOST };
+enum renew_result { RENEW_DONE, RENEW_PENDING, RENEW_LOST };
 
 /* Ask one more node, and wait at most within_ns for any of those asked. */
-enum renew_result	renew_try(struct renewal *r, int64_t within_ns);
+enum renew_result	renew_lease(struct renewal *renewal, int64_t within_ns);
 
 #endif /* CMD_RAFTCTL_CLIENT_RENEW_LEASE_H */

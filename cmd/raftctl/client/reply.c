@@ -8,23 +8,24 @@
 #include "lib/base/exits.h"
 
 bool
-reply_is(const redisReply *r, const char *code)
+reply_is_error(const redisReply *reply, const char *code)
 {
 	size_t len = strlen(code);
 
-	return r->type == REDIS_REPLY_ERROR && r->len >= len &&
-	    strncmp(r->str, code, len) == 0 &&
-	    (r->str[len] == ' ' || r->str[len] == '\0');
+	return reply->type == REDIS_REPLY_ERROR && reply->len >= len &&
+	    strncmp(reply->str, code, len) == 0 &&
+	    (reply->str[len] == ' ' || reply->str[len] == '\0');
 }
 
 bool
-reply_is_crowded(const redisReply *r)
+reply_is_connection_limit(const redisReply *reply)
 {
-	return r != NULL && reply_is(r, "BUSY too many connections");
+	return reply != NULL &&
+	    reply_is_error(reply, "BUSY too many connections");
 }
 
 void
-reply_check(const redisReply *r)
+reply_exit_on_error(const redisReply *reply)
 {
 	static const struct {
 		const char *code;
@@ -37,27 +38,27 @@ reply_check(const redisReply *r)
 	};
 	size_t i;
 
-	if (r->type != REDIS_REPLY_ERROR)
+	if (reply->type != REDIS_REPLY_ERROR)
 		return;
 	for (i = 0; i < sizeof(map) / sizeof(map[0]); i++)
-		if (reply_is(r, map[i].code))
-			errx(map[i].status, "%s", r->str);
-	errx(EX_DATAERR, "%s", r->str);
+		if (reply_is_error(reply, map[i].code))
+			errx(map[i].status, "%s", reply->str);
+	errx(EX_DATAERR, "%s", reply->str);
 }
 
 void
-reply_expect(const redisReply *r, int type, size_t elements)
+reply_expect(const redisReply *reply, int type, size_t elements)
 {
-	reply_check(r);
-	if (r->type != type || r->elements < elements)
+	reply_exit_on_error(reply);
+	if (reply->type != type || reply->elements < elements)
 		errx(EX_SOFTWARE, "the node sent an unexpected answer");
 }
 
 bool
-reply_some(const redisReply *r, int type, size_t elements)
+reply_expect_or_nil(const redisReply *reply, int type, size_t elements)
 {
-	if (r->type == REDIS_REPLY_NIL)
+	if (reply->type == REDIS_REPLY_NIL)
 		return false;
-	reply_expect(r, type, elements);
+	reply_expect(reply, type, elements);
 	return true;
 }

@@ -19,39 +19,41 @@
 /* --- reasons ------------------------------------------------------------- */
 
 const char *
-client_nobody(const struct client *c)
+client_describe_no_answer(const struct client *client)
 {
-	static char text[48 + sizeof(c->hint)];
+	static char text[48 + sizeof(client->hint)];
 
-	if (c->id != 0)
+	if (client->id != 0)
 		(void)snprintf(text, sizeof(text), "n%" PRIu64
-		    " does not answer%s", c->id, c->hint);
+		    " does not answer%s", client->id, client->hint);
 	else
-		(void)snprintf(text, sizeof(text), "no node answers%s", c->hint);
+		(void)snprintf(text, sizeof(text), "no node answers%s",
+		    client->hint);
 	return text;
 }
 
 void
-client_begin(struct client *c)
+client_begin_request(struct client *client)
 {
-	c->doors_tried = 0;
-	c->error[0] = c->hint[0] = '\0';
+	client->endpoints_tried = 0;
+	client->error[0] = client->hint[0] = '\0';
 }
 
 const char *
-client_reason(const struct client *c)
+client_describe_failure(const struct client *client)
 {
-	static char text[sizeof(c->refusal)];
+	static char text[sizeof(client->refusal)];
 
-	if (c->error[0] != '\0')
-		(void)strlcpy(text, c->error, sizeof(text));
-	else if (c->refused != 0)
-		(void)strlcpy(text, c->refusal, sizeof(text));
-	else if (c->id != 0 || c->doors_tried >= c->doors_cnt)
-		return client_nobody(c);
+	if (client->error[0] != '\0')
+		(void)strlcpy(text, client->error, sizeof(text));
+	else if (client->refusal_status != 0)
+		(void)strlcpy(text, client->refusal, sizeof(text));
+	else if (client->id != 0 ||
+	    client->endpoints_tried >= client->endpoints_cnt)
+		return client_describe_no_answer(client);
 	else
-		(void)snprintf(text, sizeof(text), "%s does not answer, and not "
-		    "every node was asked (see -W)", c->at);
+		(void)snprintf(text, sizeof(text), "%s does not answer, "
+		    "and not every node was asked (see -W)", client->node_name);
 	return text;
 }
 
@@ -59,10 +61,10 @@ client_reason(const struct client *c)
 static bool
 is_time_to_tell(struct retry *retry)
 {
-	if (!mono_passed(retry->tell) ||
-	    mono_left_ns(retry->deadline) <= CTL_SOON_NS)
+	if (!mono_passed(retry->warn_at) ||
+	    mono_left_ns(retry->deadline) <= CTL_WARN_MARGIN_NS)
 		return false;
-	retry->tell = MONO_NEVER;
+	retry->warn_at = MONO_NEVER;
 	return true;
 }
 
@@ -70,77 +72,83 @@ is_time_to_tell(struct retry *retry)
 
 /* A last try without time for its answer would turn "no" into "perhaps". */
 static int64_t
-limit_try(const struct client *c, struct mono deadline, int64_t try_ns,
-    bool maybe)
+limit_try(const struct client *client, struct mono deadline, int64_t try_ns,
+    bool may_have_arrived)
 {
 	int64_t left_ns = mono_left_ns(deadline);
-	int64_t fair_ns = MIN(c->wait_ns, FAIR_NS);
+	int64_t fair_ns = MIN(client->wait_ns, FAIR_NS);
 
-	if (!maybe && left_ns < fair_ns)
+	if (!may_have_arrived && left_ns < fair_ns)
 		left_ns = fair_ns;
 	return MIN(left_ns, try_ns);
 }
 
 /* False if no node is connected, or the request has not left whole. */
 static bool
-send_request(struct client *c, const struct words *w, int64_t timeout_ns)
+send_request(struct client *client, const struct arguments *request,
+    int64_t timeout_ns)
 {
-	c->refused = 0;
-	if (!client_connect_any(c, timeout_ns))
+	client->refusal_status = 0;
+	if (!client_connect_any(client, timeout_ns))
 		return false;
-	link_set_timeout(c->link, timeout_ns);
-	return link_send(c->link, w);
+	link_set_timeout(client->link, timeout_ns);
+	return link_send(client->link, request);
 }
 
-/* Takes the reply that was read, or NULL, and returns as client_try() does. */
+/* Takes the reply that was read, or NULL, and returns as client_try_request() does. */
 static redisReply *
-finish_try(struct client *c, redisReply *r, bool *maybe)
+finish_try(struct client *client, redisReply *reply, bool *may_have_arrived)
 {
-	if (c->link != NULL)
-		r = client_heard(c, r);
-	if (!*maybe && !c->begun)
-		client_refused(c);
-	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
-		(void)strlcpy(c->error, r->str, sizeof(c->error));
-	if (r != NULL && r->type != REDIS_REPLY_ERROR)
-		client_end_calls(c);
-	if (c->link == NULL || (r != NULL && c->refused == 0))
-		return r;
-	*maybe = *maybe || c->refused == 0;
-	freeReplyObject(r);
-	client_rotate(c);
+	if (client->link != NULL)
+		reply = client_check_refusal(client, reply);
+	if (!*may_have_arrived && !client->is_partly_done)
+		client_exit_if_refused(client);
+	if (reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+	    client->refusal_status == 0)
+		(void)strlcpy(client->error, reply->str, sizeof(client->error));
+	if (reply != NULL && reply->type != REDIS_REPLY_ERROR)
+		client_cancel_attempts(client);
+	if (client->link == NULL ||
+	    (reply != NULL && client->refusal_status == 0))
+		return reply;
+	*may_have_arrived = *may_have_arrived || client->refusal_status == 0;
+	freeReplyObject(reply);
+	client_switch_node(client);
 	return NULL;
 }
 
 redisReply *
-client_try(struct client *c, const struct words *w, struct mono deadline,
-    int64_t timeout_ns, bool *maybe)
+client_try_request(struct client *client, const struct arguments *request,
+    struct mono deadline, int64_t timeout_ns, bool *may_have_arrived)
 {
-	redisReply *r = NULL;
+	redisReply *reply = NULL;
 
-	if (send_request(c, w, limit_try(c, deadline, timeout_ns, *maybe)))
-		r = link_reply(c->link);
-	return finish_try(c, r, maybe);
+	if (send_request(client, request,
+	    limit_try(client, deadline, timeout_ns, *may_have_arrived)))
+		reply = link_read_reply(client->link);
+	return finish_try(client, reply, may_have_arrived);
 }
 
 /* --- the policy ---------------------------------------------------------- */
 
 struct retry
-retry_begin(struct client *c, int64_t wait_ns)
+retry_begin(struct client *client, int64_t wait_ns)
 {
-	client_begin(c);
+	client_begin_request(client);
 	return (struct retry){
 		.deadline = mono_after(wait_ns),
-		.try_ns = c->try_ns,
-		.tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S),
-		.client = c,
+		.try_ns = client->try_ns,
+		.warn_at = client->quiet ? MONO_NEVER :
+		    mono_after(NUM_NS_PER_S),
+		.client = client,
 	};
 }
 
 static bool
-has_time_left(struct retry *retry, bool maybe)
+has_time_left(struct retry *retry, bool may_have_arrived)
 {
-	if (maybe && retry->overtime_ns > 0 && mono_passed(retry->deadline)) {
+	if (may_have_arrived && retry->overtime_ns > 0 &&
+	    mono_passed(retry->deadline)) {
 		retry->deadline = mono_after(retry->overtime_ns);
 		retry->overtime_ns = 0;
 	}
@@ -148,14 +156,14 @@ has_time_left(struct retry *retry, bool maybe)
 }
 
 static bool
-is_copy_useless(const struct retry *retry, const struct words *w)
+is_copy_useless(const struct retry *retry, const struct arguments *request)
 {
 	size_t len = 0;
 
-	for (int i = 0; i < w->cnt; i++)
-		len += w->len[i];
+	for (int i = 0; i < request->cnt; i++)
+		len += request->len[i];
 	return len >= LONG_REQUEST ||
-	    retry->silent_cnt >= retry->client->doors_cnt;
+	    retry->silent_cnt >= retry->client->endpoints_cnt;
 }
 
 /*
@@ -165,93 +173,100 @@ is_copy_useless(const struct retry *retry, const struct words *w)
 static bool
 await_living_node(struct retry *retry, int64_t timeout_ns)
 {
-	struct client *c = retry->client;
-	size_t undelivered = link_undelivered(c->link);
+	struct client *client = retry->client;
+	size_t undelivered = link_count_undelivered(client->link);
 	int64_t half_ns = retry->try_ns / 2;
 	int64_t step_ns = MIN(timeout_ns, half_ns);
 
-	while (!link_await(c->link, step_ns)) {
+	while (!link_await_input(client->link, step_ns)) {
 		size_t before = undelivered;
 
-		if (!has_time_left(retry, retry->write))
+		if (!has_time_left(retry, retry->is_write))
 			return false;
-		step_ns = limit_try(c, retry->deadline, half_ns, true);
-		if (ctl_caught() != 0)
-			return link_await(c->link, step_ns);
-		undelivered = link_undelivered(c->link);
-		if (undelivered == before && !client_node_is_alive(c, step_ns))
-			return link_await(c->link, 0);
+		step_ns = limit_try(client, retry->deadline, half_ns, true);
+		if (ctl_get_caught_signal() != 0)
+			return link_await_input(client->link, step_ns);
+		undelivered = link_count_undelivered(client->link);
+		if (undelivered == before &&
+		    !client_node_is_alive(client, step_ns))
+			return link_await_input(client->link, 0);
 		if (is_time_to_tell(retry))
-			warnx("%s has not answered yet; waiting", c->at);
+			warnx("%s has not answered yet; waiting",
+			    client->node_name);
 	}
 	return true;
 }
 
 static redisReply *
-exchange(struct retry *retry, const struct words *w)
+exchange(struct retry *retry, const struct arguments *request)
 {
-	struct client *c = retry->client;
+	struct client *client = retry->client;
 	int64_t timeout_ns;
-	redisReply *r;
+	redisReply *reply;
 
-	timeout_ns = limit_try(c, retry->deadline, retry->try_ns, retry->maybe);
-	if (!send_request(c, w, timeout_ns))
+	timeout_ns = limit_try(client, retry->deadline, retry->try_ns,
+	    retry->may_have_arrived);
+	if (!send_request(client, request, timeout_ns))
 		return NULL;
-	if (is_copy_useless(retry, w) && !await_living_node(retry, timeout_ns))
+	if (is_copy_useless(retry, request) &&
+	    !await_living_node(retry, timeout_ns))
 		return NULL;
-	r = link_reply(c->link);
-	if (c->link->state == LINK_SILENT)
+	reply = link_read_reply(client->link);
+	if (client->link->state == LINK_SILENT)
 		retry->silent_cnt++;
-	return r;
+	return reply;
 }
 
 static bool
-is_declined(const redisReply *r)
+is_declined(const redisReply *reply)
 {
-	return reply_is(r, "CLUSTERDOWN") || reply_is(r, "BUSY") ||
-	    reply_is(r, "UNKNOWN");
+	return reply_is_error(reply, "CLUSTERDOWN") ||
+	    reply_is_error(reply, "BUSY") || reply_is_error(reply, "UNKNOWN");
 }
 
 enum retry_outcome
-retry_send(struct retry *retry, const struct words *w, redisReply **reply)
+retry_send(struct retry *retry, const struct arguments *request,
+    redisReply **answer)
 {
-	struct client *c = retry->client;
-	bool arrived = retry->maybe;
-	redisReply *r = finish_try(c, exchange(retry, w), &arrived);
+	struct client *client = retry->client;
+	bool arrived = retry->may_have_arrived;
+	redisReply *reply =
+	    finish_try(client, exchange(retry, request), &arrived);
 
-	*reply = NULL;
-	if (r != NULL && reply_is(r, "UNKNOWN"))
+	*answer = NULL;
+	if (reply != NULL && reply_is_error(reply, "UNKNOWN"))
 		arrived = true;
-	retry->maybe = retry->write && arrived;
-	if (r == NULL)
+	retry->may_have_arrived = retry->is_write && arrived;
+	if (reply == NULL)
 		return RETRY_SILENT;
-	if (is_declined(r)) {
-		retry_reject(retry, r);
+	if (is_declined(reply)) {
+		retry_reject(retry, reply);
 		return RETRY_DECLINED;
 	}
 	retry->silent_cnt = 0;
-	*reply = r;
+	*answer = reply;
 	return RETRY_ANSWERED;
 }
 
 void
 retry_reject(struct retry *retry, redisReply *reply)
 {
-	struct client *c = retry->client;
+	struct client *client = retry->client;
 
-	if (c->verbose && reply->type == REDIS_REPLY_ERROR)
-		warnx("%s: %s", c->at, reply->str);
+	if (client->verbose && reply->type == REDIS_REPLY_ERROR)
+		warnx("%s: %s", client->node_name, reply->str);
 	freeReplyObject(reply);
-	client_rotate(c);
+	client_switch_node(client);
 }
 
 bool
 retry_pause(struct retry *retry)
 {
-	if (!has_time_left(retry, retry->maybe))
+	if (!has_time_left(retry, retry->may_have_arrived))
 		return false;
 	if (is_time_to_tell(retry))
-		warnx("%s; trying again", client_reason(retry->client));
-	ctl_nap();
+		warnx("%s; trying again",
+		    client_describe_failure(retry->client));
+	ctl_sleep_briefly();
 	return true;
 }

@@ -21,23 +21,23 @@ struct retry {
 	struct mono deadline;
 	int64_t try_ns;		/* for the answer of one node */
 	int64_t overtime_ns;	/* after the deadline, if it may be done */
-	struct mono tell;	/* when a delay is reported; or MONO_NEVER */
-	bool write;
-	bool maybe;		/* a try may have changed something */
+	struct mono warn_at;	/* when a delay is reported; or MONO_NEVER */
+	bool is_write;
+	bool may_have_arrived;		/* a try may have changed something */
 
 	struct client *client;
 	size_t silent_cnt;	/* tries that ran out of time */
 };
 
 /* For a read that may take wait_ns in all. */
-struct retry	retry_begin(struct client *c, int64_t wait_ns);
+struct retry	retry_begin(struct client *client, int64_t wait_ns);
 
 /*
  * One try.  With RETRY_ANSWERED, *reply becomes the caller's.  Otherwise it is
  * NULL, and the next try goes to another node.
  */
-enum retry_outcome	retry_send(struct retry *retry, const struct words *w,
-			    redisReply **reply);
+enum retry_outcome	retry_send(struct retry *retry,
+    const struct arguments *request, redisReply **answer);
 
 /* Free an answer that is of no use, and go on to another node. */
 void	retry_reject(struct retry *retry, redisReply *reply);

@@ -17,142 +17,154 @@
  * is the connection.
  */
 bool
-client_same_cluster(struct client *c)
+client_verify_cluster(struct client *client)
 {
-	char name[sizeof(c->followed)];
+	char name[sizeof(client->cluster_name)];
 	bool same = true;
-	redisReply *r;
+	redisReply *reply;
 
-	if (!c->fresh)
+	if (!client->is_unverified)
 		return true;
-	r = client_heard(c, link_ask(c->link, "INFO"));
-	if (r != NULL && r->type == REDIS_REPLY_STRING) {
-		c->fresh = false;
-		(void)info_field(r->str, "cluster", name, sizeof(name));
-		same = name[0] == '\0' || c->followed[0] == '\0' ||
-		    strcmp(name, c->followed) == 0;
-		(void)strlcpy(c->followed, name, sizeof(c->followed));
+	reply = client_check_refusal(client,
+	    link_run_command(client->link, "INFO"));
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
+		client->is_unverified = false;
+		(void)info_get_field(reply->str, "cluster", name, sizeof(name));
+		same = name[0] == '\0' || client->cluster_name[0] == '\0' ||
+		    strcmp(name, client->cluster_name) == 0;
+		(void)strlcpy(client->cluster_name, name,
+		    sizeof(client->cluster_name));
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	if (!same)
-		c->leader_next = 0;
+		client->leader_next = 0;
 	return same;
 }
 
 redisReply *
-client_stream(struct client *c, const struct words *w)
+client_read_stream(struct client *client, const struct arguments *request)
 {
-	bool was_served = c->link != NULL;
+	bool was_served = client->link != NULL;
 	struct retry retry;
 	struct mono tell;
-	redisReply *r;
+	redisReply *reply;
 
-	client_learn(c, BLOCK_NS);
-	retry = retry_begin(c, c->wait_ns);
-	tell = retry.tell;
-	retry.tell = MONO_NEVER;
+	client_refresh_members(client, BLOCK_NS);
+	retry = retry_begin(client, client->wait_ns);
+	tell = retry.warn_at;
+	retry.warn_at = MONO_NEVER;
 	for (;;) {
-		bool maybe = false;
+		bool may_have_arrived = false;
 
-		r = client_try(c, w, MONO_NEVER, BLOCK_NS, &maybe);
-		if (r != NULL && !client_same_cluster(c)) {
-			freeReplyObject(r);
+		reply = client_try_request(client, request, MONO_NEVER,
+		    BLOCK_NS, &may_have_arrived);
+		if (reply != NULL && !client_verify_cluster(client)) {
+			freeReplyObject(reply);
 			return NULL;
 		}
-		if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements > 1)
-			c->leaderless = 0;	/* a busy stream has no time for a look */
-		if (r != NULL && !c->fresh && !reply_is(r, "BUSY"))
-			return r;
-		if (r != NULL)
-			retry_reject(&retry, r);
+		if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
+		    reply->elements > 1)
+			client->leaderless_checks = 0;	/* a busy stream has no time for a look */
+		if (reply != NULL && !client->is_unverified &&
+		    !reply_is_error(reply, "BUSY"))
+			return reply;
+		if (reply != NULL)
+			retry_reject(&retry, reply);
 		/* Noticing that our node has lost power must not use up -W. */
 		if (was_served)
-			retry.deadline = mono_after(c->wait_ns);
+			retry.deadline = mono_after(client->wait_ns);
 		was_served = false;
 		/* One silent node is no news. */
-		if (c->doors_tried >= c->doors_cnt && mono_passed(tell)) {
-			retry.tell = tell;
+		if (client->endpoints_tried >= client->endpoints_cnt &&
+		    mono_passed(tell)) {
+			retry.warn_at = tell;
 			tell = MONO_NEVER;
 		}
 		if (!retry_pause(&retry))
-			errx(EX_UNAVAILABLE, "%s", client_reason(c));
+			errx(EX_UNAVAILABLE, "%s",
+			    client_describe_failure(client));
 	}
 }
 
 /* The number that comes next, as the leader says; 0: it does not say it. */
 static int64_t
-next_number(struct client *c, const char *command)
+next_number(struct client *client, const char *command)
 {
-	redisReply *r = c->link == NULL ? NULL :
-	    client_heard(c, link_ask(c->link, command));
+	redisReply *reply = client->link == NULL ? NULL :
+	    client_check_refusal(client,
+	    link_run_command(client->link, command));
 	int64_t next = 0;
 
-	if (r != NULL && r->type == REDIS_REPLY_INTEGER)
-		next = r->integer + 1;
-	else if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements == 2)
-		next = r->element[1]->integer;
-	freeReplyObject(r);
+	if (reply != NULL && reply->type == REDIS_REPLY_INTEGER)
+		next = reply->integer + 1;
+	else if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
+	    reply->elements == 2)
+		next = reply->element[1]->integer;
+	freeReplyObject(reply);
 	return next;
 }
 
 void
-client_stream_idle(struct client *c, const char *command, int64_t from)
+client_check_idle_stream(struct client *client, const char *command,
+    int64_t from)
 {
-	redisReply *r = c->link == NULL ? NULL :
-	    client_heard(c, link_ask(c->link, "INFO"));
+	redisReply *reply = client->link == NULL ? NULL :
+	    client_check_refusal(client,
+	    link_run_command(client->link, "INFO"));
 	int64_t next = 0;
 
-	if (r != NULL && from >= c->leader_next &&
-	    (r->type != REDIS_REPLY_STRING ||
-	    strstr(r->str, "\nleader:n") != NULL))
-		next = next_number(c, command);
+	if (reply != NULL && from >= client->leader_next &&
+	    (reply->type != REDIS_REPLY_STRING ||
+	    strstr(reply->str, "\nleader:n") != NULL))
+		next = next_number(client, command);
 	if (next != 0) {
-		c->leaderless = 0;
-		c->leader_next = next;
+		client->leaderless_checks = 0;
+		client->leader_next = next;
 	} else {
-		client_rotate(c);
-		if (++c->leaderless == c->doors_cnt && !c->quiet)
+		client_switch_node(client);
+		if (++client->leaderless_checks == client->endpoints_cnt &&
+		    !client->quiet)
 			warnx("no node has a leader and all data; waiting for "
 			    "one");
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 }
 
 static int64_t
-read_number(struct client *c, const char *command, size_t element)
+read_number(struct client *client, const char *command, size_t element)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 	int64_t v;
 
-	words_add(&w, command);
-	r = client_read(c, &w);
-	if (r->type != REDIS_REPLY_INTEGER)
-		reply_expect(r, REDIS_REPLY_ARRAY, element + 1);
-	v = r->type == REDIS_REPLY_INTEGER ? r->integer :
-	    r->element[element]->integer;
-	freeReplyObject(r);
+	arguments_add(&request, command);
+	reply = client_read(client, &request);
+	if (reply->type != REDIS_REPLY_INTEGER)
+		reply_expect(reply, REDIS_REPLY_ARRAY, element + 1);
+	v = reply->type == REDIS_REPLY_INTEGER ? reply->integer :
+	    reply->element[element]->integer;
+	freeReplyObject(reply);
 	return v;
 }
 
 /* If no file here names the cluster that the number belongs to, the node must. */
 int64_t
-client_number(struct client *c, const char *command, size_t element)
+client_read_number(struct client *client, const char *command, size_t element)
 {
-	struct mono deadline = mono_after(c->wait_ns);
+	struct mono deadline = mono_after(client->wait_ns);
 
 	for (;;) {
-		int64_t v = read_number(c, command, element);
+		int64_t v = read_number(client, command, element);
 
-		if (c->followed[0] != '\0')
+		if (client->cluster_name[0] != '\0')
 			return v;
-		(void)client_same_cluster(c);
-		if (!c->fresh)
+		(void)client_verify_cluster(client);
+		if (!client->is_unverified)
 			return v;
 		if (mono_passed(deadline))
 			errx(EX_UNAVAILABLE, "%s did not say which cluster it "
-			    "belongs to", c->at);
-		client_rotate(c);
-		ctl_nap();
+			    "belongs to", client->node_name);
+		client_switch_node(client);
+		ctl_sleep_briefly();
 	}
 }

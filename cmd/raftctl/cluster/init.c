@@ -22,23 +22,24 @@
 
 /* n1=tcp:HOST:PORT ... */
 static void
-add_voter(struct cluster *cl, const char *text)
+add_voter(struct cluster *cluster, const char *text)
 {
-	char *address = cl->addresses[cl->voters_cnt];
+	char *address = cluster->addresses[cluster->voters_cnt];
 	uint64_t id;
 	size_t i;
 
 	if (cluster_parse_member(text, &id, address) == -1 ||
 	    address[0] == '\0')
 		errx(EX_USAGE, "%s: expected nK=" SOCK_TCP_FORM, text);
-	for (i = 0; i < cl->voters_cnt; i++) {
-		if (cl->voters[i] == id)
-			errx(EX_USAGE, "%s: n%" PRIu64 " is listed twice", text, id);
-		if (strcmp(address, cl->addresses[i]) == 0)
-			errx(EX_USAGE, "%s: n%" PRIu64 " has this address too", text,
-			    cl->voters[i]);
+	for (i = 0; i < cluster->voters_cnt; i++) {
+		if (cluster->voters[i] == id)
+			errx(EX_USAGE, "%s: n%" PRIu64 " is listed twice", text,
+			    id);
+		if (strcmp(address, cluster->addresses[i]) == 0)
+			errx(EX_USAGE, "%s: n%" PRIu64 " has this address too",
+			    text, cluster->voters[i]);
 	}
-	cl->voters[cl->voters_cnt++] = id;
+	cluster->voters[cluster->voters_cnt++] = id;
 }
 
 /*
@@ -48,17 +49,17 @@ add_voter(struct cluster *cl, const char *text)
 static void
 check_unused(const struct options *opt)
 {
-	struct local here;
-	struct cluster cl;
+	struct local_nodes here;
+	struct cluster cluster;
 	size_t i;
 
 	local_find_all(&here, opt->dir);
 	for (i = 0; i < here.cnt; i++) {
-		if (cluster_read(opt->dir, here.ids[i], &cl) == 0 ||
+		if (cluster_read(opt->dir, here.ids[i], &cluster) == 0 ||
 		    errno == EBADMSG)
-			errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to a cluster "
-			    "already; to add or replace one of its nodes, use "
-			    "raftctl member", opt->dir, here.ids[i]);
+			errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to a "
+			    "cluster already; to add or replace one of its "
+			    "nodes, use raftctl member", opt->dir, here.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
 			err(exit_status_made(errno),
 			    "cannot use %s/n%" PRIu64, opt->dir,
@@ -84,12 +85,12 @@ one_at_a_time(const struct options *opt)
 	free(dir);
 	while (fd != -1 && flock(fd, LOCK_EX | LOCK_NB) == -1 &&
 	    errno == EWOULDBLOCK && !mono_passed(deadline))
-		ctl_nap();
+		ctl_sleep_briefly();
 }
 
 /* All or none: half of a cluster would be in the way of the next. */
 static void
-create(const struct options *opt, struct cluster *cl)
+create(const struct options *opt, struct cluster *cluster)
 {
 	struct keys keys;
 	size_t i;
@@ -97,51 +98,52 @@ create(const struct options *opt, struct cluster *cl)
 
 	if (keys_generate(&keys) == -1)
 		err(EX_OSERR, "cannot get random bytes");
-	for (i = 0; i < cl->voters_cnt; i++) {
-		cl->id = cl->voters[i];
-		(void)strlcpy(cl->address, cl->addresses[i],
-		    sizeof(cl->address));
-		if (cluster_create(opt->dir, cl,
+	for (i = 0; i < cluster->voters_cnt; i++) {
+		cluster->id = cluster->voters[i];
+		(void)strlcpy(cluster->address, cluster->addresses[i],
+		    sizeof(cluster->address));
+		if (cluster_create(opt->dir, cluster,
 		    opt->plain ? NULL : keys_format_file(&keys)) == -1)
 			break;
 	}
-	if (i == cl->voters_cnt)
+	if (i == cluster->voters_cnt)
 		return;
 	errnum = errno;
 	while (i-- > 0)
-		cluster_delete(opt->dir, cl->voters[i]);
+		cluster_delete(opt->dir, cluster->voters[i]);
 	errc(exit_status_made(errnum), errnum, "%s/n%" PRIu64, opt->dir,
-	    cl->id);
+	    cluster->id);
 }
 
 int
-ctl_init(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_init(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	struct cluster cl = { .state = CLUSTER_NEW };
+	struct cluster cluster = { .state = CLUSTER_NEW };
 	size_t cnt = argc > 0 ? (size_t)argc : opt->count, i;
 
-	(void)c;
+	(void)client;
 	if ((argc == 0) == (opt->count == 0))
-		ctl_usage("give either the number of nodes, as in -n 3, or "
-		    "their addresses");
+		ctl_usage_error("give either the number of nodes, as in -n 3, "
+		    "or their addresses");
 	if (cnt > CLUSTER_NODES_MAX)
 		errx(EX_USAGE,
 		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
-	if (cluster_generate_name(cl.name) == -1)
+	if (cluster_generate_name(cluster.name) == -1)
 		err(EX_OSERR, "cannot get random bytes");
 	for (i = 0; i < cnt; i++) {
 		if (argc > 0)
-			add_voter(&cl, argv[i]);
+			add_voter(&cluster, argv[i]);
 		else
-			cl.voters[cl.voters_cnt++] = i + 1;
+			cluster.voters[cluster.voters_cnt++] = i + 1;
 	}
 	one_at_a_time(opt);
 	check_unused(opt);
 	for (i = 0; i < cnt; i++) {
-		cl.id = cl.voters[i];
-		local_check_log(opt->dir, &cl);
+		cluster.id = cluster.voters[i];
+		local_check_log(opt->dir, &cluster);
 	}
-	create(opt, &cl);
+	create(opt, &cluster);
 	if (cnt % 2 == 0 && !opt->quiet)
 		warnx("%zu voters tolerate no more failures than %zu", cnt,
 		    cnt - 1);

@@ -20,24 +20,24 @@
 #define TRIES_MIN	3	/* A read may outlast -W, and still succeed. */
 
 struct opinion {
-	size_t door;		/* The node that was asked. */
+	size_t endpoint;		/* The node that was asked. */
 	uint64_t term;
 	char leader[NAME_LEN];	/* "" if the node knows none. */
 };
 
 static struct opinion
-ask_opinion(struct client *c)
+ask_opinion(struct client *client)
 {
-	struct words request = { 0 };
+	struct arguments request = { 0 };
 	struct opinion opinion = { 0 };
 	redisReply *info;
 
-	words_add(&request, "INFO");
-	info = client_read(c, &request);
+	arguments_add(&request, "INFO");
+	info = client_read(client, &request);
 	reply_expect(info, REDIS_REPLY_STRING, 0);
-	opinion.door = client_door(c);
-	opinion.term = info_number(info->str, "term");
-	(void)info_field(info->str, "leader", opinion.leader, NAME_LEN);
+	opinion.endpoint = client_get_endpoint(client);
+	opinion.term = info_get_number(info->str, "term");
+	(void)info_get_field(info->str, "leader", opinion.leader, NAME_LEN);
 	freeReplyObject(info);
 	return opinion;
 }
@@ -45,27 +45,29 @@ ask_opinion(struct client *c)
 static bool
 is_unchanged(const struct opinion *before, const struct opinion *after)
 {
-	return before->door == after->door && before->term == after->term &&
+	return before->endpoint == after->endpoint &&
+	    before->term == after->term &&
 	    strcmp(before->leader, after->leader) == 0;
 }
 
 int
-ctl_leader(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_leader(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	struct opinion before, after;
 
 	ctl_check_operands(argc, argv, 0, 0);
-	client_set_linear(c);
-	after = ask_opinion(c);
+	client_set_linear(client);
+	after = ask_opinion(client);
 	for (int tries = 0; tries < TRIES_MIN || !mono_passed(deadline);
 	    tries++) {
 		before = after;
-		(void)client_number(c, "REVISION", 0);
-		after = ask_opinion(c);
+		(void)client_read_number(client, "REVISION", 0);
+		after = ask_opinion(client);
 		if (after.leader[0] != '\0' && is_unchanged(&before, &after)) {
 			puts(after.leader);
-			ctl_flush();
+			ctl_flush_stdout();
 			return EX_OK;
 		}
 	}

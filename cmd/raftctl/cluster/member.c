@@ -24,19 +24,19 @@
 
 /* [[id, role, address] ...] */
 static redisReply *
-ask_members(struct client *c)
+ask_members(struct client *client)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 	size_t i;
 
-	words_add(&w, "MEMBER");
-	words_add(&w, "LIST");
-	r = client_read(c, &w);
-	reply_expect(r, REDIS_REPLY_ARRAY, 0);
-	for (i = 0; i < r->elements; i++)
-		reply_expect(r->element[i], REDIS_REPLY_ARRAY, 3);
-	return r;
+	arguments_add(&request, "MEMBER");
+	arguments_add(&request, "LIST");
+	reply = client_read(client, &request);
+	reply_expect(reply, REDIS_REPLY_ARRAY, 0);
+	for (i = 0; i < reply->elements; i++)
+		reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 3);
+	return reply;
 }
 
 /* "" for a node that is reached in the file system, or is no member */
@@ -76,16 +76,17 @@ check_address(const redisReply *members, uint64_t id, const char *address)
 {
 	const redisReply *m = find(members, id);
 
-	if (m != NULL && address[0] != '\0' && strcmp(address_of(m), address) != 0)
+	if (m != NULL && address[0] != '\0' &&
+	    strcmp(address_of(m), address) != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already, with %s; "
 		    "for another address, add a node with a new number", id,
 		    address_of(m)[0] != '\0' ? address_of(m) : "no address");
 }
 
 void
-member_check(struct client *c, uint64_t id)
+member_exit_if_unknown(struct client *client, uint64_t id)
 {
-	redisReply *members = ask_members(c);
+	redisReply *members = ask_members(client);
 
 	if (find(members, id) == NULL)
 		errx(EX_DATAERR, "n%" PRIu64 " is not a member", id);
@@ -93,20 +94,20 @@ member_check(struct client *c, uint64_t id)
 }
 
 static int
-list(struct client *c)
+list(struct client *client)
 {
-	redisReply *r = ask_members(c);
+	redisReply *reply = ask_members(client);
 	const char *address;
 	size_t i;
 
-	for (i = 0; i < r->elements; i++) {
-		address = address_of(r->element[i]);
-		printf("%s\t%s%s%s\n", r->element[i]->element[0]->str,
-		    r->element[i]->element[1]->str,
+	for (i = 0; i < reply->elements; i++) {
+		address = address_of(reply->element[i]);
+		printf("%s\t%s%s%s\n", reply->element[i]->element[0]->str,
+		    reply->element[i]->element[1]->str,
 		    address[0] == '\0' ? "" : "\t", address);
 	}
-	ctl_flush();
-	freeReplyObject(r);
+	ctl_flush_stdout();
+	freeReplyObject(reply);
 	return EX_OK;
 }
 
@@ -114,12 +115,12 @@ list(struct client *c)
 
 /* A change gets all of -W for its answer, so it must not go to a node that hangs. */
 static void
-find_awake(struct client *c)
+find_awake(struct client *client)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 
-	words_add(&w, "PING");
-	freeReplyObject(client_read(c, &w));
+	arguments_add(&request, "PING");
+	freeReplyObject(client_read(client, &request));
 }
 
 /* What the node is after the change. */
@@ -137,91 +138,94 @@ role_after(const char *change)
  * directory is his.  That is no refusal, but the list of the members.
  */
 static redisReply *
-ask_change(struct client *c, const char *change, uint64_t id,
+ask_change(struct client *client, const char *change, uint64_t id,
     const char *address)
 {
 	char member[CLUSTER_ADDRESS_MAX + 16];
-	redisReply *r, *members;
-	struct words w = { 0 };
-	bool before = client_begun(c), again;
+	redisReply *reply, *members;
+	struct arguments request = { 0 };
+	bool before = client_is_partly_done(client), again;
 
 	(void)snprintf(member, sizeof(member), "n%" PRIu64 "%s%s", id,
 	    address[0] == '\0' ? "" : "=", address);
-	words_add(&w, "MEMBER");
-	words_add(&w, change);
-	words_add(&w, member);
-	client_set_patient(c);		/* catching up takes its time */
-	r = client_change(c, &w);
-	if (r->type != REDIS_REPLY_ERROR)
-		return r;
-	again = client_repeated(c);
-	client_set_begun(c, before || again);
-	members = ask_members(c);
-	client_set_begun(c, before);
+	arguments_add(&request, "MEMBER");
+	arguments_add(&request, change);
+	arguments_add(&request, member);
+	client_extend_try_timeout(client);		/* catching up takes its time */
+	reply = client_change_members(client, &request);
+	if (reply->type != REDIS_REPLY_ERROR)
+		return reply;
+	again = client_was_write_resent(client);
+	client_set_partly_done(client, before || again);
+	members = ask_members(client);
+	client_set_partly_done(client, before);
 	/* Of a node that is no member, only its directory shows that it was one. */
 	if (strcmp(role_of(members, id), role_after(change)) != 0 ||
 	    (!again && strcmp(change, "REMOVE") == 0 &&
-	    !client_is_here(c, id)) || (strcmp(change, "ADD") == 0 &&
+	    !client_is_local_node(client, id)) || (strcmp(change, "ADD") == 0 &&
 	    strcmp(address_of(find(members, id)), address) != 0)) {
 		/* A request without an answer may still be on its way. */
-		client_set_begun(c, before || again);
+		client_set_partly_done(client, before || again);
 		freeReplyObject(members);
-		return r;
+		return reply;
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	return members;
 }
 
 /* A refusal is the end; it leaves something behind when a part is done: 79. */
 static void
-check_change(const struct client *c, const redisReply *r)
+check_change(const struct client *client, const redisReply *reply)
 {
-	if (client_begun(c) && r->type == REDIS_REPLY_ERROR)
+	if (client_is_partly_done(client) && reply->type == REDIS_REPLY_ERROR)
 		errx(EX_UNKNOWN, "%s; the change may be incomplete: run the "
-		    "same command again", r->str);
-	reply_check(r);
+		    "same command again", reply->str);
+	reply_exit_on_error(reply);
 }
 
 static void
-advise_new_key(const struct client *c, const struct options *opt, uint64_t removed)
+advise_new_key(const struct client *client, const struct options *opt,
+    uint64_t removed)
 {
-	if (client_is_spread(c) && !opt->quiet)
-		warnx("the machine of n%" PRIu64 " keeps its access until you change the "
-		    "key, and any password for clients; see raft-machines(7)", removed);
+	if (client_has_remote_nodes(client) && !opt->quiet)
+		warnx("the machine of n%" PRIu64 " keeps its access until you "
+		    "change the key, and any password for clients; "
+		    "see raft-machines(7)", removed);
 }
 
 static int
-must_change(struct client *c, const struct options *opt, const char *change,
-    uint64_t id)
+must_change(struct client *client, const struct options *opt,
+    const char *change, uint64_t id)
 {
-	redisReply *r = ask_change(c, change, id, "");
+	redisReply *reply = ask_change(client, change, id, "");
 	const char *role = role_after(change);
 
-	check_change(c, r);
-	if (r->type == REDIS_REPLY_ARRAY && !client_repeated(c) && !opt->quiet)
+	check_change(client, reply);
+	if (reply->type == REDIS_REPLY_ARRAY &&
+	    !client_was_write_resent(client) && !opt->quiet)
 		warnx("nothing to do: n%" PRIu64 " is %s%s", id,
 		    role[0] == '\0' ? "not a member" : "a ", role);
 	else if (role[0] == '\0')
-		advise_new_key(c, opt, id);
-	freeReplyObject(r);
+		advise_new_key(client, opt, id);
+	freeReplyObject(reply);
 	return EX_OK;
 }
 
 /* INFO of the node that has just served a linear read, and so has the leader's term. */
 static redisReply *
-ask_fresh_info(struct client *c)
+ask_fresh_info(struct client *client)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 
-	words_add(&w, "INFO");
+	arguments_add(&request, "INFO");
 	for (;;) {
-		size_t door = client_door(c);
-		redisReply *r = client_read(c, &w);
+		size_t endpoint = client_get_endpoint(client);
+		redisReply *reply = client_read(client, &request);
 
-		if (client_door(c) == door)
-			return r;
-		freeReplyObject(r);
-		freeReplyObject(ask_members(c));
+		if (client_get_endpoint(client) == endpoint)
+			return reply;
+		freeReplyObject(reply);
+		freeReplyObject(ask_members(client));
 	}
 }
 
@@ -230,29 +234,30 @@ ask_fresh_info(struct client *c)
  * term of the leader that has just listed the members.
  */
 static uint64_t
-describe(struct client *c, const redisReply *members, uint64_t id,
-    const char *address, struct cluster *cl, char keys[KEYS_NAMES_SIZE])
+describe(struct client *client, const redisReply *members, uint64_t id,
+    const char *address, struct cluster *cluster, char keys[KEYS_NAMES_SIZE])
 {
-	redisReply *r = ask_fresh_info(c);
+	redisReply *reply = ask_fresh_info(client);
 	uint64_t term;
 	size_t i;
 
-	reply_expect(r, REDIS_REPLY_STRING, 0);
-	term = info_number(r->str, "term");
-	(void)info_field(r->str, "peer_keys", keys, KEYS_NAMES_SIZE);
-	*cl = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
-	if (strlen(info_field(r->str, "cluster", cl->name,
-	    sizeof(cl->name))) != CLUSTER_NAME_LEN)
+	reply_expect(reply, REDIS_REPLY_STRING, 0);
+	term = info_get_number(reply->str, "term");
+	(void)info_get_field(reply->str, "peer_keys", keys, KEYS_NAMES_SIZE);
+	*cluster = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
+	if (strlen(info_get_field(reply->str, "cluster", cluster->name,
+	    sizeof(cluster->name))) != CLUSTER_NAME_LEN)
 		errx(EX_SOFTWARE, "the node sent an unexpected answer");
-	freeReplyObject(r);
-	(void)strlcpy(cl->address, address, sizeof(cl->address));
+	freeReplyObject(reply);
+	(void)strlcpy(cluster->address, address, sizeof(cluster->address));
 	for (i = 0; i < members->elements && i < CLUSTER_NODES_MAX; i++) {
 		if (cluster_parse_id(members->element[i]->element[0]->str,
-		    &cl->voters[i]) == -1)
+		    &cluster->voters[i]) == -1)
 			errx(EX_SOFTWARE, "the node sent an unexpected answer");
-		(void)strlcpy(cl->addresses[i], address_of(members->element[i]),
-		    sizeof(cl->addresses[i]));
-		cl->voters_cnt++;
+		(void)strlcpy(cluster->addresses[i],
+		    address_of(members->element[i]),
+		    sizeof(cluster->addresses[i]));
+		cluster->voters_cnt++;
 	}
 	return term;
 }
@@ -262,36 +267,38 @@ describe(struct client *c, const redisReply *members, uint64_t id,
  * sides need an address.  This is no error, because on one machine it works.
  */
 static void
-warn_of_addresses(const struct cluster *cl)
+warn_of_addresses(const struct cluster *cluster)
 {
-	bool none = cl->address[0] == '\0';
+	bool none = cluster->address[0] == '\0';
 	size_t i = 0;
 
-	while (i < cl->voters_cnt && (cl->addresses[i][0] == '\0') == none)
+	while (i < cluster->voters_cnt &&
+	    (cluster->addresses[i][0] == '\0') == none)
 		i++;
-	if (i == cl->voters_cnt)
+	if (i == cluster->voters_cnt)
 		return;
 	if (none)
-		warnx("n%" PRIu64 " gets no address, so members on other machines "
-		    "cannot reach it; if there are any, remove it and add "
-		    "another as nK=tcp:HOST:PORT", cl->id);
+		warnx("n%" PRIu64 " gets no address, so members on other "
+		    "machines cannot reach it; if there are any, remove it and "
+		    "add another as nK=tcp:HOST:PORT", cluster->id);
 	else
-		warnx("n%" PRIu64 " has no address, so n%" PRIu64 " cannot reach "
-		    "it from another machine; see raftctl-member(1)",
-		    cl->voters[i], cl->id);
+		warnx("n%" PRIu64 " has no address, "
+		    "so n%" PRIu64 " cannot reach it from another machine; "
+		    "see raftctl-member(1)", cluster->voters[i], cluster->id);
 }
 
 /* If the first step of an addition is refused, its directory is removed. */
 static void
-add_step(struct client *c, const char *change, uint64_t id, const char *address)
+add_step(struct client *client, const char *change, uint64_t id,
+    const char *address)
 {
-	redisReply *r = ask_change(c, change, id, address);
+	redisReply *reply = ask_change(client, change, id, address);
 
-	if (r->type == REDIS_REPLY_ERROR && !client_begun(c))
-		directory_undo();
-	check_change(c, r);
-	freeReplyObject(r);
-	client_set_begun(c, true);
+	if (reply->type == REDIS_REPLY_ERROR && !client_is_partly_done(client))
+		new_node_remove_dir();
+	check_change(client, reply);
+	freeReplyObject(reply);
+	client_set_partly_done(client, true);
 }
 
 /*
@@ -299,19 +306,19 @@ add_step(struct client *c, const char *change, uint64_t id, const char *address)
  * because two members cannot share an address.
  */
 static bool
-add(struct client *c, const struct options *opt, uint64_t id,
+add(struct client *client, const struct options *opt, uint64_t id,
     const char *address, uint64_t old)
 {
-	redisReply *members = ask_members(c);
+	redisReply *members = ask_members(client);
 	const redisReply *former = find(members, old);
 	const char *role = role_of(members, id);
 	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
 	    strcmp(address_of(former), address) == 0;
-	struct cluster cl, have;
+	struct cluster cluster, have;
 	char keys[KEYS_NAMES_SIZE];
-	uint64_t term = describe(c, members, id, address, &cl, keys);
+	uint64_t term = describe(client, members, id, address, &cluster, keys);
 
-	here = directory_is_begun(opt, &cl, &have);
+	here = new_node_has_dir(opt, &cluster, &have);
 	added = here && strcmp(role, "learner") == 0;
 	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already. If it has "
@@ -319,26 +326,26 @@ add(struct client *c, const struct options *opt, uint64_t id,
 		    "number: raftctl member replace", id);
 	check_address(members, id, address);
 	freeReplyObject(members);
-	local_check_log(directory_top(opt), here ? &have : &cl);
+	local_check_log(new_node_get_parent_dir(opt), here ? &have : &cluster);
 	if (!added && !opt->quiet)
-		warn_of_addresses(&cl);
+		warn_of_addresses(&cluster);
 	if (!here) {
-		directory_create(opt, &cl, keys);
-		client_set_undo(c, directory_undo);
+		new_node_create_dir(opt, &cluster, keys);
+		client_set_undo(client, new_node_remove_dir);
 	} else if (have.state == CLUSTER_NEW) {
-		directory_make_joining(opt, &cl, have.address);
+		new_node_mark_joining(opt, &cluster, have.address);
 	}
 	if (!added)
-		directory_note_term(opt, id, term);
+		new_node_record_term(opt, id, term);
 	if (old != 0)
-		directory_note_replaced(opt, id, old);
+		new_node_record_replaced(opt, id, old);
 	if (in_the_way) {
-		add_step(c, "REMOVE", old, "");
-		advise_new_key(c, opt, old);
+		add_step(client, "REMOVE", old, "");
+		advise_new_key(client, opt, old);
 	}
 	if (!added)
-		add_step(c, "ADD", id, address);
-	client_set_undo(c, NULL);
+		add_step(client, "ADD", id, address);
+	client_set_undo(client, NULL);
 	return in_the_way;
 }
 
@@ -346,30 +353,31 @@ enum promotion { PROMOTION_DONE, PROMOTION_SILENT, PROMOTION_BEHIND };
 
 /* Any other refusal ends the program. */
 static enum promotion
-try_promotion(struct client *c, uint64_t id)
+try_promotion(struct client *client, uint64_t id)
 {
-	redisReply *r = ask_change(c, "PROMOTE", id, "");
+	redisReply *reply = ask_change(client, "PROMOTE", id, "");
 	enum promotion outcome = PROMOTION_DONE;
 
-	if (reply_is(r, "ERR the node does not answer or cannot keep up"))
+	if (reply_is_error(reply,
+	    "ERR the node does not answer or cannot keep up"))
 		outcome = PROMOTION_BEHIND;
-	else if (reply_is(r, "ERR the node does not answer"))
+	else if (reply_is_error(reply, "ERR the node does not answer"))
 		outcome = PROMOTION_SILENT;
 	else
-		check_change(c, r);
-	freeReplyObject(r);
+		check_change(client, reply);
+	freeReplyObject(reply);
 	return outcome;
 }
 
 /* Try until -W is over, since the node may just have been started. */
 static enum promotion
-promote(struct client *c, const struct options *opt, uint64_t id)
+promote(struct client *client, const struct options *opt, uint64_t id)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	enum promotion outcome;
 
-	while ((outcome = try_promotion(c, id)) != PROMOTION_DONE) {
-		ctl_nap();
+	while ((outcome = try_promotion(client, id)) != PROMOTION_DONE) {
+		ctl_sleep_briefly();
 		if (mono_passed(deadline))
 			break;
 	}
@@ -384,16 +392,16 @@ exit_behind(int status, uint64_t id, const char *next)
 }
 
 static int
-must_promote(struct client *c, const struct options *opt, uint64_t id)
+must_promote(struct client *client, const struct options *opt, uint64_t id)
 {
-	enum promotion outcome = promote(c, opt, id);
+	enum promotion outcome = promote(client, opt, id);
 
 	if (outcome == PROMOTION_BEHIND)
-		exit_behind(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, id,
-		    "this command again");
+		exit_behind(client_is_partly_done(client) ? EX_UNKNOWN :
+		    EX_DATAERR, id, "this command again");
 	if (outcome == PROMOTION_SILENT)
-		errx(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
-		    " does not answer", id);
+		errx(client_is_partly_done(client) ? EX_UNKNOWN : EX_DATAERR,
+		    "n%" PRIu64 " does not answer", id);
 	return EX_OK;
 }
 
@@ -404,56 +412,59 @@ must_promote(struct client *c, const struct options *opt, uint64_t id)
  * voter that did not come to replace the old node is needed beside it.
  */
 static int
-replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
-    const char *address)
+replace(struct client *client, const struct options *opt, uint64_t old,
+    uint64_t id, const char *address)
 {
-	redisReply *members = ask_members(c);
+	redisReply *members = ask_members(client);
 	bool voter = strcmp(role_of(members, id), "voter") == 0;
 	bool learner = strcmp(role_of(members, id), "learner") == 0;
 	bool there = role_of(members, old)[0] != '\0';
 	char next[64] = "this command again";
 	enum promotion outcome;
-	struct cluster cl;
+	struct cluster cluster;
 
 	if (old == id)
 		errx(EX_USAGE,
 		    "the new node's number must differ from the old node's");
 	check_address(members, id, address);
 	freeReplyObject(members);
-	if (!there && !voter && !directory_replaces(opt, id, old))
+	if (!there && !voter && !new_node_is_replacement(opt, id, old))
 		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old,
 		    learner ? "; to make the new node a voter, use: raftctl "
 		    "member promote" : "");
-	if (voter && !directory_replaces(opt, id, old))
-		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, and %s has "
-		    "no record that it was added to replace n%" PRIu64 ". If "
-		    "it was, finish with: raftctl member remove n%" PRIu64 ". "
-		    "Otherwise name a new node", id, directory_top(opt), old,
-		    old);
+	if (voter && !new_node_is_replacement(opt, id, old))
+		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, "
+		    "and %s has no record that it was added to replace "
+		    "n%" PRIu64 ". If it was, finish with: raftctl member "
+		    "remove n%" PRIu64 ". Otherwise name a new node", id,
+		    new_node_get_parent_dir(opt), old, old);
 	/* The directory of a learner may have moved to its machine. */
 	if (!voter && (!learner ||
-	    cluster_read(directory_top(opt), id, &cl) == 0 ||
+	    cluster_read(new_node_get_parent_dir(opt), id, &cluster) == 0 ||
 	    errno != ENOENT)) {
-		if (add(c, opt, id, address, old))
+		if (add(client, opt, id, address, old))
 			there = false;
-		client_set_begun(c, true);
+		client_set_partly_done(client, true);
 	}
 	/* Once the directory has moved, a removed node looks like a mistyped one. */
 	if (!there)
-		(void)snprintf(next, sizeof(next), "raftctl member promote n%" PRIu64, id);
-	outcome = voter ? PROMOTION_DONE : promote(c, opt, id);
+		(void)snprintf(next, sizeof(next),
+		    "raftctl member promote n%" PRIu64, id);
+	outcome = voter ? PROMOTION_DONE : promote(client, opt, id);
 	if (outcome == PROMOTION_BEHIND)
 		exit_behind(EX_TEMPFAIL, id, next);
 	if (outcome == PROMOTION_SILENT)
-		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet, "
-		    "or the leader cannot reach it.  Start it with %s/n%" PRIu64
-		    ", on its machine, then run %s", id, directory_top(opt), id, next);
-	client_set_begun(c, client_begun(c) || !voter);
-	return there ? must_change(c, opt, "REMOVE", old) : EX_OK;
+		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, "
+		    "but does not run yet, or the leader cannot reach it.  "
+		    "Start it with %s/n%" PRIu64 ", on its machine, "
+		    "then run %s", id, new_node_get_parent_dir(opt), id, next);
+	client_set_partly_done(client, client_is_partly_done(client) || !voter);
+	return there ? must_change(client, opt, "REMOVE", old) : EX_OK;
 }
 
 int
-ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_member(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	static const char *const changes[][2] = {
 		{ "demote", "DEMOTE" }, { "remove", "REMOVE" },
@@ -463,30 +474,30 @@ ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
 	size_t i;
 
 	if (argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0))
-		return list(c);
-	client_set_linear(c);		/* by an old list, steps would be skipped */
+		return list(client);
+	client_set_linear(client);		/* by an old list, steps would be skipped */
 	if (argc != (strcmp(argv[0], "replace") == 0 ? 3 : 2))
-		ctl_usage("add, promote, demote and remove take one node, "
-		    "and replace takes two");
+		ctl_usage_error("add, promote, "
+		    "demote and remove take one node, and replace takes two");
 	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[1]);
 	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
 		errx(EX_USAGE, "%s: expected a node name, such as n4, "
 		    "or n4=" SOCK_TCP_FORM, argv[argc - 1]);
 	if (argc == 3)
-		return replace(c, opt, old, id, address);
+		return replace(client, opt, old, id, address);
 	if (strcmp(argv[0], "add") == 0) {
-		(void)add(c, opt, id, address, 0);
+		(void)add(client, opt, id, address, 0);
 		return EX_OK;
 	}
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
-		find_awake(c);
-		return must_promote(c, opt, id);
+		find_awake(client);
+		return must_promote(client, opt, id);
 	}
 	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
 		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0') {
-			find_awake(c);
-			return must_change(c, opt, changes[i][1], id);
+			find_awake(client);
+			return must_change(client, opt, changes[i][1], id);
 		}
-	ctl_usage("use list, add, replace, promote, demote or remove");
+	ctl_usage_error("use list, add, replace, promote, demote or remove");
 }

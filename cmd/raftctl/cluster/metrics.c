@@ -16,12 +16,16 @@ static const struct field {
 	{ "term", "The term of the node", "term", 1 },
 	{ "commit_index", "The last committed entry", "commit", 1 },
 	{ "applied_index", "The last applied entry", "applied", 1 },
-	{ "fsync_p99_seconds", "The time of 99 in 100 disk writes", "fsync_p99_us", 1e6 },
-	{ "disk_full", "Whether free space is below the reserve", "disk_full", 1 },
+	{ "fsync_p99_seconds", "The time of 99 in 100 disk writes",
+	    "fsync_p99_us", 1e6 },
+	{ "disk_full", "Whether free space is below the reserve", "disk_full",
+	    1 },
 	{ "keys", "The keys that are stored", "keys", 1 },
 	{ "data_bytes", "The data that counts for the quota", "bytes", 1 },
-	{ "connections", "The connections that can ask", "connected_clients", 1 },
-	{ "accepts_plain", "Whether the peer port needs no key", "peer_plain", 1 },
+	{ "connections", "The connections that can ask", "connected_clients",
+	    1 },
+	{ "accepts_plain", "Whether the peer port needs no key", "peer_plain",
+	    1 },
 	{ "certificate_expiry_timestamp_seconds",
 	    "When the certificate for clients ends", "certificate_expiry", 1 },
 };
@@ -54,36 +58,40 @@ metrics_print_known(bool known)
 }
 
 void
-metrics_print(const struct view *v, unsigned int voters, unsigned int healthy)
+metrics_print(const struct view *view, unsigned int voters,
+    unsigned int healthy)
 {
-	char room[128];
+	char buffer[128];
 
-	of_cluster("has_leader", "Whether a leader serves", v->led);
+	of_cluster("has_leader", "Whether a leader serves", view->has_leader);
 	of_cluster("quota_bytes", "The limit of the data", FSM_STATE_MAX);
-	of_cluster("healthy_voters", "The voters that count for a majority", healthy);
+	of_cluster("healthy_voters", "The voters that count for a majority",
+	    healthy);
 	if (voters > 0) {
 		of_cluster("voters", "The members with a vote", voters);
-		of_cluster("quorum", "The voters that are a majority", voters / 2 + 1);
+		of_cluster("quorum", "The voters that are a majority",
+		    voters / 2 + 1);
 	}
 	describe("up", "Whether the node answers");
-	for (size_t i = 0; i < v->cnt; i++)
-		of_node("up", v->ids[i],
-		    v->info[i] != NULL || v->why[i] == node_older ? "1" : "0", 1);
+	for (size_t i = 0; i < view->cnt; i++)
+		of_node("up", view->ids[i], view->info[i] != NULL ||
+		    view->why[i] == node_too_old ? "1" : "0", 1);
 	describe("lag_entries", "How far the node is behind the leader");
-	for (size_t i = 0; i < v->cnt; i++) {
-		int64_t lag = view_get_lag(v, i);
+	for (size_t i = 0; i < view->cnt; i++) {
+		int64_t lag = view_get_lag(view, i);
 
 		if (lag < 0)
 			continue;
-		(void)snprintf(room, sizeof(room), "%" PRId64, lag);
-		of_node("lag_entries", v->ids[i], room, 1);
+		(void)snprintf(buffer, sizeof(buffer), "%" PRId64, lag);
+		of_node("lag_entries", view->ids[i], buffer, 1);
 	}
 	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); f++) {
 		describe(fields[f].name, fields[f].help);
-		for (size_t i = 0; i < v->cnt; i++)
-			if (v->info[i] != NULL)
-				of_node(fields[f].name, v->ids[i],
-				    info_field(v->info[i]->str, fields[f].in_info, room,
-				    sizeof(room)), fields[f].per_unit);
+		for (size_t i = 0; i < view->cnt; i++)
+			if (view->info[i] != NULL)
+				of_node(fields[f].name, view->ids[i],
+				    info_get_field(view->info[i]->str,
+				    fields[f].in_info, buffer, sizeof(buffer)),
+				    fields[f].per_unit);
 	}
 }

@@ -5,7 +5,8 @@
 #include "cmd/raftctl/client/cluster_view.h"
 
 /* healthy: the voters that count for the majority. */
-void	metrics_print(const struct view *v, unsigned int voters, unsigned int healthy);
+void	metrics_print(const struct view *view, unsigned int voters,
+    unsigned int healthy);
 /* If the state of the cluster is not known, this is the only metric. */
 void	metrics_print_known(bool known);
 

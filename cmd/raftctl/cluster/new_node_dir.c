@@ -17,9 +17,9 @@
 #include "lib/os/shared_file.h"
 
 const char *
-directory_top(const struct options *opt)
+new_node_get_parent_dir(const struct options *opt)
 {
-	return opt->away ? "." : opt->dir;
+	return opt->by_address ? "." : opt->dir;
 }
 
 /* In the new node's directory: which node it replaces. */
@@ -31,14 +31,15 @@ open_node(const struct options *opt, uint64_t id)
 {
 	char path[PATH_MAX];
 
-	if (snprintf(path, sizeof(path), "%s/n%" PRIu64, directory_top(opt),
-	    id) >= (int)sizeof(path))
-		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", directory_top(opt));
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64,
+	    new_node_get_parent_dir(opt), id) >= (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s",
+		    new_node_get_parent_dir(opt));
 	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 bool
-directory_replaces(const struct options *opt, uint64_t id, uint64_t old)
+new_node_is_replacement(const struct options *opt, uint64_t id, uint64_t old)
 {
 	int dir = open_node(opt, id), fd = -1;
 	uint64_t noted = 0;
@@ -57,19 +58,19 @@ directory_replaces(const struct options *opt, uint64_t id, uint64_t old)
 }
 
 void
-directory_note_replaced(const struct options *opt, uint64_t id, uint64_t old)
+new_node_record_replaced(const struct options *opt, uint64_t id, uint64_t old)
 {
 	int dir, len;
 	char text[32];
 
-	if (directory_replaces(opt, id, old))
+	if (new_node_is_replacement(opt, id, old))
 		return;
 	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old);
 	dir = open_node(opt, id);
 	if (dir == -1 || share_write(dir, REPLACES, text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
 		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES,
-		    directory_top(opt), id);
+		    new_node_get_parent_dir(opt), id);
 	(void)close(dir);
 }
 
@@ -85,8 +86,8 @@ static struct {
 static const char *
 find_keys(const struct options *opt, uint64_t id, const char *in_use)
 {
-	const char *top = directory_top(opt);
-	struct local here;
+	const char *top = new_node_get_parent_dir(opt);
+	struct local_nodes here;
 
 	if (in_use[0] == '\0' || strcmp(in_use, KEYS_PLAIN) == 0)
 		return NULL;
@@ -98,23 +99,26 @@ find_keys(const struct options *opt, uint64_t id, const char *in_use)
 		    strcmp(keys_format_names(&k), in_use) == 0)
 			return keys_format_file(&k);
 	}
-	warnx("the keys in use are not here: copy data/" CLUSTER_KEYS " of a member "
-	    "to %s/n%" PRIu64 "/data before the new node starts", top, id);
+	warnx("the keys in use are not here: copy data/" CLUSTER_KEYS
+	    " of a member to %s/n%" PRIu64 "/data before the new node starts",
+	    top, id);
 	return "";
 }
 
 void
-directory_create(const struct options *opt, const struct cluster *cl, const char *in_use)
+new_node_create_dir(const struct options *opt, const struct cluster *cluster,
+    const char *in_use)
 {
-	if (cluster_create(directory_top(opt), cl, find_keys(opt, cl->id, in_use)) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64, directory_top(opt),
-		    cl->id);
+	if (cluster_create(new_node_get_parent_dir(opt), cluster,
+	    find_keys(opt, cluster->id, in_use)) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64,
+		    new_node_get_parent_dir(opt), cluster->id);
 	made.opt = opt;
-	made.id = cl->id;
+	made.id = cluster->id;
 }
 
 void
-directory_undo(void)
+new_node_remove_dir(void)
 {
 	int dir;
 
@@ -124,50 +128,52 @@ directory_undo(void)
 		(void)unlinkat(dir, REPLACES, 0);
 		(void)close(dir);
 	}
-	cluster_delete(directory_top(made.opt), made.id);
+	cluster_delete(new_node_get_parent_dir(made.opt), made.id);
 	made.id = 0;
 }
 
 bool
-directory_is_begun(const struct options *opt, const struct cluster *cl,
+new_node_has_dir(const struct options *opt, const struct cluster *cluster,
     struct cluster *have)
 {
-	if (cluster_read(directory_top(opt), cl->id, have) == -1) {
+	if (cluster_read(new_node_get_parent_dir(opt), cluster->id,
+	    have) == -1) {
 		if (errno == ENOENT)
 			return false;
-		err(exit_status(errno), "%s/n%" PRIu64, directory_top(opt),
-		    cl->id);
+		err(exit_status(errno), "%s/n%" PRIu64,
+		    new_node_get_parent_dir(opt), cluster->id);
 	}
-	if (strcmp(have->name, cl->name) != 0)
+	if (strcmp(have->name, cluster->name) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to another cluster",
-		    directory_top(opt), cl->id);
-	if (cl->address[0] != '\0' && strcmp(cl->address, have->address) != 0)
-		errx(EX_CANTCREAT, "%s/n%" PRIu64 " already exists, and the "
-		    "node listens at %s; add it with that address, or a node "
-		    "with a new number", directory_top(opt), cl->id,
-		    have->address[0] != '\0' ?
-		    have->address : "no address of TCP");
+		    new_node_get_parent_dir(opt), cluster->id);
+	if (cluster->address[0] != '\0' &&
+	    strcmp(cluster->address, have->address) != 0)
+		errx(EX_CANTCREAT, "%s/n%" PRIu64 " already exists, "
+		    "and the node listens at %s; add it with that address, "
+		    "or a node with a new number", new_node_get_parent_dir(opt),
+		    cluster->id, have->address[0] != '\0' ? have->address :
+		    "no address of TCP");
 	return true;
 }
 
 void
-directory_make_joining(const struct options *opt, struct cluster *cl,
+new_node_mark_joining(const struct options *opt, struct cluster *cluster,
     const char *address)
 {
-	(void)strlcpy(cl->address, address, sizeof(cl->address));
-	if (cluster_write(directory_top(opt), cl) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64, directory_top(opt),
-		    cl->id);
+	(void)strlcpy(cluster->address, address, sizeof(cluster->address));
+	if (cluster_write(new_node_get_parent_dir(opt), cluster) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64,
+		    new_node_get_parent_dir(opt), cluster->id);
 }
 
 void
-directory_note_term(const struct options *opt, uint64_t id, uint64_t term)
+new_node_record_term(const struct options *opt, uint64_t id, uint64_t term)
 {
-	if (cluster_term_write(directory_top(opt), id, term) == -1) {
+	if (cluster_term_write(new_node_get_parent_dir(opt), id, term) == -1) {
 		int saved = errno;
 
-		directory_undo();
+		new_node_remove_dir();
 		errc(exit_status_made(saved), saved, "%s/n%" PRIu64,
-		    directory_top(opt), id);
+		    new_node_get_parent_dir(opt), id);
 	}
 }

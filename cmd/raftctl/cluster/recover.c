@@ -44,7 +44,7 @@ struct survivor {
 	char voters[VOTERS_LEN];	/* n1,n2=tcp:HOST:PORT,... by its log */
 };
 
-static struct local here;	/* the survivors have the same order */
+static struct local_nodes here;	/* the survivors have the same order */
 
 /* Run raftnode --last; its exit status, and what it says. */
 static int
@@ -99,26 +99,26 @@ runs(const struct options *opt, uint64_t id)
 }
 
 static void
-look(const struct options *opt, uint64_t id, struct survivor *s)
+look(const struct options *opt, uint64_t id, struct survivor *survivor)
 {
 	char text[VOTERS_LEN + 64], *index, *voters;
 	int status;
 
-	s->found = UNREADABLE;
-	if (cluster_read(opt->dir, id, &s->cluster) == -1) {
+	survivor->found = UNREADABLE;
+	if (cluster_read(opt->dir, id, &survivor->cluster) == -1) {
 		if (errno != ENOENT)
-			s->found = FAILED;
+			survivor->found = FAILED;
 		warn("n%" PRIu64 ": cannot read data/cluster", id);
-		s->cluster.id = 0;	/* it may name another node */
+		survivor->cluster.id = 0;	/* it may name another node */
 		return;
 	}
-	if (s->cluster.state == CLUSTER_RETIRED) {
-		s->found = RETIRED;
+	if (survivor->cluster.state == CLUSTER_RETIRED) {
+		survivor->found = RETIRED;
 		return;
 	}
 	switch (status = run_raftnode(opt, id, text, sizeof(text))) {
 	case EX_TEMPFAIL:
-		s->found = runs(opt, id) ? RUNNING : FAILED;
+		survivor->found = runs(opt, id) ? RUNNING : FAILED;
 		return;
 	case EX_DATAERR:
 	case EX_CONFIG:
@@ -129,16 +129,17 @@ look(const struct options *opt, uint64_t id, struct survivor *s)
 	voters = text;
 	index = strsep(&voters, "\n");
 	if (voters != NULL && strncmp(voters, "voters ", 7) == 0)
-		(void)strlcpy(s->voters, voters + 7, sizeof(s->voters));
-	s->voters[strcspn(s->voters, "\n")] = '\0';
+		(void)strlcpy(survivor->voters, voters + 7,
+		    sizeof(survivor->voters));
+	survivor->voters[strcspn(survivor->voters, "\n")] = '\0';
 	/* What cannot be understood may be the newest log. */
-	s->found = FAILED;
+	survivor->found = FAILED;
 	if ((index = strchr(index, ' ')) == NULL)
 		return;
 	*index++ = '\0';
-	if (num_u64(text, 0, UINT64_MAX, &s->term) == 0 &&
-	    num_u64(index, 0, UINT64_MAX, &s->index) == 0 && status == EX_OK)
-		s->found = s->index > 0 ? USABLE : UNREADABLE;
+	if (num_u64(text, 0, UINT64_MAX, &survivor->term) == 0 && num_u64(index,
+	    0, UINT64_MAX, &survivor->index) == 0 && status == EX_OK)
+		survivor->found = survivor->index > 0 ? USABLE : UNREADABLE;
 }
 
 static void
@@ -209,11 +210,11 @@ listed(const char *list, uint64_t id)
 
 /* Is the end of its log known, and does a usable node have as much? */
 static bool
-covered(const struct survivor *all, const struct survivor *s)
+covered(const struct survivor *all, const struct survivor *survivor)
 {
-	for (size_t i = 0; s->index > 0 && i < here.cnt; i++)
-		if (all[i].found == USABLE && !ahead(s, &all[i]) &&
-		    strcmp(s->cluster.name, all[i].cluster.name) == 0)
+	for (size_t i = 0; survivor->index > 0 && i < here.cnt; i++)
+		if (all[i].found == USABLE && !ahead(survivor, &all[i]) &&
+		    strcmp(survivor->cluster.name, all[i].cluster.name) == 0)
 			return true;
 	return false;
 }
@@ -227,10 +228,10 @@ check_failed(const struct options *opt, const struct survivor *all)
 	for (i = 0; i < here.cnt; i++)
 		if (all[i].found == FAILED && !covered(all, &all[i]) &&
 		    !listed(opt->lost, here.ids[i]))
-			errx(EX_NO, "nothing done: n%" PRIu64 " cannot be read, "
-			    "and it may have a newer log than the others.  "
-			    "Repair that; or, if the node is lost for ever, "
-			    "add it to --lost", here.ids[i]);
+			errx(EX_NO, "nothing done: n%" PRIu64
+			    " cannot be read, and it may have a newer log than "
+			    "the others.  Repair that; or, if the node is lost "
+			    "for ever, add it to --lost", here.ids[i]);
 }
 
 static bool
@@ -251,41 +252,43 @@ failed(const struct survivor *all, uint64_t id)
  * its address: the user may have changed that for another machine.
  */
 static bool
-is_voter(const struct survivor *s, const struct cluster *cl, const char *address)
+is_voter(const struct survivor *survivor, const struct cluster *cluster,
+    const char *address)
 {
-	if (cl->id != s->cluster.id && address != NULL &&
-	    strcmp(cl->address, address) != 0)
+	if (cluster->id != survivor->cluster.id && address != NULL &&
+	    strcmp(cluster->address, address) != 0)
 		return false;
 	/* A finished run has renamed the survivor, and has asked about all voters. */
-	return s->cluster.state == CLUSTER_RECOVERING ||
-	    strcmp(cl->name, s->cluster.name) == 0;
+	return survivor->cluster.state == CLUSTER_RECOVERING ||
+	    strcmp(cluster->name, survivor->cluster.name) == 0;
 }
 
 /* Name the voters that may go on elsewhere; false: there are some. */
 static bool
 all_here(const struct options *opt, const struct survivor *all,
-    const struct survivor *s)
+    const struct survivor *survivor)
 {
-	char copy[sizeof(s->voters)], *rest = copy, *one;
+	char copy[sizeof(survivor->voters)], *rest = copy, *one;
 	struct buf away = { 0 };
-	struct cluster cl;
+	struct cluster cluster;
 	uint64_t id;
 	bool ours;
 
-	if (s->voters[0] == '\0')
+	if (survivor->voters[0] == '\0')
 		errx(EX_CONFIG, "raftnode did not report the voters in the log "
 		    "of n%" PRIu64 "; it may be from an older release",
-		    s->cluster.id);
-	(void)strlcpy(copy, s->voters, sizeof(copy));
+		    survivor->cluster.id);
+	(void)strlcpy(copy, survivor->voters, sizeof(copy));
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(strsep(&one, "="), &id) == -1)
 			continue;
-		ours = cluster_read(opt->dir, id, &cl) == 0 &&
-		    is_voter(s, &cl, one);
+		ours = cluster_read(opt->dir, id, &cluster) == 0 &&
+		    is_voter(survivor, &cluster, one);
 		/* check_failed() or an earlier run has dealt with it. */
-		if (ours && (failed(all, id) || cl.state == CLUSTER_RETIRED))
+		if (ours &&
+		    (failed(all, id) || cluster.state == CLUSTER_RETIRED))
 			continue;
-		if (ours && !local_is_left(opt->dir, &cl)) {
+		if (ours && !local_is_leftover_copy(opt->dir, &cluster)) {
 			if (listed(opt->lost, id))
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is not "
 				    "lost; its directory is here", opt->lost,
@@ -297,26 +300,26 @@ all_here(const struct options *opt, const struct survivor *all,
 	}
 	if (away.len == 0)
 		return true;
-	warnx("%s: %.*s: voters without a directory here, or whose node "
-	    "never ran here.  If they run on another machine, there will be two "
-	    "clusters.  If they are gone for ever, add --lost %.*s", opt->dir,
-	    (int)away.len,
-	    (const char *)away.data, (int)away.len, (const char *)away.data);
+	warnx("%s: %.*s: voters without a directory here, "
+	    "or whose node never ran here.  If they run on another machine, "
+	    "there will be two clusters.  If they are gone for ever, "
+	    "add --lost %.*s", opt->dir, (int)away.len, (const char *)away.data,
+	    (int)away.len, (const char *)away.data);
 	buf_release(&away);
 	return false;
 }
 
 static void
-must_write(const struct options *opt, const struct cluster *cl)
+must_write(const struct options *opt, const struct cluster *cluster)
 {
-	if (cluster_write(opt->dir, cl) == -1)
-		err(exit_status(errno), "n%" PRIu64, cl->id);
+	if (cluster_write(opt->dir, cluster) == -1)
+		err(exit_status(errno), "n%" PRIu64, cluster->id);
 }
 
 static void
 go_on_with(const struct options *opt, struct survivor *all, size_t best)
 {
-	struct cluster *cl = &all[best].cluster;
+	struct cluster *cluster = &all[best].cluster;
 	size_t i;
 
 	for (i = 0; i < here.cnt; i++) {
@@ -329,24 +332,26 @@ go_on_with(const struct options *opt, struct survivor *all, size_t best)
 			warn("cannot mark n%" PRIu64 " as retired",
 			    here.ids[i]);
 	}
-	if (cluster_generate_name(cl->name) == -1)
+	if (cluster_generate_name(cluster->name) == -1)
 		err(EX_OSERR, "cannot get random bytes");
-	cl->state = CLUSTER_RECOVERING;
-	cl->voters_cnt = 1;
-	cl->voters[0] = cl->id;
-	(void)strlcpy(cl->addresses[0], cl->address, sizeof(cl->address));
-	must_write(opt, cl);
+	cluster->state = CLUSTER_RECOVERING;
+	cluster->voters_cnt = 1;
+	cluster->voters[0] = cluster->id;
+	(void)strlcpy(cluster->addresses[0], cluster->address,
+	    sizeof(cluster->address));
+	must_write(opt, cluster);
 }
 
 int
-ctl_recover(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_recover(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	static struct survivor all[CTL_NODES_MAX];
 	uint64_t want = 0;
 	size_t i, best;
 	bool whole;
 
-	(void)c;
+	(void)client;
 	ctl_check_operands(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &want) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
@@ -355,12 +360,12 @@ ctl_recover(struct client *c, const struct options *opt, int argc, char *argv[])
 		    " name different nodes; give only one", opt->id, want);
 	if (want == 0)
 		want = opt->id;
-	local_find(&here, opt->dir);
+	local_find_active(&here, opt->dir);
 	for (i = 0; i < here.cnt; i++)
 		look(opt, here.ids[i], &all[i]);
 	show(all);
 	if (fflush(stdout) == EOF)
-		ctl_stdout_failed();
+		ctl_exit_on_stdout_error();
 	for (i = 0; i < here.cnt; i++)
 		if (all[i].found == RUNNING)
 			errx(EX_TEMPFAIL, "n%" PRIu64 " is running: stop all "

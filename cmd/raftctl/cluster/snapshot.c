@@ -14,45 +14,46 @@
 
 /* Until it is written, or -W is over; released nodes answer before that. */
 static redisReply *
-ask_snapshot(struct client *c, const struct options *opt, uint64_t id,
+ask_snapshot(struct client *client, const struct options *opt, uint64_t id,
     const char **why)
 {
-	int64_t limit = opt->sure_ns > 0 ? SNAPSHOT_NS : opt->wait_ns > 0 ?
+	int64_t limit = opt->overtime_ns > 0 ? SNAPSHOT_NS : opt->wait_ns > 0 ?
 	    opt->wait_ns : CLIENT_TRY_NS;
-	redisReply *r = client_node(c, id, limit, "SNAPSHOT WAIT", why);
+	redisReply *reply =
+	    client_query_node(client, id, limit, "SNAPSHOT WAIT", why);
 
-	if (r == NULL || !reply_is(r, "ERR") ||
-	    strstr(r->str, "wrong number") == NULL)
-		return r;
-	freeReplyObject(r);
+	if (reply == NULL || !reply_is_error(reply, "ERR") ||
+	    strstr(reply->str, "wrong number") == NULL)
+		return reply;
+	freeReplyObject(reply);
 	if (!opt->quiet)
 		warnx("n%" PRIu64 " runs an older release, which does not say "
 		    "when its snapshot is on disk", id);
-	return client_node(c, id, limit, "SNAPSHOT", why);
+	return client_query_node(client, id, limit, "SNAPSHOT", why);
 }
 
 static int
-one_snapshot(struct client *c, const struct options *opt, uint64_t id)
+one_snapshot(struct client *client, const struct options *opt, uint64_t id)
 {
 	const char *why;
-	redisReply *r;
+	redisReply *reply;
 	int rc = EX_OK;
 
-	client_begin(c);
-	r = ask_snapshot(c, opt, id, &why);
-	if (strncmp(client_error(c), "BUSY ", 5) == 0)
-		why = client_error(c);
-	if (r == NULL || r->type != REDIS_REPLY_STATUS) {
-		warnx("n%" PRIu64 ": %s", id, r != NULL &&
-		    r->type == REDIS_REPLY_ERROR ? r->str : why);
+	client_begin_request(client);
+	reply = ask_snapshot(client, opt, id, &why);
+	if (strncmp(client_get_error(client), "BUSY ", 5) == 0)
+		why = client_get_error(client);
+	if (reply == NULL || reply->type != REDIS_REPLY_STATUS) {
+		warnx("n%" PRIu64 ": %s", id, reply != NULL &&
+		    reply->type == REDIS_REPLY_ERROR ? reply->str : why);
 		rc = EX_UNAVAILABLE;
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	return rc;
 }
 
 int
-ctl_snapshot(struct client *c, const struct options *opt, int argc,
+ctl_snapshot(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	const uint64_t *ids;
@@ -61,11 +62,11 @@ ctl_snapshot(struct client *c, const struct options *opt, int argc,
 
 	ctl_check_operands(argc, argv, 0, 0);
 	if (opt->id != 0)
-		return one_snapshot(c, opt, opt->id);
-	if ((cnt = client_all_nodes(c, &ids)) == 0)
-		errx(EX_UNAVAILABLE, "%s", client_reason(c));
+		return one_snapshot(client, opt, opt->id);
+	if ((cnt = client_list_nodes(client, &ids)) == 0)
+		errx(EX_UNAVAILABLE, "%s", client_describe_failure(client));
 	for (size_t i = 0; i < cnt; i++)
-		rc |= one_snapshot(c, opt, ids[i]);
-	client_drop(c);
+		rc |= one_snapshot(client, opt, ids[i]);
+	client_disconnect(client);
 	return rc;
 }

@@ -35,75 +35,78 @@
 /* --- a node in a line ---------------------------------------------------- */
 
 static struct json_writer *
-node_json(const struct view *v, size_t i)
+node_json(const struct view *view, size_t i)
 {
 	static const char *const numbers[] = { "term", "voted_for", "commit",
 	    "applied", "last", "fsync_p99_us", "certificate_expiry" };
-	const char *info = v->info[i] == NULL ? NULL : v->info[i]->str, *p;
-	struct json_writer *o = ctl_json();
-	char room[128], id[32], keys[KEYS_NAMES_SIZE];
-	int64_t lag = view_get_lag(v, i);
+	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str,
+	    *p;
+	struct json_writer *json = ctl_json_begin();
+	char buffer[128], id[32], keys[KEYS_NAMES_SIZE];
+	int64_t lag = view_get_lag(view, i);
 	uint64_t n;
 	size_t j;
 
-	(void)snprintf(id, sizeof(id), "n%" PRIu64, v->ids[i]);
-	ctl_json_text(o, "node", id);
+	(void)snprintf(id, sizeof(id), "n%" PRIu64, view->ids[i]);
+	ctl_json_add_text(json, "node", id);
 	if (info == NULL) {
-		ctl_json_text(o, "role", v->why[i]);
-		return o;
+		ctl_json_add_text(json, "role", view->why[i]);
+		return json;
 	}
-	ctl_json_text(o, "role", info_field(info, "role", room, sizeof(room)));
+	ctl_json_add_text(json, "role",
+	    info_get_field(info, "role", buffer, sizeof(buffer)));
 	for (j = 0; j < sizeof(numbers) / sizeof(numbers[0]); j++)
-		if (num_u64(info_field(info, numbers[j], room, sizeof(room)),
-		    0, INT64_MAX, &n) == 0)
-			json_add_int(o, numbers[j], (int64_t)n);
+		if (num_u64(info_get_field(info, numbers[j], buffer,
+		    sizeof(buffer)), 0, INT64_MAX, &n) == 0)
+			json_add_int(json, numbers[j], (int64_t)n);
 	if (lag >= 0)
-		json_add_int(o, "lag", lag);
-	p = view_peer(v, v->ids[i], "heard_ms=", room);
+		json_add_int(json, "lag", lag);
+	p = view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
 	if (p != NULL && *p == '-')
-		json_add_null(o, "heard_ms");
+		json_add_null(json, "heard_ms");
 	else if (p != NULL)
-		json_add_int(o, "heard_ms", strtoll(p, NULL, 10));
-	if (num_u64(info_field(info, "revision", room, sizeof(room)), 0,
+		json_add_int(json, "heard_ms", strtoll(p, NULL, 10));
+	if (num_u64(info_get_field(info, "revision", buffer, sizeof(buffer)), 0,
 	    INT64_MAX, &n) == 0)
-		json_add_int(o, "rev", (int64_t)n);
-	ctl_json_text(o, "digest", info_field(info, "digest", room,
-	    sizeof(room)));
-	if (info_field(info, "peer_keys", keys, sizeof(keys))[0] != '\0')
-		ctl_json_text(o, "peer_keys", keys);
-	return o;
+		json_add_int(json, "rev", (int64_t)n);
+	ctl_json_add_text(json, "digest", info_get_field(info, "digest", buffer,
+	    sizeof(buffer)));
+	if (info_get_field(info, "peer_keys", keys, sizeof(keys))[0] != '\0')
+		ctl_json_add_text(json, "peer_keys", keys);
+	return json;
 }
 
 static void
-node_row(const struct view *v, size_t i)
+node_row(const struct view *view, size_t i)
 {
-	const char *info = v->info[i] == NULL ? NULL : v->info[i]->str, *p;
-	char id[32], lag[32] = "-", heard[32] = "-", room[128];
+	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str,
+	    *p;
+	char id[32], lag[32] = "-", heard[32] = "-", buffer[128];
 	char role[64], term[64], vote[64], commit[64], applied[64];
 	char fsync[64], digest[64];
-	int64_t lag_entries = view_get_lag(v, i);
+	int64_t lag_entries = view_get_lag(view, i);
 
-	(void)snprintf(id, sizeof(id), "n%" PRIu64, v->ids[i]);
+	(void)snprintf(id, sizeof(id), "n%" PRIu64, view->ids[i]);
 	if (info == NULL) {
-		printf("%-5s %s\n", id, v->why[i]);
+		printf("%-5s %s\n", id, view->why[i]);
 		return;
 	}
 	if (lag_entries >= 0)
 		(void)snprintf(lag, sizeof(lag), "%" PRId64, lag_entries);
-	p = view_peer(v, v->ids[i], "heard_ms=", room);
+	p = view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
 	if (p != NULL && *p == '-')
 		(void)strlcpy(heard, "never", sizeof(heard));
 	else if (p != NULL)
 		(void)snprintf(heard, sizeof(heard), "%.28sms", p);
-	(void)info_field(info, "fsync_p99_us", fsync, sizeof(fsync) - 2);
+	(void)info_get_field(info, "fsync_p99_us", fsync, sizeof(fsync) - 2);
 	(void)strlcat(fsync, "us", sizeof(fsync));
-	printf(ROW, id,
-	    info_field(info, "role", role, sizeof(role)),
-	    info_field(info, "term", term, sizeof(term)),
-	    info_field(info, "voted_for", vote, sizeof(vote)),
-	    info_field(info, "commit", commit, sizeof(commit)),
-	    info_field(info, "applied", applied, sizeof(applied)), lag, heard,
-	    fsync, info_field(info, "digest", digest, sizeof(digest)));
+	printf(ROW, id, info_get_field(info, "role", role, sizeof(role)),
+	    info_get_field(info, "term", term, sizeof(term)),
+	    info_get_field(info, "voted_for", vote, sizeof(vote)),
+	    info_get_field(info, "commit", commit, sizeof(commit)),
+	    info_get_field(info, "applied", applied, sizeof(applied)), lag,
+	    heard, fsync,
+	    info_get_field(info, "digest", digest, sizeof(digest)));
 }
 
 /* --- what the votes allow ------------------------------------------------ */
@@ -111,113 +114,120 @@ node_row(const struct view *v, size_t i)
 static int64_t
 number(const char *info, const char *name)
 {
-	char room[32];
+	char buffer[32];
 	uint64_t n;
 
-	return num_u64(info_field(info, name, room, sizeof(room)), 0,
+	return num_u64(info_get_field(info, name, buffer, sizeof(buffer)), 0,
 	    INT64_MAX, &n) == 0 ? (int64_t)n : -1;
 }
 
 static bool
-has_forgotten(const struct view *v, size_t i)
+has_forgotten(const struct view *view, size_t i)
 {
-	char room[128];
-	const char *match = view_peer(v, v->ids[i], "match=", room);
-	int64_t last = number(v->info[i]->str, "last");
+	char buffer[128];
+	const char *match =
+	    view_get_peer_field(view, view->ids[i], "match=", buffer);
+	int64_t last = number(view->info[i]->str, "last");
 
 	return match != NULL && last >= 0 && last < strtoll(match, NULL, 10) &&
-	    number(v->info[i]->str, "term") == number(v->leader, "term");
+	    number(view->info[i]->str, "term") == number(view->leader, "term");
 }
 
 static bool
-has_other_members(const struct view *v, size_t i)
+has_other_members(const struct view *view, size_t i)
 {
 	char its[1024], leaders[1024];
 
-	return v->leader != NULL && strcmp(
-	    info_field(v->info[i]->str, "members", its, sizeof(its)),
-	    info_field(v->leader, "members", leaders, sizeof(leaders))) != 0;
+	return view->leader != NULL && strcmp(info_get_field(view->info[i]->str,
+	    "members", its, sizeof(its)), info_get_field(view->leader,
+	    "members", leaders, sizeof(leaders))) != 0;
 }
 
 /* A node of release 0.1 does not notice that itself. */
 static bool
-has_other_data(const struct view *v, size_t i)
+has_other_data(const struct view *view, size_t i)
 {
-	const char *info = v->info[i]->str;
-	char room[64];
+	const char *info = view->info[i]->str;
+	char buffer[64];
 
-	return number(info, "applied") == number(v->leader, "applied") &&
-	    !info_is(info, "digest", info_field(v->leader, "digest", room,
-	    sizeof(room)));
+	return number(info, "applied") == number(view->leader, "applied") &&
+	    !info_field_equals(info, "digest",
+	    info_get_field(view->leader, "digest", buffer, sizeof(buffer)));
 }
 
 /* A node that was asked before the leader may only seem to differ. */
 static void
-look_at_laggards(struct client *c, struct view *v)
+look_at_laggards(struct client *client, struct view *view)
 {
-	for (size_t i = 0; i < v->cnt; i++) {
-		if (v->info[i] == NULL ||
-		    (!has_forgotten(v, i) && !has_other_members(v, i)))
+	for (size_t i = 0; i < view->cnt; i++) {
+		if (view->info[i] == NULL ||
+		    (!has_forgotten(view, i) && !has_other_members(view, i)))
 			continue;
-		freeReplyObject(v->info[i]);
-		view_ask(c, v, i);
+		freeReplyObject(view->info[i]);
+		view_query_node(client, view, i);
 	}
 }
 
 /* However few entries it lacks: the leader may no longer have them. */
 static bool
-is_stuck(const struct view *v, size_t i)
+is_stuck(const struct view *view, size_t i)
 {
 	char name[32];
 
-	(void)snprintf(name, sizeof(name), "stuck_n%" PRIu64, v->ids[i]);
-	return v->leader != NULL && info_is(v->leader, name, "1");
+	(void)snprintf(name, sizeof(name), "stuck_n%" PRIu64, view->ids[i]);
+	return view->leader != NULL &&
+	    info_field_equals(view->leader, name, "1");
 }
 
 static const char *
-behind(const struct view *v, size_t i)
+behind(const struct view *view, size_t i)
 {
-	if (v->info[i] != NULL && info_is(v->info[i]->str, "snapshots", "0"))
-		return "it has to catch up first, but can take no snapshots: put "
-		    "its directory on a volume";
+	if (view->info[i] != NULL &&
+	    info_field_equals(view->info[i]->str, "snapshots", "0"))
+		return "it has to catch up first, but can take no snapshots: "
+		    "put its directory on a volume";
 	return "it has to catch up first";
 }
 
 /* A follower that answers us, perhaps without INFO: is it of use to the leader? */
 static const char *
-useless(const struct view *v, size_t i)
+useless(const struct view *view, size_t i)
 {
-	char room[128];
-	const char *p = view_peer(v, v->ids[i], "heard_ms=", room);
+	char buffer[128];
+	const char *p =
+	    view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
 	int64_t limit, last;
 
 	if (p == NULL)
 		return NULL;
 	/* Released leaders do not say how often they should hear it. */
-	limit = number(v->leader, "election_ms") * 3;
+	limit = number(view->leader, "election_ms") * 3;
 	if (limit >= 0 && limit < SILENT_MS)
 		limit = SILENT_MS;
 	if (*p == '-' || (limit >= 0 && strtoll(p, NULL, 10) > limit))
 		return "the leader does not hear it";
-	if (v->info[i] == NULL) {
-		p = view_peer(v, v->ids[i], "match=", room);
-		return is_stuck(v, i) || (p != NULL && strtoll(p, NULL, 10) +
-		    BEHIND < number(v->leader, "commit")) ? behind(v, i) : NULL;
+	if (view->info[i] == NULL) {
+		p = view_get_peer_field(view, view->ids[i], "match=", buffer);
+		return is_stuck(view, i) || (p != NULL && strtoll(p, NULL,
+		    10) + BEHIND < number(view->leader, "commit")) ?
+		    behind(view, i) : NULL;
 	}
 	/* A new leader does not know yet how far the others are. */
-	last = number(v->info[i]->str, "last");
-	p = view_peer(v, v->ids[i], "lag=", room);
+	last = number(view->info[i]->str, "last");
+	p = view_get_peer_field(view, view->ids[i], "lag=", buffer);
 	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
-	    last + BEHIND < number(v->leader, "commit"))
-		return behind(v, i);
-	if (has_forgotten(v, i))
-		return "it has lost entries that it had acknowledged: replace it";
-	if (is_stuck(v, i))
-		return behind(v, i);
-	if (last >= number(v->leader, "commit") && has_other_members(v, i))
+	    last + BEHIND < number(view->leader, "commit"))
+		return behind(view, i);
+	if (has_forgotten(view, i))
+		return "it has lost entries that it had acknowledged: "
+		    "replace it";
+	if (is_stuck(view, i))
+		return behind(view, i);
+	if (last >= number(view->leader, "commit") &&
+	    has_other_members(view, i))
 		return "its list of members differs; if that lasts, see "
 		    "raftnode(8), Upgrades";
-	if (has_other_data(v, i))
+	if (has_other_data(view, i))
 		return "its data differs from the leader's; see raftnode(8), "
 		    "Upgrades and CAVEATS";
 	return NULL;
@@ -254,55 +264,57 @@ warning(const char *info)
 
 	if (certificate_ends_within(info, 0))
 		return "its certificate has expired: renew it, and send SIGHUP";
-	if (info_is(info, "snapshots", "0"))
+	if (info_field_equals(info, "snapshots", "0"))
 		return "it can take no snapshots: put its directory on a "
 		    "volume";
-	if (info_field(info, "snapshot_error", why, sizeof(why))[0] != '\0') {
-		(void)snprintf(text, sizeof(text), "it cannot write a snapshot, "
-		    "so its log grows: %s", why);
+	if (info_get_field(info, "snapshot_error", why,
+	    sizeof(why))[0] != '\0') {
+		(void)snprintf(text, sizeof(text),
+		    "it cannot write a snapshot, so its log grows: %s", why);
 		return text;
 	}
 	if (number(info, "bytes") > FSM_STATE_MAX / 10 * 9)
-		return "its data fills over 90% of the quota; at 100%, new keys "
-		    "and locks are refused";
-	if (info_is(info, "level", ""))
+		return "its data fills over 90% of the quota; at 100%, "
+		    "new keys and locks are refused";
+	if (info_field_equals(info, "level", ""))
 		return "it runs an older release; new features wait for it";
-	return strverscmp(info_field(info, "version", why, sizeof(why)), VERSION) < 0 ?
-	    "it runs an older release" : NULL;
+	return strverscmp(info_get_field(info, "version", why, sizeof(why)),
+	    VERSION) < 0 ? "it runs an older release" : NULL;
 }
 
 /* Why a node cannot be relied on, or is although it is silent; NULL: all well. */
 static const char *
-remark(const struct view *v, size_t i, bool *fit)
+remark(const struct view *view, size_t i, bool *fit)
 {
-	char room[128], leader[64];
+	char buffer[128], leader[64];
 	const char *info, *p;
 
 	*fit = false;
-	if (v->info[i] == NULL) {
-		bool older = v->why[i] == node_older;
+	if (view->info[i] == NULL) {
+		bool older = view->why[i] == node_too_old;
 
-		p = view_peer(v, v->ids[i], "heard_ms=", room);
-		if (!older && (v->why[i] == node_down || p == NULL ||
-		    *p == '-' || strtoll(p, NULL, 10) > HEARD_MS))
+		p = view_get_peer_field(view, view->ids[i], "heard_ms=",
+		    buffer);
+		if (!older && (view->why[i] == node_down || p == NULL ||
+		    *p == '-' || strtoll(p, NULL, 10) > RECENT_CONTACT_MS))
 			return NULL;
-		p = useless(v, i);
+		p = useless(view, i);
 		*fit = p == NULL;
 		return p != NULL || older ? p :
 		    "it does not answer here, but the leader hears it";
 	}
-	info = v->info[i]->str;
-	if (view_is_outside(v, v->ids[i]))
+	info = view->info[i]->str;
+	if (view_is_non_member(view, view->ids[i]))
 		return "it is not a member, but it still runs";
-	if (info_is(info, "disk_full", "1"))
+	if (info_field_equals(info, "disk_full", "1"))
 		return "its disk is full: make room on it";
 	if (number(info, "disk_wait_ms") > HANGS_MS)
 		return "its disk hangs: it cannot acknowledge writes";
-	if (v->leader != NULL && strcmp(info_field(info, "leader", room,
-	    sizeof(room)), info_field(v->leader, "id", leader,
-	    sizeof(leader))) != 0)
+	if (view->leader != NULL &&
+	    strcmp(info_get_field(info, "leader", buffer, sizeof(buffer)),
+	    info_get_field(view->leader, "id", leader, sizeof(leader))) != 0)
 		return "it does not hear the leader";
-	if ((p = useless(v, i)) != NULL)
+	if ((p = useless(view, i)) != NULL)
 		return p;
 	*fit = true;
 	return warning(info);
@@ -313,153 +325,157 @@ struct votes {
 };
 
 static struct votes
-count(const struct view *v)
+count(const struct view *view)
 {
-	struct votes n = { 0 };
+	struct votes votes = { 0 };
 	char members[1024], *rest = members, *one;
 	uint64_t id;
 	size_t i;
 	bool fit;
 
-	(void)info_field(v->best, "members", members, sizeof(members));
+	(void)info_get_field(view->best_info, "members", members,
+	    sizeof(members));
 	while ((one = strsep(&rest, ",")) != NULL) {
 		size_t len = strcspn(one, "=");
 
 		if (strcmp(one + len, "=voter") != 0)
 			continue;
-		n.all++;
+		votes.all++;
 		one[len] = '\0';
-		for (i = 0; i < v->cnt; i++)
+		for (i = 0; i < view->cnt; i++)
 			if (cluster_parse_id(one, &id) == 0 &&
-			    id == v->ids[i]) {
-				(void)remark(v, i, &fit);
-				n.answer += fit || v->info[i] != NULL ||
-				    v->why[i] == node_older;
-				n.up += fit;
-				n.unasked += v->info[i] == NULL &&
-				    v->why[i] == node_unasked;
-				n.full += v->info[i] != NULL &&
-				    info_is(v->info[i]->str, "disk_full", "1");
+			    id == view->ids[i]) {
+				(void)remark(view, i, &fit);
+				votes.answer += fit || view->info[i] != NULL ||
+				    view->why[i] == node_too_old;
+				votes.up += fit;
+				votes.unasked += view->info[i] == NULL &&
+				    view->why[i] == node_unasked;
+				votes.full += view->info[i] != NULL &&
+				    info_field_equals(view->info[i]->str,
+				    "disk_full", "1");
 			}
 	}
-	n.need = n.all / 2 + 1;
-	return n;
+	votes.need = votes.all / 2 + 1;
+	return votes;
 }
 
 /* Why a cluster that does not look well from here may be well; or NULL. */
 static const char *
-doubt(const struct view *v, const struct votes *n)
+doubt(const struct view *view, const struct votes *votes)
 {
-	if (n->all == 0)
+	if (votes->all == 0)
 		return CTL_NO_MEMBERS;
-	if (n->unasked > 0 && n->up + n->unasked >= n->need &&
-	    (n->up < n->need || !v->led))
+	if (votes->unasked > 0 && votes->up + votes->unasked >= votes->need &&
+	    (votes->up < votes->need || !view->has_leader))
 		return NOT_ASKED;
 	return NULL;
 }
 
 /* For --check: is a node missing or unwell, or may no further one fail? */
 static bool
-needs_attention(const struct view *v, const struct votes *n)
+needs_attention(const struct view *view, const struct votes *votes)
 {
 	bool fit;
 
-	for (size_t i = 0; i < v->cnt; i++)
-		if (remark(v, i, &fit) != NULL || !fit)
+	for (size_t i = 0; i < view->cnt; i++)
+		if (remark(view, i, &fit) != NULL || !fit)
 			return true;
-	return n->up <= n->need;
+	return votes->up <= votes->need;
 }
 
 static void
-quorum_json(const struct view *v, const struct votes *n)
+quorum_json(const struct view *view, const struct votes *votes)
 {
-	struct json_writer *o = ctl_json();
+	struct json_writer *json = ctl_json_begin();
 
-	json_add_int(o, "voters", n->all);
-	json_add_int(o, "majority", n->need);
-	json_add_int(o, "answer", n->up);
-	json_add_int(o, "leaders", v->led);
-	if (doubt(v, n) != NULL)
-		ctl_json_text(o, "unknown", doubt(v, n));
-	ctl_json_line(o);
+	json_add_int(json, "voters", votes->all);
+	json_add_int(json, "majority", votes->need);
+	json_add_int(json, "answer", votes->up);
+	json_add_int(json, "leaders", view->has_leader);
+	if (doubt(view, votes) != NULL)
+		ctl_json_add_text(json, "unknown", doubt(view, votes));
+	ctl_json_print_line(json);
 }
 
 static void
-quorum_words(const struct view *v, const struct votes *n)
+quorum_words(const struct view *view, const struct votes *votes)
 {
 	const char *why;
 	size_t i;
 	bool fit;
 
-	for (i = 0; i < v->cnt; i++) {
-		if ((why = remark(v, i, &fit)) != NULL)
-			printf("n%" PRIu64 ": %s\n", v->ids[i], why);
-		if (v->info[i] != NULL && info_is(v->info[i]->str, "peer_plain", "1"))
-			printf("warning: n%" PRIu64 " accepts plain TCP from other "
-			    "nodes; see raft-machines(7)\n", v->ids[i]);
-		if (v->info[i] != NULL)
-			warn_of_certificate(v->ids[i], v->info[i]->str);
+	for (i = 0; i < view->cnt; i++) {
+		if ((why = remark(view, i, &fit)) != NULL)
+			printf("n%" PRIu64 ": %s\n", view->ids[i], why);
+		if (view->info[i] != NULL &&
+		    info_field_equals(view->info[i]->str, "peer_plain", "1"))
+			printf("warning: "
+			    "n%" PRIu64 " accepts plain TCP from other nodes; "
+			    "see raft-machines(7)\n", view->ids[i]);
+		if (view->info[i] != NULL)
+			warn_of_certificate(view->ids[i], view->info[i]->str);
 	}
-	if ((why = doubt(v, n)) != NULL) {
+	if ((why = doubt(view, votes)) != NULL) {
 		printf(NOT_KNOWN, why);
 		return;
 	}
-	printf("%u voter%s, a majority is %u, %u answer", n->all,
-	    n->all == 1 ? "" : "s", n->need, n->answer);
-	if (n->up < n->answer)
-		printf(", %u count", n->up);
+	printf("%u voter%s, a majority is %u, %u answer", votes->all,
+	    votes->all == 1 ? "" : "s", votes->need, votes->answer);
+	if (votes->up < votes->answer)
+		printf(", %u count", votes->up);
 	printf(": ");
-	if (n->up < n->need && n->up + n->full >= n->need)
+	if (votes->up < votes->need && votes->up + votes->full >= votes->need)
 		printf("too few have room on their disks\n");
-	else if (n->up < n->need)
+	else if (votes->up < votes->need)
 		printf("nothing can be decided\n");
-	else if (!v->led)
-		printf("%s\n", v->leader_silent ? "the leader does not answer" :
-		    "there is no leader yet");
+	else if (!view->has_leader)
+		printf("%s\n", view->leader_silent ?
+		    "the leader does not answer" : "there is no leader yet");
 	else
-		printf("%u more may fail\n", n->up - n->need);
-	if (n->all % 2 == 0)
+		printf("%u more may fail\n", votes->up - votes->need);
+	if (votes->all % 2 == 0)
 		printf("warning: %u voters tolerate no more failures than "
-		    "%u\n", n->all, n->all - 1);
+		    "%u\n", votes->all, votes->all - 1);
 }
 
 /* No node has described itself, but one may have answered with an error. */
 static void
-print_unseen(const struct client *c, const struct options *opt,
-    const struct view *v)
+print_unseen(const struct client *client, const struct options *opt,
+    const struct view *view)
 {
-	const char *why = v->cnt > 0 && v->why[0] == node_unasked ?
-	    NOT_ASKED : client_error(c);
-	struct json_writer *o;
+	const char *why = view->cnt > 0 && view->why[0] == node_unasked ?
+	    NOT_ASKED : client_get_error(client);
+	struct json_writer *json;
 
-	if (client_lacks_names(c))
+	if (client_has_dns_timeout(client))
 		why = NOT_RESOLVED;
 	if (opt->json && why[0] != '\0') {
-		o = ctl_json();
-		ctl_json_text(o, "unknown", why);
-		ctl_json_line(o);
+		json = ctl_json_begin();
+		ctl_json_add_text(json, "unknown", why);
+		ctl_json_print_line(json);
 	} else if (why[0] != '\0') {
 		printf(NOT_KNOWN, why);
 	} else if (!opt->json) {
-		printf("%s\n", client_nobody(c));
+		printf("%s\n", client_describe_no_answer(client));
 	}
 }
 
 static void
-print_json(const struct view *v, size_t i)
+print_json(const struct view *view, size_t i)
 {
-	struct json_writer *o = node_json(v, i);
+	struct json_writer *json = node_json(view, i);
 	const char *why;
 	bool fit;
 
-	if ((why = remark(v, i, &fit)) != NULL)
-		ctl_json_text(o, "remark", why);
-	ctl_json_line(o);
+	if ((why = remark(view, i, &fit)) != NULL)
+		ctl_json_add_text(json, "remark", why);
+	ctl_json_print_line(json);
 }
 
 /* The rows in the order of numbers. */
 static void
-print_nodes(const struct options *opt, const struct view *v)
+print_nodes(const struct options *opt, const struct view *view)
 {
 	uint64_t last = 0;
 	size_t done, i, next;
@@ -467,16 +483,16 @@ print_nodes(const struct options *opt, const struct view *v)
 	if (!opt->json)
 		printf(ROW, "node", "role", "term", "voted", "commit",
 		    "applied", "lag", "heard", "fsync", "digest");
-	for (done = 0; done < v->cnt; done++) {
-		for (next = SEEN_MAX, i = 0; i < v->cnt; i++)
-			if (v->ids[i] > last && (next == SEEN_MAX ||
-			    v->ids[i] < v->ids[next]))
+	for (done = 0; done < view->cnt; done++) {
+		for (next = VIEW_NODES_MAX, i = 0; i < view->cnt; i++)
+			if (view->ids[i] > last && (next == VIEW_NODES_MAX ||
+			    view->ids[i] < view->ids[next]))
 				next = i;
-		last = v->ids[next];
+		last = view->ids[next];
 		if (opt->json)
-			print_json(v, next);
+			print_json(view, next);
 		else
-			node_row(v, next);
+			node_row(view, next);
 	}
 }
 
@@ -490,12 +506,14 @@ uses_links(const char *info)
 	FILE *f;
 
 	(void)snprintf(path, sizeof(path), "/proc/%" PRIu64 "/cmdline",
-	    info_number(info, "process_id"));
+	    info_get_number(info, "process_id"));
 	if ((f = fopen(path, "re")) == NULL)
 		return false;
-	if (getdelim(&arg, &cap, '\0', f) > 0 && strstr(arg, "raftnode") != NULL)
+	if (getdelim(&arg, &cap, '\0', f) > 0 &&
+	    strstr(arg, "raftnode") != NULL)
 		while (!links && getdelim(&arg, &cap, '\0', f) > 0)
-			links = strncmp(arg, "--lin", 5) == 0 || (arg[0] == '-' &&
+			links = strncmp(arg, "--lin", 5) == 0 ||
+			    (arg[0] == '-' &&
 			    arg[1 + strspn(arg + 1, "qv")] == 'l');
 	free(arg);
 	(void)fclose(f);
@@ -503,66 +521,71 @@ uses_links(const char *info)
 }
 
 static void
-warn_of_links(const struct client *c, const char *dir, const struct view *v)
+warn_of_links(const struct client *client, const char *dir,
+    const struct view *view)
 {
 	char control[PATH_MAX];
 
 	(void)snprintf(control, sizeof(control), "%s/control", dir);
-	for (size_t i = 0; i < v->cnt; i++)
-		if (v->info[i] != NULL && client_is_here(c, v->ids[i]) &&
-		    uses_links(v->info[i]->str) && sock_probe(control) == 0) {
-			warnx("n%" PRIu64 " was started with --links, but no "
-			    "partsim runs in %s; see partsim up", v->ids[i], dir);
+	for (size_t i = 0; i < view->cnt; i++)
+		if (view->info[i] != NULL && client_is_local_node(client,
+		    view->ids[i]) && uses_links(view->info[i]->str) &&
+		    sock_probe(control) == 0) {
+			warnx("n%" PRIu64 " was started with --links, "
+			    "but no partsim runs in %s; see partsim up",
+			    view->ids[i], dir);
 			return;
 		}
 }
 
 int
-ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_status(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	static struct view v;
-	struct votes n = { .need = 1 };
+	static struct view view;
+	struct votes votes = { .need = 1 };
 	int rc;
 	size_t i;
 
 	ctl_check_operands(argc, argv, 0, 0);
 	if (opt->json && opt->metrics)
-		ctl_usage("-J and --metrics exclude each other");
+		ctl_usage_error("-J and --metrics exclude each other");
 	if (opt->follow && (opt->metrics || opt->check))
-		ctl_usage("-f excludes --metrics and --check");
+		ctl_usage_error("-f excludes --metrics and --check");
 	if (opt->follow)
-		monitor_run(c, opt);
-	view_look(c, &v);
-	view_look_again(c, &v);
-	look_at_laggards(c, &v);
-	if (v.best == NULL)
-		client_refused(c);
-	if (opt->away)
-		view_check_addresses(c, &v);
-	if (v.best != NULL)
-		n = count(&v);
-	rc = v.led && n.up >= n.need ? EX_OK : EX_UNAVAILABLE;
+		monitor_run(client, opt);
+	view_collect(client, &view);
+	view_refresh_leader(client, &view);
+	look_at_laggards(client, &view);
+	if (view.best_info == NULL)
+		client_exit_if_refused(client);
+	if (opt->by_address)
+		view_check_addresses(client, &view);
+	if (view.best_info != NULL)
+		votes = count(&view);
+	rc = view.has_leader && votes.up >= votes.need ? EX_OK : EX_UNAVAILABLE;
 	if (opt->metrics) {
-		bool known = v.best != NULL || !client_lacks_names(c);
+		bool known = view.best_info != NULL ||
+		    !client_has_dns_timeout(client);
 
 		metrics_print_known(known);
 		if (known)
-			metrics_print(&v, n.all, n.up);
+			metrics_print(&view, votes.all, votes.up);
 	} else {
-		print_nodes(opt, &v);
-		if (v.best == NULL)
-			print_unseen(c, opt, &v);
+		print_nodes(opt, &view);
+		if (view.best_info == NULL)
+			print_unseen(client, opt, &view);
 		else if (opt->json)
-			quorum_json(&v, &n);
+			quorum_json(&view, &votes);
 		else
-			quorum_words(&v, &n);
+			quorum_words(&view, &votes);
 	}
-	ctl_flush();
+	ctl_flush_stdout();
 	if (rc != EX_OK && !opt->quiet)
-		warn_of_links(c, opt->dir, &v);
-	if (rc == EX_OK && opt->check && needs_attention(&v, &n))
+		warn_of_links(client, opt->dir, &view);
+	if (rc == EX_OK && opt->check && needs_attention(&view, &votes))
 		rc = EX_NO;
-	for (i = 0; i < v.cnt; i++)
-		freeReplyObject(v.info[i]);
+	for (i = 0; i < view.cnt; i++)
+		freeReplyObject(view.info[i]);
 	return rc;
 }

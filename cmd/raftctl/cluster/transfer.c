@@ -15,18 +15,19 @@
 
 /* A leader may not know that it has been replaced, but then linear reads fail. */
 static bool
-is_served(struct client *c, struct mono deadline)
+is_served(struct client *client, struct mono deadline)
 {
-	struct words w = { 0 };
-	bool maybe = false, served;
-	redisReply *r;
+	struct arguments request = { 0 };
+	bool may_have_arrived = false, served;
+	redisReply *reply;
 
 	if (mono_left_ns(deadline) < LOOK_NS)
 		deadline = mono_after(LOOK_NS);
-	words_add(&w, "REVISION");
-	r = client_try(c, &w, deadline, CLIENT_TRY_NS, &maybe);
-	served = r != NULL && r->type == REDIS_REPLY_INTEGER;
-	freeReplyObject(r);
+	arguments_add(&request, "REVISION");
+	reply = client_try_request(client, &request, deadline, CLIENT_TRY_NS,
+	    &may_have_arrived);
+	served = reply != NULL && reply->type == REDIS_REPLY_INTEGER;
+	freeReplyObject(reply);
 	return served;
 }
 
@@ -43,134 +44,143 @@ struct search {
  * which on slow links takes longer than the election.
  */
 static uint64_t
-find_leader(struct client *c, struct search *s, uint64_t since,
+find_leader(struct client *client, struct search *search, uint64_t since,
     struct mono deadline)
 {
-	struct words w = { 0 };
-	bool maybe = false, leads;
+	struct arguments request = { 0 };
+	bool may_have_arrived = false, leads;
 	const char *why;
-	char room[32];
-	redisReply *r;
+	char buffer[32];
+	redisReply *reply;
 	uint64_t id = 0;
-	size_t door;
+	size_t endpoint;
 
-	words_add(&w, "INFO");
-	r = client_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
-	if (r != NULL && r->type == REDIS_REPLY_STRING) {
-		*s = (struct search){ .heard = true };
-		if (cluster_parse_id(info_field(r->str, "leader", room,
-		    sizeof(room)), &id) == -1)
+	arguments_add(&request, "INFO");
+	reply = client_try_request(client, &request, mono_after(LOOK_NS),
+	    LOOK_NS, &may_have_arrived);
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
+		*search = (struct search){ .heard = true };
+		if (cluster_parse_id(info_get_field(reply->str, "leader",
+		    buffer, sizeof(buffer)), &id) == -1)
 			id = 0;
 	}
-	if (r != NULL && id == 0)
-		client_rotate(c);		/* another node may know */
-	freeReplyObject(r);
+	if (reply != NULL && id == 0)
+		client_switch_node(client);		/* another node may know */
+	freeReplyObject(reply);
 	if (id == 0)
 		return 0;
-	r = client_node(c, id, LOOK_NS, "INFO", &why);
-	door = client_door(c);
-	*s = (struct search){ .heard = true, .named = id, .silent = r == NULL };
-	leads = r == NULL && (why == node_older || why == node_unasked);
-	if (r != NULL && r->type == REDIS_REPLY_STRING) {
-		leads = info_is(r->str, "role", "leader") &&
-		    info_is(r->str, "serving", "1");
-		s->term = info_number(r->str, "term");
+	reply = client_query_node(client, id, LOOK_NS, "INFO", &why);
+	endpoint = client_get_endpoint(client);
+	*search = (struct search){ .heard = true, .named = id,
+	    .silent = reply == NULL };
+	leads = reply == NULL && (why == node_too_old || why == node_unasked);
+	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
+		leads = info_field_equals(reply->str, "role", "leader") &&
+		    info_field_equals(reply->str, "serving", "1");
+		search->term = info_get_number(reply->str, "term");
 	}
-	leads = leads && (since != 0 && s->term != 0 ? s->term > since :
-	    is_served(c, deadline));
-	s->silent = s->silent && !leads;
-	freeReplyObject(r);
-	if (!leads && client_door(c) == door)
-		client_rotate(c);		/* another node may reach it */
+	leads = leads && (since != 0 && search->term != 0 ?
+	    search->term > since : is_served(client, deadline));
+	search->silent = search->silent && !leads;
+	freeReplyObject(reply);
+	if (!leads && client_get_endpoint(client) == endpoint)
+		client_switch_node(client);		/* another node may reach it */
 	return leads ? id : 0;
 }
 
 /* why: NULL if no leader was found. */
 static _Noreturn void
-not_transferred(const struct client *c, const struct options *opt,
-    const struct search *s, const char *why)
+not_transferred(const struct client *client, const struct options *opt,
+    const struct search *search, const char *why)
 {
-	int status = client_begun(c) ? EX_UNKNOWN : EX_UNAVAILABLE;
+	int status = client_is_partly_done(client) ? EX_UNKNOWN :
+	    EX_UNAVAILABLE;
 
-	if (s->silent)
-		errx(status, "n%" PRIu64 " is said to be the leader, but cannot "
-		    "be reached%s", s->named,
+	if (search->silent)
+		errx(status, "n%" PRIu64 " is said to be the leader, "
+		    "but cannot be reached%s", search->named,
 		    opt->id != 0 ? "; try without -i" : "");
-	if (why == NULL && s->named != 0)
+	if (why == NULL && search->named != 0)
 		errx(status, "n%" PRIu64 " is said to be the leader, but did "
-		    "not serve a read in time (see -W)", s->named);
-	errx(status, "%s", !s->heard ? client_reason(c) : why == NULL ?
-	    "there is no leader" : why);
+		    "not serve a read in time (see -W)", search->named);
+	errx(status, "%s", !search->heard ? client_describe_failure(client) :
+	    why == NULL ? "there is no leader" : why);
 }
 
 /* Asked once: a second time, it would move on.  False: surely not done. */
 static bool
-ask_transfer(struct client *c, uint64_t to, struct mono deadline)
+ask_transfer(struct client *client, uint64_t to, struct mono deadline)
 {
-	struct words w = { 0 };
-	bool maybe = false, asked, late;
-	char room[24];
-	redisReply *r;
+	struct arguments request = { 0 };
+	bool may_have_arrived = false, asked, late;
+	char buffer[24];
+	redisReply *reply;
 
-	words_add(&w, "MEMBER");
-	words_add(&w, "TRANSFER");
+	arguments_add(&request, "MEMBER");
+	arguments_add(&request, "TRANSFER");
 	if (to != 0)
-		words_add_int(&w, room, sizeof(room), (int64_t)to);
-	r = client_try(c, &w, deadline, mono_left_ns(deadline), &maybe);
-	if (r == NULL)
-		return maybe;
+		arguments_add_int(&request, buffer, sizeof(buffer),
+		    (int64_t)to);
+	reply = client_try_request(client, &request, deadline,
+	    mono_left_ns(deadline), &may_have_arrived);
+	if (reply == NULL)
+		return may_have_arrived;
 	/* On a busy machine an election may take longer than it is given. */
-	late = r->type == REDIS_REPLY_ERROR && strstr(r->str, "in time") != NULL;
-	client_set_begun(c, client_begun(c) || late);
-	asked = !reply_is(r, "CLUSTERDOWN") && !reply_is(r, "BUSY") &&
-	    !late;
+	late = reply->type == REDIS_REPLY_ERROR &&
+	    strstr(reply->str, "in time") != NULL;
+	client_set_partly_done(client, client_is_partly_done(client) || late);
+	asked = !reply_is_error(reply, "CLUSTERDOWN") &&
+	    !reply_is_error(reply, "BUSY") && !late;
 	/* To the leader, a node that is no member is one that does not answer. */
-	if (!client_begun(c) && to != 0 && reply_is(r, "ERR"))
-		member_check(c, to);
-	if (asked && !client_begun(c) && !reply_is(r, "UNKNOWN"))
-		reply_check(r);
+	if (!client_is_partly_done(client) && to != 0 &&
+	    reply_is_error(reply, "ERR"))
+		member_exit_if_unknown(client, to);
+	if (asked && !client_is_partly_done(client) &&
+	    !reply_is_error(reply, "UNKNOWN"))
+		reply_exit_on_error(reply);
 	if (!asked)
-		client_rotate(c);
-	freeReplyObject(r);
+		client_switch_node(client);
+	freeReplyObject(reply);
 	return asked;
 }
 
 int
-ctl_transfer(struct client *c, const struct options *opt, int argc,
+ctl_transfer(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	int64_t wait_ns = opt->wait_ns > 0 ? opt->wait_ns : CLIENT_TRY_NS;
 	struct mono deadline = mono_after(wait_ns);
 	uint64_t first = 0, before, now, term, to = 0;
-	struct search s = { 0 };
+	struct search search = { 0 };
 
 	ctl_check_operands(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &to) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
-	client_set_linear(c);		/* a stale read shows no leader */
+	client_set_linear(client);		/* a stale read shows no leader */
 	do {
-		while ((before = find_leader(c, &s, 0, deadline)) == 0 &&
-		    !mono_passed(deadline))
-			ctl_nap();
+		while ((before = find_leader(client, &search, 0,
+		    deadline)) == 0 && !mono_passed(deadline))
+			ctl_sleep_briefly();
 		first = first == 0 ? before : first;
 		if (before != 0 && (before == to ||
 		    (to == 0 && before != first)))
 			return EX_OK;
-		if (before != 0 && ask_transfer(c, to, deadline))
+		if (before != 0 && ask_transfer(client, to, deadline))
 			break;
 		if (mono_passed(deadline))
-			not_transferred(c, opt, &s, before == 0 ? NULL :
-			    "no other node took over in time");
-		ctl_nap();
+			not_transferred(client, opt, &search, before == 0 ?
+			    NULL : "no other node took over in time");
+		ctl_sleep_briefly();
 	} while (true);
-	client_set_begun(c, true);
-	term = s.term;
+	client_set_partly_done(client, true);
+	term = search.term;
 	deadline = mono_after(wait_ns);	/* slow links may have used up the first */
 	do {
-		now = find_leader(c, &s, term, deadline);
+		now = find_leader(client, &search, term, deadline);
 		if (now != 0 && now != before && (to == 0 || now == to))
 			return EX_OK;
-		ctl_nap();
+		ctl_sleep_briefly();
 	} while (!mono_passed(deadline));
-	not_transferred(c, opt, &s, "leadership was not handed over in time");
+	not_transferred(client, opt, &search,
+	    "leadership was not handed over in time");
 }

@@ -14,6 +14,6 @@ verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
  */
 void	ctl_wait_for_directory(struct options *opt);
 
-void	member_check(struct client *c, uint64_t id);	/* exit if it is none */
+void	member_exit_if_unknown(struct client *client, uint64_t id);	/* exit if it is none */
 
 #endif /* CMD_RAFTCTL_CLUSTER_VERBS_H */

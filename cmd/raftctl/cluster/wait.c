@@ -31,12 +31,12 @@ explain_delay(const struct view *view, size_t i, const struct target *target)
 {
 	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str;
 	uint64_t id = view->ids[i];
-	int64_t heard_ms = view_peer_number(view, id, "heard_ms=");
+	int64_t heard_ms = view_get_peer_number(view, id, "heard_ms=");
 	uint64_t reached;
 
-	if (view_is_outside(view, id))
+	if (view_is_non_member(view, id))
 		return NULL;
-	if (info == NULL && view->why[i] != node_older &&
+	if (info == NULL && view->why[i] != node_too_old &&
 	    view->why[i] != node_unasked)
 		return view->why[i];
 	if (view->leader == NULL)
@@ -44,13 +44,13 @@ explain_delay(const struct view *view, size_t i, const struct target *target)
 	if (info != view->leader &&
 	    (heard_ms < 0 || heard_ms >= target->heard_within_ms))
 		return "it has not answered the leader";
-	if (info != NULL && info_number(info, "term") != target->term)
+	if (info != NULL && info_get_number(info, "term") != target->term)
 		return "it is not in the leader's term";
 	/* Of a remote node of release 0.1, only the stored log is known. */
 	if (info == NULL)
-		reached = (uint64_t)view_peer_number(view, id, "match=");
+		reached = (uint64_t)view_get_peer_number(view, id, "match=");
 	else
-		reached = info_number(info, "applied");
+		reached = info_get_number(info, "applied");
 	return reached < target->commit_index ? "it has not caught up" : NULL;
 }
 
@@ -68,7 +68,7 @@ exit_naming_late_members(const struct client *client, const struct view *view,
     const struct target *target)
 {
 	if (view->cnt == 0)
-		errx(EX_UNAVAILABLE, "%s", client_reason(client));
+		errx(EX_UNAVAILABLE, "%s", client_describe_failure(client));
 	for (size_t i = 0; i < view->cnt; i++) {
 		const char *reason = explain_delay(view, i, target);
 
@@ -82,12 +82,12 @@ exit_naming_late_members(const struct client *client, const struct view *view,
 static void
 update_target(struct target *target, const char *leader_info)
 {
-	uint64_t term = info_number(leader_info, "term");
+	uint64_t term = info_get_number(leader_info, "term");
 
 	if (term == target->term)
 		return;
 	target->term = term;
-	target->commit_index = info_number(leader_info, "commit");
+	target->commit_index = info_get_number(leader_info, "commit");
 }
 
 static void
@@ -100,10 +100,10 @@ wait_for_all_members(struct client *client, int64_t wait_ns)
 	for (;;) {
 		target.heard_within_ms =
 		    (mono_now().ns - start.ns) / NUM_NS_PER_MS;
-		view_look(client, &view);
+		view_collect(client, &view);
 		if (view.leader != NULL)
 			update_target(&target, view.leader);
-		else if (view.led)
+		else if (view.has_leader)
 			errx(EX_CONFIG, "the leader's release is too old for "
 			    "--all from here; run raftctl on its machine");
 		if (have_all_caught_up(&view, &target))
@@ -112,8 +112,8 @@ wait_for_all_members(struct client *client, int64_t wait_ns)
 			exit_naming_late_members(client, &view, &target);
 		view_release(&view);
 		/* The node that asks the others for us may not reach all. */
-		client_rotate(client);
-		ctl_nap();
+		client_switch_node(client);
+		ctl_sleep_briefly();
 	}
 	view_release(&view);
 }
@@ -122,9 +122,9 @@ void
 ctl_wait_for_directory(struct options *opt)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
-	bool has_wait_option = opt->sure_ns == 0;
+	bool has_wait_option = opt->overtime_ns == 0;
 
-	if (!has_wait_option || opt->away)
+	if (!has_wait_option || opt->by_address)
 		return;
 	local_await_node(opt->dir, opt->id, deadline);
 	opt->wait_ns = mono_left_ns(deadline);
@@ -142,6 +142,6 @@ ctl_wait(struct client *client, const struct options *opt, int argc,
 	if (opt->all)
 		wait_for_all_members(client,
 		    opt->wait_ns > 0 ? opt->wait_ns : CLIENT_TRY_NS);
-	(void)client_number(client, "REVISION", 0);
+	(void)client_read_number(client, "REVISION", 0);
 	return EX_OK;
 }

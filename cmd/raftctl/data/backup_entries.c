@@ -21,35 +21,35 @@ backup_copy_bytes(const void *data, size_t len)
 }
 
 struct entry *
-backup_add(struct entries *all)
+backup_add_entry(struct entries *all)
 {
-	struct entry *e;
+	struct entry *entry;
 
 	if (all->cnt == all->cap) {
 		all->cap = all->cap == 0 ? 1024 : all->cap * 2;
-		e = reallocarray(all->v, all->cap, sizeof(*e));
-		if (e == NULL)
+		entry = reallocarray(all->list, all->cap, sizeof(*entry));
+		if (entry == NULL)
 			err(EX_OSERR, NULL);
-		all->v = e;
+		all->list = entry;
 	}
-	e = &all->v[all->cnt];
-	*e = (struct entry){ .ttl_ms = -1, .order = all->cnt++ };
-	return e;
+	entry = &all->list[all->cnt];
+	*entry = (struct entry){ .ttl_ms = -1, .order = all->cnt++ };
+	return entry;
 }
 
 static void
-release(struct entry *e)
+release(struct entry *entry)
 {
-	free(e->key);
-	free(e->value);
+	free(entry->key);
+	free(entry->value);
 }
 
 void
 backup_release(struct entries *all)
 {
 	while (all->cnt > 0)
-		release(&all->v[--all->cnt]);
-	free(all->v);
+		release(&all->list[--all->cnt]);
+	free(all->list);
 }
 
 static int
@@ -67,23 +67,23 @@ compare(const void *a, const void *b)
 }
 
 void
-backup_settle(struct entries *all)
+backup_keep_newest(struct entries *all)
 {
 	size_t i, kept = 0;
 
 	if (all->cnt > 0)
-		qsort(all->v, all->cnt, sizeof(all->v[0]), compare);
+		qsort(all->list, all->cnt, sizeof(all->list[0]), compare);
 	for (i = 0; i < all->cnt; i++) {
-		struct entry *e = &all->v[i];
+		struct entry *entry = &all->list[i];
 
-		if (e->value == NULL || (i + 1 < all->cnt &&
-		    e->key_len == e[1].key_len &&
-		    memcmp(e->key, e[1].key, e->key_len) == 0)) {
-			release(e);
+		if (entry->value == NULL || (i + 1 < all->cnt &&
+		    entry->key_len == entry[1].key_len &&
+		    memcmp(entry->key, entry[1].key, entry->key_len) == 0)) {
+			release(entry);
 			continue;
 		}
-		e->order = kept;
-		memmove(&all->v[kept++], e, sizeof(*e));
+		entry->order = kept;
+		memmove(&all->list[kept++], entry, sizeof(*entry));
 	}
 	all->cnt = kept;
 }

@@ -14,16 +14,16 @@ struct entry {
 };
 
 struct entries {
-	struct entry *v;
+	struct entry *list;
 	size_t cnt, cap;
 };
 
 /* Append an entry without a key, a value or a time to live. */
-struct entry	*backup_add(struct entries *all);
+struct entry	*backup_add_entry(struct entries *all);
 /* Make a key or a value, which its entry then owns. */
 char	*backup_copy_bytes(const void *data, size_t len);
 /* Sort them, and keep the last entry of each key, unless that is a deletion. */
-void	backup_settle(struct entries *all);
+void	backup_keep_newest(struct entries *all);
 void	backup_release(struct entries *all);
 
 #endif /* CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H */

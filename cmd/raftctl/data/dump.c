@@ -24,40 +24,41 @@
 
 /* A page of the keys; false: it was the last. */
 static bool
-read_page(struct client *c, struct entries *all)
+read_page(struct client *client, struct entries *all)
 {
 	const struct entry *last = all->cnt == 0 ? NULL :
-	    &all->v[all->cnt - 1];
-	struct words w = { 0 };
-	redisReply *r;
+	    &all->list[all->cnt - 1];
+	struct arguments request = { 0 };
+	redisReply *reply;
 	bool more;
 	size_t i;
 
-	words_add(&w, "LIST");
-	words_add(&w, "");
-	words_add_bytes(&w, last == NULL ? "" : last->key,
+	arguments_add(&request, "LIST");
+	arguments_add(&request, "");
+	arguments_add_bytes(&request, last == NULL ? "" : last->key,
 	    last == NULL ? 0 : last->key_len);
-	words_add(&w, PAGE);
-	words_add(&w, "TTL");
-	r = client_read(c, &w);
-	if (reply_is(r, "ERR") && strstr(r->str, "wrong number") != NULL)
+	arguments_add(&request, PAGE);
+	arguments_add(&request, "TTL");
+	reply = client_read(client, &request);
+	if (reply_is_error(reply, "ERR") &&
+	    strstr(reply->str, "wrong number") != NULL)
 		errx(EX_CONFIG, "%s or the leader runs an older release, which "
 		    "cannot report when keys expire; see raftctl status",
-		    client_at(c));
-	reply_expect(r, REDIS_REPLY_ARRAY, 1);
-	for (i = 1; i < r->elements; i++) {
-		redisReply *const *e = r->element[i]->element;
-		struct entry *new = backup_add(all);
+		    client_get_node_name(client));
+	reply_expect(reply, REDIS_REPLY_ARRAY, 1);
+	for (i = 1; i < reply->elements; i++) {
+		redisReply *const *e = reply->element[i]->element;
+		struct entry *new = backup_add_entry(all);
 
-		reply_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
+		reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 4);
 		new->key = backup_copy_bytes(e[0]->str, e[0]->len);
 		new->key_len = e[0]->len;
 		new->value = backup_copy_bytes(e[1]->str, e[1]->len);
 		new->value_len = e[1]->len;
 		new->ttl_ms = e[3]->integer;
 	}
-	more = r->element[0]->integer == 1 && r->elements > 1;
-	freeReplyObject(r);
+	more = reply->element[0]->integer == 1 && reply->elements > 1;
+	freeReplyObject(reply);
 	return more;
 }
 
@@ -65,7 +66,7 @@ read_page(struct client *c, struct entries *all)
 static void
 add_change(struct entries *all, redisReply *const e[4])
 {
-	struct entry *new = backup_add(all);
+	struct entry *new = backup_add_entry(all);
 
 	new->key = backup_copy_bytes(e[2]->str, e[2]->len);
 	new->key_len = e[2]->len;
@@ -85,40 +86,40 @@ too_many(void)
 
 /* What was changed between the two revisions. */
 static void
-read_changes(struct client *c, const struct options *opt, struct entries *all,
-    int64_t from, int64_t to)
+read_changes(struct client *client, const struct options *opt,
+    struct entries *all, int64_t from, int64_t to)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	int64_t next = from + 1;
-	redisReply *r;
+	redisReply *reply;
 	size_t i;
 
 	while (next <= to) {
-		struct words w = { 0 };
-		char room[24];
+		struct arguments request = { 0 };
+		char buffer[24];
 
-		words_add(&w, "RWATCH");
-		words_add(&w, "");
-		words_add_int(&w, room, sizeof(room), next);
-		words_add(&w, LOOK_MS);
-		r = client_read(c, &w);
-		if (reply_is(r, "COMPACTED"))
+		arguments_add(&request, "RWATCH");
+		arguments_add(&request, "");
+		arguments_add_int(&request, buffer, sizeof(buffer), next);
+		arguments_add(&request, LOOK_MS);
+		reply = client_read(client, &request);
+		if (reply_is_error(reply, "COMPACTED"))
 			too_many();
-		reply_expect(r, REDIS_REPLY_ARRAY, 1);
-		for (i = 1; i < r->elements; i++) {
-			reply_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
-			if (r->element[i]->element[0]->integer <= to)
-				add_change(all, r->element[i]->element);
+		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
+		for (i = 1; i < reply->elements; i++) {
+			reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 4);
+			if (reply->element[i]->element[0]->integer <= to)
+				add_change(all, reply->element[i]->element);
 		}
-		if (r->element[0]->integer == next) {
+		if (reply->element[0]->integer == next) {
 			/* This node is behind, or cut off. */
-			client_rotate(c);
+			client_switch_node(client);
 			if (mono_passed(deadline))
 				errx(EX_UNAVAILABLE, "no node has revision %"
 				    PRId64, to);
 		}
-		next = r->element[0]->integer;
-		freeReplyObject(r);
+		next = reply->element[0]->integer;
+		freeReplyObject(reply);
 	}
 }
 
@@ -127,18 +128,18 @@ read_changes(struct client *c, const struct options *opt, struct entries *all,
  * was written again meanwhile has the time that it has now.
  */
 static bool
-find_ttl(struct client *c, struct entry *e)
+find_ttl(struct client *client, struct entry *entry)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 	bool there;
 
-	words_add(&w, "GETREV");
-	words_add_bytes(&w, e->key, e->key_len);
-	r = client_read(c, &w);
-	if ((there = reply_some(r, REDIS_REPLY_ARRAY, 4)))
-		e->ttl_ms = r->element[3]->integer;
-	freeReplyObject(r);
+	arguments_add(&request, "GETREV");
+	arguments_add_bytes(&request, entry->key, entry->key_len);
+	reply = client_read(client, &request);
+	if ((there = reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4)))
+		entry->ttl_ms = reply->element[3]->integer;
+	freeReplyObject(reply);
 	return there;
 }
 
@@ -147,16 +148,16 @@ find_ttl(struct client *c, struct entry *e)
  * came in its place is in the next changes.
  */
 static bool
-find_ttls(struct client *c, struct entries *all)
+find_ttls(struct client *client, struct entries *all)
 {
 	bool found = true;
 	size_t i;
 
 	for (i = 0; i < all->cnt; i++) {
-		if (all->v[i].rev == 0)
+		if (all->list[i].rev == 0)
 			continue;
-		if (find_ttl(c, &all->v[i]))
-			all->v[i].rev = 0;
+		if (find_ttl(client, &all->list[i]))
+			all->list[i].rev = 0;
 		else
 			found = false;
 	}
@@ -164,30 +165,30 @@ find_ttls(struct client *c, struct entries *all)
 }
 
 static void
-print_entry(const struct entry *e)
+print_entry(const struct entry *entry)
 {
-	struct json_writer *o = ctl_json();
+	struct json_writer *json = ctl_json_begin();
 
-	json_add_bytes(o, "key", e->key, e->key_len);
-	json_add_bytes(o, "value", e->value, e->value_len);
-	if (e->ttl_ms >= 0)
-		json_add_int(o, "ttl_ms", e->ttl_ms);
-	ctl_json_line(o);
+	json_add_bytes(json, "key", entry->key, entry->key_len);
+	json_add_bytes(json, "value", entry->value, entry->value_len);
+	if (entry->ttl_ms >= 0)
+		json_add_int(json, "ttl_ms", entry->ttl_ms);
+	ctl_json_print_line(json);
 }
 
 /* Without a majority, -c stale settles for the copy of one node. */
 static void
-choose_source(struct client *c, const struct options *opt)
+choose_source(struct client *client, const struct options *opt)
 {
 	const char *why;
 	uint64_t id;
 
-	client_set_linear(c);		/* pages of several nodes differ */
-	if (opt->consistency == NULL ||
-	    strcmp(opt->consistency, "stale") != 0 || client_finds_majority(c))
+	client_set_linear(client);		/* pages of several nodes differ */
+	if (opt->consistency == NULL || strcmp(opt->consistency,
+	    "stale") != 0 || client_finds_majority(client))
 		return;
-	why = client_reason(c);
-	if ((id = client_choose_copy(c)) == 0)
+	why = client_describe_failure(client);
+	if ((id = client_choose_newest_replica(client)) == 0)
 		errx(EX_UNAVAILABLE, "%s; found no copy of the data; if a "
 		    "majority is permanently lost, 'raftctl recover' reads the "
 		    "logs", why);
@@ -197,45 +198,46 @@ choose_source(struct client *c, const struct options *opt)
 }
 
 int
-ctl_dump(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_dump(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	struct entries all = { 0 };
-	struct json_writer *o;
+	struct json_writer *json;
 	int64_t from, to, token;
 	size_t i, tries = 0;
 
 	ctl_check_operands(argc, argv, 0, 0);
-	choose_source(c, opt);
-	token = client_last_token(c);
-	from = client_number(c, "REVISION", 0);
-	while (read_page(c, &all))
+	choose_source(client, opt);
+	token = client_read_last_token(client);
+	from = client_read_number(client, "REVISION", 0);
+	while (read_page(client, &all))
 		;
 	do {
 		if (tries++ == TRIES)
 			too_many();
-		to = client_number(c, "REVISION", 0);
-		read_changes(c, opt, &all, from, to);
-		backup_settle(&all);
+		to = client_read_number(client, "REVISION", 0);
+		read_changes(client, opt, &all, from, to);
+		backup_keep_newest(&all);
 		from = to;
-	} while (!find_ttls(c, &all));
-	if (!client_same_cluster(c))
+	} while (!find_ttls(client, &all));
+	if (!client_verify_cluster(client))
 		errx(EX_TEMPFAIL, "these nodes now belong to another cluster; "
 		    "no dump was written");
-	if (client_is_fresh(c))
+	if (client_is_cluster_unverified(client))
 		errx(EX_TEMPFAIL, "%s did not say which cluster it belongs to; "
-		    "no dump was written", client_at(c));
-	o = ctl_json();
-	json_add_int(o, "raft_dump", 1);
-	json_add_int(o, "rev", to);
+		    "no dump was written", client_get_node_name(client));
+	json = ctl_json_begin();
+	json_add_int(json, "raft_dump", 1);
+	json_add_int(json, "rev", to);
 	if (token > 0)
-		json_add_int(o, "token", token);
-	ctl_json_line(o);
+		json_add_int(json, "token", token);
+	ctl_json_print_line(json);
 	for (i = 0; i < all.cnt; i++)
-		print_entry(&all.v[i]);
-	o = ctl_json();
-	json_add_int(o, "keys", (int64_t)all.cnt);
-	ctl_json_line(o);
-	ctl_flush();
+		print_entry(&all.list[i]);
+	json = ctl_json_begin();
+	json_add_int(json, "keys", (int64_t)all.cnt);
+	ctl_json_print_line(json);
+	ctl_flush_stdout();
 	backup_release(&all);
 	return EX_OK;
 }

@@ -23,45 +23,48 @@
 
 /* [value, revision, created, ms to live or less than 0] */
 static void
-print_value(const struct options *opt, const char *key, const redisReply *r)
+print_value(const struct options *opt, const char *key, const redisReply *reply)
 {
-	const redisReply *value = r->element[0];
+	const redisReply *value = reply->element[0];
 	struct buf b = { 0 };
-	struct json_writer *o;
+	struct json_writer *json;
 
 	if (opt->json) {
-		o = ctl_json();
-		ctl_json_text(o, "key", key);
-		ctl_json_bytes(o, "value", value);
-		json_add_int(o, "rev", r->element[1]->integer);
-		json_add_int(o, "created", r->element[2]->integer);
-		if (r->element[3]->integer >= 0)
-			json_add_int(o, "ttl_ms", r->element[3]->integer);
-		ctl_json_record(opt, o);
+		json = ctl_json_begin();
+		ctl_json_add_text(json, "key", key);
+		ctl_json_add_reply(json, "value", value);
+		json_add_int(json, "rev", reply->element[1]->integer);
+		json_add_int(json, "created", reply->element[2]->integer);
+		if (reply->element[3]->integer >= 0)
+			json_add_int(json, "ttl_ms",
+			    reply->element[3]->integer);
+		ctl_json_print_record(opt, json);
 		return;
 	}
-	if (opt->longer)
-		ctl_must(buf_printf(&b, "%lld\t", r->element[1]->integer));
-	ctl_must(buf_put(&b, value->str, value->len));
-	ctl_record(opt, &b);
+	if (opt->long_format)
+		ctl_check_alloc(buf_printf(&b, "%lld\t",
+		    reply->element[1]->integer));
+	ctl_check_alloc(buf_put(&b, value->str, value->len));
+	ctl_print_record(opt, &b);
 	buf_release(&b);
 }
 
 int
-ctl_get(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_get(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 	bool there;
 
 	ctl_check_operands(argc, argv, 1, 1);
-	words_add(&w, "GETREV");
-	words_add(&w, argv[0]);
-	r = client_read(c, &w);
-	if ((there = reply_some(r, REDIS_REPLY_ARRAY, 4)))
-		print_value(opt, argv[0], r);
-	ctl_flush();
-	freeReplyObject(r);
+	arguments_add(&request, "GETREV");
+	arguments_add(&request, argv[0]);
+	reply = client_read(client, &request);
+	if ((there = reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4)))
+		print_value(opt, argv[0], reply);
+	ctl_flush_stdout();
+	freeReplyObject(reply);
 	return there ? EX_OK : EX_NO;
 }
 
@@ -72,7 +75,7 @@ ctl_get(struct client *c, const struct options *opt, int argc, char *argv[])
 static void
 warn_of_loop(const char *key)
 {
-	if (!caller_reads_input())
+	if (!is_stdin_shared_with_caller())
 		return;
 	warnx("%s: no value given; reading the rest of standard input, from "
 	    "which the calling program reads too (write an empty value as "
@@ -100,25 +103,27 @@ read_value(struct buf *b)
 }
 
 static void
-add_terms(const struct options *opt, struct words *w, char room[3][32])
+add_terms(const struct options *opt, struct arguments *request,
+    char buffer[3][32])
 {
 	if (opt->absent)
-		words_add(w, "NX");
+		arguments_add(request, "NX");
 	if (opt->has_rev) {
-		words_add(w, "IFREV");
-		words_add_int(w, room[0], 32, (int64_t)opt->rev);
+		arguments_add(request, "IFREV");
+		arguments_add_int(request, buffer[0], 32, (int64_t)opt->rev);
 	}
 	if (opt->old_value != NULL) {
-		words_add(w, "IFEQ");
-		words_add(w, opt->old_value);
+		arguments_add(request, "IFEQ");
+		arguments_add(request, opt->old_value);
 	}
 	if (opt->ttl_ns > 0) {
-		words_add(w, "PX");
-		words_add_int(w, room[1], 32, opt->ttl_ns / NUM_NS_PER_MS);
+		arguments_add(request, "PX");
+		arguments_add_int(request, buffer[1], 32,
+		    opt->ttl_ns / NUM_NS_PER_MS);
 	}
 	if (opt->fence != NULL) {
-		words_add(w, "FENCE");
-		words_add(w, opt->fence);
+		arguments_add(request, "FENCE");
+		arguments_add(request, opt->fence);
 	}
 }
 
@@ -133,34 +138,34 @@ with_newline(const struct options *opt)
 	static struct options second;
 	static struct buf old;
 
-	ctl_must(buf_printf(&old, "%s\n", opt->old_value));
-	ctl_must(buf_put_byte(&old, '\0'));
+	ctl_check_alloc(buf_printf(&old, "%s\n", opt->old_value));
+	ctl_check_alloc(buf_put_byte(&old, '\0'));
 	second = *opt;
 	second.old_value = (const char *)old.data;
 	return &second;
 }
 
 static int
-set_value(struct client *c, const struct options *opt, const char *key,
+set_value(struct client *client, const struct options *opt, const char *key,
     const char *value, size_t len)
 {
-	struct words w = { 0 };
-	char room[3][32];
-	redisReply *r;
+	struct arguments request = { 0 };
+	char buffer[3][32];
+	redisReply *reply;
 	int rc;
 
-	words_add(&w, "SET");
-	words_add(&w, key);
-	words_add_bytes(&w, value, len);
-	add_terms(opt, &w, room);
-	r = client_write(c, &w);
-	rc = reply_some(r, REDIS_REPLY_STATUS, 0) ? EX_OK : EX_NO;
-	freeReplyObject(r);
+	arguments_add(&request, "SET");
+	arguments_add(&request, key);
+	arguments_add_bytes(&request, value, len);
+	add_terms(opt, &request, buffer);
+	reply = client_write(client, &request);
+	rc = reply_expect_or_nil(reply, REDIS_REPLY_STATUS, 0) ? EX_OK : EX_NO;
+	freeReplyObject(reply);
 	return rc;
 }
 
 static int
-set(struct client *c, const struct options *opt, int argc, char *argv[])
+set(struct client *client, const struct options *opt, int argc, char *argv[])
 {
 	struct buf value = { 0 };
 	const char *text;
@@ -175,53 +180,55 @@ set(struct client *c, const struct options *opt, int argc, char *argv[])
 	text = argc == 2 ? argv[1] : value.data == NULL ? "" :
 	    (const char *)value.data;
 	len = argc == 2 ? strlen(argv[1]) : value.len;
-	rc = set_value(c, opt, argv[0], text, len);
+	rc = set_value(client, opt, argv[0], text, len);
 	if (rc == EX_NO && opt->old_value != NULL)
-		rc = set_value(c, with_newline(opt), argv[0], text, len);
+		rc = set_value(client, with_newline(opt), argv[0], text, len);
 	buf_release(&value);
 	return rc;
 }
 
 int
-ctl_put(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_put(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	if (opt->has_rev || opt->old_value != NULL || opt->absent)
-		ctl_usage("put takes no condition; use cas");
-	return set(c, opt, argc, argv);
+		ctl_usage_error("put takes no condition; use cas");
+	return set(client, opt, argc, argv);
 }
 
 int
-ctl_cas(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_cas(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	if (opt->has_rev + (opt->old_value != NULL) + opt->absent != 1)
-		ctl_usage("cas needs one of -a, -o and -r");
-	return set(c, opt, argc, argv);
+		ctl_usage_error("cas needs one of -a, -o and -r");
+	return set(client, opt, argc, argv);
 }
 
 /* How many of them were there. */
 static int64_t
-del_some(struct client *c, const struct options *opt, int argc, char *argv[],
-    bool terms)
+del_some(struct client *client, const struct options *opt, int argc,
+    char *argv[], bool terms)
 {
-	struct words w = { 0 };
-	char room[3][32];
-	redisReply *r;
+	struct arguments request = { 0 };
+	char buffer[3][32];
+	redisReply *reply;
 	int64_t cnt;
 	int i;
 
-	words_add(&w, terms ? "DELIF" : "DEL");
+	arguments_add(&request, terms ? "DELIF" : "DEL");
 	for (i = 0; i < argc; i++)
-		words_add(&w, argv[i]);
-	add_terms(opt, &w, room);
-	r = client_write(c, &w);
-	if (client_begun(c) && r->type == REDIS_REPLY_ERROR) {
-		warnx("%s", r->str);
-		freeReplyObject(r);
+		arguments_add(&request, argv[i]);
+	add_terms(opt, &request, buffer);
+	reply = client_write(client, &request);
+	if (client_is_partly_done(client) && reply->type == REDIS_REPLY_ERROR) {
+		warnx("%s", reply->str);
+		freeReplyObject(reply);
 		exit(EX_UNKNOWN);
 	}
-	reply_expect(r, REDIS_REPLY_INTEGER, 0);
-	cnt = r->integer;
-	freeReplyObject(r);
+	reply_expect(reply, REDIS_REPLY_INTEGER, 0);
+	cnt = reply->integer;
+	freeReplyObject(reply);
 	return cnt;
 }
 
@@ -237,7 +244,8 @@ tell_deleted(void)
 
 /* 0 if one at least was there.  More keys than fit into a request go in parts. */
 int
-ctl_del(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_del(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	bool terms = opt->has_rev || opt->old_value != NULL ||
 	    opt->fence != NULL;
@@ -245,19 +253,19 @@ ctl_del(struct client *c, const struct options *opt, int argc, char *argv[])
 	int i, n;
 
 	if (argc < 1)
-		ctl_usage("name the keys to delete");
+		ctl_usage_error("name the keys to delete");
 	if (terms && argc != 1)
-		ctl_usage("-o, -r and -F apply to one key only");
+		ctl_usage_error("-o, -r and -F apply to one key only");
 	if (argc > DEL_MAX)
-		ctl_tell(tell_deleted);
+		ctl_report_at_exit(tell_deleted);
 	for (i = 0; i < argc; i += n) {
 		n = argc - i < DEL_MAX ? argc - i : DEL_MAX;
-		cnt += del_some(c, opt, n, argv + i, terms);
+		cnt += del_some(client, opt, n, argv + i, terms);
 		deleted = i + n < argc ? cnt : 0;
-		client_set_begun(c, deleted > 0);
+		client_set_partly_done(client, deleted > 0);
 	}
 	if (cnt == 0 && opt->old_value != NULL)
-		cnt = del_some(c, with_newline(opt), 1, argv, terms);
+		cnt = del_some(client, with_newline(opt), 1, argv, terms);
 	return cnt > 0 ? EX_OK : EX_NO;
 }
 
@@ -266,43 +274,44 @@ static void
 print_key(const struct options *opt, const redisReply *e)
 {
 	static struct buf b;
-	struct json_writer *o;
+	struct json_writer *json;
 
 	if (opt->json) {
-		o = ctl_json();
-		ctl_json_bytes(o, "key", e->element[0]);
-		ctl_json_bytes(o, "value", e->element[1]);
-		json_add_int(o, "rev", e->element[2]->integer);
-		ctl_json_record(opt, o);
+		json = ctl_json_begin();
+		ctl_json_add_reply(json, "key", e->element[0]);
+		ctl_json_add_reply(json, "value", e->element[1]);
+		json_add_int(json, "rev", e->element[2]->integer);
+		ctl_json_print_record(opt, json);
 		return;
 	}
 	b.len = 0;
-	ctl_column(opt, &b, e->element[0], !opt->longer);
-	if (opt->longer) {
-		ctl_must(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
-		ctl_column(opt, &b, e->element[1], true);
+	ctl_add_column(opt, &b, e->element[0], !opt->long_format);
+	if (opt->long_format) {
+		ctl_check_alloc(buf_printf(&b, "\t%lld\t",
+		    e->element[2]->integer));
+		ctl_add_column(opt, &b, e->element[1], true);
 	}
-	ctl_record(opt, &b);
+	ctl_print_record(opt, &b);
 }
 
 /* One page of the list; false: that was the last. */
 static bool
-list_page(struct client *c, const struct options *opt, const char *prefix,
+list_page(struct client *client, const struct options *opt, const char *prefix,
     char **after, size_t *after_len, bool *any)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 	const redisReply *e;
-	redisReply *r;
+	redisReply *reply;
 	bool more;
 	size_t i;
 
-	words_add(&w, "LIST");
-	words_add(&w, prefix);
-	words_add_bytes(&w, *after == NULL ? "" : *after, *after_len);
-	r = client_read(c, &w);
-	reply_expect(r, REDIS_REPLY_ARRAY, 1);
-	for (i = 1; i < r->elements; i++) {
-		e = r->element[i];
+	arguments_add(&request, "LIST");
+	arguments_add(&request, prefix);
+	arguments_add_bytes(&request, *after == NULL ? "" : *after, *after_len);
+	reply = client_read(client, &request);
+	reply_expect(reply, REDIS_REPLY_ARRAY, 1);
+	for (i = 1; i < reply->elements; i++) {
+		e = reply->element[i];
 		reply_expect(e, REDIS_REPLY_ARRAY, 3);
 		*any = true;
 		print_key(opt, e);
@@ -312,13 +321,14 @@ list_page(struct client *c, const struct options *opt, const char *prefix,
 			err(EX_OSERR, NULL);
 		memcpy(*after, e->element[0]->str, *after_len + 1);
 	}
-	more = r->element[0]->integer == 1 && r->elements > 1;
-	freeReplyObject(r);
+	more = reply->element[0]->integer == 1 && reply->elements > 1;
+	freeReplyObject(reply);
 	return more;
 }
 
 int
-ctl_list(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_list(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	char *after = NULL;
 	size_t after_len = 0;
@@ -326,10 +336,10 @@ ctl_list(struct client *c, const struct options *opt, int argc, char *argv[])
 
 	ctl_check_operands(argc, argv, 0, 1);
 	do
-		more = list_page(c, opt, argc == 1 ? argv[0] : "", &after,
+		more = list_page(client, opt, argc == 1 ? argv[0] : "", &after,
 		    &after_len, &any);
 	while (more);
-	ctl_flush();
+	ctl_flush_stdout();
 	free(after);
 	return any ? EX_OK : EX_NO;
 }

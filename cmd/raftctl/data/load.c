@@ -80,17 +80,18 @@ copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
 static void
 read_entry(const struct json_value members[], size_t line, struct entries *all)
 {
-	struct entry *e = backup_add(all);
+	struct entry *entry = backup_add_entry(all);
 	int64_t ttl;
 
-	e->key = copy_bytes_member(&members[M_KEY], line, &e->key_len);
-	e->value = copy_bytes_member(&members[M_VALUE], line, &e->value_len);
-	if (e->key_len > FSM_KEY_MAX || e->value_len > FSM_VALUE_MAX)
+	entry->key = copy_bytes_member(&members[M_KEY], line, &entry->key_len);
+	entry->value =
+	    copy_bytes_member(&members[M_VALUE], line, &entry->value_len);
+	if (entry->key_len > FSM_KEY_MAX || entry->value_len > FSM_VALUE_MAX)
 		bad_line(line, "the key or the value is too long");
 	if (read_integer(&members[M_TTL], &ttl)) {
 		if (ttl < 0 || ttl > FSM_TTL_MAX)
 			bad_line(line, "ttl_ms is out of range");
-		e->ttl_ms = ttl > 0 ? ttl : 1;
+		entry->ttl_ms = ttl > 0 ? ttl : 1;
 	} else if (json_is_set(&members[M_TTL])) {
 		bad_line(line, "ttl_ms is not a whole number");
 	}
@@ -158,7 +159,7 @@ read_more(struct buf *in)
 {
 	ssize_t got;
 
-	ctl_must(buf_reserve(in, READ_SIZE));
+	ctl_check_alloc(buf_reserve(in, READ_SIZE));
 	do
 		got = read(STDIN_FILENO, in->data + in->len, READ_SIZE);
 	while (got == -1 && errno == EINTR);
@@ -203,27 +204,27 @@ read_dump(struct dump *dump)
  * Returns false, with a warning, if that is impossible.
  */
 static bool
-jump_above(struct client *c, int64_t highest, int64_t *rev)
+jump_above(struct client *client, int64_t highest, int64_t *rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
-	int64_t token = client_last_token(c);
+	int64_t token = client_read_last_token(client);
 	int64_t short_by = highest - MIN(*rev, token);
 	const char *why = NULL;
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 
 	if (short_by / jump > JUMPS_MAX)
 		why = "rev or token in line 1 is too high";
-	words_add(&w, FSM_RECOVERED);
+	arguments_add(&request, FSM_RECOVERED);
 	for (; why == NULL && short_by > -jump; short_by -= jump) {
-		redisReply *r = client_write(c, &w);
+		redisReply *reply = client_write(client, &request);
 
-		if (reply_is(r, "ERR unknown command")) {
+		if (reply_is_error(reply, "ERR unknown command")) {
 			why = "a node runs an older release";
 		} else {
-			reply_expect(r, REDIS_REPLY_INTEGER, 0);
+			reply_expect(reply, REDIS_REPLY_INTEGER, 0);
 			*rev += jump;
 		}
-		freeReplyObject(r);
+		freeReplyObject(reply);
 	}
 	if (why != NULL)	/* even with -q: nothing else shows it */
 		warnx("%s, so fencing tokens and revisions may repeat those of "
@@ -233,15 +234,16 @@ jump_above(struct client *c, int64_t highest, int64_t *rev)
 
 /* Warn of the locks that were granted before jump_above() had its effect. */
 static void
-warn_of_low_tokens(struct client *c, const struct options *opt, int64_t highest)
+warn_of_low_tokens(struct client *client, const struct options *opt,
+    int64_t highest)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 	struct buf name = { 0 };
 	redisReply *locks;
 
-	words_add(&w, "LOCKS");
-	locks = client_read(c, &w);
+	arguments_add(&request, "LOCKS");
+	locks = client_read(client, &request);
 	reply_expect(locks, REDIS_REPLY_ARRAY, 0);
 	for (size_t i = 0; i < locks->elements; i++) {
 		const redisReply *lock = locks->element[i];
@@ -250,8 +252,8 @@ warn_of_low_tokens(struct client *c, const struct options *opt, int64_t highest)
 		if (lock->element[2]->integer > highest + jump)
 			continue;
 		name.len = 0;
-		ctl_column(opt, &name, lock->element[0], true);
-		ctl_must(buf_put_byte(&name, '\0'));
+		ctl_add_column(opt, &name, lock->element[0], true);
+		ctl_check_alloc(buf_put_byte(&name, '\0'));
 		warnx("the lock %s is held with token %lld, which the dumped "
 		    "cluster may have used or passed; to renew the token, "
 		    "restart the holder's command, or unlock and lock again",
@@ -270,23 +272,23 @@ static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
  * each, others have replaced our values, or we have replaced theirs.
  */
 static void
-check_alone(struct client *c, int64_t cnt, int64_t from)
+check_alone(struct client *client, int64_t cnt, int64_t from)
 {
 	int64_t rev, left;
 
 	/* Both at one revision; we alone make no more than these. */
 	do {
-		rev = client_number(c, "REVISION", 0);
-		left = client_number(c, "DBSIZE", 0);
+		rev = client_read_number(client, "REVISION", 0);
+		left = client_read_number(client, "DBSIZE", 0);
 	} while (rev - from <= 2 * cnt &&
-	    client_number(c, "REVISION", 0) != rev);
-	if (rev - from < cnt || !client_same_cluster(c))
-		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
-		    "may be missing; delete all keys and try again");
-	if (client_is_fresh(c))
+	    client_read_number(client, "REVISION", 0) != rev);
+	if (rev - from < cnt || !client_verify_cluster(client))
+		errx(EX_UNKNOWN, "the cluster was created again meanwhile, "
+		    "so keys may be missing; delete all keys and try again");
+	if (client_is_cluster_unverified(client))
 		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to, "
 		    "so the load cannot be confirmed; check that all keys are "
-		    "there", client_at(c));
+		    "there", client_get_node_name(client));
 	if (rev - from + left > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile, so some of "
 		    "their values may have been overwritten, or have "
@@ -295,35 +297,38 @@ check_alone(struct client *c, int64_t cnt, int64_t from)
 
 /* Several keys that stay, or one that ends. */
 static size_t
-write_some(struct client *c, const struct entry *e, size_t cnt)
+write_some(struct client *client, const struct entry *entry, size_t cnt)
 {
 	size_t n = 0, bytes = 0;
-	struct words w = { 0 };
-	char room[24];
-	redisReply *r;
+	struct arguments request = { 0 };
+	char buffer[24];
+	redisReply *reply;
 
-	if (e->ttl_ms >= 0) {
-		words_add(&w, "SET");
-		words_add_bytes(&w, e->key, e->key_len);
-		words_add_bytes(&w, e->value, e->value_len);
-		words_add(&w, "PX");
-		words_add_int(&w, room, sizeof(room), e->ttl_ms);
+	if (entry->ttl_ms >= 0) {
+		arguments_add(&request, "SET");
+		arguments_add_bytes(&request, entry->key, entry->key_len);
+		arguments_add_bytes(&request, entry->value, entry->value_len);
+		arguments_add(&request, "PX");
+		arguments_add_int(&request, buffer, sizeof(buffer),
+		    entry->ttl_ms);
 		n = 1;
 	} else {
-		words_add(&w, "MSET");
-		for (; n < cnt && e[n].ttl_ms < 0 && w.cnt + 6 < CTL_ARGS_MAX &&
-		    bytes < BATCH_BYTES; n++) {
-			words_add_bytes(&w, e[n].key, e[n].key_len);
-			words_add_bytes(&w, e[n].value, e[n].value_len);
-			bytes += e[n].key_len + e[n].value_len;
+		arguments_add(&request, "MSET");
+		for (; n < cnt && entry[n].ttl_ms < 0 && request.cnt +
+		    6 < CTL_ARGS_MAX && bytes < BATCH_BYTES; n++) {
+			arguments_add_bytes(&request, entry[n].key,
+			    entry[n].key_len);
+			arguments_add_bytes(&request, entry[n].value,
+			    entry[n].value_len);
+			bytes += entry[n].key_len + entry[n].value_len;
 		}
 	}
-	ctl_stop_if_caught();
+	ctl_exit_if_signalled();
 	unsure = n;
-	r = client_write(c, &w);
+	reply = client_write(client, &request);
 	unsure = 0;
-	reply_expect(r, REDIS_REPLY_STATUS, 0);
-	freeReplyObject(r);
+	reply_expect(reply, REDIS_REPLY_STATUS, 0);
+	freeReplyObject(reply);
 	return n;
 }
 
@@ -345,7 +350,8 @@ tell_loaded(void)
 }
 
 int
-ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_load(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	struct dump dump = { .rev = -1, .token = -1 };
 	struct entries *all = &dump.keys;
@@ -353,30 +359,31 @@ ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 
 	ctl_check_operands(argc, argv, 0, 0);
 	read_dump(&dump);
-	backup_settle(all);
-	client_set_linear(c);		/* keys may be missing on one node */
-	from = client_number(c, "REVISION", 0);
-	client_set_known(c);		/* only a later connection can lead elsewhere */
-	if (client_number(c, "DBSIZE", 0) != 0)
+	backup_keep_newest(all);
+	client_set_linear(client);		/* keys may be missing on one node */
+	from = client_read_number(client, "REVISION", 0);
+	client_set_cluster_verified(client);		/* only a later connection can lead elsewhere */
+	if (client_read_number(client, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
 	/* Both jump together, so rev stands in for a missing or stale token. */
 	highest = MAX(dump.rev, dump.token);
 	if (highest >= 0) {
-		bool raised = jump_above(c, highest, &from);
+		bool raised = jump_above(client, highest, &from);
 
 		if (raised && !opt->quiet)
-			warn_of_low_tokens(c, opt, highest);
+			warn_of_low_tokens(client, opt, highest);
 	}
-	client_set_undo(c, not_written);
-	ctl_tell(tell_loaded);
+	client_set_undo(client, not_written);
+	ctl_report_at_exit(tell_loaded);
 	while (loaded < all->cnt) {
-		loaded += write_some(c, &all->v[loaded], all->cnt - loaded);
-		client_set_begun(c, true);
+		loaded += write_some(client, &all->list[loaded],
+		    all->cnt - loaded);
+		client_set_partly_done(client, true);
 	}
-	ctl_stop_if_caught();
+	ctl_exit_if_signalled();
 	loaded = SIZE_MAX;
-	check_alone(c, (int64_t)all->cnt, from);
+	check_alone(client, (int64_t)all->cnt, from);
 	backup_release(all);
 	return EX_OK;
 }

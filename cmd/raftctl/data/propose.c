@@ -34,7 +34,7 @@
 #define READ_SIZE	65536
 
 struct proposal {
-	struct words w;
+	struct arguments w;
 	unsigned char *records[BATCH_CNT];
 	size_t bytes;
 	struct buf input;	/* These bytes are read, but in no batch yet. */
@@ -57,55 +57,57 @@ report_failure(void)
 
 /* Confirm all records so far, and so many bytes of the next one. */
 static void
-confirm_input(const struct proposal *p, size_t unfinished_len)
+confirm_input(const struct proposal *proposal, size_t unfinished_len)
 {
-	assert(p->w.cnt == 1);
-	ctl_must(confirm_add_fragment(0, p->position + unfinished_len,
-	    p->input.data, unfinished_len));
+	assert(proposal->w.cnt == 1);
+	ctl_check_alloc(confirm_add_fragment(0, proposal->position +
+	    unfinished_len, proposal->input.data, unfinished_len));
 	confirm_submit_milestones();
 }
 
 static void
-send_batch(struct client *c, struct proposal *p)
+send_batch(struct client *client, struct proposal *proposal)
 {
-	redisReply *r;
+	redisReply *reply;
 
-	if (p->w.cnt <= 1)
+	if (proposal->w.cnt <= 1)
 		return;
-	r = client_write(c, &p->w);
-	reply_expect(r, REDIS_REPLY_INTEGER, 0);
-	freeReplyObject(r);
-	proposed += (uint64_t)p->w.cnt - 1;
-	client_set_begun(c, true);
-	for (int i = 1; i < p->w.cnt; i++)
-		free(p->records[i - 1]);
-	p->w.cnt = 1;
-	p->bytes = 0;
-	confirm_input(p, 0);
+	reply = client_write(client, &proposal->w);
+	reply_expect(reply, REDIS_REPLY_INTEGER, 0);
+	freeReplyObject(reply);
+	proposed += (uint64_t)proposal->w.cnt - 1;
+	client_set_partly_done(client, true);
+	for (int i = 1; i < proposal->w.cnt; i++)
+		free(proposal->records[i - 1]);
+	proposal->w.cnt = 1;
+	proposal->bytes = 0;
+	confirm_input(proposal, 0);
 }
 
 static void
-add_record(struct client *c, struct proposal *p, const struct frame_record *rec)
+add_record(struct client *client, struct proposal *proposal,
+    const struct frame_record *rec)
 {
 	unsigned char *copy;
 
-	if (p->w.cnt > BATCH_CNT - 1 || p->bytes + rec->len > BATCH_BYTES)
-		send_batch(c, p);
+	if (proposal->w.cnt > BATCH_CNT - 1 ||
+	    proposal->bytes + rec->len > BATCH_BYTES)
+		send_batch(client, proposal);
 	if ((copy = malloc(rec->len + 1)) == NULL)
 		err(EX_OSERR, NULL);
 	memcpy(copy, rec->data, rec->len);
-	p->records[p->w.cnt - 1] = copy;
-	words_add_bytes(&p->w, copy, rec->len);
-	p->bytes += rec->len;
-	p->position += rec->used;
+	proposal->records[proposal->w.cnt - 1] = copy;
+	arguments_add_bytes(&proposal->w, copy, rec->len);
+	proposal->bytes += rec->len;
+	proposal->position += rec->used;
 }
 
 /* qpop blames the first message that is not confirmed. */
 static _Noreturn void
-refuse_large_record(struct client *c, struct proposal *p)
+refuse_large_record(struct client *client, struct proposal *proposal)
 {
 	if (confirm_is_wanted()) {
-		send_batch(c, p);
+		send_batch(client, proposal);
 		confirm_show_refusal();
 	}
 	errx(EX_DATAERR,
@@ -114,21 +116,21 @@ refuse_large_record(struct client *c, struct proposal *p)
 
 /* Add all records that are whole in the input so far. */
 static void
-take_records(struct client *c, struct proposal *p, struct frame_reader *r,
-    bool eof)
+take_records(struct client *client, struct proposal *proposal,
+    struct frame_reader *r, bool eof)
 {
-	struct buf *in = &p->input;
+	struct buf *in = &proposal->input;
 	struct frame_record rec;
 	size_t used = 0;
 	int rc;
 
 	while ((rc = frame_next(r, in->data + used, in->len - used, eof,
 	    &rec)) == 1) {
-		add_record(c, p, &rec);
+		add_record(client, proposal, &rec);
 		used += rec.used;
 	}
 	if (rc == -1 && errno == EMSGSIZE)
-		refuse_large_record(c, p);
+		refuse_large_record(client, proposal);
 	if (rc == -1)
 		errx(EX_DATAERR, "the input ends within a record");
 	buf_drop(in, used);
@@ -140,7 +142,7 @@ read_input(struct buf *in)
 {
 	ssize_t got;
 
-	ctl_must(buf_reserve(in, READ_SIZE));
+	ctl_check_alloc(buf_reserve(in, READ_SIZE));
 	do {
 		ctl_await_input(STDIN_FILENO);
 		got = confirm_read(STDIN_FILENO, in->data + in->len, READ_SIZE);
@@ -160,40 +162,41 @@ has_input_paused(void)
 }
 
 void
-ctl_admit_qpop(void)
+ctl_offer_confirms_to_qpop(void)
 {
 	ledger_show_proposer();
 	confirm_start();
 }
 
 int
-ctl_propose(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_propose(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	static struct proposal p;
+	static struct proposal proposal;
 	struct frame_reader r;
 
 	ctl_check_operands(argc, argv, 0, 0);
 	proposing = true;
-	ctl_tell(report_failure);
-	words_add(&p.w, "PROPOSE");
-	frame_reader_init(&r, &opt->how, FSM_VALUE_MAX);
-	while (read_input(&p.input)) {
-		take_records(c, &p, &r, false);
+	ctl_report_at_exit(report_failure);
+	arguments_add(&proposal.w, "PROPOSE");
+	frame_reader_init(&r, &opt->framing, FSM_VALUE_MAX);
+	while (read_input(&proposal.input)) {
+		take_records(client, &proposal, &r, false);
 		if (!has_input_paused())
 			continue;
 		/* The writer of a live stream wants its records to arrive. */
-		send_batch(c, &p);
-		if (p.input.len > 0 && has_input_paused())
-			confirm_input(&p, p.input.len);
+		send_batch(client, &proposal);
+		if (proposal.input.len > 0 && has_input_paused())
+			confirm_input(&proposal, proposal.input.len);
 	}
-	if (p.input.len > 0 && confirm_is_torn(p.position))
+	if (proposal.input.len > 0 && confirm_is_torn(proposal.position))
 		warnx("qpop ended in the middle of a record, which is not "
 		    "proposed");
 	else
-		take_records(c, &p, &r, true);
-	send_batch(c, &p);
-	buf_release(&p.input);
-	ctl_stop_if_caught();
+		take_records(client, &proposal, &r, true);
+	send_batch(client, &proposal);
+	buf_release(&proposal.input);
+	ctl_exit_if_signalled();
 	proposing = false;
 	return EX_OK;
 }

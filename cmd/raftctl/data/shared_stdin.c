@@ -50,7 +50,7 @@ find_caller(void)
 }
 
 bool
-caller_reads_input(void)
+is_stdin_shared_with_caller(void)
 {
 	struct stat ours, theirs;
 	char path[64];

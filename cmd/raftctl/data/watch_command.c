@@ -131,21 +131,21 @@ run(const struct options *opt, char *argv[], int64_t rev,
 
 /* Run it unless this revision has had its turn; which one it is now. */
 static int64_t
-run_newest(struct client *c, const struct options *opt, const char *key,
+run_newest(struct client *client, const struct options *opt, const char *key,
     char *argv[], int64_t last, int *rc)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 	int64_t rev = 0;
-	redisReply *r;
+	redisReply *reply;
 
-	words_add(&w, "GETREV");
-	words_add(&w, key);
-	r = client_read(c, &w);
-	if (reply_some(r, REDIS_REPLY_ARRAY, 4))
-		rev = r->element[1]->integer;
+	arguments_add(&request, "GETREV");
+	arguments_add(&request, key);
+	reply = client_read(client, &request);
+	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4))
+		rev = reply->element[1]->integer;
 	if (rev != last)
-		*rc = run(opt, argv, rev, rev == 0 ? NULL : r->element[0]);
-	freeReplyObject(r);
+		*rc = run(opt, argv, rev, rev == 0 ? NULL : reply->element[0]);
+	freeReplyObject(reply);
 	return rev;
 }
 
@@ -168,29 +168,29 @@ names_key(const redisReply *changes, const char *key)
  * means nothing any more.
  */
 static int64_t
-next_change(struct client *c, const char *key, int64_t from, int64_t *last)
+next_change(struct client *client, const char *key, int64_t from, int64_t *last)
 {
 	bool found = false;
-	redisReply *r;
+	redisReply *reply;
 
 	while (!found) {
-		r = ctl_changes(c, key, from, PAGE);
-		if (r == NULL)
+		reply = ctl_read_changes(client, key, from, PAGE);
+		if (reply == NULL)
 			*last = -1;
-		if (r == NULL || reply_is(r, "COMPACTED")) {
-			freeReplyObject(r);
-			return client_number(c, "REVISION", 0) + 1;
+		if (reply == NULL || reply_is_error(reply, "COMPACTED")) {
+			freeReplyObject(reply);
+			return client_read_number(client, "REVISION", 0) + 1;
 		}
-		reply_expect(r, REDIS_REPLY_ARRAY, 1);
-		from = r->element[0]->integer;
-		found = names_key(r, key);
-		freeReplyObject(r);
+		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
+		from = reply->element[0]->integer;
+		found = names_key(reply, key);
+		freeReplyObject(reply);
 	}
 	return from;
 }
 
 static int
-follow_key(struct client *c, const struct options *opt, const char *key,
+follow_key(struct client *client, const struct options *opt, const char *key,
     char *command[])
 {
 	size_t len = strlen(key);
@@ -200,12 +200,12 @@ follow_key(struct client *c, const struct options *opt, const char *key,
 	if (len > 0 && key[len - 1] == '/' && !opt->quiet)
 		warnx("%s: watching only this one key; for the keys below it, "
 		    "use watch --prefix %s", key, quote_word(key));
-	from = client_number(c, "REVISION", 0) + 1;
+	from = client_read_number(client, "REVISION", 0) + 1;
 	for (;;) {
-		last = run_newest(c, opt, key, command, last, &rc);
+		last = run_newest(client, opt, key, command, last, &rc);
 		if (opt->count != 0 && runs >= opt->count)
 			return rc;
-		from = next_change(c, key, from, &last);
+		from = next_change(client, key, from, &last);
 	}
 }
 
@@ -213,51 +213,52 @@ follow_key(struct client *c, const struct options *opt, const char *key,
 
 /* A gap in the history, or another cluster, counts as a change. */
 static void
-await_change_below(struct client *c, const char *prefix, int64_t from)
+await_change_below(struct client *client, const char *prefix, int64_t from)
 {
-	redisReply *r;
+	redisReply *reply;
 
-	while ((r = ctl_changes(c, prefix, from, 1)) != NULL &&
-	    !reply_is(r, "COMPACTED")) {
-		reply_expect(r, REDIS_REPLY_ARRAY, 1);
-		if (r->elements > 1)
+	while ((reply = ctl_read_changes(client, prefix, from, 1)) != NULL &&
+	    !reply_is_error(reply, "COMPACTED")) {
+		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
+		if (reply->elements > 1)
 			break;
-		from = r->element[0]->integer;
-		freeReplyObject(r);
+		from = reply->element[0]->integer;
+		freeReplyObject(reply);
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 }
 
 static int
-follow_prefix(struct client *c, const struct options *opt, const char *prefix,
-    char *command[])
+follow_prefix(struct client *client, const struct options *opt,
+    const char *prefix, char *command[])
 {
 	for (;;) {
-		int64_t rev = client_number(c, "REVISION", 0);
+		int64_t rev = client_read_number(client, "REVISION", 0);
 		int rc = run(opt, command, rev, NULL);
 
 		if (runs == opt->count)
 			return rc;
-		await_change_below(c, prefix, rev + 1);
+		await_change_below(client, prefix, rev + 1);
 	}
 }
 
 int
-ctl_follow(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_watch(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	char **command = argv + 1;
 
 	if (argc < 2)
-		return ctl_watch(c, opt, argc, argv);
-	if (opt->json || opt->has_rev || opt->how.kind != FRAME_DELIM ||
-	    opt->how.delim != '\n')
-		ctl_usage("watch with a command takes only -n");
+		return ctl_print_changes(client, opt, argc, argv);
+	if (opt->json || opt->has_rev || opt->framing.kind != FRAME_DELIM ||
+	    opt->framing.delim != '\n')
+		ctl_usage_error("watch with a command takes only -n");
 	if (strcmp(command[0], "--") == 0)
 		command++;
 	if (command[0] == NULL)
-		ctl_usage("a command is missing after --");
-	client_set_linear(c);		/* an older value would be the last */
+		ctl_usage_error("a command is missing after --");
+	client_set_linear(client);		/* an older value would be the last */
 	if (opt->prefix)
-		return follow_prefix(c, opt, argv[0], command);
-	return follow_key(c, opt, argv[0], command);
+		return follow_prefix(client, opt, argv[0], command);
+	return follow_key(client, opt, argv[0], command);
 }

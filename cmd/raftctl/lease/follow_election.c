@@ -30,112 +30,114 @@ struct observation {
 
 /* Takes the answer to HOLDER.  A lock without a value has elected nobody. */
 static void
-print_if_changed(struct observation *o, redisReply *holder)
+print_if_changed(struct observation *election, redisReply *holder)
 {
 	struct buf line = { 0 };
 	int64_t elected = 0;
 
-	o->token = 0;
-	if (reply_some(holder, REDIS_REPLY_ARRAY, 6)) {
-		o->token = holder->element[2]->integer;
-		ctl_column(o->opt, &line, holder->element[3], true);
+	election->token = 0;
+	if (reply_expect_or_nil(holder, REDIS_REPLY_ARRAY, 6)) {
+		election->token = holder->element[2]->integer;
+		ctl_add_column(election->opt, &line, holder->element[3], true);
 	}
 	if (line.len > 0)
-		elected = o->token;
-	if (elected != o->printed)
-		ctl_record(o->opt, &line);
-	o->printed = elected;
-	ctl_flush_stream();
+		elected = election->token;
+	if (elected != election->printed)
+		ctl_print_record(election->opt, &line);
+	election->printed = elected;
+	ctl_flush_and_check_reader();
 	buf_release(&line);
 	freeReplyObject(holder);
 }
 
 static void
-pause_until_next_poll(struct observation *o)
+pause_until_next_poll(struct observation *election)
 {
-	(void)poll(NULL, 0, mono_left_ms(o->next_poll));
-	o->next_poll = mono_after(POLL_MS * NUM_NS_PER_MS);
+	(void)poll(NULL, 0, mono_left_ms(election->next_poll));
+	election->next_poll = mono_after(POLL_MS * NUM_NS_PER_MS);
 }
 
 /* Ask any node.  In a cluster that was created again, tokens are other ones. */
 static redisReply *
-ask_any_cluster(struct observation *o, const struct words *w)
+ask_any_cluster(struct observation *election, const struct arguments *request)
 {
-	redisReply *r;
+	redisReply *reply;
 
-	while ((r = client_stream(o->client, w)) == NULL)
-		if (o->printed != 0)
-			o->printed = -1;
-	return r;
+	while ((reply = client_read_stream(election->client, request)) == NULL)
+		if (election->printed != 0)
+			election->printed = -1;
+	return reply;
 }
 
 /* Returns true if the node has reported another holder. */
 static bool
-await_change(struct observation *o)
+await_change(struct observation *election)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 	bool changed = false;
 	char token[24];
-	redisReply *r;
+	redisReply *reply;
 
-	words_add(&w, "HOLDERWAIT");
-	words_add(&w, o->name);
-	words_add_int(&w, token, sizeof(token), o->token);
-	words_add(&w, BLOCK_MS);
-	r = ask_any_cluster(o, &w);
-	if (reply_is(r, "ERR unknown command")) {
-		o->poll_until = mono_after(UPGRADE_NS);
+	arguments_add(&request, "HOLDERWAIT");
+	arguments_add(&request, election->name);
+	arguments_add_int(&request, token, sizeof(token), election->token);
+	arguments_add(&request, BLOCK_MS);
+	reply = ask_any_cluster(election, &request);
+	if (reply_is_error(reply, "ERR unknown command")) {
+		election->poll_until = mono_after(UPGRADE_NS);
 	} else {
-		reply_expect(r, REDIS_REPLY_INTEGER, 0);
-		changed = r->integer != o->token;
+		reply_expect(reply, REDIS_REPLY_INTEGER, 0);
+		changed = reply->integer != election->token;
 	}
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	return changed;
 }
 
 /* As in watch, a lack of leaders is waited out as long as any node answers. */
 static redisReply *
-read_holder(struct observation *o, const struct words *w)
+read_holder(struct observation *election, const struct arguments *request)
 {
-	struct mono tell = mono_after(CTL_SOON_NS);
-	redisReply *r;
+	struct mono tell = mono_after(CTL_WARN_MARGIN_NS);
+	redisReply *reply;
 
-	while (reply_is(r = ask_any_cluster(o, w), "CLUSTERDOWN")) {
-		if (!o->opt->quiet && mono_passed(tell)) {
+	while (reply_is_error(reply = ask_any_cluster(election, request),
+	    "CLUSTERDOWN")) {
+		if (!election->opt->quiet && mono_passed(tell)) {
 			warnx("%s: %s; the last line may be out of date",
-			    o->name, r->str);
+			    election->name, reply->str);
 			tell = MONO_NEVER;
 		}
-		freeReplyObject(r);
-		client_rotate(o->client);
-		ctl_flush_stream();
-		pause_until_next_poll(o);
+		freeReplyObject(reply);
+		client_switch_node(election->client);
+		ctl_flush_and_check_reader();
+		pause_until_next_poll(election);
 	}
-	return r;
+	return reply;
 }
 
 void
-observe_election(struct client *c, const struct options *opt, const char *name)
+follow_election(struct client *client, const struct options *opt,
+    const char *name)
 {
-	struct observation o = { .client = c, .opt = opt, .name = name,
-	    .printed = -1 };
-	struct words holder = { 0 };
+	struct observation election =
+	    { .client = client, .opt = opt, .name = name, .printed = -1 };
+	struct arguments holder = { 0 };
 
-	words_add(&holder, "HOLDER");
-	words_add(&holder, name);
-	client_set_linear(c);		/* a former holder would be printed */
-	print_if_changed(&o, client_read(c, &holder));
+	arguments_add(&holder, "HOLDER");
+	arguments_add(&holder, name);
+	client_set_linear(client);		/* a former holder would be printed */
+	print_if_changed(&election, client_read(client, &holder));
 	for (;;) {
-		int64_t before = o.token;
+		int64_t before = election.token;
 		bool woken = false;
 
-		if (mono_passed(o.poll_until))
-			woken = await_change(&o);
+		if (mono_passed(election.poll_until))
+			woken = await_change(&election);
 		else
-			pause_until_next_poll(&o);
-		print_if_changed(&o, read_holder(&o, &holder));
+			pause_until_next_poll(&election);
+		print_if_changed(&election, read_holder(&election, &holder));
 		/* A node that lags behind would end each wait at once. */
-		if (woken && o.token == before)
-			pause_until_next_poll(&o);
+		if (woken && election.token == before)
+			pause_until_next_poll(&election);
 	}
 }

@@ -5,7 +5,7 @@
 #include "cmd/raftctl/client/client.h"
 
 /* Print the elected value now and after each change, until an error. */
-_Noreturn void	observe_election(struct client *c, const struct options *opt,
-		    const char *name);
+_Noreturn void	follow_election(struct client *client,
+    const struct options *opt, const char *name);
 
 #endif /* CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H */

@@ -58,52 +58,52 @@ struct lease {
 };
 
 struct lease *
-lease_new(void)
+lease_create(void)
 {
-	struct lease *l = mmap(NULL, sizeof(*l), PROT_READ | PROT_WRITE,
+	struct lease *lease = mmap(NULL, sizeof(*lease), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	if (l == MAP_FAILED)
+	if (lease == MAP_FAILED)
 		err(EX_OSERR, "cannot map memory");
-	return l;
+	return lease;
 }
 
 bool
-lease_lost(const struct lease *l)
+lease_was_lost(const struct lease *lease)
 {
-	return atomic_load(&l->lost);
+	return atomic_load(&lease->lost);
 }
 
 bool
-lease_interrupted(const struct lease *l)
+lease_was_interrupted(const struct lease *lease)
 {
-	return l->interrupted;
+	return lease->interrupted;
 }
 
 bool
-lease_empty(const struct lease *l)
+lease_have_processes_ended(const struct lease *lease)
 {
-	return atomic_load(&l->empty);
+	return atomic_load(&lease->empty);
 }
 
 bool
-lease_swept(const struct lease *l)
+lease_had_leftovers(const struct lease *lease)
 {
-	return atomic_load(&l->swept);
+	return atomic_load(&lease->swept);
 }
 
 static int64_t
-grace_ns(const struct lease *l)
+grace_ns(const struct lease *lease)
 {
-	int64_t g = l->ttl_ns / 4;
+	int64_t g = lease->ttl_ns / 4;
 
 	return g < 2 * NUM_NS_PER_S ? g : 2 * NUM_NS_PER_S;
 }
 
 static int64_t
-margin_ns(const struct lease *l)
+margin_ns(const struct lease *lease)
 {
-	int64_t m = l->ttl_ns / 10;
+	int64_t m = lease->ttl_ns / 10;
 
 	return m < NUM_NS_PER_S / 2 ? m : NUM_NS_PER_S / 2;
 }
@@ -121,20 +121,20 @@ has_child(idtype_t type, pid_t id)
 
 /* Has the command, or a child of ours in its group, kept its number in use? */
 static bool
-in_use(const struct lease *l, pid_t command)
+in_use(const struct lease *lease, pid_t command)
 {
 	return command > 0 &&
-	    (!atomic_load(&l->ended) || has_child(P_PGID, command));
+	    (!atomic_load(&lease->ended) || has_child(P_PGID, command));
 }
 
 /* To all that is below us, except the guardian. */
 static void
-signal_below(const struct lease *l, int sig, pid_t guardian)
+signal_below(const struct lease *lease, int sig, pid_t guardian)
 {
-	pid_t command = atomic_load(&l->command);
+	pid_t command = atomic_load(&lease->command);
 	struct child_tree tree = { .adopted = true, .spared = guardian,
-	    .command = atomic_load(&l->ended) ? 0 : command,
-	    .group = in_use(l, command) ? command : 0 };
+	    .command = atomic_load(&lease->ended) ? 0 : command,
+	    .group = in_use(lease, command) ? command : 0 };
 
 	(void)child_tree_signal(&tree, sig);
 	child_tree_release(&tree);
@@ -142,26 +142,27 @@ signal_below(const struct lease *l, int sig, pid_t guardian)
 
 /* Wait for ended children; has the command ended? */
 static bool
-reap(struct lease *l)
+reap(struct lease *lease)
 {
 	int status;
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		if (pid != atomic_load(&l->command) || atomic_load(&l->ended))
+		if (pid != atomic_load(&lease->command) ||
+		    atomic_load(&lease->ended))
 			continue;
-		atomic_store(&l->status, child_shell_status(status));
-		atomic_store(&l->ended, true);
+		atomic_store(&lease->status, child_shell_status(status));
+		atomic_store(&lease->ended, true);
 	}
-	return atomic_load(&l->ended);
+	return atomic_load(&lease->ended);
 }
 
 static bool
-all_ended(struct lease *l)
+all_ended(struct lease *lease)
 {
-	pid_t command = atomic_load(&l->command);
+	pid_t command = atomic_load(&lease->command);
 
-	(void)reap(l);
+	(void)reap(lease);
 	/* child_none() may depend on /proc. */
 	return !has_child(P_PID, command) && !has_child(P_PGID, command) &&
 	    child_none();
@@ -172,47 +173,47 @@ all_ended(struct lease *l)
  * signal costs a search of all processes, and nobody renews the lease meanwhile.
  */
 static bool
-sweep(struct lease *l)
+sweep(struct lease *lease)
 {
 	int64_t kill_ns = boot_now_ns() + SWEEP_NS;
 
-	if (all_ended(l))
+	if (all_ended(lease))
 		return true;
-	if (kill_ns > atomic_load(&l->end_ns) - margin_ns(l))
-		kill_ns = atomic_load(&l->end_ns) - margin_ns(l);
-	atomic_store(&l->swept, true);
-	signal_below(l, SIGTERM, 0);
-	while (!all_ended(l) && boot_now_ns() < kill_ns)
-		ctl_nap();
-	for (int i = 0; i < KILL_NAPS && !all_ended(l); i++) {
-		signal_below(l, SIGKILL, 0);
-		ctl_nap();
+	if (kill_ns > atomic_load(&lease->end_ns) - margin_ns(lease))
+		kill_ns = atomic_load(&lease->end_ns) - margin_ns(lease);
+	atomic_store(&lease->swept, true);
+	signal_below(lease, SIGTERM, 0);
+	while (!all_ended(lease) && boot_now_ns() < kill_ns)
+		ctl_sleep_briefly();
+	for (int i = 0; i < KILL_NAPS && !all_ended(lease); i++) {
+		signal_below(lease, SIGKILL, 0);
+		ctl_sleep_briefly();
 	}
-	return all_ended(l);
+	return all_ended(lease);
 }
 
 /* TERM and KILL when it is time; how long until the next of them, in ns. */
 static int64_t
-enforce(struct lease *l, pid_t guardian)
+enforce(struct lease *lease, pid_t guardian)
 {
-	int64_t now = boot_now_ns(), end = atomic_load(&l->end_ns);
+	int64_t now = boot_now_ns(), end = atomic_load(&lease->end_ns);
 
 	/* After the command, the signals only end what it left behind. */
-	if (now >= end - grace_ns(l) && !atomic_load(&l->ended))
-		atomic_store(&l->lost, true);
-	if (now >= end - margin_ns(l)) {
-		signal_below(l, SIGKILL, guardian);
+	if (now >= end - grace_ns(lease) && !atomic_load(&lease->ended))
+		atomic_store(&lease->lost, true);
+	if (now >= end - margin_ns(lease)) {
+		signal_below(lease, SIGKILL, guardian);
 		/* It has to wait for them, and may have been stopped. */
 		if (guardian != 0)
 			(void)kill(guardian, SIGCONT);
 		return NUM_NS_PER_S / 20;
 	}
-	if (now >= end - grace_ns(l)) {
-		if (!atomic_exchange(&l->termed, true))
-			signal_below(l, SIGTERM, guardian);
-		return end - margin_ns(l) - now;
+	if (now >= end - grace_ns(lease)) {
+		if (!atomic_exchange(&lease->termed, true))
+			signal_below(lease, SIGTERM, guardian);
+		return end - margin_ns(lease) - now;
 	}
-	return end - grace_ns(l) - now;
+	return end - grace_ns(lease) - now;
 }
 
 static int
@@ -240,69 +241,74 @@ let_go(int alive, int news, int sfd)
 
 /* When the next try is due.  Each must end well before it is time for TERM. */
 static int64_t
-renew(struct lease *l, struct renewal *r)
+renew(struct lease *lease, struct renewal *renewal)
 {
-	int64_t left = atomic_load(&l->end_ns) - grace_ns(l) - boot_now_ns();
-	enum renew_result result = RENEW_OPEN;
+	int64_t left =
+	    atomic_load(&lease->end_ns) - grace_ns(lease) - boot_now_ns();
+	enum renew_result result = RENEW_PENDING;
 
-	if (left > 0 && !atomic_load(&l->lost))
-		result = renew_try(r, left / 4 < TRY_NS ? left / 4 : TRY_NS);
+	if (left > 0 && !atomic_load(&lease->lost))
+		result =
+		    renew_lease(renewal, left / 4 < TRY_NS ? left / 4 : TRY_NS);
 	if (result == RENEW_DONE) {
-		atomic_store(&l->end_ns, r->sent_ns + l->ttl_ns);
-		return r->sent_ns + l->ttl_ns / 3;
+		atomic_store(&lease->end_ns, renewal->sent_ns + lease->ttl_ns);
+		return renewal->sent_ns + lease->ttl_ns / 3;
 	}
 	if (result == RENEW_LOST)
-		atomic_store(&l->end_ns, boot_now_ns() + grace_ns(l));
-	return boot_now_ns() + l->ttl_ns / 20;
+		atomic_store(&lease->end_ns, boot_now_ns() + grace_ns(lease));
+	return boot_now_ns() + lease->ttl_ns / 20;
 }
 
 /* Until the command has ended, or cannot be ended. */
 static void
-watch(struct lease *l, struct renewal *r, pid_t job, int alive, int sfd)
+watch(struct lease *lease, struct renewal *renewal, pid_t job, int alive,
+    int sfd)
 {
 	struct pollfd p[2] = { { .fd = alive, .events = POLLIN },
 	    { .fd = sfd, .events = POLLIN } };
-	pid_t command = atomic_load(&l->command);
+	pid_t command = atomic_load(&lease->command);
 	struct signalfd_siginfo si;
-	int64_t left, next_ns = r->sent_ns + l->ttl_ns / 3;
+	int64_t left, next_ns = renewal->sent_ns + lease->ttl_ns / 3;
 
-	while (!reap(l)) {
+	while (!reap(lease)) {
 		if (p[0].fd != -1 && boot_now_ns() >= next_ns)
-			next_ns = renew(l, r);
-		left = enforce(l, 0);
+			next_ns = renew(lease, renewal);
+		left = enforce(lease, 0);
 		/* What runs as another user cannot be ended. */
-		if (boot_now_ns() > atomic_load(&l->end_ns) + NUM_NS_PER_S)
+		if (boot_now_ns() > atomic_load(&lease->end_ns) + NUM_NS_PER_S)
 			_exit(0);
 		if (p[0].fd != -1 && next_ns - boot_now_ns() < left)
 			left = next_ns - boot_now_ns();
 		if (poll(p, 2, poll_ms(left)) <= 0)
 			continue;
 		(void)!read(sfd, &si, sizeof(si));
-		if (l->foreground && child_stopped(command)) {
-			atomic_store(&l->stopped, true);
+		if (lease->foreground && child_stopped(command)) {
+			atomic_store(&lease->stopped, true);
 			(void)kill(job, SIGTSTP);
 		}
-		if (!l->foreground && child_wants_terminal(command))
-			atomic_store(&l->stuck, true);
+		if (!lease->foreground && child_wants_terminal(command))
+			atomic_store(&lease->stuck, true);
 		if (p[0].revents == 0)
 			continue;
 		/* raftctl is gone: nobody renews any more. */
 		p[0].fd = -1;
 		p[0].revents = 0;
-		if (boot_now_ns() + grace_ns(l) < atomic_load(&l->end_ns))
-			atomic_store(&l->end_ns, boot_now_ns() + grace_ns(l));
+		if (boot_now_ns() +
+		    grace_ns(lease) < atomic_load(&lease->end_ns))
+			atomic_store(&lease->end_ns,
+			    boot_now_ns() + grace_ns(lease));
 	}
 }
 
 static void
-not_started(struct lease *l, pid_t pid, const char *name)
+not_started(struct lease *lease, pid_t pid, const char *name)
 {
 	int errnum = errno;
 
 	warnc(errnum, "%s", name);
-	atomic_store(&l->status, pid == 0 ? child_status_of(errnum) :
+	atomic_store(&lease->status, pid == 0 ? child_status_of(errnum) :
 	    EX_OSERR);
-	atomic_store(&l->empty, true);
+	atomic_store(&lease->empty, true);
 	_exit(0);
 }
 
@@ -313,9 +319,10 @@ not_started(struct lease *l, pid_t pid, const char *name)
  * with one in the foreground the guardian leaves the session, too.
  */
 static _Noreturn void
-guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
+guard(struct lease *lease, struct renewal *renewal, char *argv[], int alive,
+    int news)
 {
-	struct child_plan plan = { .argv = argv, .foreground = l->foreground,
+	struct child_plan plan = { .argv = argv, .foreground = lease->foreground,
 	    .on_death = SIGKILL };	/* should raftctl be killed at once, too */
 	sigset_t all, chld;
 	pid_t pid;
@@ -327,22 +334,22 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 	(void)sigaddset(&chld, SIGCHLD);
 	sfd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (sfd == -1 || child_adopt() == -1)
-		not_started(l, -1, argv[0]);
+		not_started(lease, -1, argv[0]);
 	if ((pid = child_start(&plan)) <= 0)
-		not_started(l, pid, argv[0]);
-	atomic_store(&l->command, pid);
+		not_started(lease, pid, argv[0]);
+	atomic_store(&lease->command, pid);
 	(void)!write(news, "", 1);
-	(void)(l->foreground ? setsid() : setpgid(0, 0));
+	(void)(lease->foreground ? setsid() : setpgid(0, 0));
 	(void)prctl(PR_SET_NAME, "lock-guardian");
 	let_go(alive, news, sfd);
-	client_keep_names(r->client);
-	watch(l, r, getppid(), alive, sfd);
+	client_refresh_dns(renewal->client);
+	watch(lease, renewal, getppid(), alive, sfd);
 	/* Connections to nodes may have the descriptors that a search takes. */
 	let_go(-1, news, -1);
-	atomic_store(&l->empty, sweep(l));
+	atomic_store(&lease->empty, sweep(lease));
 	/* A machine that slept wakes up when somebody else may have the lock. */
-	if (boot_now_ns() >= atomic_load(&l->end_ns))
-		atomic_store(&l->lost, true);
+	if (boot_now_ns() >= atomic_load(&lease->end_ns))
+		atomic_store(&lease->lost, true);
 	_exit(0);
 }
 
@@ -350,10 +357,10 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 
 /* Once the command has ended, its number may be that of a stranger. */
 static void
-pass(const struct lease *l, void (*how)(pid_t, int), int sig)
+pass(const struct lease *lease, void (*how)(pid_t, int), int sig)
 {
-	if (!atomic_load(&l->ended))
-		how(atomic_load(&l->command), sig);
+	if (!atomic_load(&lease->ended))
+		how(atomic_load(&lease->command), sig);
 }
 
 /*
@@ -361,63 +368,66 @@ pass(const struct lease *l, void (*how)(pid_t, int), int sig)
  * Another command has not got the key.
  */
 static void
-stop(struct lease *l)
+stop(struct lease *lease)
 {
-	if (l->foreground) {
-		if (atomic_exchange(&l->stopped, false)) {
+	if (lease->foreground) {
+		if (atomic_exchange(&lease->stopped, false)) {
 			child_stop_job();
-			pass(l, child_pass_key, SIGCONT);
+			pass(lease, child_pass_key, SIGCONT);
 		} else {		/* such a group is deaf to SIGTSTP */
-			pass(l, child_pass_key, SIGSTOP);
+			pass(lease, child_pass_key, SIGSTOP);
 		}
 		return;
 	}
-	pass(l, child_signal, SIGTSTP);
+	pass(lease, child_signal, SIGTSTP);
 	(void)kill(getpid(), SIGSTOP);
-	pass(l, child_signal, SIGCONT);
+	pass(lease, child_signal, SIGCONT);
 }
 
 static void
-pass_signals(struct lease *l, int sfd)
+pass_signals(struct lease *lease, int sfd)
 {
 	struct signalfd_siginfo si;
 
 	while (read(sfd, &si, sizeof(si)) == (ssize_t)sizeof(si)) {
 		int sig = (int)si.ssi_signo;
 
-		if (atomic_load(&l->command) == 0)
+		if (atomic_load(&lease->command) == 0)
 			continue;	/* it could not be started */
 		if (sig == SIGTSTP)
-			stop(l);
-		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
-			pass(l, child_signal, sig);
+			stop(lease);
+		else if (!lease->foreground ||
+		    !child_has_signal(sig, si.ssi_code))
+			pass(lease, child_signal, sig);
 		else {
-			pass(l, child_pass_key, sig);
-			l->interrupted = l->interrupted || sig == SIGINT;
+			pass(lease, child_pass_key, sig);
+			lease->interrupted = lease->interrupted ||
+			    sig == SIGINT;
 		}
 	}
 }
 
 /* Until the guardian ends.  name: the command, for a warning; or NULL. */
 static void
-follow(struct lease *l, int sfd, int news, pid_t guardian, const char *name)
+follow(struct lease *lease, int sfd, int news, pid_t guardian, const char *name)
 {
 	struct pollfd p[2] = { { .fd = sfd, .events = POLLIN },
 	    { .fd = news, .events = POLLIN } };
 
 	while (p[1].revents == 0) {
-		int64_t left = enforce(l, guardian);
+		int64_t left = enforce(lease, guardian);
 
-		(void)poll(p, 2, atomic_load(&l->lost) ? 20 : poll_ms(left));
-		pass_signals(l, sfd);
-		if (atomic_exchange(&l->stuck, false) && name != NULL)
+		(void)poll(p, 2,
+		    atomic_load(&lease->lost) ? 20 : poll_ms(left));
+		pass_signals(lease, sfd);
+		if (atomic_exchange(&lease->stuck, false) && name != NULL)
 			warnx("%s: " CHILD_NO_TERMINAL, name);
 	}
 }
 
 static pid_t
-start_guardian(struct lease *l, struct renewal *r, char *argv[], int *alive,
-    int *news)
+start_guardian(struct lease *lease, struct renewal *renewal, char *argv[],
+    int *alive, int *news)
 {
 	int up[2], down[2];
 	pid_t pid;
@@ -433,7 +443,7 @@ start_guardian(struct lease *l, struct renewal *r, char *argv[], int *alive,
 	if ((pid = fork()) == 0) {
 		(void)close(up[0]);
 		(void)close(down[1]);
-		guard(l, r, argv, down[0], up[1]);
+		guard(lease, renewal, argv, down[0], up[1]);
 	}
 	(void)close(up[1]);
 	(void)close(down[0]);
@@ -467,30 +477,32 @@ take_signals(void)
 }
 
 int
-lease_run(struct lease *l, char *argv[], struct renewal *r, bool quiet)
+lease_run_command(struct lease *lease, char *argv[], struct renewal *renewal,
+    bool quiet)
 {
 	int alive, news, sfd = take_signals();
 	pid_t guardian;
 
-	l->ttl_ns = r->ttl_ns;
-	atomic_store(&l->end_ns, r->sent_ns + r->ttl_ns);
-	l->foreground = child_foreground();
+	lease->ttl_ns = renewal->ttl_ns;
+	atomic_store(&lease->end_ns, renewal->sent_ns + renewal->ttl_ns);
+	lease->foreground = child_foreground();
 	if (sfd == -1 || child_adopt() == -1 || (guardian =
-	    start_guardian(l, r, argv, &alive, &news)) == -1) {
+	    start_guardian(lease, renewal, argv, &alive, &news)) == -1) {
 		warn("%s", argv[0]);
 		(void)close(sfd);	/* to give the lock back takes one */
-		atomic_store(&l->empty, true);
+		atomic_store(&lease->empty, true);
 		return EX_OSERR;
 	}
-	client_keep_names(r->client);	/* to give the lock back */
-	follow(l, sfd, news, guardian, quiet ? NULL : argv[0]);
+	client_refresh_dns(renewal->client);	/* to give the lock back */
+	follow(lease, sfd, news, guardian, quiet ? NULL : argv[0]);
 	(void)waitpid(guardian, NULL, 0);
-	if (!atomic_load(&l->empty)) {
-		atomic_store(&l->lost, true);
-		atomic_store(&l->empty, sweep(l));
+	if (!atomic_load(&lease->empty)) {
+		atomic_store(&lease->lost, true);
+		atomic_store(&lease->empty, sweep(lease));
 	}
 	(void)close(sfd);
 	(void)close(news);
 	(void)close(alive);
-	return atomic_load(&l->lost) ? EX_UNKNOWN : atomic_load(&l->status);
+	return atomic_load(&lease->lost) ? EX_UNKNOWN :
+	    atomic_load(&lease->status);
 }

@@ -8,11 +8,12 @@
 #include "cmd/raftctl/client/renew_lease.h"
 
 struct lease;
-struct lease	*lease_new(void);
-bool	lease_lost(const struct lease *l);
-bool	lease_interrupted(const struct lease *l);	/* by ^C */
-bool	lease_empty(const struct lease *l);	/* nothing of it runs */
-bool	lease_swept(const struct lease *l);	/* it left processes running */
-int	lease_run(struct lease *l, char *argv[], struct renewal *r, bool quiet);
+struct lease	*lease_create(void);
+bool	lease_was_lost(const struct lease *lease);
+bool	lease_was_interrupted(const struct lease *lease);	/* by ^C */
+bool	lease_have_processes_ended(const struct lease *lease);	/* nothing of it runs */
+bool	lease_had_leftovers(const struct lease *lease);	/* it left processes running */
+int	lease_run_command(struct lease *lease, char *argv[],
+    struct renewal *renewal, bool quiet);
 
 #endif /* CMD_RAFTCTL_LEASE_GUARDIAN_H */

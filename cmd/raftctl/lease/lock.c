@@ -58,7 +58,7 @@ enum claim_outcome {
 #define OWNER_HEX	16	/* digits */
 
 static void
-make_owner(struct claim *cl)
+make_owner(struct claim *claim)
 {
 	char host[256] = "";
 	uint64_t bytes;
@@ -66,34 +66,36 @@ make_owner(struct claim *cl)
 	if (gethostname(host, sizeof(host) - 1) == -1 ||
 	    getrandom(&bytes, sizeof(bytes), 0) != sizeof(bytes))
 		err(EX_OSERR, NULL);
-	(void)snprintf(cl->owner, sizeof(cl->owner), "%s:%d:%s%016" PRIx64,
-	    host, (int)getpid(), cl->runs ? RUNS : HELD, bytes);
+	(void)snprintf(claim->owner, sizeof(claim->owner),
+	    "%s:%d:%s%016" PRIx64, host, (int)getpid(),
+	    claim->runs ? RUNS : HELD, bytes);
 }
 
 /* --- the line ------------------------------------------------------------ */
 
 static void
-claim_words(const struct claim *cl, struct words *w, char room[24])
+claim_words(const struct claim *claim, struct arguments *request,
+    char buffer[24])
 {
-	words_add(w, cl->value != NULL ? "ELECT" : "LOCK");
-	words_add(w, cl->name);
-	words_add(w, cl->owner);
-	words_add_int(w, room, 24, cl->ttl_ns / NUM_NS_PER_MS);
-	if (cl->value != NULL)
-		words_add(w, cl->value);
-	if (cl->opt->wait_ns == 0)
-		words_add(w, "NOWAIT");
+	arguments_add(request, claim->value != NULL ? "ELECT" : "LOCK");
+	arguments_add(request, claim->name);
+	arguments_add(request, claim->owner);
+	arguments_add_int(request, buffer, 24, claim->ttl_ns / NUM_NS_PER_MS);
+	if (claim->value != NULL)
+		arguments_add(request, claim->value);
+	if (claim->opt->wait_ns == 0)
+		arguments_add(request, "NOWAIT");
 }
 
 /* tell_delay() and tell_held() report delays, with the name of the lock. */
 static struct retry
-begin_tries(const struct claim *cl, int64_t wait_ns)
+begin_tries(const struct claim *claim, int64_t wait_ns)
 {
-	struct retry retry = retry_begin(cl->client, wait_ns);
+	struct retry retry = retry_begin(claim->client, wait_ns);
 
-	retry.write = true;
-	retry.maybe = cl->asked;
-	retry.tell = MONO_NEVER;
+	retry.is_write = true;
+	retry.may_have_arrived = claim->asked;
+	retry.warn_at = MONO_NEVER;
 	return retry;
 }
 
@@ -102,77 +104,78 @@ begin_tries(const struct claim *cl, int64_t wait_ns)
  * time the lock is free without us.
  */
 static bool
-withdraw(struct claim *cl)
+withdraw(struct claim *claim)
 {
-	int64_t limit_ns = MIN(cl->opt->wait_ns, cl->ttl_ns);
-	struct retry retry = begin_tries(cl, MAX(limit_ns, WITHDRAW_NS));
-	struct words w = { 0 }, once = { 0 };
-	redisReply *r;
+	int64_t limit_ns = MIN(claim->opt->wait_ns, claim->ttl_ns);
+	struct retry retry = begin_tries(claim, MAX(limit_ns, WITHDRAW_NS));
+	struct arguments request = { 0 }, once = { 0 };
+	redisReply *reply;
 	char seq[24];
 
-	words_add(&w, "UNLOCK");
-	words_add(&w, cl->name);
-	words_add(&w, cl->owner);
-	client_once(cl->client, &w, &once, seq);
+	arguments_add(&request, "UNLOCK");
+	arguments_add(&request, claim->name);
+	arguments_add(&request, claim->owner);
+	client_make_idempotent(claim->client, &request, &once, seq);
 	retry.try_ns = NUM_NS_PER_S;
 	do {
-		if (retry_send(&retry, &once, &r) != RETRY_ANSWERED)
+		if (retry_send(&retry, &once, &reply) != RETRY_ANSWERED)
 			continue;
-		if (r->type == REDIS_REPLY_INTEGER) {
-			cl->gone = r->integer == 0;
-			freeReplyObject(r);
+		if (reply->type == REDIS_REPLY_INTEGER) {
+			claim->gone = reply->integer == 0;
+			freeReplyObject(reply);
 			return true;
 		}
-		retry_reject(&retry, r);
+		retry_reject(&retry, reply);
 	} while (retry_pause(&retry));
 	return false;
 }
 
 /* Say how long others may have to wait. */
 static void
-tell_held(const struct claim *cl)
+tell_held(const struct claim *claim)
 {
-	warnx("%s: %s; the lock may be held for another %" PRId64
-	    " s: it could not be released, and expires by itself", cl->name,
-	    client_reason(cl->client), cl->ttl_ns / NUM_NS_PER_S + 1);
+	warnx("%s: %s; the lock may be held for another %" PRId64 " s: "
+	    "it could not be released, and expires by itself", claim->name,
+	    client_describe_failure(claim->client),
+	    claim->ttl_ns / NUM_NS_PER_S + 1);
 }
 
 static void
-check_caught(struct claim *cl)
+check_caught(struct claim *claim)
 {
-	int sig = ctl_caught();
+	int sig = ctl_get_caught_signal();
 
 	if (sig == 0)
 		return;
-	if (cl->asked && !withdraw(cl))
-		tell_held(cl);
+	if (claim->asked && !withdraw(claim))
+		tell_held(claim);
 	exit_by_signal(sig);
 }
 
 /* Before the end: the lock is not ours, and we are not in line; or 79. */
 static void
-give_up(struct claim *cl)
+give_up(struct claim *claim)
 {
-	if (!cl->asked || withdraw(cl))
+	if (!claim->asked || withdraw(claim))
 		return;
-	tell_held(cl);
+	tell_held(claim);
 	exit(EX_UNKNOWN);
 }
 
 /* An error ends the program. */
 static enum claim_outcome
-read_claim(struct claim *cl, const redisReply *r)
+read_claim(struct claim *claim, const redisReply *reply)
 {
-	if (r->type == REDIS_REPLY_ERROR)
-		give_up(cl);
-	cl->asked = true;
-	if (!reply_some(r, REDIS_REPLY_INTEGER, 0))
+	if (reply->type == REDIS_REPLY_ERROR)
+		give_up(claim);
+	claim->asked = true;
+	if (!reply_expect_or_nil(reply, REDIS_REPLY_INTEGER, 0))
 		return CLAIM_NOT_FREE;
-	cl->token = r->integer;
-	if (cl->token <= 0)
+	claim->token = reply->integer;
+	if (claim->token <= 0)
 		return CLAIM_IN_LINE;
 	/* The answer was slow, or this machine was suspended. */
-	if (boot_now_ns() >= cl->sent_ns + cl->ttl_ns / 2)
+	if (boot_now_ns() >= claim->sent_ns + claim->ttl_ns / 2)
 		return CLAIM_LATE;
 	return CLAIM_GRANTED;
 }
@@ -182,28 +185,28 @@ read_claim(struct claim *cl, const redisReply *r)
  * has a higher number, and so it does nothing then.
  */
 static enum claim_outcome
-send_claim(struct claim *cl, struct retry *retry)
+send_claim(struct claim *claim, struct retry *retry)
 {
-	struct words w = { 0 }, once = { 0 };
+	struct arguments request = { 0 }, once = { 0 };
 	enum claim_outcome outcome;
 	enum retry_outcome tried;
-	char room[24], seq[24];
+	char buffer[24], seq[24];
 	struct mono known;
-	redisReply *r;
+	redisReply *reply;
 
-	claim_words(cl, &w, room);
-	client_once(cl->client, &w, &once, seq);
-	cl->sent_ns = boot_now_ns();
+	claim_words(claim, &request, buffer);
+	client_make_idempotent(claim->client, &request, &once, seq);
+	claim->sent_ns = boot_now_ns();
 	known = mono_after(BUSY_NS);	/* we may be stopped before we read it */
-	retry->maybe = cl->asked;
-	tried = retry_send(retry, &once, &r);
-	cl->asked = retry->maybe;
+	retry->may_have_arrived = claim->asked;
+	tried = retry_send(retry, &once, &reply);
+	claim->asked = retry->may_have_arrived;
 	if (tried != RETRY_ANSWERED)
 		return CLAIM_UNANSWERED;
-	outcome = read_claim(cl, r);
-	freeReplyObject(r);
-	cl->busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
-	cl->known = known;
+	outcome = read_claim(claim, reply);
+	freeReplyObject(reply);
+	claim->busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
+	claim->known = known;
 	return outcome;
 }
 
@@ -212,201 +215,207 @@ send_claim(struct claim *cl, struct retry *retry)
  * it unique.
  */
 static void
-tell_waiting(const struct claim *cl)
+tell_waiting(const struct claim *claim)
 {
-	struct words w = { 0 };
+	struct arguments request = { 0 };
 	struct buf who = { 0 };
-	bool maybe = true, elected;
+	bool may_have_arrived = true, elected;
 	const char *end;
-	redisReply *r;
+	redisReply *reply;
 
-	words_add(&w, "HOLDER");
-	words_add(&w, cl->name);
-	r = client_try(cl->client, &w, MONO_NEVER, NUM_NS_PER_S, &maybe);
-	if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements == 6) {
-		elected = r->element[3]->len > 0;
-		ctl_column(cl->opt, &who, r->element[elected ? 3 : 1], false);
+	arguments_add(&request, "HOLDER");
+	arguments_add(&request, claim->name);
+	reply = client_try_request(claim->client, &request, MONO_NEVER,
+	    NUM_NS_PER_S, &may_have_arrived);
+	if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
+	    reply->elements == 6) {
+		elected = reply->element[3]->len > 0;
+		ctl_add_column(claim->opt, &who,
+		    reply->element[elected ? 3 : 1], false);
 		end = elected ? NULL : memrchr(who.data, ':', who.len);
-		warnx("%s: held by %.*s; waiting", cl->name, end != NULL ?
+		warnx("%s: held by %.*s; waiting", claim->name, end != NULL ?
 		    (int)(end - (const char *)who.data) : (int)who.len,
 		    (const char *)who.data);
 	}
 	buf_release(&who);
-	freeReplyObject(r);
+	freeReplyObject(reply);
 }
 
 struct delay {
-	enum cause { CAUSE_NONE, CAUSE_LINE, CAUSE_CLUSTER } cause, told;
+	enum cause { CAUSE_NONE, CAUSE_LINE, CAUSE_CLUSTER } cause, reported;
 	struct mono due;
 };
 
 /* A standby may wait for months: say why, when a new cause has lasted a second. */
 static void
-tell_delay(const struct claim *cl, struct delay *d, enum cause cause,
+tell_delay(const struct claim *claim, struct delay *d, enum cause cause,
     struct mono deadline)
 {
 	if (cause != d->cause)
 		d->due = mono_after(NUM_NS_PER_S);
 	d->cause = cause;
-	if (cl->opt->quiet || cause == d->told || !mono_passed(d->due))
+	if (claim->opt->quiet || cause == d->reported || !mono_passed(d->due))
 		return;
-	d->told = cause;
+	d->reported = cause;
 	if (cause == CAUSE_LINE)
-		tell_waiting(cl);
-	else if (mono_left_ns(deadline) > CTL_SOON_NS)
-		warnx("%s: %s; trying again", cl->name,
-		    client_reason(cl->client));
+		tell_waiting(claim);
+	else if (mono_left_ns(deadline) > CTL_WARN_MARGIN_NS)
+		warnx("%s: %s; trying again", claim->name,
+		    client_describe_failure(claim->client));
 }
 
 /* Wait, for a short time, until our node sees a change. */
 static void
-look(struct claim *cl, struct mono deadline)
+look(struct claim *claim, struct mono deadline)
 {
-	int64_t ms = cl->ttl_ns / NUM_NS_PER_MS / 3;
-	struct words w = { 0 };
-	char room[24];
-	bool maybe = true;
-	redisReply *r;
+	int64_t ms = claim->ttl_ns / NUM_NS_PER_MS / 3;
+	struct arguments request = { 0 };
+	char buffer[24];
+	bool may_have_arrived = true;
+	redisReply *reply;
 
 	if (ms > SLICE_MS)
 		ms = SLICE_MS;
 	if (mono_left_ns(deadline) / NUM_NS_PER_MS < ms)
 		ms = mono_left_ns(deadline) / NUM_NS_PER_MS;
-	client_learn(cl->client, SLICE_MS * NUM_NS_PER_MS);
-	words_add(&w, "LOCKWAIT");
-	words_add(&w, cl->name);
-	words_add(&w, cl->owner);
-	words_add_int(&w, room, sizeof(room), ms);
-	r = client_try(cl->client, &w, MONO_NEVER, (ms + 1000) * NUM_NS_PER_MS,
-	    &maybe);
+	client_refresh_members(claim->client, SLICE_MS * NUM_NS_PER_MS);
+	arguments_add(&request, "LOCKWAIT");
+	arguments_add(&request, claim->name);
+	arguments_add(&request, claim->owner);
+	arguments_add_int(&request, buffer, sizeof(buffer), ms);
+	reply = client_try_request(claim->client, &request, MONO_NEVER,
+	    (ms + 1000) * NUM_NS_PER_MS, &may_have_arrived);
 	/* A node that lags behind does not know us yet. */
-	if (r == NULL || r->type != REDIS_REPLY_INTEGER)
-		ctl_nap();
-	freeReplyObject(r);
+	if (reply == NULL || reply->type != REDIS_REPLY_INTEGER)
+		ctl_sleep_briefly();
+	freeReplyObject(reply);
 }
 
 static _Noreturn void
-exit_busy(const struct claim *cl)
+exit_busy(const struct claim *claim)
 {
-	if (!cl->opt->quiet)
-		warnx("%s: not obtained", cl->name);
-	exit(cl->opt->busy_status);
+	if (!claim->opt->quiet)
+		warnx("%s: not obtained", claim->name);
+	exit(claim->opt->busy_status);
 }
 
 /* -W is over.  A recent place in line shows that the lock is busy. */
 static _Noreturn void
-exit_out_of_time(struct claim *cl, enum claim_outcome last)
+exit_out_of_time(struct claim *claim, enum claim_outcome last)
 {
-	bool busy = cl->busy && !mono_passed(cl->known);
-	const char *why = client_reason(cl->client);
+	bool busy = claim->busy && !mono_passed(claim->known);
+	const char *why = client_describe_failure(claim->client);
 
 	if (last == CLAIM_IN_LINE)
 		why = "raftctl was stopped or held up until -W was over";
-	give_up(cl);
+	give_up(claim);
 	if (busy)
-		exit_busy(cl);
-	errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
+		exit_busy(claim);
+	errx(EX_UNAVAILABLE, "%s: %s", claim->name, why);
 }
 
 static void
-obtain(struct claim *cl)
+obtain(struct claim *claim)
 {
-	int64_t wait_ns = cl->opt->wait_ns;
+	int64_t wait_ns = claim->opt->wait_ns;
 	struct delay delay = { 0 };
 	enum claim_outcome outcome;
 	struct retry retry;
 
-	retry = begin_tries(cl, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
+	retry = begin_tries(claim, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
 	do {
-		check_caught(cl);
-		outcome = send_claim(cl, &retry);
-		check_caught(cl);
+		check_caught(claim);
+		outcome = send_claim(claim, &retry);
+		check_caught(claim);
 		switch (outcome) {
 		case CLAIM_GRANTED:
 			return;
 		case CLAIM_NOT_FREE:
-			exit_busy(cl);
+			exit_busy(claim);
 		case CLAIM_IN_LINE:
-			tell_delay(cl, &delay, CAUSE_LINE, retry.deadline);
-			client_begin(cl->client);	/* errors are over */
-			look(cl, retry.deadline);
+			tell_delay(claim, &delay, CAUSE_LINE, retry.deadline);
+			client_begin_request(claim->client);	/* errors are over */
+			look(claim, retry.deadline);
 			break;
 		case CLAIM_LATE:
-			client_set_error(cl->client, "the lock was granted, "
+			client_set_error(claim->client, "the lock was granted, "
 			    "but the answer took half of its ttl (see -t)");
-			tell_delay(cl, &delay, CAUSE_CLUSTER, retry.deadline);
+			tell_delay(claim, &delay, CAUSE_CLUSTER,
+			    retry.deadline);
 			break;
 		case CLAIM_UNANSWERED:
-			tell_delay(cl, &delay, CAUSE_CLUSTER, retry.deadline);
+			tell_delay(claim, &delay, CAUSE_CLUSTER,
+			    retry.deadline);
 			(void)retry_pause(&retry);
 			break;
 		}
 	} while (!mono_passed(retry.deadline));
-	exit_out_of_time(cl, outcome);
+	exit_out_of_time(claim, outcome);
 }
 
 static void
-get(struct claim *cl)
+get(struct claim *claim)
 {
-	cl->ttl_ns = cl->opt->ttl_ns > 0 ? cl->opt->ttl_ns : TTL_NS;
-	if (cl->ttl_ns < TTL_MIN_NS)
+	claim->ttl_ns = claim->opt->ttl_ns > 0 ? claim->opt->ttl_ns : TTL_NS;
+	if (claim->ttl_ns < TTL_MIN_NS)
 		errx(EX_USAGE, "-t must be at least 500ms");
-	make_owner(cl);
-	ctl_catch();
-	obtain(cl);
-	ctl_block(NULL);		/* from here on, signals are for the command */
-	check_caught(cl);
+	make_owner(claim);
+	ctl_catch_signals();
+	obtain(claim);
+	ctl_block_signals(NULL);		/* from here on, signals are for the command */
+	check_caught(claim);
 }
 
 static void
-tell_swept(const struct claim *cl)
+tell_swept(const struct claim *claim)
 {
-	if (cl->opt->quiet || !(cl->opt->verbose || isatty(STDERR_FILENO)))
+	if (claim->opt->quiet ||
+	    !(claim->opt->verbose || isatty(STDERR_FILENO)))
 		return;
 	warnx("%s: ended the processes that the command left running; to "
 	    "start a daemon under a lock, use lock --hold and unlock",
-	    cl->name);
+	    claim->name);
 }
 
 static int
-run(struct client *c, const struct options *opt, const char *name,
+run(struct client *client, const struct options *opt, const char *name,
     const char *value, char *argv[])
 {
-	struct claim cl = { .client = c, .opt = opt, .name = name,
+	struct claim claim = { .client = client, .opt = opt, .name = name,
 	    .value = value, .runs = true };
-	struct lease *l = lease_new();
+	struct lease *lease = lease_create();
 	struct renewal renewal;
 	char token[24];
 	bool given, lost;
 	int rc;
 
-	get(&cl);
-	renewal = (struct renewal){ .client = c, .name = name,
-	    .owner = cl.owner,
-	    .token = cl.token, .ttl_ns = cl.ttl_ns, .sent_ns = cl.sent_ns };
-	(void)snprintf(token, sizeof(token), "%" PRId64, cl.token);
+	get(&claim);
+	renewal = (struct renewal){ .client = client, .name = name,
+	    .owner = claim.owner, .token = claim.token, .ttl_ns = claim.ttl_ns,
+	    .sent_ns = claim.sent_ns };
+	(void)snprintf(token, sizeof(token), "%" PRId64, claim.token);
 	if (setenv("RAFT_LOCK_TOKEN", token, 1) == -1 ||
 	    setenv("RAFT_LOCK_NAME", name, 1) == -1)
 		err(EX_OSERR, "cannot set the environment");
-	client_drop(c);			/* two processes cannot share it */
-	rc = lease_run(l, argv, &renewal, opt->quiet);
-	if (!lease_empty(l)) {
+	client_disconnect(client);			/* two processes cannot share it */
+	rc = lease_run_command(lease, argv, &renewal, opt->quiet);
+	if (!lease_have_processes_ended(lease)) {
 		warnx("%s: the command left processes that cannot be ended; "
 		    "the lock is held until it expires", name);
 		return EX_UNKNOWN;
 	}
-	client_use_learnt(c);
-	given = withdraw(&cl);
-	lost = lease_lost(l) || cl.gone;
+	client_use_learned_members(client);
+	given = withdraw(&claim);
+	lost = lease_was_lost(lease) || claim.gone;
 	if (lost)
 		warnx("%s: lost while the command ran", name);
 	/* After a signal, the rest of the command was about to end anyway. */
-	if (lease_swept(l) && !lost && rc < 128)
-		tell_swept(&cl);
+	if (lease_had_leftovers(lease) && !lost && rc < 128)
+		tell_swept(&claim);
 	if (!given)
-		tell_held(&cl);
+		tell_held(&claim);
 	/* So that a loop of the shell stops, too. */
-	if (rc == 128 + SIGINT && lease_interrupted(l))
+	if (rc == 128 + SIGINT && lease_was_interrupted(lease))
 		exit_by_signal(SIGINT);
 	return given && !lost ? rc : EX_UNKNOWN;
 }
@@ -415,21 +424,21 @@ run(struct client *c, const struct options *opt, const char *name,
 
 /* Nobody could give back a lock whose token was not printed. */
 static int
-hold(struct client *c, const struct options *opt, const char *name)
+hold(struct client *client, const struct options *opt, const char *name)
 {
-	struct claim cl = { .client = c, .opt = opt, .name = name };
+	struct claim claim = { .client = client, .opt = opt, .name = name };
 
 	if (opt->ttl_ns == 0)
-		ctl_usage("lock --hold needs -t ttl, the time after which the "
-		    "lock expires");
-	get(&cl);
-	if (printf("%" PRId64 "\n", cl.token) < 0 || fflush(stdout) == EOF) {
+		ctl_usage_error("lock --hold needs -t ttl, "
+		    "the time after which the lock expires");
+	get(&claim);
+	if (printf("%" PRId64 "\n", claim.token) < 0 || fflush(stdout) == EOF) {
 		warn("stdout");
-		if (!withdraw(&cl))
-			tell_held(&cl);
+		if (!withdraw(&claim))
+			tell_held(&claim);
 		return EX_IOERR;
 	}
-	if (boot_now_ns() < cl.sent_ns + cl.ttl_ns)
+	if (boot_now_ns() < claim.sent_ns + claim.ttl_ns)
 		return EX_OK;
 	warnx("%s: the lock was lost before the token was printed", name);
 	return EX_UNKNOWN;
@@ -437,17 +446,17 @@ hold(struct client *c, const struct options *opt, const char *name)
 
 /* NULL: nobody */
 static redisReply *
-holder(struct client *c, const char *name)
+holder(struct client *client, const char *name)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 
-	words_add(&w, "HOLDER");
-	words_add(&w, name);
-	r = client_read(c, &w);
-	if (reply_some(r, REDIS_REPLY_ARRAY, 6))
-		return r;
-	freeReplyObject(r);
+	arguments_add(&request, "HOLDER");
+	arguments_add(&request, name);
+	reply = client_read(client, &request);
+	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 6))
+		return reply;
+	freeReplyObject(reply);
 	return NULL;
 }
 
@@ -463,10 +472,11 @@ is_run(const redisReply *owner)
 
 /* The token says which holder; only that one is made to leave. */
 int
-ctl_unlock(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_unlock(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	struct words w = { 0 };
-	redisReply *r, *done = NULL;
+	struct arguments request = { 0 };
+	redisReply *reply, *done = NULL;
 	uint64_t token;
 	int rc = EX_NO;
 
@@ -474,21 +484,22 @@ ctl_unlock(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (num_u64(argv[1], 1, INT64_MAX, &token) == -1)
 		errx(EX_USAGE, "%s: not a token; give the number that lock "
 		    "--hold printed", argv[1]);
-	client_set_linear(c);		/* an older holder would be told */
-	r = holder(c, argv[0]);
-	if (r != NULL && r->element[2]->integer == (int64_t)token) {
-		if (is_run(r->element[1]))
+	client_set_linear(client);		/* an older holder would be told */
+	reply = holder(client, argv[0]);
+	if (reply != NULL && reply->element[2]->integer == (int64_t)token) {
+		if (is_run(reply->element[1]))
 			errx(EX_TEMPFAIL, "%s: a command runs under this lock; "
 			    "end the command to release the lock", argv[0]);
-		words_add(&w, "UNLOCK");
-		words_add(&w, argv[0]);
-		words_add_bytes(&w, r->element[1]->str, r->element[1]->len);
-		done = client_write(c, &w);
+		arguments_add(&request, "UNLOCK");
+		arguments_add(&request, argv[0]);
+		arguments_add_bytes(&request, reply->element[1]->str,
+		    reply->element[1]->len);
+		done = client_write(client, &request);
 		reply_expect(done, REDIS_REPLY_INTEGER, 0);
 		rc = done->integer == 1 ? EX_OK : EX_NO;
 	}
 	freeReplyObject(done);
-	freeReplyObject(r);
+	freeReplyObject(reply);
 	if (rc == EX_NO && !opt->quiet)
 		warnx("%s: not held with token %s; the lock may have expired "
 		    "and passed to another client", argv[0], argv[1]);
@@ -504,50 +515,50 @@ print_lock(const struct options *opt, const redisReply *e)
 
 	reply_expect(e, REDIS_REPLY_ARRAY, 6);
 	b.len = 0;
-	ctl_column(opt, &b, e->element[0], false);
-	ctl_must(buf_put_byte(&b, '\t'));
-	ctl_column(opt, &b, e->element[1], false);
-	ctl_must(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
-	ctl_column(opt, &b, e->element[3], false);
-	ctl_must(buf_printf(&b, "\t%lld", e->element[5]->integer));
-	ctl_record(opt, &b);
+	ctl_add_column(opt, &b, e->element[0], false);
+	ctl_check_alloc(buf_put_byte(&b, '\t'));
+	ctl_add_column(opt, &b, e->element[1], false);
+	ctl_check_alloc(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
+	ctl_add_column(opt, &b, e->element[3], false);
+	ctl_check_alloc(buf_printf(&b, "\t%lld", e->element[5]->integer));
+	ctl_print_record(opt, &b);
 }
 
 /* name, holder, token, value, how many wait */
 static int
-list_locks(struct client *c, const struct options *opt)
+list_locks(struct client *client, const struct options *opt)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	struct arguments request = { 0 };
+	redisReply *reply;
 	size_t i;
 	int rc;
 
-	words_add(&w, "LOCKS");
-	r = client_read(c, &w);
-	reply_expect(r, REDIS_REPLY_ARRAY, 0);
-	for (i = 0; i < r->elements; i++)
-		print_lock(opt, r->element[i]);
+	arguments_add(&request, "LOCKS");
+	reply = client_read(client, &request);
+	reply_expect(reply, REDIS_REPLY_ARRAY, 0);
+	for (i = 0; i < reply->elements; i++)
+		print_lock(opt, reply->element[i]);
 	if (fflush(stdout) == EOF)
-		ctl_stdout_failed();
-	rc = r->elements > 0 ? EX_OK : EX_NO;
-	freeReplyObject(r);
+		ctl_exit_on_stdout_error();
+	rc = reply->elements > 0 ? EX_OK : EX_NO;
+	freeReplyObject(reply);
 	return rc;
 }
 
 static int
-show_elected(struct client *c, const char *name)
+show_elected(struct client *client, const char *name)
 {
-	redisReply *r = holder(c, name);
+	redisReply *reply = holder(client, name);
 	int rc = EX_NO;
 
 	/* A lock has no value: nobody was elected. */
-	if (r != NULL && r->element[3]->len > 0) {
-		printf("%s\n", r->element[3]->str);
+	if (reply != NULL && reply->element[3]->len > 0) {
+		printf("%s\n", reply->element[3]->str);
 		rc = EX_OK;
 	}
 	if (fflush(stdout) == EOF)
-		ctl_stdout_failed();
-	freeReplyObject(r);
+		ctl_exit_on_stdout_error();
+	freeReplyObject(reply);
 	return rc;
 }
 
@@ -558,7 +569,7 @@ command_of(char *argv[])
 	if (argv[0] != NULL && strcmp(argv[0], "--") == 0)
 		argv++;
 	if (argv[0] == NULL)
-		ctl_usage("a command is missing after --");
+		ctl_usage_error("a command is missing after --");
 	return argv;
 }
 
@@ -571,39 +582,42 @@ wants_command(const struct options *opt)
 }
 
 int
-ctl_lock(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_lock(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	if (argc == 0 && (opt->hold || wants_command(opt)))
-		ctl_usage("name the lock");
+		ctl_usage_error("name the lock");
 	if (argc == 1 && !opt->hold)
-		ctl_usage("name the command to run, or use --hold");
+		ctl_usage_error("name the command to run, or use --hold");
 	if (argc > 1 && opt->hold)
-		ctl_usage("--hold takes no command");
+		ctl_usage_error("--hold takes no command");
 	if (argc == 0)
-		return list_locks(c, opt);
-	return opt->hold ? hold(c, opt, argv[0]) :
-	    run(c, opt, argv[0], NULL, command_of(argv + 1));
+		return list_locks(client, opt);
+	return opt->hold ? hold(client, opt, argv[0]) :
+	    run(client, opt, argv[0], NULL, command_of(argv + 1));
 }
 
 int
-ctl_elect(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_elect(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	char self[320], host[256] = "";
 
 	if (opt->follow) {
 		if (argc != 1 || wants_command(opt))
-			ctl_usage("-f takes only the name of the election");
-		observe_election(c, opt, argv[0]);
+			ctl_usage_error("-f takes only the name of the "
+			    "election");
+		follow_election(client, opt, argv[0]);
 	}
 	if (argc == 0 || (argc == 1 && wants_command(opt)))
-		ctl_usage("name the election and the command to run");
+		ctl_usage_error("name the election and the command to run");
 	if (argc == 1)
-		return show_elected(c, argv[0]);
+		return show_elected(client, argv[0]);
 	if (opt->value != NULL && opt->value[0] == '\0')
 		errx(EX_USAGE, "-m: the value must not be empty");
 	if (gethostname(host, sizeof(host) - 1) == -1)
 		err(EX_OSERR, "cannot get the host name");
 	(void)snprintf(self, sizeof(self), "%s:%d", host, (int)getpid());
-	return run(c, opt, argv[0], opt->value != NULL ? opt->value : self,
+	return run(client, opt, argv[0], opt->value != NULL ? opt->value : self,
 	    command_of(argv + 1));
 }

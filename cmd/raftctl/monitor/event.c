@@ -24,7 +24,7 @@ struct event {
 	int64_t wall_ns;
 	const struct sample *node;	/* or NULL */
 	const struct quorum *quorum;	/* or NULL */
-	const struct board *board;	/* of EVENT_REACH */
+	const struct samples *samples;	/* of EVENT_REACH */
 	uint64_t split_term;		/* or 0 */
 	char text[EVENT_TEXT_MAX - 32];	/* A line also has the time. */
 };
@@ -59,8 +59,8 @@ add_node(struct json_writer *object, const struct sample *node)
 	    "commit", "last" };
 
 	add_node_name(object, "node", node->id);
-	json_add_text(object, "role", sample_role_name(node));
-	if (!sample_answers(node)) {
+	json_add_text(object, "role", sample_get_role_name(node));
+	if (!sample_has_answer(node)) {
 		for (size_t i = 0; i < sizeof(state) / sizeof(state[0]); i++)
 			json_add_null(object, state[i]);
 		return;
@@ -84,13 +84,14 @@ add_drop(struct json_writer *object, const struct drop *drop)
 }
 
 static void
-add_reach(struct json_writer *object, const struct board *board)
+add_reach(struct json_writer *object, const struct samples *samples)
 {
-	add_node_name(object, "leader", board_count_quorum(board).leader);
+	add_node_name(object, "leader", samples_count_quorum(samples).leader);
 	json_open_array(object, "cut_off");
-	for (size_t i = 0; i < board->cnt; i++)
-		if (lane_is_cut_off(&board->lanes[i]))
-			add_node_name(object, NULL, board->lanes[i].now.id);
+	for (size_t i = 0; i < samples->cnt; i++)
+		if (timeline_is_cut_off(&samples->timelines[i]))
+			add_node_name(object, NULL,
+			    samples->timelines[i].now.id);
 	json_close_array(object);
 }
 
@@ -99,7 +100,7 @@ print_json(const struct event *event)
 {
 	static const char *const kinds[] = { "role", "vote", "commit", "split",
 	    "quorum", "drop", "reach" };
-	struct json_writer *object = ctl_json();
+	struct json_writer *object = ctl_json_begin();
 
 	json_add_int(object, "time_ms", event->wall_ns / NUM_NS_PER_MS);
 	json_add_text(object, "event", kinds[event->kind]);
@@ -107,8 +108,8 @@ print_json(const struct event *event)
 		add_node(object, event->node);
 	if (event->node != NULL && event->kind == EVENT_DROP)
 		add_drop(object, &event->node->dropped);
-	if (event->board != NULL)
-		add_reach(object, event->board);
+	if (event->samples != NULL)
+		add_reach(object, event->samples);
 	if (event->split_term != 0)
 		json_add_uint(object, "term", event->split_term);
 	if (event->quorum != NULL) {
@@ -118,7 +119,7 @@ print_json(const struct event *event)
 		add_node_name(object, "leader", event->quorum->leader);
 	}
 	json_add_text(object, "text", event->text);
-	ctl_json_line(object);
+	ctl_json_print_line(object);
 }
 
 static void
@@ -149,15 +150,15 @@ report_event(struct events *events, const struct event *event)
 /* --- the cluster --------------------------------------------------------- */
 
 static unsigned int
-count_votes(const struct board *board, uint64_t term, uint64_t candidate)
+count_votes(const struct samples *samples, uint64_t term, uint64_t candidate)
 {
 	unsigned int cnt = 0;
 
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 
 		if (node->term == term && node->vote == candidate &&
-		    board_is_voter(board, node->id))
+		    samples_is_voter(samples, node->id))
 			cnt++;
 	}
 	return cnt;
@@ -165,26 +166,26 @@ count_votes(const struct board *board, uint64_t term, uint64_t candidate)
 
 /* Until a candidate gives up, a voter that has not voted may still decide. */
 static void
-report_split(struct events *events, const struct board *board, uint64_t term,
-    int64_t wall_ns, bool given_up)
+report_split(struct events *events, const struct samples *samples,
+    uint64_t term, int64_t wall_ns, bool given_up)
 {
 	struct event event = { .kind = EVENT_SPLIT, .wall_ns = wall_ns,
 	    .split_term = term };
-	struct quorum quorum = board_count_quorum(board);
+	struct quorum quorum = samples_count_quorum(samples);
 	unsigned int rivals = 0, undecided = 0;
 
 	if (term == events->split_term)
 		return;
 	add_words(&event, "split vote in term %" PRIu64 ":", term);
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 		bool has_voted = node->term == term && node->vote != 0;
-		unsigned int votes = count_votes(board, term, node->id);
+		unsigned int votes = count_votes(samples, term, node->id);
 
 		if (votes >= quorum.majority)
 			return;
 		if (!has_voted && node->role != ROLE_DOWN &&
-		    board_is_voter(board, node->id))
+		    samples_is_voter(samples, node->id))
 			undecided++;
 		if (votes == 0)
 			continue;
@@ -224,26 +225,27 @@ describe_quorum(struct event *event, const struct quorum *quorum)
 }
 
 static void
-describe_reach(struct event *event, const struct board *board, uint64_t leader)
+describe_reach(struct event *event, const struct samples *samples,
+    uint64_t leader)
 {
-	for (size_t i = 0; i < board->cnt; i++)
-		if (lane_is_cut_off(&board->lanes[i]))
+	for (size_t i = 0; i < samples->cnt; i++)
+		if (timeline_is_cut_off(&samples->timelines[i]))
 			add_words(event, "%sn%" PRIu64,
 			    event->text[0] != '\0' ? ", " : "",
-			    board->lanes[i].now.id);
+			    samples->timelines[i].now.id);
 	if (event->text[0] != '\0')
 		add_words(event, " cannot reach the leader n%" PRIu64, leader);
 }
 
 /* The list also empties when its nodes go down, or the leader changes. */
 static void
-report_reach(struct events *events, const struct board *board, uint64_t leader,
-    int64_t wall_ns)
+report_reach(struct events *events, const struct samples *samples,
+    uint64_t leader, int64_t wall_ns)
 {
 	struct event event = { .kind = EVENT_REACH, .wall_ns = wall_ns,
-	    .board = board };
+	    .samples = samples };
 
-	describe_reach(&event, board, leader);
+	describe_reach(&event, samples, leader);
 	if (strcmp(event.text, events->reach) == 0)
 		return;
 	(void)strlcpy(events->reach, event.text, sizeof(events->reach));
@@ -254,18 +256,19 @@ report_reach(struct events *events, const struct board *board, uint64_t leader,
 }
 
 void
-events_review(struct events *events, const struct board *board,
+events_report_cluster(struct events *events, const struct samples *samples,
     const struct sample *sample)
 {
-	struct quorum quorum = board_count_quorum(board);
+	struct quorum quorum = samples_count_quorum(samples);
 	struct event event = { .kind = EVENT_QUORUM, .wall_ns = sample->wall_ns,
 	    .quorum = &quorum };
 
-	if (!board_has_seen_all(board))
+	if (!samples_cover_all_nodes(samples))
 		return;
 	if (sample->role == ROLE_CANDIDATE)
-		report_split(events, board, sample->term, event.wall_ns, false);
-	report_reach(events, board, quorum.leader, event.wall_ns);
+		report_split(events, samples, sample->term, event.wall_ns,
+		    false);
+	report_reach(events, samples, quorum.leader, event.wall_ns);
 	describe_quorum(&event, &quorum);
 	if (strcmp(event.text, events->quorum) == 0)
 		return;
@@ -309,7 +312,7 @@ report_role(struct events *events, const struct sample *before,
 		add_words(&event, "steps down");
 	else
 		add_words(&event, "knows no leader");
-	if (sample_answers(now))
+	if (sample_has_answer(now))
 		add_words(&event, " in term %" PRIu64, now->term);
 	report_event(events, &event);
 }
@@ -318,24 +321,27 @@ report_role(struct events *events, const struct sample *before,
 static bool
 has_just_voted(const struct sample *before, const struct sample *now)
 {
-	if (!sample_answers(before) || now->vote == 0 || now->vote == now->id)
+	if (!sample_has_answer(before) || now->vote == 0 ||
+	    now->vote == now->id)
 		return false;
 	return now->term != before->term || now->vote != before->vote;
 }
 
 static void
-report_commit(struct events *events, struct lane *lane,
+report_commit(struct events *events, struct timeline *timeline,
     const struct sample *now)
 {
 	struct event event;
 
-	if (!sample_answers(now) || !mono_passed(lane->told.quiet_until))
+	if (!sample_has_answer(now) ||
+	    !mono_passed(timeline->reported.quiet_until))
 		return;
-	if (now->commit == lane->told.commit && now->last == lane->told.last)
+	if (now->commit == timeline->reported.commit &&
+	    now->last == timeline->reported.last)
 		return;
-	lane->told.commit = now->commit;
-	lane->told.last = now->last;
-	lane->told.quiet_until = mono_after(COMMIT_GAP_NS);
+	timeline->reported.commit = now->commit;
+	timeline->reported.last = now->last;
+	timeline->reported.quiet_until = mono_after(COMMIT_GAP_NS);
 	event = begin_event(EVENT_COMMIT, now);
 	add_words(&event, "has committed %" PRIu64 " of %" PRIu64 " entries",
 	    now->commit, now->last);
@@ -359,16 +365,17 @@ describe_drop(struct event *event, const struct drop *drop)
 
 /* A drop in the first answer may be of any age, unless the node was down. */
 static void
-report_drop(struct events *events, struct lane *lane, const struct sample *now)
+report_drop(struct events *events, struct timeline *timeline,
+    const struct sample *now)
 {
 	const struct drop *drop = &now->dropped;
-	bool is_news = lane->told.knows_drops && drop->first != 0 &&
-	    memcmp(drop, &lane->told.dropped, sizeof(*drop)) != 0;
+	bool is_news = timeline->reported.knows_drops && drop->first != 0 &&
+	    memcmp(drop, &timeline->reported.dropped, sizeof(*drop)) != 0;
 
 	if (now->role == ROLE_SILENT)
 		return;
-	lane->told.knows_drops = true;
-	lane->told.dropped = *drop;
+	timeline->reported.knows_drops = true;
+	timeline->reported.dropped = *drop;
 	if (is_news) {
 		struct event event = begin_event(EVENT_DROP, now);
 
@@ -378,15 +385,15 @@ report_drop(struct events *events, struct lane *lane, const struct sample *now)
 }
 
 void
-events_compare(struct events *events, const struct board *board,
-    struct lane *lane, const struct sample *sample)
+events_report_node(struct events *events, const struct samples *samples,
+    struct timeline *timeline, const struct sample *sample)
 {
-	const struct sample *old = &lane->now;
+	const struct sample *old = &timeline->now;
 	bool changed = sample->role != old->role || sample->term != old->term ||
 	    sample->leader != old->leader;
 
 	if (old->role == ROLE_CANDIDATE && sample->role == ROLE_PRE_CANDIDATE)
-		report_split(events, board, old->term, sample->wall_ns, true);
+		report_split(events, samples, old->term, sample->wall_ns, true);
 	if (has_just_voted(old, sample)) {
 		struct event event = begin_event(EVENT_VOTE, sample);
 
@@ -399,6 +406,6 @@ events_compare(struct events *events, const struct board *board,
 	}
 	if (changed)
 		report_role(events, old, sample);
-	report_drop(events, lane, sample);
-	report_commit(events, lane, sample);
+	report_drop(events, timeline, sample);
+	report_commit(events, timeline, sample);
 }

@@ -19,12 +19,12 @@ struct events {
 	uint64_t split_term;		/* of the last split vote */
 };
 
-/* Report how the sample differs from its lane, before board_update(). */
-void	events_compare(struct events *events, const struct board *board,
-	    struct lane *lane, const struct sample *sample);
+/* Report how the sample differs from its lane, before samples_update_node(). */
+void	events_report_node(struct events *events, const struct samples *samples,
+	    struct timeline *timeline, const struct sample *sample);
 
-/* Report what has changed for the cluster as a whole, after board_update(). */
-void	events_review(struct events *events, const struct board *board,
-	    const struct sample *sample);
+/* Report what has changed for the cluster as a whole, after samples_update_node(). */
+void	events_report_cluster(struct events *events,
+    const struct samples *samples, const struct sample *sample);
 
 #endif /* CMD_RAFTCTL_MONITOR_EVENT_H */

@@ -13,13 +13,13 @@
 #define CELL_MARGIN	3	/* two brackets, and a blank before them */
 
 __attribute__((format(printf, 2, 3))) static void
-add_text(char row[ENTRIES_ROW_MAX], const char *format, ...)
+add_text(char row[LOG_GRID_ROW_MAX], const char *format, ...)
 {
 	size_t len = strlen(row);
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(row + len, ENTRIES_ROW_MAX - len, format, args);
+	(void)vsnprintf(row + len, LOG_GRID_ROW_MAX - len, format, args);
 	va_end(args);
 }
 
@@ -30,7 +30,7 @@ count_digits(uint64_t number)
 }
 
 static int
-cell_width(const struct entry_grid *grid)
+cell_width(const struct log_grid *grid)
 {
 	return grid->term_width + CELL_MARGIN;
 }
@@ -42,15 +42,15 @@ first_of_last(uint64_t last, uint64_t cnt)
 	return last > cnt ? last - cnt + 1 : 1;
 }
 
-struct entry_grid
-entries_choose_grid(const struct board *board, int width)
+struct log_grid
+log_grid_choose_columns(const struct samples *samples, int width)
 {
-	struct entry_grid grid = { .term_width = 1 };
+	struct log_grid grid = { .term_width = 1 };
 	int cnt;
 
 	/* Terms never fall along a log, so the last one is the widest. */
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 		int digits = count_digits(node->terms[0]);
 
 		grid.last = MAX(grid.last, node->last);
@@ -64,7 +64,7 @@ entries_choose_grid(const struct board *board, int width)
 
 /* An index that is wider than its cell also takes the cells to its left. */
 void
-entries_format_heading(const struct entry_grid *grid, char row[ENTRIES_ROW_MAX])
+log_grid_format_heading(const struct log_grid *grid, char row[LOG_GRID_ROW_MAX])
 {
 	int cell = cell_width(grid);
 	int span = howmany(count_digits(grid->last) + 2, cell);
@@ -83,8 +83,8 @@ entries_format_heading(const struct entry_grid *grid, char row[ENTRIES_ROW_MAX])
 }
 
 static void
-add_cells(const struct entry_grid *grid, const struct sample *node,
-    uint64_t first, char row[ENTRIES_ROW_MAX])
+add_cells(const struct log_grid *grid, const struct sample *node,
+    uint64_t first, char row[LOG_GRID_ROW_MAX])
 {
 	for (uint64_t index = first; index <= node->last; index++) {
 		uint64_t age = node->last - index;
@@ -102,8 +102,8 @@ add_cells(const struct entry_grid *grid, const struct sample *node,
 
 /* A log that ends before the grid shows its own last entries, and says so. */
 void
-entries_format_row(const struct entry_grid *grid, const struct sample *node,
-    char row[ENTRIES_ROW_MAX])
+log_grid_format_row(const struct log_grid *grid, const struct sample *node,
+    char row[LOG_GRID_ROW_MAX])
 {
 	uint64_t half_cnt = (grid->last - grid->first) / 2 + 1;
 	uint64_t first = grid->first;

@@ -7,19 +7,19 @@
 
 #include "samples.h"
 
-#define ENTRIES_ROW_MAX	512
+#define LOG_GRID_ROW_MAX	512
 
-struct entry_grid {
+struct log_grid {
 	uint64_t first, last;	/* the indexes that have a column */
 	int term_width;
 };
 
 /* The grid ends with the longest log, and fits into width with its legend. */
-struct entry_grid	entries_choose_grid(const struct board *board,
+struct log_grid	log_grid_choose_columns(const struct samples *samples,
 			    int width);
-void	entries_format_heading(const struct entry_grid *grid,
-	    char row[ENTRIES_ROW_MAX]);
-void	entries_format_row(const struct entry_grid *grid,
-	    const struct sample *node, char row[ENTRIES_ROW_MAX]);
+void	log_grid_format_heading(const struct log_grid *grid,
+	    char row[LOG_GRID_ROW_MAX]);
+void	log_grid_format_row(const struct log_grid *grid,
+	    const struct sample *node, char row[LOG_GRID_ROW_MAX]);
 
 #endif /* CMD_RAFTCTL_MONITOR_LOG_GRID_H */

@@ -4,6 +4,6 @@
 
 #include "cmd/raftctl/base/options.h"
 
-_Noreturn void	monitor_run(struct client *c, const struct options *opt);
+_Noreturn void	monitor_run(struct client *client, const struct options *opt);
 
 #endif /* CMD_RAFTCTL_MONITOR_MONITOR_H */

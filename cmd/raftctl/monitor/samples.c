@@ -11,10 +11,10 @@
 #include "lib/base/num.h"
 
 #define CUT_OFF_NS	NUM_NS_PER_S	/* News of an election takes time. */
-#define CELL_NS		(BOARD_CELL_MS * NUM_NS_PER_MS)
+#define CELL_NS		(TIMELINE_CELL_MS * NUM_NS_PER_MS)
 
 const char *
-sample_role_name(const struct sample *sample)
+sample_get_role_name(const struct sample *sample)
 {
 	static const char *const names[] = {
 		[ROLE_UNSEEN] = "",
@@ -31,40 +31,40 @@ sample_role_name(const struct sample *sample)
 }
 
 bool
-sample_answers(const struct sample *sample)
+sample_has_answer(const struct sample *sample)
 {
 	return sample->role >= ROLE_LEARNER;
 }
 
-struct lane *
-board_find_lane(struct board *board, uint64_t id)
+struct timeline *
+samples_find_timeline(struct samples *samples, uint64_t id)
 {
-	for (size_t i = 0; i < board->cnt; i++)
-		if (board->lanes[i].now.id == id)
-			return &board->lanes[i];
+	for (size_t i = 0; i < samples->cnt; i++)
+		if (samples->timelines[i].now.id == id)
+			return &samples->timelines[i];
 	return NULL;
 }
 
-struct lane *
-board_add_lane(struct board *board, uint64_t id)
+struct timeline *
+samples_add_timeline(struct samples *samples, uint64_t id)
 {
-	size_t at = board->cnt;
+	size_t at = samples->cnt;
 
-	if (board->cnt == SEEN_MAX)
+	if (samples->cnt == VIEW_NODES_MAX)
 		return NULL;
-	for (; at > 0 && board->lanes[at - 1].now.id > id; at--)
-		board->lanes[at] = board->lanes[at - 1];
-	board->cnt++;
-	board->lanes[at] = (struct lane){ .now.id = id };
-	return &board->lanes[at];
+	for (; at > 0 && samples->timelines[at - 1].now.id > id; at--)
+		samples->timelines[at] = samples->timelines[at - 1];
+	samples->cnt++;
+	samples->timelines[at] = (struct timeline){ .now.id = id };
+	return &samples->timelines[at];
 }
 
 void
-board_remove_lane(struct board *board, struct lane *lane)
+samples_remove_timeline(struct samples *samples, struct timeline *timeline)
 {
-	board->cnt--;
-	for (; lane < board->lanes + board->cnt; lane++)
-		lane[0] = lane[1];
+	samples->cnt--;
+	for (; timeline < samples->timelines + samples->cnt; timeline++)
+		timeline[0] = timeline[1];
 }
 
 static bool
@@ -79,12 +79,12 @@ knows_members_better(const struct sample *a, const struct sample *b)
 
 /* If no node answers, the last list stays. */
 static void
-choose_authority(struct board *board)
+choose_authority(struct samples *samples)
 {
 	const struct sample *best = NULL;
 
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 
 		if (node->members_cnt == 0)
 			continue;
@@ -92,13 +92,13 @@ choose_authority(struct board *board)
 			best = node;
 	}
 	if (best != NULL)
-		board->authority = *best;
+		samples->authority = *best;
 }
 
 static bool
 is_out_of_touch(const struct sample *leader, const struct sample *node)
 {
-	if (!sample_answers(node) || node->id == leader->id)
+	if (!sample_has_answer(node) || node->id == leader->id)
 		return false;
 	for (size_t i = 0; i < leader->members_cnt; i++)
 		if (leader->members[i] == node->id)
@@ -108,110 +108,110 @@ is_out_of_touch(const struct sample *leader, const struct sample *node)
 }
 
 static void
-note_contacts(struct board *board, bool is_new_leader, int64_t wall_ns)
+note_contacts(struct samples *samples, bool is_new_leader, int64_t wall_ns)
 {
-	bool has_leader = board_count_quorum(board).leader != 0;
+	bool has_leader = samples_count_quorum(samples).leader != 0;
 
-	for (size_t i = 0; i < board->cnt; i++) {
-		struct lane *lane = &board->lanes[i];
+	for (size_t i = 0; i < samples->cnt; i++) {
+		struct timeline *timeline = &samples->timelines[i];
 		bool is_apart = has_leader &&
-		    is_out_of_touch(&board->authority, &lane->now);
+		    is_out_of_touch(&samples->authority, &timeline->now);
 
 		if (!is_apart)
-			lane->apart_ns = 0;
-		else if (lane->apart_ns == 0 || is_new_leader)
-			lane->apart_ns = wall_ns;
+			timeline->contact_lost_ns = 0;
+		else if (timeline->contact_lost_ns == 0 || is_new_leader)
+			timeline->contact_lost_ns = wall_ns;
 	}
 }
 
 bool
-lane_is_cut_off(const struct lane *lane)
+timeline_is_cut_off(const struct timeline *timeline)
 {
-	return lane->apart_ns != 0 &&
-	    lane->now.wall_ns - lane->apart_ns >= CUT_OFF_NS;
+	return timeline->contact_lost_ns != 0 &&
+	    timeline->now.wall_ns - timeline->contact_lost_ns >= CUT_OFF_NS;
 }
 
 void
-board_update(struct board *board, struct lane *lane,
+samples_update_node(struct samples *samples, struct timeline *timeline,
     const struct sample *sample)
 {
-	enum node_role *cell = &lane->cells[0];
-	uint64_t old_authority = board->authority.id;
+	enum node_role *cell = &timeline->cells[0];
+	uint64_t old_authority = samples->authority.id;
 
-	lane->now = *sample;
+	timeline->now = *sample;
 	/* An election may be shorter than a cell, and must still show. */
 	if (*cell < ROLE_PRE_CANDIDATE || sample->role > *cell)
 		*cell = sample->role;
-	choose_authority(board);
-	note_contacts(board, board->authority.id != old_authority,
+	choose_authority(samples);
+	note_contacts(samples, samples->authority.id != old_authority,
 	    sample->wall_ns);
 }
 
 /* A cell stays empty until its node is seen, or known to be silent. */
 void
-board_advance(struct board *board)
+samples_advance_time(struct samples *samples)
 {
-	int64_t late_ns = mono_now().ns - board->next_cell.ns;
+	int64_t late_ns = mono_now().ns - samples->next_cell.ns;
 	int64_t due_cnt = late_ns / CELL_NS + 1;
-	size_t new_cnt = (size_t)MIN(due_cnt, BOARD_CELLS);
+	size_t new_cnt = (size_t)MIN(due_cnt, TIMELINE_CELLS);
 
 	if (late_ns < 0)
 		return;
-	board->next_cell.ns += due_cnt * CELL_NS;
-	for (size_t i = 0; i < board->cnt; i++) {
-		struct lane *lane = &board->lanes[i];
+	samples->next_cell.ns += due_cnt * CELL_NS;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		struct timeline *timeline = &samples->timelines[i];
 
-		memmove(lane->cells + new_cnt, lane->cells,
-		    (BOARD_CELLS - new_cnt) * sizeof(lane->cells[0]));
+		memmove(timeline->cells + new_cnt, timeline->cells,
+		    (TIMELINE_CELLS - new_cnt) * sizeof(timeline->cells[0]));
 		for (size_t cell = 0; cell < new_cnt; cell++)
-			lane->cells[cell] = ROLE_UNSEEN;
-		if (lane->now.role == ROLE_SILENT)
-			lane->cells[0] = ROLE_SILENT;
+			timeline->cells[cell] = ROLE_UNSEEN;
+		if (timeline->now.role == ROLE_SILENT)
+			timeline->cells[0] = ROLE_SILENT;
 	}
 }
 
 bool
-board_has_seen_all(const struct board *board)
+samples_cover_all_nodes(const struct samples *samples)
 {
-	for (size_t i = 0; i < board->cnt; i++)
-		if (board->lanes[i].now.role == ROLE_UNSEEN)
+	for (size_t i = 0; i < samples->cnt; i++)
+		if (samples->timelines[i].now.role == ROLE_UNSEEN)
 			return false;
 	return true;
 }
 
 bool
-board_is_member(const struct board *board, uint64_t id)
+samples_is_member(const struct samples *samples, uint64_t id)
 {
-	for (size_t i = 0; i < board->authority.members_cnt; i++)
-		if (board->authority.members[i] == id)
+	for (size_t i = 0; i < samples->authority.members_cnt; i++)
+		if (samples->authority.members[i] == id)
 			return true;
 	return false;
 }
 
 bool
-board_is_voter(const struct board *board, uint64_t id)
+samples_is_voter(const struct samples *samples, uint64_t id)
 {
-	for (size_t i = 0; i < board->authority.members_cnt; i++)
-		if (board->authority.members[i] == id)
-			return board->authority.is_voter[i];
+	for (size_t i = 0; i < samples->authority.members_cnt; i++)
+		if (samples->authority.members[i] == id)
+			return samples->authority.is_voter[i];
 	return false;
 }
 
 struct quorum
-board_count_quorum(const struct board *board)
+samples_count_quorum(const struct samples *samples)
 {
-	const struct sample *best = &board->authority;
+	const struct sample *best = &samples->authority;
 	struct quorum quorum = { 0 };
 
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 
 		if (node->id == best->id && node->role == ROLE_LEADER)
 			quorum.leader = node->id;
-		if (!board_is_voter(board, node->id))
+		if (!samples_is_voter(samples, node->id))
 			continue;
 		quorum.voters++;
-		if (sample_answers(node))
+		if (sample_has_answer(node))
 			quorum.answering++;
 		if (node->leader == best->id && node->term == best->term)
 			quorum.led++;

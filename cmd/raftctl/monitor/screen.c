@@ -67,7 +67,7 @@ format_lane(const struct sample *node)
 	struct lane_text text = { 0 };
 
 	(void)snprintf(text.name, sizeof(text.name), "n%" PRIu64, node->id);
-	if (!sample_answers(node))
+	if (!sample_has_answer(node))
 		return text;
 	(void)snprintf(text.term, sizeof(text.term), "%" PRIu64, node->term);
 	if (node->vote != 0)
@@ -80,13 +80,13 @@ format_lane(const struct sample *node)
 
 /* The cells get the width that the numbers leave. */
 static void
-divide_width(struct page *page, const struct board *board)
+divide_width(struct page *page, const struct samples *samples)
 {
 	size_t name_len = strlen("node"), log_len = strlen("commit/log");
 	int left;
 
-	for (size_t i = 0; i < board->cnt; i++) {
-		struct lane_text text = format_lane(&board->lanes[i].now);
+	for (size_t i = 0; i < samples->cnt; i++) {
+		struct lane_text text = format_lane(&samples->timelines[i].now);
 
 		name_len = MAX(name_len, strlen(text.name));
 		log_len = MAX(log_len, strlen(text.log));
@@ -94,7 +94,7 @@ divide_width(struct page *page, const struct board *board)
 	page->name_width = (int)name_len;
 	page->log_width = (int)log_len;
 	left = page->width - FIXED_WIDTH - (int)(2 * name_len + log_len);
-	page->cells_cnt = MIN(MAX(left, CELLS_MIN), BOARD_CELLS);
+	page->cells_cnt = MIN(MAX(left, CELLS_MIN), TIMELINE_CELLS);
 }
 
 static void
@@ -103,48 +103,48 @@ draw_heading(struct page *page)
 	char axis[16];
 
 	(void)snprintf(axis, sizeof(axis), "-%ds",
-	    page->cells_cnt * BOARD_CELL_MS / 1000);
+	    page->cells_cnt * TIMELINE_CELL_MS / 1000);
 	draw_row(page, "%-*s %-*snow %-9s %5s %*s %*s", page->name_width,
 	    "node", page->cells_cnt - (int)strlen("now"), axis, "role", "term",
 	    page->name_width, "vote", page->log_width, "commit/log");
 }
 
 static void
-draw_lane(struct page *page, const struct lane *lane)
+draw_lane(struct page *page, const struct timeline *timeline)
 {
 	static const char marks[] = { [ROLE_UNSEEN] = ' ', [ROLE_DOWN] = 'x',
 	    [ROLE_SILENT] = '?', [ROLE_LEARNER] = '.', [ROLE_FOLLOWER] = '-',
 	    [ROLE_LEADER] = '#', [ROLE_PRE_CANDIDATE] = 'c',
 	    [ROLE_CANDIDATE] = 'C' };
-	struct lane_text text = format_lane(&lane->now);
-	char cells[BOARD_CELLS + 1] = "";
+	struct lane_text text = format_lane(&timeline->now);
+	char cells[TIMELINE_CELLS + 1] = "";
 
 	for (int age = 0; age < page->cells_cnt; age++)
-		cells[page->cells_cnt - 1 - age] = marks[lane->cells[age]];
+		cells[page->cells_cnt - 1 - age] = marks[timeline->cells[age]];
 	/* The newest cell would flicker until its first sample. */
-	if (lane->cells[0] == ROLE_UNSEEN)
-		cells[page->cells_cnt - 1] = marks[lane->cells[1]];
+	if (timeline->cells[0] == ROLE_UNSEEN)
+		cells[page->cells_cnt - 1] = marks[timeline->cells[1]];
 	draw_row(page, "%-*s %s %-9s %5s %*s %*s", page->name_width, text.name,
-	    cells, sample_role_name(&lane->now), text.term, page->name_width,
-	    text.vote, page->log_width, text.log);
+	    cells, sample_get_role_name(&timeline->now), text.term,
+	    page->name_width, text.vote, page->log_width, text.log);
 }
 
 /* The logs are left out if they would leave no room for events. */
 static void
-draw_logs(struct page *page, const struct board *board)
+draw_logs(struct page *page, const struct samples *samples)
 {
-	struct entry_grid grid;
-	char row[ENTRIES_ROW_MAX];
+	struct log_grid grid;
+	char row[LOG_GRID_ROW_MAX];
 
-	if (page->rows_left < 1 + (int)board->cnt + BELOW_LOGS)
+	if (page->rows_left < 1 + (int)samples->cnt + BELOW_LOGS)
 		return;
-	grid = entries_choose_grid(board, page->width - page->name_width);
-	entries_format_heading(&grid, row);
+	grid = log_grid_choose_columns(samples, page->width - page->name_width);
+	log_grid_format_heading(&grid, row);
 	draw_row(page, "%-*s%s", page->name_width, "log", row);
-	for (size_t i = 0; i < board->cnt; i++) {
-		const struct sample *node = &board->lanes[i].now;
+	for (size_t i = 0; i < samples->cnt; i++) {
+		const struct sample *node = &samples->timelines[i].now;
 
-		entries_format_row(&grid, node, row);
+		log_grid_format_row(&grid, node, row);
 		draw_row(page, "%-*s%s", page->name_width,
 		    format_lane(node).name, row);
 	}
@@ -159,26 +159,26 @@ screen_make_room(void)
 }
 
 void
-screen_draw(const struct board *board, const struct events *events)
+screen_draw(const struct samples *samples, const struct events *events)
 {
 	struct page page = measure_page();
-	size_t room = (size_t)MAX(page.rows_left - OTHER_ROWS, 1);
-	size_t shown = board->cnt <= room ? board->cnt : room - 1;
+	size_t buffer = (size_t)MAX(page.rows_left - OTHER_ROWS, 1);
+	size_t shown = samples->cnt <= buffer ? samples->cnt : buffer - 1;
 
-	divide_width(&page, board);
+	divide_width(&page, samples);
 	printf(GO_HOME);
 	draw_heading(&page);
 	for (size_t i = 0; i < shown; i++)
-		draw_lane(&page, &board->lanes[i]);
-	if (shown < board->cnt)
-		draw_row(&page, "and %zu more nodes", board->cnt - shown);
+		draw_lane(&page, &samples->timelines[i]);
+	if (shown < samples->cnt)
+		draw_row(&page, "and %zu more nodes", samples->cnt - shown);
 	draw_row(&page, LEGEND);
 	draw_row(&page, "%s", "");
-	draw_logs(&page, board);
+	draw_logs(&page, samples);
 	draw_row(&page, "%s", events->quorum);
 	draw_row(&page, "%s", events->reach);
-	room = (size_t)MIN(page.rows_left, EVENTS_KEPT);
-	shown = MIN(room, events->cnt);
+	buffer = (size_t)MIN(page.rows_left, EVENTS_KEPT);
+	shown = MIN(buffer, events->cnt);
 	for (size_t i = events->cnt - shown; i < events->cnt; i++)
 		draw_row(&page, "%s", events->kept[i % EVENTS_KEPT]);
 	printf(ERASE_BELOW);

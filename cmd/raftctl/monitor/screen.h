@@ -10,6 +10,6 @@
 
 /* Scroll earlier output out of the way. */
 void	screen_make_room(void);
-void	screen_draw(const struct board *board, const struct events *events);
+void	screen_draw(const struct samples *samples, const struct events *events);
 
 #endif /* CMD_RAFTCTL_MONITOR_SCREEN_H */

@@ -38,13 +38,13 @@ kill_command(pid_t command)
 		if (!child_tree_signal(&tree, SIGKILL))
 			break;
 		tree.command = 0;	/* Another process may get its pid. */
-		ctl_nap();
+		ctl_sleep_briefly();
 	}
 	child_tree_release(&tree);
 }
 
 static _Noreturn void
-clean_up_later(int sock, const struct home *home)
+clean_up_later(int sock, const struct work_dir *work_dir)
 {
 	pid_t command = 0, received;
 
@@ -56,13 +56,13 @@ clean_up_later(int sock, const struct home *home)
 		command = received;
 	if (command != COMMAND_ENDED)
 		kill_command(command);
-	if (home->is_temporary)
-		home_remove(home);
+	if (work_dir->is_temporary)
+		work_dir_remove(work_dir);
 	_exit(EX_OK);
 }
 
 void
-cleaner_start(const struct home *home)
+cleaner_start(const struct work_dir *work_dir)
 {
 	int file = memfd_create("raftctl-run", MFD_CLOEXEC);
 	int ends[2];
@@ -79,7 +79,7 @@ cleaner_start(const struct home *home)
 		err(EX_OSERR, "cannot start a process");
 	if (cleaner == 0) {
 		(void)close(ends[0]);
-		clean_up_later(ends[1], home);
+		clean_up_later(ends[1], work_dir);
 	}
 	(void)close(ends[1]);
 	lifeline = ends[0];

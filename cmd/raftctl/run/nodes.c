@@ -42,7 +42,7 @@
 
 static struct netctl_client net = { .fd = -1 };
 static pid_t net_pid;
-static char log_path[HOME_PATH_LEN];
+static char log_path[WORK_PATH_LEN];
 /* An exit now means that the start has failed, and it removes the log. */
 static bool log_explains_exit;
 
@@ -92,7 +92,7 @@ require_success(pid_t pid)
 static bool
 node_listens(const char *dir, uint64_t id)
 {
-	char path[HOME_PATH_LEN];
+	char path[WORK_PATH_LEN];
 
 	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", dir, id);
 	return sock_probe(path) == 1;
@@ -111,12 +111,12 @@ create_cluster(const struct options *opt)
 }
 
 static void
-find_nodes(struct local *nodes, const struct options *opt)
+find_nodes(struct local_nodes *nodes, const struct options *opt)
 {
 	local_find_all(nodes, opt->dir);
 	if (nodes->cnt == 0)
 		create_cluster(opt);
-	local_find(nodes, opt->dir);
+	local_find_active(nodes, opt->dir);
 	if (opt->count > 0 && opt->count != nodes->cnt)
 		errx(EX_USAGE, "-n %" PRIu64 ": the cluster in %s has %zu; "
 		    "leave -n out, or name a new directory", opt->count,
@@ -128,7 +128,7 @@ find_nodes(struct local *nodes, const struct options *opt)
 }
 
 static void
-start_net(const struct local *nodes, const char *dir)
+start_net(const struct local_nodes *nodes, const char *dir)
 {
 	char ready_fd[WORD_LEN], byte;
 	struct buf names = { 0 };
@@ -136,9 +136,9 @@ start_net(const struct local *nodes, const char *dir)
 	pid_t pid;
 
 	for (size_t i = 0; i < nodes->cnt; i++)
-		ctl_must(buf_printf(&names, "%sn%" PRIu64, i > 0 ? "," : "",
-		    nodes->ids[i]));
-	ctl_must(buf_put_byte(&names, '\0'));
+		ctl_check_alloc(buf_printf(&names, "%sn%" PRIu64,
+		    i > 0 ? "," : "", nodes->ids[i]));
+	ctl_check_alloc(buf_put_byte(&names, '\0'));
 	if (pipe2(ready, O_CLOEXEC) == -1 || fcntl(ready[1], F_SETFD, 0) == -1)
 		err(EX_OSERR, "cannot create a pipe");
 	(void)snprintf(ready_fd, sizeof(ready_fd), "%d", ready[1]);
@@ -191,7 +191,7 @@ node_has_exited(uint64_t id)
 
 /* A majority could elect a leader while the other nodes are still starting. */
 static void
-wait_for_nodes(const struct local *nodes, const struct options *opt)
+wait_for_nodes(const struct local_nodes *nodes, const struct options *opt)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	size_t running = 0;
@@ -203,7 +203,7 @@ wait_for_nodes(const struct local *nodes, const struct options *opt)
 				running++;
 				break;
 			}
-			ctl_nap();
+			ctl_sleep_briefly();
 		}
 	}
 	if (running <= nodes->cnt / 2)
@@ -220,18 +220,18 @@ wait_for_leader(const struct options *opt)
 	if (opt->election_ns >= NUM_NS_PER_S && !opt->quiet)
 		warnx("waiting for the first election");
 	(void)ctl_wait(client, opt, 0, no_operands);
-	client_drop(client);
+	client_disconnect(client);
 }
 
 void
-nodes_start(const struct home *home, const struct options *given)
+nodes_start(const struct work_dir *work_dir, const struct options *given)
 {
 	static struct options opt;	/* The client keeps a pointer to it. */
-	bool has_wait = given->sure_ns == 0;
-	struct local nodes;
+	bool has_wait = given->overtime_ns == 0;
+	struct local_nodes nodes;
 
 	opt = *given;
-	opt.dir = home->dir;
+	opt.dir = work_dir->dir;
 	if (opt.election_ns == 0)
 		opt.election_ns = ELECTION_DEFAULT_NS;
 	if (!has_wait)
@@ -240,7 +240,7 @@ nodes_start(const struct home *home, const struct options *given)
 
 	find_nodes(&nodes, &opt);
 	start_net(&nodes, opt.dir);
-	log_explains_exit = home->is_temporary;
+	log_explains_exit = work_dir->is_temporary;
 	for (size_t i = 0; i < nodes.cnt; i++)
 		start_node(nodes.ids[i], opt.election_ns);
 	wait_for_nodes(&nodes, &opt);

@@ -75,7 +75,7 @@ run_command(char *const argv[], int *caught)
 }
 
 static int
-run_shell(const struct home *home, bool quiet, int *caught)
+run_shell(const struct work_dir *work_dir, bool quiet, int *caught)
 {
 	static char default_shell[] = _PATH_BSHELL;
 	char *argv[] = { getenv("SHELL"), NULL };
@@ -84,7 +84,7 @@ run_shell(const struct home *home, bool quiet, int *caught)
 		argv[0] = default_shell;
 	if (!quiet && isatty(STDIN_FILENO))
 		warnx("a cluster runs in %s until you exit this shell",
-		    home->dir);
+		    work_dir->dir);
 	return run_command(argv, caught);
 }
 
@@ -96,26 +96,27 @@ end_cluster(void)
 }
 
 int
-ctl_run(struct client *c, const struct options *opt, int argc, char *argv[])
+ctl_run(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
-	static struct home home;
+	static struct work_dir work_dir;
 	int status, caught;
 
-	(void)c;
+	(void)client;
 	if (opt->count > CLUSTER_NODES_MAX)
 		errx(EX_USAGE,
 		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
 	(void)signal(SIGCHLD, SIG_DFL);
-	home_open(&home, opt->dir);
-	cleaner_start(&home);
-	if (atexit(end_cluster) != 0 || setenv("RAFT_DIR", home.dir, 1) == -1 ||
-	    setenv("PARTSIM_NET", home.dir, 1) == -1)
+	work_dir_open(&work_dir, opt->dir);
+	cleaner_start(&work_dir);
+	if (atexit(end_cluster) != 0 || setenv("RAFT_DIR", work_dir.dir,
+	    1) == -1 || setenv("PARTSIM_NET", work_dir.dir, 1) == -1)
 		err(EX_OSERR, NULL);
-	nodes_start(&home, opt);
+	nodes_start(&work_dir, opt);
 	if (argc > 0)
 		status = run_command(argv, &caught);
 	else
-		status = run_shell(&home, opt->quiet, &caught);
+		status = run_shell(&work_dir, opt->quiet, &caught);
 	if (caught != 0) {
 		end_cluster();
 		exit_by_signal(caught);

@@ -57,21 +57,22 @@ claim_directory(const char *path)
 }
 
 void
-home_open(struct home *home, const char *dir)
+work_dir_open(struct work_dir *work_dir, const char *dir)
 {
 	const char *top = getenv("TMPDIR");
 
-	home->is_temporary = dir == NULL;
+	work_dir->is_temporary = dir == NULL;
 	if (dir != NULL) {
 		claim_directory(dir);
-		if (realpath(dir, home->dir) == NULL)
+		if (realpath(dir, work_dir->dir) == NULL)
 			err(exit_status_made(errno), "%s", dir);
 		return;
 	}
 	if (top == NULL || top[0] != '/')
 		top = "/tmp";
-	(void)snprintf(home->dir, sizeof(home->dir), "%s/raft.XXXXXX", top);
-	if (mkdtemp(home->dir) == NULL)
+	(void)snprintf(work_dir->dir, sizeof(work_dir->dir), "%s/raft.XXXXXX",
+	    top);
+	if (mkdtemp(work_dir->dir) == NULL)
 		err(EX_CANTCREAT, "cannot make a directory in %s", top);
 }
 
@@ -86,15 +87,16 @@ remove_entry(const char *path, const struct stat *st, int kind,
 }
 
 void
-home_remove(const struct home *home)
+work_dir_remove(const struct work_dir *work_dir)
 {
-	int fd = open(home->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int fd = open(work_dir->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd == -1)
 		return;
 	/* partsim holds this lock until its servers have ended. */
 	(void)flock(fd, LOCK_EX);
-	if (nftw(home->dir, remove_entry, WALK_FDS, FTW_DEPTH | FTW_PHYS) == -1)
-		warn("cannot remove %s", home->dir);
+	if (nftw(work_dir->dir, remove_entry, WALK_FDS,
+	    FTW_DEPTH | FTW_PHYS) == -1)
+		warn("cannot remove %s", work_dir->dir);
 	(void)close(fd);
 }
