@@ -1,4 +1,4 @@
-/* raftctl: talk to a Raft cluster; see raftctl(1). */
+/* raftctl: parse the command line, and run one verb; see raftctl(1). */
 
 #include <err.h>
 #include <signal.h>
@@ -19,13 +19,13 @@
 #include "lib/cli/opt.h"
 #include "lib/cli/std_streams.h"
 
-#define WAIT_NS		(5 * NUM_NS_PER_S)
-#define SURE_NS		(10 * NUM_NS_PER_S)
-#define ELECTION_MIN_NS	(10 * NUM_NS_PER_MS)
-#define ELECTION_MAX_NS	(60 * NUM_NS_PER_S)
-#define STATUS_MAX	255
+#define DEFAULT_WAIT_NS		(5 * NUM_NS_PER_S)
+#define WRITE_OVERTIME_NS	(10 * NUM_NS_PER_S)
+#define ELECTION_MIN_NS		(10 * NUM_NS_PER_MS)
+#define ELECTION_MAX_NS		(60 * NUM_NS_PER_S)
+#define STATUS_MAX		255
 
-/* Options without a letter. */
+/* These ids stand for the options that have no letter. */
 enum { OPT_HOLD = 256, OPT_LOST, OPT_METRICS, OPT_PASSWORD, OPT_PLAIN,
     OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_CHECK, OPT_PREFIX, OPT_USER,
     OPT_ALL };
@@ -129,7 +129,10 @@ static const struct opt_meaning meanings[] = {
 	{ NULL, 0, NULL }
 };
 
-/* Every verb accepts ANY_VERB.  One that asks no node needs only LOCAL_VERB. */
+/*
+ * These synopses list the shared options: LOCAL_VERB for the verbs that talk to
+ * no node, and ANY_VERB for all others.
+ */
 #define LOCAL_VERB	"[-q] [-C dir] verb [arg ...]"
 #define ANY_VERB	"[-qv] [-C dir] [-c consistency] [-i id] [-W wait] " \
 	"[--password-file file] [--tls-ca file] [--tls-cert file] " \
@@ -141,7 +144,7 @@ static const struct verb {
 	verb_fn *fn;
 	bool needs_nodes;
 	const char *page;
-	const char *forms[7];		/* how it is used */
+	const char *forms[7];		/* The verb's synopses. */
 } verbs[] = {
 	{ "get", "Print the value of a key.",
 	    ctl_get, true, "raftctl(1)",
@@ -275,7 +278,7 @@ static const struct opt_guess verb_guesses[] = {
 	{ NULL, NULL }
 };
 
-/* The options of any verb, until one is known. */
+/* Until the verb is known, only the shared options are accepted. */
 static const char *synopses[8] = { ANY_VERB };
 static struct opt_set set = {
 	.options = options,
@@ -294,8 +297,9 @@ static struct opt_set set = {
 	.unlisted = (const char *const[]){ ANY_VERB, NULL },
 };
 
+/* Limit option parsing and the text of -h to this verb. */
 static void
-use_verb(const struct verb *verb)
+select_verb_options(const struct verb *verb)
 {
 	size_t i;
 
@@ -315,34 +319,34 @@ use_verb(const struct verb *verb)
 /* --- options ------------------------------------------------------------- */
 
 static void
-frame_how(struct options *opt, int ch)
+parse_framing_option(struct options *opt, int ch)
 {
 	if (frame_option(&opt->framing, ch, optarg) == -1)
 		opt_refuse("not one byte; give a delimiter such as : or '\\t'");
 }
 
-/* recover names the voters that are missing, and asks for one more --lost. */
+/* Repeated --lost options add up, because recover advises adding another. */
 static void
-add_lost(struct options *opt)
+append_lost_nodes(struct options *opt)
 {
-	static struct buf all;
+	static struct buf list;
 
-	ctl_check_alloc(buf_printf(&all, "%s%s", opt->lost == NULL ? "" : ",",
+	ctl_check_alloc(buf_printf(&list, "%s%s", opt->lost == NULL ? "" : ",",
 	    optarg));
-	ctl_check_alloc(buf_put_byte(&all, '\0'));
-	all.len--;
-	opt->lost = (const char *)all.data;
+	ctl_check_alloc(buf_put_byte(&list, '\0'));
+	list.len--;
+	opt->lost = (const char *)list.data;
 }
 
 static void
-verb_option(struct options *opt, int ch)
+parse_verb_option(struct options *opt, int ch)
 {
 	switch (ch) {
 	case '0':
 	case 'd':
 	case 'L':
 	case 'w':
-		frame_how(opt, ch);
+		parse_framing_option(opt, ch);
 		break;
 	case 'a':
 		opt->absent = true;
@@ -395,7 +399,7 @@ verb_option(struct options *opt, int ch)
 		opt->hold = true;
 		break;
 	case OPT_LOST:
-		add_lost(opt);
+		append_lost_nodes(opt);
 		break;
 	case OPT_METRICS:
 		opt->metrics = true;
@@ -412,9 +416,9 @@ verb_option(struct options *opt, int ch)
 	}
 }
 
-/* Returns the word that nodes know. */
+/* Return the level of -c as the nodes spell it. */
 static const char *
-read_consistency(void)
+parse_consistency(void)
 {
 	if (strcmp(optarg, "linearizable") == 0)
 		return "linear";
@@ -429,11 +433,11 @@ read_consistency(void)
 }
 
 static void
-one_option(struct options *opt, int ch)
+parse_option(struct options *opt, int ch)
 {
 	switch (ch) {
 	case 'c':
-		opt->consistency = read_consistency();
+		opt->consistency = parse_consistency();
 		break;
 	case 'C':
 		opt->dir = optarg;
@@ -468,7 +472,7 @@ one_option(struct options *opt, int ch)
 		opt->overtime_ns = 0;
 		break;
 	default:
-		verb_option(opt, ch);
+		parse_verb_option(opt, ch);
 	}
 }
 
@@ -476,21 +480,21 @@ one_option(struct options *opt, int ch)
 
 /* Does the argument of this option follow as a word of its own? */
 static bool
-takes_next(const char *word)
+has_separate_argument(const char *word)
 {
-	const struct opt *o;
+	const struct opt *option;
 	size_t len;
 
 	if (word[1] == '-') {
 		len = strlen(word + 2);
-		for (o = options; o->name != NULL; o++)
-			if (strncmp(o->name, word + 2, len) == 0)
-				return o->arg != NULL;
+		for (option = options; option->name != NULL; option++)
+			if (strncmp(option->name, word + 2, len) == 0)
+				return option->arg != NULL;
 		return false;
 	}
 	for (word++; *word != '\0'; word++)
-		for (o = options; o->name != NULL; o++)
-			if (o->id == *word && o->arg != NULL)
+		for (option = options; option->name != NULL; option++)
+			if (option->id == *word && option->arg != NULL)
 				return word[1] == '\0';
 	return false;
 }
@@ -540,14 +544,14 @@ refuse_verb(int argc, char *argv[], int at)
 }
 
 /*
- * Options may come before the verb, too, and then they are those of the verb:
- * take it out, and all options are in one row.  NULL: there is none.
+ * Find the verb and remove it from argv, so that the options before and after
+ * it can be parsed in one pass.  Return NULL if there is no verb.
  */
 static const struct verb *
-take_verb(int *argc, char *argv[])
+extract_verb(int *argc, char *argv[])
 {
 	const char *name;
-	size_t v;
+	size_t index;
 	int i, skip = 1;
 
 	for (i = 1; i < *argc && argv[i][0] == '-' && argv[i][1] != '\0'; i++) {
@@ -556,7 +560,7 @@ take_verb(int *argc, char *argv[])
 			i++;
 			break;
 		}
-		i += takes_next(argv[i]);
+		i += has_separate_argument(argv[i]);
 	}
 	if (i >= *argc)
 		return NULL;
@@ -565,19 +569,23 @@ take_verb(int *argc, char *argv[])
 	if (argv[i] != name && argv[i][0] == '-')
 		return NULL;
 	name = argv[i];
-	for (v = 0; v < VERBS_CNT && strcmp(verbs[v].name, name) != 0; v++)
+	for (index = 0;
+	    index < VERBS_CNT && strcmp(verbs[index].name, name) != 0; index++)
 		;
-	if (v == VERBS_CNT)
+	if (index == VERBS_CNT)
 		refuse_verb(*argc, argv, i);
 	memmove(&argv[i + 1 - skip], &argv[i + 1],
 	    (size_t)(*argc - i) * sizeof(argv[0]));
 	*argc -= skip;
-	return &verbs[v];
+	return &verbs[index];
 }
 
-/* Taken for a key, a condition would not be checked, and --help would delete. */
+/*
+ * Refuse an operand that looks like an option.  Otherwise "del key -r 5" would
+ * delete the key without checking its revision.
+ */
 static void
-check_operands(char *const operands[])
+refuse_options_among_operands(char *const operands[])
 {
 	for (; *operands != NULL; operands++)
 		if (opt_looks_taken(&set, *operands) ||
@@ -589,7 +597,7 @@ check_operands(char *const operands[])
 
 /* In "member add -h", the options have ended before -h.  Obey it anyway. */
 static void
-help_after_action(int argc, char *argv[])
+handle_help_after_action(int argc, char *argv[])
 {
 	const char *word = optind + 1 < argc ? argv[optind + 1] : "";
 
@@ -599,9 +607,11 @@ help_after_action(int argc, char *argv[])
 	(void)opt_next(&set, argc, argv);
 }
 
-/* Take what no option has set from the environment; "" means none. */
+/*
+ * Take an unset option from the environment.  An empty value counts as unset.
+ */
 static void
-set_default(const char **value, const char *variable)
+default_from_environment(const char **value, const char *variable)
 {
 	if (*value == NULL)
 		*value = getenv(variable);
@@ -623,11 +633,12 @@ int
 main(int argc, char *argv[])
 {
 	static struct options opt =
-	    { .wait_ns = WAIT_NS, .overtime_ns = SURE_NS,
+	    { .wait_ns = DEFAULT_WAIT_NS, .overtime_ns = WRITE_OVERTIME_NS,
 	    .busy_status = EX_TEMPFAIL, .framing = { FRAME_DELIM, '\n' } };
 	struct client *client = NULL;
 	const struct verb *verb;
-	const char *last_arg = NULL;	/* of an option: it may be "--" too */
+	/* An option's argument may be "--" too. */
+	const char *last_arg = NULL;
 	int ch;
 
 	standard_streams();
@@ -636,35 +647,37 @@ main(int argc, char *argv[])
 	ctl_allow_signals_as_pid1();
 	ctl_option_set = &set;
 	fill_listed_verbs();
-	if ((verb = take_verb(&argc, argv)) != NULL)
-		use_verb(verb);
+	if ((verb = extract_verb(&argc, argv)) != NULL)
+		select_verb_options(verb);
 	while ((ch = opt_next(&set, argc, argv)) != -1) {
-		one_option(&opt, ch);
+		parse_option(&opt, ch);
 		last_arg = optarg;
 	}
 	if (verb == NULL)
 		ctl_usage_error("name a verb, as in: raftctl run");
 	if (verb->fn == ctl_member)
-		help_after_action(argc, argv);
+		handle_help_after_action(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
 		if (!opt.quiet && verb->fn != ctl_run)
 			opt_hint(&set, argv + optind);
 	} else if (argv[optind - 1] == last_arg ||
 	    strcmp(argv[optind - 1], "--") != 0) {
-		check_operands(argv + optind);
+		refuse_options_among_operands(argv + optind);
 	}
-	/* RAFT_DIR may name a cluster that is in real use. */
+	/*
+	 * run ignores RAFT_DIR, which may name a cluster that is in real use.
+	 */
 	if (opt.dir == NULL && verb->fn == ctl_run)
 		return ctl_run(NULL, &opt, argc - optind, argv + optind);
 	if (opt.dir == NULL)
 		opt.dir = getenv("RAFT_DIR");
 	if (opt.dir == NULL || opt.dir[0] == '\0')
 		refuse_missing_cluster(verb);
-	set_default(&opt.password_file, "RAFT_PASSWORD_FILE");
-	set_default(&opt.user, "RAFT_USER");
-	set_default(&opt.tls.ca, "RAFT_TLS_CA");
-	set_default(&opt.tls.cert, "RAFT_TLS_CERT");
-	set_default(&opt.tls.key, "RAFT_TLS_KEY");
+	default_from_environment(&opt.password_file, "RAFT_PASSWORD_FILE");
+	default_from_environment(&opt.user, "RAFT_USER");
+	default_from_environment(&opt.tls.ca, "RAFT_TLS_CA");
+	default_from_environment(&opt.tls.cert, "RAFT_TLS_CERT");
+	default_from_environment(&opt.tls.key, "RAFT_TLS_KEY");
 	opt.by_address = strncmp(opt.dir, "tcp:", 4) == 0 ||
 	    strncmp(opt.dir, "tls:", 4) == 0;
 	if (verb->fn == ctl_propose)

@@ -1,4 +1,4 @@
-/* options: what the command line asked for; see raftctl(1). */
+/* options: the parsed command line, which every verb receives. */
 #ifndef CMD_RAFTCTL_BASE_OPTIONS_H
 #define CMD_RAFTCTL_BASE_OPTIONS_H
 
@@ -11,31 +11,40 @@
 #define CTL_TRY_RUN	"for a shell with a trial cluster, type: raftctl run"
 
 struct options {
-	const char *dir;	/* or tcp:HOST:PORT,... */
-	bool by_address;		/* dir is such a list of addresses */
-	uint64_t id;		/* -i: only this node; 0: any */
+	const char *dir;	/* The argument of -C. */
+	bool by_address;		/* dir is a list of node addresses. */
+	uint64_t id;		/* The only node to ask (-i), or 0 for any. */
 	const char *consistency, *password_file;
-	const char *user;	/* whose password that is; NULL: default */
+	/* The user to log in as, or NULL for the default. */
+	const char *user;
 	struct tls_files tls;
-	int64_t wait_ns;
-	int64_t overtime_ns;	/* longer, when a write may be done; 0 with -W */
+	int64_t wait_ns;	/* How long a request is retried (-W). */
+	/*
+	 * This time is added to wait_ns once a write may have been applied.  It
+	 * is 0 if the user gave -W.
+	 */
+	int64_t overtime_ns;
 	bool quiet, verbose;
 
-	/* options of verbs */
+	/* The remaining options belong to single verbs. */
 	const char *fence, *old_value, *value, *lost;
-	int64_t ttl_ns;		/* 0: none */
-	int64_t election_ns;	/* 0: the default */
+	int64_t ttl_ns;		/* The time to live, or 0 without -t. */
+	int64_t election_ns;	/* The election timeout, or 0 without -e. */
 	uint64_t rev, count;
 	int busy_status;
 	bool has_rev, absent, follow, long_format, json, yes, hold, metrics,
 	    plain;
 	bool check, prefix, all;
-	struct frame framing;	/* of records, read or written */
+	/* How input and output records are separated. */
+	struct frame framing;
 };
 
 struct client;
 
-/* A verb: gets its operands, and returns the exit status. */
+/*
+ * The function of a verb gets its operands, and returns the exit status.  The
+ * client is NULL for a verb that does not talk to nodes.
+ */
 typedef int verb_fn(struct client *client, const struct options *opt, int argc,
     char *argv[]);
 

@@ -17,8 +17,8 @@
 #include "lib/cli/column_escape.h"
 
 /*
- * A node that goes away must not end us; a reader of our output that goes away
- * ends us as it would any filter.
+ * raftctl ignores SIGPIPE, so that it survives a lost node.  But when the
+ * reader of its output goes away, it must die like any other filter.
  */
 void
 ctl_exit_on_stdout_error(void)
@@ -37,39 +37,42 @@ ctl_check_alloc(int rc)
 		err(EX_OSERR, NULL);
 }
 
-/* When the output is buffered by lines, fwrite(3) may count what it has lost. */
+/*
+ * On a line-buffered stream, fwrite(3) can fail and still return the full
+ * count, so check ferror(3) too.
+ */
 static void
-put(const struct buf *b)
+write_stdout(const struct buf *bytes)
 {
-	if (b->len > 0 && (fwrite(b->data, 1, b->len, stdout) != b->len ||
-	    ferror(stdout)))
+	if (bytes->len > 0 && (fwrite(bytes->data, 1, bytes->len,
+	    stdout) != bytes->len || ferror(stdout)))
 		ctl_exit_on_stdout_error();
 }
 
 /*
- * A reader takes half a record at the end of its input for a whole one, so no
- * signal may end us within a record.  A pipe takes up to PIPE_BUF bytes at once
- * or not at all; during a longer record, signals wait.
+ * A reader would mistake half a record at the end of its input for a whole one,
+ * so no signal may kill us within a record.  Writes of up to PIPE_BUF bytes are
+ * atomic; for a longer record, signals are blocked.
  */
 void
 ctl_print_record(const struct options *opt, const struct buf *record)
 {
-	static struct buf b;
-	sigset_t before;
+	static struct buf framed;
+	sigset_t old_mask;
 
-	b.len = 0;
-	if (frame_put(&opt->framing, &b, record->data, record->len) == -1)
+	framed.len = 0;
+	if (frame_put(&opt->framing, &framed, record->data, record->len) == -1)
 		err(EX_OSERR, NULL);
-	if (__fpending(stdout) + b.len > PIPE_BUF)
+	if (__fpending(stdout) + framed.len > PIPE_BUF)
 		ctl_flush_stdout();
-	if (b.len <= PIPE_BUF) {
-		put(&b);
+	if (framed.len <= PIPE_BUF) {
+		write_stdout(&framed);
 		return;
 	}
-	ctl_block_signals(&before);
-	put(&b);
+	ctl_block_signals(&old_mask);
+	write_stdout(&framed);
 	ctl_flush_stdout();
-	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+	(void)sigprocmask(SIG_SETMASK, &old_mask, NULL);
 }
 
 void

@@ -8,24 +8,39 @@
 #include "lib/base/buf.h"
 #include "lib/json/json.h"
 
+/* Die of SIGPIPE if errno is EPIPE.  Otherwise report errno, and exit. */
 _Noreturn void	ctl_exit_on_stdout_error(void);
-void	ctl_check_alloc(int rc);		/* not 0: out of memory, and the end */
+
+/* Exit if a function that allocates memory has returned anything but 0. */
+void	ctl_check_alloc(int rc);
+
+/* Print one record in the framing that the user has chosen. */
 void	ctl_print_record(const struct options *opt, const struct buf *record);
-/* Add a column of a line, see column_escape.h; exact in every other framing. */
+
+/*
+ * Append the text of a reply to a record.  If records are lines, escape the
+ * text so that it cannot forge a line or a column.
+ */
 void	ctl_add_column(const struct options *opt, struct buf *line,
     const redisReply *reply, bool last);
+
 void	ctl_flush_stdout(void);
-/* Also notice a reader that has gone, although there may be nothing to say. */
+
+/* Flush stdout, and die if its reader has gone, even if nothing was printed. */
 void	ctl_flush_and_check_reader(void);
-/* Start an object.  It must be written before the next one is started. */
+
+/* Start a JSON object.  It must be printed before the next one is started. */
 struct json_writer	*ctl_json_begin(void);
 void	ctl_json_add_reply(struct json_writer *json, const char *name,
 	    const redisReply *reply);
 void	ctl_json_add_text(struct json_writer *json, const char *name,
 	    const char *text);
-/* Write the object as a record, or as a line whatever was asked for. */
+
+/* Print the JSON object in the framing that the user has chosen. */
 void	ctl_json_print_record(const struct options *opt,
     struct json_writer *json);
+
+/* Print the JSON object, followed by a newline. */
 void	ctl_json_print_line(struct json_writer *json);
 
 #endif /* CMD_RAFTCTL_BASE_OUTPUT_H */

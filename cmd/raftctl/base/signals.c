@@ -1,6 +1,7 @@
 /*
- * signals: the first SIGINT, SIGTERM or SIGHUP lets what is in hand end.  Signals that
- * were ignored when we began stay ignored: nohup(1).
+ * signals: postpone SIGINT, SIGTERM and SIGHUP until the current request has
+ * ended.  Signals that were ignored at the start, as under nohup(1), stay
+ * ignored.
  */
 
 #include "signals.h"
@@ -14,28 +15,28 @@
 
 #include "lib/base/exits.h"
 
-#define NAP_NS		20000000
+#define BRIEF_SLEEP_NS		20000000
 
-static const int wanted[] = { SIGINT, SIGTERM, SIGHUP };
-static volatile sig_atomic_t caught;
+static const int stop_signals[] = { SIGINT, SIGTERM, SIGHUP };
+static volatile sig_atomic_t caught_signal;
 
 static void
-on_signal(int sig)
+record_signal(int sig)
 {
-	caught = sig;
+	caught_signal = sig;
 }
 
 static void
-handle(void (*handler)(int))
+install_handler(void (*handler)(int))
 {
-	struct sigaction sa = { .sa_handler = handler }, was;
+	struct sigaction action = { .sa_handler = handler }, old_action;
 	size_t i;
 
-	(void)sigemptyset(&sa.sa_mask);
-	for (i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
-		if (sigaction(wanted[i], NULL, &was) == -1 ||
-		    (was.sa_handler != SIG_IGN &&
-		    sigaction(wanted[i], &sa, NULL) == -1))
+	(void)sigemptyset(&action.sa_mask);
+	for (i = 0; i < sizeof(stop_signals) / sizeof(stop_signals[0]); i++)
+		if (sigaction(stop_signals[i], NULL, &old_action) == -1 ||
+		    (old_action.sa_handler != SIG_IGN &&
+		    sigaction(stop_signals[i], &action, NULL) == -1))
 			err(EX_OSERR, "cannot set up signal handling");
 }
 
@@ -44,45 +45,45 @@ void
 ctl_allow_signals_as_pid1(void)
 {
 	if (getpid() == 1)
-		handle(exit_by_signal);
+		install_handler(exit_by_signal);
 }
 
 void
 ctl_catch_signals(void)
 {
-	handle(on_signal);
+	install_handler(record_signal);
 }
 
 int
 ctl_get_caught_signal(void)
 {
-	return caught;
+	return caught_signal;
 }
 
 void
-ctl_block_signals(sigset_t *before)
+ctl_block_signals(sigset_t *old_mask)
 {
 	sigset_t set;
 	size_t i;
 
 	(void)sigemptyset(&set);
-	for (i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
-		(void)sigaddset(&set, wanted[i]);
-	(void)sigprocmask(SIG_BLOCK, &set, before);
+	for (i = 0; i < sizeof(stop_signals) / sizeof(stop_signals[0]); i++)
+		(void)sigaddset(&set, stop_signals[i]);
+	(void)sigprocmask(SIG_BLOCK, &set, old_mask);
 }
 
 static void
-die(void)
+die_of_caught_signal(void)
 {
-	if (caught != 0)
-		exit_by_signal(caught);
+	if (caught_signal != 0)
+		exit_by_signal(caught_signal);
 }
 
 void
-ctl_report_at_exit(void (*tell)(void))
+ctl_report_at_exit(void (*report)(void))
 {
-	/* The last one that is registered is called first. */
-	if (atexit(die) != 0 || atexit(tell) != 0)
+	/* Exit handlers run in reverse order, so the report comes first. */
+	if (atexit(die_of_caught_signal) != 0 || atexit(report) != 0)
 		err(EX_OSERR, "cannot register the exit handler");
 	ctl_catch_signals();
 }
@@ -90,28 +91,28 @@ ctl_report_at_exit(void (*tell)(void))
 void
 ctl_exit_if_signalled(void)
 {
-	if (caught != 0)
-		exit(128 + caught);	/* or what die() makes of it */
+	if (caught_signal != 0)
+		exit(128 + caught_signal);
 }
 
 void
 ctl_await_input(int fd)
 {
 	struct pollfd in = { .fd = fd, .events = POLLIN };
-	sigset_t before;
+	sigset_t old_mask;
 
-	/* None can come between the question and the wait. */
-	ctl_block_signals(&before);
-	if (caught == 0)
-		(void)ppoll(&in, 1, NULL, &before);
-	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+	/* Block signals, so that none is missed between check and ppoll(). */
+	ctl_block_signals(&old_mask);
+	if (caught_signal == 0)
+		(void)ppoll(&in, 1, NULL, &old_mask);
+	(void)sigprocmask(SIG_SETMASK, &old_mask, NULL);
 	ctl_exit_if_signalled();
 }
 
 void
 ctl_sleep_briefly(void)
 {
-	struct timespec ts = { .tv_nsec = NAP_NS };
+	struct timespec ts = { .tv_nsec = BRIEF_SLEEP_NS };
 
 	(void)nanosleep(&ts, NULL);
 }

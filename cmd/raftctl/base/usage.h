@@ -4,8 +4,12 @@
 
 #include "lib/cli/opt.h"
 
-extern const struct opt_set	*ctl_option_set;	/* the verb's, for ctl_usage_error() */
+/* main() points this to the options and synopses of the current verb. */
+extern const struct opt_set	*ctl_option_set;
+
+/* Print the reason and the verb's synopsis, and exit. */
 _Noreturn void	ctl_usage_error(const char *why);
+
 /* End with a usage error unless there are min to max operands. */
 void	ctl_check_operands(int argc, char *const argv[], int min, int max);
 
