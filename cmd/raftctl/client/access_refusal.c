@@ -1,4 +1,4 @@
-/* access_refusal: why a node does not take this client. */
+/* access_refusal: record and report why a node denies access to this client. */
 
 #include <err.h>
 #include <stdarg.h>
@@ -37,21 +37,24 @@ redisReply *
 refusal_check(struct client *client, struct link *link, const char *node,
     redisReply *reply)
 {
-	redisReply *said = reply != NULL ? reply : link_read_final_reply(link);
+	redisReply *answer = reply != NULL ? reply :
+	    link_read_final_reply(link);
 
-	if (said == NULL)
+	if (answer == NULL)
 		return NULL;
-	if (reply_is_error(said, "NOPERM user"))
-		refusal_record(client, EX_NOPERM, "%s: %s", node, said->str);
-	else if (reply_is_error(said, "NOPERM"))
+	if (reply_is_error(answer, "NOPERM user"))
+		refusal_record(client, EX_NOPERM, "%s: %s", node, answer->str);
+	else if (reply_is_error(answer, "NOPERM"))
 		refusal_record_wrong_owner(client);
-	if (reply_is_error(said, "DENIED"))
+	if (reply_is_error(answer, "DENIED"))
 		refusal_record(client, EX_NOPERM, "%s: %s; use tls:HOST:PORT",
-		    node, said->str);
-	if (reply_is_connection_limit(said))	/* perhaps in answer to a greeting */
-		(void)strlcpy(client->error, said->str, sizeof(client->error));
-	if (said == reply || reply_is_connection_limit(said))
-		return said;
-	freeReplyObject(said);
+		    node, answer->str);
+	/* Keep this error for the final message, even if it ends a greeting. */
+	if (reply_is_connection_limit(answer))
+		(void)strlcpy(client->error, answer->str,
+		    sizeof(client->error));
+	if (answer == reply || reply_is_connection_limit(answer))
+		return answer;
+	freeReplyObject(answer);
 	return NULL;
 }

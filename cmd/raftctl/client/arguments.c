@@ -26,8 +26,8 @@ arguments_add(struct arguments *request, const char *text)
 
 void
 arguments_add_int(struct arguments *request, char *buffer, size_t buffer_size,
-    int64_t v)
+    int64_t number)
 {
-	(void)snprintf(buffer, buffer_size, "%" PRId64, v);
+	(void)snprintf(buffer, buffer_size, "%" PRId64, number);
 	arguments_add(request, buffer);
 }

@@ -1,11 +1,11 @@
 /*
- * choose_node: one connection at a time, to any node that answers.
+ * choose_node: connect to the first node that answers.
  *
- * A request that was sent to a hung node may still be carried out, so a node
- * must answer a greeting first.  If it is slow to do so, the next node is
- * greeted too.  The greetings that lose stay open until the request has its
- * answer: a hung node then holds up only the first try, and a distant node
- * gets its turn even if a near one answers sooner each time.
+ * A hung node may still carry out a request when it wakes up, so a node must
+ * answer a greeting before it gets one.  If the node is slow, the next one is
+ * greeted too.  The unfinished greetings stay open until the request has its
+ * answer.  A hung node then delays only the first try, and a distant node gets
+ * its turn even if a near one always answers sooner.
  */
 
 #include <err.h>
@@ -18,9 +18,9 @@
 
 #define HEAD_START_NS		(20 * NUM_NS_PER_MS)
 #define STALE_HEAD_START_NS	(200 * NUM_NS_PER_MS)
-#define LEARN_NS		(2 * NUM_NS_PER_S)
+#define MEMBER_REFRESH_NS	(2 * NUM_NS_PER_S)
 
-/* A node that has been greeted, and has got no request yet. */
+/* An attempt is a connection whose greeting is still in progress. */
 struct attempt {
 	struct attempt *next;
 	size_t endpoint;
@@ -29,11 +29,11 @@ struct attempt {
 };
 
 static void
-end_call(struct attempt **place)
+remove_attempt(struct attempt **slot)
 {
-	struct attempt *attempt = *place;
+	struct attempt *attempt = *slot;
 
-	*place = attempt->next;
+	*slot = attempt->next;
 	greeting_close(&attempt->greeting);
 	free(attempt);
 }
@@ -42,7 +42,7 @@ void
 client_cancel_attempts(struct client *client)
 {
 	while (client->attempts != NULL)
-		end_call(&client->attempts);
+		remove_attempt(&client->attempts);
 }
 
 static void
@@ -75,7 +75,7 @@ client_check_refusal(struct client *client, redisReply *reply)
 }
 
 static void
-turn_to_node(struct client *client, const struct greeting *greeting)
+set_node_name(struct client *client, const struct greeting *greeting)
 {
 	(void)strlcpy(client->node_name, greeting->name,
 	    sizeof(client->node_name));
@@ -83,11 +83,13 @@ turn_to_node(struct client *client, const struct greeting *greeting)
 		warnx("asking %s", client->node_name);
 }
 
+/* Make the link of a finished greeting the client's connection. */
 static void
-take_link(struct client *client, struct greeting *greeting, int64_t timeout_ns)
+adopt_connection(struct client *client, struct greeting *greeting,
+    int64_t timeout_ns)
 {
 	if (strcmp(client->node_name, greeting->name) != 0)
-		turn_to_node(client, greeting);
+		set_node_name(client, greeting);
 	client->link = greeting->link;
 	greeting->link = NULL;
 	link_set_timeout(client->link, timeout_ns);
@@ -95,7 +97,7 @@ take_link(struct client *client, struct greeting *greeting, int64_t timeout_ns)
 	client->is_unverified = true;
 }
 
-/* --- a certain node ------------------------------------------------------ */
+/* --- one specific node --------------------------------------------------- */
 
 bool
 client_connect(struct client *client, const struct endpoint *endpoint,
@@ -106,14 +108,14 @@ client_connect(struct client *client, const struct endpoint *endpoint,
 	client_disconnect(client);
 	if (!greeting_begin(client, &greeting, endpoint, timeout_ns, false))
 		return false;
-	turn_to_node(client, &greeting);
+	set_node_name(client, &greeting);
 	greeting_advance(client, &greeting);
 	while (greeting.step < GREETING_DONE) {
 		(void)poll(&greeting.event, 1, mono_left_ms(greeting.due));
 		greeting_advance(client, &greeting);
 	}
 	if (greeting.step == GREETING_DONE)
-		take_link(client, &greeting, timeout_ns);
+		adopt_connection(client, &greeting, timeout_ns);
 	greeting_close(&greeting);
 	return client->link != NULL;
 }
@@ -123,15 +125,16 @@ client_connect_local(struct client *client, uint64_t id, int64_t timeout_ns)
 {
 	struct endpoint endpoint = { .id = id };
 
-	client->consistency = NULL;		/* so only connect(2) can fail */
+	/* With no level to send, only connect(2) can fail, which sets errno. */
+	client->consistency = NULL;
 	return client_connect(client, &endpoint, timeout_ns);
 }
 
 /* --- the first node that answers ----------------------------------------- */
 
-/* Returns NULL if the door has no call. */
+/* Return the unfinished attempt to connect to this endpoint, or NULL. */
 static const struct attempt *
-find_call(const struct client *client, size_t endpoint)
+find_attempt(const struct client *client, size_t endpoint)
 {
 	const struct attempt *attempt = client->attempts;
 
@@ -154,7 +157,7 @@ choose_head_start_ns(const struct client *client)
 }
 
 static void
-begin_call(struct client *client, int64_t timeout_ns)
+begin_attempt(struct client *client, int64_t timeout_ns)
 {
 	struct attempt *attempt = calloc(1, sizeof(*attempt)),
 	    **end = &client->attempts;
@@ -167,7 +170,7 @@ begin_call(struct client *client, int64_t timeout_ns)
 		free(attempt);
 		return;
 	}
-	turn_to_node(client, &attempt->greeting);
+	set_node_name(client, &attempt->greeting);
 	attempt->endpoint = client->current;
 	attempt->head_start = mono_after(choose_head_start_ns(client));
 	while (*end != NULL)
@@ -175,30 +178,31 @@ begin_call(struct client *client, int64_t timeout_ns)
 	*end = attempt;
 }
 
-/* Failed calls end, and the oldest one that is done becomes the connection. */
+/* Remove failed attempts, and adopt the oldest one that has succeeded. */
 static void
-advance_calls(struct client *client, int64_t timeout_ns)
+advance_attempts(struct client *client, int64_t timeout_ns)
 {
-	struct attempt **place = &client->attempts;
+	struct attempt **slot = &client->attempts;
 
-	while (*place != NULL && client->link == NULL) {
-		struct attempt *attempt = *place;
+	while (*slot != NULL && client->link == NULL) {
+		struct attempt *attempt = *slot;
 
 		greeting_advance(client, &attempt->greeting);
 		if (attempt->greeting.step == GREETING_DONE) {
-			take_link(client, &attempt->greeting, timeout_ns);
+			adopt_connection(client, &attempt->greeting,
+			    timeout_ns);
 			client->current = attempt->endpoint;
 		}
 		if (attempt->greeting.step >= GREETING_DONE)
-			end_call(place);
+			remove_attempt(slot);
 		else
-			place = &attempt->next;
+			slot = &attempt->next;
 	}
 }
 
-/* Sleep until some call can advance, but not beyond that time. */
+/* Sleep until some attempt can make progress, or until the deadline. */
 static void
-poll_calls(const struct client *client, struct mono until)
+poll_attempts(const struct client *client, struct mono deadline)
 {
 	struct pollfd *events = calloc(client->endpoints_cnt, sizeof(*events));
 	size_t cnt = 0;
@@ -208,17 +212,20 @@ poll_calls(const struct client *client, struct mono until)
 	for (const struct attempt *attempt = client->attempts; attempt != NULL;
 	    attempt = attempt->next) {
 		events[cnt++] = attempt->greeting.event;
-		until = mono_earlier(until, attempt->greeting.due);
+		deadline = mono_earlier(deadline, attempt->greeting.due);
 	}
-	(void)poll(events, cnt, mono_left_ms(until));
+	(void)poll(events, cnt, mono_left_ms(deadline));
 	free(events);
 }
 
-/* The last door's turn lasts as long as any node may still answer. */
+/*
+ * Return when to move on to the next endpoint.  After the last endpoint there
+ * is none, so wait as long as any attempt is still open.
+ */
 static struct mono
-end_of_turn(const struct client *client, bool is_last)
+get_turn_deadline(const struct client *client, bool is_last)
 {
-	const struct attempt *attempt = find_call(client, client->current);
+	const struct attempt *attempt = find_attempt(client, client->current);
 
 	if (is_last && client->attempts != NULL)
 		return MONO_NEVER;
@@ -226,15 +233,15 @@ end_of_turn(const struct client *client, bool is_last)
 }
 
 static void
-give_turn(struct client *client, int64_t timeout_ns, bool is_last)
+try_current_endpoint(struct client *client, int64_t timeout_ns, bool is_last)
 {
-	if (find_call(client, client->current) == NULL)
-		begin_call(client, timeout_ns);
-	advance_calls(client, timeout_ns);
+	if (find_attempt(client, client->current) == NULL)
+		begin_attempt(client, timeout_ns);
+	advance_attempts(client, timeout_ns);
 	while (client->link == NULL &&
-	    !mono_passed(end_of_turn(client, is_last))) {
-		poll_calls(client, end_of_turn(client, is_last));
-		advance_calls(client, timeout_ns);
+	    !mono_passed(get_turn_deadline(client, is_last))) {
+		poll_attempts(client, get_turn_deadline(client, is_last));
+		advance_attempts(client, timeout_ns);
 	}
 }
 
@@ -245,14 +252,18 @@ client_connect_any(struct client *client, int64_t timeout_ns)
 
 	for (size_t i = 0; client->link == NULL && i < client->endpoints_cnt;
 	    i++) {
-		bool is_here =
+		bool is_local =
 		    client->endpoints[client->current].address[0] == '\0';
 
-		give_turn(client, timeout_ns, i + 1 == client->endpoints_cnt);
+		try_current_endpoint(client, timeout_ns,
+		    i + 1 == client->endpoints_cnt);
 		if (client->link == NULL)
 			client_switch_node(client);
-		/* Nodes here share the time; each address has its own. */
-		if (is_here && mono_passed(deadline))
+		/*
+		 * Local nodes share one timeout, while each TCP address gets
+		 * its own.
+		 */
+		if (is_local && mono_passed(deadline))
 			break;
 	}
 	return client->link != NULL;
@@ -269,8 +280,11 @@ client_refresh_members(struct client *client, int64_t timeout_ns)
 	if (!client->has_remote_nodes || client->link == NULL ||
 	    !mono_passed(client->next_member_list))
 		return;
-	client->next_member_list = mono_after(LEARN_NS);
-	client_cancel_attempts(client);	/* The doors may get other numbers. */
+	client->next_member_list = mono_after(MEMBER_REFRESH_NS);
+	/*
+	 * Attempts refer to endpoints by their indexes, which may change now.
+	 */
+	client_cancel_attempts(client);
 	link_set_timeout(client->link, timeout_ns);
 	if ((reply = link_run_command(client->link, "MEMBER LIST")) == NULL)
 		client_switch_node(client);

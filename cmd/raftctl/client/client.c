@@ -1,4 +1,4 @@
-/* client: its settings, and the state that verbs may see. */
+/* client: create the client, and give the verbs access to its state. */
 
 #include "client.h"
 

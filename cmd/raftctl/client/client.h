@@ -1,8 +1,8 @@
 /*
- * client: requests to a cluster, through any node that answers.
+ * client: send requests to a cluster, through any node that answers.
  *
- * Errors:  unless a function says otherwise, it ends the program with the
- *          status of raftctl(1).  Replies are the caller's.
+ * Errors:  Unless a function says otherwise, a failure ends the program with
+ *          the status that raftctl(1) lists.  The caller frees all replies.
  */
 #ifndef CMD_RAFTCTL_CLIENT_CLIENT_H
 #define CMD_RAFTCTL_CLIENT_CLIENT_H
@@ -14,142 +14,197 @@
 #include "lib/base/clock.h"
 #include "lib/raft/cluster_file.h"
 
-#define CLIENT_TRY_NS	INT64_C(2000000000)	/* for the answer of one node */
-#define CTL_WARN_MARGIN_NS	INT64_C(2000000000)	/* before the end: no warning */
+/* One node gets this long to answer. */
+#define CLIENT_TRY_NS		INT64_C(2000000000)
+/* A delay is not reported if the deadline is less than this time away. */
+#define CTL_WARN_MARGIN_NS	INT64_C(2000000000)
+
 #define CTL_NO_MEMBERS	"no node that answers has the list of members yet"
 
 /* Find the nodes.  A process has one client, which lives until it exits. */
 struct client	*client_open(const struct options *opt);
 
 /*
- * Until it is answered or -W is over; then the program ends with 69, or with 79
- * when a write may have happened.  An error that is an answer is returned.
+ * Retry a request until it is answered, and return the reply, which may be an
+ * error.  When -W is over, exit with 69, or with 79 if a write may have been
+ * applied.  The cluster applies a write only once, however often it is sent.
  */
 redisReply	*client_read(struct client *client,
     const struct arguments *request);
 redisReply	*client_write(struct client *client,
     const struct arguments *request);
-redisReply	*client_change_members(struct client *client, const struct arguments *request);	/* members */
+
+/* Retry a membership change.  The cluster does not recognize its repeats. */
+redisReply	*client_change_members(struct client *client,
+    const struct arguments *request);
 
 /* Does a majority confirm a read within -W?  "No" does not end the program. */
 bool	client_finds_majority(struct client *client);
-/* The last fencing token, as far as the node that is asked knows. */
+
+/* Return the newest fencing token that the answering node knows. */
 int64_t	client_read_last_token(struct client *client);
 
-/* Read linearly from the next connection on, whatever -c says. */
+/* Make reads linearizable from the next connection on, whatever -c says. */
 void	client_set_linear(struct client *client);
-/* Do not report delays. */
+
+/* Do not warn when a request is delayed. */
 void	client_set_quiet(struct client *client);
-/* Give a single node all of -W for its answer. */
+
+/* Let one try last for the whole time of -W. */
 void	client_extend_try_timeout(struct client *client);
-/* Call this, unless it is NULL, before giving up on what was not done. */
+
+/*
+ * Set a function to call before exiting over a request that definitely failed.
+ */
 void	client_set_undo(struct client *client, void (*undo)(void));
-/* Is a part of the verb's work done?  Then a failure is status 79. */
+
+/* Has the verb already changed something?  A failure then exits with 79. */
 bool	client_is_partly_done(const struct client *client);
 void	client_set_partly_done(struct client *client, bool is_partly_done);
-/* May the last write have arrived once before it was answered? */
+
+/* Might an earlier try of the last write have reached the cluster too? */
 bool	client_was_write_resent(const struct client *client);
-/* The last error that a node gave for this request, or "". */
+
+/* Return the last error that a node sent for this request, or "". */
 const char	*client_get_error(const struct client *client);
 void	client_set_error(struct client *client, const char *text);
-/* The node that is asked: its name for messages; a number for comparisons. */
+
+/* Return the name or address of the current node, for messages. */
 const char	*client_get_node_name(const struct client *client);
+
+/* Return the current endpoint's index, which shows a switch of nodes. */
 size_t	client_get_endpoint(const struct client *client);
-/* Is the connection new, so that it may lead to another cluster? */
+
+/* Has the connected node not yet said which cluster it belongs to? */
 bool	client_is_cluster_unverified(const struct client *client);
 void	client_set_cluster_verified(struct client *client);
-/* May nodes be on other machines? */
+
+/* Might some nodes be on other machines? */
 bool	client_has_remote_nodes(const struct client *client);
+
 /* Is this node reached by its socket on this machine? */
 bool	client_is_local_node(const struct client *client, uint64_t id);
 
-/* --- single tries; retry.h has the policy for more ------------------- */
+/* --- single tries; retry.h decides when to repeat them ------------------- */
 
-void	client_exit_if_refused(const struct client *client);	/* exit if a node refused us */
-const char	*client_describe_no_answer(const struct client *client);	/* of all that may be asked */
-void	client_begin_request(struct client *client);	/* a request, before its first try */
-/* Why its tries have failed; the text is good until the next call. */
+/* Exit if access was refused, for example because of a wrong password. */
+void	client_exit_if_refused(const struct client *client);
+
+/* Return the message that no node answers, with the cause if it is known. */
+const char	*client_describe_no_answer(const struct client *client);
+
+/* Forget the errors of the previous request. */
+void	client_begin_request(struct client *client);
+
+/* Return why the request has failed.  The text is valid until the next call. */
 const char	*client_describe_failure(const struct client *client);
-void	client_disconnect(struct client *client);	/* close the connection */
-void	client_switch_node(struct client *client);	/* and ask another node next */
+
+void	client_disconnect(struct client *client);
+
+/* Close the connection, so that the next try goes to the next node. */
+void	client_switch_node(struct client *client);
 
 /*
- * One try, on any node: a reply, or NULL: nobody answered, or not in time, and the
- * next node's turn has come.
- * *maybe is set when the request may have reached somebody.  If it is set before,
- * or a part is done, the program does not end when all nodes refuse to talk to us.
+ * Send the request once, to any node.  If no reply comes in time, switch to the
+ * next node and return NULL; *may_have_arrived is then set if a node may have
+ * received the request.
+ *
+ * Refused access ends the program, unless *may_have_arrived was already set or
+ * the verb is partly done.
  */
 redisReply	*client_try_request(struct client *client,
     const struct arguments *request, struct mono deadline, int64_t timeout_ns,
     bool *may_have_arrived);
 
-/* The same request as one that is carried out once, however often it is sent. */
+/*
+ * Prefix the request with our session and a new sequence number, so that the
+ * cluster applies it only once.  seq is the buffer for that number.
+ */
 void	client_make_idempotent(struct client *client,
-    const struct arguments *request, struct arguments *once, char seq[24]);
+    const struct arguments *request, struct arguments *wrapped,
+    char seq[INT_TEXT_SIZE]);
 
 /*
- * Between two requests of a long wait: every 2 s, ask which members there are on
- * other machines.  A failure only ends the connection.
+ * Update the addresses of remote members, at most every 2 seconds.  Call this
+ * between the requests of a long wait.  A failure only closes the connection.
  */
 void	client_refresh_members(struct client *client, int64_t timeout_ns);
+
 /* Look up all nodes in the background, in case the name server fails later. */
 void	client_refresh_dns(const struct client *client);
+
 /* Was a node left unasked because no name server has answered? */
 bool	client_has_dns_timeout(const struct client *client);
-/* Wait for the lookups of all nodes, as long as -W allows. */
+
+/* Wait until the host names of all nodes are resolved, or -W is over. */
 void	client_await_dns(struct client *client);
-/* Use the members that a child process, which has ended, learnt that way. */
+
+/*
+ * Rebuild the endpoints from the last member list, which a lock's guardian
+ * process may have fetched.
+ */
 void	client_use_learned_members(struct client *client);
 
 /* --- streams --------------------------------------------------------- */
 
 /*
- * Ask until there is an answer, from whichever node: the number to go on from
- * is ours, so nothing is missed or told twice.  -W bounds how long nobody may
- * answer, not how long nothing may happen.  NULL: this is another cluster.
+ * Send a blocking read, such as RWATCH, until some node answers.  The request
+ * names its own position, so a switch of nodes neither skips nor repeats
+ * anything.  -W limits only the time in which no node answers.  Return NULL if
+ * the node belongs to another cluster than before.
  */
 redisReply	*client_read_stream(struct client *client,
     const struct arguments *request);
+
 /*
- * Nothing has come for a while, up to this number.  That is no answer from a node
- * that knows no leader or cannot reach it, nor from one that has not got what the
- * leader had at the last look.  Then another one is asked.
+ * Call this when a stream has had no data, with its next position in from.
+ * Switch nodes if the current one is cut off from the leader or lags behind,
+ * because it could hide new data.  command reads the leader's position.
  */
 void	client_check_idle_stream(struct client *client, const char *command,
     int64_t from);
-/* The number that a command answers, or that stands there in its array. */
+
+/* Run a command, and return its integer reply, or that element of its array. */
 int64_t	client_read_number(struct client *client, const char *command,
     size_t element);
+
 /*
- * Does the connection lead to the cluster that we know?  Asks only on a fresh one.
- * Without an answer this is true, and the connection stays fresh.
+ * Return false if a new connection leads to another cluster than before.  If
+ * the node does not answer, return true, and leave the connection unverified.
  */
 bool	client_verify_cluster(struct client *client);
 
 /* --- single nodes ---------------------------------------------------- */
 
 /*
- * What one node says to a command of INFO or SNAPSHOT: over its socket
- * if it is here, else through a node that answers.  NULL, and *why is a word
- * for it.
+ * Send INFO or SNAPSHOT to one node: directly if it is local, and otherwise
+ * through another node.  On failure, return NULL and set *why to a short
+ * reason, usually one of the constants below.
  */
 redisReply	*client_query_node(struct client *client, uint64_t id,
     int64_t timeout_ns, const char *command, const char **why);
 
-extern const char	node_down[];	/* it is here, and refuses */
-extern const char	node_silent[];	/* down, hung or cut off */
-extern const char	node_too_old[];	/* it is too old to say more */
-extern const char	node_unasked[];	/* those that answer are too old to ask it */
+/* The node is local, and nothing listens on its socket. */
+extern const char	node_down[];
+
+/* The node is down, hung or cut off. */
+extern const char	node_silent[];
+
+/* The node runs, but its release does not accept a forwarded query. */
+extern const char	node_too_old[];
+
+/* The nodes that we can reach are too old to forward a query. */
+extern const char	node_unasked[];
 
 /*
- * All nodes that answer or may be members; their number.  *ids stays
- * valid.  Ends the program if those that answer know no members.
+ * Point *ids to a static list of the nodes that answer or may be members, and
+ * return their count.  Exit if the nodes that answer know no members.
  */
 size_t	client_list_nodes(struct client *client, const uint64_t **ids);
 
 /*
- * From now on, read only the own copy of one node: of those that answer, the
- * one that has applied most.  Returns its number, or 0 if none has any data.
+ * Send all later reads, as stale reads, to the reachable node that has applied
+ * the most entries.  Return its id, or 0 if no node has any data.
  */
 uint64_t	client_choose_newest_replica(struct client *client);
 

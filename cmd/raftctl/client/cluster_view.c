@@ -1,4 +1,4 @@
-/* cluster_view: see cluster_view.h. */
+/* cluster_view: query all nodes, and find the leader among their replies. */
 
 #include "cluster_view.h"
 
@@ -14,13 +14,16 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define LOOK_NS		(NUM_NS_PER_S / 2)
+#define QUERY_TIMEOUT_NS		(NUM_NS_PER_S / 2)
 
-/* The newest leader knows the members best, then the node with the longest log. */
+/*
+ * Find the serving leader with the highest term.  Its member list is the most
+ * reliable; without a leader, use that of the node that has committed most.
+ */
 static void
-choose(struct view *view)
+identify_leader(struct view *view)
 {
-	uint64_t commit, most = 0;
+	uint64_t commit, highest_commit = 0;
 	char buffer[64];
 	size_t i;
 
@@ -37,10 +40,10 @@ choose(struct view *view)
 		    "term") > info_get_number(view->leader, "term")))
 			view->leader = info;
 		commit = info_get_number(info, "commit");
-		if (view->best_info == NULL || commit > most ||
+		if (view->best_info == NULL || commit > highest_commit ||
 		    info_field_equals(view->best_info, "members", "")) {
 			view->best_info = info;
-			most = commit;
+			highest_commit = commit;
 		}
 	}
 	if (view->leader != NULL)
@@ -63,8 +66,8 @@ choose(struct view *view)
 void
 view_query_node(struct client *client, struct view *view, size_t i)
 {
-	redisReply *reply = client_query_node(client, view->ids[i], LOOK_NS,
-	    "INFO", &view->why[i]);
+	redisReply *reply = client_query_node(client, view->ids[i],
+	    QUERY_TIMEOUT_NS, "INFO", &view->why[i]);
 
 	if (reply != NULL && reply->type != REDIS_REPLY_STRING) {
 		view->why[i] = node_silent;
@@ -74,34 +77,40 @@ view_query_node(struct client *client, struct view *view, size_t i)
 	view->info[i] = reply;
 }
 
-/* Is it silent, and was it asked through another node? */
 static bool
-is_unreached(const struct client *client, const struct view *view, size_t i)
+is_silent_remote_node(const struct client *client, const struct view *view,
+    size_t i)
 {
 	return view->info[i] == NULL && view->why[i] == node_silent &&
 	    !local_has_node(&client->local, view->ids[i]);
 }
 
-/* The node that asked the others for us may be the one that is cut off. */
+/*
+ * While no leader is found, query the silent nodes through each other endpoint.
+ * The node that forwarded our first queries may be the one that is cut off.
+ */
 static void
-look_elsewhere(struct client *client, struct view *view)
+query_through_other_nodes(struct client *client, struct view *view)
 {
 	size_t first = client->current;
 
 	for (size_t endpoint = 0;
 	    endpoint < client->endpoints_cnt && !view->has_leader; endpoint++) {
 		for (size_t i = 0; endpoint != first && i < view->cnt; i++) {
-			if (!is_unreached(client, view, i))
+			if (!is_silent_remote_node(client, view, i))
 				continue;
 			if (!client_connect(client,
-			    &client->endpoints[endpoint], LOOK_NS))
+			    &client->endpoints[endpoint], QUERY_TIMEOUT_NS))
 				break;
 			client->current = endpoint;
 			view_query_node(client, view, i);
-			if (view->why[i] == node_unasked)	/* the first one could */
+			/*
+			 * An earlier endpoint could forward, and got no answer.
+			 */
+			if (view->why[i] == node_unasked)
 				view->why[i] = node_silent;
 		}
-		choose(view);
+		identify_leader(view);
 	}
 }
 
@@ -110,13 +119,13 @@ view_get_peer_field(const struct view *view, uint64_t id, const char *field,
     char buffer[128])
 {
 	char name[32];
-	const char *p;
+	const char *found;
 
 	if (view->leader == NULL)
 		return NULL;
 	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
-	p = strstr(info_get_field(view->leader, name, buffer, 128), field);
-	return p == NULL ? NULL : p + strlen(field);
+	found = strstr(info_get_field(view->leader, name, buffer, 128), field);
+	return found == NULL ? NULL : found + strlen(field);
 }
 
 int64_t
@@ -158,9 +167,9 @@ view_is_non_member(const struct view *view, uint64_t id)
 	return members[0] != '\0' && strstr(members, name) == NULL;
 }
 
-/* The directory of a former member may still be here. */
+/* Leave out removed nodes that do not answer, but still have a directory. */
 static void
-forget_former(struct view *view)
+drop_former_members(struct view *view)
 {
 	size_t kept = 0;
 
@@ -176,7 +185,7 @@ forget_former(struct view *view)
 }
 
 static void
-ask_all_nodes(struct client *client, struct view *view)
+query_all_nodes(struct client *client, struct view *view)
 {
 	size_t i = 0;
 
@@ -187,15 +196,15 @@ ask_all_nodes(struct client *client, struct view *view)
 	do {
 		for (; i < view->cnt; i++)
 			view_query_node(client, view, i);
-		choose(view);
-		look_elsewhere(client, view);
+		identify_leader(view);
+		query_through_other_nodes(client, view);
 		view->cnt = view->best_info != NULL ?
 		    info_add_members(view->best_info, view->ids, view->cnt,
 		    VIEW_NODES_MAX) : i == view->cnt ?
 		    client_find_members(client, view->ids, view->cnt,
 		    VIEW_NODES_MAX) : view->cnt;
 	} while (i < view->cnt);
-	forget_former(view);
+	drop_former_members(view);
 }
 
 void
@@ -208,13 +217,13 @@ view_release(struct view *view)
 void
 view_collect(struct client *client, struct view *view)
 {
-	ask_all_nodes(client, view);
+	query_all_nodes(client, view);
 	if (view->has_leader || !client_has_dns_timeout(client))
 		return;
 	/* A slow name server must not make the cluster seem down. */
 	view_release(view);
 	client_await_dns(client);
-	ask_all_nodes(client, view);
+	query_all_nodes(client, view);
 }
 
 size_t
@@ -251,43 +260,50 @@ view_refresh_leader(struct client *client, struct view *view)
 		ctl_sleep_briefly();
 	freeReplyObject(view->info[leader]);
 	view_query_node(client, view, leader);
-	choose(view);
+	identify_leader(view);
 }
 
-/* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
+/*
+ * Return the id of the node at an endpoint, and store its cluster's name.  If
+ * the node does not answer, the id is 0 and the name is empty.
+ */
 static uint64_t
-node_at(struct client *client, const struct endpoint *endpoint, char *name,
-    size_t name_len)
+identify_node(struct client *client, const struct endpoint *endpoint,
+    char *cluster_name, size_t name_size)
 {
-	redisReply *reply = client_connect(client, endpoint, LOOK_NS) ?
+	redisReply *reply = client_connect(client, endpoint, QUERY_TIMEOUT_NS) ?
 	    link_run_command(client->link, "INFO") : NULL;
 	uint64_t id = 0;
 	char buffer[32];
 
-	name[0] = '\0';
+	cluster_name[0] = '\0';
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING &&
 	    cluster_parse_id(info_get_field(reply->str, "id", buffer,
 	    sizeof(buffer)), &id) == 0)
-		(void)info_get_field(reply->str, "cluster", name, name_len);
+		(void)info_get_field(reply->str, "cluster", cluster_name,
+		    name_size);
 	freeReplyObject(reply);
 	return id;
 }
 
 /*
- * With addresses of two clusters, two clients could hold one lock.  An address that
- * does not work would not show in the table: one node asks the others for us.  A removed
- * node does that too, but it serves no other request.
+ * With addresses of two clusters, two clients could hold the same lock.  The
+ * status table does not reveal a dead address, because one node queries all
+ * others for us.  Even a removed node does that, but it serves no other
+ * request.
  */
 void
 view_check_addresses(struct client *client, const struct view *view)
 {
-	char first[sizeof(client->local_file.name)] = "", name[sizeof(first)];
-	const char *known = NULL;
-	static struct buf silent;	/* no leak when errx() ends us */
+	char known_cluster[sizeof(client->local_file.name)] = "",
+	    name[sizeof(known_cluster)];
+	const char *known_address = NULL;
+	/* This is static, so that errx() causes no report of a leak. */
+	static struct buf silent;
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
-		uint64_t id =
-		    node_at(client, &client->endpoints[i], name, sizeof(name));
+		uint64_t id = identify_node(client, &client->endpoints[i], name,
+		    sizeof(name));
 
 		if (name[0] == '\0' && client->endpoints[i].ip_index > 0)
 			continue;
@@ -296,20 +312,20 @@ view_check_addresses(struct client *client, const struct view *view)
 			    0 ? "," : "", client->endpoints[i].address));
 			continue;
 		}
-		if (known != NULL && strcmp(name, first) != 0)
+		if (known_address != NULL && strcmp(name, known_cluster) != 0)
 			errx(EX_DATAERR, "%s and %s belong to different "
-			    "clusters; take one of them out of the list", known,
-			    client->endpoints[i].address);
+			    "clusters; take one of them out of the list",
+			    known_address, client->endpoints[i].address);
 		if (view_is_non_member(view, id) &&
 		    info_field_equals(view->leader, "cluster", name) &&
 		    !client->quiet)
 			warnx("%s: n%" PRIu64 " is not a member; take it out "
 			    "of the list", client->endpoints[i].address, id);
-		known = client->endpoints[i].address;
-		(void)strlcpy(first, name, sizeof(first));
+		known_address = client->endpoints[i].address;
+		(void)strlcpy(known_cluster, name, sizeof(known_cluster));
 	}
 	/* With -i, the addresses of the other nodes count as silent, too. */
-	if (known != NULL && silent.len > 0 && client->id == 0 &&
+	if (known_address != NULL && silent.len > 0 && client->id == 0 &&
 	    !client->quiet)
 		warnx("%.*s: not checked: no node answers there, or it refuses "
 		    "this client", (int)silent.len, (const char *)silent.data);

@@ -1,4 +1,4 @@
-/* dial: look up the name, and then give each of its places a share of time. */
+/* dial: look up a host name, and divide the time among its IP addresses. */
 
 #include "dial.h"
 
@@ -9,7 +9,8 @@
 
 #include "lib/base/num.h"
 
-#define REFRESH_NS	(50 * NUM_NS_PER_MS)	/* then known places are used */
+/* If a new lookup takes longer than this, the cached addresses are used. */
+#define REFRESH_NS	(50 * NUM_NS_PER_MS)
 
 static void
 begin_lookup(struct dial *dial, const char *address, int64_t timeout_ns)
@@ -45,14 +46,14 @@ void
 dial_begin(struct dial *dial, const char *address, size_t first_ip,
     int64_t timeout_ns)
 {
-	/* A result that left no time to connect would be wasted. */
+	/* Keep a quarter of the time for connecting after the lookup. */
 	begin_lookup(dial, address, timeout_ns / 4 * 3);
 	dial->first_ip = first_ip;
 	dial->deadline = mono_after(timeout_ns);
 }
 
 static void
-rotate_places(struct sock_places *places, size_t first)
+rotate_ip_addresses(struct sock_places *places, size_t first)
 {
 	struct sock_places found = *places;
 
@@ -61,10 +62,10 @@ rotate_places(struct sock_places *places, size_t first)
 }
 
 static void
-connect_next_place(struct dial *dial)
+connect_to_next_ip(struct dial *dial)
 {
 	struct sock_places *places = &dial->name.places;
-	int64_t shares;
+	int64_t ips_left;
 
 	dial->event.fd = sock_tcp_connect(places);
 	dial->event.events = POLLOUT;
@@ -73,8 +74,8 @@ connect_next_place(struct dial *dial)
 		return;
 	}
 	dial->state = DIAL_CONNECTING;
-	shares = (int64_t)(places->cnt - places->tried) + 1;
-	dial->due = mono_after(mono_left_ns(dial->deadline) / shares);
+	ips_left = (int64_t)(places->cnt - places->tried) + 1;
+	dial->due = mono_after(mono_left_ns(dial->deadline) / ips_left);
 }
 
 static void
@@ -87,7 +88,7 @@ check_connection(struct dial *dial)
 		dial->state = DIAL_DONE;
 	} else if (has_ended || is_late) {
 		(void)close(dial->event.fd);
-		connect_next_place(dial);
+		connect_to_next_ip(dial);
 	}
 }
 
@@ -95,8 +96,8 @@ enum dial_state
 dial_advance(struct dial *dial)
 {
 	if (dial->state == DIAL_RESOLVING && has_lookup_ended(dial)) {
-		rotate_places(&dial->name.places, dial->first_ip);
-		connect_next_place(dial);
+		rotate_ip_addresses(&dial->name.places, dial->first_ip);
+		connect_to_next_ip(dial);
 	}
 	if (dial->state == DIAL_CONNECTING)
 		check_connection(dial);

@@ -1,4 +1,4 @@
-/* dial: from tcp:HOST:PORT to a connected socket, without waiting. */
+/* dial: resolve tcp:HOST:PORT and connect to it, without blocking. */
 #ifndef CMD_RAFTCTL_CLIENT_DIAL_H
 #define CMD_RAFTCTL_CLIENT_DIAL_H
 
@@ -11,25 +11,29 @@ enum dial_state { DIAL_RESOLVING, DIAL_CONNECTING, DIAL_DONE, DIAL_FAILED };
 
 struct dial {
 	enum dial_state state;
-	/* The next step is due at this event, or at that time. */
+	/* Call dial_advance() when this event occurs, or at the time due. */
 	struct pollfd event;
 	struct mono due;
-	struct dns_answer name;	/* what the lookup has found */
+	struct dns_answer name;	/* The result of the DNS lookup. */
 
 	char address[SOCK_ADDRESS_MAX];
 	size_t first_ip;
 	struct mono deadline;
 };
 
-/* All places of the name are tried in a circle, beginning with first_ip. */
+/* Start connecting.  Each IP address is tried, from the index first_ip on. */
 void	dial_begin(struct dial *dial, const char *address, size_t first_ip,
 	    int64_t timeout_ns);
-/* It may be called at any time.  With DIAL_DONE, event.fd is the caller's. */
+
+/*
+ * Make progress without blocking.  After DIAL_DONE, the caller owns event.fd.
+ */
 enum dial_state	dial_advance(struct dial *dial);
+
 /* Close the socket of a dial that is not done. */
 void	dial_cancel(struct dial *dial);
 
-/* Wait for the lookup of an address; only briefly if its places are known. */
+/* Wait for a DNS lookup, but only briefly if an earlier result is cached. */
 void	dial_await_name(const char *address, int64_t timeout_ns);
 
 #endif /* CMD_RAFTCTL_CLIENT_DIAL_H */

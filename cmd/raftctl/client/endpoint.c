@@ -1,14 +1,14 @@
 /*
- * endpoint: the ways into the cluster.
+ * endpoint: keep the list of sockets and addresses at which nodes can be
+ * reached.
  *
- * Nodes that have a directory here are reached by their sockets.  Those on
- * other machines come after them, at the addresses that they have for other
- * nodes: the cluster file of a node names them all, so a machine can work while
- * its own node is down.  Without any node here, -C names the addresses for
- * clients.
+ * Nodes that have a local directory are reached by their Unix sockets.  Remote
+ * nodes come next, and are reached at their peer ports.  Each cluster file
+ * lists those ports, so raftctl works even while the local node is down.  On a
+ * machine without a node, -C lists the client ports instead.
  *
- * A lock or a watch may outlive every node that it started with, so the doors
- * follow the directory and the list of members.
+ * A lock or a watch may outlive every node that it started with, so the list
+ * follows changes of the directory and of the membership.
  */
 
 #include <sys/mman.h>
@@ -29,8 +29,9 @@
 
 #define RESCAN_NS	(NUM_NS_PER_S / 10)
 
+/* Add an endpoint, unless its node has one already, or -i excludes the node. */
 static void
-add_door(struct client *client, uint64_t id, const char *address,
+add_endpoint(struct client *client, uint64_t id, const char *address,
     bool is_peer_port)
 {
 	struct endpoint *endpoint;
@@ -64,7 +65,7 @@ endpoint_strip_tls(const char *address, char tcp[CLUSTER_ADDRESS_MAX])
 	return tls;
 }
 
-/* The first node here may have been replaced and deleted by now. */
+/* The node whose keys we read before may have been deleted; then try others. */
 bool
 endpoint_read_keys(struct client *client)
 {
@@ -78,37 +79,37 @@ endpoint_read_keys(struct client *client)
 	return client->keys.cnt > 0;
 }
 
-/* tcp:HOST:PORT,... */
+/* Add an endpoint for each of the comma-separated addresses of -C. */
 static void
-listed_doors(struct client *client)
+add_listed_endpoints(struct client *client)
 {
-	char *list = strdup(client->dir), *rest = list, *one,
+	char *list = strdup(client->dir), *rest = list, *address,
 	    tcp[CLUSTER_ADDRESS_MAX];
 
 	if (list == NULL)
 		err(EX_OSERR, NULL);
-	while ((one = strsep(&rest, ",")) != NULL) {
-		bool tls = endpoint_strip_tls(one, tcp);
+	while ((address = strsep(&rest, ",")) != NULL) {
+		bool tls = endpoint_strip_tls(address, tcp);
 
 		if (!sock_tcp_valid(tcp))
-			errx(EX_USAGE,
-			    "-C %s: not tls:HOST:PORT or " SOCK_TCP_FORM, one);
+			errx(EX_USAGE, "-C %s: "
+			    "not tls:HOST:PORT or " SOCK_TCP_FORM, address);
 		if (!tls &&
 		    (client->tls.ca != NULL || client->tls.cert != NULL))
 			errx(EX_USAGE, "-C %s: not encrypted, but a "
 			    "certificate is given by --tls-* or RAFT_TLS_*; "
-			    "write tls: instead of tcp:", one);
-		add_door(client, 0, one, false);
+			    "write tls: instead of tcp:", address);
+		add_endpoint(client, 0, address, false);
 	}
 	free(list);
 }
 
 /*
- * The members that the cluster files here name.  If these are of two clusters, a
- * write would go to one of them, and a read to the other.
+ * Add the remote members that the local cluster files list.  Refuse files of
+ * two clusters, because a write could go to one and a read to the other.
  */
 static void
-distant_doors(struct client *client)
+add_remote_endpoints(struct client *client)
 {
 	struct cluster cluster;
 	size_t i, j;
@@ -128,13 +129,14 @@ distant_doors(struct client *client)
 		for (j = 0; j < cluster.voters_cnt; j++)
 			if (cluster.addresses[j][0] != '\0' &&
 			    !local_has_node(&client->local, cluster.voters[j]))
-				add_door(client, cluster.voters[j],
+				add_endpoint(client, cluster.voters[j],
 				    cluster.addresses[j], true);
 	}
 }
 
+/* Do not treat a node as local if its directory was only left behind here. */
 static void
-forget_left(struct client *client)
+drop_leftover_copies(struct client *client)
 {
 	struct cluster cluster;
 	size_t i, kept = 0;
@@ -143,34 +145,39 @@ forget_left(struct client *client)
 		if (cluster_read(client->dir, client->local.ids[i], &cluster) ==
 		    -1 || !local_is_leftover_copy(client->dir, &cluster))
 			client->local.ids[kept++] = client->local.ids[i];
-	if (kept > 0)			/* or a new cluster, all of it here */
+	/*
+	 * If no node would remain, this is a new cluster that has not run yet.
+	 */
+	if (kept > 0)
 		client->local.cnt = kept;
 }
 
 void
 endpoint_find_all(struct client *client)
 {
-	uint32_t first = 0;
-	size_t i, near;
+	uint32_t random_number = 0;
+	size_t i, preferred_cnt;
 
 	if (client->by_address) {
-		listed_doors(client);
-		near = client->endpoints_cnt;
+		add_listed_endpoints(client);
+		preferred_cnt = client->endpoints_cnt;
 	} else {
 		local_find_active(&client->local, client->dir);
-		forget_left(client);
+		drop_leftover_copies(client);
 		for (i = 0; i < client->local.cnt; i++)
-			add_door(client, client->local.ids[i], "", false);
-		near = client->endpoints_cnt;
-		distant_doors(client);
+			add_endpoint(client, client->local.ids[i], "", false);
+		preferred_cnt = client->endpoints_cnt;
+		add_remote_endpoints(client);
 		(void)endpoint_read_keys(client);
 	}
 	if (client->endpoints_cnt == 0)
 		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, or its "
 		    "directory is not in %s", client->id, client->dir);
-	if (getrandom(&first, sizeof(first), 0) != sizeof(first))
+	if (getrandom(&random_number, sizeof(random_number),
+	    0) != sizeof(random_number))
 		err(EX_OSERR, "cannot get random bytes");
-	client->current = near == 0 ? 0 : first % near;
+	client->current = preferred_cnt == 0 ? 0 :
+	    random_number % preferred_cnt;
 	client->learned = mmap(NULL, sizeof(*client->learned),
 	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (client->learned == MAP_FAILED)
@@ -178,18 +185,19 @@ endpoint_find_all(struct client *client)
 	client->next_rescan = mono_after(RESCAN_NS);
 }
 
-/* Does a node of our cluster run from this directory? */
+/* Has this local node ever started, and does it belong to our cluster? */
 static bool
-is_ours(const struct client *client, uint64_t id, struct cluster *cluster)
+is_started_local_node(const struct client *client, uint64_t id,
+    struct cluster *cluster)
 {
 	return cluster_read(client->dir, id, cluster) == 0 &&
 	    cluster->state == CLUSTER_STARTED &&
 	    strcmp(cluster->name, client->local_file.name) == 0;
 }
 
-/* One name may stand for several nodes, so each IP address becomes a door. */
+/* A host name may stand for several nodes, so each IP gets its own endpoint. */
 static void
-add_next_place(struct client *client)
+add_endpoint_for_next_ip(struct client *client)
 {
 	struct endpoint next = client->endpoints[client->current];
 	char address[CLUSTER_ADDRESS_MAX];
@@ -203,7 +211,7 @@ add_next_place(struct client *client)
 	dns_cache_find(address, &name);
 	if (next.ip_index >= name.places.cnt)
 		return;
-	add_door(client, 0, next.address, false);
+	add_endpoint(client, 0, next.address, false);
 	client->endpoints[client->endpoints_cnt - 1].ip_index = next.ip_index;
 }
 
@@ -240,11 +248,11 @@ client_await_dns(struct client *client)
 }
 
 /*
- * A recovery renames the cluster, and nodes refuse a call with the former name.
- * Once no node here has that name, take the one that a new raftctl would find.
+ * Recovery renames the cluster, and nodes refuse a connection under the old
+ * name.  Once no local node has the old name, use the new one.
  */
 static void
-follow_renaming(struct client *client, const struct local_nodes *found)
+adopt_new_cluster_name(struct client *client, const struct local_nodes *found)
 {
 	struct cluster cluster, renamed = { 0 };
 
@@ -269,17 +277,17 @@ endpoint_rescan(struct client *client)
 	struct cluster cluster;
 
 	if (client->by_address)
-		add_next_place(client);
+		add_endpoint_for_next_ip(client);
 	if (client->by_address || !mono_passed(client->next_rescan))
 		return;
 	client->next_rescan = mono_after(RESCAN_NS);
-	/* After an error, the known doors may still do. */
+	/* If the scan fails, the known endpoints may still work. */
 	if (local_scan(&found, client->dir) == 0)
-		follow_renaming(client, &found);
+		adopt_new_cluster_name(client, &found);
 	for (size_t i = 0; i < found.cnt; i++) {
-		if (!is_ours(client, found.ids[i], &cluster))
+		if (!is_started_local_node(client, found.ids[i], &cluster))
 			continue;
-		add_door(client, cluster.id, "", false);
+		add_endpoint(client, cluster.id, "", false);
 		client->has_remote_nodes |= cluster.address[0] != '\0';
 	}
 }
@@ -292,19 +300,23 @@ client_use_learned_members(struct client *client)
 
 	if (client->learned->voters_cnt == 0)
 		return;
-	/* The address of a machine that is gone costs a timeout in each round. */
+	/*
+	 * Drop old addresses, since a vanished machine costs a timeout in each
+	 * round.
+	 */
 	for (i = 0; i < client->endpoints_cnt; i++) {
 		if (i == in_use)
 			client->current = kept;
 		else if (client->endpoints[i].is_peer_port ||
-		    !is_ours(client, client->endpoints[i].id, &cluster))
+		    !is_started_local_node(client, client->endpoints[i].id,
+		    &cluster))
 			continue;
 		client->endpoints[kept++] = client->endpoints[i];
 	}
 	client->endpoints_cnt = kept;
 	endpoint_rescan(client);
 	for (i = 0; i < client->learned->voters_cnt; i++)
-		add_door(client, client->learned->voters[i],
+		add_endpoint(client, client->learned->voters[i],
 		    client->learned->addresses[i], true);
 }
 
@@ -316,13 +328,15 @@ endpoint_set_members(struct client *client, const redisReply *members)
 
 	for (size_t i = 0; i < members->elements && i < CLUSTER_NODES_MAX;
 	    i++) {
-		redisReply *const *m = members->element[i]->element;
+		redisReply *const *fields = members->element[i]->element;
 
-		if (members->element[i]->elements >= 3 && m[0]->len > 0 &&
-		    cluster_parse_id(m[0]->str, &cluster->voters[cnt]) == 0 &&
-		    m[2]->len > 0 && strncmp(m[2]->str, "tcp:", 4) == 0)
-			(void)strlcpy(cluster->addresses[cnt++], m[2]->str,
-			    CLUSTER_ADDRESS_MAX);
+		if (members->element[i]->elements >= MEMBER_FIELDS &&
+		    fields[MEMBER_NAME]->len > 0 &&
+		    cluster_parse_id(fields[MEMBER_NAME]->str,
+		    &cluster->voters[cnt]) == 0 && fields[MEMBER_ADDRESS]->len >
+		    0 && strncmp(fields[MEMBER_ADDRESS]->str, "tcp:", 4) == 0)
+			(void)strlcpy(cluster->addresses[cnt++],
+			    fields[MEMBER_ADDRESS]->str, CLUSTER_ADDRESS_MAX);
 	}
 	cluster->voters_cnt = cnt;
 	client_use_learned_members(client);

@@ -1,4 +1,4 @@
-/* greeting: each step sends something, and ends when the node has answered. */
+/* greeting: the state machine that connects to a node and logs in. */
 
 #include "greeting.h"
 
@@ -24,7 +24,7 @@
 /* --- secrets ------------------------------------------------------------- */
 
 static bool
-is_regular(const char *path)
+is_regular_file(const char *path)
 {
 	struct stat st;
 
@@ -32,9 +32,10 @@ is_regular(const char *path)
 }
 
 /*
- * Returns NULL if there is none.  A regular file may get a new password while
- * we run.  Anything else is read only once: a second read may wait for ever,
- * and in a guardian /dev/fd/N may be a pipe of its own.
+ * Return the password, or NULL if it cannot be read.  A regular file is reread,
+ * because the password may change while we run.  Other files are read only
+ * once: a second read could block, and in a lock's guardian, /dev/fd/N may be
+ * another pipe.
  */
 static const char *
 read_password(struct client *client)
@@ -42,7 +43,7 @@ read_password(struct client *client)
 	static char password[PASSWORD_MAX];
 	char newest[PASSWORD_MAX];
 
-	if ((password[0] == '\0' || is_regular(client->password_file)) &&
+	if ((password[0] == '\0' || is_regular_file(client->password_file)) &&
 	    password_read(client->password_file, newest) == 0) {
 		(void)strlcpy(password, newest, sizeof(password));
 	} else if (password[0] == '\0') {
@@ -55,27 +56,29 @@ read_password(struct client *client)
 	return password;
 }
 
-/* Are there files, and are all of them regular? */
+/* Were TLS files given, and are all of them regular files? */
 static bool
-can_read_again(const struct tls_files *files)
+can_reread_tls_files(const struct tls_files *files)
 {
 	const char *paths[] = { files->cert, files->key, files->ca };
 
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
-		if (paths[i] != NULL && !is_regular(paths[i]))
+		if (paths[i] != NULL && !is_regular_file(paths[i]))
 			return false;
 	return files->cert != NULL || files->ca != NULL;
 }
 
-/* Certificates may be renewed while we run; see read_password(). */
+/*
+ * Reload the certificates if possible, since they may be renewed while we run.
+ */
 static bool
 load_certificates(struct client *client)
 {
-	const struct tls_files *f = &client->tls;
+	const struct tls_files *files = &client->tls;
 	static bool loaded;
 
-	if (!loaded || can_read_again(f))
-		loaded = tls_load_certificates(f, false) == 0 || loaded;
+	if (!loaded || can_reread_tls_files(files))
+		loaded = tls_load_certificates(files, false) == 0 || loaded;
 	if (!loaded)
 		refusal_record(client, EX_CONFIG, "%s", tls_last_error());
 	return loaded;
@@ -109,9 +112,11 @@ is_step_needed(const struct client *client, const struct greeting *greeting)
 	case GREETING_PASSWORD:
 		return is_tcp(greeting) && !greeting->endpoint.is_peer_port &&
 		    client->password_file != NULL;
-	case GREETING_PING:	/* TCP tells late that nobody is there. */
+	case GREETING_PING:
+		/* TCP alone is slow to reveal that a node is gone. */
 		return is_tcp(greeting) || greeting->must_ping;
-	case GREETING_IDENTITY:	/* An address may not be that of -i. */
+	case GREETING_IDENTITY:
+		/* With -i, check which node an address leads to. */
 		return client->id != 0 && greeting->endpoint.id == 0;
 	case GREETING_CONSISTENCY:
 		return client->consistency != NULL;
@@ -135,22 +140,22 @@ send_password(struct client *client, struct greeting *greeting)
 	return true;
 }
 
-/* On its port for other nodes, a node must first be told who calls. */
+/* On a peer port, a hello message must identify us before any command. */
 static void
 send_ping(const struct client *client, struct greeting *greeting)
 {
-	struct hello h = { client->local_file.name, client->local_file.id,
+	struct hello fields = { client->local_file.name, client->local_file.id,
 	    greeting->endpoint.id, HELLO_CLIENT };
 	unsigned char hello[HELLO_LEN];
 
 	if (greeting->endpoint.is_peer_port) {
-		hello_write(&h, hello);
+		hello_write(&fields, hello);
 		(void)link_write(greeting->link, hello, sizeof(hello));
 	}
 	link_send_command(greeting->link, "PING");
 }
 
-/* A write that fails shows in the state of the link. */
+/* Send the next step's command.  A failed write shows in the link's state. */
 static void
 begin_next_step(struct client *client, struct greeting *greeting)
 {
@@ -175,7 +180,7 @@ begin_next_step(struct client *client, struct greeting *greeting)
 /* --- what ends a step ---------------------------------------------------- */
 
 static void
-note_hint(struct client *client, const struct greeting *greeting,
+record_failure_hint(struct client *client, const struct greeting *greeting,
     const char *why)
 {
 	(void)snprintf(client->hint, sizeof(client->hint), " (%s: %s)",
@@ -183,15 +188,15 @@ note_hint(struct client *client, const struct greeting *greeting,
 }
 
 static void
-fail_with_link(struct client *client, struct greeting *greeting)
+fail_after_link_error(struct client *client, struct greeting *greeting)
 {
 	if (greeting->link->state == LINK_BAD_TLS)
 		refusal_record(client, EX_NOPERM, "%s: %s", greeting->name,
 		    tls_last_error());
 	if (greeting->link->state == LINK_CLOSED &&
 	    greeting->endpoint.is_peer_port)
-		note_hint(client, greeting, "it hangs up; only one side may "
-		    "have a key, or it is of another cluster");
+		record_failure_hint(client, greeting, "it hangs up; only one "
+		    "side may have a key, or it is of another cluster");
 	greeting->step = GREETING_FAILED;
 }
 
@@ -224,7 +229,8 @@ advance_dial(struct client *client, struct greeting *greeting)
 	if (greeting->link == NULL) {
 		client->has_dns_timeout |= greeting->dial.name.unanswered;
 		if (greeting->dial.name.why != NULL)
-			note_hint(client, greeting, greeting->dial.name.why);
+			record_failure_hint(client, greeting,
+			    greeting->dial.name.why);
 		greeting->step = GREETING_FAILED;
 		return;
 	}
@@ -233,8 +239,9 @@ advance_dial(struct client *client, struct greeting *greeting)
 	begin_next_step(client, greeting);
 }
 
+/* Does this INFO come from the node that -i names? */
 static bool
-is_node_of_option(const struct client *client, const redisReply *info)
+is_requested_node(const struct client *client, const redisReply *info)
 {
 	char line[32];
 
@@ -243,8 +250,9 @@ is_node_of_option(const struct client *client, const redisReply *info)
 	    strstr(info->str, line) != NULL;
 }
 
+/* Return true if the reply lets the greeting go on to its next step. */
 static bool
-accept_reply(struct client *client, const struct greeting *greeting,
+check_step_reply(struct client *client, const struct greeting *greeting,
     const redisReply *reply)
 {
 	if (reply_is_error(reply, "WRONGPASS")) {
@@ -254,19 +262,20 @@ accept_reply(struct client *client, const struct greeting *greeting,
 		    client->user != NULL ? client->user : "default");
 		return false;
 	}
+	/* Any other error of AUTH means that the node needs no password. */
 	if (greeting->step == GREETING_PASSWORD)
-		return true;	/* Another error means that it wants none. */
+		return true;
 	if (reply_is_error(reply, "NOAUTH"))
 		refusal_record(client, EX_NOPERM, "%s: this node asks for a "
 		    "password; see --password-file", greeting->name);
 	if (greeting->step == GREETING_IDENTITY)
-		return is_node_of_option(client, reply);
+		return is_requested_node(client, reply);
 	return reply->type == REDIS_REPLY_STATUS;
 }
 
 /* An answer counts even if it is read late: this process may have been busy. */
 static void
-advance_talk(struct client *client, struct greeting *greeting)
+read_step_reply(struct client *client, struct greeting *greeting)
 {
 	bool is_late = mono_passed(greeting->due);
 	redisReply *reply = link_poll_reply(greeting->link);
@@ -274,7 +283,7 @@ advance_talk(struct client *client, struct greeting *greeting)
 
 	reply = refusal_check(client, greeting->link, greeting->name, reply);
 	if (reply != NULL && greeting->step != GREETING_TLS) {
-		if (accept_reply(client, greeting, reply))
+		if (check_step_reply(client, greeting, reply))
 			begin_next_step(client, greeting);
 		else
 			greeting->step = GREETING_FAILED;
@@ -282,7 +291,7 @@ advance_talk(struct client *client, struct greeting *greeting)
 	    tls_is_ready(greeting->link->tls)) {
 		begin_next_step(client, greeting);
 	} else if (!is_good || is_late) {
-		fail_with_link(client, greeting);
+		fail_after_link_error(client, greeting);
 	}
 	freeReplyObject(reply);
 }
@@ -296,7 +305,7 @@ greeting_advance(struct client *client, struct greeting *greeting)
 		if (greeting->step == GREETING_DIAL)
 			advance_dial(client, greeting);
 		else
-			advance_talk(client, greeting);
+			read_step_reply(client, greeting);
 		if (greeting->step == before)
 			return;
 	}
@@ -305,15 +314,15 @@ greeting_advance(struct client *client, struct greeting *greeting)
 /* --- beginning and end --------------------------------------------------- */
 
 static bool
-begin_at_address(struct client *client, struct greeting *greeting)
+begin_tcp_greeting(struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX];
-	bool has_certificate =
+	bool uses_tls =
 	    endpoint_strip_tls(greeting->endpoint.address, address);
 
 	(void)strlcpy(greeting->name, greeting->endpoint.address,
 	    sizeof(greeting->name));
-	if (has_certificate && !load_certificates(client))
+	if (uses_tls && !load_certificates(client))
 		return false;
 	if (greeting->endpoint.is_peer_port && !load_peer_keys(client))
 		return false;
@@ -325,7 +334,8 @@ begin_at_address(struct client *client, struct greeting *greeting)
 }
 
 static int
-open_socket(const struct client *client, const struct endpoint *endpoint)
+connect_unix_socket(const struct client *client,
+    const struct endpoint *endpoint)
 {
 	char path[PATH_MAX];
 
@@ -339,9 +349,11 @@ open_socket(const struct client *client, const struct endpoint *endpoint)
 	return sock_connect(path);
 }
 
-/* raftctl init starts no node, which may surprise a user.  Keeps errno. */
+/*
+ * Users may not expect that raftctl init starts no node.  errno is preserved.
+ */
 static void
-note_if_never_started(struct client *client, const struct greeting *greeting)
+hint_if_never_started(struct client *client, const struct greeting *greeting)
 {
 	struct cluster cluster;
 	int errnum = errno;
@@ -356,16 +368,17 @@ note_if_never_started(struct client *client, const struct greeting *greeting)
 }
 
 static bool
-begin_at_socket(struct client *client, struct greeting *greeting)
+begin_unix_greeting(struct client *client, struct greeting *greeting)
 {
 	(void)snprintf(greeting->name, sizeof(greeting->name), "n%" PRIu64,
 	    greeting->endpoint.id);
-	greeting->link = link_open(open_socket(client, &greeting->endpoint));
+	greeting->link =
+	    link_open(connect_unix_socket(client, &greeting->endpoint));
 	if (greeting->link == NULL) {
 		if (errno == EACCES)
 			refusal_record_wrong_owner(client);
 		else if (errno == ENOENT && !client->by_address)
-			note_if_never_started(client, greeting);
+			hint_if_never_started(client, greeting);
 		return false;
 	}
 	link_set_timeout(greeting->link, greeting->step_ns);
@@ -381,8 +394,8 @@ greeting_begin(struct client *client, struct greeting *greeting,
 	*greeting = (struct greeting){ .step = GREETING_FAILED, .endpoint =
 	    *endpoint, .step_ns = timeout_ns, .must_ping = must_ping };
 	if (is_tcp(greeting))
-		return begin_at_address(client, greeting);
-	return begin_at_socket(client, greeting);
+		return begin_tcp_greeting(client, greeting);
+	return begin_unix_greeting(client, greeting);
 }
 
 void

@@ -1,9 +1,9 @@
 /*
- * greeting: all that precedes the first request on a connection: the call, TLS,
- * the password, and a sign of life.  No function waits for the node, so several
- * nodes can be greeted at the same time.
+ * greeting: prepare a connection for its first request: connect, start TLS, log
+ * in, and check that the node responds.  No function waits for the node, so
+ * several nodes can be greeted at the same time.
  *
- * Errors:  a failure leaves its reason in the client: refused, error or hint.
+ * Errors:  A failure stores its reason in the client's refusal, error or hint.
  */
 #ifndef CMD_RAFTCTL_CLIENT_GREETING_H
 #define CMD_RAFTCTL_CLIENT_GREETING_H
@@ -11,7 +11,7 @@
 #include "dial.h"
 #include "inside.h"
 
-/* In the order in which they are taken. */
+/* A greeting takes these steps in order, and skips those it does not need. */
 enum greeting_step {
 	GREETING_DIAL,
 	GREETING_TLS,
@@ -25,25 +25,30 @@ enum greeting_step {
 
 struct greeting {
 	enum greeting_step step;
-	/* The next step is due at this event, or at that time. */
+	/*
+	 * Call greeting_advance() when this event occurs, or at the time due.
+	 */
 	struct pollfd event;
 	struct mono due;
-	struct link *link;	/* with GREETING_DONE, the caller may take it */
-	char name[CLUSTER_ADDRESS_MAX];	/* of the node, for messages */
+	/* The caller may take the link once the greeting is done. */
+	struct link *link;
+	char name[CLUSTER_ADDRESS_MAX];	/* The node's name in messages. */
 
 	struct endpoint endpoint;
 	struct dial dial;
-	int64_t step_ns;	/* the time for each step */
+	int64_t step_ns;	/* The time limit of each step. */
 	bool must_ping;
 };
 
 /*
- * A node on another machine must always answer PING, and one on this machine
- * only with must_ping.  False: it has failed at once; for a socket, see errno.
+ * Start a greeting.  Over TCP it always includes a PING; over a Unix socket
+ * only with must_ping.  Return false if it fails at once; for a Unix socket,
+ * errno then has the cause.
  */
 bool	greeting_begin(struct client *client, struct greeting *greeting,
     const struct endpoint *endpoint, int64_t timeout_ns, bool must_ping);
-/* Take the steps that need no waiting.  It may be called at any time. */
+
+/* Take all steps that are possible without waiting. */
 void	greeting_advance(struct client *client, struct greeting *greeting);
 void	greeting_close(struct greeting *greeting);
 

@@ -11,22 +11,23 @@ const char *
 info_get_field(const char *info, const char *name, char *buffer,
     size_t buffer_size)
 {
-	size_t len = strlen(name), n;
-	const char *p = info;
+	size_t name_len = strlen(name), value_len;
+	const char *cursor = info;
 
 	buffer[0] = '\0';
-	while (p != NULL && *p != '\0') {
-		if (strncmp(p, name, len) == 0 && p[len] == ':') {
-			p += len + 1;
-			n = strcspn(p, "\r\n");
-			if (n >= buffer_size)
-				n = buffer_size - 1;
-			memcpy(buffer, p, n);
-			buffer[n] = '\0';
+	while (cursor != NULL && *cursor != '\0') {
+		if (strncmp(cursor, name, name_len) == 0 &&
+		    cursor[name_len] == ':') {
+			cursor += name_len + 1;
+			value_len = strcspn(cursor, "\r\n");
+			if (value_len >= buffer_size)
+				value_len = buffer_size - 1;
+			memcpy(buffer, cursor, value_len);
+			buffer[value_len] = '\0';
 			return buffer;
 		}
-		if ((p = strchr(p, '\n')) != NULL)
-			p++;
+		if ((cursor = strchr(cursor, '\n')) != NULL)
+			cursor++;
 	}
 	return buffer;
 }
@@ -53,14 +54,14 @@ info_field_equals(const char *info, const char *name, const char *value)
 size_t
 info_add_members(const char *info, uint64_t ids[], size_t cnt, size_t max)
 {
-	char list[1024], *rest = list, *one;
+	char list[1024], *rest = list, *member;
 	uint64_t id;
 	size_t i;
 
 	(void)info_get_field(info, "members", list, sizeof(list));
-	while ((one = strsep(&rest, ",")) != NULL) {
-		one[strcspn(one, "=")] = '\0';
-		if (cluster_parse_id(one, &id) == -1)
+	while ((member = strsep(&rest, ",")) != NULL) {
+		member[strcspn(member, "=")] = '\0';
+		if (cluster_parse_id(member, &id) == -1)
 			continue;
 		for (i = 0; i < cnt && ids[i] != id; i++)
 			;

@@ -6,14 +6,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The value of "name:" in the text of INFO; "" if it is not there. */
+/* Copy a field's value to buffer, and return buffer.  A missing field is "". */
 const char	*info_get_field(const char *info, const char *name,
     char *buffer, size_t buffer_size);
-uint64_t info_get_number(const char *info, const char *name);	/* or 0 */
+
+/* Return the value of a numeric field, or 0 if it is missing or no number. */
+uint64_t info_get_number(const char *info, const char *name);
+
 bool	info_field_equals(const char *info, const char *name,
     const char *value);
 
-/* Add the members that this text names to ids; how many there are now. */
+/* Add the members that are not yet among the cnt ids.  Return the new count. */
 size_t	info_add_members(const char *info, uint64_t ids[], size_t cnt,
     size_t max);
 

@@ -1,4 +1,4 @@
-/* link: a blocking socket, whose waits the kernel limits. */
+/* link: speak the Redis protocol over a blocking socket with timeouts. */
 
 #include "link.h"
 
@@ -59,63 +59,67 @@ link_set_timeout(struct link *link, int64_t ns)
 	(void)setsockopt(link->fd, SOL_SOCKET, SO_SNDTIMEO, &tv, sizeof(tv));
 }
 
-/* The most telling of its failures counts. */
+/*
+ * Keep the most specific failure; later values of the enum are more specific.
+ */
 static void
-fail(struct link *link, enum link_state state)
+record_failure(struct link *link, enum link_state state)
 {
 	if (state > link->state)
 		link->state = state;
 }
 
 static void
-put(struct link *link, const unsigned char *data, size_t len)
+write_socket(struct link *link, const unsigned char *data, size_t len)
 {
-	for (size_t at = 0; at < len && link->state == LINK_GOOD;) {
-		ssize_t n = write(link->fd, data + at, len - at);
+	for (size_t offset = 0; offset < len && link->state == LINK_GOOD;) {
+		ssize_t written = write(link->fd, data + offset, len - offset);
 
-		if (n >= 0)
-			at += (size_t)n;
+		if (written >= 0)
+			offset += (size_t)written;
 		else if (errno != EINTR)
-			fail(link, errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
+			record_failure(link,
+			    errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
 	}
 }
 
-/* After a call of TLS that has returned rc. */
+/* Send the bytes that a TLS function has produced, even if it has failed. */
 static void
-put_wire(struct link *link, int rc)
+flush_tls_output(struct link *link, int tls_result)
 {
-	put(link, link->wire.data, link->wire.len);
+	write_socket(link, link->wire.data, link->wire.len);
 	link->wire.len = 0;
-	if (rc == -1)
-		fail(link, LINK_BAD_TLS);
+	if (tls_result == -1)
+		record_failure(link, LINK_BAD_TLS);
 }
 
 static void
-receive(struct link *link, int flags)
+receive_into_parser(struct link *link, int flags)
 {
 	char raw[16384];
 	const char *data = raw;
-	ssize_t n = recv(link->fd, raw, sizeof(raw), flags);
+	ssize_t len = recv(link->fd, raw, sizeof(raw), flags);
 
-	if (n == 0 || (n == -1 && errno != EINTR))
-		fail(link, n == -1 &&
+	if (len == 0 || (len == -1 && errno != EINTR))
+		record_failure(link, len == -1 &&
 		    errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
-	if (n > 0 && link->tls != NULL) {
+	if (len > 0 && link->tls != NULL) {
 		link->plain.len = 0;
-		put_wire(link, tls_receive(link->tls, raw, (size_t)n,
+		flush_tls_output(link, tls_receive(link->tls, raw, (size_t)len,
 		    &link->plain, &link->wire));
 		data = (const char *)link->plain.data;
-		n = (ssize_t)link->plain.len;
+		len = (ssize_t)link->plain.len;
 	}
-	if (n > 0 && redisReaderFeed(link->reader, data, (size_t)n) != REDIS_OK)
-		fail(link, LINK_SILENT);
+	if (len > 0 &&
+	    redisReaderFeed(link->reader, data, (size_t)len) != REDIS_OK)
+		record_failure(link, LINK_SILENT);
 }
 
 void
 link_start_tls(struct link *link, struct tls *tls)
 {
 	link->tls = tls;
-	put_wire(link, tls == NULL ? -1 :
+	flush_tls_output(link, tls == NULL ? -1 :
 	    tls_receive(tls, NULL, 0, &link->plain, &link->wire));
 }
 
@@ -123,9 +127,10 @@ bool
 link_write(struct link *link, const void *data, size_t len)
 {
 	if (link->tls == NULL)
-		put(link, data, len);
+		write_socket(link, data, len);
 	else if (link->state == LINK_GOOD)
-		put_wire(link, tls_send(link->tls, data, len, &link->wire));
+		flush_tls_output(link,
+		    tls_send(link->tls, data, len, &link->wire));
 	return link->state == LINK_GOOD;
 }
 
@@ -141,7 +146,8 @@ send_formatted(struct link *link, char *encoded, int len)
 bool
 link_send(struct link *link, const struct arguments *request)
 {
-	struct arguments copy = *request;		/* hiredis lacks a const */
+	/* hiredis does not accept a const array of arguments. */
+	struct arguments copy = *request;
 	char *encoded = NULL;
 	int len = (int)redisFormatCommandArgv(&encoded, copy.cnt, copy.values,
 	    copy.len);
@@ -161,12 +167,12 @@ link_count_undelivered(const struct link *link)
 bool
 link_await_input(const struct link *link, int64_t ns)
 {
-	struct pollfd p = { .fd = link->fd, .events = POLLIN };
+	struct pollfd input = { .fd = link->fd, .events = POLLIN };
 	struct mono deadline = mono_after(ns);
 	int rc;
 
 	do
-		rc = poll(&p, 1, mono_left_ms(deadline));
+		rc = poll(&input, 1, mono_left_ms(deadline));
 	while (rc == -1 && errno == EINTR);
 	return rc == 1;
 }
@@ -174,31 +180,31 @@ link_await_input(const struct link *link, int64_t ns)
 redisReply *
 link_poll_reply(struct link *link)
 {
-	void *r = NULL;
+	void *reply = NULL;
 
-	while (link->state == LINK_GOOD && r == NULL) {
-		if (redisReaderGetReply(link->reader, &r) != REDIS_OK)
-			fail(link, LINK_SILENT);
-		else if (r == NULL && link_await_input(link, 0))
-			receive(link, 0);
+	while (link->state == LINK_GOOD && reply == NULL) {
+		if (redisReaderGetReply(link->reader, &reply) != REDIS_OK)
+			record_failure(link, LINK_SILENT);
+		else if (reply == NULL && link_await_input(link, 0))
+			receive_into_parser(link, 0);
 		else
 			break;
 	}
-	return r;
+	return reply;
 }
 
 redisReply *
 link_read_reply(struct link *link)
 {
-	void *r = NULL;
+	void *reply = NULL;
 
-	while (link->state == LINK_GOOD && r == NULL) {
-		if (redisReaderGetReply(link->reader, &r) != REDIS_OK)
-			fail(link, LINK_SILENT);
-		else if (r == NULL)
-			receive(link, 0);
+	while (link->state == LINK_GOOD && reply == NULL) {
+		if (redisReaderGetReply(link->reader, &reply) != REDIS_OK)
+			record_failure(link, LINK_SILENT);
+		else if (reply == NULL)
+			receive_into_parser(link, 0);
 	}
-	return r;
+	return reply;
 }
 
 static void
@@ -208,7 +214,7 @@ send_command(struct link *link, const char *format, va_list args)
 	int len = redisvFormatCommand(&encoded, format, args);
 
 	if (!send_formatted(link, encoded, len))
-		fail(link, LINK_SILENT);
+		record_failure(link, LINK_SILENT);
 }
 
 void
@@ -235,11 +241,11 @@ link_run_command(struct link *link, const char *format, ...)
 redisReply *
 link_read_final_reply(struct link *link)
 {
-	void *r = NULL;
+	void *reply = NULL;
 
 	if (link->state == LINK_CLOSED) {
-		receive(link, MSG_DONTWAIT);
-		(void)redisReaderGetReply(link->reader, &r);
+		receive_into_parser(link, MSG_DONTWAIT);
+		(void)redisReaderGetReply(link->reader, &reply);
 	}
-	return r;
+	return reply;
 }

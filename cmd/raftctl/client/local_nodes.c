@@ -1,4 +1,4 @@
-/* local_nodes: see local_nodes.h. */
+/* local_nodes: find and check the node directories on this machine. */
 
 #include "local_nodes.h"
 
@@ -20,14 +20,14 @@
 #include "lib/os/sock.h"
 
 static int
-by_number(const void *a, const void *b)
+compare_ids(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-/* By recover. */
+/* Has raftctl recover excluded this node from the cluster? */
 static bool
 is_retired(const char *dir, uint64_t id)
 {
@@ -38,36 +38,36 @@ is_retired(const char *dir, uint64_t id)
 }
 
 int
-local_scan(struct local_nodes *here, const char *dir)
+local_scan(struct local_nodes *nodes, const char *dir)
 {
-	struct dirent *e;
+	struct dirent *entry;
 	uint64_t id;
-	int saved;
-	DIR *d;
+	int saved_errno;
+	DIR *directory;
 
-	here->cnt = 0;
-	if ((d = opendir(dir)) == NULL)
+	nodes->cnt = 0;
+	if ((directory = opendir(dir)) == NULL)
 		return errno == ENOENT ? 0 : -1;
-	while (errno = 0, (e = readdir(d)) != NULL) {
-		if (e->d_name[0] != 'n' ||
-		    cluster_parse_id(e->d_name, &id) == -1)
+	while (errno = 0, (entry = readdir(directory)) != NULL) {
+		if (entry->d_name[0] != 'n' ||
+		    cluster_parse_id(entry->d_name, &id) == -1)
 			continue;
-		if (here->cnt == CTL_NODES_MAX) {
+		if (nodes->cnt == CTL_NODES_MAX) {
 			errno = E2BIG;
 			break;
 		}
-		here->ids[here->cnt++] = id;
+		nodes->ids[nodes->cnt++] = id;
 	}
-	saved = errno;
-	(void)closedir(d);
-	errno = saved;
-	return saved == 0 ? 0 : -1;
+	saved_errno = errno;
+	(void)closedir(directory);
+	errno = saved_errno;
+	return saved_errno == 0 ? 0 : -1;
 }
 
 void
-local_find_all(struct local_nodes *here, const char *dir)
+local_find_all(struct local_nodes *nodes, const char *dir)
 {
-	if (local_scan(here, dir) == 0)
+	if (local_scan(nodes, dir) == 0)
 		return;
 	if (errno == E2BIG)
 		errx(EX_DATAERR, "%s: more than %d nodes; delete the "
@@ -77,16 +77,16 @@ local_find_all(struct local_nodes *here, const char *dir)
 
 /* List the nodes that are not retired, in the order of their ids. */
 static void
-list_active_nodes(struct local_nodes *here, const char *dir)
+list_active_nodes(struct local_nodes *nodes, const char *dir)
 {
 	size_t i, kept = 0;
 
-	local_find_all(here, dir);
-	for (i = 0; i < here->cnt; i++)
-		if (!is_retired(dir, here->ids[i]))
-			here->ids[kept++] = here->ids[i];
-	here->cnt = kept;
-	qsort(here->ids, here->cnt, sizeof(here->ids[0]), by_number);
+	local_find_all(nodes, dir);
+	for (i = 0; i < nodes->cnt; i++)
+		if (!is_retired(dir, nodes->ids[i]))
+			nodes->ids[kept++] = nodes->ids[i];
+	nodes->cnt = kept;
+	qsort(nodes->ids, nodes->cnt, sizeof(nodes->ids[0]), compare_ids);
 }
 
 static void
@@ -104,10 +104,10 @@ exit_without_nodes(const char *dir)
 }
 
 void
-local_find_active(struct local_nodes *here, const char *dir)
+local_find_active(struct local_nodes *nodes, const char *dir)
 {
-	list_active_nodes(here, dir);
-	if (here->cnt > 0)
+	list_active_nodes(nodes, dir);
+	if (nodes->cnt > 0)
 		return;
 	warn_if_address(dir);
 	exit_without_nodes(dir);
@@ -116,33 +116,34 @@ local_find_active(struct local_nodes *here, const char *dir)
 void
 local_await_node(const char *dir, uint64_t id, struct mono deadline)
 {
-	struct local_nodes here;
+	struct local_nodes nodes;
 
-	list_active_nodes(&here, dir);
-	if (here.cnt > 0)
+	list_active_nodes(&nodes, dir);
+	if (nodes.cnt > 0)
 		return;
 	warn_if_address(dir);
 	while (!mono_passed(deadline)) {
 		ctl_sleep_briefly();
-		list_active_nodes(&here, dir);
-		if (id == 0 ? here.cnt > 0 : local_has_node(&here, id))
+		list_active_nodes(&nodes, dir);
+		if (id == 0 ? nodes.cnt > 0 : local_has_node(&nodes, id))
 			return;
 	}
-	if (here.cnt == 0)
+	if (nodes.cnt == 0)
 		exit_without_nodes(dir);
 }
 
 bool
-local_has_node(const struct local_nodes *here, uint64_t id)
+local_has_node(const struct local_nodes *nodes, uint64_t id)
 {
-	return here->cnt > 0 && bsearch(&id, here->ids, here->cnt,
-	    sizeof(here->ids[0]), by_number) != NULL;
+	return nodes->cnt > 0 && bsearch(&id, nodes->ids, nodes->cnt,
+	    sizeof(nodes->ids[0]), compare_ids) != NULL;
 }
 
 void
 local_check_log(const char *dir, const struct cluster *cluster)
 {
-	char path[PATH_MAX], want[CLUSTER_OWNER_LEN], have[sizeof(want)] = "";
+	char path[PATH_MAX], expected[CLUSTER_OWNER_LEN],
+	    found[sizeof(expected)] = "";
 	int fd;
 
 	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
@@ -156,19 +157,20 @@ local_check_log(const char *dir, const struct cluster *cluster)
 			    "add a node with a new number", dir, cluster->id);
 		return;
 	}
-	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
+	if (fd == -1 || fsdur_pread_all(fd, found, sizeof(found) - 1, 0) == -1)
 		err(exit_status_made(errno), "%s", path);
 	(void)close(fd);
-	(void)cluster_format_owner(cluster, want);
-	if (strcmp(have, want) != 0)
+	(void)cluster_format_owner(cluster, expected);
+	if (strcmp(found, expected) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
 		    "another node or cluster; move it away first", dir,
 		    cluster->id);
 }
 
 /*
- * Then its node never ran here, and has an address.  The file of the socket proves
- * nothing: a start that fails, as it does on the wrong machine, leaves it behind.
+ * A leftover copy has a TCP address, and has never run here.  The existence of
+ * the socket proves nothing, because a start on the wrong machine fails and
+ * leaves the socket behind.
  */
 bool
 local_is_leftover_copy(const char *dir, const struct cluster *cluster)

@@ -1,6 +1,6 @@
 /*
- * node_observer: it keeps a connection to its node.  If the node is on another
- * machine and cannot be called, some other node asks it for us.
+ * node_observer: poll one node with INFO, and turn each reply into a sample.  A
+ * remote node that we cannot reach directly is queried through another node.
  */
 
 #include "node_observer.h"
@@ -23,21 +23,23 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define ANSWER_NS	NUM_NS_PER_S
-#define PAUSE_MS	25
-#define CALL_PAUSE_MS	250		/* if each look needs a connection */
-#define OLD_ELECTION_MS	2000		/* if the node does not say */
-#define HEARD		"heard_ms="
-#define RELAYED_NS	(30 * NUM_NS_PER_S)
+#define ANSWER_NS		NUM_NS_PER_S
+#define PAUSE_MS		25
+#define RECONNECT_PAUSE_MS	250
+#define ASSUMED_ELECTION_MS	2000
+#define HEARD_FIELD		"heard_ms="
+#define DIRECT_RETRY_NS		(30 * NUM_NS_PER_S)
 
 _Static_assert(sizeof(struct sample) <= PIPE_BUF, "samples must not mix");
 
 struct observer {
 	struct client *cluster;
-	struct client direct;	/* a copy that takes only this node */
-	bool is_here;		/* the node has a socket on this machine */
-	bool is_down;		/* and nobody listens there */
-	struct mono relayed;	/* until then, no direct call is tried */
+	/* A copy of the client that connects only to the observed node. */
+	struct client direct;
+	bool is_local;		/* The node has a socket on this machine. */
+	/* Nothing listens on the node's local socket. */
+	bool is_down;
+	struct mono next_direct_try;
 };
 
 static enum node_role
@@ -74,21 +76,23 @@ read_log_end(const char *info, struct sample *sample)
 	};
 }
 
-/* Has this leader heard nothing of the member for an election timeout? */
+/* Has this leader not heard from the member for a whole election timeout? */
 static bool
-is_unheard(const char *info, uint64_t id)
+has_lost_contact(const char *info, uint64_t id)
 {
 	uint64_t limit_ms = info_get_number(info, "election_ms");
 	char name[32], text[128];
 	const char *heard;
 
 	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
-	heard = strstr(info_get_field(info, name, text, sizeof(text)), HEARD);
+	heard =
+	    strstr(info_get_field(info, name, text, sizeof(text)), HEARD_FIELD);
 	if (heard == NULL)
 		return false;
-	heard += strlen(HEARD);
+	heard += strlen(HEARD_FIELD);
+	/* Older releases do not report their election timeout. */
 	if (limit_ms == 0)
-		limit_ms = OLD_ELECTION_MS;
+		limit_ms = ASSUMED_ELECTION_MS;
 	return *heard == '-' || strtoull(heard, NULL, 10) > limit_ms;
 }
 
@@ -115,13 +119,14 @@ read_info(const char *info, struct sample *sample)
 		(void)snprintf(voter, sizeof(voter), "n%" PRIu64 "=voter",
 		    sample->members[i]);
 		sample->is_voter[i] = strstr(text, voter) != NULL;
-		sample->is_unheard[i] = is_unheard(info, sample->members[i]);
+		sample->is_unheard[i] =
+		    has_lost_contact(info, sample->members[i]);
 	}
 }
 
-/* The door that worked last is tried first. */
+/* Try each endpoint that may lead to the node, beginning with the last used. */
 static void
-call_node(struct observer *observer)
+connect_to_node(struct observer *observer)
 {
 	struct client *client = observer->cluster, *direct = &observer->direct;
 
@@ -129,27 +134,28 @@ call_node(struct observer *observer)
 	direct->endpoints = client->endpoints;
 	direct->refusal_status = 0;
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
-		size_t number = (direct->current + i) % client->endpoints_cnt;
-		const struct endpoint *endpoint = &client->endpoints[number];
+		size_t index = (direct->current + i) % client->endpoints_cnt;
+		const struct endpoint *endpoint = &client->endpoints[index];
 
 		if (endpoint->id != 0 && endpoint->id != direct->id)
 			continue;
-		observer->is_here = endpoint->address[0] == '\0';
+		observer->is_local = endpoint->address[0] == '\0';
 		if (client_connect(direct, endpoint, ANSWER_NS)) {
-			direct->current = number;
+			direct->current = index;
 			return;
 		}
-		observer->is_down = observer->is_here &&
+		observer->is_down = observer->is_local &&
 		    (errno == ECONNREFUSED || errno == ENOENT);
 	}
 }
 
 /*
- * False if there is no connection, or the node has closed it.  The connection
- * stays only if *reply is the text of INFO.
+ * Send INFO on the direct connection, and store the reply or NULL.  Return
+ * false if there is no connection, or the node has closed it.  Disconnect
+ * unless the reply is valid.
  */
 static bool
-ask_directly(struct client *direct, redisReply **reply)
+query_directly(struct client *direct, redisReply **reply)
 {
 	bool closed;
 
@@ -164,27 +170,27 @@ ask_directly(struct client *direct, redisReply **reply)
 }
 
 static redisReply *
-ask_node(struct observer *observer)
+fetch_node_info(struct observer *observer)
 {
 	struct client *client = observer->cluster, *direct = &observer->direct;
-	bool may_call = client->id == 0 || client->id == direct->id;
+	bool may_connect = client->id == 0 || client->id == direct->id;
 	const char *why;
 	redisReply *reply;
 
 	observer->is_down = false;
-	if (ask_directly(direct, &reply))
+	if (query_directly(direct, &reply))
 		return reply;
-	if (may_call && mono_passed(observer->relayed))
-		call_node(observer);
-	if (ask_directly(direct, &reply))
+	if (may_connect && mono_passed(observer->next_direct_try))
+		connect_to_node(observer);
+	if (query_directly(direct, &reply))
 		return reply;
-	if (observer->is_here)
+	if (observer->is_local)
 		return NULL;
 	reply = client_query_node(client, direct->id, ANSWER_NS, "INFO", &why);
 	if (reply == NULL)
-		observer->relayed = mono_now();
-	else if (mono_passed(observer->relayed))
-		observer->relayed = mono_after(RELAYED_NS);
+		observer->next_direct_try = mono_now();
+	else if (mono_passed(observer->next_direct_try))
+		observer->next_direct_try = mono_after(DIRECT_RETRY_NS);
 	return reply;
 }
 
@@ -192,7 +198,7 @@ static void
 take_sample(struct observer *observer, struct sample *sample)
 {
 	const struct client *direct = &observer->direct;
-	redisReply *reply = ask_node(observer);
+	redisReply *reply = fetch_node_info(observer);
 
 	memset(sample, 0, sizeof(*sample));
 	sample->id = direct->id;
@@ -209,23 +215,24 @@ take_sample(struct observer *observer, struct sample *sample)
 }
 
 static _Noreturn void
-observe(struct client *client, uint64_t id, int fd)
+run_observer(struct client *client, uint64_t id, int fd)
 {
 	struct observer observer = { .cluster = client };
 	struct sample sample;
 
 	client->consistency = NULL;
-	client->is_partly_done = true;	/* A refusal must not end this process. */
+	/* With this flag set, refused access does not end the process. */
+	client->is_partly_done = true;
 	observer.direct = *client;
 	observer.direct.id = id;
 	for (;;) {
 		take_sample(&observer, &sample);
 		if (write(fd, &sample, sizeof(sample)) != sizeof(sample))
 			_exit(EX_IOERR);
-		if (observer.is_here || observer.direct.link != NULL)
+		if (observer.is_local || observer.direct.link != NULL)
 			(void)poll(NULL, 0, PAUSE_MS);
 		else
-			(void)poll(NULL, 0, CALL_PAUSE_MS);
+			(void)poll(NULL, 0, RECONNECT_PAUSE_MS);
 	}
 }
 
@@ -241,7 +248,7 @@ observer_start(struct client *client, uint64_t id, int fd)
 		return pid;
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == -1 || getppid() != parent)
 		_exit(EX_OSERR);
-	observe(client, id, fd);
+	run_observer(client, id, fd);
 }
 
 size_t

@@ -1,4 +1,4 @@
-/* node_query: what single nodes say of themselves. */
+/* node_query: query one specific node, directly or through another node. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -8,8 +8,10 @@
 #include "inside.h"
 #include "lib/base/num.h"
 
-#define DOOR_NS		NUM_NS_PER_S	/* for the node in between */
-#define RELAY_NS_MAX	(3600 * NUM_NS_PER_S)	/* that node refuses more */
+/* The node that forwards a query gets this much time for itself. */
+#define FORWARDER_NS	NUM_NS_PER_S
+/* Nodes refuse to forward a query with a longer timeout than this. */
+#define QUERY_NS_MAX	(3600 * NUM_NS_PER_S)
 
 const char node_down[] = "down";
 const char node_silent[] = "no answer";
@@ -17,10 +19,11 @@ const char node_too_old[] = "answers, but is too old to say more";
 const char node_unasked[] = "not known: older nodes cannot ask others";
 
 /*
- * The first node may be silent, crowded, or too old for that; another may not be.
+ * Ask some node to forward the command.  Go on to the next endpoint if that
+ * node is silent, has too many connections, or is too old to forward.
  */
 static redisReply *
-through_others(struct client *client, uint64_t id, int64_t timeout_ns,
+query_through_any_node(struct client *client, uint64_t id, int64_t timeout_ns,
     const char *command, const char **why)
 {
 	char name[24], ms[24], copy[32], *rest = copy, *word;
@@ -29,8 +32,8 @@ through_others(struct client *client, uint64_t id, int64_t timeout_ns,
 	size_t i;
 	bool may_have_arrived;
 
-	if (timeout_ns > RELAY_NS_MAX)
-		timeout_ns = RELAY_NS_MAX;
+	if (timeout_ns > QUERY_NS_MAX)
+		timeout_ns = QUERY_NS_MAX;
 	(void)snprintf(name, sizeof(name), "n%" PRIu64, id);
 	(void)strlcpy(copy, command, sizeof(copy));
 	arguments_add(&request, "NODE");
@@ -41,8 +44,8 @@ through_others(struct client *client, uint64_t id, int64_t timeout_ns,
 	for (i = 0; i < client->endpoints_cnt; i++) {
 		may_have_arrived = false;
 		reply = client_try_request(client, &request,
-		    mono_after(timeout_ns + DOOR_NS), timeout_ns + DOOR_NS,
-		    &may_have_arrived);
+		    mono_after(timeout_ns + FORWARDER_NS),
+		    timeout_ns + FORWARDER_NS, &may_have_arrived);
 		if (reply == NULL && may_have_arrived)
 			continue;
 		if (reply != NULL && reply_is_error(reply, "ERR") &&
@@ -77,11 +80,11 @@ client_query_node(struct client *client, uint64_t id, int64_t timeout_ns,
 		client_disconnect(client);
 		if (!reply_is_connection_limit(reply))
 			return reply;
-		/* It still takes calls from other nodes. */
+		/* The node still accepts connections from its peers. */
 		*why = "too many connections";
 		freeReplyObject(reply);
 	}
-	reply = through_others(client, id, timeout_ns, command, why);
+	reply = query_through_any_node(client, id, timeout_ns, command, why);
 	if (reply != NULL && reply_is_error(reply, "NOANSWER")) {
 		freeReplyObject(reply);
 		reply = NULL;
@@ -94,9 +97,11 @@ client_query_node(struct client *client, uint64_t id, int64_t timeout_ns,
 	return reply;
 }
 
-/* INFO of a node that knows the members, or NULL.  A new node knows none yet. */
+/*
+ * Return the INFO of a node that lists members, or NULL.  New nodes list none.
+ */
 static redisReply *
-ask_for_members(struct client *client)
+fetch_info_with_members(struct client *client)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
@@ -106,7 +111,8 @@ ask_for_members(struct client *client)
 		bool may_have_arrived = false;
 
 		reply = client_try_request(client, &request,
-		    mono_after(2 * DOOR_NS), DOOR_NS, &may_have_arrived);
+		    mono_after(2 * FORWARDER_NS), FORWARDER_NS,
+		    &may_have_arrived);
 		if (reply == NULL || reply->type != REDIS_REPLY_STRING ||
 		    !info_field_equals(reply->str, "members", ""))
 			return reply;
@@ -122,12 +128,12 @@ size_t
 client_find_members(struct client *client, uint64_t ids[], size_t cnt,
     size_t max)
 {
-	redisReply *reply = ask_for_members(client);
+	redisReply *reply = fetch_info_with_members(client);
 	size_t i, j;
 
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING)
 		cnt = info_add_members(reply->str, ids, cnt, max);
-	/* Nobody answers: the cluster file names those whom we asked. */
+	/* If no node has answered, use the members in the cluster file. */
 	for (i = 0; reply == NULL && client->id == 0 &&
 	    i < client->local_file.voters_cnt && cnt < max; i++) {
 		for (j = 0; j < cnt && ids[j] != client->local_file.voters[i];
@@ -140,9 +146,9 @@ client_find_members(struct client *client, uint64_t ids[], size_t cnt,
 	return cnt;
 }
 
-/* Returns INFO of the node behind this door, or NULL. */
+/* Return the INFO of the node at this endpoint, or NULL. */
 static redisReply *
-ask_door_for_info(struct client *client, const struct endpoint *endpoint)
+fetch_endpoint_info(struct client *client, const struct endpoint *endpoint)
 {
 	redisReply *reply;
 
@@ -160,11 +166,11 @@ uint64_t
 client_choose_newest_replica(struct client *client)
 {
 	uint64_t most_entries = 0, chosen_id = 0;
-	size_t chosen_door = 0;
+	size_t chosen_endpoint = 0;
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
 		redisReply *reply =
-		    ask_door_for_info(client, &client->endpoints[i]);
+		    fetch_endpoint_info(client, &client->endpoints[i]);
 		uint64_t entries;
 		char name[24];
 
@@ -175,14 +181,14 @@ client_choose_newest_replica(struct client *client)
 		if (entries > most_entries &&
 		    cluster_parse_id(name, &chosen_id) == 0) {
 			most_entries = entries;
-			chosen_door = i;
+			chosen_endpoint = i;
 		}
 		freeReplyObject(reply);
 	}
 	client_disconnect(client);
 	if (chosen_id == 0)
 		return 0;
-	client->endpoints[0] = client->endpoints[chosen_door];
+	client->endpoints[0] = client->endpoints[chosen_endpoint];
 	client->endpoints_cnt = 1;
 	client->current = 0;
 	client->id = chosen_id;

@@ -15,7 +15,7 @@
 
 /* Send the request to the next node that can be reached. */
 static void
-ask(struct renewal *renewal, int64_t within_ns)
+send_keepalive(struct renewal *renewal, int64_t within_ns)
 {
 	struct client *client = renewal->client;
 	int64_t sent_ns = boot_now_ns();
@@ -33,7 +33,10 @@ ask(struct renewal *renewal, int64_t within_ns)
 	arguments_add(&request, renewal->name);
 	arguments_add(&request, renewal->owner);
 	if (link_send(client->link, &request)) {
-		/* A slow cluster answers the oldest ones first. */
+		/*
+		 * Give up the newest request: a slow cluster answers the oldest
+		 * first.
+		 */
 		if (renewal->pending_cnt == RENEW_PENDING_MAX)
 			link_close(
 			    renewal->pending[--renewal->pending_cnt].link);
@@ -45,47 +48,49 @@ ask(struct renewal *renewal, int64_t within_ns)
 	client_switch_node(client);
 }
 
-/* Take the request out of the open ones, and read its answer. */
+/* Remove the i-th pending request from the list, and read its answer. */
 static enum renew_result
 read_answer(struct renewal *renewal, size_t i)
 {
-	struct request q = renewal->pending[i];
+	struct request pending = renewal->pending[i];
 	enum renew_result result = RENEW_PENDING;
 	redisReply *reply;
 
 	for (renewal->pending_cnt--; i < renewal->pending_cnt; i++)
 		renewal->pending[i] = renewal->pending[i + 1];
-	if ((reply = link_read_reply(q.link)) != NULL &&
+	if ((reply = link_read_reply(pending.link)) != NULL &&
 	    reply->type != REDIS_REPLY_ERROR)
 		result = reply->type == REDIS_REPLY_INTEGER &&
 		    reply->integer == renewal->token ? RENEW_DONE : RENEW_LOST;
 	freeReplyObject(reply);
 	if (result != RENEW_DONE) {
-		link_close(q.link);
+		link_close(pending.link);
 		return result;
 	}
 	while (renewal->pending_cnt > 0)
 		link_close(renewal->pending[--renewal->pending_cnt].link);
-	renewal->sent_ns = q.sent_ns;
-	renewal->client->link = q.link;		/* this node is asked next time, too */
-	renewal->client->current = q.endpoint;
+	renewal->sent_ns = pending.sent_ns;
+	/* Send the next renewal to the node that has confirmed this one. */
+	renewal->client->link = pending.link;
+	renewal->client->current = pending.endpoint;
 	return result;
 }
 
 static enum renew_result
-hear(struct renewal *renewal, int64_t within_ns)
+await_answers(struct renewal *renewal, int64_t within_ns)
 {
-	struct pollfd p[RENEW_PENDING_MAX];
+	struct pollfd events[RENEW_PENDING_MAX];
 	enum renew_result result = RENEW_PENDING;
 	size_t i, cnt = renewal->pending_cnt;
 
 	for (i = 0; i < cnt; i++)
-		p[i] = (struct pollfd){ .fd = renewal->pending[i].link->fd,
+		events[i] = (struct pollfd){ .fd = renewal->pending[i].link->fd,
 		    .events = POLLIN };
-	if (cnt == 0 || poll(p, cnt, (int)(within_ns / NUM_NS_PER_MS)) <= 0)
+	if (cnt == 0 ||
+	    poll(events, cnt, (int)(within_ns / NUM_NS_PER_MS)) <= 0)
 		return result;
 	while (result == RENEW_PENDING && cnt-- > 0)
-		if (p[cnt].revents != 0)
+		if (events[cnt].revents != 0)
 			result = read_answer(renewal, cnt);
 	return result;
 }
@@ -94,13 +99,16 @@ enum renew_result
 renew_lease(struct renewal *renewal, int64_t within_ns)
 {
 	int64_t half_ns = renewal->sent_ns + renewal->ttl_ns / 2;
-	enum renew_result result = hear(renewal, 0);
+	enum renew_result result = await_answers(renewal, 0);
 
 	if (result != RENEW_PENDING)
 		return result;
-	ask(renewal, within_ns);
-	result = hear(renewal, within_ns);
-	/* Until we return, the caller still counts on the old lease. */
+	send_keepalive(renewal, within_ns);
+	result = await_answers(renewal, within_ns);
+	/*
+	 * The caller enforces the old expiry until we return, so fetch the
+	 * members only if half of the old lease is left.
+	 */
 	if (result == RENEW_DONE && boot_now_ns() < half_ns)
 		client_refresh_members(renewal->client, within_ns);
 	return result;

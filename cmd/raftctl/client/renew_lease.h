@@ -1,4 +1,4 @@
-/* renew_lease: the renewal of a lock's lease. */
+/* renew_lease: keep a lock by renewing its lease. */
 #ifndef CMD_RAFTCTL_CLIENT_RENEW_LEASE_H
 #define CMD_RAFTCTL_CLIENT_RENEW_LEASE_H
 
@@ -10,18 +10,22 @@ struct renewal {
 	struct client *client;
 	const char *name, *owner;
 	int64_t token, ttl_ns;
-	int64_t sent_ns;	/* when the last confirmed request was sent */
+	int64_t sent_ns;	/* When the last confirmed request was sent. */
+	/* These requests have no answer yet.  The oldest comes first. */
 	struct request {
 		struct link *link;
 		size_t endpoint;
 		int64_t sent_ns;
-	} pending[RENEW_PENDING_MAX];	/* not answered yet, the oldest first */
+	} pending[RENEW_PENDING_MAX];
 	size_t pending_cnt;
 };
 
 enum renew_result { RENEW_DONE, RENEW_PENDING, RENEW_LOST };
 
-/* Ask one more node, and wait at most within_ns for any of those asked. */
+/*
+ * Send a renewal to one more node, and wait up to within_ns for an answer to
+ * any pending renewal.  Return RENEW_PENDING if the outcome is still unknown.
+ */
 enum renew_result	renew_lease(struct renewal *renewal, int64_t within_ns);
 
 #endif /* CMD_RAFTCTL_CLIENT_RENEW_LEASE_H */

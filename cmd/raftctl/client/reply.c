@@ -30,7 +30,7 @@ reply_exit_on_error(const redisReply *reply)
 	static const struct {
 		const char *code;
 		int status;
-	} map[] = {
+	} statuses[] = {
 		{ "NOSPACE", EX_TEMPFAIL }, { "TOOBIG", EX_DATAERR },
 		{ "FENCED", EX_NO }, { "COMPACTED", EX_NO },
 		{ "NOPERM", EX_NOPERM }, { "BUSY", EX_TEMPFAIL },
@@ -40,9 +40,9 @@ reply_exit_on_error(const redisReply *reply)
 
 	if (reply->type != REDIS_REPLY_ERROR)
 		return;
-	for (i = 0; i < sizeof(map) / sizeof(map[0]); i++)
-		if (reply_is_error(reply, map[i].code))
-			errx(map[i].status, "%s", reply->str);
+	for (i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
+		if (reply_is_error(reply, statuses[i].code))
+			errx(statuses[i].status, "%s", reply->str);
 	errx(EX_DATAERR, "%s", reply->str);
 }
 

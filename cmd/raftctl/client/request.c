@@ -1,7 +1,7 @@
 /*
- * request: reads and writes that are tried until -W is over.  A write carries
- * the client's name and a number, so that trying again is safe; what is not
- * known at the end is told by the exit status.
+ * request: retry reads and writes until -W is over.  A write carries a session
+ * name and a sequence number, so a retry is safe.  If the outcome stays
+ * unknown, the exit status says so.
  */
 
 #include <sys/random.h>
@@ -16,11 +16,13 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-/* A session lasts an hour. */
-#define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)
+/*
+ * The cluster forgets a session after an hour, so stop resending before then.
+ */
+#define RESEND_LIMIT_NS	(NUM_NS_PER_S * 60 * 55)
 
 static _Noreturn void
-give_up(struct client *client, bool may_have_arrived)
+exit_unanswered(struct client *client, bool may_have_arrived)
 {
 	const char *why = client_describe_failure(client);
 
@@ -33,15 +35,15 @@ give_up(struct client *client, bool may_have_arrived)
 	errx(EX_UNAVAILABLE, "%s", why);
 }
 
-/* Returns NULL if another try is needed. */
+/* Return the final reply, or NULL if another try is needed. */
 static redisReply *
-try_once(struct retry *retry, const struct arguments *request)
+try_request_once(struct retry *retry, const struct arguments *request)
 {
 	redisReply *reply;
 
 	if (retry_send(retry, request, &reply) != RETRY_ANSWERED)
 		return NULL;
-	/* There is no room to do it now, but it may be done. */
+	/* NOSPACE does not show that an earlier try of the write has failed. */
 	if (retry->may_have_arrived && reply_is_error(reply, "NOSPACE")) {
 		retry_reject(retry, reply);
 		return NULL;
@@ -50,28 +52,29 @@ try_once(struct retry *retry, const struct arguments *request)
 }
 
 static redisReply *
-ask(struct client *client, const struct arguments *request, bool write,
-    int64_t overtime_ns)
+retry_until_answered(struct client *client, const struct arguments *request,
+    bool is_write, int64_t overtime_ns)
 {
-	bool single = client->wait_ns == 0;
-	struct retry retry =
-	    retry_begin(client, single ? client->try_ns : client->wait_ns);
-	int64_t first_ns = boot_now_ns();	/* of a try that may be done */
+	bool is_single_try = client->wait_ns == 0;
+	struct retry retry = retry_begin(client,
+	    is_single_try ? client->try_ns : client->wait_ns);
+	/* This is the time of the first try that may have been applied. */
+	int64_t first_sent_ns = boot_now_ns();
 	redisReply *reply;
 
-	retry.is_write = write;
+	retry.is_write = is_write;
 	retry.overtime_ns = overtime_ns;
 	ctl_exit_if_signalled();
-	while ((reply = try_once(&retry, request)) == NULL) {
-		if (single || ctl_get_caught_signal() != 0 ||
+	while ((reply = try_request_once(&retry, request)) == NULL) {
+		if (is_single_try || ctl_get_caught_signal() != 0 ||
 		    !retry_pause(&retry))
-			give_up(client, retry.may_have_arrived);
+			exit_unanswered(client, retry.may_have_arrived);
 		if (!retry.may_have_arrived)
-			first_ns = boot_now_ns();
-		else if (boot_now_ns() - first_ns > REPEAT_NS)
-			give_up(client, true);
+			first_sent_ns = boot_now_ns();
+		else if (boot_now_ns() - first_sent_ns > RESEND_LIMIT_NS)
+			exit_unanswered(client, true);
 	}
-	if (write)
+	if (is_write)
 		client->was_resent = retry.may_have_arrived;
 	return reply;
 }
@@ -79,58 +82,59 @@ ask(struct client *client, const struct arguments *request, bool write,
 redisReply *
 client_read(struct client *client, const struct arguments *request)
 {
-	return ask(client, request, false, 0);
+	return retry_until_answered(client, request, false, 0);
 }
 
-/* A change that is not part of a session: sent again, it is another one. */
 redisReply *
 client_change_members(struct client *client, const struct arguments *request)
 {
-	return ask(client, request, true, 0);
+	return retry_until_answered(client, request, true, 0);
 }
 
 void
 client_make_idempotent(struct client *client, const struct arguments *request,
-    struct arguments *once, char seq[24])
+    struct arguments *wrapped, char seq[INT_TEXT_SIZE])
 {
 	uint64_t bytes;
 	int i;
 
-	if (client->client[0] == '\0') {
+	if (client->session[0] == '\0') {
 		if (getrandom(&bytes, sizeof(bytes), 0) != sizeof(bytes))
 			err(EX_OSERR, "cannot get random bytes");
-		(void)snprintf(client->client, sizeof(client->client),
+		(void)snprintf(client->session, sizeof(client->session),
 		    "raftctl-%016" PRIx64, bytes);
 	}
-	arguments_add(once, "REQ");
-	arguments_add(once, client->client);
-	arguments_add_int(once, seq, 24, (int64_t)++client->seq);
+	arguments_add(wrapped, "REQ");
+	arguments_add(wrapped, client->session);
+	arguments_add_int(wrapped, seq, INT_TEXT_SIZE, (int64_t)++client->seq);
 	for (i = 0; i < request->cnt; i++)
-		arguments_add_bytes(once, request->values[i], request->len[i]);
+		arguments_add_bytes(wrapped, request->values[i],
+		    request->len[i]);
 }
 
 redisReply *
 client_write(struct client *client, const struct arguments *request)
 {
-	struct arguments once = { 0 };
-	char seq[24];
+	struct arguments wrapped = { 0 };
+	char seq[INT_TEXT_SIZE];
 
-	client_make_idempotent(client, request, &once, seq);
-	return ask(client, &once, true, client->overtime_ns);
+	client_make_idempotent(client, request, &wrapped, seq);
+	return retry_until_answered(client, &wrapped, true,
+	    client->overtime_ns);
 }
 
 bool
 client_finds_majority(struct client *client)
 {
-	bool single = client->wait_ns == 0;
-	struct retry retry =
-	    retry_begin(client, single ? client->try_ns : client->wait_ns);
+	bool is_single_try = client->wait_ns == 0;
+	struct retry retry = retry_begin(client,
+	    is_single_try ? client->try_ns : client->wait_ns);
 	struct arguments request = { 0 };
 	redisReply *reply;
 
 	arguments_add(&request, "REVISION");
 	while (retry_send(&retry, &request, &reply) != RETRY_ANSWERED)
-		if (single || !retry_pause(&retry))
+		if (is_single_try || !retry_pause(&retry))
 			return false;
 	reply_exit_on_error(reply);
 	freeReplyObject(reply);

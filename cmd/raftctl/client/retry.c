@@ -1,4 +1,4 @@
-/* retry: one try of a request, what its end means, and the pause after it. */
+/* retry: send a request once, classify the outcome, and pause between tries. */
 
 #include "retry.h"
 
@@ -13,8 +13,9 @@
 #include "cmd/raftctl/base/signals.h"
 #include "lib/base/num.h"
 
-#define FAIR_NS		(NUM_NS_PER_S / 2)
-#define LONG_REQUEST	32768		/* bytes: 0.25 s at 1 Mbit/s */
+#define TRY_MIN_NS		(NUM_NS_PER_S / 2)
+/* Sending a request of this size takes a quarter of a second at 1 Mbit/s. */
+#define LARGE_REQUEST_BYTES	32768
 
 /* --- reasons ------------------------------------------------------------- */
 
@@ -57,9 +58,12 @@ client_describe_failure(const struct client *client)
 	return text;
 }
 
-/* True once, but not when the end, which says the same, is near. */
+/*
+ * Return true at most once for each request.  Near the deadline, return false,
+ * because the final error will give the same reason.
+ */
 static bool
-is_time_to_tell(struct retry *retry)
+is_time_to_warn(struct retry *retry)
 {
 	if (!mono_passed(retry->warn_at) ||
 	    mono_left_ns(retry->deadline) <= CTL_WARN_MARGIN_NS)
@@ -70,20 +74,25 @@ is_time_to_tell(struct retry *retry)
 
 /* --- one try ------------------------------------------------------------- */
 
-/* A last try without time for its answer would turn "no" into "perhaps". */
+/*
+ * Give the last try a minimum time, even beyond the deadline.  If it had no
+ * time for its answer, a definite failure would become an unknown outcome.
+ */
 static int64_t
-limit_try(const struct client *client, struct mono deadline, int64_t try_ns,
-    bool may_have_arrived)
+choose_try_timeout(const struct client *client, struct mono deadline,
+    int64_t try_ns, bool may_have_arrived)
 {
 	int64_t left_ns = mono_left_ns(deadline);
-	int64_t fair_ns = MIN(client->wait_ns, FAIR_NS);
+	int64_t min_ns = MIN(client->wait_ns, TRY_MIN_NS);
 
-	if (!may_have_arrived && left_ns < fair_ns)
-		left_ns = fair_ns;
+	if (!may_have_arrived && left_ns < min_ns)
+		left_ns = min_ns;
 	return MIN(left_ns, try_ns);
 }
 
-/* False if no node is connected, or the request has not left whole. */
+/*
+ * Return false if no node can be reached, or the request was not sent in full.
+ */
 static bool
 send_request(struct client *client, const struct arguments *request,
     int64_t timeout_ns)
@@ -95,7 +104,10 @@ send_request(struct client *client, const struct arguments *request,
 	return link_send(client->link, request);
 }
 
-/* Takes the reply that was read, or NULL, and returns as client_try_request() does. */
+/*
+ * Record the outcome of a try, and return its reply.  If there is none, or
+ * access was refused, switch to the next node and return NULL.
+ */
 static redisReply *
 finish_try(struct client *client, redisReply *reply, bool *may_have_arrived)
 {
@@ -123,8 +135,8 @@ client_try_request(struct client *client, const struct arguments *request,
 {
 	redisReply *reply = NULL;
 
-	if (send_request(client, request,
-	    limit_try(client, deadline, timeout_ns, *may_have_arrived)))
+	if (send_request(client, request, choose_try_timeout(client, deadline,
+	    timeout_ns, *may_have_arrived)))
 		reply = link_read_reply(client->link);
 	return finish_try(client, reply, may_have_arrived);
 }
@@ -155,23 +167,25 @@ has_time_left(struct retry *retry, bool may_have_arrived)
 	return !mono_passed(retry->deadline);
 }
 
+/* Is the request large, or has there been a timeout for every node? */
 static bool
-is_copy_useless(const struct retry *retry, const struct arguments *request)
+is_resending_useless(const struct retry *retry, const struct arguments *request)
 {
 	size_t len = 0;
 
 	for (int i = 0; i < request->cnt; i++)
 		len += request->len[i];
-	return len >= LONG_REQUEST ||
+	return len >= LARGE_REQUEST_BYTES ||
 	    retry->silent_cnt >= retry->client->endpoints_cnt;
 }
 
 /*
- * Wait for the first byte of the reply while the request is leaving, or the
- * node is alive: such a node answers by itself when the cluster gets stuck.
+ * Wait for the reply as long as the request is still being transmitted, or the
+ * node answers PING.  A live node sends an error by itself if the cluster is
+ * stuck.  Return true once the reply begins to arrive.
  */
 static bool
-await_living_node(struct retry *retry, int64_t timeout_ns)
+await_reply_while_alive(struct retry *retry, int64_t timeout_ns)
 {
 	struct client *client = retry->client;
 	size_t undelivered = link_count_undelivered(client->link);
@@ -183,14 +197,15 @@ await_living_node(struct retry *retry, int64_t timeout_ns)
 
 		if (!has_time_left(retry, retry->is_write))
 			return false;
-		step_ns = limit_try(client, retry->deadline, half_ns, true);
+		step_ns =
+		    choose_try_timeout(client, retry->deadline, half_ns, true);
 		if (ctl_get_caught_signal() != 0)
 			return link_await_input(client->link, step_ns);
 		undelivered = link_count_undelivered(client->link);
 		if (undelivered == before &&
 		    !client_node_is_alive(client, step_ns))
 			return link_await_input(client->link, 0);
-		if (is_time_to_tell(retry))
+		if (is_time_to_warn(retry))
 			warnx("%s has not answered yet; waiting",
 			    client->node_name);
 	}
@@ -198,18 +213,18 @@ await_living_node(struct retry *retry, int64_t timeout_ns)
 }
 
 static redisReply *
-exchange(struct retry *retry, const struct arguments *request)
+send_and_receive(struct retry *retry, const struct arguments *request)
 {
 	struct client *client = retry->client;
 	int64_t timeout_ns;
 	redisReply *reply;
 
-	timeout_ns = limit_try(client, retry->deadline, retry->try_ns,
+	timeout_ns = choose_try_timeout(client, retry->deadline, retry->try_ns,
 	    retry->may_have_arrived);
 	if (!send_request(client, request, timeout_ns))
 		return NULL;
-	if (is_copy_useless(retry, request) &&
-	    !await_living_node(retry, timeout_ns))
+	if (is_resending_useless(retry, request) &&
+	    !await_reply_while_alive(retry, timeout_ns))
 		return NULL;
 	reply = link_read_reply(client->link);
 	if (client->link->state == LINK_SILENT)
@@ -231,7 +246,7 @@ retry_send(struct retry *retry, const struct arguments *request,
 	struct client *client = retry->client;
 	bool arrived = retry->may_have_arrived;
 	redisReply *reply =
-	    finish_try(client, exchange(retry, request), &arrived);
+	    finish_try(client, send_and_receive(retry, request), &arrived);
 
 	*answer = NULL;
 	if (reply != NULL && reply_is_error(reply, "UNKNOWN"))
@@ -264,7 +279,7 @@ retry_pause(struct retry *retry)
 {
 	if (!has_time_left(retry, retry->may_have_arrived))
 		return false;
-	if (is_time_to_tell(retry))
+	if (is_time_to_warn(retry))
 		warnx("%s; trying again",
 		    client_describe_failure(retry->client));
 	ctl_sleep_briefly();

@@ -1,9 +1,10 @@
 /*
- * retry: the one policy for requests that a node does not carry out at once.
+ * retry: decide when a request is sent again, and to which node.
  *
- * A node that declines, or is silent for a try, is left for the next one.  But
- * a copy would only queue behind a long request, or behind any request once all
- * nodes have been silent.  Then raftctl waits as long as its node is alive.
+ * If a node declines a request or does not answer in time, the next node is
+ * tried.  There are two exceptions, in which a second copy would only queue up
+ * after the first: the request is large, or all nodes have already been silent.
+ * raftctl then waits for as long as its node is alive.
  */
 #ifndef CMD_RAFTCTL_CLIENT_RETRY_H
 #define CMD_RAFTCTL_CLIENT_RETRY_H
@@ -11,30 +12,37 @@
 #include "client.h"
 
 enum retry_outcome {
-	RETRY_ANSWERED,		/* the last word, which may be an error */
-	RETRY_DECLINED,		/* no leader, busy, or the leader was lost */
-	RETRY_SILENT,		/* no node could be reached, or answered */
+	RETRY_ANSWERED,		/* The reply is final, but may be an error. */
+	RETRY_DECLINED,		/* The node is busy, or has no leader. */
+	RETRY_SILENT,		/* No node was reached, or none answered. */
 };
 
-/* The tries of one request.  The caller may change the first group. */
+/*
+ * The state of one request's tries.  Callers may set all but the last two
+ * members.
+ */
 struct retry {
 	struct mono deadline;
-	int64_t try_ns;		/* for the answer of one node */
-	int64_t overtime_ns;	/* after the deadline, if it may be done */
-	struct mono warn_at;	/* when a delay is reported; or MONO_NEVER */
+	int64_t try_ns;		/* The time limit of one try. */
+	/* The deadline is extended once by this if a write may have arrived. */
+	int64_t overtime_ns;
+	struct mono warn_at;	/* When to warn of a delay, or MONO_NEVER. */
 	bool is_write;
-	bool may_have_arrived;		/* a try may have changed something */
+	/* A try of this write may have been applied. */
+	bool may_have_arrived;
 
 	struct client *client;
-	size_t silent_cnt;	/* tries that ran out of time */
+	size_t silent_cnt;	/* The number of tries that timed out. */
 };
 
-/* For a read that may take wait_ns in all. */
+/*
+ * Prepare to retry a request for wait_ns.  It is a read unless is_write is set.
+ */
 struct retry	retry_begin(struct client *client, int64_t wait_ns);
 
 /*
- * One try.  With RETRY_ANSWERED, *reply becomes the caller's.  Otherwise it is
- * NULL, and the next try goes to another node.
+ * Send the request once.  With RETRY_ANSWERED, the caller must free *answer.
+ * Otherwise *answer is NULL, and the next try goes to another node.
  */
 enum retry_outcome	retry_send(struct retry *retry,
     const struct arguments *request, redisReply **answer);
@@ -42,7 +50,7 @@ enum retry_outcome	retry_send(struct retry *retry,
 /* Free an answer that is of no use, and go on to another node. */
 void	retry_reject(struct retry *retry, redisReply *reply);
 
-/* Pause before the next try; false if the time is over. */
+/* Pause before the next try.  Return false if the deadline has passed. */
 bool	retry_pause(struct retry *retry);
 
 #endif /* CMD_RAFTCTL_CLIENT_RETRY_H */

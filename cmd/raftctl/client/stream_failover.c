@@ -1,4 +1,7 @@
-/* stream_failover: follow revisions or records from node to node, within one cluster. */
+/*
+ * stream_failover: keep watch and tail going on another node when their node
+ * fails or falls behind.
+ */
 
 #include <err.h>
 #include <string.h>
@@ -9,12 +12,12 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define BLOCK_NS	INT64_C(3000000000)	/* until a node is given up */
+#define STREAM_TIMEOUT_NS	INT64_C(3000000000)
 
 /*
- * A cluster that was made again, for example to load a backup, counts by itself:
- * our numbers mean something else there, or nothing yet.  Its nodes are new, and so
- * is the connection.
+ * A cluster that was created again, for example to load a backup, has its own
+ * revision numbers, so our position means nothing there.  Only a new connection
+ * can lead to such a cluster.
  */
 bool
 client_verify_cluster(struct client *client)
@@ -46,25 +49,29 @@ client_read_stream(struct client *client, const struct arguments *request)
 {
 	bool was_served = client->link != NULL;
 	struct retry retry;
-	struct mono tell;
+	struct mono warn_at;
 	redisReply *reply;
 
-	client_refresh_members(client, BLOCK_NS);
+	client_refresh_members(client, STREAM_TIMEOUT_NS);
 	retry = retry_begin(client, client->wait_ns);
-	tell = retry.warn_at;
+	warn_at = retry.warn_at;
 	retry.warn_at = MONO_NEVER;
 	for (;;) {
 		bool may_have_arrived = false;
 
 		reply = client_try_request(client, request, MONO_NEVER,
-		    BLOCK_NS, &may_have_arrived);
+		    STREAM_TIMEOUT_NS, &may_have_arrived);
 		if (reply != NULL && !client_verify_cluster(client)) {
 			freeReplyObject(reply);
 			return NULL;
 		}
+		/*
+		 * A busy stream runs no idle check, so new data resets the
+		 * count.
+		 */
 		if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
 		    reply->elements > 1)
-			client->leaderless_checks = 0;	/* a busy stream has no time for a look */
+			client->leaderless_checks = 0;
 		if (reply != NULL && !client->is_unverified &&
 		    !reply_is_error(reply, "BUSY"))
 			return reply;
@@ -74,11 +81,11 @@ client_read_stream(struct client *client, const struct arguments *request)
 		if (was_served)
 			retry.deadline = mono_after(client->wait_ns);
 		was_served = false;
-		/* One silent node is no news. */
+		/* Warn only after every node has been tried. */
 		if (client->endpoints_tried >= client->endpoints_cnt &&
-		    mono_passed(tell)) {
-			retry.warn_at = tell;
-			tell = MONO_NEVER;
+		    mono_passed(warn_at)) {
+			retry.warn_at = warn_at;
+			warn_at = MONO_NEVER;
 		}
 		if (!retry_pause(&retry))
 			errx(EX_UNAVAILABLE, "%s",
@@ -86,9 +93,9 @@ client_read_stream(struct client *client, const struct arguments *request)
 	}
 }
 
-/* The number that comes next, as the leader says; 0: it does not say it. */
+/* Return the leader's next revision or record number, or 0 on failure. */
 static int64_t
-next_number(struct client *client, const char *command)
+read_leader_position(struct client *client, const char *command)
 {
 	redisReply *reply = client->link == NULL ? NULL :
 	    client_check_refusal(client,
@@ -116,7 +123,7 @@ client_check_idle_stream(struct client *client, const char *command,
 	if (reply != NULL && from >= client->leader_next &&
 	    (reply->type != REDIS_REPLY_STRING ||
 	    strstr(reply->str, "\nleader:n") != NULL))
-		next = next_number(client, command);
+		next = read_leader_position(client, command);
 	if (next != 0) {
 		client->leaderless_checks = 0;
 		client->leader_next = next;
@@ -135,32 +142,35 @@ read_number(struct client *client, const char *command, size_t element)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
-	int64_t v;
+	int64_t number;
 
 	arguments_add(&request, command);
 	reply = client_read(client, &request);
 	if (reply->type != REDIS_REPLY_INTEGER)
 		reply_expect(reply, REDIS_REPLY_ARRAY, element + 1);
-	v = reply->type == REDIS_REPLY_INTEGER ? reply->integer :
+	number = reply->type == REDIS_REPLY_INTEGER ? reply->integer :
 	    reply->element[element]->integer;
 	freeReplyObject(reply);
-	return v;
+	return number;
 }
 
-/* If no file here names the cluster that the number belongs to, the node must. */
+/*
+ * A revision is valid in only one cluster.  If no local file names that
+ * cluster, ask the node that gave the number.
+ */
 int64_t
 client_read_number(struct client *client, const char *command, size_t element)
 {
 	struct mono deadline = mono_after(client->wait_ns);
 
 	for (;;) {
-		int64_t v = read_number(client, command, element);
+		int64_t number = read_number(client, command, element);
 
 		if (client->cluster_name[0] != '\0')
-			return v;
+			return number;
 		(void)client_verify_cluster(client);
 		if (!client->is_unverified)
-			return v;
+			return number;
 		if (mono_passed(deadline))
 			errx(EX_UNAVAILABLE, "%s did not say which cluster it "
 			    "belongs to", client->node_name);
