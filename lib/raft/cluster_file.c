@@ -1,4 +1,4 @@
-/* cluster_file: written by hand-readable lines, read back strictly. */
+/* cluster_file: parse, write, create and delete the cluster file of a node. */
 
 #include "cluster_file.h"
 
@@ -22,10 +22,14 @@
 #include "lib/os/sock.h"
 
 #define FILE_NAME	"cluster"
+#define FIRST_LINE	"dsutils-raft 1\n"
+#define FIRST_LINE_LEN	(sizeof(FIRST_LINE) - 1)
+#define FIELD_LINES	4	/* They are cluster, node, state and voters. */
 #define TERM_NAME	"term"
-#define TERM_MAX	(UINT64_C(1) << 55)	/* far below what peers refuse */
+/* This limit is far below the terms that peers refuse. */
+#define TERM_MAX	(UINT64_C(1) << 55)
 
-static const char *const states[] = { "new", "joining", "started",
+static const char *const state_names[] = { "new", "joining", "started",
 	"recovering", "retired" };
 
 int
@@ -44,28 +48,29 @@ int
 cluster_parse_member(const char *text, uint64_t *id,
     char address[CLUSTER_ADDRESS_MAX])
 {
-	const char *at = strchr(text, '=');
+	const char *equals = strchr(text, '=');
 	char name[16];
 
 	address[0] = '\0';
-	if (at == NULL)
+	if (equals == NULL)
 		return cluster_parse_id(text, id);
-	if ((size_t)(at - text) >= sizeof(name) || strlcpy(address, at + 1,
-	    CLUSTER_ADDRESS_MAX) >= CLUSTER_ADDRESS_MAX ||
+	if ((size_t)(equals - text) >= sizeof(name) || strlcpy(address,
+	    equals + 1, CLUSTER_ADDRESS_MAX) >= CLUSTER_ADDRESS_MAX ||
 	    !sock_tcp_valid(address)) {
 		errno = EINVAL;
 		return -1;
 	}
-	memcpy(name, text, (size_t)(at - text));
-	name[at - text] = '\0';
+	memcpy(name, text, (size_t)(equals - text));
+	name[equals - text] = '\0';
 	return cluster_parse_id(name, id);
 }
 
 int
-cluster_format_owner(const struct cluster *c, char text[CLUSTER_OWNER_LEN])
+cluster_format_owner(const struct cluster *cluster,
+    char text[CLUSTER_OWNER_LEN])
 {
-	return snprintf(text, CLUSTER_OWNER_LEN, "%s n%" PRIu64 "\n", c->name,
-	    c->id);
+	return snprintf(text, CLUSTER_OWNER_LEN, "%s n%" PRIu64 "\n",
+	    cluster->name, cluster->id);
 }
 
 int
@@ -82,7 +87,7 @@ cluster_generate_name(char name[CLUSTER_NAME_LEN + 1])
 }
 
 static int
-data_path(const char *dir, uint64_t id, char path[PATH_MAX])
+format_data_path(const char *dir, uint64_t id, char path[PATH_MAX])
 {
 	if (snprintf(path, PATH_MAX, "%s/n%" PRIu64 "/data", dir, id) >=
 	    PATH_MAX) {
@@ -93,45 +98,46 @@ data_path(const char *dir, uint64_t id, char path[PATH_MAX])
 }
 
 static int
-open_data(const char *dir, uint64_t id)
+open_data_dir(const char *dir, uint64_t id)
 {
 	char path[PATH_MAX];
 
-	return data_path(dir, id, path) == -1 ? -1 :
+	return format_data_path(dir, id, path) == -1 ? -1 :
 	    open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* Close fd, and return rc with its errno. */
+/* Close fd without changing errno, and return rc. */
 static int
-closing(int fd, int rc)
+close_and_return(int fd, int rc)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
 	(void)close(fd);
-	errno = saved;
+	errno = saved_errno;
 	return rc;
 }
 
 /* --- reading ------------------------------------------------------------- */
 
 static int
-parse_voters(char *list, struct cluster *c)
+parse_voters(char *list, struct cluster *cluster)
 {
 	char *word;
 
-	c->voters_cnt = 0;
+	cluster->voters_cnt = 0;
 	while ((word = strsep(&list, " ")) != NULL) {
-		if (c->voters_cnt == CLUSTER_NODES_MAX || cluster_parse_member(
-		    word, &c->voters[c->voters_cnt],
-		    c->addresses[c->voters_cnt]) == -1)
+		if (cluster->voters_cnt == CLUSTER_NODES_MAX ||
+		    cluster_parse_member(word,
+		    &cluster->voters[cluster->voters_cnt],
+		    cluster->addresses[cluster->voters_cnt]) == -1)
 			return -1;
-		c->voters_cnt++;
+		cluster->voters_cnt++;
 	}
 	return 0;
 }
 
 static int
-parse_line(char *key, char *value, struct cluster *c)
+parse_line(char *key, char *value, struct cluster *cluster)
 {
 	size_t i;
 
@@ -139,18 +145,19 @@ parse_line(char *key, char *value, struct cluster *c)
 		if (strlen(value) != CLUSTER_NAME_LEN ||
 		    strspn(value, "0123456789abcdef") != CLUSTER_NAME_LEN)
 			return -1;
-		memcpy(c->name, value, CLUSTER_NAME_LEN + 1);
+		memcpy(cluster->name, value, CLUSTER_NAME_LEN + 1);
 		return 0;
 	}
 	if (strcmp(key, "node") == 0)
-		return cluster_parse_member(value, &c->id, c->address);
+		return cluster_parse_member(value, &cluster->id,
+		    cluster->address);
 	if (strcmp(key, "voters") == 0)
-		return parse_voters(value, c);
+		return parse_voters(value, cluster);
 	if (strcmp(key, "state") != 0)
 		return -1;
-	for (i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
-		if (strcmp(value, states[i]) == 0) {
-			c->state = (enum cluster_state)i;
+	for (i = 0; i < sizeof(state_names) / sizeof(state_names[0]); i++) {
+		if (strcmp(value, state_names[i]) == 0) {
+			cluster->state = (enum cluster_state)i;
 			return 0;
 		}
 	}
@@ -158,24 +165,24 @@ parse_line(char *key, char *value, struct cluster *c)
 }
 
 static int
-parse(char *text, uint64_t id, struct cluster *c)
+parse_cluster_file(char *text, uint64_t id, struct cluster *cluster)
 {
 	char *line, *value;
 	int lines = 0;
 
-	if (strncmp(text, "dsutils-raft 1\n", 15) != 0)
+	if (strncmp(text, FIRST_LINE, FIRST_LINE_LEN) != 0)
 		goto bad;
-	text += 15;
-	memset(c, 0, sizeof(*c));
+	text += FIRST_LINE_LEN;
+	memset(cluster, 0, sizeof(*cluster));
 	while ((line = strsep(&text, "\n")) != NULL && text != NULL) {
 		value = line;
 		line = strsep(&value, " ");
-		if (value == NULL || parse_line(line, value, c) == -1)
+		if (value == NULL || parse_line(line, value, cluster) == -1)
 			goto bad;
 		lines++;
 	}
-	if (lines != 4 || c->id != id || c->name[0] == '\0' ||
-	    c->voters_cnt == 0)
+	if (lines != FIELD_LINES || cluster->id != id ||
+	    cluster->name[0] == '\0' || cluster->voters_cnt == 0)
 		goto bad;
 	return 0;
 bad:
@@ -187,23 +194,23 @@ int
 cluster_file_read(const char *dir, uint64_t id, const char *name,
     char text[CLUSTER_FILE_MAX])
 {
-	int dirfd = open_data(dir, id), fd, len;
+	int dirfd = open_data_dir(dir, id), fd, len;
 
-	if (dirfd == -1 ||
-	    (fd = closing(dirfd, openat(dirfd, name, O_RDONLY | FSDUR_INSIDE))) == -1 ||
-	    (len = closing(fd, (int)fsdur_pread_all(fd, text,
-	    CLUSTER_FILE_MAX - 1, 0))) == -1)
+	if (dirfd == -1 || (fd = close_and_return(dirfd, openat(dirfd, name,
+	    O_RDONLY | FSDUR_INSIDE))) == -1 || (len = close_and_return(fd,
+	    (int)fsdur_pread_all(fd, text, CLUSTER_FILE_MAX - 1, 0))) == -1)
 		return -1;
 	text[len] = '\0';
 	return len;
 }
 
 int
-cluster_read(const char *dir, uint64_t id, struct cluster *c)
+cluster_read(const char *dir, uint64_t id, struct cluster *cluster)
 {
 	char text[CLUSTER_FILE_MAX];
 
-	return cluster_file_read(dir, id, FILE_NAME, text) == -1 ? -1 : parse(text, id, c);
+	return cluster_file_read(dir, id, FILE_NAME, text) == -1 ? -1 :
+	    parse_cluster_file(text, id, cluster);
 }
 
 int
@@ -214,7 +221,8 @@ cluster_term_read(const char *dir, uint64_t id, uint64_t *term)
 	*term = 0;
 	if (cluster_file_read(dir, id, TERM_NAME, text) == -1)
 		return errno == ENOENT ? 0 : -1;
-	if (num_u64(strsep(&rest, "\n"), 0, TERM_MAX, term) == 0 && rest != NULL)
+	if (num_u64(strsep(&rest, "\n"), 0, TERM_MAX, term) == 0 &&
+	    rest != NULL)
 		return 0;
 	errno = EBADMSG;
 	return -1;
@@ -223,54 +231,58 @@ cluster_term_read(const char *dir, uint64_t id, uint64_t *term)
 /* --- writing ------------------------------------------------------------- */
 
 static int
-put_member(struct buf *b, uint64_t id, const char *address)
+format_member(struct buf *out, uint64_t id, const char *address)
 {
-	return buf_printf(b, " n%" PRIu64 "%s%s", id,
+	return buf_printf(out, " n%" PRIu64 "%s%s", id,
 	    address[0] == '\0' ? "" : "=", address);
 }
 
 static int
-format(const struct cluster *c, struct buf *b)
+format_cluster_file(const struct cluster *cluster, struct buf *out)
 {
 	size_t i;
 
-	if (buf_printf(b, "dsutils-raft 1\ncluster %s\nnode", c->name) == -1 ||
-	    put_member(b, c->id, c->address) == -1 ||
-	    buf_printf(b, "\nstate %s\nvoters", states[c->state]) == -1)
+	if (buf_printf(out, FIRST_LINE "cluster %s\nnode",
+	    cluster->name) == -1 || format_member(out, cluster->id,
+	    cluster->address) == -1 || buf_printf(out, "\nstate %s\nvoters",
+	    state_names[cluster->state]) == -1)
 		return -1;
-	for (i = 0; i < c->voters_cnt; i++)
-		if (put_member(b, c->voters[i], c->addresses[i]) == -1)
+	for (i = 0; i < cluster->voters_cnt; i++)
+		if (format_member(out, cluster->voters[i],
+		    cluster->addresses[i]) == -1)
 			return -1;
-	return buf_put_byte(b, '\n');
+	return buf_put_byte(out, '\n');
 }
 
 static int
-write_at(int dirfd, const struct cluster *c)
+write_cluster_file(int dirfd, const struct cluster *cluster)
 {
-	struct buf b = { 0 };
+	struct buf out = { 0 };
 	int rc;
 
-	rc = format(c, &b) == -1 ? -1 :
-	    share_write(dirfd, FILE_NAME, b.data, b.len, 0600, (gid_t)-1);
-	buf_release(&b);
+	rc = format_cluster_file(cluster, &out) == -1 ? -1 :
+	    share_write(dirfd, FILE_NAME, out.data, out.len, 0600, (gid_t)-1);
+	buf_release(&out);
 	return rc;
 }
 
 int
-cluster_write(const char *dir, const struct cluster *c)
+cluster_write(const char *dir, const struct cluster *cluster)
 {
-	int dirfd = open_data(dir, c->id);
+	int dirfd = open_data_dir(dir, cluster->id);
 
-	return dirfd == -1 ? -1 : closing(dirfd, write_at(dirfd, c));
+	return dirfd == -1 ? -1 :
+	    close_and_return(dirfd, write_cluster_file(dirfd, cluster));
 }
 
 int
-cluster_file_write(const char *dir, uint64_t id, const char *name, const char *text)
+cluster_file_write(const char *dir, uint64_t id, const char *name,
+    const char *text)
 {
-	int dirfd = open_data(dir, id);
+	int dirfd = open_data_dir(dir, id);
 
-	return dirfd == -1 ? -1 : closing(dirfd, share_write(dirfd, name,
-	    text, strlen(text), 0600, (gid_t)-1));
+	return dirfd == -1 ? -1 : close_and_return(dirfd,
+	    share_write(dirfd, name, text, strlen(text), 0600, (gid_t)-1));
 }
 
 int
@@ -287,7 +299,8 @@ write_keys(const char *dir, uint64_t id, const char *keys)
 {
 	if (cluster_file_write(dir, id, CLUSTER_KEYED, "") == -1)
 		return -1;
-	return keys[0] == '\0' ? 0 : cluster_file_write(dir, id, CLUSTER_KEYS, keys);
+	return keys[0] == '\0' ? 0 :
+	    cluster_file_write(dir, id, CLUSTER_KEYS, keys);
 }
 
 static void
@@ -299,79 +312,84 @@ unlink_files(int dirfd)
 	(void)unlinkat(dirfd, CLUSTER_KEYED, 0);
 }
 
-/* Make name in dirfd if it is not there; open it.  It is there to stay. */
+/* Open a subdirectory, creating it if needed, and sync its name to disk. */
 static int
-open_dir(int dirfd, const char *name)
+open_or_create_dir(int dirfd, const char *name)
 {
-	int fd = openat(dirfd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC), saved;
+	int fd = openat(dirfd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+	    saved_errno;
 
 	if (fd == -1 && errno == ENOENT)
 		fd = share_dir(dirfd, name, 0700, (gid_t)-1);
 	if (fd == -1 || fsdur_sync_dir(dirfd) == 0)
 		return fd;
-	saved = errno;
+	saved_errno = errno;
 	(void)close(fd);
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
-/* The same for the cluster's directory. */
 static int
-open_top(const char *dir)
+open_or_create_cluster_dir(const char *dir)
 {
 	char *head = strdup(dir), *tail = strdup(dir);
-	int up = -1, fd = -1, saved;
+	int parent_fd = -1, fd = -1, saved_errno;
 
 	if (head != NULL && tail != NULL) {
-		up = open(dirname(head), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		/* One that may not be read cannot be synced, either. */
-		fd = up != -1 ? open_dir(up, basename(tail)) :
+		parent_fd =
+		    open(dirname(head), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		/* If the parent is unreadable, it cannot be synced either. */
+		fd = parent_fd != -1 ?
+		    open_or_create_dir(parent_fd, basename(tail)) :
 		    open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
-	saved = errno;
-	if (up != -1)
-		(void)close(up);
+	saved_errno = errno;
+	if (parent_fd != -1)
+		(void)close(parent_fd);
 	free(head);
 	free(tail);
-	errno = saved;
+	errno = saved_errno;
 	return fd;
 }
 
 int
-cluster_create(const char *dir, const struct cluster *c, const char *keys)
+cluster_create(const char *dir, const struct cluster *cluster, const char *keys)
 {
 	char name[32];
-	int top, node = -1, data = -1, rc = -1, saved;
-	bool ours = false;
+	int cluster_fd, node_fd = -1, data_fd = -1, rc = -1, saved_errno;
+	bool is_new = false;
 
-	if ((top = open_top(dir)) == -1)
+	if ((cluster_fd = open_or_create_cluster_dir(dir)) == -1)
 		return -1;
-	(void)snprintf(name, sizeof(name), "n%" PRIu64, c->id);
-	if ((node = open_dir(top, name)) == -1 ||
-	    (data = open_dir(node, "data")) == -1)
+	(void)snprintf(name, sizeof(name), "n%" PRIu64, cluster->id);
+	if ((node_fd = open_or_create_dir(cluster_fd, name)) == -1 ||
+	    (data_fd = open_or_create_dir(node_fd, "data")) == -1)
 		goto out;
-	if (faccessat(data, FILE_NAME, F_OK, 0) == 0)
+	if (faccessat(data_fd, FILE_NAME, F_OK, 0) == 0)
 		errno = EEXIST;
-	ours = errno == ENOENT;
-	/* Keys come first: a crash must not leave a node that starts without them. */
-	if (ours && (keys == NULL || write_keys(dir, c->id, keys) == 0))
-		rc = write_at(data, c);
+	is_new = errno == ENOENT;
+	/*
+	 * Write the keys first, so that a crash cannot leave a node without
+	 * them.
+	 */
+	if (is_new && (keys == NULL || write_keys(dir, cluster->id, keys) == 0))
+		rc = write_cluster_file(data_fd, cluster);
 out:
-	saved = errno;
-	/* The file has its name already when the last sync fails. */
-	if (rc == -1 && ours)
-		unlink_files(data);
-	/* An empty directory would pass for a node that is down. */
-	if (rc == -1 && node != -1)
-		(void)unlinkat(node, "data", AT_REMOVEDIR);
+	saved_errno = errno;
+	/* If only the last sync has failed, the file already exists. */
+	if (rc == -1 && is_new)
+		unlink_files(data_fd);
+	/* An empty directory would be mistaken for a node that is down. */
+	if (rc == -1 && node_fd != -1)
+		(void)unlinkat(node_fd, "data", AT_REMOVEDIR);
 	if (rc == -1)
-		(void)unlinkat(top, name, AT_REMOVEDIR);
-	if (data != -1)
-		(void)close(data);
-	if (node != -1)
-		(void)close(node);
-	(void)close(top);
-	errno = saved;
+		(void)unlinkat(cluster_fd, name, AT_REMOVEDIR);
+	if (data_fd != -1)
+		(void)close(data_fd);
+	if (node_fd != -1)
+		(void)close(node_fd);
+	(void)close(cluster_fd);
+	errno = saved_errno;
 	return rc;
 }
 
@@ -381,7 +399,8 @@ cluster_delete(const char *dir, uint64_t id)
 	char path[PATH_MAX];
 	int dirfd;
 
-	if (data_path(dir, id, path) == -1 || (dirfd = open_data(dir, id)) == -1)
+	if (format_data_path(dir, id, path) == -1 ||
+	    (dirfd = open_data_dir(dir, id)) == -1)
 		return;
 	unlink_files(dirfd);
 	(void)close(dirfd);

@@ -1,4 +1,4 @@
-/* dns_cache: a list with one item for each address that was ever asked for. */
+/* dns_cache: keep the results of background DNS lookups in a linked list. */
 
 #include "dns_cache.h"
 
@@ -11,43 +11,43 @@
 #include "lib/base/clock.h"
 #include "lib/base/num.h"
 
-#define PAUSE_NS	NUM_NS_PER_S
-#define FRESH_NS	(30 * NUM_NS_PER_S)
+#define LOOKUP_PAUSE_NS	NUM_NS_PER_S
+#define REFRESH_NS	(30 * NUM_NS_PER_S)
 
-struct name {
-	struct name *next;
+struct cache_entry {
+	struct cache_entry *next;
 	char address[SOCK_ADDRESS_MAX];
 	struct sock_places places;
-	int64_t answered_ns;	/* when a result was last taken, or 0 */
-	int lookup_fd;		/* of the running lookup, or -1 */
-	pid_t lookup_owner;	/* the process that began that lookup */
+	int64_t answered_ns;	/* When a result was last collected, or 0. */
+	int lookup_fd;		/* The running lookup's descriptor, or -1. */
+	pid_t lookup_owner;	/* The process that started the lookup. */
 };
 
-static struct name *names;
+static struct cache_entry *cache;
 
-/* Returns NULL if there is no memory. */
-static struct name *
-find_or_add_name(const char *address)
+/* Return the cache entry of this address, or NULL if there is no memory. */
+static struct cache_entry *
+find_or_add_entry(const char *address)
 {
-	struct name *name;
+	struct cache_entry *entry;
 
-	for (name = names; name != NULL; name = name->next)
-		if (strcmp(name->address, address) == 0)
-			return name;
-	name = calloc(1, sizeof(*name));
-	if (name == NULL)
+	for (entry = cache; entry != NULL; entry = entry->next)
+		if (strcmp(entry->address, address) == 0)
+			return entry;
+	entry = calloc(1, sizeof(*entry));
+	if (entry == NULL)
 		return NULL;
-	(void)strlcpy(name->address, address, sizeof(name->address));
-	name->places.error = EAI_AGAIN;
-	name->lookup_fd = -1;
-	name->next = names;
-	names = name;
-	return name;
+	(void)strlcpy(entry->address, address, sizeof(entry->address));
+	entry->places.error = EAI_AGAIN;
+	entry->lookup_fd = -1;
+	entry->next = cache;
+	cache = entry;
+	return entry;
 }
 
 /* Name servers shuffle their answers, so the order does not count. */
 static bool
-are_same_places(const struct sock_places *a, const struct sock_places *b)
+have_same_ip_addresses(const struct sock_places *a, const struct sock_places *b)
 {
 	size_t size = sizeof(a->list[0]);
 
@@ -57,67 +57,75 @@ are_same_places(const struct sock_places *a, const struct sock_places *b)
 	return a->cnt == b->cnt;
 }
 
+/*
+ * If the lookup has ended, store its result.  A failure keeps the old
+ * addresses.
+ */
 static void
-take_result(struct name *name)
+collect_lookup_result(struct cache_entry *entry)
 {
-	struct pollfd lookup = { .fd = name->lookup_fd, .events = POLLIN };
+	struct pollfd lookup = { .fd = entry->lookup_fd, .events = POLLIN };
 	struct sock_places found;
 
-	/* A child may have closed the descriptor, and used its number again. */
-	if (name->lookup_fd != -1 && name->lookup_owner != getpid())
-		name->lookup_fd = -1;
-	if (name->lookup_fd == -1 || poll(&lookup, 1, 0) != 1)
+	/*
+	 * Forget a lookup inherited through fork(2), since this process may
+	 * have reused the descriptor's number.
+	 */
+	if (entry->lookup_fd != -1 && entry->lookup_owner != getpid())
+		entry->lookup_fd = -1;
+	if (entry->lookup_fd == -1 || poll(&lookup, 1, 0) != 1)
 		return;
-	if (sock_tcp_found(name->lookup_fd, &found) != NULL)
-		name->places.error = found.error;
-	else if (!are_same_places(&name->places, &found))
-		name->places = found;
-	(void)close(name->lookup_fd);
-	name->lookup_fd = -1;
-	name->answered_ns = mono_now().ns;
+	if (sock_tcp_found(entry->lookup_fd, &found) != NULL)
+		entry->places.error = found.error;
+	else if (!have_same_ip_addresses(&entry->places, &found))
+		entry->places = found;
+	(void)close(entry->lookup_fd);
+	entry->lookup_fd = -1;
+	entry->answered_ns = mono_now().ns;
 }
 
 static void
-refresh_name(struct name *name, int64_t pause_ns)
+refresh_entry(struct cache_entry *entry, int64_t pause_ns)
 {
-	take_result(name);
-	if (name->lookup_fd != -1)
+	collect_lookup_result(entry);
+	if (entry->lookup_fd != -1)
 		return;
-	if (name->answered_ns != 0 &&
-	    mono_now().ns - name->answered_ns < pause_ns)
+	if (entry->answered_ns != 0 &&
+	    mono_now().ns - entry->answered_ns < pause_ns)
 		return;
-	name->lookup_fd = sock_tcp_lookup(name->address);
-	name->lookup_owner = getpid();
-	take_result(name);	/* An IP address has its result at once. */
+	entry->lookup_fd = sock_tcp_lookup(entry->address);
+	entry->lookup_owner = getpid();
+	/* An IP address has its result at once. */
+	collect_lookup_result(entry);
 }
 
 void
 dns_cache_find(const char *address, struct dns_answer *answer)
 {
-	struct name *name = find_or_add_name(address);
+	struct cache_entry *entry = find_or_add_entry(address);
 
 	*answer = (struct dns_answer){ .lookup_fd = -1 };
-	if (name == NULL) {
+	if (entry == NULL) {
 		answer->why = gai_strerror(EAI_MEMORY);
 		return;
 	}
-	refresh_name(name, PAUSE_NS);
-	answer->places = name->places;
-	answer->lookup_fd = name->lookup_fd;
-	if (name->places.cnt > 0)
+	refresh_entry(entry, LOOKUP_PAUSE_NS);
+	answer->places = entry->places;
+	answer->lookup_fd = entry->lookup_fd;
+	if (entry->places.cnt > 0)
 		return;
-	answer->unanswered = name->places.error == EAI_AGAIN;
-	if (name->answered_ns == 0)
+	answer->unanswered = entry->places.error == EAI_AGAIN;
+	if (entry->answered_ns == 0)
 		answer->why = "the name was not resolved in time";
 	else
-		answer->why = gai_strerror(name->places.error);
+		answer->why = gai_strerror(entry->places.error);
 }
 
 void
 dns_cache_keep_fresh(const char *address)
 {
-	struct name *name = find_or_add_name(address);
+	struct cache_entry *entry = find_or_add_entry(address);
 
-	if (name != NULL)
-		refresh_name(name, FRESH_NS);
+	if (entry != NULL)
+		refresh_entry(entry, REFRESH_NS);
 }

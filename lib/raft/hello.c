@@ -1,4 +1,7 @@
-/* hello: 48 bytes, little-endian. */
+/*
+ * hello: encode and check the 48 little-endian bytes that open a peer
+ * connection.
+ */
 
 #include "hello.h"
 
@@ -10,12 +13,18 @@
 
 #define VERSION_1	1
 
+#define OFFSET_VERSION	8
+#define OFFSET_KIND	12
+#define OFFSET_CLUSTER	16
+#define OFFSET_FROM	32
+#define OFFSET_TO	40
+
 static const unsigned char magic[8] = { 'R', 'A', 'F', 'T', 'N', 'O', 'D',
 	'E' };
 
-/* The 16 bytes whose hexadecimal digits are the name. */
+/* Convert the cluster's name from 32 hexadecimal digits to 16 bytes. */
 static void
-put_cluster(const char *name, unsigned char out[CLUSTER_NAME_LEN / 2])
+pack_cluster_name(const char *name, unsigned char out[CLUSTER_NAME_LEN / 2])
 {
 	char pair[3] = "";
 	size_t i;
@@ -27,35 +36,35 @@ put_cluster(const char *name, unsigned char out[CLUSTER_NAME_LEN / 2])
 }
 
 void
-hello_write(const struct hello *h, unsigned char out[HELLO_LEN])
+hello_write(const struct hello *hello, unsigned char out[HELLO_LEN])
 {
 	memcpy(out, magic, sizeof(magic));
-	le_put32(out + 8, VERSION_1);
-	le_put32(out + 12, (uint32_t)h->kind);
-	put_cluster(h->cluster, out + 16);
-	le_put64(out + 32, h->from);
-	le_put64(out + 40, h->to);
+	le_put32(out + OFFSET_VERSION, VERSION_1);
+	le_put32(out + OFFSET_KIND, (uint32_t)hello->kind);
+	pack_cluster_name(hello->cluster, out + OFFSET_CLUSTER);
+	le_put64(out + OFFSET_FROM, hello->from);
+	le_put64(out + OFFSET_TO, hello->to);
 }
 
 const char *
-hello_read(const unsigned char in[HELLO_LEN], struct hello *h)
+hello_read(const unsigned char in[HELLO_LEN], struct hello *hello)
 {
 	unsigned char cluster[CLUSTER_NAME_LEN / 2];
-	uint32_t kind = le_get32(in + 12);
+	uint32_t kind = le_get32(in + OFFSET_KIND);
 
-	h->from = le_get64(in + 32);
-	put_cluster(h->cluster, cluster);
+	hello->from = le_get64(in + OFFSET_FROM);
+	pack_cluster_name(hello->cluster, cluster);
 	if (memcmp(in, magic, sizeof(magic)) != 0)
 		return "not_a_node";
-	if (le_get32(in + 8) != VERSION_1)
+	if (le_get32(in + OFFSET_VERSION) != VERSION_1)
 		return "other_version";
-	if (memcmp(in + 16, cluster, sizeof(cluster)) != 0)
+	if (memcmp(in + OFFSET_CLUSTER, cluster, sizeof(cluster)) != 0)
 		return "other_cluster";
-	if (le_get64(in + 40) != h->to || h->from == 0 ||
-	    h->from > CLUSTER_ID_MAX || h->from == h->to)
+	if (le_get64(in + OFFSET_TO) != hello->to || hello->from == 0 ||
+	    hello->from > CLUSTER_ID_MAX || hello->from == hello->to)
 		return "other_node";
 	if (kind < HELLO_RAFT || kind > HELLO_CLIENT)
 		return "unknown_kind";
-	h->kind = (enum hello_kind)kind;
+	hello->kind = (enum hello_kind)kind;
 	return NULL;
 }

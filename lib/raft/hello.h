@@ -1,6 +1,6 @@
 /*
- * hello: the first message of whoever connects to the address that a node has
- * for other nodes: who it is, of which cluster, and what for.
+ * hello: the first message on a connection to a node's peer port.  It names the
+ * sender, its cluster, and the purpose of the connection.
  *
  * Source:  raft-wire(5), "Hello".
  */
@@ -11,26 +11,32 @@
 
 #define HELLO_LEN	48
 
-/* The numbers are in the message. */
+/* These values are sent on the wire, so they must not change. */
 enum hello_kind {
-	HELLO_RAFT = 1,		/* libraft's messages follow */
-	HELLO_ASK = 2,		/* questions of another node */
-	HELLO_CLIENT = 3,	/* a client of this cluster, without a password */
+	HELLO_RAFT = 1,		/* Messages of libraft follow. */
+	HELLO_ASK = 2,		/* Queries from another node follow. */
+	/* Client commands follow, without a password. */
+	HELLO_CLIENT = 3,
 };
 
 struct hello {
-	const char *cluster;	/* its name, see cluster_file.h */
-	uint64_t from, to;	/* numbers of nodes; a client's: where it is */
+	/* The cluster's name, as in the cluster file. */
+	const char *cluster;
+	/*
+	 * These are node ids.  A client sends the id of a node on its machine.
+	 */
+	uint64_t from, to;
 	enum hello_kind kind;
 };
 
-void	hello_write(const struct hello *h, unsigned char out[HELLO_LEN]);
+void	hello_write(const struct hello *hello, unsigned char out[HELLO_LEN]);
 
 /*
- * h->cluster and h->to are those of the node that was called.  NULL, and the
- * rest of h is set; or in a word why the caller is refused.
+ * Check a received message against hello->cluster and hello->to, which the
+ * caller has set.  If it is valid, fill in the other members and return NULL.
+ * Otherwise return the reason for refusing it, as one word.
  */
 const char	*hello_read(const unsigned char in[HELLO_LEN],
-		    struct hello *h);
+		    struct hello *hello);
 
 #endif /* LIB_RAFT_HELLO_H */

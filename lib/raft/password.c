@@ -1,4 +1,4 @@
-/* password: see password.h. */
+/* password: read and validate the first line of a password file. */
 
 #include "password.h"
 
@@ -9,20 +9,21 @@
 int
 password_read(const char *path, char password[PASSWORD_MAX])
 {
-	FILE *f = fopen(path, "re");
+	FILE *file = fopen(path, "re");
 	size_t len = 0;
 	int ch, errnum;
 
-	if (f == NULL)
+	if (file == NULL)
 		return -1;
-	(void)setvbuf(f, NULL, _IONBF, 0);	/* the rest of a pipe is not ours */
-	while ((ch = getc(f)) > 0 && ch != '\n' && len < PASSWORD_MAX - 1)
+	/* Read unbuffered, so that the rest of a pipe is left for others. */
+	(void)setvbuf(file, NULL, _IONBF, 0);
+	while ((ch = getc(file)) > 0 && ch != '\n' && len < PASSWORD_MAX - 1)
 		password[len++] = (char)ch;
 	if (len > 0 && password[len - 1] == '\r')
 		len--;
-	errnum = ferror(f) ? errno : len == 0 || len > PASSWORD_MAX - 2 ||
+	errnum = ferror(file) ? errno : len == 0 || len > PASSWORD_MAX - 2 ||
 	    (ch != '\n' && ch != EOF) ? EBADMSG : 0;
-	(void)fclose(f);
+	(void)fclose(file);
 	errno = errnum;
 	if (errnum != 0)
 		return -1;
@@ -33,6 +34,6 @@ password_read(const char *path, char password[PASSWORD_MAX])
 const char *
 password_strerror(int errnum)
 {
-	return errnum == EBADMSG ? "the first line is empty, too long, or has a "
-	    "NUL byte" : strerror(errnum);
+	return errnum == EBADMSG ? "the first line is empty, too long, "
+	    "or has a NUL byte" : strerror(errnum);
 }

@@ -1,16 +1,18 @@
 /*
- * password: what clients over TCP must know, as the first line of a file.  The
- * line may end with CR LF.
+ * password: read the password for TCP clients from the first line of a file.
+ * The line may end with CR LF.
  *
- * Errors:  0, or -1 with errno; EBADMSG: the line is empty, too long, or has a
- *          NUL byte.
+ * Errors:  password_read() returns 0, or -1 with errno.  EBADMSG means that the
+ *          line is empty, too long, or has a NUL byte.
  */
 #ifndef LIB_RAFT_PASSWORD_H
 #define LIB_RAFT_PASSWORD_H
 
-#define PASSWORD_MAX	512		/* with its NUL */
+#define PASSWORD_MAX	512		/* This size includes the NUL. */
 
 int	password_read(const char *path, char password[PASSWORD_MAX]);
-const char	*password_strerror(int errnum);	/* its errno, in words */
+
+/* Return the message for an errno of password_read(). */
+const char	*password_strerror(int errnum);
 
 #endif /* LIB_RAFT_PASSWORD_H */

@@ -1,9 +1,10 @@
 /*
- * peer_keys: the secrets that nodes share, and prove to each other over TCP.
+ * peer_keys: the shared secrets with which nodes authenticate each other over
+ * TCP.
  *
  * Source:  raft-wire(5), "The key file".
- * Errors:  0, or -1 with errno.  ENOKEY: the node has had a key file, and it is
- *          gone.  EBADMSG: it is not a key file.
+ * Errors:  int functions return 0, or -1 with errno.  ENOKEY means that a
+ *          required key file is missing, and EBADMSG that it is malformed.
  */
 #ifndef LIB_RAFT_PEER_KEYS_H
 #define LIB_RAFT_PEER_KEYS_H
@@ -16,33 +17,47 @@
 #define KEYS_SECRET_LEN	32
 #define KEYS_NAME_SIZE	17
 #define KEYS_NAMES_SIZE	((size_t)KEYS_MAX * KEYS_NAME_SIZE)
-#define KEYS_PLAIN	"plain"		/* the name of the entry that is no key */
+/* An entry with this name allows connections without TLS. */
+#define KEYS_PLAIN	"plain"
 
 struct peer_key {
-	char name[KEYS_NAME_SIZE];	/* a hash, which anybody may see */
+	char name[KEYS_NAME_SIZE];	/* A public hash of the secret. */
 	unsigned char secret[KEYS_SECRET_LEN];
 };
 
 struct keys {
-	struct peer_key list[KEYS_MAX];	/* all are accepted; the first calls */
+	/* Incoming connections may use any key; outgoing ones use the first. */
+	struct peer_key list[KEYS_MAX];
 	size_t cnt;
-	bool has_file;			/* without a file, the list is "plain" */
+	/* Without a key file, the only entry is KEYS_PLAIN. */
+	bool has_file;
 };
 
-int	keys_generate(struct keys *k);	/* one random key */
+/* Fill the list with one random key. */
+int	keys_generate(struct keys *keys);
 
-/* k is zeroed or was read before, and stays as it is after a failure. */
-int	keys_read(const char *dir, uint64_t id, struct keys *k);
-const char	*keys_strerror(int errnum);	/* its errno, in words */
+/*
+ * Read a node's key file.  *keys must be zeroed, or hold the result of an
+ * earlier call.  A failure leaves it unchanged.
+ */
+int	keys_read(const char *dir, uint64_t id, struct keys *keys);
 
-/* Note that the node must not start without a key file. */
+/* Return the message for an errno of keys_read(). */
+const char	*keys_strerror(int errnum);
+
+/* Record on disk that the node must not start without a key file. */
 int	keys_mark_required(const char *dir, uint64_t id);
-/* The text of a key file, and the names with commas; good until the next call. */
-const char	*keys_format_file(const struct keys *k);
-const char	*keys_format_names(const struct keys *k);
 
-const struct peer_key	*keys_find(const struct keys *k, const char *name);
-/* The key to call with; NULL: call without TLS. */
-const struct peer_key	*keys_get_outgoing(const struct keys *k);
+/* Return the text of a key file.  It is valid until the next call. */
+const char	*keys_format_file(const struct keys *keys);
+
+/* Return the keys' names, separated by commas, in a static buffer. */
+const char	*keys_format_names(const struct keys *keys);
+
+/* Return the key with this name, or NULL. */
+const struct peer_key	*keys_find(const struct keys *keys, const char *name);
+
+/* Return the key for outgoing connections, or NULL if they use no TLS. */
+const struct peer_key	*keys_get_outgoing(const struct keys *keys);
 
 #endif /* LIB_RAFT_PEER_KEYS_H */

@@ -1,4 +1,4 @@
-/* tls: OpenSSL between two memory buffers.  No other file calls OpenSSL. */
+/* tls: run OpenSSL on memory buffers.  No other file calls OpenSSL. */
 
 #include "tls.h"
 
@@ -11,55 +11,64 @@
 #include <time.h>
 
 #define RECORD_LEN	SSL3_RT_MAX_PLAIN_LENGTH
-/* Peers stay connected for months, and AES-GCM is good for 2^24 records a key. */
+/*
+ * Peers stay connected for months, and an AES-GCM key is safe for only 2^24
+ * records, so the key is updated regularly.
+ */
 #define REKEY_RECORDS	1024
-#define BUSY_USES	256	/* Then a connection keeps its buffers. */
+/* After this many sends and receives, a connection keeps its buffers. */
+#define BUSY_USES	256
 #define PEER_SUITE	"TLS_AES_128_GCM_SHA256"
 #define PEER_SUITE_ID	((const unsigned char *)"\x13\x01")
 
 struct tls {
 	SSL *ssl;
-	bool peer, ready;
-	const struct keys *accepted;
+	bool is_peer, is_ready;
+	const struct keys *accepted_keys;
 	struct peer_key key;
-	unsigned int records;
-	unsigned int uses;	/* calls that have sent or received */
+	unsigned int records_sent;
+	unsigned int uses;	/* The number of sends and receives. */
 };
 
-static SSL_CTX *by_key, *by_certificate;
-static char error[512];
+static SSL_CTX *peer_context, *certificate_context;
+static char last_error[512];
 
 const char *
 tls_last_error(void)
 {
-	return error;
+	return last_error;
 }
 
-/* why NULL: as OpenSSL says. */
+/*
+ * Store the error message, and return -1.  If why is NULL, use OpenSSL's
+ * reason.
+ */
 static int
-fail(const char *what, const char *why)
+set_error(const char *what, const char *why)
 {
-	unsigned long e = ERR_peek_error();
+	unsigned long code = ERR_peek_error();
 
 	if (why == NULL)
-		why = ERR_SYSTEM_ERROR(e) ? strerror(ERR_GET_REASON(e)) :
-		    ERR_reason_error_string(e);
-	(void)snprintf(error, sizeof(error), "%s: %s", what,
+		why = ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) :
+		    ERR_reason_error_string(code);
+	(void)snprintf(last_error, sizeof(last_error), "%s: %s", what,
 	    why != NULL ? why : "out of memory");
 	ERR_clear_error();
 	return -1;
 }
 
 static SSL_CTX *
-new_context(int version)
+create_context(int min_version)
 {
 	SSL_CTX *ctx = SSL_CTX_new(TLS_method());
 
-	if (ctx == NULL || SSL_CTX_set_min_proto_version(ctx, version) != 1) {
+	if (ctx == NULL ||
+	    SSL_CTX_set_min_proto_version(ctx, min_version) != 1) {
 		SSL_CTX_free(ctx);
 		return NULL;
 	}
-	(void)SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+	(void)SSL_CTX_set_options(ctx,
+	    SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
 	(void)SSL_CTX_clear_options(ctx, SSL_OP_ALLOW_NO_DHE_KEX);
 	(void)SSL_CTX_set_num_tickets(ctx, 0);
 	(void)SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
@@ -67,62 +76,73 @@ new_context(int version)
 }
 
 static struct tls *
-new_end(SSL_CTX *ctx, void (*set_side)(SSL *))
+create_connection(SSL_CTX *ctx, void (*set_side)(SSL *))
 {
-	struct tls *t = calloc(1, sizeof(*t));
+	struct tls *tls = calloc(1, sizeof(*tls));
 
-	if (t != NULL && (t->ssl = SSL_new(ctx)) != NULL) {
-		t->peer = ctx == by_key;
-		set_side(t->ssl);
-		SSL_set_bio(t->ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
-		if (SSL_get_rbio(t->ssl) != NULL && SSL_get_wbio(t->ssl) != NULL &&
-		    SSL_set_app_data(t->ssl, t) == 1)
-			return t;
+	if (tls != NULL && (tls->ssl = SSL_new(ctx)) != NULL) {
+		tls->is_peer = ctx == peer_context;
+		set_side(tls->ssl);
+		SSL_set_bio(tls->ssl, BIO_new(BIO_s_mem()),
+		    BIO_new(BIO_s_mem()));
+		if (SSL_get_rbio(tls->ssl) != NULL && SSL_get_wbio(tls->ssl) !=
+		    NULL && SSL_set_app_data(tls->ssl, tls) == 1)
+			return tls;
 	}
-	(void)fail("TLS", NULL);
-	tls_close(t);
+	(void)set_error("TLS", NULL);
+	tls_close(tls);
 	return NULL;
 }
 
 void
-tls_close(struct tls *t)
+tls_close(struct tls *tls)
 {
-	if (t != NULL)
-		SSL_free(t->ssl);
-	freezero(t, sizeof(*t));
+	if (tls != NULL)
+		SSL_free(tls->ssl);
+	freezero(tls, sizeof(*tls));
 }
 
 /* --- certificates -------------------------------------------------------- */
 
+/*
+ * Report a file's system error if there is one, and otherwise the given reason.
+ */
 static int
-fail_file(const char *path, const char *why)
+set_file_error(const char *path, const char *why)
 {
-	return fail(path, ERR_SYSTEM_ERROR(ERR_peek_error()) ? NULL : why);
+	return set_error(path, ERR_SYSTEM_ERROR(ERR_peek_error()) ? NULL : why);
 }
 
 static int
-read_files(SSL_CTX *ctx, const struct tls_files *f, bool server)
+load_pem_files(SSL_CTX *ctx, const struct tls_files *files, bool server)
 {
-	static char no_passphrase[] = "";	/* or OpenSSL asks the terminal */
-	const char *key = f->key != NULL ? f->key : f->cert;
+	/*
+	 * Without a passphrase, OpenSSL would prompt for one at the terminal.
+	 */
+	static char no_passphrase[] = "";
+	const char *key = files->key != NULL ? files->key : files->cert;
 
 	SSL_CTX_set_default_passwd_cb_userdata(ctx, no_passphrase);
-	if (f->cert != NULL && SSL_CTX_use_certificate_chain_file(ctx, f->cert) != 1)
-		return fail_file(f->cert, ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL ?
-		    NULL : "not a certificate in PEM format");
+	if (files->cert != NULL &&
+	    SSL_CTX_use_certificate_chain_file(ctx, files->cert) != 1)
+		return set_file_error(files->cert,
+		    ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL ? NULL :
+		    "not a certificate in PEM format");
 	if (key != NULL && (SSL_CTX_use_PrivateKey_file(ctx, key,
 	    SSL_FILETYPE_PEM) != 1 || SSL_CTX_check_private_key(ctx) != 1))
-		return fail_file(key, "not the private key of the certificate, in PEM "
-		    "format and without a passphrase");
-	if (f->ca != NULL && SSL_CTX_load_verify_file(ctx, f->ca) != 1)
-		return fail_file(f->ca, "not a certificate in PEM format");
+		return set_file_error(key, "not the private key of the "
+		    "certificate, in PEM format and without a passphrase");
+	if (files->ca != NULL && SSL_CTX_load_verify_file(ctx, files->ca) != 1)
+		return set_file_error(files->ca,
+		    "not a certificate in PEM format");
 	/* An authority in the file is trusted even if it is not a root. */
-	if (f->ca != NULL)
+	if (files->ca != NULL)
 		(void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
 		    X509_V_FLAG_PARTIAL_CHAIN);
-	if (f->ca == NULL && !server && SSL_CTX_set_default_verify_paths(ctx) != 1)
-		return fail("TLS", NULL);
-	if (f->ca != NULL || !server)
+	if (files->ca == NULL && !server &&
+	    SSL_CTX_set_default_verify_paths(ctx) != 1)
+		return set_error("TLS", NULL);
+	if (files->ca != NULL || !server)
 		SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER |
 		    SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	return 0;
@@ -131,17 +151,18 @@ read_files(SSL_CTX *ctx, const struct tls_files *f, bool server)
 int
 tls_load_certificates(const struct tls_files *files, bool server)
 {
-	SSL_CTX *ctx = new_context(TLS1_2_VERSION);
+	SSL_CTX *ctx = create_context(TLS1_2_VERSION);
 
 	if (ctx == NULL)
-		return fail("TLS", NULL);
-	if (read_files(ctx, files, server) == -1) {
+		return set_error("TLS", NULL);
+	if (load_pem_files(ctx, files, server) == -1) {
 		SSL_CTX_free(ctx);
 		return -1;
 	}
 	ERR_clear_error();
-	SSL_CTX_free(by_certificate);	/* its connections keep it alive */
-	by_certificate = ctx;
+	/* Open connections hold their own references to the old context. */
+	SSL_CTX_free(certificate_context);
+	certificate_context = ctx;
 	return 0;
 }
 
@@ -158,27 +179,28 @@ read_expiry(const X509 *certificate)
 int64_t
 tls_get_expiry(void)
 {
-	int64_t first = read_expiry(SSL_CTX_get0_certificate(by_certificate));
+	int64_t earliest =
+	    read_expiry(SSL_CTX_get0_certificate(certificate_context));
 	STACK_OF(X509) *chain = NULL;
 
-	(void)SSL_CTX_get0_chain_certs(by_certificate, &chain);
+	(void)SSL_CTX_get0_chain_certs(certificate_context, &chain);
 	for (int i = 0; i < sk_X509_num(chain); i++) {
 		int64_t expiry = read_expiry(sk_X509_value(chain, i));
 
-		if (expiry < first)
-			first = expiry;
+		if (expiry < earliest)
+			earliest = expiry;
 	}
-	return first;
+	return earliest;
 }
 
 struct tls *
 tls_accept_client(void)
 {
-	return new_end(by_certificate, SSL_set_accept_state);
+	return create_connection(certificate_context, SSL_set_accept_state);
 }
 
 static bool
-store_has_one_of(X509_STORE *store, STACK_OF(X509) *chain)
+is_any_certificate_trusted(X509_STORE *store, STACK_OF(X509) *chain)
 {
 	STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(store);
 	bool found = false;
@@ -192,71 +214,82 @@ store_has_one_of(X509_STORE *store, STACK_OF(X509) *chain)
 	return found;
 }
 
-/* Checking the signatures of all clients again could cost an election. */
+/*
+ * Only compare certificates.  Verifying the signatures of all clients again
+ * could stall the node long enough to cause an election.
+ */
 bool
-tls_recheck_client(struct tls *t)
+tls_recheck_client(struct tls *tls)
 {
-	X509_STORE *store = SSL_CTX_get_cert_store(by_certificate);
-	STACK_OF(X509) *chain = SSL_get0_verified_chain(t->ssl);
+	X509_STORE *store = SSL_CTX_get_cert_store(certificate_context);
+	STACK_OF(X509) *chain = SSL_get0_verified_chain(tls->ssl);
 
 	if (chain == NULL)
-		return SSL_set1_verify_cert_store(t->ssl, store) == 1;
-	return store_has_one_of(store, chain);
+		return SSL_set1_verify_cert_store(tls->ssl, store) == 1;
+	return is_any_certificate_trusted(store, chain);
 }
 
 struct tls *
 tls_connect_host(const char *host)
 {
-	struct tls *t = new_end(by_certificate, SSL_set_connect_state);
+	struct tls *tls =
+	    create_connection(certificate_context, SSL_set_connect_state);
 	char name[TLSEXT_MAXLEN_host_name + 1];
 
-	if (t == NULL || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(t->ssl), host) == 1)
-		return t;
+	if (tls == NULL ||
+	    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls->ssl), host) == 1)
+		return tls;
 	(void)strlcpy(name, host, sizeof(name));
-	SSL_set_hostflags(t->ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-	if (SSL_set1_host(t->ssl, name) == 1 &&
-	    SSL_set_tlsext_host_name(t->ssl, name) == 1)
-		return t;
-	(void)fail(host, NULL);
-	tls_close(t);
+	SSL_set_hostflags(tls->ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+	if (SSL_set1_host(tls->ssl, name) == 1 &&
+	    SSL_set_tlsext_host_name(tls->ssl, name) == 1)
+		return tls;
+	(void)set_error(host, NULL);
+	tls_close(tls);
 	return NULL;
 }
 
 /* --- pre-shared keys ----------------------------------------------------- */
 
+/* Return 1 on success and 0 on failure, as OpenSSL's callbacks do. */
 static int
-key_session(SSL *ssl, const struct peer_key *key, SSL_SESSION **session)
+create_psk_session(SSL *ssl, const struct peer_key *key, SSL_SESSION **session)
 {
-	SSL_SESSION *s = SSL_SESSION_new();
+	SSL_SESSION *created = SSL_SESSION_new();
 
-	if (s == NULL ||
-	    SSL_SESSION_set1_master_key(s, key->secret, sizeof(key->secret)) != 1 ||
-	    SSL_SESSION_set_cipher(s, SSL_CIPHER_find(ssl, PEER_SUITE_ID)) != 1 ||
-	    SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION) != 1) {
-		SSL_SESSION_free(s);
+	if (created == NULL || SSL_SESSION_set1_master_key(created, key->secret,
+	    sizeof(key->secret)) != 1 || SSL_SESSION_set_cipher(created,
+	    SSL_CIPHER_find(ssl, PEER_SUITE_ID)) != 1 ||
+	    SSL_SESSION_set_protocol_version(created, TLS1_3_VERSION) != 1) {
+		SSL_SESSION_free(created);
 		return 0;
 	}
-	*session = s;
+	*session = created;
 	return 1;
 }
 
+/* OpenSSL calls this on the connecting side, to get the pre-shared key. */
 static int
-offer_key(SSL *ssl, const EVP_MD *md, const unsigned char **id, size_t *len,
+offer_psk(SSL *ssl, const EVP_MD *md, const unsigned char **id, size_t *len,
     SSL_SESSION **session)
 {
-	const struct tls *t = SSL_get_app_data(ssl);
+	const struct tls *tls = SSL_get_app_data(ssl);
 
-	(void)md;		/* there is one suite */
-	*id = (const unsigned char *)t->key.name;
-	*len = strlen(t->key.name);
-	return key_session(ssl, &t->key, session);
+	(void)md;		/* Peers use only one cipher suite. */
+	*id = (const unsigned char *)tls->key.name;
+	*len = strlen(tls->key.name);
+	return create_psk_session(ssl, &tls->key, session);
 }
 
-/* The name "plain" is too short to be found: that entry has no secret. */
+/*
+ * OpenSSL calls this on the accepting side, to look up the offered key.  The
+ * length check excludes the entry "plain", which has no secret.
+ */
 static int
-find_key(SSL *ssl, const unsigned char *id, size_t len, SSL_SESSION **session)
+find_offered_psk(SSL *ssl, const unsigned char *id, size_t len,
+    SSL_SESSION **session)
 {
-	struct tls *t = SSL_get_app_data(ssl);
+	struct tls *tls = SSL_get_app_data(ssl);
 	char name[KEYS_NAME_SIZE] = "";
 	const struct peer_key *key;
 
@@ -264,156 +297,172 @@ find_key(SSL *ssl, const unsigned char *id, size_t len, SSL_SESSION **session)
 	if (len != sizeof(name) - 1 || memchr(id, '\0', len) != NULL)
 		return 1;
 	memcpy(name, id, len);
-	if ((key = keys_find(t->accepted, name)) == NULL)
+	if ((key = keys_find(tls->accepted_keys, name)) == NULL)
 		return 1;
-	t->key = *key;
-	return key_session(ssl, key, session);
+	tls->key = *key;
+	return create_psk_session(ssl, key, session);
 }
 
 static SSL_CTX *
-key_context(void)
+get_peer_context(void)
 {
-	if (by_key == NULL && (by_key = new_context(TLS1_3_VERSION)) != NULL) {
-		(void)SSL_CTX_set_ciphersuites(by_key, PEER_SUITE);
-		/* Most connections between nodes are idle. */
-		(void)SSL_CTX_set_mode(by_key, SSL_MODE_RELEASE_BUFFERS);
-		SSL_CTX_set_psk_use_session_callback(by_key, offer_key);
-		SSL_CTX_set_psk_find_session_callback(by_key, find_key);
+	if (peer_context == NULL &&
+	    (peer_context = create_context(TLS1_3_VERSION)) != NULL) {
+		(void)SSL_CTX_set_ciphersuites(peer_context, PEER_SUITE);
+		/* Most peer connections are idle, and need no buffers. */
+		(void)SSL_CTX_set_mode(peer_context, SSL_MODE_RELEASE_BUFFERS);
+		SSL_CTX_set_psk_use_session_callback(peer_context, offer_psk);
+		SSL_CTX_set_psk_find_session_callback(peer_context,
+		    find_offered_psk);
 	}
-	return by_key;
+	return peer_context;
 }
 
 struct tls *
-tls_accept_peer(const struct keys *k)
+tls_accept_peer(const struct keys *keys)
 {
-	struct tls *t = new_end(key_context(), SSL_set_accept_state);
+	struct tls *tls =
+	    create_connection(get_peer_context(), SSL_set_accept_state);
 
-	if (t != NULL)
-		t->accepted = k;
-	return t;
+	if (tls != NULL)
+		tls->accepted_keys = keys;
+	return tls;
 }
 
 struct tls *
 tls_connect_peer(const struct peer_key *key)
 {
-	struct tls *t = new_end(key_context(), SSL_set_connect_state);
+	struct tls *tls =
+	    create_connection(get_peer_context(), SSL_set_connect_state);
 
-	if (t != NULL)
-		t->key = *key;
-	return t;
+	if (tls != NULL)
+		tls->key = *key;
+	return tls;
 }
 
 const char *
-tls_get_key_name(const struct tls *t)
+tls_get_key_name(const struct tls *tls)
 {
-	return t->key.name;
+	return tls->key.name;
 }
 
 /* --- bytes --------------------------------------------------------------- */
 
-/* What an SSL call that has returned rc <= 0 means for tls_receive(). */
+/*
+ * Return 1 if OpenSSL only needs more input, 0 if the other side has closed the
+ * session, and -1 for a real error.
+ */
 static int
-outcome(const struct tls *t, int rc)
+interpret_ssl_error(const struct tls *tls, int rc)
 {
-	int kind = SSL_get_error(t->ssl, rc), reason = ERR_GET_REASON(ERR_peek_error());
+	int kind = SSL_get_error(tls->ssl, rc),
+	    reason = ERR_GET_REASON(ERR_peek_error());
 
 	if (kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_ZERO_RETURN)
 		return kind == SSL_ERROR_WANT_READ;
 	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED)
-		return fail("bad certificate", X509_verify_cert_error_string(
-		    SSL_get_verify_result(t->ssl)));
-	if (reason == SSL_R_WRONG_VERSION_NUMBER && !t->ready)
-		return fail("TLS", "the other side does not use it");
-	if (t->peer && !t->ready)
-		return fail("wrong key", t->accepted != NULL ? "the caller has none of "
-		    "this node's peer-keys" : "the other side does not accept the "
-		    "first of our peer-keys");
-	return fail("TLS", NULL);
+		return set_error("bad certificate",
+		    X509_verify_cert_error_string(
+		    SSL_get_verify_result(tls->ssl)));
+	if (reason == SSL_R_WRONG_VERSION_NUMBER && !tls->is_ready)
+		return set_error("TLS", "the other side does not use it");
+	if (tls->is_peer && !tls->is_ready)
+		return set_error("wrong key", tls->accepted_keys != NULL ?
+		    "the caller has none of this node's peer-keys" : "the "
+		    "other side does not accept the first of our peer-keys");
+	return set_error("TLS", NULL);
 }
 
 static int
-decrypt(struct tls *t, struct buf *plain)
+decrypt_input(struct tls *tls, struct buf *plain)
 {
 	int rc;
 
-	if (!t->ready && (rc = SSL_do_handshake(t->ssl)) != 1)
-		return outcome(t, rc);
-	/* A listener can ignore the key, and show any certificate instead. */
-	if (t->peer && SSL_session_reused(t->ssl) != 1)
-		return fail("wrong key", "the other side has only a certificate");
-	t->ready = true;
-	while (BIO_ctrl_pending(SSL_get_rbio(t->ssl)) > 0) {
+	if (!tls->is_ready && (rc = SSL_do_handshake(tls->ssl)) != 1)
+		return interpret_ssl_error(tls, rc);
+	/*
+	 * An impostor could ignore the key, and present any certificate
+	 * instead.
+	 */
+	if (tls->is_peer && SSL_session_reused(tls->ssl) != 1)
+		return set_error("wrong key",
+		    "the other side has only a certificate");
+	tls->is_ready = true;
+	while (BIO_ctrl_pending(SSL_get_rbio(tls->ssl)) > 0) {
 		if (buf_reserve(plain, RECORD_LEN) == -1)
-			return fail("TLS", NULL);
-		if ((rc = SSL_read(t->ssl, plain->data + plain->len, RECORD_LEN)) <= 0)
-			return outcome(t, rc);
+			return set_error("TLS", NULL);
+		if ((rc = SSL_read(tls->ssl, plain->data + plain->len,
+		    RECORD_LEN)) <= 0)
+			return interpret_ssl_error(tls, rc);
 		plain->len += (size_t)rc;
 	}
 	return 1;
 }
 
 static int
-collect(const struct tls *t, struct buf *wire)
+collect_output(const struct tls *tls, struct buf *wire)
 {
-	BIO *out = SSL_get_wbio(t->ssl);
+	BIO *out = SSL_get_wbio(tls->ssl);
 	size_t len = BIO_ctrl_pending(out);
 
 	if (len > 0 && (buf_reserve(wire, len) == -1 ||
 	    BIO_read(out, wire->data + wire->len, (int)len) != (int)len))
-		return fail("TLS", NULL);
+		return set_error("TLS", NULL);
 	wire->len += len;
 	return 0;
 }
 
 /* Freeing the buffers after each record would slow every put. */
 static void
-keep_buffers_if_busy(struct tls *t)
+keep_buffers_if_busy(struct tls *tls)
 {
-	t->uses++;
-	if (t->uses == BUSY_USES)
-		(void)SSL_clear_mode(t->ssl, SSL_MODE_RELEASE_BUFFERS);
+	tls->uses++;
+	if (tls->uses == BUSY_USES)
+		(void)SSL_clear_mode(tls->ssl, SSL_MODE_RELEASE_BUFFERS);
 }
 
 int
-tls_receive(struct tls *t, const void *data, size_t len, struct buf *plain,
+tls_receive(struct tls *tls, const void *data, size_t len, struct buf *plain,
     struct buf *wire)
 {
 	int rc;
 
-	if (len > 0 && BIO_write(SSL_get_rbio(t->ssl), data, (int)len) != (int)len)
-		return fail("TLS", NULL);
-	keep_buffers_if_busy(t);
-	rc = decrypt(t, plain);
-	return collect(t, wire) == -1 ? -1 : rc;
+	if (len > 0 &&
+	    BIO_write(SSL_get_rbio(tls->ssl), data, (int)len) != (int)len)
+		return set_error("TLS", NULL);
+	keep_buffers_if_busy(tls);
+	rc = decrypt_input(tls, plain);
+	return collect_output(tls, wire) == -1 ? -1 : rc;
 }
 
 bool
-tls_is_ready(const struct tls *t)
+tls_is_ready(const struct tls *tls)
 {
-	return t->ready;
+	return tls->is_ready;
 }
 
 int
-tls_send(struct tls *t, const void *data, size_t len, struct buf *wire)
+tls_send(struct tls *tls, const void *data, size_t len, struct buf *wire)
 {
-	keep_buffers_if_busy(t);
-	for (size_t at = 0; at < len; at += RECORD_LEN) {
-		int part = len - at < RECORD_LEN ? (int)(len - at) : RECORD_LEN;
+	keep_buffers_if_busy(tls);
+	for (size_t offset = 0; offset < len; offset += RECORD_LEN) {
+		int part_len = len - offset < RECORD_LEN ? (int)(len - offset) :
+		    RECORD_LEN;
 
-		if (t->peer && ++t->records % REKEY_RECORDS == 0 &&
-		    SSL_key_update(t->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
-			return fail("TLS", NULL);
-		if (SSL_write(t->ssl, (const char *)data + at, part) != part ||
-		    collect(t, wire) == -1)
-			return fail("TLS", NULL);
+		if (tls->is_peer && ++tls->records_sent % REKEY_RECORDS == 0 &&
+		    SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
+			return set_error("TLS", NULL);
+		if (SSL_write(tls->ssl, (const char *)data + offset,
+		    part_len) != part_len || collect_output(tls, wire) == -1)
+			return set_error("TLS", NULL);
 	}
 	return 0;
 }
 
 void
-tls_send_close_notify(struct tls *t, struct buf *wire)
+tls_send_close_notify(struct tls *tls, struct buf *wire)
 {
-	if (SSL_shutdown(t->ssl) < 0)
+	if (SSL_shutdown(tls->ssl) < 0)
 		ERR_clear_error();
-	(void)collect(t, wire);
+	(void)collect_output(tls, wire);
 }

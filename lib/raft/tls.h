@@ -1,10 +1,12 @@
 /*
- * tls: one end of a TLS connection, from bytes to bytes; the caller has the socket.
- * Peer ports use a pre-shared key, and ports for clients use certificates.
+ * tls: encrypt and decrypt one end of a TLS connection in memory; the caller
+ * does all I/O.  Peer ports use a pre-shared key, and client ports use
+ * certificates.
  *
  * Source:  RFC 8446; SSL_CTX_set_psk_find_session_callback(3); raft-wire(5).
- * Errors:  NULL or -1, and tls_last_error() has the cause until the next failure.
- * Threads: one.
+ * Errors:  Functions return NULL or -1, and tls_last_error() has the cause
+ *          until the next failure.
+ * Threads: Only one thread may use this module.
  */
 #ifndef LIB_RAFT_TLS_H
 #define LIB_RAFT_TLS_H
@@ -12,49 +14,71 @@
 #include "peer_keys.h"
 #include "lib/base/buf.h"
 
-#define TLS_FIRST_BYTE	0x16	/* of every caller */
+#define TLS_FIRST_BYTE	0x16	/* Every TLS handshake begins with this byte. */
 
 /* Paths of PEM files, or NULL. */
 struct tls_files {
 	const char *cert;
-	const char *key;	/* NULL: it is in cert */
-	const char *ca;		/* NULL: any client; the system's authorities */
+	/* If this is NULL, the key is in the cert file. */
+	const char *key;
+	/*
+	 * Without a ca file, a server accepts any client, and a client trusts
+	 * the system's authorities.
+	 */
+	const char *ca;
 };
 
 struct tls;
 
 const char	*tls_last_error(void);
 
-/* Use these files for new connections.  After a failure the last ones stay. */
+/* Use these files for new connections.  A failure keeps the previous ones. */
 int	tls_load_certificates(const struct tls_files *files, bool server);
-/* When the first certificate of our own chain ends, in seconds since 1970. */
+
+/*
+ * Return the earliest expiry in our certificate chain, in seconds since 1970.
+ */
 int64_t	tls_get_expiry(void);
 
-struct tls	*tls_accept_client(void);		/* both after tls_load_certificates() */
-struct tls	*tls_connect_host(const char *host);	/* a name or an IP address */
-struct tls	*tls_accept_peer(const struct keys *k);	/* k must outlive it */
+/*
+ * Create the server's or the client's end of a connection with certificates,
+ * which must be loaded first.  host is a name or an IP address.
+ */
+struct tls	*tls_accept_client(void);
+struct tls	*tls_connect_host(const char *host);
+
+/* Create one end of a connection between nodes.  keys must outlive it. */
+struct tls	*tls_accept_peer(const struct keys *keys);
 struct tls	*tls_connect_peer(const struct peer_key *key);
-void	tls_close(struct tls *t);			/* NULL is allowed */
+
+/* Free the connection, which may be NULL. */
+void	tls_close(struct tls *tls);
 
 /*
- * Take bytes from the socket; a caller begins with none.  Appends all that they
- * decrypt to, to plain.  Appends what must be sent to wire, even after a failure.
- * 1: more may come; 0: the other side has said goodbye.
+ * Process bytes from the socket; the connecting side starts the handshake by
+ * passing none.  Append the decrypted data to plain.  Append the bytes that
+ * must be sent to wire, even after a failure.  Return 1 if more may come, and 0
+ * if the other side has closed the session.
  */
-int	tls_receive(struct tls *t, const void *data, size_t len, struct buf *plain,
-	    struct buf *wire);
+int	tls_receive(struct tls *tls, const void *data, size_t len,
+    struct buf *plain, struct buf *wire);
 
 /*
- * Apply the last tls_load_certificates() to an accepted client.  Returns false if its
- * authority is gone.  An unfinished handshake goes on with the new authorities.
+ * Check an accepted client against the newly loaded authorities, and return
+ * false if it is no longer trusted.  An unfinished handshake continues with the
+ * new authorities.
  */
-bool	tls_recheck_client(struct tls *t);
+bool	tls_recheck_client(struct tls *tls);
 
-bool	tls_is_ready(const struct tls *t);		/* has the handshake succeeded? */
-const char	*tls_get_key_name(const struct tls *t);	/* "": none yet */
+/* Has the handshake succeeded? */
+bool	tls_is_ready(const struct tls *tls);
 
-/* Once it is ready. */
-int	tls_send(struct tls *t, const void *data, size_t len, struct buf *wire);
-void	tls_send_close_notify(struct tls *t, struct buf *wire);
+/* Return the name of the pre-shared key in use, or "" if there is none yet. */
+const char	*tls_get_key_name(const struct tls *tls);
+
+/* After the handshake, append encrypted data or the closing alert to wire. */
+int	tls_send(struct tls *tls, const void *data, size_t len,
+    struct buf *wire);
+void	tls_send_close_notify(struct tls *tls, struct buf *wire);
 
 #endif /* LIB_RAFT_TLS_H */
