@@ -20,7 +20,7 @@
 #include "lib/base/num.h"
 #include "lib/os/sock.h"
 
-/* n1=tcp:HOST:PORT ... */
+/* Add the voter that an operand such as n1=tcp:HOST:PORT describes. */
 static void
 add_voter(struct cluster *cluster, const char *text)
 {
@@ -43,37 +43,39 @@ add_voter(struct cluster *cluster, const char *text)
 }
 
 /*
- * A node beside others that is not of their cluster would take a part of what is
- * meant for them.
+ * Exit if the directory already has a node.  With two clusters in one
+ * directory, each would get some of the requests that are meant for the other.
  */
 static void
-check_unused(const struct options *opt)
+refuse_existing_cluster(const struct options *opt)
 {
-	struct local_nodes here;
+	struct local_nodes nodes;
 	struct cluster cluster;
 	size_t i;
 
-	local_find_all(&here, opt->dir);
-	for (i = 0; i < here.cnt; i++) {
-		if (cluster_read(opt->dir, here.ids[i], &cluster) == 0 ||
+	local_find_all(&nodes, opt->dir);
+	for (i = 0; i < nodes.cnt; i++) {
+		if (cluster_read(opt->dir, nodes.ids[i], &cluster) == 0 ||
 		    errno == EBADMSG)
-			errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to a "
-			    "cluster already; to add or replace one of its "
-			    "nodes, use raftctl member", opt->dir, here.ids[i]);
+			errx(EX_CANTCREAT,
+			    "%s/n%" PRIu64 " belongs to a cluster already; "
+			    "to add or replace one of its nodes, "
+			    "use raftctl member", opt->dir, nodes.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
 			err(exit_status_made(errno),
 			    "cannot use %s/n%" PRIu64, opt->dir,
-			    here.ids[i]);
+			    nodes.ids[i]);
 	}
 }
 
 /*
- * Two at once would make one cluster of two halves that do not know each other.
- * The directory may not be there yet, so the one above it is locked until we end.
- * Whoever holds that lock for long makes no cluster: flock(1), around us.
+ * Two concurrent runs of init would each create half of the nodes.  The
+ * cluster's directory may not exist yet, so lock its parent until we exit.  Go
+ * on without the lock after a second: its holder is then not another init, but
+ * probably a flock(1) that runs us.
  */
 static void
-one_at_a_time(const struct options *opt)
+lock_parent_directory(const struct options *opt)
 {
 	struct mono deadline = mono_after(NUM_NS_PER_S);
 	char *dir = strdup(opt->dir);
@@ -88,9 +90,9 @@ one_at_a_time(const struct options *opt)
 		ctl_sleep_briefly();
 }
 
-/* All or none: half of a cluster would be in the way of the next. */
+/* Create all nodes or none, since half a cluster would block the next init. */
 static void
-create(const struct options *opt, struct cluster *cluster)
+create_node_directories(const struct options *opt, struct cluster *cluster)
 {
 	struct keys keys;
 	size_t i;
@@ -137,13 +139,13 @@ ctl_init(struct client *client, const struct options *opt, int argc,
 		else
 			cluster.voters[cluster.voters_cnt++] = i + 1;
 	}
-	one_at_a_time(opt);
-	check_unused(opt);
+	lock_parent_directory(opt);
+	refuse_existing_cluster(opt);
 	for (i = 0; i < cnt; i++) {
 		cluster.id = cluster.voters[i];
 		local_check_log(opt->dir, &cluster);
 	}
-	create(opt, &cluster);
+	create_node_directories(opt, &cluster);
 	if (cnt % 2 == 0 && !opt->quiet)
 		warnx("%zu voters tolerate no more failures than %zu", cnt,
 		    cnt - 1);

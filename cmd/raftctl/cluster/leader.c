@@ -22,11 +22,11 @@
 struct opinion {
 	size_t endpoint;		/* The node that was asked. */
 	uint64_t term;
-	char leader[NAME_LEN];	/* "" if the node knows none. */
+	char leader[NAME_LEN];	/* Empty if the node knows no leader. */
 };
 
 static struct opinion
-ask_opinion(struct client *client)
+ask_who_leads(struct client *client)
 {
 	struct arguments request = { 0 };
 	struct opinion opinion = { 0 };
@@ -43,7 +43,7 @@ ask_opinion(struct client *client)
 }
 
 static bool
-is_unchanged(const struct opinion *before, const struct opinion *after)
+is_same_opinion(const struct opinion *before, const struct opinion *after)
 {
 	return before->endpoint == after->endpoint &&
 	    before->term == after->term &&
@@ -59,13 +59,14 @@ ctl_leader(struct client *client, const struct options *opt, int argc,
 
 	ctl_check_operands(argc, argv, 0, 0);
 	client_set_linear(client);
-	after = ask_opinion(client);
+	after = ask_who_leads(client);
 	for (int tries = 0; tries < TRIES_MIN || !mono_passed(deadline);
 	    tries++) {
 		before = after;
 		(void)client_read_number(client, "REVISION", 0);
-		after = ask_opinion(client);
-		if (after.leader[0] != '\0' && is_unchanged(&before, &after)) {
+		after = ask_who_leads(client);
+		if (after.leader[0] != '\0' &&
+		    is_same_opinion(&before, &after)) {
 			puts(after.leader);
 			ctl_flush_stdout();
 			return EX_OK;

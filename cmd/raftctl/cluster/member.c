@@ -1,7 +1,7 @@
 /*
- * member: who belongs to the cluster.  A change that was
- * refused leaves nothing behind; one that is perhaps done goes on when it is
- * asked for again.
+ * member: the verb that lists, adds, promotes, demotes, removes and replaces
+ * members.  A refused change leaves no files behind.  An interrupted change
+ * continues when the user runs the same command again.
  */
 
 #include <err.h>
@@ -22,9 +22,9 @@
 
 /* --- the list ------------------------------------------------------------ */
 
-/* [[id, role, address] ...] */
+/* Return an array with the name, role and address of each member. */
 static redisReply *
-ask_members(struct client *client)
+fetch_members(struct client *client)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
@@ -35,75 +35,84 @@ ask_members(struct client *client)
 	reply = client_read(client, &request);
 	reply_expect(reply, REDIS_REPLY_ARRAY, 0);
 	for (i = 0; i < reply->elements; i++)
-		reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 3);
+		reply_expect(reply->element[i], REDIS_REPLY_ARRAY,
+		    MEMBER_FIELDS);
 	return reply;
 }
 
-/* "" for a node that is reached in the file system, or is no member */
+/* Return the member's TCP address, or "" if it has none or member is NULL. */
 static const char *
-address_of(const redisReply *member)
+get_tcp_address(const redisReply *member)
 {
-	const char *address = member == NULL ? "" : member->element[2]->str;
+	const char *address = member == NULL ? "" :
+	    member->element[MEMBER_ADDRESS]->str;
 
 	return strncmp(address, "tcp:", 4) == 0 ? address : "";
 }
 
 static const redisReply *
-find(const redisReply *members, uint64_t id)
+find_member(const redisReply *members, uint64_t id)
 {
-	uint64_t one;
+	uint64_t member_id;
 	size_t i;
 
 	for (i = 0; i < members->elements; i++)
-		if (cluster_parse_id(members->element[i]->element[0]->str,
-		    &one) == 0 && one == id)
+		if (cluster_parse_id(
+		    members->element[i]->element[MEMBER_NAME]->str,
+		    &member_id) == 0 && member_id == id)
 			return members->element[i];
 	return NULL;
 }
 
-/* voter, learner, spare: to be a learner next; "": it is no member */
+/*
+ * Return "voter", "learner" or "spare", or "" if the node is not a member.  A
+ * spare is a new node that is about to become a learner.
+ */
 static const char *
-role_of(const redisReply *members, uint64_t id)
+get_role(const redisReply *members, uint64_t id)
 {
-	const redisReply *m = find(members, id);
+	const redisReply *member = find_member(members, id);
 
-	return m == NULL ? "" : m->element[1]->str;
+	return member == NULL ? "" : member->element[MEMBER_ROLE]->str;
 }
 
-/* A member keeps its address, so a command that names another cannot succeed. */
+/* A member's address cannot change, so exit if the user names another one. */
 static void
-check_address(const redisReply *members, uint64_t id, const char *address)
+refuse_changed_address(const redisReply *members, uint64_t id,
+    const char *address)
 {
-	const redisReply *m = find(members, id);
+	const redisReply *member = find_member(members, id);
 
-	if (m != NULL && address[0] != '\0' &&
-	    strcmp(address_of(m), address) != 0)
+	if (member != NULL && address[0] != '\0' &&
+	    strcmp(get_tcp_address(member), address) != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already, with %s; "
 		    "for another address, add a node with a new number", id,
-		    address_of(m)[0] != '\0' ? address_of(m) : "no address");
+		    get_tcp_address(member)[0] != '\0' ?
+		    get_tcp_address(member) : "no address");
 }
 
 void
 member_exit_if_unknown(struct client *client, uint64_t id)
 {
-	redisReply *members = ask_members(client);
+	redisReply *members = fetch_members(client);
 
-	if (find(members, id) == NULL)
+	if (find_member(members, id) == NULL)
 		errx(EX_DATAERR, "n%" PRIu64 " is not a member", id);
 	freeReplyObject(members);
 }
 
 static int
-list(struct client *client)
+print_members(struct client *client)
 {
-	redisReply *reply = ask_members(client);
+	redisReply *reply = fetch_members(client);
 	const char *address;
 	size_t i;
 
 	for (i = 0; i < reply->elements; i++) {
-		address = address_of(reply->element[i]);
-		printf("%s\t%s%s%s\n", reply->element[i]->element[0]->str,
-		    reply->element[i]->element[1]->str,
+		address = get_tcp_address(reply->element[i]);
+		printf("%s\t%s%s%s\n",
+		    reply->element[i]->element[MEMBER_NAME]->str,
+		    reply->element[i]->element[MEMBER_ROLE]->str,
 		    address[0] == '\0' ? "" : "\t", address);
 	}
 	ctl_flush_stdout();
@@ -113,9 +122,12 @@ list(struct client *client)
 
 /* --- changes ------------------------------------------------------------- */
 
-/* A change gets all of -W for its answer, so it must not go to a node that hangs. */
+/*
+ * One try of a change may last for all of -W, so first find a node that
+ * answers.
+ */
 static void
-find_awake(struct client *client)
+connect_to_live_node(struct client *client)
 {
 	struct arguments request = { 0 };
 
@@ -123,49 +135,57 @@ find_awake(struct client *client)
 	freeReplyObject(client_read(client, &request));
 }
 
-/* What the node is after the change. */
+/*
+ * Return the role that a node has after this change, or "" after its removal.
+ */
 static const char *
-role_after(const char *change)
+get_role_after(const char *change)
 {
 	return strcmp(change, "REMOVE") == 0 ? "" :
 	    strcmp(change, "PROMOTE") == 0 ? "voter" : "learner";
 }
 
 /*
- * The answer, which may be a refusal.  What is done already is refused: the answer to
- * an earlier request was lost, or that was another raftctl, which ended with 79.  So it
- * is when somebody else has added the node since add() looked: with our address, our
- * directory is his.  That is no refusal, but the list of the members.
+ * Request a membership change, and return the reply, which may be an error.
+ *
+ * The cluster refuses a change that is already made.  That happens if an
+ * earlier reply was lost, or if another raftctl made the same change.  So after
+ * a refusal, check the members.  If they are as requested, return the member
+ * list instead of the error.
  */
 static redisReply *
-ask_change(struct client *client, const char *change, uint64_t id,
+request_change(struct client *client, const char *change, uint64_t id,
     const char *address)
 {
 	char member[CLUSTER_ADDRESS_MAX + 16];
 	redisReply *reply, *members;
 	struct arguments request = { 0 };
-	bool before = client_is_partly_done(client), again;
+	bool was_partly_done = client_is_partly_done(client), was_resent;
 
 	(void)snprintf(member, sizeof(member), "n%" PRIu64 "%s%s", id,
 	    address[0] == '\0' ? "" : "=", address);
 	arguments_add(&request, "MEMBER");
 	arguments_add(&request, change);
 	arguments_add(&request, member);
-	client_extend_try_timeout(client);		/* catching up takes its time */
+	/* A promotion waits until the node has caught up. */
+	client_extend_try_timeout(client);
 	reply = client_change_members(client, &request);
 	if (reply->type != REDIS_REPLY_ERROR)
 		return reply;
-	again = client_was_write_resent(client);
-	client_set_partly_done(client, before || again);
-	members = ask_members(client);
-	client_set_partly_done(client, before);
-	/* Of a node that is no member, only its directory shows that it was one. */
-	if (strcmp(role_of(members, id), role_after(change)) != 0 ||
-	    (!again && strcmp(change, "REMOVE") == 0 &&
+	was_resent = client_was_write_resent(client);
+	client_set_partly_done(client, was_partly_done || was_resent);
+	members = fetch_members(client);
+	client_set_partly_done(client, was_partly_done);
+	/*
+	 * A missing node counts as removed only if we have sent the request
+	 * twice, or if a local directory shows that it was a member.
+	 */
+	if (strcmp(get_role(members, id), get_role_after(change)) != 0 ||
+	    (!was_resent && strcmp(change, "REMOVE") == 0 &&
 	    !client_is_local_node(client, id)) || (strcmp(change, "ADD") == 0 &&
-	    strcmp(address_of(find(members, id)), address) != 0)) {
+	    strcmp(get_tcp_address(find_member(members, id)), address) != 0)) {
 		/* A request without an answer may still be on its way. */
-		client_set_partly_done(client, before || again);
+		client_set_partly_done(client, was_partly_done || was_resent);
 		freeReplyObject(members);
 		return reply;
 	}
@@ -173,9 +193,11 @@ ask_change(struct client *client, const char *change, uint64_t id,
 	return members;
 }
 
-/* A refusal is the end; it leaves something behind when a part is done: 79. */
+/*
+ * Exit if the reply is an error; the status is 79 if earlier steps were done.
+ */
 static void
-check_change(const struct client *client, const redisReply *reply)
+exit_if_change_refused(const struct client *client, const redisReply *reply)
 {
 	if (client_is_partly_done(client) && reply->type == REDIS_REPLY_ERROR)
 		errx(EX_UNKNOWN, "%s; the change may be incomplete: run the "
@@ -194,13 +216,13 @@ advise_new_key(const struct client *client, const struct options *opt,
 }
 
 static int
-must_change(struct client *client, const struct options *opt,
+change_member_or_exit(struct client *client, const struct options *opt,
     const char *change, uint64_t id)
 {
-	redisReply *reply = ask_change(client, change, id, "");
-	const char *role = role_after(change);
+	redisReply *reply = request_change(client, change, id, "");
+	const char *role = get_role_after(change);
 
-	check_change(client, reply);
+	exit_if_change_refused(client, reply);
 	if (reply->type == REDIS_REPLY_ARRAY &&
 	    !client_was_write_resent(client) && !opt->quiet)
 		warnx("nothing to do: n%" PRIu64 " is %s%s", id,
@@ -211,9 +233,12 @@ must_change(struct client *client, const struct options *opt,
 	return EX_OK;
 }
 
-/* INFO of the node that has just served a linear read, and so has the leader's term. */
+/*
+ * Return the INFO of the node that has just served a linearizable read, and
+ * therefore knows the leader's term.
+ */
 static redisReply *
-ask_fresh_info(struct client *client)
+fetch_current_info(struct client *client)
 {
 	struct arguments request = { 0 };
 
@@ -225,19 +250,20 @@ ask_fresh_info(struct client *client)
 		if (client_get_endpoint(client) == endpoint)
 			return reply;
 		freeReplyObject(reply);
-		freeReplyObject(ask_members(client));
+		freeReplyObject(fetch_members(client));
 	}
 }
 
 /*
- * What the new node has to know: its cluster, and whom it may hear from.  Returns the
- * term of the leader that has just listed the members.
+ * Fill in the new node's cluster file, and the names of the peer keys in use.
+ * Return the current leader's term.
  */
 static uint64_t
-describe(struct client *client, const redisReply *members, uint64_t id,
-    const char *address, struct cluster *cluster, char keys[KEYS_NAMES_SIZE])
+build_cluster_file(struct client *client, const redisReply *members,
+    uint64_t id, const char *address, struct cluster *cluster,
+    char keys[KEYS_NAMES_SIZE])
 {
-	redisReply *reply = ask_fresh_info(client);
+	redisReply *reply = fetch_current_info(client);
 	uint64_t term;
 	size_t i;
 
@@ -251,11 +277,12 @@ describe(struct client *client, const redisReply *members, uint64_t id,
 	freeReplyObject(reply);
 	(void)strlcpy(cluster->address, address, sizeof(cluster->address));
 	for (i = 0; i < members->elements && i < CLUSTER_NODES_MAX; i++) {
-		if (cluster_parse_id(members->element[i]->element[0]->str,
+		if (cluster_parse_id(
+		    members->element[i]->element[MEMBER_NAME]->str,
 		    &cluster->voters[i]) == -1)
 			errx(EX_SOFTWARE, "the node sent an unexpected answer");
 		(void)strlcpy(cluster->addresses[i],
-		    address_of(members->element[i]),
+		    get_tcp_address(members->element[i]),
 		    sizeof(cluster->addresses[i]));
 		cluster->voters_cnt++;
 	}
@@ -267,17 +294,17 @@ describe(struct client *client, const redisReply *members, uint64_t id,
  * sides need an address.  This is no error, because on one machine it works.
  */
 static void
-warn_of_addresses(const struct cluster *cluster)
+warn_of_missing_addresses(const struct cluster *cluster)
 {
-	bool none = cluster->address[0] == '\0';
+	bool lacks_address = cluster->address[0] == '\0';
 	size_t i = 0;
 
 	while (i < cluster->voters_cnt &&
-	    (cluster->addresses[i][0] == '\0') == none)
+	    (cluster->addresses[i][0] == '\0') == lacks_address)
 		i++;
 	if (i == cluster->voters_cnt)
 		return;
-	if (none)
+	if (lacks_address)
 		warnx("n%" PRIu64 " gets no address, so members on other "
 		    "machines cannot reach it; if there are any, remove it and "
 		    "add another as nK=tcp:HOST:PORT", cluster->id);
@@ -287,75 +314,80 @@ warn_of_addresses(const struct cluster *cluster)
 		    "see raftctl-member(1)", cluster->voters[i], cluster->id);
 }
 
-/* If the first step of an addition is refused, its directory is removed. */
+/*
+ * Make one change.  If the first is refused, remove the new node's directory.
+ */
 static void
-add_step(struct client *client, const char *change, uint64_t id,
+run_addition_step(struct client *client, const char *change, uint64_t id,
     const char *address)
 {
-	redisReply *reply = ask_change(client, change, id, address);
+	redisReply *reply = request_change(client, change, id, address);
 
 	if (reply->type == REDIS_REPLY_ERROR && !client_is_partly_done(client))
 		new_node_remove_dir();
-	check_change(client, reply);
+	exit_if_change_refused(client, reply);
 	freeReplyObject(reply);
 	client_set_partly_done(client, true);
 }
 
 /*
- * old: the node that it replaces, or 0.  True if that had to be removed first,
+ * Create the node's directory, and add it as a learner.  old_id is the node
+ * that it replaces, or 0.  Return true if the old node had to be removed first,
  * because two members cannot share an address.
  */
 static bool
-add(struct client *client, const struct options *opt, uint64_t id,
-    const char *address, uint64_t old)
+add_learner(struct client *client, const struct options *opt, uint64_t id,
+    const char *address, uint64_t old_id)
 {
-	redisReply *members = ask_members(client);
-	const redisReply *former = find(members, old);
-	const char *role = role_of(members, id);
-	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
-	    strcmp(address_of(former), address) == 0;
-	struct cluster cluster, have;
+	redisReply *members = fetch_members(client);
+	const redisReply *former = find_member(members, old_id);
+	const char *role = get_role(members, id);
+	bool has_dir, is_added, shares_address = former != NULL &&
+	    address[0] != '\0' && strcmp(get_tcp_address(former), address) == 0;
+	struct cluster cluster, existing;
 	char keys[KEYS_NAMES_SIZE];
-	uint64_t term = describe(client, members, id, address, &cluster, keys);
+	uint64_t term =
+	    build_cluster_file(client, members, id, address, &cluster, keys);
 
-	here = new_node_has_dir(opt, &cluster, &have);
-	added = here && strcmp(role, "learner") == 0;
-	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
+	has_dir = new_node_has_dir(opt, &cluster, &existing);
+	is_added = has_dir && strcmp(role, "learner") == 0;
+	if (!is_added && role[0] != '\0' && strcmp(role, "spare") != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already. If it has "
 		    "lost its disk, replace it with a node that has a new "
 		    "number: raftctl member replace", id);
-	check_address(members, id, address);
+	refuse_changed_address(members, id, address);
 	freeReplyObject(members);
-	local_check_log(new_node_get_parent_dir(opt), here ? &have : &cluster);
-	if (!added && !opt->quiet)
-		warn_of_addresses(&cluster);
-	if (!here) {
+	local_check_log(new_node_get_parent_dir(opt),
+	    has_dir ? &existing : &cluster);
+	if (!is_added && !opt->quiet)
+		warn_of_missing_addresses(&cluster);
+	if (!has_dir) {
 		new_node_create_dir(opt, &cluster, keys);
 		client_set_undo(client, new_node_remove_dir);
-	} else if (have.state == CLUSTER_NEW) {
-		new_node_mark_joining(opt, &cluster, have.address);
+	} else if (existing.state == CLUSTER_NEW) {
+		new_node_mark_joining(opt, &cluster, existing.address);
 	}
-	if (!added)
+	if (!is_added)
 		new_node_record_term(opt, id, term);
-	if (old != 0)
-		new_node_record_replaced(opt, id, old);
-	if (in_the_way) {
-		add_step(client, "REMOVE", old, "");
-		advise_new_key(client, opt, old);
+	if (old_id != 0)
+		new_node_record_replaced(opt, id, old_id);
+	if (shares_address) {
+		run_addition_step(client, "REMOVE", old_id, "");
+		advise_new_key(client, opt, old_id);
 	}
-	if (!added)
-		add_step(client, "ADD", id, address);
+	if (!is_added)
+		run_addition_step(client, "ADD", id, address);
 	client_set_undo(client, NULL);
-	return in_the_way;
+	return shares_address;
 }
 
 enum promotion { PROMOTION_DONE, PROMOTION_SILENT, PROMOTION_BEHIND };
 
-/* Any other refusal ends the program. */
+/* Ask once for a promotion.  Exit on a refusal that waiting cannot resolve. */
 static enum promotion
 try_promotion(struct client *client, uint64_t id)
 {
-	redisReply *reply = ask_change(client, "PROMOTE", id, "");
+	redisReply *reply = request_change(client, "PROMOTE", id, "");
 	enum promotion outcome = PROMOTION_DONE;
 
 	if (reply_is_error(reply,
@@ -364,14 +396,14 @@ try_promotion(struct client *client, uint64_t id)
 	else if (reply_is_error(reply, "ERR the node does not answer"))
 		outcome = PROMOTION_SILENT;
 	else
-		check_change(client, reply);
+		exit_if_change_refused(client, reply);
 	freeReplyObject(reply);
 	return outcome;
 }
 
 /* Try until -W is over, since the node may just have been started. */
 static enum promotion
-promote(struct client *client, const struct options *opt, uint64_t id)
+retry_promotion(struct client *client, const struct options *opt, uint64_t id)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	enum promotion outcome;
@@ -385,19 +417,19 @@ promote(struct client *client, const struct options *opt, uint64_t id)
 }
 
 static _Noreturn void
-exit_behind(int status, uint64_t id, const char *next)
+exit_not_caught_up(int status, uint64_t id, const char *next_command)
 {
 	errx(status, "n%" PRIu64 " is still catching up with the cluster's "
-	    "data; run %s, with a longer -W to wait for it", id, next);
+	    "data; run %s, with a longer -W to wait for it", id, next_command);
 }
 
 static int
-must_promote(struct client *client, const struct options *opt, uint64_t id)
+promote_or_exit(struct client *client, const struct options *opt, uint64_t id)
 {
-	enum promotion outcome = promote(client, opt, id);
+	enum promotion outcome = retry_promotion(client, opt, id);
 
 	if (outcome == PROMOTION_BEHIND)
-		exit_behind(client_is_partly_done(client) ? EX_UNKNOWN :
+		exit_not_caught_up(client_is_partly_done(client) ? EX_UNKNOWN :
 		    EX_DATAERR, id, "this command again");
 	if (outcome == PROMOTION_SILENT)
 		errx(client_is_partly_done(client) ? EX_UNKNOWN : EX_DATAERR,
@@ -408,58 +440,66 @@ must_promote(struct client *client, const struct options *opt, uint64_t id)
 /* --- replacing ----------------------------------------------------------- */
 
 /*
- * Every step is left out when it is done, so this can be asked for again.  A
- * voter that did not come to replace the old node is needed beside it.
+ * Add and promote the new node, and remove the old one.  Finished steps are
+ * skipped, so the command can be repeated.  An existing voter is accepted as
+ * the new node only if it was added for this replacement.
  */
 static int
-replace(struct client *client, const struct options *opt, uint64_t old,
-    uint64_t id, const char *address)
+replace_member(struct client *client, const struct options *opt,
+    uint64_t old_id, uint64_t id, const char *address)
 {
-	redisReply *members = ask_members(client);
-	bool voter = strcmp(role_of(members, id), "voter") == 0;
-	bool learner = strcmp(role_of(members, id), "learner") == 0;
-	bool there = role_of(members, old)[0] != '\0';
-	char next[64] = "this command again";
+	redisReply *members = fetch_members(client);
+	bool is_voter = strcmp(get_role(members, id), "voter") == 0;
+	bool is_learner = strcmp(get_role(members, id), "learner") == 0;
+	bool has_old_node = get_role(members, old_id)[0] != '\0';
+	char next_command[64] = "this command again";
 	enum promotion outcome;
 	struct cluster cluster;
 
-	if (old == id)
+	if (old_id == id)
 		errx(EX_USAGE,
 		    "the new node's number must differ from the old node's");
-	check_address(members, id, address);
+	refuse_changed_address(members, id, address);
 	freeReplyObject(members);
-	if (!there && !voter && !new_node_is_replacement(opt, id, old))
-		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old,
-		    learner ? "; to make the new node a voter, use: raftctl "
+	if (!has_old_node && !is_voter &&
+	    !new_node_is_replacement(opt, id, old_id))
+		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old_id,
+		    is_learner ? "; to make the new node a voter, use: raftctl "
 		    "member promote" : "");
-	if (voter && !new_node_is_replacement(opt, id, old))
+	if (is_voter && !new_node_is_replacement(opt, id, old_id))
 		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, "
 		    "and %s has no record that it was added to replace "
 		    "n%" PRIu64 ". If it was, finish with: raftctl member "
 		    "remove n%" PRIu64 ". Otherwise name a new node", id,
-		    new_node_get_parent_dir(opt), old, old);
+		    new_node_get_parent_dir(opt), old_id, old_id);
 	/* The directory of a learner may have moved to its machine. */
-	if (!voter && (!learner ||
+	if (!is_voter && (!is_learner ||
 	    cluster_read(new_node_get_parent_dir(opt), id, &cluster) == 0 ||
 	    errno != ENOENT)) {
-		if (add(client, opt, id, address, old))
-			there = false;
+		if (add_learner(client, opt, id, address, old_id))
+			has_old_node = false;
 		client_set_partly_done(client, true);
 	}
-	/* Once the directory has moved, a removed node looks like a mistyped one. */
-	if (!there)
-		(void)snprintf(next, sizeof(next),
+	/*
+	 * After the new node's directory has moved to its machine, replace
+	 * would take the removed node for a typing error.  So advise promote
+	 * instead.
+	 */
+	if (!has_old_node)
+		(void)snprintf(next_command, sizeof(next_command),
 		    "raftctl member promote n%" PRIu64, id);
-	outcome = voter ? PROMOTION_DONE : promote(client, opt, id);
+	outcome = is_voter ? PROMOTION_DONE : retry_promotion(client, opt, id);
 	if (outcome == PROMOTION_BEHIND)
-		exit_behind(EX_TEMPFAIL, id, next);
+		exit_not_caught_up(EX_TEMPFAIL, id, next_command);
 	if (outcome == PROMOTION_SILENT)
-		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, "
-		    "but does not run yet, or the leader cannot reach it.  "
-		    "Start it with %s/n%" PRIu64 ", on its machine, "
-		    "then run %s", id, new_node_get_parent_dir(opt), id, next);
-	client_set_partly_done(client, client_is_partly_done(client) || !voter);
-	return there ? must_change(client, opt, "REMOVE", old) : EX_OK;
+		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run "
+		    "yet, or the leader cannot reach it.  Start it with "
+		    "%s/n%" PRIu64 ", on its machine, then run %s", id,
+		    new_node_get_parent_dir(opt), id, next_command);
+	client_set_partly_done(client, client_is_partly_done(client) ||
+	    !is_voter);
+	return has_old_node ?
+	    change_member_or_exit(client, opt, "REMOVE", old_id) : EX_OK;
 }
 
 int
@@ -470,34 +510,36 @@ ctl_member(struct client *client, const struct options *opt, int argc,
 		{ "demote", "DEMOTE" }, { "remove", "REMOVE" },
 	};
 	char address[CLUSTER_ADDRESS_MAX];
-	uint64_t id, old = 0;
+	uint64_t id, old_id = 0;
 	size_t i;
 
 	if (argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0))
-		return list(client);
-	client_set_linear(client);		/* by an old list, steps would be skipped */
+		return print_members(client);
+	/* With a stale member list, necessary steps could be skipped. */
+	client_set_linear(client);
 	if (argc != (strcmp(argv[0], "replace") == 0 ? 3 : 2))
 		ctl_usage_error("add, promote, "
 		    "demote and remove take one node, and replace takes two");
-	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
+	if (argc == 3 && cluster_parse_id(argv[1], &old_id) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[1]);
 	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
 		errx(EX_USAGE, "%s: expected a node name, such as n4, "
 		    "or n4=" SOCK_TCP_FORM, argv[argc - 1]);
 	if (argc == 3)
-		return replace(client, opt, old, id, address);
+		return replace_member(client, opt, old_id, id, address);
 	if (strcmp(argv[0], "add") == 0) {
-		(void)add(client, opt, id, address, 0);
+		(void)add_learner(client, opt, id, address, 0);
 		return EX_OK;
 	}
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
-		find_awake(client);
-		return must_promote(client, opt, id);
+		connect_to_live_node(client);
+		return promote_or_exit(client, opt, id);
 	}
 	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
 		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0') {
-			find_awake(client);
-			return must_change(client, opt, changes[i][1], id);
+			connect_to_live_node(client);
+			return change_member_or_exit(client, opt, changes[i][1],
+			    id);
 		}
 	ctl_usage_error("use list, add, replace, promote, demote or remove");
 }

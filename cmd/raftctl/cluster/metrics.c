@@ -1,4 +1,6 @@
-/* metrics: all are gauges.  A figure that is not known has no sample. */
+/*
+ * metrics: print the gauges of status --metrics.  Unknown values are left out.
+ */
 
 #include "metrics.h"
 
@@ -9,8 +11,8 @@
 #include "lib/raft/limits.h"
 
 static const struct field {
-	const char *name, *help, *in_info;
-	double per_unit;
+	const char *name, *help, *info_name;
+	double divisor;
 } fields[] = {
 	{ "is_leader", "Whether the node leads and serves", "serving", 1 },
 	{ "term", "The term of the node", "term", 1 },
@@ -31,30 +33,32 @@ static const struct field {
 };
 
 static void
-describe(const char *name, const char *help)
+print_metric_header(const char *name, const char *help)
 {
 	printf("# HELP raft_%s %s.\n# TYPE raft_%s gauge\n", name, help, name);
 }
 
 static void
-of_cluster(const char *name, const char *help, int64_t value)
+print_cluster_metric(const char *name, const char *help, int64_t value)
 {
-	describe(name, help);
+	print_metric_header(name, help);
 	printf("raft_%s %" PRId64 "\n", name, value);
 }
 
 static void
-of_node(const char *name, uint64_t id, const char *number, double per_unit)
+print_node_metric(const char *name, uint64_t id, const char *number,
+    double divisor)
 {
 	if (number != NULL && number[0] != '\0')
 		printf("raft_%s{node=\"n%" PRIu64 "\"} %.15g\n", name, id,
-		    strtod(number, NULL) / per_unit);
+		    strtod(number, NULL) / divisor);
 }
 
 void
 metrics_print_known(bool known)
 {
-	of_cluster("status_known", "Whether the nodes could be asked", known);
+	print_cluster_metric("status_known", "Whether the nodes could be asked",
+	    known);
 }
 
 void
@@ -63,35 +67,39 @@ metrics_print(const struct view *view, unsigned int voters,
 {
 	char buffer[128];
 
-	of_cluster("has_leader", "Whether a leader serves", view->has_leader);
-	of_cluster("quota_bytes", "The limit of the data", FSM_STATE_MAX);
-	of_cluster("healthy_voters", "The voters that count for a majority",
-	    healthy);
+	print_cluster_metric("has_leader", "Whether a leader serves",
+	    view->has_leader);
+	print_cluster_metric("quota_bytes", "The limit of the data",
+	    FSM_STATE_MAX);
+	print_cluster_metric("healthy_voters",
+	    "The voters that count for a majority", healthy);
 	if (voters > 0) {
-		of_cluster("voters", "The members with a vote", voters);
-		of_cluster("quorum", "The voters that are a majority",
+		print_cluster_metric("voters", "The members with a vote",
+		    voters);
+		print_cluster_metric("quorum", "The voters that are a majority",
 		    voters / 2 + 1);
 	}
-	describe("up", "Whether the node answers");
+	print_metric_header("up", "Whether the node answers");
 	for (size_t i = 0; i < view->cnt; i++)
-		of_node("up", view->ids[i], view->info[i] != NULL ||
+		print_node_metric("up", view->ids[i], view->info[i] != NULL ||
 		    view->why[i] == node_too_old ? "1" : "0", 1);
-	describe("lag_entries", "How far the node is behind the leader");
+	print_metric_header("lag_entries",
+	    "How far the node is behind the leader");
 	for (size_t i = 0; i < view->cnt; i++) {
 		int64_t lag = view_get_lag(view, i);
 
 		if (lag < 0)
 			continue;
 		(void)snprintf(buffer, sizeof(buffer), "%" PRId64, lag);
-		of_node("lag_entries", view->ids[i], buffer, 1);
+		print_node_metric("lag_entries", view->ids[i], buffer, 1);
 	}
 	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); f++) {
-		describe(fields[f].name, fields[f].help);
+		print_metric_header(fields[f].name, fields[f].help);
 		for (size_t i = 0; i < view->cnt; i++)
 			if (view->info[i] != NULL)
-				of_node(fields[f].name, view->ids[i],
+				print_node_metric(fields[f].name, view->ids[i],
 				    info_get_field(view->info[i]->str,
-				    fields[f].in_info, buffer, sizeof(buffer)),
-				    fields[f].per_unit);
+				    fields[f].info_name, buffer,
+				    sizeof(buffer)), fields[f].divisor);
 	}
 }

@@ -4,10 +4,13 @@
 
 #include "cmd/raftctl/client/cluster_view.h"
 
-/* healthy: the voters that count for the majority. */
+/* Print all metrics.  healthy is the number of voters that can be relied on. */
 void	metrics_print(const struct view *view, unsigned int voters,
     unsigned int healthy);
-/* If the state of the cluster is not known, this is the only metric. */
+
+/*
+ * Print whether the cluster's state is known.  If not, print no other metric.
+ */
 void	metrics_print_known(bool known);
 
 #endif /* CMD_RAFTCTL_CLUSTER_METRICS_H */

@@ -1,4 +1,7 @@
-/* new_node_dir: see new_node_dir.h. */
+/*
+ * new_node_dir: create the files of a new member, and remove them if it is
+ * refused.
+ */
 
 #include "new_node_dir.h"
 
@@ -22,12 +25,12 @@ new_node_get_parent_dir(const struct options *opt)
 	return opt->by_address ? "." : opt->dir;
 }
 
-/* In the new node's directory: which node it replaces. */
-#define REPLACES	"replaces"
+/* This file in the new node's directory names the node that it replaces. */
+#define REPLACES_FILE	"replaces"
 
-/* The new node's directory, or -1. */
+/* Return a descriptor of the node's directory, or -1. */
 static int
-open_node(const struct options *opt, uint64_t id)
+open_node_dir(const struct options *opt, uint64_t id)
 {
 	char path[PATH_MAX];
 
@@ -39,14 +42,14 @@ open_node(const struct options *opt, uint64_t id)
 }
 
 bool
-new_node_is_replacement(const struct options *opt, uint64_t id, uint64_t old)
+new_node_is_replacement(const struct options *opt, uint64_t id, uint64_t old_id)
 {
-	int dir = open_node(opt, id), fd = -1;
-	uint64_t noted = 0;
+	int dir = open_node_dir(opt, id), fd = -1;
+	uint64_t recorded_id = 0;
 	char text[32] = "";
 
 	if (dir != -1) {
-		fd = openat(dir, REPLACES, O_RDONLY | O_CLOEXEC);
+		fd = openat(dir, REPLACES_FILE, O_RDONLY | O_CLOEXEC);
 		(void)close(dir);
 	}
 	if (fd != -1) {
@@ -54,67 +57,73 @@ new_node_is_replacement(const struct options *opt, uint64_t id, uint64_t old)
 		(void)close(fd);
 	}
 	text[strcspn(text, "\n")] = '\0';
-	return cluster_parse_id(text, &noted) == 0 && noted == old;
+	return cluster_parse_id(text, &recorded_id) == 0 &&
+	    recorded_id == old_id;
 }
 
 void
-new_node_record_replaced(const struct options *opt, uint64_t id, uint64_t old)
+new_node_record_replaced(const struct options *opt, uint64_t id,
+    uint64_t old_id)
 {
 	int dir, len;
 	char text[32];
 
-	if (new_node_is_replacement(opt, id, old))
+	if (new_node_is_replacement(opt, id, old_id))
 		return;
-	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old);
-	dir = open_node(opt, id);
-	if (dir == -1 || share_write(dir, REPLACES, text, (size_t)len, 0600,
-	    (gid_t)-1) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES,
+	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old_id);
+	dir = open_node_dir(opt, id);
+	if (dir == -1 || share_write(dir, REPLACES_FILE, text, (size_t)len,
+	    0600, (gid_t)-1) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES_FILE,
 		    new_node_get_parent_dir(opt), id);
 	(void)close(dir);
 }
 
+/*
+ * The directory that we have created, and must remove if its node is refused.
+ */
 static struct {
 	const struct options *opt;
-	uint64_t id;		/* 0: none */
-} made;				/* by us, for a node that may be refused */
+	uint64_t id;		/* This is 0 if no directory was created. */
+} created;
 
 /*
- * No node gives a key away, so they come from a directory here.  That of a former member
- * may have older ones.  Returns what cluster_create() takes.
+ * Nodes never send their keys, so copy them from a local node.  Compare the
+ * names, because a former member may have old keys.  Return the text of the key
+ * file, or "" if it is not found, or NULL if the cluster uses no keys.
  */
 static const char *
-find_keys(const struct options *opt, uint64_t id, const char *in_use)
+find_current_keys(const struct options *opt, uint64_t id, const char *key_names)
 {
-	const char *top = new_node_get_parent_dir(opt);
-	struct local_nodes here;
+	const char *parent = new_node_get_parent_dir(opt);
+	struct local_nodes nodes;
 
-	if (in_use[0] == '\0' || strcmp(in_use, KEYS_PLAIN) == 0)
+	if (key_names[0] == '\0' || strcmp(key_names, KEYS_PLAIN) == 0)
 		return NULL;
-	(void)local_scan(&here, top);
-	for (size_t i = 0; i < here.cnt; i++) {
-		struct keys k = { 0 };
+	(void)local_scan(&nodes, parent);
+	for (size_t i = 0; i < nodes.cnt; i++) {
+		struct keys keys = { 0 };
 
-		if (keys_read(top, here.ids[i], &k) == 0 &&
-		    strcmp(keys_format_names(&k), in_use) == 0)
-			return keys_format_file(&k);
+		if (keys_read(parent, nodes.ids[i], &keys) == 0 &&
+		    strcmp(keys_format_names(&keys), key_names) == 0)
+			return keys_format_file(&keys);
 	}
 	warnx("the keys in use are not here: copy data/" CLUSTER_KEYS
 	    " of a member to %s/n%" PRIu64 "/data before the new node starts",
-	    top, id);
+	    parent, id);
 	return "";
 }
 
 void
 new_node_create_dir(const struct options *opt, const struct cluster *cluster,
-    const char *in_use)
+    const char *key_names)
 {
 	if (cluster_create(new_node_get_parent_dir(opt), cluster,
-	    find_keys(opt, cluster->id, in_use)) == -1)
+	    find_current_keys(opt, cluster->id, key_names)) == -1)
 		err(exit_status_made(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
-	made.opt = opt;
-	made.id = cluster->id;
+	created.opt = opt;
+	created.id = cluster->id;
 }
 
 void
@@ -122,37 +131,37 @@ new_node_remove_dir(void)
 {
 	int dir;
 
-	if (made.id == 0)
+	if (created.id == 0)
 		return;
-	if ((dir = open_node(made.opt, made.id)) != -1) {
-		(void)unlinkat(dir, REPLACES, 0);
+	if ((dir = open_node_dir(created.opt, created.id)) != -1) {
+		(void)unlinkat(dir, REPLACES_FILE, 0);
 		(void)close(dir);
 	}
-	cluster_delete(new_node_get_parent_dir(made.opt), made.id);
-	made.id = 0;
+	cluster_delete(new_node_get_parent_dir(created.opt), created.id);
+	created.id = 0;
 }
 
 bool
 new_node_has_dir(const struct options *opt, const struct cluster *cluster,
-    struct cluster *have)
+    struct cluster *existing)
 {
 	if (cluster_read(new_node_get_parent_dir(opt), cluster->id,
-	    have) == -1) {
+	    existing) == -1) {
 		if (errno == ENOENT)
 			return false;
 		err(exit_status(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
 	}
-	if (strcmp(have->name, cluster->name) != 0)
+	if (strcmp(existing->name, cluster->name) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to another cluster",
 		    new_node_get_parent_dir(opt), cluster->id);
 	if (cluster->address[0] != '\0' &&
-	    strcmp(cluster->address, have->address) != 0)
+	    strcmp(cluster->address, existing->address) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " already exists, "
 		    "and the node listens at %s; add it with that address, "
 		    "or a node with a new number", new_node_get_parent_dir(opt),
-		    cluster->id, have->address[0] != '\0' ? have->address :
-		    "no address of TCP");
+		    cluster->id, existing->address[0] != '\0' ?
+		    existing->address : "no address of TCP");
 	return true;
 }
 
@@ -170,10 +179,10 @@ void
 new_node_record_term(const struct options *opt, uint64_t id, uint64_t term)
 {
 	if (cluster_term_write(new_node_get_parent_dir(opt), id, term) == -1) {
-		int saved = errno;
+		int saved_errno = errno;
 
 		new_node_remove_dir();
-		errc(exit_status_made(saved), saved, "%s/n%" PRIu64,
+		errc(exit_status_made(saved_errno), saved_errno, "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), id);
 	}
 }

@@ -12,15 +12,18 @@
 
 #define SNAPSHOT_NS	(60 * NUM_NS_PER_S)
 
-/* Until it is written, or -W is over; released nodes answer before that. */
+/*
+ * Ask a node for a snapshot, and wait until it is written or the time is over.
+ * Older releases answer before they have written it.
+ */
 static redisReply *
-ask_snapshot(struct client *client, const struct options *opt, uint64_t id,
+request_snapshot(struct client *client, const struct options *opt, uint64_t id,
     const char **why)
 {
-	int64_t limit = opt->overtime_ns > 0 ? SNAPSHOT_NS : opt->wait_ns > 0 ?
-	    opt->wait_ns : CLIENT_TRY_NS;
+	int64_t timeout_ns = opt->overtime_ns > 0 ? SNAPSHOT_NS :
+	    opt->wait_ns > 0 ? opt->wait_ns : CLIENT_TRY_NS;
 	redisReply *reply =
-	    client_query_node(client, id, limit, "SNAPSHOT WAIT", why);
+	    client_query_node(client, id, timeout_ns, "SNAPSHOT WAIT", why);
 
 	if (reply == NULL || !reply_is_error(reply, "ERR") ||
 	    strstr(reply->str, "wrong number") == NULL)
@@ -29,18 +32,18 @@ ask_snapshot(struct client *client, const struct options *opt, uint64_t id,
 	if (!opt->quiet)
 		warnx("n%" PRIu64 " runs an older release, which does not say "
 		    "when its snapshot is on disk", id);
-	return client_query_node(client, id, limit, "SNAPSHOT", why);
+	return client_query_node(client, id, timeout_ns, "SNAPSHOT", why);
 }
 
 static int
-one_snapshot(struct client *client, const struct options *opt, uint64_t id)
+snapshot_node(struct client *client, const struct options *opt, uint64_t id)
 {
 	const char *why;
 	redisReply *reply;
 	int rc = EX_OK;
 
 	client_begin_request(client);
-	reply = ask_snapshot(client, opt, id, &why);
+	reply = request_snapshot(client, opt, id, &why);
 	if (strncmp(client_get_error(client), "BUSY ", 5) == 0)
 		why = client_get_error(client);
 	if (reply == NULL || reply->type != REDIS_REPLY_STATUS) {
@@ -62,11 +65,11 @@ ctl_snapshot(struct client *client, const struct options *opt, int argc,
 
 	ctl_check_operands(argc, argv, 0, 0);
 	if (opt->id != 0)
-		return one_snapshot(client, opt, opt->id);
+		return snapshot_node(client, opt, opt->id);
 	if ((cnt = client_list_nodes(client, &ids)) == 0)
 		errx(EX_UNAVAILABLE, "%s", client_describe_failure(client));
 	for (size_t i = 0; i < cnt; i++)
-		rc |= one_snapshot(client, opt, ids[i]);
+		rc |= snapshot_node(client, opt, ids[i]);
 	client_disconnect(client);
 	return rc;
 }

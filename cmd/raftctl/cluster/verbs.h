@@ -1,4 +1,4 @@
-/* verbs: those that manage the cluster itself. */
+/* verbs: the verbs that inspect and manage the cluster itself. */
 #ifndef CMD_RAFTCTL_CLUSTER_VERBS_H
 #define CMD_RAFTCTL_CLUSTER_VERBS_H
 
@@ -6,7 +6,9 @@
 
 verb_fn	ctl_status, ctl_wait, ctl_member, ctl_transfer, ctl_snapshot;
 verb_fn	ctl_leader;
-verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
+
+/* These verbs work only on directories, and get no client. */
+verb_fn	ctl_init, ctl_recover;
 
 /*
  * With an explicit -W, wait until the cluster's directory has a node.  Subtract
@@ -14,6 +16,7 @@ verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
  */
 void	ctl_wait_for_directory(struct options *opt);
 
-void	member_exit_if_unknown(struct client *client, uint64_t id);	/* exit if it is none */
+/* Exit with an error unless the node is a member of the cluster. */
+void	member_exit_if_unknown(struct client *client, uint64_t id);
 
 #endif /* CMD_RAFTCTL_CLUSTER_VERBS_H */

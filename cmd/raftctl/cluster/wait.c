@@ -46,7 +46,7 @@ explain_delay(const struct view *view, size_t i, const struct target *target)
 		return "it has not answered the leader";
 	if (info != NULL && info_get_number(info, "term") != target->term)
 		return "it is not in the leader's term";
-	/* Of a remote node of release 0.1, only the stored log is known. */
+	/* For a remote node of release 0.1, we know only what it has stored. */
 	if (info == NULL)
 		reached = (uint64_t)view_get_peer_number(view, id, "match=");
 	else
