@@ -1,4 +1,4 @@
-/* backup_entries: see backup_entries.h. */
+/* backup_entries: collect, sort and deduplicate the keys of a dump. */
 
 #include "backup_entries.h"
 
@@ -11,79 +11,81 @@
 char *
 backup_copy_bytes(const void *data, size_t len)
 {
-	char *p = malloc(len + 1);
+	char *copy = malloc(len + 1);
 
-	if (p == NULL)
+	if (copy == NULL)
 		err(EX_OSERR, NULL);
-	memcpy(p, data, len);
-	p[len] = '\0';
-	return p;
+	memcpy(copy, data, len);
+	copy[len] = '\0';
+	return copy;
 }
 
 struct entry *
-backup_add_entry(struct entries *all)
+backup_add_entry(struct entries *entries)
 {
 	struct entry *entry;
 
-	if (all->cnt == all->cap) {
-		all->cap = all->cap == 0 ? 1024 : all->cap * 2;
-		entry = reallocarray(all->list, all->cap, sizeof(*entry));
+	if (entries->cnt == entries->cap) {
+		entries->cap = entries->cap == 0 ? 1024 : entries->cap * 2;
+		entry =
+		    reallocarray(entries->list, entries->cap, sizeof(*entry));
 		if (entry == NULL)
 			err(EX_OSERR, NULL);
-		all->list = entry;
+		entries->list = entry;
 	}
-	entry = &all->list[all->cnt];
-	*entry = (struct entry){ .ttl_ms = -1, .order = all->cnt++ };
+	entry = &entries->list[entries->cnt];
+	*entry = (struct entry){ .ttl_ms = -1, .order = entries->cnt++ };
 	return entry;
 }
 
 static void
-release(struct entry *entry)
+release_entry(struct entry *entry)
 {
 	free(entry->key);
 	free(entry->value);
 }
 
 void
-backup_release(struct entries *all)
+backup_release(struct entries *entries)
 {
-	while (all->cnt > 0)
-		release(&all->list[--all->cnt]);
-	free(all->list);
+	while (entries->cnt > 0)
+		release_entry(&entries->list[--entries->cnt]);
+	free(entries->list);
 }
 
 static int
-compare(const void *a, const void *b)
+compare_entries(const void *a, const void *b)
 {
 	const struct entry *x = a, *y = b;
 	size_t len = x->key_len < y->key_len ? x->key_len : y->key_len;
-	int c = memcmp(x->key, y->key, len);
+	int difference = memcmp(x->key, y->key, len);
 
-	if (c != 0)
-		return c;
+	if (difference != 0)
+		return difference;
 	if (x->key_len != y->key_len)
 		return x->key_len < y->key_len ? -1 : 1;
 	return x->order < y->order ? -1 : 1;
 }
 
 void
-backup_keep_newest(struct entries *all)
+backup_keep_newest(struct entries *entries)
 {
 	size_t i, kept = 0;
 
-	if (all->cnt > 0)
-		qsort(all->list, all->cnt, sizeof(all->list[0]), compare);
-	for (i = 0; i < all->cnt; i++) {
-		struct entry *entry = &all->list[i];
+	if (entries->cnt > 0)
+		qsort(entries->list, entries->cnt, sizeof(entries->list[0]),
+		    compare_entries);
+	for (i = 0; i < entries->cnt; i++) {
+		struct entry *entry = &entries->list[i];
 
-		if (entry->value == NULL || (i + 1 < all->cnt &&
+		if (entry->value == NULL || (i + 1 < entries->cnt &&
 		    entry->key_len == entry[1].key_len &&
 		    memcmp(entry->key, entry[1].key, entry->key_len) == 0)) {
-			release(entry);
+			release_entry(entry);
 			continue;
 		}
 		entry->order = kept;
-		memmove(&all->list[kept++], entry, sizeof(*entry));
+		memmove(&entries->list[kept++], entry, sizeof(*entry));
 	}
-	all->cnt = kept;
+	entries->cnt = kept;
 }

@@ -1,4 +1,7 @@
-/* backup_entries: the keys of a dump, in memory.  Without memory the program ends. */
+/*
+ * backup_entries: hold the keys and values of a dump in memory.  If memory runs
+ * out, the program exits.
+ */
 #ifndef CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H
 #define CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H
 
@@ -6,11 +9,15 @@
 #include <stdint.h>
 
 struct entry {
-	char *key, *value;	/* value: NULL if it was deleted */
+	char *key, *value;	/* The value is NULL for a deleted key. */
 	size_t key_len, value_len;
-	int64_t ttl_ms;		/* -1: none */
-	int64_t rev;		/* of a change, which tells no ttl_ms; 0 */
-	size_t order;		/* of two with the same key the later one counts */
+	int64_t ttl_ms;		/* The time to live, or -1 for no expiry. */
+	/*
+	 * A change's revision while its ttl_ms is still unknown; otherwise 0.
+	 */
+	int64_t rev;
+	/* Among entries with the same key, the highest order is the newest. */
+	size_t order;
 };
 
 struct entries {
@@ -19,11 +26,13 @@ struct entries {
 };
 
 /* Append an entry without a key, a value or a time to live. */
-struct entry	*backup_add_entry(struct entries *all);
-/* Make a key or a value, which its entry then owns. */
+struct entry	*backup_add_entry(struct entries *entries);
+
+/* Return an allocated copy of a key or value, to be stored in an entry. */
 char	*backup_copy_bytes(const void *data, size_t len);
-/* Sort them, and keep the last entry of each key, unless that is a deletion. */
-void	backup_keep_newest(struct entries *all);
-void	backup_release(struct entries *all);
+
+/* Sort by key, and keep each key's newest entry, unless that is a deletion. */
+void	backup_keep_newest(struct entries *entries);
+void	backup_release(struct entries *entries);
 
 #endif /* CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H */

@@ -4,18 +4,17 @@
 
 #include "cmd/raftctl/client/client.h"
 
-verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;	/* kv.c */
-verb_fn	ctl_print_changes, ctl_tail;				/* watch_and_tail.c */
-verb_fn	ctl_propose;					/* propose.c */
-verb_fn	ctl_watch;		/* watch_command.c; without a command, ctl_print_changes() */
-verb_fn	ctl_dump;					/* dump.c */
-verb_fn	ctl_load;					/* load.c */
+verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;
+verb_fn	ctl_watch, ctl_propose, ctl_tail, ctl_dump, ctl_load;
+
+/* ctl_watch() calls this if the user has given no command to run. */
+verb_fn	ctl_print_changes;
 
 /*
- * watch_and_tail.c: changes of keys that begin so, from a revision on: an array of the
- * revision to go on from and the changes, none if a second brought none; or an
- * error of the node, such as COMPACTED.  NULL: the cluster was made again, and this
- * revision is another one.
+ * Wait up to a second for changes to keys with this prefix, starting at the
+ * revision from.  Return an array of the next revision and up to max changes,
+ * or an error such as COMPACTED.  Return NULL if the cluster has been created
+ * again, which makes the revision meaningless.
  */
 redisReply	*ctl_read_changes(struct client *client, const char *prefix,
     int64_t from, int64_t max);

@@ -1,9 +1,9 @@
 /*
- * dump: write the keys of one revision; raft-dump(5).
+ * dump: write all keys as they were at one revision; see raft-dump(5).
  *
- * Keys are read page by page, and others may change them meanwhile.  The
- * history of changes since the first page makes the pages agree: what it says
- * last of a key is what the key was at the last revision.
+ * The keys are read page by page, while other clients may change them.  To make
+ * the pages consistent, all changes since the first page are then applied to
+ * them.
  */
 
 #include <err.h>
@@ -18,16 +18,16 @@
 #include "lib/base/exits.h"
 #include "lib/json/json.h"
 
-#define PAGE		"1000"
-#define LOOK_MS		"1000"
-#define TRIES		1000		/* each looks at less than the one before */
+#define PAGE			"1000"
+#define BLOCK_MS		"1000"
+#define CATCH_UP_ROUNDS_MAX	1000
 
-/* A page of the keys; false: it was the last. */
+/* Read the next page of keys.  Return true if more pages follow. */
 static bool
-read_page(struct client *client, struct entries *all)
+read_page(struct client *client, struct entries *entries)
 {
-	const struct entry *last = all->cnt == 0 ? NULL :
-	    &all->list[all->cnt - 1];
+	const struct entry *last = entries->cnt == 0 ? NULL :
+	    &entries->list[entries->cnt - 1];
 	struct arguments request = { 0 };
 	redisReply *reply;
 	bool more;
@@ -47,47 +47,54 @@ read_page(struct client *client, struct entries *all)
 		    client_get_node_name(client));
 	reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < reply->elements; i++) {
-		redisReply *const *e = reply->element[i]->element;
-		struct entry *new = backup_add_entry(all);
+		redisReply *const *fields = reply->element[i]->element;
+		struct entry *entry = backup_add_entry(entries);
 
-		reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 4);
-		new->key = backup_copy_bytes(e[0]->str, e[0]->len);
-		new->key_len = e[0]->len;
-		new->value = backup_copy_bytes(e[1]->str, e[1]->len);
-		new->value_len = e[1]->len;
-		new->ttl_ms = e[3]->integer;
+		reply_expect(reply->element[i], REDIS_REPLY_ARRAY,
+		    LISTED_FIELDS);
+		entry->key = backup_copy_bytes(fields[LISTED_KEY]->str,
+		    fields[LISTED_KEY]->len);
+		entry->key_len = fields[LISTED_KEY]->len;
+		entry->value = backup_copy_bytes(fields[LISTED_VALUE]->str,
+		    fields[LISTED_VALUE]->len);
+		entry->value_len = fields[LISTED_VALUE]->len;
+		entry->ttl_ms = fields[LISTED_TTL]->integer;
 	}
 	more = reply->element[0]->integer == 1 && reply->elements > 1;
 	freeReplyObject(reply);
 	return more;
 }
 
-/* [revision, put or del or expire, key, value] */
+/* Add one change from RWATCH.  A deletion becomes an entry without a value. */
 static void
-add_change(struct entries *all, redisReply *const e[4])
+add_change(struct entries *entries, redisReply *const fields[CHANGE_FIELDS])
 {
-	struct entry *new = backup_add_entry(all);
+	struct entry *entry = backup_add_entry(entries);
 
-	new->key = backup_copy_bytes(e[2]->str, e[2]->len);
-	new->key_len = e[2]->len;
-	if (e[3]->type != REDIS_REPLY_STRING)
+	entry->key =
+	    backup_copy_bytes(fields[CHANGE_KEY]->str, fields[CHANGE_KEY]->len);
+	entry->key_len = fields[CHANGE_KEY]->len;
+	if (fields[CHANGE_VALUE]->type != REDIS_REPLY_STRING)
 		return;
-	new->value = backup_copy_bytes(e[3]->str, e[3]->len);
-	new->value_len = e[3]->len;
-	new->rev = e[0]->integer;
+	entry->value = backup_copy_bytes(fields[CHANGE_VALUE]->str,
+	    fields[CHANGE_VALUE]->len);
+	entry->value_len = fields[CHANGE_VALUE]->len;
+	entry->rev = fields[CHANGE_REVISION]->integer;
 }
 
 static _Noreturn void
-too_many(void)
+exit_too_many_changes(void)
 {
 	errx(EX_TEMPFAIL,
 	    "there were too many changes during the dump; try again");
 }
 
-/* What was changed between the two revisions. */
+/*
+ * Add the changes after the revision from, up to and including the revision to.
+ */
 static void
 read_changes(struct client *client, const struct options *opt,
-    struct entries *all, int64_t from, int64_t to)
+    struct entries *entries, int64_t from, int64_t to)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	int64_t next = from + 1;
@@ -101,15 +108,17 @@ read_changes(struct client *client, const struct options *opt,
 		arguments_add(&request, "RWATCH");
 		arguments_add(&request, "");
 		arguments_add_int(&request, buffer, sizeof(buffer), next);
-		arguments_add(&request, LOOK_MS);
+		arguments_add(&request, BLOCK_MS);
 		reply = client_read(client, &request);
 		if (reply_is_error(reply, "COMPACTED"))
-			too_many();
+			exit_too_many_changes();
 		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 		for (i = 1; i < reply->elements; i++) {
-			reply_expect(reply->element[i], REDIS_REPLY_ARRAY, 4);
-			if (reply->element[i]->element[0]->integer <= to)
-				add_change(all, reply->element[i]->element);
+			reply_expect(reply->element[i], REDIS_REPLY_ARRAY,
+			    CHANGE_FIELDS);
+			if (reply->element[i]->element[CHANGE_REVISION]
+			    ->integer <= to)
+				add_change(entries, reply->element[i]->element);
 		}
 		if (reply->element[0]->integer == next) {
 			/* This node is behind, or cut off. */
@@ -123,41 +132,40 @@ read_changes(struct client *client, const struct options *opt,
 	}
 }
 
-/*
- * [value, revision, created, ms to live]: false if the key is gone.  One that
- * was written again meanwhile has the time that it has now.
- */
+/* Read the key's current time to live.  Return false if the key is gone. */
 static bool
-find_ttl(struct client *client, struct entry *entry)
+fetch_ttl(struct client *client, struct entry *entry)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
-	bool there;
+	bool exists;
 
 	arguments_add(&request, "GETREV");
 	arguments_add_bytes(&request, entry->key, entry->key_len);
 	reply = client_read(client, &request);
-	if ((there = reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4)))
-		entry->ttl_ms = reply->element[3]->integer;
+	if ((exists =
+	    reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, GETREV_FIELDS)))
+		entry->ttl_ms = reply->element[GETREV_TTL]->integer;
 	freeReplyObject(reply);
-	return there;
+	return exists;
 }
 
 /*
- * False if a key is gone: when it would have ended is not known any more.  What
- * came in its place is in the next changes.
+ * Changes carry no time to live, so fetch it for each changed key.  Return
+ * false if such a key is gone by now; the dump must then move on to a later
+ * revision.
  */
 static bool
-find_ttls(struct client *client, struct entries *all)
+fetch_missing_ttls(struct client *client, struct entries *entries)
 {
 	bool found = true;
 	size_t i;
 
-	for (i = 0; i < all->cnt; i++) {
-		if (all->list[i].rev == 0)
+	for (i = 0; i < entries->cnt; i++) {
+		if (entries->list[i].rev == 0)
 			continue;
-		if (find_ttl(client, &all->list[i]))
-			all->list[i].rev = 0;
+		if (fetch_ttl(client, &entries->list[i]))
+			entries->list[i].rev = 0;
 		else
 			found = false;
 	}
@@ -176,14 +184,15 @@ print_entry(const struct entry *entry)
 	ctl_json_print_line(json);
 }
 
-/* Without a majority, -c stale settles for the copy of one node. */
+/* With -c stale, dump one node's own copy if no majority answers. */
 static void
 choose_source(struct client *client, const struct options *opt)
 {
 	const char *why;
 	uint64_t id;
 
-	client_set_linear(client);		/* pages of several nodes differ */
+	/* Stale pages from different nodes would not be consistent. */
+	client_set_linear(client);
 	if (opt->consistency == NULL || strcmp(opt->consistency,
 	    "stale") != 0 || client_finds_majority(client))
 		return;
@@ -192,7 +201,9 @@ choose_source(struct client *client, const struct options *opt)
 		errx(EX_UNAVAILABLE, "%s; found no copy of the data; if a "
 		    "majority is permanently lost, 'raftctl recover' reads the "
 		    "logs", why);
-	/* Even with -q: nothing in the dump shows it. */
+	/*
+	 * Warn even with -q, because the dump does not show that it is stale.
+	 */
 	warnx("no majority answers; dumping the copy of n%" PRIu64
 	    ", which may be old", id);
 }
@@ -201,7 +212,7 @@ int
 ctl_dump(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
-	struct entries all = { 0 };
+	struct entries entries = { 0 };
 	struct json_writer *json;
 	int64_t from, to, token;
 	size_t i, tries = 0;
@@ -210,16 +221,16 @@ ctl_dump(struct client *client, const struct options *opt, int argc,
 	choose_source(client, opt);
 	token = client_read_last_token(client);
 	from = client_read_number(client, "REVISION", 0);
-	while (read_page(client, &all))
+	while (read_page(client, &entries))
 		;
 	do {
-		if (tries++ == TRIES)
-			too_many();
+		if (tries++ == CATCH_UP_ROUNDS_MAX)
+			exit_too_many_changes();
 		to = client_read_number(client, "REVISION", 0);
-		read_changes(client, opt, &all, from, to);
-		backup_keep_newest(&all);
+		read_changes(client, opt, &entries, from, to);
+		backup_keep_newest(&entries);
 		from = to;
-	} while (!find_ttls(client, &all));
+	} while (!fetch_missing_ttls(client, &entries));
 	if (!client_verify_cluster(client))
 		errx(EX_TEMPFAIL, "these nodes now belong to another cluster; "
 		    "no dump was written");
@@ -232,12 +243,12 @@ ctl_dump(struct client *client, const struct options *opt, int argc,
 	if (token > 0)
 		json_add_int(json, "token", token);
 	ctl_json_print_line(json);
-	for (i = 0; i < all.cnt; i++)
-		print_entry(&all.list[i]);
+	for (i = 0; i < entries.cnt; i++)
+		print_entry(&entries.list[i]);
 	json = ctl_json_begin();
-	json_add_int(json, "keys", (int64_t)all.cnt);
+	json_add_int(json, "keys", (int64_t)entries.cnt);
 	ctl_json_print_line(json);
 	ctl_flush_stdout();
-	backup_release(&all);
+	backup_release(&entries);
 	return EX_OK;
 }

@@ -1,4 +1,4 @@
-/* kv: get, put, cas, del, list. */
+/* kv: the verbs get, put, cas, del and list. */
 
 #include <err.h>
 #include <errno.h>
@@ -19,34 +19,40 @@
 #include "lib/base/num.h"
 #include "lib/raft/limits.h"
 
-#define DEL_MAX		500		/* keys in one request */
+/* The most keys that one request deletes. */
+#define READ_SIZE	65536
+#define DEL_MAX		500
 
-/* [value, revision, created, ms to live or less than 0] */
+/*
+ * Print a reply to GETREV.  Its time to live is negative if the key has none.
+ */
 static void
 print_value(const struct options *opt, const char *key, const redisReply *reply)
 {
-	const redisReply *value = reply->element[0];
-	struct buf b = { 0 };
+	const redisReply *value = reply->element[GETREV_VALUE];
+	struct buf record = { 0 };
 	struct json_writer *json;
 
 	if (opt->json) {
 		json = ctl_json_begin();
 		ctl_json_add_text(json, "key", key);
 		ctl_json_add_reply(json, "value", value);
-		json_add_int(json, "rev", reply->element[1]->integer);
-		json_add_int(json, "created", reply->element[2]->integer);
-		if (reply->element[3]->integer >= 0)
+		json_add_int(json, "rev",
+		    reply->element[GETREV_REVISION]->integer);
+		json_add_int(json, "created",
+		    reply->element[GETREV_CREATED]->integer);
+		if (reply->element[GETREV_TTL]->integer >= 0)
 			json_add_int(json, "ttl_ms",
-			    reply->element[3]->integer);
+			    reply->element[GETREV_TTL]->integer);
 		ctl_json_print_record(opt, json);
 		return;
 	}
 	if (opt->long_format)
-		ctl_check_alloc(buf_printf(&b, "%lld\t",
-		    reply->element[1]->integer));
-	ctl_check_alloc(buf_put(&b, value->str, value->len));
-	ctl_print_record(opt, &b);
-	buf_release(&b);
+		ctl_check_alloc(buf_printf(&record, "%lld\t",
+		    reply->element[GETREV_REVISION]->integer));
+	ctl_check_alloc(buf_put(&record, value->str, value->len));
+	ctl_print_record(opt, &record);
+	buf_release(&record);
 }
 
 int
@@ -55,25 +61,26 @@ ctl_get(struct client *client, const struct options *opt, int argc,
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
-	bool there;
+	bool exists;
 
 	ctl_check_operands(argc, argv, 1, 1);
 	arguments_add(&request, "GETREV");
 	arguments_add(&request, argv[0]);
 	reply = client_read(client, &request);
-	if ((there = reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4)))
+	if ((exists =
+	    reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, GETREV_FIELDS)))
 		print_value(opt, argv[0], reply);
 	ctl_flush_stdout();
 	freeReplyObject(reply);
-	return there ? EX_OK : EX_NO;
+	return exists ? EX_OK : EX_NO;
 }
 
 /*
- * In a loop of the shell that reads the same input, a value that is empty and
- * not quoted makes us take the rest of it.
+ * In a "while read" loop, an empty and unquoted value vanishes from the command
+ * line.  put would then consume the rest of the loop's input as the value.
  */
 static void
-warn_of_loop(const char *key)
+warn_if_stdin_is_shared(const char *key)
 {
 	if (!is_stdin_shared_with_caller())
 		return;
@@ -83,27 +90,28 @@ warn_of_loop(const char *key)
 }
 
 static void
-read_value(struct buf *b)
+read_value(struct buf *value)
 {
-	ssize_t n;
+	ssize_t len;
 
 	do {
-		if (buf_reserve(b, 65536) == -1)
+		if (buf_reserve(value, READ_SIZE) == -1)
 			err(EX_OSERR, NULL);
-		n = read(STDIN_FILENO, b->data + b->len, 65536);
-		if (n == -1 && errno == EINTR)
+		len = read(STDIN_FILENO, value->data + value->len, READ_SIZE);
+		if (len == -1 && errno == EINTR)
 			continue;
-		if (n == -1)
+		if (len == -1)
 			err(EX_IOERR, "stdin");
-		b->len += (size_t)n;
-		if (b->len > FSM_VALUE_MAX)
+		value->len += (size_t)len;
+		if (value->len > FSM_VALUE_MAX)
 			errx(EX_DATAERR, "the value is too long (limit: %d "
 			    "bytes)", FSM_VALUE_MAX);
-	} while (n != 0);
+	} while (len != 0);
 }
 
+/* Append the conditions, the time to live and the fence to a write request. */
 static void
-add_terms(const struct options *opt, struct arguments *request,
+add_write_options(const struct options *opt, struct arguments *request,
     char buffer[3][32])
 {
 	if (opt->absent)
@@ -128,12 +136,12 @@ add_terms(const struct options *opt, struct arguments *request,
 }
 
 /*
- * $(raftctl get key) has lost the newline that echo had put there: should the
- * value not be the old one, it may be that with a newline.  Returns the options
- * for that second try.
+ * The shell strips the final newline from $(raftctl get key).  So if -o does
+ * not match, it is tried again with a newline.  Return the options for that
+ * try.
  */
 static const struct options *
-with_newline(const struct options *opt)
+add_newline_to_old_value(const struct options *opt)
 {
 	static struct options second;
 	static struct buf old;
@@ -146,8 +154,8 @@ with_newline(const struct options *opt)
 }
 
 static int
-set_value(struct client *client, const struct options *opt, const char *key,
-    const char *value, size_t len)
+send_set_request(struct client *client, const struct options *opt,
+    const char *key, const char *value, size_t len)
 {
 	struct arguments request = { 0 };
 	char buffer[3][32];
@@ -157,7 +165,7 @@ set_value(struct client *client, const struct options *opt, const char *key,
 	arguments_add(&request, "SET");
 	arguments_add(&request, key);
 	arguments_add_bytes(&request, value, len);
-	add_terms(opt, &request, buffer);
+	add_write_options(opt, &request, buffer);
 	reply = client_write(client, &request);
 	rc = reply_expect_or_nil(reply, REDIS_REPLY_STATUS, 0) ? EX_OK : EX_NO;
 	freeReplyObject(reply);
@@ -165,7 +173,8 @@ set_value(struct client *client, const struct options *opt, const char *key,
 }
 
 static int
-set(struct client *client, const struct options *opt, int argc, char *argv[])
+set_key(struct client *client, const struct options *opt, int argc,
+    char *argv[])
 {
 	struct buf value = { 0 };
 	const char *text;
@@ -174,15 +183,16 @@ set(struct client *client, const struct options *opt, int argc, char *argv[])
 
 	ctl_check_operands(argc, argv, 1, 2);
 	if (argc == 1 && !opt->quiet)
-		warn_of_loop(argv[0]);
+		warn_if_stdin_is_shared(argv[0]);
 	if (argc == 1)
 		read_value(&value);
 	text = argc == 2 ? argv[1] : value.data == NULL ? "" :
 	    (const char *)value.data;
 	len = argc == 2 ? strlen(argv[1]) : value.len;
-	rc = set_value(client, opt, argv[0], text, len);
+	rc = send_set_request(client, opt, argv[0], text, len);
 	if (rc == EX_NO && opt->old_value != NULL)
-		rc = set_value(client, with_newline(opt), argv[0], text, len);
+		rc = send_set_request(client, add_newline_to_old_value(opt),
+		    argv[0], text, len);
 	buf_release(&value);
 	return rc;
 }
@@ -193,7 +203,7 @@ ctl_put(struct client *client, const struct options *opt, int argc,
 {
 	if (opt->has_rev || opt->old_value != NULL || opt->absent)
 		ctl_usage_error("put takes no condition; use cas");
-	return set(client, opt, argc, argv);
+	return set_key(client, opt, argc, argv);
 }
 
 int
@@ -202,13 +212,13 @@ ctl_cas(struct client *client, const struct options *opt, int argc,
 {
 	if (opt->has_rev + (opt->old_value != NULL) + opt->absent != 1)
 		ctl_usage_error("cas needs one of -a, -o and -r");
-	return set(client, opt, argc, argv);
+	return set_key(client, opt, argc, argv);
 }
 
-/* How many of them were there. */
+/* Delete keys with one request, and return how many of them existed. */
 static int64_t
-del_some(struct client *client, const struct options *opt, int argc,
-    char *argv[], bool terms)
+delete_batch(struct client *client, const struct options *opt, int argc,
+    char *argv[], bool is_conditional)
 {
 	struct arguments request = { 0 };
 	char buffer[3][32];
@@ -216,10 +226,10 @@ del_some(struct client *client, const struct options *opt, int argc,
 	int64_t cnt;
 	int i;
 
-	arguments_add(&request, terms ? "DELIF" : "DEL");
+	arguments_add(&request, is_conditional ? "DELIF" : "DEL");
 	for (i = 0; i < argc; i++)
 		arguments_add(&request, argv[i]);
-	add_terms(opt, &request, buffer);
+	add_write_options(opt, &request, buffer);
 	reply = client_write(client, &request);
 	if (client_is_partly_done(client) && reply->type == REDIS_REPLY_ERROR) {
 		warnx("%s", reply->str);
@@ -232,94 +242,106 @@ del_some(struct client *client, const struct options *opt, int argc,
 	return cnt;
 }
 
-static int64_t deleted;		/* in the parts that are done */
+/* The number of keys deleted so far, as long as more batches follow. */
+static int64_t deleted_cnt;
 
 static void
-tell_deleted(void)
+report_partial_deletion(void)
 {
-	if (deleted > 0)
+	if (deleted_cnt > 0)
 		warnx("%" PRId64 " keys are deleted, the others may be left",
-		    deleted);
+		    deleted_cnt);
 }
 
-/* 0 if one at least was there.  More keys than fit into a request go in parts. */
+/*
+ * Delete the keys in batches.  The verb succeeds if at least one key existed.
+ */
 int
 ctl_del(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
-	bool terms = opt->has_rev || opt->old_value != NULL ||
+	bool is_conditional = opt->has_rev || opt->old_value != NULL ||
 	    opt->fence != NULL;
 	int64_t cnt = 0;
-	int i, n;
+	int i, batch_cnt;
 
 	if (argc < 1)
 		ctl_usage_error("name the keys to delete");
-	if (terms && argc != 1)
+	if (is_conditional && argc != 1)
 		ctl_usage_error("-o, -r and -F apply to one key only");
 	if (argc > DEL_MAX)
-		ctl_report_at_exit(tell_deleted);
-	for (i = 0; i < argc; i += n) {
-		n = argc - i < DEL_MAX ? argc - i : DEL_MAX;
-		cnt += del_some(client, opt, n, argv + i, terms);
-		deleted = i + n < argc ? cnt : 0;
-		client_set_partly_done(client, deleted > 0);
+		ctl_report_at_exit(report_partial_deletion);
+	for (i = 0; i < argc; i += batch_cnt) {
+		batch_cnt = argc - i < DEL_MAX ? argc - i : DEL_MAX;
+		cnt += delete_batch(client, opt, batch_cnt, argv + i,
+		    is_conditional);
+		deleted_cnt = i + batch_cnt < argc ? cnt : 0;
+		client_set_partly_done(client, deleted_cnt > 0);
 	}
 	if (cnt == 0 && opt->old_value != NULL)
-		cnt = del_some(client, with_newline(opt), 1, argv, terms);
+		cnt = delete_batch(client, add_newline_to_old_value(opt), 1,
+		    argv, is_conditional);
 	return cnt > 0 ? EX_OK : EX_NO;
 }
 
-/* [key, value, revision] */
+/* Print one item of a reply to LIST. */
 static void
-print_key(const struct options *opt, const redisReply *e)
+print_key(const struct options *opt, const redisReply *item)
 {
-	static struct buf b;
+	static struct buf record;
 	struct json_writer *json;
 
 	if (opt->json) {
 		json = ctl_json_begin();
-		ctl_json_add_reply(json, "key", e->element[0]);
-		ctl_json_add_reply(json, "value", e->element[1]);
-		json_add_int(json, "rev", e->element[2]->integer);
+		ctl_json_add_reply(json, "key", item->element[LISTED_KEY]);
+		ctl_json_add_reply(json, "value", item->element[LISTED_VALUE]);
+		json_add_int(json, "rev",
+		    item->element[LISTED_REVISION]->integer);
 		ctl_json_print_record(opt, json);
 		return;
 	}
-	b.len = 0;
-	ctl_add_column(opt, &b, e->element[0], !opt->long_format);
+	record.len = 0;
+	ctl_add_column(opt, &record, item->element[LISTED_KEY],
+	    !opt->long_format);
 	if (opt->long_format) {
-		ctl_check_alloc(buf_printf(&b, "\t%lld\t",
-		    e->element[2]->integer));
-		ctl_add_column(opt, &b, e->element[1], true);
+		ctl_check_alloc(buf_printf(&record, "\t%lld\t",
+		    item->element[LISTED_REVISION]->integer));
+		ctl_add_column(opt, &record, item->element[LISTED_VALUE], true);
 	}
-	ctl_print_record(opt, &b);
+	ctl_print_record(opt, &record);
 }
 
-/* One page of the list; false: that was the last. */
+/*
+ * Print the page after *last_key, and update it.  Return true if more follow.
+ */
 static bool
-list_page(struct client *client, const struct options *opt, const char *prefix,
-    char **after, size_t *after_len, bool *any)
+print_next_page(struct client *client, const struct options *opt,
+    const char *prefix, char **last_key, size_t *last_key_len,
+    bool *has_printed)
 {
 	struct arguments request = { 0 };
-	const redisReply *e;
+	const redisReply *item;
 	redisReply *reply;
 	bool more;
 	size_t i;
 
 	arguments_add(&request, "LIST");
 	arguments_add(&request, prefix);
-	arguments_add_bytes(&request, *after == NULL ? "" : *after, *after_len);
+	arguments_add_bytes(&request, *last_key == NULL ? "" : *last_key,
+	    *last_key_len);
 	reply = client_read(client, &request);
 	reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < reply->elements; i++) {
-		e = reply->element[i];
-		reply_expect(e, REDIS_REPLY_ARRAY, 3);
-		*any = true;
-		print_key(opt, e);
-		*after_len = e->element[0]->len;
-		free(*after);
-		if ((*after = malloc(*after_len + 1)) == NULL)
+		item = reply->element[i];
+		reply_expect(item, REDIS_REPLY_ARRAY, 3);
+		*has_printed = true;
+		print_key(opt, item);
+		*last_key_len = item->element[LISTED_KEY]->len;
+		free(*last_key);
+		if ((*last_key = malloc(*last_key_len + 1)) == NULL)
 			err(EX_OSERR, NULL);
-		memcpy(*after, e->element[0]->str, *after_len + 1);
+		memcpy(*last_key, item->element[LISTED_KEY]->str,
+		    *last_key_len + 1);
 	}
 	more = reply->element[0]->integer == 1 && reply->elements > 1;
 	freeReplyObject(reply);
@@ -336,8 +358,8 @@ ctl_list(struct client *client, const struct options *opt, int argc,
 
 	ctl_check_operands(argc, argv, 0, 1);
 	do
-		more = list_page(client, opt, argc == 1 ? argv[0] : "", &after,
-		    &after_len, &any);
+		more = print_next_page(client, opt, argc == 1 ? argv[0] : "",
+		    &after, &after_len, &any);
 	while (more);
 	ctl_flush_stdout();
 	free(after);

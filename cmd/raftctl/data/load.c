@@ -20,13 +20,15 @@
 #include "lib/json/json.h"
 #include "lib/raft/limits.h"
 
-#define BATCH_BYTES	262144		/* written at once */
+#define BATCH_BYTES	262144		/* The size of one write request. */
 #define READ_SIZE	65536
-#define LINE_LEN_MAX	(16U << 20)	/* dump writes at most 6.4 MiB */
-#define JUMPS_MAX	10000		/* a write each; a load takes two */
+/* The longest line that dump writes has 6.4 MiB. */
+#define LINE_LEN_MAX	(16U << 20)
+/* Each jump of the revisions costs a write.  A usual load needs two. */
+#define JUMPS_MAX	10000
 
 static _Noreturn void
-bad_line(size_t line, const char *why)
+refuse_line(size_t line, const char *why)
 {
 	errx(EX_DATAERR, "line %zu: %s; nothing was loaded", line, why);
 }
@@ -67,10 +69,10 @@ copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
 	if (json_pair_to_bytes(pair, &decoded, &data, len, &why) == -1) {
 		if (errno != EILSEQ)
 			err(EX_OSERR, NULL);
-		bad_line(line, why);
+		refuse_line(line, why);
 	}
 	if (data == NULL)
-		bad_line(line, "there is no key or no value");
+		refuse_line(line, "there is no key or no value");
 	else
 		bytes = backup_copy_bytes(data, *len);
 	buf_release(&decoded);
@@ -78,40 +80,45 @@ copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
 }
 
 static void
-read_entry(const struct json_value members[], size_t line, struct entries *all)
+parse_key_line(const struct json_value members[], size_t line,
+    struct entries *entries)
 {
-	struct entry *entry = backup_add_entry(all);
+	struct entry *entry = backup_add_entry(entries);
 	int64_t ttl;
 
 	entry->key = copy_bytes_member(&members[M_KEY], line, &entry->key_len);
 	entry->value =
 	    copy_bytes_member(&members[M_VALUE], line, &entry->value_len);
 	if (entry->key_len > FSM_KEY_MAX || entry->value_len > FSM_VALUE_MAX)
-		bad_line(line, "the key or the value is too long");
+		refuse_line(line, "the key or the value is too long");
 	if (read_integer(&members[M_TTL], &ttl)) {
 		if (ttl < 0 || ttl > FSM_TTL_MAX)
-			bad_line(line, "ttl_ms is out of range");
+			refuse_line(line, "ttl_ms is out of range");
 		entry->ttl_ms = ttl > 0 ? ttl : 1;
 	} else if (json_is_set(&members[M_TTL])) {
-		bad_line(line, "ttl_ms is not a whole number");
+		refuse_line(line, "ttl_ms is not a whole number");
 	}
 }
 
 /* A dump, as far as it has been read. */
 struct dump {
 	struct entries keys;
-	int64_t rev, token;	/* of its first line; -1 if they are missing */
-	size_t line;		/* the number of the last line that was read */
-	bool whole;		/* that was the line that counts the keys */
+	/*
+	 * These come from the dump's first line, and are -1 if it lacks them.
+	 */
+	int64_t rev, token;
+	size_t line;		/* The number of the last line read. */
+	/* The final line, which counts the keys, has been read. */
+	bool is_complete;
 };
 
 static void
-read_head(const struct json_value members[], struct dump *dump)
+parse_header_line(const struct json_value members[], struct dump *dump)
 {
 	int64_t version;
 
 	if (!read_integer(&members[M_VERSION], &version) || version != 1)
-		bad_line(1, "this is not a dump of raftctl");
+		refuse_line(1, "this is not a dump of raftctl");
 	(void)read_integer(&members[M_REV], &dump->rev);
 	(void)read_integer(&members[M_TOKEN], &dump->token);
 }
@@ -126,7 +133,7 @@ is_blank(const char *text, size_t len)
 }
 
 static void
-read_line(struct dump *dump, const char *text, size_t len)
+parse_line(struct dump *dump, const char *text, size_t len)
 {
 	struct json_value members[M_CNT];
 	size_t line = ++dump->line;
@@ -135,27 +142,27 @@ read_line(struct dump *dump, const char *text, size_t len)
 
 	if (line > 1 && is_blank(text, len))
 		return;
-	if (dump->whole)
-		bad_line(line,
+	if (dump->is_complete)
+		refuse_line(line,
 		    "unexpected data after the last line of the dump");
 	if (json_parse_object(text, len, member_names, members, M_CNT,
 	    &why) == -1)
-		bad_line(line, why);
+		refuse_line(line, why);
 	if (line == 1)
-		read_head(members, dump);
+		parse_header_line(members, dump);
 	else if (has_key(members) || !read_integer(&members[M_KEYS], &keys_cnt))
-		read_entry(members, line, &dump->keys);
+		parse_key_line(members, line, &dump->keys);
 	else if ((uint64_t)keys_cnt == dump->keys.cnt)
-		dump->whole = true;
+		dump->is_complete = true;
 	else
 		errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
 		    "the dump has %zu; nothing was loaded", line, keys_cnt,
 		    dump->keys.cnt);
 }
 
-/* Returns false at the end of the input. */
+/* Append more of standard input to the buffer.  Return false at its end. */
 static bool
-read_more(struct buf *in)
+read_more_input(struct buf *in)
 {
 	ssize_t got;
 
@@ -169,7 +176,10 @@ read_more(struct buf *in)
 	return got > 0;
 }
 
-/* All of it, so that a file that was cut off changes nothing. */
+/*
+ * Read the whole dump before any write, so that a truncated one changes
+ * nothing.
+ */
 static void
 read_dump(struct dump *dump)
 {
@@ -183,28 +193,29 @@ read_dump(struct dump *dump)
 		size_t used = 0;
 		int rc;
 
-		ended = !read_more(&in);
+		ended = !read_more_input(&in);
 		while ((rc = frame_next(&reader, in.data + used, in.len - used,
 		    ended, &line)) == 1) {
-			read_line(dump, (const char *)line.data, line.len);
+			parse_line(dump, (const char *)line.data, line.len);
 			used += line.used;
 		}
 		if (rc == -1)
-			bad_line(dump->line + 1, "it is longer than 16 MiB");
+			refuse_line(dump->line + 1, "it is longer than 16 MiB");
 		buf_drop(&in, used);
 	}
-	if (!dump->whole)
-		bad_line(dump->line, "the last line is missing");
+	if (!dump->is_complete)
+		refuse_line(dump->line, "the last line is missing");
 	buf_release(&in);
 }
 
 /*
- * Raise revisions and tokens at least one jump above highest, since the dumped
- * cluster went on after the dump.  *rev is the revision now, and is kept so.
- * Returns false, with a warning, if that is impossible.
+ * Raise revisions and fencing tokens at least FSM_RECOVERED_JUMP above highest,
+ * because the old cluster may have issued more of them after the dump.  *rev is
+ * the current revision, and is updated.  If this is impossible, warn and return
+ * false.
  */
 static bool
-jump_above(struct client *client, int64_t highest, int64_t *rev)
+raise_counters_above(struct client *client, int64_t highest, int64_t *rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
 	int64_t token = client_read_last_token(client);
@@ -226,13 +237,14 @@ jump_above(struct client *client, int64_t highest, int64_t *rev)
 		}
 		freeReplyObject(reply);
 	}
-	if (why != NULL)	/* even with -q: nothing else shows it */
+	/* Warn even with -q, because nothing else reveals this risk. */
+	if (why != NULL)
 		warnx("%s, so fencing tokens and revisions may repeat those of "
 		    "the dumped cluster; stop its former clients", why);
 	return why == NULL;
 }
 
-/* Warn of the locks that were granted before jump_above() had its effect. */
+/* Warn of the locks that were granted before the tokens were raised. */
 static void
 warn_of_low_tokens(struct client *client, const struct options *opt,
     int64_t highest)
@@ -248,58 +260,70 @@ warn_of_low_tokens(struct client *client, const struct options *opt,
 	for (size_t i = 0; i < locks->elements; i++) {
 		const redisReply *lock = locks->element[i];
 
-		reply_expect(lock, REDIS_REPLY_ARRAY, 6);
-		if (lock->element[2]->integer > highest + jump)
+		reply_expect(lock, REDIS_REPLY_ARRAY, HOLDER_FIELDS);
+		if (lock->element[HOLDER_TOKEN]->integer > highest + jump)
 			continue;
 		name.len = 0;
-		ctl_add_column(opt, &name, lock->element[0], true);
+		ctl_add_column(opt, &name, lock->element[HOLDER_NAME], true);
 		ctl_check_alloc(buf_put_byte(&name, '\0'));
-		warnx("the lock %s is held with token %lld, which the dumped "
-		    "cluster may have used or passed; to renew the token, "
-		    "restart the holder's command, or unlock and lock again",
-		    (const char *)name.data, lock->element[2]->integer);
+		warnx("the lock %s is held with token %lld, "
+		    "which the dumped cluster may have used or passed; "
+		    "to renew the token, restart the holder's command, "
+		    "or unlock and lock again", (const char *)name.data,
+		    lock->element[HOLDER_TOKEN]->integer);
 	}
 	buf_release(&name);
 	freeReplyObject(locks);
 }
 
-static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
+/*
+ * These count the keys that are confirmed, and those sent but not yet
+ * confirmed.  loaded_cnt becomes SIZE_MAX when the load is complete.
+ */
+static size_t loaded_cnt, unconfirmed_cnt;
 
 /*
- * A revision is a key set or a key gone.  So those since the beginning and the keys
- * that are left make two for each key that was new when it was set, and one for each
- * that replaced a value.  We set each of ours once: if there are more than two for
- * each, others have replaced our values, or we have replaced theirs.
+ * Exit with 79 if another client has written during the load.
+ *
+ * Every write and every deletion takes one revision.  Add the revisions used to
+ * the keys that exist now.  Each of our cnt keys contributes 2 to that sum: one
+ * for its write, and one for either existing or having been deleted.  A larger
+ * sum means that there were other writes.
  */
 static void
-check_alone(struct client *client, int64_t cnt, int64_t from)
+check_no_other_writers(struct client *client, int64_t cnt, int64_t start_rev)
 {
-	int64_t rev, left;
+	int64_t rev, keys_cnt;
 
-	/* Both at one revision; we alone make no more than these. */
+	/*
+	 * Repeat until both numbers belong to the same revision, or the
+	 * revisions alone prove that others have written.
+	 */
 	do {
 		rev = client_read_number(client, "REVISION", 0);
-		left = client_read_number(client, "DBSIZE", 0);
-	} while (rev - from <= 2 * cnt &&
+		keys_cnt = client_read_number(client, "DBSIZE", 0);
+	} while (rev - start_rev <= 2 * cnt &&
 	    client_read_number(client, "REVISION", 0) != rev);
-	if (rev - from < cnt || !client_verify_cluster(client))
+	if (rev - start_rev < cnt || !client_verify_cluster(client))
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, "
 		    "so keys may be missing; delete all keys and try again");
 	if (client_is_cluster_unverified(client))
 		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to, "
 		    "so the load cannot be confirmed; check that all keys are "
 		    "there", client_get_node_name(client));
-	if (rev - from + left > 2 * cnt)
+	if (rev - start_rev + keys_cnt > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile, so some of "
 		    "their values may have been overwritten, or have "
 		    "overwritten those of the dump");
 }
 
-/* Several keys that stay, or one that ends. */
+/*
+ * Write one key with a time to live, or several without.  Return their count.
+ */
 static size_t
-write_some(struct client *client, const struct entry *entry, size_t cnt)
+write_batch(struct client *client, const struct entry *entry, size_t cnt)
 {
-	size_t n = 0, bytes = 0;
+	size_t batch_cnt = 0, bytes = 0;
 	struct arguments request = { 0 };
 	char buffer[24];
 	redisReply *reply;
@@ -311,42 +335,44 @@ write_some(struct client *client, const struct entry *entry, size_t cnt)
 		arguments_add(&request, "PX");
 		arguments_add_int(&request, buffer, sizeof(buffer),
 		    entry->ttl_ms);
-		n = 1;
+		batch_cnt = 1;
 	} else {
 		arguments_add(&request, "MSET");
-		for (; n < cnt && entry[n].ttl_ms < 0 && request.cnt +
-		    6 < CTL_ARGS_MAX && bytes < BATCH_BYTES; n++) {
-			arguments_add_bytes(&request, entry[n].key,
-			    entry[n].key_len);
-			arguments_add_bytes(&request, entry[n].value,
-			    entry[n].value_len);
-			bytes += entry[n].key_len + entry[n].value_len;
+		for (; batch_cnt < cnt && entry[batch_cnt].ttl_ms < 0 &&
+		    request.cnt + 6 < CTL_ARGS_MAX && bytes < BATCH_BYTES;
+		    batch_cnt++) {
+			arguments_add_bytes(&request, entry[batch_cnt].key,
+			    entry[batch_cnt].key_len);
+			arguments_add_bytes(&request, entry[batch_cnt].value,
+			    entry[batch_cnt].value_len);
+			bytes += entry[batch_cnt].key_len +
+			    entry[batch_cnt].value_len;
 		}
 	}
 	ctl_exit_if_signalled();
-	unsure = n;
+	unconfirmed_cnt = batch_cnt;
 	reply = client_write(client, &request);
-	unsure = 0;
+	unconfirmed_cnt = 0;
 	reply_expect(reply, REDIS_REPLY_STATUS, 0);
 	freeReplyObject(reply);
-	return n;
+	return batch_cnt;
 }
 
 static void
-not_written(void)
+clear_unconfirmed_count(void)
 {
-	unsure = 0;
+	unconfirmed_cnt = 0;
 }
 
 static void
-tell_loaded(void)
+report_partial_load(void)
 {
-	if (unsure > 0)
+	if (unconfirmed_cnt > 0)
 		warnx("loaded only %zu keys, and perhaps %zu more; delete all "
-		    "keys and try again", loaded, unsure);
-	else if (loaded != SIZE_MAX)
+		    "keys and try again", loaded_cnt, unconfirmed_cnt);
+	else if (loaded_cnt != SIZE_MAX)
 		warnx("loaded only %zu keys; delete them and try again",
-		    loaded);
+		    loaded_cnt);
 }
 
 int
@@ -354,36 +380,41 @@ ctl_load(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	struct dump dump = { .rev = -1, .token = -1 };
-	struct entries *all = &dump.keys;
+	struct entries *entries = &dump.keys;
 	int64_t from, highest;
 
 	ctl_check_operands(argc, argv, 0, 0);
 	read_dump(&dump);
-	backup_keep_newest(all);
-	client_set_linear(client);		/* keys may be missing on one node */
+	backup_keep_newest(entries);
+	/* A stale read could make the cluster seem empty. */
+	client_set_linear(client);
 	from = client_read_number(client, "REVISION", 0);
-	client_set_cluster_verified(client);		/* only a later connection can lead elsewhere */
+	/* Only a later connection can lead to another cluster. */
+	client_set_cluster_verified(client);
 	if (client_read_number(client, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
-	/* Both jump together, so rev stands in for a missing or stale token. */
+	/*
+	 * Revisions and tokens are raised together, so the revision can replace
+	 * a missing or stale token.
+	 */
 	highest = MAX(dump.rev, dump.token);
 	if (highest >= 0) {
-		bool raised = jump_above(client, highest, &from);
+		bool raised = raise_counters_above(client, highest, &from);
 
 		if (raised && !opt->quiet)
 			warn_of_low_tokens(client, opt, highest);
 	}
-	client_set_undo(client, not_written);
-	ctl_report_at_exit(tell_loaded);
-	while (loaded < all->cnt) {
-		loaded += write_some(client, &all->list[loaded],
-		    all->cnt - loaded);
+	client_set_undo(client, clear_unconfirmed_count);
+	ctl_report_at_exit(report_partial_load);
+	while (loaded_cnt < entries->cnt) {
+		loaded_cnt += write_batch(client, &entries->list[loaded_cnt],
+		    entries->cnt - loaded_cnt);
 		client_set_partly_done(client, true);
 	}
 	ctl_exit_if_signalled();
-	loaded = SIZE_MAX;
-	check_alone(client, (int64_t)all->cnt, from);
-	backup_release(all);
+	loaded_cnt = SIZE_MAX;
+	check_no_other_writers(client, (int64_t)entries->cnt, from);
+	backup_release(entries);
 	return EX_OK;
 }

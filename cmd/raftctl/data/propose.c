@@ -34,32 +34,35 @@
 #define READ_SIZE	65536
 
 struct proposal {
-	struct arguments w;
+	struct arguments request;
 	unsigned char *records[BATCH_CNT];
 	size_t bytes;
 	struct buf input;	/* These bytes are read, but in no batch yet. */
 	uint64_t position;	/* The last record ends here in the input. */
 };
 
-static uint64_t proposed;
-static bool proposing;
+static uint64_t proposed_cnt;
+static bool is_proposing;
 
 static void
 report_failure(void)
 {
 	const struct buf no_titles = { 0 };
 
-	if (!proposing)
+	if (!is_proposing)
 		return;
 	rescue_confirmed_input("raftctl", &no_titles);
-	fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(), proposed);
+	fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(),
+	    proposed_cnt);
 }
 
-/* Confirm all records so far, and so many bytes of the next one. */
+/*
+ * Confirm to qpop all whole records so far, and unfinished_len further bytes.
+ */
 static void
 confirm_input(const struct proposal *proposal, size_t unfinished_len)
 {
-	assert(proposal->w.cnt == 1);
+	assert(proposal->request.cnt == 1);
 	ctl_check_alloc(confirm_add_fragment(0, proposal->position +
 	    unfinished_len, proposal->input.data, unfinished_len));
 	confirm_submit_milestones();
@@ -70,39 +73,42 @@ send_batch(struct client *client, struct proposal *proposal)
 {
 	redisReply *reply;
 
-	if (proposal->w.cnt <= 1)
+	if (proposal->request.cnt <= 1)
 		return;
-	reply = client_write(client, &proposal->w);
+	reply = client_write(client, &proposal->request);
 	reply_expect(reply, REDIS_REPLY_INTEGER, 0);
 	freeReplyObject(reply);
-	proposed += (uint64_t)proposal->w.cnt - 1;
+	proposed_cnt += (uint64_t)proposal->request.cnt - 1;
 	client_set_partly_done(client, true);
-	for (int i = 1; i < proposal->w.cnt; i++)
+	for (int i = 1; i < proposal->request.cnt; i++)
 		free(proposal->records[i - 1]);
-	proposal->w.cnt = 1;
+	proposal->request.cnt = 1;
 	proposal->bytes = 0;
 	confirm_input(proposal, 0);
 }
 
 static void
 add_record(struct client *client, struct proposal *proposal,
-    const struct frame_record *rec)
+    const struct frame_record *record)
 {
 	unsigned char *copy;
 
-	if (proposal->w.cnt > BATCH_CNT - 1 ||
-	    proposal->bytes + rec->len > BATCH_BYTES)
+	if (proposal->request.cnt > BATCH_CNT - 1 ||
+	    proposal->bytes + record->len > BATCH_BYTES)
 		send_batch(client, proposal);
-	if ((copy = malloc(rec->len + 1)) == NULL)
+	if ((copy = malloc(record->len + 1)) == NULL)
 		err(EX_OSERR, NULL);
-	memcpy(copy, rec->data, rec->len);
-	proposal->records[proposal->w.cnt - 1] = copy;
-	arguments_add_bytes(&proposal->w, copy, rec->len);
-	proposal->bytes += rec->len;
-	proposal->position += rec->used;
+	memcpy(copy, record->data, record->len);
+	proposal->records[proposal->request.cnt - 1] = copy;
+	arguments_add_bytes(&proposal->request, copy, record->len);
+	proposal->bytes += record->len;
+	proposal->position += record->used;
 }
 
-/* qpop blames the first message that is not confirmed. */
+/*
+ * qpop attributes a refusal to the first unconfirmed message, so commit the
+ * records before the large one first.
+ */
 static _Noreturn void
 refuse_large_record(struct client *client, struct proposal *proposal)
 {
@@ -114,20 +120,20 @@ refuse_large_record(struct client *client, struct proposal *proposal)
 	    "the record is too long (limit: %d bytes)", FSM_VALUE_MAX);
 }
 
-/* Add all records that are whole in the input so far. */
+/* Move all complete records from the input buffer into batches. */
 static void
-take_records(struct client *client, struct proposal *proposal,
-    struct frame_reader *r, bool eof)
+add_complete_records(struct client *client, struct proposal *proposal,
+    struct frame_reader *reader, bool eof)
 {
 	struct buf *in = &proposal->input;
-	struct frame_record rec;
+	struct frame_record record;
 	size_t used = 0;
 	int rc;
 
-	while ((rc = frame_next(r, in->data + used, in->len - used, eof,
-	    &rec)) == 1) {
-		add_record(client, proposal, &rec);
-		used += rec.used;
+	while ((rc = frame_next(reader, in->data + used, in->len - used, eof,
+	    &record)) == 1) {
+		add_record(client, proposal, &record);
+		used += record.used;
 	}
 	if (rc == -1 && errno == EMSGSIZE)
 		refuse_large_record(client, proposal);
@@ -173,18 +179,18 @@ ctl_propose(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	static struct proposal proposal;
-	struct frame_reader r;
+	struct frame_reader reader;
 
 	ctl_check_operands(argc, argv, 0, 0);
-	proposing = true;
+	is_proposing = true;
 	ctl_report_at_exit(report_failure);
-	arguments_add(&proposal.w, "PROPOSE");
-	frame_reader_init(&r, &opt->framing, FSM_VALUE_MAX);
+	arguments_add(&proposal.request, "PROPOSE");
+	frame_reader_init(&reader, &opt->framing, FSM_VALUE_MAX);
 	while (read_input(&proposal.input)) {
-		take_records(client, &proposal, &r, false);
+		add_complete_records(client, &proposal, &reader, false);
 		if (!has_input_paused())
 			continue;
-		/* The writer of a live stream wants its records to arrive. */
+		/* The input has paused, so do not wait for a full batch. */
 		send_batch(client, &proposal);
 		if (proposal.input.len > 0 && has_input_paused())
 			confirm_input(&proposal, proposal.input.len);
@@ -193,10 +199,10 @@ ctl_propose(struct client *client, const struct options *opt, int argc,
 		warnx("qpop ended in the middle of a record, which is not "
 		    "proposed");
 	else
-		take_records(client, &proposal, &r, true);
+		add_complete_records(client, &proposal, &reader, true);
 	send_batch(client, &proposal);
 	buf_release(&proposal.input);
 	ctl_exit_if_signalled();
-	proposing = false;
+	is_proposing = false;
 	return EX_OK;
 }

@@ -1,4 +1,4 @@
-/* shared_stdin: see shared_stdin.h. */
+/* shared_stdin: compare our standard input with the caller's, through /proc. */
 
 #include "shared_stdin.h"
 
@@ -12,7 +12,7 @@
 
 #define COMMAND_LINE_MAX	8192
 
-/* The words are separated by NUL.  Returns 0 if they cannot be read. */
+/* Read a process's NUL-separated arguments.  Return their length, or 0. */
 static size_t
 read_command_line(pid_t pid, char words[COMMAND_LINE_MAX])
 {
@@ -26,7 +26,7 @@ read_command_line(pid_t pid, char words[COMMAND_LINE_MAX])
 	return len;
 }
 
-/* The command line of a wrapper ends with ours. */
+/* A wrapper, such as timeout(1), has a command line that ends with ours. */
 static bool
 is_wrapper(pid_t pid)
 {
@@ -57,7 +57,9 @@ is_stdin_shared_with_caller(void)
 
 	if (fstat(STDIN_FILENO, &ours) == -1 || S_ISCHR(ours.st_mode))
 		return false;
-	/* A loop has read at least one line of its file. */
+	/*
+	 * A shell loop would already have read at least one line of the file.
+	 */
 	if (lseek(STDIN_FILENO, 0, SEEK_CUR) == 0)
 		return false;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/0", (int)find_caller());

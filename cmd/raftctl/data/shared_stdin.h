@@ -1,12 +1,12 @@
-/* shared_stdin: the program that has started raftctl. */
+/* shared_stdin: detect that raftctl would consume the input of a shell loop. */
 #ifndef CMD_RAFTCTL_DATA_SHARED_STDIN_H
 #define CMD_RAFTCTL_DATA_SHARED_STDIN_H
 
 #include <stdbool.h>
 
 /*
- * Does it seem to read our standard input too, as a loop of the shell does?
- * Wrappers such as timeout(1) do not count.  Ask before reading any input.
+ * Does the calling program seem to read our standard input too, as "while read"
+ * does?  Wrappers such as timeout(1) do not count.  Call this before reading.
  */
 bool	is_stdin_shared_with_caller(void);
 

@@ -1,4 +1,7 @@
-/* watch_and_tail: watch and tail, which print what the cluster commits. */
+/*
+ * watch_and_tail: print changes of keys, or records of the log, as the cluster
+ * commits them.
+ */
 
 #include <err.h>
 #include <inttypes.h>
@@ -12,11 +15,18 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define BLOCK_MS	1000
+#define BLOCK_MS	1000	/* A node waits this long for new data. */
+#define PAGE_MAX	1000
 
-/* Or end the program. */
+/* These are the positions of the numbers in a reply to RECORDS. */
+enum { RECORDS_OLDEST, RECORDS_NEXT };
+
+/*
+ * Return the reply if it holds the next position, followed by any items.  Exit
+ * if the stream cannot continue without a gap.
+ */
 static redisReply *
-checked(redisReply *reply)
+expect_stream_page(redisReply *reply)
 {
 	if (reply == NULL)
 		errx(EX_NO, "compacted: these nodes are another cluster "
@@ -29,41 +39,45 @@ checked(redisReply *reply)
 }
 
 static void
-print_event(const struct options *opt, const redisReply *e)
+print_change(const struct options *opt, const redisReply *change)
 {
-	static struct buf b;
+	static struct buf line;
 	struct json_writer *json;
 
-	reply_expect(e, REDIS_REPLY_ARRAY, 4);
+	reply_expect(change, REDIS_REPLY_ARRAY, CHANGE_FIELDS);
 	if (opt->json) {
 		json = ctl_json_begin();
-		json_add_int(json, "rev", e->element[0]->integer);
-		ctl_json_add_text(json, "op", e->element[1]->str);
-		ctl_json_add_reply(json, "key", e->element[2]);
-		if (e->element[3]->type == REDIS_REPLY_STRING)
-			ctl_json_add_reply(json, "value", e->element[3]);
+		json_add_int(json, "rev",
+		    change->element[CHANGE_REVISION]->integer);
+		ctl_json_add_text(json, "op",
+		    change->element[CHANGE_KIND]->str);
+		ctl_json_add_reply(json, "key", change->element[CHANGE_KEY]);
+		if (change->element[CHANGE_VALUE]->type == REDIS_REPLY_STRING)
+			ctl_json_add_reply(json, "value",
+			    change->element[CHANGE_VALUE]);
 		ctl_json_print_record(opt, json);
 		return;
 	}
-	b.len = 0;
-	ctl_check_alloc(buf_printf(&b, "%lld\t%s\t", e->element[0]->integer,
-	    e->element[1]->str));
-	ctl_add_column(opt, &b, e->element[2],
-	    e->element[3]->type != REDIS_REPLY_STRING);
-	if (e->element[3]->type == REDIS_REPLY_STRING) {
-		ctl_check_alloc(buf_put(&b, "\t", 1));
-		ctl_add_column(opt, &b, e->element[3], true);
+	line.len = 0;
+	ctl_check_alloc(buf_printf(&line, "%lld\t%s\t",
+	    change->element[CHANGE_REVISION]->integer,
+	    change->element[CHANGE_KIND]->str));
+	ctl_add_column(opt, &line, change->element[CHANGE_KEY],
+	    change->element[CHANGE_VALUE]->type != REDIS_REPLY_STRING);
+	if (change->element[CHANGE_VALUE]->type == REDIS_REPLY_STRING) {
+		ctl_check_alloc(buf_put(&line, "\t", 1));
+		ctl_add_column(opt, &line, change->element[CHANGE_VALUE], true);
 	}
-	ctl_print_record(opt, &b);
+	ctl_print_record(opt, &line);
 }
 
-/* How many items one request may bring: -n bounds them in all. */
+/* Return how many items to request next, without exceeding the total of -n. */
 static int64_t
-page(const struct options *opt, uint64_t done)
+choose_page_size(const struct options *opt, uint64_t printed)
 {
-	uint64_t left = opt->count == 0 ? 1000 : opt->count - done;
+	uint64_t left = opt->count == 0 ? PAGE_MAX : opt->count - printed;
 
-	return left < 1000 ? (int64_t)left : 1000;
+	return left < PAGE_MAX ? (int64_t)left : PAGE_MAX;
 }
 
 redisReply *
@@ -92,23 +106,25 @@ ctl_print_changes(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	int64_t from = opt->has_rev ? (int64_t)opt->rev : 0, next;
-	uint64_t done = 0;
+	uint64_t printed = 0;
 	redisReply *reply;
 	size_t i;
 
 	ctl_check_operands(argc, argv, 0, 1);
-	/* "Now" is what a majority agrees on, not what one node has seen. */
+	/*
+	 * By default, start after the last revision that a majority confirms.
+	 */
 	next = client_read_number(client, "REVISION", 0) + 1;
 	if (from > next)
 		errx(EX_NO, "revision %" PRId64 " does not exist yet; the last "
 		    "one is %" PRId64, from, next - 1);
 	if (from == 0)
 		from = next;
-	while (opt->count == 0 || done < opt->count) {
-		reply = checked(ctl_read_changes(client,
-		    argc == 1 ? argv[0] : "", from, page(opt, done)));
-		for (i = 1; i < reply->elements; i++, done++)
-			print_event(opt, reply->element[i]);
+	while (opt->count == 0 || printed < opt->count) {
+		reply = expect_stream_page(ctl_read_changes(client, argc == 1 ?
+		    argv[0] : "", from, choose_page_size(opt, printed)));
+		for (i = 1; i < reply->elements; i++, printed++)
+			print_change(opt, reply->element[i]);
 		from = reply->element[0]->integer;
 		freeReplyObject(reply);
 		ctl_flush_and_check_reader();
@@ -122,47 +138,50 @@ ctl_tail(struct client *client, const struct options *opt, int argc,
 {
 	int64_t from = opt->has_rev ? (int64_t)opt->rev : 0, end;
 	struct mono deadline;
-	static struct buf b;
-	uint64_t done = 0;
+	static struct buf line;
+	uint64_t printed = 0;
 	char buffer[3][32];
 	redisReply *reply;
 	size_t i;
 
 	ctl_check_operands(argc, argv, 0, 0);
 	if (from == 0) {
-		from = client_read_number(client, "RECORDS", 0);
+		from = client_read_number(client, "RECORDS", RECORDS_OLDEST);
 		if (from > 1 && !opt->quiet)
 			warnx("records before %" PRId64 " are no longer kept",
 			    from);
 	}
-	end = client_read_number(client, "RECORDS", 1);
+	end = client_read_number(client, "RECORDS", RECORDS_NEXT);
 	if (from > end)
 		errx(EX_NO, "record %" PRId64 " does not exist yet; "
 		    "the last one is %" PRId64, from, end - 1);
 	if (opt->follow)
 		end = INT64_MAX;
 	deadline = mono_after(opt->wait_ns);
-	while (from < end && (opt->count == 0 || done < opt->count)) {
+	while (from < end && (opt->count == 0 || printed < opt->count)) {
 		struct arguments request = { 0 };
 
 		arguments_add(&request, "TAIL");
 		arguments_add_int(&request, buffer[0], 32, from);
 		arguments_add_int(&request, buffer[1], 32, BLOCK_MS);
-		arguments_add_int(&request, buffer[2], 32, page(opt, done));
-		reply = checked(client_read_stream(client, &request));
-		for (i = 1; i < reply->elements; i++, done++) {
-			const redisReply *e = reply->element[i];
+		arguments_add_int(&request, buffer[2], 32,
+		    choose_page_size(opt, printed));
+		reply =
+		    expect_stream_page(client_read_stream(client, &request));
+		for (i = 1; i < reply->elements; i++, printed++) {
+			const redisReply *record = reply->element[i];
 
-			reply_expect(e, REDIS_REPLY_ARRAY, 2);
-			if (e->element[0]->integer >= end)
+			reply_expect(record, REDIS_REPLY_ARRAY, RECORD_FIELDS);
+			if (record->element[RECORD_NUMBER]->integer >= end)
 				break;
-			b.len = 0;
+			line.len = 0;
 			if (opt->long_format)
-				ctl_check_alloc(buf_printf(&b, "%lld\t",
-				    e->element[0]->integer));
-			ctl_check_alloc(buf_put(&b, e->element[1]->str,
-			    e->element[1]->len));
-			ctl_print_record(opt, &b);
+				ctl_check_alloc(buf_printf(&line, "%lld\t",
+				    record->element[RECORD_NUMBER]->integer));
+			ctl_check_alloc(buf_put(&line,
+			    record->element[RECORD_DATA]->str,
+			    record->element[RECORD_DATA]->len));
+			ctl_print_record(opt, &line);
 		}
 		from = reply->element[0]->integer;
 		if (reply->elements > 1)

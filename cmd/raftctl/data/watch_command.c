@@ -1,7 +1,7 @@
 /*
- * watch_command: run a command at the start, and after each change of a key or below a
- * prefix.  Only the newest state counts: what changed while the command ran is
- * read once, and a gap in the history does no harm.
+ * watch_command: run a command at the start, and after each change of a key or
+ * of the keys with a prefix.  Only the newest state counts: all changes during
+ * one run cause one more run, and a gap in the history does no harm.
  */
 
 #include <sys/mman.h>
@@ -29,9 +29,9 @@
 
 /* --- the command --------------------------------------------------------- */
 
-/* A file: the command may read it twice, or not at all. */
+/* Pass the value in a file, so the command can read it twice, or not at all. */
 static int
-value_file(const redisReply *value)
+create_value_file(const redisReply *value)
 {
 	int fd = memfd_create("value", MFD_CLOEXEC);
 
@@ -88,15 +88,17 @@ export_revision(int64_t rev)
 		err(EX_OSERR, NULL);
 }
 
-static uint64_t runs;
+static uint64_t runs_cnt;
 
-/* Its exit status. */
+/* Run the command with the value as its input, and return its exit status. */
 static int
-run(const struct options *opt, char *argv[], int64_t rev,
+run_command(const struct options *opt, char *argv[], int64_t rev,
     const redisReply *value)
 {
-	struct child_fd in = { value_file(value), STDIN_FILENO };
-	/* At a terminal it may ask for a password, sudo(8) does. */
+	struct child_fd in = { create_value_file(value), STDIN_FILENO };
+	/*
+	 * The command gets the terminal, since sudo(8) may ask for a password.
+	 */
 	struct job_plan plan = {
 		.command = { .argv = argv, .fds = &in, .fds_cnt = 1,
 		    .foreground = child_foreground(), .on_death = SIGTERM },
@@ -118,10 +120,10 @@ run(const struct options *opt, char *argv[], int64_t rev,
 	rc = wait_for_command(job, signals_fd, opt->quiet ? NULL : argv[0]);
 	job_close(job);
 	discard_orphans_until_next_run();
-	runs++;
+	runs_cnt++;
 	if (rc != 0 && !opt->quiet)
 		warnx("%s: exit status %d at revision %" PRId64 "%s", argv[0],
-		    rc, rev, runs == opt->count ? "" :
+		    rc, rev, runs_cnt == opt->count ? "" :
 		    "; it runs again after the next change");
 	job_signals_close();
 	return rc;
@@ -129,10 +131,13 @@ run(const struct options *opt, char *argv[], int64_t rev,
 
 /* --- the key ------------------------------------------------------------- */
 
-/* Run it unless this revision has had its turn; which one it is now. */
+/*
+ * Run the command unless the key is still at last_rev.  Return the key's
+ * revision, or 0 if it does not exist.
+ */
 static int64_t
-run_newest(struct client *client, const struct options *opt, const char *key,
-    char *argv[], int64_t last, int *rc)
+run_if_key_changed(struct client *client, const struct options *opt,
+    const char *key, char *argv[], int64_t last_rev, int *rc)
 {
 	struct arguments request = { 0 };
 	int64_t rev = 0;
@@ -141,34 +146,37 @@ run_newest(struct client *client, const struct options *opt, const char *key,
 	arguments_add(&request, "GETREV");
 	arguments_add(&request, key);
 	reply = client_read(client, &request);
-	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 4))
-		rev = reply->element[1]->integer;
-	if (rev != last)
-		*rc = run(opt, argv, rev, rev == 0 ? NULL : reply->element[0]);
+	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, GETREV_FIELDS))
+		rev = reply->element[GETREV_REVISION]->integer;
+	if (rev != last_rev)
+		*rc = run_command(opt, argv, rev,
+		    rev == 0 ? NULL : reply->element[GETREV_VALUE]);
 	freeReplyObject(reply);
 	return rev;
 }
 
 static bool
-names_key(const redisReply *changes, const char *key)
+has_change_of_key(const redisReply *changes, const char *key)
 {
 	for (size_t i = 1; i < changes->elements; i++) {
-		const redisReply *e = changes->element[i];
+		const redisReply *change = changes->element[i];
 
-		reply_expect(e, REDIS_REPLY_ARRAY, 4);
-		if (e->element[2]->len == strlen(key) &&
-		    memcmp(e->element[2]->str, key, strlen(key)) == 0)
+		reply_expect(change, REDIS_REPLY_ARRAY, CHANGE_FIELDS);
+		if (change->element[CHANGE_KEY]->len == strlen(key) &&
+		    memcmp(change->element[CHANGE_KEY]->str, key,
+		    strlen(key)) == 0)
 			return true;
 	}
 	return false;
 }
 
 /*
- * Wait until the key has changed; the revision to go on from.  *last is reset when it
- * means nothing any more.
+ * Wait until the key may have changed, and return the revision to continue
+ * from.  If the cluster has been created again, reset *last_rev to force a run.
  */
 static int64_t
-next_change(struct client *client, const char *key, int64_t from, int64_t *last)
+await_key_change(struct client *client, const char *key, int64_t from,
+    int64_t *last_rev)
 {
 	bool found = false;
 	redisReply *reply;
@@ -176,25 +184,25 @@ next_change(struct client *client, const char *key, int64_t from, int64_t *last)
 	while (!found) {
 		reply = ctl_read_changes(client, key, from, PAGE);
 		if (reply == NULL)
-			*last = -1;
+			*last_rev = -1;
 		if (reply == NULL || reply_is_error(reply, "COMPACTED")) {
 			freeReplyObject(reply);
 			return client_read_number(client, "REVISION", 0) + 1;
 		}
 		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 		from = reply->element[0]->integer;
-		found = names_key(reply, key);
+		found = has_change_of_key(reply, key);
 		freeReplyObject(reply);
 	}
 	return from;
 }
 
 static int
-follow_key(struct client *client, const struct options *opt, const char *key,
+watch_key(struct client *client, const struct options *opt, const char *key,
     char *command[])
 {
 	size_t len = strlen(key);
-	int64_t from, last = -1;
+	int64_t from, last_rev = -1;
 	int rc = EX_OK;
 
 	if (len > 0 && key[len - 1] == '/' && !opt->quiet)
@@ -202,10 +210,11 @@ follow_key(struct client *client, const struct options *opt, const char *key,
 		    "use watch --prefix %s", key, quote_word(key));
 	from = client_read_number(client, "REVISION", 0) + 1;
 	for (;;) {
-		last = run_newest(client, opt, key, command, last, &rc);
-		if (opt->count != 0 && runs >= opt->count)
+		last_rev = run_if_key_changed(client, opt, key, command,
+		    last_rev, &rc);
+		if (opt->count != 0 && runs_cnt >= opt->count)
 			return rc;
-		from = next_change(client, key, from, &last);
+		from = await_key_change(client, key, from, &last_rev);
 	}
 }
 
@@ -213,7 +222,7 @@ follow_key(struct client *client, const struct options *opt, const char *key,
 
 /* A gap in the history, or another cluster, counts as a change. */
 static void
-await_change_below(struct client *client, const char *prefix, int64_t from)
+await_prefix_change(struct client *client, const char *prefix, int64_t from)
 {
 	redisReply *reply;
 
@@ -229,16 +238,16 @@ await_change_below(struct client *client, const char *prefix, int64_t from)
 }
 
 static int
-follow_prefix(struct client *client, const struct options *opt,
+watch_prefix(struct client *client, const struct options *opt,
     const char *prefix, char *command[])
 {
 	for (;;) {
 		int64_t rev = client_read_number(client, "REVISION", 0);
-		int rc = run(opt, command, rev, NULL);
+		int rc = run_command(opt, command, rev, NULL);
 
-		if (runs == opt->count)
+		if (runs_cnt == opt->count)
 			return rc;
-		await_change_below(client, prefix, rev + 1);
+		await_prefix_change(client, prefix, rev + 1);
 	}
 }
 
@@ -257,8 +266,9 @@ ctl_watch(struct client *client, const struct options *opt, int argc,
 		command++;
 	if (command[0] == NULL)
 		ctl_usage_error("a command is missing after --");
-	client_set_linear(client);		/* an older value would be the last */
+	/* After a stale read, the last run could have used an old value. */
+	client_set_linear(client);
 	if (opt->prefix)
-		return follow_prefix(client, opt, argv[0], command);
-	return follow_key(client, opt, argv[0], command);
+		return watch_prefix(client, opt, argv[0], command);
+	return watch_key(client, opt, argv[0], command);
 }
