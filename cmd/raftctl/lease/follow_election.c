@@ -1,9 +1,9 @@
 /*
- * follow_election: see follow_election.h.
+ * follow_election: wait for each change of an election's winner, and print it.
  *
- * A node answers HOLDERWAIT from its own copy, which may be old.  So that
- * answer only ends the wait, and a linearizable HOLDER says what is printed.
- * The same read shows, once a second, that the node still reaches a majority.
+ * A node answers HOLDERWAIT from its own copy, which may be stale.  So that
+ * answer only ends the wait, and a linearizable HOLDER decides what is printed.
+ * The same read checks, once a second, that the node still reaches a majority.
  */
 
 #include "follow_election.h"
@@ -16,62 +16,75 @@
 
 #define BLOCK_MS	"1000"
 #define POLL_MS		200
-#define UPGRADE_NS	(10 * NUM_NS_PER_S)	/* it may be upgraded by then */
+/* A node without HOLDERWAIT may be upgraded, so try again after this time. */
+#define UPGRADE_NS	(10 * NUM_NS_PER_S)
 
-struct observation {
+struct election {
 	struct client *client;
 	const struct options *opt;
 	const char *name;
-	int64_t token;		/* of the lock's holder; 0: it has none */
-	int64_t printed;	/* the last line's token; 0: empty; -1: none */
-	struct mono poll_until;	/* the node does not know HOLDERWAIT */
+	int64_t token;		/* The holder's token, or 0 without a holder. */
+	/*
+	 * This is 0 after an empty line, and -1 if a line must be printed next.
+	 */
+	int64_t printed_token;
+	/* Poll until this time, because the node lacks HOLDERWAIT. */
+	struct mono poll_until;
 	struct mono next_poll;
 };
 
-/* Takes the answer to HOLDER.  A lock without a value has elected nobody. */
+/*
+ * Print the winner if it has changed, and free the reply to HOLDER.  A plain
+ * lock has no value, and counts as no winner.
+ */
 static void
-print_if_changed(struct observation *election, redisReply *holder)
+print_if_changed(struct election *election, redisReply *holder)
 {
 	struct buf line = { 0 };
 	int64_t elected = 0;
 
 	election->token = 0;
-	if (reply_expect_or_nil(holder, REDIS_REPLY_ARRAY, 6)) {
-		election->token = holder->element[2]->integer;
-		ctl_add_column(election->opt, &line, holder->element[3], true);
+	if (reply_expect_or_nil(holder, REDIS_REPLY_ARRAY, HOLDER_FIELDS)) {
+		election->token = holder->element[HOLDER_TOKEN]->integer;
+		ctl_add_column(election->opt, &line,
+		    holder->element[HOLDER_VALUE], true);
 	}
 	if (line.len > 0)
 		elected = election->token;
-	if (elected != election->printed)
+	if (elected != election->printed_token)
 		ctl_print_record(election->opt, &line);
-	election->printed = elected;
+	election->printed_token = elected;
 	ctl_flush_and_check_reader();
 	buf_release(&line);
 	freeReplyObject(holder);
 }
 
 static void
-pause_until_next_poll(struct observation *election)
+pause_until_next_poll(struct election *election)
 {
 	(void)poll(NULL, 0, mono_left_ms(election->next_poll));
 	election->next_poll = mono_after(POLL_MS * NUM_NS_PER_MS);
 }
 
-/* Ask any node.  In a cluster that was created again, tokens are other ones. */
+/*
+ * Send a read, even if the cluster has been created again.  The new cluster's
+ * tokens are unrelated to the old ones, so the winner is then printed again.
+ */
 static redisReply *
-ask_any_cluster(struct observation *election, const struct arguments *request)
+read_from_any_cluster(struct election *election,
+    const struct arguments *request)
 {
 	redisReply *reply;
 
 	while ((reply = client_read_stream(election->client, request)) == NULL)
-		if (election->printed != 0)
-			election->printed = -1;
+		if (election->printed_token != 0)
+			election->printed_token = -1;
 	return reply;
 }
 
 /* Returns true if the node has reported another holder. */
 static bool
-await_change(struct observation *election)
+await_holder_change(struct election *election)
 {
 	struct arguments request = { 0 };
 	bool changed = false;
@@ -82,7 +95,7 @@ await_change(struct observation *election)
 	arguments_add(&request, election->name);
 	arguments_add_int(&request, token, sizeof(token), election->token);
 	arguments_add(&request, BLOCK_MS);
-	reply = ask_any_cluster(election, &request);
+	reply = read_from_any_cluster(election, &request);
 	if (reply_is_error(reply, "ERR unknown command")) {
 		election->poll_until = mono_after(UPGRADE_NS);
 	} else {
@@ -93,19 +106,21 @@ await_change(struct observation *election)
 	return changed;
 }
 
-/* As in watch, a lack of leaders is waited out as long as any node answers. */
+/*
+ * Read the holder.  Without a leader, keep trying as long as any node answers.
+ */
 static redisReply *
-read_holder(struct observation *election, const struct arguments *request)
+read_holder(struct election *election, const struct arguments *request)
 {
-	struct mono tell = mono_after(CTL_WARN_MARGIN_NS);
+	struct mono warn_at = mono_after(CTL_WARN_MARGIN_NS);
 	redisReply *reply;
 
-	while (reply_is_error(reply = ask_any_cluster(election, request),
+	while (reply_is_error(reply = read_from_any_cluster(election, request),
 	    "CLUSTERDOWN")) {
-		if (!election->opt->quiet && mono_passed(tell)) {
+		if (!election->opt->quiet && mono_passed(warn_at)) {
 			warnx("%s: %s; the last line may be out of date",
 			    election->name, reply->str);
-			tell = MONO_NEVER;
+			warn_at = MONO_NEVER;
 		}
 		freeReplyObject(reply);
 		client_switch_node(election->client);
@@ -119,20 +134,21 @@ void
 follow_election(struct client *client, const struct options *opt,
     const char *name)
 {
-	struct observation election =
-	    { .client = client, .opt = opt, .name = name, .printed = -1 };
+	struct election election =
+	    { .client = client, .opt = opt, .name = name, .printed_token = -1 };
 	struct arguments holder = { 0 };
 
 	arguments_add(&holder, "HOLDER");
 	arguments_add(&holder, name);
-	client_set_linear(client);		/* a former holder would be printed */
+	/* A stale read could print a former holder. */
+	client_set_linear(client);
 	print_if_changed(&election, client_read(client, &holder));
 	for (;;) {
 		int64_t before = election.token;
 		bool woken = false;
 
 		if (mono_passed(election.poll_until))
-			woken = await_change(&election);
+			woken = await_holder_change(&election);
 		else
 			pause_until_next_poll(&election);
 		print_if_changed(&election, read_holder(&election, &holder));

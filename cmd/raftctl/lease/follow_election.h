@@ -1,4 +1,4 @@
-/* follow_election: follow an election without taking part in it; raftctl elect -f. */
+/* follow_election: print who is elected, without taking part (elect -f). */
 #ifndef CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H
 #define CMD_RAFTCTL_LEASE_FOLLOW_ELECTION_H
 

@@ -1,18 +1,18 @@
 /*
- * guardian: run a command while a lease is good.
+ * guardian: renew a lock's lease, and kill its command before the lease
+ * expires.
  *
- * Three processes.  raftctl answers to signals and to the terminal, and can be
- * stopped there.  The guardian starts the command, renews the lease and ends the
- * command before the lease ends.  What the command starts may leave its process
- * group (timeout(1), qpop(1), a lock within the lock do), but it cannot leave the
- * guardian, which adopts it.  raftctl and the guardian share one page: when the
- * lease ends, on the clock that counts suspension too.
+ * There are three processes.  raftctl handles signals and the terminal, and the
+ * user can suspend it.  Its child, the guardian, starts the command and renews
+ * the lease.  The command's descendants may leave its process group, as under
+ * timeout(1), but the guardian adopts and finds them.
  *
- *	end - grace	TERM to all
- *	end - margin	KILL to all
- *
- * Both see to that, so that one of them may be killed or stopped.  The lease is
- * not renewed when raftctl has been killed: nobody would give it back.
+ * raftctl and the guardian share struct lease, whose expiry is on a clock that
+ * runs on while the machine sleeps.  All of the command's processes get SIGTERM
+ * a grace period before the expiry, and SIGKILL a smaller margin before it.
+ * raftctl and the guardian both enforce this, so either may be killed or
+ * stopped.  Once raftctl is dead, the guardian stops renewing, because nobody
+ * would release the lock.
  */
 
 #include "guardian.h"
@@ -37,24 +37,36 @@
 #include "lib/base/num.h"
 #include "lib/proc/child.h"
 
-#define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */
-#define KILL_NAPS	50	/* of 20 ms; then it cannot be ended */
-#define TRY_NS		NUM_NS_PER_S	/* then another node is asked, too */
+/*
+ * Processes that outlive the command get this long between SIGTERM and SIGKILL.
+ */
+#define LEFTOVER_GRACE_NS	NUM_NS_PER_S
+/* A process that survives this many rounds of SIGKILL is given up. */
+#define KILL_ROUNDS		50
+/* If a renewal takes longer than this, another node is asked too. */
+#define RENEW_TRY_NS		NUM_NS_PER_S
 
 struct lease {
-	_Atomic int64_t end_ns;
+	_Atomic int64_t expiry_ns;
 	int64_t ttl_ns;
 	_Atomic pid_t command;
-	_Atomic int status;	/* how it ended, as a shell says it */
-	_Atomic bool ended;	/* it has ended */
-	_Atomic bool empty;	/* and nothing is left of it */
-	_Atomic bool swept;	/* its remaining processes were signalled */
-	_Atomic bool lost;	/* it was ended */
-	_Atomic bool termed;	/* by TERM, once */
-	_Atomic bool stopped;	/* at the terminal; raftctl shall stop, too */
-	_Atomic bool stuck;	/* in the background; raftctl shall say so */
-	bool foreground;	/* the command shares our process group */
-	bool interrupted;	/* by ^C */
+	/* The command's status, as a shell reports it. */
+	_Atomic int status;
+	_Atomic bool has_ended;	/* The command itself has ended. */
+	_Atomic bool have_all_ended;	/* Its descendants have ended too. */
+	_Atomic bool had_leftovers;
+	_Atomic bool is_lost;
+	_Atomic bool has_sent_term;
+	/*
+	 * The command was suspended at the terminal, so raftctl must stop too.
+	 */
+	_Atomic bool is_stopped;
+	/*
+	 * The command waits for the terminal in the background; raftctl warns.
+	 */
+	_Atomic bool needs_terminal;
+	bool foreground;	/* The command shares our process group. */
+	bool interrupted;	/* The user has typed ^C. */
 };
 
 struct lease *
@@ -71,7 +83,7 @@ lease_create(void)
 bool
 lease_was_lost(const struct lease *lease)
 {
-	return atomic_load(&lease->lost);
+	return atomic_load(&lease->is_lost);
 }
 
 bool
@@ -83,141 +95,152 @@ lease_was_interrupted(const struct lease *lease)
 bool
 lease_have_processes_ended(const struct lease *lease)
 {
-	return atomic_load(&lease->empty);
+	return atomic_load(&lease->have_all_ended);
 }
 
 bool
 lease_had_leftovers(const struct lease *lease)
 {
-	return atomic_load(&lease->swept);
+	return atomic_load(&lease->had_leftovers);
 }
 
+/* Return how long before the lease's expiry the command gets SIGTERM. */
 static int64_t
-grace_ns(const struct lease *lease)
+get_grace_ns(const struct lease *lease)
 {
-	int64_t g = lease->ttl_ns / 4;
+	int64_t quarter_ns = lease->ttl_ns / 4;
 
-	return g < 2 * NUM_NS_PER_S ? g : 2 * NUM_NS_PER_S;
+	return quarter_ns < 2 * NUM_NS_PER_S ? quarter_ns : 2 * NUM_NS_PER_S;
 }
 
+/* Return how long before the lease's expiry the command gets SIGKILL. */
 static int64_t
-margin_ns(const struct lease *lease)
+get_margin_ns(const struct lease *lease)
 {
-	int64_t m = lease->ttl_ns / 10;
+	int64_t tenth_ns = lease->ttl_ns / 10;
 
-	return m < NUM_NS_PER_S / 2 ? m : NUM_NS_PER_S / 2;
+	return tenth_ns < NUM_NS_PER_S / 2 ? tenth_ns : NUM_NS_PER_S / 2;
 }
 
-/* --- ending what runs ---------------------------------------------------- */
+/* --- ending the command -------------------------------------------------- */
 
 static bool
 has_child(idtype_t type, pid_t id)
 {
-	siginfo_t si;
+	siginfo_t info;
 
 	return id > 0 &&
-	    waitid(type, (id_t)id, &si, WEXITED | WNOHANG | WNOWAIT) == 0;
+	    waitid(type, (id_t)id, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-/* Has the command, or a child of ours in its group, kept its number in use? */
+/*
+ * Does the command, or a child of ours in its process group, still exist?  If
+ * not, the group's id may have been reused.
+ */
 static bool
-in_use(const struct lease *lease, pid_t command)
+is_group_still_ours(const struct lease *lease, pid_t command)
 {
 	return command > 0 &&
-	    (!atomic_load(&lease->ended) || has_child(P_PGID, command));
+	    (!atomic_load(&lease->has_ended) || has_child(P_PGID, command));
 }
 
-/* To all that is below us, except the guardian. */
+/* Signal all our descendants, except the guardian if its pid is given. */
 static void
-signal_below(const struct lease *lease, int sig, pid_t guardian)
+signal_descendants(const struct lease *lease, int sig, pid_t guardian)
 {
 	pid_t command = atomic_load(&lease->command);
 	struct child_tree tree = { .adopted = true, .spared = guardian,
-	    .command = atomic_load(&lease->ended) ? 0 : command,
-	    .group = in_use(lease, command) ? command : 0 };
+	    .command = atomic_load(&lease->has_ended) ? 0 : command,
+	    .group = is_group_still_ours(lease, command) ? command : 0 };
 
 	(void)child_tree_signal(&tree, sig);
 	child_tree_release(&tree);
 }
 
-/* Wait for ended children; has the command ended? */
+/* Reap the children that have exited.  Return true if the command has ended. */
 static bool
-reap(struct lease *lease)
+reap_children(struct lease *lease)
 {
 	int status;
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		if (pid != atomic_load(&lease->command) ||
-		    atomic_load(&lease->ended))
+		    atomic_load(&lease->has_ended))
 			continue;
 		atomic_store(&lease->status, child_shell_status(status));
-		atomic_store(&lease->ended, true);
+		atomic_store(&lease->has_ended, true);
 	}
-	return atomic_load(&lease->ended);
+	return atomic_load(&lease->has_ended);
 }
 
 static bool
-all_ended(struct lease *lease)
+have_descendants_ended(struct lease *lease)
 {
 	pid_t command = atomic_load(&lease->command);
 
-	(void)reap(lease);
-	/* child_none() may depend on /proc. */
+	(void)reap_children(lease);
+	/* Ask waitid(2) too, because child_none() may depend on /proc. */
 	return !has_child(P_PID, command) && !has_child(P_PGID, command) &&
 	    child_none();
 }
 
 /*
- * End what the command left behind; false if some of it cannot be ended.  Each
- * signal costs a search of all processes, and nobody renews the lease meanwhile.
+ * End the processes that the command has left running, and return false if any
+ * survives.  Signals are sent sparingly: each needs a search of all processes,
+ * and the lease is not renewed meanwhile.
  */
 static bool
-sweep(struct lease *lease)
+kill_leftovers(struct lease *lease)
 {
-	int64_t kill_ns = boot_now_ns() + SWEEP_NS;
+	int64_t kill_ns = boot_now_ns() + LEFTOVER_GRACE_NS;
 
-	if (all_ended(lease))
+	if (have_descendants_ended(lease))
 		return true;
-	if (kill_ns > atomic_load(&lease->end_ns) - margin_ns(lease))
-		kill_ns = atomic_load(&lease->end_ns) - margin_ns(lease);
-	atomic_store(&lease->swept, true);
-	signal_below(lease, SIGTERM, 0);
-	while (!all_ended(lease) && boot_now_ns() < kill_ns)
+	if (kill_ns > atomic_load(&lease->expiry_ns) - get_margin_ns(lease))
+		kill_ns = atomic_load(&lease->expiry_ns) - get_margin_ns(lease);
+	atomic_store(&lease->had_leftovers, true);
+	signal_descendants(lease, SIGTERM, 0);
+	while (!have_descendants_ended(lease) && boot_now_ns() < kill_ns)
 		ctl_sleep_briefly();
-	for (int i = 0; i < KILL_NAPS && !all_ended(lease); i++) {
-		signal_below(lease, SIGKILL, 0);
+	for (int i = 0; i < KILL_ROUNDS && !have_descendants_ended(lease);
+	    i++) {
+		signal_descendants(lease, SIGKILL, 0);
 		ctl_sleep_briefly();
 	}
-	return all_ended(lease);
+	return have_descendants_ended(lease);
 }
 
-/* TERM and KILL when it is time; how long until the next of them, in ns. */
+/*
+ * Send SIGTERM or SIGKILL if it is due.  Return the time until the next is due.
+ */
 static int64_t
-enforce(struct lease *lease, pid_t guardian)
+enforce_expiry(struct lease *lease, pid_t guardian)
 {
-	int64_t now = boot_now_ns(), end = atomic_load(&lease->end_ns);
+	int64_t now = boot_now_ns(), expiry = atomic_load(&lease->expiry_ns);
 
-	/* After the command, the signals only end what it left behind. */
-	if (now >= end - grace_ns(lease) && !atomic_load(&lease->ended))
-		atomic_store(&lease->lost, true);
-	if (now >= end - margin_ns(lease)) {
-		signal_below(lease, SIGKILL, guardian);
-		/* It has to wait for them, and may have been stopped. */
+	/* If the command has ended in time, the lock does not count as lost. */
+	if (now >= expiry - get_grace_ns(lease) &&
+	    !atomic_load(&lease->has_ended))
+		atomic_store(&lease->is_lost, true);
+	if (now >= expiry - get_margin_ns(lease)) {
+		signal_descendants(lease, SIGKILL, guardian);
+		/* The guardian must reap them, but may have been stopped. */
 		if (guardian != 0)
 			(void)kill(guardian, SIGCONT);
 		return NUM_NS_PER_S / 20;
 	}
-	if (now >= end - grace_ns(lease)) {
-		if (!atomic_exchange(&lease->termed, true))
-			signal_below(lease, SIGTERM, guardian);
-		return end - margin_ns(lease) - now;
+	if (now >= expiry - get_grace_ns(lease)) {
+		if (!atomic_exchange(&lease->has_sent_term, true))
+			signal_descendants(lease, SIGTERM, guardian);
+		return expiry - get_margin_ns(lease) - now;
 	}
-	return end - grace_ns(lease) - now;
+	return expiry - get_grace_ns(lease) - now;
 }
 
+/* Round a time up to milliseconds, and limit it to one second. */
 static int
-poll_ms(int64_t ns)
+to_poll_timeout_ms(int64_t ns)
 {
 	ns = (ns + NUM_NS_PER_MS - 1) / NUM_NS_PER_MS;
 	return ns < 0 ? 0 : ns > 1000 ? 1000 : (int)ns;
@@ -227,250 +250,287 @@ poll_ms(int64_t ns)
 
 /* Close all descriptors except these three, which may be -1. */
 static void
-let_go(int alive, int news, int sfd)
+close_other_descriptors(int parent_pipe, int guardian_pipe, int signal_fd)
 {
 	int null = open("/dev/null", O_RDWR), fd;
 
 	for (fd = 0; null != -1 && fd < 3; fd++)
 		(void)dup2(null, fd);
-	for (fd = 3; fd <= alive || fd <= news || fd <= sfd; fd++)
-		if (fd != alive && fd != news && fd != sfd)
+	for (fd = 3; fd <= parent_pipe || fd <= guardian_pipe ||
+	    fd <= signal_fd; fd++)
+		if (fd != parent_pipe && fd != guardian_pipe && fd != signal_fd)
 			(void)close(fd);
 	closefrom(fd);
 }
 
-/* When the next try is due.  Each must end well before it is time for TERM. */
+/*
+ * Try to renew the lease, and return when the next try is due.  Each try must
+ * end well before SIGTERM is due.
+ */
 static int64_t
-renew(struct lease *lease, struct renewal *renewal)
+try_renewal(struct lease *lease, struct renewal *renewal)
 {
-	int64_t left =
-	    atomic_load(&lease->end_ns) - grace_ns(lease) - boot_now_ns();
+	int64_t left_ns = atomic_load(&lease->expiry_ns) - get_grace_ns(lease) -
+	    boot_now_ns();
 	enum renew_result result = RENEW_PENDING;
 
-	if (left > 0 && !atomic_load(&lease->lost))
-		result =
-		    renew_lease(renewal, left / 4 < TRY_NS ? left / 4 : TRY_NS);
+	if (left_ns > 0 && !atomic_load(&lease->is_lost))
+		result = renew_lease(renewal,
+		    left_ns / 4 < RENEW_TRY_NS ? left_ns / 4 : RENEW_TRY_NS);
 	if (result == RENEW_DONE) {
-		atomic_store(&lease->end_ns, renewal->sent_ns + lease->ttl_ns);
+		atomic_store(&lease->expiry_ns,
+		    renewal->sent_ns + lease->ttl_ns);
 		return renewal->sent_ns + lease->ttl_ns / 3;
 	}
 	if (result == RENEW_LOST)
-		atomic_store(&lease->end_ns, boot_now_ns() + grace_ns(lease));
+		atomic_store(&lease->expiry_ns,
+		    boot_now_ns() + get_grace_ns(lease));
 	return boot_now_ns() + lease->ttl_ns / 20;
 }
 
-/* Until the command has ended, or cannot be ended. */
+/*
+ * Renew and enforce the lease until the command has ended.  parent_pipe reaches
+ * its end when raftctl dies.
+ */
 static void
-watch(struct lease *lease, struct renewal *renewal, pid_t job, int alive,
-    int sfd)
+supervise_command(struct lease *lease, struct renewal *renewal,
+    pid_t raftctl_pid, int parent_pipe, int signal_fd)
 {
-	struct pollfd p[2] = { { .fd = alive, .events = POLLIN },
-	    { .fd = sfd, .events = POLLIN } };
+	struct pollfd events[2] = { { .fd = parent_pipe, .events = POLLIN },
+	    { .fd = signal_fd, .events = POLLIN } };
 	pid_t command = atomic_load(&lease->command);
-	struct signalfd_siginfo si;
-	int64_t left, next_ns = renewal->sent_ns + lease->ttl_ns / 3;
+	struct signalfd_siginfo info;
+	int64_t sleep_ns, renew_at_ns = renewal->sent_ns + lease->ttl_ns / 3;
 
-	while (!reap(lease)) {
-		if (p[0].fd != -1 && boot_now_ns() >= next_ns)
-			next_ns = renew(lease, renewal);
-		left = enforce(lease, 0);
-		/* What runs as another user cannot be ended. */
-		if (boot_now_ns() > atomic_load(&lease->end_ns) + NUM_NS_PER_S)
+	while (!reap_children(lease)) {
+		if (events[0].fd != -1 && boot_now_ns() >= renew_at_ns)
+			renew_at_ns = try_renewal(lease, renewal);
+		sleep_ns = enforce_expiry(lease, 0);
+		/*
+		 * Give up if SIGKILL has failed, as for another user's process.
+		 */
+		if (boot_now_ns() > atomic_load(&lease->expiry_ns) +
+		    NUM_NS_PER_S)
 			_exit(0);
-		if (p[0].fd != -1 && next_ns - boot_now_ns() < left)
-			left = next_ns - boot_now_ns();
-		if (poll(p, 2, poll_ms(left)) <= 0)
+		if (events[0].fd != -1 &&
+		    renew_at_ns - boot_now_ns() < sleep_ns)
+			sleep_ns = renew_at_ns - boot_now_ns();
+		if (poll(events, 2, to_poll_timeout_ms(sleep_ns)) <= 0)
 			continue;
-		(void)!read(sfd, &si, sizeof(si));
+		(void)!read(signal_fd, &info, sizeof(info));
 		if (lease->foreground && child_stopped(command)) {
-			atomic_store(&lease->stopped, true);
-			(void)kill(job, SIGTSTP);
+			atomic_store(&lease->is_stopped, true);
+			(void)kill(raftctl_pid, SIGTSTP);
 		}
 		if (!lease->foreground && child_wants_terminal(command))
-			atomic_store(&lease->stuck, true);
-		if (p[0].revents == 0)
+			atomic_store(&lease->needs_terminal, true);
+		if (events[0].revents == 0)
 			continue;
-		/* raftctl is gone: nobody renews any more. */
-		p[0].fd = -1;
-		p[0].revents = 0;
+		/* raftctl has died, so stop renewing, and end the command. */
+		events[0].fd = -1;
+		events[0].revents = 0;
 		if (boot_now_ns() +
-		    grace_ns(lease) < atomic_load(&lease->end_ns))
-			atomic_store(&lease->end_ns,
-			    boot_now_ns() + grace_ns(lease));
+		    get_grace_ns(lease) < atomic_load(&lease->expiry_ns))
+			atomic_store(&lease->expiry_ns,
+			    boot_now_ns() + get_grace_ns(lease));
 	}
 }
 
 static void
-not_started(struct lease *lease, pid_t pid, const char *name)
+exit_start_failed(struct lease *lease, pid_t pid, const char *name)
 {
 	int errnum = errno;
 
 	warnc(errnum, "%s", name);
 	atomic_store(&lease->status, pid == 0 ? child_status_of(errnum) :
 	    EX_OSERR);
-	atomic_store(&lease->empty, true);
+	atomic_store(&lease->have_all_ended, true);
 	_exit(0);
 }
 
 /*
- * It leaves raftctl's process group, so that it outlives "kill -9 %1".  To the
- * kernel, a parent in another group of the same session is a shell that can
- * continue a stopped command.  That is right for a command with its own group;
- * with one in the foreground the guardian leaves the session, too.
+ * The guardian leaves raftctl's process group, so that it survives "kill -9
+ * %1".  The kernel treats a parent in another group of the same session as a
+ * shell that can continue a stopped command.  That suits a command with its own
+ * group.  For a command in the foreground, the guardian leaves the session too.
  */
 static _Noreturn void
-guard(struct lease *lease, struct renewal *renewal, char *argv[], int alive,
-    int news)
+run_guardian(struct lease *lease, struct renewal *renewal, char *argv[],
+    int parent_pipe, int guardian_pipe)
 {
-	struct child_plan plan = { .argv = argv, .foreground = lease->foreground,
-	    .on_death = SIGKILL };	/* should raftctl be killed at once, too */
+	/* The command dies with the guardian, in case raftctl is killed too. */
+	struct child_plan plan = { .argv = argv,
+	    .foreground = lease->foreground, .on_death = SIGKILL };
 	sigset_t all, chld;
 	pid_t pid;
-	int sfd;
+	int signal_fd;
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_BLOCK, &all, NULL);
 	(void)sigemptyset(&chld);
 	(void)sigaddset(&chld, SIGCHLD);
-	sfd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (sfd == -1 || child_adopt() == -1)
-		not_started(lease, -1, argv[0]);
+	signal_fd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (signal_fd == -1 || child_adopt() == -1)
+		exit_start_failed(lease, -1, argv[0]);
 	if ((pid = child_start(&plan)) <= 0)
-		not_started(lease, pid, argv[0]);
+		exit_start_failed(lease, pid, argv[0]);
 	atomic_store(&lease->command, pid);
-	(void)!write(news, "", 1);
+	(void)!write(guardian_pipe, "", 1);
 	(void)(lease->foreground ? setsid() : setpgid(0, 0));
 	(void)prctl(PR_SET_NAME, "lock-guardian");
-	let_go(alive, news, sfd);
+	close_other_descriptors(parent_pipe, guardian_pipe, signal_fd);
 	client_refresh_dns(renewal->client);
-	watch(lease, renewal, getppid(), alive, sfd);
-	/* Connections to nodes may have the descriptors that a search takes. */
-	let_go(-1, news, -1);
-	atomic_store(&lease->empty, sweep(lease));
-	/* A machine that slept wakes up when somebody else may have the lock. */
-	if (boot_now_ns() >= atomic_load(&lease->end_ns))
-		atomic_store(&lease->lost, true);
+	supervise_command(lease, renewal, getppid(), parent_pipe, signal_fd);
+	/*
+	 * Close the connections, since the search for processes needs
+	 * descriptors.
+	 */
+	close_other_descriptors(-1, guardian_pipe, -1);
+	atomic_store(&lease->have_all_ended, kill_leftovers(lease));
+	/*
+	 * If the machine has slept, another client may have had the lock
+	 * meanwhile.
+	 */
+	if (boot_now_ns() >= atomic_load(&lease->expiry_ns))
+		atomic_store(&lease->is_lost, true);
 	_exit(0);
 }
 
 /* --- raftctl ------------------------------------------------------------- */
 
-/* Once the command has ended, its number may be that of a stranger. */
+/* Signal the command, unless it has ended and its pid may have been reused. */
 static void
-pass(const struct lease *lease, void (*how)(pid_t, int), int sig)
+signal_command(const struct lease *lease, void (*send_signal)(pid_t, int),
+    int sig)
 {
-	if (!atomic_load(&lease->ended))
-		how(atomic_load(&lease->command), sig);
+	if (!atomic_load(&lease->has_ended))
+		send_signal(atomic_load(&lease->command), sig);
 }
 
 /*
- * ^Z.  In the foreground it is the command that stops first; the guardian tells.
- * Another command has not got the key.
+ * Handle ^Z.  A foreground command must stop first; the guardian then sends us
+ * another SIGTSTP, and we stop too.  A background command has not received the
+ * key's signal, so we pass it on.
  */
 static void
-stop(struct lease *lease)
+handle_suspend(struct lease *lease)
 {
 	if (lease->foreground) {
-		if (atomic_exchange(&lease->stopped, false)) {
+		if (atomic_exchange(&lease->is_stopped, false)) {
 			child_stop_job();
-			pass(lease, child_pass_key, SIGCONT);
-		} else {		/* such a group is deaf to SIGTSTP */
-			pass(lease, child_pass_key, SIGSTOP);
+			signal_command(lease, child_pass_key, SIGCONT);
+		} else {
+			/*
+			 * A command that has made its own group ignores SIGTSTP
+			 * here.
+			 */
+			signal_command(lease, child_pass_key, SIGSTOP);
 		}
 		return;
 	}
-	pass(lease, child_signal, SIGTSTP);
+	signal_command(lease, child_signal, SIGTSTP);
 	(void)kill(getpid(), SIGSTOP);
-	pass(lease, child_signal, SIGCONT);
+	signal_command(lease, child_signal, SIGCONT);
 }
 
 static void
-pass_signals(struct lease *lease, int sfd)
+forward_signals(struct lease *lease, int signal_fd)
 {
-	struct signalfd_siginfo si;
+	struct signalfd_siginfo info;
 
-	while (read(sfd, &si, sizeof(si)) == (ssize_t)sizeof(si)) {
-		int sig = (int)si.ssi_signo;
+	while (read(signal_fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
+		int sig = (int)info.ssi_signo;
 
 		if (atomic_load(&lease->command) == 0)
-			continue;	/* it could not be started */
+			continue;	/* The command did not start. */
 		if (sig == SIGTSTP)
-			stop(lease);
+			handle_suspend(lease);
 		else if (!lease->foreground ||
-		    !child_has_signal(sig, si.ssi_code))
-			pass(lease, child_signal, sig);
+		    !child_has_signal(sig, info.ssi_code))
+			signal_command(lease, child_signal, sig);
 		else {
-			pass(lease, child_pass_key, sig);
+			signal_command(lease, child_pass_key, sig);
 			lease->interrupted = lease->interrupted ||
 			    sig == SIGINT;
 		}
 	}
 }
 
-/* Until the guardian ends.  name: the command, for a warning; or NULL. */
+/*
+ * Forward signals and enforce the lease until the guardian exits.  name is the
+ * command's name for a warning, or NULL for no warning.
+ */
 static void
-follow(struct lease *lease, int sfd, int news, pid_t guardian, const char *name)
+wait_for_guardian(struct lease *lease, int signal_fd, int guardian_pipe,
+    pid_t guardian, const char *name)
 {
-	struct pollfd p[2] = { { .fd = sfd, .events = POLLIN },
-	    { .fd = news, .events = POLLIN } };
+	struct pollfd events[2] = { { .fd = signal_fd, .events = POLLIN },
+	    { .fd = guardian_pipe, .events = POLLIN } };
 
-	while (p[1].revents == 0) {
-		int64_t left = enforce(lease, guardian);
+	while (events[1].revents == 0) {
+		int64_t left_ns = enforce_expiry(lease, guardian);
 
-		(void)poll(p, 2,
-		    atomic_load(&lease->lost) ? 20 : poll_ms(left));
-		pass_signals(lease, sfd);
-		if (atomic_exchange(&lease->stuck, false) && name != NULL)
+		(void)poll(events, 2, atomic_load(&lease->is_lost) ? 20 :
+		    to_poll_timeout_ms(left_ns));
+		forward_signals(lease, signal_fd);
+		if (atomic_exchange(&lease->needs_terminal, false) &&
+		    name != NULL)
 			warnx("%s: " CHILD_NO_TERMINAL, name);
 	}
 }
 
+/*
+ * Fork the guardian, and return its pid, or -1.  Each process holds the writing
+ * end of one pipe, so that the other notices its death.
+ */
 static pid_t
 start_guardian(struct lease *lease, struct renewal *renewal, char *argv[],
-    int *alive, int *news)
+    int *parent_pipe, int *guardian_pipe)
 {
-	int up[2], down[2];
+	int from_guardian[2], to_guardian[2];
 	pid_t pid;
-	char one;
+	char byte;
 
-	if (pipe2(up, O_CLOEXEC) == -1)
+	if (pipe2(from_guardian, O_CLOEXEC) == -1)
 		return -1;
-	if (pipe2(down, O_CLOEXEC) == -1) {
-		(void)close(up[0]);
-		(void)close(up[1]);
+	if (pipe2(to_guardian, O_CLOEXEC) == -1) {
+		(void)close(from_guardian[0]);
+		(void)close(from_guardian[1]);
 		return -1;
 	}
 	if ((pid = fork()) == 0) {
-		(void)close(up[0]);
-		(void)close(down[1]);
-		guard(lease, renewal, argv, down[0], up[1]);
+		(void)close(from_guardian[0]);
+		(void)close(to_guardian[1]);
+		run_guardian(lease, renewal, argv, to_guardian[0],
+		    from_guardian[1]);
 	}
-	(void)close(up[1]);
-	(void)close(down[0]);
-	*alive = down[1];
-	*news = up[0];
-	(void)!read(*news, &one, 1);	/* now there is a command to signal */
+	(void)close(from_guardian[1]);
+	(void)close(to_guardian[0]);
+	*parent_pipe = to_guardian[1];
+	*guardian_pipe = from_guardian[0];
+	/* Wait until the command has started, so that it can be signalled. */
+	(void)!read(*guardian_pipe, &byte, 1);
 	if (pid == -1) {
-		(void)close(*alive);
-		(void)close(*news);
+		(void)close(*parent_pipe);
+		(void)close(*guardian_pipe);
 	}
 	return pid;
 }
 
-/* Those that were ignored when we began stay so: nohup(1). */
+/* Signals that were ignored at the start, as under nohup(1), stay ignored. */
 static int
-take_signals(void)
+open_signal_fd(void)
 {
-	static const int wanted[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT,
+	static const int forwarded[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT,
 	    SIGUSR1, SIGUSR2, SIGWINCH, SIGTSTP };
 	struct sigaction old;
 	sigset_t mask;
 
 	(void)sigemptyset(&mask);
-	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
-		if (sigaction(wanted[i], NULL, &old) == 0 &&
+	for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
+		if (sigaction(forwarded[i], NULL, &old) == 0 &&
 		    old.sa_handler != SIG_IGN)
-			(void)sigaddset(&mask, wanted[i]);
+			(void)sigaddset(&mask, forwarded[i]);
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)sigprocmask(SIG_BLOCK, &mask, NULL);
 	return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -480,29 +540,33 @@ int
 lease_run_command(struct lease *lease, char *argv[], struct renewal *renewal,
     bool quiet)
 {
-	int alive, news, sfd = take_signals();
+	int parent_pipe, guardian_pipe, signal_fd = open_signal_fd();
 	pid_t guardian;
 
 	lease->ttl_ns = renewal->ttl_ns;
-	atomic_store(&lease->end_ns, renewal->sent_ns + renewal->ttl_ns);
+	atomic_store(&lease->expiry_ns, renewal->sent_ns + renewal->ttl_ns);
 	lease->foreground = child_foreground();
-	if (sfd == -1 || child_adopt() == -1 || (guardian =
-	    start_guardian(lease, renewal, argv, &alive, &news)) == -1) {
+	if (signal_fd == -1 || child_adopt() == -1 ||
+	    (guardian = start_guardian(lease, renewal, argv, &parent_pipe,
+	    &guardian_pipe)) == -1) {
 		warn("%s", argv[0]);
-		(void)close(sfd);	/* to give the lock back takes one */
-		atomic_store(&lease->empty, true);
+		/* Releasing the lock will need a free descriptor. */
+		(void)close(signal_fd);
+		atomic_store(&lease->have_all_ended, true);
 		return EX_OSERR;
 	}
-	client_refresh_dns(renewal->client);	/* to give the lock back */
-	follow(lease, sfd, news, guardian, quiet ? NULL : argv[0]);
+	/* Resolve the nodes' names now; releasing the lock will need them. */
+	client_refresh_dns(renewal->client);
+	wait_for_guardian(lease, signal_fd, guardian_pipe, guardian,
+	    quiet ? NULL : argv[0]);
 	(void)waitpid(guardian, NULL, 0);
-	if (!atomic_load(&lease->empty)) {
-		atomic_store(&lease->lost, true);
-		atomic_store(&lease->empty, sweep(lease));
+	if (!atomic_load(&lease->have_all_ended)) {
+		atomic_store(&lease->is_lost, true);
+		atomic_store(&lease->have_all_ended, kill_leftovers(lease));
 	}
-	(void)close(sfd);
-	(void)close(news);
-	(void)close(alive);
-	return atomic_load(&lease->lost) ? EX_UNKNOWN :
+	(void)close(signal_fd);
+	(void)close(guardian_pipe);
+	(void)close(parent_pipe);
+	return atomic_load(&lease->is_lost) ? EX_UNKNOWN :
 	    atomic_load(&lease->status);
 }

@@ -23,42 +23,55 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define SLICE_MS	300		/* one look at the line */
+/* A waiting client repeats its request at least this often. */
+#define LOCKWAIT_MS	300
 #define WITHDRAW_NS	(2 * NUM_NS_PER_S)
-#define BUSY_NS		(3 * NUM_NS_PER_S)	/* more than one hung node costs */
-#define TTL_NS		(10 * NUM_NS_PER_S)
+/*
+ * The answer "busy" stays valid this long, which outlasts a try on a hung node.
+ */
+#define BUSY_VALID_NS	(3 * NUM_NS_PER_S)
+#define TTL_DEFAULT_NS	(10 * NUM_NS_PER_S)
 #define TTL_MIN_NS	(NUM_NS_PER_S / 2)
 
+/* A claim is our request for a lock, from the first try until its release. */
 struct claim {
 	struct client *client;
 	const struct options *opt;
-	const char *name, *value;	/* value: an election's */
+	const char *name, *value;	/* Only an election has a value. */
 	char owner[320];
 	int64_t ttl_ns;
 	int64_t token;
-	int64_t sent_ns;	/* when what was confirmed was sent */
-	bool busy;		/* by the last answer, another client has it */
-	struct mono known;	/* until then that answer counts without a newer one */
-	bool asked;		/* a request may have arrived: it may be ours */
-	bool gone;		/* it had none when it gave it back */
-	bool runs;		/* a command will run under it */
+	/* When the last request for the lock was sent. */
+	int64_t sent_ns;
+	/* The last answer said that another client has the lock. */
+	bool is_busy;
+	struct mono busy_until;	/* When is_busy becomes out of date. */
+	/*
+	 * A request may have arrived, so we may hold the lock or wait for it.
+	 */
+	bool may_have_arrived;
+	/* The release found that we no longer held the lock. */
+	bool was_not_held;
+	bool has_command;
 };
 
 enum claim_outcome {
 	CLAIM_GRANTED,
-	CLAIM_LATE,		/* granted, but the lease may be over */
-	CLAIM_IN_LINE,
-	CLAIM_NOT_FREE,		/* and -W 0 has asked for no place in line */
+	/* It was granted, but may have expired since. */
+	CLAIM_LATE,
+	CLAIM_IN_LINE,		/* We are in the lock's queue of waiters. */
+	/* The lock is busy, and -W 0 forbids waiting. */
+	CLAIM_NOT_FREE,
 	CLAIM_UNANSWERED,
 };
 
-/* Before the random part of an owner: they tell unlock if a command runs. */
-#define HELD		"hold-"
-#define RUNS		"run-"
-#define OWNER_HEX	16	/* digits */
+/* These tags in an owner's name tell unlock whether a command runs under it. */
+#define HOLD_TAG		"hold-"
+#define RUN_TAG			"run-"
+#define OWNER_RANDOM_DIGITS	16
 
 static void
-make_owner(struct claim *claim)
+generate_owner_name(struct claim *claim)
 {
 	char host[256] = "";
 	uint64_t bytes;
@@ -68,60 +81,62 @@ make_owner(struct claim *claim)
 		err(EX_OSERR, NULL);
 	(void)snprintf(claim->owner, sizeof(claim->owner),
 	    "%s:%d:%s%016" PRIx64, host, (int)getpid(),
-	    claim->runs ? RUNS : HELD, bytes);
+	    claim->has_command ? RUN_TAG : HOLD_TAG, bytes);
 }
 
-/* --- the line ------------------------------------------------------------ */
+/* --- acquiring and releasing --------------------------------------------- */
 
 static void
-claim_words(const struct claim *claim, struct arguments *request,
-    char buffer[24])
+build_claim_request(const struct claim *claim, struct arguments *request,
+    char buffer[INT_TEXT_SIZE])
 {
 	arguments_add(request, claim->value != NULL ? "ELECT" : "LOCK");
 	arguments_add(request, claim->name);
 	arguments_add(request, claim->owner);
-	arguments_add_int(request, buffer, 24, claim->ttl_ns / NUM_NS_PER_MS);
+	arguments_add_int(request, buffer, INT_TEXT_SIZE,
+	    claim->ttl_ns / NUM_NS_PER_MS);
 	if (claim->value != NULL)
 		arguments_add(request, claim->value);
 	if (claim->opt->wait_ns == 0)
 		arguments_add(request, "NOWAIT");
 }
 
-/* tell_delay() and tell_held() report delays, with the name of the lock. */
+/* Turn off the usual warning of a delay; this file's warnings name the lock. */
 static struct retry
-begin_tries(const struct claim *claim, int64_t wait_ns)
+begin_silent_retry(const struct claim *claim, int64_t wait_ns)
 {
 	struct retry retry = retry_begin(claim->client, wait_ns);
 
 	retry.is_write = true;
-	retry.may_have_arrived = claim->asked;
+	retry.may_have_arrived = claim->may_have_arrived;
 	retry.warn_at = MONO_NEVER;
 	return retry;
 }
 
 /*
- * Leave the line, or release the lock; false if no node confirms it.  After its
- * time the lock is free without us.
+ * Release the lock, or leave its queue.  Return false if no node confirms that.
+ * Trying for longer than the ttl is pointless, since the lock then expires.
  */
 static bool
-withdraw(struct claim *claim)
+withdraw_claim(struct claim *claim)
 {
 	int64_t limit_ns = MIN(claim->opt->wait_ns, claim->ttl_ns);
-	struct retry retry = begin_tries(claim, MAX(limit_ns, WITHDRAW_NS));
-	struct arguments request = { 0 }, once = { 0 };
+	struct retry retry =
+	    begin_silent_retry(claim, MAX(limit_ns, WITHDRAW_NS));
+	struct arguments request = { 0 }, wrapped = { 0 };
 	redisReply *reply;
-	char seq[24];
+	char seq[INT_TEXT_SIZE];
 
 	arguments_add(&request, "UNLOCK");
 	arguments_add(&request, claim->name);
 	arguments_add(&request, claim->owner);
-	client_make_idempotent(claim->client, &request, &once, seq);
+	client_make_idempotent(claim->client, &request, &wrapped, seq);
 	retry.try_ns = NUM_NS_PER_S;
 	do {
-		if (retry_send(&retry, &once, &reply) != RETRY_ANSWERED)
+		if (retry_send(&retry, &wrapped, &reply) != RETRY_ANSWERED)
 			continue;
 		if (reply->type == REDIS_REPLY_INTEGER) {
-			claim->gone = reply->integer == 0;
+			claim->was_not_held = reply->integer == 0;
 			freeReplyObject(reply);
 			return true;
 		}
@@ -130,9 +145,9 @@ withdraw(struct claim *claim)
 	return false;
 }
 
-/* Say how long others may have to wait. */
+/* Tell the user how long the lock may still block other clients. */
 static void
-tell_held(const struct claim *claim)
+warn_not_released(const struct claim *claim)
 {
 	warnx("%s: %s; the lock may be held for another %" PRId64 " s: "
 	    "it could not be released, and expires by itself", claim->name,
@@ -140,35 +155,38 @@ tell_held(const struct claim *claim)
 	    claim->ttl_ns / NUM_NS_PER_S + 1);
 }
 
+/* If a signal was caught, withdraw the claim, and die of the signal. */
 static void
-check_caught(struct claim *claim)
+withdraw_if_signalled(struct claim *claim)
 {
 	int sig = ctl_get_caught_signal();
 
 	if (sig == 0)
 		return;
-	if (claim->asked && !withdraw(claim))
-		tell_held(claim);
+	if (claim->may_have_arrived && !withdraw_claim(claim))
+		warn_not_released(claim);
 	exit_by_signal(sig);
 }
 
-/* Before the end: the lock is not ours, and we are not in line; or 79. */
+/*
+ * Make sure that we neither hold nor wait for the lock, or else exit with 79.
+ */
 static void
-give_up(struct claim *claim)
+withdraw_or_exit(struct claim *claim)
 {
-	if (!claim->asked || withdraw(claim))
+	if (!claim->may_have_arrived || withdraw_claim(claim))
 		return;
-	tell_held(claim);
+	warn_not_released(claim);
 	exit(EX_UNKNOWN);
 }
 
-/* An error ends the program. */
+/* Classify the reply to LOCK or ELECT.  An error reply ends the program. */
 static enum claim_outcome
-read_claim(struct claim *claim, const redisReply *reply)
+interpret_claim_reply(struct claim *claim, const redisReply *reply)
 {
 	if (reply->type == REDIS_REPLY_ERROR)
-		give_up(claim);
-	claim->asked = true;
+		withdraw_or_exit(claim);
+	claim->may_have_arrived = true;
 	if (!reply_expect_or_nil(reply, REDIS_REPLY_INTEGER, 0))
 		return CLAIM_NOT_FREE;
 	claim->token = reply->integer;
@@ -181,44 +199,45 @@ read_claim(struct claim *claim, const redisReply *reply)
 }
 
 /*
- * A node that slept may pass the request on when we have long left: withdraw()
- * has a higher number, and so it does nothing then.
+ * Ask once for the lock.  A stalled node may forward this request long after we
+ * have given up.  It then has no effect, because our withdrawal has a higher
+ * sequence number.
  */
 static enum claim_outcome
 send_claim(struct claim *claim, struct retry *retry)
 {
-	struct arguments request = { 0 }, once = { 0 };
+	struct arguments request = { 0 }, wrapped = { 0 };
 	enum claim_outcome outcome;
 	enum retry_outcome tried;
-	char buffer[24], seq[24];
-	struct mono known;
+	char buffer[INT_TEXT_SIZE], seq[INT_TEXT_SIZE];
+	struct mono busy_until;
 	redisReply *reply;
 
-	claim_words(claim, &request, buffer);
-	client_make_idempotent(claim->client, &request, &once, seq);
+	build_claim_request(claim, &request, buffer);
+	client_make_idempotent(claim->client, &request, &wrapped, seq);
 	claim->sent_ns = boot_now_ns();
-	known = mono_after(BUSY_NS);	/* we may be stopped before we read it */
-	retry->may_have_arrived = claim->asked;
-	tried = retry_send(retry, &once, &reply);
-	claim->asked = retry->may_have_arrived;
+	/*
+	 * Count from now, since we may be suspended before we read the answer.
+	 */
+	busy_until = mono_after(BUSY_VALID_NS);
+	retry->may_have_arrived = claim->may_have_arrived;
+	tried = retry_send(retry, &wrapped, &reply);
+	claim->may_have_arrived = retry->may_have_arrived;
 	if (tried != RETRY_ANSWERED)
 		return CLAIM_UNANSWERED;
-	outcome = read_claim(claim, reply);
+	outcome = interpret_claim_reply(claim, reply);
 	freeReplyObject(reply);
-	claim->busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
-	claim->known = known;
+	claim->is_busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
+	claim->busy_until = busy_until;
 	return outcome;
 }
 
-/*
- * Who has the lock?  An election's value, or the owner's HOST:PID without what makes
- * it unique.
- */
+/* Say who holds the lock: an election's value, or else the owner's HOST:PID. */
 static void
-tell_waiting(const struct claim *claim)
+report_holder(const struct claim *claim)
 {
 	struct arguments request = { 0 };
-	struct buf who = { 0 };
+	struct buf holder = { 0 };
 	bool may_have_arrived = true, elected;
 	const char *end;
 	redisReply *reply;
@@ -228,16 +247,16 @@ tell_waiting(const struct claim *claim)
 	reply = client_try_request(claim->client, &request, MONO_NEVER,
 	    NUM_NS_PER_S, &may_have_arrived);
 	if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
-	    reply->elements == 6) {
-		elected = reply->element[3]->len > 0;
-		ctl_add_column(claim->opt, &who,
-		    reply->element[elected ? 3 : 1], false);
-		end = elected ? NULL : memrchr(who.data, ':', who.len);
+	    reply->elements == HOLDER_FIELDS) {
+		elected = reply->element[HOLDER_VALUE]->len > 0;
+		ctl_add_column(claim->opt, &holder, reply->element[elected ?
+		    HOLDER_VALUE : HOLDER_OWNER], false);
+		end = elected ? NULL : memrchr(holder.data, ':', holder.len);
 		warnx("%s: held by %.*s; waiting", claim->name, end != NULL ?
-		    (int)(end - (const char *)who.data) : (int)who.len,
-		    (const char *)who.data);
+		    (int)(end - (const char *)holder.data) : (int)holder.len,
+		    (const char *)holder.data);
 	}
-	buf_release(&who);
+	buf_release(&holder);
 	freeReplyObject(reply);
 }
 
@@ -246,46 +265,50 @@ struct delay {
 	struct mono due;
 };
 
-/* A standby may wait for months: say why, when a new cause has lasted a second. */
+/*
+ * A standby may wait for months, so report each new cause of the delay once,
+ * after it has lasted for a second.
+ */
 static void
-tell_delay(const struct claim *claim, struct delay *d, enum cause cause,
+report_delay(const struct claim *claim, struct delay *delay, enum cause cause,
     struct mono deadline)
 {
-	if (cause != d->cause)
-		d->due = mono_after(NUM_NS_PER_S);
-	d->cause = cause;
-	if (claim->opt->quiet || cause == d->reported || !mono_passed(d->due))
+	if (cause != delay->cause)
+		delay->due = mono_after(NUM_NS_PER_S);
+	delay->cause = cause;
+	if (claim->opt->quiet || cause == delay->reported ||
+	    !mono_passed(delay->due))
 		return;
-	d->reported = cause;
+	delay->reported = cause;
 	if (cause == CAUSE_LINE)
-		tell_waiting(claim);
+		report_holder(claim);
 	else if (mono_left_ns(deadline) > CTL_WARN_MARGIN_NS)
 		warnx("%s: %s; trying again", claim->name,
 		    client_describe_failure(claim->client));
 }
 
-/* Wait, for a short time, until our node sees a change. */
+/* Wait briefly for our node to see that the lock has passed to us. */
 static void
-look(struct claim *claim, struct mono deadline)
+wait_in_line(struct claim *claim, struct mono deadline)
 {
-	int64_t ms = claim->ttl_ns / NUM_NS_PER_MS / 3;
+	int64_t wait_ms = claim->ttl_ns / NUM_NS_PER_MS / 3;
 	struct arguments request = { 0 };
-	char buffer[24];
+	char buffer[INT_TEXT_SIZE];
 	bool may_have_arrived = true;
 	redisReply *reply;
 
-	if (ms > SLICE_MS)
-		ms = SLICE_MS;
-	if (mono_left_ns(deadline) / NUM_NS_PER_MS < ms)
-		ms = mono_left_ns(deadline) / NUM_NS_PER_MS;
-	client_refresh_members(claim->client, SLICE_MS * NUM_NS_PER_MS);
+	if (wait_ms > LOCKWAIT_MS)
+		wait_ms = LOCKWAIT_MS;
+	if (mono_left_ns(deadline) / NUM_NS_PER_MS < wait_ms)
+		wait_ms = mono_left_ns(deadline) / NUM_NS_PER_MS;
+	client_refresh_members(claim->client, LOCKWAIT_MS * NUM_NS_PER_MS);
 	arguments_add(&request, "LOCKWAIT");
 	arguments_add(&request, claim->name);
 	arguments_add(&request, claim->owner);
-	arguments_add_int(&request, buffer, sizeof(buffer), ms);
+	arguments_add_int(&request, buffer, sizeof(buffer), wait_ms);
 	reply = client_try_request(claim->client, &request, MONO_NEVER,
-	    (ms + 1000) * NUM_NS_PER_MS, &may_have_arrived);
-	/* A node that lags behind does not know us yet. */
+	    (wait_ms + 1000) * NUM_NS_PER_MS, &may_have_arrived);
+	/* A lagging node does not know our claim yet, and answers at once. */
 	if (reply == NULL || reply->type != REDIS_REPLY_INTEGER)
 		ctl_sleep_briefly();
 	freeReplyObject(reply);
@@ -299,52 +322,56 @@ exit_busy(const struct claim *claim)
 	exit(claim->opt->busy_status);
 }
 
-/* -W is over.  A recent place in line shows that the lock is busy. */
+/*
+ * Exit when -W is over: as busy if a recent answer said so, and else with 69.
+ */
 static _Noreturn void
 exit_out_of_time(struct claim *claim, enum claim_outcome last)
 {
-	bool busy = claim->busy && !mono_passed(claim->known);
+	bool is_busy = claim->is_busy && !mono_passed(claim->busy_until);
 	const char *why = client_describe_failure(claim->client);
 
 	if (last == CLAIM_IN_LINE)
 		why = "raftctl was stopped or held up until -W was over";
-	give_up(claim);
-	if (busy)
+	withdraw_or_exit(claim);
+	if (is_busy)
 		exit_busy(claim);
 	errx(EX_UNAVAILABLE, "%s: %s", claim->name, why);
 }
 
 static void
-obtain(struct claim *claim)
+retry_until_granted(struct claim *claim)
 {
 	int64_t wait_ns = claim->opt->wait_ns;
 	struct delay delay = { 0 };
 	enum claim_outcome outcome;
 	struct retry retry;
 
-	retry = begin_tries(claim, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
+	retry =
+	    begin_silent_retry(claim, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
 	do {
-		check_caught(claim);
+		withdraw_if_signalled(claim);
 		outcome = send_claim(claim, &retry);
-		check_caught(claim);
+		withdraw_if_signalled(claim);
 		switch (outcome) {
 		case CLAIM_GRANTED:
 			return;
 		case CLAIM_NOT_FREE:
 			exit_busy(claim);
 		case CLAIM_IN_LINE:
-			tell_delay(claim, &delay, CAUSE_LINE, retry.deadline);
-			client_begin_request(claim->client);	/* errors are over */
-			look(claim, retry.deadline);
+			report_delay(claim, &delay, CAUSE_LINE, retry.deadline);
+			/* The cluster answers, so forget earlier errors. */
+			client_begin_request(claim->client);
+			wait_in_line(claim, retry.deadline);
 			break;
 		case CLAIM_LATE:
 			client_set_error(claim->client, "the lock was granted, "
 			    "but the answer took half of its ttl (see -t)");
-			tell_delay(claim, &delay, CAUSE_CLUSTER,
+			report_delay(claim, &delay, CAUSE_CLUSTER,
 			    retry.deadline);
 			break;
 		case CLAIM_UNANSWERED:
-			tell_delay(claim, &delay, CAUSE_CLUSTER,
+			report_delay(claim, &delay, CAUSE_CLUSTER,
 			    retry.deadline);
 			(void)retry_pause(&retry);
 			break;
@@ -354,20 +381,22 @@ obtain(struct claim *claim)
 }
 
 static void
-get(struct claim *claim)
+acquire_lock(struct claim *claim)
 {
-	claim->ttl_ns = claim->opt->ttl_ns > 0 ? claim->opt->ttl_ns : TTL_NS;
+	claim->ttl_ns = claim->opt->ttl_ns > 0 ? claim->opt->ttl_ns :
+	    TTL_DEFAULT_NS;
 	if (claim->ttl_ns < TTL_MIN_NS)
 		errx(EX_USAGE, "-t must be at least 500ms");
-	make_owner(claim);
+	generate_owner_name(claim);
 	ctl_catch_signals();
-	obtain(claim);
-	ctl_block_signals(NULL);		/* from here on, signals are for the command */
-	check_caught(claim);
+	retry_until_granted(claim);
+	/* From here on, signals are meant for the command. */
+	ctl_block_signals(NULL);
+	withdraw_if_signalled(claim);
 }
 
 static void
-tell_swept(const struct claim *claim)
+warn_of_killed_leftovers(const struct claim *claim)
 {
 	if (claim->opt->quiet ||
 	    !(claim->opt->verbose || isatty(STDERR_FILENO)))
@@ -378,18 +407,18 @@ tell_swept(const struct claim *claim)
 }
 
 static int
-run(struct client *client, const struct options *opt, const char *name,
-    const char *value, char *argv[])
+run_under_lock(struct client *client, const struct options *opt,
+    const char *name, const char *value, char *argv[])
 {
 	struct claim claim = { .client = client, .opt = opt, .name = name,
-	    .value = value, .runs = true };
+	    .value = value, .has_command = true };
 	struct lease *lease = lease_create();
 	struct renewal renewal;
-	char token[24];
-	bool given, lost;
+	char token[INT_TEXT_SIZE];
+	bool is_released, was_lost;
 	int rc;
 
-	get(&claim);
+	acquire_lock(&claim);
 	renewal = (struct renewal){ .client = client, .name = name,
 	    .owner = claim.owner, .token = claim.token, .ttl_ns = claim.ttl_ns,
 	    .sent_ns = claim.sent_ns };
@@ -397,7 +426,8 @@ run(struct client *client, const struct options *opt, const char *name,
 	if (setenv("RAFT_LOCK_TOKEN", token, 1) == -1 ||
 	    setenv("RAFT_LOCK_NAME", name, 1) == -1)
 		err(EX_OSERR, "cannot set the environment");
-	client_disconnect(client);			/* two processes cannot share it */
+	/* The guardian cannot share our connection. */
+	client_disconnect(client);
 	rc = lease_run_command(lease, argv, &renewal, opt->quiet);
 	if (!lease_have_processes_ended(lease)) {
 		warnx("%s: the command left processes that cannot be ended; "
@@ -405,37 +435,42 @@ run(struct client *client, const struct options *opt, const char *name,
 		return EX_UNKNOWN;
 	}
 	client_use_learned_members(client);
-	given = withdraw(&claim);
-	lost = lease_was_lost(lease) || claim.gone;
-	if (lost)
+	is_released = withdraw_claim(&claim);
+	was_lost = lease_was_lost(lease) || claim.was_not_held;
+	if (was_lost)
 		warnx("%s: lost while the command ran", name);
-	/* After a signal, the rest of the command was about to end anyway. */
-	if (lease_had_leftovers(lease) && !lost && rc < 128)
-		tell_swept(&claim);
-	if (!given)
-		tell_held(&claim);
-	/* So that a loop of the shell stops, too. */
+	/*
+	 * If a signal ended the command, its children were about to end anyway.
+	 */
+	if (lease_had_leftovers(lease) && !was_lost && rc < 128)
+		warn_of_killed_leftovers(&claim);
+	if (!is_released)
+		warn_not_released(&claim);
+	/* Die of ^C as the command did, so that a shell loop stops too. */
 	if (rc == 128 + SIGINT && lease_was_interrupted(lease))
 		exit_by_signal(SIGINT);
-	return given && !lost ? rc : EX_UNKNOWN;
+	return is_released && !was_lost ? rc : EX_UNKNOWN;
 }
 
 /* --- without a command --------------------------------------------------- */
 
-/* Nobody could give back a lock whose token was not printed. */
+/*
+ * Acquire the lock, and print its token.  If printing fails, release the lock,
+ * because nobody else could without the token.
+ */
 static int
-hold(struct client *client, const struct options *opt, const char *name)
+hold_lock(struct client *client, const struct options *opt, const char *name)
 {
 	struct claim claim = { .client = client, .opt = opt, .name = name };
 
 	if (opt->ttl_ns == 0)
 		ctl_usage_error("lock --hold needs -t ttl, "
 		    "the time after which the lock expires");
-	get(&claim);
+	acquire_lock(&claim);
 	if (printf("%" PRId64 "\n", claim.token) < 0 || fflush(stdout) == EOF) {
 		warn("stdout");
-		if (!withdraw(&claim))
-			tell_held(&claim);
+		if (!withdraw_claim(&claim))
+			warn_not_released(&claim);
 		return EX_IOERR;
 	}
 	if (boot_now_ns() < claim.sent_ns + claim.ttl_ns)
@@ -444,9 +479,9 @@ hold(struct client *client, const struct options *opt, const char *name)
 	return EX_UNKNOWN;
 }
 
-/* NULL: nobody */
+/* Return the reply that describes the lock's holder, or NULL if it is free. */
 static redisReply *
-holder(struct client *client, const char *name)
+fetch_holder(struct client *client, const char *name)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
@@ -454,29 +489,30 @@ holder(struct client *client, const char *name)
 	arguments_add(&request, "HOLDER");
 	arguments_add(&request, name);
 	reply = client_read(client, &request);
-	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, 6))
+	if (reply_expect_or_nil(reply, REDIS_REPLY_ARRAY, HOLDER_FIELDS))
 		return reply;
 	freeReplyObject(reply);
 	return NULL;
 }
 
-/* Release 0.1 ran a command under every lock, and marked none. */
+/* An owner without a tag comes from release 0.1, which always ran a command. */
 static bool
-is_run(const redisReply *owner)
+owner_runs_command(const redisReply *owner)
 {
 	const char *end = memrchr(owner->str, ':', owner->len);
 
-	return end != NULL && (strncmp(end + 1, RUNS, strlen(RUNS)) == 0 ||
-	    strspn(end + 1, "0123456789abcdef") == OWNER_HEX);
+	return end != NULL &&
+	    (strncmp(end + 1, RUN_TAG, strlen(RUN_TAG)) == 0 ||
+	    strspn(end + 1, "0123456789abcdef") == OWNER_RANDOM_DIGITS);
 }
 
-/* The token says which holder; only that one is made to leave. */
+/* Release the lock only if its holder has the given token. */
 int
 ctl_unlock(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	struct arguments request = { 0 };
-	redisReply *reply, *done = NULL;
+	redisReply *reply, *unlocked = NULL;
 	uint64_t token;
 	int rc = EX_NO;
 
@@ -484,21 +520,23 @@ ctl_unlock(struct client *client, const struct options *opt, int argc,
 	if (num_u64(argv[1], 1, INT64_MAX, &token) == -1)
 		errx(EX_USAGE, "%s: not a token; give the number that lock "
 		    "--hold printed", argv[1]);
-	client_set_linear(client);		/* an older holder would be told */
-	reply = holder(client, argv[0]);
-	if (reply != NULL && reply->element[2]->integer == (int64_t)token) {
-		if (is_run(reply->element[1]))
+	/* A stale read could return a former holder. */
+	client_set_linear(client);
+	reply = fetch_holder(client, argv[0]);
+	if (reply != NULL &&
+	    reply->element[HOLDER_TOKEN]->integer == (int64_t)token) {
+		if (owner_runs_command(reply->element[HOLDER_OWNER]))
 			errx(EX_TEMPFAIL, "%s: a command runs under this lock; "
 			    "end the command to release the lock", argv[0]);
 		arguments_add(&request, "UNLOCK");
 		arguments_add(&request, argv[0]);
-		arguments_add_bytes(&request, reply->element[1]->str,
-		    reply->element[1]->len);
-		done = client_write(client, &request);
-		reply_expect(done, REDIS_REPLY_INTEGER, 0);
-		rc = done->integer == 1 ? EX_OK : EX_NO;
+		arguments_add_bytes(&request, reply->element[HOLDER_OWNER]->str,
+		    reply->element[HOLDER_OWNER]->len);
+		unlocked = client_write(client, &request);
+		reply_expect(unlocked, REDIS_REPLY_INTEGER, 0);
+		rc = unlocked->integer == 1 ? EX_OK : EX_NO;
 	}
-	freeReplyObject(done);
+	freeReplyObject(unlocked);
 	freeReplyObject(reply);
 	if (rc == EX_NO && !opt->quiet)
 		warnx("%s: not held with token %s; the lock may have expired "
@@ -506,25 +544,27 @@ ctl_unlock(struct client *client, const struct options *opt, int argc,
 	return rc;
 }
 
-/* --- what is held -------------------------------------------------------- */
+/* --- listing locks ------------------------------------------------------- */
 
+/* Print a lock's name, owner, token, value and number of waiters. */
 static void
-print_lock(const struct options *opt, const redisReply *e)
+print_lock(const struct options *opt, const redisReply *lock)
 {
-	static struct buf b;
+	static struct buf line;
 
-	reply_expect(e, REDIS_REPLY_ARRAY, 6);
-	b.len = 0;
-	ctl_add_column(opt, &b, e->element[0], false);
-	ctl_check_alloc(buf_put_byte(&b, '\t'));
-	ctl_add_column(opt, &b, e->element[1], false);
-	ctl_check_alloc(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
-	ctl_add_column(opt, &b, e->element[3], false);
-	ctl_check_alloc(buf_printf(&b, "\t%lld", e->element[5]->integer));
-	ctl_print_record(opt, &b);
+	reply_expect(lock, REDIS_REPLY_ARRAY, HOLDER_FIELDS);
+	line.len = 0;
+	ctl_add_column(opt, &line, lock->element[HOLDER_NAME], false);
+	ctl_check_alloc(buf_put_byte(&line, '\t'));
+	ctl_add_column(opt, &line, lock->element[HOLDER_OWNER], false);
+	ctl_check_alloc(buf_printf(&line, "\t%lld\t",
+	    lock->element[HOLDER_TOKEN]->integer));
+	ctl_add_column(opt, &line, lock->element[HOLDER_VALUE], false);
+	ctl_check_alloc(buf_printf(&line, "\t%lld",
+	    lock->element[HOLDER_WAITERS]->integer));
+	ctl_print_record(opt, &line);
 }
 
-/* name, holder, token, value, how many wait */
 static int
 list_locks(struct client *client, const struct options *opt)
 {
@@ -546,14 +586,14 @@ list_locks(struct client *client, const struct options *opt)
 }
 
 static int
-show_elected(struct client *client, const char *name)
+print_elected_value(struct client *client, const char *name)
 {
-	redisReply *reply = holder(client, name);
+	redisReply *reply = fetch_holder(client, name);
 	int rc = EX_NO;
 
-	/* A lock has no value: nobody was elected. */
-	if (reply != NULL && reply->element[3]->len > 0) {
-		printf("%s\n", reply->element[3]->str);
+	/* A plain lock has no value, and does not count as an election. */
+	if (reply != NULL && reply->element[HOLDER_VALUE]->len > 0) {
+		printf("%s\n", reply->element[HOLDER_VALUE]->str);
 		rc = EX_OK;
 	}
 	if (fflush(stdout) == EOF)
@@ -564,7 +604,7 @@ show_elected(struct client *client, const char *name)
 
 /* One "--" before the command is skipped. */
 static char **
-command_of(char *argv[])
+find_command(char *argv[])
 {
 	if (argv[0] != NULL && strcmp(argv[0], "--") == 0)
 		argv++;
@@ -573,9 +613,12 @@ command_of(char *argv[])
 	return argv;
 }
 
-/* Options of a command, and there is none: a variable of the shell was empty. */
+/*
+ * Were options given that make sense only when acquiring a lock?  If operands
+ * are then missing, a shell variable was probably empty.
+ */
 static bool
-wants_command(const struct options *opt)
+has_command_options(const struct options *opt)
 {
 	return opt->ttl_ns != 0 || opt->value != NULL ||
 	    opt->busy_status != EX_TEMPFAIL;
@@ -585,7 +628,7 @@ int
 ctl_lock(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
-	if (argc == 0 && (opt->hold || wants_command(opt)))
+	if (argc == 0 && (opt->hold || has_command_options(opt)))
 		ctl_usage_error("name the lock");
 	if (argc == 1 && !opt->hold)
 		ctl_usage_error("name the command to run, or use --hold");
@@ -593,8 +636,8 @@ ctl_lock(struct client *client, const struct options *opt, int argc,
 		ctl_usage_error("--hold takes no command");
 	if (argc == 0)
 		return list_locks(client, opt);
-	return opt->hold ? hold(client, opt, argv[0]) :
-	    run(client, opt, argv[0], NULL, command_of(argv + 1));
+	return opt->hold ? hold_lock(client, opt, argv[0]) :
+	    run_under_lock(client, opt, argv[0], NULL, find_command(argv + 1));
 }
 
 int
@@ -604,20 +647,20 @@ ctl_elect(struct client *client, const struct options *opt, int argc,
 	char self[320], host[256] = "";
 
 	if (opt->follow) {
-		if (argc != 1 || wants_command(opt))
+		if (argc != 1 || has_command_options(opt))
 			ctl_usage_error("-f takes only the name of the "
 			    "election");
 		follow_election(client, opt, argv[0]);
 	}
-	if (argc == 0 || (argc == 1 && wants_command(opt)))
+	if (argc == 0 || (argc == 1 && has_command_options(opt)))
 		ctl_usage_error("name the election and the command to run");
 	if (argc == 1)
-		return show_elected(client, argv[0]);
+		return print_elected_value(client, argv[0]);
 	if (opt->value != NULL && opt->value[0] == '\0')
 		errx(EX_USAGE, "-m: the value must not be empty");
 	if (gethostname(host, sizeof(host) - 1) == -1)
 		err(EX_OSERR, "cannot get the host name");
 	(void)snprintf(self, sizeof(self), "%s:%d", host, (int)getpid());
-	return run(client, opt, argv[0], opt->value != NULL ? opt->value : self,
-	    command_of(argv + 1));
+	return run_under_lock(client, opt, argv[0],
+	    opt->value != NULL ? opt->value : self, find_command(argv + 1));
 }
