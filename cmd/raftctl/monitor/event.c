@@ -1,6 +1,7 @@
 /*
- * event: only what a node has said is reported.  A role that begins and ends
- * between two samples is missed, but a vote stays visible for its whole term.
+ * event: derive events, such as votes and elections, from successive samples.
+ * A role that begins and ends between two samples is missed, but a vote stays
+ * visible for its whole term.
  */
 
 #include "event.h"
@@ -14,7 +15,8 @@
 #include "cmd/raftctl/base/output.h"
 #include "lib/base/num.h"
 
-#define COMMIT_GAP_NS	NUM_NS_PER_S	/* between reports of one node's log */
+/* A node's commit index is reported at most once in this time. */
+#define COMMIT_GAP_NS	NUM_NS_PER_S
 
 enum event_kind { EVENT_ROLE, EVENT_VOTE, EVENT_COMMIT, EVENT_SPLIT,
     EVENT_QUORUM, EVENT_DROP, EVENT_REACH };
@@ -22,15 +24,20 @@ enum event_kind { EVENT_ROLE, EVENT_VOTE, EVENT_COMMIT, EVENT_SPLIT,
 struct event {
 	enum event_kind kind;
 	int64_t wall_ns;
-	const struct sample *node;	/* or NULL */
-	const struct quorum *quorum;	/* or NULL */
-	const struct samples *samples;	/* of EVENT_REACH */
-	uint64_t split_term;		/* or 0 */
-	char text[EVENT_TEXT_MAX - 32];	/* A line also has the time. */
+	/*
+	 * The next four members are NULL or 0 unless this kind of event uses
+	 * them.
+	 */
+	const struct sample *node;
+	const struct quorum *quorum;
+	const struct samples *samples;
+	uint64_t split_term;
+	/* The text leaves room for the time of day at the start of the line. */
+	char text[EVENT_TEXT_MAX - 32];
 };
 
 __attribute__((format(printf, 2, 3))) static void
-add_words(struct event *event, const char *format, ...)
+append_text(struct event *event, const char *format, ...)
 {
 	size_t len = strlen(event->text);
 	va_list args;
@@ -53,7 +60,7 @@ add_node_name(struct json_writer *object, const char *member, uint64_t id)
 }
 
 static void
-add_node(struct json_writer *object, const struct sample *node)
+add_node_state(struct json_writer *object, const struct sample *node)
 {
 	static const char *const state[] = { "term", "voted_for", "leader",
 	    "commit", "last" };
@@ -73,7 +80,7 @@ add_node(struct json_writer *object, const struct sample *node)
 }
 
 static void
-add_drop(struct json_writer *object, const struct drop *drop)
+add_dropped_entries(struct json_writer *object, const struct drop *drop)
 {
 	json_open_object(object, "dropped");
 	json_add_uint(object, "first", drop->first);
@@ -84,7 +91,7 @@ add_drop(struct json_writer *object, const struct drop *drop)
 }
 
 static void
-add_reach(struct json_writer *object, const struct samples *samples)
+add_cut_off_nodes(struct json_writer *object, const struct samples *samples)
 {
 	add_node_name(object, "leader", samples_count_quorum(samples).leader);
 	json_open_array(object, "cut_off");
@@ -105,11 +112,11 @@ print_json(const struct event *event)
 	json_add_int(object, "time_ms", event->wall_ns / NUM_NS_PER_MS);
 	json_add_text(object, "event", kinds[event->kind]);
 	if (event->node != NULL)
-		add_node(object, event->node);
+		add_node_state(object, event->node);
 	if (event->node != NULL && event->kind == EVENT_DROP)
-		add_drop(object, &event->node->dropped);
+		add_dropped_entries(object, &event->node->dropped);
 	if (event->samples != NULL)
-		add_reach(object, event->samples);
+		add_cut_off_nodes(object, event->samples);
 	if (event->split_term != 0)
 		json_add_uint(object, "term", event->split_term);
 	if (event->quorum != NULL) {
@@ -138,7 +145,10 @@ report_event(struct events *events, const struct event *event)
 		print_json(event);
 	else if (events->output == EVENTS_AS_LINES)
 		printf("%s\n", line);
-	/* These have places of their own on the screen. */
+	/*
+	 * The screen shows these kinds in fixed rows, not in its list of
+	 * events.
+	 */
 	if (event->kind == EVENT_COMMIT || event->kind == EVENT_QUORUM ||
 	    event->kind == EVENT_REACH)
 		return;
@@ -164,9 +174,13 @@ count_votes(const struct samples *samples, uint64_t term, uint64_t candidate)
 	return cnt;
 }
 
-/* Until a candidate gives up, a voter that has not voted may still decide. */
+/*
+ * Report a term in which several candidates have votes, but none has a
+ * majority.  While some voter has not voted, wait until a candidate has given
+ * up.
+ */
 static void
-report_split(struct events *events, const struct samples *samples,
+report_split_vote(struct events *events, const struct samples *samples,
     uint64_t term, int64_t wall_ns, bool given_up)
 {
 	struct event event = { .kind = EVENT_SPLIT, .wall_ns = wall_ns,
@@ -176,7 +190,7 @@ report_split(struct events *events, const struct samples *samples,
 
 	if (term == events->split_term)
 		return;
-	add_words(&event, "split vote in term %" PRIu64 ":", term);
+	append_text(&event, "split vote in term %" PRIu64 ":", term);
 	for (size_t i = 0; i < samples->cnt; i++) {
 		const struct sample *node = &samples->timelines[i].now;
 		bool has_voted = node->term == term && node->vote != 0;
@@ -191,13 +205,13 @@ report_split(struct events *events, const struct samples *samples,
 			continue;
 		if (node->role != ROLE_CANDIDATE)
 			return;
-		add_words(&event, "%s n%" PRIu64 " has %u",
+		append_text(&event, "%s n%" PRIu64 " has %u",
 		    rivals > 0 ? "," : "", node->id, votes);
 		rivals++;
 	}
 	if (rivals < 2 || (undecided > 0 && !given_up))
 		return;
-	add_words(&event, "; %u needed", quorum.majority);
+	append_text(&event, "; %u needed", quorum.majority);
 	events->split_term = term;
 	report_event(events, &event);
 }
@@ -206,51 +220,55 @@ static void
 describe_quorum(struct event *event, const struct quorum *quorum)
 {
 	if (quorum->voters == 0) {
-		add_words(event, "no node has named the members yet");
+		append_text(event, "no node has named the members yet");
 		return;
 	}
-	add_words(event, "%u voter%s, a majority is %u, %u answer: ",
+	append_text(event, "%u voter%s, a majority is %u, %u answer: ",
 	    quorum->voters, quorum->voters == 1 ? "" : "s", quorum->majority,
 	    quorum->answering);
 	if (quorum->leader != 0 && quorum->led >= quorum->majority)
-		add_words(event, "n%" PRIu64 " leads, %u more may fail",
+		append_text(event, "n%" PRIu64 " leads, %u more may fail",
 		    quorum->leader, quorum->led - quorum->majority);
 	else if (quorum->answering < quorum->majority)
-		add_words(event, "too few to decide anything");
+		append_text(event, "too few to decide anything");
 	else if (quorum->leader != 0)
-		add_words(event, "no majority follows n%" PRIu64,
+		append_text(event, "no majority follows n%" PRIu64,
 		    quorum->leader);
 	else
-		add_words(event, "none of them leads");
+		append_text(event, "none of them leads");
 }
 
 static void
-describe_reach(struct event *event, const struct samples *samples,
+describe_cut_off_nodes(struct event *event, const struct samples *samples,
     uint64_t leader)
 {
 	for (size_t i = 0; i < samples->cnt; i++)
 		if (timeline_is_cut_off(&samples->timelines[i]))
-			add_words(event, "%sn%" PRIu64,
+			append_text(event, "%sn%" PRIu64,
 			    event->text[0] != '\0' ? ", " : "",
 			    samples->timelines[i].now.id);
 	if (event->text[0] != '\0')
-		add_words(event, " cannot reach the leader n%" PRIu64, leader);
+		append_text(event, " cannot reach the leader n%" PRIu64,
+		    leader);
 }
 
-/* The list also empties when its nodes go down, or the leader changes. */
+/*
+ * Report changes in the list of nodes that are cut off.  An empty list does not
+ * prove that a partition has healed: the nodes may be down, or the leader new.
+ */
 static void
-report_reach(struct events *events, const struct samples *samples,
+report_cut_off_nodes(struct events *events, const struct samples *samples,
     uint64_t leader, int64_t wall_ns)
 {
 	struct event event = { .kind = EVENT_REACH, .wall_ns = wall_ns,
 	    .samples = samples };
 
-	describe_reach(&event, samples, leader);
+	describe_cut_off_nodes(&event, samples, leader);
 	if (strcmp(event.text, events->reach) == 0)
 		return;
 	(void)strlcpy(events->reach, event.text, sizeof(events->reach));
 	if (event.text[0] == '\0')
-		add_words(&event, "no node is known to be cut off from a "
+		append_text(&event, "no node is known to be cut off from a "
 		    "leader");
 	report_event(events, &event);
 }
@@ -266,9 +284,9 @@ events_report_cluster(struct events *events, const struct samples *samples,
 	if (!samples_cover_all_nodes(samples))
 		return;
 	if (sample->role == ROLE_CANDIDATE)
-		report_split(events, samples, sample->term, event.wall_ns,
+		report_split_vote(events, samples, sample->term, event.wall_ns,
 		    false);
-	report_reach(events, samples, quorum.leader, event.wall_ns);
+	report_cut_off_nodes(events, samples, quorum.leader, event.wall_ns);
 	describe_quorum(&event, &quorum);
 	if (strcmp(event.text, events->quorum) == 0)
 		return;
@@ -284,7 +302,7 @@ begin_event(enum event_kind kind, const struct sample *node)
 	struct event event = { .kind = kind, .wall_ns = node->wall_ns,
 	    .node = node };
 
-	add_words(&event, "n%" PRIu64 " ", node->id);
+	append_text(&event, "n%" PRIu64 " ", node->id);
 	return event;
 }
 
@@ -295,29 +313,29 @@ report_role(struct events *events, const struct sample *before,
 	struct event event = begin_event(EVENT_ROLE, now);
 
 	if (now->role == ROLE_DOWN)
-		add_words(&event, "is down");
+		append_text(&event, "is down");
 	else if (now->role == ROLE_SILENT)
-		add_words(&event, "does not answer");
+		append_text(&event, "does not answer");
 	else if (now->role == ROLE_LEADER)
-		add_words(&event, "leads");
+		append_text(&event, "leads");
 	else if (now->role == ROLE_PRE_CANDIDATE)
-		add_words(&event, "times out and asks for pre-votes");
+		append_text(&event, "times out and asks for pre-votes");
 	else if (now->role == ROLE_CANDIDATE)
-		add_words(&event, "stands for election");
+		append_text(&event, "stands for election");
 	else if (now->leader != 0 && now->role == ROLE_LEARNER)
-		add_words(&event, "learns from n%" PRIu64, now->leader);
+		append_text(&event, "learns from n%" PRIu64, now->leader);
 	else if (now->leader != 0)
-		add_words(&event, "follows n%" PRIu64, now->leader);
+		append_text(&event, "follows n%" PRIu64, now->leader);
 	else if (before->role == ROLE_LEADER)
-		add_words(&event, "steps down");
+		append_text(&event, "steps down");
 	else
-		add_words(&event, "knows no leader");
+		append_text(&event, "knows no leader");
 	if (sample_has_answer(now))
-		add_words(&event, " in term %" PRIu64, now->term);
+		append_text(&event, " in term %" PRIu64, now->term);
 	report_event(events, &event);
 }
 
-/* A vote in the first answer of a node may be of any age. */
+/* A vote in a node's first answer may be old, so it does not count as new. */
 static bool
 has_just_voted(const struct sample *before, const struct sample *now)
 {
@@ -343,43 +361,46 @@ report_commit(struct events *events, struct timeline *timeline,
 	timeline->reported.last = now->last;
 	timeline->reported.quiet_until = mono_after(COMMIT_GAP_NS);
 	event = begin_event(EVENT_COMMIT, now);
-	add_words(&event, "has committed %" PRIu64 " of %" PRIu64 " entries",
+	append_text(&event, "has committed %" PRIu64 " of %" PRIu64 " entries",
 	    now->commit, now->last);
 	report_event(events, &event);
 }
 
 static void
-describe_drop(struct event *event, const struct drop *drop)
+describe_dropped_entries(struct event *event, const struct drop *drop)
 {
 	if (drop->first == drop->last)
-		add_words(event, "drops entry %" PRIu64, drop->first);
+		append_text(event, "drops entry %" PRIu64, drop->first);
 	else
-		add_words(event, "drops entries %" PRIu64 " to %" PRIu64,
+		append_text(event, "drops entries %" PRIu64 " to %" PRIu64,
 		    drop->first, drop->last);
 	if (drop->first_term == drop->last_term)
-		add_words(event, " of term %" PRIu64, drop->first_term);
+		append_text(event, " of term %" PRIu64, drop->first_term);
 	else
-		add_words(event, " of terms %" PRIu64 " to %" PRIu64,
+		append_text(event, " of terms %" PRIu64 " to %" PRIu64,
 		    drop->first_term, drop->last_term);
 }
 
-/* A drop in the first answer may be of any age, unless the node was down. */
+/*
+ * Report log entries that the node has discarded.  Those in its first answer
+ * may be old, and are skipped, unless the node was seen to be down before.
+ */
 static void
-report_drop(struct events *events, struct timeline *timeline,
+report_dropped_entries(struct events *events, struct timeline *timeline,
     const struct sample *now)
 {
 	const struct drop *drop = &now->dropped;
-	bool is_news = timeline->reported.knows_drops && drop->first != 0 &&
+	bool is_new = timeline->reported.knows_drops && drop->first != 0 &&
 	    memcmp(drop, &timeline->reported.dropped, sizeof(*drop)) != 0;
 
 	if (now->role == ROLE_SILENT)
 		return;
 	timeline->reported.knows_drops = true;
 	timeline->reported.dropped = *drop;
-	if (is_news) {
+	if (is_new) {
 		struct event event = begin_event(EVENT_DROP, now);
 
-		describe_drop(&event, drop);
+		describe_dropped_entries(&event, drop);
 		report_event(events, &event);
 	}
 }
@@ -393,19 +414,23 @@ events_report_node(struct events *events, const struct samples *samples,
 	    sample->leader != old->leader;
 
 	if (old->role == ROLE_CANDIDATE && sample->role == ROLE_PRE_CANDIDATE)
-		report_split(events, samples, old->term, sample->wall_ns, true);
+		report_split_vote(events, samples, old->term, sample->wall_ns,
+		    true);
 	if (has_just_voted(old, sample)) {
 		struct event event = begin_event(EVENT_VOTE, sample);
 
-		add_words(&event, "votes for n%" PRIu64 " in term %" PRIu64,
+		append_text(&event, "votes for n%" PRIu64 " in term %" PRIu64,
 		    sample->vote, sample->term);
 		report_event(events, &event);
-		/* It goes without saying that a voter has no leader yet. */
+		/*
+		 * A node that has just voted has no leader yet; do not report
+		 * that.
+		 */
 		if (sample->role == ROLE_FOLLOWER && sample->leader == 0)
 			changed = false;
 	}
 	if (changed)
 		report_role(events, old, sample);
-	report_drop(events, timeline, sample);
+	report_dropped_entries(events, timeline, sample);
 	report_commit(events, timeline, sample);
 }

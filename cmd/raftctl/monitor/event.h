@@ -1,4 +1,4 @@
-/* event: the changes on a board, in words or as JSON. */
+/* event: report changes in the state of the cluster, as text or as JSON. */
 #ifndef CMD_RAFTCTL_MONITOR_EVENT_H
 #define CMD_RAFTCTL_MONITOR_EVENT_H
 
@@ -11,19 +11,24 @@ enum event_output { EVENTS_DRAWN, EVENTS_AS_LINES, EVENTS_AS_JSON };
 
 struct events {
 	enum event_output output;
-	/* Lines for the screen; number n is at n % EVENTS_KEPT. */
+	/*
+	 * The screen shows these recent events.  Event n is at n % EVENTS_KEPT.
+	 */
 	char kept[EVENTS_KEPT][EVENT_TEXT_MAX];
 	size_t cnt;
-	char quorum[EVENT_TEXT_MAX];	/* as it was last reported */
-	char reach[EVENT_TEXT_MAX];	/* the same; "" if no node is cut off */
-	uint64_t split_term;		/* of the last split vote */
+	char quorum[EVENT_TEXT_MAX];	/* The last report on the quorum. */
+	/* The last report on nodes that are cut off, or "" if none is. */
+	char reach[EVENT_TEXT_MAX];
+	uint64_t split_term;		/* The term of the last split vote. */
 };
 
-/* Report how the sample differs from its lane, before samples_update_node(). */
+/* Report how a node has changed.  Call this before samples_update_node(). */
 void	events_report_node(struct events *events, const struct samples *samples,
 	    struct timeline *timeline, const struct sample *sample);
 
-/* Report what has changed for the cluster as a whole, after samples_update_node(). */
+/*
+ * Report how the cluster has changed.  Call this after samples_update_node().
+ */
 void	events_report_cluster(struct events *events,
     const struct samples *samples, const struct sample *sample);
 

@@ -1,4 +1,7 @@
-/* log_grid: a term that its node has not given is a question mark. */
+/*
+ * log_grid: lay out the table of log entries for status -f.  A term that the
+ * node has not reported is shown as a question mark.
+ */
 
 #include "log_grid.h"
 
@@ -10,7 +13,7 @@
 #include <string.h>
 
 #define LEGEND		"  terms; [committed]"
-#define CELL_MARGIN	3	/* two brackets, and a blank before them */
+#define CELL_MARGIN	3	/* A cell has a blank and two brackets. */
 
 __attribute__((format(printf, 2, 3))) static void
 add_text(char row[LOG_GRID_ROW_MAX], const char *format, ...)
@@ -30,14 +33,14 @@ count_digits(uint64_t number)
 }
 
 static int
-cell_width(const struct log_grid *grid)
+get_cell_width(const struct log_grid *grid)
 {
 	return grid->term_width + CELL_MARGIN;
 }
 
-/* The index at which the last cnt entries begin. */
+/* Return the index at which the last cnt entries of a log begin. */
 static uint64_t
-first_of_last(uint64_t last, uint64_t cnt)
+get_tail_start(uint64_t last, uint64_t cnt)
 {
 	return last > cnt ? last - cnt + 1 : 1;
 }
@@ -56,9 +59,9 @@ log_grid_choose_columns(const struct samples *samples, int width)
 		grid.last = MAX(grid.last, node->last);
 		grid.term_width = MAX(grid.term_width, digits);
 	}
-	cnt = (width - (int)strlen(LEGEND)) / cell_width(&grid);
+	cnt = (width - (int)strlen(LEGEND)) / get_cell_width(&grid);
 	cnt = MIN(MAX(cnt, 1), LOG_TERMS_MAX);
-	grid.first = first_of_last(grid.last, (uint64_t)cnt);
+	grid.first = get_tail_start(grid.last, (uint64_t)cnt);
 	return grid;
 }
 
@@ -66,7 +69,7 @@ log_grid_choose_columns(const struct samples *samples, int width)
 void
 log_grid_format_heading(const struct log_grid *grid, char row[LOG_GRID_ROW_MAX])
 {
-	int cell = cell_width(grid);
+	int cell = get_cell_width(grid);
 	int span = howmany(count_digits(grid->last) + 2, cell);
 	int free_width = 0;
 
@@ -100,7 +103,7 @@ add_cells(const struct log_grid *grid, const struct sample *node,
 	}
 }
 
-/* A log that ends before the grid shows its own last entries, and says so. */
+/* If a log ends before the first column, show its last entries with a note. */
 void
 log_grid_format_row(const struct log_grid *grid, const struct sample *node,
     char row[LOG_GRID_ROW_MAX])
@@ -112,7 +115,7 @@ log_grid_format_row(const struct log_grid *grid, const struct sample *node,
 	if (node->last == 0)
 		return;
 	if (node->last < grid->first) {
-		first = first_of_last(node->last, half_cnt);
+		first = get_tail_start(node->last, half_cnt);
 		add_text(row, " behind; entries %" PRIu64 " to %" PRIu64 ":",
 		    first, node->last);
 	}

@@ -1,6 +1,7 @@
 /*
- * log_grid: the ends of the logs as rows of text, with a column for each index.
- * A cell has the term of its entry, in brackets if the node knows it committed.
+ * log_grid: format the last entries of each node's log as a row of text, with a
+ * column for each index.  A cell shows the entry's term, in brackets if the
+ * node knows that the entry is committed.
  */
 #ifndef CMD_RAFTCTL_MONITOR_LOG_GRID_H
 #define CMD_RAFTCTL_MONITOR_LOG_GRID_H
@@ -10,11 +11,13 @@
 #define LOG_GRID_ROW_MAX	512
 
 struct log_grid {
-	uint64_t first, last;	/* the indexes that have a column */
+	uint64_t first, last;	/* The range of log indexes that are shown. */
 	int term_width;
 };
 
-/* The grid ends with the longest log, and fits into width with its legend. */
+/*
+ * Choose as many indexes as fit into width, up to the end of the longest log.
+ */
 struct log_grid	log_grid_choose_columns(const struct samples *samples,
 			    int width);
 void	log_grid_format_heading(const struct log_grid *grid,

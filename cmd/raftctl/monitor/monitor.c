@@ -1,4 +1,7 @@
-/* monitor: samples come in from the observers, and events go out. */
+/*
+ * monitor: the main loop of status -f.  It reads samples from one observer
+ * process for each node, and prints or draws the changes.
+ */
 
 #include "monitor.h"
 
@@ -23,13 +26,13 @@
 
 struct monitor {
 	struct client *client;
-	int sample_pipe[2];		/* the pipe that all observers write to */
+	int sample_pipe[2];		/* All observers write to this pipe. */
 	struct samples samples;
 	struct events events;
 };
 
 static void
-follow_node(struct monitor *monitor, uint64_t id)
+start_observing_node(struct monitor *monitor, uint64_t id)
 {
 	struct timeline *timeline;
 
@@ -37,14 +40,15 @@ follow_node(struct monitor *monitor, uint64_t id)
 		return;
 	if ((timeline = samples_add_timeline(&monitor->samples, id)) == NULL)
 		return;
-	ctl_flush_stdout();		/* or the child would have the output, too */
+	/* Flush first, or the child would inherit our buffered output. */
+	ctl_flush_stdout();
 	timeline->observer = observer_start(monitor->client, id,
 	    monitor->sample_pipe[1]);
 }
 
-/* A former member is shown for as long as it runs. */
+/* Observe new members.  Drop a removed member once it no longer answers. */
 static void
-follow_members(struct monitor *monitor, struct timeline *sampled)
+update_observed_nodes(struct monitor *monitor, struct timeline *sampled)
 {
 	struct samples *samples = &monitor->samples;
 
@@ -56,10 +60,13 @@ follow_members(struct monitor *monitor, struct timeline *sampled)
 		samples_remove_timeline(samples, sampled);
 	}
 	for (size_t i = 0; i < samples->authority.members_cnt; i++)
-		follow_node(monitor, samples->authority.members[i]);
+		start_observing_node(monitor, samples->authority.members[i]);
 }
 
-/* While a password is being changed, only some of the nodes refuse it. */
+/*
+ * Exit over refused access only if no voter answers.  While a password is being
+ * changed, some nodes still accept it.
+ */
 static void
 exit_if_refused(const struct samples *samples, const struct sample *sample)
 {
@@ -84,11 +91,14 @@ read_sample(struct monitor *monitor)
 	events_report_node(&monitor->events, samples, timeline, &sample);
 	samples_update_node(samples, timeline, &sample);
 	exit_if_refused(samples, &sample);
-	follow_members(monitor, timeline);
+	update_observed_nodes(monitor, timeline);
 	events_report_cluster(&monitor->events, samples, &sample);
 }
 
-/* A reader that has gone is noticed, although there may be nothing to say. */
+/*
+ * Process samples until the given time.  Exit if the reader of stdout goes
+ * away.
+ */
 static void
 read_samples(struct monitor *monitor, struct mono until)
 {
@@ -107,7 +117,10 @@ read_samples(struct monitor *monitor, struct mono until)
 	samples_advance_time(&monitor->samples);
 }
 
-/* A lane without its observer would show an old state for ever. */
+/*
+ * Exit if an observer has died, since its node's state would never change
+ * again.
+ */
 static void
 check_observers(const struct samples *samples)
 {
@@ -148,7 +161,7 @@ monitor_run(struct client *client, const struct options *opt)
 		err(EX_OSERR, "cannot create a pipe");
 	(void)setvbuf(stdout, NULL, _IOFBF, 0);
 	for (size_t i = 0; i < cnt; i++)
-		follow_node(&monitor, ids[i]);
+		start_observing_node(&monitor, ids[i]);
 	for (;;) {
 		if (!opt->json)
 			draw_if_in_foreground(&monitor);

@@ -1,5 +1,5 @@
 /*
- * samples: a lane for each node, with its last sample and its roles over time.
+ * samples: update the timelines of the nodes, and count the quorum from them.
  */
 
 #include "samples.h"
@@ -10,7 +10,10 @@
 
 #include "lib/base/num.h"
 
-#define CUT_OFF_NS	NUM_NS_PER_S	/* News of an election takes time. */
+/*
+ * A node needs time to learn of a new leader, so it is cut off only after this.
+ */
+#define CUT_OFF_NS	NUM_NS_PER_S
 #define CELL_NS		(TIMELINE_CELL_MS * NUM_NS_PER_MS)
 
 const char *
@@ -77,9 +80,11 @@ knows_members_better(const struct sample *a, const struct sample *b)
 	return a->commit > b->commit;
 }
 
-/* If no node answers, the last list stays. */
+/*
+ * Keep the sample with the best member list, or the old one if no node answers.
+ */
 static void
-choose_authority(struct samples *samples)
+choose_member_list(struct samples *samples)
 {
 	const struct sample *best = NULL;
 
@@ -96,7 +101,7 @@ choose_authority(struct samples *samples)
 }
 
 static bool
-is_out_of_touch(const struct sample *leader, const struct sample *node)
+lacks_leader_contact(const struct sample *leader, const struct sample *node)
 {
 	if (!sample_has_answer(node) || node->id == leader->id)
 		return false;
@@ -108,16 +113,17 @@ is_out_of_touch(const struct sample *leader, const struct sample *node)
 }
 
 static void
-note_contacts(struct samples *samples, bool is_new_leader, int64_t wall_ns)
+update_leader_contacts(struct samples *samples, bool is_new_leader,
+    int64_t wall_ns)
 {
 	bool has_leader = samples_count_quorum(samples).leader != 0;
 
 	for (size_t i = 0; i < samples->cnt; i++) {
 		struct timeline *timeline = &samples->timelines[i];
-		bool is_apart = has_leader &&
-		    is_out_of_touch(&samples->authority, &timeline->now);
+		bool lacks_contact = has_leader &&
+		    lacks_leader_contact(&samples->authority, &timeline->now);
 
-		if (!is_apart)
+		if (!lacks_contact)
 			timeline->contact_lost_ns = 0;
 		else if (timeline->contact_lost_ns == 0 || is_new_leader)
 			timeline->contact_lost_ns = wall_ns;
@@ -139,11 +145,13 @@ samples_update_node(struct samples *samples, struct timeline *timeline,
 	uint64_t old_authority = samples->authority.id;
 
 	timeline->now = *sample;
-	/* An election may be shorter than a cell, and must still show. */
+	/*
+	 * Keep a candidate's role in the cell, so that a short election shows.
+	 */
 	if (*cell < ROLE_PRE_CANDIDATE || sample->role > *cell)
 		*cell = sample->role;
-	choose_authority(samples);
-	note_contacts(samples, samples->authority.id != old_authority,
+	choose_member_list(samples);
+	update_leader_contacts(samples, samples->authority.id != old_authority,
 	    sample->wall_ns);
 }
 

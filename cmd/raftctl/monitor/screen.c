@@ -1,4 +1,6 @@
-/* screen: each picture is drawn from the top, and cut to the present size. */
+/*
+ * screen: redraw the display of status -f, cut to the terminal's current size.
+ */
 
 #include "screen.h"
 
@@ -17,10 +19,13 @@
 #define ERASE_RIGHT	"\033[K"
 #define ERASE_BELOW	"\033[J"
 
-#define FIXED_WIDTH	19	/* of a lane: its blanks, role and term */
+/* The blanks, the role and the term take this many columns of a node's row. */
+#define FIXED_WIDTH	19
 #define CELLS_MIN	10
-#define OTHER_ROWS	4	/* heading, legend, an empty row, and quorum */
-#define BELOW_LOGS	5	/* rows: empty, quorum, reach, and two events */
+/* The heading, the legend, an empty row and the quorum take one row each. */
+#define OTHER_ROWS	4
+/* The logs leave rows for a gap, the quorum, cut-off nodes and two events. */
+#define ROWS_BELOW_LOGS	5
 #define LEGEND		"# leader  - follower  c pre-vote  C candidate  " \
 			". learner  x down  ? no answer"
 
@@ -29,7 +34,7 @@ struct page {
 	int name_width, cells_cnt, log_width;
 };
 
-struct lane_text {
+struct node_text {
 	char name[24], term[24], vote[24], log[48];
 };
 
@@ -61,10 +66,10 @@ draw_row(struct page *page, const char *format, ...)
 	printf("%.*s" ERASE_RIGHT "\n", page->width, row);
 }
 
-static struct lane_text
-format_lane(const struct sample *node)
+static struct node_text
+format_node_columns(const struct sample *node)
 {
-	struct lane_text text = { 0 };
+	struct node_text text = { 0 };
 
 	(void)snprintf(text.name, sizeof(text.name), "n%" PRIu64, node->id);
 	if (!sample_has_answer(node))
@@ -78,15 +83,16 @@ format_lane(const struct sample *node)
 	return text;
 }
 
-/* The cells get the width that the numbers leave. */
+/* The timeline gets the width that the other columns leave over. */
 static void
-divide_width(struct page *page, const struct samples *samples)
+choose_column_widths(struct page *page, const struct samples *samples)
 {
 	size_t name_len = strlen("node"), log_len = strlen("commit/log");
 	int left;
 
 	for (size_t i = 0; i < samples->cnt; i++) {
-		struct lane_text text = format_lane(&samples->timelines[i].now);
+		struct node_text text =
+		    format_node_columns(&samples->timelines[i].now);
 
 		name_len = MAX(name_len, strlen(text.name));
 		log_len = MAX(log_len, strlen(text.log));
@@ -110,13 +116,13 @@ draw_heading(struct page *page)
 }
 
 static void
-draw_lane(struct page *page, const struct timeline *timeline)
+draw_timeline(struct page *page, const struct timeline *timeline)
 {
 	static const char marks[] = { [ROLE_UNSEEN] = ' ', [ROLE_DOWN] = 'x',
 	    [ROLE_SILENT] = '?', [ROLE_LEARNER] = '.', [ROLE_FOLLOWER] = '-',
 	    [ROLE_LEADER] = '#', [ROLE_PRE_CANDIDATE] = 'c',
 	    [ROLE_CANDIDATE] = 'C' };
-	struct lane_text text = format_lane(&timeline->now);
+	struct node_text text = format_node_columns(&timeline->now);
 	char cells[TIMELINE_CELLS + 1] = "";
 
 	for (int age = 0; age < page->cells_cnt; age++)
@@ -136,7 +142,7 @@ draw_logs(struct page *page, const struct samples *samples)
 	struct log_grid grid;
 	char row[LOG_GRID_ROW_MAX];
 
-	if (page->rows_left < 1 + (int)samples->cnt + BELOW_LOGS)
+	if (page->rows_left < 1 + (int)samples->cnt + ROWS_BELOW_LOGS)
 		return;
 	grid = log_grid_choose_columns(samples, page->width - page->name_width);
 	log_grid_format_heading(&grid, row);
@@ -146,7 +152,7 @@ draw_logs(struct page *page, const struct samples *samples)
 
 		log_grid_format_row(&grid, node, row);
 		draw_row(page, "%-*s%s", page->name_width,
-		    format_lane(node).name, row);
+		    format_node_columns(node).name, row);
 	}
 	draw_row(page, "%s", "");
 }
@@ -162,14 +168,14 @@ void
 screen_draw(const struct samples *samples, const struct events *events)
 {
 	struct page page = measure_page();
-	size_t buffer = (size_t)MAX(page.rows_left - OTHER_ROWS, 1);
-	size_t shown = samples->cnt <= buffer ? samples->cnt : buffer - 1;
+	size_t rows = (size_t)MAX(page.rows_left - OTHER_ROWS, 1);
+	size_t shown = samples->cnt <= rows ? samples->cnt : rows - 1;
 
-	divide_width(&page, samples);
+	choose_column_widths(&page, samples);
 	printf(GO_HOME);
 	draw_heading(&page);
 	for (size_t i = 0; i < shown; i++)
-		draw_lane(&page, &samples->timelines[i]);
+		draw_timeline(&page, &samples->timelines[i]);
 	if (shown < samples->cnt)
 		draw_row(&page, "and %zu more nodes", samples->cnt - shown);
 	draw_row(&page, LEGEND);
@@ -177,8 +183,8 @@ screen_draw(const struct samples *samples, const struct events *events)
 	draw_logs(&page, samples);
 	draw_row(&page, "%s", events->quorum);
 	draw_row(&page, "%s", events->reach);
-	buffer = (size_t)MIN(page.rows_left, EVENTS_KEPT);
-	shown = MIN(buffer, events->cnt);
+	rows = (size_t)MIN(page.rows_left, EVENTS_KEPT);
+	shown = MIN(rows, events->cnt);
 	for (size_t i = events->cnt - shown; i < events->cnt; i++)
 		draw_row(&page, "%s", events->kept[i % EVENTS_KEPT]);
 	printf(ERASE_BELOW);

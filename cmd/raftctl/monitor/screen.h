@@ -1,7 +1,7 @@
 /*
- * screen: the lanes, the logs, the quorum and the last events, on the terminal
- * of standard output.  No mode is set, so any signal may end the program, and
- * the last picture stays.
+ * screen: draw the timelines, the logs, the quorum and the last events on the
+ * terminal.  No terminal mode is changed, so any signal may end the program,
+ * and the last picture stays.
  */
 #ifndef CMD_RAFTCTL_MONITOR_SCREEN_H
 #define CMD_RAFTCTL_MONITOR_SCREEN_H
