@@ -24,15 +24,17 @@
 #define KILL_ROUNDS	250
 #define COMMAND_ENDED	((pid_t)-1)
 
-static pid_t cleaner;
-static int lifeline;	/* It carries the command's pid, then COMMAND_ENDED. */
-static int mark;	/* The processes of the command inherit this file. */
+static pid_t cleaner_pid;
+/* This socket sends the cleaner the command's pid, and later COMMAND_ENDED. */
+static int cleaner_socket;
+/* The command's processes inherit this file, and are recognized by it. */
+static int marker_fd;
 
 static void
 kill_command(pid_t command)
 {
 	struct child_tree tree = { .command = command, .group = command,
-	    .mark = mark };
+	    .mark = marker_fd };
 
 	for (int round = 0; round < KILL_ROUNDS; round++) {
 		if (!child_tree_signal(&tree, SIGKILL))
@@ -44,7 +46,7 @@ kill_command(pid_t command)
 }
 
 static _Noreturn void
-clean_up_later(int sock, const struct work_dir *work_dir)
+run_cleaner(int sock, const struct work_dir *work_dir)
 {
 	pid_t command = 0, received;
 
@@ -69,37 +71,37 @@ cleaner_start(const struct work_dir *work_dir)
 
 	if (file == -1)
 		err(EX_OSERR, "cannot create a file in memory");
-	mark = fcntl(file, F_DUPFD_CLOEXEC, MARK_FD_MIN);
-	if (mark == -1 ||
+	marker_fd = fcntl(file, F_DUPFD_CLOEXEC, MARK_FD_MIN);
+	if (marker_fd == -1 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == -1)
 		err(EX_OSERR, NULL);
 	(void)close(file);
-	cleaner = fork();
-	if (cleaner == -1)
+	cleaner_pid = fork();
+	if (cleaner_pid == -1)
 		err(EX_OSERR, "cannot start a process");
-	if (cleaner == 0) {
+	if (cleaner_pid == 0) {
 		(void)close(ends[0]);
-		clean_up_later(ends[1], work_dir);
+		run_cleaner(ends[1], work_dir);
 	}
 	(void)close(ends[1]);
-	lifeline = ends[0];
+	cleaner_socket = ends[0];
 }
 
 void
 cleaner_mark_children(void)
 {
-	(void)fcntl(mark, F_SETFD, 0);
+	(void)fcntl(marker_fd, F_SETFD, 0);
 }
 
 void
 cleaner_watch_command(pid_t command)
 {
-	(void)send(lifeline, &command, sizeof(command), MSG_NOSIGNAL);
+	(void)send(cleaner_socket, &command, sizeof(command), MSG_NOSIGNAL);
 }
 
 void
 cleaner_finish(void)
 {
 	cleaner_watch_command(COMMAND_ENDED);
-	(void)waitpid(cleaner, NULL, 0);
+	(void)waitpid(cleaner_pid, NULL, 0);
 }

@@ -1,5 +1,5 @@
 /*
- * nodes: the steps that a user would otherwise type:
+ * nodes: start and stop the trial cluster.  The start runs these commands:
  *
  *	raftctl init -n 3
  *	partsim up -n n1,n2,n3 &
@@ -33,9 +33,10 @@
 
 #define NODES_DEFAULT		3
 #define ELECTION_DEFAULT_NS	(300 * NUM_NS_PER_MS)
-#define HEARTBEATS		6	/* In one election timeout. */
+#define HEARTBEATS_PER_TIMEOUT	6
 #define START_NS		(60 * NUM_NS_PER_S)
-#define START_ELECTIONS		10	/* These add to START_NS. */
+/* The wait for the first leader is longer by this many election timeouts. */
+#define START_ELECTIONS		10
 #define STOP_NS			(10 * NUM_NS_PER_S)
 #define ARGS_MAX		16
 #define WORD_LEN		32
@@ -43,7 +44,10 @@
 static struct netctl_client net = { .fd = -1 };
 static pid_t net_pid;
 static char log_path[WORK_PATH_LEN];
-/* An exit now means that the start has failed, and it removes the log. */
+/*
+ * This is set while a temporary cluster starts.  A failure would then delete
+ * the nodes' log, so its problems are printed first.
+ */
 static bool log_explains_exit;
 
 /* --- other programs ------------------------------------------------------ */
@@ -58,7 +62,7 @@ find_program(const char *name)
 	return path;
 }
 
-/* The program has its own process group, so no key of the terminal hits it. */
+/* The program gets its own process group, so that ^C and ^Z do not reach it. */
 static pid_t
 start_program(const char *const args[ARGS_MAX])
 {
@@ -75,7 +79,10 @@ start_program(const char *const args[ARGS_MAX])
 	return pid;
 }
 
-/* A program that fails has said why. */
+/*
+ * Wait for a child, and exit if it has failed.  It has printed the reason
+ * itself.
+ */
 static void
 require_success(pid_t pid)
 {
@@ -90,7 +97,7 @@ require_success(pid_t pid)
 /* --- the steps ----------------------------------------------------------- */
 
 static bool
-node_listens(const char *dir, uint64_t id)
+is_node_listening(const char *dir, uint64_t id)
 {
 	char path[WORK_PATH_LEN];
 
@@ -111,7 +118,7 @@ create_cluster(const struct options *opt)
 }
 
 static void
-find_nodes(struct local_nodes *nodes, const struct options *opt)
+find_or_create_nodes(struct local_nodes *nodes, const struct options *opt)
 {
 	local_find_all(nodes, opt->dir);
 	if (nodes->cnt == 0)
@@ -122,7 +129,7 @@ find_nodes(struct local_nodes *nodes, const struct options *opt)
 		    "leave -n out, or name a new directory", opt->count,
 		    opt->dir, nodes->cnt);
 	for (size_t i = 0; i < nodes->cnt; i++)
-		if (node_listens(opt->dir, nodes->ids[i]))
+		if (is_node_listening(opt->dir, nodes->ids[i]))
 			errx(EX_TEMPFAIL, "%s: the cluster is running already",
 			    opt->dir);
 }
@@ -170,13 +177,13 @@ start_node(uint64_t id, int64_t election_ns)
 	(void)snprintf(election, sizeof(election), "%" PRId64 "ms",
 	    election_ms);
 	(void)snprintf(heartbeat, sizeof(heartbeat), "%" PRId64 "ms",
-	    election_ms / HEARTBEATS);
+	    election_ms / HEARTBEATS_PER_TIMEOUT);
 	pid = start_program(args);
 	free(raftnode);
 	require_success(pid);
 }
 
-/* partsim-log(5) describes the event. */
+/* Look for the node's exit event in partsim's log; see partsim-log(5). */
 static bool
 node_has_exited(uint64_t id)
 {
@@ -189,7 +196,9 @@ node_has_exited(uint64_t id)
 	return strstr(reply.body, event) != NULL;
 }
 
-/* A majority could elect a leader while the other nodes are still starting. */
+/*
+ * Wait for every node, since a majority can elect a leader before all are up.
+ */
 static void
 wait_for_nodes(const struct local_nodes *nodes, const struct options *opt)
 {
@@ -199,7 +208,7 @@ wait_for_nodes(const struct local_nodes *nodes, const struct options *opt)
 	for (size_t i = 0; i < nodes->cnt; i++) {
 		while (!node_has_exited(nodes->ids[i]) &&
 		    !mono_passed(deadline)) {
-			if (node_listens(opt->dir, nodes->ids[i])) {
+			if (is_node_listening(opt->dir, nodes->ids[i])) {
 				running++;
 				break;
 			}
@@ -238,7 +247,7 @@ nodes_start(const struct work_dir *work_dir, const struct options *given)
 		opt.wait_ns = START_NS + START_ELECTIONS * opt.election_ns;
 	(void)snprintf(log_path, sizeof(log_path), "%s/nodes.log", opt.dir);
 
-	find_nodes(&nodes, &opt);
+	find_or_create_nodes(&nodes, &opt);
 	start_net(&nodes, opt.dir);
 	log_explains_exit = work_dir->is_temporary;
 	for (size_t i = 0; i < nodes.cnt; i++)
@@ -267,7 +276,9 @@ print_logged_problems(void)
 void
 nodes_stop(void)
 {
-	/* A net ends at once only if nobody sends, and no bytes are delayed. */
+	/*
+	 * partsim exits at once only if no node sends, and no data is delayed.
+	 */
 	static const char *const verbs[] = { "stop", "chaos stop", "kill all",
 	    "clear" };
 	struct mono deadline = mono_after(STOP_NS);

@@ -1,4 +1,4 @@
-/* run: see run.h. */
+/* run: start a trial cluster, run the user's command or shell, and clean up. */
 
 #include "run.h"
 
@@ -18,7 +18,7 @@
 
 #define GRACE_NS	(5 * NUM_NS_PER_S)
 
-/* Returns the signal that has asked us to end, or 0. */
+/* Wait until the job ends.  Return the signal that asked us to stop, or 0. */
 static int
 wait_for_job(struct job *job, int signals_fd)
 {
@@ -29,7 +29,9 @@ wait_for_job(struct job *job, int signals_fd)
 	while (job_step(job) != JOB_ENDED) {
 		(void)poll(&signals, 1, mono_left_ms(job_deadline(job)));
 		while (job_signals_next(&received)) {
-			/* The command decides what a key means. */
+			/*
+			 * A foreground command handles keys such as ^C itself.
+			 */
 			if (received.from_terminal && job_in_foreground(job))
 				continue;
 			caught = received.number;
@@ -63,7 +65,10 @@ run_command(char *const argv[], int *caught)
 	cleaner_watch_command(job_pid(job));
 	*caught = wait_for_job(job, signals_fd);
 
-	/* Clients in the background can still give their locks back. */
+	/*
+	 * End background processes now, while they can still release their
+	 * locks.
+	 */
 	cleaner_watch_command(0);
 	job_stop(job, NULL);
 	(void)wait_for_job(job, signals_fd);

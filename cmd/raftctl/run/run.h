@@ -1,5 +1,5 @@
 /*
- * run: a cluster behind partsim(1), for the time of one command; see
+ * run: start a trial cluster under partsim(1), and run one command with it; see
  * raftctl-run(1).
  *
  * run.c      the steps in their order, and the command
@@ -14,6 +14,7 @@
 
 #include "cmd/raftctl/base/options.h"
 
-verb_fn	ctl_run;	/* It needs no client, and opt->dir may be NULL. */
+/* This verb needs no client, and opt->dir may be NULL. */
+verb_fn	ctl_run;
 
 #endif /* CMD_RAFTCTL_RUN_RUN_H */

@@ -1,4 +1,4 @@
-/* work_dir: the directory of the cluster and its net. */
+/* work_dir: create and remove the directory of a trial cluster. */
 
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -20,7 +20,7 @@
 #define WALK_FDS	8
 
 static bool
-is_empty(DIR *directory, const char *path)
+is_directory_empty(DIR *directory, const char *path)
 {
 	const struct dirent *entry;
 
@@ -34,7 +34,10 @@ is_empty(DIR *directory, const char *path)
 	return true;
 }
 
-/* The nodes of a real cluster must not be started and killed for a test. */
+/*
+ * Accept only an empty directory, or one that raftctl run has marked.  The
+ * nodes of a real cluster must not be started and killed for a test.
+ */
 static void
 claim_directory(const char *path)
 {
@@ -46,7 +49,7 @@ claim_directory(const char *path)
 	if (directory == NULL)
 		err(exit_status_made(errno), "%s", path);
 	if (faccessat(dirfd(directory), MARK_NAME, F_OK, 0) == -1) {
-		if (!is_empty(directory, path))
+		if (!is_directory_empty(directory, path))
 			errx(EX_CANTCREAT, "%s: not empty, and not made by "
 			    "raftctl run; name a new directory", path);
 		if (mknodat(dirfd(directory), MARK_NAME, S_IFREG | 0600, 0) ==
@@ -59,7 +62,7 @@ claim_directory(const char *path)
 void
 work_dir_open(struct work_dir *work_dir, const char *dir)
 {
-	const char *top = getenv("TMPDIR");
+	const char *tmp_dir = getenv("TMPDIR");
 
 	work_dir->is_temporary = dir == NULL;
 	if (dir != NULL) {
@@ -68,12 +71,12 @@ work_dir_open(struct work_dir *work_dir, const char *dir)
 			err(exit_status_made(errno), "%s", dir);
 		return;
 	}
-	if (top == NULL || top[0] != '/')
-		top = "/tmp";
+	if (tmp_dir == NULL || tmp_dir[0] != '/')
+		tmp_dir = "/tmp";
 	(void)snprintf(work_dir->dir, sizeof(work_dir->dir), "%s/raft.XXXXXX",
-	    top);
+	    tmp_dir);
 	if (mkdtemp(work_dir->dir) == NULL)
-		err(EX_CANTCREAT, "cannot make a directory in %s", top);
+		err(EX_CANTCREAT, "cannot make a directory in %s", tmp_dir);
 }
 
 static int
