@@ -3,9 +3,9 @@
  *
  * netctl.c    lines: words, prefixes and options
  * operands.c  the operands of a verb
- * word.c      one word each: names, times, sizes, rates, choices
+ * parse_word.c      one word each: names, times, sizes, rates, choices
  * name.c      which words are verbs, and which can be names
- * table.c     one row for each verb
+ * verb_table.c     one row for each verb
  */
 #ifndef LIB_NETCTL_INSIDE_H
 #define LIB_NETCTL_INSIDE_H
@@ -51,7 +51,7 @@ int	word_find(const char *const *table, size_t n, const char *word);
 int	netctl_shape_find(const char *word);	/* or -1 */
 enum netctl_verb netctl_verb_find(const char *word);	/* or NETCTL_VERBS */
 
-/* word.c */
+/* parse_word.c */
 /* The next word or NULL; word_next() takes it, and complains of NULL. */
 const char *word_peek(const struct parser *p);
 const char *word_next(struct parser *p, const char *what);

@@ -73,7 +73,7 @@ enum fault_kind {
 #define NETCTL_NODE_PAUSED	0x01U
 #define NETCTL_NODE_DOWN	0x02U
 
-/* Two sets of faults.  The ends come first; see change.h. */
+/* Two sets of faults.  The ends come first; see fault_change.h. */
 struct netctl_change {
 	unsigned int begins, ends;
 };

@@ -4,7 +4,7 @@
  * numbers are those of strtoull(3); a duration or a size that is printed is
  * read again as the same, but for the decimals that were not printed.
  *
- * Words:   lib/base/num.c lib/netctl/word.c lib/os/sock_tcp.c
+ * Words:   lib/base/num.c lib/netctl/parse_word.c lib/os/sock_tcp.c
  */
 
 #include <ctype.h>

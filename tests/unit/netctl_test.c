@@ -2,8 +2,8 @@
 
 #include "lib/netctl/netctl.h"
 
-#include "lib/netctl/change.h"
 #include "tap.h"
+#include "lib/netctl/fault_change.h"
 
 static struct netctl c;
 static char why[NETCTL_ERR_MAX];

@@ -1,6 +1,6 @@
 /* partsim_shape: what each shape must look like for any number of nodes. */
 
-#include "cmd/partsim/verb/shape.h"
+#include "cmd/partsim/verb/partition_shapes.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "lib/netctl/change.h"
 #include "overview.h"
+#include "lib/netctl/fault_change.h"
 
 /* After this many bands, those that cover nothing new are left out. */
 #define SPANS_MAX	1000

@@ -25,7 +25,7 @@
 
 #include "cmd/partsim/disk/names.h"
 #include "cmd/partsim/disk/undo.h"
-#include "cmd/partsim/model/diag.h"
+#include "cmd/partsim/model/socket_diag.h"
 
 #define HOST_CLIENT	0U		/* hosts have the indexes of their nodes */
 #define HOST_SUBNET	0x0a4d0000U	/* 10.77.0.0/24 */

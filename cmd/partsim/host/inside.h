@@ -4,7 +4,7 @@
  * host.c     in partsim: starts the helpers, and talks to the inits
  * setup.c    in a helper, a short-lived fork: makes namespaces and mounts
  * netlink.c  likewise: the interfaces of a host; in its init, its address
- * init.c     in process 1 of a host; ports.c finds its listeners, and sockets.c
+ * init.c     in process 1 of a host; find_listener.c finds its listeners, and abort_sockets.c
  *            ends its connections
  * enter.c    in "partsim exec"
  * error.c    in all of these: which step has failed
@@ -92,10 +92,10 @@ int	netlink_configure(unsigned int index);			/* in the host */
 int	netlink_remove_address(unsigned int index);
 int	netlink_add_address(unsigned int index);
 
-/* sockets.c: 0, or -1 with errno. */
+/* abort_sockets.c: 0, or -1 with errno. */
 int	sockets_destroy(void);
 
-/* ports.c: 1, 0, or -1 with errno. */
+/* find_listener.c: 1, 0, or -1 with errno. */
 int	ports_find_listener(int port);
 
 /* init.c: answer the requests from sock and the callers of the door. */

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "cmd/partsim/model/diag.h"
+#include "cmd/partsim/model/socket_diag.h"
 #include "lib/base/exits.h"
 #include "lib/base/syscalls.h"
 

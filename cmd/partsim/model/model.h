@@ -9,9 +9,9 @@
 
 #include <sys/types.h>
 
-#include "diag.h"
 #include "fault.h"
 #include "rand.h"
+#include "socket_diag.h"
 #include "traffic.h"
 #include "cmd/partsim/loop/loop.h"
 #include "lib/base/buf.h"

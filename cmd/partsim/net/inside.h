@@ -3,19 +3,19 @@
  *
  * net.c      a net is opened and closed, and its state told; drain.c delivers
  *            what is under way first
- * control.c  connections that bring lines; scenario.c a file of them; source.c
+ * control_socket.c  connections that bring lines; scenario.c a file of them; line_source.c
  *            what the two have in common; wait.c what they wait for
- * line.c     one line is obeyed and answered; resolve.c looks up its host name
+ * run_line.c     one line is obeyed and answered; resolve.c looks up its host name
  *
- * "cut n1 n2" comes to control.c as bytes, to line.c as a line, and by the
+ * "cut n1 n2" comes to control_socket.c as bytes, to run_line.c as a line, and by the
  * table in verb/ to verb_fault(), which calls fault_set() for each link.
  * The answer goes the same way back, and to the log.
  */
 #ifndef CMD_PARTSIM_NET_INSIDE_H
 #define CMD_PARTSIM_NET_INSIDE_H
 
-#include "cmd/partsim/verb/verb.h"
 #include "net.h"
+#include "cmd/partsim/verb/verb.h"
 
 #define CONTROL_CLIENTS_MAX 256U	/* connections that bring lines */
 
@@ -39,7 +39,7 @@ struct source {
 	struct source *prev, *next;
 };
 
-/* source.c */
+/* line_source.c */
 struct source *source_new(struct net *n, int fd,
 	    bool (*run)(struct source *s));
 void	source_free(struct net *n, struct source *s);
@@ -61,14 +61,14 @@ void	source_end_wait(struct source *s, const struct answer *a);
 bool	resolve_is_needed(const struct netctl *c);
 void	resolve_begin(struct source *s, const char *line, struct answer *a);
 
-/* line.c */
+/* run_line.c */
 /* 1 answered, 0 nothing to answer (yet, if s waits), -1 answered with err. */
 int	net_line(struct net *n, const char *line, struct source *s,
 	    struct buf *reply);
 int	obey_later(struct net *n, const char *line, const char *by,
 	    uint64_t line_no);		/* see struct control */
 
-/* control.c */
+/* control_socket.c */
 void	control_call(struct net *n, struct watch *w, uint32_t events);
 
 #endif /* CMD_PARTSIM_NET_INSIDE_H */

@@ -24,7 +24,7 @@
 #include <stdio.h>
 
 #include "cmd/partsim/verb/hosts/hosts.h"
-#include "cmd/partsim/verb/state.h"
+#include "cmd/partsim/verb/net_state.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 

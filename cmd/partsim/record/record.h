@@ -89,7 +89,7 @@ void	log_decision(struct net *n, const struct decision *d);
 int	log_put(struct buf *b, const struct log_line *ll, bool json);
 void	log_free(struct net *n);
 
-/* capture.c */
+/* pcap.c */
 void	capture_begin(FILE *to);
 void	capture_put(FILE *to, const void *frame, size_t len);
 

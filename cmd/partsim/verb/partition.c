@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "shape.h"
+#include "partition_shapes.h"
 #include "verb.h"
 #include "lib/base/exits.h"
 

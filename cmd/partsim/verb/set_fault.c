@@ -6,7 +6,7 @@
 #include "verb.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/netctl/change.h"
+#include "lib/netctl/fault_change.h"
 
 struct setting {
 	unsigned int kinds;		/* to lift */

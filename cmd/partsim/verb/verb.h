@@ -2,27 +2,27 @@
  * verb: what each verb does to the net, and its answer.
  *
  * verb.c       the table of verbs, and the small ones
- * set_fault.c  faults are set and lifted; partition.c partitions; shape.c their
+ * set_fault.c  faults are set and lifted; partition.c partitions; partition_shapes.c their
  *              shapes; flap.c links that flap; chaos.c faults at random
  * signal.c     pause, resume, kill, restart
  * servers.c    what "partsim start" runs
- * show.c       status and help; record.c the log; diagram.c the diagram
- * fields.c     a line of the status, as text or JSON
+ * status.c       status and help; show_log.c the log; diagram.c the diagram
+ * status_fields.c     a line of the status, as text or JSON
  * answer.c     an answer being made; node_sets.c the nodes that a line names
- * sched.c      lines for later; condition.c what assert and wait ask for
+ * schedule.c      lines for later; condition.c what assert and wait ask for
  *
  * These files reach connections, packets and processes only through
  * model/traffic.h.  proxy/ and hosts/ implement it, with their own verbs.
  *
  * A line can ask for other lines, later.  So that calls still go one way,
- * sched.c and chaos.c have them obeyed by the function in ctl->obey.
+ * schedule.c and chaos.c have them obeyed by the function in ctl->obey.
  */
 #ifndef CMD_PARTSIM_VERB_VERB_H
 #define CMD_PARTSIM_VERB_VERB_H
 
+#include "net_state.h"
+#include "status_fields.h"
 #include "cmd/partsim/record/record.h"
-#include "fields.h"
-#include "state.h"
 
 #define SCHED_MAX	65536U		/* lines for later */
 #define WARNING_MAX	1024
@@ -128,7 +128,7 @@ typedef void (*pair_fn)(struct net *n, struct link *l, void *arg);
 int	pairs_each(struct net *n, const char *a, const char *b, bool both,
 	    struct answer *ans, pair_fn fn, void *arg);
 
-/* path.c */
+/* net_dir.c */
 /* "dir/a/b/c.dot", malloc'd; NULL and "" are left out. */
 char	*net_path(const char *dir, const char *a, const char *b, const char *c,
 	    const char *dot);
@@ -154,7 +154,7 @@ int	node_signal(struct net *n, struct node *b, int sig,
 int	condition(struct net *n, const struct netctl *c,
 	    struct answer *a, char *why, size_t why_len);
 
-/* flap.c, chaos.c, sched.c */
+/* flap.c, chaos.c, schedule.c */
 void	flap_stop(struct net *n, struct link *l);	/* as it is now */
 void	chaos_stop(struct net *n, const char *why);
 void	chaos_abandon(struct net *n);	/* Its last fault stays in force. */

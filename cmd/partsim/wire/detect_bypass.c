@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "wire.h"
-#include "cmd/partsim/model/diag.h"
+#include "cmd/partsim/model/socket_diag.h"
 #include "lib/base/array.h"
 #include "lib/proc/proc.h"
 

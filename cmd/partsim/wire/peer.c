@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "wire.h"
-#include "cmd/partsim/model/diag.h"
+#include "cmd/partsim/model/socket_diag.h"
 #include "lib/os/sock.h"
 
 static void

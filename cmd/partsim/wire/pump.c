@@ -1,7 +1,7 @@
 /*
  * pump: bytes that no fault hits go from socket to socket, by way of a buffer
  * or a pipe that all share.  What the destination does not take at once, and
- * everything on a faulted link, goes through a queue of chunks; message.c decides
+ * everything on a faulted link, goes through a queue of chunks; message_faults.c decides
  * what of it is queued and what is dropped.
  */
 

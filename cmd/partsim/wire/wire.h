@@ -1,16 +1,16 @@
 /*
  * wire: the proxy, which carries streams over the links of the model.
  *
- * address.c, port.c   listening sockets; links.c those of a link
+ * address.c, listener.c   listening sockets; links.c those of a link
  * identify_caller.c   which node a caller of a shared listener is
  * detect_bypass.c     connections between nodes that go past the proxy
- * conn.c     callers are accepted; dial.c calls their destination; end.c reads
+ * accept.c     callers are accepted; dial.c calls their destination; socket_io.c reads
  *            and writes a socket; close.c ends a connection
  * pump.c     bytes through a connection; queue.c what waits in the net;
- *            message.c what is held, dropped, or cut into messages that have
+ *            message_faults.c what is held, dropped, or cut into messages that have
  *            faults of their own; frame.c where messages end
  * rate.c     whose bytes a slow link carries next
- * decide.c   which fault hits which connection
+ * select_faults.c   which fault hits which connection
  * fault.c    faults are set and lifted
  *
  * A byte from n1 to n2.  n1 calls the port DIR/n1/to/n2; conn_accept() finds
@@ -31,10 +31,10 @@
 #ifndef CMD_PARTSIM_WIRE_WIRE_H
 #define CMD_PARTSIM_WIRE_WIRE_H
 
-#include "cmd/partsim/record/record.h"
 #include "frame.h"
+#include "listener.h"
 #include "peer.h"
-#include "port.h"
+#include "cmd/partsim/record/record.h"
 
 #define FLOW_MIN	4096U		/* bytes a flow may always hold */
 #define FLOW_LITTLE	(FLOW_MIN / 2)	/* with no more, it is no holder */
@@ -139,7 +139,7 @@ struct flow *oldest_flow(struct link *l);	/* then ->prev */
 void	flow_link(struct flow *d, struct link *l);
 void	flow_unlink(struct flow *d);
 
-/* conn.c */
+/* accept.c */
 /* 0 the caller is dealt with; -1: ask again later, fd stays open. */
 int	conn_accept(struct net *n, struct port *p, int fd);
 void	conn_join(struct conn *c, struct link *l);	/* another caller */
@@ -152,7 +152,7 @@ void	conn_turn_away(struct conn *c);
 void	conn_pump(struct conn *c);
 void	conn_event(struct net *n, struct watch *w, uint32_t events);
 
-/* end.c */
+/* socket_io.c */
 int	end_open(struct net *n, struct conn *c, unsigned int side, int fd,
 	    bool local);
 void	end_out(struct conn *c, unsigned int side, bool want);
@@ -224,7 +224,7 @@ void	rate_settle(struct net *n, struct link *l);
 void	rate_refresh(struct flow *d);	/* after its hits have changed */
 void	rate_leave(struct flow *d);	/* its piece will not be written */
 
-/* message.c */
+/* message_faults.c */
 void	flow_count_lost(struct flow *d, size_t len);
 int	flow_ingest(struct flow *d, const unsigned char *data, size_t len);
 int	flow_unpart(struct flow *d);	/* half a message goes on as bytes */
@@ -232,7 +232,7 @@ int	flow_unpart(struct flow *d);	/* half a message goes on as bytes */
 int	flow_reframe(struct flow *d);
 int	flow_end(struct flow *d, unsigned int flag);	/* behind all of it */
 
-/* decide.c */
+/* select_faults.c */
 void	flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame);
 void	conn_decide(struct conn *c);	/* a new connection */
 bool	flow_decide(struct flow *d, enum fault_kind k);

@@ -9,7 +9,7 @@
 #include "cmd/lincheck/common/need.h"
 #include "lib/base/array.h"
 #include "lib/base/num.h"
-#include "lib/netctl/change.h"
+#include "lib/netctl/fault_change.h"
 
 /* The log has one more name than the net has nodes: "?". */
 #define NODES_MAX	(NETCTL_NODES_MAX + 1)

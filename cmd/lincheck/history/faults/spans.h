@@ -2,8 +2,8 @@
  * spans: how long each fault in a log of partsim has lasted.
  *
  * A span owns directed links or nodes.  It ends when the last of them is
- * healed, or gets another fault of the same kind.  lib/netctl/change.h says
- * what each verb begins and ends.
+ * healed, or gets another fault of the same kind.  lib/netctl/fault_change.h
+ * says what each verb begins and ends.
  */
 #ifndef CMD_LINCHECK_HISTORY_FAULTS_SPANS_H
 #define CMD_LINCHECK_HISTORY_FAULTS_SPANS_H

@@ -1,0 +1,79 @@
+/* listener: the listening sockets of the proxy, and which node calls them. */
+#ifndef CMD_PARTSIM_WIRE_LISTENER_H
+#define CMD_PARTSIM_WIRE_LISTENER_H
+
+#include "state.h"
+
+#define LINK_PORTS_MAX	16384U
+
+struct address {
+	bool tcp;
+	struct sockaddr_storage sa;
+	socklen_t sa_len;
+	char *path;			/* unix */
+};
+
+struct port {
+	struct watch watch;
+	int fd;				/* -1: it could not be bound again */
+	struct made made;		/* unix */
+	struct link *link;		/* NULL: shared by all that call node */
+	struct node *node;		/* the one that is called */
+	struct address listen, to;
+	char name[NETCTL_NAME_MAX + 1];	/* "" for the default socket */
+	bool paired;			/* DIR/A/to/B.name, not of a verb link */
+	bool refusing;
+	bool deaf;			/* it should listen again, and cannot */
+	bool polled;
+	uint64_t *ordinals;		/* connections so far, by caller */
+	struct port *next;		/* of the net */
+	struct port *link_next;
+	int caller;			/* accepted, not taken in yet; or -1 */
+	int short_of;			/* errno that they wait for */
+	int down;			/* errno of the last call, 0: it got
+					   through */
+	struct timer again;
+};
+
+/* address.c */
+int	address_parse(const char *text, struct address *a);
+int	address_format(const struct address *a, char *buf, size_t len);
+/* Does a call of `to` arrive at this listener?  Both are TCP. */
+bool	address_reaches(const struct address *to, const struct address *listen);
+/* An IPv4 address in the form of IPv6 gets its own form. */
+void	address_unmap(struct sockaddr_storage *sa);
+void	address_release(struct address *a);
+
+/* listener.c */
+/*
+ * A listener of link l, or of `shared`, whom all may call by it.  EDEADLK: its
+ * calls would come back to it.
+ */
+int	port_make(struct net *n, struct link *l, struct node *shared,
+	    struct address *listen, const struct address *to, const char *name,
+	    struct port **pp);		/* addresses are taken on success */
+void	port_stop(struct net *n, struct port *p);	/* for good */
+/* The newest listener takes over from those of its link that had its path. */
+void	port_replace(struct net *n, const struct port *p);
+/* -1: it cannot listen again, which is tried until it can. */
+int	port_refuse(struct net *n, struct port *p, bool refuse);
+/* Make a Unix socket again, unless it is there or another server answers. */
+int	port_restore(struct net *n, struct port *p);
+/* Take callers in; true: there may be more. */
+bool	port_event(struct net *n, struct port *p);
+void	port_free(struct net *n, struct port *p);
+
+/* identify_caller.c */
+/*
+ * -1: it could not be looked up for want of descriptors or memory.  Unless it
+ * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
+ */
+int	who_calls(struct net *n, int fd, bool local, pid_t *unreadable);
+/* The node that this very process is registered for, or LINK_UNKNOWN. */
+unsigned int who_registered(const struct net *n, pid_t pid);
+
+/* detect_bypass.c */
+/* Count the connections that bypass each link, and log new ones: their sum. */
+unsigned int direct_look(struct net *n);
+
+#endif /* CMD_PARTSIM_WIRE_LISTENER_H */

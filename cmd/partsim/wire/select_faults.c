@@ -1,0 +1,112 @@
+/*
+ * select_faults: whether a fault hits a connection, or a message.  It is a function of
+ * the seed and of what it is asked about, so that the same run has the same
+ * faults.  Each flow carries one bit for every fault of its link that hits it,
+ * decided when the fault is set or the connection opens, and never again.
+ */
+
+#include "wire.h"
+
+static struct link_rand
+conn_key(struct net *n, const struct conn *c, const char *purpose)
+{
+	struct link_rand key = link_rand_key(n->seed);
+
+	key = link_rand_text(key, c->link->from->name);
+	key = link_rand_text(key, c->link->to->name);
+	key = link_rand_text(key, c->port->name);
+	key = link_rand_number(key, c->ordinal);
+	return link_rand_text(key, purpose);
+}
+
+struct link_rand
+flow_key(struct net *n, const struct flow *d, const char *purpose)
+{
+	return link_rand_number(conn_key(n, d->conn, purpose), d->side + 1);
+}
+
+void
+flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame)
+{
+	log_decision(d->conn->net, &(struct decision){
+		.from = (unsigned char)d->link->from->index,
+		.to = (unsigned char)d->link->to->index,
+		.kind = (unsigned char)k,
+		.dialler = (unsigned char)d->side,
+		.socket = d->conn->port->name,
+		.ordinal = d->conn->ordinal,
+		.frame = frame,
+	});
+}
+
+/* Both directions of a connection ask the same question, so they agree. */
+bool
+flow_decide(struct flow *d, enum fault_kind k)
+{
+	struct net *n = d->conn->net;
+	struct fault *f = &d->link->fault[k];
+
+	/* Connections that are through already are none of connect's. */
+	if (!f->on || (k == FAULT_CONNECT && (d->side != 0 ||
+	    d->conn->end[1].connected)))
+		return false;
+	if (FAULT_BIT(k) & FAULT_FRAMED)
+		return !d->unframed;
+	if (f->count > 0 && f->used >= f->count)
+		return false;
+	if (f->p < 1 && link_rand_unit(conn_key(n, d->conn, fault_names[k])) >=
+	    f->p)
+		return false;
+	f->used++;
+	/* The isolations of both ends are one cut to the reader. */
+	if ((f->p < 1 || f->count > 0) && (k != FAULT_ISOLATE_TO ||
+	    !(d->hit & FAULT_BIT(FAULT_ISOLATE_FROM))))
+		flow_log_hit(d, k, 0);
+	return true;
+}
+
+bool
+fault_draw_frame(struct net *n, struct flow *d, enum fault_kind k)
+{
+	const struct fault *f = &d->link->fault[k];
+
+	return (d->hit & FAULT_BIT(k)) &&
+	    (f->count == 0 || f->used < f->count) &&
+	    link_rand_unit(link_rand_number(flow_key(n, d, fault_names[k]),
+	    d->frames)) < f->p;
+}
+
+void
+fault_hit_frame(struct flow *d, enum fault_kind k)
+{
+	d->link->fault[k].used++;
+	flow_log_hit(d, k, d->frames);
+}
+
+void
+flow_set_blocked(struct flow *d)
+{
+	d->blocked = false;
+	d->mode = NETCTL_MODE_HOLD;
+	for (int k = 0; k < FAULT_CONNECT; k++) {
+		if (!(d->hit & FAULT_BIT(k)))
+			continue;
+		d->blocked = true;
+		if (d->link->fault[k].mode > d->mode)
+			d->mode = d->link->fault[k].mode;
+	}
+}
+
+void
+conn_decide(struct conn *c)
+{
+	for (unsigned int s = 0; s < 2; s++) {
+		struct flow *d = &c->flow[s];
+
+		for (int k = 0; k < FAULT_RESET; k++)
+			if (flow_decide(d, (enum fault_kind)k))
+				d->hit |= FAULT_BIT(k);
+		d->limit_from = d->out;
+		flow_set_blocked(d);
+	}
+}
