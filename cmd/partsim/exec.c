@@ -97,13 +97,13 @@ bool
 partsim_enter(const struct options *o, const char *node)
 {
 	struct host_error e;
-	char *door;
+	char *entry_socket;
 	int rc;
 
-	if (asprintf(&door, HOST_DOOR, o->net, node) == -1)
+	if (asprintf(&entry_socket, HOST_ENTRY_PATH, o->net, node) == -1)
 		err(EX_OSERR, NULL);
-	rc = host_enter(door, &e);
-	free(door);
+	rc = host_enter(entry_socket, &e);
+	free(entry_socket);
 	if (rc == -1)
 		errx(e.status, "%s: %s", node, e.text);
 	if (rc == 1)
@@ -118,7 +118,7 @@ partsim_exec(const struct options *o, const char *node, char *argv[])
 
 	if (!netctl_name_ok(node) && strcmp(node, "?") != 0)
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	if ((rc = partsim_find(o, node)) != EX_OK)
+	if ((rc = partsim_check_node(o, node)) != EX_OK)
 		return rc;
 	if (partsim_enter(o, node))
 		stand_in(argv);

@@ -191,7 +191,7 @@ explain(const char *verb, const struct netctl_row *row)
 }
 
 bool
-help_verb(const char *verb)
+help_print_verb(const char *verb)
 {
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
 		if (explain(verb, &netctl_table[i]))
@@ -228,7 +228,7 @@ help_show_usage(const char *line, const char *reason)
 }
 
 void
-help_wrong_verb(char *const words[], bool quiet)
+help_suggest_verb(char *const words[], bool quiet)
 {
 	const char *verb = words[0], *operand = words[1];
 	bool has_id = operand != NULL && isdigit((unsigned char)operand[0]);

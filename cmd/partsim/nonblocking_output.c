@@ -1,7 +1,7 @@
 /*
- * nonblocking_output: the log and the trace.  The net never waits for the one who reads
- * them: what a pipe does not take now is kept, and tried again; when too much
- * waits, lines are lost, and the file counts as incomplete.
+ * nonblocking_output: the log and the trace.  The net never waits for the one
+ * who reads them: what a pipe does not take now is kept, and tried again; when
+ * too much waits, lines are lost, and the file counts as incomplete.
  *
  * The descriptor may be shared with other programs, so it cannot be made
  * non-blocking.  But a pipe that poll(2) calls writable takes PIPE_BUF bytes.
@@ -115,7 +115,7 @@ output_open(int fd)
 }
 
 bool
-outputs_wait(void)
+outputs_write_pending(void)
 {
 	bool any = false;
 

@@ -532,7 +532,7 @@ main(int argc, char *argv[])
 		parse(&o, given, 2, (char *[]){ self, argv[0], NULL });
 	}
 	if (argc >= 2 && (strcmp(argv[1], "-h") == 0 ||
-	    strcmp(argv[1], "--help") == 0) && help_verb(word))
+	    strcmp(argv[1], "--help") == 0) && help_print_verb(word))
 		return EX_OK;
 	job = find_job(word);
 	if (job->name != NULL) {
@@ -543,13 +543,13 @@ main(int argc, char *argv[])
 		parse(&o, given, argc, argv);
 		argv += optind;
 	} else if (argc > 0) {
-		help_wrong_verb(argv, o.quiet);
+		help_suggest_verb(argv, o.quiet);
 	}
 	refuse_others(&o, job, given);
 	if (job->check != NULL)
 		job->check(&o, argv);
 	if (!names_net(&o) && job->has_own_net)
-		o.net = partsim_own_net();
+		o.net = partsim_make_temporary_net();
 	o.suitable_net = job->suggest_net(&o, argv);
 	if (!names_net(&o))
 		refuse_without_net(&o, job->name != NULL, argv);

@@ -41,18 +41,20 @@ struct options {
  * missing.
  */
 FILE	*output_open(int fd);
-bool	outputs_wait(void);		/* try again; is there more to write? */
+/* try again; is there more to write? */
+bool	outputs_write_pending(void);
 
 /* For -h: all verbs, the common ones first, and the text after the options. */
 const struct opt_verb *help_list_verbs(void);
 void	help_print_more(void);
-bool	help_verb(const char *verb);	/* false: there is no such verb */
+/* false: there is no such verb */
+bool	help_print_verb(const char *verb);
 
 /*
  * If the words do not begin with a verb, or with one that means something else
  * in other tools, say which verb to use.  They are still sent to the net.
  */
-void	help_wrong_verb(char *const words[], bool quiet);
+void	help_suggest_verb(char *const words[], bool quiet);
 
 /* If a verb's operands are wrong, print its usage unless the reason has it. */
 void	help_show_usage(const char *line, const char *reason);
@@ -68,10 +70,10 @@ const char *suggest_net_for_line(const char *line);
 void	status_print_screen(const char *status);
 
 /* A directory for this run alone, which is removed at its end. */
-const char *partsim_own_net(void);
+const char *partsim_make_temporary_net(void);
 
 /* Wait for the net as a verb does: 0 if it has the node, else an exit status. */
-int	partsim_find(const struct options *o, const char *node);
+int	partsim_check_node(const struct options *o, const char *node);
 
 /*
  * Move into the host of a node, or exit with a message.  True means that only

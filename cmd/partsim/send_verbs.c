@@ -319,7 +319,7 @@ from_stdin(struct session *s)
 }
 
 int
-partsim_find(const struct options *o, const char *node)
+partsim_check_node(const struct options *o, const char *node)
 {
 	struct session s = { .o = o, .mute = true };
 	char line[NETCTL_NAME_MAX + 8];

@@ -33,7 +33,7 @@
 #define DYING_POLL_MS	10
 #define DYING_POLLS	1000
 
-struct keeper {
+struct supervisor {
 	int net;		/* The connection to the net. */
 	int null;		/* /dev/null, the input of the command. */
 	int output;		/* The file for both its output streams. */
@@ -72,13 +72,13 @@ connect_to_net(const struct options *o, const char *node, bool *has_host)
 
 	if (!netctl_name_ok(node))
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	status = partsim_find(o, node);
+	status = partsim_check_node(o, node);
 	if (status != EX_OK)
 		exit(status);
-	sock = connect_in(o->net, KEEPER_PROXY_SOCKET);
+	sock = connect_in(o->net, SUPERVISOR_PROXY_SOCKET);
 	*has_host = sock == -1;
 	if (*has_host)
-		sock = connect_in(o->net, KEEPER_HOSTS_SOCKET);
+		sock = connect_in(o->net, SUPERVISOR_HOSTS_SOCKET);
 	if (sock == -1 && errno == ENOENT)
 		errx(EX_CONFIG, "%s: the node has no host; "
 		    NETCTL_HOSTS_ADVICE, node);
@@ -97,11 +97,11 @@ enter_from_outside(const struct options *o, const char *node)
 
 /* Replace the message by the answer to it; exit if that is an error. */
 static void
-ask_net(int net, const char *node, struct keeper_message *message)
+ask_net(int net, const char *node, struct supervisor_message *message)
 {
 	(void)strlcpy(message->node, node, sizeof(message->node));
-	if (keeper_send(net, message) == -1 ||
-	    keeper_receive(net, message, -1) == -1)
+	if (supervisor_send(net, message) == -1 ||
+	    supervisor_receive(net, message, -1) == -1)
 		exit_with_error(EX_UNAVAILABLE, node, "the net went down");
 	if (message->status != EX_OK) {
 		warnx("%s", message->text);
@@ -113,97 +113,97 @@ ask_net(int net, const char *node, struct keeper_message *message)
 
 /* Start the command, and fill in the report for the net. */
 static void
-run_command(struct keeper *keeper, struct keeper_message *report)
+run_command(struct supervisor *supervisor, struct supervisor_message *report)
 {
 	const struct child_fd streams[] = {
-		{ keeper->null, STDIN_FILENO },
-		{ keeper->output, STDOUT_FILENO },
-		{ keeper->output, STDERR_FILENO },
+		{ supervisor->null, STDIN_FILENO },
+		{ supervisor->output, STDOUT_FILENO },
+		{ supervisor->output, STDERR_FILENO },
 	};
-	struct child_plan plan = { .argv = keeper->argv, .fds = streams,
+	struct child_plan plan = { .argv = supervisor->argv, .fds = streams,
 	    .fds_cnt = 3, .on_death = SIGKILL };
 	pid_t pid = child_start(&plan);
 
-	*report = (struct keeper_message){ .kind = KEEPER_RAN };
+	*report = (struct supervisor_message){ .kind = SUPERVISOR_RAN };
 	if (pid > 0) {
-		keeper->command = pid;
+		supervisor->command = pid;
 		return;
 	}
 	report->status = pid == 0 ? child_status_of(errno) : EX_OSERR;
 	(void)snprintf(report->text, sizeof(report->text), "%s: %s",
-	    keeper->argv[0], strerror(errno));
+	    supervisor->argv[0], strerror(errno));
 }
 
 /* Reap one child as waitpid(2) does; tell the net if it was the command. */
 static bool
-reap_child(struct keeper *keeper, pid_t which, int options)
+reap_child(struct supervisor *supervisor, pid_t which, int options)
 {
-	struct keeper_message report = { .kind = KEEPER_EXITED };
+	struct supervisor_message report = { .kind = SUPERVISOR_EXITED };
 	int status;
 	pid_t pid = waitpid(which, &status, options);
 
 	if (pid <= 0)
 		return false;
-	if (pid == keeper->command) {
-		keeper->command = 0;
+	if (pid == supervisor->command) {
+		supervisor->command = 0;
 		report.status = child_shell_status(status);
-		(void)keeper_send(keeper->net, &report);
+		(void)supervisor_send(supervisor->net, &report);
 	}
 	return true;
 }
 
 static void
-reap_exited(struct keeper *keeper)
+reap_exited(struct supervisor *supervisor)
 {
 	struct signalfd_siginfo ignored;
 
-	while (read(keeper->exits, &ignored, sizeof(ignored)) > 0)
+	while (read(supervisor->exits, &ignored, sizeof(ignored)) > 0)
 		;
-	while (reap_child(keeper, -1, WNOHANG))
+	while (reap_child(supervisor, -1, WNOHANG))
 		;
 }
 
 /* On a host, the kernel does this when the net ends. */
 static void
-kill_descendants(struct keeper *keeper)
+kill_descendants(struct supervisor *supervisor)
 {
-	struct pollfd exits = { .fd = keeper->exits, .events = POLLIN };
+	struct pollfd exits = { .fd = supervisor->exits, .events = POLLIN };
 	struct child_tree tree = { .adopted = true };
 
 	for (int i = 0; i < DYING_POLLS && !child_none(); i++) {
 		(void)child_tree_signal(&tree, SIGKILL);
 		(void)poll(&exits, 1, DYING_POLL_MS);
-		reap_exited(keeper);
+		reap_exited(supervisor);
 	}
 	child_tree_release(&tree);
 }
 
 /* Return when the net has closed the connection. */
 static void
-serve_net(struct keeper *keeper)
+serve_net(struct supervisor *supervisor)
 {
 	struct pollfd events[] = {
-		{ .fd = keeper->exits, .events = POLLIN },
-		{ .fd = keeper->net, .events = POLLIN },
+		{ .fd = supervisor->exits, .events = POLLIN },
+		{ .fd = supervisor->net, .events = POLLIN },
 	};
-	struct keeper_message message;
+	struct supervisor_message message;
 
 	while (poll(events, 2, -1) != -1) {
-		reap_exited(keeper);
+		reap_exited(supervisor);
 		if (events[1].revents == 0)
 			continue;
-		if (keeper_receive(keeper->net, &message, -1) == -1)
+		if (supervisor_receive(supervisor->net, &message, -1) == -1)
 			return;
 		/* The net has killed the previous command. */
-		if (keeper->command != 0)
-			(void)reap_child(keeper, keeper->command, 0);
-		run_command(keeper, &message);
-		(void)keeper_send(keeper->net, &message);
+		if (supervisor->command != 0)
+			(void)reap_child(supervisor, supervisor->command, 0);
+		run_command(supervisor, &message);
+		(void)supervisor_send(supervisor->net, &message);
 	}
 }
 
 static void
-watch_children(struct keeper *keeper)
+watch_children(struct supervisor *supervisor)
 {
 	sigset_t signals;
 
@@ -211,74 +211,74 @@ watch_children(struct keeper *keeper)
 	sigaddset(&signals, SIGCHLD);
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
-	keeper->exits = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (keeper->exits == -1)
+	supervisor->exits = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (supervisor->exits == -1)
 		err(EX_OSERR, "cannot set up signal handling");
-	if (!keeper->has_host && child_adopt() == -1)
+	if (!supervisor->has_host && child_adopt() == -1)
 		err(EX_OSERR,
 		    "cannot become the subreaper of the server's processes");
 }
 
 static void
-open_streams(struct keeper *keeper, const char *output)
+open_streams(struct supervisor *supervisor, const char *output)
 {
-	keeper->null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	if (keeper->null == -1)
+	supervisor->null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	if (supervisor->null == -1)
 		err(EX_OSERR, "/dev/null");
-	keeper->output = open(output,
+	supervisor->output = open(output,
 	    O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOCTTY, 0600);
-	if (keeper->output == -1)
+	if (supervisor->output == -1)
 		err(exit_status_made(errno), "%s", output);
 }
 
 /* A pipe or a lock of the caller must not stay open as long as the net. */
 static void
-close_inherited(const struct keeper *keeper, int ready_fd)
+close_inherited(const struct supervisor *supervisor, int ready_fd)
 {
 	const int kept[] = { STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO,
-	    keeper->net, keeper->null, keeper->output, ready_fd };
+	    supervisor->net, supervisor->null, supervisor->output, ready_fd };
 
-	host_close_others(kept, sizeof(kept) / sizeof(kept[0]));
+	host_close_other_fds(kept, sizeof(kept) / sizeof(kept[0]));
 }
 
 /* Write a byte to ready_fd once the command runs; until then, print errors. */
 static _Noreturn void
-become_keeper(const struct options *o, const char *node, char *argv[],
+become_supervisor(const struct options *o, const char *node, char *argv[],
     int ready_fd)
 {
-	struct keeper keeper = { .argv = argv };
-	struct keeper_message message = { .kind = KEEPER_START };
+	struct supervisor supervisor = { .argv = argv };
+	struct supervisor_message message = { .kind = SUPERVISOR_START };
 
-	keeper.net = connect_to_net(o, node, &keeper.has_host);
+	supervisor.net = connect_to_net(o, node, &supervisor.has_host);
 	if (o->output != NULL) {
-		(void)strlcpy(message.output, o->output, KEEPER_OUTPUT_LEN);
-		open_streams(&keeper, o->output);
+		(void)strlcpy(message.output, o->output, SUPERVISOR_OUTPUT_LEN);
+		open_streams(&supervisor, o->output);
 	} else {
-		(void)snprintf(message.output, KEEPER_OUTPUT_LEN, "%s.log",
+		(void)snprintf(message.output, SUPERVISOR_OUTPUT_LEN, "%s.log",
 		    node);
-		open_streams(&keeper, message.output);
+		open_streams(&supervisor, message.output);
 	}
-	close_inherited(&keeper, ready_fd);
-	watch_children(&keeper);
-	if (keeper.has_host)
+	close_inherited(&supervisor, ready_fd);
+	watch_children(&supervisor);
+	if (supervisor.has_host)
 		enter_from_outside(o, node);
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
 	if (oneline_spell(argv, message.text, sizeof(message.text)) == -1)
 		exit_with_error(EX_OSERR, node, strerror(errno));
-	ask_net(keeper.net, node, &message);
-	run_command(&keeper, &message);
-	ask_net(keeper.net, node, &message);
+	ask_net(supervisor.net, node, &message);
+	run_command(&supervisor, &message);
+	ask_net(supervisor.net, node, &message);
 
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-		(void)dup2(keeper.null, fd);
+		(void)dup2(supervisor.null, fd);
 	if (write(ready_fd, "", 1) != 1)
 		_exit(EX_OSERR);
 	close(ready_fd);
-	serve_net(&keeper);
-	if (!keeper.has_host)
-		kill_descendants(&keeper);
+	serve_net(&supervisor);
+	if (!supervisor.has_host)
+		kill_descendants(&supervisor);
 	_exit(EX_OK);
 }
 
@@ -286,20 +286,20 @@ int
 partsim_start(const struct options *o, const char *node, char *argv[])
 {
 	int ready[2], status;
-	pid_t keeper;
+	pid_t supervisor;
 	char byte;
 
 	if (pipe2(ready, O_CLOEXEC) == -1)
 		err(EX_OSERR, "cannot create a pipe");
-	keeper = fork();
-	if (keeper == -1)
+	supervisor = fork();
+	if (supervisor == -1)
 		err(EX_OSERR, "cannot start a process");
-	if (keeper == 0)
-		become_keeper(o, node, argv, ready[1]);
+	if (supervisor == 0)
+		become_supervisor(o, node, argv, ready[1]);
 	close(ready[1]);
 	if (read(ready[0], &byte, 1) == 1)
 		return EX_OK;
-	if (waitpid(keeper, &status, 0) == -1)
+	if (waitpid(supervisor, &status, 0) == -1)
 		err(EX_OSERR, "cannot wait for a child process");
 	return child_shell_status(status);
 }
@@ -370,7 +370,7 @@ exit_without_seccomp(const char *node, int errnum)
 void
 partsim_disk(const struct options *o, const char *node, char *path)
 {
-	struct keeper_message message = { .kind = KEEPER_DISK,
+	struct supervisor_message message = { .kind = SUPERVISOR_DISK,
 	    .status = o->strict };
 	bool has_host;
 	int net = connect_to_net(o, node, &has_host);

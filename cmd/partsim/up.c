@@ -147,7 +147,7 @@ ask(const char *line)
 {
 	struct buf reply = { 0 };
 
-	(void)net_command(net, line, &reply);
+	(void)net_run_command(net, line, &reply);
 	buf_release(&reply);
 }
 
@@ -162,7 +162,7 @@ tell(const char *verb, const char *name)
 	if (buf_printf(&line, "%s%s%s", verb, name[0] != '\0' ? " " : "",
 	    name) == -1 || buf_put_byte(&line, '\0') == -1)
 		err(EX_OSERR, NULL);
-	(void)net_command(net, (char *)line.data, &reply);
+	(void)net_run_command(net, (char *)line.data, &reply);
 	if (reply.len > 4 && memcmp(reply.data, "err ", 4) == 0) {
 		reply.data[reply.len - 1] = '\0';
 		status = strtol((char *)reply.data + 4, &text, 10);
@@ -263,7 +263,7 @@ step(struct mono deadline)
 		continued = 0;
 		net_pause_again(net);
 	}
-	if (outputs_wait())
+	if (outputs_write_pending())
 		deadline = mono_earlier(deadline, mono_after(AGAIN_NS));
 	if (net_step(net, deadline) == -1) {
 		int saved = errno;
@@ -348,7 +348,7 @@ close_output(FILE *f, const char *path, bool gap)
 static void
 warn_unfinished(const struct options *o, const char *what)
 {
-	uint64_t line = net_unfinished(net);
+	uint64_t line = net_find_unfinished_line(net);
 
 	if (line > 0)
 		warnx("%s:%" PRIu64 ": the %s ended before this line was done",
@@ -380,12 +380,12 @@ take_down(const struct options *o, int status)
 
 	(void)signal(SIGCONT, SIG_DFL);	/* it would end the wait for a reader */
 	net_drain(n, mono_after(DRAIN_NS));
-	if (net_traced(n) > TRACE_MANY)
+	if (net_count_trace_events(n) > TRACE_MANY)
 		warnx("%s: %" PRIu64 " events are too many for ShiViz; give it "
-		    "the beginning: head -n %u %s", o->trace, net_traced(n),
-		    TRACE_MANY, o->trace);
-	log_gap = net_log_gap(n);
-	trace_gap = net_trace_gap(n);
+		    "the beginning: head -n %u %s", o->trace,
+		    net_count_trace_events(n), TRACE_MANY, o->trace);
+	log_gap = net_log_has_gap(n);
+	trace_gap = net_trace_has_gap(n);
 	net = NULL;			/* a signal may come at any time */
 	net_close(n);
 	rc = close_output(trace_file, o->trace, trace_gap);
@@ -438,7 +438,7 @@ end_by_signal(void)
 }
 
 const char *
-partsim_own_net(void)
+partsim_make_temporary_net(void)
 {
 	static char path[sizeof(own) + sizeof("/net")];
 	const char *tmp = getenv("TMPDIR");

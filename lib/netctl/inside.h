@@ -61,15 +61,15 @@ int	word_fail(struct parser *p, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 
 /* Each takes the next word; 0, or -1 after word_fail(). */
-int	word_is(struct parser *p, const char *word);
-int	word_set(struct parser *p, const char **set);
-int	word_time(struct parser *p, int64_t max_ns, int64_t *ns);
-int	word_size(struct parser *p, uint64_t min, uint64_t *bytes);
-int	word_count(struct parser *p, uint64_t min, uint64_t *n);
-int	word_choice(struct parser *p, const char *const *table, size_t n,
+int	word_expect(struct parser *p, const char *word);
+int	word_parse_nodes(struct parser *p, const char **set);
+int	word_parse_time(struct parser *p, int64_t max_ns, int64_t *ns);
+int	word_parse_size(struct parser *p, uint64_t min, uint64_t *bytes);
+int	word_parse_count(struct parser *p, uint64_t min, uint64_t *n);
+int	word_parse_choice(struct parser *p, const char *const *table, size_t n,
 	    const char *what, int *choice);
-int	word_name(struct parser *p, const char **name);
-int	word_p(struct parser *p);
-bool	word_set_ok(const char *set);
+int	word_parse_name(struct parser *p, const char **name);
+int	word_parse_probability(struct parser *p);
+bool	word_is_node_set(const char *set);
 
 #endif /* LIB_NETCTL_INSIDE_H */

@@ -54,7 +54,7 @@ want_faults(struct parser *p)
 static int
 given_time(struct parser *p, int64_t max_ns, int64_t *ns)
 {
-	if (word_time(p, max_ns, ns) == -1)
+	if (word_parse_time(p, max_ns, ns) == -1)
 		return -1;
 	*ns += *ns == 0;
 	return 0;
@@ -67,14 +67,15 @@ option(struct parser *p, const char *word)
 	int i;
 
 	if ((p->opts & OPT_MODE) && strcmp(word, "mode") == 0) {
-		if (word_choice(p, modes, WORD_COUNT(modes), "mode", &i) == -1)
+		if (word_parse_choice(p, modes, WORD_COUNT(modes), "mode",
+		    &i) == -1)
 			return -1;
 		c->mode = (enum netctl_mode)i;
 		c->has_mode = true;
 	} else if ((p->opts & OPT_P) && strcmp(word, "p") == 0) {
-		return word_p(p);
+		return word_parse_probability(p);
 	} else if ((p->opts & OPT_COUNT) && strcmp(word, "count") == 0) {
-		return word_count(p, 1, &c->count);
+		return word_parse_count(p, 1, &c->count);
 	} else if ((p->opts & OPT_ONEWAY) && strcmp(word, "oneway") == 0) {
 		c->oneway = true;
 	} else if ((p->opts & OPT_CONNECT) && strcmp(word, "connect") == 0) {
@@ -82,16 +83,17 @@ option(struct parser *p, const char *word)
 	} else if ((p->opts & OPT_CHAOS) && strcmp(word, "chaos") == 0) {
 		c->chaos = true;
 	} else if ((p->opts & OPT_JITTER) && strcmp(word, "jitter") == 0) {
-		return word_time(p, DELAY_MAX_NS, &c->time2_ns);
+		return word_parse_time(p, DELAY_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_DIST) && strcmp(word, "dist") == 0) {
-		if (word_choice(p, dists, WORD_COUNT(dists), "dist", &i) == -1)
+		if (word_parse_choice(p, dists, WORD_COUNT(dists), "dist",
+		    &i) == -1)
 			return -1;
 		c->dist = (enum netctl_dist)i;
 		p->has_dist = true;
 	} else if ((p->opts & OPT_GAP) && strcmp(word, "gap") == 0) {
 		return given_time(p, DELAY_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_NAME) && strcmp(word, "name") == 0) {
-		return word_name(p, &c->name);
+		return word_parse_name(p, &c->name);
 	} else if (((p->opts & OPT_WITHIN) && strcmp(word, "within") == 0) ||
 	    ((p->opts & OPT_MINMAX) && strcmp(word, "max") == 0)) {
 		return given_time(p, TIME_MAX_NS, &c->within_ns);
@@ -139,7 +141,7 @@ prefixes(struct parser *p)
 			if (word_peek(p) == NULL)
 				return word_fail(p, "\"every\" needs an "
 				    "interval, as in: every 5s heal");
-			if (word_time(p, TIME_MAX_NS, &c->every_ns) == -1)
+			if (word_parse_time(p, TIME_MAX_NS, &c->every_ns) == -1)
 				return -1;
 			if (c->every_ns < NUM_NS_PER_MS)
 				return word_fail(p,

@@ -206,10 +206,10 @@ bool	netctl_name_ok(const char *name);
 bool	netctl_socket_ok(const char *name);
 
 /* "10kbit" and its kin to bytes a second; 0, or -1 with EINVAL. */
-int	netctl_rate(const char *text, uint64_t *bytes_per_s);
+int	netctl_parse_rate(const char *text, uint64_t *bytes_per_s);
 
 /* "0.2" or "20%"; 0, or -1 with EINVAL. */
-int	netctl_probability(const char *text, double *p);
+int	netctl_parse_probability(const char *text, double *p);
 
 /* One line of usage per verb; NULL after the last. */
 const char *netctl_usage(size_t n);

@@ -23,13 +23,13 @@ is_option(const char *word)
 static int
 parse_socket(struct parser *p)
 {
-	return word_name(p, &p->c->name);
+	return word_parse_name(p, &p->c->name);
 }
 
 static int
 parse_nodes(struct parser *p)
 {
-	return word_set(p, &p->c->a);
+	return word_parse_nodes(p, &p->c->a);
 }
 
 static int
@@ -43,9 +43,9 @@ parse_optional_nodes(struct parser *p)
 static int
 parse_pair(struct parser *p)
 {
-	if (word_set(p, &p->c->a) == -1)
+	if (word_parse_nodes(p, &p->c->a) == -1)
 		return -1;
-	return word_set(p, &p->c->b);
+	return word_parse_nodes(p, &p->c->b);
 }
 
 static int
@@ -64,7 +64,7 @@ parse_pair_and_time(struct parser *p)
 {
 	if (parse_pair(p) == -1)
 		return -1;
-	return word_time(p, DELAY_MAX_NS, &p->c->time_ns);
+	return word_parse_time(p, DELAY_MAX_NS, &p->c->time_ns);
 }
 
 static int
@@ -72,7 +72,7 @@ parse_pair_and_size(struct parser *p)
 {
 	if (parse_pair(p) == -1)
 		return -1;
-	return word_size(p, 1, &p->c->number);
+	return word_parse_size(p, 1, &p->c->number);
 }
 
 static int
@@ -80,7 +80,7 @@ parse_pair_and_probability(struct parser *p)
 {
 	if (parse_pair(p) == -1)
 		return -1;
-	return word_p(p);
+	return word_parse_probability(p);
 }
 
 static int
@@ -93,7 +93,7 @@ parse_pair_and_rate(struct parser *p)
 	word = word_next(p, "a rate");
 	if (word == NULL)
 		return -1;
-	if (netctl_rate(word, &p->c->number) == -1)
+	if (netctl_parse_rate(word, &p->c->number) == -1)
 		return word_fail(p, "\"%s\" is not a rate, such as 1mbit or "
 		    "64kbps", word);
 	return 0;
@@ -106,7 +106,8 @@ parse_pair_and_framing(struct parser *p)
 
 	if (parse_pair(p) == -1)
 		return -1;
-	if (word_choice(p, frames, WORD_COUNT(frames), "framing", &frame) == -1)
+	if (word_parse_choice(p, frames, WORD_COUNT(frames), "framing",
+	    &frame) == -1)
 		return -1;
 	p->c->frame = (enum netctl_frame)frame;
 	return 0;
@@ -145,7 +146,7 @@ parse_node(struct parser *p)
 		    netctl_usage(c->verb));
 	c->what = NETCTL_LISTEN;
 	if ((c->listen = word_next(p, "an address")) == NULL ||
-	    word_is(p, "to") == -1 ||
+	    word_expect(p, "to") == -1 ||
 	    (c->to = word_next(p, "an address")) == NULL)
 		return -1;
 	return 0;
@@ -157,9 +158,9 @@ parse_link(struct parser *p)
 	struct netctl *c = p->c;
 
 	if (parse_pair(p) == -1 ||
-	    word_is(p, "listen") == -1 ||
+	    word_expect(p, "listen") == -1 ||
 	    (c->listen = word_next(p, "an address")) == NULL ||
-	    word_is(p, "to") == -1 ||
+	    word_expect(p, "to") == -1 ||
 	    (c->to = word_next(p, "an address")) == NULL)
 		return -1;
 	return 0;
@@ -204,7 +205,7 @@ parse_partition(struct parser *p)
 				if (pair_ok(p, word) == -1)
 					return -1;
 			} else if (strcmp(word, "all") == 0 ||
-			    !word_set_ok(word)) {
+			    !word_is_node_set(word)) {
 				return word_fail(p, "\"%s\" is neither a group "
 				    "of nodes, such as n1,n2, nor a shape, "
 				    "such as halves", word);
@@ -217,11 +218,11 @@ parse_partition(struct parser *p)
 	}
 	word = word_peek(p);
 	if (c->shape == NETCTL_PRIMARIES)
-		return word_set(p, &c->a);
+		return word_parse_nodes(p, &c->a);
 	if ((c->shape == NETCTL_BRIDGE || c->shape == NETCTL_ONE ||
 	    c->shape == NETCTL_MAJORITIES_RING) && word != NULL &&
 	    !is_option(word))
-		return word_set(p, &c->a);
+		return word_parse_nodes(p, &c->a);
 	return 0;
 }
 
@@ -249,9 +250,9 @@ parse_flap(struct parser *p)
 		c->what = NETCTL_UP;
 		return 0;
 	}
-	if (word_time(p, TIME_MAX_NS, &c->time_ns) == -1 ||
-	    word_is(p, "down") == -1 ||
-	    word_time(p, TIME_MAX_NS, &c->time2_ns) == -1)
+	if (word_parse_time(p, TIME_MAX_NS, &c->time_ns) == -1 ||
+	    word_expect(p, "down") == -1 ||
+	    word_parse_time(p, TIME_MAX_NS, &c->time2_ns) == -1)
 		return -1;
 	if (c->time_ns < NUM_NS_PER_MS || c->time2_ns < NUM_NS_PER_MS)
 		return word_fail(p, "flap: each time must be at least 1ms");
@@ -298,13 +299,13 @@ parse_condition(struct parser *p, const char *word)
 	if (parse_pair(p) == -1)
 		return -1;
 	if (c->what == NETCTL_CONNS)
-		return word_count(p, 0, &c->number);
+		return word_parse_count(p, 0, &c->number);
 	more = word_peek(p);
 	if (c->verb == NETCTL_ASSERT && more == NULL) {
 		c->number = 1;
 		return 0;
 	}
-	return word_size(p, 0, &c->number);
+	return word_parse_size(p, 0, &c->number);
 }
 
 static int
@@ -317,7 +318,7 @@ parse_wait(struct parser *p)
 		return -1;
 	if (isdigit((unsigned char)word[0]) || word[0] == '.') {
 		p->at--;
-		return word_time(p, TIME_MAX_NS, &c->time_ns);
+		return word_parse_time(p, TIME_MAX_NS, &c->time_ns);
 	}
 	if (strcmp(word, "idle") == 0) {
 		c->what = NETCTL_IDLE;
@@ -352,7 +353,7 @@ parse_chaos(struct parser *p)
 		c->what = NETCTL_ENDED;
 		return 0;
 	}
-	return word_time(p, TIME_MAX_NS, &c->time_ns);
+	return word_parse_time(p, TIME_MAX_NS, &c->time_ns);
 }
 
 static int
@@ -360,7 +361,7 @@ parse_number(struct parser *p)
 {
 	if (word_peek(p) == NULL)
 		return 0;
-	return word_count(p, 0, &p->c->number);
+	return word_parse_count(p, 0, &p->c->number);
 }
 
 static int
@@ -388,7 +389,7 @@ parse_diagram(struct parser *p)
 {
 	if (word_peek(p) == NULL)
 		return 0;
-	if (word_is(p, "svg") == -1)
+	if (word_expect(p, "svg") == -1)
 		return -1;
 	p->c->what = NETCTL_SVG;
 	return 0;

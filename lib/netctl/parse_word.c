@@ -31,7 +31,7 @@ word_fail(struct parser *p, const char *fmt, ...)
 
 /* A list of names with commas, "all", or "?"; they need not exist. */
 bool
-word_set_ok(const char *set)
+word_is_node_set(const char *set)
 {
 	char name[NETCTL_NAME_MAX + 1];
 	size_t len;
@@ -73,17 +73,17 @@ word_next(struct parser *p, const char *what)
 }
 
 int
-word_set(struct parser *p, const char **set)
+word_parse_nodes(struct parser *p, const char **set)
 {
 	if ((*set = word_next(p, "a node")) == NULL)
 		return -1;
-	if (!word_set_ok(*set))
+	if (!word_is_node_set(*set))
 		return word_fail(p, "\"%s\" is not a node", *set);
 	return 0;
 }
 
 int
-word_time(struct parser *p, int64_t max_ns, int64_t *ns)
+word_parse_time(struct parser *p, int64_t max_ns, int64_t *ns)
 {
 	const char *word;
 	size_t len;
@@ -102,7 +102,7 @@ word_time(struct parser *p, int64_t max_ns, int64_t *ns)
 }
 
 int
-word_size(struct parser *p, uint64_t min, uint64_t *bytes)
+word_parse_size(struct parser *p, uint64_t min, uint64_t *bytes)
 {
 	const char *word;
 
@@ -116,7 +116,7 @@ word_size(struct parser *p, uint64_t min, uint64_t *bytes)
 }
 
 int
-word_count(struct parser *p, uint64_t min, uint64_t *n)
+word_parse_count(struct parser *p, uint64_t min, uint64_t *n)
 {
 	const char *word;
 
@@ -129,7 +129,7 @@ word_count(struct parser *p, uint64_t min, uint64_t *n)
 }
 
 int
-word_is(struct parser *p, const char *word)
+word_expect(struct parser *p, const char *word)
 {
 	const char *got = word_next(p, word);
 
@@ -142,7 +142,7 @@ word_is(struct parser *p, const char *word)
 }
 
 int
-word_choice(struct parser *p, const char *const *table, size_t n,
+word_parse_choice(struct parser *p, const char *const *table, size_t n,
     const char *what, int *choice)
 {
 	const char *word = word_next(p, what);
@@ -156,7 +156,7 @@ word_choice(struct parser *p, const char *const *table, size_t n,
 }
 
 int
-word_name(struct parser *p, const char **name)
+word_parse_name(struct parser *p, const char **name)
 {
 	if ((*name = word_next(p, "a name")) == NULL)
 		return -1;
@@ -167,7 +167,7 @@ word_name(struct parser *p, const char **name)
 }
 
 int
-netctl_probability(const char *text, double *p)
+netctl_parse_probability(const char *text, double *p)
 {
 	double v, scale = 1;
 	char *end;
@@ -190,7 +190,7 @@ netctl_probability(const char *text, double *p)
 }
 
 int
-netctl_rate(const char *text, uint64_t *bytes_per_s)
+netctl_parse_rate(const char *text, uint64_t *bytes_per_s)
 {
 	static const struct {
 		const char *unit;
@@ -222,13 +222,13 @@ netctl_rate(const char *text, uint64_t *bytes_per_s)
 }
 
 int
-word_p(struct parser *p)
+word_parse_probability(struct parser *p)
 {
 	const char *word = word_next(p, "a probability");
 
 	if (word == NULL)
 		return -1;
-	if (netctl_probability(word, &p->c->p) == -1)
+	if (netctl_parse_probability(word, &p->c->p) == -1)
 		return word_fail(p, "\"%s\" is not a probability, such "
 		    "as 0.2 or 20%%",
 		    word);

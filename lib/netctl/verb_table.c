@@ -1,4 +1,6 @@
-/* verb_table: one row for each verb, with all facts about it but its handler. */
+/*
+ * verb_table: one row for each verb, with all facts about it but its handler.
+ */
 
 #include "inside.h"
 

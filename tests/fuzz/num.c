@@ -65,9 +65,9 @@ amounts(const char *text)
 		    &n2) == 0);
 		near(n, n2);
 	}
-	if (netctl_rate(text, &n) == 0)
+	if (netctl_parse_rate(text, &n) == 0)
 		must(n > 0);
-	if (netctl_probability(text, &p) == 0)
+	if (netctl_parse_probability(text, &p) == 0)
 		must(p >= 0 && p <= 1);
 }
 

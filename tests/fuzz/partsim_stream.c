@@ -23,7 +23,7 @@ say(const char *line)
 {
 	struct buf reply = { 0 };
 
-	must(net_command(net, line, &reply) == 1 && reply.len >= 3);
+	must(net_run_command(net, line, &reply) == 1 && reply.len >= 3);
 	buf_release(&reply);
 }
 

@@ -34,10 +34,10 @@ open_net(void)
 	struct buf reply = { 0 };
 
 	must(net_open(&net, "net", &o) == 0);
-	(void)net_command(net, "node n1", &reply);
-	(void)net_command(net, "node n2", &reply);
-	(void)net_command(net, "node n3", &reply);
-	(void)net_command(net, "frame n1 n2 line", &reply);
+	(void)net_run_command(net, "node n1", &reply);
+	(void)net_run_command(net, "node n2", &reply);
+	(void)net_run_command(net, "node n3", &reply);
+	(void)net_run_command(net, "frame n1 n2 line", &reply);
 	must((listener = sock_listen("net/n2/raft", 0600)) != -1);
 	for (int i = 0; i < CALLERS; i++)
 		callers[i] = sock_connect("net/n1/to/n2");
@@ -90,7 +90,7 @@ obey(const char *line)
 {
 	struct buf reply = { 0 };
 
-	(void)net_command(net, line, &reply);
+	(void)net_run_command(net, line, &reply);
 	must(reply.len == 0 || reply.data[reply.len - 1] == '\n');
 	buf_release(&reply);
 	turn();

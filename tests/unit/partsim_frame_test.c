@@ -9,7 +9,7 @@ static const char *
 split(enum netctl_frame kind, const char *data, size_t len, size_t step)
 {
 	static char out[256];
-	struct link_frame f = { 0 };
+	struct frame_scan f = { 0 };
 	size_t at = 0, have = 0;
 	ssize_t r;
 
@@ -17,7 +17,7 @@ split(enum netctl_frame kind, const char *data, size_t len, size_t step)
 	while (have < len) {
 		have = len - have < step ? len : have + step;
 		r = 0;
-		while (at < have && (r = link_frame_next(kind, &f,
+		while (at < have && (r = frame_find_end(kind, &f,
 		    (const unsigned char *)data + at, have - at)) > 0) {
 			(void)snprintf(out + strlen(out),
 			    sizeof(out) - strlen(out), "%zd ", r);
@@ -59,21 +59,21 @@ test_frames(void)
 static void
 test_limits(void)
 {
-	static unsigned char big[LINK_FRAME_MAX + 1];
-	struct link_frame f = { 0 };
-	char deep[6 * (LINK_FRAME_DEPTH_MAX + 2)] = "";
+	static unsigned char big[FRAME_LEN_MAX + 1];
+	struct frame_scan f = { 0 };
+	char deep[6 * (FRAME_DEPTH_MAX + 2)] = "";
 
 	memset(big, 'x', sizeof(big));
-	is_int(link_frame_next(NETCTL_LINE, &f, big, LINK_FRAME_MAX - 1), 0,
+	is_int(frame_find_end(NETCTL_LINE, &f, big, FRAME_LEN_MAX - 1), 0,
 	    "a line that may still end");
-	is_err(link_frame_next(NETCTL_LINE, &f, big, LINK_FRAME_MAX), EMSGSIZE,
+	is_err(frame_find_end(NETCTL_LINE, &f, big, FRAME_LEN_MAX), EMSGSIZE,
 	    "a line too long");
-	for (size_t i = 0; i <= LINK_FRAME_DEPTH_MAX; i++)
+	for (size_t i = 0; i <= FRAME_DEPTH_MAX; i++)
 		(void)strlcat(deep, "*1\r\n", sizeof(deep));
-	f = (struct link_frame){ 0 };
-	is_err(link_frame_next(NETCTL_RESP, &f, (unsigned char *)deep,
+	f = (struct frame_scan){ 0 };
+	is_err(frame_find_end(NETCTL_RESP, &f, (unsigned char *)deep,
 	    strlen(deep)), EBADMSG, "too deep");
-	is_err(link_frame_next(NETCTL_RAW, &f, big, 1), EBADMSG, "no framing");
+	is_err(frame_find_end(NETCTL_RAW, &f, big, 1), EBADMSG, "no framing");
 }
 
 /* Whatever bit is flipped, it is one, and the message ends where it did. */
@@ -81,13 +81,13 @@ static void
 corrupt(enum netctl_frame kind, const char *data, size_t len)
 {
 	unsigned char copy[64];
-	struct link_frame f = { 0 };
+	struct frame_scan f = { 0 };
 	bool same_end = true, one_bit = true;
 	int bits;
 
 	for (uint64_t pick = 0; pick < 2000; pick++) {
 		memcpy(copy, data, len);
-		if (link_frame_corrupt(kind, copy, len,
+		if (frame_corrupt(kind, copy, len,
 		    pick * UINT64_C(0x9e3779b97f4a7c15)) == -1)
 			continue;
 		bits = 0;
@@ -95,7 +95,7 @@ corrupt(enum netctl_frame kind, const char *data, size_t len)
 			bits += __builtin_popcount(
 			    (unsigned char)(copy[i] ^ (unsigned char)data[i]));
 		one_bit &= bits == 1;
-		same_end &= link_frame_next(kind, &f, copy, len) ==
+		same_end &= frame_find_end(kind, &f, copy, len) ==
 		    (ssize_t)len;
 	}
 	ok(one_bit, "%s: one bit", netctl_frame_name(kind));
@@ -115,7 +115,7 @@ main(void)
 	corrupt(NETCTL_U32BE, "\0\0\0\5hello", 9);
 	corrupt(NETCTL_U32LE, "\5\0\0\0hello", 9);
 	corrupt(NETCTL_RESP, "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n", 22);
-	is_err(link_frame_corrupt(NETCTL_LINE, empty, 2, 1), ENOMSG,
+	is_err(frame_corrupt(NETCTL_LINE, empty, 2, 1), ENOMSG,
 	    "nothing to corrupt");
 	return tap_end();
 }

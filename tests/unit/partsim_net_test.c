@@ -16,7 +16,7 @@ static const char *
 say(const char *line)
 {
 	reply.len = 0;
-	if (net_command(net, line, &reply) == 0)
+	if (net_run_command(net, line, &reply) == 0)
 		return "(nothing)";
 	if (buf_put_byte(&reply, '\0') == -1)
 		tap_bail("memory");
@@ -152,7 +152,7 @@ test_scenario(void)
 	is_str(say("cut n1 n3"), "err 66 no node \"n3\"\n", "nothing was done");
 	scenario("hold n1 n2\nwait 500ms\nrelease n1 n2", why, sizeof(why), 0);
 	is_int(net_state(net), NET_RUNNING, "it waits");
-	is_int((int)net_unfinished(net), 2, "and says where");
+	is_int((int)net_find_unfinished_line(net), 2, "and says where");
 	turn(600);
 	is_int(net_state(net), NET_IDLE, "and ends");
 	is_str(say("assert open n1 n2"), "ok\n", "released");

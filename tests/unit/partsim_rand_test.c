@@ -4,26 +4,26 @@
 
 #include "tap.h"
 
-static struct link_rand
+static struct rand_key
 key(uint64_t seed, const char *text, uint64_t n)
 {
-	return link_rand_number(link_rand_text(link_rand_key(seed), text), n);
+	return rand_mix_number(rand_mix_text(rand_from_seed(seed), text), n);
 }
 
 static void
 test_keys(void)
 {
 	/* Fixed for ever: logs of old versions must replay. */
-	is_uint(link_rand_bits(key(42, "n1", 7)),
-	    link_rand_bits(key(42, "n1", 7)), "the same twice");
-	ok(link_rand_bits(key(42, "n1", 7)) != link_rand_bits(key(43, "n1", 7)),
+	is_uint(rand_draw_bits(key(42, "n1", 7)),
+	    rand_draw_bits(key(42, "n1", 7)), "the same twice");
+	ok(rand_draw_bits(key(42, "n1", 7)) != rand_draw_bits(key(43, "n1", 7)),
 	    "another seed");
-	ok(link_rand_bits(key(42, "n1", 7)) != link_rand_bits(key(42, "n2", 7)),
+	ok(rand_draw_bits(key(42, "n1", 7)) != rand_draw_bits(key(42, "n2", 7)),
 	    "another link");
-	ok(link_rand_bits(key(42, "n1", 7)) != link_rand_bits(key(42, "n1", 8)),
+	ok(rand_draw_bits(key(42, "n1", 7)) != rand_draw_bits(key(42, "n1", 8)),
 	    "another number");
-	ok(link_rand_text(link_rand_text(link_rand_key(1), "a"), "bc").state !=
-	    link_rand_text(link_rand_text(link_rand_key(1), "ab"), "c").state,
+	ok(rand_mix_text(rand_mix_text(rand_from_seed(1), "a"), "bc").state !=
+	    rand_mix_text(rand_mix_text(rand_from_seed(1), "ab"), "c").state,
 	    "where a text ends matters");
 }
 
@@ -34,7 +34,7 @@ test_fair(void)
 	size_t index[8], first[8] = { 0 };
 
 	for (uint64_t i = 0; i < 100000; i++) {
-		u = link_rand_unit(key(1, "x", i));
+		u = rand_draw_unit(key(1, "x", i));
 		sum += u;
 		low = u < low ? u : low;
 		high = u > high ? u : high;
@@ -44,7 +44,7 @@ test_fair(void)
 	for (uint64_t i = 0; i < 8000; i++) {
 		for (size_t k = 0; k < 8; k++)
 			index[k] = k;
-		link_rand_shuffle(key(2, "s", i), index, 8);
+		rand_shuffle(key(2, "s", i), index, 8);
 		first[index[0]]++;
 	}
 	for (size_t k = 0; k < 8; k++)
@@ -59,7 +59,7 @@ mean_is(enum netctl_dist dist, double want_ms, const char *what)
 	bool sane = true;
 
 	for (uint64_t i = 0; i < 20000; i++) {
-		d = link_rand_delay(key(3, "d", i), 50 * ms, 10 * ms, dist);
+		d = rand_draw_delay(key(3, "d", i), 50 * ms, 10 * ms, dist);
 		sane &= d >= 0;
 		sum += d / 20000;
 	}
@@ -78,7 +78,7 @@ main(void)
 	mean_is(NETCTL_NORMAL, 50, "normal");
 	mean_is(NETCTL_EXP, 60, "exp");
 	mean_is(NETCTL_PARETO, 60, "pareto");
-	is_int(link_rand_delay(key(1, "", 0), INT64_MAX, INT64_MAX,
+	is_int(rand_draw_delay(key(1, "", 0), INT64_MAX, INT64_MAX,
 	    NETCTL_PARETO), INT64_C(3600000000000), "an hour at most");
 	return tap_end();
 }

@@ -16,7 +16,7 @@ make(enum netctl_shape shape, uint64_t seed, size_t n, size_t chosen)
 	size_t given = chosen < n ? 1 : 0;
 
 	order[0] = chosen;
-	return link_shape_make(shape, link_rand_key(seed), n, order, given,
+	return shape_make(shape, rand_from_seed(seed), n, order, given,
 	    group, &groups, cut);
 }
 
@@ -117,7 +117,7 @@ test_order(void)
 
 			(void)make(shape, n, n, n);
 			memcpy(first, cut, sizeof(cut));
-			(void)link_shape_make(shape, link_rand_key(n + 1), n,
+			(void)shape_make(shape, rand_from_seed(n + 1), n,
 			    order, n, group, &groups, cut);
 			good &= memcmp(first, cut, n * n * sizeof(*cut)) == 0;
 		}

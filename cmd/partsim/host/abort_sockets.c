@@ -56,7 +56,7 @@ destroy_all(struct socket_list *list)
 }
 
 int
-sockets_destroy(void)
+abort_tcp_sockets(void)
 {
 	struct socket_list list = { 0 };
 	int rc = destroy_all(&list);

@@ -22,7 +22,7 @@
 		    1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW)
 
 bool
-host_privileged(void)
+host_is_privileged(void)
 {
 	struct __user_cap_header_struct head = {
 	    .version = _LINUX_CAPABILITY_VERSION_3 };
@@ -90,13 +90,13 @@ report_writes(int inbox, bool strict, struct host_error *e)
 }
 
 int
-host_enter(const char *door, struct host_error *e)
+host_enter(const char *entry_socket, struct host_error *e)
 {
 	struct host_key key = { 0 };
 	int fds[KEY_FDS] = { -1, -1 };
 	int sock, rc;
 
-	if ((sock = sock_connect(door)) == -1 && errno == ENOENT)
+	if ((sock = sock_connect(entry_socket)) == -1 && errno == ENOENT)
 		return refuse(e, EX_CONFIG, "the node has no host; "
 		    NETCTL_HOSTS_ADVICE);
 	if (sock == -1 || fcntl(sock, F_SETFL, 0) == -1 ||
@@ -105,7 +105,7 @@ host_enter(const char *door, struct host_error *e)
 	else if (key.net == host_net_inode())
 		rc = 0;
 	else if ((rc = join(fds[KEY_INIT], (int)key.namespaces |
-	    (host_privileged() ? 0 : CLONE_NEWUSER), e)) == 0)
+	    (host_is_privileged() ? 0 : CLONE_NEWUSER), e)) == 0)
 		rc = (key.namespaces & CLONE_NEWPID) != 0;
 	if (rc == 1 && fds[KEY_INBOX] != -1 &&
 	    report_writes(fds[KEY_INBOX], key.strict, e) == -1)

@@ -1,6 +1,7 @@
 /*
- * find_listener: whether a server listens on this host.  The kernel is asked, because
- * a trial connection would count as traffic, and appear in the server's log.
+ * find_listener: whether a server listens on this host.  The kernel is asked,
+ * because a trial connection would count as traffic, and appear in the server's
+ * log.
  */
 
 #include <netinet/in.h>
@@ -25,7 +26,7 @@ seek_listener(void *arg, const struct inet_diag_msg *socket)
 }
 
 int
-ports_find_listener(int port)
+find_tcp_listener(int port)
 {
 	struct port_search search = { .port = port };
 	int rc = diag_each_in_table(AF_INET, seek_listener, &search);

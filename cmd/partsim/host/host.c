@@ -28,8 +28,8 @@ struct host {
 	int sock;			/* to the init, or -1 */
 	int diag_fd;			/* The host's diag_open(), or -1. */
 	bool paused;
-	char *door;
-	struct made made;
+	char *entry_socket;
+	struct owned_file file;
 };
 
 struct hosts {
@@ -122,8 +122,8 @@ release(struct host *b, struct mono deadline)
 		    WEXITED | WNOHANG);
 		process_close(&b->init);
 	}
-	made_remove(&b->made, b->door);
-	free(b->door);
+	owned_file_remove(&b->file, b->entry_socket);
+	free(b->entry_socket);
 }
 
 void
@@ -190,16 +190,16 @@ host_add(struct hosts *h, const char *dir, const char *name,
 	struct host b = { .init.fd = -1, .sock = -1, .diag_fd = -1 };
 	int rc = -1;
 
-	if (asprintf(&b.door, HOST_DOOR, dir, name) == -1)
+	if (asprintf(&b.entry_socket, HOST_ENTRY_PATH, dir, name) == -1)
 		return host_fail(e, "make a host");
-	if ((plan.door = sock_listen(b.door, 0600)) == -1) {
+	if ((plan.entry_socket = sock_listen(b.entry_socket, 0600)) == -1) {
 		e->status = EX_CANTCREAT;
-		(void)snprintf(e->text, sizeof(e->text), "%s: %s", b.door,
-		    strerror(errno));
+		(void)snprintf(e->text, sizeof(e->text), "%s: %s",
+		    b.entry_socket, strerror(errno));
 	} else {
-		made_at(&b.made, b.door);
+		owned_file_record(&b.file, b.entry_socket);
 		rc = start(&b, &plan, e);
-		close(plan.door);
+		close(plan.entry_socket);
 	}
 	if (rc == -1)
 		release(&b, mono_after(END_NS));
@@ -328,7 +328,7 @@ host_undo_writes(struct hosts *h, unsigned int index, struct host_cut *report)
 }
 
 bool
-host_paused(const struct hosts *h, unsigned int index)
+host_is_paused(const struct hosts *h, unsigned int index)
 {
 	return h->all[index].paused;
 }

@@ -36,7 +36,7 @@
 #define HOST_PACKET_MAX	65280U		/* bytes that a host sends at once */
 #define HOST_TAPS	3		/* packet sockets in the hub */
 #define HOST_PRIVATE_MAX 16U
-#define HOST_DOOR	"%s/%s.host"	/* of the net's directory and a name */
+#define HOST_ENTRY_PATH	"%s/%s.host"	/* of the net's directory and a name */
 
 struct hosts;
 
@@ -63,13 +63,13 @@ int	hosts_open(struct hosts **hp, const char *const *private,
 	    int taps[HOST_TAPS], struct host_error *e);
 void	hosts_close(struct hosts *h);	/* kills the nodes; NULL is allowed */
 
-/* Make the next host, with its HOST_DOOR in dir. */
+/* Make the next host, with its HOST_ENTRY_PATH in dir. */
 int	host_add(struct hosts *h, const char *dir, const char *name,
 	    struct host_error *e);
 
 /* Signal all processes of a host (0: only count them): their number. */
 int	host_signal(struct hosts *h, unsigned int index, int sig);
-bool	host_paused(const struct hosts *h, unsigned int index);
+bool	host_is_paused(const struct hosts *h, unsigned int index);
 pid_t	host_pid(const struct hosts *h, unsigned int index);	/* of its init */
 const char *host_address(unsigned int index);	/* until the next call */
 
@@ -106,12 +106,12 @@ int	host_undo_writes(struct hosts *h, unsigned int index,
 	    struct host_cut *report);
 
 /* Close all descriptors of this process except the given ones. */
-void	host_close_others(const int *kept, size_t kept_cnt);
+void	host_close_other_fds(const int *kept, size_t kept_cnt);
 
 /*
  * Move this process into the host behind a door, in the same working directory.
  * 1: only its children will be processes of the host; 0: it may exec itself.
  */
-int	host_enter(const char *door, struct host_error *e);
+int	host_enter(const char *entry_socket, struct host_error *e);
 
 #endif /* CMD_PARTSIM_HOST_HOST_H */

@@ -33,7 +33,7 @@
 #define LAST_TICK	60
 
 /* The places in the array for poll(2); each command adds a listener. */
-enum { POLL_PARTSIM, POLL_DOOR, POLL_INBOX, POLL_LISTENERS };
+enum { POLL_PARTSIM, POLL_ENTRY, POLL_INBOX, POLL_LISTENERS };
 
 struct init {
 	unsigned int index;
@@ -140,7 +140,7 @@ end_clients(uint64_t net)
 }
 
 void
-host_close_others(const int *kept, size_t kept_cnt)
+host_close_other_fds(const int *kept, size_t kept_cnt)
 {
 	unsigned int first = 0;
 
@@ -203,7 +203,7 @@ silence(struct init *init)
 	if (!init->is_silent && netlink_remove_address(init->index) == -1)
 		return -1;
 	init->is_silent = true;
-	return sockets_destroy();
+	return abort_tcp_sockets();
 }
 
 static int
@@ -242,7 +242,7 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_AWAIT_KILL:
 		return await_kill();
 	case INIT_FIND_LISTENER:
-		return ports_find_listener(request->number);
+		return find_tcp_listener(request->number);
 	case INIT_ADD_DISK:
 		return add_disk(init, request->directory, request->number);
 	case INIT_SYNC_DISK:
@@ -286,10 +286,10 @@ answer_partsim(struct init *init, int sock)
 
 /* Any caller gets the key: setns(2) checks whether it may enter. */
 static void
-answer_door(struct init *init, int door)
+answer_door(struct init *init, int entry_socket)
 {
 	size_t fds_cnt = init->disk.undo != NULL ? KEY_FDS : 1;
-	int caller = sock_accept(door);
+	int caller = sock_accept(entry_socket);
 
 	if (caller == -1)
 		return;
@@ -326,7 +326,7 @@ serve_listeners(struct init *init)
 }
 
 void
-init_serve(int sock, int door, unsigned int index)
+init_serve(int sock, int entry_socket, unsigned int index)
 {
 	bool client = index == HOST_CLIENT;
 	struct init init = { .index = index, .key = {
@@ -340,10 +340,10 @@ init_serve(int sock, int door, unsigned int index)
 	(void)signal(SIGCHLD, SIG_IGN);	/* orphans leave no zombies */
 	(void)setsid();
 	/* A descriptor of partsim that stayed open here would hide its end. */
-	host_close_others((const int[]){ sock, door }, 2);
+	host_close_other_fds((const int[]){ sock, entry_socket }, 2);
 	init.key_fds[KEY_INIT] = sys_pidfd_open(getpid());
 	add_polled(&init, sock);
-	add_polled(&init, door);
+	add_polled(&init, entry_socket);
 	add_polled(&init, -1);
 
 	/* Unlike epoll, poll(2) wakes us on the processor of a held call. */
@@ -352,8 +352,8 @@ init_serve(int sock, int door, unsigned int index)
 		if (init.polled[POLL_PARTSIM].revents != 0 &&
 		    !answer_partsim(&init, sock))
 			break;
-		if (init.polled[POLL_DOOR].revents != 0)
-			answer_door(&init, door);
+		if (init.polled[POLL_ENTRY].revents != 0)
+			answer_door(&init, entry_socket);
 		if (init.polled[POLL_INBOX].revents != 0)
 			receive_listener(&init, init.polled[POLL_INBOX].fd);
 	}

@@ -34,7 +34,7 @@ struct host_plan {
 	const char *const *private;
 	const char *name;
 	unsigned int index;
-	int door;			/* listens */
+	int entry_socket;			/* listens */
 };
 
 /* From a helper or a new init to partsim. */
@@ -79,7 +79,8 @@ struct host_key {
 _Static_assert(HUB_FDS <= PASS_FDS_MAX, "one message must hold the hub");
 
 /* enter.c */
-bool	host_privileged(void);		/* no user namespace is needed */
+/* no user namespace is needed */
+bool	host_is_privileged(void);
 uint64_t host_net_inode(void);		/* of this process; 0: unknown */
 
 /* setup.c: each sends a report to sock, and so does the new init. */
@@ -87,18 +88,18 @@ _Noreturn void	setup_hub(int sock);
 _Noreturn void	setup_host(int sock, const struct host_plan *plan);
 
 /* netlink.c */
-int	netlink_cable(unsigned int index, int host_net);	/* in the hub */
+int	netlink_create_veth(unsigned int index, int host_net);	/* in the hub */
 int	netlink_configure(unsigned int index);			/* in the host */
 int	netlink_remove_address(unsigned int index);
 int	netlink_add_address(unsigned int index);
 
 /* abort_sockets.c: 0, or -1 with errno. */
-int	sockets_destroy(void);
+int	abort_tcp_sockets(void);
 
 /* find_listener.c: 1, 0, or -1 with errno. */
-int	ports_find_listener(int port);
+int	find_tcp_listener(int port);
 
 /* init.c: answer the requests from sock and the callers of the door. */
-_Noreturn void	init_serve(int sock, int door, unsigned int index);
+_Noreturn void	init_serve(int sock, int entry_socket, unsigned int index);
 
 #endif /* CMD_PARTSIM_HOST_INSIDE_H */

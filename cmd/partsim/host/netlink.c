@@ -62,7 +62,7 @@ request(const struct nlmsghdr *m)
 }
 
 int
-netlink_cable(unsigned int index, int host_net)
+netlink_create_veth(unsigned int index, int host_net)
 {
 	const unsigned char mac[] = HOST_MAC(index);
 	struct ifinfomsg port = { .ifi_index = HOST_PORT(index),

@@ -155,7 +155,7 @@ new_names(void)
 void
 setup_hub(int sock)
 {
-	bool privileged = host_privileged();
+	bool privileged = host_is_privileged();
 	int fds[HUB_FDS];
 
 	to_partsim = sock;
@@ -184,7 +184,7 @@ connect_to_hub(const struct host_plan *plan)
 	char group[32];
 
 	must(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
-	must(netlink_cable(plan->index, net), "make a veth pair");
+	must(netlink_create_veth(plan->index, net), "make a veth pair");
 	must(setns(net, CLONE_NEWNET), "leave the hub");
 	must(netlink_configure(plan->index), "configure eth0");
 	(void)snprintf(group, sizeof(group), "%u %u", getegid(), getegid());
@@ -232,7 +232,8 @@ mount_private(const char *path, bool privileged)
 void
 setup_host(int sock, const struct host_plan *plan)
 {
-	bool privileged = host_privileged(), client = plan->index == HOST_CLIENT;
+	bool privileged = host_is_privileged(),
+	    client = plan->index == HOST_CLIENT;
 	pid_t init;
 
 	to_partsim = sock;
@@ -264,5 +265,5 @@ setup_host(int sock, const struct host_plan *plan)
 		must(mount("proc", "/proc", "proc", PLAIN, NULL), "mount /proc");
 	}
 	report(0, NULL, 0);
-	init_serve(sock, plan->door, plan->index);
+	init_serve(sock, plan->entry_socket, plan->index);
 }

@@ -8,13 +8,13 @@
 #include "inside.h"
 
 int
-keeper_send(int sock, struct keeper_message *message)
+supervisor_send(int sock, struct supervisor_message *message)
 {
 	return pass_send(sock, message, sizeof(*message), NULL, 0);
 }
 
 int
-keeper_receive(int sock, struct keeper_message *message, int wait_ms)
+supervisor_receive(int sock, struct supervisor_message *message, int wait_ms)
 {
 	struct pollfd input = { .fd = sock, .events = POLLIN };
 	int ready;

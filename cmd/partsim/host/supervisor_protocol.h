@@ -22,30 +22,36 @@
 #include "lib/netctl/netctl.h"
 
 /* A net listens on one of these in its directory. */
-#define KEEPER_HOSTS_SOCKET	"hosts.setup"
-#define KEEPER_PROXY_SOCKET	".proxy.setup"
+#define SUPERVISOR_HOSTS_SOCKET	"hosts.setup"
+#define SUPERVISOR_PROXY_SOCKET	".proxy.setup"
 
-#define KEEPER_OUTPUT_LEN	128
+#define SUPERVISOR_OUTPUT_LEN	128
 
-enum keeper_kind {
-	KEEPER_START,	/* It has node, output, and the command as text. */
-	KEEPER_DISK,	/* It has node, dir as text, and status 1 for strict. */
-	KEEPER_RUN,
-	KEEPER_RAN,	/* It has status, and unless that is 0 an error text. */
-	KEEPER_DONE,	/* It has status, and unless that is 0 an error text. */
-	KEEPER_EXITED	/* It has the command's status, as in a shell. */
+enum supervisor_kind {
+	/* It has node, output, and the command as text. */
+	SUPERVISOR_START,
+	/* It has node, dir as text, and status 1 for strict. */
+	SUPERVISOR_DISK,
+	SUPERVISOR_RUN,
+	SUPERVISOR_RAN,	/* It has status, and unless that is 0 an error text. */
+	/* It has status, and unless that is 0 an error text. */
+	SUPERVISOR_DONE,
+	/* It has the command's status, as in a shell. */
+	SUPERVISOR_EXITED
 };
 
-struct keeper_message {
-	enum keeper_kind kind;
+struct supervisor_message {
+	enum supervisor_kind kind;
 	int status;
 	char node[NETCTL_NAME_MAX + 1];
-	char output[KEEPER_OUTPUT_LEN];	/* A file's name, perhaps cut short. */
+	/* A file's name, perhaps cut short. */
+	char output[SUPERVISOR_OUTPUT_LEN];
 	char text[PATH_MAX];
 };
 
-int	keeper_send(int sock, struct keeper_message *message);
+int	supervisor_send(int sock, struct supervisor_message *message);
 /* Wait for at most wait_ms, or with -1 for ever; then fail with ETIMEDOUT. */
-int	keeper_receive(int sock, struct keeper_message *message, int wait_ms);
+int	supervisor_receive(int sock, struct supervisor_message *message,
+	    int wait_ms);
 
 #endif /* CMD_PARTSIM_HOST_SUPERVISOR_PROTOCOL_H */

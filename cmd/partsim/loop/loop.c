@@ -57,7 +57,7 @@ loop_now(struct loop *lp)
 }
 
 bool
-link_scarce(int errnum)
+is_resource_shortage(int errnum)
 {
 	return errnum == EMFILE || errnum == ENFILE || errnum == ENOMEM ||
 	    errnum == ENOBUFS;
@@ -102,7 +102,7 @@ timers_reserve(struct loop *lp, size_t cnt)
 	size_t cap = lp->heap_cap == 0 ? 64 : lp->heap_cap;
 	struct timer **heap;
 
-	while (lp->heap_owed + cnt >= cap)
+	while (lp->heap_reserved + cnt >= cap)
 		cap *= 2;
 	if (cap != lp->heap_cap) {
 		if ((heap = reallocarray(lp->heap, cap,
@@ -111,14 +111,14 @@ timers_reserve(struct loop *lp, size_t cnt)
 		lp->heap = heap;
 		lp->heap_cap = cap;
 	}
-	lp->heap_owed += cnt;
+	lp->heap_reserved += cnt;
 	return 0;
 }
 
 void
 timers_release(struct loop *lp, size_t cnt)
 {
-	lp->heap_owed -= cnt;
+	lp->heap_reserved -= cnt;
 }
 
 void
@@ -129,7 +129,7 @@ timer_arm(struct loop *lp, struct timer *t, int64_t at_ns)
 	t->at_ns = at_ns;
 	t->order = lp->heap_order++;
 	if (t->index == 0) {
-		assert(lp->heap_cnt < lp->heap_owed);
+		assert(lp->heap_cnt < lp->heap_reserved);
 		heap_put(lp, ++lp->heap_cnt, t);
 	}
 	heap_fix(lp, t->index);
@@ -173,7 +173,7 @@ controls(struct loop *lp)
 	struct watch *w;
 	int cnt;
 
-	lp->looked_ns = lp->now_ns;
+	lp->polled_ns = lp->now_ns;
 	cnt = epoll_wait(lp->controls, ev, EVENTS_MAX, 0);
 	for (int i = 0; i < cnt; i++) {
 		w = ev[i].data.ptr;
@@ -191,12 +191,12 @@ controls(struct loop *lp)
 static void
 look_up(struct loop *lp)
 {
-	if (loop_now(lp) - lp->looked_ns >= LOOK_NS)
+	if (loop_now(lp) - lp->polled_ns >= LOOK_NS)
 		controls(lp);
 }
 
 bool
-timers_due(const struct loop *lp)
+timers_are_due(const struct loop *lp)
 {
 	return lp->heap_cnt > 0 && lp->heap[1]->at_ns <= lp->now_ns;
 }
@@ -229,7 +229,7 @@ spin(struct loop *lp, int64_t left, struct epoll_event *ev)
 	int64_t until = lp->now_ns + (left < SPIN_NS ? left : SPIN_NS);
 	int cnt;
 
-	if (!lp->stirred || lp->spin_skip-- > 0)
+	if (!lp->had_events || lp->spin_skip-- > 0)
 		return 0;
 	lp->spin_skip = 0;
 	do {
@@ -257,9 +257,9 @@ wait_events(struct loop *lp, struct mono deadline, struct epoll_event *ev)
 	if (lp->heap_cnt > 0 && lp->heap[1]->at_ns < at)
 		at = lp->heap[1]->at_ns;
 	left = at - lp->now_ns;
-	if (left < 0 || lp->later != NULL || lp->news)
+	if (left < 0 || lp->first_task != NULL || lp->skip_sleep)
 		left = 0;
-	lp->news = false;
+	lp->skip_sleep = false;
 	if (left > 0 && (cnt = spin(lp, left, ev)) != 0)
 		return cnt;
 	ts.tv_sec = left / NUM_NS_PER_S;
@@ -269,22 +269,22 @@ wait_events(struct loop *lp, struct mono deadline, struct epoll_event *ev)
 }
 
 void
-later_add(struct loop *lp, struct later *l)
+loop_defer(struct loop *lp, struct loop_task *l)
 {
 	if (l->queued)
 		return;
 	l->queued = true;
 	l->next = NULL;
-	l->prev = lp->later_last;
+	l->prev = lp->last_task;
 	if (l->prev != NULL)
 		l->prev->next = l;
 	else
-		lp->later = l;
-	lp->later_last = l;
+		lp->first_task = l;
+	lp->last_task = l;
 }
 
 void
-later_drop(struct loop *lp, struct later *l)
+loop_cancel_deferred(struct loop *lp, struct loop_task *l)
 {
 	if (!l->queued)
 		return;
@@ -292,23 +292,23 @@ later_drop(struct loop *lp, struct later *l)
 	if (l->prev != NULL)
 		l->prev->next = l->next;
 	else
-		lp->later = l->next;
+		lp->first_task = l->next;
 	if (l->next != NULL)
 		l->next->prev = l->prev;
 	else
-		lp->later_last = l->prev;
+		lp->last_task = l->prev;
 }
 
 /* Each at most once, and not for long: others wait to be seen. */
 static void
 later_run(struct loop *lp)
 {
-	const struct later *last = lp->later_last;
+	const struct loop_task *last = lp->last_task;
 	int64_t start = loop_now(lp);
-	struct later *l;
+	struct loop_task *l;
 
-	while ((l = lp->later) != NULL) {
-		later_drop(lp, l);
+	while ((l = lp->first_task) != NULL) {
+		loop_cancel_deferred(lp, l);
 		l->run(lp->net, l->arg);
 		look_up(lp);
 		if (l == last || lp->now_ns - start >= RUN_NS)
@@ -359,7 +359,7 @@ loop_turn(struct loop *lp, struct mono deadline)
 			return -1;
 		cnt = 0;
 	}
-	lp->stirred = cnt > 0;
+	lp->had_events = cnt > 0;
 	loop_now(lp);
 	for (int i = 0; i < cnt; i++)
 		if (ev[i].data.ptr == &lp->controls_watch)

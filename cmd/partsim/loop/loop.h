@@ -23,11 +23,11 @@ struct watch {
 };
 
 /* Something to go on with at the end of the turn, or in the next one. */
-struct later {
+struct loop_task {
 	void (*run)(struct net *n, void *arg);
 	void *arg;
 	bool queued;
-	struct later *prev, *next;
+	struct loop_task *prev, *next;
 };
 
 struct timer {
@@ -45,14 +45,15 @@ struct loop {
 	bool woken;			/* wake_watch has had an event. */
 	int controls;			/* epoll too: where verbs come in */
 	struct watch controls_watch, control_watch, wake_watch;
-	int64_t looked_ns;		/* for verbs */
-	bool news;			/* the next turn must not wait */
-	bool stirred;			/* the last turn had events */
+	int64_t polled_ns;		/* for verbs */
+	/* the next turn must not wait */
+	bool skip_sleep;
+	bool had_events;			/* the last turn had events */
 	int spin_skip, spin_rest, spin_won;
 	struct timer **heap;		/* from 1 */
-	size_t heap_cnt, heap_cap, heap_owed;
+	size_t heap_cnt, heap_cap, heap_reserved;
 	uint64_t heap_order;
-	struct later *later, *later_last;
+	struct loop_task *first_task, *last_task;
 };
 
 void	loop_init(struct loop *lp, struct net *n);
@@ -61,8 +62,10 @@ void	loop_release(struct loop *lp);	/* even if loop_open() failed */
 /* Wait for events until the deadline, and deal with them. */
 int	loop_turn(struct loop *lp, struct mono deadline);
 bool	timers_fire(struct loop *lp);	/* true: there were some */
-void	later_add(struct loop *lp, struct later *l);	/* once is enough */
-void	later_drop(struct loop *lp, struct later *l);
+/* once is enough */
+void	loop_defer(struct loop *lp, struct loop_task *l);
+
+void	loop_cancel_deferred(struct loop *lp, struct loop_task *l);
 int	loop_watch(int epoll, int fd, struct watch *w, uint32_t events);
 int	loop_rewatch(int epoll, int fd, struct watch *w, uint32_t events);
 void	loop_unwatch(int epoll, int fd);
@@ -76,10 +79,10 @@ void	timer_arm(struct loop *lp, struct timer *t, int64_t at_ns);
 /* Arm it step_ns after its last time; skip whole periods that are over. */
 void	timer_repeat(struct loop *lp, struct timer *t, int64_t step_ns,
 	    int64_t period_ns);
-bool	timers_due(const struct loop *lp);
+bool	timers_are_due(const struct loop *lp);
 void	timer_disarm(struct loop *lp, struct timer *t);
 int64_t	loop_now(struct loop *lp);	/* read the clock */
 /* No memory or descriptors just now: what failed is to be tried again. */
-bool	link_scarce(int errnum);
+bool	is_resource_shortage(int errnum);
 
 #endif /* CMD_PARTSIM_LOOP_LOOP_H */

@@ -24,7 +24,7 @@ fault_counted_as(enum fault_kind k)
 }
 
 void
-fault_changed(struct net *n)
+fault_note_change(struct net *n)
 {
 	n->changes += n->changed != n->verbs;
 	n->changed = n->verbs;
@@ -79,7 +79,7 @@ fault_begin(struct net *n, struct link *l, enum fault_kind k)
 }
 
 void
-fault_begin_nowhere(struct net *n)
+fault_begin_without_links(struct net *n)
 {
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++)
@@ -88,7 +88,7 @@ fault_begin_nowhere(struct net *n)
 }
 
 bool
-fault_is(const struct net *n, const struct fault *f,
+fault_matches(const struct net *n, const struct fault *f,
     const struct netctl *c)
 {
 	/* These count from nothing again. */
@@ -106,8 +106,8 @@ fault_store(struct net *n, struct link *l, enum fault_kind k,
 {
 	struct fault *f = &l->fault[k];
 
-	if (!fault_is(n, f, c))
-		fault_changed(n);
+	if (!fault_matches(n, f, c))
+		fault_note_change(n);
 	l->faults |= FAULT_BIT(k);
 	f->on = true;
 	f->mode = c->mode;
@@ -135,13 +135,13 @@ fault_remove(struct net *n, struct link *l, unsigned int kinds)
 	}
 	if (had == 0)
 		return 0;
-	fault_changed(n);
+	fault_note_change(n);
 	l->faults &= ~had;
 	return had;
 }
 
 void
-fault_effect(struct net *n, struct link *l, enum fault_kind k)
+fault_count_effect(struct net *n, struct link *l, enum fault_kind k)
 {
 	struct fault *f = &l->fault[k];
 
@@ -152,7 +152,7 @@ fault_effect(struct net *n, struct link *l, enum fault_kind k)
 }
 
 void
-fault_event(struct net *n, struct link *l, enum fault_kind k)
+fault_record_event(struct net *n, struct link *l, enum fault_kind k)
 {
 	l->fault[k].events++;
 	l->fault[k].ended = n->verbs;
@@ -167,7 +167,7 @@ fault_hit_node(struct net *n, enum fault_kind k, uint64_t effects)
 }
 
 uint64_t
-fault_evidence(const struct link *l, uint64_t newest)
+fault_sum_effects(const struct link *l, uint64_t newest)
 {
 	uint64_t sum = 0;
 

@@ -42,7 +42,7 @@ link_get(struct net *n, unsigned int from, unsigned int to)
 }
 
 bool
-link_stopped(const struct link *l, enum netctl_mode least, bool all)
+link_has_block(const struct link *l, enum netctl_mode least, bool all)
 {
 	const struct fault *f;
 
@@ -56,20 +56,20 @@ link_stopped(const struct link *l, enum netctl_mode least, bool all)
 }
 
 bool
-link_blocked(const struct net *n, const struct link *l)
+link_is_blocked(const struct net *n, const struct link *l)
 {
-	return link_stopped(l, NETCTL_MODE_HOLD, true) || link_stopped(
+	return link_has_block(l, NETCTL_MODE_HOLD, true) || link_has_block(
 	    n->links[l->to->index][l->from->index], NETCTL_MODE_RESET, true);
 }
 
 bool
-link_unblocked(const struct net *n, const struct link *l)
+link_is_unblocked(const struct net *n, const struct link *l)
 {
 	const struct link *back = n->links[l->to->index][l->from->index];
 	const struct fault *connect = &l->fault[FAULT_CONNECT];
 
 	if (connect->on && connect->p > 0)
 		return false;
-	return !link_stopped(l, NETCTL_MODE_HOLD, false) &&
-	    !link_stopped(back, NETCTL_MODE_RESET, false);
+	return !link_has_block(l, NETCTL_MODE_HOLD, false) &&
+	    !link_has_block(back, NETCTL_MODE_RESET, false);
 }

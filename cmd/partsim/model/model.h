@@ -17,11 +17,11 @@
 #include "lib/base/buf.h"
 
 #define LINK_TIMERS	2		/* of one link */
-#define LINK_UNKNOWN	0U		/* index of the node "?" */
+#define NODE_UNKNOWN	0U		/* index of the node "?" */
 
 /* What was made, so that nothing else is removed in its place. */
-struct made {
-	bool made;
+struct owned_file {
+	bool created;
 	dev_t dev;
 	ino_t ino;
 };
@@ -31,7 +31,8 @@ struct process {
 	int fd;				/* pidfd */
 	int last_fd, child_fd;		/* that it, or a child, called with */
 	bool paused;
-	bool is_keeper;			/* It stands for its descendants. */
+	/* It stands for its descendants. */
+	bool is_supervisor;
 };
 
 /* This holds all names of a power cut, and the words between them. */
@@ -86,7 +87,8 @@ struct link {
 	char direct_path[DIAG_PATH_LEN];	/* With hosts, its socket. */
 
 	struct proxy_link *proxy;	/* NULL in a net of hosts. */
-	struct lane *lane;		/* NULL until a packet has to wait. */
+	/* NULL until a packet has to wait. */
+	struct link_queue *link_queue;
 };
 
 struct net {
@@ -135,21 +137,21 @@ struct node *node_find(struct net *n, const char *name);
 /* The link, which is made if it is missing; NULL: no memory. */
 struct link *link_get(struct net *n, unsigned int from, unsigned int to);
 /* For everybody?  Who resets the answers blocks the link as well. */
-bool	link_blocked(const struct net *n, const struct link *l);
+bool	link_is_blocked(const struct net *n, const struct link *l);
 /* Do the faults let every connection and packet through? */
-bool	link_unblocked(const struct net *n, const struct link *l);
+bool	link_is_unblocked(const struct net *n, const struct link *l);
 /* Does a fault of at least this mode block some traffic, or all?  l may be NULL. */
-bool	link_stopped(const struct link *l, enum netctl_mode least, bool all);
+bool	link_has_block(const struct link *l, enum netctl_mode least, bool all);
 
 /* owned_files.c */
 /* Remember what has just been made at path; remove it if it is still that. */
-void	made_at(struct made *m, const char *path);
-bool	made_stands(const struct made *m, const char *path);
-void	made_remove(const struct made *m, const char *path);
+void	owned_file_record(struct owned_file *m, const char *path);
+bool	owned_file_is_at(const struct owned_file *m, const char *path);
+void	owned_file_remove(const struct owned_file *m, const char *path);
 
 /* process.c */
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
-bool	process_lives(const struct process *pr);
+bool	process_is_alive(const struct process *pr);
 int	process_signal(const struct process *pr, int sig);
 void	process_close(struct process *pr);	/* and let it go on */
 

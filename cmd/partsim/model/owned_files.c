@@ -10,27 +10,27 @@
 #include "model.h"
 
 void
-made_at(struct made *m, const char *path)
+owned_file_record(struct owned_file *m, const char *path)
 {
 	struct stat st;
 
-	m->made = lstat(path, &st) == 0;
-	m->dev = m->made ? st.st_dev : 0;
-	m->ino = m->made ? st.st_ino : 0;
+	m->created = lstat(path, &st) == 0;
+	m->dev = m->created ? st.st_dev : 0;
+	m->ino = m->created ? st.st_ino : 0;
 }
 
 bool
-made_stands(const struct made *m, const char *path)
+owned_file_is_at(const struct owned_file *m, const char *path)
 {
 	struct stat st;
 
-	return m->made && lstat(path, &st) == 0 && st.st_dev == m->dev &&
+	return m->created && lstat(path, &st) == 0 && st.st_dev == m->dev &&
 	    st.st_ino == m->ino;
 }
 
 void
-made_remove(const struct made *m, const char *path)
+owned_file_remove(const struct owned_file *m, const char *path)
 {
-	if (made_stands(m, path) && unlink(path) == -1)
+	if (owned_file_is_at(m, path) && unlink(path) == -1)
 		(void)rmdir(path);
 }

@@ -15,7 +15,7 @@
  * signals, but has ended.
  */
 bool
-process_lives(const struct process *pr)
+process_is_alive(const struct process *pr)
 {
 	struct pollfd p = { .fd = pr->fd, .events = POLLIN };
 
@@ -28,11 +28,11 @@ process_open(pid_t pid, struct process *pr)
 {
 	pr->pid = pid;
 	pr->paused = false;
-	pr->is_keeper = false;
+	pr->is_supervisor = false;
 	pr->last_fd = pr->child_fd = -1;
 	/* A descriptor means this process for ever, a number does not. */
 	pr->fd = sys_pidfd_open(pid);
-	if (pr->fd == -1 || process_lives(pr))
+	if (pr->fd == -1 || process_is_alive(pr))
 		return pr->fd == -1 ? -1 : 0;
 	close(pr->fd);
 	errno = ESRCH;

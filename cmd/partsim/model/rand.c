@@ -21,45 +21,45 @@ mix(uint64_t z)
 	return z ^ (z >> 31);
 }
 
-struct link_rand
-link_rand_key(uint64_t seed)
+struct rand_key
+rand_from_seed(uint64_t seed)
 {
-	return (struct link_rand){ mix(seed) };
+	return (struct rand_key){ mix(seed) };
 }
 
-struct link_rand
-link_rand_number(struct link_rand key, uint64_t n)
+struct rand_key
+rand_mix_number(struct rand_key key, uint64_t n)
 {
-	return (struct link_rand){ mix(key.state ^ mix(n)) };
+	return (struct rand_key){ mix(key.state ^ mix(n)) };
 }
 
-struct link_rand
-link_rand_text(struct link_rand key, const char *text)
+struct rand_key
+rand_mix_text(struct rand_key key, const char *text)
 {
 	uint64_t len = 0;
 
 	for (; *text != '\0'; text++, len++)
 		key.state = mix(key.state ^ (unsigned char)*text);
-	return link_rand_number(key, len);
+	return rand_mix_number(key, len);
 }
 
 uint64_t
-link_rand_bits(struct link_rand key)
+rand_draw_bits(struct rand_key key)
 {
 	return mix(key.state);
 }
 
 double
-link_rand_unit(struct link_rand key)
+rand_draw_unit(struct rand_key key)
 {
-	return (double)(link_rand_bits(key) >> 11) * 0x1p-53;
+	return (double)(rand_draw_bits(key) >> 11) * 0x1p-53;
 }
 
 uint64_t
-link_rand_below(struct link_rand key, uint64_t n)
+rand_draw_below(struct rand_key key, uint64_t n)
 {
 	/* The bias of a 64-bit modulus is of no account for small n. */
-	return link_rand_bits(key) % n;
+	return rand_draw_bits(key) % n;
 }
 
 /* ln v for 0 < v <= 1. */
@@ -103,21 +103,21 @@ cube_root(double v)
 
 /* Twelve uniform numbers have variance one in sum: bell enough. */
 static double
-bell(struct link_rand key)
+bell(struct rand_key key)
 {
 	double sum = -6;
 
 	for (uint64_t i = 0; i < 12; i++)
-		sum += link_rand_unit(link_rand_number(key, i));
+		sum += rand_draw_unit(rand_mix_number(key, i));
 	return sum;
 }
 
 int64_t
-link_rand_delay(struct link_rand key, int64_t base_ns, int64_t jitter_ns,
+rand_draw_delay(struct rand_key key, int64_t base_ns, int64_t jitter_ns,
     enum netctl_dist dist)
 {
 	double base = (double)base_ns, jitter = (double)jitter_ns, d = base;
-	double u = link_rand_unit(key);
+	double u = rand_draw_unit(key);
 
 	switch (dist) {
 	case NETCTL_CONSTANT:
@@ -142,12 +142,12 @@ link_rand_delay(struct link_rand key, int64_t base_ns, int64_t jitter_ns,
 }
 
 void
-link_rand_shuffle(struct link_rand key, size_t *index, size_t n)
+rand_shuffle(struct rand_key key, size_t *index, size_t n)
 {
 	size_t i, j, t;
 
 	for (i = n; i > 1; i--) {
-		j = link_rand_below(link_rand_number(key, i), i);
+		j = rand_draw_below(rand_mix_number(key, i), i);
 		t = index[i - 1];
 		index[i - 1] = index[j];
 		index[j] = t;

@@ -1,5 +1,6 @@
 /*
- * socket_diag: what the kernel tells about the sockets of this network namespace.
+ * socket_diag: what the kernel tells about the sockets of this network
+ * namespace.
  *
  * Source:  sock_diag(7); proc(5) for /proc/net/tcp.
  * Errors:  0, or -1 with errno.  A kernel may lack sock_diag for any family;

@@ -1,7 +1,7 @@
 /*
- * control_socket: connections that bring verbs.  The next line of one is read only
- * when its last answer has been taken, so one that never reads costs nothing
- * but itself; the idlest makes room when there are too many.
+ * control_socket: connections that bring verbs.  The next line of one is read
+ * only when its last answer has been taken, so one that never reads costs
+ * nothing but itself; the idlest makes room when there are too many.
  */
 
 #include <sys/epoll.h>
@@ -32,7 +32,7 @@ static void
 control_again(struct net *n, void *arg)
 {
 	(void)n;
-	source_rerun(arg);
+	source_run(arg);
 }
 
 static void
@@ -59,14 +59,14 @@ control_run(struct source *s)
 			run_later(s);
 			return true;
 		}
-		if ((r = source_line(s, line)) == 0)
+		if ((r = source_read_line(s, line)) == 0)
 			break;
 		if (r == -1) {
 			(void)buf_printf(&s->out, "err %d a line of more than "
 			    "%d bytes\n", EX_DATAERR, NETCTL_LINE_MAX - 1);
 			s->closing = true;
 		} else {
-			(void)net_line(s->net, line, s, &s->out);
+			(void)net_run_line(s->net, line, s, &s->out);
 		}
 		if (!source_flush(s))
 			return false;
@@ -104,7 +104,7 @@ control_event(struct net *n, struct watch *w, uint32_t events)
 		if (r == 0)
 			s->at_eof = true;
 	}
-	source_rerun(s);
+	source_run(s);
 }
 
 /* The one that has been silent for longest and waits for nothing. */
@@ -122,7 +122,7 @@ evict(struct net *n)
 }
 
 void
-control_call(struct net *n, struct watch *w, uint32_t events)
+control_accept_clients(struct net *n, struct watch *w, uint32_t events)
 {
 	static const char denied[] = "err 77 not your net\n";
 	struct source *s;

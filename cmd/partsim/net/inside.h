@@ -7,8 +7,8 @@
  *            what the two have in common; wait.c what they wait for
  * run_line.c     one line is obeyed and answered; resolve.c looks up its host name
  *
- * "cut n1 n2" comes to control_socket.c as bytes, to run_line.c as a line, and by the
- * table in verb/ to verb_fault(), which calls fault_set() for each link.
+ * "cut n1 n2" comes to control_socket.c as bytes, to run_line.c as a line, and
+ * by the table in verb/ to verb_fault(), which calls fault_set() for each link.
  * The answer goes the same way back, and to the log.
  */
 #ifndef CMD_PARTSIM_NET_INSIDE_H
@@ -43,9 +43,9 @@ struct source {
 struct source *source_new(struct net *n, int fd,
 	    bool (*run)(struct source *s));
 void	source_free(struct net *n, struct source *s);
-void	source_rerun(struct source *s);		/* and free it if it is done */
+void	source_run(struct source *s);		/* and free it if it is done */
 /* The next line that has come: 1, 0 none yet, -1 too long. */
-int	source_line(struct source *s, char line[NETCTL_LINE_MAX]);
+int	source_read_line(struct source *s, char line[NETCTL_LINE_MAX]);
 /* Put this line back, in place of the one that was read last: 0, or -1. */
 int	source_unread(struct source *s, const char *line);
 bool	source_flush(struct source *s);		/* false: it has hung up */
@@ -53,7 +53,7 @@ void	source_free_all(struct net *n);	/* with their last answers */
 
 /* wait.c */
 int	source_wait(struct source *s, const char *line, struct answer *a);
-void	sources_check(struct net *n);	/* conditions waited for */
+void	sources_check_waits(struct net *n);	/* conditions waited for */
 /* Give the answer, unless it is deferred; then the next lines come. */
 void	source_end_wait(struct source *s, const struct answer *a);
 
@@ -63,12 +63,12 @@ void	resolve_begin(struct source *s, const char *line, struct answer *a);
 
 /* run_line.c */
 /* 1 answered, 0 nothing to answer (yet, if s waits), -1 answered with err. */
-int	net_line(struct net *n, const char *line, struct source *s,
+int	net_run_line(struct net *n, const char *line, struct source *s,
 	    struct buf *reply);
-int	obey_later(struct net *n, const char *line, const char *by,
+int	net_run_background_line(struct net *n, const char *line, const char *by,
 	    uint64_t line_no);		/* see struct control */
 
 /* control_socket.c */
-void	control_call(struct net *n, struct watch *w, uint32_t events);
+void	control_accept_clients(struct net *n, struct watch *w, uint32_t events);
 
 #endif /* CMD_PARTSIM_NET_INSIDE_H */

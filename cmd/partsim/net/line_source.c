@@ -98,7 +98,7 @@ source_flush(struct source *s)
 }
 
 int
-source_line(struct source *s, char line[NETCTL_LINE_MAX])
+source_read_line(struct source *s, char line[NETCTL_LINE_MAX])
 {
 	const unsigned char *from = s->in.data + s->in_off, *nl;
 	size_t left = s->in.len - s->in_off, len;
@@ -144,7 +144,7 @@ source_unread(struct source *s, const char *line)
 }
 
 void
-source_rerun(struct source *s)
+source_run(struct source *s)
 {
 	if (!s->run(s))
 		source_free(s->net, s);

@@ -40,7 +40,7 @@ sweep_to(const char *path)
 		if (fstatat(dirfd(d), de->d_name, &st, AT_SYMLINK_NOFOLLOW) ==
 		    -1 || !S_ISSOCK(st.st_mode))
 			continue;
-		sock = net_path(path, de->d_name, NULL, NULL, NULL);
+		sock = net_build_path(path, de->d_name, NULL, NULL, NULL);
 		if (sock != NULL && sock_probe(sock) == 0)
 			(void)unlinkat(dirfd(d), de->d_name, 0);
 		free(sock);
@@ -61,7 +61,8 @@ sweep(const char *dir)
 	while ((de = readdir(d)) != NULL) {
 		if (!netctl_name_ok(de->d_name))
 			continue;
-		if ((to = net_path(dir, de->d_name, "to", NULL, NULL)) == NULL)
+		if ((to = net_build_path(dir, de->d_name, "to", NULL,
+		    NULL)) == NULL)
 			break;
 		sweep_to(to);
 		free(to);
@@ -76,11 +77,11 @@ open_dir(struct net *n, const char *dir)
 	struct control *ctl = n->ctl;
 
 	if ((ctl->dir = strdup(dir)) == NULL ||
-	    (ctl->dir_fd = dir_open(dir, &ctl->made_dir)) == -1)
+	    (ctl->dir_fd = open_or_make_dir(dir, &ctl->owned_dir)) == -1)
 		return -1;
 	if (flock(ctl->dir_fd, LOCK_EX | LOCK_NB) == 0)
 		return 0;
-	ctl->made_dir.made = false;	/* others are in it */
+	ctl->owned_dir.created = false;	/* others are in it */
 	if (errno == EWOULDBLOCK)
 		errno = EBUSY;
 	return -1;
@@ -90,7 +91,7 @@ open_dir(struct net *n, const char *dir)
 static int
 open_listener(struct net *n)
 {
-	char *path = net_path(n->ctl->dir, "control", NULL, NULL, NULL);
+	char *path = net_build_path(n->ctl->dir, "control", NULL, NULL, NULL);
 	int saved;
 
 	if (path == NULL)
@@ -98,10 +99,10 @@ open_listener(struct net *n)
 	n->ctl->listener = sock_listen(path, 0600);
 	saved = errno == EADDRINUSE ? EBUSY : errno;
 	if (n->ctl->listener != -1)
-		made_at(&n->ctl->made_control, path);
+		owned_file_record(&n->ctl->owned_control, path);
 	free(path);
 	errno = saved;
-	n->loop.control_watch.event = control_call;
+	n->loop.control_watch.event = control_accept_clients;
 	return n->ctl->listener == -1 ? -1 : loop_watch(n->loop.controls,
 	    n->ctl->listener, &n->loop.control_watch, EPOLLIN);
 }
@@ -117,7 +118,7 @@ net_new(void)
 	}
 	loop_init(&n->loop, n);
 	n->ctl->dir_fd = n->ctl->listener = -1;
-	n->ctl->obey = obey_later;
+	n->ctl->run_line = net_run_background_line;
 	n->ctl->state = NET_IDLE;
 	n->start_ns = loop_now(&n->loop);
 	return n;
@@ -194,13 +195,14 @@ net_close(struct net *n)
 	close_nodes(n);
 	if (n->ctl->listener != -1) {
 		close(n->ctl->listener);
-		control = net_path(n->ctl->dir, "control", NULL, NULL, NULL);
+		control = net_build_path(n->ctl->dir, "control", NULL, NULL,
+		    NULL);
 		if (control != NULL)
-			made_remove(&n->ctl->made_control, control);
+			owned_file_remove(&n->ctl->owned_control, control);
 		free(control);
 	}
 	if (n->ctl->dir != NULL)
-		made_remove(&n->ctl->made_dir, n->ctl->dir);
+		owned_file_remove(&n->ctl->owned_dir, n->ctl->dir);
 	log_free(n);
 	if (n->ctl->dir_fd != -1)
 		close(n->ctl->dir_fd);
@@ -227,7 +229,7 @@ earlier(uint64_t a, uint64_t b)
 }
 
 uint64_t
-net_unfinished(const struct net *n)
+net_find_unfinished_line(const struct net *n)
 {
 	const struct source *scenario = n->ctl->scenario;
 	uint64_t line = scenario != NULL && scenario->waiting ?
@@ -235,7 +237,7 @@ net_unfinished(const struct net *n)
 
 	/* A line that comes for ever has done its part when it came once. */
 	for (const struct sched *s = n->ctl->scheds; s != NULL; s = s->next)
-		if (!s->came || s->left > 0)
+		if (!s->has_run || s->left > 0)
 			line = earlier(line, s->line_no);
 	/* So have chaos and flaps when they have broken something. */
 	if (n->ctl->chaos.running && n->ctl->chaos.idle)
@@ -255,19 +257,19 @@ net_seed(const struct net *n)
 }
 
 uint64_t
-net_traced(const struct net *n)
+net_count_trace_events(const struct net *n)
 {
 	return n->trace->traced;
 }
 
 bool
-net_log_gap(const struct net *n)
+net_log_has_gap(const struct net *n)
 {
 	return n->log->gap;
 }
 
 bool
-net_trace_gap(const struct net *n)
+net_trace_has_gap(const struct net *n)
 {
 	return n->trace->gap;
 }
@@ -285,12 +287,12 @@ net_step(struct net *n, struct mono deadline)
 	n->running = true;
 	/* What a timer did may be what a source waits for. */
 	if (timers_fire(&n->loop))
-		sources_check(n);
+		sources_check_waits(n);
 	if (loop_turn(&n->loop, deadline) == -1)
 		return -1;
 	if (n->traffic->end_turn != NULL)
 		n->traffic->end_turn(n);
-	sources_check(n);
+	sources_check_waits(n);
 	return 0;
 }
 

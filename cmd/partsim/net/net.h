@@ -11,7 +11,7 @@
  *          4096 bytes, and one whole message where messages are framed, so
  *          that none starves another for ever.
  * Errors:  0, or -1 with errno; never print, never exit.  EBUSY: another net
- *          is up in DIR.  What a line answers is text, see net_command().
+ *          is up in DIR.  What a line answers is text, see net_run_command().
  * Signals: SIGPIPE has to be ignored.
  * Threads: one thread a net.
  */
@@ -79,7 +79,7 @@ void	net_pause_again(struct net *n);
  * 1 when there is an answer, 0 when the line asked for nothing; a wait is
  * refused here, it belongs to sources.
  */
-int	net_command(struct net *n, const char *line, struct buf *reply);
+int	net_run_command(struct net *n, const char *line, struct buf *reply);
 
 /*
  * Take lines from fd (which becomes the net's) until its end: a scenario.  All
@@ -94,12 +94,12 @@ enum net_state	net_state(const struct net *n);
 /* Does the scenario wait for the address of a host name? */
 bool	net_is_resolving(const struct net *n);
 /* The first line of the scenario that is still to come, or is waited at; 0. */
-uint64_t net_unfinished(const struct net *n);
+uint64_t net_find_unfinished_line(const struct net *n);
 uint64_t net_seed(const struct net *n);	/* as it is now */
-uint64_t net_traced(const struct net *n);	/* events so far */
+uint64_t net_count_trace_events(const struct net *n);	/* events so far */
 /* Has memory run out for a line of logs[0], or of the trace? */
-bool	net_log_gap(const struct net *n);
-bool	net_trace_gap(const struct net *n);
+bool	net_log_has_gap(const struct net *n);
+bool	net_trace_has_gap(const struct net *n);
 /* Why a line of the scenario failed; *status is 0 if none has. */
 const char *net_failure(const struct net *n, int *status);
 

@@ -90,7 +90,7 @@ poll_lookup(struct net *n, void *source)
 	else
 		answer_fail(&a, EX_UNAVAILABLE, "%s: cannot look up the host "
 		    "name: %s", s->wait->to, why);
-	n->loop.news = true;		/* See net_is_resolving(). */
+	n->loop.skip_sleep = true;		/* See net_is_resolving(). */
 	source_end_wait(s, &a);
 }
 

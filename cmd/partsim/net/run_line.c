@@ -65,7 +65,7 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 		return;
 	}
 	/* What was scheduled before it and is due comes first. */
-	if (past && n->ctl->scheds_cnt > 0 && timers_due(&n->loop))
+	if (past && n->ctl->scheds_cnt > 0 && timers_are_due(&n->loop))
 		past = false;
 	if (c->verb == NETCTL_WAIT && s != NULL) {
 		(void)source_wait(s, c->text, a);
@@ -90,7 +90,7 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 		ignored.by = a->by;
 		ignored.status = 0;
 		ignored.result.len = 0;
-		if (verb_obey(n, c, &ignored) == -1) {
+		if (verb_run(n, c, &ignored) == -1) {
 			a->status = ignored.status;
 			(void)strlcpy(a->err, ignored.err, sizeof(a->err));
 		} else {
@@ -100,7 +100,7 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 	}
 	buf_release(&ignored.result);
 	if (a->status == 0) {
-		(void)verb_obey(n, c, a);
+		(void)verb_run(n, c, a);
 		log_answer(n, c, a, a->by);
 		if (s != NULL)
 			s->quits = c->verb == NETCTL_QUIT;
@@ -129,7 +129,7 @@ obey_line(struct net *n, const char *line, struct source *s,
 }
 
 int
-net_line(struct net *n, const char *line, struct source *s,
+net_run_line(struct net *n, const char *line, struct source *s,
     struct buf *reply)
 {
 	struct answer a = { .body = reply,
@@ -163,20 +163,21 @@ net_line(struct net *n, const char *line, struct source *s,
 }
 
 int
-net_command(struct net *n, const char *line, struct buf *reply)
+net_run_command(struct net *n, const char *line, struct buf *reply)
 {
 	int r;
 
 	loop_now(&n->loop);
-	r = net_line(n, line, NULL, reply);
+	r = net_run_line(n, line, NULL, reply);
 	if (n->traffic->end_turn != NULL)
 		n->traffic->end_turn(n);
-	n->loop.news = true;			/* it may be what a source waits for */
+	/* it may be what a source waits for */
+	n->loop.skip_sleep = true;
 	return r != 0;
 }
 
 int
-obey_later(struct net *n, const char *line, const char *by,
+net_run_background_line(struct net *n, const char *line, const char *by,
     uint64_t line_no)
 {
 	struct buf body = { 0 };
@@ -184,10 +185,10 @@ obey_later(struct net *n, const char *line, const char *by,
 	int rc = obey_line(n, line, NULL, &a);
 
 	if (rc == -1 && line_no > 0) {
-		net_fail(n, a.status, line_no, a.err);
+		net_fail_scenario(n, a.status, line_no, a.err);
 	} else if (rc == -1) {
 		log_note(n, "failed", "failed: %s: %s", line, a.err);
-		net_warn_late(n, line, a.err);
+		net_warn_background(n, line, a.err);
 	}
 	buf_release(&a.result);
 	buf_release(&body);

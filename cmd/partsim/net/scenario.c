@@ -26,19 +26,21 @@ scenario_run(struct source *s)
 	if (n->ctl->state == NET_QUIT && n->ctl->failure_status == 0)
 		n->ctl->late_line_no = s->line_no;
 	while (!s->waiting && n->ctl->state == NET_RUNNING &&
-	    source_line(s, line) == 1) {
+	    source_read_line(s, line) == 1) {
 		s->line_no++;
 		reply.len = 0;
-		if (net_line(n, line, s, &reply) == -1) {
+		if (net_run_line(n, line, s, &reply) == -1) {
 			char *message;
 			long status;
 
 			reply.data[reply.len - 1] = '\0';
 			status = strtol((char *)reply.data + 4, &message, 10);
-			net_fail(n, (int)status, s->line_no, message + 1);
+			net_fail_scenario(n, (int)status, s->line_no,
+			    message + 1);
 		}
 		if (s->closing)
-			net_fail(n, EX_OSERR, s->line_no, "out of memory");
+			net_fail_scenario(n, EX_OSERR, s->line_no,
+			    "out of memory");
 	}
 	buf_release(&reply);
 	return s->waiting && n->ctl->state == NET_RUNNING;
@@ -167,6 +169,6 @@ net_scenario(struct net *n, int fd, const char *name, char *err,
 	s->at_eof = true;
 	n->ctl->scenario = s;
 	n->ctl->state = NET_RUNNING;
-	source_rerun(s);
+	source_run(s);
 	return 0;
 }

@@ -26,10 +26,10 @@ source_end_wait(struct source *s, const struct answer *a)
 	if (a->status != 0 && s->fd != -1)
 		(void)buf_printf(&s->out, "err %d %s\n", a->status, a->err);
 	else if (a->status != 0)
-		net_fail(n, a->status, s->line_no, a->err);
+		net_fail_scenario(n, a->status, s->line_no, a->err);
 	else if (s->fd != -1 && !a->deferred)
 		(void)buf_put_str(&s->out, "ok\n");
-	source_rerun(s);
+	source_run(s);
 }
 
 static void
@@ -48,7 +48,7 @@ wait_ran_out(struct net *n, void *arg)
 
 	/* It may have come at the last moment. */
 	if (s->wait->what == NETCTL_PLAIN ||
-	    condition(n, s->wait, &a, why, sizeof(why)) == 0)
+	    condition_check(n, s->wait, &a, why, sizeof(why)) == 0)
 		answer_fail(&a, EX_TEMPFAIL, "waited %s in vain: %s",
 		    num_format_duration(s->wait->within_ns, time, sizeof(time)),
 		    why);
@@ -61,7 +61,7 @@ wait_holds(struct source *s, struct answer *a)
 {
 	char why[NETCTL_ERR_MAX];
 
-	return condition(s->net, s->wait, a, why, sizeof(why));
+	return condition_check(s->net, s->wait, a, why, sizeof(why));
 }
 
 /* No event tells of a new listener, and a look in every turn costs too much. */
@@ -130,7 +130,7 @@ whose_turn(const struct net *n, struct answer *a)
 }
 
 void
-sources_check(struct net *n)
+sources_check_waits(struct net *n)
 {
 	struct answer a = { 0 };
 	struct source *s;

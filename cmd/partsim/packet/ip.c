@@ -41,8 +41,8 @@ packet_parse(struct packet *p, unsigned char *data, size_t len)
 	if (tcp.doff < 5 || (size_t)4 * tcp.doff > p->payload)
 		return false;
 	p->payload -= (size_t)4 * tcp.doff;
-	p->calls = tcp.syn && !tcp.ack;
-	p->accepts = tcp.syn && tcp.ack;
+	p->is_syn = tcp.syn && !tcp.ack;
+	p->is_syn_ack = tcp.syn && tcp.ack;
 	if (card.gso_size < p->payload &&
 	    p->len - p->payload + card.gso_size <= PACKET_SEGMENT_MAX)
 		p->mss = card.gso_size;
@@ -71,7 +71,7 @@ put_header(unsigned char *to, struct iphdr ip)
 }
 
 void
-packet_mark(const struct packet *p)
+packet_mark_congestion(const struct packet *p)
 {
 	struct iphdr ip;
 

@@ -25,14 +25,14 @@ struct packet {
 	size_t mss;		/* payload of each segment; 0: it is only one */
 	uint32_t to;		/* address */
 	bool tcp;
-	bool calls, accepts;	/* SYN; SYN with ACK */
+	bool is_syn, is_syn_ack;	/* SYN; SYN with ACK */
 };
 
 /* False: it is no whole IPv4 packet.  data stays the caller's. */
 bool	packet_parse(struct packet *p, unsigned char *data, size_t len);
 
 /* Ask a TCP sender to slow down, if it understands ECN (RFC 3168). */
-void	packet_mark(const struct packet *p);
+void	packet_mark_congestion(const struct packet *p);
 
 /* Cut segment i, from 0, of a packet with an mss; false after the last one. */
 bool	packet_segment(const struct packet *p, size_t i, struct packet *segment,

@@ -31,14 +31,14 @@ struct waiter {
 
 STAILQ_HEAD(waiters, waiter);
 
-struct lane {
+struct link_queue {
 	struct waiters queue;
 	struct waiter *swap;		/* reorder: goes after the next packet */
 	uint64_t entered;		/* packets that met a fault: the dice */
 	uint64_t payload;		/* bytes that wait */
 	int64_t spent_ns;		/* the rate is used up to here */
 	struct timer timer, swap_timer;
-	struct later more;
+	struct loop_task more;
 };
 
 static struct route
@@ -53,7 +53,7 @@ bite(struct net *n, struct link *l, unsigned int kinds)
 {
 	for (enum fault_kind k = 0; k < FAULT_KINDS; k++)
 		if (l->faults & kinds & FAULT_BIT(k))
-			fault_effect(n, l, k);
+			fault_count_effect(n, l, k);
 }
 
 /* --- the fates of a packet ----------------------------------------------- */
@@ -70,13 +70,13 @@ deliver(struct net *n, struct link *l, const struct packet *p,
 	}
 	l->packets++;
 	l->carried += p->payload;
-	if (p->accepts)
+	if (p->is_syn_ack)
 		n->links[l->to->index][l->from->index]->opened++;
-	trace_seen(n, SEEN_BYTES, route_of(l), sent_ns, p->payload);
+	trace_add_event(n, TRACE_BYTES, route_of(l), sent_ns, p->payload);
 	if (all->pcap != NULL) {
-		capture_put(all->pcap, p->data + PACKET_ETHER_AT,
+		pcap_write_frame(all->pcap, p->data + PACKET_ETHER_AT,
 		    p->len - PACKET_ETHER_AT);
-		later_add(&n->loop, &all->flush);
+		loop_defer(&n->loop, &all->flush);
 	}
 }
 
@@ -84,7 +84,8 @@ static void
 lose(struct net *n, struct link *l, const struct packet *p)
 {
 	l->dropped += p->payload;
-	trace_seen(n, SEEN_DROPPED, route_of(l), n->loop.now_ns, p->payload);
+	trace_add_event(n, TRACE_DROPPED, route_of(l), n->loop.now_ns,
+	    p->payload);
 }
 
 /* Meet the faults that block the link, if any; false: the packet is lost. */
@@ -94,7 +95,7 @@ survives_block(struct net *n, struct link *l, const struct packet *p)
 	if (!(l->faults & FAULT_BLOCKS))
 		return true;
 	bite(n, l, FAULT_BLOCKS);
-	if (p->tcp && !link_stopped(l, NETCTL_MODE_DROP, true))
+	if (p->tcp && !link_has_block(l, NETCTL_MODE_DROP, true))
 		return true;
 	lose(n, l, p);
 	return false;
@@ -107,7 +108,8 @@ count_held(struct net *n, struct link *l, struct waiter *w)
 		return;
 	w->held = true;
 	l->held_ever += w->packet.payload;
-	trace_seen(n, SEEN_HELD, route_of(l), w->sent_ns, w->packet.payload);
+	trace_add_event(n, TRACE_HELD, route_of(l), w->sent_ns,
+	    w->packet.payload);
 }
 
 /* NULL: there is no room, and the packet is lost.  An empty lane has room. */
@@ -130,7 +132,7 @@ waiter_new(struct net *n, struct link *l, const struct packet *p,
 		w->clock = trace_sent(n, route_of(l), p->payload);
 	l->buffered += size;
 	n->buffered += size;
-	l->lane->payload += p->payload;
+	l->link_queue->payload += p->payload;
 	count_held(n, l, w);
 	return w;
 }
@@ -140,7 +142,7 @@ waiter_free(struct net *n, struct link *l, struct waiter *w)
 {
 	l->buffered -= sizeof(*w) + w->packet.len;
 	n->buffered -= sizeof(*w) + w->packet.len;
-	l->lane->payload -= w->packet.payload;
+	l->link_queue->payload -= w->packet.payload;
 	free(w->clock);
 	free(w);
 }
@@ -159,8 +161,8 @@ paid_at(const struct link *l, const struct waiter *w)
 	for (int k = FAULT_RATE; k <= FAULT_CHAOS_RATE; k++)
 		if (l->fault[k].on && l->fault[k].number < rate)
 			rate = l->fault[k].number;
-	if (from < l->lane->spent_ns)
-		from = l->lane->spent_ns;
+	if (from < l->link_queue->spent_ns)
+		from = l->link_queue->spent_ns;
 	return from + (int64_t)((w->packet.len - PACKET_IP_AT) * NUM_NS_PER_S /
 	    rate);
 }
@@ -170,7 +172,7 @@ static void
 run(struct net *n, void *link)
 {
 	struct link *l = link;
-	struct lane *q = l->lane;
+	struct link_queue *q = l->link_queue;
 	struct waiter *w;
 	int64_t paid, at;
 
@@ -183,8 +185,9 @@ run(struct net *n, void *link)
 			return;
 		}
 		/* Each packet provokes answers, which need room in the rings. */
-		if (cnt == RUN_MAX || (cnt > 0 && tap_crowded(n->packets->tap))) {
-			later_add(&n->loop, &q->more);
+		if (cnt == RUN_MAX ||
+		    (cnt > 0 && tap_is_crowded(n->packets->tap))) {
+			loop_defer(&n->loop, &q->more);
 			return;
 		}
 		if (paid > w->due_ns)
@@ -200,7 +203,7 @@ run(struct net *n, void *link)
 }
 
 static void
-queue_swap(struct net *n, struct lane *q)
+queue_swap(struct net *n, struct link_queue *q)
 {
 	if (q->swap != NULL)
 		STAILQ_INSERT_TAIL(&q->queue, q->swap, entry);
@@ -211,14 +214,14 @@ queue_swap(struct net *n, struct lane *q)
 static void
 swap_ran_out(struct net *n, void *link)
 {
-	queue_swap(n, ((struct link *)link)->lane);
+	queue_swap(n, ((struct link *)link)->link_queue);
 	run(n, link);
 }
 
 void
-lane_deliver_due(struct net *n, struct link *l)
+link_queue_deliver_due(struct net *n, struct link *l)
 {
-	if (l->lane != NULL)
+	if (l->link_queue != NULL)
 		run(n, l);
 }
 
@@ -226,7 +229,7 @@ lane_deliver_due(struct net *n, struct link *l)
 static void
 refresh(struct net *n, struct link *l)
 {
-	struct lane *q = l->lane;
+	struct link_queue *q = l->link_queue;
 	struct waiters old = STAILQ_HEAD_INITIALIZER(old);
 	int64_t now = n->loop.now_ns, latest = now;
 	struct waiter *w;
@@ -249,7 +252,7 @@ refresh(struct net *n, struct link *l)
 			w->due_ns = now;
 		STAILQ_INSERT_TAIL(&q->queue, w, entry);
 	}
-	later_add(&n->loop, &q->more);
+	loop_defer(&n->loop, &q->more);
 }
 
 void
@@ -258,7 +261,7 @@ packets_set_fault(struct net *n, struct link *l, enum fault_kind kind,
 {
 	fault_store(n, l, kind, c);
 	hits->links++;
-	if (l->lane != NULL)
+	if (l->link_queue != NULL)
 		refresh(n, l);
 }
 
@@ -269,20 +272,20 @@ packets_lift_faults(struct net *n, struct link *l, unsigned int kinds,
 	if (fault_remove(n, l, kinds) == 0)
 		return;
 	hits->links++;
-	if (l->lane != NULL)
+	if (l->link_queue != NULL)
 		refresh(n, l);
 }
 
 /* --- entering ------------------------------------------------------------ */
 
-static struct link_rand
+static struct rand_key
 dice(const struct net *n, const struct link *l, enum fault_kind k)
 {
-	struct link_rand key = link_rand_key(n->seed);
+	struct rand_key key = rand_from_seed(n->seed);
 
-	key = link_rand_text(link_rand_text(key, l->from->name), l->to->name);
-	return link_rand_number(link_rand_text(key, fault_names[k]),
-	    l->lane->entered);
+	key = rand_mix_text(rand_mix_text(key, l->from->name), l->to->name);
+	return rand_mix_number(rand_mix_text(key, fault_names[k]),
+	    l->link_queue->entered);
 }
 
 /* Is the newest packet drawn for a loss, a dup or a reorder? */
@@ -292,13 +295,13 @@ is_drawn(struct net *n, struct link *l, enum fault_kind k)
 	struct fault *f = &l->fault[k];
 
 	if (!f->on || (f->count > 0 && f->used >= f->count) ||
-	    link_rand_unit(dice(n, l, k)) >= f->p)
+	    rand_draw_unit(dice(n, l, k)) >= f->p)
 		return false;
 	f->used++;
-	fault_effect(n, l, k);
+	fault_count_effect(n, l, k);
 	log_decision(n, &(struct decision){ .kind = (unsigned char)k,
-	    .from = (unsigned char)l->from->index, .socket = "",
-	    .to = (unsigned char)l->to->index, .frame = l->lane->entered });
+	    .from = (unsigned char)l->from->index, .socket = "", .to =
+	    (unsigned char)l->to->index, .frame = l->link_queue->entered });
 	return true;
 }
 
@@ -310,10 +313,10 @@ draw_delay(struct net *n, struct link *l)
 
 	for (enum fault_kind k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
 		f = &l->fault[k];
-		if (f->on && (ns = link_rand_delay(dice(n, l, k), f->time_ns,
+		if (f->on && (ns = rand_draw_delay(dice(n, l, k), f->time_ns,
 		    f->time2_ns, f->dist)) > 0) {
 			sum += ns;
-			fault_effect(n, l, k);
+			fault_count_effect(n, l, k);
 		}
 	}
 	return sum;
@@ -322,7 +325,7 @@ draw_delay(struct net *n, struct link *l)
 static void
 enter(struct net *n, struct link *l, const struct packet *p)
 {
-	struct lane *q = l->lane;
+	struct link_queue *q = l->link_queue;
 	struct waiter *w, *twin;
 
 	q->entered += l->faults != 0;
@@ -349,19 +352,19 @@ lane_new(struct net *n, struct link *l)
 {
 	if (timers_reserve(&n->loop, LANE_TIMERS) == -1)
 		return -1;
-	if ((l->lane = malloc(sizeof(*l->lane))) == NULL) {
+	if ((l->link_queue = malloc(sizeof(*l->link_queue))) == NULL) {
 		timers_release(&n->loop, LANE_TIMERS);
 		return -1;
 	}
-	*l->lane = (struct lane){ .timer = { .fire = run, .arg = l },
-	    .swap_timer = { .fire = swap_ran_out, .arg = l },
+	*l->link_queue = (struct link_queue){ .timer = { .fire = run,
+	    .arg = l }, .swap_timer = { .fire = swap_ran_out, .arg = l },
 	    .more = { .run = run, .arg = l } };
-	STAILQ_INIT(&l->lane->queue);
+	STAILQ_INIT(&l->link_queue->queue);
 	return 0;
 }
 
 void
-lane_take(struct net *n, struct link *l, const struct packet *p)
+link_queue_submit(struct net *n, struct link *l, const struct packet *p)
 {
 	unsigned char data[PACKET_SEGMENT_MAX];
 	struct packet segment;
@@ -370,10 +373,10 @@ lane_take(struct net *n, struct link *l, const struct packet *p)
 		deliver(n, l, p, n->loop.now_ns);
 		return;
 	}
-	l->deferred += p->calls && (l->faults & FAULT_BLOCKS);
+	l->deferred += p->is_syn && (l->faults & FAULT_BLOCKS);
 	if (!survives_block(n, l, p))
 		return;
-	if (l->lane == NULL && lane_new(n, l) == -1) {
+	if (l->link_queue == NULL && lane_new(n, l) == -1) {
 		n->packets->overflow++;
 		return;
 	}
@@ -386,9 +389,9 @@ lane_take(struct net *n, struct link *l, const struct packet *p)
 }
 
 void
-lane_free(struct net *n, struct link *l)
+link_queue_free(struct net *n, struct link *l)
 {
-	struct lane *q = l->lane;
+	struct link_queue *q = l->link_queue;
 	struct waiter *w;
 
 	if (q == NULL)
@@ -400,12 +403,12 @@ lane_free(struct net *n, struct link *l)
 	}
 	timer_disarm(&n->loop, &q->timer);
 	timers_release(&n->loop, LANE_TIMERS);
-	later_drop(&n->loop, &q->more);
+	loop_cancel_deferred(&n->loop, &q->more);
 	free(q);
 }
 
 uint64_t
-packets_waiting(const struct link *l)
+packets_count_queued(const struct link *l)
 {
-	return l->lane != NULL ? l->lane->payload : 0;
+	return l->link_queue != NULL ? l->link_queue->payload : 0;
 }

@@ -41,14 +41,14 @@ forward(struct net *n, unsigned int from, const struct packet *p)
 	bool is_routable = false;
 
 	/* Otherwise TCP sends ever more, until the rings lose packets. */
-	if (tap_crowded(n->packets->tap))
-		packet_mark(p);
+	if (tap_is_crowded(n->packets->tap))
+		packet_mark_congestion(p);
 	for (unsigned int to = 0; to < n->nodes_cnt; to++) {
 		if (!to_all && p->to != HOST_ADDR(to))
 			continue;
 		is_routable = true;
 		if (n->links[from][to] != NULL)
-			lane_take(n, n->links[from][to], p);
+			link_queue_submit(n, n->links[from][to], p);
 	}
 	if (!is_routable)
 		log_unroutable_once(n, from, p->to);
@@ -67,7 +67,7 @@ receive(struct net *n, struct watch *w, uint32_t events)
 		loop_now(&n->loop);
 		if (f.from < n->nodes_cnt && packet_parse(&p, f.data, f.len))
 			forward(n, f.from, &p);
-		tap_done(t);
+		tap_release_frame(t);
 	}
 }
 
@@ -81,7 +81,8 @@ packets_carry_until(struct net *n, struct mono deadline)
 		for (size_t i = 0; i < n->nodes_cnt; i++)
 			for (size_t j = 0; j < n->nodes_cnt; j++)
 				if (n->links[i][j] != NULL)
-					lane_deliver_due(n, n->links[i][j]);
+					link_queue_deliver_due(n,
+					    n->links[i][j]);
 	} while (n->loop.now_ns < deadline.ns);
 }
 
@@ -105,7 +106,7 @@ packets_open(struct net *n, const int taps[HOST_TAPS], FILE *pcap)
 	    .watch = { .event = receive, .owner = t },
 	    .flush = { .run = flush, .arg = pcap } };
 	if (pcap != NULL)
-		capture_begin(pcap);
+		pcap_write_header(pcap);
 	for (int i = 0; i < HOST_TAPS; i++)
 		if (loop_watch(n->loop.epoll, taps[i], &n->packets->watch,
 		    EPOLLIN) == -1)
@@ -121,14 +122,14 @@ packets_close(struct net *n)
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++)
 			if (n->links[i][j] != NULL)
-				lane_free(n, n->links[i][j]);
-	later_drop(&n->loop, &n->packets->flush);
+				link_queue_free(n, n->links[i][j]);
+	loop_cancel_deferred(&n->loop, &n->packets->flush);
 	tap_close(n->packets->tap);
 	free(n->packets);
 }
 
 uint64_t
-packets_overflow(const struct net *n)
+packets_count_overflow(const struct net *n)
 {
-	return n->packets->overflow += tap_dropped(n->packets->tap);
+	return n->packets->overflow += tap_count_dropped(n->packets->tap);
 }

@@ -33,9 +33,9 @@ void	packets_lift_faults(struct net *n, struct link *l, unsigned int kinds,
 	    struct fault_hits *hits);
 
 /* Packets that were lost for want of room, and not by a fault. */
-uint64_t packets_overflow(const struct net *n);
+uint64_t packets_count_overflow(const struct net *n);
 
 /* Bytes of payload that wait on a link. */
-uint64_t packets_waiting(const struct link *l);
+uint64_t packets_count_queued(const struct link *l);
 
 #endif /* CMD_PARTSIM_PACKET_PACKET_H */

@@ -183,7 +183,7 @@ tap_peek(struct tap *t, struct tap_frame *f)
 }
 
 void
-tap_done(struct tap *t)
+tap_release_frame(struct tap *t)
 {
 	struct ring *r = t->peeked;
 
@@ -193,7 +193,7 @@ tap_done(struct tap *t)
 }
 
 bool
-tap_crowded(const struct tap *t)
+tap_is_crowded(const struct tap *t)
 {
 	for (int i = 0; i < HOST_TAPS; i++)
 		if (is_filled(slot(&t->rings[i], t->rings[i].cnt / 8)))
@@ -202,7 +202,7 @@ tap_crowded(const struct tap *t)
 }
 
 uint64_t
-tap_dropped(const struct tap *t)
+tap_count_dropped(const struct tap *t)
 {
 	struct tpacket_stats stats;
 	socklen_t len = sizeof(stats);

@@ -67,7 +67,7 @@ put_json(struct buf *b, const struct log_line *ll)
 }
 
 int
-log_put(struct buf *b, const struct log_line *ll, bool json)
+log_format_line(struct buf *b, const struct log_line *ll, bool json)
 {
 	return json ? put_json(b, ll) : put_text(b, ll);
 }
@@ -81,7 +81,7 @@ write_line(const struct net *n, const struct log_line *ll, FILE *to)
 
 	if (to == NULL)
 		return true;
-	whole = ll->text != NULL && log_put(&b, ll, n->log->json) == 0;
+	whole = ll->text != NULL && log_format_line(&b, ll, n->log->json) == 0;
 	if (whole)
 		fprintf(to, "%.*s\n", (int)b.len, (char *)b.data);
 	else
@@ -117,15 +117,15 @@ add(struct net *n, bool comment, const char *ev, const char *text,
 	ll.result = result != NULL && result[0] != '\0' ? strdup(result) : NULL;
 	ll.by = by != NULL ? strdup(by) : NULL;
 	if (n->log->lines == NULL)
-		n->log->lines = calloc(LINK_LOG_LINES, sizeof(*n->log->lines));
+		n->log->lines = calloc(LOG_LINES_MAX, sizeof(*n->log->lines));
 	if (!write_line(n, &ll, n->log->files[0]))
 		n->log->gap = true;
 	(void)write_line(n, &ll, n->log->files[1]);
 	/* Comments leave half of the room to what replays. */
 	size = strlen(text) + (result != NULL ? strlen(result) : 0);
 	if (n->log->lines == NULL || ll.text == NULL ||
-	    n->log->cnt >= LINK_LOG_LINES / (comment ? 2 : 1) ||
-	    n->log->bytes + size > LINK_LOG_BYTES / (comment ? 2 : 1)) {
+	    n->log->cnt >= LOG_LINES_MAX / (comment ? 2 : 1) ||
+	    n->log->bytes + size > LOG_BYTES_MAX / (comment ? 2 : 1)) {
 		line_release(&ll);
 		n->log->lost++;
 		return;
@@ -143,7 +143,7 @@ log_verb(struct net *n, const char *ev, const char *text,
 }
 
 void
-log_aside(struct net *n, const char *ev, const char *text,
+log_verb_as_comment(struct net *n, const char *ev, const char *text,
     const char *result, const char *by)
 {
 	add(n, true, ev, text, result, by);
@@ -159,14 +159,14 @@ log_blank_controls(char *text)
 }
 
 void
-log_about(struct net *n, const char *event, const struct node *node,
+log_node_event(struct net *n, const char *event, const struct node *node,
     char *detail)
 {
 	char text[2 * NETCTL_NAME_MAX];
 
 	log_blank_controls(detail);
 	(void)snprintf(text, sizeof(text), "%s %s", event, node->name);
-	log_aside(n, event, text, detail, NULL);
+	log_verb_as_comment(n, event, text, detail, NULL);
 }
 
 void
@@ -187,7 +187,7 @@ log_decision(struct net *n, const struct decision *d)
 	struct decision *more;
 	size_t cap;
 
-	if (n->log->decisions_cnt == LINK_DECISIONS) {
+	if (n->log->decisions_cnt == LOG_DECISIONS_MAX) {
 		n->log->decisions_lost++;
 		return;
 	}

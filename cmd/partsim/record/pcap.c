@@ -8,7 +8,7 @@
 #define ETHERNET	1U
 
 void
-capture_begin(FILE *to)
+pcap_write_header(FILE *to)
 {
 	unsigned char head[24] = { 0 };
 
@@ -22,7 +22,7 @@ capture_begin(FILE *to)
 }
 
 void
-capture_put(FILE *to, const void *frame, size_t len)
+pcap_write_frame(FILE *to, const void *frame, size_t len)
 {
 	int64_t now = wall_now_ns();
 	unsigned char head[16];

@@ -11,10 +11,10 @@
 
 #include "cmd/partsim/model/model.h"
 
-#define LINK_LOG_LINES	65536U		/* kept for the log verb */
-#define LINK_LOG_BYTES	(16U << 20)	/* of text in them */
-#define LINK_DECISIONS	131072U		/* kept for log -d */
-#define LINK_SEEN_MAX	4096U		/* events kept for the diagram */
+#define LOG_LINES_MAX	65536U		/* kept for the log verb */
+#define LOG_BYTES_MAX	(16U << 20)	/* of text in them */
+#define LOG_DECISIONS_MAX	131072U		/* kept for log -d */
+#define TRACE_RING_LEN	4096U		/* events kept for the diagram */
 
 struct log_line {
 	int64_t t_ns, wall_ns;
@@ -25,18 +25,19 @@ struct log_line {
 };
 
 struct decision {
-	unsigned char from, to, kind, dialler;
+	unsigned char from, to, kind, side;
 	const char *socket;		/* its name, which lasts as long as the net */
 	uint64_t ordinal, frame;
 };
 
-/* Those before SEEN_VERB count bytes. */
-enum seen_kind { SEEN_BYTES, SEEN_HELD, SEEN_DROPPED, SEEN_VERB, SEEN_OPEN,
-	SEEN_DEFERRED, SEEN_RESET };
+/* Those before TRACE_VERB count bytes. */
+enum trace_kind { TRACE_BYTES, TRACE_HELD, TRACE_DROPPED, TRACE_VERB,
+    TRACE_OPEN,
+	TRACE_DEFERRED, TRACE_RESET };
 
-struct seen {
+struct trace_event {
 	int64_t sent_ns, at_ns;
-	enum seen_kind kind;
+	enum trace_kind kind;
 	unsigned char from, to;
 	uint64_t ordinal, bytes, times;
 	uint64_t verbs;			/* begun by then */
@@ -64,8 +65,8 @@ struct log {
 struct trace {
 	FILE *file;			/* or NULL */
 	bool gap;			/* no memory for a line of it */
-	struct seen *seen;
-	uint64_t seen_cnt;
+	struct trace_event *events;
+	uint64_t events_cnt;
 	uint32_t *clocks;		/* nodes x nodes, with a file */
 	uint64_t traced;
 };
@@ -76,32 +77,33 @@ int	log_open(struct net *n, FILE *const files[2], bool json);
 void	log_verb(struct net *n, const char *ev, const char *text,
 	    const char *result, const char *by);
 /* The same for what another run cannot repeat: a comment. */
-void	log_aside(struct net *n, const char *ev, const char *text,
+void	log_verb_as_comment(struct net *n, const char *ev, const char *text,
 	    const char *result, const char *by);
 /* The user's words must not break a line of the log or of an answer. */
 void	log_blank_controls(char *text);
 /* A comment "EVENT NODE # DETAIL".  It calls log_blank_controls(detail). */
-void	log_about(struct net *n, const char *event, const struct node *node,
-	    char *detail);
+void	log_node_event(struct net *n, const char *event,
+	    const struct node *node, char *detail);
 void	log_note(struct net *n, const char *ev, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	log_decision(struct net *n, const struct decision *d);
-int	log_put(struct buf *b, const struct log_line *ll, bool json);
+int	log_format_line(struct buf *b, const struct log_line *ll, bool json);
 void	log_free(struct net *n);
 
 /* pcap.c */
-void	capture_begin(FILE *to);
-void	capture_put(FILE *to, const void *frame, size_t len);
+void	pcap_write_header(FILE *to);
+void	pcap_write_frame(FILE *to, const void *frame, size_t len);
 
 /* trace.c */
 int	trace_open(struct net *n, FILE *file);
-void	trace_node(struct net *n);
-void	trace_seen(struct net *n, enum seen_kind kind,
+void	trace_add_node(struct net *n);
+void	trace_add_event(struct net *n, enum trace_kind kind,
 	    struct route r, int64_t sent_ns, uint64_t bytes);
 void	trace_verb(struct net *n, const char *text);
 /* The clock of the sender, to go with the bytes; NULL: none is kept. */
 uint32_t *trace_sent(struct net *n, struct route r, uint64_t bytes);
-uint32_t *trace_copy(const uint32_t *clock);	/* likewise; NULL is allowed */
+/* likewise; NULL is allowed */
+uint32_t *trace_copy_clock(const uint32_t *clock);
 void	trace_delivered(struct net *n, struct route r,
 	    const uint32_t *clock, uint64_t bytes);
 void	trace_free(struct net *n);

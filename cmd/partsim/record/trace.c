@@ -20,8 +20,8 @@ trace_open(struct net *n, FILE *file)
 	if ((n->trace = calloc(1, sizeof(*n->trace))) == NULL)
 		return -1;
 	n->trace->file = file;
-	if ((n->trace->seen = calloc(LINK_SEEN_MAX,
-	    sizeof(*n->trace->seen))) == NULL)
+	if ((n->trace->events = calloc(TRACE_RING_LEN,
+	    sizeof(*n->trace->events))) == NULL)
 		return -1;
 	if (n->trace->file == NULL)
 		return 0;
@@ -35,11 +35,11 @@ trace_open(struct net *n, FILE *file)
 }
 
 void
-trace_node(struct net *n)
+trace_add_node(struct net *n)
 {
 	const struct node *b = n->nodes[n->nodes_cnt - 1];
 
-	if (n->trace->clocks != NULL && b->index != LINK_UNKNOWN)
+	if (n->trace->clocks != NULL && b->index != NODE_UNKNOWN)
 		n->trace->clocks[b->index * ROW + b->index] = 0;
 }
 
@@ -89,11 +89,11 @@ trace_sent(struct net *n, struct route r, uint64_t bytes)
 	row = n->trace->clocks + from->index * ROW;
 	row[from->index]++;
 	write_event(n, from, "send", bytes, r.link->to, r.ordinal);
-	return trace_copy(row);
+	return trace_copy_clock(row);
 }
 
 uint32_t *
-trace_copy(const uint32_t *clock)
+trace_copy_clock(const uint32_t *clock)
 {
 	uint32_t *copy = clock == NULL ? NULL : malloc(ROW * sizeof(*copy));
 
@@ -122,19 +122,20 @@ trace_delivered(struct net *n, struct route r,
 }
 
 void
-trace_seen(struct net *n, enum seen_kind kind, struct route r,
+trace_add_event(struct net *n, enum trace_kind kind, struct route r,
     int64_t sent_ns, uint64_t bytes)
 {
 	unsigned char from = (unsigned char)r.link->from->index;
 	unsigned char to = (unsigned char)r.link->to->index;
-	bool of_bytes = kind < SEEN_VERB;
-	struct seen *s;
+	bool of_bytes = kind < TRACE_VERB;
+	struct trace_event *s;
 
 	if (of_bytes && bytes == 0)
 		return;
 	/* A run of the same is one event. */
-	if (of_bytes && n->trace->seen_cnt > 0) {
-		s = &n->trace->seen[(n->trace->seen_cnt - 1) % LINK_SEEN_MAX];
+	if (of_bytes && n->trace->events_cnt > 0) {
+		s = &n->trace->events[(n->trace->events_cnt -
+		    1) % TRACE_RING_LEN];
 		if (s->kind == kind && s->from == from && s->to == to &&
 		    s->ordinal == r.ordinal && s->verbs == n->verbs) {
 			s->bytes += bytes;
@@ -143,8 +144,8 @@ trace_seen(struct net *n, enum seen_kind kind, struct route r,
 			return;
 		}
 	}
-	s = &n->trace->seen[n->trace->seen_cnt++ % LINK_SEEN_MAX];
-	*s = (struct seen){ .sent_ns = sent_ns, .at_ns = n->loop.now_ns,
+	s = &n->trace->events[n->trace->events_cnt++ % TRACE_RING_LEN];
+	*s = (struct trace_event){ .sent_ns = sent_ns, .at_ns = n->loop.now_ns,
 	    .kind = kind, .from = from, .to = to, .bytes = bytes, .times = 1,
 	    .ordinal = r.ordinal, .verbs = n->verbs };
 }
@@ -153,20 +154,21 @@ trace_seen(struct net *n, enum seen_kind kind, struct route r,
 void
 trace_verb(struct net *n, const char *text)
 {
-	uint64_t i = n->trace->seen_cnt++;
+	uint64_t i = n->trace->events_cnt++;
 	int64_t at = n->loop.now_ns;
-	struct seen *s;
+	struct trace_event *s;
 	size_t cut = sizeof(s->text) - sizeof("...");
 
-	for (; i > 0 && n->trace->seen_cnt - i < LINK_SEEN_MAX; i--) {
-		s = &n->trace->seen[(i - 1) % LINK_SEEN_MAX];
-		if (s->kind == SEEN_VERB || s->verbs != n->verbs)
+	for (; i > 0 && n->trace->events_cnt - i < TRACE_RING_LEN; i--) {
+		s = &n->trace->events[(i - 1) % TRACE_RING_LEN];
+		if (s->kind == TRACE_VERB || s->verbs != n->verbs)
 			break;
 		at = s->at_ns;
-		n->trace->seen[i % LINK_SEEN_MAX] = *s;
+		n->trace->events[i % TRACE_RING_LEN] = *s;
 	}
-	s = &n->trace->seen[i % LINK_SEEN_MAX];
-	*s = (struct seen){ .sent_ns = at, .at_ns = at, .kind = SEEN_VERB };
+	s = &n->trace->events[i % TRACE_RING_LEN];
+	*s = (struct trace_event){ .sent_ns = at, .at_ns = at,
+	    .kind = TRACE_VERB };
 	if (strlcpy(s->text, text, sizeof(s->text)) < sizeof(s->text))
 		return;
 	while (cut > 0 && (text[cut] & 0xc0) == 0x80)	/* within a character */
@@ -189,6 +191,6 @@ trace_free(struct net *n)
 		fflush(n->trace->file);
 	}
 	free(n->trace->clocks);
-	free(n->trace->seen);
+	free(n->trace->events);
 	free(n->trace);
 }

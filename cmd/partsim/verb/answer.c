@@ -60,7 +60,7 @@ answer_warn(struct answer *a, const char *fmt, ...)
 }
 
 void
-answer_hits(struct answer *a, const struct fault_hits *h)
+answer_add_hits(struct answer *a, const struct fault_hits *h)
 {
 	answer_result(a, "links=%" PRIu64 " conns=%" PRIu64, h->links,
 	    h->conns);
@@ -69,15 +69,15 @@ answer_hits(struct answer *a, const struct fault_hits *h)
 		    h->closed);
 	if (h->unframed > 0)
 		answer_result(a, "unframed=%" PRIu64, h->unframed);
-	if (h->deaf != NULL) {
+	if (h->cannot_listen != NULL) {
 		a->done = true;
 		answer_fail(a, EX_CANTCREAT, "%s: it cannot listen again yet: "
-		    "%s", h->deaf, strerror(h->error));
+		    "%s", h->cannot_listen, strerror(h->error));
 	}
 }
 
 void
-body_line(struct answer *a, const char *fmt, ...)
+answer_add_line(struct answer *a, const char *fmt, ...)
 {
 	char *text, *rest;
 	va_list ap;
@@ -103,16 +103,16 @@ body_line(struct answer *a, const char *fmt, ...)
 }
 
 void
-body_buf(struct answer *a, int rc, const struct buf *b)
+answer_add_buf(struct answer *a, int rc, const struct buf *b)
 {
 	if (rc == -1)
 		answer_fail(a, EX_OSERR, "%s", strerror(errno));
 	else
-		body_line(a, "%.*s", (int)b->len, (char *)b->data);
+		answer_add_line(a, "%.*s", (int)b->len, (char *)b->data);
 }
 
 void
-net_fail(struct net *n, int status, uint64_t line_no, const char *why)
+net_fail_scenario(struct net *n, int status, uint64_t line_no, const char *why)
 {
 	struct control *ctl = n->ctl;
 
@@ -124,11 +124,11 @@ net_fail(struct net *n, int status, uint64_t line_no, const char *why)
 	ctl->failure_status = status;
 	if (ctl->state != NET_QUIT)
 		ctl->state = NET_FAILED;
-	n->loop.news = true;
+	n->loop.skip_sleep = true;
 }
 
 void
-net_warn_late(struct net *n, const char *line, const char *why)
+net_warn_background(struct net *n, const char *line, const char *why)
 {
 	if (n->ctl->draining || n->ctl->late_failures == LATE_WARNINGS_MAX)
 		return;
@@ -139,12 +139,14 @@ net_warn_late(struct net *n, const char *line, const char *why)
 }
 
 void
-answer_log_aside(struct net *n, const struct netctl *c, const struct answer *a)
+answer_log_as_comment(struct net *n, const struct netctl *c,
+    const struct answer *a)
 {
 	char result[NETCTL_ERR_MAX] = "";
 
 	if (a->result.len > 0)
 		(void)snprintf(result, sizeof(result), "%.*s",
 		    (int)a->result.len, (const char *)a->result.data);
-	log_aside(n, netctl_verb_name(c->verb), c->rest, result, a->by);
+	log_verb_as_comment(n, netctl_verb_name(c->verb), c->rest, result,
+	    a->by);
 }

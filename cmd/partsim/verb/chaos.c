@@ -24,14 +24,14 @@ smaller(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
-static struct link_rand
+static struct rand_key
 chaos_key(const struct net *n, const char *what)
 {
-	struct link_rand key = link_rand_key(n->seed);
+	struct rand_key key = rand_from_seed(n->seed);
 
-	key = link_rand_text(key, "chaos");
-	key = link_rand_number(key, n->ctl->chaos_step);
-	return link_rand_text(key, what);
+	key = rand_mix_text(key, "chaos");
+	key = rand_mix_number(key, n->ctl->chaos_step);
+	return rand_mix_text(key, what);
 }
 
 static unsigned int
@@ -42,7 +42,7 @@ chaos_kind(const struct net *n)
 	for (unsigned int bit = 1; bit <= n->ctl->chaos.faults; bit <<= 1)
 		if (n->ctl->chaos.faults & bit)
 			kinds[cnt++] = bit;
-	return kinds[link_rand_below(chaos_key(n, "kind"),
+	return kinds[rand_draw_below(chaos_key(n, "kind"),
 	    cnt > 0 ? cnt : 1)];
 }
 
@@ -52,7 +52,7 @@ obey_for_node(struct net *n, const char *verb, const struct node *node)
 	char line[2 * NETCTL_NAME_MAX];
 
 	(void)snprintf(line, sizeof(line), "%s %s", verb, node->name);
-	(void)n->ctl->obey(n, line, "chaos", 0);
+	(void)n->ctl->run_line(n, line, "chaos", 0);
 }
 
 /* Has the user set the node up for these faults of chaos? */
@@ -99,7 +99,7 @@ break_links(struct net *n, const struct node *first)
 {
 	struct control *ctl = n->ctl;
 	size_t m = n->nodes_cnt - 1;
-	size_t distance = link_rand_below(chaos_key(n, "b"), m - 1);
+	size_t distance = rand_draw_below(chaos_key(n, "b"), m - 1);
 	const char *a = first->name;
 	const char *b = n->nodes[(first->index + distance) % m + 1]->name;
 	char line[128];
@@ -107,8 +107,8 @@ break_links(struct net *n, const struct node *first)
 	switch (ctl->chaos.fault) {
 	case NETCTL_CHAOS_PARTITION:
 		(void)snprintf(line, sizeof(line), "partition %s chaos",
-		    link_rand_below(chaos_key(n, "shape"), 3) == 0 && m > 2 ?
-		    "bridge" : link_rand_below(chaos_key(n, "shape"), 3) == 1 ?
+		    rand_draw_below(chaos_key(n, "shape"), 3) == 0 && m > 2 ?
+		    "bridge" : rand_draw_below(chaos_key(n, "shape"), 3) == 1 ?
 		    "one" : "majority");
 		break;
 	case NETCTL_CHAOS_ONEWAY:
@@ -117,12 +117,12 @@ break_links(struct net *n, const struct node *first)
 	case NETCTL_CHAOS_DELAY:
 		(void)snprintf(line, sizeof(line), "delay %s %s %" PRIu64
 		    "ms jitter 5ms chaos", a, b,
-		    5 + link_rand_below(chaos_key(n, "ms"), 196));
+		    5 + rand_draw_below(chaos_key(n, "ms"), 196));
 		break;
 	case NETCTL_CHAOS_RATE:
 		(void)snprintf(line, sizeof(line), "rate %s %s %" PRIu64
 		    "kbps chaos", a, b,
-		    8 + link_rand_below(chaos_key(n, "kb"), 505));
+		    8 + rand_draw_below(chaos_key(n, "kb"), 505));
 		break;
 	case NETCTL_CHAOS_RESET:
 		(void)snprintf(line, sizeof(line), "reset %s %s chaos", a, b);
@@ -131,7 +131,7 @@ break_links(struct net *n, const struct node *first)
 		(void)snprintf(line, sizeof(line), "cut %s %s chaos", a, b);
 		break;
 	}
-	(void)ctl->obey(n, line, "chaos", 0);
+	(void)ctl->run_line(n, line, "chaos", 0);
 	ctl->chaos.idle = false;
 }
 
@@ -139,7 +139,7 @@ static void
 chaos_break(struct net *n)
 {
 	struct chaos *chaos = &n->ctl->chaos;
-	size_t drawn = link_rand_below(chaos_key(n, "a"), n->nodes_cnt - 1);
+	size_t drawn = rand_draw_below(chaos_key(n, "a"), n->nodes_cnt - 1);
 
 	chaos->victim = n->nodes[drawn + 1];
 	chaos->fault = chaos_kind(n);
@@ -167,7 +167,7 @@ chaos_mend(struct net *n)
 	if (chaos->fault & NETCTL_CHAOS_KILLS)
 		chaos_revive(n, chaos->victim);
 	else if (chaos->fault != NETCTL_CHAOS_PAUSE)
-		(void)n->ctl->obey(n, "heal chaos", "chaos", 0);
+		(void)n->ctl->run_line(n, "heal chaos", "chaos", 0);
 	else if (chaos->victim->chaos_paused)
 		obey_for_node(n, "resume", chaos->victim);
 }
@@ -197,11 +197,11 @@ report_failure(struct net *n)
 	const char *why = chaos_explain_failure(chaos);
 
 	if (chaos->line_no > 0) {
-		net_fail(n, EX_UNAVAILABLE, chaos->line_no, why);
+		net_fail_scenario(n, EX_UNAVAILABLE, chaos->line_no, why);
 		return;
 	}
 	log_note(n, "failed", "failed: %s", why);
-	net_warn_late(n, "chaos", why);
+	net_warn_background(n, "chaos", why);
 }
 
 static void
@@ -225,7 +225,7 @@ chaos_fire(struct net *n, void *arg)
 	else
 		chaos_break(n);
 	ctl->chaos.faulty = !ctl->chaos.faulty;
-	at = ctl->chaos.timer.at_ns + min + (int64_t)(link_rand_unit(
+	at = ctl->chaos.timer.at_ns + min + (int64_t)(rand_draw_unit(
 	    chaos_key(n, "time")) * (double)(max - min));
 	timer_arm(&n->loop, &ctl->chaos.timer, smaller(at, ctl->chaos.end_ns));
 }
@@ -252,8 +252,8 @@ chaos_start(struct net *n, const struct netctl *c, struct answer *a)
 	chaos_stop(n, NULL);
 	/* A fault that liveness has kept must not be evidence for this one. */
 	if (n->fault_ever[FAULT_CHAOS])
-		(void)ctl->obey(n, "heal chaos", "chaos", 0);
-	fault_begin_nowhere(n);
+		(void)ctl->run_line(n, "heal chaos", "chaos", 0);
+	fault_begin_without_links(n);
 	n->fault_ever[FAULT_CHAOS] = true;
 	n->fault_effects[FAULT_CHAOS] = 0;
 	ctl->chaos.faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;

@@ -28,7 +28,7 @@ state_one(struct net *n, struct link *l, void *arg)
 	struct link_health health = n->traffic->examine_link(n, l);
 
 	t->links++;
-	t->blocked += link_blocked(n, l) ? 1 : 0;
+	t->blocked += link_is_blocked(n, l) ? 1 : 0;
 	t->open += health.open ? 1 : 0;
 	t->missing += health.missing;
 }
@@ -41,7 +41,7 @@ tally_one(struct net *n, struct link *l, void *arg)
 	(void)n;
 	t->carried += l->carried;
 	t->conns += l->calls;
-	t->effects += fault_evidence(l, t->newest);
+	t->effects += fault_sum_effects(l, t->newest);
 }
 
 static int
@@ -71,7 +71,7 @@ all_listen(struct net *n, const struct netctl *c, struct answer *a, char *why,
 	bool named[NETCTL_NODES_MAX + 1];
 	int port = (int)c->number, holds = 1;
 
-	if (set_nodes(n, c->a, named, a) == -1)
+	if (node_set_parse(n, c->a, named, a) == -1)
 		return -1;
 	for (size_t i = 0; holds == 1 && i < n->nodes_cnt; i++) {
 		if (!named[i])
@@ -88,7 +88,7 @@ all_listen(struct net *n, const struct netctl *c, struct answer *a, char *why,
 }
 
 int
-condition(struct net *n, const struct netctl *c, struct answer *a,
+condition_check(struct net *n, const struct netctl *c, struct answer *a,
     char *why, size_t why_len)
 {
 	struct tally t = { 0 };
@@ -111,9 +111,9 @@ condition(struct net *n, const struct netctl *c, struct answer *a,
 	if (c->what == NETCTL_EFFECT && c->a == NULL)
 		return all_effective(n, why, why_len);
 	if (c->what == NETCTL_EFFECT &&
-	    pairs_each(n, c->a, c->b, true, a, newest_one, &t) == -1)
+	    for_each_link(n, c->a, c->b, true, a, newest_one, &t) == -1)
 		return -1;
-	if (pairs_each(n, c->a, c->b, c->what == NETCTL_EFFECT, a,
+	if (for_each_link(n, c->a, c->b, c->what == NETCTL_EFFECT, a,
 	    state ? state_one : tally_one, &t) == -1)
 		return -1;
 	if (t.missing > 0)

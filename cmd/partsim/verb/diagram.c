@@ -28,10 +28,10 @@ struct drawing {
 	uint64_t from, to;		/* events */
 };
 
-static const struct seen *
+static const struct trace_event *
 event_no(const struct drawing *dr, uint64_t i)
 {
-	return &dr->n->trace->seen[i % LINK_SEEN_MAX];
+	return &dr->n->trace->events[i % TRACE_RING_LEN];
 }
 
 static void
@@ -52,12 +52,12 @@ plan(struct drawing *dr, struct net *n, uint64_t rows,
 
 	memset(dr, 0, sizeof(*dr));
 	dr->n = n;
-	dr->to = n->trace->seen_cnt;
-	kept = n->trace->seen_cnt < LINK_SEEN_MAX ? n->trace->seen_cnt :
-	    LINK_SEEN_MAX;
-	dr->from = n->trace->seen_cnt - (kept < rows ? kept : rows);
+	dr->to = n->trace->events_cnt;
+	kept = n->trace->events_cnt < TRACE_RING_LEN ? n->trace->events_cnt :
+	    TRACE_RING_LEN;
+	dr->from = n->trace->events_cnt - (kept < rows ? kept : rows);
 	for (uint64_t i = dr->from; i < dr->to; i++)
-		if (event_no(dr, i)->kind != SEEN_VERB) {
+		if (event_no(dr, i)->kind != TRACE_VERB) {
 			in[event_no(dr, i)->from] = true;
 			in[event_no(dr, i)->to] = true;
 			all = n->nodes_cnt <= 6;
@@ -65,25 +65,25 @@ plan(struct drawing *dr, struct net *n, uint64_t rows,
 	for (unsigned int i = 1; i < n->nodes_cnt; i++)
 		if (in[i] || all)
 			add_lane(dr, i, lanes_max);
-	if (in[LINK_UNKNOWN])
-		add_lane(dr, LINK_UNKNOWN, lanes_max);
+	if (in[NODE_UNKNOWN])
+		add_lane(dr, NODE_UNKNOWN, lanes_max);
 }
 
 static bool
-is_call(const struct seen *s)
+is_call(const struct trace_event *s)
 {
-	return s->kind == SEEN_OPEN || s->kind == SEEN_DEFERRED;
+	return s->kind == TRACE_OPEN || s->kind == TRACE_DEFERRED;
 }
 
 static bool
-falls_short(const struct seen *s)
+falls_short(const struct trace_event *s)
 {
-	return s->kind == SEEN_HELD || s->kind == SEEN_DROPPED ||
-	    s->kind == SEEN_DEFERRED;
+	return s->kind == TRACE_HELD || s->kind == TRACE_DROPPED ||
+	    s->kind == TRACE_DEFERRED;
 }
 
 static void
-event_label(const struct seen *s, char *text, size_t len, bool shortly)
+event_label(const struct trace_event *s, char *text, size_t len, bool shortly)
 {
 	char size[24], late[24] = "";
 	char times[24] = "";
@@ -91,28 +91,28 @@ event_label(const struct seen *s, char *text, size_t len, bool shortly)
 	(void)num_format_size(s->bytes, size, sizeof(size));
 	if (s->times > 1 && !shortly)
 		(void)snprintf(times, sizeof(times), " x%" PRIu64, s->times);
-	if (s->kind == SEEN_BYTES && s->times == 1 &&
+	if (s->kind == TRACE_BYTES && s->times == 1 &&
 	    s->at_ns - s->sent_ns >= NUM_NS_PER_MS && !shortly)
 		(void)num_format_duration((s->at_ns - s->sent_ns) /
 		    NUM_NS_PER_MS * NUM_NS_PER_MS, late, sizeof(late));
 	switch (s->kind) {
-	case SEEN_HELD:
+	case TRACE_HELD:
 		(void)snprintf(text, len, "%s%s%s", shortly ? "" : "held ",
 		    size, times);
 		break;
-	case SEEN_DROPPED:
+	case TRACE_DROPPED:
 		(void)snprintf(text, len, "%s%s%s", shortly ? "" : "lost ",
 		    size, times);
 		break;
-	case SEEN_OPEN:
+	case TRACE_OPEN:
 		(void)snprintf(text, len, shortly ? "#%" PRIu64 :
 		    "open #%" PRIu64, s->ordinal);
 		break;
-	case SEEN_DEFERRED:
+	case TRACE_DEFERRED:
 		(void)snprintf(text, len, shortly ? "#%" PRIu64 :
 		    "held #%" PRIu64, s->ordinal);
 		break;
-	case SEEN_RESET:
+	case TRACE_RESET:
 		(void)snprintf(text, len, shortly ? "R%" PRIu64 :
 		    "reset #%" PRIu64, s->ordinal);
 		break;
@@ -126,7 +126,7 @@ event_label(const struct seen *s, char *text, size_t len, bool shortly)
 /* --- text -------------------------------------------------------------- */
 
 static void
-text_arrow(char *row, const struct seen *s, int a, int b)
+text_arrow(char *row, const struct trace_event *s, int a, int b)
 {
 	int lo = a < b ? a : b, hi = a < b ? b : a, gap = hi - lo - 1, at;
 	char label[64];
@@ -136,7 +136,7 @@ text_arrow(char *row, const struct seen *s, int a, int b)
 	for (int x = lo + 1; x < hi; x++)
 		row[x] = shaft;
 	row[a < b ? hi - 1 : lo + 1] = a < b ? '>' : '<';
-	if (falls_short(s) || s->kind == SEEN_RESET)
+	if (falls_short(s) || s->kind == TRACE_RESET)
 		row[a < b ? hi - 1 : lo + 1] = 'x';
 	event_label(s, label, sizeof(label), false);
 	len = strlen(label);
@@ -153,7 +153,8 @@ text_arrow(char *row, const struct seen *s, int a, int b)
 }
 
 static void
-text_row(const struct drawing *dr, int lane, const struct seen *s, char *row)
+text_row(const struct drawing *dr, int lane, const struct trace_event *s,
+    char *row)
 {
 	double t = (double)(s->at_ns - dr->n->start_ns) / 1e9;
 	char time[TEXT_LEFT + 16];
@@ -169,7 +170,7 @@ text_row(const struct drawing *dr, int lane, const struct seen *s, char *row)
 		xs[i] = TEXT_LEFT + (int)(i - 1) * lane + lane / 2;
 		row[xs[i]] = '|';
 	}
-	if (s->kind == SEEN_VERB) {
+	if (s->kind == TRACE_VERB) {
 		len = strlen(s->text);
 		if (len > TEXT_COLS - TEXT_LEFT - 6)
 			len = TEXT_COLS - TEXT_LEFT - 6;
@@ -196,14 +197,14 @@ draw_text(struct net *n, struct answer *a)
 
 	plan(&dr, n, TEXT_ROWS, lanes_max);
 	if (dr.lanes == 0) {
-		body_line(a, "nothing was seen yet");
+		answer_add_line(a, "nothing was seen yet");
 		return;
 	}
 	lane = (TEXT_COLS - TEXT_LEFT) / (int)dr.lanes;
 	if (lane > LANE_MAX)
 		lane = LANE_MAX;
 	if (dr.from > 0)
-		body_line(a, "%" PRIu64 " earlier events", dr.from);
+		answer_add_line(a, "%" PRIu64 " earlier events", dr.from);
 	memset(row, ' ', TEXT_COLS);
 	for (unsigned int i = 1; i <= dr.lanes; i++) {
 		name = n->nodes[dr.node_of[i]]->name;
@@ -216,24 +217,24 @@ draw_text(struct net *n, struct answer *a)
 	}
 	for (len = TEXT_COLS; len > 0 && row[len - 1] == ' '; len--)
 		;
-	body_line(a, "%.*s", (int)len, row);
+	answer_add_line(a, "%.*s", (int)len, row);
 	for (uint64_t i = dr.from; i < dr.to; i++) {
 		text_row(&dr, lane, event_no(&dr, i), row);
-		body_line(a, "%s", row);
+		answer_add_line(a, "%s", row);
 	}
 }
 
 /* --- SVG --------------------------------------------------------------- */
 
 static const char *
-colour(enum seen_kind kind)
+colour(enum trace_kind kind)
 {
 	switch (kind) {
-	case SEEN_HELD: case SEEN_DEFERRED:
+	case TRACE_HELD: case TRACE_DEFERRED:
 		return "#c60";
-	case SEEN_DROPPED: case SEEN_RESET:
+	case TRACE_DROPPED: case TRACE_RESET:
 		return "#c00";
-	case SEEN_OPEN:
+	case TRACE_OPEN:
 		return "#999";
 	default:
 		return "#036";
@@ -256,16 +257,17 @@ svg_text(struct answer *a, int x, int y, const char *anchor, const char *text)
 			rc = buf_put(&b, text, len);
 	}
 	if (rc == -1)
-		body_buf(a, rc, &b);
+		answer_add_buf(a, rc, &b);
 	else
-		body_line(a, "<text x=\"%d\" y=\"%d\" text-anchor=\"%s\">%.*s"
-		    "</text>", x, y, anchor, (int)b.len, (char *)b.data);
+		answer_add_line(a,
+		    "<text x=\"%d\" y=\"%d\" text-anchor=\"%s\">%.*s" "</text>",
+		    x, y, anchor, (int)b.len, (char *)b.data);
 	buf_release(&b);
 }
 
 static void
-svg_event(const struct drawing *dr, const struct seen *s, int y, int width,
-    struct answer *a)
+svg_event(const struct drawing *dr, const struct trace_event *s, int y,
+    int width, struct answer *a)
 {
 	char label[64];
 	int x1, x2, end;
@@ -273,8 +275,8 @@ svg_event(const struct drawing *dr, const struct seen *s, int y, int width,
 	(void)snprintf(label, sizeof(label), "%.3f",
 	    (double)(s->at_ns - dr->n->start_ns) / 1e9);
 	svg_text(a, SVG_LEFT - 20, y + 4, "end", label);
-	if (s->kind == SEEN_VERB) {
-		body_line(a, "<rect x=\"%d\" y=\"%d\" width=\"%d\" "
+	if (s->kind == TRACE_VERB) {
+		answer_add_line(a, "<rect x=\"%d\" y=\"%d\" width=\"%d\" "
 		    "height=\"%d\" fill=\"#fd8\" opacity=\"0.6\"/>",
 		    SVG_LEFT - 10, y - 8, width - SVG_LEFT, SVG_ROW - 6);
 		svg_text(a, SVG_LEFT, y + 4, "start", s->text);
@@ -287,7 +289,7 @@ svg_event(const struct drawing *dr, const struct seen *s, int y, int width,
 	x2 = SVG_LEFT + (int)(dr->lane_of[s->to] - 1) * SVG_LANE +
 	    SVG_LANE / 2;
 	end = falls_short(s) ? x1 + (x2 - x1) * 2 / 3 : x2;
-	body_line(a, "<line x1=\"%d\" y1=\"%d\" x2=\"%d\" y2=\"%d\" "
+	answer_add_line(a, "<line x1=\"%d\" y1=\"%d\" x2=\"%d\" y2=\"%d\" "
 	    "stroke=\"%s\"%s marker-end=\"url(#%s)\"/>", x1, y - 2, end, y + 6,
 	    colour(s->kind), is_call(s) ? " stroke-dasharray=\"3 3\"" : "",
 	    end == x2 ? "a" : "x");
@@ -305,16 +307,18 @@ draw_svg(struct net *n, struct answer *a)
 	/* A verb needs the room of two lanes. */
 	width = SVG_LEFT + (int)(dr.lanes > 2 ? dr.lanes : 2) * SVG_LANE + 20;
 	height = 80 + (int)(dr.to - dr.from) * SVG_ROW;
-	body_line(a, "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" "
+	answer_add_line(a,
+	    "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" "
 	    "height=\"%d\" font-family=\"monospace\" font-size=\"11\">", width,
 	    height);
-	body_line(a, "<defs><marker id=\"a\" markerWidth=\"8\" "
+	answer_add_line(a, "<defs><marker id=\"a\" markerWidth=\"8\" "
 	    "markerHeight=\"8\" refX=\"7\" refY=\"3\" orient=\"auto\">"
 	    "<path d=\"M0,0 L7,3 L0,6 z\"/></marker><marker id=\"x\" "
 	    "markerWidth=\"8\" markerHeight=\"8\" refX=\"4\" refY=\"4\">"
 	    "<path d=\"M1,1 L7,7 M7,1 L1,7\" stroke=\"#c00\"/></marker>"
 	    "</defs>");
-	body_line(a, "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>");
+	answer_add_line(a,
+	    "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>");
 	if (dr.from > 0) {
 		char more[48];
 
@@ -326,16 +330,17 @@ draw_svg(struct net *n, struct answer *a)
 		int x = SVG_LEFT + (int)(i - 1) * SVG_LANE + SVG_LANE / 2;
 
 		svg_text(a, x, 34, "middle", n->nodes[dr.node_of[i]]->name);
-		body_line(a, "<line x1=\"%d\" y1=\"42\" x2=\"%d\" y2=\"%d\" "
+		answer_add_line(a,
+		    "<line x1=\"%d\" y1=\"42\" x2=\"%d\" y2=\"%d\" "
 		    "stroke=\"#bbb\"/>", x, x, height - 10);
 	}
 	for (uint64_t i = dr.from; i < dr.to; i++, y += SVG_ROW)
 		svg_event(&dr, event_no(&dr, i), y, width, a);
-	body_line(a, "</svg>");
+	answer_add_line(a, "</svg>");
 }
 
 void
-draw(struct net *n, const struct netctl *c, struct answer *a)
+verb_diagram(struct net *n, const struct netctl *c, struct answer *a)
 {
 	if (c->what == NETCTL_SVG)
 		draw_svg(n, a);

@@ -19,8 +19,8 @@ flap_log(struct net *n, const struct link *l, const struct netctl *c,
 	rc = buf_printf(&text, "flap %s %s %s", l->from->name, l->to->name,
 	    l->flap.is_down ? "down" : "up");
 	if (rc == 0 && l->flap.is_down)
-		rc = put_modifiers(&text, c);
-	answer_hits(&a, h);
+		rc = format_modifiers(&text, c);
+	answer_add_hits(&a, h);
 	if (rc == 0 && buf_put_byte(&text, '\0') == 0 &&
 	    buf_put_byte(&a.result, '\0') == 0)
 		log_verb(n, "flap", (char *)text.data, (char *)a.result.data,
@@ -119,7 +119,7 @@ down_one(struct net *n, struct link *l, void *arg)
 	struct flapping *f = arg;
 
 	flap_stop(n, l);
-	if (!fault_is(n, &l->fault[FAULT_FLAP], f->c))
+	if (!fault_matches(n, &l->fault[FAULT_FLAP], f->c))
 		fault_begin(n, l, FAULT_FLAP);
 	l->faulted = n->verbs;
 	fault_set(n, l, FAULT_FLAP, f->c, &f->hits);
@@ -132,7 +132,7 @@ verb_flap(struct net *n, const struct netctl *c, struct answer *a)
 	char *stop;
 
 	/* "down" and "up" are of a log: they stay until the next. */
-	if (pairs_each(n, c->a, c->b, true, a, c->what == NETCTL_DOWN ?
+	if (for_each_link(n, c->a, c->b, true, a, c->what == NETCTL_DOWN ?
 	    down_one : up_one, &f) == -1)
 		return;
 	if (c->what == NETCTL_PLAIN) {
@@ -142,9 +142,9 @@ verb_flap(struct net *n, const struct netctl *c, struct answer *a)
 			free(stop);
 		}
 		f.hits = (struct fault_hits){ 0 };
-		(void)pairs_each(n, c->a, c->b, true, a, flap_one, &f);
+		(void)for_each_link(n, c->a, c->b, true, a, flap_one, &f);
 		log_note(n, "flap", "%s", c->rest);
 		a->logged = true;
 	}
-	answer_hits(a, &f.hits);
+	answer_add_hits(a, &f.hits);
 }

@@ -13,7 +13,7 @@
 #include "lib/os/shared_file.h"
 
 char *
-net_path(const char *dir, const char *a, const char *b, const char *c,
+net_build_path(const char *dir, const char *a, const char *b, const char *c,
     const char *dot)
 {
 	const char *parts[] = { a, b, c };
@@ -38,7 +38,7 @@ fail:
 
 /* Open a directory, and make it if it is missing. */
 int
-dir_open(const char *path, struct made *m)
+open_or_make_dir(const char *path, struct owned_file *m)
 {
 	struct stat st;
 	char *copy, *name = NULL;
@@ -53,7 +53,7 @@ dir_open(const char *path, struct made *m)
 		fd = share_dir(dirfd, basename(name), 0700, (gid_t)-1);
 	saved = errno;
 	if (fd != -1)
-		made_at(m, path);
+		owned_file_record(m, path);
 	if (dirfd != -1)
 		close(dirfd);
 	free(copy);

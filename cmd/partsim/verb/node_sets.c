@@ -7,7 +7,7 @@
 #include "lib/base/exits.h"
 
 int
-set_nodes(struct net *n, const char *set, bool *in, struct answer *a)
+node_set_parse(struct net *n, const char *set, bool *in, struct answer *a)
 {
 	char name[NETCTL_NAME_MAX + 1];
 	struct node *b;
@@ -36,14 +36,15 @@ set_nodes(struct net *n, const char *set, bool *in, struct answer *a)
 }
 
 int
-pairs_each(struct net *n, const char *a, const char *b, bool both,
-    struct answer *ans, pair_fn fn, void *arg)
+for_each_link(struct net *n, const char *a, const char *b, bool both,
+    struct answer *ans, link_visitor fn, void *arg)
 {
 	bool from[NETCTL_NODES_MAX + 1], to[NETCTL_NODES_MAX + 1];
 	struct link *l;
 	size_t cnt = 0;
 
-	if (set_nodes(n, a, from, ans) == -1 || set_nodes(n, b, to, ans) == -1)
+	if (node_set_parse(n, a, from, ans) == -1 ||
+	    node_set_parse(n, b, to, ans) == -1)
 		return -1;
 	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
 		for (unsigned int j = 0; j < n->nodes_cnt; j++) {

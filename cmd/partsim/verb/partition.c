@@ -14,7 +14,7 @@
 #define PAIRS_MAX	(NETCTL_WORDS_MAX - 16)	/* in a line with all else */
 
 int
-put_modifiers(struct buf *b, const struct netctl *c)
+format_modifiers(struct buf *b, const struct netctl *c)
 {
 	if (c->has_mode && buf_printf(b, " mode %s",
 	    netctl_mode_name(c->mode)) == -1)
@@ -34,7 +34,7 @@ named_groups(struct net *n, const struct netctl *c, struct answer *a,
 	bool rest = false;
 
 	for (size_t g = 0; g < c->list_cnt; g++) {
-		if (set_nodes(n, c->list[g], in, a) == -1)
+		if (node_set_parse(n, c->list[g], in, a) == -1)
 			return -1;
 		for (size_t i = 1; i < n->nodes_cnt; i++) {
 			if (!in[i])
@@ -64,7 +64,7 @@ primaries(struct net *n, const struct netctl *c, struct answer *a,
 	bool in[NETCTL_NODES_MAX + 1];
 	unsigned int g = 0;
 
-	if (set_nodes(n, c->a, in, a) == -1)
+	if (node_set_parse(n, c->a, in, a) == -1)
 		return -1;
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		group[i - 1] = in[i] ? ++g : 0;
@@ -112,7 +112,7 @@ ordered(struct net *n, const char *list, size_t *order, struct answer *a)
 		(void)strlcpy(name, list, len < sizeof(name) ? len + 1 :
 		    sizeof(name));
 		if ((b = node_find(n, name)) == NULL ||
-		    b->index == LINK_UNKNOWN) {
+		    b->index == NODE_UNKNOWN) {
 			answer_fail(a, EX_NOINPUT, "no node \"%s\"", name);
 			return -1;
 		}
@@ -133,7 +133,7 @@ shaped(struct net *n, const struct netctl *c, struct answer *a,
     size_t *order, unsigned int *group, size_t *groups, bool *cut)
 {
 	size_t m = n->nodes_cnt - 1, given;
-	struct link_rand key;
+	struct rand_key key;
 	int cnt = 0;
 
 	if (c->a != NULL && (cnt = ordered(n, c->a, order, a)) == -1)
@@ -146,9 +146,9 @@ shaped(struct net *n, const struct netctl *c, struct answer *a,
 		    "one node, or all" : "all nodes, or none");
 		return -1;
 	}
-	key = link_rand_text(link_rand_key(n->seed), "partition");
-	key = link_rand_number(key, n->ctl->shapes++);
-	if (link_shape_make(c->shape, key, m, order, given, group, groups,
+	key = rand_mix_text(rand_from_seed(n->seed), "partition");
+	key = rand_mix_number(key, n->ctl->shapes++);
+	if (shape_make(c->shape, key, m, order, given, group, groups,
 	    cut) == -1) {
 		answer_fail(a, EX_USAGE, "partition: %zu nodes are too few for "
 		    "this shape", m);
@@ -227,8 +227,8 @@ is_new(const struct net *n, const struct netctl *c, enum fault_kind kind,
 
 	for (size_t i = 0; i < m * m; i++) {
 		l = n->links[i / m + 1][i % m + 1];
-		if (l != NULL && (cut[i] ? !fault_is(n, &l->fault[kind], c) :
-		    l->fault[kind].on))
+		if (l != NULL && (cut[i] ?
+		    !fault_matches(n, &l->fault[kind], c) : l->fault[kind].on))
 			return true;
 	}
 	return false;
@@ -259,15 +259,15 @@ partition_apply(struct net *n, const struct netctl *c, const bool *cut,
 			if (!cut[i * m + j] &&
 			    (l = n->links[i + 1][j + 1]) != NULL)
 				fault_lift(n, l, FAULT_BIT(kind), &lifted);
-	if (lifted.deaf != NULL) {
-		h->deaf = lifted.deaf;
+	if (lifted.cannot_listen != NULL) {
+		h->cannot_listen = lifted.cannot_listen;
 		h->error = lifted.error;
 	}
 	/* "pairs n1/n1" is the way to end a partition and no other fault. */
 	if (h->links == 0 && c->shape == NETCTL_PAIRS)
 		return;
 	if (h->links == 0)
-		fault_begin_nowhere(n);
+		fault_begin_without_links(n);
 	n->fault_ever[kind] = true;
 	fault_recount(n, kind);
 }
@@ -298,16 +298,16 @@ verb_partition(struct net *n, const struct netctl *c, struct answer *a)
 	if (rc == -1)
 		return;
 	if (groups > 0)
-		link_shape_groups(group, m, cut);
+		shape_separate_groups(group, m, cut);
 	partition_apply(n, c, cut, &h);
-	answer_hits(a, &h);
+	answer_add_hits(a, &h);
 	if (put_groups(n, &shown, group, groups, cut, '/') == 0 && groups > 0)
 		answer_result(a, "groups=%s", (char *)shown.data);
 	buf_release(&shown);
 	if (strchr(c->rest, '?') != NULL)
 		answer_result(a, "ignored=?");
 	if (put_partition(n, &line, c, order, group, groups, cut) == 0 &&
-	    put_modifiers(&line, c) == 0 && buf_put_byte(&line, '\0') == 0) {
+	    format_modifiers(&line, c) == 0 && buf_put_byte(&line, '\0') == 0) {
 		(void)buf_put_byte(&a->result, '\0');
 		log_verb(n, "partition", (char *)line.data,
 		    (char *)a->result.data,

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 void
-link_shape_groups(const unsigned int *group, size_t n, bool *cut)
+shape_separate_groups(const unsigned int *group, size_t n, bool *cut)
 {
 	for (size_t i = 0; i < n; i++)
 		for (size_t j = 0; j < n; j++)
@@ -14,13 +14,13 @@ link_shape_groups(const unsigned int *group, size_t n, bool *cut)
 
 /* The first `small` of a random order are group 0, the others 1. */
 static void
-split(struct link_rand key, size_t n, size_t small, unsigned int *group)
+split(struct rand_key key, size_t n, size_t small, unsigned int *group)
 {
 	size_t order[NETCTL_NODES_MAX];
 
 	for (size_t i = 0; i < n; i++)
 		order[i] = i;
-	link_rand_shuffle(key, order, n);
+	rand_shuffle(key, order, n);
 	for (size_t i = 0; i < n; i++)
 		group[order[i]] = i < small ? 0 : 1;
 }
@@ -53,25 +53,25 @@ bridge(const size_t *order, size_t n, bool *cut)
 	group[middle] = 2;
 	for (size_t i = 1; i < n; i++)
 		group[order[i]] = i <= (n - 1) / 2 ? 0 : 1;
-	link_shape_groups(group, n, cut);
+	shape_separate_groups(group, n, cut);
 	for (size_t i = 0; i < n; i++)
 		cut[i * n + middle] = cut[middle * n + i] = false;
 }
 
 /* All nodes in random order, behind the first if there is one. */
 static void
-shuffle(struct link_rand key, size_t n, size_t *order, size_t given)
+shuffle(struct rand_key key, size_t n, size_t *order, size_t given)
 {
 	size_t first = given > 0 ? order[0] : n, m = given;
 
 	for (size_t i = 0; i < n; i++)
 		if (i != first)
 			order[m++] = i;
-	link_rand_shuffle(key, order + given, n - given);
+	rand_shuffle(key, order + given, n - given);
 }
 
 int
-link_shape_make(enum netctl_shape shape, struct link_rand key, size_t n,
+shape_make(enum netctl_shape shape, struct rand_key key, size_t n,
     size_t *order, size_t given, unsigned int *group, size_t *groups, bool *cut)
 {
 	size_t need = 2, chosen;
@@ -97,7 +97,7 @@ link_shape_make(enum netctl_shape shape, struct link_rand key, size_t n,
 		split(key, n, (n - 1) / 3, group);
 		break;
 	case NETCTL_ONE:
-		chosen = given > 0 ? order[0] : link_rand_below(key, n);
+		chosen = given > 0 ? order[0] : rand_draw_below(key, n);
 		for (size_t i = 0; i < n; i++)
 			group[i] = i == chosen ? 0 : 1;
 		break;
@@ -110,7 +110,7 @@ link_shape_make(enum netctl_shape shape, struct link_rand key, size_t n,
 	case NETCTL_BRIDGE:
 		*groups = 0;
 		if (given == 0)
-			order[0] = link_rand_below(link_rand_text(key,
+			order[0] = rand_draw_below(rand_mix_text(key,
 			    "bridge"), n);
 		if (given < n)
 			shuffle(key, n, order, 1);
@@ -120,6 +120,6 @@ link_shape_make(enum netctl_shape shape, struct link_rand key, size_t n,
 		errno = EINVAL;
 		return -1;
 	}
-	link_shape_groups(group, n, cut);
+	shape_separate_groups(group, n, cut);
 	return 0;
 }

@@ -17,7 +17,7 @@
 /*
  * group[i] is the group of node i.  Fill cut[] so that groups are apart.
  */
-void	link_shape_groups(const unsigned int *group, size_t n, bool *cut);
+void	shape_separate_groups(const unsigned int *group, size_t n, bool *cut);
 
 /*
  * One of the random shapes.  order has room for n nodes, and begins with the
@@ -27,7 +27,7 @@ void	link_shape_groups(const unsigned int *group, size_t n, bool *cut);
  * where the shape is made of groups, else *groups is 0.
  * 0, or -1 with EINVAL: not with so few nodes.
  */
-int	link_shape_make(enum netctl_shape shape, struct link_rand key,
+int	shape_make(enum netctl_shape shape, struct rand_key key,
 	    size_t n, size_t *order, size_t given, unsigned int *group,
 	    size_t *groups, bool *cut);
 

@@ -32,7 +32,7 @@ sched_fire(struct net *n, void *arg)
 	uint64_t line_no = s->line_no;
 	char by[32], line[NETCTL_LINE_MAX];
 
-	s->came = true;
+	s->has_run = true;
 	(void)snprintf(by, sizeof(by), s->every_ns > 0 ? "every id=%" PRIu64 :
 	    "at id=%" PRIu64, s->id);
 	/* The line may be a stop: s is dealt with before it is obeyed. */
@@ -43,7 +43,7 @@ sched_fire(struct net *n, void *arg)
 		timer_arm(&n->loop, &s->timer, s->timer.at_ns + s->every_ns);
 	else
 		sched_free(n, s);
-	while (times-- > 0 && n->ctl->obey(n, line, by, line_no) != -1)
+	while (times-- > 0 && n->ctl->run_line(n, line, by, line_no) != -1)
 		;
 }
 

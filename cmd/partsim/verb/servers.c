@@ -29,12 +29,12 @@ enum server_state {
 struct server {
 	struct server *next;
 	int sock;		/* The connection to its keeper. */
-	pid_t keeper;
+	pid_t supervisor;
 	struct watch watch;
 	struct node *node;	/* NULL before its start and once forgotten. */
 	enum server_state state;
 	int exit_status;	/* This is valid in SERVER_EXITED. */
-	char output[KEEPER_OUTPUT_LEN];
+	char output[SUPERVISOR_OUTPUT_LEN];
 };
 
 struct servers {
@@ -42,7 +42,7 @@ struct servers {
 	int listener;			/* -1 if it could not be made. */
 	struct watch watch;
 	char *path;
-	struct made made;
+	struct owned_file file;
 };
 
 /* With NULL, this finds the end of the list. */
@@ -90,7 +90,7 @@ note_exit(struct net *n, struct server *server, int status)
 	    (server->state == SERVER_KILLED && status == STATUS_KILLED))
 		return;
 	(void)snprintf(detail, sizeof(detail), "status=%d", status);
-	log_about(n, "exit", server->node, detail);
+	log_node_event(n, "exit", server->node, detail);
 	if (status != 0)
 		warnx("%s: a server has exited with status %d; see %s",
 		    server->node->name, status, server->output);
@@ -104,13 +104,14 @@ note_exit(struct net *n, struct server *server, int status)
 
 /* Have the keeper run its command, and wait for its report. */
 static int
-order_run(struct net *n, struct server *server, struct keeper_message *report)
+order_run(struct net *n, struct server *server,
+    struct supervisor_message *report)
 {
-	*report = (struct keeper_message){ .kind = KEEPER_RUN };
-	if (keeper_send(server->sock, report) == -1)
+	*report = (struct supervisor_message){ .kind = SUPERVISOR_RUN };
+	if (supervisor_send(server->sock, report) == -1)
 		return -1;
-	while (keeper_receive(server->sock, report, ANSWER_MS) == 0) {
-		if (report->kind != KEEPER_EXITED)
+	while (supervisor_receive(server->sock, report, ANSWER_MS) == 0) {
+		if (report->kind != SUPERVISOR_EXITED)
 			return 0;
 		note_exit(n, server, report->status);
 	}
@@ -121,7 +122,7 @@ static bool
 run_server(struct net *n, struct server *server, struct answer *a)
 {
 	const char *name = server->node->name;
-	struct keeper_message report;
+	struct supervisor_message report;
 
 	if (order_run(n, server, &report) == -1) {
 		answer_fail(a, EX_UNAVAILABLE, "%s: the process that restarts "
@@ -166,8 +167,8 @@ start_server(struct net *n, struct server *server, struct node *node,
 	bool node_is_idle = n->traffic->count_processes(n, node) == 0;
 	struct server *old;
 
-	if (n->traffic->add_keeper != NULL)
-		n->traffic->add_keeper(node, server->keeper, a);
+	if (n->traffic->add_supervisor != NULL)
+		n->traffic->add_supervisor(node, server->supervisor, a);
 	if (a->status != EX_OK)
 		return;
 	server->node = node;
@@ -186,16 +187,16 @@ start_server(struct net *n, struct server *server, struct node *node,
 
 static void
 answer_request(struct net *n, struct server *server,
-    struct keeper_message *request)
+    struct supervisor_message *request)
 {
-	struct keeper_message reply = { .kind = KEEPER_DONE };
+	struct supervisor_message reply = { .kind = SUPERVISOR_DONE };
 	struct node *node = node_find(n, request->node);
-	bool is_disk = request->kind == KEEPER_DISK;
+	bool is_disk = request->kind == SUPERVISOR_DISK;
 	struct answer a = { 0 };
 
 	log_blank_controls(request->output);
 	(void)strlcpy(server->output, request->output, sizeof(server->output));
-	if (node == NULL || node->index == LINK_UNKNOWN) {
+	if (node == NULL || node->index == NODE_UNKNOWN) {
 		forget_server(server);
 		return;
 	}
@@ -206,12 +207,12 @@ answer_request(struct net *n, struct server *server,
 		start_server(n, server, node, &a);
 	reply.status = a.status;
 	(void)strlcpy(reply.text, a.err, sizeof(reply.text));
-	(void)keeper_send(server->sock, &reply);
+	(void)supervisor_send(server->sock, &reply);
 	if (a.status != EX_OK) {
 		forget_server(server);
 		return;
 	}
-	log_about(n, is_disk ? "disk" : "start", node, request->text);
+	log_node_event(n, is_disk ? "disk" : "start", node, request->text);
 	if (is_disk && node->is_strict)
 		log_note(n, "strict", "strict %s", node->name);
 }
@@ -220,14 +221,14 @@ static void
 on_message(struct net *n, struct watch *watch, uint32_t events)
 {
 	struct server *server = watch->owner;
-	struct keeper_message message;
+	struct supervisor_message message;
 
 	(void)events;
-	if (keeper_receive(server->sock, &message, 0) == -1) {
+	if (supervisor_receive(server->sock, &message, 0) == -1) {
 		/* A restart in this turn may have taken the message. */
 		if (errno != ETIMEDOUT)
 			free_server(n, server);
-	} else if (message.kind == KEEPER_EXITED) {
+	} else if (message.kind == SUPERVISOR_EXITED) {
 		note_exit(n, server, message.status);
 	} else if (server->node == NULL) {
 		answer_request(n, server, &message);
@@ -252,7 +253,7 @@ on_connection(struct net *n, struct watch *watch, uint32_t events)
 		return;
 	}
 	server->sock = sock;
-	server->keeper = peer.pid;
+	server->supervisor = peer.pid;
 	server->watch = (struct watch){ .event = on_message, .owner = server };
 	*find_pointer_to(n->servers, NULL) = server;
 	if (loop_watch(n->loop.epoll, sock, &server->watch, EPOLLIN) == -1)
@@ -268,13 +269,14 @@ servers_open(struct net *n, const char *socket_name)
 		return -1;
 	n->servers = servers;
 	servers->listener = -1;
-	servers->path = net_path(n->ctl->dir, socket_name, NULL, NULL, NULL);
+	servers->path = net_build_path(n->ctl->dir, socket_name, NULL, NULL,
+	    NULL);
 	if (servers->path == NULL)
 		return -1;
 	servers->listener = sock_listen(servers->path, 0600);
 	if (servers->listener == -1)
 		return -1;
-	made_at(&servers->made, servers->path);
+	owned_file_record(&servers->file, servers->path);
 	servers->watch.event = on_connection;
 	return loop_watch(n->loop.epoll, servers->listener, &servers->watch,
 	    EPOLLIN);
@@ -284,7 +286,7 @@ void
 servers_close(struct net *n)
 {
 	struct servers *servers = n->servers;
-	struct keeper_message ignored;
+	struct supervisor_message ignored;
 	struct server *server, *next;
 
 	if (servers == NULL)
@@ -294,13 +296,13 @@ servers_close(struct net *n)
 	/* Wait for the keepers, so that no process outlives the net. */
 	for (server = servers->first; server != NULL; server = next) {
 		next = server->next;
-		while (keeper_receive(server->sock, &ignored, END_MS) == 0)
+		while (supervisor_receive(server->sock, &ignored, END_MS) == 0)
 			;
 		free_server(n, server);
 	}
 	if (servers->listener != -1)
 		close(servers->listener);
-	made_remove(&servers->made, servers->path);
+	owned_file_remove(&servers->file, servers->path);
 	free(servers->path);
 	free(servers);
 }
@@ -355,7 +357,7 @@ static void
 describe_commands(const struct net *n, const struct node *node,
     struct fields *line)
 {
-	char outputs[4 * KEEPER_OUTPUT_LEN] = "";
+	char outputs[4 * SUPERVISOR_OUTPUT_LEN] = "";
 	const struct server *server;
 	int status = -1;
 

@@ -27,7 +27,7 @@ set_one(struct net *n, struct link *l, void *arg)
 	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
 		if (!(change.begins & FAULT_BIT(kind)))
 			continue;
-		if (!fault_is(n, &l->fault[kind], s->c))
+		if (!fault_matches(n, &l->fault[kind], s->c))
 			fault_begin(n, l, kind);
 		l->faulted = n->verbs;
 		fault_set(n, l, kind, s->c, &s->hits);
@@ -105,18 +105,18 @@ verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 	char text[24];
 
 	if ((kinds & FAULT_FRAMED) && n->traffic->needs_framing) {
-		if (pairs_each(n, c->a, b, both, a, framed_one, &s) == -1)
+		if (for_each_link(n, c->a, b, both, a, framed_one, &s) == -1)
 			return;
 		if (s.unframed != NULL) {
 			refuse_unframed(c, s.unframed, a);
 			return;
 		}
 	}
-	if (pairs_each(n, c->a, b, both, a, set_one, &s) == -1)
+	if (for_each_link(n, c->a, b, both, a, set_one, &s) == -1)
 		return;
-	answer_hits(a, &s.hits);
+	answer_add_hits(a, &s.hits);
 	if (kinds & FAULT_DELAYS) {
-		(void)pairs_each(n, c->a, b, both, a, rtt_one, &s);
+		(void)for_each_link(n, c->a, b, both, a, rtt_one, &s);
 		answer_result(a, "rtt=%s", num_format_duration(s.rtt_ns, text,
 		    sizeof(text)));
 	} else if (kinds & FAULT_RATES) {
@@ -136,10 +136,10 @@ verb_lift(struct net *n, const struct netctl *c, struct answer *a)
 			for (size_t j = 0; j < n->nodes_cnt; j++)
 				if (n->links[i][j] != NULL)
 					lift_one(n, n->links[i][j], &s);
-	} else if (pairs_each(n, c->a, c->b, true, a, lift_one, &s) == -1) {
+	} else if (for_each_link(n, c->a, c->b, true, a, lift_one, &s) == -1) {
 		return;
 	}
-	answer_hits(a, &s.hits);
+	answer_add_hits(a, &s.hits);
 }
 
 void
@@ -149,7 +149,7 @@ verb_liveness(struct net *n, const struct netctl *c, struct answer *a)
 	bool in[NETCTL_NODES_MAX + 1];
 	struct answer ignored = { 0 };
 
-	if (set_nodes(n, c->a, in, a) == -1)
+	if (node_set_parse(n, c->a, in, a) == -1)
 		return;
 	chaos_abandon(n);
 	for (size_t i = 0; i < n->nodes_cnt; i++) {
@@ -165,5 +165,5 @@ verb_liveness(struct net *n, const struct netctl *c, struct answer *a)
 			chaos_revive(n, n->nodes[i]);
 		}
 	}
-	answer_hits(a, &s.hits);
+	answer_add_hits(a, &s.hits);
 }

@@ -21,7 +21,7 @@ decision_cmp(const void *pa, const void *pb)
 	if ((c = number_cmp(a->from, b->from)) != 0 ||
 	    (c = number_cmp(a->to, b->to)) != 0 ||
 	    (c = strcmp(a->socket, b->socket)) != 0 ||
-	    (c = number_cmp(a->dialler, b->dialler)) != 0 ||
+	    (c = number_cmp(a->side, b->side)) != 0 ||
 	    (c = number_cmp(a->ordinal, b->ordinal)) != 0 ||
 	    (c = number_cmp(a->frame, b->frame)) != 0)
 		return c;
@@ -49,13 +49,13 @@ show_decisions(struct net *n, struct answer *a)
 		if (d->socket[0] != '\0')
 			(void)snprintf(name, sizeof(name), " socket %s",
 			    d->socket);
-		body_line(a, "%s %s%s%s conn %" PRIu64 "%s %s",
+		answer_add_line(a, "%s %s%s%s conn %" PRIu64 "%s %s",
 		    n->nodes[d->from]->name, n->nodes[d->to]->name, name,
-		    d->dialler != 0 ? " answers" : "", d->ordinal, frame,
+		    d->side != 0 ? " answers" : "", d->ordinal, frame,
 		    fault_names[d->kind]);
 	}
 	if (n->log->decisions_lost > 0)
-		body_line(a, "# %" PRIu64 " decisions were not kept",
+		answer_add_line(a, "# %" PRIu64 " decisions were not kept",
 		    n->log->decisions_lost);
 }
 
@@ -73,14 +73,14 @@ show_lost(struct net *n, const struct netctl *c, struct answer *a)
 	(void)snprintf(text, sizeof(text), "%" PRIu64 " lines were not kept",
 	    n->log->lost);
 	if (c->what != NETCTL_JSON)
-		body_line(a, "# %s", text);
+		answer_add_line(a, "# %s", text);
 	else
-		body_buf(a, log_put(&b, &ll, true), &b);
+		answer_add_buf(a, log_format_line(&b, &ll, true), &b);
 	buf_release(&b);
 }
 
 void
-log_show(struct net *n, const struct netctl *c, struct answer *a)
+verb_log(struct net *n, const struct netctl *c, struct answer *a)
 {
 	const struct log_line *ll;
 	struct buf b = { 0 };
@@ -89,11 +89,12 @@ log_show(struct net *n, const struct netctl *c, struct answer *a)
 		ll = &n->log->lines[i];
 		if (c->what == NETCTL_DECISIONS) {
 			if (!ll->comment)
-				body_line(a, "%s", ll->text);
+				answer_add_line(a, "%s", ll->text);
 			continue;
 		}
 		b.len = 0;
-		body_buf(a, log_put(&b, ll, c->what == NETCTL_JSON), &b);
+		answer_add_buf(a,
+		    log_format_line(&b, ll, c->what == NETCTL_JSON), &b);
 	}
 	buf_release(&b);
 	show_lost(n, c, a);

@@ -98,7 +98,7 @@ show_link(struct net *n, struct link *l, void *fields)
 	struct fields *line = fields;
 	const char *state = "blocked";
 
-	if (!link_blocked(n, l))
+	if (!link_is_blocked(n, l))
 		state = health.open ? "open" : "partly";
 	fields_begin(line);
 	fields_add_word(line, "from", l->from->name);
@@ -137,7 +137,7 @@ show_net(struct net *n, struct fields *line)
 	fields_add_number(line, "conns", n->conns_cnt);
 	fields_add_number(line, "buffered", n->buffered);
 	fields_add_number(line, "scheduled", n->ctl->scheds_cnt);
-	fields_add_truth(line, "chaos", n->ctl->chaos.running);
+	fields_add_bool(line, "chaos", n->ctl->chaos.running);
 	fields_add_number(line, "changes", n->changes);
 	fields_add_text(line, "changed_by",
 	    n->changed_by != NULL ? n->changed_by : "none");
@@ -151,18 +151,18 @@ show_net(struct net *n, struct fields *line)
 static bool
 is_listed(const struct net *n, const struct link *l)
 {
-	return (l->from->index != LINK_UNKNOWN &&
-	    l->to->index != LINK_UNKNOWN) || was_used(l) ||
+	return (l->from->index != NODE_UNKNOWN &&
+	    l->to->index != NODE_UNKNOWN) || was_used(l) ||
 	    !n->traffic->examine_link(n, l).open;
 }
 
 void
-show_status(struct net *n, const struct netctl *c, struct answer *a)
+verb_status(struct net *n, const struct netctl *c, struct answer *a)
 {
 	struct fields line = { .answer = a, .json = c->what == NETCTL_JSON };
 
 	if (c->a != NULL) {
-		(void)pairs_each(n, c->a, c->b, true, a, show_link, &line);
+		(void)for_each_link(n, c->a, c->b, true, a, show_link, &line);
 		return;
 	}
 	show_net(n, &line);
@@ -175,15 +175,17 @@ show_status(struct net *n, const struct netctl *c, struct answer *a)
 }
 
 void
-show_help(struct net *n, const struct netctl *c, struct answer *a)
+verb_help(struct net *n, const struct netctl *c, struct answer *a)
 {
 	const char *usage;
 
 	(void)n;
 	(void)c;
 	for (size_t i = 0; (usage = netctl_usage(i)) != NULL; i++)
-		body_line(a, "%s", usage);
-	body_line(a, "at [+]TIME ..., every TIME [repeat N] ..., repeat N ...");
-	body_line(a, "nodes: NAME, NAME,NAME or all; modes: hold drop reset "
+		answer_add_line(a, "%s", usage);
+	answer_add_line(a,
+	    "at [+]TIME ..., every TIME [repeat N] ..., repeat N ...");
+	answer_add_line(a,
+	    "nodes: NAME, NAME,NAME or all; modes: hold drop reset "
 	    "refuse; see partsim-control(5)");
 }

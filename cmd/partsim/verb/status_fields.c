@@ -55,7 +55,7 @@ fields_end(struct fields *line)
 	if (line->json)
 		(void)json_finish(&line->writer);
 	errno = ENOMEM;
-	body_buf(line->answer, line->writer.out_of_memory ? -1 : 0,
+	answer_add_buf(line->answer, line->writer.out_of_memory ? -1 : 0,
 	    &line->writer.text);
 	json_release(&line->writer);
 }
@@ -102,7 +102,7 @@ fields_add_seconds(struct fields *line, const char *name, double value)
 }
 
 void
-fields_add_truth(struct fields *line, const char *name, bool value)
+fields_add_bool(struct fields *line, const char *name, bool value)
 {
 	if (line->json)
 		json_add_bool(&line->writer, name, value);
@@ -114,7 +114,7 @@ void
 fields_add_flag(struct fields *line, const char *name, bool value)
 {
 	if (line->json || value)
-		fields_add_truth(line, name, value);
+		fields_add_bool(line, name, value);
 }
 
 void

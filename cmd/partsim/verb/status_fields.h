@@ -31,7 +31,7 @@ void	fields_add_text(struct fields *line, const char *name,
 void	fields_add_number(struct fields *line, const char *name,
 	    uint64_t value);
 void	fields_add_seconds(struct fields *line, const char *name, double value);
-void	fields_add_truth(struct fields *line, const char *name, bool value);
+void	fields_add_bool(struct fields *line, const char *name, bool value);
 /* The text has such a field only if it is true. */
 void	fields_add_flag(struct fields *line, const char *name, bool value);
 /* The text has only the value. */

@@ -43,10 +43,10 @@ verb_assert(struct net *n, const struct netctl *c, struct answer *a)
 {
 	char why[NETCTL_ERR_MAX];
 
-	if (condition(n, c, a, why, sizeof(why)) == 0)
+	if (condition_check(n, c, a, why, sizeof(why)) == 0)
 		answer_fail(a, EX_NO, "%s", why);
 	if (a->status == 0 && n->warned_direct && is_refuted_by_bypass(n, c))
-		(void)pairs_each(n, c->a != NULL ? c->a : "all",
+		(void)for_each_link(n, c->a != NULL ? c->a : "all",
 		    c->a != NULL ? c->b : "all", c->what == NETCTL_EFFECT, a,
 		    fail_if_bypassed, a);
 	log_note(n, "assert", "%s %s", c->rest, a->status == 0 ? "holds" :
@@ -77,7 +77,7 @@ verb_quit(struct net *n, const struct netctl *c, struct answer *a)
 	(void)a;
 	log_note(n, "quit", "quit");
 	n->ctl->state = NET_QUIT;
-	n->loop.news = true;
+	n->loop.skip_sleep = true;
 }
 
 /* --- the table --------------------------------------------------------- */
@@ -109,11 +109,11 @@ static verb_handler *const handlers[NETCTL_VERBS] = {
 	[NETCTL_STOP] = verb_stop,
 	[NETCTL_WAIT] = verb_wait,
 	[NETCTL_ASSERT] = verb_assert,
-	[NETCTL_STATUS] = show_status,
+	[NETCTL_STATUS] = verb_status,
 	[NETCTL_SEED] = verb_seed,
-	[NETCTL_LOG] = log_show,
-	[NETCTL_DIAGRAM] = draw,
-	[NETCTL_HELP] = show_help,
+	[NETCTL_LOG] = verb_log,
+	[NETCTL_DIAGRAM] = verb_diagram,
+	[NETCTL_HELP] = verb_help,
 	[NETCTL_VERSION] = verb_version,
 	[NETCTL_QUIT] = verb_quit,
 	[NETCTL_RESTART] = verb_restart,
@@ -163,7 +163,7 @@ note_bypasses(struct net *n, enum netctl_verb verb)
 }
 
 int
-verb_obey(struct net *n, const struct netctl *c, struct answer *a)
+verb_run(struct net *n, const struct netctl *c, struct answer *a)
 {
 	verb_handler *handler = handlers[c->verb];
 	unsigned int direct = 0;

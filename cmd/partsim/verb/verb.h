@@ -15,7 +15,7 @@
  * model/traffic.h.  proxy/ and hosts/ implement it, with their own verbs.
  *
  * A line can ask for other lines, later.  So that calls still go one way,
- * schedule.c and chaos.c have them obeyed by the function in ctl->obey.
+ * schedule.c and chaos.c have them obeyed by the function in ctl->run_line.
  */
 #ifndef CMD_PARTSIM_VERB_VERB_H
 #define CMD_PARTSIM_VERB_VERB_H
@@ -34,7 +34,7 @@ struct sched {
 	char *line;
 	int64_t every_ns;
 	uint64_t left;			/* 0: for ever */
-	bool came;			/* at least once */
+	bool has_run;			/* at least once */
 	uint64_t line_no;		/* of the scenario, whose failure is its
 					   own; 0: of none */
 	struct timer timer;
@@ -60,10 +60,10 @@ struct chaos {
 struct control {
 	char *dir;
 	int dir_fd, listener;
-	struct made made_dir, made_control;
+	struct owned_file owned_dir, owned_control;
 
 	/* Obey a line that nobody waits for; its failure is noted.  -1: err. */
-	int (*obey)(struct net *n, const char *line, const char *by,
+	int (*run_line)(struct net *n, const char *line, const char *by,
 	    uint64_t line_no);
 	struct sched *scheds;
 	size_t scheds_cnt;
@@ -107,42 +107,44 @@ void	answer_result(struct answer *a, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 void	answer_warn(struct answer *a, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	answer_hits(struct answer *a, const struct fault_hits *h);
+void	answer_add_hits(struct answer *a, const struct fault_hits *h);
 /* Log the line and its result as a comment: a replay has other processes. */
-void	answer_log_aside(struct net *n, const struct netctl *c,
+void	answer_log_as_comment(struct net *n, const struct netctl *c,
 	    const struct answer *a);
-void	body_line(struct answer *a, const char *fmt, ...)
+void	answer_add_line(struct answer *a, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 /* The line made in b, unless rc says that it was not. */
-void	body_buf(struct answer *a, int rc, const struct buf *b);
-void	net_fail(struct net *n, int status, uint64_t line_no,
+void	answer_add_buf(struct answer *a, int rc, const struct buf *b);
+void	net_fail_scenario(struct net *n, int status, uint64_t line_no,
 	    const char *why);		/* the scenario has failed */
 /* Report on standard error the failure of a line that nobody waits for. */
-void	net_warn_late(struct net *n, const char *line, const char *why);
+void	net_warn_background(struct net *n, const char *line, const char *why);
 
 /* node_sets.c */
-int	set_nodes(struct net *n, const char *set, bool *in,
+int	node_set_parse(struct net *n, const char *set, bool *in,
 	    struct answer *a);		/* in[NETCTL_NODES_MAX + 1] */
-typedef void (*pair_fn)(struct net *n, struct link *l, void *arg);
+typedef void (*link_visitor)(struct net *n, struct link *l, void *arg);
 /* The links from the nodes of set a to those of b; -1 after answer_fail. */
-int	pairs_each(struct net *n, const char *a, const char *b, bool both,
-	    struct answer *ans, pair_fn fn, void *arg);
+int	for_each_link(struct net *n, const char *a, const char *b, bool both,
+	    struct answer *ans, link_visitor fn, void *arg);
 
 /* net_dir.c */
 /* "dir/a/b/c.dot", malloc'd; NULL and "" are left out. */
-char	*net_path(const char *dir, const char *a, const char *b, const char *c,
-	    const char *dot);
-int	dir_open(const char *path, struct made *m);	/* or make it */
+char	*net_build_path(const char *dir, const char *a, const char *b,
+	    const char *c, const char *dot);
+/* or make it */
+int	open_or_make_dir(const char *path, struct owned_file *m);
 
 /* The handlers that verb.c has in its table. */
 verb_handler verb_chaos, verb_flap, verb_liveness, verb_partition, verb_stop;
 verb_handler verb_fault;		/* cut, delay, ... */
 verb_handler verb_lift;			/* heal, clear, release */
 verb_handler verb_signal;		/* pause, resume, kill */
-verb_handler draw, log_show, show_help, show_status, verb_restart;
+verb_handler verb_diagram, verb_log, verb_help, verb_status, verb_restart;
 
 /* partition.c */
-int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
+/* as given */
+int	format_modifiers(struct buf *b, const struct netctl *c);
 
 /* signal.c */
 /* To all processes of the node that live: how many.  May answer_fail. */
@@ -151,7 +153,7 @@ int	node_signal(struct net *n, struct node *b, int sig,
 
 /* condition.c */
 /* 1 it holds, 0 it does not (the reason in why), -1 after answer_fail. */
-int	condition(struct net *n, const struct netctl *c,
+int	condition_check(struct net *n, const struct netctl *c,
 	    struct answer *a, char *why, size_t why_len);
 
 /* flap.c, chaos.c, schedule.c */
@@ -166,7 +168,7 @@ int	sched_add(struct net *n, const struct netctl *c, int64_t base_ns,
 void	sched_free_all(struct net *n);
 
 /* verb.c */
-int	verb_obey(struct net *n, const struct netctl *c,
+int	verb_run(struct net *n, const struct netctl *c,
 	    struct answer *a);
 
 #endif /* CMD_PARTSIM_VERB_VERB_H */

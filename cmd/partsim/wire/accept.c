@@ -26,7 +26,7 @@ redial(struct net *n, void *arg)
 static bool
 files_left(const struct net *n)
 {
-	size_t used = n->proxy->ports_cnt + n->clients_cnt + OTHER_FILES;
+	size_t used = n->proxy->listeners_cnt + n->clients_cnt + OTHER_FILES;
 
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		used += n->nodes[i]->proxy->procs_cnt +
@@ -49,23 +49,23 @@ note_unknown(const struct conn *c, pid_t unreadable)
 		    "process %d", (int)unreadable);
 	}
 	log_note(c->net, "unknown", "caller ? of %s conn %llu%s",
-	    c->port->node->name, (unsigned long long)c->ordinal, why);
+	    c->listener->node->name, (unsigned long long)c->ordinal, why);
 }
 
 int
-conn_accept(struct net *n, struct port *p, int fd)
+conn_accept(struct net *n, struct listener *p, int fd)
 {
 	struct link *l = p->link, *back;
-	int who = LINK_UNKNOWN;
+	int who = NODE_UNKNOWN;
 	struct conn *c = NULL;
 	pid_t unreadable = 0;
 
-	if (n->conns_cnt == LINK_CONNS_MAX || !files_left(n)) {
+	if (n->conns_cnt == PROXY_CONNS_MAX || !files_left(n)) {
 		errno = EMFILE;
 		return -1;
 	}
 	if (l == NULL) {
-		who = who_calls(n, fd, !p->listen.tcp, &unreadable);
+		who = identify_caller(n, fd, !p->listen.tcp, &unreadable);
 		if (who == -1)
 			return -1;
 		l = link_get(n, (unsigned int)who, p->node->index);
@@ -78,11 +78,11 @@ conn_accept(struct net *n, struct port *p, int fd)
 		return -1;
 	}
 	c->net = n;
-	c->port = p;
+	c->listener = p;
 	c->link = l;
 	for (unsigned int s = 0; s < 2; s++) {
 		c->end[s].fd = -1;
-		c->end[s].watch = (struct watch){ .event = conn_event,
+		c->end[s].watch = (struct watch){ .event = conn_handle_event,
 		    .side = s, .owner = c };
 	}
 	if (end_open(n, c, 0, fd, !p->listen.tcp) == -1) {
@@ -97,25 +97,26 @@ conn_accept(struct net *n, struct port *p, int fd)
 	for (unsigned int s = 0; s < 2; s++) {
 		c->flow[s].conn = c;
 		c->flow[s].side = s;
-		c->flow[s].later.run = c->flow[s].timer.fire = flow_due;
-		c->flow[s].later.arg = c->flow[s].timer.arg = &c->flow[s];
-		flow_link(&c->flow[s], s == 0 ? l : back);
+		c->flow[s].task.run = c->flow[s].timer.fire =
+		    flow_pump_callback;
+		c->flow[s].task.arg = c->flow[s].timer.arg = &c->flow[s];
+		flow_attach(&c->flow[s], s == 0 ? l : back);
 	}
 	if ((c->next = n->proxy->conns) != NULL)
 		c->next->prev = c;
 	n->proxy->conns = c;
 	n->conns_cnt++;
 	l->opened++;
-	if (p->link == NULL && who == LINK_UNKNOWN)
+	if (p->link == NULL && who == NODE_UNKNOWN)
 		note_unknown(c, unreadable);
-	conn_decide(c);
+	conn_select_faults(c);
 	conn_dial(c);
 	return 0;
 }
 
 /* Move a connection to the node it turned out to be of. */
 void
-conn_join(struct conn *c, struct link *l)
+conn_move_to_link(struct conn *c, struct link *l)
 {
 	struct link *back = link_get(c->net, l->to->index, l->from->index);
 	enum netctl_frame frame;
@@ -124,15 +125,15 @@ conn_join(struct conn *c, struct link *l)
 
 	if (back == NULL)
 		return;
-	c->ordinal = ++c->port->ordinals[l->from->index];
+	c->ordinal = ++c->listener->ordinals[l->from->index];
 	for (unsigned int s = 0; s < 2; s++) {
 		frame = c->flow[s].link->frame;
 		memory = (int64_t)c->flow[s].buffered;
-		flow_account(&c->flow[s], -memory);
-		rate_leave(&c->flow[s]);
-		flow_unlink(&c->flow[s]);
-		flow_link(&c->flow[s], s == 0 ? l : back);
-		flow_account(&c->flow[s], memory);
+		flow_count_memory(&c->flow[s], -memory);
+		rate_cancel_request(&c->flow[s]);
+		flow_detach(&c->flow[s]);
+		flow_attach(&c->flow[s], s == 0 ? l : back);
+		flow_count_memory(&c->flow[s], memory);
 		c->flow[s].hit = 0;
 		c->flow[s].held_to = 0;
 		if (c->flow[s].link->frame != frame)
@@ -142,15 +143,15 @@ conn_join(struct conn *c, struct link *l)
 	c->link = l;
 	l->opened++;
 	c->deferred = false;		/* not on this link, so far */
-	conn_decide(c);
+	conn_select_faults(c);
 	for (unsigned int s = 0; s < 2; s++)
 		if (c->flow[s].blocked)
 			flow_hold(&c->flow[s]);
 	/* Bytes that a fault of the old link has thrown away stay missing. */
-	if (conn_barred(c) >= (int)NETCTL_MODE_RESET)
-		conn_turn_away(c);
-	else if (!whole || (c->flow[0].doomed && !c->flow[0].blocked) ||
-	    (c->flow[1].doomed && !c->flow[1].blocked))
+	if (conn_find_block_mode(c) >= (int)NETCTL_MODE_RESET)
+		conn_refuse(c);
+	else if (!whole || (c->flow[0].lost_bytes && !c->flow[0].blocked) ||
+	    (c->flow[1].lost_bytes && !c->flow[1].blocked))
 		(void)conn_reset(c);
 	else if (!c->end[1].connected)
 		conn_dial(c);

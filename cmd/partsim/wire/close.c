@@ -18,7 +18,7 @@ conn_end(struct conn *c)
 	for (unsigned int s = 0; s < 2; s++) {
 		flow_release(&c->flow[s]);
 		if (!c->lingers)
-			flow_unlink(&c->flow[s]);
+			flow_detach(&c->flow[s]);
 		if (c->end[s].fd != -1)
 			close(c->end[s].fd);
 		c->end[s].fd = -1;
@@ -40,8 +40,8 @@ conn_close(struct conn *c)
 {
 	if (c->gone)
 		return;
-	end_finish(c->net, &c->end[0]);
-	end_finish(c->net, &c->end[1]);
+	end_discard_input(c->net, &c->end[0]);
+	end_discard_input(c->net, &c->end[1]);
 	conn_end(c);
 }
 
@@ -52,10 +52,10 @@ conn_reset(struct conn *c)
 
 	if (c->gone)
 		return false;
-	all = end_reset(&c->end[0]);
-	all &= end_reset(&c->end[1]);
+	all = end_prepare_reset(&c->end[0]);
+	all &= end_prepare_reset(&c->end[1]);
 	c->link->resets++;
-	trace_seen(c->net, SEEN_RESET, flow_route(&c->flow[0]),
+	trace_add_event(c->net, TRACE_RESET, flow_route(&c->flow[0]),
 	    c->net->loop.now_ns, 0);
 	conn_end(c);
 	return all;
@@ -66,7 +66,8 @@ linger_over(struct net *n, void *arg)
 {
 	struct conn *c = arg;
 
-	if (end_owed(&c->end[0]) > 0 || end_owed(&c->end[1]) > 0)
+	if (end_count_unacked(&c->end[0]) > 0 ||
+	    end_count_unacked(&c->end[1]) > 0)
 		timer_arm(&n->loop, &c->redial, n->loop.now_ns + LINGER_NS);
 	else
 		conn_close(c);
@@ -83,8 +84,8 @@ conn_linger(struct conn *c)
 	if (c->lingers)
 		return;
 	c->lingers = true;
-	flow_unlink(&c->flow[0]);
-	flow_unlink(&c->flow[1]);
+	flow_detach(&c->flow[0]);
+	flow_detach(&c->flow[1]);
 	c->redial.fire = linger_over;
 	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LINGER_NS);
 }
@@ -97,20 +98,20 @@ is_unfinished(const struct flow *d)
 }
 
 void
-conn_leave(struct conn *c)
+conn_abandon(struct conn *c)
 {
 	c->net->cut_short += is_unfinished(&c->flow[0]) +
 	    is_unfinished(&c->flow[1]);
 	for (unsigned int s = 0; s < 2; s++)
 		if (c->flow[!s].end_sent)
-			end_finish(c->net, &c->end[s]);
+			end_discard_input(c->net, &c->end[s]);
 		else
-			(void)end_reset(&c->end[s]);
+			(void)end_prepare_reset(&c->end[s]);
 	conn_end(c);
 }
 
 void
-conn_reap(struct net *n)
+conn_free_closed(struct net *n)
 {
 	struct conn *c;
 
@@ -124,6 +125,6 @@ void
 conn_free_all(struct net *n)
 {
 	while (n->proxy->conns != NULL)
-		conn_leave(n->proxy->conns);
-	conn_reap(n);
+		conn_abandon(n->proxy->conns);
+	conn_free_closed(n);
 }

@@ -83,7 +83,7 @@ collect(const struct net *n, struct census *c, pid_t pid, unsigned int node)
 	(void)proc_each_fd(pid, add_socket, c);
 	(void)proc_list_children(pid, &children);
 	for (size_t i = 0; i < children.cnt; i++)
-		if (who_registered(n, children.pids[i]) == LINK_UNKNOWN)
+		if (find_registered_node(n, children.pids[i]) == NODE_UNKNOWN)
 			collect(n, c, children.pids[i], node);
 	free(children.pids);
 }
@@ -132,7 +132,7 @@ take_census(const struct net *n, struct census *c)
 
 	for (unsigned int i = 1; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++)
-			if (process_lives(&n->nodes[i]->proxy->procs[k]))
+			if (process_is_alive(&n->nodes[i]->proxy->procs[k]))
 				collect(n, c,
 				    n->nodes[i]->proxy->procs[k].pid, i);
 	if (c->cnt == 0 || c->all[0].node == c->all[c->cnt - 1].node) {
@@ -156,7 +156,7 @@ choose_advice(const struct owned *socket)
 }
 
 unsigned int
-direct_look(struct net *n)
+count_direct_connections(struct net *n)
 {
 	unsigned int found[NETCTL_NODES_MAX + 1][NETCTL_NODES_MAX + 1] = { { 0 } };
 	unsigned int ends = 0;

@@ -33,7 +33,7 @@ conn_pump(struct conn *c)
  * answers would be reset there is nothing to open either.
  */
 int
-conn_barred(const struct conn *c)
+conn_find_block_mode(const struct conn *c)
 {
 	const struct flow *d = &c->flow[0], *back = &c->flow[1];
 	const struct fault *f = &d->link->fault[FAULT_CONNECT];
@@ -55,15 +55,16 @@ connect_effect(struct conn *c)
 
 	for (int k = 0; k <= FAULT_CONNECT; k++) {
 		if (d->hit & FAULT_BIT(k))
-			fault_effect(c->net, d->link, (enum fault_kind)k);
+			fault_count_effect(c->net, d->link, (enum fault_kind)k);
 		if ((back->hit & FAULT_BIT(k)) &&
 		    back->mode >= NETCTL_MODE_RESET)
-			fault_effect(c->net, back->link, (enum fault_kind)k);
+			fault_count_effect(c->net, back->link,
+			    (enum fault_kind)k);
 	}
 }
 
 void
-conn_turn_away(struct conn *c)
+conn_refuse(struct conn *c)
 {
 	connect_effect(c);
 	c->link->refused++;
@@ -73,7 +74,7 @@ conn_turn_away(struct conn *c)
 static int
 dial(struct conn *c)
 {
-	const struct address *to = &c->port->to;
+	const struct address *to = &c->listener->to;
 	int fd, saved;
 
 	if (!to->tcp)
@@ -94,7 +95,7 @@ dial(struct conn *c)
 
 /* Whether its destination answers: told when that changes, and in status. */
 static void
-port_told(struct net *n, struct port *p, int error)
+port_told(struct net *n, struct listener *p, int error)
 {
 	char text[256];
 
@@ -115,7 +116,7 @@ static void
 got_through(struct conn *c)
 {
 	c->end[1].connected = true;
-	trace_seen(c->net, SEEN_OPEN, flow_route(&c->flow[0]),
+	trace_add_event(c->net, TRACE_OPEN, flow_route(&c->flow[0]),
 	    c->net->loop.now_ns, 0);
 }
 
@@ -154,7 +155,7 @@ conn_dialled(struct conn *c)
 		e->reset = error == ECONNRESET;
 		error = 0;
 	}
-	port_told(c->net, c->port, error);
+	port_told(c->net, c->listener, error);
 	if (error != 0)
 		(void)conn_reset(c);
 	else
@@ -196,11 +197,11 @@ gave_up(struct conn *c, uint32_t events)
 		return events & EPOLLERR;
 	/* To close a socket that was shut causes no event. */
 	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LOOK_NS);
-	return !peer_is_there(c->end[0].fd);
+	return !peer_is_still_open(c->end[0].fd);
 }
 
 void
-conn_event(struct net *n, struct watch *w, uint32_t events)
+conn_handle_event(struct net *n, struct watch *w, uint32_t events)
 {
 	struct conn *c = w->owner;
 	unsigned int side = w->side;
@@ -210,7 +211,7 @@ conn_event(struct net *n, struct watch *w, uint32_t events)
 	if (c->gone || e->fd == -1)
 		return;
 	if (gave_up(c, events)) {
-		conn_leave(c);
+		conn_abandon(c);
 		return;
 	}
 	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
@@ -225,14 +226,14 @@ conn_event(struct net *n, struct watch *w, uint32_t events)
 		e->readable = true;
 		flow_pump(&c->flow[side]);
 		if (!c->gone && gave_up(c, events))
-			conn_leave(c);
+			conn_abandon(c);
 	}
 	if (c->gone || !(events & EPOLLOUT))
 		return;
 	e->writable = true;
 	flow_pump(&c->flow[!side]);
 	if (!c->gone && e->writable && c->flow[!side].head == NULL)
-		end_out(c, side, false);
+		end_watch_writable(c, side, false);
 }
 
 void
@@ -244,24 +245,24 @@ conn_dial(struct conn *c)
 
 	if (c->gone || e->connected)
 		return;
-	if ((mode = conn_barred(c)) != -1)
+	if ((mode = conn_find_block_mode(c)) != -1)
 		hang_up(c);
 	if (c->gone || e->connected)
 		return;
 	if (mode >= (int)NETCTL_MODE_RESET) {
-		conn_turn_away(c);
+		conn_refuse(c);
 		return;
 	}
 	if (mode != -1 && !c->deferred) {
 		c->link->deferred++;
 		flow_count_held(&c->flow[0]);
 		connect_effect(c);
-		trace_seen(n, SEEN_DEFERRED, flow_route(&c->flow[0]),
+		trace_add_event(n, TRACE_DEFERRED, flow_route(&c->flow[0]),
 		    n->loop.now_ns, 0);
 		c->deferred = true;
 	}
 	if (gave_up(c, 0)) {
-		conn_leave(c);
+		conn_abandon(c);
 		return;
 	}
 	if (mode != -1) {
@@ -272,7 +273,7 @@ conn_dial(struct conn *c)
 	if (e->fd != -1)
 		return;			/* under way */
 	if ((fd = dial(c)) != -1 &&
-	    end_open(n, c, 1, fd, !c->port->to.tcp) == -1) {
+	    end_open(n, c, 1, fd, !c->listener->to.tcp) == -1) {
 		int saved = errno;
 
 		close(fd);
@@ -281,25 +282,25 @@ conn_dial(struct conn *c)
 	}
 	if (fd == -1) {
 		/* A full backlog, or nothing to call with: call again. */
-		if (errno == EAGAIN || link_scarce(errno)) {
+		if (errno == EAGAIN || is_resource_shortage(errno)) {
 			timer_arm(&n->loop, &c->redial, n->loop.now_ns +
 			    (REDIAL_NS << c->redials));
 			if (c->redials < REDIALS_MAX)
 				c->redials++;
 			return;
 		}
-		port_told(n, c->port, errno);
+		port_told(n, c->listener, errno);
 		(void)conn_reset(c);
 		return;
 	}
-	if (c->port->to.tcp) {
+	if (c->listener->to.tcp) {
 		e->writable = false;
-		end_out(c, 1, true);
+		end_watch_writable(c, 1, true);
 		/* "wait conns" must not see a call that was refused. */
 		conn_dialled(c);
 		return;
 	}
-	port_told(n, c->port, 0);
+	port_told(n, c->listener, 0);
 	got_through(c);
 	conn_pump(c);
 }

@@ -38,10 +38,10 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 {
 	bool was = d->blocked;
 
-	flow_set_blocked(d);
+	flow_update_blocked(d);
 	if (!was && d->blocked)
 		flow_hold(d);
-	if (d->doomed && !d->blocked && !flow_loses(d)) {
+	if (d->lost_bytes && !d->blocked && !flow_drops_input(d)) {
 		end_conn(d->conn, h);
 		return;
 	}
@@ -69,10 +69,11 @@ refresh_ports(struct net *n, struct link *l, struct fault_hits *h)
 		    f->count == 0)
 			refuse = true;
 	}
-	for (struct port *p = l->proxy->ports; p != NULL; p = p->link_next)
-		if (port_refuse(n, p, refuse) == -1) {
+	for (struct listener *p = l->proxy->listeners; p != NULL;
+	    p = p->link_next)
+		if (listener_set_refusing(n, p, refuse) == -1) {
 			h->error = errno;
-			h->deaf = p->listen.tcp ? p->node->name :
+			h->cannot_listen = p->listen.tcp ? p->node->name :
 			    p->listen.path;
 		}
 }
@@ -120,7 +121,7 @@ hit_flow(struct net *n, struct flow *d, enum fault_kind k,
 		h->unframed += c->missed != n->verbs;
 		c->missed = n->verbs;
 	}
-	if (!flow_decide(d, k)) {
+	if (!flow_select_fault(d, k)) {
 		flow_refresh(d, h);
 		return;
 	}
@@ -133,16 +134,16 @@ hit_flow(struct net *n, struct flow *d, enum fault_kind k,
 	if (k == FAULT_LIMIT)
 		d->limit_from = d->out;
 	if ((FAULT_BIT(k) & FAULT_BLOCKS) && f->mode >= NETCTL_MODE_RESET) {
-		fault_effect(n, d->link, k);
+		fault_count_effect(n, d->link, k);
 		if (k != FAULT_CONNECT)
 			count_ended(n, c);
 		end_conn(c, h);
 		return;
 	}
 	/* What an earlier fault has stopped now waits for this one. */
-	if ((FAULT_BIT(k) & FAULT_BLOCKS) && flow_waits(d) &&
+	if ((FAULT_BIT(k) & FAULT_BLOCKS) && flow_is_held(d) &&
 	    (d->queued + d->partial.len > 0 || (d->side == 0 && c->deferred)))
-		fault_effect(n, d->link, k);
+		fault_count_effect(n, d->link, k);
 	flow_refresh(d, h);
 }
 
@@ -152,13 +153,13 @@ wire_set_fault(struct net *n, struct link *l, enum fault_kind k,
 {
 	struct flow *d, *next;
 
-	rate_settle(n, l);
+	rate_catch_up(n, l);
 	fault_store(n, l, k, c);
 	if (l->proxy->ended_by == n->verbs)
 		l->fault[k].used = l->proxy->ended;
 	h->links++;
 	refresh_ports(n, l, h);
-	for (d = oldest_flow(l); d != NULL; d = next) {
+	for (d = find_oldest_flow(l); d != NULL; d = next) {
 		next = d->prev;
 		hit_flow(n, d, k, h);
 	}
@@ -173,10 +174,10 @@ wire_lift_faults(struct net *n, struct link *l, unsigned int kinds,
 
 	if (had == 0)
 		return;
-	rate_settle(n, l);
+	rate_catch_up(n, l);
 	h->links++;
 	refresh_ports(n, l, h);
-	for (d = oldest_flow(l); d != NULL; d = next) {
+	for (d = find_oldest_flow(l); d != NULL; d = next) {
 		next = d->prev;
 		if (!(d->hit & had) || d->conn->gone)
 			continue;

@@ -18,17 +18,17 @@ bad(int errnum)
 }
 
 static ssize_t
-line_next(struct link_frame *f, const unsigned char *data, size_t len)
+line_next(struct frame_scan *f, const unsigned char *data, size_t len)
 {
 	const unsigned char *nl;
 
-	if (len > LINK_FRAME_MAX)
-		len = LINK_FRAME_MAX;
+	if (len > FRAME_LEN_MAX)
+		len = FRAME_LEN_MAX;
 	nl = memchr(data + f->at, '\n', len - f->at);
 	f->at = len;
 	if (nl != NULL)
 		return nl - data + 1;
-	return len == LINK_FRAME_MAX ? bad(EMSGSIZE) : 0;
+	return len == FRAME_LEN_MAX ? bad(EMSGSIZE) : 0;
 }
 
 static ssize_t
@@ -42,7 +42,7 @@ u32_next(const unsigned char *data, size_t len, bool big)
 	    (uint32_t)data[2] << 8 | data[3] :
 	    (uint32_t)data[3] << 24 | (uint32_t)data[2] << 16 |
 	    (uint32_t)data[1] << 8 | data[0];
-	if (body > LINK_FRAME_MAX - 4)
+	if (body > FRAME_LEN_MAX - 4)
 		return bad(EMSGSIZE);
 	return len >= (size_t)body + 4 ? (ssize_t)body + 4 : 0;
 }
@@ -95,7 +95,7 @@ resp_item(const unsigned char *data, size_t len, size_t *at, int64_t *children)
 	switch (data[*at]) {
 	case '$': case '=': case '!':
 		n = resp_number(data + *at + 1, head - 2);
-		if (n == -2 || n > (int64_t)LINK_FRAME_MAX)
+		if (n == -2 || n > (int64_t)FRAME_LEN_MAX)
 			return (int)bad(n == -2 ? EBADMSG : EMSGSIZE);
 		if (n == -1) {
 			*at += head + 1;
@@ -110,7 +110,7 @@ resp_item(const unsigned char *data, size_t len, size_t *at, int64_t *children)
 		return 1;
 	case '*': case '~': case '>': case '%': case '|':
 		n = resp_number(data + *at + 1, head - 2);
-		if (n == -2 || n > (int64_t)LINK_FRAME_MAX)
+		if (n == -2 || n > (int64_t)FRAME_LEN_MAX)
 			return (int)bad(n == -2 ? EBADMSG : EMSGSIZE);
 		*children = n <= 0 ? 0 : n;
 		if (data[*at] == '%' || data[*at] == '|')
@@ -126,7 +126,7 @@ resp_item(const unsigned char *data, size_t len, size_t *at, int64_t *children)
 }
 
 static ssize_t
-resp_next(struct link_frame *f, const unsigned char *data, size_t len)
+resp_next(struct frame_scan *f, const unsigned char *data, size_t len)
 {
 	int64_t children;
 	int r;
@@ -137,13 +137,13 @@ resp_next(struct link_frame *f, const unsigned char *data, size_t len)
 	}
 	while (f->depth > 0) {
 		if ((r = resp_item(data, len, &f->at, &children)) <= 0) {
-			if (r == 0 && len >= LINK_FRAME_MAX)
+			if (r == 0 && len >= FRAME_LEN_MAX)
 				return bad(EMSGSIZE);
 			return r;
 		}
 		f->left[f->depth - 1]--;
 		if (children > 0) {
-			if (f->depth == LINK_FRAME_DEPTH_MAX)
+			if (f->depth == FRAME_DEPTH_MAX)
 				return bad(EBADMSG);
 			f->left[f->depth++] = children;
 		}
@@ -154,7 +154,7 @@ resp_next(struct link_frame *f, const unsigned char *data, size_t len)
 }
 
 ssize_t
-link_frame_next(enum netctl_frame kind, struct link_frame *f,
+frame_find_end(enum netctl_frame kind, struct frame_scan *f,
     const unsigned char *data, size_t len)
 {
 	ssize_t r = 0;
@@ -229,7 +229,7 @@ resp_corrupt(unsigned char *data, size_t len, uint64_t pick)
 }
 
 int
-link_frame_corrupt(enum netctl_frame kind, unsigned char *data, size_t len,
+frame_corrupt(enum netctl_frame kind, unsigned char *data, size_t len,
     uint64_t pick)
 {
 	switch (kind) {

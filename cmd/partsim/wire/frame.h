@@ -14,14 +14,14 @@
 
 #include "lib/netctl/netctl.h"
 
-#define LINK_FRAME_MAX		1048576U	/* bytes of one message */
-#define LINK_FRAME_DEPTH_MAX	32U		/* aggregates in each other */
+#define FRAME_LEN_MAX		1048576U	/* bytes of one message */
+#define FRAME_DEPTH_MAX	32U		/* aggregates in each other */
 
 /* Where the search for the end has got to; zeroed: at the beginning. */
-struct link_frame {
+struct frame_scan {
 	size_t at;
 	size_t depth;			/* RESP: aggregates that are open */
-	int64_t left[LINK_FRAME_DEPTH_MAX];	/* items each still needs */
+	int64_t left[FRAME_DEPTH_MAX];	/* items each still needs */
 };
 
 /*
@@ -29,14 +29,14 @@ struct link_frame {
  * for the next one), 0 when more bytes are needed (call again with the same
  * bytes and more behind them), -1 with EBADMSG or EMSGSIZE.
  */
-ssize_t	link_frame_next(enum netctl_frame kind, struct link_frame *f,
+ssize_t	frame_find_end(enum netctl_frame kind, struct frame_scan *f,
 	    const unsigned char *data, size_t len);
 
 /*
  * Flip one bit of the content of a whole message so that its framing stays
  * right; pick chooses which.  0, or -1 with ENOMSG: it has no such byte.
  */
-int	link_frame_corrupt(enum netctl_frame kind, unsigned char *data,
+int	frame_corrupt(enum netctl_frame kind, unsigned char *data,
 	    size_t len, uint64_t pick);
 
 #endif /* CMD_PARTSIM_WIRE_FRAME_H */

@@ -23,7 +23,7 @@ static _Thread_local bool blind;
 static void
 looked(bool ok)
 {
-	blind |= !ok && link_scarce(errno);
+	blind |= !ok && is_resource_shortage(errno);
 }
 
 /* The first process whose descriptors the kernel did not show; 0: none. */
@@ -42,14 +42,14 @@ parent_of(pid_t pid)
 }
 
 unsigned int
-who_registered(const struct net *n, pid_t pid)
+find_registered_node(const struct net *n, pid_t pid)
 {
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++)
 			if (n->nodes[i]->proxy->procs[k].pid == pid &&
-			    process_lives(&n->nodes[i]->proxy->procs[k]))
+			    process_is_alive(&n->nodes[i]->proxy->procs[k]))
 				return (unsigned int)i;
-	return LINK_UNKNOWN;
+	return NODE_UNKNOWN;
 }
 
 /* The node of this process, or of its nearest ancestor that has one. */
@@ -59,11 +59,11 @@ node_of_pid(const struct net *n, pid_t pid)
 	unsigned int node;
 
 	for (int depth = 0; pid > 0 && depth < DEPTH_MAX; depth++) {
-		if ((node = who_registered(n, pid)) != LINK_UNKNOWN)
+		if ((node = find_registered_node(n, pid)) != NODE_UNKNOWN)
 			return node;
 		pid = parent_of(pid);
 	}
-	return LINK_UNKNOWN;
+	return NODE_UNKNOWN;
 }
 
 /* --- TCP --------------------------------------------------------------- */
@@ -141,7 +141,7 @@ descendant_has(const struct net *n, pid_t pid, uint64_t inode, int *last,
 	for (size_t i = 0; rc == 0 && i < children.cnt; i++) {
 		pid_t child = children.pids[i];
 
-		if (who_registered(n, child) != LINK_UNKNOWN)
+		if (find_registered_node(n, child) != NODE_UNKNOWN)
 			continue;
 		if (process_has(child, inode, last))
 			rc = 1;
@@ -156,16 +156,16 @@ descendant_has(const struct net *n, pid_t pid, uint64_t inode, int *last,
 static unsigned int
 search_all_processes(const struct net *n, uint64_t inode)
 {
-	unsigned int node = LINK_UNKNOWN;
+	unsigned int node = NODE_UNKNOWN;
 	struct proc_list all;
 	int last = -1;
 
 	looked(proc_list_all(&all) != -1);
-	for (size_t i = 0; node == LINK_UNKNOWN && i < all.cnt; i++) {
+	for (size_t i = 0; node == NODE_UNKNOWN && i < all.cnt; i++) {
 		node = node_of_pid(n, all.pids[i]);
-		if (node != LINK_UNKNOWN &&
+		if (node != NODE_UNKNOWN &&
 		    !process_has(all.pids[i], inode, &last))
-			node = LINK_UNKNOWN;
+			node = NODE_UNKNOWN;
 	}
 	free(all.pids);
 	return node;
@@ -180,7 +180,7 @@ node_of_inode(const struct net *n, uint64_t inode)
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++) {
 			pr = &n->nodes[i]->proxy->procs[k];
-			if (process_lives(pr) &&
+			if (process_is_alive(pr) &&
 			    process_has(pr->pid, inode, &pr->last_fd))
 				return (unsigned int)i;
 		}
@@ -188,7 +188,7 @@ node_of_inode(const struct net *n, uint64_t inode)
 	for (size_t i = 1; i < n->nodes_cnt && r != -1; i++)
 		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++) {
 			pr = &n->nodes[i]->proxy->procs[k];
-			if (!process_lives(pr))
+			if (!process_is_alive(pr))
 				continue;
 			r = descendant_has(n, pr->pid, inode, &pr->child_fd,
 			    DEPTH_MAX);
@@ -197,7 +197,7 @@ node_of_inode(const struct net *n, uint64_t inode)
 			if (r == -1)
 				break;
 		}
-	return r == 0 ? LINK_UNKNOWN : search_all_processes(n, inode);
+	return r == 0 ? NODE_UNKNOWN : search_all_processes(n, inode);
 }
 
 static unsigned int
@@ -211,9 +211,9 @@ who(struct net *n, int fd, bool local)
 
 	if (local)
 		return sock_peer(fd, &cred) == 0 ? node_of_pid(n, cred.pid) :
-		    LINK_UNKNOWN;
+		    NODE_UNKNOWN;
 	if (!peer_get_ends(fd, &peer))
-		return LINK_UNKNOWN;
+		return NODE_UNKNOWN;
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		if (n->nodes[i]->proxy->has_addr &&
 		    peer_has_host(&peer, &n->nodes[i]->proxy->addr))
@@ -221,21 +221,21 @@ who(struct net *n, int fd, bool local)
 		registered |= n->nodes[i]->proxy->procs_cnt > 0;
 	}
 	if (!registered)
-		return LINK_UNKNOWN;
+		return NODE_UNKNOWN;
 	looked(peer_find_socket(&peer) != -1);
 	inode = peer.idiag_inode;
 	if (inode == 0)
-		return LINK_UNKNOWN;
+		return NODE_UNKNOWN;
 	/*
 	 * The caller runs on meanwhile.  It may move the socket to a descriptor
 	 * that the search has passed, as a shell does for a redirection.
 	 */
 	node = node_of_inode(n, inode);
-	return node != LINK_UNKNOWN ? node : node_of_inode(n, inode);
+	return node != NODE_UNKNOWN ? node : node_of_inode(n, inode);
 }
 
 int
-who_calls(struct net *n, int fd, bool local, pid_t *unreadable)
+identify_caller(struct net *n, int fd, bool local, pid_t *unreadable)
 {
 	unsigned int node;
 
@@ -244,7 +244,7 @@ who_calls(struct net *n, int fd, bool local, pid_t *unreadable)
 	node = who(n, fd, local);
 	if (unreadable != NULL)
 		*unreadable = hidden;
-	if (node != LINK_UNKNOWN || !blind)
+	if (node != NODE_UNKNOWN || !blind)
 		return (int)node;
 	errno = EMFILE;
 	return -1;

@@ -3,7 +3,7 @@
 #include "wire.h"
 
 struct flow *
-oldest_flow(struct link *l)
+find_oldest_flow(struct link *l)
 {
 	struct flow *d = l->proxy->flows;
 
@@ -13,30 +13,31 @@ oldest_flow(struct link *l)
 }
 
 size_t
-link_missing(const struct link *l)
+link_count_missing_sockets(const struct link *l)
 {
 	size_t cnt = l->proxy->unmade.len / SOCKET_NAME_LEN;
 
-	for (const struct port *p = l->proxy->ports; p != NULL;
+	for (const struct listener *p = l->proxy->listeners; p != NULL;
 	    p = p->link_next)
-		cnt += !p->listen.tcp && !made_stands(&p->made, p->listen.path);
+		cnt += !p->listen.tcp &&
+		    !owned_file_is_at(&p->file, p->listen.path);
 	return cnt;
 }
 
 bool
-link_open_to_all(const struct net *n, const struct link *l)
+link_is_open_to_all(const struct net *n, const struct link *l)
 {
-	if (!link_unblocked(n, l))
+	if (!link_is_unblocked(n, l))
 		return false;
-	for (const struct port *p = l->proxy->ports; p != NULL;
+	for (const struct listener *p = l->proxy->listeners; p != NULL;
 	    p = p->link_next)
-		if (p->deaf)
+		if (p->cannot_listen)
 			return false;
-	return link_missing(l) == 0;
+	return link_count_missing_sockets(l) == 0;
 }
 
 void
-flow_link(struct flow *d, struct link *l)
+flow_attach(struct flow *d, struct link *l)
 {
 	d->link = l;
 	d->prev = NULL;
@@ -49,7 +50,7 @@ flow_link(struct flow *d, struct link *l)
 }
 
 void
-flow_unlink(struct flow *d)
+flow_detach(struct flow *d)
 {
 	if (d->prev != NULL)
 		d->prev->next = d->next;

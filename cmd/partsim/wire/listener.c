@@ -78,7 +78,7 @@ bound:
 }
 
 static int
-port_poll(struct net *n, struct port *p)
+port_poll(struct net *n, struct listener *p)
 {
 	if (p->polled)
 		return 0;
@@ -89,7 +89,7 @@ port_poll(struct net *n, struct port *p)
 }
 
 static void
-port_unpoll(struct net *n, struct port *p)
+port_unpoll(struct net *n, struct listener *p)
 {
 	if (p->polled)
 		loop_unwatch(n->loop.epoll, p->fd);
@@ -97,17 +97,18 @@ port_unpoll(struct net *n, struct port *p)
 }
 
 /* The listener of the net that a call of `to` arrives at, or NULL. */
-static const struct port *
+static const struct listener *
 port_at(const struct net *n, const struct address *to)
 {
 	struct stat st = { 0 };
 
 	if (!to->tcp && stat(to->path, &st) == -1)
 		return NULL;
-	for (const struct port *p = n->proxy->ports; p != NULL; p = p->next)
+	for (const struct listener *p = n->proxy->listeners; p != NULL;
+	    p = p->next)
 		if (p->listen.tcp == to->tcp && (to->tcp ?
 		    address_reaches(to, &p->listen) :
-		    p->made.dev == st.st_dev && p->made.ino == st.st_ino))
+		    p->file.dev == st.st_dev && p->file.ino == st.st_ino))
 			return p;
 	return NULL;
 }
@@ -121,8 +122,9 @@ is_taken(const struct net *n, const struct address *at)
 {
 	if (!at->tcp)
 		return port_at(n, at) != NULL;
-	for (const struct port *p = n->proxy->ports; p != NULL; p = p->next)
-		if (p->listen.tcp && (p->refusing || p->deaf) &&
+	for (const struct listener *p = n->proxy->listeners; p != NULL;
+	    p = p->next)
+		if (p->listen.tcp && (p->refusing || p->cannot_listen) &&
 		    (address_reaches(at, &p->listen) ||
 		    address_reaches(&p->listen, at)))
 			return true;
@@ -131,28 +133,28 @@ is_taken(const struct net *n, const struct address *at)
 
 /* Its path is left for a moment, and refuses as well. */
 static int
-rebind(struct net *n, struct port *p)
+rebind(struct net *n, struct listener *p)
 {
 	port_unpoll(n, p);
 	/* Once it is closed, another file may get its inode. */
-	if (!made_stands(&p->made, p->listen.path))
-		p->made = (struct made){ 0 };
+	if (!owned_file_is_at(&p->file, p->listen.path))
+		p->file = (struct owned_file){ 0 };
 	if (p->fd != -1)
 		close(p->fd);
 	p->fd = -1;
-	if (!p->made.made && is_taken(n, &p->listen)) {
+	if (!p->file.created && is_taken(n, &p->listen)) {
 		errno = EADDRINUSE;
 		return -1;
 	}
 	if ((p->fd = sock_bind(p->listen.path, 0600)) == -1)
 		return -1;
-	made_at(&p->made, p->listen.path);
+	owned_file_record(&p->file, p->listen.path);
 	return 0;
 }
 
 /* Listen, now or as soon as it can be done. */
 static int
-port_listen(struct net *n, struct port *p)
+port_listen(struct net *n, struct listener *p)
 {
 	int saved;
 
@@ -160,10 +162,10 @@ port_listen(struct net *n, struct port *p)
 		p->fd = inet_bind(&p->listen);
 	/* Removed meanwhile, or another server's. */
 	if (!p->listen.tcp &&
-	    (p->fd == -1 || !made_stands(&p->made, p->listen.path)))
+	    (p->fd == -1 || !owned_file_is_at(&p->file, p->listen.path)))
 		(void)rebind(n, p);
-	p->deaf = p->fd == -1 || listen(p->fd, SOMAXCONN) == -1;
-	if (!p->deaf && port_poll(n, p) == 0)
+	p->cannot_listen = p->fd == -1 || listen(p->fd, SOMAXCONN) == -1;
+	if (!p->cannot_listen && port_poll(n, p) == 0)
 		return 0;
 	saved = errno;
 	timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
@@ -175,39 +177,39 @@ static void
 port_called(struct net *n, struct watch *w, uint32_t events)
 {
 	(void)events;
-	(void)port_event(n, w->owner);
+	(void)listener_accept(n, w->owner);
 }
 
 static void
 port_again(struct net *n, void *arg)
 {
-	struct port *p = arg;
+	struct listener *p = arg;
 
 	if (!p->refusing && port_listen(n, p) == 0)
-		(void)port_event(n, p);
+		(void)listener_accept(n, p);
 }
 
 /* One caller of such a listener would use up all descriptors. */
 static bool
-calls_itself(const struct net *n, const struct port *p)
+calls_itself(const struct net *n, const struct listener *p)
 {
-	const struct port *hop = p;
+	const struct listener *hop = p;
 
-	for (size_t i = 0; i < n->proxy->ports_cnt && hop != NULL; i++)
+	for (size_t i = 0; i < n->proxy->listeners_cnt && hop != NULL; i++)
 		if ((hop = port_at(n, &hop->to)) == p)
 			return true;
 	return false;
 }
 
 int
-port_make(struct net *n, struct link *l, struct node *shared,
+listener_create(struct net *n, struct link *l, struct node *shared,
     struct address *at, const struct address *to,
-    const char *name, struct port **pp)
+    const char *name, struct listener **pp)
 {
-	struct port *p;
+	struct listener *p;
 	int saved;
 
-	if (n->proxy->ports_cnt == LINK_PORTS_MAX) {
+	if (n->proxy->listeners_cnt == LISTENERS_MAX) {
 		errno = EMLINK;
 		return -1;
 	}
@@ -239,31 +241,31 @@ port_make(struct net *n, struct link *l, struct node *shared,
 		return -1;
 	}
 	if (!at->tcp)
-		made_at(&p->made, at->path);
+		owned_file_record(&p->file, at->path);
 	p->caller = -1;
 	p->link = l;
 	p->node = shared;
 	p->listen = *at;
 	p->to = *to;
 	(void)strlcpy(p->name, name, sizeof(p->name));
-	p->next = n->proxy->ports;
-	n->proxy->ports = p;
-	n->proxy->ports_cnt++;
+	p->next = n->proxy->listeners;
+	n->proxy->listeners = p;
+	n->proxy->listeners_cnt++;
 	if (calls_itself(n, p)) {
 		at->path = p->to.path = NULL;	/* each is freed once */
-		port_free(n, p);
+		listener_free(n, p);
 		errno = EDEADLK;
 		return -1;
 	}
 	if (shared == NULL) {
 		p->node = l->to;
-		p->link_next = l->proxy->ports;
-		l->proxy->ports = p;
+		p->link_next = l->proxy->listeners;
+		l->proxy->listeners = p;
 		for (int k = 0; k <= FAULT_CONNECT; k++)
 			if (l->fault[k].on && l->fault[k].p >= 1 &&
 			    l->fault[k].count == 0 &&
 			    l->fault[k].mode == NETCTL_MODE_REFUSE)
-				(void)port_refuse(n, p, true);
+				(void)listener_set_refusing(n, p, true);
 	}
 	if (pp != NULL)
 		*pp = p;
@@ -272,21 +274,22 @@ port_make(struct net *n, struct link *l, struct node *shared,
 
 /* It is reset, as are those that wait in the backlog. */
 static void
-drop_caller(struct port *p)
+drop_caller(struct listener *p)
 {
 	if (p->caller == -1)
 		return;
-	(void)end_reset(&(struct end){ .fd = p->caller, .local = !p->listen.tcp });
+	(void)end_prepare_reset(&(struct end){ .fd = p->caller,
+	    .local = !p->listen.tcp });
 	close(p->caller);
 	p->caller = -1;
 }
 
 /* Refuse callers; a Unix socket that was shut down can never listen again. */
 void
-port_stop(struct net *n, struct port *p)
+listener_stop(struct net *n, struct listener *p)
 {
 	p->refusing = true;
-	p->deaf = false;
+	p->cannot_listen = false;
 	timer_disarm(&n->loop, &p->again);
 	port_unpoll(n, p);
 	drop_caller(p);
@@ -296,20 +299,22 @@ port_stop(struct net *n, struct port *p)
 
 /* The old ones stay in the net, as connections and decisions point to them. */
 void
-port_replace(struct net *n, const struct port *p)
+listener_replace_older(struct net *n, const struct listener *p)
 {
-	struct port **pp;
+	struct listener **pp;
 
-	for (struct port *old = p->next; old != NULL; old = old->next) {
+	for (struct listener *old = p->next; old != NULL; old = old->next) {
 		if (old->link != p->link || old->node != p->node ||
-		    old->listen.tcp || !made_stands(&p->made, old->listen.path))
+		    old->listen.tcp ||
+		    !owned_file_is_at(&p->file, old->listen.path))
 			continue;
 		old->down = 0;
-		if (old->deaf)
-			port_stop(n, old);
+		if (old->cannot_listen)
+			listener_stop(n, old);
 		if (old->link == NULL)
 			continue;
-		for (pp = &old->link->proxy->ports; *pp != NULL && *pp != old;)
+		for (pp = &old->link->proxy->listeners;
+		    *pp != NULL && *pp != old;)
 			pp = &(*pp)->link_next;
 		if (*pp == old)
 			*pp = old->link_next;
@@ -317,7 +322,7 @@ port_replace(struct net *n, const struct port *p)
 }
 
 int
-port_refuse(struct net *n, struct port *p, bool refuse)
+listener_set_refusing(struct net *n, struct listener *p, bool refuse)
 {
 	if (p->refusing == refuse)
 		return 0;
@@ -329,23 +334,23 @@ port_refuse(struct net *n, struct port *p, bool refuse)
 		    p->node->name, strerror(errno));
 		return -1;
 	}
-	port_stop(n, p);
+	listener_stop(n, p);
 	if (p->fd != -1 && !p->listen.tcp)
 		(void)rebind(n, p);
 	return 0;
 }
 
 int
-port_restore(struct net *n, struct port *p)
+listener_restore(struct net *n, struct listener *p)
 {
-	if (made_stands(&p->made, p->listen.path) || is_taken(n, &p->listen) ||
-	    sock_probe(p->listen.path) == 1)
+	if (owned_file_is_at(&p->file, p->listen.path) ||
+	    is_taken(n, &p->listen) || sock_probe(p->listen.path) == 1)
 		return 0;
 	return p->refusing ? rebind(n, p) : port_listen(n, p);
 }
 
 bool
-port_event(struct net *n, struct port *p)
+listener_accept(struct net *n, struct listener *p)
 {
 	int64_t start = n->loop.now_ns, took;
 	int fd;
@@ -358,7 +363,7 @@ port_event(struct net *n, struct port *p)
 		fd = p->caller != -1 ? p->caller : sock_accept(p->fd);
 		p->caller = -1;
 		if (fd != -1 && conn_accept(n, p, fd) == 0) {
-			p->short_of = 0;
+			p->shortage = 0;
 			continue;
 		}
 		if (fd == -1 && errno == EAGAIN)
@@ -367,12 +372,12 @@ port_event(struct net *n, struct port *p)
 		   in the backlog. */
 		p->caller = fd;
 		port_unpoll(n, p);
-		if (p->short_of != errno)
+		if (p->shortage != errno)
 			log_note(n, "socket", "callers of %s wait: %s",
 			    p->node->name, strerror(errno));
-		p->short_of = errno;
+		p->shortage = errno;
 		timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
-		return link_scarce(p->short_of);
+		return is_resource_shortage(p->shortage);
 	}
 	/* Whoever calls all the time must not keep the links from working. */
 	took = loop_now(&n->loop) - start;
@@ -384,14 +389,14 @@ port_event(struct net *n, struct port *p)
 }
 
 void
-port_free(struct net *n, struct port *p)
+listener_free(struct net *n, struct listener *p)
 {
-	struct port **pp;
+	struct listener **pp;
 
-	for (pp = &n->proxy->ports; *pp != NULL; pp = &(*pp)->next)
+	for (pp = &n->proxy->listeners; *pp != NULL; pp = &(*pp)->next)
 		if (*pp == p) {
 			*pp = p->next;
-			n->proxy->ports_cnt--;
+			n->proxy->listeners_cnt--;
 			break;
 		}
 	timer_disarm(&n->loop, &p->again);
@@ -402,7 +407,7 @@ port_free(struct net *n, struct port *p)
 		close(p->fd);
 	}
 	if (!p->listen.tcp)
-		made_remove(&p->made, p->listen.path);
+		owned_file_remove(&p->file, p->listen.path);
 	address_release(&p->listen);
 	address_release(&p->to);
 	free(p->ordinals);

@@ -4,7 +4,7 @@
 
 #include "state.h"
 
-#define LINK_PORTS_MAX	16384U
+#define LISTENERS_MAX	16384U
 
 struct address {
 	bool tcp;
@@ -13,23 +13,24 @@ struct address {
 	char *path;			/* unix */
 };
 
-struct port {
+struct listener {
 	struct watch watch;
 	int fd;				/* -1: it could not be bound again */
-	struct made made;		/* unix */
+	struct owned_file file;		/* unix */
 	struct link *link;		/* NULL: shared by all that call node */
 	struct node *node;		/* the one that is called */
 	struct address listen, to;
 	char name[NETCTL_NAME_MAX + 1];	/* "" for the default socket */
 	bool paired;			/* DIR/A/to/B.name, not of a verb link */
 	bool refusing;
-	bool deaf;			/* it should listen again, and cannot */
+	/* it should listen again, and cannot */
+	bool cannot_listen;
 	bool polled;
 	uint64_t *ordinals;		/* connections so far, by caller */
-	struct port *next;		/* of the net */
-	struct port *link_next;
+	struct listener *next;		/* of the net */
+	struct listener *link_next;
 	int caller;			/* accepted, not taken in yet; or -1 */
-	int short_of;			/* errno that they wait for */
+	int shortage;			/* errno that they wait for */
 	int down;			/* errno of the last call, 0: it got
 					   through */
 	struct timer again;
@@ -49,31 +50,32 @@ void	address_release(struct address *a);
  * A listener of link l, or of `shared`, whom all may call by it.  EDEADLK: its
  * calls would come back to it.
  */
-int	port_make(struct net *n, struct link *l, struct node *shared,
+/* addresses are taken on success */
+int	listener_create(struct net *n, struct link *l, struct node *shared,
 	    struct address *listen, const struct address *to, const char *name,
-	    struct port **pp);		/* addresses are taken on success */
-void	port_stop(struct net *n, struct port *p);	/* for good */
+	    struct listener **pp);
+void	listener_stop(struct net *n, struct listener *p);	/* for good */
 /* The newest listener takes over from those of its link that had its path. */
-void	port_replace(struct net *n, const struct port *p);
+void	listener_replace_older(struct net *n, const struct listener *p);
 /* -1: it cannot listen again, which is tried until it can. */
-int	port_refuse(struct net *n, struct port *p, bool refuse);
+int	listener_set_refusing(struct net *n, struct listener *p, bool refuse);
 /* Make a Unix socket again, unless it is there or another server answers. */
-int	port_restore(struct net *n, struct port *p);
+int	listener_restore(struct net *n, struct listener *p);
 /* Take callers in; true: there may be more. */
-bool	port_event(struct net *n, struct port *p);
-void	port_free(struct net *n, struct port *p);
+bool	listener_accept(struct net *n, struct listener *p);
+void	listener_free(struct net *n, struct listener *p);
 
 /* identify_caller.c */
 /*
  * -1: it could not be looked up for want of descriptors or memory.  Unless it
  * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
  */
-int	who_calls(struct net *n, int fd, bool local, pid_t *unreadable);
-/* The node that this very process is registered for, or LINK_UNKNOWN. */
-unsigned int who_registered(const struct net *n, pid_t pid);
+int	identify_caller(struct net *n, int fd, bool local, pid_t *unreadable);
+/* The node that this very process is registered for, or NODE_UNKNOWN. */
+unsigned int find_registered_node(const struct net *n, pid_t pid);
 
 /* detect_bypass.c */
 /* Count the connections that bypass each link, and log new ones: their sum. */
-unsigned int direct_look(struct net *n);
+unsigned int count_direct_connections(struct net *n);
 
 #endif /* CMD_PARTSIM_WIRE_LISTENER_H */

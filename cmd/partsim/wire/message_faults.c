@@ -32,7 +32,7 @@ swap_timer(struct net *n, void *arg)
 	struct flow *d = arg;
 
 	swap_flush(d);
-	d->later.run(n, d);
+	d->task.run(n, d);
 }
 
 void
@@ -42,7 +42,7 @@ flow_count_lost(struct flow *d, size_t len)
 
 	d->link->dropped += len;
 	free(trace_sent(n, flow_route(d), len));
-	trace_seen(n, SEEN_DROPPED, flow_route(d), n->loop.now_ns, len);
+	trace_add_event(n, TRACE_DROPPED, flow_route(d), n->loop.now_ns, len);
 }
 
 /* The message that was queued last: in the trace it is sent only once. */
@@ -52,10 +52,10 @@ repeat(struct flow *d, const unsigned char *data, size_t len)
 	struct chunk *ck;
 
 	if (d->conn->net->trace->file == NULL)
-		return flow_queue(d, data, len, 0);
+		return flow_enqueue(d, data, len, 0);
 	if ((ck = chunk_new(d, data, len, len, 0)) == NULL)
 		return -1;
-	ck->clock = trace_copy(d->tail->clock);
+	ck->clock = trace_copy_clock(d->tail->clock);
 	chunk_append(d, ck);
 	return 0;
 }
@@ -69,28 +69,28 @@ message(struct flow *d, unsigned char *data, size_t len)
 	uint64_t pick;
 
 	d->frames++;
-	if (fault_draw_frame(n, d, FAULT_LOSS)) {
-		fault_hit_frame(d, FAULT_LOSS);
-		fault_effect(n, d->link, FAULT_LOSS);
+	if (fault_selects_message(n, d, FAULT_LOSS)) {
+		fault_count_message(d, FAULT_LOSS);
+		fault_count_effect(n, d->link, FAULT_LOSS);
 		flow_count_lost(d, len);
 		return 0;
 	}
-	if (fault_draw_frame(n, d, FAULT_CORRUPT)) {
-		pick = link_rand_bits(link_rand_number(flow_key(n, d, "bit"),
-		    d->frames));
-		if (link_frame_corrupt(d->link->frame, data, len, pick) == 0) {
-			fault_hit_frame(d, FAULT_CORRUPT);
-			fault_effect(n, d->link, FAULT_CORRUPT);
+	if (fault_selects_message(n, d, FAULT_CORRUPT)) {
+		pick = rand_draw_bits(rand_mix_number(flow_make_rand_key(n, d,
+		    "bit"), d->frames));
+		if (frame_corrupt(d->link->frame, data, len, pick) == 0) {
+			fault_count_message(d, FAULT_CORRUPT);
+			fault_count_effect(n, d->link, FAULT_CORRUPT);
 		}
 	}
-	if ((again = fault_draw_frame(n, d, FAULT_DUP))) {
-		fault_hit_frame(d, FAULT_DUP);
-		fault_effect(n, d->link, FAULT_DUP);
+	if ((again = fault_selects_message(n, d, FAULT_DUP))) {
+		fault_count_message(d, FAULT_DUP);
+		fault_count_effect(n, d->link, FAULT_DUP);
 	}
 	d->reordered = !second && !again &&
-	    fault_draw_frame(n, d, FAULT_REORDER);
+	    fault_selects_message(n, d, FAULT_REORDER);
 	if (d->reordered) {
-		fault_hit_frame(d, FAULT_REORDER);
+		fault_count_message(d, FAULT_REORDER);
 		if ((d->swap = chunk_new(d, data, len, len, 0)) == NULL)
 			return -1;
 		d->swap->clock = trace_sent(n, flow_route(d), len);
@@ -99,25 +99,25 @@ message(struct flow *d, unsigned char *data, size_t len)
 		timer_arm(&n->loop, &d->swap_timer, n->loop.now_ns + SWAP_NS);
 		return 0;
 	}
-	if (flow_queue(d, data, len, 0) == -1 ||
+	if (flow_enqueue(d, data, len, 0) == -1 ||
 	    (again && repeat(d, data, len) == -1))
 		return -1;
 	if (d->swap != NULL)
-		fault_effect(n, d->link, FAULT_REORDER);
+		fault_count_effect(n, d->link, FAULT_REORDER);
 	swap_flush(d);
 	return 0;
 }
 
 /* What there is of a message goes on as it is. */
 int
-flow_unpart(struct flow *d)
+flow_flush_partial(struct flow *d)
 {
 	int rc = 0;
 
 	swap_flush(d);
 	if (d->partial.len > 0)
-		rc = flow_queue(d, d->partial.data, d->partial.len, 0);
-	flow_account(d, -(int64_t)d->partial.cap);
+		rc = flow_enqueue(d, d->partial.data, d->partial.len, 0);
+	flow_count_memory(d, -(int64_t)d->partial.cap);
 	buf_release(&d->partial);
 	return rc;
 }
@@ -125,7 +125,7 @@ flow_unpart(struct flow *d)
 int
 flow_reframe(struct flow *d)
 {
-	int rc = flow_unpart(d);
+	int rc = flow_flush_partial(d);
 
 	free(d->frame);
 	d->frame = NULL;
@@ -145,7 +145,7 @@ unframe(struct flow *d)
 	    netctl_frame_name(d->link->frame));
 	d->unframed = true;
 	d->hit &= ~FAULT_FRAMED;
-	return flow_unpart(d);
+	return flow_flush_partial(d);
 }
 
 static int
@@ -159,10 +159,10 @@ framed(struct flow *d, const unsigned char *data, size_t len)
 	    (d->frame = calloc(1, sizeof(*d->frame))) == NULL)
 		return -1;
 	rc = buf_put(&d->partial, data, len);
-	flow_account(d, (int64_t)(d->partial.cap - cap));
+	flow_count_memory(d, (int64_t)(d->partial.cap - cap));
 	if (rc == -1)
 		return -1;
-	while (at < d->partial.len && (size = link_frame_next(d->link->frame,
+	while (at < d->partial.len && (size = frame_find_end(d->link->frame,
 	    d->frame, d->partial.data + at, d->partial.len - at)) > 0) {
 		if (message(d, d->partial.data + at, (size_t)size) == -1)
 			return -1;
@@ -172,7 +172,7 @@ framed(struct flow *d, const unsigned char *data, size_t len)
 	if (size == -1)
 		return unframe(d);
 	if (d->partial.len == 0) {
-		flow_account(d, -(int64_t)d->partial.cap);
+		flow_count_memory(d, -(int64_t)d->partial.cap);
 		buf_release(&d->partial);
 	}
 	return 0;
@@ -187,9 +187,9 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 
 	for (int k = 0; d->blocked && k < FAULT_CONNECT; k++)
 		if (d->hit & FAULT_BIT(k))
-			fault_effect(n, l, (enum fault_kind)k);
-	if (flow_loses(d)) {
-		d->doomed = true;
+			fault_count_effect(n, l, (enum fault_kind)k);
+	if (flow_drops_input(d)) {
+		d->lost_bytes = true;
 		flow_count_lost(d, len);
 		return 0;
 	}
@@ -197,17 +197,19 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 		rc = framed(d, data, len);
 	} else {
 		d->frames++;
-		rc = flow_queue(d, data, len, 0);
+		rc = flow_enqueue(d, data, len, 0);
 	}
-	if (flow_waits(d)) {
+	if (flow_is_held(d)) {
 		flow_count_held(d);
-		trace_seen(n, SEEN_HELD, flow_route(d), n->loop.now_ns, len);
+		trace_add_event(n, TRACE_HELD, flow_route(d), n->loop.now_ns,
+		    len);
 	}
 	return rc;
 }
 
 int
-flow_end(struct flow *d, unsigned int flag)
+flow_enqueue_end(struct flow *d, unsigned int flag)
 {
-	return flow_unpart(d) == -1 ? -1 : flow_queue(d, NULL, 0, flag);
+	return flow_flush_partial(d) == -1 ? -1 :
+	    flow_enqueue(d, NULL, 0, flag);
 }

@@ -90,7 +90,7 @@ peer_find_socket(struct inet_diag_msg *peer)
 {
 	if (diag_find_tcp(peer) == 0)
 		return 1;
-	if (link_scarce(errno))
+	if (is_resource_shortage(errno))
 		return -1;
 	if (finds_our_end(peer))
 		return 0;
@@ -127,7 +127,7 @@ peer_has_vanished(int fd, bool local)
 }
 
 bool
-peer_is_there(int fd)
+peer_is_still_open(int fd)
 {
 	struct inet_diag_msg peer;
 

@@ -24,7 +24,7 @@ int	peer_find_socket(struct inet_diag_msg *peer);
 /* Has the caller sent bytes, and gone too soon to be looked up? */
 bool	peer_has_vanished(int fd, bool local);
 /* Is a TCP peer on this machine, and has it not closed its socket? */
-bool	peer_is_there(int fd);
+bool	peer_is_still_open(int fd);
 /* Has the peer ended its stream, while its kernel still sends the rest? */
 bool	peer_is_ending(int fd, bool local);
 

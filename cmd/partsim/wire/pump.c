@@ -1,8 +1,8 @@
 /*
  * pump: bytes that no fault hits go from socket to socket, by way of a buffer
  * or a pipe that all share.  What the destination does not take at once, and
- * everything on a faulted link, goes through a queue of chunks; message_faults.c decides
- * what of it is queued and what is dropped.
+ * everything on a faulted link, goes through a queue of chunks;
+ * message_faults.c decides what of it is queued and what is dropped.
  */
 
 #include <assert.h>
@@ -34,13 +34,13 @@ out_allowed(struct flow *d)
 		}
 		if (want > f[FAULT_SLICE].number) {
 			want = f[FAULT_SLICE].number;
-			fault_effect(d->conn->net, d->link, FAULT_SLICE);
+			fault_count_effect(d->conn->net, d->link, FAULT_SLICE);
 		}
 	}
 	if (d->hit & FAULT_BIT(FAULT_LIMIT))
 		most = f[FAULT_LIMIT].number - (d->out - d->limit_from);
 	if (d->hit & FAULT_RATES) {
-		piece = rate_allows(d, most);
+		piece = rate_request_bytes(d, most);
 		most = piece < most ? piece : most;
 	}
 	return want < most ? want : most;
@@ -53,8 +53,8 @@ throw_away(struct flow *d)
 	uint64_t len = flow_len(d);
 
 	d->link->dropped += len;
-	trace_seen(n, SEEN_DROPPED, flow_route(d), n->loop.now_ns, len);
-	flow_drop(d);
+	trace_add_event(n, TRACE_DROPPED, flow_route(d), n->loop.now_ns, len);
+	flow_discard_queue(d);
 }
 
 /*
@@ -74,7 +74,7 @@ limit_reached(struct flow *d)
 		    (c->flow[s].closed_in || c->flow[s].discard))
 			continue;
 		c->flow[s].discard = true;
-		if (flow_end(&c->flow[s], CHUNK_END) == -1) {
+		if (flow_enqueue_end(&c->flow[s], CHUNK_END) == -1) {
 			(void)conn_reset(c);
 			return;
 		}
@@ -95,7 +95,7 @@ limit_reset(struct flow *d)
 		throw_away(&c->flow[s]);
 		c->flow[s].closed_in = true;
 	}
-	if (flow_end(d, CHUNK_RESET) == -1)
+	if (flow_enqueue_end(d, CHUNK_RESET) == -1)
 		(void)conn_reset(c);
 	else
 		d->head->at_ns = 0;	/* those bytes have had the delay */
@@ -118,7 +118,7 @@ out_done(struct flow *d, size_t len)
 		    f[FAULT_SLICE].time2_ns : SLICE_GAP_NS);
 	if ((d->hit & FAULT_BIT(FAULT_LIMIT)) &&
 	    d->out - d->limit_from >= f[FAULT_LIMIT].number) {
-		fault_effect(n, d->link, FAULT_LIMIT);
+		fault_count_effect(n, d->link, FAULT_LIMIT);
 		if (f[FAULT_LIMIT].mode < NETCTL_MODE_RESET)
 			limit_reached(d);
 		else
@@ -137,7 +137,7 @@ out_stuck(struct flow *d, int errnum)
 	struct conn *c = d->conn;
 	struct end *dst = &c->end[!d->side];
 
-	if (link_scarce(errnum)) {
+	if (is_resource_shortage(errnum)) {
 		dst->want_out = false;	/* so that it is asked for again */
 	} else if (errnum != EAGAIN && errnum != EINTR) {
 		dst->dead = dst->hangup = dst->readable = true;
@@ -146,7 +146,7 @@ out_stuck(struct flow *d, int errnum)
 		return;
 	}
 	dst->writable = false;
-	end_out(c, !d->side, true);
+	end_watch_writable(c, !d->side, true);
 }
 
 static size_t
@@ -168,7 +168,7 @@ out_flag(struct flow *d)
 	struct end *dst = &c->end[!d->side];
 
 	if (d->head->flags & CHUNK_RESET) {
-		if (end_unsent(dst, c->net->loop.now_ns)) {
+		if (end_is_still_sending(dst, c->net->loop.now_ns)) {
 			flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 			return false;
 		}
@@ -213,7 +213,8 @@ flow_out(struct flow *d, bool *moved)
 		ck->off += w;
 		ck->len -= w;
 		d->queued -= w;
-		trace_seen(c->net, SEEN_BYTES, flow_route(d), ck->sent_ns, w);
+		trace_add_event(c->net, TRACE_BYTES, flow_route(d), ck->sent_ns,
+		    w);
 		trace_delivered(c->net, flow_route(d), ck->clock, w);
 		if (ck->len == 0)
 			chunk_pop(d);
@@ -245,10 +246,10 @@ queue_rest(struct flow *d, size_t len)
 
 	for (; len > 0; len -= (size_t)r) {
 		r = read(n->proxy->pipe[0], n->proxy->buf,
-		    len < LINK_READ_MAX ? len : LINK_READ_MAX);
+		    len < FLOW_READ_MAX ? len : FLOW_READ_MAX);
 		assert(r > 0);		/* so much is in it */
 		if (rc == 0 && !d->conn->end[!d->side].dead)
-			rc = flow_queue(d, n->proxy->buf, (size_t)r, 0);
+			rc = flow_enqueue(d, n->proxy->buf, (size_t)r, 0);
 	}
 	return rc;
 }
@@ -260,7 +261,7 @@ queue_rest(struct flow *d, size_t len)
 static ssize_t
 through(struct flow *d)
 {
-	size_t cap = flow_room(d, LINK_PASS_MAX);
+	size_t cap = flow_measure_room(d, FLOW_SPLICE_MAX);
 	struct net *n = d->conn->net;
 	struct end *src = &d->conn->end[d->side];
 	const struct end *dst = &d->conn->end[!d->side];
@@ -284,7 +285,7 @@ through(struct flow *d)
 	d->out += done;
 	d->link->carried += done;
 	d->frames++;
-	trace_seen(n, SEEN_BYTES, flow_route(d), n->loop.now_ns, done);
+	trace_add_event(n, TRACE_BYTES, flow_route(d), n->loop.now_ns, done);
 	if (done == (size_t)r)
 		return r;
 	/*
@@ -309,9 +310,9 @@ straight(struct flow *d, const unsigned char *data, size_t len)
 	d->out += w;
 	d->link->carried += w;
 	d->frames++;
-	trace_seen(d->conn->net, SEEN_BYTES, flow_route(d),
+	trace_add_event(d->conn->net, TRACE_BYTES, flow_route(d),
 	    d->conn->net->loop.now_ns, w);
-	return w == len ? 0 : flow_queue(d, data + w, len - w, 0);
+	return w == len ? 0 : flow_enqueue(d, data + w, len - w, 0);
 }
 
 /* Bytes, or what ended the stream: -1 if they could not be kept. */
@@ -335,7 +336,7 @@ came_in(struct flow *d, const unsigned char *data, ssize_t r, bool direct)
 		src->dead = src->reset = true;
 	if (d->discard)
 		return 0;
-	return flow_end(d, src->reset ? CHUNK_RESET : CHUNK_END);
+	return flow_enqueue_end(d, src->reset ? CHUNK_RESET : CHUNK_END);
 }
 
 /*
@@ -365,8 +366,8 @@ flow_in(struct flow *d, bool *moved, size_t *budget)
 	struct end *src = &c->end[d->side];
 	const struct end *dst = &c->end[!d->side];
 	bool direct = plain(d);
-	bool away = d->discard || (!direct && flow_loses(d));
-	size_t cap = away ? LINK_READ_MAX : flow_room(d, LINK_READ_MAX);
+	bool away = d->discard || (!direct && flow_drops_input(d));
+	size_t cap = away ? FLOW_READ_MAX : flow_measure_room(d, FLOW_READ_MAX);
 	size_t peeked = 0;
 	unsigned char *data = NULL;
 	ssize_t r = 0;
@@ -392,7 +393,7 @@ flow_in(struct flow *d, bool *moved, size_t *budget)
 		src->readable = src->urgent = false;
 		return;
 	}
-	if (r == -1 && (errno == EINTR || link_scarce(errno))) {
+	if (r == -1 && (errno == EINTR || is_resource_shortage(errno))) {
 		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 		return;
 	}
@@ -404,7 +405,7 @@ flow_in(struct flow *d, bool *moved, size_t *budget)
 		*budget = 0;
 	if (came_in(d, data, r, direct) == -1 ||
 	    (peeked > 0 &&
-	    end_take(src, c->net->proxy->buf, cap, peeked) == -1))
+	    end_consume_peeked(src, c->net->proxy->buf, cap, peeked) == -1))
 		(void)conn_reset(c);
 }
 
@@ -425,8 +426,9 @@ conn_done(struct flow *d)
 	}
 	if (talks)
 		conn_linger(c);
-	else if (dead && (end_unsent(&c->end[0], c->net->loop.now_ns) ||
-	    end_unsent(&c->end[1], c->net->loop.now_ns)))
+	else if (dead &&
+	    (end_is_still_sending(&c->end[0], c->net->loop.now_ns) ||
+	    end_is_still_sending(&c->end[1], c->net->loop.now_ns)))
 		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 	else
 		conn_close(c);
@@ -435,7 +437,7 @@ conn_done(struct flow *d)
 void
 flow_pump(struct flow *d)
 {
-	size_t budget = LINK_TURN_MAX;
+	size_t budget = FLOW_TURN_MAX;
 	bool moved = true;
 
 	while (moved && !d->conn->gone) {
@@ -453,7 +455,7 @@ flow_pump(struct flow *d)
 }
 
 void
-flow_due(struct net *n, void *arg)
+flow_pump_callback(struct net *n, void *arg)
 {
 	(void)n;
 	flow_pump(arg);

@@ -12,7 +12,7 @@
 #define CHUNK_MIN	2048U		/* small pieces share a chunk */
 
 void
-flow_account(struct flow *d, int64_t memory)
+flow_count_memory(struct flow *d, int64_t memory)
 {
 	int holders = (d->buffered + memory > FLOW_LITTLE) -
 	    (d->buffered > FLOW_LITTLE);
@@ -38,7 +38,7 @@ chunk_pop(struct flow *d)
 	if ((d->head = ck->next) == NULL)
 		d->tail = NULL;
 	d->queued -= ck->len;
-	flow_account(d, -chunk_cost(ck));
+	flow_count_memory(d, -chunk_cost(ck));
 	free(ck->clock);
 	free(ck);
 }
@@ -58,7 +58,7 @@ chunk_new(struct flow *d, const void *data, size_t len, size_t cap,
 	ck->sent_ns = d->conn->net->loop.now_ns;
 	if (len > 0)
 		memcpy(ck->data, data, len);
-	flow_account(d, chunk_cost(ck));
+	flow_count_memory(d, chunk_cost(ck));
 	return ck;
 }
 
@@ -68,19 +68,19 @@ delivery(struct flow *d, const struct chunk *ck)
 {
 	struct net *n = d->conn->net;
 	const struct fault *f;
-	struct link_rand key;
+	struct rand_key key;
 	int64_t at = loop_now(&n->loop), delay;
 
 	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
 		if (!(d->hit & FAULT_BIT(k)))
 			continue;
 		f = &d->link->fault[k];
-		key = link_rand_number(flow_key(n, d, fault_names[k]),
+		key = rand_mix_number(flow_make_rand_key(n, d, fault_names[k]),
 		    d->frames);
-		delay = link_rand_delay(key, f->time_ns, f->time2_ns, f->dist);
+		delay = rand_draw_delay(key, f->time_ns, f->time2_ns, f->dist);
 		at += delay;
 		if (delay > 0 && ck->len > 0)
-			fault_effect(n, d->link, (enum fault_kind)k);
+			fault_count_effect(n, d->link, (enum fault_kind)k);
 	}
 	return at;
 }
@@ -99,7 +99,7 @@ chunk_append(struct flow *d, struct chunk *ck)
 }
 
 int
-flow_queue(struct flow *d, const void *data, size_t len, unsigned int flags)
+flow_enqueue(struct flow *d, const void *data, size_t len, unsigned int flags)
 {
 	struct net *n = d->conn->net;
 	bool delayed = d->hit & FAULT_DELAYS;
@@ -141,7 +141,7 @@ has_its_part(const struct flow *d)
 }
 
 size_t
-flow_room(const struct flow *d, size_t most)
+flow_measure_room(const struct flow *d, size_t most)
 {
 	const struct net *n = d->conn->net;
 	uint64_t left;
@@ -163,19 +163,19 @@ flow_room(const struct flow *d, size_t most)
 }
 
 void
-flow_drop(struct flow *d)
+flow_discard_queue(struct flow *d)
 {
-	rate_leave(d);
+	rate_cancel_request(d);
 	while (d->head != NULL)
 		chunk_pop(d);
 	if (d->swap != NULL) {
-		flow_account(d, -chunk_cost(d->swap));
+		flow_count_memory(d, -chunk_cost(d->swap));
 		free(d->swap->clock);
 		free(d->swap);
 		d->swap = NULL;
 	}
 	timer_disarm(&d->conn->net->loop, &d->swap_timer);
-	flow_account(d, -(int64_t)d->partial.cap);
+	flow_count_memory(d, -(int64_t)d->partial.cap);
 	buf_release(&d->partial);
 }
 
@@ -184,18 +184,18 @@ flow_release(struct flow *d)
 {
 	struct net *n = d->conn->net;
 
-	flow_drop(d);
+	flow_discard_queue(d);
 	timer_disarm(&n->loop, &d->timer);
 	free(d->frame);
 	d->frame = NULL;
-	later_drop(&n->loop, &d->later);
+	loop_cancel_deferred(&n->loop, &d->task);
 }
 
 void
 flow_run_later(struct flow *d)
 {
 	if (!d->conn->gone)
-		later_add(&d->conn->net->loop, &d->later);
+		loop_defer(&d->conn->net->loop, &d->task);
 }
 
 void
@@ -205,13 +205,13 @@ flow_wake_at(struct flow *d, int64_t at_ns)
 }
 
 bool
-flow_waits(const struct flow *d)
+flow_is_held(const struct flow *d)
 {
 	return d->blocked || (d->side == 0 && d->conn->deferred);
 }
 
 bool
-flow_loses(const struct flow *d)
+flow_drops_input(const struct flow *d)
 {
 	return (d->blocked && d->mode != NETCTL_MODE_HOLD) ||
 	    ((d->hit & FAULT_BIT(FAULT_CONNECT)) && d->conn->deferred &&
@@ -244,5 +244,6 @@ flow_hold(struct flow *d)
 		return;
 	for (int k = 0; k < FAULT_CONNECT; k++)
 		if (d->hit & FAULT_BIT(k))
-			fault_effect(d->conn->net, d->link, (enum fault_kind)k);
+			fault_count_effect(d->conn->net, d->link,
+			    (enum fault_kind)k);
 }

@@ -70,27 +70,27 @@ owed_ns(const struct flow *d)
 static void
 step_out(struct flow *d)
 {
-	struct rate_line *q = &d->link->proxy->rate_line;
+	struct rate_queue *q = &d->link->proxy->rate_queue;
 
 	if (q->turn == d)
-		q->turn = TAILQ_NEXT(d, line_entry);
-	TAILQ_REMOVE(&q->flows, d, line_entry);
-	d->in_line = false;
+		q->turn = TAILQ_NEXT(d, rate_entry);
+	TAILQ_REMOVE(&q->flows, d, rate_entry);
+	d->awaits_rate = false;
 }
 
 /* Spend the time up to now.  Returns the first flow that still waits, or NULL. */
 static struct flow *
-pay(struct net *n, struct rate_line *q)
+pay(struct net *n, struct rate_queue *q)
 {
 	struct flow *d;
 
 	while ((d = q->turn) != NULL) {
 		if (d->blocked) {
-			q->turn = TAILQ_NEXT(d, line_entry);
+			q->turn = TAILQ_NEXT(d, rate_entry);
 		} else if (q->spent_ns + owed_ns(d) <= n->loop.now_ns) {
 			q->spent_ns += owed_ns(d);
 			step_out(d);
-			later_add(&n->loop, &d->later);
+			loop_defer(&n->loop, &d->task);
 		} else {
 			d->paid += (double)(n->loop.now_ns -
 			    q->spent_ns) / 1e9 *
@@ -105,17 +105,17 @@ pay(struct net *n, struct rate_line *q)
 static void
 serve(struct net *n, void *arg)
 {
-	struct rate_line *q = arg;
+	struct rate_queue *q = arg;
 	const struct flow *d = pay(n, q);
 
 	if (d == NULL)
 		return;
-	fault_effect(n, d->link, kind_of(d));
+	fault_count_effect(n, d->link, kind_of(d));
 	timer_arm(&n->loop, &q->timer, n->loop.now_ns + owed_ns(d));
 }
 
 static void
-serve_soon(struct net *n, struct rate_line *q)
+serve_soon(struct net *n, struct rate_queue *q)
 {
 	q->timer.fire = serve;
 	q->timer.arg = q;
@@ -123,19 +123,19 @@ serve_soon(struct net *n, struct rate_line *q)
 }
 
 size_t
-rate_allows(struct flow *d, uint64_t most)
+rate_request_bytes(struct flow *d, uint64_t most)
 {
 	struct net *n = d->conn->net;
-	struct rate_line *q = &d->link->proxy->rate_line;
+	struct rate_queue *q = &d->link->proxy->rate_queue;
 
-	if (d->in_line)
+	if (d->awaits_rate)
 		return 0;
 	if (d->piece > 0)
 		return d->piece;
 	d->piece = due_bytes(d, piece_of(d, most));
 	d->paid = 0;
-	d->in_line = true;
-	TAILQ_INSERT_TAIL(&q->flows, d, line_entry);
+	d->awaits_rate = true;
+	TAILQ_INSERT_TAIL(&q->flows, d, rate_entry);
 	if (q->turn == NULL) {
 		q->turn = d;
 		if (q->spent_ns < n->loop.now_ns - BURST_NS)
@@ -146,9 +146,9 @@ rate_allows(struct flow *d, uint64_t most)
 }
 
 void
-rate_settle(struct net *n, struct link *l)
+rate_catch_up(struct net *n, struct link *l)
 {
-	struct rate_line *q = &l->proxy->rate_line;
+	struct rate_queue *q = &l->proxy->rate_queue;
 
 	(void)pay(n, q);
 	q->spent_ns = n->loop.now_ns;	/* a link that is blocked saves nothing */
@@ -162,16 +162,16 @@ rate_refresh(struct flow *d)
 	if (d->hit & FAULT_RATES)
 		d->piece = piece_of(d, d->piece);
 	else
-		rate_leave(d);
+		rate_cancel_request(d);
 }
 
 void
-rate_leave(struct flow *d)
+rate_cancel_request(struct flow *d)
 {
-	struct rate_line *q = &d->link->proxy->rate_line;
+	struct rate_queue *q = &d->link->proxy->rate_queue;
 
 	d->piece = 0;
-	if (!d->in_line)
+	if (!d->awaits_rate)
 		return;
 	if (q->turn == d) {		/* the time was spent on it */
 		q->spent_ns = d->conn->net->loop.now_ns;

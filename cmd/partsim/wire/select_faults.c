@@ -1,28 +1,29 @@
 /*
- * select_faults: whether a fault hits a connection, or a message.  It is a function of
- * the seed and of what it is asked about, so that the same run has the same
- * faults.  Each flow carries one bit for every fault of its link that hits it,
- * decided when the fault is set or the connection opens, and never again.
+ * select_faults: whether a fault hits a connection, or a message.  It is a
+ * function of the seed and of what it is asked about, so that the same run has
+ * the same faults.  Each flow carries one bit for every fault of its link that
+ * hits it, decided when the fault is set or the connection opens, and never
+ * again.
  */
 
 #include "wire.h"
 
-static struct link_rand
+static struct rand_key
 conn_key(struct net *n, const struct conn *c, const char *purpose)
 {
-	struct link_rand key = link_rand_key(n->seed);
+	struct rand_key key = rand_from_seed(n->seed);
 
-	key = link_rand_text(key, c->link->from->name);
-	key = link_rand_text(key, c->link->to->name);
-	key = link_rand_text(key, c->port->name);
-	key = link_rand_number(key, c->ordinal);
-	return link_rand_text(key, purpose);
+	key = rand_mix_text(key, c->link->from->name);
+	key = rand_mix_text(key, c->link->to->name);
+	key = rand_mix_text(key, c->listener->name);
+	key = rand_mix_number(key, c->ordinal);
+	return rand_mix_text(key, purpose);
 }
 
-struct link_rand
-flow_key(struct net *n, const struct flow *d, const char *purpose)
+struct rand_key
+flow_make_rand_key(struct net *n, const struct flow *d, const char *purpose)
 {
-	return link_rand_number(conn_key(n, d->conn, purpose), d->side + 1);
+	return rand_mix_number(conn_key(n, d->conn, purpose), d->side + 1);
 }
 
 void
@@ -32,8 +33,8 @@ flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame)
 		.from = (unsigned char)d->link->from->index,
 		.to = (unsigned char)d->link->to->index,
 		.kind = (unsigned char)k,
-		.dialler = (unsigned char)d->side,
-		.socket = d->conn->port->name,
+		.side = (unsigned char)d->side,
+		.socket = d->conn->listener->name,
 		.ordinal = d->conn->ordinal,
 		.frame = frame,
 	});
@@ -41,7 +42,7 @@ flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame)
 
 /* Both directions of a connection ask the same question, so they agree. */
 bool
-flow_decide(struct flow *d, enum fault_kind k)
+flow_select_fault(struct flow *d, enum fault_kind k)
 {
 	struct net *n = d->conn->net;
 	struct fault *f = &d->link->fault[k];
@@ -54,7 +55,7 @@ flow_decide(struct flow *d, enum fault_kind k)
 		return !d->unframed;
 	if (f->count > 0 && f->used >= f->count)
 		return false;
-	if (f->p < 1 && link_rand_unit(conn_key(n, d->conn, fault_names[k])) >=
+	if (f->p < 1 && rand_draw_unit(conn_key(n, d->conn, fault_names[k])) >=
 	    f->p)
 		return false;
 	f->used++;
@@ -66,25 +67,24 @@ flow_decide(struct flow *d, enum fault_kind k)
 }
 
 bool
-fault_draw_frame(struct net *n, struct flow *d, enum fault_kind k)
+fault_selects_message(struct net *n, struct flow *d, enum fault_kind k)
 {
 	const struct fault *f = &d->link->fault[k];
 
-	return (d->hit & FAULT_BIT(k)) &&
-	    (f->count == 0 || f->used < f->count) &&
-	    link_rand_unit(link_rand_number(flow_key(n, d, fault_names[k]),
-	    d->frames)) < f->p;
+	return (d->hit & FAULT_BIT(k)) && (f->count == 0 || f->used <
+	    f->count) && rand_draw_unit(rand_mix_number(flow_make_rand_key(n, d,
+	    fault_names[k]), d->frames)) < f->p;
 }
 
 void
-fault_hit_frame(struct flow *d, enum fault_kind k)
+fault_count_message(struct flow *d, enum fault_kind k)
 {
 	d->link->fault[k].used++;
 	flow_log_hit(d, k, d->frames);
 }
 
 void
-flow_set_blocked(struct flow *d)
+flow_update_blocked(struct flow *d)
 {
 	d->blocked = false;
 	d->mode = NETCTL_MODE_HOLD;
@@ -98,15 +98,15 @@ flow_set_blocked(struct flow *d)
 }
 
 void
-conn_decide(struct conn *c)
+conn_select_faults(struct conn *c)
 {
 	for (unsigned int s = 0; s < 2; s++) {
 		struct flow *d = &c->flow[s];
 
 		for (int k = 0; k < FAULT_RESET; k++)
-			if (flow_decide(d, (enum fault_kind)k))
+			if (flow_select_fault(d, (enum fault_kind)k))
 				d->hit |= FAULT_BIT(k);
 		d->limit_from = d->out;
-		flow_set_blocked(d);
+		flow_update_blocked(d);
 	}
 }

@@ -50,7 +50,7 @@ end_open(struct net *n, struct conn *c, unsigned int side, int fd,
 }
 
 void
-end_out(struct conn *c, unsigned int side, bool want)
+end_watch_writable(struct conn *c, unsigned int side, bool want)
 {
 	struct end *e = &c->end[side];
 
@@ -104,7 +104,7 @@ end_read(struct end *e, unsigned char *buf, size_t cap, unsigned char **data,
 
 /* Take what was looked at, all but the last byte of a small message. */
 int
-end_take(struct end *e, unsigned char *buf, size_t cap, size_t peeked)
+end_consume_peeked(struct end *e, unsigned char *buf, size_t cap, size_t peeked)
 {
 	/* A descriptor in the queue would stay open. */
 	size_t left = peeked > KEEP_MAX || e->passing ? peeked : peeked - 1;
@@ -122,7 +122,7 @@ end_take(struct end *e, unsigned char *buf, size_t cap, size_t peeked)
 }
 
 bool
-end_unread(const struct end *e)
+end_has_input(const struct end *e)
 {
 	struct pollfd p = { .fd = e->fd, .events = POLLRDHUP };
 	int unread = 0;
@@ -132,7 +132,7 @@ end_unread(const struct end *e)
 }
 
 int
-end_owed(const struct end *e)
+end_count_unacked(const struct end *e)
 {
 	struct tcp_info info;
 	socklen_t len = sizeof(info);
@@ -146,9 +146,9 @@ end_owed(const struct end *e)
 }
 
 bool
-end_unsent(struct end *e, int64_t now_ns)
+end_is_still_sending(struct end *e, int64_t now_ns)
 {
-	int left = end_owed(e);
+	int left = end_count_unacked(e);
 
 	if (left == 0)
 		return false;
@@ -160,16 +160,16 @@ end_unsent(struct end *e, int64_t now_ns)
 }
 
 void
-end_finish(struct net *n, const struct end *e)
+end_discard_input(struct net *n, const struct end *e)
 {
 	for (int i = 0; e->fd != -1 && i < UNREAD_TURNS; i++)
-		if (recv(e->fd, n->proxy->buf, LINK_READ_MAX,
+		if (recv(e->fd, n->proxy->buf, FLOW_READ_MAX,
 		    MSG_DONTWAIT) <= 0)
 			break;
 }
 
 bool
-end_reset(const struct end *e)
+end_prepare_reset(const struct end *e)
 {
 	struct linger linger = { .l_onoff = 1, .l_linger = 0 };
 	int unread = 0;

@@ -7,21 +7,22 @@
 
 #include "cmd/partsim/model/model.h"
 
-#define LINK_PIDS_MAX	16U		/* Registered processes of one node. */
-#define PROXY_KEEPERS_MAX 16U		/* Started servers of one node. */
+#define PROXY_PIDS_MAX	16U		/* Registered processes of one node. */
+/* Started servers of one node. */
+#define PROXY_SUPERVISORS_MAX 16U
 #define PROXY_NAMES_MAX	64U		/* Names that "socket" can declare. */
 
 struct proxy_node {
-	struct made dir, to;		/* DIR/NODE and DIR/NODE/to. */
+	struct owned_file dir, to;		/* DIR/NODE and DIR/NODE/to. */
 	int watch;			/* The inotify watch of dir, or -1. */
-	struct process procs[LINK_PIDS_MAX + PROXY_KEEPERS_MAX];
+	struct process procs[PROXY_PIDS_MAX + PROXY_SUPERVISORS_MAX];
 	size_t procs_cnt;
 	bool has_addr;
 	struct sockaddr_storage addr;	/* The source address of its calls. */
 };
 
 /* The flows that wait for the rate of a link. */
-struct rate_line {
+struct rate_queue {
 	TAILQ_HEAD(waiting, flow) flows;
 	struct flow *turn;		/* The flows before it are blocked. */
 	int64_t spent_ns;		/* The rate is used up to this time. */
@@ -30,23 +31,24 @@ struct rate_line {
 
 struct proxy_link {
 	struct flow *flows;		/* Their bytes go in this direction. */
-	struct port *ports;		/* The listeners that `from` calls. */
+	/* The listeners that `from` calls. */
+	struct listener *listeners;
 	struct buf unmade;		/* Names of ports that failed. */
 	struct buf served;		/* Names of ports that were made. */
-	struct rate_line rate_line;
+	struct rate_queue rate_queue;
 	uint64_t holders;		/* Flows that hold over FLOW_LITTLE. */
 	uint64_t ended_by;		/* The last verb that reset a flow. */
 	uint64_t ended;			/* How many flows that verb reset. */
 };
 
 struct proxy {
-	struct port *ports;
-	size_t ports_cnt;
+	struct listener *listeners;
+	size_t listeners_cnt;
 	size_t files_max;		/* The limit of open descriptors. */
 	struct conn *conns;
 	struct conn *dead;		/* They are freed after the turn. */
 	uint64_t holders;		/* The sum over all links. */
-	unsigned char *buf;		/* It has LINK_READ_MAX bytes. */
+	unsigned char *buf;		/* It has FLOW_READ_MAX bytes. */
 	int pipe[2];			/* A pipe for large reads, or -1. */
 
 	/* These notice the sockets that nodes bind in their directories. */

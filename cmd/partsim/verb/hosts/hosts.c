@@ -71,12 +71,12 @@ list_peers(struct net *n, const struct netctl *c, struct answer *a)
 {
 	bool named[NETCTL_NODES_MAX + 1];
 
-	if (set_nodes(n, c->a != NULL ? c->a : "all", named, a) == -1)
+	if (node_set_parse(n, c->a != NULL ? c->a : "all", named, a) == -1)
 		return;
 	for (unsigned int from = 1; from < n->nodes_cnt; from++)
 		for (unsigned int to = 1; to < n->nodes_cnt; to++)
 			if (named[from] && n->links[from][to] != NULL)
-				body_line(a, "%s %s %s host",
+				answer_add_line(a, "%s %s %s host",
 				    n->nodes[from]->name, n->nodes[to]->name,
 				    host_address(to));
 }
@@ -132,7 +132,7 @@ count_processes(const struct net *n, const struct node *node)
 static bool
 is_paused(const struct net *n, const struct node *node)
 {
-	return host_paused(n->hosts, node->index);
+	return host_is_paused(n->hosts, node->index);
 }
 
 static void
@@ -151,7 +151,7 @@ signal_node(struct net *n, struct node *node, int sig, struct answer *a)
 	(void)a;
 	sent = host_signal(n->hosts, node->index, sig);
 	if (sent > 0 && changes)
-		fault_changed(n);
+		fault_note_change(n);
 	return sent;
 }
 
@@ -192,10 +192,10 @@ fail_no_process(const struct node *node, struct answer *a)
 static struct link_health
 examine_link(const struct net *n, const struct link *l)
 {
-	struct link_health health = { .open = link_unblocked(n, l) };
+	struct link_health health = { .open = link_is_unblocked(n, l) };
 
 	if (l->faults & FAULT_BLOCKS)
-		health.held = packets_waiting(l);
+		health.held = packets_count_queued(l);
 	return health;
 }
 
@@ -213,7 +213,7 @@ describe_nodes(struct net *n, struct fields *line)
 	for (unsigned int i = 1; i < n->nodes_cnt; i++) {
 		fields_begin_about(line, "node", n->nodes[i]->name);
 		fields_add_number(line, "pid", host_pid(n->hosts, i));
-		fields_add_truth(line, "paused", host_paused(n->hosts, i));
+		fields_add_bool(line, "paused", host_is_paused(n->hosts, i));
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
 		servers_describe(n, n->nodes[i], line);
@@ -262,7 +262,7 @@ static const struct traffic operations = {
 	.find_port = find_port,
 	.count_direct = bypass_count_connections,
 	.report_bypass = bypass_report,
-	.count_overflow = packets_overflow,
+	.count_overflow = packets_count_overflow,
 };
 
 int
@@ -278,7 +278,7 @@ hosts_attach(struct net *n, const char *const *private, FILE *pcap,
 		return host_fail(error, "allocate the packet buffers");
 	if (add_node(n, "?", error) == NULL)
 		return -1;
-	if (servers_open(n, KEEPER_HOSTS_SOCKET) == -1)
+	if (servers_open(n, SUPERVISOR_HOSTS_SOCKET) == -1)
 		return host_fail(error, "make the socket for partsim start");
 	return 0;
 }

@@ -72,7 +72,7 @@ static int
 select_disks(struct net *n, const struct netctl *c, bool *named,
     struct answer *a)
 {
-	if (set_nodes(n, c->a, named, a) == -1)
+	if (node_set_parse(n, c->a, named, a) == -1)
 		return -1;
 	for (size_t i = 0; i < n->nodes_cnt; i++) {
 		if (named[i] && !n->nodes[i]->has_disk) {
@@ -117,7 +117,7 @@ silence_strict_nodes(struct net *n, const bool *named, struct answer *a)
 		(void)snprintf(detail, sizeof(detail), "peers may see their "
 		    "connections close: %s", errno == EOPNOTSUPP ?
 		    "Linux lacks CONFIG_INET_DIAG_DESTROY" : strerror(errno));
-		log_about(n, "unsilenced", n->nodes[i], detail);
+		log_node_event(n, "unsilenced", n->nodes[i], detail);
 		answer_warn(a, "%s: %s", n->nodes[i]->name, detail);
 	}
 }
@@ -170,7 +170,7 @@ record_changed(struct net *n, struct node *node, const struct host_cut *cut)
 	describe_changed(node->undone, "restored", &cut->names.restored);
 	describe_changed(node->undone, "removed", &cut->names.removed);
 	if (node->undone[0] != '\0')
-		log_about(n, "undone", node, node->undone);
+		log_node_event(n, "undone", node, node->undone);
 }
 
 static const char *
@@ -202,7 +202,7 @@ log_kept(struct net *n, const struct node *node,
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reason);
-	log_about(n, "kept", node, detail);
+	log_node_event(n, "kept", node, detail);
 }
 
 /* Correct servers leave these gaps all the time, so they draw no warning. */
@@ -232,7 +232,7 @@ warn_spared(struct net *n, const struct node *node,
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reason);
-	log_about(n, "spared", node, detail);
+	log_node_event(n, "spared", node, detail);
 	answer_warn(a, "%s: not undone: %s", node->name, detail);
 }
 
@@ -247,7 +247,7 @@ log_renamed(struct net *n, const struct node *node,
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reasons[UNDO_RENAMED]);
-	log_about(n, "spared", node, detail);
+	log_node_event(n, "spared", node, detail);
 }
 
 /*
@@ -259,7 +259,7 @@ log_replaced_files(struct net *n, const struct node *node,
     struct undo_changed *replaced)
 {
 	for (size_t i = 0; i < replaced->files && i < UNDO_NAMES_MAX; i++)
-		log_about(n, "replaced", node, replaced->names[i]);
+		log_node_event(n, "replaced", node, replaced->names[i]);
 }
 
 static void
@@ -277,7 +277,7 @@ warn_of_kept_names(struct net *n, const struct node *node,
 	else
 		(void)snprintf(detail, sizeof(detail), "earlier changes of "
 		    "names: %s", reason);
-	log_about(n, "spared", node, detail);
+	log_node_event(n, "spared", node, detail);
 	answer_warn(a, "%s: not undone: %s", node->name, detail);
 }
 
@@ -304,7 +304,7 @@ warn_of_gaps(struct net *n, const struct node *node,
 	if (cut->names.gap != NAMES_NO_GAP && cut->names.gap != NAMES_SPARED)
 		warn_of_kept_names(n, node, &cut->names, a);
 	if (!host_was_written(n->hosts, node->index)) {
-		log_about(n, "unused", node, unused);
+		log_node_event(n, "unused", node, unused);
 		answer_warn(a, "%s: %s", node->name, unused);
 	}
 }
@@ -343,7 +343,7 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 		answer_result(a, "names=%" PRIu64, sum.names);
 	if (sum.missed > 0)
 		answer_result(a, "missed=%" PRIu64, sum.missed);
-	answer_log_aside(n, c, a);
+	answer_log_as_comment(n, c, a);
 	for (size_t i = 0; i < n->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
@@ -365,5 +365,5 @@ verb_sync(struct net *n, const struct netctl *c, struct answer *a)
 		if (named[i] && host_sync_disk(n->hosts, i) == -1)
 			answer_fail(a, EX_OSERR, "%s: cannot sync its disk: %s",
 			    n->nodes[i]->name, strerror(errno));
-	answer_log_aside(n, c, a);
+	answer_log_as_comment(n, c, a);
 }

@@ -20,7 +20,7 @@
 #include "cmd/partsim/host/host.h"
 #include "lib/base/array.h"
 
-struct listener {
+struct unix_listener {
 	uint64_t file_id;
 	unsigned int host;
 };
@@ -28,7 +28,8 @@ struct listener {
 struct search {
 	struct net *net;
 	unsigned int host;		/* The host that is being examined. */
-	struct listener *listeners;	/* The listeners of all nodes. */
+	/* The listeners of all nodes. */
+	struct unix_listener *listeners;
 	size_t listeners_cnt, listeners_cap;
 	unsigned int connections_cnt;
 };
@@ -45,7 +46,7 @@ collect_listener(void *arg, const struct diag_unix *socket)
 	    &search->listeners_cap, sizeof(*search->listeners)) == -1)
 		return;
 	search->listeners[search->listeners_cnt++] =
-	    (struct listener){ socket->file_id, search->host };
+	    (struct unix_listener){ socket->file_id, search->host };
 }
 
 static void

@@ -38,17 +38,18 @@ recognise(struct net *n, const struct node *b, struct answer *a)
 
 	for (c = n->proxy->conns; c != NULL; c = next) {
 		next = c->next;
-		if (c->lingers || c->port->link != NULL || c->link->from == b)
+		if (c->lingers || c->listener->link != NULL ||
+		    c->link->from == b)
 			continue;
-		who = who_calls(n, c->end[0].fd, c->end[0].local, NULL);
+		who = identify_caller(n, c->end[0].fd, c->end[0].local, NULL);
 		unexamined += who == -1;
 		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
 		was_hit = is_hit(c);
-		conn_join(c, l);
+		conn_move_to_link(c, l);
 		if (was_hit || is_hit(c))
-			fault_changed(n);
+			fault_note_change(n);
 		cnt++;
 		if (!is_unframed(&c->flow[0]) && !is_unframed(&c->flow[1]))
 			continue;
@@ -73,7 +74,7 @@ node_of_process(const struct net *n, pid_t pid, const struct node *but)
 		b = n->nodes[i];
 		for (size_t k = 0; b != but && k < b->proxy->procs_cnt; k++)
 			if (b->proxy->procs[k].pid == pid &&
-			    process_lives(&b->proxy->procs[k]))
+			    process_is_alive(&b->proxy->procs[k]))
 				return b;
 	}
 	return NULL;
@@ -83,14 +84,14 @@ static void
 node_pids(struct net *n, struct node *b, const struct netctl *c,
     struct answer *a)
 {
-	struct process procs[LINK_PIDS_MAX];
+	struct process procs[PROXY_PIDS_MAX];
 	const struct node *other;
 	size_t cnt = 0, unexamined;
 	uint64_t pid;
 
-	if (c->list_cnt > LINK_PIDS_MAX) {
+	if (c->list_cnt > PROXY_PIDS_MAX) {
 		answer_fail(a, EX_USAGE, "a node cannot have more than %u pids",
-		    LINK_PIDS_MAX);
+		    PROXY_PIDS_MAX);
 		return;
 	}
 	for (; cnt < c->list_cnt; cnt++) {
@@ -122,7 +123,7 @@ node_pids(struct net *n, struct node *b, const struct netctl *c,
 		return;
 	}
 	if (n->traffic->is_paused(n, b))
-		fault_changed(n);
+		fault_note_change(n);
 	proxy_register(b->proxy, procs, cnt);
 	answer_result(a, "pids=%zu", cnt);
 	if ((unexamined = recognise(n, b, a)) > 0)
@@ -192,12 +193,12 @@ listen_to(struct net *n, struct link *l, struct node *shared,
 {
 	struct address at = { 0 }, to = { 0 };
 	bool same = strcmp(c->listen, c->to) == 0;	/* even if in use */
-	struct port *p;
+	struct listener *p;
 	char text[NETCTL_LINE_MAX], line[3 * NETCTL_LINE_MAX];
 
 	if (!address_ok(c->listen, &at, a) || !address_ok(c->to, &to, a))
 		goto out;
-	if (same || port_make(n, l, shared, &at, &to, name, &p) == -1) {
+	if (same || listener_create(n, l, shared, &at, &to, name, &p) == -1) {
 		if (same || errno == EDEADLK)
 			answer_fail(a, EX_USAGE, "%s would call itself: the "
 			    "proxy cannot forward connections to an address at "
@@ -207,7 +208,7 @@ listen_to(struct net *n, struct link *l, struct node *shared,
 			    strerror(errno));
 		goto out;
 	}
-	port_replace(n, p);
+	listener_replace_older(n, p);
 	(void)address_format(&p->listen, text, sizeof(text));
 	answer_result(a, "listen=%s", text);
 	if (l != NULL)
@@ -225,10 +226,10 @@ out:
 	address_release(&to);
 }
 
-static const struct port *
+static const struct listener *
 port_named(const struct link *l, const char *name)
 {
-	const struct port *p = l->proxy->ports;
+	const struct listener *p = l->proxy->listeners;
 
 	while (p != NULL && strcmp(p->name, name) != 0)
 		p = p->link_next;
@@ -239,7 +240,8 @@ port_named(const struct link *l, const char *name)
 static bool
 name_taken(const struct link *l, const struct netctl *c)
 {
-	const struct port *p = c->name != NULL ? port_named(l, c->name) : NULL;
+	const struct listener *p = c->name != NULL ? port_named(l, c->name) :
+	    NULL;
 
 	return p != NULL && (p->listen.tcp ||
 	    strncmp(c->listen, "unix:", 5) != 0 ||
@@ -259,8 +261,8 @@ verb_link(struct net *n, const struct netctl *c, struct answer *a)
 		    from == NULL ? c->a : c->b);
 		return;
 	}
-	if (from == to || from->index == LINK_UNKNOWN ||
-	    to->index == LINK_UNKNOWN) {
+	if (from == to || from->index == NODE_UNKNOWN ||
+	    to->index == NODE_UNKNOWN) {
 		answer_fail(a, EX_USAGE, "there is no link from %s to %s",
 		    c->a, c->b);
 		return;
@@ -296,7 +298,7 @@ verb_node(struct net *n, const struct netctl *c, struct answer *a)
 	bool fresh = b == NULL;
 
 	if (node_make(n, c->a, &b) == -1 ||
-	    (c->what == NETCTL_PLAIN && node_retry(n, b) == -1))
+	    (c->what == NETCTL_PLAIN && node_retry_sockets(n, b) == -1))
 		answer_fail(a, EX_CANTCREAT, "node %s: %s", c->a,
 		    errno == EMLINK ? "a net has at most 64 nodes" :
 		    strerror(errno));
@@ -330,7 +332,7 @@ set_frame(struct net *n, struct link *l, void *arg)
 	/* Message faults end on the connections that are in use. */
 	for (int k = 0; k < FAULT_KINDS; k++)
 		if ((FAULT_BIT(k) & FAULT_FRAMED) && l->fault[k].on)
-			fault_changed(n);
+			fault_note_change(n);
 	for (struct flow *d = l->proxy->flows, *next; d != NULL; d = next) {
 		next = d->next;
 		if (flow_reframe(d) == -1) {
@@ -356,7 +358,7 @@ verb_frame(struct net *n, const struct netctl *c, struct answer *a)
 {
 	struct framing fr = { .frame = c->frame };
 
-	if (pairs_each(n, c->a, c->b, !c->oneway, a, set_frame, &fr) == -1)
+	if (for_each_link(n, c->a, c->b, !c->oneway, a, set_frame, &fr) == -1)
 		return;
 	answer_result(a, "links=%" PRIu64, fr.links);
 	if (fr.unframed > 0)
@@ -366,7 +368,7 @@ verb_frame(struct net *n, const struct netctl *c, struct answer *a)
 void
 verb_socket(struct net *n, const struct netctl *c, struct answer *a)
 {
-	if (net_socket(n, c->name) == -1)
+	if (net_declare_socket(n, c->name) == -1)
 		answer_fail(a, EX_CANTCREAT, "socket %s: %s", c->name,
 		    errno == EMLINK ? "a net has at most 64 names of "
 		    "sockets" : strerror(errno));

@@ -16,7 +16,7 @@ unframe(struct flow *d)
 	if (d->unframed)
 		return;
 	d->unframed = true;
-	if (flow_unpart(d) == -1)
+	if (flow_flush_partial(d) == -1)
 		(void)conn_reset(d->conn);
 	flow_run_later(d);
 }
@@ -25,9 +25,9 @@ unframe(struct flow *d)
 static bool
 has_more(const struct end *src)
 {
-	if (end_unread(src))		/* much cheaper to learn */
+	if (end_has_input(src))		/* much cheaper to learn */
 		return true;
-	return peer_is_ending(src->fd, src->local) || end_unread(src);
+	return peer_is_ending(src->fd, src->local) || end_has_input(src);
 }
 
 /* Everything has gone on that came from the source before now. */
@@ -39,7 +39,7 @@ flow_empty(struct flow *d)
 
 	if (!d->emptied)
 		d->emptied = dst->dead || (d->head == NULL && dst->connected &&
-		    !end_unsent(dst, c->net->loop.now_ns) &&
+		    !end_is_still_sending(dst, c->net->loop.now_ns) &&
 		    (d->closed_in || !has_more(src)));
 	return d->emptied;
 }
@@ -54,12 +54,12 @@ take_callers(struct net *n, struct mono limit)
 {
 	bool any = false, more;
 
-	for (struct port *p = n->proxy->ports; p != NULL; p = p->next) {
+	for (struct listener *p = n->proxy->listeners; p != NULL; p = p->next) {
 		do
-			more = port_event(n, p);
-		while (more && p->short_of == 0 && !mono_passed(limit));
+			more = listener_accept(n, p);
+		while (more && p->shortage == 0 && !mono_passed(limit));
 		if (!more && !p->refusing)
-			port_stop(n, p);
+			listener_stop(n, p);
 		any |= more;
 	}
 	return any;
@@ -76,7 +76,7 @@ leave_emptied(struct net *n)
 		unframe(&c->flow[1]);
 		if (!c->gone && flow_empty(&c->flow[0]) &&
 		    flow_empty(&c->flow[1]))
-			conn_leave(c);
+			conn_abandon(c);
 	}
 }
 
@@ -94,7 +94,7 @@ move_bytes(struct net *n, net_stepper *step, int64_t time_ns,
 			return -1;
 		if ((took = mono_now().ns - began.ns) > longest)
 			longest = took;
-	} while (n->loop.stirred && !mono_passed(until) &&
+	} while (n->loop.had_events && !mono_passed(until) &&
 	    !mono_passed(deadline));
 	return longest;
 }

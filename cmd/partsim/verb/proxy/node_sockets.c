@@ -1,6 +1,7 @@
 /*
- * node_sockets: a node's directories and the sockets in them.  What a node binds in its
- * directory is noticed, and the others reach it by a socket of the same name.
+ * node_sockets: a node's directories and the sockets in them.  What a node
+ * binds in its directory is noticed, and the others reach it by a socket of the
+ * same name.
  */
 
 #include <sys/epoll.h>
@@ -34,9 +35,9 @@ name_at(const struct buf *b, const char *name)
 static bool
 listens_at(const struct link *l, const char *path)
 {
-	for (const struct port *p = l->proxy->ports; p != NULL;
+	for (const struct listener *p = l->proxy->listeners; p != NULL;
 	    p = p->link_next)
-		if (made_stands(&p->made, path))
+		if (owned_file_is_at(&p->file, path))
 			return true;
 	return false;
 }
@@ -66,22 +67,22 @@ pair_socket(struct net *n, struct node *a, struct node *b,
 {
 	struct address at = { 0 }, to = { 0 };
 	struct link *l;
-	struct port *p;
+	struct listener *p;
 
 	if ((l = link_get(n, a->index, b->index)) == NULL ||
 	    link_get(n, b->index, a->index) == NULL)
 		return -1;
 	if (name_at(&l->proxy->served, name) < l->proxy->served.len)
 		return 0;
-	at.path = net_path(n->ctl->dir, a->name, "to", b->name, name);
+	at.path = net_build_path(n->ctl->dir, a->name, "to", b->name, name);
 	if (at.path != NULL && listens_at(l, at.path)) {
 		address_release(&at);
 		goto served;
 	}
-	to.path = net_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
+	to.path = net_build_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
 	    DEFAULT_SOCKET, NULL, NULL);
 	if (at.path == NULL || to.path == NULL ||
-	    port_make(n, l, NULL, &at, &to, name, &p) == -1) {
+	    listener_create(n, l, NULL, &at, &to, name, &p) == -1) {
 		address_release(&at);
 		address_release(&to);
 		note_name(&l->proxy->unmade, name, true);
@@ -120,7 +121,8 @@ node_bound(struct net *n, struct node *b, const char *name)
 
 	if (!netctl_socket_ok(name) || strcmp(name, DEFAULT_SOCKET) == 0)
 		return;
-	if ((path = net_path(n->ctl->dir, b->name, name, NULL, NULL)) == NULL)
+	if ((path = net_build_path(n->ctl->dir, b->name, name, NULL,
+	    NULL)) == NULL)
 		return;
 	if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
 	    node_socket(n, b, name) == -1)
@@ -132,7 +134,7 @@ node_bound(struct net *n, struct node *b, const char *name)
 static void
 node_scan(struct net *n, struct node *b)
 {
-	char *path = net_path(n->ctl->dir, b->name, NULL, NULL, NULL);
+	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
 	struct dirent *de;
 	DIR *d = path != NULL ? opendir(path) : NULL;
 
@@ -156,21 +158,21 @@ scan_fire(struct net *n, void *arg)
 
 /* One that is there takes no descriptor, of which there may be none left. */
 static int
-dir_make(const char *path, struct made *m)
+dir_make(const char *path, struct owned_file *m)
 {
 	struct stat st;
 	int fd;
 
 	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		return access(path, R_OK);
-	return (fd = dir_open(path, m)) == -1 ? -1 : close(fd);
+	return (fd = open_or_make_dir(path, m)) == -1 ? -1 : close(fd);
 }
 
 static int
 node_dirs(struct net *n, struct node *b)
 {
-	char *path = net_path(n->ctl->dir, b->name, NULL, NULL, NULL);
-	char *to = net_path(n->ctl->dir, b->name, "to", NULL, NULL);
+	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
+	char *to = net_build_path(n->ctl->dir, b->name, "to", NULL, NULL);
 	bool there = path != NULL && to != NULL &&
 	    dir_make(path, &b->proxy->dir) == 0 &&
 	    dir_make(to, &b->proxy->to) == 0;
@@ -207,13 +209,13 @@ node_new(struct net *n, const char *name)
 	(void)strlcpy(b->name, name, sizeof(b->name));
 	b->index = (unsigned int)n->nodes_cnt;
 	b->proxy->watch = -1;
-	if (b->index != LINK_UNKNOWN && node_dirs(n, b) == -1) {
+	if (b->index != NODE_UNKNOWN && node_dirs(n, b) == -1) {
 		free(b->proxy);
 		free(b);
 		return NULL;
 	}
 	n->nodes[n->nodes_cnt++] = b;
-	trace_node(n);
+	trace_add_node(n);
 	return b;
 }
 
@@ -229,9 +231,9 @@ node_restore(struct net *n, struct node *b)
 	for (size_t j = 1; j < n->nodes_cnt; j++) {
 		if ((l = n->links[b->index][j]) == NULL)
 			continue;
-		for (struct port *p = l->proxy->ports; p != NULL;
+		for (struct listener *p = l->proxy->listeners; p != NULL;
 		    p = p->link_next)
-			if (p->paired && port_restore(n, p) == -1)
+			if (p->paired && listener_restore(n, p) == -1)
 				error = errno;
 	}
 	errno = error;
@@ -239,7 +241,7 @@ node_restore(struct net *n, struct node *b)
 }
 
 int
-net_socket(struct net *n, const char *name)
+net_declare_socket(struct net *n, const char *name)
 {
 	int error = 0;
 	size_t i;
@@ -291,7 +293,7 @@ node_make(struct net *n, const char *name, struct node **np)
 	if (b == NULL && (b = node_new(n, name)) == NULL)
 		return -1;
 	*np = b;
-	if (b->index == LINK_UNKNOWN)
+	if (b->index == NODE_UNKNOWN)
 		return 0;
 	if (node_restore(n, b) == -1)
 		error = errno;
@@ -311,7 +313,7 @@ node_make(struct net *n, const char *name, struct node **np)
 }
 
 int
-node_retry(struct net *n, const struct node *b)
+node_retry_sockets(struct net *n, const struct node *b)
 {
 	int error = 0;
 
@@ -355,14 +357,14 @@ node_noticed(struct net *n, struct watch *w, uint32_t events)
 void
 node_remove(struct net *n, struct node *b)
 {
-	char *path = net_path(n->ctl->dir, b->name, NULL, NULL, NULL);
-	char *to = net_path(n->ctl->dir, b->name, "to", NULL, NULL);
+	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
+	char *to = net_build_path(n->ctl->dir, b->name, "to", NULL, NULL);
 
 	/* Not empty: somebody else's things are in it, so it stays. */
 	if (to != NULL)
-		made_remove(&b->proxy->to, to);
+		owned_file_remove(&b->proxy->to, to);
 	if (path != NULL)
-		made_remove(&b->proxy->dir, path);
+		owned_file_remove(&b->proxy->dir, path);
 	free(path);
 	free(to);
 }

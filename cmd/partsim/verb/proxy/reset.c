@@ -20,14 +20,14 @@ is_chosen(struct net *n, struct ending *e, struct flow *d,
 
 	if (e->c->count > 0 && e->hits.conns >= e->c->count)
 		return false;
-	if (e->c->p < 1 && link_rand_unit(link_rand_number(flow_key(n, d,
-	    fault_names[k]), number)) >= e->c->p)
+	if (e->c->p < 1 && rand_draw_unit(rand_mix_number(flow_make_rand_key(n,
+	    d, fault_names[k]), number)) >= e->c->p)
 		return false;
 	e->hits.conns++;
 	if (e->c->p < 1 || e->c->count > 0)
 		flow_log_hit(d, k, number);
-	fault_effect(n, d->link, k);
-	fault_changed(n);
+	fault_count_effect(n, d->link, k);
+	fault_note_change(n);
 	return true;
 }
 
@@ -39,8 +39,8 @@ reset_one(struct net *n, struct link *l, void *arg)
 	struct flow *d, *next;
 
 	e->hits.links++;
-	fault_event(n, l, k);
-	for (d = oldest_flow(l); d != NULL; d = next) {
+	fault_record_event(n, l, k);
+	for (d = find_oldest_flow(l); d != NULL; d = next) {
 		next = d->prev;
 		if (d->side != 0 || !is_chosen(n, e, d, k))
 			continue;
@@ -58,13 +58,13 @@ half_close_one(struct net *n, struct link *l, void *arg)
 	struct flow *d, *next;
 
 	e->hits.links++;
-	fault_event(n, l, FAULT_HALFCLOSE);
-	for (d = oldest_flow(l); d != NULL; d = next) {
+	fault_record_event(n, l, FAULT_HALFCLOSE);
+	for (d = find_oldest_flow(l); d != NULL; d = next) {
 		next = d->prev;
 		if (d->closed_in || d->discard ||
 		    !is_chosen(n, e, d, FAULT_HALFCLOSE))
 			continue;
-		if (flow_end(d, CHUNK_END) == -1) {
+		if (flow_enqueue_end(d, CHUNK_END) == -1) {
 			(void)conn_reset(d->conn);
 			continue;
 		}
@@ -75,12 +75,13 @@ half_close_one(struct net *n, struct link *l, void *arg)
 }
 
 void
-verb_end(struct net *n, const struct netctl *c, struct answer *a)
+verb_reset_or_half_close(struct net *n, const struct netctl *c,
+    struct answer *a)
 {
 	struct ending e = { .c = c };
 	bool reset = c->verb == NETCTL_RESET;
 
-	if (pairs_each(n, c->a, c->b, reset, a, reset ? reset_one :
+	if (for_each_link(n, c->a, c->b, reset, a, reset ? reset_one :
 	    half_close_one, &e) == -1)
 		return;
 	if (reset)

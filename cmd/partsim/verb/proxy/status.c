@@ -6,34 +6,35 @@
 struct link_health
 proxy_examine_link(const struct net *n, const struct link *l)
 {
-	struct link_health health = { .open = link_open_to_all(n, l),
-	    .missing = link_missing(l) };
+	struct link_health health = { .open = link_is_open_to_all(n, l),
+	    .missing = link_count_missing_sockets(l) };
 
 	for (const struct flow *d = l->proxy->flows; d != NULL; d = d->next)
-		if (flow_waits(d))
+		if (flow_is_held(d))
 			health.held += flow_len(d);
 	return health;
 }
 
 /* A destination that did not answer the last call. */
 static void
-add_down(struct fields *line, const struct port *port)
+add_down(struct fields *line, const struct listener *listener)
 {
 	char text[NETCTL_LINE_MAX];	/* no address is longer */
 
-	(void)address_format(&port->to, text, sizeof(text));
+	(void)address_format(&listener->to, text, sizeof(text));
 	fields_add_item(line, text);
 }
 
 void
 proxy_describe_link(const struct link *l, struct fields *line)
 {
-	const struct port *port;
+	const struct listener *listener;
 
 	fields_open_list(line, "down");
-	for (port = l->proxy->ports; port != NULL; port = port->link_next)
-		if (port->down != 0)
-			add_down(line, port);
+	for (listener = l->proxy->listeners; listener != NULL;
+	    listener = listener->link_next)
+		if (listener->down != 0)
+			add_down(line, listener);
 	fields_close_list(line);
 }
 
@@ -41,7 +42,8 @@ proxy_describe_link(const struct link *l, struct fields *line)
 static void
 describe_shared(const struct net *n, struct fields *line)
 {
-	for (const struct port *p = n->proxy->ports; p != NULL; p = p->next) {
+	for (const struct listener *p = n->proxy->listeners; p != NULL;
+	    p = p->next) {
 		if (p->link != NULL || p->down == 0)
 			continue;
 		fields_begin_about(line, "node", p->node->name);
@@ -64,7 +66,7 @@ proxy_describe_nodes(struct net *n, struct fields *line)
 
 			fields_begin_about(line, "node", node->name);
 			fields_add_number(line, "pid", process->pid);
-			fields_add_truth(line, "paused",
+			fields_add_bool(line, "paused",
 			    lives && process->paused);
 			fields_add_flag(line, "ended", !lives);
 			if (node->servers_cnt > 0)
@@ -76,12 +78,12 @@ proxy_describe_nodes(struct net *n, struct fields *line)
 }
 
 void
-show_peers(struct net *n, const struct netctl *c, struct answer *a)
+verb_peers(struct net *n, const struct netctl *c, struct answer *a)
 {
 	bool in[NETCTL_NODES_MAX + 1];
 	char text[NETCTL_LINE_MAX];	/* no address is longer */
 
-	if (set_nodes(n, c->a != NULL ? c->a : "all", in, a) == -1)
+	if (node_set_parse(n, c->a != NULL ? c->a : "all", in, a) == -1)
 		return;
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		for (size_t j = 1; in[i] && j < n->nodes_cnt; j++) {
@@ -89,18 +91,20 @@ show_peers(struct net *n, const struct netctl *c, struct answer *a)
 
 			if (l == NULL)
 				continue;
-			for (const struct port *p = l->proxy->ports;
+			for (const struct listener *p = l->proxy->listeners;
 			    p != NULL; p = p->link_next) {
 				(void)address_format(&p->listen, text,
 				    sizeof(text));
-				body_line(a, "%s %s %s %s", n->nodes[i]->name,
-				    n->nodes[j]->name, text,
+				answer_add_line(a, "%s %s %s %s",
+				    n->nodes[i]->name, n->nodes[j]->name, text,
 				    p->name[0] != '\0' ? p->name : "raft");
 			}
 		}
-	for (const struct port *p = n->proxy->ports; p != NULL; p = p->next)
+	for (const struct listener *p = n->proxy->listeners; p != NULL;
+	    p = p->next)
 		if (p->link == NULL) {
 			(void)address_format(&p->listen, text, sizeof(text));
-			body_line(a, "all %s %s shared", p->node->name, text);
+			answer_add_line(a, "all %s %s shared", p->node->name,
+			    text);
 		}
 }
