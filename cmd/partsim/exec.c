@@ -1,7 +1,9 @@
 /*
- * exec: a command on a host.  Only a new process can be among the processes of
- * a host, so this one stays behind as a stand-in: it passes signals on, and
- * stops and ends as the command does.  Both are in the caller's process group.
+ * exec: run a command on a host.
+ *
+ * Only a new process can join the pid namespace of a host, so this process
+ * stays outside as a stand-in.  It forwards signals, and stops and exits when
+ * the command does.  Both are in the caller's process group.
  */
 
 #include <sys/prctl.h>
@@ -23,37 +25,43 @@
 #include "lib/netctl/netctl.h"
 #include "lib/proc/child.h"
 
-/* The command's status, from waitpid(2). */
+/* Return the command's status, as waitpid(2) gives it. */
 static int
-follow(pid_t pid, const sigset_t *signals)
+forward_signals_until_exit(pid_t pid, const sigset_t *signals)
 {
 	bool suspending = false;
-	siginfo_t si;
+	siginfo_t info;
 	int sig, status;
 
 	for (;;) {
-		if ((sig = sigwaitinfo(signals, &si)) == -1)
+		if ((sig = sigwaitinfo(signals, &info)) == -1)
 			continue;
 		if (sig == SIGTSTP || sig == SIGCONT)
 			suspending = sig == SIGTSTP;
 		if (sig != SIGCHLD) {
-			if (child_has_signal(sig, si.si_code))
+			if (child_has_signal(sig, info.si_code))
 				child_pass_key(pid, sig);
 			else
 				(void)kill(pid, sig);
 		} else if (waitpid(pid, &status, WNOHANG | WUNTRACED) == pid) {
 			if (!WIFSTOPPED(status))
 				return status;
-			/* After a pause, nobody would continue this process. */
+			/*
+			 * Do not stop for "partsim pause": "resume" would not
+			 * continue this process.
+			 */
 			if (WSTOPSIG(status) != SIGSTOP || suspending)
 				(void)raise(SIGSTOP);
 		}
 	}
 }
 
-/* It ends with _exit(2), since the /proc of the host does not show it. */
+/*
+ * This ends with _exit(2), because a leak checker would not find this process
+ * in the host's /proc.
+ */
 static _Noreturn void
-stand_in(char *argv[])
+run_as_stand_in(char *argv[])
 {
 	struct child_plan plan = { .argv = argv, .foreground = true,
 	    .on_death = SIGKILL };
@@ -69,20 +77,29 @@ stand_in(char *argv[])
 		warn("%s", argv[0]);
 		_exit(status);
 	}
-	/* A pipe that the command closes must end for its reader. */
+	/*
+	 * When the command closes a pipe, its reader must see the end of file.
+	 */
 	(void)close_range(0, ~0U, 0);
-	status = follow(pid, &all);
-	/* A shell on the host cannot name our group to return the terminal. */
+	status = forward_signals_until_exit(pid, &all);
+	/*
+	 * Take the terminal back.  A shell on the host cannot return it,
+	 * because it cannot see our process group.
+	 */
 	if (had_terminal && (tty = open("/dev/tty", O_RDWR)) != -1 &&
 	    tcgetpgrp(tty) == pid)
 		(void)tcsetpgrp(tty, getpgrp());
 	if (WIFEXITED(status))
 		_exit(WEXITSTATUS(status));
-	(void)prctl(PR_SET_DUMPABLE, 0);	/* keep the command's core file */
+	/* Do not overwrite the command's core file with ours. */
+	(void)prctl(PR_SET_DUMPABLE, 0);
 	exit_by_signal(WTERMSIG(status));
 }
 
-/* The command cannot see who started it; lincheck record names clients by that. */
+/*
+ * On a host, the command cannot see its caller's pid, by which lincheck record
+ * identifies clients.
+ */
 static void
 export_caller(const char *node)
 {
@@ -94,34 +111,34 @@ export_caller(const char *node)
 }
 
 bool
-partsim_enter(const struct options *o, const char *node)
+partsim_enter(const struct options *options, const char *node)
 {
-	struct host_error e;
+	struct host_error error;
 	char *entry_socket;
 	int rc;
 
-	if (asprintf(&entry_socket, HOST_ENTRY_PATH, o->net, node) == -1)
+	if (asprintf(&entry_socket, HOST_ENTRY_PATH, options->net, node) == -1)
 		err(EX_OSERR, NULL);
-	rc = host_enter(entry_socket, &e);
+	rc = host_enter(entry_socket, &error);
 	free(entry_socket);
 	if (rc == -1)
-		errx(e.status, "%s: %s", node, e.text);
+		errx(error.status, "%s: %s", node, error.text);
 	if (rc == 1)
 		export_caller(node);
 	return rc == 1;
 }
 
 int
-partsim_exec(const struct options *o, const char *node, char *argv[])
+partsim_exec(const struct options *options, const char *node, char *argv[])
 {
 	int rc;
 
 	if (!netctl_name_ok(node) && strcmp(node, "?") != 0)
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	if ((rc = partsim_check_node(o, node)) != EX_OK)
+	if ((rc = partsim_check_node(options, node)) != EX_OK)
 		return rc;
-	if (partsim_enter(o, node))
-		stand_in(argv);
+	if (partsim_enter(options, node))
+		run_as_stand_in(argv);
 	standard_streams_command();
 	(void)execvp(argv[0], argv);
 	err(child_status_of(errno), "%s", argv[0]);

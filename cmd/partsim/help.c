@@ -13,7 +13,7 @@
 #define CONTROL	"partsim-control(5)"
 
 /* Words that look like verbs to a user. */
-static const struct netctl_row others[] = {
+static const struct netctl_row pseudo_verbs[] = {
 	{
 		.name = "at",
 		.usage = "at [+]TIME VERB ...",
@@ -59,7 +59,7 @@ static const struct netctl_row others[] = {
 	},
 };
 
-#define OTHERS_CNT	(sizeof(others) / sizeof(others[0]))
+#define PSEUDO_VERBS_CNT	(sizeof(pseudo_verbs) / sizeof(pseudo_verbs[0]))
 
 /* These are in the order of an experiment. */
 static const struct opt_verb common_verbs[] = {
@@ -126,18 +126,18 @@ static const struct opt_guess verb_guesses[] = {
 
 /* Print text after the lead, and indent the lines that follow. */
 static void
-wrapped(const char *lead, const char *text, int indent)
+print_wrapped(const char *lead, const char *text, int indent)
 {
-	int at = printf("%s", lead), gap = 0, len;
+	int column = printf("%s", lead), gap = 0, len;
 
 	for (; *text != '\0'; text += len + gap) {
 		len = (int)strcspn(text, " ");
-		if (at + gap + len >= WIDTH) {
+		if (column + gap + len >= WIDTH) {
 			putchar('\n');
-			at = 0;
+			column = 0;
 			gap = indent;
 		}
-		at += printf("%*s%.*s", gap, "", len, text);
+		column += printf("%*s%.*s", gap, "", len, text);
 		gap = (int)strspn(text + len, " ");
 	}
 	putchar('\n');
@@ -156,15 +156,15 @@ add_verb(struct opt_verb *verbs, const char *name)
 const struct opt_verb *
 help_list_verbs(void)
 {
-	static struct opt_verb verbs[2 + OTHERS_CNT + NETCTL_VERBS + 1];
+	static struct opt_verb verbs[2 + PSEUDO_VERBS_CNT + NETCTL_VERBS + 1];
 
 	memcpy(verbs, common_verbs, sizeof(common_verbs));
 	add_verb(verbs, "up");
 	add_verb(verbs, "run");
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
 		add_verb(verbs, netctl_table[i].name);
-	for (size_t i = 0; i < OTHERS_CNT; i++)
-		add_verb(verbs, others[i].name);
+	for (size_t i = 0; i < PSEUDO_VERBS_CNT; i++)
+		add_verb(verbs, pseudo_verbs[i].name);
 	return verbs;
 }
 
@@ -177,12 +177,12 @@ help_print_more(void)
 }
 
 static bool
-explain(const char *verb, const struct netctl_row *row)
+print_help_if_named(const char *verb, const struct netctl_row *row)
 {
 	if (strcmp(verb, row->name) != 0)
 		return false;
-	wrapped("usage: partsim ", row->usage, 15);
-	wrapped("", row->help, 0);
+	print_wrapped("usage: partsim ", row->usage, 15);
+	print_wrapped("", row->help, 0);
 	for (size_t i = 0; i < sizeof(operands) / sizeof(operands[0]); i++)
 		if (strstr(row->usage, operands[i].word) != NULL)
 			puts(operands[i].text);
@@ -194,10 +194,10 @@ bool
 help_print_verb(const char *verb)
 {
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
-		if (explain(verb, &netctl_table[i]))
+		if (print_help_if_named(verb, &netctl_table[i]))
 			return true;
-	for (size_t i = 0; i < OTHERS_CNT; i++)
-		if (explain(verb, &others[i]))
+	for (size_t i = 0; i < PSEUDO_VERBS_CNT; i++)
+		if (print_help_if_named(verb, &pseudo_verbs[i]))
 			return true;
 	return false;
 }
@@ -206,25 +206,26 @@ static bool
 is_unknown_verb(const char *word)
 {
 	char why[NETCTL_ERR_MAX];
-	struct netctl c;
+	struct netctl command;
 
 	/* The parser finds no verb in a prefix such as "at", either. */
-	for (size_t i = 0; i < OTHERS_CNT; i++)
-		if (strcmp(word, others[i].name) == 0)
+	for (size_t i = 0; i < PSEUDO_VERBS_CNT; i++)
+		if (strcmp(word, pseudo_verbs[i].name) == 0)
 			return false;
-	return strchr(word, ' ') == NULL && netctl_parse(&c, word, why) == -1 &&
-	    c.verb == NETCTL_VERBS;
+	return strchr(word, ' ') == NULL && netctl_parse(&command, word,
+	    why) == -1 && command.verb == NETCTL_VERBS;
 }
 
 void
 help_show_usage(const char *line, const char *reason)
 {
 	char why[NETCTL_ERR_MAX];
-	struct netctl c;
+	struct netctl command;
 
-	if (strstr(reason, "; usage: ") == NULL &&
-	    netctl_parse(&c, line, why) == -1 && c.verb != NETCTL_VERBS)
-		fprintf(stderr, "usage: partsim %s\n", netctl_usage(c.verb));
+	if (strstr(reason, "; usage: ") == NULL && netctl_parse(&command, line,
+	    why) == -1 && command.verb != NETCTL_VERBS)
+		fprintf(stderr, "usage: partsim %s\n",
+		    netctl_usage(command.verb));
 }
 
 void

@@ -1,7 +1,8 @@
 /*
- * nonblocking_output: the log and the trace.  The net never waits for the one
- * who reads them: what a pipe does not take now is kept, and tried again; when
- * too much waits, lines are lost, and the file counts as incomplete.
+ * nonblocking_output: write the log, trace and capture without ever blocking.
+ *
+ * Bytes that a pipe does not take now are kept, and written later.  If too many
+ * are pending, output is lost, and the file counts as incomplete.
  *
  * The descriptor may be shared with other programs, so it cannot be made
  * non-blocking.  But a pipe that poll(2) calls writable takes PIPE_BUF bytes.
@@ -19,98 +20,105 @@
 #include "partsim.h"
 #include "lib/base/buf.h"
 
-#define WAIT_MAX	(64U << 20)	/* bytes that wait for their reader */
-#define TERMINAL_MAX	256U		/* a terminal takes less than a pipe */
-#define LAST_MS		2000		/* for a reader who comes at the end */
+/* The most bytes kept for a slow reader. */
+#define PENDING_MAX	(64U << 20)
+#define TERMINAL_MAX	256U		/* A terminal takes less than a pipe. */
+/* The wait for a slow reader at the end. */
+#define CLOSE_WAIT_MS	2000
 
 struct output {
 	int fd;
-	size_t piece;			/* bytes that never block; 0: any */
-	struct buf wait;
-	size_t at;			/* of them written */
-	bool bad;			/* something is missing */
+	/* The largest write that cannot block; 0 means any. */
+	size_t write_max;
+	struct buf pending;
+	size_t written;			/* The part of pending that is done. */
+	bool incomplete;		/* Some output was lost. */
 	struct output *next;
 };
 
 static struct output *outputs;
 
-/* Write what is taken now, or within so many milliseconds of the last piece. */
+/* Write the pending bytes, and wait at most wait_ms before each write. */
 static void
-push_out(struct output *o, int ms)
+write_pending(struct output *output, int wait_ms)
 {
-	struct pollfd pfd = { .fd = o->fd, .events = POLLOUT };
+	struct pollfd pfd = { .fd = output->fd, .events = POLLOUT };
 	size_t len;
-	ssize_t w;
+	ssize_t wrote;
 
-	while ((len = o->wait.len - o->at) > 0) {
-		if (o->piece > 0 && poll(&pfd, 1, ms) != 1)
+	while ((len = output->pending.len - output->written) > 0) {
+		if (output->write_max > 0 && poll(&pfd, 1, wait_ms) != 1)
 			return;
-		if (o->piece > 0 && len > o->piece)
-			len = o->piece;
-		w = write(o->fd, o->wait.data + o->at, len);
-		if (w == -1 && errno != EINTR && errno != EAGAIN) {
-			o->bad = true;	/* a full disk, a reader who has gone */
+		if (output->write_max > 0 && len > output->write_max)
+			len = output->write_max;
+		wrote = write(output->fd,
+		    output->pending.data + output->written, len);
+		if (wrote == -1 && errno != EINTR && errno != EAGAIN) {
+			/* The disk may be full, or the reader gone. */
+			output->incomplete = true;
 			break;
 		}
-		o->at += w > 0 ? (size_t)w : 0;
+		output->written += wrote > 0 ? (size_t)wrote : 0;
 	}
-	buf_release(&o->wait);
-	o->at = 0;
+	buf_release(&output->pending);
+	output->written = 0;
 }
 
 static ssize_t
-take(void *cookie, const char *data, size_t len)
+on_stream_write(void *cookie, const char *data, size_t len)
 {
-	struct output *o = cookie;
+	struct output *output = cookie;
 
-	if (o->at > o->wait.len / 2) {
-		buf_drop(&o->wait, o->at);
-		o->at = 0;
+	if (output->written > output->pending.len / 2) {
+		buf_drop(&output->pending, output->written);
+		output->written = 0;
 	}
-	if (o->wait.len - o->at + len > WAIT_MAX ||
-	    buf_put(&o->wait, data, len) == -1)
-		o->bad = true;
-	push_out(o, 0);
+	if (output->pending.len - output->written + len > PENDING_MAX ||
+	    buf_put(&output->pending, data, len) == -1)
+		output->incomplete = true;
+	write_pending(output, 0);
 	return (ssize_t)len;
 }
 
 static int
-finish(void *cookie)
+on_stream_close(void *cookie)
 {
-	struct output *o = cookie, **op;
-	bool bad;
+	struct output *output = cookie, **pointer;
+	bool incomplete;
 
-	push_out(o, LAST_MS);
-	bad = o->bad || o->wait.len > 0 ||
-	    (o->fd != STDERR_FILENO && close(o->fd) == -1);
-	for (op = &outputs; *op != o; op = &(*op)->next)
+	write_pending(output, CLOSE_WAIT_MS);
+	incomplete = output->incomplete || output->pending.len > 0 ||
+	    (output->fd != STDERR_FILENO && close(output->fd) == -1);
+	for (pointer = &outputs; *pointer != output;
+	    pointer = &(*pointer)->next)
 		;
-	*op = o->next;
-	buf_release(&o->wait);
-	free(o);
-	if (bad)
+	*pointer = output->next;
+	buf_release(&output->pending);
+	free(output);
+	if (incomplete)
 		errno = EIO;
-	return bad ? -1 : 0;
+	return incomplete ? -1 : 0;
 }
 
 FILE *
 output_open(int fd)
 {
-	cookie_io_functions_t fns = { .write = take, .close = finish };
-	struct output *o = calloc(1, sizeof(*o));
+	cookie_io_functions_t fns = { .write = on_stream_write,
+	    .close = on_stream_close };
+	struct output *output = calloc(1, sizeof(*output));
 	struct stat st;
 	FILE *f;
 
-	if (o == NULL || fstat(fd, &st) == -1 ||
-	    (f = fopencookie(o, "w", fns)) == NULL) {
-		free(o);
+	if (output == NULL || fstat(fd, &st) == -1 ||
+	    (f = fopencookie(output, "w", fns)) == NULL) {
+		free(output);
 		return NULL;
 	}
-	o->fd = fd;
-	o->piece = S_ISREG(st.st_mode) ? 0 : S_ISCHR(st.st_mode) ?
+	output->fd = fd;
+	output->write_max = S_ISREG(st.st_mode) ? 0 : S_ISCHR(st.st_mode) ?
 	    TERMINAL_MAX : PIPE_BUF;
-	o->next = outputs;
-	outputs = o;
+	output->next = outputs;
+	outputs = output;
 	return f;
 }
 
@@ -119,9 +127,10 @@ outputs_write_pending(void)
 {
 	bool any = false;
 
-	for (struct output *o = outputs; o != NULL; o = o->next) {
-		push_out(o, 0);
-		any |= o->wait.len > 0;
+	for (struct output *output = outputs; output != NULL;
+	    output = output->next) {
+		write_pending(output, 0);
+		any |= output->pending.len > 0;
 	}
 	return any;
 }

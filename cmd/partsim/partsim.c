@@ -23,12 +23,13 @@
 
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)
+#define SEED_LIMIT	1000000000
 #define WHICH_NET	"which net?  Name its directory with -C or in " \
 			"PARTSIM_NET; to start one, type: "
 
 enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, STRICT, OPTION_IDS };
 
-/* "up" and "run" take the same options before and behind their word. */
+/* Options may come before or after the words "up" and "run". */
 static const struct opt options[] = {
 	OPT_HEADING("The net"),
 	{ 'C', "dir", "net", "use the net in this directory (PARTSIM_NET)" },
@@ -62,17 +63,19 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-/* A verb such as "up", which partsim runs itself and does not send to a net. */
-struct job {
+/* A word such as "up", which partsim runs itself and does not send to a net. */
+struct subcommand {
 	const char *name, *about, *page;
 	bool makes_net;		/* It takes the options of a new net. */
 	bool has_own_net;	/* It works even if no net is named. */
-	int own_option;		/* An option that only this job takes, or 0. */
+	/* An option that no other subcommand takes, or 0. */
+	int own_option;
 	/* This exits if the operands are wrong.  It may be NULL. */
-	void (*check)(const struct options *o, char *operands[]);
+	void (*check)(const struct options *opts, char *operands[]);
 	/* Return options for an "up" whose net would suit the command line. */
-	const char *(*suggest_net)(const struct options *o, char *operands[]);
-	int (*run)(const struct options *o, char *operands[]);
+	const char *(*suggest_net)(const struct options *opts,
+	    char *operands[]);
+	int (*run)(const struct options *opts, char *operands[]);
 };
 
 static const char *const synopses[] = {
@@ -123,26 +126,27 @@ static struct opt_set set = {
 };
 
 static void
-add_private(struct options *o, const char *dir)
+add_private_dir(struct options *opts, const char *dir)
 {
 	static char paths[HOST_PRIVATE_MAX][PATH_MAX];
 	struct stat st;
 	size_t i = 0;
 
-	if (o->private[HOST_PRIVATE_MAX - 1] != NULL)
+	if (opts->private[HOST_PRIVATE_MAX - 1] != NULL)
 		opt_refuse("too many directories (limit: %u)",
 		    HOST_PRIVATE_MAX);
-	while (o->private[i] != NULL)
+	while (opts->private[i] != NULL)
 		i++;
 	if (realpath(dir, paths[i]) == NULL || stat(paths[i], &st) == -1)
 		err(exit_status(errno), "--private %s", dir);
 	if (!S_ISDIR(st.st_mode) || strcmp(paths[i], "/") == 0)
 		opt_refuse("expected a directory other than /");
-	o->private[i] = paths[i];
+	opts->private[i] = paths[i];
 }
 
 static void
-parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
+parse_options(struct options *opts, bool given[OPTION_IDS], int argc,
+    char *argv[])
 {
 	int id;
 
@@ -150,104 +154,108 @@ parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
 		given[id] = true;
 		switch (id) {
 		case 'b':
-			o->buffer = opt_size(BUFFER_MIN, BUFFER_MAX);
+			opts->buffer = opt_size(BUFFER_MIN, BUFFER_MAX);
 			break;
 		case 'C':
-			o->net = optarg;
+			opts->net = optarg;
 			break;
 		case 'f':
-			if (o->file != NULL)
+			if (opts->file != NULL)
 				warnx("%s is not read: only the last -f counts",
-				    o->file);
-			o->file = optarg;
+				    opts->file);
+			opts->file = optarg;
 			break;
 		case HOSTS:
-			o->hosts = true;
+			opts->hosts = true;
 			break;
 		case 'J':
-			o->json = true;
+			opts->json = true;
 			break;
 		case 'l':
-			o->log = optarg;
+			opts->log = optarg;
 			break;
 		case 'n':
-			o->nodes = optarg;
+			opts->nodes = optarg;
 			break;
 		case 'o':
-			o->output = opt_output_path();
+			opts->output = opt_output_path();
 			break;
 		case PCAP:
-			o->pcap = optarg;
+			opts->pcap = optarg;
 			break;
 		case PRIVATE:
-			add_private(o, optarg);
+			add_private_dir(opts, optarg);
 			break;
 		case 'q':
-			o->quiet = true;
+			opts->quiet = true;
 			break;
 		case READY_FD:
-			o->ready_fd = opt_descriptor();
+			opts->ready_fd = opt_descriptor();
 			break;
 		case 's':
-			o->seed = opt_number(0, UINT64_MAX);
-			o->has_seed = true;
+			opts->seed = opt_number(0, UINT64_MAX);
+			opts->has_seed = true;
 			break;
 		case STRICT:
-			o->strict = true;
+			opts->strict = true;
 			break;
 		case 't':
-			o->trace = optarg;
+			opts->trace = optarg;
 			break;
 		case 'v':
-			o->verbose = true;
+			opts->verbose = true;
 			break;
 		}
 	}
 }
 
 static bool
-option_applies(int id, const struct job *job)
+option_applies(int id, const struct subcommand *subcommand)
 {
 	if (id == 'C' || id == 'J' || id == 'q')
 		return true;
 	if (id == 'o' || id == STRICT || id == READY_FD)
-		return id == job->own_option;
-	return job->makes_net;
+		return id == subcommand->own_option;
+	return subcommand->makes_net;
 }
 
 static bool
-names_net(const struct options *o)
+is_net_named(const struct options *opts)
 {
-	return o->net != NULL && o->net[0] != '\0';
+	return opts->net != NULL && opts->net[0] != '\0';
 }
 
 /* Return the whole command that starts a net; nodes is the argument of -n. */
 static const char *
-format_up_command(const struct options *o, bool hosts, const char *nodes)
+format_up_command(const struct options *opts, bool hosts, const char *nodes)
 {
 	static char text[PATH_MAX + NETCTL_LINE_MAX];
 
 	(void)snprintf(text, sizeof(text), "%s%s up %s-n %s &",
-	    names_net(o) ? "partsim -C " : "export PARTSIM_NET=net; partsim",
-	    names_net(o) ? quote_word(o->net) : "", hosts ? "--hosts " : "",
+	    is_net_named(opts) ? "partsim -C " :
+	    "export PARTSIM_NET=net; partsim", is_net_named(opts) ?
+	    quote_word(opts->net) : "", hosts ? "--hosts " : "",
 	    quote_word(nodes));
 	return text;
 }
 
-/* An option that would be ignored may be one that matters. */
+/* Refuse an option that would be ignored, because the user may rely on it. */
 static void
-refuse_others(const struct options *o, const struct job *job,
-    const bool given[OPTION_IDS])
+refuse_unused_options(const struct options *opts,
+    const struct subcommand *subcommand, const bool given[OPTION_IDS])
 {
-	for (const struct opt *p = options; p->name != NULL; p++) {
-		if (!given[p->id] || option_applies(p->id, job))
+	for (const struct opt *option = options; option->name != NULL;
+	    option++) {
+		if (!given[option->id] ||
+		    option_applies(option->id, subcommand))
 			continue;
-		if (p->id == 'n' || p->id == HOSTS)
+		if (option->id == 'n' || option->id == HOSTS)
 			errx(EX_USAGE, "--%s does not apply here; to start a "
-			    "net, type: %s", p->name, format_up_command(o,
-			    o->hosts, o->nodes != NULL ? o->nodes : "3"));
+			    "net, type: %s", option->name,
+			    format_up_command(opts, opts->hosts,
+			    opts->nodes != NULL ? opts->nodes : "3"));
 		errx(EX_USAGE, "--%s does not apply here; partsim -h shows "
-		    "which verbs take it", p->name);
+		    "which verbs take it", option->name);
 	}
 	if ((given[PCAP] || given[PRIVATE]) && !given[HOSTS])
 		errx(EX_USAGE, "--%s needs --hosts", given[PCAP] ? "pcap" :
@@ -256,7 +264,7 @@ refuse_others(const struct options *o, const struct job *job,
 
 /* The operands in "up a b c" or "up 3" are meant as the argument of -n. */
 static void
-refuse_nodes_as_operands(const struct options *o, char *operands[])
+refuse_nodes_as_operands(const struct options *opts, char *operands[])
 {
 	char nodes[256] = "";
 
@@ -269,18 +277,18 @@ refuse_nodes_as_operands(const struct options *o, char *operands[])
 		    i > 0 ? "," : "", operands[i]);
 	}
 	opt_usage_because(&set, "%s: unexpected operand; to make nodes, type: "
-	    "%s", operands[0], format_up_command(o, o->hosts, nodes));
+	    "%s", operands[0], format_up_command(opts, opts->hosts, nodes));
 }
 
 /* The number in "run 3 true" is meant for -n, unless it names a program. */
 static void
-refuse_count_as_command(const struct options *o, char *words[])
+refuse_count_as_command(const struct options *opts, char *words[])
 {
 	struct buf line = { 0 };
 	uint64_t count;
 	char *program;
 
-	if (o->nodes != NULL ||
+	if (opts->nodes != NULL ||
 	    num_u64(words[0], 1, NETCTL_NODES_MAX, &count) == -1)
 		return;
 	program = child_find(words[0]);
@@ -292,7 +300,7 @@ refuse_count_as_command(const struct options *o, char *words[])
 		if (buf_printf(&line, " %s", quote_word(words[i])) == -1)
 			err(EX_OSERR, NULL);
 	warnx("%s: no such command; to make nodes, type: partsim run %s-n%.*s",
-	    words[0], o->hosts ? "--hosts " : "", (int)line.len,
+	    words[0], opts->hosts ? "--hosts " : "", (int)line.len,
 	    (const char *)line.data);
 	buf_release(&line);
 	exit(EX_NOTFOUND);
@@ -309,7 +317,7 @@ find_command(char *operands[])
 
 /* "start" and "start 3" are meant to start the net itself. */
 static _Noreturn void
-refuse_missing_command(const struct options *o, const char *operand)
+refuse_missing_command(const struct options *opts, const char *operand)
 {
 	uint64_t count;
 	bool is_count = operand != NULL &&
@@ -317,39 +325,39 @@ refuse_missing_command(const struct options *o, const char *operand)
 
 	/* Only a host can run a command, if that is what the user wants. */
 	opt_usage_because(&set, "name a node and a command; to start a net, "
-	    "type: %s", format_up_command(o, operand != NULL && !is_count,
+	    "type: %s", format_up_command(opts, operand != NULL && !is_count,
 	    is_count ? operand : "3"));
 }
 
 static void
-check_up(const struct options *o, char *operands[])
+check_up(const struct options *opts, char *operands[])
 {
 	if (operands[0] != NULL)
-		refuse_nodes_as_operands(o, operands);
+		refuse_nodes_as_operands(opts, operands);
 	opt_check_operands(&set, operands, 0, 0);
 }
 
 static void
-check_run(const struct options *o, char *operands[])
+check_run(const struct options *opts, char *operands[])
 {
 	if (operands[0] == NULL)
 		opt_usage_because(&set, "name the command to run");
-	refuse_count_as_command(o, operands);
+	refuse_count_as_command(opts, operands);
 }
 
 static void
-check_node_and_command(const struct options *o, char *operands[])
+check_node_and_command(const struct options *opts, char *operands[])
 {
 	if (operands[0] == NULL || find_command(operands)[0] == NULL)
-		refuse_missing_command(o, operands[0]);
+		refuse_missing_command(opts, operands[0]);
 }
 
 static bool
-is_net_up(const struct options *o)
+is_net_up(const struct options *opts)
 {
 	struct netctl_client client;
 
-	if (!names_net(o) || netctl_connect(&client, o->net) == -1)
+	if (!is_net_named(opts) || netctl_connect(&client, opts->net) == -1)
 		return false;
 	netctl_close(&client);
 	return true;
@@ -357,21 +365,21 @@ is_net_up(const struct options *o)
 
 /* In a net that is up, "start n1" is meant to run the node's servers again. */
 static void
-check_start(const struct options *o, char *operands[])
+check_start(const struct options *opts, char *operands[])
 {
 	const char *node = operands[0];
 
 	if (node != NULL && find_command(operands)[0] == NULL &&
-	    netctl_name_ok(node) && is_net_up(o))
+	    netctl_name_ok(node) && is_net_up(opts))
 		opt_usage_because(&set, "name the command to start; to run the "
 		    "node's servers again, type: partsim restart %s", node);
-	check_node_and_command(o, operands);
+	check_node_and_command(opts, operands);
 }
 
 static void
-check_disk(const struct options *o, char *operands[])
+check_disk(const struct options *opts, char *operands[])
 {
-	(void)o;
+	(void)opts;
 	opt_check_operands(&set, operands, 2, 2);
 }
 
@@ -388,83 +396,86 @@ join_words(char *const words[])
 	return line;
 }
 
-/* A wrong line would not work in any net, so that is said first. */
+/*
+ * Report a syntax error first, because such a line would not work in any net.
+ */
 static _Noreturn void
-refuse_without_net(const struct options *o, bool is_job, char *const words[])
+refuse_without_net(const struct options *opts, bool is_subcommand,
+    char *const words[])
 {
-	const char *line = is_job ? "" : join_words(words);
+	const char *line = is_subcommand ? "" : join_words(words);
 	char why[NETCTL_ERR_MAX];
-	struct netctl c;
+	struct netctl command;
 
-	if (netctl_parse(&c, line, why) == -1) {
+	if (netctl_parse(&command, line, why) == -1) {
 		help_show_usage(line, why);
 		errx(EX_USAGE, "%s", why);
 	}
-	if (o->nodes != NULL)
+	if (opts->nodes != NULL)
 		errx(EX_USAGE, WHICH_NET "%s",
-		    format_up_command(o, o->hosts, o->nodes));
+		    format_up_command(opts, opts->hosts, opts->nodes));
 	errx(EX_USAGE, WHICH_NET "export PARTSIM_NET=net; partsim up %s &",
-	    o->suitable_net);
+	    opts->suitable_net);
 }
 
 static const char *
-suggest_for_up(const struct options *o, char *operands[])
+suggest_for_up(const struct options *opts, char *operands[])
 {
 	(void)operands;
-	return o->hosts ? "--hosts -n 3" : "-n 3";
+	return opts->hosts ? "--hosts -n 3" : "-n 3";
 }
 
 static const char *
-suggest_for_node(const struct options *o, char *operands[])
+suggest_for_node(const struct options *opts, char *operands[])
 {
-	(void)o;
+	(void)opts;
 	return suggest_net_for_node(operands[0]);
 }
 
 static const char *
-suggest_for_verb(const struct options *o, char *words[])
+suggest_for_verb(const struct options *opts, char *words[])
 {
-	(void)o;
+	(void)opts;
 	return suggest_net_for_line(join_words(words));
 }
 
 static int
-run_up(const struct options *o, char *operands[])
+run_up(const struct options *opts, char *operands[])
 {
 	(void)operands;
-	return partsim_up(o);
+	return partsim_up(opts);
 }
 
 static int
-run_exec(const struct options *o, char *operands[])
+run_exec(const struct options *opts, char *operands[])
 {
-	return partsim_exec(o, operands[0], find_command(operands));
+	return partsim_exec(opts, operands[0], find_command(operands));
 }
 
 static int
-run_start(const struct options *o, char *operands[])
+run_start(const struct options *opts, char *operands[])
 {
-	return partsim_start(o, operands[0], find_command(operands));
+	return partsim_start(opts, operands[0], find_command(operands));
 }
 
 static int
-run_disk(const struct options *o, char *operands[])
+run_disk(const struct options *opts, char *operands[])
 {
-	partsim_disk(o, operands[0], operands[1]);
+	partsim_disk(opts, operands[0], operands[1]);
 }
 
 static int
-send_verb(const struct options *o, char *words[])
+send_verb(const struct options *opts, char *words[])
 {
 	int cnt = 0;
 
 	while (words[cnt] != NULL)
 		cnt++;
-	return partsim_send(o, cnt, words);
+	return partsim_send(opts, cnt, words);
 }
 
 /* The rows are in the order of the synopses.  The last is for all verbs. */
-static const struct job jobs[] = {
+static const struct subcommand subcommands[] = {
 	{ .name = "up", .page = "partsim(1)",
 	    .about = "Run a net until it is told to quit.",
 	    .makes_net = true, .own_option = READY_FD,
@@ -487,75 +498,78 @@ static const struct job jobs[] = {
 	{ .name = NULL, .suggest_net = suggest_for_verb, .run = send_verb },
 };
 
-static const struct job *
-find_job(const char *word)
+static const struct subcommand *
+find_subcommand(const char *word)
 {
-	const struct job *job = jobs;
+	const struct subcommand *subcommand = subcommands;
 
-	while (job->name != NULL && strcmp(job->name, word) != 0)
-		job++;
-	return job;
+	while (subcommand->name != NULL && strcmp(subcommand->name, word) != 0)
+		subcommand++;
+	return subcommand;
 }
 
-/* From now on, -h and usage errors show only this job's synopsis. */
+/* From now on, -h and usage errors show only this subcommand's synopsis. */
 static void
-select_job(const struct job *job)
+select_subcommand(const struct subcommand *subcommand)
 {
 	static const char *shown[2];
 
-	shown[0] = synopses[job - jobs];
+	shown[0] = synopses[subcommand - subcommands];
 	set = (struct opt_set){ .options = options, .synopses = shown,
-	    .about = job->about, .verb = job->name, .page = job->page,
-	    .guesses = guesses, .unlisted = synopses };
+	    .about = subcommand->about, .verb = subcommand->name, .page =
+	    subcommand->page, .guesses = guesses, .unlisted = synopses };
 }
 
 int
 main(int argc, char *argv[])
 {
-	struct options o = { .ready_fd = -1, .net = getenv("PARTSIM_NET") };
+	struct options opts = { .ready_fd = -1, .net = getenv("PARTSIM_NET") };
 	bool given[OPTION_IDS] = { false };
-	const struct job *job;
+	const struct subcommand *subcommand;
 	const char *word;
 	char *self = argv[0];
 
 	standard_streams();
 	set.verbs = help_list_verbs();
-	parse(&o, given, argc, argv);
+	parse_options(&opts, given, argc, argv);
 	argc -= optind;
 	argv += optind;
 	/* "help" alone is also a verb of the net, if one is named. */
-	if (argc > 1 || !names_net(&o))
+	if (argc > 1 || !is_net_named(&opts))
 		opt_translate_help(argv);
 	word = argc > 0 ? argv[0] : "";
 	if (strcmp(word, "-h") == 0) {
 		optind = 0;
-		parse(&o, given, 2, (char *[]){ self, argv[0], NULL });
+		parse_options(&opts, given, 2,
+		    (char *[]){ self, argv[0], NULL });
 	}
 	if (argc >= 2 && (strcmp(argv[1], "-h") == 0 ||
 	    strcmp(argv[1], "--help") == 0) && help_print_verb(word))
 		return EX_OK;
-	job = find_job(word);
-	if (job->name != NULL) {
-		select_job(job);
-		/* Their own options follow the word. */
+	subcommand = find_subcommand(word);
+	if (subcommand->name != NULL) {
+		select_subcommand(subcommand);
+		/* A subcommand's options follow its name. */
 		optind = 0;
-		argv[0] = self;		/* complaints are in its name */
-		parse(&o, given, argc, argv);
+		/* Error messages use the program's name. */
+		argv[0] = self;
+		parse_options(&opts, given, argc, argv);
 		argv += optind;
 	} else if (argc > 0) {
-		help_suggest_verb(argv, o.quiet);
+		help_suggest_verb(argv, opts.quiet);
 	}
-	refuse_others(&o, job, given);
-	if (job->check != NULL)
-		job->check(&o, argv);
-	if (!names_net(&o) && job->has_own_net)
-		o.net = partsim_make_temporary_net();
-	o.suitable_net = job->suggest_net(&o, argv);
-	if (!names_net(&o))
-		refuse_without_net(&o, job->name != NULL, argv);
-	if (!o.has_seed && getentropy(&o.seed, sizeof(o.seed)) == -1)
+	refuse_unused_options(&opts, subcommand, given);
+	if (subcommand->check != NULL)
+		subcommand->check(&opts, argv);
+	if (!is_net_named(&opts) && subcommand->has_own_net)
+		opts.net = partsim_make_temporary_net();
+	opts.suitable_net = subcommand->suggest_net(&opts, argv);
+	if (!is_net_named(&opts))
+		refuse_without_net(&opts, subcommand->name != NULL, argv);
+	if (!opts.has_seed && getentropy(&opts.seed, sizeof(opts.seed)) == -1)
 		err(EX_OSERR, "cannot get random bytes");
-	if (!o.has_seed)
-		o.seed %= 1000000000;	/* one that can be typed again */
-	return job->run(&o, argv);
+	if (!opts.has_seed)
+		/* Keep the seed short enough to type. */
+		opts.seed %= SEED_LIMIT;
+	return subcommand->run(&opts, argv);
 }

@@ -23,36 +23,41 @@
 #include "lib/cli/opt.h"
 
 struct options {
-	const char *net;		/* -C or PARTSIM_NET */
+	/* The directory from -C or PARTSIM_NET. */
+	const char *net;
 	const char *suitable_net;	/* The options of "up" to suggest. */
-	const char *nodes;		/* -n */
-	const char *file;		/* -f */
-	const char *output;		/* -o */
+	const char *nodes;		/* The argument of -n, or NULL. */
+	const char *file;		/* The scenario of -f, or NULL. */
+	const char *output;		/* The file of -o, or NULL. */
 	const char *trace, *log, *pcap;
-	const char *private[HOST_PRIVATE_MAX + 1];	/* ends with NULL */
+	/* The directories of --private, followed by NULL. */
+	const char *private[HOST_PRIVATE_MAX + 1];
 	uint64_t seed, buffer;
 	bool has_seed, hosts, json, quiet, strict, verbose;
 	int ready_fd;
 };
 
 /*
- * A stream to fd, which becomes its own (but for standard error), that never
- * waits for a reader; NULL with errno.  fclose(3) fails if something is
- * missing.
+ * Open a stream on fd that never blocks, or return NULL with errno.  The stream
+ * takes over fd, unless it is standard error.  fclose(3) fails if any output
+ * was lost.
  */
 FILE	*output_open(int fd);
-/* try again; is there more to write? */
+/* Write the pending output of all such streams; return true if some remains. */
 bool	outputs_write_pending(void);
 
-/* For -h: all verbs, the common ones first, and the text after the options. */
+/*
+ * For -h, list all verbs with the common ones first, and print the closing
+ * text.
+ */
 const struct opt_verb *help_list_verbs(void);
 void	help_print_more(void);
-/* false: there is no such verb */
+/* Print the help for a verb; return false if there is no such verb. */
 bool	help_print_verb(const char *verb);
 
 /*
- * If the words do not begin with a verb, or with one that means something else
- * in other tools, say which verb to use.  They are still sent to the net.
+ * Suggest a verb if the first word is unknown, or means something else in other
+ * tools.  The words are still sent to the net.
  */
 void	help_suggest_verb(char *const words[], bool quiet);
 
@@ -69,25 +74,29 @@ const char *suggest_net_for_line(const char *line);
 /* Print the summary for a terminal; status has the lines of "status json". */
 void	status_print_screen(const char *status);
 
-/* A directory for this run alone, which is removed at its end. */
+/* Return the path for a temporary net, whose directory is removed at exit. */
 const char *partsim_make_temporary_net(void);
 
-/* Wait for the net as a verb does: 0 if it has the node, else an exit status. */
-int	partsim_check_node(const struct options *o, const char *node);
+/*
+ * Wait for the net to come up.  Return 0 if it has the node, or an exit status.
+ */
+int	partsim_check_node(const struct options *options, const char *node);
 
 /*
  * Move into the host of a node, or exit with a message.  True means that only
  * the children of this process will be processes of the host.
  */
-bool	partsim_enter(const struct options *o, const char *node);
+bool	partsim_enter(const struct options *options, const char *node);
 
-/* The jobs; each returns the exit status. */
-int	partsim_up(const struct options *o);
-int	partsim_run(const struct options *o, char *argv[]);
-int	partsim_exec(const struct options *o, const char *node, char *argv[]);
-int	partsim_start(const struct options *o, const char *node, char *argv[]);
-_Noreturn void partsim_disk(const struct options *o, const char *node,
+/* These run the subcommands, and return the exit status. */
+int	partsim_up(const struct options *options);
+int	partsim_run(const struct options *options, char *argv[]);
+int	partsim_exec(const struct options *options, const char *node,
+	    char *argv[]);
+int	partsim_start(const struct options *options, const char *node,
+	    char *argv[]);
+_Noreturn void partsim_disk(const struct options *options, const char *node,
 	    char *path);
-int	partsim_send(const struct options *o, int argc, char *argv[]);
+int	partsim_send(const struct options *options, int argc, char *argv[]);
 
 #endif /* CMD_PARTSIM_PARTSIM_H */

@@ -1,4 +1,4 @@
-/* send_verbs: verbs to a net that is up, one by one, and its answers. */
+/* send_verbs: send verbs to a running net, and print its answers. */
 
 #include <err.h>
 #include <errno.h>
@@ -18,26 +18,32 @@
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 
-#define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
-#define STDIN_LINE_MAX	(128U << 20)		/* bytes, even of a comment */
+/* The wait for a net that is still starting. */
+#define START_NS	(2 * NUM_NS_PER_S)
+#define RETRY_US	10000
+/* The longest line on standard input, even for a comment. */
+#define STDIN_LINE_MAX	(128U << 20)
 
 struct session {
-	const struct options *o;
+	const struct options *options;
 	struct netctl_client client;
-	unsigned long line_no;		/* of standard input, or 0 */
-	bool mute;			/* print only errors */
+	unsigned long line_no;		/* The line of standard input, or 0. */
+	bool mute;			/* Print only errors. */
 	int status;
 };
 
 static void
-open_session(struct session *s)
+open_session(struct session *session)
 {
 	struct mono limit = mono_after(START_NS);
-	const char *net = s->o->net;
-	bool told = s->o->quiet;
+	const char *net = session->options->net;
+	bool has_warned = session->options->quiet;
 
-	while (netctl_connect(&s->client, net) == -1) {
-		/* It may be on its way: "partsim up & partsim cut n1 n2". */
+	while (netctl_connect(&session->client, net) == -1) {
+		/*
+		 * The net may still be starting, as in "partsim up & partsim
+		 * cut n1 n2".
+		 */
 		bool may_come = errno == ENOENT || errno == ECONNREFUSED ||
 		    errno == EAGAIN;
 
@@ -49,34 +55,35 @@ open_session(struct session *s)
 			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
 			    "start one with: partsim -C %s up %s &", net,
 			    strerror(errno), quote_word(net),
-			    s->o->suitable_net);
-		if (!told && mono_left_ns(limit) < START_NS / 2) {
+			    session->options->suitable_net);
+		if (!has_warned && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
-			told = true;
+			has_warned = true;
 		}
-		(void)usleep(10000);
+		(void)usleep(RETRY_US);
 	}
 }
 
 /* Print the lines of a reply, and its ok line unless that only counts them. */
 static void
-print_reply(struct session *s, const struct netctl_reply *reply)
+print_reply(struct session *session, const struct netctl_reply *reply)
 {
-	if (!s->mute)
+	if (!session->mute)
 		fputs(reply->body, stdout);
 	if (reply->status != EX_OK) {
-		if (s->line_no > 0)
-			warnx("stdin:%lu: %s", s->line_no, reply->text);
+		if (session->line_no > 0)
+			warnx("stdin:%lu: %s", session->line_no, reply->text);
 		else
 			warnx("%s", reply->text);
-		s->status = reply->status;
-	} else if (reply->body[0] == '\0' && !s->o->quiet && !s->mute) {
+		session->status = reply->status;
+	} else if (reply->body[0] == '\0' && !session->options->quiet &&
+	    !session->mute) {
 		printf("ok%s%s\n", reply->text[0] != '\0' ? " " : "",
 		    reply->text);
 	}
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
-	if (reply->warning[0] != '\0' && !s->o->quiet)
+	if (reply->warning[0] != '\0' && !session->options->quiet)
 		warnx("%s", reply->warning);
 }
 
@@ -112,12 +119,13 @@ read_member(const struct json_value *line, const char *name, struct buf *text)
  * answer and its warnings, so the names are in the status instead.
  */
 static void
-name_undone_files(struct session *s, const char *nodes)
+name_undone_files(struct session *session, const char *nodes)
 {
 	struct netctl_reply reply;
 	const char *rest;
 
-	if (netctl_ask(&s->client, "status json", &reply, MONO_NEVER) == -1)
+	if (netctl_ask(&session->client, "status json", &reply,
+	    MONO_NEVER) == -1)
 		return;
 	for (rest = reply.body; *rest != '\0'; rest += strspn(rest, "\n")) {
 		struct buf node_text = { 0 }, undone_text = { 0 };
@@ -139,7 +147,7 @@ name_undone_files(struct session *s, const char *nodes)
 
 /* Print the nodes that the status names, each once. */
 static void
-list_nodes(struct session *s)
+list_nodes(struct session *session)
 {
 	char seen[NETCTL_NODES_MAX * (NETCTL_NAME_MAX + 1) + 1] = "";
 	struct netctl_reply reply;
@@ -147,7 +155,8 @@ list_nodes(struct session *s)
 	const char *rest;
 	int column = 0;
 
-	if (netctl_ask(&s->client, "status json", &reply, MONO_NEVER) == -1)
+	if (netctl_ask(&session->client, "status json", &reply,
+	    MONO_NEVER) == -1)
 		return;
 	for (rest = reply.body; *rest != '\0'; rest += strspn(rest, "\n")) {
 		size_t len = strcspn(rest, "\n"), used = strlen(seen);
@@ -173,7 +182,7 @@ list_nodes(struct session *s)
 
 /* Help a user who has named a node that does not exist. */
 static void
-suggest_nodes(struct session *s, const char *error)
+suggest_nodes(struct session *session, const char *error)
 {
 	const char *cluster = getenv("RAFT_DIR");
 
@@ -181,63 +190,69 @@ suggest_nodes(struct session *s, const char *error)
 	    cluster[0] != '\0')
 		warnx("for the leader of the Raft cluster, write "
 		    "$(raftctl leader)");
-	list_nodes(s);
+	list_nodes(session);
 }
 
 static bool
-cuts_power_now(const struct netctl *c)
+cuts_power_now(const struct netctl *command)
 {
-	return c->verb == NETCTL_POWERCUT && !c->has_at && c->every_ns == 0;
+	return command->verb == NETCTL_POWERCUT && !command->has_at &&
+	    command->every_ns == 0;
 }
 
-/* Send a line and print its answer; false: the line asks for nothing. */
+/*
+ * Send a line and print its answer.  Return false if it is blank or a comment.
+ */
 static bool
-ask(struct session *s, const char *line)
+send_line(struct session *session, const char *line)
 {
 	char why[NETCTL_ERR_MAX], *request;
 	const char *end = "";
 	struct netctl_reply reply;
-	struct netctl c;
+	struct netctl command;
 	bool is_valid;
 	size_t len;
 	int rc;
 
-	if ((rc = netctl_parse(&c, line, why)) == 0)
+	if ((rc = netctl_parse(&command, line, why)) == 0)
 		return false;
 	is_valid = rc == 1;
-	if (is_valid && s->o->json && c.what != NETCTL_JSON &&
-	    (c.verb == NETCTL_STATUS || c.verb == NETCTL_LOG)) {
-		line = c.text;
+	if (is_valid && session->options->json && command.what != NETCTL_JSON &&
+	    (command.verb == NETCTL_STATUS || command.verb == NETCTL_LOG)) {
+		line = command.text;
 		end = " json";
 	}
 	len = strcspn(line, "\n");
-	/* The net would end the connection, and not hear the lines after it. */
-	if (s->line_no > 0 && len + strlen(end) >= NETCTL_LINE_MAX) {
-		warnx("stdin:%lu: a line of more than %d bytes", s->line_no,
-		    NETCTL_LINE_MAX - 1);
-		s->status = EX_DATAERR;
+	/*
+	 * The net would close the connection, and the following lines would be
+	 * lost.
+	 */
+	if (session->line_no > 0 && len + strlen(end) >= NETCTL_LINE_MAX) {
+		warnx("stdin:%lu: a line of more than %d bytes",
+		    session->line_no, NETCTL_LINE_MAX - 1);
+		session->status = EX_DATAERR;
 		return true;
 	}
 	if (asprintf(&request, "%.*s%s", (int)len, line, end) == -1)
 		err(EX_OSERR, NULL);
-	rc = netctl_ask(&s->client, request, &reply, MONO_NEVER);
+	rc = netctl_ask(&session->client, request, &reply, MONO_NEVER);
 	free(request);
 	if (rc == -1 && errno == ENOMEM)
 		err(EX_OSERR, NULL);
 	if (rc == -1)
 		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
 		    "many clients");
-	if (reply.status == EX_USAGE && s->line_no == 0)
+	if (reply.status == EX_USAGE && session->line_no == 0)
 		help_show_usage(line, reply.text);
-	print_reply(s, &reply);
-	if (is_valid && cuts_power_now(&c) && reply.status == EX_OK &&
-	    !s->o->quiet && isatty(STDERR_FILENO))
-		name_undone_files(s, c.a);
-	else if (reply.status == EX_NOINPUT && s->line_no == 0 &&
+	print_reply(session, &reply);
+	if (is_valid && cuts_power_now(&command) && reply.status == EX_OK &&
+	    !session->options->quiet && isatty(STDERR_FILENO))
+		name_undone_files(session, command.a);
+	else if (reply.status == EX_NOINPUT && session->line_no == 0 &&
 	    strncmp(reply.text, "no node ", 8) == 0)
-		suggest_nodes(s, reply.text);
-	else if (strcmp(reply.text, "stopped=0") == 0 && s->line_no == 0 &&
-	    !s->o->quiet && isatty(STDERR_FILENO))
+		suggest_nodes(session, reply.text);
+	else if (strcmp(reply.text, "stopped=0") == 0 && session->line_no ==
+	    0 && !session->options->quiet && isatty(STDERR_FILENO))
 		warnx("nothing was scheduled, and the net is still up; quit "
 		    "takes the net down");
 	return true;
@@ -245,11 +260,11 @@ ask(struct session *s, const char *line)
 
 /* Append the lines of an answer to text; return false if the verb fails. */
 static bool
-append_answer(struct session *s, const char *line, struct buf *text)
+append_answer(struct session *session, const char *line, struct buf *text)
 {
 	struct netctl_reply reply;
 
-	if (netctl_ask(&s->client, line, &reply, MONO_NEVER) == -1 ||
+	if (netctl_ask(&session->client, line, &reply, MONO_NEVER) == -1 ||
 	    reply.status != EX_OK)
 		return false;
 	if (buf_put_str(text, reply.body) == -1)
@@ -258,23 +273,24 @@ append_answer(struct session *s, const char *line, struct buf *text)
 }
 
 static bool
-wants_status_screen(const struct options *o, const char *line)
+wants_status_screen(const struct options *options, const char *line)
 {
-	return strcmp(line, "status") == 0 && !o->json && isatty(STDOUT_FILENO);
+	return strcmp(line, "status") == 0 && !options->json &&
+	    isatty(STDOUT_FILENO);
 }
 
 /* Print the net's status for a terminal, or report why there is none. */
 static void
-show_status_screen(struct session *s)
+show_status_screen(struct session *session)
 {
 	struct buf status = { 0 };
 
-	if (!append_answer(s, "status json", &status)) {
-		(void)ask(s, "status");
+	if (!append_answer(session, "status json", &status)) {
+		(void)send_line(session, "status");
 		return;
 	}
 	/* The first answer omits unused links of "?", even if they are slow. */
-	(void)append_answer(s, "status ? all json", &status);
+	(void)append_answer(session, "status ? all json", &status);
 	if (buf_put_byte(&status, '\0') == -1)
 		err(EX_OSERR, NULL);
 	status_print_screen((const char *)status.data);
@@ -285,20 +301,20 @@ show_status_screen(struct session *s)
 
 /* Read the next line as a string.  Return false at the end of the input. */
 static bool
-read_line(struct session *s, struct buf *line)
+read_line(struct session *session, struct buf *line)
 {
 	int byte;
 
-	s->line_no++;
+	session->line_no++;
 	line->len = 0;
 	while ((byte = getchar_unlocked()) != EOF && byte != '\n') {
 		if (byte == '\0')
 			errx(EX_DATAERR, "stdin:%lu: the line contains a NUL "
-			    "byte", s->line_no);
+			    "byte", session->line_no);
 		if (line->len == STDIN_LINE_MAX)
 			errx(EX_DATAERR, "stdin:%lu: a line of more than %uM; "
-			    "the rest of the input is not read", s->line_no,
-			    STDIN_LINE_MAX >> 20);
+			    "the rest of the input is not read",
+			    session->line_no, STDIN_LINE_MAX >> 20);
 		if (line->len == line->cap && buf_reserve(line, 1) == -1)
 			err(EX_IOERR, "stdin");
 		line->data[line->len++] = (unsigned char)byte;
@@ -309,39 +325,39 @@ read_line(struct session *s, struct buf *line)
 }
 
 static void
-from_stdin(struct session *s)
+send_stdin_lines(struct session *session)
 {
 	struct buf line = { 0 };
 
-	while (read_line(s, &line))
-		(void)ask(s, (char *)line.data);
+	while (read_line(session, &line))
+		(void)send_line(session, (char *)line.data);
 	buf_release(&line);
 }
 
 int
-partsim_check_node(const struct options *o, const char *node)
+partsim_check_node(const struct options *options, const char *node)
 {
-	struct session s = { .o = o, .mute = true };
+	struct session session = { .options = options, .mute = true };
 	char line[NETCTL_NAME_MAX + 8];
 
 	(void)snprintf(line, sizeof(line), "peers %s", node);
-	open_session(&s);
-	(void)ask(&s, line);
-	netctl_close(&s.client);
-	return s.status;
+	open_session(&session);
+	(void)send_line(&session, line);
+	netctl_close(&session.client);
+	return session.status;
 }
 
 int
-partsim_send(const struct options *o, int argc, char *argv[])
+partsim_send(const struct options *options, int argc, char *argv[])
 {
-	struct session s = { .o = o };
+	struct session session = { .options = options };
 	struct buf line = { 0 };
 
-	open_session(&s);
+	open_session(&session);
 	if (argc == 0) {
-		from_stdin(&s);
-		netctl_close(&s.client);
-		return s.status;
+		send_stdin_lines(&session);
+		netctl_close(&session.client);
+		return session.status;
 	}
 	for (int i = 0; i < argc; i++) {
 		if (strpbrk(argv[i], "\r\n") != NULL)
@@ -359,11 +375,11 @@ partsim_send(const struct options *o, int argc, char *argv[])
 		    "line too long (limit: %d bytes)", NETCTL_LINE_MAX - 1);
 	if (buf_put_byte(&line, '\0') == -1)
 		err(EX_OSERR, NULL);
-	if (wants_status_screen(o, (char *)line.data))
-		show_status_screen(&s);
-	else if (!ask(&s, (char *)line.data))
+	if (wants_status_screen(options, (char *)line.data))
+		show_status_screen(&session);
+	else if (!send_line(&session, (char *)line.data))
 		errx(EX_USAGE, "no verb given; partsim -h lists the verbs");
 	buf_release(&line);
-	netctl_close(&s.client);
-	return s.status;
+	netctl_close(&session.client);
+	return session.status;
 }

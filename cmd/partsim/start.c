@@ -38,7 +38,7 @@ struct supervisor {
 	int null;		/* /dev/null, the input of the command. */
 	int output;		/* The file for both its output streams. */
 	char **argv;
-	pid_t command;		/* 0 unless it is still to be waited for. */
+	pid_t command;		/* The command's pid; 0 once it is reaped. */
 	int exits;		/* A signalfd for SIGCHLD. */
 	bool has_host;		/* Otherwise the net is a proxy. */
 };
@@ -53,7 +53,7 @@ exit_with_error(int status, const char *object, const char *reason)
 /* --- talking to the net -------------------------------------------------- */
 
 static int
-connect_in(const char *net, const char *socket_name)
+connect_to_socket(const char *net, const char *socket_name)
 {
 	char *path;
 	int sock;
@@ -66,31 +66,31 @@ connect_in(const char *net, const char *socket_name)
 }
 
 static int
-connect_to_net(const struct options *o, const char *node, bool *has_host)
+connect_to_net(const struct options *options, const char *node, bool *has_host)
 {
 	int sock, status;
 
 	if (!netctl_name_ok(node))
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	status = partsim_check_node(o, node);
+	status = partsim_check_node(options, node);
 	if (status != EX_OK)
 		exit(status);
-	sock = connect_in(o->net, SUPERVISOR_PROXY_SOCKET);
+	sock = connect_to_socket(options->net, SUPERVISOR_PROXY_SOCKET);
 	*has_host = sock == -1;
 	if (*has_host)
-		sock = connect_in(o->net, SUPERVISOR_HOSTS_SOCKET);
+		sock = connect_to_socket(options->net, SUPERVISOR_HOSTS_SOCKET);
 	if (sock == -1 && errno == ENOENT)
 		errx(EX_CONFIG, "%s: the node has no host; "
 		    NETCTL_HOSTS_ADVICE, node);
 	if (sock == -1)
-		err(EX_UNAVAILABLE, "%s", o->net);
+		err(EX_UNAVAILABLE, "%s", options->net);
 	return sock;
 }
 
 static void
-enter_from_outside(const struct options *o, const char *node)
+enter_from_outside(const struct options *options, const char *node)
 {
-	if (!partsim_enter(o, node))
+	if (!partsim_enter(options, node))
 		errx(EX_NOPERM, "%s: this command cannot run on the node "
 		    "itself; run it outside partsim exec", node);
 }
@@ -109,7 +109,7 @@ ask_net(int net, const char *node, struct supervisor_message *message)
 	}
 }
 
-/* --- the keeper ---------------------------------------------------------- */
+/* --- the supervisor ------------------------------------------------------ */
 
 /* Start the command, and fill in the report for the net. */
 static void
@@ -163,7 +163,9 @@ reap_exited(struct supervisor *supervisor)
 		;
 }
 
-/* On a host, the kernel does this when the net ends. */
+/*
+ * Only the proxy needs this: the kernel kills a host's processes with its init.
+ */
 static void
 kill_descendants(struct supervisor *supervisor)
 {
@@ -243,16 +245,17 @@ close_inherited(const struct supervisor *supervisor, int ready_fd)
 
 /* Write a byte to ready_fd once the command runs; until then, print errors. */
 static _Noreturn void
-become_supervisor(const struct options *o, const char *node, char *argv[],
+become_supervisor(const struct options *options, const char *node, char *argv[],
     int ready_fd)
 {
 	struct supervisor supervisor = { .argv = argv };
 	struct supervisor_message message = { .kind = SUPERVISOR_START };
 
-	supervisor.net = connect_to_net(o, node, &supervisor.has_host);
-	if (o->output != NULL) {
-		(void)strlcpy(message.output, o->output, SUPERVISOR_OUTPUT_LEN);
-		open_streams(&supervisor, o->output);
+	supervisor.net = connect_to_net(options, node, &supervisor.has_host);
+	if (options->output != NULL) {
+		(void)strlcpy(message.output, options->output,
+		    SUPERVISOR_OUTPUT_LEN);
+		open_streams(&supervisor, options->output);
 	} else {
 		(void)snprintf(message.output, SUPERVISOR_OUTPUT_LEN, "%s.log",
 		    node);
@@ -261,7 +264,7 @@ become_supervisor(const struct options *o, const char *node, char *argv[],
 	close_inherited(&supervisor, ready_fd);
 	watch_children(&supervisor);
 	if (supervisor.has_host)
-		enter_from_outside(o, node);
+		enter_from_outside(options, node);
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
@@ -283,7 +286,7 @@ become_supervisor(const struct options *o, const char *node, char *argv[],
 }
 
 int
-partsim_start(const struct options *o, const char *node, char *argv[])
+partsim_start(const struct options *options, const char *node, char *argv[])
 {
 	int ready[2], status;
 	pid_t supervisor;
@@ -295,7 +298,7 @@ partsim_start(const struct options *o, const char *node, char *argv[])
 	if (supervisor == -1)
 		err(EX_OSERR, "cannot start a process");
 	if (supervisor == 0)
-		become_supervisor(o, node, argv, ready[1]);
+		become_supervisor(options, node, argv, ready[1]);
 	close(ready[1]);
 	if (read(ready[0], &byte, 1) == 1)
 		return EX_OK;
@@ -368,19 +371,22 @@ exit_without_seccomp(const char *node, int errnum)
 }
 
 void
-partsim_disk(const struct options *o, const char *node, char *path)
+partsim_disk(const struct options *options, const char *node, char *path)
 {
 	struct supervisor_message message = { .kind = SUPERVISOR_DISK,
-	    .status = o->strict };
+	    .status = options->strict };
 	bool has_host;
-	int net = connect_to_net(o, node, &has_host);
+	int net = connect_to_net(options, node, &has_host);
 	int refusal = 0;
 
-	/* Ask first: a host that has a disk takes the only listener. */
+	/*
+	 * Probe before entering: on a host with a disk, this process would
+	 * already have its one seccomp listener.
+	 */
 	if (has_host && filter_probe() == -1)
 		refusal = errno;
 	/* With --private, the path means another directory on each host. */
-	enter_from_outside(o, node);
+	enter_from_outside(options, node);
 	if (refusal != 0)
 		exit_without_seccomp(node, refusal);
 	if (make_directories(path) == -1 ||

@@ -8,7 +8,11 @@
 #include "lib/netctl/netctl.h"
 
 #define USUAL_NODES	3U
-#define NAME_LEN	(NETCTL_NAME_MAX + 2)	/* One byte too many fits. */
+/*
+ * There is room for one more byte, so that a name that is too long stays
+ * invalid.
+ */
+#define NAME_LEN	(NETCTL_NAME_MAX + 2)
 
 struct wanted {
 	bool hosts;
@@ -50,18 +54,21 @@ want_nodes(struct wanted *wanted, const char *set)
 	}
 }
 
-/* The proxy would first need framed messages, or the pids of processes. */
+/*
+ * Is the verb easier with hosts?  The proxy would first need a framing, or the
+ * pids of the processes.
+ */
 static bool
-suits_hosts(const struct netctl *c)
+suits_hosts(const struct netctl *command)
 {
-	const struct netctl_row *row = &netctl_table[c->verb];
+	const struct netctl_row *row = &netctl_table[command->verb];
 
 	if (row->flags & NETCTL_NEEDS_PROXY)
 		return false;
 	return (row->flags & NETCTL_NEEDS_HOSTS) ||
 	    (row->links.begins & FAULT_FRAMED) ||
-	    (row->nodes.begins != 0 || c->verb == NETCTL_RESTART) ||
-	    (c->faults & NETCTL_CHAOS_POWERCUT);
+	    (row->nodes.begins != 0 || command->verb == NETCTL_RESTART) ||
+	    (command->faults & NETCTL_CHAOS_POWERCUT);
 }
 
 static const char *
@@ -95,14 +102,15 @@ suggest_net_for_line(const char *line)
 {
 	struct wanted wanted = { .highest = USUAL_NODES, .names = "," };
 	char why[NETCTL_ERR_MAX];
-	struct netctl c;
+	struct netctl command;
 
-	if (netctl_parse(&c, line, why) != 1 || c.verb == NETCTL_NODE)
+	if (netctl_parse(&command, line, why) != 1 ||
+	    command.verb == NETCTL_NODE)
 		return format_options(&wanted);
-	wanted.hosts = suits_hosts(&c);
-	want_nodes(&wanted, c.a);
-	want_nodes(&wanted, c.b);
-	for (size_t i = 0; i < c.list_cnt; i++)
-		want_nodes(&wanted, c.list[i]);
+	wanted.hosts = suits_hosts(&command);
+	want_nodes(&wanted, command.a);
+	want_nodes(&wanted, command.b);
+	for (size_t i = 0; i < command.list_cnt; i++)
+		want_nodes(&wanted, command.list[i]);
 	return format_options(&wanted);
 }

@@ -1,4 +1,4 @@
-/* up: the net in the foreground, alone or around a command. */
+/* up: "partsim up" and "partsim run", which run a net in the foreground. */
 
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -26,14 +26,18 @@
 #include "lib/proc/job.h"
 #include "lib/service/ready.h"
 
-#define AGAIN_NS	(50 * NUM_NS_PER_MS)	/* a reader may read again */
-#define TRACE_MANY	10000U			/* for a browser */
-#define DRAIN_NS	(2 * NUM_NS_PER_S)	/* for what is under way */
+/* The interval at which pending output is tried again. */
+#define OUTPUT_RETRY_NS	(50 * NUM_NS_PER_MS)
+/* ShiViz cannot draw more events. */
+#define TRACE_MANY	10000U
+/* The time at shutdown for delivering the bytes in flight. */
+#define DRAIN_NS	(2 * NUM_NS_PER_S)
 #define SURVIVORS_NS	(2 * NUM_NS_PER_S)
 
 static struct net *net;
 static FILE *trace_file, *log_file, *pcap_file;
-static FILE *said;			/* -v */
+/* The log on standard error, for -v. */
+static FILE *verbose_file;
 static volatile sig_atomic_t caught;	/* The signal that ends us, or 0. */
 static volatile sig_atomic_t continued;
 
@@ -49,6 +53,7 @@ on_signal(int sig)
 		net_wake(net);
 }
 
+/* SIGHUP stays ignored under nohup(1). */
 static void
 catch_ending_signals(void)
 {
@@ -58,7 +63,6 @@ catch_ending_signals(void)
 	if (sigaction(SIGINT, &sa, NULL) == -1 ||
 	    sigaction(SIGTERM, &sa, NULL) == -1 ||
 	    sigaction(SIGHUP, NULL, &hup) == -1 ||
-	    /* nohup(1) */
 	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1))
 		err(EX_OSERR, "cannot set up signal handling");
 }
@@ -76,12 +80,13 @@ catch_continue_signal(void)
 
 /* --- bringing it up ---------------------------------------------------- */
 
-static const struct options *opts;
-static const char *unopened;		/* the output that cannot be made */
+static const struct options *up_options;
+/* The file that could not be opened. */
+static const char *failed_output;
 
 /* Would writing to `output` overwrite the file at path?  "-" is dash_fd. */
 static bool
-overwrites(const char *output, const char *path, int dash_fd)
+would_overwrite(const char *output, const char *path, int dash_fd)
 {
 	struct stat in, out;
 
@@ -97,11 +102,12 @@ open_output(const char *path, FILE **fp)
 	FILE *f;
 	int fd;
 
-	unopened = path;
+	failed_output = path;
 	/* Two writers of one file have to share their position in it. */
-	if (strcmp(path, "-") == 0 || overwrites(path, "-", STDOUT_FILENO)) {
+	if (strcmp(path, "-") == 0 ||
+	    would_overwrite(path, "-", STDOUT_FILENO)) {
 		fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
-	} else if (overwrites(path, "-", STDERR_FILENO)) {
+	} else if (would_overwrite(path, "-", STDERR_FILENO)) {
 		fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
 	} else {
 		if ((f = fsdur_output(path)) == NULL)
@@ -111,39 +117,41 @@ open_output(const char *path, FILE **fp)
 	}
 	if (fd == -1 || (*fp = output_open(fd)) == NULL)
 		return -1;
-	unopened = NULL;
+	failed_output = NULL;
 	return 0;
 }
 
-/* What is written empties its file first: not that of the scenario. */
+/* Opening an output truncates it, so it must not be the scenario's file. */
 static void
-spare_scenario(const char *scenario, const char *output)
+refuse_overwriting_scenario(const char *scenario, const char *output)
 {
-	if (overwrites(output, scenario, STDIN_FILENO))
+	if (would_overwrite(output, scenario, STDIN_FILENO))
 		errx(EX_USAGE, "%s: this file holds the scenario (-f) and would "
 		    "be overwritten; write to another one", output);
 }
 
 static int
-open_outputs(struct net_options *lo)
+open_outputs(struct net_options *net_options)
 {
-	if (opts->trace != NULL && open_output(opts->trace, &trace_file) == -1)
+	if (up_options->trace != NULL &&
+	    open_output(up_options->trace, &trace_file) == -1)
 		return -1;
-	if (opts->log != NULL && open_output(opts->log, &log_file) == -1)
+	if (up_options->log != NULL &&
+	    open_output(up_options->log, &log_file) == -1)
 		return -1;
-	if (opts->pcap != NULL && open_output(opts->pcap, &pcap_file) == -1)
+	if (up_options->pcap != NULL &&
+	    open_output(up_options->pcap, &pcap_file) == -1)
 		return -1;
-	lo->trace = trace_file;
-	if (opts->verbose)
-		said = output_open(STDERR_FILENO);
-	lo->logs[0] = log_file;
-	lo->logs[1] = said;
+	net_options->trace = trace_file;
+	if (up_options->verbose)
+		verbose_file = output_open(STDERR_FILENO);
+	net_options->logs[0] = log_file;
+	net_options->logs[1] = verbose_file;
 	return 0;
 }
 
-/* One line of ours to the net, however it goes. */
 static void
-ask(const char *line)
+run_verb_unchecked(const char *line)
 {
 	struct buf reply = { 0 };
 
@@ -151,9 +159,9 @@ ask(const char *line)
 	buf_release(&reply);
 }
 
-/* One word of ours to the net; it must go well. */
+/* Run "VERB NAME".  If that fails, close the net and exit. */
 static void
-tell(const char *verb, const char *name)
+run_verb_or_exit(const char *verb, const char *name)
 {
 	struct buf line = { 0 }, reply = { 0 };
 	char *text;
@@ -173,18 +181,18 @@ tell(const char *verb, const char *name)
 	buf_release(&reply);
 }
 
-/* -n 3, or -n a,b,c. */
+/* Create the nodes of -n, whose argument is a count or a list of names. */
 static void
 make_nodes(const char *nodes)
 {
 	char name[32], *list, *word, *next;
 	uint64_t cnt;
 
-	if (num_u64(nodes, 1, 64, &cnt) == 0) {
+	if (num_u64(nodes, 1, NETCTL_NODES_MAX, &cnt) == 0) {
 		for (uint64_t i = 1; i <= cnt; i++) {
 			(void)snprintf(name, sizeof(name), "n%u",
 			    (unsigned int)i);
-			tell("node", name);
+			run_verb_or_exit("node", name);
 		}
 		return;
 	}
@@ -196,12 +204,15 @@ make_nodes(const char *nodes)
 			errx(EX_USAGE, "-n %s: neither a number from 1 to 64 "
 			    "nor names separated by commas", nodes);
 		}
-		tell("node", word);
+		run_verb_or_exit("node", word);
 	}
 	free(list);
 }
 
-/* The writer of a FIFO is waited for later; the holder of a lease, here. */
+/*
+ * Do not wait here for the writer of a FIFO.  EAGAIN means that the file has a
+ * lease (fcntl(2)); a blocking open waits for that.
+ */
 static int
 open_scenario(const char *file)
 {
@@ -240,31 +251,35 @@ start_scenario(const char *file)
 }
 
 static void
-make_hosts(const struct options *o)
+make_hosts(const struct options *options)
 {
-	struct host_error e;
+	struct host_error error;
 
-	if (overwrites(o->pcap, o->log, STDOUT_FILENO) ||
-	    overwrites(o->pcap, o->trace, STDOUT_FILENO)) {
+	if (would_overwrite(options->pcap, options->log, STDOUT_FILENO) ||
+	    would_overwrite(options->pcap, options->trace, STDOUT_FILENO)) {
 		net_close(net);
-		errx(EX_USAGE, "%s: --pcap needs a file of its own", o->pcap);
+		errx(EX_USAGE, "%s: --pcap needs a file of its own",
+		    options->pcap);
 	}
-	if (hosts_attach(net, o->private, pcap_file, &e) == -1) {
+	if (hosts_attach(net, options->private, pcap_file, &error) == -1) {
 		net_close(net);
-		errx(e.status, "--hosts: %s", e.text);
+		errx(error.status, "--hosts: %s", error.text);
 	}
 }
 
 static void
-step(struct mono deadline)
+step_net(struct mono deadline)
 {
-	/* fg and bg continue the whole job, which may include paused nodes. */
+	/*
+	 * The shell's fg and bg continue our whole process group, which may
+	 * include paused nodes.
+	 */
 	if (continued) {
 		continued = 0;
 		net_pause_again(net);
 	}
 	if (outputs_write_pending())
-		deadline = mono_earlier(deadline, mono_after(AGAIN_NS));
+		deadline = mono_earlier(deadline, mono_after(OUTPUT_RETRY_NS));
 	if (net_step(net, deadline) == -1) {
 		int saved = errno;
 
@@ -274,65 +289,68 @@ step(struct mono deadline)
 }
 
 static void
-bring_up(const struct options *o)
+bring_net_up(const struct options *options)
 {
-	struct net_options lo = { .seed = o->seed, .has_seed = o->has_seed,
-	    .buffer = o->buffer, .log_json = o->json,
-	    .hosts = o->hosts, .open_files = open_outputs };
-	struct rlimit rl;
+	struct net_options net_options = { .seed = options->seed,
+	    .has_seed = options->has_seed, .buffer = options->buffer,
+	    .log_json = options->json, .hosts = options->hosts,
+	    .open_files = open_outputs };
+	struct rlimit files;
 	char seed[24];
 
-	/* Two descriptors a connection; the default is made for less. */
-	if (getrlimit(RLIMIT_NOFILE, &rl) == 0 && rl.rlim_cur < rl.rlim_max) {
-		rl.rlim_cur = rl.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &rl);
+	/* Each connection needs two descriptors, so raise the limit. */
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 &&
+	    files.rlim_cur < files.rlim_max) {
+		files.rlim_cur = files.rlim_max;
+		(void)setrlimit(RLIMIT_NOFILE, &files);
 	}
-	opts = o;
+	up_options = options;
 	/* A log of the same name would be taken for the missing scenario. */
-	if (o->file != NULL && strcmp(o->file, "-") != 0 &&
-	    access(o->file, F_OK) == -1)
-		err(exit_status(errno), "%s", o->file);
-	spare_scenario(o->file, o->log);
-	spare_scenario(o->file, o->trace);
-	spare_scenario(o->file, o->pcap);
-	/* A write that fails is an error, from the first line of the log on. */
+	if (options->file != NULL && strcmp(options->file, "-") != 0 &&
+	    access(options->file, F_OK) == -1)
+		err(exit_status(errno), "%s", options->file);
+	refuse_overwriting_scenario(options->file, options->log);
+	refuse_overwriting_scenario(options->file, options->trace);
+	refuse_overwriting_scenario(options->file, options->pcap);
+	/* A failed write of the log must be an error, not a fatal signal. */
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
-	if (net_open(&net, o->net, &lo) == -1) {
-		if (unopened != NULL)
-			err(exit_status_made(errno), "%s", unopened);
+	if (net_open(&net, options->net, &net_options) == -1) {
+		if (failed_output != NULL)
+			err(exit_status_made(errno), "%s", failed_output);
 		if (errno == EBUSY)
 			errx(EX_TEMPFAIL, "%s: a net is up there already; "
 			    "name another with -C, or end it with: "
-			    "partsim -C %s quit", o->net, quote_word(o->net));
-		err(exit_status_made(errno), "%s", o->net);
+			    "partsim -C %s quit", options->net,
+			    quote_word(options->net));
+		err(exit_status_made(errno), "%s", options->net);
 	}
 	/* Only now do both files exist. */
-	if (overwrites(o->log, o->trace, STDOUT_FILENO)) {
+	if (would_overwrite(options->log, options->trace, STDOUT_FILENO)) {
 		net_close(net);
 		errx(EX_USAGE, "%s: the log (-l) and the trace (-t) would "
-		    "overwrite each other; use two files", o->log);
+		    "overwrite each other; use two files", options->log);
 	}
-	if (o->log != NULL && o->trace != NULL && strcmp(o->log, "-") == 0 &&
-	    strcmp(o->trace, "-") == 0)
+	if (options->log != NULL && options->trace != NULL &&
+	    strcmp(options->log, "-") == 0 && strcmp(options->trace, "-") == 0)
 		warnx("the log (-l) and the trace (-t) are mixed on standard "
 		    "output; to use them, write one to a file");
 	catch_ending_signals();
-	if (o->hosts)
-		make_hosts(o);
-	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);
-	tell("seed", seed);
-	if (o->nodes != NULL)
-		make_nodes(o->nodes);
-	if (o->file != NULL)
-		start_scenario(o->file);
+	if (options->hosts)
+		make_hosts(options);
+	(void)snprintf(seed, sizeof(seed), "%" PRIu64, options->seed);
+	run_verb_or_exit("seed", seed);
+	if (options->nodes != NULL)
+		make_nodes(options->nodes);
+	if (options->file != NULL)
+		start_scenario(options->file);
 	catch_continue_signal();
 	/* The first links of a scenario must listen before the net is ready. */
 	while (caught == 0 && net_is_resolving(net))
-		step(MONO_NEVER);
+		step_net(MONO_NEVER);
 }
 
-/* A trace or a log that is not whole must not pass for one. */
+/* Close a log, trace or capture.  If it is incomplete, warn and return 74. */
 static int
 close_output(FILE *f, const char *path, bool gap)
 {
@@ -344,20 +362,22 @@ close_output(FILE *f, const char *path, bool gap)
 	return EX_IOERR;
 }
 
-/* What was to come in the scenario has not been checked. */
+/*
+ * Warn if lines of the scenario have not run, since their checks are missing.
+ */
 static void
-warn_unfinished(const struct options *o, const char *what)
+warn_unfinished(const struct options *options, const char *what)
 {
 	uint64_t line = net_find_unfinished_line(net);
 
 	if (line > 0)
 		warnx("%s:%" PRIu64 ": the %s ended before this line was done",
-		    o->file, line, what);
+		    options->file, line, what);
 }
 
-/* Say why the scenario has failed: its status, or 0. */
+/* If the scenario has failed, print why and return its status; otherwise 0. */
 static int
-say_failure(void)
+report_scenario_failure(void)
 {
 	const char *why;
 	int status;
@@ -370,50 +390,56 @@ say_failure(void)
 	return status;
 }
 
-/* Take it down; the status so far, or what is wrong with its files. */
+/*
+ * Shut the net down.  Return status, or if that is 0, any error in writing the
+ * output files.
+ */
 static int
-take_down(const struct options *o, int status)
+take_net_down(const struct options *options, int status)
 {
-	struct net *n = net;
+	struct net *closing = net;
 	bool log_gap, trace_gap;
 	int rc;
 
-	(void)signal(SIGCONT, SIG_DFL);	/* it would end the wait for a reader */
-	net_drain(n, mono_after(DRAIN_NS));
-	if (net_count_trace_events(n) > TRACE_MANY)
+	/* A handler would interrupt the wait for a slow reader. */
+	(void)signal(SIGCONT, SIG_DFL);
+	net_drain(closing, mono_after(DRAIN_NS));
+	if (net_count_trace_events(closing) > TRACE_MANY)
 		warnx("%s: %" PRIu64 " events are too many for ShiViz; give it "
-		    "the beginning: head -n %u %s", o->trace,
-		    net_count_trace_events(n), TRACE_MANY, o->trace);
-	log_gap = net_log_has_gap(n);
-	trace_gap = net_trace_has_gap(n);
-	net = NULL;			/* a signal may come at any time */
-	net_close(n);
-	rc = close_output(trace_file, o->trace, trace_gap);
+		    "the beginning: head -n %u %s", options->trace,
+		    net_count_trace_events(closing), TRACE_MANY,
+		    options->trace);
+	log_gap = net_log_has_gap(closing);
+	trace_gap = net_trace_has_gap(closing);
+	/* The signal handler must not use a freed net. */
+	net = NULL;
+	net_close(closing);
+	rc = close_output(trace_file, options->trace, trace_gap);
 	status = status != EX_OK ? status : rc;
-	rc = close_output(pcap_file, o->pcap, false);
+	rc = close_output(pcap_file, options->pcap, false);
 	status = status != EX_OK ? status : rc;
-	rc = close_output(log_file, o->log, log_gap);
-	if (said != NULL)
-		(void)fclose(said);
+	rc = close_output(log_file, options->log, log_gap);
+	if (verbose_file != NULL)
+		(void)fclose(verbose_file);
 	return status != EX_OK ? status : rc;
 }
 
 int
-partsim_up(const struct options *o)
+partsim_up(const struct options *options)
 {
 	int status;
 
-	bring_up(o);
+	bring_net_up(options);
 	if (caught == 0 && net_state(net) != NET_FAILED)
-		ready_say(o->quiet, o->ready_fd);
+		ready_say(options->quiet, options->ready_fd);
 	while (caught == 0 && net_state(net) != NET_QUIT &&
 	    net_state(net) != NET_FAILED)
-		step(MONO_NEVER);
+		step_net(MONO_NEVER);
 	ready_notify("STOPPING=1");
 	if ((caught == 0 || caught == SIGTERM) &&
 	    net_state(net) != NET_FAILED)
-		warn_unfinished(o, "net");
-	status = take_down(o, say_failure());
+		warn_unfinished(options, "net");
+	status = take_net_down(options, report_scenario_failure());
 	if (caught != 0 && caught != SIGTERM)
 		exit_by_signal((int)caught);
 	return status;
@@ -421,39 +447,43 @@ partsim_up(const struct options *o)
 
 /* --- around a command -------------------------------------------------- */
 
-static char own[PATH_MAX];		/* "" for a directory of the user's */
+/* It is "" if the user named the net's directory. */
+static char temporary_dir[PATH_MAX];
 
 static void
-remove_own(void)
+remove_temporary_dir(void)
 {
-	if (own[0] != '\0')
-		(void)rmdir(own);
+	if (temporary_dir[0] != '\0')
+		(void)rmdir(temporary_dir);
 }
 
 static _Noreturn void
 end_by_signal(void)
 {
-	remove_own();
+	remove_temporary_dir();
 	exit_by_signal((int)caught);
 }
 
 const char *
 partsim_make_temporary_net(void)
 {
-	static char path[sizeof(own) + sizeof("/net")];
+	static char path[sizeof(temporary_dir) + sizeof("/net")];
 	const char *tmp = getenv("TMPDIR");
 
-	(void)snprintf(own, sizeof(own), "%s/partsim.XXXXXX",
-	    tmp != NULL && tmp[0] == '/' ? tmp : "/tmp");
-	if (mkdtemp(own) == NULL)
-		err(EX_CANTCREAT, "%s", own);
-	if (atexit(remove_own) != 0)
+	(void)snprintf(temporary_dir, sizeof(temporary_dir),
+	    "%s/partsim.XXXXXX", tmp != NULL && tmp[0] == '/' ? tmp : "/tmp");
+	if (mkdtemp(temporary_dir) == NULL)
+		err(EX_CANTCREAT, "%s", temporary_dir);
+	if (atexit(remove_temporary_dir) != 0)
 		err(EX_OSERR, NULL);
-	(void)snprintf(path, sizeof(path), "%s/net", own);
+	(void)snprintf(path, sizeof(path), "%s/net", temporary_dir);
 	return path;
 }
 
-/* As job_start(), by way of "partsim exec ?", which becomes the command. */
+/*
+ * Like job_start(), but run the command on the clients' host, by "partsim exec
+ * ?".
+ */
 static int
 start_as_client(struct job **jobp, struct job_plan plan)
 {
@@ -477,7 +507,7 @@ start_as_client(struct job **jobp, struct job_plan plan)
 
 /* Start the command, or take the net down and end the program. */
 static struct job *
-start_command(const struct options *o, char *argv[])
+start_command(const struct options *options, char *argv[])
 {
 	struct job_plan plan = {
 		.command = { .argv = argv, .foreground = child_foreground() },
@@ -487,13 +517,16 @@ start_command(const struct options *o, char *argv[])
 	struct job *job = NULL;
 	int status, errnum;
 
-	/* The kernel hangs up on an orphaned group that has a paused node. */
+	/*
+	 * Adopt orphans: the kernel sends SIGHUP to a process group that
+	 * becomes orphaned while it has a paused process.
+	 */
 	(void)child_adopt();
 	fflush(NULL);
 	if (caught != 0 || signals_fd == -1 ||
 	    net_wake_on(net, signals_fd) == -1)
 		status = EX_OSERR;
-	else if (o->hosts)
+	else if (options->hosts)
 		status = start_as_client(&job, plan);
 	else
 		status = job_start(&job, &plan);
@@ -501,7 +534,7 @@ start_command(const struct options *o, char *argv[])
 		return job;
 	errnum = errno;
 	job_signals_close();
-	(void)take_down(o, EX_OK);
+	(void)take_net_down(options, EX_OK);
 	if (caught != 0)
 		end_by_signal();
 	errc(status, errnum, "%s", argv[0]);
@@ -538,7 +571,7 @@ serve_survivors(struct job *job, pid_t group)
 
 	while (kill(-group, 0) == 0 && !mono_passed(give_up_at) &&
 	    net_state(net) != NET_QUIT) {
-		step(give_up_at);
+		step_net(give_up_at);
 		if (net_was_woken(net) && forward_signals(job))
 			return;
 	}
@@ -564,45 +597,48 @@ wait_for_command(struct job *job, int caught_before)
 }
 
 int
-partsim_run(const struct options *o, char *argv[])
+partsim_run(const struct options *options, char *argv[])
 {
 	int status, caught_before, failed = EX_OK;
 	struct job *job;
 	pid_t group;
 	bool quit;
 
-	if (setenv("PARTSIM_NET", o->net, 1) == -1)
+	if (setenv("PARTSIM_NET", options->net, 1) == -1)
 		err(EX_OSERR, NULL);
-	bring_up(o);
-	job = start_command(o, argv);
+	bring_net_up(options);
+	job = start_command(options, argv);
 	group = job_pid(job);
 	for (;;) {
-		if (failed == EX_OK && (failed = say_failure()) != EX_OK) {
-			/* The command may wait for what is broken. */
-			ask("stop");
-			ask("resume all");
-			ask("heal");
-			ask("clear");
+		if (failed == EX_OK &&
+		    (failed = report_scenario_failure()) != EX_OK) {
+			/*
+			 * End all faults, or the command might wait for ever.
+			 */
+			run_verb_unchecked("stop");
+			run_verb_unchecked("resume all");
+			run_verb_unchecked("heal");
+			run_verb_unchecked("clear");
 		}
 		quit = net_state(net) == NET_QUIT;
 		if (quit || job_step(job) == JOB_ENDED)
 			break;
-		step(MONO_NEVER);
+		step_net(MONO_NEVER);
 		/* A forwarded signal has also continued the paused nodes. */
 		if (net_was_woken(net) && forward_signals(job))
-			ask("resume all");
+			run_verb_unchecked("resume all");
 	}
 	if (caught != 0) {
 		serve_survivors(job, group);
 		quit = net_state(net) == NET_QUIT;
 	}
 	if (failed == EX_OK && caught == 0)
-		warn_unfinished(o, quit ? "net" : "command");
+		warn_unfinished(options, quit ? "net" : "command");
 	if (failed == EX_OK && !quit)
-		ask("heal");
+		run_verb_unchecked("heal");
 	caught_before = caught;
-	job_signals_close();	/* Signals must interrupt take_down(). */
-	failed = take_down(o, failed);
+	job_signals_close();	/* Signals must interrupt take_net_down(). */
+	failed = take_net_down(options, failed);
 	if (job_step(job) != JOB_ENDED)
 		wait_for_command(job, caught_before);
 	status = job_wait_status(job);
