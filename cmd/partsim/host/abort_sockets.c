@@ -47,7 +47,10 @@ destroy_all(struct socket_list *list)
 
 		if (diag_destroy_tcp(socket) == 0)
 			continue;
-		/* It may have ended; and in TIME_WAIT it has no more to say. */
+		/*
+		 * The socket may be gone already, and one in TIME_WAIT has
+		 * nothing left to send.
+		 */
 		if (errno != ENOENT && errno != ESTALE &&
 		    socket->idiag_timer != TIMER_TIME_WAIT)
 			return -1;

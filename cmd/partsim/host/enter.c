@@ -1,4 +1,4 @@
-/* enter: a process of the user moves into a host. */
+/* enter: move the calling process into the namespaces of a host. */
 
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -18,7 +18,7 @@
 #include "lib/netctl/netctl.h"
 #include "lib/os/sock.h"
 
-#define NEEDED	(1U << CAP_SYS_ADMIN | 1U << CAP_SYS_CHROOT | \
+#define NEEDED_CAPS	(1U << CAP_SYS_ADMIN | 1U << CAP_SYS_CHROOT | \
 		    1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW)
 
 bool
@@ -29,7 +29,7 @@ host_is_privileged(void)
 	struct __user_cap_data_struct caps[2] = { { 0 } };
 
 	return syscall(SYS_capget, &head, caps) == 0 &&
-	    (caps[0].effective & NEEDED) == NEEDED;
+	    (caps[0].effective & NEEDED_CAPS) == NEEDED_CAPS;
 }
 
 uint64_t
@@ -41,48 +41,55 @@ host_net_inode(void)
 }
 
 static int
-refuse(struct host_error *e, int status, const char *text)
+set_error(struct host_error *error, int status, const char *text)
 {
-	e->status = status;
-	(void)strlcpy(e->text, text, sizeof(e->text));
+	error->status = status;
+	(void)strlcpy(error->text, text, sizeof(error->text));
 	return -1;
 }
 
 /*
- * setns(2) moves to the root directory.  Return by the path, which may lead to
- * a private directory; where it is hidden or forbidden, by the descriptor.
+ * setns(2) changes to the root directory.  Return to the working directory by
+ * its path, which may now lead to a private directory.  If that fails, use its
+ * descriptor.
  */
 static int
-join(int init, int namespaces, struct host_error *e)
+join_namespaces(int init, int namespaces, struct host_error *error)
 {
-	int here = open(".", O_PATH | O_CLOEXEC), rc = 0;
+	int cwd_fd = open(".", O_PATH | O_CLOEXEC), rc = 0;
 	char *path = getcwd(NULL, 0);
 
 	if (setns(init, namespaces) == -1)
-		rc = errno == ESRCH ? refuse(e, EX_UNAVAILABLE,
-		    "the host has ended") : refuse(e, EX_NOPERM,
+		rc = errno == ESRCH ? set_error(error, EX_UNAVAILABLE,
+		    "the host has ended") : set_error(error, EX_NOPERM,
 		    "the host cannot be entered from another host or container");
-	else if ((path == NULL || chdir(path) == -1) && fchdir(here) == -1)
-		rc = refuse(e, EX_NOPERM, "cannot enter the working directory");
+	else if ((path == NULL || chdir(path) == -1) && fchdir(cwd_fd) == -1)
+		rc = set_error(error, EX_NOPERM,
+		    "cannot enter the working directory");
 	free(path);
-	if (here != -1)
-		close(here);
+	if (cwd_fd != -1)
+		close(cwd_fd);
 	return rc;
 }
 
 /* Let the init of a host with a disk see the writes of our children. */
 static int
-report_writes(int inbox, bool strict, struct host_error *e)
+report_writes(int inbox, bool strict, struct host_error *error)
 {
 	int listener = filter_install(strict);
 	char byte = 0;
 
 	if (listener == -1 && errno == EBUSY)
-		return refuse(e, EX_NOPERM, "cannot watch writes to the disk: "
+		return set_error(error, EX_NOPERM,
+		    "cannot watch writes to the disk: "
 		    "another program supervises system calls here");
 	if (listener == -1)
-		return host_fail(e, "watch writes to the disk with seccomp");
-	/* Without a listener, even an error message cannot be written. */
+		return host_fail(error,
+		    "watch writes to the disk with seccomp");
+	/*
+	 * Until the init has the seccomp listener, even writing an error would
+	 * hang.
+	 */
 	if (pass_send(inbox, &byte, 1, &listener, 1) == -1)
 		_exit(EX_UNAVAILABLE);
 	close(listener);
@@ -90,25 +97,26 @@ report_writes(int inbox, bool strict, struct host_error *e)
 }
 
 int
-host_enter(const char *entry_socket, struct host_error *e)
+host_enter(const char *entry_socket, struct host_error *error)
 {
 	struct host_key key = { 0 };
 	int fds[KEY_FDS] = { -1, -1 };
 	int sock, rc;
 
 	if ((sock = sock_connect(entry_socket)) == -1 && errno == ENOENT)
-		return refuse(e, EX_CONFIG, "the node has no host; "
+		return set_error(error, EX_CONFIG, "the node has no host; "
 		    NETCTL_HOSTS_ADVICE);
 	if (sock == -1 || fcntl(sock, F_SETFL, 0) == -1 ||
 	    pass_receive(sock, &key, sizeof(key), fds, KEY_FDS) == -1)
-		rc = refuse(e, EX_UNAVAILABLE, "the host does not answer");
+		rc = set_error(error, EX_UNAVAILABLE,
+		    "the host does not answer");
 	else if (key.net == host_net_inode())
 		rc = 0;
-	else if ((rc = join(fds[KEY_INIT], (int)key.namespaces |
-	    (host_is_privileged() ? 0 : CLONE_NEWUSER), e)) == 0)
+	else if ((rc = join_namespaces(fds[KEY_INIT], (int)key.namespaces |
+	    (host_is_privileged() ? 0 : CLONE_NEWUSER), error)) == 0)
 		rc = (key.namespaces & CLONE_NEWPID) != 0;
 	if (rc == 1 && fds[KEY_INBOX] != -1 &&
-	    report_writes(fds[KEY_INBOX], key.strict, e) == -1)
+	    report_writes(fds[KEY_INBOX], key.strict, error) == -1)
 		rc = -1;
 	for (int i = 0; i < KEY_FDS; i++)
 		if (fds[i] != -1)

@@ -8,7 +8,7 @@
 #include "lib/base/exits.h"
 
 static const char *
-remedy(int errnum)
+suggest_remedy(int errnum)
 {
 	switch (errnum) {
 	case EPERM: case EACCES: case EROFS: case ENOSYS:
@@ -24,12 +24,12 @@ remedy(int errnum)
 }
 
 int
-host_fail(struct host_error *e, const char *step)
+host_fail(struct host_error *error, const char *step)
 {
-	const char *advice = remedy(errno);
+	const char *advice = suggest_remedy(errno);
 
-	e->status = advice[0] != '\0' ? EX_NOPERM : EX_OSERR;
-	(void)snprintf(e->text, sizeof(e->text), "cannot %s: %s%s", step,
-	    strerror(errno), advice);
+	error->status = advice[0] != '\0' ? EX_NOPERM : EX_OSERR;
+	(void)snprintf(error->text, sizeof(error->text), "cannot %s: %s%s",
+	    step, strerror(errno), advice);
 	return -1;
 }

@@ -1,7 +1,7 @@
 /*
- * find_listener: whether a server listens on this host.  The kernel is asked,
- * because a trial connection would count as traffic, and appear in the server's
- * log.
+ * find_listener: check whether a server listens on a TCP port of this host.  A
+ * trial connection would count as traffic and appear in the server's log, so
+ * the kernel's table is read instead.
  */
 
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-/* host: partsim's side of the hosts; see host.h. */
+/* host: create and end hosts, and send requests to their init processes. */
 
 #include "host.h"
 
@@ -20,12 +20,15 @@
 #include "lib/base/syscalls.h"
 #include "lib/os/sock.h"
 
-/* An init outlasts the zombies of its host, whose parents may be stopped. */
+/*
+ * The wait for an init is limited: it cannot exit until its host's zombies are
+ * reaped, and their parents may be stopped.
+ */
 #define END_NS	(5 * NUM_NS_PER_S)
 
 struct host {
-	struct process init;		/* fd -1: there is none */
-	int sock;			/* to the init, or -1 */
+	struct process init;		/* Its fd is -1 if there is no init. */
+	int sock;			/* The socket to the init, or -1. */
 	int diag_fd;			/* The host's diag_open(), or -1. */
 	bool paused;
 	char *entry_socket;
@@ -39,16 +42,19 @@ struct hosts {
 	unsigned int cnt;
 };
 
-/* Run the helper for a host, or for the hub: the socket with its reports. */
+/*
+ * Run the helper that sets up a host, or the hub if plan is NULL.  Return the
+ * socket on which its reports arrive, or -1.
+ */
 static int
-run_helper(const struct host_plan *plan, struct host_error *e)
+run_helper(const struct host_plan *plan, struct host_error *error)
 {
 	sigset_t all, before;
 	int pair[2];
 	pid_t pid;
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1)
-		return host_fail(e, "make a socket");
+		return host_fail(error, "make a socket");
 	/* The handlers of partsim must never run in a helper or an init. */
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before);
@@ -59,7 +65,7 @@ run_helper(const struct host_plan *plan, struct host_error *e)
 			setup_host(pair[1], plan);
 	}
 	if (pid == -1) {
-		(void)host_fail(e, "start a process");
+		(void)host_fail(error, "start a process");
 		close(pair[0]);
 	} else {
 		(void)waitpid(pid, NULL, 0);
@@ -71,140 +77,147 @@ run_helper(const struct host_plan *plan, struct host_error *e)
 
 int
 hosts_open(struct hosts **hp, const char *const *private, int taps[HOST_TAPS],
-    struct host_error *e)
+    struct host_error *error)
 {
-	struct hosts *h = calloc(1, sizeof(*h));
-	struct host_report r = { 0 };
+	struct hosts *hosts = calloc(1, sizeof(*hosts));
+	struct host_report report = { 0 };
 	int sock;
 
-	if (h == NULL)
-		return host_fail(e,
+	if (hosts == NULL)
+		return host_fail(error,
 		    "create the namespace that connects the hosts");
-	if ((sock = run_helper(NULL, e)) == -1) {
-		free(h);
+	if ((sock = run_helper(NULL, error)) == -1) {
+		free(hosts);
 		return -1;
 	}
-	if (pass_receive(sock, &r, sizeof(r), h->hub, HUB_FDS) == -1 ||
-	    (r.error.status == 0 && dprintf(h->hub[HUB_NAMES],
+	if (pass_receive(sock, &report, sizeof(report), hosts->hub, HUB_FDS) ==
+	    -1 || (report.error.status == 0 && dprintf(hosts->hub[HUB_NAMES],
 	    "127.0.0.1 localhost\n::1 localhost\n") < 0))
-		(void)host_fail(&r.error,
+		(void)host_fail(&report.error,
 		    "create the namespace that connects the hosts");
 	close(sock);
-	if (r.error.status != 0) {
-		*e = r.error;
-		hosts_close(h);
+	if (report.error.status != 0) {
+		*error = report.error;
+		hosts_close(hosts);
 		return -1;
 	}
 	for (int i = 0; i < HOST_TAPS; i++) {
-		taps[i] = h->hub[HUB_TAP + i];
-		h->hub[HUB_TAP + i] = -1;
+		taps[i] = hosts->hub[HUB_TAP + i];
+		hosts->hub[HUB_TAP + i] = -1;
 	}
-	h->private = private;
-	*hp = h;
+	hosts->private = private;
+	*hp = hosts;
 	return 0;
 }
 
 static void
-release(struct host *b, struct mono deadline)
+release_host(struct host *host, struct mono deadline)
 {
-	struct pollfd p = { .fd = b->init.fd, .events = POLLIN };
+	struct pollfd p = { .fd = host->init.fd, .events = POLLIN };
 	siginfo_t si;
 
-	if (b->sock != -1)
-		close(b->sock);
-	if (b->diag_fd != -1)
-		close(b->diag_fd);
-	if (b->init.fd != -1) {
+	if (host->sock != -1)
+		close(host->sock);
+	if (host->diag_fd != -1)
+		close(host->diag_fd);
+	if (host->init.fd != -1) {
 		while (poll(&p, 1, mono_left_ms(deadline)) == -1 &&
 		    errno == EINTR)
 			;
-		(void)waitid(SYSCALL_P_PIDFD, b->init.fd, &si,
+		(void)waitid(SYSCALL_P_PIDFD, host->init.fd, &si,
 		    WEXITED | WNOHANG);
-		process_close(&b->init);
+		process_close(&host->init);
 	}
-	owned_file_remove(&b->file, b->entry_socket);
-	free(b->entry_socket);
+	owned_file_remove(&host->file, host->entry_socket);
+	free(host->entry_socket);
 }
 
 void
-hosts_close(struct hosts *h)
+hosts_close(struct hosts *hosts)
 {
 	struct mono deadline = mono_after(END_NS);
 
-	if (h == NULL)
+	if (hosts == NULL)
 		return;
-	/* A client may go on after quit, so its init waits for our exit. */
-	if (h->cnt > 0) {
-		process_close(&h->all[HOST_CLIENT].init);
-		h->all[HOST_CLIENT].init.fd = h->all[HOST_CLIENT].sock = -1;
+	/*
+	 * A client may keep running after quit, so the init of the clients'
+	 * host stays until partsim exits.
+	 */
+	if (hosts->cnt > 0) {
+		process_close(&hosts->all[HOST_CLIENT].init);
+		hosts->all[HOST_CLIENT].init.fd = hosts->all[HOST_CLIENT].sock =
+		    -1;
 	}
-	for (unsigned int i = HOST_CLIENT + 1; i < h->cnt; i++)
-		(void)process_signal(&h->all[i].init, SIGKILL);
-	for (unsigned int i = 0; i < h->cnt; i++)
-		release(&h->all[i], deadline);
+	for (unsigned int i = HOST_CLIENT + 1; i < hosts->cnt; i++)
+		(void)process_signal(&hosts->all[i].init, SIGKILL);
+	for (unsigned int i = 0; i < hosts->cnt; i++)
+		release_host(&hosts->all[i], deadline);
 	for (int i = 0; i < HUB_FDS; i++)
-		if (h->hub[i] != -1)
-			close(h->hub[i]);
-	free(h);
+		if (hosts->hub[i] != -1)
+			close(hosts->hub[i]);
+	free(hosts);
 }
 
 static int
-start(struct host *b, const struct host_plan *plan, struct host_error *e)
+start_host(struct host *host, const struct host_plan *plan,
+    struct host_error *error)
 {
-	struct host_report r = { 0 };
+	struct host_report report = { 0 };
 	pid_t init = 0;
 
-	if ((b->sock = run_helper(plan, e)) == -1)
+	if ((host->sock = run_helper(plan, error)) == -1)
 		return -1;
 	/* The helper and the init report, in either order. */
 	for (int i = 0; i < 2; i++) {
 		int diag_fd = -1;
 
-		if (pass_receive(b->sock, &r, sizeof(r), &diag_fd, 1) == -1)
-			return host_fail(e, "start a host");
-		if (r.error.status != 0) {
-			*e = r.error;
+		if (pass_receive(host->sock, &report, sizeof(report), &diag_fd,
+		    1) == -1)
+			return host_fail(error, "start a host");
+		if (report.error.status != 0) {
+			*error = report.error;
 			return -1;
 		}
-		if (r.init != 0) {
-			init = r.init;
-			b->diag_fd = diag_fd;
+		if (report.init != 0) {
+			init = report.init;
+			host->diag_fd = diag_fd;
 		}
 	}
-	if (process_open(init, &b->init) == -1) {
-		b->init.fd = -1;
-		return host_fail(e, "start a host");
+	if (process_open(init, &host->init) == -1) {
+		host->init.fd = -1;
+		return host_fail(error, "start a host");
 	}
 	if (dprintf(plan->hub[HUB_NAMES], "%s %s\n", host_address(plan->index),
 	    plan->name) < 0)
-		return host_fail(e, "write /etc/hosts");
+		return host_fail(error, "write /etc/hosts");
 	return 0;
 }
 
 int
-host_add(struct hosts *h, const char *dir, const char *name,
-    struct host_error *e)
+host_add(struct hosts *hosts, const char *dir, const char *name,
+    struct host_error *error)
 {
-	struct host_plan plan = { .hub = h->hub, .private = h->private,
-	    .name = h->cnt == HOST_CLIENT ? CLIENT_NAME : name, .index = h->cnt };
-	struct host b = { .init.fd = -1, .sock = -1, .diag_fd = -1 };
+	struct host_plan plan = { .hub = hosts->hub, .private = hosts->private,
+	    .name = hosts->cnt == HOST_CLIENT ? CLIENT_NAME : name,
+	    .index = hosts->cnt };
+	struct host host = { .init.fd = -1, .sock = -1, .diag_fd = -1 };
 	int rc = -1;
 
-	if (asprintf(&b.entry_socket, HOST_ENTRY_PATH, dir, name) == -1)
-		return host_fail(e, "make a host");
-	if ((plan.entry_socket = sock_listen(b.entry_socket, 0600)) == -1) {
-		e->status = EX_CANTCREAT;
-		(void)snprintf(e->text, sizeof(e->text), "%s: %s",
-		    b.entry_socket, strerror(errno));
+	if (asprintf(&host.entry_socket, HOST_ENTRY_PATH, dir, name) == -1)
+		return host_fail(error, "make a host");
+	if ((plan.entry_socket = sock_listen(host.entry_socket, 0600)) == -1) {
+		error->status = EX_CANTCREAT;
+		(void)snprintf(error->text, sizeof(error->text), "%s: %s",
+		    host.entry_socket, strerror(errno));
 	} else {
-		owned_file_record(&b.file, b.entry_socket);
-		rc = start(&b, &plan, e);
+		owned_file_record(&host.file, host.entry_socket);
+		rc = start_host(&host, &plan, error);
 		close(plan.entry_socket);
 	}
 	if (rc == -1)
-		release(&b, mono_after(END_NS));
+		release_host(&host, mono_after(END_NS));
 	else
-		h->all[h->cnt++] = b;
+		hosts->all[hosts->cnt++] = host;
 	return rc;
 }
 
@@ -232,42 +245,42 @@ run_task(const struct host *host, enum init_task task, int number)
 }
 
 int
-host_signal(struct hosts *h, unsigned int index, int sig)
+host_signal(struct hosts *hosts, unsigned int index, int sig)
 {
 	int cnt;
 
 	if (index == HOST_CLIENT)
 		return 0;
-	cnt = run_task(&h->all[index], INIT_SIGNAL, sig);
+	cnt = run_task(&hosts->all[index], INIT_SIGNAL, sig);
 	/* A host whose init is dead has no processes. */
 	if (cnt == -1)
 		cnt = 0;
 	if (sig != 0)
-		h->all[index].paused = sig == SIGSTOP && cnt > 0;
+		hosts->all[index].paused = sig == SIGSTOP && cnt > 0;
 	return cnt;
 }
 
 int
-host_await_kill(struct hosts *h, unsigned int index)
+host_await_kill(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&h->all[index], INIT_AWAIT_KILL, 0);
+	return run_task(&hosts->all[index], INIT_AWAIT_KILL, 0);
 }
 
 int
-host_find_listener(struct hosts *h, unsigned int index, int port)
+host_find_listener(struct hosts *hosts, unsigned int index, int port)
 {
-	return run_task(&h->all[index], INIT_FIND_LISTENER, port);
+	return run_task(&hosts->all[index], INIT_FIND_LISTENER, port);
 }
 
 int
-host_each_unix_socket(const struct hosts *h, unsigned int index,
+host_each_unix_socket(const struct hosts *hosts, unsigned int index,
     uint32_t states, diag_unix_visitor *visit, void *arg)
 {
-	return diag_each_unix_in(h->all[index].diag_fd, states, visit, arg);
+	return diag_each_unix_in(hosts->all[index].diag_fd, states, visit, arg);
 }
 
 int
-host_add_disk(struct hosts *h, unsigned int index, const char *directory,
+host_add_disk(struct hosts *hosts, unsigned int index, const char *directory,
     bool strict)
 {
 	struct init_request request = { .task = INIT_ADD_DISK,
@@ -275,68 +288,69 @@ host_add_disk(struct hosts *h, unsigned int index, const char *directory,
 	struct init_reply reply;
 
 	(void)strlcpy(request.directory, directory, sizeof(request.directory));
-	return ask_init(&h->all[index], &request, &reply);
+	return ask_init(&hosts->all[index], &request, &reply);
 }
 
 int
-host_sync_disk(struct hosts *h, unsigned int index)
+host_sync_disk(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&h->all[index], INIT_SYNC_DISK, 0);
+	return run_task(&hosts->all[index], INIT_SYNC_DISK, 0);
 }
 
 bool
-host_was_written(struct hosts *h, unsigned int index)
+host_was_written(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&h->all[index], INIT_WAS_WRITTEN, 0) == 1;
+	return run_task(&hosts->all[index], INIT_WAS_WRITTEN, 0) == 1;
 }
 
 unsigned int
-host_count_syncs(struct hosts *h, unsigned int index)
+host_count_syncs(struct hosts *hosts, unsigned int index)
 {
-	int cnt = run_task(&h->all[index], INIT_COUNT_SYNCS, 0);
+	int cnt = run_task(&hosts->all[index], INIT_COUNT_SYNCS, 0);
 
 	return cnt == -1 ? 0 : (unsigned int)cnt;
 }
 
 void
-host_stall_syncs(struct hosts *h, unsigned int index)
+host_stall_syncs(struct hosts *hosts, unsigned int index)
 {
-	(void)run_task(&h->all[index], INIT_STALL_SYNCS, 0);
+	(void)run_task(&hosts->all[index], INIT_STALL_SYNCS, 0);
 }
 
 int
-host_silence(struct hosts *h, unsigned int index)
+host_silence(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&h->all[index], INIT_SILENCE, 0);
+	return run_task(&hosts->all[index], INIT_SILENCE, 0);
 }
 
 int
-host_end_silence(struct hosts *h, unsigned int index)
+host_end_silence(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&h->all[index], INIT_END_SILENCE, 0);
+	return run_task(&hosts->all[index], INIT_END_SILENCE, 0);
 }
 
 int
-host_undo_writes(struct hosts *h, unsigned int index, struct host_cut *report)
+host_undo_writes(struct hosts *hosts, unsigned int index,
+    struct host_cut *report)
 {
 	struct init_request request = { .task = INIT_UNDO_WRITES };
 	struct init_reply reply;
-	int rc = ask_init(&h->all[index], &request, &reply);
+	int rc = ask_init(&hosts->all[index], &request, &reply);
 
 	*report = reply.report;
 	return rc;
 }
 
 bool
-host_is_paused(const struct hosts *h, unsigned int index)
+host_is_paused(const struct hosts *hosts, unsigned int index)
 {
-	return h->all[index].paused;
+	return hosts->all[index].paused;
 }
 
 pid_t
-host_pid(const struct hosts *h, unsigned int index)
+host_pid(const struct hosts *hosts, unsigned int index)
 {
-	return h->all[index].init.pid;
+	return hosts->all[index].init.pid;
 }
 
 const char *

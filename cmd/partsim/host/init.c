@@ -1,6 +1,6 @@
 /*
- * init: process 1 of a host signals its processes, lets new ones in, and notes
- * their writes to its disk.
+ * init: process 1 of a host, which signals the host's processes, admits new
+ * ones, and records their writes to its disk.
  */
 
 #include <sys/prctl.h>
@@ -23,16 +23,20 @@
 #include "lib/base/syscalls.h"
 #include "lib/os/sock.h"
 
-#define DYING_MS	2000	/* that a killed process is waited for */
+#define DYING_MS	2000	/* The wait for one killed process. */
 #define AWAIT_KILL_NS	(30 * NUM_NS_PER_S)
 
-/* The end of the clients, in ticks after that of partsim. */
+/* After partsim exits, the remaining clients are signalled at these ticks. */
 #define TICK_MS		100
-#define TERM_TICK	10	/* a filter such as tee(1) has finished by then */
+/* A filter such as tee(1) has finished by this time. */
+#define TERM_TICK	10
 #define KILL_TICK	40
 #define LAST_TICK	60
 
-/* The places in the array for poll(2); each command adds a listener. */
+/*
+ * These index the array for poll(2).  Each command on a host with a disk adds a
+ * seccomp listener.
+ */
 enum { POLL_PARTSIM, POLL_ENTRY, POLL_INBOX, POLL_LISTENERS };
 
 struct init {
@@ -45,29 +49,33 @@ struct init {
 	size_t polled_cnt, polled_cap;
 };
 
-/* Count the living processes; see that a SIGSTOP or SIGKILL takes effect. */
+/*
+ * Count the living processes, and send each the signal unless it is 0.  After a
+ * SIGKILL, wait for the process to exit.
+ */
 static int
-visit(int sig)
+visit_processes(int sig)
 {
-	const struct dirent *de;
-	struct process pr;
-	DIR *d = opendir("/proc");
+	const struct dirent *entry;
+	struct process process;
+	DIR *proc_dir = opendir("/proc");
 	uint64_t pid;
 	int cnt = 0;
 
-	if (d == NULL)
+	if (proc_dir == NULL)
 		return 0;
-	while ((de = readdir(d)) != NULL) {
-		if (num_u64(de->d_name, 2, INT32_MAX, &pid) == -1 ||
-		    process_open((pid_t)pid, &pr) == -1)
+	while ((entry = readdir(proc_dir)) != NULL) {
+		if (num_u64(entry->d_name, 2, INT32_MAX, &pid) == -1 ||
+		    process_open((pid_t)pid, &process) == -1)
 			continue;
 		cnt++;
-		if (sig != 0 && process_signal(&pr, sig) == 0 && sig == SIGKILL)
-			(void)poll(&(struct pollfd){ pr.fd, POLLIN, 0 }, 1,
+		if (sig != 0 && process_signal(&process, sig) == 0 &&
+		    sig == SIGKILL)
+			(void)poll(&(struct pollfd){ process.fd, POLLIN, 0 }, 1,
 			    DYING_MS);
-		process_close(&pr);
+		process_close(&process);
 	}
-	closedir(d);
+	closedir(proc_dir);
 	return cnt;
 }
 
@@ -75,13 +83,14 @@ visit(int sig)
 static int
 signal_all(int sig)
 {
-	int cnt = visit(0);
+	int cnt = visit_processes(0);
 
 	/* Anywhere else, kill(-1) would reach all processes of the user. */
 	assert(getpid() == 1);
-	(void)kill(-1, sig);		/* no fork escapes this */
+	/* Even a process that is just forking cannot escape this. */
+	(void)kill(-1, sig);
 	if (sig == SIGSTOP)
-		(void)visit(sig);
+		(void)visit_processes(sig);
 	return cnt;
 }
 
@@ -96,35 +105,40 @@ await_kill(void)
 			errno = ETIMEDOUT;
 			return -1;
 		}
-		(void)visit(SIGKILL);
+		(void)visit_processes(SIGKILL);
 	}
 	return 0;
 }
 
-/* Signal the other processes in this network namespace: are there any? */
+/*
+ * Signal the other processes in this network namespace; return false if none.
+ */
 static bool
 signal_clients(uint64_t net, int sig)
 {
-	const struct dirent *de;
+	const struct dirent *entry;
 	struct stat st;
-	DIR *d = opendir("/proc");
+	DIR *proc_dir = opendir("/proc");
 	bool any = false;
 	uint64_t pid;
 	int fd;
 
-	if (d == NULL)
+	if (proc_dir == NULL)
 		return false;
-	while ((de = readdir(d)) != NULL) {
-		if (num_u64(de->d_name, 2, INT32_MAX, &pid) == -1 ||
-		    (pid_t)pid == getpid() ||
-		    (fd = openat(dirfd(d), de->d_name, O_RDONLY)) == -1)
+	while ((entry = readdir(proc_dir)) != NULL) {
+		if (num_u64(entry->d_name, 2, INT32_MAX, &pid) == -1 ||
+		    (pid_t)pid == getpid() || (fd = openat(dirfd(proc_dir),
+		    entry->d_name, O_RDONLY)) == -1)
 			continue;
-		/* Unlike its number, the directory never means another process. */
+		/*
+		 * Unlike a pid, an open /proc/PID never comes to mean another
+		 * process.
+		 */
 		if (fstatat(fd, "ns/net", &st, 0) == 0 && st.st_ino == net)
 			any |= sys_pidfd_send_signal(fd, sig) == 0;
 		close(fd);
 	}
-	closedir(d);
+	closedir(proc_dir);
 	return any;
 }
 
@@ -161,7 +175,10 @@ host_close_other_fds(const int *kept, size_t kept_cnt)
 	}
 }
 
-/* A host whose writes cannot be answered is of no use, so it ends. */
+/*
+ * Exit if memory runs out: the host's intercepted writes would never be
+ * answered.
+ */
 static void
 add_polled(struct init *init, int fd)
 {
@@ -196,7 +213,7 @@ add_disk(struct init *init, const char *directory, bool strict)
 
 /* Without an address, the kernel drops what arrives and can send nothing. */
 static int
-silence(struct init *init)
+silence_host(struct init *init)
 {
 	/* No process may live to see its connections fail. */
 	(void)signal_all(SIGSTOP);
@@ -259,7 +276,7 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_UNDO_WRITES:
 		return undo_writes(init, report);
 	case INIT_SILENCE:
-		return silence(init);
+		return silence_host(init);
 	case INIT_END_SILENCE:
 		return end_silence(init);
 	}
@@ -278,15 +295,18 @@ answer_partsim(struct init *init, int sock)
 	reply.result = do_task(init, &request, &reply.report);
 	reply.errnum = errno;
 	(void)pass_send(sock, &reply, sizeof(reply), NULL, 0);
-	/* The net goes on, but the next command waits for ports and locks. */
+	/*
+	 * partsim has its reply already.  Admit no new command until the killed
+	 * processes have released their ports and locks.
+	 */
 	if (request.task == INIT_SIGNAL && request.number == SIGKILL)
-		(void)visit(SIGKILL);
+		(void)visit_processes(SIGKILL);
 	return true;
 }
 
 /* Any caller gets the key: setns(2) checks whether it may enter. */
 static void
-answer_door(struct init *init, int entry_socket)
+answer_entry_socket(struct init *init, int entry_socket)
 {
 	size_t fds_cnt = init->disk.undo != NULL ? KEY_FDS : 1;
 	int caller = sock_accept(entry_socket);
@@ -337,23 +357,29 @@ init_serve(int sock, int entry_socket, unsigned int index)
 	if (!client)
 		init.key.namespaces |= CLONE_NEWIPC | CLONE_NEWPID;
 	(void)prctl(PR_SET_NAME, "partsim-init");
-	(void)signal(SIGCHLD, SIG_IGN);	/* orphans leave no zombies */
+	(void)signal(SIGCHLD, SIG_IGN);	/* Orphans leave no zombies. */
 	(void)setsid();
-	/* A descriptor of partsim that stayed open here would hide its end. */
+	/*
+	 * If partsim's descriptors stayed open here, its peers would not see it
+	 * exit.
+	 */
 	host_close_other_fds((const int[]){ sock, entry_socket }, 2);
 	init.key_fds[KEY_INIT] = sys_pidfd_open(getpid());
 	add_polled(&init, sock);
 	add_polled(&init, entry_socket);
 	add_polled(&init, -1);
 
-	/* Unlike epoll, poll(2) wakes us on the processor of a held call. */
+	/*
+	 * Unlike epoll, poll(2) wakes us on the processor of the intercepted
+	 * system call.
+	 */
 	while (poll(init.polled, init.polled_cnt, -1) > 0) {
 		serve_listeners(&init);
 		if (init.polled[POLL_PARTSIM].revents != 0 &&
 		    !answer_partsim(&init, sock))
 			break;
 		if (init.polled[POLL_ENTRY].revents != 0)
-			answer_door(&init, entry_socket);
+			answer_entry_socket(&init, entry_socket);
 		if (init.polled[POLL_INBOX].revents != 0)
 			receive_listener(&init, init.polled[POLL_INBOX].fd);
 	}

@@ -1,15 +1,14 @@
 /*
- * inside: what the files of host/ share.
+ * inside: the declarations that the files of host/ share.
  *
- * host.c     in partsim: starts the helpers, and talks to the inits
- * setup.c    in a helper, a short-lived fork: makes namespaces and mounts
- * netlink.c  likewise: the interfaces of a host; in its init, its address
- * init.c     in process 1 of a host; find_listener.c finds its listeners, and abort_sockets.c
- *            ends its connections
- * enter.c    in "partsim exec"
- * error.c    in all of these: which step has failed
- * supervisor_protocol.c
- *            the messages between partsim and a keeper
+ * The files run in different processes:
+ *
+ * partsim       host.c starts the helpers, and talks to the inits.
+ * a helper      This short-lived fork makes namespaces and mounts in setup.c,
+ *               and network interfaces in netlink.c.
+ * an init       Process 1 of a host runs init.c, which calls find_listener.c,
+ *               abort_sockets.c and netlink.c.
+ * partsim exec  enter.c joins a host.
  */
 #ifndef CMD_PARTSIM_HOST_INSIDE_H
 #define CMD_PARTSIM_HOST_INSIDE_H
@@ -19,28 +18,32 @@
 #include "host.h"
 #include "lib/os/fd_passing.h"
 
-#define CLIENT_NAME	"client.partsim"	/* no node's name has a dot */
+/* This cannot clash with a node, whose name has no dot. */
+#define CLIENT_NAME	"client.partsim"
 
-/* The descriptors that keep the hub. */
+/* These descriptors keep the hub's namespaces and files alive. */
 enum hub_fd {
-	HUB_OUTER, HUB_INNER,		/* user namespaces */
+	HUB_OUTER, HUB_INNER,		/* The two user namespaces. */
 	HUB_MOUNTS, HUB_NET,
-	HUB_NAMES,			/* the file that hosts see as /etc/hosts */
+	/* The file that hosts see as /etc/hosts. */
+	HUB_NAMES,
 	HUB_TAP, HUB_FDS = HUB_TAP + HOST_TAPS
 };
 
 struct host_plan {
-	const int *hub;			/* by enum hub_fd */
+	const int *hub;			/* It is indexed by enum hub_fd. */
 	const char *const *private;
 	const char *name;
 	unsigned int index;
-	int entry_socket;			/* listens */
+	/* The listening entry socket. */
+	int entry_socket;
 };
 
-/* From a helper or a new init to partsim. */
+/* A helper or a new init sends this to partsim. */
 struct host_report {
-	pid_t init;			/* that a helper has started, or 0 */
-	struct host_error error;	/* status 0: none */
+	/* The init that a helper started, or 0. */
+	pid_t init;
+	struct host_error error;	/* Its status is 0 on success. */
 };
 
 enum init_task {
@@ -49,7 +52,10 @@ enum init_task {
 	INIT_UNDO_WRITES, INIT_SILENCE, INIT_END_SILENCE
 };
 
-/* From partsim to an init, for the function of host.h with the task's name. */
+/*
+ * partsim sends this to an init.  Each task serves the function of host.h that
+ * has its name.
+ */
 struct init_request {
 	enum init_task task;
 	int number;			/* A signal, a port, or 1 for strict. */
@@ -57,49 +63,59 @@ struct init_request {
 };
 
 struct init_reply {
-	int result;			/* What that function returns. */
+	int result;			/* The result of the task. */
 	int errnum;			/* This is valid if result is -1. */
 	struct host_cut report;
 };
 
-/* The descriptors that come with a key. */
+/* These descriptors are passed along with a struct host_key. */
 enum key_fd {
 	KEY_INIT,	/* A pidfd of the init. */
-	KEY_INBOX,	/* With a disk: a socket for the caller's listener. */
+	/* With a disk, the caller sends its seccomp listener here. */
+	KEY_INBOX,
 	KEY_FDS
 };
 
-/* From an init to a caller of its door. */
+/* An init sends this to each process that connects to its entry socket. */
 struct host_key {
-	uint32_t namespaces;		/* to enter, CLONE_NEW* */
-	uint32_t strict;		/* 1 if it has a strict disk */
-	uint64_t net;			/* inode of the network namespace */
+	/* The namespaces to enter, as CLONE_NEW*. */
+	uint32_t namespaces;
+	/* It is 1 if the host has a strict disk. */
+	uint32_t strict;
+	/* The inode of the network namespace. */
+	uint64_t net;
 };
 
 _Static_assert(HUB_FDS <= PASS_FDS_MAX, "one message must hold the hub");
 
 /* enter.c */
-/* no user namespace is needed */
+/* Can this process make hosts without a user namespace? */
 bool	host_is_privileged(void);
-uint64_t host_net_inode(void);		/* of this process; 0: unknown */
+/* Return the inode of our network namespace, or 0 if it is unknown. */
+uint64_t host_net_inode(void);
 
 /* setup.c: each sends a report to sock, and so does the new init. */
 _Noreturn void	setup_hub(int sock);
 _Noreturn void	setup_host(int sock, const struct host_plan *plan);
 
 /* netlink.c */
-int	netlink_create_veth(unsigned int index, int host_net);	/* in the hub */
-int	netlink_configure(unsigned int index);			/* in the host */
+/* Call this in the hub's network namespace. */
+int	netlink_create_veth(unsigned int index, int host_net);
+/* Call this and the following in the host's network namespace. */
+int	netlink_configure(unsigned int index);
+
 int	netlink_remove_address(unsigned int index);
 int	netlink_add_address(unsigned int index);
 
-/* abort_sockets.c: 0, or -1 with errno. */
+/* abort_sockets.c: return 0, or -1 with errno. */
 int	abort_tcp_sockets(void);
 
-/* find_listener.c: 1, 0, or -1 with errno. */
+/*
+ * find_listener.c: return 1 if the port has a listener, 0 if not, -1 on error.
+ */
 int	find_tcp_listener(int port);
 
-/* init.c: answer the requests from sock and the callers of the door. */
+/* init.c: serve partsim's requests on sock, and the entry socket. */
 _Noreturn void	init_serve(int sock, int entry_socket, unsigned int index);
 
 #endif /* CMD_PARTSIM_HOST_INSIDE_H */

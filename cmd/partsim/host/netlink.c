@@ -4,8 +4,8 @@
  * partsim forwards by IP address, so hosts need no ARP, which a cut would
  * break.  They reach each other through a gateway that does not exist: this
  * takes one entry for each host in the machine's table of 1024 neighbours,
- * instead of one for each pair.  There is no default route, so calls to the
- * outside, those for DNS included, fail at once.
+ * instead of one for each pair.  There is no default route, so connections to
+ * the outside, those for DNS included, fail at once.
  */
 
 #include <sys/ioctl.h>
@@ -24,7 +24,8 @@
 
 #include "inside.h"
 
-#define LOOPBACK	1		/* indexes of interfaces */
+/* The indexes of a host's interfaces. */
+#define LOOPBACK	1
 #define ETH0		2
 #define GATEWAY		(HOST_SUBNET + 254)
 #define CREATE		(NLM_F_CREATE | NLM_F_EXCL)
@@ -33,30 +34,31 @@
 static _Alignas(struct nlmsghdr) char message[1024];
 
 static struct nlmsghdr *
-begin(uint16_t type, uint16_t flags, const void *head, size_t len)
+begin_request(uint16_t type, uint16_t flags, const void *head, size_t len)
 {
-	struct nlmsghdr *m = mnl_nlmsg_put_header(message);
+	struct nlmsghdr *request = mnl_nlmsg_put_header(message);
 
-	m->nlmsg_type = type;
-	m->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-	memcpy(mnl_nlmsg_put_extra_header(m, len), head, len);
-	return m;
+	request->nlmsg_type = type;
+	request->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+	memcpy(mnl_nlmsg_put_extra_header(request, len), head, len);
+	return request;
 }
 
 static int
-request(const struct nlmsghdr *m)
+send_request(const struct nlmsghdr *request)
 {
-	struct mnl_socket *nl = mnl_socket_open(NETLINK_ROUTE);
+	struct mnl_socket *netlink = mnl_socket_open(NETLINK_ROUTE);
 	ssize_t len;
 	int rc = -1, saved;
 
-	if (nl == NULL)
+	if (netlink == NULL)
 		return -1;
-	if (mnl_socket_sendto(nl, m, m->nlmsg_len) != -1 &&
-	    (len = mnl_socket_recvfrom(nl, message, sizeof(message))) != -1)
+	if (mnl_socket_sendto(netlink, request, request->nlmsg_len) != -1 &&
+	    (len = mnl_socket_recvfrom(netlink, message,
+	    sizeof(message))) != -1)
 		rc = mnl_cb_run(message, (size_t)len, 0, 0, NULL, NULL);
 	saved = errno;
-	mnl_socket_close(nl);
+	mnl_socket_close(netlink);
 	errno = saved;
 	return rc == -1 ? -1 : 0;
 }
@@ -69,38 +71,44 @@ netlink_create_veth(unsigned int index, int host_net)
 	    .ifi_flags = IFF_UP, .ifi_change = IFF_UP };
 	struct ifinfomsg eth0 = { .ifi_index = ETH0, .ifi_flags = IFF_NOARP,
 	    .ifi_change = IFF_NOARP };
-	struct nlmsghdr *m = begin(RTM_NEWLINK, CREATE, &port, sizeof(port));
+	struct nlmsghdr *request = begin_request(RTM_NEWLINK, CREATE, &port,
+	    sizeof(port));
 	struct nlattr *info, *data, *peer;
 
-	/* Else the kernel makes a queue for each processor, and removes it. */
-	mnl_attr_put_u32(m, IFLA_NUM_TX_QUEUES, 1);
-	mnl_attr_put_u32(m, IFLA_NUM_RX_QUEUES, 1);
-	info = mnl_attr_nest_start(m, IFLA_LINKINFO);
-	mnl_attr_put_strz(m, IFLA_INFO_KIND, "veth");
-	data = mnl_attr_nest_start(m, IFLA_INFO_DATA);
-	peer = mnl_attr_nest_start(m, VETH_INFO_PEER);
-	memcpy(mnl_nlmsg_put_extra_header(m, sizeof(eth0)), &eth0, sizeof(eth0));
-	mnl_attr_put_strz(m, IFLA_IFNAME, "eth0");
-	mnl_attr_put(m, IFLA_ADDRESS, sizeof(mac), mac);
-	mnl_attr_put_u32(m, IFLA_NET_NS_FD, host_net);
-	mnl_attr_put_u32(m, IFLA_NUM_TX_QUEUES, 1);
-	mnl_attr_put_u32(m, IFLA_NUM_RX_QUEUES, 1);
-	mnl_attr_nest_end(m, peer);
-	mnl_attr_nest_end(m, data);
-	mnl_attr_nest_end(m, info);
-	return request(m);
+	/*
+	 * Otherwise the kernel would create a queue for each processor, only to
+	 * remove it.
+	 */
+	mnl_attr_put_u32(request, IFLA_NUM_TX_QUEUES, 1);
+	mnl_attr_put_u32(request, IFLA_NUM_RX_QUEUES, 1);
+	info = mnl_attr_nest_start(request, IFLA_LINKINFO);
+	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
+	data = mnl_attr_nest_start(request, IFLA_INFO_DATA);
+	peer = mnl_attr_nest_start(request, VETH_INFO_PEER);
+	memcpy(mnl_nlmsg_put_extra_header(request, sizeof(eth0)), &eth0,
+	    sizeof(eth0));
+	mnl_attr_put_strz(request, IFLA_IFNAME, "eth0");
+	mnl_attr_put(request, IFLA_ADDRESS, sizeof(mac), mac);
+	mnl_attr_put_u32(request, IFLA_NET_NS_FD, host_net);
+	mnl_attr_put_u32(request, IFLA_NUM_TX_QUEUES, 1);
+	mnl_attr_put_u32(request, IFLA_NUM_RX_QUEUES, 1);
+	mnl_attr_nest_end(request, peer);
+	mnl_attr_nest_end(request, data);
+	mnl_attr_nest_end(request, info);
+	return send_request(request);
 }
 
 static int
-bring_up(int interface)
+bring_interface_up(int interface)
 {
 	struct ifinfomsg head = { .ifi_index = interface, .ifi_flags = IFF_UP,
 	    .ifi_change = IFF_UP };
-	struct nlmsghdr *m = begin(RTM_NEWLINK, 0, &head, sizeof(head));
+	struct nlmsghdr *request = begin_request(RTM_NEWLINK, 0, &head,
+	    sizeof(head));
 
 	if (interface == ETH0)
-		mnl_attr_put_u32(m, IFLA_GSO_MAX_SIZE, HOST_PACKET_MAX);
-	return request(m);
+		mnl_attr_put_u32(request, IFLA_GSO_MAX_SIZE, HOST_PACKET_MAX);
+	return send_request(request);
 }
 
 static int
@@ -108,11 +116,12 @@ change_address(uint16_t type, uint16_t flags, uint32_t addr)
 {
 	struct ifaddrmsg head = { .ifa_family = AF_INET, .ifa_prefixlen = 24,
 	    .ifa_index = ETH0 };
-	struct nlmsghdr *m = begin(type, flags, &head, sizeof(head));
+	struct nlmsghdr *request = begin_request(type, flags, &head,
+	    sizeof(head));
 
-	mnl_attr_put_u32(m, IFA_LOCAL, htonl(addr));
-	mnl_attr_put_u32(m, IFA_BROADCAST, htonl(HOST_BROADCAST));
-	return request(m);
+	mnl_attr_put_u32(request, IFA_LOCAL, htonl(addr));
+	mnl_attr_put_u32(request, IFA_BROADCAST, htonl(HOST_BROADCAST));
+	return send_request(request);
 }
 
 static int
@@ -122,24 +131,25 @@ add_route(uint32_t to, unsigned char bits, uint32_t via)
 	    .rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_BOOT,
 	    .rtm_scope = via != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
 	    .rtm_type = RTN_UNICAST };
-	struct nlmsghdr *m = begin(RTM_NEWROUTE, CREATE, &head, sizeof(head));
+	struct nlmsghdr *request = begin_request(RTM_NEWROUTE, CREATE, &head,
+	    sizeof(head));
 
-	mnl_attr_put_u32(m, RTA_DST, htonl(to));
-	mnl_attr_put_u32(m, RTA_OIF, ETH0);
+	mnl_attr_put_u32(request, RTA_DST, htonl(to));
+	mnl_attr_put_u32(request, RTA_OIF, ETH0);
 	if (via != 0)
-		mnl_attr_put_u32(m, RTA_GATEWAY, htonl(via));
-	return request(m);
+		mnl_attr_put_u32(request, RTA_GATEWAY, htonl(via));
+	return send_request(request);
 }
 
 static int
-ethtool(int sock, void *command)
+call_ethtool(int sock, void *command)
 {
 	struct ifreq r = { .ifr_name = "eth0", .ifr_data = command };
 
 	return ioctl(sock, SIOCETHTOOL, &r) == -1 ? -1 : 0;
 }
 
-/* Leave a feature of eth0, by its name in ethtool(8), to the host's kernel. */
+/* Turn off an offload of eth0; name is as in ethtool(8). */
 static int
 disable_offload(const char *name)
 {
@@ -151,14 +161,14 @@ disable_offload(const char *name)
 		goto out;
 	all->cmd = ETHTOOL_GSTRINGS;
 	all->string_set = ETH_SS_FEATURES;
-	if (ethtool(sock, all) == -1)
+	if (call_ethtool(sock, all) == -1)
 		goto out;
 	set->cmd = ETHTOOL_SFEATURES;
 	set->size = (all->len + 31) / 32;
 	for (size_t i = 0; i < all->len; i++)
 		if (strcmp((char *)all->data + i * ETH_GSTRING_LEN, name) == 0)
 			set->features[i / 32].valid = 1U << i % 32;
-	rc = ethtool(sock, set);
+	rc = call_ethtool(sock, set);
 out:
 	if (sock != -1)
 		close(sock);
@@ -172,12 +182,13 @@ netlink_configure(unsigned int index)
 {
 	/* QUIC sends datagrams in bundles, but a fault must see each of them. */
 	if (disable_offload("tx-udp-segmentation") == -1 ||
-	    bring_up(LOOPBACK) == -1 || bring_up(ETH0) == -1)
+	    bring_interface_up(LOOPBACK) == -1 ||
+	    bring_interface_up(ETH0) == -1)
 		return -1;
 	return netlink_add_address(index);
 }
 
-/* The kernel removes the routes with it. */
+/* The kernel removes the routes along with the address. */
 int
 netlink_remove_address(unsigned int index)
 {

@@ -1,6 +1,8 @@
 /*
- * setup: namespaces and mounts are made in a helper, because a process cannot
- * leave a user namespace.  A helper ends at its first failure and frees nothing.
+ * setup: create the namespaces and mounts of the hub and the hosts.
+ *
+ * This runs in a helper process, because a process cannot leave a user
+ * namespace.  The helper exits at its first failure, and frees nothing.
  */
 
 #include <sys/mount.h>
@@ -22,36 +24,37 @@
 #include "lib/base/exits.h"
 #include "lib/base/syscalls.h"
 
-#define PLAIN	(MS_NOSUID | MS_NODEV | MS_NOEXEC)
+#define MOUNT_FLAGS	(MS_NOSUID | MS_NODEV | MS_NOEXEC)
 #define SYSCTL	"/proc/sys/net/"
 
-/* What a sender has in flight must fit into the rings of packet/tap.c. */
+/* A sender's bytes in flight must fit into the rings of packet/tap.c. */
 #define TCP_WMEM	"4096 16384 1048576"
 
 static int to_partsim;
 
 static void
-report(pid_t init, const int *fds, size_t cnt)
+send_report(pid_t init, const int *fds, size_t cnt)
 {
-	struct host_report r = { .init = init };
+	struct host_report report = { .init = init };
 
-	(void)pass_send(to_partsim, &r, sizeof(r), fds, cnt);
+	(void)pass_send(to_partsim, &report, sizeof(report), fds, cnt);
 }
 
+/* Return rc.  If it is -1, report the failed step to partsim and exit. */
 static int
-must(int rc, const char *step)
+check_step(int rc, const char *step)
 {
-	struct host_report r = { 0 };
+	struct host_report report = { 0 };
 
 	if (rc != -1)
 		return rc;
-	(void)host_fail(&r.error, step);
-	(void)pass_send(to_partsim, &r, sizeof(r), NULL, 0);
+	(void)host_fail(&report.error, step);
+	(void)pass_send(to_partsim, &report, sizeof(report), NULL, 0);
 	_exit(1);
 }
 
 static int
-put(const char *path, const char *text)
+write_setting(const char *path, const char *text)
 {
 	int fd = open(path, O_WRONLY);
 
@@ -59,21 +62,21 @@ put(const char *path, const char *text)
 }
 
 static int
-keep(const char *namespace)
+open_namespace(const char *namespace)
 {
-	return must(open(namespace, O_RDONLY), "open /proc/self/ns");
+	return check_step(open(namespace, O_RDONLY), "open /proc/self/ns");
 }
 
 static _Noreturn void
 refuse_chroot(void)
 {
-	struct host_report r = { .error = {
+	struct host_report report = { .error = {
 		.status = EX_NOPERM,
 		.text = "cannot make hosts in a chroot: their commands would "
 		    "run outside it; use a container, or partsim-proxy(7)"
 	} };
 
-	(void)pass_send(to_partsim, &r, sizeof(r), NULL, 0);
+	(void)pass_send(to_partsim, &report, sizeof(report), NULL, 0);
 	_exit(1);
 }
 
@@ -82,11 +85,11 @@ describe_root(void)
 {
 	struct statx root = { 0 };
 
-	must(statx(AT_FDCWD, "/", 0, STATX_MNT_ID, &root), "examine /");
+	check_step(statx(AT_FDCWD, "/", 0, STATX_MNT_ID, &root), "examine /");
 	return root;
 }
 
-/* A root that is no mount point shows a chroot, even without /proc. */
+/* If / is not a mount point, this is a chroot.  The check needs no /proc. */
 static void
 check_root_is_mount(void)
 {
@@ -97,58 +100,65 @@ check_root_is_mount(void)
 		refuse_chroot();
 }
 
-/* To enter a mount namespace, even its own, takes a process out of a chroot. */
+/* Entering a mount namespace, even its own, takes a process out of a chroot. */
 static void
 check_root_is_kept(int mounts)
 {
 	struct statx before = describe_root();
 
-	must(setns(mounts, CLONE_NEWNS), "enter a mount namespace");
+	check_step(setns(mounts, CLONE_NEWNS), "enter a mount namespace");
 	if (describe_root().stx_mnt_id != before.stx_mnt_id)
 		refuse_chroot();
 }
 
-/* The user stays who it is, so that commands get no capabilities. */
+/* The user keeps the same uid and gid, so that commands get no capabilities. */
 static void
-new_user(void)
+create_user_namespace(void)
 {
 	char uids[32], gids[32];
 
 	(void)snprintf(uids, sizeof(uids), "%u %u 1", geteuid(), geteuid());
 	(void)snprintf(gids, sizeof(gids), "%u %u 1", getegid(), getegid());
-	must(unshare(CLONE_NEWUSER), "make a user namespace");
-	must(put("/proc/self/setgroups", "deny"), "write /proc/self/setgroups");
-	must(put("/proc/self/uid_map", uids), "write /proc/self/uid_map");
-	must(put("/proc/self/gid_map", gids), "write /proc/self/gid_map");
+	check_step(unshare(CLONE_NEWUSER), "make a user namespace");
+	check_step(write_setting("/proc/self/setgroups", "deny"),
+	    "write /proc/self/setgroups");
+	check_step(write_setting("/proc/self/uid_map", uids),
+	    "write /proc/self/uid_map");
+	check_step(write_setting("/proc/self/gid_map", gids),
+	    "write /proc/self/gid_map");
 }
 
 static int
-new_network(void)
+create_network_namespace(void)
 {
-	must(unshare(CLONE_NEWNET), "make a network namespace");
+	check_step(unshare(CLONE_NEWNET), "make a network namespace");
 	/* Loopback keeps ::1.  A kernel without IPv6 has no such file. */
-	(void)put(SYSCTL "ipv6/conf/default/disable_ipv6", "1");
-	return keep("/proc/self/ns/net");
+	(void)write_setting(SYSCTL "ipv6/conf/default/disable_ipv6", "1");
+	return open_namespace("/proc/self/ns/net");
 }
 
-/* Cover /etc/hosts with a file in memory; /dev lends its place for a moment. */
+/*
+ * Cover /etc/hosts with a file in memory, and return its descriptor.  The file
+ * is created on a tmpfs that is briefly mounted on /dev.
+ */
 static int
-new_names(void)
+mount_hosts_file(void)
 {
 	int fd;
 
-	must(unshare(CLONE_NEWNS), "make a mount namespace");
-	must(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL),
+	check_step(unshare(CLONE_NEWNS), "make a mount namespace");
+	check_step(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL),
 	    "keep new mounts from the machine");
-	must(mount("partsim", "/dev", "tmpfs", PLAIN, NULL), "mount a tmpfs");
+	check_step(mount("partsim", "/dev", "tmpfs", MOUNT_FLAGS, NULL),
+	    "mount a tmpfs");
 	umask(0);
-	fd = must(open("/dev/hosts", O_WRONLY | O_CREAT | O_APPEND, 0644),
+	fd = check_step(open("/dev/hosts", O_WRONLY | O_CREAT | O_APPEND, 0644),
 	    "make a file of host names");
-	must(mount("/dev/hosts", "/etc/hosts", NULL, MS_BIND, NULL),
+	check_step(mount("/dev/hosts", "/etc/hosts", NULL, MS_BIND, NULL),
 	    "mount /etc/hosts");
-	must(umount2("/dev", MNT_DETACH), "unmount a tmpfs");
+	check_step(umount2("/dev", MNT_DETACH), "unmount a tmpfs");
 	/* Where nscd runs, it would answer from the machine's file. */
-	(void)mount("partsim", "/var/run/nscd", "tmpfs", PLAIN, NULL);
+	(void)mount("partsim", "/var/run/nscd", "tmpfs", MOUNT_FLAGS, NULL);
 	return fd;
 }
 
@@ -161,42 +171,44 @@ setup_hub(int sock)
 	to_partsim = sock;
 	check_root_is_mount();
 	if (!privileged)
-		new_user();
-	fds[HUB_OUTER] = keep("/proc/self/ns/user");
-	fds[HUB_NAMES] = new_names();
-	fds[HUB_MOUNTS] = keep("/proc/self/ns/mnt");
+		create_user_namespace();
+	fds[HUB_OUTER] = open_namespace("/proc/self/ns/user");
+	fds[HUB_NAMES] = mount_hosts_file();
+	fds[HUB_MOUNTS] = open_namespace("/proc/self/ns/mnt");
 	check_root_is_kept(fds[HUB_MOUNTS]);
 	if (!privileged)
-		new_user();
-	fds[HUB_INNER] = keep("/proc/self/ns/user");
-	fds[HUB_NET] = new_network();
+		create_user_namespace();
+	fds[HUB_INNER] = open_namespace("/proc/self/ns/user");
+	fds[HUB_NET] = create_network_namespace();
 	for (int i = HUB_TAP; i < HUB_FDS; i++)
-		fds[i] = must(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0),
-		    "open a packet socket");
-	report(0, fds, HUB_FDS);
+		fds[i] = check_step(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK,
+		    0), "open a packet socket");
+	send_report(0, fds, HUB_FDS);
 	_exit(0);
 }
 
 static void
 connect_to_hub(const struct host_plan *plan)
 {
-	int net = new_network();
+	int net = create_network_namespace();
 	char group[32];
 
-	must(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
-	must(netlink_create_veth(plan->index, net), "make a veth pair");
-	must(setns(net, CLONE_NEWNET), "leave the hub");
-	must(netlink_configure(plan->index), "configure eth0");
+	check_step(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
+	check_step(netlink_create_veth(plan->index, net), "make a veth pair");
+	check_step(setns(net, CLONE_NEWNET), "leave the hub");
+	check_step(netlink_configure(plan->index), "configure eth0");
 	(void)snprintf(group, sizeof(group), "%u %u", getegid(), getegid());
-	must(put(SYSCTL "ipv4/ping_group_range", group), "allow ping");
-	must(put(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
+	check_step(write_setting(SYSCTL "ipv4/ping_group_range", group),
+	    "allow ping");
+	check_step(write_setting(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
 	    "allow low ports");
-	must(put(SYSCTL "ipv4/tcp_wmem", TCP_WMEM), "set tcp_wmem");
-	must(put(SYSCTL "ipv4/tcp_ecn", "1"), "set tcp_ecn");
+	check_step(write_setting(SYSCTL "ipv4/tcp_wmem", TCP_WMEM),
+	    "set tcp_wmem");
+	check_step(write_setting(SYSCTL "ipv4/tcp_ecn", "1"), "set tcp_ecn");
 	/* BBR ignores ECN.  Only Reno is allowed on every machine. */
-	if (put(SYSCTL "ipv4/tcp_congestion_control", "cubic") == -1)
-		must(put(SYSCTL "ipv4/tcp_congestion_control", "reno"),
-		    "set tcp_congestion_control");
+	if (write_setting(SYSCTL "ipv4/tcp_congestion_control", "cubic") == -1)
+		check_step(write_setting(SYSCTL "ipv4/tcp_congestion_control",
+		    "reno"), "set tcp_congestion_control");
 }
 
 /*
@@ -210,7 +222,7 @@ mount_sys(void)
 	    SYSCALL_TREE_CLONE | AT_RECURSIVE);
 
 	if (cgroups != -1 &&
-	    mount("sysfs", "/sys", "sysfs", PLAIN | MS_RDONLY, NULL) == 0)
+	    mount("sysfs", "/sys", "sysfs", MOUNT_FLAGS | MS_RDONLY, NULL) == 0)
 		(void)sys_move_mount(cgroups, AT_FDCWD, "/sys/fs/cgroup");
 }
 
@@ -221,12 +233,12 @@ mount_private(const char *path, bool privileged)
 	struct stat st = { 0 };
 
 	(void)snprintf(step, sizeof(step), "make %.64s private", path);
-	must(stat(path, &st), step);
+	check_step(stat(path, &st), step);
 	(void)snprintf(options, sizeof(options), "mode=%o,uid=%u,gid=%u",
 	    (st.st_mode & ALLPERMS) | S_IRWXU, privileged ? st.st_uid :
 	    geteuid(), privileged ? st.st_gid : getegid());
-	must(mount("partsim", path, "tmpfs", MS_NOSUID | MS_NODEV, options),
-	    step);
+	check_step(mount("partsim", path, "tmpfs", MS_NOSUID | MS_NODEV,
+	    options), step);
 }
 
 void
@@ -238,32 +250,36 @@ setup_host(int sock, const struct host_plan *plan)
 
 	to_partsim = sock;
 	if (!privileged)
-		must(setns(plan->hub[HUB_OUTER], 0), "enter a user namespace");
-	must(setns(plan->hub[HUB_MOUNTS], 0), "enter a mount namespace");
+		check_step(setns(plan->hub[HUB_OUTER], 0),
+		    "enter a user namespace");
+	check_step(setns(plan->hub[HUB_MOUNTS], 0), "enter a mount namespace");
 	if (!privileged && !client)
-		must(setns(plan->hub[HUB_INNER], 0), "enter a user namespace");
-	must(unshare(CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC),
+		check_step(setns(plan->hub[HUB_INNER], 0),
+		    "enter a user namespace");
+	check_step(unshare(CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC),
 	    "make mount, UTS and IPC namespaces");
-	must(sethostname(plan->name, strlen(plan->name)), "set the host name");
+	check_step(sethostname(plan->name, strlen(plan->name)),
+	    "set the host name");
 	connect_to_hub(plan);
 	mount_sys();
 	for (size_t i = 0; !client && plan->private[i] != NULL; i++)
 		mount_private(plan->private[i], privileged);
-	/* A fork whose parent is partsim. */
-	init = must((int)syscall(SYS_clone, CLONE_PARENT | SIGCHLD |
+	/* Fork the init as a child of partsim, not of this helper. */
+	init = check_step((int)syscall(SYS_clone, CLONE_PARENT | SIGCHLD |
 	    (client ? 0 : CLONE_NEWPID), NULL, NULL, NULL, NULL),
 	    client ? "start a process" : "make a pid namespace");
 	if (init != 0) {
 		int diag_fd = diag_open();
 
 		/* A kernel without sock_diag can still run hosts. */
-		report(init, &diag_fd, diag_fd == -1 ? 0 : 1);
+		send_report(init, &diag_fd, diag_fd == -1 ? 0 : 1);
 		_exit(0);
 	}
 	if (!client) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		must(mount("proc", "/proc", "proc", PLAIN, NULL), "mount /proc");
+		check_step(mount("proc", "/proc", "proc", MOUNT_FLAGS, NULL),
+		    "mount /proc");
 	}
-	report(0, NULL, 0);
+	send_report(0, NULL, 0);
 	init_serve(sock, plan->entry_socket, plan->index);
 }

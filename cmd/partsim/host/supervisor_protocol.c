@@ -1,4 +1,4 @@
-/* supervisor_protocol: see supervisor_protocol.h. */
+/* supervisor_protocol: send and receive messages between supervisor and net. */
 
 #include "supervisor_protocol.h"
 

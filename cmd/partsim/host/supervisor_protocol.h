@@ -1,12 +1,13 @@
 /*
- * supervisor_protocol: what "partsim start" and "partsim disk" say to the net.
+ * supervisor_protocol: the messages of "partsim start" and "partsim disk".
  *
- * They are no verbs, because they depend on the caller's directory and
- * environment.  "start" leaves a process behind, the keeper, which still has
- * these and runs the command whenever the net asks.  The keeper is in all
- * namespaces of the host except that of its processes, so no kill reaches it.
- * It ends when the net closes the connection.  A proxy net has no hosts: there
- * the keeper adopts the command's orphans, and kills them all before it ends.
+ * These are not verbs, because they depend on the caller's directory and
+ * environment.  "start" leaves a process behind, the supervisor, which still
+ * has these and runs the command whenever the net asks.  The supervisor is in
+ * all namespaces of the host except that of its processes, so no kill reaches
+ * it.  It ends when the net closes the connection.  A proxy net has no hosts:
+ * there the supervisor adopts the command's orphans, and kills them all before
+ * it ends.  ps(1) shows it as partsim-keeper.
  *
  *	start:	START ->, <- RUN, RAN ->, <- DONE
  *		then in any order:  EXITED ->  and  <- RUN, RAN ->
@@ -28,15 +29,17 @@
 #define SUPERVISOR_OUTPUT_LEN	128
 
 enum supervisor_kind {
-	/* It has node, output, and the command as text. */
+	/* Register a server; node, output and text (the command) are set. */
 	SUPERVISOR_START,
-	/* It has node, dir as text, and status 1 for strict. */
+	/* Register the directory in text as a disk; status is 1 for strict. */
 	SUPERVISOR_DISK,
+	/* The net asks the supervisor to run its command. */
 	SUPERVISOR_RUN,
-	SUPERVISOR_RAN,	/* It has status, and unless that is 0 an error text. */
-	/* It has status, and unless that is 0 an error text. */
+	/* The answer to RUN.  Unless status is 0, text has the error. */
+	SUPERVISOR_RAN,
+	/* The net's answer to START or DISK, with status and text as in RAN. */
 	SUPERVISOR_DONE,
-	/* It has the command's status, as in a shell. */
+	/* The command has exited; status is as in a shell. */
 	SUPERVISOR_EXITED
 };
 
