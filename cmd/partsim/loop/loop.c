@@ -1,8 +1,10 @@
 /*
- * loop: one turn takes a bounded number of events, each of which moves a
- * bounded number of bytes.  Control connections have an epoll set of their own,
- * looked at first and again whenever data has taken a while, so that an answer
- * never waits for data, however many connections there are.
+ * loop: an epoll loop with a heap of timers and a list of deferred tasks.
+ *
+ * One turn handles a bounded number of events, each of which moves a bounded
+ * number of bytes.  Control connections have their own epoll set, which is
+ * served first, and again whenever data has taken a while.  So heavy traffic
+ * never holds up the answer to a verb.
  */
 
 #include "loop.h"
@@ -18,28 +20,29 @@
 #include "lib/base/num.h"
 #include "lib/base/syscalls.h"
 
-#define RUN_NS		(2 * NUM_NS_PER_MS)
+#define DEFERRED_NS	(2 * NUM_NS_PER_MS)
 #define SPIN_NS		(50 * NUM_NS_PER_US)
-#define SPIN_REST	255		/* turns without */
+/* The most turns that skip busy polling after it has failed. */
+#define SPIN_REST	255
 #define SPIN_WINS	8
 #define TIMERS_MAX	1024U
-#define EVENTS_MAX	32		/* epoll events in a turn */
-#define LOOK_NS		(200 * NUM_NS_PER_US)
+#define EVENTS_MAX	32		/* The epoll events in one turn. */
+#define CONTROL_POLL_NS	(200 * NUM_NS_PER_US)
 
 /* --- epoll and timers -------------------------------------------------- */
 
 int
-loop_watch(int epoll, int fd, struct watch *w, uint32_t events)
+loop_watch(int epoll, int fd, struct watch *watch, uint32_t events)
 {
-	struct epoll_event ev = { .events = events, .data.ptr = w };
+	struct epoll_event ev = { .events = events, .data.ptr = watch };
 
 	return epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &ev);
 }
 
 int
-loop_rewatch(int epoll, int fd, struct watch *w, uint32_t events)
+loop_rewatch(int epoll, int fd, struct watch *watch, uint32_t events)
 {
-	struct epoll_event ev = { .events = events, .data.ptr = w };
+	struct epoll_event ev = { .events = events, .data.ptr = watch };
 
 	return epoll_ctl(epoll, EPOLL_CTL_MOD, fd, &ev);
 }
@@ -51,9 +54,9 @@ loop_unwatch(int epoll, int fd)
 }
 
 int64_t
-loop_now(struct loop *lp)
+loop_now(struct loop *loop)
 {
-	return lp->now_ns = mono_now().ns;
+	return loop->now_ns = mono_now().ns;
 }
 
 bool
@@ -64,315 +67,326 @@ is_resource_shortage(int errnum)
 }
 
 static bool
-sooner(const struct timer *a, const struct timer *b)
+fires_before(const struct timer *a, const struct timer *b)
 {
 	return a->at_ns < b->at_ns ||
 	    (a->at_ns == b->at_ns && a->order < b->order);
 }
 
 static void
-heap_put(struct loop *lp, size_t i, struct timer *t)
+place_in_heap(struct loop *loop, size_t i, struct timer *timer)
 {
-	lp->heap[i] = t;
-	t->index = i;
+	loop->heap[i] = timer;
+	timer->index = i;
 }
 
 static void
-heap_fix(struct loop *lp, size_t i)
+restore_heap_order(struct loop *loop, size_t i)
 {
-	struct timer *t = lp->heap[i];
+	struct timer *timer = loop->heap[i];
 	size_t child;
 
-	for (; i > 1 && sooner(t, lp->heap[i / 2]); i /= 2)
-		heap_put(lp, i, lp->heap[i / 2]);
-	for (; (child = 2 * i) <= lp->heap_cnt; i = child) {
-		if (child < lp->heap_cnt &&
-		    sooner(lp->heap[child + 1], lp->heap[child]))
+	for (; i > 1 && fires_before(timer, loop->heap[i / 2]); i /= 2)
+		place_in_heap(loop, i, loop->heap[i / 2]);
+	for (; (child = 2 * i) <= loop->heap_cnt; i = child) {
+		if (child < loop->heap_cnt &&
+		    fires_before(loop->heap[child + 1], loop->heap[child]))
 			child++;
-		if (!sooner(lp->heap[child], t))
+		if (!fires_before(loop->heap[child], timer))
 			break;
-		heap_put(lp, i, lp->heap[child]);
+		place_in_heap(loop, i, loop->heap[child]);
 	}
-	heap_put(lp, i, t);
+	place_in_heap(loop, i, timer);
 }
 
 int
-timers_reserve(struct loop *lp, size_t cnt)
+timers_reserve(struct loop *loop, size_t cnt)
 {
-	size_t cap = lp->heap_cap == 0 ? 64 : lp->heap_cap;
+	size_t cap = loop->heap_cap == 0 ? 64 : loop->heap_cap;
 	struct timer **heap;
 
-	while (lp->heap_reserved + cnt >= cap)
+	while (loop->heap_reserved + cnt >= cap)
 		cap *= 2;
-	if (cap != lp->heap_cap) {
-		if ((heap = reallocarray(lp->heap, cap,
+	if (cap != loop->heap_cap) {
+		if ((heap = reallocarray(loop->heap, cap,
 		    sizeof(struct timer *))) == NULL)
 			return -1;
-		lp->heap = heap;
-		lp->heap_cap = cap;
+		loop->heap = heap;
+		loop->heap_cap = cap;
 	}
-	lp->heap_reserved += cnt;
+	loop->heap_reserved += cnt;
 	return 0;
 }
 
 void
-timers_release(struct loop *lp, size_t cnt)
+timers_release(struct loop *loop, size_t cnt)
 {
-	lp->heap_reserved -= cnt;
+	loop->heap_reserved -= cnt;
 }
 
 void
-timer_arm(struct loop *lp, struct timer *t, int64_t at_ns)
+timer_arm(struct loop *loop, struct timer *timer, int64_t at_ns)
 {
-	if (t->index != 0 && t->at_ns == at_ns)
+	if (timer->index != 0 && timer->at_ns == at_ns)
 		return;
-	t->at_ns = at_ns;
-	t->order = lp->heap_order++;
-	if (t->index == 0) {
-		assert(lp->heap_cnt < lp->heap_reserved);
-		heap_put(lp, ++lp->heap_cnt, t);
+	timer->at_ns = at_ns;
+	timer->order = loop->heap_order++;
+	if (timer->index == 0) {
+		assert(loop->heap_cnt < loop->heap_reserved);
+		place_in_heap(loop, ++loop->heap_cnt, timer);
 	}
-	heap_fix(lp, t->index);
+	restore_heap_order(loop, timer->index);
 }
 
 void
-timer_repeat(struct loop *lp, struct timer *t, int64_t step_ns,
+timer_repeat(struct loop *loop, struct timer *timer, int64_t step_ns,
     int64_t period_ns)
 {
-	int64_t at = t->at_ns + step_ns;
+	int64_t at = timer->at_ns + step_ns;
 
-	if (at < lp->now_ns)
-		at += (lp->now_ns - at) / period_ns * period_ns;
-	timer_arm(lp, t, at);
+	if (at < loop->now_ns)
+		at += (loop->now_ns - at) / period_ns * period_ns;
+	timer_arm(loop, timer, at);
 }
 
 void
-timer_disarm(struct loop *lp, struct timer *t)
+timer_disarm(struct loop *loop, struct timer *timer)
 {
 	struct timer *last;
-	size_t i = t->index;
+	size_t i = timer->index;
 
 	if (i == 0)
 		return;
-	last = lp->heap[lp->heap_cnt--];
-	if (last != t) {
-		heap_put(lp, i, last);
-		heap_fix(lp, i);
+	last = loop->heap[loop->heap_cnt--];
+	if (last != timer) {
+		place_in_heap(loop, i, last);
+		restore_heap_order(loop, i);
 	}
-	t->index = 0;
+	timer->index = 0;
 }
 
 /* --- turns ------------------------------------------------------------- */
 
-/* Answer verbs, and only then take in who else has some. */
+/* Serve the connected control clients, and then accept new ones. */
 static void
-controls(struct loop *lp)
+serve_control_events(struct loop *loop)
 {
 	struct epoll_event ev[EVENTS_MAX];
-	uint32_t calls = 0;
-	struct watch *w;
+	uint32_t accept_events = 0;
+	struct watch *watch;
 	int cnt;
 
-	lp->polled_ns = lp->now_ns;
-	cnt = epoll_wait(lp->controls, ev, EVENTS_MAX, 0);
+	loop->polled_ns = loop->now_ns;
+	cnt = epoll_wait(loop->controls, ev, EVENTS_MAX, 0);
 	for (int i = 0; i < cnt; i++) {
-		w = ev[i].data.ptr;
-		if (w == &lp->control_watch)
-			calls = ev[i].events;
+		watch = ev[i].data.ptr;
+		if (watch == &loop->control_watch)
+			accept_events = ev[i].events;
 		else
-			w->event(lp->net, w, ev[i].events);
+			watch->event(loop->net, watch, ev[i].events);
 	}
-	/* Last, as a new one may push out an old one. */
-	if (calls != 0)
-		lp->control_watch.event(lp->net, &lp->control_watch, calls);
+	/*
+	 * This comes last, because a new client may evict one that has an event
+	 * above.
+	 */
+	if (accept_events != 0)
+		loop->control_watch.event(loop->net, &loop->control_watch,
+		    accept_events);
 }
 
-/* Ask for verbs if data has kept us from it; what is gone is freed later. */
+/*
+ * Serve the control clients if traffic has kept the loop busy for a while.
+ * Connections that a verb closes are freed only after the turn.
+ */
 static void
-look_up(struct loop *lp)
+serve_control_if_due(struct loop *loop)
 {
-	if (loop_now(lp) - lp->polled_ns >= LOOK_NS)
-		controls(lp);
+	if (loop_now(loop) - loop->polled_ns >= CONTROL_POLL_NS)
+		serve_control_events(loop);
 }
 
 bool
-timers_are_due(const struct loop *lp)
+timers_are_due(const struct loop *loop)
 {
-	return lp->heap_cnt > 0 && lp->heap[1]->at_ns <= lp->now_ns;
+	return loop->heap_cnt > 0 && loop->heap[1]->at_ns <= loop->now_ns;
 }
 
 bool
-timers_fire(struct loop *lp)
+timers_fire(struct loop *loop)
 {
-	struct timer *t;
-	int64_t now = loop_now(lp);
+	struct timer *timer;
+	int64_t now = loop_now(loop);
 	unsigned int budget = TIMERS_MAX;
 
-	while (lp->heap_cnt > 0 && lp->heap[1]->at_ns <= now && budget-- > 0) {
-		t = lp->heap[1];
-		timer_disarm(lp, t);
-		t->fire(lp->net, t->arg);
-		look_up(lp);
+	while (loop->heap_cnt > 0 && loop->heap[1]->at_ns <= now &&
+	    budget-- > 0) {
+		timer = loop->heap[1];
+		timer_disarm(loop, timer);
+		timer->fire(loop->net, timer->arg);
+		serve_control_if_due(loop);
 	}
 	return budget < TIMERS_MAX;
 }
 
 /*
- * To be woken up costs more than all else in a hop, so after an event we look
- * for the next for a moment before we sleep.  In vain, for want of traffic or
- * of processors, that costs ten times what it saves: so it is tried ever more
- * rarely until it has gone well several times in a row.
+ * Poll briefly for the next event before sleeping, because a wake-up is the
+ * largest cost of forwarding a message.  Polling in vain costs ten times what
+ * it can save, so it backs off exponentially until it has succeeded several
+ * times in a row.  Return the result of epoll_wait(2).
  */
 static int
-spin(struct loop *lp, int64_t left, struct epoll_event *ev)
+busy_poll(struct loop *loop, int64_t left, struct epoll_event *ev)
 {
-	int64_t until = lp->now_ns + (left < SPIN_NS ? left : SPIN_NS);
+	int64_t until = loop->now_ns + (left < SPIN_NS ? left : SPIN_NS);
 	int cnt;
 
-	if (!lp->had_events || lp->spin_skip-- > 0)
+	if (!loop->had_events || loop->spin_skip-- > 0)
 		return 0;
-	lp->spin_skip = 0;
+	loop->spin_skip = 0;
 	do {
-		cnt = epoll_wait(lp->epoll, ev, EVENTS_MAX, 0);
+		cnt = epoll_wait(loop->epoll, ev, EVENTS_MAX, 0);
 		if (cnt != 0) {
-			if (++lp->spin_won >= SPIN_WINS)
-				lp->spin_rest = 0;
+			if (++loop->spin_won >= SPIN_WINS)
+				loop->spin_rest = 0;
 			return cnt;
 		}
-	} while (loop_now(lp) < until);
-	lp->spin_won = 0;
-	lp->spin_rest = lp->spin_rest < SPIN_REST ? 2 * lp->spin_rest + 1 :
-	    SPIN_REST;
-	lp->spin_skip = lp->spin_rest;
+	} while (loop_now(loop) < until);
+	loop->spin_won = 0;
+	loop->spin_rest = loop->spin_rest < SPIN_REST ?
+	    2 * loop->spin_rest + 1 : SPIN_REST;
+	loop->spin_skip = loop->spin_rest;
 	return 0;
 }
 
 static int
-wait_events(struct loop *lp, struct mono deadline, struct epoll_event *ev)
+wait_events(struct loop *loop, struct mono deadline, struct epoll_event *ev)
 {
 	int64_t at = deadline.ns, left;
 	struct timespec ts;
 	int cnt;
 
-	if (lp->heap_cnt > 0 && lp->heap[1]->at_ns < at)
-		at = lp->heap[1]->at_ns;
-	left = at - lp->now_ns;
-	if (left < 0 || lp->first_task != NULL || lp->skip_sleep)
+	if (loop->heap_cnt > 0 && loop->heap[1]->at_ns < at)
+		at = loop->heap[1]->at_ns;
+	left = at - loop->now_ns;
+	if (left < 0 || loop->first_task != NULL || loop->skip_sleep)
 		left = 0;
-	lp->skip_sleep = false;
-	if (left > 0 && (cnt = spin(lp, left, ev)) != 0)
+	loop->skip_sleep = false;
+	if (left > 0 && (cnt = busy_poll(loop, left, ev)) != 0)
 		return cnt;
 	ts.tv_sec = left / NUM_NS_PER_S;
 	ts.tv_nsec = left % NUM_NS_PER_S;
-	return sys_epoll_pwait2(lp->epoll, ev, EVENTS_MAX,
+	return sys_epoll_pwait2(loop->epoll, ev, EVENTS_MAX,
 	    at == INT64_MAX && left != 0 ? NULL : &ts);
 }
 
 void
-loop_defer(struct loop *lp, struct loop_task *l)
+loop_defer(struct loop *loop, struct loop_task *task)
 {
-	if (l->queued)
+	if (task->queued)
 		return;
-	l->queued = true;
-	l->next = NULL;
-	l->prev = lp->last_task;
-	if (l->prev != NULL)
-		l->prev->next = l;
+	task->queued = true;
+	task->next = NULL;
+	task->prev = loop->last_task;
+	if (task->prev != NULL)
+		task->prev->next = task;
 	else
-		lp->first_task = l;
-	lp->last_task = l;
+		loop->first_task = task;
+	loop->last_task = task;
 }
 
 void
-loop_cancel_deferred(struct loop *lp, struct loop_task *l)
+loop_cancel_deferred(struct loop *loop, struct loop_task *task)
 {
-	if (!l->queued)
+	if (!task->queued)
 		return;
-	l->queued = false;
-	if (l->prev != NULL)
-		l->prev->next = l->next;
+	task->queued = false;
+	if (task->prev != NULL)
+		task->prev->next = task->next;
 	else
-		lp->first_task = l->next;
-	if (l->next != NULL)
-		l->next->prev = l->prev;
+		loop->first_task = task->next;
+	if (task->next != NULL)
+		task->next->prev = task->prev;
 	else
-		lp->last_task = l->prev;
+		loop->last_task = task->prev;
 }
 
-/* Each at most once, and not for long: others wait to be seen. */
+/*
+ * Run each queued task at most once.  The time is limited, because new events
+ * may be waiting.
+ */
 static void
-later_run(struct loop *lp)
+run_deferred_tasks(struct loop *loop)
 {
-	const struct loop_task *last = lp->last_task;
-	int64_t start = loop_now(lp);
-	struct loop_task *l;
+	const struct loop_task *last = loop->last_task;
+	int64_t start = loop_now(loop);
+	struct loop_task *task;
 
-	while ((l = lp->first_task) != NULL) {
-		loop_cancel_deferred(lp, l);
-		l->run(lp->net, l->arg);
-		look_up(lp);
-		if (l == last || lp->now_ns - start >= RUN_NS)
+	while ((task = loop->first_task) != NULL) {
+		loop_cancel_deferred(loop, task);
+		task->run(loop->net, task->arg);
+		serve_control_if_due(loop);
+		if (task == last || loop->now_ns - start >= DEFERRED_NS)
 			break;
 	}
 }
 
 void
-loop_init(struct loop *lp, struct net *n)
+loop_init(struct loop *loop, struct net *net)
 {
-	*lp = (struct loop){ .net = n, .epoll = -1, .controls = -1,
+	*loop = (struct loop){ .net = net, .epoll = -1, .controls = -1,
 	    .wake = -1 };
 }
 
 void
-loop_release(struct loop *lp)
+loop_release(struct loop *loop)
 {
-	free(lp->heap);
-	if (lp->controls != -1)
-		close(lp->controls);
-	if (lp->epoll != -1)
-		close(lp->epoll);
-	if (lp->wake != -1)
-		close(lp->wake);
+	free(loop->heap);
+	if (loop->controls != -1)
+		close(loop->controls);
+	if (loop->epoll != -1)
+		close(loop->epoll);
+	if (loop->wake != -1)
+		close(loop->wake);
 }
 
 int
-loop_open(struct loop *lp)
+loop_open(struct loop *loop)
 {
-	if ((lp->epoll = epoll_create1(EPOLL_CLOEXEC)) == -1 ||
-	    (lp->controls = epoll_create1(EPOLL_CLOEXEC)) == -1 ||
-	    (lp->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) == -1)
+	if ((loop->epoll = epoll_create1(EPOLL_CLOEXEC)) == -1 ||
+	    (loop->controls = epoll_create1(EPOLL_CLOEXEC)) == -1 ||
+	    (loop->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) == -1)
 		return -1;
-	return loop_watch(lp->epoll, lp->controls, &lp->controls_watch,
-	    EPOLLIN) == -1 || loop_watch(lp->epoll, lp->wake, &lp->wake_watch,
-	    EPOLLIN) == -1 ? -1 : 0;
+	return loop_watch(loop->epoll, loop->controls, &loop->controls_watch,
+	    EPOLLIN) == -1 || loop_watch(loop->epoll, loop->wake,
+	    &loop->wake_watch, EPOLLIN) == -1 ? -1 : 0;
 }
 
 int
-loop_turn(struct loop *lp, struct mono deadline)
+loop_turn(struct loop *loop, struct mono deadline)
 {
 	struct epoll_event ev[EVENTS_MAX];
-	struct watch *w;
+	struct watch *watch;
 	int cnt;
 
-	if ((cnt = wait_events(lp, deadline, ev)) == -1) {
+	if ((cnt = wait_events(loop, deadline, ev)) == -1) {
 		if (errno != EINTR)
 			return -1;
 		cnt = 0;
 	}
-	lp->had_events = cnt > 0;
-	loop_now(lp);
+	loop->had_events = cnt > 0;
+	loop_now(loop);
 	for (int i = 0; i < cnt; i++)
-		if (ev[i].data.ptr == &lp->controls_watch)
-			controls(lp);
+		if (ev[i].data.ptr == &loop->controls_watch)
+			serve_control_events(loop);
 	for (int i = 0; i < cnt; i++) {
-		w = ev[i].data.ptr;
-		lp->woken |= w == &lp->wake_watch;
-		if (w == &lp->wake_watch)
-			(void)eventfd_read(lp->wake, &(eventfd_t){ 0 });
-		else if (w != &lp->controls_watch)
-			w->event(lp->net, w, ev[i].events);
-		look_up(lp);
+		watch = ev[i].data.ptr;
+		loop->woken |= watch == &loop->wake_watch;
+		if (watch == &loop->wake_watch)
+			(void)eventfd_read(loop->wake, &(eventfd_t){ 0 });
+		else if (watch != &loop->controls_watch)
+			watch->event(loop->net, watch, ev[i].events);
+		serve_control_if_due(loop);
 	}
-	later_run(lp);
+	run_deferred_tasks(loop);
 	return 0;
 }

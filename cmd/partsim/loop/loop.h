@@ -15,16 +15,16 @@
 
 struct net;
 
-/* What epoll watches; event is called with its events. */
+/* The handler for a descriptor that epoll watches. */
 struct watch {
-	void (*event)(struct net *n, struct watch *w, uint32_t events);
+	void (*event)(struct net *net, struct watch *watch, uint32_t events);
 	void *owner;
 	unsigned int side;
 };
 
-/* Something to go on with at the end of the turn, or in the next one. */
+/* A task that runs at the end of this turn of the loop, or in the next one. */
 struct loop_task {
-	void (*run)(struct net *n, void *arg);
+	void (*run)(struct net *net, void *arg);
 	void *arg;
 	bool queued;
 	struct loop_task *prev, *next;
@@ -32,57 +32,71 @@ struct loop_task {
 
 struct timer {
 	int64_t at_ns;
-	uint64_t order;			/* ties go by age */
-	size_t index;			/* in the heap, from 1; 0: not armed */
-	void (*fire)(struct net *n, void *arg);
+	/*
+	 * Timers with equal times fire in the order in which they were armed.
+	 */
+	uint64_t order;
+	/* Its place in the heap, from 1; 0 if it is not armed. */
+	size_t index;
+	void (*fire)(struct net *net, void *arg);
 	void *arg;
 };
 
 struct loop {
 	struct net *net;
-	int64_t now_ns;			/* as loop_now() read it last */
+	/* The time that loop_now() read last. */
+	int64_t now_ns;
 	int epoll, wake;
 	bool woken;			/* wake_watch has had an event. */
-	int controls;			/* epoll too: where verbs come in */
+	/* A second epoll set, for the control connections. */
+	int controls;
 	struct watch controls_watch, control_watch, wake_watch;
-	int64_t polled_ns;		/* for verbs */
-	/* the next turn must not wait */
+	/* The time when that set was last polled. */
+	int64_t polled_ns;
+	/* The next turn must not sleep. */
 	bool skip_sleep;
-	bool had_events;			/* the last turn had events */
+	bool had_events;		/* The last turn had events. */
 	int spin_skip, spin_rest, spin_won;
-	struct timer **heap;		/* from 1 */
+	struct timer **heap;		/* The earliest timer is heap[1]. */
 	size_t heap_cnt, heap_cap, heap_reserved;
 	uint64_t heap_order;
 	struct loop_task *first_task, *last_task;
 };
 
-void	loop_init(struct loop *lp, struct net *n);
-int	loop_open(struct loop *lp);
-void	loop_release(struct loop *lp);	/* even if loop_open() failed */
+void	loop_init(struct loop *loop, struct net *net);
+int	loop_open(struct loop *loop);
+/* Call this even if loop_open() failed. */
+void	loop_release(struct loop *loop);
 /* Wait for events until the deadline, and deal with them. */
-int	loop_turn(struct loop *lp, struct mono deadline);
-bool	timers_fire(struct loop *lp);	/* true: there were some */
-/* once is enough */
-void	loop_defer(struct loop *lp, struct loop_task *l);
+int	loop_turn(struct loop *loop, struct mono deadline);
+/* Fire the timers that are due; return true if there were any. */
+bool	timers_fire(struct loop *loop);
+/* Queue a task, unless it is queued already. */
+void	loop_defer(struct loop *loop, struct loop_task *task);
 
-void	loop_cancel_deferred(struct loop *lp, struct loop_task *l);
-int	loop_watch(int epoll, int fd, struct watch *w, uint32_t events);
-int	loop_rewatch(int epoll, int fd, struct watch *w, uint32_t events);
+void	loop_cancel_deferred(struct loop *loop, struct loop_task *task);
+int	loop_watch(int epoll, int fd, struct watch *watch, uint32_t events);
+int	loop_rewatch(int epoll, int fd, struct watch *watch, uint32_t events);
 void	loop_unwatch(int epoll, int fd);
 /*
- * The owner of timers makes room for them first, so that arming one cannot
- * fail.  -1: no memory.
+ * Reserve room for timers, so that arming them cannot fail.  Return -1 if
+ * memory runs out.
  */
-int	timers_reserve(struct loop *lp, size_t cnt);
-void	timers_release(struct loop *lp, size_t cnt);
-void	timer_arm(struct loop *lp, struct timer *t, int64_t at_ns);
-/* Arm it step_ns after its last time; skip whole periods that are over. */
-void	timer_repeat(struct loop *lp, struct timer *t, int64_t step_ns,
+int	timers_reserve(struct loop *loop, size_t cnt);
+void	timers_release(struct loop *loop, size_t cnt);
+void	timer_arm(struct loop *loop, struct timer *timer, int64_t at_ns);
+/*
+ * Arm a timer step_ns after its last time, skipping periods that have passed.
+ */
+void	timer_repeat(struct loop *loop, struct timer *timer, int64_t step_ns,
 	    int64_t period_ns);
-bool	timers_are_due(const struct loop *lp);
-void	timer_disarm(struct loop *lp, struct timer *t);
-int64_t	loop_now(struct loop *lp);	/* read the clock */
-/* No memory or descriptors just now: what failed is to be tried again. */
+bool	timers_are_due(const struct loop *loop);
+void	timer_disarm(struct loop *loop, struct timer *timer);
+/* Read the clock into now_ns, and return it. */
+int64_t	loop_now(struct loop *loop);
+/*
+ * Does errnum mean a lack of memory or descriptors, so that a retry may work?
+ */
 bool	is_resource_shortage(int errnum);
 
 #endif /* CMD_PARTSIM_LOOP_LOOP_H */
