@@ -1,4 +1,4 @@
-/* fault: see fault.h. */
+/* fault: store the faults of each link, and count their effects on traffic. */
 
 #include "model.h"
 
@@ -11,182 +11,194 @@ const char *const fault_names[FAULT_KINDS] = {
 };
 
 enum fault_kind
-fault_shown_as(enum fault_kind k)
+fault_shown_as(enum fault_kind kind)
 {
-	return k == FAULT_ISOLATE_FROM || k == FAULT_ISOLATE_TO ? FAULT_CUT : k;
+	return kind == FAULT_ISOLATE_FROM ||
+	    kind == FAULT_ISOLATE_TO ? FAULT_CUT : kind;
 }
 
 enum fault_kind
-fault_counted_as(enum fault_kind k)
+fault_counted_as(enum fault_kind kind)
 {
-	return (FAULT_BIT(k) & FAULT_OF_CHAOS) ? FAULT_CHAOS :
-	    fault_shown_as(k);
+	return (FAULT_BIT(kind) & FAULT_OF_CHAOS) ? FAULT_CHAOS :
+	    fault_shown_as(kind);
 }
 
 void
-fault_note_change(struct net *n)
+fault_note_change(struct net *net)
 {
-	n->changes += n->changed != n->verbs;
-	n->changed = n->verbs;
-	n->changed_by = n->verb;
+	net->changes += net->changed != net->verbs;
+	net->changed = net->verbs;
+	net->changed_by = net->verb;
 }
 
-/* Is it over since the verb of this number?  An event ends as it begins. */
+/*
+ * Had the fault ended by the time of the verb with this number?  An event, such
+ * as a reset, still counts during its own verb.
+ */
 static bool
-is_over(const struct fault *f, enum fault_kind k, uint64_t verb)
+ended_before_verb(const struct fault *fault, enum fault_kind kind,
+    uint64_t verb)
 {
-	return !f->on && f->ended + (k >= FAULT_RESET) <= verb;
+	return !fault->on && fault->ended + (kind >= FAULT_RESET) <= verb;
 }
 
 static uint64_t
-effects_now(const struct net *n, enum fault_kind k)
+sum_current_effects(const struct net *net, enum fault_kind kind)
 {
-	const struct fault *f;
+	const struct fault *fault;
 	uint64_t sum = 0;
 
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL) {
-				f = &n->links[i][j]->fault[k];
-				sum += is_over(f, k, n->verbs) ? 0 : f->effects;
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		for (size_t j = 0; j < net->nodes_cnt; j++)
+			if (net->links[i][j] != NULL) {
+				fault = &net->links[i][j]->fault[kind];
+				sum += ended_before_verb(fault, kind,
+				    net->verbs) ? 0 : fault->effects;
 			}
 	return sum;
 }
 
 void
-fault_recount(struct net *n, enum fault_kind k)
+fault_recount(struct net *net, enum fault_kind kind)
 {
-	enum fault_kind shown = fault_shown_as(k);
+	enum fault_kind shown = fault_shown_as(kind);
 
-	if (fault_counted_as(k) == FAULT_CHAOS)	/* its turns add up */
+	/* The effects of all faults of one chaos run add up. */
+	if (fault_counted_as(kind) == FAULT_CHAOS)
 		return;
-	n->fault_effects[shown] = 0;
-	for (k = shown; fault_shown_as(k) == shown; k++)
-		n->fault_effects[shown] += effects_now(n, k);
+	net->fault_effects[shown] = 0;
+	for (kind = shown; fault_shown_as(kind) == shown; kind++)
+		net->fault_effects[shown] += sum_current_effects(net, kind);
 }
 
 void
-fault_begin(struct net *n, struct link *l, enum fault_kind k)
+fault_begin(struct net *net, struct link *link, enum fault_kind kind)
 {
-	struct fault *f = &l->fault[k];
+	struct fault *fault = &link->fault[kind];
 
-	f->effects = 0;
-	f->first_ns = 0;
-	if (n->fault_effects[fault_counted_as(k)] > 0)
-		fault_recount(n, k);
-	n->fault_ever[fault_counted_as(k)] = true;
-	l->faulted = n->verbs;
+	fault->effects = 0;
+	fault->first_ns = 0;
+	if (net->fault_effects[fault_counted_as(kind)] > 0)
+		fault_recount(net, kind);
+	net->fault_ever[fault_counted_as(kind)] = true;
+	link->faulted = net->verbs;
 }
 
 void
-fault_begin_without_links(struct net *n)
+fault_begin_without_links(struct net *net)
 {
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL)
-				n->links[i][j]->faulted = n->verbs;
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		for (size_t j = 0; j < net->nodes_cnt; j++)
+			if (net->links[i][j] != NULL)
+				net->links[i][j]->faulted = net->verbs;
 }
 
 bool
-fault_matches(const struct net *n, const struct fault *f,
-    const struct netctl *c)
+fault_matches(const struct net *net, const struct fault *fault,
+    const struct netctl *command)
 {
-	/* These count from nothing again. */
-	if (c->count > 0 || c->verb == NETCTL_LIMIT)
+	/*
+	 * Setting such a fault again restarts its counter, so it is always new.
+	 */
+	if (command->count > 0 || command->verb == NETCTL_LIMIT)
 		return false;
-	return f->on && f->mode == c->mode && f->dist == c->dist &&
-	    f->p == c->p && f->count == c->count && f->time_ns == c->time_ns &&
-	    f->time2_ns == c->time2_ns && f->number == c->number &&
-	    (c->p >= 1 || f->seed == n->seed);
+	return fault->on && fault->mode == command->mode &&
+	    fault->dist == command->dist && fault->p == command->p &&
+	    fault->count == command->count && fault->time_ns ==
+	    command->time_ns && fault->time2_ns == command->time2_ns &&
+	    fault->number == command->number &&
+	    (command->p >= 1 || fault->seed == net->seed);
 }
 
 void
-fault_store(struct net *n, struct link *l, enum fault_kind k,
-    const struct netctl *c)
+fault_store(struct net *net, struct link *link, enum fault_kind kind,
+    const struct netctl *command)
 {
-	struct fault *f = &l->fault[k];
+	struct fault *fault = &link->fault[kind];
 
-	if (!fault_matches(n, f, c))
-		fault_note_change(n);
-	l->faults |= FAULT_BIT(k);
-	f->on = true;
-	f->mode = c->mode;
-	f->dist = c->dist;
-	f->p = c->p;
-	f->seed = n->seed;
-	f->count = c->count;
-	f->used = 0;
-	f->time_ns = c->time_ns;
-	f->time2_ns = c->time2_ns;
-	f->number = c->number;
+	if (!fault_matches(net, fault, command))
+		fault_note_change(net);
+	link->faults |= FAULT_BIT(kind);
+	fault->on = true;
+	fault->mode = command->mode;
+	fault->dist = command->dist;
+	fault->p = command->p;
+	fault->seed = net->seed;
+	fault->count = command->count;
+	fault->used = 0;
+	fault->time_ns = command->time_ns;
+	fault->time2_ns = command->time2_ns;
+	fault->number = command->number;
 }
 
 unsigned int
-fault_remove(struct net *n, struct link *l, unsigned int kinds)
+fault_remove(struct net *net, struct link *link, unsigned int kinds)
 {
-	unsigned int had = 0;
+	unsigned int removed = 0;
 
-	for (int k = 0; k < FAULT_KINDS; k++) {
-		if (!(kinds & FAULT_BIT(k)) || !l->fault[k].on)
+	for (int kind = 0; kind < FAULT_KINDS; kind++) {
+		if (!(kinds & FAULT_BIT(kind)) || !link->fault[kind].on)
 			continue;
-		l->fault[k].on = false;
-		l->fault[k].ended = n->verbs;
-		had |= FAULT_BIT(k);
+		link->fault[kind].on = false;
+		link->fault[kind].ended = net->verbs;
+		removed |= FAULT_BIT(kind);
 	}
-	if (had == 0)
+	if (removed == 0)
 		return 0;
-	fault_note_change(n);
-	l->faults &= ~had;
-	return had;
+	fault_note_change(net);
+	link->faults &= ~removed;
+	return removed;
 }
 
 void
-fault_count_effect(struct net *n, struct link *l, enum fault_kind k)
+fault_count_effect(struct net *net, struct link *link, enum fault_kind kind)
 {
-	struct fault *f = &l->fault[k];
+	struct fault *fault = &link->fault[kind];
 
-	if (f->effects++ == 0)
-		f->first_ns = n->loop.now_ns;
-	l->bitten = true;
-	n->fault_effects[fault_counted_as(k)]++;
+	if (fault->effects++ == 0)
+		fault->first_ns = net->loop.now_ns;
+	link->bitten = true;
+	net->fault_effects[fault_counted_as(kind)]++;
 }
 
 void
-fault_record_event(struct net *n, struct link *l, enum fault_kind k)
+fault_record_event(struct net *net, struct link *link, enum fault_kind kind)
 {
-	l->fault[k].events++;
-	l->fault[k].ended = n->verbs;
-	fault_begin(n, l, k);
+	link->fault[kind].events++;
+	link->fault[kind].ended = net->verbs;
+	fault_begin(net, link, kind);
 }
 
 void
-fault_hit_node(struct net *n, enum fault_kind k, uint64_t effects)
+fault_hit_node(struct net *net, enum fault_kind kind, uint64_t effects)
 {
-	n->fault_ever[k] = true;
-	n->fault_effects[k] += effects;
+	net->fault_ever[kind] = true;
+	net->fault_effects[kind] += effects;
 }
 
 uint64_t
-fault_sum_effects(const struct link *l, uint64_t newest)
+fault_sum_effects(const struct link *link, uint64_t newest)
 {
 	uint64_t sum = 0;
 
-	for (int k = 0; k < FAULT_KINDS; k++)
-		if (!is_over(&l->fault[k], (enum fault_kind)k, newest))
-			sum += l->fault[k].effects;
+	for (int kind = 0; kind < FAULT_KINDS; kind++)
+		if (!ended_before_verb(&link->fault[kind],
+		    (enum fault_kind)kind, newest))
+			sum += link->fault[kind].effects;
 	return sum;
 }
 
 void
-fault_set(struct net *n, struct link *l, enum fault_kind k,
-    const struct netctl *c, struct fault_hits *hits)
+fault_set(struct net *net, struct link *link, enum fault_kind kind,
+    const struct netctl *command, struct fault_hits *hits)
 {
-	n->traffic->set_fault(n, l, k, c, hits);
+	net->traffic->set_fault(net, link, kind, command, hits);
 }
 
 void
-fault_lift(struct net *n, struct link *l, unsigned int kinds,
+fault_lift(struct net *net, struct link *link, unsigned int kinds,
     struct fault_hits *hits)
 {
-	n->traffic->lift_faults(n, l, kinds, hits);
+	net->traffic->lift_faults(net, link, kinds, hits);
 }

@@ -1,6 +1,6 @@
 /*
- * fault: what is wrong with a directed link, and the evidence that it has
- * touched traffic.  The effect on the traffic itself is not decided here.
+ * fault: the faults of a directed link, and the evidence that they have
+ * affected traffic.  wire/ and packet/ apply them to the traffic.
  */
 #ifndef CMD_PARTSIM_MODEL_FAULT_H
 #define CMD_PARTSIM_MODEL_FAULT_H
@@ -19,60 +19,73 @@ struct fault {
 	enum netctl_mode mode;
 	enum netctl_dist dist;
 	double p;
-	uint64_t seed;			/* that p was drawn with */
-	uint64_t count, used;		/* count 0: no limit */
+	/* The net's seed when the fault was set. */
+	uint64_t seed;
+	/* The limit on hits (0 for none), and the hits so far. */
+	uint64_t count, used;
 	int64_t time_ns, time2_ns;
 	uint64_t number;
-	uint64_t events;		/* reset, half-close: so many */
-	uint64_t effects;		/* since it was set */
-	uint64_t ended;			/* by the verb of this number */
-	int64_t first_ns;		/* of the first */
+	/* How many resets or half-closes were requested. */
+	uint64_t events;
+	/* How often it has affected traffic since it was set. */
+	uint64_t effects;
+	/* The number of the verb that ended it. */
+	uint64_t ended;
+	int64_t first_ns;		/* The time of its first effect. */
 };
 
 extern const char *const fault_names[FAULT_KINDS];
-/* The kind as users see it: an isolation is shown and counted as a cut. */
-enum fault_kind fault_shown_as(enum fault_kind k);
-/* The same for "assert bit", to which all faults of chaos are one. */
-enum fault_kind fault_counted_as(enum fault_kind k);
+/* Return the kind that users see: an isolation is shown as a cut. */
+enum fault_kind fault_shown_as(enum fault_kind kind);
+/* Return the kind for "assert bit", which counts all faults of chaos as one. */
+enum fault_kind fault_counted_as(enum fault_kind kind);
 
-/* The verb at work has begun, changed or ended a fault, or caused an event. */
-void	fault_note_change(struct net *n);
+/* Record that the current verb has changed a fault, for the status. */
+void	fault_note_change(struct net *net);
 /*
- * A new fault: what it touches from now on is its evidence.  One that flaps is
- * set again and again, and begins once.
+ * Start counting the effects of a new fault from zero.  A flap calls this only
+ * once, although it sets its fault many times.
  */
-void	fault_begin(struct net *n, struct link *l, enum fault_kind k);
-/* A new fault that has picked no link is the newest one of them all. */
-void	fault_begin_without_links(struct net *n);
-/* Is it in force just as c says?  Then c sets no new fault. */
-bool	fault_matches(const struct net *n, const struct fault *f,
-	    const struct netctl *c);
-/* Set a fault, or lift these kinds, and let the traffic feel the change. */
-void	fault_set(struct net *n, struct link *l, enum fault_kind k,
-	    const struct netctl *c, struct fault_hits *hits);
-void	fault_lift(struct net *n, struct link *l, unsigned int kinds,
+void	fault_begin(struct net *net, struct link *link, enum fault_kind kind);
+/*
+ * Record a new fault that has selected no link.  Faults that ended earlier then
+ * no longer satisfy "assert bit" on any link.
+ */
+void	fault_begin_without_links(struct net *net);
+/* Is the fault already active with the same settings as in the command? */
+bool	fault_matches(const struct net *net, const struct fault *fault,
+	    const struct netctl *command);
+/* Set a fault, or lift these kinds, and apply the change to the traffic. */
+void	fault_set(struct net *net, struct link *link, enum fault_kind kind,
+	    const struct netctl *command, struct fault_hits *hits);
+void	fault_lift(struct net *net, struct link *link, unsigned int kinds,
 	    struct fault_hits *hits);
 /*
  * The traffic calls these two to change the model.  fault_remove() returns the
  * kinds that the link had.
  */
-void	fault_store(struct net *n, struct link *l, enum fault_kind k,
-	    const struct netctl *c);
-unsigned int fault_remove(struct net *n, struct link *l,
+void	fault_store(struct net *net, struct link *link, enum fault_kind kind,
+	    const struct netctl *command);
+unsigned int fault_remove(struct net *net, struct link *link,
 	    unsigned int kinds);
 
-/* The fault has done something: that is what "assert bit" asks for. */
-void	fault_count_effect(struct net *n, struct link *l, enum fault_kind k);
-/* Add evidence, or with 0 the need for it, for a fault that has no link. */
-void	fault_hit_node(struct net *n, enum fault_kind k, uint64_t effects);
-/* What faults that have ended touched is no evidence of a new one. */
-void	fault_recount(struct net *n, enum fault_kind k);
-/* A reset or half-close begins, and has ended when the verb has. */
-void	fault_record_event(struct net *n, struct link *l, enum fault_kind k);
+/* Count that the fault has affected traffic, which "assert bit" checks. */
+void	fault_count_effect(struct net *net, struct link *link,
+	    enum fault_kind kind);
 /*
- * How often the faults of a link bit, without those that ended before the
- * newest fault was set, by the verb of this number.
+ * Count the effects of a fault that has no link, such as a power cut.  If they
+ * stay at 0, "assert bit" fails.
  */
-uint64_t fault_sum_effects(const struct link *l, uint64_t newest);
+void	fault_hit_node(struct net *net, enum fault_kind kind, uint64_t effects);
+/* Recompute the net's count of effects, leaving out faults that have ended. */
+void	fault_recount(struct net *net, enum fault_kind kind);
+/* Record a reset or half-close, which lasts only as long as its verb. */
+void	fault_record_event(struct net *net, struct link *link,
+	    enum fault_kind kind);
+/*
+ * Return how often the faults of a link have affected traffic.  Faults that had
+ * ended by the verb with the number newest are left out.
+ */
+uint64_t fault_sum_effects(const struct link *link, uint64_t newest);
 
 #endif /* CMD_PARTSIM_MODEL_FAULT_H */

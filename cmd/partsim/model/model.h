@@ -16,10 +16,10 @@
 #include "cmd/partsim/loop/loop.h"
 #include "lib/base/buf.h"
 
-#define LINK_TIMERS	2		/* of one link */
-#define NODE_UNKNOWN	0U		/* index of the node "?" */
+#define LINK_TIMERS	2		/* The timers that one link needs. */
+#define NODE_UNKNOWN	0U		/* The index of the node "?". */
 
-/* What was made, so that nothing else is removed in its place. */
+/* The identity of a file that partsim created, and may therefore remove. */
 struct owned_file {
 	bool created;
 	dev_t dev;
@@ -28,14 +28,18 @@ struct owned_file {
 
 struct process {
 	pid_t pid;
-	int fd;				/* pidfd */
-	int last_fd, child_fd;		/* that it, or a child, called with */
+	int fd;				/* A pidfd of the process. */
+	/*
+	 * The descriptors with which the process, and a descendant, last
+	 * connected to the proxy.  The next search tries them first.
+	 */
+	int last_fd, child_fd;
 	bool paused;
-	/* It stands for its descendants. */
+	/* Signals go to its descendants instead. */
 	bool is_supervisor;
 };
 
-/* This holds all names of a power cut, and the words between them. */
+/* This is enough for the list of the files that a power cut has changed. */
 #define MODEL_UNDONE_LEN	2880
 
 struct node {
@@ -46,7 +50,8 @@ struct node {
 	bool crashed;			/* One of its servers has failed. */
 	bool has_disk;			/* It is ready for a power cut. */
 	bool is_strict;			/* Its disk has --strict. */
-	char undone[MODEL_UNDONE_LEN];	/* What its last power cut changed. */
+	/* The files that its last power cut changed. */
+	char undone[MODEL_UNDONE_LEN];
 	size_t servers_cnt;		/* Commands that "restart" would run. */
 	struct proxy_node *proxy;	/* NULL in a net of hosts. */
 };
@@ -101,7 +106,7 @@ struct net {
 	size_t nodes_cnt;		/* This includes "?". */
 	struct link *links[NETCTL_NODES_MAX + 1][NETCTL_NODES_MAX + 1];
 
-	/* Verbs are numbered from 1, in the order in which they are obeyed. */
+	/* Verbs are numbered from 1, in the order in which they run. */
 	uint64_t verbs;			/* The number of the last verb. */
 	const char *verb;		/* The name of the last verb. */
 	uint64_t changes;		/* How many verbs changed a fault. */
@@ -133,26 +138,39 @@ struct net {
 };
 
 /* links.c */
-struct node *node_find(struct net *n, const char *name);
-/* The link, which is made if it is missing; NULL: no memory. */
-struct link *link_get(struct net *n, unsigned int from, unsigned int to);
-/* For everybody?  Who resets the answers blocks the link as well. */
-bool	link_is_blocked(const struct net *n, const struct link *l);
+struct node *node_find(struct net *net, const char *name);
+/* Return the link, and create it if needed.  NULL means no memory. */
+struct link *link_get(struct net *net, unsigned int from, unsigned int to);
+/*
+ * Is the link blocked for all traffic?  A fault that resets the opposite
+ * direction blocks this one too.
+ */
+bool	link_is_blocked(const struct net *net, const struct link *link);
 /* Do the faults let every connection and packet through? */
-bool	link_is_unblocked(const struct net *n, const struct link *l);
-/* Does a fault of at least this mode block some traffic, or all?  l may be NULL. */
-bool	link_has_block(const struct link *l, enum netctl_mode least, bool all);
+bool	link_is_unblocked(const struct net *net, const struct link *link);
+/*
+ * Does a fault of at least min_mode block some of the link's traffic, or with
+ * entirely all of it?  link may be NULL.
+ */
+bool	link_has_block(const struct link *link, enum netctl_mode min_mode,
+	    bool entirely);
 
 /* owned_files.c */
-/* Remember what has just been made at path; remove it if it is still that. */
-void	owned_file_record(struct owned_file *m, const char *path);
-bool	owned_file_is_at(const struct owned_file *m, const char *path);
-void	owned_file_remove(const struct owned_file *m, const char *path);
+/*
+ * Record a file that was just created, check whether the path still names that
+ * file, and remove it only if so.
+ */
+void	owned_file_record(struct owned_file *file, const char *path);
+bool	owned_file_is_at(const struct owned_file *file, const char *path);
+void	owned_file_remove(const struct owned_file *file, const char *path);
 
 /* process.c */
-int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
-bool	process_is_alive(const struct process *pr);
-int	process_signal(const struct process *pr, int sig);
-void	process_close(struct process *pr);	/* and let it go on */
+/* This fails with ESRCH if the process has exited. */
+int	process_open(pid_t pid, struct process *process);
+
+bool	process_is_alive(const struct process *process);
+int	process_signal(const struct process *process, int sig);
+/* Close the pidfd, and resume the process if it is paused. */
+void	process_close(struct process *process);
 
 #endif /* CMD_PARTSIM_MODEL_MODEL_H */

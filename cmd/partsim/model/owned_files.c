@@ -1,6 +1,6 @@
 /*
- * owned_files: files of which we know that we made them, so that nothing else
- * is removed in their place.
+ * owned_files: remember the files that partsim created, so that it never
+ * removes another file with the same name.
  */
 
 #include <sys/stat.h>
@@ -10,27 +10,27 @@
 #include "model.h"
 
 void
-owned_file_record(struct owned_file *m, const char *path)
+owned_file_record(struct owned_file *file, const char *path)
 {
 	struct stat st;
 
-	m->created = lstat(path, &st) == 0;
-	m->dev = m->created ? st.st_dev : 0;
-	m->ino = m->created ? st.st_ino : 0;
+	file->created = lstat(path, &st) == 0;
+	file->dev = file->created ? st.st_dev : 0;
+	file->ino = file->created ? st.st_ino : 0;
 }
 
 bool
-owned_file_is_at(const struct owned_file *m, const char *path)
+owned_file_is_at(const struct owned_file *file, const char *path)
 {
 	struct stat st;
 
-	return m->created && lstat(path, &st) == 0 && st.st_dev == m->dev &&
-	    st.st_ino == m->ino;
+	return file->created && lstat(path, &st) == 0 &&
+	    st.st_dev == file->dev && st.st_ino == file->ino;
 }
 
 void
-owned_file_remove(const struct owned_file *m, const char *path)
+owned_file_remove(const struct owned_file *file, const char *path)
 {
-	if (owned_file_is_at(m, path) && unlink(path) == -1)
+	if (owned_file_is_at(file, path) && unlink(path) == -1)
 		(void)rmdir(path);
 }

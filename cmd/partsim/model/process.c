@@ -1,4 +1,4 @@
-/* process: a process of a node, held by a descriptor. */
+/* process: watch and signal a process through a pidfd. */
 
 #include <errno.h>
 #include <poll.h>
@@ -11,30 +11,33 @@
 #include "lib/proc/proc.h"
 
 /*
- * Its number may be another's by now.  One that nobody has waited for still takes
- * signals, but has ended.
+ * kill(pid, 0) would not do: the pid may have been reused, and a zombie still
+ * accepts signals.
  */
 bool
-process_is_alive(const struct process *pr)
+process_is_alive(const struct process *process)
 {
-	struct pollfd p = { .fd = pr->fd, .events = POLLIN };
+	struct pollfd exit_event = { .fd = process->fd, .events = POLLIN };
 
-	/* A signal makes it fail, even without a wait: that is no end. */
-	return poll(&p, 1, 0) != 1;
+	/*
+	 * poll(2) can fail with EINTR, which does not mean that the process
+	 * exited.
+	 */
+	return poll(&exit_event, 1, 0) != 1;
 }
 
 int
-process_open(pid_t pid, struct process *pr)
+process_open(pid_t pid, struct process *process)
 {
-	pr->pid = pid;
-	pr->paused = false;
-	pr->is_supervisor = false;
-	pr->last_fd = pr->child_fd = -1;
-	/* A descriptor means this process for ever, a number does not. */
-	pr->fd = sys_pidfd_open(pid);
-	if (pr->fd == -1 || process_is_alive(pr))
-		return pr->fd == -1 ? -1 : 0;
-	close(pr->fd);
+	process->pid = pid;
+	process->paused = false;
+	process->is_supervisor = false;
+	process->last_fd = process->child_fd = -1;
+	/* Unlike a pid, a pidfd never comes to mean another process. */
+	process->fd = sys_pidfd_open(pid);
+	if (process->fd == -1 || process_is_alive(process))
+		return process->fd == -1 ? -1 : 0;
+	close(process->fd);
 	errno = ESRCH;
 	return -1;
 }
@@ -56,24 +59,24 @@ stop_threads(pid_t pid)
 }
 
 int
-process_signal(const struct process *pr, int sig)
+process_signal(const struct process *process, int sig)
 {
 	/* The kernel would report success, and drop the signal. */
-	if (pr->pid == 1 && sig != SIGCONT) {
+	if (process->pid == 1 && sig != SIGCONT) {
 		errno = EPERM;
 		return -1;
 	}
-	if (sys_pidfd_send_signal(pr->fd, sig) == -1)
+	if (sys_pidfd_send_signal(process->fd, sig) == -1)
 		return -1;
 	if (sig == SIGSTOP)
-		stop_threads(pr->pid);
+		stop_threads(process->pid);
 	return 0;
 }
 
 void
-process_close(struct process *pr)
+process_close(struct process *process)
 {
-	if (pr->paused)
-		(void)process_signal(pr, SIGCONT);
-	close(pr->fd);
+	if (process->paused)
+		(void)process_signal(process, SIGCONT);
+	close(process->fd);
 }

@@ -1,7 +1,8 @@
 /*
- * rand: SplitMix64 over the parts of a key.  What needs a logarithm or a
- * root computes it here with the four operations, which give the same bits
- * everywhere; libm promises no such thing.
+ * rand: hash a key into random numbers with SplitMix64.
+ *
+ * Logarithms and roots are computed with basic arithmetic, which gives the same
+ * bits on every machine.  libm does not promise that.
  */
 
 #include "rand.h"
@@ -13,7 +14,7 @@
 #define DELAY_MAX_NS	((double)(INT64_C(3600) * NUM_NS_PER_S))
 
 static uint64_t
-mix(uint64_t z)
+mix_bits(uint64_t z)
 {
 	z += UINT64_C(0x9e3779b97f4a7c15);
 	z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
@@ -24,13 +25,13 @@ mix(uint64_t z)
 struct rand_key
 rand_from_seed(uint64_t seed)
 {
-	return (struct rand_key){ mix(seed) };
+	return (struct rand_key){ mix_bits(seed) };
 }
 
 struct rand_key
 rand_mix_number(struct rand_key key, uint64_t n)
 {
-	return (struct rand_key){ mix(key.state ^ mix(n)) };
+	return (struct rand_key){ mix_bits(key.state ^ mix_bits(n)) };
 }
 
 struct rand_key
@@ -39,14 +40,14 @@ rand_mix_text(struct rand_key key, const char *text)
 	uint64_t len = 0;
 
 	for (; *text != '\0'; text++, len++)
-		key.state = mix(key.state ^ (unsigned char)*text);
+		key.state = mix_bits(key.state ^ (unsigned char)*text);
 	return rand_mix_number(key, len);
 }
 
 uint64_t
 rand_draw_bits(struct rand_key key)
 {
-	return mix(key.state);
+	return mix_bits(key.state);
 }
 
 double
@@ -58,15 +59,15 @@ rand_draw_unit(struct rand_key key)
 uint64_t
 rand_draw_below(struct rand_key key, uint64_t n)
 {
-	/* The bias of a 64-bit modulus is of no account for small n. */
+	/* The modulo bias of a 64-bit number is negligible for a small n. */
 	return rand_draw_bits(key) % n;
 }
 
-/* ln v for 0 < v <= 1. */
+/* Return the natural logarithm of v, where 0 < v <= 1. */
 static double
 natural_log(double v)
 {
-	double t, square, power, sum = 0;
+	double ratio, square, power, sum = 0;
 	uint64_t bits;
 	int exponent;
 
@@ -75,9 +76,9 @@ natural_log(double v)
 	exponent = (int)(bits >> 52 & 0x7ff) - 1023;
 	bits = (bits & UINT64_C(0xfffffffffffff)) | UINT64_C(1023) << 52;
 	memcpy(&v, &bits, sizeof(v));
-	/* ln m = 2 artanh((m - 1) / (m + 1)), its argument below a third. */
-	power = t = (v - 1) / (v + 1);
-	square = t * t;
+	/* Sum the series of ln m = 2 artanh((m - 1) / (m + 1)). */
+	power = ratio = (v - 1) / (v + 1);
+	square = ratio * ratio;
 	for (int k = 1; k < 30; k += 2) {
 		sum += power / k;
 		power *= square;
@@ -91,7 +92,7 @@ cube_root(double v)
 {
 	double root = 1, scale = 1;
 
-	/* v is 2^-53 at least, so 18 times are enough. */
+	/* v is at least 2^-53, so 18 steps scale it up to 1/8 or more. */
 	for (int i = 0; i < 18 && v < 0.125; i++) {
 		v *= 8;
 		scale /= 2;
@@ -101,9 +102,9 @@ cube_root(double v)
 	return root * scale;
 }
 
-/* Twelve uniform numbers have variance one in sum: bell enough. */
+/* The sum of twelve uniform numbers is nearly normal, with variance 1. */
 static double
-bell(struct rand_key key)
+draw_normal(struct rand_key key)
 {
 	double sum = -6;
 
@@ -116,40 +117,43 @@ int64_t
 rand_draw_delay(struct rand_key key, int64_t base_ns, int64_t jitter_ns,
     enum netctl_dist dist)
 {
-	double base = (double)base_ns, jitter = (double)jitter_ns, d = base;
-	double u = rand_draw_unit(key);
+	double base = (double)base_ns, jitter = (double)jitter_ns, delay = base;
+	double uniform = rand_draw_unit(key);
 
 	switch (dist) {
 	case NETCTL_CONSTANT:
 		break;
 	case NETCTL_UNIFORM:
-		d = base + jitter * (2 * u - 1);
+		delay = base + jitter * (2 * uniform - 1);
 		break;
 	case NETCTL_NORMAL:
-		d = base + jitter * bell(key);
+		delay = base + jitter * draw_normal(key);
 		break;
 	case NETCTL_EXP:
-		d = base - jitter * natural_log(1 - u);
+		delay = base - jitter * natural_log(1 - uniform);
 		break;
 	case NETCTL_PARETO:
-		/* Lomax with shape 3: mean scale / 2. */
-		d = base + 2 * jitter * (1 / cube_root(1 - u) - 1);
+		/*
+		 * This is a Lomax distribution of shape 3, whose mean is half
+		 * its scale.
+		 */
+		delay = base + 2 * jitter * (1 / cube_root(1 - uniform) - 1);
 		break;
 	}
-	if (!(d > 0))
+	if (!(delay > 0))
 		return 0;
-	return d > DELAY_MAX_NS ? (int64_t)DELAY_MAX_NS : (int64_t)d;
+	return delay > DELAY_MAX_NS ? (int64_t)DELAY_MAX_NS : (int64_t)delay;
 }
 
 void
 rand_shuffle(struct rand_key key, size_t *index, size_t n)
 {
-	size_t i, j, t;
+	size_t i, j, swapped;
 
 	for (i = n; i > 1; i--) {
 		j = rand_draw_below(rand_mix_number(key, i), i);
-		t = index[i - 1];
+		swapped = index[i - 1];
 		index[i - 1] = index[j];
-		index[j] = t;
+		index[j] = swapped;
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * rand: decisions that can be repeated.
+ * rand: random decisions that the same seed repeats.
  *
  * Source:  SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom
  *          number generators", OOPSLA 2014) as a hash of the whole key.
@@ -18,20 +18,20 @@ struct rand_key {
 	uint64_t state;
 };
 
-/* A key begins with the seed; each link_rand_* adds a part to it. */
+/* Build a key: start with the seed, then mix in texts and numbers. */
 struct rand_key rand_from_seed(uint64_t seed);
 struct rand_key rand_mix_text(struct rand_key key, const char *text);
 struct rand_key rand_mix_number(struct rand_key key, uint64_t n);
 
-/* What the key says: 64 bits, [0, 1), [0, n) (n > 0). */
+/* Draw from a key: 64 bits, a real in [0, 1), or an integer in [0, n). */
 uint64_t	rand_draw_bits(struct rand_key key);
 double		rand_draw_unit(struct rand_key key);
 uint64_t	rand_draw_below(struct rand_key key, uint64_t n);
 
 /*
- * A delay around base_ns, never negative, at most an hour: jitter_ns is the
- * half width (uniform), the deviation (normal), the mean of what is added
- * (exp, pareto with shape 3).
+ * Draw a delay around base_ns, between 0 and an hour.  jitter_ns is the half
+ * width for uniform, the standard deviation for normal, and the mean of the
+ * added delay for exp and pareto.
  */
 int64_t	rand_draw_delay(struct rand_key key, int64_t base_ns,
 	    int64_t jitter_ns, enum netctl_dist dist);

@@ -1,4 +1,4 @@
-/* socket_diag: see socket_diag.h. */
+/* socket_diag: query sockets over netlink, or read their table in /proc. */
 
 #include "socket_diag.h"
 
@@ -80,7 +80,7 @@ on_answer(const struct nlmsghdr *message, void *arg)
 }
 
 static int
-exchange(int diag_fd, struct request *request)
+send_and_receive(int diag_fd, struct request *request)
 {
 	_Alignas(struct nlmsghdr) char buffer[32768];
 	struct nlmsghdr *message = mnl_nlmsg_put_header(buffer);
@@ -122,7 +122,7 @@ ask_kernel(struct request *request)
 
 	if (diag_fd == -1)
 		return -1;
-	rc = exchange(diag_fd, request);
+	rc = send_and_receive(diag_fd, request);
 	errnum = errno;
 	close(diag_fd);
 	errno = errnum;
@@ -216,7 +216,7 @@ diag_each_unix_in(int diag_fd, uint32_t states, diag_unix_visitor *visit,
 {
 	struct request request = make_unix_request(states, visit, arg);
 
-	return exchange(diag_fd, &request);
+	return send_and_receive(diag_fd, &request);
 }
 
 /* --- the table in /proc -------------------------------------------------- */

@@ -1,6 +1,5 @@
 /*
- * socket_diag: what the kernel tells about the sockets of this network
- * namespace.
+ * socket_diag: list, find and abort the sockets of a network namespace.
  *
  * Source:  sock_diag(7); proc(5) for /proc/net/tcp.
  * Errors:  0, or -1 with errno.  A kernel may lack sock_diag for any family;
@@ -56,10 +55,13 @@ int	diag_open(void);
 int	diag_each_unix_in(int diag_fd, uint32_t states,
 	    diag_unix_visitor *visit, void *arg);
 
-/* Complete a socket of which the family, addresses and ports are set. */
+/* Look a socket up by its family, addresses and ports, and fill in the rest. */
 int	diag_find_tcp(struct inet_diag_msg *socket);
 
-/* Abort a socket that diag_each_tcp() has shown.  ENOENT, ESTALE: it ended. */
+/*
+ * Abort a socket that diag_each_tcp() has listed.  ENOENT and ESTALE mean that
+ * it no longer exists.
+ */
 int	diag_destroy_tcp(const struct inet_diag_msg *socket);
 
 #endif /* PARTSIM_MODEL_SOCKET_DIAG_H */
