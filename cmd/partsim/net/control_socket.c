@@ -1,7 +1,9 @@
 /*
- * control_socket: connections that bring verbs.  The next line of one is read
- * only when its last answer has been taken, so one that never reads costs
- * nothing but itself; the idlest makes room when there are too many.
+ * control_socket: serve the clients that send verbs.
+ *
+ * A client's next line runs only after its previous answer has been sent, so a
+ * client that never reads holds up only itself.  If there are too many clients,
+ * the one that has been idle longest is disconnected.
  */
 
 #include <sys/epoll.h>
@@ -13,147 +15,165 @@
 #include "lib/base/exits.h"
 #include "lib/os/sock.h"
 
-#define LINES_MAX	64U		/* of one source in a turn */
+/* The lines that one client may run in a turn. */
+#define LINES_MAX	64U
 
-/* Ask for what can be used: room for answers, or else lines. */
+/*
+ * Wait for room to write if an answer is pending, and otherwise for more lines.
+ */
 static void
-source_watch(struct source *s)
+update_epoll_events(struct source *source)
 {
-	uint32_t events = s->out.len > 0 ? EPOLLOUT : s->at_eof ||
-	    s->in.len - s->in_off >= (size_t)2 * NETCTL_LINE_MAX ? 0 : EPOLLIN;
+	uint32_t events = source->out.len > 0 ? EPOLLOUT : source->at_eof ||
+	    source->in.len - source->in_off >= (size_t)2 * NETCTL_LINE_MAX ? 0 :
+	    EPOLLIN;
 
-	if (events == s->events)
+	if (events == source->events)
 		return;
-	s->events = events;
-	(void)loop_rewatch(s->net->loop.controls, s->fd, &s->watch, events);
+	source->events = events;
+	(void)loop_rewatch(source->net->loop.controls, source->fd,
+	    &source->watch, events);
 }
 
 static void
-control_again(struct net *n, void *arg)
+on_resume_timer(struct net *net, void *arg)
 {
-	(void)n;
+	(void)net;
 	source_run(arg);
 }
 
 static void
-run_later(struct source *s)
+resume_next_turn(struct source *source)
 {
-	s->timer.fire = control_again;
-	s->timer.arg = s;
-	timer_arm(&s->net->loop, &s->timer, s->net->loop.now_ns);
+	source->timer.fire = on_resume_timer;
+	source->timer.arg = source;
+	timer_arm(&source->net->loop, &source->timer, source->net->loop.now_ns);
 }
 
-/* Obey what has come; false when the source is done with. */
+/* Run the lines that have arrived.  Return false if the client is finished. */
 static bool
-control_run(struct source *s)
+run_client_lines(struct source *source)
 {
 	char line[NETCTL_LINE_MAX];
 	unsigned int lines = 0;
-	int r;
+	int rc;
 
-	if (!source_flush(s))
+	if (!source_flush(source))
 		return false;
-	source_watch(s);
-	while (!s->waiting && s->out.len == 0 && !s->closing) {
+	update_epoll_events(source);
+	while (!source->waiting && source->out.len == 0 && !source->closing) {
 		if (lines++ == LINES_MAX) {
-			run_later(s);
+			resume_next_turn(source);
 			return true;
 		}
-		if ((r = source_read_line(s, line)) == 0)
+		if ((rc = source_read_line(source, line)) == 0)
 			break;
-		if (r == -1) {
-			(void)buf_printf(&s->out, "err %d a line of more than "
-			    "%d bytes\n", EX_DATAERR, NETCTL_LINE_MAX - 1);
-			s->closing = true;
+		if (rc == -1) {
+			(void)buf_printf(&source->out,
+			    "err %d a line of more than " "%d bytes\n",
+			    EX_DATAERR, NETCTL_LINE_MAX - 1);
+			source->closing = true;
 		} else {
-			(void)net_run_line(s->net, line, s, &s->out);
+			(void)net_run_line(source->net, line, source,
+			    &source->out);
 		}
-		if (!source_flush(s))
+		if (!source_flush(source))
 			return false;
 	}
-	source_watch(s);
-	if (s->out.len > 0)
+	update_epoll_events(source);
+	if (source->out.len > 0)
 		return true;
-	return !s->closing && (s->waiting || !s->at_eof || s->in.len > 0);
+	return !source->closing &&
+	    (source->waiting || !source->at_eof || source->in.len > 0);
 }
 
 static void
-control_event(struct net *n, struct watch *w, uint32_t events)
+on_client_event(struct net *net, struct watch *watch, uint32_t events)
 {
-	struct source *s = w->owner;
+	struct source *source = watch->owner;
 	char bytes[4096];
-	ssize_t r;
+	ssize_t rc;
 
-	s->used_ns = n->loop.now_ns;
+	source->used_ns = net->loop.now_ns;
 	if (events & (EPOLLHUP | EPOLLERR)) {
-		/* Gone both ways: nobody is there to answer. */
+		/*
+		 * The client has closed its socket, so it cannot be answered.
+		 */
 		if (!(events & EPOLLIN)) {
-			source_free(n, s);
+			source_free(net, source);
 			return;
 		}
 	}
 	if (events & EPOLLIN) {
-		r = recv(s->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
-		/* Half a line must not pass for a whole one. */
-		if (r > 0 && buf_put(&s->in, bytes, (size_t)r) == -1)
-			r = -1;
-		if (r == -1 && errno != EAGAIN && errno != EINTR) {
-			source_free(n, s);
+		rc = recv(source->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+		/*
+		 * Disconnect if memory runs out, so that no part of a line is
+		 * run.
+		 */
+		if (rc > 0 && buf_put(&source->in, bytes, (size_t)rc) == -1)
+			rc = -1;
+		if (rc == -1 && errno != EAGAIN && errno != EINTR) {
+			source_free(net, source);
 			return;
 		}
-		if (r == 0)
-			s->at_eof = true;
+		if (rc == 0)
+			source->at_eof = true;
 	}
-	source_run(s);
+	source_run(source);
 }
 
-/* The one that has been silent for longest and waits for nothing. */
+/* Disconnect the client that has been idle longest, except those in a wait. */
 static void
-evict(struct net *n)
+evict_idlest_client(struct net *net)
 {
 	struct source *oldest = NULL;
 
-	for (struct source *s = n->ctl->sources; s != NULL; s = s->next)
-		if (s->fd != -1 && !s->waiting &&
-		    (oldest == NULL || s->used_ns <= oldest->used_ns))
-			oldest = s;
+	for (struct source *source = net->ctl->sources; source != NULL;
+	    source = source->next)
+		if (source->fd != -1 && !source->waiting &&
+		    (oldest == NULL || source->used_ns <= oldest->used_ns))
+			oldest = source;
 	if (oldest != NULL)
-		source_free(n, oldest);
+		source_free(net, oldest);
 }
 
 void
-control_accept_clients(struct net *n, struct watch *w, uint32_t events)
+control_accept_clients(struct net *net, struct watch *watch, uint32_t events)
 {
 	static const char denied[] = "err 77 not your net\n";
-	struct source *s;
-	bool took = false;
+	struct source *source;
+	bool accepted = false;
 	int fd;
 
-	(void)w;
+	(void)watch;
 	(void)events;
-	while ((fd = sock_accept(n->ctl->listener)) != -1) {
-		took = true;
+	while ((fd = sock_accept(net->ctl->listener)) != -1) {
+		accepted = true;
 		if (sock_check(fd, false, NULL) == -1) {
 			(void)send(fd, denied, sizeof(denied) - 1,
 			    MSG_NOSIGNAL | MSG_DONTWAIT);
 			close(fd);
 			continue;
 		}
-		if (n->clients_cnt == CONTROL_CLIENTS_MAX)
-			evict(n);
-		if (n->clients_cnt == CONTROL_CLIENTS_MAX ||
-		    (s = source_new(n, fd, control_run)) == NULL) {
+		if (net->clients_cnt == CONTROL_CLIENTS_MAX)
+			evict_idlest_client(net);
+		if (net->clients_cnt == CONTROL_CLIENTS_MAX ||
+		    (source = source_new(net, fd, run_client_lines)) == NULL) {
 			close(fd);
 			continue;
 		}
-		n->clients_cnt++;
-		s->watch = (struct watch){ .event = control_event,
-		    .owner = s };
-		s->events = EPOLLIN;
-		if (loop_watch(n->loop.controls, fd, &s->watch, EPOLLIN) == -1)
-			source_free(n, s);
+		net->clients_cnt++;
+		source->watch = (struct watch){ .event = on_client_event,
+		    .owner = source };
+		source->events = EPOLLIN;
+		if (loop_watch(net->loop.controls, fd, &source->watch,
+		    EPOLLIN) == -1)
+			source_free(net, source);
 	}
-	/* Out of descriptors, accept(2) fails even when nobody else calls. */
-	if (!took && errno != EAGAIN)
-		evict(n);
+	/*
+	 * Without a free descriptor, accept(2) fails even if no client is
+	 * waiting.  So make room only if none was accepted.
+	 */
+	if (!accepted && errno != EAGAIN)
+		evict_idlest_client(net);
 }

@@ -1,6 +1,6 @@
 /*
- * drain: taking a net down.  Its faults end first, so that what they held is
- * delivered.
+ * drain: prepare a net for shutdown.  All faults are lifted first, so that the
+ * bytes that they held are delivered.
  */
 
 #include <signal.h>
@@ -8,48 +8,50 @@
 #include "inside.h"
 
 static void
-lift_all(struct net *n)
+lift_all_faults(struct net *net)
 {
-	struct fault_hits h = { 0 };
+	struct fault_hits hits = { 0 };
 	struct answer ignored = { 0 };
-	struct link *l;
+	struct link *link;
 
-	chaos_stop(n, NULL);
-	sched_free_all(n);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (n->traffic->is_paused(n, n->nodes[i]))
-			(void)node_signal(n, n->nodes[i], SIGCONT, &ignored);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++) {
-			if ((l = n->links[i][j]) == NULL)
+	chaos_stop(net, NULL);
+	sched_free_all(net);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		if (net->traffic->is_paused(net, net->nodes[i]))
+			(void)node_signal(net, net->nodes[i], SIGCONT,
+			    &ignored);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		for (size_t j = 0; j < net->nodes_cnt; j++) {
+			if ((link = net->links[i][j]) == NULL)
 				continue;
-			flap_stop(n, l);
-			fault_lift(n, l, FAULT_BIT(FAULT_KINDS) - 1, &h);
+			flap_stop(net, link);
+			fault_lift(net, link, FAULT_BIT(FAULT_KINDS) - 1,
+			    &hits);
 		}
 }
 
 /*
- * That no line is scheduled any more is not what somebody waited for; nor must
- * the scenario go on, and break what is being delivered.
+ * Drop the sources that wait.  Otherwise clearing the schedule would satisfy a
+ * "wait idle", and the scenario could go on to set new faults.
  */
 static void
-end_waits(struct net *n)
+cancel_waits(struct net *net)
 {
-	struct source *s, *next;
+	struct source *source, *next;
 
-	for (s = n->ctl->sources; s != NULL; s = next) {
-		next = s->next;
-		if (s->waiting)
-			source_free(n, s);
+	for (source = net->ctl->sources; source != NULL; source = next) {
+		next = source->next;
+		if (source->waiting)
+			source_free(net, source);
 	}
 }
 
 void
-net_drain(struct net *n, struct mono deadline)
+net_drain(struct net *net, struct mono deadline)
 {
-	end_waits(n);
-	lift_all(n);
-	n->ctl->draining = true;
-	if (n->traffic->drain != NULL)
-		n->traffic->drain(n, net_step, deadline);
+	cancel_waits(net);
+	lift_all_faults(net);
+	net->ctl->draining = true;
+	if (net->traffic->drain != NULL)
+		net->traffic->drain(net, net_step, deadline);
 }

@@ -1,6 +1,6 @@
 /*
- * line_source: where lines come from: a control connection, or a scenario.  Its
- * run() obeys what has come.
+ * line_source: buffer the lines and answers of a control connection or
+ * scenario.
  */
 
 #include <sys/socket.h>
@@ -15,100 +15,102 @@
 #define SOURCE_TIMERS	2
 
 struct source *
-source_new(struct net *n, int fd, bool (*run)(struct source *s))
+source_new(struct net *net, int fd, bool (*run)(struct source *source))
 {
-	struct source *s;
+	struct source *source;
 
-	if (timers_reserve(&n->loop, SOURCE_TIMERS) == -1)
+	if (timers_reserve(&net->loop, SOURCE_TIMERS) == -1)
 		return NULL;
-	if ((s = calloc(1, sizeof(*s))) == NULL) {
-		timers_release(&n->loop, SOURCE_TIMERS);
+	if ((source = calloc(1, sizeof(*source))) == NULL) {
+		timers_release(&net->loop, SOURCE_TIMERS);
 		return NULL;
 	}
-	s->net = n;
-	s->fd = fd;
-	s->lookup_fd = -1;
-	s->run = run;
-	s->base_ns = s->used_ns = loop_now(&n->loop);
-	if ((s->next = n->ctl->sources) != NULL)
-		s->next->prev = s;
-	n->ctl->sources = s;
-	return s;
+	source->net = net;
+	source->fd = fd;
+	source->lookup_fd = -1;
+	source->run = run;
+	source->base_ns = source->used_ns = loop_now(&net->loop);
+	if ((source->next = net->ctl->sources) != NULL)
+		source->next->prev = source;
+	net->ctl->sources = source;
+	return source;
 }
 
 void
-source_free(struct net *n, struct source *s)
+source_free(struct net *net, struct source *source)
 {
-	timer_disarm(&n->loop, &s->timer);
-	timer_disarm(&n->loop, &s->within);
-	timers_release(&n->loop, SOURCE_TIMERS);
-	if (n->ctl->sources == s)
-		n->ctl->sources = s->next;
+	timer_disarm(&net->loop, &source->timer);
+	timer_disarm(&net->loop, &source->within);
+	timers_release(&net->loop, SOURCE_TIMERS);
+	if (net->ctl->sources == source)
+		net->ctl->sources = source->next;
 	else
-		s->prev->next = s->next;
-	if (s->next != NULL)
-		s->next->prev = s->prev;
-	if (s->fd != -1) {
-		loop_unwatch(n->loop.controls, s->fd);
-		close(s->fd);
-		n->clients_cnt--;
+		source->prev->next = source->next;
+	if (source->next != NULL)
+		source->next->prev = source->prev;
+	if (source->fd != -1) {
+		loop_unwatch(net->loop.controls, source->fd);
+		close(source->fd);
+		net->clients_cnt--;
 	}
-	if (s->lookup_fd != -1)
-		close(s->lookup_fd);
-	if (n->ctl->scenario == s) {
-		n->ctl->scenario = NULL;
-		if (n->ctl->state == NET_RUNNING)
-			n->ctl->state = NET_IDLE;
+	if (source->lookup_fd != -1)
+		close(source->lookup_fd);
+	if (net->ctl->scenario == source) {
+		net->ctl->scenario = NULL;
+		if (net->ctl->state == NET_RUNNING)
+			net->ctl->state = NET_IDLE;
 	}
-	buf_release(&s->in);
-	buf_release(&s->out);
-	free(s->wait);
-	free(s);
+	buf_release(&source->in);
+	buf_release(&source->out);
+	free(source->wait);
+	free(source);
 }
 
 /*
- * Whoever says quit is answered when another net may come up: net_close()
- * sends what is held back here.
+ * After quit, answers are held back until net_close() has unlocked the
+ * directory.  The client can then start another net at once.
  */
 bool
-source_flush(struct source *s)
+source_flush(struct source *source)
 {
-	ssize_t w;
+	ssize_t sent;
 
-	if (s->net->ctl->state == NET_QUIT && s->net->ctl->dir_fd != -1)
+	if (source->net->ctl->state == NET_QUIT &&
+	    source->net->ctl->dir_fd != -1)
 		return true;
-	while (s->out_off < s->out.len) {
-		w = send(s->fd, s->out.data + s->out_off,
-		    s->out.len - s->out_off, MSG_NOSIGNAL | MSG_DONTWAIT);
-		if (w == -1 && errno == EINTR)
+	while (source->out_off < source->out.len) {
+		sent = send(source->fd, source->out.data + source->out_off,
+		    source->out.len - source->out_off,
+		    MSG_NOSIGNAL | MSG_DONTWAIT);
+		if (sent == -1 && errno == EINTR)
 			continue;
-		if (w == -1 && errno == EAGAIN)
+		if (sent == -1 && errno == EAGAIN)
 			break;
-		if (w <= 0)
+		if (sent <= 0)
 			return false;
-		s->out_off += (size_t)w;
+		source->out_off += (size_t)sent;
 	}
-	if (s->out_off == s->out.len) {
-		s->out_off = 0;
-		if (s->out.cap > NETCTL_LINE_MAX)
-			buf_release(&s->out);
-		s->out.len = 0;
+	if (source->out_off == source->out.len) {
+		source->out_off = 0;
+		if (source->out.cap > NETCTL_LINE_MAX)
+			buf_release(&source->out);
+		source->out.len = 0;
 	}
 	return true;
 }
 
 int
-source_read_line(struct source *s, char line[NETCTL_LINE_MAX])
+source_read_line(struct source *source, char line[NETCTL_LINE_MAX])
 {
-	const unsigned char *from = s->in.data + s->in_off, *nl;
-	size_t left = s->in.len - s->in_off, len;
+	const unsigned char *from = source->in.data + source->in_off, *newline;
+	size_t left = source->in.len - source->in_off, len;
 
 	if (left == 0)
 		return 0;
-	nl = memchr(from, '\n', left);
-	if (nl == NULL && !s->at_eof)
+	newline = memchr(from, '\n', left);
+	if (newline == NULL && !source->at_eof)
 		return left >= NETCTL_LINE_MAX ? -1 : 0;
-	len = nl != NULL ? (size_t)(nl - from) : left;
+	len = newline != NULL ? (size_t)(newline - from) : left;
 	if (len >= NETCTL_LINE_MAX)
 		return -1;
 	/* A NUL would hide the rest of the line from the parser. */
@@ -116,53 +118,55 @@ source_read_line(struct source *s, char line[NETCTL_LINE_MAX])
 		if ((line[i] = (char)from[i]) == '\0')
 			line[i] = '\001';
 	line[len] = '\0';
-	s->in_off += nl != NULL ? len + 1 : len;
-	if (s->in_off >= s->in.len / 2) {
-		buf_drop(&s->in, s->in_off);
-		s->in_off = 0;
+	source->in_off += newline != NULL ? len + 1 : len;
+	if (source->in_off >= source->in.len / 2) {
+		buf_drop(&source->in, source->in_off);
+		source->in_off = 0;
 	}
 	return 1;
 }
 
 int
-source_unread(struct source *s, const char *line)
+source_unread(struct source *source, const char *line)
 {
-	size_t rest_len = s->in.len - s->in_off;
+	size_t rest_len = source->in.len - source->in_off;
 	struct buf in = { 0 };
 
 	if (buf_printf(&in, "%s\n", line) == -1 ||
-	    buf_put(&in, s->in.data + s->in_off, rest_len) == -1) {
+	    buf_put(&in, source->in.data + source->in_off, rest_len) == -1) {
 		buf_release(&in);
 		return -1;
 	}
-	buf_release(&s->in);
-	s->in = in;
-	s->in_off = 0;
-	if (s->line_no > 0)
-		s->line_no--;
+	buf_release(&source->in);
+	source->in = in;
+	source->in_off = 0;
+	if (source->line_no > 0)
+		source->line_no--;
 	return 0;
 }
 
 void
-source_run(struct source *s)
+source_run(struct source *source)
 {
-	if (!s->run(s))
-		source_free(s->net, s);
+	if (!source->run(source))
+		source_free(source->net, source);
 }
 
 void
-source_free_all(struct net *n)
+source_free_all(struct net *net)
 {
-	struct source *s;
+	struct source *source;
 
-	while ((s = n->ctl->sources) != NULL) {
-		if (s->quits && s->out.len > 0 && n->cut_short > 0) {
-			s->out.len--;		/* the newline */
-			(void)buf_printf(&s->out, " cut-short=%zu\n",
-			    n->cut_short);
+	while ((source = net->ctl->sources) != NULL) {
+		if (source->quits && source->out.len > 0 &&
+		    net->cut_short > 0) {
+			/* Remove the newline. */
+			source->out.len--;
+			(void)buf_printf(&source->out, " cut-short=%zu\n",
+			    net->cut_short);
 		}
-		if (s->fd != -1)
-			(void)source_flush(s);
-		source_free(n, s);
+		if (source->fd != -1)
+			(void)source_flush(source);
+		source_free(net, source);
 	}
 }

@@ -1,7 +1,8 @@
 /*
- * net: what was made is remembered, and removed at the end if it is still
- * as it was made; a lock on the directory keeps nets apart, and the kernel
- * lets go of it whatever happens.
+ * net: open, run and close a net.
+ *
+ * A lock on the directory keeps other nets out; the kernel releases it even
+ * after a crash.  At the end, the net removes only the files that it created.
  */
 
 #include "net.h"
@@ -23,308 +24,314 @@
 #include "lib/base/num.h"
 #include "lib/os/sock.h"
 
-#define NET_TIMERS	2		/* chaos, scan */
+/* One timer is for chaos, and one scans the nodes' directories. */
+#define NET_TIMERS	2
 
-/* Remove sockets in one to/ that nobody listens on any more. */
+/* Remove the sockets in a node's to/ directory on which nobody listens. */
 static void
-sweep_to(const char *path)
+remove_stale_sockets(const char *path)
 {
-	struct dirent *de;
+	struct dirent *entry;
 	struct stat st;
 	char *sock;
-	DIR *d;
+	DIR *listing;
 
-	if ((d = opendir(path)) == NULL)
+	if ((listing = opendir(path)) == NULL)
 		return;
-	while ((de = readdir(d)) != NULL) {
-		if (fstatat(dirfd(d), de->d_name, &st, AT_SYMLINK_NOFOLLOW) ==
-		    -1 || !S_ISSOCK(st.st_mode))
+	while ((entry = readdir(listing)) != NULL) {
+		if (fstatat(dirfd(listing), entry->d_name, &st,
+		    AT_SYMLINK_NOFOLLOW) == -1 || !S_ISSOCK(st.st_mode))
 			continue;
-		sock = net_build_path(path, de->d_name, NULL, NULL, NULL);
+		sock = net_build_path(path, entry->d_name, NULL, NULL, NULL);
 		if (sock != NULL && sock_probe(sock) == 0)
-			(void)unlinkat(dirfd(d), de->d_name, 0);
+			(void)unlinkat(dirfd(listing), entry->d_name, 0);
 		free(sock);
 	}
-	closedir(d);
+	closedir(listing);
 }
 
-/* What a killed net left behind. */
+/* Remove the sockets that a killed net has left in the directory. */
 static void
-sweep(const char *dir)
+clean_up_after_crash(const char *dir)
 {
-	struct dirent *de;
+	struct dirent *entry;
 	char *to;
-	DIR *d;
+	DIR *listing;
 
-	if ((d = opendir(dir)) == NULL)
+	if ((listing = opendir(dir)) == NULL)
 		return;
-	while ((de = readdir(d)) != NULL) {
-		if (!netctl_name_ok(de->d_name))
+	while ((entry = readdir(listing)) != NULL) {
+		if (!netctl_name_ok(entry->d_name))
 			continue;
-		if ((to = net_build_path(dir, de->d_name, "to", NULL,
+		if ((to = net_build_path(dir, entry->d_name, "to", NULL,
 		    NULL)) == NULL)
 			break;
-		sweep_to(to);
+		remove_stale_sockets(to);
 		free(to);
 	}
-	closedir(d);
+	closedir(listing);
 }
 
-/* The directory, and nobody else in it. */
+/* This fails with EBUSY if another net has the directory. */
 static int
-open_dir(struct net *n, const char *dir)
+open_and_lock_dir(struct net *net, const char *dir)
 {
-	struct control *ctl = n->ctl;
+	struct control *ctl = net->ctl;
 
 	if ((ctl->dir = strdup(dir)) == NULL ||
 	    (ctl->dir_fd = open_or_make_dir(dir, &ctl->owned_dir)) == -1)
 		return -1;
 	if (flock(ctl->dir_fd, LOCK_EX | LOCK_NB) == 0)
 		return 0;
-	ctl->owned_dir.created = false;	/* others are in it */
+	/* Another net may be using the directory, so never remove it. */
+	ctl->owned_dir.created = false;
 	if (errno == EWOULDBLOCK)
 		errno = EBUSY;
 	return -1;
 }
 
-/* The socket by which verbs come. */
 static int
-open_listener(struct net *n)
+open_control_socket(struct net *net)
 {
-	char *path = net_build_path(n->ctl->dir, "control", NULL, NULL, NULL);
+	char *path = net_build_path(net->ctl->dir, "control", NULL, NULL, NULL);
 	int saved;
 
 	if (path == NULL)
 		return -1;
-	n->ctl->listener = sock_listen(path, 0600);
+	net->ctl->listener = sock_listen(path, 0600);
 	saved = errno == EADDRINUSE ? EBUSY : errno;
-	if (n->ctl->listener != -1)
-		owned_file_record(&n->ctl->owned_control, path);
+	if (net->ctl->listener != -1)
+		owned_file_record(&net->ctl->owned_control, path);
 	free(path);
 	errno = saved;
-	n->loop.control_watch.event = control_accept_clients;
-	return n->ctl->listener == -1 ? -1 : loop_watch(n->loop.controls,
-	    n->ctl->listener, &n->loop.control_watch, EPOLLIN);
+	net->loop.control_watch.event = control_accept_clients;
+	return net->ctl->listener == -1 ? -1 : loop_watch(net->loop.controls,
+	    net->ctl->listener, &net->loop.control_watch, EPOLLIN);
 }
 
 static struct net *
-net_new(void)
+allocate_net(void)
 {
-	struct net *n = calloc(1, sizeof(*n));
+	struct net *net = calloc(1, sizeof(*net));
 
-	if (n == NULL || (n->ctl = calloc(1, sizeof(*n->ctl))) == NULL) {
-		free(n);
+	if (net == NULL || (net->ctl = calloc(1, sizeof(*net->ctl))) == NULL) {
+		free(net);
 		return NULL;
 	}
-	loop_init(&n->loop, n);
-	n->ctl->dir_fd = n->ctl->listener = -1;
-	n->ctl->run_line = net_run_background_line;
-	n->ctl->state = NET_IDLE;
-	n->start_ns = loop_now(&n->loop);
-	return n;
+	loop_init(&net->loop, net);
+	net->ctl->dir_fd = net->ctl->listener = -1;
+	net->ctl->run_line = net_run_background_line;
+	net->ctl->state = NET_IDLE;
+	net->start_ns = loop_now(&net->loop);
+	return net;
 }
 
 int
-net_open(struct net **np, const char *dir, const struct net_options *o)
+net_open(struct net **np, const char *dir, const struct net_options *options)
 {
-	struct net *n = net_new();
-	struct net_options lo = *o;
+	struct net *net = allocate_net();
+	struct net_options settings = *options;
 	int64_t wall_ns;
 	int saved;
 
-	if (n == NULL)
+	if (net == NULL)
 		return -1;
-	if (timers_reserve(&n->loop, NET_TIMERS) == -1 ||
-	    open_dir(n, dir) == -1)
+	if (timers_reserve(&net->loop, NET_TIMERS) == -1 ||
+	    open_and_lock_dir(net, dir) == -1)
 		goto fail;
-	if (lo.open_files != NULL && lo.open_files(&lo) == -1)
+	if (settings.open_files != NULL && settings.open_files(&settings) == -1)
 		goto fail;
-	n->seed = lo.seed;
-	n->ctl->has_seed = lo.has_seed;
-	n->link_buffer = lo.buffer != 0 ? lo.buffer : LINK_BUFFER;
-	n->net_buffer = n->link_buffer * (LINK_TOTAL / LINK_BUFFER);
-	sweep(dir);
-	if (loop_open(&n->loop) == -1 || open_listener(n) == -1 ||
-	    log_open(n, lo.logs, lo.log_json) == -1 ||
-	    trace_open(n, lo.trace) == -1)
+	net->seed = settings.seed;
+	net->ctl->has_seed = settings.has_seed;
+	net->link_buffer = settings.buffer != 0 ? settings.buffer : LINK_BUFFER;
+	net->net_buffer = net->link_buffer * (LINK_TOTAL / LINK_BUFFER);
+	clean_up_after_crash(dir);
+	if (loop_open(&net->loop) == -1 || open_control_socket(net) == -1 ||
+	    log_open(net, settings.logs, settings.log_json) == -1 ||
+	    trace_open(net, settings.trace) == -1)
 		goto fail;
-	if (!lo.hosts && proxy_attach(n) == -1)
+	if (!settings.hosts && proxy_attach(net) == -1)
 		goto fail;
-	/* Other tools find the place of the log on their clocks by these. */
-	wall_ns = wall_now_ns() - (loop_now(&n->loop) - n->start_ns);
-	log_note(n, "up", "partsim %s clock=%" PRId64 ".%09" PRId64 " wall=%"
-	    PRId64 ".%09" PRId64, VERSION, n->start_ns / NUM_NS_PER_S,
-	    n->start_ns % NUM_NS_PER_S, wall_ns / NUM_NS_PER_S,
+	/*
+	 * With these start times, other tools can align the log with their own
+	 * clocks.
+	 */
+	wall_ns = wall_now_ns() - (loop_now(&net->loop) - net->start_ns);
+	log_note(net, "up", "partsim %s clock=%" PRId64 ".%09" PRId64 " wall=%"
+	    PRId64 ".%09" PRId64, VERSION, net->start_ns / NUM_NS_PER_S,
+	    net->start_ns % NUM_NS_PER_S, wall_ns / NUM_NS_PER_S,
 	    wall_ns % NUM_NS_PER_S);
-	*np = n;
+	*np = net;
 	return 0;
 fail:
 	saved = errno;
-	net_close(n);
+	net_close(net);
 	errno = saved;
 	return -1;
 }
 
 static void
-close_nodes(struct net *n)
+close_nodes(struct net *net)
 {
-	for (size_t i = 0; i < n->nodes_cnt; i++) {
-		for (size_t j = 0; j < n->nodes_cnt; j++) {
-			if (n->links[i][j] == NULL)
+	for (size_t i = 0; i < net->nodes_cnt; i++) {
+		for (size_t j = 0; j < net->nodes_cnt; j++) {
+			if (net->links[i][j] == NULL)
 				continue;
-			timer_disarm(&n->loop, &n->links[i][j]->flap.timer);
-			free(n->links[i][j]);
+			timer_disarm(&net->loop, &net->links[i][j]->flap.timer);
+			free(net->links[i][j]);
 		}
 	}
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		free(n->nodes[i]);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		free(net->nodes[i]);
 }
 
 void
-net_close(struct net *n)
+net_close(struct net *net)
 {
 	char *control;
 
-	if (n == NULL)
+	if (net == NULL)
 		return;
-	if (n->traffic != NULL)
-		n->traffic->close(n);
-	sched_free_all(n);
-	chaos_abandon(n);
-	trace_free(n);			/* its last line names nodes */
-	close_nodes(n);
-	if (n->ctl->listener != -1) {
-		close(n->ctl->listener);
-		control = net_build_path(n->ctl->dir, "control", NULL, NULL,
+	if (net->traffic != NULL)
+		net->traffic->close(net);
+	sched_free_all(net);
+	chaos_abandon(net);
+	/* The trace's last line needs the nodes' names. */
+	trace_free(net);
+	close_nodes(net);
+	if (net->ctl->listener != -1) {
+		close(net->ctl->listener);
+		control = net_build_path(net->ctl->dir, "control", NULL, NULL,
 		    NULL);
 		if (control != NULL)
-			owned_file_remove(&n->ctl->owned_control, control);
+			owned_file_remove(&net->ctl->owned_control, control);
 		free(control);
 	}
-	if (n->ctl->dir != NULL)
-		owned_file_remove(&n->ctl->owned_dir, n->ctl->dir);
-	log_free(n);
-	if (n->ctl->dir_fd != -1)
-		close(n->ctl->dir_fd);
-	n->ctl->dir_fd = -1;
-	source_free_all(n);
-	loop_release(&n->loop);
-	free(n->ctl->scenario_name);
-	free(n->ctl->dir);
-	free(n->ctl);
-	free(n);
+	if (net->ctl->dir != NULL)
+		owned_file_remove(&net->ctl->owned_dir, net->ctl->dir);
+	log_free(net);
+	if (net->ctl->dir_fd != -1)
+		close(net->ctl->dir_fd);
+	net->ctl->dir_fd = -1;
+	source_free_all(net);
+	loop_release(&net->loop);
+	free(net->ctl->scenario_name);
+	free(net->ctl->dir);
+	free(net->ctl);
+	free(net);
 }
 
 enum net_state
-net_state(const struct net *n)
+net_state(const struct net *net)
 {
-	return n->ctl->state;
+	return net->ctl->state;
 }
 
-/* Of two numbers of lines; 0 is none. */
+/* Return the lower of two line numbers, where 0 means no line. */
 static uint64_t
-earlier(uint64_t a, uint64_t b)
+pick_earlier_line(uint64_t a, uint64_t b)
 {
 	return a == 0 || (b != 0 && b < a) ? b : a;
 }
 
 uint64_t
-net_find_unfinished_line(const struct net *n)
+net_find_unfinished_line(const struct net *net)
 {
-	const struct source *scenario = n->ctl->scenario;
+	const struct source *scenario = net->ctl->scenario;
 	uint64_t line = scenario != NULL && scenario->waiting ?
-	    scenario->line_no : n->ctl->late_line_no;
+	    scenario->line_no : net->ctl->late_line_no;
 
-	/* A line that comes for ever has done its part when it came once. */
-	for (const struct sched *s = n->ctl->scheds; s != NULL; s = s->next)
-		if (!s->has_run || s->left > 0)
-			line = earlier(line, s->line_no);
-	/* So have chaos and flaps when they have broken something. */
-	if (n->ctl->chaos.running && n->ctl->chaos.idle)
-		line = earlier(line, n->ctl->chaos.line_no);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL)
-				line = earlier(line,
-				    n->links[i][j]->flap.line_no);
+	/* A line that repeats for ever counts as finished once it has run. */
+	for (const struct sched *entry = net->ctl->scheds; entry != NULL;
+	    entry = entry->next)
+		if (!entry->has_run || entry->left > 0)
+			line = pick_earlier_line(line, entry->line_no);
+	/* Chaos and flaps count as finished once they have injected a fault. */
+	if (net->ctl->chaos.running && net->ctl->chaos.idle)
+		line = pick_earlier_line(line, net->ctl->chaos.line_no);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		for (size_t j = 0; j < net->nodes_cnt; j++)
+			if (net->links[i][j] != NULL)
+				line = pick_earlier_line(line,
+				    net->links[i][j]->flap.line_no);
 	return line;
 }
 
 uint64_t
-net_seed(const struct net *n)
+net_seed(const struct net *net)
 {
-	return n->seed;
+	return net->seed;
 }
 
 uint64_t
-net_count_trace_events(const struct net *n)
+net_count_trace_events(const struct net *net)
 {
-	return n->trace->traced;
+	return net->trace->traced;
 }
 
 bool
-net_log_has_gap(const struct net *n)
+net_log_has_gap(const struct net *net)
 {
-	return n->log->gap;
+	return net->log->gap;
 }
 
 bool
-net_trace_has_gap(const struct net *n)
+net_trace_has_gap(const struct net *net)
 {
-	return n->trace->gap;
+	return net->trace->gap;
 }
 
 const char *
-net_failure(const struct net *n, int *status)
+net_failure(const struct net *net, int *status)
 {
-	*status = n->ctl->failure_status;
-	return n->ctl->failure;
+	*status = net->ctl->failure_status;
+	return net->ctl->failure;
 }
 
 int
-net_step(struct net *n, struct mono deadline)
+net_step(struct net *net, struct mono deadline)
 {
-	n->running = true;
-	/* What a timer did may be what a source waits for. */
-	if (timers_fire(&n->loop))
-		sources_check_waits(n);
-	if (loop_turn(&n->loop, deadline) == -1)
+	net->running = true;
+	/* A timer may have satisfied a wait. */
+	if (timers_fire(&net->loop))
+		sources_check_waits(net);
+	if (loop_turn(&net->loop, deadline) == -1)
 		return -1;
-	if (n->traffic->end_turn != NULL)
-		n->traffic->end_turn(n);
-	sources_check_waits(n);
+	if (net->traffic->end_turn != NULL)
+		net->traffic->end_turn(net);
+	sources_check_waits(net);
 	return 0;
 }
 
 void
-net_pause_again(struct net *n)
+net_pause_again(struct net *net)
 {
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		n->traffic->pause_again(n, n->nodes[i]);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		net->traffic->pause_again(net, net->nodes[i]);
 }
 
 int
-net_wake_on(struct net *n, int fd)
+net_wake_on(struct net *net, int fd)
 {
-	return loop_watch(n->loop.epoll, fd, &n->loop.wake_watch, EPOLLIN);
+	return loop_watch(net->loop.epoll, fd, &net->loop.wake_watch, EPOLLIN);
 }
 
 bool
-net_was_woken(struct net *n)
+net_was_woken(struct net *net)
 {
-	bool woken = n->loop.woken;
+	bool woken = net->loop.woken;
 
-	n->loop.woken = false;
+	net->loop.woken = false;
 	return woken;
 }
 
 void
-net_wake(struct net *n)
+net_wake(struct net *net)
 {
 	uint64_t one = 1;
 	int saved = errno;
 
-	/* A full counter wakes as well as a fresh one. */
-	if (write(n->loop.wake, &one, sizeof(one)) == -1)
+	/* A failure is harmless: a full eventfd wakes the loop too. */
+	if (write(net->loop.wake, &one, sizeof(one)) == -1)
 		errno = saved;
 }

@@ -28,79 +28,88 @@
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 
-#define LINK_BUFFER	(UINT64_C(4) << 20)	/* bytes of a directed link */
-#define LINK_TOTAL	(UINT64_C(32) << 20)	/* bytes the net holds */
+/* The default limit on the bytes in one directed link. */
+#define LINK_BUFFER	(UINT64_C(4) << 20)
+/* The default limit on the bytes in all links. */
+#define LINK_TOTAL	(UINT64_C(32) << 20)
 
 struct net;
 
 struct net_options {
-	bool hosts;			/* hosts_attach() must follow */
+	/* The caller will call hosts_attach(). */
+	bool hosts;
 	uint64_t seed;
-	bool has_seed;			/* which no scenario may change */
-	uint64_t buffer;		/* a directed link; 0: LINK_BUFFER */
-	FILE *logs[2];			/* each line as it happens, or NULL */
+	/* A scenario may not change the seed. */
+	bool has_seed;
+	/* The bytes that a link may hold; 0 means LINK_BUFFER. */
+	uint64_t buffer;
+	/* Each gets the log as it happens, unless it is NULL. */
+	FILE *logs[2];
 	bool log_json;
-	FILE *trace;			/* ShiViz events, or NULL */
+	/* The file for ShiViz events, or NULL. */
+	FILE *trace;
 	/*
-	 * Called once the directory is locked, to set the files: before, it
-	 * could empty those of a net that is up.  0, or -1 with errno; or NULL.
+	 * Unless it is NULL, this sets the files above, and returns 0 or -1
+	 * with errno.  It is called once the directory is locked, so that it
+	 * cannot truncate the files of a running net.
 	 */
-	int (*open_files)(struct net_options *o);
+	int (*open_files)(struct net_options *options);
 };
 
 /* Bring up an empty net in dir, which is made if it is missing. */
 int	net_open(struct net **np, const char *dir,
-	    const struct net_options *o);
-void	net_close(struct net *n);		/* NULL is allowed */
+	    const struct net_options *options);
+void	net_close(struct net *net);	/* NULL is allowed */
 
 /*
- * Before net_close(): lift all faults, take no new callers, and deliver what
- * is under way, for at most until the deadline.
+ * Lift all faults, stop listening, and deliver the bytes in flight until the
+ * deadline.  Call this before net_close().
  */
-void	net_drain(struct net *n, struct mono deadline);
+void	net_drain(struct net *net, struct mono deadline);
 
 /*
- * Do what there is to do, for at most until the deadline.  Returns earlier
- * when the net has something to tell: a scenario ended, quit was asked for,
- * or net_wake() was called.
+ * Run one turn of the event loop.  It waits until the deadline at most, and
+ * net_wake() ends the wait.
  */
-int	net_step(struct net *n, struct mono deadline);
-void	net_wake(struct net *n);		/* safe in signal handlers */
+int	net_step(struct net *net, struct mono deadline);
+/* A signal handler may call this. */
+void	net_wake(struct net *net);
 /* Let net_step() also return when fd is readable: 0, or -1 with errno. */
-int	net_wake_on(struct net *n, int fd);
-/* Has the net been woken in either way since this was last asked? */
-bool	net_was_woken(struct net *n);
+int	net_wake_on(struct net *net, int fd);
+/* Has net_wake() or such a descriptor woken the net since the last call? */
+bool	net_was_woken(struct net *net);
 
 /* Stop the paused processes again: somebody else may have continued them. */
-void	net_pause_again(struct net *n);
+void	net_pause_again(struct net *net);
 
 /*
- * Obey one line and append the answer to reply, as on the control socket.
- * 1 when there is an answer, 0 when the line asked for nothing; a wait is
- * refused here, it belongs to sources.
+ * Run one line, and append its answer to reply as on the control socket.
+ * Return 1 if there is an answer, or 0 for a blank line or a comment.  The verb
+ * wait is refused.
  */
-int	net_run_command(struct net *n, const char *line, struct buf *reply);
+int	net_run_command(struct net *net, const char *line, struct buf *reply);
 
 /*
- * Take lines from fd (which becomes the net's) until its end: a scenario.  All
- * of it is read and checked first; -1 with EBADMSG and a message with the
- * line's number in err.  name goes into messages.  EINTR: a signal or
- * net_wake() has ended the wait for it, and no line was obeyed.
+ * Read a scenario from fd, close fd, check the syntax, and start the scenario.
+ * name is used in messages.
+ *
+ * EBADMSG: a line is invalid, and err has a message with its number.
+ * EINTR: a signal or net_wake() interrupted the reading; no line has run.
  */
-int	net_scenario(struct net *n, int fd, const char *name,
+int	net_scenario(struct net *net, int fd, const char *name,
 	    char *err, size_t err_len);
 
-enum net_state	net_state(const struct net *n);
+enum net_state	net_state(const struct net *net);
 /* Does the scenario wait for the address of a host name? */
-bool	net_is_resolving(const struct net *n);
-/* The first line of the scenario that is still to come, or is waited at; 0. */
-uint64_t net_find_unfinished_line(const struct net *n);
-uint64_t net_seed(const struct net *n);	/* as it is now */
-uint64_t net_count_trace_events(const struct net *n);	/* events so far */
+bool	net_is_resolving(const struct net *net);
+/* Return the number of the scenario's first unfinished line, or 0. */
+uint64_t net_find_unfinished_line(const struct net *net);
+uint64_t net_seed(const struct net *net);
+uint64_t net_count_trace_events(const struct net *net);
 /* Has memory run out for a line of logs[0], or of the trace? */
-bool	net_log_has_gap(const struct net *n);
-bool	net_trace_has_gap(const struct net *n);
-/* Why a line of the scenario failed; *status is 0 if none has. */
-const char *net_failure(const struct net *n, int *status);
+bool	net_log_has_gap(const struct net *net);
+bool	net_trace_has_gap(const struct net *net);
+/* Return why the scenario failed.  *status is 0 if it has not failed. */
+const char *net_failure(const struct net *net, int *status);
 
 #endif /* CMD_PARTSIM_NET_NET_H */

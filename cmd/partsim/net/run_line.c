@@ -1,4 +1,4 @@
-/* run_line: one line is obeyed, now or later, and answered. */
+/* run_line: parse one line, run or schedule it, and format its answer. */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -7,31 +7,33 @@
 #include "inside.h"
 #include "lib/base/exits.h"
 
-#define PENDING_MAX	(64U << 20)	/* bytes of answers not yet taken */
+/* The limit on the bytes of unsent answers. */
+#define PENDING_MAX	(64U << 20)
 
 static void
-log_answer(struct net *n, const struct netctl *c, struct answer *a,
+log_answer(struct net *net, const struct netctl *command, struct answer *answer,
     const char *by)
 {
 	bool has_result;
 
-	if (a->logged || (a->status != 0 && !a->done))
+	if (answer->logged || (answer->status != 0 && !answer->done))
 		return;
-	has_result = buf_put_byte(&a->result, '\0') == 0;
-	log_verb(n, netctl_verb_name(c->verb), c->rest,
-	    has_result ? (char *)a->result.data : NULL, by);
+	has_result = buf_put_byte(&answer->result, '\0') == 0;
+	log_verb(net, netctl_verb_name(command->verb), command->rest,
+	    has_result ? (char *)answer->result.data : NULL, by);
 	if (has_result)
-		a->result.len--;
+		answer->result.len--;
 }
 
-/* Answers that were made and not taken, of all connections. */
+/* Add up the answers that have not been sent yet, over all clients. */
 static size_t
-pending(const struct net *n)
+count_unsent_bytes(const struct net *net)
 {
 	size_t sum = 0;
 
-	for (const struct source *s = n->ctl->sources; s != NULL; s = s->next)
-		sum += s->out.len - s->out_off;
+	for (const struct source *source = net->ctl->sources; source != NULL;
+	    source = source->next)
+		sum += source->out.len - source->out_off;
 	return sum;
 }
 
@@ -45,152 +47,170 @@ makes_faults(enum netctl_verb verb)
 }
 
 static void
-obey(struct net *n, const struct netctl *c, struct source *s,
-    struct answer *a)
+run_or_schedule(struct net *net, const struct netctl *command,
+    struct source *source, struct answer *answer)
 {
-	int64_t base = s != NULL ? s->base_ns : n->start_ns;
-	bool past = c->has_at && !c->at_now &&
-	    base + c->at_ns <= loop_now(&n->loop);
-	struct answer ignored = { .body = a->body };
+	int64_t base = source != NULL ? source->base_ns : net->start_ns;
+	bool is_due = command->has_at && !command->at_now &&
+	    base + command->at_ns <= loop_now(&net->loop);
+	struct answer ignored = { .body = answer->body };
 
-	if (n->ctl->draining && !c->shows && c->verb != NETCTL_QUIT) {
-		answer_fail(a, EX_UNAVAILABLE, "the net is being taken down");
+	if (net->ctl->draining && !command->shows &&
+	    command->verb != NETCTL_QUIT) {
+		answer_fail(answer, EX_UNAVAILABLE,
+		    "the net is being taken down");
 		return;
 	}
-	n->traffic->check_line(c, a);
-	if (a->status != 0)
+	net->traffic->check_line(command, answer);
+	if (answer->status != 0)
 		return;
-	if (s != NULL && resolve_is_needed(c)) {
-		resolve_begin(s, c->text, a);
-		return;
-	}
-	/* What was scheduled before it and is due comes first. */
-	if (past && n->ctl->scheds_cnt > 0 && timers_are_due(&n->loop))
-		past = false;
-	if (c->verb == NETCTL_WAIT && s != NULL) {
-		(void)source_wait(s, c->text, a);
+	if (source != NULL && resolve_is_needed(command)) {
+		resolve_begin(source, command->text, answer);
 		return;
 	}
-	if (c->every_ns > 0 || (c->has_at && !past)) {
-		if (sched_add(n, c, base, a) == 0)
-			log_note(n, "at", "%s", c->text);
+	/* Lines that were scheduled earlier and are due must run first. */
+	if (is_due && net->ctl->scheds_cnt > 0 && timers_are_due(&net->loop))
+		is_due = false;
+	if (command->verb == NETCTL_WAIT && source != NULL) {
+		(void)source_wait(source, command->text, answer);
 		return;
 	}
-	if (c->shows && pending(n) > PENDING_MAX) {
-		answer_fail(a, EX_TEMPFAIL, "the net is busy: other clients "
+	if (command->every_ns > 0 || (command->has_at && !is_due)) {
+		if (sched_add(net, command, base, answer) == 0)
+			log_note(net, "at", "%s", command->text);
+		return;
+	}
+	if (command->shows && count_unsent_bytes(net) > PENDING_MAX) {
+		answer_fail(answer, EX_TEMPFAIL,
+		    "the net is busy: other clients "
 		    "have not read their answers; try again later");
 		return;
 	}
-	if (c->repeat > REPEAT_NOW_MAX) {
-		answer_fail(a, EX_USAGE, "repeat: cannot run a verb more than "
-		    "%u times at once", REPEAT_NOW_MAX);
+	if (command->repeat > REPEAT_NOW_MAX) {
+		answer_fail(answer, EX_USAGE,
+		    "repeat: cannot run a verb more than " "%u times at once",
+		    REPEAT_NOW_MAX);
 		return;
 	}
-	for (uint64_t i = 1; i < c->repeat && a->status == 0; i++) {
-		ignored.by = a->by;
+	for (uint64_t i = 1; i < command->repeat && answer->status == 0; i++) {
+		ignored.by = answer->by;
 		ignored.status = 0;
 		ignored.result.len = 0;
-		if (verb_run(n, c, &ignored) == -1) {
-			a->status = ignored.status;
-			(void)strlcpy(a->err, ignored.err, sizeof(a->err));
+		if (verb_run(net, command, &ignored) == -1) {
+			answer->status = ignored.status;
+			(void)strlcpy(answer->err, ignored.err,
+			    sizeof(answer->err));
 		} else {
-			log_answer(n, c, &ignored, a->by);
+			log_answer(net, command, &ignored, answer->by);
 		}
 		ignored.logged = false;
 	}
 	buf_release(&ignored.result);
-	if (a->status == 0) {
-		(void)verb_run(n, c, a);
-		log_answer(n, c, a, a->by);
-		if (s != NULL)
-			s->quits = c->verb == NETCTL_QUIT;
+	if (answer->status == 0) {
+		(void)verb_run(net, command, answer);
+		log_answer(net, command, answer, answer->by);
+		if (source != NULL)
+			source->quits = command->verb == NETCTL_QUIT;
 	}
-	/* A script may ignore the reply; the log must still show the gap. */
-	if (a->status != 0 && s != NULL && s->fd != -1 && makes_faults(c->verb))
-		log_note(n, "failed", "failed: %s: %s", c->rest, a->err);
+	/*
+	 * A script may ignore the reply, so log that the fault was not
+	 * injected.
+	 */
+	if (answer->status != 0 && source != NULL && source->fd != -1 &&
+	    makes_faults(command->verb))
+		log_note(net, "failed", "failed: %s: %s", command->rest,
+		    answer->err);
 }
 
-/* 1 obeyed, 0 the line asks for nothing, -1 failed, and a says why. */
+/*
+ * Return 1 on success, 0 for a blank line or a comment, and -1 if the answer
+ * has an error.
+ */
 static int
-obey_line(struct net *n, const char *line, struct source *s,
-    struct answer *a)
+parse_and_run(struct net *net, const char *line, struct source *source,
+    struct answer *answer)
 {
-	struct netctl *c;
-	int r = -1;
+	struct netctl *command;
+	int rc = -1;
 
-	if ((c = malloc(sizeof(*c))) == NULL)
-		answer_fail(a, EX_OSERR, "%s", strerror(errno));
-	else if ((r = netctl_parse(c, line, a->err)) == -1)
-		a->status = EX_USAGE;
-	else if (r == 1)
-		obey(n, c, s, a);
-	free(c);
-	return a->status != 0 ? -1 : r;
+	if ((command = malloc(sizeof(*command))) == NULL)
+		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
+	else if ((rc = netctl_parse(command, line, answer->err)) == -1)
+		answer->status = EX_USAGE;
+	else if (rc == 1)
+		run_or_schedule(net, command, source, answer);
+	free(command);
+	return answer->status != 0 ? -1 : rc;
 }
 
 int
-net_run_line(struct net *n, const char *line, struct source *s,
+net_run_line(struct net *net, const char *line, struct source *source,
     struct buf *reply)
 {
-	struct answer a = { .body = reply,
-	    .line_no = s != NULL ? s->line_no : 0 };
+	struct answer answer = { .body = reply,
+	    .line_no = source != NULL ? source->line_no : 0 };
 	size_t start = reply->len;
-	int r = obey_line(n, line, s, &a), said = 0;
+	int rc = parse_and_run(net, line, source, &answer), appended = 0;
 
-	if (a.status == 0 && a.lines > 0)
-		(void)buf_printf(&a.result, "%slines=%zu",
-		    a.result.len > 0 ? " " : "", a.lines);
-	if (a.warning[0] != '\0')
-		answer_result(&a, "# %s", a.warning);
-	if (a.status != 0) {
+	if (answer.status == 0 && answer.lines > 0)
+		(void)buf_printf(&answer.result, "%slines=%zu",
+		    answer.result.len > 0 ? " " : "", answer.lines);
+	if (answer.warning[0] != '\0')
+		answer_result(&answer, "# %s", answer.warning);
+	if (answer.status != 0) {
 		reply->len = start;
-		said = buf_printf(reply, "err %d %s\n", a.status, a.err);
-		r = said == 0 ? -1 : 0;
-	} else if (a.deferred) {
-		r = 0;
-	} else if (r == 1) {
-		said = buf_printf(reply, "ok%s%.*s\n",
-		    a.result.len > 0 ? " " : "", (int)a.result.len,
-		    a.result.len > 0 ? (char *)a.result.data : "");
+		appended = buf_printf(reply, "err %d %s\n", answer.status,
+		    answer.err);
+		rc = appended == 0 ? -1 : 0;
+	} else if (answer.deferred) {
+		rc = 0;
+	} else if (rc == 1) {
+		appended = buf_printf(reply, "ok%s%.*s\n",
+		    answer.result.len > 0 ? " " : "", (int)answer.result.len,
+		    answer.result.len > 0 ? (char *)answer.result.data : "");
 	}
-	if (said == -1) {		/* whoever waits for it must see an end */
+	if (appended == -1) {
+		/*
+		 * There is no memory for an answer.  Disconnect, so that the
+		 * client does not hang.
+		 */
 		reply->len = start;
-		if (s != NULL)
-			s->closing = true;
+		if (source != NULL)
+			source->closing = true;
 	}
-	buf_release(&a.result);
-	return r;
+	buf_release(&answer.result);
+	return rc;
 }
 
 int
-net_run_command(struct net *n, const char *line, struct buf *reply)
+net_run_command(struct net *net, const char *line, struct buf *reply)
 {
-	int r;
+	int rc;
 
-	loop_now(&n->loop);
-	r = net_run_line(n, line, NULL, reply);
-	if (n->traffic->end_turn != NULL)
-		n->traffic->end_turn(n);
-	/* it may be what a source waits for */
-	n->loop.skip_sleep = true;
-	return r != 0;
+	loop_now(&net->loop);
+	rc = net_run_line(net, line, NULL, reply);
+	if (net->traffic->end_turn != NULL)
+		net->traffic->end_turn(net);
+	/* The verb may have satisfied a wait. */
+	net->loop.skip_sleep = true;
+	return rc != 0;
 }
 
 int
-net_run_background_line(struct net *n, const char *line, const char *by,
+net_run_background_line(struct net *net, const char *line, const char *by,
     uint64_t line_no)
 {
 	struct buf body = { 0 };
-	struct answer a = { .body = &body, .by = by, .line_no = line_no };
-	int rc = obey_line(n, line, NULL, &a);
+	struct answer answer = { .body = &body, .by = by, .line_no = line_no };
+	int rc = parse_and_run(net, line, NULL, &answer);
 
 	if (rc == -1 && line_no > 0) {
-		net_fail_scenario(n, a.status, line_no, a.err);
+		net_fail_scenario(net, answer.status, line_no, answer.err);
 	} else if (rc == -1) {
-		log_note(n, "failed", "failed: %s: %s", line, a.err);
-		net_warn_background(n, line, a.err);
+		log_note(net, "failed", "failed: %s: %s", line, answer.err);
+		net_warn_background(net, line, answer.err);
 	}
-	buf_release(&a.result);
+	buf_release(&answer.result);
 	buf_release(&body);
 	return rc;
 }

@@ -1,6 +1,6 @@
 /*
- * wait: a source that waits obeys no line until its time or its condition
- * has come, which is looked for whenever anything may have changed.
+ * wait: suspend a client or scenario until a time has passed or a condition
+ * holds.  Conditions are checked after each turn of the loop.
  */
 
 #include <errno.h>
@@ -14,128 +14,145 @@
 #define PORT_POLL_NS	(25 * NUM_NS_PER_MS)
 
 void
-source_end_wait(struct source *s, const struct answer *a)
+source_end_wait(struct source *source, const struct answer *answer)
 {
-	struct net *n = s->net;
+	struct net *net = source->net;
 
-	timer_disarm(&n->loop, &s->timer);
-	timer_disarm(&n->loop, &s->within);
-	free(s->wait);
-	s->wait = NULL;
-	s->waiting = false;
-	if (a->status != 0 && s->fd != -1)
-		(void)buf_printf(&s->out, "err %d %s\n", a->status, a->err);
-	else if (a->status != 0)
-		net_fail_scenario(n, a->status, s->line_no, a->err);
-	else if (s->fd != -1 && !a->deferred)
-		(void)buf_put_str(&s->out, "ok\n");
-	source_run(s);
+	timer_disarm(&net->loop, &source->timer);
+	timer_disarm(&net->loop, &source->within);
+	free(source->wait);
+	source->wait = NULL;
+	source->waiting = false;
+	if (answer->status != 0 && source->fd != -1)
+		(void)buf_printf(&source->out, "err %d %s\n", answer->status,
+		    answer->err);
+	else if (answer->status != 0)
+		net_fail_scenario(net, answer->status, source->line_no,
+		    answer->err);
+	else if (source->fd != -1 && !answer->deferred)
+		(void)buf_put_str(&source->out, "ok\n");
+	source_run(source);
 }
 
 static void
-wait_timer(struct net *n, void *arg)
+on_time_elapsed(struct net *net, void *arg)
 {
-	(void)n;
+	(void)net;
 	source_end_wait(arg, &(struct answer){ 0 });
 }
 
 static void
-wait_ran_out(struct net *n, void *arg)
+on_wait_timeout(struct net *net, void *arg)
 {
-	struct source *s = arg;
+	struct source *source = arg;
 	char why[NETCTL_ERR_MAX] = "the time is not over", time[24];
-	struct answer a = { 0 };
+	struct answer answer = { 0 };
 
-	/* It may have come at the last moment. */
-	if (s->wait->what == NETCTL_PLAIN ||
-	    condition_check(n, s->wait, &a, why, sizeof(why)) == 0)
-		answer_fail(&a, EX_TEMPFAIL, "waited %s in vain: %s",
-		    num_format_duration(s->wait->within_ns, time, sizeof(time)),
-		    why);
-	source_end_wait(s, &a);
+	/* The condition may have become true at the last moment. */
+	if (source->wait->what == NETCTL_PLAIN ||
+	    condition_check(net, source->wait, &answer, why, sizeof(why)) == 0)
+		answer_fail(&answer, EX_TEMPFAIL, "waited %s in vain: %s",
+		    num_format_duration(source->wait->within_ns, time,
+		    sizeof(time)), why);
+	source_end_wait(source, &answer);
 }
 
-/* 1 it holds now, 0 not yet, -1. */
+/* Return 1 if the condition holds, 0 if it does not yet, and -1 on error. */
 static int
-wait_holds(struct source *s, struct answer *a)
+check_wait_condition(struct source *source, struct answer *answer)
 {
 	char why[NETCTL_ERR_MAX];
 
-	return condition_check(s->net, s->wait, a, why, sizeof(why));
+	return condition_check(source->net, source->wait, answer, why,
+	    sizeof(why));
 }
 
-/* No event tells of a new listener, and a look in every turn costs too much. */
+/*
+ * A new listener causes no event, and a check in every turn would be too slow.
+ */
 static void
-poll_port(struct net *n, void *source)
+poll_port(struct net *net, void *arg)
 {
-	struct source *s = source;
-	struct answer a = { 0 };
+	struct source *source = arg;
+	struct answer answer = { 0 };
 
-	if (wait_holds(s, &a) != 0)
-		source_end_wait(s, &a);
+	if (check_wait_condition(source, &answer) != 0)
+		source_end_wait(source, &answer);
 	else
-		timer_arm(&n->loop, &s->timer,
-		    loop_now(&n->loop) + PORT_POLL_NS);
+		timer_arm(&net->loop, &source->timer,
+		    loop_now(&net->loop) + PORT_POLL_NS);
 }
 
 int
-source_wait(struct source *s, const char *line, struct answer *a)
+source_wait(struct source *source, const char *line, struct answer *answer)
 {
-	struct net *n = s->net;
-	int r = 0;
+	struct net *net = source->net;
+	int holds = 0;
 
-	/* A copy of its own: the words must outlive the line. */
-	if ((s->wait = malloc(sizeof(*s->wait))) == NULL ||
-	    netctl_parse(s->wait, line, a->err) != 1) {
-		answer_fail(a, EX_OSERR, "%s", strerror(errno));
+	/*
+	 * Parse the line again, because the command must outlive the caller's
+	 * copy.
+	 */
+	if ((source->wait = malloc(sizeof(*source->wait))) == NULL ||
+	    netctl_parse(source->wait, line, answer->err) != 1) {
+		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		goto out;
 	}
-	if (s->wait->what != NETCTL_PLAIN && (r = wait_holds(s, a)) != 0)
+	if (source->wait->what != NETCTL_PLAIN &&
+	    (holds = check_wait_condition(source, answer)) != 0)
 		goto out;
-	/* It may be armed for lines that a busy turn has left over. */
-	timer_disarm(&n->loop, &s->timer);
-	s->timer.fire = wait_timer;
-	s->within.fire = wait_ran_out;
-	s->timer.arg = s->within.arg = s;
-	if (s->wait->what == NETCTL_PLAIN)
-		timer_arm(&n->loop, &s->timer,
-		    n->loop.now_ns + s->wait->time_ns);
-	if (s->wait->what == NETCTL_PORT) {
-		s->timer.fire = poll_port;
-		timer_arm(&n->loop, &s->timer, n->loop.now_ns + PORT_POLL_NS);
+	/* The timer may still be armed for lines that a busy turn left over. */
+	timer_disarm(&net->loop, &source->timer);
+	source->timer.fire = on_time_elapsed;
+	source->within.fire = on_wait_timeout;
+	source->timer.arg = source->within.arg = source;
+	if (source->wait->what == NETCTL_PLAIN)
+		timer_arm(&net->loop, &source->timer,
+		    net->loop.now_ns + source->wait->time_ns);
+	if (source->wait->what == NETCTL_PORT) {
+		source->timer.fire = poll_port;
+		timer_arm(&net->loop, &source->timer,
+		    net->loop.now_ns + PORT_POLL_NS);
 	}
-	if (s->wait->within_ns > 0)
-		timer_arm(&n->loop, &s->within,
-		    n->loop.now_ns + s->wait->within_ns);
-	s->waiting = a->deferred = true;
+	if (source->wait->within_ns > 0)
+		timer_arm(&net->loop, &source->within,
+		    net->loop.now_ns + source->wait->within_ns);
+	source->waiting = answer->deferred = true;
 	return 0;
 out:
-	timer_disarm(&n->loop, &s->timer);
-	free(s->wait);
-	s->wait = NULL;
-	return r;
+	timer_disarm(&net->loop, &source->timer);
+	free(source->wait);
+	source->wait = NULL;
+	return holds;
 }
 
-/* Somebody whose wait is over: a tells how. */
+/*
+ * Return a source whose wait has succeeded or failed, and set its answer.
+ * Return NULL if there is none.
+ */
 static struct source *
-whose_turn(const struct net *n, struct answer *a)
+find_finished_wait(const struct net *net, struct answer *answer)
 {
-	a->status = 0;
-	for (struct source *s = n->ctl->sources; s != NULL; s = s->next)
-		if (s->waiting && s->wait->verb == NETCTL_WAIT &&
-		    s->wait->what != NETCTL_PLAIN &&
-		    s->wait->what != NETCTL_PORT && wait_holds(s, a) != 0)
-			return s;
+	answer->status = 0;
+	for (struct source *source = net->ctl->sources; source != NULL;
+	    source = source->next)
+		if (source->waiting && source->wait->verb == NETCTL_WAIT &&
+		    source->wait->what != NETCTL_PLAIN && source->wait->what !=
+		    NETCTL_PORT && check_wait_condition(source, answer) != 0)
+			return source;
 	return NULL;
 }
 
 void
-sources_check_waits(struct net *n)
+sources_check_waits(struct net *net)
 {
-	struct answer a = { 0 };
-	struct source *s;
+	struct answer answer = { 0 };
+	struct source *source;
 
-	/* From the beginning each time, as the list may have changed. */
-	while ((s = whose_turn(n, &a)) != NULL)
-		source_end_wait(s, &a);
+	/*
+	 * Search from the start each time, because ending a wait can change the
+	 * list.
+	 */
+	while ((source = find_finished_wait(net, &answer)) != NULL)
+		source_end_wait(source, &answer);
 }
