@@ -1,4 +1,4 @@
-/* inside: what the files of packet/ share. */
+/* inside: the declarations that the files of packet/ share. */
 #ifndef CMD_PARTSIM_PACKET_INSIDE_H
 #define CMD_PARTSIM_PACKET_INSIDE_H
 
@@ -10,9 +10,9 @@
 struct packets {
 	struct tap *tap;
 	struct watch watch;
-	FILE *pcap;			/* or NULL */
-	struct loop_task flush;		/* of pcap */
-	uint64_t overflow;		/* packets */
+	FILE *pcap;			/* The capture file, or NULL. */
+	struct loop_task flush;		/* It flushes the capture file. */
+	uint64_t overflow;		/* Packets lost to a full buffer. */
 	/* These destinations belong to no host, and have been logged. */
 	uint32_t unroutable[UNROUTABLE_MAX];
 	size_t unroutable_cnt;
@@ -20,28 +20,32 @@ struct packets {
 
 /* A frame that a host has sent. */
 struct tap_frame {
-	/* may be changed, until tap_release_frame() */
+	/* The caller may change the bytes until it releases the frame. */
 	unsigned char *data;
 	size_t len;
-	unsigned int from;		/* index of the host */
+	unsigned int from;		/* The index of the sending host. */
 };
 
 /* tap.c */
-struct tap *tap_open(const int fds[HOST_TAPS]);	/* which are always taken */
-void	tap_close(struct tap *t);		/* NULL is allowed */
-bool	tap_peek(struct tap *t, struct tap_frame *f);	/* the oldest one */
-void	tap_release_frame(struct tap *t);
-/* many frames wait to be read */
-bool	tap_is_crowded(const struct tap *t);
-/* since the last call */
-uint64_t tap_count_dropped(const struct tap *t);
+/* This takes over the descriptors, even if it fails. */
+struct tap *tap_open(const int fds[HOST_TAPS]);
+void	tap_close(struct tap *tap);	/* NULL is allowed */
+/* Get the oldest unread frame; return false if there is none. */
+bool	tap_peek(struct tap *tap, struct tap_frame *frame);
 
-int	tap_send(const struct tap *t, unsigned int to, const struct packet *p);
+void	tap_release_frame(struct tap *tap);
+/* Is more than an eighth of some ring waiting to be read? */
+bool	tap_is_crowded(const struct tap *tap);
+/* Count the frames that the kernel has dropped since the last call. */
+uint64_t tap_count_dropped(const struct tap *tap);
+
+int	tap_send(const struct tap *tap, unsigned int to,
+	    const struct packet *packet);
 
 /* link_queue.c */
-void	link_queue_submit(struct net *n, struct link *l,
-	    const struct packet *p);
-void	link_queue_deliver_due(struct net *n, struct link *l);
-void	link_queue_free(struct net *n, struct link *l);
+void	link_queue_submit(struct net *net, struct link *link,
+	    const struct packet *packet);
+void	link_queue_deliver_due(struct net *net, struct link *link);
+void	link_queue_free(struct net *net, struct link *link);
 
 #endif /* CMD_PARTSIM_PACKET_INSIDE_H */

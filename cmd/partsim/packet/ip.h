@@ -3,9 +3,9 @@
  *
  * Source:  RFC 791, 768, 9293; packet(7).
  * Layout:  struct virtio_net_hdr, Ethernet, IPv4, TCP or another protocol.
- *          The first header leaves two jobs to the network card: the checksum,
- *          and cutting up to 64k of TCP into segments.  The receiver needs
- *          neither, so segments are cut only for faults that count them.
+ *          The first header leaves two tasks to the network card: the
+ *          checksum, and cutting up to 64k of TCP into segments.  The receiver
+ *          needs neither, so segments are cut only for faults that count them.
  */
 #ifndef CMD_PARTSIM_PACKET_IP_H
 #define CMD_PARTSIM_PACKET_IP_H
@@ -21,21 +21,29 @@
 struct packet {
 	unsigned char *data;
 	size_t len;
-	size_t payload;		/* bytes after the header of TCP, UDP or ICMP */
-	size_t mss;		/* payload of each segment; 0: it is only one */
-	uint32_t to;		/* address */
+	/* The bytes after the TCP, UDP or ICMP header. */
+	size_t payload;
+	/* The payload of each segment; 0 if the packet needs no cutting. */
+	size_t mss;
+	/* The destination address, in host byte order. */
+	uint32_t to;
 	bool tcp;
-	bool is_syn, is_syn_ack;	/* SYN; SYN with ACK */
+	bool is_syn, is_syn_ack;
 };
 
-/* False: it is no whole IPv4 packet.  data stays the caller's. */
-bool	packet_parse(struct packet *p, unsigned char *data, size_t len);
+/*
+ * Return false unless data is a complete IPv4 packet.  data stays the caller's.
+ */
+bool	packet_parse(struct packet *packet, unsigned char *data, size_t len);
 
 /* Ask a TCP sender to slow down, if it understands ECN (RFC 3168). */
-void	packet_mark_congestion(const struct packet *p);
+void	packet_mark_congestion(const struct packet *packet);
 
-/* Cut segment i, from 0, of a packet with an mss; false after the last one. */
-bool	packet_segment(const struct packet *p, size_t i, struct packet *segment,
-	    unsigned char data[PACKET_SEGMENT_MAX]);
+/*
+ * Build segment i, counted from 0, of a packet whose mss is set.  Return false
+ * if there is no such segment.
+ */
+bool	packet_segment(const struct packet *packet, size_t i,
+	    struct packet *segment, unsigned char data[PACKET_SEGMENT_MAX]);
 
 #endif /* CMD_PARTSIM_PACKET_IP_H */

@@ -15,400 +15,432 @@
 #include "cmd/partsim/record/record.h"
 #include "lib/base/num.h"
 
-#define LANE_TIMERS	2
-#define RUN_MAX		64			/* packets in a turn */
-#define BURST_NS	(10 * NUM_NS_PER_MS)	/* that an idle link saves up */
-#define SWAP_NS		(20 * NUM_NS_PER_MS)	/* reorder waits for a packet */
+#define QUEUE_TIMERS	2
+/* The packets that one link delivers in a turn of the loop. */
+#define TURN_PACKETS_MAX	64
+/* An idle link saves up this much of its rate. */
+#define BURST_NS	(10 * NUM_NS_PER_MS)
+/* A reordered packet waits this long for the next one. */
+#define REORDER_WAIT_NS	(20 * NUM_NS_PER_MS)
 
-struct waiter {
-	STAILQ_ENTRY(waiter) entry;
+struct queued_packet {
+	STAILQ_ENTRY(queued_packet) entry;
 	struct packet packet;
 	int64_t sent_ns, due_ns;
-	uint32_t *clock;		/* of the sender, when tracing */
-	bool held;			/* and counted in held_ever */
+	/* The sender's vector clock, when tracing. */
+	uint32_t *clock;
+	/* It is already counted in held_ever. */
+	bool held;
 	unsigned char data[];
 };
 
-STAILQ_HEAD(waiters, waiter);
+STAILQ_HEAD(packet_list, queued_packet);
 
 struct link_queue {
-	struct waiters queue;
-	struct waiter *swap;		/* reorder: goes after the next packet */
-	uint64_t entered;		/* packets that met a fault: the dice */
-	uint64_t payload;		/* bytes that wait */
-	int64_t spent_ns;		/* the rate is used up to here */
+	struct packet_list packets;
+	/* A reordered packet, which will follow the next one. */
+	struct queued_packet *swap;
+	/* The packets that met a fault; this is part of the random key. */
+	uint64_t entered;
+	uint64_t payload;		/* The bytes of payload in the queue. */
+	int64_t spent_ns;		/* The rate is used up to this time. */
 	struct timer timer, swap_timer;
 	struct loop_task more;
 };
 
 static struct route
-route_of(const struct link *l)
+make_route(const struct link *link)
 {
-	return (struct route){ .link = l };
+	return (struct route){ .link = link };
 }
 
 /* Count an effect for each of these faults that is in force. */
 static void
-bite(struct net *n, struct link *l, unsigned int kinds)
+count_effects(struct net *net, struct link *link, unsigned int kinds)
 {
-	for (enum fault_kind k = 0; k < FAULT_KINDS; k++)
-		if (l->faults & kinds & FAULT_BIT(k))
-			fault_count_effect(n, l, k);
+	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++)
+		if (link->faults & kinds & FAULT_BIT(kind))
+			fault_count_effect(net, link, kind);
 }
 
-/* --- the fates of a packet ----------------------------------------------- */
+/* --- delivering, dropping and holding ------------------------------------ */
 
 static void
-deliver(struct net *n, struct link *l, const struct packet *p,
+deliver_packet(struct net *net, struct link *link, const struct packet *packet,
     int64_t sent_ns)
 {
-	struct packets *all = n->packets;
+	struct packets *packets = net->packets;
 
-	if (tap_send(all->tap, l->to->index, p) == -1) {
-		all->overflow++;
+	if (tap_send(packets->tap, link->to->index, packet) == -1) {
+		packets->overflow++;
 		return;
 	}
-	l->packets++;
-	l->carried += p->payload;
-	if (p->is_syn_ack)
-		n->links[l->to->index][l->from->index]->opened++;
-	trace_add_event(n, TRACE_BYTES, route_of(l), sent_ns, p->payload);
-	if (all->pcap != NULL) {
-		pcap_write_frame(all->pcap, p->data + PACKET_ETHER_AT,
-		    p->len - PACKET_ETHER_AT);
-		loop_defer(&n->loop, &all->flush);
+	link->packets++;
+	link->carried += packet->payload;
+	if (packet->is_syn_ack)
+		net->links[link->to->index][link->from->index]->opened++;
+	trace_add_event(net, TRACE_BYTES, make_route(link), sent_ns,
+	    packet->payload);
+	if (packets->pcap != NULL) {
+		pcap_write_frame(packets->pcap, packet->data + PACKET_ETHER_AT,
+		    packet->len - PACKET_ETHER_AT);
+		loop_defer(&net->loop, &packets->flush);
 	}
 }
 
 static void
-lose(struct net *n, struct link *l, const struct packet *p)
+drop_packet(struct net *net, struct link *link, const struct packet *packet)
 {
-	l->dropped += p->payload;
-	trace_add_event(n, TRACE_DROPPED, route_of(l), n->loop.now_ns,
-	    p->payload);
+	link->dropped += packet->payload;
+	trace_add_event(net, TRACE_DROPPED, make_route(link), net->loop.now_ns,
+	    packet->payload);
 }
 
-/* Meet the faults that block the link, if any; false: the packet is lost. */
+/* Apply the link's blocking faults.  Return false if they drop the packet. */
 static bool
-survives_block(struct net *n, struct link *l, const struct packet *p)
+survives_block(struct net *net, struct link *link, const struct packet *packet)
 {
-	if (!(l->faults & FAULT_BLOCKS))
+	if (!(link->faults & FAULT_BLOCKS))
 		return true;
-	bite(n, l, FAULT_BLOCKS);
-	if (p->tcp && !link_has_block(l, NETCTL_MODE_DROP, true))
+	count_effects(net, link, FAULT_BLOCKS);
+	if (packet->tcp && !link_has_block(link, NETCTL_MODE_DROP, true))
 		return true;
-	lose(n, l, p);
+	drop_packet(net, link, packet);
 	return false;
 }
 
 static void
-count_held(struct net *n, struct link *l, struct waiter *w)
+count_held(struct net *net, struct link *link, struct queued_packet *queued)
 {
-	if (w->held || !(l->faults & FAULT_BLOCKS))
+	if (queued->held || !(link->faults & FAULT_BLOCKS))
 		return;
-	w->held = true;
-	l->held_ever += w->packet.payload;
-	trace_add_event(n, TRACE_HELD, route_of(l), w->sent_ns,
-	    w->packet.payload);
+	queued->held = true;
+	link->held_ever += queued->packet.payload;
+	trace_add_event(net, TRACE_HELD, make_route(link), queued->sent_ns,
+	    queued->packet.payload);
 }
 
-/* NULL: there is no room, and the packet is lost.  An empty lane has room. */
-static struct waiter *
-waiter_new(struct net *n, struct link *l, const struct packet *p,
+/*
+ * Copy a packet for the queue.  Return NULL if there is no room, so that the
+ * packet is lost.  The buffer limits do not apply to an empty queue.
+ */
+static struct queued_packet *
+copy_packet(struct net *net, struct link *link, const struct packet *packet,
     int64_t delay_ns)
 {
-	size_t size = sizeof(struct waiter) + p->len;
-	struct waiter *w;
+	size_t size = sizeof(struct queued_packet) + packet->len;
+	struct queued_packet *queued;
 
-	if ((l->buffered > 0 && (l->buffered + size > n->link_buffer ||
-	    n->buffered + size > n->net_buffer)) || (w = malloc(size)) == NULL) {
-		n->packets->overflow++;
+	if ((link->buffered > 0 && (link->buffered + size > net->link_buffer ||
+	    net->buffered + size > net->net_buffer)) ||
+	    (queued = malloc(size)) == NULL) {
+		net->packets->overflow++;
 		return NULL;
 	}
-	*w = (struct waiter){ .packet = *p, .sent_ns = n->loop.now_ns,
-	    .due_ns = n->loop.now_ns + delay_ns };
-	w->packet.data = memcpy(w->data, p->data, p->len);
-	if (p->payload > 0)
-		w->clock = trace_sent(n, route_of(l), p->payload);
-	l->buffered += size;
-	n->buffered += size;
-	l->link_queue->payload += p->payload;
-	count_held(n, l, w);
-	return w;
+	*queued = (struct queued_packet){ .packet = *packet, .sent_ns =
+	    net->loop.now_ns, .due_ns = net->loop.now_ns + delay_ns };
+	queued->packet.data = memcpy(queued->data, packet->data, packet->len);
+	if (packet->payload > 0)
+		queued->clock = trace_sent(net, make_route(link),
+		    packet->payload);
+	link->buffered += size;
+	net->buffered += size;
+	link->link_queue->payload += packet->payload;
+	count_held(net, link, queued);
+	return queued;
 }
 
 static void
-waiter_free(struct net *n, struct link *l, struct waiter *w)
+free_packet(struct net *net, struct link *link, struct queued_packet *queued)
 {
-	l->buffered -= sizeof(*w) + w->packet.len;
-	n->buffered -= sizeof(*w) + w->packet.len;
-	l->link_queue->payload -= w->packet.payload;
-	free(w->clock);
-	free(w);
+	link->buffered -= sizeof(*queued) + queued->packet.len;
+	net->buffered -= sizeof(*queued) + queued->packet.len;
+	link->link_queue->payload -= queued->packet.payload;
+	free(queued->clock);
+	free(queued);
 }
 
 /* --- leaving ------------------------------------------------------------- */
 
-/* When the slowest rate of the link has carried the first packet; 0: no rate. */
+/*
+ * Return the time at which the link's slowest rate lets this packet leave, or 0
+ * if the link has no rate limit.
+ */
 static int64_t
-paid_at(const struct link *l, const struct waiter *w)
+compute_departure_time(const struct link *link,
+    const struct queued_packet *queued)
 {
 	uint64_t rate = UINT64_MAX;
-	int64_t from = w->due_ns - BURST_NS;
+	int64_t from = queued->due_ns - BURST_NS;
 
-	if (!(l->faults & FAULT_RATES))
+	if (!(link->faults & FAULT_RATES))
 		return 0;
-	for (int k = FAULT_RATE; k <= FAULT_CHAOS_RATE; k++)
-		if (l->fault[k].on && l->fault[k].number < rate)
-			rate = l->fault[k].number;
-	if (from < l->link_queue->spent_ns)
-		from = l->link_queue->spent_ns;
-	return from + (int64_t)((w->packet.len - PACKET_IP_AT) * NUM_NS_PER_S /
-	    rate);
+	for (int kind = FAULT_RATE; kind <= FAULT_CHAOS_RATE; kind++)
+		if (link->fault[kind].on && link->fault[kind].number < rate)
+			rate = link->fault[kind].number;
+	if (from < link->link_queue->spent_ns)
+		from = link->link_queue->spent_ns;
+	return from + (int64_t)((queued->packet.len -
+	    PACKET_IP_AT) * NUM_NS_PER_S / rate);
 }
 
 /* Deliver the packets whose time has come. */
 static void
-run(struct net *n, void *link)
+deliver_due_packets(struct net *net, void *arg)
 {
-	struct link *l = link;
-	struct link_queue *q = l->link_queue;
-	struct waiter *w;
-	int64_t paid, at;
+	struct link *link = arg;
+	struct link_queue *queue = link->link_queue;
+	struct queued_packet *queued;
+	int64_t departure, at;
 
-	for (int cnt = 0; !(l->faults & FAULT_BLOCKS) &&
-	    (w = STAILQ_FIRST(&q->queue)) != NULL; cnt++) {
-		paid = paid_at(l, w);
-		at = paid > w->due_ns ? paid : w->due_ns;
-		if (at > n->loop.now_ns) {
-			timer_arm(&n->loop, &q->timer, at);
+	for (int cnt = 0; !(link->faults & FAULT_BLOCKS) &&
+	    (queued = STAILQ_FIRST(&queue->packets)) != NULL; cnt++) {
+		departure = compute_departure_time(link, queued);
+		at = departure > queued->due_ns ? departure : queued->due_ns;
+		if (at > net->loop.now_ns) {
+			timer_arm(&net->loop, &queue->timer, at);
 			return;
 		}
 		/* Each packet provokes answers, which need room in the rings. */
-		if (cnt == RUN_MAX ||
-		    (cnt > 0 && tap_is_crowded(n->packets->tap))) {
-			loop_defer(&n->loop, &q->more);
+		if (cnt == TURN_PACKETS_MAX ||
+		    (cnt > 0 && tap_is_crowded(net->packets->tap))) {
+			loop_defer(&net->loop, &queue->more);
 			return;
 		}
-		if (paid > w->due_ns)
-			bite(n, l, FAULT_RATES);
-		q->spent_ns = paid;
-		STAILQ_REMOVE_HEAD(&q->queue, entry);
-		deliver(n, l, &w->packet, w->sent_ns);
-		if (w->packet.payload > 0)
-			trace_delivered(n, route_of(l), w->clock,
-			    w->packet.payload);
-		waiter_free(n, l, w);
+		if (departure > queued->due_ns)
+			count_effects(net, link, FAULT_RATES);
+		queue->spent_ns = departure;
+		STAILQ_REMOVE_HEAD(&queue->packets, entry);
+		deliver_packet(net, link, &queued->packet, queued->sent_ns);
+		if (queued->packet.payload > 0)
+			trace_delivered(net, make_route(link), queued->clock,
+			    queued->packet.payload);
+		free_packet(net, link, queued);
 	}
 }
 
 static void
-queue_swap(struct net *n, struct link_queue *q)
+release_reordered(struct net *net, struct link_queue *queue)
 {
-	if (q->swap != NULL)
-		STAILQ_INSERT_TAIL(&q->queue, q->swap, entry);
-	q->swap = NULL;
-	timer_disarm(&n->loop, &q->swap_timer);
+	if (queue->swap != NULL)
+		STAILQ_INSERT_TAIL(&queue->packets, queue->swap, entry);
+	queue->swap = NULL;
+	timer_disarm(&net->loop, &queue->swap_timer);
 }
 
 static void
-swap_ran_out(struct net *n, void *link)
+on_reorder_timeout(struct net *net, void *link)
 {
-	queue_swap(n, ((struct link *)link)->link_queue);
-	run(n, link);
+	release_reordered(net, ((struct link *)link)->link_queue);
+	deliver_due_packets(net, link);
 }
 
 void
-link_queue_deliver_due(struct net *n, struct link *l)
+link_queue_deliver_due(struct net *net, struct link *link)
 {
-	if (l->link_queue != NULL)
-		run(n, l);
+	if (link->link_queue != NULL)
+		deliver_due_packets(net, link);
 }
 
 /* The faults have changed: apply the new ones to the packets that wait. */
 static void
-refresh(struct net *n, struct link *l)
+reapply_faults(struct net *net, struct link *link)
 {
-	struct link_queue *q = l->link_queue;
-	struct waiters old = STAILQ_HEAD_INITIALIZER(old);
-	int64_t now = n->loop.now_ns, latest = now;
-	struct waiter *w;
+	struct link_queue *queue = link->link_queue;
+	struct packet_list old = STAILQ_HEAD_INITIALIZER(old);
+	int64_t now = net->loop.now_ns, latest = now;
+	struct queued_packet *queued;
 
-	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++)
-		if (l->fault[k].on)
-			latest += l->fault[k].time_ns + l->fault[k].time2_ns;
-	queue_swap(n, q);
-	STAILQ_CONCAT(&old, &q->queue);
-	while ((w = STAILQ_FIRST(&old)) != NULL) {
+	for (int kind = FAULT_DELAY; kind <= FAULT_CHAOS_DELAY; kind++)
+		if (link->fault[kind].on)
+			latest += link->fault[kind].time_ns +
+			    link->fault[kind].time2_ns;
+	release_reordered(net, queue);
+	STAILQ_CONCAT(&old, &queue->packets);
+	while ((queued = STAILQ_FIRST(&old)) != NULL) {
 		STAILQ_REMOVE_HEAD(&old, entry);
-		if (!survives_block(n, l, &w->packet)) {
-			waiter_free(n, l, w);
+		if (!survives_block(net, link, &queued->packet)) {
+			free_packet(net, link, queued);
 			continue;
 		}
-		count_held(n, l, w);
-		if (w->due_ns > latest)
-			w->due_ns = latest;
-		if (w->due_ns < now)	/* the time of a cut pays for no bytes */
-			w->due_ns = now;
-		STAILQ_INSERT_TAIL(&q->queue, w, entry);
+		count_held(net, link, queued);
+		if (queued->due_ns > latest)
+			queued->due_ns = latest;
+		/* A link saves up no bandwidth while it is cut. */
+		if (queued->due_ns < now)
+			queued->due_ns = now;
+		STAILQ_INSERT_TAIL(&queue->packets, queued, entry);
 	}
-	loop_defer(&n->loop, &q->more);
+	loop_defer(&net->loop, &queue->more);
 }
 
 void
-packets_set_fault(struct net *n, struct link *l, enum fault_kind kind,
-    const struct netctl *c, struct fault_hits *hits)
+packets_set_fault(struct net *net, struct link *link, enum fault_kind kind,
+    const struct netctl *command, struct fault_hits *hits)
 {
-	fault_store(n, l, kind, c);
+	fault_store(net, link, kind, command);
 	hits->links++;
-	if (l->link_queue != NULL)
-		refresh(n, l);
+	if (link->link_queue != NULL)
+		reapply_faults(net, link);
 }
 
 void
-packets_lift_faults(struct net *n, struct link *l, unsigned int kinds,
+packets_lift_faults(struct net *net, struct link *link, unsigned int kinds,
     struct fault_hits *hits)
 {
-	if (fault_remove(n, l, kinds) == 0)
+	if (fault_remove(net, link, kinds) == 0)
 		return;
 	hits->links++;
-	if (l->link_queue != NULL)
-		refresh(n, l);
+	if (link->link_queue != NULL)
+		reapply_faults(net, link);
 }
 
 /* --- entering ------------------------------------------------------------ */
 
 static struct rand_key
-dice(const struct net *n, const struct link *l, enum fault_kind k)
+make_packet_key(const struct net *net, const struct link *link,
+    enum fault_kind kind)
 {
-	struct rand_key key = rand_from_seed(n->seed);
+	struct rand_key key = rand_from_seed(net->seed);
 
-	key = rand_mix_text(rand_mix_text(key, l->from->name), l->to->name);
-	return rand_mix_number(rand_mix_text(key, fault_names[k]),
-	    l->link_queue->entered);
+	key = rand_mix_text(rand_mix_text(key, link->from->name),
+	    link->to->name);
+	return rand_mix_number(rand_mix_text(key, fault_names[kind]),
+	    link->link_queue->entered);
 }
 
-/* Is the newest packet drawn for a loss, a dup or a reorder? */
+/* Decide whether a loss, dup or reorder hits the newest packet; count a hit. */
 static bool
-is_drawn(struct net *n, struct link *l, enum fault_kind k)
+draw_fault(struct net *net, struct link *link, enum fault_kind kind)
 {
-	struct fault *f = &l->fault[k];
+	struct fault *fault = &link->fault[kind];
 
-	if (!f->on || (f->count > 0 && f->used >= f->count) ||
-	    rand_draw_unit(dice(n, l, k)) >= f->p)
+	if (!fault->on || (fault->count > 0 && fault->used >= fault->count) ||
+	    rand_draw_unit(make_packet_key(net, link, kind)) >= fault->p)
 		return false;
-	f->used++;
-	fault_count_effect(n, l, k);
-	log_decision(n, &(struct decision){ .kind = (unsigned char)k,
-	    .from = (unsigned char)l->from->index, .socket = "", .to =
-	    (unsigned char)l->to->index, .frame = l->link_queue->entered });
+	fault->used++;
+	fault_count_effect(net, link, kind);
+	log_decision(net, &(struct decision){ .kind = (unsigned char)kind,
+	    .from = (unsigned char)link->from->index, .socket = "",
+	    .to = (unsigned char)link->to->index,
+	    .frame = link->link_queue->entered });
 	return true;
 }
 
 static int64_t
-draw_delay(struct net *n, struct link *l)
+draw_delay(struct net *net, struct link *link)
 {
-	const struct fault *f;
+	const struct fault *fault;
 	int64_t sum = 0, ns;
 
-	for (enum fault_kind k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
-		f = &l->fault[k];
-		if (f->on && (ns = rand_draw_delay(dice(n, l, k), f->time_ns,
-		    f->time2_ns, f->dist)) > 0) {
+	for (enum fault_kind kind = FAULT_DELAY; kind <= FAULT_CHAOS_DELAY;
+	    kind++) {
+		fault = &link->fault[kind];
+		if (fault->on &&
+		    (ns = rand_draw_delay(make_packet_key(net, link, kind),
+		    fault->time_ns, fault->time2_ns, fault->dist)) > 0) {
 			sum += ns;
-			fault_count_effect(n, l, k);
+			fault_count_effect(net, link, kind);
 		}
 	}
 	return sum;
 }
 
 static void
-enter(struct net *n, struct link *l, const struct packet *p)
+enqueue_packet(struct net *net, struct link *link, const struct packet *packet)
 {
-	struct link_queue *q = l->link_queue;
-	struct waiter *w, *twin;
+	struct link_queue *queue = link->link_queue;
+	struct queued_packet *queued, *duplicate;
 
-	q->entered += l->faults != 0;
-	if (is_drawn(n, l, FAULT_LOSS)) {
-		lose(n, l, p);
+	queue->entered += link->faults != 0;
+	if (draw_fault(net, link, FAULT_LOSS)) {
+		drop_packet(net, link, packet);
 		return;
 	}
-	if ((w = waiter_new(n, l, p, draw_delay(n, l))) == NULL)
+	if ((queued = copy_packet(net, link, packet,
+	    draw_delay(net, link))) == NULL)
 		return;
-	if (is_drawn(n, l, FAULT_DUP)) {
-		if ((twin = waiter_new(n, l, p, w->due_ns - w->sent_ns)) != NULL)
-			STAILQ_INSERT_TAIL(&q->queue, twin, entry);
-	} else if (q->swap == NULL && is_drawn(n, l, FAULT_REORDER)) {
-		q->swap = w;
-		timer_arm(&n->loop, &q->swap_timer, n->loop.now_ns + SWAP_NS);
+	if (draw_fault(net, link, FAULT_DUP)) {
+		if ((duplicate = copy_packet(net, link, packet,
+		    queued->due_ns - queued->sent_ns)) != NULL)
+			STAILQ_INSERT_TAIL(&queue->packets, duplicate, entry);
+	} else if (queue->swap == NULL &&
+	    draw_fault(net, link, FAULT_REORDER)) {
+		queue->swap = queued;
+		timer_arm(&net->loop, &queue->swap_timer,
+		    net->loop.now_ns + REORDER_WAIT_NS);
 		return;
 	}
-	STAILQ_INSERT_TAIL(&q->queue, w, entry);
-	queue_swap(n, q);
+	STAILQ_INSERT_TAIL(&queue->packets, queued, entry);
+	release_reordered(net, queue);
 }
 
 static int
-lane_new(struct net *n, struct link *l)
+create_queue(struct net *net, struct link *link)
 {
-	if (timers_reserve(&n->loop, LANE_TIMERS) == -1)
+	if (timers_reserve(&net->loop, QUEUE_TIMERS) == -1)
 		return -1;
-	if ((l->link_queue = malloc(sizeof(*l->link_queue))) == NULL) {
-		timers_release(&n->loop, LANE_TIMERS);
+	if ((link->link_queue = malloc(sizeof(*link->link_queue))) == NULL) {
+		timers_release(&net->loop, QUEUE_TIMERS);
 		return -1;
 	}
-	*l->link_queue = (struct link_queue){ .timer = { .fire = run,
-	    .arg = l }, .swap_timer = { .fire = swap_ran_out, .arg = l },
-	    .more = { .run = run, .arg = l } };
-	STAILQ_INIT(&l->link_queue->queue);
+	*link->link_queue = (struct link_queue){ .timer =
+	    { .fire = deliver_due_packets, .arg = link },
+	    .swap_timer = { .fire = on_reorder_timeout, .arg = link },
+	    .more = { .run = deliver_due_packets, .arg = link } };
+	STAILQ_INIT(&link->link_queue->packets);
 	return 0;
 }
 
 void
-link_queue_submit(struct net *n, struct link *l, const struct packet *p)
+link_queue_submit(struct net *net, struct link *link,
+    const struct packet *packet)
 {
 	unsigned char data[PACKET_SEGMENT_MAX];
 	struct packet segment;
 
-	if (l->faults == 0 && l->buffered == 0 && n->trace->file == NULL) {
-		deliver(n, l, p, n->loop.now_ns);
+	if (link->faults == 0 && link->buffered == 0 &&
+	    net->trace->file == NULL) {
+		deliver_packet(net, link, packet, net->loop.now_ns);
 		return;
 	}
-	l->deferred += p->is_syn && (l->faults & FAULT_BLOCKS);
-	if (!survives_block(n, l, p))
+	link->deferred += packet->is_syn && (link->faults & FAULT_BLOCKS);
+	if (!survives_block(net, link, packet))
 		return;
-	if (l->link_queue == NULL && lane_new(n, l) == -1) {
-		n->packets->overflow++;
+	if (link->link_queue == NULL && create_queue(net, link) == -1) {
+		net->packets->overflow++;
 		return;
 	}
-	if (p->mss == 0 || !(l->faults & (FAULT_FRAMED | FAULT_RATES)))
-		enter(n, l, p);
+	if (packet->mss == 0 || !(link->faults & (FAULT_FRAMED | FAULT_RATES)))
+		enqueue_packet(net, link, packet);
 	else
-		for (size_t i = 0; packet_segment(p, i, &segment, data); i++)
-			enter(n, l, &segment);
-	run(n, l);
+		for (size_t i = 0; packet_segment(packet, i, &segment, data);
+		    i++)
+			enqueue_packet(net, link, &segment);
+	deliver_due_packets(net, link);
 }
 
 void
-link_queue_free(struct net *n, struct link *l)
+link_queue_free(struct net *net, struct link *link)
 {
-	struct link_queue *q = l->link_queue;
-	struct waiter *w;
+	struct link_queue *queue = link->link_queue;
+	struct queued_packet *queued;
 
-	if (q == NULL)
+	if (queue == NULL)
 		return;
-	queue_swap(n, q);
-	while ((w = STAILQ_FIRST(&q->queue)) != NULL) {
-		STAILQ_REMOVE_HEAD(&q->queue, entry);
-		waiter_free(n, l, w);
+	release_reordered(net, queue);
+	while ((queued = STAILQ_FIRST(&queue->packets)) != NULL) {
+		STAILQ_REMOVE_HEAD(&queue->packets, entry);
+		free_packet(net, link, queued);
 	}
-	timer_disarm(&n->loop, &q->timer);
-	timers_release(&n->loop, LANE_TIMERS);
-	loop_cancel_deferred(&n->loop, &q->more);
-	free(q);
+	timer_disarm(&net->loop, &queue->timer);
+	timers_release(&net->loop, QUEUE_TIMERS);
+	loop_cancel_deferred(&net->loop, &queue->more);
+	free(queue);
 }
 
 uint64_t
-packets_count_queued(const struct link *l)
+packets_count_queued(const struct link *link)
 {
-	return l->link_queue != NULL ? l->link_queue->payload : 0;
+	return link->link_queue != NULL ? link->link_queue->payload : 0;
 }

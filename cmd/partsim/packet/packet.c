@@ -1,4 +1,4 @@
-/* packet: each packet from the hub is put on its link; see packet.h. */
+/* packet: read packets from the hub, and pass each to the queue of its link. */
 
 #include "packet.h"
 
@@ -13,14 +13,16 @@
 #include "cmd/partsim/record/record.h"
 #include "lib/base/num.h"
 
-#define TURN_NS		NUM_NS_PER_MS	/* then verbs and timers have a turn */
-#define REST_US		200		/* between turns outside the loop */
+/* After this time, verbs and timers get a turn. */
+#define TURN_NS		NUM_NS_PER_MS
+/* The sleep between two turns of packets_carry_until(). */
+#define REST_US		200
 
 /* This prints no warning, because a correct program may probe any address. */
 static void
-log_unroutable_once(struct net *n, unsigned int from, uint32_t address)
+log_unroutable_once(struct net *net, unsigned int from, uint32_t address)
 {
-	struct packets *packets = n->packets;
+	struct packets *packets = net->packets;
 
 	if (packets->unroutable_cnt == UNROUTABLE_MAX)
 		return;
@@ -28,108 +30,110 @@ log_unroutable_once(struct net *n, unsigned int from, uint32_t address)
 		if (packets->unroutable[i] == address)
 			return;
 	packets->unroutable[packets->unroutable_cnt++] = address;
-	log_note(n, "unroutable", "unroutable %s from %s",
+	log_note(net, "unroutable", "unroutable %s from %s",
 	    inet_ntoa((struct in_addr){ htonl(address) }),
-	    n->nodes[from]->name);
+	    net->nodes[from]->name);
 }
 
 static void
-forward(struct net *n, unsigned int from, const struct packet *p)
+forward_packet(struct net *net, unsigned int from, const struct packet *packet)
 {
-	bool to_all = IN_MULTICAST(p->to) || p->to == HOST_BROADCAST ||
-	    p->to == INADDR_BROADCAST;
+	bool to_all = IN_MULTICAST(packet->to) ||
+	    packet->to == HOST_BROADCAST || packet->to == INADDR_BROADCAST;
 	bool is_routable = false;
 
-	/* Otherwise TCP sends ever more, until the rings lose packets. */
-	if (tap_is_crowded(n->packets->tap))
-		packet_mark_congestion(p);
-	for (unsigned int to = 0; to < n->nodes_cnt; to++) {
-		if (!to_all && p->to != HOST_ADDR(to))
+	/* Signal congestion, or TCP would speed up until the rings overflow. */
+	if (tap_is_crowded(net->packets->tap))
+		packet_mark_congestion(packet);
+	for (unsigned int to = 0; to < net->nodes_cnt; to++) {
+		if (!to_all && packet->to != HOST_ADDR(to))
 			continue;
 		is_routable = true;
-		if (n->links[from][to] != NULL)
-			link_queue_submit(n, n->links[from][to], p);
+		if (net->links[from][to] != NULL)
+			link_queue_submit(net, net->links[from][to], packet);
 	}
 	if (!is_routable)
-		log_unroutable_once(n, from, p->to);
+		log_unroutable_once(net, from, packet->to);
 }
 
 static void
-receive(struct net *n, struct watch *w, uint32_t events)
+receive_frames(struct net *net, struct watch *watch, uint32_t events)
 {
-	int64_t until = n->loop.now_ns + TURN_NS;
-	struct tap *t = w->owner;
-	struct tap_frame f;
-	struct packet p;
+	int64_t until = net->loop.now_ns + TURN_NS;
+	struct tap *tap = watch->owner;
+	struct tap_frame frame;
+	struct packet packet;
 
 	(void)events;
-	while (n->loop.now_ns < until && tap_peek(t, &f)) {
-		loop_now(&n->loop);
-		if (f.from < n->nodes_cnt && packet_parse(&p, f.data, f.len))
-			forward(n, f.from, &p);
-		tap_release_frame(t);
+	while (net->loop.now_ns < until && tap_peek(tap, &frame)) {
+		loop_now(&net->loop);
+		if (frame.from < net->nodes_cnt &&
+		    packet_parse(&packet, frame.data, frame.len))
+			forward_packet(net, frame.from, &packet);
+		tap_release_frame(tap);
 	}
 }
 
 void
-packets_carry_until(struct net *n, struct mono deadline)
+packets_carry_until(struct net *net, struct mono deadline)
 {
 	do {
 		(void)usleep(REST_US);
-		loop_now(&n->loop);
-		receive(n, &n->packets->watch, EPOLLIN);
-		for (size_t i = 0; i < n->nodes_cnt; i++)
-			for (size_t j = 0; j < n->nodes_cnt; j++)
-				if (n->links[i][j] != NULL)
-					link_queue_deliver_due(n,
-					    n->links[i][j]);
-	} while (n->loop.now_ns < deadline.ns);
+		loop_now(&net->loop);
+		receive_frames(net, &net->packets->watch, EPOLLIN);
+		for (size_t i = 0; i < net->nodes_cnt; i++)
+			for (size_t j = 0; j < net->nodes_cnt; j++)
+				if (net->links[i][j] != NULL)
+					link_queue_deliver_due(net,
+					    net->links[i][j]);
+	} while (net->loop.now_ns < deadline.ns);
 }
 
 static void
-flush(struct net *n, void *pcap)
+flush_capture(struct net *net, void *pcap)
 {
-	(void)n;
+	(void)net;
 	fflush(pcap);
 }
 
 int
-packets_open(struct net *n, const int taps[HOST_TAPS], FILE *pcap)
+packets_open(struct net *net, const int taps[HOST_TAPS], FILE *pcap)
 {
-	struct tap *t = tap_open(taps);
+	struct tap *tap = tap_open(taps);
 
-	if (t == NULL || (n->packets = malloc(sizeof(*n->packets))) == NULL) {
-		tap_close(t);
+	if (tap == NULL ||
+	    (net->packets = malloc(sizeof(*net->packets))) == NULL) {
+		tap_close(tap);
 		return -1;
 	}
-	*n->packets = (struct packets){ .tap = t, .pcap = pcap,
-	    .watch = { .event = receive, .owner = t },
-	    .flush = { .run = flush, .arg = pcap } };
+	*net->packets = (struct packets){ .tap = tap, .pcap = pcap,
+	    .watch = { .event = receive_frames, .owner = tap },
+	    .flush = { .run = flush_capture, .arg = pcap } };
 	if (pcap != NULL)
 		pcap_write_header(pcap);
 	for (int i = 0; i < HOST_TAPS; i++)
-		if (loop_watch(n->loop.epoll, taps[i], &n->packets->watch,
+		if (loop_watch(net->loop.epoll, taps[i], &net->packets->watch,
 		    EPOLLIN) == -1)
 			return -1;
 	return 0;
 }
 
 void
-packets_close(struct net *n)
+packets_close(struct net *net)
 {
-	if (n->packets == NULL)
+	if (net->packets == NULL)
 		return;
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL)
-				link_queue_free(n, n->links[i][j]);
-	loop_cancel_deferred(&n->loop, &n->packets->flush);
-	tap_close(n->packets->tap);
-	free(n->packets);
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		for (size_t j = 0; j < net->nodes_cnt; j++)
+			if (net->links[i][j] != NULL)
+				link_queue_free(net, net->links[i][j]);
+	loop_cancel_deferred(&net->loop, &net->packets->flush);
+	tap_close(net->packets->tap);
+	free(net->packets);
 }
 
 uint64_t
-packets_count_overflow(const struct net *n)
+packets_count_overflow(const struct net *net)
 {
-	return n->packets->overflow += tap_count_dropped(n->packets->tap);
+	return net->packets->overflow += tap_count_dropped(net->packets->tap);
 }

@@ -17,25 +17,29 @@
 #include "cmd/partsim/model/model.h"
 
 /*
- * Set n->packets.  The sockets of hosts_open() are taken, even on failure.
- * pcap may be NULL, and stays the caller's.
+ * Set net->packets.  This takes over the sockets of hosts_open(), even if it
+ * fails.  pcap may be NULL, and stays the caller's.
  */
-int	packets_open(struct net *n, const int taps[HOST_TAPS], FILE *pcap);
-void	packets_close(struct net *n);	/* before its links are freed */
+int	packets_open(struct net *net, const int taps[HOST_TAPS], FILE *pcap);
+/* Call this before the net's links are freed. */
+void	packets_close(struct net *net);
 
-/* Carry packets for a while, but obey no verb.  A verb itself may call this. */
-void	packets_carry_until(struct net *n, struct mono deadline);
+/*
+ * Forward packets until the deadline, but run no verbs.  A verb may call this.
+ */
+void	packets_carry_until(struct net *net, struct mono deadline);
 
 /* These are operations of struct traffic. */
-void	packets_set_fault(struct net *n, struct link *l, enum fault_kind kind,
-	    const struct netctl *c, struct fault_hits *hits);
-void	packets_lift_faults(struct net *n, struct link *l, unsigned int kinds,
+void	packets_set_fault(struct net *net, struct link *link,
+	    enum fault_kind kind, const struct netctl *command,
 	    struct fault_hits *hits);
+void	packets_lift_faults(struct net *net, struct link *link,
+	    unsigned int kinds, struct fault_hits *hits);
 
-/* Packets that were lost for want of room, and not by a fault. */
-uint64_t packets_count_overflow(const struct net *n);
+/* Count the packets that were lost to full buffers, and not to a fault. */
+uint64_t packets_count_overflow(const struct net *net);
 
-/* Bytes of payload that wait on a link. */
-uint64_t packets_count_queued(const struct link *l);
+/* Count the bytes of payload that are queued on a link. */
+uint64_t packets_count_queued(const struct link *link);
 
 #endif /* CMD_PARTSIM_PACKET_PACKET_H */
