@@ -1,9 +1,10 @@
-/* pcap: Ethernet frames in a file, in the format of pcap-savefile(5). */
+/* pcap: write Ethernet frames to a file in the format of pcap-savefile(5). */
 
 #include "record.h"
 #include "lib/base/num.h"
 
-#define MAGIC		0xa1b2c3d4U	/* with times in microseconds */
+/* This variant has times in microseconds. */
+#define MAGIC		0xa1b2c3d4U
 #define SNAPSHOT_LEN	262144U
 #define ETHERNET	1U
 
@@ -13,7 +14,7 @@ pcap_write_header(FILE *to)
 	unsigned char head[24] = { 0 };
 
 	le_put32(head, MAGIC);
-	le_put16(head + 4, 2);		/* version 2.4 */
+	le_put16(head + 4, 2);		/* The format's version is 2.4. */
 	le_put16(head + 6, 4);
 	le_put32(head + 16, SNAPSHOT_LEN);
 	le_put32(head + 20, ETHERNET);
