@@ -1,6 +1,8 @@
 /*
- * chaos: faults at random, one at a time, each carried out as a line of
- * words.  They are kinds of their own, so that mending them lifts no other.
+ * chaos: inject and repair random faults, one at a time, by running verbs.
+ *
+ * Chaos has its own kinds of faults, so a repair never lifts a fault that the
+ * user has set.
  */
 
 #include <inttypes.h>
@@ -13,46 +15,50 @@
 
 #define CHAOS_MIN_NS	(500 * NUM_NS_PER_MS)
 #define CHAOS_MAX_NS	(2 * NUM_NS_PER_S)
+#define DELAY_MIN_MS	5
+#define DELAY_CHOICES	196	/* The longest delay is 200ms. */
+#define RATE_MIN_KBPS	8
+#define RATE_CHOICES	505	/* The highest rate is 512kbps. */
 #define CHAOS_DEFAULT	(NETCTL_CHAOS_PARTITION | NETCTL_CHAOS_CUT | \
 			    NETCTL_CHAOS_ONEWAY | NETCTL_CHAOS_DELAY | \
 			    NETCTL_CHAOS_RATE | NETCTL_CHAOS_RESET)
 #define CHAOS_OF_NODES	(NETCTL_CHAOS_PAUSE | NETCTL_CHAOS_KILLS)
 
 static int64_t
-smaller(int64_t a, int64_t b)
+min_time(int64_t a, int64_t b)
 {
 	return a < b ? a : b;
 }
 
 static struct rand_key
-chaos_key(const struct net *n, const char *what)
+make_step_key(const struct net *net, const char *purpose)
 {
-	struct rand_key key = rand_from_seed(n->seed);
+	struct rand_key key = rand_from_seed(net->seed);
 
 	key = rand_mix_text(key, "chaos");
-	key = rand_mix_number(key, n->ctl->chaos_step);
-	return rand_mix_text(key, what);
+	key = rand_mix_number(key, net->ctl->chaos_step);
+	return rand_mix_text(key, purpose);
 }
 
 static unsigned int
-chaos_kind(const struct net *n)
+draw_fault_kind(const struct net *net)
 {
 	unsigned int kinds[16] = { NETCTL_CHAOS_CUT }, cnt = 0;
 
-	for (unsigned int bit = 1; bit <= n->ctl->chaos.faults; bit <<= 1)
-		if (n->ctl->chaos.faults & bit)
+	for (unsigned int bit = 1; bit <= net->ctl->chaos.faults; bit <<= 1)
+		if (net->ctl->chaos.faults & bit)
 			kinds[cnt++] = bit;
-	return kinds[rand_draw_below(chaos_key(n, "kind"),
+	return kinds[rand_draw_below(make_step_key(net, "kind"),
 	    cnt > 0 ? cnt : 1)];
 }
 
 static void
-obey_for_node(struct net *n, const char *verb, const struct node *node)
+run_verb_on_node(struct net *net, const char *verb, const struct node *node)
 {
 	char line[2 * NETCTL_NAME_MAX];
 
 	(void)snprintf(line, sizeof(line), "%s %s", verb, node->name);
-	(void)n->ctl->run_line(n, line, "chaos", 0);
+	(void)net->ctl->run_line(net, line, "chaos", 0);
 }
 
 /* Has the user set the node up for these faults of chaos? */
@@ -65,50 +71,53 @@ is_prepared(const struct node *node, unsigned int faults)
 }
 
 static void
-break_node(struct net *n, struct node *node)
+break_node(struct net *net, struct node *node)
 {
-	struct chaos *chaos = &n->ctl->chaos;
+	struct chaos *chaos = &net->ctl->chaos;
 
 	/* The repair must not end a pause or a kill of the user's. */
 	if (!is_prepared(node, chaos->fault) ||
-	    n->traffic->count_processes(n, node) == 0 ||
-	    n->traffic->is_paused(n, node)) {
-		log_note(n, "chaos", "%s: left as it is", node->name);
+	    net->traffic->count_processes(net, node) == 0 ||
+	    net->traffic->is_paused(net, node)) {
+		log_note(net, "chaos", "%s: left as it is", node->name);
 		chaos->fault = 0;
 		return;
 	}
 	if (chaos->fault == NETCTL_CHAOS_PAUSE) {
-		obey_for_node(n, "pause", node);
-		/* The process may be another user's. */
-		node->chaos_paused = n->traffic->is_paused(n, node);
+		run_verb_on_node(net, "pause", node);
+		/* The pause fails if the process belongs to another user. */
+		node->chaos_paused = net->traffic->is_paused(net, node);
 		if (node->chaos_paused)
 			chaos->idle = false;
 		return;
 	}
 	if (chaos->fault == NETCTL_CHAOS_KILL)
-		obey_for_node(n, "kill", node);
+		run_verb_on_node(net, "kill", node);
 	else
-		obey_for_node(n, "powercut", node);
+		run_verb_on_node(net, "powercut", node);
 	node->chaos_killed = true;
 	chaos->idle = false;
-	fault_hit_node(n, FAULT_CHAOS, 1);
+	fault_hit_node(net, FAULT_CHAOS, 1);
 }
 
 static void
-break_links(struct net *n, const struct node *first)
+break_links(struct net *net, const struct node *first)
 {
-	struct control *ctl = n->ctl;
-	size_t m = n->nodes_cnt - 1;
-	size_t distance = rand_draw_below(chaos_key(n, "b"), m - 1);
+	struct control *ctl = net->ctl;
+	size_t known_cnt = net->nodes_cnt - 1;
+	size_t distance = rand_draw_below(make_step_key(net, "b"),
+	    known_cnt - 1);
 	const char *a = first->name;
-	const char *b = n->nodes[(first->index + distance) % m + 1]->name;
+	const char *b =
+	    net->nodes[(first->index + distance) % known_cnt + 1]->name;
 	char line[128];
 
 	switch (ctl->chaos.fault) {
 	case NETCTL_CHAOS_PARTITION:
 		(void)snprintf(line, sizeof(line), "partition %s chaos",
-		    rand_draw_below(chaos_key(n, "shape"), 3) == 0 && m > 2 ?
-		    "bridge" : rand_draw_below(chaos_key(n, "shape"), 3) == 1 ?
+		    rand_draw_below(make_step_key(net, "shape"), 3) == 0 &&
+		    known_cnt > 2 ? "bridge" :
+		    rand_draw_below(make_step_key(net, "shape"), 3) == 1 ?
 		    "one" : "majority");
 		break;
 	case NETCTL_CHAOS_ONEWAY:
@@ -116,13 +125,13 @@ break_links(struct net *n, const struct node *first)
 		break;
 	case NETCTL_CHAOS_DELAY:
 		(void)snprintf(line, sizeof(line), "delay %s %s %" PRIu64
-		    "ms jitter 5ms chaos", a, b,
-		    5 + rand_draw_below(chaos_key(n, "ms"), 196));
+		    "ms jitter 5ms chaos", a, b, DELAY_MIN_MS +
+		    rand_draw_below(make_step_key(net, "ms"), DELAY_CHOICES));
 		break;
 	case NETCTL_CHAOS_RATE:
-		(void)snprintf(line, sizeof(line), "rate %s %s %" PRIu64
-		    "kbps chaos", a, b,
-		    8 + rand_draw_below(chaos_key(n, "kb"), 505));
+		(void)snprintf(line, sizeof(line),
+		    "rate %s %s %" PRIu64 "kbps chaos", a, b, RATE_MIN_KBPS +
+		    rand_draw_below(make_step_key(net, "kb"), RATE_CHOICES));
 		break;
 	case NETCTL_CHAOS_RESET:
 		(void)snprintf(line, sizeof(line), "reset %s %s chaos", a, b);
@@ -131,54 +140,55 @@ break_links(struct net *n, const struct node *first)
 		(void)snprintf(line, sizeof(line), "cut %s %s chaos", a, b);
 		break;
 	}
-	(void)ctl->run_line(n, line, "chaos", 0);
+	(void)ctl->run_line(net, line, "chaos", 0);
 	ctl->chaos.idle = false;
 }
 
 static void
-chaos_break(struct net *n)
+inject_fault(struct net *net)
 {
-	struct chaos *chaos = &n->ctl->chaos;
-	size_t drawn = rand_draw_below(chaos_key(n, "a"), n->nodes_cnt - 1);
+	struct chaos *chaos = &net->ctl->chaos;
+	size_t drawn = rand_draw_below(make_step_key(net, "a"),
+	    net->nodes_cnt - 1);
 
-	chaos->victim = n->nodes[drawn + 1];
-	chaos->fault = chaos_kind(n);
+	chaos->victim = net->nodes[drawn + 1];
+	chaos->fault = draw_fault_kind(net);
 	if (chaos->fault & CHAOS_OF_NODES)
-		break_node(n, chaos->victim);
+		break_node(net, chaos->victim);
 	else
-		break_links(n, chaos->victim);
+		break_links(net, chaos->victim);
 }
 
 void
-chaos_revive(struct net *n, const struct node *node)
+chaos_revive(struct net *net, const struct node *node)
 {
 	if (node->chaos_killed)
-		obey_for_node(n, "restart", node);
+		run_verb_on_node(net, "restart", node);
 }
 
 /* End the last fault, unless the user has taken over its node meanwhile. */
 static void
-chaos_mend(struct net *n)
+repair_fault(struct net *net)
 {
-	const struct chaos *chaos = &n->ctl->chaos;
+	const struct chaos *chaos = &net->ctl->chaos;
 
 	if (chaos->fault == 0 || chaos->fault == NETCTL_CHAOS_RESET)
 		return;
 	if (chaos->fault & NETCTL_CHAOS_KILLS)
-		chaos_revive(n, chaos->victim);
+		chaos_revive(net, chaos->victim);
 	else if (chaos->fault != NETCTL_CHAOS_PAUSE)
-		(void)n->ctl->run_line(n, "heal chaos", "chaos", 0);
+		(void)net->ctl->run_line(net, "heal chaos", "chaos", 0);
 	else if (chaos->victim->chaos_paused)
-		obey_for_node(n, "resume", chaos->victim);
+		run_verb_on_node(net, "resume", chaos->victim);
 }
 
 /* Some servers exit when they lose their peers, and expect a restart. */
 static void
-restart_crashed(struct net *n)
+restart_crashed(struct net *net)
 {
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		if (n->nodes[i]->crashed)
-			obey_for_node(n, "restart", n->nodes[i]);
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		if (net->nodes[i]->crashed)
+			run_verb_on_node(net, "restart", net->nodes[i]);
 }
 
 const char *
@@ -191,146 +201,157 @@ chaos_explain_failure(const struct chaos *chaos)
 }
 
 static void
-report_failure(struct net *n)
+report_failure(struct net *net)
 {
-	const struct chaos *chaos = &n->ctl->chaos;
+	const struct chaos *chaos = &net->ctl->chaos;
 	const char *why = chaos_explain_failure(chaos);
 
 	if (chaos->line_no > 0) {
-		net_fail_scenario(n, EX_UNAVAILABLE, chaos->line_no, why);
+		net_fail_scenario(net, EX_UNAVAILABLE, chaos->line_no, why);
 		return;
 	}
-	log_note(n, "failed", "failed: %s", why);
-	net_warn_background(n, "chaos", why);
+	log_note(net, "failed", "failed: %s", why);
+	net_warn_background(net, "chaos", why);
 }
 
 static void
-chaos_fire(struct net *n, void *arg)
+on_chaos_timer(struct net *net, void *arg)
 {
-	struct control *ctl = n->ctl;
+	struct control *ctl = net->ctl;
 	int64_t min = ctl->chaos.min_ns, max = ctl->chaos.max_ns;
 	int64_t at;
 
 	(void)arg;
 	if (ctl->chaos.timer.at_ns >= ctl->chaos.end_ns) {
-		chaos_stop(n, "chaos ended");
+		chaos_stop(net, "chaos ended");
 		ctl->chaos.failed = ctl->chaos.idle;
 		if (ctl->chaos.failed)
-			report_failure(n);
+			report_failure(net);
 		return;
 	}
 	ctl->chaos_step++;
 	if (ctl->chaos.faulty)
-		chaos_mend(n);
+		repair_fault(net);
 	else
-		chaos_break(n);
+		inject_fault(net);
 	ctl->chaos.faulty = !ctl->chaos.faulty;
 	at = ctl->chaos.timer.at_ns + min + (int64_t)(rand_draw_unit(
-	    chaos_key(n, "time")) * (double)(max - min));
-	timer_arm(&n->loop, &ctl->chaos.timer, smaller(at, ctl->chaos.end_ns));
+	    make_step_key(net, "time")) * (double)(max - min));
+	timer_arm(&net->loop, &ctl->chaos.timer,
+	    min_time(at, ctl->chaos.end_ns));
 }
 
 static void
-chaos_start(struct net *n, const struct netctl *c, struct answer *a)
+start_chaos(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	struct control *ctl = n->ctl;
-	int64_t min = c->time2_ns, max = c->within_ns;
+	struct control *ctl = net->ctl;
+	int64_t min = command->time2_ns, max = command->within_ns;
 	char time[24], least[24];
 
 	max = max > 0 ? max : CHAOS_MAX_NS;
 	if (min == 0)
-		min = smaller(max, c->time_ns > CHAOS_MIN_NS ? CHAOS_MIN_NS :
-		    c->time_ns / 2);
+		min = min_time(max, command->time_ns > CHAOS_MIN_NS ?
+		    CHAOS_MIN_NS : command->time_ns / 2);
 	min = min > NUM_NS_PER_MS ? min : NUM_NS_PER_MS;
-	if (c->time_ns <= min) {
-		answer_fail(a, EX_USAGE, "chaos: %s is too short to break "
+	if (command->time_ns <= min) {
+		answer_fail(answer, EX_USAGE, "chaos: %s is too short to break "
 		    "something after %s",
-		    num_format_duration(c->time_ns, time, sizeof(time)),
+		    num_format_duration(command->time_ns, time, sizeof(time)),
 		    num_format_duration(min, least, sizeof(least)));
 		return;
 	}
-	chaos_stop(n, NULL);
-	/* A fault that liveness has kept must not be evidence for this one. */
-	if (n->fault_ever[FAULT_CHAOS])
-		(void)ctl->run_line(n, "heal chaos", "chaos", 0);
-	fault_begin_without_links(n);
-	n->fault_ever[FAULT_CHAOS] = true;
-	n->fault_effects[FAULT_CHAOS] = 0;
-	ctl->chaos.faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;
-	ctl->chaos.faults &= ~n->traffic->chaos_left_out;
+	chaos_stop(net, NULL);
+	/*
+	 * "liveness" may have left a fault of an earlier chaos.  Its effects
+	 * must not count for this run.
+	 */
+	if (net->fault_ever[FAULT_CHAOS])
+		(void)ctl->run_line(net, "heal chaos", "chaos", 0);
+	fault_begin_without_links(net);
+	net->fault_ever[FAULT_CHAOS] = true;
+	net->fault_effects[FAULT_CHAOS] = 0;
+	ctl->chaos.faults = command->faults != 0 ? command->faults :
+	    CHAOS_DEFAULT;
+	ctl->chaos.faults &= ~net->traffic->chaos_left_out;
 	ctl->chaos.min_ns = min;
 	ctl->chaos.max_ns = max > min ? max : min;
 	ctl->chaos.running = ctl->chaos.idle = true;
 	ctl->chaos.faulty = false;
-	ctl->chaos.line_no = a->line_no;
-	ctl->chaos.end_ns = n->loop.now_ns + c->time_ns;
-	ctl->chaos.timer.fire = chaos_fire;
-	log_note(n, "chaos", "%s seed %" PRIu64, c->rest, n->seed);
-	/* Healthy first. */
-	timer_arm(&n->loop, &ctl->chaos.timer, n->loop.now_ns + min);
+	ctl->chaos.line_no = answer->line_no;
+	ctl->chaos.end_ns = net->loop.now_ns + command->time_ns;
+	ctl->chaos.timer.fire = on_chaos_timer;
+	log_note(net, "chaos", "%s seed %" PRIu64, command->rest, net->seed);
+	/* Chaos begins with a healthy interval. */
+	timer_arm(&net->loop, &ctl->chaos.timer, net->loop.now_ns + min);
 }
 
 void
-chaos_stop(struct net *n, const char *why)
+chaos_stop(struct net *net, const char *why)
 {
-	struct control *ctl = n->ctl;
-	bool was = ctl->chaos.running;
+	struct control *ctl = net->ctl;
+	bool was_running = ctl->chaos.running;
 
-	timer_disarm(&n->loop, &ctl->chaos.timer);
+	timer_disarm(&net->loop, &ctl->chaos.timer);
 	ctl->chaos.running = ctl->chaos.failed = false;
-	if (was && ctl->chaos.faulty)
-		chaos_mend(n);
+	if (was_running && ctl->chaos.faulty)
+		repair_fault(net);
 	ctl->chaos.faulty = false;
-	if (was && (ctl->chaos.faults & NETCTL_CHAOS_KILLS))
-		restart_crashed(n);
-	if (was)
-		log_note(n, "chaos", "%s", why != NULL ? why : "chaos stopped");
+	if (was_running && (ctl->chaos.faults & NETCTL_CHAOS_KILLS))
+		restart_crashed(net);
+	if (was_running)
+		log_note(net, "chaos", "%s", why != NULL ? why :
+		    "chaos stopped");
 }
 
 void
-chaos_abandon(struct net *n)
+chaos_abandon(struct net *net)
 {
-	n->ctl->chaos.running = false;
-	timer_disarm(&n->loop, &n->ctl->chaos.timer);
+	net->ctl->chaos.running = false;
+	timer_disarm(&net->loop, &net->ctl->chaos.timer);
 }
 
-/* Fail the answer if the net cannot have the faults of the line. */
+/* Fail the answer if the net lacks the nodes that the requested faults need. */
 static bool
-check_nodes(const struct net *n, const struct netctl *c, struct answer *a)
+check_nodes(const struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	bool kills = c->faults & NETCTL_CHAOS_KILLS;
+	bool kills = command->faults & NETCTL_CHAOS_KILLS;
 
-	if (n->nodes_cnt < 3 && (!kills || (c->faults & ~CHAOS_OF_NODES))) {
-		answer_fail(a, EX_USAGE,
+	if (net->nodes_cnt < 3 &&
+	    (!kills || (command->faults & ~CHAOS_OF_NODES))) {
+		answer_fail(answer, EX_USAGE,
 		    "chaos: the net has fewer than two nodes");
 		return false;
 	}
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		if (is_prepared(n->nodes[i], c->faults))
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		if (is_prepared(net->nodes[i], command->faults))
 			return true;
-	if (c->faults & NETCTL_CHAOS_POWERCUT)
-		answer_fail(a, EX_CONFIG, "chaos: powercut needs a node that "
+	if (command->faults & NETCTL_CHAOS_POWERCUT)
+		answer_fail(answer, EX_CONFIG,
+		    "chaos: powercut needs a node that "
 		    "was set up with partsim disk and partsim start");
 	else
-		answer_fail(a, EX_UNAVAILABLE, "chaos: kill needs a server "
+		answer_fail(answer, EX_UNAVAILABLE,
+		    "chaos: kill needs a server "
 		    "that it can restart; use: partsim start NODE COMMAND");
 	return false;
 }
 
 void
-verb_chaos(struct net *n, const struct netctl *c, struct answer *a)
+verb_chaos(struct net *net, const struct netctl *command, struct answer *answer)
 {
 	size_t processes = 0;
 
-	if (c->what == NETCTL_ENDED)
-		chaos_stop(n, "chaos stop");
-	else if (check_nodes(n, c, a))
-		chaos_start(n, c, a);
-	answer_result(a, "seed=%" PRIu64, n->seed);
-	if (!(c->faults & NETCTL_CHAOS_PAUSE))
+	if (command->what == NETCTL_ENDED)
+		chaos_stop(net, "chaos stop");
+	else if (check_nodes(net, command, answer))
+		start_chaos(net, command, answer);
+	answer_result(answer, "seed=%" PRIu64, net->seed);
+	if (!(command->faults & NETCTL_CHAOS_PAUSE))
 		return;
-	/* None is no error yet: they may be registered in time. */
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		processes += n->traffic->count_processes(n, n->nodes[i]);
-	answer_result(a, "processes=%zu", processes);
+	/* Having no processes is not an error: they can still be registered. */
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		processes += net->traffic->count_processes(net, net->nodes[i]);
+	answer_result(answer, "processes=%zu", processes);
 }

@@ -1,4 +1,4 @@
-/* condition: whether the condition of an assert or a wait holds. */
+/* condition: check the condition of an assert or a wait. */
 
 #include <inttypes.h>
 
@@ -7,55 +7,58 @@
 
 struct tally {
 	uint64_t carried, conns, effects, links, blocked, open, missing;
-	uint64_t newest;		/* fault, by the number of its verb */
+	/* The number of the last verb that set a fault. */
+	uint64_t newest;
 };
 
 static void
-newest_one(struct net *n, struct link *l, void *arg)
+find_newest_fault(struct net *net, struct link *link, void *arg)
 {
-	struct tally *t = arg;
+	struct tally *tally = arg;
 
-	(void)n;
-	if (l->faulted > t->newest)
-		t->newest = l->faulted;
+	(void)net;
+	if (link->faulted > tally->newest)
+		tally->newest = link->faulted;
 }
 
-/* It looks at files, which a wait must not do in every turn. */
+/*
+ * This examines socket files, which would be too slow for every turn of a wait.
+ */
 static void
-state_one(struct net *n, struct link *l, void *arg)
+tally_link_state(struct net *net, struct link *link, void *arg)
 {
-	struct tally *t = arg;
-	struct link_health health = n->traffic->examine_link(n, l);
+	struct tally *tally = arg;
+	struct link_health health = net->traffic->examine_link(net, link);
 
-	t->links++;
-	t->blocked += link_is_blocked(n, l) ? 1 : 0;
-	t->open += health.open ? 1 : 0;
-	t->missing += health.missing;
+	tally->links++;
+	tally->blocked += link_is_blocked(net, link) ? 1 : 0;
+	tally->open += health.open ? 1 : 0;
+	tally->missing += health.missing;
 }
 
 static void
-tally_one(struct net *n, struct link *l, void *arg)
+tally_link_traffic(struct net *net, struct link *link, void *arg)
 {
-	struct tally *t = arg;
+	struct tally *tally = arg;
 
-	(void)n;
-	t->carried += l->carried;
-	t->conns += l->calls;
-	t->effects += fault_sum_effects(l, t->newest);
+	(void)net;
+	tally->carried += link->carried;
+	tally->conns += link->calls;
+	tally->effects += fault_sum_effects(link, tally->newest);
 }
 
 static int
-all_effective(const struct net *n, char *why, size_t why_len)
+check_all_faults_bit(const struct net *net, char *why, size_t why_len)
 {
 	bool any = false;
 
-	for (int k = 0; k < FAULT_KINDS; k++) {
-		if (!n->fault_ever[k])
+	for (int kind = 0; kind < FAULT_KINDS; kind++) {
+		if (!net->fault_ever[kind])
 			continue;
 		any = true;
-		if (n->fault_effects[k] == 0) {
+		if (net->fault_effects[kind] == 0) {
 			(void)snprintf(why, why_len, "%s touched nothing",
-			    fault_names[k]);
+			    fault_names[kind]);
 			return 0;
 		}
 	}
@@ -65,85 +68,92 @@ all_effective(const struct net *n, char *why, size_t why_len)
 }
 
 static int
-all_listen(struct net *n, const struct netctl *c, struct answer *a, char *why,
-    size_t why_len)
+check_all_nodes_listen(struct net *net, const struct netctl *command,
+    struct answer *answer, char *why, size_t why_len)
 {
 	bool named[NETCTL_NODES_MAX + 1];
-	int port = (int)c->number, holds = 1;
+	int port = (int)command->number, holds = 1;
 
-	if (node_set_parse(n, c->a, named, a) == -1)
+	if (node_set_parse(net, command->a, named, answer) == -1)
 		return -1;
-	for (size_t i = 0; holds == 1 && i < n->nodes_cnt; i++) {
+	for (size_t i = 0; holds == 1 && i < net->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
-		holds = n->traffic->find_port(n, n->nodes[i], port, a);
+		holds = net->traffic->find_port(net, net->nodes[i], port,
+		    answer);
 		(void)snprintf(why, why_len,
-		    "%s does not listen on TCP port %d", n->nodes[i]->name,
+		    "%s does not listen on TCP port %d", net->nodes[i]->name,
 		    port);
 	}
 	/* An assertion asks only about the present. */
-	if (c->verb == NETCTL_ASSERT && a->status == EX_UNAVAILABLE)
+	if (command->verb == NETCTL_ASSERT && answer->status == EX_UNAVAILABLE)
 		return 0;
 	return holds;
 }
 
 int
-condition_check(struct net *n, const struct netctl *c, struct answer *a,
-    char *why, size_t why_len)
+condition_check(struct net *net, const struct netctl *command,
+    struct answer *answer, char *why, size_t why_len)
 {
-	struct tally t = { 0 };
-	bool state = c->what == NETCTL_BLOCKED || c->what == NETCTL_OPEN;
+	struct tally tally = { 0 };
+	bool asks_state = command->what == NETCTL_BLOCKED ||
+	    command->what == NETCTL_OPEN;
 	char missing[48] = "";
 
-	if (c->what == NETCTL_PORT)
-		return all_listen(n, c, a, why, why_len);
-	if (c->what == NETCTL_IDLE && n->ctl->chaos.failed) {
-		answer_fail(a, EX_UNAVAILABLE, "%s",
-		    chaos_explain_failure(&n->ctl->chaos));
+	if (command->what == NETCTL_PORT)
+		return check_all_nodes_listen(net, command, answer, why,
+		    why_len);
+	if (command->what == NETCTL_IDLE && net->ctl->chaos.failed) {
+		answer_fail(answer, EX_UNAVAILABLE, "%s",
+		    chaos_explain_failure(&net->ctl->chaos));
 		return -1;
 	}
-	if (c->what == NETCTL_IDLE) {
+	if (command->what == NETCTL_IDLE) {
 		(void)snprintf(why, why_len, "%zu lines are scheduled%s",
-		    n->ctl->scheds_cnt,
-		    n->ctl->chaos.running ? ", and chaos goes on" : "");
-		return n->ctl->scheds_cnt == 0 && !n->ctl->chaos.running;
+		    net->ctl->scheds_cnt,
+		    net->ctl->chaos.running ? ", and chaos goes on" : "");
+		return net->ctl->scheds_cnt == 0 && !net->ctl->chaos.running;
 	}
-	if (c->what == NETCTL_EFFECT && c->a == NULL)
-		return all_effective(n, why, why_len);
-	if (c->what == NETCTL_EFFECT &&
-	    for_each_link(n, c->a, c->b, true, a, newest_one, &t) == -1)
+	if (command->what == NETCTL_EFFECT && command->a == NULL)
+		return check_all_faults_bit(net, why, why_len);
+	if (command->what == NETCTL_EFFECT && for_each_link(net, command->a,
+	    command->b, true, answer, find_newest_fault, &tally) == -1)
 		return -1;
-	if (for_each_link(n, c->a, c->b, c->what == NETCTL_EFFECT, a,
-	    state ? state_one : tally_one, &t) == -1)
+	if (for_each_link(net, command->a, command->b,
+	    command->what == NETCTL_EFFECT, answer, asks_state ?
+	    tally_link_state : tally_link_traffic, &tally) == -1)
 		return -1;
-	if (t.missing > 0)
+	if (tally.missing > 0)
 		(void)snprintf(missing, sizeof(missing), "; missing sockets: %"
-		    PRIu64, t.missing);
-	switch (c->what) {
+		    PRIu64, tally.missing);
+	switch (command->what) {
 	case NETCTL_EFFECT:
 		(void)snprintf(why, why_len, "nothing between %s and %s was "
-		    "touched", c->a, c->b);
-		return t.effects > 0;
+		    "touched", command->a, command->b);
+		return tally.effects > 0;
 	case NETCTL_BLOCKED:
-		(void)snprintf(why, why_len, "%" PRIu64 " of %" PRIu64
-		    " links from %s to %s are open%s", t.links - t.blocked,
-		    t.links, c->a, c->b, t.open + t.blocked == t.links ? "" :
+		(void)snprintf(why, why_len,
+		    "%" PRIu64 " of %" PRIu64 " links from %s to %s are open%s",
+		    tally.links - tally.blocked, tally.links, command->a,
+		    command->b, tally.open + tally.blocked == tally.links ? "" :
 		    " to some connections");
-		return t.blocked == t.links;
+		return tally.blocked == tally.links;
 	case NETCTL_OPEN:
 		(void)snprintf(why, why_len, "%" PRIu64 " of %" PRIu64
-		    " links from %s to %s are blocked%s%s", t.links - t.open,
-		    t.links, c->a, c->b, t.open + t.blocked == t.links ? "" :
+		    " links from %s to %s are blocked%s%s",
+		    tally.links - tally.open, tally.links, command->a,
+		    command->b, tally.open + tally.blocked == tally.links ? "" :
 		    " for some connections", missing);
-		return t.open == t.links;
+		return tally.open == tally.links;
 	case NETCTL_CARRIED:
-		(void)snprintf(why, why_len, "%s to %s carried %" PRIu64
-		    " bytes, not %" PRIu64, c->a, c->b, t.carried, c->number);
-		return t.carried >= c->number;
+		(void)snprintf(why, why_len,
+		    "%s to %s carried %" PRIu64 " bytes, not %" PRIu64,
+		    command->a, command->b, tally.carried, command->number);
+		return tally.carried >= command->number;
 	default:
-		(void)snprintf(why, why_len, "%s to %s: %" PRIu64
-		    " connections, not %" PRIu64, c->a, c->b, t.conns,
-		    c->number);
-		return t.conns == c->number;
+		(void)snprintf(why, why_len,
+		    "%s to %s: %" PRIu64 " connections, not %" PRIu64,
+		    command->a, command->b, tally.conns, command->number);
+		return tally.conns == command->number;
 	}
 }

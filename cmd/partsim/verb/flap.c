@@ -1,150 +1,159 @@
 /*
- * flap: links that go down and up by themselves; each change is logged as a
- * line of words, so that the log says what happened in full.
+ * flap: block and open links in turns.  Each change is logged as a verb, so
+ * that the log can be replayed.
  */
 
 #include <stdlib.h>
 
 #include "verb.h"
 
-/* "flap n1 n2 down mode reset", in words that replay. */
+/* Log a change as a verb, such as "flap n1 n2 down mode reset". */
 static void
-flap_log(struct net *n, const struct link *l, const struct netctl *c,
-    const struct fault_hits *h)
+log_flap(struct net *net, const struct link *link, const struct netctl *command,
+    const struct fault_hits *hits)
 {
-	struct answer a = { 0 };
+	struct answer answer = { 0 };
 	struct buf text = { 0 };
 	int rc;
 
-	rc = buf_printf(&text, "flap %s %s %s", l->from->name, l->to->name,
-	    l->flap.is_down ? "down" : "up");
-	if (rc == 0 && l->flap.is_down)
-		rc = format_modifiers(&text, c);
-	answer_add_hits(&a, h);
+	rc = buf_printf(&text, "flap %s %s %s", link->from->name,
+	    link->to->name, link->flap.is_down ? "down" : "up");
+	if (rc == 0 && link->flap.is_down)
+		rc = format_modifiers(&text, command);
+	answer_add_hits(&answer, hits);
 	if (rc == 0 && buf_put_byte(&text, '\0') == 0 &&
-	    buf_put_byte(&a.result, '\0') == 0)
-		log_verb(n, "flap", (char *)text.data, (char *)a.result.data,
-		    "flap");
+	    buf_put_byte(&answer.result, '\0') == 0)
+		log_verb(net, "flap", (char *)text.data,
+		    (char *)answer.result.data, "flap");
 	buf_release(&text);
-	buf_release(&a.result);
+	buf_release(&answer.result);
 }
 
 static void
-flap_fire(struct net *n, void *arg)
+on_flap_timer(struct net *net, void *arg)
 {
-	struct link *l = arg;
-	struct link *back = link_get(n, l->to->index, l->from->index);
-	struct netctl c = { .mode = l->flap.mode, .p = l->flap.p,
-	    .has_mode = l->flap.mode != NETCTL_MODE_HOLD,
-	    .count = l->flap.count };
-	struct fault_hits h = { 0 };
+	struct link *link = arg;
+	struct link *back = link_get(net, link->to->index, link->from->index);
+	struct netctl command = { .mode = link->flap.mode, .p = link->flap.p,
+	    .has_mode = link->flap.mode != NETCTL_MODE_HOLD,
+	    .count = link->flap.count };
+	struct fault_hits hits = { 0 };
 
-	n->verbs++;
-	n->verb = "flap";
-	l->flap.line_no = 0;
-	l->flap.is_down = !l->flap.is_down;
-	if (l->flap.is_down) {
-		fault_set(n, l, FAULT_FLAP, &c, &h);
+	net->verbs++;
+	net->verb = "flap";
+	link->flap.line_no = 0;
+	link->flap.is_down = !link->flap.is_down;
+	if (link->flap.is_down) {
+		fault_set(net, link, FAULT_FLAP, &command, &hits);
 		if (back != NULL)
-			fault_set(n, back, FAULT_FLAP, &c, &h);
+			fault_set(net, back, FAULT_FLAP, &command, &hits);
 	} else {
-		fault_lift(n, l, FAULT_BIT(FAULT_FLAP), &h);
+		fault_lift(net, link, FAULT_BIT(FAULT_FLAP), &hits);
 		if (back != NULL)
-			fault_lift(n, back, FAULT_BIT(FAULT_FLAP), &h);
+			fault_lift(net, back, FAULT_BIT(FAULT_FLAP), &hits);
 	}
-	flap_log(n, l, &c, &h);
-	timer_repeat(&n->loop, &l->flap.timer,
-	    l->flap.is_down ? l->flap.down_ns : l->flap.up_ns,
-	    l->flap.down_ns + l->flap.up_ns);
+	log_flap(net, link, &command, &hits);
+	timer_repeat(&net->loop, &link->flap.timer,
+	    link->flap.is_down ? link->flap.down_ns : link->flap.up_ns,
+	    link->flap.down_ns + link->flap.up_ns);
 }
 
 static void
-flap_start(struct net *n, struct link *l, const struct netctl *c)
+start_flap_timer(struct net *net, struct link *link,
+    const struct netctl *command)
 {
-	l->flap.timer.fire = flap_fire;
-	l->flap.timer.arg = l;
-	l->flap.up_ns = c->time_ns;
-	l->flap.down_ns = c->time2_ns;
-	l->flap.mode = c->mode;
-	l->flap.p = c->p;
-	l->flap.count = c->count;
-	l->flap.is_down = false;
-	l->flap.leads = true;
-	timer_arm(&n->loop, &l->flap.timer, n->loop.now_ns + c->time_ns);
+	link->flap.timer.fire = on_flap_timer;
+	link->flap.timer.arg = link;
+	link->flap.up_ns = command->time_ns;
+	link->flap.down_ns = command->time2_ns;
+	link->flap.mode = command->mode;
+	link->flap.p = command->p;
+	link->flap.count = command->count;
+	link->flap.is_down = false;
+	link->flap.leads = true;
+	timer_arm(&net->loop, &link->flap.timer,
+	    net->loop.now_ns + command->time_ns);
 }
 
-/* No more changes; what is down stays down until it is lifted. */
+/* A link that is down stays down until its fault is lifted. */
 void
-flap_stop(struct net *n, struct link *l)
+flap_stop(struct net *net, struct link *link)
 {
-	timer_disarm(&n->loop, &l->flap.timer);
-	l->flap.leads = false;
-	l->flap.line_no = 0;
+	timer_disarm(&net->loop, &link->flap.timer);
+	link->flap.leads = false;
+	link->flap.line_no = 0;
 }
 
 struct flapping {
-	const struct netctl *c;
+	const struct netctl *command;
 	uint64_t line_no;
 	struct fault_hits hits;
 };
 
 static void
-flap_one(struct net *n, struct link *l, void *arg)
+start_flapping(struct net *net, struct link *link, void *arg)
 {
-	struct flapping *f = arg;
-	const struct link *back = n->links[l->to->index][l->from->index];
+	struct flapping *flapping = arg;
+	const struct link *back =
+	    net->links[link->to->index][link->from->index];
 
-	/* One link of a pair leads, the other follows. */
-	flap_stop(n, l);
+	/* The timer of one direction switches both directions. */
+	flap_stop(net, link);
 	if (back == NULL || !back->flap.leads) {
-		flap_start(n, l, f->c);
-		l->flap.line_no = f->line_no;
+		start_flap_timer(net, link, flapping->command);
+		link->flap.line_no = flapping->line_no;
 	}
-	fault_begin(n, l, FAULT_FLAP);
-	f->hits.links++;
+	fault_begin(net, link, FAULT_FLAP);
+	flapping->hits.links++;
 }
 
 static void
-up_one(struct net *n, struct link *l, void *arg)
+bring_link_up(struct net *net, struct link *link, void *arg)
 {
-	struct flapping *f = arg;
+	struct flapping *flapping = arg;
 
-	flap_stop(n, l);
-	fault_lift(n, l, FAULT_BIT(FAULT_FLAP), &f->hits);
+	flap_stop(net, link);
+	fault_lift(net, link, FAULT_BIT(FAULT_FLAP), &flapping->hits);
 }
 
 static void
-down_one(struct net *n, struct link *l, void *arg)
+take_link_down(struct net *net, struct link *link, void *arg)
 {
-	struct flapping *f = arg;
+	struct flapping *flapping = arg;
 
-	flap_stop(n, l);
-	if (!fault_matches(n, &l->fault[FAULT_FLAP], f->c))
-		fault_begin(n, l, FAULT_FLAP);
-	l->faulted = n->verbs;
-	fault_set(n, l, FAULT_FLAP, f->c, &f->hits);
+	flap_stop(net, link);
+	if (!fault_matches(net, &link->fault[FAULT_FLAP], flapping->command))
+		fault_begin(net, link, FAULT_FLAP);
+	link->faulted = net->verbs;
+	fault_set(net, link, FAULT_FLAP, flapping->command, &flapping->hits);
 }
 
 void
-verb_flap(struct net *n, const struct netctl *c, struct answer *a)
+verb_flap(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct flapping f = { .c = c, .line_no = a->line_no };
+	struct flapping flapping = { .command = command,
+	    .line_no = answer->line_no };
 	char *stop;
 
-	/* "down" and "up" are of a log: they stay until the next. */
-	if (for_each_link(n, c->a, c->b, true, a, c->what == NETCTL_DOWN ?
-	    down_one : up_one, &f) == -1)
+	/*
+	 * A bare "down" or "up", as a log has them, sets the state without a
+	 * timer.
+	 */
+	if (for_each_link(net, command->a, command->b, true, answer,
+	    command->what == NETCTL_DOWN ? take_link_down : bring_link_up,
+	    &flapping) == -1)
 		return;
-	if (c->what == NETCTL_PLAIN) {
-		if (f.hits.links > 0 && asprintf(&stop, "flap %s %s stop",
-		    c->a, c->b) != -1) {
-			log_verb(n, "flap", stop, NULL, c->rest);
+	if (command->what == NETCTL_PLAIN) {
+		if (flapping.hits.links > 0 && asprintf(&stop,
+		    "flap %s %s stop", command->a, command->b) != -1) {
+			log_verb(net, "flap", stop, NULL, command->rest);
 			free(stop);
 		}
-		f.hits = (struct fault_hits){ 0 };
-		(void)for_each_link(n, c->a, c->b, true, a, flap_one, &f);
-		log_note(n, "flap", "%s", c->rest);
-		a->logged = true;
+		flapping.hits = (struct fault_hits){ 0 };
+		(void)for_each_link(net, command->a, command->b, true, answer,
+		    start_flapping, &flapping);
+		log_note(net, "flap", "%s", command->rest);
+		answer->logged = true;
 	}
-	answer_add_hits(a, &f.hits);
+	answer_add_hits(answer, &flapping.hits);
 }

@@ -1,4 +1,4 @@
-/* net_dir: the names of files in the directory of a net. */
+/* net_dir: build paths and create directories within the directory of a net. */
 
 #include <sys/stat.h>
 
@@ -36,9 +36,8 @@ fail:
 	return NULL;
 }
 
-/* Open a directory, and make it if it is missing. */
 int
-open_or_make_dir(const char *path, struct owned_file *m)
+open_or_make_dir(const char *path, struct owned_file *file)
 {
 	struct stat st;
 	char *copy, *name = NULL;
@@ -46,14 +45,17 @@ open_or_make_dir(const char *path, struct owned_file *m)
 
 	if (stat(path, &st) == 0 || errno != ENOENT)
 		return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* dirname(3) and basename(3), which cut the path in two. */
+	/*
+	 * dirname(3) and basename(3) may change their argument, so each gets a
+	 * copy.
+	 */
 	if ((copy = strdup(path)) != NULL && (name = strdup(path)) != NULL)
 		dirfd = open(dirname(copy), O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dirfd != -1)
 		fd = share_dir(dirfd, basename(name), 0700, (gid_t)-1);
 	saved = errno;
 	if (fd != -1)
-		owned_file_record(m, path);
+		owned_file_record(file, path);
 	if (dirfd != -1)
 		close(dirfd);
 	free(copy);

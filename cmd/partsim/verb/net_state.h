@@ -1,12 +1,13 @@
-/* net_state: how far a net and its scenario have come. */
+/* net_state: the states of a net and its scenario. */
 #ifndef CMD_PARTSIM_VERB_NET_STATE_H
 #define CMD_PARTSIM_VERB_NET_STATE_H
 
 enum net_state {
-	NET_RUNNING,			/* a scenario is under way */
-	NET_IDLE,			/* no scenario, or it ended well */
-	NET_FAILED,			/* a line failed: see net_failure() */
-	NET_QUIT			/* quit was asked for */
+	NET_RUNNING,			/* A scenario is running. */
+	/* There is no scenario, or it succeeded. */
+	NET_IDLE,
+	NET_FAILED,			/* A line failed; see net_failure(). */
+	NET_QUIT			/* The verb quit was received. */
 };
 
 #endif /* CMD_PARTSIM_VERB_NET_STATE_H */

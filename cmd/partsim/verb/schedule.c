@@ -1,4 +1,6 @@
-/* schedule: lines for later, which the net obeys when their time has come. */
+/*
+ * schedule: run lines later, for "at" and "every", and cancel them for "stop".
+ */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -9,115 +11,124 @@
 #include "lib/base/exits.h"
 
 static void
-sched_free(struct net *n, struct sched *s)
+free_scheduled(struct net *net, struct sched *entry)
 {
-	timer_disarm(&n->loop, &s->timer);
-	if (s->prev != NULL)
-		s->prev->next = s->next;
+	timer_disarm(&net->loop, &entry->timer);
+	if (entry->prev != NULL)
+		entry->prev->next = entry->next;
 	else
-		n->ctl->scheds = s->next;
-	if (s->next != NULL)
-		s->next->prev = s->prev;
-	n->ctl->scheds_cnt--;
-	timers_release(&n->loop, 1);
-	free(s->line);
-	free(s);
+		net->ctl->scheds = entry->next;
+	if (entry->next != NULL)
+		entry->next->prev = entry->prev;
+	net->ctl->scheds_cnt--;
+	timers_release(&net->loop, 1);
+	free(entry->line);
+	free(entry);
 }
 
 static void
-sched_fire(struct net *n, void *arg)
+run_scheduled(struct net *net, void *arg)
 {
-	struct sched *s = arg;
-	uint64_t times = s->every_ns == 0 && s->left > 0 ? s->left : 1;
-	uint64_t line_no = s->line_no;
+	struct sched *entry = arg;
+	uint64_t times = entry->every_ns == 0 &&
+	    entry->left > 0 ? entry->left : 1;
+	uint64_t line_no = entry->line_no;
 	char by[32], line[NETCTL_LINE_MAX];
 
-	s->has_run = true;
-	(void)snprintf(by, sizeof(by), s->every_ns > 0 ? "every id=%" PRIu64 :
-	    "at id=%" PRIu64, s->id);
-	/* The line may be a stop: s is dealt with before it is obeyed. */
-	(void)strlcpy(line, s->line, sizeof(line));
-	if (s->every_ns > 0 && s->left == 0)
-		timer_repeat(&n->loop, &s->timer, s->every_ns, s->every_ns);
-	else if (s->every_ns > 0 && --s->left > 0)
-		timer_arm(&n->loop, &s->timer, s->timer.at_ns + s->every_ns);
+	entry->has_run = true;
+	(void)snprintf(by, sizeof(by), entry->every_ns > 0 ?
+	    "every id=%" PRIu64 : "at id=%" PRIu64, entry->id);
+	/*
+	 * The line may be a "stop" that frees this entry, so finish with the
+	 * entry first.
+	 */
+	(void)strlcpy(line, entry->line, sizeof(line));
+	if (entry->every_ns > 0 && entry->left == 0)
+		timer_repeat(&net->loop, &entry->timer, entry->every_ns,
+		    entry->every_ns);
+	else if (entry->every_ns > 0 && --entry->left > 0)
+		timer_arm(&net->loop, &entry->timer,
+		    entry->timer.at_ns + entry->every_ns);
 	else
-		sched_free(n, s);
-	while (times-- > 0 && n->ctl->run_line(n, line, by, line_no) != -1)
+		free_scheduled(net, entry);
+	while (times-- > 0 && net->ctl->run_line(net, line, by, line_no) != -1)
 		;
 }
 
 int
-sched_add(struct net *n, const struct netctl *c, int64_t base_ns,
-    struct answer *a)
+sched_add(struct net *net, const struct netctl *command, int64_t base_ns,
+    struct answer *answer)
 {
-	int64_t at = n->loop.now_ns;
-	struct sched *s;
+	int64_t at = net->loop.now_ns;
+	struct sched *entry;
 
-	if (c->has_at)
-		at = (c->at_now ? n->loop.now_ns : base_ns) + c->at_ns;
-	else if (c->every_ns > 0)
-		at += c->every_ns;
-	if (c->every_ns == 0 && c->repeat > REPEAT_NOW_MAX) {
-		answer_fail(a, EX_USAGE, "repeat: cannot run a verb more than "
-		    "%u times at once", REPEAT_NOW_MAX);
+	if (command->has_at)
+		at = (command->at_now ? net->loop.now_ns : base_ns) +
+		    command->at_ns;
+	else if (command->every_ns > 0)
+		at += command->every_ns;
+	if (command->every_ns == 0 && command->repeat > REPEAT_NOW_MAX) {
+		answer_fail(answer, EX_USAGE,
+		    "repeat: cannot run a verb more than " "%u times at once",
+		    REPEAT_NOW_MAX);
 		return -1;
 	}
-	if (n->ctl->scheds_cnt == SCHED_MAX) {
-		answer_fail(a, EX_TEMPFAIL, "%zu lines are scheduled already, "
-		    "which is the limit", n->ctl->scheds_cnt);
+	if (net->ctl->scheds_cnt == SCHED_MAX) {
+		answer_fail(answer, EX_TEMPFAIL,
+		    "%zu lines are scheduled already, " "which is the limit",
+		    net->ctl->scheds_cnt);
 		return -1;
 	}
-	if (timers_reserve(&n->loop, 1) == -1 ||
-	    (s = calloc(1, sizeof(*s))) == NULL) {
-		answer_fail(a, EX_OSERR, "%s", strerror(errno));
+	if (timers_reserve(&net->loop, 1) == -1 ||
+	    (entry = calloc(1, sizeof(*entry))) == NULL) {
+		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		return -1;
 	}
-	s->line = strdup(c->rest);
-	s->timer.fire = sched_fire;
-	s->timer.arg = s;
-	s->id = ++n->ctl->sched_ids;
-	s->every_ns = c->every_ns;
-	s->left = c->repeat;
-	s->line_no = a->line_no;
-	if ((s->next = n->ctl->scheds) != NULL)
-		s->next->prev = s;
-	n->ctl->scheds = s;
-	n->ctl->scheds_cnt++;
-	if (s->line == NULL) {
-		sched_free(n, s);
-		answer_fail(a, EX_OSERR, "%s", strerror(errno));
+	entry->line = strdup(command->rest);
+	entry->timer.fire = run_scheduled;
+	entry->timer.arg = entry;
+	entry->id = ++net->ctl->sched_ids;
+	entry->every_ns = command->every_ns;
+	entry->left = command->repeat;
+	entry->line_no = answer->line_no;
+	if ((entry->next = net->ctl->scheds) != NULL)
+		entry->next->prev = entry;
+	net->ctl->scheds = entry;
+	net->ctl->scheds_cnt++;
+	if (entry->line == NULL) {
+		free_scheduled(net, entry);
+		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		return -1;
 	}
-	timer_arm(&n->loop, &s->timer, at);
-	(void)buf_printf(&a->result, "id=%" PRIu64 " at=%.3f", s->id,
-	    (double)(at - n->start_ns) / 1e9);
+	timer_arm(&net->loop, &entry->timer, at);
+	(void)buf_printf(&answer->result, "id=%" PRIu64 " at=%.3f", entry->id,
+	    (double)(at - net->start_ns) / 1e9);
 	return 0;
 }
 
 void
-verb_stop(struct net *n, const struct netctl *c, struct answer *a)
+verb_stop(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct sched *s, *next;
+	struct sched *entry, *next;
 	size_t cnt = 0;
 
-	for (s = n->ctl->scheds; s != NULL; s = next) {
-		next = s->next;
-		if (c->has_number && s->id != c->number)
+	for (entry = net->ctl->scheds; entry != NULL; entry = next) {
+		next = entry->next;
+		if (command->has_number && entry->id != command->number)
 			continue;
-		sched_free(n, s);
+		free_scheduled(net, entry);
 		cnt++;
 	}
-	if (cnt == 0 && c->has_number)
-		answer_fail(a, EX_NOINPUT, "nothing with id %" PRIu64
-		    " is scheduled", c->number);
+	if (cnt == 0 && command->has_number)
+		answer_fail(answer, EX_NOINPUT, "nothing with id %" PRIu64
+		    " is scheduled", command->number);
 	else
-		(void)buf_printf(&a->result, "stopped=%zu", cnt);
+		(void)buf_printf(&answer->result, "stopped=%zu", cnt);
 }
 
 void
-sched_free_all(struct net *n)
+sched_free_all(struct net *net)
 {
-	while (n->ctl->scheds != NULL)
-		sched_free(n, n->ctl->scheds);
+	while (net->ctl->scheds != NULL)
+		free_scheduled(net, net->ctl->scheds);
 }

@@ -1,4 +1,4 @@
-/* servers: see servers.h. */
+/* servers: track the commands of "partsim start", and restart them. */
 
 #include "servers.h"
 
@@ -16,19 +16,19 @@
 #include "lib/base/exits.h"
 #include "lib/os/sock.h"
 
-#define ANSWER_MS	30000	/* A keeper that takes longer is given up. */
-#define END_MS		2000	/* The net's end waits so long for a keeper. */
+#define ANSWER_MS	30000	/* The time limit for a supervisor's answer. */
+#define END_MS		2000	/* The wait for a supervisor at shutdown. */
 #define STATUS_KILLED	(128 + SIGKILL)
 
 enum server_state {
 	SERVER_RUNNING,
-	SERVER_KILLED,		/* A verb has killed all of its node. */
+	SERVER_KILLED,		/* A verb has killed the node's processes. */
 	SERVER_EXITED		/* It ended by itself, or became a daemon. */
 };
 
 struct server {
 	struct server *next;
-	int sock;		/* The connection to its keeper. */
+	int sock;		/* The connection to its supervisor. */
 	pid_t supervisor;
 	struct watch watch;
 	struct node *node;	/* NULL before its start and once forgotten. */
@@ -45,7 +45,7 @@ struct servers {
 	struct owned_file file;
 };
 
-/* With NULL, this finds the end of the list. */
+/* If server is NULL, this finds the end of the list. */
 static struct server **
 find_pointer_to(struct servers *servers, const struct server *server)
 {
@@ -59,8 +59,8 @@ find_pointer_to(struct servers *servers, const struct server *server)
 /* --- the life of a server ------------------------------------------------ */
 
 /*
- * Make the keeper end.  The loop may hold an event for the server, so only the
- * event for that end frees it.
+ * Make the supervisor exit.  The loop may still hold an event for the server,
+ * so the server is freed only when its connection closes.
  */
 static void
 forget_server(struct server *server)
@@ -72,17 +72,17 @@ forget_server(struct server *server)
 }
 
 static void
-free_server(struct net *n, struct server *server)
+free_server(struct net *net, struct server *server)
 {
 	forget_server(server);
-	loop_unwatch(n->loop.epoll, server->sock);
+	loop_unwatch(net->loop.epoll, server->sock);
 	close(server->sock);
-	*find_pointer_to(n->servers, server) = server->next;
+	*find_pointer_to(net->servers, server) = server->next;
 	free(server);
 }
 
 static void
-note_exit(struct net *n, struct server *server, int status)
+note_exit(struct net *net, struct server *server, int status)
 {
 	char detail[32];
 
@@ -90,7 +90,7 @@ note_exit(struct net *n, struct server *server, int status)
 	    (server->state == SERVER_KILLED && status == STATUS_KILLED))
 		return;
 	(void)snprintf(detail, sizeof(detail), "status=%d", status);
-	log_node_event(n, "exit", server->node, detail);
+	log_node_event(net, "exit", server->node, detail);
 	if (status != 0)
 		warnx("%s: a server has exited with status %d; see %s",
 		    server->node->name, status, server->output);
@@ -102,9 +102,9 @@ note_exit(struct net *n, struct server *server, int status)
 		server->node->crashed = true;
 }
 
-/* Have the keeper run its command, and wait for its report. */
+/* Have the supervisor run its command, and wait for its report. */
 static int
-order_run(struct net *n, struct server *server,
+request_run(struct net *net, struct server *server,
     struct supervisor_message *report)
 {
 	*report = (struct supervisor_message){ .kind = SUPERVISOR_RUN };
@@ -113,26 +113,27 @@ order_run(struct net *n, struct server *server,
 	while (supervisor_receive(server->sock, report, ANSWER_MS) == 0) {
 		if (report->kind != SUPERVISOR_EXITED)
 			return 0;
-		note_exit(n, server, report->status);
+		note_exit(net, server, report->status);
 	}
 	return -1;
 }
 
 static bool
-run_server(struct net *n, struct server *server, struct answer *a)
+run_server(struct net *net, struct server *server, struct answer *answer)
 {
 	const char *name = server->node->name;
 	struct supervisor_message report;
 
-	if (order_run(n, server, &report) == -1) {
-		answer_fail(a, EX_UNAVAILABLE, "%s: the process that restarts "
+	if (request_run(net, server, &report) == -1) {
+		answer_fail(answer, EX_UNAVAILABLE,
+		    "%s: the process that restarts "
 		    "a server does not answer; start the server again", name);
 		forget_server(server);
 		return false;
 	}
 	if (report.status != EX_OK) {
 		log_blank_controls(report.text);
-		answer_fail(a, report.status, "%s: %s", name, report.text);
+		answer_fail(answer, report.status, "%s: %s", name, report.text);
 		return false;
 	}
 	server->state = SERVER_RUNNING;
@@ -140,12 +141,13 @@ run_server(struct net *n, struct server *server, struct answer *a)
 }
 
 void
-servers_expect_kill(struct net *n, struct node *node)
+servers_expect_kill(struct net *net, struct node *node)
 {
 	struct server *server;
 
 	node->crashed = false;
-	for (server = n->servers->first; server != NULL; server = server->next)
+	for (server = net->servers->first; server != NULL;
+	    server = server->next)
 		if (server->node == node)
 			server->state = SERVER_KILLED;
 }
@@ -161,21 +163,21 @@ may_be_running(const struct server *server)
 
 /* A new command replaces those of its node that have ended. */
 static void
-start_server(struct net *n, struct server *server, struct node *node,
-    struct answer *a)
+start_server(struct net *net, struct server *server, struct node *node,
+    struct answer *answer)
 {
-	bool node_is_idle = n->traffic->count_processes(n, node) == 0;
+	bool node_is_idle = net->traffic->count_processes(net, node) == 0;
 	struct server *old;
 
-	if (n->traffic->add_supervisor != NULL)
-		n->traffic->add_supervisor(node, server->supervisor, a);
-	if (a->status != EX_OK)
+	if (net->traffic->add_supervisor != NULL)
+		net->traffic->add_supervisor(node, server->supervisor, answer);
+	if (answer->status != EX_OK)
 		return;
 	server->node = node;
 	node->servers_cnt++;
-	if (!run_server(n, server, a))
+	if (!run_server(net, server, answer))
 		return;
-	for (old = n->servers->first; old != NULL; old = old->next)
+	for (old = net->servers->first; old != NULL; old = old->next)
 		if (old != server && old->node == node &&
 		    (node_is_idle || !may_be_running(old)))
 			forget_server(old);
@@ -186,13 +188,13 @@ start_server(struct net *n, struct server *server, struct node *node,
 /* --- connections --------------------------------------------------------- */
 
 static void
-answer_request(struct net *n, struct server *server,
+answer_request(struct net *net, struct server *server,
     struct supervisor_message *request)
 {
 	struct supervisor_message reply = { .kind = SUPERVISOR_DONE };
-	struct node *node = node_find(n, request->node);
+	struct node *node = node_find(net, request->node);
 	bool is_disk = request->kind == SUPERVISOR_DISK;
-	struct answer a = { 0 };
+	struct answer answer = { 0 };
 
 	log_blank_controls(request->output);
 	(void)strlcpy(server->output, request->output, sizeof(server->output));
@@ -201,24 +203,24 @@ answer_request(struct net *n, struct server *server,
 		return;
 	}
 	if (is_disk)
-		n->traffic->add_disk(n, node, request->text,
-		    request->status == 1, &a);
+		net->traffic->add_disk(net, node, request->text,
+		    request->status == 1, &answer);
 	else
-		start_server(n, server, node, &a);
-	reply.status = a.status;
-	(void)strlcpy(reply.text, a.err, sizeof(reply.text));
+		start_server(net, server, node, &answer);
+	reply.status = answer.status;
+	(void)strlcpy(reply.text, answer.err, sizeof(reply.text));
 	(void)supervisor_send(server->sock, &reply);
-	if (a.status != EX_OK) {
+	if (answer.status != EX_OK) {
 		forget_server(server);
 		return;
 	}
-	log_node_event(n, is_disk ? "disk" : "start", node, request->text);
+	log_node_event(net, is_disk ? "disk" : "start", node, request->text);
 	if (is_disk && node->is_strict)
-		log_note(n, "strict", "strict %s", node->name);
+		log_note(net, "strict", "strict %s", node->name);
 }
 
 static void
-on_message(struct net *n, struct watch *watch, uint32_t events)
+on_message(struct net *net, struct watch *watch, uint32_t events)
 {
 	struct server *server = watch->owner;
 	struct supervisor_message message;
@@ -227,18 +229,18 @@ on_message(struct net *n, struct watch *watch, uint32_t events)
 	if (supervisor_receive(server->sock, &message, 0) == -1) {
 		/* A restart in this turn may have taken the message. */
 		if (errno != ETIMEDOUT)
-			free_server(n, server);
+			free_server(net, server);
 	} else if (message.kind == SUPERVISOR_EXITED) {
-		note_exit(n, server, message.status);
+		note_exit(net, server, message.status);
 	} else if (server->node == NULL) {
-		answer_request(n, server, &message);
+		answer_request(net, server, &message);
 	}
 }
 
 static void
-on_connection(struct net *n, struct watch *watch, uint32_t events)
+on_connection(struct net *net, struct watch *watch, uint32_t events)
 {
-	int sock = sock_accept(n->servers->listener);
+	int sock = sock_accept(net->servers->listener);
 	struct server *server = NULL;
 	struct sock_peer peer;
 
@@ -255,21 +257,21 @@ on_connection(struct net *n, struct watch *watch, uint32_t events)
 	server->sock = sock;
 	server->supervisor = peer.pid;
 	server->watch = (struct watch){ .event = on_message, .owner = server };
-	*find_pointer_to(n->servers, NULL) = server;
-	if (loop_watch(n->loop.epoll, sock, &server->watch, EPOLLIN) == -1)
-		free_server(n, server);
+	*find_pointer_to(net->servers, NULL) = server;
+	if (loop_watch(net->loop.epoll, sock, &server->watch, EPOLLIN) == -1)
+		free_server(net, server);
 }
 
 int
-servers_open(struct net *n, const char *socket_name)
+servers_open(struct net *net, const char *socket_name)
 {
 	struct servers *servers = calloc(1, sizeof(*servers));
 
 	if (servers == NULL)
 		return -1;
-	n->servers = servers;
+	net->servers = servers;
 	servers->listener = -1;
-	servers->path = net_build_path(n->ctl->dir, socket_name, NULL, NULL,
+	servers->path = net_build_path(net->ctl->dir, socket_name, NULL, NULL,
 	    NULL);
 	if (servers->path == NULL)
 		return -1;
@@ -278,14 +280,14 @@ servers_open(struct net *n, const char *socket_name)
 		return -1;
 	owned_file_record(&servers->file, servers->path);
 	servers->watch.event = on_connection;
-	return loop_watch(n->loop.epoll, servers->listener, &servers->watch,
+	return loop_watch(net->loop.epoll, servers->listener, &servers->watch,
 	    EPOLLIN);
 }
 
 void
-servers_close(struct net *n)
+servers_close(struct net *net)
 {
-	struct servers *servers = n->servers;
+	struct servers *servers = net->servers;
 	struct supervisor_message ignored;
 	struct server *server, *next;
 
@@ -293,12 +295,12 @@ servers_close(struct net *n)
 		return;
 	for (server = servers->first; server != NULL; server = server->next)
 		forget_server(server);
-	/* Wait for the keepers, so that no process outlives the net. */
+	/* Wait for the supervisors, so that no process outlives the net. */
 	for (server = servers->first; server != NULL; server = next) {
 		next = server->next;
 		while (supervisor_receive(server->sock, &ignored, END_MS) == 0)
 			;
-		free_server(n, server);
+		free_server(net, server);
 	}
 	if (servers->listener != -1)
 		close(servers->listener);
@@ -310,64 +312,67 @@ servers_close(struct net *n)
 /* --- verbs --------------------------------------------------------------- */
 
 int
-servers_run(struct net *n, const struct node *node, struct answer *a)
+servers_run(struct net *net, const struct node *node, struct answer *answer)
 {
 	struct server *server;
 	int started = 0;
 
 	/* The old processes hold ports and locks until they have ended. */
-	if (n->traffic->await_kill != NULL &&
-	    n->traffic->await_kill(n, node) == -1) {
-		answer_fail(a, EX_TEMPFAIL, "%s: its processes do not end: %s",
-		    node->name, strerror(errno));
+	if (net->traffic->await_kill != NULL &&
+	    net->traffic->await_kill(net, node) == -1) {
+		answer_fail(answer, EX_TEMPFAIL,
+		    "%s: its processes do not end: %s", node->name,
+		    strerror(errno));
 		return 0;
 	}
-	for (server = n->servers->first; server != NULL; server = server->next)
-		if (server->node == node && run_server(n, server, a))
+	for (server = net->servers->first; server != NULL;
+	    server = server->next)
+		if (server->node == node && run_server(net, server, answer))
 			started++;
 	return started;
 }
 
 const char *
-servers_find_exited(const struct net *n, const struct node *node)
+servers_find_exited(const struct net *net, const struct node *node)
 {
 	const struct server *server;
 
-	for (server = n->servers->first; server != NULL; server = server->next)
+	for (server = net->servers->first; server != NULL;
+	    server = server->next)
 		if (server->node == node && server->state == SERVER_EXITED &&
-		    n->traffic->count_processes(n, node) == 0)
+		    net->traffic->count_processes(net, node) == 0)
 			return server->output;
 	return NULL;
 }
 
 static bool
-repeats_output(const struct net *n, const struct server *server)
+shares_earlier_output(const struct net *net, const struct server *server)
 {
 	const struct server *old;
 
-	for (old = n->servers->first; old != server; old = old->next)
+	for (old = net->servers->first; old != server; old = old->next)
 		if (old->node == server->node &&
 		    strcmp(old->output, server->output) == 0)
 			return true;
 	return false;
 }
 
-/* Of several servers that have ended, one that failed says most. */
+/* Add the servers' output files and one exit status, preferably a failure. */
 static void
-describe_commands(const struct net *n, const struct node *node,
+describe_commands(const struct net *net, const struct node *node,
     struct fields *line)
 {
 	char outputs[4 * SUPERVISOR_OUTPUT_LEN] = "";
 	const struct server *server;
 	int status = -1;
 
-	for (server = n->servers->first; server != NULL;
+	for (server = net->servers->first; server != NULL;
 	    server = server->next) {
 		if (server->node != node)
 			continue;
 		if (server->state == SERVER_EXITED && status <= 0)
 			status = server->exit_status;
-		if (repeats_output(n, server))
+		if (shares_earlier_output(net, server))
 			continue;
 		if (outputs[0] != '\0')
 			(void)strlcat(outputs, ", ", sizeof(outputs));
@@ -379,17 +384,17 @@ describe_commands(const struct net *n, const struct node *node,
 }
 
 void
-servers_describe(const struct net *n, const struct node *node,
+servers_describe(const struct net *net, const struct node *node,
     struct fields *line)
 {
 	if (line->json || node->servers_cnt > 0) {
 		fields_add_number(line, "processes",
-		    n->traffic->count_processes(n, node));
+		    net->traffic->count_processes(net, node));
 		fields_add_number(line, "servers", node->servers_cnt);
 	}
 	fields_add_flag(line, "crashed",
-	    node->crashed || servers_find_exited(n, node) != NULL);
+	    node->crashed || servers_find_exited(net, node) != NULL);
 	fields_add_flag(line, "disk", node->has_disk);
 	if (line->json && node->servers_cnt > 0)
-		describe_commands(n, node, line);
+		describe_commands(net, node, line);
 }

@@ -1,4 +1,4 @@
-/* set_fault: faults are set and lifted, on the links that a line names. */
+/* set_fault: set and lift faults on the links that a verb names. */
 
 #include <inttypes.h>
 #include <signal.h>
@@ -9,161 +9,172 @@
 #include "lib/netctl/fault_change.h"
 
 struct setting {
-	unsigned int kinds;		/* to lift */
-	const struct netctl *c;
+	unsigned int kinds;		/* The kinds of faults to lift. */
+	const struct netctl *command;
 	struct fault_hits hits;
 	int64_t rtt_ns;
 	const struct link *unframed;
 };
 
 static void
-set_one(struct net *n, struct link *l, void *arg)
+set_on_link(struct net *net, struct link *link, void *arg)
 {
-	struct setting *s = arg;
-	struct netctl_change change = netctl_link_change(s->c, l->from->name,
-	    l->to->name);
-	uint64_t links = s->hits.links;
+	struct setting *setting = arg;
+	struct netctl_change change = netctl_link_change(setting->command,
+	    link->from->name, link->to->name);
+	uint64_t links = setting->hits.links;
 
 	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
 		if (!(change.begins & FAULT_BIT(kind)))
 			continue;
-		if (!fault_matches(n, &l->fault[kind], s->c))
-			fault_begin(n, l, kind);
-		l->faulted = n->verbs;
-		fault_set(n, l, kind, s->c, &s->hits);
+		if (!fault_matches(net, &link->fault[kind], setting->command))
+			fault_begin(net, link, kind);
+		link->faulted = net->verbs;
+		fault_set(net, link, kind, setting->command, &setting->hits);
 	}
 	/* A link between two isolated nodes has two faults, but counts once. */
-	s->hits.links = links + 1;
+	setting->hits.links = links + 1;
 }
 
 static void
-lift_one(struct net *n, struct link *l, void *arg)
+lift_from_link(struct net *net, struct link *link, void *arg)
 {
-	struct setting *s = arg;
+	struct setting *setting = arg;
 
-	if (s->kinds & FAULT_BIT(FAULT_FLAP))
-		flap_stop(n, l);
-	fault_lift(n, l, s->kinds, &s->hits);
+	if (setting->kinds & FAULT_BIT(FAULT_FLAP))
+		flap_stop(net, link);
+	fault_lift(net, link, setting->kinds, &setting->hits);
 }
 
 static int64_t
-mean_delay(const struct link *l)
+compute_mean_delay(const struct link *link)
 {
-	const struct fault *f;
+	const struct fault *fault;
 	int64_t sum = 0;
 
-	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
-		f = &l->fault[k];
-		if (f->on)
-			sum += f->time_ns + (f->dist == NETCTL_EXP ||
-			    f->dist == NETCTL_PARETO ? f->time2_ns : 0);
+	for (int kind = FAULT_DELAY; kind <= FAULT_CHAOS_DELAY; kind++) {
+		fault = &link->fault[kind];
+		if (fault->on)
+			sum += fault->time_ns + (fault->dist == NETCTL_EXP ||
+			    fault->dist == NETCTL_PARETO ? fault->time2_ns : 0);
 	}
 	return sum;
 }
 
 static void
-rtt_one(struct net *n, struct link *l, void *arg)
+find_longest_rtt(struct net *net, struct link *link, void *arg)
 {
-	struct setting *s = arg;
-	const struct link *back = n->links[l->to->index][l->from->index];
-	int64_t rtt = mean_delay(l) + (back != NULL ? mean_delay(back) : 0);
+	struct setting *setting = arg;
+	const struct link *back =
+	    net->links[link->to->index][link->from->index];
+	int64_t rtt = compute_mean_delay(link) +
+	    (back != NULL ? compute_mean_delay(back) : 0);
 
-	if (rtt > s->rtt_ns)
-		s->rtt_ns = rtt;
+	if (rtt > setting->rtt_ns)
+		setting->rtt_ns = rtt;
 }
 
 static void
-framed_one(struct net *n, struct link *l, void *arg)
+find_unframed_link(struct net *net, struct link *link, void *arg)
 {
-	struct setting *s = arg;
+	struct setting *setting = arg;
 
-	(void)n;
-	if (l->frame == NETCTL_RAW)
-		s->unframed = l;
+	(void)net;
+	if (link->frame == NETCTL_RAW)
+		setting->unframed = link;
 }
 
 /* No framing is suggested, because a wrong one stops the traffic. */
 static void
-refuse_unframed(const struct netctl *c, const struct link *l, struct answer *a)
+refuse_unframed(const struct netctl *command, const struct link *link,
+    struct answer *answer)
 {
 	const char *with_hosts = "; otherwise " NETCTL_HOSTS_ADVICE;
 
-	if (netctl_table[c->verb].flags & NETCTL_NEEDS_PROXY)
+	if (netctl_table[command->verb].flags & NETCTL_NEEDS_PROXY)
 		with_hosts = "";
-	answer_fail(a, EX_CONFIG, "%s %s %s: no framing is declared; if the "
-	    "protocol is one in partsim frame -h, declare it%s", c->words[0],
-	    l->from->name, l->to->name, with_hosts);
+	answer_fail(answer, EX_CONFIG,
+	    "%s %s %s: no framing is declared; if the "
+	    "protocol is one in partsim frame -h, declare it%s",
+	    command->words[0], link->from->name, link->to->name, with_hosts);
 }
 
 void
-verb_fault(struct net *n, const struct netctl *c, struct answer *a)
+verb_fault(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct setting s = { .c = c };
-	unsigned int kinds = netctl_change(c).begins;
-	bool both = c->verb != NETCTL_ONEWAY && !c->oneway;
-	const char *b = c->verb == NETCTL_ISOLATE ? "all" : c->b;
+	struct setting setting = { .command = command };
+	unsigned int kinds = netctl_change(command).begins;
+	bool both_ways = command->verb != NETCTL_ONEWAY && !command->oneway;
+	const char *b = command->verb == NETCTL_ISOLATE ? "all" : command->b;
 	char text[24];
 
-	if ((kinds & FAULT_FRAMED) && n->traffic->needs_framing) {
-		if (for_each_link(n, c->a, b, both, a, framed_one, &s) == -1)
+	if ((kinds & FAULT_FRAMED) && net->traffic->needs_framing) {
+		if (for_each_link(net, command->a, b, both_ways, answer,
+		    find_unframed_link, &setting) == -1)
 			return;
-		if (s.unframed != NULL) {
-			refuse_unframed(c, s.unframed, a);
+		if (setting.unframed != NULL) {
+			refuse_unframed(command, setting.unframed, answer);
 			return;
 		}
 	}
-	if (for_each_link(n, c->a, b, both, a, set_one, &s) == -1)
+	if (for_each_link(net, command->a, b, both_ways, answer, set_on_link,
+	    &setting) == -1)
 		return;
-	answer_add_hits(a, &s.hits);
+	answer_add_hits(answer, &setting.hits);
 	if (kinds & FAULT_DELAYS) {
-		(void)for_each_link(n, c->a, b, both, a, rtt_one, &s);
-		answer_result(a, "rtt=%s", num_format_duration(s.rtt_ns, text,
-		    sizeof(text)));
+		(void)for_each_link(net, command->a, b, both_ways, answer,
+		    find_longest_rtt, &setting);
+		answer_result(answer, "rtt=%s",
+		    num_format_duration(setting.rtt_ns, text, sizeof(text)));
 	} else if (kinds & FAULT_RATES) {
-		answer_result(a, "rate=%" PRIu64 "B/s", c->number);
+		answer_result(answer, "rate=%" PRIu64 "B/s", command->number);
 	}
 }
 
 void
-verb_lift(struct net *n, const struct netctl *c, struct answer *a)
+verb_lift(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct setting s = { .kinds = netctl_change(c).ends };
+	struct setting setting = { .kinds = netctl_change(command).ends };
 
-	if (c->a == NULL) {
-		if (s.kinds == FAULT_BLOCKS)
-			chaos_stop(n, NULL);
-		for (size_t i = 0; i < n->nodes_cnt; i++)
-			for (size_t j = 0; j < n->nodes_cnt; j++)
-				if (n->links[i][j] != NULL)
-					lift_one(n, n->links[i][j], &s);
-	} else if (for_each_link(n, c->a, c->b, true, a, lift_one, &s) == -1) {
+	if (command->a == NULL) {
+		if (setting.kinds == FAULT_BLOCKS)
+			chaos_stop(net, NULL);
+		for (size_t i = 0; i < net->nodes_cnt; i++)
+			for (size_t j = 0; j < net->nodes_cnt; j++)
+				if (net->links[i][j] != NULL)
+					lift_from_link(net, net->links[i][j],
+					    &setting);
+	} else if (for_each_link(net, command->a, command->b, true, answer,
+	    lift_from_link, &setting) == -1) {
 		return;
 	}
-	answer_add_hits(a, &s.hits);
+	answer_add_hits(answer, &setting.hits);
 }
 
 void
-verb_liveness(struct net *n, const struct netctl *c, struct answer *a)
+verb_liveness(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	struct setting s = { .kinds = netctl_change(c).ends };
-	bool in[NETCTL_NODES_MAX + 1];
+	struct setting setting = { .kinds = netctl_change(command).ends };
+	bool named[NETCTL_NODES_MAX + 1];
 	struct answer ignored = { 0 };
 
-	if (node_set_parse(n, c->a, in, a) == -1)
+	if (node_set_parse(net, command->a, named, answer) == -1)
 		return;
-	chaos_abandon(n);
-	for (size_t i = 0; i < n->nodes_cnt; i++) {
-		for (size_t j = 0; j < n->nodes_cnt; j++) {
-			if (n->links[i][j] == NULL)
+	chaos_abandon(net);
+	for (size_t i = 0; i < net->nodes_cnt; i++) {
+		for (size_t j = 0; j < net->nodes_cnt; j++) {
+			if (net->links[i][j] == NULL)
 				continue;
-			flap_stop(n, n->links[i][j]);
-			if (in[i] && in[j])
-				lift_one(n, n->links[i][j], &s);
+			flap_stop(net, net->links[i][j]);
+			if (named[i] && named[j])
+				lift_from_link(net, net->links[i][j], &setting);
 		}
-		if (in[i]) {
-			(void)node_signal(n, n->nodes[i], SIGCONT, &ignored);
-			chaos_revive(n, n->nodes[i]);
+		if (named[i]) {
+			(void)node_signal(net, net->nodes[i], SIGCONT,
+			    &ignored);
+			chaos_revive(net, net->nodes[i]);
 		}
 	}
-	answer_add_hits(a, &s.hits);
+	answer_add_hits(answer, &setting.hits);
 }

@@ -1,4 +1,4 @@
-/* show_log: the log is shown, and what the faults decided. */
+/* show_log: the verb log, which prints the log and the random decisions. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -7,97 +7,102 @@
 #include "verb.h"
 
 static int
-number_cmp(uint64_t a, uint64_t b)
+compare_numbers(uint64_t a, uint64_t b)
 {
 	return a < b ? -1 : a > b;
 }
 
 static int
-decision_cmp(const void *pa, const void *pb)
+compare_decisions(const void *pa, const void *pb)
 {
 	const struct decision *a = pa, *b = pb;
 	int c;
 
-	if ((c = number_cmp(a->from, b->from)) != 0 ||
-	    (c = number_cmp(a->to, b->to)) != 0 ||
+	if ((c = compare_numbers(a->from, b->from)) != 0 ||
+	    (c = compare_numbers(a->to, b->to)) != 0 ||
 	    (c = strcmp(a->socket, b->socket)) != 0 ||
-	    (c = number_cmp(a->side, b->side)) != 0 ||
-	    (c = number_cmp(a->ordinal, b->ordinal)) != 0 ||
-	    (c = number_cmp(a->frame, b->frame)) != 0)
+	    (c = compare_numbers(a->side, b->side)) != 0 ||
+	    (c = compare_numbers(a->ordinal, b->ordinal)) != 0 ||
+	    (c = compare_numbers(a->frame, b->frame)) != 0)
 		return c;
-	return number_cmp(a->kind, b->kind);
+	return compare_numbers(a->kind, b->kind);
 }
 
-/* n1 n2 [socket api] [answers] conn 3 [frame 7] loss */
+/*
+ * Print each decision as "n1 n2 [socket api] [answers] conn 3 [frame 7] loss".
+ */
 static void
-show_decisions(struct net *n, struct answer *a)
+show_decisions(struct net *net, struct answer *answer)
 {
-	const struct decision *d;
+	const struct decision *decision;
 	char frame[32], name[NETCTL_NAME_MAX + 16];
 
-	if (n->log->decisions_cnt > 0)
-		qsort(n->log->decisions, n->log->decisions_cnt,
-		    sizeof(*n->log->decisions),
-		    decision_cmp);
-	for (size_t i = 0; i < n->log->decisions_cnt; i++) {
-		d = &n->log->decisions[i];
+	if (net->log->decisions_cnt > 0)
+		qsort(net->log->decisions, net->log->decisions_cnt,
+		    sizeof(*net->log->decisions),
+		    compare_decisions);
+	for (size_t i = 0; i < net->log->decisions_cnt; i++) {
+		decision = &net->log->decisions[i];
 		frame[0] = name[0] = '\0';
-		if (d->frame > 0)
+		if (decision->frame > 0)
 			(void)snprintf(frame, sizeof(frame), " %s %" PRIu64,
-			    d->kind >= FAULT_RESET ? "event" : "frame",
-			    d->frame);
-		if (d->socket[0] != '\0')
+			    decision->kind >= FAULT_RESET ? "event" : "frame",
+			    decision->frame);
+		if (decision->socket[0] != '\0')
 			(void)snprintf(name, sizeof(name), " socket %s",
-			    d->socket);
-		answer_add_line(a, "%s %s%s%s conn %" PRIu64 "%s %s",
-		    n->nodes[d->from]->name, n->nodes[d->to]->name, name,
-		    d->side != 0 ? " answers" : "", d->ordinal, frame,
-		    fault_names[d->kind]);
+			    decision->socket);
+		answer_add_line(answer, "%s %s%s%s conn %" PRIu64 "%s %s",
+		    net->nodes[decision->from]->name,
+		    net->nodes[decision->to]->name, name, decision->side != 0 ?
+		    " answers" : "", decision->ordinal, frame,
+		    fault_names[decision->kind]);
 	}
-	if (n->log->decisions_lost > 0)
-		answer_add_line(a, "# %" PRIu64 " decisions were not kept",
-		    n->log->decisions_lost);
+	if (net->log->decisions_lost > 0)
+		answer_add_line(answer, "# %" PRIu64 " decisions were not kept",
+		    net->log->decisions_lost);
 }
 
 static void
-show_lost(struct net *n, const struct netctl *c, struct answer *a)
+show_lost_lines(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
 	char text[48];
-	struct log_line ll = { .ev = "lost", .comment = true, .text = text,
-	    .t_ns = loop_now(&n->loop) - n->start_ns, .wall_ns = wall_now_ns(),
-	    .seq = n->log->seq, .seed = n->seed };
-	struct buf b = { 0 };
+	struct log_line line = { .ev = "lost", .comment = true, .text = text,
+	    .t_ns = loop_now(&net->loop) - net->start_ns,
+	    .wall_ns = wall_now_ns(), .seq = net->log->seq, .seed = net->seed };
+	struct buf formatted = { 0 };
 
-	if (n->log->lost == 0)
+	if (net->log->lost == 0)
 		return;
 	(void)snprintf(text, sizeof(text), "%" PRIu64 " lines were not kept",
-	    n->log->lost);
-	if (c->what != NETCTL_JSON)
-		answer_add_line(a, "# %s", text);
+	    net->log->lost);
+	if (command->what != NETCTL_JSON)
+		answer_add_line(answer, "# %s", text);
 	else
-		answer_add_buf(a, log_format_line(&b, &ll, true), &b);
-	buf_release(&b);
+		answer_add_buf(answer, log_format_line(&formatted, &line, true),
+		    &formatted);
+	buf_release(&formatted);
 }
 
 void
-verb_log(struct net *n, const struct netctl *c, struct answer *a)
+verb_log(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	const struct log_line *ll;
-	struct buf b = { 0 };
+	const struct log_line *line;
+	struct buf formatted = { 0 };
 
-	for (size_t i = 0; i < n->log->cnt; i++) {
-		ll = &n->log->lines[i];
-		if (c->what == NETCTL_DECISIONS) {
-			if (!ll->comment)
-				answer_add_line(a, "%s", ll->text);
+	for (size_t i = 0; i < net->log->cnt; i++) {
+		line = &net->log->lines[i];
+		if (command->what == NETCTL_DECISIONS) {
+			if (!line->comment)
+				answer_add_line(answer, "%s", line->text);
 			continue;
 		}
-		b.len = 0;
-		answer_add_buf(a,
-		    log_format_line(&b, ll, c->what == NETCTL_JSON), &b);
+		formatted.len = 0;
+		answer_add_buf(answer, log_format_line(&formatted, line,
+		    command->what == NETCTL_JSON), &formatted);
 	}
-	buf_release(&b);
-	show_lost(n, c, a);
-	if (c->what == NETCTL_DECISIONS)
-		show_decisions(n, a);
+	buf_release(&formatted);
+	show_lost_lines(net, command, answer);
+	if (command->what == NETCTL_DECISIONS)
+		show_decisions(net, answer);
 }

@@ -1,4 +1,4 @@
-/* status_fields: see status_fields.h. */
+/* status_fields: format the fields of a status line, as text or JSON. */
 
 #include "status_fields.h"
 

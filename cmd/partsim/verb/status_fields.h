@@ -11,11 +11,12 @@
 
 struct answer;
 
-/* Set the first two members; then it can write one line after another. */
+/* The caller sets answer and json, and can then write any number of lines. */
 struct fields {
 	struct answer *answer;
 	bool json;
-	struct json_writer writer;	/* It holds a line of text, too. */
+	/* Its buffer is used for plain text too. */
+	struct json_writer writer;
 	const char *list;		/* The name of the open list. */
 };
 
@@ -32,12 +33,12 @@ void	fields_add_number(struct fields *line, const char *name,
 	    uint64_t value);
 void	fields_add_seconds(struct fields *line, const char *name, double value);
 void	fields_add_bool(struct fields *line, const char *name, bool value);
-/* The text has such a field only if it is true. */
+/* Add a boolean that plain text shows only if it is true. */
 void	fields_add_flag(struct fields *line, const char *name, bool value);
-/* The text has only the value. */
+/* Add a field that plain text shows without its name. */
 void	fields_add_word(struct fields *line, const char *name,
 	    const char *value);
-/* Add a word that JSON does not have. */
+/* Add a word to plain text only; JSON omits it. */
 void	fields_add_remark(struct fields *line, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 

@@ -1,4 +1,4 @@
-/* verb: the table of what each verb does. */
+/* verb: call the handler of each verb, and check whether cuts are bypassed. */
 
 #include <inttypes.h>
 
@@ -8,76 +8,83 @@
 /* --- verbs that are too small for a file ------------------------------- */
 
 static void
-verb_seed(struct net *n, const struct netctl *c, struct answer *a)
+verb_seed(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	if (c->has_number) {
-		n->seed = c->number;
-		n->ctl->shapes = 0;
-		n->ctl->chaos_step = 0;
+	if (command->has_number) {
+		net->seed = command->number;
+		net->ctl->shapes = 0;
+		net->ctl->chaos_step = 0;
 	} else {
-		a->logged = true;
+		answer->logged = true;
 	}
-	answer_result(a, "seed=%" PRIu64, n->seed);
+	answer_result(answer, "seed=%" PRIu64, net->seed);
 }
 
 static void
-fail_if_bypassed(struct net *n, struct link *l, void *answer)
+fail_if_bypassed(struct net *net, struct link *link, void *answer)
 {
-	(void)n;
-	if (l->bypassed)
+	(void)net;
+	if (link->bypassed)
 		answer_fail(answer, EX_NO, "a direct connection between %s and "
-		    "%s bypassed the cut; %s", l->from->name, l->to->name,
-		    l->direct_advice);
+		    "%s bypassed the cut; %s", link->from->name, link->to->name,
+		    link->direct_advice);
 }
 
 static bool
-is_refuted_by_bypass(const struct net *n, const struct netctl *c)
+is_refuted_by_bypass(const struct net *net, const struct netctl *command)
 {
-	if (c->what == NETCTL_EFFECT)
-		return n->traffic->bypass_fails_bit;
-	return c->what == NETCTL_BLOCKED;
+	if (command->what == NETCTL_EFFECT)
+		return net->traffic->bypass_fails_bit;
+	return command->what == NETCTL_BLOCKED;
 }
 
 static void
-verb_assert(struct net *n, const struct netctl *c, struct answer *a)
+verb_assert(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
 	char why[NETCTL_ERR_MAX];
 
-	if (condition_check(n, c, a, why, sizeof(why)) == 0)
-		answer_fail(a, EX_NO, "%s", why);
-	if (a->status == 0 && n->warned_direct && is_refuted_by_bypass(n, c))
-		(void)for_each_link(n, c->a != NULL ? c->a : "all",
-		    c->a != NULL ? c->b : "all", c->what == NETCTL_EFFECT, a,
-		    fail_if_bypassed, a);
-	log_note(n, "assert", "%s %s", c->rest, a->status == 0 ? "holds" :
-	    a->err);
+	if (condition_check(net, command, answer, why, sizeof(why)) == 0)
+		answer_fail(answer, EX_NO, "%s", why);
+	if (answer->status == 0 && net->warned_direct &&
+	    is_refuted_by_bypass(net, command))
+		(void)for_each_link(net, command->a != NULL ? command->a :
+		    "all", command->a != NULL ? command->b : "all",
+		    command->what == NETCTL_EFFECT, answer, fail_if_bypassed,
+		    answer);
+	log_note(net, "assert", "%s %s", command->rest, answer->status == 0 ?
+	    "holds" : answer->err);
 }
 
 static void
-verb_version(struct net *n, const struct netctl *c, struct answer *a)
+verb_version(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	(void)n;
-	(void)c;
-	answer_result(a, "partsim %s", VERSION);
+	(void)net;
+	(void)command;
+	answer_result(answer, "partsim %s", VERSION);
 }
 
-/* Where lines come from, a wait is dealt with before it gets here. */
+/*
+ * net/wait.c handles the waits of clients and scenarios before they get here.
+ */
 static void
-verb_wait(struct net *n, const struct netctl *c, struct answer *a)
+verb_wait(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	(void)n;
-	(void)c;
-	answer_fail(a, EX_USAGE, "wait belongs in a scenario or a connection");
+	(void)net;
+	(void)command;
+	answer_fail(answer, EX_USAGE,
+	    "wait belongs in a scenario or a connection");
 }
 
 static void
-verb_quit(struct net *n, const struct netctl *c, struct answer *a)
+verb_quit(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	(void)c;
-	(void)a;
-	log_note(n, "quit", "quit");
-	n->ctl->state = NET_QUIT;
-	n->loop.skip_sleep = true;
+	(void)command;
+	(void)answer;
+	log_note(net, "quit", "quit");
+	net->ctl->state = NET_QUIT;
+	net->loop.skip_sleep = true;
 }
 
 /* --- the table --------------------------------------------------------- */
@@ -125,60 +132,65 @@ is_cut(enum netctl_verb verb)
 	return netctl_table[verb].flags & NETCTL_CUTS;
 }
 
-/* Would a connection past the net make its answer misleading? */
+/*
+ * Would a connection that bypasses the net make the verb's answer misleading?
+ */
 static bool
-minds_direct(enum netctl_verb verb)
+needs_bypass_check(enum netctl_verb verb)
 {
 	return is_cut(verb) || verb == NETCTL_HEAL || verb == NETCTL_ASSERT ||
 	    verb == NETCTL_STATUS;
 }
 
 static void
-mark_if_bypassed(struct net *n, struct link *l)
+mark_if_bypassed(struct net *net, struct link *link)
 {
-	if (l->direct == 0 || l->bypassed)
+	if (link->direct == 0 || link->bypassed)
 		return;
-	l->bypassed = true;
-	if (n->traffic->report_bypass != NULL)
-		n->traffic->report_bypass(n, l);
+	link->bypassed = true;
+	if (net->traffic->report_bypass != NULL)
+		net->traffic->report_bypass(net, link);
 }
 
-/* Like the bites of a cut, its bypass counts after healing, until the next cut. */
+/*
+ * Mark each cut link that has a direct connection.  Like the count of a cut's
+ * effects, the mark stays after healing, until the next cut.
+ */
 static void
-note_bypasses(struct net *n, enum netctl_verb verb)
+note_bypasses(struct net *net, enum netctl_verb verb)
 {
-	struct link *l;
+	struct link *link;
 
-	if (!minds_direct(verb))
+	if (!needs_bypass_check(verb))
 		return;
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		for (size_t j = 1; j < n->nodes_cnt; j++) {
-			if ((l = n->links[i][j]) == NULL)
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		for (size_t j = 1; j < net->nodes_cnt; j++) {
+			if ((link = net->links[i][j]) == NULL)
 				continue;
-			if (l->faults & FAULT_BLOCKS)
-				mark_if_bypassed(n, l);
+			if (link->faults & FAULT_BLOCKS)
+				mark_if_bypassed(net, link);
 			else if (is_cut(verb))
-				l->bypassed = false;
+				link->bypassed = false;
 		}
 }
 
 int
-verb_run(struct net *n, const struct netctl *c, struct answer *a)
+verb_run(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	verb_handler *handler = handlers[c->verb];
+	verb_handler *handler = handlers[command->verb];
 	unsigned int direct = 0;
 
 	if (handler == NULL)
-		handler = n->traffic->handlers[c->verb];
-	if (minds_direct(c->verb))
-		direct = n->traffic->count_direct(n);
-	n->verbs++;
-	n->verb = netctl_verb_name(c->verb);
-	a->logged = netctl_table[c->verb].flags & NETCTL_NO_REPLAY;
-	note_bypasses(n, c->verb);
-	handler(n, c, a);
-	note_bypasses(n, c->verb);
-	if (direct > 0 && !c->shows)
-		answer_result(a, "direct=%u", direct);
-	return a->status == 0 ? 0 : -1;
+		handler = net->traffic->handlers[command->verb];
+	if (needs_bypass_check(command->verb))
+		direct = net->traffic->count_direct(net);
+	net->verbs++;
+	net->verb = netctl_verb_name(command->verb);
+	answer->logged = netctl_table[command->verb].flags & NETCTL_NO_REPLAY;
+	note_bypasses(net, command->verb);
+	handler(net, command, answer);
+	note_bypasses(net, command->verb);
+	if (direct > 0 && !command->shows)
+		answer_result(answer, "direct=%u", direct);
+	return answer->status == 0 ? 0 : -1;
 }

@@ -1,21 +1,24 @@
 /*
- * verb: what each verb does to the net, and its answer.
+ * verb: the handlers of the verbs, and the answers that they build.
  *
- * verb.c       the table of verbs, and the small ones
- * set_fault.c  faults are set and lifted; partition.c partitions; partition_shapes.c their
- *              shapes; flap.c links that flap; chaos.c faults at random
- * signal.c     pause, resume, kill, restart
- * servers.c    what "partsim start" runs
- * status.c       status and help; show_log.c the log; diagram.c the diagram
- * status_fields.c     a line of the status, as text or JSON
- * answer.c     an answer being made; node_sets.c the nodes that a line names
- * schedule.c      lines for later; condition.c what assert and wait ask for
+ * verb.c           the table of handlers, and the short handlers
+ * set_fault.c      cut, delay, heal and similar verbs
+ * partition.c      partition, with partition_shapes.c
+ * flap.c, chaos.c  faults that begin and end on timers
+ * signal.c         pause, resume, kill and restart
+ * servers.c        the commands of "partsim start"
+ * status.c         status and help, with status_fields.c
+ * show_log.c       log; diagram.c has diagram
+ * schedule.c       at, every and stop
+ * condition.c      the conditions of assert and wait
+ * answer.c         results, warnings and errors
+ * node_sets.c      operands such as "n1,n2" and "all"
  *
  * These files reach connections, packets and processes only through
- * model/traffic.h.  proxy/ and hosts/ implement it, with their own verbs.
+ * model/traffic.h.  proxy/ and hosts/ implement it, and add their own verbs.
  *
- * A line can ask for other lines, later.  So that calls still go one way,
- * schedule.c and chaos.c have them obeyed by the function in ctl->run_line.
+ * schedule.c and chaos.c run other verbs.  They do so through the pointer
+ * ctl->run_line, so that calls between files still go one way.
  */
 #ifndef CMD_PARTSIM_VERB_VERB_H
 #define CMD_PARTSIM_VERB_VERB_H
@@ -24,19 +27,21 @@
 #include "status_fields.h"
 #include "cmd/partsim/record/record.h"
 
-#define SCHED_MAX	65536U		/* lines for later */
+#define SCHED_MAX	65536U		/* The limit on scheduled lines. */
 #define WARNING_MAX	1024
-#define REPEAT_NOW_MAX	1000U		/* without an interval */
+/* The limit for "repeat" without "every". */
+#define REPEAT_NOW_MAX	1000U
 
-/* A line for later. */
+/* A line that was scheduled with "at" or "every". */
 struct sched {
 	uint64_t id;
 	char *line;
 	int64_t every_ns;
-	uint64_t left;			/* 0: for ever */
-	bool has_run;			/* at least once */
-	uint64_t line_no;		/* of the scenario, whose failure is its
-					   own; 0: of none */
+	/* The remaining runs; 0 means no limit. */
+	uint64_t left;
+	bool has_run;			/* The line has run at least once. */
+	/* Its line in the scenario, which fails if this line does; or 0. */
+	uint64_t line_no;
 	struct timer timer;
 	struct sched *prev, *next;
 };
@@ -56,14 +61,17 @@ struct chaos {
 	struct timer timer;		/* It fires at the next step. */
 };
 
-/* What of a net is above its links. */
+/* The part of a net that receives, schedules and runs verbs. */
 struct control {
 	char *dir;
 	int dir_fd, listener;
 	struct owned_file owned_dir, owned_control;
 
-	/* Obey a line that nobody waits for; its failure is noted.  -1: err. */
-	int (*run_line)(struct net *n, const char *line, const char *by,
+	/*
+	 * Run a line for which no client waits.  If it fails, report the
+	 * failure and return -1.
+	 */
+	int (*run_line)(struct net *net, const char *line, const char *by,
 	    uint64_t line_no);
 	struct sched *scheds;
 	size_t scheds_cnt;
@@ -71,69 +79,93 @@ struct control {
 	struct source *sources;
 	struct source *scenario;
 	char *scenario_name;
-	bool has_seed;			/* of its own: those of scenarios are
-					   left out */
+	/* -s was given, so the scenario's seeds are ignored. */
+	bool has_seed;
 	enum net_state state;
-	bool draining;			/* nothing is broken any more */
+	/* The net is shutting down, and accepts no new faults. */
+	bool draining;
 	char failure[NETCTL_ERR_MAX + 64];
 	int failure_status;
-	unsigned int late_failures;	/* of lines that nobody waited for */
-	uint64_t late_line_no;		/* a wait that ended after quit, or 0 */
+	/* The warnings printed about background lines that failed. */
+	unsigned int late_failures;
+	/* The line of a scenario's wait that ended after quit, or 0. */
+	uint64_t late_line_no;
 
-	uint64_t shapes;		/* random ones chosen so far */
-	uint64_t chaos_step;		/* steps of chaos with this seed */
+	/* The number of partition shapes drawn with this seed. */
+	uint64_t shapes;
+	uint64_t chaos_step;		/* The steps of chaos with this seed. */
 	struct chaos chaos;
 };
 
-/* An answer being made. */
+/* The answer to one line, which the verb's handler fills in. */
 struct answer {
-	struct buf *body;		/* lines, each with its leading space */
+	/* The lines before "ok", each with a leading space. */
+	struct buf *body;
 	size_t lines;
-	struct buf result;		/* after ok */
-	int status;			/* 0: ok */
+	struct buf result;		/* The fields that follow "ok". */
+	int status;			/* An exit status; 0 means success. */
 	char err[NETCTL_ERR_MAX];
 	char warning[WARNING_MAX];	/* It follows the result, after "#". */
-	const char *by;			/* who asked, for the log */
-	uint64_t line_no;		/* of the scenario, or 0 */
-	bool deferred;			/* a wait */
-	bool logged;			/* there is nothing more to log */
-	bool done;			/* although status says err */
+	/* The cause of the verb, such as "chaos", for the log. */
+	const char *by;
+	uint64_t line_no;		/* The line in the scenario, or 0. */
+	/* The answer is sent when a wait ends. */
+	bool deferred;
+	bool logged;			/* The caller need not log the verb. */
+	/* The verb took effect despite its error. */
+	bool done;
 };
 
 /* answer.c */
-void	answer_fail(struct answer *a, int status, const char *fmt, ...)
+void	answer_fail(struct answer *answer, int status, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
-void	answer_result(struct answer *a, const char *fmt, ...)
+void	answer_result(struct answer *answer, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	answer_warn(struct answer *a, const char *fmt, ...)
+void	answer_warn(struct answer *answer, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	answer_add_hits(struct answer *a, const struct fault_hits *h);
-/* Log the line and its result as a comment: a replay has other processes. */
-void	answer_log_as_comment(struct net *n, const struct netctl *c,
-	    const struct answer *a);
-void	answer_add_line(struct answer *a, const char *fmt, ...)
+void	answer_add_hits(struct answer *answer, const struct fault_hits *hits);
+/* Log a verb and its result as a comment, which a replay skips. */
+void	answer_log_as_comment(struct net *net, const struct netctl *command,
+	    const struct answer *answer);
+void	answer_add_line(struct answer *answer, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
-/* The line made in b, unless rc says that it was not. */
-void	answer_add_buf(struct answer *a, int rc, const struct buf *b);
-void	net_fail_scenario(struct net *n, int status, uint64_t line_no,
-	    const char *why);		/* the scenario has failed */
+/*
+ * Add the buffer as a line.  If rc is -1, fail the answer with errno instead.
+ */
+void	answer_add_buf(struct answer *answer, int rc, const struct buf *b);
+/* Record the scenario's first failure, which ends the scenario. */
+void	net_fail_scenario(struct net *net, int status, uint64_t line_no,
+	    const char *why);
 /* Report on standard error the failure of a line that nobody waits for. */
-void	net_warn_background(struct net *n, const char *line, const char *why);
+void	net_warn_background(struct net *net, const char *line, const char *why);
 
 /* node_sets.c */
-int	node_set_parse(struct net *n, const char *set, bool *in,
-	    struct answer *a);		/* in[NETCTL_NODES_MAX + 1] */
-typedef void (*link_visitor)(struct net *n, struct link *l, void *arg);
-/* The links from the nodes of set a to those of b; -1 after answer_fail. */
-int	for_each_link(struct net *n, const char *a, const char *b, bool both,
-	    struct answer *ans, link_visitor fn, void *arg);
+/*
+ * Set named[i] for each node of a set such as "n1,n2".  The array has
+ * NETCTL_NODES_MAX + 1 elements.  If a node is unknown, fail the answer and
+ * return -1.
+ */
+int	node_set_parse(struct net *net, const char *set, bool *named,
+	    struct answer *answer);
+
+typedef void (*link_visitor)(struct net *net, struct link *link, void *arg);
+/*
+ * Visit each link from a node of set a to one of set b, and with both_ways the
+ * opposite links too.  On error, fail the answer and return -1.
+ */
+int	for_each_link(struct net *net, const char *a, const char *b,
+	    bool both_ways, struct answer *answer, link_visitor visit,
+	    void *arg);
 
 /* net_dir.c */
-/* "dir/a/b/c.dot", malloc'd; NULL and "" are left out. */
+/*
+ * Return "dir/a/b/c.dot" without the parts that are NULL, or NULL if memory
+ * runs out.  The caller frees the path.
+ */
 char	*net_build_path(const char *dir, const char *a, const char *b,
 	    const char *c, const char *dot);
-/* or make it */
-int	open_or_make_dir(const char *path, struct owned_file *m);
+/* Open a directory, and create it if it is missing. */
+int	open_or_make_dir(const char *path, struct owned_file *file);
 
 /* The handlers that verb.c has in its table. */
 verb_handler verb_chaos, verb_flap, verb_liveness, verb_partition, verb_stop;
@@ -143,32 +175,41 @@ verb_handler verb_signal;		/* pause, resume, kill */
 verb_handler verb_diagram, verb_log, verb_help, verb_status, verb_restart;
 
 /* partition.c */
-/* as given */
-int	format_modifiers(struct buf *b, const struct netctl *c);
+/* Append the command's mode, p, count and chaos in the syntax of a verb. */
+int	format_modifiers(struct buf *b, const struct netctl *command);
 
 /* signal.c */
-/* To all processes of the node that live: how many.  May answer_fail. */
-int	node_signal(struct net *n, struct node *b, int sig,
-	    struct answer *a);
+/*
+ * Signal all living processes of a node, and return their number.  An error is
+ * reported in the answer.
+ */
+int	node_signal(struct net *net, struct node *node, int sig,
+	    struct answer *answer);
 
 /* condition.c */
-/* 1 it holds, 0 it does not (the reason in why), -1 after answer_fail. */
-int	condition_check(struct net *n, const struct netctl *c,
-	    struct answer *a, char *why, size_t why_len);
+/*
+ * Return 1 if the condition of an assert or wait holds, or 0 with the reason in
+ * why.  On error, fail the answer and return -1.
+ */
+int	condition_check(struct net *net, const struct netctl *command,
+	    struct answer *answer, char *why, size_t why_len);
 
 /* flap.c, chaos.c, schedule.c */
-void	flap_stop(struct net *n, struct link *l);	/* as it is now */
-void	chaos_stop(struct net *n, const char *why);
-void	chaos_abandon(struct net *n);	/* Its last fault stays in force. */
+/* Stop the flapping, and leave the link in its current state. */
+void	flap_stop(struct net *net, struct link *link);
+
+void	chaos_stop(struct net *net, const char *why);
+/* Stop chaos without repairing its last fault. */
+void	chaos_abandon(struct net *net);
 /* Restart the node if chaos has killed it. */
-void	chaos_revive(struct net *n, const struct node *node);
+void	chaos_revive(struct net *net, const struct node *node);
 const char *chaos_explain_failure(const struct chaos *chaos);
-int	sched_add(struct net *n, const struct netctl *c, int64_t base_ns,
-	    struct answer *a);
-void	sched_free_all(struct net *n);
+int	sched_add(struct net *net, const struct netctl *command,
+	    int64_t base_ns, struct answer *answer);
+void	sched_free_all(struct net *net);
 
 /* verb.c */
-int	verb_run(struct net *n, const struct netctl *c,
-	    struct answer *a);
+int	verb_run(struct net *net, const struct netctl *command,
+	    struct answer *answer);
 
 #endif /* CMD_PARTSIM_VERB_VERB_H */
