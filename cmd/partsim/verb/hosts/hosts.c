@@ -14,7 +14,7 @@
 #include "lib/base/exits.h"
 
 static struct node *
-add_node(struct net *n, const char *name, struct host_error *error)
+add_node(struct net *net, const char *name, struct host_error *error)
 {
 	struct node *node = calloc(1, sizeof(*node));
 
@@ -22,219 +22,233 @@ add_node(struct net *n, const char *name, struct host_error *error)
 		(void)host_fail(error, "make a host");
 		return NULL;
 	}
-	if (host_add(n->hosts, n->ctl->dir, name, error) == -1) {
+	if (host_add(net->hosts, net->ctl->dir, name, error) == -1) {
 		free(node);
 		return NULL;
 	}
 	(void)strlcpy(node->name, name, sizeof(node->name));
-	node->index = (unsigned int)n->nodes_cnt;
-	n->nodes[n->nodes_cnt++] = node;
+	node->index = (unsigned int)net->nodes_cnt;
+	net->nodes[net->nodes_cnt++] = node;
 	return node;
 }
 
 static int
-link_to_all(struct net *n, const struct node *node)
+link_to_all(struct net *net, const struct node *node)
 {
-	for (unsigned int other = 0; other < n->nodes_cnt; other++) {
+	for (unsigned int other = 0; other < net->nodes_cnt; other++) {
 		if (other == node->index)
 			continue;
-		if (link_get(n, other, node->index) == NULL ||
-		    link_get(n, node->index, other) == NULL)
+		if (link_get(net, other, node->index) == NULL ||
+		    link_get(net, node->index, other) == NULL)
 			return -1;
 	}
 	return 0;
 }
 
 static void
-declare_node(struct net *n, const struct netctl *c, struct answer *a)
+declare_node(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	const struct node *node = node_find(n, c->a);
+	const struct node *node = node_find(net, command->a);
 	struct host_error error;
 
-	if (node == NULL && n->nodes_cnt > NETCTL_NODES_MAX) {
-		answer_fail(a, EX_CANTCREAT,
-		    "node %s: a net has at most 64 nodes", c->a);
+	if (node == NULL && net->nodes_cnt > NETCTL_NODES_MAX) {
+		answer_fail(answer, EX_CANTCREAT,
+		    "node %s: a net has at most 64 nodes", command->a);
 		return;
 	}
 	if (node == NULL)
-		node = add_node(n, c->a, &error);
+		node = add_node(net, command->a, &error);
 	if (node == NULL)
-		answer_fail(a, error.status, "node %s: %s", c->a, error.text);
-	else if (link_to_all(n, node) == -1)
-		answer_fail(a, EX_OSERR, "node %s: %s", c->a, strerror(errno));
+		answer_fail(answer, error.status, "node %s: %s", command->a,
+		    error.text);
+	else if (link_to_all(net, node) == -1)
+		answer_fail(answer, EX_OSERR, "node %s: %s", command->a,
+		    strerror(errno));
 	else
-		answer_result(a, "addr=%s", host_address(node->index));
+		answer_result(answer, "addr=%s", host_address(node->index));
 }
 
 static void
-list_peers(struct net *n, const struct netctl *c, struct answer *a)
+list_peers(struct net *net, const struct netctl *command, struct answer *answer)
 {
 	bool named[NETCTL_NODES_MAX + 1];
 
-	if (node_set_parse(n, c->a != NULL ? c->a : "all", named, a) == -1)
+	if (node_set_parse(net, command->a != NULL ? command->a : "all", named,
+	    answer) == -1)
 		return;
-	for (unsigned int from = 1; from < n->nodes_cnt; from++)
-		for (unsigned int to = 1; to < n->nodes_cnt; to++)
-			if (named[from] && n->links[from][to] != NULL)
-				answer_add_line(a, "%s %s %s host",
-				    n->nodes[from]->name, n->nodes[to]->name,
-				    host_address(to));
+	for (unsigned int from = 1; from < net->nodes_cnt; from++)
+		for (unsigned int to = 1; to < net->nodes_cnt; to++)
+			if (named[from] && net->links[from][to] != NULL)
+				answer_add_line(answer, "%s %s %s host",
+				    net->nodes[from]->name,
+				    net->nodes[to]->name, host_address(to));
 }
 
-/* Return the word of the line that needs streams, or NULL. */
+/* Return a word of the line that only the proxy supports, or NULL. */
 static const char *
-find_proxy_word(const struct netctl *c)
+find_proxy_word(const struct netctl *command)
 {
-	const struct netctl_row *row = &netctl_table[c->verb];
+	const struct netctl_row *row = &netctl_table[command->verb];
 
 	if (row->flags & NETCTL_NEEDS_PROXY)
 		return row->name;
-	if (c->what == NETCTL_PID)
+	if (command->what == NETCTL_PID)
 		return "pid";
-	if (c->what == NETCTL_ADDR)
+	if (command->what == NETCTL_ADDR)
 		return "addr";
-	if (c->what == NETCTL_LISTEN)
+	if (command->what == NETCTL_LISTEN)
 		return "listen";
-	if (c->what == NETCTL_CONNS)
+	if (command->what == NETCTL_CONNS)
 		return "conns";
-	if (c->faults == NETCTL_CHAOS_RESET)
+	if (command->faults == NETCTL_CHAOS_RESET)
 		return "reset";
-	if (c->mode >= NETCTL_MODE_RESET)
-		return netctl_mode_name(c->mode);
-	if (c->connect)
+	if (command->mode >= NETCTL_MODE_RESET)
+		return netctl_mode_name(command->mode);
+	if (command->connect)
 		return "connect";
-	/* These verbs choose among packets, all others among connections. */
+	/*
+	 * For loss, dup and reorder, p and count select packets.  For all other
+	 * verbs they select connections.
+	 */
 	if (row->operands == OPERANDS_PAIR_AND_PROBABILITY)
 		return NULL;
-	if (c->p < 1)
+	if (command->p < 1)
 		return "p";
-	if (c->count > 0)
+	if (command->count > 0)
 		return "count";
 	return NULL;
 }
 
 static void
-check_line(const struct netctl *c, struct answer *a)
+check_line(const struct netctl *command, struct answer *answer)
 {
-	const char *word = find_proxy_word(c);
+	const char *word = find_proxy_word(command);
 
 	if (word != NULL)
-		answer_fail(a, EX_CONFIG, "\"%s\" needs the proxy: it acts on "
+		answer_fail(answer, EX_CONFIG,
+		    "\"%s\" needs the proxy: it acts on "
 		    "connections, so start the net without --hosts", word);
 }
 
 static size_t
-count_processes(const struct net *n, const struct node *node)
+count_processes(const struct net *net, const struct node *node)
 {
-	return (size_t)host_signal(n->hosts, node->index, 0);
+	return (size_t)host_signal(net->hosts, node->index, 0);
 }
 
 static bool
-is_paused(const struct net *n, const struct node *node)
+is_paused(const struct net *net, const struct node *node)
 {
-	return host_is_paused(n->hosts, node->index);
+	return host_is_paused(net->hosts, node->index);
 }
 
 static void
-pause_again(struct net *n, const struct node *node)
+pause_again(struct net *net, const struct node *node)
 {
-	if (is_paused(n, node))
-		(void)host_signal(n->hosts, node->index, SIGSTOP);
+	if (is_paused(net, node))
+		(void)host_signal(net->hosts, node->index, SIGSTOP);
 }
 
 static int
-signal_node(struct net *n, struct node *node, int sig, struct answer *a)
+signal_node(struct net *net, struct node *node, int sig, struct answer *answer)
 {
-	bool changes = sig != SIGCONT || is_paused(n, node);
+	bool changes = sig != SIGCONT || is_paused(net, node);
 	int sent;
 
-	(void)a;
-	sent = host_signal(n->hosts, node->index, sig);
+	(void)answer;
+	sent = host_signal(net->hosts, node->index, sig);
 	if (sent > 0 && changes)
-		fault_note_change(n);
+		fault_note_change(net);
 	return sent;
 }
 
-/* The servers run next, so a host that has lost its power returns here. */
+/*
+ * The servers are restarted next, so reconnect a host that a power cut
+ * silenced.
+ */
 static int
-await_kill(struct net *n, const struct node *node)
+await_kill(struct net *net, const struct node *node)
 {
-	if (host_await_kill(n->hosts, node->index) == -1)
+	if (host_await_kill(net->hosts, node->index) == -1)
 		return -1;
-	return host_end_silence(n->hosts, node->index);
+	return host_end_silence(net->hosts, node->index);
 }
 
 static int
-find_port(struct net *n, const struct node *node, int port, struct answer *a)
+find_port(struct net *net, const struct node *node, int port,
+    struct answer *answer)
 {
-	int found = host_find_listener(n->hosts, node->index, port);
+	int found = host_find_listener(net->hosts, node->index, port);
 	const char *output;
 
 	if (found == -1)
-		answer_fail(a, EX_OSERR, "%s: %s", node->name, strerror(errno));
+		answer_fail(answer, EX_OSERR, "%s: %s", node->name,
+		    strerror(errno));
 	if (found != 0)
 		return found;
-	output = servers_find_exited(n, node);
+	output = servers_find_exited(net, node);
 	if (output == NULL)
 		return 0;
-	answer_fail(a, EX_UNAVAILABLE, "%s will not listen on port %d: its "
-	    "server has exited; see %s", node->name, port, output);
+	answer_fail(answer, EX_UNAVAILABLE,
+	    "%s will not listen on port %d: its " "server has exited; see %s",
+	    node->name, port, output);
 	return -1;
 }
 
 static void
-fail_no_process(const struct node *node, struct answer *a)
+fail_no_process(const struct node *node, struct answer *answer)
 {
-	answer_fail(a, EX_UNAVAILABLE, "no process runs on %s",
+	answer_fail(answer, EX_UNAVAILABLE, "no process runs on %s",
 	    node != NULL ? node->name : "any host");
 }
 
 static struct link_health
-examine_link(const struct net *n, const struct link *l)
+examine_link(const struct net *net, const struct link *link)
 {
-	struct link_health health = { .open = link_is_unblocked(n, l) };
+	struct link_health health = { .open = link_is_unblocked(net, link) };
 
-	if (l->faults & FAULT_BLOCKS)
-		health.held = packets_count_queued(l);
+	if (link->faults & FAULT_BLOCKS)
+		health.held = packets_count_queued(link);
 	return health;
 }
 
 static void
-describe_link(const struct link *l, struct fields *line)
+describe_link(const struct link *link, struct fields *line)
 {
 	fields_open_list(line, "down");
 	fields_close_list(line);
-	fields_add_number(line, "packets", l->packets);
+	fields_add_number(line, "packets", link->packets);
 }
 
 static void
-describe_nodes(struct net *n, struct fields *line)
+describe_nodes(struct net *net, struct fields *line)
 {
-	for (unsigned int i = 1; i < n->nodes_cnt; i++) {
-		fields_begin_about(line, "node", n->nodes[i]->name);
-		fields_add_number(line, "pid", host_pid(n->hosts, i));
-		fields_add_bool(line, "paused", host_is_paused(n->hosts, i));
+	for (unsigned int i = 1; i < net->nodes_cnt; i++) {
+		fields_begin_about(line, "node", net->nodes[i]->name);
+		fields_add_number(line, "pid", host_pid(net->hosts, i));
+		fields_add_bool(line, "paused", host_is_paused(net->hosts, i));
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
-		servers_describe(n, n->nodes[i], line);
-		if (n->nodes[i]->has_disk)
+		servers_describe(net, net->nodes[i], line);
+		if (net->nodes[i]->has_disk)
 			fields_add_number(line, "syncs",
-			    host_count_syncs(n->hosts, i));
-		if (n->nodes[i]->is_strict)
+			    host_count_syncs(net->hosts, i));
+		if (net->nodes[i]->is_strict)
 			fields_add_flag(line, "strict", true);
 		/* The fields of a line of text cannot contain spaces. */
-		if (line->json && n->nodes[i]->undone[0] != '\0')
-			fields_add_text(line, "undone", n->nodes[i]->undone);
+		if (line->json && net->nodes[i]->undone[0] != '\0')
+			fields_add_text(line, "undone", net->nodes[i]->undone);
 		fields_end(line);
 	}
 }
 
 static void
-close_hosts(struct net *n)
+close_hosts(struct net *net)
 {
-	hosts_close(n->hosts);
-	servers_close(n);
-	packets_close(n);
+	hosts_close(net->hosts);
+	servers_close(net);
+	packets_close(net);
 }
 
 static const struct traffic operations = {
@@ -266,19 +280,19 @@ static const struct traffic operations = {
 };
 
 int
-hosts_attach(struct net *n, const char *const *private, FILE *pcap,
+hosts_attach(struct net *net, const char *const *private, FILE *pcap,
     struct host_error *error)
 {
 	int taps[HOST_TAPS];
 
-	n->traffic = &operations;
-	if (hosts_open(&n->hosts, private, taps, error) == -1)
+	net->traffic = &operations;
+	if (hosts_open(&net->hosts, private, taps, error) == -1)
 		return -1;
-	if (packets_open(n, taps, pcap) == -1)
+	if (packets_open(net, taps, pcap) == -1)
 		return host_fail(error, "allocate the packet buffers");
-	if (add_node(n, "?", error) == NULL)
+	if (add_node(net, "?", error) == NULL)
 		return -1;
-	if (servers_open(n, SUPERVISOR_HOSTS_SOCKET) == -1)
+	if (servers_open(net, SUPERVISOR_HOSTS_SOCKET) == -1)
 		return host_fail(error, "make the socket for partsim start");
 	return 0;
 }

@@ -12,11 +12,11 @@
 struct net;
 
 /*
- * Make a net without nodes one of hosts: 0, or -1 with *error.  In both cases
- * the state is freed with the net.  private is that of hosts_open(); pcap gets
- * the packets, unless it is NULL.
+ * Set up an empty net to use hosts.  Return 0, or -1 with *error; in both cases
+ * the state is freed with the net.  private is passed to hosts_open().  Packets
+ * are written to pcap, unless it is NULL.
  */
-int	hosts_attach(struct net *n, const char *const *private, FILE *pcap,
+int	hosts_attach(struct net *net, const char *const *private, FILE *pcap,
 	    struct host_error *error);
 
 #endif /* CMD_PARTSIM_VERB_HOSTS_HOSTS_H */

@@ -1,5 +1,5 @@
 /*
- * inside: what the files of hosts/ share.
+ * inside: the declarations that the files of hosts/ share.
  *
  * hosts.c    the table of operations; the verbs node and peers
  * unix_bypass.c
@@ -15,11 +15,11 @@
 verb_handler verb_powercut, verb_sync;
 
 /* unix_bypass.c: these are operations of struct traffic. */
-unsigned int bypass_count_connections(struct net *n);
-void	bypass_report(struct net *n, const struct link *l);
+unsigned int bypass_count_connections(struct net *net);
+void	bypass_report(struct net *net, const struct link *link);
 
 /* power.c */
-void	power_add_disk(struct net *n, struct node *node, const char *directory,
-	    bool strict, struct answer *a);
+void	power_add_disk(struct net *net, struct node *node,
+	    const char *directory, bool strict, struct answer *answer);
 
 #endif /* CMD_PARTSIM_VERB_HOSTS_INSIDE_H */

@@ -45,21 +45,24 @@ struct totals {
 };
 
 void
-power_add_disk(struct net *n, struct node *node, const char *directory,
-    bool strict, struct answer *a)
+power_add_disk(struct net *net, struct node *node, const char *directory,
+    bool strict, struct answer *answer)
 {
 	if (node->has_disk) {
-		answer_fail(a, EX_CONFIG, "%s has a disk already", node->name);
+		answer_fail(answer, EX_CONFIG, "%s has a disk already",
+		    node->name);
 		return;
 	}
 	/* The syncs of commands that came earlier would not be seen. */
-	if (node->servers_cnt > 0 || n->traffic->count_processes(n, node) > 0) {
-		answer_fail(a, EX_CONFIG, "%s runs commands already; partsim "
+	if (node->servers_cnt > 0 ||
+	    net->traffic->count_processes(net, node) > 0) {
+		answer_fail(answer, EX_CONFIG,
+		    "%s runs commands already; partsim "
 		    "disk must come before them", node->name);
 		return;
 	}
-	if (host_add_disk(n->hosts, node->index, directory, strict) == -1) {
-		answer_fail(a, EX_OSERR, "%s: cannot set up its disk: %s",
+	if (host_add_disk(net->hosts, node->index, directory, strict) == -1) {
+		answer_fail(answer, EX_OSERR, "%s: cannot set up its disk: %s",
 		    node->name, strerror(errno));
 		return;
 	}
@@ -69,16 +72,17 @@ power_add_disk(struct net *n, struct node *node, const char *directory,
 
 /* Find the nodes of the line.  Each of them must have a disk. */
 static int
-select_disks(struct net *n, const struct netctl *c, bool *named,
-    struct answer *a)
+select_disks(struct net *net, const struct netctl *command, bool *named,
+    struct answer *answer)
 {
-	if (node_set_parse(n, c->a, named, a) == -1)
+	if (node_set_parse(net, command->a, named, answer) == -1)
 		return -1;
-	for (size_t i = 0; i < n->nodes_cnt; i++) {
-		if (named[i] && !n->nodes[i]->has_disk) {
-			answer_fail(a, EX_CONFIG, "%s has no disk; name one "
+	for (size_t i = 0; i < net->nodes_cnt; i++) {
+		if (named[i] && !net->nodes[i]->has_disk) {
+			answer_fail(answer, EX_CONFIG,
+			    "%s has no disk; name one "
 			    "first with: partsim disk %s DIR",
-			    n->nodes[i]->name, n->nodes[i]->name);
+			    net->nodes[i]->name, net->nodes[i]->name);
 			return -1;
 		}
 	}
@@ -90,35 +94,35 @@ select_disks(struct net *n, const struct netctl *c, bool *named,
  * that moment last, so that the answer arrives and the sync never happens.
  */
 static void
-stall_syncs(struct net *n, const bool *named)
+stall_syncs(struct net *net, const bool *named)
 {
 	size_t processes = 0;
 
-	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
+	for (unsigned int i = 0; i < net->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
-		host_stall_syncs(n->hosts, i);
-		processes += n->traffic->count_processes(n, n->nodes[i]);
+		host_stall_syncs(net->hosts, i);
+		processes += net->traffic->count_processes(net, net->nodes[i]);
 	}
 	if (processes > 0)
-		packets_carry_until(n, mono_after(STALL_NS));
+		packets_carry_until(net, mono_after(STALL_NS));
 }
 
 /* A machine that loses its power closes no connection. */
 static void
-silence_strict_nodes(struct net *n, const bool *named, struct answer *a)
+silence_strict_nodes(struct net *net, const bool *named, struct answer *answer)
 {
 	char detail[DETAIL_LEN];
 
-	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
-		if (!named[i] || !n->nodes[i]->is_strict ||
-		    host_silence(n->hosts, i) == 0)
+	for (unsigned int i = 0; i < net->nodes_cnt; i++) {
+		if (!named[i] || !net->nodes[i]->is_strict ||
+		    host_silence(net->hosts, i) == 0)
 			continue;
 		(void)snprintf(detail, sizeof(detail), "peers may see their "
 		    "connections close: %s", errno == EOPNOTSUPP ?
 		    "Linux lacks CONFIG_INET_DIAG_DESTROY" : strerror(errno));
-		log_node_event(n, "unsilenced", n->nodes[i], detail);
-		answer_warn(a, "%s: %s", n->nodes[i]->name, detail);
+		log_node_event(net, "unsilenced", net->nodes[i], detail);
+		answer_warn(answer, "%s: %s", net->nodes[i]->name, detail);
 	}
 }
 
@@ -159,7 +163,7 @@ describe_changed(char text[MODEL_UNDONE_LEN], const char *verb,
 
 /* Name the changed files in the log, and keep the names for the status. */
 static void
-record_changed(struct net *n, struct node *node, const struct host_cut *cut)
+record_changed(struct net *net, struct node *node, const struct host_cut *cut)
 {
 	const struct undo_report *report = &cut->writes;
 
@@ -170,7 +174,7 @@ record_changed(struct net *n, struct node *node, const struct host_cut *cut)
 	describe_changed(node->undone, "restored", &cut->names.restored);
 	describe_changed(node->undone, "removed", &cut->names.removed);
 	if (node->undone[0] != '\0')
-		log_node_event(n, "undone", node, node->undone);
+		log_node_event(net, "undone", node, node->undone);
 }
 
 static const char *
@@ -196,18 +200,18 @@ describe_spared(char detail[DETAIL_LEN], const struct undo_spared *spared,
 }
 
 static void
-log_kept(struct net *n, const struct node *node,
+log_kept(struct net *net, const struct node *node,
     const struct undo_spared *spared, const char *reason)
 {
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reason);
-	log_node_event(n, "kept", node, detail);
+	log_node_event(net, "kept", node, detail);
 }
 
 /* Correct servers leave these gaps all the time, so they draw no warning. */
 static void
-log_routine_gaps(struct net *n, const struct node *node,
+log_routine_gaps(struct net *net, const struct node *node,
     const struct host_cut *cut)
 {
 	static const struct undo_spared others = { .name = "other files" };
@@ -218,22 +222,22 @@ log_routine_gaps(struct net *n, const struct node *node,
 
 	for (size_t i = UNDO_FIRST_ROUTINE; i < UNDO_REASONS; i++)
 		if (report->spared[i].files > 0)
-			log_kept(n, node, &report->spared[i], reasons[i]);
+			log_kept(net, node, &report->spared[i], reasons[i]);
 	if (report->may_have_spared_more)
-		log_kept(n, node, &others, "too many to remember");
+		log_kept(net, node, &others, "too many to remember");
 	if (cut->names.gap == NAMES_SPARED)
-		log_kept(n, node, &names, gaps[NAMES_SPARED]);
+		log_kept(net, node, &names, gaps[NAMES_SPARED]);
 }
 
 static void
-warn_spared(struct net *n, const struct node *node,
-    const struct undo_spared *spared, const char *reason, struct answer *a)
+warn_spared(struct net *net, const struct node *node,
+    const struct undo_spared *spared, const char *reason, struct answer *answer)
 {
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reason);
-	log_node_event(n, "spared", node, detail);
-	answer_warn(a, "%s: not undone: %s", node->name, detail);
+	log_node_event(net, "spared", node, detail);
+	answer_warn(answer, "%s: not undone: %s", node->name, detail);
 }
 
 /*
@@ -241,13 +245,13 @@ warn_spared(struct net *n, const struct node *node,
  * ext4 can lose it, and this comment makes lincheck warn beside its verdict.
  */
 static void
-log_renamed(struct net *n, const struct node *node,
+log_renamed(struct net *net, const struct node *node,
     const struct undo_spared *spared)
 {
 	char detail[DETAIL_LEN];
 
 	describe_spared(detail, spared, reasons[UNDO_RENAMED]);
-	log_node_event(n, "spared", node, detail);
+	log_node_event(net, "spared", node, detail);
 }
 
 /*
@@ -255,16 +259,16 @@ log_renamed(struct net *n, const struct node *node,
  * cut does.  These comments make lincheck advise a run with plain cuts.
  */
 static void
-log_replaced_files(struct net *n, const struct node *node,
+log_replaced_files(struct net *net, const struct node *node,
     struct undo_changed *replaced)
 {
 	for (size_t i = 0; i < replaced->files && i < UNDO_NAMES_MAX; i++)
-		log_node_event(n, "replaced", node, replaced->names[i]);
+		log_node_event(net, "replaced", node, replaced->names[i]);
 }
 
 static void
-warn_of_kept_names(struct net *n, const struct node *node,
-    const struct names_report *report, struct answer *a)
+warn_of_kept_names(struct net *net, const struct node *node,
+    const struct names_report *report, struct answer *answer)
 {
 	const char *reason = gaps[report->gap];
 	char detail[DETAIL_LEN];
@@ -277,14 +281,14 @@ warn_of_kept_names(struct net *n, const struct node *node,
 	else
 		(void)snprintf(detail, sizeof(detail), "earlier changes of "
 		    "names: %s", reason);
-	log_node_event(n, "spared", node, detail);
-	answer_warn(a, "%s: not undone: %s", node->name, detail);
+	log_node_event(net, "spared", node, detail);
+	answer_warn(answer, "%s: not undone: %s", node->name, detail);
 }
 
 /* Say where the cut of a node has tested less than the user may think. */
 static void
-warn_of_gaps(struct net *n, const struct node *node,
-    const struct host_cut *cut, struct answer *a)
+warn_of_gaps(struct net *net, const struct node *node,
+    const struct host_cut *cut, struct answer *answer)
 {
 	const struct undo_report *report = &cut->writes;
 	static const struct undo_spared missed = { .name = "earlier writes" };
@@ -294,76 +298,81 @@ warn_of_gaps(struct net *n, const struct node *node,
 		if (report->spared[i].files == 0)
 			continue;
 		if (i == UNDO_RENAMED)
-			log_renamed(n, node, &report->spared[i]);
+			log_renamed(net, node, &report->spared[i]);
 		else
-			warn_spared(n, node, &report->spared[i], reasons[i], a);
+			warn_spared(net, node, &report->spared[i], reasons[i],
+			    answer);
 	}
 	if (report->missed > 0)
-		warn_spared(n, node, &missed,
-		    explain_miss(report->missed_errnum), a);
+		warn_spared(net, node, &missed,
+		    explain_miss(report->missed_errnum), answer);
 	if (cut->names.gap != NAMES_NO_GAP && cut->names.gap != NAMES_SPARED)
-		warn_of_kept_names(n, node, &cut->names, a);
-	if (!host_was_written(n->hosts, node->index)) {
-		log_node_event(n, "unused", node, unused);
-		answer_warn(a, "%s: %s", node->name, unused);
+		warn_of_kept_names(net, node, &cut->names, answer);
+	if (!host_was_written(net->hosts, node->index)) {
+		log_node_event(net, "unused", node, unused);
+		answer_warn(answer, "%s: %s", node->name, unused);
 	}
 }
 
 void
-verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
+verb_powercut(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
 	static struct host_cut reports[NETCTL_NODES_MAX + 1];
 	struct totals sum = { 0 };
 	bool named[NETCTL_NODES_MAX + 1];
 	int killed = 0;
 
-	if (select_disks(n, c, named, a) == -1)
+	if (select_disks(net, command, named, answer) == -1)
 		return;
-	stall_syncs(n, named);
-	silence_strict_nodes(n, named, a);
+	stall_syncs(net, named);
+	silence_strict_nodes(net, named, answer);
 	/* All nodes fail at once, and none syncs while another is undone. */
-	for (size_t i = 0; i < n->nodes_cnt; i++)
+	for (size_t i = 0; i < net->nodes_cnt; i++)
 		if (named[i])
-			killed += node_signal(n, n->nodes[i], SIGKILL, a);
-	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
+			killed += node_signal(net, net->nodes[i], SIGKILL,
+			    answer);
+	for (unsigned int i = 0; i < net->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
-		if (host_undo_writes(n->hosts, i, &reports[i]) == -1)
-			answer_fail(a, EX_IOERR, "%s: not all writes were "
-			    "undone: %s", n->nodes[i]->name, strerror(errno));
+		if (host_undo_writes(net->hosts, i, &reports[i]) == -1)
+			answer_fail(answer, EX_IOERR, "%s: not all writes were "
+			    "undone: %s", net->nodes[i]->name, strerror(errno));
 		add_counts(&sum, &reports[i]);
-		sum.has_strict |= n->nodes[i]->is_strict;
+		sum.has_strict |= net->nodes[i]->is_strict;
 	}
 
 	/* A careful server leaves nothing to undo, and was still tested. */
-	fault_hit_node(n, FAULT_POWERCUT, sum.writes + sum.changes);
-	answer_result(a, "processes=%d writes=%" PRIu64 " files=%" PRIu64
+	fault_hit_node(net, FAULT_POWERCUT, sum.writes + sum.changes);
+	answer_result(answer, "processes=%d writes=%" PRIu64 " files=%" PRIu64
 	    " bytes=%" PRIu64, killed, sum.writes, sum.files, sum.bytes);
 	if (sum.has_strict)
-		answer_result(a, "names=%" PRIu64, sum.names);
+		answer_result(answer, "names=%" PRIu64, sum.names);
 	if (sum.missed > 0)
-		answer_result(a, "missed=%" PRIu64, sum.missed);
-	answer_log_as_comment(n, c, a);
-	for (size_t i = 0; i < n->nodes_cnt; i++) {
+		answer_result(answer, "missed=%" PRIu64, sum.missed);
+	answer_log_as_comment(net, command, answer);
+	for (size_t i = 0; i < net->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
-		record_changed(n, n->nodes[i], &reports[i]);
-		log_replaced_files(n, n->nodes[i], &reports[i].names.replaced);
-		warn_of_gaps(n, n->nodes[i], &reports[i], a);
-		log_routine_gaps(n, n->nodes[i], &reports[i]);
+		record_changed(net, net->nodes[i], &reports[i]);
+		log_replaced_files(net, net->nodes[i],
+		    &reports[i].names.replaced);
+		warn_of_gaps(net, net->nodes[i], &reports[i], answer);
+		log_routine_gaps(net, net->nodes[i], &reports[i]);
 	}
 }
 
 void
-verb_sync(struct net *n, const struct netctl *c, struct answer *a)
+verb_sync(struct net *net, const struct netctl *command, struct answer *answer)
 {
 	bool named[NETCTL_NODES_MAX + 1];
 
-	if (select_disks(n, c, named, a) == -1)
+	if (select_disks(net, command, named, answer) == -1)
 		return;
-	for (unsigned int i = 0; i < n->nodes_cnt; i++)
-		if (named[i] && host_sync_disk(n->hosts, i) == -1)
-			answer_fail(a, EX_OSERR, "%s: cannot sync its disk: %s",
-			    n->nodes[i]->name, strerror(errno));
-	answer_log_as_comment(n, c, a);
+	for (unsigned int i = 0; i < net->nodes_cnt; i++)
+		if (named[i] && host_sync_disk(net->hosts, i) == -1)
+			answer_fail(answer, EX_OSERR,
+			    "%s: cannot sync its disk: %s", net->nodes[i]->name,
+			    strerror(errno));
+	answer_log_as_comment(net, command, answer);
 }

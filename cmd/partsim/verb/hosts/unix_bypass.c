@@ -50,14 +50,14 @@ collect_listener(void *arg, const struct diag_unix *socket)
 }
 
 static void
-add_to_link(struct link *l, const char *path)
+add_to_link(struct link *link, const char *path)
 {
-	if (l == NULL)
+	if (link == NULL)
 		return;
-	l->direct++;
-	l->direct_advice = "let the nodes talk over IP, not by Unix sockets";
-	(void)strlcpy(l->direct_path, path, sizeof(l->direct_path));
-	log_blank_controls(l->direct_path);
+	link->direct++;
+	link->direct_advice = "let the nodes talk over IP, not by Unix sockets";
+	(void)strlcpy(link->direct_path, path, sizeof(link->direct_path));
+	log_blank_controls(link->direct_path);
 }
 
 static void
@@ -86,24 +86,25 @@ static void
 visit_sockets_of_nodes(struct search *search, unsigned int state,
     diag_unix_visitor *visit)
 {
-	const struct net *n = search->net;
+	const struct net *net = search->net;
 
-	for (unsigned int host = HOST_CLIENT + 1; host < n->nodes_cnt; host++) {
+	for (unsigned int host = HOST_CLIENT + 1; host < net->nodes_cnt;
+	    host++) {
 		search->host = host;
-		(void)host_each_unix_socket(n->hosts, host, 1U << state, visit,
-		    search);
+		(void)host_each_unix_socket(net->hosts, host, 1U << state,
+		    visit, search);
 	}
 }
 
 unsigned int
-bypass_count_connections(struct net *n)
+bypass_count_connections(struct net *net)
 {
-	struct search search = { .net = n };
+	struct search search = { .net = net };
 
-	for (size_t from = 0; from < n->nodes_cnt; from++)
-		for (size_t to = 0; to < n->nodes_cnt; to++)
-			if (n->links[from][to] != NULL)
-				n->links[from][to]->direct = 0;
+	for (size_t from = 0; from < net->nodes_cnt; from++)
+		for (size_t to = 0; to < net->nodes_cnt; to++)
+			if (net->links[from][to] != NULL)
+				net->links[from][to]->direct = 0;
 
 	visit_sockets_of_nodes(&search, TCP_LISTEN, collect_listener);
 	if (search.listeners_cnt > 0)
@@ -114,13 +115,14 @@ bypass_count_connections(struct net *n)
 }
 
 void
-bypass_report(struct net *n, const struct link *l)
+bypass_report(struct net *net, const struct link *link)
 {
-	log_note(n, "bypassed", "bypassed %s %s by %s", l->from->name,
-	    l->to->name, l->direct_path);
-	if (n->warned_direct)
+	log_note(net, "bypassed", "bypassed %s %s by %s", link->from->name,
+	    link->to->name, link->direct_path);
+	if (net->warned_direct)
 		return;
-	n->warned_direct = true;
+	net->warned_direct = true;
 	warnx("the Unix socket %s bypasses the cut between %s and %s; let the "
-	    "nodes talk over IP", l->direct_path, l->from->name, l->to->name);
+	    "nodes talk over IP", link->direct_path, link->from->name,
+	    link->to->name);
 }
