@@ -1,4 +1,4 @@
-/* declare: the verbs that make nodes, their processes, sockets, framing. */
+/* declare: the verbs node, link, socket and frame, which set up the proxy. */
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -12,166 +12,179 @@
 #include "lib/os/sock.h"
 
 static bool
-is_hit(const struct conn *c)
+has_any_fault(const struct conn *conn)
 {
-	return c->flow[0].hit != 0 || c->flow[1].hit != 0;
+	return conn->flow[0].hit != 0 || conn->flow[1].hit != 0;
 }
 
 static bool
-is_unframed(const struct flow *d)
+is_unframed(const struct flow *flow)
 {
-	return d->unframed && d->link->frame != NETCTL_RAW;
+	return flow->unframed && flow->link->frame != NETCTL_RAW;
 }
 
 /*
- * Answer with the connections that turn out to be of this node.  The result is
- * the number of those whose caller could not be looked up.
+ * Move the open connections that turn out to come from this node to its links,
+ * and count them in the answer.  Return the number of connections whose caller
+ * could not be looked up.
  */
 static size_t
-recognise(struct net *n, const struct node *b, struct answer *a)
+reassign_connections(struct net *net, const struct node *node,
+    struct answer *answer)
 {
-	struct conn *c, *next;
-	struct link *l;
+	struct conn *conn, *next;
+	struct link *link;
 	bool was_hit;
-	int who;
+	int caller;
 	size_t cnt = 0, unframed = 0, unexamined = 0;
 
-	for (c = n->proxy->conns; c != NULL; c = next) {
-		next = c->next;
-		if (c->lingers || c->listener->link != NULL ||
-		    c->link->from == b)
+	for (conn = net->proxy->conns; conn != NULL; conn = next) {
+		next = conn->next;
+		if (conn->lingers || conn->listener->link != NULL ||
+		    conn->link->from == node)
 			continue;
-		who = identify_caller(n, c->end[0].fd, c->end[0].local, NULL);
-		unexamined += who == -1;
-		if (who != (int)b->index || (l = link_get(n,
-		    (unsigned int)who, c->link->to->index)) == NULL)
+		caller = identify_caller(net, conn->end[0].fd,
+		    conn->end[0].local, NULL);
+		unexamined += caller == -1;
+		if (caller != (int)node->index || (link = link_get(net,
+		    (unsigned int)caller, conn->link->to->index)) == NULL)
 			continue;
-		was_hit = is_hit(c);
-		conn_move_to_link(c, l);
-		if (was_hit || is_hit(c))
-			fault_note_change(n);
+		was_hit = has_any_fault(conn);
+		conn_move_to_link(conn, link);
+		if (was_hit || has_any_fault(conn))
+			fault_note_change(net);
 		cnt++;
-		if (!is_unframed(&c->flow[0]) && !is_unframed(&c->flow[1]))
+		if (!is_unframed(&conn->flow[0]) &&
+		    !is_unframed(&conn->flow[1]))
 			continue;
 		unframed++;
-		log_note(n, "unframed", "%s %s conn %" PRIu64 " was recognised "
-		    "in mid-stream: its messages cannot be told apart", b->name,
-		    l->to->name, c->ordinal);
+		log_note(net, "unframed",
+		    "%s %s conn %" PRIu64 " was recognised "
+		    "in mid-stream: its messages cannot be told apart",
+		    node->name, link->to->name, conn->ordinal);
 	}
-	answer_result(a, "joined=%zu", cnt);
+	answer_result(answer, "joined=%zu", cnt);
 	if (unframed > 0)
-		answer_result(a, "unframed=%zu", unframed);
+		answer_result(answer, "unframed=%zu", unframed);
 	return unexamined;
 }
 
-/* Another node that the process is registered for, or NULL. */
+/* Return another node for which the process is registered, or NULL. */
 static const struct node *
-node_of_process(const struct net *n, pid_t pid, const struct node *but)
+find_other_owner(const struct net *net, pid_t pid, const struct node *except)
 {
-	const struct node *b;
+	const struct node *node;
 
-	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		b = n->nodes[i];
-		for (size_t k = 0; b != but && k < b->proxy->procs_cnt; k++)
-			if (b->proxy->procs[k].pid == pid &&
-			    process_is_alive(&b->proxy->procs[k]))
-				return b;
+	for (size_t i = 1; i < net->nodes_cnt; i++) {
+		node = net->nodes[i];
+		for (size_t k = 0; node != except && k < node->proxy->procs_cnt;
+		    k++)
+			if (node->proxy->procs[k].pid == pid &&
+			    process_is_alive(&node->proxy->procs[k]))
+				return node;
 	}
 	return NULL;
 }
 
 static void
-node_pids(struct net *n, struct node *b, const struct netctl *c,
-    struct answer *a)
+register_pids(struct net *net, struct node *node, const struct netctl *command,
+    struct answer *answer)
 {
 	struct process procs[PROXY_PIDS_MAX];
 	const struct node *other;
 	size_t cnt = 0, unexamined;
 	uint64_t pid;
 
-	if (c->list_cnt > PROXY_PIDS_MAX) {
-		answer_fail(a, EX_USAGE, "a node cannot have more than %u pids",
-		    PROXY_PIDS_MAX);
+	if (command->list_cnt > PROXY_PIDS_MAX) {
+		answer_fail(answer, EX_USAGE,
+		    "a node cannot have more than %u pids", PROXY_PIDS_MAX);
 		return;
 	}
-	for (; cnt < c->list_cnt; cnt++) {
-		if (num_u64(c->list[cnt], 1, INT32_MAX, &pid) == -1) {
-			answer_fail(a, EX_USAGE, "\"%s\" is not a pid",
-			    c->list[cnt]);
+	for (; cnt < command->list_cnt; cnt++) {
+		if (num_u64(command->list[cnt], 1, INT32_MAX, &pid) == -1) {
+			answer_fail(answer, EX_USAGE, "\"%s\" is not a pid",
+			    command->list[cnt]);
 			break;
 		}
-		if ((other = node_of_process(n, (pid_t)pid, b)) != NULL) {
-			answer_fail(a, EX_USAGE, "process %s is registered for "
-			    "%s, and can be one node only", c->list[cnt],
+		if ((other = find_other_owner(net, (pid_t)pid, node)) != NULL) {
+			answer_fail(answer, EX_USAGE,
+			    "process %s is registered for "
+			    "%s, and can be one node only", command->list[cnt],
 			    other->name);
 			break;
 		}
 		if (process_open((pid_t)pid, &procs[cnt]) == -1) {
+			/* The pid may be that of a thread. */
 			if (errno == ESRCH || errno == EINVAL ||
-			    errno == ENOENT)	/* or only a thread */
-				answer_fail(a, EX_UNAVAILABLE, "no process %s",
-				    c->list[cnt]);
+			    errno == ENOENT)
+				answer_fail(answer, EX_UNAVAILABLE,
+				    "no process %s", command->list[cnt]);
 			else
-				answer_fail(a, EX_OSERR, "process %s: %s",
-				    c->list[cnt], strerror(errno));
+				answer_fail(answer, EX_OSERR, "process %s: %s",
+				    command->list[cnt], strerror(errno));
 			break;
 		}
 	}
-	if (a->status != 0) {
+	if (answer->status != 0) {
 		while (cnt-- > 0)
 			close(procs[cnt].fd);
 		return;
 	}
-	if (n->traffic->is_paused(n, b))
-		fault_note_change(n);
-	proxy_register(b->proxy, procs, cnt);
-	answer_result(a, "pids=%zu", cnt);
-	if ((unexamined = recognise(n, b, a)) > 0)
-		answer_fail(a, EX_OSERR, "node %s: out of descriptors or "
+	if (net->traffic->is_paused(net, node))
+		fault_note_change(net);
+	proxy_register(node->proxy, procs, cnt);
+	answer_result(answer, "pids=%zu", cnt);
+	if ((unexamined = reassign_connections(net, node, answer)) > 0)
+		answer_fail(answer, EX_OSERR, "node %s: out of descriptors or "
 		    "memory while looking up the processes of %zu connections; "
-		    "repeat the command", b->name, unexamined);
-	log_note(n, "node", "%s", c->rest);
-	a->logged = true;		/* another run has other processes */
+		    "repeat the command", node->name, unexamined);
+	log_note(net, "node", "%s", command->rest);
+	/* A replay has other pids, so the verb is logged only as a comment. */
+	answer->logged = true;
 }
 
 static void
-node_addr(struct net *n, struct node *b, const struct netctl *c,
-    struct answer *a)
+register_address(struct net *net, struct node *node,
+    const struct netctl *command, struct answer *answer)
 {
 	struct sockaddr_storage addr = { 0 };
 	struct sockaddr_in *in = (struct sockaddr_in *)&addr;
 	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&addr;
 
-	if (inet_pton(AF_INET, c->to, &in->sin_addr) == 1) {
+	if (inet_pton(AF_INET, command->to, &in->sin_addr) == 1) {
 		in->sin_family = AF_INET;
-	} else if (inet_pton(AF_INET6, c->to, &in6->sin6_addr) == 1) {
+	} else if (inet_pton(AF_INET6, command->to, &in6->sin6_addr) == 1) {
 		in6->sin6_family = AF_INET6;
 		address_unmap(&addr);
 	} else {
-		answer_fail(a, EX_USAGE, "\"%s\" is not an IP "
-		    "address", c->to);
+		answer_fail(answer, EX_USAGE, "\"%s\" is not an IP "
+		    "address", command->to);
 		return;
 	}
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		if (n->nodes[i] != b && memcmp(&n->nodes[i]->proxy->addr, &addr,
-		    sizeof(addr)) == 0) {
-			answer_fail(a, EX_USAGE, "%s is the address of %s, and "
-			    "two nodes cannot share an address", c->to,
-			    n->nodes[i]->name);
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		if (net->nodes[i] != node && memcmp(&net->nodes[i]->proxy->addr,
+		    &addr, sizeof(addr)) == 0) {
+			answer_fail(answer, EX_USAGE,
+			    "%s is the address of %s, and "
+			    "two nodes cannot share an address", command->to,
+			    net->nodes[i]->name);
 			return;
 		}
-	b->proxy->addr = addr;
-	b->proxy->has_addr = true;
+	node->proxy->addr = addr;
+	node->proxy->has_addr = true;
 	if (in->sin_family == AF_INET ?
 	    in->sin_addr.s_addr == htonl(INADDR_LOOPBACK) :
 	    IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr))
-		log_note(n, "node", "callers that bind no source address come "
-		    "from %s and count as %s", c->to, b->name);
-	(void)recognise(n, b, a);	/* by its address, without a lookup */
+		log_note(net, "node",
+		    "callers that bind no source address come "
+		    "from %s and count as %s", command->to, node->name);
+	/* Matching an address needs no lookup that could fail. */
+	(void)reassign_connections(net, node, answer);
 }
 
 static bool
-address_ok(const char *text, struct address *address, struct answer *a)
+parse_address_or_fail(const char *text, struct address *address,
+    struct answer *answer)
 {
 	const char *hint = "";
 
@@ -181,45 +194,49 @@ address_ok(const char *text, struct address *address, struct answer *a)
 		hint = "; only the target may have a host name";
 	else if (strlen(text) >= SOCK_ADDRESS_MAX)
 		hint = "; use " SOCK_TCP_FORM;
-	answer_fail(a, EX_USAGE, "\"%s\" is not an address, "
+	answer_fail(answer, EX_USAGE, "\"%s\" is not an address, "
 	    "such as tcp:127.0.0.1:7001 or unix:path%s", text, hint);
 	return false;
 }
 
 /* Make a listening socket and log it with the port it got. */
 static void
-listen_to(struct net *n, struct link *l, struct node *shared,
-    const struct netctl *c, const char *name, struct answer *a)
+open_listener(struct net *net, struct link *link, struct node *shared,
+    const struct netctl *command, const char *name, struct answer *answer)
 {
 	struct address at = { 0 }, to = { 0 };
-	bool same = strcmp(c->listen, c->to) == 0;	/* even if in use */
-	struct listener *p;
+	/* A loop to itself is reported even if the address is in use. */
+	bool same = strcmp(command->listen, command->to) == 0;
+	struct listener *listener;
 	char text[NETCTL_LINE_MAX], line[3 * NETCTL_LINE_MAX];
 
-	if (!address_ok(c->listen, &at, a) || !address_ok(c->to, &to, a))
+	if (!parse_address_or_fail(command->listen, &at, answer) ||
+	    !parse_address_or_fail(command->to, &to, answer))
 		goto out;
-	if (same || listener_create(n, l, shared, &at, &to, name, &p) == -1) {
+	if (same || listener_create(net, link, shared, &at, &to, name,
+	    &listener) == -1) {
 		if (same || errno == EDEADLK)
-			answer_fail(a, EX_USAGE, "%s would call itself: the "
+			answer_fail(answer, EX_USAGE,
+			    "%s would call itself: the "
 			    "proxy cannot forward connections to an address at "
-			    "which it listens", c->to);
+			    "which it listens", command->to);
 		else
-			answer_fail(a, EX_CANTCREAT, "%s: %s", c->listen,
-			    strerror(errno));
+			answer_fail(answer, EX_CANTCREAT, "%s: %s",
+			    command->listen, strerror(errno));
 		goto out;
 	}
-	listener_replace_older(n, p);
-	(void)address_format(&p->listen, text, sizeof(text));
-	answer_result(a, "listen=%s", text);
-	if (l != NULL)
-		(void)snprintf(line, sizeof(line), "link %s %s listen %s to "
-		    "%s name %s", l->from->name, l->to->name, text, c->to,
-		    name);
+	listener_replace_older(net, listener);
+	(void)address_format(&listener->listen, text, sizeof(text));
+	answer_result(answer, "listen=%s", text);
+	if (link != NULL)
+		(void)snprintf(line, sizeof(line),
+		    "link %s %s listen %s to " "%s name %s", link->from->name,
+		    link->to->name, text, command->to, name);
 	else
 		(void)snprintf(line, sizeof(line), "node %s listen %s to %s",
-		    shared->name, text, c->to);
-	log_verb(n, netctl_verb_name(c->verb), line, NULL, a->by);
-	a->logged = true;
+		    shared->name, text, command->to);
+	log_verb(net, netctl_verb_name(command->verb), line, NULL, answer->by);
+	answer->logged = true;
 	return;
 out:
 	address_release(&at);
@@ -227,92 +244,100 @@ out:
 }
 
 static const struct listener *
-port_named(const struct link *l, const char *name)
+find_listener_by_name(const struct link *link, const char *name)
 {
-	const struct listener *p = l->proxy->listeners;
+	const struct listener *listener = link->proxy->listeners;
 
-	while (p != NULL && strcmp(p->name, name) != 0)
-		p = p->link_next;
-	return p;
+	while (listener != NULL && strcmp(listener->name, name) != 0)
+		listener = listener->link_next;
+	return listener;
 }
 
-/* The name of a socket is free for the one that replaces it. */
+/*
+ * A new Unix socket at the same path may reuse the name of the one it replaces.
+ */
 static bool
-name_taken(const struct link *l, const struct netctl *c)
+is_name_taken(const struct link *link, const struct netctl *command)
 {
-	const struct listener *p = c->name != NULL ? port_named(l, c->name) :
-	    NULL;
+	const struct listener *listener = command->name != NULL ?
+	    find_listener_by_name(link, command->name) : NULL;
 
-	return p != NULL && (p->listen.tcp ||
-	    strncmp(c->listen, "unix:", 5) != 0 ||
-	    strcmp(c->listen + 5, p->listen.path) != 0);
+	return listener != NULL && (listener->listen.tcp ||
+	    strncmp(command->listen, "unix:", 5) != 0 ||
+	    strcmp(command->listen + 5, listener->listen.path) != 0);
 }
 
 void
-verb_link(struct net *n, const struct netctl *c, struct answer *a)
+verb_link(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct node *from = node_find(n, c->a), *to = node_find(n, c->b);
-	const char *kind = strncmp(c->listen, "tcp:", 4) == 0 ? "tcp" : "unix";
+	struct node *from = node_find(net, command->a),
+	    *to = node_find(net, command->b);
+	const char *kind = strncmp(command->listen, "tcp:", 4) == 0 ? "tcp" :
+	    "unix";
 	char name[NETCTL_NAME_MAX + 1];
-	struct link *l;
+	struct link *link;
 
 	if (from == NULL || to == NULL) {
-		answer_fail(a, EX_NOINPUT, "no node \"%s\"",
-		    from == NULL ? c->a : c->b);
+		answer_fail(answer, EX_NOINPUT, "no node \"%s\"",
+		    from == NULL ? command->a : command->b);
 		return;
 	}
 	if (from == to || from->index == NODE_UNKNOWN ||
 	    to->index == NODE_UNKNOWN) {
-		answer_fail(a, EX_USAGE, "there is no link from %s to %s",
-		    c->a, c->b);
+		answer_fail(answer, EX_USAGE, "there is no link from %s to %s",
+		    command->a, command->b);
 		return;
 	}
-	if ((l = link_get(n, from->index, to->index)) == NULL) {
-		answer_fail(a, EX_OSERR, "%s", strerror(errno));
+	if ((link = link_get(net, from->index, to->index)) == NULL) {
+		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		return;
 	}
-	if (name_taken(l, c)) {
-		answer_fail(a, EX_CANTCREAT, "link %s %s already has a socket "
-		    "named %s", c->a, c->b, c->name);
+	if (is_name_taken(link, command)) {
+		answer_fail(answer, EX_CANTCREAT,
+		    "link %s %s already has a socket " "named %s", command->a,
+		    command->b, command->name);
 		return;
 	}
-	(void)strlcpy(name, c->name != NULL ? c->name : kind, sizeof(name));
-	for (unsigned int i = 2; c->name == NULL && port_named(l, name); i++)
+	(void)strlcpy(name, command->name != NULL ? command->name : kind,
+	    sizeof(name));
+	for (unsigned int i = 2;
+	    command->name == NULL && find_listener_by_name(link, name); i++)
 		(void)snprintf(name, sizeof(name), "%s%u", kind, i);
-	listen_to(n, l, NULL, c, name, a);
+	open_listener(net, link, NULL, command, name, answer);
 }
 
 static void
-log_made(struct net *n, const struct node *b, const char *by)
+log_new_node(struct net *net, const struct node *node, const char *by)
 {
 	char line[NETCTL_NAME_MAX + 8];
 
-	(void)snprintf(line, sizeof(line), "node %s", b->name);
-	log_verb(n, "node", line, NULL, by);
+	(void)snprintf(line, sizeof(line), "node %s", node->name);
+	log_verb(net, "node", line, NULL, by);
 }
 
 void
-verb_node(struct net *n, const struct netctl *c, struct answer *a)
+verb_node(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct node *b = node_find(n, c->a);
-	bool fresh = b == NULL;
+	struct node *node = node_find(net, command->a);
+	bool is_new = node == NULL;
 
-	if (node_make(n, c->a, &b) == -1 ||
-	    (c->what == NETCTL_PLAIN && node_retry_sockets(n, b) == -1))
-		answer_fail(a, EX_CANTCREAT, "node %s: %s", c->a,
+	if (node_make(net, command->a, &node) == -1 || (command->what ==
+	    NETCTL_PLAIN && node_retry_sockets(net, node) == -1))
+		answer_fail(answer, EX_CANTCREAT, "node %s: %s", command->a,
 		    errno == EMLINK ? "a net has at most 64 nodes" :
 		    strerror(errno));
-	/* It is there now, whatever becomes of the rest of the line. */
-	if (fresh && b != NULL && (a->status != 0 || c->what != NETCTL_PLAIN))
-		log_made(n, b, a->by);
-	if (a->status != 0 || b == NULL)
+	/* The node exists now, even if the rest of the line fails. */
+	if (is_new && node != NULL &&
+	    (answer->status != 0 || command->what != NETCTL_PLAIN))
+		log_new_node(net, node, answer->by);
+	if (answer->status != 0 || node == NULL)
 		return;
-	if (c->what == NETCTL_PID)
-		node_pids(n, b, c, a);
-	else if (c->what == NETCTL_ADDR)
-		node_addr(n, b, c, a);
-	else if (c->what == NETCTL_LISTEN)
-		listen_to(n, NULL, b, c, "listen", a);
+	if (command->what == NETCTL_PID)
+		register_pids(net, node, command, answer);
+	else if (command->what == NETCTL_ADDR)
+		register_address(net, node, command, answer);
+	else if (command->what == NETCTL_LISTEN)
+		open_listener(net, NULL, node, command, "listen", answer);
 }
 
 struct framing {
@@ -321,55 +346,61 @@ struct framing {
 };
 
 static void
-set_frame(struct net *n, struct link *l, void *arg)
+set_link_framing(struct net *net, struct link *link, void *arg)
 {
-	struct framing *fr = arg;
+	struct framing *framing = arg;
 
-	fr->links++;
-	if (l->frame == fr->frame)
-		return;			/* message faults go on */
-	l->frame = fr->frame;
+	framing->links++;
+	if (link->frame == framing->frame)
+		/* The faults on messages stay active. */
+		return;
+	link->frame = framing->frame;
 	/* Message faults end on the connections that are in use. */
-	for (int k = 0; k < FAULT_KINDS; k++)
-		if ((FAULT_BIT(k) & FAULT_FRAMED) && l->fault[k].on)
-			fault_note_change(n);
-	for (struct flow *d = l->proxy->flows, *next; d != NULL; d = next) {
-		next = d->next;
-		if (flow_reframe(d) == -1) {
-			(void)conn_reset(d->conn);	/* bytes are lost */
+	for (int kind = 0; kind < FAULT_KINDS; kind++)
+		if ((FAULT_BIT(kind) & FAULT_FRAMED) && link->fault[kind].on)
+			fault_note_change(net);
+	for (struct flow *flow = link->proxy->flows, *next; flow != NULL;
+	    flow = next) {
+		next = flow->next;
+		if (flow_reframe(flow) == -1) {
+			/* Some of the stream's bytes were lost. */
+			(void)conn_reset(flow->conn);
 			continue;
 		}
-		flow_run_later(d);
-		if (d->unframed && fr->frame != NETCTL_RAW &&
-		    d->conn->counted != n->verbs) {
-			d->conn->counted = n->verbs;
-			fr->unframed++;
+		flow_run_later(flow);
+		if (flow->unframed && framing->frame != NETCTL_RAW &&
+		    flow->conn->counted != net->verbs) {
+			flow->conn->counted = net->verbs;
+			framing->unframed++;
 		}
 	}
-	if (fr->frame == NETCTL_RAW) {
-		struct fault_hits h = { 0 };
+	if (framing->frame == NETCTL_RAW) {
+		struct fault_hits hits = { 0 };
 
-		fault_lift(n, l, FAULT_FRAMED, &h);
+		fault_lift(net, link, FAULT_FRAMED, &hits);
 	}
 }
 
 void
-verb_frame(struct net *n, const struct netctl *c, struct answer *a)
+verb_frame(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	struct framing fr = { .frame = c->frame };
+	struct framing framing = { .frame = command->frame };
 
-	if (for_each_link(n, c->a, c->b, !c->oneway, a, set_frame, &fr) == -1)
+	if (for_each_link(net, command->a, command->b, !command->oneway, answer,
+	    set_link_framing, &framing) == -1)
 		return;
-	answer_result(a, "links=%" PRIu64, fr.links);
-	if (fr.unframed > 0)
-		answer_result(a, "unframed=%" PRIu64, fr.unframed);
+	answer_result(answer, "links=%" PRIu64, framing.links);
+	if (framing.unframed > 0)
+		answer_result(answer, "unframed=%" PRIu64, framing.unframed);
 }
 
 void
-verb_socket(struct net *n, const struct netctl *c, struct answer *a)
+verb_socket(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	if (net_declare_socket(n, c->name) == -1)
-		answer_fail(a, EX_CANTCREAT, "socket %s: %s", c->name,
-		    errno == EMLINK ? "a net has at most 64 names of "
-		    "sockets" : strerror(errno));
+	if (net_declare_socket(net, command->name) == -1)
+		answer_fail(answer, EX_CANTCREAT, "socket %s: %s",
+		    command->name, errno == EMLINK ?
+		    "a net has at most 64 names of " "sockets" :
+		    strerror(errno));
 }

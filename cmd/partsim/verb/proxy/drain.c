@@ -1,88 +1,100 @@
 /*
- * drain: the last bytes before the proxy ends.  A stream whose sender has not
- * finished it is reset: an end of file would pass for the end of the data.
+ * drain: deliver the last bytes before the proxy exits.  An unfinished stream
+ * is reset, because its reader would take an end of file for the end of the
+ * data.
  */
 
 #include "inside.h"
 #include "lib/base/num.h"
 
 #define TURN_NS		(2 * NUM_NS_PER_MS)
-#define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* before the first bytes */
+/* The time for accepting callers before any bytes are moved. */
+#define CALLERS_NS	(100 * NUM_NS_PER_MS)
 
-/* Half a message has nothing to wait for any more. */
+/* Pass an incomplete message on as it is, without waiting for its rest. */
 static void
-unframe(struct flow *d)
+flush_partial_message(struct flow *flow)
 {
-	if (d->unframed)
+	if (flow->unframed)
 		return;
-	d->unframed = true;
-	if (flow_flush_partial(d) == -1)
-		(void)conn_reset(d->conn);
-	flow_run_later(d);
+	flow->unframed = true;
+	if (flow_flush_partial(flow) == -1)
+		(void)conn_reset(flow->conn);
+	flow_run_later(flow);
 }
 
-/* The source's kernel is asked before ours, since bytes move that way. */
+/*
+ * Check the sender's socket before ours, so that no bytes in transit are
+ * missed.
+ */
 static bool
-has_more(const struct end *src)
+has_more_input(const struct end *src)
 {
-	if (end_has_input(src))		/* much cheaper to learn */
+	if (end_has_input(src))		/* This check is much cheaper. */
 		return true;
 	return peer_is_ending(src->fd, src->local) || end_has_input(src);
 }
 
-/* Everything has gone on that came from the source before now. */
+/* Has everything that the sender has written so far been delivered? */
 static bool
-flow_empty(struct flow *d)
+is_flow_drained(struct flow *flow)
 {
-	struct conn *c = d->conn;
-	struct end *src = &c->end[d->side], *dst = &c->end[!d->side];
+	struct conn *conn = flow->conn;
+	struct end *src = &conn->end[flow->side],
+	    *dst = &conn->end[!flow->side];
 
-	if (!d->emptied)
-		d->emptied = dst->dead || (d->head == NULL && dst->connected &&
-		    !end_is_still_sending(dst, c->net->loop.now_ns) &&
-		    (d->closed_in || !has_more(src)));
-	return d->emptied;
+	if (!flow->emptied)
+		flow->emptied = dst->dead ||
+		    (flow->head == NULL && dst->connected &&
+		    !end_is_still_sending(dst, conn->net->loop.now_ns) &&
+		    (flow->closed_in || !has_more_input(src)));
+	return flow->emptied;
 }
 
 /*
- * A listener is closed when nobody waits at it.  Callers come before bytes,
- * since a caller that is answered may call again; but only until the limit,
- * since some never stop calling.  True: somebody may still wait.
+ * Accept the waiting callers, and stop each listener that has none left.  This
+ * comes before moving bytes, because a caller that gets a reply may connect
+ * again.  The time limit is for callers that never stop.  Return true if some
+ * may still be waiting.
  */
 static bool
-take_callers(struct net *n, struct mono limit)
+accept_waiting_callers(struct net *net, struct mono limit)
 {
 	bool any = false, more;
 
-	for (struct listener *p = n->proxy->listeners; p != NULL; p = p->next) {
+	for (struct listener *listener = net->proxy->listeners;
+	    listener != NULL; listener = listener->next) {
 		do
-			more = listener_accept(n, p);
-		while (more && p->shortage == 0 && !mono_passed(limit));
-		if (!more && !p->refusing)
-			listener_stop(n, p);
+			more = listener_accept(net, listener);
+		while (more && listener->shortage == 0 && !mono_passed(limit));
+		if (!more && !listener->refusing)
+			listener_stop(net, listener);
 		any |= more;
 	}
 	return any;
 }
 
 static void
-leave_emptied(struct net *n)
+close_drained_connections(struct net *net)
 {
-	struct conn *c, *next;
+	struct conn *conn, *next;
 
-	for (c = n->proxy->conns; c != NULL; c = next) {
-		next = c->next;
-		unframe(&c->flow[0]);
-		unframe(&c->flow[1]);
-		if (!c->gone && flow_empty(&c->flow[0]) &&
-		    flow_empty(&c->flow[1]))
-			conn_abandon(c);
+	for (conn = net->proxy->conns; conn != NULL; conn = next) {
+		next = conn->next;
+		flush_partial_message(&conn->flow[0]);
+		flush_partial_message(&conn->flow[1]);
+		if (!conn->gone && is_flow_drained(&conn->flow[0]) &&
+		    is_flow_drained(&conn->flow[1]))
+			conn_abandon(conn);
 	}
 }
 
-/* Take turns for time_ns or until all is quiet; return the longest, or -1. */
+/*
+ * Run the loop for time_ns, or until it is idle.  Return the duration of the
+ * longest turn, or -1 on error.
+ */
 static int64_t
-move_bytes(struct net *n, net_stepper *step, int64_t time_ns,
+move_bytes(struct net *net, net_stepper *step, int64_t time_ns,
     struct mono deadline)
 {
 	struct mono until = mono_after(time_ns), began;
@@ -90,32 +102,33 @@ move_bytes(struct net *n, net_stepper *step, int64_t time_ns,
 
 	do {
 		began = mono_now();
-		if (step(n, mono_after(TURN_NS)) == -1)
+		if (step(net, mono_after(TURN_NS)) == -1)
 			return -1;
 		if ((took = mono_now().ns - began.ns) > longest)
 			longest = took;
-	} while (n->loop.had_events && !mono_passed(until) &&
+	} while (net->loop.had_events && !mono_passed(until) &&
 	    !mono_passed(deadline));
 	return longest;
 }
 
 /*
- * Neither callers nor bytes may starve the others.  Bytes may take as much time
- * as all else has taken, and then callers as much as one turn of bytes.
+ * Alternate between accepting callers and moving bytes, so that neither
+ * starves.  Bytes get as much time as the rest of the round took, and callers
+ * then get as much as the longest turn of the loop.
  */
 void
-proxy_drain(struct net *n, net_stepper *step, struct mono deadline)
+proxy_drain(struct net *net, net_stepper *step, struct mono deadline)
 {
 	int64_t callers_ns = CALLERS_NS;
 	struct mono began;
 
 	while (callers_ns != -1 && !mono_passed(deadline)) {
 		began = mono_now();
-		if (!take_callers(n, mono_after(callers_ns)) &&
-		    n->proxy->conns == NULL)
+		if (!accept_waiting_callers(net, mono_after(callers_ns)) &&
+		    net->proxy->conns == NULL)
 			break;
-		leave_emptied(n);
-		callers_ns = move_bytes(n, step, mono_now().ns - began.ns,
+		close_drained_connections(net);
+		callers_ns = move_bytes(net, step, mono_now().ns - began.ns,
 		    deadline);
 	}
 }

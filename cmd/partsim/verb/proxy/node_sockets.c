@@ -1,7 +1,9 @@
 /*
- * node_sockets: a node's directories and the sockets in them.  What a node
- * binds in its directory is noticed, and the others reach it by a socket of the
- * same name.
+ * node_sockets: create the directories of nodes, and the proxy's sockets in
+ * them.
+ *
+ * When a server binds DIR/B/NAME, the proxy notices it, and gives every other
+ * node A the socket DIR/A/to/B.NAME, which leads there.
  */
 
 #include <sys/epoll.h>
@@ -20,220 +22,239 @@
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)
 
-/* Its place in a list of names of sockets, or the length of the list. */
+/*
+ * Return the offset of a name in a list, or the list's length if it is absent.
+ */
 static size_t
-name_at(const struct buf *b, const char *name)
+find_name_offset(const struct buf *list, const char *name)
 {
 	size_t at = 0;
 
-	while (at < b->len && strcmp((char *)b->data + at, name) != 0)
+	while (at < list->len && strcmp((char *)list->data + at, name) != 0)
 		at += SOCKET_NAME_LEN;
 	return at;
 }
 
-/* The user may have put a socket of the link there. */
+/*
+ * Does the link listen at this path?  The user may have declared such a socket.
+ */
 static bool
-listens_at(const struct link *l, const char *path)
+listens_at(const struct link *link, const char *path)
 {
-	for (const struct listener *p = l->proxy->listeners; p != NULL;
-	    p = p->link_next)
-		if (owned_file_is_at(&p->file, path))
+	for (const struct listener *listener = link->proxy->listeners;
+	    listener != NULL; listener = listener->link_next)
+		if (owned_file_is_at(&listener->file, path))
 			return true;
 	return false;
 }
 
-/* Add the name to such a list, or remove it. */
+/* Add a socket's name to a list, or remove it. */
 static void
-note_name(struct buf *b, const char *name, bool listed)
+set_name_listed(struct buf *list, const char *name, bool listed)
 {
 	char entry[SOCKET_NAME_LEN] = "";
-	size_t at = name_at(b, name);
+	size_t at = find_name_offset(list, name);
 	int saved = errno;
 
 	(void)strlcpy(entry, name, sizeof(entry));
-	if (listed && at == b->len) {
-		(void)buf_put(b, entry, SOCKET_NAME_LEN);
-	} else if (!listed && at < b->len) {
-		b->len -= SOCKET_NAME_LEN;
-		memmove(b->data + at, b->data + b->len, SOCKET_NAME_LEN);
+	if (listed && at == list->len) {
+		(void)buf_put(list, entry, SOCKET_NAME_LEN);
+	} else if (!listed && at < list->len) {
+		list->len -= SOCKET_NAME_LEN;
+		memmove(list->data + at, list->data + list->len,
+		    SOCKET_NAME_LEN);
 	}
 	errno = saved;
 }
 
-/* The socket by which a reaches b's NAME, "" for the default. */
+/*
+ * Create the socket by which one node reaches a named socket of another.  An
+ * empty name means the default socket.
+ */
 static int
-pair_socket(struct net *n, struct node *a, struct node *b,
+make_pair_socket(struct net *net, struct node *client, struct node *server,
     const char *name)
 {
 	struct address at = { 0 }, to = { 0 };
-	struct link *l;
-	struct listener *p;
+	struct link *link;
+	struct listener *listener;
 
-	if ((l = link_get(n, a->index, b->index)) == NULL ||
-	    link_get(n, b->index, a->index) == NULL)
+	if ((link = link_get(net, client->index, server->index)) == NULL ||
+	    link_get(net, server->index, client->index) == NULL)
 		return -1;
-	if (name_at(&l->proxy->served, name) < l->proxy->served.len)
+	if (find_name_offset(&link->proxy->served,
+	    name) < link->proxy->served.len)
 		return 0;
-	at.path = net_build_path(n->ctl->dir, a->name, "to", b->name, name);
-	if (at.path != NULL && listens_at(l, at.path)) {
+	at.path = net_build_path(net->ctl->dir, client->name, "to",
+	    server->name, name);
+	if (at.path != NULL && listens_at(link, at.path)) {
 		address_release(&at);
 		goto served;
 	}
-	to.path = net_build_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
-	    DEFAULT_SOCKET, NULL, NULL);
+	to.path = net_build_path(net->ctl->dir, server->name, name[0] != '\0' ?
+	    name : DEFAULT_SOCKET, NULL, NULL);
 	if (at.path == NULL || to.path == NULL ||
-	    listener_create(n, l, NULL, &at, &to, name, &p) == -1) {
+	    listener_create(net, link, NULL, &at, &to, name, &listener) == -1) {
 		address_release(&at);
 		address_release(&to);
-		note_name(&l->proxy->unmade, name, true);
+		set_name_listed(&link->proxy->unmade, name, true);
 		return -1;
 	}
-	p->paired = true;
+	listener->paired = true;
 served:
-	note_name(&l->proxy->served, name, true);
-	note_name(&l->proxy->unmade, name, false);
+	set_name_listed(&link->proxy->served, name, true);
+	set_name_listed(&link->proxy->unmade, name, false);
 	return 0;
 }
 
 /*
- * All others reach b's socket name.  What cannot be made now does not keep the
- * rest from being made; asked again, it is tried again.
+ * Make a node's socket reachable from all other nodes.  One failure does not
+ * stop the rest, and the next call tries the failed ones again.
  */
 static int
-node_socket(struct net *n, struct node *b, const char *name)
+expose_socket(struct net *net, struct node *node, const char *name)
 {
 	int error = 0;
 
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		if (n->nodes[i] != b &&
-		    pair_socket(n, n->nodes[i], b, name) == -1)
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		if (net->nodes[i] != node &&
+		    make_pair_socket(net, net->nodes[i], node, name) == -1)
 			error = errno;
 	errno = error;
 	return error == 0 ? 0 : -1;
 }
 
-/* A name appeared in the directory of b: is it a socket that was bound? */
+/*
+ * If this entry of the node's directory is a socket, let the other nodes reach
+ * it.
+ */
 static void
-node_bound(struct net *n, struct node *b, const char *name)
+expose_if_socket(struct net *net, struct node *node, const char *name)
 {
 	struct stat st;
 	char *path;
 
 	if (!netctl_socket_ok(name) || strcmp(name, DEFAULT_SOCKET) == 0)
 		return;
-	if ((path = net_build_path(n->ctl->dir, b->name, name, NULL,
+	if ((path = net_build_path(net->ctl->dir, node->name, name, NULL,
 	    NULL)) == NULL)
 		return;
 	if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
-	    node_socket(n, b, name) == -1)
-		log_note(n, "socket", "socket %s of %s: %s", name, b->name,
+	    expose_socket(net, node, name) == -1)
+		log_note(net, "socket", "socket %s of %s: %s", name, node->name,
 		    strerror(errno));
 	free(path);
 }
 
 static void
-node_scan(struct net *n, struct node *b)
+scan_node_dir(struct net *net, struct node *node)
 {
-	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
-	struct dirent *de;
-	DIR *d = path != NULL ? opendir(path) : NULL;
+	char *path = net_build_path(net->ctl->dir, node->name, NULL, NULL,
+	    NULL);
+	struct dirent *entry;
+	DIR *dir = path != NULL ? opendir(path) : NULL;
 
-	while (d != NULL && (de = readdir(d)) != NULL)
-		node_bound(n, b, de->d_name);
-	if (d != NULL)
-		closedir(d);
+	while (dir != NULL && (entry = readdir(dir)) != NULL)
+		expose_if_socket(net, node, entry->d_name);
+	if (dir != NULL)
+		closedir(dir);
 	free(path);
 }
 
-/* A user has few instances of inotify: without one, look now and then. */
+/*
+ * Poll the directories that have no inotify watch; a user gets only a few
+ * instances of inotify.
+ */
 static void
-scan_fire(struct net *n, void *arg)
+on_scan_timer(struct net *net, void *arg)
 {
 	(void)arg;
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		if (n->nodes[i]->proxy->watch == -1)
-			node_scan(n, n->nodes[i]);
-	timer_arm(&n->loop, &n->proxy->scan, n->loop.now_ns + SCAN_NS);
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		if (net->nodes[i]->proxy->watch == -1)
+			scan_node_dir(net, net->nodes[i]);
+	timer_arm(&net->loop, &net->proxy->scan, net->loop.now_ns + SCAN_NS);
 }
 
-/* One that is there takes no descriptor, of which there may be none left. */
+/* An existing directory is not opened, because descriptors may have run out. */
 static int
-dir_make(const char *path, struct owned_file *m)
+ensure_dir(const char *path, struct owned_file *file)
 {
 	struct stat st;
 	int fd;
 
 	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		return access(path, R_OK);
-	return (fd = open_or_make_dir(path, m)) == -1 ? -1 : close(fd);
+	return (fd = open_or_make_dir(path, file)) == -1 ? -1 : close(fd);
 }
 
 static int
-node_dirs(struct net *n, struct node *b)
+make_node_dirs(struct net *net, struct node *node)
 {
-	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
-	char *to = net_build_path(n->ctl->dir, b->name, "to", NULL, NULL);
-	bool there = path != NULL && to != NULL &&
-	    dir_make(path, &b->proxy->dir) == 0 &&
-	    dir_make(to, &b->proxy->to) == 0;
+	char *path = net_build_path(net->ctl->dir, node->name, NULL, NULL,
+	    NULL);
+	char *to = net_build_path(net->ctl->dir, node->name, "to", NULL, NULL);
+	bool exists = path != NULL && to != NULL &&
+	    ensure_dir(path, &node->proxy->dir) == 0 &&
+	    ensure_dir(to, &node->proxy->to) == 0;
 
-	if (there) {
-		b->proxy->watch = inotify_add_watch(n->proxy->inotify, path,
-		    IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
-		if (b->proxy->watch == -1 && n->proxy->scan.index == 0)
-			timer_arm(&n->loop, &n->proxy->scan,
-			    n->loop.now_ns + SCAN_NS);
+	if (exists) {
+		node->proxy->watch = inotify_add_watch(net->proxy->inotify,
+		    path, IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
+		if (node->proxy->watch == -1 && net->proxy->scan.index == 0)
+			timer_arm(&net->loop, &net->proxy->scan,
+			    net->loop.now_ns + SCAN_NS);
 	}
 	free(path);
 	free(to);
-	return there ? 0 : -1;
+	return exists ? 0 : -1;
 }
 
-/* The directories of a new node, and a place among the others. */
+/* Add a node to the net, and create its directories.  Return NULL on error. */
 static struct node *
-node_new(struct net *n, const char *name)
+add_node(struct net *net, const char *name)
 {
-	struct node *b;
+	struct node *node;
 
-	if (n->nodes_cnt > NETCTL_NODES_MAX) {
+	if (net->nodes_cnt > NETCTL_NODES_MAX) {
 		errno = EMLINK;
 		return NULL;
 	}
-	if ((b = calloc(1, sizeof(*b))) == NULL)
+	if ((node = calloc(1, sizeof(*node))) == NULL)
 		return NULL;
-	b->proxy = calloc(1, sizeof(*b->proxy));
-	if (b->proxy == NULL) {
-		free(b);
-		return NULL;
-	}
-	(void)strlcpy(b->name, name, sizeof(b->name));
-	b->index = (unsigned int)n->nodes_cnt;
-	b->proxy->watch = -1;
-	if (b->index != NODE_UNKNOWN && node_dirs(n, b) == -1) {
-		free(b->proxy);
-		free(b);
+	node->proxy = calloc(1, sizeof(*node->proxy));
+	if (node->proxy == NULL) {
+		free(node);
 		return NULL;
 	}
-	n->nodes[n->nodes_cnt++] = b;
-	trace_add_node(n);
-	return b;
+	(void)strlcpy(node->name, name, sizeof(node->name));
+	node->index = (unsigned int)net->nodes_cnt;
+	node->proxy->watch = -1;
+	if (node->index != NODE_UNKNOWN && make_node_dirs(net, node) == -1) {
+		free(node->proxy);
+		free(node);
+		return NULL;
+	}
+	net->nodes[net->nodes_cnt++] = node;
+	trace_add_node(net);
+	return node;
 }
 
 /* To wipe a node, a user may have removed its directory with our sockets. */
 static int
-node_restore(struct net *n, struct node *b)
+restore_node_files(struct net *net, struct node *node)
 {
-	const struct link *l;
+	const struct link *link;
 	int error = 0;
 
-	if (node_dirs(n, b) == -1)
+	if (make_node_dirs(net, node) == -1)
 		return -1;
-	for (size_t j = 1; j < n->nodes_cnt; j++) {
-		if ((l = n->links[b->index][j]) == NULL)
+	for (size_t j = 1; j < net->nodes_cnt; j++) {
+		if ((link = net->links[node->index][j]) == NULL)
 			continue;
-		for (struct listener *p = l->proxy->listeners; p != NULL;
-		    p = p->link_next)
-			if (p->paired && listener_restore(n, p) == -1)
+		for (struct listener *listener = link->proxy->listeners;
+		    listener != NULL; listener = listener->link_next)
+			if (listener->paired &&
+			    listener_restore(net, listener) == -1)
 				error = errno;
 	}
 	errno = error;
@@ -241,26 +262,26 @@ node_restore(struct net *n, struct node *b)
 }
 
 int
-net_declare_socket(struct net *n, const char *name)
+net_declare_socket(struct net *net, const char *name)
 {
 	int error = 0;
 	size_t i;
 
-	for (i = 0; i < n->proxy->names_cnt; i++)
-		if (strcmp(n->proxy->names[i], name) == 0)
+	for (i = 0; i < net->proxy->names_cnt; i++)
+		if (strcmp(net->proxy->names[i], name) == 0)
 			break;
 	if (i == PROXY_NAMES_MAX) {
 		errno = EMLINK;
 		return -1;
 	}
-	if (i == n->proxy->names_cnt)
-		(void)strlcpy(n->proxy->names[n->proxy->names_cnt++], name,
-		    sizeof(n->proxy->names[0]));
-	for (i = 1; i < n->nodes_cnt; i++)
-		if (node_restore(n, n->nodes[i]) == -1)
+	if (i == net->proxy->names_cnt)
+		(void)strlcpy(net->proxy->names[net->proxy->names_cnt++], name,
+		    sizeof(net->proxy->names[0]));
+	for (i = 1; i < net->nodes_cnt; i++)
+		if (restore_node_files(net, net->nodes[i]) == -1)
 			error = errno;
-	for (i = 1; i < n->nodes_cnt; i++)
-		if (node_socket(n, n->nodes[i], name) == -1)
+	for (i = 1; i < net->nodes_cnt; i++)
+		if (expose_socket(net, net->nodes[i], name) == -1)
 			error = errno;
 	errno = error;
 	return error == 0 ? 0 : -1;
@@ -268,16 +289,16 @@ net_declare_socket(struct net *n, const char *name)
 
 /* Try again those sockets of a link that could not be made. */
 static int
-remake_sockets(struct net *n, const struct link *l)
+remake_sockets(struct net *net, const struct link *link)
 {
 	char name[SOCKET_NAME_LEN];
 	int error = 0;
 
-	/* From the end, as one that is made leaves the list. */
-	for (size_t at = l != NULL ? l->proxy->unmade.len : 0; at > 0;) {
+	/* Go backwards, because each socket that is created leaves the list. */
+	for (size_t at = link != NULL ? link->proxy->unmade.len : 0; at > 0;) {
 		at -= SOCKET_NAME_LEN;
-		memcpy(name, l->proxy->unmade.data + at, SOCKET_NAME_LEN);
-		if (pair_socket(n, l->from, l->to, name) == -1)
+		memcpy(name, link->proxy->unmade.data + at, SOCKET_NAME_LEN);
+		if (make_pair_socket(net, link->from, link->to, name) == -1)
 			error = errno;
 	}
 	errno = error;
@@ -285,42 +306,44 @@ remake_sockets(struct net *n, const struct link *l)
 }
 
 int
-node_make(struct net *n, const char *name, struct node **np)
+node_make(struct net *net, const char *name, struct node **np)
 {
-	struct node *b = node_find(n, name);
+	struct node *node = node_find(net, name);
 	int error = 0;
 
-	if (b == NULL && (b = node_new(n, name)) == NULL)
+	if (node == NULL && (node = add_node(net, name)) == NULL)
 		return -1;
-	*np = b;
-	if (b->index == NODE_UNKNOWN)
+	*np = node;
+	if (node->index == NODE_UNKNOWN)
 		return 0;
-	if (node_restore(n, b) == -1)
+	if (restore_node_files(net, node) == -1)
 		error = errno;
-	/* Also for one that is there: something may have been in the way. */
-	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		if (node_socket(n, n->nodes[i], "") == -1)
+	/*
+	 * Do this for an existing node too: an earlier attempt may have failed.
+	 */
+	for (size_t i = 1; i < net->nodes_cnt; i++) {
+		if (expose_socket(net, net->nodes[i], "") == -1)
 			error = errno;
-		for (size_t k = 0; k < n->proxy->names_cnt; k++)
-			if (node_socket(n, n->nodes[i],
-			    n->proxy->names[k]) == -1)
+		for (size_t k = 0; k < net->proxy->names_cnt; k++)
+			if (expose_socket(net, net->nodes[i],
+			    net->proxy->names[k]) == -1)
 				error = errno;
 	}
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		node_scan(n, n->nodes[i]);
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		scan_node_dir(net, net->nodes[i]);
 	errno = error;
 	return error == 0 ? 0 : -1;
 }
 
 int
-node_retry_sockets(struct net *n, const struct node *b)
+node_retry_sockets(struct net *net, const struct node *node)
 {
 	int error = 0;
 
-	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		if (remake_sockets(n, n->links[b->index][i]) == -1)
+	for (size_t i = 1; i < net->nodes_cnt; i++) {
+		if (remake_sockets(net, net->links[node->index][i]) == -1)
 			error = errno;
-		if (remake_sockets(n, n->links[i][b->index]) == -1)
+		if (remake_sockets(net, net->links[i][node->index]) == -1)
 			error = errno;
 	}
 	errno = error;
@@ -329,56 +352,58 @@ node_retry_sockets(struct net *n, const struct node *b)
 
 /* Something has appeared in the directory of a node. */
 static void
-node_noticed(struct net *n, struct watch *w, uint32_t events)
+on_inotify_event(struct net *net, struct watch *watch, uint32_t events)
 {
 	union {
 		struct inotify_event ev;
 		char bytes[4096];
-	} u;
+	} buffer;
 	const struct inotify_event *ev;
 	ssize_t len;
 
-	(void)w;
+	(void)watch;
 	(void)events;
-	if ((len = read(n->proxy->inotify, u.bytes, sizeof(u.bytes))) <= 0)
+	if ((len = read(net->proxy->inotify, buffer.bytes,
+	    sizeof(buffer.bytes))) <= 0)
 		return;
-	for (char *p = u.bytes; p < u.bytes + len;
+	for (char *p = buffer.bytes; p < buffer.bytes + len;
 	    p += sizeof(*ev) + ev->len) {
 		ev = (const void *)p;
 		if (ev->mask & IN_Q_OVERFLOW)
-			for (size_t i = 1; i < n->nodes_cnt; i++)
-				node_scan(n, n->nodes[i]);
-		for (size_t i = 1; ev->len > 0 && i < n->nodes_cnt; i++)
-			if (n->nodes[i]->proxy->watch == ev->wd)
-				node_bound(n, n->nodes[i], ev->name);
+			for (size_t i = 1; i < net->nodes_cnt; i++)
+				scan_node_dir(net, net->nodes[i]);
+		for (size_t i = 1; ev->len > 0 && i < net->nodes_cnt; i++)
+			if (net->nodes[i]->proxy->watch == ev->wd)
+				expose_if_socket(net, net->nodes[i], ev->name);
 	}
 }
 
 void
-node_remove(struct net *n, struct node *b)
+node_remove(struct net *net, struct node *node)
 {
-	char *path = net_build_path(n->ctl->dir, b->name, NULL, NULL, NULL);
-	char *to = net_build_path(n->ctl->dir, b->name, "to", NULL, NULL);
+	char *path = net_build_path(net->ctl->dir, node->name, NULL, NULL,
+	    NULL);
+	char *to = net_build_path(net->ctl->dir, node->name, "to", NULL, NULL);
 
-	/* Not empty: somebody else's things are in it, so it stays. */
+	/* A directory that still holds other programs' files stays. */
 	if (to != NULL)
-		owned_file_remove(&b->proxy->to, to);
+		owned_file_remove(&node->proxy->to, to);
 	if (path != NULL)
-		owned_file_remove(&b->proxy->dir, path);
+		owned_file_remove(&node->proxy->dir, path);
 	free(path);
 	free(to);
 }
 
 int
-nodes_open(struct net *n)
+nodes_open(struct net *net)
 {
 	struct node *unknown;
 
-	n->proxy->scan.fire = scan_fire;
-	n->proxy->inotify_watch.event = node_noticed;
-	n->proxy->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	if (n->proxy->inotify != -1 && loop_watch(n->loop.epoll,
-	    n->proxy->inotify, &n->proxy->inotify_watch, EPOLLIN) == -1)
+	net->proxy->scan.fire = on_scan_timer;
+	net->proxy->inotify_watch.event = on_inotify_event;
+	net->proxy->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (net->proxy->inotify != -1 && loop_watch(net->loop.epoll,
+	    net->proxy->inotify, &net->proxy->inotify_watch, EPOLLIN) == -1)
 		return -1;
-	return node_make(n, "?", &unknown);
+	return node_make(net, "?", &unknown);
 }

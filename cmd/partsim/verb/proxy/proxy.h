@@ -5,9 +5,9 @@
 struct net;
 
 /*
- * Make a net without nodes a proxy: 0, or -1 with errno.  In both cases the
- * state is freed with the net.
+ * Set up an empty net as a proxy.  Return 0, or -1 with errno; in both cases
+ * the state is freed with the net.
  */
-int	proxy_attach(struct net *n);
+int	proxy_attach(struct net *net);
 
 #endif /* CMD_PARTSIM_VERB_PROXY_PROXY_H */

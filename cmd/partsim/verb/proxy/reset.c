@@ -1,6 +1,8 @@
 /*
- * reset: what happens once.  A reset or a half-close is drawn anew each
- * time it is asked for, so its number on the link is part of the decision.
+ * reset: the verbs reset and half-close, which act once on open connections.
+ *
+ * Each use draws its victims again, so the number of uses on the link is part
+ * of the random key.
  */
 
 #include <inttypes.h>
@@ -8,86 +10,96 @@
 #include "inside.h"
 
 struct ending {
-	const struct netctl *c;
+	const struct netctl *command;
 	struct fault_hits hits;
 };
 
+/*
+ * Decide whether the verb hits this flow.  If so, count the hit and return
+ * true.
+ */
 static bool
-is_chosen(struct net *n, struct ending *e, struct flow *d,
-    enum fault_kind k)
+select_flow(struct net *net, struct ending *ending, struct flow *flow,
+    enum fault_kind kind)
 {
-	uint64_t number = d->link->fault[k].events;
+	uint64_t number = flow->link->fault[kind].events;
 
-	if (e->c->count > 0 && e->hits.conns >= e->c->count)
+	if (ending->command->count > 0 &&
+	    ending->hits.conns >= ending->command->count)
 		return false;
-	if (e->c->p < 1 && rand_draw_unit(rand_mix_number(flow_make_rand_key(n,
-	    d, fault_names[k]), number)) >= e->c->p)
+	if (ending->command->p < 1 &&
+	    rand_draw_unit(rand_mix_number(flow_make_rand_key(net, flow,
+	    fault_names[kind]), number)) >= ending->command->p)
 		return false;
-	e->hits.conns++;
-	if (e->c->p < 1 || e->c->count > 0)
-		flow_log_hit(d, k, number);
-	fault_count_effect(n, d->link, k);
-	fault_note_change(n);
+	ending->hits.conns++;
+	if (ending->command->p < 1 || ending->command->count > 0)
+		flow_log_hit(flow, kind, number);
+	fault_count_effect(net, flow->link, kind);
+	fault_note_change(net);
 	return true;
 }
 
 static void
-reset_one(struct net *n, struct link *l, void *arg)
+reset_link_connections(struct net *net, struct link *link, void *arg)
 {
-	struct ending *e = arg;
-	enum fault_kind k = e->c->chaos ? FAULT_CHAOS_RESET : FAULT_RESET;
-	struct flow *d, *next;
+	struct ending *ending = arg;
+	enum fault_kind kind = ending->command->chaos ? FAULT_CHAOS_RESET :
+	    FAULT_RESET;
+	struct flow *flow, *next;
 
-	e->hits.links++;
-	fault_record_event(n, l, k);
-	for (d = find_oldest_flow(l); d != NULL; d = next) {
-		next = d->prev;
-		if (d->side != 0 || !is_chosen(n, e, d, k))
+	ending->hits.links++;
+	fault_record_event(net, link, kind);
+	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
+		next = flow->prev;
+		if (flow->side != 0 || !select_flow(net, ending, flow, kind))
 			continue;
-		if (conn_reset(d->conn))
-			e->hits.reset++;
+		if (conn_reset(flow->conn))
+			ending->hits.reset++;
 		else
-			e->hits.closed++;
+			ending->hits.closed++;
 	}
 }
 
 static void
-half_close_one(struct net *n, struct link *l, void *arg)
+half_close_link_flows(struct net *net, struct link *link, void *arg)
 {
-	struct ending *e = arg;
-	struct flow *d, *next;
+	struct ending *ending = arg;
+	struct flow *flow, *next;
 
-	e->hits.links++;
-	fault_record_event(n, l, FAULT_HALFCLOSE);
-	for (d = find_oldest_flow(l); d != NULL; d = next) {
-		next = d->prev;
-		if (d->closed_in || d->discard ||
-		    !is_chosen(n, e, d, FAULT_HALFCLOSE))
+	ending->hits.links++;
+	fault_record_event(net, link, FAULT_HALFCLOSE);
+	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
+		next = flow->prev;
+		if (flow->closed_in || flow->discard ||
+		    !select_flow(net, ending, flow, FAULT_HALFCLOSE))
 			continue;
-		if (flow_enqueue_end(d, CHUNK_END) == -1) {
-			(void)conn_reset(d->conn);
+		if (flow_enqueue_end(flow, CHUNK_END) == -1) {
+			(void)conn_reset(flow->conn);
 			continue;
 		}
-		d->discard = true;
-		/* In order behind what is under way; at once if nothing is. */
-		flow_pump(d);
+		flow->discard = true;
+		/*
+		 * The end of file follows the queued bytes, or is sent now if
+		 * there are none.
+		 */
+		flow_pump(flow);
 	}
 }
 
 void
-verb_reset_or_half_close(struct net *n, const struct netctl *c,
-    struct answer *a)
+verb_reset_or_half_close(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
-	struct ending e = { .c = c };
-	bool reset = c->verb == NETCTL_RESET;
+	struct ending ending = { .command = command };
+	bool reset = command->verb == NETCTL_RESET;
 
-	if (for_each_link(n, c->a, c->b, reset, a, reset ? reset_one :
-	    half_close_one, &e) == -1)
+	if (for_each_link(net, command->a, command->b, reset, answer, reset ?
+	    reset_link_connections : half_close_link_flows, &ending) == -1)
 		return;
 	if (reset)
-		answer_result(a, "conns=%" PRIu64 " reset=%" PRIu64
-		    " closed=%" PRIu64, e.hits.conns, e.hits.reset,
-		    e.hits.closed);
+		answer_result(answer, "conns=%" PRIu64 " reset=%" PRIu64
+		    " closed=%" PRIu64, ending.hits.conns, ending.hits.reset,
+		    ending.hits.closed);
 	else
-		answer_result(a, "conns=%" PRIu64, e.hits.conns);
+		answer_result(answer, "conns=%" PRIu64, ending.hits.conns);
 }

@@ -4,61 +4,62 @@
 #include "inside.h"
 
 struct link_health
-proxy_examine_link(const struct net *n, const struct link *l)
+proxy_examine_link(const struct net *net, const struct link *link)
 {
-	struct link_health health = { .open = link_is_open_to_all(n, l),
-	    .missing = link_count_missing_sockets(l) };
+	struct link_health health = { .open = link_is_open_to_all(net, link),
+	    .missing = link_count_missing_sockets(link) };
 
-	for (const struct flow *d = l->proxy->flows; d != NULL; d = d->next)
-		if (flow_is_held(d))
-			health.held += flow_len(d);
+	for (const struct flow *flow = link->proxy->flows; flow != NULL;
+	    flow = flow->next)
+		if (flow_is_held(flow))
+			health.held += flow_len(flow);
 	return health;
 }
 
-/* A destination that did not answer the last call. */
+/* List a target that the last connection attempt did not reach. */
 static void
-add_down(struct fields *line, const struct listener *listener)
+add_unreachable_target(struct fields *line, const struct listener *listener)
 {
-	char text[NETCTL_LINE_MAX];	/* no address is longer */
+	char text[NETCTL_LINE_MAX];	/* Any address fits into this. */
 
 	(void)address_format(&listener->to, text, sizeof(text));
 	fields_add_item(line, text);
 }
 
 void
-proxy_describe_link(const struct link *l, struct fields *line)
+proxy_describe_link(const struct link *link, struct fields *line)
 {
 	const struct listener *listener;
 
 	fields_open_list(line, "down");
-	for (listener = l->proxy->listeners; listener != NULL;
+	for (listener = link->proxy->listeners; listener != NULL;
 	    listener = listener->link_next)
 		if (listener->down != 0)
-			add_down(line, listener);
+			add_unreachable_target(line, listener);
 	fields_close_list(line);
 }
 
-/* Shared listeners are on no single link. */
+/* A shared listener belongs to no link, so it gets its own line. */
 static void
-describe_shared(const struct net *n, struct fields *line)
+describe_shared_listeners(const struct net *net, struct fields *line)
 {
-	for (const struct listener *p = n->proxy->listeners; p != NULL;
-	    p = p->next) {
-		if (p->link != NULL || p->down == 0)
+	for (const struct listener *listener = net->proxy->listeners;
+	    listener != NULL; listener = listener->next) {
+		if (listener->link != NULL || listener->down == 0)
 			continue;
-		fields_begin_about(line, "node", p->node->name);
+		fields_begin_about(line, "node", listener->node->name);
 		fields_open_list(line, "down");
-		add_down(line, p);
+		add_unreachable_target(line, listener);
 		fields_close_list(line);
 		fields_end(line);
 	}
 }
 
 void
-proxy_describe_nodes(struct net *n, struct fields *line)
+proxy_describe_nodes(struct net *net, struct fields *line)
 {
-	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		const struct node *node = n->nodes[i];
+	for (size_t i = 1; i < net->nodes_cnt; i++) {
+		const struct node *node = net->nodes[i];
 
 		for (size_t k = 0; k < node->proxy->procs_cnt; k++) {
 			const struct process *process = &node->proxy->procs[k];
@@ -70,41 +71,45 @@ proxy_describe_nodes(struct net *n, struct fields *line)
 			    lives && process->paused);
 			fields_add_flag(line, "ended", !lives);
 			if (node->servers_cnt > 0)
-				servers_describe(n, node, line);
+				servers_describe(net, node, line);
 			fields_end(line);
 		}
 	}
-	describe_shared(n, line);
+	describe_shared_listeners(net, line);
 }
 
 void
-verb_peers(struct net *n, const struct netctl *c, struct answer *a)
+verb_peers(struct net *net, const struct netctl *command, struct answer *answer)
 {
-	bool in[NETCTL_NODES_MAX + 1];
-	char text[NETCTL_LINE_MAX];	/* no address is longer */
+	bool named[NETCTL_NODES_MAX + 1];
+	char text[NETCTL_LINE_MAX];	/* Any address fits into this. */
 
-	if (node_set_parse(n, c->a != NULL ? c->a : "all", in, a) == -1)
+	if (node_set_parse(net, command->a != NULL ? command->a : "all", named,
+	    answer) == -1)
 		return;
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		for (size_t j = 1; in[i] && j < n->nodes_cnt; j++) {
-			const struct link *l = n->links[i][j];
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		for (size_t j = 1; named[i] && j < net->nodes_cnt; j++) {
+			const struct link *link = net->links[i][j];
 
-			if (l == NULL)
+			if (link == NULL)
 				continue;
-			for (const struct listener *p = l->proxy->listeners;
-			    p != NULL; p = p->link_next) {
-				(void)address_format(&p->listen, text,
+			for (const struct listener *listener =
+			    link->proxy->listeners; listener != NULL;
+			    listener = listener->link_next) {
+				(void)address_format(&listener->listen, text,
 				    sizeof(text));
-				answer_add_line(a, "%s %s %s %s",
-				    n->nodes[i]->name, n->nodes[j]->name, text,
-				    p->name[0] != '\0' ? p->name : "raft");
+				answer_add_line(answer, "%s %s %s %s",
+				    net->nodes[i]->name, net->nodes[j]->name,
+				    text, listener->name[0] != '\0' ?
+				    listener->name : "raft");
 			}
 		}
-	for (const struct listener *p = n->proxy->listeners; p != NULL;
-	    p = p->next)
-		if (p->link == NULL) {
-			(void)address_format(&p->listen, text, sizeof(text));
-			answer_add_line(a, "all %s %s shared", p->node->name,
-			    text);
+	for (const struct listener *listener = net->proxy->listeners;
+	    listener != NULL; listener = listener->next)
+		if (listener->link == NULL) {
+			(void)address_format(&listener->listen, text,
+			    sizeof(text));
+			answer_add_line(answer, "all %s %s shared",
+			    listener->node->name, text);
 		}
 }
