@@ -1,6 +1,6 @@
 /*
- * accept: a caller is accepted at once, and its connection put on the link from
- * its node to the one that is called.
+ * accept: set up an accepted connection, on the link from the caller's node to
+ * the target.
  */
 
 #include <errno.h>
@@ -10,151 +10,159 @@
 #include "wire.h"
 
 #define CONN_FILES	2
-#define OTHER_FILES	24		/* for verbs, and to see who calls */
+/* These descriptors are kept for verbs, and to identify callers. */
+#define OTHER_FILES	24
 
 static void
-redial(struct net *n, void *arg)
+on_redial_timer(struct net *net, void *arg)
 {
-	(void)n;
+	(void)net;
 	conn_dial(arg);
 }
 
 /*
- * A connection that is accepted must be able to reach its destination, and the
- * control socket to answer, so some descriptors are never given away.
+ * Some descriptors are kept in reserve, so that an accepted connection can
+ * reach its target, and the control socket can answer.
  */
 static bool
-files_left(const struct net *n)
+has_spare_descriptors(const struct net *net)
 {
-	size_t used = n->proxy->listeners_cnt + n->clients_cnt + OTHER_FILES;
+	size_t used = net->proxy->listeners_cnt + net->clients_cnt +
+	    OTHER_FILES;
 
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		used += n->nodes[i]->proxy->procs_cnt +
-		    n->nodes[i]->servers_cnt;
-	return n->conns_cnt == 0 ||
-	    used + CONN_FILES * (n->conns_cnt + 1) <= n->proxy->files_max;
+	for (size_t i = 0; i < net->nodes_cnt; i++)
+		used += net->nodes[i]->proxy->procs_cnt +
+		    net->nodes[i]->servers_cnt;
+	return net->conns_cnt == 0 ||
+	    used + CONN_FILES * (net->conns_cnt + 1) <= net->proxy->files_max;
 }
 
 static void
-note_unknown(const struct conn *c, pid_t unreadable)
+log_unknown_caller(const struct conn *conn, pid_t unreadable)
 {
 	char why[64] = "";
 
-	if (peer_has_vanished(c->end[0].fd, c->end[0].local)) {
-		c->link->vanished++;
+	if (peer_has_vanished(conn->end[0].fd, conn->end[0].local)) {
+		conn->link->vanished++;
 		(void)strlcpy(why, ": gone before it could be looked up",
 		    sizeof(why));
 	} else if (unreadable != 0) {
 		(void)snprintf(why, sizeof(why), ": no permission to examine "
 		    "process %d", (int)unreadable);
 	}
-	log_note(c->net, "unknown", "caller ? of %s conn %llu%s",
-	    c->listener->node->name, (unsigned long long)c->ordinal, why);
+	log_note(conn->net, "unknown", "caller ? of %s conn %llu%s",
+	    conn->listener->node->name, (unsigned long long)conn->ordinal, why);
 }
 
 int
-conn_accept(struct net *n, struct listener *p, int fd)
+conn_accept(struct net *net, struct listener *listener, int fd)
 {
-	struct link *l = p->link, *back;
-	int who = NODE_UNKNOWN;
-	struct conn *c = NULL;
+	struct link *link = listener->link, *back;
+	int caller = NODE_UNKNOWN;
+	struct conn *conn = NULL;
 	pid_t unreadable = 0;
 
-	if (n->conns_cnt == PROXY_CONNS_MAX || !files_left(n)) {
+	if (net->conns_cnt == PROXY_CONNS_MAX || !has_spare_descriptors(net)) {
 		errno = EMFILE;
 		return -1;
 	}
-	if (l == NULL) {
-		who = identify_caller(n, fd, !p->listen.tcp, &unreadable);
-		if (who == -1)
+	if (link == NULL) {
+		caller = identify_caller(net, fd, !listener->listen.tcp,
+		    &unreadable);
+		if (caller == -1)
 			return -1;
-		l = link_get(n, (unsigned int)who, p->node->index);
+		link = link_get(net, (unsigned int)caller,
+		    listener->node->index);
 	}
-	back = l != NULL ? link_get(n, l->to->index, l->from->index) : NULL;
-	if (back == NULL || timers_reserve(&n->loop, CONN_TIMERS) == -1)
+	back = link != NULL ?
+	    link_get(net, link->to->index, link->from->index) : NULL;
+	if (back == NULL || timers_reserve(&net->loop, CONN_TIMERS) == -1)
 		return -1;
-	if ((c = calloc(1, sizeof(*c))) == NULL) {
-		timers_release(&n->loop, CONN_TIMERS);
-		return -1;
-	}
-	c->net = n;
-	c->listener = p;
-	c->link = l;
-	for (unsigned int s = 0; s < 2; s++) {
-		c->end[s].fd = -1;
-		c->end[s].watch = (struct watch){ .event = conn_handle_event,
-		    .side = s, .owner = c };
-	}
-	if (end_open(n, c, 0, fd, !p->listen.tcp) == -1) {
-		timers_release(&n->loop, CONN_TIMERS);
-		free(c);
+	if ((conn = calloc(1, sizeof(*conn))) == NULL) {
+		timers_release(&net->loop, CONN_TIMERS);
 		return -1;
 	}
-	c->end[0].connected = true;
-	c->ordinal = ++p->ordinals[p->link == NULL ? who : 0];
-	c->redial.fire = redial;
-	c->redial.arg = c;
-	for (unsigned int s = 0; s < 2; s++) {
-		c->flow[s].conn = c;
-		c->flow[s].side = s;
-		c->flow[s].task.run = c->flow[s].timer.fire =
+	conn->net = net;
+	conn->listener = listener;
+	conn->link = link;
+	for (unsigned int side = 0; side < 2; side++) {
+		conn->end[side].fd = -1;
+		conn->end[side].watch = (struct watch){ .event =
+		    conn_handle_event, .side = side, .owner = conn };
+	}
+	if (end_open(net, conn, 0, fd, !listener->listen.tcp) == -1) {
+		timers_release(&net->loop, CONN_TIMERS);
+		free(conn);
+		return -1;
+	}
+	conn->end[0].connected = true;
+	conn->ordinal = ++listener->ordinals[listener->link == NULL ? caller :
+	    0];
+	conn->redial.fire = on_redial_timer;
+	conn->redial.arg = conn;
+	for (unsigned int side = 0; side < 2; side++) {
+		conn->flow[side].conn = conn;
+		conn->flow[side].side = side;
+		conn->flow[side].task.run = conn->flow[side].timer.fire =
 		    flow_pump_callback;
-		c->flow[s].task.arg = c->flow[s].timer.arg = &c->flow[s];
-		flow_attach(&c->flow[s], s == 0 ? l : back);
+		conn->flow[side].task.arg = conn->flow[side].timer.arg =
+		    &conn->flow[side];
+		flow_attach(&conn->flow[side], side == 0 ? link : back);
 	}
-	if ((c->next = n->proxy->conns) != NULL)
-		c->next->prev = c;
-	n->proxy->conns = c;
-	n->conns_cnt++;
-	l->opened++;
-	if (p->link == NULL && who == NODE_UNKNOWN)
-		note_unknown(c, unreadable);
-	conn_select_faults(c);
-	conn_dial(c);
+	if ((conn->next = net->proxy->conns) != NULL)
+		conn->next->prev = conn;
+	net->proxy->conns = conn;
+	net->conns_cnt++;
+	link->opened++;
+	if (listener->link == NULL && caller == NODE_UNKNOWN)
+		log_unknown_caller(conn, unreadable);
+	conn_select_faults(conn);
+	conn_dial(conn);
 	return 0;
 }
 
-/* Move a connection to the node it turned out to be of. */
 void
-conn_move_to_link(struct conn *c, struct link *l)
+conn_move_to_link(struct conn *conn, struct link *link)
 {
-	struct link *back = link_get(c->net, l->to->index, l->from->index);
+	struct link *back = link_get(conn->net, link->to->index,
+	    link->from->index);
 	enum netctl_frame frame;
 	int64_t memory;
 	bool whole = true;
 
 	if (back == NULL)
 		return;
-	c->ordinal = ++c->listener->ordinals[l->from->index];
-	for (unsigned int s = 0; s < 2; s++) {
-		frame = c->flow[s].link->frame;
-		memory = (int64_t)c->flow[s].buffered;
-		flow_count_memory(&c->flow[s], -memory);
-		rate_cancel_request(&c->flow[s]);
-		flow_detach(&c->flow[s]);
-		flow_attach(&c->flow[s], s == 0 ? l : back);
-		flow_count_memory(&c->flow[s], memory);
-		c->flow[s].hit = 0;
-		c->flow[s].held_to = 0;
-		if (c->flow[s].link->frame != frame)
-			whole &= flow_reframe(&c->flow[s]) == 0;
+	conn->ordinal = ++conn->listener->ordinals[link->from->index];
+	for (unsigned int side = 0; side < 2; side++) {
+		frame = conn->flow[side].link->frame;
+		memory = (int64_t)conn->flow[side].buffered;
+		flow_count_memory(&conn->flow[side], -memory);
+		rate_cancel_request(&conn->flow[side]);
+		flow_detach(&conn->flow[side]);
+		flow_attach(&conn->flow[side], side == 0 ? link : back);
+		flow_count_memory(&conn->flow[side], memory);
+		conn->flow[side].hit = 0;
+		conn->flow[side].held_to = 0;
+		if (conn->flow[side].link->frame != frame)
+			whole &= flow_reframe(&conn->flow[side]) == 0;
 	}
-	c->link->opened--;
-	c->link = l;
-	l->opened++;
-	c->deferred = false;		/* not on this link, so far */
-	conn_select_faults(c);
-	for (unsigned int s = 0; s < 2; s++)
-		if (c->flow[s].blocked)
-			flow_hold(&c->flow[s]);
+	conn->link->opened--;
+	conn->link = link;
+	link->opened++;
+	conn->deferred = false;		/* The new link has not held it yet. */
+	conn_select_faults(conn);
+	for (unsigned int side = 0; side < 2; side++)
+		if (conn->flow[side].blocked)
+			flow_hold(&conn->flow[side]);
 	/* Bytes that a fault of the old link has thrown away stay missing. */
-	if (conn_find_block_mode(c) >= (int)NETCTL_MODE_RESET)
-		conn_refuse(c);
-	else if (!whole || (c->flow[0].lost_bytes && !c->flow[0].blocked) ||
-	    (c->flow[1].lost_bytes && !c->flow[1].blocked))
-		(void)conn_reset(c);
-	else if (!c->end[1].connected)
-		conn_dial(c);
+	if (conn_find_block_mode(conn) >= (int)NETCTL_MODE_RESET)
+		conn_refuse(conn);
+	else if (!whole ||
+	    (conn->flow[0].lost_bytes && !conn->flow[0].blocked) ||
+	    (conn->flow[1].lost_bytes && !conn->flow[1].blocked))
+		(void)conn_reset(conn);
+	else if (!conn->end[1].connected)
+		conn_dial(conn);
 	else
-		conn_pump(c);
+		conn_pump(conn);
 }

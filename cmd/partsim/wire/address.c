@@ -1,4 +1,7 @@
-/* address: tcp:127.0.0.1:7001 and unix:path, read and written. */
+/*
+ * address: parse, format and compare addresses, such as tcp:127.0.0.1:7001 and
+ * unix:path.
+ */
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -10,10 +13,10 @@
 #include "lib/base/num.h"
 
 static int
-inet_parse(char *host, const char *port_text, struct address *a)
+parse_ip_address(char *host, const char *port_text, struct address *address)
 {
-	struct sockaddr_in *in = (struct sockaddr_in *)&a->sa;
-	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&a->sa;
+	struct sockaddr_in *in = (struct sockaddr_in *)&address->sa;
+	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&address->sa;
 	size_t len = strlen(host);
 	uint64_t port;
 
@@ -24,7 +27,7 @@ inet_parse(char *host, const char *port_text, struct address *a)
 	if (inet_pton(AF_INET, host, &in->sin_addr) == 1) {
 		in->sin_family = AF_INET;
 		in->sin_port = htons((uint16_t)port);
-		a->sa_len = sizeof(*in);
+		address->sa_len = sizeof(*in);
 		return 0;
 	}
 	if (len > 2 && host[0] == '[' && host[len - 1] == ']') {
@@ -34,7 +37,7 @@ inet_parse(char *host, const char *port_text, struct address *a)
 	if (inet_pton(AF_INET6, host, &in6->sin6_addr) == 1) {
 		in6->sin6_family = AF_INET6;
 		in6->sin6_port = htons((uint16_t)port);
-		a->sa_len = sizeof(*in6);
+		address->sa_len = sizeof(*in6);
 		return 0;
 	}
 	errno = EINVAL;
@@ -42,23 +45,23 @@ inet_parse(char *host, const char *port_text, struct address *a)
 }
 
 int
-address_parse(const char *text, struct address *a)
+address_parse(const char *text, struct address *address)
 {
 	char host[64];
 	const char *colon;
 
-	memset(a, 0, sizeof(*a));
+	memset(address, 0, sizeof(*address));
 	if (strncmp(text, "unix:", 5) == 0 && text[5] != '\0')
-		return (a->path = strdup(text + 5)) == NULL ? -1 : 0;
+		return (address->path = strdup(text + 5)) == NULL ? -1 : 0;
 	if (strncmp(text, "tcp:", 4) == 0) {
-		a->tcp = true;
+		address->tcp = true;
 		text += 4;
 		colon = strrchr(text, ':');
 		if (colon != NULL && colon != text &&
 		    (size_t)(colon - text) < sizeof(host)) {
 			memcpy(host, text, (size_t)(colon - text));
 			host[colon - text] = '\0';
-			return inet_parse(host, colon + 1, a);
+			return parse_ip_address(host, colon + 1, address);
 		}
 	}
 	errno = EINVAL;
@@ -66,36 +69,37 @@ address_parse(const char *text, struct address *a)
 }
 
 int
-address_format(const struct address *a, char *buf, size_t len)
+address_format(const struct address *address, char *buf, size_t len)
 {
-	const struct sockaddr_in *in = (const void *)&a->sa;
-	const struct sockaddr_in6 *in6 = (const void *)&a->sa;
+	const struct sockaddr_in *in = (const void *)&address->sa;
+	const struct sockaddr_in6 *in6 = (const void *)&address->sa;
 	char host[INET6_ADDRSTRLEN] = "?";
-	bool six = a->sa.ss_family == AF_INET6;
-	int n;
+	bool is_ipv6 = address->sa.ss_family == AF_INET6;
+	int written;
 
-	if (!a->tcp) {
-		n = snprintf(buf, len, "unix:%s", a->path);
+	if (!address->tcp) {
+		written = snprintf(buf, len, "unix:%s", address->path);
 	} else {
-		(void)inet_ntop(a->sa.ss_family, six ?
+		(void)inet_ntop(address->sa.ss_family, is_ipv6 ?
 		    (const void *)&in6->sin6_addr : &in->sin_addr, host,
 		    sizeof(host));
-		n = snprintf(buf, len, six ? "tcp:[%s]:%u" : "tcp:%s:%u", host,
-		    ntohs(six ? in6->sin6_port : in->sin_port));
+		written = snprintf(buf, len, is_ipv6 ? "tcp:[%s]:%u" :
+		    "tcp:%s:%u", host,
+		    ntohs(is_ipv6 ? in6->sin6_port : in->sin_port));
 	}
-	return n < 0 || (size_t)n >= len ? -1 : 0;
+	return written < 0 || (size_t)written >= len ? -1 : 0;
 }
 
-/* One form for both families: IPv4 is mapped into IPv6. */
+/* Return the address as IPv6, so that both families can be compared. */
 static struct sockaddr_in6
-mapped(const struct address *a)
+map_to_ipv6(const struct address *address)
 {
 	struct sockaddr_in6 in6;
 	struct sockaddr_in in;
 
-	memcpy(&in6, &a->sa, sizeof(in6));
-	if (a->sa.ss_family == AF_INET) {
-		memcpy(&in, &a->sa, sizeof(in));
+	memcpy(&in6, &address->sa, sizeof(in6));
+	if (address->sa.ss_family == AF_INET) {
+		memcpy(&in, &address->sa, sizeof(in));
 		in6 = (struct sockaddr_in6){ .sin6_port = in.sin_port };
 		in6.sin6_addr.s6_addr32[2] = htonl(0xffff);
 		in6.sin6_addr.s6_addr32[3] = in.sin_addr.s_addr;
@@ -104,7 +108,7 @@ mapped(const struct address *a)
 }
 
 static bool
-is_any(const struct in6_addr *host)
+is_wildcard(const struct in6_addr *host)
 {
 	return IN6_IS_ADDR_UNSPECIFIED(host) ||
 	    (IN6_IS_ADDR_V4MAPPED(host) && host->s6_addr32[3] == 0);
@@ -112,42 +116,46 @@ is_any(const struct in6_addr *host)
 
 /* Only an address of this machine can be bound. */
 static bool
-is_here(const struct address *a)
+is_local_address(const struct address *address)
 {
 	struct sockaddr_in6 sa;
-	bool here;
+	bool is_local;
 	int fd;
 
-	if ((fd = socket(a->sa.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
+	if ((fd = socket(address->sa.ss_family, SOCK_STREAM | SOCK_CLOEXEC,
+	    0)) == -1)
 		return false;
-	memcpy(&sa, &a->sa, sizeof(sa));
-	sa.sin6_port = 0;		/* sin_port is at the same place */
-	here = bind(fd, (struct sockaddr *)&sa, a->sa_len) == 0;
+	memcpy(&sa, &address->sa, sizeof(sa));
+	sa.sin6_port = 0;		/* sin_port has the same offset. */
+	is_local = bind(fd, (struct sockaddr *)&sa, address->sa_len) == 0;
 	close(fd);
-	return here;
+	return is_local;
 }
 
 bool
 address_reaches(const struct address *to, const struct address *listen)
 {
-	struct sockaddr_in6 x = mapped(to), y = mapped(listen);
-	bool four = IN6_IS_ADDR_V4MAPPED(&x.sin6_addr);
+	struct sockaddr_in6 target = map_to_ipv6(to),
+	    bound = map_to_ipv6(listen);
+	bool is_ipv4 = IN6_IS_ADDR_V4MAPPED(&target.sin6_addr);
 
-	if (x.sin6_port != y.sin6_port)
+	if (target.sin6_port != bound.sin6_port)
 		return false;
-	if (is_any(&y.sin6_addr))
-		return (four || !IN6_IS_ADDR_V4MAPPED(&y.sin6_addr)) &&
-		    is_here(to);
-	if (is_any(&x.sin6_addr))	/* which calls the loopback address */
-		x.sin6_addr.s6_addr32[3] = htonl(four ? INADDR_LOOPBACK : 1);
-	return IN6_ARE_ADDR_EQUAL(&x.sin6_addr, &y.sin6_addr);
+	if (is_wildcard(&bound.sin6_addr))
+		return (is_ipv4 || !IN6_IS_ADDR_V4MAPPED(&bound.sin6_addr)) &&
+		    is_local_address(to);
+	/* A connection to the wildcard address goes to loopback. */
+	if (is_wildcard(&target.sin6_addr))
+		target.sin6_addr.s6_addr32[3] = htonl(is_ipv4 ?
+		    INADDR_LOOPBACK : 1);
+	return IN6_ARE_ADDR_EQUAL(&target.sin6_addr, &bound.sin6_addr);
 }
 
 void
-address_release(struct address *a)
+address_release(struct address *address)
 {
-	free(a->path);
-	a->path = NULL;
+	free(address->path);
+	address->path = NULL;
 }
 
 void

@@ -1,4 +1,4 @@
-/* close: how a connection ends.  It is freed at the end of the turn. */
+/* close: close or reset a connection.  It is freed at the end of the turn. */
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,122 +9,126 @@
 #define LINGER_NS	(5 * NUM_NS_PER_S)
 
 static void
-conn_end(struct conn *c)
+tear_down_connection(struct conn *conn)
 {
-	struct net *n = c->net;
+	struct net *net = conn->net;
 
-	c->gone = true;
-	timer_disarm(&n->loop, &c->redial);
-	for (unsigned int s = 0; s < 2; s++) {
-		flow_release(&c->flow[s]);
-		if (!c->lingers)
-			flow_detach(&c->flow[s]);
-		if (c->end[s].fd != -1)
-			close(c->end[s].fd);
-		c->end[s].fd = -1;
+	conn->gone = true;
+	timer_disarm(&net->loop, &conn->redial);
+	for (unsigned int side = 0; side < 2; side++) {
+		flow_release(&conn->flow[side]);
+		if (!conn->lingers)
+			flow_detach(&conn->flow[side]);
+		if (conn->end[side].fd != -1)
+			close(conn->end[side].fd);
+		conn->end[side].fd = -1;
 	}
-	if (c->prev != NULL)
-		c->prev->next = c->next;
+	if (conn->prev != NULL)
+		conn->prev->next = conn->next;
 	else
-		n->proxy->conns = c->next;
-	if (c->next != NULL)
-		c->next->prev = c->prev;
-	n->conns_cnt--;
-	timers_release(&n->loop, CONN_TIMERS);
-	c->dead_next = n->proxy->dead;
-	n->proxy->dead = c;
+		net->proxy->conns = conn->next;
+	if (conn->next != NULL)
+		conn->next->prev = conn->prev;
+	net->conns_cnt--;
+	timers_release(&net->loop, CONN_TIMERS);
+	conn->dead_next = net->proxy->dead;
+	net->proxy->dead = conn;
 }
 
 void
-conn_close(struct conn *c)
+conn_close(struct conn *conn)
 {
-	if (c->gone)
+	if (conn->gone)
 		return;
-	end_discard_input(c->net, &c->end[0]);
-	end_discard_input(c->net, &c->end[1]);
-	conn_end(c);
+	end_discard_input(conn->net, &conn->end[0]);
+	end_discard_input(conn->net, &conn->end[1]);
+	tear_down_connection(conn);
 }
 
 bool
-conn_reset(struct conn *c)
+conn_reset(struct conn *conn)
 {
-	bool all;
+	bool both_see_reset;
 
-	if (c->gone)
+	if (conn->gone)
 		return false;
-	all = end_prepare_reset(&c->end[0]);
-	all &= end_prepare_reset(&c->end[1]);
-	c->link->resets++;
-	trace_add_event(c->net, TRACE_RESET, flow_route(&c->flow[0]),
-	    c->net->loop.now_ns, 0);
-	conn_end(c);
-	return all;
+	both_see_reset = end_prepare_reset(&conn->end[0]);
+	both_see_reset &= end_prepare_reset(&conn->end[1]);
+	conn->link->resets++;
+	trace_add_event(conn->net, TRACE_RESET, flow_route(&conn->flow[0]),
+	    conn->net->loop.now_ns, 0);
+	tear_down_connection(conn);
+	return both_see_reset;
 }
 
 static void
-linger_over(struct net *n, void *arg)
+on_linger_timeout(struct net *net, void *arg)
 {
-	struct conn *c = arg;
+	struct conn *conn = arg;
 
-	if (end_count_unacked(&c->end[0]) > 0 ||
-	    end_count_unacked(&c->end[1]) > 0)
-		timer_arm(&n->loop, &c->redial, n->loop.now_ns + LINGER_NS);
+	if (end_count_unacked(&conn->end[0]) > 0 ||
+	    end_count_unacked(&conn->end[1]) > 0)
+		timer_arm(&net->loop, &conn->redial,
+		    net->loop.now_ns + LINGER_NS);
 	else
-		conn_close(c);
+		conn_close(conn);
 }
 
 /*
- * Both peers have got an end of file, which one of them has not sent.  To close
- * now would reset it when it talks on, and take away what it has not read yet.
- * No fault and no count knows the connection any more.
+ * A fault has sent an end of file on behalf of a peer that may still be
+ * writing.  Closing now would reset that peer, and discard what it has not read
+ * yet.  The connection leaves its links, so faults and their counters ignore
+ * it.
  */
 void
-conn_linger(struct conn *c)
+conn_linger(struct conn *conn)
 {
-	if (c->lingers)
+	if (conn->lingers)
 		return;
-	c->lingers = true;
-	flow_detach(&c->flow[0]);
-	flow_detach(&c->flow[1]);
-	c->redial.fire = linger_over;
-	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LINGER_NS);
+	conn->lingers = true;
+	flow_detach(&conn->flow[0]);
+	flow_detach(&conn->flow[1]);
+	conn->redial.fire = on_linger_timeout;
+	timer_arm(&conn->net->loop, &conn->redial,
+	    conn->net->loop.now_ns + LINGER_NS);
 }
 
 /* Has the stream begun, and would its reader still take more of it? */
 static bool
-is_unfinished(const struct flow *d)
+is_unfinished(const struct flow *flow)
 {
-	return d->in > 0 && !d->end_sent && !d->conn->end[!d->side].dead;
+	return flow->in > 0 && !flow->end_sent &&
+	    !flow->conn->end[!flow->side].dead;
 }
 
 void
-conn_abandon(struct conn *c)
+conn_abandon(struct conn *conn)
 {
-	c->net->cut_short += is_unfinished(&c->flow[0]) +
-	    is_unfinished(&c->flow[1]);
-	for (unsigned int s = 0; s < 2; s++)
-		if (c->flow[!s].end_sent)
-			end_discard_input(c->net, &c->end[s]);
+	conn->net->cut_short += is_unfinished(&conn->flow[0]) +
+	    is_unfinished(&conn->flow[1]);
+	for (unsigned int side = 0; side < 2; side++)
+		if (conn->flow[!side].end_sent)
+			end_discard_input(conn->net, &conn->end[side]);
 		else
-			(void)end_prepare_reset(&c->end[s]);
-	conn_end(c);
+			(void)end_prepare_reset(&conn->end[side]);
+	tear_down_connection(conn);
 }
 
 void
-conn_free_closed(struct net *n)
+conn_free_closed(struct net *net)
 {
-	struct conn *c;
+	struct conn *conn;
 
-	while ((c = n->proxy->dead) != NULL) {
-		n->proxy->dead = c->dead_next;
-		free(c);
+	while ((conn = net->proxy->dead) != NULL) {
+		net->proxy->dead = conn->dead_next;
+		free(conn);
 	}
 }
 
 void
-conn_free_all(struct net *n)
+conn_free_all(struct net *net)
 {
-	while (n->proxy->conns != NULL)
-		conn_abandon(n->proxy->conns);
-	conn_free_closed(n);
+	while (net->proxy->conns != NULL)
+		conn_abandon(net->proxy->conns);
+	conn_free_closed(net);
 }

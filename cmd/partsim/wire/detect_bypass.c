@@ -1,8 +1,9 @@
 /*
- * detect_bypass: connections between registered nodes that go past the proxy.
- * The descriptors of their processes tell which sockets are theirs, and
- * sock_diag(7) which of these are the two ends of one connection.  A connection
- * that cannot be examined goes unreported.
+ * detect_bypass: find connections between nodes that go past the proxy.
+ *
+ * /proc/PID/fd shows which sockets belong to a node, and sock_diag(7) shows
+ * which two of them are connected.  A connection that cannot be examined goes
+ * unreported.
  */
 
 #include <err.h>
@@ -17,138 +18,152 @@
 #include "lib/base/array.h"
 #include "lib/proc/proc.h"
 
-#define SOCKET_LINK	"socket:["	/* in /proc/PID/fd, before the inode */
+/* In /proc/PID/fd, the inode follows this text. */
+#define SOCKET_LINK	"socket:["
 
 /* A TCP socket has an address as in IPv6 and a port; a Unix one, its inode. */
-struct name {
+struct endpoint {
 	uint32_t address[4], port;
 	uint32_t unix_inode;
 };
 
-struct owned {
+struct node_socket {
 	uint64_t inode;
 	unsigned int node;
 	bool connected;
-	struct name self, peer;
+	struct endpoint self, peer;
 };
 
-struct census {
-	struct owned *all;
+struct socket_list {
+	struct node_socket *all;
 	size_t cnt, cap;
-	unsigned int node;	/* Its sockets are being collected. */
+	unsigned int node;	/* The node that is being examined. */
 };
 
 static int
-by_inode(const void *a, const void *b)
+compare_inodes(const void *a, const void *b)
 {
-	const struct owned *x = a, *y = b;
+	const struct node_socket *x = a, *y = b;
 
 	return (x->inode > y->inode) - (x->inode < y->inode);
 }
 
 static int
-by_names(const void *a, const void *b)
+compare_endpoints(const void *a, const void *b)
 {
-	const struct owned *x = a, *y = b;
-	int c = memcmp(&x->self, &y->self, sizeof(x->self));
+	const struct node_socket *x = a, *y = b;
+	int order = memcmp(&x->self, &y->self, sizeof(x->self));
 
-	return c != 0 ? c : memcmp(&x->peer, &y->peer, sizeof(x->peer));
+	return order != 0 ? order : memcmp(&x->peer, &y->peer, sizeof(x->peer));
 }
 
 static bool
-add_socket(void *census, int fd, const char *target)
+add_socket(void *arg, int fd, const char *target)
 {
-	struct census *c = census;
+	struct socket_list *list = arg;
 	uint64_t inode;
 
 	(void)fd;
 	if (strncmp(target, SOCKET_LINK, strlen(SOCKET_LINK)) != 0)
 		return true;
-	if (array_room(&c->all, c->cnt, &c->cap, sizeof(*c->all)) == -1)
+	if (array_room(&list->all, list->cnt, &list->cap,
+	    sizeof(*list->all)) == -1)
 		return false;
 	inode = strtoull(target + strlen(SOCKET_LINK), NULL, 10);
-	c->all[c->cnt++] = (struct owned){ .inode = inode, .node = c->node };
+	list->all[list->cnt++] = (struct node_socket){ .inode = inode,
+	    .node = list->node };
 	return true;
 }
 
-/* Add the sockets of a process and its descendants, which may include us. */
+/*
+ * Add the sockets of a process and its descendants, except for partsim itself.
+ */
 static void
-collect(const struct net *n, struct census *c, pid_t pid, unsigned int node)
+collect_sockets(const struct net *net, struct socket_list *list, pid_t pid,
+    unsigned int node)
 {
 	struct proc_list children;
 
 	if (pid == getpid())
 		return;
-	c->node = node;
-	(void)proc_each_fd(pid, add_socket, c);
+	list->node = node;
+	(void)proc_each_fd(pid, add_socket, list);
 	(void)proc_list_children(pid, &children);
 	for (size_t i = 0; i < children.cnt; i++)
-		if (find_registered_node(n, children.pids[i]) == NODE_UNKNOWN)
-			collect(n, c, children.pids[i], node);
+		if (find_registered_node(net, children.pids[i]) == NODE_UNKNOWN)
+			collect_sockets(net, list, children.pids[i], node);
 	free(children.pids);
 }
 
 static void
-note_names(struct census *c, uint32_t inode, struct name self, struct name peer)
+set_endpoints(struct socket_list *list, uint32_t inode, struct endpoint self,
+    struct endpoint peer)
 {
-	const struct owned key = { .inode = inode };
-	struct owned *o = bsearch(&key, c->all, c->cnt, sizeof(key), by_inode);
+	const struct node_socket key = { .inode = inode };
+	struct node_socket *socket = bsearch(&key, list->all, list->cnt,
+	    sizeof(key), compare_inodes);
 
-	if (o != NULL)
-		*o = (struct owned){ inode, o->node, true, self, peer };
+	if (socket != NULL)
+		*socket = (struct node_socket){ inode, socket->node, true, self,
+		    peer };
 }
 
-static struct name
-tcp_name(int family, const uint32_t a[4], uint16_t port)
+static struct endpoint
+make_tcp_endpoint(int family, const uint32_t a[4], uint16_t port)
 {
 	return family == AF_INET ?
-	    (struct name){ { 0, 0, htonl(0xffff), a[0] }, port, 0 } :
-	    (struct name){ { a[0], a[1], a[2], a[3] }, port, 0 };
+	    (struct endpoint){ { 0, 0, htonl(0xffff), a[0] }, port, 0 } :
+	    (struct endpoint){ { a[0], a[1], a[2], a[3] }, port, 0 };
 }
 
 static enum diag_step
-note_tcp(void *census, const struct inet_diag_msg *s)
+note_tcp(void *arg, const struct inet_diag_msg *socket)
 {
-	note_names(census, s->idiag_inode,
-	    tcp_name(s->idiag_family, s->id.idiag_src, s->id.idiag_sport),
-	    tcp_name(s->idiag_family, s->id.idiag_dst, s->id.idiag_dport));
+	set_endpoints(arg, socket->idiag_inode,
+	    make_tcp_endpoint(socket->idiag_family, socket->id.idiag_src,
+	    socket->id.idiag_sport), make_tcp_endpoint(socket->idiag_family,
+	    socket->id.idiag_dst, socket->id.idiag_dport));
 	return DIAG_CONTINUE;
 }
 
 static void
-note_unix(void *census, const struct diag_unix *socket)
+note_unix(void *arg, const struct diag_unix *socket)
 {
-	const struct name self = { .unix_inode = socket->inode };
-	const struct name peer = { .unix_inode = socket->peer_inode };
+	const struct endpoint self = { .unix_inode = socket->inode };
+	const struct endpoint peer = { .unix_inode = socket->peer_inode };
 
-	note_names(census, socket->inode, self, peer);
+	set_endpoints(arg, socket->inode, self, peer);
 }
 
-/* The sockets of the nodes, by their names; none unless two nodes have some. */
+/*
+ * List the nodes' sockets, sorted by their endpoints.  The list is empty unless
+ * at least two nodes have sockets.
+ */
 static void
-take_census(const struct net *n, struct census *c)
+list_node_sockets(const struct net *net, struct socket_list *list)
 {
 	const uint32_t states = ~(1U << TCP_LISTEN | 1U << TCP_TIME_WAIT);
 
-	for (unsigned int i = 1; i < n->nodes_cnt; i++)
-		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++)
-			if (process_is_alive(&n->nodes[i]->proxy->procs[k]))
-				collect(n, c,
-				    n->nodes[i]->proxy->procs[k].pid, i);
-	if (c->cnt == 0 || c->all[0].node == c->all[c->cnt - 1].node) {
-		c->cnt = 0;
+	for (unsigned int i = 1; i < net->nodes_cnt; i++)
+		for (size_t k = 0; k < net->nodes[i]->proxy->procs_cnt; k++)
+			if (process_is_alive(&net->nodes[i]->proxy->procs[k]))
+				collect_sockets(net, list,
+				    net->nodes[i]->proxy->procs[k].pid, i);
+	if (list->cnt == 0 ||
+	    list->all[0].node == list->all[list->cnt - 1].node) {
+		list->cnt = 0;
 		return;
 	}
-	qsort(c->all, c->cnt, sizeof(*c->all), by_inode);
-	(void)diag_each_unix(note_unix, c);
-	(void)diag_each_tcp(AF_INET, states, note_tcp, c);
-	(void)diag_each_tcp(AF_INET6, states, note_tcp, c);
-	qsort(c->all, c->cnt, sizeof(*c->all), by_names);
+	qsort(list->all, list->cnt, sizeof(*list->all), compare_inodes);
+	(void)diag_each_unix(note_unix, list);
+	(void)diag_each_tcp(AF_INET, states, note_tcp, list);
+	(void)diag_each_tcp(AF_INET6, states, note_tcp, list);
+	qsort(list->all, list->cnt, sizeof(*list->all), compare_endpoints);
 }
 
 /* Hosts would not help against a Unix connection: it bypasses them too. */
 static const char *
-choose_advice(const struct owned *socket)
+choose_advice(const struct node_socket *socket)
 {
 	if (socket->self.unix_inode == 0)
 		return "use --hosts";
@@ -156,48 +171,54 @@ choose_advice(const struct owned *socket)
 }
 
 unsigned int
-count_direct_connections(struct net *n)
+count_direct_connections(struct net *net)
 {
 	unsigned int found[NETCTL_NODES_MAX + 1][NETCTL_NODES_MAX + 1] = { { 0 } };
 	unsigned int ends = 0;
-	const struct owned *other;
+	const struct node_socket *other;
 	const char *advice = NULL;
-	struct census c = { 0 };
-	struct link *l;
+	struct socket_list list = { 0 };
+	struct link *link;
 
-	take_census(n, &c);
-	for (size_t i = 0; i < c.cnt; i++) {
-		const struct owned *o = &c.all[i];
-		const struct owned key = { .self = o->peer, .peer = o->self };
+	list_node_sockets(net, &list);
+	for (size_t i = 0; i < list.cnt; i++) {
+		const struct node_socket *socket = &list.all[i];
+		const struct node_socket key = { .self = socket->peer,
+		    .peer = socket->self };
 
-		other = bsearch(&key, c.all, c.cnt, sizeof(key), by_names);
-		if (!o->connected || other == NULL)
+		other = bsearch(&key, list.all, list.cnt, sizeof(key),
+		    compare_endpoints);
+		if (!socket->connected || other == NULL)
 			continue;
-		found[o->node][other->node]++;
-		l = n->links[o->node][other->node];
-		if (l != NULL)
-			l->direct_advice = choose_advice(o);
+		found[socket->node][other->node]++;
+		link = net->links[socket->node][other->node];
+		if (link != NULL)
+			link->direct_advice = choose_advice(socket);
 	}
-	free(c.all);
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		for (size_t j = 1; j < n->nodes_cnt; j++) {
-			if (i == j || (l = n->links[i][j]) == NULL)
+	free(list.all);
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		for (size_t j = 1; j < net->nodes_cnt; j++) {
+			if (i == j || (link = net->links[i][j]) == NULL)
 				continue;
-			if (i < j && found[i][j] > l->direct)
-				log_note(n, "direct", "%s %s direct=%u: these "
-				    "connections bypass the net and its faults; "
-				    "%s", l->from->name, l->to->name,
-				    found[i][j], l->direct_advice);
-			l->direct = found[i][j];
-			ends += l->direct;
-			if (l->direct > 0)
-				advice = l->direct_advice;
+			if (i < j && found[i][j] > link->direct)
+				log_note(net, "direct", "%s %s direct=%u: "
+				    "these connections bypass the net and its "
+				    "faults; %s", link->from->name,
+				    link->to->name, found[i][j],
+				    link->direct_advice);
+			link->direct = found[i][j];
+			ends += link->direct;
+			if (link->direct > 0)
+				advice = link->direct_advice;
 		}
-	/* Nobody reads the answers to a scenario, or with -q. */
-	if (advice != NULL && !n->warned_direct) {
+	/*
+	 * Warn on standard error too: the answers are not shown in a scenario,
+	 * or with -q.
+	 */
+	if (advice != NULL && !net->warned_direct) {
 		warnx("direct connections between nodes bypass the net and its "
 		    "faults; %s", advice);
-		n->warned_direct = true;
+		net->warned_direct = true;
 	}
 	return ends / 2;
 }

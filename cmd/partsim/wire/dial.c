@@ -1,6 +1,6 @@
 /*
- * dial: calling the destination, when nothing is in the way from the caller to
- * it.
+ * dial: connect to the target once no fault blocks the way, and handle the
+ * events of a connection's sockets.
  */
 
 #include <sys/epoll.h>
@@ -15,33 +15,33 @@
 #include "lib/base/num.h"
 #include "lib/os/sock.h"
 
-#define REDIAL_NS	(2 * NUM_NS_PER_MS)	/* a full backlog */
-#define REDIALS_MAX	5			/* doublings of that */
-#define LOOK_NS		(500 * NUM_NS_PER_MS)	/* is the caller still there? */
+/* The first wait after the target's backlog was full. */
+#define REDIAL_NS	(2 * NUM_NS_PER_MS)
+/* The wait doubles this often. */
+#define REDIALS_MAX	5
+/* The interval for checking that a held caller is still there. */
+#define CALLER_POLL_NS	(500 * NUM_NS_PER_MS)
 
 void
-conn_pump(struct conn *c)
+conn_pump(struct conn *conn)
 {
-	if (!c->gone)
-		flow_pump(&c->flow[0]);
-	if (!c->gone)
-		flow_pump(&c->flow[1]);
+	if (!conn->gone)
+		flow_pump(&conn->flow[0]);
+	if (!conn->gone)
+		flow_pump(&conn->flow[1]);
 }
 
-/*
- * What keeps the caller from its destination: -1 nothing, else the mode.  Where
- * answers would be reset there is nothing to open either.
- */
+/* A fault that resets the opposite direction blocks the connection too. */
 int
-conn_find_block_mode(const struct conn *c)
+conn_find_block_mode(const struct conn *conn)
 {
-	const struct flow *d = &c->flow[0], *back = &c->flow[1];
-	const struct fault *f = &d->link->fault[FAULT_CONNECT];
-	int mode = d->blocked ? (int)d->mode : -1;
+	const struct flow *flow = &conn->flow[0], *back = &conn->flow[1];
+	const struct fault *fault = &flow->link->fault[FAULT_CONNECT];
+	int mode = flow->blocked ? (int)flow->mode : -1;
 
-	if ((d->hit & FAULT_BIT(FAULT_CONNECT)) && !c->end[1].connected &&
-	    (int)f->mode > mode)
-		mode = (int)f->mode;
+	if ((flow->hit & FAULT_BIT(FAULT_CONNECT)) && !conn->end[1].connected &&
+	    (int)fault->mode > mode)
+		mode = (int)fault->mode;
 	if (back->blocked && back->mode >= NETCTL_MODE_RESET &&
 	    (int)back->mode > mode)
 		mode = (int)back->mode;
@@ -49,32 +49,33 @@ conn_find_block_mode(const struct conn *c)
 }
 
 static void
-connect_effect(struct conn *c)
+count_blocked_attempt(struct conn *conn)
 {
-	struct flow *d = &c->flow[0], *back = &c->flow[1];
+	struct flow *flow = &conn->flow[0], *back = &conn->flow[1];
 
-	for (int k = 0; k <= FAULT_CONNECT; k++) {
-		if (d->hit & FAULT_BIT(k))
-			fault_count_effect(c->net, d->link, (enum fault_kind)k);
-		if ((back->hit & FAULT_BIT(k)) &&
+	for (int kind = 0; kind <= FAULT_CONNECT; kind++) {
+		if (flow->hit & FAULT_BIT(kind))
+			fault_count_effect(conn->net, flow->link,
+			    (enum fault_kind)kind);
+		if ((back->hit & FAULT_BIT(kind)) &&
 		    back->mode >= NETCTL_MODE_RESET)
-			fault_count_effect(c->net, back->link,
-			    (enum fault_kind)k);
+			fault_count_effect(conn->net, back->link,
+			    (enum fault_kind)kind);
 	}
 }
 
 void
-conn_refuse(struct conn *c)
+conn_refuse(struct conn *conn)
 {
-	connect_effect(c);
-	c->link->refused++;
-	(void)conn_reset(c);
+	count_blocked_attempt(conn);
+	conn->link->refused++;
+	(void)conn_reset(conn);
 }
 
 static int
-dial(struct conn *c)
+start_connect(struct conn *conn)
 {
-	const struct address *to = &c->listener->to;
+	const struct address *to = &conn->listener->to;
 	int fd, saved;
 
 	if (!to->tcp)
@@ -93,36 +94,39 @@ dial(struct conn *c)
 	return fd;
 }
 
-/* Whether its destination answers: told when that changes, and in status. */
+/* Remember for the status whether the target answers, and log each change. */
 static void
-port_told(struct net *n, struct listener *p, int error)
+record_target_state(struct net *net, struct listener *listener, int error)
 {
 	char text[256];
 
-	if (p->down == error)
+	if (listener->down == error)
 		return;
-	p->down = error;
-	if (address_format(&p->to, text, sizeof(text)) == -1)
+	listener->down = error;
+	if (address_format(&listener->to, text, sizeof(text)) == -1)
 		(void)strlcpy(text, "its address", sizeof(text));
 	if (error == 0)
-		log_note(n, "answers", "%s answers again at %s",
-		    p->node->name, text);
+		log_note(net, "answers", "%s answers again at %s",
+		    listener->node->name, text);
 	else
-		log_note(n, "down", "%s does not answer at %s: %s",
-		    p->node->name, text, strerror(error));
+		log_note(net, "down", "%s does not answer at %s: %s",
+		    listener->node->name, text, strerror(error));
 }
 
 static void
-got_through(struct conn *c)
+mark_connected(struct conn *conn)
 {
-	c->end[1].connected = true;
-	trace_add_event(c->net, TRACE_OPEN, flow_route(&c->flow[0]),
-	    c->net->loop.now_ns, 0);
+	conn->end[1].connected = true;
+	trace_add_event(conn->net, TRACE_OPEN, flow_route(&conn->flow[0]),
+	    conn->net->loop.now_ns, 0);
 }
 
-/* If nobody listens at a port, the kernel may choose it as the call's source. */
+/*
+ * If nobody listens on a port, the kernel may choose it as the source port, and
+ * so connect the socket to itself.
+ */
 static bool
-answers_itself(int fd)
+is_self_connected(int fd)
 {
 	struct sockaddr_storage self, peer;
 	socklen_t len = sizeof(self);
@@ -132,148 +136,156 @@ answers_itself(int fd)
 	    memcmp(&self, &peer, len) == 0;
 }
 
-/* The call has got through, or failed, or neither. */
+/* Check whether a non-blocking connect(2) has succeeded or failed yet. */
 static void
-conn_dialled(struct conn *c)
+check_connect_result(struct conn *conn)
 {
-	struct end *e = &c->end[1];
+	struct end *end = &conn->end[1];
 	struct tcp_info info = { 0 };
 	socklen_t len = sizeof(info);
 	int error = 0;
 
-	if (getsockopt(e->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	if (getsockopt(end->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
 	    info.tcpi_state == TCP_SYN_SENT)
 		return;
 	len = sizeof(error);
-	if (getsockopt(e->fd, SOL_SOCKET, SO_ERROR, &error, &len) == -1)
+	if (getsockopt(end->fd, SOL_SOCKET, SO_ERROR, &error, &len) == -1)
 		error = errno;
-	if (error == 0 && answers_itself(e->fd))
+	if (error == 0 && is_self_connected(end->fd))
 		error = ECONNREFUSED;
-	/* It got through, and has ended already; recv(2) will not tell how. */
+	/*
+	 * The target accepted, and has closed already.  Record how, because
+	 * recv(2) will not report the error again.
+	 */
 	if (error == ECONNRESET || error == EPIPE) {
-		e->dead = e->hangup = true;
-		e->reset = error == ECONNRESET;
+		end->dead = end->hangup = true;
+		end->reset = error == ECONNRESET;
 		error = 0;
 	}
-	port_told(c->net, c->listener, error);
+	record_target_state(conn->net, conn->listener, error);
 	if (error != 0)
-		(void)conn_reset(c);
+		(void)conn_reset(conn);
 	else
-		got_through(c);
+		mark_connected(conn);
 }
 
-/* A call under way must not arrive behind a fault that was set since. */
+/* A connection attempt in progress must not complete after a fault was set. */
 static void
-hang_up(struct conn *c)
+cancel_connect(struct conn *conn)
 {
-	struct end *e = &c->end[1];
+	struct end *end = &conn->end[1];
 
-	timer_disarm(&c->net->loop, &c->redial);
-	if (e->fd != -1)
-		conn_dialled(c);	/* it may have been there before */
-	if (c->gone || e->connected || e->fd == -1)
+	timer_disarm(&conn->net->loop, &conn->redial);
+	if (end->fd != -1)
+		/* The attempt may have succeeded already. */
+		check_connect_result(conn);
+	if (conn->gone || end->connected || end->fd == -1)
 		return;
-	close(e->fd);
-	e->fd = -1;
+	close(end->fd);
+	end->fd = -1;
 }
 
 /*
- * A caller that gives up while a fault holds its call has never called: its
- * connection must not turn up after healing.  A TCP caller that has sent
- * something may only have shut its side, so its bytes still count.  One that has
- * sent nothing waits as long as it has its socket.  If that cannot be seen, it
- * is reset: an end of file would pass for an empty answer.
+ * If a caller gives up while a fault holds its attempt, the connection must not
+ * reach the target after healing.
+ *
+ * A TCP caller that has sent data may only have shut down its side, so its
+ * bytes still count.  One that has sent nothing waits for as long as it has its
+ * socket.  If that cannot be checked, it is reset, because it would take an end
+ * of file for an empty answer.
  */
 static bool
-gave_up(struct conn *c, uint32_t events)
+has_caller_given_up(struct conn *conn, uint32_t events)
 {
-	const struct flow *d = &c->flow[0];
+	const struct flow *flow = &conn->flow[0];
 
-	if (c->end[1].connected || !c->deferred)
+	if (conn->end[1].connected || !conn->deferred)
 		return false;
-	if (c->end[0].local)
+	if (conn->end[0].local)
 		return events & EPOLLHUP;
-	if ((events & EPOLLERR) || !d->closed_in || d->in > 0)
+	if ((events & EPOLLERR) || !flow->closed_in || flow->in > 0)
 		return events & EPOLLERR;
-	/* To close a socket that was shut causes no event. */
-	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LOOK_NS);
-	return !peer_is_still_open(c->end[0].fd);
+	/* Poll, because closing a socket after shutdown(2) causes no event. */
+	timer_arm(&conn->net->loop, &conn->redial,
+	    conn->net->loop.now_ns + CALLER_POLL_NS);
+	return !peer_is_still_open(conn->end[0].fd);
 }
 
 void
-conn_handle_event(struct net *n, struct watch *w, uint32_t events)
+conn_handle_event(struct net *net, struct watch *watch, uint32_t events)
 {
-	struct conn *c = w->owner;
-	unsigned int side = w->side;
-	struct end *e = &c->end[side];
+	struct conn *conn = watch->owner;
+	unsigned int side = watch->side;
+	struct end *end = &conn->end[side];
 
-	(void)n;
-	if (c->gone || e->fd == -1)
+	(void)net;
+	if (conn->gone || end->fd == -1)
 		return;
-	if (gave_up(c, events)) {
-		conn_abandon(c);
+	if (has_caller_given_up(conn, events)) {
+		conn_abandon(conn);
 		return;
 	}
 	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
-		e->hangup = true;
+		end->hangup = true;
 	if (events & EPOLLPRI)
-		e->urgent = true;
-	if (!e->connected && (events & (EPOLLOUT | EPOLLERR | EPOLLHUP)))
-		conn_dialled(c);
-	if (c->gone)
+		end->urgent = true;
+	if (!end->connected && (events & (EPOLLOUT | EPOLLERR | EPOLLHUP)))
+		check_connect_result(conn);
+	if (conn->gone)
 		return;
 	if (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR)) {
-		e->readable = true;
-		flow_pump(&c->flow[side]);
-		if (!c->gone && gave_up(c, events))
-			conn_abandon(c);
+		end->readable = true;
+		flow_pump(&conn->flow[side]);
+		if (!conn->gone && has_caller_given_up(conn, events))
+			conn_abandon(conn);
 	}
-	if (c->gone || !(events & EPOLLOUT))
+	if (conn->gone || !(events & EPOLLOUT))
 		return;
-	e->writable = true;
-	flow_pump(&c->flow[!side]);
-	if (!c->gone && e->writable && c->flow[!side].head == NULL)
-		end_watch_writable(c, side, false);
+	end->writable = true;
+	flow_pump(&conn->flow[!side]);
+	if (!conn->gone && end->writable && conn->flow[!side].head == NULL)
+		end_watch_writable(conn, side, false);
 }
 
 void
-conn_dial(struct conn *c)
+conn_dial(struct conn *conn)
 {
-	struct net *n = c->net;
-	struct end *e = &c->end[1];
+	struct net *net = conn->net;
+	struct end *end = &conn->end[1];
 	int fd, mode;
 
-	if (c->gone || e->connected)
+	if (conn->gone || end->connected)
 		return;
-	if ((mode = conn_find_block_mode(c)) != -1)
-		hang_up(c);
-	if (c->gone || e->connected)
+	if ((mode = conn_find_block_mode(conn)) != -1)
+		cancel_connect(conn);
+	if (conn->gone || end->connected)
 		return;
 	if (mode >= (int)NETCTL_MODE_RESET) {
-		conn_refuse(c);
+		conn_refuse(conn);
 		return;
 	}
-	if (mode != -1 && !c->deferred) {
-		c->link->deferred++;
-		flow_count_held(&c->flow[0]);
-		connect_effect(c);
-		trace_add_event(n, TRACE_DEFERRED, flow_route(&c->flow[0]),
-		    n->loop.now_ns, 0);
-		c->deferred = true;
+	if (mode != -1 && !conn->deferred) {
+		conn->link->deferred++;
+		flow_count_held(&conn->flow[0]);
+		count_blocked_attempt(conn);
+		trace_add_event(net, TRACE_DEFERRED, flow_route(&conn->flow[0]),
+		    net->loop.now_ns, 0);
+		conn->deferred = true;
 	}
-	if (gave_up(c, 0)) {
-		conn_abandon(c);
+	if (has_caller_given_up(conn, 0)) {
+		conn_abandon(conn);
 		return;
 	}
 	if (mode != -1) {
-		conn_pump(c);		/* what it sends is held, or dropped */
+		/* Hold or drop the caller's bytes. */
+		conn_pump(conn);
 		return;
 	}
-	c->deferred = false;
-	if (e->fd != -1)
-		return;			/* under way */
-	if ((fd = dial(c)) != -1 &&
-	    end_open(n, c, 1, fd, !c->listener->to.tcp) == -1) {
+	conn->deferred = false;
+	if (end->fd != -1)
+		return;			/* An attempt is in progress. */
+	if ((fd = start_connect(conn)) != -1 &&
+	    end_open(net, conn, 1, fd, !conn->listener->to.tcp) == -1) {
 		int saved = errno;
 
 		close(fd);
@@ -281,26 +293,32 @@ conn_dial(struct conn *c)
 		fd = -1;
 	}
 	if (fd == -1) {
-		/* A full backlog, or nothing to call with: call again. */
+		/*
+		 * The backlog is full, or resources are short, so try again
+		 * later.
+		 */
 		if (errno == EAGAIN || is_resource_shortage(errno)) {
-			timer_arm(&n->loop, &c->redial, n->loop.now_ns +
-			    (REDIAL_NS << c->redials));
-			if (c->redials < REDIALS_MAX)
-				c->redials++;
+			timer_arm(&net->loop, &conn->redial, net->loop.now_ns +
+			    (REDIAL_NS << conn->redials));
+			if (conn->redials < REDIALS_MAX)
+				conn->redials++;
 			return;
 		}
-		port_told(n, c->listener, errno);
-		(void)conn_reset(c);
+		record_target_state(net, conn->listener, errno);
+		(void)conn_reset(conn);
 		return;
 	}
-	if (c->listener->to.tcp) {
-		e->writable = false;
-		end_watch_writable(c, 1, true);
-		/* "wait conns" must not see a call that was refused. */
-		conn_dialled(c);
+	if (conn->listener->to.tcp) {
+		end->writable = false;
+		end_watch_writable(conn, 1, true);
+		/*
+		 * Check at once, so that "wait conns" does not count a refused
+		 * connection.
+		 */
+		check_connect_result(conn);
 		return;
 	}
-	port_told(n, c->listener, 0);
-	got_through(c);
-	conn_pump(c);
+	record_target_state(net, conn->listener, 0);
+	mark_connected(conn);
+	conn_pump(conn);
 }

@@ -1,92 +1,96 @@
 /*
- * fault: a fault belongs to a directed link; each direction of a
- * connection carries one bit for every fault of its link that hits it, decided
- * when the fault is set or the connection opens, and never again.
+ * fault: apply a new or lifted fault to the listeners and open connections of a
+ * link.
  */
 
 #include <errno.h>
 
 #include "wire.h"
 
-/* What is under way waits no longer than what comes now. */
+/* Queued bytes must not wait longer than bytes that arrive now would. */
 static void
-undelay(struct flow *d)
+cap_queued_delays(struct flow *flow)
 {
-	int64_t last = d->conn->net->loop.now_ns;
+	int64_t last = flow->conn->net->loop.now_ns;
 
-	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++)
-		if (d->hit & FAULT_BIT(k))
-			last += d->link->fault[k].time_ns +
-			    d->link->fault[k].time2_ns;
-	for (struct chunk *ck = d->head; ck != NULL; ck = ck->next)
-		if (ck->at_ns > last)
-			ck->at_ns = last;
+	for (int kind = FAULT_DELAY; kind <= FAULT_CHAOS_DELAY; kind++)
+		if (flow->hit & FAULT_BIT(kind))
+			last += flow->link->fault[kind].time_ns +
+			    flow->link->fault[kind].time2_ns;
+	for (struct chunk *chunk = flow->head; chunk != NULL;
+	    chunk = chunk->next)
+		if (chunk->at_ns > last)
+			chunk->at_ns = last;
 }
 
 static void
-end_conn(struct conn *c, struct fault_hits *h)
+reset_and_count(struct conn *conn, struct fault_hits *hits)
 {
-	if (conn_reset(c))
-		h->reset++;
+	if (conn_reset(conn))
+		hits->reset++;
 	else
-		h->closed++;
+		hits->closed++;
 }
 
-/* After its hits have changed. */
+/* Update a flow after the set of faults that hit it has changed. */
 static void
-flow_refresh(struct flow *d, struct fault_hits *h)
+reapply_faults(struct flow *flow, struct fault_hits *hits)
 {
-	bool was = d->blocked;
+	bool was_blocked = flow->blocked;
 
-	flow_update_blocked(d);
-	if (!was && d->blocked)
-		flow_hold(d);
-	if (d->lost_bytes && !d->blocked && !flow_drops_input(d)) {
-		end_conn(d->conn, h);
+	flow_update_blocked(flow);
+	if (!was_blocked && flow->blocked)
+		flow_hold(flow);
+	if (flow->lost_bytes && !flow->blocked && !flow_drops_input(flow)) {
+		reset_and_count(flow->conn, hits);
 		return;
 	}
-	if (!(d->hit & FAULT_DELAYS))
-		undelay(d);
-	if (!(d->hit & FAULT_BIT(FAULT_SLICE)))
-		d->not_before_ns = 0;
-	rate_refresh(d);
-	/* Its timer was for the faults of before. */
-	timer_disarm(&d->conn->net->loop, &d->timer);
-	flow_run_later(d);
-	conn_dial(d->conn);
+	if (!(flow->hit & FAULT_DELAYS))
+		cap_queued_delays(flow);
+	if (!(flow->hit & FAULT_BIT(FAULT_SLICE)))
+		flow->not_before_ns = 0;
+	rate_refresh(flow);
+	/* The timer was set for the previous faults. */
+	timer_disarm(&flow->conn->net->loop, &flow->timer);
+	flow_run_later(flow);
+	conn_dial(flow->conn);
 }
 
-/* Listeners of the link refuse while some fault for all of it says so. */
+/*
+ * A link's listeners refuse while a fault in mode refuse hits all its
+ * connections.
+ */
 static void
-refresh_ports(struct net *n, struct link *l, struct fault_hits *h)
+update_listeners(struct net *net, struct link *link, struct fault_hits *hits)
 {
-	const struct fault *f;
+	const struct fault *fault;
 	bool refuse = false;
 
-	for (int k = 0; k <= FAULT_CONNECT; k++) {
-		f = &l->fault[k];
-		if (f->on && f->mode == NETCTL_MODE_REFUSE && f->p >= 1 &&
-		    f->count == 0)
+	for (int kind = 0; kind <= FAULT_CONNECT; kind++) {
+		fault = &link->fault[kind];
+		if (fault->on && fault->mode == NETCTL_MODE_REFUSE &&
+		    fault->p >= 1 && fault->count == 0)
 			refuse = true;
 	}
-	for (struct listener *p = l->proxy->listeners; p != NULL;
-	    p = p->link_next)
-		if (listener_set_refusing(n, p, refuse) == -1) {
-			h->error = errno;
-			h->cannot_listen = p->listen.tcp ? p->node->name :
-			    p->listen.path;
+	for (struct listener *listener = link->proxy->listeners;
+	    listener != NULL; listener = listener->link_next)
+		if (listener_set_refusing(net, listener, refuse) == -1) {
+			hits->error = errno;
+			hits->cannot_listen = listener->listen.tcp ?
+			    listener->node->name : listener->listen.path;
 		}
 }
 
 /* --- setting and lifting ----------------------------------------------- */
 
 static void
-count_conn(struct net *n, struct conn *c, struct fault_hits *h)
+count_connection_once(struct net *net, struct conn *conn,
+    struct fault_hits *hits)
 {
-	if (c->counted == n->verbs)
+	if (conn->counted == net->verbs)
 		return;
-	c->counted = n->verbs;
-	h->conns++;
+	conn->counted = net->verbs;
+	hits->conns++;
 }
 
 /*
@@ -94,95 +98,103 @@ count_conn(struct net *n, struct conn *c, struct fault_hits *h)
  * first one resets is gone for the others, but counts for them as well.
  */
 static void
-count_ended(const struct net *n, const struct conn *c)
+count_reset_on_both_links(const struct net *net, const struct conn *conn)
 {
-	struct link *l;
+	struct link *link;
 
-	for (unsigned int s = 0; s < 2; s++) {
-		l = c->flow[s].link;
-		if (l->proxy->ended_by != n->verbs)
-			l->proxy->ended = 0;
-		l->proxy->ended++;
-		l->proxy->ended_by = n->verbs;
+	for (unsigned int side = 0; side < 2; side++) {
+		link = conn->flow[side].link;
+		if (link->proxy->ended_by != net->verbs)
+			link->proxy->ended = 0;
+		link->proxy->ended++;
+		link->proxy->ended_by = net->verbs;
 	}
 }
 
 static void
-hit_flow(struct net *n, struct flow *d, enum fault_kind k,
-    struct fault_hits *h)
+apply_fault_to_flow(struct net *net, struct flow *flow, enum fault_kind kind,
+    struct fault_hits *hits)
 {
-	const struct fault *f = &d->link->fault[k];
-	struct conn *c = d->conn;
+	const struct fault *fault = &flow->link->fault[kind];
+	struct conn *conn = flow->conn;
 
-	if (c->gone)			/* both directions are on this link */
+	/*
+	 * Both flows of a connection can be on this link, and the first may
+	 * have reset it.
+	 */
+	if (conn->gone)
 		return;
-	d->hit &= ~FAULT_BIT(k);
-	if ((FAULT_BIT(k) & FAULT_FRAMED) && d->unframed) {
-		h->unframed += c->missed != n->verbs;
-		c->missed = n->verbs;
+	flow->hit &= ~FAULT_BIT(kind);
+	if ((FAULT_BIT(kind) & FAULT_FRAMED) && flow->unframed) {
+		hits->unframed += conn->missed != net->verbs;
+		conn->missed = net->verbs;
 	}
-	if (!flow_select_fault(d, k)) {
-		flow_refresh(d, h);
-		return;
-	}
-	count_conn(n, c, h);
-	d->hit |= FAULT_BIT(k);
-	if (FAULT_BIT(k) & FAULT_DELAYS)
-		undelay(d);
-	if (k == FAULT_SLICE)
-		d->not_before_ns = 0;
-	if (k == FAULT_LIMIT)
-		d->limit_from = d->out;
-	if ((FAULT_BIT(k) & FAULT_BLOCKS) && f->mode >= NETCTL_MODE_RESET) {
-		fault_count_effect(n, d->link, k);
-		if (k != FAULT_CONNECT)
-			count_ended(n, c);
-		end_conn(c, h);
+	if (!flow_select_fault(flow, kind)) {
+		reapply_faults(flow, hits);
 		return;
 	}
-	/* What an earlier fault has stopped now waits for this one. */
-	if ((FAULT_BIT(k) & FAULT_BLOCKS) && flow_is_held(d) &&
-	    (d->queued + d->partial.len > 0 || (d->side == 0 && c->deferred)))
-		fault_count_effect(n, d->link, k);
-	flow_refresh(d, h);
+	count_connection_once(net, conn, hits);
+	flow->hit |= FAULT_BIT(kind);
+	if (FAULT_BIT(kind) & FAULT_DELAYS)
+		cap_queued_delays(flow);
+	if (kind == FAULT_SLICE)
+		flow->not_before_ns = 0;
+	if (kind == FAULT_LIMIT)
+		flow->limit_from = flow->out;
+	if ((FAULT_BIT(kind) & FAULT_BLOCKS) &&
+	    fault->mode >= NETCTL_MODE_RESET) {
+		fault_count_effect(net, flow->link, kind);
+		if (kind != FAULT_CONNECT)
+			count_reset_on_both_links(net, conn);
+		reset_and_count(conn, hits);
+		return;
+	}
+	/*
+	 * Bytes that an earlier fault holds count as an effect of this one too.
+	 */
+	if ((FAULT_BIT(kind) & FAULT_BLOCKS) && flow_is_held(flow) &&
+	    (flow->queued + flow->partial.len > 0 ||
+	    (flow->side == 0 && conn->deferred)))
+		fault_count_effect(net, flow->link, kind);
+	reapply_faults(flow, hits);
 }
 
 void
-wire_set_fault(struct net *n, struct link *l, enum fault_kind k,
-    const struct netctl *c, struct fault_hits *h)
+wire_set_fault(struct net *net, struct link *link, enum fault_kind kind,
+    const struct netctl *command, struct fault_hits *hits)
 {
-	struct flow *d, *next;
+	struct flow *flow, *next;
 
-	rate_catch_up(n, l);
-	fault_store(n, l, k, c);
-	if (l->proxy->ended_by == n->verbs)
-		l->fault[k].used = l->proxy->ended;
-	h->links++;
-	refresh_ports(n, l, h);
-	for (d = find_oldest_flow(l); d != NULL; d = next) {
-		next = d->prev;
-		hit_flow(n, d, k, h);
+	rate_catch_up(net, link);
+	fault_store(net, link, kind, command);
+	if (link->proxy->ended_by == net->verbs)
+		link->fault[kind].used = link->proxy->ended;
+	hits->links++;
+	update_listeners(net, link, hits);
+	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
+		next = flow->prev;
+		apply_fault_to_flow(net, flow, kind, hits);
 	}
 }
 
 void
-wire_lift_faults(struct net *n, struct link *l, unsigned int kinds,
-    struct fault_hits *h)
+wire_lift_faults(struct net *net, struct link *link, unsigned int kinds,
+    struct fault_hits *hits)
 {
-	struct flow *d, *next;
-	unsigned int had = fault_remove(n, l, kinds);
+	struct flow *flow, *next;
+	unsigned int removed = fault_remove(net, link, kinds);
 
-	if (had == 0)
+	if (removed == 0)
 		return;
-	rate_catch_up(n, l);
-	h->links++;
-	refresh_ports(n, l, h);
-	for (d = find_oldest_flow(l); d != NULL; d = next) {
-		next = d->prev;
-		if (!(d->hit & had) || d->conn->gone)
+	rate_catch_up(net, link);
+	hits->links++;
+	update_listeners(net, link, hits);
+	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
+		next = flow->prev;
+		if (!(flow->hit & removed) || flow->conn->gone)
 			continue;
-		count_conn(n, d->conn, h);
-		d->hit &= ~had;
-		flow_refresh(d, h);
+		count_connection_once(net, flow->conn, hits);
+		flow->hit &= ~removed;
+		reapply_faults(flow, hits);
 	}
 }

@@ -1,6 +1,8 @@
 /*
- * frame: a search that goes on where it stopped, so that a message that
- * comes byte by byte costs no more than one that comes whole.
+ * frame: find the ends of lines, length-prefixed messages and RESP values.
+ *
+ * A search resumes where it stopped, so a message that arrives byte by byte
+ * costs no more than one that arrives whole.
  */
 
 #include "frame.h"
@@ -10,113 +12,127 @@
 #include <stdbool.h>
 #include <string.h>
 
+#define RESP_NULL	(-1)
+#define RESP_INVALID	(-2)
+#define RESP_DIGITS_MAX	10
+#define RESP_LINE_MAX	65536
+
 static ssize_t
-bad(int errnum)
+fail_with(int errnum)
 {
 	errno = errnum;
 	return -1;
 }
 
 static ssize_t
-line_next(struct frame_scan *f, const unsigned char *data, size_t len)
+measure_line(struct frame_scan *scan, const unsigned char *data, size_t len)
 {
-	const unsigned char *nl;
+	const unsigned char *newline;
 
 	if (len > FRAME_LEN_MAX)
 		len = FRAME_LEN_MAX;
-	nl = memchr(data + f->at, '\n', len - f->at);
-	f->at = len;
-	if (nl != NULL)
-		return nl - data + 1;
-	return len == FRAME_LEN_MAX ? bad(EMSGSIZE) : 0;
+	newline = memchr(data + scan->at, '\n', len - scan->at);
+	scan->at = len;
+	if (newline != NULL)
+		return newline - data + 1;
+	return len == FRAME_LEN_MAX ? fail_with(EMSGSIZE) : 0;
 }
 
 static ssize_t
-u32_next(const unsigned char *data, size_t len, bool big)
+measure_length_prefixed(const unsigned char *data, size_t len,
+    bool is_big_endian)
 {
 	uint32_t body;
 
 	if (len < 4)
 		return 0;
-	body = big ? (uint32_t)data[0] << 24 | (uint32_t)data[1] << 16 |
-	    (uint32_t)data[2] << 8 | data[3] :
+	body = is_big_endian ? (uint32_t)data[0] << 24 |
+	    (uint32_t)data[1] << 16 | (uint32_t)data[2] << 8 | data[3] :
 	    (uint32_t)data[3] << 24 | (uint32_t)data[2] << 16 |
 	    (uint32_t)data[1] << 8 | data[0];
 	if (body > FRAME_LEN_MAX - 4)
-		return bad(EMSGSIZE);
+		return fail_with(EMSGSIZE);
 	return len >= (size_t)body + 4 ? (ssize_t)body + 4 : 0;
 }
 
 /* --- RESP -------------------------------------------------------------- */
 
-/* The decimal number of a header line, -1 for null; else -2. */
+/* Return the number in a header line, RESP_NULL or RESP_INVALID. */
 static int64_t
-resp_number(const unsigned char *s, size_t len)
+parse_resp_length(const unsigned char *digits, size_t len)
 {
-	int64_t n = 0;
+	int64_t number = 0;
 
-	if (len == 2 && s[0] == '-' && s[1] == '1')
-		return -1;
-	if (len == 0 || len > 10)
-		return -2;
+	if (len == 2 && digits[0] == '-' && digits[1] == '1')
+		return RESP_NULL;
+	if (len == 0 || len > RESP_DIGITS_MAX)
+		return RESP_INVALID;
 	for (size_t i = 0; i < len; i++) {
-		if (!isdigit(s[i]))
-			return -2;
-		n = n * 10 + (s[i] - '0');
+		if (!isdigit(digits[i]))
+			return RESP_INVALID;
+		number = number * 10 + (digits[i] - '0');
 	}
-	return n;
+	return number;
 }
 
 /*
- * One item at *at: moves *at past it and sets *children; 1 done, 0 more bytes
- * needed, -1.
+ * Move *at past one item, and set *children to the number of its nested items.
+ * Return 1, 0 if the item is incomplete, or -1 on error.
  */
 static int
-resp_item(const unsigned char *data, size_t len, size_t *at, int64_t *children)
+skip_resp_item(const unsigned char *data, size_t len, size_t *at,
+    int64_t *children)
 {
-	const unsigned char *nl;
+	const unsigned char *newline;
 	size_t head, end;
-	int64_t n;
+	int64_t number;
 
 	*children = 0;
 	if (*at >= len)
 		return 0;
-	nl = memchr(data + *at, '\n', len - *at);
-	if (nl == NULL)
-		return len - *at > 65536 ? (int)bad(EBADMSG) : 0;
-	head = (size_t)(nl - (data + *at));
-	if (head == 0 || nl[-1] != '\r') {
+	newline = memchr(data + *at, '\n', len - *at);
+	if (newline == NULL)
+		return len - *at > RESP_LINE_MAX ? (int)fail_with(EBADMSG) : 0;
+	head = (size_t)(newline - (data + *at));
+	if (head == 0 || newline[-1] != '\r') {
 		/* An inline command may end with a bare newline. */
 		if (head > 0 && strchr("$=*~>%|:+-", data[*at]) != NULL)
-			return (int)bad(EBADMSG);
+			return (int)fail_with(EBADMSG);
 		*at += head + 1;
 		return 1;
 	}
 	switch (data[*at]) {
 	case '$': case '=': case '!':
-		n = resp_number(data + *at + 1, head - 2);
-		if (n == -2 || n > (int64_t)FRAME_LEN_MAX)
-			return (int)bad(n == -2 ? EBADMSG : EMSGSIZE);
-		if (n == -1) {
+		number = parse_resp_length(data + *at + 1, head - 2);
+		if (number == RESP_INVALID || number > (int64_t)FRAME_LEN_MAX)
+			return (int)fail_with(number == RESP_INVALID ? EBADMSG :
+			    EMSGSIZE);
+		if (number == RESP_NULL) {
 			*at += head + 1;
 			return 1;
 		}
-		end = *at + head + 1 + (size_t)n;
+		end = *at + head + 1 + (size_t)number;
 		if (len < end + 2)
-			return 0;	/* and look at the head once more */
+			/* The next call parses the header again. */
+			return 0;
 		if (data[end] != '\r' || data[end + 1] != '\n')
-			return (int)bad(EBADMSG);
+			return (int)fail_with(EBADMSG);
 		*at = end + 2;
 		return 1;
 	case '*': case '~': case '>': case '%': case '|':
-		n = resp_number(data + *at + 1, head - 2);
-		if (n == -2 || n > (int64_t)FRAME_LEN_MAX)
-			return (int)bad(n == -2 ? EBADMSG : EMSGSIZE);
-		*children = n <= 0 ? 0 : n;
+		number = parse_resp_length(data + *at + 1, head - 2);
+		if (number == RESP_INVALID || number > (int64_t)FRAME_LEN_MAX)
+			return (int)fail_with(number == RESP_INVALID ? EBADMSG :
+			    EMSGSIZE);
+		*children = number <= 0 ? 0 : number;
 		if (data[*at] == '%' || data[*at] == '|')
 			*children *= 2;
 		if (data[*at] == '|')
-			++*children;	/* the value the attributes are of */
+			/*
+			 * Attributes are followed by the value that they
+			 * describe.
+			 */
+			++*children;
 		*at += head + 1;
 		return 1;
 	default:
@@ -126,66 +142,67 @@ resp_item(const unsigned char *data, size_t len, size_t *at, int64_t *children)
 }
 
 static ssize_t
-resp_next(struct frame_scan *f, const unsigned char *data, size_t len)
+measure_resp(struct frame_scan *scan, const unsigned char *data, size_t len)
 {
 	int64_t children;
-	int r;
+	int rc;
 
-	if (f->depth == 0) {
-		f->depth = 1;
-		f->left[0] = 1;
+	if (scan->depth == 0) {
+		scan->depth = 1;
+		scan->left[0] = 1;
 	}
-	while (f->depth > 0) {
-		if ((r = resp_item(data, len, &f->at, &children)) <= 0) {
-			if (r == 0 && len >= FRAME_LEN_MAX)
-				return bad(EMSGSIZE);
-			return r;
+	while (scan->depth > 0) {
+		if ((rc = skip_resp_item(data, len, &scan->at,
+		    &children)) <= 0) {
+			if (rc == 0 && len >= FRAME_LEN_MAX)
+				return fail_with(EMSGSIZE);
+			return rc;
 		}
-		f->left[f->depth - 1]--;
+		scan->left[scan->depth - 1]--;
 		if (children > 0) {
-			if (f->depth == FRAME_DEPTH_MAX)
-				return bad(EBADMSG);
-			f->left[f->depth++] = children;
+			if (scan->depth == FRAME_DEPTH_MAX)
+				return fail_with(EBADMSG);
+			scan->left[scan->depth++] = children;
 		}
-		while (f->depth > 0 && f->left[f->depth - 1] == 0)
-			f->depth--;
+		while (scan->depth > 0 && scan->left[scan->depth - 1] == 0)
+			scan->depth--;
 	}
-	return (ssize_t)f->at;
+	return (ssize_t)scan->at;
 }
 
 ssize_t
-frame_find_end(enum netctl_frame kind, struct frame_scan *f,
+frame_find_end(enum netctl_frame kind, struct frame_scan *scan,
     const unsigned char *data, size_t len)
 {
-	ssize_t r = 0;
+	ssize_t rc = 0;
 
 	if (len == 0)
 		return 0;
 	switch (kind) {
 	case NETCTL_LINE:
-		r = line_next(f, data, len);
+		rc = measure_line(scan, data, len);
 		break;
 	case NETCTL_U32BE:
-		r = u32_next(data, len, true);
+		rc = measure_length_prefixed(data, len, true);
 		break;
 	case NETCTL_U32LE:
-		r = u32_next(data, len, false);
+		rc = measure_length_prefixed(data, len, false);
 		break;
 	case NETCTL_RESP:
-		r = resp_next(f, data, len);
+		rc = measure_resp(scan, data, len);
 		break;
 	case NETCTL_RAW:
-		return bad(EBADMSG);
+		return fail_with(EBADMSG);
 	}
-	if (r > 0)
-		memset(f, 0, sizeof(*f));
-	return r;
+	if (rc > 0)
+		memset(scan, 0, sizeof(*scan));
+	return rc;
 }
 
 /* --- corruption -------------------------------------------------------- */
 
 static int
-flip(unsigned char *data, size_t from, size_t to, uint64_t pick, bool text)
+flip_bit(unsigned char *data, size_t from, size_t to, uint64_t pick, bool text)
 {
 	unsigned char *byte, bit;
 
@@ -195,37 +212,37 @@ flip(unsigned char *data, size_t from, size_t to, uint64_t pick, bool text)
 	}
 	byte = data + from + pick % (to - from);
 	bit = (unsigned char)(1U << (pick >> 32) % 8);
-	/* In text no bit may make a line end out of a letter. */
+	/* In a line of text, the flipped bit must not create a line break. */
 	if (text && ((*byte ^ bit) == '\n' || (*byte ^ bit) == '\r'))
 		bit = bit == 1 ? 2 : 1;
 	*byte ^= bit;
 	return 0;
 }
 
-/* The first or a later bulk string's content, chosen by pick. */
+/* Flip a bit in one of the message's bulk strings, which pick selects. */
 static int
-resp_corrupt(unsigned char *data, size_t len, uint64_t pick)
+corrupt_resp(unsigned char *data, size_t len, uint64_t pick)
 {
 	size_t at = 0, from, found_from = 0, found_to = 0, seen = 0;
-	int64_t children, n;
-	const unsigned char *nl;
+	int64_t children, number;
+	const unsigned char *newline;
 
 	while (at < len) {
 		from = at;
-		if (resp_item(data, len, &at, &children) != 1)
+		if (skip_resp_item(data, len, &at, &children) != 1)
 			break;
 		if (data[from] != '$' ||
-		    (nl = memchr(data + from, '\n', len - from)) == NULL)
+		    (newline = memchr(data + from, '\n', len - from)) == NULL)
 			continue;
-		n = resp_number(data + from + 1,
-		    (size_t)(nl - (data + from)) - 2);
-		/* Reservoir of one: each is taken with the same chance. */
-		if (n > 0 && (pick >> 8) % ++seen == 0) {
-			found_from = (size_t)(nl - data) + 1;
-			found_to = found_from + (size_t)n;
+		number = parse_resp_length(data + from + 1,
+		    (size_t)(newline - (data + from)) - 2);
+		/* Reservoir sampling gives each string the same chance. */
+		if (number > 0 && (pick >> 8) % ++seen == 0) {
+			found_from = (size_t)(newline - data) + 1;
+			found_to = found_from + (size_t)number;
 		}
 	}
-	return flip(data, found_from, found_to, pick, false);
+	return flip_bit(data, found_from, found_to, pick, false);
 }
 
 int
@@ -238,11 +255,11 @@ frame_corrupt(enum netctl_frame kind, unsigned char *data, size_t len,
 			len--;
 		if (len > 0 && data[len - 1] == '\r')
 			len--;
-		return flip(data, 0, len, pick, true);
+		return flip_bit(data, 0, len, pick, true);
 	case NETCTL_U32BE: case NETCTL_U32LE:
-		return flip(data, 4, len, pick, false);
+		return flip_bit(data, 4, len, pick, false);
 	case NETCTL_RESP:
-		return resp_corrupt(data, len, pick);
+		return corrupt_resp(data, len, pick);
 	case NETCTL_RAW:
 		break;
 	}

@@ -1,9 +1,9 @@
 /*
- * frame: where messages end in a stream of bytes.
+ * frame: find where the messages in a stream of bytes end.
  *
  * Source:  RESP2 and RESP3 (https://redis.io/docs/reference/protocol-spec/).
- * Errors:  EBADMSG: this is no such stream; the caller passes the rest on as
- *          it is.  Nothing is allocated.
+ * Errors:  EBADMSG: the stream does not have this framing; the caller passes
+ *          the rest on as it is.  Nothing is allocated.
  */
 #ifndef CMD_PARTSIM_WIRE_FRAME_H
 #define CMD_PARTSIM_WIRE_FRAME_H
@@ -14,27 +14,32 @@
 
 #include "lib/netctl/netctl.h"
 
-#define FRAME_LEN_MAX		1048576U	/* bytes of one message */
-#define FRAME_DEPTH_MAX	32U		/* aggregates in each other */
+/* The most bytes in one message. */
+#define FRAME_LEN_MAX	1048576U
+/* The deepest nesting of RESP aggregates. */
+#define FRAME_DEPTH_MAX	32U
 
-/* Where the search for the end has got to; zeroed: at the beginning. */
+/* The progress of the search for the end of a message.  It starts zeroed. */
 struct frame_scan {
 	size_t at;
-	size_t depth;			/* RESP: aggregates that are open */
-	int64_t left[FRAME_DEPTH_MAX];	/* items each still needs */
+	/* The number of open RESP aggregates. */
+	size_t depth;
+	/* The items that each open aggregate still needs. */
+	int64_t left[FRAME_DEPTH_MAX];
 };
 
 /*
- * Bytes of the first message in data: > 0 when it is whole (and f is zeroed
- * for the next one), 0 when more bytes are needed (call again with the same
- * bytes and more behind them), -1 with EBADMSG or EMSGSIZE.
+ * Return the length of the first message in data, and reset the scan.  Return 0
+ * if the message is incomplete; call again once more bytes are appended.  On
+ * error, return -1 with EBADMSG or EMSGSIZE.
  */
-ssize_t	frame_find_end(enum netctl_frame kind, struct frame_scan *f,
+ssize_t	frame_find_end(enum netctl_frame kind, struct frame_scan *scan,
 	    const unsigned char *data, size_t len);
 
 /*
- * Flip one bit of the content of a whole message so that its framing stays
- * right; pick chooses which.  0, or -1 with ENOMSG: it has no such byte.
+ * Flip one bit of a complete message without damaging its framing.  The random
+ * number pick selects the bit.  Return 0, or -1 with ENOMSG if the message has
+ * no content to change.
  */
 int	frame_corrupt(enum netctl_frame kind, unsigned char *data,
 	    size_t len, uint64_t pick);

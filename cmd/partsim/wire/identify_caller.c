@@ -1,8 +1,9 @@
 /*
- * identify_caller: a caller is looked for among the registered processes and
- * their descendants only.  A Unix peer tells its pid; of a TCP peer on this
- * machine the kernel tells the inode of its socket, which is then among the
- * descriptors of some process.
+ * identify_caller: find the node that has connected to a shared listener.
+ *
+ * Only registered processes and their descendants are searched.  A Unix socket
+ * reports its peer's pid.  For a local TCP peer, the kernel reports the inode
+ * of its socket, which is then sought among the processes' descriptors.
  */
 
 #include <errno.h>
@@ -15,53 +16,54 @@
 #include "lib/proc/proc.h"
 
 /*
- * A look that failed for want of descriptors or memory tells nothing: the
- * caller must not pass for a stranger, whom other faults hit.
+ * A lookup has failed for lack of descriptors or memory.  The caller must then
+ * not be treated as the node "?", which has different faults.
  */
-static _Thread_local bool blind;
+static _Thread_local bool lookup_failed;
 
 static void
-looked(bool ok)
+note_lookup_result(bool ok)
 {
-	blind |= !ok && is_resource_shortage(errno);
+	lookup_failed |= !ok && is_resource_shortage(errno);
 }
 
-/* The first process whose descriptors the kernel did not show; 0: none. */
-static _Thread_local pid_t hidden;
+/* The first process whose descriptors we were not allowed to list, or 0. */
+static _Thread_local pid_t hidden_pid;
 
-#define DEPTH_MAX	64		/* generations below a registered pid */
+/* The generations that are searched below a registered pid. */
+#define DEPTH_MAX	64
 
 static pid_t
-parent_of(pid_t pid)
+find_parent(pid_t pid)
 {
 	struct proc_stat stat;
 	int found = proc_stat(pid, &stat);
 
-	looked(found != -1);
+	note_lookup_result(found != -1);
 	return found == 1 ? stat.parent : 0;
 }
 
 unsigned int
-find_registered_node(const struct net *n, pid_t pid)
+find_registered_node(const struct net *net, pid_t pid)
 {
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++)
-			if (n->nodes[i]->proxy->procs[k].pid == pid &&
-			    process_is_alive(&n->nodes[i]->proxy->procs[k]))
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		for (size_t k = 0; k < net->nodes[i]->proxy->procs_cnt; k++)
+			if (net->nodes[i]->proxy->procs[k].pid == pid &&
+			    process_is_alive(&net->nodes[i]->proxy->procs[k]))
 				return (unsigned int)i;
 	return NODE_UNKNOWN;
 }
 
-/* The node of this process, or of its nearest ancestor that has one. */
+/* Return the node of this process, or of its nearest registered ancestor. */
 static unsigned int
-node_of_pid(const struct net *n, pid_t pid)
+find_node_of_pid(const struct net *net, pid_t pid)
 {
 	unsigned int node;
 
 	for (int depth = 0; pid > 0 && depth < DEPTH_MAX; depth++) {
-		if ((node = find_registered_node(n, pid)) != NODE_UNKNOWN)
+		if ((node = find_registered_node(net, pid)) != NODE_UNKNOWN)
 			return node;
-		pid = parent_of(pid);
+		pid = find_parent(pid);
 	}
 	return NODE_UNKNOWN;
 }
@@ -69,7 +71,7 @@ node_of_pid(const struct net *n, pid_t pid)
 /* --- TCP --------------------------------------------------------------- */
 
 static bool
-has_program(pid_t pid)
+has_command_line(pid_t pid)
 {
 	char start[2];
 
@@ -77,13 +79,13 @@ has_program(pid_t pid)
 	    start[0] != '\0';
 }
 
-/* After a look at the descriptors of a process has failed. */
+/* Call this after listing the descriptors of a process has failed. */
 static void
-check_hidden(pid_t pid)
+note_if_hidden(pid_t pid)
 {
-	/* Those of a zombie are root's, but it has none. */
-	if (errno == EACCES && hidden == 0 && has_program(pid))
-		hidden = pid;
+	/* A zombie also gives EACCES, but it has no descriptors to hide. */
+	if (errno == EACCES && hidden_pid == 0 && has_command_line(pid))
+		hidden_pid = pid;
 }
 
 struct socket_search {
@@ -102,69 +104,71 @@ seek_socket(void *arg, int fd, const char *target)
 }
 
 /*
- * One that calls again and again gets the same descriptor each time: *last is
- * looked at first, so its other files cost nothing.
+ * A process that connects repeatedly tends to reuse one descriptor, so try
+ * *last_fd before scanning them all.
  */
 static bool
-process_has(pid_t pid, uint64_t inode, int *last)
+process_has_socket(pid_t pid, uint64_t inode, int *last_fd)
 {
 	struct socket_search search = { .fd = -1 };
 	char target[PROC_TARGET_MAX];
 
 	(void)snprintf(search.target, sizeof(search.target),
 	    "socket:[%" PRIu64 "]", inode);
-	if (proc_fd_target(pid, *last, target) == 1 &&
+	if (proc_fd_target(pid, *last_fd, target) == 1 &&
 	    strcmp(target, search.target) == 0)
 		return true;
 	if (proc_each_fd(pid, seek_socket, &search) == -1) {
-		looked(false);
-		check_hidden(pid);
+		note_lookup_result(false);
+		note_if_hidden(pid);
 	}
 	if (search.fd != -1)
-		*last = search.fd;
+		*last_fd = search.fd;
 	return search.fd != -1;
 }
 
 /*
- * 1 a descendant has the socket, 0 none has, -1 the kernel does not tell.  The
- * descendants of another registered process are left to that one.
+ * Return 1 if a descendant has the socket, 0 if none has, and -1 if the
+ * children cannot be listed.  Other registered processes and their descendants
+ * are skipped.
  */
 static int
-descendant_has(const struct net *n, pid_t pid, uint64_t inode, int *last,
-    int depth)
+descendant_has_socket(const struct net *net, pid_t pid, uint64_t inode,
+    int *last_fd, int depth)
 {
 	struct proc_list children;
 	bool is_complete = proc_list_children(pid, &children) != -1;
 	int rc = 0;
 
-	looked(is_complete);
+	note_lookup_result(is_complete);
 	for (size_t i = 0; rc == 0 && i < children.cnt; i++) {
 		pid_t child = children.pids[i];
 
-		if (find_registered_node(n, child) != NODE_UNKNOWN)
+		if (find_registered_node(net, child) != NODE_UNKNOWN)
 			continue;
-		if (process_has(child, inode, last))
+		if (process_has_socket(child, inode, last_fd))
 			rc = 1;
 		else if (depth > 0)
-			rc = descendant_has(n, child, inode, last, depth - 1);
+			rc = descendant_has_socket(net, child, inode, last_fd,
+			    depth - 1);
 	}
 	free(children.pids);
 	return rc == 0 && !is_complete ? -1 : rc;
 }
 
-/* Find the descendants by their parents, which takes longer. */
+/* This slower search scans all of /proc, and follows each process's parents. */
 static unsigned int
-search_all_processes(const struct net *n, uint64_t inode)
+search_all_processes(const struct net *net, uint64_t inode)
 {
 	unsigned int node = NODE_UNKNOWN;
 	struct proc_list all;
-	int last = -1;
+	int last_fd = -1;
 
-	looked(proc_list_all(&all) != -1);
+	note_lookup_result(proc_list_all(&all) != -1);
 	for (size_t i = 0; node == NODE_UNKNOWN && i < all.cnt; i++) {
-		node = node_of_pid(n, all.pids[i]);
+		node = find_node_of_pid(net, all.pids[i]);
 		if (node != NODE_UNKNOWN &&
-		    !process_has(all.pids[i], inode, &last))
+		    !process_has_socket(all.pids[i], inode, &last_fd))
 			node = NODE_UNKNOWN;
 	}
 	free(all.pids);
@@ -172,36 +176,36 @@ search_all_processes(const struct net *n, uint64_t inode)
 }
 
 static unsigned int
-node_of_inode(const struct net *n, uint64_t inode)
+find_node_of_socket(const struct net *net, uint64_t inode)
 {
-	struct process *pr;
-	int r = 0;
+	struct process *process;
+	int found = 0;
 
-	for (size_t i = 1; i < n->nodes_cnt; i++)
-		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++) {
-			pr = &n->nodes[i]->proxy->procs[k];
-			if (process_is_alive(pr) &&
-			    process_has(pr->pid, inode, &pr->last_fd))
+	for (size_t i = 1; i < net->nodes_cnt; i++)
+		for (size_t k = 0; k < net->nodes[i]->proxy->procs_cnt; k++) {
+			process = &net->nodes[i]->proxy->procs[k];
+			if (process_is_alive(process) && process_has_socket(
+			    process->pid, inode, &process->last_fd))
 				return (unsigned int)i;
 		}
-	/* Then their descendants. */
-	for (size_t i = 1; i < n->nodes_cnt && r != -1; i++)
-		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++) {
-			pr = &n->nodes[i]->proxy->procs[k];
-			if (!process_is_alive(pr))
+	/* No registered process has the socket, so search their descendants. */
+	for (size_t i = 1; i < net->nodes_cnt && found != -1; i++)
+		for (size_t k = 0; k < net->nodes[i]->proxy->procs_cnt; k++) {
+			process = &net->nodes[i]->proxy->procs[k];
+			if (!process_is_alive(process))
 				continue;
-			r = descendant_has(n, pr->pid, inode, &pr->child_fd,
-			    DEPTH_MAX);
-			if (r == 1)
+			found = descendant_has_socket(net, process->pid, inode,
+			    &process->child_fd, DEPTH_MAX);
+			if (found == 1)
 				return (unsigned int)i;
-			if (r == -1)
+			if (found == -1)
 				break;
 		}
-	return r == 0 ? NODE_UNKNOWN : search_all_processes(n, inode);
+	return found == 0 ? NODE_UNKNOWN : search_all_processes(net, inode);
 }
 
 static unsigned int
-who(struct net *n, int fd, bool local)
+find_calling_node(struct net *net, int fd, bool local)
 {
 	struct inet_diag_msg peer;
 	struct sock_peer cred;
@@ -210,41 +214,42 @@ who(struct net *n, int fd, bool local)
 	uint64_t inode;
 
 	if (local)
-		return sock_peer(fd, &cred) == 0 ? node_of_pid(n, cred.pid) :
-		    NODE_UNKNOWN;
+		return sock_peer(fd, &cred) == 0 ?
+		    find_node_of_pid(net, cred.pid) : NODE_UNKNOWN;
 	if (!peer_get_ends(fd, &peer))
 		return NODE_UNKNOWN;
-	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		if (n->nodes[i]->proxy->has_addr &&
-		    peer_has_host(&peer, &n->nodes[i]->proxy->addr))
+	for (size_t i = 1; i < net->nodes_cnt; i++) {
+		if (net->nodes[i]->proxy->has_addr &&
+		    peer_has_host(&peer, &net->nodes[i]->proxy->addr))
 			return (unsigned int)i;
-		registered |= n->nodes[i]->proxy->procs_cnt > 0;
+		registered |= net->nodes[i]->proxy->procs_cnt > 0;
 	}
 	if (!registered)
 		return NODE_UNKNOWN;
-	looked(peer_find_socket(&peer) != -1);
+	note_lookup_result(peer_find_socket(&peer) != -1);
 	inode = peer.idiag_inode;
 	if (inode == 0)
 		return NODE_UNKNOWN;
 	/*
-	 * The caller runs on meanwhile.  It may move the socket to a descriptor
-	 * that the search has passed, as a shell does for a redirection.
+	 * Search twice.  The caller keeps running, and may move the socket to a
+	 * descriptor that the search has passed, as a shell does for a
+	 * redirection.
 	 */
-	node = node_of_inode(n, inode);
-	return node != NODE_UNKNOWN ? node : node_of_inode(n, inode);
+	node = find_node_of_socket(net, inode);
+	return node != NODE_UNKNOWN ? node : find_node_of_socket(net, inode);
 }
 
 int
-identify_caller(struct net *n, int fd, bool local, pid_t *unreadable)
+identify_caller(struct net *net, int fd, bool local, pid_t *unreadable)
 {
 	unsigned int node;
 
-	blind = false;
-	hidden = 0;
-	node = who(n, fd, local);
+	lookup_failed = false;
+	hidden_pid = 0;
+	node = find_calling_node(net, fd, local);
 	if (unreadable != NULL)
-		*unreadable = hidden;
-	if (node != NODE_UNKNOWN || !blind)
+		*unreadable = hidden_pid;
+	if (node != NODE_UNKNOWN || !lookup_failed)
 		return (int)node;
 	errno = EMFILE;
 	return -1;

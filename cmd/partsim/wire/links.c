@@ -3,68 +3,68 @@
 #include "wire.h"
 
 struct flow *
-find_oldest_flow(struct link *l)
+find_oldest_flow(struct link *link)
 {
-	struct flow *d = l->proxy->flows;
+	struct flow *flow = link->proxy->flows;
 
-	while (d != NULL && d->next != NULL)
-		d = d->next;
-	return d;
+	while (flow != NULL && flow->next != NULL)
+		flow = flow->next;
+	return flow;
 }
 
 size_t
-link_count_missing_sockets(const struct link *l)
+link_count_missing_sockets(const struct link *link)
 {
-	size_t cnt = l->proxy->unmade.len / SOCKET_NAME_LEN;
+	size_t cnt = link->proxy->unmade.len / SOCKET_NAME_LEN;
 
-	for (const struct listener *p = l->proxy->listeners; p != NULL;
-	    p = p->link_next)
-		cnt += !p->listen.tcp &&
-		    !owned_file_is_at(&p->file, p->listen.path);
+	for (const struct listener *listener = link->proxy->listeners;
+	    listener != NULL; listener = listener->link_next)
+		cnt += !listener->listen.tcp &&
+		    !owned_file_is_at(&listener->file, listener->listen.path);
 	return cnt;
 }
 
 bool
-link_is_open_to_all(const struct net *n, const struct link *l)
+link_is_open_to_all(const struct net *net, const struct link *link)
 {
-	if (!link_is_unblocked(n, l))
+	if (!link_is_unblocked(net, link))
 		return false;
-	for (const struct listener *p = l->proxy->listeners; p != NULL;
-	    p = p->link_next)
-		if (p->cannot_listen)
+	for (const struct listener *listener = link->proxy->listeners;
+	    listener != NULL; listener = listener->link_next)
+		if (listener->cannot_listen)
 			return false;
-	return link_count_missing_sockets(l) == 0;
+	return link_count_missing_sockets(link) == 0;
 }
 
 void
-flow_attach(struct flow *d, struct link *l)
+flow_attach(struct flow *flow, struct link *link)
 {
-	d->link = l;
-	d->prev = NULL;
-	if ((d->next = l->proxy->flows) != NULL)
-		d->next->prev = d;
-	l->proxy->flows = d;
-	l->conns++;
-	if (d->side == 0)
-		l->calls++;
+	flow->link = link;
+	flow->prev = NULL;
+	if ((flow->next = link->proxy->flows) != NULL)
+		flow->next->prev = flow;
+	link->proxy->flows = flow;
+	link->conns++;
+	if (flow->side == 0)
+		link->calls++;
 }
 
 void
-flow_detach(struct flow *d)
+flow_detach(struct flow *flow)
 {
-	if (d->prev != NULL)
-		d->prev->next = d->next;
+	if (flow->prev != NULL)
+		flow->prev->next = flow->next;
 	else
-		d->link->proxy->flows = d->next;
-	if (d->next != NULL)
-		d->next->prev = d->prev;
-	d->link->conns--;
-	if (d->side == 0)
-		d->link->calls--;
+		flow->link->proxy->flows = flow->next;
+	if (flow->next != NULL)
+		flow->next->prev = flow->prev;
+	flow->link->conns--;
+	if (flow->side == 0)
+		flow->link->calls--;
 }
 
 struct route
-flow_route(const struct flow *d)
+flow_route(const struct flow *flow)
 {
-	return (struct route){ d->link, d->conn->ordinal };
+	return (struct route){ flow->link, flow->conn->ordinal };
 }

@@ -1,7 +1,9 @@
 /*
- * listener: a listener that refuses stays bound, so that nobody can take its
- * address and no descriptor is missing when it is to listen again.  A TCP one
- * is shut down; a Unix one is replaced by one that was never told to listen.
+ * listener: create the proxy's listening sockets, and accept or refuse callers.
+ *
+ * A listener that refuses stays bound, so that nobody can take its address, and
+ * it needs no new descriptor to listen again.  A TCP socket is shut down.  A
+ * Unix socket is replaced by one that is bound but does not listen.
  */
 
 #include <sys/epoll.h>
@@ -17,22 +19,27 @@
 #include "lib/base/num.h"
 #include "lib/os/sock.h"
 
-#define AGAIN_NS	(20 * NUM_NS_PER_MS)	/* after EMFILE */
+/* The wait after an error such as EMFILE. */
+#define RETRY_NS	(20 * NUM_NS_PER_MS)
+#define BIND_RETRIES	8
 #define ACCEPTS_NS	NUM_NS_PER_MS
-#define LINKS_SHARE	4			/* times as long as that */
-#define ACCEPTS_MAX	64U			/* in one turn */
+/* A busy shared listener rests this many times as long as it has worked. */
+#define LINKS_SHARE	4
+/* The most callers in one turn. */
+#define ACCEPTS_MAX	64U
 
 static int
-inet_bind(const struct address *a)
+bind_tcp(const struct address *address)
 {
 	int fd, on = 1;
 
-	fd = socket(a->sa.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
-	    0);
+	fd = socket(address->sa.ss_family,
+	    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return -1;
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == -1 ||
-	    bind(fd, (const struct sockaddr *)&a->sa, a->sa_len) == -1) {
+	    bind(fd, (const struct sockaddr *)&address->sa,
+	    address->sa_len) == -1) {
 		close(fd);
 		return -1;
 	}
@@ -40,32 +47,32 @@ inet_bind(const struct address *a)
 }
 
 /*
- * A port that the kernel chose would be let go by shutdown(2): learn it, then
- * bind it by name.
+ * shutdown(2) would release a port that the kernel chose.  So let the kernel
+ * choose one, and then bind that number explicitly.
  */
 static int
-inet_listen(struct address *a)
+listen_tcp(struct address *address)
 {
-	struct sockaddr_in *in = (struct sockaddr_in *)&a->sa;
+	struct sockaddr_in *in = (struct sockaddr_in *)&address->sa;
 	int fd, saved;
 
 	/* sin_port and sin6_port are at the same place. */
 	for (int tries = 0; in->sin_port == 0; tries++) {
-		if ((fd = inet_bind(a)) == -1)
+		if ((fd = bind_tcp(address)) == -1)
 			return -1;
-		if (getsockname(fd, (struct sockaddr *)&a->sa,
-		    &a->sa_len) == -1) {
+		if (getsockname(fd, (struct sockaddr *)&address->sa,
+		    &address->sa_len) == -1) {
 			close(fd);
 			return -1;
 		}
 		close(fd);
-		if ((fd = inet_bind(a)) != -1)
+		if ((fd = bind_tcp(address)) != -1)
 			goto bound;
-		if (tries == 8)
+		if (tries == BIND_RETRIES)
 			return -1;
 		in->sin_port = 0;
 	}
-	if ((fd = inet_bind(a)) == -1)
+	if ((fd = bind_tcp(address)) == -1)
 		return -1;
 bound:
 	if (listen(fd, SOMAXCONN) == -1) {
@@ -78,239 +85,263 @@ bound:
 }
 
 static int
-port_poll(struct net *n, struct listener *p)
+watch_listener(struct net *net, struct listener *listener)
 {
-	if (p->polled)
+	if (listener->polled)
 		return 0;
-	if (loop_watch(n->loop.epoll, p->fd, &p->watch, EPOLLIN) == -1)
+	if (loop_watch(net->loop.epoll, listener->fd, &listener->watch,
+	    EPOLLIN) == -1)
 		return -1;
-	p->polled = true;
+	listener->polled = true;
 	return 0;
 }
 
 static void
-port_unpoll(struct net *n, struct listener *p)
+unwatch_listener(struct net *net, struct listener *listener)
 {
-	if (p->polled)
-		loop_unwatch(n->loop.epoll, p->fd);
-	p->polled = false;
+	if (listener->polled)
+		loop_unwatch(net->loop.epoll, listener->fd);
+	listener->polled = false;
 }
 
-/* The listener of the net that a call of `to` arrives at, or NULL. */
+/*
+ * Return our own listener that a connection to this address would reach, or
+ * NULL.
+ */
 static const struct listener *
-port_at(const struct net *n, const struct address *to)
+find_listener_at(const struct net *net, const struct address *to)
 {
 	struct stat st = { 0 };
 
 	if (!to->tcp && stat(to->path, &st) == -1)
 		return NULL;
-	for (const struct listener *p = n->proxy->listeners; p != NULL;
-	    p = p->next)
-		if (p->listen.tcp == to->tcp && (to->tcp ?
-		    address_reaches(to, &p->listen) :
-		    p->file.dev == st.st_dev && p->file.ino == st.st_ino))
-			return p;
+	for (const struct listener *listener = net->proxy->listeners;
+	    listener != NULL; listener = listener->next)
+		if (listener->listen.tcp == to->tcp &&
+		    (to->tcp ? address_reaches(to, &listener->listen) :
+		    listener->file.dev == st.st_dev &&
+		    listener->file.ino == st.st_ino))
+			return listener;
 	return NULL;
 }
 
 /*
- * Has a listener of the net this address?  The kernel cannot be asked: a test
- * call would count as a caller, and a listener that refuses looks free.
+ * Does one of our listeners have this address?  A trial connection would count
+ * as a caller, and a listener that refuses would look unused.
  */
 static bool
-is_taken(const struct net *n, const struct address *at)
+is_address_taken(const struct net *net, const struct address *at)
 {
 	if (!at->tcp)
-		return port_at(n, at) != NULL;
-	for (const struct listener *p = n->proxy->listeners; p != NULL;
-	    p = p->next)
-		if (p->listen.tcp && (p->refusing || p->cannot_listen) &&
-		    (address_reaches(at, &p->listen) ||
-		    address_reaches(&p->listen, at)))
+		return find_listener_at(net, at) != NULL;
+	for (const struct listener *listener = net->proxy->listeners;
+	    listener != NULL; listener = listener->next)
+		if (listener->listen.tcp &&
+		    (listener->refusing || listener->cannot_listen) &&
+		    (address_reaches(at, &listener->listen) ||
+		    address_reaches(&listener->listen, at)))
 			return true;
 	return false;
 }
 
-/* Its path is left for a moment, and refuses as well. */
+/* Replace a Unix socket by one that is bound but does not listen yet. */
 static int
-rebind(struct net *n, struct listener *p)
+rebind_unix_socket(struct net *net, struct listener *listener)
 {
-	port_unpoll(n, p);
-	/* Once it is closed, another file may get its inode. */
-	if (!owned_file_is_at(&p->file, p->listen.path))
-		p->file = (struct owned_file){ 0 };
-	if (p->fd != -1)
-		close(p->fd);
-	p->fd = -1;
-	if (!p->file.created && is_taken(n, &p->listen)) {
+	unwatch_listener(net, listener);
+	/*
+	 * Check before closing, because another file may then reuse the inode.
+	 */
+	if (!owned_file_is_at(&listener->file, listener->listen.path))
+		listener->file = (struct owned_file){ 0 };
+	if (listener->fd != -1)
+		close(listener->fd);
+	listener->fd = -1;
+	if (!listener->file.created &&
+	    is_address_taken(net, &listener->listen)) {
 		errno = EADDRINUSE;
 		return -1;
 	}
-	if ((p->fd = sock_bind(p->listen.path, 0600)) == -1)
+	if ((listener->fd = sock_bind(listener->listen.path, 0600)) == -1)
 		return -1;
-	owned_file_record(&p->file, p->listen.path);
+	owned_file_record(&listener->file, listener->listen.path);
 	return 0;
 }
 
-/* Listen, now or as soon as it can be done. */
+/* Listen again.  If that fails, return -1 and retry on a timer. */
 static int
-port_listen(struct net *n, struct listener *p)
+resume_listening(struct net *net, struct listener *listener)
 {
 	int saved;
 
-	if (p->listen.tcp && p->fd == -1)
-		p->fd = inet_bind(&p->listen);
-	/* Removed meanwhile, or another server's. */
-	if (!p->listen.tcp &&
-	    (p->fd == -1 || !owned_file_is_at(&p->file, p->listen.path)))
-		(void)rebind(n, p);
-	p->cannot_listen = p->fd == -1 || listen(p->fd, SOMAXCONN) == -1;
-	if (!p->cannot_listen && port_poll(n, p) == 0)
+	if (listener->listen.tcp && listener->fd == -1)
+		listener->fd = bind_tcp(&listener->listen);
+	/*
+	 * The socket's file may have been removed, or replaced by another
+	 * server.
+	 */
+	if (!listener->listen.tcp && (listener->fd == -1 ||
+	    !owned_file_is_at(&listener->file, listener->listen.path)))
+		(void)rebind_unix_socket(net, listener);
+	listener->cannot_listen = listener->fd == -1 ||
+	    listen(listener->fd, SOMAXCONN) == -1;
+	if (!listener->cannot_listen && watch_listener(net, listener) == 0)
 		return 0;
 	saved = errno;
-	timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
+	timer_arm(&net->loop, &listener->again, net->loop.now_ns + RETRY_NS);
 	errno = saved;
 	return -1;
 }
 
 static void
-port_called(struct net *n, struct watch *w, uint32_t events)
+on_connection(struct net *net, struct watch *watch, uint32_t events)
 {
 	(void)events;
-	(void)listener_accept(n, w->owner);
+	(void)listener_accept(net, watch->owner);
 }
 
 static void
-port_again(struct net *n, void *arg)
+on_retry_timer(struct net *net, void *arg)
 {
-	struct listener *p = arg;
+	struct listener *listener = arg;
 
-	if (!p->refusing && port_listen(n, p) == 0)
-		(void)listener_accept(n, p);
+	if (!listener->refusing && resume_listening(net, listener) == 0)
+		(void)listener_accept(net, listener);
 }
 
-/* One caller of such a listener would use up all descriptors. */
+/* In a forwarding loop, a single connection would use up all descriptors. */
 static bool
-calls_itself(const struct net *n, const struct listener *p)
+forwards_to_itself(const struct net *net, const struct listener *listener)
 {
-	const struct listener *hop = p;
+	const struct listener *hop = listener;
 
-	for (size_t i = 0; i < n->proxy->listeners_cnt && hop != NULL; i++)
-		if ((hop = port_at(n, &hop->to)) == p)
+	for (size_t i = 0; i < net->proxy->listeners_cnt && hop != NULL; i++)
+		if ((hop = find_listener_at(net, &hop->to)) == listener)
 			return true;
 	return false;
 }
 
 int
-listener_create(struct net *n, struct link *l, struct node *shared,
+listener_create(struct net *net, struct link *link, struct node *shared,
     struct address *at, const struct address *to,
     const char *name, struct listener **pp)
 {
-	struct listener *p;
+	struct listener *listener;
 	int saved;
 
-	if (n->proxy->listeners_cnt == LISTENERS_MAX) {
+	if (net->proxy->listeners_cnt == LISTENERS_MAX) {
 		errno = EMLINK;
 		return -1;
 	}
-	if (is_taken(n, at)) {
+	if (is_address_taken(net, at)) {
 		errno = EADDRINUSE;
 		return -1;
 	}
-	if (timers_reserve(&n->loop, 1) == -1)
+	if (timers_reserve(&net->loop, 1) == -1)
 		return -1;
-	if ((p = calloc(1, sizeof(*p))) == NULL) {
-		timers_release(&n->loop, 1);
+	if ((listener = calloc(1, sizeof(*listener))) == NULL) {
+		timers_release(&net->loop, 1);
 		return -1;
 	}
-	p->ordinals = calloc(shared != NULL ? NETCTL_NODES_MAX + 1 : 1,
-	    sizeof(*p->ordinals));
-	p->fd = p->ordinals == NULL ? -1 : at->tcp ? inet_listen(at) :
-	    sock_listen(at->path, 0600);
-	p->watch = (struct watch){ .event = port_called, .owner = p };
-	p->again.fire = port_again;
-	p->again.arg = p;
-	if (p->fd == -1 || port_poll(n, p) == -1) {
+	listener->ordinals = calloc(shared != NULL ? NETCTL_NODES_MAX + 1 : 1,
+	    sizeof(*listener->ordinals));
+	listener->fd = listener->ordinals == NULL ? -1 : at->tcp ?
+	    listen_tcp(at) : sock_listen(at->path, 0600);
+	listener->watch = (struct watch){ .event = on_connection,
+	    .owner = listener };
+	listener->again.fire = on_retry_timer;
+	listener->again.arg = listener;
+	if (listener->fd == -1 || watch_listener(net, listener) == -1) {
 		saved = errno;
-		if (p->fd != -1)
-			close(p->fd);
-		free(p->ordinals);
-		free(p);
-		timers_release(&n->loop, 1);
+		if (listener->fd != -1)
+			close(listener->fd);
+		free(listener->ordinals);
+		free(listener);
+		timers_release(&net->loop, 1);
 		errno = saved;
 		return -1;
 	}
 	if (!at->tcp)
-		owned_file_record(&p->file, at->path);
-	p->caller = -1;
-	p->link = l;
-	p->node = shared;
-	p->listen = *at;
-	p->to = *to;
-	(void)strlcpy(p->name, name, sizeof(p->name));
-	p->next = n->proxy->listeners;
-	n->proxy->listeners = p;
-	n->proxy->listeners_cnt++;
-	if (calls_itself(n, p)) {
-		at->path = p->to.path = NULL;	/* each is freed once */
-		listener_free(n, p);
+		owned_file_record(&listener->file, at->path);
+	listener->caller = -1;
+	listener->link = link;
+	listener->node = shared;
+	listener->listen = *at;
+	listener->to = *to;
+	(void)strlcpy(listener->name, name, sizeof(listener->name));
+	listener->next = net->proxy->listeners;
+	net->proxy->listeners = listener;
+	net->proxy->listeners_cnt++;
+	if (forwards_to_itself(net, listener)) {
+		/*
+		 * The listener frees the first path, and our caller the second.
+		 */
+		at->path = listener->to.path = NULL;
+		listener_free(net, listener);
 		errno = EDEADLK;
 		return -1;
 	}
 	if (shared == NULL) {
-		p->node = l->to;
-		p->link_next = l->proxy->listeners;
-		l->proxy->listeners = p;
-		for (int k = 0; k <= FAULT_CONNECT; k++)
-			if (l->fault[k].on && l->fault[k].p >= 1 &&
-			    l->fault[k].count == 0 &&
-			    l->fault[k].mode == NETCTL_MODE_REFUSE)
-				(void)listener_set_refusing(n, p, true);
+		listener->node = link->to;
+		listener->link_next = link->proxy->listeners;
+		link->proxy->listeners = listener;
+		for (int kind = 0; kind <= FAULT_CONNECT; kind++)
+			if (link->fault[kind].on && link->fault[kind].p >= 1 &&
+			    link->fault[kind].count == 0 &&
+			    link->fault[kind].mode == NETCTL_MODE_REFUSE)
+				(void)listener_set_refusing(net, listener,
+				    true);
 	}
 	if (pp != NULL)
-		*pp = p;
+		*pp = listener;
 	return 0;
 }
 
-/* It is reset, as are those that wait in the backlog. */
+/*
+ * Reset the caller that was accepted but not set up, like those in the backlog.
+ */
 static void
-drop_caller(struct listener *p)
+drop_caller(struct listener *listener)
 {
-	if (p->caller == -1)
+	if (listener->caller == -1)
 		return;
-	(void)end_prepare_reset(&(struct end){ .fd = p->caller,
-	    .local = !p->listen.tcp });
-	close(p->caller);
-	p->caller = -1;
+	(void)end_prepare_reset(&(struct end){ .fd = listener->caller,
+	    .local = !listener->listen.tcp });
+	close(listener->caller);
+	listener->caller = -1;
 }
 
 /* Refuse callers; a Unix socket that was shut down can never listen again. */
 void
-listener_stop(struct net *n, struct listener *p)
+listener_stop(struct net *net, struct listener *listener)
 {
-	p->refusing = true;
-	p->cannot_listen = false;
-	timer_disarm(&n->loop, &p->again);
-	port_unpoll(n, p);
-	drop_caller(p);
-	if (p->fd != -1)
-		(void)shutdown(p->fd, SHUT_RD);
+	listener->refusing = true;
+	listener->cannot_listen = false;
+	timer_disarm(&net->loop, &listener->again);
+	unwatch_listener(net, listener);
+	drop_caller(listener);
+	if (listener->fd != -1)
+		(void)shutdown(listener->fd, SHUT_RD);
 }
 
-/* The old ones stay in the net, as connections and decisions point to them. */
+/*
+ * The old listeners are not freed, because connections and decisions point to
+ * them.
+ */
 void
-listener_replace_older(struct net *n, const struct listener *p)
+listener_replace_older(struct net *net, const struct listener *listener)
 {
 	struct listener **pp;
 
-	for (struct listener *old = p->next; old != NULL; old = old->next) {
-		if (old->link != p->link || old->node != p->node ||
-		    old->listen.tcp ||
-		    !owned_file_is_at(&p->file, old->listen.path))
+	for (struct listener *old = listener->next; old != NULL;
+	    old = old->next) {
+		if (old->link != listener->link ||
+		    old->node != listener->node || old->listen.tcp ||
+		    !owned_file_is_at(&listener->file, old->listen.path))
 			continue;
 		old->down = 0;
 		if (old->cannot_listen)
-			listener_stop(n, old);
+			listener_stop(net, old);
 		if (old->link == NULL)
 			continue;
 		for (pp = &old->link->proxy->listeners;
@@ -322,94 +353,105 @@ listener_replace_older(struct net *n, const struct listener *p)
 }
 
 int
-listener_set_refusing(struct net *n, struct listener *p, bool refuse)
+listener_set_refusing(struct net *net, struct listener *listener, bool refuse)
 {
-	if (p->refusing == refuse)
+	if (listener->refusing == refuse)
 		return 0;
-	p->refusing = refuse;
+	listener->refusing = refuse;
 	if (!refuse) {
-		if (port_listen(n, p) == 0)
+		if (resume_listening(net, listener) == 0)
 			return 0;
-		log_note(n, "socket", "cannot listen again for %s: %s",
-		    p->node->name, strerror(errno));
+		log_note(net, "socket", "cannot listen again for %s: %s",
+		    listener->node->name, strerror(errno));
 		return -1;
 	}
-	listener_stop(n, p);
-	if (p->fd != -1 && !p->listen.tcp)
-		(void)rebind(n, p);
+	listener_stop(net, listener);
+	if (listener->fd != -1 && !listener->listen.tcp)
+		(void)rebind_unix_socket(net, listener);
 	return 0;
 }
 
 int
-listener_restore(struct net *n, struct listener *p)
+listener_restore(struct net *net, struct listener *listener)
 {
-	if (owned_file_is_at(&p->file, p->listen.path) ||
-	    is_taken(n, &p->listen) || sock_probe(p->listen.path) == 1)
+	if (owned_file_is_at(&listener->file, listener->listen.path) ||
+	    is_address_taken(net, &listener->listen) ||
+	    sock_probe(listener->listen.path) == 1)
 		return 0;
-	return p->refusing ? rebind(n, p) : port_listen(n, p);
+	return listener->refusing ? rebind_unix_socket(net, listener) :
+	    resume_listening(net, listener);
 }
 
 bool
-listener_accept(struct net *n, struct listener *p)
+listener_accept(struct net *net, struct listener *listener)
 {
-	int64_t start = n->loop.now_ns, took;
+	int64_t start = net->loop.now_ns, took;
 	int fd;
 
-	if (p->fd == -1 || p->refusing)
+	if (listener->fd == -1 || listener->refusing)
 		return false;
-	/* To learn who calls takes time; the others wait for the next turn. */
-	for (unsigned int i = 0; i < ACCEPTS_MAX && !p->refusing && (i == 0 ||
-	    p->link != NULL || loop_now(&n->loop) - start < ACCEPTS_NS); i++) {
-		fd = p->caller != -1 ? p->caller : sock_accept(p->fd);
-		p->caller = -1;
-		if (fd != -1 && conn_accept(n, p, fd) == 0) {
-			p->shortage = 0;
+	/*
+	 * Identifying a caller takes time, so a shared listener has a time
+	 * limit too.
+	 */
+	for (unsigned int i = 0; i < ACCEPTS_MAX && !listener->refusing &&
+	    (i == 0 || listener->link != NULL ||
+	    loop_now(&net->loop) - start < ACCEPTS_NS); i++) {
+		fd = listener->caller != -1 ? listener->caller :
+		    sock_accept(listener->fd);
+		listener->caller = -1;
+		if (fd != -1 && conn_accept(net, listener, fd) == 0) {
+			listener->shortage = 0;
 			continue;
 		}
 		if (fd == -1 && errno == EAGAIN)
 			return false;
-		/* No descriptors or memory: callers wait, all but one of them
-		   in the backlog. */
-		p->caller = fd;
-		port_unpoll(n, p);
-		if (p->shortage != errno)
-			log_note(n, "socket", "callers of %s wait: %s",
-			    p->node->name, strerror(errno));
-		p->shortage = errno;
-		timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
-		return is_resource_shortage(p->shortage);
+		/*
+		 * Descriptors or memory have run out.  Keep this caller for the
+		 * retry; the others wait in the backlog.
+		 */
+		listener->caller = fd;
+		unwatch_listener(net, listener);
+		if (listener->shortage != errno)
+			log_note(net, "socket", "callers of %s wait: %s",
+			    listener->node->name, strerror(errno));
+		listener->shortage = errno;
+		timer_arm(&net->loop, &listener->again,
+		    net->loop.now_ns + RETRY_NS);
+		return is_resource_shortage(listener->shortage);
 	}
-	/* Whoever calls all the time must not keep the links from working. */
-	took = loop_now(&n->loop) - start;
-	if (p->link != NULL || took < ACCEPTS_NS || p->refusing)
-		return !p->refusing;
-	port_unpoll(n, p);
-	timer_arm(&n->loop, &p->again, n->loop.now_ns + LINKS_SHARE * took);
+	/* A flood of new connections must not starve the open ones. */
+	took = loop_now(&net->loop) - start;
+	if (listener->link != NULL || took < ACCEPTS_NS || listener->refusing)
+		return !listener->refusing;
+	unwatch_listener(net, listener);
+	timer_arm(&net->loop, &listener->again,
+	    net->loop.now_ns + LINKS_SHARE * took);
 	return true;
 }
 
 void
-listener_free(struct net *n, struct listener *p)
+listener_free(struct net *net, struct listener *listener)
 {
 	struct listener **pp;
 
-	for (pp = &n->proxy->listeners; *pp != NULL; pp = &(*pp)->next)
-		if (*pp == p) {
-			*pp = p->next;
-			n->proxy->listeners_cnt--;
+	for (pp = &net->proxy->listeners; *pp != NULL; pp = &(*pp)->next)
+		if (*pp == listener) {
+			*pp = listener->next;
+			net->proxy->listeners_cnt--;
 			break;
 		}
-	timer_disarm(&n->loop, &p->again);
-	timers_release(&n->loop, 1);
-	drop_caller(p);
-	if (p->fd != -1) {
-		port_unpoll(n, p);
-		close(p->fd);
+	timer_disarm(&net->loop, &listener->again);
+	timers_release(&net->loop, 1);
+	drop_caller(listener);
+	if (listener->fd != -1) {
+		unwatch_listener(net, listener);
+		close(listener->fd);
 	}
-	if (!p->listen.tcp)
-		owned_file_remove(&p->file, p->listen.path);
-	address_release(&p->listen);
-	address_release(&p->to);
-	free(p->ordinals);
-	free(p);
+	if (!listener->listen.tcp)
+		owned_file_remove(&listener->file, listener->listen.path);
+	address_release(&listener->listen);
+	address_release(&listener->to);
+	free(listener->ordinals);
+	free(listener);
 }

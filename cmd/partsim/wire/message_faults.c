@@ -1,10 +1,10 @@
 /*
- * message_faults: bytes that come from a socket are held, thrown away, or cut
- * into messages of which each has its own fate.
+ * message_faults: hold or drop incoming bytes, and lose, corrupt, duplicate or
+ * reorder single messages.
  *
- * A message that is to change places waits for the next one; whether the next
- * one is drawn for anything must not depend on how long that takes, so it is
- * the decision that is remembered and not the waiting.
+ * A reordered message waits a short time for the next one.  The decisions about
+ * that next message must not depend on timing, so they use flow->reordered, and
+ * not whether a message still waits.
  */
 
 #include <stdlib.h>
@@ -12,204 +12,211 @@
 #include "wire.h"
 #include "lib/base/num.h"
 
-#define SWAP_NS		(20 * NUM_NS_PER_MS)	/* reorder waits so long */
+/* A reordered message waits this long for the next one. */
+#define REORDER_WAIT_NS	(20 * NUM_NS_PER_MS)
 
 static void
-swap_flush(struct flow *d)
+release_reordered(struct flow *flow)
 {
-	struct chunk *ck = d->swap;
+	struct chunk *chunk = flow->swap;
 
-	if (ck == NULL)
+	if (chunk == NULL)
 		return;
-	d->swap = NULL;
-	timer_disarm(&d->conn->net->loop, &d->swap_timer);
-	chunk_append(d, ck);
+	flow->swap = NULL;
+	timer_disarm(&flow->conn->net->loop, &flow->swap_timer);
+	chunk_append(flow, chunk);
 }
 
 static void
-swap_timer(struct net *n, void *arg)
+on_reorder_timeout(struct net *net, void *arg)
 {
-	struct flow *d = arg;
+	struct flow *flow = arg;
 
-	swap_flush(d);
-	d->task.run(n, d);
+	release_reordered(flow);
+	flow->task.run(net, flow);
 }
 
 void
-flow_count_lost(struct flow *d, size_t len)
+flow_count_lost(struct flow *flow, size_t len)
 {
-	struct net *n = d->conn->net;
+	struct net *net = flow->conn->net;
 
-	d->link->dropped += len;
-	free(trace_sent(n, flow_route(d), len));
-	trace_add_event(n, TRACE_DROPPED, flow_route(d), n->loop.now_ns, len);
+	flow->link->dropped += len;
+	free(trace_sent(net, flow_route(flow), len));
+	trace_add_event(net, TRACE_DROPPED, flow_route(flow), net->loop.now_ns,
+	    len);
 }
 
-/* The message that was queued last: in the trace it is sent only once. */
+/* Queue the last message again.  The trace shows it as sent only once. */
 static int
-repeat(struct flow *d, const unsigned char *data, size_t len)
+queue_duplicate(struct flow *flow, const unsigned char *data, size_t len)
 {
-	struct chunk *ck;
+	struct chunk *chunk;
 
-	if (d->conn->net->trace->file == NULL)
-		return flow_enqueue(d, data, len, 0);
-	if ((ck = chunk_new(d, data, len, len, 0)) == NULL)
+	if (flow->conn->net->trace->file == NULL)
+		return flow_enqueue(flow, data, len, 0);
+	if ((chunk = chunk_new(flow, data, len, len, 0)) == NULL)
 		return -1;
-	ck->clock = trace_copy_clock(d->tail->clock);
-	chunk_append(d, ck);
+	chunk->clock = trace_copy_clock(flow->tail->clock);
+	chunk_append(flow, chunk);
 	return 0;
 }
 
-/* One whole message: lost, changed, doubled, held back, or just passed on. */
+/* Draw the faults for one complete message, and queue it unless it is lost. */
 static int
-message(struct flow *d, unsigned char *data, size_t len)
+apply_message_faults(struct flow *flow, unsigned char *data, size_t len)
 {
-	struct net *n = d->conn->net;
-	bool second = d->reordered, again;
+	struct net *net = flow->conn->net;
+	bool follows_reordered = flow->reordered, is_duplicated;
 	uint64_t pick;
 
-	d->frames++;
-	if (fault_selects_message(n, d, FAULT_LOSS)) {
-		fault_count_message(d, FAULT_LOSS);
-		fault_count_effect(n, d->link, FAULT_LOSS);
-		flow_count_lost(d, len);
+	flow->frames++;
+	if (fault_selects_message(net, flow, FAULT_LOSS)) {
+		fault_count_message(flow, FAULT_LOSS);
+		fault_count_effect(net, flow->link, FAULT_LOSS);
+		flow_count_lost(flow, len);
 		return 0;
 	}
-	if (fault_selects_message(n, d, FAULT_CORRUPT)) {
-		pick = rand_draw_bits(rand_mix_number(flow_make_rand_key(n, d,
-		    "bit"), d->frames));
-		if (frame_corrupt(d->link->frame, data, len, pick) == 0) {
-			fault_count_message(d, FAULT_CORRUPT);
-			fault_count_effect(n, d->link, FAULT_CORRUPT);
+	if (fault_selects_message(net, flow, FAULT_CORRUPT)) {
+		pick = rand_draw_bits(rand_mix_number(flow_make_rand_key(net,
+		    flow, "bit"), flow->frames));
+		if (frame_corrupt(flow->link->frame, data, len, pick) == 0) {
+			fault_count_message(flow, FAULT_CORRUPT);
+			fault_count_effect(net, flow->link, FAULT_CORRUPT);
 		}
 	}
-	if ((again = fault_selects_message(n, d, FAULT_DUP))) {
-		fault_count_message(d, FAULT_DUP);
-		fault_count_effect(n, d->link, FAULT_DUP);
+	if ((is_duplicated = fault_selects_message(net, flow, FAULT_DUP))) {
+		fault_count_message(flow, FAULT_DUP);
+		fault_count_effect(net, flow->link, FAULT_DUP);
 	}
-	d->reordered = !second && !again &&
-	    fault_selects_message(n, d, FAULT_REORDER);
-	if (d->reordered) {
-		fault_count_message(d, FAULT_REORDER);
-		if ((d->swap = chunk_new(d, data, len, len, 0)) == NULL)
+	flow->reordered = !follows_reordered && !is_duplicated &&
+	    fault_selects_message(net, flow, FAULT_REORDER);
+	if (flow->reordered) {
+		fault_count_message(flow, FAULT_REORDER);
+		if ((flow->swap = chunk_new(flow, data, len, len, 0)) == NULL)
 			return -1;
-		d->swap->clock = trace_sent(n, flow_route(d), len);
-		d->swap_timer.fire = swap_timer;
-		d->swap_timer.arg = d;
-		timer_arm(&n->loop, &d->swap_timer, n->loop.now_ns + SWAP_NS);
+		flow->swap->clock = trace_sent(net, flow_route(flow), len);
+		flow->swap_timer.fire = on_reorder_timeout;
+		flow->swap_timer.arg = flow;
+		timer_arm(&net->loop, &flow->swap_timer,
+		    net->loop.now_ns + REORDER_WAIT_NS);
 		return 0;
 	}
-	if (flow_enqueue(d, data, len, 0) == -1 ||
-	    (again && repeat(d, data, len) == -1))
+	if (flow_enqueue(flow, data, len, 0) == -1 ||
+	    (is_duplicated && queue_duplicate(flow, data, len) == -1))
 		return -1;
-	if (d->swap != NULL)
-		fault_count_effect(n, d->link, FAULT_REORDER);
-	swap_flush(d);
+	if (flow->swap != NULL)
+		fault_count_effect(net, flow->link, FAULT_REORDER);
+	release_reordered(flow);
 	return 0;
 }
 
-/* What there is of a message goes on as it is. */
 int
-flow_flush_partial(struct flow *d)
+flow_flush_partial(struct flow *flow)
 {
 	int rc = 0;
 
-	swap_flush(d);
-	if (d->partial.len > 0)
-		rc = flow_enqueue(d, d->partial.data, d->partial.len, 0);
-	flow_count_memory(d, -(int64_t)d->partial.cap);
-	buf_release(&d->partial);
+	release_reordered(flow);
+	if (flow->partial.len > 0)
+		rc = flow_enqueue(flow, flow->partial.data, flow->partial.len,
+		    0);
+	flow_count_memory(flow, -(int64_t)flow->partial.cap);
+	buf_release(&flow->partial);
 	return rc;
 }
 
 int
-flow_reframe(struct flow *d)
+flow_reframe(struct flow *flow)
 {
-	int rc = flow_flush_partial(d);
+	int rc = flow_flush_partial(flow);
 
-	free(d->frame);
-	d->frame = NULL;
-	d->unframed = d->in > 0;
-	if (d->unframed)
-		d->hit &= ~FAULT_FRAMED;
+	free(flow->frame);
+	flow->frame = NULL;
+	flow->unframed = flow->in > 0;
+	if (flow->unframed)
+		flow->hit &= ~FAULT_FRAMED;
 	return rc;
 }
 
-/* The stream is not what was declared: from here on it passes as it is. */
+/*
+ * The stream does not have the declared framing, so pass the rest on unchanged.
+ */
 static int
-unframe(struct flow *d)
+give_up_framing(struct flow *flow)
 {
-	log_note(d->conn->net, "unframed", "%s %s conn %llu is not %s: its "
-	    "messages cannot be told apart any more", d->link->from->name,
-	    d->link->to->name, (unsigned long long)d->conn->ordinal,
-	    netctl_frame_name(d->link->frame));
-	d->unframed = true;
-	d->hit &= ~FAULT_FRAMED;
-	return flow_flush_partial(d);
+	log_note(flow->conn->net, "unframed", "%s %s conn %llu is not %s: its "
+	    "messages cannot be told apart any more", flow->link->from->name,
+	    flow->link->to->name, (unsigned long long)flow->conn->ordinal,
+	    netctl_frame_name(flow->link->frame));
+	flow->unframed = true;
+	flow->hit &= ~FAULT_FRAMED;
+	return flow_flush_partial(flow);
 }
 
 static int
-framed(struct flow *d, const unsigned char *data, size_t len)
+split_into_messages(struct flow *flow, const unsigned char *data, size_t len)
 {
-	size_t cap = d->partial.cap, at = 0;
+	size_t cap = flow->partial.cap, at = 0;
 	ssize_t size = 0;
 	int rc;
 
-	if (d->frame == NULL &&
-	    (d->frame = calloc(1, sizeof(*d->frame))) == NULL)
+	if (flow->frame == NULL &&
+	    (flow->frame = calloc(1, sizeof(*flow->frame))) == NULL)
 		return -1;
-	rc = buf_put(&d->partial, data, len);
-	flow_count_memory(d, (int64_t)(d->partial.cap - cap));
+	rc = buf_put(&flow->partial, data, len);
+	flow_count_memory(flow, (int64_t)(flow->partial.cap - cap));
 	if (rc == -1)
 		return -1;
-	while (at < d->partial.len && (size = frame_find_end(d->link->frame,
-	    d->frame, d->partial.data + at, d->partial.len - at)) > 0) {
-		if (message(d, d->partial.data + at, (size_t)size) == -1)
+	while (at < flow->partial.len &&
+	    (size = frame_find_end(flow->link->frame, flow->frame,
+	    flow->partial.data + at, flow->partial.len - at)) > 0) {
+		if (apply_message_faults(flow, flow->partial.data + at,
+		    (size_t)size) == -1)
 			return -1;
 		at += (size_t)size;
 	}
-	buf_drop(&d->partial, at);
+	buf_drop(&flow->partial, at);
 	if (size == -1)
-		return unframe(d);
-	if (d->partial.len == 0) {
-		flow_count_memory(d, -(int64_t)d->partial.cap);
-		buf_release(&d->partial);
+		return give_up_framing(flow);
+	if (flow->partial.len == 0) {
+		flow_count_memory(flow, -(int64_t)flow->partial.cap);
+		buf_release(&flow->partial);
 	}
 	return 0;
 }
 
 int
-flow_ingest(struct flow *d, const unsigned char *data, size_t len)
+flow_ingest(struct flow *flow, const unsigned char *data, size_t len)
 {
-	struct net *n = d->conn->net;
-	struct link *l = d->link;
+	struct net *net = flow->conn->net;
+	struct link *link = flow->link;
 	int rc;
 
-	for (int k = 0; d->blocked && k < FAULT_CONNECT; k++)
-		if (d->hit & FAULT_BIT(k))
-			fault_count_effect(n, l, (enum fault_kind)k);
-	if (flow_drops_input(d)) {
-		d->lost_bytes = true;
-		flow_count_lost(d, len);
+	for (int kind = 0; flow->blocked && kind < FAULT_CONNECT; kind++)
+		if (flow->hit & FAULT_BIT(kind))
+			fault_count_effect(net, link, (enum fault_kind)kind);
+	if (flow_drops_input(flow)) {
+		flow->lost_bytes = true;
+		flow_count_lost(flow, len);
 		return 0;
 	}
-	if (l->frame != NETCTL_RAW && !d->unframed) {
-		rc = framed(d, data, len);
+	if (link->frame != NETCTL_RAW && !flow->unframed) {
+		rc = split_into_messages(flow, data, len);
 	} else {
-		d->frames++;
-		rc = flow_enqueue(d, data, len, 0);
+		flow->frames++;
+		rc = flow_enqueue(flow, data, len, 0);
 	}
-	if (flow_is_held(d)) {
-		flow_count_held(d);
-		trace_add_event(n, TRACE_HELD, flow_route(d), n->loop.now_ns,
-		    len);
+	if (flow_is_held(flow)) {
+		flow_count_held(flow);
+		trace_add_event(net, TRACE_HELD, flow_route(flow),
+		    net->loop.now_ns, len);
 	}
 	return rc;
 }
 
 int
-flow_enqueue_end(struct flow *d, unsigned int flag)
+flow_enqueue_end(struct flow *flow, unsigned int flag)
 {
-	return flow_flush_partial(d) == -1 ? -1 :
-	    flow_enqueue(d, NULL, 0, flag);
+	return flow_flush_partial(flow) == -1 ? -1 :
+	    flow_enqueue(flow, NULL, 0, flag);
 }

@@ -1,4 +1,4 @@
-/* peer: see peer.h. */
+/* peer: look up the socket at the other end of a local connection. */
 
 #include "peer.h"
 
@@ -62,7 +62,7 @@ peer_has_host(const struct inet_diag_msg *peer,
 
 /* Our own end exists, so a kernel that cannot find it lacks sock_diag. */
 static bool
-finds_our_end(const struct inet_diag_msg *peer)
+can_find_own_socket(const struct inet_diag_msg *peer)
 {
 	struct inet_diag_msg ours = { .idiag_family = peer->idiag_family };
 	const size_t address_len = sizeof(ours.id.idiag_src);
@@ -92,7 +92,7 @@ peer_find_socket(struct inet_diag_msg *peer)
 		return 1;
 	if (is_resource_shortage(errno))
 		return -1;
-	if (finds_our_end(peer))
+	if (can_find_own_socket(peer))
 		return 0;
 	if (diag_each_in_table(peer->idiag_family, seek_peer, peer) == -1)
 		return -1;

@@ -1,8 +1,10 @@
 /*
- * pump: bytes that no fault hits go from socket to socket, by way of a buffer
- * or a pipe that all share.  What the destination does not take at once, and
- * everything on a faulted link, goes through a queue of chunks;
- * message_faults.c decides what of it is queued and what is dropped.
+ * pump: move the bytes of a flow from its sender to its receiver.
+ *
+ * Bytes that no fault hits go straight from socket to socket, through a shared
+ * buffer or pipe.  All others, and those that the receiver does not take at
+ * once, go through a queue of chunks.  message_faults.c decides which bytes are
+ * queued and which are dropped.
  */
 
 #include <assert.h>
@@ -14,449 +16,487 @@
 #include "lib/base/num.h"
 
 #define SLICE_GAP_NS	(100 * NUM_NS_PER_US)
-#define STUCK_NS	(50 * NUM_NS_PER_MS)	/* a busy machine */
-#define UNSENT_NS	(2 * NUM_NS_PER_MS)	/* look again so soon */
+/* A receiver may stall this long merely because the machine is busy. */
+#define STUCK_NS	(50 * NUM_NS_PER_MS)
+/* The interval for checking a socket again. */
+#define UNSENT_NS	(2 * NUM_NS_PER_MS)
 
 /* --- out of the net ---------------------------------------------------- */
 
-/* How much of the head may be written now, 0: not yet, and it will be woken. */
+/*
+ * Return how many bytes of the first chunk may be written now.  If that is 0,
+ * the flow will be run again later.
+ */
 static size_t
-out_allowed(struct flow *d)
+count_writable_bytes(struct flow *flow)
 {
-	const struct fault *f = d->link->fault;
-	size_t want = d->head->len, piece;
+	const struct fault *faults = flow->link->fault;
+	size_t want = flow->head->len, piece;
 	uint64_t most = UINT64_MAX;
 
-	if (d->hit & FAULT_BIT(FAULT_SLICE)) {
-		if (d->conn->net->loop.now_ns < d->not_before_ns) {
-			flow_wake_at(d, d->not_before_ns);
+	if (flow->hit & FAULT_BIT(FAULT_SLICE)) {
+		if (flow->conn->net->loop.now_ns < flow->not_before_ns) {
+			flow_wake_at(flow, flow->not_before_ns);
 			return 0;
 		}
-		if (want > f[FAULT_SLICE].number) {
-			want = f[FAULT_SLICE].number;
-			fault_count_effect(d->conn->net, d->link, FAULT_SLICE);
+		if (want > faults[FAULT_SLICE].number) {
+			want = faults[FAULT_SLICE].number;
+			fault_count_effect(flow->conn->net, flow->link,
+			    FAULT_SLICE);
 		}
 	}
-	if (d->hit & FAULT_BIT(FAULT_LIMIT))
-		most = f[FAULT_LIMIT].number - (d->out - d->limit_from);
-	if (d->hit & FAULT_RATES) {
-		piece = rate_request_bytes(d, most);
+	if (flow->hit & FAULT_BIT(FAULT_LIMIT))
+		most = faults[FAULT_LIMIT].number -
+		    (flow->out - flow->limit_from);
+	if (flow->hit & FAULT_RATES) {
+		piece = rate_request_bytes(flow, most);
 		most = piece < most ? piece : most;
 	}
 	return want < most ? want : most;
 }
 
 static void
-throw_away(struct flow *d)
+drop_queued_bytes(struct flow *flow)
 {
-	struct net *n = d->conn->net;
-	uint64_t len = flow_len(d);
+	struct net *net = flow->conn->net;
+	uint64_t len = flow_len(flow);
 
-	d->link->dropped += len;
-	trace_add_event(n, TRACE_DROPPED, flow_route(d), n->loop.now_ns, len);
-	flow_discard_queue(d);
+	flow->link->dropped += len;
+	trace_add_event(net, TRACE_DROPPED, flow_route(flow), net->loop.now_ns,
+	    len);
+	flow_discard_queue(flow);
 }
 
 /*
- * So many bytes were allowed: both ends see an end of file.  They may talk on
- * into the void; if we closed instead, that would reset them, and take away
- * what they have not read yet.
+ * Give both peers an end of file, for limit-bytes, and discard their further
+ * input.  Closing the sockets would reset the peers, which would lose their
+ * unread bytes.
  */
 static void
-limit_reached(struct flow *d)
+close_at_byte_limit(struct flow *flow)
 {
-	struct conn *c = d->conn;
+	struct conn *conn = flow->conn;
 
-	throw_away(d);
-	for (unsigned int s = 0; s < 2; s++) {
-		/* An end that was dropped with the rest is made again. */
-		if (&c->flow[s] != d &&
-		    (c->flow[s].closed_in || c->flow[s].discard))
+	drop_queued_bytes(flow);
+	for (unsigned int side = 0; side < 2; side++) {
+		/*
+		 * The opposite flow may have its end already.  This flow always
+		 * needs one, because its queue was just dropped.
+		 */
+		if (&conn->flow[side] != flow &&
+		    (conn->flow[side].closed_in || conn->flow[side].discard))
 			continue;
-		c->flow[s].discard = true;
-		if (flow_enqueue_end(&c->flow[s], CHUNK_END) == -1) {
-			(void)conn_reset(c);
+		conn->flow[side].discard = true;
+		if (flow_enqueue_end(&conn->flow[side], CHUNK_END) == -1) {
+			(void)conn_reset(conn);
 			return;
 		}
-		flow_run_later(&c->flow[s]);
+		flow_run_later(&conn->flow[side]);
 	}
 }
 
 /*
- * The same with a reset, which must not overtake the bytes that were allowed.
- * Nothing more is read while it waits for them.
+ * Reset the connection for limit-bytes, but only after the allowed bytes have
+ * arrived.  Nothing more is read meanwhile.
  */
 static void
-limit_reset(struct flow *d)
+reset_at_byte_limit(struct flow *flow)
 {
-	struct conn *c = d->conn;
+	struct conn *conn = flow->conn;
 
-	for (unsigned int s = 0; s < 2; s++) {
-		throw_away(&c->flow[s]);
-		c->flow[s].closed_in = true;
+	for (unsigned int side = 0; side < 2; side++) {
+		drop_queued_bytes(&conn->flow[side]);
+		conn->flow[side].closed_in = true;
 	}
-	if (flow_enqueue_end(d, CHUNK_RESET) == -1)
-		(void)conn_reset(c);
+	if (flow_enqueue_end(flow, CHUNK_RESET) == -1)
+		(void)conn_reset(conn);
 	else
-		d->head->at_ns = 0;	/* those bytes have had the delay */
+		/*
+		 * The reset needs no delay: the bytes before it have had
+		 * theirs.
+		 */
+		flow->head->at_ns = 0;
 }
 
-/* After n bytes went out; false if that ended the connection. */
+/* Count len written bytes.  Return false if that has ended the connection. */
 static bool
-out_done(struct flow *d, size_t len)
+account_for_write(struct flow *flow, size_t len)
 {
-	struct net *n = d->conn->net;
-	const struct fault *f = d->link->fault;
+	struct net *net = flow->conn->net;
+	const struct fault *faults = flow->link->fault;
 
-	d->out += len;
-	d->link->carried += len;
-	if (d->hit & FAULT_RATES)
-		d->piece -= len;
-	if (d->hit & FAULT_BIT(FAULT_SLICE))
-		d->not_before_ns = loop_now(&n->loop) +
-		    (f[FAULT_SLICE].time2_ns > 0 ?
-		    f[FAULT_SLICE].time2_ns : SLICE_GAP_NS);
-	if ((d->hit & FAULT_BIT(FAULT_LIMIT)) &&
-	    d->out - d->limit_from >= f[FAULT_LIMIT].number) {
-		fault_count_effect(n, d->link, FAULT_LIMIT);
-		if (f[FAULT_LIMIT].mode < NETCTL_MODE_RESET)
-			limit_reached(d);
+	flow->out += len;
+	flow->link->carried += len;
+	if (flow->hit & FAULT_RATES)
+		flow->piece -= len;
+	if (flow->hit & FAULT_BIT(FAULT_SLICE))
+		flow->not_before_ns = loop_now(&net->loop) +
+		    (faults[FAULT_SLICE].time2_ns > 0 ?
+		    faults[FAULT_SLICE].time2_ns : SLICE_GAP_NS);
+	if ((flow->hit & FAULT_BIT(FAULT_LIMIT)) &&
+	    flow->out - flow->limit_from >= faults[FAULT_LIMIT].number) {
+		fault_count_effect(net, flow->link, FAULT_LIMIT);
+		if (faults[FAULT_LIMIT].mode < NETCTL_MODE_RESET)
+			close_at_byte_limit(flow);
 		else
-			limit_reset(d);
+			reset_at_byte_limit(flow);
 	}
-	return !d->conn->gone;
+	return !flow->conn->gone;
 }
 
 /*
- * The destination takes no more now.  A failure ends writing to this peer only:
- * what it has sent is still read, up to its end.
+ * Handle a write that was short or failed.  An error ends only the writing to
+ * this peer; the bytes that it has sent are still read.
  */
 static void
-out_stuck(struct flow *d, int errnum)
+handle_short_write(struct flow *flow, int errnum)
 {
-	struct conn *c = d->conn;
-	struct end *dst = &c->end[!d->side];
+	struct conn *conn = flow->conn;
+	struct end *dst = &conn->end[!flow->side];
 
 	if (is_resource_shortage(errnum)) {
-		dst->want_out = false;	/* so that it is asked for again */
+		dst->want_out = false;	/* Force EPOLLOUT to be armed again. */
 	} else if (errnum != EAGAIN && errnum != EINTR) {
 		dst->dead = dst->hangup = dst->readable = true;
 		dst->reset = errnum != EPIPE;
-		flow_run_later(&c->flow[!d->side]);
+		flow_run_later(&conn->flow[!flow->side]);
 		return;
 	}
 	dst->writable = false;
-	end_watch_writable(c, !d->side, true);
+	end_watch_writable(conn, !flow->side, true);
 }
 
 static size_t
-out_write(struct flow *d, const unsigned char *data, size_t len)
+write_to_receiver(struct flow *flow, const unsigned char *data, size_t len)
 {
-	const struct end *dst = &d->conn->end[!d->side];
-	ssize_t w = send(dst->fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
+	const struct end *dst = &flow->conn->end[!flow->side];
+	ssize_t written = send(dst->fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
 
-	if (w == -1 || (size_t)w < len)
-		out_stuck(d, w == -1 ? errno : EAGAIN);
-	return w == -1 ? 0 : (size_t)w;
+	if (written == -1 || (size_t)written < len)
+		handle_short_write(flow, written == -1 ? errno : EAGAIN);
+	return written == -1 ? 0 : (size_t)written;
 }
 
-/* An end or a reset has come to the head of the queue; false: not yet. */
+/*
+ * Deliver the end of file or reset at the head of the queue.  Return true if
+ * the caller can go on to the next chunk.
+ */
 static bool
-out_flag(struct flow *d)
+deliver_end_or_reset(struct flow *flow)
 {
-	struct conn *c = d->conn;
-	struct end *dst = &c->end[!d->side];
+	struct conn *conn = flow->conn;
+	struct end *dst = &conn->end[!flow->side];
 
-	if (d->head->flags & CHUNK_RESET) {
-		if (end_is_still_sending(dst, c->net->loop.now_ns)) {
-			flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
+	if (flow->head->flags & CHUNK_RESET) {
+		if (end_is_still_sending(dst, conn->net->loop.now_ns)) {
+			flow_wake_at(flow, conn->net->loop.now_ns + UNSENT_NS);
 			return false;
 		}
-		(void)conn_reset(c);
+		(void)conn_reset(conn);
 		return false;
 	}
 	(void)shutdown(dst->fd, SHUT_WR);
-	chunk_pop(d);
-	d->end_sent = true;
+	chunk_pop(flow);
+	flow->end_sent = true;
 	return true;
 }
 
-/* Deliver what is due. */
 static void
-flow_out(struct flow *d, bool *moved)
+deliver_due_chunks(struct flow *flow, bool *moved)
 {
-	struct conn *c = d->conn;
-	struct end *dst = &c->end[!d->side];
-	struct chunk *ck;
-	size_t want, w;
+	struct conn *conn = flow->conn;
+	struct end *dst = &conn->end[!flow->side];
+	struct chunk *chunk;
+	size_t want, written;
 
-	while ((ck = d->head) != NULL && !d->blocked && dst->connected) {
-		if (dst->dead && ck->flags == 0) {
-			chunk_pop(d);
+	while ((chunk = flow->head) != NULL && !flow->blocked &&
+	    dst->connected) {
+		if (dst->dead && chunk->flags == 0) {
+			chunk_pop(flow);
 			continue;
 		}
-		if (ck->at_ns > c->net->loop.now_ns &&
-		    ck->at_ns > loop_now(&c->net->loop)) {
-			flow_wake_at(d, ck->at_ns);
+		if (chunk->at_ns > conn->net->loop.now_ns &&
+		    chunk->at_ns > loop_now(&conn->net->loop)) {
+			flow_wake_at(flow, chunk->at_ns);
 			return;
 		}
-		if (ck->flags != 0) {
-			if (!out_flag(d))
+		if (chunk->flags != 0) {
+			if (!deliver_end_or_reset(flow))
 				return;
 			continue;
 		}
-		if (!dst->writable || (want = out_allowed(d)) == 0)
+		if (!dst->writable || (want = count_writable_bytes(flow)) == 0)
 			return;
-		if ((w = out_write(d, ck->data + ck->off, want)) == 0)
+		if ((written = write_to_receiver(flow, chunk->data + chunk->off,
+		    want)) == 0)
 			continue;
 		*moved = true;
-		ck->off += w;
-		ck->len -= w;
-		d->queued -= w;
-		trace_add_event(c->net, TRACE_BYTES, flow_route(d), ck->sent_ns,
-		    w);
-		trace_delivered(c->net, flow_route(d), ck->clock, w);
-		if (ck->len == 0)
-			chunk_pop(d);
-		if (!out_done(d, w))
+		chunk->off += written;
+		chunk->len -= written;
+		flow->queued -= written;
+		trace_add_event(conn->net, TRACE_BYTES, flow_route(flow),
+		    chunk->sent_ns, written);
+		trace_delivered(conn->net, flow_route(flow), chunk->clock,
+		    written);
+		if (chunk->len == 0)
+			chunk_pop(flow);
+		if (!account_for_write(flow, written))
 			return;
 	}
 }
 
 /* --- into the net ------------------------------------------------------ */
 
-/* True when bytes may go straight through: nothing happens to them. */
+/* May bytes skip the queue, because no fault, framing or trace needs them? */
 static bool
-plain(const struct flow *d)
+can_forward_directly(const struct flow *flow)
 {
-	const struct end *dst = &d->conn->end[!d->side];
+	const struct end *dst = &flow->conn->end[!flow->side];
 
-	return (d->hit & ~FAULT_BIT(FAULT_CONNECT)) == 0 &&
-	    d->link->frame == NETCTL_RAW && dst->connected && !dst->dead &&
-	    !d->discard && d->conn->net->trace->file == NULL;
+	return (flow->hit & ~FAULT_BIT(FAULT_CONNECT)) == 0 &&
+	    flow->link->frame == NETCTL_RAW && dst->connected && !dst->dead &&
+	    !flow->discard && flow->conn->net->trace->file == NULL;
 }
 
-/* What the destination did not take is read from the pipe, and queued. */
+/* Move the bytes that the receiver did not take from the pipe to the queue. */
 static int
-queue_rest(struct flow *d, size_t len)
+queue_rest(struct flow *flow, size_t len)
 {
-	struct net *n = d->conn->net;
+	struct net *net = flow->conn->net;
 	int rc = 0;
-	ssize_t r;
+	ssize_t got;
 
-	for (; len > 0; len -= (size_t)r) {
-		r = read(n->proxy->pipe[0], n->proxy->buf,
+	for (; len > 0; len -= (size_t)got) {
+		got = read(net->proxy->pipe[0], net->proxy->buf,
 		    len < FLOW_READ_MAX ? len : FLOW_READ_MAX);
-		assert(r > 0);		/* so much is in it */
-		if (rc == 0 && !d->conn->end[!d->side].dead)
-			rc = flow_enqueue(d, n->proxy->buf, (size_t)r, 0);
+		assert(got > 0);	/* The pipe holds len bytes. */
+		if (rc == 0 && !flow->conn->end[!flow->side].dead)
+			rc = flow_enqueue(flow, net->proxy->buf, (size_t)got,
+			    0);
 	}
 	return rc;
 }
 
 /*
- * Many bytes go by way of a pipe, in which the kernel need not copy them.  As
- * recv(2); 0 when that has to be asked.
+ * Forward bulk data through a pipe, so that the kernel need not copy it.
+ * Return the number of bytes read, -1 on error, or 0 if the caller must use
+ * recv(2).
  */
 static ssize_t
-through(struct flow *d)
+splice_to_receiver(struct flow *flow)
 {
-	size_t cap = flow_measure_room(d, FLOW_SPLICE_MAX);
-	struct net *n = d->conn->net;
-	struct end *src = &d->conn->end[d->side];
-	const struct end *dst = &d->conn->end[!d->side];
-	ssize_t r, w = 0;
+	size_t cap = flow_measure_room(flow, FLOW_SPLICE_MAX);
+	struct net *net = flow->conn->net;
+	struct end *src = &flow->conn->end[flow->side];
+	const struct end *dst = &flow->conn->end[!flow->side];
+	ssize_t got, written = 0;
 	size_t done = 0;
 
-	r = splice(src->fd, NULL, n->proxy->pipe[1], NULL, cap,
+	got = splice(src->fd, NULL, net->proxy->pipe[1], NULL, cap,
 	    SPLICE_F_NONBLOCK);
 	/*
-	 * An urgent byte passes for no data here, but not in recv(2).  An error
-	 * of the stream is told only once: recv(2) would find an end.
+	 * splice(2) finds no data at an urgent byte, which recv(2) can read.  A
+	 * stream's error must be returned now, because recv(2) would then see
+	 * only an end of file.
 	 */
-	if (r <= 0)
-		return r == 0 || errno == EAGAIN || errno == EINVAL ? 0 : -1;
-	src->bulk = r >= BULK_MIN;
-	while (done < (size_t)r &&
-	    (w = splice(n->proxy->pipe[0], NULL, dst->fd, NULL,
-	    (size_t)r - done, SPLICE_F_NONBLOCK)) > 0)
-		done += (size_t)w;
-	d->in += (size_t)r;
-	d->out += done;
-	d->link->carried += done;
-	d->frames++;
-	trace_add_event(n, TRACE_BYTES, flow_route(d), n->loop.now_ns, done);
-	if (done == (size_t)r)
-		return r;
+	if (got <= 0)
+		return got == 0 || errno == EAGAIN || errno == EINVAL ? 0 : -1;
+	src->bulk = got >= BULK_MIN;
+	while (done < (size_t)got &&
+	    (written = splice(net->proxy->pipe[0], NULL, dst->fd, NULL,
+	    (size_t)got - done, SPLICE_F_NONBLOCK)) > 0)
+		done += (size_t)written;
+	flow->in += (size_t)got;
+	flow->out += done;
+	flow->link->carried += done;
+	flow->frames++;
+	trace_add_event(net, TRACE_BYTES, flow_route(flow), net->loop.now_ns,
+	    done);
+	if (done == (size_t)got)
+		return got;
 	/*
 	 * A splice that has written some bytes swallows the error that stops it.
 	 * The next one fails as if the peer had finished its stream.
 	 */
-	if (w == -1 && errno == EPIPE && done > 0 && !dst->local && !dst->hangup)
+	if (written == -1 && errno == EPIPE && done > 0 && !dst->local &&
+	    !dst->hangup)
 		errno = ECONNRESET;
-	out_stuck(d, w == -1 ? errno : EAGAIN);
-	if (queue_rest(d, (size_t)r - done) == -1)
-		(void)conn_reset(d->conn);
-	return r;
+	handle_short_write(flow, written == -1 ? errno : EAGAIN);
+	if (queue_rest(flow, (size_t)got - done) == -1)
+		(void)conn_reset(flow->conn);
+	return got;
 }
 
 static int
-straight(struct flow *d, const unsigned char *data, size_t len)
+forward_directly(struct flow *flow, const unsigned char *data, size_t len)
 {
-	size_t w = out_write(d, data, len);
+	size_t written = write_to_receiver(flow, data, len);
 
-	if (d->conn->end[!d->side].dead)
+	if (flow->conn->end[!flow->side].dead)
 		return 0;
-	d->out += w;
-	d->link->carried += w;
-	d->frames++;
-	trace_add_event(d->conn->net, TRACE_BYTES, flow_route(d),
-	    d->conn->net->loop.now_ns, w);
-	return w == len ? 0 : flow_enqueue(d, data + w, len - w, 0);
-}
-
-/* Bytes, or what ended the stream: -1 if they could not be kept. */
-static int
-came_in(struct flow *d, const unsigned char *data, ssize_t r, bool direct)
-{
-	struct end *src = &d->conn->end[d->side];
-
-	if (r > 0) {
-		d->in += (size_t)r;
-		if (direct)
-			return straight(d, data, (size_t)r);
-		if (!d->discard)
-			return flow_ingest(d, data, (size_t)r);
-		flow_count_lost(d, (size_t)r);
-		return 0;
-	}
-	d->closed_in = true;
-	src->readable = false;
-	if (r == -1)
-		src->dead = src->reset = true;
-	if (d->discard)
-		return 0;
-	return flow_enqueue_end(d, src->reset ? CHUNK_RESET : CHUNK_END);
+	flow->out += written;
+	flow->link->carried += written;
+	flow->frames++;
+	trace_add_event(flow->conn->net, TRACE_BYTES, flow_route(flow),
+	    flow->conn->net->loop.now_ns, written);
+	return written == len ? 0 :
+	    flow_enqueue(flow, data + written, len - written, 0);
 }
 
 /*
- * The sockets hold what they can.  To hold more costs copies, so that is left
- * until the destination has taken nothing for a while.
+ * Handle the data, end of file or error that a read has returned.  Return -1 if
+ * it could not be queued.
+ */
+static int
+handle_read_result(struct flow *flow, const unsigned char *data, ssize_t got,
+    bool direct)
+{
+	struct end *src = &flow->conn->end[flow->side];
+
+	if (got > 0) {
+		flow->in += (size_t)got;
+		if (direct)
+			return forward_directly(flow, data, (size_t)got);
+		if (!flow->discard)
+			return flow_ingest(flow, data, (size_t)got);
+		flow_count_lost(flow, (size_t)got);
+		return 0;
+	}
+	flow->closed_in = true;
+	src->readable = false;
+	if (got == -1)
+		src->dead = src->reset = true;
+	if (flow->discard)
+		return 0;
+	return flow_enqueue_end(flow, src->reset ? CHUNK_RESET : CHUNK_END);
+}
+
+/*
+ * Return true if reading should wait for a slow receiver.  Queueing costs
+ * copies, so it begins only when the receiver has taken nothing for a while.
  */
 static bool
-pause_in(struct flow *d)
+pause_reading(struct flow *flow)
 {
-	int64_t now = d->conn->net->loop.now_ns;
+	int64_t now = flow->conn->net->loop.now_ns;
 
-	if (d->stuck_out != d->out) {
-		d->stuck_out = d->out;
-		d->stuck_ns = now + STUCK_NS;
+	if (flow->stuck_out != flow->out) {
+		flow->stuck_out = flow->out;
+		flow->stuck_ns = now + STUCK_NS;
 	}
-	if (now >= d->stuck_ns)
+	if (now >= flow->stuck_ns)
 		return false;
-	flow_wake_at(d, d->stuck_ns);
+	flow_wake_at(flow, flow->stuck_ns);
 	return true;
 }
 
-/* One read. */
+/* Read once, and forward, queue or drop the bytes. */
 static void
-flow_in(struct flow *d, bool *moved, size_t *budget)
+read_from_sender(struct flow *flow, bool *moved, size_t *budget)
 {
-	struct conn *c = d->conn;
-	struct end *src = &c->end[d->side];
-	const struct end *dst = &c->end[!d->side];
-	bool direct = plain(d);
-	bool away = d->discard || (!direct && flow_drops_input(d));
-	size_t cap = away ? FLOW_READ_MAX : flow_measure_room(d, FLOW_READ_MAX);
+	struct conn *conn = flow->conn;
+	struct end *src = &conn->end[flow->side];
+	const struct end *dst = &conn->end[!flow->side];
+	bool direct = can_forward_directly(flow);
+	bool drops_input = flow->discard || (!direct && flow_drops_input(flow));
+	size_t cap = drops_input ? FLOW_READ_MAX :
+	    flow_measure_room(flow, FLOW_READ_MAX);
 	size_t peeked = 0;
 	unsigned char *data = NULL;
-	ssize_t r = 0;
+	ssize_t got = 0;
 
-	if (!src->readable || d->closed_in || src->fd == -1 || cap == 0 ||
+	if (!src->readable || flow->closed_in || src->fd == -1 || cap == 0 ||
 	    !src->connected)
 		return;
-	if (direct && (d->head != NULL || !dst->writable)) {
-		if (pause_in(d))
+	if (direct && (flow->head != NULL || !dst->writable)) {
+		if (pause_reading(flow))
 			return;
-		direct = false;		/* behind what is queued */
+		/* The bytes must follow the queued ones. */
+		direct = false;
 	}
-	if (direct && src->bulk && c->net->proxy->pipe[0] != -1)
-		r = through(d);
-	if (r > 0) {
+	if (direct && src->bulk && conn->net->proxy->pipe[0] != -1)
+		got = splice_to_receiver(flow);
+	if (got > 0) {
 		*moved = true;
-		*budget -= (size_t)r < *budget ? (size_t)r : *budget;
+		*budget -= (size_t)got < *budget ? (size_t)got : *budget;
 		return;
 	}
-	if (r == 0)
-		r = end_read(src, c->net->proxy->buf, cap, &data, &peeked);
-	if (r == -1 && errno == EAGAIN) {
+	if (got == 0)
+		got = end_read(src, conn->net->proxy->buf, cap, &data, &peeked);
+	if (got == -1 && errno == EAGAIN) {
 		src->readable = src->urgent = false;
 		return;
 	}
-	if (r == -1 && (errno == EINTR || is_resource_shortage(errno))) {
-		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
+	if (got == -1 && (errno == EINTR || is_resource_shortage(errno))) {
+		flow_wake_at(flow, conn->net->loop.now_ns + UNSENT_NS);
 		return;
 	}
 	*moved = true;
-	/* After a short read there is little yet: let it grow for a turn. */
-	if (r > 0)
-		*budget -= (size_t)r < *budget ? (size_t)r : *budget;
-	if (src->bulk && src->readable && r > 0 && (size_t)r < cap)
+	/*
+	 * After a short read of bulk data, let more input collect until the
+	 * next turn.
+	 */
+	if (got > 0)
+		*budget -= (size_t)got < *budget ? (size_t)got : *budget;
+	if (src->bulk && src->readable && got > 0 && (size_t)got < cap)
 		*budget = 0;
-	if (came_in(d, data, r, direct) == -1 ||
+	if (handle_read_result(flow, data, got, direct) == -1 ||
 	    (peeked > 0 &&
-	    end_consume_peeked(src, c->net->proxy->buf, cap, peeked) == -1))
-		(void)conn_reset(c);
+	    end_consume_peeked(src, conn->net->proxy->buf, cap, peeked) == -1))
+		(void)conn_reset(conn);
 }
 
 /*
- * Close what is over, but not on top of bytes that a peer has still to get.  An
- * end that was made for a peer who has not ended is told to it first.
+ * Close the connection once both flows have ended, unless that would discard
+ * bytes on their way to a peer.  If a fault has ended a stream whose sender may
+ * still write, linger instead.
  */
 static void
-conn_done(struct flow *d)
+close_if_finished(struct flow *flow)
 {
-	struct conn *c = d->conn;
-	bool dead = c->end[0].dead || c->end[1].dead, talks = false;
+	struct conn *conn = flow->conn;
+	bool dead = conn->end[0].dead ||
+	    conn->end[1].dead, may_still_send = false;
 
-	for (unsigned int s = 0; s < 2; s++) {
-		if (!c->flow[s].end_sent && !c->end[!s].dead)
+	for (unsigned int side = 0; side < 2; side++) {
+		if (!conn->flow[side].end_sent && !conn->end[!side].dead)
 			return;
-		talks |= !c->flow[s].closed_in && c->flow[s].end_sent;
+		may_still_send |= !conn->flow[side].closed_in &&
+		    conn->flow[side].end_sent;
 	}
-	if (talks)
-		conn_linger(c);
+	if (may_still_send)
+		conn_linger(conn);
 	else if (dead &&
-	    (end_is_still_sending(&c->end[0], c->net->loop.now_ns) ||
-	    end_is_still_sending(&c->end[1], c->net->loop.now_ns)))
-		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
+	    (end_is_still_sending(&conn->end[0], conn->net->loop.now_ns) ||
+	    end_is_still_sending(&conn->end[1], conn->net->loop.now_ns)))
+		flow_wake_at(flow, conn->net->loop.now_ns + UNSENT_NS);
 	else
-		conn_close(c);
+		conn_close(conn);
 }
 
 void
-flow_pump(struct flow *d)
+flow_pump(struct flow *flow)
 {
 	size_t budget = FLOW_TURN_MAX;
 	bool moved = true;
 
-	while (moved && !d->conn->gone) {
+	while (moved && !flow->conn->gone) {
 		moved = false;
-		flow_out(d, &moved);
-		if (!d->conn->gone)
-			flow_in(d, &moved, &budget);
+		deliver_due_chunks(flow, &moved);
+		if (!flow->conn->gone)
+			read_from_sender(flow, &moved, &budget);
 		if (moved && budget == 0) {
-			flow_run_later(d);
+			flow_run_later(flow);
 			return;
 		}
 	}
-	if (!d->conn->gone)
-		conn_done(d);
+	if (!flow->conn->gone)
+		close_if_finished(flow);
 }
 
 void
-flow_pump_callback(struct net *n, void *arg)
+flow_pump_callback(struct net *net, void *arg)
 {
-	(void)n;
+	(void)net;
 	flow_pump(arg);
 }

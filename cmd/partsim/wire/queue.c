@@ -1,7 +1,7 @@
 /*
- * queue: what a direction holds, in chunks, each with the time of its
- * delivery.  Every byte of memory is accounted to the direction, its link and
- * the net, and reading stops where their bounds are reached.
+ * queue: buffer the bytes of a flow in chunks, each with a time of delivery.
+ * All memory is counted for the flow, its link and the net, and reading stops
+ * at their limits.
  */
 
 #include <stdlib.h>
@@ -9,118 +9,124 @@
 
 #include "wire.h"
 
-#define CHUNK_MIN	2048U		/* small pieces share a chunk */
+/* Small reads share a chunk of this size. */
+#define CHUNK_MIN	2048U
 
 void
-flow_count_memory(struct flow *d, int64_t memory)
+flow_count_memory(struct flow *flow, int64_t memory)
 {
-	int holders = (d->buffered + memory > FLOW_LITTLE) -
-	    (d->buffered > FLOW_LITTLE);
+	int holders = (flow->buffered + memory > FLOW_LITTLE) -
+	    (flow->buffered > FLOW_LITTLE);
 
-	d->link->proxy->holders += holders;
-	d->conn->net->proxy->holders += holders;
-	d->buffered += memory;
-	d->link->buffered += memory;
-	d->conn->net->buffered += memory;
+	flow->link->proxy->holders += holders;
+	flow->conn->net->proxy->holders += holders;
+	flow->buffered += memory;
+	flow->link->buffered += memory;
+	flow->conn->net->buffered += memory;
 }
 
 static int64_t
-chunk_cost(const struct chunk *ck)
+measure_chunk(const struct chunk *chunk)
 {
-	return (int64_t)(sizeof(*ck) + ck->cap);
+	return (int64_t)(sizeof(*chunk) + chunk->cap);
 }
 
 void
-chunk_pop(struct flow *d)
+chunk_pop(struct flow *flow)
 {
-	struct chunk *ck = d->head;
+	struct chunk *chunk = flow->head;
 
-	if ((d->head = ck->next) == NULL)
-		d->tail = NULL;
-	d->queued -= ck->len;
-	flow_count_memory(d, -chunk_cost(ck));
-	free(ck->clock);
-	free(ck);
+	if ((flow->head = chunk->next) == NULL)
+		flow->tail = NULL;
+	flow->queued -= chunk->len;
+	flow_count_memory(flow, -measure_chunk(chunk));
+	free(chunk->clock);
+	free(chunk);
 }
 
 struct chunk *
-chunk_new(struct flow *d, const void *data, size_t len, size_t cap,
+chunk_new(struct flow *flow, const void *data, size_t len, size_t cap,
     unsigned int flags)
 {
-	struct chunk *ck;
+	struct chunk *chunk;
 
-	if ((ck = malloc(sizeof(*ck) + cap)) == NULL)
+	if ((chunk = malloc(sizeof(*chunk) + cap)) == NULL)
 		return NULL;
-	memset(ck, 0, sizeof(*ck));
-	ck->cap = cap;
-	ck->len = len;
-	ck->flags = flags;
-	ck->sent_ns = d->conn->net->loop.now_ns;
+	memset(chunk, 0, sizeof(*chunk));
+	chunk->cap = cap;
+	chunk->len = len;
+	chunk->flags = flags;
+	chunk->sent_ns = flow->conn->net->loop.now_ns;
 	if (len > 0)
-		memcpy(ck->data, data, len);
-	flow_count_memory(d, chunk_cost(ck));
-	return ck;
+		memcpy(chunk->data, data, len);
+	flow_count_memory(flow, measure_chunk(chunk));
+	return chunk;
 }
 
-/* When what arrives now is to be delivered, once what came earlier has been. */
+/*
+ * Return the earliest time at which a chunk that arrives now may be delivered.
+ */
 static int64_t
-delivery(struct flow *d, const struct chunk *ck)
+draw_delivery_time(struct flow *flow, const struct chunk *chunk)
 {
-	struct net *n = d->conn->net;
-	const struct fault *f;
+	struct net *net = flow->conn->net;
+	const struct fault *fault;
 	struct rand_key key;
-	int64_t at = loop_now(&n->loop), delay;
+	int64_t at = loop_now(&net->loop), delay;
 
-	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
-		if (!(d->hit & FAULT_BIT(k)))
+	for (int kind = FAULT_DELAY; kind <= FAULT_CHAOS_DELAY; kind++) {
+		if (!(flow->hit & FAULT_BIT(kind)))
 			continue;
-		f = &d->link->fault[k];
-		key = rand_mix_number(flow_make_rand_key(n, d, fault_names[k]),
-		    d->frames);
-		delay = rand_draw_delay(key, f->time_ns, f->time2_ns, f->dist);
+		fault = &flow->link->fault[kind];
+		key = rand_mix_number(flow_make_rand_key(net, flow,
+		    fault_names[kind]), flow->frames);
+		delay = rand_draw_delay(key, fault->time_ns, fault->time2_ns,
+		    fault->dist);
 		at += delay;
-		if (delay > 0 && ck->len > 0)
-			fault_count_effect(n, d->link, (enum fault_kind)k);
+		if (delay > 0 && chunk->len > 0)
+			fault_count_effect(net, flow->link,
+			    (enum fault_kind)kind);
 	}
 	return at;
 }
 
 void
-chunk_append(struct flow *d, struct chunk *ck)
+chunk_append(struct flow *flow, struct chunk *chunk)
 {
-	ck->at_ns = delivery(d, ck);
-	ck->next = NULL;
-	if (d->tail != NULL)
-		d->tail->next = ck;
+	chunk->at_ns = draw_delivery_time(flow, chunk);
+	chunk->next = NULL;
+	if (flow->tail != NULL)
+		flow->tail->next = chunk;
 	else
-		d->head = ck;
-	d->tail = ck;
-	d->queued += ck->len;
+		flow->head = chunk;
+	flow->tail = chunk;
+	flow->queued += chunk->len;
 }
 
 int
-flow_enqueue(struct flow *d, const void *data, size_t len, unsigned int flags)
+flow_enqueue(struct flow *flow, const void *data, size_t len,
+    unsigned int flags)
 {
-	struct net *n = d->conn->net;
-	bool delayed = d->hit & FAULT_DELAYS;
-	struct chunk *ck = d->tail;
+	struct net *net = flow->conn->net;
+	bool delayed = flow->hit & FAULT_DELAYS;
+	struct chunk *chunk = flow->tail;
 	size_t cap = len;
 
-	if (ck != NULL && flags == 0 && ck->flags == 0 && !delayed &&
-	    n->trace->file == NULL && ck->at_ns <= n->loop.now_ns &&
-	    ck->cap - ck->off - ck->len >= len) {
-		memcpy(ck->data + ck->off + ck->len, data, len);
-		ck->len += len;
-		d->queued += len;
+	if (chunk != NULL && flags == 0 && chunk->flags == 0 && !delayed &&
+	    net->trace->file == NULL && chunk->at_ns <= net->loop.now_ns &&
+	    chunk->cap - chunk->off - chunk->len >= len) {
+		memcpy(chunk->data + chunk->off + chunk->len, data, len);
+		chunk->len += len;
+		flow->queued += len;
 		return 0;
 	}
 	if (flags == 0 && !delayed && cap < CHUNK_MIN)
 		cap = CHUNK_MIN;
-	if ((ck = chunk_new(d, data, len, cap, flags)) == NULL)
+	if ((chunk = chunk_new(flow, data, len, cap, flags)) == NULL)
 		return -1;
 	if (len > 0)
-		ck->clock = trace_sent(n, flow_route(d), len);
-	chunk_append(d, ck);
+		chunk->clock = trace_sent(net, flow_route(flow), len);
+	chunk_append(flow, chunk);
 	return 0;
 }
 
@@ -129,121 +135,124 @@ flow_enqueue(struct flow *d, const void *data, size_t len, unsigned int flags)
  * half of a buffer is kept for the flows that hold less than an equal part.
  */
 static bool
-has_its_part(const struct flow *d)
+has_fair_share(const struct flow *flow)
 {
-	const struct net *n = d->conn->net;
-	const struct link *l = d->link;
+	const struct net *net = flow->conn->net;
+	const struct link *link = flow->link;
 
-	return (l->buffered > n->link_buffer / 2 &&
-	    d->buffered * l->proxy->holders > n->link_buffer) ||
-	    (n->buffered > n->net_buffer / 2 &&
-	    d->buffered * n->proxy->holders > n->net_buffer);
+	return (link->buffered > net->link_buffer / 2 &&
+	    flow->buffered * link->proxy->holders > net->link_buffer) ||
+	    (net->buffered > net->net_buffer / 2 &&
+	    flow->buffered * net->proxy->holders > net->net_buffer);
 }
 
 size_t
-flow_measure_room(const struct flow *d, size_t most)
+flow_measure_room(const struct flow *flow, size_t most)
 {
-	const struct net *n = d->conn->net;
+	const struct net *net = flow->conn->net;
 	uint64_t left;
 
-	if (d->link->buffered < n->link_buffer &&
-	    n->buffered < n->net_buffer &&
-	    !((d->hit & FAULT_RATES) && has_its_part(d))) {
-		left = n->link_buffer - d->link->buffered;
+	if (flow->link->buffered < net->link_buffer &&
+	    net->buffered < net->net_buffer &&
+	    !((flow->hit & FAULT_RATES) && has_fair_share(flow))) {
+		left = net->link_buffer - flow->link->buffered;
 		if (left > most)
 			return most;
 		return left > FLOW_MIN ? left : FLOW_MIN;
 	}
-	if (d->buffered < FLOW_MIN)
+	if (flow->buffered < FLOW_MIN)
 		return FLOW_MIN;
-	/* A message must be able to become whole, or it would never leave. */
-	if (d->partial.len > 0 && d->head == NULL && d->swap == NULL)
+	/*
+	 * An incomplete message may exceed the limits, or it could never be
+	 * delivered.
+	 */
+	if (flow->partial.len > 0 && flow->head == NULL && flow->swap == NULL)
 		return most;
 	return 0;
 }
 
 void
-flow_discard_queue(struct flow *d)
+flow_discard_queue(struct flow *flow)
 {
-	rate_cancel_request(d);
-	while (d->head != NULL)
-		chunk_pop(d);
-	if (d->swap != NULL) {
-		flow_count_memory(d, -chunk_cost(d->swap));
-		free(d->swap->clock);
-		free(d->swap);
-		d->swap = NULL;
+	rate_cancel_request(flow);
+	while (flow->head != NULL)
+		chunk_pop(flow);
+	if (flow->swap != NULL) {
+		flow_count_memory(flow, -measure_chunk(flow->swap));
+		free(flow->swap->clock);
+		free(flow->swap);
+		flow->swap = NULL;
 	}
-	timer_disarm(&d->conn->net->loop, &d->swap_timer);
-	flow_count_memory(d, -(int64_t)d->partial.cap);
-	buf_release(&d->partial);
+	timer_disarm(&flow->conn->net->loop, &flow->swap_timer);
+	flow_count_memory(flow, -(int64_t)flow->partial.cap);
+	buf_release(&flow->partial);
 }
 
 void
-flow_release(struct flow *d)
+flow_release(struct flow *flow)
 {
-	struct net *n = d->conn->net;
+	struct net *net = flow->conn->net;
 
-	flow_discard_queue(d);
-	timer_disarm(&n->loop, &d->timer);
-	free(d->frame);
-	d->frame = NULL;
-	loop_cancel_deferred(&n->loop, &d->task);
+	flow_discard_queue(flow);
+	timer_disarm(&net->loop, &flow->timer);
+	free(flow->frame);
+	flow->frame = NULL;
+	loop_cancel_deferred(&net->loop, &flow->task);
 }
 
 void
-flow_run_later(struct flow *d)
+flow_run_later(struct flow *flow)
 {
-	if (!d->conn->gone)
-		loop_defer(&d->conn->net->loop, &d->task);
+	if (!flow->conn->gone)
+		loop_defer(&flow->conn->net->loop, &flow->task);
 }
 
 void
-flow_wake_at(struct flow *d, int64_t at_ns)
+flow_wake_at(struct flow *flow, int64_t at_ns)
 {
-	timer_arm(&d->conn->net->loop, &d->timer, at_ns);
+	timer_arm(&flow->conn->net->loop, &flow->timer, at_ns);
 }
 
 bool
-flow_is_held(const struct flow *d)
+flow_is_held(const struct flow *flow)
 {
-	return d->blocked || (d->side == 0 && d->conn->deferred);
+	return flow->blocked || (flow->side == 0 && flow->conn->deferred);
 }
 
 bool
-flow_drops_input(const struct flow *d)
+flow_drops_input(const struct flow *flow)
 {
-	return (d->blocked && d->mode != NETCTL_MODE_HOLD) ||
-	    ((d->hit & FAULT_BIT(FAULT_CONNECT)) && d->conn->deferred &&
-	    d->link->fault[FAULT_CONNECT].mode == NETCTL_MODE_DROP);
+	return (flow->blocked && flow->mode != NETCTL_MODE_HOLD) ||
+	    ((flow->hit & FAULT_BIT(FAULT_CONNECT)) && flow->conn->deferred &&
+	    flow->link->fault[FAULT_CONNECT].mode == NETCTL_MODE_DROP);
 }
 
 uint64_t
-flow_len(const struct flow *d)
+flow_len(const struct flow *flow)
 {
-	return d->queued + d->partial.len +
-	    (d->swap != NULL ? d->swap->len : 0);
+	return flow->queued + flow->partial.len +
+	    (flow->swap != NULL ? flow->swap->len : 0);
 }
 
 void
-flow_count_held(struct flow *d)
+flow_count_held(struct flow *flow)
 {
-	uint64_t from = d->held_to > d->out ? d->held_to : d->out;
+	uint64_t from = flow->held_to > flow->out ? flow->held_to : flow->out;
 
-	d->held_to = d->out + flow_len(d);
-	if (d->held_to > from)
-		d->link->held_ever += d->held_to - from;
+	flow->held_to = flow->out + flow_len(flow);
+	if (flow->held_to > from)
+		flow->link->held_ever += flow->held_to - from;
 }
 
-/* What is under way when the link is blocked waits with the rest. */
+/* Bytes that were queued before the link was blocked are held too. */
 void
-flow_hold(struct flow *d)
+flow_hold(struct flow *flow)
 {
-	flow_count_held(d);
-	if (d->queued == 0)
+	flow_count_held(flow);
+	if (flow->queued == 0)
 		return;
-	for (int k = 0; k < FAULT_CONNECT; k++)
-		if (d->hit & FAULT_BIT(k))
-			fault_count_effect(d->conn->net, d->link,
-			    (enum fault_kind)k);
+	for (int kind = 0; kind < FAULT_CONNECT; kind++)
+		if (flow->hit & FAULT_BIT(kind))
+			fault_count_effect(flow->conn->net, flow->link,
+			    (enum fault_kind)kind);
 }

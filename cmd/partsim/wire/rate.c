@@ -1,181 +1,203 @@
 /*
- * rate: the flows of a link stand in line, each with one small piece of its
- * bytes.  The link's time pays for the piece of the first one that is not
- * blocked.  That flow then writes its piece, and joins the line again.
+ * rate: share the limited bandwidth of a link among its flows, round robin.
  *
- * Nothing is promised ahead.  A flow that ends leaves the line, and one that is
- * blocked keeps its place and what has been paid.  So the link is never idle
- * while a flow could use it, whatever other faults do meanwhile.
+ * Each flow queues with one small piece of its bytes.  As time passes, the
+ * link's bandwidth is credited to the first flow that is not blocked.  Once its
+ * piece is paid for, that flow writes it and queues again.
+ *
+ * No bandwidth is reserved in advance.  A flow that ends leaves the queue, and
+ * a blocked flow keeps its place and its credit.  So the link is never idle
+ * while a flow could use it.
  */
 
 #include "wire.h"
 #include "lib/base/num.h"
 
-#define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused time is kept */
-#define ROUNDS		200	/* a second, unless pieces would be too small */
+/* An idle link saves up this much of its rate. */
+#define BURST_NS	(10 * NUM_NS_PER_MS)
+/*
+ * Each flow gets this many turns a second, unless its pieces would be too
+ * small.
+ */
+#define ROUNDS		200
 #define PIECE_MIN	256.0
 
-/* The slower of the rates that hit it. */
+/*
+ * Return the slower of the rate faults that hit the flow: the user's or that of
+ * chaos.
+ */
 static enum fault_kind
-kind_of(const struct flow *d)
+find_slowest_rate(const struct flow *flow)
 {
-	const struct fault *f = d->link->fault;
+	const struct fault *faults = flow->link->fault;
 
-	return !(d->hit & FAULT_BIT(FAULT_RATE)) ||
-	    ((d->hit & FAULT_BIT(FAULT_CHAOS_RATE)) &&
-	    f[FAULT_CHAOS_RATE].number < f[FAULT_RATE].number) ?
+	return !(flow->hit & FAULT_BIT(FAULT_RATE)) ||
+	    ((flow->hit & FAULT_BIT(FAULT_CHAOS_RATE)) &&
+	    faults[FAULT_CHAOS_RATE].number < faults[FAULT_RATE].number) ?
 	    FAULT_CHAOS_RATE : FAULT_RATE;
 }
 
 static double
-rate_of(const struct flow *d)
+get_bytes_per_second(const struct flow *flow)
 {
-	return (double)d->link->fault[kind_of(d)].number;
+	return (double)flow->link->fault[find_slowest_rate(flow)].number;
 }
 
-/* The length of its piece, if it has so many bytes. */
+/* Return the size of the flow's next piece, up to `most` bytes. */
 static size_t
-piece_of(const struct flow *d, uint64_t most)
+choose_piece_size(const struct flow *flow, uint64_t most)
 {
-	uint64_t holders = d->link->proxy->holders > 0 ?
-	    d->link->proxy->holders : 1;
-	double piece = rate_of(d) / ROUNDS / (double)holders;
+	uint64_t holders = flow->link->proxy->holders > 0 ?
+	    flow->link->proxy->holders : 1;
+	double piece = get_bytes_per_second(flow) / ROUNDS / (double)holders;
 
 	if (piece < PIECE_MIN)
 		piece = PIECE_MIN;
 	return piece < (double)most ? (size_t)piece : most;
 }
 
-/* Bytes whose delay is over, however many chunks they are in; at most `most`. */
+/* Count the queued bytes whose delay is over, up to `most`. */
 static size_t
-due_bytes(const struct flow *d, size_t most)
+count_due_bytes(const struct flow *flow, size_t most)
 {
 	size_t sum = 0;
 
-	for (const struct chunk *ck = d->head; ck != NULL && sum < most &&
-	    ck->at_ns <= d->conn->net->loop.now_ns; ck = ck->next)
-		sum += ck->len;
+	for (const struct chunk *chunk = flow->head; chunk != NULL &&
+	    sum < most && chunk->at_ns <= flow->conn->net->loop.now_ns;
+	    chunk = chunk->next)
+		sum += chunk->len;
 	return sum < most ? sum : most;
 }
 
-/* The time that its piece still costs. */
+/* Return the time that the link needs for the rest of the flow's piece. */
 static int64_t
-owed_ns(const struct flow *d)
+compute_wait_ns(const struct flow *flow)
 {
-	double bytes = (double)d->piece - d->paid;
+	double bytes = (double)flow->piece - flow->paid;
 
-	return bytes > 0 ? (int64_t)(bytes / rate_of(d) * 1e9) : 0;
+	return bytes > 0 ? (int64_t)(bytes / get_bytes_per_second(flow) * 1e9) :
+	    0;
 }
 
 static void
-step_out(struct flow *d)
+remove_from_queue(struct flow *flow)
 {
-	struct rate_queue *q = &d->link->proxy->rate_queue;
+	struct rate_queue *queue = &flow->link->proxy->rate_queue;
 
-	if (q->turn == d)
-		q->turn = TAILQ_NEXT(d, rate_entry);
-	TAILQ_REMOVE(&q->flows, d, rate_entry);
-	d->awaits_rate = false;
+	if (queue->turn == flow)
+		queue->turn = TAILQ_NEXT(flow, rate_entry);
+	TAILQ_REMOVE(&queue->flows, flow, rate_entry);
+	flow->awaits_rate = false;
 }
 
-/* Spend the time up to now.  Returns the first flow that still waits, or NULL. */
+/*
+ * Credit the time that has passed to the queued flows, and wake those that may
+ * write.  Return the first flow that still waits, or NULL.
+ */
 static struct flow *
-pay(struct net *n, struct rate_queue *q)
+grant_elapsed_time(struct net *net, struct rate_queue *queue)
 {
-	struct flow *d;
+	struct flow *flow;
 
-	while ((d = q->turn) != NULL) {
-		if (d->blocked) {
-			q->turn = TAILQ_NEXT(d, rate_entry);
-		} else if (q->spent_ns + owed_ns(d) <= n->loop.now_ns) {
-			q->spent_ns += owed_ns(d);
-			step_out(d);
-			loop_defer(&n->loop, &d->task);
+	while ((flow = queue->turn) != NULL) {
+		if (flow->blocked) {
+			queue->turn = TAILQ_NEXT(flow, rate_entry);
+		} else if (queue->spent_ns +
+		    compute_wait_ns(flow) <= net->loop.now_ns) {
+			queue->spent_ns += compute_wait_ns(flow);
+			remove_from_queue(flow);
+			loop_defer(&net->loop, &flow->task);
 		} else {
-			d->paid += (double)(n->loop.now_ns -
-			    q->spent_ns) / 1e9 *
-			    rate_of(d);
-			q->spent_ns = n->loop.now_ns;
+			flow->paid += (double)(net->loop.now_ns -
+			    queue->spent_ns) / 1e9 *
+			    get_bytes_per_second(flow);
+			queue->spent_ns = net->loop.now_ns;
 			break;
 		}
 	}
-	return d;
+	return flow;
 }
 
 static void
-serve(struct net *n, void *arg)
+on_rate_timer(struct net *net, void *arg)
 {
-	struct rate_queue *q = arg;
-	const struct flow *d = pay(n, q);
+	struct rate_queue *queue = arg;
+	const struct flow *flow = grant_elapsed_time(net, queue);
 
-	if (d == NULL)
+	if (flow == NULL)
 		return;
-	fault_count_effect(n, d->link, kind_of(d));
-	timer_arm(&n->loop, &q->timer, n->loop.now_ns + owed_ns(d));
+	fault_count_effect(net, flow->link, find_slowest_rate(flow));
+	timer_arm(&net->loop, &queue->timer,
+	    net->loop.now_ns + compute_wait_ns(flow));
 }
 
 static void
-serve_soon(struct net *n, struct rate_queue *q)
+arm_rate_timer(struct net *net, struct rate_queue *queue)
 {
-	q->timer.fire = serve;
-	q->timer.arg = q;
-	timer_arm(&n->loop, &q->timer, n->loop.now_ns);
+	queue->timer.fire = on_rate_timer;
+	queue->timer.arg = queue;
+	timer_arm(&net->loop, &queue->timer, net->loop.now_ns);
 }
 
 size_t
-rate_request_bytes(struct flow *d, uint64_t most)
+rate_request_bytes(struct flow *flow, uint64_t most)
 {
-	struct net *n = d->conn->net;
-	struct rate_queue *q = &d->link->proxy->rate_queue;
+	struct net *net = flow->conn->net;
+	struct rate_queue *queue = &flow->link->proxy->rate_queue;
 
-	if (d->awaits_rate)
+	if (flow->awaits_rate)
 		return 0;
-	if (d->piece > 0)
-		return d->piece;
-	d->piece = due_bytes(d, piece_of(d, most));
-	d->paid = 0;
-	d->awaits_rate = true;
-	TAILQ_INSERT_TAIL(&q->flows, d, rate_entry);
-	if (q->turn == NULL) {
-		q->turn = d;
-		if (q->spent_ns < n->loop.now_ns - BURST_NS)
-			q->spent_ns = n->loop.now_ns - BURST_NS;
-		serve_soon(n, q);
+	if (flow->piece > 0)
+		return flow->piece;
+	flow->piece = count_due_bytes(flow, choose_piece_size(flow, most));
+	flow->paid = 0;
+	flow->awaits_rate = true;
+	TAILQ_INSERT_TAIL(&queue->flows, flow, rate_entry);
+	if (queue->turn == NULL) {
+		queue->turn = flow;
+		if (queue->spent_ns < net->loop.now_ns - BURST_NS)
+			queue->spent_ns = net->loop.now_ns - BURST_NS;
+		arm_rate_timer(net, queue);
 	}
 	return 0;
 }
 
 void
-rate_catch_up(struct net *n, struct link *l)
+rate_catch_up(struct net *net, struct link *link)
 {
-	struct rate_queue *q = &l->proxy->rate_queue;
+	struct rate_queue *queue = &link->proxy->rate_queue;
 
-	(void)pay(n, q);
-	q->spent_ns = n->loop.now_ns;	/* a link that is blocked saves nothing */
-	if ((q->turn = TAILQ_FIRST(&q->flows)) != NULL)
-		serve_soon(n, q);
+	(void)grant_elapsed_time(net, queue);
+	/* A blocked link saves up no bandwidth. */
+	queue->spent_ns = net->loop.now_ns;
+	if ((queue->turn = TAILQ_FIRST(&queue->flows)) != NULL)
+		arm_rate_timer(net, queue);
 }
 
 void
-rate_refresh(struct flow *d)
+rate_refresh(struct flow *flow)
 {
-	if (d->hit & FAULT_RATES)
-		d->piece = piece_of(d, d->piece);
+	if (flow->hit & FAULT_RATES)
+		flow->piece = choose_piece_size(flow, flow->piece);
 	else
-		rate_cancel_request(d);
+		rate_cancel_request(flow);
 }
 
 void
-rate_cancel_request(struct flow *d)
+rate_cancel_request(struct flow *flow)
 {
-	struct rate_queue *q = &d->link->proxy->rate_queue;
+	struct rate_queue *queue = &flow->link->proxy->rate_queue;
 
-	d->piece = 0;
-	if (!d->awaits_rate)
+	flow->piece = 0;
+	if (!flow->awaits_rate)
 		return;
-	if (q->turn == d) {		/* the time was spent on it */
-		q->spent_ns = d->conn->net->loop.now_ns;
-		serve_soon(d->conn->net, q);
+	if (queue->turn == flow) {
+		/*
+		 * The time so far was spent on this flow, so the next one does
+		 * not get it.
+		 */
+		queue->spent_ns = flow->conn->net->loop.now_ns;
+		arm_rate_timer(flow->conn->net, queue);
 	}
-	step_out(d);
+	remove_from_queue(flow);
 }

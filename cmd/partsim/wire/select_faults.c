@@ -1,112 +1,119 @@
 /*
- * select_faults: whether a fault hits a connection, or a message.  It is a
- * function of the seed and of what it is asked about, so that the same run has
- * the same faults.  Each flow carries one bit for every fault of its link that
- * hits it, decided when the fault is set or the connection opens, and never
- * again.
+ * select_faults: decide whether a fault hits a connection or a message.
+ *
+ * A decision depends only on the seed and on the identity of the connection or
+ * message, so the same run has the same faults.  A flow has a bit for each
+ * fault that hits it, which is decided once: when the fault is set, or when the
+ * connection opens.
  */
 
 #include "wire.h"
 
 static struct rand_key
-conn_key(struct net *n, const struct conn *c, const char *purpose)
+make_connection_key(struct net *net, const struct conn *conn,
+    const char *purpose)
 {
-	struct rand_key key = rand_from_seed(n->seed);
+	struct rand_key key = rand_from_seed(net->seed);
 
-	key = rand_mix_text(key, c->link->from->name);
-	key = rand_mix_text(key, c->link->to->name);
-	key = rand_mix_text(key, c->listener->name);
-	key = rand_mix_number(key, c->ordinal);
+	key = rand_mix_text(key, conn->link->from->name);
+	key = rand_mix_text(key, conn->link->to->name);
+	key = rand_mix_text(key, conn->listener->name);
+	key = rand_mix_number(key, conn->ordinal);
 	return rand_mix_text(key, purpose);
 }
 
 struct rand_key
-flow_make_rand_key(struct net *n, const struct flow *d, const char *purpose)
+flow_make_rand_key(struct net *net, const struct flow *flow,
+    const char *purpose)
 {
-	return rand_mix_number(conn_key(n, d->conn, purpose), d->side + 1);
+	return rand_mix_number(make_connection_key(net, flow->conn, purpose),
+	    flow->side + 1);
 }
 
 void
-flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame)
+flow_log_hit(const struct flow *flow, enum fault_kind kind, uint64_t frame)
 {
-	log_decision(d->conn->net, &(struct decision){
-		.from = (unsigned char)d->link->from->index,
-		.to = (unsigned char)d->link->to->index,
-		.kind = (unsigned char)k,
-		.side = (unsigned char)d->side,
-		.socket = d->conn->listener->name,
-		.ordinal = d->conn->ordinal,
+	log_decision(flow->conn->net, &(struct decision){
+		.from = (unsigned char)flow->link->from->index,
+		.to = (unsigned char)flow->link->to->index,
+		.kind = (unsigned char)kind,
+		.side = (unsigned char)flow->side,
+		.socket = flow->conn->listener->name,
+		.ordinal = flow->conn->ordinal,
 		.frame = frame,
 	});
 }
 
-/* Both directions of a connection ask the same question, so they agree. */
+/* Both flows of a connection use the same random key, so they agree. */
 bool
-flow_select_fault(struct flow *d, enum fault_kind k)
+flow_select_fault(struct flow *flow, enum fault_kind kind)
 {
-	struct net *n = d->conn->net;
-	struct fault *f = &d->link->fault[k];
+	struct net *net = flow->conn->net;
+	struct fault *fault = &flow->link->fault[kind];
 
-	/* Connections that are through already are none of connect's. */
-	if (!f->on || (k == FAULT_CONNECT && (d->side != 0 ||
-	    d->conn->end[1].connected)))
+	/* A "connect" fault does not affect established connections. */
+	if (!fault->on || (kind == FAULT_CONNECT && (flow->side != 0 ||
+	    flow->conn->end[1].connected)))
 		return false;
-	if (FAULT_BIT(k) & FAULT_FRAMED)
-		return !d->unframed;
-	if (f->count > 0 && f->used >= f->count)
+	if (FAULT_BIT(kind) & FAULT_FRAMED)
+		return !flow->unframed;
+	if (fault->count > 0 && fault->used >= fault->count)
 		return false;
-	if (f->p < 1 && rand_draw_unit(conn_key(n, d->conn, fault_names[k])) >=
-	    f->p)
+	if (fault->p < 1 && rand_draw_unit(make_connection_key(net, flow->conn,
+	    fault_names[kind])) >= fault->p)
 		return false;
-	f->used++;
-	/* The isolations of both ends are one cut to the reader. */
-	if ((f->p < 1 || f->count > 0) && (k != FAULT_ISOLATE_TO ||
-	    !(d->hit & FAULT_BIT(FAULT_ISOLATE_FROM))))
-		flow_log_hit(d, k, 0);
+	fault->used++;
+	/*
+	 * If both nodes are isolated, log only one decision: users see one cut.
+	 */
+	if ((fault->p < 1 || fault->count > 0) && (kind != FAULT_ISOLATE_TO ||
+	    !(flow->hit & FAULT_BIT(FAULT_ISOLATE_FROM))))
+		flow_log_hit(flow, kind, 0);
 	return true;
 }
 
 bool
-fault_selects_message(struct net *n, struct flow *d, enum fault_kind k)
+fault_selects_message(struct net *net, struct flow *flow, enum fault_kind kind)
 {
-	const struct fault *f = &d->link->fault[k];
+	const struct fault *fault = &flow->link->fault[kind];
 
-	return (d->hit & FAULT_BIT(k)) && (f->count == 0 || f->used <
-	    f->count) && rand_draw_unit(rand_mix_number(flow_make_rand_key(n, d,
-	    fault_names[k]), d->frames)) < f->p;
+	return (flow->hit & FAULT_BIT(kind)) &&
+	    (fault->count == 0 || fault->used < fault->count) &&
+	    rand_draw_unit(rand_mix_number(flow_make_rand_key(net, flow,
+	    fault_names[kind]), flow->frames)) < fault->p;
 }
 
 void
-fault_count_message(struct flow *d, enum fault_kind k)
+fault_count_message(struct flow *flow, enum fault_kind kind)
 {
-	d->link->fault[k].used++;
-	flow_log_hit(d, k, d->frames);
+	flow->link->fault[kind].used++;
+	flow_log_hit(flow, kind, flow->frames);
 }
 
 void
-flow_update_blocked(struct flow *d)
+flow_update_blocked(struct flow *flow)
 {
-	d->blocked = false;
-	d->mode = NETCTL_MODE_HOLD;
-	for (int k = 0; k < FAULT_CONNECT; k++) {
-		if (!(d->hit & FAULT_BIT(k)))
+	flow->blocked = false;
+	flow->mode = NETCTL_MODE_HOLD;
+	for (int kind = 0; kind < FAULT_CONNECT; kind++) {
+		if (!(flow->hit & FAULT_BIT(kind)))
 			continue;
-		d->blocked = true;
-		if (d->link->fault[k].mode > d->mode)
-			d->mode = d->link->fault[k].mode;
+		flow->blocked = true;
+		if (flow->link->fault[kind].mode > flow->mode)
+			flow->mode = flow->link->fault[kind].mode;
 	}
 }
 
 void
-conn_select_faults(struct conn *c)
+conn_select_faults(struct conn *conn)
 {
-	for (unsigned int s = 0; s < 2; s++) {
-		struct flow *d = &c->flow[s];
+	for (unsigned int side = 0; side < 2; side++) {
+		struct flow *flow = &conn->flow[side];
 
-		for (int k = 0; k < FAULT_RESET; k++)
-			if (flow_select_fault(d, (enum fault_kind)k))
-				d->hit |= FAULT_BIT(k);
-		d->limit_from = d->out;
-		flow_update_blocked(d);
+		for (int kind = 0; kind < FAULT_RESET; kind++)
+			if (flow_select_fault(flow, (enum fault_kind)kind))
+				flow->hit |= FAULT_BIT(kind);
+		flow->limit_from = flow->out;
+		flow_update_blocked(flow);
 	}
 }

@@ -1,4 +1,4 @@
-/* state: what the proxy adds to the net, its nodes and its links. */
+/* state: the proxy's own state for the net, each node and each link. */
 #ifndef CMD_PARTSIM_WIRE_STATE_H
 #define CMD_PARTSIM_WIRE_STATE_H
 
@@ -13,28 +13,32 @@
 #define PROXY_NAMES_MAX	64U		/* Names that "socket" can declare. */
 
 struct proxy_node {
-	struct owned_file dir, to;		/* DIR/NODE and DIR/NODE/to. */
+	struct owned_file dir, to;	/* DIR/NODE and DIR/NODE/to. */
 	int watch;			/* The inotify watch of dir, or -1. */
 	struct process procs[PROXY_PIDS_MAX + PROXY_SUPERVISORS_MAX];
 	size_t procs_cnt;
 	bool has_addr;
-	struct sockaddr_storage addr;	/* The source address of its calls. */
+	/* The source address of its connections. */
+	struct sockaddr_storage addr;
 };
 
 /* The flows that wait for the rate of a link. */
 struct rate_queue {
 	TAILQ_HEAD(waiting, flow) flows;
-	struct flow *turn;		/* The flows before it are blocked. */
+	/* The flow that is served next; those before it are blocked. */
+	struct flow *turn;
 	int64_t spent_ns;		/* The rate is used up to this time. */
 	struct timer timer;
 };
 
 struct proxy_link {
-	struct flow *flows;		/* Their bytes go in this direction. */
-	/* The listeners that `from` calls. */
+	/* The flows whose bytes take this link. */
+	struct flow *flows;
+	/* The listeners to which the node `from` connects. */
 	struct listener *listeners;
-	struct buf unmade;		/* Names of ports that failed. */
-	struct buf served;		/* Names of ports that were made. */
+	struct buf unmade;		/* Names of sockets that are missing. */
+	/* Names of sockets that were created. */
+	struct buf served;
 	struct rate_queue rate_queue;
 	uint64_t holders;		/* Flows that hold over FLOW_LITTLE. */
 	uint64_t ended_by;		/* The last verb that reset a flow. */
@@ -46,9 +50,12 @@ struct proxy {
 	size_t listeners_cnt;
 	size_t files_max;		/* The limit of open descriptors. */
 	struct conn *conns;
-	struct conn *dead;		/* They are freed after the turn. */
-	uint64_t holders;		/* The sum over all links. */
-	unsigned char *buf;		/* It has FLOW_READ_MAX bytes. */
+	/* Closed connections, which are freed after the turn. */
+	struct conn *dead;
+	/* The sum of the holders of all links. */
+	uint64_t holders;
+	/* A shared buffer of FLOW_READ_MAX bytes. */
+	unsigned char *buf;
 	int pipe[2];			/* A pipe for large reads, or -1. */
 
 	/* These notice the sockets that nodes bind in their directories. */

@@ -1,32 +1,32 @@
 /*
  * wire: the proxy, which carries streams over the links of the model.
  *
- * address.c, listener.c   listening sockets; links.c those of a link
- * identify_caller.c   which node a caller of a shared listener is
- * detect_bypass.c     connections between nodes that go past the proxy
- * accept.c     callers are accepted; dial.c calls their destination; socket_io.c reads
- *            and writes a socket; close.c ends a connection
- * pump.c     bytes through a connection; queue.c what waits in the net;
- *            message_faults.c what is held, dropped, or cut into messages that have
- *            faults of their own; frame.c where messages end
- * rate.c     whose bytes a slow link carries next
- * select_faults.c   which fault hits which connection
- * fault.c    faults are set and lifted
+ * listener.c         listens; address.c parses its addresses
+ * links.c            keeps the listeners and flows of a link
+ * identify_caller.c  finds the node that has connected
+ * detect_bypass.c    finds connections that go past the proxy
+ * accept.c           sets up a connection; close.c ends it
+ * dial.c             connects to the target
+ * pump.c             moves bytes, with socket_io.c and queue.c
+ * message_faults.c   holds, drops and damages messages; frame.c finds their
+ *                    ends
+ * rate.c             shares a limited bandwidth among flows
+ * select_faults.c    decides which fault hits which connection
+ * fault.c            applies a change of faults to open connections
  *
- * A byte from n1 to n2.  n1 calls the port DIR/n1/to/n2; conn_accept() finds
- * the link and which of its faults hit, conn_dial() calls n2 if nothing blocks.
- * A connection has two flows, one for each direction, and flow_pump() turns the
- * caller's: flow_in() reads, and writes straight on if no fault hits; else
- * flow_ingest() queues the byte in a chunk, and flow_out() delivers it when its
- * time has come.
+ * A byte travels from n1 to n2 as follows.  n1 connects to DIR/n1/to/n2.
+ * conn_accept() finds the link and the faults that hit the connection, and
+ * conn_dial() connects to n2 unless one of them blocks it.  A connection has
+ * two flows, one for each direction, which flow_pump() runs.  If no fault hits
+ * the flow, read_from_sender() writes the byte straight on.  Otherwise
+ * flow_ingest() queues it in a chunk, and deliver_due_chunks() writes it when
+ * it is due.
  *
- * A fault is set on a link.  By fault_set() each flow on the link gets a bit in
- * `hit`.  One that blocks stops flow_out(), and flow_in() fills the queue up to
- * its bound; fault_lift() takes the bit away and has flow_pump() turn again.
+ * fault_set() sets a bit in `hit` of each flow that the fault selects.  A
+ * blocking fault stops the delivery, while reading goes on until the queue is
+ * full.  fault_lift() clears the bit, and runs the flow again.
  *
  * Errors:  0, or -1 with errno.
- * Calls go one way, too: a file calls none of those that call it.  What must
- * call upwards (an event, a timer) was given a function.
  */
 #ifndef CMD_PARTSIM_WIRE_WIRE_H
 #define CMD_PARTSIM_WIRE_WIRE_H
@@ -36,77 +36,107 @@
 #include "peer.h"
 #include "cmd/partsim/record/record.h"
 
-#define FLOW_MIN	4096U		/* bytes a flow may always hold */
-#define FLOW_LITTLE	(FLOW_MIN / 2)	/* with no more, it is no holder */
-#define FLOW_READ_MAX	65536U		/* bytes of one read */
-#define FLOW_SPLICE_MAX	262144U		/* the same, if they are not copied */
-#define BULK_MIN	4096		/* a read this large leaves nothing */
-#define FLOW_TURN_MAX	524288U		/* bytes of one direction in a turn */
+/* A flow may always buffer this many bytes. */
+#define FLOW_MIN	4096U
+/*
+ * A flow that buffers more than this counts among the holders, which share a
+ * link's buffer and rate.
+ */
+#define FLOW_LITTLE	(FLOW_MIN / 2)
+#define FLOW_READ_MAX	65536U		/* The most bytes in one read. */
+#define FLOW_SPLICE_MAX	262144U		/* The most bytes in one splice(2). */
+/* A read of this size marks a bulk transfer. */
+#define BULK_MIN	4096
+/* The most bytes that a flow reads in one turn. */
+#define FLOW_TURN_MAX	524288U
 #define PROXY_CONNS_MAX	65536U
-#define CONN_TIMERS	5		/* of one connection */
-#define SOCKET_NAME_LEN	(NETCTL_NAME_MAX + 1)	/* in unmade and served */
+/* The timers that one connection needs. */
+#define CONN_TIMERS	5
+/* The size of an entry in the lists unmade and served. */
+#define SOCKET_NAME_LEN	(NETCTL_NAME_MAX + 1)
 
-#define CHUNK_END	1U		/* the stream ends here */
+#define CHUNK_END	1U		/* The stream ends at this chunk. */
 #define CHUNK_RESET	2U
 
 struct chunk {
 	struct chunk *next;
-	int64_t at_ns;			/* not to be delivered before */
+	int64_t at_ns;			/* The earliest time of delivery. */
 	int64_t sent_ns;
-	uint32_t *clock;		/* of the sender, when tracing */
+	/* The sender's vector clock, when tracing. */
+	uint32_t *clock;
 	size_t off, len, cap;
 	unsigned int flags;
 	unsigned char data[];
 };
 
+/* The proxy's socket at one end of a connection. */
 struct end {
 	struct watch watch;
-	int fd;				/* -1: not dialled, or closed */
-	bool local;			/* a Unix socket */
+	/* It is -1 before dialling and after closing. */
+	int fd;
+	bool local;			/* It is a Unix socket. */
 	bool readable, writable, want_out;
 	bool connected, hangup;
-	bool urgent;			/* TCP: a read ends before its byte */
-	bool dead;			/* nothing can be written to it */
-	bool reset;			/* because it was reset */
-	bool kept;			/* one byte read, left in the queue */
+	/* Urgent data has arrived, before which a read stops short. */
+	bool urgent;
+	bool dead;			/* Nothing can be written to it. */
+	bool reset;			/* Its peer has reset it. */
+	/* The last byte that was forwarded is still in the socket's queue. */
+	bool kept;
 	bool bulk;
-	bool passing;			/* a descriptor came with it */
-	int unsent;			/* TCP: bytes the peer has not got */
-	int64_t unsent_ns;		/* when they last grew fewer */
+	/* The last read came with a passed descriptor. */
+	bool passing;
+	/* The TCP bytes that the peer has not acknowledged. */
+	int unsent;
+	int64_t unsent_ns;		/* The time when unsent last changed. */
 };
 
 /* One direction of a connection. */
 struct flow {
 	struct conn *conn;
-	unsigned int side;		/* the end that bytes come from */
+	unsigned int side;		/* The index of the sender's end. */
 	struct link *link;
-	struct flow *prev, *next;	/* of the link, the newest first */
+	struct flow *prev, *next;	/* The link's flows, newest first. */
 	struct loop_task task;
-	unsigned int hit;		/* faults of the link that hit us */
+	/* The faults that hit this flow, as FAULT_BIT. */
+	unsigned int hit;
 	bool blocked;
 	enum netctl_mode mode;
-	bool lost_bytes;			/* bytes were thrown away */
-	bool closed_in;			/* nothing more comes from the source */
-	bool discard;			/* after half-close */
+	/* A cut has dropped bytes, so healing must reset the connection. */
+	bool lost_bytes;
+	/* Nothing more is read from the sender. */
+	bool closed_in;
+	/* Input is dropped, after half-close or limit-bytes. */
+	bool discard;
 	bool end_sent;
-	bool emptied;			/* at some time since the end began */
+	/* It has been empty at some time during shutdown. */
+	bool emptied;
 	bool unframed;
-	bool reordered;			/* the last message was drawn */
+	/* The last message was chosen for reordering. */
+	bool reordered;
 	struct chunk *head, *tail;
-	struct chunk *swap;		/* reorder: waits for the next */
-	struct buf partial;		/* an incomplete message */
+	/* A reordered message, which will follow the next one. */
+	struct chunk *swap;
+	struct buf partial;		/* An incomplete message. */
 	struct frame_scan *frame;
-	uint64_t frames;		/* messages, or pieces, so far */
-	uint64_t buffered;		/* memory */
-	uint64_t queued;		/* bytes of the stream in it */
+	/* The messages so far, or the reads if there is no framing. */
+	uint64_t frames;
+	uint64_t buffered;		/* The bytes of memory that it uses. */
+	uint64_t queued;		/* The bytes of data in its chunks. */
 	uint64_t in, out, limit_from;
-	uint64_t held_to;		/* `out` after the last held byte */
-	uint64_t stuck_out;		/* `out` when no more was taken */
-	int64_t stuck_ns;		/* until then it is waited for */
-	int64_t not_before_ns;		/* slice */
-	size_t piece;			/* rate: the bytes that go next */
-	double paid;			/* those that the link's time has paid */
-	bool awaits_rate;			/* until all of them are paid */
+	/* The offset up to which bytes have been counted as held. */
+	uint64_t held_to;
+	/* The value of `out` when the receiver stopped taking bytes. */
+	uint64_t stuck_out;
+	int64_t stuck_ns;		/* Reading pauses until this time. */
+	/* The earliest time of the next slice. */
+	int64_t not_before_ns;
+	/* Under a rate limit, the size of the next write. */
+	size_t piece;
+	/* The part of piece that the rate has allowed so far. */
+	double paid;
+	/* The flow waits in its link's rate queue. */
+	bool awaits_rate;
 	TAILQ_ENTRY(flow) rate_entry;
 	struct timer timer, swap_timer;
 };
@@ -114,146 +144,199 @@ struct flow {
 struct conn {
 	struct net *net;
 	struct listener *listener;
-	struct link *link;		/* from the caller to the called */
+	/* The link from the caller to the target. */
+	struct link *link;
 	uint64_t ordinal;
-	struct end end[2];		/* 0 the caller, 1 the called */
-	struct flow flow[2];		/* 0 bytes of the caller */
-	bool deferred;			/* a fault holds the call */
-	bool lingers;			/* over, until its peers have closed */
+	struct end end[2];		/* 0 is the caller's, 1 the target's. */
+	struct flow flow[2];		/* Flow 0 carries the caller's bytes. */
+	/* A fault holds the connection attempt. */
+	bool deferred;
+	/* It has ended, and waits for its peers to close. */
+	bool lingers;
 	bool gone;
-	uint64_t counted;		/* by the verb of this number */
-	uint64_t missed;		/* likewise, as unframed */
+	/* The last verb that counted it as hit. */
+	uint64_t counted;
+	/* The last verb that counted it as unframed. */
+	uint64_t missed;
 	struct timer redial;
-	unsigned int redials;		/* in vain so far, up to a limit */
+	/* The failed attempts so far, for the backoff. */
+	unsigned int redials;
 	struct conn *prev, *next;
 	struct conn *dead_next;
 };
 
 /* links.c */
-struct route flow_route(const struct flow *d);
-bool	link_is_open_to_all(const struct net *n, const struct link *l);
-/* Its Unix sockets that were never made, are gone, or have been replaced. */
-size_t	link_count_missing_sockets(const struct link *l);
-struct flow *find_oldest_flow(struct link *l);	/* then ->prev */
-/* The list of the link only: memory is booked by flow_count_memory(). */
-void	flow_attach(struct flow *d, struct link *l);
-void	flow_detach(struct flow *d);
+struct route flow_route(const struct flow *flow);
+bool	link_is_open_to_all(const struct net *net, const struct link *link);
+/*
+ * Count the link's Unix sockets that were never created, or were removed or
+ * replaced.
+ */
+size_t	link_count_missing_sockets(const struct link *link);
+/* Return the link's oldest flow; prev leads to the newer ones. */
+struct flow *find_oldest_flow(struct link *link);
+/*
+ * These change only the link's list; the caller must move the flow's memory
+ * count.
+ */
+void	flow_attach(struct flow *flow, struct link *link);
+void	flow_detach(struct flow *flow);
 
 /* accept.c */
-/* 0 the caller is dealt with; -1: ask again later, fd stays open. */
-int	conn_accept(struct net *n, struct listener *p, int fd);
-/* another caller */
-void	conn_move_to_link(struct conn *c, struct link *l);
+/*
+ * Set up a connection for an accepted socket.  If resources are short, return
+ * -1 and leave fd open, so that the caller can try again.
+ */
+int	conn_accept(struct net *net, struct listener *listener, int fd);
+/* Move a connection to the link of the node that it turned out to come from. */
+void	conn_move_to_link(struct conn *conn, struct link *link);
 
 /* dial.c */
-/* Call the destination, or take back the call if something is in the way. */
-void	conn_dial(struct conn *c);
-/* -1 by nothing, or the mode */
-int	conn_find_block_mode(const struct conn *c);
+/* Connect to the target, or cancel the attempt if a fault blocks it. */
+void	conn_dial(struct conn *conn);
+/* Return the mode of the strongest fault that blocks the connection, or -1. */
+int	conn_find_block_mode(const struct conn *conn);
 
-void	conn_refuse(struct conn *c);
-void	conn_pump(struct conn *c);
-void	conn_handle_event(struct net *n, struct watch *w, uint32_t events);
+void	conn_refuse(struct conn *conn);
+void	conn_pump(struct conn *conn);
+void	conn_handle_event(struct net *net, struct watch *watch,
+	    uint32_t events);
 
 /* socket_io.c */
-int	end_open(struct net *n, struct conn *c, unsigned int side, int fd,
+int	end_open(struct net *net, struct conn *conn, unsigned int side, int fd,
 	    bool local);
-void	end_watch_writable(struct conn *c, unsigned int side, bool want);
+void	end_watch_writable(struct conn *conn, unsigned int side, bool want);
 /*
- * recv(2), which leaves a small message in the queue of its Unix socket.  *data
- * points at the first byte that is new.  If *peeked is not 0,
- * end_consume_peeked() takes the message when it has been passed on.
+ * Read as recv(2) does, but only peek at small messages on a Unix socket.
+ * *data points to the first new byte.  If *peeked is not 0, call
+ * end_consume_peeked() once the bytes have been forwarded.
  */
-ssize_t	end_read(struct end *e, unsigned char *buf, size_t cap,
+ssize_t	end_read(struct end *end, unsigned char *buf, size_t cap,
 	    unsigned char **data, size_t *peeked);
-int	end_consume_peeked(struct end *e, unsigned char *buf, size_t cap,
+int	end_consume_peeked(struct end *end, unsigned char *buf, size_t cap,
 	    size_t peeked);
 /*
- * Has the peer still to get bytes that we have written?  A reset would take
- * them away.  Not for ever: it may never read them.
+ * Are written bytes still on their way to the peer?  A reset would discard
+ * them.  The result becomes false if the peer makes no progress for five
+ * seconds.
  */
-bool	end_is_still_sending(struct end *e, int64_t now_ns);
-/* those bytes, however long it takes */
-int	end_count_unacked(const struct end *e);
-/* Are there bytes or an end to read, even if their event has not come yet? */
-bool	end_has_input(const struct end *e);
-/* Closed now, it gives its peer an end of file: nothing may be left unread. */
-void	end_discard_input(struct net *n, const struct end *e);
-/* Closed now, it resets its peer; false: it is a Unix one that will not see. */
-bool	end_prepare_reset(const struct end *e);
+bool	end_is_still_sending(struct end *end, int64_t now_ns);
+/* Count the written TCP bytes that the peer has not acknowledged. */
+int	end_count_unacked(const struct end *end);
+/*
+ * Is there data or an end of file to read, even if epoll has not reported it?
+ */
+bool	end_has_input(const struct end *end);
+/*
+ * Discard unread input, so that close(2) gives the peer an end of file, not a
+ * reset.
+ */
+void	end_discard_input(struct net *net, const struct end *end);
+/*
+ * Make close(2) reset the peer.  Return false for a Unix socket without unread
+ * bytes, whose peer will see an end of file instead.
+ */
+bool	end_prepare_reset(const struct end *end);
 
 /* close.c */
-void	conn_close(struct conn *c);
-/* Give it up: a stream that has not come to its end is reset. */
-void	conn_abandon(struct conn *c);
-/* Reset both ends; true if every local peer sees it. */
-bool	conn_reset(struct conn *c);
-/* Both peers have got an end that one of them has not sent: wait for it. */
-void	conn_linger(struct conn *c);
-void	conn_free_closed(struct net *n);	/* free what has ended */
-void	conn_free_all(struct net *n);
+void	conn_close(struct conn *conn);
+/* Close a connection now, and reset each stream that is unfinished. */
+void	conn_abandon(struct conn *conn);
+/* Reset both ends.  Return false if a Unix peer sees only an end of file. */
+bool	conn_reset(struct conn *conn);
+/*
+ * Keep the sockets open after a forced end of file, while a peer may still
+ * send.
+ */
+void	conn_linger(struct conn *conn);
+/* Free the connections that were closed. */
+void	conn_free_closed(struct net *net);
+
+void	conn_free_all(struct net *net);
 
 /* pump.c */
-void	flow_pump(struct flow *d);
-void	flow_pump_callback(struct net *n, void *flow);	/* by itself */
+void	flow_pump(struct flow *flow);
+/* This is flow_pump() as a callback for timers and deferred tasks. */
+void	flow_pump_callback(struct net *net, void *flow);
 
 /* queue.c */
-struct chunk *chunk_new(struct flow *d, const void *data, size_t len,
+struct chunk *chunk_new(struct flow *flow, const void *data, size_t len,
 	    size_t cap, unsigned int flags);
-void	chunk_append(struct flow *d, struct chunk *ck);	/* taken */
-void	chunk_pop(struct flow *d);	/* free the first */
-int	flow_enqueue(struct flow *d, const void *data, size_t len,
+/* The flow takes over the chunk. */
+void	chunk_append(struct flow *flow, struct chunk *chunk);
+/* Remove and free the first chunk. */
+void	chunk_pop(struct flow *flow);
+int	flow_enqueue(struct flow *flow, const void *data, size_t len,
 	    unsigned int flags);
-/* Bytes that may be read, at most so many. */
-size_t	flow_measure_room(const struct flow *d, size_t most);
-void	flow_count_memory(struct flow *d, int64_t memory);
-/* Does a fault keep its bytes, or the call that brings them? */
-bool	flow_is_held(const struct flow *d);
-bool	flow_drops_input(const struct flow *d);	/* the bytes that come now */
-uint64_t flow_len(const struct flow *d);	/* all bytes that are in it */
-void	flow_count_held(struct flow *d);	/* each of them once */
-void	flow_hold(struct flow *d);	/* blocked from here on */
-void	flow_run_later(struct flow *d);
-void	flow_wake_at(struct flow *d, int64_t at_ns);
-void	flow_discard_queue(struct flow *d);	/* all that waits in it */
-void	flow_release(struct flow *d);
+/* Return how many bytes the flow may read now, up to `most`. */
+size_t	flow_measure_room(const struct flow *flow, size_t most);
+void	flow_count_memory(struct flow *flow, int64_t memory);
+/* Does a fault hold the flow's bytes, or its connection attempt? */
+bool	flow_is_held(const struct flow *flow);
+/* Does a fault drop the bytes that arrive now? */
+bool	flow_drops_input(const struct flow *flow);
+/* Count the flow's undelivered bytes, including incomplete messages. */
+uint64_t flow_len(const struct flow *flow);
+/* Add the flow's bytes to the link's held_ever, each byte only once. */
+void	flow_count_held(struct flow *flow);
+/* Call this when the flow becomes blocked. */
+void	flow_hold(struct flow *flow);
+
+void	flow_run_later(struct flow *flow);
+void	flow_wake_at(struct flow *flow, int64_t at_ns);
+/* Discard all undelivered bytes. */
+void	flow_discard_queue(struct flow *flow);
+
+void	flow_release(struct flow *flow);
 
 /* rate.c */
 /*
- * Bytes that it may write now.  0: it stands in line with a piece of at most so
- * many, and is run when they are paid for.
+ * Return how many bytes the rate lets the flow write now.  If that is 0, the
+ * flow queues for up to `most` bytes, and is run again when it may write them.
  */
-size_t	rate_request_bytes(struct flow *d, uint64_t most);
+size_t	rate_request_bytes(struct flow *flow, uint64_t most);
 /* Call this before the faults of the link change. */
-void	rate_catch_up(struct net *n, struct link *l);
-void	rate_refresh(struct flow *d);	/* after its hits have changed */
-/* its piece will not be written */
-void	rate_cancel_request(struct flow *d);
+void	rate_catch_up(struct net *net, struct link *link);
+/* Call this after the flow's faults have changed. */
+void	rate_refresh(struct flow *flow);
+/* Cancel the flow's request for bandwidth. */
+void	rate_cancel_request(struct flow *flow);
 
 /* message_faults.c */
-void	flow_count_lost(struct flow *d, size_t len);
-int	flow_ingest(struct flow *d, const unsigned char *data, size_t len);
-/* half a message goes on as bytes */
-int	flow_flush_partial(struct flow *d);
-/* Its link has another framing now, which nobody can pick up in mid-stream. */
-int	flow_reframe(struct flow *d);
-/* behind all of it */
-int	flow_enqueue_end(struct flow *d, unsigned int flag);
+void	flow_count_lost(struct flow *flow, size_t len);
+int	flow_ingest(struct flow *flow, const unsigned char *data, size_t len);
+/* Queue an incomplete message as plain bytes. */
+int	flow_flush_partial(struct flow *flow);
+/*
+ * Apply a change of the link's framing.  A stream that has begun becomes
+ * unframed, because its message boundaries are unknown.
+ */
+int	flow_reframe(struct flow *flow);
+/* Queue CHUNK_END or CHUNK_RESET after all bytes of the flow. */
+int	flow_enqueue_end(struct flow *flow, unsigned int flag);
 
 /* select_faults.c */
-void	flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame);
-void	conn_select_faults(struct conn *c);	/* a new connection */
-bool	flow_select_fault(struct flow *d, enum fault_kind k);
-void	flow_update_blocked(struct flow *d);	/* its hits have changed */
-/* Is this message drawn for the fault?  If that changes it, it is a hit. */
-bool	fault_selects_message(struct net *n, struct flow *d, enum fault_kind k);
-void	fault_count_message(struct flow *d, enum fault_kind k);
-struct rand_key flow_make_rand_key(struct net *n, const struct flow *d,
+void	flow_log_hit(const struct flow *flow, enum fault_kind kind,
+	    uint64_t frame);
+/* Decide which faults hit a new connection. */
+void	conn_select_faults(struct conn *conn);
+
+bool	flow_select_fault(struct flow *flow, enum fault_kind kind);
+/* Recompute blocked and mode after `hit` has changed. */
+void	flow_update_blocked(struct flow *flow);
+/*
+ * Draw whether a fault selects the current message.  If the message is then
+ * really affected, count it with the second function.
+ */
+bool	fault_selects_message(struct net *net, struct flow *flow,
+	    enum fault_kind kind);
+void	fault_count_message(struct flow *flow, enum fault_kind kind);
+struct rand_key flow_make_rand_key(struct net *net, const struct flow *flow,
 	    const char *purpose);
 
 /* fault.c */
-void	wire_set_fault(struct net *n, struct link *l, enum fault_kind k,
-	    const struct netctl *c, struct fault_hits *h);
-void	wire_lift_faults(struct net *n, struct link *l, unsigned int kinds,
-	    struct fault_hits *h);
+void	wire_set_fault(struct net *net, struct link *link, enum fault_kind kind,
+	    const struct netctl *command, struct fault_hits *hits);
+void	wire_lift_faults(struct net *net, struct link *link, unsigned int kinds,
+	    struct fault_hits *hits);
 #endif /* CMD_PARTSIM_WIRE_WIRE_H */
