@@ -1,4 +1,4 @@
-/* client: see client.h. */
+/* client: send lines to the control socket of a net, and parse its replies. */
 
 #include "client.h"
 
@@ -41,7 +41,7 @@ netctl_close(struct netctl_client *client)
 }
 
 static int
-wait_for(int fd, short events, struct mono deadline)
+wait_until_ready(int fd, short events, struct mono deadline)
 {
 	struct pollfd watch = { .fd = fd, .events = events };
 	int ready = poll(&watch, 1, mono_left_ms(deadline));
@@ -66,7 +66,8 @@ send_all(int fd, struct buf *bytes, struct mono deadline)
 			return 0;
 		if (errno != EAGAIN)
 			return -1;
-		if (wait_for(fd, POLLOUT, deadline) == -1 && errno != EINTR)
+		if (wait_until_ready(fd, POLLOUT, deadline) == -1 &&
+		    errno != EINTR)
 			return -1;
 	}
 	return 0;
@@ -91,7 +92,7 @@ read_more(struct netctl_client *client, struct mono deadline)
 	struct buf *input = &client->input;
 	ssize_t len;
 
-	if (wait_for(client->fd, POLLIN, deadline) == -1 ||
+	if (wait_until_ready(client->fd, POLLIN, deadline) == -1 ||
 	    buf_reserve(input, READ_LEN) == -1)
 		return -1;
 	len = read(client->fd, input->data + input->len, READ_LEN);

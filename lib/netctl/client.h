@@ -17,7 +17,8 @@
 struct netctl_client {
 	int fd;			/* For poll(2); -1 if it is closed. */
 	struct buf input;	/* Bytes that were received. */
-	size_t scanned;		/* The length of the whole lines of a body. */
+	/* The bytes of input already known to be body lines. */
+	size_t scanned;
 	size_t taken;		/* The length of the last reply. */
 };
 
@@ -25,8 +26,10 @@ struct netctl_client {
 struct netctl_reply {
 	int status;		/* 0 for "ok"; otherwise an exit status. */
 	const char *text;	/* The words after "ok", or the error. */
-	const char *warning;	/* What follows these words and "#", or "". */
-	const char *body;	/* The lines before, each with its newline. */
+	/* The text after "#" on the "ok" line, or "". */
+	const char *warning;
+	/* The lines before "ok", with their newlines. */
+	const char *body;
 };
 
 /* net is the net's directory.  The errors are those of sock_connect(). */

@@ -1,4 +1,6 @@
-/* fault_change: see fault_change.h. */
+/*
+ * fault_change: work out which faults a verb begins and ends on a link or node.
+ */
 
 #include "fault_change.h"
 
@@ -25,7 +27,7 @@ netctl_set_has(const char *set, const char *node)
 
 /* Chaos has kinds of its own, so that it never ends a fault of the user. */
 static unsigned int
-kinds_of_chaos(unsigned int kinds)
+map_to_chaos_kinds(unsigned int kinds)
 {
 	switch (kinds) {
 	case 0:
@@ -44,16 +46,17 @@ kinds_of_chaos(unsigned int kinds)
 }
 
 struct netctl_change
-netctl_change(const struct netctl *c)
+netctl_change(const struct netctl *command)
 {
-	struct netctl_change change = netctl_table[c->verb].links;
+	struct netctl_change change = netctl_table[command->verb].links;
 
-	if (c->chaos) {
-		change.begins = kinds_of_chaos(change.begins);
-		change.ends = kinds_of_chaos(change.ends);
-	} else if (c->connect) {
+	if (command->chaos) {
+		change.begins = map_to_chaos_kinds(change.begins);
+		change.ends = map_to_chaos_kinds(change.ends);
+	} else if (command->connect) {
 		change.begins = FAULT_BIT(FAULT_CONNECT);
-	} else if (c->verb == NETCTL_FLAP && c->what != NETCTL_DOWN) {
+	} else if (command->verb == NETCTL_FLAP &&
+	    command->what != NETCTL_DOWN) {
 		change.begins = 0;
 	}
 	return change;
@@ -61,36 +64,41 @@ netctl_change(const struct netctl *c)
 
 /* The nodes that no group names form one more group. */
 static size_t
-find_group(const struct netctl *c, const char *node)
+find_group(const struct netctl *command, const char *node)
 {
 	size_t group = 0;
 
-	while (group < c->list_cnt && !netctl_set_has(c->list[group], node))
+	while (group < command->list_cnt &&
+	    !netctl_set_has(command->list[group], node))
 		group++;
 	return group;
 }
 
 static bool
-partition_cuts(const struct netctl *c, const char *from, const char *to)
+is_cut_by_partition(const struct netctl *command, const char *from,
+    const char *to)
 {
 	char pair[2 * NETCTL_NAME_MAX + 2];
 
 	if (!netctl_set_has("all", from) || !netctl_set_has("all", to))
 		return false;
-	if (c->shape == NETCTL_GROUPS)
-		return find_group(c, from) != find_group(c, to);
-	if (c->shape != NETCTL_PAIRS)
+	if (command->shape == NETCTL_GROUPS)
+		return find_group(command, from) != find_group(command, to);
+	if (command->shape != NETCTL_PAIRS)
 		return true;
 	(void)snprintf(pair, sizeof(pair), "%s/%s", from, to);
-	for (size_t i = 0; i < c->list_cnt; i++)
-		if (strcmp(c->list[i], pair) == 0)
+	for (size_t i = 0; i < command->list_cnt; i++)
+		if (strcmp(command->list[i], pair) == 0)
 			return true;
 	return false;
 }
 
-/* Each end has a fault of its own, which leaves that of the other as it is. */
+/*
+ * Each end of a link has its own kind of isolation, so isolating one node does
+ * not replace the isolation of the other.
+ */
 static unsigned int
-kinds_of_isolation(const char *set, const char *from, const char *to)
+find_isolation_kinds(const char *set, const char *from, const char *to)
 {
 	unsigned int kinds = 0;
 
@@ -102,41 +110,44 @@ kinds_of_isolation(const char *set, const char *from, const char *to)
 }
 
 static bool
-names_link(const struct netctl *c, const char *from, const char *to)
+applies_to_link(const struct netctl *command, const char *from, const char *to)
 {
-	const char *others = c->b;
+	const char *others = command->b;
 
-	if (c->a == NULL || c->verb == NETCTL_PARTITION)
+	if (command->a == NULL || command->verb == NETCTL_PARTITION)
 		return true;
-	if (c->verb == NETCTL_ISOLATE)
+	if (command->verb == NETCTL_ISOLATE)
 		others = "all";
 	else if (others == NULL)
-		others = c->a;
-	if (netctl_set_has(c->a, from) && netctl_set_has(others, to))
+		others = command->a;
+	if (netctl_set_has(command->a, from) && netctl_set_has(others, to))
 		return true;
-	if (c->oneway || (netctl_table[c->verb].flags & NETCTL_DIRECTED))
+	if (command->oneway ||
+	    (netctl_table[command->verb].flags & NETCTL_DIRECTED))
 		return false;
-	return netctl_set_has(c->a, to) && netctl_set_has(others, from);
+	return netctl_set_has(command->a, to) && netctl_set_has(others, from);
 }
 
 struct netctl_change
-netctl_link_change(const struct netctl *c, const char *from, const char *to)
+netctl_link_change(const struct netctl *command, const char *from,
+    const char *to)
 {
-	struct netctl_change change = netctl_change(c);
+	struct netctl_change change = netctl_change(command);
 
-	if (strcmp(from, to) == 0 || !names_link(c, from, to))
+	if (strcmp(from, to) == 0 || !applies_to_link(command, from, to))
 		return no_change;
-	if (c->verb == NETCTL_ISOLATE)
-		change.begins = kinds_of_isolation(c->a, from, to);
-	if (c->verb == NETCTL_PARTITION && !partition_cuts(c, from, to))
+	if (command->verb == NETCTL_ISOLATE)
+		change.begins = find_isolation_kinds(command->a, from, to);
+	if (command->verb == NETCTL_PARTITION &&
+	    !is_cut_by_partition(command, from, to))
 		change.begins = 0;
 	return change;
 }
 
 struct netctl_change
-netctl_node_change(const struct netctl *c, const char *node)
+netctl_node_change(const struct netctl *command, const char *node)
 {
-	if (c->a == NULL || !netctl_set_has(c->a, node))
+	if (command->a == NULL || !netctl_set_has(command->a, node))
 		return no_change;
-	return netctl_table[c->verb].nodes;
+	return netctl_table[command->verb].nodes;
 }

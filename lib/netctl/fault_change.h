@@ -12,19 +12,25 @@
 
 #include "netctl.h"
 
-/* What the line does to the links that it names, as sets of FAULT_BIT. */
-struct netctl_change netctl_change(const struct netctl *c);
+/*
+ * Return the faults that a verb begins and ends on its links, as FAULT_BIT
+ * sets.
+ */
+struct netctl_change netctl_change(const struct netctl *command);
 
 /*
- * What the line does to one link.  A log spells partitions out as groups or
- * pairs, unless they are too many for a line.  Any other shape counts as a cut
- * of all links between nodes.
+ * Return the faults that a verb begins and ends on one link.  A log lists a
+ * partition as groups or pairs, unless they are too many for a line.  Any other
+ * shape counts as a cut of all links between nodes.
  */
-struct netctl_change netctl_link_change(const struct netctl *c,
+struct netctl_change netctl_link_change(const struct netctl *command,
 	    const char *from, const char *to);
 
-/* What the line does to one node, as sets of NETCTL_NODE_*. */
-struct netctl_change netctl_node_change(const struct netctl *c,
+/*
+ * Return the faults that a verb begins and ends on a node, as NETCTL_NODE_*
+ * sets.
+ */
+struct netctl_change netctl_node_change(const struct netctl *command,
 	    const char *node);
 
 /* Is the node in a set such as "n1,n2" or "all"? */

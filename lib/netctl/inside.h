@@ -1,11 +1,11 @@
 /*
- * inside: what the files that read lines share.
+ * inside: the declarations that the files of the parser share.
  *
- * netctl.c    lines: words, prefixes and options
- * operands.c  the operands of a verb
- * parse_word.c      one word each: names, times, sizes, rates, choices
- * name.c      which words are verbs, and which can be names
- * verb_table.c     one row for each verb
+ * netctl.c      splits a line, and parses its prefixes and options
+ * operands.c    parses the operands of a verb
+ * parse_word.c  parses one name, time, size, rate or choice
+ * name.c        decides which words are verbs, and which can be names
+ * verb_table.c  has one row for each verb
  */
 #ifndef LIB_NETCTL_INSIDE_H
 #define LIB_NETCTL_INSIDE_H
@@ -35,41 +35,48 @@
 #define OPT_SHAPE	(OPT_P | OPT_COUNT | OPT_ONEWAY)
 
 struct parser {
-	struct netctl *c;
-	size_t at;			/* next word */
-	unsigned int opts;		/* allowed */
+	struct netctl *command;
+	size_t at;			/* The index of the next word. */
+	unsigned int opts;		/* The options that the verb allows. */
 	bool has_dist;
 	char *err;
 };
 
-/* operands.c: 0, or -1 after word_fail(). */
-int	operands_parse(struct parser *p);
+/* operands.c: return 0, or -1 after word_fail(). */
+int	operands_parse(struct parser *parser);
 
 /* name.c */
 #define WORD_COUNT(a)	(sizeof(a) / sizeof((a)[0]))
 int	word_find(const char *const *table, size_t n, const char *word);
-int	netctl_shape_find(const char *word);	/* or -1 */
-enum netctl_verb netctl_verb_find(const char *word);	/* or NETCTL_VERBS */
+/* Return the shape of a partition with this name, or -1. */
+int	netctl_shape_find(const char *word);
+/* Return the verb with this name, or NETCTL_VERBS. */
+enum netctl_verb netctl_verb_find(const char *word);
 
 /* parse_word.c */
-/* The next word or NULL; word_next() takes it, and complains of NULL. */
-const char *word_peek(const struct parser *p);
-const char *word_next(struct parser *p, const char *what);
+/*
+ * Return the next word, or NULL at the end of the line.  word_next() also
+ * consumes it, and reports a missing word as an error.
+ */
+const char *word_peek(const struct parser *parser);
+const char *word_next(struct parser *parser, const char *what);
 
-/* Write the message; always -1 with EINVAL. */
-int	word_fail(struct parser *p, const char *fmt, ...)
+/* Store an error message, and return -1 with EINVAL. */
+int	word_fail(struct parser *parser, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 
-/* Each takes the next word; 0, or -1 after word_fail(). */
-int	word_expect(struct parser *p, const char *word);
-int	word_parse_nodes(struct parser *p, const char **set);
-int	word_parse_time(struct parser *p, int64_t max_ns, int64_t *ns);
-int	word_parse_size(struct parser *p, uint64_t min, uint64_t *bytes);
-int	word_parse_count(struct parser *p, uint64_t min, uint64_t *n);
-int	word_parse_choice(struct parser *p, const char *const *table, size_t n,
-	    const char *what, int *choice);
-int	word_parse_name(struct parser *p, const char **name);
-int	word_parse_probability(struct parser *p);
+/*
+ * Each parser consumes the next word, and returns 0, or -1 after word_fail().
+ */
+int	word_expect(struct parser *parser, const char *word);
+int	word_parse_nodes(struct parser *parser, const char **set);
+int	word_parse_time(struct parser *parser, int64_t max_ns, int64_t *ns);
+int	word_parse_size(struct parser *parser, uint64_t min, uint64_t *bytes);
+int	word_parse_count(struct parser *parser, uint64_t min, uint64_t *n);
+int	word_parse_choice(struct parser *parser, const char *const *table,
+	    size_t n, const char *what, int *choice);
+int	word_parse_name(struct parser *parser, const char **name);
+int	word_parse_probability(struct parser *parser);
 bool	word_is_node_set(const char *set);
 
 #endif /* LIB_NETCTL_INSIDE_H */

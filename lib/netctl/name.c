@@ -58,7 +58,10 @@ netctl_name_ok(const char *name)
 		if (!isalnum((unsigned char)name[i]) && name[i] != '_' &&
 		    name[i] != '-')
 			return false;
-	/* Later verbs were valid names before they became verbs. */
+	/*
+	 * The verbs after quit stay valid as names, as they were in earlier
+	 * releases.
+	 */
 	return netctl_verb_find(name) > NETCTL_QUIT &&
 	    netctl_shape_find(name) == -1 &&
 	    word_find(reserved, WORD_COUNT(reserved), name) == -1;
@@ -71,7 +74,7 @@ netctl_socket_ok(const char *name)
 
 	if (len == 0 || len > NETCTL_NAME_MAX || name[0] == '.')
 		return false;
-	/* It is printed among words, and is part of a path. */
+	/* The name is printed between blanks, and becomes part of a path. */
 	for (size_t i = 0; i < len; i++)
 		if (!isgraph((unsigned char)name[i]) ||
 		    strchr("/,?#\"\\", name[i]) != NULL)

@@ -1,5 +1,5 @@
 /*
- * netctl: the words that a net obeys, one line at a time.
+ * netctl: the verbs that control a net of partsim, and their parser.
  *
  * Source:  partsim-control(5), which is the grammar.
  * Memory:  the words of a struct netctl are in its own copy of the line, so it
@@ -14,16 +14,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define NETCTL_LINE_MAX		8192	/* bytes of a line with its newline */
+/* The bytes of a line, with its newline. */
+#define NETCTL_LINE_MAX		8192
 #define NETCTL_WORDS_MAX	256
-#define NETCTL_NAME_MAX		32	/* bytes in a node's or socket's name */
+/* The bytes in a node's or socket's name. */
+#define NETCTL_NAME_MAX		32
 #define NETCTL_ERR_MAX		256
 
 /* This names the command, because "raftctl run" starts nets without hosts. */
 #define NETCTL_HOSTS_ADVICE \
 	"start the net with --hosts, as in: partsim run --hosts (for a Raft " \
 	"cluster, see examples/raftnode.sh)"
-#define NETCTL_NODES_MAX	64U	/* of a net */
+#define NETCTL_NODES_MAX	64U	/* The most nodes in a net. */
 
 enum netctl_verb {
 	NETCTL_NODE, NETCTL_LINK, NETCTL_SOCKET, NETCTL_FRAME, NETCTL_PEERS,
@@ -43,14 +45,20 @@ enum netctl_verb {
 /* The faults of a link. */
 enum fault_kind {
 	FAULT_PARTITION, FAULT_CUT,
-	FAULT_ISOLATE_FROM, FAULT_ISOLATE_TO,	/* by the isolated end */
+	/* The link's sender, or its receiver, is isolated. */
+	FAULT_ISOLATE_FROM, FAULT_ISOLATE_TO,
 	FAULT_ONEWAY, FAULT_HOLD, FAULT_FLAP,
-	FAULT_CHAOS,			/* those of chaos are its own */
-	FAULT_CONNECT,			/* the last that blocks */
+	/* Any blocking fault that chaos has set. */
+	FAULT_CHAOS,
+	FAULT_CONNECT,			/* This is the last kind that blocks. */
 	FAULT_DELAY, FAULT_CHAOS_DELAY, FAULT_RATE, FAULT_CHAOS_RATE,
 	FAULT_SLICE, FAULT_LIMIT,
 	FAULT_LOSS, FAULT_DUP, FAULT_REORDER, FAULT_CORRUPT,
-	FAULT_RESET, FAULT_CHAOS_RESET,	/* events: only evidence */
+	/*
+	 * From here on, the kinds are events, which are counted but never stay
+	 * active.
+	 */
+	FAULT_RESET, FAULT_CHAOS_RESET,
 	FAULT_HALFCLOSE, FAULT_POWERCUT,
 	FAULT_KINDS
 };
@@ -73,7 +81,10 @@ enum fault_kind {
 #define NETCTL_NODE_PAUSED	0x01U
 #define NETCTL_NODE_DOWN	0x02U
 
-/* Two sets of faults.  The ends come first; see fault_change.h. */
+/*
+ * The faults that a verb begins and ends.  Apply ends first; see
+ * fault_change.h.
+ */
 struct netctl_change {
 	unsigned int begins, ends;
 };
@@ -95,7 +106,8 @@ enum netctl_operands {
 #define NETCTL_SHOWS		0x04U	/* Its answer has lines before "ok". */
 #define NETCTL_NO_REPLAY	0x08U	/* The log has at most a comment. */
 #define NETCTL_NEEDS_HOSTS	0x10U	/* The proxy refuses it. */
-#define NETCTL_DIRECTED		0x20U	/* It leaves the link from B to A. */
+/* The verb does not affect the link from B to A. */
+#define NETCTL_DIRECTED		0x20U
 
 struct netctl_row {
 	const char *name;
@@ -111,7 +123,8 @@ struct netctl_row {
 
 extern const struct netctl_row netctl_table[NETCTL_VERBS];
 
-enum netctl_mode {			/* ascending: the strongest wins */
+/* The modes are in order of strength; on one link, the strongest applies. */
+enum netctl_mode {
 	NETCTL_MODE_HOLD, NETCTL_MODE_DROP, NETCTL_MODE_RESET,
 	NETCTL_MODE_REFUSE
 };
@@ -131,14 +144,15 @@ enum netctl_shape {
 	NETCTL_ONE, NETCTL_PRIMARIES
 };
 
-enum netctl_what {			/* after node, flap, wait, assert */
+/* The keyword that selects the form of a verb, as in "assert blocked". */
+enum netctl_what {
 	NETCTL_PLAIN, NETCTL_PID, NETCTL_ADDR, NETCTL_LISTEN, NETCTL_UP,
 	NETCTL_DOWN, NETCTL_ENDED, NETCTL_EFFECT, NETCTL_BLOCKED, NETCTL_OPEN,
 	NETCTL_CARRIED, NETCTL_CONNS, NETCTL_IDLE, NETCTL_JSON,
 	NETCTL_DECISIONS, NETCTL_SVG, NETCTL_PORT
 };
 
-/* Faults chaos may use, a set of bits. */
+/* These bits select the faults that chaos may inject. */
 #define NETCTL_CHAOS_PARTITION	0x01U
 #define NETCTL_CHAOS_CUT	0x02U
 #define NETCTL_CHAOS_ONEWAY	0x04U
@@ -150,22 +164,27 @@ enum netctl_what {			/* after node, flap, wait, assert */
 #define NETCTL_CHAOS_POWERCUT	0x100U
 #define NETCTL_CHAOS_KILLS	(NETCTL_CHAOS_KILL | NETCTL_CHAOS_POWERCUT)
 
+/* A command: one parsed line. */
 struct netctl {
 	enum netctl_verb verb;
 	enum netctl_what what;
-	bool shows;			/* its answer has lines before ok */
+	bool shows;			/* Its answer has lines before "ok". */
 
-	/* Prefixes; the rest of the line is in `rest`. */
-	bool has_at, at_now;		/* at T, at +T */
+	/* These come from the prefixes at, every and repeat. */
+	/* "at" was given, and its time began with "+". */
+	bool has_at, at_now;
 	int64_t at_ns;
-	int64_t every_ns;		/* 0: no */
-	uint64_t repeat;		/* 0: not given */
-	const char *rest;		/* `text` after its prefixes */
+	int64_t every_ns;		/* It is 0 without "every". */
+	uint64_t repeat;		/* It is 0 without "repeat". */
+	/* The part of text after the prefixes. */
+	const char *rest;
 
-	const char *a, *b;		/* node sets, NULL: not given */
-	const char *name;		/* of a socket */
-	const char *listen, *to;	/* addresses */
-	char *const *list;		/* groups, pairs, pids */
+	/* The sets of nodes A and B, or NULL. */
+	const char *a, *b;
+	const char *name;		/* The name of a socket. */
+	/* The addresses of a listener and its target. */
+	const char *listen, *to;
+	char *const *list;		/* The groups, pairs or pids. */
 	size_t list_cnt;
 
 	enum netctl_shape shape;
@@ -173,45 +192,60 @@ struct netctl {
 	enum netctl_dist dist;
 	enum netctl_frame frame;
 	bool has_mode, oneway, connect;
-	bool chaos;			/* one of the faults of chaos */
-	double p;			/* 1 unless given */
-	uint64_t count;			/* 0: no limit */
+	bool chaos;			/* The fault belongs to chaos. */
+	double p;			/* The probability; 1 by default. */
+	uint64_t count;			/* The limit on hits; 0 means none. */
 
-	int64_t time_ns, time2_ns, within_ns;	/* 0: not given */
-	uint64_t number;		/* bytes, bytes/s, seed, id, port */
+	/*
+	 * Each is 0 if not given.  time2_ns is the jitter, the gap, the down
+	 * time of a flap, or the min of chaos; within_ns is also the max of
+	 * chaos.
+	 */
+	int64_t time_ns, time2_ns, within_ns;
+	uint64_t number;		/* A size, rate, seed, id or port. */
 	bool has_number;
 	unsigned int faults;
 
 	char *words[NETCTL_WORDS_MAX];
 	size_t words_cnt;
-	char copy[NETCTL_LINE_MAX];	/* what the words point into */
-	char text[NETCTL_LINE_MAX];	/* from the first word to the last */
+	char copy[NETCTL_LINE_MAX];	/* The words point into this. */
+	/* The line without its comment and outer blanks. */
+	char text[NETCTL_LINE_MAX];
 };
 
 /*
- * Read one line (with or without its newline), which is not changed: 1 and *c,
- * or 0 for a line that asks for nothing.
+ * Parse one line, with or without its newline.  Return 1 if it has a verb, 0 if
+ * it is blank or a comment, and -1 on error.
  */
-int	netctl_parse(struct netctl *c, const char *line,
+int	netctl_parse(struct netctl *command, const char *line,
 	    char err[NETCTL_ERR_MAX]);
 
 const char *netctl_verb_name(enum netctl_verb verb);
 const char *netctl_mode_name(enum netctl_mode mode);
 const char *netctl_frame_name(enum netctl_frame frame);
 
-/* True for a letter followed by letters, digits, _ and -, no reserved word. */
+/*
+ * A node's name is a letter followed by letters, digits, _ and -.  It must not
+ * be a reserved word.
+ */
 bool	netctl_name_ok(const char *name);
 
-/* True for what net/NODE/NAME may be: printable, no blank, no / , ? # " \ */
+/*
+ * A socket's name is printable, does not begin with a dot, and contains no
+ * blank, slash, backslash, comma, ?, # or double quote.
+ */
 bool	netctl_socket_ok(const char *name);
 
-/* "10kbit" and its kin to bytes a second; 0, or -1 with EINVAL. */
+/*
+ * Parse a rate such as "10kbit" into bytes a second.  Return 0, or -1 with
+ * EINVAL.
+ */
 int	netctl_parse_rate(const char *text, uint64_t *bytes_per_s);
 
-/* "0.2" or "20%"; 0, or -1 with EINVAL. */
+/* Parse "0.2" or "20%".  Return 0, or -1 with EINVAL. */
 int	netctl_parse_probability(const char *text, double *p);
 
-/* One line of usage per verb; NULL after the last. */
+/* Return the usage of verb number n, or NULL if there is no such verb. */
 const char *netctl_usage(size_t n);
 
 #endif /* LIB_NETCTL_NETCTL_H */

@@ -1,7 +1,4 @@
-/*
- * parse_word: one word after the other; what does not fit is told with the
- * usage of its verb.
- */
+/* parse_word: parse single words, such as names, times, sizes and rates. */
 
 #include <ctype.h>
 #include <errno.h>
@@ -17,19 +14,22 @@
 #define SIZE_MAX_BYTES	(UINT64_C(1) << 50)
 
 int
-word_fail(struct parser *p, const char *fmt, ...)
+word_fail(struct parser *parser, const char *fmt, ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
-	/* A message that is cut off is still a message. */
-	(void)vsnprintf(p->err, NETCTL_ERR_MAX, fmt, ap);
+	/* A message that is too long is truncated. */
+	(void)vsnprintf(parser->err, NETCTL_ERR_MAX, fmt, ap);
 	va_end(ap);
 	errno = EINVAL;
 	return -1;
 }
 
-/* A list of names with commas, "all", or "?"; they need not exist. */
+/*
+ * Accept "all", or a comma-separated list of names and "?".  The nodes need not
+ * exist.
+ */
 bool
 word_is_node_set(const char *set)
 {
@@ -55,121 +55,124 @@ word_is_node_set(const char *set)
 /* --- words ------------------------------------------------------------- */
 
 const char *
-word_peek(const struct parser *p)
+word_peek(const struct parser *parser)
 {
-	return p->at < p->c->words_cnt ? p->c->words[p->at] : NULL;
+	return parser->at < parser->command->words_cnt ?
+	    parser->command->words[parser->at] : NULL;
 }
 
 const char *
-word_next(struct parser *p, const char *what)
+word_next(struct parser *parser, const char *what)
 {
-	if (p->at >= p->c->words_cnt) {
-		word_fail(p, "%s: %s is missing; usage: %s",
-		    netctl_verb_name(p->c->verb), what,
-		    netctl_usage(p->c->verb));
+	if (parser->at >= parser->command->words_cnt) {
+		word_fail(parser, "%s: %s is missing; usage: %s",
+		    netctl_verb_name(parser->command->verb), what,
+		    netctl_usage(parser->command->verb));
 		return NULL;
 	}
-	return p->c->words[p->at++];
+	return parser->command->words[parser->at++];
 }
 
 int
-word_parse_nodes(struct parser *p, const char **set)
+word_parse_nodes(struct parser *parser, const char **set)
 {
-	if ((*set = word_next(p, "a node")) == NULL)
+	if ((*set = word_next(parser, "a node")) == NULL)
 		return -1;
 	if (!word_is_node_set(*set))
-		return word_fail(p, "\"%s\" is not a node", *set);
+		return word_fail(parser, "\"%s\" is not a node", *set);
 	return 0;
 }
 
 int
-word_parse_time(struct parser *p, int64_t max_ns, int64_t *ns)
+word_parse_time(struct parser *parser, int64_t max_ns, int64_t *ns)
 {
 	const char *word;
 	size_t len;
 
-	if ((word = word_next(p, "a time")) == NULL)
+	if ((word = word_next(parser, "a time")) == NULL)
 		return -1;
 	len = strlen(word);
-	/* A bare number has no unit one could see: only 0 needs none. */
+	/* Every time except 0 needs a unit. */
 	if (num_duration(word, ns) == -1 || *ns < 0 || *ns > max_ns)
-		return word_fail(p, "\"%s\" is not a time from 0 to %" PRId64
-		    "s", word, max_ns / NUM_NS_PER_S);
+		return word_fail(parser, "\"%s\" is not a time from 0 to %"
+		    PRId64 "s", word, max_ns / NUM_NS_PER_S);
 	if (len > 0 && isdigit((unsigned char)word[len - 1]) && *ns != 0)
-		return word_fail(p, "\"%s\": a time needs a unit "
+		return word_fail(parser, "\"%s\": a time needs a unit "
 		    "(us ms s m h d)", word);
 	return 0;
 }
 
 int
-word_parse_size(struct parser *p, uint64_t min, uint64_t *bytes)
+word_parse_size(struct parser *parser, uint64_t min, uint64_t *bytes)
 {
 	const char *word;
 
-	if ((word = word_next(p, "a size")) == NULL)
+	if ((word = word_next(parser, "a size")) == NULL)
 		return -1;
 	if (num_size(word, bytes) == -1 || *bytes < min ||
 	    *bytes > SIZE_MAX_BYTES)
-		return word_fail(p, "\"%s\" is not a size, such as 64k", word);
-	p->c->has_number = true;
+		return word_fail(parser, "\"%s\" is not a size, such as 64k",
+		    word);
+	parser->command->has_number = true;
 	return 0;
 }
 
 int
-word_parse_count(struct parser *p, uint64_t min, uint64_t *n)
+word_parse_count(struct parser *parser, uint64_t min, uint64_t *n)
 {
 	const char *word;
 
-	if ((word = word_next(p, "a number")) == NULL)
+	if ((word = word_next(parser, "a number")) == NULL)
 		return -1;
 	if (num_u64(word, min, UINT64_MAX, n) == -1)
-		return word_fail(p, "\"%s\" is not a number", word);
-	p->c->has_number = true;
+		return word_fail(parser, "\"%s\" is not a number", word);
+	parser->command->has_number = true;
 	return 0;
 }
 
 int
-word_expect(struct parser *p, const char *word)
+word_expect(struct parser *parser, const char *word)
 {
-	const char *got = word_next(p, word);
+	const char *got = word_next(parser, word);
 
 	if (got == NULL)
 		return -1;
 	if (strcmp(got, word) != 0)
-		return word_fail(p, "found \"%s\" instead of \"%s\"; usage: %s",
-		    got, word, netctl_usage(p->c->verb));
+		return word_fail(parser,
+		    "found \"%s\" instead of \"%s\"; usage: %s", got, word,
+		    netctl_usage(parser->command->verb));
 	return 0;
 }
 
 int
-word_parse_choice(struct parser *p, const char *const *table, size_t n,
+word_parse_choice(struct parser *parser, const char *const *table, size_t n,
     const char *what, int *choice)
 {
-	const char *word = word_next(p, what);
+	const char *word = word_next(parser, what);
 
 	if (word == NULL)
 		return -1;
 	if ((*choice = word_find(table, n, word)) == -1)
-		return word_fail(p, "\"%s\" is not a %s; usage: %s", word, what,
-		    netctl_usage(p->c->verb));
+		return word_fail(parser, "\"%s\" is not a %s; usage: %s", word,
+		    what, netctl_usage(parser->command->verb));
 	return 0;
 }
 
 int
-word_parse_name(struct parser *p, const char **name)
+word_parse_name(struct parser *parser, const char **name)
 {
-	if ((*name = word_next(p, "a name")) == NULL)
+	if ((*name = word_next(parser, "a name")) == NULL)
 		return -1;
 	if (!netctl_socket_ok(*name))
-		return word_fail(p, "\"%s\" cannot be the name of a socket",
-		    *name);
+		return word_fail(parser,
+		    "\"%s\" cannot be the name of a socket", *name);
 	return 0;
 }
 
 int
 netctl_parse_probability(const char *text, double *p)
 {
-	double v, scale = 1;
+	double value, scale = 1;
 	char *end;
 
 	if (!isdigit((unsigned char)text[0]) && text[0] != '.') {
@@ -177,15 +180,15 @@ netctl_parse_probability(const char *text, double *p)
 		return -1;
 	}
 	errno = 0;
-	v = strtod(text, &end);
+	value = strtod(text, &end);
 	if (strcmp(end, "%") == 0)
 		scale = 100;
 	if ((*end != '\0' && scale < 100) || strpbrk(text, "xXnN") != NULL ||
-	    !(v >= 0) || v > scale) {
+	    !(value >= 0) || value > scale) {
 		errno = EINVAL;
 		return -1;
 	}
-	*p = v / scale;
+	*p = value / scale;
 	return 0;
 }
 
@@ -200,21 +203,21 @@ netctl_parse_rate(const char *text, uint64_t *bytes_per_s)
 		{ "gbit", 125e6 }, { "bps", 1 }, { "kbps", 1e3 },
 		{ "mbps", 1e6 }, { "gbps", 1e9 },
 	};
-	double v;
+	double value;
 	char *end;
 
 	if (!isdigit((unsigned char)text[0]) && text[0] != '.') {
 		errno = EINVAL;
 		return -1;
 	}
-	v = strtod(text, &end);
+	value = strtod(text, &end);
 	for (size_t i = 0; i < WORD_COUNT(units); i++) {
 		if (strcasecmp(end, units[i].unit) != 0)
 			continue;
-		v *= units[i].bytes;
-		if (!(v >= 1) || v > (double)RATE_MAX)
+		value *= units[i].bytes;
+		if (!(value >= 1) || value > (double)RATE_MAX)
 			break;
-		*bytes_per_s = (uint64_t)v;
+		*bytes_per_s = (uint64_t)value;
 		return 0;
 	}
 	errno = EINVAL;
@@ -222,14 +225,14 @@ netctl_parse_rate(const char *text, uint64_t *bytes_per_s)
 }
 
 int
-word_parse_probability(struct parser *p)
+word_parse_probability(struct parser *parser)
 {
-	const char *word = word_next(p, "a probability");
+	const char *word = word_next(parser, "a probability");
 
 	if (word == NULL)
 		return -1;
-	if (netctl_parse_probability(word, &p->c->p) == -1)
-		return word_fail(p, "\"%s\" is not a probability, such "
+	if (netctl_parse_probability(word, &parser->command->p) == -1)
+		return word_fail(parser, "\"%s\" is not a probability, such "
 		    "as 0.2 or 20%%",
 		    word);
 	return 0;

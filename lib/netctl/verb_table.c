@@ -1,6 +1,4 @@
-/*
- * verb_table: one row for each verb, with all facts about it but its handler.
- */
+/* verb_table: the syntax, help and faults of each verb. */
 
 #include "inside.h"
 
