@@ -45,7 +45,7 @@ start_server() {
 	tail -n "+$((before + 1))" trace | grep -o '"/proc[/0-9]*' |
 	    sort -u >looked_at
 	partsim quit
-	# These are the keeper, the server and its daemon.
+	# These are the supervisor, the server and its daemon.
 	assert_eq "$(wc -l <looked_at)" 3
 }
 

@@ -81,7 +81,7 @@ events() { grep -oE '(start|restart|kill|exit) (n[0-9]|all)' log | paste -sd ,; 
 	cat output >/dev/null 3>&- &
 	partsim start -o output n1 ./server 80
 	kill -KILL "$spawned"
-	wait $!		# The server and its keeper have closed the FIFO.
+	wait $!		# The server and its supervisor have closed the FIFO.
 }
 
 @test "partsim wait port: waits for all nodes, and sends no packet" {
