@@ -7,7 +7,7 @@
 struct queue_extent {			/* messages that follow each other */
 	uint64_t seq, count;
 	uint64_t pos, end;		/* in the log */
-	uint64_t kh;			/* hash of the key, 0: no key */
+	uint64_t key_hash;			/* hash of the key, 0: no key */
 	uint32_t attempt;
 };
 

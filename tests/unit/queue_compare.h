@@ -154,12 +154,12 @@ payload_of(uint64_t seq, unsigned char *out, size_t len)
 static bool
 in_part(const struct queue_take *how, int key)
 {
-	uint64_t kh;
+	uint64_t key_hash;
 
 	if (how->parts == 0 || key < 0)
 		return true;
-	kh = msg_key_hash(keys[key], strlen(keys[key]));
-	return (kh % 256) % how->parts == how->part - 1;
+	key_hash = msg_key_hash(keys[key], strlen(keys[key]));
+	return (key_hash % 256) % how->parts == how->part - 1;
 }
 
 /* What is shown of a message is what was pushed. */

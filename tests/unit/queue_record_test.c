@@ -3,9 +3,9 @@
 #include "lib/queue/dir/journal/record.h"
 #include "tap.h"
 
-static const struct claimed claimed = { .start = 11, .count = 12, .pos = 13,
-	.end = 14, .kh = 15, .due_ns = 16, .tries = 17 };
-static const struct acked acked[] = {
+static const struct claimed_range claimed = { .start = 11, .count = 12,
+	    .pos = 13, .end = 14, .key_hash = 15, .due_ns = 16, .tries = 17 };
+static const struct acked_range acked[] = {
 	{ .start = 11, .count = 12, .end_pos = 13 },
 	{ .start = 21, .count = 22, .end_pos = 23 },
 };
@@ -27,7 +27,7 @@ static const struct sample {
 	    .back = { .claim_no = 2, .uncounted = 3, .due_ns = 4 } },
 	    { 9, 2, 3, 4, 1, 11 }, 8 },
 	{ { .type = J_DEAD, .group = 9, .text = "exit\0oops", .text_len = 9,
-	    .dead = { .seq = 1, .row = { .pos = 2, .end = 3, .kh = 4,
+	    .dead = { .seq = 1, .row = { .pos = 2, .end = 3, .key_hash = 4,
 	    .tries = 5, .died_ns = 6, .status = 7 } } },
 	    { 9, 1, 2, 3, 4, 5, 6, 7 }, 0 },
 	{ { .type = J_REQUEUE, .group = 9, .seq = 1 }, { 9, 1 }, 0 },
@@ -84,7 +84,7 @@ test_sample(unsigned char type, const struct sample *s)
 
 	ok(record_decode(want, len, &r) == len && !r.incomplete,
 	    "type %d: decoded whole", type);
-	while (record_row(&r, n, rows + n * s->row_size, s->row_size))
+	while (record_get_row(&r, n, rows + n * s->row_size, s->row_size))
 		n++;
 	r.rows = rows;
 	encodes_as(&r, want, len, "decoding loses nothing");

@@ -58,7 +58,7 @@ count_shortcuts_of_take(const struct queue *q, const struct queue_take *how,
 	const struct txn *tx = &q->engine->txn;
 	bool deferred = tx->deferred_cnt > 0 &&
 	    tx->deferred[tx->deferred_cnt - 1].no == claim->no;
-	const struct passed *passed = &q->taker.ahead.passed;
+	const struct passed_keys *passed = &q->taker.ahead.passed;
 
 	if (deferred && claim->bulk)
 		shortcut_counts[how->in_order ? BULK_IN_ORDER : BULK]++;
@@ -80,7 +80,7 @@ count_shortcuts_of_duplicate(const struct queue *q)
 {
 	const struct txn *tx = &q->engine->txn;
 
-	if (tx->recent != NULL && ids_lacking(tx, UINT64_MAX))
+	if (tx->recent != NULL && ids_may_lack_before(tx, UINT64_MAX))
 		shortcut_counts[LAGGING_IDS]++;
 }
 

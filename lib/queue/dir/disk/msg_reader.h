@@ -8,7 +8,7 @@
 struct entry {			/* a message, or a run of them without keys */
 	uint64_t seq, count;
 	uint64_t pos, end;	/* in the log */
-	uint64_t kh;		/* hash of the key; 0: none */
+	uint64_t key_hash;		/* hash of the key; 0: none */
 	uint64_t due_ns;
 };
 

@@ -6,7 +6,7 @@ static void
 attr_key(struct ikey *k, enum attr which)
 {
 	ikey_init(k, T_ATTR);
-	ikey_u16(k, which);
+	ikey_append_u16(k, which);
 }
 
 int
@@ -34,7 +34,7 @@ attrs_load(struct txn *tx, uint64_t values[ATTR_CACHED])
 	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
 		if (ikey_get16(&k, 1) < ATTR_CACHED)
 			values[ikey_get16(&k, 1)] = v.w[0];
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	return got;
 }

@@ -11,12 +11,13 @@ int	attrs_load(struct txn *tx, uint64_t values[ATTR_CACHED]);
 /* --- rate_limit.c ---------------------------------------------------- */
 
 /* What the last take of a group means for the next. */
-struct pace {
-	int64_t every_ns;		/* of the attribute rate; 0: none */
+struct rate_limit {
+	int64_t interval_ns;		/* of the attribute rate; 0: none */
 	int64_t next_ns;		/* nothing before this boot_now_ns() */
 };
 
-int	pace_get(struct txn *tx, uint32_t group, struct pace *p);
-int	pace_put(struct txn *tx, uint32_t group, const struct pace *p);
+int	rate_limit_get(struct txn *tx, uint32_t group, struct rate_limit *p);
+int	rate_limit_put(struct txn *tx, uint32_t group,
+	    const struct rate_limit *p);
 
 #endif /* LIB_QUEUE_DIR_INDEX_ATTR_H */

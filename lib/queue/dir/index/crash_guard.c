@@ -9,8 +9,8 @@
 #include "inside.h"
 #include "lib/queue/dir/disk/sigbus.h"
 
-_Thread_local sigjmp_buf index_jump;
-_Thread_local volatile sig_atomic_t index_armed;
+_Thread_local sigjmp_buf index_guard_jump;
+_Thread_local volatile sig_atomic_t index_guard_armed;
 
 /* The actions before index_catch_faults(), by the number of the signal. */
 static struct sigaction earlier_actions[NSIG];
@@ -21,9 +21,9 @@ on_fault(int sig, siginfo_t *info, void *context)
 	bool sent_by_process = info->si_code <= 0;
 
 	(void)context;
-	if (index_armed) {
-		index_armed = 0;
-		siglongjmp(index_jump, 1);
+	if (index_guard_armed) {
+		index_guard_armed = 0;
+		siglongjmp(index_guard_jump, 1);
 	}
 	if (sig == SIGBUS && !sent_by_process)
 		sigbus_exit_if_watched(info->si_addr);
@@ -38,9 +38,9 @@ on_assert(MDB_env *env, const char *msg)
 {
 	(void)env;
 	(void)msg;
-	if (index_armed) {
-		index_armed = 0;
-		siglongjmp(index_jump, 1);
+	if (index_guard_armed) {
+		index_guard_armed = 0;
+		siglongjmp(index_guard_jump, 1);
 	}
 }
 
@@ -65,14 +65,14 @@ index_catch_faults(void)
 }
 
 void
-index_guard(MDB_env *env)
+index_install_guard(MDB_env *env)
 {
 	index_catch_faults();
 	mdb_env_set_assert(env, on_assert);
 }
 
 void
-index_broken(struct index *ix)
+index_mark_broken(struct index *ix)
 {
 	ix->broken = true;
 	errno = EBADMSG;
@@ -98,6 +98,6 @@ index_fail(struct index *ix, int rc)
 	else if (rc == MDB_MAP_FULL || rc == MDB_TXN_FULL)
 		errno = ENOSPC;
 	else
-		index_broken(ix);
+		index_mark_broken(ix);
 	return -1;
 }

@@ -17,7 +17,7 @@ range_from(struct txn *tx, const struct ikey *k, const struct ival *v,
 	r->end_pos = v->w[1];
 	if (r->start < r->end)
 		return 1;
-	index_broken(tx->index);
+	index_mark_broken(tx->index);
 	return -1;
 }
 
@@ -27,7 +27,7 @@ range_put(struct txn *tx, uint32_t group, const struct range *r)
 	struct ikey k;
 	struct ival v;
 
-	row_key(&k, T_DONE, group, r->start);
+	row_make_key(&k, T_DONE, group, r->start);
 	v.n = 2;
 	v.w[0] = r->end;
 	v.w[1] = r->end_pos;
@@ -40,7 +40,7 @@ range_del(struct txn *tx, uint32_t group, uint64_t start)
 {
 	struct ikey k;
 
-	row_key(&k, T_DONE, group, start);
+	row_make_key(&k, T_DONE, group, start);
 	return index_del(tx->index, &k);
 }
 
@@ -53,26 +53,26 @@ range_before(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
 	int got;
 
 	*r = (struct range){ 0, 0, 0 };
-	row_key(&k, T_DONE, group, seq);
+	row_make_key(&k, T_DONE, group, seq);
 	got = index_seek_back(tx->index, &k, GROUP_PREFIX, &v);
 	return got == 1 ? range_from(tx, &k, &v, r) : got;
 }
 
 int
-done_next(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+done_find_next(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
 {
 	struct ikey k;
 	struct ival v;
 	int got;
 
 	*r = (struct range){ 0, 0, 0 };
-	row_key(&k, T_DONE, group, seq);
+	row_make_key(&k, T_DONE, group, seq);
 	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
 	return got == 1 ? range_from(tx, &k, &v, r) : got;
 }
 
 int
-done_last(struct txn *tx, uint32_t group, struct range *r)
+done_find_last(struct txn *tx, uint32_t group, struct range *r)
 {
 	return range_before(tx, group, UINT64_MAX, r);
 }
@@ -113,7 +113,7 @@ done_common(struct txn *tx, const struct group *but, uint64_t start,
 				continue;
 			}
 			all = false;
-			got = done_next(tx, g->no, start, &r);
+			got = done_find_next(tx, g->no, start, &r);
 			if (got == -1)
 				return -1;
 			if (got == 0 || r.start >= end)
@@ -185,9 +185,9 @@ done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 
 	if (start >= end)
 		return 0;
-	if (tx->root->touched < end)
-		tx->root->touched = end;
-	group_unquiet(g, start);
+	if (tx->root->touched_end < end)
+		tx->root->touched_end = end;
+	group_limit_plain_run(g, start);
 	g->dirty = true;
 	if ((got = range_before(tx, g->no, start, &o)) == -1)
 		return -1;
@@ -196,8 +196,8 @@ done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 		extend(&r, &o);
 		counted = o.end;
 	}
-	while (counted <= end &&
-	    (got = done_next(tx, g->no, counted, &o)) == 1 && o.start <= end) {
+	while (counted <= end && (got = done_find_next(tx, g->no, counted,
+	    &o)) == 1 && o.start <= end) {
 		if (count_new(tx, g, counted, o.start, bytes) == -1 ||
 		    range_del(tx, g->no, o.start) == -1)
 			return -1;
@@ -228,7 +228,7 @@ done_remove(struct txn *tx, struct group *g, const struct range *out,
 		return -1;
 	if (right.start < right.end && range_put(tx, g->no, &right) == -1)
 		return -1;
-	group_unquiet(g, out->start);
+	group_limit_plain_run(g, out->start);
 	g->dirty = true;
 	g->finished -= out->end - out->start;
 	return finished_by_all(tx, g, out->start, out->end, out->end_pos - pos,
@@ -239,33 +239,34 @@ int
 done_recount(struct txn *tx)
 {
 	return done_common(tx, NULL, 0, tx->groups_cnt == 0 ? 0 :
-	    tx->root->touched, &tx->root->finished);
+	    tx->root->touched_end, &tx->root->finished);
 }
 
 int
-done_set(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
+done_replace_all(struct txn *tx, struct group *g, uint64_t end,
+    uint64_t end_pos)
 {
 	struct range r = { 0, end, end_pos };
 
-	if (rows_drop(tx, T_DONE, g->no) == -1)
+	if (rows_del_group(tx, T_DONE, g->no) == -1)
 		return -1;
 	if (end > 0 && range_put(tx, g->no, &r) == -1)
 		return -1;
-	if (tx->root->touched < end)
-		tx->root->touched = end;
+	if (tx->root->touched_end < end)
+		tx->root->touched_end = end;
 	g->finished = end;
-	g->quiet = 0;
+	g->plain_end = 0;
 	g->dirty = true;
 	return done_recount(tx);
 }
 
 int
-done_cut(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
+done_truncate(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
 {
 	struct range r;
 	int got;
 
-	while ((got = done_last(tx, g->no, &r)) == 1 && r.end > end) {
+	while ((got = done_find_last(tx, g->no, &r)) == 1 && r.end > end) {
 		if (range_del(tx, g->no, r.start) == -1)
 			return -1;
 		g->finished -= r.end - (r.start > end ? r.start : end);
@@ -276,13 +277,13 @@ done_cut(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
 				return -1;
 		}
 	}
-	g->quiet = 0;
+	g->plain_end = 0;
 	g->dirty = true;
 	return got == -1 ? -1 : done_recount(tx);
 }
 
 int
-done_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
+done_is_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 {
 	uint64_t next = start, seq;
 	struct claim_row c;
@@ -300,7 +301,7 @@ done_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 		if (got == -1)
 			return -1;
 		if (got == 0) {
-			if ((got = done_next(tx, g->no, start, &r)) == -1)
+			if ((got = done_find_next(tx, g->no, start, &r)) == -1)
 				return -1;
 			if (got == 0 || r.start > end)
 				r.start = end;
@@ -311,7 +312,7 @@ done_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 		if (r.end < *up_to)
 			*up_to = r.end;
 		/* Its taker may not have read it yet: with -m, for one. */
-		if ((got = claim_covers(tx, g->no, start, &c)) == -1)
+		if ((got = claim_find_covering(tx, g->no, start, &c)) == -1)
 			return -1;
 		if (got == 1 && next < c.start + c.count)
 			next = c.start + c.count < end ? c.start + c.count :
@@ -324,7 +325,7 @@ done_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 		seq = start;
 		if (g->dead == 0)
 			continue;
-		if ((got = dead_get(tx, g->no, &seq, &d, NULL)) == -1)
+		if ((got = dead_find_next(tx, g->no, &seq, &d, NULL)) == -1)
 			return -1;
 		if (got == 1 && seq == start && next == start)
 			next = start + 1;

@@ -56,7 +56,7 @@ decode(struct index *ix, const MDB_val *key, const MDB_val *val, struct ival *v)
 	const unsigned char *p = val->mv_data;
 
 	if (!is_whole(key, val)) {
-		index_broken(ix);
+		index_mark_broken(ix);
 		return -1;
 	}
 	if (v == NULL)
@@ -83,7 +83,7 @@ be_get64(const unsigned char *p)
 
 /* LMDB's own order, that of the bytes, but faster for keys as short as ours. */
 int
-index_compare(const MDB_val *a, const MDB_val *b)
+index_compare_keys(const MDB_val *a, const MDB_val *b)
 {
 	size_t len = a->mv_size < b->mv_size ? a->mv_size : b->mv_size;
 	const unsigned char *p = a->mv_data, *q = b->mv_data;
@@ -197,7 +197,7 @@ store(struct index *ix, MDB_val *key, MDB_val *val)
 }
 
 int
-index_load(struct index *ix, unsigned char *key, size_t key_len,
+index_load_entry(struct index *ix, unsigned char *key, size_t key_len,
     unsigned char *val, size_t val_len)
 {
 	static const unsigned char sizes['Z' + 1] = {	/* of keys */
@@ -304,7 +304,7 @@ index_seek_back(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 
 /* Hand over every state entry as it is; -1 when put says so. */
 int
-index_dump(struct index *ix, int (*put)(void *arg, const void *key,
+index_dump_state(struct index *ix, int (*put)(void *arg, const void *key,
     size_t key_len, const void *val, size_t val_len), void *arg)
 {
 	MDB_val key, val;
@@ -316,7 +316,7 @@ index_dump(struct index *ix, int (*put)(void *arg, const void *key,
 	while (rc == 0) {
 		if (key.mv_size == 0 || key.mv_size > sizeof(struct ikey) ||
 		    decode(ix, &key, &val, NULL) == -1) {
-			index_broken(ix);
+			index_mark_broken(ix);
 			return -1;
 		}
 		if (is_state(key.mv_data)) {
@@ -332,7 +332,7 @@ index_dump(struct index *ix, int (*put)(void *arg, const void *key,
 	if (rc != 0 && rc != MDB_NOTFOUND)
 		return index_fail(ix, rc);
 	if (sum != ix->root.sum) {
-		index_broken(ix);
+		index_mark_broken(ix);
 		return -1;
 	}
 	return 0;

@@ -83,11 +83,11 @@ groups_load(struct txn *tx)
 		g->blocked = v.w[9];
 		g->waiting = v.w[10];
 		if (v.n != GROUP_WORDS || v.tail_len > QUEUE_NAME_MAX) {
-			index_broken(tx->index);
+			index_mark_broken(tx->index);
 			return -1;
 		}
 		memcpy(g->name, v.tail, v.tail_len);
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	return got;
 }
@@ -104,7 +104,7 @@ groups_save(struct txn *tx)
 		if (!g->dirty)
 			continue;
 		ikey_init(&k, T_GROUP);
-		ikey_u32(&k, g->no);
+		ikey_append_u32(&k, g->no);
 		v.n = GROUP_WORDS;
 		v.w[0] = g->view;
 		v.w[1] = g->finished;
@@ -127,13 +127,13 @@ groups_save(struct txn *tx)
 }
 
 bool
-group_leaving(const struct txn *tx, const struct group *g)
+group_is_leaving(const struct txn *tx, const struct group *g)
 {
 	return g >= tx->groups + tx->groups_cnt;
 }
 
 struct group *
-group_any(struct txn *tx, uint32_t no)
+group_find_any(struct txn *tx, uint32_t no)
 {
 	for (size_t i = 0; i < all_cnt(tx); i++)
 		if (tx->groups[i].no == no)
@@ -144,16 +144,16 @@ group_any(struct txn *tx, uint32_t no)
 struct group *
 group_find(struct txn *tx, uint32_t no)
 {
-	struct group *g = group_any(tx, no);
+	struct group *g = group_find_any(tx, no);
 
-	if (g != NULL && !group_leaving(tx, g))
+	if (g != NULL && !group_is_leaving(tx, g))
 		return g;
 	errno = ESRCH;
 	return NULL;
 }
 
 struct group *
-group_named(struct txn *tx, const char *name)
+group_find_by_name(struct txn *tx, const char *name)
 {
 	for (size_t i = 0; i < tx->groups_cnt; i++)
 		if (strcmp(tx->groups[i].name, name) == 0)
@@ -177,7 +177,7 @@ group_make(struct txn *tx, uint32_t no, const char *name)
 }
 
 struct group *
-group_left(struct txn *tx, const char *name)
+group_find_leaving(struct txn *tx, const char *name)
 {
 	for (size_t i = tx->groups_cnt; i < all_cnt(tx); i++)
 		if (strcmp(tx->groups[i].name, name) == 0)
@@ -191,9 +191,9 @@ group_leave(struct txn *tx, struct group *g)
 	struct group left;
 
 	tx->root->dead -= g->dead;
-	if (rows_drop(tx, T_DONE, g->no) == -1 ||
-	    rows_drop(tx, T_NOTE, g->no) == -1 ||
-	    rows_drop(tx, T_DEAD, g->no) == -1 || view_reset(tx, g) == -1)
+	if (rows_del_group(tx, T_DONE, g->no) == -1 ||
+	    rows_del_group(tx, T_NOTE, g->no) == -1 ||
+	    rows_del_group(tx, T_DEAD, g->no) == -1 || view_reset(tx, g) == -1)
 		return -1;
 	g->finished = ALL_FINISHED;
 	g->dead = g->notes = 0;
@@ -206,7 +206,7 @@ group_leave(struct txn *tx, struct group *g)
 }
 
 struct group *
-group_return(struct txn *tx, struct group *g)
+group_revive(struct txn *tx, struct group *g)
 {
 	struct group back = *g;
 
@@ -219,7 +219,7 @@ group_return(struct txn *tx, struct group *g)
 }
 
 int
-groups_tidy(struct txn *tx)
+groups_prune_leaving(struct txn *tx)
 {
 	struct claim_row c;
 	struct group *g;
@@ -231,8 +231,8 @@ groups_tidy(struct txn *tx)
 			return -1;
 		if (got == 1)
 			continue;
-		if (view_reset(tx, g) == -1 || rows_drop(tx, T_NOTE,
-		    g->no) == -1 || rows_drop(tx, T_GROUP, g->no) == -1)
+		if (view_reset(tx, g) == -1 || rows_del_group(tx, T_NOTE,
+		    g->no) == -1 || rows_del_group(tx, T_GROUP, g->no) == -1)
 			return -1;
 		group_forget(tx, g);
 	}

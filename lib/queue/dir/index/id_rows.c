@@ -5,10 +5,10 @@
 #include <sha2.h>
 #include <string.h>
 
-struct id_sum
-id_sum_of(const void *id, size_t len)
+struct id_digest
+id_compute_digest(const void *id, size_t len)
 {
-	struct id_sum sum;
+	struct id_digest sum;
 	SHA2_CTX context;
 
 	SHA256Init(&context);
@@ -18,14 +18,14 @@ id_sum_of(const void *id, size_t len)
 }
 
 static void
-id_key(struct ikey *k, const struct id_sum *sum)
+id_key(struct ikey *k, const struct id_digest *sum)
 {
 	ikey_init(k, T_ID);
-	ikey_bytes(k, sum->bytes, sizeof(sum->bytes));
+	ikey_append_bytes(k, sum->bytes, sizeof(sum->bytes));
 }
 
 int
-id_row_get(struct txn *tx, const struct id_sum *sum, struct id_row *row)
+id_row_get(struct txn *tx, const struct id_digest *sum, struct id_row *row)
 {
 	struct ikey k;
 	struct ival v;
@@ -38,7 +38,8 @@ id_row_get(struct txn *tx, const struct id_sum *sum, struct id_row *row)
 }
 
 int
-id_row_put(struct txn *tx, const struct id_sum *sum, const struct id_row *row)
+id_row_put(struct txn *tx, const struct id_digest *sum,
+    const struct id_row *row)
 {
 	struct ikey k;
 	struct ival v;		/* It is too large to be zeroed for each id. */
@@ -54,7 +55,7 @@ id_row_put(struct txn *tx, const struct id_sum *sum, const struct id_row *row)
 }
 
 int
-id_row_del(struct txn *tx, const struct id_sum *sum)
+id_row_del(struct txn *tx, const struct id_digest *sum)
 {
 	struct ikey k;
 
@@ -73,25 +74,25 @@ id_rows_del_from(struct txn *tx, uint64_t number)
 	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
 		if (v.w[2] >= number && index_del(tx->index, &k) == -1)
 			return -1;
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	return got;
 }
 
 void
-id_order_key(struct ikey *k, uint64_t number)
+id_order_make_key(struct ikey *k, uint64_t number)
 {
 	ikey_init(k, T_ID_ORDER);
-	ikey_u64(k, number);
+	ikey_append_u64(k, number);
 }
 
 int
-id_order_append(struct txn *tx, const struct id_sum *sum)
+id_order_append(struct txn *tx, const struct id_digest *sum)
 {
 	struct ikey k;
 	struct ival v;
 
-	id_order_key(&k, tx->root->ids_next++);
+	id_order_make_key(&k, tx->root->ids_next++);
 	v.n = 0;
 	v.tail_len = sizeof(sum->bytes);
 	memcpy(v.tail, sum->bytes, sizeof(sum->bytes));

@@ -47,7 +47,7 @@ _Static_assert(RECENT_MAX / LOAD_STEPS >= LOAD_STEP_IDS,
  */
 static int
 is_latest(struct txn *tx, uint64_t number, const struct ival *v,
-    struct id_sum *sum, struct id_row *row)
+    struct id_digest *sum, struct id_row *row)
 {
 	int got;
 
@@ -61,13 +61,13 @@ is_latest(struct txn *tx, uint64_t number, const struct ival *v,
 static int
 drop(struct txn *tx, uint64_t number)
 {
-	struct id_sum sum;
+	struct id_digest sum;
 	struct id_row row;
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	id_order_key(&k, number);
+	id_order_make_key(&k, number);
 	if ((got = index_get(tx->index, &k, &v)) != 1)
 		return got;
 	if (index_del(tx->index, &k) == -1)
@@ -80,13 +80,13 @@ drop(struct txn *tx, uint64_t number)
 static int
 add(struct txn *tx, const struct queue_message *m, uint64_t end)
 {
-	struct id_sum sum = id_sum_of(m->id, m->id_len);
+	struct id_digest sum = id_compute_digest(m->id, m->id_len);
 	struct id_row row;
 	struct ikey old;
 	int got = id_row_get(tx, &sum, &row);
 
 	if (got == 1) {
-		id_order_key(&old, row.number);
+		id_order_make_key(&old, row.number);
 		got = index_del(tx->index, &old);
 	}
 	if (got == -1)
@@ -117,7 +117,7 @@ static int
 expire(struct txn *tx, uint64_t most)
 {
 	struct root *root = tx->root;
-	struct id_sum sum;
+	struct id_digest sum;
 	struct id_row row;
 	struct ikey k;
 	struct ival v;
@@ -125,7 +125,7 @@ expire(struct txn *tx, uint64_t most)
 
 	for (int i = 0; i < EXPIRE_STEP &&
 	    root->ids_first < root->ids_next; i++) {
-		id_order_key(&k, root->ids_first);
+		id_order_make_key(&k, root->ids_first);
 		if ((got = index_seek(tx->index, &k, 1, &v)) == -1)
 			return -1;
 		root->ids_first = got == 0 ? root->ids_next :
@@ -182,9 +182,10 @@ to_keep(struct txn *tx, uint64_t *keep)
 static int
 follow(struct txn *tx)
 {
-	if (tx->recent == NULL && (tx->recent = recent_open(tx->disk)) == NULL)
+	if (tx->recent == NULL &&
+	    (tx->recent = recent_ids_open(tx->disk)) == NULL)
 		return -1;
-	return recent_follow(tx->recent, tx->root->ids_pos);
+	return recent_ids_follow_log(tx->recent, tx->root->ids_pos);
 }
 
 static int
@@ -208,24 +209,26 @@ skip_ahead(struct txn *tx, uint64_t keep, struct id_place *at)
 		return 0;
 	if (follow(tx) == -1)
 		return -1;
-	if (recent_count(tx->recent) <= keep)
+	if (recent_ids_count(tx->recent) <= keep)
 		return 0;
-	*at = recent_place(tx->recent, keep + 1);	/* keep may be 0 */
+	/* keep may be 0 */
+	*at = recent_ids_locate_nth(tx->recent, keep + 1);
 	tx->root->ids_first = tx->root->ids_next;
 	return empty_table(tx, T_ID) == -1 ? -1 : empty_table(tx, T_ID_ORDER);
 }
 
 /*
- * As id_next().  An unfinished load may have entered the ids of messages that
- * are lost by now.  Its rows must go at the first hole, before other ids get
- * their numbers.
+ * As id_walk_next().  An unfinished load may have entered the ids of messages
+ * that are lost by now.  Its rows must go at the first hole, before other ids
+ * get their numbers.
  */
 static int
 next_to_enter(struct txn *tx, struct id_walk *walk, struct queue_message *m,
     size_t *size)
 {
 	bool had_met_hole = walk->met_hole;
-	int got = id_next(tx->disk, walk, wal_tail(&tx->disk->log), m, size);
+	int got = id_walk_next(tx->disk, walk, wal_tail(&tx->disk->log), m,
+	    size);
 
 	if (got != -1 && walk->met_hole && !had_met_hole &&
 	    id_rows_del_from(tx, tx->root->ids_next) == -1)
@@ -262,7 +265,7 @@ catch_up(struct txn *tx)
 }
 
 int
-ids_all(struct txn *tx)
+ids_enter_all(struct txn *tx)
 {
 	int r;
 
@@ -276,13 +279,13 @@ ids_all(struct txn *tx)
 }
 
 bool
-ids_lacking(const struct txn *tx, uint64_t pos)
+ids_may_lack_before(const struct txn *tx, uint64_t pos)
 {
 	return tx->root->ids_pos < pos && lag(tx) > 0;
 }
 
 uint64_t
-ids_room_for_lag(const struct txn *tx)
+ids_max_lagging(const struct txn *tx)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	uint64_t entered = tx->root->ids_next - tx->root->ids_first;
@@ -297,7 +300,7 @@ ids_should_load(const struct txn *tx)
 {
 	return attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX &&
 	    lag(tx) / MSG_HEAD_SIZE > tx->load_step &&
-	    ids_room_for_lag(tx) > 0 && !index_is_in_memory(tx->index) &&
+	    ids_max_lagging(tx) > 0 && !index_is_in_memory(tx->index) &&
 	    !fs_has_less_free(&tx->disk->files, LAG_ROOM);
 }
 
@@ -307,13 +310,13 @@ ids_may_lag(struct txn *tx, uint64_t more)
 	bool large = attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX;
 
 	if (lag(tx) == 0 || lag(tx) >= LAG_MAX ||
-	    (large && more > ids_room_for_lag(tx)) ||
+	    (large && more > ids_max_lagging(tx)) ||
 	    fs_has_less_free(&tx->disk->files, LAG_ROOM))
 		return 0;
 	if (follow(tx) == -1)
 		return -1;
 	return !large ||
-	    recent_count(tx->recent) + more <= ids_room_for_lag(tx);
+	    recent_ids_count(tx->recent) + more <= ids_max_lagging(tx);
 }
 
 int
@@ -331,12 +334,12 @@ ids_count(const struct txn *tx)
 {
 	uint64_t cnt = tx->root->ids_next - tx->root->ids_first;
 
-	return lag(tx) > 0 ? cnt + recent_count(tx->recent) : cnt;
+	return lag(tx) > 0 ? cnt + recent_ids_count(tx->recent) : cnt;
 }
 
 /* Even with a full window: a copy or a killed checkpoint loses the reserve. */
 uint64_t
-ids_to_reserve(const struct txn *tx, uint64_t more)
+ids_count_to_reserve(const struct txn *tx, uint64_t more)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	uint64_t next = tx->root->ids_first + ids_count(tx);
@@ -353,7 +356,7 @@ ids_to_reserve(const struct txn *tx, uint64_t more)
 static int
 find(struct txn *tx, const void *id, size_t len, struct id_row *row)
 {
-	struct id_sum sum = id_sum_of(id, len);
+	struct id_digest sum = id_compute_digest(id, len);
 	int got = id_row_get(tx, &sum, row);
 
 	return got == 1 && row->number >= tx->root->ids_next ? 0 : got;
@@ -369,7 +372,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
 	int got;
 
 	if (ahead < window && lag(tx) > 0) {
-		got = recent_find(tx->recent, id, len, window - ahead, &m,
+		got = recent_ids_find(tx->recent, id, len, window - ahead, &m,
 		    &original->end);
 		if (got == -1)
 			return -1;
@@ -377,7 +380,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
 			original->seq = m.seq;
 			return !expired(tx, (uint64_t)m.stored_ns);
 		}
-		ahead += recent_count(tx->recent);
+		ahead += recent_ids_count(tx->recent);
 	}
 	if (ahead >= window)
 		return 0;
@@ -393,12 +396,12 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
 }
 
 int
-ids_pushed_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
+ids_is_reused_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 {
 	struct id_row row;
 	int got;
 
-	if (ids_all(tx) == -1)
+	if (ids_enter_all(tx) == -1)
 		return -1;
 	got = find(tx, id, len, &row);
 	return got == 1 ? row.seq > seq : got;
@@ -410,18 +413,18 @@ ids_pushed_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 static int
 next_latest(struct txn *tx, uint64_t *number, uint64_t *seq)
 {
-	struct id_sum sum;
+	struct id_digest sum;
 	struct id_row row;
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	id_order_key(&k, *number);
+	id_order_make_key(&k, *number);
 	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
 		*number = ikey_get64(&k, 1);
 		if ((got = is_latest(tx, *number, &v, &sum, &row)) != 0)
 			break;
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	if (got == 1)
 		*seq = row.seq;
@@ -452,21 +455,22 @@ ids_forget(struct txn *tx, uint64_t start, uint64_t end)
 }
 
 int
-ids_give_back(struct txn *tx, const struct group *g, uint64_t end)
+ids_forget_unfinished(struct txn *tx, const struct group *g, uint64_t end)
 {
 	uint64_t seq = 0, next;
 	struct range r;
 	int got;
 
 	/* Those that come later are not given back. */
-	if (ids_all(tx) == -1)
+	if (ids_enter_all(tx) == -1)
 		return -1;
 	for (; seq < end; seq = next) {
 		if ((got = done_find(tx, g->no, seq, &r)) == 1) {
 			next = r.end;
 			continue;
 		}
-		if (got == -1 || (got = done_next(tx, g->no, seq, &r)) == -1)
+		if (got == -1 ||
+		    (got = done_find_next(tx, g->no, seq, &r)) == -1)
 			return -1;
 		next = got == 1 && r.start < end ? r.start : end;
 		if (ids_forget(tx, seq, next) == -1)
@@ -482,10 +486,10 @@ ids_count_forgotten(struct txn *tx, uint64_t *cnt)
 	int got;
 
 	*cnt = tx->root->ids_next;
-	id_order_key(&k, 0);
+	id_order_make_key(&k, 0);
 	while ((got = index_seek(tx->index, &k, 1, NULL)) == 1) {
 		(*cnt)--;
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	return got;
 }
@@ -493,17 +497,17 @@ ids_count_forgotten(struct txn *tx, uint64_t *cnt)
 /* --- what the log has lost ----------------------------------------------- */
 
 int
-ids_cut(struct txn *tx, uint64_t seq, uint64_t pos)
+ids_truncate(struct txn *tx, uint64_t seq, uint64_t pos)
 {
 	struct root *root = tx->root;
 	uint64_t number;
-	struct id_sum sum;
+	struct id_digest sum;
 	struct id_row row;
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	id_order_key(&k, UINT64_MAX);
+	id_order_make_key(&k, UINT64_MAX);
 	while ((got = index_seek_back(tx->index, &k, 1, &v)) == 1) {
 		number = ikey_get64(&k, 1);
 		if ((got = is_latest(tx, number, &v, &sum, &row)) == -1)

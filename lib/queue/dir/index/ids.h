@@ -5,13 +5,13 @@
 #include "txn.h"
 
 /* Enter the ids of all that was appended; takes APPEND. */
-int	ids_all(struct txn *tx);
+int	ids_enter_all(struct txn *tx);
 /* May the table lack ids that the log has before this position? */
-bool	ids_lacking(const struct txn *tx, uint64_t pos);
+bool	ids_may_lack_before(const struct txn *tx, uint64_t pos);
 /* Do so many ids lag that load.h should enter them? */
 bool	ids_should_load(const struct txn *tx);
 /* In a large window, this many ids may lag, and one load may enter them. */
-uint64_t ids_room_for_lag(const struct txn *tx);
+uint64_t ids_max_lagging(const struct txn *tx);
 
 /*
  * The next three functions need one of these two, within one hold of APPEND.
@@ -24,7 +24,7 @@ int	ids_catch_up(struct txn *tx);
  * How many ids a checkpoint will hold once `more` are pushed, or 0 if it is not
  * yet time for another look at the reserve.
  */
-uint64_t ids_to_reserve(const struct txn *tx, uint64_t more);
+uint64_t ids_count_to_reserve(const struct txn *tx, uint64_t more);
 /* The number of ids from the oldest known one on. */
 uint64_t ids_count(const struct txn *tx);
 
@@ -40,15 +40,16 @@ struct id_original {
 int	ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
 	    struct id_original *original);
 /* 1 if the id now belongs to a later message than seq. */
-int	ids_pushed_after(struct txn *tx, const void *id, size_t len,
+int	ids_is_reused_after(struct txn *tx, const void *id, size_t len,
 	    uint64_t seq);
 /* Free the ids of the messages in [start, end). */
 int	ids_forget(struct txn *tx, uint64_t start, uint64_t end);
 /* Free the ids of the messages before end that the group has not finished. */
-int	ids_give_back(struct txn *tx, const struct group *g, uint64_t end);
+int	ids_forget_unfinished(struct txn *tx, const struct group *g,
+	    uint64_t end);
 /* Count the ids that were entered once, and are no longer in the table. */
 int	ids_count_forgotten(struct txn *tx, uint64_t *cnt);
 /* The log has lost the messages from seq on, which began at pos. */
-int	ids_cut(struct txn *tx, uint64_t seq, uint64_t pos);
+int	ids_truncate(struct txn *tx, uint64_t seq, uint64_t pos);
 
 #endif /* LIB_QUEUE_DIR_INDEX_IDS_H */

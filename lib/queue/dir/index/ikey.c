@@ -34,25 +34,25 @@ get_be(const struct ikey *k, size_t off, unsigned int bytes)
 }
 
 void
-ikey_u16(struct ikey *k, unsigned int v)
+ikey_append_u16(struct ikey *k, unsigned int v)
 {
 	key_be(k, v, 2);
 }
 
 void
-ikey_u32(struct ikey *k, uint32_t v)
+ikey_append_u32(struct ikey *k, uint32_t v)
 {
 	key_be(k, v, 4);
 }
 
 void
-ikey_u64(struct ikey *k, uint64_t v)
+ikey_append_u64(struct ikey *k, uint64_t v)
 {
 	key_be(k, v, 8);
 }
 
 void
-ikey_bytes(struct ikey *k, const void *p, size_t len)
+ikey_append_bytes(struct ikey *k, const void *p, size_t len)
 {
 	memcpy(k->b + k->len, p, len);
 	k->len += len;
@@ -77,7 +77,7 @@ ikey_get16(const struct ikey *k, size_t off)
 }
 
 void
-ikey_after(struct ikey *k)
+ikey_advance(struct ikey *k)
 {
 	k->b[k->len++] = 0;
 }

@@ -51,12 +51,12 @@ root_load(struct index *ix)
 	if (got == -1)
 		return -1;
 	if (got == 0 || v.n != ROOT_WORDS) {
-		index_broken(ix);
+		index_mark_broken(ix);
 		return -1;
 	}
 	memcpy(&ix->root, v.w, sizeof(ix->root));
 	if (ix->root.stamp != ix->disk->page.stamp) {
-		index_broken(ix);
+		index_mark_broken(ix);
 		return -1;
 	}
 	return 0;
@@ -151,7 +151,7 @@ env_open(struct index *ix, uint64_t gen, int file)
 		return index_fail(ix, rc);
 	/* LMDB raises this to the size of the file. */
 	mdb_env_set_mapsize(ix->env, 2 * ix->headroom);
-	index_guard(ix->env);
+	index_install_guard(ix->env);
 	GUARDED(rc, mdb_env_open(ix->env, path, MDB_NOSYNC | MDB_NOLOCK |
 	    MDB_NOSUBDIR | MDB_NORDAHEAD, ix->disk->files.file_mode));
 	if (rc == 0 && mdb_env_get_fd(ix->env, &fd) == 0)
@@ -161,7 +161,7 @@ env_open(struct index *ix, uint64_t gen, int file)
 	if (rc == 0)
 		GUARDED(rc, mdb_dbi_open(txn, NULL, 0, &ix->dbi));
 	if (rc == 0)
-		rc = mdb_set_compare(txn, ix->dbi, index_compare);
+		rc = mdb_set_compare(txn, ix->dbi, index_compare_keys);
 	if (rc == 0)
 		GUARDED(rc, mdb_txn_commit(txn));
 	else if (txn != NULL && rc != MDB_PANIC)
@@ -187,7 +187,7 @@ index_open(struct index *ix)
 	if (fd == -1 && errno != ENOENT)
 		return -1;
 	if (fd == -1 || (fstat(fd, &file) == 0 && file.st_size == 0))
-		index_broken(ix);
+		index_mark_broken(ix);
 	else if (file.st_size > 0)
 		r = env_open(ix, gen, fd);
 	saved = errno;
@@ -200,7 +200,7 @@ index_open(struct index *ix)
 	if ((uint64_t)file.st_size <= SMALL) {
 		if (index_begin(ix) == -1)
 			return -1;
-		if (index_dump(ix, NULL, NULL) == -1)
+		if (index_dump_state(ix, NULL, NULL) == -1)
 			return -1;
 		index_abort(ix);
 	}
@@ -323,7 +323,7 @@ index_begin(struct index *ix)
 }
 
 bool
-index_changed(const struct index *ix)
+index_has_changed(const struct index *ix)
 {
 	return ix->written ||
 	    memcmp(&ix->begun, &ix->root, sizeof(ix->root)) != 0;
@@ -431,7 +431,7 @@ index_is_in_memory(const struct index *ix)
 }
 
 uint64_t
-index_bytes(const struct index *ix)
+index_used_bytes(const struct index *ix)
 {
 	return ix->used_bytes;
 }

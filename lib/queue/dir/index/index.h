@@ -34,7 +34,8 @@
 #define T_WAIT		'w'	/* view, due, seq -> struct entry */
 #define T_KEY		'k'	/* view, kh -> struct key_row */
 #define T_TRASH		't'	/* view -> nothing: to be deleted */
-#define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME) */
+/* group -> next take (CLOCK_BOOTTIME) */
+#define T_RATE_LIMIT		'q'
 /* Released programs may ignore these, so their readers check them. */
 #define T_DEFERRED	'f'	/* See journal/defer.c. */
 #define T_AHEAD		's'	/* See lookahead/ahead.h. */
@@ -48,15 +49,15 @@ struct ikey {
 };
 
 void	ikey_init(struct ikey *k, unsigned char table);
-void	ikey_u16(struct ikey *k, unsigned int v);
-void	ikey_u32(struct ikey *k, uint32_t v);
-void	ikey_u64(struct ikey *k, uint64_t v);
-void	ikey_bytes(struct ikey *k, const void *p, size_t len);
+void	ikey_append_u16(struct ikey *k, unsigned int v);
+void	ikey_append_u32(struct ikey *k, uint32_t v);
+void	ikey_append_u64(struct ikey *k, uint64_t v);
+void	ikey_append_bytes(struct ikey *k, const void *p, size_t len);
 uint64_t ikey_get64(const struct ikey *k, size_t off);
 uint32_t ikey_get32(const struct ikey *k, size_t off);
 unsigned int ikey_get16(const struct ikey *k, size_t off);
 /* Step k to the smallest key above it. */
-void	ikey_after(struct ikey *k);
+void	ikey_advance(struct ikey *k);
 
 #define IVAL_WORDS	24
 #define IVAL_TAIL	5120
@@ -78,7 +79,8 @@ struct root {
 	uint64_t finished_bytes;
 	uint64_t dead;		/* in any group */
 	uint64_t damaged;	/* numbers for which there is no message */
-	uint64_t touched;	/* no entry speaks of a message at or above it */
+	/* no entry speaks of a message at or above it */
+	uint64_t touched_end;
 	uint64_t ids_pos;	/* log position up to which ids are in T_ID */
 	uint64_t ids_first, ids_next;	/* numbers in T_ID_ORDER */
 	uint64_t lost_gen;	/* the log's, as far as it was taken note of */
@@ -111,7 +113,7 @@ void	index_remove(const struct disk *disk, uint64_t gen);
 void	index_remove_all(const struct disk *disk);
 
 int	index_begin(struct index *ix);
-bool	index_changed(const struct index *ix);
+bool	index_has_changed(const struct index *ix);
 int	index_commit(struct index *ix);
 void	index_abort(struct index *ix);
 /*
@@ -126,14 +128,14 @@ void	index_abort(struct index *ix);
 bool	index_suspend(struct index *ix, unsigned int alone_min);
 bool	index_is_suspended(const struct index *ix);
 /* Report damage: set EBADMSG, and remember it until index_close(). */
-void	index_broken(struct index *ix);
+void	index_mark_broken(struct index *ix);
 bool	index_is_broken(const struct index *ix);
 /* Has a full disk refused a write since the file was opened? */
 bool	index_lacks_room(const struct index *ix);
 /* Did the last transaction outgrow the map?  The next one gets a larger map. */
 bool	index_outgrew_map(const struct index *ix);
 /* The size of the file at the last index_begin(). */
-uint64_t index_bytes(const struct index *ix);
+uint64_t index_used_bytes(const struct index *ix);
 uint64_t index_count_entries(const struct index *ix);
 
 /* All but put return 1 found, 0 not, -1.  v may be NULL when reading. */
@@ -148,10 +150,11 @@ int	index_seek_back(struct index *ix, struct ikey *k, size_t prefix,
 	    struct ival *v);
 
 /* Pass each state entry to put, and check their sum against the root. */
-int	index_dump(struct index *ix, int (*put)(void *arg, const void *key,
-	    size_t key_len, const void *val, size_t val_len), void *arg);
-/* Store an entry that index_dump() gave.  EBADMSG: it is not valid. */
-int	index_load(struct index *ix, unsigned char *key, size_t key_len,
+int	index_dump_state(struct index *ix, int (*put)(void *arg,
+	    const void *key, size_t key_len, const void *val, size_t val_len),
+	    void *arg);
+/* Store an entry that index_dump_state() gave.  EBADMSG: it is not valid. */
+int	index_load_entry(struct index *ix, unsigned char *key, size_t key_len,
 	    unsigned char *val, size_t val_len);
 
 #endif /* LIB_QUEUE_DIR_INDEX_INDEX_H */

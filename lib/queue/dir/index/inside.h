@@ -36,24 +36,24 @@ struct index {
 	struct root root, begun;	/* now, and at index_begin() */
 };
 
-extern _Thread_local sigjmp_buf index_jump;
-extern _Thread_local volatile sig_atomic_t index_armed;
+extern _Thread_local sigjmp_buf index_guard_jump;
+extern _Thread_local volatile sig_atomic_t index_guard_armed;
 
 /* x, an LMDB call, or MDB_PANIC if it faulted. */
 #define GUARDED(rc, x) do {						\
-	if (sigsetjmp(index_jump, 0) != 0) {				\
+	if (sigsetjmp(index_guard_jump, 0) != 0) {				\
 		(rc) = MDB_PANIC;					\
 	} else {							\
-		index_armed = 1;					\
+		index_guard_armed = 1;					\
 		(rc) = (x);						\
-		index_armed = 0;					\
+		index_guard_armed = 0;					\
 	}								\
 } while (0)
 
 /* Install the handlers that GUARDED needs. */
-void	index_guard(MDB_env *env);
+void	index_install_guard(MDB_env *env);
 /* Set errno for an LMDB code, and return -1. */
 int	index_fail(struct index *ix, int rc);
-int	index_compare(const MDB_val *a, const MDB_val *b);
+int	index_compare_keys(const MDB_val *a, const MDB_val *b);
 
 #endif /* LIB_QUEUE_DIR_INDEX_INSIDE_H */

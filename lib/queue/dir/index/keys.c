@@ -12,7 +12,7 @@
 #define SORTED_MIN	256U		/* keys that pay for a walk over all slots */
 
 struct cached_key {
-	uint64_t kh;
+	uint64_t key_hash;
 	uint32_t view, slot;
 	struct key_row now, stored;
 };
@@ -21,18 +21,18 @@ static void
 entry_key(struct ikey *k, const struct cached_key *c)
 {
 	ikey_init(k, T_KEY);
-	ikey_u32(k, c->view);
-	ikey_u64(k, c->kh);
+	ikey_append_u32(k, c->view);
+	ikey_append_u64(k, c->key_hash);
 }
 
 bool
-key_in_use(const struct key_row *row)
+key_is_in_use(const struct key_row *row)
 {
 	return row->claimed != 0 || row->leader != 0 || row->parked != 0;
 }
 
 static struct key_row *
-load(struct keys *keys, uint32_t view, uint64_t kh, uint32_t slot)
+load(struct key_cache *keys, uint32_t view, uint64_t key_hash, uint32_t slot)
 {
 	struct cached_key *c;
 	struct ikey k;
@@ -42,7 +42,7 @@ load(struct keys *keys, uint32_t view, uint64_t kh, uint32_t slot)
 	if (array_room(&keys->rows, keys->cnt, &keys->cap, sizeof(*c)) == -1)
 		return NULL;
 	c = &keys->rows[keys->cnt];
-	c->kh = kh;
+	c->key_hash = key_hash;
 	c->view = view;
 	c->slot = slot;
 	entry_key(&k, c);
@@ -57,28 +57,29 @@ load(struct keys *keys, uint32_t view, uint64_t kh, uint32_t slot)
 }
 
 struct key_row *
-keys_row(struct keys *keys, uint32_t view, uint64_t kh)
+key_cache_get_row(struct key_cache *keys, uint32_t view, uint64_t key_hash)
 {
-	uint32_t slot = (uint32_t)(kh >> 48);	/* in the order of the index */
+	/* in the order of the index */
+	uint32_t slot = (uint32_t)(key_hash >> 48);
 	struct cached_key *c;
 
 	if (keys->slots == NULL &&
 	    (keys->slots = calloc(SLOTS, sizeof(*keys->slots))) == NULL)
 		return NULL;
-	if (keys->cnt == CACHED_MAX && keys_save(keys) == -1)
+	if (keys->cnt == CACHED_MAX && key_cache_flush(keys) == -1)
 		return NULL;
 	for (; keys->slots[slot] != 0; slot = (slot + 1) % SLOTS) {
 		c = &keys->rows[keys->slots[slot] - 1];
-		if (c->kh == kh && c->view == view)
+		if (c->key_hash == key_hash && c->view == view)
 			return &c->now;
 	}
-	return load(keys, view, kh, slot);
+	return load(keys, view, key_hash, slot);
 }
 
 int
-keys_mark(struct keys *keys, uint32_t view, uint64_t kh)
+key_cache_mark(struct key_cache *keys, uint32_t view, uint64_t key_hash)
 {
-	struct key_row *row = keys_row(keys, view, kh);
+	struct key_row *row = key_cache_get_row(keys, view, key_hash);
 
 	if (row == NULL)
 		return -1;
@@ -95,7 +96,7 @@ save(struct index *ix, const struct cached_key *c)
 	if (memcmp(&c->now, &c->stored, offsetof(struct key_row, marked)) == 0)
 		return 0;
 	entry_key(&k, c);
-	if (!key_in_use(&c->now))
+	if (!key_is_in_use(&c->now))
 		return index_del(ix, &k);
 	v.n = 4;
 	v.tail_len = 0;
@@ -107,7 +108,7 @@ save(struct index *ix, const struct cached_key *c)
 }
 
 int
-keys_save(struct keys *keys)
+key_cache_flush(struct key_cache *keys)
 {
 	bool sorted = keys->cnt >= SORTED_MIN;
 
@@ -118,19 +119,19 @@ keys_save(struct keys *keys)
 		if (nth != 0 && save(keys->index, &keys->rows[nth - 1]) == -1)
 			return -1;
 	}
-	keys_discard(keys);
+	key_cache_discard(keys);
 	return 0;
 }
 
 void
-keys_discard(struct keys *keys)
+key_cache_discard(struct key_cache *keys)
 {
 	while (keys->cnt > 0)
 		keys->slots[keys->rows[--keys->cnt].slot] = 0;
 }
 
 void
-keys_release(struct keys *keys)
+key_cache_release(struct key_cache *keys)
 {
 	free(keys->rows);
 	free(keys->slots);

@@ -14,7 +14,7 @@
 #include "lib/base/array.h"
 
 struct loaded_id {
-	struct id_sum sum;
+	struct id_digest sum;
 	uint64_t seq, end, stored_ns;
 };
 
@@ -24,14 +24,14 @@ struct load_rank {
 };
 
 int
-load_begin(struct txn *tx, struct load *load)
+id_load_begin(struct txn *tx, struct id_load *load)
 {
 	if (!ids_should_load(tx))
 		return 0;
-	load->reopened = tx->reopened;
+	load->reopen_cnt = tx->reopen_cnt;
 	load->from_pos = tx->root->ids_pos;
 	load->first_number = tx->root->ids_next;
-	load->room = ids_room_for_lag(tx);
+	load->room = ids_max_lagging(tx);
 	return 1;
 }
 
@@ -44,7 +44,7 @@ compare_ranks(const void *left, const void *right)
 }
 
 static int
-sort_ids(struct load *load)
+sort_ids(struct id_load *load)
 {
 	if (load->cnt == 0)
 		return 0;
@@ -61,7 +61,7 @@ sort_ids(struct load *load)
 }
 
 int
-load_read(struct disk *disk, struct load *load)
+id_load_read_log(struct disk *disk, struct id_load *load)
 {
 	struct id_walk walk = { .at.pos = load->from_pos };
 	uint64_t end = wal_durable(&disk->log).pos;
@@ -70,13 +70,13 @@ load_read(struct disk *disk, struct load *load)
 	int got;
 
 	load->end_pos = load->from_pos;
-	while ((got = id_next(disk, &walk, end, &m, &size)) == 1 &&
+	while ((got = id_walk_next(disk, &walk, end, &m, &size)) == 1 &&
 	    !walk.met_hole && load->cnt < load->room) {
 		if (array_room(&load->ids, load->cnt, &load->cap,
 		    sizeof(*load->ids)) == -1)
 			return -1;
 		load->ids[load->cnt++] = (struct loaded_id){
-		    .sum = id_sum_of(m.id, m.id_len), .seq = m.seq,
+		    .sum = id_compute_digest(m.id, m.id_len), .seq = m.seq,
 		    .end = walk.at.batch_end,
 		    .stored_ns = (uint64_t)m.stored_ns };
 		walk.at.pos += size;
@@ -94,7 +94,7 @@ load_read(struct disk *disk, struct load *load)
  * later message keeps it; the earlier number just stays in T_ID_ORDER.
  */
 static int
-enter_id(struct txn *tx, const struct load *load, size_t index)
+enter_id(struct txn *tx, const struct id_load *load, size_t index)
 {
 	const struct loaded_id *id = &load->ids[index];
 	struct id_row row;
@@ -110,7 +110,7 @@ enter_id(struct txn *tx, const struct load *load, size_t index)
 }
 
 static int
-complete_load(struct txn *tx, const struct load *load)
+complete_load(struct txn *tx, const struct id_load *load)
 {
 	for (size_t i = 0; i < load->cnt; i++)
 		if (id_order_append(tx, &load->ids[i].sum) == -1)
@@ -120,11 +120,11 @@ complete_load(struct txn *tx, const struct load *load)
 }
 
 int
-load_step(struct txn *tx, const struct load *load)
+load_step(struct txn *tx, const struct id_load *load)
 {
 	size_t cnt = MIN(load->cnt - load->entered_cnt, tx->load_step);
 
-	if (tx->reopened != load->reopened ||
+	if (tx->reopen_cnt != load->reopen_cnt ||
 	    tx->root->ids_pos != load->from_pos ||
 	    tx->root->ids_next != load->first_number)
 		return 0;
@@ -137,7 +137,7 @@ load_step(struct txn *tx, const struct load *load)
 }
 
 void
-load_release(struct load *load)
+id_load_release(struct id_load *load)
 {
 	free(load->ids);
 	free(load->ranks);

@@ -8,7 +8,7 @@
  * Only the last transaction writes T_ID_ORDER and the root.  Until then the ids
  * still count as lagging, so no process of any release relies on their entries,
  * and one that enters them itself writes the same entries again.  A load takes
- * only durable ids, because ids_cut() could not find the entries of lost ones.
+ * only durable ids, because ids_truncate() could not find the entries of lost ones.
  *
  * A load that is not completed leaves entries with numbers from root->ids_next
  * on.  If their messages are damaged later, nobody writes them again.  So a
@@ -20,9 +20,9 @@
 
 #include "txn.h"
 
-struct load {				/* All zero when it is new. */
+struct id_load {				/* All zero when it is new. */
 	/* The table to which the ids are added: */
-	uint64_t reopened, from_pos, first_number;
+	uint64_t reopen_cnt, from_pos, first_number;
 	uint64_t room;			/* It gets at most this many ids. */
 
 	uint64_t end_pos;
@@ -33,14 +33,14 @@ struct load {				/* All zero when it is new. */
 };
 
 /* Returns 1 if ids_should_load(), else 0. */
-int	load_begin(struct txn *tx, struct load *load);
+int	id_load_begin(struct txn *tx, struct id_load *load);
 /* With no lock held: read the ids from the log, and sort them. */
-int	load_read(struct disk *disk, struct load *load);
+int	id_load_read_log(struct disk *disk, struct id_load *load);
 /*
  * Enter the next ids, and return their number.  Returns 0 when the load is
  * complete, or if another process has changed the table meanwhile.
  */
-int	load_step(struct txn *tx, const struct load *load);
-void	load_release(struct load *load);
+int	load_step(struct txn *tx, const struct id_load *load);
+void	id_load_release(struct id_load *load);
 
 #endif /* LIB_QUEUE_DIR_INDEX_LOAD_H */

@@ -21,7 +21,7 @@ struct link {
 	uint32_t size;
 };
 
-struct recent {
+struct recent_ids {
 	struct disk *disk;
 	uint64_t seed;
 	uint64_t from, to;	/* the part of the log that is covered */
@@ -32,7 +32,7 @@ struct recent {
 };
 
 int
-id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
+id_walk_next(struct disk *disk, struct id_walk *walk, uint64_t end,
     struct queue_message *m, size_t *size)
 {
 	struct id_place *at = &walk->at;
@@ -68,10 +68,10 @@ id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
 	return 0;
 }
 
-struct recent *
-recent_open(struct disk *disk)
+struct recent_ids *
+recent_ids_open(struct disk *disk)
 {
-	struct recent *r = calloc(1, sizeof(*r));
+	struct recent_ids *r = calloc(1, sizeof(*r));
 
 	if (r != NULL) {
 		r->disk = disk;
@@ -81,20 +81,20 @@ recent_open(struct disk *disk)
 }
 
 void
-recent_close(struct recent *r)
+recent_ids_close(struct recent_ids *r)
 {
 	free(r);
 }
 
 static void
-reset(struct recent *r)
+reset(struct recent_ids *r)
 {
 	r->to = r->from;
 	r->count = 0;
 }
 
 int
-recent_follow(struct recent *r, uint64_t from)
+recent_ids_follow_log(struct recent_ids *r, uint64_t from)
 {
 	struct id_walk walk = { .met_hole = false };
 	struct queue_message m;
@@ -107,7 +107,7 @@ recent_follow(struct recent *r, uint64_t from)
 		r->losses = wal_losses(&r->disk->log);
 		reset(r);
 	}
-	for (walk.at.pos = r->to; (got = id_next(r->disk, &walk, tail, &m,
+	for (walk.at.pos = r->to; (got = id_walk_next(r->disk, &walk, tail, &m,
 	    &size)) == 1; walk.at.pos += size) {
 		hash = hash64(m.id, m.id_len, r->seed);
 		chain = &r->chains[hash % RECENT_MAX];
@@ -123,20 +123,20 @@ recent_follow(struct recent *r, uint64_t from)
 }
 
 uint64_t
-recent_count(const struct recent *r)
+recent_ids_count(const struct recent_ids *r)
 {
 	return r->count;
 }
 
 struct id_place
-recent_place(const struct recent *r, uint64_t nth)
+recent_ids_locate_nth(const struct recent_ids *r, uint64_t nth)
 {
 	return r->ring[(r->last + 1 - nth) % RECENT_MAX].at;
 }
 
 int
-recent_find(struct recent *r, const void *id, size_t len, uint64_t within,
-    struct queue_message *m, uint64_t *batch_end)
+recent_ids_find(struct recent_ids *r, const void *id, size_t len,
+    uint64_t within, struct queue_message *m, uint64_t *batch_end)
 {
 	uint64_t hash = hash64(id, len, r->seed), pos;
 	const struct link *link;

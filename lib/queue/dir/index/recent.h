@@ -21,30 +21,32 @@ struct id_walk {
 	bool met_hole;		/* It has passed damaged or missing bytes. */
 };
 
-struct recent;
+struct recent_ids;
 
 /* NULL with ENOMEM. */
-struct recent *recent_open(struct disk *disk);
-void	recent_close(struct recent *r);
+struct recent_ids *recent_ids_open(struct disk *disk);
+void	recent_ids_close(struct recent_ids *r);
 
 /*
  * Under APPEND: cover the log from position `from` to its tail.  With the same
  * `from` as before, only the new messages are read.
  */
-int	recent_follow(struct recent *r, uint64_t from);
+int	recent_ids_follow_log(struct recent_ids *r, uint64_t from);
 /* How many ids that part of the log has. */
-uint64_t recent_count(const struct recent *r);
-/* The nth id from the end: 1 up to recent_count(), and RECENT_MAX at most. */
-struct id_place recent_place(const struct recent *r, uint64_t nth);
+uint64_t recent_ids_count(const struct recent_ids *r);
+/*
+ * The nth id from the end: 1 up to recent_ids_count(), and RECENT_MAX at most.
+ */
+struct id_place recent_ids_locate_nth(const struct recent_ids *r, uint64_t nth);
 /* The latest message with this id, among the last `within` ids: 1, 0, -1. */
-int	recent_find(struct recent *r, const void *id, size_t len,
+int	recent_ids_find(struct recent_ids *r, const void *id, size_t len,
 	    uint64_t within, struct queue_message *m, uint64_t *batch_end);
 
 /*
  * Move walk->at to the first message with an id from there up to `end`, whose
  * record has *size bytes: 1, 0, -1.  Beyond the durable part this needs APPEND.
  */
-int	id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
+int	id_walk_next(struct disk *disk, struct id_walk *walk, uint64_t end,
 	    struct queue_message *m, size_t *size);
 
 #endif /* LIB_QUEUE_DIR_INDEX_RECENT_H */

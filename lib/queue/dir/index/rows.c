@@ -10,21 +10,21 @@
 #include "lib/queue/dir/disk/holder.h"
 
 void
-row_key(struct ikey *k, unsigned char table, uint32_t group, uint64_t seq)
+row_make_key(struct ikey *k, unsigned char table, uint32_t group, uint64_t seq)
 {
 	ikey_init(k, table);
-	ikey_u32(k, group);
-	ikey_u64(k, seq);
+	ikey_append_u32(k, group);
+	ikey_append_u64(k, seq);
 }
 
 int
-rows_drop(struct txn *tx, unsigned char table, uint32_t no)
+rows_del_group(struct txn *tx, unsigned char table, uint32_t no)
 {
 	struct ikey k;
 	int got;
 
 	ikey_init(&k, table);
-	ikey_u32(&k, no);
+	ikey_append_u32(&k, no);
 	while ((got = index_seek(tx->index, &k, k.len < GROUP_PREFIX ? k.len :
 	    GROUP_PREFIX, NULL)) == 1)
 		if (index_del(tx->index, &k) == -1)
@@ -45,7 +45,7 @@ claim_from(struct txn *tx, const struct ikey *k, const struct ival *v,
 	memcpy(&c->count, v->w, CLAIM_WORDS * sizeof(uint64_t));
 	if (c->count > 0 && c->count <= UINT64_MAX - c->start)
 		return 1;
-	index_broken(tx->index);
+	index_mark_broken(tx->index);
 	return -1;
 }
 
@@ -56,7 +56,7 @@ claim_next(struct txn *tx, uint32_t group, uint64_t seq, struct claim_row *c)
 	struct ival v;
 	int got;
 
-	row_key(&k, T_CLAIM, group, seq);
+	row_make_key(&k, T_CLAIM, group, seq);
 	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
 	return got == 1 ? claim_from(tx, &k, &v, c) : got;
 }
@@ -68,13 +68,14 @@ claim_has_command(const struct claim_row *c)
 }
 
 int
-claim_covers(struct txn *tx, uint32_t group, uint64_t seq, struct claim_row *c)
+claim_find_covering(struct txn *tx, uint32_t group, uint64_t seq,
+    struct claim_row *c)
 {
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	row_key(&k, T_CLAIM, group, seq);
+	row_make_key(&k, T_CLAIM, group, seq);
 	got = index_seek_back(tx->index, &k, GROUP_PREFIX, &v);
 	if (got != 1 || (got = claim_from(tx, &k, &v, c)) != 1)
 		return got;
@@ -86,13 +87,13 @@ held_key(struct ikey *k, uint32_t group, const struct claim_row *c)
 {
 	if (c->flags & CLAIM_LEASE) {
 		ikey_init(k, T_LEASE);
-		ikey_u64(k, c->deadline_ns);
+		ikey_append_u64(k, c->deadline_ns);
 	} else {
 		ikey_init(k, T_HELD);
-		ikey_u64(k, c->holder);
+		ikey_append_u64(k, c->holder);
 	}
-	ikey_u32(k, group);
-	ikey_u64(k, c->start);
+	ikey_append_u32(k, group);
+	ikey_append_u64(k, c->start);
 }
 
 int
@@ -101,7 +102,7 @@ claim_put(struct txn *tx, uint32_t group, const struct claim_row *c)
 	struct ikey k;
 	struct ival v;
 
-	row_key(&k, T_CLAIM, group, c->start);
+	row_make_key(&k, T_CLAIM, group, c->start);
 	v.n = CLAIM_WORDS;
 	memcpy(v.w, &c->count, CLAIM_WORDS * sizeof(uint64_t));
 	v.tail_len = 0;
@@ -118,7 +119,7 @@ claim_del(struct txn *tx, uint32_t group, const struct claim_row *c)
 {
 	struct ikey k;
 
-	row_key(&k, T_CLAIM, group, c->start);
+	row_make_key(&k, T_CLAIM, group, c->start);
 	if (index_del(tx->index, &k) == -1)
 		return -1;
 	held_key(&k, group, c);
@@ -138,7 +139,7 @@ note_get(struct txn *tx, const struct group *g, uint64_t seq, uint64_t *tries,
 	*tries = *due_ns = 0;
 	if (g->notes == 0)
 		return 0;
-	row_key(&k, T_NOTE, g->no, seq);
+	row_make_key(&k, T_NOTE, g->no, seq);
 	got = index_get(tx->index, &k, &v);
 	if (got == 1) {
 		*tries = v.w[0];
@@ -155,7 +156,7 @@ note_put(struct txn *tx, struct group *g, uint64_t seq, uint64_t tries,
 	struct ival v;
 	int got;
 
-	row_key(&k, T_NOTE, g->no, seq);
+	row_make_key(&k, T_NOTE, g->no, seq);
 	if (tries == 0 && due_ns == 0) {
 		if (g->notes == 0)
 			return 0;
@@ -169,7 +170,7 @@ note_put(struct txn *tx, struct group *g, uint64_t seq, uint64_t tries,
 		return -1;
 	g->notes += got == 0;
 	g->dirty = true;
-	group_unquiet(g, seq);
+	group_limit_plain_run(g, seq);
 	v.n = 2;
 	v.w[0] = tries;
 	v.w[1] = due_ns;
@@ -185,7 +186,7 @@ notes_del(struct txn *tx, struct group *g, uint64_t start, uint64_t end)
 
 	if (g->notes == 0 || start >= end)
 		return 0;
-	row_key(&k, T_NOTE, g->no, start);
+	row_make_key(&k, T_NOTE, g->no, start);
 	while ((got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) == 1 &&
 	    ikey_get64(&k, GROUP_PREFIX) < end) {
 		if (index_del(tx->index, &k) == -1)
@@ -201,8 +202,8 @@ notes_del(struct txn *tx, struct group *g, uint64_t start, uint64_t end)
 #define DEAD_WORDS	6U
 
 int
-dead_get(struct txn *tx, uint32_t group, uint64_t *seq, struct dead_row *d,
-    struct ival *v)
+dead_find_next(struct txn *tx, uint32_t group, uint64_t *seq,
+    struct dead_row *d, struct ival *v)
 {
 	struct ival own;
 	struct ikey k;
@@ -210,7 +211,7 @@ dead_get(struct txn *tx, uint32_t group, uint64_t *seq, struct dead_row *d,
 
 	if (v == NULL)
 		v = &own;
-	row_key(&k, T_DEAD, group, *seq);
+	row_make_key(&k, T_DEAD, group, *seq);
 	got = index_seek(tx->index, &k, GROUP_PREFIX, v);
 	if (got == 1) {
 		*seq = ikey_get64(&k, GROUP_PREFIX);
@@ -227,7 +228,7 @@ dead_put(struct txn *tx, struct group *g, uint64_t seq,
 	struct ival v;
 	int got;
 
-	row_key(&k, T_DEAD, g->no, seq);
+	row_make_key(&k, T_DEAD, g->no, seq);
 	if ((got = index_get(tx->index, &k, NULL)) == -1)
 		return -1;
 	g->dead += got == 0;
@@ -246,7 +247,7 @@ dead_del(struct txn *tx, struct group *g, uint64_t seq)
 	struct ikey k;
 	int got;
 
-	row_key(&k, T_DEAD, g->no, seq);
+	row_make_key(&k, T_DEAD, g->no, seq);
 	if ((got = index_del(tx->index, &k)) == 1) {
 		g->dead--;
 		tx->root->dead--;
@@ -257,8 +258,8 @@ dead_del(struct txn *tx, struct group *g, uint64_t seq)
 
 /* State entries changed at or above seq: look again before passing there. */
 void
-group_unquiet(struct group *g, uint64_t seq)
+group_limit_plain_run(struct group *g, uint64_t seq)
 {
-	if (g->quiet > seq)
-		g->quiet = seq;
+	if (g->plain_end > seq)
+		g->plain_end = seq;
 }

@@ -6,18 +6,18 @@
 
 #define GROUP_PREFIX	5U	/* bytes of a key: table, group */
 
-void	row_key(struct ikey *k, unsigned char table, uint32_t group,
+void	row_make_key(struct ikey *k, unsigned char table, uint32_t group,
 	    uint64_t seq);
 /* Delete all entries of the table that belong to group `no`. */
-int	rows_drop(struct txn *tx, unsigned char table, uint32_t no);
+int	rows_del_group(struct txn *tx, unsigned char table, uint32_t no);
 /* A row changed at seq: the cursor must look it up before passing there. */
-void	group_unquiet(struct group *g, uint64_t seq);
+void	group_limit_plain_run(struct group *g, uint64_t seq);
 
 /* --- claims ---------------------------------------------------------- */
 
 struct claim_row {
-	uint64_t start, count, no, holder, pos, end, kh, flags, deadline_ns,
-	    tries;
+	uint64_t start, count, no, holder, pos, end, key_hash, flags,
+	    deadline_ns, tries;
 };
 #define CLAIM_RUN	1U	/* counts an attempt */
 #define CLAIM_LEASE	2U	/* until deadline_ns of CLOCK_BOOTTIME */
@@ -28,7 +28,7 @@ struct claim_row {
 bool	claim_has_command(const struct claim_row *c);
 
 /* The claim that covers seq; the first that begins at or after it. */
-int	claim_covers(struct txn *tx, uint32_t group, uint64_t seq,
+int	claim_find_covering(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct claim_row *c);
 int	claim_next(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct claim_row *c);
@@ -47,11 +47,11 @@ int	notes_del(struct txn *tx, struct group *g, uint64_t start,
 /* --- dead letters; the value's tail is reason, NUL, output ------------ */
 
 struct dead_row {
-	uint64_t pos, end, kh, tries, died_ns, status;
+	uint64_t pos, end, key_hash, tries, died_ns, status;
 };
 
 /* The first at or after *seq, which is set to it; v may be NULL. */
-int	dead_get(struct txn *tx, uint32_t group, uint64_t *seq,
+int	dead_find_next(struct txn *tx, uint32_t group, uint64_t *seq,
 	    struct dead_row *d, struct ival *v);
 int	dead_put(struct txn *tx, struct group *g, uint64_t seq,
 	    const struct dead_row *d, const void *tail, size_t tail_len);
@@ -66,20 +66,20 @@ struct range {
 /* The range that covers seq; the first that begins at or after it. */
 int	done_find(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct range *r);
-int	done_next(struct txn *tx, uint32_t group, uint64_t seq,
+int	done_find_next(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct range *r);
 /* The last range; without one, *r is all zero. */
-int	done_last(struct txn *tx, uint32_t group, struct range *r);
+int	done_find_last(struct txn *tx, uint32_t group, struct range *r);
 int	done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 	    uint64_t end_pos, uint64_t bytes);
 /* Make the messages of `out`, which begin at pos, unfinished again. */
 int	done_remove(struct txn *tx, struct group *g, const struct range *out,
 	    uint64_t pos);
 /* Replace all of the group's ranges by [0, end). */
-int	done_set(struct txn *tx, struct group *g, uint64_t end,
+int	done_replace_all(struct txn *tx, struct group *g, uint64_t end,
 	    uint64_t end_pos);
 /* Forget the messages at or above end. */
-int	done_cut(struct txn *tx, struct group *g, uint64_t end,
+int	done_truncate(struct txn *tx, struct group *g, uint64_t end,
 	    uint64_t end_pos);
 /* Recompute root->finished from all groups. */
 int	done_recount(struct txn *tx);
@@ -87,7 +87,7 @@ int	done_recount(struct txn *tx);
  * 1: all of [start, *up_to) is finished in every group, and neither dead nor
  * claimed in any.  0: none of it is.  start must be below end.
  */
-int	done_removable(struct txn *tx, uint64_t start, uint64_t end,
+int	done_is_removable(struct txn *tx, uint64_t start, uint64_t end,
 	    uint64_t *up_to);
 
 #endif /* LIB_QUEUE_DIR_INDEX_ROWS_H */

@@ -25,23 +25,23 @@ txn_release(struct txn *tx)
 {
 	index_free(tx->index);
 	free(tx->groups);
-	keys_release(&tx->keys);
-	recent_close(tx->recent);
+	key_cache_release(&tx->keys);
+	recent_ids_close(tx->recent);
 }
 
 void
-txn_forget(struct txn *tx)
+txn_drop_caches(struct txn *tx)
 {
-	keys_discard(&tx->keys);
-	recent_close(tx->recent);
+	key_cache_discard(&tx->keys);
+	recent_ids_close(tx->recent);
 	tx->recent = NULL;
-	tx->reopened++;
+	tx->reopen_cnt++;
 }
 
 int
 txn_begin(struct txn *tx)
 {
-	keys_discard(&tx->keys);
+	key_cache_discard(&tx->keys);
 	tx->deferred_cnt = 0;
 	tx->suspend_after = 0;
 	return index_begin(tx->index) == -1 ? -1 : groups_load(tx);
@@ -50,13 +50,13 @@ txn_begin(struct txn *tx)
 int
 txn_commit(struct txn *tx)
 {
-	if (keys_save(&tx->keys) == -1 || groups_save(tx) == -1)
+	if (key_cache_flush(&tx->keys) == -1 || groups_save(tx) == -1)
 		return -1;
 	return index_commit(tx->index);
 }
 
 int
-txn_mirror(struct txn *tx)
+txn_update_mirror(struct txn *tx)
 {
 	struct totals totals = { .finished = tx->root->finished,
 		.finished_bytes = tx->root->finished_bytes,

@@ -20,13 +20,14 @@ struct group {
 	uint64_t ready, parked, blocked, waiting;
 	char name[QUEUE_NAME_MAX + 1];
 	/* Not in the index: */
-	uint64_t quiet;		/* no state entry covers [cursor_seq, quiet) */
+	/* no state entry covers [cursor_seq, quiet) */
+	uint64_t plain_end;
 	bool dirty;
 };
 
 #define DEFERRED_MAX	16U
 
-struct deferred {		/* A claim that only the journal has. */
+struct deferred_claim {		/* A claim that only the journal has. */
 	uint64_t pos;		/* Of its batch in the journal. */
 	uint64_t no, holder, group, messages;
 	struct mono expected_by;	/* Only a fast stream sets this. */
@@ -37,7 +38,7 @@ struct deferred {		/* A claim that only the journal has. */
 #define LOAD_STEP_IDS	4096U	/* Their pages take up to 16 MiB of memory. */
 
 struct journal;
-struct recent;
+struct recent_ids;
 
 struct txn {
 	struct disk *disk;
@@ -46,13 +47,15 @@ struct txn {
 	struct group *groups;		/* adding or removing one moves others */
 	size_t groups_cnt;
 	size_t leaving_cnt;		/* after those: see group_leave() */
-	struct keys keys;
-	struct deferred deferred[DEFERRED_MAX];	/* see journal/defer.c */
+	struct key_cache keys;
+	/* see journal/defer.c */
+	struct deferred_claim deferred[DEFERRED_MAX];
 	size_t deferred_cnt;
 	uint64_t deferred_end;		/* root->applied when they were read */
-	struct recent *recent;		/* of ids.c; NULL until it is needed */
+	/* of ids.c; NULL until it is needed */
+	struct recent_ids *recent;
 	size_t load_step;		/* LOAD_STEP_IDS, except in tests */
-	uint64_t reopened;		/* calls of txn_forget() */
+	uint64_t reopen_cnt;		/* calls of txn_drop_caches() */
 	/* For an index in memory; see txn/rebuild.c. */
 	uint64_t files_seen;
 	struct mono stay_in_memory;
@@ -68,9 +71,9 @@ void	txn_release(struct txn *tx);
 int	txn_begin(struct txn *tx);
 int	txn_commit(struct txn *tx);
 /* The index is another file now: forget what was cached beside the old one. */
-void	txn_forget(struct txn *tx);
+void	txn_drop_caches(struct txn *tx);
 /* Copy totals and changed attributes to the control page. */
-int	txn_mirror(struct txn *tx);
+int	txn_update_mirror(struct txn *tx);
 
 /* --- group.c --------------------------------------------------------- */
 
@@ -78,20 +81,21 @@ int	groups_load(struct txn *tx);
 int	groups_save(struct txn *tx);
 /* NULL with ESRCH if there is no such group. */
 struct group *group_find(struct txn *tx, uint32_t no);
-/* These two just return NULL; group_any() also finds leaving groups. */
-struct group *group_named(struct txn *tx, const char *name);
-struct group *group_any(struct txn *tx, uint32_t no);
+/* These two just return NULL; group_find_any() also finds leaving groups. */
+struct group *group_find_by_name(struct txn *tx, const char *name);
+struct group *group_find_any(struct txn *tx, uint32_t no);
 struct group *group_make(struct txn *tx, uint32_t no, const char *name);
 
 /*
  * A removed group is "leaving" while it has claims.  A new group of the same
- * name continues it (group_left, group_return), so that their keys stay busy.
+ * name continues it (group_find_leaving, group_revive), so that their keys stay
+ * busy.
  */
 int	group_leave(struct txn *tx, struct group *g);
-bool	group_leaving(const struct txn *tx, const struct group *g);
-struct group *group_left(struct txn *tx, const char *name);
-struct group *group_return(struct txn *tx, struct group *g);
+bool	group_is_leaving(const struct txn *tx, const struct group *g);
+struct group *group_find_leaving(struct txn *tx, const char *name);
+struct group *group_revive(struct txn *tx, struct group *g);
 /* Forget the leaving groups that have no claims left. */
-int	groups_tidy(struct txn *tx);
+int	groups_prune_leaving(struct txn *tx);
 
 #endif /* LIB_QUEUE_DIR_INDEX_TXN_H */

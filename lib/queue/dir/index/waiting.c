@@ -26,7 +26,7 @@ entry_put(struct txn *tx, const struct ikey *k, const struct entry *e)
 	v.w[0] = e->count;
 	v.w[1] = e->pos;
 	v.w[2] = e->end;
-	v.w[3] = e->kh;
+	v.w[3] = e->key_hash;
 	v.w[4] = e->due_ns;
 	return index_put(tx->index, k, &v);
 }
@@ -38,35 +38,38 @@ entry_from(const struct ikey *k, const struct ival *v, struct entry *e)
 	e->count = v->w[0];
 	e->pos = v->w[1];
 	e->end = v->w[2];
-	e->kh = v->w[3];
+	e->key_hash = v->w[3];
 	e->due_ns = v->w[4];
 }
 
 static void
-ready_key(struct ikey *k, const struct group *g, uint64_t kh, uint64_t seq)
+ready_key(struct ikey *k, const struct group *g, uint64_t key_hash,
+    uint64_t seq)
 {
 	ikey_init(k, T_READY);
-	ikey_u32(k, g->view);
-	ikey_u16(k, kh == 0 ? 0 : 1 + (unsigned int)(kh % LANES));
-	ikey_u64(k, seq);
+	ikey_append_u32(k, g->view);
+	ikey_append_u16(k,
+	    key_hash == 0 ? 0 : 1 + (unsigned int)(key_hash % LANES));
+	ikey_append_u64(k, seq);
 }
 
 static void
 wait_key(struct ikey *k, const struct group *g, uint64_t due, uint64_t seq)
 {
 	ikey_init(k, T_WAIT);
-	ikey_u32(k, g->view);
-	ikey_u64(k, due);
-	ikey_u64(k, seq);
+	ikey_append_u32(k, g->view);
+	ikey_append_u64(k, due);
+	ikey_append_u64(k, seq);
 }
 
 static void
-parked_key(struct ikey *k, const struct group *g, uint64_t kh, uint64_t seq)
+parked_key(struct ikey *k, const struct group *g, uint64_t key_hash,
+    uint64_t seq)
 {
 	ikey_init(k, T_PARKED);
-	ikey_u32(k, g->view);
-	ikey_u64(k, kh);
-	ikey_u64(k, seq);
+	ikey_append_u32(k, g->view);
+	ikey_append_u64(k, key_hash);
+	ikey_append_u64(k, seq);
 }
 
 /* Where it can be taken from: ready, or waiting for its time. */
@@ -80,7 +83,7 @@ place(struct txn *tx, struct group *g, const struct entry *e)
 		wait_key(&k, g, e->due_ns, e->seq);
 		g->waiting += e->count;
 	} else {
-		ready_key(&k, g, e->kh, e->seq);
+		ready_key(&k, g, e->key_hash, e->seq);
 		g->ready += e->count;
 	}
 	return entry_put(tx, &k, e);
@@ -88,7 +91,7 @@ place(struct txn *tx, struct group *g, const struct entry *e)
 
 /* Undo place; e is filled in. 1, 0 it is not there, -1. */
 static int
-displace(struct txn *tx, struct group *g, uint64_t kh, uint64_t due,
+displace(struct txn *tx, struct group *g, uint64_t key_hash, uint64_t due,
     uint64_t seq, struct entry *e)
 {
 	struct ikey k;
@@ -98,7 +101,7 @@ displace(struct txn *tx, struct group *g, uint64_t kh, uint64_t due,
 	if (due != 0)
 		wait_key(&k, g, due, seq);
 	else
-		ready_key(&k, g, kh, seq);
+		ready_key(&k, g, key_hash, seq);
 	if ((got = index_get(tx->index, &k, &v)) != 1)
 		return got;
 	entry_from(&k, &v, e);
@@ -113,20 +116,24 @@ displace(struct txn *tx, struct group *g, uint64_t kh, uint64_t due,
 /* --- keys ---------------------------------------------------------------- */
 
 int
-key_get(struct txn *tx, const struct group *g, uint64_t kh, struct key_row *row)
+view_get_key_row(struct txn *tx, const struct group *g, uint64_t key_hash,
+    struct key_row *row)
 {
-	const struct key_row *cached = keys_row(&tx->keys, g->view, kh);
+	const struct key_row *cached = key_cache_get_row(&tx->keys, g->view,
+	    key_hash);
 
 	if (cached == NULL)
 		return -1;
 	*row = *cached;
-	return key_in_use(row);
+	return key_is_in_use(row);
 }
 
 static int
-key_put(struct txn *tx, struct group *g, uint64_t kh, const struct key_row *row)
+key_put(struct txn *tx, struct group *g, uint64_t key_hash,
+    const struct key_row *row)
 {
-	struct key_row *cached = keys_row(&tx->keys, g->view, kh);
+	struct key_row *cached = key_cache_get_row(&tx->keys, g->view,
+	    key_hash);
 
 	if (cached == NULL)
 		return -1;
@@ -139,7 +146,7 @@ key_put(struct txn *tx, struct group *g, uint64_t kh, const struct key_row *row)
 
 /* Let the earliest message of a key that nobody has taken lead. */
 static int
-elect(struct txn *tx, struct group *g, uint64_t kh, struct key_row *row)
+elect(struct txn *tx, struct group *g, uint64_t key_hash, struct key_row *row)
 {
 	struct entry e, old;
 	struct ikey k;
@@ -148,10 +155,10 @@ elect(struct txn *tx, struct group *g, uint64_t kh, struct key_row *row)
 
 	if (row->claimed > 0 || row->parked == 0)
 		return 0;
-	parked_key(&k, g, kh, 0);
+	parked_key(&k, g, key_hash, 0);
 	if ((got = index_seek(tx->index, &k, VIEW_PREFIX + 8, &v)) != 1) {
 		if (got == 0)
-			index_broken(tx->index);
+			index_mark_broken(tx->index);
 		return -1;
 	}
 	entry_from(&k, &v, &e);
@@ -161,13 +168,13 @@ elect(struct txn *tx, struct group *g, uint64_t kh, struct key_row *row)
 		return -1;
 	row->parked--;
 	if (row->leader != 0) {
-		if ((got = displace(tx, g, kh, row->leader_due, row->leader - 1,
-		    &old)) != 1) {
+		if ((got = displace(tx, g, key_hash, row->leader_due,
+		    row->leader - 1, &old)) != 1) {
 			if (got == 0)
-				index_broken(tx->index);
+				index_mark_broken(tx->index);
 			return -1;
 		}
-		parked_key(&k, g, kh, old.seq);
+		parked_key(&k, g, key_hash, old.seq);
 		if (entry_put(tx, &k, &old) == -1)
 			return -1;
 		row->parked++;
@@ -180,7 +187,7 @@ elect(struct txn *tx, struct group *g, uint64_t kh, struct key_row *row)
 /* --- looking ------------------------------------------------------------- */
 
 int
-view_ready(struct txn *tx, const struct group *g, unsigned int *lane,
+view_find_ready(struct txn *tx, const struct group *g, unsigned int *lane,
     uint64_t seq, struct entry *e)
 {
 	struct ikey k;
@@ -188,9 +195,9 @@ view_ready(struct txn *tx, const struct group *g, unsigned int *lane,
 	int got;
 
 	ikey_init(&k, T_READY);
-	ikey_u32(&k, g->view);
-	ikey_u16(&k, *lane);
-	ikey_u64(&k, seq);
+	ikey_append_u32(&k, g->view);
+	ikey_append_u16(&k, *lane);
+	ikey_append_u64(&k, seq);
 	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1) {
 		*lane = ikey_get16(&k, VIEW_PREFIX);
 		entry_from(&k, &v, e);
@@ -199,8 +206,8 @@ view_ready(struct txn *tx, const struct group *g, unsigned int *lane,
 }
 
 int
-view_waiting(struct txn *tx, const struct group *g, uint64_t due, uint64_t seq,
-    struct entry *e)
+view_find_delayed(struct txn *tx, const struct group *g, uint64_t due,
+    uint64_t seq, struct entry *e)
 {
 	struct ikey k;
 	struct ival v;
@@ -213,14 +220,14 @@ view_waiting(struct txn *tx, const struct group *g, uint64_t due, uint64_t seq,
 }
 
 int
-view_parked(struct txn *tx, const struct group *g, uint64_t kh, uint64_t seq,
-    struct entry *e)
+view_find_parked(struct txn *tx, const struct group *g, uint64_t key_hash,
+    uint64_t seq, struct entry *e)
 {
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	parked_key(&k, g, kh, seq);
+	parked_key(&k, g, key_hash, seq);
 	if ((got = index_seek(tx->index, &k, VIEW_PREFIX + 8, &v)) == 1)
 		entry_from(&k, &v, e);
 	return got;
@@ -233,14 +240,14 @@ view_next_parked(struct txn *tx, const struct group *g, struct entry *e)
 	struct ival v;
 	int got;
 
-	parked_key(&k, g, e->kh, e->seq);
+	parked_key(&k, g, e->key_hash, e->seq);
 	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1)
 		entry_from(&k, &v, e);
 	return got;
 }
 
 int
-view_ripen(struct txn *tx, struct group *g, const struct now *now,
+view_promote_due(struct txn *tx, struct group *g, const struct now *now,
     unsigned int most, bool *more)
 {
 	uint64_t due = 0, seq = 0;
@@ -251,7 +258,7 @@ view_ripen(struct txn *tx, struct group *g, const struct now *now,
 
 	*more = false;
 	while (g->waiting > 0 &&
-	    (got = view_waiting(tx, g, due, seq, &e)) != 0) {
+	    (got = view_find_delayed(tx, g, due, seq, &e)) != 0) {
 		if (got == -1)
 			return -1;
 		if (e.due_ns > now->steady)
@@ -264,18 +271,18 @@ view_ripen(struct txn *tx, struct group *g, const struct now *now,
 			*more = true;
 			return 0;
 		}
-		if (displace(tx, g, e.kh, e.due_ns, e.seq, &e) == -1)
+		if (displace(tx, g, e.key_hash, e.due_ns, e.seq, &e) == -1)
 			return -1;
-		ready_key(&k, g, e.kh, e.seq);
+		ready_key(&k, g, e.key_hash, e.seq);
 		g->ready += e.count;
 		if (entry_put(tx, &k, &e) == -1)
 			return -1;
-		if (e.kh == 0)
+		if (e.key_hash == 0)
 			continue;
-		if (key_get(tx, g, e.kh, &row) == -1)
+		if (view_get_key_row(tx, g, e.key_hash, &row) == -1)
 			return -1;
 		row.leader_due = 0;
-		if (key_put(tx, g, e.kh, &row) == -1)
+		if (key_put(tx, g, e.key_hash, &row) == -1)
 			return -1;
 	}
 	return 0;
@@ -289,25 +296,25 @@ view_add(struct txn *tx, struct group *g, const struct entry *e)
 	struct key_row row;
 	struct ikey k;
 
-	if (e->kh == 0)
+	if (e->key_hash == 0)
 		return place(tx, g, e);
-	if (key_get(tx, g, e->kh, &row) == -1)
+	if (view_get_key_row(tx, g, e->key_hash, &row) == -1)
 		return -1;
-	if (!key_in_use(&row)) {
+	if (!key_is_in_use(&row)) {
 		row.leader = e->seq + 1;
 		row.leader_due = e->due_ns;
 		if (place(tx, g, e) == -1)
 			return -1;
 	} else {
-		parked_key(&k, g, e->kh, e->seq);
+		parked_key(&k, g, e->key_hash, e->seq);
 		if (entry_put(tx, &k, e) == -1)
 			return -1;
 		row.parked++;
 		if ((row.leader == 0 || e->seq < row.leader) &&
-		    elect(tx, g, e->kh, &row) == -1)
+		    elect(tx, g, e->key_hash, &row) == -1)
 			return -1;
 	}
-	return key_put(tx, g, e->kh, &row);
+	return key_put(tx, g, e->key_hash, &row);
 }
 
 /* A run of plain messages, out of whichever runs hold them. */
@@ -376,21 +383,22 @@ remove_entry(struct txn *tx, struct group *g, const struct entry *e)
 	struct ikey k;
 	int got;
 
-	if (e->kh == 0)
+	if (e->key_hash == 0)
 		return remove_plain(tx, g, e);
-	if ((got = key_get(tx, g, e->kh, &row)) != 1)
+	if ((got = view_get_key_row(tx, g, e->key_hash, &row)) != 1)
 		return got;
 	if (row.leader == e->seq + 1) {
-		if (displace(tx, g, e->kh, row.leader_due, e->seq, &old) == -1)
+		if (displace(tx, g, e->key_hash, row.leader_due, e->seq,
+		    &old) == -1)
 			return -1;
 		row.leader = row.leader_due = 0;
 	} else {
-		parked_key(&k, g, e->kh, e->seq);
+		parked_key(&k, g, e->key_hash, e->seq);
 		if ((got = index_del(tx->index, &k)) != 1)
 			return got;
 		row.parked--;
 	}
-	return key_put(tx, g, e->kh, &row);
+	return key_put(tx, g, e->key_hash, &row);
 }
 
 int
@@ -398,26 +406,27 @@ view_take(struct txn *tx, struct group *g, const struct entry *e)
 {
 	if (e->seq < g->cursor_seq && remove_entry(tx, g, e) == -1)
 		return -1;
-	return view_claimed(tx, g, e->kh, (int)e->count);
+	return view_adjust_claimed(tx, g, e->key_hash, (int)e->count);
 }
 
 int
-view_claimed(struct txn *tx, struct group *g, uint64_t kh, int change)
+view_adjust_claimed(struct txn *tx, struct group *g, uint64_t key_hash,
+    int change)
 {
 	struct key_row row;
 
-	if (kh == 0)
+	if (key_hash == 0)
 		return 0;
-	if (key_get(tx, g, kh, &row) == -1)
+	if (view_get_key_row(tx, g, key_hash, &row) == -1)
 		return -1;
 	if (change > 0)
 		row.claimed += (uint64_t)change;
 	else
 		row.claimed -= row.claimed < (uint64_t)-change ?
 		    row.claimed : (uint64_t)-change;
-	if (elect(tx, g, kh, &row) == -1)
+	if (elect(tx, g, key_hash, &row) == -1)
 		return -1;
-	return key_put(tx, g, kh, &row);
+	return key_put(tx, g, key_hash, &row);
 }
 
 /* --- forgetting all ------------------------------------------------------ */
@@ -432,17 +441,17 @@ view_reset(struct txn *tx, struct group *g)
 	int got;
 
 	ikey_init(&k, T_TRASH);
-	ikey_u32(&k, g->view);
+	ikey_append_u32(&k, g->view);
 	if (index_put(tx->index, &k, &v) == -1)
 		return -1;
 	g->view = (uint32_t)tx->root->next_view++;
 	g->cursor_seq = g->cursor_pos = 0;
 	g->ready = g->parked = g->blocked = g->waiting = 0;
-	g->quiet = 0;
+	g->plain_end = 0;
 	g->dirty = true;
 	/* Keys of what is taken stay busy. */
 	while ((got = claim_next(tx, g->no, seq, &c)) == 1) {
-		if (view_claimed(tx, g, c.kh, (int)c.count) == -1)
+		if (view_adjust_claimed(tx, g, c.key_hash, (int)c.count) == -1)
 			return -1;
 		seq = c.start + 1;
 	}
@@ -450,7 +459,7 @@ view_reset(struct txn *tx, struct group *g)
 }
 
 int
-view_trash(struct txn *tx)
+view_empty_trash(struct txn *tx)
 {
 	static const unsigned char tables[] = { T_READY, T_PARKED, T_WAIT,
 		T_KEY };
@@ -464,7 +473,7 @@ view_trash(struct txn *tx)
 	view = ikey_get32(&t, 1);
 	for (size_t i = 0; i < sizeof(tables); i++) {
 		ikey_init(&k, tables[i]);
-		ikey_u32(&k, view);
+		ikey_append_u32(&k, view);
 		while ((got = index_seek(tx->index, &k, VIEW_PREFIX,
 		    NULL)) == 1) {
 			if (index_del(tx->index, &k) == -1)

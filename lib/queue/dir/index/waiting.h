@@ -17,24 +17,27 @@ int	view_add(struct txn *tx, struct group *g, const struct entry *e);
 /* The messages of e were taken. */
 int	view_take(struct txn *tx, struct group *g, const struct entry *e);
 /* Add `change` to the number of the key's messages that are in claims. */
-int	view_claimed(struct txn *tx, struct group *g, uint64_t kh, int change);
+int	view_adjust_claimed(struct txn *tx, struct group *g, uint64_t key_hash,
+	    int change);
 /* Make up to `most` messages ready whose time has come. */
-int	view_ripen(struct txn *tx, struct group *g, const struct now *now,
+int	view_promote_due(struct txn *tx, struct group *g, const struct now *now,
 	    unsigned int most, bool *more);
-/* Move the cursor to 0; view_trash() deletes the old entries bit by bit. */
+/*
+ * Move the cursor to 0; view_empty_trash() deletes the old entries bit by bit.
+ */
 int	view_reset(struct txn *tx, struct group *g);
-int	view_trash(struct txn *tx);
+int	view_empty_trash(struct txn *tx);
 
 /* 1 if a message of the key is taken, or waits below the cursor. */
-int	key_get(struct txn *tx, const struct group *g, uint64_t kh,
-	    struct key_row *row);
+int	view_get_key_row(struct txn *tx, const struct group *g,
+	    uint64_t key_hash, struct key_row *row);
 /* The first entry from (*lane, seq) on; from (due, seq) on; of a key. */
-int	view_ready(struct txn *tx, const struct group *g, unsigned int *lane,
+int	view_find_ready(struct txn *tx, const struct group *g,
+	    unsigned int *lane, uint64_t seq, struct entry *e);
+int	view_find_delayed(struct txn *tx, const struct group *g, uint64_t due,
 	    uint64_t seq, struct entry *e);
-int	view_waiting(struct txn *tx, const struct group *g, uint64_t due,
-	    uint64_t seq, struct entry *e);
-int	view_parked(struct txn *tx, const struct group *g, uint64_t kh,
-	    uint64_t seq, struct entry *e);
+int	view_find_parked(struct txn *tx, const struct group *g,
+	    uint64_t key_hash, uint64_t seq, struct entry *e);
 /* The first parked entry from (e->kh, e->seq) on, perhaps of a later key. */
 int	view_next_parked(struct txn *tx, const struct group *g,
 	    struct entry *e);

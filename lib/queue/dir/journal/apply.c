@@ -67,7 +67,7 @@ supersede(struct txn *tx, struct group *g, const struct claim_row *c)
 	int got;
 
 	while (seq < end) {
-		if ((got = claim_covers(tx, g->no, seq, &old)) == -1)
+		if ((got = claim_find_covering(tx, g->no, seq, &old)) == -1)
 			return -1;
 		if (got == 0 &&
 		    ((got = claim_next(tx, g->no, seq, &old)) == -1))
@@ -76,7 +76,8 @@ supersede(struct txn *tx, struct group *g, const struct claim_row *c)
 			return 0;
 		seq = old.start + old.count;
 		if (cut(tx, g, &old, seq, old.end) == -1 ||
-		    view_claimed(tx, g, old.kh, -(int)old.count) == -1)
+		    view_adjust_claimed(tx, g, old.key_hash,
+		    -(int)old.count) == -1)
 			return -1;
 	}
 	return 0;
@@ -90,21 +91,21 @@ apply_claim(struct txn *tx, struct group *g, const struct record *r,
 	struct claim_row c = { .flags = r->claim.flags, .no = r->claim.no,
 		.holder = r->claim.holder,
 		.deadline_ns = r->claim.deadline_ns };
-	struct claimed row;
+	struct claimed_range row;
 	struct entry e;
 
-	for (size_t i = 0; record_row(r, i, &row, sizeof(row)); i++) {
+	for (size_t i = 0; record_get_row(r, i, &row, sizeof(row)); i++) {
 		c.start = row.start;
 		c.count = row.count;
 		c.pos = row.pos;
 		c.end = row.end;
-		c.kh = row.kh;
+		c.key_hash = row.key_hash;
 		c.tries = row.tries;
 		if (c.count == 0 || c.count > UINT64_MAX - c.start)
 			return 0;
-		if (root->touched < c.start + c.count)
-			root->touched = c.start + c.count;
-		e = (struct entry){ c.start, c.count, c.pos, c.end, c.kh,
+		if (root->touched_end < c.start + c.count)
+			root->touched_end = c.start + c.count;
+		e = (struct entry){ c.start, c.count, c.pos, c.end, c.key_hash,
 			row.due_ns };
 		if ((!viewed && (supersede(tx, g, &c) == -1 || view_take(tx, g,
 		    &e) == -1)) || claim_put(tx, g->no, &c) == -1)
@@ -141,10 +142,10 @@ finish(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 	uint64_t bytes = 0;
 	int got = 0;
 
-	while (start < end && (got = claim_covers(tx, g->no, start, &c)) == 1 &&
-	    c.start == start) {
+	while (start < end && (got = claim_find_covering(tx, g->no, start,
+	    &c)) == 1 && c.start == start) {
 		if (cut(tx, g, &c, end, end_pos) == -1 ||
-		    view_claimed(tx, g, c.kh, -(int)c.count) == -1)
+		    view_adjust_claimed(tx, g, c.key_hash, -(int)c.count) == -1)
 			return -1;
 		start += c.count;
 		if (!(c.flags & CLAIM_ACKED)) {
@@ -166,9 +167,9 @@ finish(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 static int
 apply_ack(struct txn *tx, struct group *g, const struct record *r)
 {
-	struct acked row;
+	struct acked_range row;
 
-	for (size_t i = 0; record_row(r, i, &row, sizeof(row)); i++) {
+	for (size_t i = 0; record_get_row(r, i, &row, sizeof(row)); i++) {
 		if (row.count > UINT64_MAX - row.start)
 			return 0;
 		if (finish(tx, g, row.start, row.start + row.count,
@@ -186,7 +187,8 @@ static int
 give_back(struct txn *tx, struct group *g, struct claim_row *c, bool counted,
     uint64_t due)
 {
-	struct entry e = { c->start, c->count, c->pos, c->end, c->kh, due };
+	struct entry e = { c->start, c->count, c->pos, c->end, c->key_hash,
+	    due };
 	uint64_t tries = c->tries + (counted && (due != 0 ||
 	    (c->flags & CLAIM_RUN) != 0));
 
@@ -199,7 +201,7 @@ give_back(struct txn *tx, struct group *g, struct claim_row *c, bool counted,
 		if (c->start < g->cursor_seq && view_add(tx, g, &e) == -1)
 			return -1;
 	}
-	return view_claimed(tx, g, c->kh, -(int)c->count);
+	return view_adjust_claimed(tx, g, c->key_hash, -(int)c->count);
 }
 
 static int
@@ -209,8 +211,8 @@ apply_back(struct txn *tx, struct group *g, const struct record *r)
 	struct claim_row c;
 	int got;
 
-	for (size_t i = 0; record_row(r, i, &start, sizeof(start)); i++) {
-		if ((got = claim_covers(tx, g->no, start, &c)) == -1)
+	for (size_t i = 0; record_get_row(r, i, &start, sizeof(start)); i++) {
+		if ((got = claim_find_covering(tx, g->no, start, &c)) == -1)
 			return -1;
 		if (got == 1 && c.no == r->back.claim_no && give_back(tx, g, &c,
 		    r->back.uncounted == 0, r->back.due_ns) == -1)
@@ -263,9 +265,10 @@ apply_requeue(struct txn *tx, struct group *g, const struct record *r)
 	struct entry e;
 	int got;
 
-	if ((got = dead_get(tx, g->no, &found, &d, NULL)) != 1 || found != seq)
+	if ((got = dead_find_next(tx, g->no, &found, &d, NULL)) != 1 ||
+	    found != seq)
 		return got == -1 ? -1 : 0;
-	e = (struct entry){ seq, 1, d.pos, d.end, d.kh, 0 };
+	e = (struct entry){ seq, 1, d.pos, d.end, d.key_hash, 0 };
 	out.end_pos = d.end;
 	wanted_again(tx->disk);
 	if (dead_del(tx, g, seq) == -1 || done_remove(tx, g, &out,
@@ -279,7 +282,7 @@ apply_buried(struct txn *tx, struct group *g, const struct record *r)
 {
 	uint64_t seq = r->seq;
 
-	if (ids_all(tx) == -1 || ids_forget(tx, seq, seq + 1) == -1)
+	if (ids_enter_all(tx) == -1 || ids_forget(tx, seq, seq + 1) == -1)
 		return -1;
 	return dead_del(tx, g, seq) == -1 ? -1 : 0;
 }
@@ -291,7 +294,7 @@ apply_extend(struct txn *tx, struct group *g, const struct record *r)
 	struct claim_row c;
 	int got;
 
-	if ((got = claim_covers(tx, g->no, start, &c)) != 1)
+	if ((got = claim_find_covering(tx, g->no, start, &c)) != 1)
 		return got;
 	if (claim_del(tx, g->no, &c) == -1)
 		return -1;
@@ -306,7 +309,7 @@ apply_fence(struct txn *tx, struct group *g, const struct record *r)
 	struct claim_row c;
 	int got;
 
-	if ((got = claim_covers(tx, g->no, start, &c)) != 1)
+	if ((got = claim_find_covering(tx, g->no, start, &c)) != 1)
 		return got;
 	if (force != 0)
 		return give_back(tx, g, &c, false, 0);
@@ -378,7 +381,8 @@ dead_from(struct txn *tx, struct group *g, uint64_t seq)
 	struct dead_row d;
 	int got = 0;
 
-	while (g->dead > 0 && (got = dead_get(tx, g->no, &seq, &d, NULL)) == 1)
+	while (g->dead > 0 &&
+	    (got = dead_find_next(tx, g->no, &seq, &d, NULL)) == 1)
 		if (dead_del(tx, g, seq) == -1)
 			return -1;
 	return got == -1 ? -1 : 0;
@@ -389,7 +393,7 @@ apply_purge(struct txn *tx, struct group *g, const struct record *r)
 {
 	uint64_t end = r->from.seq, end_pos = r->from.pos;
 
-	if (ids_give_back(tx, g, end) == -1 || fence_all(tx, g, end,
+	if (ids_forget_unfinished(tx, g, end) == -1 || fence_all(tx, g, end,
 	    end_pos) == -1 || notes_del(tx, g, 0, end) == -1 ||
 	    done_add(tx, g, 0, end, end_pos, 0) == -1)
 		return -1;
@@ -405,7 +409,7 @@ begin_from(struct txn *tx, struct group *g, uint64_t from, uint64_t from_pos)
 	wanted_again(tx->disk);
 	if (fence_all(tx, g, from, from_pos) == -1 || dead_from(tx, g,
 	    from) == -1 || notes_del(tx, g, 0, UINT64_MAX) == -1 ||
-	    done_set(tx, g, from, from_pos) == -1)
+	    done_replace_all(tx, g, from, from_pos) == -1)
 		return -1;
 	return view_reset(tx, g);
 }
@@ -415,7 +419,7 @@ apply_reset(struct txn *tx, struct group *g, const struct record *r)
 {
 	uint64_t from = r->from.seq, from_pos = r->from.pos;
 
-	return ids_give_back(tx, g, from) == -1 ? -1 :
+	return ids_forget_unfinished(tx, g, from) == -1 ? -1 :
 	    begin_from(tx, g, from, from_pos);
 }
 
@@ -425,16 +429,16 @@ apply_group(struct txn *tx, const struct record *r)
 	uint32_t no = r->group;
 	uint64_t from = r->from.seq, from_pos = r->from.pos;
 	char name[QUEUE_NAME_MAX + 1];
-	struct group *g = group_any(tx, no);
+	struct group *g = group_find_any(tx, no);
 
 	if (r->text_len == 0 || r->text_len > QUEUE_NAME_MAX ||
-	    (g != NULL && !group_leaving(tx, g)))
+	    (g != NULL && !group_is_leaving(tx, g)))
 		return 0;
 	memcpy(name, r->text, r->text_len);
 	name[r->text_len] = '\0';
 	if (tx->root->next_group <= no)
 		tx->root->next_group = no + 1;
-	g = g != NULL ? group_return(tx, g) : group_make(tx, no, name);
+	g = g != NULL ? group_revive(tx, g) : group_make(tx, no, name);
 	return g == NULL ? -1 : begin_from(tx, g, from, from_pos);
 }
 
@@ -447,7 +451,7 @@ apply_gone(struct txn *tx, struct group *g, const struct record *r)
 	struct claim_row c;
 	int got;
 
-	for (size_t i = 0; record_row(r, i, &gone, sizeof(gone)); i++) {
+	for (size_t i = 0; record_get_row(r, i, &gone, sizeof(gone)); i++) {
 		for (seq = gone.start; (got = claim_next(tx, g->no, seq,
 		    &c)) == 1 && c.start < gone.end; seq = c.start + 1) {
 			if (c.flags & CLAIM_ACKED)
@@ -467,7 +471,7 @@ apply_gone(struct txn *tx, struct group *g, const struct record *r)
 static int
 apply_ungroup(struct txn *tx, struct group *g)
 {
-	if (group_leaving(tx, g))
+	if (group_is_leaving(tx, g))
 		return 0;
 	if (fence_all(tx, g, 0, 0) == -1 || group_leave(tx, g) == -1)
 		return -1;
@@ -501,7 +505,7 @@ cut_group(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos,
 {
 	struct claim_row c;
 	uint64_t seq = boot ? 0 : end;
-	int got = claim_covers(tx, g->no, end, &c);
+	int got = claim_find_covering(tx, g->no, end, &c);
 
 	/* A run may have been lost in part. */
 	if (got == -1 || (got == 1 && (split(tx, g, &c, end, end_pos) == -1 ||
@@ -516,8 +520,9 @@ cut_group(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos,
 		    note_put(tx, g, c.start, c.tries + 1, 0) == -1)
 			return -1;
 	}
-	if (got == -1 || done_cut(tx, g, end, end_pos) == -1 || notes_del(tx, g,
-	    end, UINT64_MAX) == -1 || dead_from(tx, g, end) == -1)
+	if (got == -1 || done_truncate(tx, g, end, end_pos) == -1 ||
+	    notes_del(tx, g, end, UINT64_MAX) == -1 ||
+	    dead_from(tx, g, end) == -1)
 		return -1;
 	return view_reset(tx, g);
 }
@@ -531,10 +536,10 @@ apply_cut(struct txn *tx, const struct record *r, bool boot)
 	for (size_t i = 0; i < tx->groups_cnt + tx->leaving_cnt; i++)
 		if (cut_group(tx, &tx->groups[i], end, end_pos, boot) == -1)
 			return -1;
-	if (ids_cut(tx, end, end_pos) == -1)
+	if (ids_truncate(tx, end, end_pos) == -1)
 		return -1;
-	if (tx->root->touched > end)
-		tx->root->touched = end;
+	if (tx->root->touched_end > end)
+		tx->root->touched_end = end;
 	tx->root->lost_gen = boot ? 0 : lost_gen;
 	return done_recount(tx);
 }
@@ -552,7 +557,7 @@ apply_attr(struct txn *tx, const struct record *r)
 static int
 apply_to_group(struct txn *tx, const struct record *r, bool viewed)
 {
-	struct group *g = group_any(tx, r->group);
+	struct group *g = group_find_any(tx, r->group);
 
 	if (g == NULL)
 		return 0;
@@ -595,5 +600,5 @@ apply_record(struct txn *tx, const struct record *r, bool viewed)
 		tx->root->next_claim = r->claim.no + 1;
 	if (!r->incomplete && apply_complete(tx, r, viewed) == -1)
 		return -1;
-	return tx->leaving_cnt == 0 ? 0 : groups_tidy(tx);
+	return tx->leaving_cnt == 0 ? 0 : groups_prune_leaving(tx);
 }

@@ -78,10 +78,10 @@ defer_is_possible(const struct txn *tx, const struct record *claim)
 int
 defer_claim(struct txn *tx, const struct record *claim, struct mono expected_by)
 {
-	struct deferred entry = { .no = claim->claim.no,
+	struct deferred_claim entry = { .no = claim->claim.no,
 		.holder = claim->claim.holder, .group = claim->group,
 		.expected_by = expected_by };
-	const struct claimed *rows = claim->rows;
+	const struct claimed_range *rows = claim->rows;
 
 	assert(tx->journal->batch_cnt == 1);
 	if (journal_append(tx) == -1)

@@ -20,7 +20,7 @@ back_one(struct txn *tx, const struct ikey *k, uint64_t no)
 	uint32_t group = ikey_get32(k, 9);
 	uint64_t start = ikey_get64(k, 13);
 	struct claim_row c;
-	int got = claim_covers(tx, group, start, &c);
+	int got = claim_find_covering(tx, group, start, &c);
 
 	if (got == -1)
 		return -1;
@@ -43,10 +43,10 @@ add_gathered(struct txn *tx, struct record *back)
 static int
 can_share_record(struct txn *tx, uint32_t group, uint64_t start, uint64_t no)
 {
-	const struct group *g = group_any(tx, group);
+	const struct group *g = group_find_any(tx, group);
 	uint64_t tries, due_ns;
 	struct claim_row c;
-	int got = claim_covers(tx, group, start, &c);
+	int got = claim_find_covering(tx, group, start, &c);
 
 	if (got != 1)
 		return got;
@@ -70,8 +70,9 @@ back_all(struct txn *tx, uint64_t holder)
 	int got;
 
 	ikey_init(&k, T_HELD);
-	ikey_u64(&k, holder);
-	for (; (got = index_seek(tx->index, &k, 9, &v)) == 1; ikey_after(&k)) {
+	ikey_append_u64(&k, holder);
+	for (; (got = index_seek(tx->index, &k, 9, &v)) == 1;
+	    ikey_advance(&k)) {
 		uint32_t group = ikey_get32(&k, 9);
 		uint64_t start = ikey_get64(&k, 13), no = v.w[0];
 
@@ -101,7 +102,7 @@ sweep_leases(struct txn *tx)
 	    ikey_get64(&k, 1) <= now) {
 		if (back_one(tx, &k, v.w[0]) == -1)
 			return -1;
-		ikey_after(&k);
+		ikey_advance(&k);
 	}
 	return got;
 }
@@ -115,7 +116,7 @@ next_holder(struct txn *tx, uint64_t id, uint64_t *found)
 
 	*found = 0;
 	ikey_init(&k, T_HELD);
-	ikey_u64(&k, id);
+	ikey_append_u64(&k, id);
 	if ((got = index_seek(tx->index, &k, 1, NULL)) == 1)
 		*found = ikey_get64(&k, 1);
 	return got;
@@ -176,7 +177,7 @@ sweep_some(struct txn *tx, bool all, bool *any)
 		}
 		word_put(&disk->page.ctl->probe_next, id);
 	}
-	if (!journal_pending(tx))
+	if (!journal_has_pending(tx))
 		return 0;
 	*any = true;
 	if (journal_commit(tx) == -1)
@@ -191,7 +192,7 @@ sweep_some(struct txn *tx, bool all, bool *any)
 }
 
 int
-sweep_dead(struct txn *tx, bool all, bool *any)
+expire_claims(struct txn *tx, bool all, bool *any)
 {
 	bool some;
 	int r;
@@ -205,13 +206,13 @@ sweep_dead(struct txn *tx, bool all, bool *any)
 }
 
 int
-sweep_dead_fn(struct txn *tx, void *any)
+expire_all_claims(struct txn *tx, void *any)
 {
-	return sweep_dead(tx, true, any);
+	return expire_claims(tx, true, any);
 }
 
 int
-sweep_missing(struct txn *tx)
+expire_missing_holders(struct txn *tx)
 {
 	uint64_t id = 0, found;
 	int got;
@@ -231,7 +232,7 @@ sweep_missing(struct txn *tx)
 }
 
 int
-sweep_next_unknown(struct txn *tx, uint64_t *id)
+find_uncheckable_holder(struct txn *tx, uint64_t *id)
 {
 	int got;
 
@@ -242,7 +243,7 @@ sweep_next_unknown(struct txn *tx, uint64_t *id)
 }
 
 int
-sweep_holders(struct txn *tx, uint64_t *ids, size_t max)
+list_other_holders(struct txn *tx, uint64_t *ids, size_t max)
 {
 	uint64_t id = 0, found;
 	size_t n = 0;

@@ -8,14 +8,14 @@
 #include "lib/queue/dir/index/txn.h"
 
 /* Commits; *any says whether it had to.  Without `all`, probes only some. */
-int	sweep_dead(struct txn *tx, bool all, bool *any);
+int	expire_claims(struct txn *tx, bool all, bool *any);
 /* The same with `all`, as a callback of txn_run(). */
-int	sweep_dead_fn(struct txn *tx, void *any);
+int	expire_all_claims(struct txn *tx, void *any);
 /* Also count as dead the holders that have neither FIFO nor lock. */
-int	sweep_missing(struct txn *tx);
+int	expire_missing_holders(struct txn *tx);
 /* The first holder from *id on whose life cannot be checked: 1, 0, -1. */
-int	sweep_next_unknown(struct txn *tx, uint64_t *id);
+int	find_uncheckable_holder(struct txn *tx, uint64_t *id);
 /* List up to max other holders that have claims; returns how many, or -1. */
-int	sweep_holders(struct txn *tx, uint64_t *ids, size_t max);
+int	list_other_holders(struct txn *tx, uint64_t *ids, size_t max);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_EXPIRE_CLAIMS_H */

@@ -40,7 +40,7 @@ journal_add_back(struct txn *tx, uint32_t group, uint64_t no, bool uncounted,
 	int got = 0;
 
 	if (due_ns == 0 && g != NULL && g->notes > 0 &&
-	    (got = claim_covers(tx, group, start, &c)) == -1)
+	    (got = claim_find_covering(tx, group, start, &c)) == -1)
 		return -1;
 	/* Without tries or a time its note would go, and with it a kick. */
 	if (got == 1 && c.count == 1 && c.tries == 0 &&
@@ -57,7 +57,7 @@ journal_add_back(struct txn *tx, uint32_t group, uint64_t no, bool uncounted,
 }
 
 bool
-journal_pending(const struct txn *tx)
+journal_has_pending(const struct txn *tx)
 {
 	return tx->journal->batch_cnt > 0;
 }
@@ -112,7 +112,7 @@ journal_stage(struct txn *tx, bool *written)
 {
 	struct journal *journal = tx->journal;
 
-	if (!journal_pending(tx)) {
+	if (!journal_has_pending(tx)) {
 		*written = true;
 		return 0;
 	}
@@ -129,7 +129,7 @@ commit(struct txn *tx, bool viewed)
 	const struct buf batch = tx->journal->batch;
 	size_t skip = WAL_BATCH_SIZE + tx->journal->staged_len;
 
-	if (!journal_pending(tx))
+	if (!journal_has_pending(tx))
 		return 0;
 	/* Only a J_ACK may be applied twice, as defer.c requires. */
 	if (tx->journal->acks_cnt < tx->journal->batch_cnt &&
@@ -139,7 +139,7 @@ commit(struct txn *tx, bool viewed)
 		return -1;
 	/* The change stands even if the index cannot follow. */
 	if (apply_batch(tx, batch.data + skip, batch.len - skip, viewed) == -1)
-		index_broken(tx->index);
+		index_mark_broken(tx->index);
 	return 0;
 }
 
@@ -161,7 +161,7 @@ journal_write(struct txn *tx, const struct record *r)
 	return journal_add(tx, r) == -1 ? -1 : journal_commit(tx);
 }
 
-/* As journal_next, but *pos stays where something is damaged. */
+/* As journal_read_batch, but *pos stays where something is damaged. */
 static int
 batch_at(struct disk *disk, uint64_t *pos, uint64_t tail,
     const unsigned char **body, struct wal_batch *b)
@@ -198,7 +198,7 @@ batch_at(struct disk *disk, uint64_t *pos, uint64_t tail,
 }
 
 int
-journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
+journal_read_batch(struct disk *disk, uint64_t *pos, uint64_t tail,
     const unsigned char **body, struct wal_batch *b)
 {
 	uint64_t at = *pos;
@@ -212,19 +212,19 @@ journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
 }
 
 int
-journal_read_deferred(struct txn *tx, const struct deferred *claim,
+journal_read_deferred(struct txn *tx, const struct deferred_claim *claim,
     struct record *r)
 {
 	uint64_t pos = claim->pos, tail = wal_tail(&tx->disk->journal);
 	const unsigned char *body;
 	struct wal_batch b;
-	int got = journal_next(tx->disk, &pos, tail, &body, &b);
+	int got = journal_read_batch(tx->disk, &pos, tail, &body, &b);
 
 	if (got == 1 && record_decode(body, b.body_len, r) > 0 &&
 	    r->type == J_CLAIM && r->claim.no == claim->no)
 		return 0;
 	if (got != -1)
-		index_broken(tx->index);
+		index_mark_broken(tx->index);
 	return -1;
 }
 
@@ -252,13 +252,13 @@ journal_redo(struct txn *tx)
 	int got, step = 0;
 
 	if (pos > tail) {
-		index_broken(tx->index);
+		index_mark_broken(tx->index);
 		return -1;
 	}
 	if (pos < tail && journal_apply_deferred(tx) == -1)
 		return -1;
 	while (pos < tail) {
-		got = journal_next(tx->disk, &pos, tail, &body, &b);
+		got = journal_read_batch(tx->disk, &pos, tail, &body, &b);
 		if (got == -1)
 			return -1;
 		if (got == 0) {

@@ -24,7 +24,7 @@ int	journal_add(struct txn *tx, const struct record *r);
 /* Add a J_BACK for the one row of claim `no` that begins at start. */
 int	journal_add_back(struct txn *tx, uint32_t group, uint64_t no,
 	    bool uncounted, uint64_t due_ns, uint64_t start);
-bool	journal_pending(const struct txn *tx);
+bool	journal_has_pending(const struct txn *tx);
 void	journal_discard(struct txn *tx);
 
 /*
@@ -48,12 +48,12 @@ int	journal_write(struct txn *tx, const struct record *r);
 /* Apply all from root->applied to the journal's tail. */
 int	journal_redo(struct txn *tx);
 /* Read the batch at *pos.  0: there is none, and *pos is where to look next. */
-int	journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
+int	journal_read_batch(struct disk *disk, uint64_t *pos, uint64_t tail,
 	    const unsigned char **body, struct wal_batch *b);
 
 /* Read the J_CLAIM; its rows are good until the journal is read again. */
-int	journal_read_deferred(struct txn *tx, const struct deferred *claim,
-	    struct record *r);
+int	journal_read_deferred(struct txn *tx,
+	    const struct deferred_claim *claim, struct record *r);
 /* Enter all deferred claims into the index. */
 int	journal_apply_deferred(struct txn *tx);
 

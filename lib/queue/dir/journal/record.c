@@ -15,8 +15,10 @@ static const struct shape {
 	unsigned int has;
 	size_t fixed_size, row_size;
 } shapes[] = {
-	[J_CLAIM] =	{ GROUP | COUNT, SIZE(claim), sizeof(struct claimed) },
-	[J_ACK] =	{ GROUP | COUNT, SIZE(claim_no), sizeof(struct acked) },
+	[J_CLAIM] =	{ GROUP | COUNT, SIZE(claim),
+	    sizeof(struct claimed_range) },
+	[J_ACK] =	{ GROUP | COUNT, SIZE(claim_no),
+	    sizeof(struct acked_range) },
 	[J_BACK] =	{ GROUP | COUNT, SIZE(back), WORD },
 	[J_DEAD] =	{ GROUP, SIZE(dead), 0 },
 	[J_REQUEUE] =	{ GROUP, SIZE(seq), 0 },
@@ -145,7 +147,7 @@ record_decode(const unsigned char *p, size_t len, struct record *r)
 }
 
 bool
-record_row(const struct record *r, size_t i, void *row, size_t row_size)
+record_get_row(const struct record *r, size_t i, void *row, size_t row_size)
 {
 	const unsigned char *p = r->rows;
 	uint64_t word;

@@ -38,11 +38,11 @@ enum record_type {
 	J_UNACK,	/* claim_no: undo CLAIM_ACKED; waiting again */
 };
 
-struct claimed {
-	uint64_t start, count, pos, end, kh, due_ns, tries;
+struct claimed_range {
+	uint64_t start, count, pos, end, key_hash, due_ns, tries;
 };
 
-struct acked {
+struct acked_range {
 	uint64_t start, count, end_pos;
 };
 
@@ -62,7 +62,8 @@ struct record {
 		struct { uint64_t start, force; } fence;
 		uint64_t words[7];	/* any of them, for record.c */
 	};
-	const void *rows;		/* once decoded: only for record_row() */
+	/* once decoded: only for record_get_row() */
+	const void *rows;
 	size_t rows_cnt;
 	const void *text;
 	size_t text_len;
@@ -79,6 +80,7 @@ int	record_encode(struct buf *out, const struct record *r);
 size_t	record_decode(const unsigned char *p, size_t len, struct record *r);
 
 /* Copy row i of a decoded record; false if there is no such row. */
-bool	record_row(const struct record *r, size_t i, void *row, size_t row_size);
+bool	record_get_row(const struct record *r, size_t i, void *row,
+	    size_t row_size);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_RECORD_H */

@@ -56,7 +56,8 @@ add_range(struct buf *ranges, uint64_t start, uint64_t end, uint64_t end_pos)
 }
 
 int
-gone_find(struct disk *disk, uint64_t seq, uint64_t pos, struct buf *ranges)
+removed_find_missing(struct disk *disk, uint64_t seq, uint64_t pos,
+    struct buf *ranges)
 {
 	uint64_t limit, last;
 	struct queue_message m;
@@ -94,7 +95,7 @@ gone_find(struct disk *disk, uint64_t seq, uint64_t pos, struct buf *ranges)
 
 /* Of the ranges what is removed, before anything is changed. */
 int
-gone_keep(struct txn *tx, struct buf *ranges)
+removed_exclude_damage(struct txn *tx, struct buf *ranges)
 {
 	struct buf kept = { 0 };
 	uint64_t at, up_to;
@@ -104,7 +105,7 @@ gone_keep(struct txn *tx, struct buf *ranges)
 	for (size_t off = 0; off < ranges->len; off += sizeof(r)) {
 		memcpy(&r, ranges->data + off, sizeof(r));
 		for (at = r.start; at < r.end; at = up_to)
-			if ((got = done_removable(tx, at, r.end,
+			if ((got = done_is_removable(tx, at, r.end,
 			    &up_to)) == -1 || (got == 1 &&
 			    add_range(&kept, at, up_to, r.end_pos) == -1)) {
 				buf_release(&kept);
@@ -117,7 +118,7 @@ gone_keep(struct txn *tx, struct buf *ranges)
 }
 
 int
-gone_record(struct txn *tx, uint32_t group, const struct buf *ranges)
+removed_add_record(struct txn *tx, uint32_t group, const struct buf *ranges)
 {
 	struct record gone = { .type = J_GONE, .group = group,
 		.rows = ranges->data,

@@ -65,37 +65,38 @@ settle(struct txn *tx, struct group *g, bool *noted)
 			return -1;
 		if (got == 1)
 			continue;
-		if ((got = claim_covers(tx, g->no, g->cursor_seq, &c)) == -1)
+		if ((got = claim_find_covering(tx, g->no, g->cursor_seq,
+		    &c)) == -1)
 			return -1;
 		if (got == 0)
 			break;
 		jump(g, c.start + c.count, c.end);
 	}
-	g->quiet = UINT64_MAX;
-	if ((got = done_next(tx, g->no, g->cursor_seq, &r)) == -1)
+	g->plain_end = UINT64_MAX;
+	if ((got = done_find_next(tx, g->no, g->cursor_seq, &r)) == -1)
 		return -1;
 	if (got == 1)
-		group_unquiet(g, r.start);
+		group_limit_plain_run(g, r.start);
 	if ((got = claim_next(tx, g->no, g->cursor_seq, &c)) == -1)
 		return -1;
 	if (got == 1)
-		group_unquiet(g, c.start);
+		group_limit_plain_run(g, c.start);
 	if (g->notes == 0)
 		return 0;
 	if ((got = note_get(tx, g, g->cursor_seq, &tries, &due)) == -1)
 		return -1;
 	if (got == 1) {
 		*noted = true;
-		group_unquiet(g, g->cursor_seq + 1);
+		group_limit_plain_run(g, g->cursor_seq + 1);
 		return 0;
 	}
 	ikey_init(&k, T_NOTE);
-	ikey_u32(&k, g->no);
-	ikey_u64(&k, g->cursor_seq);
+	ikey_append_u32(&k, g->no);
+	ikey_append_u64(&k, g->cursor_seq);
 	if ((got = index_seek(tx->index, &k, 5, NULL)) == -1)
 		return -1;
 	if (got == 1)
-		group_unquiet(g, ikey_get64(&k, 5));
+		group_limit_plain_run(g, ikey_get64(&k, 5));
 	return 0;
 }
 
@@ -132,7 +133,8 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 	int got;
 
 	for (;;) {
-		if (g->cursor_seq >= g->quiet && settle(tx, g, &noted) == -1)
+		if (g->cursor_seq >= g->plain_end &&
+		    settle(tx, g, &noted) == -1)
 			return -1;
 		pos = g->cursor_pos;
 		got = pos >= limit ? ITEM_NONE :
@@ -163,11 +165,11 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 	}
 	*s = (struct scanned){ .e = msg_as_entry(pos, &h, &m),
 		.record = h.record };
-	return noted ? scan_note(tx, g, s) : 1;
+	return noted ? scan_apply_note(tx, g, s) : 1;
 }
 
 int
-scan_note(struct txn *tx, const struct group *g, struct scanned *s)
+scan_apply_note(struct txn *tx, const struct group *g, struct scanned *s)
 {
 	uint64_t due;
 	int got = note_get(tx, g, s->e.seq, &s->tries, &due);
@@ -179,13 +181,13 @@ scan_note(struct txn *tx, const struct group *g, struct scanned *s)
 }
 
 void
-scan_extend(const struct txn *tx, const struct group *g, struct scanned *s,
+scan_extend_run(const struct txn *tx, const struct group *g, struct scanned *s,
     uint64_t max_count, uint64_t max_bytes)
 {
-	if (s->e.kh != 0 || s->e.due_ns != 0 || s->tried)
+	if (s->e.key_hash != 0 || s->e.due_ns != 0 || s->tried)
 		return;
-	if (max_count > g->quiet - s->e.seq)
-		max_count = g->quiet - s->e.seq;
+	if (max_count > g->plain_end - s->e.seq)
+		max_count = g->plain_end - s->e.seq;
 	msg_extend_run(&tx->disk->log_rd, &s->e, max_count, max_bytes);
 }
 
@@ -226,8 +228,8 @@ scan_read(struct disk *disk, struct wal_mark from, struct scanned *s)
 }
 
 int
-scan_to(struct disk *disk, uint64_t seq, uint64_t pos, uint64_t *count,
-    uint64_t bytes, uint64_t *end)
+scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
+    uint64_t *count, uint64_t bytes, uint64_t *end)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, from = pos;
 	struct queue_message m;

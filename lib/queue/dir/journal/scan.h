@@ -24,20 +24,21 @@ struct scanned {
  */
 int	scan_next(struct txn *tx, struct group *g, struct scanned *s);
 /* Add to a plain message some of those that follow, within these limits. */
-void	scan_extend(const struct txn *tx, const struct group *g,
+void	scan_extend_run(const struct txn *tx, const struct group *g,
 	    struct scanned *s, uint64_t max_count, uint64_t max_bytes);
 void	scan_pass(struct group *g, const struct scanned *s);
 /* Move the cursor past the finished range that it is in: 1, 0, -1. */
 int	scan_skip_finished(struct txn *tx, struct group *g);
 /* Add the tries and the time from the message's note, if it has one: 1, -1. */
-int	scan_note(struct txn *tx, const struct group *g, struct scanned *s);
+int	scan_apply_note(struct txn *tx, const struct group *g,
+	    struct scanned *s);
 /* Read the first message from `from` on: ITEM_MESSAGE, ITEM_NONE or -1. */
 int	scan_read(struct disk *disk, struct wal_mark from, struct scanned *s);
 /*
  * Find the *end of *count messages from (seq, pos) on.  If they exceed `bytes`,
  * lower *count, but not below 1.
  */
-int	scan_to(struct disk *disk, uint64_t seq, uint64_t pos, uint64_t *count,
-	    uint64_t bytes, uint64_t *end);
+int	scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
+	    uint64_t *count, uint64_t bytes, uint64_t *end);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_H */

@@ -35,7 +35,7 @@ ahead_begin(struct txn *tx, const struct group *g, struct ahead *a,
 {
 	a->part = how->part;
 	a->parts = how->parts;
-	if (saved_find_mark(tx, g, a) == -1)
+	if (saved_cursor_restore(tx, g, a) == -1)
 		return -1;
 	a->mark.from_seq = g->cursor_seq;
 	a->at = (struct wal_mark){ g->cursor_pos, g->cursor_seq };
@@ -71,7 +71,7 @@ leave_blocked_key(struct ahead *a)
 	if (a->at.seq >= a->freed_end)
 		return 0;
 	key = &a->freed.keys[a->freed_begun - 1];
-	passed = passed_find(&a->passed, key->kh, key->seq);
+	passed = passed_find(&a->passed, key->key_hash, key->seq);
 	if (passed == NULL || passed->claim_no != 0)
 		return 0;
 	rest = *passed;
@@ -112,12 +112,12 @@ look_up_state(struct txn *tx, const struct group *g, struct ahead *a)
 	int got = 1;
 
 	if (claim->start + claim->count <= seq &&
-	    (got = claim_covers(tx, g->no, seq, claim)) == 0 &&
+	    (got = claim_find_covering(tx, g->no, seq, claim)) == 0 &&
 	    (got = claim_next(tx, g->no, seq, claim)) == 0)
 		*claim = (struct claim_row){ .start = UINT64_MAX };
 	if (got != -1 && done->end <= seq &&
 	    (got = done_find(tx, g->no, seq, done)) == 0 &&
-	    (got = done_next(tx, g->no, seq, done)) == 0)
+	    (got = done_find_next(tx, g->no, seq, done)) == 0)
 		done->start = done->end = UINT64_MAX;
 	return got == -1 ? -1 : 0;
 }
@@ -168,7 +168,7 @@ next_unfinished(struct txn *tx, const struct group *g, struct ahead *a,
 			return got == -1 ? -1 : 0;
 		a->bytes_left -= MIN(a->bytes_left, e->end - e->pos);
 		if (e->seq == a->at.seq &&
-		    !part_has(a->part, a->parts, e->kh)) {
+		    !part_has_key(a->part, a->parts, e->key_hash)) {
 			jump_to(a, e->seq + 1, e->end);
 			continue;
 		}
@@ -193,11 +193,11 @@ ahead_next(struct txn *tx, const struct group *g, struct ahead *a,
 
 	while ((got = next_unfinished(tx, g, a, s)) == 1) {
 		const struct passed_key *earlier =
-		    passed_find(&a->passed, s->e.kh, s->e.seq);
+		    passed_find(&a->passed, s->e.key_hash, s->e.seq);
 
 		if (a->next_claim.start > s->e.seq &&
 		    (earlier == NULL || earlier->claim_no != 0))
-			return scan_note(tx, g, s);
+			return scan_apply_note(tx, g, s);
 		s->e.due_ns = 0;
 		if (ahead_pass(a, &s->e, 0) == -1)
 			return -1;
@@ -208,8 +208,8 @@ ahead_next(struct txn *tx, const struct group *g, struct ahead *a,
 int
 ahead_pass(struct ahead *a, const struct entry *e, uint64_t claim_no)
 {
-	struct passed_key key = { e->kh, e->seq, e->pos, e->seq, e->due_ns,
-		claim_no };
+	struct passed_key key = { e->key_hash, e->seq, e->pos, e->seq,
+	    e->due_ns, claim_no };
 
 	jump_to(a, e->seq + 1, e->end);
 	if (recheck_later(a, &key) == -1)
@@ -225,7 +225,7 @@ ahead_end(struct txn *tx, const struct group *g, struct ahead *a)
 	if (a->mark.end.seq < a->at.seq)
 		a->mark.end = a->at;
 	a->unsaved_bytes += STEP_BYTES - a->bytes_left;
-	return saved_update_copy(tx, g, a);
+	return saved_cursor_update(tx, g, a);
 }
 
 int
@@ -264,9 +264,9 @@ ahead_skim(struct disk *disk, struct ahead *a)
 	    (got = scan_read(disk, a->at, &s)) == ITEM_MESSAGE &&
 	    s.e.seq == a->at.seq) {
 		s.e.due_ns = 0;
-		if (!part_has(a->part, a->parts, s.e.kh))
+		if (!part_has_key(a->part, a->parts, s.e.key_hash))
 			jump_to(a, s.e.seq + 1, s.e.end);
-		else if (passed_find(&a->passed, s.e.kh, s.e.seq) == NULL)
+		else if (passed_find(&a->passed, s.e.key_hash, s.e.seq) == NULL)
 			break;
 		else if (ahead_pass(a, &s.e, 0) == -1)
 			return -1;

@@ -39,9 +39,9 @@ enum ahead_stop {
 
 struct ahead {				/* All zero when it is new. */
 	struct ahead_mark mark;
-	struct passed passed;		/* The keys before mark.end. */
+	struct passed_keys passed;		/* The keys before mark.end. */
 	unsigned int part, parts;
-	uint64_t reopened;		/* That of the transactions. */
+	uint64_t reopen_cnt;		/* That of the transactions. */
 	uint64_t acked_claim;
 	uint64_t unsaved_bytes;		/* Read since the last copy. */
 
@@ -49,7 +49,8 @@ struct ahead {				/* All zero when it is new. */
 	bool is_first_take;		/* It could not use our own mark. */
 	size_t loaded_cnt;		/* Keys loaded from the saved copy. */
 	size_t skipped_cnt;		/* Ranges of finished messages. */
-	struct passed freed;		/* Keys to read again, by seq. */
+	/* Keys to read again, by seq. */
+	struct passed_keys freed;
 	size_t freed_cnt;
 	size_t freed_begun;		/* These many have been reached, */
 	uint64_t freed_end;		/* and they end before this number. */
@@ -64,15 +65,15 @@ struct ahead {				/* All zero when it is new. */
 
 /* Is a message with this hash of its key for that part?  parts 0: all are. */
 static inline bool
-part_has(unsigned int part, unsigned int parts, uint64_t kh)
+part_has_key(unsigned int part, unsigned int parts, uint64_t key_hash)
 {
-	return parts == 0 || kh == 0 ||
-	    (unsigned int)(kh % LANES) % parts == part - 1;
+	return parts == 0 || key_hash == 0 ||
+	    (unsigned int)(key_hash % LANES) % parts == part - 1;
 }
 
 /* Does the index let this take have the key's next message?  1, 0, -1. */
 int	key_is_free(struct txn *tx, const struct group *g,
-	    const struct queue_take *how, uint64_t kh);
+	    const struct queue_take *how, uint64_t key_hash);
 
 void	ahead_reset(struct ahead *a);
 void	ahead_release(struct ahead *a);
@@ -100,7 +101,7 @@ int	ahead_end(struct txn *tx, const struct group *g, struct ahead *a);
 int	ahead_survey(struct txn *tx, const struct group *g, struct ahead *a);
 
 /* Does the claim block one of our first few messages after it?  1, 0, -1. */
-int	ahead_is_blocked_by(struct txn *tx, const struct deferred *claim,
+int	ahead_is_blocked_by(struct txn *tx, const struct deferred_claim *claim,
 	    const struct queue_take *how);
 /* With no lock held: move past the messages of keys that were passed before. */
 int	ahead_skim(struct disk *disk, struct ahead *a);

@@ -5,9 +5,10 @@
 #include "ahead.h"
 
 /* Keep our mark, or use the copy, or else begin at the group's cursor. */
-int	saved_find_mark(struct txn *tx, const struct group *g, struct ahead *a);
+int	saved_cursor_restore(struct txn *tx, const struct group *g,
+	    struct ahead *a);
 /* Replace the copy, if that spares new processes enough work. */
-int	saved_update_copy(struct txn *tx, const struct group *g,
+int	saved_cursor_update(struct txn *tx, const struct group *g,
 	    struct ahead *a);
 
 /* Move the keys that no longer have to wait from a->passed to a->freed. */

@@ -14,7 +14,7 @@
 #define GOLDEN_RATIO	UINT64_C(0x9e3779b97f4a7c15)
 
 void
-passed_clear(struct passed *set)
+passed_clear(struct passed_keys *set)
 {
 	/* Clearing a table that once was large must not slow every take. */
 	if (set->slots_cnt > SLOTS_MIN && set->slots_cnt > 16 * set->cnt)
@@ -25,7 +25,7 @@ passed_clear(struct passed *set)
 }
 
 void
-passed_release(struct passed *set)
+passed_release(struct passed_keys *set)
 {
 	free(set->keys);
 	free(set->slots);
@@ -33,32 +33,33 @@ passed_release(struct passed *set)
 
 /* The slot that has the key, or the empty one where it belongs. */
 static uint32_t *
-find_slot(const struct passed *set, uint64_t kh, uint64_t seq)
+find_slot(const struct passed_keys *set, uint64_t key_hash, uint64_t seq)
 {
-	uint64_t hash = kh != 0 ? kh : seq * GOLDEN_RATIO;
+	uint64_t hash = key_hash != 0 ? key_hash : seq * GOLDEN_RATIO;
 	size_t mask = set->slots_cnt - 1, at = (hash >> 32) & mask;
 
 	for (; set->slots[at] != 0; at = (at + 1) & mask) {
 		const struct passed_key *key = &set->keys[set->slots[at] - 1];
 
-		if (key->kh == kh && (kh != 0 || key->seq == seq))
+		if (key->key_hash == key_hash &&
+		    (key_hash != 0 || key->seq == seq))
 			break;
 	}
 	return &set->slots[at];
 }
 
 const struct passed_key *
-passed_find(const struct passed *set, uint64_t kh, uint64_t seq)
+passed_find(const struct passed_keys *set, uint64_t key_hash, uint64_t seq)
 {
 	uint32_t nth;
 
-	if (set->cnt == 0 || (nth = *find_slot(set, kh, seq)) == 0)
+	if (set->cnt == 0 || (nth = *find_slot(set, key_hash, seq)) == 0)
 		return NULL;
 	return &set->keys[nth - 1];
 }
 
 static int
-grow_slots(struct passed *set)
+grow_slots(struct passed_keys *set)
 {
 	size_t cnt = MAX(2 * set->slots_cnt, SLOTS_MIN);
 	uint32_t *slots = calloc(cnt, sizeof(*slots));
@@ -69,7 +70,8 @@ grow_slots(struct passed *set)
 	set->slots = slots;
 	set->slots_cnt = cnt;
 	for (uint32_t i = 0; i < set->cnt; i++)
-		*find_slot(set, set->keys[i].kh, set->keys[i].seq) = i + 1;
+		*find_slot(set, set->keys[i].key_hash, set->keys[i].seq) = i +
+		    1;
 	return 0;
 }
 
@@ -87,13 +89,13 @@ widen_entry(struct passed_key *entry, const struct passed_key *key)
 }
 
 int
-passed_add(struct passed *set, const struct passed_key *key)
+passed_add(struct passed_keys *set, const struct passed_key *key)
 {
 	uint32_t *slot;
 
 	if (3 * set->cnt >= set->slots_cnt && grow_slots(set) == -1)
 		return -1;
-	slot = find_slot(set, key->kh, key->seq);
+	slot = find_slot(set, key->key_hash, key->seq);
 	if (*slot != 0) {
 		widen_entry(&set->keys[*slot - 1], key);
 		return 0;
@@ -106,7 +108,8 @@ passed_add(struct passed *set, const struct passed_key *key)
 }
 
 int
-passed_save(const struct passed *set, struct index *ix, const struct ikey *name)
+passed_save(const struct passed_keys *set, struct index *ix,
+    const struct ikey *name)
 {
 	struct ival v = { .n = 0 };
 
@@ -114,7 +117,7 @@ passed_save(const struct passed *set, struct index *ix, const struct ikey *name)
 		size_t cnt = MIN(set->cnt - at, KEYS_PER_ENTRY);
 		struct ikey k = *name;
 
-		ikey_u32(&k, at);
+		ikey_append_u32(&k, at);
 		v.tail_len = cnt * sizeof(*set->keys);
 		memcpy(v.tail, &set->keys[at], v.tail_len);
 		if (index_put(ix, &k, &v) == -1)
@@ -124,7 +127,7 @@ passed_save(const struct passed *set, struct index *ix, const struct ikey *name)
 }
 
 int
-passed_load(struct passed *set, struct index *ix, const struct ikey *name,
+passed_load(struct passed_keys *set, struct index *ix, const struct ikey *name,
     size_t cnt)
 {
 	struct passed_key key;
@@ -134,9 +137,9 @@ passed_load(struct passed *set, struct index *ix, const struct ikey *name,
 		struct ikey k = *name;
 		int got;
 
-		ikey_u32(&k, at);
+		ikey_append_u32(&k, at);
 		if ((got = index_get(ix, &k, &v)) == 0)
-			index_broken(ix);
+			index_mark_broken(ix);
 		if (got != 1)
 			return -1;
 		for (size_t i = 0; i < v.tail_len / sizeof(key); i++) {

@@ -24,7 +24,7 @@ static void
 name_reach(struct ikey *k, const struct group *g)
 {
 	ikey_init(k, T_AHEAD);
-	ikey_u32(k, g->no);
+	ikey_append_u32(k, g->no);
 }
 
 int

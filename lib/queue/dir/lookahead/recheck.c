@@ -10,9 +10,10 @@
 
 int
 key_is_free(struct txn *tx, const struct group *g,
-    const struct queue_take *how, uint64_t kh)
+    const struct queue_take *how, uint64_t key_hash)
 {
-	const struct key_row *row = keys_row(&tx->keys, g->view, kh);
+	const struct key_row *row = key_cache_get_row(&tx->keys, g->view,
+	    key_hash);
 
 	if (row == NULL)
 		return -1;
@@ -48,17 +49,18 @@ clip_key(struct passed_key *key, struct wal_mark from)
 /* The index does not know that the keys of a deferred claim are busy. */
 static int
 pass_deferred_claim(struct txn *tx, struct ahead *a,
-    const struct deferred *claim)
+    const struct deferred_claim *claim)
 {
-	struct claimed row;
+	struct claimed_range row;
 	struct record r;
 
 	if (journal_read_deferred(tx, claim, &r) == -1)
 		return -1;
-	for (size_t i = 0; record_row(&r, i, &row, sizeof(row)); i++) {
-		struct passed_key key = { .kh = row.kh, .pos = row.pos };
+	for (size_t i = 0; record_get_row(&r, i, &row, sizeof(row)); i++) {
+		struct passed_key key = { .key_hash = row.key_hash,
+		    .pos = row.pos };
 
-		if (!part_has(a->part, a->parts, row.kh))
+		if (!part_has_key(a->part, a->parts, row.key_hash))
 			continue;
 		for (uint64_t n = 0; n < row.count; n++) {
 			key.seq = key.last_seq = row.start + n;
@@ -79,7 +81,7 @@ is_still_delayed(struct txn *tx, const struct group *g, struct passed_key *key)
 	int got;
 
 	key->due_ns = 0;
-	if (scan_note(tx, g, &s) == -1 ||
+	if (scan_apply_note(tx, g, &s) == -1 ||
 	    (got = done_find(tx, g->no, key->seq, &done)) == -1)
 		return -1;
 	if (got == 1 || due_passed(&now, s.e.due_ns))
@@ -97,11 +99,11 @@ has_to_wait(struct txn *tx, const struct group *g, const struct ahead *a,
 
 	if (key->due_ns != 0 && (got = is_still_delayed(tx, g, key)) != 0)
 		return got;
-	if (passed_find(&a->passed, key->kh, key->seq) != NULL)
+	if (passed_find(&a->passed, key->key_hash, key->seq) != NULL)
 		return 1;
-	if (key->kh == 0)
-		return claim_covers(tx, g->no, key->seq, &claim);
-	got = key_is_free(tx, g, how, key->kh);
+	if (key->key_hash == 0)
+		return claim_find_covering(tx, g->no, key->seq, &claim);
+	got = key_is_free(tx, g, how, key->key_hash);
 	return got == -1 ? -1 : !got;
 }
 
@@ -147,7 +149,7 @@ int
 recheck_keys(struct txn *tx, const struct group *g, struct ahead *a,
     const struct queue_take *how)
 {
-	struct passed empty;
+	struct passed_keys empty;
 
 	passed_clear(&a->freed);
 	empty = a->freed;

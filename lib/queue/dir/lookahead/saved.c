@@ -48,9 +48,9 @@ static void
 name_copy(struct ikey *k, const struct group *g, const struct ahead *a)
 {
 	ikey_init(k, T_AHEAD);
-	ikey_u32(k, g->no);
-	ikey_u16(k, a->parts);
-	ikey_u16(k, a->part);
+	ikey_append_u32(k, g->no);
+	ikey_append_u16(k, a->parts);
+	ikey_append_u16(k, a->part);
 }
 
 /*
@@ -66,7 +66,7 @@ count_stale(const struct ahead *a)
 }
 
 int
-saved_update_copy(struct txn *tx, const struct group *g, struct ahead *a)
+saved_cursor_update(struct txn *tx, const struct group *g, struct ahead *a)
 {
 	uint64_t spared = a->unsaved_bytes + STALE_BYTES * count_stale(a);
 	struct ikey k;
@@ -87,20 +87,20 @@ saved_update_copy(struct txn *tx, const struct group *g, struct ahead *a)
 }
 
 int
-saved_find_mark(struct txn *tx, const struct group *g, struct ahead *a)
+saved_cursor_restore(struct txn *tx, const struct group *g, struct ahead *a)
 {
 	uint64_t era = current_era(tx, g, a);
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	a->is_first_take = a->reopened != tx->reopened ||
+	a->is_first_take = a->reopen_cnt != tx->reopen_cnt ||
 	    !mark_is_useful(&a->mark, g, era);
 	if (!a->is_first_take)
 		return 0;
 	ahead_reset(a);
 	a->loaded_cnt = 0;
-	a->reopened = tx->reopened;
+	a->reopen_cnt = tx->reopen_cnt;
 	name_copy(&k, g, a);
 	if ((got = index_get(tx->index, &k, &v)) == -1)
 		return -1;

@@ -55,13 +55,13 @@ replace_lost(struct engine *engine, const uint64_t *bases, size_t i)
 	if (r == 0)
 		return fsdur_unlink(engine->disk->files.log_fd, name);
 	s.end_seq = UINT64_MAX;	/* what is missing was marked before */
-	if (r == -1 || sparse_rewrite(engine, &s, &freed) == -1)
+	if (r == -1 || compact_segment(engine, &s, &freed) == -1)
 		return -1;
 	return 0;
 }
 
 int
-reclaim_lost(struct engine *engine)
+reclaim_bad_blocks(struct engine *engine)
 {
 	uint64_t *bases = NULL;
 	size_t cnt = 0;

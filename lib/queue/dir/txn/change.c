@@ -52,7 +52,7 @@ note_forgotten(struct txn *tx)
 
 	if (lost_gen == word_get(&tx->disk->page.ctl->lost_seen))
 		return 0;
-	if (sweep_missing(tx) == -1)
+	if (expire_missing_holders(tx) == -1)
 		return -1;
 	word_put(&tx->disk->page.ctl->lost_seen, lost_gen);
 	return 0;
@@ -68,7 +68,7 @@ prepare(struct txn *tx, const struct change *c)
 			return -1;
 	} else if (!index_is_current(tx->index)) {
 		index_close(tx->index);
-		txn_forget(tx);
+		txn_drop_caches(tx);
 		if (index_open(tx->index) == -1)
 			return -1;
 	}
@@ -98,15 +98,15 @@ static int
 finish(struct txn *tx)
 {
 	/* The index must never be ahead of the journal. */
-	assert(!journal_pending(tx));
-	if (keys_save(&tx->keys) == -1 || view_trash(tx) == -1 ||
+	assert(!journal_has_pending(tx));
+	if (key_cache_flush(&tx->keys) == -1 || view_empty_trash(tx) == -1 ||
 	    groups_save(tx) == -1)
 		return -1;
-	if (fsdur_fault_point("mirror") == -1 || txn_mirror(tx) == -1)
+	if (fsdur_fault_point("mirror") == -1 || txn_update_mirror(tx) == -1)
 		return -1;
 	if (defer_save(tx) == -1)
 		return -1;
-	if (!index_changed(tx->index)) {	/* most calls only look */
+	if (!index_has_changed(tx->index)) {	/* most calls only look */
 		index_abort(tx->index);
 		return 0;
 	}
@@ -201,7 +201,7 @@ change_run(struct engine *engine, struct change *c)
 		return -1;
 	}
 	while (tries < RUN_TRIES) {
-		if (!page->snapshot && engine_fresh(engine) == -1)
+		if (!page->snapshot && engine_refresh_page(engine) == -1)
 			return disk_translate_errno(engine->disk);
 		switch (attempt(engine, c)) {
 		case DONE:
@@ -226,7 +226,7 @@ change_run(struct engine *engine, struct change *c)
 }
 
 int
-loss_check(const struct txn *tx, uint64_t lost_gen)
+txn_check_no_loss(const struct txn *tx, uint64_t lost_gen)
 {
 	return tx->root->lost_gen == lost_gen ? 0 : queue_fail(EIO,
 	    "a failed sync may have lost messages meanwhile; try again");

@@ -128,13 +128,13 @@ write_out(struct txn *tx, void *arg)
 	o->at.end = tx->root->applied;
 	o->at.lost_gen = wal_losses(&disk->journal);
 	/* Segments may go once this is on disk, and ids with them. */
-	if (ids_all(tx) == -1)
+	if (ids_enter_all(tx) == -1)
 		return -1;
 	/* What nobody has pushed with an id need not be looked at again. */
 	if (tx->root->ids_pos >= word_get(&disk->page.ctl->ids_end) &&
 	    tx->root->ids_pos < wal_durable(&disk->log).pos)
 		tx->root->ids_pos = wal_durable(&disk->log).pos;
-	if (put_head(tx, o) == -1 || index_dump(tx->index, put_entry,
+	if (put_head(tx, o) == -1 || index_dump_state(tx->index, put_entry,
 	    o) == -1 || (o->buf.len > 0 && flush(o) == -1) || flush(o) == -1)
 		return -1;
 	return 0;
@@ -187,7 +187,7 @@ checkpoint_drop_older(struct disk *disk)
 
 	/* Its writer may have neither announced it nor synced its name yet. */
 	if (rc == 0 && cnt > 0) {
-		rc = checkpoint_whole(disk, points[cnt - 1]);
+		rc = checkpoint_verify(disk, points[cnt - 1]);
 		word_put(&disk->page.ctl->checkpointed, points[cnt - 1]);
 	}
 	free(points);

@@ -87,7 +87,7 @@ open_page(struct engine *engine)
 	if (disk_map(disk, PROT_READ | PROT_WRITE, false) == -1 ||
 	    (disk->files.mode != QUEUE_READ &&
 	    lock_may_store(&disk->page.lock) == -1) ||
-	    recover_shared(&engine->txn) == -1)
+	    recover_shared_page(&engine->txn) == -1)
 		return -1;
 	/* Show batches that a killed producer left, or that the page forgot. */
 	if (wal_visible(&disk->log).pos < wal_tail(&disk->log) &&
@@ -147,7 +147,7 @@ open_again(struct engine *engine)
 }
 
 int
-engine_fresh(struct engine *engine)
+engine_refresh_page(struct engine *engine)
 {
 	const struct page *page = &engine->disk->page;
 
@@ -164,14 +164,14 @@ engine_fresh(struct engine *engine)
 	}
 	if (word_get(&page->ctl->stamp) == page->stamp || page->readonly)
 		return 0;
-	return recover_shared(&engine->txn);
+	return recover_shared_page(&engine->txn);
 }
 
 bool
-engine_again(struct engine *engine)
+engine_reopen_for_retry(struct engine *engine)
 {
 	return engine->disk->page.lock.held_cnt == 0 &&
-	    page_alone(engine->disk) && engine_fresh(engine) == 0;
+	    page_alone(engine->disk) && engine_refresh_page(engine) == 0;
 }
 
 int
@@ -208,7 +208,7 @@ engine_sync(struct engine *engine)
 	/* If the page alone was removed, its maker syncs the journal. */
 	if (engine->journal.unsynced.end != 0 &&
 	    wal_commit(&engine->disk->journal, &engine->journal.unsynced) ==
-	    -1 && (errno != ENOENT || engine_fresh(engine) == -1))
+	    -1 && (errno != ENOENT || engine_refresh_page(engine) == -1))
 		return -1;
 	engine->journal.unsynced.end = 0;
 	return 0;

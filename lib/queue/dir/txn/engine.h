@@ -26,12 +26,12 @@ struct engine;
 int	engine_open(struct engine **enginep, struct disk *disk);
 void	engine_close(struct engine *engine);
 /* Reopen the page if it was removed or replaced.  ENOENT: the queue is gone. */
-int	engine_fresh(struct engine *engine);
+int	engine_refresh_page(struct engine *engine);
 /*
  * After a failed call: if the cause was that only the page was removed, reopen
  * it and return true; the call can then be repeated.
  */
-bool	engine_again(struct engine *engine);
+bool	engine_reopen_for_retry(struct engine *engine);
 /* Outside INDEX: make our journal records durable. */
 int	engine_sync(struct engine *engine);
 
@@ -61,7 +61,7 @@ int	engine_catch_up(struct engine *engine);
  * Call before journaling what an earlier look at the log found.  EIO: the log
  * has lost messages since lost_gen, so numbers may now mean other messages.
  */
-int	loss_check(const struct txn *tx, uint64_t lost_gen);
+int	txn_check_no_loss(const struct txn *tx, uint64_t lost_gen);
 
 /* --- load_ids.c, checkpoint_policy.c, reclaim.c, bad_blocks.c -------- */
 
@@ -80,7 +80,7 @@ int	checkpoint_make(struct engine *engine);
  */
 int	engine_publish(struct engine *engine, bool checkpoint);
 
-struct reclaim_seen {		/* at the last reclaim_waiting() */
+struct reclaim_seen {		/* at the last reclaim_while_waiting() */
 	uint64_t finished;
 	bool idle;
 };
@@ -90,9 +90,9 @@ int	reclaim_if_due(struct engine *engine);
 /* Give back all that can be, unless another process is at it. */
 int	reclaim_all(struct engine *engine, uint64_t *freed_bytes);
 /* The same for a producer that waits for room; call it about once a second. */
-void	reclaim_waiting(struct engine *engine, struct reclaim_seen *seen);
+void	reclaim_while_waiting(struct engine *engine, struct reclaim_seen *seen);
 /* Replace segments with unreadable blocks, once their loss is journaled. */
-int	reclaim_lost(struct engine *engine);
+int	reclaim_bad_blocks(struct engine *engine);
 
 /* --- reserve.c: blocks set aside for a full disk --------------------- */
 
@@ -104,8 +104,8 @@ int	reserve_for_ids(struct disk *disk, uint64_t ids_cnt);
 /* --- for verifying --------------------------------------------------- */
 
 /* Read a checkpoint through.  EBADMSG: it is damaged. */
-int	checkpoint_whole(struct disk *disk, uint64_t applied);
+int	checkpoint_verify(struct disk *disk, uint64_t applied);
 /* Make index file gen from checkpoint and journal. */
-int	rebuild_into(struct txn *tx, uint64_t gen);
+int	rebuild_index_file(struct txn *tx, uint64_t gen);
 
 #endif /* LIB_QUEUE_DIR_TXN_ENGINE_H */

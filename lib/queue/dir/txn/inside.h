@@ -28,7 +28,7 @@ int	change_run(struct engine *engine, struct change *c);
 /* recover.c.  Unlike other users of a struct txn, these take the locks. */
 
 /* If the shared page cannot be trusted, fill it anew. */
-int	recover_shared(struct txn *tx);
+int	recover_shared_page(struct txn *tx);
 /* Fill a new private page and an index in memory; write no file. */
 int	snapshot_build(struct txn *tx);
 
@@ -44,7 +44,7 @@ int	checkpoint_drop_older(struct disk *disk);
 /* Load the newest valid checkpoint into an empty index: 1, 0 none, -1. */
 int	checkpoint_load(struct txn *tx, uint64_t *applied);
 /* Read only its root. */
-int	checkpoint_root(const struct disk *disk, uint64_t applied,
+int	checkpoint_read_root(const struct disk *disk, uint64_t applied,
 	    struct root *root);
 /* Turn the reserve into the file state/name. */
 int	reserve_take(struct disk *disk, const char *name);
@@ -60,7 +60,7 @@ int	space_recover(struct engine *engine);
 /* Did the last call fail because the disk is full?  Keeps errno. */
 bool	space_ran_out(const struct disk *disk);
 /* Begin a new journal segment if a full disk has delayed that. */
-int	journal_renew(struct engine *engine);
+int	journal_roll_if_overdue(struct engine *engine);
 
 /*
  * checkpoint_policy.c: the bytes of ids that the next checkpoint will hold, as

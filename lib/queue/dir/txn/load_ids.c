@@ -26,7 +26,7 @@ let_others_in(struct mono *turn_ends)
 static int
 begin_fn(struct txn *tx, void *load)
 {
-	return load_begin(tx, load);
+	return id_load_begin(tx, load);
 }
 
 static int
@@ -37,7 +37,7 @@ step_fn(struct txn *tx, void *load)
 
 /* Returns 1 if there may be more ids to load, 0, or -1. */
 static int
-load_once(struct engine *engine, struct load *load, int64_t patience_ns)
+load_once(struct engine *engine, struct id_load *load, int64_t patience_ns)
 {
 	struct disk *disk = engine->disk;
 	struct mono turn_ends = mono_after(TURN_NS);
@@ -45,7 +45,8 @@ load_once(struct engine *engine, struct load *load, int64_t patience_ns)
 
 	if (got != 1)
 		return got;
-	if (wal_commit_all(&disk->log) == -1 || load_read(disk, load) == -1)
+	if (wal_commit_all(&disk->log) == -1 ||
+	    id_load_read_log(disk, load) == -1)
 		return -1;
 	do {
 		let_others_in(&turn_ends);
@@ -67,10 +68,10 @@ engine_load_ids(struct engine *engine)
 
 	assert(disk_is_unlocked(engine->disk));
 	do {
-		struct load load = { .cnt = 0 };
+		struct id_load load = { .cnt = 0 };
 
 		got = load_once(engine, &load, patience_ns);
-		load_release(&load);
+		id_load_release(&load);
 	} while (got == 1);
 	errno = saved;
 }

@@ -65,7 +65,7 @@ fill(struct txn *tx)
 static int
 replay_into(struct txn *tx, uint64_t gen)
 {
-	txn_forget(tx);
+	txn_drop_caches(tx);
 	if (index_create(tx->index, gen) == -1 || fill(tx) == -1 ||
 	    txn_commit(tx) == -1 || txn_begin(tx) == -1)
 		return -1;
@@ -75,7 +75,7 @@ replay_into(struct txn *tx, uint64_t gen)
 }
 
 int
-rebuild_into(struct txn *tx, uint64_t gen)
+rebuild_index_file(struct txn *tx, uint64_t gen)
 {
 	int rc;
 
@@ -92,7 +92,7 @@ rebuild_shared(struct txn *tx)
 	struct page *page = &tx->disk->page;
 	uint64_t gen = word_get(&page->ctl->index_gen) + 1;
 
-	if (rebuild_into(tx, gen) == -1)
+	if (rebuild_index_file(tx, gen) == -1)
 		return -1;
 	tx->attrs_changed = true;
 	word_put(&page->ctl->index_gen, gen);
@@ -145,7 +145,7 @@ use_index_in_memory(struct txn *tx)
 	if (index_is_in_memory(tx->index) && tx->files_seen == files)
 		return 0;
 	tx->files_seen = 0;
-	if (rebuild_into(tx, INDEX_IN_MEMORY) == -1)
+	if (rebuild_index_file(tx, INDEX_IN_MEMORY) == -1)
 		return -1;
 	tx->files_seen = files;
 	tx->attrs_changed = true;
@@ -159,7 +159,7 @@ use_index_in_memory(struct txn *tx)
 static uint64_t
 estimate_room(const struct txn *tx)
 {
-	uint64_t bytes = 2 * index_bytes(tx->index) + RETURN_ROOM;
+	uint64_t bytes = 2 * index_used_bytes(tx->index) + RETURN_ROOM;
 	uint64_t stored = wal_visible(&tx->disk->log).seq;
 
 	for (size_t i = 0; i < tx->groups_cnt; i++)

@@ -55,7 +55,7 @@ run_pass(struct engine *engine, bool force, uint64_t *freed)
 {
 	struct disk *disk = engine->disk;
 	uint64_t finished = word_get(&disk->page.ctl->now.finished_bytes);
-	struct harvest harvest;
+	struct reclaim_result harvest;
 	int rc, saved;
 
 	*freed = 0;
@@ -100,7 +100,7 @@ reclaim_if_due(struct engine *engine)
 	bool due;
 
 	assert(disk_is_unlocked(engine->disk));
-	if (journal_renew(engine) == -1)
+	if (journal_roll_if_overdue(engine) == -1)
 		return -1;
 	ctl = disk->page.ctl;
 	finished = word_get(&ctl->now.finished_bytes);
@@ -140,7 +140,7 @@ reclaim_all(struct engine *engine, uint64_t *freed_bytes)
 
 	do
 		r = roll_and_reclaim(engine, true, freed_bytes);
-	while (r == -1 && engine_again(engine));
+	while (r == -1 && engine_reopen_for_retry(engine));
 	return r;
 }
 
@@ -149,7 +149,7 @@ reclaim_all(struct engine *engine, uint64_t *freed_bytes)
  * producer makes passes while consumers work, and a forced one when they stop.
  */
 void
-reclaim_waiting(struct engine *engine, struct reclaim_seen *seen)
+reclaim_while_waiting(struct engine *engine, struct reclaim_seen *seen)
 {
 	uint64_t finished = word_get(&engine->disk->page.ctl->now.finished),
 	    freed;

@@ -57,7 +57,7 @@ end_record(struct txn *tx, bool boot, uint64_t end_seq, uint64_t end_pos)
 	struct record cut = { .type = boot ? J_BOOT : J_CUT,
 		.cut = { .seq = end_seq, .pos = end_pos } };
 
-	if (!boot && tx->root->touched <= end_seq &&
+	if (!boot && tx->root->touched_end <= end_seq &&
 	    tx->root->ids_pos <= end_pos)
 		return 0;
 	if (journal_write(tx, &cut) == -1 || index_is_broken(tx->index)) {
@@ -146,8 +146,8 @@ commit_index(struct txn *tx, bool boot, struct wal_mark end)
 {
 	tx->attrs_changed = true;
 	if (end_record(tx, boot, end.seq, end.pos) == -1 ||
-	    wal_commit_all(&tx->disk->journal) == -1 || txn_mirror(tx) == -1 ||
-	    txn_commit(tx) == -1)
+	    wal_commit_all(&tx->disk->journal) == -1 ||
+	    txn_update_mirror(tx) == -1 || txn_commit(tx) == -1)
 		return -1;
 	tx->attrs_changed = false;
 	return 0;
@@ -336,7 +336,7 @@ fill_shared(struct txn *tx, enum page_validity worth)
 }
 
 int
-recover_shared(struct txn *tx)
+recover_shared_page(struct txn *tx)
 {
 	enum page_validity worth = boot_check_page(tx->disk);
 	int recovered;

@@ -90,7 +90,7 @@ weigh(const struct disk *disk, uint64_t checkpoint)
 	if (fstatat(disk->files.state_fd, name, &st, 0) == -1)
 		return w;
 	/* An unreadable one counts as all rest, which reserves more. */
-	if (checkpoint_root(disk, checkpoint, &root) == 0)
+	if (checkpoint_read_root(disk, checkpoint, &root) == 0)
 		w.ids = (int64_t)MIN((root.ids_next - root.ids_first) * ID_BYTES,
 		    (uint64_t)st.st_size);
 	w.rest = st.st_size - w.ids;

@@ -140,7 +140,7 @@ load_entries(struct txn *tx, struct in *in)
 		if ((got = need(in, 6 + key_len + val_len)) != 1)
 			return got == -1 ? -1 : bad();
 		p = in->buf.data + in->at + 6;
-		if (index_load(tx->index, p, key_len, p + key_len,
+		if (index_load_entry(tx->index, p, key_len, p + key_len,
 		    val_len) == -1)
 			return -1;
 		in->at += 6 + key_len + val_len;
@@ -175,7 +175,7 @@ close_in(struct in *in, int result)
 }
 
 int
-checkpoint_whole(struct disk *disk, uint64_t applied)
+checkpoint_verify(struct disk *disk, uint64_t applied)
 {
 	struct in in;
 
@@ -185,7 +185,8 @@ checkpoint_whole(struct disk *disk, uint64_t applied)
 }
 
 int
-checkpoint_root(const struct disk *disk, uint64_t applied, struct root *root)
+checkpoint_read_root(const struct disk *disk, uint64_t applied,
+    struct root *root)
 {
 	struct in in;
 

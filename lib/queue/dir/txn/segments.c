@@ -27,7 +27,7 @@
 static int
 read_touched(struct txn *tx, void *touched)
 {
-	*(uint64_t *)touched = tx->root->touched;
+	*(uint64_t *)touched = tx->root->touched_end;
 	return 0;
 }
 
@@ -99,7 +99,7 @@ static void
 name_copied(struct ikey *k, const struct segment *s)
 {
 	ikey_init(k, T_COPIED);
-	ikey_u64(k, s->base);
+	ikey_append_u64(k, s->base);
 }
 
 /* Set `wanted` and `copied`.  A new index has forgotten all copies. */
@@ -114,7 +114,7 @@ count_wanted(struct txn *tx, void *segment)
 
 	s->wanted = 0;
 	for (uint64_t at = s->seq; at < s->end_seq; at = up_to) {
-		got = done_removable(tx, at, s->end_seq, &up_to);
+		got = done_is_removable(tx, at, s->end_seq, &up_to);
 		if (got == -1)
 			return -1;
 		if (got == 0)
@@ -178,9 +178,9 @@ judge_segments(struct engine *engine, struct segment *list, size_t cnt,
 static int
 enter_ids(struct txn *tx, void *pos)
 {
-	if (!ids_lacking(tx, *(uint64_t *)pos))
+	if (!ids_may_lack_before(tx, *(uint64_t *)pos))
 		return 0;
-	return ids_all(tx) == -1 ? -1 : 1;
+	return ids_enter_all(tx) == -1 ? -1 : 1;
 }
 
 /*
@@ -242,7 +242,7 @@ unlink_if_unwanted(struct txn *tx, void *segment)
 
 static int
 unlink_segment(struct engine *engine, struct segment *list, size_t i,
-    struct harvest *harvest)
+    struct reclaim_result *harvest)
 {
 	struct segment *s = &list[i];
 
@@ -269,7 +269,7 @@ shrink_segment(struct engine *engine, struct segment *s, uint64_t *freed)
 
 	if (save_ids(engine, s->end) == -1)
 		return -1;
-	rc = sparse_rewrite(engine, s, freed);
+	rc = compact_segment(engine, s, freed);
 	if (rc != 0)
 		return rc;
 	return txn_run(engine, remember_copy, s);
@@ -281,7 +281,7 @@ shrink_segment(struct engine *engine, struct segment *s, uint64_t *freed)
  */
 static int
 free_judged(struct engine *engine, struct segment *list, size_t cnt, bool force,
-    struct harvest *harvest)
+    struct reclaim_result *harvest)
 {
 	bool full = false;
 
@@ -310,7 +310,7 @@ free_judged(struct engine *engine, struct segment *list, size_t cnt, bool force,
 }
 
 int
-segments_free(struct engine *engine, bool force, struct harvest *harvest)
+segments_free(struct engine *engine, bool force, struct reclaim_result *harvest)
 {
 	bool full = word_get(&engine->disk->page.ctl->no_space) != 0;
 	struct segment *list;
@@ -318,8 +318,8 @@ segments_free(struct engine *engine, bool force, struct harvest *harvest)
 	size_t cnt;
 	int rc, saved;
 
-	*harvest = (struct harvest){ .freed_bytes = 0 };
-	sparse_remove_abandoned(engine->disk);
+	*harvest = (struct reclaim_result){ .freed_bytes = 0 };
+	compact_remove_abandoned(engine->disk);
 	/* The checkpoint comes later, so it has all ids of these segments. */
 	if (txn_run(engine, read_touched, &touched) == -1 ||
 	    list_segments(engine->disk, touched, &list, &cnt) == -1)

@@ -17,7 +17,7 @@ struct segment {
 	uint64_t copied;		/* The last copy had this many. */
 };
 
-struct harvest {
+struct reclaim_result {
 	uint64_t freed_bytes;
 	uint64_t kept_cnt;		/* The next pass judges these again. */
 };
@@ -27,16 +27,16 @@ struct harvest {
  * with `force` all that have lost a message.  Even a failure fills in *harvest.
  */
 int	segments_free(struct engine *engine, bool force,
-	    struct harvest *harvest);
+	    struct reclaim_result *harvest);
 
 /*
  * sparse.c: replace the segment by a copy of its wanted messages, unless that
  * is hardly smaller, and add the gain to *freed.  Returns 1 if the copy was
  * outdated before it could be used.  EBADMSG: a wanted message is damaged.
  */
-int	sparse_rewrite(struct engine *engine, const struct segment *s,
+int	compact_segment(struct engine *engine, const struct segment *s,
 	    uint64_t *freed);
 /* Remove the copies that killed processes have left. */
-void	sparse_remove_abandoned(struct disk *disk);
+void	compact_remove_abandoned(struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_TXN_SEGMENTS_H */

@@ -112,7 +112,7 @@ journal_overdue(const struct disk *disk)
 }
 
 int
-journal_renew(struct engine *engine)
+journal_roll_if_overdue(struct engine *engine)
 {
 	struct disk *disk = engine->disk;
 	int rc = 0;

@@ -142,7 +142,7 @@ load_answers(struct txn *tx, void *arg)
 
 	w->at = w->cnt = 0;
 	do {
-		if ((got = done_removable(tx, seq, w->end, &seq)) == -1)
+		if ((got = done_is_removable(tx, seq, w->end, &seq)) == -1)
 			return -1;
 		w->later[w->cnt].up_to = seq;
 		w->later[w->cnt++].gone = got == 1;
@@ -266,7 +266,7 @@ swap_files(struct txn *tx, void *arg)
 	    name);
 }
 
-/* Fill the open copy and rename it; returns as sparse_rewrite(). */
+/* Fill the open copy and rename it; returns as compact_segment(). */
 static int
 write_and_swap(struct copy *c, uint64_t *freed)
 {
@@ -291,7 +291,7 @@ write_and_swap(struct copy *c, uint64_t *freed)
 }
 
 int
-sparse_rewrite(struct engine *engine, const struct segment *s, uint64_t *freed)
+compact_segment(struct engine *engine, const struct segment *s, uint64_t *freed)
 {
 	struct disk *disk = engine->disk;
 	struct copy c = { .engine = engine, .s = s, .off = (off_t)WAL_HEAD_SIZE,
@@ -327,7 +327,7 @@ remove_abandoned_copy(void *arg, int dirfd, const char *name)
 }
 
 void
-sparse_remove_abandoned(struct disk *disk)
+compact_remove_abandoned(struct disk *disk)
 {
 	(void)for_each_dir_entry(disk->files.log_fd, ".", remove_abandoned_copy,
 	    NULL);

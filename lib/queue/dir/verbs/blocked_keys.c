@@ -17,7 +17,7 @@ is_waiting(struct txn *tx, const struct group *g, uint64_t seq)
 	int got = done_find(tx, g->no, seq, &done);
 
 	if (got == 0)
-		got = claim_covers(tx, g->no, seq, &claim);
+		got = claim_find_covering(tx, g->no, seq, &claim);
 	if (got == -1)
 		return -1;
 	return got == 0;
@@ -30,13 +30,13 @@ is_blocked_ahead(struct txn *tx, const struct group *g,
 {
 	struct key_row row;
 
-	if (key->kh == 0)
+	if (key->key_hash == 0)
 		return 0;
-	if (key_get(tx, g, key->kh, &row) == -1)
+	if (view_get_key_row(tx, g, key->key_hash, &row) == -1)
 		return -1;
 	if (row.parked > 0)
 		return 0;
-	if (!key_in_use(&row) && key->seq == key->last_seq)
+	if (!key_is_in_use(&row) && key->seq == key->last_seq)
 		return 0;
 	return is_waiting(tx, g, key->last_seq);
 }

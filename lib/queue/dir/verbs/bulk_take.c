@@ -22,23 +22,24 @@ is_simple_case(struct txn *tx, const struct taking *t)
 	if (t->plan.order == TAKE_IN_ORDER && !t->taker->orphans_ended)
 		return false;
 	return g->ready + g->parked + g->waiting == 0 && g->notes == 0 &&
-	    t->pace.every_ns == 0 && !t->early &&
+	    t->pace.interval_ns == 0 && !t->early &&
 	    !index_is_in_memory(tx->index) && !fs_nearly_full(&tx->disk->files);
 }
 
 /* Move past a deferred claim.  0: it is no run that begins here; 1; -1. */
 static int
-skip_deferred(struct txn *tx, const struct deferred *claim, struct wal_mark *at)
+skip_deferred(struct txn *tx, const struct deferred_claim *claim,
+    struct wal_mark *at)
 {
-	struct claimed first, last;
+	struct claimed_range first, last;
 	struct record r;
 
 	if (journal_read_deferred(tx, claim, &r) == -1)
 		return -1;
 	/* Unlike ours, the claim of a stream may have gaps. */
 	if (!holder_is_for_commands(claim->holder) ||
-	    !record_row(&r, 0, &first, sizeof(first)) ||
-	    !record_row(&r, r.rows_cnt - 1, &last, sizeof(last)) ||
+	    !record_get_row(&r, 0, &first, sizeof(first)) ||
+	    !record_get_row(&r, r.rows_cnt - 1, &last, sizeof(last)) ||
 	    first.start != at->seq)
 		return 0;
 	*at = (struct wal_mark){ .seq = last.start + 1, .pos = last.end };
@@ -54,7 +55,7 @@ skip_indexed(struct txn *tx, uint32_t group, struct wal_mark *at)
 	int got;
 
 	do {
-		got = claim_covers(tx, group, at->seq, &claim);
+		got = claim_find_covering(tx, group, at->seq, &claim);
 		if (got == 1)
 			done = (struct range){ claim.start,
 			    claim.start + claim.count, claim.end };
@@ -90,7 +91,7 @@ find_untouched(struct txn *tx, const struct group *g, struct wal_mark *at)
 	}
 	got = claim_next(tx, g->no, at->seq, &claim);
 	if (got == 0)
-		got = done_next(tx, g->no, at->seq, &done);
+		got = done_find_next(tx, g->no, at->seq, &done);
 	return got == -1 ? -1 : !got;
 }
 
@@ -108,7 +109,7 @@ add_rows(struct taking *t, const struct scanned *run)
 		if (t->rows_cnt == t->rows_cap && array_room(&t->rows,
 		    t->rows_cnt, &t->rows_cap, sizeof(*t->rows)) == -1)
 			return -1;
-		t->rows[t->rows_cnt++] = (struct claimed){
+		t->rows[t->rows_cnt++] = (struct claimed_range){
 		    .start = run->e.seq + i, .count = 1, .pos = pos,
 		    .end = pos + size };
 		pos += size;

@@ -49,7 +49,7 @@ find_entry(struct txn *tx, const struct group *g, uint64_t seq, struct entry *e)
 	for (size_t i = 0; i < 2; i++) {
 		if (due[i] == 0)
 			continue;
-		got = view_waiting(tx, g, due[i], seq, &waits);
+		got = view_find_delayed(tx, g, due[i], seq, &waits);
 		if (got == -1)
 			return -1;
 		if (got == 1 && waits.seq == seq && waits.due_ns == due[i])
@@ -69,7 +69,7 @@ forget_id(struct txn *tx, uint32_t group, uint64_t seq)
 static int
 ack(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq, uint64_t end)
 {
-	struct acked row = { .start = seq, .count = 1, .end_pos = end };
+	struct acked_range row = { .start = seq, .count = 1, .end_pos = end };
 
 	return journal_add(tx, &(struct record){ .type = J_ACK,
 		.group = group, .claim_no = no, .rows = &row, .rows_cnt = 1 });
@@ -80,8 +80,9 @@ static int
 seize(struct txn *tx, const struct cancel *a, uint64_t no,
     const struct entry *e, uint64_t tries)
 {
-	struct claimed row = { .start = e->seq, .count = 1, .pos = e->pos,
-		.end = e->end, .kh = e->kh, .due_ns = e->due_ns, .tries = tries };
+	struct claimed_range row = { .start = e->seq, .count = 1, .pos = e->pos,
+	    .end = e->end, .key_hash = e->key_hash, .due_ns = e->due_ns,
+	    .tries = tries };
 	/* A lease that has run out already needs no holder. */
 	struct record claim = { .type = J_CLAIM, .group = a->group,
 		.claim = { .flags = CLAIM_LEASE, .no = no, .deadline_ns = 1 },
@@ -126,7 +127,7 @@ cancel_one(struct txn *tx, struct cancel *a, const struct group *g,
 	struct range r;
 	int got, errnum = 0;
 
-	if ((got = claim_covers(tx, a->group, seq, &c)) == -1)
+	if ((got = claim_find_covering(tx, a->group, seq, &c)) == -1)
 		return -1;
 	if (got == 1 && (c.flags & CLAIM_LEASE) != 0) {
 		got = ack(tx, a->group, c.no, seq, c.end);
@@ -156,7 +157,7 @@ kick_one(struct txn *tx, struct cancel *a, const struct group *g, uint64_t seq)
 	struct range r;
 	int got;
 
-	if ((got = claim_covers(tx, a->group, seq, &c)) != 0 ||
+	if ((got = claim_find_covering(tx, a->group, seq, &c)) != 0 ||
 	    (got = done_find(tx, a->group, seq, &r)) != 0 ||
 	    (got = msg_find_entry(tx->disk, seq, &pushed)) != 1 ||
 	    (got = find_entry(tx, g, seq, &e)) != 1)
@@ -179,7 +180,7 @@ cancel_fn(struct txn *tx, void *arg)
 	bool any;
 
 	/* What a dead consumer had waits again. */
-	if (sweep_dead(tx, true, &any) == -1)
+	if (expire_claims(tx, true, &any) == -1)
 		return -1;
 	if ((g = group_find(tx, a->group)) == NULL)
 		return -1;
@@ -266,7 +267,7 @@ static int
 nack_one(struct txn *tx, const struct nacks *a, uint64_t seq)
 {
 	struct claim_row c;
-	int got = claim_covers(tx, a->group, seq, &c);
+	int got = claim_find_covering(tx, a->group, seq, &c);
 
 	if (got != 1)
 		return got == -1 ? -1 : ENOMSG;
@@ -288,7 +289,7 @@ nack_fn(struct txn *tx, void *arg)
 
 	if (group_find(tx, a->group) == NULL)
 		return -1;
-	if (sweep_dead(tx, true, &any) == -1)
+	if (expire_claims(tx, true, &any) == -1)
 		return -1;
 	for (size_t i = 0; i < a->cnt; i++)
 		if ((a->errnums[i] = nack_one(tx, a, a->seqs[i])) == -1)

@@ -44,9 +44,9 @@ add_extent(struct queue_claim *c, const struct queue_extent *x)
 
 	if (c->extents_cnt > 0) {
 		last = &c->extents[c->extents_cnt - 1];
-		if (x->kh == 0 && last->kh == 0 && x->attempt == 1 &&
-		    last->attempt == 1 && last->seq + last->count == x->seq &&
-		    last->end <= x->pos) {
+		if (x->key_hash == 0 && last->key_hash == 0 &&
+		    x->attempt == 1 && last->attempt == 1 &&
+		    last->seq + last->count == x->seq && last->end <= x->pos) {
 			last->count += x->count;
 			last->end = x->end;
 			return 0;
@@ -61,18 +61,18 @@ add_extent(struct queue_claim *c, const struct queue_extent *x)
 
 /* Messages with no key, delay or earlier try can share a row. */
 static bool
-is_plain(const struct claimed *row)
+is_plain(const struct claimed_range *row)
 {
-	return row->kh == 0 && row->due_ns == 0 && row->tries == 0;
+	return row->key_hash == 0 && row->due_ns == 0 && row->tries == 0;
 }
 
 static int
 add_row(struct taking *t, const struct entry *e, uint64_t tries)
 {
-	struct claimed row = { .start = e->seq, .count = e->count,
-		.pos = e->pos, .end = e->end, .kh = e->kh,
+	struct claimed_range row = { .start = e->seq, .count = e->count,
+		.pos = e->pos, .end = e->end, .key_hash = e->key_hash,
 		.due_ns = e->due_ns, .tries = tries };
-	struct claimed *last;
+	struct claimed_range *last;
 
 	/* The cursor may stay where it was, and must not be inside a row. */
 	if (!t->plan.one_by_one && t->rows_cnt > 0 && is_plain(&row) &&
@@ -95,16 +95,18 @@ add_row(struct taking *t, const struct entry *e, uint64_t tries)
 static int
 pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
 {
-	struct queue_extent x = { e->seq, e->count, e->pos, e->end, e->kh,
+	struct queue_extent x = { e->seq, e->count, e->pos, e->end, e->key_hash,
 		(uint32_t)tries + 1 };
 	bool doomed = t->plan.tries > 0 && tries >= t->plan.tries;
 
 	t->view_changed |= e->seq < t->g->cursor_seq;
-	if (view_take(tx, t->g, e) == -1 || add_row(t, e, tries) == -1 ||
-	    (e->kh != 0 && keys_mark(&tx->keys, t->g->view, e->kh) == -1))
+	if (view_take(tx, t->g, e) == -1 ||
+	    add_row(t, e, tries) == -1 || (e->key_hash != 0 &&
+	    key_cache_mark(&tx->keys, t->g->view, e->key_hash) == -1))
 		return -1;
-	if (t->plan.order == TAKE_IN_ORDER && t->plan.one_by_one &&
-	    e->kh != 0 && own_keys_add(tx, &t->own_keys, e->kh) == -1)
+	if (t->plan.order == TAKE_IN_ORDER &&
+	    t->plan.one_by_one && e->key_hash != 0 &&
+	    own_keys_add(tx, &t->own_keys, e->key_hash) == -1)
 		return -1;
 	if (doomed)
 		return buf_put(&t->doomed, &x, sizeof(x));
@@ -130,7 +132,8 @@ shorten(struct disk *disk, const struct taking *t, struct entry *e)
 	if (n == e->count && e->end - e->pos <= t->bytes_left)
 		return 0;
 	e->count = n;
-	return scan_to(disk, e->seq, e->pos, &e->count, t->bytes_left, &e->end);
+	return scan_find_run_end(disk, e->seq, e->pos, &e->count, t->bytes_left,
+	    &e->end);
 }
 
 /* No more can be taken, beginning with e. */
@@ -152,7 +155,7 @@ static int
 load_head(struct txn *tx, struct taking *t, struct head *h, uint64_t seq)
 {
 	unsigned int lane = h->lane;
-	int got = view_ready(tx, t->g, &lane, seq, &h->e);
+	int got = view_find_ready(tx, t->g, &lane, seq, &h->e);
 
 	return got == 1 ? lane == h->lane : got;
 }
@@ -167,7 +170,7 @@ load_heads(struct txn *tx, struct taking *t, uint64_t from)
 
 	t->heads_cnt = 0;
 	while (t->g->ready > 0 && lane <= LANES &&
-	    (got = view_ready(tx, t->g, &lane, from, &e)) != 0) {
+	    (got = view_find_ready(tx, t->g, &lane, from, &e)) != 0) {
 		if (got == -1)
 			return -1;
 		if (e.seq < from)
@@ -209,14 +212,15 @@ advance_head(struct txn *tx, struct taking *t, struct head *h,
 
 /* A stream goes on with what is parked behind the key's first message. */
 static int
-take_run(struct txn *tx, struct taking *t, uint64_t kh, uint64_t seq)
+take_run(struct txn *tx, struct taking *t, uint64_t key_hash, uint64_t seq)
 {
 	uint64_t tries, due;
 	struct entry e;
 	int got = 0;
 
-	while (!t->plan.one_by_one && (got = view_parked(tx, t->g, kh, seq,
-	    &e)) == 1 && due_passed(&t->now, e.due_ns) && !full(t, &e)) {
+	while (!t->plan.one_by_one &&
+	    (got = view_find_parked(tx, t->g, key_hash, seq, &e)) == 1 &&
+	    due_passed(&t->now, e.due_ns) && !full(t, &e)) {
 		if (note_get(tx, t->g, e.seq, &tries, &due) == -1 ||
 		    pick(tx, t, &e, tries) == -1)
 			return -1;
@@ -251,8 +255,8 @@ take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 		if (tried == 1 && untried_only) {
 			if (++skipped == SKIP_MAX)
 				break;
-		} else if (pick(tx, t, &e, tries) == -1 ||
-		    (e.kh != 0 && take_run(tx, t, e.kh, e.seq + 1) == -1)) {
+		} else if (pick(tx, t, &e, tries) == -1 || (e.key_hash != 0 &&
+		    take_run(tx, t, e.key_hash, e.seq + 1) == -1)) {
 			return -1;
 		} else if (tried == 1 && t->retry_end == 0) {
 			t->retry_end = e.seq + 1;
@@ -271,14 +275,14 @@ is_next_in_line(struct txn *tx, struct taking *t, const struct entry *e)
 {
 	int is_free;
 
-	if (e->kh == 0)
+	if (e->key_hash == 0)
 		return 1;
-	if (!part_has(t->how->part, t->how->parts, e->kh))
+	if (!part_has_key(t->how->part, t->how->parts, e->key_hash))
 		return 0;
-	is_free = key_is_free(tx, t->g, t->how, e->kh);
+	is_free = key_is_free(tx, t->g, t->how, e->key_hash);
 	if (is_free != 0)
 		return is_free;
-	return own_keys_let_pass(tx, &t->own_keys, e->kh);
+	return own_keys_let_pass(tx, &t->own_keys, e->key_hash);
 }
 
 /* How many blocked messages this take may enter in the view. */
@@ -356,13 +360,13 @@ take_at_cursor(struct txn *tx, struct taking *t)
 		if (got == -1 || (in_line = is_next_in_line(tx, t, &s.e)) == -1)
 			return -1;
 		if (!in_line && t->plan.order == TAKE_IN_ORDER &&
-		    (got = own_keys_has(tx, &t->own_keys, s.e.kh)) != 0)
+		    (got = own_keys_has(tx, &t->own_keys, s.e.key_hash)) != 0)
 			return got;
 		if (in_line && due_passed(&t->now, s.e.due_ns)) {
 			if (full(t, &s.e))
 				return 0;
 			if (!t->plan.one_by_one)
-				scan_extend(tx, t->g, &s, t->left,
+				scan_extend_run(tx, t->g, &s, t->left,
 				    t->bytes_left);
 			copies_add(&t->taker->copies, &s);
 			got = pick(tx, t, &s.e, s.tries);
@@ -490,7 +494,7 @@ decide_to_give_way(struct txn *tx, struct taking *t)
 	struct mono *until = &t->taker->give_way_until;
 
 	for (size_t i = 0; i < tx->deferred_cnt && !t->gave_way; i++) {
-		const struct deferred *claim = &tx->deferred[i];
+		const struct deferred_claim *claim = &tx->deferred[i];
 		int blocks = 1;
 
 		if (claim->group != t->group || mono_passed(claim->expected_by))
@@ -529,7 +533,8 @@ begin_choosing(struct txn *tx, struct taking *t)
 	if (got == 1)
 		got = journal_apply_deferred(tx);
 	/* choose_undo() will discard what is cached after this. */
-	if (got == -1 || (!t->plan.one_by_one && keys_save(&tx->keys) == -1))
+	if (got == -1 ||
+	    (!t->plan.one_by_one && key_cache_flush(&tx->keys) == -1))
 		return -1;
 	t->keys_saves = tx->keys.saves;
 	t->applied = tx->root->applied;
@@ -550,10 +555,10 @@ choose_undo(struct txn *tx, struct taking *t)
 	if (t->view_changed || tx->keys.saves != t->keys_saves ||
 	    tx->root->applied != t->applied)
 		return false;
-	keys_discard(&tx->keys);
+	key_cache_discard(&tx->keys);
 	t->g->cursor_seq = t->cursor.seq;
 	t->g->cursor_pos = t->cursor.pos;
-	t->g->quiet = 0;
+	t->g->plain_end = 0;
 	return true;
 }
 
@@ -571,9 +576,9 @@ pick_in_order(struct txn *tx, struct taking *t, const struct entry *e)
 		return -1;
 	if (pick(tx, t, e, tries) == -1)
 		return -1;
-	if (e->kh == 0 || t->plan.one_by_one)
+	if (e->key_hash == 0 || t->plan.one_by_one)
 		return 0;
-	got = view_parked(tx, t->g, e->kh, e->seq + 1, &next);
+	got = view_find_parked(tx, t->g, e->key_hash, e->seq + 1, &next);
 	if (got == 1 && due_passed(&t->now, next.due_ns))
 		return successors_add(&t->successors, &next);
 	return got == -1 ? -1 : 0;
@@ -674,8 +679,8 @@ choose_messages(struct txn *tx, struct taking *t)
 		rc = take_in_order(tx, t);
 	else
 		rc = take_by_turns(tx, t);
-	if (rc == -1 || t->c->messages == 0 || t->pace.every_ns == 0)
+	if (rc == -1 || t->c->messages == 0 || t->pace.interval_ns == 0)
 		return rc;
-	t->pace.next_ns = boot_now_ns() + t->pace.every_ns;
-	return pace_put(tx, t->group, &t->pace);
+	t->pace.next_ns = boot_now_ns() + t->pace.interval_ns;
+	return rate_limit_put(tx, t->group, &t->pace);
 }

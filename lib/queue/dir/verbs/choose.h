@@ -33,11 +33,11 @@ struct taking {
 	struct group *g;
 	struct now now;
 	uint64_t left, bytes_left;
-	struct pace pace;
+	struct rate_limit pace;
 	bool early;			/* The rate allows no message yet. */
 
 	/* Its results: */
-	struct claimed *rows;		/* of the CLAIM record */
+	struct claimed_range *rows;		/* of the CLAIM record */
 	size_t rows_cnt, rows_cap;
 	struct buf doomed;		/* struct queue_extent: no tries left */
 	bool more;			/* Another transaction may find more. */

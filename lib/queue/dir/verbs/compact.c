@@ -23,9 +23,9 @@ condemn_empty_index(struct txn *tx, void *bytes)
 		needed += (g->ready + g->parked + g->waiting) * VIEW_BYTES;
 	}
 	if (index_is_in_memory(tx->index) ||
-	    index_bytes(tx->index) < 2 * needed + GAIN_MIN)
+	    index_used_bytes(tx->index) < 2 * needed + GAIN_MIN)
 		return 0;
-	*(uint64_t *)bytes = index_bytes(tx->index);
+	*(uint64_t *)bytes = index_used_bytes(tx->index);
 	word_put(&ctl->index_bad, 1);
 	return 1;
 }
@@ -33,7 +33,7 @@ condemn_empty_index(struct txn *tx, void *bytes)
 static int
 measure_index(struct txn *tx, void *bytes)
 {
-	*(uint64_t *)bytes = index_bytes(tx->index);
+	*(uint64_t *)bytes = index_used_bytes(tx->index);
 	return 0;
 }
 

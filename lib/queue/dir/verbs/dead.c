@@ -28,7 +28,7 @@ dead_fn(struct txn *tx, void *arg)
 
 	if (group_find(tx, a->group) == NULL)
 		return -1;
-	if ((got = dead_get(tx, a->group, a->seq, &row, &v)) != 1)
+	if ((got = dead_find_next(tx, a->group, a->seq, &row, &v)) != 1)
 		return got;
 	a->pos = row.pos;
 	memset(a->d, 0, sizeof(*a->d));
@@ -81,7 +81,7 @@ replaced(struct txn *tx, uint64_t seq, uint64_t pos, bool *early)
 		*early = true;
 	if (got != 1 || m.seq != seq || m.id == NULL)
 		return got == -1 ? -1 : 0;
-	return ids_pushed_after(tx, m.id, m.id_len, seq);
+	return ids_is_reused_after(tx, m.id, m.id_len, seq);
 }
 
 #define DEAD_STEP	10000U		/* in a transaction: others wait for it */
@@ -101,7 +101,7 @@ one_of_many(struct txn *tx, struct many_dead *a, uint64_t seq)
 {
 	uint64_t found = seq;
 	struct dead_row row;
-	int got = dead_get(tx, a->group, &found, &row, NULL);
+	int got = dead_find_next(tx, a->group, &found, &row, NULL);
 
 	if (got == -1 || (got == 1 && found == seq && a->type == J_REQUEUE &&
 	    (got = 1 + replaced(tx, seq, row.pos, &a->early)) == 0))

@@ -152,7 +152,7 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	key_limit_release(&limit);
 	if (rc == -1)
 		return -1;
-	if ((ids_cnt = ids_to_reserve(tx, d->ids_cnt)) > 0 &&
+	if ((ids_cnt = ids_count_to_reserve(tx, d->ids_cnt)) > 0 &&
 	    reserve_for_ids(tx->disk, ids_cnt) == -1)
 		return -1;
 	*kept = d->kept;

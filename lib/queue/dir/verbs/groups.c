@@ -53,9 +53,9 @@ commit_beginning(struct txn *tx, struct grouping *a, struct record *r)
 		a->first = wal_visible(&tx->disk->log);
 	r->from.seq = a->first.seq;
 	r->from.pos = a->first.pos;
-	if (loss_check(tx, a->lost_gen) == -1 ||
-	    gone_keep(tx, &a->gone) == -1 || journal_add(tx, r) == -1 ||
-	    gone_record(tx, r->group, &a->gone) == -1)
+	if (txn_check_no_loss(tx, a->lost_gen) == -1 ||
+	    removed_exclude_damage(tx, &a->gone) == -1 || journal_add(tx,
+	    r) == -1 || removed_add_record(tx, r->group, &a->gone) == -1)
 		return -1;
 	return journal_commit(tx);
 }
@@ -72,8 +72,8 @@ regroup(struct queue *q, struct grouping *a, txn_fn fn)
 	wal_reader_refresh(&q->disk.log_rd);
 	wal_reader_refresh(&q->disk.data_rd);
 	if (txn_run(q->engine, find_beginning, a) != -1 &&
-	    (a->from == QUEUE_NEW ||
-	    gone_find(&q->disk, a->first.seq, a->first.pos, &a->gone) == 0))
+	    (a->from == QUEUE_NEW || removed_find_missing(&q->disk,
+	    a->first.seq, a->first.pos, &a->gone) == 0))
 		r = txn_run(q->engine, fn, a);
 	reclaim_unlock(&q->disk);
 	buf_release(&a->gone);
@@ -96,10 +96,10 @@ static int
 add_fn(struct txn *tx, void *arg)
 {
 	struct grouping *a = arg;
-	const struct group *left = group_left(tx, a->name);
+	const struct group *left = group_find_leaving(tx, a->name);
 	uint32_t no = left != NULL ? left->no : (uint32_t)tx->root->next_group;
 
-	if (group_named(tx, a->name) != NULL) {
+	if (group_find_by_name(tx, a->name) != NULL) {
 		errno = EEXIST;
 		return -1;
 	}

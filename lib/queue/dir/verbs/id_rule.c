@@ -22,7 +22,8 @@ is_dead_in_some_group(struct txn *tx, uint64_t seq)
 
 		if (tx->groups[i].dead == 0)
 			continue;
-		got = dead_get(tx, tx->groups[i].no, &next_dead, &row, NULL);
+		got = dead_find_next(tx, tx->groups[i].no, &next_dead, &row,
+		    NULL);
 		if (got == -1)
 			return -1;
 		if (got == 1 && next_dead == seq)
@@ -49,7 +50,8 @@ find_unfinished(struct txn *tx, uint64_t seq, struct unfinished *unfinished)
 			return -1;
 		if (is_done)
 			continue;
-		is_claimed = claim_covers(tx, tx->groups[i].no, seq, &claim);
+		is_claimed = claim_find_covering(tx, tx->groups[i].no, seq,
+		    &claim);
 		if (is_claimed == -1)
 			return -1;
 		if (!is_claimed)

@@ -19,11 +19,12 @@
 /* --- the consumer's own keys --------------------------------------------- */
 
 static int
-append_key(struct key_list *list, uint64_t kh)
+append_key(struct key_list *list, uint64_t key_hash)
 {
-	if (array_room(&list->hashes, list->cnt, &list->cap, sizeof(kh)) == -1)
+	if (array_room(&list->hashes, list->cnt, &list->cap,
+	    sizeof(key_hash)) == -1)
 		return -1;
-	list->hashes[list->cnt++] = kh;
+	list->hashes[list->cnt++] = key_hash;
 	return 0;
 }
 
@@ -50,16 +51,16 @@ sort_distinct_keys(struct key_list *list)
 }
 
 int
-own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t kh)
+own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 {
 	struct entry parked;
 	int got;
 
-	if (append_key(&keys->busy, kh) == -1)
+	if (append_key(&keys->busy, key_hash) == -1)
 		return -1;
 	if (keys->group->parked == 0)
 		return 0;
-	got = view_parked(tx, keys->group, kh, 0, &parked);
+	got = view_find_parked(tx, keys->group, key_hash, 0, &parked);
 	if (got == 1 && parked.seq < keys->first_blocked)
 		keys->first_blocked = parked.seq;
 	return got == -1 ? -1 : 0;
@@ -69,8 +70,8 @@ static int
 add_own_row(struct txn *tx, struct own_keys *keys, const struct claim_row *row)
 {
 	if (row->start < keys->done_below && (row->flags & CLAIM_FENCED) == 0)
-		return append_key(&keys->done, row->kh);
-	return own_keys_add(tx, keys, row->kh);
+		return append_key(&keys->done, row->key_hash);
+	return own_keys_add(tx, keys, row->key_hash);
 }
 
 /* This reads all claims of the group, so it is put off until a key blocks. */
@@ -85,7 +86,7 @@ add_earlier_claims(struct txn *tx, struct own_keys *keys)
 		return 0;
 	keys->has_earlier_claims = true;
 	while ((got = claim_next(tx, keys->group->no, seq, &row)) == 1) {
-		if (row.holder == keys->holder && row.kh != 0 &&
+		if (row.holder == keys->holder && row.key_hash != 0 &&
 		    add_own_row(tx, keys, &row) == -1)
 			return -1;
 		seq = row.start + 1;
@@ -111,31 +112,31 @@ own_keys_begin(struct txn *tx, struct own_keys *keys,
 }
 
 int
-own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t kh)
+own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 {
 	if (add_earlier_claims(tx, keys) == -1)
 		return -1;
 	for (size_t i = 0; i < keys->busy.cnt; i++)
-		if (keys->busy.hashes[i] == kh)
+		if (keys->busy.hashes[i] == key_hash)
 			return 1;
 	return 0;
 }
 
 int
-own_keys_let_pass(struct txn *tx, struct own_keys *keys, uint64_t kh)
+own_keys_let_pass(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 {
 	struct key_row row;
 	int is_busy;
 
 	if (keys->done_below == 0)
 		return 0;
-	is_busy = own_keys_has(tx, keys, kh);
+	is_busy = own_keys_has(tx, keys, key_hash);
 	if (is_busy != 0)
 		return is_busy == -1 ? -1 : 0;
-	if (keys->done.cnt == 0 || bsearch(&kh, keys->done.hashes,
-	    keys->done.cnt, sizeof(kh), compare_keys) == NULL)
+	if (keys->done.cnt == 0 || bsearch(&key_hash, keys->done.hashes,
+	    keys->done.cnt, sizeof(key_hash), compare_keys) == NULL)
 		return 0;
-	if (key_get(tx, keys->group, kh, &row) == -1)
+	if (view_get_key_row(tx, keys->group, key_hash, &row) == -1)
 		return -1;
 	return row.parked == 0 && row.leader == 0;
 }
@@ -168,10 +169,11 @@ successors_add_after_done(struct txn *tx, struct successors *list,
     struct own_keys *keys, const struct now *now)
 {
 	for (size_t i = 0; i < keys->done.cnt; i++) {
-		uint64_t kh = keys->done.hashes[i];
+		uint64_t key_hash = keys->done.hashes[i];
 		struct entry next;
-		int is_parked = view_parked(tx, keys->group, kh, 0, &next);
-		int is_busy = own_keys_has(tx, keys, kh);
+		int is_parked = view_find_parked(tx, keys->group, key_hash, 0,
+		    &next);
+		int is_busy = own_keys_has(tx, keys, key_hash);
 
 		if (is_parked == -1 || is_busy == -1)
 			return -1;
@@ -256,14 +258,14 @@ static int
 record_tries(struct txn *tx, const struct group *group,
     const struct claim_row *row, uint64_t tries)
 {
-	struct claimed again = { .start = row->start, .count = 1,
-	    .pos = row->pos, .end = row->end, .kh = row->kh,
+	struct claimed_range again = { .start = row->start, .count = 1,
+	    .pos = row->pos, .end = row->end, .key_hash = row->key_hash,
 	    .due_ns = due_now(tx->disk).wall, .tries = tries };
 	struct record claim = { .type = J_CLAIM, .group = group->no,
 	    .claim = { .no = row->no, .holder = row->holder },
 	    .rows = &again, .rows_cnt = 1 };
 	struct entry parked;
-	int got = view_parked(tx, group, row->kh, 0, &parked);
+	int got = view_find_parked(tx, group, row->key_hash, 0, &parked);
 
 	if (got == -1)
 		return -1;
@@ -280,19 +282,19 @@ static int
 obey_pause_and_rate(struct txn *tx, uint32_t group, int64_t *wait_ns)
 {
 	int64_t now_ns = boot_now_ns();
-	struct pace pace;
+	struct rate_limit pace;
 
 	*wait_ns = 0;
-	if (pace_get(tx, group, &pace) == -1)
+	if (rate_limit_get(tx, group, &pace) == -1)
 		return -1;
 	if (attr_cached(tx->disk, ATTR_PAUSED) != 0)
 		*wait_ns = PAUSE_POLL_NS;
 	else if (pace.next_ns > now_ns)
 		*wait_ns = pace.next_ns - now_ns;
-	if (*wait_ns > 0 || pace.every_ns == 0)
+	if (*wait_ns > 0 || pace.interval_ns == 0)
 		return 0;
-	pace.next_ns = now_ns + pace.every_ns;
-	return pace_put(tx, group, &pace);
+	pace.next_ns = now_ns + pace.interval_ns;
+	return rate_limit_put(tx, group, &pace);
 }
 
 static int

@@ -30,11 +30,12 @@ struct own_keys {
 /* Call this at the start of each transaction's choice. */
 int	own_keys_begin(struct txn *tx, struct own_keys *keys,
 	    const struct group *group, uint64_t holder, uint64_t done_below);
-int	own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t kh);
+int	own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t key_hash);
 /* Returns 1 if the key is busy, 0, or -1. */
-int	own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t kh);
+int	own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t key_hash);
 /* Returns 1 if only messages that are done hold the key up, 0, or -1. */
-int	own_keys_let_pass(struct txn *tx, struct own_keys *keys, uint64_t kh);
+int	own_keys_let_pass(struct txn *tx, struct own_keys *keys,
+	    uint64_t key_hash);
 void	own_keys_release(struct own_keys *keys);
 
 /*

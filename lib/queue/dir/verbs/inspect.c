@@ -64,7 +64,7 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 		*depth = d.depth;
 		return 0;
 	}
-	if (engine_fresh(q->engine) == -1 || catch_up(q) == -1)
+	if (engine_refresh_page(q->engine) == -1 || catch_up(q) == -1)
 		return -1;
 	finished = word_get(&q->disk.page.ctl->now.finished);
 	seq = wal_visible(&q->disk.log).seq;
@@ -83,7 +83,7 @@ static int
 name_fn(struct txn *tx, void *arg)
 {
 	struct group_name *n = arg;
-	const struct group *g = group_named(tx, n->name);
+	const struct group *g = group_find_by_name(tx, n->name);
 
 	if (g == NULL) {
 		errno = ESRCH;
@@ -131,11 +131,11 @@ find_silence(struct txn *tx, const struct group *g, struct state *s)
 		return -1;
 	if (got == 1)
 		s->same_end = c.start;
-	if ((got = done_next(tx, g->no, s->seq, &r)) == -1)
+	if ((got = done_find_next(tx, g->no, s->seq, &r)) == -1)
 		return -1;
 	if (got == 1 && r.start < s->same_end)
 		s->same_end = r.start;
-	row_key(&k, T_NOTE, g->no, s->seq);
+	row_make_key(&k, T_NOTE, g->no, s->seq);
 	if (g->notes > 0 &&
 	    (got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) == -1)
 		return -1;
@@ -169,19 +169,19 @@ state_fn(struct txn *tx, void *arg)
 	s->tries = 0;
 	s->same_end = 0;
 	if (s->m != NULL && s->m->id != NULL) {
-		got = ids_pushed_after(tx, s->m->id, s->m->id_len, s->seq);
+		got = ids_is_reused_after(tx, s->m->id, s->m->id_len, s->seq);
 		if (got == -1)
 			return -1;
 		s->id_passed_on = got == 1;
 	}
-	if ((got = claim_covers(tx, s->group, s->seq, &c)) == -1)
+	if ((got = claim_find_covering(tx, s->group, s->seq, &c)) == -1)
 		return -1;
 	if (got == 1 && (c.flags & CLAIM_ACKED) == 0) {
 		s->tries = (uint32_t)c.tries;
 		s->state = QUEUE_IN_FLIGHT;
 		return 0;
 	}
-	got = g->dead == 0 ? 0 : dead_get(tx, s->group, &seq, &d, NULL);
+	got = g->dead == 0 ? 0 : dead_find_next(tx, s->group, &seq, &d, NULL);
 	if (got == -1)
 		return -1;
 	if (got == 1 && seq == s->seq) {
@@ -244,7 +244,7 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 		return -1;
 	/* What dead consumers had is not in flight. */
 	if (*pos == 0 && limit > 0 &&
-	    txn_run(q->engine, sweep_dead_fn, &any) == -1)
+	    txn_run(q->engine, expire_all_claims, &any) == -1)
 		return -1;
 	for (;;) {
 		if (*pos >= limit)
@@ -283,8 +283,8 @@ dir_find(struct queue *q, uint32_t group, uint64_t seq,
 	uint64_t found, pos;
 	bool any;
 
-	if (engine_fresh(q->engine) == -1 ||
-	    txn_run(q->engine, sweep_dead_fn, &any) == -1)
+	if (engine_refresh_page(q->engine) == -1 ||
+	    txn_run(q->engine, expire_all_claims, &any) == -1)
 		return -1;
 	if (msg_find_log_end(&q->disk, &pos, &q->browser.seen) == -1 ||
 	    msg_find(&q->disk, seq, &found, &pos) == -1)
@@ -321,7 +321,7 @@ expect_fn(struct txn *tx, void *arg)
 		if ((got = done_find(tx, a->group, s.seq, &r)) != 1)
 			return got;
 		s.seq = r.end;
-		if ((got = dead_get(tx, a->group, &dead, &d, NULL)) == -1)
+		if ((got = dead_find_next(tx, a->group, &dead, &d, NULL)) == -1)
 			return -1;
 		if (got == 1 && dead < s.seq)
 			s.seq = dead;
@@ -356,7 +356,7 @@ hold_fn(struct txn *tx, void *arg)
 	struct holding *a = arg;
 	struct queue_hold *h = a->h;
 	struct claim_row c;
-	int got = claim_covers(tx, a->group, a->seq, &c);
+	int got = claim_find_covering(tx, a->group, a->seq, &c);
 	char name[24];
 
 	if (got != 1)

@@ -38,7 +38,7 @@ count_in_queue(struct txn *tx, const struct queue_message *m, uint64_t *cnt)
 		struct key_row row;
 		uint64_t in_group;
 
-		if (key_get(tx, &tx->groups[i], hash, &row) == -1)
+		if (view_get_key_row(tx, &tx->groups[i], hash, &row) == -1)
 			return -1;
 		in_group = row.claimed + row.parked;
 		if (row.leader != 0)

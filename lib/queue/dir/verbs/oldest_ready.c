@@ -71,7 +71,7 @@ search_waiting(struct search *search)
 	struct entry e = { .due_ns = 0 };
 	int got;
 
-	while ((got = view_waiting(search->tx, search->g, e.due_ns, e.seq,
+	while ((got = view_find_delayed(search->tx, search->g, e.due_ns, e.seq,
 	    &e)) == 1) {
 		if (!due_passed(&search->now, e.due_ns) ||
 		    (search->since_ns != 0 &&
@@ -93,7 +93,8 @@ search_lanes(struct search *search)
 	int got;
 
 	search->due_cnt = 0;
-	while ((got = view_ready(search->tx, search->g, &lane, seq, &e)) == 1) {
+	while ((got = view_find_ready(search->tx, search->g, &lane, seq,
+	    &e)) == 1) {
 		got = consider_entry(search, &e);
 		if (got == -1)
 			return -1;
@@ -109,7 +110,7 @@ search_lanes(struct search *search)
 static int
 search_parked(struct search *search)
 {
-	struct entry e = { .kh = 0 };
+	struct entry e = { .key_hash = 0 };
 	int got = 0;
 
 	search->due_cnt = 0;
@@ -139,7 +140,7 @@ skip_unavailable(struct search *search, uint64_t seq, struct wal_mark *at)
 		*at = (struct wal_mark){ done.end_pos, done.end };
 	if (got != 0)
 		return got;
-	got = claim_covers(search->tx, search->g->no, seq, &claim);
+	got = claim_find_covering(search->tx, search->g->no, seq, &claim);
 	if (got == 1)
 		*at = (struct wal_mark){ claim.end, claim.start + claim.count };
 	return got;
@@ -161,7 +162,7 @@ search_log(struct search *search)
 		got = skip_unavailable(search, s.e.seq, &at);
 		if (got != 0)
 			search->steps++;
-		else if (scan_note(search->tx, search->g, &s) == -1)
+		else if (scan_apply_note(search->tx, search->g, &s) == -1)
 			return -1;
 		else
 			got = consider_entry(search, &s.e);

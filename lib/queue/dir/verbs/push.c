@@ -219,7 +219,7 @@ loss_close(struct queue *q)
 	if (txn_run(q->engine, noted_fn, &noted) == -1)
 		return -1;
 	if (wal_commit_all(&q->disk.journal) == -1)
-		return engine_again(q->engine) ? 0 : -1;
+		return engine_reopen_for_retry(q->engine) ? 0 : -1;
 	q->disk.page.loss_noted = noted;
 	return 0;
 }
@@ -230,7 +230,7 @@ append_begin(struct queue *q)
 	for (;;) {
 		/* The page may be removed before we have its lock. */
 		while (disk_lock(&q->disk, LOCK_APPEND) == -1)
-			if (!engine_again(q->engine))
+			if (!engine_reopen_for_retry(q->engine))
 				return -1;
 		if (!loss_open(&q->disk))
 			return 0;
@@ -384,7 +384,7 @@ static int
 enter_ids(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return ids_all(tx);
+	return ids_enter_all(tx);
 }
 
 /* This only spares the next process some work, so it may fail. */
@@ -431,7 +431,7 @@ dir_push(struct queue *q, struct queue_batch *b, int flags,
 		return 0;
 	if (b->len == 0)	/* the end of an atomic push, with nothing */
 		b->len = WAL_BATCH_SIZE;
-	if (engine_fresh(q->engine) == -1)
+	if (engine_refresh_page(q->engine) == -1)
 		return -1;
 	if (is_cluttered(&q->disk))
 		(void)clear_out(q);
@@ -507,7 +507,7 @@ dir_push_finish(struct queue *q)
 		return 0;		/* it may only look */
 	while (append_ended(&q->disk) == -1 ||
 	    wal_commit_all(&q->disk.log) == -1)
-		if (!engine_again(q->engine))
+		if (!engine_reopen_for_retry(q->engine))
 			return -1;
 	return 0;
 }

@@ -37,7 +37,8 @@ is_waited_for(struct txn *tx, uint64_t seq)
 
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
 		if ((got = done_find(tx, tx->groups[i].no, seq, &r)) == 0 &&
-		    (got = claim_covers(tx, tx->groups[i].no, seq, &c)) == 0)
+		    (got = claim_find_covering(tx, tx->groups[i].no, seq,
+		    &c)) == 0)
 			return 1;
 		if (got == -1)
 			return -1;
@@ -60,10 +61,10 @@ lost_fn(struct txn *tx, void *arg)
 	char text[64];
 	int got;
 
-	if (loss_check(tx, s->lost_gen) == -1)
+	if (txn_check_no_loss(tx, s->lost_gen) == -1)
 		return -1;
 	while (at < s->end) {
-		if ((got = done_removable(tx, at, s->end, &up_to)) == -1)
+		if ((got = done_is_removable(tx, at, s->end, &up_to)) == -1)
 			return -1;
 		for (; got == 0 && at < up_to; at++) {
 			(void)snprintf(text, sizeof(text), "message %" PRIu64
@@ -91,7 +92,7 @@ mark_lost(struct queue *q, struct salvage *s)
 
 	/* With the lock, no loss is half published. */
 	while (disk_lock(&q->disk, LOCK_APPEND) == -1)
-		if (!engine_again(q->engine))
+		if (!engine_reopen_for_retry(q->engine))
 			return -1;
 	s->lost_gen = wal_losses(&q->disk.log);
 	disk_unlock(&q->disk, LOCK_APPEND);
@@ -186,7 +187,7 @@ dir_salvage(struct queue *q, queue_report report, void *arg)
 
 	if (mark_lost(q, &s) == -1 ||
 	    (lost = has_lost(q->disk.files.log_fd)) == -1 ||
-	    (lost == 1 && reclaim_lost(q->engine) == -1))
+	    (lost == 1 && reclaim_bad_blocks(q->engine) == -1))
 		return -1;
 	if ((lost = has_lost(q->disk.files.journal_fd)) == 0)
 		lost = has_lost(q->disk.files.state_fd);

@@ -22,20 +22,21 @@
 /* --- records ------------------------------------------------------------- */
 
 struct acks {			/* rows of an ACK record being gathered */
-	struct acked *rows;
+	struct acked_range *rows;
 	size_t cnt, cap;
 };
 
 static int
 acks_add(struct acks *a, uint64_t start, uint64_t end, uint64_t end_pos)
 {
-	const struct acked *last = a->cnt > 0 ? &a->rows[a->cnt - 1] : NULL;
+	const struct acked_range *last = a->cnt > 0 ? &a->rows[a->cnt - 1] :
+	    NULL;
 
 	if (last != NULL && last->start + last->count == start)
 		start = a->rows[--a->cnt].start;	/* join the two */
 	else if (array_room(&a->rows, a->cnt, &a->cap, sizeof(*a->rows)) == -1)
 		return -1;
-	a->rows[a->cnt++] = (struct acked){ start, end - start, end_pos };
+	a->rows[a->cnt++] = (struct acked_range){ start, end - start, end_pos };
 	return 0;
 }
 
@@ -59,9 +60,9 @@ dead_record(struct txn *tx, uint32_t group, const struct claim_row *c,
 	/* A lease is a try, too, when its holder gives up. */
 	bool tried = claim_has_command(c) || (c->flags & CLAIM_LEASE) != 0;
 	uint64_t tries = c->tries + tried;
-	struct dead_row row = { .pos = c->pos, .end = c->end, .kh = c->kh,
-		.tries = tries, .died_ns = (uint64_t)wall_now_ns(),
-		.status = (uint64_t)(int64_t)f->status };
+	struct dead_row row = { .pos = c->pos, .end = c->end, .key_hash =
+	    c->key_hash, .tries = tries, .died_ns = (uint64_t)wall_now_ns(),
+	    .status = (uint64_t)(int64_t)f->status };
 	size_t len = f->output_len, why_len = strnlen(why, REASON_MAX);
 	char text[REASON_MAX + 1 + QUEUE_OUTPUT_MAX];
 
@@ -82,7 +83,7 @@ int
 settle_row(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq,
     struct claim_row *c)
 {
-	int got = claim_covers(tx, group, seq, c);
+	int got = claim_find_covering(tx, group, seq, c);
 
 	if (got != 1)
 		return got;
@@ -211,9 +212,8 @@ settle_fn(struct txn *tx, void *arg)
 
 		done = done_of(c, i, s->end);
 		pos = x->end;
-		if (done > 0 && done < x->count &&
-		    scan_to(tx->disk, x->seq, x->pos, &done, UINT64_MAX,
-		    &pos) == -1)
+		if (done > 0 && done < x->count && scan_find_run_end(tx->disk,
+		    x->seq, x->pos, &done, UINT64_MAX, &pos) == -1)
 			goto out;
 		if (settle_extent(tx, s, &a, x, done, pos) == -1)
 			goto out;
@@ -298,7 +298,7 @@ int
 settle_fate(struct txn *tx, uint32_t group, const struct claim_row *row,
     const struct queue_fate *f)
 {
-	struct acked all = { row->start, row->count, row->end };
+	struct acked_range all = { row->start, row->count, row->end };
 
 	switch (f->kind) {
 	case QUEUE_ACK:
@@ -460,5 +460,5 @@ dir_sync(struct queue *q)
 		return -1;
 	/* As there: whoever makes the page anew syncs the journal. */
 	return wal_commit_all(&q->disk.journal) == 0 ||
-	    engine_again(q->engine) ? 0 : -1;
+	    engine_reopen_for_retry(q->engine) ? 0 : -1;
 }

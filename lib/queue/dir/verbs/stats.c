@@ -98,7 +98,7 @@ add_retries_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 	int got;
 
 	for (int i = 0; i < AHEAD_MAX; i++, seq++) {
-		row_key(&k, T_NOTE, g->no, seq);
+		row_make_key(&k, T_NOTE, g->no, seq);
 		if ((got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) != 1)
 			return got;
 		seq = ikey_get64(&k, GROUP_PREFIX);
@@ -106,7 +106,7 @@ add_retries_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 			return -1;
 		if (due_passed(&now, due))
 			continue;
-		if ((got = claim_covers(tx, g->no, seq, &claim)) == -1)
+		if ((got = claim_find_covering(tx, g->no, seq, &claim)) == -1)
 			return -1;
 		*cnt += got == 0;
 	}
@@ -124,8 +124,8 @@ delayed_below(struct txn *tx, const struct group *g, uint64_t *cnt)
 	int got = 0;
 
 	*cnt = g->waiting;
-	while (*cnt > 0 && (got = view_waiting(tx, g, due, seq, &e)) == 1 &&
-	    e.due_ns <= now.steady) {
+	while (*cnt > 0 && (got = view_find_delayed(tx, g, due, seq,
+	    &e)) == 1 && e.due_ns <= now.steady) {
 		due = e.due_ns;
 		seq = e.seq + 1;
 		*cnt -= due_passed(&now, due);
@@ -177,7 +177,7 @@ measure_live_bytes(struct txn *tx, uint64_t *bytes)
 		if (g->finished >= end.seq)
 			continue;
 		if (done_find(tx, g->no, 0, &first) == -1 ||
-		    done_last(tx, g->no, &last) == -1)
+		    done_find_last(tx, g->no, &last) == -1)
 			return -1;
 		skipped = (last.end - g->finished) * MSG_HEAD_SIZE;
 		least = MAX(least, end.pos - last.end_pos + skipped);
@@ -195,7 +195,7 @@ stats_fn(struct txn *tx, void *arg)
 	const struct root *r = tx->root;
 	bool any;
 
-	if (sweep_dead(tx, true, &any) == -1)
+	if (expire_claims(tx, true, &any) == -1)
 		return -1;
 	free(st->groups);
 	st->groups_cnt = 0;
@@ -259,7 +259,7 @@ gather_stats(struct queue *q, struct queue_stats *st)
 	struct disk *disk = &q->disk;
 	struct rates rates;
 
-	if (engine_fresh(q->engine) == -1 ||
+	if (engine_refresh_page(q->engine) == -1 ||
 	    txn_run(q->engine, stats_fn, st) == -1)
 		return -1;
 	st->pushed = wal_visible(&disk->log).seq;

@@ -28,9 +28,9 @@ static int
 dead_record(struct txn *tx, struct taking *t, const struct queue_extent *x)
 {
 	static const char why[] = "tries";
-	struct dead_row row = { .pos = x->pos, .end = x->end, .kh = x->kh,
-		.tries = x->attempt - 1, .died_ns = (uint64_t)wall_now_ns(),
-		.status = (uint64_t)(int64_t)-SIGKILL };
+	struct dead_row row = { .pos = x->pos, .end = x->end,
+	    .key_hash = x->key_hash, .tries = x->attempt - 1, .died_ns =
+	    (uint64_t)wall_now_ns(), .status = (uint64_t)(int64_t)-SIGKILL };
 
 	return journal_add(tx, &(struct record){ .type = J_DEAD,
 		.group = t->group, .dead = { x->seq, row },
@@ -89,11 +89,11 @@ doubt(struct txn *tx, struct taking *t)
 	    g->ready + g->parked + g->waiting == 0))
 		return 0;
 	if ((got = claim_next(tx, g->no, 0, &c)) != 0 ||
-	    (got = view_ready(tx, g, &lane, 0, &e)) != 0 ||
-	    (got = view_waiting(tx, g, 0, 0, &e)) != 0)
+	    (got = view_find_ready(tx, g, &lane, 0, &e)) != 0 ||
+	    (got = view_find_delayed(tx, g, 0, 0, &e)) != 0)
 		return got == -1 ? -1 : 0;
 	t->taker->doubted = true;
-	index_broken(tx->index);
+	index_mark_broken(tx->index);
 	return -1;
 }
 
@@ -162,7 +162,8 @@ find_next_time(struct txn *tx, struct taking *t)
 	}
 	if (t->looked_ahead && ahead->stop == AHEAD_AT_LIMIT)
 		return wait_for_others(tx, t);
-	if (t->g->waiting > 0 && (got = view_waiting(tx, t->g, 0, 0, &e)) == -1)
+	if (t->g->waiting > 0 &&
+	    (got = view_find_delayed(tx, t->g, 0, 0, &e)) == -1)
 		return -1;
 	if (got == 1 && (due_ns == 0 || e.due_ns < due_ns))
 		due_ns = e.due_ns;
@@ -200,7 +201,7 @@ choose_for_claim(struct txn *tx, struct taking *t)
 static void
 allow_index_to_lag(struct txn *tx, const struct taking *t)
 {
-	if (t->plan.may_suspend && t->left == 0 && t->pace.every_ns == 0 &&
+	if (t->plan.may_suspend && t->left == 0 && t->pace.interval_ns == 0 &&
 	    tx->deferred_cnt == 0)
 		tx->suspend_after = t->taker->tuning.alone_min;
 }
@@ -237,7 +238,7 @@ take_fn(struct txn *tx, void *arg)
 	t->now = due_now(tx->disk);
 	t->left = t->how->max_messages;
 	t->bytes_left = t->how->max_bytes;
-	if (sweep_dead(tx, t->first, &any) == -1)
+	if (expire_claims(tx, t->first, &any) == -1)
 		return -1;
 	t->first = false;
 	if (settlements_stage(tx, t->settlements) == -1)
@@ -250,12 +251,12 @@ take_fn(struct txn *tx, void *arg)
 			return -1;
 		return journal_commit(tx);
 	}
-	if (pace_get(tx, t->group, &t->pace) == -1)
+	if (rate_limit_get(tx, t->group, &t->pace) == -1)
 		return -1;
 	t->early = t->pace.next_ns > boot_now_ns();
-	if (t->pace.every_ns > 0)
+	if (t->pace.interval_ns > 0)
 		t->left = 1;
-	if (view_ripen(tx, t->g, &t->now, SCAN_STEP, &t->more) == -1)
+	if (view_promote_due(tx, t->g, &t->now, SCAN_STEP, &t->more) == -1)
 		return -1;
 	if (!t->more && choose_for_claim(tx, t) == -1)
 		return -1;
@@ -276,7 +277,7 @@ take_fn(struct txn *tx, void *arg)
 	if (t->more)
 		return 2;
 	/* What a holder had that has just died? */
-	if (sweep_dead(tx, true, &any) == -1)
+	if (expire_claims(tx, true, &any) == -1)
 		return -1;
 	if (any)
 		return 2;

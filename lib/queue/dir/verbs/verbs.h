@@ -38,7 +38,7 @@ struct taker {				/* take.c */
 	struct copies copies;
 	struct idle idle;
 	/* Each take reuses this memory, which would cost it page faults. */
-	struct claimed *rows;
+	struct claimed_range *rows;
 	size_t rows_cap;
 	struct tuning tuning;
 	uint64_t enter_until;		/* The view gets all below this seq. */

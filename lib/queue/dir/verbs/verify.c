@@ -61,7 +61,7 @@ missing_fn(struct txn *tx, void *arg)
 
 	m->lost = 0;
 	while (at < m->end) {
-		if ((got = done_removable(tx, at, m->end, &up_to)) == -1)
+		if ((got = done_is_removable(tx, at, m->end, &up_to)) == -1)
 			return -1;
 		if (got == 0)
 			m->lost += up_to - at;
@@ -177,7 +177,7 @@ verify_journal(struct disk *disk, struct verifying *v)
 		return -1;
 	for (pos = start; pos < tail; bad = got == 0 && at >= start) {
 		at = pos;
-		got = journal_next(disk, &pos, tail, &body, &b);
+		got = journal_read_batch(disk, &pos, tail, &body, &b);
 		if (got == -1 || (got == 0 && !bad &&
 		    journal_start(disk, tail, &start) == -1))
 			return -1;
@@ -199,7 +199,7 @@ verify_checkpoints(struct disk *disk, struct verifying *v)
 	if (wal_list(disk->files.state_fd, &points, &cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt && r == 0; i++) {
-		if (checkpoint_whole(disk, points[i]) == 0 || errno == ENOENT)
+		if (checkpoint_verify(disk, points[i]) == 0 || errno == ENOENT)
 			continue;
 		if (errno == EBADMSG)
 			found(v, "state: checkpoint %016" PRIx64
@@ -232,7 +232,7 @@ static int
 summarise(struct txn *tx, struct verifying *v)
 {
 	v->sum = v->entries = 0;
-	if (index_dump(tx->index, add_entry, v) == -1)
+	if (index_dump_state(tx->index, add_entry, v) == -1)
 		return -1;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
 		const struct group *g = &tx->groups[i];
@@ -255,7 +255,7 @@ check_cursor(struct txn *tx, const struct group *g, struct verifying *v)
 	struct range r;
 	int got;
 
-	while ((got = done_next(tx, g->no, seq, &r)) == 1 &&
+	while ((got = done_find_next(tx, g->no, seq, &r)) == 1 &&
 	    r.start < g->cursor_seq) {
 		sum += (r.end < g->cursor_seq ? r.end : g->cursor_seq) -
 		    r.start;
@@ -282,9 +282,9 @@ replay_apart(struct disk *disk, struct verifying *v)
 
 	if (txn_init(&apart, disk, NULL) == -1)
 		return -1;
-	r = rebuild_into(&apart, REPLAY_GEN);
+	r = rebuild_index_file(&apart, REPLAY_GEN);
 	if (r == -1 && index_lacks_room(apart.index))
-		r = rebuild_into(&apart, INDEX_IN_MEMORY);
+		r = rebuild_index_file(&apart, INDEX_IN_MEMORY);
 	if (r == 0)
 		r = txn_begin(&apart);
 	if (r == 0)
@@ -310,7 +310,7 @@ index_fn(struct txn *tx, void *arg)
 	for (size_t i = 0; i < tx->groups_cnt; i++)
 		if (check_cursor(tx, &tx->groups[i], v) == -1)
 			return -1;
-	while ((got = sweep_next_unknown(tx, &id)) == 1)
+	while ((got = find_uncheckable_holder(tx, &id)) == 1)
 		found(v, "holders: %016" PRIx64 " has messages but no FIFO: "
 		    "nobody can tell whether it lives; qctl nack --force "
 		    "frees them", id++);
@@ -351,7 +351,7 @@ dir_repair(struct queue *q)
 		word_put(&q->disk.page.ctl->index_bad, 1);
 		r = engine_catch_up(q->engine) == -1 ? -1 :
 		    checkpoint_make(q->engine);
-	} while (r == -1 && engine_again(q->engine));
+	} while (r == -1 && engine_reopen_for_retry(q->engine));
 	if (r == -1)
 		return -1;
 	page_wake_waiters(&q->disk.page);

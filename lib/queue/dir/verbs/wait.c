@@ -45,7 +45,7 @@ dir_arm(struct queue *q)
 	struct page *page = &q->disk.page;
 	char events[4096];
 
-	if (engine_fresh(q->engine) == -1)
+	if (engine_refresh_page(q->engine) == -1)
 		return -1;
 	page_watch_bell(page);
 	while (page->inotify_fd != -1 &&
@@ -67,7 +67,7 @@ list_fn(struct txn *tx, void *arg)
 {
 	struct listing *l = arg;
 
-	l->cnt = sweep_holders(tx, l->ids, PROBES_MAX);
+	l->cnt = list_other_holders(tx, l->ids, PROBES_MAX);
 	return l->cnt == -1 ? -1 : 0;
 }
 
@@ -87,8 +87,8 @@ probe(struct queue *q, struct pollfd *fds, size_t *cnt)
 	for (int i = 0; i < l.cnt; i++) {
 		/* When one cannot be asked, who takes next will say so. */
 		if (holder_alive(&q->disk, l.ids[i], &fd) == 0)
-			return txn_run(q->engine, sweep_dead_fn, &any) == -1 ?
-			    -1 : 1;
+			return txn_run(q->engine, expire_all_claims,
+			    &any) == -1 ? -1 : 1;
 		if (fd != -1)
 			fds[(*cnt)++] = (struct pollfd){ .fd = fd };
 	}
@@ -177,7 +177,8 @@ wait_for(struct queue *q, struct pollfd *fds, size_t cnt,
 			/* What killed producers left behind. */
 			(void)wal_commit_orphans(&q->disk.log);
 			if (q->producer.waiting_id != 0)
-				reclaim_waiting(q->engine, &q->producer.seen);
+				reclaim_while_waiting(q->engine,
+				    &q->producer.seen);
 			return 0;
 		}
 	}
