@@ -7,7 +7,7 @@
 #ifndef TESTS_QUEUE_SHORTCUTS_H
 #define TESTS_QUEUE_SHORTCUTS_H
 
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/txn/inside.h"
 #include "lib/queue/dir/verbs/verbs.h"
 #include "queue_compare.h"

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/index/message_state.h"
 
 #define AT(type, member, offset) \
 	_Static_assert(offsetof(struct type, member) == (offset), #member)

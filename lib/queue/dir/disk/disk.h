@@ -10,7 +10,7 @@
 #include "control_page.h"
 #include "files.h"
 
-#define RESERVE_FILE		".room"	/* in state/; see txn/reserve.c */
+#define RESERVE_FILE		".room"	/* in state/; see txn/reserve_space.c */
 #define JOURNAL_SEGMENT		(UINT64_C(1) << 20)
 #define JOURNAL_SPARE		(UINT64_C(1) << 20)
 

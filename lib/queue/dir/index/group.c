@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "rows.h"
+#include "message_state.h"
 #include "waiting.h"
 
 #define GROUP_WORDS	11U

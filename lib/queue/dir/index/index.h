@@ -37,9 +37,9 @@
 /* group -> next take (CLOCK_BOOTTIME) */
 #define T_RATE_LIMIT		'q'
 /* Released programs may ignore these, so their readers check them. */
-#define T_DEFERRED	'f'	/* See journal/defer.c. */
+#define T_DEFERRED	'f'	/* See journal/deferred_claims.c. */
 #define T_AHEAD		's'	/* See lookahead/ahead.h. */
-#define T_COPIED	'c'	/* segment -> messages; see txn/segments.c. */
+#define T_COPIED	'c'	/* segment -> messages; see txn/free_segments.c. */
 
 #define LANES		256U	/* lane 1 + kh % LANES; without a key, lane 0 */
 

@@ -5,7 +5,7 @@
  * at once.
  */
 
-#include "attr.h"
+#include "attributes.h"
 
 static void
 pace_key(struct ikey *k, uint32_t group)

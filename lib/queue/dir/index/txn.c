@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "attr.h"
-#include "recent.h"
+#include "attributes.h"
+#include "recent_ids.h"
 
 int
 txn_init(struct txn *tx, struct disk *disk, struct journal *journal)

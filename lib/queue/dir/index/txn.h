@@ -8,7 +8,7 @@
 #define LIB_QUEUE_DIR_INDEX_TXN_H
 
 #include "index.h"
-#include "keys.h"
+#include "key_cache.h"
 
 struct group {
 	uint32_t no;
@@ -33,7 +33,7 @@ struct deferred_claim {		/* A claim that only the journal has. */
 	struct mono expected_by;	/* Only a fast stream sets this. */
 };
 
-/* A load of ids has this many transactions at most; see load.h. */
+/* A load of ids has this many transactions at most; see id_bulk_load.h. */
 #define LOAD_STEPS	64U
 #define LOAD_STEP_IDS	4096U	/* Their pages take up to 16 MiB of memory. */
 
@@ -48,11 +48,11 @@ struct txn {
 	size_t groups_cnt;
 	size_t leaving_cnt;		/* after those: see group_leave() */
 	struct key_cache keys;
-	/* see journal/defer.c */
+	/* see journal/deferred_claims.c */
 	struct deferred_claim deferred[DEFERRED_MAX];
 	size_t deferred_cnt;
 	uint64_t deferred_end;		/* root->applied when they were read */
-	/* of ids.c; NULL until it is needed */
+	/* of dedup_ids.c; NULL until it is needed */
 	struct recent_ids *recent;
 	size_t load_step;		/* LOAD_STEP_IDS, except in tests */
 	uint64_t reopen_cnt;		/* calls of txn_drop_caches() */

@@ -9,7 +9,7 @@
 
 #include "waiting.h"
 
-#include "rows.h"
+#include "message_state.h"
 
 #define VIEW_PREFIX	5U	/* table, view */
 #define TRASH_STEP	200	/* entries deleted a transaction */

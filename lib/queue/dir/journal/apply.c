@@ -3,7 +3,7 @@
  *
  * The same code runs when a record is written and when it is met again by
  * recovery.  So it decides by nothing but the record, the index, and the ids in
- * the log (ids.c), and does not mind when what the record speaks of is not
+ * the log (dedup_ids.c), and does not mind when what the record speaks of is not
  * there (a damaged batch was lost) or lies above the cursor (the cursor was
  * moved back: it will find the state entry).
  */
@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "journal.h"
-#include "lib/queue/dir/index/attr.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/attributes.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/index/waiting.h"
 
 /* Finished messages may be needed again: tell a running reclaim. */

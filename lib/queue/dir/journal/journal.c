@@ -131,7 +131,7 @@ commit(struct txn *tx, bool viewed)
 
 	if (!journal_has_pending(tx))
 		return 0;
-	/* Only a J_ACK may be applied twice, as defer.c requires. */
+	/* Only a J_ACK may be applied twice, as deferred_claims.c requires. */
 	if (tx->journal->acks_cnt < tx->journal->batch_cnt &&
 	    journal_apply_deferred(tx) == -1)
 		return -1;

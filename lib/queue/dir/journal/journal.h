@@ -57,7 +57,7 @@ int	journal_read_deferred(struct txn *tx,
 /* Enter all deferred claims into the index. */
 int	journal_apply_deferred(struct txn *tx);
 
-/* defer.c.  Call these two first and last in a transaction. */
+/* deferred_claims.c.  Call these two first and last in a transaction. */
 int	defer_load(struct txn *tx);
 int	defer_save(struct txn *tx);
 /* May this J_CLAIM, the batch's last record, be deferred? */

@@ -14,7 +14,7 @@
 #define LIB_QUEUE_DIR_JOURNAL_RECORD_H
 
 #include "lib/base/buf.h"
-#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/index/message_state.h"
 
 /* Each type, the member of struct record that it uses, and what it says. */
 enum record_type {

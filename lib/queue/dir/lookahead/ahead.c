@@ -9,7 +9,7 @@
 #include <sys/param.h>
 
 #include "inside.h"
-#include "reach.h"
+#include "reach_cost.h"
 
 #define STEP_BYTES	(UINT64_C(2) << 20)	/* read in one transaction */
 #define SKIM_BYTES	(UINT64_C(64) << 20)	/* read between two of them */

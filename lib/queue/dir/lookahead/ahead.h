@@ -19,9 +19,9 @@
 
 #include "lib/queue/consume.h"
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/index/rows.h"
-#include "lib/queue/dir/journal/scan.h"
-#include "passed.h"
+#include "lib/queue/dir/index/message_state.h"
+#include "lib/queue/dir/journal/scan_log.h"
+#include "passed_keys.h"
 
 /* What has been read.  A copy in T_AHEAD spares new processes the reading. */
 struct ahead_mark {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "segments.h"
+#include "free_segments.h"
 #include "lib/os/durable_file.h"
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/removed_ranges.h"

@@ -24,7 +24,7 @@
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 
 #define KEPT		2U
 

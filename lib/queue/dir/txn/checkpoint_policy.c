@@ -1,6 +1,6 @@
 /*
  * checkpoint_policy: keep the journal short, by a checkpoint when one is due.
- * Unlike space.c, this may run transactions, so no lock may be held.
+ * Unlike full_disk.c, this may run transactions, so no lock may be held.
  */
 
 #include <sys/param.h>

@@ -35,7 +35,7 @@ bool	engine_reopen_for_retry(struct engine *engine);
 /* Outside INDEX: make our journal records durable. */
 int	engine_sync(struct engine *engine);
 
-/* --- run.c, change.c ------------------------------------------------- */
+/* --- retry_when_full.c, change.c ------------------------------------------------- */
 
 typedef int (*txn_fn)(struct txn *tx, void *arg);
 
@@ -48,7 +48,7 @@ typedef int (*txn_fn)(struct txn *tx, void *arg);
  * twice has to be fn's last act.
  */
 int	txn_run(struct engine *engine, txn_fn fn, void *arg);
-/* The same, but the index may lack deferred claims; see journal/defer.c. */
+/* The same, but the index may lack deferred claims; see journal/deferred_claims.c. */
 int	txn_run_lazy(struct engine *engine, txn_fn fn, void *arg);
 /*
  * The errno with which the index refused the last commit, or 0.  The changes
@@ -68,7 +68,7 @@ int	txn_check_no_loss(const struct txn *tx, uint64_t lost_gen);
 /* The caller of these functions must hold no lock. */
 
 /*
- * Enter lagging ids in the way of index/load.h, if that pays.  It reports no
+ * Enter lagging ids in the way of index/id_bulk_load.h, if that pays.  It reports no
  * failure: the caller's own transaction enters the rest, or meets the error.
  */
 void	engine_load_ids(struct engine *engine);
@@ -94,7 +94,7 @@ void	reclaim_while_waiting(struct engine *engine, struct reclaim_seen *seen);
 /* Replace segments with unreadable blocks, once their loss is journaled. */
 int	reclaim_bad_blocks(struct engine *engine);
 
-/* --- reserve.c: blocks set aside for a full disk --------------------- */
+/* --- reserve_space.c: blocks set aside for a full disk --------------------- */
 
 /* Fails if not all of them could be allocated. */
 int	reserve_fill(struct disk *disk);

@@ -55,7 +55,7 @@ void	reserve_free_abandoned(struct disk *disk);
 /* Under INDEX: free the journal's reserve; with `all`, also state/.room. */
 void	reserve_release(struct disk *disk, bool all);
 
-/* space.c: replace the journal by a checkpoint, to make room for it. */
+/* full_disk.c: replace the journal by a checkpoint, to make room for it. */
 int	space_recover(struct engine *engine);
 /* Did the last call fail because the disk is full?  Keeps errno. */
 bool	space_ran_out(const struct disk *disk);

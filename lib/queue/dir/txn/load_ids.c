@@ -1,4 +1,4 @@
-/* load_ids: run the transactions of index/load.h, and unlock between them. */
+/* load_ids: run the transactions of index/id_bulk_load.h, and unlock between them. */
 
 #include <assert.h>
 #include <errno.h>
@@ -6,7 +6,7 @@
 
 #include "inside.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/index/load.h"
+#include "lib/queue/dir/index/id_bulk_load.h"
 
 #define TURN_NS		(100 * NUM_NS_PER_MS)
 #define PAUSE_NS	(3 * NUM_NS_PER_MS)

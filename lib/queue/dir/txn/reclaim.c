@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "segments.h"
+#include "free_segments.h"
 
 /* The step is the number of bytes that are finished between two passes. */
 #define STEP_FULL	(UINT64_C(1) << 20)	/* The disk is full. */

@@ -1,7 +1,7 @@
 /* attributes: change and read the queue's attributes. */
 
 #include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "verbs.h"
 

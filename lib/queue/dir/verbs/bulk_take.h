@@ -4,7 +4,7 @@
  * Each message of a command has a row of its own, so that it can fail or be
  * cancelled alone.  But most batches succeed as a whole, and then those rows
  * cost more than all other work.  So a run of consecutive messages without key,
- * delay or earlier try becomes a deferred claim; see journal/defer.c.  Its
+ * delay or earlier try becomes a deferred claim; see journal/deferred_claims.c.  Its
  * record in the journal is the usual one, and the group's cursor stays behind.
  */
 #ifndef LIB_QUEUE_DIR_VERBS_BULK_TAKE_H

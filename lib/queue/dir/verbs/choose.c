@@ -10,7 +10,7 @@
  * time under the lock.  So the view gets delayed messages, and only a window of
  * those that are blocked by their key or belong to another part.  It gets
  * more of them when looking past them has become too costly
- * (lookahead/reach.h).
+ * (lookahead/reach_cost.h).
  */
 
 #include "choose.h"
@@ -20,7 +20,7 @@
 #include "lib/base/array.h"
 #include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/journal.h"
-#include "lib/queue/dir/lookahead/reach.h"
+#include "lib/queue/dir/lookahead/reach_cost.h"
 
 #define SKIP_MAX	100	/* retries, in search of an untried message */
 #define ROWS_MAX_FULL	1000U	/* These fit in the reserve of a full disk. */

@@ -5,7 +5,7 @@
 #include "in_order.h"
 #include "verbs.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/record.h"
 
 /* One transaction enters or moves at most this many messages in the view. */

@@ -6,7 +6,7 @@
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/disk/msg_reader.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "verbs.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/queue/dir/disk/msg_reader.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 #include "id_rule.h"

@@ -3,7 +3,7 @@
 #include "id_rule.h"
 
 #include "lib/queue/dir/disk/msg_reader.h"
-#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/index/message_state.h"
 
 /* What the groups still have to do with a message. */
 struct unfinished {

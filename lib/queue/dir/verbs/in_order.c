@@ -10,7 +10,7 @@
 #include "lib/base/array.h"
 #include "lib/base/num.h"
 #include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/journal.h"
 

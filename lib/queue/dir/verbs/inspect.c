@@ -6,7 +6,7 @@
 
 #include "verbs.h"
 #include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 
 struct depth {

@@ -6,7 +6,7 @@
 
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/waiting.h"
-#include "lib/queue/dir/journal/scan.h"
+#include "lib/queue/dir/journal/scan_log.h"
 
 /* The counts of keys are exact only if every group's cursor is at the end. */
 static int

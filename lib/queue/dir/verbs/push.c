@@ -17,7 +17,7 @@
 #include "lib/queue/batch.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/rates.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 
 #define RESERVE_LOOK_NS	UINT64_C(1000000000)
 #define CLUTTER_MIN	(UINT64_C(1) << 20)

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "settle.h"
 

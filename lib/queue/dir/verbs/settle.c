@@ -15,7 +15,7 @@
 #include "lib/base/array.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/journal/journal.h"
-#include "lib/queue/dir/journal/scan.h"
+#include "lib/queue/dir/journal/scan_log.h"
 
 #define REASON_MAX	31U	/* bytes kept of a dead letter's reason */
 

@@ -2,7 +2,7 @@
 
 #include "take_plan.h"
 
-#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/index/message_state.h"
 
 const struct tuning default_tuning = {
 	.window = 2048,

@@ -3,13 +3,13 @@
  *
  * Each shortcut avoids a different cost of the index:
  *
- *   defer    journal/defer.c   The rows of a stream's keys, which would be
+ *   defer    journal/deferred_claims.c   The rows of a stream's keys, which would be
  *                              deleted a few milliseconds later.
  *   bulk     bulk_take.h            The row of each message in a large batch.
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
  *   ahead    lookahead/        An entry in the view for each blocked message.
  *
- * The fifth one is for producers: index/ids.c lets the table of ids lag.
+ * The fifth one is for producers: index/dedup_ids.c lets the table of ids lag.
  *
  *   taker    option        order     defer  bulk  suspend  ahead
  *   stream                 earliest  yes    -     -        yes

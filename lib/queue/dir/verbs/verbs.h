@@ -5,7 +5,7 @@
 #include "idle.h"
 #include "take_plan.h"
 #include "lib/base/buf.h"
-#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/index/message_state.h"
 #include "lib/queue/dir/lookahead/ahead.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"

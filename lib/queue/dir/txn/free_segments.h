@@ -1,9 +1,9 @@
 /*
- * segments: remove finished messages from the files of the log.  The caller has
+ * free_segments: remove finished messages from the files of the log.  The caller has
  * locked state/, and holds no other lock.
  */
-#ifndef LIB_QUEUE_DIR_TXN_SEGMENTS_H
-#define LIB_QUEUE_DIR_TXN_SEGMENTS_H
+#ifndef LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H
+#define LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H
 
 #include "inside.h"
 
@@ -23,14 +23,14 @@ struct reclaim_result {
 };
 
 /*
- * segments.c: unlink the empty segments, and shrink the half empty ones, or
+ * free_segments.c: unlink the empty segments, and shrink the half empty ones, or
  * with `force` all that have lost a message.  Even a failure fills in *harvest.
  */
 int	segments_free(struct engine *engine, bool force,
 	    struct reclaim_result *harvest);
 
 /*
- * sparse.c: replace the segment by a copy of its wanted messages, unless that
+ * compact_segment.c: replace the segment by a copy of its wanted messages, unless that
  * is hardly smaller, and add the gain to *freed.  Returns 1 if the copy was
  * outdated before it could be used.  EBADMSG: a wanted message is damaged.
  */
@@ -39,4 +39,4 @@ int	compact_segment(struct engine *engine, const struct segment *s,
 /* Remove the copies that killed processes have left. */
 void	compact_remove_abandoned(struct disk *disk);
 
-#endif /* LIB_QUEUE_DIR_TXN_SEGMENTS_H */
+#endif /* LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H */

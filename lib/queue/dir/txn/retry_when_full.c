@@ -1,4 +1,4 @@
-/* run: carry out a change, and again if its records first needed room. */
+/* retry_when_full: carry out a change, and again if its records first needed room. */
 
 #include "inside.h"
 

@@ -1,12 +1,12 @@
 /*
- * recent: a ring of places, chained by the hash of the id, latest first.
+ * recent_ids: a ring of places, chained by the hash of the id, latest first.
  *
  * Ids are numbered as they come, so nothing is ever deleted: a chain ends at the
  * first number that is too old.  A hash only says where to look; the id itself is
  * compared in the log.
  */
 
-#include "recent.h"
+#include "recent_ids.h"
 
 #include <stdlib.h>
 #include <string.h>

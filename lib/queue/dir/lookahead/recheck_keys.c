@@ -1,5 +1,5 @@
 /*
- * recheck: at the start of a take, sort the passed keys into those that still
+ * recheck_keys: at the start of a take, sort the passed keys into those that still
  * have to wait and those that were freed.  Each key costs a lookup or two.
  */
 

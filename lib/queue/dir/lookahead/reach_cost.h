@@ -1,5 +1,5 @@
 /*
- * reach: how far the consumers of a group have looked ahead, and whether that
+ * reach_cost: how far the consumers of a group have looked ahead, and whether that
  * still pays.
  *
  * Looking ahead spares the view an entry for each blocked message, but every
@@ -8,8 +8,8 @@
  * cost as much as the entries would, the group's cursor catches up.  The cost
  * of a message is then bounded, however long the queue has been in use.
  */
-#ifndef LIB_QUEUE_DIR_LOOKAHEAD_REACH_H
-#define LIB_QUEUE_DIR_LOOKAHEAD_REACH_H
+#ifndef LIB_QUEUE_DIR_LOOKAHEAD_REACH_COST_H
+#define LIB_QUEUE_DIR_LOOKAHEAD_REACH_COST_H
 
 #include "ahead.h"
 
@@ -30,4 +30,4 @@ int	reach_add_take(struct txn *tx, const struct group *g,
 bool	reach_is_too_costly(const struct txn *tx, const struct group *g,
 	    const struct reach *reach);
 
-#endif /* LIB_QUEUE_DIR_LOOKAHEAD_REACH_H */
+#endif /* LIB_QUEUE_DIR_LOOKAHEAD_REACH_COST_H */

@@ -1,5 +1,5 @@
 /*
- * restore: read a checkpoint back into an empty index.
+ * checkpoint_read: read a checkpoint back into an empty index.
  *
  * Of one that cannot be used to its end nothing counts; then the one before it
  * does, and the journal from there on.

@@ -1,9 +1,9 @@
 /*
- * reach: one entry of T_AHEAD for each group: view, seq, checks.  Version 0.3.0
+ * reach_cost: one entry of T_AHEAD for each group: view, seq, checks.  Version 0.3.0
  * writes only the first two words, which sets the checks back to 0.
  */
 
-#include "reach.h"
+#include "reach_cost.h"
 
 #include <sys/param.h>
 

@@ -1,11 +1,11 @@
 /*
- * reserve: how consumers go on when the disk is full.
+ * reserve_space: how consumers go on when the disk is full.
  *
  * Journal and index have blocks behind their ends.  When those of the journal
  * are used up it needs a new segment, and the old one only goes when two
  * checkpoints are younger; so state/.room holds blocks for all of that.  It
  * becomes the next checkpoint's file, which gives back what it does not need.
- * The first process after a boot frees it for the same purpose.  space.c does
+ * The first process after a boot frees it for the same purpose.  full_disk.c does
  * the rest when that is not enough.
  *
  * Producers see to all this, and push nothing while they fail to.  Where a file
@@ -132,7 +132,7 @@ measure_index(const struct disk *disk)
  * The room is for some checkpoints like the newest, and a segment of the
  * journal.  Consumers add no ids, so those need no margin: they are in the two
  * checkpoints that are kept, and in the one that is being written.  A small
- * disk gets only what space.c needs after it has given up the index and the
+ * disk gets only what full_disk.c needs after it has given up the index and the
  * older checkpoint.
  */
 static int64_t

@@ -1,12 +1,12 @@
 /*
- * scan: a group's cursor over the message log.
+ * scan_log: a group's cursor over the message log.
  *
  * Ranges of finished messages and claims are jumped over by their positions.
  * What the log should hold but does not (a damaged record) is journaled as a
  * gap, once, and is then finished for every group.
  */
 
-#include "scan.h"
+#include "scan_log.h"
 
 #include <errno.h>
 

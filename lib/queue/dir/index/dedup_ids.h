@@ -1,6 +1,6 @@
-/* ids: the window of recently pushed ids. */
-#ifndef LIB_QUEUE_DIR_INDEX_IDS_H
-#define LIB_QUEUE_DIR_INDEX_IDS_H
+/* dedup_ids: the window of recently pushed ids. */
+#ifndef LIB_QUEUE_DIR_INDEX_DEDUP_IDS_H
+#define LIB_QUEUE_DIR_INDEX_DEDUP_IDS_H
 
 #include "txn.h"
 
@@ -8,7 +8,7 @@
 int	ids_enter_all(struct txn *tx);
 /* May the table lack ids that the log has before this position? */
 bool	ids_may_lack_before(const struct txn *tx, uint64_t pos);
-/* Do so many ids lag that load.h should enter them? */
+/* Do so many ids lag that id_bulk_load.h should enter them? */
 bool	ids_should_load(const struct txn *tx);
 /* In a large window, this many ids may lag, and one load may enter them. */
 uint64_t ids_max_lagging(const struct txn *tx);
@@ -52,4 +52,4 @@ int	ids_count_forgotten(struct txn *tx, uint64_t *cnt);
 /* The log has lost the messages from seq on, which began at pos. */
 int	ids_truncate(struct txn *tx, uint64_t seq, uint64_t pos);
 
-#endif /* LIB_QUEUE_DIR_INDEX_IDS_H */
+#endif /* LIB_QUEUE_DIR_INDEX_DEDUP_IDS_H */

@@ -1,11 +1,11 @@
 /*
- * recent: where the latest messages with an id are in the log.  It is private to
+ * recent_ids: where the latest messages with an id are in the log.  It is private to
  * one process, and lets a stream of pushes find duplicates without the index.
  *
  * Memory:  10 MiB at most.
  */
-#ifndef LIB_QUEUE_DIR_INDEX_RECENT_H
-#define LIB_QUEUE_DIR_INDEX_RECENT_H
+#ifndef LIB_QUEUE_DIR_INDEX_RECENT_IDS_H
+#define LIB_QUEUE_DIR_INDEX_RECENT_IDS_H
 
 #include "lib/queue/dir/disk/msg_reader.h"
 
@@ -49,4 +49,4 @@ int	recent_ids_find(struct recent_ids *r, const void *id, size_t len,
 int	id_walk_next(struct disk *disk, struct id_walk *walk, uint64_t end,
 	    struct queue_message *m, size_t *size);
 
-#endif /* LIB_QUEUE_DIR_INDEX_RECENT_H */
+#endif /* LIB_QUEUE_DIR_INDEX_RECENT_IDS_H */

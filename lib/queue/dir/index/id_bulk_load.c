@@ -1,6 +1,6 @@
-/* load: see load.h. */
+/* id_bulk_load: see id_bulk_load.h. */
 
-#include "load.h"
+#include "id_bulk_load.h"
 
 #include <sys/param.h>
 
@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "id_rows.h"
-#include "ids.h"
-#include "recent.h"
+#include "dedup_ids.h"
+#include "recent_ids.h"
 #include "lib/base/array.h"
 
 struct loaded_id {

@@ -1,5 +1,5 @@
 /*
- * sparse: replace a segment by a copy that has only its wanted messages.
+ * compact_segment: replace a segment by a copy that has only its wanted messages.
  *
  * The messages keep their positions, through a table of runs at the end of the
  * file.  The copy is renamed over the segment, so the index needs no change.
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "segments.h"
+#include "free_segments.h"
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"

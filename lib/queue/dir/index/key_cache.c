@@ -1,6 +1,6 @@
-/* keys: see keys.h.  A full cache is saved, and begins again. */
+/* key_cache: see key_cache.h.  A full cache is saved, and begins again. */
 
-#include "keys.h"
+#include "key_cache.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * space: make room for the journal on a full disk.
+ * full_disk: make room for the journal on a full disk.
  *
  * Consumers have to write to the journal long before a segment of messages can
  * be freed.  A checkpoint replaces the journal, but it needs room itself.  That

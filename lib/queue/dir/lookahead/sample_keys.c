@@ -1,5 +1,5 @@
 /*
- * sample: guess from a few messages whether another stream's claim has the keys
+ * sample_keys: guess from a few messages whether another stream's claim has the keys
  * that we would need next.
  */
 

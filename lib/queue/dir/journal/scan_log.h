@@ -1,12 +1,12 @@
 /*
- * scan: move a group's cursor over the log.
+ * scan_log: move a group's cursor over the log.
  *
  * The cursor is not journaled.  Each message that it passes, unless finished or
  * taken, gets one entry in the view.  That entry follows from what lies below
  * the cursor, so it does no harm if a crash moves the cursor back.
  */
-#ifndef LIB_QUEUE_DIR_JOURNAL_SCAN_H
-#define LIB_QUEUE_DIR_JOURNAL_SCAN_H
+#ifndef LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H
+#define LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H
 
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/txn.h"
@@ -41,4 +41,4 @@ int	scan_read(struct disk *disk, struct wal_mark from, struct scanned *s);
 int	scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
 	    uint64_t *count, uint64_t bytes, uint64_t *end);
 
-#endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_H */
+#endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H */

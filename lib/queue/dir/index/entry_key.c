@@ -1,5 +1,5 @@
 /*
- * ikey: keys of the index: a table's letter, then big-endian fields, so
+ * entry_key: keys of the index: a table's letter, then big-endian fields, so
  * that the order of bytes is the order of numbers.
  */
 

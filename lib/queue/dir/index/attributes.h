@@ -1,6 +1,6 @@
-/* attr: the queue's attributes in the index. */
-#ifndef LIB_QUEUE_DIR_INDEX_ATTR_H
-#define LIB_QUEUE_DIR_INDEX_ATTR_H
+/* attributes: the queue's attributes in the index. */
+#ifndef LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H
+#define LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H
 
 #include "txn.h"
 
@@ -20,4 +20,4 @@ int	rate_limit_get(struct txn *tx, uint32_t group, struct rate_limit *p);
 int	rate_limit_put(struct txn *tx, uint32_t group,
 	    const struct rate_limit *p);
 
-#endif /* LIB_QUEUE_DIR_INDEX_ATTR_H */
+#endif /* LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H */

@@ -1,9 +1,9 @@
 /*
- * rows: what the index knows of single messages: claims, notes (tries and
+ * message_state: what the index knows of single messages: claims, notes (tries and
  * backoff), the dead.
  */
 
-#include "rows.h"
+#include "message_state.h"
 
 #include <string.h>
 

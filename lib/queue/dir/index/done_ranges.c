@@ -1,9 +1,9 @@
 /*
- * done: which messages each group has finished, as ranges; and from that,
+ * done_ranges: which messages each group has finished, as ranges; and from that,
  * which are finished by all of them or may be removed.
  */
 
-#include "rows.h"
+#include "message_state.h"
 
 #include <sys/param.h>
 

@@ -1,6 +1,6 @@
-/* rows: what a group has done with messages: finished, taken, tried, dead. */
-#ifndef LIB_QUEUE_DIR_INDEX_ROWS_H
-#define LIB_QUEUE_DIR_INDEX_ROWS_H
+/* message_state: what a group has done with messages: finished, taken, tried, dead. */
+#ifndef LIB_QUEUE_DIR_INDEX_MESSAGE_STATE_H
+#define LIB_QUEUE_DIR_INDEX_MESSAGE_STATE_H
 
 #include "txn.h"
 
@@ -57,7 +57,7 @@ int	dead_put(struct txn *tx, struct group *g, uint64_t seq,
 	    const struct dead_row *d, const void *tail, size_t tail_len);
 int	dead_del(struct txn *tx, struct group *g, uint64_t seq);
 
-/* --- done.c: ranges of finished messages ----------------------------- */
+/* --- done_ranges.c: ranges of finished messages ----------------------------- */
 
 struct range {
 	uint64_t start, end, end_pos;
@@ -90,4 +90,4 @@ int	done_recount(struct txn *tx);
 int	done_is_removable(struct txn *tx, uint64_t start, uint64_t end,
 	    uint64_t *up_to);
 
-#endif /* LIB_QUEUE_DIR_INDEX_ROWS_H */
+#endif /* LIB_QUEUE_DIR_INDEX_MESSAGE_STATE_H */

@@ -1,6 +1,6 @@
-/* passed: an array of keys, and a hash table with linear probing over it. */
+/* passed_keys: an array of keys, and a hash table with linear probing over it. */
 
-#include "passed.h"
+#include "passed_keys.h"
 
 #include <sys/param.h>
 

@@ -1,6 +1,6 @@
-/* attr: store and load the queue's attributes in the index. */
+/* attributes: store and load the queue's attributes in the index. */
 
-#include "attr.h"
+#include "attributes.h"
 
 static void
 attr_key(struct ikey *k, enum attr which)

@@ -1,9 +1,9 @@
 /*
- * keys: the table T_KEY, through a cache.  A transaction reads and writes the
+ * key_cache: the table T_KEY, through a cache.  A transaction reads and writes the
  * entry of a key once, however many of its messages it handles.
  */
-#ifndef LIB_QUEUE_DIR_INDEX_KEYS_H
-#define LIB_QUEUE_DIR_INDEX_KEYS_H
+#ifndef LIB_QUEUE_DIR_INDEX_KEY_CACHE_H
+#define LIB_QUEUE_DIR_INDEX_KEY_CACHE_H
 
 #include "index.h"
 
@@ -35,4 +35,4 @@ int	key_cache_flush(struct key_cache *keys);
 void	key_cache_discard(struct key_cache *keys);
 void	key_cache_release(struct key_cache *keys);
 
-#endif /* LIB_QUEUE_DIR_INDEX_KEYS_H */
+#endif /* LIB_QUEUE_DIR_INDEX_KEY_CACHE_H */

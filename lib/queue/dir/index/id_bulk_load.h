@@ -1,5 +1,5 @@
 /*
- * load: enter many lagging ids into a large table, in the order of their keys.
+ * id_bulk_load: enter many lagging ids into a large table, in the order of their keys.
  *
  * In the order of the log, nearly each id changes another page.  Then either
  * each commit writes most of the table, or one commit keeps it all in memory.
@@ -12,11 +12,11 @@
  *
  * A load that is not completed leaves entries with numbers from root->ids_next
  * on.  If their messages are damaged later, nobody writes them again.  So a
- * load ends before a hole in the log, and ids.c deletes such entries as it
+ * load ends before a hole in the log, and dedup_ids.c deletes such entries as it
  * passes one.
  */
-#ifndef LIB_QUEUE_DIR_INDEX_LOAD_H
-#define LIB_QUEUE_DIR_INDEX_LOAD_H
+#ifndef LIB_QUEUE_DIR_INDEX_ID_BULK_LOAD_H
+#define LIB_QUEUE_DIR_INDEX_ID_BULK_LOAD_H
 
 #include "txn.h"
 
@@ -43,4 +43,4 @@ int	id_load_read_log(struct disk *disk, struct id_load *load);
 int	load_step(struct txn *tx, const struct id_load *load);
 void	id_load_release(struct id_load *load);
 
-#endif /* LIB_QUEUE_DIR_INDEX_LOAD_H */
+#endif /* LIB_QUEUE_DIR_INDEX_ID_BULK_LOAD_H */

@@ -1,5 +1,5 @@
 /*
- * defer: claims that never reach the index.
+ * deferred_claims: claims that never reach the index.
  *
  * In a claim, each message with a key has rows of its own in the index, and a
  * stream deletes them a few milliseconds later.  So streams only journal their

@@ -1,5 +1,5 @@
 /*
- * ids: which ids were pushed within the window.
+ * dedup_ids: which ids were pushed within the window.
  *
  * An id is known by its SHA-256, and belongs to the latest message that was
  * pushed with it.  The table is filled from the log, never by who pushes: what
@@ -7,19 +7,19 @@
  * consulted under INDEX and APPEND.
  *
  * So the table may lag behind the log, and a stream of pushes lets it: the
- * producer finds the ids after root->ids_pos with recent.h.  The next process that
+ * producer finds the ids after root->ids_pos with recent_ids.h.  The next process that
  * needs the table enters only those that are still in the window by then.
  * LMDB keeps the pages that this changes in private memory, so a producer's memory
  * depends on the size of the window, not on how much it pushes.
  *
  * A large window is too much for that.  Its ids lag only while it is filling,
- * and only as far as recent.h reaches; then load.h enters them.
+ * and only as far as recent_ids.h reaches; then id_bulk_load.h enters them.
  *
  * The id of a message that was purged or removed is deleted from the table.
  * verbs/id_rule.c decides whether any other message still holds its id.
  */
 
-#include "ids.h"
+#include "dedup_ids.h"
 
 #include <sys/param.h>
 
@@ -27,10 +27,10 @@
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/disk/msg_reader.h"
-#include "attr.h"
+#include "attributes.h"
 #include "id_rows.h"
-#include "recent.h"
-#include "rows.h"
+#include "recent_ids.h"
+#include "message_state.h"
 
 #define EXPIRE_STEP	64
 #define RESERVE_STEP	256U		/* ids between two looks at the reserve */

@@ -1,9 +1,9 @@
 /*
- * passed: a set of keys, each with the part of the log in which its unfinished
+ * passed_keys: a set of keys, each with the part of the log in which its unfinished
  * messages lie.  A message without a key counts as a key of its own.
  */
-#ifndef LIB_QUEUE_DIR_LOOKAHEAD_PASSED_H
-#define LIB_QUEUE_DIR_LOOKAHEAD_PASSED_H
+#ifndef LIB_QUEUE_DIR_LOOKAHEAD_PASSED_KEYS_H
+#define LIB_QUEUE_DIR_LOOKAHEAD_PASSED_KEYS_H
 
 #include "lib/queue/dir/index/index.h"
 
@@ -37,4 +37,4 @@ int	passed_save(const struct passed_keys *set, struct index *ix,
 int	passed_load(struct passed_keys *set, struct index *ix,
 	    const struct ikey *name, size_t cnt);
 
-#endif /* LIB_QUEUE_DIR_LOOKAHEAD_PASSED_H */
+#endif /* LIB_QUEUE_DIR_LOOKAHEAD_PASSED_KEYS_H */

@@ -1,5 +1,5 @@
 /*
- * segments: decide which segments of the log to unlink, and which to shrink.
+ * free_segments: decide which segments of the log to unlink, and which to shrink.
  *
  * A message is wanted until every group has finished it and none has it as a
  * dead letter.  A segment is copied each time its wanted messages have halved,
@@ -9,7 +9,7 @@
  * index to be undamaged, and saves the ids of the messages that will go.
  */
 
-#include "segments.h"
+#include "free_segments.h"
 
 #include <sys/stat.h>
 
@@ -20,7 +20,7 @@
 
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/index/ids.h"
+#include "lib/queue/dir/index/dedup_ids.h"
 
 /* --- listing ------------------------------------------------------------- */
 

@@ -1,5 +1,5 @@
 /*
- * saved: decide whether what a cursor has read still holds, and keep a copy of
+ * saved_cursor: decide whether what a cursor has read still holds, and keep a copy of
  * it in the index, so that a new process need not read the same messages.
  */
 
