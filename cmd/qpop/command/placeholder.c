@@ -1,4 +1,4 @@
-/* placeholder: see placeholder.h. */
+/* placeholder: parse a placeholder of -e, and compute its value. */
 
 #include "placeholder.h"
 

@@ -19,14 +19,14 @@ enum placeholder_kind {
 	PLACEHOLDER_FIELD,		/* {2}, {2:,} or {.a.b} */
 };
 
-/* It points into itself, so it cannot be copied. */
+/* A placeholder points into itself, so it cannot be copied. */
 struct placeholder {
 	enum placeholder_kind kind;
 	char name[SELECTOR_MAX];	/* The text between the braces. */
 	struct field field;
 };
 
-/* What the placeholders stand for. */
+/* The values from which placeholders are computed. */
 struct placeholder_input {
 	const unsigned char *message;
 	size_t message_len;

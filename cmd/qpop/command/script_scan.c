@@ -1,5 +1,5 @@
 /*
- * script_scan: see script_scan.h.
+ * script_scan: find out how a shell script uses its arguments and its input.
  *
  * Each scan_*() function consumes a part of the script, and returns the first
  * thing in it that reads the script's own standard input.  A part that follows
@@ -25,15 +25,16 @@
 
 enum reader {
 	READER_NONE,
-	READER_LOOP,		/* It skips a line without a newline. */
-	READER_CAT,		/* It passes the message on unchanged. */
+	READER_LOOP,		/* "while read" skips an unterminated line. */
+	READER_CAT,		/* cat passes the message on unchanged. */
 	READER_OTHER,
 };
 
 struct scanner {
 	struct script *script;
 	struct token token;
-	enum reader word_reader;	/* This is in a $(command). */
+	/* The reader within a $(command) of the current word. */
+	enum reader word_reader;
 	unsigned int depth;
 	/* Only the functions that read standard input are noted. */
 	struct function {
@@ -46,7 +47,8 @@ struct scanner {
 struct simple_command {
 	char name[TOKEN_WORD_SIZE];
 	unsigned int operands_cnt;
-	bool has_unusual_option;	/* "read" then reads no plain line. */
+	/* With -d, -n, -N or -u, "read" does not read a plain line. */
+	bool has_unusual_option;
 	bool is_redirected, is_wrapped;
 	enum reader substituted;
 };
@@ -204,7 +206,10 @@ read_simple_command(struct scanner *scanner)
 	return command;
 }
 
-/* Other programs are taken not to read: most in a script's preamble do not. */
+/*
+ * Is the command known to read standard input?  Unknown programs count as not
+ * reading, as most at the start of a script do not.
+ */
 static bool
 is_filter(const struct simple_command *command)
 {
@@ -260,7 +265,10 @@ scan_function(struct scanner *scanner)
 		scanner->functions[scanner->functions_cnt++] = function;
 }
 
-/* The usual remedy is: while read line || [ -n "$line" ] */
+/*
+ * Scan the condition of a while loop.  A loop with "||" is taken to be safe, as
+ * in: while read line || [ -n "$line" ]
+ */
 static enum reader
 scan_condition(struct scanner *scanner)
 {

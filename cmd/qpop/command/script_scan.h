@@ -26,24 +26,27 @@ enum {
 struct script {
 	const char *text;
 	bool has_arguments;	/* "${1:-/dev/stdin}" then names a file. */
-	bool loop_must_be_first;	/* Nothing may read stdin before it. */
+	/* A read loop counts only if nothing reads stdin before it. */
+	bool loop_must_be_first;
 
 	unsigned int expands;
-	unsigned int mentions;	/* These may be in quotes or comments. */
+	/* Parameters anywhere in the text, even in quotes or comments. */
+	unsigned int mentions;
 	bool is_unclear;	/* Quoted text may be code, as with eval. */
 	bool shifts, loops;
 	bool is_fixed;		/* See SCRIPT_FIXED. */
-	bool reads_file;	/* The file's commands see the arguments. */
-	bool sets_arguments;	/* With "set --", or for a function. */
+	/* It sources a file, which sees the arguments. */
+	bool reads_file;
+	bool sets_arguments;	/* It has "set --", or defines a function. */
 	bool skips_last_line;	/* "while read" reads its standard input. */
 };
 
 void	script_read(struct script *script);
 
 enum script_reach {
-	SCRIPT_FIXED,		/* It uses only $1, $2 and so on. */
-	SCRIPT_PERHAPS_FIXED,	/* We cannot tell, or it does both. */
-	SCRIPT_NOT_FIXED,	/* It walks through them, or uses none. */
+	SCRIPT_FIXED,		/* The script uses only $1, $2 and so on. */
+	SCRIPT_PERHAPS_FIXED,	/* The script is unclear, or also uses "$@". */
+	SCRIPT_NOT_FIXED,	/* The script uses all arguments, or none. */
 };
 
 enum script_reach script_guess_reach(const struct script *script);

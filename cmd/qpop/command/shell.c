@@ -1,4 +1,4 @@
-/* shell: see shell.h. */
+/* shell: find the script or the foreign code in a command line. */
 
 #include "shell.h"
 

@@ -12,21 +12,24 @@
 
 #define SHELL_FILE_MAX	65536U
 
-/* The programs of those languages, as a pattern for FNM_EXTMATCH. */
+/* The interpreters of other languages, as a pattern for FNM_EXTMATCH. */
 #define SHELL_INTERPRETER	"@(python*([0-9.])|node?(js)|perl|ruby)"
 /* These programs run the command that follows, with their standard input. */
 #define SHELL_WRAPPER	"?(*/)@(chrt|doas|env|flock|ionice|nice|nohup|" \
 			"setsid|stdbuf|sudo|taskset|timeout|time)"
 #define SHELL_WRAPPER_OPTION	"@(-*|*=*|[0-9]*([-0-9.,])?([smhd]))"
 
-/* Shell patterns: glibc's regcomp(3) can crash when it runs out of memory. */
+/*
+ * Match a shell pattern.  Regular expressions are avoided, because glibc's
+ * regcomp(3) can crash when it runs out of memory.
+ */
 static inline bool
 matches(const char *word, const char *pattern)
 {
 	return fnmatch(pattern, word, FNM_EXTMATCH) == 0;
 }
 
-/* Return the first script, which its $0, $1 and so on follow; or NULL. */
+/* Return the place of the first "sh -c" script in the command, or NULL. */
 char *const	*shell_find_script(char *const *command);
 
 /*

@@ -1,4 +1,4 @@
-/* shell_token: see shell_token.h. */
+/* shell_token: split a shell script into words and operators. */
 
 #include "shell_token.h"
 
@@ -16,7 +16,7 @@ skip_past(const char *at, char byte)
 	return *at == '\0' ? at : at + 1;
 }
 
-/* These bytes are only text to the shell.  Return their end. */
+/* Blank out literal text in token->code, and return the end of that text. */
 static const char *
 mask_literal_text(const struct token *token, const char *at, size_t len)
 {
@@ -77,7 +77,10 @@ read_expansion(struct token *token, const char *at)
 	return at + 1;
 }
 
-/* Return its end.  The shell expands nothing if the delimiter has quotes. */
+/*
+ * Read a here-document, and return its end.  The shell expands nothing in it if
+ * the delimiter has quotes.
+ */
 static const char *
 read_here_document(struct token *token, const char *at)
 {

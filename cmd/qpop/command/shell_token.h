@@ -26,7 +26,9 @@ enum token_kind {
 /* The caller sets the first six fields, and clears the others. */
 struct token {
 	const char *rest;	/* The text after this token. */
-	/* The shell expands a "$", which this text follows. */
+	/*
+	 * This is called with the text after each "$" that the shell expands.
+	 */
 	void (*on_parameter)(void *arg, const char *text);
 	/* This must read the tokens of a $(command) or `command`. */
 	void (*on_substitution)(void *arg);
@@ -36,7 +38,7 @@ struct token {
 	char *code;
 
 	enum token_kind kind;
-	char word[TOKEN_WORD_SIZE];	/* It has no quotes; or "". */
+	char word[TOKEN_WORD_SIZE];	/* The word without quotes, or "". */
 	const char *delimiter;	/* A here-document follows this line. */
 	bool met_rare_quoting;	/* Backquotes, $'text' or a here-document. */
 };

@@ -1,4 +1,4 @@
-/* template: see template.h. */
+/* template: build the arguments of each job of -x or -e. */
 
 #include "template.h"
 
@@ -23,8 +23,10 @@ struct word {
 	struct buf literal;	/* The word without placeholders, and a NUL. */
 	STAILQ_HEAD(insertions, insertion) insertions;
 	bool uses_message;
-	struct buf arguments;	/* What it gives in this job, each with NUL. */
-	size_t accepted_len;	/* The rest is of the message being added. */
+	/* The word's expansions for this job, each ending with a NUL. */
+	struct buf arguments;
+	/* The length of arguments before the message that is being added. */
+	size_t accepted_len;
 };
 
 struct template {
