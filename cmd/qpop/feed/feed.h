@@ -73,8 +73,8 @@ bool	named_await_queue(struct mono deadline);
 void	named_add_queue(struct queue *queue, const int64_t *again_ns);
 
 /*
- * Advise a consumer that has nothing in hand and found nothing to take.  It has
- * taken so many messages.
+ * Advise a consumer that has nothing in hand and found nothing to take.  taken
+ * counts its messages so far.
  */
 enum named_advice	named_advise(uint64_t taken, struct mono deadline);
 

@@ -2,8 +2,8 @@
  * named_queue: qpop's side of "qpush jobs | qpop jobs".
  *
  * A running qpush shows itself on the pipe; see lib/qpipe/presence.h.  But a
- * shell starts both programs at once, so qpop may look too early.  It therefore
- * looks again for as long as a writer of the pipe is still starting.
+ * shell starts both programs at once, so qpop may check too early.  It
+ * therefore checks again for as long as a writer of the pipe is still starting.
  */
 
 #include <sys/stat.h>

@@ -38,7 +38,7 @@ refuse_options(const struct nameless_request *request)
 		    "%s needs a queue with a name", request->needs_name);
 }
 
-/* Explain the errno of the meeting.  This returns if "-" can be a name. */
+/* Explain why the handshake has failed, and exit unless "-" can be a name. */
 static void
 report_no_qpush(const struct nameless_request *request)
 {
@@ -106,7 +106,7 @@ nameless_join(const struct nameless_request *request)
 	}
 	/* Only now is it certain that "-" is not a name. */
 	refuse_options(request);
-	/* Until it hears from us, qpush reads nothing and makes no queue. */
+	/* Until our first packet, qpush reads nothing and makes no queue. */
 	if (request->results != NULL &&
 	    results_check_unused(request->results) == -1)
 		exit(EX_CANTCREAT);
