@@ -1,6 +1,6 @@
 /*
- * empty_queue: "nothing to take" has many causes, and a person at a terminal
- * wants to know which.  Scripts have the exit status, and get no word.
+ * empty_queue: explain at a terminal why there was nothing to take.  Scripts
+ * get only the exit status.
  */
 
 #include <err.h>
@@ -15,10 +15,11 @@
 #include "lib/cli/quote.h"
 #include "lib/queue/admin.h"
 
-#define BROWSED_MAX	1000U		/* messages, for one that is delayed */
+/* count_retries() inspects at most this many messages. */
+#define BROWSED_MAX	1000U
 #define DAY_S		86400
 
-/* "18:30:05", or with its date when that is a day or more away. */
+/* Format a time as "18:30:05", or with its date if it is a day or more away. */
 static const char *
 format_clock_time(int64_t ns, char *text, size_t len)
 {
@@ -31,8 +32,7 @@ format_clock_time(int64_t ns, char *text, size_t len)
 	return text;
 }
 
-/* How many of the delayed ones wait for a retry, and not for the time they were
- * pushed for? */
+/* Count the delayed messages that wait for a retry, not for their first try. */
 static uint64_t
 count_retries(struct queue *queue, const struct options *options)
 {
@@ -46,7 +46,7 @@ count_retries(struct queue *queue, const struct options *options)
 	return cnt;
 }
 
-/* ", 3 in flight"; nothing if there are none. */
+/* Append a text such as ", 3 in flight", unless cnt is 0. */
 static int
 put_cause(struct buf *text, uint64_t cnt, const char *what)
 {
@@ -62,7 +62,7 @@ put_causes(struct buf *text, struct queue *queue, const struct options *options,
 	    options) : 0;
 	char when[32];
 
-	if (retries > group->delayed)		/* it has changed meanwhile */
+	if (retries > group->delayed)	/* The queue has changed meanwhile. */
 		retries = group->delayed;
 	if (put_cause(text, group->in_flight, "in flight") == -1 ||
 	    put_cause(text, group->delayed - retries, "delayed") == -1 ||

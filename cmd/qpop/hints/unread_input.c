@@ -1,5 +1,5 @@
 /*
- * unread_input: see unread_input.h.
+ * unread_input: detect a command that never reads its standard input.
  *
  * A command that opens /dev/stdin or maps its input leaves our offset alone,
  * but normally sets the file's access time.

@@ -17,7 +17,9 @@ void	unread_input_init(const struct options *options);
  */
 bool	unread_input_watch(int input_fd);
 
-/* The command has succeeded. */
+/*
+ * After the command has succeeded, print the hint if it left the file unread.
+ */
 void	unread_input_check(int input_fd);
 
 #endif /* CMD_QPOP_HINTS_UNREAD_INPUT_H */

@@ -60,7 +60,7 @@ usage_check_dash(const struct options *options, int status)
 
 /* --- placeholders --------------------------------------------------------- */
 
-/* Such code gets the message from its arguments, so the braces are its own. */
+/* Code that reads argv gets the message there, so its braces are its own. */
 static bool
 is_code_with_arguments(char *const *command, char *const *word)
 {
@@ -69,7 +69,7 @@ is_code_with_arguments(char *const *command, char *const *word)
 	    strstr(*word, "shift") != NULL);
 }
 
-/* The message is a word of its own: nobody shall mistake it for a script. */
+/* -x replaces {} only as a whole word, so refuse it inside a longer one. */
 static void
 check_whole_words(const struct options *options)
 {

@@ -55,7 +55,7 @@ names_program(char *const *words, const char *pattern)
 	return false;
 }
 
-/* Read the script of "sh -c".  Return its word, which $0 follows; or NULL. */
+/* Scan the script of "sh -c".  Return its place in the command, or NULL. */
 static char *const *
 read_inline_script(char *const *command, struct script *script)
 {
@@ -112,7 +112,7 @@ check_batch(const struct options *options, const struct script *script)
 		    "of them are in \"$@\"");
 }
 
-/* GNU parallel and fd replace these words, but qpop does so only with -e. */
+/* Warn of placeholders of GNU parallel and fd, which need -e in qpop. */
 static void
 check_unexpanded_placeholders(char *const *command)
 {
@@ -126,7 +126,7 @@ check_unexpanded_placeholders(char *const *command)
 		    *word);
 }
 
-/* These look like placeholders, but -e does not know them. */
+/* Warn of words that resemble placeholders, but that -e does not know. */
 static void
 check_unknown_placeholders(char *const *command)
 {
@@ -159,7 +159,7 @@ check_foreign_placeholders(const struct options *options)
 		check_unexpanded_placeholders(options->command);
 }
 
-/* Some programs have a {} of their own. */
+/* Does the command have a {}, and no program that gives it a meaning itself? */
 static bool
 has_bare_braces(char *const *command)
 {
@@ -176,7 +176,7 @@ uses_absent_argument(const struct script *script)
 	    !script->has_arguments && !script->sets_arguments;
 }
 
-/* The input is a file, so these learn its size without reading it. */
+/* The input is a file, so wc or fstat(2) can get its size without a read. */
 static bool
 may_need_only_size(char *const *command)
 {
@@ -196,7 +196,10 @@ usage_explains_unread_input(const struct options *options)
 	    may_need_only_size(options->command);
 }
 
-/* A file may be long and have several uses, so the guess is more careful. */
+/*
+ * Would the command's script file skip a line that lacks a newline?  A file may
+ * have several uses, so its loop counts only if it is the first reader.
+ */
 static bool
 file_skips_last_line(char *const *command, const char *path)
 {
