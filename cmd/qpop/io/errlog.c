@@ -1,4 +1,4 @@
-/* errlog: see errlog.h. */
+/* errlog: copy the file with a command's standard error to our own. */
 
 #include "errlog.h"
 

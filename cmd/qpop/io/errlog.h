@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 struct errlog {
-	int fd;			/* The file, which stays its maker's; or -1. */
+	int fd;			/* The file, or -1.  Its creator closes it. */
 	bool temporary;		/* The space of copied bytes may be freed. */
 	off_t copied;		/* The bytes before this offset are copied. */
 	off_t freed;		/* The bytes before this offset are freed. */

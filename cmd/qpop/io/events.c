@@ -1,4 +1,4 @@
-/* events: see events.h. */
+/* events: wait with epoll, and set a flag for each ready descriptor. */
 
 #include "events.h"
 

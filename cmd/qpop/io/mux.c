@@ -1,5 +1,5 @@
 /*
- * mux: see mux.h.
+ * mux: merge the output of parallel commands without mixing their lines.
  *
  * Bytes travel from a channel's pipe into its buffer, from there in whole lines
  * into one outgoing buffer, and then to stdout.  A line that is too long to
@@ -40,14 +40,15 @@ struct mux_channel {
 	bool is_orphan;		/* No slot has this channel any more. */
 	bool readable;		/* The pipe may hold data. */
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
-	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
+	/* The offset in stdout after our latest bytes. */
+	uint64_t queued_end;
 	bool was_connected;
 	bool is_binary;		/* The current job's output is not text. */
 
 	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
 	bool flush_last_line;
 	size_t flush_unread;	/* Bytes that the flush has yet to read. */
-	uint64_t flush_end;	/* Where in stdout the flush is complete. */
+	uint64_t flush_end;	/* The flush is complete at this offset. */
 };
 
 TAILQ_HEAD(mux_channels, mux_channel);
@@ -61,7 +62,7 @@ struct mux {
 	bool watches_stdout;
 	bool stdout_writable;
 	bool to_terminal;
-	bool mixed_binary;	/* Other output came in the middle of some. */
+	bool mixed_binary;	/* Other output has split some binary output. */
 	bool is_serial;
 	struct mux_channels channels;
 	size_t orphans_cnt, orphans_max;
@@ -343,7 +344,7 @@ read_pipe(struct mux_channel *channel)
 		close_watched_fd(&channel->read_fd);
 	if (n <= 0)
 		return false;
-	/* One event may stand for both the last bytes and the end. */
+	/* One event may announce both the last bytes and the end. */
 	if (channel->is_orphan)
 		channel->readable = true;
 	channel->read_len += (uint64_t)n;
@@ -502,7 +503,7 @@ mux_count_since_flush(const struct mux_channel *channel)
 {
 	uint64_t written = channel->mux->written;
 
-	/* The output has taken another way, or there was none. */
+	/* The job has printed nothing through this channel. */
 	if (channel->queued_end == 0)
 		return 0;
 	/* A broken stdout leaves the flush incomplete. */

@@ -2,7 +2,7 @@
  * mux: pass the standard output of parallel commands on in whole lines.
  *
  * Each slot has a channel, which gives each command a new pipe.  If a process
- * keeps that pipe after its job, the channel stays behind as an orphan, and is
+ * keeps that pipe after its job, the channel remains as an orphan, and is
  * copied until the pipe closes.
  *
  * Nothing here blocks: while our own reader is slow, the pipes fill up and the
@@ -38,10 +38,12 @@ void	mux_close_channel(struct mux_channel *channel);
 /* The job's output is flushed.  Returns the channel for the next job. */
 struct mux_channel *mux_renew_channel(struct mux_channel *channel);
 
-/* Returns the descriptor for a command's stdout, which stays ours; or -1. */
+/* Return the stdout for a command, or -1.  The channel owns the descriptor. */
 int	mux_connect(struct mux_channel *channel);
 
-/* The command has inherited that descriptor, or has failed to start. */
+/*
+ * Call this once the command has inherited its stdout, or has failed to start.
+ */
 void	mux_hand_over(struct mux_channel *channel);
 
 /* Can a process of this job still print?  With a shared pipe, this is false. */

@@ -1,4 +1,4 @@
-/* progress_meter: see progress_meter.h. */
+/* progress_meter: compute the rate of jobs, and format the progress line. */
 
 #include "progress_meter.h"
 

@@ -1,5 +1,5 @@
 /*
- * results: see results.h.
+ * results: store each job's files in the directory of --results.
  *
  * Users clean the directory up while jobs run, so each try puts back whatever
  * is missing of the directory and of its own files.
@@ -53,7 +53,7 @@ struct result {
 	char name[24];		/* The message's number, in decimal. */
 	int fds[FILES_CNT];
 	struct copier copier;
-	/* These are set for result_sync(), which must not look at results. */
+	/* result_sync() may run in a thread, so it uses only these copies. */
 	int directory_fd, parent_fd;
 	mode_t file_mode;
 	bool superseded;	/* The files in the directory are not ours. */

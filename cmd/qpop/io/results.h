@@ -15,8 +15,8 @@
 
 #define RESULT_STATUS_MAX	32U
 
-struct results;		/* the directory */
-struct result;		/* one try of one message */
+struct results;		/* The directory of --results. */
+struct result;		/* The files of one try of one message. */
 
 /* Unless direct, copier_start_factory() must have been called. */
 struct results *results_open(const char *path, const struct queue *queue,

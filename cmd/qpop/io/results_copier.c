@@ -1,5 +1,5 @@
 /*
- * results_copier: see results_copier.h.
+ * results_copier: copy the output of commands into the files of --results.
  *
  * qpop sends the factory a socket for each new copier.  On that socket, a
  * request with descriptors begins a command.  A request without any asks for a
@@ -269,7 +269,7 @@ send_descriptors(struct copier *copier, const int fds[FDS_CNT])
 	return pass_send(copier->socket, &request, 1, fds, FDS_CNT);
 }
 
-/* The ends for the copier go into fds. */
+/* Make the command's pipes, and put their reading ends into fds. */
 static int
 make_pipes(struct copier *copier, int fds[FDS_CNT])
 {

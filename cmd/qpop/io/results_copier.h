@@ -10,7 +10,7 @@
 #ifndef CMD_QPOP_IO_RESULTS_COPIER_H
 #define CMD_QPOP_IO_RESULTS_COPIER_H
 
-#define COPIER_STREAMS	2	/* They are stdout and stderr. */
+#define COPIER_STREAMS	2	/* The streams are stdout and stderr. */
 
 struct copier {
 	int socket;
@@ -25,7 +25,7 @@ struct copier {
  */
 int	copier_start_factory(void);
 
-/* End that process, if there is one.  The copiers go on. */
+/* End the process that forks copiers, if it runs.  The copiers go on. */
 void	copier_stop_factory(void);
 
 /* The files stay the caller's.  Call copier_release() even after a failure. */

@@ -1,4 +1,4 @@
-/* spool: see spool.h. */
+/* spool: buffer a job's output in memory or in a temporary file. */
 
 #include "spool.h"
 

@@ -33,8 +33,8 @@ int	spool_connect(struct spool *spool);
 int	spool_fill(struct spool *spool);
 
 /*
- * Store the rest, once the command has exited, and close the pipe.
- * Returns 1 if a process still had the pipe open, 0, or -1.
+ * Store the rest, once the command has exited, and close the pipe.  Returns 1
+ * if a process still had the pipe open, 0 if not, and -1 on error.
  */
 int	spool_finish(struct spool *spool);
 
