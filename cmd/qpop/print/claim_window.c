@@ -1,4 +1,4 @@
-/* claim_window: see claim_window.h. */
+/* claim_window: acknowledge printed claims once their output is safe. */
 
 #include "claim_window.h"
 
@@ -63,8 +63,9 @@ sync_acknowledgements(struct window *window)
 
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
- * Under -u a take goes on past our own keys, or each claim would end with a
- * last message.  In a ring of full queues, a write could block for ever.
+ * Under -u a take goes on past our own keys, or the last message of each claim
+ * would be acknowledged without proof.  In a ring of full queues, a write could
+ * block for ever.
  */
 bool
 window_has_room(const struct window *window)
@@ -153,7 +154,7 @@ report_taken_away(struct window *window, const struct printout *printout,
 	}
 }
 
-/* The number from which the claim's messages return to the queue. */
+/* Return the seq from which the claim's messages go back to the queue. */
 static uint64_t
 find_first_undone(const struct printout *printout, size_t done)
 {

@@ -13,12 +13,15 @@
 #include "cmd/qpop/pending_acks.h"
 #include "cmd/qpop/qpop.h"
 
-/* qpush reads more than this ahead, so a full queue blocks no write of ours. */
+/*
+ * The most claims that can be pending.  qpush reads further ahead than that, so
+ * its full queue never blocks our write.
+ */
 #define WINDOW_CLAIMS	6U
 
 struct printed {
 	uint64_t seq;
-	uint64_t end;		/* Where it ends among the claim's bytes. */
+	uint64_t end;	/* The offset of its end in the claim's output. */
 };
 
 /* One claim, and how far its messages have been written. */
@@ -26,7 +29,7 @@ struct printout {
 	struct queue_claim *claim;
 	struct printed *messages;
 	size_t cnt, cap;
-	size_t skipped_cnt;	/* The file of --into had these already. */
+	size_t skipped_cnt;	/* The messages that --into already had. */
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_whole;		/* All messages of the claim have been read. */
 	bool has_keys;
@@ -61,10 +64,10 @@ bool	window_has_room(const struct window *window);
 /* Return an empty printout, or NULL if there is no room. */
 struct printout *window_prepare(struct window *window);
 
-/* That printout has been written, as far as it will be. */
+/* Add the printout of window_prepare(), once its writing has ended. */
 void	window_add(struct window *window, struct printout *printout);
 
-/* Settle the claims whose fate is known, and sync them if that is due. */
+/* Settle the claims whose output is safe or has failed, and sync if due. */
 void	window_settle(struct window *window);
 
 /* Wait a moment for the sink or a signal, and then window_settle(). */

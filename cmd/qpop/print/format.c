@@ -1,8 +1,8 @@
 /*
- * format: see format.h.
+ * format: turn a message into the bytes that qpop prints.
  *
- * A format of -o becomes a small program: 0x00 and a byte is that byte, any
- * other code is the letter of its token.
+ * A format of -o is compiled into bytes.  A NUL means that the next byte is
+ * literal, and any other byte is the letter that followed a "%".
  */
 
 #include "format.h"
@@ -24,7 +24,7 @@ compile_literal(struct format *format, unsigned char byte)
 	    buf_put_byte(&format->code, byte) == -1 ? -1 : 0;
 }
 
-/* Read what follows a backslash; returns its length, 0 if it is not valid. */
+/* Parse the text after a backslash.  Return its length, or 0 if invalid. */
 static size_t
 parse_escape(const char *rest, unsigned char *byte)
 {
@@ -136,7 +136,7 @@ put_token(const struct format *format, struct buf *out,
 	case 't':
 		return buf_put_str(out, format->options->path);
 	case 'h':
-		return 0;		/* there are no headers */
+		return 0;		/* Messages have no headers. */
 	case 'p':
 		return buf_printf(out, "%u", format->options->part);
 	case 'o':
@@ -183,8 +183,8 @@ put_json(const struct format *format, struct buf *out, const char *receipt,
 }
 
 /*
- * The message, behind its receipt and a tab if it has one, framed as one
- * record; a format has its own end.
+ * Append one framed record: the receipt and a tab, if there is a receipt, and
+ * then the message.  A format of -o supplies its own delimiter.
  */
 static int
 put_record(const struct format *format, struct buf *out, const char *receipt,

@@ -7,15 +7,15 @@
 struct format {
 	const struct options *options;
 	const struct queue *queue;
-	struct buf code;		/* of -o: see format.c */
+	struct buf code;		/* The compiled format of -o. */
 };
 
-/* -1: options->format cannot be read; *why says what is wrong with it. */
+/* Returns 0, or -1 if the format of -o is invalid; *why then has the reason. */
 int	format_init(struct format *format, const struct options *options,
 	    const struct queue *queue, const char **why);
 void	format_release(struct format *format);
 
-/* Append m as it is printed.  ENOMEM, EMSGSIZE. */
+/* Append the message as printed.  Returns 0, or -1 with ENOMEM or EMSGSIZE. */
 int	format_append_message(const struct format *format, struct buf *out,
 	    const struct queue_claim *claim,
 	    const struct queue_message *message);

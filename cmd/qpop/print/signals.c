@@ -1,4 +1,4 @@
-/* signals: see signals.h. */
+/* signals: catch and count the signals that stop the printing of messages. */
 
 #include "signals.h"
 
@@ -54,7 +54,7 @@ signals_latest(void)
 	return caught;
 }
 
-/* The alarm of a signal uses the same timer. */
+/* alarm(2) shares this timer, so the alarm after a signal is set again. */
 void
 signals_set_ticking(bool on)
 {

@@ -10,11 +10,14 @@
 
 #include <stdbool.h>
 
-/* This also ignores SIGPIPE.  Returns true if it was ignored before. */
+/*
+ * Install the handlers, and ignore SIGPIPE.  Returns true if SIGPIPE was
+ * already ignored.
+ */
 bool	signals_catch(void);
 
 int	signals_count(void);
-int	signals_latest(void);	/* It is 0 before the first. */
+int	signals_latest(void);	/* Returns 0 if no signal has come. */
 
 /* While this is on, a call that blocks is interrupted five times a second. */
 void	signals_set_ticking(bool on);

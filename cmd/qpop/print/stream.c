@@ -20,7 +20,7 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-/* A claim that follows the speed of the writes has this many bytes. */
+/* These bound the bytes of a claim whose size adapts to the reader. */
 #define CLAIM_MIN	(4U << 10)
 #define CLAIM_MAX	(1U << 20)
 /* With -m, a crash would lose the whole claim. */
@@ -40,11 +40,15 @@ struct stream {
 	bool reader_has_left;	/* The reader left while the queue was empty. */
 };
 
-/* Returns -1 for a file or /dev/null, which nobody can leave. */
+/*
+ * Return a descriptor that becomes readable when our reader leaves.  Return -1
+ * if stdout is a file or /dev/null.
+ */
 static int
 watch_reader(void)
 {
-	struct epoll_event ev = { 0 };	/* HUP and ERR are always told */
+	/* epoll always reports hangups and errors. */
+	struct epoll_event ev = { 0 };
 	int fd = epoll_create1(EPOLL_CLOEXEC);
 
 	if (fd != -1 && epoll_ctl(fd, EPOLL_CTL_ADD, STDOUT_FILENO,

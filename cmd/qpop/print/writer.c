@@ -1,4 +1,4 @@
-/* writer: see writer.h. */
+/* writer: write the messages of one claim to the sink. */
 
 #include "writer.h"
 
@@ -14,7 +14,8 @@
 #include "lib/base/array.h"
 #include "lib/base/exits.h"
 
-#define DIRECT_MIN	(64U << 10)	/* Such a payload is not copied. */
+/* From this size on, a payload is written without a copy. */
+#define DIRECT_MIN	(64U << 10)
 
 void
 writer_init(struct writer *writer, struct consumer *consumer)
@@ -110,7 +111,9 @@ count_allowed_bytes(struct writer *writer, size_t len)
 {
 	const struct printout *printout = writer->printout;
 
-	/* The record of --into has the messages that are in the buffer. */
+	/*
+	 * --into has already recorded the buffered messages, so write them all.
+	 */
 	if (writer->consumer->into != NULL)
 		return len;
 	if (signals_count() > 1)
@@ -199,14 +202,14 @@ make_room_for_message(struct printout *printout)
 static void
 record_message(struct printout *printout, const struct queue_message *message)
 {
-	/* Nothing of it is written yet. */
+	/* The end of the message is not known yet. */
 	printout->messages[printout->cnt++] = (struct printed){ message->seq,
 	    UINT64_MAX };
 	if (message->key != NULL)
 		printout->has_keys = true;
 }
 
-/* The latest message ends this many bytes after the buffer. */
+/* Record that the latest message ends unbuffered_len bytes after the buffer. */
 static void
 record_message_end(struct writer *writer, uint64_t unbuffered_len)
 {
@@ -278,7 +281,10 @@ report_format_failure(struct consumer *consumer)
 		consumer->status = errnum == EMSGSIZE ? EX_DATAERR : EX_OSERR;
 }
 
-/* Returns 0 after the last message, -1 if the queue fails, and otherwise 1. */
+/*
+ * Format all messages of the claim.  Returns 0 after the last one, -1 if the
+ * queue fails, and 1 if formatting or writing stops early.
+ */
 static int
 put_messages(struct writer *writer)
 {

@@ -20,11 +20,11 @@ struct writer {
 	struct consumer *consumer;
 	struct format format;
 	bool is_bare;		/* Only the payloads are printed. */
-	struct printout *printout;	/* The claim in hand. */
+	struct printout *printout;	/* The claim that is being written. */
 	struct buf out;
-	size_t out_max;		/* More than this is written at once. */
+	size_t out_max;		/* A fuller buffer is written out. */
 	uint64_t admitted;	/* The sink has admitted this many bytes. */
-	uint64_t start;		/* Where out begins among the claim's bytes. */
+	uint64_t start;		/* The offset of out in the claim's output. */
 };
 
 /* A bad format of -o ends the program. */
