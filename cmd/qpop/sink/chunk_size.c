@@ -1,4 +1,6 @@
-/* chunk_size: see chunk_size.h. */
+/*
+ * chunk_size: adapt the number of messages in the pipe to the reader's speed.
+ */
 
 #include "chunk_size.h"
 
@@ -11,7 +13,8 @@
 
 /*
  * A shell reads a chunk while it works on it, but Python works on the one
- * before.  So a time says something only if both have about the same size.
+ * before.  So a measured time is useful only if both chunks have about the same
+ * size.
  */
 static bool
 have_similar_size(uint64_t cnt, uint64_t other_cnt)
@@ -19,7 +22,10 @@ have_similar_size(uint64_t cnt, uint64_t other_cnt)
 	return 4 * MIN(cnt, other_cnt) >= 3 * MAX(cnt, other_cnt);
 }
 
-/* This is under twice the least time, so a slow reader gets one message. */
+/*
+ * Return the time that a chunk should take.  It is under twice the shortest
+ * time, so that a slow reader gets one message at a time.
+ */
 static int64_t
 choose_target_ns(const struct chunk_size *chunk_size)
 {
@@ -34,7 +40,10 @@ shrink_credit(struct chunk_size *chunk_size, uint64_t fitting_cnt)
 		chunk_size->chunks_until_trial = CHUNKS_BETWEEN_TRIALS;
 }
 
-/* If twice as many may not fit, doubling is a trial, and those are rare. */
+/*
+ * Let the next chunk at least double.  If that may exceed the target time, it
+ * is a trial, which must wait for chunks_until_trial.
+ */
 static void
 grow_credit(struct chunk_size *chunk_size, uint64_t cnt, uint64_t fitting_cnt)
 {

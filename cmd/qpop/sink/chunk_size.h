@@ -15,15 +15,16 @@
 
 struct chunk_size {
 	uint64_t credit;	/* How many messages to write next. */
-	uint64_t previous_cnt;	/* How many the last chunk had. */
-	int64_t least_ns;	/* No chunk seems to take less. */
+	uint64_t previous_cnt;	/* The messages of the last chunk. */
+	/* The shortest time that a chunk seems to need. */
+	int64_t least_ns;
 	/* How many chunks must pass before we try one that may be too large. */
 	unsigned int chunks_until_trial;
 };
 
 #define CHUNK_SIZE_START	((struct chunk_size){ .credit = 1 })
 
-/* A chunk of cnt messages has stayed in the pipe for took_ns. */
+/* Adapt the credit, after cnt messages have stayed in the pipe for took_ns. */
 void	chunk_size_adapt(struct chunk_size *chunk_size, uint64_t cnt,
 	    int64_t took_ns);
 

@@ -23,7 +23,7 @@
 #define COMMIT_GAP_MAX_NS	(500 * NUM_NS_PER_MS)
 
 static struct {
-	/* Each end moves this mark, even if its messages have no output. */
+	/* Each sink_end() raises this mark, even if there was no output. */
 	uint64_t ended;
 	uint64_t ends_cnt;
 	uint64_t safe;
@@ -33,7 +33,7 @@ static struct {
 	bool has_failed;
 } file;
 
-/* EINVAL comes from files that have no disk behind them, as in /proc. */
+/* EINVAL comes from files that have no disk, as in /proc. */
 static int
 sync_stdout(struct sink *sink)
 {
@@ -65,7 +65,7 @@ must_await_end(const struct sink *sink)
 	return sink->kind == SINK_INTO && sink->is_in_message;
 }
 
-/* into_close() then removes all bytes since the last commit. */
+/* If no commit is possible, into_close() removes the uncommitted bytes. */
 static bool
 can_never_commit(const struct sink *sink)
 {
@@ -103,7 +103,7 @@ commit_if_due(struct sink *sink)
 		file.commit_at = mono_after(MIN(gap_ns, COMMIT_GAP_MAX_NS));
 }
 
-/* A series of long outputs would otherwise leave no time for a commit. */
+/* Commit between two outputs, or a series of long ones would allow none. */
 static enum sink_turn
 commit_before_output(struct sink *sink, const struct sink_piece *piece,
     uint64_t *admitted_len)

@@ -1,4 +1,4 @@
-/* inside: what sink.c needs of each kind of sink. */
+/* inside: the interface between sink.c and each kind of sink. */
 #ifndef CMD_QPOP_SINK_INSIDE_H
 #define CMD_QPOP_SINK_INSIDE_H
 
@@ -7,13 +7,13 @@
 enum sink_kind { SINK_PLAIN, SINK_UNBUFFERED, SINK_FILE, SINK_INTO,
 	    SINK_QPUSH };
 
-/* What is known of any sink. */
+/* The state that all kinds of sink share. */
 struct sink {
 	struct sink_options options;
 	enum sink_kind kind;
 	mode_t stdout_type;	/* S_IFREG, S_IFIFO, ...; 0 with --into. */
 	uint64_t written;	/* Bytes that the output has taken. */
-	bool is_in_message;	/* Some of them came after the last end. */
+	bool is_in_message;	/* Bytes were written since sink_end(). */
 	bool has_abandoned_record;
 	bool is_broken;
 	uint64_t highest_mark, highest_safe_mark;
@@ -25,7 +25,10 @@ struct sink {
 	int status;		/* See sink_error(). */
 };
 
-/* These do what sink.h says of the same names.  NULL does nothing. */
+/*
+ * Each member implements the function of sink.h with the same name.  All except
+ * poll may be NULL.
+ */
 struct sink_operations {
 	void (*open)(struct sink *sink);
 	void (*close)(struct sink *sink);

@@ -1,4 +1,4 @@
-/* partial_write: see partial_write.h. */
+/* partial_write: remove a half-written record from the end of a file. */
 
 #include "partial_write.h"
 

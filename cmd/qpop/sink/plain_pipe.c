@@ -1,7 +1,7 @@
 /*
  * plain_pipe: a pipe or a terminal, in which output is safe once it is written.
  *
- * Few people expect that of a pipe.  So at a terminal we tell them once, if the
+ * Few people expect that of a pipe.  So at a terminal we warn them once, if the
  * reader is slow enough for it to matter.
  */
 
@@ -17,7 +17,7 @@
 #define POLL_GAP_MAX_NS		(10 * NUM_NS_PER_MS)
 
 static struct read_position position;
-/* The reader should have read this much by that time. */
+/* The reader counts as slow unless it reads awaited_len bytes by overdue_at. */
 static uint64_t awaited_len;
 static struct mono overdue_at;
 

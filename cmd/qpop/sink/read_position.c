@@ -1,4 +1,4 @@
-/* read_position: see read_position.h. */
+/* read_position: estimate how much of our output the pipe's reader has read. */
 
 #include "read_position.h"
 
@@ -29,7 +29,7 @@ read_position_update(struct read_position *position, uint64_t written,
 	position->unread = unread;
 }
 
-/* In this order, the count is final if the reader has left. */
+/* The poll comes first, so that the count is final if the reader has left. */
 void
 read_position_measure(struct read_position *position, uint64_t written)
 {

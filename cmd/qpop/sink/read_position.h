@@ -6,7 +6,7 @@
  * Bytes of other writers make both estimates lower, but never higher.
  *
  * Source:  pipe(7).
- * Units:   Positions count our own bytes.  A gauge starts zeroed.
+ * Units:   Positions count our own bytes.  The struct starts zeroed.
  */
 #ifndef CMD_QPOP_SINK_READ_POSITION_H
 #define CMD_QPOP_SINK_READ_POSITION_H
@@ -16,19 +16,20 @@
 
 struct read_position {
 	uint64_t read;		/* The reader has read at least this much. */
-	uint64_t finished;	/* It has read again after this much. */
+	uint64_t finished;	/* It has come back for more after this much. */
 	bool is_closed;		/* The reader has left. */
 
-	/* These are as of the last update. */
+	/* These values are from the last update. */
 	uint64_t written;
 	uint64_t unread;	/* The bytes of all writers in the pipe. */
-	uint64_t up_to_ours;	/* At most so many precede or are our last. */
+	/* An upper bound for the unread bytes up to our last one. */
+	uint64_t up_to_ours;
 };
 
 void	read_position_update(struct read_position *position, uint64_t written,
 	    uint64_t unread);
 
-/* Update the gauge from standard output.  A failure ends the program. */
+/* Update the position from standard output.  A failure ends the program. */
 void	read_position_measure(struct read_position *position, uint64_t written);
 
 #endif /* CMD_QPOP_SINK_READ_POSITION_H */

@@ -1,4 +1,4 @@
-/* sink: see sink.h. */
+/* sink: choose the kind of output, write to it, and track its failures. */
 
 #include "sink.h"
 
@@ -382,7 +382,7 @@ sink_is_broken(void)
 	return sink.is_broken;
 }
 
-/* The other kinds have reported the cause already. */
+/* Sinks other than qpush have already reported their failure. */
 void
 sink_report_return(const struct chain_link *link, uint64_t seq)
 {

@@ -41,10 +41,10 @@
 #define SINK_PENDING_COMMANDS_MAX	32U
 
 struct sink_options {
-	struct into *into;	/* It replaces stdout; or NULL. */
-	const char *group_name;	/* Advice names it. */
+	struct into *into;	/* The file that replaces stdout, or NULL. */
+	const char *group_name;	/* The group, for advice to the user. */
 	bool syncs_file;	/* A regular file may be synced. */
-	bool shares_syncs;	/* Marks come too often for a sync each. */
+	bool shares_syncs;	/* Several jobs must share one sync. */
 	bool awaits_qpush;	/* Acknowledgements may wait for a qpush. */
 	bool follows_reader;	/* This is -u. */
 	bool could_follow;	/* The other options would allow -u. */
@@ -57,9 +57,11 @@ struct sink_limits {
 	uint32_t first_claim_bytes;
 	/* With 0, later claims follow the speed of the writes. */
 	uint32_t claim_bytes;
-	uint32_t keyed_claim_bytes;	/* It follows a claim with keys. */
+	/* The size of a claim after one that had keys. */
+	uint32_t keyed_claim_bytes;
 	uint32_t write_bytes;		/* A fuller buffer is written. */
-	uint32_t pending_commands;	/* So many may wait for their marks. */
+	/* The most commands that may wait for safe output. */
+	uint32_t pending_commands;
 	bool may_give_way;		/* See struct queue_take. */
 	/*
 	 * Only further output makes a mark safe.  So takes must be in order,
@@ -68,9 +70,9 @@ struct sink_limits {
 	bool needs_next_output;
 };
 
-/* What will follow the output that is in hand, or else the written output? */
+/* The caller's forecast of whether more output will follow. */
 enum sink_forecast {
-	SINK_MORE_LATER,	/* More may come.  Say this when in doubt. */
+	SINK_MORE_LATER,	/* More may come.  Use this when in doubt. */
 	SINK_MORE_READY,	/* More is ready, and will be written next. */
 	SINK_NO_MORE,		/* None can come before an acknowledgement. */
 };
@@ -82,10 +84,10 @@ struct sink_piece {
 	size_t records_cnt;	/* The output of a job is a single record. */
 };
 
-/* Output that has ended, or failed.  With all fields zero, little is known. */
+/* Facts about output that has ended or failed.  Unknown ones are left zero. */
 struct sink_output {
 	uint64_t len;		/* It has at least this many bytes. */
-	uint64_t printed_since;	/* So many bytes were written after it. */
+	uint64_t printed_since;	/* The bytes that were written after it. */
 	bool is_empty;
 	bool has_keys;		/* Its messages, or earlier ones, have keys. */
 	bool is_unchecked;	/* A failed write may have been ignored. */
@@ -103,7 +105,7 @@ struct sink_progress {
 	bool is_final;		/* No further mark will become safe. */
 };
 
-/* Choose the kind.  This waits while a qpush at standard output starts. */
+/* Choose the kind of sink.  This waits for a qpush that is just starting. */
 void	sink_open(const struct sink_options *options);
 void	sink_close(void);
 
@@ -112,10 +114,10 @@ const struct sink_limits *sink_limits(void);
 
 /* --- writing -------------------------------------------------------------- */
 
-/* How many messages are worth taking now?  With 0, the reader is behind. */
+/* Return how many messages are worth taking now: 0 if the reader lags. */
 uint64_t sink_credit(void);
 
-/* State the outlook before sink_admit().  SINK_NO_MORE lasts for one step. */
+/* State the forecast before sink_admit().  SINK_NO_MORE lasts for one step. */
 void	sink_expect(enum sink_forecast forecast);
 
 /*
@@ -132,18 +134,20 @@ bool	sink_needs_last_message(void);
 /* Can a write wait for a reader?  It cannot if the output is a file. */
 bool	sink_may_block(void);
 
-/* As write(2).  Any error except EINTR and EAGAIN breaks the sink. */
+/*
+ * Write as write(2) does.  Any error except EINTR and EAGAIN breaks the sink.
+ */
 ssize_t	sink_write(const void *data, size_t len);
 
-/* The output of this many further messages is written. */
+/* Record that the output of messages_cnt further messages is complete. */
 void	sink_end(size_t messages_cnt);
 
-/* How many messages has sink_end() been told of in all? */
+/* Return the total of the messages that sink_end() has counted. */
 uint64_t sink_count_messages(void);
 
 /*
  * The last len bytes that were written begin a record that will never be
- * complete.  A regular file loses them again, or the user is told.
+ * complete.  Remove them from a regular file, or warn if that fails.
  */
 void	sink_abandon_record(uint64_t len);
 
@@ -164,13 +168,13 @@ bool	sink_is_safe(uint64_t mark);
 /* Must a write that blocks be interrupted now and then, for sink_step()? */
 bool	sink_watches_reader(void);
 
-/* Under -u, was some of our output in the pipe when the sink last looked? */
+/* Under -u, was some of our output unread at the last measurement? */
 bool	sink_is_behind(void);
 
-/* Sync or commit in the next step.  This never weakens a proof. */
+/* Sync or commit in the next step, instead of waiting for more output. */
 void	sink_flush(void);
 
-/* This descriptor gets an event with each news; or it is -1. */
+/* Return a descriptor that is readable when qpush makes progress, or -1. */
 int	sink_fd(void);
 
 /* The time by which sink_step() must be called again, or MONO_NEVER. */
@@ -179,7 +183,7 @@ struct mono sink_deadline(bool marks_wait);
 /* Without an event loop: sleep until that time, an event or a signal. */
 void	sink_wait(void);
 
-/* qpop was told to stop.  Further calls change nothing. */
+/* Record that a signal is ending qpop.  Further calls change nothing. */
 void	sink_interrupt(void);
 
 /* Wait no longer for a reader, and count no more output as safe for it. */
@@ -202,10 +206,10 @@ bool	sink_has_unconfirming_reader(void);
 /* Find out, without writing, whether the reader has left. */
 void	sink_probe_reader(void);
 
-/* Has a write or that probe failed?  Then no more can be written. */
+/* Has a write or sink_probe_reader() failed?  Then no more can be written. */
 bool	sink_is_broken(void);
 
-/* This is the first message that returns to its queue because of the sink. */
+/* Report the first message that returns to its queue because of the sink. */
 void	sink_report_return(const struct chain_link *link, uint64_t seq);
 
 /* The exit status for a failed write or sync, or 0. */
@@ -217,7 +221,7 @@ bool	sink_has_lost_reader(void);
 /* Have messages returned because qpush did not confirm them? */
 bool	sink_has_lost_qpush(void);
 
-/* Is any of these three true? */
+/* Has the sink had an error, or lost its reader or its qpush? */
 bool	sink_has_failed(void);
 
 #endif /* CMD_QPOP_SINK_SINK_H */

@@ -7,14 +7,14 @@
  * That message itself is safe once it is read, but only after SINK_NO_MORE,
  * because then nothing can follow it.
  *
- * Python reads the output of a whole batch at once.  So if the last record
- * stands for several messages, its last byte goes alone, and the reader must
+ * Python reads the output of a whole batch at once.  So if the last record is
+ * the output of several messages, its last byte goes alone, and the reader must
  * come back for it.
  *
  * A signal may be ending the reader too, perhaps in the middle of that message.
  * So after a signal, the reader must also survive for a moment.
  *
- * The kernel has no event for a pipe that becomes empty, so we look often.
+ * The kernel has no event for a pipe that becomes empty, so we poll.
  */
 
 #include <sys/param.h>
@@ -36,7 +36,8 @@ struct reader {
 	struct chunk_size chunk_size;
 	struct sink_progress progress;
 	uint64_t chunk_cnt;	/* The messages of the current chunk. */
-	int64_t chunk_ns;	/* They have been in the pipe for so long. */
+	/* The time that the chunk has been in the pipe. */
+	int64_t chunk_ns;
 	int64_t last_chunk_ns;
 	struct mono measured_at;
 	struct mono idle_since;	/* All output has been safe since then. */
@@ -110,7 +111,10 @@ find_credit(struct sink *sink)
 	return reader.chunk_size.credit;
 }
 
-/* Messages may arrive until the pipe is empty, so the caller says it again. */
+/*
+ * Messages may arrive until the pipe is empty, so SINK_NO_MORE counts only if
+ * it is stated after that.
+ */
 static void
 record_forecast(struct sink *sink, enum sink_forecast forecast)
 {
@@ -168,8 +172,8 @@ needs_last_message(void)
 }
 
 /*
- * Jobs without output would pile up behind the last output, until that had to
- * be acknowledged without proof.  So they pass it, unless a key forbids that.
+ * Jobs without output would pile up after the last output, until that had to be
+ * acknowledged without proof.  So they pass it, unless a key forbids that.
  */
 static uint64_t
 mark_output(struct sink *sink, const struct sink_output *output)

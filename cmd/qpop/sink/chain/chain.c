@@ -1,4 +1,4 @@
-/* chain: see chain.h. */
+/* chain: learn from the qpush that reads our output how much it has stored. */
 
 #include "chain.h"
 
@@ -24,9 +24,11 @@
 #include "lib/qpipe/peer_process.h"
 
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
-#define READ_NS		NUM_NS_PER_S	/* Then the reader is stopped. */
+/* If one read takes longer, the reader counts as suspended. */
+#define READ_NS		NUM_NS_PER_S
 #define READ_SPINS	20
-#define STALL_NS	NUM_NS_PER_S	/* Then a ring is suspected. */
+/* After this long without progress, we search for a deadlock. */
+#define STALL_NS	NUM_NS_PER_S
 #define GRACE_NS	(3 * NUM_NS_PER_S)
 
 static char endpoint[ENDPOINT_NAME_MAX];
@@ -35,7 +37,8 @@ static struct mono retry_at;
 
 static int reader_fd = -1;
 static bool is_proposer;		/* The reader is raftctl propose. */
-static struct ledger empty_offsets;	/* It serves if we receive none. */
+/* These zeros are used until the reader sends its offsets. */
+static struct ledger empty_offsets;
 static struct ledger *offsets = &empty_offsets;
 static bool reader_has_ended;
 static uint64_t last_mark;
@@ -91,7 +94,10 @@ estimate_end(uint64_t *end)
 	return read_limit == read_before;
 }
 
-/* A result that is too high only delays an acknowledgement. */
+/*
+ * Return the offset at which the pipe's content ends.  A result that is too
+ * high only delays an acknowledgement.
+ */
 static uint64_t
 measure_end(void)
 {
@@ -190,7 +196,10 @@ try_to_join(void)
 		    "are lost if it fails", name_reader());
 }
 
-/* The last try follows the last survey, or a reader could be missed. */
+/*
+ * A try to connect follows each search for a starting reader, or one that has
+ * just finished starting could be missed.
+ */
 void
 chain_open(bool quiet)
 {
@@ -310,7 +319,7 @@ chain_poll(struct chain_link *link, struct chain_progress *progress)
 	*progress = (struct chain_progress){ .safe = UINT64_MAX };
 	if (!chain_is_joined())
 		return;
-	/* Only a reader that lives after the estimate has emptied the pipe. */
+	/* Estimate first: an empty pipe counts only if the reader lives on. */
 	is_exact = estimate_end(&end);
 	drain_socket();
 	stored = offsets->stored;

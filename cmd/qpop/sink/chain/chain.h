@@ -25,10 +25,11 @@
 struct chain_link {
 	const char *path;
 	uint64_t fingerprint;
-	int waiting_fd;		/* See deadlock_announce_wait(); or -1. */
-	uint64_t stalled_at;	/* The safe mark of the previous look. */
-	struct mono search_at;	/* The next search for a ring. */
-	bool has_batches;	/* One mark may stand for several messages. */
+	int waiting_fd;	/* The result of deadlock_announce_wait(), or -1. */
+	uint64_t stalled_at;	/* The safe mark of the previous poll. */
+	/* The time of the next search for a deadlock. */
+	struct mono search_at;
+	bool has_batches;	/* One mark may cover several messages. */
 	bool is_in_ring;	/* Full queues have waited for each other. */
 };
 
@@ -51,7 +52,10 @@ bool	chain_is_joined(void);
 /* Is the reader a qpush, through which our messages may come back? */
 bool	chain_feeds_queue(void);
 
-/* This descriptor gets an event with each news.  It is -1 until we join. */
+/*
+ * Return a descriptor that is readable when the reader makes progress, or -1 if
+ * we have not joined one.
+ */
 int	chain_fd(void);
 
 void	chain_link_init(struct chain_link *link, const struct queue *queue,
@@ -74,10 +78,10 @@ uint64_t chain_void_mark_if_ended(uint64_t mark);
 /* Find out how far the reader has come.  This does not wait. */
 void	chain_poll(struct chain_link *link, struct chain_progress *progress);
 
-/* qpop was told to stop: soon give up on a reader that does not confirm. */
+/* After a signal, limit the wait for a reader that does not confirm. */
 void	chain_interrupt(void);
 
-/* This message returns to its queue unconfirmed.  The first is reported. */
+/* Report that the message returns unconfirmed.  Only the first call prints. */
 void	chain_report_return(const struct chain_link *link, const char *group,
 	    uint64_t seq);
 bool	chain_has_failed(void);

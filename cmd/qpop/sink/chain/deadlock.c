@@ -1,4 +1,4 @@
-/* deadlock: see deadlock.h. */
+/* deadlock: search for a cycle of full queues that wait for each other. */
 
 #include "deadlock.h"
 
@@ -12,9 +12,9 @@
 #include "lib/chain/pipe_socket.h"
 
 #define PREFIX		"dsqueue-wait-1/"
-#define QUEUES_MAX	256	/* A search visits this many. */
+#define QUEUES_MAX	256	/* A search visits at most this many queues. */
 
-/* The queues that the first of them waits for. */
+/* The starting queue, followed by all queues that it was found to wait for. */
 struct search {
 	uint64_t queues[QUEUES_MAX];
 	size_t cnt;

@@ -15,7 +15,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The announcement lasts until the returned descriptor is closed; or -1. */
+/*
+ * Announce that one queue waits for another, until the returned descriptor is
+ * closed.  Returns -1 on failure.
+ */
 int	deadlock_announce_wait(uint64_t from, uint64_t to);
 
 /* Does one queue wait for the other, perhaps through further queues? */

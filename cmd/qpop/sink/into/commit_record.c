@@ -1,4 +1,4 @@
-/* commit_record: see commit_record.h. */
+/* commit_record: track, encode and parse what the file of --into contains. */
 
 #include "commit_record.h"
 

@@ -13,7 +13,10 @@
 
 #define COMMIT_RECORD_TEXT_MAX	(16 << 20)
 
-/* After a power cut a number can be used again, but not with the same epoch. */
+/*
+ * A range of messages.  After a power cut a seq can be used again, but not with
+ * the same epoch.
+ */
 struct committed_range {
 	uint64_t epoch;
 	uint64_t first, last;
@@ -23,7 +26,7 @@ struct committed_range {
 struct commit_record {
 	char queue_id[QUEUE_ID_MAX];
 	char group[QUEUE_NAME_MAX + 1];
-	bool closed;		/* The last qpop has ended in order. */
+	bool closed;		/* The last qpop has exited cleanly. */
 	uint64_t length;
 	uint32_t content_crc;	/* It covers the first length bytes. */
 	uint64_t modified_ns;	/* The file's time, if closed. */
@@ -48,7 +51,7 @@ int	commit_record_encode(const struct commit_record *record,
 	    struct buf *text);
 
 /*
- * Fill a zeroed ledger, which must be released even after a failure.
+ * Fill a zeroed record, which must be released even after a failure.
  * EBADMSG: the text is damaged.  EPROTONOSUPPORT: its version is newer.
  */
 int	commit_record_decode(struct commit_record *record, const void *text,

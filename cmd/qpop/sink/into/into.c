@@ -1,4 +1,4 @@
-/* into: see into.h. */
+/* into: append output to the file of --into, and commit it. */
 
 #include "into.h"
 
@@ -15,7 +15,10 @@
 #include "lib/qcli/diagnostics.h"
 #include "lib/queue/admin.h"
 
-/* To forget messages costs a sync of the queue, so not every commit does it. */
+/*
+ * Dropping acknowledged messages from the record costs a sync of the queue, so
+ * not every commit does it.
+ */
 #define FORGET_GAP_NS	NUM_NS_PER_S
 #define RANGES_KEPT_MAX	64U
 #define WRITEBACK_SIZE	(1U << 20)
@@ -23,12 +26,15 @@
 struct into {
 	struct into_origin origin;
 	struct target target;
-	struct commit_record record;	/* The next commit records this. */
+	struct commit_record record;	/* The next commit stores this. */
 	struct memo memo;
-	bool has_changes;	/* The ledger differs from the record. */
+	bool has_changes;	/* The record differs from the stored one. */
 	uint64_t committed_length;
 	uint64_t writeback_from;	/* See start_writeback(). */
-	/* The bytes after committed_length may be recorded, or not be ours. */
+	/*
+	 * The file must not be cut back to committed_length: the later bytes
+	 * may be in the stored record, or belong to another program.
+	 */
 	bool keeps_tail;
 	struct mono forget_at;
 	int status;
@@ -115,7 +121,10 @@ into_add(struct into *into, const struct queue_message *message)
 	into->has_changes = true;
 }
 
-/* A full disk needs the room at once, to record that the messages return. */
+/*
+ * Truncate at once, because on a full disk the queue needs the room to record
+ * that the messages return.
+ */
 static void
 remove_uncommitted(struct into *into)
 {

@@ -18,7 +18,7 @@
 struct into;
 struct memo_findings;
 
-/* Where the messages come from.  All of it stays the caller's. */
+/* The queue and the command that fill the file.  The caller owns them. */
 struct into_origin {
 	struct queue *queue;
 	const char *path, *group_name;
@@ -46,7 +46,7 @@ bool	into_has(const struct into *into, const struct queue_message *message);
 
 int	into_write(struct into *into, const void *data, size_t len);
 
-/* All of the message's output will have been written by the next commit. */
+/* Add a message whose output will be complete by the next commit. */
 void	into_add(struct into *into, const struct queue_message *message);
 
 int	into_commit(struct into *into);

@@ -1,4 +1,6 @@
-/* memo: see memo.h. */
+/*
+ * memo: compare the results in the file of --into with the queue's done jobs.
+ */
 
 #include "memo.h"
 
@@ -36,7 +38,10 @@ hash_command(const struct into_origin *origin)
 	return hash;
 }
 
-/* The script of "sh a.sh" or "timeout 5 awk -f a.awk" is no mere argument. */
+/*
+ * Hash the program without its arguments.  A script, as in "sh a.sh" or
+ * "timeout 5 awk -f a.awk", counts as part of the program.
+ */
 static uint64_t
 hash_program(const struct into_origin *origin)
 {
@@ -97,7 +102,7 @@ memo_parse(char *text, const char *queue_id, struct memo *memo)
 	return true;
 }
 
-/* Is there a memo about this queue? */
+/* Read the memo.  Returns false if there is none about this queue. */
 static bool
 read_memo(struct memo *memo, const struct target *target, const char *queue_id)
 {
@@ -214,7 +219,10 @@ is_count_current(const struct memo *memo, const struct target *target,
 	    record);
 }
 
-/* Divide the jobs among the counts.  A reset of the group leaves fewer jobs. */
+/*
+ * Divide the done jobs into results, missing and unrecorded ones.  After a
+ * reset of the group, there can be fewer jobs than before.
+ */
 static void
 recount_jobs(struct memo *memo, uint64_t jobs, bool are_results_known)
 {

@@ -8,7 +8,7 @@
  *
  * Layout:  qpop-into(5).
  * Errors:  None.  The memo serves only for warnings, so one that cannot be
- *          read or written is treated as absent, without a word.
+ *          read or written is treated as absent, silently.
  */
 #ifndef CMD_QPOP_INTO_MEMO_H
 #define CMD_QPOP_INTO_MEMO_H
@@ -18,42 +18,43 @@
 
 struct memo {
 	/* These are hashes, or 0 if there is no command. */
-	uint64_t command;	/* It has added the latest result. */
-	uint64_t tried;		/* The latest run had this one. */
+	uint64_t command;	/* The command that added the latest result. */
+	uint64_t tried;		/* The command of the latest run. */
 	/* These are numbers of jobs. */
 	uint64_t results;
-	uint64_t missing;	/* They were done without this file. */
-	uint64_t unrecorded;	/* It may or may not have their output. */
+	uint64_t missing;	/* Jobs that were done without this file. */
+	uint64_t unrecorded;	/* Jobs whose output the file may lack. */
 	/* These identify the record that was counted. */
 	uint64_t length;
 	uint64_t stamp;
 	/* A memo of 0.5.0 lacks the following, which are 0 then. */
 	uint64_t program, tried_program;	/* These omit the arguments. */
-	uint64_t earlier;	/* So many jobs are older than the file. */
+	uint64_t earlier;	/* Jobs that are older than the file. */
 };
 
 /* Is the text a memo about this queue?  The text is overwritten. */
 bool	memo_parse(char *text, const char *queue_id, struct memo *memo);
 
-/* What the user may not know about the file.  These are numbers of jobs. */
+/* Findings that may need a warning.  The numbers count jobs. */
 struct memo_findings {
 	const char *path, *record_path;
 	uint64_t jobs;		/* These are done, or in the file. */
 	uint64_t by_other_command;
 	bool has_same_program;	/* Only the arguments have changed. */
 	uint64_t missing, unrecorded;
-	uint64_t earlier;	/* So many of both are older than the file. */
+	/* The missing and unrecorded jobs that are older than the file. */
+	uint64_t earlier;
 };
 
 /*
- * Read the memo, bring it up to date, and report the news to the origin.  Call
- * this before the first record is written.
+ * Read the memo, bring it up to date, and report the findings to the origin.
+ * Call this before the first record is written.
  */
 void	memo_open(struct memo *memo, const struct target *target,
 	    const struct commit_record *record,
 	    const struct into_origin *origin);
 
-/* This run has added a result to the file. */
+/* Count a result that this run has added to the file. */
 void	memo_add(struct memo *memo, const struct target *target,
 	    const struct into_origin *origin);
 

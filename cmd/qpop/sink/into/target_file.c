@@ -1,4 +1,4 @@
-/* target_file: see target_file.h. */
+/* target_file: lock, verify and recover the file of --into and its record. */
 
 #include "target_file.h"
 
@@ -222,7 +222,7 @@ compute_crc(const struct target *target, uint64_t length, uint32_t *crc)
 	return EX_OK;
 }
 
-/* A copy of the file has another time, so only the bytes can condemn it. */
+/* A copy of the file has another time, so only different bytes are an error. */
 static int
 compare_with_record(struct target *target, const struct commit_record *record,
     const struct stat *st)
@@ -275,7 +275,10 @@ copy_part(const struct target *target, uint64_t at, uint64_t end, int to_fd)
 	return fsdur_sync_dir(target->directory_fd);
 }
 
-/* The bytes are kept, because another program may have added them since. */
+/*
+ * Move unrecorded bytes to FILE.qpop-cut.  They are kept, because another
+ * program may have appended them.
+ */
 static int
 move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 {

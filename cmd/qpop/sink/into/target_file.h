@@ -14,7 +14,7 @@ struct target {
 	char *record_path, *draft_path, *cut_path, *memo_path;
 	int fd;			/* It is locked, and open for appending. */
 	int directory_fd;
-	mode_t mode;		/* The files beside it get these two. */
+	mode_t mode;	/* The mode and group for the files beside it. */
 	gid_t gid;
 	bool is_adopted;	/* The file had no record. */
 	bool is_copy;		/* Its time has changed since a clean exit. */
@@ -22,7 +22,7 @@ struct target {
 
 /*
  * Lock the file, check it against its record, and undo what a crash has left.
- * On entry the ledger names only queue and group; on success it describes the
+ * On entry *record names only queue and group; on success it describes the
  * whole file.  Release both even after a failure.
  */
 int	target_open(struct target *target, const char *path,
@@ -40,7 +40,10 @@ int	target_check(const struct target *target, uint64_t length,
 int	target_draft_record(const struct target *target,
 	    const struct commit_record *record);
 
-/* Make the draft the record.  After a failure, either of them may be it. */
+/*
+ * Rename the draft to the record.  After a failure, the stored record may be
+ * the old or the new one.
+ */
 int	target_publish_record(const struct target *target);
 
 /* Report errno for this file, and return the exit status for it. */
