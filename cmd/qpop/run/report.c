@@ -1,4 +1,4 @@
-/* report: see report.h. */
+/* report: print the progress of the jobs, and a summary at the end. */
 
 #include "report.h"
 
@@ -109,7 +109,7 @@ report_jobs(const struct options *options, uint64_t cnt, const char *text)
 		    cnt == 1 ? "job" : "jobs", text);
 }
 
-/* The same, if the text advises to run qpop again. */
+/* Call report_jobs() with a text that advises to run qpop again. */
 static void
 report_jobs_left(const struct options *options, uint64_t cnt, const char *text)
 {

@@ -12,10 +12,10 @@ void	report_begin(const struct options *options);
 void	report_progress(const struct input_queues *inputs,
 	    const struct reorder_buffer *reorder);
 
-/* After the first signal, say that qpop waits for so many commands. */
+/* After the first signal, report that qpop waits for busy_cnt commands. */
 void	report_interrupt(const struct options *options, size_t busy_cnt);
 
-/* Say what is left to do and what to type for it, after source_finish(). */
+/* After source_finish(), report the remaining jobs and how to run them. */
 void	report_summary(const struct input_queues *inputs, bool halted);
 
 #endif /* CMD_QPOP_RUN_REPORT_H */

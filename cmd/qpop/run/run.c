@@ -43,7 +43,7 @@ struct run {
 	struct mono inspected_at;
 };
 
-/* Why filling the slots has ended for this turn of the loop. */
+/* The reason why no more slots are filled in this turn of the loop. */
 enum fill_result {
 	FILL_NO_ROOM,		/* No slot can, or may, start a message. */
 	FILL_NO_MESSAGE,
@@ -290,7 +290,10 @@ fill_slots(struct run *run)
 	return FILL_NO_ROOM;
 }
 
-/* A starved slot may need a key, or room, that pending output holds. */
+/*
+ * Give the sink its forecast.  If a slot has found no job, also ask for a sync,
+ * because pending output may hold the key or the room that it needs.
+ */
 static void
 send_forecast_to_sink(struct run *run, enum fill_result filled)
 {
@@ -309,7 +312,9 @@ send_forecast_to_sink(struct run *run, enum fill_result filled)
 		sink_flush();
 }
 
-/* Under -k, the jobs that wait in the line come before new messages. */
+/*
+ * Under -k, the jobs that wait in the reorder buffer come before new messages.
+ */
 static enum fill_result
 fill_slots_in_order(struct run *run)
 {

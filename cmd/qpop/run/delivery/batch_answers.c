@@ -104,7 +104,7 @@ is_answered_failure(const struct options *options, int status)
 
 /*
  * Under -k, the good records of a failed command run again for their output.
- * If no record took the blame, that would never end.
+ * If all records were answered as good, that would never end.
  */
 static bool
 would_repeat_for_ever(const struct deliveries *batch, const int *statuses,
@@ -143,7 +143,7 @@ batch_answers_read(struct deliveries *batch, int fd, bool quiet)
 	free(statuses);
 }
 
-/* The delivery has one status for each of its messages.  True: it warned. */
+/* statuses has one entry for each message.  Returns true after a warning. */
 static bool
 warn_of_failures(const struct delivery *delivery, const int *statuses)
 {

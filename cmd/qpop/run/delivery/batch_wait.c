@@ -1,5 +1,5 @@
 /*
- * batch_wait: see batch_wait.h.
+ * batch_wait: delay a take until qpush has stored a full batch.
  *
  * Keys and retries can keep batches small however long we wait.  Therefore all
  * messages that are in the queue after one wait are taken without another.

@@ -14,11 +14,11 @@
 /* While a batch is filling, ask batch_wait_delays_take() this often. */
 #define BATCH_WAIT_POLL_NS	(2 * NUM_NS_PER_MS)
 
-/* It starts zeroed. */
+/* This struct starts zeroed. */
 struct batch_wait {
-	bool waiting;		/* A batch is filling, */
-	struct mono until;	/* at most until this time. */
-	uint64_t overdue_cnt;	/* So many messages have waited long enough. */
+	bool waiting;		/* A batch is filling. */
+	struct mono until;	/* The wait ends at this time. */
+	uint64_t overdue_cnt;	/* The messages that have waited long enough. */
 };
 
 /* Should a take of this many messages be left out for now? */

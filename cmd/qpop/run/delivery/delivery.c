@@ -1,4 +1,4 @@
-/* delivery: see delivery.h. */
+/* delivery: allocate, bundle and split the messages that qpop has taken. */
 
 #include "delivery.h"
 

@@ -2,12 +2,12 @@
  * delivery: one message, from the moment it is taken until it is settled.
  *
  * source_queue.c makes it, a slot gives it to a command, job_end.c decides its
- * fate, and source_queue.c settles and frees it.  It is always on one list,
- * which may be that of pending_acks.h.
+ * disposition, and source_queue.c settles and frees it.  It is always on one
+ * list, which may be that of pending_acks.h.
  *
  * Most large batches succeed as a whole, and a delivery for each line would be
- * most of their cost.  So a delivery can be a bundle: it also stands for the
- * messages with the next numbers, which share its end and its fate.  A bundle
+ * most of their cost.  So a delivery can be a bundle: it also represents the
+ * messages with the next numbers, which share its facts and its end.  A bundle
  * is split before its messages are treated differently.
  */
 #ifndef CMD_QPOP_RUN_DELIVERY_DELIVERY_H
@@ -34,18 +34,20 @@ struct delivery {
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool warned_of_hold;	/* We have reported its unrenewed hold. */
 	struct snooze_wait snooze;
-	off_t stderr_from;	/* The worker's stderr had this size before. */
+	/* The size of the worker's stderr when the message was sent. */
+	off_t stderr_from;
 
 	/* These are set while a worker has the message. */
 	struct {
 		uint64_t tag;
 		struct mono at;
 		uint64_t start, end;	/* Its offsets in the worker's input. */
-		bool waited_for_others;	/* Earlier ones were unanswered. */
+		/* Earlier messages were unanswered when it was sent. */
+		bool waited_for_others;
 		LIST_ENTRY(delivery) same_hash;
 	} sent;
 
-	/* These are set when the work on the message has ended. */
+	/* These describe how the work on the message has ended. */
 	struct job_facts facts;
 	struct job_end end;	/* Only source_decide_end() sets this. */
 	char reason[32];	/* The reason for a dead letter, or "". */
@@ -53,7 +55,7 @@ struct delivery {
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	size_t output_len;
 	int64_t due_ns;		/* The time of a retry; see queue_due(). */
-	struct sink_output printed;	/* What is known of its stdout. */
+	struct sink_output printed;	/* The facts about its stdout. */
 	struct pending_item pending;	/* Its output is not yet safe. */
 
 	/* Our copy of a small message, or the start of a dropped payload. */

@@ -1,4 +1,4 @@
-/* input_queues: see input_queues.h. */
+/* input_queues: take from the most urgent queue, and wait on all of them. */
 
 #include "input_queues.h"
 
@@ -149,7 +149,10 @@ inputs_take(struct input_queues *inputs, const struct demand *demand,
 	return false;
 }
 
-/* As long as this returns false, the server's answer ends a sleep. */
+/*
+ * Mark the queue as feeding a qpush.  Returns false while its server has yet to
+ * answer; that answer will wake the loop.
+ */
 static bool
 announce_chained_consumer(struct input_queues *inputs, struct queue *queue)
 {
@@ -163,7 +166,10 @@ announce_chained_consumer(struct input_queues *inputs, struct queue *queue)
 	return is_known;
 }
 
-/* A job that stores ids may send its message back, so tell the queues. */
+/*
+ * A qpush in a job may send the job's message back with its id.  So mark all
+ * our queues as feeding a qpush before it goes on.
+ */
 static void
 answer_waiting_qpushes(struct input_queues *inputs)
 {

@@ -22,12 +22,12 @@ struct input_queues {
 	} first[QPOP_FIRST_MAX];
 	/* The consumer whose server has yet to answer a take, or NULL. */
 	struct consumer *awaited;
-	struct batch_wait batch_wait;	/* It concerns only the operand. */
+	struct batch_wait batch_wait;	/* Only the operand's batches wait. */
 	bool woken;		/* A queue or the sink has ended a sleep. */
 	bool watches_sink;
 };
 
-/* What one slot asks for. */
+/* The limits of one take for one slot. */
 struct demand {
 	uint64_t messages;
 	uint64_t bytes;
@@ -50,7 +50,7 @@ bool	inputs_take(struct input_queues *inputs, const struct demand *demand,
 /* Tell the servers that no slot can start a message now. */
 void	inputs_stop_prefetch(struct input_queues *inputs);
 
-/* Collect the fates that have waited for safe output. */
+/* Collect the deliveries whose wait for safe output has ended. */
 void	inputs_settle_pending(struct input_queues *inputs);
 bool	inputs_have_pending(const struct input_queues *inputs);
 bool	inputs_have_too_many_pending(const struct input_queues *inputs);
@@ -61,7 +61,7 @@ bool	inputs_have_too_many_pending(const struct input_queues *inputs);
  */
 struct mono inputs_flush(struct input_queues *inputs);
 
-/* With nothing in hand and nothing to take: is a message worth waiting for? */
+/* qpop is idle and has found no message.  Should it wait for one? */
 bool	inputs_expect_more(struct input_queues *inputs);
 
 /*
@@ -74,7 +74,7 @@ void	inputs_wait(struct input_queues *inputs, bool idle,
 /* The exit status for a queue that has failed, or 0. */
 int	inputs_error(const struct input_queues *inputs);
 
-/* The exit status that the fates of the messages call for. */
+/* Return the exit status for a run in which only jobs can have failed. */
 int	inputs_choose_status(struct input_queues *inputs);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H */

@@ -1,4 +1,4 @@
-/* push_listener: see push_listener.h. */
+/* push_listener: accept the calls of qpushes that run inside our jobs. */
 
 #include "push_listener.h"
 

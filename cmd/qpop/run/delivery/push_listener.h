@@ -2,8 +2,9 @@
  * push_listener: the qpushes in our jobs that wait before they store ids; see
  * lib/qpipe/parent.h.
  *
- * One call settles the matter for the whole run, so later callers are refused,
- * and do not wait.  The state is static, and needs events.h to be open.
+ * The first call marks our queues for the whole run, so later callers are
+ * refused, and do not wait.  The state is static, and needs events.h to be
+ * open.
  */
 #ifndef CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H
 #define CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H

@@ -1,4 +1,4 @@
-/* retry_policy: see retry_policy.h. */
+/* retry_policy: schedule retries, fill dead letters, and report failures. */
 
 #include "retry_policy.h"
 

@@ -9,7 +9,9 @@
 #include "cmd/qpop/qpop.h"
 #include "delivery.h"
 
-/* Tell a person, once, if this first backoff is beyond the limit. */
+/*
+ * At a terminal or with -v, warn once if base_ns exceeds the longest backoff.
+ */
 void	retry_policy_check_backoff(const struct options *options,
 	    int64_t base_ns);
 

@@ -1,4 +1,4 @@
-/* source_queue: see source_queue.h. */
+/* source_queue: take messages for commands from one queue, and settle them. */
 
 #include "source_queue.h"
 
@@ -29,10 +29,12 @@ struct batch {
 	struct queue_claim *claim;
 	size_t messages_cnt;	/* The batch is freed with the last of them. */
 	size_t pending_cnt;	/* Its deliveries that wait for safe output. */
-	bool has_damaged;	/* Some messages have become no delivery. */
+	bool has_damaged;	/* Damaged messages were skipped. */
 };
 
-/* The collected fates, in the form that queue_settle_and_take() needs. */
+/*
+ * The collected dispositions, in the form that queue_settle_and_take() needs.
+ */
 struct settling {
 	struct delivery **deliveries;
 	size_t deliveries_cnt;
@@ -341,7 +343,7 @@ discard_delivery(struct delivery *delivery)
 	delivery_free(delivery);
 }
 
-/* The list holds all deliveries of the batch. */
+/* Put the batch back.  The list must hold all its deliveries. */
 static void
 return_whole_batch(struct source *source, struct batch *batch,
     struct deliveries *list)
@@ -480,7 +482,7 @@ tally_disposition(struct tally *tally, const struct delivery *delivery,
 
 	tally_forget_return(tally, seq);
 	switch (delivery->end.disposition) {
-	case QUEUE_ACK:		/* Under -m, failures have this fate, too. */
+	case QUEUE_ACK:		/* -m acknowledges failures, too. */
 		if (delivery->end.succeeded)
 			tally->done++;
 		else if (end != END_INTERRUPTED && end != END_CANCELLED)
@@ -582,7 +584,7 @@ source_has_failures(struct source *source)
 
 	if (tally->dead > 0 || tally->lost > 0 || tally->untracked > 0)
 		return true;
-	/* In a drained queue, another consumer has done or buried them. */
+	/* If the queue is drained, another consumer has finished them. */
 	while (tally_pop_return(tally, &seq))
 		if (!source->consumer->drained ||
 		    take_is_unfinished(source->consumer, seq))
@@ -592,7 +594,10 @@ source_has_failures(struct source *source)
 
 /* --- taking --------------------------------------------------------------- */
 
-/* The queue has buried a message whose consumer died during the last try. */
+/*
+ * The queue has made a dead letter of a message whose consumer died during the
+ * last try.
+ */
 static void
 on_dead_letter(void *arg, uint64_t seq, uint32_t tries)
 {

@@ -1,9 +1,9 @@
 /*
  * source_queue: one queue from which commands get their messages.
  *
- * Fates are collected, and are written with the next take, so that a job costs
- * one transaction.  A thread makes claims durable while their commands start,
- * so that a try counts even if it brings the machine down.
+ * Dispositions are collected, and are written with the next take, so that a job
+ * costs one transaction.  A thread makes claims durable while their commands
+ * start, so that a try counts even if it brings the machine down.
  *
  * Errors:  a failure of the queue is printed, and sets consumer->status.
  */
@@ -19,29 +19,32 @@
 struct source {
 	struct consumer *consumer;
 	struct tally tally;
-	uint64_t in_hand;	/* Messages that are taken and have no fate. */
+	uint64_t in_hand;	/* Taken messages that are not yet collected. */
 	struct pending pending;		/* These wait for safe output. */
 	size_t pending_messages_cnt;
 	size_t pending_takes_cnt;
-	struct deliveries decided;	/* Their fates are yet to be written. */
+	struct deliveries decided;	/* These are ready to be settled. */
 	struct buf fates;	/* Each settling reuses this memory. */
 	struct sync_thread *sync_thread;
-	struct mono sync_at;	/* When written fates must become durable. */
+	struct mono sync_at;	/* The time of the next sync. */
 	struct json_writer json;
 };
 
 /* The consumer stays the caller's. */
 void	source_init(struct source *source, struct consumer *consumer);
-/* Wait until all fates are durable.  Only the tally is of use afterwards. */
+/*
+ * Wait until all dispositions are durable.  Only the tally is of use
+ * afterwards.
+ */
 void	source_finish(struct source *source);
 void	source_release(struct source *source);
 
 /*
- * Write the collected fates, and take messages into the empty list.  The caller
- * sets max_messages, max_bytes and holder in how.  Returns false if the queue
- * has nothing now; after true, the list is empty if all messages were damaged.
- * The bytes of a command's single message last until the queue is next used,
- * except under -k.
+ * Write the collected dispositions, and take messages into the empty list.  The
+ * caller sets max_messages, max_bytes and holder in how.  Returns false if the
+ * queue has nothing now; after true, the list is empty if all messages were
+ * damaged.  The bytes of a command's single message last until the queue is
+ * next used, except under -k.
  */
 bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
@@ -53,9 +56,9 @@ void	source_decide_end(struct delivery *delivery);
 void	source_reset_try(struct delivery *delivery);
 
 /*
- * Take over a delivery whose fate is set and whose output is written, and
- * remove it from its list.  An acknowledgement waits until that output is safe;
- * the slot is free meanwhile, but the key is not.  If the sink fails, the
+ * Take over a delivery whose disposition is set and whose output is written,
+ * and remove it from its list.  An acknowledgement waits until that output is
+ * safe; the slot is free meanwhile, but the key is not.  If the sink fails, the
  * message returns to the queue without a counted try.
  */
 void	source_collect(struct delivery *delivery, struct deliveries *list);
@@ -66,14 +69,17 @@ bool	source_has_too_many_pending(const struct source *source);
 /* Put back, even with -m, all these messages, which no command has seen. */
 void	source_return_unseen(struct deliveries *list);
 
-/* Write the collected fates, and start a sync if one is due. */
+/* Write the collected dispositions, and start a sync if one is due. */
 void	source_flush(struct source *source);
 
 /* Has an administrator ended our claim on any of these messages? */
 bool	source_is_revoked(const struct delivery *delivery);
 bool	source_any_revoked(const struct deliveries *list);
 
-/* The weakest grip on these messages.  Each weak one is reported once. */
+/*
+ * Return the safety of the least safe hold on these messages.  An unsafe hold
+ * is reported once.
+ */
 enum queue_grip source_check_holds(const struct deliveries *list);
 
 /* The claim that holds the message. */

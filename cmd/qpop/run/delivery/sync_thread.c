@@ -1,4 +1,4 @@
-/* sync_thread: see sync_thread.h. */
+/* sync_thread: sync a queue's journal in the background. */
 
 #include "sync_thread.h"
 
@@ -13,10 +13,10 @@
 struct sync_thread {
 	pthread_t thread;
 	pthread_mutex_t mutex;
-	pthread_cond_t has_request;		/* something is wanted */
-	pthread_cond_t is_idle;		/* the thread does not sync now */
+	pthread_cond_t has_request;	/* A sync or the end is requested. */
+	pthread_cond_t is_idle;		/* A sync has ended. */
 	const char *path;
-	struct queue *queue;		/* the thread's own */
+	struct queue *queue;		/* The thread has its own handle. */
 	struct timespec gap;
 	bool wanted, busy, quit;
 	int errnum;

@@ -10,8 +10,9 @@
 struct sync_thread;
 
 /*
- * gap_ns, under a second, passes between two syncs.  Without a path, the queue
- * needs none.  NULL with errno.
+ * Start the thread.  It pauses for gap_ns, which must be under a second, after
+ * each sync.  path is NULL for a queue that needs no sync.  Returns NULL with
+ * errno on failure.
  */
 struct sync_thread *sync_thread_start(const char *path, int64_t gap_ns);
 /* Make durable what has been journaled until now; do not wait for it. */
@@ -19,9 +20,9 @@ void	sync_thread_request(struct sync_thread *syncer);
 /* Wait for the current sync, and start no other before sync_thread_resume(). */
 void	sync_thread_pause(struct sync_thread *syncer);
 void	sync_thread_resume(struct sync_thread *syncer);
-/* 0, or the errno that ended it */
+/* Return the errno of a failed sync, which ends the thread; or 0. */
 int	sync_thread_error(struct sync_thread *syncer);
-/* and free; NULL is allowed */
+/* End the thread, and free it.  NULL is allowed. */
 void	sync_thread_stop(struct sync_thread *syncer);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_SYNC_THREAD_H */

@@ -1,4 +1,4 @@
-/* tally: see tally.h. */
+/* tally: remember the messages that went back to the queue. */
 
 #include "tally.h"
 

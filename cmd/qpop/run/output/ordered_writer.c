@@ -1,4 +1,4 @@
-/* ordered_writer: see ordered_writer.h. */
+/* ordered_writer: write one job's buffered output to the sink. */
 
 #include "ordered_writer.h"
 

@@ -19,7 +19,7 @@ struct ordered_writer {
 
 enum ordered_progress {
 	ORDERED_WRITTEN,
-	ORDERED_UNFINISHED,	/* Call again, after looking at events. */
+	ORDERED_UNFINISHED,	/* Call again, after handling events. */
 	ORDERED_BLOCKED,	/* Call again in the next turn of the loop. */
 	ORDERED_BROKEN,		/* The sink takes no more. */
 	ORDERED_UNREADABLE,	/* The spool has failed with errno. */
@@ -27,7 +27,7 @@ enum ordered_progress {
 
 /*
  * Write more of one job's output.  Its messages go to source_collect() once the
- * output is written, or when the sink has broken.  The outlook says what
+ * output is written, or when the sink has broken.  The forecast says what
  * follows this output.
  */
 enum ordered_progress ordered_writer_write(struct ordered_writer *writer,

@@ -1,4 +1,4 @@
-/* reorder_buffer: see reorder_buffer.h. */
+/* reorder_buffer: hold the jobs of -k, so that they print in order. */
 
 #include "reorder_buffer.h"
 
@@ -21,7 +21,7 @@
 /* These limit the backlog; qpop-output(7) states them. */
 #define BACKLOG_PLACES_MAX	UINT64_C(1000)
 #define BACKLOG_MEMORY_MAX	(UINT64_C(8) << 20)
-/* A failed batch falls into single jobs, even in a full line. */
+/* A failed batch is split into single jobs, even if the buffer is full. */
 #define SPLIT_PLACES_MAX	(2 * BACKLOG_PLACES_MAX)
 
 enum place_state { PLACE_WAITING, PLACE_RUNNING, PLACE_DONE };
@@ -30,20 +30,20 @@ struct place {
 	TAILQ_ENTRY(place) link;
 	struct reorder_buffer *buffer;
 	enum place_state state;
-	/* While the job runs, its slot has them. */
+	/* While the job runs, its slot has the messages. */
 	struct deliveries messages;
-	uint64_t least_seq;	/* None of them has a lower number. */
-	uint64_t memory;	/* Their share of the backlog. */
+	uint64_t least_seq;	/* No message here has a lower seq. */
+	uint64_t memory;	/* The messages' share of backlog.memory. */
 	struct spool output;
 	bool succeeded;		/* The output is that of a successful try. */
 	bool lost_output;
 	bool notified;		/* A message was cancelled while the job ran. */
-	bool slot_knows;	/* place_was_notified() has said so. */
+	bool slot_knows;	/* place_was_notified() has reported that. */
 };
 
 TAILQ_HEAD(places, place);
 
-/* What the places that do not run hold together. */
+/* The totals of all places whose jobs are not running. */
 struct backlog {
 	uint64_t places;
 	uint64_t memory;	/* Bytes of their messages. */
@@ -60,7 +60,8 @@ struct reorder_buffer {
 	uint64_t files_max, output_max;
 	struct stall stall;
 	struct ordered_writer writer;
-	struct mono paced_until;	/* The queue allows no retry before. */
+	/* The queue's rate allows no retry before this time. */
+	struct mono paced_until;
 	bool has_seen_keys;
 	bool halted;
 	bool interrupted;
@@ -178,7 +179,7 @@ uncount_message(struct place *place, const struct delivery *delivery)
 	place->buffer->backlog.memory -= measure_message(delivery);
 }
 
-/* The message is ready at once, or the next qpop would pass it as delayed. */
+/* Give the message back without a delay, or the next qpop would skip it. */
 static void
 return_message(struct place *place, struct delivery *delivery)
 {
@@ -190,7 +191,10 @@ return_message(struct place *place, struct delivery *delivery)
 	source_collect(delivery, &place->messages);
 }
 
-/* The other messages of a batch run again, for an output of their own. */
+/*
+ * Give up the cancelled messages.  The rest of their batch runs again, because
+ * the output was that of the whole batch.
+ */
 static void
 drop_cancelled(struct place *place)
 {
@@ -354,7 +358,10 @@ count_tries(const struct delivery *delivery)
 	return delivery->message.attempt - 1;
 }
 
-/* Does the queue let the first message run now?  If not, the place may go. */
+/*
+ * Ask the queue whether the place's first message may run now.  If not, this
+ * may have freed the place.
+ */
 static bool
 request_next_try(struct place *place)
 {
@@ -555,7 +562,7 @@ write_place(struct place *place)
 	enum ordered_progress progress = ORDERED_WRITTEN;
 
 	describe_output(place);
-	/* After qctl nack --force, a message can be in the line twice. */
+	/* After qctl nack --force, a message can be in the buffer twice. */
 	if (writer->written == 0 && acknowledge_appended(place) > 0)
 		discard_output(place);
 	else
@@ -615,7 +622,7 @@ reorder_deadline(const struct reorder_buffer *buffer, bool starved)
 	struct mono at = MONO_NEVER;
 	const struct place *place;
 
-	/* The place before it has left the line since the last step. */
+	/* The place before it has left the buffer since the last step. */
 	if (first != NULL && first->state == PLACE_DONE && !buffer->blocked)
 		return mono_now();
 	if (starved && !buffer->halted)

@@ -2,15 +2,15 @@
  * reorder_buffer: the jobs of -k and their output, from the take until it is
  * written.
  *
- * Each job has a place in one line, in the order of the takes:
+ * Each job has a place in one list, in the order of the takes:
  *
  *	WAITING <-> RUNNING -> DONE -> (ordered_writer.h)
  *
  * Only the first place is written.  A message that has failed keeps its place
  * and its claim while it waits for a retry.  So no other consumer can take it,
- * and the line never waits for a message that is elsewhere.
+ * and the buffer never waits for a message that is elsewhere.
  *
- * When qpop halts, the line is written up to its first job that is not done.
+ * When qpop halts, the buffer is written up to its first job that is not done.
  * All later messages return to the queue, and run again in the next qpop.
  */
 #ifndef CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
@@ -20,7 +20,7 @@
 #include "cmd/qpop/io/mux.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
-/* With fewer descriptors than this, the line may be shorter. */
+/* With fewer descriptors than this, the buffer may hold fewer jobs. */
 #define REORDER_FILES_WANTED	4000U
 
 struct reorder_buffer;
@@ -35,10 +35,10 @@ struct queue_holder *reorder_holder(const struct reorder_buffer *buffer);
 
 /* --- for a slot ----------------------------------------------------------- */
 
-/* The done_below of the next take; see struct queue_take. */
+/* Return done_below for the next take; see struct queue_take. */
 uint64_t reorder_find_done_below(const struct reorder_buffer *buffer);
 
-/* Put the messages of one take at the end of the line. */
+/* Put the messages of one take at the end of the buffer. */
 void	reorder_add(struct reorder_buffer *buffer, struct deliveries *taken);
 
 /*
@@ -51,7 +51,7 @@ struct place *reorder_start_job(struct reorder_buffer *buffer,
 /* Returns the stdout for the job's command, which the caller closes; or -1. */
 int	place_connect(struct place *place);
 
-/* Has qctl cancelled any message of the line since the last call? */
+/* Has qctl cancelled any message of the buffer since the last call? */
 bool	place_was_notified(struct place *place);
 
 /* Can a process of the job still print? */
@@ -60,7 +60,10 @@ bool	place_has_writer(const struct place *place);
 /* The command has ended.  Returns -1 if some of its output was lost. */
 int	place_end_output(struct place *place, bool succeeded);
 
-/* Take over a delivery whose fate is set, in the order of the job's list. */
+/*
+ * Take over a delivery whose disposition is set, in the order of the job's
+ * list.
+ */
 void	place_collect(struct place *place, struct delivery *delivery,
 	    struct deliveries *list);
 
@@ -72,7 +75,7 @@ void	place_leave(struct place *place);
 
 /* --- for the loop --------------------------------------------------------- */
 
-/* May the line get more messages? */
+/* May the buffer get more messages? */
 bool	reorder_has_room(const struct reorder_buffer *buffer);
 bool	reorder_is_empty(const struct reorder_buffer *buffer);
 
@@ -88,12 +91,12 @@ void	reorder_halt(struct reorder_buffer *buffer);
 /* Stop waiting for the reader of standard output. */
 void	reorder_interrupt(struct reorder_buffer *buffer);
 
-/* Look for qctl cancel, and for holds that a server has ended. */
+/* Check for cancelled messages, and for holds that a server has ended. */
 void	reorder_inspect(struct reorder_buffer *buffer);
 
 /*
- * The time by which the loop must run again, or MONO_NEVER.  A slot that is
- * starved waits for a retry.
+ * The time by which the loop must run again, or MONO_NEVER.  starved means that
+ * a slot is free, so the times of retries count, too.
  */
 struct mono reorder_deadline(const struct reorder_buffer *buffer, bool starved);
 

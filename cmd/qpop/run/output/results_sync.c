@@ -1,4 +1,4 @@
-/* results_sync: see results_sync.h. */
+/* results_sync: sync the files of --results in background threads. */
 
 #include "results_sync.h"
 

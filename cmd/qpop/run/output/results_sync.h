@@ -17,7 +17,7 @@ struct results_sync;
 /* Failures end the program. */
 struct results_sync *results_sync_open(void);
 
-/* The finisher must be idle.  NULL is allowed, here and below. */
+/* No sync may be running.  This and the following functions accept NULL. */
 void	results_sync_close(struct results_sync *syncs);
 
 /*

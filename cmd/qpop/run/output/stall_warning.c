@@ -1,4 +1,4 @@
-/* stall_warning: see stall_warning.h. */
+/* stall_warning: warn when one retry holds up all output of -k. */
 
 #include "stall_warning.h"
 

@@ -15,10 +15,13 @@ struct stall {
 	struct mono report_at;
 };
 
-/* A slot is free, and the first job in the line waits with this message. */
+/*
+ * Call this when a slot is free, but the first job of -k waits with this
+ * message.
+ */
 void	stall_watch(struct stall *stall, const struct delivery *waiting);
 
-/* A new message was taken. */
+/* Reset the stall, because a new message was taken. */
 void	stall_end(struct stall *stall);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H */

@@ -94,7 +94,7 @@ slot_end_job(struct slot *slot)
 	const struct job_end end = slot_decide_process_end(slot);
 	struct delivery *delivery;
 
-	/* The command's last words come before our own report. */
+	/* The command's last errors must appear before our own report. */
 	errlog_copy(&slot->output.errlog, false);
 	if (end.succeeded && slot->input_fd != -1)
 		unread_input_check(slot->input_fd);

@@ -1,5 +1,5 @@
 /*
- * inside: what the files of slot.h share.
+ * inside: the state of a slot, which the files of this folder share.
  *
  *   EMPTY -> RUNNING -> [DISMISSED] -> [STOPPING | LINGERING] -> ENDED -> EMPTY
  *
@@ -32,7 +32,10 @@ struct slot {
 	int terminal_signal;	/* ^C or a hangup has hit the job; or 0. */
 	struct job *job;	/* It is NULL while the slot is empty. */
 	uint64_t job_number;	/* "qctl snooze" names the process by this. */
-	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
+	/*
+	 * The deadline of a command, a dismissed worker, or a lingering slot.
+	 */
+	struct mono time_limit;
 	uint64_t read_at_exit;	/* mux_count_read() when lingering began. */
 
 	struct deliveries running;	/* A command works on these. */
@@ -53,7 +56,7 @@ struct slot {
 
 /* --- slot.c --------------------------------------------------------------- */
 
-/* Does the command or the worker owe us the outcome of a message? */
+/* Does the command or the worker have an unfinished message? */
 bool	slot_is_working(const struct slot *slot);
 
 /* Return the facts about the slot's process, which must have exited. */

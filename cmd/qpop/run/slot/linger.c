@@ -4,7 +4,9 @@
 
 #include "lib/base/num.h"
 
-/* A daemon never closes the pipe.  qpop-output(7) states these limits. */
+/*
+ * A daemon never closes the pipe, so the wait has limits; see qpop-output(7).
+ */
 #define LINGER_NS	(3 * NUM_NS_PER_S)
 #define LATE_BYTES_MAX	(UINT64_C(16) << 20)
 

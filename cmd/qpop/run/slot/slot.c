@@ -1,4 +1,4 @@
-/* slot: a slot and the messages that it holds; see slot.h. */
+/* slot: create a slot, and account for the messages that it holds. */
 
 #include "inside.h"
 

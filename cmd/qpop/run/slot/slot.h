@@ -17,14 +17,14 @@
 #include "cmd/qpop/run/delivery/input_queues.h"
 #include "cmd/qpop/run/output/output.h"
 
-/* What all slots share. */
+/* The state that all slots share. */
 struct pool {
 	const struct options *options;
 	struct input_queues *inputs;
 	struct spawner *spawner;
 	struct destinations out;
 	struct health health;
-	/* The user knows that a command wants one. */
+	/* We have warned that a command wants a terminal. */
 	bool warned_no_terminal;
 	/* Act on the signals that have come during this turn of the loop. */
 	void (*read_signals)(void *run);
@@ -57,16 +57,19 @@ uint64_t slot_room(const struct slot *slot);
 /* Take messages and start them.  The rest is as for inputs_take(). */
 bool	slot_fill(struct slot *slot, uint64_t total_room);
 
-/* Under -k, start a job that waits in the line.  False: none may start now. */
+/*
+ * Under -k, start a job that waits in the reorder buffer.  Returns false if
+ * none may start now.
+ */
 bool	slot_start_waiting_job(struct slot *slot);
 
 /* Act on answers, on the exit of the command, and on time limits. */
 void	slot_step(struct slot *slot);
 
-/* Decide the fate of the messages whose output has been passed on. */
+/* Dispose of the messages whose output has been passed on. */
 void	slot_settle(struct slot *slot);
 
-/* Look for what causes no event: output on stderr, and qctl cancel. */
+/* Check for stderr output and cancelled messages, which cause no event. */
 void	slot_inspect(struct slot *slot);
 
 /* The time by which slot_step() must be called again, or MONO_NEVER. */
@@ -78,7 +81,7 @@ void	slot_note_signal(struct slot *slot, const struct job_signal *received);
 /* Pass a signal on to a busy command.  Its try will not count. */
 void	slot_interrupt(struct slot *slot, const struct job_signal *received);
 
-/* Carry out the request.  SNOOZE_NOT_RUNNING: it may be for another slot. */
+/* Snooze the slot's job.  After SNOOZE_NOT_RUNNING, try the other slots. */
 enum snooze_answer slot_snooze(struct slot *slot,
 	    const struct snooze_request *request);
 

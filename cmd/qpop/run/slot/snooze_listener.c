@@ -1,4 +1,4 @@
-/* snooze_listener: see snooze_listener.h. */
+/* snooze_listener: accept and answer the calls of "qctl snooze". */
 
 #include "snooze_listener.h"
 
@@ -9,7 +9,7 @@
 #include "cmd/qpop/io/events.h"
 #include "lib/base/random.h"
 
-/* So many may be accepted before they have sent anything.  Others wait. */
+/* At most this many callers are connected at once.  Others wait. */
 #define CALLERS_MAX	16U
 
 static struct snooze_ticket last_ticket;

@@ -1,5 +1,5 @@
 /*
- * spawn: see spawn.h.
+ * spawn: build a command's arguments, environment and input, and start it.
  *
  * A command's stdin is a file in memory.  Unlike a pipe, it cannot block or
  * break when qpop is slow, suspended or dead.
@@ -51,7 +51,7 @@ struct spawner {
 	size_t argv_room;	/* The arguments may have this many bytes. */
 	char **envp;
 	size_t inherited_cnt;	/* How many variables of envp we inherited. */
-	struct buf variables;	/* Ours, each as "NAME=value" and NUL. */
+	struct buf variables;	/* Our own, each as "NAME=value" and a NUL. */
 	char ticket[SNOOZE_ASSIGNMENT_MAX];
 	bool expects_newline;	/* A warning of "while read" is still due. */
 };

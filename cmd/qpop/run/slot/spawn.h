@@ -42,7 +42,7 @@ void	spawn_limit_demand(const struct spawner *spawner,
 int	spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	    struct deliveries *messages, struct job **jobp);
 
-/* answer_path is another way to the worker's descriptor 3. */
+/* Start a worker.  It can open answer_path in place of its descriptor 3. */
 int	spawn_worker(struct spawner *spawner, const struct spawn_plan *plan,
 	    const char *answer_path, struct job **jobp);
 

@@ -221,7 +221,7 @@ slot_fill(struct slot *slot, uint64_t total_room)
 	struct reorder_buffer *reorder = slot->pool->out.reorder;
 	struct queue_holder *shared_holder;
 
-	/* Only a new process can print through the relay. */
+	/* Only a new process can print through the mux. */
 	if (output_is_at_risk(&slot->output)) {
 		slot->must_restart = true;
 		slot_dismiss_worker(slot);

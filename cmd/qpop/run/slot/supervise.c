@@ -1,4 +1,4 @@
-/* supervise: supervise the process of a slot, and stop it when that is due. */
+/* supervise: watch the process of a slot, and stop it when that is due. */
 
 #include "inside.h"
 
@@ -12,7 +12,7 @@ has_processes(const struct slot *slot)
 	return slot->state != SLOT_EMPTY && slot->state != SLOT_ENDED;
 }
 
-/* End all processes.  A reason that spares the messages is never replaced. */
+/* End all processes.  A blameless reason is never replaced. */
 static void
 stop_processes(struct slot *slot, enum end_reason reason)
 {
@@ -92,7 +92,9 @@ supervise_command(struct slot *slot)
 	if (slot->state == SLOT_STOPPING)
 		return;
 	if (exited) {
-		/* If its messages run again, nothing of it may work on. */
+		/*
+		 * Its messages will run again, so no child may go on working.
+		 */
 		if (slot->cause == END_INTERRUPTED)
 			stop_processes(slot, END_INTERRUPTED);
 		else if (slot->worker != NULL && slot_is_working(slot))

@@ -1,5 +1,5 @@
 /*
- * worker: see worker.h.
+ * worker: send messages to a long-running command, and read its answers.
  *
  * The number of bytes that are still in the input pipe shows which messages the
  * process has read.
@@ -331,7 +331,7 @@ accept_answer(struct worker *worker, char *line, size_t len,
 	return NULL;
 }
 
-/* Take all whole lines that were heard; returns as accept_answer() does. */
+/* Accept all complete lines.  Returns NULL, or what is wrong with one. */
 static const char *
 accept_answers(struct worker *worker, struct deliveries *answered)
 {

@@ -1,5 +1,5 @@
 /*
- * worker: the conversation with a command that stays; see qpop-worker(1).
+ * worker: the protocol with a long-running command; see qpop-worker(1).
  *
  * Messages go into one pipe and answers come out of another; neither blocks.
  * A struct worker outlasts its processes: when one ends, the messages that are
@@ -22,7 +22,10 @@ void	worker_close(struct worker *worker);	/* NULL is allowed. */
 
 /* --- messages ------------------------------------------------------------- */
 
-/* False while a suspect runs alone, or waits for its turn. */
+/*
+ * Returns false while a message waits to be sent, or while one that may crash
+ * the worker runs alone.
+ */
 bool	worker_accepts_more(const struct worker *worker);
 
 /* Append all these messages to the waiting ones. */
@@ -39,8 +42,8 @@ void	worker_send_waiting(struct worker *worker, off_t stderr_size,
 void	worker_write_input(struct worker *worker);
 
 /*
- * Read new answers.  Without force, this looks only after an event.
- * Returns -1, after a message to the user, if the process broke the protocol.
+ * Read new answers.  Without force, this reads only after an event.  Returns
+ * -1, after a message to the user, if the process broke the protocol.
  */
 int	worker_read_answers(struct worker *worker, bool force,
 	    struct deliveries *answered);
@@ -59,7 +62,10 @@ struct mono worker_deadline(const struct worker *worker);
 
 /* --- processes ------------------------------------------------------------ */
 
-/* Make the pipes for a new process; its ends become the caller's.  0, or -1. */
+/*
+ * Make the pipes for a new process.  The caller closes the two returned ends.
+ * Returns 0, or -1 with errno.
+ */
 int	worker_connect(struct worker *worker, int *stdin_fd, int *answer_fd);
 
 /* A path by which the process can open the pipe for its answers. */

@@ -1,4 +1,4 @@
-/* worker_health: see worker_health.h. */
+/* worker_health: count the failures that show a worker to be broken. */
 
 #include "worker_health.h"
 

@@ -12,7 +12,7 @@
 
 struct health {
 	bool ever_answered;	/* Some worker has answered a message. */
-	bool output_broke;	/* This explains why workers end. */
+	bool output_broke;	/* Stdout broke, so workers are not to blame. */
 	/* The number of workers in a row that ended before their first read. */
 	unsigned int failed_starts;
 	/* Workers have ended on these messages since the last answer. */
