@@ -1,4 +1,4 @@
-/* missing_results: see missing_results.h. */
+/* missing_results: warn when the output of -k or --into is not whole. */
 
 #include "missing_results.h"
 
@@ -29,9 +29,11 @@
 /* A queue may hold the only copy of its jobs, which qpop cannot know. */
 #define START_OVER	"if you can push all input again, to start over: "
 
-/* These were done, or in the file of --into, before this run took a message. */
+/*
+ * The number of jobs that were done, or in the file of --into, before this run.
+ */
 static uint64_t earlier_jobs;
-/* The group had so many dead letters before this run, which made new_dead. */
+/* The numbers of dead letters from before this run, and from this run. */
 static uint64_t earlier_dead, new_dead;
 static bool warned_to_append;
 
@@ -41,7 +43,10 @@ are_warnings_enabled(const struct options *options)
 	return options->keep_order && !options->quiet;
 }
 
-/* cron routinely meets a new file, dated arguments and old dead letters. */
+/*
+ * Some warnings are only for a person, because a cron job routinely has a new
+ * file, dated arguments and old dead letters.
+ */
 static bool
 is_user_watching(const struct options *options)
 {
@@ -108,7 +113,7 @@ missing_advise_appending(const struct options *options)
 
 /*
  * The queue counts cancelled and removed jobs as done, but they have no result,
- * and qpush --resume stores them anew.  Take them out of both figures.
+ * and qpush --resume stores them again.  Take them out of both figures.
  */
 static void
 deduct_withdrawn(const struct consumer *consumer,
@@ -124,7 +129,7 @@ deduct_withdrawn(const struct consumer *consumer,
 	findings->unrecorded -= MIN(withdrawn - deducted, findings->unrecorded);
 }
 
-/* Leave only the news that is unusual in a line that runs each night. */
+/* Keep only the findings that would be unusual in a nightly cron job. */
 static void
 drop_routine_findings(struct memo_findings *findings)
 {
@@ -189,7 +194,10 @@ is_stdout_new_file(void)
 	    time(NULL) - st.st_mtime < NEW_FILE_S;
 }
 
-/* Other queues may fill one file after another, and -p fills several. */
+/*
+ * Only a queue of --resume is meant for a single output file.  Other queues may
+ * fill one file after another, and -p fills several.
+ */
 static bool
 expects_all_results(const struct consumer *consumer)
 {
@@ -246,8 +254,8 @@ missing_report_file(const void *arg, const struct memo_findings *from_memo)
 		warnx("%s: up to %" PRIu64 " of the results may be missing, "
 		    "because jobs were finished before qpop began its record "
 		    "of this file", findings.path, findings.unrecorded);
-	if (findings.by_other_command + findings.missing + findings.unrecorded >
-	    0)
+	if (findings.by_other_command + findings.missing +
+	    findings.unrecorded > 0)
 		advise_starting_over(consumer, &findings);
 }
 
@@ -293,7 +301,7 @@ report_failed_qpush(const struct consumer *consumer)
 	missing_advise_appending(consumer->options);
 }
 
-/* The queue has finished more jobs than this run has written or lost. */
+/* Warn if the queue has finished more jobs than this run accounts for. */
 static void
 report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
 {
@@ -315,8 +323,8 @@ missing_add_dead_letters(uint64_t cnt)
 
 /*
  * The file of --into is meant to be whole, but the output of -k belongs to one
- * run.  That run may have buried an earlier dead letter again, which qpush
- * --resume had requeued, and other consumers may have buried more.
+ * run.  That run may have failed again on an earlier dead letter, which qpush
+ * --resume had requeued, and other consumers may have made more.
  */
 static void
 report_dead_letters(const struct options *options, uint64_t cnt)

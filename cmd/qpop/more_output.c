@@ -1,8 +1,11 @@
-/* more_output: see more_output.h. */
+/* more_output: predict whether qpop will soon have more to write. */
 
 #include "more_output.h"
 
-/* Our own keys hold back no take; see struct sink_limits. */
+/*
+ * Keys need no test here, because under -u a take passes the keys of our own
+ * pending messages.
+ */
 enum sink_forecast
 more_output_predict(struct consumer *consumer,
     const struct more_output_facts *facts)

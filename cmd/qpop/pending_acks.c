@@ -1,4 +1,4 @@
-/* pending_acks: see pending_acks.h. */
+/* pending_acks: hold acknowledgements back until their output is safe. */
 
 #include "pending_acks.h"
 

@@ -14,7 +14,7 @@
 
 #define PENDING_NO_RETURN	UINT64_MAX
 
-/* A printed claim and a delivery each contain one. */
+/* An entry of the list, embedded in a printed claim or in a delivery. */
 struct pending_item {
 	TAILQ_ENTRY(pending_item) link;
 	uint64_t mark;
@@ -55,13 +55,14 @@ void	pending_add(struct pending *pending, struct pending_item *item,
 void	*pending_find_newest(const struct pending *pending);
 
 /*
- * Settle the items whose fate follows from the news.  Returns the returned
- * message whose output came first, or PENDING_NO_RETURN.
+ * Settle the items whose output is now safe, or never will be.  Of the messages
+ * that go back to the queue, return the number of the one whose output came
+ * first, or PENDING_NO_RETURN.
  */
 uint64_t pending_apply(struct pending *pending,
 	    const struct sink_progress *progress);
 
-/* Ask the sink for news, apply them, and report a message that returns. */
+/* Poll the sink, call pending_apply(), and report a message that goes back. */
 void	pending_settle(struct pending *pending);
 
 #endif /* CMD_QPOP_PENDING_ACKS_H */

@@ -22,7 +22,7 @@
 #include "lib/queue/admin.h"
 
 #define TRIES_MAX	UINT32_MAX
-#define DURATION_MIN_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
+#define DURATION_MIN_NS	(NUM_NS_PER_MS / 1000)	/* The least -l or -T. */
 
 enum {
 	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_KEPT, OPT_LINES, OPT_OK,
@@ -147,14 +147,18 @@ static const struct opt_set usage = {
 	.page = "qpop(1)",
 };
 
-/* Which of the two ways of working each option given belongs to. */
+/* The options that were typed, for the checks of their combination. */
 struct given {
-	int stream, command;		/* a letter of each, 0: none */
-	const char *needs_name;		/* an option, or NULL */
+	/*
+	 * The letter of an option for printing, and of one for commands; or 0.
+	 */
+	int stream, command;
+	/* An option that needs a named queue, or NULL. */
+	const char *needs_name;
 	bool count, batch, ok;
 };
 
-/* -p i/n */
+/* Read the argument of -p, such as "2/4". */
 static void
 read_part_option(struct options *options)
 {
@@ -175,7 +179,7 @@ read_part_option(struct options *options)
 	options->parts = (unsigned int)n;
 }
 
-/* --ok 1,2 */
+/* Read the argument of --ok, such as "1,2". */
 static void
 add_ok_statuses(struct options *options)
 {
@@ -193,7 +197,7 @@ add_ok_statuses(struct options *options)
 	free(list);
 }
 
-/* Options that only commands know. */
+/* Read an option that is valid only with a command. */
 static void
 read_command_option(struct options *options, int ch)
 {
@@ -372,7 +376,7 @@ check_keep_order(const struct options *options)
 		    "use -k");
 }
 
-/* Return what keeps -u from following a reader, with the reason; or NULL. */
+/* Return the reason why -u cannot be used here, or NULL. */
 static const char *
 find_obstacle_to_unbuffered(const struct options *options)
 {
@@ -522,8 +526,9 @@ parse_command_line(struct options *options, struct given *given, int argc,
 static void
 choose_queue(struct options *options, const struct given *given, char *argv[])
 {
-	struct nameless_request request = { .usage = &usage, .options = argv +
-	    1, .options_cnt = (size_t)optind - 1, .queue = options->path,
+	struct nameless_request request = { .usage = &usage,
+	    .options = argv + 1, .options_cnt = (size_t)optind - 1,
+	    .queue = options->path,
 	    .command = options->command, .needs_name = given->needs_name,
 	    .results = options->results, .quiet = options->quiet };
 	const char *path = nameless_join(&request);
@@ -547,7 +552,10 @@ prepare_streams_for_commands(const struct options *options)
 		standard_stream_command(STDOUT_FILENO);
 }
 
-/* Whatever is opened from now on is none of the numbers that a command has. */
+/*
+ * Occupy the low descriptors, so that none of our files gets a number that a
+ * command uses.
+ */
 static void
 reserve_low_descriptors(void)
 {
@@ -570,7 +578,10 @@ open_sink(const struct consumer *consumer)
 		.group_name = options->group_name,
 		.syncs_file = options->command == NULL || options->keep_order,
 		.shares_syncs = options->command != NULL,
-		/* With these, no acknowledgement relies on stdout. */
+		/*
+		 * With -m, -l or --results, no acknowledgement relies on
+		 * stdout.
+		 */
 		.awaits_qpush = !options->once && options->lease_ns == 0 &&
 		    options->results == NULL,
 		.follows_reader = options->unbuffered,
@@ -581,7 +592,7 @@ open_sink(const struct consumer *consumer)
 	sink_open(&sink);
 }
 
-/* Returns an exit status. */
+/* Open the file of --into, and return an exit status. */
 static int
 open_into(struct consumer *consumer)
 {
@@ -612,7 +623,7 @@ explain_single_message(const struct consumer *consumer)
 		    "default; add -a to take all", options->path);
 }
 
-/* Returns the exit status. */
+/* Print the messages or run their commands, and return the exit status. */
 static int
 consume_messages(struct consumer *consumer)
 {
@@ -655,7 +666,7 @@ main(int argc, char *argv[])
 		reserve_low_descriptors();
 	} else if (options.into == NULL &&
 	    (fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
-		/* before any is taken */
+		/* Fail before a message is taken. */
 		errc(EX_IOERR, EBADF, "stdout");
 	}
 	/* A limit on the size of files is an error like a full disk. */

@@ -1,5 +1,5 @@
 /*
- * qpop: what its parts know of each other; see qpop(1).
+ * qpop: the options, and the interfaces between its parts; see qpop(1).
  *
  * One rule: a message stays in the queue until its output is safe.
  *
@@ -16,8 +16,8 @@
  * 3. The output is written to sink/, which gives it a mark.  If the write
  *    fails, the message returns to the queue, and qpop takes no more.
  * 4. pending_acks.c keeps the message until the sink calls its mark safe, and
- *    then has it acknowledged.  If the sink fails first, it returns without
- *    a counted try.  So its output may appear twice, except with --into.
+ *    then has it acknowledged.  If the sink fails first, the message returns
+ *    with its try uncounted.  Its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
  *
  * In step 4, more_output.c tells the sink whether further output can come.
@@ -54,49 +54,50 @@
 #define QPOP_FD_MIN	10
 
 struct options {
-	char *const *arguments;		/* All words that were typed, */
-	char *const *operands;		/* and where the operands begin. */
+	/* All words of the command line after "qpop". */
+	char *const *arguments;
+	char *const *operands;		/* The words after the options. */
 	const char *path, *group_name;
 	bool nameless;			/* qpush has made the queue for us. */
-	bool kept;			/* Such a queue is resumed. */
+	bool kept;			/* --kept resumes such a queue. */
 	bool partial;			/* --kept=partial */
 	uint32_t group;
 	struct frame frame;
-	uint64_t count;			/* UINT64_MAX: no limit */
+	uint64_t count;			/* The limit of -n, or UINT64_MAX. */
 	bool one_by_default;		/* None of -a, -f and -n was given. */
 	bool all;			/* -a */
 	bool follow;			/* -f */
 	bool keep_order;		/* -k, or --into */
-	const char *into;		/* a file, or NULL */
+	const char *into;		/* The file of --into, or NULL. */
 	bool unbuffered;		/* -u */
 	bool once;			/* -m */
 	bool quiet, verbose;
-	int64_t wait_ns;		/* -W; -1: not given */
+	int64_t wait_ns;		/* The time of -W, or -1. */
 	unsigned int part, parts;
 	bool json;			/* -J */
-	/* to the standard output */
+	/* These apply if messages are printed. */
 	const char *format;
-	int64_t lease_ns;		/* 0: no lease */
-	/* to commands */
-	char **command;			/* NULL: to the standard output */
+	int64_t lease_ns;		/* The time of -l, or 0. */
+	/* These apply if messages are given to a command. */
+	char **command;			/* The command, or NULL. */
 	bool argument;			/* -x or -e */
 	bool expand;			/* -e */
 	bool lines;			/* --lines */
 	bool fills_batches;		/* See run/delivery/batch_wait.h. */
 	struct job_policy policy;
-	bool worker;	/* the command stays for many messages */
+	bool worker;			/* --worker */
 	bool tagged;			/* The worker has -b. */
 	const char *first[QPOP_FIRST_MAX];	/* The queues of --first. */
 	size_t first_cnt;
-	bool urgent;			/* path is one of those queues. */
+	bool urgent;			/* path names a queue of --first. */
 	bool strict_hold;
-	const char *results;		/* a directory, or NULL */
-	bool direct;			/* Commands get its files, not pipes. */
+	const char *results;		/* A directory, or NULL. */
+	bool direct;			/* --direct */
 	unsigned int jobs, batch;
 	bool has_tries, has_backoff;
 	uint64_t tries;
 	int64_t backoff_ns;
-	int64_t limit_ns;		/* -T; -1: none */
+	int64_t limit_ns;		/* The time limit of -T, or -1. */
 };
 
 /* --- take.c: the queue, and what -a, -f, -n and -W mean ------------------- */
@@ -105,15 +106,19 @@ struct consumer {
 	struct queue *queue;
 	const struct options *options;
 	struct into *into;		/* The file of --into, or NULL. */
-	uint64_t taken;			/* messages, for -n */
-	uint64_t cancelled;		/* Their jobs ended without a result. */
-	struct mono deadline;		/* of -W */
-	int64_t again_ns;		/* as of queue_take() */
-	bool armed;	/* queue_arm() came before the last take */
-	bool drained;			/* closed, and nothing will come */
-	enum named_advice advice;	/* It holds for the next rest. */
+	uint64_t taken;			/* The messages that count for -n. */
+	/* The number of jobs that were cancelled without a result. */
+	uint64_t cancelled;
+	struct mono deadline;		/* The wait of -W ends at this time. */
+	/* The time at which the next delayed message is due, or 0. */
+	int64_t again_ns;
+	bool armed;	/* queue_arm() was called before the last take. */
+	bool drained;			/* The queue is closed and empty. */
+	/* The next take_await_change() follows this advice. */
+	enum named_advice advice;
 	int fatal_signal;		/* qpop will die of it, or 0. */
-	int status;			/* of the first failure; 0: none */
+	/* The exit status for the first failure of the queue, or 0. */
+	int status;
 };
 
 /* Open the queue and find options->group, or end the program. */
@@ -121,7 +126,8 @@ void	take_open(struct consumer *consumer, struct options *options);
 
 /*
  * Take up to how->max_messages, as -m, -n and -p allow; the caller adds them to
- * consumer->taken.  False: there is none now, or consumer->status is set.
+ * consumer->taken.  Returns false if no message is ready, or if
+ * consumer->status is set.
  */
 bool	take_messages(struct consumer *consumer, struct queue_take *how,
 	    struct queue_claim *claim);
@@ -131,25 +137,26 @@ bool	take_after_settling(struct consumer *consumer,
 	    struct queue_settlement *settlements, size_t settlements_cnt,
 	    struct queue_take *how, struct queue_claim *claim);
 
-/* For take_report_failure(), when a settlement has failed. */
+/* take_report_failure() gets this text when a settlement has failed. */
 #define TAKE_UNSETTLED	"a message will come again"
 
-/* Work was done: -W counts from now. */
+/* Let the wait of -W count from now, because work was done. */
 void	take_restart_timeout(struct consumer *consumer);
 
-/* With nothing in hand and nothing to take: is there something to wait for? */
+/* qpop is idle and has found no message.  Should it wait for one? */
 bool	take_should_wait(struct consumer *consumer);
 
 /*
- * After a take that gave nothing: return when another is worth trying, at the
- * latest at until, or if idle when -W ends.  True: fd is readable.
+ * After an empty take, sleep until another is worth trying, but not beyond
+ * until.  If idle is set, -W also ends the sleep.  Returns true if fd is
+ * readable.
  */
 bool	take_await_change(struct consumer *consumer, bool idle, int fd,
 	    struct mono until);
 
 /*
- * Is the message, which an administrator took away, waiting, taken again or
- * dead?  Without its group it is none of that.
+ * An administrator has ended our claim on the message.  Is it now waiting, in
+ * flight or dead?  The answer is false if its group was removed.
  */
 bool	take_is_unfinished(const struct consumer *consumer, uint64_t seq);
 
@@ -165,7 +172,7 @@ void	take_report_failure(struct consumer *consumer, const char *what);
 /* Let main() die of the signal after its last steps; returns an exit status. */
 int	take_end_by_signal(struct consumer *consumer, int sig);
 
-/* The exit status when nothing has failed. */
+/* Return the exit status for a run in which nothing has failed. */
 int	take_choose_status(const struct consumer *consumer);
 
 /* --- print/ and run/: the exit status ------------------------------------- */
@@ -178,7 +185,7 @@ int	run_main(struct consumer *consumer);
 /* Is the queue's name probably the command of "qpush | qpop - command"? */
 bool	usage_lacks_dash(const struct options *options);
 
-/* If so, show the corrected line, and end the program with this status. */
+/* If the "-" is missing, show the corrected line, and exit with status. */
 void	usage_check_dash(const struct options *options, int status);
 
 /* End the program if -x or -e cannot pass messages safely to the command. */
@@ -187,20 +194,23 @@ void	usage_check_placeholders(const struct options *options);
 /* --- usage_warnings.c ----------------------------------------------------- */
 
 /*
- * Warn about the command, whose file has this path.  True: it will skip a
- * message that lacks a newline.
+ * Warn of likely mistakes in the command, whose file has this path.  Returns
+ * true if the command would skip a message that lacks a newline.
  */
 bool	usage_warn_of_command(const struct options *options, const char *path);
 
 /*
- * Does usage_warn_of_command() name -x, or has the command no need to read its
- * input?
+ * Is the hint about unread input needless?  It is if a usage warning already
+ * names -x, or if the command need not read its input.
  */
 bool	usage_explains_unread_input(const struct options *options);
 
 /* --- empty_queue.c -------------------------------------------------------- */
 
-/* On a terminal, say why none could be taken; again_ns as of queue_take(). */
+/*
+ * At a terminal, explain why no message could be taken.  again_ns comes from
+ * queue_take().
+ */
 void	empty_queue_explain(struct queue *queue, const struct options *options,
 	    int64_t again_ns);
 

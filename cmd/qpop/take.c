@@ -1,4 +1,4 @@
-/* take: open the queue and take messages, for both ways of working. */
+/* take: open the queue and take messages, to print them or for commands. */
 
 #include <err.h>
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include "lib/qcli/diagnostics.h"
 #include "lib/queue/admin.h"
 
-#define LOCK_WAIT_NS	NUM_NS_PER_S	/* for a lock, at least */
+#define LOCK_WAIT_NS	NUM_NS_PER_S	/* The shortest wait for a lock. */
 #define SIGNAL_STATUS_BASE	128	/* A shell adds the signal to this. */
 
 /*
@@ -104,7 +104,10 @@ take_open(struct consumer *consumer, struct options *options)
 	take_restart_timeout(consumer);
 }
 
-/* Have pushes ended, and is everything in the group finished?  1, 0, -1. */
+/*
+ * Return 1 if pushes have ended and the group has finished all messages, 0 if
+ * not, and -1 on error.
+ */
 static int
 check_drained(struct queue *queue, const struct options *options)
 {
@@ -114,7 +117,7 @@ check_drained(struct queue *queue, const struct options *options)
 	queue_limits(queue, &limits);
 	if (!options->kept && !nameless_has_ended() && !limits.closed)
 		return 0;
-	/* A push that began before that may still wait for the disk. */
+	/* A push that began before the end may still wait for the disk. */
 	if (queue_push_finish(queue) == -1 ||
 	    queue_depth(queue, options->group, &depth) == -1)
 		return -1;
@@ -138,7 +141,7 @@ take_report_skipped(const struct consumer *consumer)
 
 	if (cnt == 0)
 		return;
-	/* Even with -q: the exit status does not tell of damage. */
+	/* Warn even with -q, because the exit status does not show damage. */
 	if (cnt == 1)
 		warnx("%s: message %" PRIu64 " is damaged and was skipped",
 		    consumer->options->path, first);
@@ -215,7 +218,7 @@ expects_message(struct consumer *consumer)
 	if ((consumer->options->all || consumer->options->keep_order) &&
 	    queue_paced(consumer->queue))
 		return true;
-	/* The last consumer asks for all queues. */
+	/* With --first, the operand's consumer asks for all queues. */
 	if (consumer->options->urgent)
 		return false;
 	consumer->advice = named_advise(consumer->taken, consumer->deadline);
@@ -240,7 +243,10 @@ take_should_wait(struct consumer *consumer)
 	return rc == 0;
 }
 
-/* Every other call only arms the queue: the take between misses no change. */
+/*
+ * Calls alternate between arming the queue and sleeping.  The caller takes in
+ * between, so no change of the queue is missed.
+ */
 bool
 take_await_change(struct consumer *consumer, bool idle, int fd,
     struct mono until)

@@ -1,4 +1,4 @@
-/* worker_answer: see worker_answer.h. */
+/* worker_answer: parse the line with which a worker answers a message. */
 
 #include "worker_answer.h"
 
@@ -35,7 +35,7 @@ answer_decode(struct answer *answer, char *line, size_t len, bool numbered)
 	    .text = line == NULL ? "" : line };
 	len = strnlen(answer->text, sizeof(answer->reason) - 1);
 	while ((answer->text[len] & 0xc0) == 0x80)
-		len--;			/* not in the middle of a character */
+		len--;	/* Do not cut a UTF-8 character in two. */
 	memcpy(answer->reason, answer->text, len);
 	return 0;
 }

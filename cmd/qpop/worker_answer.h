@@ -10,18 +10,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ANSWER_MAX	65536U		/* bytes, with the newline */
+#define ANSWER_MAX	65536U	/* The longest line, with its newline. */
 
 struct answer {
 	uint64_t number;		/* The seq or tag of its message. */
 	int status;
-	const char *text;	/* the whole reason; points into the line */
-	char reason[32];		/* as much as a dead letter holds */
+	const char *text;	/* The whole reason, inside the parsed line. */
+	char reason[32];	/* The part that a dead letter can hold. */
 };
 
 /*
- * Read a line of len bytes, of which the last is its newline, and overwrite it.
- * numbered says that it begins with a number.  0, or -1: it is malformed.
+ * Parse a line of len bytes, including its newline, and overwrite it.  If
+ * numbered is set, the line begins with a seq or tag.  Returns 0, or -1 if the
+ * line is malformed.
  */
 int	answer_decode(struct answer *answer, char *line, size_t len,
 	    bool numbered);
