@@ -146,8 +146,9 @@ skip_blanks_and_comment(const struct token *token, const char *at)
 	at += strspn(at, " \t");
 	while (at[0] == '\\' && at[1] == '\n')
 		at = mask_literal_text(token, at, 2) + strspn(at + 2, " \t");
-	return *at == '#' ? mask_literal_text(token, at,
-	    strcspn(at, "\n")) : at;
+	if (*at == '#')
+		return mask_literal_text(token, at, strcspn(at, "\n"));
+	return at;
 }
 
 void

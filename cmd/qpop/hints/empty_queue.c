@@ -50,31 +50,44 @@ count_retries(struct queue *queue, const struct options *options)
 static int
 put_cause(struct buf *text, uint64_t cnt, const char *what)
 {
-	return cnt == 0 ? 0 : buf_printf(text, "%s%" PRIu64 " %s",
+	if (cnt == 0)
+		return 0;
+	return buf_printf(text, "%s%" PRIu64 " %s",
 	    text->len > 0 ? ", " : "", cnt, what);
+}
+
+/* Return the reason why messages that count as ready cannot be taken. */
+static const char *
+explain_ready(struct queue *queue, const struct options *options)
+{
+	if (queue_paced(queue))
+		return "held back by the queue's rate";
+	if (options->parts > 0)
+		return "for another part, or behind one with the same key";
+	return "behind one with the same key";
 }
 
 static int
 put_causes(struct buf *text, struct queue *queue, const struct options *options,
     const struct queue_group_stats *group, int64_t again_ns)
 {
-	uint64_t retries = group->delayed > 0 ? count_retries(queue,
-	    options) : 0;
+	uint64_t retries = 0;
 	char when[32];
 
+	if (group->delayed > 0)
+		retries = count_retries(queue, options);
 	if (retries > group->delayed)	/* The queue has changed meanwhile. */
 		retries = group->delayed;
 	if (put_cause(text, group->in_flight, "in flight") == -1 ||
 	    put_cause(text, group->delayed - retries, "delayed") == -1 ||
 	    put_cause(text, retries, "waiting for a retry") == -1 ||
-	    put_cause(text, group->ready,
-	    queue_paced(queue) ? "held back by the " "queue's rate"
-	    : options->parts > 0 ? "for another part, or behind one "
-	    "with the same key" : "behind one with the same key") == -1)
+	    put_cause(text, group->ready, explain_ready(queue, options)) == -1)
 		return -1;
 	if (text->len == 0)
 		return buf_put_str(text, "it is empty");
-	return again_ns == 0 ? 0 : buf_printf(text, "; the next is due at %s",
+	if (again_ns == 0)
+		return 0;
+	return buf_printf(text, "; the next is due at %s",
 	    format_clock_time(again_ns, when, sizeof(when)));
 }
 

@@ -20,8 +20,9 @@
 static int
 compile_literal(struct format *format, unsigned char byte)
 {
-	return buf_put_byte(&format->code, '\0') == -1 ||
-	    buf_put_byte(&format->code, byte) == -1 ? -1 : 0;
+	if (buf_put_byte(&format->code, '\0') == -1)
+		return -1;
+	return buf_put_byte(&format->code, byte);
 }
 
 /* Parse the text after a backslash.  Return its length, or 0 if invalid. */
@@ -78,8 +79,9 @@ format_init(struct format *format, const struct options *options,
 {
 	*format = (struct format){ .options = options, .queue = queue };
 	*why = "out of memory";
-	return options->format == NULL ? 0 : compile_format(format,
-	    options->format, why);
+	if (options->format == NULL)
+		return 0;
+	return compile_format(format, options->format, why);
 }
 
 void
@@ -125,8 +127,9 @@ put_token(const struct format *format, struct buf *out,
 	case 'R':
 		return put_length(out, message->payload_len);
 	case 'k':
-		return message->key == NULL ? 0 : buf_put(out, message->key,
-		    message->key_len);
+		if (message->key == NULL)
+			return 0;
+		return buf_put(out, message->key, message->key_len);
 	case 'K':
 		return message->key == NULL ? buf_put_str(out, "-1") :
 		    buf_printf(out, "%zu", message->key_len);
@@ -192,14 +195,17 @@ put_record(const struct format *format, struct buf *out, const char *receipt,
 {
 	struct frame frame = format->options->frame;
 	struct buf record = { 0 };
-	int rc = -1;
+	int rc = 0;
 
 	if (format->options->format != NULL && frame.kind == FRAME_DELIM)
 		frame.kind = FRAME_WHOLE;
-	if ((receipt[0] == '\0' || (buf_put_str(&record, receipt) == 0 &&
-	    buf_put_byte(&record, '\t') == 0)) && (format->options->format !=
-	    NULL ? put_format(format, &record, message) : buf_put(&record,
-	    message->payload, message->payload_len)) == 0)
+	if (receipt[0] != '\0')
+		rc = buf_printf(&record, "%s\t", receipt);
+	if (rc == 0 && format->options->format != NULL)
+		rc = put_format(format, &record, message);
+	else if (rc == 0)
+		rc = buf_put(&record, message->payload, message->payload_len);
+	if (rc == 0)
 		rc = frame_put(&frame, out, record.data, record.len);
 	buf_release(&record);
 	return rc;
