@@ -1,26 +1,26 @@
 /*
- * dir: a queue that is a directory, as one kind of ops.h.
+ * dir: the table of operations for a queue that is stored in a directory.
  *
- * The layers, each of which uses only those after it: verbs/, txn/, journal/,
- * index/, disk/.  ARCHITECTURE.md follows one message through them.
+ * Each layer uses only those after it: verbs/, txn/, journal/, index/, disk/.
+ * ARCHITECTURE.md follows one message through them.
  */
 
 #include "lib/queue/dir/verbs/verbs.h"
 
 static void
-dir_patience(struct queue *q, struct mono deadline)
+set_lock_deadline(struct queue *q, struct mono deadline)
 {
 	q->disk.patience = deadline;
 }
 
 static const char *
-dir_id(const struct queue *q)
+get_queue_id(const struct queue *q)
 {
 	return q->disk.files.id_hex;
 }
 
 static void
-dir_warn_about_new(struct queue *q)
+warn_about_new_queue(struct queue *q)
 {
 	fs_warn_if_no_fifos(&q->disk.files);
 }
@@ -28,11 +28,11 @@ dir_warn_about_new(struct queue *q)
 const struct queue_ops queue_dir_ops = {
 	.create = dir_create,
 	.open = dir_open,
-	.warn_about_new = dir_warn_about_new,
+	.warn_about_new = warn_about_new_queue,
 	.close = dir_close,
 	.remove = dir_remove,
-	.id = dir_id,
-	.patience = dir_patience,
+	.id = get_queue_id,
+	.patience = set_lock_deadline,
 	.limits = dir_limits,
 	.set = dir_set,
 	.get = dir_get,

@@ -1,5 +1,5 @@
 /*
- * layout_asserts: structures whose memory is a format.
+ * layout_asserts: pin the layout of the structures that are stored as they are.
  *
  * Released programs map the same control page, and rows are copied word for
  * word into the index and its checkpoints.  Moving a member breaks the build

@@ -1,18 +1,19 @@
 /*
- * boot_check: what is the control page worth?
+ * boot_check: detect a reboot, a copy or a restored backup of a queue.
  *
- * It is a cache in memory that the kernel writes out when it likes.  As long as
- * the machine runs and the file system stays mounted it is exact.  After a boot
- * it is old; so it is when a disk was away, when a backup was put back, and in
- * a copy.
+ * The control page is a cache that the kernel writes out at any time.  It is
+ * exact as long as the machine runs and the file system stays mounted.  It is
+ * stale after a reboot, after the disk was detached, after a backup was
+ * restored, and in a copy of the queue.
  *
- * Programs at work prove that the boot is the same, whatever its id says:
- * containers may have ids of their own, or none.  They are known by a lock that
- * each has on the file `queue` while it has the queue open, and released
- * versions by a holder's FIFO that somebody reads.  When nobody is there the
- * boot id decides, and the ends of both logs must be where the page says.
+ * A running user of the queue proves that there was no reboot, whatever the
+ * boot id says: containers may have their own ids, or none.  Each user holds a
+ * lock on the file `queue`.  Old releases take no such lock, but their
+ * consumers keep a FIFO open.  If the queue has no other user, the boot id
+ * decides, and both logs must end where the page says.
  *
- * A call that fails decides nothing: its errno is kept in *why, and goes up.
+ * A failed system call decides nothing.  The functions here store its errno in
+ * *errnum, and the whole check then fails.
  */
 
 #include "boot_check.h"
@@ -31,37 +32,39 @@
 #include "lib/os/durable_file.h"
 #include "lib/testhook/fault_injection.h"
 
+#define BOOT_ID_SIZE	64
+
 /* --- the boot ------------------------------------------------------------ */
 
-/* The boot's id as text; "" if it cannot be read. */
+/* Read the kernel's boot id.  The text is empty if it cannot be read. */
 static void
-boot_id(char id[64])
+read_boot_id(char id[BOOT_ID_SIZE])
 {
-	const char *set = fault_boot_id();
-	ssize_t n;
+	const char *test_id = fault_boot_id();
+	ssize_t len;
 	int fd;
 
-	memset(id, 0, 64);
-	if (set != NULL) {
-		(void)snprintf(id, 64, "%s", set);
+	memset(id, 0, BOOT_ID_SIZE);
+	if (test_id != NULL) {
+		(void)snprintf(id, BOOT_ID_SIZE, "%s", test_id);
 		return;
 	}
 	fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-	n = fd == -1 ? 0 : read(fd, id, 63);
-	if (n <= 0)
+	len = fd == -1 ? 0 : read(fd, id, BOOT_ID_SIZE - 1);
+	if (len <= 0)
 		id[0] = '\0';
 	if (fd != -1)
 		close(fd);
 }
 
 /*
- * A number for this boot and these files, never 0; released versions compute
- * the same one.
+ * Hash the boot id with the identities of the directory and the control file.
+ * The result is never 0, and must equal the one that older releases compute.
  */
 static uint64_t
-stamp_of(const struct disk *disk, const char *id, int *why)
+compute_stamp(const struct disk *disk, const char *boot_id, int *errnum)
 {
-	uint64_t words[8] = { 0 }, h;
+	uint64_t words[8] = { 0 }, hash;
 	struct statx st;
 
 	if (statx(disk->files.dirfd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME,
@@ -71,7 +74,7 @@ stamp_of(const struct disk *disk, const char *id, int *why)
 		words[2] = (uint64_t)st.stx_btime.tv_sec;
 		words[3] = st.stx_btime.tv_nsec;
 	} else {
-		*why = errno;
+		*errnum = errno;
 	}
 	if (statx(disk->page.fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME,
 	    &st) == 0) {
@@ -79,95 +82,102 @@ stamp_of(const struct disk *disk, const char *id, int *why)
 		words[5] = (uint64_t)st.stx_btime.tv_sec;
 		words[6] = st.stx_btime.tv_nsec;
 	} else {
-		*why = errno;
+		*errnum = errno;
 	}
-	h = hash64(words, sizeof(words), hash64(id, strlen(id), 0));
-	return h == 0 ? 1 : h;
+	hash = hash64(words, sizeof(words),
+	    hash64(boot_id, strlen(boot_id), 0));
+	return hash == 0 ? 1 : hash;
 }
 
 /* --- the witness --------------------------------------------------------- */
 
 /*
- * When the directories of both logs were made: a backup that is put back brings
- * new ones.  Their inode numbers may change on overlayfs.  0: nobody knows.
+ * Hash the creation times of log/ and journal/, which change when a backup is
+ * restored.  Inode numbers would not do, because they can change on overlayfs.
+ * Return 0 if the times are unknown.
  */
 static uint64_t
-dirs_of(const struct disk *disk, int *why)
+hash_log_dir_times(const struct disk *disk, int *errnum)
 {
 	uint64_t words[4];
 	struct statx st;
-	size_t n = 0;
+	size_t cnt = 0;
 
 	for (int i = 0; i < 2; i++) {
 		if (statx(i == 0 ? disk->files.log_fd : disk->files.journal_fd,
 		    "", AT_EMPTY_PATH, STATX_BTIME, &st) == -1) {
-			*why = errno;
+			*errnum = errno;
 			return 0;
 		}
 		if ((st.stx_mask & STATX_BTIME) == 0)
 			return 0;
-		words[n++] = (uint64_t)st.stx_btime.tv_sec;
-		words[n++] = st.stx_btime.tv_nsec;
+		words[cnt++] = (uint64_t)st.stx_btime.tv_sec;
+		words[cnt++] = st.stx_btime.tv_nsec;
 	}
 	return hash64(words, sizeof(words), 0);
 }
 
 static struct witness
-witness_now(const struct disk *disk, const char *id, int *why)
+make_witness(const struct disk *disk, const char *boot_id, int *errnum)
 {
-	struct witness w = { .stamp = disk->page.stamp, .boot = *id == '\0' ?
-	    0 : hash64(id, strlen(id), 0), .dirs = dirs_of(disk, why) };
+	struct witness witness = { .stamp = disk->page.stamp,
+	    .boot = *boot_id == '\0' ? 0 : hash64(boot_id, strlen(boot_id), 0),
+	    .dirs = hash_log_dir_times(disk, errnum) };
 
-	/* In this order, a pause between them cannot put boot_wall_ns() ahead. */
-	w.wall_ns = (uint64_t)wall_now_ns();
-	w.up_ns = (uint64_t)boot_now_ns();
-	return w;
+	/*
+	 * The wall clock is read first, so that a pause between the two reads
+	 * cannot make boot_wall_ns() run ahead.
+	 */
+	witness.wall_ns = (uint64_t)wall_now_ns();
+	witness.up_ns = (uint64_t)boot_now_ns();
+	return witness;
 }
 
 static uint64_t
-witness_sum(const struct witness *w)
+checksum_witness(const struct witness *witness)
 {
-	return hash64(w, offsetof(struct witness, sum), 0);
+	return hash64(witness, offsetof(struct witness, sum), 0);
 }
 
-/* False if this stamp has no witness: old versions write none. */
+/* Return false if the page has no valid witness; old releases write none. */
 static bool
-witness_read(const struct disk *disk, struct witness *w)
+read_witness(const struct disk *disk, struct witness *witness)
 {
-	memcpy(w, disk->page.witness, sizeof(*w));
-	return w->sum == witness_sum(w) &&
-	    w->stamp == word_get(&disk->page.ctl->stamp);
+	memcpy(witness, disk->page.witness, sizeof(*witness));
+	return witness->sum == checksum_witness(witness) &&
+	    witness->stamp == word_get(&disk->page.ctl->stamp);
 }
 
 uint64_t
 boot_wall_ns(const struct disk *disk)
 {
-	struct witness w;
+	struct witness witness;
 
-	return disk->page.readonly || !witness_read(disk, &w) ? 0 :
-	    w.wall_ns + (uint64_t)boot_now_ns() - w.up_ns;
+	return disk->page.readonly || !read_witness(disk, &witness) ? 0 :
+	    witness.wall_ns + (uint64_t)boot_now_ns() - witness.up_ns;
 }
 
 void
 boot_write_witness(struct disk *disk)
 {
-	struct witness w;
-	char id[64];
-	int why = 0;
+	struct witness witness;
+	char id[BOOT_ID_SIZE];
+	int errnum = 0;
 
-	boot_id(id);
-	w = witness_now(disk, id, &why);
-	w.sum = witness_sum(&w);
-	if (why == 0)		/* else there is none, as after a release */
-		memcpy(disk->page.witness, &w, sizeof(w));
+	read_boot_id(id);
+	witness = make_witness(disk, id, &errnum);
+	witness.sum = checksum_witness(&witness);
+	/* After an error no witness is written, as with an old release. */
+	if (errnum == 0)
+		memcpy(disk->page.witness, &witness, sizeof(witness));
 }
 
 /*
- * Without a boot id the clocks tell: a machine that was booted since has not
- * been up for as long as that was ago.
+ * Compare the boot ids, or the clocks if an id is missing.  After a reboot, the
+ * uptime is less than the time that has passed since the old witness.
  */
 static bool
-same_boot(const struct witness *then, const struct witness *now)
+is_same_boot(const struct witness *then, const struct witness *now)
 {
 	if (then->boot != 0 && now->boot != 0)
 		return then->boot == now->boot;
@@ -175,11 +185,11 @@ same_boot(const struct witness *then, const struct witness *now)
 	    (int64_t)now->up_ns >= (int64_t)(now->wall_ns - then->wall_ns);
 }
 
-/* --- who is there -------------------------------------------------------- */
+/* --- other users of the queue -------------------------------------------- */
 
-/* 1: a process reads this FIFO.  An unexpected errno goes to *why. */
+/* Return 1 if a process has this holder's FIFO open for reading, and else 0. */
 static int
-has_reader(void *why, int dirfd, const char *name)
+fifo_has_reader(void *errnum, int dirfd, const char *name)
 {
 	uint64_t id;
 	int fd;
@@ -190,66 +200,71 @@ has_reader(void *why, int dirfd, const char *name)
 	if (fd != -1)
 		close(fd);
 	else if (errno != ENXIO && errno != ENOENT && errno != EACCES)
-		*(int *)why = errno;
+		*(int *)errnum = errno;
 	return fd != -1;
 }
 
 static bool
-others(const struct disk *disk, int *why)
+has_other_users(const struct disk *disk, int *errnum)
 {
 	int found = settings_byte_is_locked(&disk->files, BYTE_QUEUE_OPEN);
 
 	if (found == 0 && disk->files.holders_fd != -1)
 		found = for_each_dir_entry(disk->files.holders_fd, ".",
-		    has_reader, why);
+		    fifo_has_reader, errnum);
 	if (found == -1)
-		*why = errno;
+		*errnum = errno;
 	return found == 1;
 }
 
 bool
 boot_may_have_other_users(const struct disk *disk)
 {
-	int why = 0;
+	int errnum = 0;
 
-	return others(disk, &why) || why != 0;
+	return has_other_users(disk, &errnum) || errnum != 0;
 }
 
-/* --- the verdict --------------------------------------------------------- */
+/* --- checking the page --------------------------------------------------- */
 
 static enum page_validity
-judge(struct disk *disk, int *why)
+classify_page(struct disk *disk, int *errnum)
 {
 	struct page *page = &disk->page;
-	bool known = word_get(&page->ctl->magic) == CONTROL_MAGIC, told, same;
+	bool is_initialized = word_get(&page->ctl->magic) == CONTROL_MAGIC,
+	    has_witness, same_boot;
 	uint64_t stamp;
 	struct witness then, now;
-	enum wal_ending log, journal;
-	char id[64];
+	enum wal_ending log_end, journal_end;
+	char id[BOOT_ID_SIZE];
 
-	boot_id(id);
-	stamp = stamp_of(disk, id, why);
-	now = witness_now(disk, id, why);
-	told = known && witness_read(disk, &then);
-	if (known && now.boot != 0 && word_get(&page->ctl->stamp) == stamp)
-		same = true;
+	read_boot_id(id);
+	stamp = compute_stamp(disk, id, errnum);
+	now = make_witness(disk, id, errnum);
+	has_witness = is_initialized && read_witness(disk, &then);
+	if (is_initialized && now.boot != 0 &&
+	    word_get(&page->ctl->stamp) == stamp)
+		same_boot = true;
 	else
-		same = (told && same_boot(&then, &now)) || page->trusted ||
-		    others(disk, why);
-	if (!same || !known) {
+		same_boot = (has_witness && is_same_boot(&then, &now)) ||
+		    page->trusted || has_other_users(disk, errnum);
+	if (!same_boot || !is_initialized) {
 		page->stamp = stamp;
-		return same ? PAGE_RECREATED : PAGE_OF_OTHER_BOOT;
+		return same_boot ? PAGE_RECREATED : PAGE_OF_OTHER_BOOT;
 	}
 	page->stamp = word_get(&page->ctl->stamp);
 	if (!page_is_consistent(page))
 		return PAGE_INCONSISTENT;
-	log = wal_check_end(&disk->log, why);
-	journal = wal_check_end(&disk->journal, why);
-	if (((told && then.dirs != now.dirs) || log != WAL_END_RIGHT ||
-	    journal != WAL_END_RIGHT) && !others(disk, why)) {
-		if ((told && then.dirs != now.dirs) || journal == WAL_END_EARLY)
+	log_end = wal_check_end(&disk->log, errnum);
+	journal_end = wal_check_end(&disk->journal, errnum);
+	/* The logs may differ from the page while another process appends. */
+	if (((has_witness && then.dirs != now.dirs) ||
+	    log_end != WAL_END_RIGHT || journal_end != WAL_END_RIGHT) &&
+	    !has_other_users(disk, errnum)) {
+		if ((has_witness && then.dirs != now.dirs) ||
+		    journal_end == WAL_END_EARLY)
 			return PAGE_OF_OTHER_FILES;
-		if (log == WAL_END_LATE || journal == WAL_END_LATE)
+		if (log_end == WAL_END_LATE || journal_end == WAL_END_LATE)
 			return PAGE_OLDER_THAN_LOGS;
 	}
 	return PAGE_VALID;
@@ -258,11 +273,11 @@ judge(struct disk *disk, int *why)
 enum page_validity
 boot_check_page(struct disk *disk)
 {
-	int why = 0;
-	enum page_validity worth = judge(disk, &why);
+	int errnum = 0;
+	enum page_validity validity = classify_page(disk, &errnum);
 
-	if (why == 0)
-		return worth;
-	errno = why;
+	if (errnum == 0)
+		return validity;
+	errno = errnum;
 	return PAGE_CHECK_FAILED;
 }

@@ -4,26 +4,31 @@
 
 #include "disk.h"
 
-enum page_validity {			/* of the control page */
-	PAGE_CHECK_FAILED = -1,		/* errno: nobody can tell now */
+enum page_validity {
+	PAGE_CHECK_FAILED = -1,		/* A call has failed; see errno. */
 	PAGE_VALID,
-	PAGE_INCONSISTENT,		/* it does not agree with itself */
-	/* the logs are younger: the disk was away */
+	/* A word and its complement disagree. */
+	PAGE_INCONSISTENT,
+	/* The logs are newer than the page, as after the disk was detached. */
 	PAGE_OLDER_THAN_LOGS,
-	PAGE_RECREATED,		/* it is new, but others are at work */
-	/* it speaks of other files: a backup is back */
+	/* The page was deleted and created again while the queue was in use. */
+	PAGE_RECREATED,
+	/* A backup has been restored. */
 	PAGE_OF_OTHER_FILES,
-	/* the machine was booted, or it is a copy */
+	/* The machine was rebooted, or the queue is a copy. */
 	PAGE_OF_OTHER_BOOT,
 };
 
-/* Also sets page.stamp. */
+/* Decide whether the control page is still valid, and set page.stamp. */
 enum page_validity boot_check_page(struct disk *disk);
-/* Under all locks: write the page's witness. */
+/* Record the present boot in the control page.  The caller holds all locks. */
 void	boot_write_witness(struct disk *disk);
 /* Might another process have the queue open? */
 bool	boot_may_have_other_users(const struct disk *disk);
-/* The wall clock, had nobody set it since the witness; 0 if unknown. */
+/*
+ * Return the time that the wall clock would show if it had not been set since
+ * the witness was written.  Return 0 if that is unknown.
+ */
 uint64_t boot_wall_ns(const struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_DISK_BOOT_CHECK_H */

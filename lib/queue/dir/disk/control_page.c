@@ -1,8 +1,9 @@
 /*
- * control_page: the words that all processes share, once they are mapped.
+ * control_page: update, check and watch the page that all processes share.
  *
- * Each is a cache of something in the files, is written whole, and what others
- * act on stands beside its complement.  txn/engine.c opens the page.
+ * Each word is written atomically.  A word on which other processes act is
+ * stored with its complement, so that damage is noticed.  txn/engine.c opens
+ * the page.
  */
 
 #include "control_page.h"
@@ -17,41 +18,42 @@
 
 #include "lib/os/durable_file.h"
 
-#define MIRROR_CNT	(sizeof(struct mirror) / sizeof(uint64_t))
+#define MIRROR_WORDS	(sizeof(struct mirror) / sizeof(uint64_t))
 
 static void
-mirror_put(_Atomic uint64_t *w, uint64_t v)
+store_with_complement(_Atomic uint64_t *word, uint64_t value)
 {
-	if (word_get(w) == v && word_get(w + MIRROR_CNT) == ~v)
+	if (word_get(word) == value && word_get(word + MIRROR_WORDS) == ~value)
 		return;
-	word_put(w, v);
-	word_put(w + MIRROR_CNT, ~v);
+	word_put(word, value);
+	word_put(word + MIRROR_WORDS, ~value);
 }
 
 void
-page_update_mirror(struct page *page, const struct totals *t,
+page_update_mirror(struct page *page, const struct totals *totals,
     const uint64_t *values)
 {
 	struct mirror *now = &page->ctl->now;
 
-	mirror_put(&now->finished, t->finished);
-	mirror_put(&now->finished_bytes, t->finished_bytes);
-	mirror_put(&now->dead, t->dead);
+	store_with_complement(&now->finished, totals->finished);
+	store_with_complement(&now->finished_bytes, totals->finished_bytes);
+	store_with_complement(&now->dead, totals->dead);
 	for (int i = 0; values != NULL && i < ATTR_CACHED; i++)
-		mirror_put(&now->attr[i], values[i]);
-	word_put(&page->ctl->applied, t->applied);
+		store_with_complement(&now->attr[i], values[i]);
+	word_put(&page->ctl->applied, totals->applied);
 }
 
 bool
 page_is_consistent(const struct page *page)
 {
-	const struct control *c = page->ctl;
-	const _Atomic uint64_t *w = (const _Atomic uint64_t *)&c->now;
+	const struct control *control = page->ctl;
+	const _Atomic uint64_t *words = (const _Atomic uint64_t *)&control->now;
 
-	for (size_t i = 0; i < MIRROR_CNT; i++)
-		if (word_get(w + i) != ~word_get(w + MIRROR_CNT + i))
+	for (size_t i = 0; i < MIRROR_WORDS; i++)
+		if (word_get(words + i) != ~word_get(words + MIRROR_WORDS + i))
 			return false;
-	return wal_offsets_intact(&c->log) && wal_offsets_intact(&c->journal);
+	return wal_offsets_intact(&control->log) &&
+	    wal_offsets_intact(&control->journal);
 }
 
 void
@@ -59,7 +61,7 @@ page_wake_waiters(struct page *page)
 {
 	uint64_t bell = word_get(&page->ctl->bell) + 1;
 
-	/* A write, not a store: inotify sees it, and the mapping too. */
+	/* inotify reports a write(2), but not a store into the mapping. */
 	if (pwrite(page->fd, &bell, sizeof(bell),
 	    offsetof(struct control, bell)) == -1)
 		word_put(&page->ctl->bell, bell);

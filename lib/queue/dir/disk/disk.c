@@ -26,7 +26,7 @@ static const char *const lock_names[LOCK_MAX] = { "the index lock",
 	"the journal's commit lock" };
 
 static void
-on_slow(void *arg, unsigned int which, pid_t owner)
+report_slow_lock(void *arg, unsigned int which, pid_t owner)
 {
 	const struct files *files = arg;
 
@@ -35,48 +35,51 @@ on_slow(void *arg, unsigned int which, pid_t owner)
 }
 
 static void
-on_commit(void *arg)
+wake_waiters_on_commit(void *page)
 {
-	page_wake_waiters(arg);
+	page_wake_waiters(page);
 }
 
+/*
+ * Configure the log of messages if is_log is true, and otherwise the journal.
+ */
 static void
-set_up_log(struct disk *disk, struct wal *w, bool messages)
+set_up_log(struct disk *disk, struct wal *wal, bool is_log)
 {
-	w->dirfd = messages ? disk->files.log_fd : disk->files.journal_fd;
-	w->mode = disk->files.file_mode;
-	w->gid = disk->files.gid;
-	w->magic = messages ? LOG_MAGIC : JOURNAL_MAGIC;
-	memcpy(w->id, disk->files.id, sizeof(w->id));
-	w->limit = messages ? disk->files.segment : JOURNAL_SEGMENT;
-	w->spare = messages ? 0 : JOURNAL_SPARE;
-	w->lock = &disk->page.lock;
-	w->lock_append = messages ? LOCK_APPEND : LOCK_INDEX;
-	w->lock_commit = messages ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
-	w->on_visible = messages ? on_commit : NULL;
-	w->on_visible_arg = &disk->page;
-	w->fixup = messages ? msg_finish_batch : journal_checksum_batch;
-	w->verify = messages ? msg_verify_batch : journal_verify_batch;
-	w->salvage = disk->files.mode == QUEUE_MEND;
-	wal_init(w);
+	wal->dirfd = is_log ? disk->files.log_fd : disk->files.journal_fd;
+	wal->mode = disk->files.file_mode;
+	wal->gid = disk->files.gid;
+	wal->magic = is_log ? LOG_MAGIC : JOURNAL_MAGIC;
+	memcpy(wal->id, disk->files.id, sizeof(wal->id));
+	wal->limit = is_log ? disk->files.segment : JOURNAL_SEGMENT;
+	wal->spare = is_log ? 0 : JOURNAL_SPARE;
+	wal->lock = &disk->page.lock;
+	wal->lock_append = is_log ? LOCK_APPEND : LOCK_INDEX;
+	wal->lock_commit = is_log ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
+	wal->on_visible = is_log ? wake_waiters_on_commit : NULL;
+	wal->on_visible_arg = &disk->page;
+	wal->fixup = is_log ? msg_finish_batch : journal_checksum_batch;
+	wal->verify = is_log ? msg_verify_batch : journal_verify_batch;
+	wal->salvage = disk->files.mode == QUEUE_MEND;
+	wal_init(wal);
 }
 
 int
-disk_open(struct disk *disk, const char *path, const char *text)
+disk_open(struct disk *disk, const char *path, const char *settings_name)
 {
 	struct page *page = &disk->page;
-	int r = files_open(&disk->files, path, text);
+	int rc = files_open(&disk->files, path, settings_name);
 
 	page->fd = page->inotify_fd = disk->holder_fd = -1;
 	disk->patience = MONO_NEVER;
-	page->lock.slow = on_slow;
+	page->lock.slow = report_slow_lock;
 	page->lock.slow_arg = &disk->files;
 	set_up_log(disk, &disk->log, true);
 	set_up_log(disk, &disk->journal, false);
 	wal_reader_init(&disk->log_rd, &disk->log);
 	wal_reader_init(&disk->data_rd, &disk->log);
 	wal_reader_init(&disk->jrn_rd, &disk->journal);
-	return r;
+	return rc;
 }
 
 void
@@ -95,15 +98,15 @@ disk_close(struct disk *disk)
 
 /* --- the page ------------------------------------------------------------ */
 
-/* If errno says that the disk is full, free the reserve; true if it did. */
+/* If errno reports a full disk, delete the reserve.  Return true on success. */
 static bool
-reserve_drop(struct disk *disk)
+free_reserve_if_full(struct disk *disk)
 {
-	int saved = errno;
-	bool dropped = (saved == ENOSPC || saved == EDQUOT) &&
+	int saved_errno = errno;
+	bool dropped = (saved_errno == ENOSPC || saved_errno == EDQUOT) &&
 	    unlinkat(disk->files.state_fd, RESERVE_FILE, 0) == 0;
 
-	errno = saved;
+	errno = saved_errno;
 	return dropped;
 }
 
@@ -114,8 +117,10 @@ disk_open_page(struct disk *disk)
 	struct stat st;
 
 	page->fd = openat(disk->files.dirfd, "control", O_RDWR | FSDUR_INSIDE);
-	/* After a power cut it must not be there alone: whoever made `queue`
-	 * may have been killed before that was on disk. */
+	/*
+	 * A power cut must not leave `control` without `queue`.  The creator of
+	 * the queue may have been killed before it synced the directory.
+	 */
 	if (page->fd == -1 && errno == ENOENT &&
 	    fsdur_sync_dir(disk->files.dirfd) == 0)
 		page->fd = share_open(disk->files.dirfd, "control",
@@ -128,7 +133,7 @@ disk_open_page(struct disk *disk)
 		wal_disable_cow(page->fd);
 	do
 		errno = posix_fallocate(page->fd, 0, CONTROL_SIZE);
-	while (errno != 0 && reserve_drop(disk));
+	while (errno != 0 && free_reserve_if_full(disk));
 	return errno == 0 ? 0 : -1;
 }
 
@@ -136,16 +141,16 @@ int
 disk_map(struct disk *disk, int prot, bool snapshot)
 {
 	struct page *page = &disk->page;
-	void *p = mmap(NULL, CONTROL_SIZE, prot, MAP_SHARED, page->fd, 0);
+	void *mapping = mmap(NULL, CONTROL_SIZE, prot, MAP_SHARED, page->fd, 0);
 
-	if (p == MAP_FAILED)
+	if (mapping == MAP_FAILED)
 		return -1;
-	page->ctl = p;
+	page->ctl = mapping;
 	page->lock.page = (prot & PROT_WRITE) != 0 &&
-	    fs_may_copy_on_write(&disk->files) ? p : NULL;
+	    fs_may_copy_on_write(&disk->files) ? mapping : NULL;
 	page->lock.page_len = CONTROL_SIZE;
-	page->witness = (struct witness *)(void *)((char *)p + CONTROL_SIZE -
-	    sizeof(*page->witness));
+	page->witness = (struct witness *)(void *)((char *)mapping +
+	    CONTROL_SIZE - sizeof(*page->witness));
 	page->lock.fd = page->fd;
 	page->lock.owner = (prot & PROT_WRITE) == 0 ? NULL : page->ctl->owner;
 	page->snapshot = page->lock.nameless = snapshot;
@@ -184,7 +189,7 @@ disk_close_stale(struct disk *disk)
 int
 disk_lock(struct disk *disk, unsigned int which)
 {
-	/* The order is: the commit locks, INDEX, APPEND. */
+	/* The commit locks come first, then LOCK_INDEX, then LOCK_APPEND. */
 	assert(disk_holds(disk, which) || !disk_holds(disk, LOCK_APPEND));
 	assert(which <= LOCK_APPEND || !disk_holds(disk, LOCK_INDEX));
 	return lock_take(&disk->page.lock, which, disk->patience);
@@ -213,7 +218,7 @@ disk_flock_journal(const struct disk *disk, int op)
 int
 disk_count_freed(struct disk *disk)
 {
-	uint64_t end = wal_tail(&disk->log), *bases = NULL, have = 0;
+	uint64_t end = wal_tail(&disk->log), *bases = NULL, stored = 0;
 	struct stat st;
 	size_t cnt = 0;
 	char name[17];
@@ -229,23 +234,23 @@ disk_count_freed(struct disk *disk)
 			return -1;
 		}
 		if (st.st_size > (off_t)WAL_HEAD_SIZE)
-			have += (uint64_t)st.st_size - WAL_HEAD_SIZE;
+			stored += (uint64_t)st.st_size - WAL_HEAD_SIZE;
 	}
 	free(bases);
-	word_put(&disk->page.ctl->freed_bytes, have < end ? end - have : 0);
+	word_put(&disk->page.ctl->freed_bytes, stored < end ? end - stored : 0);
 	return 0;
 }
 
 int
 disk_roll_log(struct disk *disk)
 {
-	int r;
+	int rc;
 
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
-	r = wal_roll(&disk->log);
+	rc = wal_roll(&disk->log);
 	disk_unlock(disk, LOCK_APPEND);
-	return r;
+	return rc;
 }
 
 void

@@ -1,8 +1,9 @@
 /*
- * disk: what can be used without the index: files, control page and both logs.
+ * disk: the parts of a queue that work without the index: its files, its
+ * control page and its two logs.
  *
- * The logs are the truth.  log/ holds the messages, and journal/ holds what
- * consumers and administrators did with them.
+ * All other state derives from the logs.  log/ holds the messages, and journal/
+ * records what consumers and administrators did with them.
  */
 #ifndef LIB_QUEUE_DIR_DISK_DISK_H
 #define LIB_QUEUE_DIR_DISK_DISK_H
@@ -10,29 +11,41 @@
 #include "control_page.h"
 #include "files.h"
 
-#define RESERVE_FILE		".room"	/* in state/; see txn/reserve_space.c */
+/* This file in state/ sets blocks aside for a full disk; see txn/reserve.c. */
+#define RESERVE_FILE		".room"
 #define JOURNAL_SEGMENT		(UINT64_C(1) << 20)
 #define JOURNAL_SPARE		(UINT64_C(1) << 20)
 
 struct disk {
 	struct files files;
 	struct page page;
-	struct mono patience;		/* deadline of disk_lock() */
+	struct mono patience;		/* disk_lock() gives up at this time. */
 	struct wal log, journal;
-	/* A message points into its reader, so scans have one of their own. */
-	struct wal_reader log_rd;	/* scanning, under INDEX */
-	struct wal_reader data_rd;	/* delivering */
+	/*
+	 * A message points into the buffer of its reader.  Scans have their own
+	 * reader, so that they do not invalidate a message that is being
+	 * delivered.
+	 */
+	struct wal_reader log_rd;	/* It scans the log in transactions. */
+	struct wal_reader data_rd;	/* It reads messages for the caller. */
 	struct wal_reader jrn_rd;
-	struct wal_mark last_found;	/* by msg_find() */
-	uint64_t skipped, skipped_first;	/* see msg_note_damaged() */
-	uint64_t holder;		/* this process's (holder.h), or 0 */
+	struct wal_mark last_found;	/* The last result of msg_find(). */
+	/* The count of damaged messages passed, and the number of the first. */
+	uint64_t skipped, skipped_first;
+	/* The holder id of this process, or 0. */
+	uint64_t holder;
 	int holder_fd;
-	bool has_pushed;		/* The log may have messages of ours. */
-	struct disk *next_watched;	/* The list of sigbus.c. */
+	/* This process has begun to append to the log at least once. */
+	bool has_pushed;
+	struct disk *next_watched;	/* sigbus.c lists all open queues. */
 };
 
-/* Open all but the page.  Call disk_close() even after a failure. */
-int	disk_open(struct disk *disk, const char *path, const char *text);
+/*
+ * Open everything except the control page.  Call disk_close() even after a
+ * failure.
+ */
+int	disk_open(struct disk *disk, const char *path,
+	    const char *settings_name);
 void	disk_close(struct disk *disk);
 
 /* Open the page's file for writing, and create it if it is missing. */
@@ -46,10 +59,13 @@ void	disk_unmap(struct disk *disk);
 int	disk_roll_log(struct disk *disk);
 /* Tell all readers of the log that segments were removed or replaced. */
 void	disk_announce_segments(struct disk *disk);
-/* Close segments that may have been removed: they keep their blocks. */
+/* Close segments that may be deleted, so that the kernel frees their blocks. */
 void	disk_close_stale(struct disk *disk);
 
-/* ENOENT: the page was removed.  ETIMEDOUT.  Unlocking keeps errno. */
+/*
+ * Take a lock of the control page.  This fails with ENOENT if the page was
+ * deleted, and with ETIMEDOUT after disk->patience.  Unlocking preserves errno.
+ */
 int	disk_lock(struct disk *disk, unsigned int which);
 void	disk_unlock(struct disk *disk, unsigned int which);
 
@@ -66,18 +82,20 @@ disk_is_unlocked(const struct disk *disk)
 }
 
 /*
- * The locks vanish if the page is removed, so there is also a flock(2): LOCK_EX
- * to recover, LOCK_SH to journal, LOCK_UN.  ENOENT: our page was removed.
+ * Call flock(2) on journal/, because the page's locks vanish if it is deleted.
+ * Recovery uses LOCK_EX, and a transaction LOCK_SH.  This fails with ENOENT if
+ * the mapped page has been deleted.
  */
 int	disk_flock_journal(const struct disk *disk, int op);
 
-/* An attribute below ATTR_CACHED, from the page's mirror. */
+/* Read an attribute below ATTR_CACHED from the control page, without a lock. */
 uint64_t attr_cached(const struct disk *disk, enum attr which);
 /* Recompute ctl->freed_bytes from the sizes of the log's files. */
 int	disk_count_freed(struct disk *disk);
 /*
- * Return -1 after a failed call.  In queue.h, ENOENT means "no queue" and ESTALE
- * "the claim has ended": replace such an errno if it has another cause.
+ * Return -1 after a failed call.  For the queue's callers, ENOENT means "no
+ * such queue" and ESTALE "the claim has ended", so replace such an errno if it
+ * has another cause.
  */
 int	disk_translate_errno(const struct disk *disk);
 

@@ -1,11 +1,11 @@
 /*
- * due: has the time of a message come?
+ * due: compare the due times of delayed messages with the right clock.
  *
- * A duration that was asked for must not grow when the wall clock is set back.
- * So it is counted on a clock that goes on as the wall clock went when the
- * control page was made, or is ahead of that.  A time of day follows the wall
- * clock.  The mark in due_ns tells them apart (queue_due); released
- * versions leave none, and their times follow the wall clock, too.
+ * A delay such as "5m" must not grow when the wall clock is set back.  It is
+ * therefore measured on a steady clock, which follows the wall clock forwards
+ * but never backwards.  A time of day follows the wall clock.  queue_due()
+ * marks a delay in the low bits of due_ns.  Old releases set no mark, so all
+ * their times follow the wall clock.
  */
 
 #include "due.h"
@@ -21,8 +21,8 @@ due_now(const struct disk *disk)
 	struct now now = { .wall = (uint64_t)wall_now_ns() };
 
 	/*
-	 * The two clocks are not read at the same instant.  In this order, a pause
-	 * between them does not look like a wall clock that was set back.
+	 * The steady clock is read first, so that a pause between the two reads
+	 * does not look like a wall clock that was set back.
 	 */
 	now.steady = steady > now.wall + NUM_NS_PER_MS ? steady : now.wall;
 	return now;
@@ -31,9 +31,9 @@ due_now(const struct disk *disk)
 bool
 due_passed(const struct now *now, uint64_t due_ns)
 {
-	bool lasts = (int64_t)due_ns % QUEUE_DUE_UNIT == QUEUE_DUE_MARK;
+	bool is_delay = (int64_t)due_ns % QUEUE_DUE_UNIT == QUEUE_DUE_MARK;
 
-	return due_ns <= (lasts ? now->steady : now->wall);
+	return due_ns <= (is_delay ? now->steady : now->wall);
 }
 
 int64_t

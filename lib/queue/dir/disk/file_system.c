@@ -1,4 +1,4 @@
-/* file_system: on which file system is the queue, and can it be there? */
+/* file_system: find the type, features and free space of a queue's disk. */
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -12,20 +12,21 @@
 #include "lib/queue/ops.h"
 #include "lib/testhook/fault_injection.h"
 
-/*
- * REMOTE: other machines may have it mounted, too, and their locks and shared
- * pages are not ours.  LATE: the same, but released versions made queues there
- * without a word, so these are opened, with a warning.
- */
-#define FULL	(UINT64_C(1) << 20)	/* with less than this free */
-#define NEARLY_FULL	(UINT64_C(32) << 20)
+/* A disk counts as full, or as nearly full, with less than this free. */
+#define FULL_BYTES	(UINT64_C(1) << 20)
+#define NEARLY_FULL_BYTES	(UINT64_C(32) << 20)
 
-enum where { LOCAL, MEMORY, REMOTE, LATE };
+/*
+ * Other machines may mount a REMOTE file system too, and would not share our
+ * locks and mapped pages.  The same holds for REMOTE_TOLERATED, but old
+ * releases created queues there, so an existing queue opens with a warning.
+ */
+enum fs_class { LOCAL, MEMORY, REMOTE, REMOTE_TOLERATED };
 
 static const struct {
 	unsigned long type;
 	const char *name;
-	enum where where;
+	enum fs_class class;
 } filesystems[] = {
 	{ 0xef53, "ext4", LOCAL },
 	{ 0x58465342, "xfs", LOCAL },
@@ -45,25 +46,25 @@ static const struct {
 	{ 0x5346414f, "afs", REMOTE },
 	{ 0x0bd00bd0, "lustre", REMOTE },
 	{ 0x73757245, "coda", REMOTE },
-	{ 0x6b414653, "kafs", LATE },
-	{ 0x7461636f, "ocfs2", LATE },
-	{ 0x01161970, "gfs2", LATE },
-	{ 0x47504653, "gpfs", LATE },
-	{ 0x19830326, "beegfs", LATE },
-	{ 0x61636673, "acfs", LATE },
-	{ 0x20030528, "orangefs", LATE },
-	{ 0xaad7aaea, "panfs", LATE },
-	{ 0xbeefdead, "snfs", LATE },
-	{ 0xbacbacbc, "vmhgfs", LATE },
-	{ 0x786f4256, "vboxsf", LATE },
-	{ 0x7c7c6673, "prlfs", LATE },
+	{ 0x6b414653, "kafs", REMOTE_TOLERATED },
+	{ 0x7461636f, "ocfs2", REMOTE_TOLERATED },
+	{ 0x01161970, "gfs2", REMOTE_TOLERATED },
+	{ 0x47504653, "gpfs", REMOTE_TOLERATED },
+	{ 0x19830326, "beegfs", REMOTE_TOLERATED },
+	{ 0x61636673, "acfs", REMOTE_TOLERATED },
+	{ 0x20030528, "orangefs", REMOTE_TOLERATED },
+	{ 0xaad7aaea, "panfs", REMOTE_TOLERATED },
+	{ 0xbeefdead, "snfs", REMOTE_TOLERATED },
+	{ 0xbacbacbc, "vmhgfs", REMOTE_TOLERATED },
+	{ 0x786f4256, "vboxsf", REMOTE_TOLERATED },
+	{ 0x7c7c6673, "prlfs", REMOTE_TOLERATED },
 };
 
 int
-fs_check_type(struct files *files, int fd, bool make, bool force)
+fs_check_type(struct files *files, int fd, bool is_creating, bool force)
 {
-	const char *test = fault_fs_name();
-	enum where where = LOCAL;
+	const char *test_name = fault_fs_name();
+	enum fs_class class = LOCAL;
 	struct statfs fs;
 
 	if (fstatfs(fd, &fs) == -1)
@@ -71,16 +72,17 @@ fs_check_type(struct files *files, int fd, bool make, bool force)
 	files->fs = "other";
 	files->fs_known_local = false;
 	for (size_t i = 0; i < sizeof(filesystems) / sizeof(*filesystems); i++)
-		if (test != NULL ? strcmp(test, filesystems[i].name) == 0 :
+		if (test_name != NULL ?
+		    strcmp(test_name, filesystems[i].name) == 0 :
 		    (unsigned long)fs.f_type == filesystems[i].type) {
 			files->fs = filesystems[i].name;
-			where = filesystems[i].where;
-			files->fs_known_local = where < REMOTE;
+			class = filesystems[i].class;
+			files->fs_known_local = class < REMOTE;
 		}
-	files->fs_durable = where != MEMORY;
-	if (force || where < REMOTE)
+	files->fs_durable = class != MEMORY;
+	if (force || class < REMOTE)
 		return 0;
-	if (where == REMOTE || make)
+	if (class == REMOTE || is_creating)
 		return queue_fail(ENOTSUP, "on a network file system; "
 		    "qctl create --force-fs allows it");
 	files_warn(files, QUEUE_WARNING,
@@ -130,13 +132,13 @@ fs_has_less_free(const struct files *files, uint64_t bytes)
 bool
 fs_full(const struct files *files)
 {
-	return fs_has_less_free(files, FULL);
+	return fs_has_less_free(files, FULL_BYTES);
 }
 
 bool
 fs_nearly_full(const struct files *files)
 {
-	return fs_has_less_free(files, NEARLY_FULL);
+	return fs_has_less_free(files, NEARLY_FULL_BYTES);
 }
 
 bool

@@ -15,11 +15,11 @@
 #include "lib/queue/ops.h"
 
 /*
- * The file that makes it a queue.  Without it: ENOENT if it may become one, or
- * is just being made or removed, ENOTDIR if it is something else.
+ * Open and read the settings file.  If it is missing, fail with ENOENT for a
+ * directory that can become a queue, and otherwise with ENOTDIR.
  */
 static int
-read_text(struct files *files, const char *name, bool *force)
+load_settings(struct files *files, const char *name, bool *force)
 {
 	struct stat st;
 
@@ -29,7 +29,7 @@ read_text(struct files *files, const char *name, bool *force)
 			errno = owned_errno_without_settings(files->dirfd);
 		if (errno != ENOTDIR)
 			return -1;
-		/* It may have become one while we looked. */
+		/* Another process may have just completed the queue. */
 		files->settings_fd = settings_open(files, name, force);
 		if (files->settings_fd == -1) {
 			if (errno == ENOENT)
@@ -46,37 +46,37 @@ read_text(struct files *files, const char *name, bool *force)
 }
 
 static int
-open_dirs(struct files *files)
+open_subdirs(struct files *files)
 {
 	int *fds[QUEUE_SUBDIRS] = { &files->log_fd, &files->journal_fd,
 	    &files->state_fd,
 		&files->index_fd, &files->holders_fd };
 
 	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
-		bool derived = fds[i] == &files->index_fd ||
+		bool is_derived = fds[i] == &files->index_fd ||
 		    fds[i] == &files->holders_fd;
 
 		*fds[i] = openat(files->dirfd, owned_subdirs[i],
 		    O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
-		/* Derived, and gone: nothing is lost. */
-		if (*fds[i] == -1 && errno == ENOENT && derived)
+		/* index/ and holders/ can be recreated without a loss. */
+		if (*fds[i] == -1 && errno == ENOENT && is_derived)
 			*fds[i] = share_dir(files->dirfd, owned_subdirs[i],
 			    owned_dir_mode(files->file_mode), files->gid);
-		if (*fds[i] != -1 || (derived && files->mode == QUEUE_READ &&
+		if (*fds[i] != -1 || (is_derived && files->mode == QUEUE_READ &&
 		    (errno == EACCES || errno == EROFS)))
 			continue;
-		/* It may just be being removed; else it is not all there. */
+		/* This is damage, unless the whole queue is being removed. */
 		if (errno == ENOENT &&
 		    faccessat(files->dirfd, "queue", F_OK, 0) == 0)
 			return queue_fail(EBADMSG,
-			    "its directory %s is " "missing", owned_subdirs[i]);
+			    "its directory %s is missing", owned_subdirs[i]);
 		return -1;
 	}
 	return 0;
 }
 
 int
-files_open(struct files *files, const char *path, const char *text)
+files_open(struct files *files, const char *path, const char *settings_name)
 {
 	bool force;
 
@@ -86,10 +86,11 @@ files_open(struct files *files, const char *path, const char *text)
 	if ((files->path = strdup(path)) == NULL)
 		return -1;
 	files->dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (files->dirfd == -1 || read_text(files, text, &force) == -1 ||
+	if (files->dirfd == -1 ||
+	    load_settings(files, settings_name, &force) == -1 ||
 	    fs_check_type(files, files->dirfd, false, force) == -1)
 		return -1;
-	return open_dirs(files);
+	return open_subdirs(files);
 }
 
 void

@@ -1,15 +1,15 @@
 /*
- * holder: who has taken messages, and are they alive?
+ * holder: detect the death of a process that has taken messages.
  *
- * A holder is a FIFO in holders/ whose reading end is open in the consumer and
- * in what inherited it.  Opening it for writing without blocking fails with
- * ENXIO when the last reader is gone; one that was opened before then polls
- * POLLERR at that instant.  Names are random and never used again.
+ * A holder is a FIFO in holders/.  Its read end is open in the consumer, and in
+ * the commands that inherit it.  Once the last reader has ended, a non-blocking
+ * open for writing fails with ENXIO, and a write end that is already open polls
+ * POLLERR.  Names are random and never used again.
  *
- * Somebody may delete the FIFO.  So the consumer, or the command, also has a
- * shared lock on byte 2^62 + id / 4 of the file `queue`, inherited in the same way;
- * it is asked when there is no FIFO.  The first release has no such lock: then nobody
- * can tell, and the messages stay taken.
+ * A user may delete the FIFO.  So the consumer or command also inherits a
+ * shared lock on byte 2^62 + id / 4 of the file `queue`, which is checked if
+ * the FIFO is missing.  The first release takes no such lock, so its messages
+ * then stay in flight.
  */
 
 #include "holder.h"
@@ -29,16 +29,19 @@
 #define MAKE_TRIES	5
 
 /*
- * An id: 16 bits of the boot's stamp, 32 random ones, 14 that follow from these
- * if the holder has a lock (random in released versions), 2 of the kind.
+ * From the top, a holder's id has 16 bits of the boot's stamp, 32 random bits,
+ * a mark of 14 bits, and 2 bits for the kind.  If the holder takes a lock, the
+ * mark is a hash of the bits above it.  In the first release it was random.
  */
 #define KIND(id)	((unsigned int)(id) & 3U)
 #define MARK_MASK	UINT64_C(0xfffc)
+#define RANDOM_MASK	UINT64_C(0x0000ffffffff0000)
+#define BOOT_SHIFT	48
 
 static uint64_t
-boot_bits(const struct disk *disk)
+get_boot_bits(const struct disk *disk)
 {
-	return disk->page.stamp >> 48 << 48;
+	return disk->page.stamp >> BOOT_SHIFT << BOOT_SHIFT;
 }
 
 void
@@ -48,16 +51,16 @@ holder_name(uint64_t id, char name[24])
 }
 
 static uint64_t
-mark_of(uint64_t id)
+compute_lock_mark(uint64_t id)
 {
-	uint64_t w = id >> 16;
+	uint64_t high_bits = id >> 16;
 
-	return hash64(&w, sizeof(w), 0) & MARK_MASK;
+	return hash64(&high_bits, sizeof(high_bits), 0) & MARK_MASK;
 }
 
-/* The byte of its lock; each id has one of its own. */
+/* Return the offset of the byte that this holder locks in the file `queue`. */
 static off_t
-lock_at(uint64_t id)
+locate_holder_lock(uint64_t id)
 {
 	return (off_t)(UINT64_C(1) << 62 | id >> 2);
 }
@@ -65,29 +68,31 @@ lock_at(uint64_t id)
 bool
 holder_uses_lock(uint64_t id)
 {
-	return (id & MARK_MASK) == mark_of(id);
+	return (id & MARK_MASK) == compute_lock_mark(id);
 }
 
-/* Its FIFO is gone.  Does it live?  1, 0, -1. */
+/* A holder that takes no lock counts as alive until the next reboot. */
 static int
-lives_without(const struct disk *disk, uint64_t id)
+is_alive_without_fifo(const struct disk *disk, uint64_t id)
 {
-	return holder_uses_lock(id) ? settings_byte_is_locked(&disk->files,
-	    lock_at(id)) : id >> 48 << 48 == boot_bits(disk);
+	return holder_uses_lock(id) ?
+	    settings_byte_is_locked(&disk->files, locate_holder_lock(id)) :
+	    id >> BOOT_SHIFT << BOOT_SHIFT == get_boot_bits(disk);
 }
 
 /*
- * What a command inherits is a description of its own, *lock; the others' locks
- * are on that of the queue.
+ * For a command, open the file `queue` again as *lock_fd, so that the command
+ * inherits only its own lock.  Other holders lock through settings_fd.
  */
 static int
-take_lock(struct disk *disk, uint64_t id, int *lock)
+take_holder_lock(struct disk *disk, uint64_t id, int *lock_fd)
 {
-	if (lock == NULL)
-		return settings_lock_byte(disk->files.settings_fd, lock_at(id),
-		    true);
-	*lock = openat(disk->files.dirfd, "queue", O_RDONLY | FSDUR_INSIDE);
-	return *lock == -1 ? -1 : settings_lock_byte(*lock, lock_at(id), true);
+	if (lock_fd == NULL)
+		return settings_lock_byte(disk->files.settings_fd,
+		    locate_holder_lock(id), true);
+	*lock_fd = openat(disk->files.dirfd, "queue", O_RDONLY | FSDUR_INSIDE);
+	return *lock_fd == -1 ? -1 :
+	    settings_lock_byte(*lock_fd, locate_holder_lock(id), true);
 }
 
 /* Return -1 with the same errno, and explain it if FIFOs are impossible. */
@@ -106,30 +111,31 @@ explain_fifo_failure(const struct disk *disk)
 
 int
 holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
-    int *lock)
+    int *lock_fd)
 {
 	char name[24];
-	int saved;
+	int saved_errno;
 
 	for (int i = 0; i < MAKE_TRIES; i++) {
-		*id = (random64() & UINT64_C(0x0000ffffffff0000)) |
-		    boot_bits(disk);
-		*id |= mark_of(*id) | kind;
+		*id = (random64() & RANDOM_MASK) | get_boot_bits(disk);
+		*id |= compute_lock_mark(*id) | kind;
 		holder_name(*id, name);
 		*fd = share_fifo(disk->files.holders_fd, name,
 		    disk->files.file_mode, disk->files.gid);
-		/* ENOENT: it was swept away before we had it open. */
+		/*
+		 * ENOENT means that another process has deleted the new FIFO.
+		 */
 		if (*fd != -1 || (errno != EEXIST && errno != ENOENT))
 			break;
 	}
 	if (*fd == -1)
 		return explain_fifo_failure(disk);
-	if (take_lock(disk, *id, lock) == 0)
+	if (take_holder_lock(disk, *id, lock_fd) == 0)
 		return 0;
-	saved = errno;
+	saved_errno = errno;
 	holder_remove(disk, *id, *fd);
 	*fd = -1;
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
@@ -143,8 +149,8 @@ holder_remove(struct disk *disk, uint64_t id, int fd)
 	holder_name(id, name);
 	(void)unlinkat(disk->files.holders_fd, name, 0);
 	if (KIND(id) == HOLDER_PRODUCER)
-		(void)settings_lock_byte(disk->files.settings_fd, lock_at(id),
-		    false);
+		(void)settings_lock_byte(disk->files.settings_fd,
+		    locate_holder_lock(id), false);
 	if (fd != -1)
 		close(fd);
 }
@@ -153,25 +159,25 @@ int
 holder_alive(struct disk *disk, uint64_t id, int *fd)
 {
 	char name[24];
-	int w;
+	int write_fd;
 
 	if (fd != NULL)
 		*fd = -1;
 	holder_name(id, name);
-	w = openat(disk->files.holders_fd, name,
+	write_fd = openat(disk->files.holders_fd, name,
 	    O_WRONLY | O_NONBLOCK | FSDUR_INSIDE);
-	if (w == -1) {
+	if (write_fd == -1) {
 		if (errno == ENOENT)
-			return lives_without(disk, id);
+			return is_alive_without_fifo(disk, id);
 		if (errno == ENXIO)
 			return 0;
-		/* Who may only read the queue cannot tell, and takes nothing. */
+		/* Without write access we cannot check, so assume it lives. */
 		return errno == EACCES ? 1 : -1;
 	}
 	if (fd != NULL)
-		*fd = w;
+		*fd = write_fd;
 	else
-		close(w);
+		close(write_fd);
 	return 1;
 }
 
@@ -181,9 +187,11 @@ holder_is_for_commands(uint64_t id)
 	return KIND(id) == HOLDER_RUN;
 }
 
-/* The byte of a second lock, which commands do not inherit. */
+/*
+ * Return the offset of the byte that only the consumer locks, not its commands.
+ */
 static off_t
-attendance_at(uint64_t id)
+locate_consumer_lock(uint64_t id)
 {
 	return (off_t)(UINT64_C(1) << 61 | id >> 3);
 }
@@ -197,7 +205,8 @@ int
 holder_mark_consumer_alive(const struct disk *disk, uint64_t id, bool on)
 {
 	struct flock lock = { .l_type = on ? F_RDLCK : F_UNLCK,
-	    .l_whence = SEEK_SET, .l_start = attendance_at(id), .l_len = 1 };
+	    .l_whence = SEEK_SET, .l_start = locate_consumer_lock(id),
+	    .l_len = 1 };
 
 	return fcntl(disk->files.settings_fd, F_SETLK, &lock);
 }
@@ -205,7 +214,7 @@ holder_mark_consumer_alive(const struct disk *disk, uint64_t id, bool on)
 int
 holder_consumer_is_alive(const struct disk *disk, uint64_t id)
 {
-	return settings_byte_is_locked(&disk->files, attendance_at(id));
+	return settings_byte_is_locked(&disk->files, locate_consumer_lock(id));
 }
 
 /* --- the directory ------------------------------------------------------- */
@@ -224,7 +233,7 @@ int
 holder_is_locked(const struct disk *disk, uint64_t id)
 {
 	return holder_uses_lock(id) ?
-	    settings_byte_is_locked(&disk->files, lock_at(id)) : 0;
+	    settings_byte_is_locked(&disk->files, locate_holder_lock(id)) : 0;
 }
 
 void
@@ -242,35 +251,36 @@ holder_notify_cancel(const struct disk *disk, uint64_t id)
 	close(fd);
 }
 
-struct counting {
+struct holder_tally {
 	struct disk *disk;
 	unsigned int kind, cnt;
 };
 
 static int
-count_alive(void *arg, int dirfd, const char *name)
+count_if_alive(void *arg, int dirfd, const char *name)
 {
-	struct counting *c = arg;
+	struct holder_tally *tally = arg;
 	uint64_t id;
 	int alive;
 
 	(void)dirfd;
-	if (wal_name_parse(name, &id) == -1 || KIND(id) != c->kind)
+	if (wal_name_parse(name, &id) == -1 || KIND(id) != tally->kind)
 		return 0;
-	alive = holder_alive(c->disk, id, NULL);
-	c->cnt += alive == 1;
+	alive = holder_alive(tally->disk, id, NULL);
+	tally->cnt += alive == 1;
 	return alive == -1 ? -1 : 0;
 }
 
 int
 holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt)
 {
-	struct counting c = { .disk = disk, .kind = kind };
+	struct holder_tally tally = { .disk = disk, .kind = kind };
 	int fd = disk->files.holders_fd;
 
-	if (fd != -1 && for_each_dir_entry(fd, ".", count_alive, &c) == -1)
+	if (fd != -1 &&
+	    for_each_dir_entry(fd, ".", count_if_alive, &tally) == -1)
 		return -1;
-	*cnt = c.cnt;
+	*cnt = tally.cnt;
 	return 0;
 }
 

@@ -5,19 +5,26 @@
 #include "disk.h"
 
 enum {
-	HOLDER_PROCESS,		/* a consumer */
-	HOLDER_RUN,		/* a command that a consumer started */
-	HOLDER_PRODUCER,	/* a producer that waits for room */
+	HOLDER_PROCESS,		/* A consumer. */
+	HOLDER_RUN,		/* A command that a consumer has started. */
+	HOLDER_PRODUCER,	/* A producer that waits for room. */
 };
 
-/* A command inherits *fd and *lock; for this process lock is NULL. */
+/*
+ * Create a holder, and return its id and the read end of its FIFO.  A command
+ * must inherit both *fd and *lock_fd.  For a holder of this process, pass NULL
+ * for lock_fd.
+ */
 int	holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
-	    int *lock);
+	    int *lock_fd);
 /* Remove the FIFO, and close fd unless it is -1. */
 void	holder_remove(struct disk *disk, uint64_t id, int fd);
 int	holder_remove_all(const struct disk *disk);
 void	holder_name(uint64_t id, char name[24]);
-/* 1 alive, 0 dead, -1.  Unless fd is NULL, *fd polls its death, or is -1. */
+/*
+ * Return 1 if the holder is alive, and 0 if it is dead.  Unless fd is NULL, set
+ * *fd to a descriptor on which poll(2) reports its death, or to -1.
+ */
 int	holder_alive(struct disk *disk, uint64_t id, int *fd);
 /* Count the living holders of a kind. */
 int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
@@ -32,12 +39,15 @@ bool	holder_is_for_commands(uint64_t id);
  */
 int	holder_mark_consumer_alive(const struct disk *disk, uint64_t id,
 	    bool on);
-/* Returns 1 if another process shows that, 0, or -1. */
+/* Return 1 if the consumer that created this holder still has that lock. */
 int	holder_consumer_is_alive(const struct disk *disk, uint64_t id);
 
-/* If the FIFO was deleted, a lock still shows life; old versions take none. */
 bool	holder_fifo_gone(const struct disk *disk, uint64_t id);
+/*
+ * Does the id say that this holder takes a lock?  The first release took none.
+ */
 bool	holder_uses_lock(uint64_t id);
+/* Return 1 if the holder's lock is held, which shows life without a FIFO. */
 int	holder_is_locked(const struct disk *disk, uint64_t id);
 
 #endif /* LIB_QUEUE_DIR_DISK_HOLDER_H */

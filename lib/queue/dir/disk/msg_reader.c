@@ -1,4 +1,4 @@
-/* msg_reader: a message's record in the log, built, checked and found. */
+/* msg_reader: checksum, decode and search the records of the message log. */
 
 #include "msg_reader.h"
 
@@ -9,30 +9,34 @@
 #include "lib/base/crc.h"
 #include "lib/base/num.h"
 
-#define NEAR_CNT	64U	/* To walk past these beats a search. */
-#define NEAR	(UINT64_C(64) << 10)	/* bytes that are read at once */
+/* Reading past this many messages is cheaper than a binary search. */
+#define NEAR_CNT	64U
+/* A binary search ends at a range of this many bytes, which one read covers. */
+#define NEAR_BYTES	(UINT64_C(64) << 10)
+#define ITEM_ALIGN	8
+#define MAGIC_OFFSET	4	/* A batch header has its magic number here. */
 
 uint64_t
 msg_key_hash(const void *key, size_t len)
 {
-	uint64_t h = hash64(key, len, 0);
+	uint64_t hash = hash64(key, len, 0);
 
-	return h == 0 ? 1 : h;
+	return hash == 0 ? 1 : hash;
 }
 
-/* The running sum of record checksums that a batch header carries. */
+/* A batch header carries a running sum of the checksums of its records. */
 static uint32_t
-sum_step(uint32_t sum, uint32_t crc)
+add_to_batch_checksum(uint32_t sum, uint32_t crc)
 {
 	return sum * 0x9e3779b1U + crc;
 }
 
 uint32_t
-msg_finish_batch(const struct wal *w, unsigned char *body, size_t body_len,
+msg_finish_batch(const struct wal *wal, unsigned char *body, size_t body_len,
     const struct wal_place *at)
 {
 	uint64_t pos = at->pos + WAL_BATCH_SIZE, seq = at->seq;
-	uint64_t seed = w->seed ^ at->epoch;
+	uint64_t seed = wal->seed ^ at->epoch;
 	uint32_t sum = 0, crc;
 	size_t off = 0;
 
@@ -46,34 +50,34 @@ msg_finish_batch(const struct wal *w, unsigned char *body, size_t body_len,
 		le_put64(rec + MSG_SEQ, seq);
 		crc = le_get32(rec) ^ crc_place(seed, pos + off, seq);
 		le_put32(rec, crc);
-		sum = sum_step(sum, crc);
+		sum = add_to_batch_checksum(sum, crc);
 		off += size;
 		seq++;
 	}
 	return sum;
 }
 
-/* All of the record at p must be in memory. */
+/* The whole record must be in memory. */
 static bool
-checksum_matches(const struct wal *w, const unsigned char *p, uint64_t pos)
+checksum_matches(const struct wal *wal, const unsigned char *data, uint64_t pos)
 {
-	size_t len = MSG_HEAD_SIZE + (size_t)le_get32(p + MSG_EXT) +
-	    le_get32(p + MSG_PAYLOAD);
-	uint32_t place = crc_place(w->seed ^ le_get32(p + MSG_EPOCH), pos,
-	    le_get64(p + MSG_SEQ));
+	size_t len = MSG_HEAD_SIZE + (size_t)le_get32(data + MSG_EXT) +
+	    le_get32(data + MSG_PAYLOAD);
+	uint32_t place = crc_place(wal->seed ^ le_get32(data + MSG_EPOCH), pos,
+	    le_get64(data + MSG_SEQ));
 
-	return (le_get32(p) ^ place) ==
-	    crc32c(p + MSG_PAYLOAD, len - MSG_PAYLOAD);
+	return (le_get32(data) ^ place) == crc32c(data + MSG_PAYLOAD,
+	    len - MSG_PAYLOAD);
 }
 
-/* Decode and check the record at p; EBADMSG.  m points into p. */
+/* Decode a record without copying it.  Fail with EBADMSG if it is damaged. */
 static int
-msg_decode(const struct wal *w, const unsigned char *p, size_t avail,
-    uint64_t pos, struct msg_head *h, struct queue_message *m)
+decode_message(const struct wal *wal, const unsigned char *data, size_t avail,
+    uint64_t pos, struct msg_head *head, struct queue_message *message)
 {
-	if (msg_parse(p, avail, h, m) == -1)
+	if (msg_parse(data, avail, head, message) == -1)
 		return -1;
-	if (!checksum_matches(w, p, pos)) {
+	if (!checksum_matches(wal, data, pos)) {
 		errno = EBADMSG;
 		return -1;
 	}
@@ -81,26 +85,27 @@ msg_decode(const struct wal *w, const unsigned char *p, size_t avail,
 }
 
 int
-msg_verify_batch(const struct wal *w, const unsigned char *body,
-    const struct wal_batch *b, uint64_t pos)
+msg_verify_batch(const struct wal *wal, const unsigned char *body,
+    const struct wal_batch *batch, uint64_t pos)
 {
-	struct queue_message m;
-	struct msg_head h;
+	struct queue_message message;
+	struct msg_head head;
 	uint32_t sum = 0, cnt = 0;
 	size_t off = 0;
 
 	pos += WAL_BATCH_SIZE;
-	while (off < b->body_len) {
-		if (msg_decode(w, body + off, b->body_len - off, pos + off,
-		    &h, &m) == -1)
+	while (off < batch->body_len) {
+		if (decode_message(wal, body + off, batch->body_len - off,
+		    pos + off, &head, &message) == -1)
 			return -1;
-		if (h.seq != b->seq + cnt)
+		if (head.seq != batch->seq + cnt)
 			break;
-		sum = sum_step(sum, le_get32(body + off));
-		off += h.size;
+		sum = add_to_batch_checksum(sum, le_get32(body + off));
+		off += head.size;
 		cnt++;
 	}
-	if (off != b->body_len || cnt != b->count || sum != b->body_crc) {
+	if (off != batch->body_len || cnt != batch->count ||
+	    sum != batch->body_crc) {
 		errno = EBADMSG;
 		return -1;
 	}
@@ -108,91 +113,103 @@ msg_verify_batch(const struct wal *w, const unsigned char *body,
 }
 
 uint32_t
-journal_checksum_batch(const struct wal *w, unsigned char *body,
+journal_checksum_batch(const struct wal *wal, unsigned char *body,
     size_t body_len, const struct wal_place *at)
 {
-	return crc32c(body, body_len) ^ crc_place(w->seed, at->pos, at->seq);
+	return crc32c(body, body_len) ^ crc_place(wal->seed, at->pos, at->seq);
 }
 
 int
-journal_verify_batch(const struct wal *w, const unsigned char *body,
-    const struct wal_batch *b, uint64_t pos)
+journal_verify_batch(const struct wal *wal, const unsigned char *body,
+    const struct wal_batch *batch, uint64_t pos)
 {
-	if (b->body_crc != (crc32c(body, b->body_len) ^
-	    crc_place(w->seed, pos, b->seq))) {
+	if (batch->body_crc != (crc32c(body, batch->body_len) ^
+	    crc_place(wal->seed, pos, batch->seq))) {
 		errno = EBADMSG;
 		return -1;
 	}
 	return 0;
 }
 
-/* Search onward for anything whole; *pos moves to it, or to limit. */
+/*
+ * Move *pos to the next intact item.  Return 1, or 0 if none is before limit.
+ */
 static int
-resync(struct wal_reader *r, uint64_t *pos, uint64_t limit)
+find_next_intact_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit)
 {
-	const unsigned char *p;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	const unsigned char *data;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	size_t avail;
 	int got;
 
-	for (*pos += 8; *pos < limit; *pos += 8) {
-		got = wal_read(r, pos, limit, MSG_HEAD_SIZE, &p, &avail);
+	for (*pos += ITEM_ALIGN; *pos < limit; *pos += ITEM_ALIGN) {
+		got = wal_read(reader, pos, limit, MSG_HEAD_SIZE, &data,
+		    &avail);
 		if (got <= 0)
 			return got;
-		if (avail >= 8 && le_get32(p + 4) == WAL_BATCH_MAGIC) {
-			got = wal_read(r, pos, limit, WAL_BATCH_SIZE, &p,
-			    &avail);
+		if (avail >= ITEM_ALIGN &&
+		    le_get32(data + MAGIC_OFFSET) == WAL_BATCH_MAGIC) {
+			got = wal_read(reader, pos, limit, WAL_BATCH_SIZE,
+			    &data, &avail);
 			if (got <= 0)
 				return got;
 			if (avail >= WAL_BATCH_SIZE &&
-			    wal_batch_decode(r->w, *pos, p, &b) == 0)
+			    wal_batch_decode(reader->w, *pos, data,
+			    &batch) == 0)
 				return 1;
 			continue;
 		}
-		/* Much looks like a head; few bytes look like its epoch. */
-		if (msg_head(p, avail, &h) == -1 || h.size > limit - *pos ||
-		    (r->epoch != 0 && h.epoch != r->epoch))
+		/* Many payloads look like a header, but few have the epoch. */
+		if (msg_head(data, avail, &head) == -1 || head.size > limit -
+		    *pos || (reader->epoch != 0 && head.epoch != reader->epoch))
 			continue;
-		got = wal_read(r, pos, limit, h.size, &p, &avail);
+		got = wal_read(reader, pos, limit, head.size, &data, &avail);
 		if (got <= 0)
 			return got;
-		if (msg_decode(r->w, p, avail, *pos, &h, &m) == 0)
+		if (decode_message(reader->w, data, avail, *pos, &head,
+		    &message) == 0)
 			return 1;
 	}
 	*pos = limit;
 	return 0;
 }
 
-/* What lies at *pos: as msg_read_item, but ITEM_DAMAGE leaves *pos there. */
+/* Do the same as msg_read_item(), but leave *pos at a damaged item. */
 static int
-item_at(struct wal_reader *r, uint64_t *pos, uint64_t limit,
-    struct wal_batch *b, struct msg_head *h, struct queue_message *m)
+decode_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
+    struct wal_batch *batch, struct msg_head *head,
+    struct queue_message *message)
 {
-	const unsigned char *p;
+	const unsigned char *data;
 	uint64_t at;
 	size_t avail;
 	int got;
 
-	got = wal_read(r, pos, limit, MSG_HEAD_SIZE, &p, &avail);
+	got = wal_read(reader, pos, limit, MSG_HEAD_SIZE, &data, &avail);
 	if (got <= 0)
 		return got == 0 ? ITEM_NONE : -1;
 	at = *pos;
-	if (avail >= 8 && le_get32(p + 4) == WAL_BATCH_MAGIC) {
-		got = wal_read(r, pos, limit, WAL_BATCH_SIZE, &p, &avail);
+	if (avail >= ITEM_ALIGN &&
+	    le_get32(data + MAGIC_OFFSET) == WAL_BATCH_MAGIC) {
+		got = wal_read(reader, pos, limit, WAL_BATCH_SIZE, &data,
+		    &avail);
 		if (got <= 0)
 			return got == 0 ? ITEM_NONE : -1;
 		if (*pos == at && avail >= WAL_BATCH_SIZE &&
-		    wal_batch_decode(r->w, at, p, b) == 0)
+		    wal_batch_decode(reader->w, at, data, batch) == 0)
 			return ITEM_BATCH;
-	} else if (msg_decode(r->w, p, avail, at, h, m) == 0) {
-		return ITEM_MESSAGE;	/* The window had all of it. */
-	} else if (msg_head(p, avail, h) == 0 && h->size <= limit - at) {
-		got = wal_read(r, pos, limit, h->size, &p, &avail);
+	} else if (decode_message(reader->w, data, avail, at, head,
+	    message) == 0) {
+		return ITEM_MESSAGE;	/* It was all in the buffer. */
+	} else if (msg_head(data, avail, head) == 0 &&
+	    head->size <= limit - at) {
+		got = wal_read(reader, pos, limit, head->size, &data, &avail);
 		if (got <= 0)
 			return got == 0 ? ITEM_NONE : -1;
-		if (*pos == at && msg_decode(r->w, p, avail, at, h, m) == 0)
+		if (*pos == at && decode_message(reader->w, data, avail, at,
+		    head, message) == 0)
 			return ITEM_MESSAGE;
 	}
 	*pos = at;
@@ -200,153 +217,167 @@ item_at(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 }
 
 int
-msg_read_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
-    struct wal_batch *b, struct msg_head *h, struct queue_message *m)
+msg_read_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
+    struct wal_batch *batch, struct msg_head *head,
+    struct queue_message *message)
 {
-	int got = item_at(r, pos, limit, b, h, m);
+	int got = decode_item(reader, pos, limit, batch, head, message);
 
-	if (got == ITEM_DAMAGE && wal_prepare_reread(r))
-		got = item_at(r, pos, limit, b, h, m);
-	if (got == ITEM_DAMAGE && resync(r, pos, limit) == -1)
+	if (got == ITEM_DAMAGE && wal_prepare_reread(reader))
+		got = decode_item(reader, pos, limit, batch, head, message);
+	if (got == ITEM_DAMAGE &&
+	    find_next_intact_item(reader, pos, limit) == -1)
 		return -1;
 	return got;
 }
 
 /* The next batch's header ends a run, so all of the run is visible. */
 void
-msg_extend_run(const struct wal_reader *r, struct entry *e, uint64_t max_count,
-    uint64_t max_bytes)
+msg_extend_run(const struct wal_reader *reader, struct entry *entry,
+    uint64_t max_count, uint64_t max_bytes)
 {
-	uint64_t limit = r->win_pos + r->win_len;
+	uint64_t limit = reader->win_pos + reader->win_len;
 
-	if (limit - e->pos > max_bytes)
-		limit = e->pos + max_bytes;
-	while (e->count < max_count && e->end + MSG_HEAD_SIZE <= limit) {
-		const unsigned char *p = r->win + (e->end - r->win_pos);
-		size_t size = msg_size(0, le_get32(p + MSG_PAYLOAD));
+	if (limit - entry->pos > max_bytes)
+		limit = entry->pos + max_bytes;
+	while (entry->count < max_count &&
+	    entry->end + MSG_HEAD_SIZE <= limit) {
+		const unsigned char *data = reader->win +
+		    (entry->end - reader->win_pos);
+		size_t size = msg_size(0, le_get32(data + MSG_PAYLOAD));
 
-		if (le_get32(p + MSG_EPOCH) == WAL_BATCH_MAGIC ||
-		    le_get32(p + MSG_EXT) != 0 || size > limit - e->end ||
-		    le_get64(p + MSG_SEQ) != e->seq + e->count ||
-		    !checksum_matches(r->w, p, e->end))
+		if (le_get32(data + MSG_EPOCH) == WAL_BATCH_MAGIC ||
+		    le_get32(data + MSG_EXT) != 0 ||
+		    size > limit - entry->end ||
+		    le_get64(data + MSG_SEQ) != entry->seq + entry->count ||
+		    !checksum_matches(reader->w, data, entry->end))
 			break;
-		e->count++;
-		e->end += size;
+		entry->count++;
+		entry->end += size;
 	}
 }
 
 /*
- * The number in the page may be ahead of the position.  Then a batch lies at the
- * position, and tells.  It is not visible yet, so no other reader is to keep it.
+ * During another process's commit, the number in the control page may be ahead
+ * of the position.  The batch at that position then has the right number.  It
+ * is not visible yet, so a temporary reader keeps it out of the other buffers.
  */
 int
 msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq)
 {
 	struct wal_mark visible = wal_visible(&disk->log);
 	uint64_t at = visible.pos;
-	struct queue_message m;
-	struct wal_reader rd;
-	struct wal_batch b;
-	struct msg_head h;
-	int got, saved;
+	struct queue_message message;
+	struct wal_reader reader;
+	struct wal_batch batch;
+	struct msg_head head;
+	int got, saved_errno;
 
 	*pos = visible.pos;
 	*seq = visible.seq;
-	wal_reader_init(&rd, &disk->log);
-	got = item_at(&rd, &at, wal_tail(&disk->log), &b, &h, &m);
-	saved = errno;
-	wal_reader_release(&rd);
-	errno = saved;
-	if (got == ITEM_BATCH && b.seq < *seq)
-		*seq = b.seq;
+	wal_reader_init(&reader, &disk->log);
+	got = decode_item(&reader, &at, wal_tail(&disk->log), &batch, &head,
+	    &message);
+	saved_errno = errno;
+	wal_reader_release(&reader);
+	errno = saved_errno;
+	if (got == ITEM_BATCH && batch.seq < *seq)
+		*seq = batch.seq;
 	return got == -1 ? -1 : 0;
 }
 
 int
 msg_read_from(struct disk *disk, uint64_t pos, uint64_t seq,
-    struct queue_message *m)
+    struct queue_message *message)
 {
 	uint64_t limit = wal_visible(&disk->log).pos;
-	struct wal_batch b;
-	struct msg_head h;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
 	while (pos < limit) {
-		got = msg_read_item(&disk->data_rd, &pos, limit, &b, &h, m);
+		got = msg_read_item(&disk->data_rd, &pos, limit, &batch, &head,
+		    message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
 			break;
 		if (got == ITEM_BATCH)
 			pos += WAL_BATCH_SIZE;
-		else if (got == ITEM_MESSAGE && h.seq >= seq)
+		else if (got == ITEM_MESSAGE && head.seq >= seq)
 			return 1;
 		else if (got == ITEM_MESSAGE)
-			pos += h.size;
+			pos += head.size;
 	}
 	return 0;
 }
 
-/* Walk from an item to the first message wanted. */
+/*
+ * Read from position `at` to the first message with at least this number and
+ * time.  Set *found and *pos as msg_find() does.
+ */
 static int
-walk(struct disk *disk, uint64_t at, uint64_t seq, uint64_t ts_ns,
+scan_for_message(struct disk *disk, uint64_t at, uint64_t seq, uint64_t ts_ns,
     uint64_t *found, uint64_t *pos)
 {
-	uint64_t limit, last;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	uint64_t limit, end_seq;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
-	if (msg_find_log_end(disk, &limit, &last) == -1)
+	if (msg_find_log_end(disk, &limit, &end_seq) == -1)
 		return -1;
 	while (at < limit) {
-		got = msg_read_item(&disk->data_rd, &at, limit, &b, &h, &m);
+		got = msg_read_item(&disk->data_rd, &at, limit, &batch, &head,
+		    &message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
 			break;
-		if (got == ITEM_BATCH && b.seq + b.count <= seq) {
-			at += WAL_BATCH_SIZE + b.body_len;
+		if (got == ITEM_BATCH && batch.seq + batch.count <= seq) {
+			at += WAL_BATCH_SIZE + batch.body_len;
 		} else if (got == ITEM_BATCH) {
 			at += WAL_BATCH_SIZE;
 		} else if (got == ITEM_MESSAGE) {
-			if (h.seq >= seq && (uint64_t)h.ts_ns >= ts_ns) {
-				*found = h.seq;
+			if (head.seq >= seq && (uint64_t)head.ts_ns >= ts_ns) {
+				*found = head.seq;
 				*pos = at;
 				return 0;
 			}
-			at += h.size;
+			at += head.size;
 		}
 	}
-	*found = last;
+	*found = end_seq;
 	*pos = limit;
 	return 0;
 }
 
 /*
- * Where to begin looking for the message: not far before it, whatever is in the
- * log.  Each step looks at the first whole item behind the middle of what is
- * left.
+ * Find a position shortly before message seq by binary search.  Each step reads
+ * the first intact item after the middle of the remaining range.
  */
 static int
-near(struct disk *disk, uint64_t seq, uint64_t *pos)
+bisect_log(struct disk *disk, uint64_t seq, uint64_t *pos)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, end = limit;
 	uint64_t middle, at;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h = { .seq = 0 };
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head = { .seq = 0 };
 	int got;
 
-	for (*pos = 0; end - *pos > NEAR; ) {
-		at = middle = (*pos + (end - *pos) / 2) & ~UINT64_C(7);
-		got = resync(&disk->data_rd, &at, end);
+	for (*pos = 0; end - *pos > NEAR_BYTES; ) {
+		at = middle =
+		    (*pos + (end - *pos) / 2) & ~(uint64_t)(ITEM_ALIGN - 1);
+		got = find_next_intact_item(&disk->data_rd, &at, end);
 		if (got == 1)
-			got = item_at(&disk->data_rd, &at, limit, &b, &h, &m);
+			got = decode_item(&disk->data_rd, &at, limit, &batch,
+			    &head, &message);
 		if (got == -1)
 			return -1;
-		if (at < end && (got == ITEM_BATCH ? b.seq : h.seq) <= seq)
+		if (at < end &&
+		    (got == ITEM_BATCH ? batch.seq : head.seq) <= seq)
 			*pos = at;
 		else
 			end = middle;
@@ -355,8 +386,8 @@ near(struct disk *disk, uint64_t seq, uint64_t *pos)
 }
 
 /*
- * Is the message that was found last shortly before seq, and still in its
- * place?  1, 0, -1.  Callers often ask for one number after the other, and a
+ * Return 1 if the message that was found last is shortly before seq, and still
+ * in its place.  Callers often ask for one number after the other, and a binary
  * search is slow when it lands within large messages.
  */
 static int
@@ -364,9 +395,9 @@ follows_last_found(struct disk *disk, uint64_t seq)
 {
 	struct wal_mark last = disk->last_found;
 	uint64_t limit = wal_visible(&disk->log).pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
 	/* A batch begins the log, so position 0 means that none was found. */
@@ -374,10 +405,11 @@ follows_last_found(struct disk *disk, uint64_t seq)
 		return 0;
 	if (seq < last.seq || seq - last.seq > NEAR_CNT)
 		return 0;
-	got = item_at(&disk->data_rd, &last.pos, limit, &b, &h, &m);
+	got = decode_item(&disk->data_rd, &last.pos, limit, &batch, &head,
+	    &message);
 	if (got == -1)
 		return -1;
-	return got == ITEM_MESSAGE && h.seq == last.seq;
+	return got == ITEM_MESSAGE && head.seq == last.seq;
 }
 
 int
@@ -387,30 +419,31 @@ msg_find(struct disk *disk, uint64_t seq, uint64_t *found, uint64_t *pos)
 	int got = follows_last_found(disk, seq);
 
 	if (got == 0)
-		got = near(disk, seq, &from);
-	if (got == -1 || walk(disk, from, seq, 0, found, pos) == -1)
+		got = bisect_log(disk, seq, &from);
+	if (got == -1 || scan_for_message(disk, from, seq, 0, found, pos) == -1)
 		return -1;
 	disk->last_found = (struct wal_mark){ .pos = *pos, .seq = *found };
 	return 0;
 }
 
 int
-msg_find_entry(struct disk *disk, uint64_t seq, struct entry *e)
+msg_find_entry(struct disk *disk, uint64_t seq, struct entry *entry)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, found, pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
 	if (msg_find(disk, seq, &found, &pos) == -1)
 		return -1;
 	if (found != seq || pos >= limit)
 		return 0;
-	got = msg_read_item(&disk->data_rd, &pos, limit, &b, &h, &m);
+	got = msg_read_item(&disk->data_rd, &pos, limit, &batch, &head,
+	    &message);
 	if (got != ITEM_MESSAGE)
 		return got == -1 ? -1 : 0;
-	*e = msg_as_entry(pos, &h, &m);
+	*entry = msg_as_entry(pos, &head, &message);
 	return 1;
 }
 
@@ -418,24 +451,24 @@ int
 msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 {
 	uint64_t *bases = NULL, base = 0;
-	struct wal_head h;
+	struct wal_head head;
 	size_t cnt = 0;
 
 	if (wal_list(disk->files.log_fd, &bases, &cnt) == -1)
 		return -1;
 	/* Find the last segment that was begun in an earlier millisecond. */
 	for (size_t i = 0; i < cnt; i++) {
-		if (wal_head_read(&disk->log, bases[i], &h) == -1) {
+		if (wal_head_read(&disk->log, bases[i], &head) == -1) {
 			if (errno == EBADMSG || errno == ENOENT)
 				continue;
 			free(bases);
 			return -1;
 		}
-		if (i == 0 || h.created_ms < ts_ns / (uint64_t)NUM_NS_PER_MS)
+		if (i == 0 || head.created_ms < ts_ns / (uint64_t)NUM_NS_PER_MS)
 			base = bases[i];
 	}
 	free(bases);
-	return walk(disk, base, 0, ts_ns, found, pos);
+	return scan_for_message(disk, base, 0, ts_ns, found, pos);
 }
 
 void

@@ -1,7 +1,7 @@
 /*
- * owned_files: which files in a queue's directory are its own.  Nothing else
- * there is ever removed, and a directory that holds anything else is not taken
- * for a queue or for an empty one.
+ * owned_files: recognize the files that belong to a queue, and remove only
+ * those.  A directory that holds anything else is never taken for a queue or
+ * for an empty directory.
  */
 
 #include <sys/stat.h>
@@ -20,17 +20,31 @@
 #include "lib/queue/log/wal.h"
 #include "lib/queue/ops.h"
 
+/* In place of an index into owned_subdirs, this means the queue itself. */
+#define TOP_DIR			(-1)
+/* The files in log/, journal/ and state/ contain the queue's id. */
+#define SUBDIRS_WITH_IDS	3
+
+/* dsqueue(5) describes a segment's header and a checkpoint's first block. */
+#define SEGMENT_CRC_AT		12
+#define SEGMENT_ID_AT		48
+#define BLOCK_HASH_AT		8
+#define BLOCK_HEAD_SIZE		16
+#define CHECKPOINT_ID_AT	16
+#define FIRST_BLOCK_MIN		32
+#define FIRST_BLOCK_MAX		(1U << 20)
+
 const char *const owned_subdirs[QUEUE_SUBDIRS] = { "log", "journal", "state",
 	"index", "holders" };
 
 void
 close_fd(int fd)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
 	if (fd != -1)
 		close(fd);
-	errno = saved;
+	errno = saved_errno;
 }
 
 static int
@@ -42,22 +56,22 @@ open_dir(int dirfd, const char *name)
 int
 owned_is_settings_file(int dirfd, const char *name)
 {
-	char begin[8];
+	char magic[8];
 	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
-	ssize_t n;
+	ssize_t len;
 
 	if (fd == -1)
 		return errno == ENOENT || errno == ELOOP ? 0 : -1;
-	n = fsdur_pread_all(fd, begin, sizeof(begin), 0);
+	len = fsdur_pread_all(fd, magic, sizeof(magic), 0);
 	close_fd(fd);
-	return n == -1 ? -1 : n == sizeof(begin) &&
-	    memcmp(begin, "dsqueue ", sizeof(begin)) == 0;
+	return len == -1 ? -1 : len == sizeof(magic) &&
+	    memcmp(magic, "dsqueue ", sizeof(magic)) == 0;
 }
 
 static bool
-begins(const char *name, const char *with)
+has_prefix(const char *name, const char *prefix)
 {
-	return strncmp(name, with, strlen(with)) == 0;
+	return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 static bool
@@ -67,141 +81,153 @@ is_number(const char *name)
 }
 
 static bool
-is_half_made(const char *name)
+is_temporary_name(const char *name)
 {
 	uint64_t base;
 
-	return begins(name, FSDUR_TMP_PREFIX) || strcmp(name, ".room") == 0 ||
+	return has_prefix(name, FSDUR_TMP_PREFIX) ||
+	    strcmp(name, ".room") == 0 ||
 	    (name[0] == '.' && (wal_name_parse(name + 1, &base) == 0 ||
 	    (name[1] == 'c' && wal_name_parse(name + 2, &base) == 0)));
 }
 
-/* Is a file of this name, in the directory itself or in subdirs[sub], ours? */
+/* Could a queue have created a file of this name in that subdirectory? */
 static bool
-our_name(int sub, const char *name)
+is_queue_file_name(int subdir, const char *name)
 {
 	uint64_t base;
 
-	if (sub == -1) {
+	if (subdir == TOP_DIR) {
 		for (int i = 0; i < QUEUE_SUBDIRS; i++)
 			if (strcmp(name, owned_subdirs[i]) == 0)
 				return true;
 		return strcmp(name, "queue") == 0 ||
 		    strcmp(name, "control") == 0 ||
-		    strcmp(name, MAKING) == 0 || strcmp(name, REMOVED) == 0 ||
-		    begins(name, FSDUR_TMP_PREFIX);
+		    strcmp(name, SETTINGS_WHILE_CREATING) == 0 ||
+		    strcmp(name, SETTINGS_WHILE_REMOVING) == 0 ||
+		    has_prefix(name, FSDUR_TMP_PREFIX);
 	}
-	if (strcmp(owned_subdirs[sub], "index") == 0)
+	if (strcmp(owned_subdirs[subdir], "index") == 0)
 		return is_number(name);
-	return wal_name_parse(name, &base) == 0 || is_half_made(name);
+	return wal_name_parse(name, &base) == 0 || is_temporary_name(name);
 }
 
-/* The queue's id in a segment's header, or NULL. */
+/*
+ * Return the queue id in a segment's header, or NULL if it is no valid header.
+ */
 static const unsigned char *
-id_of_segment(unsigned char raw[WAL_HEAD_SIZE])
+find_id_in_segment(unsigned char raw[WAL_HEAD_SIZE])
 {
-	uint32_t crc = le_get32(raw + 12);
+	uint32_t crc = le_get32(raw + SEGMENT_CRC_AT);
 
-	le_put32(raw + 12, 0);
+	le_put32(raw + SEGMENT_CRC_AT, 0);
 	return (memcmp(raw, "dqlog001", 8) == 0 ||
-	    memcmp(raw, "dqjrn001", 8) == 0) && crc == crc32c(raw,
-	    WAL_HEAD_SIZE) ? raw + 48 : NULL;
+	    memcmp(raw, "dqjrn001", 8) == 0) &&
+	    crc == crc32c(raw, WAL_HEAD_SIZE) ? raw + SEGMENT_ID_AT : NULL;
 }
 
-/* The same in the first block of a checkpoint, which is read: 0, -1. */
+/*
+ * If the file is a checkpoint with an intact first block, read that block and
+ * point *id at the queue id in it.  Otherwise leave *id alone, and still return
+ * 0.
+ */
 static int
-id_of_checkpoint(int fd, const unsigned char *raw, struct buf *block,
+find_id_in_checkpoint(int fd, const unsigned char *raw, struct buf *block,
     const unsigned char **id)
 {
 	size_t len = le_get32(raw);
-	ssize_t n;
+	ssize_t read_len;
 
-	if (memcmp(raw + 16, "dqcheck1", 8) != 0 || len < 32 ||
-	    len > (1U << 20))
+	if (memcmp(raw + BLOCK_HEAD_SIZE, "dqcheck1", 8) != 0 ||
+	    len < FIRST_BLOCK_MIN || len > FIRST_BLOCK_MAX)
 		return 0;
-	if (buf_reserve(block, len) == -1 ||
-	    (n = fsdur_pread_all(fd, block->data, len, 16)) == -1)
+	if (buf_reserve(block, len) == -1 || (read_len = fsdur_pread_all(fd,
+	    block->data, len, BLOCK_HEAD_SIZE)) == -1)
 		return -1;
-	if (n == (ssize_t)len &&
-	    le_get64(raw + 8) == hash64(block->data, len, 0))
-		*id = block->data + 16;
+	if (read_len == (ssize_t)len &&
+	    le_get64(raw + BLOCK_HASH_AT) == hash64(block->data, len, 0))
+		*id = block->data + CHECKPOINT_ID_AT;
 	return 0;
 }
 
 /*
- * Does a segment or a checkpoint say that it belongs to another queue?  One
- * that is damaged says nothing, and is ours by its name; so are all when q has
- * no id.  1, 0 or -1.
+ * Return 1, and the other queue's id, if a segment or checkpoint belongs to
+ * another queue.  A damaged file counts as ours, and so does every file if our
+ * own id is unknown.
  */
 static int
-is_foreign(const struct files *files, int dirfd, const char *name, char id[33])
+belongs_to_other_queue(const struct files *files, int dirfd, const char *name,
+    char id[33])
 {
 	unsigned char raw[WAL_HEAD_SIZE] = { 0 };
 	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
-	const unsigned char *of = NULL;
+	const unsigned char *stored_id = NULL;
 	struct buf block = { .len = 0 };
 	bool foreign;
-	int r;
+	int rc;
 
 	if (fd == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fsdur_pread_all(fd, raw, sizeof(raw), 0) == -1 ? -1 :
-	    id_of_checkpoint(fd, raw, &block, &of);
-	if (r == 0 && of == NULL)
-		of = id_of_segment(raw);
-	foreign = of != NULL && files->id_hex[0] != '\0' &&
-	    memcmp(of, files->id, sizeof(files->id)) != 0;
+	rc = fsdur_pread_all(fd, raw, sizeof(raw), 0) == -1 ? -1 :
+	    find_id_in_checkpoint(fd, raw, &block, &stored_id);
+	if (rc == 0 && stored_id == NULL)
+		stored_id = find_id_in_segment(raw);
+	foreign = stored_id != NULL && files->id_hex[0] != '\0' &&
+	    memcmp(stored_id, files->id, sizeof(files->id)) != 0;
 	for (size_t i = 0; foreign && i < sizeof(files->id); i++)
-		snprintf(id + 2 * i, 3, "%02x", of[i]);
+		snprintf(id + 2 * i, 3, "%02x", stored_id[i]);
 	buf_release(&block);
 	close_fd(fd);
-	/* For qctl repair, one that the disk has lost says nothing, either. */
-	if (r == -1 && errno == EIO && files->mode == QUEUE_MEND)
+	/* qctl repair treats an unreadable file like a damaged one. */
+	if (rc == -1 && errno == EIO && files->mode == QUEUE_MEND)
 		return 0;
-	return r == -1 ? -1 : foreign;
+	return rc == -1 ? -1 : foreign;
 }
 
 int
 for_each_dir_entry(int dirfd, const char *name,
     int (*fn)(void *arg, int fd, const char *name), void *arg)
 {
-	int fd = open_dir(dirfd, name), r = 0, saved;
+	int fd = open_dir(dirfd, name), rc = 0, saved_errno;
 	DIR *dir = fd == -1 ? NULL : fdopendir(fd);
-	struct dirent *e;
+	struct dirent *entry;
 
 	if (dir == NULL) {
 		close_fd(fd);
 		return errno == ENOENT ? 0 : -1;
 	}
-	while (r == 0 && (errno = 0, e = readdir(dir)) != NULL)
-		if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
-			r = fn(arg, fd, e->d_name);
-	if (r == 0 && errno != 0)
-		r = -1;
-	saved = errno;
+	while (rc == 0 && (errno = 0, entry = readdir(dir)) != NULL)
+		if (strcmp(entry->d_name, ".") != 0 &&
+		    strcmp(entry->d_name, "..") != 0)
+			rc = fn(arg, fd, entry->d_name);
+	if (rc == 0 && errno != 0)
+		rc = -1;
+	saved_errno = errno;
 	closedir(dir);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
-struct looking {
+struct foreign_check {
 	const struct files *files;
-	int sub;
+	int subdir;
 };
 
 static int
-look_at(void *arg, int fd, const char *name)
+refuse_foreign_file(void *arg, int fd, const char *name)
 {
-	const struct looking *l = arg;
-	const char *dir = l->sub == -1 ? "" : owned_subdirs[l->sub];
+	const struct foreign_check *check = arg;
+	const char *dir = check->subdir == TOP_DIR ? "" :
+	    owned_subdirs[check->subdir];
 	char id[33];
 	int foreign = 0;
 
-	/* log, journal and state come first: their files have an id. */
-	if (our_name(l->sub, name) && l->sub >= 0 && l->sub < 3 &&
-	    (foreign = is_foreign(l->files, fd, name, id)) == -1)
+	if (is_queue_file_name(check->subdir, name) && check->subdir >= 0 &&
+	    check->subdir < SUBDIRS_WITH_IDS &&
+	    (foreign = belongs_to_other_queue(check->files, fd, name,
+	    id)) == -1)
 		return -1;
-	if (foreign == 0 && our_name(l->sub, name))
+	if (foreign == 0 && is_queue_file_name(check->subdir, name))
 		return 0;
 	return queue_fail(ENOTEMPTY, "%s%s%.100s does not belong to this "
 	    "queue; nothing was removed", dir, *dir == '\0' ? "" : "/", name);
@@ -210,17 +236,19 @@ look_at(void *arg, int fd, const char *name)
 int
 owned_check_no_foreign(const struct files *files)
 {
-	struct looking l = { .files = files };
+	struct foreign_check check = { .files = files };
 
-	for (l.sub = -1; l.sub < QUEUE_SUBDIRS; l.sub++)
-		if (for_each_dir_entry(files->dirfd, l.sub == -1 ? "." :
-		    owned_subdirs[l.sub], look_at, &l) == -1)
+	for (check.subdir = TOP_DIR; check.subdir < QUEUE_SUBDIRS;
+	    check.subdir++)
+		if (for_each_dir_entry(files->dirfd,
+		    check.subdir == TOP_DIR ? "." : owned_subdirs[check.subdir],
+		    refuse_foreign_file, &check) == -1)
 			return -1;
 	return 0;
 }
 
 static int
-stop(void *arg, int fd, const char *name)
+stop_at_first_entry(void *arg, int fd, const char *name)
 {
 	(void)arg;
 	(void)fd;
@@ -228,17 +256,21 @@ stop(void *arg, int fd, const char *name)
 	return 1;
 }
 
+/*
+ * Count the queue's subdirectories.  Return 1 if the entry is any real content.
+ */
 static int
-count_subdir(void *arg, int fd, const char *name)
+count_empty_subdir(void *arg, int fd, const char *name)
 {
 	int *cnt = arg;
 
-	if (begins(name, FSDUR_TMP_PREFIX))
+	if (has_prefix(name, FSDUR_TMP_PREFIX))
 		return 0;
 	for (int i = 0; i < QUEUE_SUBDIRS; i++)
 		if (strcmp(name, owned_subdirs[i]) == 0) {
 			++*cnt;
-			return for_each_dir_entry(fd, name, stop, NULL);
+			return for_each_dir_entry(fd, name, stop_at_first_entry,
+			    NULL);
 		}
 	return 1;
 }
@@ -246,81 +278,83 @@ count_subdir(void *arg, int fd, const char *name)
 int
 owned_dir_is_empty(int dirfd)
 {
-	int cnt = 0, r = for_each_dir_entry(dirfd, ".", count_subdir, &cnt);
+	int cnt = 0,
+	    rc = for_each_dir_entry(dirfd, ".", count_empty_subdir, &cnt);
 
-	return r == -1 ? -1 : r == 0 && (cnt == 0 || cnt == QUEUE_SUBDIRS);
+	return rc == -1 ? -1 : rc == 0 && (cnt == 0 || cnt == QUEUE_SUBDIRS);
 }
 
 int
 owned_errno_without_settings(int dirfd)
 {
-	int r;
+	int rc;
 
-	/* `removed` goes last, and `making` comes first. */
-	if ((r = owned_is_settings_file(dirfd, REMOVED)) == 1)
+	/* A removal deletes its settings last; a creation writes them first. */
+	if ((rc = owned_is_settings_file(dirfd, SETTINGS_WHILE_REMOVING)) == 1)
 		return ENOENT;
-	if (r == -1 || (r = owned_dir_is_empty(dirfd)) == -1)
+	if (rc == -1 || (rc = owned_dir_is_empty(dirfd)) == -1)
 		return errno;
-	return r == 1 || faccessat(dirfd, MAKING, F_OK, 0) == 0 ? ENOENT :
+	return rc == 1 ||
+	    faccessat(dirfd, SETTINGS_WHILE_CREATING, F_OK, 0) == 0 ? ENOENT :
 	    ENOTDIR;
 }
 
-struct moving {
+struct foreign_rename {
 	struct files *files;
 	const char *dir;
 };
 
 static int
-move_aside(void *arg, int fd, const char *name)
+rename_if_foreign(void *arg, int fd, const char *name)
 {
-	const struct moving *m = arg;
-	char id[33], to[64];
+	const struct foreign_rename *request = arg;
+	char id[33], new_name[64];
 	uint64_t base;
-	int r;
+	int rc;
 
 	if (wal_name_parse(name, &base) == -1 ||
-	    (r = is_foreign(m->files, fd, name, id)) == 0)
+	    (rc = belongs_to_other_queue(request->files, fd, name, id)) == 0)
 		return 0;
-	if (r == -1)
+	if (rc == -1)
 		return -1;
-	snprintf(to, sizeof(to), "%s.%s", name, id);
-	if (renameat(fd, name, fd, to) == -1)
+	snprintf(new_name, sizeof(new_name), "%s.%s", name, id);
+	if (renameat(fd, name, fd, new_name) == -1)
 		return -1;
-	files_warn(m->files, QUEUE_WARNING_ONCE,
-	    "%s/%s belongs to another queue; " "it is %s/%s now", m->dir, name,
-	    m->dir, to);
+	files_warn(request->files, QUEUE_WARNING_ONCE,
+	    "%s/%s belongs to another queue; it is %s/%s now", request->dir,
+	    name, request->dir, new_name);
 	return 0;
 }
 
 int
 owned_rename_foreign(struct files *files)
 {
-	for (int i = 0; i < 3; i++) {	/* log, journal, state */
-		struct moving m = { files, owned_subdirs[i] };
+	for (int i = 0; i < SUBDIRS_WITH_IDS; i++) {
+		struct foreign_rename request = { files, owned_subdirs[i] };
 
-		if (for_each_dir_entry(files->dirfd, m.dir, move_aside,
-		    &m) == -1)
+		if (for_each_dir_entry(files->dirfd, request.dir,
+		    rename_if_foreign, &request) == -1)
 			return -1;
 	}
 	return 0;
 }
 
-/* --- removing what is ours ------------------------------------------------ */
+/* --- removing the queue's files ------------------------------------------- */
 
 static int
-remove_one(void *arg, int fd, const char *name)
+remove_if_owned(void *arg, int fd, const char *name)
 {
-	const int *sub = arg;
+	const int *subdir = arg;
 
-	return our_name(*sub, name) && unlinkat(fd, name, 0) == -1 &&
-	    errno != ENOENT ? -1 : 0;
+	return is_queue_file_name(*subdir, name) &&
+	    unlinkat(fd, name, 0) == -1 && errno != ENOENT ? -1 : 0;
 }
 
 static int
-remove_half_made(void *arg, int fd, const char *name)
+remove_if_temporary(void *arg, int fd, const char *name)
 {
 	(void)arg;
-	if (is_half_made(name) && unlinkat(fd, name, 0) == -1 &&
+	if (is_temporary_name(name) && unlinkat(fd, name, 0) == -1 &&
 	    errno == EISDIR)
 		(void)unlinkat(fd, name, AT_REMOVEDIR);
 	return 0;
@@ -329,7 +363,7 @@ remove_half_made(void *arg, int fd, const char *name)
 void
 owned_remove_incomplete(int dirfd)
 {
-	(void)for_each_dir_entry(dirfd, ".", remove_half_made, NULL);
+	(void)for_each_dir_entry(dirfd, ".", remove_if_temporary, NULL);
 }
 
 int
@@ -338,9 +372,10 @@ owned_remove_files(int dirfd)
 	if (unlinkat(dirfd, "control", 0) == -1 && errno != ENOENT)
 		return -1;
 	for (int i = 0; i < QUEUE_SUBDIRS; i++)
-		if (for_each_dir_entry(dirfd, owned_subdirs[i],
-		    remove_one, &i) == -1 || (unlinkat(dirfd, owned_subdirs[i],
-		    AT_REMOVEDIR) == -1 && errno != ENOENT))
+		if (for_each_dir_entry(dirfd, owned_subdirs[i], remove_if_owned,
+		    &i) == -1 ||
+		    (unlinkat(dirfd, owned_subdirs[i], AT_REMOVEDIR) == -1 &&
+		    errno != ENOENT))
 			return -1;
 	return 0;
 }
@@ -363,17 +398,19 @@ owned_default_gid(const struct stat *dir)
 int
 owned_sync_dir_name(int dirfd)
 {
-	int fd = openat(dirfd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+	int fd = openat(dirfd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 
-	/* One may enter a directory that one may not list.  To sync the whole
-	 * file system needs no permission. */
+	/*
+	 * The parent directory may be searchable but not readable.  Syncing the
+	 * whole file system needs no permission.
+	 */
 	if (fd == -1 && errno == EACCES) {
-		r = fsdur_fault_point("sync") == -1 ? -1 : syncfs(dirfd);
-		return r;
+		rc = fsdur_fault_point("sync") == -1 ? -1 : syncfs(dirfd);
+		return rc;
 	}
 	if (fd == -1)
 		return -1;
-	r = fsdur_sync_dir(fd);
+	rc = fsdur_sync_dir(fd);
 	close_fd(fd);
-	return r;
+	return rc;
 }

@@ -1,4 +1,7 @@
-/* rates: see rates.h.  Arrays are indexed by age: 0 is the current second. */
+/*
+ * rates: compute the rates of pushing, finishing and draining from the samples.
+ * Arrays are indexed by age in seconds, so 0 is the current second.
+ */
 
 #include "rates.h"
 
@@ -10,10 +13,11 @@
 #define COUNT_BITS	40
 #define COUNT_MASK	((UINT64_C(1) << COUNT_BITS) - 1)
 #define SECOND_MASK	(UINT64_MAX >> COUNT_BITS)
-#define TREND_MIN	2	/* The depth must fall in this many seconds. */
+/* A queue counts as draining once its depth has fallen in this many seconds. */
+#define TREND_MIN	2
 
 static uint64_t
-second_of(struct mono now, int age)
+get_second_number(struct mono now, int age)
 {
 	return (uint64_t)(now.ns / NUM_NS_PER_S - age) & SECOND_MASK;
 }
@@ -21,7 +25,7 @@ second_of(struct mono now, int age)
 void
 rates_sample(_Atomic uint64_t *slots, struct mono now, uint64_t count)
 {
-	uint64_t second = second_of(now, 0);
+	uint64_t second = get_second_number(now, 0);
 	_Atomic uint64_t *slot = &slots[second % RATE_SLOTS];
 
 	if (word_get(slot) >> COUNT_BITS != second)
@@ -39,7 +43,7 @@ read_changes(const _Atomic uint64_t *slots, struct mono now, uint64_t count,
 	int span = 1;
 
 	for (int age = 0; age < SECONDS; age++) {
-		uint64_t second = second_of(now, age);
+		uint64_t second = get_second_number(now, age);
 		uint64_t sample = word_get(&slots[second % RATE_SLOTS]);
 		uint64_t rise = (count - sample) & COUNT_MASK;
 		uint64_t fall = (sample - count) & COUNT_MASK;

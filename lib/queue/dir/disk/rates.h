@@ -9,12 +9,13 @@
 
 #include "control_page.h"
 
-struct rates {			/* All are messages a second. */
+/* All rates are in messages a second. */
+struct rates {
 	double pushed, finished;
-	double drained;		/* The depth falls this fast; or 0. */
+	double drained;			/* The depth falls this fast; or 0. */
 };
 
-/* Call this before changing the counter. */
+/* Store the counter's value for this second.  Call it before each change. */
 void	rates_sample(_Atomic uint64_t *slots, struct mono now, uint64_t count);
 /* `pushed` and `finished` are the present values of the counters. */
 struct rates rates_measure(const struct control *ctl, struct mono now,

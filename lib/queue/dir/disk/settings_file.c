@@ -1,6 +1,8 @@
 /*
- * settings_file: the text of the file `queue`: "dsqueue 1", then one "name
- * value" a line, then "crc" of all before; see dsqueue(5).
+ * settings_file: read, write and lock the file `queue`.
+ *
+ * Its first line is "dsqueue 1".  Each further line is "name value", and the
+ * last one has the checksum of all earlier lines; see dsqueue(5).
  */
 
 #include <ctype.h>
@@ -20,7 +22,7 @@
 #include "lib/queue/log/wal.h"
 
 static bool
-groups_ok(const char *list)
+is_list_of_group_names(const char *list)
 {
 	size_t len = 0;
 
@@ -40,20 +42,21 @@ groups_ok(const char *list)
 	}
 }
 
-/* For a new queue: its text is read as a whole, and no group comes twice. */
+/* The list must also fit into the settings file, and name no group twice. */
 bool
 settings_groups_are_valid(const char *list)
 {
 	size_t len;
 
-	if (!groups_ok(list) || strlen(list) > QUEUE_FILE_MAX / 2)
+	if (!is_list_of_group_names(list) || strlen(list) > QUEUE_FILE_MAX / 2)
 		return false;
-	for (const char *a = list; *a != '\0'; a += len + (a[len] == ',')) {
-		len = strcspn(a, ",");
-		for (const char *b = a + len; *b == ','; b += 1 + strcspn(b + 1,
-		    ","))
-			if (strcspn(b + 1, ",") == len &&
-			    strncmp(a, b + 1, len) == 0)
+	for (const char *name = list; *name != '\0';
+	    name += len + (name[len] == ',')) {
+		len = strcspn(name, ",");
+		for (const char *comma = name + len; *comma == ',';
+		    comma += 1 + strcspn(comma + 1, ","))
+			if (strcspn(comma + 1, ",") == len &&
+			    strncmp(name, comma + 1, len) == 0)
 				return false;
 	}
 	return true;
@@ -62,24 +65,26 @@ settings_groups_are_valid(const char *list)
 int
 settings_write(const struct files *files, const char *name, bool force)
 {
-	struct buf b = { .len = 0 };
-	int r = -1;
+	struct buf text = { .len = 0 };
+	int rc = -1;
 
-	if (buf_printf(&b, "dsqueue 1\nid %s\nmode %04o\ngroup %" PRId64 "\n"
+	if (buf_printf(&text, "dsqueue 1\nid %s\nmode %04o\ngroup %" PRId64 "\n"
 	    "segment %" PRIu64 "\nforce %d\ngroups %s\n", files->id_hex,
 	    (unsigned int)files->file_mode,
 	    files->gid == (gid_t)-1 ? (int64_t)-1 : (int64_t)files->gid,
 	    files->segment, force, files->first_groups) == 0 &&
-	    buf_printf(&b, "crc %08x\n", crc32c(b.data, b.len)) == 0)
-		r = share_write(files->dirfd, name, b.data, b.len,
+	    buf_printf(&text, "crc %08x\n", crc32c(text.data, text.len)) == 0)
+		rc = share_write(files->dirfd, name, text.data, text.len,
 		    files->file_mode, files->gid);
-	buf_release(&b);
-	return r;
+	buf_release(&text);
+	return rc;
 }
 
-/* The value behind "name " at the start of a line. */
+/*
+ * Return the text after "name " at the start of a line, or "" if there is none.
+ */
 static const char *
-value_of(char *text, const char *name)
+find_value(char *text, const char *name)
 {
 	size_t len = strlen(name);
 	char *line;
@@ -92,20 +97,22 @@ value_of(char *text, const char *name)
 	return "";
 }
 
-/* The number behind "name ", which ends its line; 1, 0 there is none. */
+/*
+ * Parse the value of a setting as a number.  Return 1 on success, and else 0.
+ */
 static int
-number_of(char *text, const char *name, int base, int64_t *out)
+parse_number(char *text, const char *name, int base, int64_t *out)
 {
-	const char *p = value_of(text, name);
+	const char *value = find_value(text, name);
 	char *end;
 
 	errno = 0;
-	*out = strtoll(p, &end, base);
-	return errno == 0 && end != p && (*end == '\n' || *end == '\0');
+	*out = strtoll(value, &end, base);
+	return errno == 0 && end != value && (*end == '\n' || *end == '\0');
 }
 
 static int
-hex_digit(char c)
+parse_hex_digit(char c)
 {
 	static const char digits[] = "0123456789abcdef";
 	const char *p = c == '\0' ? NULL : strchr(digits, c);
@@ -117,9 +124,9 @@ static int
 parse_id(struct files *files, const char *text)
 {
 	for (size_t i = 0; i < 16; i++) {
-		int hi = hex_digit(text[2 * i]), lo;
+		int hi = parse_hex_digit(text[2 * i]), lo;
 
-		if (hi == -1 || (lo = hex_digit(text[2 * i + 1])) == -1)
+		if (hi == -1 || (lo = parse_hex_digit(text[2 * i + 1])) == -1)
 			return -1;
 		files->id[i] = (unsigned char)(hi << 4 | lo);
 	}
@@ -130,44 +137,44 @@ parse_id(struct files *files, const char *text)
 	return 0;
 }
 
-/* Is the last line the checksum of all before it?  It is cut off. */
 static bool
-crc_line_ok(char *text, size_t len)
+verify_and_strip_checksum(char *text, size_t len)
 {
-	char *end = memmem(text, len, "\ncrc ", 5), want[16];
+	char *end = memmem(text, len, "\ncrc ", 5), expected[16];
 
 	if (end == NULL)
 		return false;
-	snprintf(want, sizeof(want), "crc %08x\n", crc32c(text,
-	    (size_t)(end + 1 - text)));
-	if (strcmp(end + 1, want) != 0)
+	snprintf(expected, sizeof(expected), "crc %08x\n",
+	    crc32c(text, (size_t)(end + 1 - text)));
+	if (strcmp(end + 1, expected) != 0)
 		return false;
 	*end = '\0';
 	return true;
 }
 
 static int
-parse(struct files *files, char *text, size_t len, bool *force)
+parse_settings(struct files *files, char *text, size_t len, bool *force)
 {
 	int64_t version, mode, gid, segment, forced;
-	char groups[QUEUE_FILE_MAX], *nl;
+	char groups[QUEUE_FILE_MAX], *newline;
 
-	if (!crc_line_ok(text, len) ||
-	    !number_of(text, "dsqueue", 10, &version))
+	if (!verify_and_strip_checksum(text, len) ||
+	    !parse_number(text, "dsqueue", 10, &version))
 		goto bad;
 	if (version != 1) {
 		errno = EPROTONOSUPPORT;
 		return -1;
 	}
-	if (parse_id(files, value_of(text, "id")) == -1 || !number_of(text,
-	    "mode", 8, &mode) || !number_of(text, "group", 10, &gid) ||
-	    !number_of(text, "segment", 10, &segment) ||
-	    !number_of(text, "force", 10, &forced))
+	if (parse_id(files, find_value(text, "id")) == -1 ||
+	    !parse_number(text, "mode", 8, &mode) ||
+	    !parse_number(text, "group", 10, &gid) ||
+	    !parse_number(text, "segment", 10, &segment) ||
+	    !parse_number(text, "force", 10, &forced))
 		goto bad;
-	snprintf(groups, sizeof(groups), "%s", value_of(text, "groups"));
-	if ((nl = strchr(groups, '\n')) != NULL)
-		*nl = '\0';
-	if (!groups_ok(groups) ||
+	snprintf(groups, sizeof(groups), "%s", find_value(text, "groups"));
+	if ((newline = strchr(groups, '\n')) != NULL)
+		*newline = '\0';
+	if (!is_list_of_group_names(groups) ||
 	    segment < (int64_t)QUEUE_SEGMENT_MIN)
 		goto bad;
 	files->segment = (uint64_t)segment;
@@ -185,25 +192,27 @@ int
 settings_open(struct files *files, const char *name, bool *force)
 {
 	char text[QUEUE_FILE_MAX + 1];
-	int fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE), r, saved;
-	ssize_t n;
+	int fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE), rc,
+	    saved_errno;
+	ssize_t len;
 
 	if (fd == -1)
 		return -1;
-	/* Damaged is only what the disk has, too. */
-	for (int look = 0; look < 2; look++) {
-		n = fsdur_pread_all(fd, text, QUEUE_FILE_MAX, 0);
-		text[n < 0 ? 0 : n] = '\0';
-		r = n < 0 ? -1 : parse(files, text, (size_t)n, force);
-		if (r == 0 || errno != EBADMSG)
+	/* If the cached file looks damaged, read it again from the disk. */
+	for (int tries = 0; tries < 2; tries++) {
+		len = fsdur_pread_all(fd, text, QUEUE_FILE_MAX, 0);
+		text[len < 0 ? 0 : len] = '\0';
+		rc = len < 0 ? -1 :
+		    parse_settings(files, text, (size_t)len, force);
+		if (rc == 0 || errno != EBADMSG)
 			break;
 		wal_forget_pages(fd);
 	}
-	if (r == 0)
+	if (rc == 0)
 		return fd;
-	saved = errno;
+	saved_errno = errno;
 	close(fd);
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
@@ -218,24 +227,26 @@ settings_read(struct files *files, const char *name, bool *force)
 	return 0;
 }
 
+/* Return -1 on error.  With F_OFD_GETLK, return 1 if another lock conflicts. */
 static int
-lock_text(int fd, int cmd, short type, off_t at)
+call_fcntl_on_byte(int fd, int cmd, short type, off_t offset)
 {
-	struct flock fl = { .l_type = type, .l_whence = SEEK_SET,
-		.l_start = at, .l_len = 1 };
+	struct flock lock = { .l_type = type, .l_whence = SEEK_SET,
+	    .l_start = offset, .l_len = 1 };
 
-	return fcntl(fd, cmd, &fl) == -1 ? -1 : fl.l_type != F_UNLCK;
+	return fcntl(fd, cmd, &lock) == -1 ? -1 : lock.l_type != F_UNLCK;
 }
 
 int
-settings_byte_is_locked(const struct files *files, off_t at)
+settings_byte_is_locked(const struct files *files, off_t offset)
 {
-	return lock_text(files->settings_fd, F_OFD_GETLK, F_WRLCK, at);
+	return call_fcntl_on_byte(files->settings_fd, F_OFD_GETLK, F_WRLCK,
+	    offset);
 }
 
 int
-settings_lock_byte(int fd, off_t at, bool on)
+settings_lock_byte(int fd, off_t offset, bool on)
 {
-	return lock_text(fd, F_OFD_SETLK, on ? F_RDLCK : F_UNLCK, at) == -1 ?
-	    -1 : 0;
+	return call_fcntl_on_byte(fd, F_OFD_SETLK, on ? F_RDLCK : F_UNLCK,
+	    offset) == -1 ? -1 : 0;
 }

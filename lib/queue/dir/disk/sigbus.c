@@ -1,4 +1,4 @@
-/* sigbus: see sigbus.h. */
+/* sigbus: turn a failed store into a control page into an error message. */
 
 #include "sigbus.h"
 
@@ -8,7 +8,10 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-/* The handler may take this lock, because no holder touches a control page. */
+/*
+ * The signal handler may take this mutex, because no thread touches a control
+ * page while it holds the mutex.
+ */
 static pthread_mutex_t watched_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct disk *watched;
 
@@ -51,7 +54,7 @@ report_and_exit(const struct disk *disk)
 		_exit(EX_IOERR);
 	}
 	print_text("/control: No space left on device\n");
-	/* With 75, a producer would promise that the rest is not stored. */
+	/* Status 75 would promise that unconfirmed messages were not stored. */
 	_exit(disk->has_pushed ? EX_IOERR : EX_TEMPFAIL);
 }
 

@@ -16,7 +16,9 @@
 
 void	sigbus_watch_page(struct disk *disk);
 void	sigbus_unwatch_page(struct disk *disk);
-/* For the handler of SIGBUS.  Returns unless address is in a watched page. */
+/*
+ * Exit if address is in a watched control page.  The SIGBUS handler calls this.
+ */
 void	sigbus_exit_if_watched(const void *address);
 
 #endif /* LIB_QUEUE_DIR_DISK_SIGBUS_H */

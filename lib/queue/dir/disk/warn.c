@@ -1,4 +1,4 @@
-/* warn: tell the user something, through whoever opened the queue. */
+/* warn: format a warning, and pass it to the program that opened the queue. */
 
 #include <stdarg.h>
 #include <stdio.h>

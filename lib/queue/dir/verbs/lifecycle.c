@@ -127,7 +127,7 @@ clear(struct files *files)
 	bool force;
 	int r;
 
-	if (settings_read(&left, MAKING, &force) == -1) {
+	if (settings_read(&left, SETTINGS_WHILE_CREATING, &force) == -1) {
 		if (errno == ENOENT) {
 			if ((r = owned_dir_is_empty(files->dirfd)) == 0)
 				errno = ENOTEMPTY;
@@ -170,7 +170,8 @@ take_top(struct files *files, struct stat *was)
 		errno = EEXIST;
 		return -1;
 	}
-	if ((r = owned_is_settings_file(files->dirfd, REMOVED)) == -1)
+	if ((r = owned_is_settings_file(files->dirfd,
+	    SETTINGS_WHILE_REMOVING)) == -1)
 		return -1;
 	if (r == 1)
 		return queue_fail(EBUSY, "it is being removed; if that removal "
@@ -228,7 +229,8 @@ set_all(const char *path, const struct queue_create *how)
 
 	if (a == NULL)
 		return 0;
-	if (dir_open_as(&q, path, MAKING, QUEUE_USE, NULL, NULL) == -1)
+	if (dir_open_as(&q, path, SETTINGS_WHILE_CREATING, QUEUE_USE, NULL,
+	    NULL) == -1)
 		return -1;
 	for (; r == 0 && *a != NULL; a++) {
 		r = attr_parse_assignment(ATTR_ON_DISK, *a, &setting);
@@ -254,15 +256,15 @@ fill(struct files *files, const char *path, const struct queue_create *how)
 	owned_remove_incomplete(files->dirfd);
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
-	if (settings_write(files, MAKING, how->force_fs) == 0 &&
-	    make_dirs(files) == 0 && set_all(path, how) == 0 &&
+	if (settings_write(files, SETTINGS_WHILE_CREATING, how->force_fs) ==
+	    0 && make_dirs(files) == 0 && set_all(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
-	    fsdur_rename(files->dirfd, MAKING, "queue") == 0)
+	    fsdur_rename(files->dirfd, SETTINGS_WHILE_CREATING, "queue") == 0)
 		return owned_sync_dir_name(files->dirfd);
 	saved = errno;
 	if (faccessat(files->dirfd, "queue", F_OK, 0) == -1 &&
 	    owned_remove_files(files->dirfd) == 0)
-		(void)unlinkat(files->dirfd, MAKING, 0);
+		(void)unlinkat(files->dirfd, SETTINGS_WHILE_CREATING, 0);
 	errno = saved;
 	return -1;
 }
@@ -417,7 +419,7 @@ remove_at(const struct name *n, int dirfd)
 
 	/* What was one is left by a removal that was killed: see below. */
 	if ((r = owned_is_settings_file(dirfd, "queue")) == 0)
-		r = owned_is_settings_file(dirfd, REMOVED);
+		r = owned_is_settings_file(dirfd, SETTINGS_WHILE_REMOVING);
 	if (r == 0)
 		errno = owned_errno_without_settings(dirfd);
 	if (r != 1)
@@ -426,7 +428,7 @@ remove_at(const struct name *n, int dirfd)
 	 * or of a newer version, all is that has the right name. */
 	if ((r = settings_read(&files, "queue", &force)) == -1 &&
 	    errno == ENOENT)
-		r = settings_read(&files, REMOVED, &force);
+		r = settings_read(&files, SETTINGS_WHILE_REMOVING, &force);
 	free(files.first_groups);
 	if (r == -1 && errno != EBADMSG && errno != EPROTONOSUPPORT)
 		return -1;
@@ -435,12 +437,13 @@ remove_at(const struct name *n, int dirfd)
 		return -1;
 	/* From here on it is none: whoever waits in it is told by control.
 	 * If we are killed, the name tells that what is left may go. */
-	if (renameat(dirfd, "queue", dirfd, REMOVED) == -1 && errno != ENOENT)
+	if (renameat(dirfd, "queue", dirfd, SETTINGS_WHILE_REMOVING) == -1 &&
+	    errno != ENOENT)
 		return -1;
 	if (owned_remove_files(dirfd) == -1 ||
 	    fsdur_fault_point("unlink") == -1 ||
-	    (unlinkat(dirfd, REMOVED, 0) == -1 && errno != ENOENT) ||
-	    owned_sync_dir_name(dirfd) == -1)
+	    (unlinkat(dirfd, SETTINGS_WHILE_REMOVING, 0) == -1 &&
+	    errno != ENOENT) || owned_sync_dir_name(dirfd) == -1)
 		return -1;
 	owned_remove_incomplete(dirfd);
 	return unlinkat(n->parent, n->base, AT_REMOVEDIR);
