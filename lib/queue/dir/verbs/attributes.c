@@ -6,7 +6,7 @@
 #include "verbs.h"
 
 static int
-add_attr(struct txn *tx, enum attr which, uint64_t value)
+add_attribute_record(struct txn *tx, enum attr which, uint64_t value)
 {
 	return journal_add(tx, &(struct record){ .type = J_ATTR,
 		.attr = { which, value } });
@@ -15,12 +15,12 @@ add_attr(struct txn *tx, enum attr which, uint64_t value)
 static int
 store_setting(struct txn *tx, void *arg)
 {
-	const struct attr_setting *s = arg;
+	const struct attr_setting *setting = arg;
 
 	/* retain=0 keeps nothing, even when a size was set before. */
-	if (add_attr(tx, s->which, s->value) == -1 ||
-	    (s->which == ATTR_RETAIN_NS && s->value == 0 &&
-	    add_attr(tx, ATTR_RETAIN_BYTES, 0) == -1))
+	if (add_attribute_record(tx, setting->which, setting->value) == -1 ||
+	    (setting->which == ATTR_RETAIN_NS && setting->value == 0 &&
+	    add_attribute_record(tx, ATTR_RETAIN_BYTES, 0) == -1))
 		return -1;
 	return journal_commit(tx);
 }
@@ -61,13 +61,13 @@ dir_get(struct queue *q, enum attr which, uint64_t *value)
 }
 
 void
-dir_limits(struct queue *q, struct queue_limits *l)
+dir_limits(struct queue *q, struct queue_limits *limits)
 {
 	struct now now = due_now(&q->disk);
 	uint64_t values[ATTR_CACHED];
 
 	for (enum attr which = 0; which < ATTR_CACHED; which++)
 		values[which] = attr_cached(&q->disk, which);
-	*l = queue_limits_from_values(values);
-	l->ahead_ns = (int64_t)(now.steady - now.wall);
+	*limits = queue_limits_from_values(values);
+	limits->ahead_ns = (int64_t)(now.steady - now.wall);
 }

@@ -1,4 +1,4 @@
-/* bulk_take: see bulk_take.h. */
+/* bulk_take: claim a run of plain messages straight from the log. */
 
 #include "bulk_take.h"
 
@@ -12,35 +12,42 @@
 #define LONG_SEGMENT	(8 * JOURNAL_SEGMENT)
 #define AMPLE_SPACE	(UINT64_C(1) << 30)
 
-/* Can only the log have the next messages, and is there room on the disk? */
+/*
+ * A bulk take needs an index without waiting messages or retries, no limit on
+ * the rate, and room on the disk.
+ */
 static bool
-is_simple_case(struct txn *tx, const struct taking *t)
+can_take_in_bulk(struct txn *tx, const struct taking *take)
 {
-	const struct group *g = t->g;
+	const struct group *group = take->group;
 
 	/* Only choose_messages() waits for the commands of a dead consumer. */
-	if (t->plan.order == TAKE_IN_ORDER && !t->taker->orphans_ended)
+	if (take->plan.order == TAKE_IN_ORDER && !take->taker->orphans_ended)
 		return false;
-	return g->ready + g->parked + g->waiting == 0 && g->notes == 0 &&
-	    t->pace.interval_ns == 0 && !t->early &&
-	    !index_is_in_memory(tx->index) && !fs_nearly_full(&tx->disk->files);
+	return group->ready + group->parked + group->waiting == 0 &&
+	    group->notes == 0 && take->pace.interval_ns == 0 &&
+	    !take->is_rate_limited && !index_is_in_memory(tx->index) &&
+	    !fs_nearly_full(&tx->disk->files);
 }
 
-/* Move past a deferred claim.  0: it is no run that begins here; 1; -1. */
+/*
+ * Move *at past a deferred claim, and return 1.  Return 0 if the claim is not a
+ * run of messages that begins at *at.
+ */
 static int
-skip_deferred(struct txn *tx, const struct deferred_claim *claim,
+skip_deferred_claim(struct txn *tx, const struct deferred_claim *claim,
     struct wal_mark *at)
 {
 	struct claimed_range first, last;
-	struct record r;
+	struct record record;
 
-	if (journal_read_deferred(tx, claim, &r) == -1)
+	if (journal_read_deferred(tx, claim, &record) == -1)
 		return -1;
-	/* Unlike ours, the claim of a stream may have gaps. */
+	/* Unlike a bulk claim, the claim of a stream may have gaps. */
 	if (!holder_is_for_commands(claim->holder) ||
-	    !record_get_row(&r, 0, &first, sizeof(first)) ||
-	    !record_get_row(&r, r.rows_cnt - 1, &last, sizeof(last)) ||
-	    first.start != at->seq)
+	    !record_get_row(&record, 0, &first, sizeof(first)) ||
+	    !record_get_row(&record, record.rows_cnt - 1, &last,
+	    sizeof(last)) || first.start != at->seq)
 		return 0;
 	*at = (struct wal_mark){ .seq = last.start + 1, .pos = last.end };
 	return 1;
@@ -48,7 +55,7 @@ skip_deferred(struct txn *tx, const struct deferred_claim *claim,
 
 /* Move past the messages that the index shows as finished or taken. */
 static int
-skip_indexed(struct txn *tx, uint32_t group, struct wal_mark *at)
+skip_finished_and_taken(struct txn *tx, uint32_t group, struct wal_mark *at)
 {
 	struct claim_row claim;
 	struct range done;
@@ -69,35 +76,40 @@ skip_indexed(struct txn *tx, uint32_t group, struct wal_mark *at)
 	return got;
 }
 
-/* Find the first waiting message.  0: a later one is taken or done; 1; -1. */
+/*
+ * Set *at to the first waiting message.  Return 1 if all later messages are
+ * waiting too, and 0 if one of them may be taken or finished.
+ */
 static int
-find_untouched(struct txn *tx, const struct group *g, struct wal_mark *at)
+find_first_waiting(struct txn *tx, const struct group *group,
+    struct wal_mark *at)
 {
 	struct claim_row claim;
 	struct range done;
 	int got;
 
-	*at = (struct wal_mark){ .seq = g->cursor_seq, .pos = g->cursor_pos };
-	if (skip_indexed(tx, g->no, at) == -1)
+	*at = (struct wal_mark){ .seq = group->cursor_seq,
+	    .pos = group->cursor_pos };
+	if (skip_finished_and_taken(tx, group->no, at) == -1)
 		return -1;
 	for (size_t i = 0; i < tx->deferred_cnt; i++) {
-		if (tx->deferred[i].group != g->no)
+		if (tx->deferred[i].group != group->no)
 			continue;
-		got = skip_deferred(tx, &tx->deferred[i], at);
+		got = skip_deferred_claim(tx, &tx->deferred[i], at);
 		if (got != 1)
 			return got;
-		if (skip_indexed(tx, g->no, at) == -1)
+		if (skip_finished_and_taken(tx, group->no, at) == -1)
 			return -1;
 	}
-	got = claim_next(tx, g->no, at->seq, &claim);
+	got = claim_next(tx, group->no, at->seq, &claim);
 	if (got == 0)
-		got = done_find_next(tx, g->no, at->seq, &done);
+		got = done_find_next(tx, group->no, at->seq, &done);
 	return got == -1 ? -1 : !got;
 }
 
 /* Give each message of the run a row of its own. */
 static int
-add_rows(struct taking *t, const struct scanned *run)
+add_rows(struct taking *take, const struct scanned *run)
 {
 	uint64_t pos = run->e.pos;
 
@@ -106,10 +118,10 @@ add_rows(struct taking *t, const struct scanned *run)
 		size_t size = msg_size(le_get32(record + MSG_EXT),
 		    le_get32(record + MSG_PAYLOAD));
 
-		if (t->rows_cnt == t->rows_cap && array_room(&t->rows,
-		    t->rows_cnt, &t->rows_cap, sizeof(*t->rows)) == -1)
+		if (take->rows_cnt == take->rows_cap && array_room(&take->rows,
+		    take->rows_cnt, &take->rows_cap, sizeof(*take->rows)) == -1)
 			return -1;
-		t->rows[t->rows_cnt++] = (struct claimed_range){
+		take->rows[take->rows_cnt++] = (struct claimed_range){
 		    .start = run->e.seq + i, .count = 1, .pos = pos,
 		    .end = pos + size };
 		pos += size;
@@ -117,15 +129,18 @@ add_rows(struct taking *t, const struct scanned *run)
 	return 0;
 }
 
-/* Fill t->rows.  0: a message has a key or a delay, or is damaged; 1; -1. */
+/*
+ * Fill take->rows from the log, and return 1.  Return 0 if a message has a key
+ * or a delay, or is damaged.
+ */
 static int
-read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
+read_plain_messages(struct txn *tx, struct taking *take, struct wal_mark at)
 {
 	struct wal_mark end = wal_visible(&tx->disk->log);
-	uint64_t most = MIN(t->left, CLAIM_ROWS_MAX), bytes = 0;
+	uint64_t max_rows = MIN(take->messages_left, CLAIM_ROWS_MAX), bytes = 0;
 
-	while (t->rows_cnt < most && at.seq < end.seq) {
-		struct queue_message m;
+	while (take->rows_cnt < max_rows && at.seq < end.seq) {
+		struct queue_message message;
 		struct wal_batch batch;
 		struct msg_head head;
 		struct scanned run;
@@ -133,7 +148,7 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 
 		if (at.pos < end.pos)
 			item = msg_read_item(&tx->disk->log_rd, &at.pos,
-			    end.pos, &batch, &head, &m);
+			    end.pos, &batch, &head, &message);
 		if (item == -1)
 			return -1;
 		if (item == ITEM_BATCH) {
@@ -141,18 +156,18 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 			continue;
 		}
 		if (item != ITEM_MESSAGE || head.seq != at.seq ||
-		    m.key != NULL || m.due_ns != 0)
+		    message.key != NULL || message.due_ns != 0)
 			return 0;
-		if (t->rows_cnt > 0 && bytes + head.size > t->bytes_left)
+		if (take->rows_cnt > 0 && bytes + head.size > take->bytes_left)
 			break;
 		run = (struct scanned){ .record = head.record, .e = {
 		    .seq = at.seq, .count = 1, .pos = at.pos,
 		    .end = at.pos + head.size } };
-		msg_extend_run(&tx->disk->log_rd, &run.e, most - t->rows_cnt,
-		    t->bytes_left - bytes);
-		if (add_rows(t, &run) == -1)
+		msg_extend_run(&tx->disk->log_rd, &run.e,
+		    max_rows - take->rows_cnt, take->bytes_left - bytes);
+		if (add_rows(take, &run) == -1)
 			return -1;
-		copies_add(&t->taker->copies, &run);
+		copies_add(&take->taker->copies, &run);
 		bytes += run.e.end - run.e.pos;
 		at.seq += run.e.count;
 		at.pos = run.e.end;
@@ -161,40 +176,40 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 }
 
 int
-bulk_choose(struct txn *tx, struct taking *t)
+bulk_choose(struct txn *tx, struct taking *take)
 {
-	struct queue_claim *c = t->c;
+	struct queue_claim *claim = take->claim;
 	struct wal_mark first;
 	int got;
 
-	if (!is_simple_case(tx, t) || tx->deferred_cnt == DEFERRED_MAX)
+	if (!can_take_in_bulk(tx, take) || tx->deferred_cnt == DEFERRED_MAX)
 		return 0;
-	if (scan_skip_finished(tx, t->g) == -1)
+	if (scan_skip_finished(tx, take->group) == -1)
 		return -1;
-	got = find_untouched(tx, t->g, &first);
+	got = find_first_waiting(tx, take->group, &first);
 	if (got == 1)
-		got = read_rows(tx, t, first);
+		got = read_plain_messages(tx, take, first);
 	if (got != 1) {
-		t->rows_cnt = 0;
-		copies_clear(&t->taker->copies);
+		take->rows_cnt = 0;
+		copies_clear(&take->taker->copies);
 	}
-	if (t->rows_cnt == 0)
+	if (take->rows_cnt == 0)
 		return got;
-	if (array_room(&c->extents, 0, &c->extents_cap,
-	    sizeof(*c->extents)) == -1)
+	if (array_room(&claim->extents, 0, &claim->extents_cap,
+	    sizeof(*claim->extents)) == -1)
 		return -1;
-	c->extents[0] = (struct queue_extent){ .seq = first.seq,
-	    .count = t->rows_cnt, .pos = t->rows[0].pos,
-	    .end = t->rows[t->rows_cnt - 1].end, .attempt = 1 };
-	c->extents_cnt = 1;
-	c->messages = t->rows_cnt;
+	claim->extents[0] = (struct queue_extent){ .seq = first.seq,
+	    .count = take->rows_cnt, .pos = take->rows[0].pos,
+	    .end = take->rows[take->rows_cnt - 1].end, .attempt = 1 };
+	claim->extents_cnt = 1;
+	claim->messages = take->rows_cnt;
 	return 1;
 }
 
 void
-bulk_lengthen_journal(struct disk *disk, const struct taking *t)
+bulk_lengthen_journal(struct disk *disk, const struct taking *take)
 {
-	if (t->c->messages >= t->taker->tuning.lengthen_min &&
+	if (take->claim->messages >= take->taker->tuning.lengthen_min &&
 	    !fs_has_less_free(&disk->files, AMPLE_SPACE))
 		wal_lengthen(&disk->journal, LONG_SEGMENT);
 }

@@ -1,9 +1,10 @@
 /*
  * choose: pick the messages that can be taken, earliest first.
  *
- * They come from three places, in this order: the view, which has the messages
- * below the group's cursor; the log at that cursor; and the log further on,
- * through the consumer's own cursor (lookahead/ahead.h).
+ * They come from three places, in this order: the view, which is the index's
+ * list of the waiting messages below the group's cursor; the log at that
+ * cursor; and the log further on, through the consumer's own cursor
+ * (lookahead/ahead.h).
  *
  * The group's cursor can only pass a message by entering it in the view.  That
  * makes the message quick to find for all consumers, but costs disk space and
@@ -22,14 +23,28 @@
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/lookahead/reach_cost.h"
 
-#define SKIP_MAX	100	/* retries, in search of an untried message */
-#define ROWS_MAX_FULL	1000U	/* These fit in the reserve of a full disk. */
-#define LARGE_BYTES	8192U	/* An entry is cheaper than a second read. */
-#define ENTRIES_MAX_FULL 16384U	/* Their checkpoints fit in the reserve. */
-#define LEAD_MAX_FULL	4096U	/* Messages after the group's cursor. */
+/* The search for an untried message skips at most this many retries. */
+#define SKIP_MAX	100
+/*
+ * On a nearly full disk, a claim of this many rows still fits in the reserve.
+ */
+#define ROWS_MAX_FULL	1000U
+/*
+ * For messages above this size, an index entry is cheaper than a second read.
+ */
+#define LARGE_BYTES	8192U
+/*
+ * A checkpoint of this many index entries fits in the reserve of a full disk.
+ */
+#define ENTRIES_MAX_FULL 16384U
+/* With more entries, a take stays within this many messages of the cursor. */
+#define LEAD_MAX_FULL	4096U
 
+/*
+ * Lane 0 has the messages without a key, which every part of qpop -p may take.
+ */
 static bool
-lane_ok(const struct queue_take *how, unsigned int lane)
+is_lane_of_our_part(const struct queue_take *how, unsigned int lane)
 {
 	return how->parts == 0 || lane == 0 ||
 	    (lane - 1) % how->parts == how->part - 1;
@@ -38,148 +53,162 @@ lane_ok(const struct queue_take *how, unsigned int lane)
 /* --- the claim ----------------------------------------------------------- */
 
 static int
-add_extent(struct queue_claim *c, const struct queue_extent *x)
+add_extent(struct queue_claim *claim, const struct queue_extent *extent)
 {
 	struct queue_extent *last;
 
-	if (c->extents_cnt > 0) {
-		last = &c->extents[c->extents_cnt - 1];
-		if (x->key_hash == 0 && last->key_hash == 0 &&
-		    x->attempt == 1 && last->attempt == 1 &&
-		    last->seq + last->count == x->seq && last->end <= x->pos) {
-			last->count += x->count;
-			last->end = x->end;
+	if (claim->extents_cnt > 0) {
+		last = &claim->extents[claim->extents_cnt - 1];
+		if (extent->key_hash == 0 && last->key_hash == 0 &&
+		    extent->attempt == 1 && last->attempt == 1 && last->seq +
+		    last->count == extent->seq && last->end <= extent->pos) {
+			last->count += extent->count;
+			last->end = extent->end;
 			return 0;
 		}
 	}
-	if (array_room(&c->extents, c->extents_cnt, &c->extents_cap,
-	    sizeof(*c->extents)) == -1)
+	if (array_room(&claim->extents, claim->extents_cnt, &claim->extents_cap,
+	    sizeof(*claim->extents)) == -1)
 		return -1;
-	c->extents[c->extents_cnt++] = *x;
+	claim->extents[claim->extents_cnt++] = *extent;
 	return 0;
 }
 
 /* Messages with no key, delay or earlier try can share a row. */
 static bool
-is_plain(const struct claimed_range *row)
+can_share_row(const struct claimed_range *row)
 {
 	return row->key_hash == 0 && row->due_ns == 0 && row->tries == 0;
 }
 
 static int
-add_row(struct taking *t, const struct entry *e, uint64_t tries)
+add_row(struct taking *take, const struct entry *entry, uint64_t tries)
 {
-	struct claimed_range row = { .start = e->seq, .count = e->count,
-		.pos = e->pos, .end = e->end, .key_hash = e->key_hash,
-		.due_ns = e->due_ns, .tries = tries };
+	struct claimed_range row = { .start = entry->seq, .count = entry->count,
+	    .pos = entry->pos, .end = entry->end, .key_hash = entry->key_hash,
+	    .due_ns = entry->due_ns, .tries = tries };
 	struct claimed_range *last;
 
-	/* The cursor may stay where it was, and must not be inside a row. */
-	if (!t->plan.one_by_one && t->rows_cnt > 0 && is_plain(&row) &&
-	    row.start != t->cursor.seq) {
-		last = &t->rows[t->rows_cnt - 1];
-		if (is_plain(last) && last->start + last->count == row.start &&
-		    last->end <= row.pos) {
+	/* The group's cursor may stay in place, so no row may span it. */
+	if (!take->plan.one_by_one && take->rows_cnt > 0 &&
+	    can_share_row(&row) && row.start != take->cursor.seq) {
+		last = &take->rows[take->rows_cnt - 1];
+		if (can_share_row(last) && last->start +
+		    last->count == row.start && last->end <= row.pos) {
 			last->count += row.count;
 			last->end = row.end;
 			return 0;
 		}
 	}
-	if (array_room(&t->rows, t->rows_cnt, &t->rows_cap, sizeof(row)) == -1)
+	if (array_room(&take->rows, take->rows_cnt, &take->rows_cap,
+	    sizeof(row)) == -1)
 		return -1;
-	t->rows[t->rows_cnt++] = row;
+	take->rows[take->rows_cnt++] = row;
 	return 0;
 }
 
-/* e is taken: into the record, the views, and the claim (or the doomed). */
+/*
+ * Remove the entry from the view, and add it to the claim's record.  It is then
+ * delivered, or becomes a dead letter if it has no try left.
+ */
 static int
-pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
+add_to_claim(struct txn *tx, struct taking *take, const struct entry *entry,
+    uint64_t tries)
 {
-	struct queue_extent x = { e->seq, e->count, e->pos, e->end, e->key_hash,
-		(uint32_t)tries + 1 };
-	bool doomed = t->plan.tries > 0 && tries >= t->plan.tries;
+	struct queue_extent extent = { entry->seq, entry->count, entry->pos,
+	    entry->end, entry->key_hash, (uint32_t)tries + 1 };
+	bool is_out_of_tries = take->plan.tries > 0 &&
+	    tries >= take->plan.tries;
 
-	t->view_changed |= e->seq < t->g->cursor_seq;
-	if (view_take(tx, t->g, e) == -1 ||
-	    add_row(t, e, tries) == -1 || (e->key_hash != 0 &&
-	    key_cache_mark(&tx->keys, t->g->view, e->key_hash) == -1))
+	take->view_changed |= entry->seq < take->group->cursor_seq;
+	if (view_take(tx, take->group, entry) == -1 ||
+	    add_row(take, entry, tries) == -1 ||
+	    (entry->key_hash != 0 && key_cache_mark(&tx->keys,
+	    take->group->view, entry->key_hash) == -1))
 		return -1;
-	if (t->plan.order == TAKE_IN_ORDER &&
-	    t->plan.one_by_one && e->key_hash != 0 &&
-	    own_keys_add(tx, &t->own_keys, e->key_hash) == -1)
+	if (take->plan.order == TAKE_IN_ORDER && take->plan.one_by_one &&
+	    entry->key_hash != 0 &&
+	    own_keys_add(tx, &take->own_keys, entry->key_hash) == -1)
 		return -1;
-	if (doomed)
-		return buf_put(&t->doomed, &x, sizeof(x));
-	t->left -= e->count;
-	if (t->how->retry_alone && tries > 0 && t->c->messages == 0)
-		t->left = 0;
-	t->bytes_left -= e->end - e->pos < t->bytes_left ? e->end - e->pos :
-	    t->bytes_left;
-	t->c->messages += e->count;
-	return add_extent(t->c, &x);
+	if (is_out_of_tries)
+		return buf_put(&take->out_of_tries, &extent, sizeof(extent));
+	take->messages_left -= entry->count;
+	if (take->how->retry_alone && tries > 0 && take->claim->messages == 0)
+		take->messages_left = 0;
+	take->bytes_left -= entry->end - entry->pos < take->bytes_left ?
+	    entry->end - entry->pos : take->bytes_left;
+	take->claim->messages += entry->count;
+	return add_extent(take->claim, &extent);
 }
 
-/* Of a run no more than may be taken. */
+/*
+ * Shorten a run of messages to the count and bytes that the claim has room for.
+ */
 static int
-shorten(struct disk *disk, const struct taking *t, struct entry *e)
+trim_run_to_limits(struct disk *disk, const struct taking *take,
+    struct entry *entry)
 {
-	uint64_t n = e->count;
+	uint64_t count = entry->count;
 
-	if (n > t->left)
-		n = t->left;
-	if (n == 0 || t->plan.one_by_one)
-		n = 1;
-	if (n == e->count && e->end - e->pos <= t->bytes_left)
+	if (count > take->messages_left)
+		count = take->messages_left;
+	if (count == 0 || take->plan.one_by_one)
+		count = 1;
+	if (count == entry->count &&
+	    entry->end - entry->pos <= take->bytes_left)
 		return 0;
-	e->count = n;
-	return scan_find_run_end(disk, e->seq, e->pos, &e->count, t->bytes_left,
-	    &e->end);
+	entry->count = count;
+	return scan_find_run_end(disk, entry->seq, entry->pos, &entry->count,
+	    take->bytes_left, &entry->end);
 }
 
-/* No more can be taken, beginning with e. */
+/* Do the rate or the limits of the claim forbid taking this entry? */
 static bool
-full(struct taking *t, const struct entry *e)
+is_claim_full(struct taking *take, const struct entry *entry)
 {
-	t->held_back |= t->early;
-	if (t->early)
+	take->held_back_by_rate |= take->is_rate_limited;
+	if (take->is_rate_limited)
 		return true;
-	if (t->left == 0 || t->rows_cnt >= t->rows_max)
+	if (take->messages_left == 0 || take->rows_cnt >= take->rows_max)
 		return true;
-	return t->c->messages > 0 && e->end - e->pos > t->bytes_left;
+	return take->claim->messages > 0 &&
+	    entry->end - entry->pos > take->bytes_left;
 }
 
 /* --- below the cursor ---------------------------------------------------- */
 
-/* Fill in the first entry of the lane from seq on; 0: no more. */
+/* Load the lane's first ready entry from seq on.  Return 0 if it has none. */
 static int
-load_head(struct txn *tx, struct taking *t, struct head *h, uint64_t seq)
+load_lane_head(struct txn *tx, struct taking *take, struct lane_head *head,
+    uint64_t seq)
 {
-	unsigned int lane = h->lane;
-	int got = view_find_ready(tx, t->g, &lane, seq, &h->e);
+	unsigned int lane = head->lane;
+	int got = view_find_ready(tx, take->group, &lane, seq, &head->e);
 
-	return got == 1 ? lane == h->lane : got;
+	return got == 1 ? lane == head->lane : got;
 }
 
 static int
-load_heads(struct txn *tx, struct taking *t, uint64_t from)
+load_lane_heads(struct txn *tx, struct taking *take, uint64_t from)
 {
-	struct head *h = t->heads;
+	struct lane_head *head = take->heads;
 	unsigned int lane = 0;
-	struct entry e;
+	struct entry entry;
 	int got;
 
-	t->heads_cnt = 0;
-	while (t->g->ready > 0 && lane <= LANES &&
-	    (got = view_find_ready(tx, t->g, &lane, from, &e)) != 0) {
+	take->heads_cnt = 0;
+	while (take->group->ready > 0 && lane <= LANES &&
+	    (got = view_find_ready(tx, take->group, &lane, from,
+	    &entry)) != 0) {
 		if (got == -1)
 			return -1;
-		if (e.seq < from)
-			continue;	/* the beginning of a later lane */
-		if (lane_ok(t->how, lane)) {
-			h->e = e;
-			h->lane = lane;
-			h++;
-			t->heads_cnt++;
+		if (entry.seq < from)
+			continue;	/* Seek again in this later lane. */
+		if (is_lane_of_our_part(take->how, lane)) {
+			head->e = entry;
+			head->lane = lane;
+			head++;
+			take->heads_cnt++;
 		}
 		lane++;
 	}
@@ -187,81 +216,88 @@ load_heads(struct txn *tx, struct taking *t, uint64_t from)
 }
 
 /* Returns NULL if no lane has a ready message. */
-static struct head *
-find_earliest_head(struct taking *t)
+static struct lane_head *
+find_earliest_head(struct taking *take)
 {
-	struct head *earliest = NULL;
+	struct lane_head *earliest = NULL;
 
-	for (size_t i = 0; i < t->heads_cnt; i++)
-		if (earliest == NULL || t->heads[i].e.seq < earliest->e.seq)
-			earliest = &t->heads[i];
+	for (size_t i = 0; i < take->heads_cnt; i++)
+		if (earliest == NULL || take->heads[i].e.seq < earliest->e.seq)
+			earliest = &take->heads[i];
 	return earliest;
 }
 
-/* Move the head of a lane past e. */
+/* Move a lane's head past the entry, and drop the lane if it is then empty. */
 static int
-advance_head(struct txn *tx, struct taking *t, struct head *h,
-    const struct entry *e)
+advance_lane_head(struct txn *tx, struct taking *take, struct lane_head *head,
+    const struct entry *entry)
 {
-	int got = load_head(tx, t, h, e->seq + e->count);
+	int got = load_lane_head(tx, take, head, entry->seq + entry->count);
 
 	if (got == 0)
-		*h = t->heads[--t->heads_cnt];
+		*head = take->heads[--take->heads_cnt];
 	return got == -1 ? -1 : 0;
 }
 
-/* A stream goes on with what is parked behind the key's first message. */
+/* After the first message of a key, a stream also takes the following ones. */
 static int
-take_run(struct txn *tx, struct taking *t, uint64_t key_hash, uint64_t seq)
+take_rest_of_key(struct txn *tx, struct taking *take, uint64_t key_hash,
+    uint64_t seq)
 {
 	uint64_t tries, due;
-	struct entry e;
+	struct entry entry;
 	int got = 0;
 
-	while (!t->plan.one_by_one &&
-	    (got = view_find_parked(tx, t->g, key_hash, seq, &e)) == 1 &&
-	    due_passed(&t->now, e.due_ns) && !full(t, &e)) {
-		if (note_get(tx, t->g, e.seq, &tries, &due) == -1 ||
-		    pick(tx, t, &e, tries) == -1)
+	while (!take->plan.one_by_one &&
+	    (got = view_find_parked(tx, take->group, key_hash, seq, &entry)) ==
+	    1 && due_passed(&take->now, entry.due_ns) &&
+	    !is_claim_full(take, &entry)) {
+		if (note_get(tx, take->group, entry.seq, &tries, &due) == -1 ||
+		    add_to_claim(tx, take, &entry, tries) == -1)
 			return -1;
-		seq = e.seq + 1;
+		seq = entry.seq + 1;
 	}
 	return got == -1 ? -1 : 0;
 }
 
 static int
-take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
+take_from_view(struct txn *tx, struct taking *take, uint64_t from,
+    bool untried_only)
 {
 	uint64_t tries, due;
-	struct head *h;
-	struct entry e;
+	struct lane_head *head;
+	struct entry entry;
 	size_t skipped = 0;
 	int tried;
 
-	if (load_heads(tx, t, from) == -1)
+	if (load_lane_heads(tx, take, from) == -1)
 		return -1;
-	while (t->left > 0 && (h = find_earliest_head(t)) != NULL) {
-		e = h->e;
-		if (e.count > 1 && shorten(tx->disk, t, &e) == -1)
+	while (take->messages_left > 0 &&
+	    (head = find_earliest_head(take)) != NULL) {
+		entry = head->e;
+		if (entry.count > 1 &&
+		    trim_run_to_limits(tx->disk, take, &entry) == -1)
 			return -1;
-		if (full(t, &e))
+		if (is_claim_full(take, &entry))
 			break;
 		tries = 0;
 		tried = 0;
-		if (e.count == 1)
-			tried = note_get(tx, t->g, e.seq, &tries, &due);
+		if (entry.count == 1)
+			tried = note_get(tx, take->group, entry.seq, &tries,
+			    &due);
 		if (tried == -1)
 			return -1;
 		if (tried == 1 && untried_only) {
 			if (++skipped == SKIP_MAX)
 				break;
-		} else if (pick(tx, t, &e, tries) == -1 || (e.key_hash != 0 &&
-		    take_run(tx, t, e.key_hash, e.seq + 1) == -1)) {
+		} else if (add_to_claim(tx, take, &entry, tries) == -1 ||
+		    (entry.key_hash != 0 && take_rest_of_key(tx, take,
+		    entry.key_hash, entry.seq + 1) == -1)) {
 			return -1;
-		} else if (tried == 1 && t->retry_end == 0) {
-			t->retry_end = e.seq + 1;
+		} else if (tried == 1 && take->retry_end == 0) {
+			take->retry_end = entry.seq + 1;
 		}
-		if (advance_head(tx, t, h, &e) == -1)
+		if (advance_lane_head(tx, take, head, &entry) == -1)
 			return -1;
 	}
 	return 0;
@@ -269,49 +305,54 @@ take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 
 /* --- from the cursor on -------------------------------------------------- */
 
-/* Is the message of our part, and its key free?  1, 0, -1. */
+/*
+ * Return 1 if the message belongs to our part, and its key does not block it.
+ */
 static int
-is_next_in_line(struct txn *tx, struct taking *t, const struct entry *e)
+is_next_in_line(struct txn *tx, struct taking *take, const struct entry *entry)
 {
 	int is_free;
 
-	if (e->key_hash == 0)
+	if (entry->key_hash == 0)
 		return 1;
-	if (!part_has_key(t->how->part, t->how->parts, e->key_hash))
+	if (!part_has_key(take->how->part, take->how->parts, entry->key_hash))
 		return 0;
-	is_free = key_is_free(tx, t->g, t->how, e->key_hash);
+	is_free = key_is_free(tx, take->group, take->how, entry->key_hash);
 	if (is_free != 0)
 		return is_free;
-	return own_keys_let_pass(tx, &t->own_keys, e->key_hash);
+	return own_keys_let_pass(tx, &take->own_keys, entry->key_hash);
 }
 
-/* How many blocked messages this take may enter in the view. */
+/* Return how many blocked messages this take may enter in the view. */
 static uint64_t
-measure_view_room(const struct txn *tx, const struct taking *t)
+measure_view_room(const struct txn *tx, const struct taking *take)
 {
-	const struct group *g = t->g;
+	const struct group *group = take->group;
 	struct wal_mark end = wal_visible(&tx->disk->log);
-	uint64_t window = t->taker->tuning.window, used = g->parked + g->ready;
-	uint64_t backlog = end.seq - g->cursor_seq;
-	uint64_t in_flight = g->in_flight + defer_count_messages(tx, g->no);
+	uint64_t window = take->taker->tuning.window,
+	    used = group->parked + group->ready;
+	uint64_t backlog = end.seq - group->cursor_seq;
+	uint64_t in_flight = group->in_flight + defer_count_messages(tx,
+	    group->no);
 
-	if (t->plan.order == TAKE_IN_ORDER ||
-	    end.pos - g->cursor_pos > backlog * LARGE_BYTES)
+	if (take->plan.order == TAKE_IN_ORDER ||
+	    end.pos - group->cursor_pos > backlog * LARGE_BYTES)
 		return UINT64_MAX;
 	/*
-	 * Through the view, slow streams share a few keys among themselves.
-	 * A fast one is done with its messages before they could be entered,
-	 * and streams with parts have divided the keys already.
+	 * Slow streams need the view to share a few keys among themselves.  A
+	 * fast stream finishes its messages before they could be entered, and
+	 * streams with parts have divided the keys already.
 	 */
-	if (!t->plan.one_by_one && backlog > window &&
-	    (t->how->parts > 1 || t->plan.is_fast || in_flight > window))
+	if (!take->plan.one_by_one && backlog > window &&
+	    (take->how->parts > 1 || take->plan.is_fast || in_flight > window))
 		return 0;
-	return window - MIN(used, window) + t->taker->earned_room;
+	return window - MIN(used, window) + take->taker->earned_room;
 }
 
 /*
- * A delayed message earns room for the blocked ones that are mixed with it.
- * Without a limit, old delays would pay for entering a whole later backlog.
+ * Each delayed message that enters the view allows a few more blocked messages
+ * to enter it.  The allowance is capped, or old delays would bring a whole
+ * later backlog into the index.
  */
 static void
 update_earned_room(struct taker *taker, bool is_blocked)
@@ -324,67 +365,76 @@ update_earned_room(struct taker *taker, bool is_blocked)
 }
 
 static bool
-may_enter_blocked(const struct taking *t, const struct entry *e)
+may_enter_blocked(const struct taking *take, const struct entry *entry)
 {
-	return t->entered < t->view_room || e->seq < t->taker->enter_until;
+	return take->entered < take->view_room ||
+	    entry->seq < take->taker->enter_until;
 }
 
 /*
- * Is the group's cursor still held up by the same message?  1, 0, -1.  Reading
- * that again would move the reader to and fro between two parts of the log.
+ * Return 1 if the same message as last time still holds up the group's cursor.
+ * Reading it again would move the reader back and forth between two parts of
+ * the log.
  */
 static int
-is_still_stopped(struct txn *tx, struct taking *t)
+is_cursor_still_blocked(struct txn *tx, struct taking *take)
 {
-	const struct taker *taker = t->taker;
+	const struct taker *taker = take->taker;
 	int in_line;
 
-	if (taker->stopped_view != t->g->view ||
-	    taker->stopped_at.seq != t->g->cursor_seq || t->left == 0 ||
-	    may_enter_blocked(t, &taker->stopped_at))
+	if (taker->stopped_view != take->group->view ||
+	    taker->stopped_at.seq != take->group->cursor_seq ||
+	    take->messages_left == 0 ||
+	    may_enter_blocked(take, &taker->stopped_at))
 		return 0;
-	in_line = is_next_in_line(tx, t, &taker->stopped_at);
+	in_line = is_next_in_line(tx, take, &taker->stopped_at);
 	return in_line == -1 ? -1 : !in_line;
 }
 
-/* 1: the group's cursor has stopped at a blocked message; 0; -1. */
+/*
+ * Take messages at the group's cursor, and enter those that must wait in the
+ * view.  Return 1 if the cursor has stopped at a blocked message, and else 0.
+ */
 static int
-take_at_cursor(struct txn *tx, struct taking *t)
+take_at_cursor(struct txn *tx, struct taking *take)
 {
-	struct scanned s;
-	int got = is_still_stopped(tx, t), in_line;
+	struct scanned scanned;
+	int got = is_cursor_still_blocked(tx, take), in_line;
 
 	if (got != 0)
 		return got;
-	while (t->left > 0 && (got = scan_next(tx, t->g, &s)) != 0) {
-		if (got == -1 || (in_line = is_next_in_line(tx, t, &s.e)) == -1)
+	while (take->messages_left > 0 &&
+	    (got = scan_next(tx, take->group, &scanned)) != 0) {
+		if (got == -1 ||
+		    (in_line = is_next_in_line(tx, take, &scanned.e)) == -1)
 			return -1;
-		if (!in_line && t->plan.order == TAKE_IN_ORDER &&
-		    (got = own_keys_has(tx, &t->own_keys, s.e.key_hash)) != 0)
+		if (!in_line && take->plan.order == TAKE_IN_ORDER &&
+		    (got = own_keys_has(tx, &take->own_keys,
+		    scanned.e.key_hash)) != 0)
 			return got;
-		if (in_line && due_passed(&t->now, s.e.due_ns)) {
-			if (full(t, &s.e))
+		if (in_line && due_passed(&take->now, scanned.e.due_ns)) {
+			if (is_claim_full(take, &scanned.e))
 				return 0;
-			if (!t->plan.one_by_one)
-				scan_extend_run(tx, t->g, &s, t->left,
-				    t->bytes_left);
-			copies_add(&t->taker->copies, &s);
-			got = pick(tx, t, &s.e, s.tries);
-		} else if (!in_line && !may_enter_blocked(t, &s.e)) {
-			t->taker->stopped_at = s.e;
-			t->taker->stopped_view = t->g->view;
+			if (!take->plan.one_by_one)
+				scan_extend_run(tx, take->group, &scanned,
+				    take->messages_left, take->bytes_left);
+			copies_add(&take->taker->copies, &scanned);
+			got = add_to_claim(tx, take, &scanned.e, scanned.tries);
+		} else if (!in_line && !may_enter_blocked(take, &scanned.e)) {
+			take->taker->stopped_at = scanned.e;
+			take->taker->stopped_view = take->group->view;
 			return 1;
-		} else if (++t->entered > SCAN_STEP) {
-			t->more = true;
+		} else if (++take->entered > SCAN_STEP) {
+			take->may_find_more = true;
 			return 0;
 		} else {
-			t->view_changed = true;
-			update_earned_room(t->taker, !in_line);
-			got = view_add(tx, t->g, &s.e);
+			take->view_changed = true;
+			update_earned_room(take->taker, !in_line);
+			got = view_add(tx, take->group, &scanned.e);
 		}
 		if (got == -1)
 			return -1;
-		scan_pass(t->g, &s);
+		scan_pass(take->group, &scanned);
 	}
 	return 0;
 }
@@ -394,293 +444,318 @@ take_at_cursor(struct txn *tx, struct taking *t)
  * disk has little left, consumers must stay close to the oldest message.
  */
 static uint64_t
-limit_lead(const struct txn *tx, const struct group *g)
+find_lookahead_limit(const struct txn *tx, const struct group *group)
 {
 	uint64_t ids = tx->root->ids_next - tx->root->ids_first;
-	uint64_t view = g->ready + g->parked + g->waiting;
+	uint64_t view = group->ready + group->parked + group->waiting;
 
 	if (index_is_in_memory(tx->index) &&
 	    index_count_entries(tx->index) > 2 * ids + view + ENTRIES_MAX_FULL)
-		return g->cursor_seq + LEAD_MAX_FULL;
+		return group->cursor_seq + LEAD_MAX_FULL;
 	return UINT64_MAX;
 }
 
-/* Pick or pass a message of our own cursor.  0: the claim is full; 1; -1. */
+/*
+ * Take or pass a message that the look-ahead has found.  Return 1 if the claim
+ * has room for more, and 0 if it is full.
+ */
 static int
-consider_ahead(struct txn *tx, struct taking *t, struct scanned *s,
+take_or_pass_ahead(struct txn *tx, struct taking *take, struct scanned *scanned,
     bool untried_only)
 {
-	bool due = due_passed(&t->now, s->e.due_ns);
-	int in_line = is_next_in_line(tx, t, &s->e);
+	bool is_due = due_passed(&take->now, scanned->e.due_ns);
+	int in_line = is_next_in_line(tx, take, &scanned->e);
 	uint64_t claim_no = 0;
 
 	if (in_line == -1)
 		return -1;
-	if (in_line && due && !(untried_only && s->tried)) {
-		if (full(t, &s->e))
+	if (in_line && is_due && !(untried_only && scanned->tried)) {
+		if (is_claim_full(take, &scanned->e))
 			return 0;
-		copies_add(&t->taker->copies, s);
-		if (pick(tx, t, &s->e, s->tries) == -1)
+		copies_add(&take->taker->copies, scanned);
+		if (add_to_claim(tx, take, &scanned->e, scanned->tries) == -1)
 			return -1;
 		claim_no = tx->root->next_claim;
-		if (s->tried && t->retry_end == 0)
-			t->retry_end = s->e.seq + 1;
+		if (scanned->tried && take->retry_end == 0)
+			take->retry_end = scanned->e.seq + 1;
 	}
-	if (due || !in_line)
-		s->e.due_ns = 0;
-	if (ahead_pass(&t->taker->ahead, &s->e, claim_no) == -1)
+	if (is_due || !in_line)
+		scanned->e.due_ns = 0;
+	if (ahead_pass(&take->taker->ahead, &scanned->e, claim_no) == -1)
 		return -1;
-	return t->left > 0;
+	return take->messages_left > 0;
 }
 
 static int
-take_ahead(struct txn *tx, struct taking *t, bool untried_only)
+take_beyond_cursor(struct txn *tx, struct taking *take, bool untried_only)
 {
-	struct ahead *ahead = &t->taker->ahead;
-	struct scanned s;
+	struct ahead *ahead = &take->taker->ahead;
+	struct scanned scanned;
 	struct reach reach;
 	int got;
 
-	if (reach_load(tx, t->g, &reach) == -1)
+	if (reach_load(tx, take->group, &reach) == -1)
 		return -1;
-	if (reach_is_too_costly(tx, t->g, &reach)) {
-		t->taker->enter_until = reach.seq;
-		if (t->rows_cnt == 0) {
-			t->more = true;
+	if (reach_is_too_costly(tx, take->group, &reach)) {
+		take->taker->enter_until = reach.seq;
+		if (take->rows_cnt == 0) {
+			take->may_find_more = true;
 			return 0;
 		}
 	}
-	if (ahead_begin(tx, t->g, ahead, t->how, limit_lead(tx, t->g)) == -1)
+	if (ahead_begin(tx, take->group, ahead, take->how,
+	    find_lookahead_limit(tx, take->group)) == -1)
 		return -1;
 	do {
-		if ((got = ahead_next(tx, t->g, ahead, &s)) == 1)
-			got = consider_ahead(tx, t, &s, untried_only);
+		if ((got = ahead_next(tx, take->group, ahead, &scanned)) == 1)
+			got = take_or_pass_ahead(tx, take, &scanned,
+			    untried_only);
 	} while (got == 1);
-	if (got == -1 || ahead_end(tx, t->g, ahead) == -1)
+	if (got == -1 || ahead_end(tx, take->group, ahead) == -1)
 		return -1;
-	if (reach_add_take(tx, t->g, &reach, ahead, t->c->messages) == -1)
+	if (reach_add_take(tx, take->group, &reach, ahead,
+	    take->claim->messages) == -1)
 		return -1;
-	t->looked_ahead = true;
-	t->more = ahead->stop == AHEAD_PAUSED || ahead->stop == AHEAD_GAVE_UP;
-	if (ahead->stop == AHEAD_GAVE_UP && t->rows_cnt == 0) {
-		t->taker->enter_until = ahead->at.seq + 1;
+	take->looked_ahead = true;
+	take->may_find_more = ahead->stop == AHEAD_PAUSED ||
+	    ahead->stop == AHEAD_GAVE_UP;
+	if (ahead->stop == AHEAD_GAVE_UP && take->rows_cnt == 0) {
+		take->taker->enter_until = ahead->at.seq + 1;
 		ahead_reset(ahead);
 	}
 	return 0;
 }
 
 static int
-take_from_log(struct txn *tx, struct taking *t, bool untried_only)
+take_from_log(struct txn *tx, struct taking *take, bool untried_only)
 {
 	int got = 1;
 
 	/* The group's cursor would not see that deferred messages are taken. */
-	if (defer_count_messages(tx, t->group) == 0)
-		got = take_at_cursor(tx, t);
+	if (defer_count_messages(tx, take->group_no) == 0)
+		got = take_at_cursor(tx, take);
 	if (got != 1)
 		return got;
-	return take_ahead(tx, t, untried_only);
+	return take_beyond_cursor(tx, take, untried_only);
 }
 
-/* --- before and after ---------------------------------------------------- */
+/* --- preparing and undoing a choice -------------------------------------- */
 
 /*
- * A fast stream whose claim blocks some of the next messages is back in a few
- * milliseconds.  Picking out the rest meanwhile would cost more than it gains.
+ * Take nothing for now if a fast stream's claim blocks some of the next
+ * messages.  That stream settles within milliseconds, and picking out the other
+ * messages meanwhile would cost more than it gains.
  */
 static int
-decide_to_give_way(struct txn *tx, struct taking *t)
+decide_to_give_way(struct txn *tx, struct taking *take)
 {
-	struct mono *until = &t->taker->give_way_until;
+	struct mono *until = &take->taker->give_way_until;
 
-	for (size_t i = 0; i < tx->deferred_cnt && !t->gave_way; i++) {
+	for (size_t i = 0; i < tx->deferred_cnt && !take->gave_way; i++) {
 		const struct deferred_claim *claim = &tx->deferred[i];
 		int blocks = 1;
 
-		if (claim->group != t->group || mono_passed(claim->expected_by))
+		if (claim->group != take->group_no ||
+		    mono_passed(claim->expected_by))
 			continue;
 		if (mono_passed(*until) &&
-		    (blocks = ahead_is_blocked_by(tx, claim, t->how)) == 1)
+		    (blocks = ahead_is_blocked_by(tx, claim, take->how)) == 1)
 			*until = mono_after(GIVE_WAY_NS);
 		if (blocks == -1)
 			return -1;
-		t->gave_way = blocks == 1;
+		take->gave_way = blocks == 1;
 	}
 	return 0;
 }
 
-/* Is this take going to change the view?  1, 0, -1. */
 static int
-needs_view(struct txn *tx, struct taking *t)
+may_change_view(struct txn *tx, struct taking *take)
 {
-	if (t->view_room > 0 || t->g->cursor_seq < t->taker->enter_until)
+	if (take->view_room > 0 ||
+	    take->group->cursor_seq < take->taker->enter_until)
 		return 1;
-	if (load_heads(tx, t, 0) == -1)
+	if (load_lane_heads(tx, take, 0) == -1)
 		return -1;
-	return t->heads_cnt > 0;
+	return take->heads_cnt > 0;
 }
 
 static int
-begin_choosing(struct txn *tx, struct taking *t)
+begin_choosing(struct txn *tx, struct taking *take)
 {
 	int got = 0;
 
-	if (scan_skip_finished(tx, t->g) == -1)
+	if (scan_skip_finished(tx, take->group) == -1)
 		return -1;
-	t->view_room = measure_view_room(tx, t);
-	if (defer_count_messages(tx, t->group) > 0)
-		got = needs_view(tx, t);
+	take->view_room = measure_view_room(tx, take);
+	if (defer_count_messages(tx, take->group_no) > 0)
+		got = may_change_view(tx, take);
 	if (got == 1)
 		got = journal_apply_deferred(tx);
-	/* choose_undo() will discard what is cached after this. */
+	/*
+	 * Save the cached keys now, because choose_undo() discards the cache.
+	 */
 	if (got == -1 ||
-	    (!t->plan.one_by_one && key_cache_flush(&tx->keys) == -1))
+	    (!take->plan.one_by_one && key_cache_flush(&tx->keys) == -1))
 		return -1;
-	t->keys_saves = tx->keys.saves;
-	t->applied = tx->root->applied;
-	t->cursor = (struct wal_mark){ t->g->cursor_pos, t->g->cursor_seq };
-	t->view_changed = false;
-	t->entered = 0;
-	t->retry_end = 0;
-	t->rows_max = CLAIM_ROWS_MAX;
-	if (t->left > ROWS_MAX_FULL && (index_is_in_memory(tx->index) ||
-	    fs_nearly_full(&tx->disk->files)))
-		t->rows_max = ROWS_MAX_FULL;
+	take->keys_saves = tx->keys.saves;
+	take->applied = tx->root->applied;
+	take->cursor = (struct wal_mark){ take->group->cursor_pos,
+	    take->group->cursor_seq };
+	take->view_changed = false;
+	take->entered = 0;
+	take->retry_end = 0;
+	take->rows_max = CLAIM_ROWS_MAX;
+	if (take->messages_left > ROWS_MAX_FULL &&
+	    (index_is_in_memory(tx->index) || fs_nearly_full(&tx->disk->files)))
+		take->rows_max = ROWS_MAX_FULL;
 	return 0;
 }
 
 bool
-choose_undo(struct txn *tx, struct taking *t)
+choose_undo(struct txn *tx, struct taking *take)
 {
-	if (t->view_changed || tx->keys.saves != t->keys_saves ||
-	    tx->root->applied != t->applied)
+	if (take->view_changed || tx->keys.saves != take->keys_saves ||
+	    tx->root->applied != take->applied)
 		return false;
 	key_cache_discard(&tx->keys);
-	t->g->cursor_seq = t->cursor.seq;
-	t->g->cursor_pos = t->cursor.pos;
-	t->g->plain_end = 0;
+	take->group->cursor_seq = take->cursor.seq;
+	take->group->cursor_pos = take->cursor.pos;
+	take->group->plain_end = 0;
 	return true;
 }
 
 /* --- in the order of the queue ------------------------------------------- */
 
-/* Pick an entry of the view.  For a stream, note the next one of its key. */
+/*
+ * Take an entry of the view.  For a stream, list the next message of its key.
+ */
 static int
-pick_in_order(struct txn *tx, struct taking *t, const struct entry *e)
+add_to_claim_in_order(struct txn *tx, struct taking *take,
+    const struct entry *entry)
 {
 	uint64_t tries = 0, due;
 	struct entry next;
 	int got;
 
-	if (e->count == 1 && note_get(tx, t->g, e->seq, &tries, &due) == -1)
+	if (entry->count == 1 &&
+	    note_get(tx, take->group, entry->seq, &tries, &due) == -1)
 		return -1;
-	if (pick(tx, t, e, tries) == -1)
+	if (add_to_claim(tx, take, entry, tries) == -1)
 		return -1;
-	if (e->key_hash == 0 || t->plan.one_by_one)
+	if (entry->key_hash == 0 || take->plan.one_by_one)
 		return 0;
-	got = view_find_parked(tx, t->g, e->key_hash, e->seq + 1, &next);
-	if (got == 1 && due_passed(&t->now, next.due_ns))
-		return successors_add(&t->successors, &next);
+	got = view_find_parked(tx, take->group, entry->key_hash, entry->seq + 1,
+	    &next);
+	if (got == 1 && due_passed(&take->now, next.due_ns))
+		return successors_add(&take->successors, &next);
 	return got == -1 ? -1 : 0;
 }
 
-/* Returns 1 if the take may go on at the cursor, 0 if it ends here, or -1. */
+/* Take from the view.  Return 1 if the take may continue in the log, else 0. */
 static int
-take_view_in_order(struct txn *tx, struct taking *t)
+take_view_in_order(struct txn *tx, struct taking *take)
 {
-	if (load_heads(tx, t, 0) == -1)
+	if (load_lane_heads(tx, take, 0) == -1)
 		return -1;
 	for (;;) {
-		struct head *head = find_earliest_head(t);
-		struct entry e = { .seq = UINT64_MAX };
+		struct lane_head *head = find_earliest_head(take);
+		struct entry entry = { .seq = UINT64_MAX };
 
 		if (head != NULL)
-			e = head->e;
-		if (successors_pop(&t->successors, e.seq, &e))
+			entry = head->e;
+		if (successors_pop(&take->successors, entry.seq, &entry))
 			head = NULL;
-		if (e.seq > t->own_keys.first_blocked)
+		if (entry.seq > take->own_keys.first_blocked)
 			return 0;
-		if (e.seq == UINT64_MAX)
+		if (entry.seq == UINT64_MAX)
 			return 1;
-		if (e.count > 1 && shorten(tx->disk, t, &e) == -1)
+		if (entry.count > 1 &&
+		    trim_run_to_limits(tx->disk, take, &entry) == -1)
 			return -1;
-		if (full(t, &e))
+		if (is_claim_full(take, &entry))
 			return 0;
-		if (pick_in_order(tx, t, &e) == -1)
+		if (add_to_claim_in_order(tx, take, &entry) == -1)
 			return -1;
-		if (head != NULL && advance_head(tx, t, head, &e) == -1)
+		if (head != NULL &&
+		    advance_lane_head(tx, take, head, &entry) == -1)
 			return -1;
 	}
 }
 
 static int
-take_in_order(struct txn *tx, struct taking *t)
+take_in_order(struct txn *tx, struct taking *take)
 {
-	int got = in_order_awaits_orphans(tx, t->taker, t->group, t->c->holder);
+	int got = in_order_awaits_orphans(tx, take->taker, take->group_no,
+	    take->claim->holder);
 
-	t->awaits_orphans = got == 1;
+	take->awaits_orphans = got == 1;
 	if (got != 0)
 		return got == -1 ? -1 : 0;
-	successors_release(&t->successors);
-	if (own_keys_begin(tx, &t->own_keys, t->g, t->c->holder,
-	    t->how->done_below) == -1 ||
-	    successors_add_after_done(tx, &t->successors, &t->own_keys,
-	    &t->now) == -1)
+	successors_release(&take->successors);
+	if (own_keys_begin(tx, &take->own_keys, take->group,
+	    take->claim->holder, take->how->done_below) == -1 ||
+	    successors_add_after_done(tx, &take->successors, &take->own_keys,
+	    &take->now) == -1)
 		return -1;
-	got = take_view_in_order(tx, t);
+	got = take_view_in_order(tx, take);
 	if (got == 1)
-		got = take_at_cursor(tx, t);
+		got = take_at_cursor(tx, take);
 	return got == -1 ? -1 : 0;
 }
 
-/* --- whose turn ---------------------------------------------------------- */
+/* --- alternating retries and untried messages ---------------------------- */
 
 /*
- * Strictly earliest first, a few messages that keep failing would occupy every
- * consumer.  So an untried message follows each retry, and the search for the
- * next retry begins after the last one.  Only the first message of a key is
- * ever ready, so no choice here can break the order of a key.
+ * If the earliest message always came first, a few messages that keep failing
+ * would occupy every consumer.  So an untried message follows each retry, and
+ * the search for the next retry begins after the last one.  Only the first
+ * message of a key is ever ready, so no choice here can break the order of a
+ * key.
  */
 static int
-take_by_turns(struct txn *tx, struct taking *t)
+take_by_turns(struct txn *tx, struct taking *take)
 {
-	struct turn turn = t->taker->turn;
-	bool turns = t->plan.order == TAKE_BY_TURNS && turn.retry_from != 0;
+	struct turn turn = take->taker->turn;
+	bool turns = take->plan.order == TAKE_BY_TURNS && turn.retry_from != 0;
 
-	if (turns && turn.untried_first && (take_ready(tx, t, 0, true) == -1 ||
-	    take_from_log(tx, t, true) == -1))
+	if (turns && turn.untried_first &&
+	    (take_from_view(tx, take, 0, true) == -1 ||
+	    take_from_log(tx, take, true) == -1))
 		return -1;
-	if (t->rows_cnt == 0) {
-		if (turns && take_ready(tx, t, turn.retry_from, false) == -1)
+	if (take->rows_cnt == 0) {
+		if (turns &&
+		    take_from_view(tx, take, turn.retry_from, false) == -1)
 			return -1;
-		if (t->rows_cnt == 0 && (take_ready(tx, t, 0, false) == -1 ||
-		    take_from_log(tx, t, false) == -1))
+		if (take->rows_cnt == 0 &&
+		    (take_from_view(tx, take, 0, false) == -1 ||
+		    take_from_log(tx, take, false) == -1))
 			return -1;
-		turn.retry_from = t->retry_end;
+		turn.retry_from = take->retry_end;
 	}
-	turn.untried_first = t->retry_end != 0;
-	if (t->c->messages > 0)
-		t->taker->turn = turn;
+	turn.untried_first = take->retry_end != 0;
+	if (take->claim->messages > 0)
+		take->taker->turn = turn;
 	return 0;
 }
 
 int
-choose_messages(struct txn *tx, struct taking *t)
+choose_messages(struct txn *tx, struct taking *take)
 {
 	int rc;
 
-	if (t->how->may_give_way && decide_to_give_way(tx, t) == -1)
+	if (take->how->may_give_way && decide_to_give_way(tx, take) == -1)
 		return -1;
-	if (t->gave_way)
+	if (take->gave_way)
 		return 0;
-	if (begin_choosing(tx, t) == -1)
+	if (begin_choosing(tx, take) == -1)
 		return -1;
-	if (t->plan.order == TAKE_IN_ORDER)
-		rc = take_in_order(tx, t);
+	if (take->plan.order == TAKE_IN_ORDER)
+		rc = take_in_order(tx, take);
 	else
-		rc = take_by_turns(tx, t);
-	if (rc == -1 || t->c->messages == 0 || t->pace.interval_ns == 0)
+		rc = take_by_turns(tx, take);
+	if (rc == -1 || take->claim->messages == 0 ||
+	    take->pace.interval_ns == 0)
 		return rc;
-	t->pace.next_ns = boot_now_ns() + t->pace.interval_ns;
-	return rate_limit_put(tx, t->group, &t->pace);
+	take->pace.next_ns = boot_now_ns() + take->pace.interval_ns;
+	return rate_limit_put(tx, take->group_no, &take->pace);
 }

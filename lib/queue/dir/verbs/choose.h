@@ -8,61 +8,86 @@
 #include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/record.h"
 
-/* One transaction enters or moves at most this many messages in the view. */
+/* One transaction adds or moves at most this many waiting index entries. */
 #define SCAN_STEP	500
 #define CLAIM_ROWS_MAX	20000U
 #define GIVE_WAY_NS	(50 * NUM_NS_PER_MS)
 
-struct head {				/* The first ready message of a lane. */
+/*
+ * The first ready message of a lane.  Keys are spread over lanes by their hash.
+ */
+struct lane_head {
 	struct entry e;
 	unsigned int lane;
 };
 
+/*
+ * The state of one call of queue_take(), which may need several transactions.
+ */
 struct taking {
 	struct taker *taker;
-	uint32_t group;
+	uint32_t group_no;
 	const struct queue_take *how;
 	struct take_plan plan;
-	struct queue_claim *c;
-	int64_t *again;
+	struct queue_claim *claim;
+	int64_t *again_ns;
 	struct settlements *settlements;
-	bool first;			/* of this process: probe all holders */
-	bool unfinished;		/* The last attempt did not succeed. */
+	/* The first take of a process checks every holder for its death. */
+	bool is_first_take;
+	/* The previous transaction of this take did not succeed. */
+	bool attempt_failed;
 
-	/* Set for each transaction before choose_messages(): */
-	struct group *g;
+	/* take.c sets these in each transaction, before choose_messages(). */
+	struct group *group;
 	struct now now;
-	uint64_t left, bytes_left;
+	uint64_t messages_left, bytes_left;
 	struct rate_limit pace;
-	bool early;			/* The rate allows no message yet. */
+	bool is_rate_limited;		/* The rate allows no message yet. */
 
-	/* Its results: */
-	struct claimed_range *rows;		/* of the CLAIM record */
+	/* choose_messages() sets these. */
+	/* The rows of the J_CLAIM record. */
+	struct claimed_range *rows;
 	size_t rows_cnt, rows_cap;
-	struct buf doomed;		/* struct queue_extent: no tries left */
-	bool more;			/* Another transaction may find more. */
-	bool held_back;			/* Only `early` kept a message back. */
-	bool gave_way;			/* A fast stream has the keys. */
-	bool awaits_orphans;		/* See in_order_awaits_orphans(). */
-	bool looked_ahead;		/* taker->ahead has results, too. */
+	/* An array of struct queue_extent: these become dead letters. */
+	struct buf out_of_tries;
+	/* Another transaction is needed. */
+	bool may_find_more;
+	bool held_back_by_rate;
+	/*
+	 * The take leaves the next keys to a fast stream that holds them now.
+	 */
+	bool gave_way;
+	/* Commands of a dead consumer still hold earlier messages. */
+	bool awaits_orphans;
+	/* The take has searched the log beyond the group's cursor. */
+	bool looked_ahead;
 
-	/* Private to choose.c: */
-	struct wal_mark cursor;		/* The group's, at the beginning. */
-	uint64_t keys_saves, applied;	/* Those of tx at that time. */
+	/*
+	 * Only choose.c uses the remaining members.  It saves these three
+	 * before the choice, for choose_undo().
+	 */
+	struct wal_mark cursor;
+	uint64_t keys_saves, applied;
 	bool view_changed;
-	uint64_t view_room;		/* For blocked messages. */
+	/* This take may enter this many blocked messages in the view. */
+	uint64_t view_room;
 	unsigned int entered;
 	size_t rows_max;
-	uint64_t retry_end;		/* After the first retry taken; or 0. */
-	struct head heads[LANES + 1];
+	/* The number after that of the first retry in this claim, or 0. */
+	uint64_t retry_end;
+	struct lane_head heads[LANES + 1];
 	size_t heads_cnt;
-	struct own_keys own_keys;	/* These two are for in_order. */
+	/* Only a take in order uses these two. */
+	struct own_keys own_keys;
 	struct successors successors;
 };
 
-/* Fill t->rows and the claim's extents, and call view_take() for them. */
-int	choose_messages(struct txn *tx, struct taking *t);
-/* Undo what that did to the index, if possible, so as to defer the claim. */
-bool	choose_undo(struct txn *tx, struct taking *t);
+/* Fill take->rows and the claim, and remove those messages from the view. */
+int	choose_messages(struct txn *tx, struct taking *take);
+/*
+ * Undo the changes that choose_messages() made to the index, so that the claim
+ * can be deferred.  Return false if that is impossible.
+ */
+bool	choose_undo(struct txn *tx, struct taking *take);
 
 #endif /* LIB_QUEUE_DIR_VERBS_CHOOSE_H */

@@ -1,26 +1,28 @@
-/* compact: give back all the space that the log and the index can spare. */
+/* compact: return all unneeded space of the log and the index to the disk. */
 
 #include "verbs.h"
 #include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 
-#define GAIN_MIN	(UINT64_C(4) << 20)	/* This is worth a rebuild. */
+/* The index is rebuilt only if that frees at least this many bytes. */
+#define GAIN_MIN	(UINT64_C(4) << 20)
 
 /*
- * Have the next transaction rebuild an index that is mostly empty: 1, or 0 if
- * it stays.  LMDB never shrinks its file, and other processes have it mapped.
+ * If the index is mostly empty, have the next transaction rebuild it, and
+ * return 1.  LMDB never shrinks its file, and other processes have it mapped.
  */
 static int
-condemn_empty_index(struct txn *tx, void *bytes)
+request_rebuild_if_sparse(struct txn *tx, void *bytes)
 {
 	struct control *ctl = tx->disk->page.ctl;
-	/* A rebuild fills its pages, so it adds little to the checkpoint. */
+	/* A rebuilt index is only a little larger than its checkpoint. */
 	uint64_t needed = word_get(&ctl->checkpoint_bytes) / 8 * 9;
 
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		const struct group *g = &tx->groups[i];
+		const struct group *group = &tx->groups[i];
 
-		needed += (g->ready + g->parked + g->waiting) * VIEW_BYTES;
+		needed += (group->ready + group->parked +
+		    group->waiting) * VIEW_BYTES;
 	}
 	if (index_is_in_memory(tx->index) ||
 	    index_used_bytes(tx->index) < 2 * needed + GAIN_MIN)
@@ -41,7 +43,7 @@ static int
 shrink_index(struct queue *q, uint64_t *freed_bytes)
 {
 	uint64_t before = 0, after = 0;
-	int got = txn_run(q->engine, condemn_empty_index, &before);
+	int got = txn_run(q->engine, request_rebuild_if_sparse, &before);
 
 	if (got != 1)
 		return got;

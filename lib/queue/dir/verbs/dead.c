@@ -10,139 +10,160 @@
 #include "lib/queue/dir/journal/journal.h"
 #include "verbs.h"
 
-struct one_dead {
+struct dead_lookup {
 	uint32_t group;
 	uint64_t *seq;
-	struct queue_dead *d;
+	struct queue_dead *dead;
 	uint64_t pos;
 };
 
 static int
-dead_fn(struct txn *tx, void *arg)
+load_dead_letter(struct txn *tx, void *arg)
 {
-	struct one_dead *a = arg;
+	struct dead_lookup *request = arg;
 	struct dead_row row;
-	struct ival v;
-	size_t why;
+	struct ival value;
+	size_t reason_len;
 	int got;
 
-	if (group_find(tx, a->group) == NULL)
+	if (group_find(tx, request->group) == NULL)
 		return -1;
-	if ((got = dead_find_next(tx, a->group, a->seq, &row, &v)) != 1)
+	if ((got = dead_find_next(tx, request->group, request->seq, &row,
+	    &value)) != 1)
 		return got;
-	a->pos = row.pos;
-	memset(a->d, 0, sizeof(*a->d));
-	a->d->tries = row.tries;
-	a->d->died_ns = (int64_t)row.died_ns;
-	a->d->status = (int)(int64_t)row.status;
-	why = strnlen((const char *)v.tail, v.tail_len);
-	memcpy(a->d->reason, v.tail, why < sizeof(a->d->reason) ? why :
-	    sizeof(a->d->reason) - 1);
-	if (why + 1 < v.tail_len) {
-		a->d->output_len = v.tail_len - why - 1;
-		if (a->d->output_len > sizeof(a->d->output))
-			a->d->output_len = sizeof(a->d->output);
-		memcpy(a->d->output, v.tail + why + 1, a->d->output_len);
+	request->pos = row.pos;
+	memset(request->dead, 0, sizeof(*request->dead));
+	request->dead->tries = row.tries;
+	request->dead->died_ns = (int64_t)row.died_ns;
+	request->dead->status = (int)(int64_t)row.status;
+	reason_len = strnlen((const char *)value.tail, value.tail_len);
+	memcpy(request->dead->reason, value.tail,
+	    reason_len < sizeof(request->dead->reason) ? reason_len :
+	    sizeof(request->dead->reason) - 1);
+	if (reason_len + 1 < value.tail_len) {
+		request->dead->output_len = value.tail_len - reason_len - 1;
+		if (request->dead->output_len > sizeof(request->dead->output))
+			request->dead->output_len =
+			    sizeof(request->dead->output);
+		memcpy(request->dead->output, value.tail + reason_len + 1,
+		    request->dead->output_len);
 	}
 	return 1;
 }
 
 int
 dir_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
-    struct queue_dead *d)
+    struct queue_dead *dead)
 {
-	struct one_dead a = { .group = group, .seq = seq, .d = d };
-	int got = txn_run(q->engine, dead_fn, &a);
+	struct dead_lookup request = { .group = group, .seq = seq,
+	    .dead = dead };
+	int got = txn_run(q->engine, load_dead_letter, &request);
 
 	if (got != 1)
 		return got;
-	d->damaged = false;
-	got = msg_read_from(&q->disk, a.pos, *seq, &d->m);
+	dead->damaged = false;
+	got = msg_read_from(&q->disk, request.pos, *seq, &dead->m);
 	if (got == -1)
 		return -1;
-	if (got == 0 || d->m.seq != *seq) {	/* its bytes are damaged */
-		memset(&d->m, 0, sizeof(d->m));
-		d->m.seq = *seq;
-		d->damaged = true;
+	if (got == 0 || dead->m.seq != *seq) {
+		memset(&dead->m, 0, sizeof(dead->m));
+		dead->m.seq = *seq;
+		dead->damaged = true;
 	}
-	d->m.attempt = (uint32_t)d->tries;
+	dead->m.attempt = (uint32_t)dead->tries;
 	return 1;
 }
 
-/* Was the message's id pushed again since?  Then it is not done twice. */
+/*
+ * Return 1 if a later message has this dead letter's id, so that a requeue
+ * would do the work twice.  Also set *needs_kick if the delay of its push has
+ * not ended yet.
+ */
 static int
-replaced(struct txn *tx, uint64_t seq, uint64_t pos, bool *early)
+was_id_pushed_again(struct txn *tx, uint64_t seq, uint64_t pos,
+    bool *needs_kick)
 {
 	struct now now = due_now(tx->disk);
-	struct queue_message m;
-	int got = msg_read_from(tx->disk, pos, seq, &m);
+	struct queue_message message;
+	int got = msg_read_from(tx->disk, pos, seq, &message);
 
-	if (got == 1 && !due_passed(&now, (uint64_t)m.due_ns))
-		*early = true;
-	if (got != 1 || m.seq != seq || m.id == NULL)
+	if (got == 1 && !due_passed(&now, (uint64_t)message.due_ns))
+		*needs_kick = true;
+	if (got != 1 || message.seq != seq || message.id == NULL)
 		return got == -1 ? -1 : 0;
-	return ids_is_reused_after(tx, m.id, m.id_len, seq);
+	return ids_is_reused_after(tx, message.id, message.id_len, seq);
 }
 
-#define DEAD_STEP	10000U		/* in a transaction: others wait for it */
+/* A transaction handles at most this many dead letters, as it blocks others. */
+#define DEAD_STEP	10000U
 
-struct many_dead {
+struct dead_request {
 	uint32_t group;
 	enum record_type type;
 	const uint64_t *seqs;
 	int *errnums;
 	size_t cnt;
-	bool early;			/* one is requeued before it is due */
+	/* A message was requeued before the delay of its push had ended. */
+	bool needs_kick;
 };
 
-/* 0, or the errno why it stays as it is; -1: the queue failed. */
+/*
+ * Return the message's errnum for queue_dead_many(), or -1 if the queue fails.
+ */
 static int
-one_of_many(struct txn *tx, struct many_dead *a, uint64_t seq)
+requeue_or_remove_message(struct txn *tx, struct dead_request *request,
+    uint64_t seq)
 {
 	uint64_t found = seq;
 	struct dead_row row;
-	int got = dead_find_next(tx, a->group, &found, &row, NULL);
+	int got = dead_find_next(tx, request->group, &found, &row, NULL);
 
-	if (got == -1 || (got == 1 && found == seq && a->type == J_REQUEUE &&
-	    (got = 1 + replaced(tx, seq, row.pos, &a->early)) == 0))
+	if (got == -1 ||
+	    (got == 1 && found == seq && request->type == J_REQUEUE &&
+	    (got = 1 + was_id_pushed_again(tx, seq, row.pos,
+	    &request->needs_kick)) == 0))
 		return -1;
 	if (got == 0 || found != seq)
 		return ENOMSG;
 	if (got == 2)
 		return EEXIST;
-	return journal_add(tx, &(struct record){ .type = a->type,
-		.group = a->group, .seq = seq });
+	return journal_add(tx, &(struct record){ .type = request->type,
+	    .group = request->group, .seq = seq });
 }
 
 static int
-many_fn(struct txn *tx, void *arg)
+requeue_or_remove_batch(struct txn *tx, void *arg)
 {
-	struct many_dead *a = arg;
+	struct dead_request *request = arg;
 
-	if (group_find(tx, a->group) == NULL)
+	if (group_find(tx, request->group) == NULL)
 		return -1;
-	for (size_t i = 0; i < a->cnt; i++) {
-		a->errnums[i] = one_of_many(tx, a, a->seqs[i]);
-		if (a->errnums[i] == -1)
+	for (size_t i = 0; i < request->cnt; i++) {
+		request->errnums[i] = requeue_or_remove_message(tx, request,
+		    request->seqs[i]);
+		if (request->errnums[i] == -1)
 			return -1;
 	}
 	return journal_commit(tx);
 }
 
-/* A message that died before it was due had been kicked, and stays so. */
+/*
+ * A message can die before its due time only after qctl kick.  Kick it again,
+ * so that it does not go back to waiting for that time.
+ */
 static int
-kick_again(struct queue *q, const struct many_dead *a)
+kick_requeued_messages(struct queue *q, const struct dead_request *request)
 {
-	int *errnums = calloc(a->cnt, sizeof(*errnums));
-	uint64_t *seqs = calloc(a->cnt, sizeof(*seqs));
+	int *errnums = calloc(request->cnt, sizeof(*errnums));
+	uint64_t *seqs = calloc(request->cnt, sizeof(*seqs));
 	size_t cnt = 0;
 	int rc = -1;
 
 	if (errnums != NULL && seqs != NULL) {
-		for (size_t i = 0; i < a->cnt; i++)
-			if (a->errnums[i] == 0)
-				seqs[cnt++] = a->seqs[i];
-		rc = dir_kick(q, a->group, seqs, errnums, cnt);
+		for (size_t i = 0; i < request->cnt; i++)
+			if (request->errnums[i] == 0)
+				seqs[cnt++] = request->seqs[i];
+		rc = dir_kick(q, request->group, seqs, errnums, cnt);
 	}
 	free(errnums);
 	free(seqs);
@@ -150,18 +171,19 @@ kick_again(struct queue *q, const struct many_dead *a)
 }
 
 int
-dir_dead_many(struct queue *q, uint32_t group, bool back,
+dir_dead_many(struct queue *q, uint32_t group, bool requeue,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
-	struct many_dead a = { .group = group,
-		.type = back ? J_REQUEUE : J_BURIED };
+	struct dead_request request = { .group = group,
+	    .type = requeue ? J_REQUEUE : J_BURIED };
 
-	for (size_t i = 0; i < cnt; i += a.cnt) {
-		a.seqs = seqs + i;
-		a.errnums = errnums + i;
-		a.cnt = cnt - i < DEAD_STEP ? cnt - i : DEAD_STEP;
-		if (txn_run(q->engine, many_fn, &a) == -1 ||
-		    (a.early && kick_again(q, &a) == -1))
+	for (size_t i = 0; i < cnt; i += request.cnt) {
+		request.seqs = seqs + i;
+		request.errnums = errnums + i;
+		request.cnt = cnt - i < DEAD_STEP ? cnt - i : DEAD_STEP;
+		if (txn_run(q->engine, requeue_or_remove_batch,
+		    &request) == -1 || (request.needs_kick &&
+		    kick_requeued_messages(q, &request) == -1))
 			return -1;
 	}
 	return engine_publish(q->engine, false);

@@ -15,115 +15,127 @@
 #include "key_limit.h"
 #include "seen_table.h"
 
-/* What becomes of a message, and what seqs[] has until dedup_number(). */
+/*
+ * The outcome of message i decides what seqs[i] holds before the final numbers.
+ */
 enum outcome {
-	KEPT,			/* its place among the kept messages */
-	REPEATS_BATCH,		/* the place of its original among them */
-	REPEATS_QUEUE,		/* the number of its original */
+	KEPT,			/* Its index among the kept messages. */
+	REPEATS_BATCH,		/* Its original's index among the kept ones. */
+	REPEATS_QUEUE,		/* The sequence number of its original. */
 };
 
 struct dedup {
-	struct queue_batch *b;
-	int flags;		/* QUEUE_PUSH_... */
-	uint64_t *seqs;		/* the caller's */
+	struct queue_batch *batch;
+	int flags;			/* The flags of queue_push(). */
+	uint64_t *seqs;			/* The caller owns this array. */
 	enum outcome *outcomes;
-	uint32_t cnt, kept;	/* messages before and after dedup_squeeze() */
-	uint64_t end;		/* of the last batch that holds an original */
+	/* The number of messages with and without the duplicates. */
+	uint32_t cnt, kept;
+	/* The log position after the last batch that holds an original. */
+	uint64_t end;
 	struct seen ids;
-	uint64_t ids_cnt;	/* in the batch so far */
+	uint64_t ids_cnt;		/* The batch's new ids so far. */
 	bool has_running_original;
 };
 
 /* Fail if one more id would make the queue forget its oldest one. */
 static int
-check_window(const struct txn *tx, const struct dedup *d)
+check_room_for_id(const struct txn *tx, const struct dedup *dedup)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 
-	if (ids_count(tx) + d->ids_cnt < window)
+	if (ids_count(tx) + dedup->ids_cnt < window)
 		return 0;
 	return queue_fail(EMSGSIZE, "the queue remembers at most %" PRIu64
 	    " ids; raise dedup-count with qctl set", window);
 }
 
-/* Does a message in the queue hold the id of m?  1 and its *seq, 0, or -1. */
+/* Return 1 and set *seq if the message duplicates one that is in the queue. */
 static int
-find_in_queue(struct txn *tx, struct dedup *d, const struct queue_message *m,
-    uint64_t *seq)
+find_original_in_queue(struct txn *tx, struct dedup *dedup,
+    const struct queue_message *message, uint64_t *seq)
 {
 	struct id_original original;
-	enum id_verdict verdict;
-	int got = ids_find(tx, m->id, m->id_len, d->ids_cnt, &original);
+	enum id_status status;
+	int got = ids_find(tx, message->id, message->id_len, dedup->ids_cnt,
+	    &original);
 
 	if (got != 1)
 		return got;
-	verdict = id_rule_judge(tx, original.seq, m, d->flags);
-	if (verdict == ID_ERROR)
+	status = id_rule_classify(tx, original.seq, message, dedup->flags);
+	if (status == ID_ERROR)
 		return -1;
-	if (verdict == ID_FREE)
+	if (status == ID_FREE)
 		return 0;
-	if (verdict == ID_TAKEN_BY_JOB)
-		d->has_running_original = true;
-	if (d->end < original.end)
-		d->end = original.end;
+	if (status == ID_TAKEN_BY_JOB)
+		dedup->has_running_original = true;
+	if (dedup->end < original.end)
+		dedup->end = original.end;
 	*seq = original.seq;
 	return 1;
 }
 
-/* Set the outcome of m, which is message i, and seqs[i] if it is dropped. */
+/*
+ * Set the outcome of message i of the batch, and seqs[i] if it is a duplicate.
+ */
 static int
-judge_message(struct txn *tx, struct dedup *d, const struct queue_message *m,
-    uint32_t i)
+classify_message(struct txn *tx, struct dedup *dedup,
+    const struct queue_message *message, uint32_t i)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	struct seen_entry *entry;
 	int got;
 
-	d->outcomes[i] = KEPT;
-	if (m->id == NULL || window == 0 ||
+	dedup->outcomes[i] = KEPT;
+	if (message->id == NULL || window == 0 ||
 	    attr_cached(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
-	got = find_in_queue(tx, d, m, &d->seqs[i]);
+	got = find_original_in_queue(tx, dedup, message, &dedup->seqs[i]);
 	if (got == -1)
 		return -1;
 	if (got == 1) {
-		d->outcomes[i] = REPEATS_QUEUE;
+		dedup->outcomes[i] = REPEATS_QUEUE;
 		return 0;
 	}
-	entry = seen_find(&d->ids, m->id, m->id_len);
-	if (entry->bytes != NULL && d->ids_cnt - entry->id.number <= window) {
-		d->outcomes[i] = REPEATS_BATCH;
-		d->seqs[i] = entry->id.place;
+	entry = seen_find(&dedup->ids, message->id, message->id_len);
+	if (entry->bytes != NULL &&
+	    dedup->ids_cnt - entry->id.number <= window) {
+		dedup->outcomes[i] = REPEATS_BATCH;
+		dedup->seqs[i] = entry->id.place;
 		return 0;
 	}
-	if ((d->flags & QUEUE_PUSH_RESUME) != 0 && check_window(tx, d) == -1)
+	if ((dedup->flags & QUEUE_PUSH_RESUME) != 0 &&
+	    check_room_for_id(tx, dedup) == -1)
 		return -1;
-	entry->bytes = m->id;
-	entry->id.place = d->kept;
-	entry->id.number = d->ids_cnt++;
+	entry->bytes = message->id;
+	entry->id.place = dedup->kept;
+	entry->id.number = dedup->ids_cnt++;
 	return 0;
 }
 
 static int
-judge_batch(struct txn *tx, struct dedup *d, struct key_limit *limit)
+classify_batch(struct txn *tx, struct dedup *dedup, struct key_limit *limit)
 {
-	struct queue_message m;
-	struct msg_head h;
+	struct queue_message message;
+	struct msg_head head;
 	size_t off = WAL_BATCH_SIZE;
 
-	for (uint32_t i = 0; i < d->b->count; i++) {
-		if (msg_parse(d->b->data + off, d->b->len - off, &h, &m) == -1)
+	for (uint32_t i = 0; i < dedup->batch->count; i++) {
+		if (msg_parse(dedup->batch->data + off, dedup->batch->len - off,
+		    &head, &message) == -1)
 			return -1;
-		off += h.size;
-		if (judge_message(tx, d, &m, i) == -1)
+		off += head.size;
+		if (classify_message(tx, dedup, &message, i) == -1)
 			return -1;
-		if (d->outcomes[i] != KEPT)
+		if (dedup->outcomes[i] != KEPT)
 			continue;
-		d->seqs[i] = d->kept++;
-		if (m.key != NULL && key_limit_count(limit, tx, &m) == -1)
+		dedup->seqs[i] = dedup->kept++;
+		if (message.key != NULL &&
+		    key_limit_count(limit, tx, &message) == -1)
 			return -1;
 		/* Read an atomic batch to its end: it may never fit at all. */
-		if (limit->is_exceeded && (d->flags & QUEUE_PUSH_WHOLE) == 0)
+		if (limit->is_exceeded &&
+		    (dedup->flags & QUEUE_PUSH_WHOLE) == 0)
 			break;
 	}
 	if (limit->is_exceeded) {
@@ -134,88 +146,93 @@ judge_batch(struct txn *tx, struct dedup *d, struct key_limit *limit)
 }
 
 int
-dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
+dedup_find_duplicates(struct txn *tx, struct dedup *dedup, uint32_t *kept,
+    uint64_t *end)
 {
 	struct key_limit limit;
 	uint64_t ids_cnt;
 	int rc;
 
-	/* The transaction may be run again. */
-	memset(d->ids.entries, 0, d->ids.size * sizeof(*d->ids.entries));
-	d->cnt = d->b->count;
-	d->kept = 0;
-	d->ids_cnt = d->end = 0;
-	d->has_running_original = false;
-	if (key_limit_init(&limit, tx, d->cnt) == -1)
+	/* Start from scratch, because the transaction may be run again. */
+	memset(dedup->ids.entries, 0,
+	    dedup->ids.size * sizeof(*dedup->ids.entries));
+	dedup->cnt = dedup->batch->count;
+	dedup->kept = 0;
+	dedup->ids_cnt = dedup->end = 0;
+	dedup->has_running_original = false;
+	if (key_limit_init(&limit, tx, dedup->cnt) == -1)
 		return -1;
-	rc = judge_batch(tx, d, &limit);
+	rc = classify_batch(tx, dedup, &limit);
 	key_limit_release(&limit);
 	if (rc == -1)
 		return -1;
-	if ((ids_cnt = ids_count_to_reserve(tx, d->ids_cnt)) > 0 &&
+	if ((ids_cnt = ids_count_to_reserve(tx, dedup->ids_cnt)) > 0 &&
 	    reserve_for_ids(tx->disk, ids_cnt) == -1)
 		return -1;
-	*kept = d->kept;
-	*end = d->end;
+	*kept = dedup->kept;
+	*end = dedup->end;
 	return 0;
 }
 
 bool
-dedup_has_running_original(const struct dedup *d)
+dedup_has_running_original(const struct dedup *dedup)
 {
-	return d->has_running_original;
+	return dedup->has_running_original;
 }
 
 void
-dedup_squeeze(struct dedup *d)
+dedup_remove_duplicates(struct dedup *dedup)
 {
-	struct queue_batch *b = d->b;
+	struct queue_batch *batch = dedup->batch;
 	size_t from = WAL_BATCH_SIZE, to = WAL_BATCH_SIZE;
-	struct queue_message m;
-	struct msg_head h;
+	struct queue_message message;
+	struct msg_head head;
 
-	for (uint32_t i = 0; i < b->count; i++) {
-		if (msg_parse(b->data + from, b->len - from, &h, &m) == -1)
+	for (uint32_t i = 0; i < batch->count; i++) {
+		if (msg_parse(batch->data + from, batch->len - from, &head,
+		    &message) == -1)
 			break;
-		if (d->outcomes[i] == KEPT) {
-			memmove(b->data + to, b->data + from, h.size);
-			to += h.size;
+		if (dedup->outcomes[i] == KEPT) {
+			memmove(batch->data + to, batch->data + from,
+			    head.size);
+			to += head.size;
 		}
-		from += h.size;
+		from += head.size;
 	}
-	b->len = to;
-	b->count = d->kept;
+	batch->len = to;
+	batch->count = dedup->kept;
 }
 
 void
-dedup_number(struct dedup *d, uint64_t first)
+dedup_assign_numbers(struct dedup *dedup, uint64_t first)
 {
-	for (uint32_t i = 0; i < d->cnt; i++)
-		if (d->outcomes[i] != REPEATS_QUEUE)
-			d->seqs[i] += first;
+	for (uint32_t i = 0; i < dedup->cnt; i++)
+		if (dedup->outcomes[i] != REPEATS_QUEUE)
+			dedup->seqs[i] += first;
 }
 
 struct dedup *
-dedup_open(struct queue_batch *b, int flags, uint64_t *seqs)
+dedup_open(struct queue_batch *batch, int flags, uint64_t *seqs)
 {
-	struct dedup *d = malloc(sizeof(*d));
+	struct dedup *dedup = malloc(sizeof(*dedup));
 
-	if (d == NULL)
+	if (dedup == NULL)
 		return NULL;
-	*d = (struct dedup){ .b = b, .flags = flags, .seqs = seqs };
-	d->outcomes = calloc(b->count, sizeof(*d->outcomes));
-	if (d->outcomes != NULL && seen_init(&d->ids, b->count) == 0)
-		return d;
-	dedup_close(d);
+	*dedup = (struct dedup){ .batch = batch, .flags = flags, .seqs = seqs };
+	dedup->outcomes = calloc(batch->count, sizeof(*dedup->outcomes));
+	if (dedup->outcomes != NULL &&
+	    seen_init(&dedup->ids, batch->count) == 0)
+		return dedup;
+	dedup_close(dedup);
 	return NULL;
 }
 
 void
-dedup_close(struct dedup *d)
+dedup_close(struct dedup *dedup)
 {
-	if (d == NULL)
+	if (dedup == NULL)
 		return;
-	free(d->ids.entries);
-	free(d->outcomes);
-	free(d);
+	free(dedup->ids.entries);
+	free(dedup->outcomes);
+	free(dedup);
 }

@@ -7,22 +7,27 @@
 
 struct dedup;
 
-/* b and seqs (one for each message) stay the caller's.  NULL with ENOMEM. */
-struct dedup *dedup_open(struct queue_batch *b, int flags, uint64_t *seqs);
-void	dedup_close(struct dedup *d);
 /*
- * Call this as ids_find().  *kept messages are new, and the originals of the
- * others are durable once the log is up to *end.
- * EAGAIN: a key is at max-per-key.
- * EMSGSIZE: the batch alone exceeds that.
+ * Return the state for checking one batch, or NULL with ENOMEM.  seqs has room
+ * for one number per message.  The caller still owns it and the batch.
  */
-int	dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept,
-	    uint64_t *end);
-/* After dedup_decide(): see struct queue_pushed. */
-bool	dedup_has_running_original(const struct dedup *d);
-/* Remove the duplicates from the batch. */
-void	dedup_squeeze(struct dedup *d);
+struct dedup *dedup_open(struct queue_batch *batch, int flags, uint64_t *seqs);
+void	dedup_close(struct dedup *dedup);
+/*
+ * Decide which messages are duplicates, and set *kept to the count of the
+ * others.  The originals are durable once the log is synced up to *end.  The
+ * caller holds the append lock, and has made the table of ids ready for
+ * lookups.
+ *
+ * This fails with EAGAIN if a key has reached max-per-key, and with EMSGSIZE if
+ * the batch alone exceeds that limit.
+ */
+int	dedup_find_duplicates(struct txn *tx, struct dedup *dedup,
+	    uint32_t *kept, uint64_t *end);
+/* Was a message dropped because a job is running for its original? */
+bool	dedup_has_running_original(const struct dedup *dedup);
+void	dedup_remove_duplicates(struct dedup *dedup);
 /* Fill seqs, given the number of the first message that was stored. */
-void	dedup_number(struct dedup *d, uint64_t first);
+void	dedup_assign_numbers(struct dedup *dedup, uint64_t first);
 
 #endif /* LIB_QUEUE_DIR_VERBS_DEDUP_H */

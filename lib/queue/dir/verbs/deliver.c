@@ -9,17 +9,19 @@
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "verbs.h"
 
-#define GAP_MAX		4096U	/* bytes that cost less than a read of their own */
-#define COPIES_MAX	(6U << 20)	/* bytes; enough for any stream */
+/* Reading across a gap of this many bytes is cheaper than a separate read. */
+#define GAP_MAX		4096U
+/* A take copies at most this many bytes, which is enough for any stream. */
+#define COPIES_MAX	(6U << 20)
 
 void
-copies_add(struct copies *copies, const struct scanned *s)
+copies_add(struct copies *copies, const struct scanned *scanned)
 {
-	size_t len = s->e.end - s->e.pos;
+	size_t len = scanned->e.end - scanned->e.pos;
 
 	if (copies->bytes.len + len <= COPIES_MAX &&
-	    buf_put(&copies->bytes, s->record, len) == 0)
-		copies->cnt += s->e.count;
+	    buf_put(&copies->bytes, scanned->record, len) == 0)
+		copies->cnt += scanned->e.count;
 }
 
 void
@@ -29,83 +31,90 @@ copies_clear(struct copies *copies)
 	copies->cnt = copies->bytes.len = copies->delivered_len = 0;
 }
 
-/* As dir_claim_next().  The copies are in the order of the extents. */
+/*
+ * Deliver the next copied message.  The copies are in the order of the extents.
+ */
 static int
-next_copy(struct queue *q, struct queue_claim *c, struct queue_message *m)
+read_next_copy(struct queue *q, struct queue_claim *claim,
+    struct queue_message *message)
 {
 	struct copies *copies = &q->taker.copies;
-	const struct queue_extent *x = &c->extents[c->at];
+	const struct queue_extent *extent = &claim->extents[claim->at];
 	size_t at = copies->delivered_len;
 
 	if (at == copies->bytes.len) {
-		c->at = c->extents_cnt;
+		claim->at = claim->extents_cnt;
 		return 0;
 	}
 	/* The take has checked each record that it copied. */
-	copies->delivered_len += msg_read(copies->bytes.data + at, m);
-	if (m->seq >= x->seq + x->count)
-		x = &c->extents[++c->at];
-	c->at_seq = m->seq + 1;
-	c->at_pos = x->pos;
-	m->attempt = x->attempt;
-	if (m->due_ns != 0)
-		m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
+	copies->delivered_len += msg_read(copies->bytes.data + at, message);
+	if (message->seq >= extent->seq + extent->count)
+		extent = &claim->extents[++claim->at];
+	claim->at_seq = message->seq + 1;
+	claim->at_pos = extent->pos;
+	message->attempt = extent->attempt;
+	if (message->due_ns != 0)
+		message->due_ns = due_limit_to_now(&q->disk, message->due_ns);
 	return 1;
 }
 
-/* How far to read at once: to the end of the extents that lie close together. */
+/*
+ * Return the end of the next extents that are close enough to be read at once.
+ */
 static uint64_t
-read_limit(struct queue_claim *c)
+find_read_limit(struct queue_claim *claim)
 {
-	const struct queue_extent *x = c->extents;
+	const struct queue_extent *extents = claim->extents;
 
-	if (c->near < c->at)
-		c->near = c->at;
-	while (c->near + 1 < c->extents_cnt &&
-	    x[c->near + 1].pos - x[c->near].end <= GAP_MAX)
-		c->near++;
-	return x[c->near].end;
+	if (claim->near < claim->at)
+		claim->near = claim->at;
+	while (claim->near + 1 < claim->extents_cnt &&
+	    extents[claim->near + 1].pos - extents[claim->near].end <= GAP_MAX)
+		claim->near++;
+	return extents[claim->near].end;
 }
 
-/* If this were inlined, next_copy() would pay for its stack frame. */
+/* If this were inlined, read_next_copy() would pay for its stack frame. */
 static __attribute__((noinline)) int
-next_from_log(struct queue *q, struct queue_claim *c, struct queue_message *m)
+read_next_from_log(struct queue *q, struct queue_claim *claim,
+    struct queue_message *message)
 {
-	const struct queue_extent *x;
-	struct wal_batch b;
-	struct msg_head h;
+	const struct queue_extent *extent;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
-	while (c->at < c->extents_cnt) {
-		x = &c->extents[c->at];
-		if (c->at_seq < x->seq) {
-			c->at_seq = x->seq;
-			c->at_pos = x->pos;
+	while (claim->at < claim->extents_cnt) {
+		extent = &claim->extents[claim->at];
+		if (claim->at_seq < extent->seq) {
+			claim->at_seq = extent->seq;
+			claim->at_pos = extent->pos;
 		}
-		if (c->at_pos >= x->end)
+		if (claim->at_pos >= extent->end)
 			got = ITEM_NONE;
 		else
-			got = msg_read_item(&q->disk.data_rd, &c->at_pos,
-			    read_limit(c), &b, &h, m);
+			got = msg_read_item(&q->disk.data_rd, &claim->at_pos,
+			    find_read_limit(claim), &batch, &head, message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE || (got == ITEM_MESSAGE &&
-		    h.seq >= x->seq + x->count)) {
-			msg_note_damaged(&q->disk, c->at_seq,
-			    x->seq + x->count);
-			c->at_seq = x->seq + x->count;
-			c->at_pos = x->end;
-			c->at++;
+		    head.seq >= extent->seq + extent->count)) {
+			msg_note_damaged(&q->disk, claim->at_seq,
+			    extent->seq + extent->count);
+			claim->at_seq = extent->seq + extent->count;
+			claim->at_pos = extent->end;
+			claim->at++;
 		} else if (got == ITEM_BATCH) {
-			c->at_pos += WAL_BATCH_SIZE;
+			claim->at_pos += WAL_BATCH_SIZE;
 		} else if (got == ITEM_MESSAGE) {
-			c->at_pos += h.size;
-			if (h.seq < c->at_seq)
+			claim->at_pos += head.size;
+			if (head.seq < claim->at_seq)
 				continue;
-			msg_note_damaged(&q->disk, c->at_seq, h.seq);
-			c->at_seq = h.seq + 1;
-			m->attempt = x->attempt;
-			m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
+			msg_note_damaged(&q->disk, claim->at_seq, head.seq);
+			claim->at_seq = head.seq + 1;
+			message->attempt = extent->attempt;
+			message->due_ns = due_limit_to_now(&q->disk,
+			    message->due_ns);
 			return 1;
 		}
 	}
@@ -113,12 +122,13 @@ next_from_log(struct queue *q, struct queue_claim *c, struct queue_message *m)
 }
 
 int
-dir_claim_next(struct queue *q, struct queue_claim *c,
-    struct queue_message *m)
+dir_claim_next(struct queue *q, struct queue_claim *claim,
+    struct queue_message *message)
 {
-	if (c->at < c->extents_cnt && c->extents == q->taker.copies.extents)
-		return next_copy(q, c, m);
-	return next_from_log(q, c, m);
+	if (claim->at < claim->extents_cnt &&
+	    claim->extents == q->taker.copies.extents)
+		return read_next_copy(q, claim, message);
+	return read_next_from_log(q, claim, message);
 }
 
 uint64_t

@@ -9,79 +9,90 @@
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 
-struct grouping {
+struct group_change {
 	const char *name;
 	uint32_t group;
 	enum queue_from from;
 	uint64_t value;
 	struct wal_mark first;
-	uint64_t lost_gen;	/* of the log, when these were found */
-	struct buf gone;	/* numbers from there on that are not there */
+	/* The log's count of losses at the time when `first` was found. */
+	uint64_t lost_gen;
+	/* The ranges of messages after `first` that are no longer stored. */
+	struct buf gone;
 };
 
-/* Where it begins; nothing is given back until it is recorded. */
+/* Set change->first to the message at which the group is to start. */
 static int
-begin_at(struct disk *disk, struct grouping *a)
+locate_first_message(struct disk *disk, struct group_change *change)
 {
-	switch (a->from) {
+	switch (change->from) {
 	case QUEUE_NEW:
-		return 0;	/* commit_beginning() sets it */
+		return 0;	/* commit_group_start() sets it. */
 	case QUEUE_TIME:
-		return msg_find_time(disk, a->value, &a->first.seq,
-		    &a->first.pos);
+		return msg_find_time(disk, change->value, &change->first.seq,
+		    &change->first.pos);
 	case QUEUE_SEQ:
-		return msg_find(disk, a->value, &a->first.seq, &a->first.pos);
+		return msg_find(disk, change->value, &change->first.seq,
+		    &change->first.pos);
 	default:
-		return msg_find(disk, 0, &a->first.seq, &a->first.pos);
+		return msg_find(disk, 0, &change->first.seq,
+		    &change->first.pos);
 	}
 }
 
 static int
-find_beginning(struct txn *tx, void *arg)
+find_group_start(struct txn *tx, void *arg)
 {
-	struct grouping *a = arg;
+	struct group_change *change = arg;
 
-	a->lost_gen = tx->root->lost_gen;
-	return begin_at(tx->disk, a);
+	change->lost_gen = tx->root->lost_gen;
+	return locate_first_message(tx->disk, change);
 }
 
-/* Complete a GROUP or RESET record with where the group begins; commit it. */
+/*
+ * Add the group's first message to a J_GROUP or J_RESET record, and commit it.
+ */
 static int
-commit_beginning(struct txn *tx, struct grouping *a, struct record *r)
+commit_group_start(struct txn *tx, struct group_change *change,
+    struct record *record)
 {
-	if (a->from == QUEUE_NEW)
-		a->first = wal_visible(&tx->disk->log);
-	r->from.seq = a->first.seq;
-	r->from.pos = a->first.pos;
-	if (txn_check_no_loss(tx, a->lost_gen) == -1 ||
-	    removed_exclude_damage(tx, &a->gone) == -1 || journal_add(tx,
-	    r) == -1 || removed_add_record(tx, r->group, &a->gone) == -1)
+	if (change->from == QUEUE_NEW)
+		change->first = wal_visible(&tx->disk->log);
+	record->from.seq = change->first.seq;
+	record->from.pos = change->first.pos;
+	if (txn_check_no_loss(tx, change->lost_gen) == -1 ||
+	    removed_exclude_damage(tx, &change->gone) == -1 ||
+	    journal_add(tx, record) == -1 ||
+	    removed_add_record(tx, record->group, &change->gone) == -1)
 		return -1;
 	return journal_commit(tx);
 }
 
-/* Find out where it begins, then change it, with nothing given back meanwhile. */
+/*
+ * Find where the group starts, and then run the transaction that records it.
+ * No process can reclaim those messages in between.
+ */
 static int
-regroup(struct queue *q, struct grouping *a, txn_fn fn)
+change_group_start(struct queue *q, struct group_change *change, txn_fn commit)
 {
-	int r = -1;
+	int rc = -1;
 
 	if (reclaim_lock(&q->disk) == -1)
 		return -1;
-	/* What the readers hold in memory may be gone already. */
+	/* The readers may have buffered messages that are reclaimed by now. */
 	wal_reader_refresh(&q->disk.log_rd);
 	wal_reader_refresh(&q->disk.data_rd);
-	if (txn_run(q->engine, find_beginning, a) != -1 &&
-	    (a->from == QUEUE_NEW || removed_find_missing(&q->disk,
-	    a->first.seq, a->first.pos, &a->gone) == 0))
-		r = txn_run(q->engine, fn, a);
+	if (txn_run(q->engine, find_group_start, change) != -1 &&
+	    (change->from == QUEUE_NEW || removed_find_missing(&q->disk,
+	    change->first.seq, change->first.pos, &change->gone) == 0))
+		rc = txn_run(q->engine, commit, change);
 	reclaim_unlock(&q->disk);
-	buf_release(&a->gone);
-	return r;
+	buf_release(&change->gone);
+	return rc;
 }
 
 static bool
-name_ok(const char *name)
+is_valid_group_name(const char *name)
 {
 	size_t len = strlen(name);
 
@@ -93,79 +104,83 @@ name_ok(const char *name)
 }
 
 static int
-add_fn(struct txn *tx, void *arg)
+add_group(struct txn *tx, void *arg)
 {
-	struct grouping *a = arg;
-	const struct group *left = group_find_leaving(tx, a->name);
-	uint32_t no = left != NULL ? left->no : (uint32_t)tx->root->next_group;
+	struct group_change *change = arg;
+	const struct group *removed = group_find_leaving(tx, change->name);
+	uint32_t group_no = removed != NULL ? removed->no :
+	    (uint32_t)tx->root->next_group;
 
-	if (group_find_by_name(tx, a->name) != NULL) {
+	if (group_find_by_name(tx, change->name) != NULL) {
 		errno = EEXIST;
 		return -1;
 	}
-	return commit_beginning(tx, a, &(struct record){ .type = J_GROUP,
-		.group = no, .text = a->name, .text_len = strlen(a->name) });
+	return commit_group_start(tx, change,
+	    &(struct record){ .type = J_GROUP, .group = group_no,
+	    .text = change->name, .text_len = strlen(change->name) });
 }
 
 int
 dir_group_add(struct queue *q, const char *name, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
-	struct grouping a = { .name = name, .from = from, .value = value };
+	struct group_change change = { .name = name, .from = from,
+	    .value = value };
 
-	if (!name_ok(name)) {
+	if (!is_valid_group_name(name)) {
 		errno = EINVAL;
 		return -1;
 	}
-	if (regroup(q, &a, add_fn) == -1)
+	if (change_group_start(q, &change, add_group) == -1)
 		return -1;
-	*first = a.first.seq;
+	*first = change.first.seq;
 	return engine_publish(q->engine, true);
 }
 
 static int
-reset_fn(struct txn *tx, void *arg)
+reset_group(struct txn *tx, void *arg)
 {
-	struct grouping *a = arg;
+	struct group_change *change = arg;
 
-	if (group_find(tx, a->group) == NULL)
+	if (group_find(tx, change->group) == NULL)
 		return -1;
-	return commit_beginning(tx, a, &(struct record){ .type = J_RESET,
-		.group = a->group });
+	return commit_group_start(tx, change,
+	    &(struct record){ .type = J_RESET, .group = change->group });
 }
 
 int
 dir_group_reset(struct queue *q, uint32_t group, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
-	struct grouping a = { .group = group, .from = from, .value = value };
+	struct group_change change = { .group = group, .from = from,
+	    .value = value };
 
-	if (regroup(q, &a, reset_fn) == -1)
+	if (change_group_start(q, &change, reset_group) == -1)
 		return -1;
-	*first = a.first.seq;
+	*first = change.first.seq;
 	return engine_publish(q->engine, false);
 }
 
 static int
-remove_fn(struct txn *tx, void *arg)
+remove_group(struct txn *tx, void *arg)
 {
-	const struct grouping *a = arg;
+	const struct group_change *change = arg;
 
-	if (group_find(tx, a->group) == NULL)
+	if (group_find(tx, change->group) == NULL)
 		return -1;
 	if (tx->groups_cnt == 1) {
 		errno = EBUSY;
 		return -1;
 	}
-	return journal_write(tx, &(struct record){ .type = J_UNGROUP,
-		.group = a->group });
+	return journal_write(tx,
+	    &(struct record){ .type = J_UNGROUP, .group = change->group });
 }
 
 int
 dir_group_remove(struct queue *q, uint32_t group)
 {
-	struct grouping a = { .group = group };
+	struct group_change change = { .group = group };
 
-	return txn_run(q->engine, remove_fn, &a) == -1 ? -1 :
+	return txn_run(q->engine, remove_group, &change) == -1 ? -1 :
 	    engine_publish(q->engine, true);
 }

@@ -1,17 +1,18 @@
-/* id_rule: the facts about an original, and the rule that rests on them. */
+/*
+ * id_rule: decide from the state of the original whether a push is a duplicate.
+ */
 
 #include "id_rule.h"
 
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/message_state.h"
 
-/* What the groups still have to do with a message. */
+/* The state of one message, summed up over all groups. */
 struct unfinished {
-	bool is_waiting;	/* Some group has yet to take it. */
-	bool is_running;	/* A command or a lease holds it. */
+	bool is_waiting;		/* Some group has yet to take it. */
+	bool is_running;		/* A command or a lease holds it. */
 };
 
-/* Returns 1, 0 or -1. */
 static int
 is_dead_in_some_group(struct txn *tx, uint64_t seq)
 {
@@ -63,7 +64,9 @@ find_unfinished(struct txn *tx, uint64_t seq, struct unfinished *unfinished)
 	return 0;
 }
 
-/* May the pushed message be message seq, back from a ring?  1, 0, -1. */
+/*
+ * Return 1 if the push may be message seq itself, back from a ring of queues.
+ */
 static int
 may_have_come_back(struct txn *tx, uint64_t seq,
     const struct queue_message *pushed, int flags)
@@ -85,8 +88,8 @@ may_have_come_back(struct txn *tx, uint64_t seq,
 	return original.seq == seq && original.ts_ns == pushed->ts_ns;
 }
 
-enum id_verdict
-id_rule_judge(struct txn *tx, uint64_t original,
+enum id_status
+id_rule_classify(struct txn *tx, uint64_t original,
     const struct queue_message *pushed, int flags)
 {
 	struct unfinished unfinished;
@@ -110,7 +113,7 @@ id_rule_judge(struct txn *tx, uint64_t original,
 	if (unfinished.is_running) {
 		if ((flags & QUEUE_PUSH_CHAINED) == 0)
 			return ID_TAKEN;
-		/* In a ring, this push is what finishes the running job. */
+		/* In a ring of queues, this push finishes the running job. */
 		has_come_back = may_have_come_back(tx, original, pushed, flags);
 		if (has_come_back == -1)
 			return ID_ERROR;

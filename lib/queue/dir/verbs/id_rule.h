@@ -9,18 +9,20 @@
 
 #include "lib/queue/dir/index/txn.h"
 
-enum id_verdict {
+enum id_status {
 	ID_ERROR = -1,		/* See errno. */
 	ID_FREE,		/* The pushed message is stored. */
 	ID_TAKEN,		/* It is dropped as a duplicate. */
-	ID_TAKEN_BY_JOB,	/* It is dropped; the original is running. */
+	/* It is dropped, and its original is running. */
+	ID_TAKEN_BY_JOB,
 };
 
 /*
- * Judge a pushed message whose id is in the window.  `original` is the number
- * of the latest message with that id, and flags are those of queue_push().
+ * Decide whether a pushed message with a remembered id is a duplicate.
+ * `original` is the number of the latest message with that id, and flags are
+ * those of queue_push().
  */
-enum id_verdict id_rule_judge(struct txn *tx, uint64_t original,
+enum id_status id_rule_classify(struct txn *tx, uint64_t original,
 	    const struct queue_message *pushed, int flags);
 
 #endif /* LIB_QUEUE_DIR_VERBS_ID_RULE_H */

@@ -1,4 +1,6 @@
-/* in_order: see in_order.h. */
+/*
+ * in_order: track the keys, orphaned commands and retries of a take in order.
+ */
 
 #include "in_order.h"
 
@@ -151,15 +153,16 @@ own_keys_release(struct own_keys *keys)
 /* --- the successors in a stream ------------------------------------------ */
 
 int
-successors_add(struct successors *list, const struct entry *e)
+successors_add(struct successors *list, const struct entry *entry)
 {
 	size_t at = list->end;
 
-	if (array_room(&list->entries, list->end, &list->cap, sizeof(*e)) == -1)
+	if (array_room(&list->entries, list->end, &list->cap,
+	    sizeof(*entry)) == -1)
 		return -1;
-	for (; at > list->first && list->entries[at - 1].seq > e->seq; at--)
+	for (; at > list->first && list->entries[at - 1].seq > entry->seq; at--)
 		list->entries[at] = list->entries[at - 1];
-	list->entries[at] = *e;
+	list->entries[at] = *entry;
 	list->end++;
 	return 0;
 }
@@ -186,11 +189,11 @@ successors_add_after_done(struct txn *tx, struct successors *list,
 }
 
 bool
-successors_pop(struct successors *list, uint64_t end, struct entry *e)
+successors_pop(struct successors *list, uint64_t end, struct entry *entry)
 {
 	if (list->first == list->end || list->entries[list->first].seq >= end)
 		return false;
-	*e = list->entries[list->first++];
+	*entry = list->entries[list->first++];
 	return true;
 }
 
@@ -206,11 +209,11 @@ successors_release(struct successors *list)
 static void
 report_long_wait(struct txn *tx, struct taker *taker, uint64_t seq)
 {
-	if (taker->tell_orphans_at.ns == 0)
-		taker->tell_orphans_at = mono_after(NUM_NS_PER_S);
-	if (!mono_passed(taker->tell_orphans_at))
+	if (taker->report_orphans_at.ns == 0)
+		taker->report_orphans_at = mono_after(NUM_NS_PER_S);
+	if (!mono_passed(taker->report_orphans_at))
 		return;
-	taker->tell_orphans_at = MONO_NEVER;
+	taker->report_orphans_at = MONO_NEVER;
 	files_warn(&tx->disk->files, QUEUE_WARNING, "waiting for message %"
 	    PRIu64 ", which a command of a dead consumer still holds; see "
 	    "qctl ls", seq);
@@ -246,14 +249,17 @@ in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
 
 /* --- another try within a claim ------------------------------------------ */
 
-struct retrying {
+struct retry_request {
 	const struct queue_claim *claim;
 	uint64_t seq;
 	uint32_t tries;
 	int64_t *wait_ns;
 };
 
-/* The records of all releases can say this: put it back, and claim it again. */
+/*
+ * Record a message's count of tries by putting it back and claiming it again.
+ * Every release understands these two records.
+ */
 static int
 record_tries(struct txn *tx, const struct group *group,
     const struct claim_row *row, uint64_t tries)
@@ -297,10 +303,11 @@ obey_pause_and_rate(struct txn *tx, uint32_t group, int64_t *wait_ns)
 	return rate_limit_put(tx, group, &pace);
 }
 
+/* Return 1 if the claim still holds the message, and 0 if it has been ended. */
 static int
-try_again_fn(struct txn *tx, void *arg)
+begin_next_try(struct txn *tx, void *arg)
 {
-	const struct retrying *retry = arg;
+	const struct retry_request *retry = arg;
 	const struct group *group = group_find(tx, retry->claim->group);
 	struct claim_row row;
 	int got;
@@ -308,10 +315,11 @@ try_again_fn(struct txn *tx, void *arg)
 	if (group == NULL ||
 	    obey_pause_and_rate(tx, group->no, retry->wait_ns) == -1)
 		return -1;
-	got = settle_row(tx, group->no, retry->claim->no, retry->seq, &row);
+	got = settle_find_row(tx, group->no, retry->claim->no, retry->seq,
+	    &row);
 	if (got == -1)
 		return -1;
-	if (got != 1)
+	if (got != ROW_HELD)
 		return 0;
 	if (*retry->wait_ns == 0 && row.tries != retry->tries &&
 	    record_tries(tx, group, &row, retry->tries) == -1)
@@ -320,11 +328,11 @@ try_again_fn(struct txn *tx, void *arg)
 }
 
 int
-dir_try_again(struct queue *q, const struct queue_claim *c, uint64_t seq,
+dir_try_again(struct queue *q, const struct queue_claim *claim, uint64_t seq,
     uint32_t tries, int64_t *wait_ns)
 {
-	struct retrying retry = { c, seq, tries, wait_ns };
-	int got = txn_run(q->engine, try_again_fn, &retry);
+	struct retry_request retry = { claim, seq, tries, wait_ns };
+	int got = txn_run(q->engine, begin_next_try, &retry);
 
 	if (got == 0)
 		errno = ESTALE;

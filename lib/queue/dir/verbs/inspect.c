@@ -9,30 +9,31 @@
 #include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 
-struct depth {
+struct depth_query {
 	uint32_t group;
 	uint64_t depth;
 };
 
 static int
-depth_fn(struct txn *tx, void *arg)
+count_group_depth(struct txn *tx, void *arg)
 {
-	struct depth *d = arg;
-	const struct group *g = group_find(tx, d->group);
+	struct depth_query *query = arg;
+	const struct group *group = group_find(tx, query->group);
 	uint64_t seq = wal_visible(&tx->disk->log).seq;
 
-	if (g == NULL)
+	if (group == NULL)
 		return -1;
-	d->depth = seq > g->finished ? seq - g->finished : 0;
+	query->depth = seq > group->finished ? seq - group->finished : 0;
 	return 0;
 }
 
 /*
- * The page lags behind the journal for microseconds during a change, or for
- * ever if that process was killed.  In that case, apply its records here.
+ * The totals in the control page lag behind the journal for microseconds during
+ * a change, or for ever if the changing process was killed.  Wait briefly, and
+ * then apply its records ourselves.
  */
 static int
-catch_up(struct queue *q)
+wait_for_current_totals(struct queue *q)
 {
 	static const struct timespec step = { 0, 50000 };
 	int tries = 20;
@@ -50,7 +51,7 @@ catch_up(struct queue *q)
 int
 dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 {
-	struct depth d = { .group = group };
+	struct depth_query query = { .group = group };
 	uint64_t finished, seq;
 
 	if (group == q->taker.idle.group &&
@@ -59,12 +60,13 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 		return 0;
 	}
 	if (group != 0) {
-		if (txn_run_lazy(q->engine, depth_fn, &d) == -1)
+		if (txn_run_lazy(q->engine, count_group_depth, &query) == -1)
 			return -1;
-		*depth = d.depth;
+		*depth = query.depth;
 		return 0;
 	}
-	if (engine_refresh_page(q->engine) == -1 || catch_up(q) == -1)
+	if (engine_refresh_page(q->engine) == -1 ||
+	    wait_for_current_totals(q) == -1)
 		return -1;
 	finished = word_get(&q->disk.page.ctl->now.finished);
 	seq = wal_visible(&q->disk.log).seq;
@@ -74,79 +76,85 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 
 /* --- groups -------------------------------------------------------------- */
 
-struct group_name {
+struct group_query {
 	const char *name;
 	uint32_t no;
 };
 
 static int
-name_fn(struct txn *tx, void *arg)
+look_up_group(struct txn *tx, void *arg)
 {
-	struct group_name *n = arg;
-	const struct group *g = group_find_by_name(tx, n->name);
+	struct group_query *query = arg;
+	const struct group *group = group_find_by_name(tx, query->name);
 
-	if (g == NULL) {
+	if (group == NULL) {
 		errno = ESRCH;
 		return -1;
 	}
-	n->no = g->no;
+	query->no = group->no;
 	return 0;
 }
 
 int
 dir_group(struct queue *q, const char *name, uint32_t *group)
 {
-	struct group_name n = { .name = name };
+	struct group_query query = { .name = name };
 
-	if (txn_run_lazy(q->engine, name_fn, &n) == -1)
+	if (txn_run_lazy(q->engine, look_up_group, &query) == -1)
 		return -1;
-	*group = n.no;
+	*group = query.no;
 	return 0;
 }
 
 /* --- browsing ------------------------------------------------------------ */
 
-struct state {
+struct state_query {
 	uint32_t group;
 	uint64_t seq;
-	int64_t due_ns;		/* as pushed, until a try or a kick replaces it */
+	/*
+	 * The due time of the push, unless a retry or a kick has replaced it.
+	 */
+	int64_t due_ns;
 	uint32_t tries;
 	enum queue_state state;
-	const struct queue_message *m;	/* for its id, or NULL */
+	/* Its id is checked, unless this is NULL. */
+	const struct queue_message *message;
 	bool id_passed_on;
-	uint64_t same_end;	/* up to there the index says the same, or 0 */
+	/* The messages up to this number have the same state; 0 if unknown. */
+	uint64_t same_end;
 };
 
-/* Nothing at all is said of the messages from s->seq up to s->same_end. */
+/* Set same_end to the next message that has been claimed, finished or tried. */
 static int
-find_silence(struct txn *tx, const struct group *g, struct state *s)
+find_end_of_untouched(struct txn *tx, const struct group *group,
+    struct state_query *query)
 {
-	struct claim_row c;
-	struct range r;
-	struct ikey k;
+	struct claim_row claim;
+	struct range range;
+	struct ikey key;
 	int got;
 
-	s->same_end = UINT64_MAX;
-	if ((got = claim_next(tx, g->no, s->seq, &c)) == -1)
+	query->same_end = UINT64_MAX;
+	if ((got = claim_next(tx, group->no, query->seq, &claim)) == -1)
 		return -1;
 	if (got == 1)
-		s->same_end = c.start;
-	if ((got = done_find_next(tx, g->no, s->seq, &r)) == -1)
+		query->same_end = claim.start;
+	if ((got = done_find_next(tx, group->no, query->seq, &range)) == -1)
 		return -1;
-	if (got == 1 && r.start < s->same_end)
-		s->same_end = r.start;
-	row_make_key(&k, T_NOTE, g->no, s->seq);
-	if (g->notes > 0 &&
-	    (got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) == -1)
+	if (got == 1 && range.start < query->same_end)
+		query->same_end = range.start;
+	row_make_key(&key, T_NOTE, group->no, query->seq);
+	if (group->notes > 0 &&
+	    (got = index_seek(tx->index, &key, GROUP_PREFIX, NULL)) == -1)
 		return -1;
-	if (g->notes > 0 && got == 1 &&
-	    ikey_get64(&k, GROUP_PREFIX) < s->same_end)
-		s->same_end = ikey_get64(&k, GROUP_PREFIX);
+	if (group->notes > 0 && got == 1 &&
+	    ikey_get64(&key, GROUP_PREFIX) < query->same_end)
+		query->same_end = ikey_get64(&key, GROUP_PREFIX);
 	return 0;
 }
 
 static enum queue_state
-waiting(const struct disk *disk, int64_t due_ns)
+classify_waiting(const struct disk *disk, int64_t due_ns)
 {
 	struct now now = due_now(disk);
 
@@ -154,102 +162,107 @@ waiting(const struct disk *disk, int64_t due_ns)
 }
 
 static int
-state_fn(struct txn *tx, void *arg)
+read_message_state(struct txn *tx, void *arg)
 {
-	struct state *s = arg;
-	const struct group *g = group_find(tx, s->group);
-	uint64_t seq = s->seq, tries, due;
-	struct claim_row c;
-	struct dead_row d;
-	struct range r;
+	struct state_query *query = arg;
+	const struct group *group = group_find(tx, query->group);
+	uint64_t seq = query->seq, tries, due;
+	struct claim_row claim;
+	struct dead_row dead;
+	struct range range;
 	int got;
 
-	if (g == NULL)
+	if (group == NULL)
 		return -1;
-	s->tries = 0;
-	s->same_end = 0;
-	if (s->m != NULL && s->m->id != NULL) {
-		got = ids_is_reused_after(tx, s->m->id, s->m->id_len, s->seq);
+	query->tries = 0;
+	query->same_end = 0;
+	if (query->message != NULL && query->message->id != NULL) {
+		got = ids_is_reused_after(tx, query->message->id,
+		    query->message->id_len, query->seq);
 		if (got == -1)
 			return -1;
-		s->id_passed_on = got == 1;
+		query->id_passed_on = got == 1;
 	}
-	if ((got = claim_find_covering(tx, s->group, s->seq, &c)) == -1)
+	if ((got = claim_find_covering(tx, query->group, query->seq,
+	    &claim)) == -1)
 		return -1;
-	if (got == 1 && (c.flags & CLAIM_ACKED) == 0) {
-		s->tries = (uint32_t)c.tries;
-		s->state = QUEUE_IN_FLIGHT;
+	if (got == 1 && (claim.flags & CLAIM_ACKED) == 0) {
+		query->tries = (uint32_t)claim.tries;
+		query->state = QUEUE_IN_FLIGHT;
 		return 0;
 	}
-	got = g->dead == 0 ? 0 : dead_find_next(tx, s->group, &seq, &d, NULL);
+	got = group->dead == 0 ? 0 :
+	    dead_find_next(tx, query->group, &seq, &dead, NULL);
 	if (got == -1)
 		return -1;
-	if (got == 1 && seq == s->seq) {
-		s->tries = (uint32_t)d.tries;
-		s->state = QUEUE_DEAD;
+	if (got == 1 && seq == query->seq) {
+		query->tries = (uint32_t)dead.tries;
+		query->state = QUEUE_DEAD;
 		return 0;
 	}
-	if ((got = done_find(tx, s->group, s->seq, &r)) == -1)
+	if ((got = done_find(tx, query->group, query->seq, &range)) == -1)
 		return -1;
 	if (got == 1) {
-		s->state = QUEUE_FINISHED;
-		s->same_end = g->dead > 0 && seq > s->seq && seq < r.end ? seq :
-		    r.end;
+		query->state = QUEUE_FINISHED;
+		query->same_end = group->dead > 0 && seq > query->seq &&
+		    seq < range.end ? seq : range.end;
 		return 0;
 	}
-	if ((got = note_get(tx, g, s->seq, &tries, &due)) == -1 ||
-	    (got == 0 && find_silence(tx, g, s) == -1))
+	if ((got = note_get(tx, group, query->seq, &tries, &due)) == -1 ||
+	    (got == 0 && find_end_of_untouched(tx, group, query) == -1))
 		return -1;
-	s->tries = (uint32_t)tries;
+	query->tries = (uint32_t)tries;
 	if (got == 1)
-		s->due_ns = (int64_t)due;
-	s->state = waiting(tx->disk, s->due_ns);
+		query->due_ns = (int64_t)due;
+	query->state = classify_waiting(tx->disk, query->due_ns);
 	return 0;
 }
 
-/* The same, from what was seen last if the journal has not moved since. */
+/* Find a message's state, from the cached range if the journal is unchanged. */
 static int
-look_up(struct queue *q, struct state *s)
+look_up_state(struct queue *q, struct state_query *query)
 {
-	struct said *said = &q->browser.said;
+	struct cached_range *cached = &q->browser.cached;
 	uint64_t tail = wal_tail(&q->disk.journal);
 
-	if (s->m->id == NULL && said->group == s->group &&
-	    said->tail == tail && s->seq >= said->start && s->seq < said->end) {
-		s->state = said->finished ? QUEUE_FINISHED :
-		    waiting(&q->disk, s->due_ns);
+	if (query->message->id == NULL && cached->group == query->group &&
+	    cached->journal_end == tail && query->seq >= cached->start &&
+	    query->seq < cached->end) {
+		query->state = cached->finished ? QUEUE_FINISHED :
+		    classify_waiting(&q->disk, query->due_ns);
 		return 0;
 	}
-	if (txn_run(q->engine, state_fn, s) == -1)
+	if (txn_run(q->engine, read_message_state, query) == -1)
 		return -1;
-	*said = (struct said){ .group = s->group, .start = s->seq,
-		.end = s->same_end, .finished = s->state == QUEUE_FINISHED,
-		.tail = tail };
+	*cached = (struct cached_range){ .group = query->group,
+	    .start = query->seq, .end = query->same_end,
+	    .finished = query->state == QUEUE_FINISHED, .journal_end = tail };
 	return 0;
 }
 
 int
 dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
-    struct queue_message *m, enum queue_state *state)
+    struct queue_message *message, enum queue_state *state)
 {
-	struct state s = { .group = group };
-	struct wal_batch b;
-	struct msg_head h;
+	struct state_query query = { .group = group };
+	struct wal_batch batch;
+	struct msg_head head;
 	uint64_t limit = wal_visible(&q->disk.log).pos;
-	bool any;
+	bool any_expired;
 	int got;
 
 	if (*pos == 0 &&
-	    msg_find_log_end(&q->disk, &limit, &q->browser.seen) == -1)
+	    msg_find_log_end(&q->disk, &limit, &q->browser.end_seq) == -1)
 		return -1;
-	/* What dead consumers had is not in flight. */
+	/* The messages of dead consumers must not be shown as in flight. */
 	if (*pos == 0 && limit > 0 &&
-	    txn_run(q->engine, expire_all_claims, &any) == -1)
+	    txn_run(q->engine, expire_all_claims, &any_expired) == -1)
 		return -1;
 	for (;;) {
 		if (*pos >= limit)
 			return 0;
-		got = msg_read_item(&q->disk.data_rd, pos, limit, &b, &h, m);
+		got = msg_read_item(&q->disk.data_rd, pos, limit, &batch, &head,
+		    message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
@@ -259,72 +272,73 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 		if (got == ITEM_MESSAGE)
 			break;
 	}
-	if (q->browser.seen < h.seq)
-		q->browser.seen = h.seq;
-	s.seq = h.seq;
-	s.due_ns = m->due_ns;
-	s.m = m;
-	if (look_up(q, &s) == -1)
+	if (q->browser.end_seq < head.seq)
+		q->browser.end_seq = head.seq;
+	query.seq = head.seq;
+	query.due_ns = message->due_ns;
+	query.message = message;
+	if (look_up_state(q, &query) == -1)
 		return -1;
-	m->ready_ns = s.due_ns;
-	if (s.due_ns != m->due_ns || s.state == QUEUE_IN_FLIGHT)
-		m->due_ns = due_limit_to_now(&q->disk, m->due_ns);
-	m->attempt = s.tries + 1;
-	m->id_passed_on = s.id_passed_on;
-	*state = s.state;
-	*pos += h.size;
+	message->ready_ns = query.due_ns;
+	if (query.due_ns != message->due_ns || query.state == QUEUE_IN_FLIGHT)
+		message->due_ns = due_limit_to_now(&q->disk, message->due_ns);
+	message->attempt = query.tries + 1;
+	message->id_passed_on = query.id_passed_on;
+	*state = query.state;
+	*pos += head.size;
 	return 1;
 }
 
 int
 dir_find(struct queue *q, uint32_t group, uint64_t seq,
-    struct queue_message *m, enum queue_state *state)
+    struct queue_message *message, enum queue_state *state)
 {
 	uint64_t found, pos;
-	bool any;
+	bool any_expired;
 
 	if (engine_refresh_page(q->engine) == -1 ||
-	    txn_run(q->engine, expire_all_claims, &any) == -1)
+	    txn_run(q->engine, expire_all_claims, &any_expired) == -1)
 		return -1;
-	if (msg_find_log_end(&q->disk, &pos, &q->browser.seen) == -1 ||
+	if (msg_find_log_end(&q->disk, &pos, &q->browser.end_seq) == -1 ||
 	    msg_find(&q->disk, seq, &found, &pos) == -1)
 		return -1;
-	return found != seq ? 0 : dir_browse(q, group, &pos, m, state);
+	return found != seq ? 0 : dir_browse(q, group, &pos, message, state);
 }
 
-struct expecting {
+struct unacked_query {
 	uint32_t group;
 	uint64_t *seq, end;
 	enum queue_state *state;
 };
 
 static int
-expect_fn(struct txn *tx, void *arg)
+find_unacked_message(struct txn *tx, void *arg)
 {
-	struct expecting *a = arg;
-	struct state s = { .group = a->group, .seq = *a->seq };
-	uint64_t dead;
-	struct dead_row d;
-	struct range r;
+	struct unacked_query *query = arg;
+	struct state_query next = { .group = query->group, .seq = *query->seq };
+	uint64_t dead_seq;
+	struct dead_row dead;
+	struct range range;
 	int got;
 
-	while (s.seq < a->end) {
-		if (state_fn(tx, &s) == -1)
+	while (next.seq < query->end) {
+		if (read_message_state(tx, &next) == -1)
 			return -1;
-		if (s.state != QUEUE_FINISHED) {
-			*a->seq = s.seq;
-			*a->state = s.state;
+		if (next.state != QUEUE_FINISHED) {
+			*query->seq = next.seq;
+			*query->state = next.state;
 			return 1;
 		}
-		/* On to where that ends, or to a dead one within. */
-		dead = s.seq;
-		if ((got = done_find(tx, a->group, s.seq, &r)) != 1)
+		/* Skip the finished range, but stop at a dead letter in it. */
+		dead_seq = next.seq;
+		if ((got = done_find(tx, query->group, next.seq, &range)) != 1)
 			return got;
-		s.seq = r.end;
-		if ((got = dead_find_next(tx, a->group, &dead, &d, NULL)) == -1)
+		next.seq = range.end;
+		if ((got = dead_find_next(tx, query->group, &dead_seq, &dead,
+		    NULL)) == -1)
 			return -1;
-		if (got == 1 && dead < s.seq)
-			s.seq = dead;
+		if (got == 1 && dead_seq < next.seq)
+			next.seq = dead_seq;
 	}
 	return 0;
 }
@@ -334,58 +348,60 @@ dir_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
     enum queue_state *state)
 {
 	uint64_t stored = wal_visible(&q->disk.log).seq;
-	struct expecting a = { group, seq, end < stored ? end : stored, state };
+	struct unacked_query query = { group, seq, end < stored ? end : stored,
+	    state };
 
-	/* One that came after the look at the log is not missing from it. */
-	if (a.end > q->browser.seen)
-		a.end = q->browser.seen;
-	return *seq >= a.end ? 0 : txn_run(q->engine, expect_fn, &a);
+	/* A message that was pushed after browsing began is not missing. */
+	if (query.end > q->browser.end_seq)
+		query.end = q->browser.end_seq;
+	return *seq >= query.end ? 0 :
+	    txn_run(q->engine, find_unacked_message, &query);
 }
 
 /* --- holds --------------------------------------------------------------- */
 
-struct holding {
+struct hold_query {
 	uint32_t group;
 	uint64_t seq;
-	struct queue_hold *h;
+	struct queue_hold *hold;
 };
 
 static int
-hold_fn(struct txn *tx, void *arg)
+describe_hold(struct txn *tx, void *arg)
 {
-	struct holding *a = arg;
-	struct queue_hold *h = a->h;
-	struct claim_row c;
-	int got = claim_find_covering(tx, a->group, a->seq, &c);
+	struct hold_query *query = arg;
+	struct queue_hold *hold = query->hold;
+	struct claim_row claim;
+	int got = claim_find_covering(tx, query->group, query->seq, &claim);
 	char name[24];
 
 	if (got != 1)
 		return got;
-	if ((c.flags & CLAIM_LEASE) == 0 && c.holder != tx->disk->holder &&
-	    (got = holder_alive(tx->disk, c.holder, NULL)) != 1)
+	if ((claim.flags & CLAIM_LEASE) == 0 &&
+	    claim.holder != tx->disk->holder &&
+	    (got = holder_alive(tx->disk, claim.holder, NULL)) != 1)
 		return got;
-	memset(h, 0, sizeof(*h));
-	h->claim = c.no;
-	h->fenced = (c.flags & CLAIM_FENCED) != 0;
-	h->lease_left_ns = -1;
-	if (c.flags & CLAIM_LEASE) {
-		h->lease_left_ns = (int64_t)(c.deadline_ns -
-		    (uint64_t)boot_now_ns());
-		if (h->lease_left_ns < 0)
-			h->lease_left_ns = 0;
+	memset(hold, 0, sizeof(*hold));
+	hold->claim = claim.no;
+	hold->fenced = (claim.flags & CLAIM_FENCED) != 0;
+	hold->lease_left_ns = -1;
+	if (claim.flags & CLAIM_LEASE) {
+		hold->lease_left_ns =
+		    (int64_t)(claim.deadline_ns - (uint64_t)boot_now_ns());
+		if (hold->lease_left_ns < 0)
+			hold->lease_left_ns = 0;
 	} else {
-		holder_name(c.holder, name);
-		strlcpy(h->holder, "holders/", sizeof(h->holder));
-		strlcat(h->holder, name, sizeof(h->holder));
+		holder_name(claim.holder, name);
+		strlcpy(hold->holder, "holders/", sizeof(hold->holder));
+		strlcat(hold->holder, name, sizeof(hold->holder));
 	}
 	return 1;
 }
 
 int
-dir_hold(struct queue *q, uint32_t group, uint64_t seq,
-    struct queue_hold *h)
+dir_hold(struct queue *q, uint32_t group, uint64_t seq, struct queue_hold *hold)
 {
-	struct holding a = { group, seq, h };
+	struct hold_query query = { group, seq, hold };
 
-	return txn_run(q->engine, hold_fn, &a);
+	return txn_run(q->engine, describe_hold, &query);
 }

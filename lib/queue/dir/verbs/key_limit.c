@@ -10,16 +10,16 @@
 
 /* The counts of keys are exact only if every group's cursor is at the end. */
 static int
-scan_to_end(struct txn *tx)
+index_all_messages(struct txn *tx)
 {
-	struct scanned s;
+	struct scanned scanned;
 	int got;
 
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		while ((got = scan_next(tx, &tx->groups[i], &s)) == 1) {
-			if (view_add(tx, &tx->groups[i], &s.e) == -1)
+		while ((got = scan_next(tx, &tx->groups[i], &scanned)) == 1) {
+			if (view_add(tx, &tx->groups[i], &scanned.e) == -1)
 				return -1;
-			scan_pass(&tx->groups[i], &s);
+			scan_pass(&tx->groups[i], &scanned);
 		}
 		if (got == -1)
 			return -1;
@@ -27,11 +27,14 @@ scan_to_end(struct txn *tx)
 	return 0;
 }
 
-/* Count the messages with the key of m, in the group that has most of them. */
+/*
+ * Count the messages with this message's key, in the group that has the most.
+ */
 static int
-count_in_queue(struct txn *tx, const struct queue_message *m, uint64_t *cnt)
+count_key_in_queue(struct txn *tx, const struct queue_message *message,
+    uint64_t *cnt)
 {
-	uint64_t hash = msg_key_hash(m->key, m->key_len);
+	uint64_t hash = msg_key_hash(message->key, message->key_len);
 
 	*cnt = 0;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
@@ -53,10 +56,10 @@ int
 key_limit_init(struct key_limit *limit, struct txn *tx, uint32_t cnt)
 {
 	*limit = (struct key_limit){
-	    .most = attr_cached(tx->disk, ATTR_MAX_PER_KEY) };
-	if (limit->most == 0)
+	    .max_per_key = attr_cached(tx->disk, ATTR_MAX_PER_KEY) };
+	if (limit->max_per_key == 0)
 		return 0;
-	if (scan_to_end(tx) == -1)
+	if (index_all_messages(tx) == -1)
 		return -1;
 	return seen_init(&limit->keys, cnt);
 }
@@ -69,24 +72,24 @@ key_limit_release(struct key_limit *limit)
 
 int
 key_limit_count(struct key_limit *limit, struct txn *tx,
-    const struct queue_message *m)
+    const struct queue_message *message)
 {
 	struct seen_entry *entry;
 
-	if (limit->most == 0)
+	if (limit->max_per_key == 0)
 		return 0;
-	entry = seen_find(&limit->keys, m->key, m->key_len);
+	entry = seen_find(&limit->keys, message->key, message->key_len);
 	if (entry->bytes == NULL) {
-		if (count_in_queue(tx, m, &entry->key.in_queue) == -1)
+		if (count_key_in_queue(tx, message, &entry->key.in_queue) == -1)
 			return -1;
-		entry->bytes = m->key;
+		entry->bytes = message->key;
 	}
 	entry->key.in_batch++;
-	if (entry->key.in_batch > limit->most) {
+	if (entry->key.in_batch > limit->max_per_key) {
 		errno = EMSGSIZE;
 		return -1;
 	}
-	if (entry->key.in_queue + entry->key.in_batch > limit->most)
+	if (entry->key.in_queue + entry->key.in_batch > limit->max_per_key)
 		limit->is_exceeded = true;
 	return 0;
 }

@@ -1,14 +1,15 @@
 /*
- * lifecycle: making a queue, and removing it.
+ * lifecycle: create a queue, and remove it.
  *
- * A queue is made in a missing or an empty directory.  Its text is written
- * first, under the name `making`, and becomes `queue` last: then the directory
- * is a queue, with all its attributes.  Whoever makes it holds a flock on the
- * directory.  If he is killed, `making` proves that what is left may go.
+ * A queue is created in a missing or empty directory, under a flock(2) on that
+ * directory.  The settings file is written first, under the name `making`.
+ * Renaming it to `queue` is the last step, so no process sees a queue without
+ * its attributes.  If the creator is killed, `making` proves that the leftovers
+ * may be removed.
  *
- * Removing is the same backwards: `queue` is renamed to `removed`, and the
- * directory's own name goes last.  That name belongs to the parent directory,
- * so it is looked at first, together with everything else that could refuse.
+ * Removal runs backwards: `queue` is renamed to `removed`, and the directory
+ * itself goes last.  All permissions, including those of the parent directory,
+ * are checked before anything is deleted.
  */
 
 #include <sys/file.h>
@@ -28,54 +29,55 @@
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
 
-#define TRIES		100
+#define CREATE_TRIES		100
 
 /* --- the directory's own name -------------------------------------------- */
 
-/* PATH as a directory and the last name in it; close_name() both. */
-struct name {
-	char *text, *base;
-	int parent;			/* O_PATH: one may not be able to list it */
+/* A path, split into its open parent directory and its last component. */
+struct split_path {
+	char *path_copy, *base;
+	/* This is an O_PATH descriptor, as the parent may not be readable. */
+	int parent;
 };
 
 static void
-close_name(struct name *n)
+close_parent(struct split_path *place)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
-	close_fd(n->parent);
-	free(n->text);
-	free(n->base);
-	errno = saved;
+	close_fd(place->parent);
+	free(place->path_copy);
+	free(place->base);
+	errno = saved_errno;
 }
 
 static int
-open_name(struct name *n, const char *path)
+open_parent(struct split_path *place, const char *path)
 {
 	char *copy = strdup(path);
 
-	n->text = strdup(path);
-	n->base = copy == NULL ? NULL : strdup(basename(copy));
+	place->path_copy = strdup(path);
+	place->base = copy == NULL ? NULL : strdup(basename(copy));
 	free(copy);
-	n->parent = n->text == NULL || n->base == NULL ? -1 :
-	    open(dirname(n->text), O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (n->parent != -1)
+	place->parent = place->path_copy == NULL || place->base == NULL ? -1 :
+	    open(dirname(place->path_copy), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (place->parent != -1)
 		return 0;
-	close_name(n);
+	close_parent(place);
 	return -1;
 }
 
-/* --- making -------------------------------------------------------------- */
+/* --- creating ------------------------------------------------------------ */
 
-/* Does the mode treat the group like everybody else? */
+/* Does the mode give the Unix group the same permissions as all other users? */
 static bool
-no_matter(mode_t mode)
+is_group_irrelevant(mode_t mode)
 {
 	return (mode >> 3 & 7) == (mode & 7);
 }
 
 static int
-make_dirs(const struct files *files)
+create_subdirs(const struct files *files)
 {
 	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
 		int fd = share_dir(files->dirfd, owned_subdirs[i],
@@ -89,75 +91,83 @@ make_dirs(const struct files *files)
 }
 
 /*
- * Make the directory, locked before it has its name: who finds it there waits
- * until it is a queue.  ESTALE: somebody else has made it.
+ * Create the queue's directory, and lock it before it gets its name, so that
+ * other creators wait.  Fail with ESTALE if another process was faster.
  */
 static int
-make_top(struct files *files, const struct name *n)
+create_locked_dir(struct files *files, const struct split_path *place)
 {
 	char tmp[SHARE_TMP_SIZE];
 	struct stat st;
-	int saved;
+	int saved_errno;
 
-	if (fstat(n->parent, &st) == -1)
+	if (fstat(place->parent, &st) == -1)
 		return -1;
-	/* As the kernel does it, and for root as its owner would get it. */
+	/*
+	 * Choose the group as the kernel would.  In another user's directory,
+	 * root uses the group of that directory.
+	 */
 	if (files->gid == (gid_t)-1)
 		files->gid = (st.st_mode & S_ISGID) != 0 ||
 		    (geteuid() == 0 && st.st_uid != 0) ? st.st_gid : getegid();
-	files->dirfd = share_create_dir(n->parent,
+	files->dirfd = share_create_dir(place->parent,
 	    owned_dir_mode(files->file_mode), files->gid, tmp);
 	if (files->dirfd == -1)
 		return -1;
 	if (flock(files->dirfd, LOCK_EX) == 0 &&
-	    share_name(n->parent, tmp, n->base) == 0)
+	    share_name(place->parent, tmp, place->base) == 0)
 		return 0;
-	saved = errno;
-	(void)unlinkat(n->parent, tmp, AT_REMOVEDIR);
-	errno = saved == EEXIST ? ESTALE : saved;
+	saved_errno = errno;
+	(void)unlinkat(place->parent, tmp, AT_REMOVEDIR);
+	errno = saved_errno == EEXIST ? ESTALE : saved_errno;
 	return -1;
 }
 
-/* What an interrupted create left is removed; nothing else is. */
+/*
+ * Remove the leftovers of an interrupted creation.  Any other file is an error.
+ */
 static int
-clear(struct files *files)
+remove_incomplete_queue(struct files *files)
 {
-	struct files left = { .dirfd = files->dirfd };
+	struct files leftover = { .dirfd = files->dirfd };
 	char why[QUEUE_WHY_MAX];
 	bool force;
-	int r;
+	int rc;
 
-	if (settings_read(&left, SETTINGS_WHILE_CREATING, &force) == -1) {
+	if (settings_read(&leftover, SETTINGS_WHILE_CREATING, &force) == -1) {
 		if (errno == ENOENT) {
-			if ((r = owned_dir_is_empty(files->dirfd)) == 0)
+			if ((rc = owned_dir_is_empty(files->dirfd)) == 0)
 				errno = ENOTEMPTY;
-			return r == 1 ? 0 : -1;
+			return rc == 1 ? 0 : -1;
 		}
-		/* Cut short by a power cut: then no file has its id. */
+		/*
+		 * A power cut has torn the settings, so no file has their id.
+		 */
 		if (errno != EBADMSG)
 			return -1;
-		left.id_hex[0] = '?';
+		leftover.id_hex[0] = '?';
 	}
-	r = owned_check_no_foreign(&left);
-	free(left.first_groups);
-	if (r == -1 && errno == ENOTEMPTY) {
+	rc = owned_check_no_foreign(&leftover);
+	free(leftover.first_groups);
+	if (rc == -1 && errno == ENOTEMPTY) {
 		(void)snprintf(why, sizeof(why), "%s", queue_why(ENOTEMPTY));
 		return queue_fail(EEXIST,
 		    "the directory holds an incomplete queue, and %s", why);
 	}
-	return r == -1 ? -1 : owned_remove_files(files->dirfd);
+	return rc == -1 ? -1 : owned_remove_files(files->dirfd);
 }
 
 /*
- * Lock a directory that was there, see that a queue may be made in it, and give
- * it the queue's attributes; *was: its own.  ESTALE: it has been removed.
+ * Lock an existing directory, check that it may become a queue, and give it the
+ * queue's mode and group.  *original gets its earlier status.  Fail with ESTALE
+ * if the directory has been removed.
  */
 static int
-take_top(struct files *files, struct stat *was)
+adopt_existing_dir(struct files *files, struct stat *original)
 {
 	mode_t mode = owned_dir_mode(files->file_mode);
 	struct stat st;
-	int r;
+	int rc;
 
 	if (flock(files->dirfd, LOCK_EX) == -1 ||
 	    fstat(files->dirfd, &st) == -1)
@@ -170,44 +180,48 @@ take_top(struct files *files, struct stat *was)
 		errno = EEXIST;
 		return -1;
 	}
-	if ((r = owned_is_settings_file(files->dirfd,
+	if ((rc = owned_is_settings_file(files->dirfd,
 	    SETTINGS_WHILE_REMOVING)) == -1)
 		return -1;
-	if (r == 1)
+	if (rc == 1)
 		return queue_fail(EBUSY, "it is being removed; if that removal "
 		    "was interrupted, run qctl rm again");
-	if (clear(files) == -1)
+	if (remove_incomplete_queue(files) == -1)
 		return -1;
-	*was = st;
+	*original = st;
 	if (files->gid == (gid_t)-1)
 		files->gid = owned_default_gid(&st);
 	if ((st.st_mode & 0777) == mode &&
-	    (st.st_gid == files->gid || no_matter(mode)))
+	    (st.st_gid == files->gid || is_group_irrelevant(mode)))
 		return 0;
 	return share_set(files->dirfd, files->dirfd, mode, files->gid);
 }
 
 static int
-find_once(struct files *files, const char *path, const struct name *n,
-    bool force, struct stat *was)
+try_to_lock_empty_dir(struct files *files, const char *path,
+    const struct split_path *place, bool force, struct stat *original)
 {
 	files->dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (files->dirfd == -1 && errno == ENOENT)
-		return fs_check_type(files, n->parent, true, force) == -1 ? -1 :
-		    make_top(files, n);
+		return fs_check_type(files, place->parent, true, force) == -1 ?
+		    -1 : create_locked_dir(files, place);
 	if (files->dirfd == -1 ||
 	    fs_check_type(files, files->dirfd, true, force) == -1)
 		return -1;
-	return take_top(files, was);
+	return adopt_existing_dir(files, original);
 }
 
-/* Have q->dirfd, locked, and ready for a queue; *was: if it was there. */
+/*
+ * Open or create the queue's directory as files->dirfd, locked and empty.
+ * *original is set only if the directory existed.
+ */
 static int
-find_top(struct files *files, const char *path, const struct name *n,
-    bool force, struct stat *was)
+lock_empty_dir(struct files *files, const char *path,
+    const struct split_path *place, bool force, struct stat *original)
 {
-	for (int i = 0; i < TRIES; i++) {
-		if (find_once(files, path, n, force, was) == 0)
+	for (int i = 0; i < CREATE_TRIES; i++) {
+		if (try_to_lock_empty_dir(files, path, place, force,
+		    original) == 0)
 			return 0;
 		if (errno != ESTALE)
 			return -1;
@@ -218,95 +232,104 @@ find_top(struct files *files, const char *path, const struct name *n,
 	return -1;
 }
 
-/* "name=value", one after the other, while nobody else knows the queue. */
+/* Apply each "name=value" before other processes can open the queue. */
 static int
-set_all(const char *path, const struct queue_create *how)
+set_initial_attributes(const char *path, const struct queue_create *how)
 {
-	const char *const *a = how->attributes;
+	const char *const *assignment = how->attributes;
 	struct attr_setting setting;
 	struct queue *q;
-	int r = 0, saved;
+	int rc = 0, saved_errno;
 
-	if (a == NULL)
+	if (assignment == NULL)
 		return 0;
 	if (dir_open_as(&q, path, SETTINGS_WHILE_CREATING, QUEUE_USE, NULL,
 	    NULL) == -1)
 		return -1;
-	for (; r == 0 && *a != NULL; a++) {
-		r = attr_parse_assignment(ATTR_ON_DISK, *a, &setting);
-		if (r == 0)
-			r = dir_journal_setting(q, setting);
+	for (; rc == 0 && *assignment != NULL; assignment++) {
+		rc = attr_parse_assignment(ATTR_ON_DISK, *assignment, &setting);
+		if (rc == 0)
+			rc = dir_journal_setting(q, setting);
 	}
-	if (r == 0 && how->attributes[0] != NULL)
-		r = engine_publish(q->engine, !how->temporary);
-	saved = errno;
+	if (rc == 0 && how->attributes[0] != NULL)
+		rc = engine_publish(q->engine, !how->temporary);
+	saved_errno = errno;
 	dir_close(q);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
 static int
-fill(struct files *files, const char *path, const struct queue_create *how)
+populate_dir(struct files *files, const char *path,
+    const struct queue_create *how)
 {
-	int saved;
+	int saved_errno;
 
-	/* Released versions set the group that is named, member or not. */
-	if (how->gid == (gid_t)-1 && no_matter(files->file_mode))
+	/*
+	 * Store no Unix group unless it matters.  Old releases try to set a
+	 * stored group even if their user is not a member.
+	 */
+	if (how->gid == (gid_t)-1 && is_group_irrelevant(files->file_mode))
 		files->gid = (gid_t)-1;
 	owned_remove_incomplete(files->dirfd);
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
 	if (settings_write(files, SETTINGS_WHILE_CREATING, how->force_fs) ==
-	    0 && make_dirs(files) == 0 && set_all(path, how) == 0 &&
+	    0 && create_subdirs(files) == 0 &&
+	    set_initial_attributes(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
 	    fsdur_rename(files->dirfd, SETTINGS_WHILE_CREATING, "queue") == 0)
 		return owned_sync_dir_name(files->dirfd);
-	saved = errno;
+	saved_errno = errno;
 	if (faccessat(files->dirfd, "queue", F_OK, 0) == -1 &&
 	    owned_remove_files(files->dirfd) == 0)
 		(void)unlinkat(files->dirfd, SETTINGS_WHILE_CREATING, 0);
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
 static int
-create_at(struct files *files, const char *path, const struct queue_create *how)
+create_queue(struct files *files, const char *path,
+    const struct queue_create *how)
 {
-	struct stat was = { .st_mode = 0 };
-	struct name n;
-	int r, saved;
+	struct stat original = { .st_mode = 0 };
+	struct split_path place;
+	int rc, saved_errno;
 
-	if (open_name(&n, path) == -1)
+	if (open_parent(&place, path) == -1)
 		return -1;
-	r = find_top(files, path, &n, how->force_fs, &was);
-	if (r == 0 && (r = fill(files, path, how)) == -1 && was.st_mode == 0) {
-		saved = errno;
-		(void)unlinkat(n.parent, n.base, AT_REMOVEDIR);
-		errno = saved;
+	rc = lock_empty_dir(files, path, &place, how->force_fs, &original);
+	if (rc == 0 && (rc = populate_dir(files, path, how)) == -1 &&
+	    original.st_mode == 0) {
+		saved_errno = errno;
+		(void)unlinkat(place.parent, place.base, AT_REMOVEDIR);
+		errno = saved_errno;
 	}
-	if (r == 0)
+	if (rc == 0)
 		fs_warn_if_no_fifos(files);
-	saved = errno;
-	/* One that was there is as it was. */
-	if (r == -1 && was.st_mode != 0 &&
-	    fchown(files->dirfd, (uid_t)-1, was.st_gid) == 0)
-		(void)fchmod(files->dirfd, was.st_mode & 07777);
+	saved_errno = errno;
+	/*
+	 * After a failure, an existing directory gets its group and mode back.
+	 */
+	if (rc == -1 && original.st_mode != 0 &&
+	    fchown(files->dirfd, (uid_t)-1, original.st_gid) == 0)
+		(void)fchmod(files->dirfd, original.st_mode & 07777);
 	close_fd(files->dirfd);
-	errno = saved;
-	close_name(&n);
-	return r;
+	errno = saved_errno;
+	close_parent(&place);
+	return rc;
 }
 
 static int
 sync_entry(int dirfd, const char *name)
 {
-	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE), r;
+	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE), rc;
 
 	if (fd == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fsdur_sync_dir(fd);
+	rc = fsdur_sync_dir(fd);
 	close_fd(fd);
-	return r;
+	return rc;
 }
 
 /*
@@ -319,20 +342,20 @@ create_temporary(struct files *files, const char *path,
 {
 	static const char *const entries[] = { "queue", "log",
 	    "journal/0000000000000000", "journal", NULL };
-	int dirfd, r;
+	int dirfd, rc;
 
 	fsdur_omit_syncs(true);
-	r = create_at(files, path, how);
+	rc = create_queue(files, path, how);
 	fsdur_omit_syncs(false);
-	if (r == -1)
+	if (rc == -1)
 		return -1;
 	dirfd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dirfd == -1)
 		return -1;
-	for (size_t i = 0; r == 0 && entries[i] != NULL; i++)
-		r = sync_entry(dirfd, entries[i]);
+	for (size_t i = 0; rc == 0 && entries[i] != NULL; i++)
+		rc = sync_entry(dirfd, entries[i]);
 	close_fd(dirfd);
-	return r;
+	return rc;
 }
 
 int
@@ -342,7 +365,7 @@ dir_create(const char *path, const struct queue_create *how)
 		.gid = (gid_t)-1 };
 	struct files files = { .dirfd = -1, .slow = queue_admin_warner(),
 	    .slow_arg = path };
-	int r;
+	int rc;
 
 	if (how == NULL)
 		how = &defaults;
@@ -358,32 +381,32 @@ dir_create(const char *path, const struct queue_create *how)
 	if (files.first_groups == NULL)
 		return -1;
 	if (how->temporary)
-		r = create_temporary(&files, path, how);
+		rc = create_temporary(&files, path, how);
 	else
-		r = create_at(&files, path, how);
+		rc = create_queue(&files, path, how);
 	free(files.first_groups);
-	return r;
+	return rc;
 }
 
 /* --- removing ------------------------------------------------------------ */
 
-/* May the directory's own name be removed?  Asked before anything is gone. */
+/* Fail unless the directory itself can be removed from its parent. */
 static int
-may_unname(const struct name *n, int dirfd)
+check_dir_removable(const struct split_path *place, int dirfd)
 {
 	struct stat dir, parent;
 	struct statx mount;
 
-	if (strcmp(n->base, ".") == 0 || strcmp(n->base, "..") == 0)
+	if (strcmp(place->base, ".") == 0 || strcmp(place->base, "..") == 0)
 		return queue_fail(EINVAL, "name the queue itself; nothing was "
 		    "removed");
-	if (faccessat(n->parent, ".", W_OK | X_OK, AT_EACCESS) == -1) {
+	if (faccessat(place->parent, ".", W_OK | X_OK, AT_EACCESS) == -1) {
 		if (errno != EACCES)
 			return -1;
-		return queue_fail(EACCES, "Permission denied to remove its name "
-		    "from the directory above it; nothing was removed");
+		return queue_fail(EACCES, "Permission denied to remove its "
+		    "name from the directory above it; nothing was removed");
 	}
-	if (fstat(dirfd, &dir) == -1 || fstat(n->parent, &parent) == -1 ||
+	if (fstat(dirfd, &dir) == -1 || fstat(place->parent, &parent) == -1 ||
 	    statx(dirfd, "", AT_EMPTY_PATH, 0, &mount) == -1)
 		return -1;
 	if ((parent.st_mode & S_ISVTX) != 0 && geteuid() != 0 &&
@@ -397,9 +420,8 @@ may_unname(const struct name *n, int dirfd)
 	return 0;
 }
 
-/* The same for what is in it. */
 static int
-may_empty(int dirfd)
+check_contents_removable(int dirfd)
 {
 	if (faccessat(dirfd, ".", W_OK | X_OK, AT_EACCESS) == -1)
 		return -1;
@@ -411,32 +433,41 @@ may_empty(int dirfd)
 }
 
 static int
-remove_at(const struct name *n, int dirfd)
+remove_queue(const struct split_path *place, int dirfd)
 {
 	struct files files = { .dirfd = dirfd };
 	bool force;
-	int r;
+	int rc;
 
-	/* What was one is left by a removal that was killed: see below. */
-	if ((r = owned_is_settings_file(dirfd, "queue")) == 0)
-		r = owned_is_settings_file(dirfd, SETTINGS_WHILE_REMOVING);
-	if (r == 0)
+	/*
+	 * An interrupted removal has left the settings under their other name.
+	 */
+	if ((rc = owned_is_settings_file(dirfd, "queue")) == 0)
+		rc = owned_is_settings_file(dirfd, SETTINGS_WHILE_REMOVING);
+	if (rc == 0)
 		errno = owned_errno_without_settings(dirfd);
-	if (r != 1)
+	if (rc != 1)
 		return -1;
-	/* Its id tells what is its own.  Without one, because the text is damaged
-	 * or of a newer version, all is that has the right name. */
-	if ((r = settings_read(&files, "queue", &force)) == -1 &&
+	/*
+	 * The queue's id identifies its files.  If the settings are damaged or
+	 * of a newer version, every file with a fitting name counts as the
+	 * queue's.
+	 */
+	if ((rc = settings_read(&files, "queue", &force)) == -1 &&
 	    errno == ENOENT)
-		r = settings_read(&files, SETTINGS_WHILE_REMOVING, &force);
+		rc = settings_read(&files, SETTINGS_WHILE_REMOVING, &force);
 	free(files.first_groups);
-	if (r == -1 && errno != EBADMSG && errno != EPROTONOSUPPORT)
+	if (rc == -1 && errno != EBADMSG && errno != EPROTONOSUPPORT)
 		return -1;
-	if (may_unname(n, dirfd) == -1 || may_empty(dirfd) == -1 ||
+	if (check_dir_removable(place, dirfd) == -1 ||
+	    check_contents_removable(dirfd) == -1 ||
 	    owned_check_no_foreign(&files) == -1)
 		return -1;
-	/* From here on it is none: whoever waits in it is told by control.
-	 * If we are killed, the name tells that what is left may go. */
+	/*
+	 * After this rename the queue no longer exists, and deleting `control`
+	 * wakes its waiters.  If we are killed, the new name proves that the
+	 * leftovers may be removed.
+	 */
 	if (renameat(dirfd, "queue", dirfd, SETTINGS_WHILE_REMOVING) == -1 &&
 	    errno != ENOENT)
 		return -1;
@@ -446,26 +477,28 @@ remove_at(const struct name *n, int dirfd)
 	    errno != ENOENT) || owned_sync_dir_name(dirfd) == -1)
 		return -1;
 	owned_remove_incomplete(dirfd);
-	return unlinkat(n->parent, n->base, AT_REMOVEDIR);
+	return unlinkat(place->parent, place->base, AT_REMOVEDIR);
 }
 
 int
 dir_remove(const char *path)
 {
-	struct name n;
+	struct split_path place;
 	struct stat st;
-	int fd, r = -1;
+	int fd, rc = -1;
 
-	if (open_name(&n, path) == -1)
+	if (open_parent(&place, path) == -1)
 		return -1;
-	fd = openat(n.parent, n.base, O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
+	fd = openat(place.parent, place.base,
+	    O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
 	if (fd != -1)
-		r = remove_at(&n, fd);
-	else if (errno == ENOTDIR && fstatat(n.parent, n.base, &st,
-	    AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
+		rc = remove_queue(&place, fd);
+	else if (errno == ENOTDIR &&
+	    fstatat(place.parent, place.base, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    S_ISLNK(st.st_mode))
 		(void)queue_fail(ENOTDIR,
 		    "this is a symbolic link; name the queue itself");
 	close_fd(fd);
-	close_name(&n);
-	return r;
+	close_parent(&place);
+	return rc;
 }

@@ -8,20 +8,21 @@
 #include "verbs.h"
 
 static int
-open_all(struct queue *q, const char *path, const char *text)
+open_layers(struct queue *q, const char *path, const char *settings_name)
 {
-	uint64_t most;
+	uint64_t segment_max;
 
-	if (disk_open(&q->disk, path, text) == -1)
+	if (disk_open(&q->disk, path, settings_name) == -1)
 		return -1;
-	signal(SIGXFSZ, SIG_IGN);	/* a limit is an error, not a death */
+	/* Exceeding the limit on file sizes must be an error, not a signal. */
+	signal(SIGXFSZ, SIG_IGN);
 	if (engine_open(&q->engine, &q->disk) == -1)
 		return -1;
-	/* A bounded queue gives space back in small pieces. */
-	most = attr_cached(&q->disk, ATTR_MAX_BYTES) / 8;
-	if (most != 0 && most < q->disk.log.limit)
-		q->disk.log.limit = most < QUEUE_SEGMENT_MIN ?
-		    QUEUE_SEGMENT_MIN : most;
+	/* With max-bytes, small segments let space be freed in small steps. */
+	segment_max = attr_cached(&q->disk, ATTR_MAX_BYTES) / 8;
+	if (segment_max != 0 && segment_max < q->disk.log.limit)
+		q->disk.log.limit = segment_max < QUEUE_SEGMENT_MIN ?
+		    QUEUE_SEGMENT_MIN : segment_max;
 	return 0;
 }
 
@@ -33,7 +34,7 @@ dir_open(struct queue **qp, const char *path, enum queue_mode mode,
 }
 
 int
-dir_open_as(struct queue **qp, const char *path, const char *text,
+dir_open_as(struct queue **qp, const char *path, const char *settings_name,
     enum queue_mode mode, queue_slow slow, const void *slow_arg)
 {
 	struct queue *q;
@@ -43,14 +44,14 @@ dir_open_as(struct queue **qp, const char *path, const char *text,
 	q->producer.waiting_fd = -1;
 	q->taker.tuning = default_tuning;
 	q->disk.files.mode = mode;
-	q->browser.seen = UINT64_MAX;
+	q->browser.end_seq = UINT64_MAX;
 	q->disk.files.slow = slow;
 	q->disk.files.slow_arg = slow_arg;
-	if (open_all(q, path, text) == -1) {
-		int saved = errno;
+	if (open_layers(q, path, settings_name) == -1) {
+		int saved_errno = errno;
 
 		dir_close(q);
-		errno = saved;
+		errno = saved_errno;
 		return -1;
 	}
 	*qp = q;
@@ -64,12 +65,12 @@ dir_close(struct queue *q)
 		return;
 	dir_push_abandon(q);
 	dir_waiting(q, false);
-	producer_leave(q);
+	producer_index_ids(q);
 	engine_close(q->engine);
 	ahead_release(&q->taker.ahead);
 	buf_release(&q->taker.copies.bytes);
 	free(q->taker.rows);
-	/* What is still taken waits again once the FIFO has no reader. */
+	/* With unsettled claims the FIFO stays, so others find us dead. */
 	if (q->taker.open_claims == 0)
 		holder_remove(&q->disk, q->disk.holder, -1);
 	disk_close(&q->disk);

@@ -1,9 +1,9 @@
 /*
- * push: messages into the log.
+ * push: append messages to the log, within the limits of the queue.
  *
- * Without ids and without a limit per key nothing but the log is touched:
- * APPEND, one write, published; then the group commit.  With them the index
- * is asked, under INDEX and APPEND, what is there already.
+ * A plain push takes the append lock, writes once, and then joins the group
+ * commit.  A push with ids, or with keys under max-per-key, also takes the
+ * index lock to look up the messages that are already stored.
  */
 
 #include <errno.h>
@@ -19,26 +19,29 @@
 #include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 
-#define RESERVE_LOOK_NS	UINT64_C(1000000000)
-#define CLUTTER_MIN	(UINT64_C(1) << 20)
-#define IDS_LEFT_MAX	1000U		/* for the next producer to enter */
+#define RESERVE_CHECK_NS	UINT64_C(1000000000)
+#define EARLY_RECLAIM_MIN	(UINT64_C(1) << 20)
+/* A closing producer leaves at most this many ids for others to index. */
+#define IDS_LEFT_MAX	1000U
 #define LEAVE_WAIT_NS	INT64_C(500000000)
 
 /* --- limits -------------------------------------------------------------- */
 
 static uint64_t
-used_messages(const struct disk *disk)
+count_used_messages(const struct disk *disk)
 {
-	/* Finished first: the difference is never too small. */
+	/*
+	 * Read this count first, so that a race cannot understate the result.
+	 */
 	uint64_t finished = word_get(&disk->page.ctl->now.finished);
 	uint64_t dead = word_get(&disk->page.ctl->now.dead);
 
-	/* With what an atomic push has appended and not shown yet. */
+	/* This includes the invisible batches of our unfinished atomic push. */
 	return wal_next(&disk->log).seq - finished + dead;
 }
 
 static uint64_t
-used_bytes(const struct disk *disk)
+count_used_bytes(const struct disk *disk)
 {
 	uint64_t freed = word_get(&disk->page.ctl->freed_bytes);
 	uint64_t tail = wal_next(&disk->log).pos;
@@ -52,112 +55,122 @@ dir_room(struct queue *q)
 	uint64_t max = attr_cached(&q->disk, ATTR_MAX_MESSAGES), used;
 
 	if (attr_cached(&q->disk, ATTR_MAX_BYTES) != 0 &&
-	    used_bytes(&q->disk) >= attr_cached(&q->disk, ATTR_MAX_BYTES))
+	    count_used_bytes(&q->disk) >= attr_cached(&q->disk, ATTR_MAX_BYTES))
 		return 0;
 	if (max == 0)
 		return UINT64_MAX;
-	used = used_messages(&q->disk);
+	used = count_used_messages(&q->disk);
 	return used < max ? max - used : 0;
 }
 
 /* A killed producer may have left the count too high; wal_end() corrects it. */
 static int
-messages_full(struct disk *disk, uint64_t count)
+exceeds_max_messages(struct disk *disk, uint64_t count)
 {
-	uint64_t most = attr_cached(disk, ATTR_MAX_MESSAGES), tail, seq;
+	uint64_t max = attr_cached(disk, ATTR_MAX_MESSAGES), tail, seq;
 
-	if (most == 0 || used_messages(disk) + count <= most)
+	if (max == 0 || count_used_messages(disk) + count <= max)
 		return 0;
 	return wal_end(&disk->log, &tail, &seq) == -1 ? -1 :
-	    used_messages(disk) + count > most;
+	    count_used_messages(disk) + count > max;
 }
 
 /* A process killed while freeing space may have left freed_bytes too low. */
 static int
-bytes_full(struct disk *disk, size_t len)
+exceeds_max_bytes(struct disk *disk, size_t len)
 {
-	uint64_t most = attr_cached(disk, ATTR_MAX_BYTES);
+	uint64_t max = attr_cached(disk, ATTR_MAX_BYTES);
 
-	if (most == 0 || used_bytes(disk) + len <= most)
+	if (max == 0 || count_used_bytes(disk) + len <= max)
 		return 0;
 	return disk_count_freed(disk) == -1 ? -1 :
-	    used_bytes(disk) + len > most;
+	    count_used_bytes(disk) + len > max;
 }
 
-/* Under APPEND: may this batch be appended? */
+/*
+ * Fail unless the batch may be appended now.  The caller holds the append lock.
+ */
 static int
-check_room(struct disk *disk, const struct queue_batch *b, bool more)
+check_room(struct disk *disk, const struct queue_batch *batch,
+    bool continues_atomic)
 {
-	uint64_t most = attr_cached(disk, ATTR_MAX_MESSAGES);
-	uint64_t most_bytes = attr_cached(disk, ATTR_MAX_BYTES);
+	uint64_t max = attr_cached(disk, ATTR_MAX_MESSAGES);
+	uint64_t max_bytes = attr_cached(disk, ATTR_MAX_BYTES);
 	int full;
 
 	if (attr_cached(disk, ATTR_CLOSED) != 0) {
 		errno = ESHUTDOWN;
 		return -1;
 	}
-	if ((most != 0 && b->count > most) ||
-	    (most_bytes != 0 && b->len > most_bytes)) {
+	if ((max != 0 && batch->count > max) ||
+	    (max_bytes != 0 && batch->len > max_bytes)) {
 		errno = EMSGSIZE;
 		return -1;
 	}
-	if ((full = messages_full(disk, b->count)) == 0)
-		full = bytes_full(disk, b->len);
+	if ((full = exceeds_max_messages(disk, batch->count)) == 0)
+		full = exceeds_max_bytes(disk, batch->len);
 	if (full == -1)
 		return -1;
 	if (full == 1) {
-		/* What was appended of an atomic push would never go. */
-		errno = more ? EMSGSIZE : EAGAIN;
+		/* Waiting cannot help: nobody can take the earlier batches. */
+		errno = continues_atomic ? EMSGSIZE : EAGAIN;
 		return -1;
 	}
 	return 0;
 }
 
-/* When all is finished, nobody else may come to give it back: 0, or -1. */
+/*
+ * Once all messages are finished, no consumer may come to free their space, so
+ * the producer does.  Return 0 if space was freed, and else -1 with errno
+ * unchanged.
+ */
 static int
-clear_out(struct queue *q)
+reclaim_if_all_finished(struct queue *q)
 {
 	uint64_t freed = 0;
-	int saved = errno;
+	int saved_errno = errno;
 
-	if (!q->producer.append_held && used_messages(&q->disk) == 0 &&
-	    used_bytes(&q->disk) > 0 && reclaim_all(q->engine, &freed) == 0 &&
-	    freed > 0)
+	if (!q->producer.append_held && count_used_messages(&q->disk) == 0 &&
+	    count_used_bytes(&q->disk) > 0 &&
+	    reclaim_all(q->engine, &freed) == 0 && freed > 0)
 		return 0;
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
 /* A small disk would fill with finished messages before their segment ends. */
 static bool
-is_cluttered(const struct disk *disk)
+should_reclaim_early(const struct disk *disk)
 {
-	return used_messages(disk) == 0 && used_bytes(disk) >= CLUTTER_MIN &&
+	return count_used_messages(disk) == 0 &&
+	    count_used_bytes(disk) >= EARLY_RECLAIM_MIN &&
 	    attr_cached(disk, ATTR_RETAIN_NS) == 0 &&
 	    attr_cached(disk, ATTR_RETAIN_BYTES) == 0 &&
-	    fs_has_less_free(&disk->files, used_bytes(disk));
+	    fs_has_less_free(&disk->files, count_used_bytes(disk));
 }
 
-/* One look a second is enough, whoever has it. */
+/*
+ * Refill the reserve for a full disk.  All producers share one check a second.
+ */
 static int
-check_reserve(struct queue *q)
+ensure_disk_reserve(struct queue *q)
 {
 	uint64_t now = (uint64_t)mono_now().ns;
 
 	if (word_get(&q->disk.page.ctl->no_space) == 0 &&
-	    now - word_get(&q->disk.page.ctl->reserve_ns) < RESERVE_LOOK_NS)
+	    now - word_get(&q->disk.page.ctl->reserve_ns) < RESERVE_CHECK_NS)
 		return 0;
 	word_put(&q->disk.page.ctl->reserve_ns, now);
 	if (reserve_fill(&q->disk) == 0)
 		return 0;
-	return clear_out(q) == 0 ? reserve_fill(&q->disk) : -1;
+	return reclaim_if_all_finished(q) == 0 ? reserve_fill(&q->disk) : -1;
 }
 
 /* --- appending ----------------------------------------------------------- */
 
-/* Under APPEND. */
+/* The caller holds the append lock. */
 static int
-append(struct disk *disk, struct queue_batch *b, int flags,
+append_batch(struct disk *disk, struct queue_batch *batch, int flags,
     struct queue_pushed *out)
 {
 	uint64_t at = wal_next(&disk->log).pos;
@@ -165,20 +178,21 @@ append(struct disk *disk, struct queue_batch *b, int flags,
 
 	rates_sample(disk->page.ctl->pushed_rate, mono_now(),
 	    wal_tail_seq(&disk->log));
-	/* Raise it first: after a kill, too high a value is harmless. */
-	if ((b->flags & MSG_IDS) != 0 &&
-	    word_get(&disk->page.ctl->ids_end) < at + b->len)
-		word_put(&disk->page.ctl->ids_end, at + b->len);
+	/* Raise ids_end first: after a kill, too high a value is harmless. */
+	if ((batch->flags & MSG_IDS) != 0 &&
+	    word_get(&disk->page.ctl->ids_end) < at + batch->len)
+		word_put(&disk->page.ctl->ids_end, at + batch->len);
 	disk->has_pushed = true;
-	if (wal_append(&disk->log, b->data, b->len - WAL_BATCH_SIZE, b->count,
-	    b->flags | (flags & QUEUE_PUSH_MORE ? WAL_MORE : 0), &place) == -1)
+	if (wal_append(&disk->log, batch->data, batch->len - WAL_BATCH_SIZE,
+	    batch->count, batch->flags | (flags & QUEUE_PUSH_MORE ? WAL_MORE :
+	    0), &place) == -1)
 		return -1;
 	out->seq = place.seq;
-	out->stored = b->count;
+	out->stored = batch->count;
 	out->lost_gen = place.lost_gen;
 	if (out->end < place.end)
 		out->end = place.end;
-	/* Of an atomic push nothing is there before its last batch. */
+	/* An atomic push stays invisible until its last batch. */
 	if ((flags & QUEUE_PUSH_NOSYNC) && !(flags & QUEUE_PUSH_MORE))
 		wal_make_visible(&disk->log, &place);
 	return 0;
@@ -195,193 +209,202 @@ dir_push_abandon(struct queue *q)
 }
 
 /*
- * Under APPEND.  The numbers of lost messages are given out again, but not
- * before what the journal says of them is void, also after a power cut.
+ * Has a failed sync lost messages that the journal may still refer to?  Their
+ * numbers must not be used again until the journal has durably recorded the
+ * loss.  The caller holds the append lock.
  */
 static bool
-loss_open(const struct disk *disk)
+has_unrecorded_loss(const struct disk *disk)
 {
 	return wal_losses(&disk->log) != disk->page.loss_noted;
 }
 
 static int
-noted_fn(struct txn *tx, void *arg)
+read_recorded_losses(struct txn *tx, void *arg)
 {
 	*(uint64_t *)arg = tx->root->lost_gen;
 	return 0;
 }
 
+/* Every transaction first journals a new loss, so run one and then sync. */
 static int
-loss_close(struct queue *q)
+record_loss_durably(struct queue *q)
 {
-	uint64_t noted = 0;
+	uint64_t recorded = 0;
 
-	if (txn_run(q->engine, noted_fn, &noted) == -1)
+	if (txn_run(q->engine, read_recorded_losses, &recorded) == -1)
 		return -1;
 	if (wal_commit_all(&q->disk.journal) == -1)
 		return engine_reopen_for_retry(q->engine) ? 0 : -1;
-	q->disk.page.loss_noted = noted;
+	q->disk.page.loss_noted = recorded;
 	return 0;
 }
 
 static int
-append_begin(struct queue *q)
+lock_for_append(struct queue *q)
 {
 	for (;;) {
 		/* The page may be removed before we have its lock. */
 		while (disk_lock(&q->disk, LOCK_APPEND) == -1)
 			if (!engine_reopen_for_retry(q->engine))
 				return -1;
-		if (!loss_open(&q->disk))
+		if (!has_unrecorded_loss(&q->disk))
 			return 0;
 		disk_unlock(&q->disk, LOCK_APPEND);
-		if (loss_close(q) == -1)
+		if (record_loss_durably(q) == -1)
 			return -1;
 	}
 }
 
 static int
-push_plain(struct queue *q, struct queue_batch *b, int flags,
+push_plain(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out)
 {
-	bool first = !q->producer.append_held;
-	int r, saved;
+	bool is_first_batch = !q->producer.append_held;
+	int rc, saved_errno;
 
-	if (first && append_begin(q) == -1)
+	if (is_first_batch && lock_for_append(q) == -1)
 		return -1;
-	r = check_room(&q->disk, b, !first);
-	if (r == 0)
-		r = append(&q->disk, b, flags, out);
-	saved = errno;
-	q->producer.append_held = r == 0 && (flags & QUEUE_PUSH_MORE) != 0;
-	if (r == -1 && !first)
+	rc = check_room(&q->disk, batch, !is_first_batch);
+	if (rc == 0)
+		rc = append_batch(&q->disk, batch, flags, out);
+	saved_errno = errno;
+	q->producer.append_held = rc == 0 && (flags & QUEUE_PUSH_MORE) != 0;
+	if (rc == -1 && !is_first_batch)
 		wal_abandon(&q->disk.log);
 	if (!q->producer.append_held)
 		disk_unlock(&q->disk, LOCK_APPEND);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
 /* --- with the index ------------------------------------------------------ */
 
-struct pushing {
-	struct queue_batch *b;
+struct indexed_push {
+	struct queue_batch *batch;
 	int flags;
 	struct queue_pushed *out;
 	struct dedup *dedup;
-	bool stream;		/* More pushes are likely to follow. */
-	bool needs_load, has_loaded;	/* See engine_load_ids(). */
-	bool unsynced;		/* the rest, or a loss, must be on disk first */
-	bool done;		/* appended, whatever becomes of the index */
+	bool expects_more;		/* More pushes are likely to follow. */
+	/* Many ids must be loaded into the index first, or have been. */
+	bool needs_load, has_loaded;
+	/* Earlier pushes, or the record of a loss, must be synced first. */
+	bool needs_sync;
+	/* A repeated transaction must not append the batch again. */
+	bool is_appended;
 };
 
-/* Make ids_find() work, unless this sets p->needs_load. */
+/* Make the table of ids ready for lookups, or else set push->needs_load. */
 static int
-prepare_ids(struct txn *tx, struct pushing *p)
+prepare_id_lookups(struct txn *tx, struct indexed_push *push)
 {
-	int lags = p->stream ? ids_may_lag(tx, p->b->count) : 0;
+	int lags = push->expects_more ? ids_may_lag(tx, push->batch->count) : 0;
 
 	if (lags != 0)
 		return lags == -1 ? -1 : 0;
-	p->needs_load = !p->has_loaded && ids_should_load(tx);
-	return p->needs_load ? 0 : ids_catch_up(tx);
+	push->needs_load = !push->has_loaded && ids_should_load(tx);
+	return push->needs_load ? 0 : ids_catch_up(tx);
 }
 
 static int
-push_locked(struct txn *tx, struct pushing *p)
+append_without_duplicates(struct txn *tx, struct indexed_push *push)
 {
-	bool full = check_room(tx->disk, p->b, false) == -1;
+	bool full = check_room(tx->disk, push->batch, false) == -1;
 	uint32_t kept;
 
 	/*
 	 * A duplicate needs no room.  In a full queue only a single message is
 	 * checked for that: a large batch would take long, mostly in vain.
 	 */
-	if (full && (errno != EAGAIN || p->b->count > 1))
+	if (full && (errno != EAGAIN || push->batch->count > 1))
 		return -1;
-	if (prepare_ids(tx, p) == -1)
+	if (prepare_id_lookups(tx, push) == -1)
 		return -1;
-	if (p->needs_load)
+	if (push->needs_load)
 		return 0;
-	if (dedup_decide(tx, p->dedup, &kept, &p->out->end) == -1)
+	if (dedup_find_duplicates(tx, push->dedup, &kept,
+	    &push->out->end) == -1)
 		return -1;
 	if (full && kept > 0) {
 		errno = EAGAIN;
 		return -1;
 	}
-	p->out->stored = 0;
+	push->out->stored = 0;
 	if (kept > 0) {
-		dedup_squeeze(p->dedup);
-		if (append(tx->disk, p->b, p->flags, p->out) == -1)
+		dedup_remove_duplicates(push->dedup);
+		if (append_batch(tx->disk, push->batch, push->flags,
+		    push->out) == -1)
 			return -1;
 	}
-	dedup_number(p->dedup, p->out->seq);
-	p->out->has_running_original = dedup_has_running_original(p->dedup);
+	dedup_assign_numbers(push->dedup, push->out->seq);
+	push->out->has_running_original =
+	    dedup_has_running_original(push->dedup);
 	return 0;
 }
 
 static int
-push_fn(struct txn *tx, void *arg)
+try_indexed_push(struct txn *tx, void *arg)
 {
 	struct disk *disk = tx->disk;
-	struct pushing *p = arg;
-	int r;
+	struct indexed_push *push = arg;
+	int rc;
 
-	if (p->done)
+	if (push->is_appended)
 		return 0;
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
-	p->unsynced = loss_open(disk) ||
+	push->needs_sync = has_unrecorded_loss(disk) ||
 	    (attr_cached(disk, ATTR_MAX_PER_KEY) != 0 &&
 	    wal_visible(&disk->log).pos < wal_tail(&disk->log));
-	p->out->end = 0;
-	p->out->lost_gen = wal_losses(&disk->log);
-	p->needs_load = false;
-	r = p->unsynced ? 0 : push_locked(tx, p);
-	p->done = r == 0 && !p->unsynced && !p->needs_load;
+	push->out->end = 0;
+	push->out->lost_gen = wal_losses(&disk->log);
+	push->needs_load = false;
+	rc = push->needs_sync ? 0 : append_without_duplicates(tx, push);
+	push->is_appended = rc == 0 && !push->needs_sync && !push->needs_load;
 	disk_unlock(disk, LOCK_APPEND);
-	return r;
+	return rc;
 }
 
-/* With no lock held: do what push_fn() has asked for. */
+/* Load ids or sync, as try_indexed_push() has requested.  No lock is held. */
 static int
-clear_the_way(struct queue *q, struct pushing *p)
+prepare_next_attempt(struct queue *q, struct indexed_push *push)
 {
-	if (p->needs_load) {
+	if (push->needs_load) {
 		engine_load_ids(q->engine);
-		p->has_loaded = true;
+		push->has_loaded = true;
 		return 0;
 	}
-	return loss_open(&q->disk) ? loss_close(q) :
+	return has_unrecorded_loss(&q->disk) ? record_loss_durably(q) :
 	    wal_commit_all(&q->disk.log);
 }
 
 static int
-push_indexed(struct queue *q, struct queue_batch *b, int flags,
+push_indexed(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
-	struct pushing p = { .b = b, .flags = flags, .out = out,
-	    .stream = q->producer.indexed_cnt > 0 };
-	uint64_t *own = NULL;
-	int r = -1;
+	struct indexed_push push = { .batch = batch, .flags = flags, .out = out,
+	    .expects_more = q->producer.indexed_cnt > 0 };
+	uint64_t *own_seqs = NULL;
+	int rc = -1;
 
 	if (seqs == NULL)
-		seqs = own = calloc(b->count, sizeof(*own));
-	if (seqs != NULL && (p.dedup = dedup_open(b, flags, seqs)) != NULL) {
-		q->producer.indexed_cnt += b->count;
+		seqs = own_seqs = calloc(batch->count, sizeof(*own_seqs));
+	if (seqs != NULL &&
+	    (push.dedup = dedup_open(batch, flags, seqs)) != NULL) {
+		q->producer.indexed_cnt += batch->count;
 		do {
-			r = txn_run(q->engine, push_fn, &p);
-			if (r == 0 && !p.done)
-				r = clear_the_way(q, &p);
-		} while (r == 0 && !p.done);
+			rc = txn_run(q->engine, try_indexed_push, &push);
+			if (rc == 0 && !push.is_appended)
+				rc = prepare_next_attempt(q, &push);
+		} while (rc == 0 && !push.is_appended);
 	}
-	dedup_close(p.dedup);
-	free(own);
-	return r;
+	dedup_close(push.dedup);
+	free(own_seqs);
+	return rc;
 }
 
 static int
-enter_ids(struct txn *tx, void *arg)
+index_all_ids(struct txn *tx, void *arg)
 {
 	(void)arg;
 	return ids_enter_all(tx);
@@ -389,53 +412,56 @@ enter_ids(struct txn *tx, void *arg)
 
 /* This only spares the next process some work, so it may fail. */
 void
-producer_leave(struct queue *q)
+producer_index_ids(struct queue *q)
 {
 	if (q->producer.indexed_cnt <= IDS_LEFT_MAX)
 		return;
 	q->disk.patience = mono_after(LEAVE_WAIT_NS);
 	engine_load_ids(q->engine);
-	(void)txn_run(q->engine, enter_ids, NULL);
+	(void)txn_run(q->engine, index_all_ids, NULL);
 }
 
 /*
- * -1: let consumers see what killed producers left, and give back what is
- * finished when there is nothing else, or it is full for ever.
+ * Keep a full queue from staying full for ever: publish the messages of killed
+ * producers, and free the space of finished ones.  Return -1 with errno
+ * unchanged.
  */
 static int
-no_room(struct queue *q)
+make_room_after_failure(struct queue *q)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
-	if (saved == EAGAIN)
+	if (saved_errno == EAGAIN)
 		(void)wal_commit_orphans(&q->disk.log);
-	if (saved == ENOSPC || saved == EDQUOT ||
-	    (saved == EAGAIN && attr_cached(&q->disk, ATTR_MAX_BYTES) != 0))
-		(void)clear_out(q);
-	errno = saved;
+	if (saved_errno == ENOSPC || saved_errno == EDQUOT ||
+	    (saved_errno == EAGAIN &&
+	    attr_cached(&q->disk, ATTR_MAX_BYTES) != 0))
+		(void)reclaim_if_all_finished(q);
+	errno = saved_errno;
 	return -1;
 }
 
 int
-dir_push(struct queue *q, struct queue_batch *b, int flags,
+dir_push(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
-	bool indexed = (b->flags & MSG_IDS) != 0 ||
-	    ((b->flags & MSG_KEYED) != 0 &&
+	bool indexed = (batch->flags & MSG_IDS) != 0 ||
+	    ((batch->flags & MSG_KEYED) != 0 &&
 	    attr_cached(&q->disk, ATTR_MAX_PER_KEY) != 0);
-	uint32_t cnt = b->count;
-	int r;
+	uint32_t cnt = batch->count;
+	int rc;
 
 	memset(out, 0, sizeof(*out));
 	if (cnt == 0 && !q->producer.append_held)
 		return 0;
-	if (b->len == 0)	/* the end of an atomic push, with nothing */
-		b->len = WAL_BATCH_SIZE;
+	/* An atomic push may end with an empty batch. */
+	if (batch->len == 0)
+		batch->len = WAL_BATCH_SIZE;
 	if (engine_refresh_page(q->engine) == -1)
 		return -1;
-	if (is_cluttered(&q->disk))
-		(void)clear_out(q);
-	if (check_reserve(q) == -1) {
+	if (should_reclaim_early(&q->disk))
+		(void)reclaim_if_all_finished(q);
+	if (ensure_disk_reserve(q) == -1) {
 		dir_push_abandon(q);
 		return -1;
 	}
@@ -445,54 +471,56 @@ dir_push(struct queue *q, struct queue_batch *b, int flags,
 			return queue_fail(ENOTSUP, "max-per-key was set "
 			    "while an atomic push was being read; push again");
 		}
-		r = push_indexed(q, b, flags, out, seqs);
-		return r == -1 ? no_room(q) : r;
+		rc = push_indexed(q, batch, flags, out, seqs);
+		return rc == -1 ? make_room_after_failure(q) : rc;
 	}
-	r = push_plain(q, b, flags, out);
-	if (r == -1)
-		return no_room(q);
-	for (uint32_t i = 0; r == 0 && seqs != NULL && i < cnt; i++)
+	rc = push_plain(q, batch, flags, out);
+	if (rc == -1)
+		return make_room_after_failure(q);
+	for (uint32_t i = 0; rc == 0 && seqs != NULL && i < cnt; i++)
 		seqs[i] = out->seq + i;
-	return r;
+	return rc;
 }
 
 /* --- on stable storage --------------------------------------------------- */
 
-/* The queue's own name is in its parent directory, whoever made it. */
+/* Make the queue's own name durable, in case its creator has not done so. */
 static int
-link_name(struct disk *disk)
+sync_queue_name(struct disk *disk)
 {
-	int r;
+	int rc;
 
 	if (word_get(&disk->page.ctl->linked) != 0)
 		return 0;
-	r = fsdur_sync_dir(disk->files.dirfd) == -1 ? -1 :
+	rc = fsdur_sync_dir(disk->files.dirfd) == -1 ? -1 :
 	    owned_sync_dir_name(disk->files.dirfd);
-	if (r == 0)
+	if (rc == 0)
 		word_put(&disk->page.ctl->linked, 1);
-	return r;
+	return rc;
 }
 
 int
-dir_push_commit(struct queue *q, const struct queue_pushed *p)
+dir_push_commit(struct queue *q, const struct queue_pushed *pushed)
 {
-	struct wal_place at = { .end = p->end, .lost_gen = p->lost_gen };
+	struct wal_place at = { .end = pushed->end,
+	    .lost_gen = pushed->lost_gen };
 
-	if (link_name(&q->disk) == 0 && wal_commit(&q->disk.log, &at) == 0) {
+	if (sync_queue_name(&q->disk) == 0 &&
+	    wal_commit(&q->disk.log, &at) == 0) {
 		if (!page_is_removed(&q->disk.page))
 			return 0;
 		errno = ENOENT;
 	}
-	/* It was appended: whatever the reason, that it is there is open. */
+	/* The messages may or may not be stored, which EIO stands for. */
 	if (errno != ENOENT ||
 	    faccessat(q->disk.files.dirfd, "queue", F_OK, 0) == 0)
 		errno = EIO;
 	return -1;
 }
 
-/* A process that is appending may have seen the queue open: let it end. */
+/* Wait for a producer that may have begun to append before qctl close. */
 static int
-append_ended(struct disk *disk)
+wait_for_running_append(struct disk *disk)
 {
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
@@ -504,8 +532,8 @@ int
 dir_push_finish(struct queue *q)
 {
 	if (q->disk.page.snapshot || q->disk.page.readonly)
-		return 0;		/* it may only look */
-	while (append_ended(&q->disk) == -1 ||
+		return 0;		/* This process cannot write. */
+	while (wait_for_running_append(&q->disk) == -1 ||
 	    wal_commit_all(&q->disk.log) == -1)
 		if (!engine_reopen_for_retry(q->engine))
 			return -1;

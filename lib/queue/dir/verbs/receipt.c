@@ -1,4 +1,6 @@
-/* receipt: a lease as text, and settling or extending it by that text. */
+/*
+ * receipt: format the receipt of a lease, and settle or extend a lease by it.
+ */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,17 +12,21 @@
 #include "lib/queue/dir/journal/journal.h"
 #include "settle.h"
 
-#define RECEIPTS_STEP	256U		/* in a transaction: others wait for it */
+/* A transaction handles at most this many receipts, as it blocks others. */
+#define RECEIPTS_STEP	256U
 
-/* Queue, boot, group, claim, number: all of it is compared. */
-#define RECEIPT	"%.8s-%04x-%" PRIu32 "-%" PRIu64 "-%" PRIu64
+/* A receipt names the queue, the boot, the group, the claim and the message. */
+#define RECEIPT_FORMAT	"%.8s-%04x-%" PRIu32 "-%" PRIu64 "-%" PRIu64
+#define QUEUE_ID_DIGITS	8
+#define STAMP_SHIFT	48	/* The stamp's top 16 bits name the boot. */
 
 void
-dir_receipt(const struct queue *q, const struct queue_claim *c,
-    const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX])
+dir_receipt(const struct queue *q, const struct queue_claim *claim,
+    const struct queue_message *message, char buf[QUEUE_RECEIPT_MAX])
 {
-	snprintf(buf, QUEUE_RECEIPT_MAX, RECEIPT, q->disk.files.id_hex,
-	    (unsigned int)(q->disk.page.stamp >> 48), c->group, c->no, m->seq);
+	snprintf(buf, QUEUE_RECEIPT_MAX, RECEIPT_FORMAT, q->disk.files.id_hex,
+	    (unsigned int)(q->disk.page.stamp >> STAMP_SHIFT), claim->group,
+	    claim->no, message->seq);
 }
 
 struct receipt {
@@ -28,41 +34,47 @@ struct receipt {
 	uint64_t no, seq;
 };
 
-/* A number of the base, then the byte; moves p behind it. */
+/* Parse a number and the byte that must follow it, and move *rest past both. */
 static bool
-part(const char **p, int base, char then, uint64_t *out)
+parse_field(const char **rest, int base, char terminator, uint64_t *out)
 {
 	char *end;
 
 	errno = 0;
-	*out = strtoull(*p, &end, base);
-	if (errno != 0 || end == *p || *end != then)
+	*out = strtoull(*rest, &end, base);
+	if (errno != 0 || end == *rest || *end != terminator)
 		return false;
-	*p = then == '\0' ? end : end + 1;
+	*rest = terminator == '\0' ? end : end + 1;
 	return true;
 }
 
+/*
+ * Fail with EINVAL for a malformed text, and ESTALE for another queue or boot.
+ */
 static int
-receipt_parse(const struct disk *disk, const char *text, struct receipt *r)
+parse_receipt(const struct disk *disk, const char *text,
+    struct receipt *receipt)
 {
-	char again[QUEUE_RECEIPT_MAX];
+	char canonical[QUEUE_RECEIPT_MAX];
 	uint64_t boot, group;
-	const char *p;
+	const char *rest;
 
-	if (strlen(text) < 10 || text[8] != '-')
+	if (strlen(text) < QUEUE_ID_DIGITS + 2 || text[QUEUE_ID_DIGITS] != '-')
 		goto bad;
-	p = text + 9;
-	if (!part(&p, 16, '-', &boot) || !part(&p, 10, '-', &group) ||
-	    !part(&p, 10, '-', &r->no) || !part(&p, 10, '\0', &r->seq))
+	rest = text + QUEUE_ID_DIGITS + 1;
+	if (!parse_field(&rest, 16, '-', &boot) ||
+	    !parse_field(&rest, 10, '-', &group) ||
+	    !parse_field(&rest, 10, '-', &receipt->no) ||
+	    !parse_field(&rest, 10, '\0', &receipt->seq))
 		goto bad;
-	r->group = (uint32_t)group;
-	/* Only what we would have written. */
-	snprintf(again, sizeof(again), RECEIPT, text, (unsigned int)boot,
-	    r->group, r->no, r->seq);
-	if (strcmp(text, again) != 0)
+	receipt->group = (uint32_t)group;
+	/* Accept only the exact text that dir_receipt() would have written. */
+	snprintf(canonical, sizeof(canonical), RECEIPT_FORMAT, text,
+	    (unsigned int)boot, receipt->group, receipt->no, receipt->seq);
+	if (strcmp(text, canonical) != 0)
 		goto bad;
-	if (strncmp(text, disk->files.id_hex, 8) != 0 ||
-	    boot != disk->page.stamp >> 48) {
+	if (strncmp(text, disk->files.id_hex, QUEUE_ID_DIGITS) != 0 ||
+	    boot != disk->page.stamp >> STAMP_SHIFT) {
 		errno = ESTALE;
 		return -1;
 	}
@@ -72,8 +84,8 @@ bad:
 	return -1;
 }
 
-/* Those of one transaction. */
-struct receipts {
+/* The receipts that one transaction handles. */
+struct receipt_batch {
 	char *const *texts;
 	int *errnums;
 	size_t cnt;
@@ -82,62 +94,71 @@ struct receipts {
 };
 
 static int
-extend_record(struct txn *tx, const struct receipt *r, int64_t lease_ns)
+add_extend_record(struct txn *tx, const struct receipt *receipt,
+    int64_t lease_ns)
 {
 	uint64_t deadline_ns = (uint64_t)boot_now_ns() + (uint64_t)lease_ns;
 
 	return journal_add(tx, &(struct record){ .type = J_EXTEND,
-		.group = r->group, .extend = { r->seq, deadline_ns } });
+	    .group = receipt->group, .extend = { receipt->seq, deadline_ns } });
 }
 
-/* 0, or the errno of the receipt; -1: the queue failed. */
+/*
+ * Return the receipt's errnum for queue_receipts(), or -1 if the queue fails.
+ */
 static int
-one_receipt(struct txn *tx, const struct receipts *a, const char *text)
+apply_receipt(struct txn *tx, const struct receipt_batch *batch,
+    const char *text)
 {
-	static const struct queue_fate spent = { .kind = QUEUE_DIE,
-		.reason = "tries" };
+	static const struct queue_fate out_of_tries = { .kind = QUEUE_DIE,
+	    .reason = "tries" };
 	uint64_t tries = attr_cached(tx->disk, ATTR_TRIES);
 	struct claim_row row;
-	struct receipt r;
+	struct receipt receipt;
 	int got;
 
-	if (receipt_parse(tx->disk, text, &r) == -1)
+	if (parse_receipt(tx->disk, text, &receipt) == -1)
 		return errno;
-	if ((got = settle_row(tx, r.group, r.no, r.seq, &row)) == -1)
+	if ((got = settle_find_row(tx, receipt.group, receipt.no, receipt.seq,
+	    &row)) == -1)
 		return -1;
-	if (got != 1 || (row.flags & CLAIM_LEASE) == 0 ||
+	if (got != ROW_HELD || (row.flags & CLAIM_LEASE) == 0 ||
 	    row.deadline_ns <= (uint64_t)boot_now_ns())
 		return ESTALE;
-	if (a->fate == NULL)
-		return extend_record(tx, &r, a->lease_ns);
-	if (a->fate->kind != QUEUE_RETRY || tries == 0 || row.tries + 1 < tries)
-		return settle_fate(tx, r.group, &row, a->fate);
-	if (settle_fate(tx, r.group, &row, &spent) == -1)
+	if (batch->fate == NULL)
+		return add_extend_record(tx, &receipt, batch->lease_ns);
+	if (batch->fate->kind != QUEUE_RETRY || tries == 0 ||
+	    row.tries + 1 < tries)
+		return settle_add_record(tx, receipt.group, &row, batch->fate);
+	if (settle_add_record(tx, receipt.group, &row, &out_of_tries) == -1)
 		return -1;
 	return QUEUE_NO_TRY_LEFT;
 }
 
-/* Settled by this very transaction, which the index does not know yet? */
+/*
+ * Has this transaction settled receipt i already?  The index cannot show that.
+ */
 static bool
-given_before(const struct receipts *a, size_t i)
+is_repeated_receipt(const struct receipt_batch *batch, size_t i)
 {
-	for (size_t j = 0; a->fate != NULL && j < i; j++)
-		if (strcmp(a->texts[j], a->texts[i]) == 0)
+	for (size_t j = 0; batch->fate != NULL && j < i; j++)
+		if (strcmp(batch->texts[j], batch->texts[i]) == 0)
 			return true;
 	return false;
 }
 
 static int
-receipts_fn(struct txn *tx, void *arg)
+apply_receipts(struct txn *tx, void *arg)
 {
-	const struct receipts *a = arg;
+	const struct receipt_batch *batch = arg;
 
-	for (size_t i = 0; i < a->cnt; i++) {
-		a->errnums[i] = one_receipt(tx, a, a->texts[i]);
-		if (a->errnums[i] == -1)
+	for (size_t i = 0; i < batch->cnt; i++) {
+		batch->errnums[i] = apply_receipt(tx, batch, batch->texts[i]);
+		if (batch->errnums[i] == -1)
 			return -1;
-		if (a->errnums[i] != EINVAL && given_before(a, i))
-			a->errnums[i] = ESTALE;
+		if (batch->errnums[i] != EINVAL &&
+		    is_repeated_receipt(batch, i))
+			batch->errnums[i] = ESTALE;
 	}
 	return journal_commit(tx);
 }
@@ -146,15 +167,15 @@ int
 dir_receipts(struct queue *q, char *const *receipts, int *errnums, size_t cnt,
     const struct queue_fate *fate, int64_t lease_ns)
 {
-	struct receipts a = { .fate = fate, .lease_ns = lease_ns };
+	struct receipt_batch batch = { .fate = fate, .lease_ns = lease_ns };
 
-	for (size_t i = 0; i < cnt; i += a.cnt) {
-		a.texts = receipts + i;
-		a.errnums = errnums + i;
-		a.cnt = cnt - i < RECEIPTS_STEP ? cnt - i : RECEIPTS_STEP;
-		if (txn_run(q->engine, receipts_fn, &a) == -1)
+	for (size_t i = 0; i < cnt; i += batch.cnt) {
+		batch.texts = receipts + i;
+		batch.errnums = errnums + i;
+		batch.cnt = cnt - i < RECEIPTS_STEP ? cnt - i : RECEIPTS_STEP;
+		if (txn_run(q->engine, apply_receipts, &batch) == -1)
 			return -1;
 	}
-	settle_announce(q);
+	settle_wake_and_reclaim(q);
 	return engine_sync(q->engine);
 }

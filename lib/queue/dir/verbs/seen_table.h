@@ -10,15 +10,18 @@
 
 struct seen_entry {
 	uint64_t hash;
-	const void *bytes;		/* NULL: the entry is unused. */
+	const void *bytes;		/* It is NULL if the entry is unused. */
 	size_t len;
 	union {
 		struct {
-			uint64_t place;		/* among the kept messages */
-			uint64_t number;	/* among the new ids */
+			/* The index of its message among those to be stored. */
+			uint64_t place;
+			/* The batch has this many new ids before this one. */
+			uint64_t number;
 		} id;
 		struct {
-			uint64_t in_queue, in_batch;	/* messages */
+			/* These count the messages that have the key. */
+			uint64_t in_queue, in_batch;
 		} key;
 	};
 };
@@ -28,7 +31,7 @@ struct seen {
 	size_t size;			/* This is a power of two. */
 };
 
-/* Make an empty table for at most cnt strings.  ENOMEM. */
+/* Allocate an empty table for at most cnt strings. */
 static inline int
 seen_init(struct seen *seen, size_t cnt)
 {

@@ -1,8 +1,8 @@
 /*
- * settle: what becomes of taken messages: acknowledged, back, dead.
+ * settle: acknowledge taken messages, put them back, or make them dead letters.
  *
- * A claim is checked row by row under INDEX: one that an administrator ended
- * (fenced) is only let go, and the caller is told ESTALE.
+ * Each row of the claim is checked under the index lock.  If an administrator
+ * has fenced a row, it is only released, and the caller gets ESTALE.
  */
 
 #include "settle.h"
@@ -17,146 +17,169 @@
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/scan_log.h"
 
-#define REASON_MAX	31U	/* bytes kept of a dead letter's reason */
+/* A dead letter keeps this many bytes of its reason. */
+#define REASON_MAX	31U
 
 /* --- records ------------------------------------------------------------- */
 
-struct acks {			/* rows of an ACK record being gathered */
+/* The rows that have been collected for one J_ACK record. */
+struct acks {
 	struct acked_range *rows;
 	size_t cnt, cap;
 };
 
 static int
-acks_add(struct acks *a, uint64_t start, uint64_t end, uint64_t end_pos)
+collect_ack(struct acks *acks, uint64_t start, uint64_t end, uint64_t end_pos)
 {
-	const struct acked_range *last = a->cnt > 0 ? &a->rows[a->cnt - 1] :
-	    NULL;
+	const struct acked_range *last = acks->cnt > 0 ?
+	    &acks->rows[acks->cnt - 1] : NULL;
 
 	if (last != NULL && last->start + last->count == start)
-		start = a->rows[--a->cnt].start;	/* join the two */
-	else if (array_room(&a->rows, a->cnt, &a->cap, sizeof(*a->rows)) == -1)
+		/* Merge adjacent ranges into one row. */
+		start = acks->rows[--acks->cnt].start;
+	else if (array_room(&acks->rows, acks->cnt, &acks->cap,
+	    sizeof(*acks->rows)) == -1)
 		return -1;
-	a->rows[a->cnt++] = (struct acked_range){ start, end - start, end_pos };
+	acks->rows[acks->cnt++] = (struct acked_range){ start, end - start,
+	    end_pos };
 	return 0;
 }
 
-/* Move the gathered rows, if any, into a record. */
+/* Move the collected rows, if there are any, into a journal record. */
 static int
-ack_record(struct txn *tx, uint32_t group, uint64_t no, struct acks *a)
+add_ack_record(struct txn *tx, uint32_t group, uint64_t claim_no,
+    struct acks *acks)
 {
-	struct record ack = { .type = J_ACK, .group = group, .claim_no = no,
-		.rows = a->rows, .rows_cnt = a->cnt };
+	struct record ack = { .type = J_ACK, .group = group,
+	    .claim_no = claim_no, .rows = acks->rows, .rows_cnt = acks->cnt };
 
-	a->cnt = 0;
+	acks->cnt = 0;
 	return ack.rows_cnt == 0 ? 0 : journal_add(tx, &ack);
 }
 
 static int
-dead_record(struct txn *tx, uint32_t group, const struct claim_row *c,
-    const struct queue_fate *f)
+add_dead_record(struct txn *tx, uint32_t group, const struct claim_row *claim,
+    const struct queue_fate *disposition)
 {
-	const char *why = f->reason != NULL ? f->reason : "";
-	const unsigned char *out = f->output;
-	/* A lease is a try, too, when its holder gives up. */
-	bool tried = claim_has_command(c) || (c->flags & CLAIM_LEASE) != 0;
-	uint64_t tries = c->tries + tried;
-	struct dead_row row = { .pos = c->pos, .end = c->end, .key_hash =
-	    c->key_hash, .tries = tries, .died_ns = (uint64_t)wall_now_ns(),
-	    .status = (uint64_t)(int64_t)f->status };
-	size_t len = f->output_len, why_len = strnlen(why, REASON_MAX);
+	const char *reason = disposition->reason != NULL ? disposition->reason :
+	    "";
+	const unsigned char *output = disposition->output;
+	/* Giving up on a leased message counts as a try, too. */
+	bool tried = claim_has_command(claim) ||
+	    (claim->flags & CLAIM_LEASE) != 0;
+	uint64_t tries = claim->tries + tried;
+	struct dead_row row = { .pos = claim->pos, .end = claim->end,
+	    .key_hash = claim->key_hash, .tries = tries,
+	    .died_ns = (uint64_t)wall_now_ns(),
+	    .status = (uint64_t)(int64_t)disposition->status };
+	size_t len = disposition->output_len,
+	    reason_len = strnlen(reason, REASON_MAX);
 	char text[REASON_MAX + 1 + QUEUE_OUTPUT_MAX];
 
 	if (len > QUEUE_OUTPUT_MAX) {
-		out += len - QUEUE_OUTPUT_MAX;
+		output += len - QUEUE_OUTPUT_MAX;
 		len = QUEUE_OUTPUT_MAX;
 	}
-	memcpy(text, why, why_len);
-	text[why_len] = '\0';
+	memcpy(text, reason, reason_len);
+	text[reason_len] = '\0';
 	if (len > 0)
-		memcpy(text + why_len + 1, out, len);
-	return journal_add(tx, &(struct record){ .type = J_DEAD,
-		.group = group, .dead = { c->start, row },
-		.text = text, .text_len = why_len + 1 + len });
+		memcpy(text + reason_len + 1, output, len);
+	return journal_add(tx, &(struct record){ .type = J_DEAD, .group = group,
+	    .dead = { claim->start, row }, .text = text,
+	    .text_len = reason_len + 1 + len });
 }
 
 int
-settle_row(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq,
-    struct claim_row *c)
+settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no, uint64_t seq,
+    struct claim_row *claim)
 {
-	int got = claim_find_covering(tx, group, seq, c);
+	int got = claim_find_covering(tx, group, seq, claim);
 
 	if (got != 1)
 		return got;
-	if (c->no != no || c->start != seq)
-		return 0;
-	return c->flags & CLAIM_FENCED ? 2 : 1;
+	if (claim->no != claim_no || claim->start != seq)
+		return ROW_GONE;
+	return claim->flags & CLAIM_FENCED ? ROW_FENCED : ROW_HELD;
 }
 
 /* --- streams ------------------------------------------------------------- */
 
-struct settling {
-	struct queue_claim *c;
+struct stream_settlement {
+	struct queue_claim *claim;
 	uint64_t end;
-	bool whole;		/* All of the claim is acknowledged. */
+	bool acks_all;
 	bool stale;
-	bool unack;		/* some were acknowledged when taken (-m) */
+	/* qpop -m has acknowledged messages that it then did not deliver. */
+	bool needs_unack;
 };
 
-/* How many of the extent's numbers have been read and are below end. */
+/* Count the messages of extent i that the caller has read and are below end. */
 static uint64_t
-done_of(const struct queue_claim *c, size_t i, uint64_t end)
+count_delivered(const struct queue_claim *claim, size_t i, uint64_t end)
 {
-	const struct queue_extent *x = &c->extents[i];
-	uint64_t read = i < c->at ? x->seq + x->count : c->at_seq;
+	const struct queue_extent *extent = &claim->extents[i];
+	uint64_t read_end = i < claim->at ? extent->seq + extent->count :
+	    claim->at_seq;
 
-	if (i > c->at || read <= x->seq || end <= x->seq)
+	if (i > claim->at || read_end <= extent->seq || end <= extent->seq)
 		return 0;
-	return (read < end ? read : end) - x->seq;
+	return (read_end < end ? read_end : end) - extent->seq;
 }
 
-/* What of a claim was not delivered waits again. */
+/* Put back an undelivered row, without counting an attempt. */
 static int
-row_back(struct txn *tx, struct settling *s, const struct claim_row *row,
-    uint64_t start)
+put_row_back(struct txn *tx, struct stream_settlement *settlement,
+    const struct claim_row *row, uint64_t start)
 {
 	if ((row->flags & (CLAIM_ACKED | CLAIM_FENCED)) == CLAIM_ACKED) {
-		s->unack = true;
+		settlement->needs_unack = true;
 		return 0;
 	}
-	return journal_add_back(tx, s->c->group, s->c->no, true, 0, start);
+	return journal_add_back(tx, settlement->claim->group,
+	    settlement->claim->no, true, 0, start);
 }
 
+/*
+ * Acknowledge the first `done` messages of the extent, and put back the rest.
+ */
 static int
-settle_extent(struct txn *tx, struct settling *s, struct acks *a,
-    const struct queue_extent *x, uint64_t done, uint64_t done_pos)
+settle_extent(struct txn *tx, struct stream_settlement *settlement,
+    struct acks *acks, const struct queue_extent *extent, uint64_t done,
+    uint64_t done_pos)
 {
-	struct queue_claim *c = s->c;
+	struct queue_claim *claim = settlement->claim;
 	struct claim_row row;
-	uint64_t seq = x->seq, end = x->seq + x->count, last = seq + done;
+	uint64_t seq = extent->seq, end = extent->seq + extent->count,
+	    ack_end = seq + done;
 	int got;
 
-	/* The rows are as they were claimed: an extent may join several. */
+	/* One extent may span several rows of the index. */
 	while (seq < end) {
-		if ((got = settle_row(tx, c->group, c->no, seq, &row)) == -1)
+		if ((got = settle_find_row(tx, claim->group, claim->no, seq,
+		    &row)) == -1)
 			return -1;
-		if (got != 1)
-			s->stale = true;
-		if (got == 0) {
+		if (got != ROW_HELD)
+			settlement->stale = true;
+		if (got == ROW_GONE) {
 			seq++;
 			continue;
 		}
-		if (got == 2 || seq >= last) {
-			if (row_back(tx, s, &row, seq) == -1)
+		if (got == ROW_FENCED || seq >= ack_end) {
+			if (put_row_back(tx, settlement, &row, seq) == -1)
 				return -1;
-		} else if (row.start + row.count <= last) {
-			if (acks_add(a, seq, seq + row.count, row.end) == -1)
+		} else if (row.start + row.count <= ack_end) {
+			if (collect_ack(acks, seq, seq + row.count,
+			    row.end) == -1)
 				return -1;
 		} else {
-			/* Cut: the rest is a row of its own by then. */
-			if (acks_add(a, seq, last, done_pos) == -1 ||
-			    ack_record(tx, c->group, c->no, a) == -1)
+			/*
+			 * The acknowledgement splits the row, so add it first.
+			 */
+			if (collect_ack(acks, seq, ack_end, done_pos) == -1 ||
+			    add_ack_record(tx, claim->group, claim->no,
+			    acks) == -1)
 				return -1;
-			if (row_back(tx, s, &row, last) == -1)
+			if (put_row_back(tx, settlement, &row, ack_end) == -1)
 				return -1;
 		}
 		seq = row.start + row.count;
@@ -166,77 +189,82 @@ settle_extent(struct txn *tx, struct settling *s, struct acks *a,
 
 /* A deferred claim has no rows to delete: its messages are simply finished. */
 static int
-ack_deferred(struct txn *tx, const struct queue_claim *c)
+ack_deferred_claim(struct txn *tx, const struct queue_claim *claim)
 {
-	struct group *g = group_find(tx, c->group);
+	struct group *group = group_find(tx, claim->group);
 	struct acks acks = { .cnt = 0 };
 	size_t i = 0;
-	int rc = g == NULL ? -1 : 0;
+	int rc = group == NULL ? -1 : 0;
 
-	while (i < c->extents_cnt && rc == 0) {
-		struct range run = { c->extents[i].seq, c->extents[i].seq, 0 };
-		uint64_t pos = c->extents[i].pos;
+	while (i < claim->extents_cnt && rc == 0) {
+		struct range run = { claim->extents[i].seq,
+		    claim->extents[i].seq, 0 };
+		uint64_t pos = claim->extents[i].pos;
 
-		while (i < c->extents_cnt && c->extents[i].seq == run.end) {
-			run.end += c->extents[i].count;
-			run.end_pos = c->extents[i++].end;
+		while (i < claim->extents_cnt &&
+		    claim->extents[i].seq == run.end) {
+			run.end += claim->extents[i].count;
+			run.end_pos = claim->extents[i++].end;
 		}
-		rc = apply_finished(tx, g, &run, run.end_pos - pos);
+		rc = apply_finished(tx, group, &run, run.end_pos - pos);
 		if (rc == 0)
-			rc = acks_add(&acks, run.start, run.end, run.end_pos);
+			rc = collect_ack(&acks, run.start, run.end,
+			    run.end_pos);
 	}
 	if (rc == 0)
-		rc = ack_record(tx, c->group, c->no, &acks);
+		rc = add_ack_record(tx, claim->group, claim->no, &acks);
 	free(acks.rows);
 	return rc == -1 ? -1 : journal_append(tx);
 }
 
 static int
-settle_fn(struct txn *tx, void *arg)
+settle_stream_claim(struct txn *tx, void *arg)
 {
-	struct settling *s = arg;
-	struct queue_claim *c = s->c;
-	struct acks a = { .cnt = 0 };
-	struct record unack = { .type = J_UNACK, .group = c->group,
-		.claim_no = c->no };
+	struct stream_settlement *settlement = arg;
+	struct queue_claim *claim = settlement->claim;
+	struct acks acks = { .cnt = 0 };
+	struct record unack = { .type = J_UNACK, .group = claim->group,
+	    .claim_no = claim->no };
 	uint64_t done, pos;
-	int r = -1;
+	int rc = -1;
 
-	s->stale = s->unack = false;
-	if (s->whole && defer_forget(tx, c->no))
-		return ack_deferred(tx, c);
-	if (!s->whole && journal_apply_deferred(tx) == -1)
+	settlement->stale = settlement->needs_unack = false;
+	if (settlement->acks_all && defer_forget(tx, claim->no))
+		return ack_deferred_claim(tx, claim);
+	if (!settlement->acks_all && journal_apply_deferred(tx) == -1)
 		return -1;
-	for (size_t i = 0; i < c->extents_cnt; i++) {
-		const struct queue_extent *x = &c->extents[i];
+	for (size_t i = 0; i < claim->extents_cnt; i++) {
+		const struct queue_extent *extent = &claim->extents[i];
 
-		done = done_of(c, i, s->end);
-		pos = x->end;
-		if (done > 0 && done < x->count && scan_find_run_end(tx->disk,
-		    x->seq, x->pos, &done, UINT64_MAX, &pos) == -1)
+		done = count_delivered(claim, i, settlement->end);
+		pos = extent->end;
+		if (done > 0 && done < extent->count &&
+		    scan_find_run_end(tx->disk, extent->seq, extent->pos, &done,
+		    UINT64_MAX, &pos) == -1)
 			goto out;
-		if (settle_extent(tx, s, &a, x, done, pos) == -1)
+		if (settle_extent(tx, settlement, &acks, extent, done,
+		    pos) == -1)
 			goto out;
 	}
-	/* Those that stay acknowledged have left the claim before. */
-	if (ack_record(tx, c->group, c->no, &a) == 0 &&
-	    (!s->unack || journal_add(tx, &unack) == 0))
-		r = journal_commit(tx);
+	/* J_UNACK applies to all remaining rows, so J_ACK must come first. */
+	if (add_ack_record(tx, claim->group, claim->no, &acks) == 0 &&
+	    (!settlement->needs_unack || journal_add(tx, &unack) == 0))
+		rc = journal_commit(tx);
 out:
-	free(a.rows);
-	return r;
+	free(acks.rows);
+	return rc;
 }
 
-/* Nothing of the claim is left: its holder is not needed for it. */
+/* The claim is fully settled, so it no longer needs its holder. */
 static void
-let_go(struct queue *q, struct queue_claim *c)
+detach_from_holder(struct queue *q, struct queue_claim *claim)
 {
-	c->messages = 0;
-	if (c->shared != NULL)
-		c->shared->claims_cnt--;
-	else if ((c->flags & CLAIM_RUN) != 0)
-		holder_remove(&q->disk, c->holder, -1);
-	else if (c->holder == q->disk.holder && q->taker.open_claims > 0)
+	claim->messages = 0;
+	if (claim->shared != NULL)
+		claim->shared->claims_cnt--;
+	else if ((claim->flags & CLAIM_RUN) != 0)
+		holder_remove(&q->disk, claim->holder, -1);
+	else if (claim->holder == q->disk.holder && q->taker.open_claims > 0)
 		q->taker.open_claims--;
 }
 
@@ -246,12 +274,12 @@ dir_holder_init(struct queue *q, struct queue_holder *holder)
 	if (holder_make(&q->disk, HOLDER_RUN, &holder->id, &holder->fifo_fd,
 	    &holder->lock_fd) == -1)
 		return -1;
-	/* Without this lock, others that keep the order only wait longer. */
+	/* If this fails, another qpop -k merely waits for our messages. */
 	(void)holder_mark_consumer_alive(&q->disk, holder->id, true);
 	return 0;
 }
 
-/* With unsettled messages the FIFO stays: a sweep finds it without a reader. */
+/* If messages are unsettled, the FIFO stays, so that others find it dead. */
 void
 dir_holder_release(struct queue *q, struct queue_holder *holder)
 {
@@ -263,29 +291,31 @@ dir_holder_release(struct queue *q, struct queue_holder *holder)
 }
 
 void
-settle_announce(struct queue *q)
+settle_wake_and_reclaim(struct queue *q)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
 	page_wake_waiters(&q->disk.page);
 	(void)reclaim_if_due(q->engine);
-	errno = saved;
+	errno = saved_errno;
 }
 
 int
-dir_settle(struct queue *q, struct queue_claim *c, uint64_t end)
+dir_settle(struct queue *q, struct queue_claim *claim, uint64_t end)
 {
-	struct settling s = { .c = c, .end = end };
+	struct stream_settlement settlement = { .claim = claim, .end = end };
 
-	s.whole = end == UINT64_MAX && c->at == c->extents_cnt;
-	if (txn_run_lazy(q->engine, settle_fn, &s) == -1)
+	settlement.acks_all = end == UINT64_MAX &&
+	    claim->at == claim->extents_cnt;
+	if (txn_run_lazy(q->engine, settle_stream_claim, &settlement) == -1)
 		return -1;
-	if (s.whole && !s.stale && (c->flags & CLAIM_RUN) == 0)
-		ahead_forget_claim(&q->taker.ahead, c->no);
-	c->extents_cnt = 0;
-	let_go(q, c);
-	settle_announce(q);
-	if (s.stale) {
+	if (settlement.acks_all && !settlement.stale &&
+	    (claim->flags & CLAIM_RUN) == 0)
+		ahead_forget_claim(&q->taker.ahead, claim->no);
+	claim->extents_cnt = 0;
+	detach_from_holder(q, claim);
+	settle_wake_and_reclaim(q);
+	if (settlement.stale) {
 		errno = ESTALE;
 		return -1;
 	}
@@ -295,63 +325,65 @@ dir_settle(struct queue *q, struct queue_claim *c, uint64_t end)
 /* --- one by one ---------------------------------------------------------- */
 
 int
-settle_fate(struct txn *tx, uint32_t group, const struct claim_row *row,
-    const struct queue_fate *f)
+settle_add_record(struct txn *tx, uint32_t group, const struct claim_row *row,
+    const struct queue_fate *disposition)
 {
 	struct acked_range all = { row->start, row->count, row->end };
 
-	switch (f->kind) {
+	switch (disposition->kind) {
 	case QUEUE_ACK:
 		return journal_add(tx, &(struct record){ .type = J_ACK,
 			.group = group, .claim_no = row->no,
 			.rows = &all, .rows_cnt = 1 });
 	case QUEUE_DIE:
-		return dead_record(tx, group, row, f);
+		return add_dead_record(tx, group, row, disposition);
 	case QUEUE_RETRY:
 		return journal_add_back(tx, group, row->no, false,
-		    (uint64_t)f->due_ns, row->start);
+		    (uint64_t)disposition->due_ns, row->start);
 	case QUEUE_RETRY_UNCOUNTED:
 		return journal_add_back(tx, group, row->no, true,
-		    (uint64_t)f->due_ns, row->start);
+		    (uint64_t)disposition->due_ns, row->start);
 	default:
 		return journal_add_back(tx, group, row->no, true, 0,
 		    row->start);
 	}
 }
 
-/* Add the record for one fate.  Acknowledgements are gathered in acks. */
+/* Add the record for one message.  Acknowledgements are collected in acks. */
 static int
-add_fate(struct txn *tx, const struct queue_claim *c, struct queue_fate *fate,
-    struct acks *acks)
+add_disposition(struct txn *tx, const struct queue_claim *claim,
+    struct queue_fate *fate, struct acks *acks)
 {
 	struct claim_row row;
-	int got = settle_row(tx, c->group, c->no, fate->seq, &row);
+	int got = settle_find_row(tx, claim->group, claim->no, fate->seq, &row);
 
-	fate->stale = got != 1;
+	fate->stale = got != ROW_HELD;
 	if (got <= 0)
 		return got;
 	if (fate->stale || (row.flags & CLAIM_ACKED) != 0)
-		return journal_add_back(tx, c->group, c->no, true, 0,
+		return journal_add_back(tx, claim->group, claim->no, true, 0,
 		    fate->seq);
 	if (fate->kind != QUEUE_ACK)
-		return settle_fate(tx, c->group, &row, fate);
-	return acks_add(acks, row.start, row.start + row.count, row.end);
+		return settle_add_record(tx, claim->group, &row, fate);
+	return collect_ack(acks, row.start, row.start + row.count, row.end);
 }
 
 static int
-add_settlement(struct txn *tx, struct queue_settlement *s)
+add_settlement(struct txn *tx, struct queue_settlement *settlement)
 {
 	struct acks acks = { .cnt = 0 };
 	int rc = 0;
 
-	s->errnum = 0;
-	for (size_t i = 0; i < s->fates_cnt && rc == 0; i++) {
-		rc = add_fate(tx, s->claim, &s->fates[i], &acks);
-		if (s->fates[i].stale)
-			s->errnum = ESTALE;
+	settlement->errnum = 0;
+	for (size_t i = 0; i < settlement->fates_cnt && rc == 0; i++) {
+		rc = add_disposition(tx, settlement->claim,
+		    &settlement->fates[i], &acks);
+		if (settlement->fates[i].stale)
+			settlement->errnum = ESTALE;
 	}
 	if (rc == 0)
-		rc = ack_record(tx, s->claim->group, s->claim->no, &acks);
+		rc = add_ack_record(tx, settlement->claim->group,
+		    settlement->claim->no, &acks);
 	free(acks.rows);
 	return rc;
 }
@@ -387,40 +419,43 @@ settlements_finish(struct queue *q, struct settlements *all)
 		return -1;
 	}
 	for (size_t i = 0; i < all->cnt; i++) {
-		const struct queue_settlement *s = &all->list[i];
+		const struct queue_settlement *settlement = &all->list[i];
 
-		if (s->fates_cnt < s->claim->messages)
-			s->claim->messages -= s->fates_cnt;
+		if (settlement->fates_cnt < settlement->claim->messages)
+			settlement->claim->messages -= settlement->fates_cnt;
 		else
-			let_go(q, s->claim);
+			detach_from_holder(q, settlement->claim);
 	}
-	settle_announce(q);
+	settle_wake_and_reclaim(q);
 	return 0;
 }
 
 static bool
-acknowledges_all(const struct queue_settlement *s)
+acknowledges_all(const struct queue_settlement *settlement)
 {
-	for (size_t i = 0; i < s->fates_cnt; i++)
-		if (s->fates[i].kind != QUEUE_ACK)
+	for (size_t i = 0; i < settlement->fates_cnt; i++)
+		if (settlement->fates[i].kind != QUEUE_ACK)
 			return false;
-	return s->fates_cnt == s->claim->messages;
+	return settlement->fates_cnt == settlement->claim->messages;
 }
 
 static int
-commit_lazily(struct txn *tx, void *arg)
+commit_one_settlement(struct txn *tx, void *arg)
 {
-	struct queue_settlement *s = arg;
+	struct queue_settlement *settlement = arg;
 
-	if (!acknowledges_all(s) && journal_apply_deferred(tx) == -1)
+	if (!acknowledges_all(settlement) && journal_apply_deferred(tx) == -1)
 		return -1;
-	if (!defer_forget(tx, s->claim->no))
-		return add_settlement(tx, s) == -1 ? -1 : journal_commit(tx);
-	/* An administrator would have entered the claim before ending it. */
-	s->errnum = 0;
-	for (size_t i = 0; i < s->fates_cnt; i++)
-		s->fates[i].stale = false;
-	return ack_deferred(tx, s->claim);
+	if (!defer_forget(tx, settlement->claim->no))
+		return add_settlement(tx, settlement) == -1 ? -1 :
+		    journal_commit(tx);
+	/*
+	 * A deferred claim is not fenced: that would have put it in the index.
+	 */
+	settlement->errnum = 0;
+	for (size_t i = 0; i < settlement->fates_cnt; i++)
+		settlement->fates[i].stale = false;
+	return ack_deferred_claim(tx, settlement->claim);
 }
 
 int
@@ -428,8 +463,8 @@ settlements_finish_lazily(struct queue *q, struct settlements *all)
 {
 	struct settlements done = { .list = all->list, .written = true };
 
-	while (done.cnt < all->cnt &&
-	    txn_run_lazy(q->engine, commit_lazily, &all->list[done.cnt]) == 0)
+	while (done.cnt < all->cnt && txn_run_lazy(q->engine,
+	    commit_one_settlement, &all->list[done.cnt]) == 0)
 		done.cnt++;
 	for (size_t i = done.cnt; i < all->cnt; i++)
 		all->list[i].errnum = errno;
@@ -441,10 +476,10 @@ settlements_finish_lazily(struct queue *q, struct settlements *all)
 }
 
 int
-dir_settle_each(struct queue *q, struct queue_claim *c,
+dir_settle_each(struct queue *q, struct queue_claim *claim,
     struct queue_fate *fates, size_t fates_cnt)
 {
-	struct queue_settlement one = { c, fates, fates_cnt, 0 };
+	struct queue_settlement one = { claim, fates, fates_cnt, 0 };
 	struct settlements all = { .list = &one, .cnt = 1 };
 
 	if (settlements_finish(q, &all) == 0 && one.errnum == 0)
@@ -458,7 +493,7 @@ dir_sync(struct queue *q)
 {
 	if (engine_sync(q->engine) == -1)
 		return -1;
-	/* As there: whoever makes the page anew syncs the journal. */
+	/* If the page was deleted, its next creator syncs the journal. */
 	return wal_commit_all(&q->disk.journal) == 0 ||
 	    engine_reopen_for_retry(q->engine) ? 0 : -1;
 }

@@ -1,15 +1,21 @@
-/* settle: the steps that claims and receipts have in common. */
+/* settle: record the outcome of taken messages, for claims and for receipts. */
 #ifndef LIB_QUEUE_DIR_VERBS_SETTLE_H
 #define LIB_QUEUE_DIR_VERBS_SETTLE_H
 
 #include "verbs.h"
 
-/* The row of claim `no` that begins at seq: 1 held, 2 fenced, 0 gone, -1. */
-int	settle_row(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq,
-	    struct claim_row *c);
-/* Add the record that gives the row this fate. */
-int	settle_fate(struct txn *tx, uint32_t group, const struct claim_row *row,
-	    const struct queue_fate *f);
+enum {
+	ROW_GONE,	/* The claim no longer has the message. */
+	ROW_HELD,
+	ROW_FENCED,	/* An administrator has ended the claim. */
+};
+
+/* Find the claim's row that begins at seq.  Return a ROW_ constant, or -1. */
+int	settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no,
+	    uint64_t seq, struct claim_row *claim);
+/* Add the journal record that acknowledges, puts back or buries a row. */
+int	settle_add_record(struct txn *tx, uint32_t group,
+	    const struct claim_row *row, const struct queue_fate *disposition);
 
 struct settlements {
 	struct queue_settlement *list;
@@ -17,14 +23,25 @@ struct settlements {
 	bool written;			/* The journal has their records. */
 };
 
-/* Apply the settlements, unless they are written; see journal_stage(). */
+/*
+ * Apply the settlements to the index, unless the journal has them already.
+ * Their records are written with the transaction's next commit of the journal.
+ */
 int	settlements_stage(struct txn *tx, struct settlements *all);
-/* Outside INDEX: write them if that is still needed, and set each errnum. */
+/*
+ * Write the settlements if that is still needed, set each errnum, and release
+ * the holders of empty claims.  The caller holds no lock.
+ */
 int	settlements_finish(struct queue *q, struct settlements *all);
-/* The same for unwritten ones, each alone, while claims may stay deferred. */
+/*
+ * Finish unwritten settlements in one transaction each, so that deferred claims
+ * can stay out of the index.
+ */
 int	settlements_finish_lazily(struct queue *q, struct settlements *all);
 
-/* Afterwards: wake waiters and give back space.  Keeps errno. */
-void	settle_announce(struct queue *q);
+/*
+ * After settling, wake waiters and reclaim disk space.  This preserves errno.
+ */
+void	settle_wake_and_reclaim(struct queue *q);
 
 #endif /* LIB_QUEUE_DIR_VERBS_SETTLE_H */

@@ -14,42 +14,48 @@
 #include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 
-#define AHEAD_MAX	200000	/* headers looked at beyond a cursor */
+/* Beyond a group's cursor, a count examines at most this many items. */
+#define AHEAD_MAX	200000
 
-/* The first message the group has not finished: 1 and its time, 0 none. */
+/*
+ * Set *ts_ns to the push time of the group's first unfinished message, or to 0.
+ */
 static int
-oldest(struct txn *tx, const struct group *g, int64_t *ts_ns)
+find_oldest_push_time(struct txn *tx, const struct group *group, int64_t *ts_ns)
 {
-	struct queue_message m;
-	struct range r = { 0, 0, 0 };
+	struct queue_message message;
+	struct range range = { 0, 0, 0 };
 	struct now now;
 	int got;
 
 	*ts_ns = 0;
-	if (wal_visible(&tx->disk->log).seq <= g->finished)
+	if (wal_visible(&tx->disk->log).seq <= group->finished)
 		return 0;
-	if (done_find(tx, g->no, 0, &r) == -1)
+	if (done_find(tx, group->no, 0, &range) == -1)
 		return -1;
-	if ((got = msg_read_from(tx->disk, r.end_pos, r.end, &m)) != 1)
+	if ((got = msg_read_from(tx->disk, range.end_pos, range.end,
+	    &message)) != 1)
 		return got;
 	now = due_now(tx->disk);
-	*ts_ns = due_as_past(&now, m.ts_ns);
+	*ts_ns = due_as_past(&now, message.ts_ns);
 	return 1;
 }
 
-/* Messages beyond the cursor that are pushed with a delay; partly: there may be
- * more, but others wait for the index. */
+/*
+ * Count the messages beyond the cursor whose delay has not ended.  The count
+ * holds the index lock, so it stops after AHEAD_MAX items and sets *partly.
+ */
 static int
-delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
-    bool *partly)
+count_delayed_beyond_cursor(struct txn *tx, const struct group *group,
+    uint64_t *cnt, bool *partly)
 {
 	uint64_t limit = wal_visible(&tx->disk->log).pos;
-	uint64_t pos = g->cursor_pos;
+	uint64_t pos = group->cursor_pos;
 	struct now now = due_now(tx->disk);
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
-	struct range r;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
+	struct range range;
 	uint64_t tries, due;
 	int got, done;
 
@@ -60,25 +66,27 @@ delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 			*partly = true;
 			break;
 		}
-		got = msg_read_item(&tx->disk->data_rd, &pos, limit, &b, &h,
-		    &m);
+		got = msg_read_item(&tx->disk->data_rd, &pos, limit, &batch,
+		    &head, &message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
 			break;
 		if (got == ITEM_BATCH) {
 			pos += WAL_BATCH_SIZE;
-			if (!(b.flags & MSG_DELAYED))
-				pos += b.body_len;
+			if (!(batch.flags & MSG_DELAYED))
+				pos += batch.body_len;
 		} else if (got == ITEM_MESSAGE) {
-			pos += h.size;
-			if (h.seq < g->cursor_seq ||
-			    due_passed(&now, (uint64_t)m.due_ns))
+			pos += head.size;
+			if (head.seq < group->cursor_seq ||
+			    due_passed(&now, (uint64_t)message.due_ns))
 				continue;
-			/* Purged, or before the group's beginning? */
-			if ((done = done_find(tx, g->no, h.seq, &r)) == -1)
+			/* A purge or the group's start may have finished it. */
+			if ((done = done_find(tx, group->no, head.seq,
+			    &range)) == -1)
 				return -1;
-			if ((got = note_get(tx, g, h.seq, &tries, &due)) == -1)
+			if ((got = note_get(tx, group, head.seq, &tries,
+			    &due)) == -1)
 				return -1;
 			*cnt += done == 0 && got == 0;
 		}
@@ -88,25 +96,27 @@ delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 
 /* Add the messages beyond the cursor that wait for a retry to *cnt. */
 static int
-add_retries_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
+add_retries_ahead(struct txn *tx, const struct group *group, uint64_t *cnt,
     bool *partly)
 {
 	struct now now = due_now(tx->disk);
-	uint64_t seq = g->cursor_seq, tries, due;
+	uint64_t seq = group->cursor_seq, tries, due;
 	struct claim_row claim;
-	struct ikey k;
+	struct ikey key;
 	int got;
 
 	for (int i = 0; i < AHEAD_MAX; i++, seq++) {
-		row_make_key(&k, T_NOTE, g->no, seq);
-		if ((got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) != 1)
+		row_make_key(&key, T_NOTE, group->no, seq);
+		if ((got = index_seek(tx->index, &key, GROUP_PREFIX,
+		    NULL)) != 1)
 			return got;
-		seq = ikey_get64(&k, GROUP_PREFIX);
-		if (note_get(tx, g, seq, &tries, &due) == -1)
+		seq = ikey_get64(&key, GROUP_PREFIX);
+		if (note_get(tx, group, seq, &tries, &due) == -1)
 			return -1;
 		if (due_passed(&now, due))
 			continue;
-		if ((got = claim_find_covering(tx, g->no, seq, &claim)) == -1)
+		if ((got = claim_find_covering(tx, group->no, seq,
+		    &claim)) == -1)
 			return -1;
 		*cnt += got == 0;
 	}
@@ -114,46 +124,50 @@ add_retries_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 	return 0;
 }
 
-/* Below the cursor: in waiting, and not due yet. */
+/* The index lists these messages as delayed, but some may be due by now. */
 static int
-delayed_below(struct txn *tx, const struct group *g, uint64_t *cnt)
+count_delayed_below_cursor(struct txn *tx, const struct group *group,
+    uint64_t *cnt)
 {
 	uint64_t due = 0, seq = 0;
 	struct now now = due_now(tx->disk);
-	struct entry e;
+	struct entry entry;
 	int got = 0;
 
-	*cnt = g->waiting;
-	while (*cnt > 0 && (got = view_find_delayed(tx, g, due, seq,
-	    &e)) == 1 && e.due_ns <= now.steady) {
-		due = e.due_ns;
-		seq = e.seq + 1;
+	*cnt = group->waiting;
+	while (*cnt > 0 &&
+	    (got = view_find_delayed(tx, group, due, seq, &entry)) == 1 &&
+	    entry.due_ns <= now.steady) {
+		due = entry.due_ns;
+		seq = entry.seq + 1;
 		*cnt -= due_passed(&now, due);
 	}
 	return got == -1 ? -1 : 0;
 }
 
 static int
-group_stats(struct txn *tx, const struct group *g, struct queue_group_stats *s)
+fill_group_stats(struct txn *tx, const struct group *group,
+    struct queue_group_stats *stats)
 {
 	uint64_t seq = wal_visible(&tx->disk->log).seq, ahead, below;
 
-	memset(s, 0, sizeof(*s));
-	memcpy(s->name, g->name, sizeof(s->name));
-	s->group = g->no;
-	s->depth = seq > g->finished ? seq - g->finished : 0;
-	s->in_flight = g->in_flight;
-	s->dead = g->dead;
-	s->done = g->finished - MIN(g->dead, g->finished);
-	s->blocked_keys = g->blocked;
-	if (delayed_below(tx, g, &below) == -1 || delayed_ahead(tx, g, &ahead,
-	    &s->partly) == -1 || oldest(tx, g, &s->oldest_ns) == -1)
+	memset(stats, 0, sizeof(*stats));
+	memcpy(stats->name, group->name, sizeof(stats->name));
+	stats->group = group->no;
+	stats->depth = seq > group->finished ? seq - group->finished : 0;
+	stats->in_flight = group->in_flight;
+	stats->dead = group->dead;
+	stats->done = group->finished - MIN(group->dead, group->finished);
+	stats->blocked_keys = group->blocked;
+	if (count_delayed_below_cursor(tx, group, &below) == -1 ||
+	    count_delayed_beyond_cursor(tx, group, &ahead, &stats->partly) ==
+	    -1 || find_oldest_push_time(tx, group, &stats->oldest_ns) == -1)
 		return -1;
-	if (add_retries_ahead(tx, g, &ahead, &s->partly) == -1)
+	if (add_retries_ahead(tx, group, &ahead, &stats->partly) == -1)
 		return -1;
-	s->delayed = below + ahead;
-	s->ready = s->depth > s->in_flight + s->delayed ?
-	    s->depth - s->in_flight - s->delayed : 0;
+	stats->delayed = below + ahead;
+	stats->ready = stats->depth > stats->in_flight + stats->delayed ?
+	    stats->depth - stats->in_flight - stats->delayed : 0;
 	return 0;
 }
 
@@ -170,16 +184,16 @@ measure_live_bytes(struct txn *tx, uint64_t *bytes)
 	uint64_t least = 0, most = 0;
 
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		const struct group *g = &tx->groups[i];
+		const struct group *group = &tx->groups[i];
 		struct range first, last;
 		uint64_t skipped;
 
-		if (g->finished >= end.seq)
+		if (group->finished >= end.seq)
 			continue;
-		if (done_find(tx, g->no, 0, &first) == -1 ||
-		    done_find_last(tx, g->no, &last) == -1)
+		if (done_find(tx, group->no, 0, &first) == -1 ||
+		    done_find_last(tx, group->no, &last) == -1)
 			return -1;
-		skipped = (last.end - g->finished) * MSG_HEAD_SIZE;
+		skipped = (last.end - group->finished) * MSG_HEAD_SIZE;
 		least = MAX(least, end.pos - last.end_pos + skipped);
 		most = MAX(most, end.pos - first.end_pos);
 	}
@@ -189,34 +203,34 @@ measure_live_bytes(struct txn *tx, uint64_t *bytes)
 }
 
 static int
-stats_fn(struct txn *tx, void *arg)
+read_stats_from_index(struct txn *tx, void *arg)
 {
-	struct queue_stats *st = arg;
-	const struct root *r = tx->root;
-	bool any;
+	struct queue_stats *stats = arg;
+	const struct root *root = tx->root;
+	bool any_expired;
 
-	if (expire_claims(tx, true, &any) == -1)
+	if (expire_claims(tx, true, &any_expired) == -1)
 		return -1;
-	free(st->groups);
-	st->groups_cnt = 0;
-	st->groups = calloc(tx->groups_cnt + 1, sizeof(*st->groups));
-	if (st->groups == NULL)
+	free(stats->groups);
+	stats->groups_cnt = 0;
+	stats->groups = calloc(tx->groups_cnt + 1, sizeof(*stats->groups));
+	if (stats->groups == NULL)
 		return -1;
-	st->oldest_ns = 0;
+	stats->oldest_ns = 0;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		struct queue_group_stats *s = &st->groups[i];
+		struct queue_group_stats *group = &stats->groups[i];
 
-		if (group_stats(tx, &tx->groups[i], s) == -1)
+		if (fill_group_stats(tx, &tx->groups[i], group) == -1)
 			return -1;
-		st->groups_cnt++;
-		if (s->oldest_ns != 0 && (st->oldest_ns == 0 ||
-		    s->oldest_ns < st->oldest_ns))
-			st->oldest_ns = s->oldest_ns;
+		stats->groups_cnt++;
+		if (group->oldest_ns != 0 && (stats->oldest_ns == 0 ||
+		    group->oldest_ns < stats->oldest_ns))
+			stats->oldest_ns = group->oldest_ns;
 	}
-	st->finished = r->finished;
-	st->dead = r->dead;
-	st->damaged = r->damaged;
-	return measure_live_bytes(tx, &st->live_bytes);
+	stats->finished = root->finished;
+	stats->dead = root->dead;
+	stats->damaged = root->damaged;
+	return measure_live_bytes(tx, &stats->live_bytes);
 }
 
 static int
@@ -232,87 +246,89 @@ add_file_size(void *sum, int dirfd, const char *name)
 
 /* The two logs can have many files, so their sizes come from positions. */
 static int
-measure_disk_bytes(const struct disk *disk, struct queue_stats *st)
+measure_disk_bytes(const struct disk *disk, struct queue_stats *stats)
 {
 	uint64_t tail = wal_tail(&disk->log), *bases = NULL;
 	uint64_t freed = word_get(&disk->page.ctl->freed_bytes);
 	int dirfd = disk->files.dirfd;
 	size_t cnt = 0;
 
-	st->disk_bytes = tail - MIN(freed, tail);
-	st->live_bytes = MIN(st->live_bytes, st->disk_bytes);
+	stats->disk_bytes = tail - MIN(freed, tail);
+	stats->live_bytes = MIN(stats->live_bytes, stats->disk_bytes);
 	if (wal_list(disk->files.journal_fd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0)
-		st->disk_bytes += wal_tail(&disk->journal) - bases[0];
+		stats->disk_bytes += wal_tail(&disk->journal) - bases[0];
 	free(bases);
 	if (for_each_dir_entry(dirfd, "index", add_file_size,
-	    &st->disk_bytes) == -1)
+	    &stats->disk_bytes) == -1)
 		return -1;
 	return for_each_dir_entry(dirfd, "state", add_file_size,
-	    &st->disk_bytes);
+	    &stats->disk_bytes);
 }
 
 static int
-gather_stats(struct queue *q, struct queue_stats *st)
+gather_stats(struct queue *q, struct queue_stats *stats)
 {
 	struct disk *disk = &q->disk;
 	struct rates rates;
 
 	if (engine_refresh_page(q->engine) == -1 ||
-	    txn_run(q->engine, stats_fn, st) == -1)
+	    txn_run(q->engine, read_stats_from_index, stats) == -1)
 		return -1;
-	st->pushed = wal_visible(&disk->log).seq;
-	st->depth = st->pushed - MIN(st->finished, st->pushed);
+	stats->pushed = wal_visible(&disk->log).seq;
+	stats->depth = stats->pushed - MIN(stats->finished, stats->pushed);
 	rates = rates_measure(disk->page.ctl, mono_now(),
-	    wal_tail_seq(&disk->log), st->finished);
-	st->push_rate = rates.pushed;
-	st->finish_rate = rates.finished;
+	    wal_tail_seq(&disk->log), stats->finished);
+	stats->push_rate = rates.pushed;
+	stats->finish_rate = rates.finished;
 	if (attr_cached(disk, ATTR_PAUSED) == 0)
-		st->drain_rate = rates.drained;
-	st->durable = disk->files.fs_durable;
-	st->fs = disk->files.fs;
-	if (holder_count(disk, HOLDER_PROCESS, &st->consumers) == -1 ||
-	    holder_count(disk, HOLDER_PRODUCER, &st->producers_waiting) == -1)
+		stats->drain_rate = rates.drained;
+	stats->durable = disk->files.fs_durable;
+	stats->fs = disk->files.fs;
+	if (holder_count(disk, HOLDER_PROCESS, &stats->consumers) == -1 ||
+	    holder_count(disk, HOLDER_PRODUCER,
+	    &stats->producers_waiting) == -1)
 		return -1;
-	return measure_disk_bytes(disk, st);
+	return measure_disk_bytes(disk, stats);
 }
 
 int
-dir_stats(struct queue *q, struct queue_stats *st)
+dir_stats(struct queue *q, struct queue_stats *stats)
 {
-	memset(st, 0, sizeof(*st));
-	if (gather_stats(q, st) == 0)
+	memset(stats, 0, sizeof(*stats));
+	if (gather_stats(q, stats) == 0)
 		return 0;
-	free(st->groups);
-	st->groups = NULL;
+	free(stats->groups);
+	stats->groups = NULL;
 	return -1;
 }
 
 static int
-complete_group(struct txn *tx, void *arg)
+complete_group_stats(struct txn *tx, void *arg)
 {
 	struct queue_group_stats *stats = arg;
-	const struct group *g = group_find(tx, stats->group);
+	const struct group *group = group_find(tx, stats->group);
 
-	if (g == NULL)			/* It was removed meanwhile. */
+	if (group == NULL)			/* It was removed meanwhile. */
 		return 0;
-	if (blocked_count_keys(tx, g, stats) == -1)
+	if (blocked_count_keys(tx, group, stats) == -1)
 		return -1;
-	return ready_find_oldest(tx, g, stats);
+	return ready_find_oldest(tx, group, stats);
 }
 
 int
-dir_complete_stats(struct queue *q, struct queue_stats *st)
+dir_complete_stats(struct queue *q, struct queue_stats *stats)
 {
-	for (size_t i = 0; i < st->groups_cnt; i++)
-		if (txn_run(q->engine, complete_group, &st->groups[i]) == -1)
+	for (size_t i = 0; i < stats->groups_cnt; i++)
+		if (txn_run(q->engine, complete_group_stats,
+		    &stats->groups[i]) == -1)
 			return -1;
 	return 0;
 }
 
 static int
-count_forgotten_fn(struct txn *tx, void *cnt)
+count_forgotten_ids(struct txn *tx, void *cnt)
 {
 	return ids_count_forgotten(tx, cnt);
 }
@@ -320,5 +336,5 @@ count_forgotten_fn(struct txn *tx, void *cnt)
 int
 dir_count_forgotten(struct queue *q, uint64_t *cnt)
 {
-	return txn_run(q->engine, count_forgotten_fn, cnt) == -1 ? -1 : 0;
+	return txn_run(q->engine, count_forgotten_ids, cnt) == -1 ? -1 : 0;
 }

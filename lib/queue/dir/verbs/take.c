@@ -17,82 +17,91 @@
 #include "lib/queue/dir/journal/expire_claims.h"
 #include "lib/queue/dir/journal/journal.h"
 
-#define FAST_NS		(250 * NUM_NS_PER_MS)	/* Then it is not fast. */
+/* A fast stream is expected to settle its claim within this time. */
+#define FAST_NS		(250 * NUM_NS_PER_MS)
 #define STALL_NS	(5 * NUM_NS_PER_S)
 #define STALL_STEP_NS	(100 * NUM_NS_PER_MS)
-#define REFUSALS_MAX	3		/* of the index's commit, in a row */
+/* A take fails after this many failed commits of the index in a row. */
+#define REFUSALS_MAX	3
+
+/* The results of one transaction of a take. */
+enum { FOUND_NOTHING, TOOK_MESSAGES, NEEDS_ANOTHER_TXN };
 
 /* --- the record ---------------------------------------------------------- */
 
 static int
-dead_record(struct txn *tx, struct taking *t, const struct queue_extent *x)
+add_dead_record(struct txn *tx, struct taking *take,
+    const struct queue_extent *extent)
 {
-	static const char why[] = "tries";
-	struct dead_row row = { .pos = x->pos, .end = x->end,
-	    .key_hash = x->key_hash, .tries = x->attempt - 1, .died_ns =
-	    (uint64_t)wall_now_ns(), .status = (uint64_t)(int64_t)-SIGKILL };
+	static const char reason[] = "tries";
+	struct dead_row row = { .pos = extent->pos, .end = extent->end,
+	    .key_hash = extent->key_hash, .tries = extent->attempt - 1,
+	    .died_ns = (uint64_t)wall_now_ns(),
+	    .status = (uint64_t)(int64_t)-SIGKILL };
 
 	return journal_add(tx, &(struct record){ .type = J_DEAD,
-		.group = t->group, .dead = { x->seq, row },
-		.text = why, .text_len = sizeof(why) });
+	    .group = take->group_no, .dead = { extent->seq, row },
+	    .text = reason, .text_len = sizeof(reason) });
 }
 
 static int
-claim_record(struct txn *tx, struct taking *t)
+commit_claim(struct txn *tx, struct taking *take)
 {
-	struct queue_claim *c = t->c;
-	struct record r = { .type = J_CLAIM, .group = t->group,
-		.claim = { .holder = c->holder },
-		.rows = t->rows, .rows_cnt = t->rows_cnt };
+	struct queue_claim *claim = take->claim;
+	struct record record = { .type = J_CLAIM, .group = take->group_no,
+	    .claim = { .holder = claim->holder }, .rows = take->rows,
+	    .rows_cnt = take->rows_cnt };
 	struct mono expected_by = { 0 };
-	struct queue_extent x;
+	struct queue_extent extent;
 
-	if (t->plan.is_fast)
+	if (take->plan.is_fast)
 		expected_by = mono_after(FAST_NS);
-	c->no = tx->root->next_claim;
-	c->flags = t->plan.claim_flags;
-	if (t->how->taker == QUEUE_LEASE)
-		r.claim.deadline_ns = (uint64_t)boot_now_ns() +
-		    (uint64_t)t->how->lease_ns;
-	r.claim.no = c->no;
-	r.claim.flags = c->flags;
-	if (journal_add(tx, &r) == -1)
+	claim->no = tx->root->next_claim;
+	claim->flags = take->plan.claim_flags;
+	if (take->how->taker == QUEUE_LEASE)
+		record.claim.deadline_ns = (uint64_t)boot_now_ns() +
+		    (uint64_t)take->how->lease_ns;
+	record.claim.no = claim->no;
+	record.claim.flags = claim->flags;
+	if (journal_add(tx, &record) == -1)
 		return -1;
-	for (size_t i = 0; i < t->doomed.len / sizeof(x); i++) {
-		memcpy(&x, t->doomed.data + i * sizeof(x), sizeof(x));
-		if (dead_record(tx, t, &x) == -1)
+	for (size_t i = 0; i < take->out_of_tries.len / sizeof(extent); i++) {
+		memcpy(&extent, take->out_of_tries.data + i * sizeof(extent),
+		    sizeof(extent));
+		if (add_dead_record(tx, take, &extent) == -1)
 			return -1;
 	}
-	if (c->bulk && defer_is_possible(tx, &r))
-		return defer_claim(tx, &r, expected_by);
-	if (t->plan.may_defer && defer_is_possible(tx, &r) &&
-	    choose_undo(tx, t))
-		return defer_claim(tx, &r, expected_by);
+	if (claim->bulk && defer_is_possible(tx, &record))
+		return defer_claim(tx, &record, expected_by);
+	if (take->plan.may_defer && defer_is_possible(tx, &record) &&
+	    choose_undo(tx, take))
+		return defer_claim(tx, &record, expected_by);
 	return journal_commit_taken(tx);
 }
 
 /*
- * Nothing could be taken, nobody has anything, nothing waits for its time or
- * for somebody else's part, and yet not all is finished: the index has lost
- * something.  Once, it is made anew.
+ * The take has found nothing.  If messages are unfinished, but none is claimed,
+ * ready or delayed, the index has lost entries.  Have it rebuilt, but only
+ * once.
  */
 static int
-doubt(struct txn *tx, struct taking *t)
+check_for_lost_entries(struct txn *tx, struct taking *take)
 {
-	const struct group *g = t->g;
+	const struct group *group = take->group;
 	unsigned int lane = 0;
-	struct claim_row c;
-	struct entry e;
+	struct claim_row claim;
+	struct entry entry;
 	int got;
 
-	if (t->taker->doubted || (g->finished >= g->cursor_seq &&
-	    g->ready + g->parked + g->waiting == 0))
+	if (take->taker->has_rebuilt_index ||
+	    (group->finished >= group->cursor_seq &&
+	    group->ready + group->parked + group->waiting == 0))
 		return 0;
-	if ((got = claim_next(tx, g->no, 0, &c)) != 0 ||
-	    (got = view_find_ready(tx, g, &lane, 0, &e)) != 0 ||
-	    (got = view_find_delayed(tx, g, 0, 0, &e)) != 0)
+	if ((got = claim_next(tx, group->no, 0, &claim)) != 0 ||
+	    (got = view_find_ready(tx, group, &lane, 0, &entry)) != 0 ||
+	    (got = view_find_delayed(tx, group, 0, 0, &entry)) != 0)
 		return got == -1 ? -1 : 0;
-	t->taker->doubted = true;
+	take->taker->has_rebuilt_index = true;
 	index_mark_broken(tx->index);
 	return -1;
 }
@@ -106,15 +115,16 @@ compare_extents(const void *a, const void *b)
 }
 
 static void
-sort_extents(struct queue_claim *c)
+sort_extents(struct queue_claim *claim)
 {
 	size_t i = 1;
 
-	while (i < c->extents_cnt && c->extents[i - 1].seq < c->extents[i].seq)
+	while (i < claim->extents_cnt &&
+	    claim->extents[i - 1].seq < claim->extents[i].seq)
 		i++;
-	if (i < c->extents_cnt)
-		qsort(c->extents, c->extents_cnt, sizeof(*c->extents),
-		    compare_extents);
+	if (i < claim->extents_cnt)
+		qsort(claim->extents, claim->extents_cnt,
+		    sizeof(*claim->extents), compare_extents);
 }
 
 /*
@@ -122,171 +132,181 @@ sort_extents(struct queue_claim *c)
  * the older messages, and fail if nobody does.
  */
 static int
-wait_for_others(struct txn *tx, struct taking *t)
+wait_for_other_consumers(struct txn *tx, struct taking *take)
 {
-	struct taker *taker = t->taker;
-	const struct group *g = t->g;
+	struct taker *taker = take->taker;
+	const struct group *group = take->group;
 
-	if (taker->stalled_at != g->finished || g->in_flight > 0 ||
-	    defer_count_messages(tx, g->no) > 0) {
-		taker->stalled_at = g->finished;
+	if (taker->stalled_at != group->finished || group->in_flight > 0 ||
+	    defer_count_messages(tx, group->no) > 0) {
+		taker->stalled_at = group->finished;
 		taker->stalled_until = mono_after(STALL_NS);
 	}
 	if (mono_passed(taker->stalled_until))
 		return queue_fail(ENOSPC, "the disk is too full to skip more "
 		    "messages; take the older ones first, or free some space");
 	taker->paced = true;
-	*t->again = wall_now_ns() + STALL_STEP_NS;
+	*take->again_ns = wall_now_ns() + STALL_STEP_NS;
 	return 0;
 }
 
-/* Nothing can be taken now.  Say when that may change. */
+/* Nothing can be taken now.  Set *again_ns to the time when that may change. */
 static int
-find_next_time(struct txn *tx, struct taking *t)
+schedule_next_take(struct txn *tx, struct taking *take)
 {
-	const struct ahead *ahead = &t->taker->ahead;
-	uint64_t due_ns = t->looked_ahead ? ahead->next_due_ns : 0;
-	struct entry e;
+	const struct ahead *ahead = &take->taker->ahead;
+	uint64_t due_ns = take->looked_ahead ? ahead->next_due_ns : 0;
+	struct entry entry;
 	int got = 0;
 
-	*t->again = 0;
-	if (t->held_back) {
-		t->taker->paced = true;
-		*t->again = wall_now_ns() + t->pace.next_ns - boot_now_ns();
+	*take->again_ns = 0;
+	if (take->held_back_by_rate) {
+		take->taker->paced = true;
+		*take->again_ns = wall_now_ns() + take->pace.next_ns -
+		    boot_now_ns();
 		return 0;
 	}
-	if (t->gave_way || t->awaits_orphans) {
-		t->taker->paced = true;
-		*t->again = wall_now_ns() + GIVE_WAY_NS;
+	if (take->gave_way || take->awaits_orphans) {
+		take->taker->paced = true;
+		*take->again_ns = wall_now_ns() + GIVE_WAY_NS;
 		return 0;
 	}
-	if (t->looked_ahead && ahead->stop == AHEAD_AT_LIMIT)
-		return wait_for_others(tx, t);
-	if (t->g->waiting > 0 &&
-	    (got = view_find_delayed(tx, t->g, 0, 0, &e)) == -1)
+	if (take->looked_ahead && ahead->stop == AHEAD_AT_LIMIT)
+		return wait_for_other_consumers(tx, take);
+	if (take->group->waiting > 0 &&
+	    (got = view_find_delayed(tx, take->group, 0, 0, &entry)) == -1)
 		return -1;
-	if (got == 1 && (due_ns == 0 || e.due_ns < due_ns))
-		due_ns = e.due_ns;
+	if (got == 1 && (due_ns == 0 || entry.due_ns < due_ns))
+		due_ns = entry.due_ns;
 	if (due_ns != 0)
-		*t->again = (int64_t)(due_ns - (t->now.steady - t->now.wall));
-	if (doubt(tx, t) == -1)
+		*take->again_ns =
+		    (int64_t)(due_ns - (take->now.steady - take->now.wall));
+	if (check_for_lost_entries(tx, take) == -1)
 		return -1;
-	/* Only the view is certain to know every due time. */
-	if (t->looked_ahead)
+	/* Due times beyond the cursor may be unknown, so keep trying then. */
+	if (take->looked_ahead)
 		return 0;
-	return idle_confirm(&t->taker->idle, tx, t->g, due_ns);
+	return idle_confirm(&take->taker->idle, tx, take->group, due_ns);
 }
 
 static int
-choose_for_claim(struct txn *tx, struct taking *t)
+choose_for_claim(struct txn *tx, struct taking *take)
 {
-	if (t->plan.may_bulk) {
-		int got = bulk_choose(tx, t);
+	if (take->plan.may_bulk) {
+		int got = bulk_choose(tx, take);
 
-		t->c->bulk = got == 1;
+		take->claim->bulk = got == 1;
 		if (got == 1)
 			return 0;
 		if (got == -1 || journal_apply_deferred(tx) == -1)
 			return -1;
 	}
-	return choose_messages(tx, t);
+	return choose_messages(tx, take);
 }
 
 /*
  * A commit writes a path of pages for each table that has changed, and in a
  * large index that is most of the cost of a job.  So a consumer that has the
  * queue to itself commits once for many jobs.  It commits at once when it runs
- * short of messages, and when it has a pace, which is not in the journal.
+ * short of messages, and under a rate limit, whose state is not in the journal.
  */
 static void
-allow_index_to_lag(struct txn *tx, const struct taking *t)
+allow_index_to_lag(struct txn *tx, const struct taking *take)
 {
-	if (t->plan.may_suspend && t->left == 0 && t->pace.interval_ns == 0 &&
-	    tx->deferred_cnt == 0)
-		tx->suspend_after = t->taker->tuning.alone_min;
+	if (take->plan.may_suspend && take->messages_left == 0 &&
+	    take->pace.interval_ns == 0 && tx->deferred_cnt == 0)
+		tx->suspend_after = take->taker->tuning.alone_min;
 }
 
 /* Give the claim of a command its own holder, unless it has one already. */
 static int
 ensure_command_holder(struct disk *disk, const struct queue_take *how,
-    struct queue_claim *c)
+    struct queue_claim *claim)
 {
-	if (!queue_runs_command(how) || c->shared != NULL || c->holder_fd != -1)
+	if (!queue_runs_command(how) || claim->shared != NULL ||
+	    claim->holder_fd != -1)
 		return 0;
-	return holder_make(disk, HOLDER_RUN, &c->holder, &c->holder_fd,
-	    &c->lock_fd);
+	return holder_make(disk, HOLDER_RUN, &claim->holder, &claim->holder_fd,
+	    &claim->lock_fd);
 }
 
-/* 1 taken; 0 nothing; 2 go on in another transaction. */
+/*
+ * Run one transaction of a take.  Return TOOK_MESSAGES, FOUND_NOTHING or
+ * NEEDS_ANOTHER_TXN, or -1 on error.
+ */
 static int
-take_fn(struct txn *tx, void *arg)
+take_in_transaction(struct txn *tx, void *arg)
 {
-	struct taking *t = arg;
-	struct copies *copies = &t->taker->copies;
-	bool any;
+	struct taking *take = arg;
+	struct copies *copies = &take->taker->copies;
+	bool any_expired;
 
-	if (t->unfinished)
-		ahead_reset(&t->taker->ahead);
-	t->unfinished = true;
-	idle_begin_take(&t->taker->idle, tx->disk, t->group, t->how);
-	t->c->extents_cnt = 0;
-	t->c->messages = 0;
+	if (take->attempt_failed)
+		ahead_reset(&take->taker->ahead);
+	take->attempt_failed = true;
+	idle_begin_take(&take->taker->idle, tx->disk, take->group_no,
+	    take->how);
+	take->claim->extents_cnt = 0;
+	take->claim->messages = 0;
 	copies_clear(copies);
-	t->doomed.len = 0;
-	t->rows_cnt = 0;
-	t->more = t->looked_ahead = t->gave_way = false;
-	t->now = due_now(tx->disk);
-	t->left = t->how->max_messages;
-	t->bytes_left = t->how->max_bytes;
-	if (expire_claims(tx, t->first, &any) == -1)
+	take->out_of_tries.len = 0;
+	take->rows_cnt = 0;
+	take->may_find_more = take->looked_ahead = take->gave_way = false;
+	take->now = due_now(tx->disk);
+	take->messages_left = take->how->max_messages;
+	take->bytes_left = take->how->max_bytes;
+	if (expire_claims(tx, take->is_first_take, &any_expired) == -1)
 		return -1;
-	t->first = false;
-	if (settlements_stage(tx, t->settlements) == -1)
+	take->is_first_take = false;
+	if (settlements_stage(tx, take->settlements) == -1)
 		return -1;
-	if ((t->g = group_find(tx, t->group)) == NULL)
+	if ((take->group = group_find(tx, take->group_no)) == NULL)
 		return -1;
-	t->taker->paced = t->held_back = false;
+	take->taker->paced = take->held_back_by_rate = false;
 	if (attr_cached(tx->disk, ATTR_PAUSED) != 0) {
-		if (idle_confirm(&t->taker->idle, tx, t->g, 0) == -1)
+		if (idle_confirm(&take->taker->idle, tx, take->group, 0) == -1)
 			return -1;
 		return journal_commit(tx);
 	}
-	if (rate_limit_get(tx, t->group, &t->pace) == -1)
+	if (rate_limit_get(tx, take->group_no, &take->pace) == -1)
 		return -1;
-	t->early = t->pace.next_ns > boot_now_ns();
-	if (t->pace.interval_ns > 0)
-		t->left = 1;
-	if (view_promote_due(tx, t->g, &t->now, SCAN_STEP, &t->more) == -1)
+	take->is_rate_limited = take->pace.next_ns > boot_now_ns();
+	if (take->pace.interval_ns > 0)
+		take->messages_left = 1;
+	if (view_promote_due(tx, take->group, &take->now, SCAN_STEP,
+	    &take->may_find_more) == -1)
 		return -1;
-	if (!t->more && choose_for_claim(tx, t) == -1)
+	if (!take->may_find_more && choose_for_claim(tx, take) == -1)
 		return -1;
-	if (t->rows_cnt > 0) {
-		sort_extents(t->c);
-		if (ensure_command_holder(tx->disk, t->how, t->c) == -1 ||
-		    claim_record(tx, t) == -1)
+	if (take->rows_cnt > 0) {
+		sort_extents(take->claim);
+		if (ensure_command_holder(tx->disk, take->how, take->claim) ==
+		    -1 || commit_claim(tx, take) == -1)
 			return -1;
-		if (t->c->bulk)
-			bulk_lengthen_journal(tx->disk, t);
-		if (copies->cnt == t->c->messages && t->doomed.len == 0)
-			copies->extents = t->c->extents;
-		allow_index_to_lag(tx, t);
-		return t->c->extents_cnt > 0 ? 1 : 2;
+		if (take->claim->bulk)
+			bulk_lengthen_journal(tx->disk, take);
+		if (copies->cnt == take->claim->messages &&
+		    take->out_of_tries.len == 0)
+			copies->extents = take->claim->extents;
+		allow_index_to_lag(tx, take);
+		return take->claim->extents_cnt > 0 ? TOOK_MESSAGES :
+		    NEEDS_ANOTHER_TXN;
 	}
 	if (journal_commit(tx) == -1)
 		return -1;
-	if (t->more)
-		return 2;
-	/* What a holder had that has just died? */
-	if (expire_claims(tx, true, &any) == -1)
+	if (take->may_find_more)
+		return NEEDS_ANOTHER_TXN;
+	/* Before giving up, check whether a holder has just died. */
+	if (expire_claims(tx, true, &any_expired) == -1)
 		return -1;
-	if (any)
-		return 2;
-	return find_next_time(tx, t);
+	if (any_expired)
+		return NEEDS_ANOTHER_TXN;
+	return schedule_next_take(tx, take);
 }
 
 static int
-need_holder(struct queue *q, const struct queue_take *how,
-    struct queue_claim *c)
+assign_holder(struct queue *q, const struct queue_take *how,
+    struct queue_claim *claim)
 {
 	struct disk *disk = &q->disk;
 
@@ -298,12 +318,12 @@ need_holder(struct queue *q, const struct queue_take *how,
 		return -1;
 	}
 	if (how->holder != NULL) {
-		c->shared = how->holder;
-		c->holder = how->holder->id;
+		claim->shared = how->holder;
+		claim->holder = how->holder->id;
 		return 0;
 	}
 	if (!queue_runs_command(how)) {
-		c->holder = disk->holder;
+		claim->holder = disk->holder;
 		return 0;
 	}
 	/*
@@ -313,7 +333,7 @@ need_holder(struct queue *q, const struct queue_take *how,
 	 */
 	if (q->taker.found_nothing && !how->in_order)
 		return 0;
-	return ensure_command_holder(disk, how, c);
+	return ensure_command_holder(disk, how, claim);
 }
 
 /* The FIFO's time tells qctl roughly when the holder last took messages. */
@@ -329,50 +349,53 @@ add_claim_to_holder(struct queue_holder *holder)
 	holder->restamp_at = mono_after(precision_ns);
 }
 
-/* Acknowledged before delivery, but not on disk: nothing is delivered. */
+/*
+ * Put back the messages of qpop -m if their acknowledgement cannot be synced.
+ */
 static int
-unack_fn(struct txn *tx, void *arg)
+undo_early_ack(struct txn *tx, void *arg)
 {
-	const struct queue_claim *c = arg;
+	const struct queue_claim *claim = arg;
 
 	return journal_write(tx, &(struct record){ .type = J_UNACK,
-		.group = c->group, .claim_no = c->no });
+	    .group = claim->group, .claim_no = claim->no });
 }
 
-/* What the last transaction found without a try left, and buried. */
+/* Report the messages that the last transaction found to have no try left. */
 static void
-tell_dead(const struct taking *t)
+report_new_dead_letters(const struct taking *take)
 {
-	struct queue_extent x;
+	struct queue_extent extent;
 
-	for (size_t i = 0; i < t->doomed.len && t->how->died != NULL;
-	    i += sizeof(x)) {
-		memcpy(&x, t->doomed.data + i, sizeof(x));
-		t->how->died(t->how->arg, x.seq, x.attempt - 1);
+	for (size_t i = 0; i < take->out_of_tries.len &&
+	    take->how->died != NULL; i += sizeof(extent)) {
+		memcpy(&extent, take->out_of_tries.data + i, sizeof(extent));
+		take->how->died(take->how->arg, extent.seq, extent.attempt - 1);
 	}
 }
 
-/* Run transactions until one takes messages or finds none: 1, 0, -1. */
+/* Repeat the transaction until it has taken messages or has found none. */
 static int
-run_takes(struct queue *q, struct taking *t)
+run_take_transactions(struct queue *q, struct taking *take)
 {
 	struct ahead *ahead = &q->taker.ahead;
-	bool lazy = (t->plan.may_defer || t->plan.may_bulk) &&
-	    t->settlements->cnt == 0;
+	bool lazy = (take->plan.may_defer || take->plan.may_bulk) &&
+	    take->settlements->cnt == 0;
 	int result, refusals = 0;
 
 	while (refusals < REFUSALS_MAX) {
 		if (lazy)
-			result = txn_run_lazy(q->engine, take_fn, t);
+			result = txn_run_lazy(q->engine, take_in_transaction,
+			    take);
 		else
-			result = txn_run(q->engine, take_fn, t);
+			result = txn_run(q->engine, take_in_transaction, take);
 		if (result == -1)
 			break;
-		t->unfinished = false;
-		tell_dead(t);
-		if (result != 2)
+		take->attempt_failed = false;
+		report_new_dead_letters(take);
+		if (result != NEEDS_ANOTHER_TXN)
 			return result;
-		if (t->looked_ahead && ahead->stop == AHEAD_PAUSED &&
+		if (take->looked_ahead && ahead->stop == AHEAD_PAUSED &&
 		    ahead_skim(&q->disk, ahead) == -1)
 			break;
 		/* Without its commit, a transaction has made no progress. */
@@ -387,8 +410,8 @@ static int
 take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
     const struct queue_take *how, struct queue_claim *claim, int64_t *again_ns)
 {
-	struct taking *t;
-	int r, saved;
+	struct taking *take;
+	int rc, saved_errno;
 	bool claimed;
 
 	*claim = (struct queue_claim){ .holder_fd = -1, .lock_fd = -1 };
@@ -399,56 +422,58 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 		disk_close_stale(&q->disk);
 		return 0;
 	}
-	if ((t = calloc(1, sizeof(*t))) == NULL)
+	if ((take = calloc(1, sizeof(*take))) == NULL)
 		return -1;
-	if (need_holder(q, how, claim) == -1) {
-		free(t);
+	if (assign_holder(q, how, claim) == -1) {
+		free(take);
 		return -1;
 	}
-	t->taker = &q->taker;
-	t->rows = q->taker.rows;
-	t->rows_cap = q->taker.rows_cap;
-	t->group = group;
-	t->how = how;
-	t->plan = take_plan(how, &q->taker.tuning);
-	t->c = claim;
-	t->again = again_ns;
-	t->settlements = settlements;
-	t->first = !q->taker.took;
-	r = run_takes(q, t);
-	q->taker.took = true;
-	q->taker.found_nothing = r == 0;
-	claimed = r == 1;
+	take->taker = &q->taker;
+	take->rows = q->taker.rows;
+	take->rows_cap = q->taker.rows_cap;
+	take->group_no = group;
+	take->how = how;
+	take->plan = take_plan(how, &q->taker.tuning);
+	take->claim = claim;
+	take->again_ns = again_ns;
+	take->settlements = settlements;
+	take->is_first_take = !q->taker.has_taken;
+	rc = run_take_transactions(q, take);
+	q->taker.has_taken = true;
+	q->taker.found_nothing = rc == FOUND_NOTHING;
+	claimed = rc == TOOK_MESSAGES;
 	if (claimed && how->at_most_once && engine_sync(q->engine) == -1) {
-		saved = errno;
-		if (txn_run(q->engine, unack_fn, claim) == 0)
+		saved_errno = errno;
+		if (txn_run(q->engine, undo_early_ack, claim) == 0)
 			claimed = false;
-		errno = saved;
-		r = -1;
+		errno = saved_errno;
+		rc = -1;
 	}
-	saved = errno;
-	q->taker.rows = t->rows;
-	q->taker.rows_cap = t->rows_cap;
-	own_keys_release(&t->own_keys);
-	successors_release(&t->successors);
-	buf_release(&t->doomed);
-	free(t);
+	saved_errno = errno;
+	q->taker.rows = take->rows;
+	q->taker.rows_cap = take->rows_cap;
+	own_keys_release(&take->own_keys);
+	successors_release(&take->successors);
+	buf_release(&take->out_of_tries);
+	free(take);
 	q->taker.open_claims += claimed && claim->holder == q->disk.holder;
 	if (claimed && claim->shared != NULL)
 		add_claim_to_holder(claim->shared);
-	if (r == 1) {
+	if (rc == TOOK_MESSAGES) {
 		claim->at = claim->near = 0;
 		claim->at_pos = claim->extents[0].pos;
 		claim->at_seq = claim->extents[0].seq;
 		return 1;
 	}
-	/* A claim that stands keeps its FIFO: closed, it frees the key; gone,
-	 * it would count as held. */
+	/*
+	 * A recorded claim keeps its FIFO.  Once that is closed, other
+	 * processes see that the holder is dead, and free the key.
+	 */
 	if (queue_runs_command(how) && !claimed && claim->shared == NULL)
 		holder_remove(&q->disk, claim->holder, -1);
 	queue_claim_release(claim);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
 static bool
@@ -468,7 +493,7 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 {
 	struct settlements all = { settlements, settlements_cnt, false };
 	struct mono patience = q->disk.patience;
-	int taken = 0, saved;
+	int taken = 0, saved_errno;
 
 	/* A joint transaction would enter all deferred claims in the index. */
 	if (involves_bulk(&q->taker, &all, how)) {
@@ -479,13 +504,13 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 	}
 	if (how != NULL && taken == 0)
 		taken = take_claim(q, &all, group, how, claim, again_ns);
-	saved = errno;
+	saved_errno = errno;
 	/* Finished work is recorded however long the lock takes. */
 	q->disk.patience = MONO_NEVER;
 	if (settlements_finish(q, &all) == -1)
 		taken = -1;
 	else
-		errno = saved;
+		errno = saved_errno;
 	q->disk.patience = patience;
 	return taken;
 }

@@ -1,4 +1,6 @@
-/* take_plan: see take_plan.h. */
+/*
+ * take_plan: derive a take's order and shortcuts from the consumer's request.
+ */
 
 #include "take_plan.h"
 
@@ -36,7 +38,7 @@ take_plan(const struct queue_take *how, const struct tuning *tuning)
 		break;
 	case QUEUE_COMMAND:
 	case QUEUE_WORKER:
-		/* In order, an attempt counts only once it has failed. */
+		/* In a take in order, an attempt counts only when it fails. */
 		if (!how->in_order)
 			plan.claim_flags = CLAIM_RUN;
 		plan.tries = how->tries;
@@ -45,7 +47,9 @@ take_plan(const struct queue_take *how, const struct tuning *tuning)
 		plan.may_suspend = true;
 		break;
 	}
-	/* Such a claim finishes its messages, which the index must show. */
+	/*
+	 * An at-most-once claim finishes its messages; the index must show it.
+	 */
 	if (how->at_most_once) {
 		plan.claim_flags |= CLAIM_ACKED;
 		plan.may_defer = plan.may_bulk = false;

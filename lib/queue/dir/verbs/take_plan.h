@@ -1,11 +1,11 @@
 /*
- * take_plan: what a take does for each kind of consumer, and its shortcuts.
+ * take_plan: the order and the shortcuts of a take, for each kind of consumer.
  *
  * Each shortcut avoids a different cost of the index:
  *
  *   defer    journal/deferred_claims.c   The rows of a stream's keys, which would be
  *                              deleted a few milliseconds later.
- *   bulk     bulk_take.h            The row of each message in a large batch.
+ *   bulk     bulk_take.h       The row of each message in a large batch.
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
  *   ahead    lookahead/        An entry in the view for each blocked message.
  *
@@ -30,33 +30,41 @@
 
 /* The sizes at which the shortcuts begin.  Only tests change them. */
 struct tuning {
-	/* The view gets about this many blocked messages; see choose.c. */
+	/* The index lists about this many messages that wait for their key. */
 	uint64_t window;
-	/* After this many transactions in a row, a consumer is alone. */
+	/*
+	 * A consumer counts as the only one after this many transactions that
+	 * no other writer has interrupted.
+	 */
 	unsigned int alone_min;
-	/* The rows of a smaller batch cost less than its command. */
+	/* A smaller batch is not taken in bulk, as its command costs more. */
 	uint64_t bulk_min;
-	/* A bulk claim of this many messages lengthens the journal. */
+	/*
+	 * A bulk claim of this many messages lets the journal's segment grow.
+	 */
 	uint64_t lengthen_min;
-	/* Only a fast stream claims this many bytes. */
+	/* A stream counts as fast if it asks for at least this many bytes. */
 	uint64_t fast_bytes;
 };
 
 extern const struct tuning default_tuning;
 
 enum take_order {
-	TAKE_EARLIEST,		/* It passes any message that has to wait. */
-	TAKE_BY_TURNS,		/* The same, but retries wait for their turn. */
-	TAKE_IN_ORDER,		/* See in_order.h.  It never looks ahead. */
+	TAKE_EARLIEST,		/* Take the earliest messages that are ready. */
+	TAKE_BY_TURNS,		/* Alternate retries and untried messages. */
+	TAKE_IN_ORDER,		/* Keep the queue's order; see in_order.h. */
 };
 
 struct take_plan {
 	enum take_order order;
-	/* Each message is settled alone, so a key gives at most one. */
+	/* Messages are settled singly, so a claim has at most one per key. */
 	bool one_by_one;
 	uint32_t claim_flags;
-	uint64_t tries;		/* After this many a message dies; or 0. */
-	bool is_fast;		/* It is a stream that is back soon. */
+	uint64_t tries;			/* The limit of tries, or 0 for none. */
+	/*
+	 * The consumer is a stream that is expected to settle its claim soon.
+	 */
+	bool is_fast;
 	bool may_defer, may_bulk, may_suspend;
 };
 

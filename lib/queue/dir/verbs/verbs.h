@@ -1,4 +1,4 @@
-/* verbs: the operations of ops.h on a directory. */
+/* verbs: the handle of a directory queue, and its operations for ops.h. */
 #ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
@@ -10,17 +10,25 @@
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 
-struct producer {			/* push.c */
-	bool append_held;		/* by an unfinished atomic push */
-	uint64_t waiting_id;		/* our holder while we wait for room */
+/* The state that push.c keeps between pushes. */
+struct producer {
+	/* An unfinished atomic push holds the append lock. */
+	bool append_held;
+	/* The holder that shows that this producer waits for room, or 0. */
+	uint64_t waiting_id;
 	int waiting_fd;
 	struct reclaim_seen seen;
-	uint64_t indexed_cnt;		/* messages that were checked for ids */
+	/* This many pushed messages were checked against the index. */
+	uint64_t indexed_cnt;
 };
 
-struct turn {				/* choose.c */
-	uint64_t retry_from;		/* the number after the last retry; 0 */
-	bool untried_first;		/* the last take was a retry */
+/* choose.c uses this to alternate between retries and untried messages. */
+struct turn {
+	/*
+	 * The search for the next retry begins at this number, unless it is 0.
+	 */
+	uint64_t retry_from;
+	bool untried_first;		/* The last take included a retry. */
 };
 
 /* The records that the last take has read and checked; see deliver.c. */
@@ -28,50 +36,74 @@ struct copies {
 	struct buf bytes;
 	uint64_t cnt;
 	size_t delivered_len;
-	/* Those of the claim whose messages are all here; or NULL. */
+	/* The extents of the claim if all its messages are copied, or NULL. */
 	const struct queue_extent *extents;
 };
 
-struct taker {				/* take.c */
+/* The state that a consumer keeps from one take to the next. */
+struct taker {
 	struct turn turn;
 	struct ahead ahead;
 	struct copies copies;
 	struct idle idle;
-	/* Each take reuses this memory, which would cost it page faults. */
+	/* Takes reuse this array, because new memory would cost page faults. */
 	struct claimed_range *rows;
 	size_t rows_cap;
 	struct tuning tuning;
-	uint64_t enter_until;		/* The view gets all below this seq. */
-	uint64_t earned_room;		/* For blocked messages in the view. */
-	struct entry stopped_at;	/* See is_still_stopped(). */
+	/*
+	 * Messages below this number enter the view even if they are blocked.
+	 */
+	uint64_t enter_until;
+	/*
+	 * The view may get this many blocked messages beyond its usual window.
+	 */
+	uint64_t earned_room;
+	/* The blocked message at which the group's cursor last stopped. */
+	struct entry stopped_at;
 	uint32_t stopped_view;
-	struct mono give_way_until;	/* See decide_to_give_way(). */
-	uint64_t stalled_at;		/* See wait_for_others(). */
+	/* Until then a fast stream is assumed to hold the next keys. */
+	struct mono give_way_until;
+	/*
+	 * On a full disk, a take fails if the count of finished messages is
+	 * still stalled_at when stalled_until has passed.
+	 */
+	uint64_t stalled_at;
 	struct mono stalled_until;
-	struct mono tell_orphans_at;	/* See in_order_awaits_orphans(). */
+	/*
+	 * A wait for the commands of a dead consumer is reported at this time.
+	 */
+	struct mono report_orphans_at;
 	bool orphans_ended;
-	bool took;			/* dir_take() was called before */
+	bool has_taken;
 	bool found_nothing;		/* The last take got no message. */
-	bool paced;			/* only the rate held a message back */
-	bool doubted;			/* an index was rebuilt on suspicion */
-	unsigned int open_claims;	/* of disk.holder, not settled yet */
+	bool paced;			/* The result of queue_paced(). */
+	/*
+	 * The index was rebuilt once because it seemed to have lost messages.
+	 */
+	bool has_rebuilt_index;
+	/* The number of unsettled claims that this process itself holds. */
+	unsigned int open_claims;
 };
 
-/* What the index said last of messages from start up to end, in a group. */
-struct said {
+/* A range of messages that have the same state, cached to speed up browsing. */
+struct cached_range {
 	uint32_t group;
-	bool finished;			/* else nothing at all */
+	/* If this is false, the messages are waiting and were never tried. */
+	bool finished;
 	uint64_t start, end;
-	uint64_t tail;			/* the journal's, at that time */
+	/* The range is valid while the journal ends at this position. */
+	uint64_t journal_end;
 };
 
-struct browser {			/* inspect.c */
-	uint64_t seen;			/* messages in the log when it was read */
-	struct said said;
+/* The state that inspect.c keeps while it browses the messages. */
+struct browser {
+	/* Browsing covers the messages below this number. */
+	uint64_t end_seq;
+	struct cached_range cached;
 };
 
 struct queue {
-	struct queue_kind kind;		/* must be first: see ops.h */
+	struct queue_kind kind;		/* ops.h requires this to be first. */
 	struct disk disk;
 	struct engine *engine;
 	struct producer producer;
@@ -79,21 +111,22 @@ struct queue {
 	struct browser browser;
 };
 
-/* As dir_open(); `text` names the file that makes the directory a queue. */
-int	dir_open_as(struct queue **qp, const char *path, const char *text,
-	    enum queue_mode mode, queue_slow slow, const void *slow_arg);
+/* Open a queue whose settings file has this name, as during its creation. */
+int	dir_open_as(struct queue **qp, const char *path,
+	    const char *settings_name, enum queue_mode mode, queue_slow slow,
+	    const void *slow_arg);
 
-/* Before closing: let the index catch up with the ids that were pushed. */
-void	producer_leave(struct queue *q);
+/* Enter the pushed ids in the index.  Call this before closing the queue. */
+void	producer_index_ids(struct queue *q);
 
-/* Keep a message that is being taken, if there is room for it. */
-void	copies_add(struct copies *copies, const struct scanned *s);
+/* Copy the records of messages that are being taken, if there is room. */
+void	copies_add(struct copies *copies, const struct scanned *scanned);
 void	copies_clear(struct copies *copies);
 
 /* These two fill in the figures of queue_complete_stats(). */
-int	blocked_count_keys(struct txn *tx, const struct group *g,
+int	blocked_count_keys(struct txn *tx, const struct group *group,
 	    struct queue_group_stats *stats);
-int	ready_find_oldest(struct txn *tx, const struct group *g,
+int	ready_find_oldest(struct txn *tx, const struct group *group,
 	    struct queue_group_stats *stats);
 
 /* dir_NAME does what is documented for queue_NAME. */
@@ -103,7 +136,7 @@ OP(create); OP(remove);					/* lifecycle.c */
 OP(open); OP(close);					/* open.c */
 OP(get); OP(limits);					/* attributes.c */
 int	dir_set(struct queue *q, struct attr_setting setting);
-/* The first step of dir_set(), which engine_publish() makes durable. */
+/* Change an attribute without a sync; engine_publish() makes it durable. */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(push_finish); OP(room); OP(waiting); OP(announce_relay);

@@ -1,10 +1,10 @@
 /*
- * verify: compare everything with everything.
+ * verify: check that log, journal, checkpoints and index agree with each other.
  *
- * The log is read through; what is missing in it must be removed messages.
- * The journal and the checkpoints are read through.  Then checkpoint and
- * journal are replayed into an index of its own, whose state must equal the
- * one in use; and every message below a group's cursor must be accounted for.
+ * The whole log is read, and may lack only messages that no group needs.  The
+ * journal and the checkpoints are read too.  They are then replayed into a
+ * second index, which must equal the one in use.  Every message below a group's
+ * cursor must also be accounted for.
  */
 
 #include <errno.h>
@@ -20,139 +20,145 @@
 #include "lib/queue/dir/journal/expire_claims.h"
 #include "lib/queue/dir/journal/journal.h"
 
-#define REPLAY_GEN	(UINT64_MAX / 2)	/* the file's number */
+/* The second, temporary index file is named after this number. */
+#define REPLAY_GEN	(UINT64_MAX / 2)
 
-struct verifying {
+struct verifier {
 	queue_report report;
 	void *arg;
 	uint64_t findings;
-	/* of the index */
+	/* The checksum and the size of the index that was examined last. */
 	uint64_t sum, entries;
 };
 
 __attribute__((format(printf, 2, 3))) static void
-found(struct verifying *v, const char *format, ...)
+report_finding(struct verifier *verifier, const char *format, ...)
 {
 	char text[256];
 	va_list ap;
 
-	v->findings++;
+	verifier->findings++;
 	va_start(ap, format);
 	vsnprintf(text, sizeof(text), format, ap);
 	va_end(ap);
-	if (v->report != NULL)
-		v->report(v->arg, text);
+	if (verifier->report != NULL)
+		verifier->report(verifier->arg, text);
 }
 
 /* --- the message log ----------------------------------------------------- */
 
-struct missing {
+struct missing_range {
 	uint64_t start, end;
 	uint64_t lost;
 };
 
-/* Of numbers that the log does not hold: which were not removed? */
+/* Count the messages of a missing range that some group still needs. */
 static int
-missing_fn(struct txn *tx, void *arg)
+count_lost_messages(struct txn *tx, void *arg)
 {
-	struct missing *m = arg;
-	uint64_t at = m->start, up_to;
+	struct missing_range *missing = arg;
+	uint64_t at = missing->start, up_to;
 	int got;
 
-	m->lost = 0;
-	while (at < m->end) {
-		if ((got = done_is_removable(tx, at, m->end, &up_to)) == -1)
+	missing->lost = 0;
+	while (at < missing->end) {
+		if ((got = done_is_removable(tx, at, missing->end,
+		    &up_to)) == -1)
 			return -1;
 		if (got == 0)
-			m->lost += up_to - at;
+			missing->lost += up_to - at;
 		at = up_to;
 	}
 	return 0;
 }
 
 static int
-check_missing(struct queue *q, struct verifying *v, uint64_t start,
+report_lost_messages(struct queue *q, struct verifier *verifier, uint64_t start,
     uint64_t end)
 {
-	struct missing m = { start, end, 0 };
+	struct missing_range missing = { start, end, 0 };
 
 	if (start >= end)
 		return 0;
-	if (txn_run(q->engine, missing_fn, &m) == -1)
+	if (txn_run(q->engine, count_lost_messages, &missing) == -1)
 		return -1;
-	if (m.lost == 1 && end - start == 1)
-		found(v, "log: message %" PRIu64 " is lost", start);
-	else if (m.lost > 0)
-		found(v, "log: %" PRIu64 " of the messages %" PRIu64 " to %"
-		    PRIu64 " are lost", m.lost, start, end - 1);
+	if (missing.lost == 1 && end - start == 1)
+		report_finding(verifier, "log: message %" PRIu64 " is lost",
+		    start);
+	else if (missing.lost > 0)
+		report_finding(verifier, "log: %" PRIu64 " of the messages %"
+		    PRIu64 " to %" PRIu64 " are lost", missing.lost, start,
+		    end - 1);
 	return 0;
 }
 
 static int
-verify_heads(const struct wal *w, int dirfd, const char *what,
-    struct verifying *v)
+verify_segment_headers(const struct wal *wal, int dirfd, const char *log_name,
+    struct verifier *verifier)
 {
 	uint64_t *bases = NULL;
-	struct wal_head h;
+	struct wal_head head;
 	size_t cnt = 0;
-	int r = 0;
+	int rc = 0;
 
 	if (wal_list(dirfd, &bases, &cnt) == -1)
 		return -1;
-	for (size_t i = 0; i < cnt && r == 0; i++) {
-		if (wal_head_read(w, bases[i], &h) == 0 || errno == ENOENT)
+	for (size_t i = 0; i < cnt && rc == 0; i++) {
+		if (wal_head_read(wal, bases[i], &head) == 0 || errno == ENOENT)
 			continue;
 		if (errno == EBADMSG)
-			found(v, "%s: the header of segment %016" PRIx64
-			    " is damaged", what, bases[i]);
+			report_finding(verifier,
+			    "%s: the header of segment %016" PRIx64
+			    " is damaged", log_name, bases[i]);
 		else
-			r = -1;
+			rc = -1;
 	}
 	free(bases);
-	return r;
+	return rc;
 }
 
 static int
-verify_log(struct queue *q, struct verifying *v)
+verify_log(struct queue *q, struct verifier *verifier)
 {
-	uint64_t limit, last, pos = 0, before, seq = 0;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	uint64_t limit, end_seq, pos = 0, before, seq = 0;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
-	if (msg_find_log_end(&q->disk, &limit, &last) == -1)
+	if (msg_find_log_end(&q->disk, &limit, &end_seq) == -1)
 		return -1;
 	while (pos < limit) {
 		before = pos;
-		got = msg_read_item(&q->disk.data_rd, &pos, limit, &b, &h, &m);
+		got = msg_read_item(&q->disk.data_rd, &pos, limit, &batch,
+		    &head, &message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE)
 			break;
 		if (got == ITEM_DAMAGE) {
-			found(v, "log: damaged from %" PRIu64 " to %" PRIu64,
-			    before, pos);
+			report_finding(verifier, "log: damaged from %" PRIu64
+			    " to %" PRIu64, before, pos);
 			continue;
 		}
 		if (got == ITEM_BATCH)
-			h.seq = b.seq;
-		if (check_missing(q, v, seq, h.seq) == -1)
+			head.seq = batch.seq;
+		if (report_lost_messages(q, verifier, seq, head.seq) == -1)
 			return -1;
-		if (seq < h.seq)
-			seq = h.seq;
-		if (got == ITEM_MESSAGE && h.seq == seq)
+		if (seq < head.seq)
+			seq = head.seq;
+		if (got == ITEM_MESSAGE && head.seq == seq)
 			seq++;
-		pos += got == ITEM_BATCH ? WAL_BATCH_SIZE : h.size;
+		pos += got == ITEM_BATCH ? WAL_BATCH_SIZE : head.size;
 	}
-	return check_missing(q, v, seq, last);
+	return report_lost_messages(q, verifier, seq, end_seq);
 }
 
 /* --- journal and checkpoints --------------------------------------------- */
 
-/* Where the journal begins by now: each checkpoint may remove its oldest files. */
+/* The start can move at any time, since a checkpoint removes old segments. */
 static int
-journal_start(const struct disk *disk, uint64_t tail, uint64_t *start)
+find_journal_start(const struct disk *disk, uint64_t tail, uint64_t *start)
 {
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
@@ -165,164 +171,180 @@ journal_start(const struct disk *disk, uint64_t tail, uint64_t *start)
 }
 
 static int
-verify_journal(struct disk *disk, struct verifying *v)
+verify_journal(struct disk *disk, struct verifier *verifier)
 {
 	uint64_t tail = wal_tail(&disk->journal), start, pos, at;
 	const unsigned char *body;
-	struct wal_batch b;
-	bool bad = false;
+	struct wal_batch batch;
+	bool in_damage = false;
 	int got;
 
-	if (journal_start(disk, tail, &start) == -1)
+	if (find_journal_start(disk, tail, &start) == -1)
 		return -1;
-	for (pos = start; pos < tail; bad = got == 0 && at >= start) {
+	for (pos = start; pos < tail; in_damage = got == 0 && at >= start) {
 		at = pos;
-		got = journal_read_batch(disk, &pos, tail, &body, &b);
-		if (got == -1 || (got == 0 && !bad &&
-		    journal_start(disk, tail, &start) == -1))
+		got = journal_read_batch(disk, &pos, tail, &body, &batch);
+		if (got == -1 || (got == 0 && !in_damage &&
+		    find_journal_start(disk, tail, &start) == -1))
 			return -1;
 		if (got == 1)
-			pos += WAL_BATCH_SIZE + b.body_len;
-		else if (!bad && at >= start)
-			found(v, "journal: damaged at %" PRIu64, at);
+			pos += WAL_BATCH_SIZE + batch.body_len;
+		else if (!in_damage && at >= start)
+			report_finding(verifier, "journal: damaged at %" PRIu64,
+			    at);
 	}
 	return 0;
 }
 
 static int
-verify_checkpoints(struct disk *disk, struct verifying *v)
+verify_checkpoints(struct disk *disk, struct verifier *verifier)
 {
-	uint64_t *points = NULL;
+	uint64_t *positions = NULL;
 	size_t cnt = 0;
-	int r = 0;
+	int rc = 0;
 
-	if (wal_list(disk->files.state_fd, &points, &cnt) == -1)
+	if (wal_list(disk->files.state_fd, &positions, &cnt) == -1)
 		return -1;
-	for (size_t i = 0; i < cnt && r == 0; i++) {
-		if (checkpoint_verify(disk, points[i]) == 0 || errno == ENOENT)
+	for (size_t i = 0; i < cnt && rc == 0; i++) {
+		if (checkpoint_verify(disk, positions[i]) == 0 ||
+		    errno == ENOENT)
 			continue;
 		if (errno == EBADMSG)
-			found(v, "state: checkpoint %016" PRIx64
-			    " is damaged", points[i]);
+			report_finding(verifier, "state: checkpoint %016" PRIx64
+			    " is damaged", positions[i]);
 		else
-			r = -1;
+			rc = -1;
 	}
-	free(points);
-	return r;
+	free(positions);
+	return rc;
 }
 
 /* --- the index ----------------------------------------------------------- */
 
-/* The window of ids follows from the log, groups carry their views. */
+/*
+ * Skip the entries that a replay need not reproduce: ids come from the log, and
+ * a group's entry includes the state of its view.
+ */
 static int
-add_entry(void *arg, const void *key, size_t key_len, const void *val,
-    size_t val_len)
+add_entry_to_checksum(void *arg, const void *key, size_t key_len,
+    const void *val, size_t val_len)
 {
-	struct verifying *v = arg;
-	const unsigned char *k = key;
+	struct verifier *verifier = arg;
+	const unsigned char *table = key;
 
-	if (*k == T_ID || *k == T_ID_ORDER || *k == T_GROUP)
+	if (*table == T_ID || *table == T_ID_ORDER || *table == T_GROUP)
 		return 0;
-	v->sum += hash64(val, val_len, hash64(key, key_len, 7));
-	v->entries++;
+	verifier->sum += hash64(val, val_len, hash64(key, key_len, 7));
+	verifier->entries++;
 	return 0;
 }
 
 static int
-summarise(struct txn *tx, struct verifying *v)
+checksum_index(struct txn *tx, struct verifier *verifier)
 {
-	v->sum = v->entries = 0;
-	if (index_dump_state(tx->index, add_entry, v) == -1)
+	verifier->sum = verifier->entries = 0;
+	if (index_dump_state(tx->index, add_entry_to_checksum, verifier) == -1)
 		return -1;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		const struct group *g = &tx->groups[i];
-		uint64_t w[5] = { g->no, g->finished, g->dead, g->in_flight,
-			g->notes };
+		const struct group *group = &tx->groups[i];
+		uint64_t words[5] = { group->no, group->finished, group->dead,
+		    group->in_flight, group->notes };
 
-		v->sum += hash64(w, sizeof(w), 0);
-		v->sum += hash64(g->name, strlen(g->name), g->no);
+		verifier->sum += hash64(words, sizeof(words), 0);
+		verifier->sum += hash64(group->name, strlen(group->name),
+		    group->no);
 	}
-	v->sum += tx->root->finished * 3 + tx->root->dead * 5;
+	verifier->sum += tx->root->finished * 3 + tx->root->dead * 5;
 	return 0;
 }
 
-/* Below the cursor a message is finished, taken, or in one of the views. */
+/*
+ * Each message below the cursor must be finished, taken, or listed as waiting.
+ */
 static int
-check_cursor(struct txn *tx, const struct group *g, struct verifying *v)
+verify_group_counts(struct txn *tx, const struct group *group,
+    struct verifier *verifier)
 {
-	uint64_t sum = g->ready + g->parked + g->waiting, seq = 0;
-	struct claim_row c;
-	struct range r;
+	uint64_t accounted = group->ready + group->parked + group->waiting,
+	    seq = 0;
+	struct claim_row claim;
+	struct range range;
 	int got;
 
-	while ((got = done_find_next(tx, g->no, seq, &r)) == 1 &&
-	    r.start < g->cursor_seq) {
-		sum += (r.end < g->cursor_seq ? r.end : g->cursor_seq) -
-		    r.start;
-		seq = r.end;
+	while ((got = done_find_next(tx, group->no, seq, &range)) == 1 &&
+	    range.start < group->cursor_seq) {
+		accounted += (range.end < group->cursor_seq ? range.end :
+		    group->cursor_seq) - range.start;
+		seq = range.end;
 	}
-	for (seq = 0; got != -1 && (got = claim_next(tx, g->no, seq,
-	    &c)) == 1 && c.start < g->cursor_seq; seq = c.start + 1)
-		if (!(c.flags & CLAIM_ACKED))
-			sum += c.count;
+	for (seq = 0;
+	    got != -1 && (got = claim_next(tx, group->no, seq, &claim)) == 1 &&
+	    claim.start < group->cursor_seq; seq = claim.start + 1)
+		if (!(claim.flags & CLAIM_ACKED))
+			accounted += claim.count;
 	if (got == -1)
 		return -1;
-	if (sum != g->cursor_seq)
-		found(v, "index: group %s: %" PRIu64 " messages passed, %"
-		    PRIu64 " accounted for", g->name, g->cursor_seq, sum);
+	if (accounted != group->cursor_seq)
+		report_finding(verifier, "index: group %s: %" PRIu64
+		    " messages passed, %" PRIu64 " accounted for", group->name,
+		    group->cursor_seq, accounted);
 	return 0;
 }
 
-/* Summarise a second index, made from checkpoint and journal alone. */
+/* Build a second index from checkpoint and journal alone, and checksum it. */
 static int
-replay_apart(struct disk *disk, struct verifying *v)
+checksum_replayed_index(struct disk *disk, struct verifier *verifier)
 {
-	struct txn apart;
-	int r, saved;
+	struct txn replay;
+	int rc, saved_errno;
 
-	if (txn_init(&apart, disk, NULL) == -1)
+	if (txn_init(&replay, disk, NULL) == -1)
 		return -1;
-	r = rebuild_index_file(&apart, REPLAY_GEN);
-	if (r == -1 && index_lacks_room(apart.index))
-		r = rebuild_index_file(&apart, INDEX_IN_MEMORY);
-	if (r == 0)
-		r = txn_begin(&apart);
-	if (r == 0)
-		r = summarise(&apart, v);
-	saved = errno;
-	txn_release(&apart);
+	rc = rebuild_index_file(&replay, REPLAY_GEN);
+	if (rc == -1 && index_lacks_room(replay.index))
+		rc = rebuild_index_file(&replay, INDEX_IN_MEMORY);
+	if (rc == 0)
+		rc = txn_begin(&replay);
+	if (rc == 0)
+		rc = checksum_index(&replay, verifier);
+	saved_errno = errno;
+	txn_release(&replay);
 	index_remove(disk, REPLAY_GEN);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
 static int
-index_fn(struct txn *tx, void *arg)
+verify_index(struct txn *tx, void *arg)
 {
-	struct verifying *v = arg;
+	struct verifier *verifier = arg;
 	uint64_t sum, entries, id = 0;
 	int got;
 
-	if (groups_save(tx) == -1 || summarise(tx, v) == -1)
+	if (groups_save(tx) == -1 || checksum_index(tx, verifier) == -1)
 		return -1;
-	sum = v->sum;
-	entries = v->entries;
+	sum = verifier->sum;
+	entries = verifier->entries;
 	for (size_t i = 0; i < tx->groups_cnt; i++)
-		if (check_cursor(tx, &tx->groups[i], v) == -1)
+		if (verify_group_counts(tx, &tx->groups[i], verifier) == -1)
 			return -1;
 	while ((got = find_uncheckable_holder(tx, &id)) == 1)
-		found(v, "holders: %016" PRIx64 " has messages but no FIFO: "
+		report_finding(verifier,
+		    "holders: %016" PRIx64 " has messages but no FIFO: "
 		    "nobody can tell whether it lives; qctl nack --force "
 		    "frees them", id++);
-	/* A snapshot has no index but the one that it has just replayed. */
+	/*
+	 * A read-only snapshot was just replayed, so there is no other index.
+	 */
 	if (got == -1 || tx->disk->page.snapshot)
 		return got;
-	if (replay_apart(tx->disk, v) == -1)
+	if (checksum_replayed_index(tx->disk, verifier) == -1)
 		return -1;
-	if (v->sum != sum)
-		found(v, "index: differs from the journal (%" PRIu64
-		    " entries, %" PRIu64 " replayed); qctl repair makes it "
-		    "anew", entries, v->entries);
+	if (verifier->sum != sum)
+		report_finding(verifier,
+		    "index: differs from the journal (%" PRIu64 " entries, %"
+		    PRIu64 " replayed); qctl repair makes it " "anew", entries,
+		    verifier->entries);
 	return 0;
 }
 
@@ -330,29 +352,31 @@ int
 dir_verify(struct queue *q, queue_report report, void *arg,
     uint64_t *findings)
 {
-	struct verifying v = { .report = report, .arg = arg };
+	struct verifier verifier = { .report = report, .arg = arg };
 
-	if (verify_heads(&q->disk.log, q->disk.files.log_fd, "log", &v) == -1 ||
-	    verify_heads(&q->disk.journal, q->disk.files.journal_fd, "journal",
-	    &v) == -1 || verify_log(q, &v) == -1 || verify_journal(&q->disk,
-	    &v) == -1 || verify_checkpoints(&q->disk, &v) == -1 ||
-	    txn_run(q->engine, index_fn, &v) == -1)
+	if (verify_segment_headers(&q->disk.log, q->disk.files.log_fd, "log",
+	    &verifier) == -1 || verify_segment_headers(&q->disk.journal,
+	    q->disk.files.journal_fd, "journal", &verifier) == -1 ||
+	    verify_log(q, &verifier) == -1 ||
+	    verify_journal(&q->disk, &verifier) == -1 ||
+	    verify_checkpoints(&q->disk, &verifier) == -1 ||
+	    txn_run(q->engine, verify_index, &verifier) == -1)
 		return -1;
-	*findings = v.findings;
+	*findings = verifier.findings;
 	return 0;
 }
 
 int
 dir_repair(struct queue *q)
 {
-	int r;
+	int rc;
 
 	do {
 		word_put(&q->disk.page.ctl->index_bad, 1);
-		r = engine_catch_up(q->engine) == -1 ? -1 :
+		rc = engine_catch_up(q->engine) == -1 ? -1 :
 		    checkpoint_make(q->engine);
-	} while (r == -1 && engine_reopen_for_retry(q->engine));
-	if (r == -1)
+	} while (rc == -1 && engine_reopen_for_retry(q->engine));
+	if (rc == -1)
 		return -1;
 	page_wake_waiters(&q->disk.page);
 	return 0;

@@ -1,11 +1,11 @@
 /*
- * wait: sleep until there may be something to do.
+ * wait: sleep until the queue changes, a holder dies or a message is due.
  *
- * Whoever changes something writes to the control page, which
- * inotify reports; the death of a holder is reported by its FIFO.  All is one
- * poll().  Every wait ends after a second at the latest, for a ring that a
- * killed process owed.  When the user has no inotify instance left, a futex
- * on the bell, in short steps, does it.
+ * A process that changes the queue writes to the control page, which inotify
+ * reports.  A holder's FIFO reports its death.  One poll(2) waits for both.
+ * Every wait ends after a second, in case a process was killed before it could
+ * wake us.  If the user has no inotify instance left, short sleeps on a futex
+ * replace it.
  */
 
 #include <sys/syscall.h>
@@ -24,13 +24,14 @@
 #include "lib/queue/dir/journal/expire_claims.h"
 
 #define LONGEST_NS	NUM_NS_PER_S
-#define STEP_NS		INT64_C(20000000)	/* without inotify */
+/* Without inotify, the control page is checked at this interval. */
+#define STEP_NS		INT64_C(20000000)
 #define PROBES_MAX	256
 
-enum { P_BELL, P_TIMER, P_USER, P_CNT };
+enum { FD_BELL, FD_TIMER, FD_CALLER, FIXED_FDS };
 
 static int
-removed(const struct disk *disk)
+check_queue_exists(const struct disk *disk)
 {
 	if (!page_is_removed(&disk->page) ||
 	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0)
@@ -52,43 +53,45 @@ dir_arm(struct queue *q)
 	    read(page->inotify_fd, events, sizeof(events)) > 0)
 		;
 	page->bell_seen = word_get(&page->ctl->bell);
-	return removed(&q->disk);
+	return check_queue_exists(&q->disk);
 }
 
 /* --- holders ------------------------------------------------------------- */
 
-struct listing {
+struct holder_list {
 	uint64_t ids[PROBES_MAX];
 	int cnt;
 };
 
 static int
-list_fn(struct txn *tx, void *arg)
+list_holders(struct txn *tx, void *arg)
 {
-	struct listing *l = arg;
+	struct holder_list *holders = arg;
 
-	l->cnt = list_other_holders(tx, l->ids, PROBES_MAX);
-	return l->cnt == -1 ? -1 : 0;
+	holders->cnt = list_other_holders(tx, holders->ids, PROBES_MAX);
+	return holders->cnt == -1 ? -1 : 0;
 }
 
 /*
- * Open the FIFOs of all who hold something; 1: one of them is dead, and what it
- * had waits again.
+ * Add the FIFOs of the other holders of messages to fds, and return 0.  If a
+ * holder is dead already, put its messages back and return 1.
  */
 static int
-probe(struct queue *q, struct pollfd *fds, size_t *cnt)
+watch_holders(struct queue *q, struct pollfd *fds, size_t *cnt)
 {
-	struct listing l;
-	bool any;
+	struct holder_list holders;
+	bool any_expired;
 	int fd;
 
-	if (txn_run_lazy(q->engine, list_fn, &l) == -1)
+	if (txn_run_lazy(q->engine, list_holders, &holders) == -1)
 		return -1;
-	for (int i = 0; i < l.cnt; i++) {
-		/* When one cannot be asked, who takes next will say so. */
-		if (holder_alive(&q->disk, l.ids[i], &fd) == 0)
+	for (int i = 0; i < holders.cnt; i++) {
+		/*
+		 * An error is ignored here, because the next take reports it.
+		 */
+		if (holder_alive(&q->disk, holders.ids[i], &fd) == 0)
 			return txn_run(q->engine, expire_all_claims,
-			    &any) == -1 ? -1 : 1;
+			    &any_expired) == -1 ? -1 : 1;
 		if (fd != -1)
 			fds[(*cnt)++] = (struct pollfd){ .fd = fd };
 	}
@@ -98,21 +101,21 @@ probe(struct queue *q, struct pollfd *fds, size_t *cnt)
 /* --- time ---------------------------------------------------------------- */
 
 static int64_t
-sooner(int64_t a, int64_t b)
+choose_shorter_wait(int64_t a, int64_t b)
 {
 	return a < b ? a : b;
 }
 
 static int
-timer(int64_t due_ns)
+open_due_timer(int64_t due_ns)
 {
-	struct itimerspec it = { .it_value = {
+	struct itimerspec expiry = { .it_value = {
 		.tv_sec = due_ns / NUM_NS_PER_S,
 		.tv_nsec = due_ns % NUM_NS_PER_S } };
 	int fd = timerfd_create(CLOCK_REALTIME, TFD_NONBLOCK | TFD_CLOEXEC);
 
-	if (fd != -1 && timerfd_settime(fd, TFD_TIMER_ABSTIME |
-	    TFD_TIMER_CANCEL_ON_SET, &it, NULL) == -1) {
+	if (fd != -1 && timerfd_settime(fd,
+	    TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &expiry, NULL) == -1) {
 		close(fd);
 		fd = -1;
 	}
@@ -120,61 +123,66 @@ timer(int64_t due_ns)
 }
 
 static int
-sleep_futex(const struct disk *disk, int64_t left)
+sleep_on_bell(const struct disk *disk, int64_t left_ns)
 {
-	struct timespec ts = { 0, sooner(left, STEP_NS) };
-	union { _Atomic uint64_t *a; uint32_t *u; } p = { .a =
+	struct timespec timeout = { 0, choose_shorter_wait(left_ns, STEP_NS) };
+	union { _Atomic uint64_t *whole; uint32_t *halves; } bell = { .whole =
 		&disk->page.ctl->bell };
 
-	return (int)syscall(SYS_futex, p.u + (__BYTE_ORDER == __BIG_ENDIAN),
-	    FUTEX_WAIT, (uint32_t)disk->page.bell_seen, &ts, NULL, 0);
+	return (int)syscall(SYS_futex,
+	    bell.halves + (__BYTE_ORDER == __BIG_ENDIAN), FUTEX_WAIT,
+	    (uint32_t)disk->page.bell_seen, &timeout, NULL, 0);
 }
 
-/* 1 something happened, 0 not yet, -1. */
+/*
+ * Return 1 if the queue has an event.  Fail with EPIPE if the caller's fd has.
+ */
 static int
-look(const struct pollfd *fds, size_t cnt)
+check_poll_events(const struct pollfd *fds, size_t cnt)
 {
-	if (fds[P_USER].revents != 0) {
+	if (fds[FD_CALLER].revents != 0) {
 		errno = EPIPE;
 		return -1;
 	}
 	for (size_t i = 0; i < cnt; i++)
-		if (i != P_USER && fds[i].revents != 0)
+		if (i != FD_CALLER && fds[i].revents != 0)
 			return 1;
 	return 0;
 }
 
 static int
-wait_for(struct queue *q, struct pollfd *fds, size_t cnt,
+poll_until_event(struct queue *q, struct pollfd *fds, size_t cnt,
     struct mono deadline)
 {
 	struct mono longest = mono_after(LONGEST_NS);
-	struct timespec ts;
-	int64_t left;
+	struct timespec timeout;
+	int64_t left_ns;
 	int got;
 
 	for (;;) {
-		left = sooner(mono_left_ns(deadline), mono_left_ns(longest));
-		ts = (struct timespec){ left / NUM_NS_PER_S,
-			left % NUM_NS_PER_S };
+		left_ns = choose_shorter_wait(mono_left_ns(deadline),
+		    mono_left_ns(longest));
+		timeout = (struct timespec){ left_ns / NUM_NS_PER_S,
+		    left_ns % NUM_NS_PER_S };
 		if (q->disk.page.inotify_fd == -1) {
 			if (word_get(&q->disk.page.ctl->bell) !=
 			    q->disk.page.bell_seen)
 				return 0;
-			if (sleep_futex(&q->disk, left) == -1 && errno == EINTR)
+			if (sleep_on_bell(&q->disk, left_ns) == -1 &&
+			    errno == EINTR)
 				return -1;
-			ts = (struct timespec){ 0, 0 };
+			timeout = (struct timespec){ 0, 0 };
 		}
-		if (ppoll(fds, cnt, &ts, NULL) == -1)
+		if (ppoll(fds, cnt, &timeout, NULL) == -1)
 			return -1;
-		if ((got = look(fds, cnt)) != 0)
+		if ((got = check_poll_events(fds, cnt)) != 0)
 			return got == -1 ? -1 : 0;
 		if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;
 			return -1;
 		}
 		if (mono_passed(longest)) {
-			/* What killed producers left behind. */
+			/* Publish the messages that killed producers left. */
 			(void)wal_commit_orphans(&q->disk.log);
 			if (q->producer.waiting_id != 0)
 				reclaim_while_waiting(q->engine,
@@ -187,31 +195,31 @@ wait_for(struct queue *q, struct pollfd *fds, size_t cnt,
 int
 dir_wait(struct queue *q, int64_t due_ns, int fd, struct mono deadline)
 {
-	struct pollfd fds[P_CNT + PROBES_MAX];
-	size_t cnt = P_CNT;
-	int r = 0, saved;
+	struct pollfd fds[FIXED_FDS + PROBES_MAX];
+	size_t cnt = FIXED_FDS;
+	int rc = 0, saved_errno;
 
-	if (removed(&q->disk) == -1)
+	if (check_queue_exists(&q->disk) == -1)
 		return -1;
-	fds[P_BELL] = (struct pollfd){ .fd = q->disk.page.inotify_fd,
-		.events = POLLIN };
-	fds[P_TIMER] = (struct pollfd){ .fd = due_ns == 0 ? -1 :
-		timer(due_ns), .events = POLLIN };
-	fds[P_USER] = (struct pollfd){ .fd = fd, .events = POLLIN };
+	fds[FD_BELL] = (struct pollfd){ .fd = q->disk.page.inotify_fd,
+	    .events = POLLIN };
+	fds[FD_TIMER] = (struct pollfd){ .fd = due_ns == 0 ? -1 :
+		open_due_timer(due_ns), .events = POLLIN };
+	fds[FD_CALLER] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	/* The group of an idle consumer has no holders to watch. */
 	if (!idle_is_current(&q->taker.idle, &q->disk))
-		r = probe(q, fds, &cnt);
-	if (r == 0)
-		r = wait_for(q, fds, cnt, deadline);
-	saved = errno;
-	if (fds[P_TIMER].fd != -1)
-		close(fds[P_TIMER].fd);
-	while (cnt > P_CNT)
+		rc = watch_holders(q, fds, &cnt);
+	if (rc == 0)
+		rc = poll_until_event(q, fds, cnt, deadline);
+	saved_errno = errno;
+	if (fds[FD_TIMER].fd != -1)
+		close(fds[FD_TIMER].fd);
+	while (cnt > FIXED_FDS)
 		close(fds[--cnt].fd);
-	errno = saved;
-	if (r == -1)
+	errno = saved_errno;
+	if (rc == -1)
 		return -1;
-	return removed(&q->disk);
+	return check_queue_exists(&q->disk);
 }
 
 int
