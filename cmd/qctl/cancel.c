@@ -1,6 +1,6 @@
 /*
- * cancel: discard messages by their numbers.  Where a command works on one, the
- * consumer that runs it ends it; here that is waited for.
+ * cancel: discard messages by their numbers.  If a command is working on such a
+ * message, its consumer ends the command, and qctl waits for that.
  */
 
 #include "qctl.h"
@@ -19,7 +19,7 @@
 #define WAIT_NS		(10 * NUM_NS_PER_S)
 
 static const char *
-why(int errnum)
+explain_refusal(int errnum)
 {
 	if (errnum == EREMOTE)
 		return "the server has delivered it; it was not cancelled";
@@ -27,10 +27,10 @@ why(int errnum)
 	    "was not cancelled" : "not waiting and not running";
 }
 
-/* Has the command ended by then? */
+/* Return true if the message's command ends before the deadline. */
 static bool
-has_ended(struct queue *q, const char *path, uint32_t group, uint64_t seq,
-    struct mono deadline)
+wait_for_command_end(struct queue *q, const char *path, uint32_t group,
+    uint64_t seq, struct mono deadline)
 {
 	struct queue_hold hold;
 	int rc;
@@ -38,50 +38,51 @@ has_ended(struct queue *q, const char *path, uint32_t group, uint64_t seq,
 	for (;;) {
 		if (queue_arm(q) == -1 ||
 		    (rc = queue_hold(q, group, seq, &hold)) == -1)
-			die(path, NULL);
+			exit_with_queue_error(path, NULL);
 		if (rc == 0 || mono_passed(deadline))
 			return rc == 0;
 		if (queue_wait(q, 0, -1, deadline) == -1 &&
 		    errno != ETIMEDOUT && errno != EINTR)
-			die(path, NULL);
+			exit_with_queue_error(path, NULL);
 	}
 }
 
 int
-qctl_cancel(const struct options *o, int argc, char *argv[])
+qctl_cancel(const struct options *options, int argc, char *argv[])
 {
 	struct mono deadline;
 	struct queue *q;
 	struct seqs seqs;
 	uint32_t group;
-	uint64_t n = 0;
+	uint64_t cancelled = 0;
 	int *errnums, status = EX_OK;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	if ((errnums = calloc(seqs.cnt, sizeof(*errnums))) == NULL)
 		err(EX_OSERR, NULL);
 	q = open_queue(argv[0], QUEUE_USE);
-	group = group_number(q, argv[0], o->group);
+	group = require_group(q, argv[0], options->group);
 	if (queue_cancel(q, group, seqs.seq, errnums, seqs.cnt) == -1)
-		die(argv[0], NULL);
-	deadline = mono_after(o->wait_ns == -1 ? WAIT_NS : o->wait_ns);
+		exit_with_queue_error(argv[0], NULL);
+	deadline = mono_after(options->wait_ns == -1 ? WAIT_NS :
+	    options->wait_ns);
 	for (size_t i = 0; i < seqs.cnt; i++) {
 		if (errnums[i] != 0 && errnums[i] != EINPROGRESS) {
 			warnx("message %" PRIu64 ": %s", seqs.seq[i],
-			    why(errnums[i]));
+			    explain_refusal(errnums[i]));
 			status = status == EX_OK ? EX_NO : status;
 			continue;
 		}
-		n++;
-		if (errnums[i] == 0 || has_ended(q, argv[0], group,
+		cancelled++;
+		if (errnums[i] == 0 || wait_for_command_end(q, argv[0], group,
 		    seqs.seq[i], deadline))
 			continue;
 		warnx("message %" PRIu64 ": cancelled, but its command still "
 		    "runs", seqs.seq[i]);
 		status = EX_TEMPFAIL;
 	}
-	if (!o->quiet)
-		printf("%" PRIu64 "\n", n);
+	if (!options->quiet)
+		printf("%" PRIu64 "\n", cancelled);
 	free(errnums);
 	seqs_release(&seqs);
 	queue_close(q);

@@ -1,4 +1,4 @@
-/* dead: the dead letters: list, read, send back, throw away. */
+/* dead: the verbs that list, print, requeue and remove dead letters. */
 
 #include "qctl.h"
 
@@ -14,72 +14,73 @@
 #include "lib/base/exits.h"
 #include "lib/qcli/msgjson.h"
 
-#define BEGINNING_MAX	64U	/* bytes of a message in a listing */
+/* A listing on a terminal shows this many bytes of each message. */
+#define BEGINNING_MAX	64U
 
-struct job {
-	const struct options *o;
+struct dead_walk {
+	const struct options *options;
 	const char *path;
 	struct queue *q;
 	uint32_t group;
-	struct queue_dead d;		/* the one at hand */
-	bool damaged;			/* one was */
-	struct buf seqs;		/* what is to be requeued or removed */
+	struct queue_dead letter;	/* The current dead letter. */
+	bool damaged;			/* Some dead letter was damaged. */
+	struct buf seqs;		/* The numbers to requeue or remove. */
 };
 
-/* "3", or "signal 9". */
+/* Print a status such as "3", or "signal 9" for a negative one. */
 static void
-put_status(FILE *to, int status)
+print_exit_status(FILE *stream, int status)
 {
 	if (status < 0)
-		fprintf(to, "signal %d", -status);
+		fprintf(stream, "signal %d", -status);
 	else
-		fprintf(to, "%d", status);
+		fprintf(stream, "%d", status);
 }
 
-/* The last line of the command's stderr that is not empty. */
+/* Return the last non-empty line of the command's standard error. */
 static const unsigned char *
-last_line(const struct queue_dead *d, size_t *len)
+find_last_stderr_line(const struct queue_dead *dead, size_t *len)
 {
-	const unsigned char *begin, *end = d->output + d->output_len;
+	const unsigned char *begin, *end = dead->output + dead->output_len;
 
-	while (end > d->output && end[-1] == '\n')
+	while (end > dead->output && end[-1] == '\n')
 		end--;
-	for (begin = end; begin > d->output && begin[-1] != '\n'; begin--)
+	for (begin = end; begin > dead->output && begin[-1] != '\n'; begin--)
 		;
 	*len = (size_t)(end - begin);
 	return begin;
 }
 
 static void
-dead_json(const struct job *j)
+print_dead_as_json(const struct dead_walk *walk)
 {
-	const struct queue_dead *d = &j->d;
-	struct json_writer *object = d->damaged ? start_json() :
-	    start_message_json(j->q, &d->m);
+	const struct queue_dead *dead = &walk->letter;
+	struct json_writer *object = dead->damaged ? start_json() :
+	    start_message_json(walk->q, &dead->m);
 
-	if (d->damaged) {
-		json_add_uint(object, "seq", d->m.seq);
+	if (dead->damaged) {
+		json_add_uint(object, "seq", dead->m.seq);
 		json_add_bool(object, "damaged", true);
 	}
-	json_add_uint(object, "tries", d->tries);
-	msgjson_add_time(object, "died", d->died_ns);
-	json_add_text(object, "reason", d->reason);
-	if (d->status < 0)
-		json_add_int(object, "signal", -d->status);
+	json_add_uint(object, "tries", dead->tries);
+	msgjson_add_time(object, "died", dead->died_ns);
+	json_add_text(object, "reason", dead->reason);
+	if (dead->status < 0)
+		json_add_int(object, "signal", -dead->status);
 	else
-		json_add_int(object, "status", d->status);
-	json_add_bytes(object, "stderr", d->output, d->output_len);
-	put_json_record(j->o, object);
+		json_add_int(object, "status", dead->status);
+	json_add_bytes(object, "stderr", dead->output, dead->output_len);
+	put_json_record(walk->options, object);
 }
 
-/* --- what is done to each ------------------------------------------------ */
+/* --- printing a dead letter ---------------------------------------------- */
 
 /* Print an indented line with the first bytes of the message. */
 static void
-put_beginning(const struct queue_message *m)
+print_payload_start(const struct queue_message *message)
 {
-	const unsigned char *payload = m->payload;
-	size_t len = m->payload_len;
+	const unsigned char *payload = message->payload;
+	size_t len = message->payload_len;
 
 	if (len > BEGINNING_MAX) {
 		len = BEGINNING_MAX;
@@ -89,193 +90,201 @@ put_beginning(const struct queue_message *m)
 	}
 	putchar('\t');
 	put_column(payload, len, false);
-	puts(len < m->payload_len ? "..." : "");
+	puts(len < message->payload_len ? "..." : "");
 }
 
 static void
-do_ls(struct job *j)
+list_dead_letter(struct dead_walk *walk)
 {
-	const struct queue_dead *d = &j->d;
+	const struct queue_dead *dead = &walk->letter;
 	char time[MSGJSON_TIME_MAX];
 	const unsigned char *line;
 	size_t len;
 
-	if (j->o->json) {
-		dead_json(j);
+	if (walk->options->json) {
+		print_dead_as_json(walk);
 		return;
 	}
-	printf("%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t", d->m.seq,
-	    msgjson_time(d->died_ns, time), d->tries, d->reason);
-	put_status(stdout, d->status);
+	printf("%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t", dead->m.seq,
+	    msgjson_time(dead->died_ns, time), dead->tries, dead->reason);
+	print_exit_status(stdout, dead->status);
 	putchar('\t');
-	if (d->m.key == NULL)
+	if (dead->m.key == NULL)
 		putchar('-');
 	else
-		put_column(d->m.key, d->m.key_len, false);
+		put_column(dead->m.key, dead->m.key_len, false);
 	putchar('\t');
-	line = last_line(d, &len);
-	put_column(line, len, false);	/* so it is since the first release */
+	line = find_last_stderr_line(dead, &len);
+	/* Even this last column escapes tabs, as it has in every release. */
+	put_column(line, len, false);
 	putchar('\n');
-	if (!d->damaged && isatty(STDOUT_FILENO))
-		put_beginning(&d->m);
+	if (!dead->damaged && isatty(STDOUT_FILENO))
+		print_payload_start(&dead->m);
 }
 
 static void
-do_peek(struct job *j)
+print_dead_letter(struct dead_walk *walk)
 {
-	const struct queue_dead *d = &j->d;
+	const struct queue_dead *dead = &walk->letter;
 	char time[MSGJSON_TIME_MAX];
 
-	if (j->o->json) {
-		dead_json(j);
+	if (walk->options->json) {
+		print_dead_as_json(walk);
 		return;
 	}
-	if (j->o->verbose) {
+	if (walk->options->verbose) {
 		flush_output();
 		fprintf(stderr, "%s: seq %" PRIu64 ", died %s of %s, status ",
-		    getprogname(), d->m.seq, msgjson_time(d->died_ns, time),
-		    d->reason);
-		put_status(stderr, d->status);
-		fprintf(stderr, ", tries %" PRIu64 "\n", d->tries);
-		fwrite(d->output, 1, d->output_len, stderr);
-		if (d->output_len > 0 && d->output[d->output_len - 1] != '\n')
+		    getprogname(), dead->m.seq,
+		    msgjson_time(dead->died_ns, time), dead->reason);
+		print_exit_status(stderr, dead->status);
+		fprintf(stderr, ", tries %" PRIu64 "\n", dead->tries);
+		fwrite(dead->output, 1, dead->output_len, stderr);
+		if (dead->output_len > 0 &&
+		    dead->output[dead->output_len - 1] != '\n')
 			fputc('\n', stderr);
 	}
-	if (!d->damaged)
-		put_record(j->o, &d->m);
+	if (!dead->damaged)
+		put_record(walk->options, &dead->m);
 }
 
 /* --- the walk ------------------------------------------------------------ */
 
-enum deed { DEED_LS, DEED_PEEK, DEED_REQUEUE, DEED_RM };
+enum action { ACTION_LS, ACTION_PEEK, ACTION_REQUEUE, ACTION_RM };
 
-/* Requeue or remove what was gathered, and return how many that were. */
+/* Requeue or remove the collected messages, and return how many succeeded. */
 static uint64_t
-do_all(struct job *j, enum deed deed)
+requeue_or_remove_collected(struct dead_walk *walk, enum action action)
 {
-	const uint64_t *seqs = (const void *)j->seqs.data;
-	size_t cnt = j->seqs.len / sizeof(*seqs);
+	const uint64_t *seqs = (const void *)walk->seqs.data;
+	size_t cnt = walk->seqs.len / sizeof(*seqs);
 	int *errnums = calloc(cnt + 1, sizeof(*errnums));
-	uint64_t n = 0;
+	uint64_t count = 0;
 
 	if (errnums == NULL)
 		err(EX_OSERR, NULL);
-	if (cnt > 0 && queue_dead_many(j->q, j->group, deed == DEED_REQUEUE,
-	    seqs, errnums, cnt) == -1)
-		die(j->path, NULL);
-	/* Gone in between is as good as never there. */
+	if (cnt > 0 && queue_dead_many(walk->q, walk->group,
+	    action == ACTION_REQUEUE, seqs, errnums, cnt) == -1)
+		exit_with_queue_error(walk->path, NULL);
+	/* A dead letter that has vanished meanwhile is silently skipped. */
 	for (size_t i = 0; i < cnt; i++) {
-		n += errnums[i] == 0;
+		count += errnums[i] == 0;
 		if (errnums[i] == EEXIST)
 			warnx("message %" PRIu64 ": skipped: its id was pushed "
 			    "again meanwhile", seqs[i]);
 	}
 	free(errnums);
-	return n;
+	return count;
 }
 
 static void
-do_one(struct job *j, enum deed deed, uint64_t seq)
+print_or_collect_letter(struct dead_walk *walk, enum action action,
+    uint64_t seq)
 {
-	if (j->d.damaged && deed != DEED_RM) {
-		warnx("%s: message %" PRIu64 " is damaged%s", j->path, seq,
-		    deed == DEED_REQUEUE ? " and stays dead" : "");
-		j->damaged = true;
-		if (deed == DEED_REQUEUE)
+	if (walk->letter.damaged && action != ACTION_RM) {
+		warnx("%s: message %" PRIu64 " is damaged%s", walk->path, seq,
+		    action == ACTION_REQUEUE ? " and stays dead" : "");
+		walk->damaged = true;
+		if (action == ACTION_REQUEUE)
 			return;
 	}
-	if (deed == DEED_LS)
-		do_ls(j);
-	else if (deed == DEED_PEEK)
-		do_peek(j);
-	else if (buf_put(&j->seqs, &seq, sizeof(seq)) == -1)
+	if (action == ACTION_LS)
+		list_dead_letter(walk);
+	else if (action == ACTION_PEEK)
+		print_dead_letter(walk);
+	else if (buf_put(&walk->seqs, &seq, sizeof(seq)) == -1)
 		err(EX_OSERR, NULL);
 }
 
+/* Visit at most `limit` selected dead letters, and return their count. */
 static uint64_t
-walk(struct job *j, enum deed deed, const struct seqs *seqs, uint64_t most)
+visit_dead_letters(struct dead_walk *walk, enum action action,
+    const struct seqs *seqs, uint64_t limit)
 {
-	struct selection sel;
-	uint64_t seq = 0, n = 0;
+	struct selection selection;
+	uint64_t seq = 0, count = 0;
 	int rc;
 
-	selection_init(&sel, j->o, j->q);
-	for (size_t i = 0; n < most && (seqs->cnt == 0 || i < seqs->cnt);
+	selection_init(&selection, walk->options, walk->q);
+	for (size_t i = 0; count < limit && (seqs->cnt == 0 || i < seqs->cnt);
 	    i++) {
 		if (seqs->cnt > 0)
 			seq = seqs->seq[i];
-		rc = queue_dead_next(j->q, j->group, &seq, &j->d);
+		rc = queue_dead_next(walk->q, walk->group, &seq, &walk->letter);
 		if (rc == -1)
-			die(j->path, NULL);
+			exit_with_queue_error(walk->path, NULL);
 		if (rc == 0)
 			break;
 		if ((seqs->cnt == 0 || seq == seqs->seq[i]) &&
-		    selected(&sel, &j->d.m)) {
-			do_one(j, deed, seq);
-			n++;
+		    selection_matches(&selection, &walk->letter.m)) {
+			print_or_collect_letter(walk, action, seq);
+			count++;
 		}
 		seq++;
 	}
-	selection_release(&sel);
-	return n;
+	selection_release(&selection);
+	return count;
 }
 
 static int
-dead(const struct options *o, int argc, char *argv[], enum deed deed)
+run_dead_verb(const struct options *options, int argc, char *argv[],
+    enum action action)
 {
-	struct job *j = calloc(1, sizeof(*j));	/* holds 4 KiB of stderr */
-	bool looks = deed == DEED_LS || deed == DEED_PEEK;
+	/* This is on the heap, because it holds 4 KiB of standard error. */
+	struct dead_walk *walk = calloc(1, sizeof(*walk));
+	bool is_read_only = action == ACTION_LS || action == ACTION_PEEK;
 	struct seqs seqs;
-	uint64_t n;
+	uint64_t count;
 	int status;
 
-	if (j == NULL)
+	if (walk == NULL)
 		err(EX_OSERR, NULL);
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	if (!looks && !o->all && seqs.cnt == 0 && o->key == NULL &&
-	    o->id == NULL && o->match == NULL)
+	if (!is_read_only && !options->all && seqs.cnt == 0 &&
+	    options->key == NULL && options->id == NULL &&
+	    options->match == NULL)
 		errx(EX_USAGE, "%s: select messages by number, -i, -k or -m, "
-		    "or all of them with -a",
-		    o->verb);
-	j->o = o;
-	j->path = argv[0];
-	j->q = open_queue(argv[0], looks ? QUEUE_READ : QUEUE_USE);
-	j->group = group_number(j->q, argv[0], o->group);
-	n = walk(j, deed, &seqs, deed == DEED_PEEK ?
-	    shown_at_most(o, &seqs, 1) : o->count != 0 ? o->count : UINT64_MAX);
-	if (!looks)
-		n = do_all(j, deed);
-	if (!looks && !o->quiet)
-		printf("%" PRIu64 "\n", n);
+		    "or all of them with -a", options->verb);
+	walk->options = options;
+	walk->path = argv[0];
+	walk->q = open_queue(argv[0], is_read_only ? QUEUE_READ : QUEUE_USE);
+	walk->group = require_group(walk->q, argv[0], options->group);
+	count = visit_dead_letters(walk, action, &seqs,
+	    action == ACTION_PEEK ? choose_output_limit(options, &seqs, 1) :
+	    options->count != 0 ? options->count : UINT64_MAX);
+	if (!is_read_only)
+		count = requeue_or_remove_collected(walk, action);
+	if (!is_read_only && !options->quiet)
+		printf("%" PRIu64 "\n", count);
 	seqs_release(&seqs);
-	queue_close(j->q);
-	buf_release(&j->seqs);
-	status = n > 0 && !j->damaged ? EX_OK : EX_NO;
-	free(j);
+	queue_close(walk->q);
+	buf_release(&walk->seqs);
+	status = count > 0 && !walk->damaged ? EX_OK : EX_NO;
+	free(walk);
 	flush_output();
 	return status;
 }
 
 int
-qctl_dead_ls(const struct options *o, int argc, char *argv[])
+qctl_dead_ls(const struct options *options, int argc, char *argv[])
 {
-	return dead(o, argc, argv, DEED_LS);
+	return run_dead_verb(options, argc, argv, ACTION_LS);
 }
 
 int
-qctl_dead_peek(const struct options *o, int argc, char *argv[])
+qctl_dead_peek(const struct options *options, int argc, char *argv[])
 {
-	return dead(o, argc, argv, DEED_PEEK);
+	return run_dead_verb(options, argc, argv, ACTION_PEEK);
 }
 
 int
-qctl_dead_requeue(const struct options *o, int argc, char *argv[])
+qctl_dead_requeue(const struct options *options, int argc, char *argv[])
 {
-	return dead(o, argc, argv, DEED_REQUEUE);
+	return run_dead_verb(options, argc, argv, ACTION_REQUEUE);
 }
 
 int
-qctl_dead_rm(const struct options *o, int argc, char *argv[])
+qctl_dead_rm(const struct options *options, int argc, char *argv[])
 {
-	return dead(o, argc, argv, DEED_RM);
+	return run_dead_verb(options, argc, argv, ACTION_RM);
 }

@@ -1,7 +1,8 @@
 /*
- * dump: dump what is in the queue as qpush -J reads it.  Without a group this
- * is what some group still has to do, which needs a walk in each of them, side
- * by side.
+ * dump: print the messages as JSON that qpush -J can read.
+ *
+ * Without -g, the dump has every message that some group has yet to finish.
+ * That needs one cursor for each group, and the cursors advance together.
  */
 
 #include "qctl.h"
@@ -11,10 +12,11 @@
 
 #include "lib/base/exits.h"
 
-struct side {
+struct group_cursor {
 	uint32_t group;
-	uint64_t before, pos;		/* of the message, and behind it */
-	uint64_t seq;			/* UINT64_MAX: at the end */
+	/* The positions before and after the current message. */
+	uint64_t before, pos;
+	uint64_t seq;			/* This is UINT64_MAX at the end. */
 	enum queue_state state;
 };
 
@@ -22,164 +24,169 @@ struct dump {
 	const char *path;
 	struct queue *q;
 	unsigned int states;
-	struct side *walks;
-	size_t walks_cnt;
-	uint32_t *groups;		/* of the walks */
+	struct group_cursor *cursors;
+	size_t cursors_cnt;
+	uint32_t *groups;		/* The group of each cursor. */
 	struct damage damage;
 };
 
 static void
-step(struct dump *d, struct side *w)
+advance_cursor(struct dump *dump, struct group_cursor *cursor)
 {
-	struct queue_message m;
+	struct queue_message message;
 
-	w->before = w->pos;
-	switch (queue_browse(d->q, w->group, &w->pos, &m, &w->state)) {
+	cursor->before = cursor->pos;
+	switch (queue_browse(dump->q, cursor->group, &cursor->pos, &message,
+	    &cursor->state)) {
 	case -1:
-		die(d->path, NULL);
+		exit_with_queue_error(dump->path, NULL);
 	case 0:
-		w->seq = UINT64_MAX;
+		cursor->seq = UINT64_MAX;
 		break;
 	default:
-		w->seq = m.seq;
+		cursor->seq = message.seq;
 		break;
 	}
 }
 
-/* The one group of most queues: no second look is needed. */
+/* With a single group, each message needs to be read only once. */
 static void
-dump_group(struct dump *d)
+dump_one_group(struct dump *dump)
 {
-	struct queue_message m;
+	struct queue_message message;
 	enum queue_state state;
 	uint64_t pos = 0;
 	int rc;
 
-	while ((rc = queue_browse(d->q, d->walks[0].group, &pos, &m, &state)) ==
-	    1) {
-		if ((state & d->states) != 0)
-			put_json(start_message_json(d->q, &m));
-		damage_pass(&d->damage, m.seq);
+	while ((rc = queue_browse(dump->q, dump->cursors[0].group, &pos,
+	    &message, &state)) == 1) {
+		if ((state & dump->states) != 0)
+			put_json(start_message_json(dump->q, &message));
+		report_damage_before(&dump->damage, message.seq);
 	}
 	if (rc == -1)
-		die(d->path, NULL);
-	damage_pass(&d->damage, UINT64_MAX);
+		exit_with_queue_error(dump->path, NULL);
+	report_damage_before(&dump->damage, UINT64_MAX);
 }
 
-/* Read the message of the walk once more, and write it. */
+/*
+ * Another cursor may have overwritten this cursor's message, so read it again.
+ */
 static void
-put_again(struct dump *d, const struct side *w)
+reread_and_print(struct dump *dump, const struct group_cursor *cursor)
 {
-	struct queue_message m;
+	struct queue_message message;
 	enum queue_state state;
-	uint64_t pos = w->before;
+	uint64_t pos = cursor->before;
 	int rc;
 
-	rc = queue_browse(d->q, w->group, &pos, &m, &state);
+	rc = queue_browse(dump->q, cursor->group, &pos, &message, &state);
 	if (rc == -1)
-		die(d->path, NULL);
-	if (rc == 1 && m.seq == w->seq)
-		put_json(start_message_json(d->q, &m));
+		exit_with_queue_error(dump->path, NULL);
+	if (rc == 1 && message.seq == cursor->seq)
+		put_json(start_message_json(dump->q, &message));
 }
 
 static void
-dump_union(struct dump *d)
+dump_all_groups(struct dump *dump)
 {
-	const struct side *wanted;
-	uint64_t least;
+	const struct group_cursor *wanted;
+	uint64_t lowest_seq;
 	size_t i;
 
-	for (i = 0; i < d->walks_cnt; i++)
-		step(d, &d->walks[i]);
+	for (i = 0; i < dump->cursors_cnt; i++)
+		advance_cursor(dump, &dump->cursors[i]);
 	for (;;) {
-		least = UINT64_MAX;
-		for (i = 0; i < d->walks_cnt; i++)
-			if (d->walks[i].seq < least)
-				least = d->walks[i].seq;
-		damage_pass(&d->damage, least);
-		if (least == UINT64_MAX)
+		lowest_seq = UINT64_MAX;
+		for (i = 0; i < dump->cursors_cnt; i++)
+			if (dump->cursors[i].seq < lowest_seq)
+				lowest_seq = dump->cursors[i].seq;
+		report_damage_before(&dump->damage, lowest_seq);
+		if (lowest_seq == UINT64_MAX)
 			return;
 		wanted = NULL;
-		for (i = 0; i < d->walks_cnt; i++)
-			if (d->walks[i].seq == least &&
-			    (d->walks[i].state & d->states) != 0)
-				wanted = &d->walks[i];
+		for (i = 0; i < dump->cursors_cnt; i++)
+			if (dump->cursors[i].seq == lowest_seq &&
+			    (dump->cursors[i].state & dump->states) != 0)
+				wanted = &dump->cursors[i];
 		if (wanted != NULL)
-			put_again(d, wanted);
-		for (i = 0; i < d->walks_cnt; i++)
-			if (d->walks[i].seq == least)
-				step(d, &d->walks[i]);
+			reread_and_print(dump, wanted);
+		for (i = 0; i < dump->cursors_cnt; i++)
+			if (dump->cursors[i].seq == lowest_seq)
+				advance_cursor(dump, &dump->cursors[i]);
 	}
 }
 
-/* The walks of all groups, or of that one. */
+/* Create a cursor for the named group, or for every group if group is NULL. */
 static void
-make_walks(struct dump *d, const char *group)
+create_cursors(struct dump *dump, const char *group)
 {
 	struct queue_stats stats = { .groups_cnt = 1 };
 
-	if (group == NULL && queue_stats(d->q, &stats) == -1)
-		die(d->path, NULL);
-	d->walks_cnt = stats.groups_cnt;
-	d->walks = calloc(d->walks_cnt + 1, sizeof(*d->walks));
-	d->groups = calloc(d->walks_cnt + 1, sizeof(*d->groups));
-	if (d->walks == NULL || d->groups == NULL)
+	if (group == NULL && queue_stats(dump->q, &stats) == -1)
+		exit_with_queue_error(dump->path, NULL);
+	dump->cursors_cnt = stats.groups_cnt;
+	dump->cursors = calloc(dump->cursors_cnt + 1, sizeof(*dump->cursors));
+	dump->groups = calloc(dump->cursors_cnt + 1, sizeof(*dump->groups));
+	if (dump->cursors == NULL || dump->groups == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; group == NULL && i < d->walks_cnt; i++)
-		d->walks[i].group = stats.groups[i].group;
+	for (size_t i = 0; group == NULL && i < dump->cursors_cnt; i++)
+		dump->cursors[i].group = stats.groups[i].group;
 	if (group != NULL)
-		d->walks[0].group = group_number(d->q, d->path, group);
+		dump->cursors[0].group = require_group(dump->q, dump->path,
+		    group);
 	free(stats.groups);
-	for (size_t i = 0; i < d->walks_cnt; i++)
-		d->groups[i] = d->walks[i].group;
-	d->damage = (struct damage){ .q = d->q, .path = d->path,
-	    .groups = d->groups, .groups_cnt = d->walks_cnt,
-	    .states = d->states, .where = "in the dump" };
+	for (size_t i = 0; i < dump->cursors_cnt; i++)
+		dump->groups[i] = dump->cursors[i].group;
+	dump->damage = (struct damage){ .q = dump->q, .path = dump->path,
+	    .groups = dump->groups, .groups_cnt = dump->cursors_cnt,
+	    .states = dump->states, .where = "in the dump" };
 }
 
-/* The messages with these numbers, in whatever state. */
+/* Dump the messages whose numbers are operands, by default in any state. */
 static int
-dump_some(const struct options *o, struct queue *q, int argc, char *argv[])
+dump_by_number(const struct options *options, struct queue *q, int argc,
+    char *argv[])
 {
-	struct queue_message m;
+	struct queue_message message;
 	enum queue_state state;
 	struct seqs seqs;
-	struct walk w;
+	struct walk walk;
 	int status;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	walk_init(&w, o, q, argv[0], group_number(q, argv[0], o->group), &seqs,
-	    UNFINISHED);
-	w.damage.where = "in the dump";
-	while (walk_next(&w, &m, &state))
-		put_json(start_message_json(q, &m));
+	walk_init(&walk, options, q, argv[0],
+	    require_group(q, argv[0], options->group), &seqs, UNFINISHED);
+	walk.damage.where = "in the dump";
+	while (walk_next(&walk, &message, &state))
+		put_json(start_message_json(q, &message));
 	flush_output();
-	status = walk_status(&w);
-	walk_release(&w);
+	status = walk_status(&walk);
+	walk_release(&walk);
 	seqs_release(&seqs);
 	queue_close(q);
 	return status;
 }
 
 int
-qctl_dump(const struct options *o, int argc, char *argv[])
+qctl_dump(const struct options *options, int argc, char *argv[])
 {
-	struct dump d = {
+	struct dump dump = {
 		.path = argv[0],
-		.states = o->states != 0 ? o->states : UNFINISHED,
+		.states = options->states != 0 ? options->states : UNFINISHED,
 	};
 
-	d.q = open_queue(argv[0], QUEUE_READ);
+	dump.q = open_queue(argv[0], QUEUE_READ);
 	if (argc > 1)
-		return dump_some(o, d.q, argc, argv);
-	make_walks(&d, o->group);
-	if (d.walks_cnt == 1)
-		dump_group(&d);
+		return dump_by_number(options, dump.q, argc, argv);
+	create_cursors(&dump, options->group);
+	if (dump.cursors_cnt == 1)
+		dump_one_group(&dump);
 	else
-		dump_union(&d);
-	free(d.walks);
-	free(d.groups);
+		dump_all_groups(&dump);
+	free(dump.cursors);
+	free(dump.groups);
 	flush_output();
-	queue_close(d.q);
-	return d.damage.any ? EX_NO : EX_OK;
+	queue_close(dump.q);
+	return dump.damage.found_any ? EX_NO : EX_OK;
 }

@@ -1,4 +1,4 @@
-/* group: groups, each of which gets every message. */
+/* group: the verbs that list, add, reset and remove groups of consumers. */
 
 #include "qctl.h"
 
@@ -20,7 +20,9 @@ struct start {
 	uint64_t value;
 };
 
-/* -DURATION ago, or a date. */
+/*
+ * Parse a date, or a time in the past such as "-5m".  Return false if invalid.
+ */
 static bool
 parse_time(const char *text, uint64_t *wall_ns)
 {
@@ -40,118 +42,119 @@ parse_time(const char *text, uint64_t *wall_ns)
 static struct start
 parse_start(const char *arg)
 {
-	struct start s = { QUEUE_OLDEST, 0 };
+	struct start start = { QUEUE_OLDEST, 0 };
 	const char *value = arg + 5;
 
 	if (strncmp(arg, "from=", 5) != 0)
 		errx(EX_USAGE,
 		    "%s: expected from=START, such as from=oldest", arg);
 	if (strcmp(value, "oldest") == 0)
-		s.from = QUEUE_OLDEST;
+		start.from = QUEUE_OLDEST;
 	else if (strcmp(value, "new") == 0)
-		s.from = QUEUE_NEW;
-	else if (num_u64(value, 0, UINT64_MAX, &s.value) == 0)
-		s.from = QUEUE_SEQ;
-	else if (parse_time(value, &s.value))
-		s.from = QUEUE_TIME;
+		start.from = QUEUE_NEW;
+	else if (num_u64(value, 0, UINT64_MAX, &start.value) == 0)
+		start.from = QUEUE_SEQ;
+	else if (parse_time(value, &start.value))
+		start.from = QUEUE_TIME;
 	else
 		errx(EX_USAGE, "%s: expected oldest, new, a sequence number, "
 		    "@seconds, -duration, or a time such as "
 		    "2026-11-23T10:00:00Z", arg);
-	return s;
+	return start;
 }
 
 static void
-tell_first(const struct options *o, uint64_t first)
+print_first_seq(const struct options *options, uint64_t first)
 {
-	if (!o->quiet)
+	if (!options->quiet)
 		printf("%" PRIu64 "\n", first);
 	flush_output();
 }
 
 int
-qctl_group_add(const struct options *o, int argc, char *argv[])
+qctl_group_add(const struct options *options, int argc, char *argv[])
 {
-	struct start s = { QUEUE_OLDEST, 0 };
+	struct start start = { QUEUE_OLDEST, 0 };
 	struct queue *q;
 	uint64_t first;
 
 	if (argc == 3)
-		s = parse_start(argv[2]);
+		start = parse_start(argv[2]);
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_group_add(q, argv[1], s.from, s.value, &first) == -1) {
+	if (queue_group_add(q, argv[1], start.from, start.value,
+	    &first) == -1) {
 		if (errno == EINVAL)
 			errx(EX_USAGE, "%s: a group's name may contain only "
 			    "letters, digits, and . _ -", argv[1]);
-		die(argv[0], argv[1]);
+		exit_with_queue_error(argv[0], argv[1]);
 	}
 	queue_close(q);
-	tell_first(o, first);
+	print_first_seq(options, first);
 	return EX_OK;
 }
 
 int
-qctl_group_reset(const struct options *o, int argc, char *argv[])
+qctl_group_reset(const struct options *options, int argc, char *argv[])
 {
-	struct start s = parse_start(argv[2]);
+	struct start start = parse_start(argv[2]);
 	struct queue *q;
 	uint64_t first;
 
 	(void)argc;
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_group_reset(q, group_number(q, argv[0], argv[1]), s.from,
-	    s.value, &first) == -1)
-		die(argv[0], argv[1]);
+	if (queue_group_reset(q, require_group(q, argv[0], argv[1]), start.from,
+	    start.value, &first) == -1)
+		exit_with_queue_error(argv[0], argv[1]);
 	queue_close(q);
-	tell_first(o, first);
+	print_first_seq(options, first);
 	return EX_OK;
 }
 
 int
-qctl_group_rm(const struct options *o, int argc, char *argv[])
+qctl_group_rm(const struct options *options, int argc, char *argv[])
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
 
-	(void)o;
+	(void)options;
 	(void)argc;
-	if (queue_group_remove(q, group_number(q, argv[0], argv[1])) == -1) {
+	if (queue_group_remove(q, require_group(q, argv[0], argv[1])) == -1) {
 		if (errno == EBUSY)
 			errx(EX_NO, "%s: %s is the only group, and cannot be "
 			    "removed", argv[0], argv[1]);
-		die(argv[0], argv[1]);
+		exit_with_queue_error(argv[0], argv[1]);
 	}
 	queue_close(q);
 	return EX_OK;
 }
 
 static void
-group_json(const struct queue_group_stats *g)
+print_group_as_json(const struct queue_group_stats *group)
 {
-	struct json_writer *j = start_json();
+	struct json_writer *json = start_json();
 
-	json_add_text(j, "group", g->name);
-	json_add_uint(j, "depth", g->depth);
-	json_add_uint(j, "ready", g->ready);
-	json_add_uint(j, "in_flight", g->in_flight);
-	json_add_uint(j, "delayed", g->delayed);
-	json_add_uint(j, "dead", g->dead);
-	if (g->oldest_ns != 0)
-		msgjson_add_time(j, "oldest", g->oldest_ns);
-	put_json(j);
+	json_add_text(json, "group", group->name);
+	json_add_uint(json, "depth", group->depth);
+	json_add_uint(json, "ready", group->ready);
+	json_add_uint(json, "in_flight", group->in_flight);
+	json_add_uint(json, "delayed", group->delayed);
+	json_add_uint(json, "dead", group->dead);
+	if (group->oldest_ns != 0)
+		msgjson_add_time(json, "oldest", group->oldest_ns);
+	put_json(json);
 }
 
 int
-qctl_group_ls(const struct options *o, int argc, char *argv[])
+qctl_group_ls(const struct options *options, int argc, char *argv[])
 {
 	struct queue_stats stats;
 	struct queue *q = open_queue(argv[0], QUEUE_READ);
 
 	(void)argc;
 	if (queue_stats(q, &stats) == -1)
-		die(argv[0], NULL);
+		exit_with_queue_error(argv[0], NULL);
 	for (size_t i = 0; i < stats.groups_cnt; i++)
-		if (o->json) {
-			group_json(&stats.groups[i]);
+		if (options->json) {
+			print_group_as_json(&stats.groups[i]);
 			if (stats.groups[i].partly)
 				queue_warn_partly(argv[0]);
 		} else {

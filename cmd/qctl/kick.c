@@ -11,7 +11,7 @@
 #include "lib/base/exits.h"
 
 int
-qctl_kick(const struct options *o, int argc, char *argv[])
+qctl_kick(const struct options *options, int argc, char *argv[])
 {
 	struct queue *q;
 	struct seqs seqs;
@@ -22,10 +22,10 @@ qctl_kick(const struct options *o, int argc, char *argv[])
 	if ((errnums = calloc(seqs.cnt, sizeof(*errnums))) == NULL)
 		err(EX_OSERR, NULL);
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_kick(q, group_number(q, argv[0], o->group), seqs.seq, errnums,
-	    seqs.cnt) == -1) {
+	if (queue_kick(q, require_group(q, argv[0], options->group), seqs.seq,
+	    errnums, seqs.cnt) == -1) {
 		free(errnums);
-		die(argv[0], NULL);
+		exit_with_queue_error(argv[0], NULL);
 	}
 	for (size_t i = 0; i < seqs.cnt; i++) {
 		kicked += errnums[i] == 0;
@@ -35,7 +35,7 @@ qctl_kick(const struct options *o, int argc, char *argv[])
 		    seqs.seq[i]);
 		status = EX_NO;
 	}
-	if (!o->quiet)
+	if (!options->quiet)
 		printf("%zu\n", kicked);
 	free(errnums);
 	seqs_release(&seqs);

@@ -1,6 +1,6 @@
 /*
- * ls: a line for each message.  On a terminal the columns stand below each other
- * and lines are cut; elsewhere tabs separate them.
+ * ls: print a line for each message.  On a terminal the columns are aligned and
+ * long lines are cut.  Elsewhere tabs separate the columns.
  */
 
 #include "qctl.h"
@@ -24,47 +24,50 @@
 #include "lib/cli/column_escape.h"
 #include "lib/cli/quote.h"
 
-#define BEGINNING	80U		/* bytes of a message, at least */
-#define WIDTH		80U		/* if the terminal does not tell */
-#define ALL		(UNFINISHED | QUEUE_DEAD)
+/* A line shows this many bytes of a message, or more on a wider terminal. */
+#define PREVIEW_BYTES	80U
+/* This width applies if the terminal does not report its own. */
+#define DEFAULT_WIDTH		80U
+#define DEFAULT_STATES		(UNFINISHED | QUEUE_DEAD)
 
 static const struct {
 	const char *name;
-	int width;			/* on a terminal */
+	int width;			/* Only a terminal gets padding. */
 } columns[] = {
 	{ "SEQ", 6 }, { "STATE", 9 }, { "AGE", 5 }, { "TRIES", 5 },
 	{ "KEY", 6 }, { "CONSUMER", 14 }, { "SINCE", 5 }, { "MESSAGE", 0 },
 };
 
-#define LAST	(sizeof(columns) / sizeof(columns[0]) - 1)
+#define LAST_COLUMN	(sizeof(columns) / sizeof(columns[0]) - 1)
 
 struct listing {
 	const char *path;
 	struct queue *q;
 	uint32_t group;
-	size_t width;			/* of the terminal; 0: there is none */
+	/* The terminal's width, or 0 if none. */
+	size_t width;
 	struct buf line;
 	size_t column;
 	int64_t now_ns;
 };
 
 static void
-check(int rc)
+exit_if_out_of_memory(int rc)
 {
 	if (rc == -1)
 		err(EX_OSERR, NULL);
 }
 
-/* Columns that a character takes; *len: its bytes. */
+/* Return the screen width of the next character, and set *len to its bytes. */
 static size_t
-width_of(const unsigned char *p, size_t left, size_t *len)
+measure_character(const unsigned char *text, size_t left, size_t *len)
 {
 	mbstate_t state = { 0 };
 	wchar_t c;
 	int width = 1;
 
-	*len = utf8_next(p, left);
-	if (*len > 1 && mbrtowc(&c, (const char *)p, *len, &state) == *len)
+	*len = utf8_next(text, left);
+	if (*len > 1 && mbrtowc(&c, (const char *)text, *len, &state) == *len)
 		width = wcwidth(c);
 	if (*len == 0)
 		*len = 1;
@@ -72,178 +75,194 @@ width_of(const unsigned char *p, size_t left, size_t *len)
 }
 
 static void
-put_line(struct listing *l)
+print_line(struct listing *listing)
 {
 	size_t end = 0, used = 0, len;
 
-	while (end < l->line.len) {
-		used += width_of(l->line.data + end, l->line.len - end, &len);
-		if (l->width != 0 && used > l->width)
+	while (end < listing->line.len) {
+		used += measure_character(listing->line.data + end,
+		    listing->line.len - end, &len);
+		if (listing->width != 0 && used > listing->width)
 			break;
 		end += len;
 	}
-	(void)fwrite(l->line.data, 1, end, stdout);
+	(void)fwrite(listing->line.data, 1, end, stdout);
 	putchar('\n');
-	l->line.len = l->column = 0;
+	listing->line.len = listing->column = 0;
 }
 
 static void
-put(struct listing *l, const void *data, size_t len)
+add_column(struct listing *listing, const void *data, size_t len)
 {
-	size_t from = l->line.len;
-	int width = columns[l->column].width;
+	size_t from = listing->line.len;
+	int width = columns[listing->column].width;
 
-	/* On a terminal a tab would move what follows. */
-	check(column_put(&l->line, data, len, l->column == LAST &&
-	    l->width == 0));
-	if (l->column++ == LAST)
+	/*
+	 * On a terminal even the last column escapes tabs, to keep its width.
+	 */
+	exit_if_out_of_memory(column_put(&listing->line, data, len,
+	    listing->column == LAST_COLUMN && listing->width == 0));
+	if (listing->column++ == LAST_COLUMN)
 		return;
-	if (l->width == 0) {
-		check(buf_put_byte(&l->line, '\t'));
+	if (listing->width == 0) {
+		exit_if_out_of_memory(buf_put_byte(&listing->line, '\t'));
 		return;
 	}
 	do
-		check(buf_put_byte(&l->line, ' '));
-	while (l->line.len - from <= (size_t)width);
+		exit_if_out_of_memory(buf_put_byte(&listing->line, ' '));
+	while (listing->line.len - from <= (size_t)width);
 }
 
 static void
-put_text(struct listing *l, const char *text)
+add_text_column(struct listing *listing, const char *text)
 {
-	put(l, text, strlen(text));
+	add_column(listing, text, strlen(text));
 }
 
 static void
-put_age(struct listing *l, int64_t since_ns)
+add_age_column(struct listing *listing, int64_t since_ns)
 {
-	int64_t ns = l->now_ns - since_ns;
+	int64_t ns = listing->now_ns - since_ns;
 	char text[24];
 
-	put_text(l, since_ns == 0 ? "-" : num_format_duration(ns < 0 ? 0 :
-	    ns / NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text)));
+	add_text_column(listing, since_ns == 0 ? "-" : num_format_duration(ns <
+	    0 ? 0 : ns / NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text)));
 }
 
-/* The command that works on it, or else its consumer. */
+/*
+ * Prefer the command that works on the message to its qpop.  May return NULL.
+ */
 static const struct holder *
-at_work(const struct held *h)
+choose_process_to_show(const struct hold_info *held)
 {
-	for (size_t i = 0; i < h->cnt; i++)
-		if (strcmp(h->who[i].name, "qpop") != 0)
-			return &h->who[i];
-	return h->cnt > 0 ? &h->who[0] : NULL;
+	for (size_t i = 0; i < held->cnt; i++)
+		if (strcmp(held->who[i].name, "qpop") != 0)
+			return &held->who[i];
+	return held->cnt > 0 ? &held->who[0] : NULL;
 }
 
-/* Who has it, or what it waits for. */
+/* Show the process or lease that holds the message, or else when it is due. */
 static void
-put_consumer(struct listing *l, const struct queue_message *m,
-    enum queue_state state, const struct held *h)
+add_consumer_column(struct listing *listing,
+    const struct queue_message *message, enum queue_state state,
+    const struct hold_info *held)
 {
-	const struct holder *who = h == NULL ? NULL : at_work(h);
-	int64_t left = queue_due_left(l->q, m->ready_ns);
+	const struct holder *process = held == NULL ? NULL :
+	    choose_process_to_show(held);
+	int64_t left_ns = queue_due_left(listing->q, message->ready_ns);
 	char text[24];
-	struct buf b = { 0 };
+	struct buf column = { 0 };
 
-	if (h != NULL && h->hold.lease_left_ns >= 0)
-		check(buf_printf(&b, "lease for %s", num_format_duration(
-		    h->hold.lease_left_ns / NUM_NS_PER_S * NUM_NS_PER_S, text,
-		    sizeof(text))));
-	if (who != NULL)
-		check(buf_printf(&b, "%s[%ld]", who->name, (long)who->pid));
-	if (state == QUEUE_DELAYED && left > 0)
-		check(buf_printf(&b, "due in %s", num_format_duration(
-		    left / NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text))));
-	if (b.len == 0)
-		check(buf_put_byte(&b, state == QUEUE_IN_FLIGHT ? '?' : '-'));
-	put(l, b.data, b.len);
-	buf_release(&b);
+	if (held != NULL && held->hold.lease_left_ns >= 0)
+		exit_if_out_of_memory(buf_printf(&column, "lease for %s",
+		    num_format_duration(held->hold.lease_left_ns /
+		    NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text))));
+	if (process != NULL)
+		exit_if_out_of_memory(buf_printf(&column, "%s[%ld]",
+		    process->name, (long)process->pid));
+	if (state == QUEUE_DELAYED && left_ns > 0)
+		exit_if_out_of_memory(buf_printf(&column, "due in %s",
+		    num_format_duration(left_ns / NUM_NS_PER_S * NUM_NS_PER_S,
+		    text, sizeof(text))));
+	if (column.len == 0)
+		exit_if_out_of_memory(buf_put_byte(&column,
+		    state == QUEUE_IN_FLIGHT ? '?' : '-'));
+	add_column(listing, column.data, column.len);
+	buf_release(&column);
 }
 
 static void
-show(struct listing *l, const struct queue_message *m, enum queue_state state)
-{
-	size_t most = l->width > BEGINNING ? l->width : BEGINNING;
-	struct held held, *h = NULL;
-	char text[24];
-
-	if (state == QUEUE_IN_FLIGHT &&
-	    held_look(l->q, l->path, l->group, m->seq, &held))
-		h = &held;
-	(void)snprintf(text, sizeof(text), "%" PRIu64, m->seq);
-	put_text(l, text);
-	put_text(l, state_name(state));
-	put_age(l, m->ts_ns);
-	(void)snprintf(text, sizeof(text), "%" PRIu32, m->attempt -
-	    (state != QUEUE_IN_FLIGHT));
-	put_text(l, text);
-	put(l, m->key == NULL ? "-" : m->key, m->key == NULL ? 1 : m->key_len);
-	put_consumer(l, m, state, h);
-	put_age(l, h == NULL ? 0 : h->since_ns);
-	put(l, m->payload, m->payload_len < most ? m->payload_len : most);
-	put_line(l);
-}
-
-static void
-show_json(struct listing *l, const struct queue_message *m,
+list_message(struct listing *listing, const struct queue_message *message,
     enum queue_state state)
 {
-	struct json_writer *j = start_message_json(l->q, m);
-	struct held held;
+	size_t limit = listing->width > PREVIEW_BYTES ? listing->width :
+	    PREVIEW_BYTES;
+	struct hold_info found, *held = NULL;
+	char text[24];
 
-	json_add_text(j, "state", state_name(state));
-	if (state == QUEUE_DELAYED)
-		msgjson_add_time(j, "ready_at", m->ready_ns);
-	if (state == QUEUE_IN_FLIGHT &&
-	    held_look(l->q, l->path, l->group, m->seq, &held))
-		held_json(j, &held);
-	put_json(j);
+	if (state == QUEUE_IN_FLIGHT && find_hold_info(listing->q,
+	    listing->path, listing->group, message->seq, &found))
+		held = &found;
+	(void)snprintf(text, sizeof(text), "%" PRIu64, message->seq);
+	add_text_column(listing, text);
+	add_text_column(listing, state_name(state));
+	add_age_column(listing, message->ts_ns);
+	(void)snprintf(text, sizeof(text), "%" PRIu32,
+	    message->attempt - (state != QUEUE_IN_FLIGHT));
+	add_text_column(listing, text);
+	add_column(listing, message->key == NULL ? "-" : message->key,
+	    message->key == NULL ? 1 : message->key_len);
+	add_consumer_column(listing, message, state, held);
+	add_age_column(listing, held == NULL ? 0 : held->since_ns);
+	add_column(listing, message->payload,
+	    message->payload_len < limit ? message->payload_len : limit);
+	print_line(listing);
 }
 
 static void
-look_at_terminal(struct listing *l)
+list_message_as_json(struct listing *listing,
+    const struct queue_message *message, enum queue_state state)
 {
-	struct winsize ws;
+	struct json_writer *json = start_message_json(listing->q, message);
+	struct hold_info held;
+
+	json_add_text(json, "state", state_name(state));
+	if (state == QUEUE_DELAYED)
+		msgjson_add_time(json, "ready_at", message->ready_ns);
+	if (state == QUEUE_IN_FLIGHT && find_hold_info(listing->q,
+	    listing->path, listing->group, message->seq, &held))
+		add_hold_to_json(json, &held);
+	put_json(json);
+}
+
+static void
+print_heading_on_terminal(struct listing *listing)
+{
+	struct winsize size;
 
 	if (!isatty(STDOUT_FILENO))
 		return;
 	(void)setlocale(LC_CTYPE, "");
-	l->width = ioctl(STDOUT_FILENO, TIOCGWINSZ, &ws) == -1 ||
-	    ws.ws_col == 0 ? WIDTH : ws.ws_col;
-	for (size_t i = 0; i <= LAST; i++)
-		put_text(l, columns[i].name);
-	put_line(l);
+	listing->width = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == -1 ||
+	    size.ws_col == 0 ? DEFAULT_WIDTH : size.ws_col;
+	for (size_t i = 0; i <= LAST_COLUMN; i++)
+		add_text_column(listing, columns[i].name);
+	print_line(listing);
 }
 
 int
-qctl_ls(const struct options *o, int argc, char *argv[])
+qctl_ls(const struct options *options, int argc, char *argv[])
 {
-	struct listing l = { .path = argv[0], .now_ns = wall_now_ns() };
-	uint64_t shown = 0, most;
-	struct queue_message m;
+	struct listing listing = { .path = argv[0], .now_ns = wall_now_ns() };
+	uint64_t shown = 0, limit;
+	struct queue_message message;
 	enum queue_state state;
 	struct queue_limits limits;
 	struct seqs seqs;
-	struct walk w;
+	struct walk walk;
 	int status;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	most = shown_at_most(o, &seqs, UINT64_MAX);
-	l.q = open_queue(argv[0], QUEUE_READ);
-	l.group = group_number(l.q, argv[0], o->group);
-	walk_init(&w, o, l.q, argv[0], l.group, &seqs, ALL);
-	for (; shown < most && walk_next(&w, &m, &state); shown++) {
-		if (shown == 0 && !o->json)
-			look_at_terminal(&l);
-		(o->json ? show_json : show)(&l, &m, state);
+	limit = choose_output_limit(options, &seqs, UINT64_MAX);
+	listing.q = open_queue(argv[0], QUEUE_READ);
+	listing.group = require_group(listing.q, argv[0], options->group);
+	walk_init(&walk, options, listing.q, argv[0], listing.group, &seqs,
+	    DEFAULT_STATES);
+	for (; shown < limit && walk_next(&walk, &message, &state); shown++) {
+		if (shown == 0 && !options->json)
+			print_heading_on_terminal(&listing);
+		(options->json ? list_message_as_json : list_message)(&listing,
+		    &message, state);
 	}
 	flush_output();
-	queue_limits(l.q, &limits);
+	queue_limits(listing.q, &limits);
 	if (limits.paused)
 		warnx("%s: the queue is paused; \"qctl set %s paused=no\" "
-		    "resumes it", l.path, quote_path(l.path));
-	buf_release(&l.line);
-	status = walk_status(&w);
-	walk_release(&w);
+		    "resumes it", listing.path, quote_path(listing.path));
+	buf_release(&listing.line);
+	status = walk_status(&walk);
+	walk_release(&walk);
 	seqs_release(&seqs);
-	queue_close(l.q);
+	queue_close(listing.q);
 	return status;
 }

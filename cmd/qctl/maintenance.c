@@ -1,4 +1,4 @@
-/* maintenance: empty, shrink, check and mend. */
+/* maintenance: the verbs purge, compact, verify and repair. */
 
 #include "qctl.h"
 
@@ -13,29 +13,30 @@
 /* --- purge --------------------------------------------------------------- */
 
 static uint64_t
-purge(struct queue *q, uint32_t group, const char *path)
+purge_group(struct queue *q, uint32_t group, const char *path)
 {
-	uint64_t n;
+	uint64_t count;
 
-	if (queue_purge(q, group, &n) == -1)
-		die(path, NULL);
-	return n;
+	if (queue_purge(q, group, &count) == -1)
+		exit_with_queue_error(path, NULL);
+	return count;
 }
 
-/* In each group; a line for each when there are several. */
+/* Print a count for each group, with the group's name if there are several. */
 static void
-purge_all(const struct options *o, struct queue *q, const char *path)
+purge_all_groups(const struct options *options, struct queue *q,
+    const char *path)
 {
 	struct queue_stats stats;
-	uint64_t n;
+	uint64_t count;
 
 	if (queue_stats(q, &stats) == -1)
-		die(path, NULL);
+		exit_with_queue_error(path, NULL);
 	for (size_t i = 0; i < stats.groups_cnt; i++) {
-		n = purge(q, stats.groups[i].group, path);
-		if (o->quiet)
+		count = purge_group(q, stats.groups[i].group, path);
+		if (options->quiet)
 			continue;
-		printf("%" PRIu64, n);
+		printf("%" PRIu64, count);
 		if (stats.groups_cnt > 1)
 			printf("\t%s", stats.groups[i].name);
 		printf("\n");
@@ -44,18 +45,19 @@ purge_all(const struct options *o, struct queue *q, const char *path)
 }
 
 int
-qctl_purge(const struct options *o, int argc, char *argv[])
+qctl_purge(const struct options *options, int argc, char *argv[])
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
-	uint64_t n;
+	uint64_t count;
 
 	(void)argc;
-	if (o->group == NULL) {
-		purge_all(o, q, argv[0]);
+	if (options->group == NULL) {
+		purge_all_groups(options, q, argv[0]);
 	} else {
-		n = purge(q, group_number(q, argv[0], o->group), argv[0]);
-		if (!o->quiet)
-			printf("%" PRIu64 "\n", n);
+		count = purge_group(q,
+		    require_group(q, argv[0], options->group), argv[0]);
+		if (!options->quiet)
+			printf("%" PRIu64 "\n", count);
 	}
 	queue_close(q);
 	flush_output();
@@ -65,54 +67,55 @@ qctl_purge(const struct options *o, int argc, char *argv[])
 /* --- compact, verify, repair --------------------------------------------- */
 
 int
-qctl_compact(const struct options *o, int argc, char *argv[])
+qctl_compact(const struct options *options, int argc, char *argv[])
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
 	uint64_t freed;
 
 	(void)argc;
 	if (queue_compact(q, &freed) == -1)
-		die(argv[0], NULL);
+		exit_with_queue_error(argv[0], NULL);
 	queue_close(q);
-	if (!o->quiet)
+	if (!options->quiet)
 		printf("%" PRIu64 "\n", freed);
 	flush_output();
 	return EX_OK;
 }
 
 static void
-report(void *arg, const char *text)
+print_finding(void *arg, const char *text)
 {
-	const struct options *o = arg;
+	const struct options *options = arg;
 
-	if (!o->quiet)
+	if (!options->quiet)
 		printf("%s\n", text);
 }
 
 int
-qctl_verify(const struct options *o, int argc, char *argv[])
+qctl_verify(const struct options *options, int argc, char *argv[])
 {
-	struct options copy = *o;
+	struct options copy = *options;
 	struct queue *q = open_queue(argv[0], QUEUE_READ);
 	uint64_t findings;
 
 	(void)argc;
-	if (queue_verify(q, report, &copy, &findings) == -1)
-		die(argv[0], NULL);
+	if (queue_verify(q, print_finding, &copy, &findings) == -1)
+		exit_with_queue_error(argv[0], NULL);
 	queue_close(q);
 	flush_output();
 	return findings == 0 ? EX_OK : EX_NO;
 }
 
 int
-qctl_repair(const struct options *o, int argc, char *argv[])
+qctl_repair(const struct options *options, int argc, char *argv[])
 {
-	struct options copy = *o;
+	struct options copy = *options;
 	struct queue *q = open_queue(argv[0], QUEUE_MEND);
 
 	(void)argc;
-	if (queue_salvage(q, report, &copy) == -1 || queue_repair(q) == -1)
-		die(argv[0], NULL);
+	if (queue_salvage(q, print_finding, &copy) == -1 ||
+	    queue_repair(q) == -1)
+		exit_with_queue_error(argv[0], NULL);
 	queue_close(q);
 	flush_output();
 	return EX_OK;

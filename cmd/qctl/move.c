@@ -30,42 +30,47 @@
 #define QUIET_NS	NUM_NS_PER_S	/* A shorter wait is not reported. */
 #define REDRAW_NS	(NUM_NS_PER_S / 5)
 
-struct end {				/* one of the two queues */
+/* The old or the new queue of a move. */
+struct move_end {
 	const char *path;
 	struct queue *q;
-	struct queue_stats stats;	/* as they were at the start */
+	struct queue_stats stats;	/* They were read before the move. */
 };
 
 struct move {
-	const struct options *o;
-	struct end from, to;
-	uint32_t group;			/* of from */
-	uint64_t max_message;		/* of to */
-	struct queue_claim *claim;	/* NULL if from is a directory */
-	struct cargo cargo;
+	const struct options *options;
+	struct move_end from, to;
+	uint32_t group;			/* The group to move messages from. */
+	uint64_t max_message;		/* The size limit of the new queue. */
+	/* It is NULL unless from is a server. */
+	struct queue_claim *claim;
+	struct move_batch batch;
 	/* These two are sets of key hashes, for tsearch(3). */
-	void *blocked_keys;		/* a message of the key stays */
-	void *unsure_keys;		/* one in the cargo may have to stay */
+	/* A message with this key stays in the old queue. */
+	void *blocked_keys;
+	/* A message in the batch has this key, and its id may be refused. */
+	void *unsure_keys;
 	uint64_t moved, total;
-	int status;			/* of the first error, or 0 */
+	/* The exit status of the first error, or 0. */
+	int status;
 	struct mono began_at;
-	bool said_full;
+	bool has_reported_full;
 	bool has_warned_of_lost_wait;
 };
 
-static volatile sig_atomic_t caught;
+static volatile sig_atomic_t caught_signal;
 
 static void
-on_signal(int sig)
+stop_move_on_signal(int sig)
 {
-	caught = sig;
+	caught_signal = sig;
 	queue_interrupt();
 }
 
 static void
 catch_signal(int sig)
 {
-	struct sigaction action = { .sa_handler = on_signal,
+	struct sigaction action = { .sa_handler = stop_move_on_signal,
 	    .sa_flags = SA_RESETHAND }, old;
 
 	if (sigaction(sig, NULL, &old) == 0 && old.sa_handler != SIG_IGN)
@@ -73,12 +78,12 @@ catch_signal(int sig)
 }
 
 static bool
-may_go_on(const struct move *move)
+should_continue(const struct move *move)
 {
-	return move->status == 0 && caught == 0;
+	return move->status == 0 && caught_signal == 0;
 }
 
-/* --- telling the user ---------------------------------------------------- */
+/* --- progress and errors ------------------------------------------------- */
 
 static void
 draw_progress(const struct move *move)
@@ -92,7 +97,7 @@ draw_progress(const struct move *move)
 }
 
 static void
-fail_move(struct move *move, const struct end *end)
+fail_move(struct move *move, const struct move_end *end)
 {
 	if (move->status == 0)
 		move->status = queue_warn(end->path, NULL);
@@ -139,27 +144,27 @@ leave_message(struct move *move, uint64_t seq, uint64_t key_hash,
 
 /* Returns why the message cannot move, or NULL. */
 static const char *
-find_obstacle(const struct move *move, const struct queue_message *m,
+find_obstacle(const struct move *move, const struct queue_message *message,
     enum queue_state state)
 {
 	if (state == QUEUE_IN_FLIGHT)
 		return "it is in flight";
-	if (has_key(&move->blocked_keys, cargo_hash_key(m)))
+	if (has_key(&move->blocked_keys, move_hash_key(message)))
 		return "an earlier message of its key stays";
-	if (m->payload_len > move->max_message)
+	if (message->payload_len > move->max_message)
 		return "it is too large for the new queue";
-	if (m->due_ns != 0 && move->to.stats.remote)
+	if (message->due_ns != 0 && move->to.stats.remote)
 		return "a server cannot keep its delay";
 	return NULL;
 }
 
-/* --- one cargo ----------------------------------------------------------- */
+/* --- moving one batch ---------------------------------------------------- */
 
 static int
 finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 {
-	static struct queue_fate fates[CARGO_MAX];
-	static int errnums[CARGO_MAX];
+	static struct queue_fate fates[MOVE_BATCH_MAX];
+	static int errnums[MOVE_BATCH_MAX];
 
 	if (move->claim != NULL) {
 		for (size_t i = 0; i < cnt; i++)
@@ -179,15 +184,18 @@ finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 	return 0;
 }
 
-/* Deal with the items that were sent, from number first on. */
+/*
+ * From index `first` on, finish the stored messages in the old queue, and
+ * report those that the new queue has refused.
+ */
 static void
-finish_sent(struct move *move, size_t first)
+finish_sent_items(struct move *move, size_t first)
 {
-	uint64_t seqs[CARGO_MAX];
+	uint64_t seqs[MOVE_BATCH_MAX];
 	size_t cnt = 0;
 
-	for (size_t i = first; i < move->cargo.sent; i++) {
-		const struct cargo_item *item = &move->cargo.items[i];
+	for (size_t i = first; i < move->batch.sent; i++) {
+		const struct move_item *item = &move->batch.items[i];
 
 		if (item->stored)
 			seqs[cnt++] = item->seq;
@@ -205,9 +213,9 @@ finish_sent(struct move *move, size_t first)
 static void
 wait_for_room(struct move *move, struct mono since, struct mono deadline)
 {
-	if (!move->said_full && !move->o->quiet &&
+	if (!move->has_reported_full && !move->options->quiet &&
 	    mono_now().ns - since.ns >= QUIET_NS) {
-		move->said_full = true;
+		move->has_reported_full = true;
 		warnx("%s: the queue is full; waiting for room", move->to.path);
 	}
 	if (mono_passed(deadline)) {
@@ -219,14 +227,16 @@ wait_for_room(struct move *move, struct mono since, struct mono deadline)
 	}
 }
 
-/* Send at least one message, unless the move ends. */
+/* Send at least one message, unless an error or a signal ends the move. */
 static void
-send_some(struct move *move)
+send_when_room(struct move *move)
 {
-	struct mono since = mono_now(), deadline = mono_after(move->o->wait_ns);
+	struct mono since = mono_now(),
+	    deadline = mono_after(move->options->wait_ns);
 
-	while (may_go_on(move)) {
-		if (queue_arm(move->to.q) == 0 && cargo_send(&move->cargo) == 0)
+	while (should_continue(move)) {
+		if (queue_arm(move->to.q) == 0 &&
+		    move_batch_send(&move->batch) == 0)
 			break;
 		if (errno == EAGAIN) {
 			queue_waiting(move->to.q, true);
@@ -239,30 +249,30 @@ send_some(struct move *move)
 }
 
 static void
-ship_cargo(struct move *move)
+flush_batch(struct move *move)
 {
-	struct cargo *cargo = &move->cargo;
+	struct move_batch *batch = &move->batch;
 
-	while (cargo->sent < cargo->cnt && may_go_on(move)) {
-		size_t first = cargo->sent;
+	while (batch->sent < batch->cnt && should_continue(move)) {
+		size_t first = batch->sent;
 
-		send_some(move);
-		finish_sent(move, first);
+		send_when_room(move);
+		finish_sent_items(move, first);
 	}
-	cargo->cnt = cargo->sent = 0;
-	queue_batch_clear(&cargo->batch);
+	batch->cnt = batch->sent = 0;
+	queue_batch_clear(&batch->unsent);
 	tdestroy(move->unsure_keys, free);
 	move->unsure_keys = NULL;
 }
 
 /* Turn the rest of a snooze or backoff into a delay in the new queue. */
 static void
-carry_remaining_wait(struct move *move, struct queue_message *m)
+carry_remaining_wait(struct move *move, struct queue_message *message)
 {
-	if (queue_due_left(move->from.q, m->ready_ns) <= 0)
+	if (queue_due_left(move->from.q, message->ready_ns) <= 0)
 		return;
 	if (!move->to.stats.remote) {
-		m->due_ns = m->ready_ns;
+		message->due_ns = message->ready_ns;
 	} else if (!move->has_warned_of_lost_wait) {
 		move->has_warned_of_lost_wait = true;
 		warnx("%s: messages that wait for a retry are ready at once on "
@@ -272,28 +282,31 @@ carry_remaining_wait(struct move *move, struct queue_message *m)
 }
 
 static void
-load_message(struct move *move, struct queue_message m, enum queue_state state)
+add_or_leave_message(struct move *move, struct queue_message message,
+    enum queue_state state)
 {
 	char id[QUEUE_ID_MAX];
 	const char *obstacle;
 
-	if (m.due_ns != 0 && queue_due_left(move->from.q, m.due_ns) <= 0)
-		m.due_ns = 0;
-	obstacle = find_obstacle(move, &m, state);
+	if (message.due_ns != 0 &&
+	    queue_due_left(move->from.q, message.due_ns) <= 0)
+		message.due_ns = 0;
+	obstacle = find_obstacle(move, &message, state);
 	if (obstacle != NULL) {
-		leave_message(move, m.seq, cargo_hash_key(&m), obstacle);
+		leave_message(move, message.seq, move_hash_key(&message),
+		    obstacle);
 		return;
 	}
 	if (state == QUEUE_DELAYED)
-		carry_remaining_wait(move, &m);
-	if (m.id == NULL || m.id_passed_on) {
-		queue_default_id(move->from.q, &m, id);
-		m.id = id;
-		m.id_len = strlen(id);
+		carry_remaining_wait(move, &message);
+	if (message.id == NULL || message.id_passed_on) {
+		queue_default_id(move->from.q, &message, id);
+		message.id = id;
+		message.id_len = strlen(id);
 	} else {
-		add_key(&move->unsure_keys, cargo_hash_key(&m));
+		add_key(&move->unsure_keys, move_hash_key(&message));
 	}
-	if (cargo_add(&move->cargo, &m) == -1)
+	if (move_batch_add(&move->batch, &message) == -1)
 		fail_move(move, &move->to);
 }
 
@@ -302,13 +315,13 @@ load_message(struct move *move, struct queue_message m, enum queue_state state)
 static void
 move_from_directory(struct move *move)
 {
-	struct queue_message m;
+	struct queue_message message;
 	enum queue_state state;
 	uint64_t pos = 0;
 
-	while (may_go_on(move)) {
+	while (should_continue(move)) {
 		uint64_t before = pos;
-		int rc = queue_browse(move->from.q, move->group, &pos, &m,
+		int rc = queue_browse(move->from.q, move->group, &pos, &message,
 		    &state);
 
 		if (rc == -1)
@@ -317,36 +330,39 @@ move_from_directory(struct move *move)
 			break;
 		if ((state & UNFINISHED) == 0)
 			continue;
-		if (cargo_is_full(&move->cargo) ||
-		    has_key(&move->unsure_keys, cargo_hash_key(&m))) {
-			ship_cargo(move);
-			pos = before;	/* m is no longer valid */
+		if (move_batch_is_full(&move->batch) ||
+		    has_key(&move->unsure_keys, move_hash_key(&message))) {
+			flush_batch(move);
+			/* The flush has invalidated the message; reread it. */
+			pos = before;
 		} else {
-			load_message(move, m, state);
+			add_or_leave_message(move, message, state);
 		}
 	}
-	ship_cargo(move);
+	flush_batch(move);
 }
 
-/* A message that stays is held until the queue is closed. */
+/*
+ * A message that cannot move stays in flight until we close the queue's handle.
+ */
 static void
 move_from_server(struct move *move)
 {
-	const struct queue_take how = { .max_messages = CARGO_MAX,
-	    .max_bytes = CARGO_BYTES };
+	const struct queue_take how = { .max_messages = MOVE_BATCH_MAX,
+	    .max_bytes = MOVE_BATCH_BYTES };
 	struct queue *q = move->from.q;
-	struct queue_message m;
+	struct queue_message message;
 	int64_t again_ns;
 	int rc = 0;
 
 	move->claim = queue_claim_open();
 	if (move->claim == NULL)
 		err(EX_OSERR, NULL);
-	while (may_go_on(move) && (rc = queue_take(q, move->group, &how,
+	while (should_continue(move) && (rc = queue_take(q, move->group, &how,
 	    move->claim, &again_ns)) == 1) {
-		while (queue_claim_next(q, move->claim, &m) == 1)
-			load_message(move, m, QUEUE_READY);
-		ship_cargo(move);
+		while (queue_claim_next(q, move->claim, &message) == 1)
+			add_or_leave_message(move, message, QUEUE_READY);
+		flush_batch(move);
 		queue_claim_release(move->claim);
 	}
 	if (rc == -1)
@@ -356,7 +372,7 @@ move_from_server(struct move *move)
 
 /* Returns EX_OK only if the old queue can now be removed without a loss. */
 static int
-report_rest(const struct end *from)
+report_messages_left(const struct move_end *from)
 {
 	struct queue_limits limits;
 	struct queue_stats stats;
@@ -389,16 +405,16 @@ report_rest(const struct end *from)
 }
 
 static void
-open_end(struct end *end, const char *path, enum queue_mode mode)
+open_end(struct move_end *end, const char *path, enum queue_mode mode)
 {
 	end->path = path;
 	end->q = open_queue(path, mode);
 	if (queue_stats(end->q, &end->stats) == -1)
-		die(path, NULL);
+		exit_with_queue_error(path, NULL);
 }
 
 static void
-close_end(struct end *end)
+close_end(struct move_end *end)
 {
 	free(end->stats.groups);
 	queue_close(end->q);
@@ -406,7 +422,7 @@ close_end(struct end *end)
 
 /* A copy of a directory has the id of the original, but is another queue. */
 static bool
-is_same_queue(const struct end *a, const struct end *b)
+is_same_queue(const struct move_end *a, const struct move_end *b)
 {
 	struct stat x, y;
 
@@ -423,47 +439,47 @@ begin_move(struct move *move, const char *from, const char *to)
 	struct queue_limits limits;
 
 	open_end(&move->from, from, QUEUE_USE);
-	move->group = group_number(move->from.q, from, move->o->group);
+	move->group = require_group(move->from.q, from, move->options->group);
 	open_end(&move->to, to, QUEUE_MAKE);
 	if (is_same_queue(&move->from, &move->to))
 		errx(EX_USAGE, "%s and %s are the same queue", from, to);
 	if (queue_depth(move->from.q, move->group, &move->total) == -1)
-		die(from, NULL);
+		exit_with_queue_error(from, NULL);
 	queue_limits(move->to.q, &limits);
 	move->max_message = limits.max_message;
-	move->cargo.to = move->to.q;
-	move->cargo.group = move->to.stats.groups[0].group;
-	queue_batch_init(&move->cargo.batch);
+	move->batch.to = move->to.q;
+	move->batch.group = move->to.stats.groups[0].group;
+	queue_batch_init(&move->batch.unsent);
 	move->began_at = mono_now();
-	if (!move->o->quiet)
+	if (!move->options->quiet)
 		progress_enable(REDRAW_NS);
 	catch_signal(SIGINT);
 	catch_signal(SIGTERM);
 }
 
 int
-qctl_move(const struct options *o, int argc, char *argv[])
+qctl_move(const struct options *options, int argc, char *argv[])
 {
 	static struct move move;
 
 	(void)argc;
-	move.o = o;
+	move.options = options;
 	begin_move(&move, argv[0], argv[1]);
 	if (move.from.stats.remote)
 		move_from_server(&move);
 	else
 		move_from_directory(&move);
 	progress_erase();
-	if (may_go_on(&move))
-		move.status = report_rest(&move.from);
-	queue_batch_release(&move.cargo.batch);
+	if (should_continue(&move))
+		move.status = report_messages_left(&move.from);
+	queue_batch_release(&move.batch.unsent);
 	tdestroy(move.blocked_keys, free);
 	close_end(&move.from);
 	close_end(&move.to);
-	if (!o->quiet)
+	if (!options->quiet)
 		printf("%" PRIu64 "\n", move.moved);
 	flush_output();
-	if (caught != 0)
-		exit_by_signal(caught);
+	if (caught_signal != 0)
+		exit_by_signal(caught_signal);
 	return move.status;
 }

@@ -1,6 +1,8 @@
 /*
- * move_batch: every message travels with an id, so a repeated move stores
- * nothing twice.  A duplicate counts as stored only if it equals its original.
+ * move_batch: push moved messages, and find out which of them were stored.
+ *
+ * Every message is sent with an id, so a repeated move stores nothing twice.  A
+ * duplicate counts as stored only if it equals its original.
  */
 
 #include "move_batch.h"
@@ -11,56 +13,66 @@
 #include "lib/base/num.h"
 
 uint64_t
-cargo_hash_key(const struct queue_message *m)
+move_hash_key(const struct queue_message *message)
 {
-	return m->key == NULL ? 0 : hash64(m->key, m->key_len, 0) | 1;
+	return message->key == NULL ? 0 :
+	    hash64(message->key, message->key_len, 0) | 1;
 }
 
-/* A server keeps the time in milliseconds. */
+/* Only whole milliseconds count, because a server keeps no finer time. */
 static uint64_t
-digest_message(const struct queue_message *m)
+digest_message(const struct queue_message *message)
 {
-	return hash64(m->payload, m->payload_len,
-	    cargo_hash_key(m) + (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
+	return hash64(message->payload, message->payload_len,
+	    move_hash_key(message) +
+	    (uint64_t)(message->ts_ns / NUM_NS_PER_MS));
 }
 
 bool
-cargo_is_full(const struct cargo *cargo)
+move_batch_is_full(const struct move_batch *batch)
 {
-	return cargo->cnt == CARGO_MAX || cargo->batch.len >= CARGO_BYTES;
+	return batch->cnt == MOVE_BATCH_MAX ||
+	    batch->unsent.len >= MOVE_BATCH_BYTES;
 }
 
 int
-cargo_add(struct cargo *cargo, const struct queue_message *m)
+move_batch_add(struct move_batch *batch, const struct queue_message *message)
 {
-	if (queue_batch_add(&cargo->batch, m) == -1)
+	if (queue_batch_add(&batch->unsent, message) == -1)
 		return -1;
-	cargo->items[cargo->cnt++] = (struct cargo_item){ .seq = m->seq,
-	    .key_hash = cargo_hash_key(m), .digest = digest_message(m) };
+	batch->items[batch->cnt++] = (struct move_item){ .seq = message->seq,
+	    .key_hash = move_hash_key(message),
+	    .digest = digest_message(message) };
 	return 0;
 }
 
-/* The next cnt items have these numbers in the new queue. */
+/*
+ * Set `stored` in the next cnt items.  seqs has their numbers in the new queue.
+ */
 static int
-judge_items(struct cargo *cargo, const struct queue_pushed *pushed,
+mark_stored_items(struct move_batch *batch, const struct queue_pushed *pushed,
     const uint64_t *seqs, size_t cnt)
 {
 	struct queue_message original;
 	enum queue_state state;
 	size_t recent = 0;
 
-	/* If the count agrees, the high numbers are the new messages. */
+	/*
+	 * The numbers from pushed->seq on belong to new messages if there are
+	 * as many of them as were stored.  Other items are compared with their
+	 * originals.
+	 */
 	for (size_t i = 0; i < cnt; i++)
 		recent += seqs[i] >= pushed->seq;
-	for (size_t i = 0; i < cnt; i++, cargo->sent++) {
-		struct cargo_item *item = &cargo->items[cargo->sent];
+	for (size_t i = 0; i < cnt; i++, batch->sent++) {
+		struct move_item *item = &batch->items[batch->sent];
 		int found;
 
 		item->stored = recent == pushed->stored &&
 		    seqs[i] >= pushed->seq;
 		if (item->stored)
 			continue;
-		found = queue_find(cargo->to, cargo->group, seqs[i], &original,
+		found = queue_find(batch->to, batch->group, seqs[i], &original,
 		    &state);
 		if (found == -1)
 			return -1;
@@ -71,47 +83,47 @@ judge_items(struct cargo *cargo, const struct queue_pushed *pushed,
 }
 
 static int
-send_first(struct cargo *cargo, uint32_t cnt)
+send_first_messages(struct move_batch *batch, uint32_t cnt)
 {
 	struct queue_pushed pushed = { 0 };
 	struct queue_batch head;
-	uint64_t seqs[CARGO_MAX];
+	uint64_t seqs[MOVE_BATCH_MAX];
 	int rc, errnum;
 
 	queue_batch_init(&head);
-	rc = queue_batch_head(&cargo->batch, cnt, &head);
+	rc = queue_batch_head(&batch->unsent, cnt, &head);
 	if (rc == 0)
-		rc = queue_push(cargo->to, &head, QUEUE_PUSH_MOVED, &pushed,
+		rc = queue_push(batch->to, &head, QUEUE_PUSH_MOVED, &pushed,
 		    seqs);
 	errnum = errno;
 	queue_batch_release(&head);
 	if (rc != 0)
 		cnt = (uint32_t)pushed.done;
 	if (cnt > 0) {
-		if (queue_push_commit(cargo->to, &pushed) == -1 ||
-		    judge_items(cargo, &pushed, seqs, cnt) == -1)
+		if (queue_push_commit(batch->to, &pushed) == -1 ||
+		    mark_stored_items(batch, &pushed, seqs, cnt) == -1)
 			return -1;
-		queue_batch_drop(&cargo->batch, cnt);
+		queue_batch_drop(&batch->unsent, cnt);
 	}
 	errno = errnum;
 	return rc;
 }
 
-/* The room in a directory is found by halving. */
+/* Halve the number of messages until they fit into the new queue. */
 int
-cargo_send(struct cargo *cargo)
+move_batch_send(struct move_batch *batch)
 {
-	uint32_t cnt = cargo->batch.count;
-	size_t before = cargo->sent;
+	uint32_t cnt = batch->unsent.count;
+	size_t before = batch->sent;
 
-	while (send_first(cargo, cnt) == -1) {
+	while (send_first_messages(batch, cnt) == -1) {
 		if (errno != EAGAIN && errno != EMSGSIZE)
 			return -1;
-		if (cargo->sent > before)
+		if (batch->sent > before)
 			break;
 		if (cnt == 1)
 			return -1;
-		cnt = queue_room(cargo->to) == 0 ? 1 : cnt / 2;
+		cnt = queue_room(batch->to) == 0 ? 1 : cnt / 2;
 	}
 	return 0;
 }

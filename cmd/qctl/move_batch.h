@@ -1,36 +1,41 @@
-/* move_batch: some messages on their way into another queue, for qctl move. */
+/* move_batch: a batch of messages that qctl move stores in the new queue. */
 #ifndef CMD_QCTL_MOVE_BATCH_H
 #define CMD_QCTL_MOVE_BATCH_H
 
 #include "lib/queue/admin.h"
 
-#define CARGO_MAX	4096U		/* messages */
-#define CARGO_BYTES	(4U << 20)	/* then it takes no further message */
+/* A batch is full at this many messages, or at this many bytes. */
+#define MOVE_BATCH_MAX	4096U
+#define MOVE_BATCH_BYTES	(4U << 20)
 
-struct cargo_item {
-	uint64_t seq;			/* its number in the old queue */
-	uint64_t key_hash;		/* 0 if it has no key */
-	uint64_t digest;		/* of its payload, key and time */
-	bool stored;			/* false: another message has its id */
+struct move_item {
+	uint64_t seq;			/* Its number in the old queue. */
+	uint64_t key_hash;		/* This is 0 if it has no key. */
+	uint64_t digest;		/* A hash of payload, key and time. */
+	/* This is false if a different message has its id in the new queue. */
+	bool stored;
 };
 
-struct cargo {
+struct move_batch {
 	struct queue *to;
-	uint32_t group;			/* any group of that queue */
-	struct queue_batch batch;	/* the messages not yet sent */
-	struct cargo_item items[CARGO_MAX];
+	uint32_t group;			/* Any one group of the new queue. */
+	/* The messages that are not yet sent. */
+	struct queue_batch unsent;
+	struct move_item items[MOVE_BATCH_MAX];
 	size_t cnt;
-	size_t sent;			/* so many items know their outcome */
+	/* The number of items that have been sent. */
+	size_t sent;
 };
 
-uint64_t cargo_hash_key(const struct queue_message *m);
-bool	cargo_is_full(const struct cargo *cargo);
-/* The message is copied, and must have an id.  0, or -1 with errno. */
-int	cargo_add(struct cargo *cargo, const struct queue_message *m);
+uint64_t move_hash_key(const struct queue_message *message);
+bool	move_batch_is_full(const struct move_batch *batch);
+/* Copy a message, which must have an id.  Return 0, or -1 with errno. */
+int	move_batch_add(struct move_batch *batch,
+	    const struct queue_message *message);
 /*
- * Store as many as there is room for, durably.  0, or -1 with an errno of
- * queue_push(); cargo->sent may have grown in both cases.
+ * Durably store as many messages as the new queue has room for.  Return 0, or
+ * -1 with an errno of queue_push().  batch->sent may have grown in both cases.
  */
-int	cargo_send(struct cargo *cargo);
+int	move_batch_send(struct move_batch *batch);
 
 #endif /* CMD_QCTL_MOVE_BATCH_H */

@@ -7,7 +7,7 @@
 #include "lib/qcli/diagnostics.h"
 
 void
-die(const char *path, const char *what)
+exit_with_queue_error(const char *path, const char *what)
 {
 	exit(queue_warn(path, what));
 }
@@ -15,20 +15,22 @@ die(const char *path, const char *what)
 struct queue *
 open_queue(const char *path, enum queue_mode mode)
 {
-	/* Whoever dies with the queue open leaves it here, not forgotten. */
+	/*
+	 * This is static, so that an exit on an error does not leak the queue.
+	 */
 	static struct queue *opened;
 
 	if (queue_open(&opened, path, mode, queue_warn_slow, path) == -1)
-		die(path, NULL);
+		exit_with_queue_error(path, NULL);
 	return opened;
 }
 
 uint32_t
-group_number(struct queue *q, const char *path, const char *name)
+require_group(struct queue *q, const char *path, const char *name)
 {
 	uint32_t group;
 
 	if (queue_group(q, name == NULL ? "main" : name, &group) == -1)
-		die(path, NULL);
+		exit_with_queue_error(path, NULL);
 	return group;
 }

@@ -1,4 +1,4 @@
-/* output: what goes to stdout: records, lines, JSON. */
+/* output: buffer and write qctl's records, columns and JSON. */
 
 #include "qctl.h"
 
@@ -13,13 +13,15 @@
 #include "lib/cli/column_escape.h"
 #include "lib/qcli/msgjson.h"
 
-#define OUT_FULL	262144		/* bytes gathered before a write */
+/* The output is written once this many bytes are buffered. */
+#define OUT_FULL	262144
 
 static struct buf out;
 static struct json_writer shared_writer;
 
+/* Exit if appending to the output has failed, and flush a full buffer. */
 static void
-full(int rc)
+finish_append(int rc)
 {
 	if (rc == -1)
 		err(EX_OSERR, NULL);
@@ -31,12 +33,12 @@ void
 flush_output(void)
 {
 	size_t done = 0;
-	ssize_t n;
+	ssize_t written;
 
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
-	for (; done < out.len; done += (size_t)n)
-		if ((n = write(STDOUT_FILENO, out.data + done,
+	for (; done < out.len; done += (size_t)written)
+		if ((written = write(STDOUT_FILENO, out.data + done,
 		    out.len - done)) == -1)
 			err(EX_IOERR, "stdout");
 	out.len = 0;
@@ -45,19 +47,20 @@ flush_output(void)
 void
 put_column(const void *data, size_t len, bool last)
 {
-	static struct buf b;
+	static struct buf escaped;
 
-	b.len = 0;
-	if (column_put(&b, data, len, last) == -1)
+	escaped.len = 0;
+	if (column_put(&escaped, data, len, last) == -1)
 		err(EX_OSERR, NULL);
-	if (b.len > 0)
-		(void)fwrite(b.data, 1, b.len, stdout);
+	if (escaped.len > 0)
+		(void)fwrite(escaped.data, 1, escaped.len, stdout);
 }
 
 void
-put_record(const struct options *o, const struct queue_message *m)
+put_record(const struct options *options, const struct queue_message *message)
 {
-	full(frame_put(&o->frame, &out, m->payload, m->payload_len));
+	finish_append(frame_put(&options->frame, &out, message->payload,
+	    message->payload_len));
 }
 
 /* --- JSON ---------------------------------------------------------------- */
@@ -70,20 +73,20 @@ start_json(void)
 }
 
 struct json_writer *
-start_message_json(const struct queue *q, const struct queue_message *m)
+start_message_json(const struct queue *q, const struct queue_message *message)
 {
-	msgjson_start(&shared_writer, q, m);
+	msgjson_start(&shared_writer, q, message);
 	return &shared_writer;
 }
 
 void
 put_json(struct json_writer *writer)
 {
-	full(msgjson_finish(writer, &FRAME_LINES, &out));
+	finish_append(msgjson_finish(writer, &FRAME_LINES, &out));
 }
 
 void
-put_json_record(const struct options *o, struct json_writer *writer)
+put_json_record(const struct options *options, struct json_writer *writer)
 {
-	full(msgjson_finish(writer, &o->frame, &out));
+	finish_append(msgjson_finish(writer, &options->frame, &out));
 }

@@ -1,4 +1,4 @@
-/* peek: show messages and leave them as they are. */
+/* peek: print messages without taking them. */
 
 #include "qctl.h"
 
@@ -11,102 +11,105 @@
 #include "lib/base/num.h"
 
 static void
-held_text(const struct held *h)
+describe_holders(const struct hold_info *held)
 {
 	char text[24];
 
-	if (h->hold.lease_left_ns >= 0)
-		fprintf(stderr, ", lease ends in %s", num_format_duration(
-		    h->hold.lease_left_ns, text, sizeof(text)));
-	for (size_t i = 0; i < h->cnt; i++)
+	if (held->hold.lease_left_ns >= 0)
+		fprintf(stderr, ", lease ends in %s",
+		    num_format_duration(held->hold.lease_left_ns, text,
+		    sizeof(text)));
+	for (size_t i = 0; i < held->cnt; i++)
 		fprintf(stderr, "%s %ld (%s)", i == 0 ? ", held by" : ",",
-		    (long)h->who[i].pid, h->who[i].name);
-	if (h->hold.holder[0] != '\0' && h->cnt == 0)
+		    (long)held->who[i].pid, held->who[i].name);
+	if (held->hold.holder[0] != '\0' && held->cnt == 0)
 		fprintf(stderr, ", holder not seen");
-	if (h->hold.holder[0] != '\0' && h->unseen > 0)
+	if (held->hold.holder[0] != '\0' && held->unseen > 0)
 		fprintf(stderr, " (%zu processes are not ours to look into)",
-		    h->unseen);
-	if (h->hold.fenced)
+		    held->unseen);
+	if (held->hold.fenced)
 		fprintf(stderr, ", fenced");
 }
 
 struct peek {
-	const struct options *o;
+	const struct options *options;
 	const char *path;
 	struct queue *q;
 	uint32_t group;
 };
 
-/* -v: where the message stands, on stderr; it is itself written later. */
+/* For -v, print the message's state on standard error, before its payload. */
 static void
-describe(const struct queue *q, const struct queue_message *m,
-    enum queue_state state, const struct held *held)
+describe_message(const struct queue *q, const struct queue_message *message,
+    enum queue_state state, const struct hold_info *held)
 {
 	char text[24];
-	int64_t left = queue_due_left(q, m->ready_ns);
+	int64_t left_ns = queue_due_left(q, message->ready_ns);
 
-	fprintf(stderr, "%s: seq %" PRIu64 ", %s, attempt %" PRIu32 ", %zu bytes",
-	    getprogname(), m->seq, state_name(state), m->attempt,
-	    m->payload_len);
-	if (state == QUEUE_DELAYED && left > 0)
+	fprintf(stderr, "%s: seq %" PRIu64 ", %s, attempt %" PRIu32
+	    ", %zu bytes", getprogname(), message->seq, state_name(state),
+	    message->attempt, message->payload_len);
+	if (state == QUEUE_DELAYED && left_ns > 0)
 		fprintf(stderr, ", due in %s",
-		    num_format_duration(left, text, sizeof(text)));
+		    num_format_duration(left_ns, text, sizeof(text)));
 	if (held != NULL)
-		held_text(held);
+		describe_holders(held);
 	fprintf(stderr, "\n");
 }
 
-/* What the payload is read for comes first: m points into q. */
+/* The payload is copied first, because it points into a buffer of the queue. */
 static void
-show(const struct peek *p, const struct queue_message *m,
+print_message(const struct peek *peek, const struct queue_message *message,
     enum queue_state state)
 {
-	struct json_writer *j = NULL;
-	struct held held, *h = NULL;
+	struct json_writer *json = NULL;
+	struct hold_info found, *held = NULL;
 
-	if (p->o->json) {
-		j = start_message_json(p->q, m);
+	if (peek->options->json) {
+		json = start_message_json(peek->q, message);
 	} else {
-		if (p->o->verbose)
+		if (peek->options->verbose)
 			flush_output();
-		put_record(p->o, m);
+		put_record(peek->options, message);
 	}
-	if (p->o->verbose && state == QUEUE_IN_FLIGHT &&
-	    held_look(p->q, p->path, p->group, m->seq, &held))
-		h = &held;
-	if (j == NULL) {
-		if (p->o->verbose)
-			describe(p->q, m, state, h);
+	if (peek->options->verbose && state == QUEUE_IN_FLIGHT &&
+	    find_hold_info(peek->q, peek->path, peek->group, message->seq,
+	    &found))
+		held = &found;
+	if (json == NULL) {
+		if (peek->options->verbose)
+			describe_message(peek->q, message, state, held);
 		return;
 	}
-	json_add_text(j, "state", state_name(state));
-	if (h != NULL)
-		held_json(j, h);
-	put_json_record(p->o, j);
+	json_add_text(json, "state", state_name(state));
+	if (held != NULL)
+		add_hold_to_json(json, held);
+	put_json_record(peek->options, json);
 }
 
 int
-qctl_peek(const struct options *o, int argc, char *argv[])
+qctl_peek(const struct options *options, int argc, char *argv[])
 {
-	struct peek p = { .o = o, .path = argv[0] };
-	struct queue_message m;
+	struct peek peek = { .options = options, .path = argv[0] };
+	struct queue_message message;
 	enum queue_state state;
 	struct seqs seqs;
-	struct walk w;
+	struct walk walk;
 	int status;
-	uint64_t shown = 0, most;
+	uint64_t shown = 0, limit;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	most = shown_at_most(o, &seqs, 1);
-	p.q = open_queue(argv[0], QUEUE_READ);
-	p.group = group_number(p.q, argv[0], o->group);
-	walk_init(&w, o, p.q, argv[0], p.group, &seqs, UNFINISHED);
-	for (; shown < most && walk_next(&w, &m, &state); shown++)
-		show(&p, &m, state);
+	limit = choose_output_limit(options, &seqs, 1);
+	peek.q = open_queue(argv[0], QUEUE_READ);
+	peek.group = require_group(peek.q, argv[0], options->group);
+	walk_init(&walk, options, peek.q, argv[0], peek.group, &seqs,
+	    UNFINISHED);
+	for (; shown < limit && walk_next(&walk, &message, &state); shown++)
+		print_message(&peek, &message, state);
 	flush_output();
-	status = walk_status(&w);
-	walk_release(&w);
+	status = walk_status(&walk);
+	walk_release(&walk);
 	seqs_release(&seqs);
-	queue_close(p.q);
+	queue_close(peek.q);
 	return status;
 }

@@ -1,4 +1,4 @@
-/* qctl: look after a queue; see qctl(1). */
+/* qctl: parse the command line, and run one of the verbs of qctl(1). */
 
 #include "qctl.h"
 
@@ -21,14 +21,18 @@
 			"\"qctl create jobs\" makes"
 
 struct verb {
-	const char *synopses[SYNOPSES_MAX + 1];	/* they begin with its name */
-	int args_min, args_max;		/* after the options; -1: any number */
+	/* Each synopsis begins with the verb's name. */
+	const char *synopses[SYNOPSES_MAX + 1];
+	/*
+	 * These limit the number of operands.  A maximum of -1 means no limit.
+	 */
+	int args_min, args_max;
 	verb_run run;
 	const char *page;
 	const char *about;
 };
 
-#define WHICH	"[-g group] [-i id] [-k key] "
+#define FILTERS	"[-g group] [-i id] [-k key] "
 #define FRAMES	"[-d delim] "
 
 /* The common verbs come first, so that they are on the first screen of -h. */
@@ -36,13 +40,11 @@ static const struct verb verbs[] = {
 	{ { "create [--force-fs] queue [name=value ...]" },
 	    1, -1, qctl_create, "qctl-create(1)",
 	    "Make a queue with these attributes." },
-	{ { "ls [-aJ] " WHICH "[-m regex] [-n count] [-S state,...] queue "
-	    "[seq ...]" },
-	    1, -1, qctl_ls, "qctl(1)",
+	{ { "ls [-aJ] " FILTERS "[-m regex] [-n count] [-S state,...] queue "
+	    "[seq ...]" }, 1, -1, qctl_ls, "qctl(1)",
 	    "List messages: state, age, tries, key, consumer, beginning." },
-	{ { "peek [-0aJLvw] " FRAMES WHICH "[-n count] [-S state,...] queue "
-	    "[seq ...]" },
-	    1, -1, qctl_peek, "qctl(1)",
+	{ { "peek [-0aJLvw] " FRAMES FILTERS "[-n count] [-S state,...] queue "
+	    "[seq ...]" }, 1, -1, qctl_peek, "qctl(1)",
 	    "Print messages without taking them." },
 	{ { "cancel [-q] [-g group] [-W wait] queue seq ..." },
 	    2, -1, qctl_cancel, "qctl(1)",
@@ -56,19 +58,16 @@ static const struct verb verbs[] = {
 	{ { "rm queue" },
 	    1, 1, qctl_rm, "qctl(1)",
 	    "Remove the queue and all its messages." },
-	{ { "dead ls [-aJ] " WHICH "[-m regex] [-n count] queue [seq ...]" },
-	    1, -1, qctl_dead_ls, "qctl-dead(1)",
-	    "List dead letters." },
-	{ { "dead peek [-0aJLvw] " FRAMES WHICH "[-m regex] [-n count] queue "
-	    "[seq ...]" },
-	    1, -1, qctl_dead_peek, "qctl-dead(1)",
+	{ { "dead ls [-aJ] " FILTERS "[-m regex] [-n count] queue [seq ...]" },
+	    1, -1, qctl_dead_ls, "qctl-dead(1)", "List dead letters." },
+	{ { "dead peek [-0aJLvw] " FRAMES FILTERS "[-m regex] [-n count] queue "
+	    "[seq ...]" }, 1, -1, qctl_dead_peek, "qctl-dead(1)",
 	    "Print dead letters." },
-	{ { "dead requeue [-aq] " WHICH "[-m regex] queue [seq ...]" },
-	    1, -1, qctl_dead_requeue, "qctl-dead(1)",
+	{ { "dead requeue [-aq] " FILTERS "[-m regex] queue [seq ...]" }, 1, -1,
+	    qctl_dead_requeue, "qctl-dead(1)",
 	    "Put dead letters back into the queue." },
-	{ { "dead rm [-aq] " WHICH "[-m regex] queue [seq ...]" },
-	    1, -1, qctl_dead_rm, "qctl-dead(1)",
-	    "Remove dead letters for good." },
+	{ { "dead rm [-aq] " FILTERS "[-m regex] queue [seq ...]" }, 1, -1,
+	    qctl_dead_rm, "qctl-dead(1)", "Remove dead letters for good." },
 	{ { "set queue name=value ..." },
 	    2, -1, qctl_set, "qctl-create(1)",
 	    "Change attributes." },
@@ -197,13 +196,14 @@ static const struct opt_guess attribute_guesses[] = {
 
 /* The name of a verb is the first word of its synopsis, or the first two. */
 static int
-measure_name(const struct verb *v)
+measure_verb_name(const struct verb *verb)
 {
-	const char *p = v->synopses[0];
-	size_t len = strcspn(p, " ");
+	const char *synopsis = verb->synopses[0];
+	size_t len = strcspn(synopsis, " ");
 
-	if (strncmp(p, "dead ", 5) == 0 || strncmp(p, "group ", 6) == 0)
-		len += 1 + strcspn(p + len + 1, " ");
+	if (strncmp(synopsis, "dead ", 5) == 0 ||
+	    strncmp(synopsis, "group ", 6) == 0)
+		len += 1 + strcspn(synopsis + len + 1, " ");
 	return (int)len;
 }
 
@@ -228,7 +228,7 @@ static const struct opt_guess early_option_guesses[] = {
 
 static struct opt_verb listed_verbs[VERBS_CNT + 1];
 
-/* What qctl reads and says before it knows the verb. */
+/* The options and the help text that apply before the verb. */
 static const struct opt_set program = {
 	.options = (const struct opt[]){ { 0 } },
 	.synopses = (const char *const[]){ "verb [option ...] queue [arg ...]",
@@ -252,7 +252,7 @@ fill_listed_verbs(void)
 
 	for (size_t i = 0; i < VERBS_CNT; i++) {
 		(void)snprintf(names[i], sizeof(names[i]), "%.*s",
-		    measure_name(&verbs[i]), verbs[i].synopses[0]);
+		    measure_verb_name(&verbs[i]), verbs[i].synopses[0]);
 		listed_verbs[i].name = names[i];
 		listed_verbs[i].about = verbs[i].about;
 	}
@@ -312,16 +312,16 @@ list_attributes_of_create(void)
 
 /* Fill in what -h and usage errors say about one verb. */
 static void
-describe_verb(struct opt_set *set, const struct verb *v, const char *name)
+describe_verb(struct opt_set *set, const struct verb *verb, const char *name)
 {
-	set->synopses = v->synopses;
-	set->about = v->about;
+	set->synopses = verb->synopses;
+	set->about = verb->about;
 	set->verb = name;
-	set->page = v->page;
-	if (v->run == qctl_create) {
+	set->page = verb->page;
+	if (verb->run == qctl_create) {
 		set->more = list_attributes_of_create;
 		set->guesses = attribute_guesses;
-	} else if (v->run == qctl_set) {
+	} else if (verb->run == qctl_set) {
 		set->more = list_attributes_of_set;
 		set->guesses = attribute_guesses;
 	}
@@ -330,92 +330,94 @@ describe_verb(struct opt_set *set, const struct verb *v, const char *name)
 /* --- one verb ------------------------------------------------------------ */
 
 static void
-delay_option(struct options *o)
+parse_delay_option(struct options *parsed)
 {
-	if (num_duration(optarg, &o->delay_ns) == -1 &&
-	    due_parse(optarg, wall_now_ns(), &o->due_ns) == -1)
+	if (num_duration(optarg, &parsed->delay_ns) == -1 &&
+	    due_parse(optarg, wall_now_ns(), &parsed->due_ns) == -1)
 		opt_refuse("not a duration, such as 5m, nor a time, such as "
 		    "18:30 or 2026-12-24T08:00");
 }
 
 static void
-one_option(struct options *o, int ch)
+parse_option(struct options *parsed, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&o->frame, ch, optarg) == -1)
+		if (frame_option(&parsed->frame, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		break;
 	case 'a':
-		o->all = true;
+		parsed->all = true;
 		break;
 	case 'D':
-		delay_option(o);
+		parse_delay_option(parsed);
 		break;
 	case 'g':
-		o->group = optarg;
+		parsed->group = optarg;
 		break;
 	case 'i':
-		o->id = optarg;
+		parsed->id = optarg;
 		break;
 	case 'J':
-		o->json = true;
+		parsed->json = true;
 		break;
 	case 'k':
-		o->key = optarg;
+		parsed->key = optarg;
 		break;
 	case 'l':
-		o->lease_ns = opt_duration(1);
+		parsed->lease_ns = opt_duration(1);
 		break;
 	case 'm':
-		o->match = optarg;
+		parsed->match = optarg;
 		break;
 	case 'n':
-		o->count = opt_number(1, UINT64_MAX - 1);
+		parsed->count = opt_number(1, UINT64_MAX - 1);
 		break;
 	case 'q':
-		o->quiet = true;
+		parsed->quiet = true;
 		break;
 	case 'S':
-		o->states = states_parse(optarg);
-		if (o->states == 0)
+		parsed->states = states_parse(optarg);
+		if (parsed->states == 0)
 			opt_refuse("not a list of ready, in-flight, delayed, "
 			    "dead, finished");
 		break;
 	case 'v':
-		o->verbose = true;
+		parsed->verbose = true;
 		break;
 	case 'W':
-		o->wait_ns = opt_duration(0);
+		parsed->wait_ns = opt_duration(0);
 		break;
 	case OPT_DEAD:
-		o->dead = true;
+		parsed->dead = true;
 		break;
 	case OPT_FORCE:
-		o->force = true;
+		parsed->force = true;
 		break;
 	case OPT_FORCE_FS:
-		o->force_fs = true;
+		parsed->force_fs = true;
 		break;
 	}
 }
 
-/* Do the words name the verb?  How many of them belong to it, or 0. */
+/*
+ * Return how many of the words make up this verb's name, or 0 if they differ.
+ */
 static int
-named(const struct verb *v, char *words[])
+match_verb(const struct verb *verb, char *words[])
 {
-	const char *p = v->synopses[0];
+	const char *synopsis = verb->synopses[0];
 	size_t len = strlen(words[0]);
 
-	if (strncmp(p, words[0], len) != 0 || p[len] != ' ')
+	if (strncmp(synopsis, words[0], len) != 0 || synopsis[len] != ' ')
 		return 0;
 	if (strcmp(words[0], "dead") != 0 && strcmp(words[0], "group") != 0)
 		return 1;
-	p += len + 1;
+	synopsis += len + 1;
 	len = words[1] == NULL ? 0 : strlen(words[1]);
-	return len > 0 && strncmp(p, words[1], len) == 0 && p[len] == ' ' ? 2 :
-	    0;
+	return len > 0 && strncmp(synopsis, words[1], len) == 0 &&
+	    synopsis[len] == ' ' ? 2 : 0;
 }
 
 /* "qctl dead -h" and "qctl group -h" show the verbs that begin that way. */
@@ -444,10 +446,10 @@ answer_family_help(int argc, char *argv[])
 }
 
 static const struct verb *
-find(char *words[], int *cnt)
+find_verb(char *words[], int *words_cnt)
 {
 	for (size_t i = 0; i < VERBS_CNT; i++)
-		if ((*cnt = named(&verbs[i], words)) > 0)
+		if ((*words_cnt = match_verb(&verbs[i], words)) > 0)
 			return &verbs[i];
 	if (strcmp(words[0], "dead") == 0)
 		errx(EX_USAGE, "no such verb: dead %s; use dead ls, dead peek, "
@@ -464,11 +466,11 @@ int
 main(int argc, char *argv[])
 {
 	struct opt_set set = { .options = options };
-	struct options o = { .frame = FRAME_LINES, .delay_ns = -1,
+	struct options parsed = { .frame = FRAME_LINES, .delay_ns = -1,
 	    .lease_ns = -1, .wait_ns = -1 };
-	char *self = argv[0];
-	const struct verb *v;
-	int ch, cnt;
+	char *program_name = argv[0];
+	const struct verb *verb;
+	int ch, verb_words;
 
 	standard_streams();
 	fill_listed_verbs();
@@ -480,21 +482,22 @@ main(int argc, char *argv[])
 		opt_usage_because(&program, "name a verb, as in: qctl create "
 		    "jobs");
 	answer_family_help(argc, argv);
-	v = find(argv, &cnt);
-	o.verb = listed_verbs[v - verbs].name;
-	argc -= cnt - 1;
-	argv += cnt - 1;
-	argv[0] = self;			/* messages about options begin with it */
-	describe_verb(&set, v, o.verb);
+	verb = find_verb(argv, &verb_words);
+	parsed.verb = listed_verbs[verb - verbs].name;
+	argc -= verb_words - 1;
+	argv += verb_words - 1;
+	/* Error messages about options begin with argv[0]. */
+	argv[0] = program_name;
+	describe_verb(&set, verb, parsed.verb);
 	optind = 0;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
-		one_option(&o, ch);
+		parse_option(&parsed, ch);
 	argc -= optind;
 	argv += optind;
-	if (argc == 0 && v->run != qctl_snooze)
+	if (argc == 0 && verb->run != qctl_snooze)
 		opt_usage_because(&set, "an operand is missing: name a queue; "
 		    ABOUT_QUEUES);
-	opt_check_operands(&set, argv, v->args_min, v->args_max);
+	opt_check_operands(&set, argv, verb->args_min, verb->args_max);
 	opt_hint(&set, argv);
-	return v->run(&o, argc, argv);
+	return verb->run(&parsed, argc, argv);
 }

@@ -1,4 +1,4 @@
-/* qctl: what its parts share; see qctl(1). */
+/* qctl: the options, verbs and helpers that the files of qctl(1) share. */
 #ifndef CMD_QCTL_QCTL_H
 #define CMD_QCTL_QCTL_H
 
@@ -17,120 +17,136 @@ enum {
 };
 
 struct options {
-	const char *verb;		/* "dead ls": for messages */
+	/* The verb's name, such as "dead ls". */
+	const char *verb;
 	const char *group, *key, *id, *match;
 	struct frame frame;
-	uint64_t count;			/* 0: not given */
-	unsigned int states;		/* enum queue_state, 0: not given */
-	int64_t due_ns;			/* wall clock; 0: not given */
-	int64_t delay_ns, lease_ns, wait_ns;	/* -1: not given */
+	uint64_t count;			/* The value of -n, or 0. */
+	/* The enum queue_state bits of -S, or 0. */
+	unsigned int states;
+	int64_t due_ns;			/* The time of day given to -D, or 0. */
+	/* The durations of -D, -l and -W.  Each is -1 if it was not given. */
+	int64_t delay_ns, lease_ns, wait_ns;
 	bool all, json, quiet, verbose;
 	bool dead, force, force_fs;
 };
 
-/* argv: what follows the options, the queue first. */
-typedef int (*verb_run)(const struct options *o, int argc, char *argv[]);
+/* A verb gets its operands in argv, and returns the exit status. */
+typedef int (*verb_run)(const struct options *options, int argc, char *argv[]);
 
-int	qctl_ack(const struct options *o, int argc, char *argv[]);
-int	qctl_cancel(const struct options *o, int argc, char *argv[]);
-int	qctl_close(const struct options *o, int argc, char *argv[]);
-int	qctl_compact(const struct options *o, int argc, char *argv[]);
-int	qctl_create(const struct options *o, int argc, char *argv[]);
-int	qctl_dead_ls(const struct options *o, int argc, char *argv[]);
-int	qctl_dead_peek(const struct options *o, int argc, char *argv[]);
-int	qctl_dead_requeue(const struct options *o, int argc, char *argv[]);
-int	qctl_dead_rm(const struct options *o, int argc, char *argv[]);
-int	qctl_dump(const struct options *o, int argc, char *argv[]);
-int	qctl_extend(const struct options *o, int argc, char *argv[]);
-int	qctl_group_add(const struct options *o, int argc, char *argv[]);
-int	qctl_group_ls(const struct options *o, int argc, char *argv[]);
-int	qctl_group_reset(const struct options *o, int argc, char *argv[]);
-int	qctl_group_rm(const struct options *o, int argc, char *argv[]);
-int	qctl_info(const struct options *o, int argc, char *argv[]);
-int	qctl_snooze(const struct options *o, int argc, char *argv[]);
-int	qctl_kick(const struct options *o, int argc, char *argv[]);
-int	qctl_ls(const struct options *o, int argc, char *argv[]);
-int	qctl_move(const struct options *o, int argc, char *argv[]);
-int	qctl_nack(const struct options *o, int argc, char *argv[]);
-int	qctl_open(const struct options *o, int argc, char *argv[]);
-int	qctl_peek(const struct options *o, int argc, char *argv[]);
-int	qctl_purge(const struct options *o, int argc, char *argv[]);
-int	qctl_repair(const struct options *o, int argc, char *argv[]);
-int	qctl_rm(const struct options *o, int argc, char *argv[]);
-int	qctl_set(const struct options *o, int argc, char *argv[]);
-int	qctl_verify(const struct options *o, int argc, char *argv[]);
-int	qctl_wait(const struct options *o, int argc, char *argv[]);
+int	qctl_ack(const struct options *options, int argc, char *argv[]);
+int	qctl_cancel(const struct options *options, int argc, char *argv[]);
+int	qctl_close(const struct options *options, int argc, char *argv[]);
+int	qctl_compact(const struct options *options, int argc, char *argv[]);
+int	qctl_create(const struct options *options, int argc, char *argv[]);
+int	qctl_dead_ls(const struct options *options, int argc, char *argv[]);
+int	qctl_dead_peek(const struct options *options, int argc, char *argv[]);
+int	qctl_dead_requeue(const struct options *options, int argc,
+	    char *argv[]);
+int	qctl_dead_rm(const struct options *options, int argc, char *argv[]);
+int	qctl_dump(const struct options *options, int argc, char *argv[]);
+int	qctl_extend(const struct options *options, int argc, char *argv[]);
+int	qctl_group_add(const struct options *options, int argc, char *argv[]);
+int	qctl_group_ls(const struct options *options, int argc, char *argv[]);
+int	qctl_group_reset(const struct options *options, int argc, char *argv[]);
+int	qctl_group_rm(const struct options *options, int argc, char *argv[]);
+int	qctl_info(const struct options *options, int argc, char *argv[]);
+int	qctl_snooze(const struct options *options, int argc, char *argv[]);
+int	qctl_kick(const struct options *options, int argc, char *argv[]);
+int	qctl_ls(const struct options *options, int argc, char *argv[]);
+int	qctl_move(const struct options *options, int argc, char *argv[]);
+int	qctl_nack(const struct options *options, int argc, char *argv[]);
+int	qctl_open(const struct options *options, int argc, char *argv[]);
+int	qctl_peek(const struct options *options, int argc, char *argv[]);
+int	qctl_purge(const struct options *options, int argc, char *argv[]);
+int	qctl_repair(const struct options *options, int argc, char *argv[]);
+int	qctl_rm(const struct options *options, int argc, char *argv[]);
+int	qctl_set(const struct options *options, int argc, char *argv[]);
+int	qctl_verify(const struct options *options, int argc, char *argv[]);
+int	qctl_wait(const struct options *options, int argc, char *argv[]);
 
 /* --- open_queue.c ---------------------------------------------------- */
 
-/* Open or die with the right status and words. */
+/* Open the queue, or exit with an error message. */
 struct queue *open_queue(const char *path, enum queue_mode mode);
 
-/* The group of that name, "main" for NULL; dies if there is none. */
-uint32_t group_number(struct queue *q, const char *path, const char *name);
+/* Look up a group, or "main" if name is NULL.  Exit if it does not exist. */
+uint32_t require_group(struct queue *q, const char *path, const char *name);
 
-/* Die of errno, which came from an operation on the queue. */
-_Noreturn void	die(const char *path, const char *what);
+/*
+ * Report the errno of a failed queue operation, and exit.  `what` may be NULL.
+ */
+_Noreturn void	exit_with_queue_error(const char *path, const char *what);
 
 /* --- selection.c ----------------------------------------------------- */
 
-/* "ready,in-flight" to bits; 0: not such a list. */
+/*
+ * Turn a list such as "ready,in-flight" into bits.  Return 0 if it is invalid.
+ */
 unsigned int	states_parse(const char *text);
 const char	*state_name(enum queue_state state);
 
-/* What peek, ls and dump show if not told otherwise. */
+/* peek and dump show these states by default, and ls adds the dead letters. */
 #define UNFINISHED	(QUEUE_READY | QUEUE_IN_FLIGHT | QUEUE_DELAYED)
 
-/* Of the messages, those that -k, -i and -m ask for. */
+/* The filter that the options -k, -i and -m describe. */
 struct selection {
-	const struct options *o;
+	const struct options *options;
 	const struct queue *q;
 	regex_t regex;
 	bool has_regex;
 };
 
-void	selection_init(struct selection *s, const struct options *o,
-	    const struct queue *q);
-void	selection_release(struct selection *s);
-bool	selected(const struct selection *s, const struct queue_message *m);
+void	selection_init(struct selection *selection,
+	    const struct options *options, const struct queue *q);
+void	selection_release(struct selection *selection);
+bool	selection_matches(const struct selection *selection,
+	    const struct queue_message *message);
 
-/* Sequence numbers given as operands, ascending, each once. */
+/* The sequence numbers among the operands, sorted and without repeats. */
 struct seqs {
 	uint64_t *seq;
-	size_t cnt;			/* 0: none given, any will do */
+	size_t cnt;			/* 0 selects all messages. */
 };
 
-void	seqs_parse(struct seqs *s, int argc, char *argv[]);
-void	seqs_release(struct seqs *s);
+void	seqs_parse(struct seqs *seqs, int argc, char *argv[]);
+void	seqs_release(struct seqs *seqs);
 
-/* -n, or all with -a and with numbers, or else the usual. */
-uint64_t	shown_at_most(const struct options *o, const struct seqs *seqs,
-	    uint64_t usual);
+/*
+ * Return how many messages to show: the count of -n if it is given, all with -a
+ * or sequence numbers, and otherwise default_limit.
+ */
+uint64_t	choose_output_limit(const struct options *options,
+	    const struct seqs *seqs, uint64_t default_limit);
 
 /* --- walk_messages.c ------------------------------------------------- */
 
-/* What a walk in ascending order leaves out because it cannot be read. */
+/* The state for reporting the damaged messages that a listing has to omit. */
 struct damage {
 	struct queue *q;
 	const char *path;
 	const uint32_t *groups;
 	size_t groups_cnt;
-	unsigned int states;		/* that the walk shows */
-	const char *where;		/* "in the dump" */
-	uint64_t next;			/* all before it were looked at */
-	bool any;
+	unsigned int states;		/* Only these states are reported. */
+	/*
+	 * These words complete the warning "message 7 is damaged and not ...".
+	 */
+	const char *where;
+	uint64_t next;			/* All lower numbers are checked. */
+	bool found_any;
 };
 
 /*
- * The walk has come to message seq, or to the end (UINT64_MAX): report what is
- * missing before it.
+ * Report the damaged messages before message seq, which the listing has
+ * reached.  At the end of the queue, pass UINT64_MAX.
  */
-void	damage_pass(struct damage *d, uint64_t seq);
+void	report_damage_before(struct damage *damage, uint64_t seq);
 
 /*
- * Through the messages of a group that the options ask for: those of seqs, or
- * all in the states of -S, or else in the usual ones.  walk_next() is false at
- * the end; m points into q.  Damaged messages are reported.
+ * An iterator over the selected messages of a group.  It visits those of seqs,
+ * or else all in the states of -S or in default_states, and reports damaged
+ * ones.  walk_next() returns false at the end.  A message is valid until the
+ * next call on the queue.
  */
 struct walk {
 	struct queue *q;
@@ -138,29 +154,34 @@ struct walk {
 	uint32_t group;
 	unsigned int states;
 	const struct seqs *seqs;
-	size_t at;			/* in seqs, or else */
-	uint64_t pos;			/* in the queue */
-	struct selection sel;
+	size_t at;			/* The next index into seqs. */
+	uint64_t pos;			/* The position for queue_browse(). */
+	struct selection selection;
 	struct damage damage;
-	bool any;			/* walk_next() has returned one */
+	bool found_any;
 };
 
-void	walk_init(struct walk *w, const struct options *o, struct queue *q,
-	    const char *path, uint32_t group, const struct seqs *seqs,
-	    unsigned int usual);
-bool	walk_next(struct walk *w, struct queue_message *m,
+void	walk_init(struct walk *walk, const struct options *options,
+	    struct queue *q, const char *path, uint32_t group,
+	    const struct seqs *seqs, unsigned int default_states);
+bool	walk_next(struct walk *walk, struct queue_message *message,
 	    enum queue_state *state);
-void	walk_release(struct walk *w);
-/* 0; or 1: nothing was found, or something was damaged. */
-int	walk_status(const struct walk *w);
+void	walk_release(struct walk *walk);
+/*
+ * Return the exit status: 1 if no message was found or one was damaged, else 0.
+ */
+int	walk_status(const struct walk *walk);
 
 /* --- output.c -------------------------------------------------------- */
 
-/* A column of a listing on stdout; see column_escape.h. */
+/* Print one column of a listing, escaped as column_escape.h describes. */
 void	put_column(const void *data, size_t len, bool last);
 
-/* The message's payload, framed; dies on ENOMEM, as all here do. */
-void	put_record(const struct options *o, const struct queue_message *m);
+/*
+ * Output the payload in the chosen framing.  All these functions exit on error.
+ */
+void	put_record(const struct options *options,
+	    const struct queue_message *message);
 
 /*
  * Start an empty object, or one with the members of a message.  There is only
@@ -168,35 +189,41 @@ void	put_record(const struct options *o, const struct queue_message *m);
  */
 struct json_writer *start_json(void);
 struct json_writer *start_message_json(const struct queue *q,
-	    const struct queue_message *m);
+	    const struct queue_message *message);
 
 /* Output the object as a line, or in the framing that the options ask for. */
 void	put_json(struct json_writer *writer);
-void	put_json_record(const struct options *o, struct json_writer *writer);
+void	put_json_record(const struct options *options,
+	    struct json_writer *writer);
 
-/* Write what was put, and die if that fails; at the end, and now and then. */
+/* Write the buffered output, and exit if that fails. */
 void	flush_output(void);
 
 /* --- holders.c ------------------------------------------------------- */
 
-#define HOLDERS_MAX	32		/* of a message, that are told */
+/* At most this many processes are listed for one message. */
+#define HOLDERS_MAX	32
 
 struct holder {
 	pid_t pid;
-	char name[32];			/* as the kernel knows it */
+	char name[32];			/* The name in /proc/PID/comm. */
 };
 
-struct held {
+struct hold_info {
 	struct queue_hold hold;
-	struct holder who[HOLDERS_MAX];	/* the consumer, its command, ... */
+	/* The consumer, its command, and the command's children. */
+	struct holder who[HOLDERS_MAX];
 	size_t cnt;
-	size_t unseen;			/* processes that we may not look into */
-	int64_t since_ns;		/* wall clock; 0: not known */
+	/* The number of processes whose descriptors we may not inspect. */
+	size_t unseen;
+	/* The time at which the message was taken, or 0 if unknown. */
+	int64_t since_ns;
 };
 
-/* How a message is held; false: it is not in flight. */
-bool	held_look(struct queue *q, const char *path, uint32_t group,
-	    uint64_t seq, struct held *h);
-void	held_json(struct json_writer *j, const struct held *h);
+/* Find the lease or processes that hold a message.  Return false if none do. */
+bool	find_hold_info(struct queue *q, const char *path, uint32_t group,
+	    uint64_t seq, struct hold_info *held);
+void	add_hold_to_json(struct json_writer *json,
+	    const struct hold_info *held);
 
 #endif /* CMD_QCTL_QCTL_H */

@@ -1,4 +1,4 @@
-/* receipt: settle messages that others took: ack, nack, extend. */
+/* receipt: the verbs ack, nack and extend, for messages that qpop has taken. */
 
 #include "qctl.h"
 
@@ -12,7 +12,7 @@
 #include "lib/base/exits.h"
 
 static int *
-errnums_for(int cnt)
+allocate_errnums(int cnt)
 {
 	int *errnums = calloc((size_t)cnt + 1, sizeof(*errnums));
 
@@ -21,21 +21,23 @@ errnums_for(int cnt)
 	return errnums;
 }
 
-/* Settle with the receipts, or extend them: returns the exit status. */
+/*
+ * Settle the leases of the receipts, or extend them.  Return the exit status.
+ */
 static int
-with_receipts(const struct options *o, int argc, char *argv[],
+apply_receipts(const struct options *options, int argc, char *argv[],
     struct queue_fate *fate)
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
-	int cnt = argc - 1, *errnums = errnums_for(cnt), status = EX_OK;
+	int cnt = argc - 1, *errnums = allocate_errnums(cnt), status = EX_OK;
 	char **receipts = argv + 1;
 
-	if (fate != NULL && o->delay_ns >= 0)
-		fate->due_ns = queue_due(q, o->delay_ns);
+	if (fate != NULL && options->delay_ns >= 0)
+		fate->due_ns = queue_due(q, options->delay_ns);
 	if (queue_receipts(q, receipts, errnums, (size_t)cnt, fate,
-	    o->lease_ns) == -1) {
+	    options->lease_ns) == -1) {
 		free(errnums);
-		die(argv[0], NULL);
+		exit_with_queue_error(argv[0], NULL);
 	}
 	for (int i = 0; i < cnt; i++) {
 		if (errnums[i] == EINVAL) {
@@ -43,7 +45,7 @@ with_receipts(const struct options *o, int argc, char *argv[],
 			    "message", receipts[i]);
 			status = EX_USAGE;
 		} else if (errnums[i] == QUEUE_NO_TRY_LEFT) {
-			if (!o->quiet)
+			if (!options->quiet)
 				warnx("%s: that was the last try; the message "
 				    "is now a dead letter", receipts[i]);
 		} else if (errnums[i] != 0) {
@@ -58,28 +60,28 @@ with_receipts(const struct options *o, int argc, char *argv[],
 }
 
 int
-qctl_ack(const struct options *o, int argc, char *argv[])
+qctl_ack(const struct options *options, int argc, char *argv[])
 {
 	struct queue_fate fate = { .kind = QUEUE_ACK };
 
-	return with_receipts(o, argc, argv, &fate);
+	return apply_receipts(options, argc, argv, &fate);
 }
 
-/* Take messages away from the consumers that have them, by number. */
+/* Take messages away from the consumers that hold them. */
 static int
-take_away(const struct options *o, int argc, char *argv[])
+nack_by_number(const struct options *options, int argc, char *argv[])
 {
 	struct queue *q;
 	struct seqs seqs;
 	int *errnums, status = EX_OK;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	errnums = errnums_for(argc);
+	errnums = allocate_errnums(argc);
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_nack(q, group_number(q, argv[0], o->group), o->force,
-	    seqs.seq, errnums, seqs.cnt) == -1) {
+	if (queue_nack(q, require_group(q, argv[0], options->group),
+	    options->force, seqs.seq, errnums, seqs.cnt) == -1) {
 		free(errnums);
-		die(argv[0], NULL);
+		exit_with_queue_error(argv[0], NULL);
 	}
 	for (size_t i = 0; i < seqs.cnt; i++)
 		if (errnums[i] != 0) {
@@ -96,37 +98,37 @@ take_away(const struct options *o, int argc, char *argv[])
 }
 
 int
-qctl_nack(const struct options *o, int argc, char *argv[])
+qctl_nack(const struct options *options, int argc, char *argv[])
 {
 	struct queue_fate fate = { .kind = QUEUE_BACK };
-	bool number = argv[1][strspn(argv[1], "0123456789")] == '\0';
-	bool later = o->due_ns != 0 || o->delay_ns >= 0;
+	bool is_number = argv[1][strspn(argv[1], "0123456789")] == '\0';
+	bool has_delay = options->due_ns != 0 || options->delay_ns >= 0;
 
-	if (number || o->force) {
-		if (o->dead || later)
+	if (is_number || options->force) {
+		if (options->dead || has_delay)
 			errx(EX_USAGE, "--dead and -D need a receipt, not a "
 			    "sequence number");
-		return take_away(o, argc, argv);
+		return nack_by_number(options, argc, argv);
 	}
-	if (o->group != NULL)
+	if (options->group != NULL)
 		errx(EX_USAGE, "-g applies only to sequence numbers; a receipt "
 		    "includes its group");
-	if (o->dead && later)
+	if (options->dead && has_delay)
 		errx(EX_USAGE, "use either --dead or -D");
-	if (o->dead) {
+	if (options->dead) {
 		fate.kind = QUEUE_DIE;
 		fate.reason = "nacked";
-	} else if (later) {
+	} else if (has_delay) {
 		fate.kind = QUEUE_RETRY;
-		fate.due_ns = o->due_ns;
+		fate.due_ns = options->due_ns;
 	}
-	return with_receipts(o, argc, argv, &fate);
+	return apply_receipts(options, argc, argv, &fate);
 }
 
 int
-qctl_extend(const struct options *o, int argc, char *argv[])
+qctl_extend(const struct options *options, int argc, char *argv[])
 {
-	if (o->lease_ns < 0)
+	if (options->lease_ns < 0)
 		errx(EX_USAGE, "extend needs the option -l lease");
-	return with_receipts(o, argc, argv, NULL);
+	return apply_receipts(options, argc, argv, NULL);
 }

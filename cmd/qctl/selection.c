@@ -55,81 +55,90 @@ state_name(enum queue_state state)
 	return "?";
 }
 
-/* --- which messages ------------------------------------------------------ */
+/* --- filtering by key, id and payload ------------------------------------ */
 
 void
-selection_init(struct selection *s, const struct options *o,
+selection_init(struct selection *selection, const struct options *options,
     const struct queue *q)
 {
 	char text[256];
 	int rc;
 
-	*s = (struct selection){ .o = o, .q = q };
-	if (o->match == NULL)
+	*selection = (struct selection){ .options = options, .q = q };
+	if (options->match == NULL)
 		return;
-	rc = regcomp(&s->regex, o->match, REG_EXTENDED | REG_NOSUB);
+	rc = regcomp(&selection->regex, options->match,
+	    REG_EXTENDED | REG_NOSUB);
 	if (rc != 0) {
-		regerror(rc, &s->regex, text, sizeof(text));
-		errx(EX_USAGE, "-m %s: %s", o->match, text);
+		regerror(rc, &selection->regex, text, sizeof(text));
+		errx(EX_USAGE, "-m %s: %s", options->match, text);
 	}
-	s->has_regex = true;
+	selection->has_regex = true;
 }
 
 void
-selection_release(struct selection *s)
+selection_release(struct selection *selection)
 {
-	if (s->has_regex)
-		regfree(&s->regex);
-	s->has_regex = false;
+	if (selection->has_regex)
+		regfree(&selection->regex);
+	selection->has_regex = false;
 }
 
 static bool
-same(const void *data, size_t len, const char *text)
+bytes_equal_text(const void *data, size_t len, const char *text)
 {
 	return data != NULL && strlen(text) == len &&
 	    memcmp(data, text, len) == 0;
 }
 
-/* An id of the user's, or else the one it has by default. */
+/* Compare -i with the message's id, or with its default id if it has none. */
 static bool
-same_id(const struct selection *s, const struct queue_message *m)
+has_selected_id(const struct selection *selection,
+    const struct queue_message *message)
 {
 	char id[QUEUE_ID_MAX];
 
-	if (m->id != NULL)
-		return same(m->id, m->id_len, s->o->id);
-	queue_default_id(s->q, m, id);
-	return strcmp(id, s->o->id) == 0;
+	if (message->id != NULL)
+		return bytes_equal_text(message->id, message->id_len,
+		    selection->options->id);
+	queue_default_id(selection->q, message, id);
+	return strcmp(id, selection->options->id) == 0;
 }
 
 static bool
-matches(const struct selection *s, const struct queue_message *m)
+payload_matches_regex(const struct selection *selection,
+    const struct queue_message *message)
 {
 	/* The payload may hold a NUL, and does not end with one. */
-	regmatch_t whole = { 0, (regoff_t)m->payload_len };
+	regmatch_t whole = { 0, (regoff_t)message->payload_len };
 
 	errno = 0;
-	if (regexec(&s->regex, m->payload_len == 0 ? "" : m->payload, 1,
-	    &whole, REG_STARTEND) == 0)
+	if (regexec(&selection->regex, message->payload_len == 0 ? "" :
+	    message->payload, 1, &whole, REG_STARTEND) == 0)
 		return true;
-	/* The GNU library says "no match" to this, too. */
+	/* glibc also reports "no match" when it runs out of memory. */
 	if (errno == ENOMEM)
-		err(EX_OSERR, "-m: message %" PRIu64, m->seq);
+		err(EX_OSERR, "-m: message %" PRIu64, message->seq);
 	return false;
 }
 
 bool
-selected(const struct selection *s, const struct queue_message *m)
+selection_matches(const struct selection *selection,
+    const struct queue_message *message)
 {
-	return (s->o->key == NULL || same(m->key, m->key_len, s->o->key)) &&
-	    (s->o->id == NULL || same_id(s, m)) &&
-	    (!s->has_regex || matches(s, m));
+	return (selection->options->key == NULL ||
+	    bytes_equal_text(message->key, message->key_len,
+	    selection->options->key)) &&
+	    (selection->options->id == NULL ||
+	    has_selected_id(selection, message)) &&
+	    (!selection->has_regex ||
+	    payload_matches_regex(selection, message));
 }
 
 /* --- sequence numbers among the operands --------------------------------- */
 
 static int
-ascending(const void *a, const void *b)
+compare_seqs(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 
@@ -137,36 +146,37 @@ ascending(const void *a, const void *b)
 }
 
 void
-seqs_parse(struct seqs *s, int argc, char *argv[])
+seqs_parse(struct seqs *seqs, int argc, char *argv[])
 {
 	size_t cnt = 0;
 
-	*s = (struct seqs){ .cnt = (size_t)argc };
+	*seqs = (struct seqs){ .cnt = (size_t)argc };
 	if (argc == 0)
 		return;
-	if ((s->seq = calloc(s->cnt, sizeof(*s->seq))) == NULL)
+	if ((seqs->seq = calloc(seqs->cnt, sizeof(*seqs->seq))) == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < s->cnt; i++)
-		if (num_u64(argv[i], 0, UINT64_MAX, &s->seq[i]) == -1)
+	for (size_t i = 0; i < seqs->cnt; i++)
+		if (num_u64(argv[i], 0, UINT64_MAX, &seqs->seq[i]) == -1)
 			errx(EX_USAGE, "%s: not a sequence number", argv[i]);
-	qsort(s->seq, s->cnt, sizeof(*s->seq), ascending);
-	for (size_t i = 1; i < s->cnt; i++)
-		if (s->seq[i] != s->seq[cnt])
-			s->seq[++cnt] = s->seq[i];
-	s->cnt = cnt + 1;
+	qsort(seqs->seq, seqs->cnt, sizeof(*seqs->seq), compare_seqs);
+	for (size_t i = 1; i < seqs->cnt; i++)
+		if (seqs->seq[i] != seqs->seq[cnt])
+			seqs->seq[++cnt] = seqs->seq[i];
+	seqs->cnt = cnt + 1;
 }
 
 void
-seqs_release(struct seqs *s)
+seqs_release(struct seqs *seqs)
 {
-	free(s->seq);
-	*s = (struct seqs){ 0 };
+	free(seqs->seq);
+	*seqs = (struct seqs){ 0 };
 }
 
 uint64_t
-shown_at_most(const struct options *o, const struct seqs *seqs, uint64_t usual)
+choose_output_limit(const struct options *options, const struct seqs *seqs,
+    uint64_t default_limit)
 {
-	if (o->count != 0)
-		return o->count;
-	return o->all || seqs->cnt > 0 ? UINT64_MAX : usual;
+	if (options->count != 0)
+		return options->count;
+	return options->all || seqs->cnt > 0 ? UINT64_MAX : default_limit;
 }

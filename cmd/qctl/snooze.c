@@ -61,7 +61,10 @@ report_unreachable_qpop(void)
 	err(EX_OSERR, "cannot snooze");
 }
 
-/* A long wait is silent, because only that qpop could pass our stderr on. */
+/*
+ * A long wait prints no warning, because our standard error goes through the
+ * same qpop that is not answering.
+ */
 static unsigned char
 await_answer(int fd)
 {
@@ -79,7 +82,7 @@ await_answer(int fd)
 }
 
 static unsigned char
-ask_qpop(struct snooze_wait wait)
+send_snooze_request(struct snooze_wait wait)
 {
 	const struct snooze_ticket ticket = require_ticket();
 	const struct snooze_request request = { ticket.job, wait };
@@ -97,11 +100,11 @@ ask_qpop(struct snooze_wait wait)
 }
 
 int
-qctl_snooze(const struct options *o, int argc, char *argv[])
+qctl_snooze(const struct options *options, int argc, char *argv[])
 {
-	(void)o;
+	(void)options;
 	(void)argc;
-	switch (ask_qpop(parse_wait(argv[0]))) {
+	switch (send_snooze_request(parse_wait(argv[0]))) {
 	case SNOOZE_ACCEPTED:
 		return EX_OK;
 	case SNOOZE_AT_MOST_ONCE:

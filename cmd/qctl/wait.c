@@ -1,4 +1,4 @@
-/* wait: until a queue is empty, or until some of its messages are finished. */
+/* wait: wait until a queue is empty, or until certain messages are finished. */
 
 #include "qctl.h"
 
@@ -16,166 +16,180 @@
 struct waiter {
 	struct queue *q;
 	const char *path;
-	uint32_t group;			/* 0: all */
+	uint32_t group;			/* 0 stands for all groups. */
 	struct mono deadline;
 };
 
 static int
-check(const struct waiter *w, int rc)
+exit_on_error(const struct waiter *waiter, int rc)
 {
 	if (rc == -1)
-		die(w->path, NULL);
+		exit_with_queue_error(waiter->path, NULL);
 	return rc;
 }
 
-/* Sleep until something changes; false once the time is up. */
+/* Sleep until the queue changes.  Return false if the deadline has passed. */
 static bool
-rest(const struct waiter *w)
+wait_for_change(const struct waiter *waiter)
 {
-	if (mono_passed(w->deadline))
+	if (mono_passed(waiter->deadline))
 		return false;
-	if (queue_wait(w->q, 0, -1, w->deadline) == -1 && errno != ETIMEDOUT &&
-	    errno != EINTR)
-		die(w->path, NULL);
+	if (queue_wait(waiter->q, 0, -1, waiter->deadline) == -1 &&
+	    errno != ETIMEDOUT && errno != EINTR)
+		exit_with_queue_error(waiter->path, NULL);
 	return true;
 }
 
-/* Before it is 0, messages that are still being pushed are waited for. */
+/* Before reporting an empty queue, wait for the pushes that are under way. */
 static uint64_t
-depth(struct queue *q, uint32_t group, const char *path)
+count_unfinished(struct queue *q, uint32_t group, const char *path)
 {
-	uint64_t n;
+	uint64_t count_unfinished;
 
-	if (queue_arm(q) == -1 || queue_depth(q, group, &n) == -1 ||
-	    (n == 0 && (queue_push_finish(q) == -1 ||
-	    queue_depth(q, group, &n) == -1)))
-		die(path, NULL);
-	return n;
+	if (queue_arm(q) == -1 ||
+	    queue_depth(q, group, &count_unfinished) == -1 ||
+	    (count_unfinished == 0 && (queue_push_finish(q) == -1 ||
+	    queue_depth(q, group, &count_unfinished) == -1)))
+		exit_with_queue_error(path, NULL);
+	return count_unfinished;
 }
 
 static int
-wait_for_all(const struct waiter *w)
+wait_until_empty(const struct waiter *waiter)
 {
 	uint64_t left;
 
-	while ((left = depth(w->q, w->group, w->path)) > 0)
-		if (!rest(w))
+	while ((left = count_unfinished(waiter->q, waiter->group,
+	    waiter->path)) > 0)
+		if (!wait_for_change(waiter))
 			errx(EX_TEMPFAIL, "%s: %" PRIu64 " left in the queue "
-			    "when the wait timed out", w->path, left);
+			    "when the wait timed out", waiter->path, left);
 	return EX_OK;
 }
 
 /* An empty queue does not mean that all its jobs have succeeded. */
 static void
-mention_dead_letters(const struct waiter *w)
+mention_dead_letters(const struct waiter *waiter)
 {
 	struct queue_stats stats;
 
-	if (queue_stats(w->q, &stats) == -1)
+	if (queue_stats(waiter->q, &stats) == -1)
 		return;
 	for (size_t i = 0; i < stats.groups_cnt; i++) {
 		const struct queue_group_stats *group = &stats.groups[i];
 
-		if (w->group == 0 || w->group == group->group)
-			queue_warn_dead(w->path, group->name, group->dead);
+		if (waiter->group == 0 || waiter->group == group->group)
+			queue_warn_dead(waiter->path, group->name, group->dead);
 	}
 	free(stats.groups);
 }
 
-/* With qpop -m, or after a cancel, a command holds a message that is finished. */
+/*
+ * With qpop -m, or after a cancel, a command can still hold a finished message.
+ */
 static bool
-pending(const struct waiter *w, uint32_t group, uint64_t seq)
+is_unfinished_or_held(const struct waiter *waiter, uint32_t group, uint64_t seq)
 {
-	struct queue_message m;
+	struct queue_message message;
 	struct queue_hold hold;
 	enum queue_state state;
 
-	check(w, queue_arm(w->q));
-	return (check(w, queue_find(w->q, group, seq, &m, &state)) == 1 &&
+	exit_on_error(waiter, queue_arm(waiter->q));
+	return (exit_on_error(waiter,
+	    queue_find(waiter->q, group, seq, &message, &state)) == 1 &&
 	    (state & UNFINISHED) != 0) ||
-	    check(w, queue_hold(w->q, group, seq, &hold)) == 1;
+	    exit_on_error(waiter,
+	    queue_hold(waiter->q, group, seq, &hold)) == 1;
 }
 
 static int
-wait_for_number(const struct waiter *w, const struct queue_group_stats *g,
-    uint64_t seq)
+wait_for_number(const struct waiter *waiter,
+    const struct queue_group_stats *group, uint64_t seq)
 {
-	struct queue_dead d;
+	struct queue_dead dead;
 	uint64_t found = seq;
 
-	while (pending(w, g->group, seq))
-		if (!rest(w)) {
-			warnx("%s: message %" PRIu64 " is not finished", w->path,
-			    seq);
+	while (is_unfinished_or_held(waiter, group->group, seq))
+		if (!wait_for_change(waiter)) {
+			warnx("%s: message %" PRIu64 " is not finished",
+			    waiter->path, seq);
 			return EX_TEMPFAIL;
 		}
-	if (check(w, queue_dead_next(w->q, g->group, &found, &d)) == 0 ||
+	if (exit_on_error(waiter,
+	    queue_dead_next(waiter->q, group->group, &found, &dead)) == 0 ||
 	    found != seq)
 		return EX_OK;
-	warnx("%s: message %" PRIu64 " is dead in group %s: %s (%s %d)", w->path,
-	    seq, g->name, d.reason, d.status < 0 ? "signal" : "status",
-	    abs(d.status));
+	warnx("%s: message %" PRIu64 " is dead in group %s: %s (%s %d)",
+	    waiter->path, seq, group->name, dead.reason,
+	    dead.status < 0 ? "signal" : "status", abs(dead.status));
 	return EX_NO;
 }
 
+/* On a server, a requeued message gets a new number, which is followed. */
 static int
-wait_for_one(const struct waiter *w, const struct queue_group_stats *g,
-    uint64_t seq)
+wait_for_message(const struct waiter *waiter,
+    const struct queue_group_stats *group, uint64_t seq)
 {
 	int status;
 
 	do {
-		status = wait_for_number(w, g, seq);
-	} while (status == EX_OK && check(w, queue_renumbered(w->q, &seq)));
+		status = wait_for_number(waiter, group, seq);
+	} while (status == EX_OK &&
+	    exit_on_error(waiter, queue_renumbered(waiter->q, &seq)));
 	return status;
 }
 
 static int
-wait_for_some(const struct waiter *w, const struct seqs *seqs)
+wait_for_messages(const struct waiter *waiter, const struct seqs *seqs)
 {
 	uint64_t first;
-	struct queue_stats st;
+	struct queue_stats stats;
 	int status = EX_OK, rc;
 
-	check(w, queue_stats(w->q, &st));
-	first = st.remote ? 1 : 0;
+	exit_on_error(waiter, queue_stats(waiter->q, &stats));
+	/* A server numbers its messages from 1, and a directory from 0. */
+	first = stats.remote ? 1 : 0;
 	for (size_t i = 0; i < seqs->cnt; i++)
-		if (seqs->seq[i] < first || seqs->seq[i] - first >= st.pushed) {
+		if (seqs->seq[i] < first ||
+		    seqs->seq[i] - first >= stats.pushed) {
 			warnx("%s: message %" PRIu64 " was never pushed",
-			    w->path, seqs->seq[i]);
+			    waiter->path, seqs->seq[i]);
 			status = EX_NOINPUT;
 		}
-	for (size_t g = 0; g < st.groups_cnt; g++) {
-		if (w->group != 0 && w->group != st.groups[g].group)
+	for (size_t g = 0; g < stats.groups_cnt; g++) {
+		if (waiter->group != 0 &&
+		    waiter->group != stats.groups[g].group)
 			continue;
 		for (size_t i = 0; i < seqs->cnt && status <= EX_NO; i++)
-			if ((rc = wait_for_one(w, &st.groups[g],
+			if ((rc = wait_for_message(waiter, &stats.groups[g],
 			    seqs->seq[i])) != EX_OK)
 				status = rc;
 	}
-	free(st.groups);
+	free(stats.groups);
 	return status;
 }
 
 int
-qctl_wait(const struct options *o, int argc, char *argv[])
+qctl_wait(const struct options *options, int argc, char *argv[])
 {
-	struct waiter w = { .path = argv[0],
-	    .deadline = mono_after(o->wait_ns) };
+	struct waiter waiter = { .path = argv[0],
+	    .deadline = mono_after(options->wait_ns) };
 	struct seqs seqs;
 	int status;
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
-	w.q = open_queue(w.path, QUEUE_READ);
+	waiter.q = open_queue(waiter.path, QUEUE_READ);
 	/* Busy consumers must not make -W 0 fail for a finished message. */
-	queue_patience(w.q, seqs.cnt > 0 && mono_left_ns(w.deadline) <
-	    NUM_NS_PER_S ? mono_after(NUM_NS_PER_S) : w.deadline);
-	if (o->group != NULL)
-		w.group = group_number(w.q, w.path, o->group);
-	status = seqs.cnt == 0 ? wait_for_all(&w) : wait_for_some(&w, &seqs);
-	if (seqs.cnt == 0 && !o->quiet && isatty(STDERR_FILENO))
-		mention_dead_letters(&w);
+	queue_patience(waiter.q, seqs.cnt > 0 && mono_left_ns(waiter.deadline) <
+	    NUM_NS_PER_S ? mono_after(NUM_NS_PER_S) : waiter.deadline);
+	if (options->group != NULL)
+		waiter.group = require_group(waiter.q, waiter.path,
+		    options->group);
+	status = seqs.cnt == 0 ? wait_until_empty(&waiter) :
+	    wait_for_messages(&waiter, &seqs);
+	if (seqs.cnt == 0 && !options->quiet && isatty(STDERR_FILENO))
+		mention_dead_letters(&waiter);
 	seqs_release(&seqs);
-	queue_close(w.q);
+	queue_close(waiter.q);
 	return status;
 }

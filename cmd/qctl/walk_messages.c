@@ -1,8 +1,8 @@
 /*
- * walk_messages: through the messages that options ask for.
+ * walk_messages: iterate over the selected messages, and report damaged ones.
  *
- * Damaged ones cannot be shown: the index knows that they are there, but their
- * bytes are not those that were pushed.  They are reported.
+ * A message is damaged if the index expects it, but the log has no intact
+ * record of it.
  */
 
 #include "qctl.h"
@@ -13,24 +13,27 @@
 
 #include "lib/base/exits.h"
 
-/* --- damage ---------------------------------------------------------------- */
+/* --- damage -------------------------------------------------------------- */
 
-/* The first number from d->next up to end that should be shown. */
+/*
+ * Find the first message from damage->next to end - 1 that should have been
+ * shown.  Return false if there is none.
+ */
 static bool
-expected(struct damage *d, uint64_t end, uint64_t *first)
+find_omitted_message(struct damage *damage, uint64_t end, uint64_t *first)
 {
 	enum queue_state state = 0;
 	int rc;
 
 	*first = end;
-	for (size_t i = 0; i < d->groups_cnt; i++) {
-		uint64_t seq = d->next;
+	for (size_t i = 0; i < damage->groups_cnt; i++) {
+		uint64_t seq = damage->next;
 
-		while ((rc = queue_expect(d->q, d->groups[i], &seq, *first,
-		    &state)) == 1 && (state & d->states) == 0)
+		while ((rc = queue_expect(damage->q, damage->groups[i], &seq,
+		    *first, &state)) == 1 && (state & damage->states) == 0)
 			seq++;
 		if (rc == -1)
-			die(d->path, NULL);
+			exit_with_queue_error(damage->path, NULL);
 		if (rc == 1)
 			*first = seq;
 	}
@@ -38,104 +41,111 @@ expected(struct damage *d, uint64_t end, uint64_t *first)
 }
 
 static void
-tell(struct damage *d, uint64_t first, uint64_t last)
+report_damaged_range(struct damage *damage, uint64_t first, uint64_t last)
 {
 	if (first == last)
 		warnx("%s: message %" PRIu64 " is damaged and not %s",
-		    d->path, first, d->where);
+		    damage->path, first, damage->where);
 	else
 		warnx("%s: messages %" PRIu64 " to %" PRIu64 " are damaged and "
-		    "not %s", d->path, first, last, d->where);
-	d->any = true;
+		    "not %s", damage->path, first, last, damage->where);
+	damage->found_any = true;
 }
 
 void
-damage_pass(struct damage *d, uint64_t seq)
+report_damage_before(struct damage *damage, uint64_t seq)
 {
 	uint64_t first, last = 0, at;
-	bool any = false;
+	bool has_range = false;
 
-	for (first = 0; d->next < seq && expected(d, seq, &at);
-	    d->next = at + 1) {
-		if (any && at != last + 1)
-			tell(d, first, last);
-		if (!any || at != last + 1)
+	for (first = 0; damage->next < seq &&
+	    find_omitted_message(damage, seq, &at); damage->next = at + 1) {
+		if (has_range && at != last + 1)
+			report_damaged_range(damage, first, last);
+		if (!has_range || at != last + 1)
 			first = at;
 		last = at;
-		any = true;
+		has_range = true;
 	}
-	if (any)
-		tell(d, first, last);
-	d->next = seq == UINT64_MAX ? seq : seq + 1;
+	if (has_range)
+		report_damaged_range(damage, first, last);
+	damage->next = seq == UINT64_MAX ? seq : seq + 1;
 }
 
 /* --- a walk through the messages ----------------------------------------- */
 
 void
-walk_init(struct walk *w, const struct options *o, struct queue *q,
+walk_init(struct walk *walk, const struct options *options, struct queue *q,
     const char *path, uint32_t group, const struct seqs *seqs,
-    unsigned int usual)
+    unsigned int default_states)
 {
-	*w = (struct walk){ .q = q, .path = path, .group = group,
+	*walk = (struct walk){ .q = q, .path = path, .group = group,
 	    .seqs = seqs };
-	/* One asked for by its number is shown in any state. */
-	w->states = o->states != 0 ? o->states :
-	    seqs->cnt > 0 ? UINT_MAX : usual;
-	w->damage = (struct damage){ .q = q, .path = path,
-	    .groups = &w->group, .groups_cnt = 1, .states = w->states,
+	/* A message that is named by its number is shown in any state. */
+	walk->states = options->states != 0 ? options->states :
+	    seqs->cnt > 0 ? UINT_MAX : default_states;
+	walk->damage = (struct damage){ .q = q, .path = path,
+	    .groups = &walk->group, .groups_cnt = 1, .states = walk->states,
 	    .where = "shown" };
-	selection_init(&w->sel, o, q);
+	selection_init(&walk->selection, options, q);
 }
 
 void
-walk_release(struct walk *w)
+walk_release(struct walk *walk)
 {
-	selection_release(&w->sel);
+	selection_release(&walk->selection);
 }
 
 int
-walk_status(const struct walk *w)
+walk_status(const struct walk *walk)
 {
-	return w->any && !w->damage.any ? EX_OK : EX_NO;
+	return walk->found_any && !walk->damage.found_any ? EX_OK : EX_NO;
 }
 
-/* The next one of the numbers that is stored. */
+/* Read the next stored message among the operands.  Return 0 after the last. */
 static int
-step_numbers(struct walk *w, struct queue_message *m, enum queue_state *state)
+read_next_by_number(struct walk *walk, struct queue_message *message,
+    enum queue_state *state)
 {
 	int rc = 0;
 
-	while (rc == 0 && w->at < w->seqs->cnt) {
-		w->damage.next = w->seqs->seq[w->at++];
-		rc = queue_find(w->q, w->group, w->damage.next, m, state);
-		if (rc == 0 && w->damage.next < UINT64_MAX)
-			damage_pass(&w->damage, w->damage.next + 1);
+	while (rc == 0 && walk->at < walk->seqs->cnt) {
+		walk->damage.next = walk->seqs->seq[walk->at++];
+		rc = queue_find(walk->q, walk->group, walk->damage.next,
+		    message, state);
+		if (rc == 0 && walk->damage.next < UINT64_MAX)
+			report_damage_before(&walk->damage,
+			    walk->damage.next + 1);
 	}
 	return rc;
 }
 
 static int
-step(struct walk *w, struct queue_message *m, enum queue_state *state)
+read_next_message(struct walk *walk, struct queue_message *message,
+    enum queue_state *state)
 {
 	int rc;
 
-	if (w->seqs->cnt > 0)
-		return step_numbers(w, m, state);
-	rc = queue_browse(w->q, w->group, &w->pos, m, state);
+	if (walk->seqs->cnt > 0)
+		return read_next_by_number(walk, message, state);
+	rc = queue_browse(walk->q, walk->group, &walk->pos, message, state);
 	if (rc != -1)
-		damage_pass(&w->damage, rc == 1 ? m->seq : UINT64_MAX);
+		report_damage_before(&walk->damage,
+		    rc == 1 ? message->seq : UINT64_MAX);
 	return rc;
 }
 
 bool
-walk_next(struct walk *w, struct queue_message *m, enum queue_state *state)
+walk_next(struct walk *walk, struct queue_message *message,
+    enum queue_state *state)
 {
 	int rc;
 
-	while ((rc = step(w, m, state)) == 1)
-		if ((*state & w->states) != 0 && selected(&w->sel, m))
-			return w->any = true;
+	while ((rc = read_next_message(walk, message, state)) == 1)
+		if ((*state & walk->states) != 0 &&
+		    selection_matches(&walk->selection, message))
+			return walk->found_any = true;
 	if (rc == -1)
-		die(w->path, NULL);
+		exit_with_queue_error(walk->path, NULL);
 	return false;
 }
