@@ -196,9 +196,13 @@ cluster_file_read(const char *dir, uint64_t id, const char *name,
 {
 	int dirfd = open_data_dir(dir, id), fd, len;
 
-	if (dirfd == -1 || (fd = close_and_return(dirfd, openat(dirfd, name,
-	    O_RDONLY | FSDUR_INSIDE))) == -1 || (len = close_and_return(fd,
-	    (int)fsdur_pread_all(fd, text, CLUSTER_FILE_MAX - 1, 0))) == -1)
+	if (dirfd == -1)
+		return -1;
+	fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
+	if (close_and_return(dirfd, fd) == -1)
+		return -1;
+	len = (int)fsdur_pread_all(fd, text, CLUSTER_FILE_MAX - 1, 0);
+	if (close_and_return(fd, len) == -1)
 		return -1;
 	text[len] = '\0';
 	return len;

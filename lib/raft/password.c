@@ -11,7 +11,7 @@ password_read(const char *path, char password[PASSWORD_MAX])
 {
 	FILE *file = fopen(path, "re");
 	size_t len = 0;
-	int ch, errnum;
+	int ch, errnum = 0;
 
 	if (file == NULL)
 		return -1;
@@ -21,8 +21,11 @@ password_read(const char *path, char password[PASSWORD_MAX])
 		password[len++] = (char)ch;
 	if (len > 0 && password[len - 1] == '\r')
 		len--;
-	errnum = ferror(file) ? errno : len == 0 || len > PASSWORD_MAX - 2 ||
-	    (ch != '\n' && ch != EOF) ? EBADMSG : 0;
+	if (ferror(file))
+		errnum = errno;
+	else if (len == 0 || len > PASSWORD_MAX - 2 ||
+	    (ch != '\n' && ch != EOF))
+		errnum = EBADMSG;
 	(void)fclose(file);
 	errno = errnum;
 	if (errnum != 0)

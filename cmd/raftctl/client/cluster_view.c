@@ -198,11 +198,12 @@ query_all_nodes(struct client *client, struct view *view)
 			view_query_node(client, view, i);
 		identify_leader(view);
 		query_through_other_nodes(client, view);
-		view->cnt = view->best_info != NULL ?
-		    info_add_members(view->best_info, view->ids, view->cnt,
-		    VIEW_NODES_MAX) : i == view->cnt ?
-		    client_find_members(client, view->ids, view->cnt,
-		    VIEW_NODES_MAX) : view->cnt;
+		if (view->best_info != NULL)
+			view->cnt = info_add_members(view->best_info, view->ids,
+			    view->cnt, VIEW_NODES_MAX);
+		else
+			view->cnt = client_find_members(client, view->ids,
+			    view->cnt, VIEW_NODES_MAX);
 	} while (i < view->cnt);
 	drop_former_members(view);
 }

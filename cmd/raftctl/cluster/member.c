@@ -141,8 +141,30 @@ connect_to_live_node(struct client *client)
 static const char *
 get_role_after(const char *change)
 {
-	return strcmp(change, "REMOVE") == 0 ? "" :
-	    strcmp(change, "PROMOTE") == 0 ? "voter" : "learner";
+	if (strcmp(change, "REMOVE") == 0)
+		return "";
+	return strcmp(change, "PROMOTE") == 0 ? "voter" : "learner";
+}
+
+/* Does the member list show that a refused change is already in effect? */
+static bool
+is_change_made(const struct client *client, const redisReply *members,
+    const char *change, uint64_t id, const char *address)
+{
+	const char *listed_address = get_tcp_address(find_member(members, id));
+
+	if (strcmp(get_role(members, id), get_role_after(change)) != 0)
+		return false;
+	if (strcmp(change, "ADD") == 0)
+		return strcmp(listed_address, address) == 0;
+	/*
+	 * A missing node counts as removed only if we have sent the request
+	 * twice, or if a local directory shows that it was a member.
+	 */
+	if (strcmp(change, "REMOVE") == 0)
+		return client_was_write_resent(client) ||
+		    client_is_local_node(client, id);
+	return true;
 }
 
 /*
@@ -176,14 +198,7 @@ request_change(struct client *client, const char *change, uint64_t id,
 	client_set_partly_done(client, was_partly_done || was_resent);
 	members = fetch_members(client);
 	client_set_partly_done(client, was_partly_done);
-	/*
-	 * A missing node counts as removed only if we have sent the request
-	 * twice, or if a local directory shows that it was a member.
-	 */
-	if (strcmp(get_role(members, id), get_role_after(change)) != 0 ||
-	    (!was_resent && strcmp(change, "REMOVE") == 0 &&
-	    !client_is_local_node(client, id)) || (strcmp(change, "ADD") == 0 &&
-	    strcmp(get_tcp_address(find_member(members, id)), address) != 0)) {
+	if (!is_change_made(client, members, change, id, address)) {
 		/* A request without an answer may still be on its way. */
 		client_set_partly_done(client, was_partly_done || was_resent);
 		freeReplyObject(members);

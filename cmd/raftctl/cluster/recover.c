@@ -162,6 +162,12 @@ inspect_node(const struct options *opt, uint64_t id, struct survivor *survivor)
 static void
 print_survivors(const struct survivor *survivors)
 {
+	static const char *const names[] = {
+		[RUNNING] = "running",
+		[UNREADABLE] = "not readable",
+		[RETIRED] = "retired",
+		[UNKNOWN] = "unknown",
+	};
 	size_t i;
 
 	for (i = 0; i < local_nodes.cnt; i++) {
@@ -170,10 +176,7 @@ print_survivors(const struct survivor *survivors)
 			printf("term %" PRIu64 "\tindex %" PRIu64 "\n",
 			    survivors[i].term, survivors[i].index);
 		else
-			printf("%s\n", survivors[i].condition == RUNNING ?
-			    "running" : survivors[i].condition == RETIRED ?
-			    "retired" : survivors[i].condition == UNKNOWN ?
-			    "unknown" : "not readable");
+			printf("%s\n", names[survivors[i].condition]);
 	}
 }
 

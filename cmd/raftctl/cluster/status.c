@@ -44,8 +44,8 @@ build_node_json(const struct view *view, size_t i)
 {
 	static const char *const numbers[] = { "term", "voted_for", "commit",
 	    "applied", "last", "fsync_p99_us", "certificate_expiry" };
-	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str,
-	    *heard;
+	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str;
+	const char *heard;
 	struct json_writer *json = ctl_json_begin();
 	char buffer[128], id[32], keys[KEYS_NAMES_SIZE];
 	int64_t lag = view_get_lag(view, i);
@@ -84,8 +84,8 @@ build_node_json(const struct view *view, size_t i)
 static void
 print_node_row(const struct view *view, size_t i)
 {
-	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str,
-	    *heard_ms;
+	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str;
+	const char *heard_ms;
 	char id[32], lag[32] = "-", heard[32] = "-", buffer[128];
 	char role[64], term[64], vote[64], commit[64], applied[64];
 	char fsync[64], digest[64];
@@ -131,14 +131,14 @@ get_optional_number(const char *info, const char *name)
 static bool
 has_lost_entries(const struct view *view, size_t i)
 {
-	char buffer[128];
-	const char *match =
-	    view_get_peer_field(view, view->ids[i], "match=", buffer);
-	int64_t last = get_optional_number(view->info[i]->str, "last");
+	const char *info = view->info[i]->str;
+	int64_t match = view_get_peer_number(view, view->ids[i], "match=");
+	int64_t last = get_optional_number(info, "last");
+	int64_t term = get_optional_number(info, "term");
 
-	return match != NULL && last >= 0 && last < strtoll(match, NULL, 10) &&
-	    get_optional_number(view->info[i]->str,
-	    "term") == get_optional_number(view->leader, "term");
+	if (last < 0 || last >= match)
+		return false;
+	return term == get_optional_number(view->leader, "term");
 }
 
 static bool
@@ -146,10 +146,13 @@ has_different_members(const struct view *view, size_t i)
 {
 	char node_members[1024], leader_members[1024];
 
-	return view->leader != NULL &&
-	    strcmp(info_get_field(view->info[i]->str, "members", node_members,
-	    sizeof(node_members)), info_get_field(view->leader, "members",
-	    leader_members, sizeof(leader_members))) != 0;
+	if (view->leader == NULL)
+		return false;
+	(void)info_get_field(view->info[i]->str, "members", node_members,
+	    sizeof(node_members));
+	(void)info_get_field(view->leader, "members", leader_members,
+	    sizeof(leader_members));
+	return strcmp(node_members, leader_members) != 0;
 }
 
 /*
@@ -159,12 +162,13 @@ static bool
 has_diverged(const struct view *view, size_t i)
 {
 	const char *info = view->info[i]->str;
-	char buffer[64];
+	int64_t applied = get_optional_number(info, "applied");
+	char digest[64];
 
-	return get_optional_number(info,
-	    "applied") == get_optional_number(view->leader, "applied") &&
-	    !info_field_equals(info, "digest",
-	    info_get_field(view->leader, "digest", buffer, sizeof(buffer)));
+	if (applied != get_optional_number(view->leader, "applied"))
+		return false;
+	(void)info_get_field(view->leader, "digest", digest, sizeof(digest));
+	return !info_field_equals(info, "digest", digest);
 }
 
 /*
@@ -206,6 +210,21 @@ describe_lagging_node(const struct view *view, size_t i)
 	return "it has to catch up first";
 }
 
+static bool
+has_leader_lost_contact(const struct view *view, uint64_t id)
+{
+	int64_t silence_ms = view_get_peer_number(view, id, "heard_ms=");
+	int64_t election_ms = get_optional_number(view->leader, "election_ms");
+
+	/* A negative time means that the leader has never heard the node. */
+	if (silence_ms < 0)
+		return true;
+	/* Older leaders report no election timeout; then no limit applies. */
+	if (election_ms < 0)
+		return false;
+	return silence_ms > SILENCE_MIN_MS && silence_ms > 3 * election_ms;
+}
+
 /*
  * Return why the leader cannot rely on this running follower, or NULL if it
  * can.  The follower's own INFO may be missing.
@@ -213,43 +232,34 @@ describe_lagging_node(const struct view *view, size_t i)
 static const char *
 find_replication_problem(const struct view *view, size_t i)
 {
+	uint64_t id = view->ids[i];
 	char buffer[128];
-	const char *field =
-	    view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
-	int64_t silence_limit_ms, last;
+	int64_t commit, last;
 
-	if (field == NULL)
+	if (view_get_peer_field(view, id, "heard_ms=", buffer) == NULL)
 		return NULL;
-	/* Older leaders report no election timeout; then no limit applies. */
-	silence_limit_ms = get_optional_number(view->leader, "election_ms") * 3;
-	if (silence_limit_ms >= 0 && silence_limit_ms < SILENCE_MIN_MS)
-		silence_limit_ms = SILENCE_MIN_MS;
-	if (*field == '-' || (silence_limit_ms >= 0 &&
-	    strtoll(field, NULL, 10) > silence_limit_ms))
+	if (has_leader_lost_contact(view, id))
 		return "the leader does not hear it";
+	commit = get_optional_number(view->leader, "commit");
 	if (view->info[i] == NULL) {
-		field =
-		    view_get_peer_field(view, view->ids[i], "match=", buffer);
-		return is_stuck(view, i) ||
-		    (field != NULL && strtoll(field, NULL, 10) +
-		    LAG_MAX < get_optional_number(view->leader, "commit")) ?
-		    describe_lagging_node(view, i) : NULL;
+		int64_t match = view_get_peer_number(view, id, "match=");
+		bool lags = match >= 0 && match + LAG_MAX < commit;
+
+		if (lags || is_stuck(view, i))
+			return describe_lagging_node(view, i);
+		return NULL;
 	}
-	/*
-	 * A new leader overestimates the lag, so check the node's own log too.
-	 */
+	/* A new leader overestimates the lag, so check the node's log too. */
 	last = get_optional_number(view->info[i]->str, "last");
-	field = view_get_peer_field(view, view->ids[i], "lag=", buffer);
-	if (field != NULL && strtoll(field, NULL, 10) > LAG_MAX && last >= 0 &&
-	    last + LAG_MAX < get_optional_number(view->leader, "commit"))
+	if (view_get_peer_number(view, id, "lag=") > LAG_MAX && last >= 0 &&
+	    last + LAG_MAX < commit)
 		return describe_lagging_node(view, i);
 	if (has_lost_entries(view, i))
 		return "it has lost entries that it had acknowledged: "
 		    "replace it";
 	if (is_stuck(view, i))
 		return describe_lagging_node(view, i);
-	if (last >= get_optional_number(view->leader, "commit") &&
-	    has_different_members(view, i))
+	if (last >= commit && has_different_members(view, i))
 		return "its list of members differs; if that lasts, see "
 		    "raftnode(8), Upgrades";
 	if (has_diverged(view, i))
@@ -306,8 +316,29 @@ find_node_warning(const char *info)
 		    "new keys and locks are refused";
 	if (info_field_equals(info, "level", ""))
 		return "it runs an older release; new features wait for it";
-	return strverscmp(info_get_field(info, "version", field, sizeof(field)),
-	    VERSION) < 0 ? "it runs an older release" : NULL;
+	(void)info_get_field(info, "version", field, sizeof(field));
+	if (strverscmp(field, VERSION) < 0)
+		return "it runs an older release";
+	return NULL;
+}
+
+/* A node that gives us no INFO can still be a healthy follower. */
+static const char *
+diagnose_silent_node(const struct view *view, size_t i, bool *is_healthy)
+{
+	int64_t silence_ms =
+	    view_get_peer_number(view, view->ids[i], "heard_ms=");
+	bool has_contact = silence_ms >= 0 && silence_ms <= RECENT_CONTACT_MS;
+	bool is_too_old = view->why[i] == node_too_old;
+	const char *problem;
+
+	if (view->why[i] == node_down || (!has_contact && !is_too_old))
+		return NULL;
+	problem = find_replication_problem(view, i);
+	*is_healthy = problem == NULL;
+	if (problem != NULL || is_too_old)
+		return problem;
+	return "it does not answer here, but the leader hears it";
 }
 
 /*
@@ -321,20 +352,8 @@ diagnose_node(const struct view *view, size_t i, bool *is_healthy)
 	const char *info, *text;
 
 	*is_healthy = false;
-	if (view->info[i] == NULL) {
-		bool is_too_old = view->why[i] == node_too_old;
-
-		text = view_get_peer_field(view, view->ids[i], "heard_ms=",
-		    buffer);
-		if (!is_too_old && (view->why[i] == node_down || text == NULL ||
-		    *text == '-' ||
-		    strtoll(text, NULL, 10) > RECENT_CONTACT_MS))
-			return NULL;
-		text = find_replication_problem(view, i);
-		*is_healthy = text == NULL;
-		return text != NULL || is_too_old ? text :
-		    "it does not answer here, but the leader hears it";
-	}
+	if (view->info[i] == NULL)
+		return diagnose_silent_node(view, i, is_healthy);
 	info = view->info[i]->str;
 	if (view_is_non_member(view, view->ids[i]))
 		return "it is not a member, but it still runs";

@@ -83,9 +83,10 @@ find_leader(struct client *client, struct search *search, uint64_t known_term,
 		    info_field_equals(reply->str, "serving", "1");
 		search->term = info_get_number(reply->str, "term");
 	}
-	leads = leads &&
-	    (known_term != 0 && search->term != 0 ? search->term > known_term :
-	    can_read_linearizably(client, deadline));
+	if (leads && known_term != 0 && search->term != 0)
+		leads = search->term > known_term;
+	else if (leads)
+		leads = can_read_linearizably(client, deadline);
 	search->is_leader_silent = search->is_leader_silent && !leads;
 	freeReplyObject(reply);
 	/* Another node may be able to reach the leader. */
@@ -109,9 +110,9 @@ exit_not_transferred(const struct client *client, const struct options *opt,
 	if (why == NULL && search->leader_id != 0)
 		errx(status, "n%" PRIu64 " is said to be the leader, but did "
 		    "not serve a read in time (see -W)", search->leader_id);
-	errx(status, "%s",
-	    !search->has_answer ? client_describe_failure(client) :
-	    why == NULL ? "there is no leader" : why);
+	if (!search->has_answer)
+		errx(status, "%s", client_describe_failure(client));
+	errx(status, "%s", why == NULL ? "there is no leader" : why);
 }
 
 /*
@@ -178,7 +179,8 @@ ctl_transfer(struct client *client, const struct options *opt, int argc,
 		while ((old_leader = find_leader(client, &search, 0,
 		    deadline)) == 0 && !mono_passed(deadline))
 			ctl_sleep_briefly();
-		first_leader = first_leader == 0 ? old_leader : first_leader;
+		if (first_leader == 0)
+			first_leader = old_leader;
 		if (old_leader != 0 && (old_leader == target_id ||
 		    (target_id == 0 && old_leader != first_leader)))
 			return EX_OK;

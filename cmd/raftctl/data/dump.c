@@ -114,11 +114,11 @@ read_changes(struct client *client, const struct options *opt,
 			exit_too_many_changes();
 		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 		for (i = 1; i < reply->elements; i++) {
-			reply_expect(reply->element[i], REDIS_REPLY_ARRAY,
-			    CHANGE_FIELDS);
-			if (reply->element[i]->element[CHANGE_REVISION]
-			    ->integer <= to)
-				add_change(entries, reply->element[i]->element);
+			const redisReply *change = reply->element[i];
+
+			reply_expect(change, REDIS_REPLY_ARRAY, CHANGE_FIELDS);
+			if (change->element[CHANGE_REVISION]->integer <= to)
+				add_change(entries, change->element);
 		}
 		if (reply->element[0]->integer == next) {
 			/* This node is behind, or cut off. */

@@ -182,13 +182,16 @@ set_key(struct client *client, const struct options *opt, int argc,
 	int rc;
 
 	ctl_check_operands(argc, argv, 1, 2);
-	if (argc == 1 && !opt->quiet)
-		warn_if_stdin_is_shared(argv[0]);
-	if (argc == 1)
+	if (argc == 2) {
+		text = argv[1];
+		len = strlen(text);
+	} else {
+		if (!opt->quiet)
+			warn_if_stdin_is_shared(argv[0]);
 		read_value(&value);
-	text = argc == 2 ? argv[1] : value.data == NULL ? "" :
-	    (const char *)value.data;
-	len = argc == 2 ? strlen(argv[1]) : value.len;
+		text = value.data == NULL ? "" : (const char *)value.data;
+		len = value.len;
+	}
 	rc = send_set_request(client, opt, argv[0], text, len);
 	if (rc == EX_NO && opt->old_value != NULL)
 		rc = send_set_request(client, add_newline_to_old_value(opt),

@@ -242,8 +242,11 @@ enforce_expiry(struct lease *lease, pid_t guardian)
 static int
 to_poll_timeout_ms(int64_t ns)
 {
-	ns = (ns + NUM_NS_PER_MS - 1) / NUM_NS_PER_MS;
-	return ns < 0 ? 0 : ns > 1000 ? 1000 : (int)ns;
+	int64_t ms = (ns + NUM_NS_PER_MS - 1) / NUM_NS_PER_MS;
+
+	if (ms < 0)
+		return 0;
+	return ms > 1000 ? 1000 : (int)ms;
 }
 
 /* --- the guardian -------------------------------------------------------- */
