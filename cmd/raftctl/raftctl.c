@@ -144,7 +144,7 @@ static const struct verb {
 	verb_fn *fn;
 	bool needs_nodes;
 	const char *page;
-	const char *forms[7];		/* The verb's synopses. */
+	const char *forms[7];	/* The verb's synopses. */
 } verbs[] = {
 	{ "get", "Print the value of a key.",
 	    ctl_get, true, "raftctl(1)",
@@ -513,7 +513,10 @@ is_unknown_long_option(const char *word)
 	return true;
 }
 
-/* Without a verb the options cannot be parsed, so any of them may be -C. */
+/*
+ * Might the user have named a cluster?  Without a verb the options cannot be
+ * parsed, so assume that any of them could be -C.
+ */
 static bool
 may_name_cluster(char *const argv[])
 {
@@ -625,8 +628,8 @@ refuse_missing_cluster(const struct verb *verb)
 	if (verb->fn == ctl_init)
 		ctl_usage_error("no cluster is given: name its directory, "
 		    "as in raftctl -C cluster init -n 3; " CTL_TRY_RUN);
-	ctl_usage_error("no cluster is given: use -C dir, or set RAFT_DIR; "
-	    CTL_TRY_RUN);
+	ctl_usage_error("no cluster is given: use -C dir, "
+	    "or set RAFT_DIR; " CTL_TRY_RUN);
 }
 
 int

@@ -85,8 +85,9 @@ create_connection(SSL_CTX *ctx, void (*set_side)(SSL *))
 		set_side(tls->ssl);
 		SSL_set_bio(tls->ssl, BIO_new(BIO_s_mem()),
 		    BIO_new(BIO_s_mem()));
-		if (SSL_get_rbio(tls->ssl) != NULL && SSL_get_wbio(tls->ssl) !=
-		    NULL && SSL_set_app_data(tls->ssl, tls) == 1)
+		if (SSL_get_rbio(tls->ssl) != NULL &&
+		    SSL_get_wbio(tls->ssl) != NULL &&
+		    SSL_set_app_data(tls->ssl, tls) == 1)
 			return tls;
 	}
 	(void)set_error("TLS", NULL);
@@ -412,7 +413,7 @@ collect_output(const struct tls *tls, struct buf *wire)
 	return 0;
 }
 
-/* Freeing the buffers after each record would slow every put. */
+/* Freeing OpenSSL's buffers after each record would slow down every write. */
 static void
 keep_buffers_if_busy(struct tls *tls)
 {

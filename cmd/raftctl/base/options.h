@@ -12,7 +12,7 @@
 
 struct options {
 	const char *dir;	/* The argument of -C. */
-	bool by_address;		/* dir is a list of node addresses. */
+	bool by_address;	/* dir is a list of node addresses. */
 	uint64_t id;		/* The only node to ask (-i), or 0 for any. */
 	const char *consistency, *password_file;
 	/* The user to log in as, or NULL for the default. */

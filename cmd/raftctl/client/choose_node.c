@@ -24,7 +24,7 @@
 struct attempt {
 	struct attempt *next;
 	size_t endpoint;
-	struct mono head_start;	/* Until then, no other node is greeted. */
+	struct mono head_start;	/* No other node is greeted before this time. */
 	struct greeting greeting;
 };
 

@@ -36,8 +36,8 @@ identify_leader(struct view *view)
 		info = view->info[i]->str;
 		if (info_field_equals(info, "role", "leader") &&
 		    info_field_equals(info, "serving", "1") &&
-		    (view->leader == NULL || info_get_number(info,
-		    "term") > info_get_number(view->leader, "term")))
+		    (view->leader == NULL || info_get_number(info, "term") >
+		    info_get_number(view->leader, "term")))
 			view->leader = info;
 		commit = info_get_number(info, "commit");
 		if (view->best_info == NULL || commit > highest_commit ||
@@ -325,7 +325,7 @@ view_check_addresses(struct client *client, const struct view *view)
 		known_address = client->endpoints[i].address;
 		(void)strlcpy(known_cluster, name, sizeof(known_cluster));
 	}
-	/* With -i, the addresses of the other nodes count as silent, too. */
+	/* Do not warn with -i, which makes all other nodes look silent. */
 	if (known_address != NULL && silent.len > 0 && client->id == 0 &&
 	    !client->quiet)
 		warnx("%.*s: not checked: no node answers there, or it refuses "

@@ -171,10 +171,10 @@ endpoint_find_all(struct client *client)
 		(void)endpoint_read_keys(client);
 	}
 	if (client->endpoints_cnt == 0)
-		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, or its "
-		    "directory is not in %s", client->id, client->dir);
-	if (getrandom(&random_number, sizeof(random_number),
-	    0) != sizeof(random_number))
+		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, "
+		    "or its directory is not in %s", client->id, client->dir);
+	if (getrandom(&random_number, sizeof(random_number), 0) !=
+	    sizeof(random_number))
 		err(EX_OSERR, "cannot get random bytes");
 	client->current = preferred_cnt == 0 ? 0 :
 	    random_number % preferred_cnt;
@@ -333,8 +333,9 @@ endpoint_set_members(struct client *client, const redisReply *members)
 		if (members->element[i]->elements >= MEMBER_FIELDS &&
 		    fields[MEMBER_NAME]->len > 0 &&
 		    cluster_parse_id(fields[MEMBER_NAME]->str,
-		    &cluster->voters[cnt]) == 0 && fields[MEMBER_ADDRESS]->len >
-		    0 && strncmp(fields[MEMBER_ADDRESS]->str, "tcp:", 4) == 0)
+		    &cluster->voters[cnt]) == 0 &&
+		    fields[MEMBER_ADDRESS]->len > 0 &&
+		    strncmp(fields[MEMBER_ADDRESS]->str, "tcp:", 4) == 0)
 			(void)strlcpy(cluster->addresses[cnt++],
 			    fields[MEMBER_ADDRESS]->str, CLUSTER_ADDRESS_MAX);
 	}

@@ -273,7 +273,10 @@ check_step_reply(struct client *client, const struct greeting *greeting,
 	return reply->type == REDIS_REPLY_STATUS;
 }
 
-/* An answer counts even if it is read late: this process may have been busy. */
+/*
+ * Accept a reply even after the step's deadline, since we may have read it
+ * late.
+ */
 static void
 read_step_reply(struct client *client, struct greeting *greeting)
 {
@@ -317,8 +320,7 @@ static bool
 begin_tcp_greeting(struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX];
-	bool uses_tls =
-	    endpoint_strip_tls(greeting->endpoint.address, address);
+	bool uses_tls = endpoint_strip_tls(greeting->endpoint.address, address);
 
 	(void)strlcpy(greeting->name, greeting->endpoint.address,
 	    sizeof(greeting->name));

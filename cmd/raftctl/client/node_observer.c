@@ -108,12 +108,15 @@ read_info(const char *info, struct sample *sample)
 	sample->last = info_get_number(info, "last");
 	read_log_end(info, sample);
 	(void)info_get_field(info, "leader", text, sizeof(text));
-	/* A voter names its old leader until it hears the new one. */
+	/*
+	 * After voting, a node names its old leader until it hears from the new
+	 * one.
+	 */
 	if (cluster_parse_id(text, &sample->leader) == -1 ||
 	    info_field_equals(info, "term_is_led", "0"))
 		sample->leader = 0;
-	sample->members_cnt = info_add_members(info, sample->members, 0,
-	    CLUSTER_NODES_MAX);
+	sample->members_cnt =
+	    info_add_members(info, sample->members, 0, CLUSTER_NODES_MAX);
 	(void)info_get_field(info, "members", text, sizeof(text));
 	for (size_t i = 0; i < sample->members_cnt; i++) {
 		(void)snprintf(voter, sizeof(voter), "n%" PRIu64 "=voter",

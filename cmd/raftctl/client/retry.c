@@ -25,8 +25,8 @@ client_describe_no_answer(const struct client *client)
 	static char text[48 + sizeof(client->hint)];
 
 	if (client->id != 0)
-		(void)snprintf(text, sizeof(text), "n%" PRIu64
-		    " does not answer%s", client->id, client->hint);
+		(void)snprintf(text, sizeof(text),
+		    "n%" PRIu64 " does not answer%s", client->id, client->hint);
 	else
 		(void)snprintf(text, sizeof(text), "no node answers%s",
 		    client->hint);

@@ -77,7 +77,10 @@ client_read_stream(struct client *client, const struct arguments *request)
 			return reply;
 		if (reply != NULL)
 			retry_reject(&retry, reply);
-		/* Noticing that our node has lost power must not use up -W. */
+		/*
+		 * Restart -W after the first failure, since noticing a dead
+		 * node takes time.
+		 */
 		if (was_served)
 			retry.deadline = mono_after(client->wait_ns);
 		was_served = false;

@@ -62,9 +62,8 @@ refuse_existing_cluster(const struct options *opt)
 			    "to add or replace one of its nodes, "
 			    "use raftctl member", opt->dir, nodes.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
-			err(exit_status_made(errno),
-			    "cannot use %s/n%" PRIu64, opt->dir,
-			    nodes.ids[i]);
+			err(exit_status_made(errno), "cannot use %s/n%" PRIu64,
+			    opt->dir, nodes.ids[i]);
 	}
 }
 

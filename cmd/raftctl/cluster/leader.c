@@ -17,10 +17,11 @@
 #include "lib/base/exits.h"
 
 #define NAME_LEN	32
-#define TRIES_MIN	3	/* A read may outlast -W, and still succeed. */
+/* Try at least this often, because one successful read can use up all of -W. */
+#define TRIES_MIN	3
 
 struct opinion {
-	size_t endpoint;		/* The node that was asked. */
+	size_t endpoint;	/* The node that was asked. */
 	uint64_t term;
 	char leader[NAME_LEN];	/* Empty if the node knows no leader. */
 };
@@ -45,9 +46,8 @@ ask_who_leads(struct client *client)
 static bool
 is_same_opinion(const struct opinion *before, const struct opinion *after)
 {
-	return before->endpoint == after->endpoint &&
-	    before->term == after->term &&
-	    strcmp(before->leader, after->leader) == 0;
+	return before->endpoint == after->endpoint && before->term ==
+	    after->term && strcmp(before->leader, after->leader) == 0;
 }
 
 int

@@ -215,8 +215,8 @@ static void
 exit_if_change_refused(const struct client *client, const redisReply *reply)
 {
 	if (client_is_partly_done(client) && reply->type == REDIS_REPLY_ERROR)
-		errx(EX_UNKNOWN, "%s; the change may be incomplete: run the "
-		    "same command again", reply->str);
+		errx(EX_UNKNOWN, "%s; the change may be incomplete: "
+		    "run the same command again", reply->str);
 	reply_exit_on_error(reply);
 }
 
@@ -305,8 +305,9 @@ build_cluster_file(struct client *client, const redisReply *members,
 }
 
 /*
- * A node answers on a connection that it opens itself, so across machines both
- * sides need an address.  This is no error, because on one machine it works.
+ * Warn if only some nodes have a TCP address.  Each node replies on a
+ * connection that it opens itself, so across machines both sides need one.
+ * This is not an error, because it works on a single machine.
  */
 static void
 warn_of_missing_addresses(const struct cluster *cluster)
@@ -479,8 +480,8 @@ replace_member(struct client *client, const struct options *opt,
 	if (!has_old_node && !is_voter &&
 	    !new_node_is_replacement(opt, id, old_id))
 		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old_id,
-		    is_learner ? "; to make the new node a voter, use: raftctl "
-		    "member promote" : "");
+		    is_learner ? "; to make the new node a voter, use: "
+		    "raftctl member promote" : "");
 	if (is_voter && !new_node_is_replacement(opt, id, old_id))
 		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, "
 		    "and %s has no record that it was added to replace "

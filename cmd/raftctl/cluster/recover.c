@@ -312,9 +312,9 @@ are_all_voters_accounted_for(const struct options *opt,
 	bool has_local_file;
 
 	if (survivor->voters[0] == '\0')
-		errx(EX_CONFIG, "raftnode did not report the voters in the log "
-		    "of n%" PRIu64 "; it may be from an older release",
-		    survivor->cluster.id);
+		errx(EX_CONFIG,
+		    "raftnode did not report the voters in the log of n%" PRIu64
+		    "; it may be from an older release", survivor->cluster.id);
 	(void)strlcpy(copy, survivor->voters, sizeof(copy));
 	while ((address = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(strsep(&address, "="), &id) == -1)
@@ -409,8 +409,8 @@ ctl_recover(struct client *client, const struct options *opt, int argc,
 		ctl_exit_on_stdout_error();
 	for (i = 0; i < local_nodes.cnt; i++)
 		if (survivors[i].condition == RUNNING)
-			errx(EX_TEMPFAIL, "n%" PRIu64 " is running: stop all "
-			    "nodes first", local_nodes.ids[i]);
+			errx(EX_TEMPFAIL, "n%" PRIu64 " is running: "
+			    "stop all nodes first", local_nodes.ids[i]);
 	refuse_unknown_logs(opt, survivors);
 	best = choose_newest_survivor(opt, survivors, wanted_id);
 	if (wanted_id != 0 && wanted_id != local_nodes.ids[best])

@@ -74,8 +74,8 @@ build_node_json(const struct view *view, size_t i)
 	if (num_u64(info_get_field(info, "revision", buffer, sizeof(buffer)), 0,
 	    INT64_MAX, &value) == 0)
 		json_add_int(json, "rev", (int64_t)value);
-	ctl_json_add_text(json, "digest", info_get_field(info, "digest", buffer,
-	    sizeof(buffer)));
+	ctl_json_add_text(json, "digest",
+	    info_get_field(info, "digest", buffer, sizeof(buffer)));
 	if (info_get_field(info, "peer_keys", keys, sizeof(keys))[0] != '\0')
 		ctl_json_add_text(json, "peer_keys", keys);
 	return json;
@@ -493,8 +493,8 @@ print_remarks_and_quorum(const struct view *view, const struct votes *votes)
 	else
 		printf("%u more may fail\n", votes->healthy - votes->majority);
 	if (votes->voters % 2 == 0)
-		printf("warning: %u voters tolerate no more failures than "
-		    "%u\n", votes->voters, votes->voters - 1);
+		printf("warning: %u voters tolerate no more failures than %u\n",
+		    votes->voters, votes->voters - 1);
 }
 
 /* Explain why no node has sent its INFO; one may have sent an error instead. */
@@ -502,8 +502,8 @@ static void
 print_why_no_info(const struct client *client, const struct options *opt,
     const struct view *view)
 {
-	const char *why = view->cnt > 0 && view->why[0] == node_unasked ?
-	    NOT_ASKED : client_get_error(client);
+	const char *why = view->cnt > 0 &&
+	    view->why[0] == node_unasked ? NOT_ASKED : client_get_error(client);
 	struct json_writer *json;
 
 	if (client_has_dns_timeout(client))

@@ -33,7 +33,7 @@ can_read_linearizably(struct client *client, struct mono deadline)
 
 /* The result of the last search for the leader, kept for error messages. */
 struct search {
-	bool has_answer;		/* Some node has answered. */
+	bool has_answer;	/* Some node has answered. */
 	/* The leader that the node named, or 0. */
 	uint64_t leader_id;
 	bool is_leader_silent;
@@ -138,7 +138,10 @@ request_transfer(struct client *client, uint64_t target_id,
 	    mono_left_ns(deadline), &may_have_arrived);
 	if (reply == NULL)
 		return may_have_arrived;
-	/* On a busy machine an election may take longer than it is given. */
+	/*
+	 * The leader's time limit has passed, but the election may still
+	 * succeed.
+	 */
 	has_timed_out = reply->type == REDIS_REPLY_ERROR &&
 	    strstr(reply->str, "in time") != NULL;
 	client_set_partly_done(client, client_is_partly_done(client) ||
@@ -188,8 +191,9 @@ ctl_transfer(struct client *client, const struct options *opt, int argc,
 		    request_transfer(client, target_id, deadline))
 			break;
 		if (mono_passed(deadline))
-			exit_not_transferred(client, opt, &search, old_leader ==
-			    0 ? NULL : "no other node took over in time");
+			exit_not_transferred(client, opt, &search,
+			    old_leader == 0 ? NULL :
+			    "no other node took over in time");
 		ctl_sleep_briefly();
 	} while (true);
 	client_set_partly_done(client, true);

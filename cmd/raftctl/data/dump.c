@@ -42,8 +42,8 @@ read_page(struct client *client, struct entries *entries)
 	reply = client_read(client, &request);
 	if (reply_is_error(reply, "ERR") &&
 	    strstr(reply->str, "wrong number") != NULL)
-		errx(EX_CONFIG, "%s or the leader runs an older release, which "
-		    "cannot report when keys expire; see raftctl status",
+		errx(EX_CONFIG, "%s or the leader runs an older release, "
+		    "which cannot report when keys expire; see raftctl status",
 		    client_get_node_name(client));
 	reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < reply->elements; i++) {

@@ -44,7 +44,9 @@ static const char *const member_names[M_CNT] = {
 	"token", "keys"
 };
 
-/* Is the member an integer?  A huge one is read as the nearest that fits. */
+/*
+ * Read a JSON integer, clamped to 64 bits.  Return false for any other value.
+ */
 static bool
 read_integer(const struct json_value *member, int64_t *number)
 {

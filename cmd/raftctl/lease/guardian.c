@@ -312,8 +312,8 @@ supervise_command(struct lease *lease, struct renewal *renewal,
 		/*
 		 * Give up if SIGKILL has failed, as for another user's process.
 		 */
-		if (boot_now_ns() > atomic_load(&lease->expiry_ns) +
-		    NUM_NS_PER_S)
+		if (boot_now_ns() >
+		    atomic_load(&lease->expiry_ns) + NUM_NS_PER_S)
 			_exit(0);
 		if (events[0].fd != -1 &&
 		    renew_at_ns - boot_now_ns() < sleep_ns)
@@ -332,8 +332,8 @@ supervise_command(struct lease *lease, struct renewal *renewal,
 		/* raftctl has died, so stop renewing, and end the command. */
 		events[0].fd = -1;
 		events[0].revents = 0;
-		if (boot_now_ns() +
-		    get_grace_ns(lease) < atomic_load(&lease->expiry_ns))
+		if (boot_now_ns() + get_grace_ns(lease) <
+		    atomic_load(&lease->expiry_ns))
 			atomic_store(&lease->expiry_ns,
 			    boot_now_ns() + get_grace_ns(lease));
 	}
@@ -345,8 +345,8 @@ exit_start_failed(struct lease *lease, pid_t pid, const char *name)
 	int errnum = errno;
 
 	warnc(errnum, "%s", name);
-	atomic_store(&lease->status, pid == 0 ? child_status_of(errnum) :
-	    EX_OSERR);
+	atomic_store(&lease->status,
+	    pid == 0 ? child_status_of(errnum) : EX_OSERR);
 	atomic_store(&lease->have_all_ended, true);
 	_exit(0);
 }
@@ -424,8 +424,8 @@ handle_suspend(struct lease *lease)
 			signal_command(lease, child_pass_key, SIGCONT);
 		} else {
 			/*
-			 * A command that has made its own group ignores SIGTSTP
-			 * here.
+			 * SIGTSTP would not stop a command that has made its
+			 * own process group.
 			 */
 			signal_command(lease, child_pass_key, SIGSTOP);
 		}

@@ -192,7 +192,7 @@ interpret_claim_reply(struct claim *claim, const redisReply *reply)
 	claim->token = reply->integer;
 	if (claim->token <= 0)
 		return CLAIM_IN_LINE;
-	/* The answer was slow, or this machine was suspended. */
+	/* Do not use a grant if half of its lease has already passed. */
 	if (boot_now_ns() >= claim->sent_ns + claim->ttl_ns / 2)
 		return CLAIM_LATE;
 	return CLAIM_GRANTED;
@@ -401,9 +401,8 @@ warn_of_killed_leftovers(const struct claim *claim)
 	if (claim->opt->quiet ||
 	    !(claim->opt->verbose || isatty(STDERR_FILENO)))
 		return;
-	warnx("%s: ended the processes that the command left running; to "
-	    "start a daemon under a lock, use lock --hold and unlock",
-	    claim->name);
+	warnx("%s: ended the processes that the command left running; to start "
+	    "a daemon under a lock, use lock --hold and unlock", claim->name);
 }
 
 static int

@@ -260,16 +260,16 @@ static void
 report_cut_off_nodes(struct events *events, const struct samples *samples,
     uint64_t leader, int64_t wall_ns)
 {
-	struct event event = { .kind = EVENT_REACH, .wall_ns = wall_ns,
-	    .samples = samples };
+	struct event event =
+	    { .kind = EVENT_REACH, .wall_ns = wall_ns, .samples = samples };
 
 	describe_cut_off_nodes(&event, samples, leader);
 	if (strcmp(event.text, events->reach) == 0)
 		return;
 	(void)strlcpy(events->reach, event.text, sizeof(events->reach));
 	if (event.text[0] == '\0')
-		append_text(&event, "no node is known to be cut off from a "
-		    "leader");
+		append_text(&event,
+		    "no node is known to be cut off from a leader");
 	report_event(events, &event);
 }
 

@@ -19,7 +19,7 @@ struct events {
 	char quorum[EVENT_TEXT_MAX];	/* The last report on the quorum. */
 	/* The last report on nodes that are cut off, or "" if none is. */
 	char reach[EVENT_TEXT_MAX];
-	uint64_t split_term;		/* The term of the last split vote. */
+	uint64_t split_term;	/* The term of the last split vote. */
 };
 
 /* Report how a node has changed.  Call this before samples_update_node(). */

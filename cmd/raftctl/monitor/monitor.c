@@ -26,7 +26,7 @@
 
 struct monitor {
 	struct client *client;
-	int sample_pipe[2];		/* All observers write to this pipe. */
+	int sample_pipe[2];	/* All observers write to this pipe. */
 	struct samples samples;
 	struct events events;
 };
@@ -42,8 +42,8 @@ start_observing_node(struct monitor *monitor, uint64_t id)
 		return;
 	/* Flush first, or the child would inherit our buffered output. */
 	ctl_flush_stdout();
-	timeline->observer = observer_start(monitor->client, id,
-	    monitor->sample_pipe[1]);
+	timeline->observer =
+	    observer_start(monitor->client, id, monitor->sample_pipe[1]);
 }
 
 /* Observe new members.  Drop a removed member once it no longer answers. */

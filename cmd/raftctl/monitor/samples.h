@@ -46,7 +46,7 @@ struct samples {
 
 struct quorum {
 	unsigned int voters, majority;
-	unsigned int answering;		/* The voters that answer us. */
+	unsigned int answering;	/* The voters that answer us. */
 	/* The leader and the voters that follow it. */
 	unsigned int led;
 	/* The leader of the highest term, or 0. */

@@ -33,13 +33,17 @@ static int marker_fd;
 static void
 kill_command(pid_t command)
 {
-	struct child_tree tree = { .command = command, .group = command,
-	    .mark = marker_fd };
+	struct child_tree tree =
+	    { .command = command, .group = command, .mark = marker_fd };
 
 	for (int round = 0; round < KILL_ROUNDS; round++) {
 		if (!child_tree_signal(&tree, SIGKILL))
 			break;
-		tree.command = 0;	/* Another process may get its pid. */
+		/*
+		 * Signal the command's pid only once, since it may then be
+		 * reused.
+		 */
+		tree.command = 0;
 		ctl_sleep_briefly();
 	}
 	child_tree_release(&tree);

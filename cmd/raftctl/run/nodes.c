@@ -235,7 +235,7 @@ wait_for_leader(const struct options *opt)
 void
 nodes_start(const struct work_dir *work_dir, const struct options *given)
 {
-	static struct options opt;	/* The client keeps a pointer to it. */
+	static struct options opt;
 	bool has_wait = given->overtime_ns == 0;
 	struct local_nodes nodes;
 
@@ -289,7 +289,9 @@ nodes_stop(void)
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
 		(void)netctl_ask(&net, verbs[i], &reply, deadline);
 	netctl_close(&net);
-	/* The command may have ended the net, which was then reaped. */
+	/*
+	 * The command may have stopped partsim, which is then already reaped.
+	 */
 	if (waitpid(net_pid, NULL, WNOHANG) == 0) {
 		child_signal(net_pid, SIGTERM);
 		(void)waitpid(net_pid, NULL, 0);
