@@ -37,7 +37,7 @@ setup() { setup_raft; }
 		    my $l = IO::Socket::UNIX->new(Local => $ARGV[0], Listen => 9)
 			or die; print "ready\n"; sleep' raft/$n/client
 	done
-	run -69 raftctl -W 0.1 get k
+	run -69 raftctl -W 0.01 get k
 	assert_match "$stderr" 'n[12] does not answer, and not every node'
 	stop "${spawn_pids[@]}"
 	run -69 raftctl -W 0.1 get k
