@@ -51,7 +51,7 @@ open_writes() {
 	} | history
 }
 
-# search/search.c: USED_MAX
+# search/visited.c: USED_MAX
 # bats test_tags=quick
 @test "thresholds: a write of unknown outcome is used once, however many are" {
 	mapfile -t values < <(seq 258)

@@ -19,26 +19,31 @@
  * Return the nth unused operation of a class that may be placed now, or NONE.
  *
  * Pruning: callers try no other choice of members.  Members have the same
- * effect, and stay available once they are, so they are interchangeable.
+ * effect and no deadline, so those that may be placed are interchangeable.
  */
 static uint32_t
 pick_class_member(const struct search *search, uint32_t class_index,
     uint32_t nth)
 {
-	const struct search_class *class = &search->classes[class_index];
+	const struct search_optional *optional = &search->optional;
+	const struct search_class *class = &optional->classes[class_index];
+	const uint32_t *members = &optional->members[class->first_member];
+	const struct linz_op *ops = search->problem->ops;
 
+	/* In real time, members become available and are used in call order. */
 	if (search->level != LINZ_SEQUENTIAL) {
-		uint32_t op = class->used + nth < class->cnt ?
-		    search->members[class->at + class->used + nth] : NONE;
+		uint32_t at = class->used + nth;
 
-		return op != NONE &&
-		    search->problem->ops[op].call <= search->bound ? op : NONE;
+		if (at >= class->cnt ||
+		    ops[members[at]].call > search->unplaced.first_return)
+			return NONE;
+		return members[at];
 	}
 	for (uint32_t i = 0; i < class->cnt; i++) {
-		uint32_t op = search->members[class->at + i];
+		uint32_t op = members[i], list = search->unplaced.list_of[op];
 
-		if (search->done[op] || search->problem->ops[op].call >
-		    search_latest_allowed_call(search, search->list_of[op]))
+		if (search->order.is_placed[op] ||
+		    ops[op].call > search_latest_allowed_call(search, list))
 			continue;
 		if (nth-- == 0)
 			return op;
@@ -46,46 +51,122 @@ pick_class_member(const struct search *search, uint32_t class_index,
 	return NONE;
 }
 
-/* Add an alternative to the newest frame: the chain, followed by op. */
+enum chain_order { CHAIN_FORWARD, CHAIN_REVERSED };
+
+/*
+ * Add an alternative to the newest frame: the first chain_len optional
+ * operations of the stack's chain, followed by op.
+ */
 static int
-add_alternative(struct search *search, const uint32_t *chain, size_t cnt,
-    bool reverse, uint32_t op)
+add_alternative(struct search *search, size_t chain_len, enum chain_order order,
+    uint32_t op)
 {
-	size_t total = cnt + (op != NONE);
+	struct search_words *out = &search->stack.alternatives;
+	const uint32_t *chain = search->stack.chain;
 
-	for (size_t i = 0; i <= total; i++) {
-		uint32_t word = (uint32_t)total;
+	if (search_push_word(search, out, (uint32_t)chain_len + 1) == -1)
+		return -1;
+	for (size_t i = 0; i < chain_len; i++) {
+		size_t at = order == CHAIN_REVERSED ? chain_len - 1 - i : i;
 
-		if (search_grow_array(search, &search->arena, search->arena_cnt,
-		    &search->arena_cap, sizeof(*search->arena)) == -1)
+		if (search_push_word(search, out, chain[at]) == -1)
 			return -1;
-		if (i > 0 && i <= cnt)
-			word = chain[reverse ? cnt - i : i - 1];
-		else if (i > 0)
-			word = op;
-		search->arena[search->arena_cnt++] = word;
 	}
-	return 0;
+	return search_push_word(search, out, op);
 }
 
-/* Return the index of the first class that does not sort before these. */
+static int
+offer_op_alone(struct search *search, uint32_t op)
+{
+	return add_alternative(search, 0, CHAIN_FORWARD, op);
+}
+
+static bool
+class_sorts_before(const struct search_class *class, uint32_t key, uint32_t f,
+    uint32_t effect)
+{
+	if (class->key != key)
+		return class->key < key;
+	if (class->f != f)
+		return class->f < f;
+	return class->effect < effect;
+}
+
+/* The index may lie after the last class, and then the answer is false. */
+static bool
+class_has_effect(const struct search *search, uint32_t index, uint32_t key,
+    uint32_t f, uint32_t effect)
+{
+	const struct search_class *class = &search->optional.classes[index];
+
+	return index < search->optional.classes_cnt && class->key == key &&
+	    class->f == f && class->effect == effect;
+}
+
+/* Return the first class with this effect, or the index where it would be. */
 static uint32_t
 find_class(const struct search *search, uint32_t key, uint32_t f,
     uint32_t effect)
 {
-	uint32_t lo = 0, hi = search->classes_cnt;
+	uint32_t lo = 0, hi = search->optional.classes_cnt;
 
 	while (lo < hi) {
 		uint32_t mid = lo + (hi - lo) / 2;
-		const struct search_class *class = &search->classes[mid];
+		const struct search_class *class =
+		    &search->optional.classes[mid];
 
-		if (class->key != key ? class->key < key : class->f != f ?
-		    class->f < f : class->effect < effect)
+		if (class_sorts_before(class, key, f, effect))
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
 	return lo;
+}
+
+/*
+ * Append to the chain the nth available optional operation with this effect.
+ * Return false if there is none, or if the chain is full.
+ */
+static bool
+extend_chain(struct search *search, uint32_t key, enum linz_f f,
+    uint32_t effect, uint32_t nth, uint32_t *chain_len)
+{
+	uint32_t class = find_class(search, key, f, effect);
+	uint32_t member;
+
+	if (!class_has_effect(search, class, key, f, effect))
+		return false;
+	member = pick_class_member(search, class, nth);
+	if (member == NONE)
+		return false;
+	if (*chain_len == SEARCH_CHAIN_MAX) {
+		search->budget.stop = LINZ_STATES;
+		return false;
+	}
+	search->stack.chain[(*chain_len)++] = member;
+	return true;
+}
+
+/* Append one more optional dequeue to a chain that has only dequeues. */
+static bool
+add_dequeue_to_chain(struct search *search, uint32_t key, uint32_t *chain_len)
+{
+	return extend_chain(search, key, LINZ_DEQUEUE, 0, *chain_len,
+	    chain_len);
+}
+
+/* Return true if a compare-and-swap in the chain expects or writes value. */
+static bool
+chain_has_value(const struct search *search, size_t chain_len, uint32_t value)
+{
+	for (size_t i = 0; i < chain_len; i++) {
+		const struct linz_op *cas =
+		    &search->problem->ops[search->stack.chain[i]];
+
+		if (cas->new_value == value || cas->expected == value)
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -100,24 +181,21 @@ offer_write_chains(struct search *search, uint32_t key, uint32_t state,
 	uint32_t class = find_class(search, key, SEARCH_ANY_WRITE, want);
 
 	if (depth == SEARCH_CHAIN_MAX) {
-		search->stop = LINZ_STATES;
+		search->budget.stop = LINZ_STATES;
 		return 0;
 	}
-	for (; class < search->classes_cnt &&
-	    search->classes[class].key == key &&
-	    search->classes[class].effect == want && !search_must_stop(search);
-	    class++) {
+	for (; class_has_effect(search, class, key, SEARCH_ANY_WRITE, want) &&
+	    !search_must_stop(search); class++) {
 		const struct linz_op *op;
-		bool is_repeated = false;
 		uint32_t member = pick_class_member(search, class, 0);
 
 		if (member == NONE)
 			continue;
 		op = &search->problem->ops[member];
-		search->chain_ops[depth] = member;
+		search->stack.chain[depth] = member;
 		if (op->f == LINZ_WRITE || op->expected == state) {
-			if (add_alternative(search, search->chain_ops,
-			    depth + 1, true, op_index) == -1)
+			if (add_alternative(search, depth + 1, CHAIN_REVERSED,
+			    op_index) == -1)
 				return -1;
 			continue;
 		}
@@ -128,14 +206,10 @@ offer_write_chains(struct search *search, uint32_t key, uint32_t state,
 		 * Pruning: a chain that passes a value twice contains a shorter
 		 * chain that does the same with fewer operations.
 		 */
-		for (size_t i = 0; i < depth && !is_repeated; i++)
-			is_repeated =
-			    search->problem->ops[search->chain_ops[i]].new_value
-			    == op->expected ||
-			    search->problem->ops[search->chain_ops[i]].expected
-			    == op->expected;
-		if (!is_repeated && offer_write_chains(search, key, state,
-		    op->expected, depth + 1, op_index) == -1)
+		if (chain_has_value(search, depth, op->expected))
+			continue;
+		if (offer_write_chains(search, key, state, op->expected,
+		    depth + 1, op_index) == -1)
 			return -1;
 	}
 	return 0;
@@ -149,12 +223,12 @@ offer_register_op(struct search *search, uint32_t op_index)
 
 	/*
 	 * Pruning: if the operation fits now, no optional write goes before it.
-	 * It would overwrite that write unseen, or needs the value that is
-	 * there.
+	 * A write would overwrite it unseen, and a read or cas needs the value
+	 * that is there already.
 	 */
 	if (linz_can_apply_op(&search->machine, op_index))
-		return add_alternative(search, NULL, 0, false, op_index);
-	if (search->classes_cnt == 0)
+		return offer_op_alone(search, op_index);
+	if (search->optional.classes_cnt == 0)
 		return 0;
 	return offer_write_chains(search, key, search->machine.cells[key].value,
 	    op->expected, 0, op_index);
@@ -168,59 +242,58 @@ static int
 offer_dequeue(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
-	uint32_t key = op->key - search->problem->first_key, class, cnt = 0,
-	    member;
-	const struct linz_cell *cell = &search->machine.cells[key];
+	const struct linz_machine *machine = &search->machine;
+	uint32_t key = op->key - search->problem->first_key;
+	const struct linz_cell *cell = &machine->cells[key];
+	uint32_t len = 0;
 
-	/* Pruning: optional dequeues can wait until an item is in the way. */
-	if (linz_can_apply_op(&search->machine, op_index))
-		return add_alternative(search, NULL, 0, false, op_index);
-	class = find_class(search, key, LINZ_DEQUEUE, 0);
-	if (class == search->classes_cnt || search->classes[class].key != key ||
-	    search->classes[class].f != LINZ_DEQUEUE)
-		return 0;
-	for (; cell->head + cnt < cell->tail; cnt++) {
-		if (op->item != OP_NIL &&
-		    search->machine.items[search->machine.kind == KIND_STACK ?
-		    cell->tail - 1 - cnt : cell->head + cnt] == op->item)
+	while (cell->head + len < cell->tail) {
+		uint32_t next = machine->kind == KIND_STACK ?
+		    cell->tail - 1 - len : cell->head + len;
+
+		/* Pruning: more optional dequeues can wait until needed. */
+		if (op->item != OP_NIL && machine->items[next] == op->item)
 			break;
-		member = pick_class_member(search, class, cnt);
-		if (member == NONE)
+		if (!add_dequeue_to_chain(search, key, &len))
 			return 0;
-		if (cnt == SEARCH_CHAIN_MAX) {
-			search->stop = LINZ_STATES;
-			return 0;
-		}
-		search->chain_ops[cnt] = member;
 	}
-	if (op->item != OP_NIL && cell->head + cnt == cell->tail)
+	if (op->item != OP_NIL && cell->head + len == cell->tail)
 		return 0;
-	return add_alternative(search, search->chain_ops, cnt, false, op_index);
+	return add_alternative(search, len, CHAIN_FORWARD, op_index);
 }
 
 /*
- * Append an optional operation with this effect to the chain.  Return 1, or 0
- * if none is available or the chain is full.
+ * Chain the optional adds and removes that turn a key's set into want, which
+ * is sorted.  Return false if one of them is not available.
  */
-static int
-add_optional_to_chain(struct search *search, uint32_t key, enum linz_f f,
-    uint32_t value, size_t *cnt)
+static bool
+chain_set_updates(struct search *search, uint32_t key, const uint32_t *want,
+    size_t want_cnt, uint32_t *len)
 {
-	uint32_t class = find_class(search, key, f, value), member;
+	const struct linz_machine *machine = &search->machine;
 
-	if (class == search->classes_cnt || search->classes[class].key != key ||
-	    search->classes[class].f != f ||
-	    search->classes[class].effect != value)
-		return 0;
-	member = pick_class_member(search, class, 0);
-	if (member == NONE)
-		return 0;
-	if (*cnt == SEARCH_CHAIN_MAX) {
-		search->stop = LINZ_STATES;
-		return 0;
+	for (size_t i = 0; i < want_cnt; i++) {
+		const uint8_t *in_set =
+		    linz_find_set_flag(machine, key, want[i]);
+
+		if (in_set == NULL)
+			return false;
+		if (*in_set == 0 &&
+		    !extend_chain(search, key, LINZ_ADD, want[i], 0, len))
+			return false;
 	}
-	search->chain_ops[(*cnt)++] = member;
-	return 1;
+	for (size_t i = 0; i < machine->elements_cnt; i++) {
+		uint32_t item = machine->elements[i].value;
+
+		if (!machine->in_set[i] || machine->elements[i].key != key)
+			continue;
+		if (bsearch(&item, want, want_cnt, sizeof(*want),
+		    op_by_id) != NULL)
+			continue;
+		if (!extend_chain(search, key, LINZ_REMOVE, item, 0, len))
+			return false;
+	}
+	return true;
 }
 
 /*
@@ -231,44 +304,31 @@ static int
 offer_set_read(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
-	uint32_t key = op->key - search->problem->first_key, *want;
-	size_t cnt = 0, n;
-	const uint32_t *list = op_items(search->problem->values, op->list, &n);
-	int rc = 1;
+	const struct linz_machine *machine = &search->machine;
+	uint32_t key = op->key - search->problem->first_key;
+	uint32_t *want, len = 0;
+	size_t cnt;
+	const uint32_t *list =
+	    op_items(search->problem->values, op->list, &cnt);
+	bool is_possible;
 
-	/*
-	 * A read that fits without optional operations is placed already.  The
-	 * digest's length shows a repeated item, which no set can explain.
-	 */
-	if (search->classes_cnt == 0 ||
-	    search->machine.digests[2 * (size_t)op_index].len > n)
+	/* A read that fits without optional operations is placed already. */
+	if (search->optional.classes_cnt == 0)
 		return 0;
-	want = malloc((n + 1) * sizeof(*want));
+	/* Such a digest marks a repeated item, which no set can explain. */
+	if (machine->digests[2 * (size_t)op_index].len > cnt)
+		return 0;
+	want = malloc((cnt + 1) * sizeof(*want));
 	if (want == NULL)
 		return -1;
-	if (n > 0)
-		memcpy(want, list, n * sizeof(*want));
-	qsort(want, n, sizeof(*want), op_by_id);
-	for (size_t i = 0; i < n && rc == 1; i++) {
-		const uint8_t *in_set =
-		    linz_find_set_flag(&search->machine, key, want[i]);
-
-		if (in_set == NULL)
-			rc = 0;
-		else if (*in_set == 0)
-			rc = add_optional_to_chain(search, key, LINZ_ADD,
-			    want[i], &cnt);
-	}
-	for (size_t i = 0; i < search->machine.elements_cnt && rc == 1; i++)
-		if (search->machine.in_set[i] &&
-		    search->machine.elements[i].key == key &&
-		    bsearch(&search->machine.elements[i].value, want, n,
-		    sizeof(*want), op_by_id) == NULL)
-			rc = add_optional_to_chain(search, key, LINZ_REMOVE,
-			    search->machine.elements[i].value, &cnt);
+	if (cnt > 0)
+		memcpy(want, list, cnt * sizeof(*want));
+	qsort(want, cnt, sizeof(*want), op_by_id);
+	is_possible = chain_set_updates(search, key, want, cnt, &len);
 	free(want);
-	return rc != 1 ? rc :
-	    add_alternative(search, search->chain_ops, cnt, false, op_index);
+	if (!is_possible)
+		return 0;
+	return add_alternative(search, len, CHAIN_FORWARD, op_index);
 }
 
 /*
@@ -280,33 +340,22 @@ static int
 offer_unordered_dequeue(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
+	const struct linz_machine *machine = &search->machine;
 	uint32_t key = op->key - search->problem->first_key;
-	uint64_t left = search->machine.cells[key].digest.len;
-	uint32_t class, member;
-	size_t cnt = 0;
+	uint32_t len = 0;
 
 	/* Pruning: optional operations can wait until a dequeue needs them. */
-	if (linz_can_apply_op(&search->machine, op_index))
-		return add_alternative(search, NULL, 0, false, op_index);
-	if (op->item != OP_NIL)
-		return add_optional_to_chain(search, key, LINZ_ENQUEUE,
-		    op->item, &cnt) == 0 ? 0 : add_alternative(search,
-		    search->chain_ops, cnt, false, op_index);
-	class = find_class(search, key, LINZ_DEQUEUE, 0);
-	if (class == search->classes_cnt || search->classes[class].key != key ||
-	    search->classes[class].f != LINZ_DEQUEUE)
-		return 0;
-	for (; cnt < left; cnt++) {
-		member = pick_class_member(search, class, (uint32_t)cnt);
-		if (member == NONE)
+	if (linz_can_apply_op(machine, op_index))
+		return offer_op_alone(search, op_index);
+	if (op->item != OP_NIL) {
+		if (!extend_chain(search, key, LINZ_ENQUEUE, op->item, 0, &len))
 			return 0;
-		if (cnt == SEARCH_CHAIN_MAX) {
-			search->stop = LINZ_STATES;
-			return 0;
-		}
-		search->chain_ops[cnt] = member;
+	} else {
+		while (len < machine->cells[key].digest.len)
+			if (!add_dequeue_to_chain(search, key, &len))
+				return 0;
 	}
-	return add_alternative(search, search->chain_ops, cnt, false, op_index);
+	return add_alternative(search, len, CHAIN_FORWARD, op_index);
 }
 
 /*
@@ -331,7 +380,7 @@ contradicts_longest_read(const struct search *search, uint32_t op_index)
 	longest = &search->longest[key];
 	/* A write that is still to come could repair a wrong prefix. */
 	if (longest->op == NONE || longest->overwrites_left > 0 ||
-	    search->done[longest->op])
+	    search->order.is_placed[longest->op])
 		return false;
 	if (op->f == LINZ_LOG_APPEND) {
 		list = op_items(search->problem->values,
@@ -380,7 +429,24 @@ offer_completed_op(struct search *search, uint32_t op)
 	if (!linz_can_apply_op(&search->machine, op) ||
 	    contradicts_longest_read(search, op))
 		return 0;
-	return add_alternative(search, NULL, 0, false, op);
+	return offer_op_alone(search, op);
+}
+
+static void
+sort_ranks(uint32_t *ranks, size_t cnt)
+{
+	if (cnt > INSERTION_SORT_MAX) {
+		qsort(ranks, cnt, sizeof(*ranks), op_by_id);
+		return;
+	}
+	for (size_t i = 1; i < cnt; i++) {
+		uint32_t rank = ranks[i];
+		size_t j = i;
+
+		for (; j > 0 && ranks[j - 1] > rank; j--)
+			ranks[j] = ranks[j - 1];
+		ranks[j] = rank;
+	}
 }
 
 /*
@@ -390,26 +456,28 @@ offer_completed_op(struct search *search, uint32_t op)
 static size_t
 list_candidates(struct search *search)
 {
+	const struct search_unplaced *unplaced = &search->unplaced;
+	uint32_t *ranks = search->stack.candidates;
 	size_t cnt = 0;
 
 	for (uint32_t list = (uint32_t)search->problem->cnt;
-	    list < search->lists_end; list++)
-		for (uint32_t op = search->next[list];
-		    op != list && search->problem->ops[op].call <=
-		    search_latest_allowed_call(search, list);
-		    op = search->next[op])
-			search->cand[cnt++] = search->rank[op];
-	if (cnt > INSERTION_SORT_MAX)
-		qsort(search->cand, cnt, sizeof(*search->cand), op_by_id);
-	for (size_t i = 1; i < cnt && cnt <= INSERTION_SORT_MAX; i++) {
-		uint32_t rank = search->cand[i];
-		size_t j = i;
+	    list < unplaced->lists_end; list++) {
+		int64_t latest = search_latest_allowed_call(search, list);
+		uint32_t op = unplaced->next[list];
 
-		for (; j > 0 && search->cand[j - 1] > rank; j--)
-			search->cand[j] = search->cand[j - 1];
-		search->cand[j] = rank;
+		while (op != list && search->problem->ops[op].call <= latest) {
+			ranks[cnt++] = search->completed.rank[op];
+			op = unplaced->next[op];
+		}
 	}
+	sort_ranks(ranks, cnt);
 	return cnt;
+}
+
+static uint32_t
+get_candidate_op(const struct search *search, size_t i)
+{
+	return search->completed.by_return[search->stack.candidates[i]];
 }
 
 /* Return true if a candidate that returns earlier does the same as this one. */
@@ -417,7 +485,7 @@ static bool
 has_earlier_equal_candidate(const struct search *search, size_t i)
 {
 	const struct linz_op *op =
-	    &search->problem->ops[search->byret[search->cand[i]]];
+	    &search->problem->ops[get_candidate_op(search, i)];
 	size_t least = i > EQUAL_LOOKBACK_MAX ? i - EQUAL_LOOKBACK_MAX : 0;
 
 	/*
@@ -425,11 +493,11 @@ has_earlier_equal_candidate(const struct search *search, size_t i)
 	 * operands of a transaction do not show what it does.
 	 */
 	if (search->level != LINZ_LINEARIZABLE || op->f == LINZ_TXN ||
-	    search->drains)
+	    search->completed.has_drains)
 		return false;
 	while (i-- > least) {
 		const struct linz_op *earlier =
-		    &search->problem->ops[search->byret[search->cand[i]]];
+		    &search->problem->ops[get_candidate_op(search, i)];
 
 		if (earlier->f == op->f && earlier->operand1 == op->operand1 &&
 		    earlier->operand2 == op->operand2 &&
@@ -473,72 +541,75 @@ is_class_tried_alone(const struct search *search,
 static int
 sort_alternatives(struct search *search, size_t from)
 {
-	size_t to = search->arena_cnt, end, len = to - from;
-	uint32_t most = 0;
+	struct search_words *all = &search->stack.alternatives;
+	size_t to = all->cnt;
+	uint32_t longest = 0;
 
-	for (size_t i = from; i < to; i += search->arena[i] + 1)
-		if (search->arena[i] > most)
-			most = search->arena[i];
-	if (most < 2)
+	for (size_t i = from; i < to; i += all->words[i] + 1)
+		if (all->words[i] > longest)
+			longest = all->words[i];
+	if (longest < 2)
 		return 0;
 	/* Build a sorted copy at the end of the array, then move it back. */
-	for (size_t i = 0; i < len; i++) {
-		if (search_grow_array(search, &search->arena, search->arena_cnt,
-		    &search->arena_cap, sizeof(*search->arena)) == -1)
+	for (size_t i = from; i < to; i++)
+		if (search_push_word(search, all, 0) == -1)
 			return -1;
-		search->arena_cnt++;
-	}
-	end = to;
-	for (uint32_t cnt = 1; cnt <= most; cnt++)
-		for (size_t i = from; i < to; i += search->arena[i] + 1) {
-			if (search->arena[i] != cnt)
+	all->cnt = to;
+	for (uint32_t len = 1; len <= longest; len++)
+		for (size_t i = from; i < to; i += all->words[i] + 1) {
+			if (all->words[i] != len)
 				continue;
-			memcpy(search->arena + end, search->arena + i,
-			    (cnt + 1) * sizeof(*search->arena));
-			end += cnt + 1;
+			memcpy(all->words + all->cnt, all->words + i,
+			    (len + 1) * sizeof(*all->words));
+			all->cnt += len + 1;
 		}
-	memcpy(search->arena + from, search->arena + to,
-	    len * sizeof(*search->arena));
-	search->arena_cnt = to;
+	memcpy(all->words + from, all->words + to,
+	    (to - from) * sizeof(*all->words));
+	all->cnt = to;
 	return 0;
 }
 
 int
 search_push_frame(struct search *search)
 {
+	struct search_stack *stack = &search->stack;
 	struct search_frame *frame;
 	size_t cnt;
 
-	if (search_grow_array(search, &search->frames, search->frames_cnt,
-	    &search->frames_cap, sizeof(*search->frames)) == -1)
+	if (search_grow_array(search, &stack->frames, stack->cnt, &stack->cap,
+	    sizeof(*stack->frames)) == -1)
 		return -1;
-	frame = &search->frames[search->frames_cnt++];
-	frame->trail = search->trail_cnt;
-	frame->alts_start = frame->at = search->arena_cnt;
+	frame = &stack->frames[stack->cnt++];
+	frame->order_len = search->order.cnt;
+	frame->start = frame->next = stack->alternatives.cnt;
 	cnt = list_candidates(search);
-	for (size_t i = 0; i < cnt && search->stop == LINZ_DECIDED; i++)
+	for (size_t i = 0; i < cnt && search->budget.stop == LINZ_DECIDED;
+	    i++) {
 		/*
 		 * Pruning: two equal candidates can swap places in any order,
 		 * so it is enough to try the one that returns first.
 		 */
-		if (!has_earlier_equal_candidate(search, i) &&
-		    offer_completed_op(search,
-		    search->byret[search->cand[i]]) == -1)
+		if (has_earlier_equal_candidate(search, i))
+			continue;
+		if (offer_completed_op(search,
+		    get_candidate_op(search, i)) == -1)
 			return -1;
-	for (uint32_t class = 0; class < search->classes_cnt; class++) {
+	}
+	for (uint32_t class = 0; class < search->optional.classes_cnt;
+	    class++) {
 		uint32_t op;
 
-		if (!is_class_tried_alone(search, &search->classes[class]))
+		if (!is_class_tried_alone(search,
+		    &search->optional.classes[class]))
 			continue;
 		op = pick_class_member(search, class, 0);
 		if (op != NONE && linz_can_apply_op(&search->machine, op) &&
 		    !contradicts_longest_read(search, op) &&
-		    add_alternative(search, NULL, 0, false, op) == -1)
+		    offer_op_alone(search, op) == -1)
 			return -1;
 	}
-	frame = &search->frames[search->frames_cnt - 1];
-	if (sort_alternatives(search, frame->alts_start) == -1)
+	if (sort_alternatives(search, frame->start) == -1)
 		return -1;
-	frame->alts_end = search->arena_cnt;
+	frame->end = stack->alternatives.cnt;
 	return 0;
 }

@@ -16,42 +16,44 @@ search_grow_array(struct search *search, void *array, size_t cnt, size_t *cap,
 
 	if (cnt < old_cap)
 		return 0;
-	if (search->size + old_cap / 2 * size > search->limit->memory_max) {
+	if (search->budget.bytes +
+	    old_cap / 2 * size > search->budget.limit->memory_max) {
 		errno = ENOMEM;
 		return -1;
 	}
 	if (array_room(array, cnt, cap, size) == -1)
 		return -1;
-	search->size += (*cap - old_cap) * size;
+	search->budget.bytes += (*cap - old_cap) * size;
 	return 0;
 }
 
 static void
 check_time_and_report_progress(struct search *search)
 {
-	const struct linz_conf *conf = search->limit->conf;
+	const struct linz_conf *conf = search->budget.limit->conf;
 
-	if (mono_passed(search->limit->deadline))
-		search->stop = LINZ_TIME;
+	if (mono_passed(search->budget.limit->deadline))
+		search->budget.stop = LINZ_TIME;
 	if (conf != NULL && conf->progress != NULL)
 		conf->progress(conf->progress_arg,
-		    &(struct linz_progress){ search->outcome->placed, search->n,
-		    search->limit->states });
+		    &(struct linz_progress){ search->outcome->placed,
+		    search->completed.cnt, search->budget.limit->states });
 }
 
 bool
 search_must_stop(struct search *search)
 {
-	if (search->stop != LINZ_DECIDED)
+	if (search->budget.stop != LINZ_DECIDED)
 		return true;
-	if (++search->ticks % CLOCK_INTERVAL == 0)
+	if (++search->budget.steps % CLOCK_INTERVAL == 0)
 		check_time_and_report_progress(search);
-	if (search->stop != LINZ_DECIDED)
+	if (search->budget.stop != LINZ_DECIDED)
 		return true;
-	if (search->size + search->machine.size > search->limit->memory_max)
-		search->stop = LINZ_MEMORY;
-	else if (search->limit->states_max != 0 &&
-	    search->limit->states >= search->limit->states_max)
-		search->stop = LINZ_STATES;
-	return search->stop != LINZ_DECIDED;
+	if (search->budget.bytes +
+	    search->machine.size > search->budget.limit->memory_max)
+		search->budget.stop = LINZ_MEMORY;
+	else if (search->budget.limit->states_max != 0 &&
+	    search->budget.limit->states >= search->budget.limit->states_max)
+		search->budget.stop = LINZ_STATES;
+	return search->budget.stop != LINZ_DECIDED;
 }

@@ -29,7 +29,8 @@ compare_classes(const void *a, const void *b)
 		return x->effect < y->effect ? -1 : 1;
 	if (x->detail != y->detail)
 		return x->detail < y->detail ? -1 : 1;
-	return x->at < y->at ? -1 : x->at > y->at;
+	return x->first_member < y->first_member ?
+	    -1 : x->first_member > y->first_member;
 }
 
 /*
@@ -42,7 +43,7 @@ make_class_for_op(const struct search *search, uint32_t op_index)
 	const struct linz_op *op = &search->problem->ops[op_index];
 	struct search_class class =
 	    { .key = op->key - search->problem->first_key, .f = op->f,
-	    .effect = op->operand1, .at = op_index };
+	    .effect = op->operand1, .first_member = op_index };
 
 	switch (op->f) {
 	case LINZ_WRITE:
@@ -72,40 +73,43 @@ make_class_for_op(const struct search *search, uint32_t op_index)
 static int
 init_classes(struct search *search)
 {
+	struct search_optional *optional = &search->optional;
 	uint32_t cnt = 0, out = 0;
 	const struct linz_problem *problem = search->problem;
 
-	search->classes =
-	    calloc(problem->cnt - search->n + 1, sizeof(*search->classes));
-	search->members =
-	    calloc(problem->cnt - search->n + 1, sizeof(*search->members));
-	search->class_of = calloc(problem->cnt + 1, sizeof(*search->class_of));
-	if (search->classes == NULL || search->members == NULL ||
-	    search->class_of == NULL)
+	optional->classes = calloc(problem->cnt - search->completed.cnt + 1,
+	    sizeof(*optional->classes));
+	optional->members = calloc(problem->cnt - search->completed.cnt + 1,
+	    sizeof(*optional->members));
+	optional->class_of =
+	    calloc(problem->cnt + 1, sizeof(*optional->class_of));
+	if (optional->classes == NULL || optional->members == NULL ||
+	    optional->class_of == NULL)
 		return -1;
 	for (uint32_t i = 0; i < problem->cnt; i++)
 		if (problem->ops[i].optional)
-			search->classes[cnt++] = make_class_for_op(search, i);
-	qsort(search->classes, cnt, sizeof(*search->classes), compare_classes);
+			optional->classes[cnt++] = make_class_for_op(search, i);
+	qsort(optional->classes, cnt, sizeof(*optional->classes),
+	    compare_classes);
 	for (uint32_t i = 0; i < cnt; i++) {
-		struct search_class class = search->classes[i];
+		struct search_class class = optional->classes[i];
 		struct search_class *last =
-		    &search->classes[out == 0 ? 0 : out - 1];
+		    &optional->classes[out == 0 ? 0 : out - 1];
 
-		search->members[i] = class.at;
+		optional->members[i] = class.first_member;
 		if (out > 0 && last->key == class.key && last->f == class.f &&
 		    last->effect == class.effect &&
 		    last->detail == class.detail) {
 			last->cnt++;
 		} else {
-			search->classes[out] = class;
-			search->classes[out].at = i;
-			search->classes[out].cnt = 1;
+			optional->classes[out] = class;
+			optional->classes[out].first_member = i;
+			optional->classes[out].cnt = 1;
 			out++;
 		}
-		search->class_of[search->members[i]] = out - 1;
+		optional->class_of[optional->members[i]] = out - 1;
 	}
-	search->classes_cnt = out;
+	optional->classes_cnt = out;
 	return 0;
 }
 
@@ -126,13 +130,16 @@ compare_pairs(const void *a, const void *b)
 static int
 sort_by_return(struct search *search)
 {
+	struct search_completed *completed = &search->completed;
 	const struct linz_problem *problem = search->problem;
-	int64_t (*pairs)[2] = calloc(search->n + 1, sizeof(*pairs));
+	int64_t (*pairs)[2] = calloc(completed->cnt + 1, sizeof(*pairs));
 	uint32_t cnt = 0;
 
-	search->byret = calloc(search->n + 1, sizeof(*search->byret));
-	search->rank = calloc(problem->cnt + 1, sizeof(*search->rank));
-	if (pairs == NULL || search->byret == NULL || search->rank == NULL) {
+	completed->by_return =
+	    calloc(completed->cnt + 1, sizeof(*completed->by_return));
+	completed->rank = calloc(problem->cnt + 1, sizeof(*completed->rank));
+	if (pairs == NULL || completed->by_return == NULL ||
+	    completed->rank == NULL) {
 		free(pairs);
 		return -1;
 	}
@@ -144,8 +151,8 @@ sort_by_return(struct search *search)
 	}
 	qsort(pairs, cnt, sizeof(*pairs), compare_pairs);
 	for (uint32_t i = 0; i < cnt; i++) {
-		search->byret[i] = (uint32_t)pairs[i][1];
-		search->rank[search->byret[i]] = i;
+		completed->by_return[i] = (uint32_t)pairs[i][1];
+		completed->rank[completed->by_return[i]] = i;
 	}
 	free(pairs);
 	return 0;
@@ -154,9 +161,11 @@ sort_by_return(struct search *search)
 static void
 begin_list(struct search *search)
 {
-	search->next[search->lists_end] = search->prev[search->lists_end] =
-	    search->lists_end;
-	search->lists_end++;
+	struct search_unplaced *unplaced = &search->unplaced;
+
+	unplaced->next[unplaced->lists_end] =
+	    unplaced->prev[unplaced->lists_end] = unplaced->lists_end;
+	unplaced->lists_end++;
 }
 
 /*
@@ -166,14 +175,16 @@ begin_list(struct search *search)
 static int
 init_unplaced_lists(struct search *search)
 {
+	struct search_unplaced *unplaced = &search->unplaced;
 	const struct linz_problem *problem = search->problem;
 	int64_t (*pairs)[2] = calloc(problem->cnt + 1, sizeof(*pairs));
 
-	search->next = calloc(2 * problem->cnt + 1, sizeof(*search->next));
-	search->prev = calloc(2 * problem->cnt + 1, sizeof(*search->prev));
-	search->list_of = calloc(problem->cnt + 1, sizeof(*search->list_of));
-	if (pairs == NULL || search->next == NULL || search->prev == NULL ||
-	    search->list_of == NULL) {
+	unplaced->next = calloc(2 * problem->cnt + 1, sizeof(*unplaced->next));
+	unplaced->prev = calloc(2 * problem->cnt + 1, sizeof(*unplaced->prev));
+	unplaced->list_of =
+	    calloc(problem->cnt + 1, sizeof(*unplaced->list_of));
+	if (pairs == NULL || unplaced->next == NULL || unplaced->prev == NULL ||
+	    unplaced->list_of == NULL) {
 		free(pairs);
 		return -1;
 	}
@@ -184,7 +195,7 @@ init_unplaced_lists(struct search *search)
 	}
 	if (search->level == LINZ_SEQUENTIAL)
 		qsort(pairs, problem->cnt, sizeof(*pairs), compare_pairs);
-	search->lists_end = (uint32_t)problem->cnt;
+	unplaced->lists_end = (uint32_t)problem->cnt;
 	begin_list(search);
 	for (size_t j = 0; j < problem->cnt; j++) {
 		uint32_t i = (uint32_t)pairs[j][1], list;
@@ -192,12 +203,12 @@ init_unplaced_lists(struct search *search)
 		if (search->level == LINZ_SEQUENTIAL && j > 0 &&
 		    problem->ops[i].proc != problem->ops[pairs[j - 1][1]].proc)
 			begin_list(search);
-		list = search->list_of[i] = search->lists_end - 1;
+		list = unplaced->list_of[i] = unplaced->lists_end - 1;
 		if (problem->ops[i].optional)
 			continue;
-		search->next[i] = list;
-		search->prev[i] = search->prev[list];
-		search->next[search->prev[i]] = search->prev[list] = i;
+		unplaced->next[i] = list;
+		unplaced->prev[i] = unplaced->prev[list];
+		unplaced->next[unplaced->prev[i]] = unplaced->prev[list] = i;
 	}
 	free(pairs);
 	return 0;
@@ -216,7 +227,7 @@ hash_read_prefixes(struct search *search, struct search_longest *longest)
 	longest->prefix = calloc(len + 1, sizeof(*longest->prefix));
 	if (longest->prefix == NULL)
 		return -1;
-	search->size += (len + 1) * sizeof(*longest->prefix);
+	search->budget.bytes += (len + 1) * sizeof(*longest->prefix);
 	for (size_t i = 0; i <= len; i++) {
 		longest->prefix[i] = digest;
 		if (i == len)
@@ -268,19 +279,21 @@ search_init(struct search *search)
 	if (linz_machine_init(&search->machine, problem) == -1)
 		return -1;
 	for (uint32_t i = 0; i < problem->cnt; i++) {
-		search->n += !problem->ops[i].optional;
-		search->drains |= !problem->ops[i].optional &&
+		search->completed.cnt += !problem->ops[i].optional;
+		search->completed.has_drains |= !problem->ops[i].optional &&
 		    linz_find_drain_predecessor(problem, i) != NONE;
 	}
-	search->left = search->n;
-	search->size = problem->cnt * TABLE_BYTES_PER_OP;
-	search->done = calloc(problem->cnt + 1, 1);
-	search->cand = calloc(search->n + 1, sizeof(*search->cand));
-	search->chain_ops =
-	    calloc(SEARCH_CHAIN_MAX, sizeof(*search->chain_ops));
-	if (search->done == NULL || search->cand == NULL ||
-	    search->chain_ops == NULL || sort_by_return(search) == -1 ||
-	    init_unplaced_lists(search) == -1 || init_classes(search) == -1)
+	search->unplaced.cnt = search->completed.cnt;
+	search->budget.bytes = problem->cnt * TABLE_BYTES_PER_OP;
+	search->order.is_placed = calloc(problem->cnt + 1, 1);
+	search->stack.candidates = calloc(search->completed.cnt + 1,
+	    sizeof(*search->stack.candidates));
+	search->stack.chain =
+	    calloc(SEARCH_CHAIN_MAX, sizeof(*search->stack.chain));
+	if (search->order.is_placed == NULL ||
+	    search->stack.candidates == NULL || search->stack.chain == NULL ||
+	    sort_by_return(search) == -1 || init_unplaced_lists(search) == -1 ||
+	    init_classes(search) == -1)
 		return -1;
 	if ((search->machine.kind == KIND_STR ||
 	    search->machine.kind == KIND_LOG) &&
@@ -297,21 +310,21 @@ search_release(struct search *search)
 			free(search->longest[k].prefix);
 	free(search->longest);
 	linz_machine_release(&search->machine);
-	free(search->done);
-	free(search->next);
-	free(search->prev);
-	free(search->byret);
-	free(search->rank);
-	free(search->list_of);
-	free(search->classes);
-	free(search->members);
-	free(search->class_of);
-	free(search->trail);
-	free(search->frames);
-	free(search->arena);
-	free(search->cand);
-	free(search->chain_ops);
-	free(search->used);
-	free(search->pool);
-	free(search->seen);
+	free(search->order.is_placed);
+	free(search->unplaced.next);
+	free(search->unplaced.prev);
+	free(search->completed.by_return);
+	free(search->completed.rank);
+	free(search->unplaced.list_of);
+	free(search->optional.classes);
+	free(search->optional.members);
+	free(search->optional.class_of);
+	free(search->order.steps);
+	free(search->stack.frames);
+	free(search->stack.alternatives.words);
+	free(search->stack.candidates);
+	free(search->stack.chain);
+	free(search->optional.used.words);
+	free(search->visited.usage.words);
+	free(search->visited.table);
 }
