@@ -72,8 +72,9 @@ describe_op(struct classify *classifier, const struct linz_op *op,
 int	classify_unwritten_value(struct classify *classifier,
 	    const struct linz_op *op, uint32_t value);
 
-/* --- classify_items.c and classify_text.c -------------------------------- */
+/* --- classify_lock.c, classify_items.c and classify_text.c --------------- */
 
+int	classify_lock(struct classify *classifier);
 int	classify_queue(struct classify *classifier);
 int	classify_set_or_log(struct classify *classifier);
 int	classify_text(struct classify *classifier);

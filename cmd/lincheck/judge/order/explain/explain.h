@@ -12,7 +12,7 @@
 #define EXPLAIN_VALUE_MAX	60
 #define EXPLAIN_ITEM_MAX	30
 
-/* --- explain.c ----------------------------------------------------------- */
+/* --- list_initial_values.c ----------------------------------------------- */
 
 /*
  * List the initial values of a register that are worth trying: those that an
@@ -24,6 +24,8 @@
 int	linz_list_initial_values(struct op_values *values,
 	    const struct linz_op *ops, size_t cnt, enum linz_level level,
 	    uint32_t *value, size_t max, size_t *starts);
+
+/* --- explain.c ----------------------------------------------------------- */
 
 /* Store in result the proof and description of a problem's violation. */
 int	linz_explain_violation(const struct linz_problem *problem,
@@ -37,6 +39,8 @@ int	linz_explain_violation(const struct linz_problem *problem,
 int	linz_classify_anomaly(const struct linz_problem *problem,
 	    const struct op_history *history, const struct linz_op *ops,
 	    size_t cnt, enum linz_level level, struct linz_result *result);
+
+/* --- classify_lock.c ----------------------------------------------------- */
 
 /*
  * Return an acquire that conflicts with the given one, because no release can

@@ -62,6 +62,7 @@ int	linz_parse_integer(const struct op_values *values, uint32_t id,
  */
 int	linz_split_list(struct op_history *history, struct linz_bound *bound,
 	    uint32_t id, bool is_cas);
+int	linz_append_to_list(struct linz_bound *bound, uint32_t id);
 
 /* --- initial_items.c ----------------------------------------------------- */
 
