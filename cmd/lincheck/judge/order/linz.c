@@ -41,11 +41,15 @@ split_into_problems(struct judging *judging, bool as_one)
 {
 	bool lock = judging->bound.model == LINZ_LOCK ||
 	    judging->bound.model == LINZ_MUTEX;
-	struct linz_problem all =
-	    { .ops = judging->bound.ops, .cnt = judging->bound.cnt, .keys =
-	    (uint32_t)judging->bound.keys.cnt, .model = judging->bound.model,
-	    .init = lock ? LINZ_UNLOCKED : judging->conf->init,
-	    .values = judging->history->values, .parts = judging->bound.parts };
+	struct linz_problem all = {
+		.ops = judging->bound.ops,
+		.cnt = judging->bound.cnt,
+		.keys = (uint32_t)judging->bound.keys.cnt,
+		.model = judging->bound.model,
+		.init = lock ? LINZ_UNLOCKED : judging->conf->init,
+		.values = judging->history->values,
+		.parts = judging->bound.parts,
+	};
 	size_t from = 0, to;
 
 	free(judging->problems);
@@ -124,11 +128,12 @@ merge_key_orders(struct judging *judging, bool timed)
 		return -1;
 	}
 	for (size_t k = 0; k < judging->cnt; k++) {
+		const struct linz_op *ops = judging->problems[k].ops;
 		int64_t at = INT64_MIN;
 
 		for (size_t i = 0; i < judging->outcomes[k].order_cnt; i++) {
 			const struct linz_op *op =
-			    &judging->problems[k].ops[judging->outcomes[k].order[i]];
+			    &ops[judging->outcomes[k].order[i]];
 
 			if (timed && op->call > at)
 				at = op->call;
@@ -228,6 +233,7 @@ judge_all_problems(struct judging *judging, const struct linz_conf *conf,
 
 	for (int round = 0; round < 2; round++) {
 		for (size_t k = 0; k < judging->cnt; k++) {
+			struct linz_problem *problem = &judging->problems[k];
 			struct linz_outcome *outcome = &judging->outcomes[k];
 
 			if (round == 1 && (outcome->verdict != LINZ_UNKNOWN ||
@@ -241,16 +247,17 @@ judge_all_problems(struct judging *judging, const struct linz_conf *conf,
 			outcome->want_order = conf->want_order;
 			/* The outcome's arrays are freed with judging. */
 			/* NOLINTBEGIN(clang-analyzer-unix.Malloc) */
-			if (decide_problem(judging, conf, &judging->problems[k],
-			    level, outcome) == -1)
+			if (decide_problem(judging, conf, problem, level,
+			    outcome) == -1)
 				return -1;
 			if (outcome->verdict == LINZ_NO) {
 			/* NOLINTEND(clang-analyzer-unix.Malloc) */
 				copy_outcome_to_result(judging, k);
-				return conf->want_window ?
-				    linz_explain_violation(&judging->problems[k],
+				if (!conf->want_window)
+					return 0;
+				return linz_explain_violation(problem,
 				    judging->history, conf, level, outcome,
-				    judging->result) : 0;
+				    judging->result);
 			}
 		}
 	}
@@ -263,9 +270,10 @@ judge_all_problems(struct judging *judging, const struct linz_conf *conf,
 	}
 	judging->result->verdict = LINZ_YES;
 	judging->result->reason = LINZ_DECIDED;
-	return conf->want_order && level != LINZ_REGULAR ?
-	    merge_key_orders(judging, level == LINZ_LINEARIZABLE ||
-	    judging->cnt > 1) : 0;
+	if (!conf->want_order || level == LINZ_REGULAR)
+		return 0;
+	return merge_key_orders(judging, level == LINZ_LINEARIZABLE ||
+	    judging->cnt > 1);
 }
 
 /* Discard the explanation that an earlier attempt left in the result. */

@@ -225,15 +225,16 @@ get_exit_link(const struct graph *graph, uint32_t txn, uint32_t i)
 	const struct timing *timing = &graph->timing[txn];
 	const struct step *step;
 
-	if (i < 2)
-		return i == 0 ?
-		    (struct vertex){ timing->later, EDGE_TIME, false } :
-		    (struct vertex){ timing->own_later, EDGE_PROCESS, false };
+	if (i == 0)
+		return (struct vertex){ timing->later, EDGE_TIME, false };
+	if (i == 1)
+		return (struct vertex){ timing->own_later, EDGE_PROCESS,
+		    false };
 	step = &graph->lists->steps[get_exit_step(graph, txn, i)];
+	if (i % 2 == 1 && step->append)
+		return (struct vertex){ step->readers, EDGE_WR, false };
 	if (i % 2 == 1)
-		return step->append ?
-		    (struct vertex){ step->readers, EDGE_WR, false } :
-		    (struct vertex){ step->missed, EDGE_RW, false };
+		return (struct vertex){ step->missed, EDGE_RW, false };
 	if (!step->append || step->at == UNREAD || step->next == NONE ||
 	    graph->lists->steps[step->next].txn == txn)
 		return (struct vertex){ NONE, EDGE_WW, false };
@@ -250,8 +251,9 @@ apply_walk_rules(const struct walk *walk, struct vertex from,
 {
 	bool rw = link.kind == EDGE_RW;
 
-	if (rw ? walk->rw == RW_NEVER ||
-	    from.rw_barred : (walk->edges & BIT(link.kind)) == 0)
+	if (rw && (walk->rw == RW_NEVER || from.rw_barred))
+		link.at = NONE;
+	if (!rw && (walk->edges & BIT(link.kind)) == 0)
 		link.at = NONE;
 	link.rw_barred = (walk->rw == RW_APART && rw) ||
 	    (walk->rw == RW_ONCE && (rw || from.rw_barred));

@@ -195,8 +195,15 @@ find_forbidden_cycle(struct judging *judging, int level, bool want_cycle)
 		return -1;
 	rc = want_cycle ?
 	    find_cycle(judging, walk, true) : has_cycle(judging, ranks);
-	stale = (struct walk){ rules->sees, RW_FIRST, walk.within, ranks,
-	    level <= TXN_READ_ATOMIC ? 2 : 0, level == TXN_MONOTONIC };
+	/* These cycles show a read that lacks an append which it must see. */
+	stale = (struct walk){
+		.edges = rules->sees,
+		.rw = RW_FIRST,
+		.within = walk.within,
+		.ranks = ranks,
+		.edges_max = level <= TXN_READ_ATOMIC ? 2 : 0,
+		.monotonic = level == TXN_MONOTONIC,
+	};
 	if (rc == 0 && rules->sees != 0)
 		rc = find_cycle(judging, stale, want_cycle);
 	free(ranks);
@@ -243,9 +250,10 @@ decide_level(struct judging *judging, int level)
 	    (judging->reason = explain_missing_edges(judging, level)) != NULL)
 		return 0;
 	for (int i = 0; i < TXN_LEVELS; i++)
-		if (rc == 0 ? level_implies(level, i) : level_implies(i, level))
-			judging->verdicts[i] = rc == 0 ?
-			    FINDING_YES : FINDING_NO;
+		if (rc == 0 && level_implies(level, i))
+			judging->verdicts[i] = FINDING_YES;
+		else if (rc != 0 && level_implies(i, level))
+			judging->verdicts[i] = FINDING_NO;
 	return 0;
 }
 

@@ -169,12 +169,14 @@ find_reappearing_value(struct classify *classifier)
 			    !is_value_written_once(classifier, first))
 				continue;
 			classifier->result->anomaly = LINZ_INVERSION;
-			return describe_op(classifier, first,
+			if (describe_op(classifier, first,
 			    " saw a value written only once") == -1 ||
 			    describe_op(classifier, second,
 			    " saw another after that") == -1 ||
 			    describe_op(classifier, op,
-			    " saw the first one again") == -1 ? -1 : 1;
+			    " saw the first one again") == -1)
+				return -1;
+			return 1;
 		}
 	}
 	return 0;
@@ -225,11 +227,13 @@ find_disagreeing_reads(struct classify *classifier)
 			    !classifier->result->cropped))
 				continue;
 			classifier->result->anomaly = LINZ_STALE_READ;
-			return describe_op(classifier, first,
+			if (describe_op(classifier, first,
 			    " saw one value") == -1 ||
 			    describe_op(classifier, second,
 			    " saw another, but while they ran nobody wrote "
-			    "either: one is stale") == -1 ? -1 : 1;
+			    "either: one is stale") == -1)
+				return -1;
+			return 1;
 		}
 	}
 	return 0;

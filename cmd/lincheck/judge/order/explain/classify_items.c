@@ -36,11 +36,13 @@ find_undelivered_item(struct classify *classifier, const struct linz_op *empty)
 		if (taken)
 			continue;
 		classifier->result->anomaly = LINZ_LOST_ITEM;
-		return describe_op(classifier, add,
+		if (describe_op(classifier, add,
 		    " ended before the next began") == -1 ||
 		    describe_op(classifier, empty,
 		    " took all there was, but nobody ever got "
-		    "this item") == -1 ? -1 : 1;
+		    "this item") == -1)
+			return -1;
+		return 1;
 	}
 	return 0;
 }
@@ -97,10 +99,12 @@ classify_queue(struct classify *classifier)
 	for (size_t i = 0; i < classifier->cnt; i++)
 		if (describe_op(classifier, &classifier->window[i], "") == -1)
 			return -1;
-	return buf_put_str(&classifier->result->words,
+	if (buf_put_str(&classifier->result->words,
 	    classifier->problem->model == LINZ_FIFO ?
 	    "Items must leave in the order in which they came.\n" :
-	    "The item that came last must leave first.\n") == -1 ? -1 : 1;
+	    "The item that came last must leave first.\n") == -1)
+		return -1;
+	return 1;
 }
 
 static bool
@@ -255,13 +259,15 @@ find_missing_item(struct classify *classifier, const struct linz_op *read)
 			return -1;
 		classifier->result->anomaly = is_ever_read ?
 		    LINZ_STALE_READ : LINZ_LOST_ITEM;
-		return describe_op(classifier, add,
+		if (describe_op(classifier, add,
 		    " ended before the next began") == -1 ||
 		    describe_op(classifier, read,
 		    is_ever_read ? " does not show it" :
 		    " does not show it, and no other read does") == -1 ||
 		    (!is_ever_read &&
-		    describe_lost_items(classifier, read) == -1) ? -1 : 1;
+		    describe_lost_items(classifier, read) == -1))
+			return -1;
+		return 1;
 	}
 	return 0;
 }
@@ -313,10 +319,11 @@ classify_set_or_log(struct classify *classifier)
 			    &classifier->window[i]);
 	if (rc == 0 && reads[1] != NULL) {
 		classifier->result->anomaly = LINZ_DIVERGED;
-		return describe_op(classifier, reads[0], "") == -1 ||
+		if (describe_op(classifier, reads[0], "") == -1 ||
 		    describe_op(classifier, reads[1],
-		    " cannot both have been seen, in either order") == -1 ?
-		    -1 : 1;
+		    " cannot both have been seen, in either order") == -1)
+			return -1;
+		return 1;
 	}
 	return rc;
 }

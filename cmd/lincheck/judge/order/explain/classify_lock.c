@@ -94,7 +94,9 @@ classify_lock(struct classify *classifier)
 		return describe_op(classifier, culprit,
 		    " was given it, but there are too few "
 		    "releases before") == -1 ? -1 : 1;
-	return describe_op(classifier, other, " had the lock") == -1 ||
+	if (describe_op(classifier, other, " had the lock") == -1 ||
 	    describe_op(classifier, culprit, " was given "
-	    "it, but nobody can have released it before") == -1 ? -1 : 1;
+	    "it, but nobody can have released it before") == -1)
+		return -1;
+	return 1;
 }

@@ -79,11 +79,13 @@ find_text_of_failed_write(struct classify *classifier, const struct linz_op *op)
 		if (is_ruled_out)
 			continue;
 		classifier->result->anomaly = LINZ_FAILED_READ;
-		return op_say(classifier->history, op->history_op, out) == -1 ||
+		if (op_say(classifier->history, op->history_op, out) == -1 ||
 		    buf_put_str(out, " saw ") == -1 || op_print(values,
 		    failed->arg, EXPLAIN_VALUE_MAX, out) == -1 ||
 		    buf_printf(out, FAILED_WRITE_FORMAT,
-		    failed->call_line) == -1 ? -1 : 1;
+		    failed->call_line) == -1)
+			return -1;
+		return 1;
 	}
 	return 0;
 }

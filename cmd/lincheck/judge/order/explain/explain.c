@@ -517,10 +517,13 @@ find_window_end(struct shrinker *shrinker, const struct linz_outcome *first)
 
 		has_proof = try_fast_method_proof(shrinker, outcome);
 		/* Bisect, unless the search has reported where it got stuck. */
-		rc = has_proof == -1 ? -1 : has_proof == 0 &&
-		    outcome->farthest != UINT32_MAX ? end_window_at(shrinker,
-		    shrinker->window[outcome->farthest].ret) :
-		    bisect_window_end(shrinker);
+		if (has_proof == -1)
+			rc = -1;
+		else if (has_proof == 0 && outcome->farthest != UINT32_MAX)
+			rc = end_window_at(shrinker,
+			    shrinker->window[outcome->farthest].ret);
+		else
+			rc = bisect_window_end(shrinker);
 		for (size_t i = 0; rc == 0 && i < shrinker->cnt; i++)
 			if (shrinker->window[i].history_op ==
 			    shrinker->result->culprit)
@@ -605,10 +608,13 @@ narrow_to_two_holders(struct shrinker *shrinker)
 		    shrinker->result->culprit &&
 		    shrinker->window[i].expected == LINZ_UNLOCKED)
 			given = &shrinker->window[i];
-	if (given == NULL || ((held =
-	    linz_find_other_holder(shrinker->problem, given)) == NULL &&
-	    (held = linz_find_surplus_acquire(shrinker->problem, given,
-	    &acquires, &releases)) == NULL))
+	if (given == NULL)
+		return 0;
+	held = linz_find_other_holder(shrinker->problem, given);
+	if (held == NULL)
+		held = linz_find_surplus_acquire(shrinker->problem, given,
+		    &acquires, &releases);
+	if (held == NULL)
 		return 0;
 	shrinker->trial[0] = *held;
 	shrinker->trial[1] = *given;

@@ -128,11 +128,12 @@ format_text(struct buf *out, const struct linz_problem *problem,
 		piece = op_text(problem->values, last, &len);
 		rc = buf_put(&text, piece, len);
 	}
-	if (rc == 0)
-		rc = nil ? buf_put_str(out, "nil") :
-		    op_kind(problem->values, last) >= OP_LIST ?
-		    op_print(problem->values, last, TAIL_MAX, out) :
-		    format_text_end(out, &text);
+	if (rc == 0 && nil)
+		rc = buf_put_str(out, "nil");
+	else if (rc == 0 && op_kind(problem->values, last) >= OP_LIST)
+		rc = op_print(problem->values, last, TAIL_MAX, out);
+	else if (rc == 0)
+		rc = format_text_end(out, &text);
 	buf_release(&text);
 	return rc;
 }

@@ -50,11 +50,13 @@ classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
 		return 0;
 	if (first != NULL) {
 		classifier->result->anomaly = LINZ_FUTURE;
-		return describe_op(classifier, op,
+		if (describe_op(classifier, op,
 		    " ended before the value was written") == -1 ||
 		    describe_op(classifier,
 		    &classifier->problem->ops[first->op],
-		    " began after that") == -1 ? -1 : 1;
+		    " began after that") == -1)
+			return -1;
+		return 1;
 	}
 	failed = find_failed_writer(classifier,
 	    classifier->history->ops[op->history_op].key, value);
@@ -69,6 +71,7 @@ classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
 	if (failed == NULL)
 		return buf_put_str(out, ", which no operation wrote\n") == -1 ?
 		    -1 : 1;
-	return buf_printf(out, FAILED_WRITE_FORMAT, failed->call_line) == -1 ?
-	    -1 : 1;
+	if (buf_printf(out, FAILED_WRITE_FORMAT, failed->call_line) == -1)
+		return -1;
+	return 1;
 }

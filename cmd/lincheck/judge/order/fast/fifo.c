@@ -31,7 +31,7 @@
 /* At most this many items are tried as the first of a reordered pair. */
 #define PROOF_ITEMS_MAX	2000
 
-/* An item has four times.  Each return directly follows its call here. */
+/* The enqueue and the dequeue of an item give it four times. */
 enum { ENQ_CALL, ENQ_RET, DEQ_CALL, DEQ_RET, ITEM_TIMES };
 
 struct item {
@@ -543,6 +543,33 @@ report_reordered_items(struct fifo *fifo)
 }
 
 /*
+ * Look at either the enqueues or the dequeues.  One of them can be next if no
+ * remaining one returned before its call.  Append an item to the sequence once
+ * both its operations can be next.  at has a cursor for each list in by_time.
+ */
+static void
+find_ready_items(struct fifo *fifo, int call, int ret, size_t at[ITEM_TIMES],
+    size_t *ready_cnt)
+{
+	const uint32_t *by_call = fifo->by_time[call];
+	const uint32_t *by_return = fifo->by_time[ret];
+	int64_t first_return;
+
+	while (fifo->items[by_return[at[ret]]].is_ordered)
+		at[ret]++;
+	first_return = get_item_time(&fifo->items[by_return[at[ret]]], ret);
+	for (; at[call] < fifo->cnt; at[call]++) {
+		struct item *item = &fifo->items[by_call[at[call]]];
+
+		if (get_item_time(item, call) > first_return)
+			break;
+		item->conditions_met++;
+		if (item->conditions_met == 2)
+			fifo->sequence[(*ready_cnt)++] = by_call[at[call]];
+	}
+}
+
+/*
  * Order the items by repeatedly taking one that no remaining item must precede,
  * and set the verdict.  Return 1, or -1 on error.
  */
@@ -558,23 +585,8 @@ order_items(struct fifo *fifo)
 		return -1;
 	/* The items that may come next wait in sequence, after the ordered. */
 	while (fifo->ordered_cnt < fifo->cnt) {
-		for (int which = 0; which < ITEM_TIMES; which += 2) {
-			int64_t limit;
-
-			while (fifo->items[fifo->by_time[which +
-			    1][at[which + 1]]].is_ordered)
-				at[which + 1]++;
-			limit = get_item_time(&fifo->items[fifo->by_time[which +
-			    1][at[which + 1]]], which + 1);
-			while (at[which] < fifo->cnt &&
-			    get_item_time(&fifo->items[fifo->by_time[which][at[which]]],
-			    which) <= limit) {
-				uint32_t i = fifo->by_time[which][at[which]++];
-
-				if (++fifo->items[i].conditions_met == 2)
-					fifo->sequence[ready++] = i;
-			}
-		}
+		find_ready_items(fifo, ENQ_CALL, ENQ_RET, at, &ready);
+		find_ready_items(fifo, DEQ_CALL, DEQ_RET, at, &ready);
 		if (ready == fifo->ordered_cnt)
 			return report_reordered_items(fifo);
 		fifo->items[fifo->sequence[fifo->ordered_cnt++]].is_ordered =

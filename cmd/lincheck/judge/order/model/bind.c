@@ -425,16 +425,18 @@ describe_missing_field(const struct binding *binding)
 	case OP_ADD:
 	case OP_REMOVE:
 	case OP_TXN:
-		return (binding->recorded->lacks & OP_NO_ARG) == 0 ? NULL :
-		    timed ? "no argument" : "no value in the invocation";
+		if ((binding->recorded->lacks & OP_NO_ARG) == 0)
+			return NULL;
+		return timed ? "no argument" : "no value in the invocation";
 	case OP_READ:
 	case OP_GET:
 	case OP_DEQUEUE:
 	case OP_POP:
 	case OP_DRAIN:
-		return (binding->recorded->lacks & OP_NO_RESULT) == 0 ||
-		    binding->recorded->class != OP_OK ? NULL :
-		    timed ? "no result" : "no value in the completion";
+		if ((binding->recorded->lacks & OP_NO_RESULT) == 0 ||
+		    binding->recorded->class != OP_OK)
+			return NULL;
+		return timed ? "no result" : "no value in the completion";
 	default:
 		return NULL;
 	}

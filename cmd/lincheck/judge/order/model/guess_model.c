@@ -126,9 +126,10 @@ all_values_have_kind(const struct op_history *history, enum op_kind kind)
 
 	for (size_t i = 0; i < history->cnt; i++) {
 		const struct op *op = &history->ops[i];
-		uint32_t id = op->arg != OP_NIL ? op->arg :
-		    op->class == OP_OK ? op->result : OP_NIL;
+		uint32_t id = op->arg;
 
+		if (id == OP_NIL && op->class == OP_OK)
+			id = op->result;
 		if (id != OP_NIL && op_kind(history->values, id) != kind)
 			return false;
 		any |= id != OP_NIL;

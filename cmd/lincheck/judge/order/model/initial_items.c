@@ -65,8 +65,12 @@ add_item_if_initial(struct initial_items *initial, const struct op *op,
 
 	if (put != NULL && put->call <= op->ret)
 		return 0;
-	missing_cnt = model == LINZ_SET || model == LINZ_AT_LEAST_ONCE ? 1 :
-	    taken ? SIZE_MAX : count_occurrences(initial->bound, at);
+	if (model == LINZ_SET || model == LINZ_AT_LEAST_ONCE)
+		missing_cnt = 1;
+	else if (taken)
+		missing_cnt = SIZE_MAX;	/* Each dequeue needs another copy. */
+	else
+		missing_cnt = count_occurrences(initial->bound, at);
 	for (size_t i = 0;
 	    i < initial->cnt && missing_cnt > 0 && missing_cnt < SIZE_MAX; i++)
 		missing_cnt -= initial->ops[i].key == op->key &&
@@ -76,9 +80,10 @@ add_item_if_initial(struct initial_items *initial, const struct op *op,
 	if (add_initial_op(initial, &(struct op){ .f = initial->add_function,
 	    .key = op->key, .arg = item }) == -1)
 		return -1;
+	if (model != LINZ_AT_LEAST_ONCE)
+		return 0;
 	/* Count the item as delivered, so that it may be redelivered. */
-	return model != LINZ_AT_LEAST_ONCE ?
-	    0 : add_initial_op(initial, &(struct op){
+	return add_initial_op(initial, &(struct op){
 	    .f = initial->dequeue_function, .key = op->key, .result = item });
 }
 
@@ -107,12 +112,19 @@ find_initial_items(struct initial_items *initial)
 	return 0;
 }
 
+static const char *
+name_adding_function(enum linz_model model)
+{
+	if (model == LINZ_SET)
+		return "add";
+	return model == LINZ_LOG ? "append" : "enqueue";
+}
+
 int
 linz_add_initial_items(struct op_history *history, struct linz_bound *bound)
 {
 	struct initial_items initial = { .history = history, .bound = bound };
-	const char *put = bound->model == LINZ_SET ? "add" :
-	    bound->model == LINZ_LOG ? "append" : "enqueue";
+	const char *put = name_adding_function(bound->model);
 	struct op *all;
 	int rc = -1;
 

@@ -379,18 +379,20 @@ can_dequeue(const struct linz_machine *machine, const struct linz_cell *cell,
 		if (op->optional || op->item == OP_NIL)
 			return (cell->digest.len > 0) == op->optional;
 		at = choose_bag_element(machine, op);
-		return at < machine->elements_cnt &&
-		    (machine->problem->model == LINZ_AT_LEAST_ONCE ?
-		    machine->items[at] != 0 :
-		    (machine->items[at] & ~EVER_ADDED) != 0);
+		if (at == machine->elements_cnt)
+			return false;
+		if (machine->problem->model == LINZ_AT_LEAST_ONCE)
+			return machine->items[at] != 0;
+		return (machine->items[at] & ~EVER_ADDED) != 0;
 	}
 	if (op->optional)
 		return cell->head < cell->tail;
 	if (op->item == OP_NIL)
 		return cell->head == cell->tail;
-	return cell->head < cell->tail &&
-	    machine->items[machine->kind == KIND_STACK ?
-	    cell->tail - 1 : cell->head] == op->item;
+	if (cell->head == cell->tail)
+		return false;
+	at = machine->kind == KIND_STACK ? cell->tail - 1 : cell->head;
+	return machine->items[at] == op->item;
 }
 
 bool
@@ -583,6 +585,19 @@ linz_apply_op(struct linz_machine *machine, uint32_t op_index,
 	return 0;
 }
 
+static void
+undo_txn(struct linz_machine *machine, const struct linz_op *op)
+{
+	for (uint32_t i = op->parts_cnt; i > 0; i--) {
+		const struct linz_part *part =
+		    linz_get_part(machine->problem, op, i - 1);
+
+		if (part->write)
+			machine->cells[part->key].value =
+			    machine->undo_values[--machine->undo_cnt];
+	}
+}
+
 void
 linz_undo_op(struct linz_machine *machine, uint32_t op_index,
     const struct linz_undo *undo)
@@ -593,11 +608,7 @@ linz_undo_op(struct linz_machine *machine, uint32_t op_index,
 	machine->fingerprint[0] = undo->fingerprint[0];
 	machine->fingerprint[1] = undo->fingerprint[1];
 	if (op->f == LINZ_TXN) {
-		for (uint32_t i = op->parts_cnt; i > 0; i--)
-			if (linz_get_part(machine->problem, op, i - 1)->write)
-				machine->cells[linz_get_part(machine->problem,
-				    op, i - 1)->key].value =
-				    machine->undo_values[--machine->undo_cnt];
+		undo_txn(machine, op);
 		return;
 	}
 	if ((op->f == LINZ_ADD || op->f == LINZ_REMOVE) &&
