@@ -421,7 +421,10 @@ judge_history_once(const struct trial *trial)
 	return 0;
 }
 
-/* Where the times contradict the file, a violation must show in both orders. */
+/*
+ * If the timestamps order the events differently than the file does, a
+ * violation counts only if it shows in both orders.
+ */
 int
 question_answer(const struct question *question, struct op_history *history,
     const struct hist_note *note, struct verdict *verdict)

@@ -89,7 +89,7 @@ is_proof_complete(const struct verdict *verdict)
 	    strcmp(verdict->anomaly, linz_anomaly_name(LINZ_LOST_ITEM)) != 0;
 }
 
-/* Return the doubt that outweighs the answer, or NULL. */
+/* Return the reason for withdrawing the verdict, or NULL if it holds. */
 static const char *
 choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
 {

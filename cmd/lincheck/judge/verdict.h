@@ -95,7 +95,8 @@ struct verdict {
 	uint64_t missing_appends;
 
 	/* These members are set if the answer is no. */
-	const char *word_for_no;	/* NULL stands for "not-LEVEL". */
+	/* The word printed for a no; NULL means "not-LEVEL". */
+	const char *word_for_no;
 	const char *anomaly;
 	/* The description of the anomaly, with one sentence on each line. */
 	const struct buf *words;
@@ -137,7 +138,8 @@ void	verdict_withdraw(struct verdict *verdict, const char *reason);
 struct verdict_doubts {
 	const char *unread;		/* Missing items may still exist. */
 	const char *apart;		/* A replica could not catch up. */
-	const char *untested;		/* The faults did not do their job. */
+	/* The injected faults did not test the store. */
+	const char *untested;
 	bool was_interrupted;		/* Any missing item may be late. */
 };
 

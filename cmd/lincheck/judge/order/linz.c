@@ -20,7 +20,10 @@
 /* Each key may examine this many states before any key gets more. */
 #define FIRST_ROUND_STATES	UINT64_C(20000)
 
-/* The shortcut in judge_sequential() may use that budget this many times. */
+/*
+ * judge_sequential() first tries linearizability, with a budget of this many
+ * times FIRST_ROUND_STATES.
+ */
 #define SHORTCUT_ROUNDS	50
 
 struct judging {
@@ -182,9 +185,7 @@ decide_problem(struct judging *judging, const struct linz_conf *conf,
 	size_t n = 0;
 	int rc = 0;
 
-	/*
-	 * Queues, sets and logs got their initial items when they were bound.
-	 */
+	/* Binding has added the initial items of queues, sets and logs. */
 	if (!conf->init_unknown || (problem->model > LINZ_MUTEX &&
 	    problem->model != LINZ_MULTI_REGISTER &&
 	    problem->model != LINZ_COUNTER && level != LINZ_SEQUENTIAL))

@@ -109,8 +109,8 @@ check_balances(struct bank *bank, const struct audit *audit,
 	if (audit->lacks_balance) {
 		finding->anomaly = "missing balance";
 		finding_printf(finding, &finding->words,
-		    "%s lacks the balance of an "
-		    "account\n", finding_op_label(finding, 0).text);
+		    "%s lacks the balance of an account\n",
+		    finding_op_label(finding, 0).text);
 	} else if (audit->sum != total) {
 		finding->anomaly = "wrong total";
 		finding_printf(finding, &finding->words,
@@ -128,8 +128,7 @@ check_balances(struct bank *bank, const struct audit *audit,
 	} else {
 		finding->anomaly = "negative balance";
 		finding_printf(finding, &finding->words,
-		    "%s found a balance of %jd; "
-		    "--overdraft allows that\n",
+		    "%s found a balance of %jd; --overdraft allows that\n",
 		    finding_op_label(finding, 0).text, (intmax_t)audit->lowest);
 	}
 }

@@ -89,7 +89,7 @@ mark_final_reads(struct eventual *check, bool marked)
 	return first;
 }
 
-/* A read of a set is quoted where it has or lacks the item. */
+/* Add an operation to the proof.  Quote a set's read near the item at issue. */
 static void
 show_proof_op(struct eventual *check, const struct linz_op *op, uint32_t item)
 {
@@ -206,7 +206,7 @@ count_missing_elements(struct eventual *check)
 	}
 }
 
-/* The next key may use the same elements. */
+/* Reset the facts about elements, because the next key may reuse them. */
 static void
 forget_elements(struct eventual *check)
 {

@@ -31,7 +31,7 @@ rules_find_missing_evidence(const struct op_history *history,
 		case OP_ACQUIRE:
 		case OP_TXN:
 		case OP_GENERATE:
-			/* These both observe and change the object. */
+			/* These functions both read and change state. */
 			return NULL;
 		case OP_READ:
 		case OP_GET:

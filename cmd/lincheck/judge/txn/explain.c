@@ -31,7 +31,10 @@ static const struct {
 	    "which does not follow from its own earlier steps" },
 };
 
-/* Format an append or a read.  Of a long list, show only the items up to at. */
+/*
+ * Format an append or a read.  Of a long list, show only the last few items up
+ * to the given position.
+ */
 static void
 format_step(const struct lists *lists, const struct step *step, uint32_t at,
     struct finding *finding, struct buf *to)
@@ -156,9 +159,8 @@ describe_edge(const struct lists *lists, const struct edge *edge,
 		    from_name, key.text, to_name, to_item.text);
 	else if (from->at == UNREAD)
 		(void)snprintf(shown->why, max,
-		    "suppose %s's %s came into %s after "
-		    "%s's %s", to_name, to_item.text, key.text, from_name,
-		    from_item.text);
+		    "suppose %s's %s came into %s after %s's %s", to_name,
+		    to_item.text, key.text, from_name, from_item.text);
 	else if (to->at == UNREAD)
 		(void)snprintf(shown->why, max,
 		    "the read at %s has %s's %s in %s, "
@@ -168,9 +170,9 @@ describe_edge(const struct lists *lists, const struct edge *edge,
 		    from_item.text, key.text, to_name, to_item.text);
 	else
 		(void)snprintf(shown->why, max,
-		    "%s's %s came into %s after %s's %s "
-		    "(read at %s)", to_name, to_item.text, key.text, from_name,
-		    from_item.text, finding_format_lines(finding,
+		    "%s's %s came into %s after %s's %s (read at %s)", to_name,
+		    to_item.text, key.text, from_name, from_item.text,
+		    finding_format_lines(finding,
 		    find_longest_reader(lists, from)).text);
 }
 

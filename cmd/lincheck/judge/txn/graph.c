@@ -24,7 +24,7 @@
 #define DONE		(1U << 31)
 #define VERTICES_MAX	(1U << 29)
 /* A search reads the clock once in this many edges. */
-#define CLOCK_INTERVAL		(1U << 20)
+#define CLOCK_INTERVAL	(1U << 20)
 /* A vertex of this kind is a transaction, and not a link of a chain. */
 #define TXN		EDGE_KINDS
 
@@ -65,7 +65,10 @@ struct graph {
 	size_t assumed_cnt, assumed_cap;
 	/* Each transaction's newest assumption, counted from 1, or 0. */
 	uint32_t *assumed_of;
-	/* Searches are numbered; seen has the last that reached each vertex. */
+	/*
+	 * round numbers the searches.  For each vertex, seen has the number of
+	 * the last search that reached it.
+	 */
 	uint32_t *seen, round;
 	struct reached *queue;
 	size_t queue_cnt, queue_cap;
@@ -134,7 +137,8 @@ graph_open(const struct lists *lists)
 	graph->base[EDGE_PROCESS] = txns;
 	graph->base[EDGE_TIME] = 2 * txns;
 	/*
-	 * ww links are appends and wr links are reads, so they share a range.
+	 * Vertices of ww chains are appends, and those of wr chains are reads,
+	 * so both can use the same range of indexes.
 	 */
 	graph->base[EDGE_WW] = graph->base[EDGE_WR] = 3 * txns;
 	graph->base[EDGE_RW] = 3 * txns + steps;
@@ -404,7 +408,10 @@ may_lead_to_goal(const struct path_search *search, struct vertex vertex)
 	    ranks[index] >= ranks[search->to]);
 }
 
-/* Queue a link's transaction.  Return 1 if it is the goal, else 0 or -1. */
+/*
+ * Queue the transaction that a link leads to.  Return 1 if it is the goal, 0 if
+ * it is not, and -1 on error.
+ */
 static int
 enqueue_txn(const struct path_search *search, uint32_t step, struct vertex link)
 {

@@ -47,7 +47,10 @@ get_items_read(const struct lists *lists, uint32_t read)
 
 /* --- the place of each append -------------------------------------------- */
 
-/* Fill by_item and find the longest read.  A failed append may be retried. */
+/*
+ * Index the key's appends by item, and find its longest read.  An item may be
+ * appended again only if the other append failed.
+ */
 static int
 index_appends(struct ordering *ordering, struct finding *finding)
 {

@@ -67,7 +67,7 @@ static const struct level {
 	    FLAWS, WW | WR | TIME, RW_ALWAYS, 0 },
 };
 
-/* These are neither weaker nor stronger than serializable. */
+/* These levels are neither weaker nor stronger than serializable. */
 #define INCOMPARABLE_LEVELS (BIT(TXN_CAUSAL) | BIT(TXN_SESSION_SNAPSHOT) | \
 	BIT(TXN_STRONG_SNAPSHOT))
 

@@ -61,8 +61,8 @@ find_stale_read(struct classify *classifier)
 			    " ended before the next began") == -1)
 				return -1;
 			if (describe_op(classifier, write,
-			    " overwrote it and ended before the "
-			    "next began") == -1 || describe_op(classifier, op,
+			    " overwrote it and ended before the next began") ==
+			    -1 || describe_op(classifier, op,
 			    " still saw the old value") == -1)
 				return -1;
 			return 1;

@@ -6,7 +6,10 @@
 #include "cmd/lincheck/judge/order/model/proof_focus.h"
 
 #define LOST_MAX	20	/* At most this many lost items are named. */
-/* Lost items are not listed if operations times items read exceeds this. */
+/*
+ * Lost items are listed only if the number of operations, multiplied by the
+ * length of the read, is at most this.
+ */
 #define LOST_WORK	50000000U
 
 static bool
@@ -39,8 +42,7 @@ find_undelivered_item(struct classify *classifier, const struct linz_op *empty)
 		if (describe_op(classifier, add,
 		    " ended before the next began") == -1 ||
 		    describe_op(classifier, empty,
-		    " took all there was, but nobody ever got "
-		    "this item") == -1)
+		    " took all there was, but nobody ever got this item") == -1)
 			return -1;
 		return 1;
 	}
@@ -75,10 +77,9 @@ classify_queue(struct classify *classifier)
 				continue;
 			classifier->result->anomaly = LINZ_DUPLICATE;
 			rc = describe_op(classifier, &classifier->window[j],
-			    " took an item enqueued only "
-			    "once") == -1 || describe_op(classifier,
-			    &classifier->window[i], " took it, too") == -1 ?
-			    -1 : 1;
+			    " took an item enqueued only once") == -1 ||
+			    describe_op(classifier, &classifier->window[i],
+			    " took it, too") == -1 ? -1 : 1;
 		}
 	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
 		if (is_empty_dequeue(&classifier->window[i]))
@@ -162,7 +163,7 @@ struct item_use {
 	bool is_read, is_removed;
 };
 
-/* Returns a malloc'd array by value id, or NULL. */
+/* Return a malloc'd array of flags, indexed by value id; or NULL on error. */
 static struct item_use *
 find_item_uses(const struct linz_problem *problem, const struct linz_op *read)
 {
@@ -187,7 +188,7 @@ find_item_uses(const struct linz_problem *problem, const struct linz_op *read)
 	return uses;
 }
 
-/* List the items that this read should have and no read has, if several. */
+/* If several acknowledged items appear in no read at all, list them. */
 static int
 describe_lost_items(struct classify *classifier, const struct linz_op *read)
 {

@@ -5,7 +5,7 @@
 /* At most this many acquires are tried as the other holder of a lock. */
 #define HOLDERS_MAX	64
 
-/* Return true if a release of the first acquire can precede the second. */
+/* Return true if the lock can have been released between the two acquires. */
 static bool
 can_pass_lock(const struct linz_problem *problem, const struct linz_op *first,
     const struct linz_op *second)
@@ -79,8 +79,8 @@ classify_lock(struct classify *classifier)
 	    LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
 	if (culprit->expected != LINZ_UNLOCKED)
 		return describe_op(classifier, culprit,
-		    " released it, but cannot have held it "
-		    "then") == -1 ? -1 : 1;
+		    " released it, but cannot have held it then") == -1 ?
+		    -1 : 1;
 	other = linz_find_other_holder(classifier->problem, culprit);
 	if (other == NULL && linz_find_surplus_acquire(classifier->problem,
 	    culprit, &acquires, &releases) != NULL)
@@ -92,8 +92,8 @@ classify_lock(struct classify *classifier)
 		    "are left over\n", acquires, releases) == -1 ? -1 : 1;
 	if (other == NULL)
 		return describe_op(classifier, culprit,
-		    " was given it, but there are too few "
-		    "releases before") == -1 ? -1 : 1;
+		    " was given it, but there are too few releases before") ==
+		    -1 ? -1 : 1;
 	if (describe_op(classifier, other, " had the lock") == -1 ||
 	    describe_op(classifier, culprit, " was given "
 	    "it, but nobody can have released it before") == -1)

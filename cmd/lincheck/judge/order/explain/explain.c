@@ -28,7 +28,7 @@
 #define WRITES_TRIED	64
 /* At most this many reads are checked for a missing item. */
 #define READS_TRIED	64
-/* A longer problem is not judged again to find an earlier violation. */
+/* An earlier violation is sought only up to this many operations. */
 #define REJUDGE_MAX	5000
 /* A cropped window is tried with at most this many initial values. */
 #define WINDOW_VALUES_MAX	14
@@ -354,7 +354,10 @@ try_cropping_at(struct shrinker *shrinker, int64_t after)
 	return rc;
 }
 
-/* Keep only the last 2, 4, 8 or more operations, once they prove enough. */
+/*
+ * Try the last 2, 4, 8 and so on operations, and keep the first such suffix
+ * that still proves the violation.
+ */
 static int
 crop_window_start(struct shrinker *shrinker)
 {
@@ -452,8 +455,8 @@ drop_acquire_release_pairs(struct shrinker *shrinker)
 }
 
 /*
- * Make the operations that a fast method has blamed the window, if they alone
- * have no order.  Return 1 if so, 0 if not, and -1 on error.
+ * Use a fast method's proof as the window, if its operations alone have no
+ * order.  Return 1 if so, 0 if not, and -1 on error.
  */
 static int
 try_fast_method_proof(struct shrinker *shrinker,
@@ -475,7 +478,7 @@ try_fast_method_proof(struct shrinker *shrinker,
 	return rc;
 }
 
-/* Copy the whole problem into the trial, up to its last return before when. */
+/* Fill the trial with the history as it was just before this time. */
 static void
 copy_history_before(struct shrinker *shrinker, int64_t when)
 {

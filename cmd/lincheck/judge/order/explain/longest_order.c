@@ -15,10 +15,11 @@
 #define SEARCH_NS	INT64_C(1000000000)
 #define MEMORY_MAX	(64U << 20)
 /* At most this many operations are listed as unable to come next. */
-#define BLOCKED_OPS_MAX		12
+#define BLOCKED_OPS_MAX	12
 /* Only this many bytes at the end of a text are shown. */
 #define TAIL_MAX	EXPLAIN_VALUE_MAX
-#define OPS_MAX		5000		/* A longer window is not searched. */
+/* A window of more operations gets no longest order. */
+#define OPS_MAX		5000
 
 struct order_report {
 	const struct linz_problem *problem;

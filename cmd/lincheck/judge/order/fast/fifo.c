@@ -77,7 +77,8 @@ struct fifo {
 };
 
 /*
- * Set the verdict to no, with up to four operations as proof.  Return 1 or -1.
+ * Set the verdict to no, with up to four operations as proof.  Return 1, or -1
+ * on error.
  */
 static int
 report_violation(struct fifo *fifo, uint32_t op1, uint32_t op2, uint32_t op3,
@@ -351,8 +352,8 @@ has_enough_optional_dequeues(const struct fifo *fifo, int64_t at)
 }
 
 /*
- * Return the first time from at to ret at which the queue can be empty, or
- * OP_NEVER.
+ * Return the earliest time in the interval [at, ret] at which the queue can be
+ * empty, or OP_NEVER.
  */
 static int64_t
 find_empty_point(const struct fifo *fifo, const struct span *spans, size_t cnt,
@@ -583,7 +584,7 @@ order_items(struct fifo *fifo)
 	fifo->sequence = calloc(fifo->cnt + 1, sizeof(*fifo->sequence));
 	if (fifo->sequence == NULL)
 		return -1;
-	/* The items that may come next wait in sequence, after the ordered. */
+	/* The end of the sequence doubles as the queue of ready items. */
 	while (fifo->ordered_cnt < fifo->cnt) {
 		find_ready_items(fifo, ENQ_CALL, ENQ_RET, at, &ready);
 		find_ready_items(fifo, DEQ_CALL, DEQ_RET, at, &ready);

@@ -180,7 +180,7 @@ compare_by_process(const void *a, const void *b)
 	return x < step ? -1 : x > step;
 }
 
-/* Returns false if the times leave the order within a process open. */
+/* Sort the steps by process.  Return false if a process has no clear order. */
 static bool
 list_by_process(struct growing *set)
 {

@@ -98,8 +98,8 @@ report_violation(struct slots *slots, uint32_t proof_op)
 }
 
 /*
- * Return 1, or 0 if a remove, an offset or a log's repeated item rules this
- * method out.
+ * Index the reads and the added items.  Return 1, or 0 if this method does not
+ * apply: there is a remove, a log offset, or an item appended twice.
  */
 static int
 collect_reads_and_adds(struct slots *slots)

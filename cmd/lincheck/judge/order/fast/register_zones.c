@@ -145,7 +145,10 @@ add_read(struct zones *zones, uint32_t op_index, uint32_t zone_index)
 	    1 : report_violation(zones, ops, 2);
 }
 
-/* Return 1, or 0 if a value is written twice, or -1 on error. */
+/*
+ * Group each write with the reads of its value.  Return 1, or 0 if a value is
+ * written twice and this method does not apply, or -1 on error.
+ */
 static int
 build_zones(struct zones *zones, uint32_t *table, size_t mask)
 {

@@ -19,7 +19,10 @@
 struct write {
 	int64_t ret, call;
 	uint32_t op, value;
-	/* Of this write and all that return earlier, the one called last. */
+	/*
+	 * Among this write and those that return earlier, the operation that
+	 * was called last.
+	 */
 	uint32_t latest;
 };
 
@@ -43,7 +46,10 @@ compare_by_value(const void *a, const void *b)
 	return compare_by_return(a, b);
 }
 
-/* Of the writes that returned before when, return the last called, or NONE. */
+/*
+ * Among the writes that returned before this time, find the one that was called
+ * last.  Return NONE if there is none.
+ */
 static uint32_t
 find_last_write_before(const struct write *by_return, size_t cnt, int64_t when)
 {

@@ -184,7 +184,7 @@ bind_set(struct binding *binding, struct linz_op *op)
 }
 
 /* No log reaches this position, so it can stand for all larger offsets. */
-#define LOG_POSITION_MAX		(UINT32_MAX - 2)
+#define LOG_POSITION_MAX	(UINT32_MAX - 2)
 
 static int
 convert_log_offset(struct binding *binding, int64_t offset, uint32_t *position)
@@ -252,8 +252,7 @@ bind_counter(struct binding *binding, struct linz_op *op)
 	if ((id != OP_NIL || binding->fn == OP_ADD) &&
 	    linz_parse_integer(binding->history->values, id, &n) == -1)
 		return refuse_op(binding->result, binding->op_index,
-		    "a counter has whole numbers of at "
-		    "most 64 bits");
+		    "a counter has whole numbers of at most 64 bits");
 	op->number_low = (uint32_t)n;
 	op->number_high = (uint32_t)((uint64_t)n >> 32);
 	return 1;
@@ -316,8 +315,7 @@ bind_txn(struct binding *binding, struct linz_op *op)
 		id = binding->recorded->arg;
 	if (op_kind(values, id) != OP_LIST)
 		return refuse_op(binding->result, binding->op_index,
-		    "a transaction is a list of "
-		    "[function key value]");
+		    "a transaction is a list of [function key value]");
 	list = op_items(values, id, &cnt);
 	for (size_t i = 0; i < cnt; i++) {
 		part = op_items(values, list[i], &n);
@@ -345,8 +343,7 @@ bind_txn(struct binding *binding, struct linz_op *op)
 	if (op_kind(values, binding->recorded->arg) == OP_LIST &&
 	    !is_answer_to_txn(values, binding->recorded->arg, id))
 		return refuse_op(binding->result, binding->op_index,
-		    "the answer is that of another "
-		    "transaction");
+		    "the answer is that of another transaction");
 	return 1;
 }
 

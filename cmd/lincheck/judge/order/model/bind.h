@@ -14,7 +14,7 @@ struct linz_bound {
 	size_t cnt, cap;
 	struct linz_part *parts;
 	size_t parts_cnt, parts_cap;
-	struct op_numbers keys;		/* Numbers the keys from 0. */
+	struct op_numbers keys;		/* This numbers the keys from 0. */
 	uint32_t *list;		/* linz_split_list() leaves its items here. */
 	size_t list_cnt, list_cap;
 	/* A character that occurs inside an item cannot separate items. */
@@ -47,7 +47,7 @@ bool	linz_takes_initial_value(enum linz_model model);
 void	linz_guess_model(struct op_history *history,
 	    const struct linz_conf *conf, struct linz_bound *bound);
 
-/* Return true for false and 0, with which a store reports a refusal. */
+/* Return true if the value is "false" or "0", which mean "not done". */
 bool	linz_is_negative_answer(const struct op_values *values, uint32_t id);
 
 /* Parse an integer, quoted or not.  Return 0, or -1 for any other value. */

@@ -14,7 +14,7 @@
 
 #define BIT(n)		(1U << (n))
 #define READS		(BIT(OP_READ) | BIT(OP_GET))
-#define READS_WRITES		(READS | BIT(OP_WRITE) | BIT(OP_PUT))
+#define READS_WRITES	(READS | BIT(OP_WRITE) | BIT(OP_PUT))
 #define LOCKS		(BIT(OP_ACQUIRE) | BIT(OP_RELEASE))
 #define STACKS		(BIT(OP_PUSH) | BIT(OP_POP))
 #define QUEUES		(STACKS | BIT(OP_ENQUEUE) | BIT(OP_DEQUEUE) | \

@@ -155,7 +155,7 @@ struct linz_limit {
 struct linz_outcome {
 	enum linz_verdict verdict;
 	enum linz_reason reason;
-	/* The longest order found, and the length of a complete order. */
+	/* The length of the longest order found, and of a complete one. */
 	size_t placed, to_place;
 	bool want_order, want_best;
 	/* A valid order, after a yes with want_order. */

@@ -72,7 +72,7 @@ enum linz_reason {
 
 /* A long search reports its progress in this form. */
 struct linz_progress {
-	/* For the current key: the longest order so far, and the goal. */
+	/* The length of the current key's longest order, and of a full one. */
 	uint64_t placed, to_place;
 	uint64_t states;	/* The states examined, over all keys. */
 };
@@ -89,7 +89,7 @@ struct linz_conf {
 	uint64_t states_max;	/* 0 lets the search examine any number. */
 	bool want_order;		/* After a yes, return a valid order. */
 	bool want_window;		/* After a no, explain the violation. */
-	/* Called every few hundred steps of a long search, unless NULL. */
+	/* If this is set, a search calls it every few hundred steps. */
 	void (*progress)(void *arg, const struct linz_progress *now);
 	void *progress_arg;
 };
@@ -109,7 +109,7 @@ struct linz_result {
 	uint64_t ops;			/* The number of operations judged. */
 	uint64_t keys;
 	uint64_t states;		/* The number of states examined. */
-	/* For that key: the longest order found, and the goal. */
+	/* The length of that key's longest order, and of a complete one. */
 	uint64_t placed, to_place;
 	uint32_t key;		/* The key that failed or is undecided. */
 	bool keyed;

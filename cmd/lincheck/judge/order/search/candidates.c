@@ -92,7 +92,7 @@ class_sorts_before(const struct search_class *class, uint32_t key, uint32_t f,
 	return class->effect < effect;
 }
 
-/* The index may lie after the last class, and then the answer is false. */
+/* Return true if a class with this index exists, and has this effect. */
 static bool
 class_has_effect(const struct search *search, uint32_t index, uint32_t key,
     uint32_t f, uint32_t effect)
@@ -315,7 +315,7 @@ offer_set_read(struct search *search, uint32_t op_index)
 	/* A read that fits without optional operations is placed already. */
 	if (search->optional.classes_cnt == 0)
 		return 0;
-	/* Such a digest marks a repeated item, which no set can explain. */
+	/* A read that repeats an item has an impossibly long digest. */
 	if (machine->digests[2 * (size_t)op_index].len > cnt)
 		return 0;
 	want = malloc((cnt + 1) * sizeof(*want));

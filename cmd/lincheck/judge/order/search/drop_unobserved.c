@@ -12,10 +12,10 @@
 #include "lib/base/array.h"
 
 /*
- * This value records an observation that depends on more than the values
- * returned, such as a sum, an offset, or the absence of an item.
+ * This value marks a key whose reads depend on operations that they do not
+ * name: a sum depends on every add, and a log offset on every earlier append.
  */
-#define ANY_VALUE		UINT32_MAX
+#define ANY_VALUE	UINT32_MAX
 
 struct observations {
 	/*

@@ -13,7 +13,10 @@
 /* At most this many optional operations are placed for one completed one. */
 #define SEARCH_CHAIN_MAX 4096
 
-/* In a register, the classes of writes and cas share this function. */
+/*
+ * A register's writes and compare-and-swaps share this function code in their
+ * classes, so that all ways to store one value sort together.
+ */
 #define SEARCH_ANY_WRITE	0
 
 /* A growing array of integers.  Each user states the layout of its words. */

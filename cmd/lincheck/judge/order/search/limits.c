@@ -6,7 +6,7 @@
 #include "lib/base/array.h"
 
 /* The search reads the clock once in this many steps. */
-#define CLOCK_INTERVAL		256
+#define CLOCK_INTERVAL	256
 
 int
 search_grow_array(struct search *search, void *array, size_t cnt, size_t *cap,

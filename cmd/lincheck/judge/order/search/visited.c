@@ -25,7 +25,7 @@ enum { RECORD_NEXT, RECORD_PAIRS_CNT, RECORD_PAIRS };
 
 struct search_visit {
 	uint64_t fingerprint[2];
-	/* The newest usage record, or NONE if the fingerprint says it all. */
+	/* The newest usage record, or NONE if the entry needs none. */
 	uint32_t first_record;
 };
 
