@@ -115,8 +115,10 @@ output_open(int fd)
 		return NULL;
 	}
 	output->fd = fd;
-	output->write_max = S_ISREG(st.st_mode) ? 0 : S_ISCHR(st.st_mode) ?
-	    TERMINAL_MAX : PIPE_BUF;
+	if (S_ISCHR(st.st_mode))
+		output->write_max = TERMINAL_MAX;
+	else if (!S_ISREG(st.st_mode))
+		output->write_max = PIPE_BUF;
 	output->next = outputs;
 	outputs = output;
 	return f;

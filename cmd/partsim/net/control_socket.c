@@ -21,12 +21,22 @@
 /*
  * Wait for room to write if an answer is pending, and otherwise for more lines.
  */
+static uint32_t
+choose_epoll_events(const struct source *source)
+{
+	size_t unread = source->in.len - source->in_off;
+
+	if (source->out.len > 0)
+		return EPOLLOUT;
+	if (source->at_eof || unread >= (size_t)2 * NETCTL_LINE_MAX)
+		return 0;
+	return EPOLLIN;
+}
+
 static void
 update_epoll_events(struct source *source)
 {
-	uint32_t events = source->out.len > 0 ? EPOLLOUT : source->at_eof ||
-	    source->in.len - source->in_off >= (size_t)2 * NETCTL_LINE_MAX ? 0 :
-	    EPOLLIN;
+	uint32_t events = choose_epoll_events(source);
 
 	if (events == source->events)
 		return;

@@ -100,6 +100,17 @@ break_node(struct net *net, struct node *node)
 	fault_hit_node(net, FAULT_CHAOS, 1);
 }
 
+static const char *
+draw_partition_shape(const struct net *net)
+{
+	uint64_t drawn = rand_draw_below(make_step_key(net, "shape"), 3);
+
+	/* A bridge needs three nodes. */
+	if (drawn == 0 && net->nodes_cnt - 1 >= 3)
+		return "bridge";
+	return drawn == 1 ? "one" : "majority";
+}
+
 static void
 break_links(struct net *net, const struct node *first)
 {
@@ -115,10 +126,7 @@ break_links(struct net *net, const struct node *first)
 	switch (ctl->chaos.fault) {
 	case NETCTL_CHAOS_PARTITION:
 		(void)snprintf(line, sizeof(line), "partition %s chaos",
-		    rand_draw_below(make_step_key(net, "shape"), 3) == 0 &&
-		    known_cnt > 2 ? "bridge" :
-		    rand_draw_below(make_step_key(net, "shape"), 3) == 1 ?
-		    "one" : "majority");
+		    draw_partition_shape(net));
 		break;
 	case NETCTL_CHAOS_ONEWAY:
 		(void)snprintf(line, sizeof(line), "oneway %s %s chaos", a, b);

@@ -137,6 +137,16 @@ parse_node_order(struct net *net, const char *list, size_t *order,
 	}
 }
 
+static const char *
+describe_allowed_nodes(enum netctl_shape shape)
+{
+	if (shape == NETCTL_ONE)
+		return "one node";
+	if (shape == NETCTL_BRIDGE)
+		return "one node, or all";
+	return "all nodes, or none";
+}
+
 static int
 draw_shape(struct net *net, const struct netctl *command, struct answer *answer,
     size_t *order, unsigned int *group, size_t *groups, bool *cut)
@@ -153,9 +163,7 @@ draw_shape(struct net *net, const struct netctl *command, struct answer *answer,
 	    (given != known_cnt || command->shape == NETCTL_ONE)) ||
 	    (given == 1 && command->shape == NETCTL_MAJORITIES_RING)) {
 		answer_fail(answer, EX_USAGE, "partition: name %s",
-		    command->shape == NETCTL_ONE ? "one node" :
-		    command->shape == NETCTL_BRIDGE ? "one node, or all" :
-		    "all nodes, or none");
+		    describe_allowed_nodes(command->shape));
 		return -1;
 	}
 	key = rand_mix_text(rand_from_seed(net->seed), "partition");

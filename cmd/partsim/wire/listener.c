@@ -245,8 +245,12 @@ listener_create(struct net *net, struct link *link, struct node *shared,
 	}
 	listener->ordinals = calloc(shared != NULL ? NETCTL_NODES_MAX + 1 : 1,
 	    sizeof(*listener->ordinals));
-	listener->fd = listener->ordinals == NULL ? -1 : at->tcp ?
-	    listen_tcp(at) : sock_listen(at->path, 0600);
+	if (listener->ordinals == NULL)
+		listener->fd = -1;
+	else if (at->tcp)
+		listener->fd = listen_tcp(at);
+	else
+		listener->fd = sock_listen(at->path, 0600);
 	listener->watch = (struct watch){ .event = on_connection,
 	    .owner = listener };
 	listener->again.fire = on_retry_timer;
