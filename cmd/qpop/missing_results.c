@@ -222,7 +222,7 @@ missing_report_stdout(const struct consumer *consumer)
 	findings.missing = earlier_jobs;
 	deduct_withdrawn(consumer, &findings);
 	warn_of_missing("stdout", findings.missing,
-	    "jobs were finished before this " "file was created");
+	    "jobs were finished before this file was created");
 	if (findings.missing > 0)
 		advise_starting_over(consumer, &findings);
 }
@@ -399,7 +399,7 @@ report_to_terminal(const struct consumer *consumer,
 		return;
 	}
 	warn_of_missing(options->path, group->delayed,
-	    "jobs are not yet due; run " "qpop again later%s",
+	    "jobs are not yet due; run qpop again later%s",
 	    missing_suggest_following(options));
 	warn_of_missing(options->path, group->in_flight, "other consumers have "
 	    "messages; see \"qctl ls %s\"", quote_source(options));
