@@ -63,7 +63,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	qpop -W 60 -w q | cmp - largest
 }
 
-# wire/state.h: JET_WORD_MAX.  A longer key or id travels in front of the payload,
+# wire/queue_handle.h: JET_WORD_MAX.  A longer key or id travels in front of the payload,
 # and a dot counts as three bytes.
 # bats test_tags=quick
 @test "thresholds: long keys and ids stay whole and distinct, in dead letters too" {
@@ -93,7 +93,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	wait_until 20 depth_is q 0
 }
 
-# verbs/dead.c: SWEEP_EXTRA
+# verbs/dead_letters.c: SWEEP_EXTRA
 @test "thresholds: many dead letters are requeued or removed, and no other" {
 	use_server
 	seq 20 | qpush q
@@ -130,7 +130,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	wait_until 20 depth_is q 0
 }
 
-# wire/state.h: JET_GROUPS_MAX
+# wire/queue_handle.h: JET_GROUPS_MAX
 @test "thresholds: the last of the most groups has its own dead letters" {
 	newer_server
 	use_server
@@ -143,7 +143,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	assert_eq "$(qpop -W 60 -g g1 q)" job
 }
 
-# stream/store.c: the server lists 100,000 subjects at a time, in sorted order.  Each
+# stream/stored_messages.c: the server lists 100,000 subjects at a time, in sorted order.  Each
 # key has a subject.
 # bats test_tags=slow
 @test "thresholds: repair finds a stray message behind a whole page of subjects" {

@@ -10,7 +10,7 @@
 
 #include "try_notes.h"
 #include "lib/base/num.h"
-#include "lib/queue/nats/stream/ids.h"
+#include "lib/queue/nats/stream/freed_ids.h"
 #include "lib/queue/nats/wire/failover.h"
 
 #define RECONNECT_NS	(50 * NUM_NS_PER_MS)	/* between tries to request */

@@ -12,8 +12,8 @@
 #define LIB_QUEUE_NATS_CONSUME_ENGINE_H
 
 #include "mailbox.h"
+#include "message_search.h"
 #include "round_trips.h"
-#include "search.h"
 
 /* What becomes of a message that arrives while none is wanted. */
 enum engine_mode {

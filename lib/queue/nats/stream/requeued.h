@@ -8,7 +8,7 @@
 #ifndef LIB_QUEUE_NATS_STREAM_REQUEUED_H
 #define LIB_QUEUE_NATS_STREAM_REQUEUED_H
 
-#include "lib/queue/nats/wire/state.h"
+#include "lib/queue/nats/wire/queue_handle.h"
 
 /* Store the note.  If there is no room for it, only warn. */
 int	requeued_note(struct jet *q, uint64_t old_seq, uint64_t new_seq);

@@ -11,7 +11,7 @@
 #ifndef LIB_QUEUE_NATS_VERBS_ID_RULE_H
 #define LIB_QUEUE_NATS_VERBS_ID_RULE_H
 
-#include "lib/queue/nats/stream/ids.h"
+#include "lib/queue/nats/stream/freed_ids.h"
 
 /* The facts that serve a whole batch.  At first, only flags is set. */
 struct jet_id_facts {

@@ -4,7 +4,7 @@
 
 #include "lib/queue/nats/consume/taker.h"
 #include "lib/queue/nats/consume/try_notes.h"
-#include "lib/queue/nats/stream/ids.h"
+#include "lib/queue/nats/stream/freed_ids.h"
 #include "lib/queue/nats/stream/requeued.h"
 #include "lib/queue/nats/stream/stream.h"
 

@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #include "libnats.h"
-#include "sockets.h"
+#include "socket_watchdog.h"
 #include "lib/base/array.h"
 #include "lib/queue/ops.h"
 

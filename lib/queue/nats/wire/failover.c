@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#include "probe.h"
+#include "health_probe.h"
 #include "server_list.h"
-#include "sockets.h"
+#include "socket_watchdog.h"
 #include "thread.h"
 #include "lib/base/num.h"
 

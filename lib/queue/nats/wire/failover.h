@@ -15,7 +15,7 @@
 #ifndef LIB_QUEUE_NATS_WIRE_FAILOVER_H
 #define LIB_QUEUE_NATS_WIRE_FAILOVER_H
 
-#include "state.h"
+#include "queue_handle.h"
 
 /* servers are those of line_open(), and stay the caller's.  ENOMEM. */
 int	scout_start(struct jet *q, const char *servers);

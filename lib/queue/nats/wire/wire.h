@@ -8,7 +8,7 @@
 
 #include <json-c/json.h>
 
-#include "state.h"
+#include "queue_handle.h"
 
 /* --- name.c: names --------------------------------------------------- */
 

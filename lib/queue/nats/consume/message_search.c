@@ -1,6 +1,6 @@
 /* search: see search.h. */
 
-#include "search.h"
+#include "message_search.h"
 
 #include <inttypes.h>
 #include <stdio.h>

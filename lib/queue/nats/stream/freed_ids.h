@@ -6,10 +6,10 @@
  * that an administrator has discarded it, or that a later message has reused
  * its id.  The id then belongs to the message under the next alias, if any.
  */
-#ifndef LIB_QUEUE_NATS_STREAM_IDS_H
-#define LIB_QUEUE_NATS_STREAM_IDS_H
+#ifndef LIB_QUEUE_NATS_STREAM_FREED_IDS_H
+#define LIB_QUEUE_NATS_STREAM_FREED_IDS_H
 
-#include "lib/queue/nats/wire/state.h"
+#include "lib/queue/nats/wire/queue_handle.h"
 
 /* The numbers of the messages whose ids are free. */
 struct jet_freed;
@@ -36,4 +36,4 @@ void	jet_free_ids(struct jet *q, uint64_t first, uint64_t last);
 /* The same for messages in any order. */
 void	jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt);
 
-#endif /* LIB_QUEUE_NATS_STREAM_IDS_H */
+#endif /* LIB_QUEUE_NATS_STREAM_FREED_IDS_H */

@@ -3,7 +3,7 @@
  * sockets of the process that were not open before it connected.
  */
 
-#include "sockets.h"
+#include "socket_watchdog.h"
 
 #include <sys/param.h>
 #include <sys/socket.h>

@@ -8,8 +8,8 @@
  *          Others use only line, the names, the atomic members, and what never
  *          changes in set.
  */
-#ifndef LIB_QUEUE_NATS_WIRE_STATE_H
-#define LIB_QUEUE_NATS_WIRE_STATE_H
+#ifndef LIB_QUEUE_NATS_WIRE_QUEUE_HANDLE_H
+#define LIB_QUEUE_NATS_WIRE_QUEUE_HANDLE_H
 
 #include <sys/queue.h>
 
@@ -135,4 +135,4 @@ sooner(struct mono a, struct mono b)
 	return a.ns < b.ns ? a : b;
 }
 
-#endif /* LIB_QUEUE_NATS_WIRE_STATE_H */
+#endif /* LIB_QUEUE_NATS_WIRE_QUEUE_HANDLE_H */

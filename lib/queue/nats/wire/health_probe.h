@@ -6,13 +6,13 @@
  * A leader that is cut off goes on answering for up to 20 seconds, but its
  * answers say when it has last heard each replica.
  */
-#ifndef LIB_QUEUE_NATS_WIRE_PROBE_H
-#define LIB_QUEUE_NATS_WIRE_PROBE_H
+#ifndef LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H
+#define LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H
 
 #include <stdatomic.h>
 
 #include "libnats.h"
-#include "state.h"
+#include "queue_handle.h"
 #include "lib/base/num.h"
 
 #define PROBE_ID_MAX	64U
@@ -52,4 +52,4 @@ enum probe_result probe_spare(const struct probe *probe, int64_t contact_ns);
 /* The id is "" while there is no connection. */
 void	probe_server_id(const struct probe *probe, char id[PROBE_ID_MAX]);
 
-#endif /* LIB_QUEUE_NATS_WIRE_PROBE_H */
+#endif /* LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H */

@@ -1,6 +1,6 @@
 /* probe: see probe.h. */
 
-#include "probe.h"
+#include "health_probe.h"
 
 #include <inttypes.h>
 #include <poll.h>

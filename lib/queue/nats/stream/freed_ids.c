@@ -3,7 +3,7 @@
  * list of subjects gives all notes.
  */
 
-#include "ids.h"
+#include "freed_ids.h"
 
 #include <sys/param.h>
 

@@ -6,8 +6,8 @@
  * something.  If that brings nothing and no consumer is stuck, the search is
  * exhausted.  Every delivery and every outcome begins it again.
  */
-#ifndef LIB_QUEUE_NATS_CONSUME_SEARCH_H
-#define LIB_QUEUE_NATS_CONSUME_SEARCH_H
+#ifndef LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H
+#define LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H
 
 #include "pull.h"
 
@@ -54,4 +54,4 @@ int	search_advance(struct search *search, bool stalled);
 /* Call it again by this time. */
 struct mono search_next_timer(const struct search *search);
 
-#endif /* LIB_QUEUE_NATS_CONSUME_SEARCH_H */
+#endif /* LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H */

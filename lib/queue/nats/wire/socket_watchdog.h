@@ -7,8 +7,8 @@
  * write and in the TLS handshake.  A thread here notices a call that is stuck,
  * and shuts the silent socket down; the library then tries the next server.
  */
-#ifndef LIB_QUEUE_NATS_WIRE_SOCKETS_H
-#define LIB_QUEUE_NATS_WIRE_SOCKETS_H
+#ifndef LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H
+#define LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H
 
 #include <stdint.h>
 
@@ -24,4 +24,4 @@ void	sockets_limit_delay(struct sockets *s, int64_t delay_ns);
 void	sockets_enter(struct sockets *s);
 void	sockets_leave(struct sockets *s);
 
-#endif /* LIB_QUEUE_NATS_WIRE_SOCKETS_H */
+#endif /* LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H */
