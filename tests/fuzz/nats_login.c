@@ -20,7 +20,7 @@ as_url(const char *text)
 	char *url = strdup(text);
 
 	must(url != NULL);
-	line_decode_login(url);
+	login_decode_escapes(url);
 	after = host == NULL ? url : strrchr(url, '@');
 	must(after != NULL && strcmp(after, host == NULL ? text : host) == 0);
 	free(url);
@@ -35,7 +35,7 @@ as_password(const char *text)
 	for (const char *p = text; *p != '\0'; p++)
 		must(buf_printf(&url, "%%%02x", (unsigned char)*p) == 0);
 	must(buf_put(&url, "@h", sizeof("@h")) == 0);
-	line_decode_login((char *)url.data);
+	login_decode_escapes((char *)url.data);
 	for (got = (char *)url.data; *text != '\0'; text++) {
 		if (*text == '"' || *text == '\\')
 			must(*got++ == '\\');
@@ -49,14 +49,14 @@ static void
 as_seed(const uint8_t *data, size_t size)
 {
 	static void *lib;
-	char key[LINE_NKEY_LEN + 1];
+	char key[LOGIN_NKEY_LEN + 1];
 	FILE *f = fopen("seed", "we");
 
 	must(f != NULL && fwrite(data, 1, size, f) == size);
 	must(fclose(f) == 0);
 	must(lib != NULL || (lib = dlopen("libnats.so", RTLD_LAZY)) != NULL);
-	if (line_nkey(lib, "seed", key) == 0)
-		must(key[0] == 'U' && strlen(key) == LINE_NKEY_LEN);
+	if (login_read_public_key(lib, "seed", key) == 0)
+		must(key[0] == 'U' && strlen(key) == LOGIN_NKEY_LEN);
 	else
 		must(errno == EACCES);
 }

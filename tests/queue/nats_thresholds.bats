@@ -120,7 +120,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	assert_eq "$(qctl dead peek q)" job
 }
 
-# consume/retry_fairness.c: PASSED_MIN
+# consume/retry_fairness.c: DEFERRED_MIN
 @test "thresholds: a new message passes many retries, and none of them is lost" {
 	use_server
 	seq 257 | qpush q

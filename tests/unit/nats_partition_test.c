@@ -109,17 +109,18 @@ static const struct row without_keys[] = {
 	{ .title = NULL }
 };
 
-static const struct jet_part looks[] = {
+static const struct jet_backlog looks[] = {
 	[SEE_TEN] = { .pending = 10 },
-	[SEE_BUSY] = { .pending = 9, .out = 1, .last = 1 },
+	[SEE_BUSY] = { .pending = 9, .in_flight = 1, .last_delivered = 1 },
 	[SEE_PAUSED] = { .pending = 10, .paused = true },
-	[SEE_OUR_REQUEST] = { .out = 1, .last = 1, .waiting = 1 },
+	[SEE_OUR_REQUEST] = { .in_flight = 1, .last_delivered = 1,
+	    .waiting = 1 },
 };
 
-static const struct jet_reply deliveries[] = {
-	[DELIVER] = { .delivered = 1, .seq = 1, .pending = 9 },
-	[DELIVER_LAST] = { .delivered = 1, .seq = 1 },
-	[DELIVER_AGAIN] = { .delivered = 2, .seq = 1 },
+static const struct jet_delivery deliveries[] = {
+	[DELIVER] = { .deliveries = 1, .seq = 1, .pending = 9 },
+	[DELIVER_LAST] = { .deliveries = 1, .seq = 1 },
+	[DELIVER_AGAIN] = { .deliveries = 2, .seq = 1 },
 };
 
 static struct mono now;
@@ -136,47 +137,47 @@ apply_event(struct partition *p, enum event event)
 	now.ns++;
 	switch (event) {
 	case ASK_NEXT: case ASK_EXPECTING:
-		partition_asked_next(p, now, add_seconds(LOST_S));
+		partition_on_waiting_request(p, now, add_seconds(LOST_S));
 		if (event == ASK_EXPECTING)
-			partition_expect(p, add_seconds(DUE_S));
+			partition_expect_message(p, add_seconds(DUE_S));
 		break;
 	case ASK_FOUR:
-		partition_asked_batch(p, 4, now, add_seconds(DUE_S));
+		partition_on_batch_request(p, 4, now, add_seconds(DUE_S));
 		break;
 	case DELIVER: case DELIVER_LAST: case DELIVER_AGAIN:
-		partition_delivered(p, &deliveries[event], 100);
+		partition_on_delivery(p, &deliveries[event], 100);
 		break;
 	case BOUNCE:
-		partition_bounced(p);
+		partition_on_unused_delivery(p);
 		break;
 	case BATCH_EMPTY: case BATCH_ONE_COMING:
-		partition_batch_ended(p, END_EMPTY, 4,
+		partition_on_batch_end(p, END_EMPTY, 4,
 		    event == BATCH_EMPTY ? 4 : 3);
 		break;
 	case BATCH_LIMIT: case BATCH_BROKEN:
-		partition_batch_ended(p,
+		partition_on_batch_end(p,
 		    event == BATCH_LIMIT ? END_LIMIT : END_BROKEN, 4, 4);
 		break;
 	case WAIT_EXPIRED: case WAIT_CROWDED:
-		partition_wait_ended(p,
+		partition_on_wait_end(p,
 		    event == WAIT_EXPIRED ? END_EMPTY : END_LIMIT, now);
 		break;
 	case PASS_DUE: case PASS_LOST:
 		now = add_seconds(event == PASS_DUE ? DUE_S : LOST_S);
-		(void)partition_timed(p, now);
+		(void)partition_check_timeouts(p, now);
 		break;
 	case RECONNECT:
-		partition_reconnected(p);
+		partition_on_reconnect(p);
 		break;
 	case ACK:
-		partition_settled(p, 1, OUTCOME_DONE);
+		partition_on_settle(p, 1, OUTCOME_DONE);
 		break;
 	case PUT_BACK: case FAIL:
-		partition_settled(p, 1,
+		partition_on_settle(p, 1,
 		    event == FAIL ? OUTCOME_FAILED : OUTCOME_BACK);
 		break;
 	default:
-		partition_looked(p, &looks[event], now);
+		partition_on_survey(p, &looks[event], now);
 	}
 }
 
@@ -189,7 +190,8 @@ test_rows(const struct row *row, bool keyed)
 		for (const enum event *e = row->events; *e != NO_EVENT; e++)
 			apply_event(&p, *e);
 		ok(p.supply == row->supply && p.request == row->request &&
-		    partition_offers(&p) == row->offers, "%s", row->title);
+		    partition_count_available(&p) == row->offers, "%s",
+		    row->title);
 	}
 }
 
@@ -203,10 +205,12 @@ test_start_of_hold(void)
 	first = now;
 	apply_event(&p, PASS_LOST);
 	apply_event(&p, ASK_NEXT);
-	is_int(p.unsent_at.ns, first.ns, "a hold counts from a lost request");
+	is_int(p.earliest_send.ns, first.ns,
+	    "a hold counts from a lost request");
 	apply_event(&p, WAIT_EXPIRED);
 	apply_event(&p, ASK_NEXT);
-	is_int(p.unsent_at.ns, now.ns, "it does not count from an ended one");
+	is_int(p.earliest_send.ns, now.ns,
+	    "it does not count from an ended one");
 }
 
 static void
@@ -214,11 +218,13 @@ test_strikes(void)
 {
 	struct partition p = { .keyed = true };
 
-	(void)partition_stuck(&p);
+	(void)partition_count_stuck(&p);
 	apply_event(&p, SEE_TEN);
-	is_uint(partition_stuck(&p), 2, "strikes add up while nothing moves");
+	is_uint(partition_count_stuck(&p), 2,
+	    "strikes add up while nothing moves");
 	apply_event(&p, SEE_BUSY);
-	is_uint(partition_stuck(&p), 1, "a delivery to another clears them");
+	is_uint(partition_count_stuck(&p), 1,
+	    "a delivery to another clears them");
 }
 
 int

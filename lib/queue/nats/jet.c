@@ -1,8 +1,14 @@
 /*
- * jet: a queue that is a stream of a NATS server, as the second kind of
- * ops.h; dsqueue(5) says what is stored where.
+ * jet: the back end for a queue on NATS JetStream, and its table for ops.h.
  *
  * Calls run from here through verbs/, consume/ and stream/ down to wire/.
+ * dsqueue(5) says what is stored where, consume/engine.h draws the states of a
+ * message, and wire/server_faults.h lists the faults that this code avoids.
+ *
+ * A queue has two streams.  One holds the messages.  The other, the side
+ * stream, holds dead letters and notes, which are small records about messages.
+ * In this folder a consumer is an object on the server that delivers the
+ * messages of one partition, and a worker is a process that takes them.
  */
 
 #include "lib/queue/nats/verbs/verbs.h"
@@ -15,20 +21,20 @@
 
 #include "lib/base/num.h"
 
-#define PAUSE_FIRST_NS	(10 * NUM_NS_PER_MS)
-#define PAUSE_MAX_NS	(NUM_NS_PER_S / 2)
+#define POLL_FIRST_NS	(10 * NUM_NS_PER_MS)
+#define POLL_MAX_NS	(NUM_NS_PER_S / 2)
 
 /* --- opening ------------------------------------------------------------- */
 
 static void
 jet_close(struct queue *queue)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 
 	if (q->taker != NULL)
 		taker_close(q->taker);
 	jet_producer_close(q);
-	jet_letters_close(q);
+	jet_free_dead_lists(q);
 	free(q->browser);
 	jet_disconnect(q);
 }
@@ -42,13 +48,13 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
 	if (q == NULL)
 		return -1;
 	q->mode = mode;
-	if ((jet_read(q) == -1 && (errno != ENOTDIR || mode != QUEUE_MEND ||
-	    jet_mend_description(q) == -1)) ||
-	    (mode != QUEUE_READ && jet_finish(q) == -1)) {
+	if ((jet_fetch_state(q) == -1 && (errno != ENOTDIR ||
+	    mode != QUEUE_MEND || jet_repair_description(q) == -1)) ||
+	    (mode != QUEUE_READ && jet_complete_creation(q) == -1)) {
 		jet_disconnect(q);
 		return -1;
 	}
-	if (q->set.made == 0 && slow != NULL)
+	if (q->settings.is_created == 0 && slow != NULL)
 		slow(slow_arg, "its creation was interrupted; the next push "
 		    "completes it", 0);
 	*qp = (struct queue *)(void *)q;
@@ -56,110 +62,111 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
 }
 
 static void
-jet_patience(struct queue *queue, struct mono deadline)
+jet_set_patience(struct queue *queue, struct mono deadline)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 
 	if (taker_has_thread(q->taker))
-		taker_patience(q->taker, deadline);
+		taker_set_patience(q->taker, deadline);
 	else
 		q->patience = deadline;
 }
 
 static const char *
-jet_id(const struct queue *queue)
+jet_get_id(const struct queue *queue)
 {
-	return ((const struct jet *)(const void *)queue)->set.id;
+	return ((const struct jet *)(const void *)queue)->settings.id;
 }
 
 static int
-jet_group(struct queue *queue, const char *name, uint32_t *group)
+jet_find_group(struct queue *queue, const char *name, uint32_t *group)
 {
-	const struct jet *q = jet_of(queue);
+	const struct jet *q = jet_from_queue(queue);
 
-	for (size_t i = 0; i < q->set.groups_cnt; i++)
-		if (strcmp(q->set.groups[i], name) == 0) {
+	for (size_t i = 0; i < q->settings.groups_cnt; i++)
+		if (strcmp(q->settings.groups[i], name) == 0) {
 			*group = (uint32_t)i + 1;
 			return 0;
 		}
-	return fail_with(ESRCH);
+	return fail_with_errno(ESRCH);
 }
 
 static void
-jet_limits(struct queue *queue, struct queue_limits *limits)
+jet_get_limits(struct queue *queue, struct queue_limits *limits)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 
 	if (taker_has_thread(q->taker)) {
-		taker_limits(q->taker, limits);
+		taker_get_limits(q->taker, limits);
 		return;
 	}
 	/* Do not wait a second time for a server that has just been silent. */
 	if (!q->calls.gave_up)
-		(void)jet_refresh(q);
-	jet_known_limits(q, limits);
+		(void)jet_refresh_state(q);
+	jet_get_cached_limits(q, limits);
 }
 
 /* --- work in the background, and waiting --------------------------------- */
 
-/* If there can be no taker, the next take reports why. */
+/* If the taker cannot be opened, the next take reports the error. */
 static void
-jet_want(struct queue *queue, uint64_t cnt)
+jet_set_demand(struct queue *queue, uint64_t cnt)
 {
-	struct jet_taker *taker = taker_get(jet_of(queue));
+	struct jet_taker *taker = taker_get_or_open(jet_from_queue(queue));
 
 	if (taker != NULL)
-		taker_want(taker, cnt);
+		taker_set_demand(taker, cnt);
 }
 
 static bool
-jet_pending(const struct queue *queue)
+jet_has_pending_take(const struct queue *queue)
 {
 	const struct jet *q = (const struct jet *)(const void *)queue;
 
-	return q->taker != NULL && taker_pending(q->taker);
+	return q->taker != NULL && taker_has_pending_take(q->taker);
 }
 
 static int
 jet_finish_work(struct queue *queue)
 {
-	struct jet_taker *taker = jet_of(queue)->taker;
+	struct jet_taker *taker = jet_from_queue(queue)->taker;
 
-	return taker == NULL ? 0 : taker_finish(taker);
+	return taker == NULL ? 0 : taker_finish_work(taker);
 }
 
 static int
-jet_wait_fd(struct queue *queue)
+jet_get_wait_fd(struct queue *queue)
 {
-	const struct jet_taker *taker = jet_of(queue)->taker;
+	const struct jet_taker *taker = jet_from_queue(queue)->taker;
 
-	return taker == NULL ? -1 : taker_wait_fd(taker);
+	return taker == NULL ? -1 : taker_get_wait_fd(taker);
 }
 
 static int
-jet_wait(struct queue *queue, int64_t due_ns, int fd, struct mono deadline)
+jet_wait_for_change(struct queue *queue, int64_t due_ns, int fd,
+    struct mono deadline)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 	int rc;
 
 	(void)due_ns;
 	if (q->taker != NULL)
 		return taker_wait(q->taker, fd, deadline);
-	/* Nobody announces room, or that the last message is gone. */
-	q->pause_ns = MAX(PAUSE_FIRST_NS, MIN(2 * q->pause_ns, PAUSE_MAX_NS));
-	jet_receive(q);
-	rc = line_wait(q->line, 1, fd, sooner(deadline,
-	    mono_after(q->pause_ns)));
+	/* The server does not announce free room or an empty queue, so poll. */
+	q->poll_ns = MAX(POLL_FIRST_NS, MIN(2 * q->poll_ns, POLL_MAX_NS));
+	jet_dispatch_arrived(q);
+	rc = connection_wait(q->connection, 1, fd,
+	    pick_earlier(deadline, mono_after(q->poll_ns)));
 	if (rc == -1 && errno != ETIMEDOUT)
 		return -1;
-	return mono_passed(deadline) ? fail_with(ETIMEDOUT) : 0;
+	return mono_passed(deadline) ? fail_with_errno(ETIMEDOUT) : 0;
 }
 
 static void
-jet_waiting(struct queue *queue, bool on)
+jet_set_waiting(struct queue *queue, bool on)
 {
 	if (!on)
-		jet_of(queue)->pause_ns = 0;
+		jet_from_queue(queue)->poll_ns = 0;
 }
 
 const struct queue_ops queue_jet_ops = {
@@ -167,23 +174,23 @@ const struct queue_ops queue_jet_ops = {
 	.open = jet_open,
 	.close = jet_close,
 	.remove = jet_remove,
-	.patience = jet_patience,
-	.id = jet_id,
+	.patience = jet_set_patience,
+	.id = jet_get_id,
 	.warn_if_lossy = jet_warn_if_lossy,
 	.warn_about_new = jet_warn_if_lossy,
-	.limits = jet_limits,
-	.set = jet_set,
-	.check = jet_check,
+	.limits = jet_get_limits,
+	.set = jet_set_attribute,
+	.check = jet_check_attribute,
 	.get = jet_get_attribute,
 	.backend = ATTR_ON_NATS,
 	.push = jet_push,
-	/* .push_commit: the server has answered each of them */
+	/* No push_commit is needed: a push waits for the server's answers. */
 	.room = jet_room,
-	.waiting = jet_waiting,
+	.waiting = jet_set_waiting,
 	.announce_relay = jet_announce_relay,
-	.group = jet_group,
-	.want = jet_want,
-	.pending = jet_pending,
+	.group = jet_find_group,
+	.want = jet_set_demand,
+	.pending = jet_has_pending_take,
 	.grip = jet_grip,
 	.try_again = jet_try_again,
 	.finish = jet_finish_work,
@@ -191,17 +198,17 @@ const struct queue_ops queue_jet_ops = {
 	.claim_next = jet_claim_next,
 	.settle = jet_settle,
 	.settle_each = jet_settle_each,
-	/* .sync: what is acknowledged was heard */
+	/* No sync is needed: the server confirms every acknowledgement. */
 	.receipt = jet_receipt,
 	.receipts = jet_receipts,
-	.wait = jet_wait,
-	.wait_fd = jet_wait_fd,
+	.wait = jet_wait_for_change,
+	.wait_fd = jet_get_wait_fd,
 	.depth = jet_depth,
 	.stats = jet_stats,
 	.complete_stats = jet_complete_stats,
 	.browse = jet_browse,
 	.find = jet_find,
-	/* .hold: the server does not tell */
+	/* There is no hold: the server does not say who has a message. */
 	.dead_next = jet_dead_next,
 	.dead_many = jet_dead_many,
 	.renumbered = jet_renumbered,

@@ -13,7 +13,8 @@
  * Therefore a due note counts only while all of this holds:
  *
  *	- Its try note is the message's last.  A worker stores another one
- *	  before it starts a job, even if its release knows no due notes.
+ *	  before it starts a job, even if its release knows no due notes.  The
+ *	  exception is qpop -k before 0.8, or on a seemingly first delivery.
  *	- The server's consumer has not been created again since.
  *	- If the message has a key, that consumer has delivered nothing since.
  *	  This also reveals the readers that store no try note.
@@ -23,7 +24,7 @@
  * only makes the wait look shorter.
  *
  * The next worker that reads the announcement removes the due note.
- * jet_sweep_notes() removes those that other readers have left.
+ * notes_sweep_if_empty() removes those that other readers have left.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_DUE_NOTES_H
 #define LIB_QUEUE_NATS_CONSUME_DUE_NOTES_H
@@ -31,18 +32,18 @@
 #include "hold.h"
 
 /* Will this settled message wait long, in a queue that can cancel it? */
-bool	due_note_is_useful(const struct jet *q, const struct jet_held *h);
+bool	due_note_is_useful(const struct jet *q, const struct jet_held *held);
 
 /* Prepare a call that stores a note for each message with gets_due_note. */
-struct jet_ask due_notes_write(struct jet_held **held, size_t cnt);
+struct jet_call due_notes_write(struct jet_held **messages, size_t cnt);
 
 /*
  * Does a valid note say that the message waits for more than ack-wait from now?
  * Return 1 if so, 0 if not, and -1 on error.  After 1, the message may be
  * removed until *safe_until.  The caller sets the partition, number and time in
- * h->r, and this function sets h->note_seq.
+ * held->delivery, and this function sets held->note_seq.
  */
-int	due_note_proves_wait(struct jet *q, struct jet_held *h,
+int	due_note_proves_wait(struct jet *q, struct jet_held *held,
 	    struct mono *safe_until);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_DUE_NOTES_H */

@@ -1,4 +1,4 @@
-/* engine: see engine.h. */
+/* engine: the loop that requests, prepares and settles a worker's messages. */
 
 #include "engine.h"
 
@@ -13,112 +13,114 @@
 #include "lib/queue/nats/stream/freed_ids.h"
 #include "lib/queue/nats/wire/failover.h"
 
-#define RECONNECT_NS	(50 * NUM_NS_PER_MS)	/* between tries to request */
+/* Without a connection, we try to pull again at this interval. */
+#define RECONNECT_NS	(50 * NUM_NS_PER_MS)
 
 /* --- errors -------------------------------------------------------------- */
 
 static void
-report_error(struct jet_engine *e)
+report_error(struct jet_engine *engine)
 {
-	struct desk *desk = e->desk;
+	struct mailbox *mailbox = engine->mailbox;
 	int errnum = errno;
 
-	desk_lock(desk);
-	if (desk->errnum == 0) {
-		desk->errnum = errnum;
-		(void)strlcpy(desk->why, queue_why(errnum), sizeof(desk->why));
+	mailbox_lock(mailbox);
+	if (mailbox->errnum == 0) {
+		mailbox->errnum = errnum;
+		(void)strlcpy(mailbox->why, queue_why(errnum),
+		    sizeof(mailbox->why));
 	}
-	desk_unlock(desk);
-	e->wanted = 0;
-	e->has_news = true;
+	mailbox_unlock(mailbox);
+	engine->wanted = 0;
+	engine->has_news = true;
 }
 
 /* A silent server is no error for a caller that wants nothing any more. */
 static void
-report_failed_take(struct jet_engine *e)
+report_failed_take(struct jet_engine *engine)
 {
-	if (errno != ECONNRESET || (e->wanted > 0 && !queue_interrupted()))
-		report_error(e);
+	if (errno != ECONNRESET || (engine->wanted > 0 && !queue_interrupted()))
+		report_error(engine);
 }
 
-/* --- errands ------------------------------------------------------------- */
+/* --- round trips ---------------------------------------------------------- */
 
-/* Forget a message without a word to the server. */
+/* Forget a message without notifying the server. */
 static void
-drop_message(struct jet_engine *e, struct jet_held *h)
+drop_message(struct jet_engine *engine, struct jet_held *held)
 {
-	if (h->state != HELD_LEASED)
-		h->fate = QUEUE_BACK;
-	pull_settling(&e->pull, h);
-	pull_settled(&e->pull, h);
-	holds_remove(e->holds, h);
+	if (held->state != HELD_LEASED)
+		held->disposition = QUEUE_BACK;
+	pull_begin_settling(&engine->pull, held);
+	pull_end_settling(&engine->pull, held);
+	holds_remove(engine->holds, held);
 }
 
-/* Give a message back without waiting, if it is surely still ours. */
+/* Forget a message, and put it back without waiting if our hold is safe. */
 static void
-abandon_message(struct jet_engine *e, struct jet_held *h)
+abandon_message(struct jet_engine *engine, struct jet_held *held)
 {
-	if (h->state == HELD_RENEWED &&
-	    holds_grip(e->holds, h) == QUEUE_GRIP_FIRM)
-		notes_bounce(e->q, h);
-	drop_message(e, h);
+	if (held->state == HELD_RENEWED &&
+	    holds_get_safety(engine->holds, held) == QUEUE_GRIP_FIRM)
+		notes_put_back_uncounted(engine->q, held);
+	drop_message(engine, held);
 }
 
 /* Without memory the messages stay held until the queue is closed. */
 static void
-begin_errand(struct jet_engine *e, enum errand_kind kind,
+begin_round_trips(struct jet_engine *engine, enum trips_kind kind,
     struct held_list *list, size_t cnt)
 {
-	struct errand *errand;
+	struct round_trips *trips;
 
 	if (cnt == 0)
 		return;
-	errand = errand_open(kind, list, cnt);
-	if (errand == NULL) {
-		report_error(e);
+	trips = round_trips_open(kind, list, cnt);
+	if (trips == NULL) {
+		report_error(engine);
 		held_list_init(list);
 		return;
 	}
-	errand->q = e->q;
-	errand->holds = e->holds;
-	errand->how = &e->how;
-	TAILQ_INSERT_TAIL(&e->errands, errand, link);
-	if (kind == ERRAND_PREPARE)
-		e->preparing += cnt;
-	if (kind == ERRAND_SETTLE || kind == ERRAND_RETURN)
+	trips->q = engine->q;
+	trips->holds = engine->holds;
+	trips->how = &engine->how;
+	TAILQ_INSERT_TAIL(&engine->open_trips, trips, link);
+	if (kind == TRIPS_PREPARE)
+		engine->preparing += cnt;
+	if (kind == TRIPS_SETTLE || kind == TRIPS_PUT_BACK)
 		for (size_t i = 0; i < cnt; i++)
-			pull_settling(&e->pull, errand->held[i]);
+			pull_begin_settling(&engine->pull, trips->held[i]);
 }
 
-/* Messages that come again share an errand, so that they keep their order. */
+/* Messages that go back share their round trips, to keep their order. */
 static void
-settle_messages(struct jet_engine *e, struct held_list *list)
+settle_messages(struct jet_engine *engine, struct held_list *list)
 {
 	struct held_list done, returning;
-	const struct jet_held *h;
+	const struct jet_held *held;
 
 	held_list_init(&done);
 	held_list_init(&returning);
-	while ((h = STAILQ_FIRST(&list->messages)) != NULL) {
-		if (h->fate == QUEUE_DIE)
-			begin_errand(e, ERRAND_SETTLE, list, 1);
-		else if (h->fate == QUEUE_ACK)
+	while ((held = STAILQ_FIRST(&list->messages)) != NULL) {
+		if (held->disposition == QUEUE_DIE)
+			begin_round_trips(engine, TRIPS_SETTLE, list, 1);
+		else if (held->disposition == QUEUE_ACK)
 			held_list_push(&done, held_list_pop(list));
 		else
 			held_list_push(&returning, held_list_pop(list));
 	}
-	begin_errand(e, ERRAND_SETTLE, &done, done.cnt);
-	begin_errand(e, ERRAND_SETTLE, &returning, returning.cnt);
+	begin_round_trips(engine, TRIPS_SETTLE, &done, done.cnt);
+	begin_round_trips(engine, TRIPS_SETTLE, &returning, returning.cnt);
 }
 
 static void
-return_messages(struct jet_engine *e, struct held_list *list)
+put_back_messages(struct jet_engine *engine, struct held_list *list)
 {
-	struct jet_held *h;
+	struct jet_held *held;
 
-	STAILQ_FOREACH(h, &list->messages, next)
-		h->fate = QUEUE_BACK;
-	begin_errand(e, ERRAND_RETURN, list, list->cnt);
+	STAILQ_FOREACH(held, &list->messages, next)
+		held->disposition = QUEUE_BACK;
+	begin_round_trips(engine, TRIPS_PUT_BACK, list, list->cnt);
 }
 
 /* Move all but the first cnt messages of the list to surplus. */
@@ -133,123 +135,132 @@ cut_surplus(struct held_list *list, size_t cnt, struct held_list *surplus)
 	held_list_move(list, &kept, SIZE_MAX);
 }
 
+/*
+ * Pass prepared messages to the caller, except those that are out of order,
+ * whose strict hold is unsafe, or that have no try left.
+ */
 static void
-offer_prepared(struct jet_engine *e, const struct errand *errand)
+offer_prepared_messages(struct jet_engine *engine,
+    const struct round_trips *trips)
 {
 	struct held_list ready, spent, late;
 
 	held_list_init(&ready);
 	held_list_init(&spent);
 	held_list_init(&late);
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 
-		if (h->doubted) {
-			drop_message(e, h);
-			search_restart(&e->search);
-		} else if (e->how.strict_hold &&
-		    holds_grip(e->holds, h) != QUEUE_GRIP_FIRM) {
-			held_list_push(&late, h);
-		} else if (errand_is_spent(&e->how, h)) {
-			h->fate = QUEUE_DIE;
-			h->attempt--;
-			held_list_push(&spent, h);
+		if (held->may_be_out_of_order) {
+			drop_message(engine, held);
+			search_restart(&engine->search);
+		} else if (engine->how.strict_hold &&
+		    holds_get_safety(engine->holds, held) != QUEUE_GRIP_FIRM) {
+			held_list_push(&late, held);
+		} else if (held_has_no_tries_left(&engine->how, held)) {
+			held->disposition = QUEUE_DIE;
+			held->attempt--;
+			held_list_push(&spent, held);
 		} else {
-			held_list_push(&ready, h);
+			held_list_push(&ready, held);
 		}
 	}
-	settle_messages(e, &spent);
-	return_messages(e, &late);
-	e->ready += ready.cnt;
-	e->has_news = true;
-	desk_lock(e->desk);
-	held_list_move(&e->desk->ready, &ready, SIZE_MAX);
-	desk_unlock(e->desk);
+	settle_messages(engine, &spent);
+	put_back_messages(engine, &late);
+	engine->ready += ready.cnt;
+	engine->has_news = true;
+	mailbox_lock(engine->mailbox);
+	held_list_move(&engine->mailbox->ready, &ready, SIZE_MAX);
+	mailbox_unlock(engine->mailbox);
 }
 
 static void
-end_preparing(struct jet_engine *e, const struct errand *errand)
+end_preparing(struct jet_engine *engine, const struct round_trips *trips)
 {
-	e->preparing -= errand->cnt;
-	if (jet_ask_result(&errand->ask) == 0) {
-		offer_prepared(e, errand);
+	engine->preparing -= trips->cnt;
+	if (jet_call_get_result(&trips->call) == 0) {
+		offer_prepared_messages(engine, trips);
 		return;
 	}
-	report_failed_take(e);
-	for (size_t i = 0; i < errand->cnt; i++)
-		abandon_message(e, errand->held[i]);
+	report_failed_take(engine);
+	for (size_t i = 0; i < trips->cnt; i++)
+		abandon_message(engine, trips->held[i]);
 }
 
 static void
-end_telling(struct jet_engine *e, const struct errand *errand)
+end_early_settling(struct jet_engine *engine, const struct round_trips *trips)
 {
-	if (jet_ask_result(&errand->ask) == -1)
-		report_error(e);
-	desk_lock(e->desk);
-	e->desk->told_all = true;
-	desk_unlock(e->desk);
-	e->has_news = true;
+	if (jet_call_get_result(&trips->call) == -1)
+		report_error(engine);
+	mailbox_lock(engine->mailbox);
+	engine->mailbox->is_early_done = true;
+	mailbox_unlock(engine->mailbox);
+	engine->has_news = true;
 }
 
 static void
-report_death(struct jet_engine *e, const struct jet_held *h)
+report_dead_letter(struct jet_engine *engine, const struct jet_held *held)
 {
-	struct desk_death death = { h->r.seq, h->attempt };
+	struct mailbox_death death = { held->delivery.seq, held->attempt };
 	int rc;
 
-	desk_lock(e->desk);
-	rc = buf_put(&e->desk->deaths, &death, sizeof(death));
-	desk_unlock(e->desk);
+	mailbox_lock(engine->mailbox);
+	rc = buf_put(&engine->mailbox->deaths, &death, sizeof(death));
+	mailbox_unlock(engine->mailbox);
 	if (rc == -1)
-		report_error(e);
-	e->has_news = true;
+		report_error(engine);
+	engine->has_news = true;
 }
 
 static void
-end_settling(struct jet_engine *e, const struct errand *errand)
+end_settling(struct jet_engine *engine, const struct round_trips *trips)
 {
-	int rc = jet_ask_result(&errand->ask);
+	int rc = jet_call_get_result(&trips->call);
 
 	/* ESTALE: the message was purged before it could die. */
-	if (rc == -1 && errand->kind == ERRAND_RETURN)
-		report_failed_take(e);
+	if (rc == -1 && trips->kind == TRIPS_PUT_BACK)
+		report_failed_take(engine);
 	else if (rc == -1 && errno != ESTALE)
-		report_error(e);
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
-		bool spent = h->fate == QUEUE_DIE && h->death == NULL;
+		report_error(engine);
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
+		bool spent = held->disposition == QUEUE_DIE &&
+		    held->death == NULL;
 
 		if (rc == 0 && spent)
-			report_death(e, h);
-		if (rc == 0 && (h->fate == QUEUE_ACK || h->fate == QUEUE_DIE))
-			jet_forget_tries(e->q, h);
-		/* It found no room among the dead letters. */
+			report_dead_letter(engine, held);
+		if (rc == 0 && (held->disposition == QUEUE_ACK ||
+		    held->disposition == QUEUE_DIE))
+			notes_remove_tries(engine->q, held);
+		/*
+		 * The dead letter could not be stored, so put the message back.
+		 */
 		if (rc == -1 && spent &&
-		    holds_grip(e->holds, h) == QUEUE_GRIP_FIRM)
-			notes_bounce(e->q, h);
-		pull_settled(&e->pull, h);
-		holds_remove(e->holds, h);
+		    holds_get_safety(engine->holds, held) == QUEUE_GRIP_FIRM)
+			notes_put_back_uncounted(engine->q, held);
+		pull_end_settling(&engine->pull, held);
+		holds_remove(engine->holds, held);
 	}
 }
 
-/* Returns true if one has ended. */
+/* Return true if any of the round trips have ended. */
 static bool
-advance_errands(struct jet_engine *e)
+advance_round_trips(struct jet_engine *engine)
 {
-	struct errand *errand, *next;
+	struct round_trips *trips, *next;
 	bool ended = false;
 
-	TAILQ_FOREACH_SAFE(errand, &e->errands, link, next) {
-		if (errand_advance(errand) != ERRAND_ENDED)
+	TAILQ_FOREACH_SAFE(trips, &engine->open_trips, link, next) {
+		if (round_trips_advance(trips) != TRIPS_ENDED)
 			continue;
-		if (errand->kind == ERRAND_PREPARE)
-			end_preparing(e, errand);
-		else if (errand->kind == ERRAND_TELL)
-			end_telling(e, errand);
+		if (trips->kind == TRIPS_PREPARE)
+			end_preparing(engine, trips);
+		else if (trips->kind == TRIPS_SETTLE_EARLY)
+			end_early_settling(engine, trips);
 		else
-			end_settling(e, errand);
-		TAILQ_REMOVE(&e->errands, errand, link);
-		free(errand);
+			end_settling(engine, trips);
+		TAILQ_REMOVE(&engine->open_trips, trips, link);
+		free(trips);
 		ended = true;
 	}
 	return ended;
@@ -258,300 +269,323 @@ advance_errands(struct jet_engine *e)
 /* --- supply and demand --------------------------------------------------- */
 
 static uint64_t
-subtract(uint64_t from, uint64_t cnt)
+subtract_or_zero(uint64_t from, uint64_t cnt)
 {
 	return from > cnt ? from - cnt : 0;
 }
 
 static uint64_t
-count_usable(const struct jet_engine *e)
+count_wanted_messages(const struct jet_engine *engine)
 {
-	return e->q->set.paused ? 0 : e->wanted;
+	return engine->q->settings.paused ? 0 : engine->wanted;
 }
 
-/* How many more to request.  A batch that is not full still fills its slot. */
+/* A partial batch counts as a whole one, because it occupies a whole job. */
 static uint64_t
-count_lacking(const struct jet_engine *e)
+count_messages_to_request(const struct jet_engine *engine)
 {
-	uint64_t batch = MAX(1, e->how.max_messages);
-	uint64_t batches = howmany(e->ready + e->preparing, batch);
+	uint64_t batch = MAX(1, engine->how.max_messages);
+	uint64_t batches = howmany(engine->ready + engine->preparing, batch);
 
-	return subtract(count_usable(e), batches * batch + e->pull.arrived.cnt +
-	    pull_expected(&e->pull));
+	return subtract_or_zero(count_wanted_messages(engine), batches * batch +
+	    engine->pull.arrived.cnt + pull_count_expected(&engine->pull));
 }
 
-/* -W is for taking.  With a message in hand we wait as long as we may. */
+/* qpop -W limits only taking, so it does not apply while we hold a message. */
 static struct mono
-choose_patience(const struct jet_engine *e)
+choose_patience(const struct jet_engine *engine)
 {
-	if (holds_next(e->holds, NULL) != NULL)
+	if (holds_get_next(engine->holds, NULL) != NULL)
 		return MONO_NEVER;
-	return e->desk->patience;
+	return engine->mailbox->patience;
 }
 
 static void
-read_desk(struct jet_engine *e)
+read_mailbox(struct jet_engine *engine)
 {
-	struct desk *desk = e->desk;
-	struct held_list settled, told, surplus;
-	bool was_strict = e->how.strict_hold;
+	struct mailbox *mailbox = engine->mailbox;
+	struct held_list settled, early, surplus;
+	bool was_strict = engine->how.strict_hold;
 
 	held_list_init(&settled);
-	held_list_init(&told);
+	held_list_init(&early);
 	held_list_init(&surplus);
-	desk_lock(desk);
-	e->how = desk->how;
-	e->search.group = desk->group;
-	if (e->mode == ENGINE_BACKGROUND)
-		e->q->patience = choose_patience(e);
-	e->wanted = desk->group == 0 || desk->errnum != 0 ? 0 : desk->wanted;
-	held_list_move(&settled, &desk->settled, SIZE_MAX);
-	held_list_move(&told, &desk->told, SIZE_MAX);
-	cut_surplus(&desk->ready, count_usable(e), &surplus);
-	e->ready = desk->ready.cnt;
-	desk_unlock(desk);
-	/* No fate is sent in a hold's last third, or arrives after it. */
-	if (e->how.strict_hold && !was_strict)
-		line_limit_delay(e->q->line,
-		    (int64_t)e->q->set.ack_wait_ns / 3);
-	if (e->how.strict_hold && e->q->replicas > 1)
-		holds_need_majority(e->holds);
-	settle_messages(e, &settled);
-	begin_errand(e, ERRAND_TELL, &told, told.cnt);
-	return_messages(e, &surplus);
+	mailbox_lock(mailbox);
+	engine->how = mailbox->how;
+	engine->search.group = mailbox->group;
+	if (engine->mode == ENGINE_BACKGROUND)
+		engine->q->patience = choose_patience(engine);
+	engine->wanted = mailbox->group == 0 ||
+	    mailbox->errnum != 0 ? 0 : mailbox->wanted;
+	held_list_move(&settled, &mailbox->settled, SIZE_MAX);
+	held_list_move(&early, &mailbox->early, SIZE_MAX);
+	cut_surplus(&mailbox->ready, count_wanted_messages(engine), &surplus);
+	engine->ready = mailbox->ready.cnt;
+	mailbox_unlock(mailbox);
+	/*
+	 * We send no ACK or NAK in the last third of a strict hold.  This limit
+	 * keeps an earlier one from arriving after the hold has expired.
+	 */
+	if (engine->how.strict_hold && !was_strict)
+		connection_limit_delay(engine->q->connection,
+		    (int64_t)engine->q->settings.ack_wait_ns / 3);
+	if (engine->how.strict_hold && engine->q->replicas > 1)
+		holds_require_majority(engine->holds);
+	settle_messages(engine, &settled);
+	begin_round_trips(engine, TRIPS_SETTLE_EARLY, &early, early.cnt);
+	put_back_messages(engine, &surplus);
 }
 
-/* Returns false if there is no connection now. */
+/* Pull the messages that are lacking.  Return false without a connection. */
 static bool
-request_messages(struct jet_engine *e)
+request_messages(struct jet_engine *engine)
 {
-	uint64_t cnt = count_lacking(e);
+	uint64_t cnt = count_messages_to_request(engine);
 	int rc = 0;
 
-	if (e->mode == ENGINE_BACKGROUND && search_is_exhausted(&e->search))
-		rc = search_listen(&e->search);
-	else if (cnt > 0 && search_is_current(&e->search))
-		rc = pull_request(&e->pull, cnt);
+	if (engine->mode == ENGINE_BACKGROUND &&
+	    search_is_exhausted(&engine->search))
+		rc = search_watch_for_changes(&engine->search);
+	else if (cnt > 0 && search_has_fresh_state(&engine->search))
+		rc = pull_request_messages(&engine->pull, cnt);
 	if (rc == -1 && errno == ENOTCONN)
 		return false;
 	if (rc == -1)
-		report_error(e);
+		report_error(engine);
 	return true;
 }
 
+/* Begin to prepare the arrived messages that are wanted; put back the rest. */
 static void
-accept_arrivals(struct jet_engine *e)
+accept_arrivals(struct jet_engine *engine)
 {
-	struct held_list *arrived = &e->pull.arrived, surplus;
-	uint64_t room = subtract(count_usable(e), e->ready + e->preparing);
+	struct held_list *arrived = &engine->pull.arrived, surplus;
+	uint64_t room = subtract_or_zero(count_wanted_messages(engine),
+	    engine->ready + engine->preparing);
 	size_t cnt;
 
-	/* Only the engine's own thread can be relied on to end a turn later. */
-	if (room == 0 && e->mode != ENGINE_BACKGROUND)
-		turns_end(&e->pull.turns, arrived);
-	turns_end_if_due(&e->pull.turns, room > 0, arrived);
-	if (e->mode == ENGINE_BETWEEN_TAKES && e->wanted == 0)
+	/*
+	 * Without a background thread, nobody would release the deferred
+	 * retries in time.
+	 */
+	if (room == 0 && engine->mode != ENGINE_BACKGROUND)
+		fairness_end_turn(&engine->pull.fairness, arrived);
+	fairness_end_turn_if_due(&engine->pull.fairness, room > 0, arrived);
+	if (engine->mode == ENGINE_BETWEEN_TAKES && engine->wanted == 0)
 		return;
 	held_list_init(&surplus);
 	cut_surplus(arrived, room, &surplus);
-	return_messages(e, &surplus);
+	put_back_messages(engine, &surplus);
 	cnt = arrived->cnt;
-	if (cnt == 0 || !search_is_current(&e->search))
+	if (cnt == 0 || !search_has_fresh_state(&engine->search))
 		return;
 	/* Wait for the rest of a batch. */
-	if (cnt < room && pull_expected(&e->pull) > 0)
-		cnt -= cnt % e->how.max_messages;
-	begin_errand(e, ERRAND_PREPARE, arrived, cnt);
+	if (cnt < room && pull_count_expected(&engine->pull) > 0)
+		cnt -= cnt % engine->how.max_messages;
+	begin_round_trips(engine, TRIPS_PREPARE, arrived, cnt);
 }
 
 static void
-write_desk(struct jet_engine *e)
+write_mailbox(struct jet_engine *engine)
 {
-	struct desk *desk = e->desk;
-	struct jet *q = e->q;
-	bool empty = search_is_exhausted(&e->search);
-	bool reread = e->limits_at.ns != q->read_at.ns;
+	struct mailbox *mailbox = engine->mailbox;
+	struct jet *q = engine->q;
+	bool empty = search_is_exhausted(&engine->search);
+	bool reread = engine->limits_at.ns != q->read_at.ns;
 	struct queue_limits limits = { 0 };
 
 	if (reread)
-		jet_known_limits(q, &limits);
-	e->limits_at = q->read_at;
-	desk_lock(desk);
+		jet_get_cached_limits(q, &limits);
+	engine->limits_at = q->read_at;
+	mailbox_lock(mailbox);
 	/* A command that has just ended may have pushed more. */
-	if (desk->settled.cnt > 0)
+	if (mailbox->settled.cnt > 0)
 		empty = false;
-	if (empty && !desk->empty)
-		e->has_news = true;
-	desk->empty = empty;
-	desk->depth = q->messages;
-	if (q->parts != NULL && (empty || q->set.groups_cnt > 1))
-		desk->depth = jet_known(q);
+	if (empty && !mailbox->empty)
+		engine->has_news = true;
+	mailbox->empty = empty;
+	mailbox->depth = q->messages;
+	if (q->backlogs != NULL && (empty || q->settings.groups_cnt > 1))
+		mailbox->depth = jet_sum_backlogs(q);
 	if (reread)
-		desk->limits = limits;
-	desk_unlock(desk);
-	if (e->has_news && e->mode == ENGINE_BACKGROUND)
-		(void)eventfd_write(desk->news_fd, 1);
-	e->has_news = false;
+		mailbox->limits = limits;
+	mailbox_unlock(mailbox);
+	if (engine->has_news && engine->mode == ENGINE_BACKGROUND)
+		(void)eventfd_write(mailbox->news_fd, 1);
+	engine->has_news = false;
 }
 
 struct mono
-jet_engine_step(struct jet_engine *e)
+jet_engine_step(struct jet_engine *engine)
 {
 	struct mono next;
 	bool connected;
 
-	pull_run_timers(&e->pull);
+	pull_run_timers(&engine->pull);
 	do {
-		read_desk(e);
-		connected = request_messages(e);
-		accept_arrivals(e);
-	} while (advance_errands(e));
-	write_desk(e);
-	next = pull_next_timer(&e->pull);
-	return connected ? next : sooner(next, mono_after(RECONNECT_NS));
+		read_mailbox(engine);
+		connected = request_messages(engine);
+		accept_arrivals(engine);
+	} while (advance_round_trips(engine));
+	write_mailbox(engine);
+	next = pull_find_next_timer(&engine->pull);
+	return connected ? next : pick_earlier(next, mono_after(RECONNECT_NS));
 }
 
 /* --- waiting ------------------------------------------------------------- */
 
 bool
-jet_engine_is_busy(const struct jet_engine *e)
+jet_engine_is_busy(const struct jet_engine *engine)
 {
-	return !TAILQ_EMPTY(&e->errands) || pull_expected(&e->pull) > 0;
+	return !TAILQ_EMPTY(&engine->open_trips) ||
+	    pull_count_expected(&engine->pull) > 0;
 }
 
+/* Is there nothing in progress or available that could bring a message? */
 static bool
-is_stalled(const struct jet_engine *e)
+is_stalled(const struct jet_engine *engine)
 {
-	if (jet_engine_is_busy(e) || e->ready + e->pull.arrived.cnt > 0)
+	if (jet_engine_is_busy(engine) ||
+	    engine->ready + engine->pull.arrived.cnt > 0)
 		return false;
-	return e->q->set.paused || !pull_has_offers(&e->pull);
+	return engine->q->settings.paused || !pull_has_available(&engine->pull);
 }
 
 static bool
-run_blocking_step(struct jet_engine *e)
+run_blocking_step(struct jet_engine *engine)
 {
-	struct errand *errand;
+	struct round_trips *trips;
 
-	TAILQ_FOREACH(errand, &e->errands, link) {
-		if (errand_advance(errand) == ERRAND_BLOCKS) {
-			errand_block(errand);
+	TAILQ_FOREACH(trips, &engine->open_trips, link) {
+		if (round_trips_advance(trips) == TRIPS_MUST_BLOCK) {
+			round_trips_run_blocking_step(trips);
 			return true;
 		}
 	}
 	return false;
 }
 
-/* Returns true if that was due. */
+/* Record once that the caller feeds another queue.  Return true if we did. */
 static bool
-tell_relay(struct jet_engine *e)
+record_chain_if_due(struct jet_engine *engine)
 {
-	struct desk *desk = e->desk;
+	struct mailbox *mailbox = engine->mailbox;
 	bool is_due;
 
-	desk_lock(desk);
-	is_due = desk->is_relay && !desk->told_relay;
-	desk_unlock(desk);
+	mailbox_lock(mailbox);
+	is_due = mailbox->is_chained && !mailbox->is_chain_recorded;
+	mailbox_unlock(mailbox);
 	if (!is_due)
 		return false;
-	jet_note_relay(e->q);
-	desk_lock(desk);
-	desk->told_relay = true;
-	desk_unlock(desk);
-	e->has_news = true;
+	jet_record_chained_consumer(engine->q);
+	mailbox_lock(mailbox);
+	mailbox->is_chain_recorded = true;
+	mailbox_unlock(mailbox);
+	engine->has_news = true;
 	return true;
 }
 
 void
-jet_engine_wait(struct jet_engine *e, struct mono until)
+jet_engine_wait(struct jet_engine *engine, struct mono until)
 {
-	uint64_t expected = MIN(pull_expected(&e->pull), e->how.max_messages);
+	uint64_t expected =
+	    MIN(pull_count_expected(&engine->pull), engine->how.max_messages);
 	int rc = 0;
 
-	if (run_blocking_step(e) || tell_relay(e) || jet_explain_refusals(e->q))
+	if (run_blocking_step(engine) || record_chain_if_due(engine) ||
+	    jet_diagnose_no_responders(engine->q))
 		return;
-	if (e->wanted > 0)
-		rc = search_advance(&e->search, is_stalled(e));
+	if (engine->wanted > 0)
+		rc = search_advance(&engine->search, is_stalled(engine));
 	if (rc == -1)
-		report_failed_take(e);
+		report_failed_take(engine);
 	if (rc != 0)
 		return;
-	if (e->wanted > 0 || search_is_exhausted(&e->search))
-		until = sooner(until, search_next_timer(&e->search));
-	jet_pump(e->q, expected, until);
+	if (engine->wanted > 0 || search_is_exhausted(&engine->search))
+		until = pick_earlier(until,
+		    search_find_next_timer(&engine->search));
+	jet_advance_calls(engine->q, expected, until);
 }
 
 void
-jet_engine_drop_leased(struct jet_engine *e)
+jet_engine_drop_leased(struct jet_engine *engine)
 {
-	struct jet_held *h, *next;
+	struct jet_held *held, *next;
 
-	for (h = holds_next(e->holds, NULL); h != NULL; h = next) {
-		next = holds_next(e->holds, h);
-		if (h->state == HELD_LEASED)
-			drop_message(e, h);
+	for (held = holds_get_next(engine->holds, NULL); held != NULL;
+	    held = next) {
+		next = holds_get_next(engine->holds, held);
+		if (held->state == HELD_LEASED)
+			drop_message(engine, held);
 	}
 }
 
 /* --- the listener -------------------------------------------------------- */
 
-/* This runs in the thread that receives. */
+/*
+ * The thread of libnats calls this.  It handles the answers to renewals, and
+ * puts deliveries back while nobody runs the engine.
+ */
 static bool
-on_arrival(void *arg, struct line_msg *m)
+filter_arrival(void *arg, struct received *received)
 {
-	struct jet_engine *e = arg;
-	const char *word = jet_inbox_word(e->q, m);
+	struct jet_engine *engine = arg;
+	const char *word = jet_get_inbox_suffix(engine->q, received);
 
-	if (*word != 'h')
-		return e->mode != ENGINE_UNATTENDED ||
-		    !pull_bounce(&e->pull, m);
-	if (line_header(m, "Status") == NULL)
-		holds_confirm(e->holds, word + 1);
+	if (*word != INBOX_RENEWAL)
+		return engine->mode != ENGINE_UNATTENDED ||
+		    !pull_put_back_delivery(&engine->pull, received);
+	if (received_get_header(received, "Status") == NULL)
+		holds_confirm_renewal(engine->holds, word + 1);
 	return false;
 }
 
 static void
-on_message(void *arg, struct line_msg *m)
+on_message(void *arg, struct received *received)
 {
-	struct jet_engine *e = arg;
+	struct jet_engine *engine = arg;
 
-	pull_receive(&e->pull, m);
+	pull_receive_message(&engine->pull, received);
 }
 
-/* In the background, no dialogue holds up the other messages. */
+/* In the background, other messages move on while a call blocks. */
 static struct mono
-on_dialogue(void *arg)
+step_during_blocking_call(void *arg)
 {
-	struct jet_engine *e = arg;
+	struct jet_engine *engine = arg;
 
-	return e->mode == ENGINE_BACKGROUND ? jet_engine_step(e) : MONO_NEVER;
+	return engine->mode == ENGINE_BACKGROUND ? jet_engine_step(engine) :
+	    MONO_NEVER;
 }
 
 int
-jet_engine_init(struct jet_engine *e, struct jet *q, struct desk *desk)
+jet_engine_init(struct jet_engine *engine, struct jet *q,
+    struct mailbox *mailbox)
 {
-	*e = (struct jet_engine){ .q = q, .desk = desk, .holds = holds_open(q),
-	    .listener = { e, on_arrival, on_message, on_dialogue },
-	    .search.pull = &e->pull };
-	if (e->holds == NULL)
+	*engine = (struct jet_engine){ .q = q, .mailbox = mailbox,
+	    .holds = holds_open(q), .listener = { engine, filter_arrival,
+	    on_message, step_during_blocking_call },
+	    .search.pull = &engine->pull };
+	if (engine->holds == NULL)
 		return -1;
-	TAILQ_INIT(&e->errands);
-	pull_init(&e->pull, q, e->holds, &e->how);
-	q->listener = &e->listener;
+	TAILQ_INIT(&engine->open_trips);
+	pull_init(&engine->pull, q, engine->holds, &engine->how);
+	q->listener = &engine->listener;
 	return 0;
 }
 
 void
-jet_engine_release(struct jet_engine *e)
+jet_engine_release(struct jet_engine *engine)
 {
-	struct jet_held *h;
+	struct jet_held *held;
 
-	holds_stop(e->holds);
-	while ((h = holds_next(e->holds, NULL)) != NULL)
-		abandon_message(e, h);
-	scout_stop(e->q);
-	pull_cancel(&e->pull);
-	line_close(e->q->line);
-	e->q->line = NULL;
-	e->q->listener = NULL;
-	holds_close(e->holds);
+	holds_stop(engine->holds);
+	while ((held = holds_get_next(engine->holds, NULL)) != NULL)
+		abandon_message(engine, held);
+	failover_stop(engine->q);
+	pull_cancel_requests(&engine->pull);
+	connection_close(engine->q->connection);
+	engine->q->connection = NULL;
+	engine->q->listener = NULL;
+	holds_close(engine->holds);
 }

@@ -1,12 +1,36 @@
 /*
- * engine: bring as many messages to the desk as are wanted, and report the
- * fates that are left there.
+ * engine: bring as many messages to the mailbox as the caller wants, and send
+ * the server the dispositions that the caller leaves there.
  *
- *	requested -> arrived -> prepared -> ready -> in use -> settled
- *	  pull.c            round_trips.c   mailbox  caller  round_trips.c
+ * These are the states of a message.  A worker has many messages at once.
  *
- * Messages are at all these stages at once.  One that is no longer wanted goes
- * back to the server, and is no try.
+ *           ON THE SERVER <------------------------------------------+
+ *                 |  pull.c requests it                              |
+ *                 v                                                  |
+ *              arrived ----------------+  unwanted                   |
+ *                 |                    |                             |
+ *                 v                    |                             |
+ *   +-------- preparing ---------------+  strict hold is unsafe      |
+ *   | no try      |  TRIPS_PREPARE     |                             |
+ *   | left        v                    |                             |
+ *   |     ready in the mailbox --------+  no longer wanted           |
+ *   |             |  the caller        |                             |
+ *   |             v  takes it          +--> TRIPS_PUT_BACK: NAK -----+
+ *   |          in use                       (this is not a try)      |
+ *   |             |  the caller settles it                           |
+ *   |             v                                                  |
+ *   +-------> settling ------> retry: NAK, perhaps with a delay -----+
+ *                 |  TRIPS_SETTLE
+ *                 v
+ *             FINISHED: ACK, after storing a dead letter if it died
+ *
+ * From "arrived" on, hold.c renews our hold.  If the renewals stop, the server
+ * redelivers the message after ack-wait.  We rely on that if a NAK is unsafe,
+ * or if the message has overtaken another.  retry_fairness.c may defer a retry
+ * before it counts as arrived.
+ *
+ * qpop -m sends the ACK before the use, and qpop -l a NAK that is delayed until
+ * the lease ends; that is TRIPS_SETTLE_EARLY.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_ENGINE_H
 #define LIB_QUEUE_NATS_CONSUME_ENGINE_H
@@ -15,43 +39,47 @@
 #include "message_search.h"
 #include "round_trips.h"
 
-/* What becomes of a message that arrives while none is wanted. */
+/* The mode decides what happens to a message that arrives unwanted. */
 enum engine_mode {
-	ENGINE_UNATTENDED,		/* the receiving thread returns it */
-	ENGINE_BETWEEN_TAKES,		/* it is kept: the next take is near */
-	ENGINE_BACKGROUND,		/* the engine's own thread returns it */
+	ENGINE_UNATTENDED,	/* The thread of libnats puts it back. */
+	ENGINE_BETWEEN_TAKES,	/* We keep it for the coming take. */
+	ENGINE_BACKGROUND,	/* The engine's own thread puts it back. */
 };
 
 struct jet_engine {
 	struct jet *q;
-	struct desk *desk;
+	struct mailbox *mailbox;
 	struct holds *holds;
 	_Atomic enum engine_mode mode;
 	struct jet_listener listener;
 	struct pull pull;
 	struct search search;
-	TAILQ_HEAD(errands, errand) errands;
-	size_t preparing;		/* messages in ERRAND_PREPARE */
-	struct mono limits_at;		/* q->read_at of the desk's limits */
-	bool has_news;			/* the caller must be woken */
+	TAILQ_HEAD(trips_list, round_trips) open_trips;
+	size_t preparing;	/* Messages that are in TRIPS_PREPARE. */
+	struct mono limits_at;	/* When the mailbox's limits were read. */
+	bool has_news;		/* The caller must be woken. */
 
-	/* These are copied from the desk at each step. */
+	/* Each step copies these members from the mailbox. */
 	struct queue_take how;
-	uint64_t wanted;		/* 0 after an error */
+	uint64_t wanted;	/* This is 0 after an error. */
 	size_t ready;
 };
 
-int	jet_engine_init(struct jet_engine *e, struct jet *q, struct desk *desk);
-/* Give back what is still held, and close q's line. */
-void	jet_engine_release(struct jet_engine *e);
+int	jet_engine_init(struct jet_engine *engine, struct jet *q,
+	    struct mailbox *mailbox);
+/* Put back the messages that are still held, and close the connection. */
+void	jet_engine_release(struct jet_engine *engine);
 
-/* Do all that needs no waiting.  Returns the time for the next step. */
-struct mono jet_engine_step(struct jet_engine *e);
-/* After a step: hold one dialogue with the server, or else sleep until then. */
-void	jet_engine_wait(struct jet_engine *e, struct mono until);
-/* After a step: is the server still to answer about some message? */
-bool	jet_engine_is_busy(const struct jet_engine *e);
+/* Do all work that needs no waiting.  Return the time for the next step. */
+struct mono jet_engine_step(struct jet_engine *engine);
+/*
+ * After a step, make one blocking exchange with the server if one is due.
+ * Otherwise sleep until a message arrives, or the given time.
+ */
+void	jet_engine_wait(struct jet_engine *engine, struct mono until);
+/* After a step, do we still await a delivery or an answer about a message? */
+bool	jet_engine_is_busy(const struct jet_engine *engine);
 /* Forget the messages whose leases the caller has passed on. */
-void	jet_engine_drop_leased(struct jet_engine *e);
+void	jet_engine_drop_leased(struct jet_engine *engine);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_ENGINE_H */

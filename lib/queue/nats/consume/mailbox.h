@@ -1,8 +1,8 @@
 /*
- * mailbox: all that passes between the caller of consume.h and the engine.
+ * mailbox: the data that the caller of consume.h and the engine exchange.
  *
- * Threads: the two may be different threads.  Each holds the lock to use the
- *          members, and never talks to the server meanwhile.
+ * The two may be different threads.  Each holds the lock to use the members,
+ * and never talks to the server meanwhile.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_MAILBOX_H
 #define LIB_QUEUE_NATS_CONSUME_MAILBOX_H
@@ -11,48 +11,53 @@
 
 #include "hold.h"
 
-struct desk_death {			/* a message had no try left */
+/*
+ * A report that a message arrived with no try left, and is now a dead letter.
+ */
+struct mailbox_death {
 	uint64_t seq;
 	uint32_t tries;
 };
 
-struct desk {
+struct mailbox {
 	pthread_mutex_t lock;
-	int news_fd;			/* an eventfd that wakes the caller */
+	int news_fd;		/* This eventfd wakes the caller. */
 
 	/* The caller writes these. */
-	uint32_t group;			/* 0 before the first take */
-	struct queue_take how;		/* of the last take */
-	struct mono patience;		/* of the last take */
-	uint64_t wanted;		/* messages that it could use now */
-	struct held_list settled;	/* messages that it has finished with */
-	struct held_list told;		/* for ERRAND_TELL; it keeps these */
-	bool is_relay;			/* see queue_announce_relay() */
-	bool quit;			/* the engine's thread is to end */
+	uint32_t group;		/* This is 0 before the first take. */
+	struct queue_take how;	/* The options of the last take. */
+	struct mono patience;	/* The deadline of the last take. */
+	uint64_t wanted;	/* How many messages it could use now. */
+	/* Messages that it has finished with. */
+	struct held_list settled;
+	/* Messages to acknowledge or lease before the caller uses them. */
+	struct held_list early;
+	bool is_chained;	/* The caller feeds another queue. */
+	bool quit;		/* The engine's thread must end. */
 
 	/* The engine writes these. */
-	struct held_list ready;		/* messages to take */
-	bool empty;			/* the server has no others for us */
-	bool told_all;			/* ERRAND_TELL has ended */
-	bool told_relay;		/* is_relay has been passed on */
-	uint64_t depth;			/* of the group, at the last look */
+	struct held_list ready;	/* Messages that the caller can take. */
+	bool empty;		/* The server has no more for us now. */
+	bool is_early_done;	/* TRIPS_SETTLE_EARLY has ended. */
+	bool is_chain_recorded;	/* is_chained was sent to the server. */
+	uint64_t depth;		/* The group's last known depth. */
 	struct queue_limits limits;
-	struct buf deaths;		/* a series of struct desk_death */
-	struct buf warnings;		/* texts, each with its NUL */
-	int errnum;			/* the first error, or 0 */
+	struct buf deaths;	/* An array of struct mailbox_death. */
+	struct buf warnings;	/* Strings, each with its NUL. */
+	int errnum;		/* The first error, or 0. */
 	char why[QUEUE_WHY_MAX];
 };
 
 static inline void
-desk_lock(struct desk *desk)
+mailbox_lock(struct mailbox *mailbox)
 {
-	(void)pthread_mutex_lock(&desk->lock);
+	(void)pthread_mutex_lock(&mailbox->lock);
 }
 
 static inline void
-desk_unlock(struct desk *desk)
+mailbox_unlock(struct mailbox *mailbox)
 {
-	(void)pthread_mutex_unlock(&desk->lock);
+	(void)pthread_mutex_unlock(&mailbox->lock);
 }
 
 #endif /* LIB_QUEUE_NATS_CONSUME_MAILBOX_H */

@@ -1,10 +1,11 @@
 /*
- * search: find out where messages are, or that there is none for us.
+ * message_search: find the partitions with messages, or prove that none has
+ * any.
  *
- * A queue is empty only when the server calls it so.  When no partition is
- * worth a request, we look at all consumers, and ask those that may have
- * something.  If that brings nothing and no consumer is stuck, the search is
- * exhausted.  Every delivery and every outcome begins it again.
+ * A queue is empty only when the server says so.  When no partition is worth a
+ * request, we survey all consumers, and pull from those that may have a
+ * message.  If that brings nothing and no consumer is stuck, the search is
+ * exhausted.  Every delivery and every outcome starts it again.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H
 #define LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H
@@ -13,45 +14,51 @@
 
 enum search_stage {
 	SEARCH_BEGUN,
-	SEARCH_LOOKED,			/* we have looked at the consumers */
+	SEARCH_SURVEYED,	/* We know the state of all consumers. */
 	SEARCH_EXHAUSTED,
 };
 
-enum search_dialogue {			/* what search_advance() waits for */
-	DIALOGUE_OTHER,
-	DIALOGUE_CHANGE,		/* settings that have changed */
-	DIALOGUE_LOOK,			/* a word from every consumer */
+/* The answer that search_advance() is waiting for. */
+enum search_awaiting {
+	AWAITING_OTHER,
+	AWAITING_SETTINGS,	/* It reads settings that have changed. */
+	AWAITING_SURVEY,	/* It reads the state of every consumer. */
 };
 
-struct search {				/* the caller sets pull and group */
+/* The caller sets pull and group, and zeroes the rest. */
+struct search {
 	struct pull *pull;
 	uint32_t group;
-	enum search_stage stage;	/* holds while pull->events is this: */
+	/* The stage is valid only while events equals pull->events. */
+	enum search_stage stage;
 	uint64_t events;
-	struct mono looked_at;		/* when the last look ended; 0: never */
-	uint64_t looked_seq;		/* the stream's last number by then */
-	uint64_t looked_events;		/* pull->events by then */
-	bool was_partial;		/* it has missed some consumers */
-	struct mono correct_at;		/* the next jet_correct_parts() */
-	struct mono again_at;		/* when an exhausted search is old */
-	enum search_dialogue dialogue;
-	bool listens;			/* we hear of changes to the stream */
+	struct mono surveyed_at;	/* When the last survey ended, or 0. */
+	uint64_t surveyed_seq;	/* The stream's last number at that time. */
+	uint64_t surveyed_events;	/* pull->events at that time. */
+	bool was_partial;	/* That survey missed some consumers. */
+	struct mono correct_at;	/* When to check the in-flight counts. */
+	struct mono restart_at;	/* When an exhausted search expires. */
+	enum search_awaiting awaiting;
+	bool is_subscribed;	/* We get notices of the stream's changes. */
 };
 
 void	search_restart(struct search *search);
 bool	search_is_exhausted(const struct search *search);
-/* Do we know the consumers, and recently whether the queue is paused? */
-bool	search_is_current(const struct search *search);
-/* Have requests wait everywhere, and hear of changes.  It does not block. */
-int	search_listen(struct search *search);
+/* Have we surveyed the consumers, and recently read if the queue is paused? */
+bool	search_has_fresh_state(const struct search *search);
+/*
+ * Have a pull request wait at every partition, and subscribe to changes of the
+ * stream.  This does not block.
+ */
+int	search_watch_for_changes(struct search *search);
 
 /*
- * Ask the server what the search needs next, and wait for the answer: 1, 0 if
- * it needs nothing now, or -1.  stalled: more is wanted, and nothing is under
- * way that could bring it.
+ * Make the next request that the search needs, and wait for its answer.  Return
+ * 1 then, 0 if none is needed now, and -1 on error.  stalled means that the
+ * caller wants more messages, and no open request could bring any.
  */
 int	search_advance(struct search *search, bool stalled);
-/* Call it again by this time. */
-struct mono search_next_timer(const struct search *search);
+/* Return the time by which search_advance() must be called again. */
+struct mono search_find_next_timer(const struct search *search);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_MESSAGE_SEARCH_H */

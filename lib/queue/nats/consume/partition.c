@@ -1,4 +1,4 @@
-/* partition: see partition.h. */
+/* partition: the transitions of a partition's state, one function an event. */
 
 #include "partition.h"
 
@@ -6,232 +6,248 @@
 
 #include "lib/base/num.h"
 
-#define CROWDED_NS	NUM_NS_PER_S	/* the pause when too many wait there */
+/* We pause for this long when the server refuses a waiting request. */
+#define CROWDED_NS	NUM_NS_PER_S
 
 static bool
-has_waiting_request(const struct partition *p)
+has_waiting_request(const struct partition *partition)
 {
-	return p->request == REQUEST_EXPECTED || p->request == REQUEST_WAITING;
+	return partition->request == REQUEST_EXPECTED ||
+	    partition->request == REQUEST_WAITING;
 }
 
 static void
-set_request(struct partition *p, enum partition_request request)
+set_request(struct partition *partition, enum partition_request request)
 {
-	p->request = request;
-	p->expected = 0;
+	partition->request = request;
+	partition->expected = 0;
 }
 
-/* A request that seems lost may still bring a message from long ago. */
+/*
+ * A request that seems lost may still bring a message that was sent long ago,
+ * so earliest_send moves only if the last request has ended.
+ */
 static void
-note_request(struct partition *p, struct mono now)
+record_request_time(struct partition *partition, struct mono now)
 {
-	if (p->request == REQUEST_NONE)
-		p->unsent_at = now;
-	p->asked_at = now;
+	if (partition->request == REQUEST_NONE)
+		partition->earliest_send = now;
+	partition->requested_at = now;
 }
 
 static void
-expect_fewer(struct partition *p, uint64_t cnt)
+expect_fewer_messages(struct partition *partition, uint64_t cnt)
 {
-	if (p->expected > cnt)
-		p->expected -= cnt;
+	if (partition->expected > cnt)
+		partition->expected -= cnt;
 	else
-		set_request(p, REQUEST_NONE);
+		set_request(partition, REQUEST_NONE);
 }
 
 static enum partition_supply
-judge_supply(const struct partition *p, const struct jet_part *seen)
+infer_supply(const struct partition *partition, const struct jet_backlog *seen)
 {
 	if (seen->paused)
 		return SUPPLY_PAUSED;
-	if (seen->pending + seen->out == 0)
+	if (seen->pending + seen->in_flight == 0)
 		return SUPPLY_NONE;
-	if (seen->out == 0)
+	if (seen->in_flight == 0)
 		return SUPPLY_READY;
 	/* The message in flight is ours, and we have acknowledged it since. */
-	if (p->keyed && seen->last == p->finished && seen->pending > 0)
+	if (partition->keyed &&
+	    seen->last_delivered == partition->last_finished &&
+	    seen->pending > 0)
 		return SUPPLY_READY;
 	return SUPPLY_POSSIBLE;
 }
 
 void
-partition_looked(struct partition *p, const struct jet_part *seen,
-    struct mono asked_at)
+partition_on_survey(struct partition *partition, const struct jet_backlog *seen,
+    struct mono requested_at)
 {
-	if (seen->last > p->last || seen->pending + seen->out == 0)
-		p->strikes = 0;
-	p->supply = judge_supply(p, seen);
-	p->pending = seen->pending;
-	p->last = seen->last;
-	if (seen->out == 0) {
-		p->head = HEAD_NEW;
-		p->unsent_at.ns = MAX(p->unsent_at.ns, asked_at.ns);
-	} else if (p->head == HEAD_NEW) {
-		p->head = HEAD_REPEATED;
+	if (seen->last_delivered > partition->last_delivered ||
+	    seen->pending + seen->in_flight == 0)
+		partition->stuck_cnt = 0;
+	partition->supply = infer_supply(partition, seen);
+	partition->pending = seen->pending;
+	partition->last_delivered = seen->last_delivered;
+	if (seen->in_flight == 0) {
+		partition->head = HEAD_NEW;
+		partition->earliest_send.ns =
+		    MAX(partition->earliest_send.ns, requested_at.ns);
+	} else if (partition->head == HEAD_NEW) {
+		partition->head = HEAD_REPEATED;
 	}
-	if (p->request == REQUEST_WAITING && seen->waiting == 0 &&
-	    p->asked_at.ns < asked_at.ns)
-		set_request(p, REQUEST_LOST);
+	if (partition->request == REQUEST_WAITING && seen->waiting == 0 &&
+	    partition->requested_at.ns < requested_at.ns)
+		set_request(partition, REQUEST_LOST);
 }
 
 void
-partition_asked_batch(struct partition *p, uint64_t cnt, struct mono now,
-    struct mono due_at)
+partition_on_batch_request(struct partition *partition, uint64_t cnt,
+    struct mono now, struct mono due_at)
 {
-	note_request(p, now);
-	p->request = REQUEST_BATCH;
-	p->expected += cnt;
-	p->due_at = due_at;
+	record_request_time(partition, now);
+	partition->request = REQUEST_BATCH;
+	partition->expected += cnt;
+	partition->due_at = due_at;
 }
 
 void
-partition_asked_next(struct partition *p, struct mono now, struct mono lost_at)
+partition_on_waiting_request(struct partition *partition, struct mono now,
+    struct mono lost_at)
 {
-	note_request(p, now);
-	set_request(p, REQUEST_WAITING);
-	p->lost_at = lost_at;
+	record_request_time(partition, now);
+	set_request(partition, REQUEST_WAITING);
+	partition->lost_at = lost_at;
 }
 
 void
-partition_expect(struct partition *p, struct mono due_at)
+partition_expect_message(struct partition *partition, struct mono due_at)
 {
-	p->request = REQUEST_EXPECTED;
-	p->expected = 1;
-	p->due_at = due_at;
+	partition->request = REQUEST_EXPECTED;
+	partition->expected = 1;
+	partition->due_at = due_at;
 }
 
 void
-partition_delivered(struct partition *p, const struct jet_reply *r, size_t len)
+partition_on_delivery(struct partition *partition,
+    const struct jet_delivery *delivery, size_t len)
 {
-	expect_fewer(p, 1);
-	p->pending = r->pending;
-	p->last = r->seq;
-	p->mean_size = (7 * p->mean_size + len) / 8;
-	p->strikes = 0;
-	p->held++;
-	p->supply = r->pending > 0 ? SUPPLY_READY : SUPPLY_NONE;
-	if (r->delivered == 1) {
-		p->head = HEAD_NEW;
-	} else if (!p->keyed) {
+	expect_fewer_messages(partition, 1);
+	partition->pending = delivery->pending;
+	partition->last_delivered = delivery->seq;
+	partition->mean_size = (7 * partition->mean_size + len) / 8;
+	partition->stuck_cnt = 0;
+	partition->held_cnt++;
+	partition->supply = delivery->pending > 0 ? SUPPLY_READY : SUPPLY_NONE;
+	if (delivery->deliveries == 1) {
+		partition->head = HEAD_NEW;
+	} else if (!partition->keyed) {
 		/* Redeliveries come first, and more of them may follow. */
-		p->head = HEAD_REPEATED;
-		p->supply = SUPPLY_POSSIBLE;
+		partition->head = HEAD_REPEATED;
+		partition->supply = SUPPLY_POSSIBLE;
 	}
 }
 
 void
-partition_bounced(struct partition *p)
+partition_on_unused_delivery(struct partition *partition)
 {
-	expect_fewer(p, 1);
-	p->supply = SUPPLY_POSSIBLE;
+	expect_fewer_messages(partition, 1);
+	partition->supply = SUPPLY_POSSIBLE;
 }
 
 void
-partition_batch_ended(struct partition *p, enum partition_end end,
-    uint64_t asked, uint64_t missing)
+partition_on_batch_end(struct partition *partition, enum partition_end end,
+    uint64_t requested, uint64_t missing)
 {
-	bool got_none = MIN(missing, p->expected) == asked;
+	bool got_none = MIN(missing, partition->expected) == requested;
 
-	if (p->request != REQUEST_BATCH)
+	if (partition->request != REQUEST_BATCH)
 		return;
-	expect_fewer(p, missing);
+	expect_fewer_messages(partition, missing);
 	if (end == END_EMPTY) {
-		p->supply = SUPPLY_NONE;
-		p->pending = 0;
-	} else if (end == END_BROKEN || asked == 1) {
-		p->supply = SUPPLY_SILENT;
+		partition->supply = SUPPLY_NONE;
+		partition->pending = 0;
+	} else if (end == END_BROKEN || requested == 1) {
+		partition->supply = SUPPLY_SILENT;
 	} else if (got_none) {
-		p->supply = SUPPLY_LARGE;
+		partition->supply = SUPPLY_LARGE;
 	}
 }
 
 void
-partition_wait_ended(struct partition *p, enum partition_end end,
+partition_on_wait_end(struct partition *partition, enum partition_end end,
     struct mono now)
 {
-	if (!has_waiting_request(p))
+	if (!has_waiting_request(partition))
 		return;
 	if (end == END_EMPTY) {
-		set_request(p, REQUEST_NONE);
+		set_request(partition, REQUEST_NONE);
 		return;
 	}
-	/* Pretend that it still waits, so that the next one comes later. */
-	set_request(p, REQUEST_WAITING);
-	p->lost_at.ns = now.ns + CROWDED_NS;
-	p->asked_at = p->lost_at;
-	p->unsent_at = now;
+	/* Treat the refused request as waiting, to delay the next one. */
+	set_request(partition, REQUEST_WAITING);
+	partition->lost_at.ns = now.ns + CROWDED_NS;
+	partition->requested_at = partition->lost_at;
+	partition->earliest_send = now;
 }
 
 bool
-partition_timed(struct partition *p, struct mono now)
+partition_check_timeouts(struct partition *partition, struct mono now)
 {
-	if (p->request == REQUEST_WAITING && now.ns >= p->lost_at.ns)
-		set_request(p, REQUEST_LOST);
-	if (p->expected == 0 || now.ns < p->due_at.ns)
+	if (partition->request == REQUEST_WAITING &&
+	    now.ns >= partition->lost_at.ns)
+		set_request(partition, REQUEST_LOST);
+	if (partition->expected == 0 || now.ns < partition->due_at.ns)
 		return false;
-	if (p->request == REQUEST_BATCH) {
-		set_request(p, REQUEST_LOST);
-		p->supply = SUPPLY_SILENT;
+	if (partition->request == REQUEST_BATCH) {
+		set_request(partition, REQUEST_LOST);
+		partition->supply = SUPPLY_SILENT;
 	} else {
-		set_request(p, REQUEST_WAITING);
-		p->supply = SUPPLY_NONE;
+		set_request(partition, REQUEST_WAITING);
+		partition->supply = SUPPLY_NONE;
 	}
 	return true;
 }
 
 void
-partition_settled(struct partition *p, uint64_t seq,
+partition_on_settle(struct partition *partition, uint64_t seq,
     enum partition_outcome outcome)
 {
-	p->held--;
+	partition->held_cnt--;
 	if (outcome != OUTCOME_DONE) {
-		p->supply = SUPPLY_POSSIBLE;
-		if (p->keyed && outcome != OUTCOME_FAILED)
-			p->supply = SUPPLY_READY;
+		partition->supply = SUPPLY_POSSIBLE;
+		if (partition->keyed && outcome != OUTCOME_FAILED)
+			partition->supply = SUPPLY_READY;
 		if (outcome != OUTCOME_BACK)
-			p->head = HEAD_FAILED;
+			partition->head = HEAD_FAILED;
 		return;
 	}
-	p->finished = seq;
-	if (p->keyed) {
-		p->supply = p->pending > 0 ? SUPPLY_READY : SUPPLY_NONE;
-		p->head = HEAD_NEW;
+	partition->last_finished = seq;
+	if (partition->keyed) {
+		partition->supply = partition->pending > 0 ? SUPPLY_READY :
+		    SUPPLY_NONE;
+		partition->head = HEAD_NEW;
 	}
 }
 
 void
-partition_reconnected(struct partition *p)
+partition_on_reconnect(struct partition *partition)
 {
-	set_request(p, REQUEST_NONE);
-	p->strikes = 0;
+	set_request(partition, REQUEST_NONE);
+	partition->stuck_cnt = 0;
 }
 
 unsigned int
-partition_stuck(struct partition *p)
+partition_count_stuck(struct partition *partition)
 {
-	return ++p->strikes;
+	return ++partition->stuck_cnt;
 }
 
 bool
-partition_is_free(const struct partition *p)
+partition_may_request(const struct partition *partition)
 {
-	return (p->request == REQUEST_NONE || p->request == REQUEST_LOST) &&
-	    !(p->keyed && p->held > 0);
+	return (partition->request == REQUEST_NONE ||
+	    partition->request == REQUEST_LOST) &&
+	    !(partition->keyed && partition->held_cnt > 0);
 }
 
 uint64_t
-partition_offers(const struct partition *p)
+partition_count_available(const struct partition *partition)
 {
 	/* Batches may overlap while the server is known to have enough. */
-	if (p->request == REQUEST_BATCH && p->supply != SUPPLY_LARGE)
-		return p->pending - MIN(p->pending, p->expected);
-	if (!partition_is_free(p))
+	if (partition->request == REQUEST_BATCH &&
+	    partition->supply != SUPPLY_LARGE)
+		return partition->pending - MIN(partition->pending,
+		    partition->expected);
+	if (!partition_may_request(partition))
 		return 0;
-	switch (p->supply) {
+	switch (partition->supply) {
 	case SUPPLY_POSSIBLE:
-		return p->keyed ? 1 : UINT64_MAX;
+		return partition->keyed ? 1 : UINT64_MAX;
 	case SUPPLY_READY:
-		return p->keyed ? 1 : p->pending;
+		return partition->keyed ? 1 : partition->pending;
 	case SUPPLY_LARGE:
 		return 1;
 	default:

@@ -1,9 +1,10 @@
 /*
- * partition: what a worker believes of one of the server's consumers.
+ * partition: a state machine for a worker's view of one partition's consumer.
  *
  * The consumer of a partition of keys delivers one message, and no other until
- * that is settled.  It never says that it has none, so a request waits there.
- * The consumer of the messages without a key also answers requests for a batch.
+ * that is settled.  It never says that it has none, so a pull request waits
+ * there.  The consumer of the messages without a key also answers requests for
+ * a batch.
  *
  * There is one function for each event, and only these write the fields.  They
  * do no I/O and read no clock.  tests/unit/nats_partition_test.c has the table
@@ -14,97 +15,106 @@
 
 #include "lib/queue/nats/stream/stream.h"
 
-enum partition_supply {			/* what the server has for us */
+/* Whether the consumer has a message for us. */
+enum partition_supply {
 	SUPPLY_NONE,
-	SUPPLY_POSSIBLE,		/* a message in flight may come back */
-	SUPPLY_READY,			/* a message that nobody holds back */
-	SUPPLY_LARGE,			/* the same, too large for a batch */
-	SUPPLY_SILENT,			/* unknown: it did not answer */
-	SUPPLY_PAUSED,			/* an operator has paused it */
+	SUPPLY_POSSIBLE,	/* A message in flight may come back. */
+	SUPPLY_READY,		/* A message can be delivered now. */
+	SUPPLY_LARGE,		/* It is ready, but too big for a batch. */
+	SUPPLY_SILENT,		/* The consumer did not answer. */
+	SUPPLY_PAUSED,		/* An operator has paused the consumer. */
 };
 
-enum partition_request {		/* what we have asked of it */
+/* The kind of pull request that we have open at the consumer. */
+enum partition_request {
 	REQUEST_NONE,
-	REQUEST_BATCH,			/* messages, or the answer "no more" */
-	REQUEST_EXPECTED,		/* one message that should come soon */
-	REQUEST_WAITING,		/* one message, whenever there is one */
-	REQUEST_LOST,			/* the last request had no known end */
+	REQUEST_BATCH,		/* It gets messages or an end at once. */
+	REQUEST_EXPECTED,	/* Its one message should come soon. */
+	REQUEST_WAITING,	/* It waits until there is a message. */
+	REQUEST_LOST,		/* We never saw the last request end. */
 };
 
-enum partition_head {			/* the message that it delivers next */
+/* The history of the message that the consumer delivers next. */
+enum partition_head {
 	HEAD_NEW,
-	HEAD_REPEATED,			/* it may have been delivered before */
-	HEAD_FAILED,			/* we have put it back for a retry */
+	HEAD_REPEATED,			/* It may have been delivered before. */
+	HEAD_FAILED,			/* We have put it back for a retry. */
 };
 
-enum partition_end {			/* why the server ended a request */
-	END_EMPTY,			/* no more messages, or no more time */
-	END_LIMIT,			/* the request exceeds a limit */
-	END_BROKEN,			/* there is no consumer, or no leader */
+/* The reason why the server ended a pull request. */
+enum partition_end {
+	END_EMPTY,		/* No message is left, or it expired. */
+	END_LIMIT,		/* The request exceeds a limit. */
+	END_BROKEN,		/* There is no consumer, or no leader. */
 };
 
 enum partition_outcome {
-	OUTCOME_DONE,			/* it is acknowledged, or dead */
-	OUTCOME_BACK,			/* it can be delivered again at once */
-	OUTCOME_RETRY_NOW,		/* the same, after a failure */
-	OUTCOME_FAILED,			/* it waits for a retry */
+	OUTCOME_DONE,		/* The message is acknowledged, or dead. */
+	OUTCOME_BACK,		/* It was put back without a failure. */
+	OUTCOME_RETRY_NOW,	/* It has failed, and is due at once. */
+	OUTCOME_FAILED,		/* It has failed, and waits for a retry. */
 };
 
 struct partition {
-	bool keyed;			/* it delivers one message at a time */
+	bool keyed;		/* It delivers one message at a time. */
 	enum partition_supply supply;
 	enum partition_request request;
 	enum partition_head head;
 
-	uint64_t expected;		/* messages that are due by due_at */
+	uint64_t expected;	/* Messages that should come by due_at. */
 	struct mono due_at;
-	struct mono lost_at;		/* a waiting request ends by then */
-	struct mono asked_at;		/* when the last request was sent */
-	struct mono unsent_at;		/* the next delivery is no older */
+	struct mono lost_at;	/* A waiting request must end by then. */
+	struct mono requested_at;	/* When the last request was sent. */
+	/* The server cannot have sent the next delivery before this time. */
+	struct mono earliest_send;
 
-	uint64_t pending;		/* messages that nobody has got yet */
-	uint64_t last;			/* the number that it delivered last */
-	uint64_t finished;		/* the last number that we finished */
-	uint64_t mean_size;		/* of its payloads, in bytes */
-	uint64_t held;			/* messages that we have not given up */
-	unsigned int strikes;		/* looks in a row that found it stuck */
+	uint64_t pending;	/* Messages that were never delivered. */
+	uint64_t last_delivered;
+	uint64_t last_finished;	/* The last message that we finished. */
+	uint64_t mean_size;	/* The mean payload, in bytes. */
+	uint64_t held_cnt;	/* Messages that we have not settled. */
+	unsigned int stuck_cnt;	/* Surveys in a row that found it stuck. */
 };
 
 /* --- events ---------------------------------------------------------- */
 
-/* The server has described it, in answer to a question sent at asked_at. */
-void	partition_looked(struct partition *p, const struct jet_part *seen,
-	    struct mono asked_at);
+/* A survey that began at requested_at has described the consumer. */
+void	partition_on_survey(struct partition *partition,
+	    const struct jet_backlog *seen, struct mono requested_at);
 /* We have sent a request for cnt messages at once. */
-void	partition_asked_batch(struct partition *p, uint64_t cnt,
+void	partition_on_batch_request(struct partition *partition, uint64_t cnt,
 	    struct mono now, struct mono due_at);
 /* We have sent a request that waits for one message. */
-void	partition_asked_next(struct partition *p, struct mono now,
-	    struct mono lost_at);
-/* That message should come by due_at. */
-void	partition_expect(struct partition *p, struct mono due_at);
-void	partition_delivered(struct partition *p, const struct jet_reply *r,
-	    size_t len);
-/* A delivery has gone back unseen. */
-void	partition_bounced(struct partition *p);
-/* A request for asked messages has ended, and missing ones will not come. */
-void	partition_batch_ended(struct partition *p, enum partition_end end,
-	    uint64_t asked, uint64_t missing);
-void	partition_wait_ended(struct partition *p, enum partition_end end,
-	    struct mono now);
-/* Time has passed.  Returns true if expected messages have not come. */
-bool	partition_timed(struct partition *p, struct mono now);
-void	partition_settled(struct partition *p, uint64_t seq,
+void	partition_on_waiting_request(struct partition *partition,
+	    struct mono now, struct mono lost_at);
+/* The waiting request should get its message by due_at. */
+void	partition_expect_message(struct partition *partition,
+	    struct mono due_at);
+void	partition_on_delivery(struct partition *partition,
+	    const struct jet_delivery *delivery, size_t len);
+/* A message was delivered, but we did not keep it. */
+void	partition_on_unused_delivery(struct partition *partition);
+/*
+ * The server has ended a batch request.  requested is the batch's size, and
+ * missing counts the messages that will not come.
+ */
+void	partition_on_batch_end(struct partition *partition,
+	    enum partition_end end, uint64_t requested, uint64_t missing);
+void	partition_on_wait_end(struct partition *partition,
+	    enum partition_end end, struct mono now);
+/* Expire overdue requests.  Return true if expected messages have not come. */
+bool	partition_check_timeouts(struct partition *partition, struct mono now);
+void	partition_on_settle(struct partition *partition, uint64_t seq,
 	    enum partition_outcome outcome);
-void	partition_reconnected(struct partition *p);
-/* It has not delivered although it should; returns the number of strikes. */
-unsigned int partition_stuck(struct partition *p);
+void	partition_on_reconnect(struct partition *partition);
+/* The consumer has failed to deliver.  Return how often in a row it has. */
+unsigned int partition_count_stuck(struct partition *partition);
 
-/* --- questions ------------------------------------------------------- */
+/* --- queries -------------------------------------------------------------- */
 
-/* May we send a request that waits? */
-bool	partition_is_free(const struct partition *p);
-/* How many more messages are worth asking for now? */
-uint64_t partition_offers(const struct partition *p);
+/* May we send a pull request that waits for a message? */
+bool	partition_may_request(const struct partition *partition);
+/* Return how many more messages are worth requesting now. */
+uint64_t partition_count_available(const struct partition *partition);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_PARTITION_H */

@@ -1,6 +1,9 @@
 /*
- * pull: the reply subject of a request is our inbox and "wPARTITION" if it
- * waits, or "pCOUNT" for a batch.  Only its end comes on that subject.
+ * pull: choose partitions, send pull requests, and handle their answers.
+ *
+ * A request's reply subject is our inbox and "wPARTITION" if it waits, or
+ * "pCOUNT" for a batch.  Only the status that ends it has that subject;
+ * deliveries keep their own.
  */
 
 #include "pull.h"
@@ -15,79 +18,86 @@
 #include "try_notes.h"
 #include "lib/base/num.h"
 
-#define BYTES_MIN	(512U << 10)	/* that are worth a request */
-#define BYTES_MAX	(32U << 20)	/* a server buffers twice that */
-#define POSSIBLE_NS	(5 * NUM_NS_PER_MS)	/* for an uncertain message */
-#define READY_NS	(50 * NUM_NS_PER_MS)	/* for one that should come */
-#define BATCH_NS	NUM_NS_PER_S		/* for the answer to a batch */
-#define LOST_NS		(5 * NUM_NS_PER_S)	/* for the end of a request */
-#define TURN_TRIPS	100		/* round trips at one partition */
+#define BYTES_MIN	(512U << 10)	/* A smaller batch wastes a request. */
+#define BYTES_MAX	(32U << 20)	/* A server buffers twice this much. */
+/* We wait this long for a message that another worker may have. */
+#define POSSIBLE_NS	(5 * NUM_NS_PER_MS)
+/* We wait this long for a message that is known to be ready. */
+#define READY_NS	(50 * NUM_NS_PER_MS)
+/* We wait this long for the answer to a batch request. */
+#define BATCH_NS	NUM_NS_PER_S
+/* A request is lost if its end is overdue by this time. */
+#define LOST_NS		(5 * NUM_NS_PER_S)
+/* Beside other workers, we keep to a partition for this many round trips. */
+#define STAY_TRIPS	100
 
 void
 pull_init(struct pull *pull, struct jet *q, struct holds *holds,
     const struct queue_take *how)
 {
 	*pull = (struct pull){ .q = q, .how = how, .holds = holds,
-	    .parts_cnt = (unsigned int)q->set.parts + 1,
-	    .connection = line_losses(q->line) };
+	    .parts_cnt = (unsigned int)q->settings.partitions + 1,
+	    .seen_losses = connection_count_losses(q->connection) };
 	held_list_init(&pull->arrived);
-	turns_init(&pull->turns);
+	fairness_init(&pull->fairness);
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		pull->parts[i] = (struct partition){ .keyed = i > 0 };
 }
 
 /*
- * Version 2.9 loses a message for ack-wait if it delivers it again to a request
- * that nobody listens to.  A question about its consumers removes these.
+ * NATS 2.9 loses a message for ack-wait if it redelivers it to a request that
+ * nobody listens to.  Listing the consumers makes it drop such requests.
  */
 void
-pull_cancel(struct pull *pull)
+pull_cancel_requests(struct pull *pull)
 {
-	if (!pull->waited)
+	if (!pull->has_waited)
 		return;
-	line_drain(pull->q->line);
+	connection_drain(pull->q->connection);
 	(void)jet_send_api(pull->q, "CONSUMER.LIST", pull->q->stream, "", NULL);
 }
 
 /* --- choosing a partition ------------------------------------------------ */
 
 void
-pull_prefer(struct pull *pull, unsigned int part)
+pull_prefer_partition(struct pull *pull, unsigned int part)
 {
-	pull->first = part;
+	pull->preferred = part;
 }
 
 bool
-pull_covers(const struct pull *pull, unsigned int part)
+pull_covers_partition(const struct pull *pull, unsigned int part)
 {
-	unsigned int of = pull->how->parts;
+	unsigned int shares = pull->how->parts;
 
-	return of == 0 || part == 0 || part % of == pull->how->part % of;
+	return shares == 0 || part == 0 ||
+	    part % shares == pull->how->part % shares;
 }
 
 static uint64_t
-count_offers(const struct pull *pull, unsigned int part)
+count_available(const struct pull *pull, unsigned int part)
 {
-	const struct partition *p = &pull->parts[part];
-	bool only_retries = p->keyed ? p->head == HEAD_FAILED : p->pending == 0;
+	const struct partition *partition = &pull->parts[part];
+	bool only_retries = partition->keyed ? partition->head == HEAD_FAILED :
+	    partition->pending == 0;
 
-	if (!pull_covers(pull, part) || pull->returning[part] > 0 ||
-	    (turns_prefer_untried(&pull->turns) && only_retries))
+	if (!pull_covers_partition(pull, part) || pull->returning[part] > 0 ||
+	    (fairness_prefers_untried(&pull->fairness) && only_retries))
 		return 0;
-	return partition_offers(p);
+	return partition_count_available(partition);
 }
 
 bool
-pull_has_offers(const struct pull *pull)
+pull_has_available(const struct pull *pull)
 {
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
-		if (count_offers(pull, i) > 0)
+		if (count_available(pull, i) > 0)
 			return true;
-	return turns_prefer_untried(&pull->turns);
+	return fairness_prefers_untried(&pull->fairness);
 }
 
 uint64_t
-pull_expected(const struct pull *pull)
+pull_count_expected(const struct pull *pull)
 {
 	uint64_t cnt = 0;
 
@@ -97,30 +107,31 @@ pull_expected(const struct pull *pull)
 }
 
 static bool
-has_turn(const struct pull *pull, unsigned int part)
+is_staying_at_partition(const struct pull *pull, unsigned int part)
 {
-	return pull->shared && !mono_passed(pull->turn_end[part]);
+	return pull->has_rivals && !mono_passed(pull->stay_until[part]);
 }
 
 /*
- * Choose the partition that is furthest behind, from number lowest on; -1 if
- * none has an offer.  A request at a busy partition ends in a bounce, so beside
- * other workers keep to a partition for a while: our acknowledgement frees it.
+ * Return the partition, from number lowest on, that is furthest behind, or -1
+ * if none has a message.  A request at a busy partition brings a message that
+ * we must put back.  So beside other workers we keep to one partition for a
+ * while, since our own acknowledgement frees it.
  */
 static int
-choose_part(const struct pull *pull, unsigned int lowest)
+choose_partition(const struct pull *pull, unsigned int lowest)
 {
 	uint64_t least = UINT64_MAX;
 	int found = -1;
 
 	for (unsigned int i = lowest; i < pull->parts_cnt; i++) {
-		uint64_t last = pull->parts[i].last;
+		uint64_t last = pull->parts[i].last_delivered;
 
-		if (count_offers(pull, i) == 0)
+		if (count_available(pull, i) == 0)
 			continue;
-		if (has_turn(pull, i))
+		if (is_staying_at_partition(pull, i))
 			return (int)i;
-		if (last < least || (last == least && i == pull->first)) {
+		if (last < least || (last == least && i == pull->preferred)) {
 			least = last;
 			found = (int)i;
 		}
@@ -131,120 +142,129 @@ choose_part(const struct pull *pull, unsigned int lowest)
 /* --- requests ------------------------------------------------------------ */
 
 static int
-send_request(struct jet *q, unsigned int part, const char *reply,
+send_pull_request(struct jet *q, unsigned int part, const char *reply,
     const char *text)
 {
 	char path[JET_SUBJECT_MAX];
 
-	(void)jet_consumer(q, q->group, part, path);
+	(void)jet_format_consumer_name(q, q->group, part, path);
 	return jet_send_api(q, "CONSUMER.MSG.NEXT", path, text, reply);
 }
 
 /*
- * A request waits long, because version 2.9 loses a message for ack-wait if it
- * delivers it again when all requests have just expired.  But a strict hold is
- * counted from the request, which must therefore be young.
+ * A request waits long, because NATS 2.9 loses a message for ack-wait if it
+ * redelivers it when all requests have just expired.  But a strict hold counts
+ * from the time of the request, which must therefore be recent.
  */
 int
 pull_request_next(struct pull *pull, unsigned int part, int64_t expect_ns)
 {
 	struct jet *q = pull->q;
-	int64_t wait_ns = q->parts[part].wait_ns;
+	int64_t wait_ns = q->backlogs[part].wait_ns;
 	struct mono now = mono_now();
 	char reply[64], text[64];
 
 	if (pull->how->strict_hold)
-		wait_ns = MIN(wait_ns, (int64_t)q->set.ack_wait_ns / 4);
+		wait_ns = MIN(wait_ns, (int64_t)q->settings.ack_wait_ns / 4);
 	snprintf(reply, sizeof(reply), "%sw%u", q->inbox, part);
 	snprintf(text, sizeof(text), "{\"batch\":1,\"expires\":%" PRId64 "}",
 	    wait_ns);
-	if (send_request(q, part, reply, text) == -1)
+	if (send_pull_request(q, part, reply, text) == -1)
 		return -1;
-	pull->waited = true;
-	partition_asked_next(&pull->parts[part], now,
+	pull->has_waited = true;
+	partition_on_waiting_request(&pull->parts[part], now,
 	    mono_after(wait_ns + LOST_NS));
 	if (expect_ns > 0)
-		partition_expect(&pull->parts[part], mono_after(expect_ns));
+		partition_expect_message(&pull->parts[part],
+		    mono_after(expect_ns));
 	return 0;
 }
 
 int
-pull_request_all(struct pull *pull)
+pull_request_everywhere(struct pull *pull)
 {
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
-		if (pull_covers(pull, i) &&
-		    partition_is_free(&pull->parts[i]) &&
+		if (pull_covers_partition(pull, i) &&
+		    partition_may_request(&pull->parts[i]) &&
 		    pull_request_next(pull, i, 0) == -1)
 			return -1;
 	return 0;
 }
 
 /*
- * How many messages without a key fit into one take.  The count should end a
- * request, not max_bytes: when a redelivery exceeds that, version 2.9 skips the
- * message until its old lease or ack-wait ends, and delivers the newest one in
- * flight a second time.
+ * Estimate how many messages without a key fit into one take.  This count
+ * should end a request, not max_bytes: when a redelivery exceeds that, NATS 2.9
+ * skips the message until its old lease or ack-wait ends, and delivers the
+ * newest one in flight a second time.
  */
 static uint64_t
-count_fitting(const struct pull *pull)
+count_fitting_messages(const struct pull *pull)
 {
 	const struct jet *q = pull->q;
-	const struct partition *p = &pull->parts[0];
-	uint64_t bytes = pull->how->max_bytes, size = p->mean_size;
+	const struct partition *partition = &pull->parts[0];
+	uint64_t bytes = pull->how->max_bytes, size = partition->mean_size;
 
 	if (!pull->how->at_most_once)
 		bytes = MAX(bytes, BYTES_MIN);
-	if (p->head != HEAD_NEW && bytes < BYTES_MIN)
+	if (partition->head != HEAD_NEW && bytes < BYTES_MIN)
 		return 1;
 	if (q->messages > 0)
 		size = MAX(size, q->bytes / q->messages);
-	bytes = MIN(bytes, q->parts[0].bytes_max);
+	bytes = MIN(bytes, q->backlogs[0].bytes_max);
 	return MAX(1, bytes / (size + size / 4 + 1));
 }
 
-/* Returns how many it asked for.  No more than fit are ever on their way. */
+/*
+ * Request up to cnt messages without a key, as far as they fit into one take.
+ * Return the number requested, or -1 on error.
+ */
 static int64_t
 request_batch(struct pull *pull, uint64_t cnt)
 {
 	struct jet *q = pull->q;
-	struct partition *p = &pull->parts[0];
-	uint64_t room = MIN(count_fitting(pull), q->parts[0].batch_max);
-	uint64_t bytes = MIN(BYTES_MAX, q->parts[0].bytes_max);
+	struct partition *partition = &pull->parts[0];
+	uint64_t room =
+	    MIN(count_fitting_messages(pull), q->backlogs[0].batch_max);
+	uint64_t bytes = MIN(BYTES_MAX, q->backlogs[0].bytes_max);
 	struct mono now = mono_now();
 	char reply[64], text[96];
 
 	if (queue_runs_command(pull->how) || pull->how->at_most_once)
 		bytes = MIN(bytes, pull->how->max_bytes);
-	room -= MIN(room, p->expected + pull->arrived.cnt);
-	cnt = MIN(cnt, MIN(room, partition_offers(p)));
-	/* Overlapping requests would never let a strict hold begin anew. */
-	if (cnt == 0 || (pull->how->strict_hold && p->expected > 0 &&
-	    now.ns - p->unsent_at.ns > (int64_t)q->set.ack_wait_ns / 6))
+	room -= MIN(room, partition->expected + pull->arrived.cnt);
+	cnt = MIN(cnt, MIN(room, partition_count_available(partition)));
+	/*
+	 * A strict hold counts from the first of overlapping requests, so these
+	 * must not go on for long.
+	 */
+	if (cnt == 0 ||
+	    (pull->how->strict_hold && partition->expected > 0 && now.ns -
+	    partition->earliest_send.ns > (int64_t)q->settings.ack_wait_ns / 6))
 		return 0;
 	snprintf(reply, sizeof(reply), "%sp%" PRIu64, q->inbox, cnt);
 	snprintf(text, sizeof(text), "{\"batch\":%" PRIu64 ",\"no_wait\":true,"
 	    "\"max_bytes\":%" PRIu64 "}", cnt, cnt > 1 ? bytes : 0);
-	if (send_request(q, 0, reply, text) == -1)
+	if (send_pull_request(q, 0, reply, text) == -1)
 		return -1;
-	partition_asked_batch(p, cnt, now,
+	partition_on_batch_request(partition, cnt, now,
 	    mono_after(BATCH_NS + 4 * q->calls.trip_ns));
 	return (int64_t)cnt;
 }
 
 static int64_t
-request_keyed(struct pull *pull, unsigned int part)
+request_keyed_message(struct pull *pull, unsigned int part)
 {
 	int64_t trip_ns = pull->q->calls.trip_ns;
 	int64_t expect_ns = POSSIBLE_NS + 2 * trip_ns;
 
 	if (pull->parts[part].supply == SUPPLY_READY &&
-	    (!pull->shared || has_turn(pull, part)))
+	    (!pull->has_rivals || is_staying_at_partition(pull, part)))
 		expect_ns = READY_NS + 4 * trip_ns;
 	return pull_request_next(pull, part, expect_ns) == -1 ? -1 : 1;
 }
 
 static bool
-is_returning(const struct pull *pull)
+has_unconfirmed_returns(const struct pull *pull)
 {
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		if (pull->returning[i] > 0)
@@ -253,91 +273,102 @@ is_returning(const struct pull *pull)
 }
 
 int
-pull_request(struct pull *pull, uint64_t cnt)
+pull_request_messages(struct pull *pull, uint64_t cnt)
 {
-	int64_t turn_ns = TURN_TRIPS * pull->q->calls.trip_ns, asked;
+	int64_t turn_ns = STAY_TRIPS * pull->q->calls.trip_ns, requested;
 	unsigned int lowest = 0;
 	int part;
 
-	turns_begin_if_due(&pull->turns);
-	if (turns_prefer_untried(&pull->turns) && choose_part(pull, 0) == -1 &&
-	    pull_expected(pull) == 0 && !is_returning(pull)) {
-		cnt -= MIN(cnt, pull->turns.passed.cnt);
-		turns_end(&pull->turns, &pull->arrived);
+	fairness_begin_turn_if_due(&pull->fairness);
+	if (fairness_prefers_untried(&pull->fairness) &&
+	    choose_partition(pull, 0) == -1 && pull_count_expected(pull) == 0 &&
+	    !has_unconfirmed_returns(pull)) {
+		cnt -= MIN(cnt, pull->fairness.deferred.cnt);
+		fairness_end_turn(&pull->fairness, &pull->arrived);
 	}
-	while (cnt > 0 && (part = choose_part(pull, lowest)) != -1) {
+	while (cnt > 0 && (part = choose_partition(pull, lowest)) != -1) {
 		if (part == 0) {
-			asked = request_batch(pull, cnt);
+			requested = request_batch(pull, cnt);
 			lowest = 1;
 		} else {
-			asked = request_keyed(pull, (unsigned int)part);
+			requested =
+			    request_keyed_message(pull, (unsigned int)part);
 		}
-		if (asked == -1)
+		if (requested == -1)
 			return -1;
-		if (!has_turn(pull, (unsigned int)part))
-			pull->turn_end[part] = mono_after(turn_ns);
-		cnt -= (uint64_t)asked;
+		if (!is_staying_at_partition(pull, (unsigned int)part))
+			pull->stay_until[part] = mono_after(turn_ns);
+		cnt -= (uint64_t)requested;
 	}
 	return 0;
 }
 
-/* --- what comes ---------------------------------------------------------- */
+/* --- answers to pull requests --------------------------------------------- */
 
 /* Is this delivery a retry that may keep untried messages waiting? */
 static bool
-hides_untried(const struct partition *p, const struct jet_reply *r)
+delays_untried_messages(const struct partition *partition,
+    const struct jet_delivery *delivery)
 {
-	if (r->delivered == 1)
+	if (delivery->deliveries == 1)
 		return false;
-	return p->keyed ? p->head == HEAD_FAILED : p->pending > 0;
+	return partition->keyed ? partition->head == HEAD_FAILED :
+	    partition->pending > 0;
 }
 
-/* Returns NULL if the message is left to come again after ack-wait. */
+/* Begin to hold a delivered message.  Return NULL if we cannot use it. */
 static struct jet_held *
-hold_delivery(struct pull *pull, struct line_msg *m, const struct jet_reply *r)
+hold_delivery(struct pull *pull, struct received *received,
+    const struct jet_delivery *delivery)
 {
-	const struct partition *p = &pull->parts[r->part];
+	const struct partition *partition = &pull->parts[delivery->part];
 
-	/* Our hold has lapsed, or the message that we hold was purged. */
-	if (p->keyed && p->held > 0)
+	/*
+	 * A partition of keys delivers a second message only if our hold on the
+	 * first has expired, or the first was purged.
+	 */
+	if (partition->keyed && partition->held_cnt > 0)
 		return NULL;
 	if (!pull->how->strict_hold)
-		return holds_add(pull->holds, m, r, MONO_NEVER);
-	/* It was so long on its way that another worker has finished it. */
-	if (r->seq <= pull->q->parts[r->part].floor)
+		return holds_add(pull->holds, received, delivery, MONO_NEVER);
+	/* The delivery took so long that another worker has finished it. */
+	if (delivery->seq <= pull->q->backlogs[delivery->part].ack_floor)
 		return NULL;
-	return holds_add(pull->holds, m, r, p->unsent_at);
+	return holds_add(pull->holds, received, delivery,
+	    partition->earliest_send);
 }
 
 static void
-receive_delivery(struct pull *pull, struct line_msg *m,
-    const struct jet_reply *r)
+receive_delivery(struct pull *pull, struct received *received,
+    const struct jet_delivery *delivery)
 {
-	struct partition *p = &pull->parts[r->part];
-	struct jet_held *h = hold_delivery(pull, m, r);
+	struct partition *partition = &pull->parts[delivery->part];
+	struct jet_held *held = hold_delivery(pull, received, delivery);
 	size_t len;
 
 	pull->events++;
-	if (h == NULL) {
-		if (r->delivered == 1)
-			notes_bounce(pull->q, &(struct jet_held){ .r = *r });
-		partition_bounced(p);
-		line_free(m);
+	if (held == NULL) {
+		if (delivery->deliveries == 1)
+			notes_put_back_uncounted(pull->q,
+			    &(struct jet_held){ .delivery = *delivery });
+		partition_on_unused_delivery(partition);
+		received_free(received);
 		return;
 	}
 	if (queue_runs_command(pull->how) && !pull->how->at_most_once)
-		holds_send_first_renewal(pull->holds, h,
+		holds_send_first_renewal(pull->holds, held,
 		    pull->how->strict_hold);
-	(void)line_data(m, &len);
-	partition_delivered(p, r, len);
-	h->after = p->finished;
-	turns_receive(&pull->turns, h, hides_untried(p, r), &pull->arrived);
+	(void)received_get_data(received, &len);
+	partition_on_delivery(partition, delivery, len);
+	held->previous_seq = partition->last_finished;
+	fairness_accept_or_defer(&pull->fairness, held,
+	    delays_untried_messages(partition, delivery), &pull->arrived);
 }
 
 static enum partition_end
-judge_end(struct line_msg *m, const char *status)
+classify_request_end(struct received *received, const char *status)
 {
-	const char *why = line_header(m, "Description");
+	const char *why = received_get_header(received, "Description");
 
 	if (strcmp(status, "404") == 0 || strcmp(status, "408") == 0)
 		return END_EMPTY;
@@ -348,109 +379,114 @@ judge_end(struct line_msg *m, const char *status)
 }
 
 /*
- * From version 2.11 a cluster sends messages only after it has replicated their
- * delivery, so the end of a request may overtake them.  It says how many lack.
+ * Return how many messages of a batch will not come.  From NATS 2.11 on, a
+ * cluster sends messages only after it has replicated their delivery.  The end
+ * of a request may then overtake them, so we rely on the count in its header.
  */
 static uint64_t
-count_missing(const struct jet *q, struct line_msg *end, uint64_t asked)
+count_missing(const struct jet *q, struct received *end, uint64_t requested)
 {
-	const char *text = line_header(end, "Nats-Pending-Messages");
-	uint64_t missing = text == NULL ? asked : strtoull(text, NULL, 10);
+	const char *text = received_get_header(end, "Nats-Pending-Messages");
+	uint64_t missing = text == NULL ? requested : strtoull(text, NULL, 10);
 
-	return q->version > 10 || missing == 0 ? missing : asked;
+	return q->version > SERVER_2_10 || missing == 0 ? missing : requested;
 }
 
 static void
-receive_end(struct pull *pull, const char *word, struct line_msg *m)
+receive_request_end(struct pull *pull, const char *word,
+    struct received *received)
 {
-	const char *status = line_header(m, "Status");
+	const char *status = received_get_header(received, "Status");
 	uint64_t number = strtoull(word + 1, NULL, 10);
 	enum partition_end end;
 
 	if (status == NULL)
 		return;
-	end = judge_end(m, status);
-	if (*word == 'w' && number < pull->parts_cnt)
-		partition_wait_ended(&pull->parts[number], end, mono_now());
-	else if (*word == 'p')
-		partition_batch_ended(&pull->parts[0], end, number,
-		    count_missing(pull->q, m, number));
+	end = classify_request_end(received, status);
+	if (*word == INBOX_WAITING_PULL && number < pull->parts_cnt)
+		partition_on_wait_end(&pull->parts[number], end, mono_now());
+	else if (*word == INBOX_BATCH_PULL)
+		partition_on_batch_end(&pull->parts[0], end, number,
+		    count_missing(pull->q, received, number));
 	/* The queue may have been removed. */
 	if (end == END_BROKEN)
-		pull->q->stale = true;
+		pull->q->is_stale = true;
 }
 
 static bool
-is_delivery(const struct pull *pull, struct line_msg *m, struct jet_reply *r)
+is_delivery(const struct pull *pull, struct received *received,
+    struct jet_delivery *delivery)
 {
-	return jet_reply(line_reply(m), r) == 0 && r->part < pull->parts_cnt;
+	return jet_parse_delivery(received_get_reply(received),
+	    delivery) == 0 && delivery->part < pull->parts_cnt;
 }
 
 void
-pull_receive(struct pull *pull, struct line_msg *m)
+pull_receive_message(struct pull *pull, struct received *received)
 {
-	struct jet_reply r;
+	struct jet_delivery delivery;
 	const char *word;
 
-	if (is_delivery(pull, m, &r)) {
-		receive_delivery(pull, m, &r);
+	if (is_delivery(pull, received, &delivery)) {
+		receive_delivery(pull, received, &delivery);
 		return;
 	}
-	word = jet_inbox_word(pull->q, m);
+	word = jet_get_inbox_suffix(pull->q, received);
 	if (*word != '\0')
-		receive_end(pull, word, m);
+		receive_request_end(pull, word, received);
 	else
-		pull->q->stale = true;	/* the server announces a change */
-	line_free(m);
+		/* The server has announced a change of the stream. */
+		pull->q->is_stale = true;
+	received_free(received);
 }
 
 bool
-pull_bounce(struct pull *pull, struct line_msg *m)
+pull_put_back_delivery(struct pull *pull, struct received *received)
 {
-	struct jet_held h = { .m = m };
+	struct jet_held held = { .received = received };
 
-	if (!is_delivery(pull, m, &h.r))
+	if (!is_delivery(pull, received, &held.delivery))
 		return false;
-	notes_bounce(pull->q, &h);
-	pull->bounced[h.r.part] = true;
+	notes_put_back_uncounted(pull->q, &held);
+	pull->was_put_back[held.delivery.part] = true;
 	return true;
 }
 
 void
 pull_run_timers(struct pull *pull)
 {
-	unsigned int connection = line_losses(pull->q->line);
+	unsigned int losses = connection_count_losses(pull->q->connection);
 	struct mono now = mono_now();
 
 	for (unsigned int i = 0; i < pull->parts_cnt; i++) {
-		struct partition *p = &pull->parts[i];
+		struct partition *partition = &pull->parts[i];
 
-		if (pull->bounced[i]) {
-			pull->bounced[i] = false;
-			partition_bounced(p);
+		if (pull->was_put_back[i]) {
+			pull->was_put_back[i] = false;
+			partition_on_unused_delivery(partition);
 		}
-		if (connection != pull->connection)
-			partition_reconnected(p);
-		if (partition_timed(p, now))
-			pull->shared = true;
+		if (losses != pull->seen_losses)
+			partition_on_reconnect(partition);
+		if (partition_check_timeouts(partition, now))
+			pull->has_rivals = true;
 	}
-	if (connection != pull->connection)
+	if (losses != pull->seen_losses)
 		pull->events++;
-	pull->connection = connection;
+	pull->seen_losses = losses;
 }
 
 struct mono
-pull_next_timer(const struct pull *pull)
+pull_find_next_timer(const struct pull *pull)
 {
-	struct mono at = turns_next_timer(&pull->turns);
+	struct mono at = fairness_find_next_timer(&pull->fairness);
 
 	for (unsigned int i = 0; i < pull->parts_cnt; i++) {
-		const struct partition *p = &pull->parts[i];
+		const struct partition *partition = &pull->parts[i];
 
-		if (p->expected > 0)
-			at = sooner(at, p->due_at);
-		else if (p->request == REQUEST_WAITING)
-			at = sooner(at, p->lost_at);
+		if (partition->expected > 0)
+			at = pick_earlier(at, partition->due_at);
+		else if (partition->request == REQUEST_WAITING)
+			at = pick_earlier(at, partition->lost_at);
 	}
 	return at;
 }
@@ -458,33 +494,36 @@ pull_next_timer(const struct pull *pull)
 /* --- outcomes ------------------------------------------------------------ */
 
 static enum partition_outcome
-judge_outcome(const struct jet_held *h)
+classify_outcome(const struct jet_held *held)
 {
-	if (h->fate == QUEUE_ACK || h->fate == QUEUE_DIE)
+	if (held->disposition == QUEUE_ACK || held->disposition == QUEUE_DIE)
 		return OUTCOME_DONE;
-	if (h->fate == QUEUE_BACK)
+	if (held->disposition == QUEUE_BACK)
 		return OUTCOME_BACK;
-	return h->due_ns <= wall_now_ns() ? OUTCOME_RETRY_NOW : OUTCOME_FAILED;
+	return held->due_ns <= wall_now_ns() ? OUTCOME_RETRY_NOW :
+	    OUTCOME_FAILED;
 }
 
 void
-pull_settling(struct pull *pull, const struct jet_held *h)
+pull_begin_settling(struct pull *pull, const struct jet_held *held)
 {
-	enum partition_outcome outcome = judge_outcome(h);
+	enum partition_outcome outcome = classify_outcome(held);
 	bool failed = outcome == OUTCOME_RETRY_NOW || outcome == OUTCOME_FAILED;
 
-	partition_settled(&pull->parts[h->r.part], h->r.seq, outcome);
-	if (h->fate != QUEUE_ACK)
-		pull->returning[h->r.part]++;
-	if (failed && h->r.delivered > 1 && queue_takes_turns(pull->how))
-		turns_count_failed_retry(&pull->turns);
+	partition_on_settle(&pull->parts[held->delivery.part],
+	    held->delivery.seq, outcome);
+	if (held->disposition != QUEUE_ACK)
+		pull->returning[held->delivery.part]++;
+	if (failed && held->delivery.deliveries > 1 &&
+	    queue_takes_turns(pull->how))
+		fairness_count_failed_retry(&pull->fairness);
 	pull->events++;
 }
 
 void
-pull_settled(struct pull *pull, const struct jet_held *h)
+pull_end_settling(struct pull *pull, const struct jet_held *held)
 {
-	if (h->fate != QUEUE_ACK)
-		pull->returning[h->r.part]--;
+	if (held->disposition != QUEUE_ACK)
+		pull->returning[held->delivery.part]--;
 	pull->events++;
 }

@@ -1,9 +1,9 @@
 /*
- * pull: ask the server's consumers for messages, and receive them.
+ * pull: request messages from the server's consumers, and receive them.
  *
- * We ask for no more than is wanted, so that nothing lies with us that others
- * could take.  Only while there is nothing do requests wait at every partition.
- * Nothing here waits for the server.
+ * We request no more than the caller wants, so that we hold no message that
+ * another worker could use.  Only while no message is available do requests
+ * wait at every partition.  No function here waits for the server.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_PULL_H
 #define LIB_QUEUE_NATS_CONSUME_PULL_H
@@ -16,57 +16,66 @@ struct pull {
 	struct jet *q;
 	const struct queue_take *how;
 	struct holds *holds;
-	struct held_list arrived;	/* messages for the caller to remove */
-	struct turns turns;		/* keeps some retries out of arrived */
-	uint64_t events;		/* counts deliveries and outcomes */
+	/* The engine takes messages from here. */
+	struct held_list arrived;
+	struct retry_fairness fairness;	/* It holds some retries back. */
+	uint64_t events;	/* This counts deliveries and outcomes. */
 	unsigned int parts_cnt;
 	struct partition parts[JET_PARTS_MAX + 1];
 
 	/* The rest is private to pull.c. */
-	unsigned int connection;	/* line_losses() when we last looked */
-	bool waited;			/* a request may still wait there */
-	bool shared;			/* another worker had a partition */
-	unsigned int first;		/* the partition to prefer in a tie */
-	atomic_bool bounced[JET_PARTS_MAX + 1];
-	struct mono turn_end[JET_PARTS_MAX + 1];	/* see choose_part() */
-	uint64_t returning[JET_PARTS_MAX + 1];	/* unconfirmed, see below */
+
+	/* The last connection_count_losses(). */
+	unsigned int seen_losses;
+	bool has_waited;	/* A request may wait on the server. */
+	/* Another worker seems to have taken a message that we expected. */
+	bool has_rivals;
+	unsigned int preferred;	/* This partition wins a tie. */
+	atomic_bool was_put_back[JET_PARTS_MAX + 1];
+	/* We keep to a partition until this time; see choose_partition(). */
+	struct mono stay_until[JET_PARTS_MAX + 1];
+	/* Messages whose NAK or dead letter the server has yet to confirm. */
+	uint64_t returning[JET_PARTS_MAX + 1];
 };
 
 void	pull_init(struct pull *pull, struct jet *q, struct holds *holds,
 	    const struct queue_take *how);
-/* Before the line is closed, cancel the requests that still wait. */
-void	pull_cancel(struct pull *pull);
+/* Cancel the waiting requests.  Call this before closing the connection. */
+void	pull_cancel_requests(struct pull *pull);
 /* Of the partitions that have delivered nothing, ask this one first. */
-void	pull_prefer(struct pull *pull, unsigned int part);
+void	pull_prefer_partition(struct pull *pull, unsigned int part);
 
-/* Is the partition among those of -p? */
-bool	pull_covers(const struct pull *pull, unsigned int part);
+/* Does the option -p of qpop allow this worker to use the partition? */
+bool	pull_covers_partition(const struct pull *pull, unsigned int part);
 /* Is any partition worth a request? */
-bool	pull_has_offers(const struct pull *pull);
-uint64_t pull_expected(const struct pull *pull);
+bool	pull_has_available(const struct pull *pull);
+uint64_t pull_count_expected(const struct pull *pull);
 
-/* Ask for up to cnt more messages, where there may be some. */
-int	pull_request(struct pull *pull, uint64_t cnt);
+/* Request up to cnt more messages from the partitions that may have some. */
+int	pull_request_messages(struct pull *pull, uint64_t cnt);
 /* Send a request that waits.  If expect_ns > 0, expect its message by then. */
 int	pull_request_next(struct pull *pull, unsigned int part,
 	    int64_t expect_ns);
 /* Have a request wait at every partition. */
-int	pull_request_all(struct pull *pull);
+int	pull_request_everywhere(struct pull *pull);
 
-/* Handle a delivery or the end of a request; m is taken. */
-void	pull_receive(struct pull *pull, struct line_msg *m);
-/* In the thread that receives: if m is a delivery, give it back. */
-bool	pull_bounce(struct pull *pull, struct line_msg *m);
+/* Handle a delivery or the end of a request.  Take ownership of the message. */
+void	pull_receive_message(struct pull *pull, struct received *received);
+/*
+ * If the message is a delivery, put it back and return true.  The thread of
+ * libnats calls this.
+ */
+bool	pull_put_back_delivery(struct pull *pull, struct received *received);
 /* Notice overdue and lost requests. */
 void	pull_run_timers(struct pull *pull);
-struct mono pull_next_timer(const struct pull *pull);
+struct mono pull_find_next_timer(const struct pull *pull);
 
 /*
- * We begin to tell the server the fate of a message, and have finished that.
- * After an acknowledgement its partition is asked again at once; after any
- * other fate only at the end, so that the message keeps its place.
+ * Call these before and after sending a message's disposition.  After an ACK we
+ * pull from its partition again at once.  Otherwise we wait for the server's
+ * confirmation, so that the message keeps its place.
  */
-void	pull_settling(struct pull *pull, const struct jet_held *h);
-void	pull_settled(struct pull *pull, const struct jet_held *h);
+void	pull_begin_settling(struct pull *pull, const struct jet_held *held);
+void	pull_end_settling(struct pull *pull, const struct jet_held *held);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_PULL_H */

@@ -1,110 +1,115 @@
-/* retry_fairness: see retry_fairness.h. */
+/* retry_fairness: defer retries while untried messages have their turn. */
 
 #include "retry_fairness.h"
 
 #include "lib/base/num.h"
 
 #define TURN_NS		NUM_NS_PER_S
-#define PASSED_MIN	256U		/* We always pass so many retries, */
-#define PASSED_BYTES	(32U << 20)	/* and more while they fit into this. */
-#define MESSAGE_BYTES	1024U		/* Each also needs about this. */
+/* We can always defer this many retries. */
+#define DEFERRED_MIN	256U
+/* We defer more of them while they fit into this much memory. */
+#define DEFERRED_BYTES	(32U << 20)
+/* Each message needs about this much memory besides its payload. */
+#define OVERHEAD_BYTES	1024U
 
 void
-turns_init(struct turns *turns)
+fairness_init(struct retry_fairness *fairness)
 {
-	*turns = (struct turns){ .turn = TURN_RETRIES };
-	held_list_init(&turns->passed);
+	*fairness = (struct retry_fairness){ .turn = TURN_RETRIES };
+	held_list_init(&fairness->deferred);
 }
 
 static void
-begin_turn(struct turns *turns, enum turn turn)
+begin_turn(struct retry_fairness *fairness, enum turn turn)
 {
-	turns->turn = turn;
-	turns->ends_at = mono_after(TURN_NS);
+	fairness->turn = turn;
+	fairness->ends_at = mono_after(TURN_NS);
 }
 
 void
-turns_count_failed_retry(struct turns *turns)
+fairness_count_failed_retry(struct retry_fairness *fairness)
 {
-	turns->owed++;
+	fairness->owed++;
 }
 
 void
-turns_begin_if_due(struct turns *turns)
+fairness_begin_turn_if_due(struct retry_fairness *fairness)
 {
-	if (turns->turn == TURN_RETRIES && turns->owed > 0 &&
-	    mono_passed(turns->ends_at))
-		begin_turn(turns, TURN_SEEKING);
+	if (fairness->turn == TURN_RETRIES && fairness->owed > 0 &&
+	    mono_passed(fairness->ends_at))
+		begin_turn(fairness, TURN_SEEKING);
 }
 
 bool
-turns_prefer_untried(const struct turns *turns)
+fairness_prefers_untried(const struct retry_fairness *fairness)
 {
-	return turns->turn != TURN_RETRIES;
+	return fairness->turn != TURN_RETRIES;
 }
 
 void
-turns_end(struct turns *turns, struct held_list *arrived)
+fairness_end_turn(struct retry_fairness *fairness, struct held_list *arrived)
 {
-	if (turns->turn == TURN_RETRIES)
+	if (fairness->turn == TURN_RETRIES)
 		return;
-	held_list_move(arrived, &turns->passed, SIZE_MAX);
-	turns->passed_bytes = 0;
-	turns->owed = 0;
-	begin_turn(turns, TURN_RETRIES);
+	held_list_move(arrived, &fairness->deferred, SIZE_MAX);
+	fairness->deferred_bytes = 0;
+	fairness->owed = 0;
+	begin_turn(fairness, TURN_RETRIES);
 }
 
 static bool
-may_pass_more(const struct turns *turns)
+may_defer_more(const struct retry_fairness *fairness)
 {
-	if (turns->passed.cnt <= PASSED_MIN)
+	if (fairness->deferred.cnt <= DEFERRED_MIN)
 		return true;
-	return turns->passed_bytes < PASSED_BYTES &&
-	    !mono_passed(turns->ends_at);
+	return fairness->deferred_bytes < DEFERRED_BYTES &&
+	    !mono_passed(fairness->ends_at);
 }
 
 static void
-pass_retry(struct turns *turns, struct jet_held *h, struct held_list *arrived)
+defer_retry(struct retry_fairness *fairness, struct jet_held *held,
+    struct held_list *arrived)
 {
 	size_t len;
 
-	(void)line_data(h->m, &len);
-	turns->passed_bytes += MESSAGE_BYTES + len;
-	held_list_push(&turns->passed, h);
-	if (!may_pass_more(turns))
-		turns_end(turns, arrived);
+	(void)received_get_data(held->received, &len);
+	fairness->deferred_bytes += OVERHEAD_BYTES + len;
+	held_list_push(&fairness->deferred, held);
+	if (!may_defer_more(fairness))
+		fairness_end_turn(fairness, arrived);
 }
 
 void
-turns_receive(struct turns *turns, struct jet_held *h, bool hides_untried,
-    struct held_list *arrived)
+fairness_accept_or_defer(struct retry_fairness *fairness, struct jet_held *held,
+    bool hides_untried, struct held_list *arrived)
 {
-	if (turns_prefer_untried(turns) && hides_untried) {
-		pass_retry(turns, h, arrived);
+	if (fairness_prefers_untried(fairness) && hides_untried) {
+		defer_retry(fairness, held, arrived);
 		return;
 	}
-	held_list_push(arrived, h);
-	if (turns->turn == TURN_RETRIES)
+	held_list_push(arrived, held);
+	if (fairness->turn == TURN_RETRIES)
 		return;
-	if (turns->turn == TURN_SEEKING)
-		begin_turn(turns, TURN_UNTRIED);
-	turns->owed--;
-	if (turns->owed == 0)
-		turns_end(turns, arrived);
+	if (fairness->turn == TURN_SEEKING)
+		begin_turn(fairness, TURN_UNTRIED);
+	fairness->owed--;
+	if (fairness->owed == 0)
+		fairness_end_turn(fairness, arrived);
 }
 
 /* Other workers may be idle, so a long job must not keep retries from them. */
 void
-turns_end_if_due(struct turns *turns, bool wanted, struct held_list *arrived)
+fairness_end_turn_if_due(struct retry_fairness *fairness, bool wanted,
+    struct held_list *arrived)
 {
-	if (turns->turn == TURN_SEEKING && !wanted)
-		turns_end(turns, arrived);
-	if (turns->turn == TURN_UNTRIED && mono_passed(turns->ends_at))
-		turns_end(turns, arrived);
+	if (fairness->turn == TURN_SEEKING && !wanted)
+		fairness_end_turn(fairness, arrived);
+	if (fairness->turn == TURN_UNTRIED && mono_passed(fairness->ends_at))
+		fairness_end_turn(fairness, arrived);
 }
 
 struct mono
-turns_next_timer(const struct turns *turns)
+fairness_find_next_timer(const struct retry_fairness *fairness)
 {
-	return turns->turn == TURN_UNTRIED ? turns->ends_at : MONO_NEVER;
+	return fairness->turn == TURN_UNTRIED ? fairness->ends_at : MONO_NEVER;
 }

@@ -13,38 +13,45 @@
 #include "hold.h"
 
 enum turn {
-	TURN_RETRIES,			/* We take what the server delivers. */
-	TURN_SEEKING,			/* We pass over retries. */
-	TURN_UNTRIED,			/* The same, and others have come. */
+	TURN_RETRIES,		/* We take what the server delivers. */
+	TURN_SEEKING,		/* We hold retries back, and seek others. */
+	TURN_UNTRIED,		/* Untried messages have begun to come. */
 };
 
-struct turns {
+struct retry_fairness {
 	enum turn turn;
 	struct mono ends_at;
-	uint64_t owed;			/* So many untried messages are due. */
-	struct held_list passed;	/* These retries wait for their turn. */
-	size_t passed_bytes;
+	uint64_t owed;			/* The untried messages that may run. */
+	struct held_list deferred;	/* These retries wait for their turn. */
+	size_t deferred_bytes;
 };
 
-void	turns_init(struct turns *turns);
-void	turns_count_failed_retry(struct turns *turns);
-/* Call this before requesting messages. */
-void	turns_begin_if_due(struct turns *turns);
-bool	turns_prefer_untried(const struct turns *turns);
+void	fairness_init(struct retry_fairness *fairness);
+void	fairness_count_failed_retry(struct retry_fairness *fairness);
+/*
+ * Begin the turn of untried messages if it is due.  Call this before pulling.
+ */
+void	fairness_begin_turn_if_due(struct retry_fairness *fairness);
+bool	fairness_prefers_untried(const struct retry_fairness *fairness);
 
 /*
- * Each of the next three may end the turn of the untried messages.  It then
- * appends the retries that were passed over to arrived.
+ * Each of the next three functions may end the turn of the untried messages.
+ * It then appends the deferred retries to arrived.
  */
 
-/* Append h to arrived, or pass over it if it is a retry that hides others. */
-void	turns_receive(struct turns *turns, struct jet_held *h,
-	    bool hides_untried, struct held_list *arrived);
-/* Call this by turns_next_timer().  wanted: we have room for a message. */
-void	turns_end_if_due(struct turns *turns, bool wanted,
+/* Append the message to arrived, or defer it if it is a retry in the way. */
+void	fairness_accept_or_defer(struct retry_fairness *fairness,
+	    struct jet_held *held, bool hides_untried,
 	    struct held_list *arrived);
-void	turns_end(struct turns *turns, struct held_list *arrived);
+/*
+ * Call this by the time of fairness_find_next_timer().  wanted says whether we
+ * have room for a message.
+ */
+void	fairness_end_turn_if_due(struct retry_fairness *fairness, bool wanted,
+	    struct held_list *arrived);
+void	fairness_end_turn(struct retry_fairness *fairness,
+	    struct held_list *arrived);
 
-struct mono turns_next_timer(const struct turns *turns);
+struct mono fairness_find_next_timer(const struct retry_fairness *fairness);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_RETRY_FAIRNESS_H */

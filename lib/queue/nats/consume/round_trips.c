@@ -1,4 +1,4 @@
-/* round_trips: see round_trips.h. */
+/* round_trips: the steps that prepare and settle messages, and their order. */
 
 #include "round_trips.h"
 
@@ -9,135 +9,148 @@
 #include "due_notes.h"
 #include "try_notes.h"
 
-struct errand *
-errand_open(enum errand_kind kind, struct held_list *list, size_t cnt)
+struct round_trips *
+round_trips_open(enum trips_kind kind, struct held_list *list, size_t cnt)
 {
-	struct errand *errand = malloc(sizeof(*errand) + cnt * sizeof(void *));
+	struct round_trips *trips =
+	    malloc(sizeof(*trips) + cnt * sizeof(void *));
 
-	if (errand == NULL)
+	if (trips == NULL)
 		return NULL;
-	*errand = (struct errand){ .kind = kind, .cnt = cnt,
-	    .step = kind == ERRAND_PREPARE ? STEP_CHECK_ORDER : STEP_BURY };
+	*trips = (struct round_trips){ .kind = kind, .cnt = cnt,
+	    .step = kind == TRIPS_PREPARE ? STEP_CHECK_ORDER :
+	    STEP_STORE_DEAD };
 	for (size_t i = 0; i < cnt; i++)
-		errand->held[i] = held_list_pop(list);
-	return errand;
+		trips->held[i] = held_list_pop(list);
+	return trips;
 }
 
 /* --- before a message is used -------------------------------------------- */
 
 /* Ask for the first message of the partition, which should be this one. */
 static int
-send_order_check(struct jet_ask *ask, const char *reply)
+send_order_check(struct jet_call *call, const char *reply)
 {
-	const struct errand *errand = ask->arg;
-	const struct jet_held *h = errand->held[ask->i];
+	const struct round_trips *trips = call->arg;
+	const struct jet_held *held = trips->held[call->index];
 
-	if (!jet_may_overtake(ask->q, h->r.part))
+	if (!jet_may_skip_messages(call->q, held->delivery.part))
 		return JET_SKIP;
-	return jet_send_first(ask->q, h->r.part, h->after + 1, reply);
+	return jet_request_first_message(call->q, held->delivery.part,
+	    held->previous_seq + 1, reply);
 }
 
 static int
-note_order(struct jet_ask *ask, struct line_msg *m)
+on_order_answer(struct jet_call *call, struct received *received)
 {
-	const struct errand *errand = ask->arg;
-	struct jet_held *h = errand->held[ask->i];
-	struct json_object *first = json_get(ask->q->answer, "message");
+	const struct round_trips *trips = call->arg;
+	struct jet_held *held = trips->held[call->index];
+	struct json_object *first = json_get_member(call->q->answer, "message");
 
-	(void)m;
-	h->doubted = json_u64(first, "seq") < h->r.seq;
+	(void)received;
+	held->may_be_out_of_order = json_get_u64(first, "seq") <
+	    held->delivery.seq;
 	return JET_DONE;
 }
 
-static struct jet_ask
-check_order(struct errand *errand)
+static struct jet_call
+prepare_order_check(struct round_trips *trips)
 {
-	if (errand->how->at_most_once || !jet_may_overtake(errand->q, 1))
-		return (struct jet_ask){ .cnt = 0 };
-	return (struct jet_ask){ .arg = errand, .cnt = errand->cnt, .api = true,
-	    .send = send_order_check, .answer = note_order,
-	    .harmless = ENOMSG };
+	if (trips->how->at_most_once || !jet_may_skip_messages(trips->q, 1))
+		return (struct jet_call){ .cnt = 0 };
+	return (struct jet_call){ .arg = trips, .cnt = trips->cnt,
+	    .is_api = true, .send = send_order_check,
+	    .on_answer = on_order_answer, .harmless_errno = ENOMSG };
 }
 
 static bool
-has_doubts(const struct errand *errand)
+may_any_be_out_of_order(const struct round_trips *trips)
 {
-	for (size_t i = 0; i < errand->cnt; i++)
-		if (errand->held[i]->doubted)
+	for (size_t i = 0; i < trips->cnt; i++)
+		if (trips->held[i]->may_be_out_of_order)
 			return true;
 	return false;
 }
 
-/* A message stays doubted if it has really overtaken another. */
+/*
+ * Clear may_be_out_of_order, unless the message has really overtaken another.
+ */
 static int
-judge_order(struct errand *errand)
+verify_order(struct round_trips *trips)
 {
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 		int rc;
 
-		if (!h->doubted)
+		if (!held->may_be_out_of_order)
 			continue;
-		rc = jet_overtook(errand->q, &h->r, h->after);
+		rc = jet_check_for_skipped_message(trips->q, &held->delivery,
+		    held->previous_seq);
 		if (rc == -1)
 			return -1;
-		h->doubted = rc == 1;
+		held->may_be_out_of_order = rc == 1;
 	}
 	return 0;
 }
 
-static struct jet_ask
-read_tries(struct errand *errand)
+static struct jet_call
+prepare_reading_tries(struct round_trips *trips)
 {
-	if (errand->how->taker == QUEUE_STREAM)
-		return (struct jet_ask){ .cnt = 0 };
-	return notes_read_tries(errand->held, errand->cnt);
+	if (trips->how->taker == QUEUE_STREAM)
+		return (struct jet_call){ .cnt = 0 };
+	return notes_read_tries(trips->held, trips->cnt);
 }
 
 bool
-errand_is_spent(const struct queue_take *how, const struct jet_held *h)
+held_has_no_tries_left(const struct queue_take *how,
+    const struct jet_held *held)
 {
 	return queue_runs_command(how) && how->tries != 0 &&
-	    h->attempt > how->tries;
+	    held->attempt > how->tries;
 }
 
 static void
-forget_due_notes(const struct errand *errand)
+remove_due_notes(const struct round_trips *trips)
 {
-	for (size_t i = 0; i < errand->cnt; i++)
-		if (errand->held[i]->had_due_note)
-			jet_forget_due_note(errand->q, errand->held[i]);
+	for (size_t i = 0; i < trips->cnt; i++)
+		if (trips->held[i]->had_due_note)
+			notes_remove_due(trips->q, trips->held[i]);
 }
 
-static struct jet_ask
-count_tries(struct errand *errand)
+static struct jet_call
+prepare_counting_tries(struct round_trips *trips)
 {
-	const struct queue_take *how = errand->how;
+	const struct queue_take *how = trips->how;
 
 	if (!queue_runs_command(how) || how->at_most_once)
-		return (struct jet_ask){ .cnt = 0 };
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+		return (struct jet_call){ .cnt = 0 };
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 
-		if (h->doubted || h->lost || errand_is_spent(how, h))
+		if (held->may_be_out_of_order || held->lost ||
+		    held_has_no_tries_left(how, held))
 			continue;
+		/*
+		 * With qpop -k, a try counts only when it fails.  It still
+		 * needs a note to guard its hold, or to make a due note stale.
+		 */
 		if (!how->in_order)
-			h->try = TRY_COUNTED;
-		else if (h->guarded || h->had_due_note)
-			h->try = TRY_RESERVED;
+			held->try = TRY_COUNTED;
+		else if (held->guarded || held->had_due_note)
+			held->try = TRY_RESERVED;
 	}
-	return notes_write_tries(errand->held, errand->cnt);
+	return notes_write_tries(trips->held, trips->cnt);
 }
 
 /* --- after it was used --------------------------------------------------- */
 
-/* A lease gets none, nor does a message that another worker may have. */
+/* A lease gets no due note, nor does a message that another worker may have. */
 static bool
-deserves_due_note(const struct errand *errand, const struct jet_held *h)
+deserves_due_note(const struct round_trips *trips, const struct jet_held *held)
 {
-	return errand->kind == ERRAND_SETTLE && h->try != TRY_UNSTARTED &&
-	    due_note_is_useful(errand->q, h) &&
-	    holds_grip(errand->holds, h) == QUEUE_GRIP_FIRM;
+	return trips->kind == TRIPS_SETTLE && held->try != TRY_UNSTARTED &&
+	    due_note_is_useful(trips->q, held) &&
+	    holds_get_safety(trips->holds, held) == QUEUE_GRIP_FIRM;
 }
 
 /*
@@ -145,252 +158,274 @@ deserves_due_note(const struct errand *errand, const struct jet_held *h)
  * announce a due note.
  */
 static bool
-must_note_failure(const struct errand *errand, const struct jet_held *h)
+must_note_failure(const struct round_trips *trips, const struct jet_held *held)
 {
-	return h->fate == QUEUE_RETRY &&
-	    (errand->how->in_order || h->guarded || h->gets_due_note);
+	return held->disposition == QUEUE_RETRY &&
+	    (trips->how->in_order || held->guarded || held->gets_due_note);
 }
 
-static struct jet_ask
-withdraw_tries(struct errand *errand)
+static struct jet_call
+prepare_correcting_tries(struct round_trips *trips)
 {
 	size_t cnt = 0;
 
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 
-		h->gets_due_note = deserves_due_note(errand, h);
-		if (h->fate == QUEUE_BACK || h->fate == QUEUE_RETRY_UNCOUNTED) {
-			notes_withdraw(errand->q, h);
+		held->gets_due_note = deserves_due_note(trips, held);
+		if (held->disposition == QUEUE_BACK ||
+		    held->disposition == QUEUE_RETRY_UNCOUNTED) {
+			notes_withdraw_try(trips->q, held);
 			cnt = i + 1;
-		} else if (must_note_failure(errand, h)) {
-			h->try = TRY_FAILED;
+		} else if (must_note_failure(trips, held)) {
+			held->try = TRY_FAILED;
 			cnt = i + 1;
 		}
 	}
-	return notes_write_tries(errand->held, cnt);
+	return notes_write_tries(trips->held, cnt);
 }
 
 static bool
-is_finished(const struct jet_held *h)
+is_finished(const struct jet_held *held)
 {
-	return h->fate == QUEUE_ACK || h->fate == QUEUE_DIE;
+	return held->disposition == QUEUE_ACK || held->disposition == QUEUE_DIE;
 }
 
 int
-errand_send_fate(struct jet *q, const struct jet_held *h, const char *reply)
+held_send_disposition(struct jet *q, const struct jet_held *held,
+    const char *reply)
 {
 	char verb[64];
 	int64_t delay_ns;
 
-	if (is_finished(h))
-		return line_say(q->line, h->r.subject, reply, "+ACK");
-	delay_ns = h->due_ns - wall_now_ns();
+	if (is_finished(held))
+		return connection_send_text(q->connection,
+		    held->delivery.ack_subject, reply, "+ACK");
+	delay_ns = held->due_ns - wall_now_ns();
 	if (delay_ns <= 0)
-		return line_say(q->line, h->r.subject, reply, "-NAK");
+		return connection_send_text(q->connection,
+		    held->delivery.ack_subject, reply, "-NAK");
 	snprintf(verb, sizeof(verb), "-NAK {\"delay\": %" PRId64 "}", delay_ns);
-	return line_say(q->line, h->r.subject, reply, verb);
+	return connection_send_text(q->connection, held->delivery.ack_subject,
+	    reply, verb);
 }
 
 /*
- * The server obeys us even if another worker has the message by now.  Our NAK
- * would then start it a second time, and our ACK the next one of its key.  If
- * we say nothing, the message comes again after ack-wait.
+ * Is it safe to send the ACK or NAK?  The server obeys it even if another
+ * worker has the message by now.  Our NAK would then start the job a second
+ * time, and our ACK the next job of its key.  If we send nothing, the message
+ * is redelivered after ack-wait.
  */
 static bool
-may_tell(const struct errand *errand, const struct jet_held *h)
+may_send_disposition(const struct round_trips *trips,
+    const struct jet_held *held)
 {
-	if (h->state == HELD_ACKNOWLEDGED)
+	if (held->state == HELD_ACKNOWLEDGED)
 		return false;
-	if (is_finished(h) && (!errand->how->strict_hold || h->r.part == 0))
+	if (is_finished(held) &&
+	    (!trips->how->strict_hold || held->delivery.part == 0))
 		return true;
-	if (!is_finished(h) && errand->ask.unanswered &&
-	    h->due_ns <= wall_now_ns())
+	if (!is_finished(held) && trips->call.may_have_arrived &&
+	    held->due_ns <= wall_now_ns())
 		return false;
-	if (h->state == HELD_LEASED)
-		return wall_now_ns() < h->leased_ns;
-	if (errand->kind == ERRAND_TELL ||
-	    holds_grip(errand->holds, h) == QUEUE_GRIP_FIRM)
+	if (held->state == HELD_LEASED)
+		return wall_now_ns() < held->leased_ns;
+	if (trips->kind == TRIPS_SETTLE_EARLY ||
+	    holds_get_safety(trips->holds, held) == QUEUE_GRIP_FIRM)
 		return true;
-	if (is_finished(h))
-		jet_warn(errand->q, JET_WARN_LATE, "message %" PRIu64 " could "
-		    "not be acknowledged in time, and may run again", h->r.seq);
+	if (is_finished(held))
+		jet_warn_once(trips->q, JET_WARN_LATE,
+		    "message %" PRIu64 " could "
+		    "not be acknowledged in time, and may run again",
+		    held->delivery.seq);
 	return false;
 }
 
 /*
- * Version 2.10 delivers before it replicates.  A new leader may thus not know a
- * delivery, and ignores its ACK until somebody takes the message again.  So a
- * repeated ACK also asks how far the consumer is.  -m cannot use that answer,
- * because it needs the message to be gone.
+ * NATS 2.10 delivers before it replicates.  A new leader may thus not know of a
+ * delivery, and ignores its ACK until somebody takes the message again.  So
+ * with a repeated ACK we also request the consumer's position.  qpop -m cannot
+ * use that answer, because it needs the message to be gone.
  */
 static void
-ask_if_forgotten(struct jet_ask *ask, const struct jet_held *h,
+request_consumer_position(struct jet_call *call, const struct jet_held *held,
     const char *reply)
 {
-	const struct errand *errand = ask->arg;
+	const struct round_trips *trips = call->arg;
 	char path[JET_SUBJECT_MAX];
 
-	if (errand->kind != ERRAND_SETTLE || h->fate != QUEUE_ACK)
+	if (trips->kind != TRIPS_SETTLE || held->disposition != QUEUE_ACK)
 		return;
-	(void)jet_consumer(ask->q, ask->q->group, h->r.part, path);
+	(void)jet_format_consumer_name(call->q, call->q->group,
+	    held->delivery.part, path);
 	/* If this fails, the ACK may still be answered. */
-	(void)jet_send_api(ask->q, "CONSUMER.INFO", path, "", reply);
+	(void)jet_send_api(call->q, "CONSUMER.INFO", path, "", reply);
 }
 
-/* Will the consumer deliver one of these messages anew?  Its leader knows. */
+/*
+ * Will the consumer deliver one of these messages again, as if it were new?
+ * Only an answer from its leader counts.
+ */
 static bool
-has_forgotten(const struct errand *errand, unsigned int part,
+has_forgotten_delivery(const struct round_trips *trips, unsigned int part,
     struct json_object *info)
 {
-	struct json_object *delivered = json_get(info, "delivered");
-	const char *leader = json_text(json_get(info, "cluster"), "leader");
-	uint64_t last = json_u64(delivered, "stream_seq");
+	struct json_object *delivered = json_get_member(info, "delivered");
+	const char *leader =
+	    json_get_text(json_get_member(info, "cluster"), "leader");
+	uint64_t last = json_get_u64(delivered, "stream_seq");
 
-	if (delivered == NULL || (errand->q->replicas > 1 && *leader == '\0'))
+	if (delivered == NULL || (trips->q->replicas > 1 && *leader == '\0'))
 		return false;
-	for (size_t i = 0; i < errand->cnt; i++) {
-		const struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		const struct jet_held *held = trips->held[i];
 
-		if (h->r.part == part && h->r.seq > last)
+		if (held->delivery.part == part && held->delivery.seq > last)
 			return true;
 	}
 	return false;
 }
 
-/* A confirmation is empty; anything else answers ask_if_forgotten(). */
+/*
+ * A confirmation is empty; anything else answers request_consumer_position().
+ */
 static int
-judge_confirmation(struct jet_ask *ask, struct line_msg *m)
+on_confirmation(struct jet_call *call, struct received *received)
 {
-	const struct errand *errand = ask->arg;
+	const struct round_trips *trips = call->arg;
 	size_t len;
-	const char *text = line_data(m, &len);
+	const char *text = received_get_data(received, &len);
 	struct json_object *info;
 	bool is_forgotten;
 
 	if (len == 0)
 		return JET_DONE;
 	info = json_tokener_parse(text);
-	is_forgotten = has_forgotten(errand, errand->parts[ask->i], info);
+	is_forgotten =
+	    has_forgotten_delivery(trips, trips->parts[call->index], info);
 	json_object_put(info);
 	return is_forgotten ? JET_DONE : JET_UNKNOWN;
 }
 
 /*
- * Each partition is one question.  Its consumer hears fates in order, so only
- * the last wants an answer; without that answer all are sent again.
+ * Send the ACKs or NAKs of one partition.  Its consumer handles them in order,
+ * so only the last requests an answer.  Without that answer, all are sent
+ * again.
  */
 static int
-send_fates(struct jet_ask *ask, const char *reply)
+send_dispositions(struct jet_call *call, const char *reply)
 {
-	const struct errand *errand = ask->arg;
+	const struct round_trips *trips = call->arg;
 	const struct jet_held *last = NULL;
 
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 
-		if (h->r.part != errand->parts[ask->i])
+		if (held->delivery.part != trips->parts[call->index])
 			continue;
-		if (!may_tell(errand, h)) {
-			h->gets_due_note = false;
+		if (!may_send_disposition(trips, held)) {
+			held->gets_due_note = false;
 			continue;
 		}
-		if (last != NULL && errand_send_fate(ask->q, last, NULL) == -1)
+		if (last != NULL &&
+		    held_send_disposition(call->q, last, NULL) == -1)
 			return -1;
-		last = h;
+		last = held;
 	}
 	if (last == NULL)
 		return JET_SKIP;
-	if (errand_send_fate(ask->q, last, reply) == -1)
+	if (held_send_disposition(call->q, last, reply) == -1)
 		return -1;
-	if (ask->unanswered)
-		ask_if_forgotten(ask, last, reply);
+	if (call->may_have_arrived)
+		request_consumer_position(call, last, reply);
 	return 0;
 }
 
-static struct jet_ask
-tell_fates(struct errand *errand)
+static struct jet_call
+prepare_dispositions(struct round_trips *trips)
 {
-	struct jet_ask ask = { .arg = errand, .send = send_fates,
-	    .answer = judge_confirmation };
+	struct jet_call call = { .arg = trips, .send = send_dispositions,
+	    .on_answer = on_confirmation };
 	bool seen[JET_PARTS_MAX + 1] = { false };
 
-	for (size_t i = 0; i < errand->cnt; i++) {
-		struct jet_held *h = errand->held[i];
+	for (size_t i = 0; i < trips->cnt; i++) {
+		struct jet_held *held = trips->held[i];
 
-		if (!is_finished(h) || errand->kind == ERRAND_TELL)
-			holds_stop_renewing(errand->holds, h);
-		if (!seen[h->r.part])
-			errand->parts[ask.cnt++] = (uint16_t)h->r.part;
-		seen[h->r.part] = true;
+		if (!is_finished(held) || trips->kind == TRIPS_SETTLE_EARLY)
+			holds_stop_renewing(trips->holds, held);
+		if (!seen[held->delivery.part])
+			trips->parts[call.cnt++] =
+			    (uint16_t)held->delivery.part;
+		seen[held->delivery.part] = true;
 	}
-	return ask;
+	return call;
 }
 
 /* --- the steps in order -------------------------------------------------- */
 
 static bool
-must_block(const struct errand *errand)
+must_step_block(const struct round_trips *trips)
 {
-	if (errand->step == STEP_JUDGE_ORDER)
-		return has_doubts(errand);
-	return errand->step == STEP_BURY && errand->held[0]->fate == QUEUE_DIE;
+	if (trips->step == STEP_VERIFY_ORDER)
+		return may_any_be_out_of_order(trips);
+	return trips->step == STEP_STORE_DEAD &&
+	    trips->held[0]->disposition == QUEUE_DIE;
 }
 
-static struct jet_ask
-prepare_step(struct errand *errand)
+static struct jet_call
+prepare_step(struct round_trips *trips)
 {
-	switch (errand->step++) {
+	switch (trips->step++) {
 	case STEP_CHECK_ORDER:
-		return check_order(errand);
+		return prepare_order_check(trips);
 	case STEP_READ_TRIES:
-		return read_tries(errand);
+		return prepare_reading_tries(trips);
 	case STEP_COUNT_TRIES:
-		errand->step = STEP_END;
-		forget_due_notes(errand);
-		return count_tries(errand);
-	case STEP_WITHDRAW_TRIES:
-		return withdraw_tries(errand);
-	case STEP_TELL:
-		return tell_fates(errand);
+		trips->step = STEP_END;
+		remove_due_notes(trips);
+		return prepare_counting_tries(trips);
+	case STEP_CORRECT_TRIES:
+		return prepare_correcting_tries(trips);
+	case STEP_ACK_OR_NAK:
+		return prepare_dispositions(trips);
 	case STEP_NOTE_DUE:
-		return due_notes_write(errand->held, errand->cnt);
+		return due_notes_write(trips->held, trips->cnt);
 	default:
-		return (struct jet_ask){ .cnt = 0 };
+		return (struct jet_call){ .cnt = 0 };
 	}
 }
 
-enum errand_progress
-errand_advance(struct errand *errand)
+enum trips_progress
+round_trips_advance(struct round_trips *trips)
 {
-	while (errand->ask.open == NULL) {
-		if (errand->step == STEP_IGNORE_ERROR)
-			errand->ask.errnum = 0;
-		if (errand->ask.errnum != 0 || errand->step == STEP_END)
-			return ERRAND_ENDED;
-		if (must_block(errand))
-			return ERRAND_BLOCKS;
-		errand->ask = prepare_step(errand);
-		errand->ask.outcome = errand->kind == ERRAND_SETTLE;
-		jet_ask_begin(errand->q, &errand->ask);
+	while (trips->call.tracker == NULL) {
+		if (trips->step == STEP_IGNORE_ERROR)
+			trips->call.errnum = 0;
+		if (trips->call.errnum != 0 || trips->step == STEP_END)
+			return TRIPS_ENDED;
+		if (must_step_block(trips))
+			return TRIPS_MUST_BLOCK;
+		trips->call = prepare_step(trips);
+		trips->call.reports_work = trips->kind == TRIPS_SETTLE;
+		jet_call_begin(trips->q, &trips->call);
 	}
-	return ERRAND_WAITS;
+	return TRIPS_WAITING;
 }
 
 void
-errand_block(struct errand *errand)
+round_trips_run_blocking_step(struct round_trips *trips)
 {
 	/* Nobody saw how the last try ended, so its status stays 0. */
 	static const struct queue_fate spent = { .reason = "tries" };
-	const struct jet_held *h = errand->held[0];
+	const struct jet_held *held = trips->held[0];
 	int rc;
 
-	if (errand->step == STEP_JUDGE_ORDER)
-		rc = judge_order(errand);
+	if (trips->step == STEP_VERIFY_ORDER)
+		rc = verify_order(trips);
 	else
-		rc = jet_bury(errand->q, &h->r, h->attempt,
-		    h->death != NULL ? h->death : &spent);
-	errand->step++;
+		rc = jet_store_dead_letter(trips->q, &held->delivery,
+		    held->attempt, held->death != NULL ? held->death : &spent);
+	trips->step++;
 	if (rc == -1)
-		jet_ask_fail(&errand->ask);
+		jet_call_record_error(&trips->call);
 }

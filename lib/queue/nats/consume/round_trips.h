@@ -1,64 +1,71 @@
 /*
- * round_trips: the questions that some messages need before they are used, or
- * after.
+ * round_trips: the requests that messages need before and after they are used.
  *
- *	ERRAND_PREPARE	check the order, read the tries, count this try
- *	ERRAND_SETTLE	store a dead letter or withdraw the try, tell the fate
+ * Before, we check their order, read their tries, and count this try.
+ * Afterwards we store a dead letter or correct the count, send the ACK or NAK,
+ * and note a long wait.
  *
- * Any number of errands are under way at once.  Each is a series of calls of
- * request.c; the two rare steps that need a dialogue wait for errand_block().
+ * A struct round_trips takes some messages through these steps, and any number
+ * of them run at once.  Most steps are calls of request.c that do not block.
+ * Two rare ones do, and wait for round_trips_run_blocking_step().
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H
 #define LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H
 
 #include "hold.h"
 
-enum errand_kind {
-	ERRAND_PREPARE,
-	ERRAND_SETTLE,
-	ERRAND_RETURN,			/* settle messages that nobody saw */
-	ERRAND_TELL,			/* tell the fate first: -m and -l */
+enum trips_kind {
+	TRIPS_PREPARE,
+	TRIPS_SETTLE,
+	TRIPS_PUT_BACK,		/* The caller never saw these messages. */
+	TRIPS_SETTLE_EARLY,	/* qpop -m and -l settle before the use. */
 };
 
-enum errand_step {
-	STEP_CHECK_ORDER, STEP_JUDGE_ORDER, STEP_READ_TRIES, STEP_COUNT_TRIES,
-	STEP_BURY, STEP_WITHDRAW_TRIES, STEP_TELL, STEP_NOTE_DUE,
-	STEP_IGNORE_ERROR,		/* A due note is optional. */
+enum trips_step {
+	STEP_CHECK_ORDER, STEP_VERIFY_ORDER, STEP_READ_TRIES, STEP_COUNT_TRIES,
+	STEP_STORE_DEAD, STEP_CORRECT_TRIES, STEP_ACK_OR_NAK, STEP_NOTE_DUE,
+	STEP_IGNORE_ERROR,		/* A missing due note is no error. */
 	STEP_END,
 };
 
-struct errand {
-	TAILQ_ENTRY(errand) link;	/* for the caller */
-	enum errand_kind kind;
-	enum errand_step step;		/* the next one to begin */
+struct round_trips {
+	TAILQ_ENTRY(round_trips) link;	/* The engine uses this link. */
+	enum trips_kind kind;
+	enum trips_step step;		/* The step that begins next. */
 	struct jet *q;
 	struct holds *holds;
 	const struct queue_take *how;
-	struct jet_ask ask;		/* the step that is under way */
-	uint16_t parts[JET_PARTS_MAX + 1];	/* the questions of STEP_TELL */
+	struct jet_call call;		/* The call of the present step. */
+	/* The partition of each request of STEP_ACK_OR_NAK. */
+	uint16_t parts[JET_PARTS_MAX + 1];
 	size_t cnt;
 	struct jet_held *held[];
 };
 
 /*
- * The first cnt messages of the list are taken on success; those that are
- * settled together are all acknowledged or all come again; each dies alone.
- * The caller sets q, holds and how, and frees the errand.  NULL: ENOMEM.
+ * Take the first cnt messages from the list, or return NULL without memory.
+ * Messages that are settled together must all be acknowledged, or all be put
+ * back; a dead letter goes alone.  The caller sets q, holds and how, and frees
+ * the result.
  */
-struct errand *errand_open(enum errand_kind kind, struct held_list *list,
-	    size_t cnt);
+struct round_trips *round_trips_open(enum trips_kind kind,
+	    struct held_list *list, size_t cnt);
 
-/* Begin the steps that are possible now.  At its end see jet_ask_result(). */
-enum errand_progress { ERRAND_WAITS, ERRAND_BLOCKS, ERRAND_ENDED };
-enum errand_progress errand_advance(struct errand *errand);
-/* After ERRAND_BLOCKS, carry out the step. */
-void	errand_block(struct errand *errand);
+enum trips_progress { TRIPS_WAITING, TRIPS_MUST_BLOCK, TRIPS_ENDED };
+/*
+ * Begin the steps that are possible now.  After TRIPS_ENDED, the member call
+ * has the result.
+ */
+enum trips_progress round_trips_advance(struct round_trips *trips);
+/* Carry out the step that caused TRIPS_MUST_BLOCK, and wait for its end. */
+void	round_trips_run_blocking_step(struct round_trips *trips);
 
-/* After ERRAND_PREPARE: has the message had all its tries already? */
-bool	errand_is_spent(const struct queue_take *how, const struct jet_held *h);
+/* Has the message used up its tries?  This is known after TRIPS_PREPARE. */
+bool	held_has_no_tries_left(const struct queue_take *how,
+	    const struct jet_held *held);
 
-/* Send the server the fate of one message; reply may be NULL. */
-int	errand_send_fate(struct jet *q, const struct jet_held *h,
+/* Send the ACK or NAK for one message.  reply may be NULL. */
+int	held_send_disposition(struct jet *q, const struct jet_held *held,
 	    const char *reply);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H */

@@ -1,4 +1,4 @@
-/* taker: see taker.h. */
+/* taker: run the engine in the caller's thread, or in a background thread. */
 
 #include "taker.h"
 
@@ -15,247 +15,260 @@
 
 struct jet_taker {
 	struct jet *q;
-	struct desk desk;
+	struct mailbox mailbox;
 	struct jet_engine engine;
 	pthread_t thread;
-	uint64_t wants;			/* see queue_want() */
-	bool pending;			/* see queue_pending() */
-	struct mono patience;		/* for the next take of the thread */
-	queue_slow warn;		/* the caller's, while a thread runs */
+	uint64_t wants;			/* The count given to queue_want(). */
+	bool pending;			/* The result of queue_pending(). */
+	struct mono patience;		/* The deadline for the next take. */
+	/* The caller's warning function, saved while the thread runs. */
+	queue_slow warn;
 	const void *warn_arg;
 };
 
 struct jet_taker *
-taker_get(struct jet *q)
+taker_get_or_open(struct jet *q)
 {
-	struct jet_taker *t = q->taker;
+	struct jet_taker *taker = q->taker;
 
-	if (t != NULL || (t = calloc(1, sizeof(*t))) == NULL)
-		return t;
-	t->q = q;
-	t->patience = MONO_NEVER;
-	t->desk.patience = MONO_NEVER;
-	t->desk.news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (t->desk.news_fd == -1 ||
-	    jet_engine_init(&t->engine, q, &t->desk) == -1) {
-		if (t->desk.news_fd != -1)
-			(void)close(t->desk.news_fd);
-		free(t);
+	if (taker != NULL || (taker = calloc(1, sizeof(*taker))) == NULL)
+		return taker;
+	taker->q = q;
+	taker->patience = MONO_NEVER;
+	taker->mailbox.patience = MONO_NEVER;
+	taker->mailbox.news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (taker->mailbox.news_fd == -1 ||
+	    jet_engine_init(&taker->engine, q, &taker->mailbox) == -1) {
+		if (taker->mailbox.news_fd != -1)
+			(void)close(taker->mailbox.news_fd);
+		free(taker);
 		return NULL;
 	}
-	(void)pthread_mutex_init(&t->desk.lock, NULL);
-	held_list_init(&t->desk.settled);
-	held_list_init(&t->desk.told);
-	held_list_init(&t->desk.ready);
-	q->taker = t;
-	return t;
+	(void)pthread_mutex_init(&taker->mailbox.lock, NULL);
+	held_list_init(&taker->mailbox.settled);
+	held_list_init(&taker->mailbox.early);
+	held_list_init(&taker->mailbox.ready);
+	q->taker = taker;
+	return taker;
 }
 
 bool
-taker_has_thread(const struct jet_taker *t)
+taker_has_thread(const struct jet_taker *taker)
 {
-	return t != NULL && t->engine.mode == ENGINE_BACKGROUND;
+	return taker != NULL && taker->engine.mode == ENGINE_BACKGROUND;
 }
 
-/* Pass on what the engine has left on the desk; returns its error. */
+/*
+ * Pass the engine's dead letters and warnings to the caller's callbacks.
+ * Return -1 if the engine has had an error.
+ */
 static int
-report_news(struct jet_taker *t)
+report_engine_events(struct jet_taker *taker)
 {
-	struct desk *desk = &t->desk;
+	struct mailbox *mailbox = &taker->mailbox;
 	struct buf deaths, warnings;
-	struct desk_death death;
+	struct mailbox_death death;
 	int errnum;
 
-	desk_lock(desk);
-	deaths = desk->deaths;
-	warnings = desk->warnings;
-	desk->deaths = desk->warnings = (struct buf){ 0 };
-	errnum = desk->errnum;
-	if (!taker_has_thread(t))
-		desk->errnum = 0;
-	desk_unlock(desk);
+	mailbox_lock(mailbox);
+	deaths = mailbox->deaths;
+	warnings = mailbox->warnings;
+	mailbox->deaths = mailbox->warnings = (struct buf){ 0 };
+	errnum = mailbox->errnum;
+	if (!taker_has_thread(taker))
+		mailbox->errnum = 0;
+	mailbox_unlock(mailbox);
 	for (size_t at = 0; at < deaths.len; at += sizeof(death)) {
 		memcpy(&death, deaths.data + at, sizeof(death));
-		if (desk->how.died != NULL)
-			desk->how.died(desk->how.arg, death.seq, death.tries);
+		if (mailbox->how.died != NULL)
+			mailbox->how.died(mailbox->how.arg, death.seq,
+			    death.tries);
 	}
-	for (size_t at = 0; at < warnings.len && t->warn != NULL;) {
+	for (size_t at = 0; at < warnings.len && taker->warn != NULL;) {
 		const char *text = (const char *)warnings.data + at;
 
-		t->warn(t->warn_arg, text, QUEUE_WARNING);
+		taker->warn(taker->warn_arg, text, QUEUE_WARNING);
 		at += strlen(text) + 1;
 	}
 	buf_release(&deaths);
 	buf_release(&warnings);
-	return errnum == 0 ? 0 : queue_fail(errnum, "%s", desk->why);
+	return errnum == 0 ? 0 : queue_fail(errnum, "%s", mailbox->why);
 }
 
 /* --- running the engine -------------------------------------------------- */
 
 static void
-run_until(struct jet_taker *t, bool (*is_done)(struct jet_taker *t))
+run_engine_until(struct jet_taker *taker,
+    bool (*is_done)(struct jet_taker *taker))
 {
-	jet_receive(t->q);
+	jet_dispatch_arrived(taker->q);
 	for (;;) {
-		struct mono next = jet_engine_step(&t->engine);
+		struct mono next = jet_engine_step(&taker->engine);
 
-		if (is_done(t))
+		if (is_done(taker))
 			return;
-		jet_engine_wait(&t->engine, next);
+		jet_engine_wait(&taker->engine, next);
 	}
 }
 
 static bool
-is_idle(struct jet_taker *t)
+is_engine_idle(struct jet_taker *taker)
 {
-	return !jet_engine_is_busy(&t->engine);
+	return !jet_engine_is_busy(&taker->engine);
 }
 
 static bool
-has_answer(struct jet_taker *t)
+has_take_result(struct jet_taker *taker)
 {
-	return t->desk.ready.cnt > 0 || t->desk.empty || t->desk.errnum != 0 ||
-	    queue_interrupted();
+	return taker->mailbox.ready.cnt > 0 || taker->mailbox.empty ||
+	    taker->mailbox.errnum != 0 || queue_interrupted();
 }
 
 static bool
-must_quit(struct jet_taker *t)
+must_quit(struct jet_taker *taker)
 {
 	bool quit;
 
-	desk_lock(&t->desk);
-	quit = t->desk.quit;
-	desk_unlock(&t->desk);
+	mailbox_lock(&taker->mailbox);
+	quit = taker->mailbox.quit;
+	mailbox_unlock(&taker->mailbox);
 	return quit;
 }
 
 static void *
 run_thread(void *t)
 {
-	run_until(t, must_quit);
+	run_engine_until(t, must_quit);
 	return NULL;
 }
 
-/* Give back what nobody has taken, and wait for all answers. */
+/* Put back the messages that nobody has taken, and wait for all answers. */
 static void
-leave_engine(struct jet_taker *t)
+wind_down_engine(struct jet_taker *taker)
 {
-	t->desk.wanted = 0;
-	t->engine.mode = ENGINE_UNATTENDED;
-	run_until(t, is_idle);
+	taker->mailbox.wanted = 0;
+	taker->engine.mode = ENGINE_UNATTENDED;
+	run_engine_until(taker, is_engine_idle);
 }
 
+/* The background thread leaves its warnings in the mailbox for the caller. */
 static void
-keep_warning(const void *arg, const char *text, pid_t pid)
+post_warning(const void *arg, const char *text, pid_t pid)
 {
-	struct desk *desk = &((const struct jet *)arg)->taker->desk;
+	struct mailbox *mailbox = &((const struct jet *)arg)->taker->mailbox;
 
 	(void)pid;
-	desk_lock(desk);
-	(void)buf_put(&desk->warnings, text, strlen(text) + 1);
-	desk_unlock(desk);
-	(void)eventfd_write(desk->news_fd, 1);
+	mailbox_lock(mailbox);
+	(void)buf_put(&mailbox->warnings, text, strlen(text) + 1);
+	mailbox_unlock(mailbox);
+	(void)eventfd_write(mailbox->news_fd, 1);
 }
 
 static void
-restore_caller(struct jet_taker *t)
+return_queue_to_caller(struct jet_taker *taker)
 {
-	t->engine.mode = ENGINE_UNATTENDED;
-	t->q->patience = t->patience;
-	t->q->warn = t->warn;
-	t->q->warn_arg = t->warn_arg;
+	taker->engine.mode = ENGINE_UNATTENDED;
+	taker->q->patience = taker->patience;
+	taker->q->warn = taker->warn;
+	taker->q->warn_arg = taker->warn_arg;
 }
 
 static void
-start_thread(struct jet_taker *t)
+start_thread(struct jet_taker *taker)
 {
-	(void)jet_engine_step(&t->engine);	/* fills the desk */
-	t->warn = t->q->warn;
-	t->warn_arg = t->q->warn_arg;
-	t->q->warn = keep_warning;
-	t->q->warn_arg = t->q;
-	t->desk.quit = false;
-	t->engine.mode = ENGINE_BACKGROUND;
-	if (jet_thread_start(&t->thread, run_thread, t) == 0)
+	/* One step puts the limits and the depth into the mailbox. */
+	(void)jet_engine_step(&taker->engine);
+	taker->warn = taker->q->warn;
+	taker->warn_arg = taker->q->warn_arg;
+	taker->q->warn = post_warning;
+	taker->q->warn_arg = taker->q;
+	taker->mailbox.quit = false;
+	taker->engine.mode = ENGINE_BACKGROUND;
+	if (jet_thread_start(&taker->thread, run_thread, taker) == 0)
 		return;
-	t->desk.errnum = errno;
-	(void)strlcpy(t->desk.why, strerror(errno), sizeof(t->desk.why));
-	restore_caller(t);
+	taker->mailbox.errnum = errno;
+	(void)strlcpy(taker->mailbox.why, strerror(errno),
+	    sizeof(taker->mailbox.why));
+	return_queue_to_caller(taker);
 }
 
 static void
-stop_thread(struct jet_taker *t)
+stop_thread(struct jet_taker *taker)
 {
-	desk_lock(&t->desk);
-	t->desk.wanted = 0;
-	t->desk.quit = true;
-	desk_unlock(&t->desk);
-	line_wake(t->q->line);
-	(void)pthread_join(t->thread, NULL);
-	restore_caller(t);
+	mailbox_lock(&taker->mailbox);
+	taker->mailbox.wanted = 0;
+	taker->mailbox.quit = true;
+	mailbox_unlock(&taker->mailbox);
+	connection_wake_reader(taker->q->connection);
+	(void)pthread_join(taker->thread, NULL);
+	return_queue_to_caller(taker);
 }
 
 int
-taker_finish(struct jet_taker *t)
+taker_finish_work(struct jet_taker *taker)
 {
-	if (!taker_has_thread(t))
+	if (!taker_has_thread(taker))
 		return 0;
-	stop_thread(t);
-	leave_engine(t);
-	return report_news(t);
+	stop_thread(taker);
+	wind_down_engine(taker);
+	return report_engine_events(taker);
 }
 
 void
-taker_close(struct jet_taker *t)
+taker_close(struct jet_taker *taker)
 {
-	if (taker_has_thread(t))
-		stop_thread(t);
-	leave_engine(t);
-	jet_engine_release(&t->engine);
-	buf_release(&t->desk.deaths);
-	buf_release(&t->desk.warnings);
-	(void)close(t->desk.news_fd);
-	(void)pthread_mutex_destroy(&t->desk.lock);
-	free(t);
+	if (taker_has_thread(taker))
+		stop_thread(taker);
+	wind_down_engine(taker);
+	jet_engine_release(&taker->engine);
+	buf_release(&taker->mailbox.deaths);
+	buf_release(&taker->mailbox.warnings);
+	(void)close(taker->mailbox.news_fd);
+	(void)pthread_mutex_destroy(&taker->mailbox.lock);
+	free(taker);
 }
 
 /* --- taking -------------------------------------------------------------- */
 
-/* A higher demand waits for the take, so that fates reach the server first. */
+/*
+ * A lower demand applies at once.  A higher one waits for the next take, so
+ * that the dispositions of finished jobs reach the server first.
+ */
 void
-taker_want(struct jet_taker *t, uint64_t cnt)
+taker_set_demand(struct jet_taker *taker, uint64_t cnt)
 {
 	bool changed;
 
-	if (!taker_has_thread(t))
-		start_thread(t);
-	desk_lock(&t->desk);
-	t->wants = cnt;
-	changed = cnt < t->desk.wanted;
+	if (!taker_has_thread(taker))
+		start_thread(taker);
+	mailbox_lock(&taker->mailbox);
+	taker->wants = cnt;
+	changed = cnt < taker->mailbox.wanted;
 	if (changed)
-		t->desk.wanted = cnt;
-	desk_unlock(&t->desk);
+		taker->mailbox.wanted = cnt;
+	mailbox_unlock(&taker->mailbox);
 	if (changed)
-		line_wake(t->q->line);
+		connection_wake_reader(taker->q->connection);
 }
 
 void
-taker_patience(struct jet_taker *t, struct mono deadline)
+taker_set_patience(struct jet_taker *taker, struct mono deadline)
 {
-	t->patience = deadline;
+	taker->patience = deadline;
 }
 
-/* The limit on bytes is a promise only to a command and with -m. */
+/* how->max_bytes is binding only for a command, and with qpop -m. */
 static size_t
-count_takeable(const struct held_list *ready, const struct queue_take *how)
+count_takeable_messages(const struct held_list *ready,
+    const struct queue_take *how)
 {
-	const struct jet_held *h;
+	const struct jet_held *held;
 	size_t cnt = 0, bytes = 0, len;
 
 	if (!queue_runs_command(how) && !how->at_most_once)
 		return how->max_messages;
-	STAILQ_FOREACH(h, &ready->messages, next) {
-		(void)line_data(h->m, &len);
+	STAILQ_FOREACH(held, &ready->messages, next) {
+		(void)received_get_data(held->received, &len);
 		bytes += len;
 		if (cnt == how->max_messages ||
 		    (cnt > 0 && bytes > how->max_bytes))
@@ -266,207 +279,213 @@ count_takeable(const struct held_list *ready, const struct queue_take *how)
 }
 
 static void
-take_ready(struct jet_taker *t, uint32_t group, const struct queue_take *how,
-    struct held_list *taken)
+take_from_mailbox(struct jet_taker *taker, uint32_t group,
+    const struct queue_take *how, struct held_list *taken)
 {
-	struct desk *desk = &t->desk;
+	struct mailbox *mailbox = &taker->mailbox;
 	bool changed;
 
-	desk_lock(desk);
-	changed = desk->wanted != t->wants;
-	desk->group = group;
-	desk->how = *how;
-	desk->patience = t->patience;
-	held_list_move(taken, &desk->ready, count_takeable(&desk->ready, how));
+	mailbox_lock(mailbox);
+	changed = mailbox->wanted != taker->wants;
+	mailbox->group = group;
+	mailbox->how = *how;
+	mailbox->patience = taker->patience;
+	held_list_move(taken, &mailbox->ready,
+	    count_takeable_messages(&mailbox->ready, how));
 	if (taken->cnt > 0)
-		t->wants -= MIN(t->wants, how->max_messages);
-	desk->wanted = t->wants;
-	t->pending = taken->cnt == 0 && !desk->empty && taker_has_thread(t);
-	desk_unlock(desk);
+		taker->wants -= MIN(taker->wants, how->max_messages);
+	mailbox->wanted = taker->wants;
+	taker->pending = taken->cnt == 0 && !mailbox->empty &&
+	    taker_has_thread(taker);
+	mailbox_unlock(mailbox);
 	if (changed || taken->cnt > 0)
-		line_wake(t->q->line);
+		connection_wake_reader(taker->q->connection);
 }
 
 static void
-take_now(struct jet_taker *t, uint32_t group, const struct queue_take *how,
-    struct held_list *taken)
+take_from_server(struct jet_taker *taker, uint32_t group,
+    const struct queue_take *how, struct held_list *taken)
 {
-	struct desk *desk = &t->desk;
+	struct mailbox *mailbox = &taker->mailbox;
 
-	desk->group = group;
-	desk->how = *how;
-	desk->wanted = how->max_messages;
-	t->engine.mode = ENGINE_BETWEEN_TAKES;
-	jet_engine_drop_leased(&t->engine);
-	search_restart(&t->engine.search);
-	run_until(t, has_answer);
-	held_list_move(taken, &desk->ready, count_takeable(&desk->ready, how));
-	desk->wanted = 0;
-	if (!desk->empty)
-		leave_engine(t);
+	mailbox->group = group;
+	mailbox->how = *how;
+	mailbox->wanted = how->max_messages;
+	taker->engine.mode = ENGINE_BETWEEN_TAKES;
+	jet_engine_drop_leased(&taker->engine);
+	search_restart(&taker->engine.search);
+	run_engine_until(taker, has_take_result);
+	held_list_move(taken, &mailbox->ready,
+	    count_takeable_messages(&mailbox->ready, how));
+	mailbox->wanted = 0;
+	if (!mailbox->empty)
+		wind_down_engine(taker);
 }
 
 /* After an error, messages that were taken go back when the queue is closed. */
 int
-taker_take(struct jet_taker *t, uint32_t group, const struct queue_take *how,
-    struct held_list *taken)
+taker_take_messages(struct jet_taker *taker, uint32_t group,
+    const struct queue_take *how, struct held_list *taken)
 {
-	if (taker_has_thread(t))
-		take_ready(t, group, how, taken);
+	if (taker_has_thread(taker))
+		take_from_mailbox(taker, group, how, taken);
 	else
-		take_now(t, group, how, taken);
-	if (report_news(t) == 0)
+		take_from_server(taker, group, how, taken);
+	if (report_engine_events(taker) == 0)
 		return 0;
-	t->pending = false;
+	taker->pending = false;
 	return -1;
 }
 
 bool
-taker_pending(const struct jet_taker *t)
+taker_has_pending_take(const struct jet_taker *taker)
 {
-	return t->pending;
+	return taker->pending;
 }
 
 /* --- waiting ------------------------------------------------------------- */
 
 static int
-wait_for_news(struct jet_taker *t, int fd, struct mono deadline)
+wait_for_engine(struct jet_taker *taker, int fd, struct mono deadline)
 {
-	struct pollfd fds[2] = { { .fd = t->desk.news_fd, .events = POLLIN },
-	    { .fd = fd, .events = POLLIN } };
+	struct pollfd fds[2] = { { .fd = taker->mailbox.news_fd,
+	    .events = POLLIN }, { .fd = fd, .events = POLLIN } };
 	eventfd_t count;
-	int n = poll(fds, 2, mono_left_ms(deadline));
+	int ready_cnt = poll(fds, 2, mono_left_ms(deadline));
 
-	if (n == -1)
+	if (ready_cnt == -1)
 		return -1;
 	if (fds[0].revents != 0)
 		return eventfd_read(fds[0].fd, &count);
-	return fail_with(n == 0 ? ETIMEDOUT : EPIPE);
+	return fail_with_errno(ready_cnt == 0 ? ETIMEDOUT : EPIPE);
 }
 
 static int
-wait_for_server(struct jet_taker *t, int fd, struct mono deadline)
+wait_for_server(struct jet_taker *taker, int fd, struct mono deadline)
 {
-	struct search *search = &t->engine.search;
+	struct search *search = &taker->engine.search;
 	struct mono until;
 
 	while (search_is_exhausted(search) && !queue_interrupted()) {
 		if (mono_passed(deadline))
-			return fail_with(ETIMEDOUT);
-		if (search_listen(search) == -1 && errno != ENOTCONN)
+			return fail_with_errno(ETIMEDOUT);
+		if (search_watch_for_changes(search) == -1 && errno != ENOTCONN)
 			return -1;
-		until = sooner(search_next_timer(search),
-		    pull_next_timer(search->pull));
-		if (line_wait(t->q->line, 1, fd, sooner(until, deadline)) ==
-		    -1 && errno != ETIMEDOUT)
+		until = pick_earlier(search_find_next_timer(search),
+		    pull_find_next_timer(search->pull));
+		if (connection_wait(taker->q->connection, 1, fd,
+		    pick_earlier(until, deadline)) == -1 && errno != ETIMEDOUT)
 			return -1;
-		jet_receive(t->q);
+		jet_dispatch_arrived(taker->q);
 		pull_run_timers(search->pull);
 	}
 	return 0;
 }
 
 int
-taker_wait(struct jet_taker *t, int fd, struct mono deadline)
+taker_wait(struct jet_taker *taker, int fd, struct mono deadline)
 {
-	if (taker_has_thread(t))
-		return wait_for_news(t, fd, deadline);
-	return wait_for_server(t, fd, deadline);
+	if (taker_has_thread(taker))
+		return wait_for_engine(taker, fd, deadline);
+	return wait_for_server(taker, fd, deadline);
 }
 
 int
-taker_wait_fd(const struct jet_taker *t)
+taker_get_wait_fd(const struct jet_taker *taker)
 {
-	return t->desk.news_fd;
+	return taker->mailbox.news_fd;
 }
 
-/* --- fates --------------------------------------------------------------- */
+/* --- settling ------------------------------------------------------------- */
 
 static bool
-has_told(struct jet_taker *t)
+has_settled_early(struct jet_taker *taker)
 {
-	bool told;
+	bool is_done;
 
-	desk_lock(&t->desk);
-	told = t->desk.told_all || t->desk.errnum != 0;
-	desk_unlock(&t->desk);
-	return told;
+	mailbox_lock(&taker->mailbox);
+	is_done = taker->mailbox.is_early_done || taker->mailbox.errnum != 0;
+	mailbox_unlock(&taker->mailbox);
+	return is_done;
 }
 
 int
-taker_tell(struct jet_taker *t, struct held_list *messages)
+taker_settle_early(struct jet_taker *taker, struct held_list *messages)
 {
-	desk_lock(&t->desk);
-	t->desk.told_all = false;
-	held_list_move(&t->desk.told, messages, SIZE_MAX);
-	desk_unlock(&t->desk);
-	if (taker_has_thread(t)) {
-		line_wake(t->q->line);
-		while (!has_told(t))
-			(void)wait_for_news(t, -1, MONO_NEVER);
+	mailbox_lock(&taker->mailbox);
+	taker->mailbox.is_early_done = false;
+	held_list_move(&taker->mailbox.early, messages, SIZE_MAX);
+	mailbox_unlock(&taker->mailbox);
+	if (taker_has_thread(taker)) {
+		connection_wake_reader(taker->q->connection);
+		while (!has_settled_early(taker))
+			(void)wait_for_engine(taker, -1, MONO_NEVER);
 	} else {
-		run_until(t, is_idle);
+		run_engine_until(taker, is_engine_idle);
 	}
-	return report_news(t);
+	return report_engine_events(taker);
 }
 
 int
-taker_settle(struct jet_taker *t, struct held_list *messages)
+taker_settle_messages(struct jet_taker *taker, struct held_list *messages)
 {
-	desk_lock(&t->desk);
-	held_list_move(&t->desk.settled, messages, SIZE_MAX);
-	t->desk.empty = false;
-	desk_unlock(&t->desk);
-	if (taker_has_thread(t)) {
-		line_wake(t->q->line);
+	mailbox_lock(&taker->mailbox);
+	held_list_move(&taker->mailbox.settled, messages, SIZE_MAX);
+	taker->mailbox.empty = false;
+	mailbox_unlock(&taker->mailbox);
+	if (taker_has_thread(taker)) {
+		connection_wake_reader(taker->q->connection);
 		return 0;
 	}
-	t->engine.mode = ENGINE_BETWEEN_TAKES;
-	run_until(t, is_idle);
-	return report_news(t);
+	taker->engine.mode = ENGINE_BETWEEN_TAKES;
+	run_engine_until(taker, is_engine_idle);
+	return report_engine_events(taker);
 }
 
 bool
-taker_announce_relay(struct jet_taker *t)
+taker_announce_chain(struct jet_taker *taker)
 {
-	bool is_news, is_told;
+	bool is_news, is_recorded;
 
-	desk_lock(&t->desk);
-	is_news = !t->desk.is_relay;
-	t->desk.is_relay = true;
-	is_told = t->desk.told_relay;
-	desk_unlock(&t->desk);
+	mailbox_lock(&taker->mailbox);
+	is_news = !taker->mailbox.is_chained;
+	taker->mailbox.is_chained = true;
+	is_recorded = taker->mailbox.is_chain_recorded;
+	mailbox_unlock(&taker->mailbox);
 	if (is_news)
-		line_wake(t->q->line);
-	return is_told;
+		connection_wake_reader(taker->q->connection);
+	return is_recorded;
 }
 
 enum queue_grip
-taker_grip(struct jet_taker *t, const struct jet_held *h)
+taker_get_hold_safety(struct jet_taker *taker, const struct jet_held *held)
 {
-	return holds_grip(t->engine.holds, h);
+	return holds_get_safety(taker->engine.holds, held);
 }
 
-/* --- figures ------------------------------------------------------------- */
+/* --- limits and depth ----------------------------------------------------- */
 
 void
-taker_limits(struct jet_taker *t, struct queue_limits *limits)
+taker_get_limits(struct jet_taker *taker, struct queue_limits *limits)
 {
-	desk_lock(&t->desk);
-	*limits = t->desk.limits;
-	desk_unlock(&t->desk);
+	mailbox_lock(&taker->mailbox);
+	*limits = taker->mailbox.limits;
+	mailbox_unlock(&taker->mailbox);
 }
 
-/* A closed queue with depth 0 ends the consumer, so a 0 is never old. */
+/*
+ * qpop exits when a closed queue has depth 0, so report 0 only when the search
+ * has confirmed it.
+ */
 uint64_t
-taker_depth(struct jet_taker *t)
+taker_get_depth(struct jet_taker *taker)
 {
 	uint64_t depth;
 
-	desk_lock(&t->desk);
-	depth = t->desk.depth;
-	if (depth == 0 && t->desk.limits.closed && !t->desk.empty)
+	mailbox_lock(&taker->mailbox);
+	depth = taker->mailbox.depth;
+	if (depth == 0 && taker->mailbox.limits.closed && !taker->mailbox.empty)
 		depth = 1;
-	desk_unlock(&t->desk);
+	mailbox_unlock(&taker->mailbox);
 	return depth;
 }

@@ -1,40 +1,53 @@
 /*
- * taker: the door of this folder, a consumer as the verbs see it.
+ * taker: take and settle messages.  This is the public header of the engine.
  *
- * A stream runs the engine itself, and each call returns when the server has
- * answered.  After taker_want() a thread runs it, and calls only use the desk.
+ * At first the caller's thread runs the engine, and each function returns when
+ * the server has answered.  After taker_set_demand() a background thread runs
+ * it, and the functions only use the mailbox.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_TAKER_H
 #define LIB_QUEUE_NATS_CONSUME_TAKER_H
 
 #include "hold.h"
 
-/* Returns q->taker, which it opens if need be.  NULL: see errno. */
-struct jet_taker *taker_get(struct jet *q);
-void	taker_close(struct jet_taker *t);	/* closes q's line, too */
+/* Return q->taker, which is opened on first use, or NULL with errno. */
+struct jet_taker *taker_get_or_open(struct jet *q);
+/* Close the taker, and with it the queue's connection. */
+void	taker_close(struct jet_taker *taker);
 
-/* Move messages to taken, perhaps none.  Settle each one later. */
-int	taker_take(struct jet_taker *t, uint32_t group,
+/* Move the available messages, if any, to taken.  Settle each of them later. */
+int	taker_take_messages(struct jet_taker *taker, uint32_t group,
 	    const struct queue_take *how, struct held_list *taken);
-/* Tell the server their fate, and wait; the messages stay the caller's. */
-int	taker_tell(struct jet_taker *t, struct held_list *messages);
-/* Tell the server their fate; the messages are taken, even on failure. */
-int	taker_settle(struct jet_taker *t, struct held_list *messages);
+/*
+ * Acknowledge or lease messages before their use, and wait for the server.  The
+ * messages stay the caller's.
+ */
+int	taker_settle_early(struct jet_taker *taker, struct held_list *messages);
+/* Send the messages' dispositions.  The taker owns them even after an error. */
+int	taker_settle_messages(struct jet_taker *taker,
+	    struct held_list *messages);
 
-/* These do what consume.h and ops.h say of the same names. */
-void	taker_want(struct jet_taker *t, uint64_t cnt);
-bool	taker_pending(const struct jet_taker *t);
-int	taker_finish(struct jet_taker *t);
-int	taker_wait(struct jet_taker *t, int fd, struct mono deadline);
-int	taker_wait_fd(const struct jet_taker *t);
-/* This is queue_announce_relay() while the thread runs. */
-bool	taker_announce_relay(struct jet_taker *t);
-enum queue_grip taker_grip(struct jet_taker *t, const struct jet_held *h);
+/* These five implement want, pending, finish, wait and wait_fd of ops.h. */
+void	taker_set_demand(struct jet_taker *taker, uint64_t cnt);
+bool	taker_has_pending_take(const struct jet_taker *taker);
+int	taker_finish_work(struct jet_taker *taker);
+int	taker_wait(struct jet_taker *taker, int fd, struct mono deadline);
+int	taker_get_wait_fd(const struct jet_taker *taker);
+/*
+ * Have the background thread record that we feed another queue.  Return true
+ * once it has done so.
+ */
+bool	taker_announce_chain(struct jet_taker *taker);
+enum queue_grip taker_get_hold_safety(struct jet_taker *taker,
+	    const struct jet_held *held);
 
-/* While a thread talks to the server, no other may; t may be NULL. */
-bool	taker_has_thread(const struct jet_taker *t);
-void	taker_patience(struct jet_taker *t, struct mono deadline);
-void	taker_limits(struct jet_taker *t, struct queue_limits *limits);
-uint64_t taker_depth(struct jet_taker *t);
+/*
+ * Does the background thread run?  Then no other may talk to the server, and
+ * callers use the three functions below instead.  The taker may be NULL.
+ */
+bool	taker_has_thread(const struct jet_taker *taker);
+void	taker_set_patience(struct jet_taker *taker, struct mono deadline);
+void	taker_get_limits(struct jet_taker *taker, struct queue_limits *limits);
+uint64_t taker_get_depth(struct jet_taker *taker);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_TAKER_H */

@@ -1,33 +1,40 @@
-/* try_notes: the tries of messages, which are kept in the stream aside. */
+/* try_notes: count the tries of each message, in notes in the side stream. */
 #ifndef LIB_QUEUE_NATS_CONSUME_TRY_NOTES_H
 #define LIB_QUEUE_NATS_CONSUME_TRY_NOTES_H
 
 #include "hold.h"
 
-/* The arguments are q->name, the group, the message and its try note. */
+/*
+ * A due note's subject.  The arguments are q->name, the group, and the numbers
+ * of the message and of its try note.
+ */
 #define JET_DUE_FORMAT	"dsqaside.%s.due.%" PRIu32 ".%" PRIu64 ".%" PRIu64
 
-/* Read the message's last try note, with the results of jet_get_aside(). */
-int	notes_get_last_try(struct jet *q, const struct jet_reply *r,
-	    struct jet_form *note);
+/* Fetch the message's last try note, as jet_fetch_side_record() does. */
+int	notes_fetch_last_try(struct jet *q, const struct jet_delivery *delivery,
+	    struct jet_raw_message *note);
 
-/* These prepare a call for jet_ask(); held must outlast the call. */
+/* The next two functions prepare a call.  The array must outlast that call. */
 
-/* The call sets the attempt of each message. */
-struct jet_ask notes_read_tries(struct jet_held **held, size_t cnt);
-/* The call stores for each message what its member try says. */
-struct jet_ask notes_write_tries(struct jet_held **held, size_t cnt);
+/* The call reads each message's try note, and sets its member attempt. */
+struct jet_call notes_read_tries(struct jet_held **messages, size_t cnt);
+/* The call stores a try note for each message, according to its member try. */
+struct jet_call notes_write_tries(struct jet_held **messages, size_t cnt);
 
-/* This delivery is no try; notes_write_tries() then corrects the count. */
-void	notes_withdraw(struct jet *q, struct jet_held *h);
-/* Give a delivery back as no try, without waiting.  Any thread may call it. */
-void	notes_bounce(struct jet *q, struct jet_held *h);
+/* Do not count this delivery as a try.  notes_write_tries() stores that. */
+void	notes_withdraw_try(struct jet *q, struct jet_held *held);
+/*
+ * Put a message back without counting a try, and without waiting.  Any thread
+ * may call this.
+ */
+void	notes_put_back_uncounted(struct jet *q, struct jet_held *held);
 
-/* Remove notes without waiting; one that stays does no harm. */
-void	jet_forget(struct jet *q, const char *subject);
-void	jet_forget_tries(struct jet *q, const struct jet_held *h);
-void	jet_forget_due_note(struct jet *q, const struct jet_held *h);
-void	jet_forget_cancelled(struct jet *q, const struct jet_held *h);
-int	jet_sweep_notes(struct jet *q);	/* all, if the queue is empty */
+/* These four remove notes without waiting.  A note that stays does no harm. */
+void	notes_remove_subject(struct jet *q, const char *subject);
+void	notes_remove_tries(struct jet *q, const struct jet_held *held);
+void	notes_remove_due(struct jet *q, const struct jet_held *held);
+void	notes_remove_for_cancelled(struct jet *q, const struct jet_held *held);
+/* If the queue is empty, remove all notes of tries, leases and due times. */
+int	notes_sweep_if_empty(struct jet *q);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_TRY_NOTES_H */

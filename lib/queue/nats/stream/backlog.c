@@ -1,6 +1,6 @@
 /*
- * backlog: what the consumers of a group have still to do, one for each
- * partition.
+ * backlog: survey the server's consumers of a group, to learn how many messages
+ * each partition has, and repair consumers that disagree with the stream.
  */
 
 #include "stream.h"
@@ -12,22 +12,27 @@
 
 #include "lib/base/num.h"
 
-#define PULL_MAX	4096U		/* messages in one request */
-#define WAIT_NS		(30 * NUM_NS_PER_S)	/* of a request that waits */
-#define BETWEEN_NS	(50 * NUM_NS_PER_MS)	/* two looks at consumers that */
-#define LOOKS_MAX	40			/* are not right yet */
+/* A pull request asks for at most this many messages. */
+#define PULL_MAX	4096U
+/* A pull request waits at most this long for a message. */
+#define PULL_WAIT_NS	(30 * NUM_NS_PER_S)
+/* While a consumer is wrong, we repeat the survey with these limits. */
+#define SURVEY_PAUSE_NS	(50 * NUM_NS_PER_MS)
+#define SURVEYS_MAX	40
 
-struct looking {
-	char prefix[JET_NAME_MAX + 16];	/* of the names of the group's consumers */
+struct survey {
+	/* The consumers' names begin with this. */
+	char prefix[JET_NAME_MAX + 16];
 	bool seen[JET_PARTS_MAX + 1];
-	struct jet_parts missing;
-	const struct jet_work *work;	/* NULL: wait for every consumer */
+	struct jet_partition_list missing;
+	/* If this is NULL, we wait for every consumer. */
+	const struct jet_work_test *work;
 	bool is_partial;
 };
 
-/* The partition of the consumer of that name; -1: it is none of the group's. */
+/* Return the consumer's partition, or -1 if it is not one of the group's. */
 static int
-part_named(const struct jet *q, const char *prefix, const char *name)
+parse_consumer_name(const struct jet *q, const char *prefix, const char *name)
 {
 	size_t len = strlen(prefix);
 	unsigned long part;
@@ -36,295 +41,330 @@ part_named(const struct jet *q, const char *prefix, const char *name)
 	if (strncmp(name, prefix, len) != 0)
 		return -1;
 	part = strtoul(name + len, &end, 10);
-	return *end != '\0' || part > q->set.parts ? -1 : (int)part;
+	return *end != '\0' || part > q->settings.partitions ? -1 : (int)part;
 }
 
-/* What operators allow to a request. */
+/* Return our limit for pull requests, or the consumer's if that is lower. */
 static uint64_t
-allowed(struct json_object *config, const char *name, uint64_t ours)
+apply_operator_limit(struct json_object *config, const char *name,
+    uint64_t ours)
 {
-	uint64_t limit = json_u64(config, name);
+	uint64_t limit = json_get_u64(config, name);
 
 	return limit == 0 || limit > ours ? ours : limit;
 }
 
 static void
-note_part(struct jet *q, struct looking *l, struct json_object *info)
+record_backlog(struct jet *q, struct survey *survey, struct json_object *info)
 {
-	int part = part_named(q, l->prefix, json_text(info, "name"));
-	struct json_object *config = json_get(info, "config");
-	struct jet_part *p;
+	int part =
+	    parse_consumer_name(q, survey->prefix, json_get_text(info, "name"));
+	struct json_object *config = json_get_member(info, "config");
+	struct jet_backlog *backlog;
 
 	if (part == -1)
 		return;
-	p = &q->parts[part];
-	p->changed = !jet_consumer_serves(q, (unsigned int)part, config);
-	p->halted = jet_consumer_halted((unsigned int)part, info);
-	p->paused = json_u64(info, "paused") != 0;
-	p->is_outdated = p->changed;
-	l->seen[part] = true;
-	p->pending = json_u64(info, "num_pending");
-	p->out = json_u64(info, "num_ack_pending");
-	p->last = json_u64(json_get(info, "delivered"), "stream_seq");
-	p->floor = p->out == 0 ? p->last :
-	    json_u64(json_get(info, "ack_floor"), "stream_seq");
-	p->waiting = json_u64(info, "num_waiting");
-	p->batch_max = allowed(config, "max_batch", PULL_MAX);
-	p->bytes_max = allowed(config, "max_bytes", UINT64_MAX);
-	p->wait_ns = (int64_t)allowed(config, "max_expires", WAIT_NS);
+	backlog = &q->backlogs[part];
+	backlog->is_misconfigured =
+	    !jet_is_consumer_config_safe(q, (unsigned int)part, config);
+	backlog->halt_reason = jet_find_halt_reason((unsigned int)part, info);
+	backlog->paused = json_get_u64(info, "paused") != 0;
+	backlog->is_outdated = backlog->is_misconfigured;
+	survey->seen[part] = true;
+	backlog->pending = json_get_u64(info, "num_pending");
+	backlog->in_flight = json_get_u64(info, "num_ack_pending");
+	backlog->last_delivered =
+	    json_get_u64(json_get_member(info, "delivered"), "stream_seq");
+	backlog->ack_floor = backlog->in_flight == 0 ? backlog->last_delivered :
+	    json_get_u64(json_get_member(info, "ack_floor"), "stream_seq");
+	backlog->waiting = json_get_u64(info, "num_waiting");
+	backlog->batch_max =
+	    apply_operator_limit(config, "max_batch", PULL_MAX);
+	backlog->bytes_max =
+	    apply_operator_limit(config, "max_bytes", UINT64_MAX);
+	backlog->wait_ns =
+	    (int64_t)apply_operator_limit(config, "max_expires", PULL_WAIT_NS);
 }
 
 static int
-ask_for_one(struct jet_ask *ask, const char *reply)
+request_consumer_info(struct jet_call *call, const char *reply)
 {
-	const struct looking *l = ask->arg;
+	const struct survey *survey = call->arg;
 	char path[JET_SUBJECT_MAX];
 
-	(void)jet_consumer(ask->q, ask->q->group, l->missing.part[ask->i], path);
-	return jet_send_api(ask->q, "CONSUMER.INFO", path, "", reply);
+	(void)jet_format_consumer_name(call->q, call->q->group,
+	    survey->missing.part[call->index], path);
+	return jet_send_api(call->q, "CONSUMER.INFO", path, "", reply);
 }
 
 /*
- * One consumer, or a list.  That names as "missing" those that the server cannot
- * ask now: while a server is away we ask again.
+ * The answer describes one consumer, or a list of them.  A list names as
+ * "missing" the consumers that the server cannot reach now.  Then we repeat the
+ * request, unless the caller has other work.
  */
 static int
-told(struct jet_ask *ask, struct line_msg *m)
+on_consumer_info(struct jet_call *call, struct received *received)
 {
-	struct jet *q = ask->q;
-	struct looking *l = ask->arg;
-	struct json_object *list = json_get(q->answer, "consumers");
+	struct jet *q = call->q;
+	struct survey *survey = call->arg;
+	struct json_object *list = json_get_member(q->answer, "consumers");
 
-	(void)m;
-	note_part(q, l, q->answer);
-	for (size_t i = 0; i < json_length(list); i++)
-		note_part(q, l, json_object_array_get_idx(list, i));
-	list = json_get(q->answer, "missing");
-	for (size_t i = 0; i < json_length(list); i++) {
-		int part = part_named(q, l->prefix, json_object_get_string(
-		    json_object_array_get_idx(list, i)));
+	(void)received;
+	record_backlog(q, survey, q->answer);
+	for (size_t i = 0; i < json_get_length(list); i++)
+		record_backlog(q, survey, json_object_array_get_idx(list, i));
+	list = json_get_member(q->answer, "missing");
+	for (size_t i = 0; i < json_get_length(list); i++) {
+		int part = parse_consumer_name(q, survey->prefix,
+		    json_object_get_string(json_object_array_get_idx(list, i)));
 
-		if (part == -1 || l->seen[part])
+		if (part == -1 || survey->seen[part])
 			continue;
-		l->is_partial = l->work != NULL &&
-		    l->work->exists(l->work->arg);
-		return l->is_partial ? JET_DONE : JET_WAIT;
+		survey->is_partial = survey->work != NULL &&
+		    survey->work->exists(survey->work->arg);
+		return survey->is_partial ? JET_DONE : JET_RETRY;
 	}
 	return JET_DONE;
 }
 
 static void
-list_missing(const struct jet *q, struct looking *l)
+list_unseen_consumers(const struct jet *q, struct survey *survey)
 {
-	l->missing.cnt = 0;
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		if (!l->seen[i])
-			l->missing.part[l->missing.cnt++] = i;
+	survey->missing.cnt = 0;
+	for (unsigned int i = 0; i <= q->settings.partitions; i++)
+		if (!survey->seen[i])
+			survey->missing.part[survey->missing.cnt++] = i;
 }
 
 /*
- * All consumers of the group.  The list has no more than 256, and on clusters its
- * second page is not what the first one left out: the rest are asked one by one.
+ * Fetch the state of all the group's consumers.  The server lists at most 256,
+ * and in a cluster its second page does not continue the first.  So we request
+ * the others one by one.
  */
 static int
-look(struct jet *q, uint32_t group, const struct jet_work *work,
-    struct looking *l)
+survey_once(struct jet *q, uint32_t group, const struct jet_work_test *work,
+    struct survey *survey)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_letter letter = { .subject = subject, .data = "" };
-	struct jet_ask list = { .arg = l, .cnt = 1, .letter = &letter,
-	    .answer = told, .api = true };
-	struct jet_ask ask = { .arg = l, .send = ask_for_one,
-	    .answer = told, .harmless = ENOENT, .api = true };
+	struct jet_publication publication = { .subject = subject, .data = "" };
+	struct jet_call list = { .arg = survey, .cnt = 1,
+	    .request = &publication, .on_answer = on_consumer_info,
+	    .is_api = true };
+	struct jet_call call = { .arg = survey, .send = request_consumer_info,
+	    .on_answer = on_consumer_info, .harmless_errno = ENOENT,
+	    .is_api = true };
 
-	if (q->parts == NULL &&
-	    (q->parts = calloc(q->set.parts + 1, sizeof(*q->parts))) == NULL)
+	if (q->backlogs == NULL &&
+	    (q->backlogs = calloc(q->settings.partitions + 1,
+	    sizeof(*q->backlogs))) == NULL)
 		return -1;
-	q->parts_cnt = (unsigned int)q->set.parts + 1;
+	q->backlogs_cnt = (unsigned int)q->settings.partitions + 1;
 	q->group = group;
-	*l = (struct looking){ .missing.group = group, .work = work };
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		q->parts[i].is_outdated = true;
-	l->prefix[strlcpy(l->prefix, jet_consumer(q, group, 0, subject),
-	    sizeof(l->prefix)) - 1] = '\0';
-	snprintf(subject, sizeof(subject), "%s.CONSUMER.LIST.%s", q->api,
+	*survey = (struct survey){ .missing.group = group, .work = work };
+	for (unsigned int i = 0; i <= q->settings.partitions; i++)
+		q->backlogs[i].is_outdated = true;
+	survey->prefix[strlcpy(survey->prefix, jet_format_consumer_name(q,
+	    group, 0, subject), sizeof(survey->prefix)) - 1] = '\0';
+	snprintf(subject, sizeof(subject), "%s.CONSUMER.LIST.%s", q->api_prefix,
 	    q->stream);
-	if (jet_ask(q, &list) == -1)
+	if (jet_call_run(q, &list) == -1)
 		return -1;
-	if (l->is_partial)
+	if (survey->is_partial)
 		return 0;
-	list_missing(q, l);
-	ask.cnt = l->missing.cnt;
-	if (jet_ask(q, &ask) == -1)
+	list_unseen_consumers(q, survey);
+	call.cnt = survey->missing.cnt;
+	if (jet_call_run(q, &call) == -1)
 		return -1;
-	list_missing(q, l);
+	list_unseen_consumers(q, survey);
 	return 0;
 }
 
-/* How many consumers are missing or hide messages, or -1; corrects them. */
+/*
+ * Return how many consumers are missing or misconfigured, or -1 on error.  With
+ * may_repair, also create or correct them.
+ */
 static int
-mend(struct jet *q, struct looking *l, bool may)
+repair_consumers(struct jet *q, struct survey *survey, bool may_repair)
 {
-	int cnt = (int)l->missing.cnt;
+	int cnt = (int)survey->missing.cnt;
 
-	for (unsigned int i = 0; i <= q->set.parts; i++) {
-		cnt += q->parts[i].changed;
-		if (may && q->parts[i].changed &&
+	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
+		cnt += q->backlogs[i].is_misconfigured;
+		if (may_repair && q->backlogs[i].is_misconfigured &&
 		    jet_replace_consumer(q, i, 0) == -1)
 			return -1;
 	}
-	return may && jet_make_consumers(q, &l->missing) == -1 &&
+	return may_repair && jet_create_consumers(q, &survey->missing) == -1 &&
 	    errno != EPROTO ? -1 : cnt;
 }
 
 uint64_t
-jet_known(const struct jet *q)
+jet_sum_backlogs(const struct jet *q)
 {
 	uint64_t cnt = 0;
 
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		cnt += q->parts[i].pending + q->parts[i].out;
+	for (unsigned int i = 0; i <= q->settings.partitions; i++)
+		cnt += q->backlogs[i].pending + q->backlogs[i].in_flight;
 	return cnt;
 }
 
 bool
-jet_is_stray(const struct jet *q, const char *subject)
+jet_is_stray_subject(const struct jet *q, const char *subject)
 {
-	char plain[JET_SUBJECT_MAX];
-	int len = snprintf(plain, sizeof(plain), "dsqueue.%s.free.", q->name);
+	char unkeyed_prefix[JET_SUBJECT_MAX];
+	int len = snprintf(unkeyed_prefix, sizeof(unkeyed_prefix),
+	    "dsqueue.%s.free.", q->name);
 
-	return jet_part_in(q, subject, NULL) == 0 &&
-	    strncmp(subject, plain, (size_t)len) != 0;
+	return jet_parse_partition(q, subject, NULL) == 0 &&
+	    strncmp(subject, unkeyed_prefix, (size_t)len) != 0;
 }
 
 /*
- * Is there a consumer that does not know the last message of the stream?  In a
- * cluster that may be so for a moment, or for ever when servers were paused.
+ * Return 1 and set *part if a consumer does not know of the stream's last
+ * message, 0 if there is no such consumer, and -1 on error.  In a cluster the
+ * lag may last for a moment, or for ever after servers were paused.
  */
 static int
-behind(struct jet *q, unsigned int *part)
+find_lagging_consumer(struct jet *q, unsigned int *part)
 {
-	const struct jet_part *p;
-	struct jet_form f;
+	const struct jet_backlog *backlog;
+	struct jet_raw_message raw;
 	int rc;
 
-	if (q->replicas < 2 || jet_known(q) >= q->messages)
+	if (q->replicas < 2 || jet_sum_backlogs(q) >= q->messages)
 		return 0;
-	if ((rc = jet_get(q, q->last_seq, "", &f)) != 1)
+	if ((rc = jet_fetch_message(q, q->last_seq, "", &raw)) != 1)
 		return rc;
-	*part = jet_part_in(q, f.subject, NULL);
-	p = &q->parts[*part];
-	return p->pending + p->out == 0 && p->last < f.seq &&
-	    !jet_is_stray(q, f.subject);
+	*part = jet_parse_partition(q, raw.subject, NULL);
+	backlog = &q->backlogs[*part];
+	return backlog->pending + backlog->in_flight == 0 &&
+	    backlog->last_delivered < raw.seq &&
+	    !jet_is_stray_subject(q, raw.subject);
 }
 
-/* Look until the consumers can be trusted: too low a count would be a lie. */
+/* A faulty consumer counts too few messages, so repeat until all are sound. */
 int
-jet_look_for_work(struct jet *q, uint32_t group, const struct jet_work *work)
+jet_survey_until_work(struct jet *q, uint32_t group,
+    const struct jet_work_test *work)
 {
-	bool may = q->mode != QUEUE_READ;
-	struct looking l;
+	bool may_repair = q->mode != QUEUE_READ;
+	struct survey survey;
 	unsigned int part = 0;
 	int wrong, rc;
 
-	for (int n = 1; look(q, group, work, &l) == 0; n++) {
-		if (l.is_partial)
+	for (int surveys = 1; survey_once(q, group, work, &survey) == 0;
+	    surveys++) {
+		if (survey.is_partial)
 			return 1;
-		if (q->set.made == 0)
-			return 0;	/* nothing can be stored yet */
-		if ((wrong = mend(q, &l, may)) == -1)
+		if (q->settings.is_created == 0)
+			return 0;	/* A half-created queue is empty. */
+		if ((wrong = repair_consumers(q, &survey, may_repair)) == -1)
 			return -1;
-		if (wrong > 0 && (!may || n == LOOKS_MAX))
-			return jet_read(q) == -1 ? -1 :	/* was it removed? */
+		/*
+		 * The whole queue may have been removed, so check that first.
+		 */
+		if (wrong > 0 && (!may_repair || surveys == SURVEYS_MAX))
+			return jet_fetch_state(q) == -1 ? -1 :
 			    queue_fail(EBADMSG, "a consumer of stream %s is "
-			    "missing or was changed; %s", q->stream, may ?
-			    "it cannot be corrected now" : "run qctl repair");
-		if (wrong == 0 && (rc = behind(q, &part)) != 1)
+			    "missing or was changed; %s", q->stream,
+			    may_repair ? "it cannot be corrected now" :
+			    "run qctl repair");
+		if (wrong == 0 && (rc = find_lagging_consumer(q, &part)) != 1)
 			return rc;
-		if (n == LOOKS_MAX)
+		if (surveys == SURVEYS_MAX)
 			return queue_fail(ECONNRESET, "a server has not caught "
 			    "up with the others; qpop repairs that");
-		if (wrong == 0 && may && n == LOOKS_MAX / 2 &&
+		if (wrong == 0 && may_repair && surveys == SURVEYS_MAX / 2 &&
 		    jet_replace_consumer(q, part, 0) == -1)
 			return -1;
-		jet_sleep(q, BETWEEN_NS);
+		jet_sleep(q, SURVEY_PAUSE_NS);
 	}
 	return -1;
 }
 
 int
-jet_look_at_parts(struct jet *q, uint32_t group)
+jet_survey_consumers(struct jet *q, uint32_t group)
 {
-	return jet_look_for_work(q, group, NULL);
+	return jet_survey_until_work(q, group, NULL);
 }
 
 /* --- where the stream and its consumers disagree -------------------------- */
 
 static int
-report_stray(void *arg, const char *subject)
+warn_if_stray_subject(void *arg, const char *subject)
 {
 	struct jet *q = arg;
 
-	if (jet_is_stray(q, subject))
-		jet_warn(q, JET_WARN_STRAY, "no consumer reads the messages on subject "
+	if (jet_is_stray_subject(q, subject))
+		jet_warn_once(q, JET_WARN_STRAY,
+		    "no consumer reads the messages on subject "
 		    "%s; qctl repair makes them dead letters", subject);
 	return 0;
 }
 
 int
-jet_correct_parts(struct jet *q)
+jet_correct_in_flight_counts(struct jet *q)
 {
 	uint64_t last_seq = q->last_seq;
 	int replaced = 0, rc;
 
-	/* The list of subjects is dear: not if messages merely came or went. */
-	if (jet_known(q) < q->messages && q->set.groups_cnt == 1 &&
-	    (q->warned & JET_WARN_STRAY) == 0 && (jet_read(q) == -1 ||
-	    (jet_known(q) + (q->last_seq - last_seq) < q->messages &&
-	    jet_subjects(q, q->stream, ">", report_stray, q) == -1)))
+	/*
+	 * The stream may hold messages that no consumer reads.  Listing its
+	 * subjects is expensive, so first rule out that messages merely came or
+	 * went.
+	 */
+	if (jet_sum_backlogs(q) < q->messages && q->settings.groups_cnt == 1 &&
+	    (q->warned & JET_WARN_STRAY) == 0 && (jet_fetch_state(q) == -1 ||
+	    (jet_sum_backlogs(q) + (q->last_seq - last_seq) < q->messages &&
+	    jet_visit_subjects(q, q->stream, ">", warn_if_stray_subject,
+	    q) == -1)))
 		return -1;
-	for (unsigned int i = 0; i <= q->set.parts; i++) {
-		struct jet_part *p = &q->parts[i];
+	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
+		struct jet_backlog *backlog = &q->backlogs[i];
 
-		rc = p->out == 0 ? 1 : jet_stores_delivered(q, i);
+		rc = backlog->in_flight == 0 ? 1 :
+		    jet_has_delivered_message(q, i);
 		if (rc == 1)
 			continue;
 		if (rc == -1 || (q->mode != QUEUE_READ &&
 		    (rc = jet_replace_consumer(q, i, 0)) == -1))
 			return -1;
 		replaced |= rc;
-		p->out = 0;
+		backlog->in_flight = 0;
 	}
-	return replaced && jet_look_at_parts(q, q->group) == -1 ? -1 : replaced;
+	return replaced &&
+	    jet_survey_consumers(q, q->group) == -1 ? -1 : replaced;
 }
 
 bool
-jet_may_overtake(const struct jet *q, unsigned int part)
+jet_may_skip_messages(const struct jet *q, unsigned int part)
 {
-	return q->version <= 10 && q->replicas > 1 && q->set.groups_cnt == 1 &&
-	    part > 0;
+	return q->version <= SERVER_2_10 && q->replicas > 1 &&
+	    q->settings.groups_cnt == 1 && part > 0;
 }
 
 int
-jet_overtook(struct jet *q, const struct jet_reply *r, uint64_t finished)
+jet_check_for_skipped_message(struct jet *q,
+    const struct jet_delivery *delivery, uint64_t finished)
 {
 	int64_t nap_ns = NUM_NS_PER_MS;
 	struct mono end;
 	int rc;
 
 	/* An acknowledged message takes a moment to leave the stream. */
-	end = mono_after(LOOKS_MAX * BETWEEN_NS + LOOKS_MAX * q->calls.trip_ns);
-	while ((rc = jet_stores(q, r->part, finished + 1, r->seq - 1)) == 1 &&
-	    !mono_passed(end)) {
+	end = mono_after(SURVEYS_MAX * SURVEY_PAUSE_NS +
+	    SURVEYS_MAX * q->calls.trip_ns);
+	while ((rc = jet_has_message_in_range(q, delivery->part, finished + 1,
+	    delivery->seq - 1)) == 1 && !mono_passed(end)) {
 		jet_sleep(q, nap_ns);
-		nap_ns += nap_ns < BETWEEN_NS ? nap_ns : 0;
+		nap_ns += nap_ns < SURVEY_PAUSE_NS ? nap_ns : 0;
 	}
 	if (rc != 1)
 		return rc;
-	if (jet_look_at_parts(q, q->group) == -1)
+	if (jet_survey_consumers(q, q->group) == -1)
 		return -1;
 	/* Another worker may have replaced it already. */
-	if (q->parts[r->part].last >= r->seq)
-		rc = jet_replace_consumer(q, r->part, 1);
+	if (q->backlogs[delivery->part].last_delivered >= delivery->seq)
+		rc = jet_replace_consumer(q, delivery->part, 1);
 	return rc == -1 ? -1 : 1;
 }

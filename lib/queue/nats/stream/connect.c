@@ -1,4 +1,4 @@
-/* connect: a struct jet with its connection; there may be no stream yet. */
+/* connect: create a queue's handle, and connect it to a server. */
 
 #include "stream.h"
 
@@ -12,47 +12,51 @@
 #include "lib/base/random.h"
 #include "lib/queue/nats/wire/failover.h"
 
-#define SILENCE_DEFAULT_S	30
+#define TIMEOUT_DEFAULT_S	30
 
-/* Twelve hexadecimal digits: the server hashes and copies them for each message. */
+/*
+ * Return a random number of twelve hexadecimal digits.  It is kept short,
+ * because the server hashes and copies it for each message.
+ */
 static uint64_t
-random_word(void)
+make_random_token(void)
 {
 	return random64() >> 16 | UINT64_C(1) << 47;
 }
 
 static int
-set_names(struct jet *q, const char *name)
+set_stream_and_api_names(struct jet *q, const char *name)
 {
 	const char *domain = getenv("NATS_JS_DOMAIN");
 
-	if (!jet_encode(q->name, sizeof(q->name) - 1, name, strlen(name)))
-		return fail_with(ENAMETOOLONG);
+	if (!jet_encode_word(q->name, sizeof(q->name) - 1, name, strlen(name)))
+		return fail_with_errno(ENAMETOOLONG);
 	snprintf(q->stream, sizeof(q->stream), "dsqueue-%s", q->name);
-	snprintf(q->aside, sizeof(q->aside), "dsqaside-%s", q->name);
+	snprintf(q->side_stream, sizeof(q->side_stream), "dsqaside-%s",
+	    q->name);
 	if (domain == NULL)
 		domain = "";
 	q->has_domain = *domain != '\0';
-	if (strpbrk(domain, ".*> \t\r\n") != NULL || snprintf(q->api,
-	    sizeof(q->api), "$JS.%s%sAPI", domain, *domain == '\0' ? "" : ".") >=
-	    (int)sizeof(q->api))
+	if (strpbrk(domain, ".*> \t\r\n") != NULL ||
+	    snprintf(q->api_prefix, sizeof(q->api_prefix), "$JS.%s%sAPI",
+	    domain, *domain == '\0' ? "" : ".") >= (int)sizeof(q->api_prefix))
 		return queue_fail(EINVAL,
 		    "NATS_JS_DOMAIN: not a valid JetStream domain name");
 	return 0;
 }
 
 static bool
-tell_listener(void *arg, struct line_msg *m)
+filter_arrival(void *arg, struct received *received)
 {
 	struct jet *q = arg;
 	const struct jet_listener *listener = q->listener;
 
-	if (scout_note_answer(q, m))
+	if (failover_intercept_answer(q, received))
 		return false;
-	return listener == NULL || listener->arrived(listener->arg, m);
+	return listener == NULL || listener->filter(listener->arg, received);
 }
 
-/* A process may connect many times, but it has only one environment. */
+/* Warn about the environment once for each process, not for each connection. */
 static bool
 is_first_warning(const struct jet *q, enum jet_warning kind)
 {
@@ -64,29 +68,34 @@ is_first_warning(const struct jet *q, enum jet_warning kind)
 static void
 read_timeout(struct jet *q)
 {
-	const char *text = line_variable("DSQUEUE_TIMEOUT");
+	const char *text = getenv_nonempty("DSQUEUE_TIMEOUT");
 
-	if (text != NULL && num_duration(text, &q->silence_ns) == 0)
+	if (text != NULL && num_duration(text, &q->timeout_ns) == 0)
 		return;
-	q->silence_ns = SILENCE_DEFAULT_S * NUM_NS_PER_S;
+	q->timeout_ns = TIMEOUT_DEFAULT_S * NUM_NS_PER_S;
 	if (text != NULL && is_first_warning(q, JET_WARN_TIMEOUT))
-		jet_warn(q, JET_WARN_TIMEOUT, "DSQUEUE_TIMEOUT=%.40s is not a "
+		jet_warn_once(q, JET_WARN_TIMEOUT,
+		    "DSQUEUE_TIMEOUT=%.40s is not a "
 		    "duration such as 90s or 5m; using %ds", text,
-		    SILENCE_DEFAULT_S);
+		    TIMEOUT_DEFAULT_S);
 }
 
-/* Other clients of NATS take these variables for a demand for TLS. */
+/*
+ * Other NATS clients turn TLS on for these variables, so users may expect it.
+ */
 static void
 warn_if_unencrypted(struct jet *q)
 {
 	const char *name = "NATS_CA";
 
-	if (line_variable(name) == NULL)
+	if (getenv_nonempty(name) == NULL)
 		name = "NATS_CERT";
-	if (line_variable(name) == NULL || line_is_encrypted(q->line))
+	if (getenv_nonempty(name) == NULL ||
+	    connection_is_encrypted(q->connection))
 		return;
-	if (is_first_warning(q, JET_WARN_CLEAR))
-		jet_warn(q, JET_WARN_CLEAR, "%s is set, but the connection is "
+	if (is_first_warning(q, JET_WARN_UNENCRYPTED))
+		jet_warn_once(q, JET_WARN_UNENCRYPTED,
+		    "%s is set, but the connection is "
 		    "not encrypted, so passwords and messages travel in clear; "
 		    "use tls:// to require TLS", name);
 }
@@ -96,25 +105,27 @@ jet_connect(const char *path, queue_slow warn, const void *warn_arg)
 {
 	struct jet *q = malloc(sizeof(*q));
 	const char *name;
-	const char *at = strstr(path, "://") != NULL ? "" : getenv("DSQUEUE_AT");
+	const char *prefix = strstr(path, "://") != NULL ? "" :
+	    getenv("DSQUEUE_AT");
 	struct buf address = { 0 }, servers = { 0 };
 	char subject[48];
 
 	if (q == NULL)
 		return NULL;
-	*q = (struct jet){ .nonce = random_word(), .patience = MONO_NEVER,
+	*q = (struct jet){ .nonce = make_random_token(), .patience = MONO_NEVER,
 	    .warn = warn, .warn_arg = warn_arg };
 	TAILQ_INIT(&q->calls.open);
 	read_timeout(q);
-	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".", random_word());
+	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".",
+	    make_random_token());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
-	if (buf_printf(&address, "%s%s", at, path) == -1 ||
-	    jet_address((char *)address.data, &servers, &name) == -1 ||
-	    set_names(q, name) == -1 ||
-	    line_open(&q->line, (char *)servers.data, q->silence_ns,
-	    tell_listener, q) == -1 ||
-	    line_listen(q->line, subject) == -1 ||
-	    scout_start(q, (char *)servers.data) == -1) {
+	if (buf_printf(&address, "%s%s", prefix, path) == -1 ||
+	    jet_split_address((char *)address.data, &servers, &name) == -1 ||
+	    set_stream_and_api_names(q, name) == -1 ||
+	    connection_open(&q->connection, (char *)servers.data, q->timeout_ns,
+	    filter_arrival, q) == -1 ||
+	    connection_subscribe(q->connection, subject) == -1 ||
+	    failover_start(q, (char *)servers.data) == -1) {
 		jet_disconnect(q);
 		q = NULL;
 	} else {
@@ -130,14 +141,14 @@ jet_disconnect(struct jet *q)
 {
 	int saved = errno;
 
-	scout_stop(q);
-	if (q->line != NULL)
-		line_close(q->line);
+	failover_stop(q);
+	if (q->connection != NULL)
+		connection_close(q->connection);
 	json_object_put(q->config);
 	json_object_put(q->answer);
 	buf_release(&q->body);
-	free(q->found);
-	free(q->parts);
+	free(q->fetched);
+	free(q->backlogs);
 	free(q);
 	errno = saved;
 }

@@ -1,7 +1,9 @@
 /*
- * dead_letter: dead letters, in the stream aside: the message as it was, its
- * headers and what there is to say of its end.  The subject ends in the number
- * it had, so that one who dies twice, for its acknowledgement was lost, is one.
+ * dead_letter: store dead letters in the side stream.
+ *
+ * A dead letter is a copy of the message, with headers that describe its
+ * failure.  Its subject ends in the message's number.  So a message that dies
+ * twice, because an acknowledgement was lost, still counts once.
  */
 
 #include "stream.h"
@@ -13,84 +15,102 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REUSED		UINT64_C(1000000000000)	/* added to such a number */
+/* We add this to a dead letter's number if an older one has that number. */
+#define REUSED_SEQ_OFFSET	UINT64_C(1000000000000)
 
 int
-jet_get_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f)
+jet_fetch_dead_letter(struct jet *q, uint32_t group, uint64_t seq,
+    struct jet_raw_message *raw)
 {
 	char subject[JET_SUBJECT_MAX];
 
 	snprintf(subject, sizeof(subject), JET_DEAD_FORMAT, q->name,
 	    group, seq);
-	return jet_get_aside(q, subject, f);
+	return jet_fetch_side_record(q, subject, raw);
 }
 
-/* After a crash another message may have its number, but not its time. */
+/*
+ * After a crash another message may have the number, so compare the time too.
+ */
 int
-jet_original(struct jet *q, const struct jet_reply *r, struct jet_form *f)
+jet_fetch_delivered_message(struct jet *q, const struct jet_delivery *delivery,
+    struct jet_raw_message *raw)
 {
-	int rc = jet_get(q, r->seq, "", f);
+	int rc = jet_fetch_message(q, delivery->seq, "", raw);
 
-	return rc == -1 ? -1 : rc == 1 && f->ts_ns == r->ts_ns ? 0 : fail_with(ESTALE);
+	return rc == -1 ? -1 : rc == 1 &&
+	    raw->ts_ns == delivery->ts_ns ? 0 : fail_with_errno(ESTALE);
 }
 
-/* At max_bytes version 2.9 drops the oldest letters, so keep a quarter free. */
+/* At max_bytes, NATS 2.9 drops the oldest dead letters; keep a quarter free. */
 static int
-store_letter(struct jet *q, struct jet_letter *l)
+store_if_room(struct jet *q, struct jet_publication *publication)
 {
-	int rc = jet_info(q, q->aside);
-	uint64_t most = json_u64(json_get(q->answer, "config"), "max_bytes"),
-	    bytes = json_u64(json_get(q->answer, "state"), "bytes");
+	int rc = jet_fetch_stream_info(q, q->side_stream);
+	uint64_t limit =
+	    json_get_u64(json_get_member(q->answer, "config"), "max_bytes"),
+	    bytes = json_get_u64(json_get_member(q->answer, "state"), "bytes");
 
-	if (rc == 0 && most != 0 && bytes + jet_size(l) > most - most / 4)
-		return queue_fail(EAGAIN, "stream %s is full; remove or requeue "
-		    "dead letters", q->aside);
-	return rc == -1 ? -1 : jet_store(q, l, false);
+	if (rc == 0 && limit != 0 &&
+	    bytes + jet_get_stored_size(publication) > limit - limit / 4)
+		return queue_fail(EAGAIN,
+		    "stream %s is full; remove or requeue "
+		    "dead letters", q->side_stream);
+	return rc == -1 ? -1 : jet_store_message(q, publication, false);
 }
 
 int
-jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
-    const struct queue_fate *fate)
+jet_store_dead_letter(struct jet *q, const struct jet_delivery *delivery,
+    uint32_t tries, const struct queue_fate *disposition)
 {
 	char subject[JET_SUBJECT_MAX], count[24], status[24];
-	const char *ours[2 * 8 + 1], **h = ours;
-	size_t len = MIN(fate->output_len, QUEUE_OUTPUT_MAX);
+	const char *ours[2 * 8 + 1], **headers = ours;
+	size_t len = MIN(disposition->output_len, QUEUE_OUTPUT_MAX);
 	char output[3 * QUEUE_OUTPUT_MAX + 1];
-	struct jet_form f;
-	uint64_t no = r->seq;
+	struct jet_raw_message raw;
+	uint64_t number = delivery->seq;
 	int rc;
 
 	/*
-	 * After a crash a server may use a number again.  A letter that is older than
-	 * the message is that of another one, and would be hidden by ours.
+	 * After a crash a server may use a number again.  A dead letter that is
+	 * older than our message belongs to another one, and ours would hide
+	 * it.
 	 */
-	while ((rc = jet_get_dead(q, q->group, no, &f)) == 1 &&
-	    f.ts_ns < r->ts_ns)
-		no += REUSED;
-	if (rc == -1 || jet_original(q, r, &f) == -1)
+	while ((rc = jet_fetch_dead_letter(q, q->group, number, &raw)) == 1 &&
+	    raw.ts_ns < delivery->ts_ns)
+		number += REUSED_SEQ_OFFSET;
+	if (rc == -1 || jet_fetch_delivered_message(q, delivery, &raw) == -1)
 		return -1;
-	snprintf(subject, sizeof(subject), JET_DEAD_FORMAT, q->name,
-	    q->group, no);
+	snprintf(subject, sizeof(subject), JET_DEAD_FORMAT, q->name, q->group,
+	    number);
 	snprintf(count, sizeof(count), "%" PRIu32, tries);
-	snprintf(status, sizeof(status), "%d", fate->status);
-	h = jet_add_header(h, "Dsq-Msg-Id", jet_form_id(&f));
-	h = jet_add_header(h, "Dsq-Front", jet_header(&f, "Dsq-Front", NULL));
-	h = jet_add_header(h, "Dsq-Time", jet_header(&f, "Dsq-Time", NULL));
-	h = jet_add_header(h, "Dsq-Subject", f.subject);
-	h = jet_add_header(h, "Dsq-Tries", count);
-	h = jet_add_header(h, "Dsq-Status", status);
-	h = jet_add_header(h, "Dsq-Reason", fate->reason);
-	/* The message matters more; its subject and headers precede f.data. */
-	if (len > 0 && jet_encode(output, sizeof(output) - 1,
-	    (const char *)fate->output + fate->output_len - len, len) &&
-	    (size_t)((const char *)f.data - f.subject) + f.len + strlen(output) +
-	    QUEUE_WHY_MAX < line_payload_max(q->line))
-		(void)jet_add_header(h, "Dsq-Stderr", output);
-	h = jet_keep_headers(&f, ours);
-	rc = h == NULL ? -1 : store_letter(q,
-	    &(struct jet_letter){ q->aside, subject, h, f.data, f.len });
-	free(h);
+	snprintf(status, sizeof(status), "%d", disposition->status);
+	headers =
+	    jet_add_header(headers, "Dsq-Msg-Id", jet_get_original_id(&raw));
+	headers = jet_add_header(headers, "Dsq-Front",
+	    jet_get_header(&raw, "Dsq-Front", NULL));
+	headers = jet_add_header(headers, "Dsq-Time",
+	    jet_get_header(&raw, "Dsq-Time", NULL));
+	headers = jet_add_header(headers, "Dsq-Subject", raw.subject);
+	headers = jet_add_header(headers, "Dsq-Tries", count);
+	headers = jet_add_header(headers, "Dsq-Status", status);
+	headers = jet_add_header(headers, "Dsq-Reason", disposition->reason);
+	/*
+	 * Add the job's stderr only if the message still fits.  Its subject and
+	 * headers lie before raw.data, which gives their size.
+	 */
+	if (len > 0 && jet_encode_word(output, sizeof(output) - 1,
+	    (const char *)disposition->output + disposition->output_len - len,
+	    len) && (size_t)((const char *)raw.data - raw.subject) + raw.len +
+	    strlen(output) + QUEUE_WHY_MAX <
+	    connection_get_payload_max(q->connection))
+		(void)jet_add_header(headers, "Dsq-Stderr", output);
+	headers = jet_merge_headers(&raw, ours);
+	rc = headers == NULL ? -1 : store_if_room(q,
+	    &(struct jet_publication){ q->side_stream, subject, headers,
+	    raw.data, raw.len });
+	free(headers);
 	return rc == -1 && errno == EMSGSIZE ? queue_fail(EMSGSIZE, "message %"
 	    PRIu64 " is too large to become a dead letter; take it with "
-	    "qpop without a command", r->seq) : rc;
+	    "qpop without a command", delivery->seq) : rc;
 }

@@ -1,6 +1,8 @@
 /*
- * ids: a note is an empty message on "dsqaside.NAME.freed.FIRST-LAST", so one
- * list of subjects gives all notes.
+ * freed_ids: store and read the notes that free ids.
+ *
+ * A note is an empty message on "dsqaside.NAME.freed.FIRST-LAST", so one list
+ * of subjects gives all notes.
  */
 
 #include "freed_ids.h"
@@ -16,33 +18,33 @@
 #include "lib/base/array.h"
 #include "lib/base/num.h"
 
-#define RELAY_FORMAT	"dsqaside.%s.relay"
-#define CLOCK_SKEW_NS	(3600 * NUM_NS_PER_S)	/* from the server's clock */
+#define CHAINED_FORMAT	"dsqaside.%s.relay"
+/* Our clock may differ this much from the server's. */
+#define CLOCK_SKEW_NS	(3600 * NUM_NS_PER_S)
 
 struct range {
 	uint64_t first, last;
 };
 
-struct jet_freed {
-	struct range *ranges;		/* ascending and disjoint */
+struct jet_seq_set {
+	struct range *ranges;	/* The ranges are sorted and disjoint. */
 	size_t cnt, cap;
 };
 
 static int
-append_range(struct jet_freed *freed, struct range range)
+append_range(struct jet_seq_set *set, struct range range)
 {
-	if (array_room(&freed->ranges, freed->cnt, &freed->cap,
-	    sizeof(range)) == -1)
+	if (array_room(&set->ranges, set->cnt, &set->cap, sizeof(range)) == -1)
 		return -1;
-	freed->ranges[freed->cnt++] = range;
+	set->ranges[set->cnt++] = range;
 	return 0;
 }
 
 /* The subject ends in a number, or in two with a dash between them. */
 static int
-add_range(void *arg, const char *subject)
+add_range_from_subject(void *arg, const char *subject)
 {
-	struct jet_freed *freed = arg;
+	struct jet_seq_set *set = arg;
 	struct range range;
 	char *end;
 
@@ -50,20 +52,21 @@ add_range(void *arg, const char *subject)
 	range.last = range.first;
 	if (*end == '-')
 		range.last = strtoull(end + 1, NULL, 10);
-	return append_range(freed, range);
+	return append_range(set, range);
 }
 
 static int
-add_ranges(struct jet *q, struct jet_freed *freed, const char *kind)
+fetch_ranges(struct jet *q, struct jet_seq_set *set, const char *kind)
 {
 	char filter[JET_SUBJECT_MAX];
 
 	snprintf(filter, sizeof(filter), "dsqaside.%s.%s.>", q->name, kind);
-	return jet_subjects(q, q->aside, filter, add_range, freed);
+	return jet_visit_subjects(q, q->side_stream, filter,
+	    add_range_from_subject, set);
 }
 
 static int
-compare_starts(const void *a, const void *b)
+compare_range_starts(const void *a, const void *b)
 {
 	const struct range *x = a, *y = b;
 
@@ -71,86 +74,86 @@ compare_starts(const void *a, const void *b)
 }
 
 static void
-merge_ranges(struct jet_freed *freed)
+merge_ranges(struct jet_seq_set *set)
 {
-	struct range *ranges = freed->ranges;
+	struct range *ranges = set->ranges;
 	size_t at = 0;
 
-	qsort(ranges, freed->cnt, sizeof(*ranges), compare_starts);
-	for (size_t i = 1; i < freed->cnt; i++) {
+	qsort(ranges, set->cnt, sizeof(*ranges), compare_range_starts);
+	for (size_t i = 1; i < set->cnt; i++) {
 		if (ranges[i].first <= ranges[at].last + 1)
 			ranges[at].last = MAX(ranges[at].last, ranges[i].last);
 		else
 			ranges[++at] = ranges[i];
 	}
-	freed->cnt = at + 1;
+	set->cnt = at + 1;
 }
 
-struct jet_freed *
-jet_freed_open(struct jet *q)
+struct jet_seq_set *
+jet_fetch_freed_set(struct jet *q)
 {
-	struct jet_freed *freed = calloc(1, sizeof(*freed));
+	struct jet_seq_set *set = calloc(1, sizeof(*set));
 
-	if (freed == NULL)
+	if (set == NULL)
 		return NULL;
-	if (add_ranges(q, freed, "dead") == -1 ||
-	    add_ranges(q, freed, "freed") == -1) {
-		jet_freed_close(freed);
+	if (fetch_ranges(q, set, "dead") == -1 ||
+	    fetch_ranges(q, set, "freed") == -1) {
+		jet_seq_set_free(set);
 		return NULL;
 	}
-	if (freed->cnt > 0)
-		merge_ranges(freed);
-	return freed;
+	if (set->cnt > 0)
+		merge_ranges(set);
+	return set;
 }
 
-/* The ranges of partitions overlap, so the set keeps them apart. */
+/* The ranges of partitions overlap, so each gets its own block of numbers. */
 static uint64_t
-number_in_partition(unsigned int part, uint64_t seq)
+offset_by_partition(unsigned int part, uint64_t seq)
 {
 	return part * (UINT64_MAX / (JET_PARTS_MAX + 1)) + seq;
 }
 
 static int
-add_in_flight(struct jet *q, struct jet_freed *freed)
+add_in_flight_ranges(struct jet *q, struct jet_seq_set *set)
 {
-	for (uint32_t group = 1; group <= q->set.groups_cnt; group++) {
-		if (jet_look_at_parts(q, group) == -1)
+	for (uint32_t group = 1; group <= q->settings.groups_cnt; group++) {
+		if (jet_survey_consumers(q, group) == -1)
 			return -1;
-		for (unsigned int i = 0; i < q->parts_cnt; i++) {
-			const struct jet_part *part = &q->parts[i];
+		for (unsigned int i = 0; i < q->backlogs_cnt; i++) {
+			const struct jet_backlog *backlog = &q->backlogs[i];
 			struct range range = {
-				number_in_partition(i, part->floor + 1),
-				number_in_partition(i, part->last),
+				offset_by_partition(i, backlog->ack_floor + 1),
+				offset_by_partition(i, backlog->last_delivered),
 			};
 
-			if (part->floor < part->last &&
-			    append_range(freed, range) == -1)
+			if (backlog->ack_floor < backlog->last_delivered &&
+			    append_range(set, range) == -1)
 				return -1;
 		}
 	}
-	if (freed->cnt > 0)
-		merge_ranges(freed);
+	if (set->cnt > 0)
+		merge_ranges(set);
 	return 0;
 }
 
-struct jet_freed *
-jet_freed_open_in_flight(struct jet *q)
+struct jet_seq_set *
+jet_fetch_in_flight_set(struct jet *q)
 {
-	struct jet_freed *freed = calloc(1, sizeof(*freed));
+	struct jet_seq_set *set = calloc(1, sizeof(*set));
 
-	if (freed != NULL && add_in_flight(q, freed) == -1) {
-		jet_freed_close(freed);
+	if (set != NULL && add_in_flight_ranges(q, set) == -1) {
+		jet_seq_set_free(set);
 		return NULL;
 	}
-	return freed;
+	return set;
 }
 
 void
-jet_freed_close(struct jet_freed *freed)
+jet_seq_set_free(struct jet_seq_set *set)
 {
-	if (freed != NULL)
-		free(freed->ranges);
-	free(freed);
+	if (set != NULL)
+		free(set->ranges);
+	free(set);
 }
 
 static int
@@ -163,41 +166,43 @@ compare_with_range(const void *key, const void *member)
 }
 
 bool
-jet_freed_has(const struct jet_freed *freed, uint64_t seq)
+jet_seq_set_contains(const struct jet_seq_set *set, uint64_t seq)
 {
-	return freed->cnt > 0 && bsearch(&seq, freed->ranges, freed->cnt,
-	    sizeof(*freed->ranges), compare_with_range) != NULL;
+	return set->cnt > 0 && bsearch(&seq, set->ranges, set->cnt,
+	    sizeof(*set->ranges), compare_with_range) != NULL;
 }
 
 bool
-jet_is_in_flight(const struct jet_freed *in_flight, unsigned int part,
+jet_is_in_flight(const struct jet_seq_set *in_flight, unsigned int part,
     uint64_t seq)
 {
-	return jet_freed_has(in_flight, number_in_partition(part, seq));
+	return jet_seq_set_contains(in_flight, offset_by_partition(part, seq));
 }
 
 /*
- * Returns the number of the first note from seq on, if the server has forgotten
- * its ids by itself; otherwise 0.
+ * Return the number of the first note from seq on, if it is so old that the
+ * server has forgotten its ids anyway.  Otherwise return 0.
  */
 static uint64_t
 find_expired_note(struct jet *q, uint64_t seq)
 {
-	int64_t window_ns = (int64_t)json_u64(q->config, "duplicate_window");
+	int64_t window_ns =
+	    (int64_t)json_get_u64(q->config, "duplicate_window");
 	struct json_object *note;
 	int64_t age_ns;
 
-	if (jet_api(q, "STREAM.MSG.GET", q->aside, "{\"seq\":%" PRIu64 ","
+	if (jet_call_api(q, "STREAM.MSG.GET", q->side_stream,
+	    "{\"seq\":%" PRIu64 ","
 	    "\"next_by_subj\":\"dsqaside.%s.freed.*\"}", seq, q->name) == -1)
 		return 0;
-	note = json_get(q->answer, "message");
-	age_ns = wall_now_ns() - jet_parse_time(json_text(note, "time"));
+	note = json_get_member(q->answer, "message");
+	age_ns = wall_now_ns() - jet_parse_time(json_get_text(note, "time"));
 	if (age_ns - CLOCK_SKEW_NS < window_ns)
 		return 0;
-	return json_u64(note, "seq");
+	return json_get_u64(note, "seq");
 }
 
-/* The steps double, so a few questions find most of the expired notes. */
+/* The search doubles its step, so a few requests find most expired notes. */
 static void
 remove_expired_notes(struct jet *q)
 {
@@ -211,41 +216,42 @@ remove_expired_notes(struct jet *q)
 	if (last == 0)
 		return;
 	snprintf(filter, sizeof(filter), "dsqaside.%s.freed.*", q->name);
-	(void)jet_discard(q, q->aside, filter, last + 1, &cnt);
+	(void)jet_purge_matching(q, q->side_stream, filter, last + 1, &cnt);
 }
 
 static int
-send_note(struct jet_ask *ask, const char *reply)
+send_freed_note(struct jet_call *call, const char *reply)
 {
-	const struct range *ranges = ask->arg, *range = &ranges[ask->i];
+	const struct range *ranges = call->arg, *range = &ranges[call->index];
 	char subject[JET_SUBJECT_MAX];
 
-	snprintf(subject, sizeof(subject),
-	    "dsqaside.%s.freed.%" PRIu64 "-%" PRIu64, ask->q->name,
-	    range->first, range->last);
-	return line_say(ask->q->line, subject, reply, "");
+	snprintf(subject, sizeof(subject), "dsqaside.%s.freed.%" PRIu64 "-%"
+	    PRIu64, call->q->name, range->first, range->last);
+	return connection_send_text(call->q->connection, subject, reply, "");
 }
 
 static int
-check_note_stored(struct jet_ask *ask, struct line_msg *m)
+check_note_stored(struct jet_call *call, struct received *received)
 {
-	return jet_stored(ask->q, ask->q->aside, m, &(struct jet_place){ 0 });
+	return jet_parse_publish_ack(call->q, call->q->side_stream, received,
+	    &(struct jet_publish_ack){ 0 });
 }
 
 static void
 warn_of_taken_ids(struct jet *q)
 {
-	jet_warn(q, JET_WARN_IDS, "%s; until dedup-time is over, the server "
+	jet_warn_once(q, JET_WARN_IDS,
+	    "%s; until dedup-time is over, the server "
 	    "discards new messages with the same ids", queue_why(errno));
 }
 
 static void
-store_notes(struct jet *q, struct range *ranges, size_t cnt)
+store_freed_notes(struct jet *q, struct range *ranges, size_t cnt)
 {
-	struct jet_ask ask = { .arg = ranges, .cnt = cnt, .send = send_note,
-	    .answer = check_note_stored };
+	struct jet_call call = { .arg = ranges, .cnt = cnt,
+	    .send = send_freed_note, .on_answer = check_note_stored };
 
-	if (jet_ask(q, &ask) == -1)
+	if (jet_call_run(q, &call) == -1)
 		warn_of_taken_ids(q);
 	else
 		remove_expired_notes(q);
@@ -254,46 +260,46 @@ store_notes(struct jet *q, struct range *ranges, size_t cnt)
 void
 jet_free_ids(struct jet *q, uint64_t first, uint64_t last)
 {
-	store_notes(q, &(struct range){ first, last }, 1);
+	store_freed_notes(q, &(struct range){ first, last }, 1);
 }
 
 void
 jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt)
 {
-	struct jet_freed freed = { .cnt = cnt };
+	struct jet_seq_set set = { .cnt = cnt };
 
 	if (cnt == 0)
 		return;
-	freed.ranges = calloc(cnt, sizeof(*freed.ranges));
-	if (freed.ranges == NULL) {
+	set.ranges = calloc(cnt, sizeof(*set.ranges));
+	if (set.ranges == NULL) {
 		warn_of_taken_ids(q);
 		return;
 	}
 	for (size_t i = 0; i < cnt; i++)
-		freed.ranges[i] = (struct range){ seqs[i], seqs[i] };
-	merge_ranges(&freed);
-	store_notes(q, freed.ranges, freed.cnt);
-	free(freed.ranges);
+		set.ranges[i] = (struct range){ seqs[i], seqs[i] };
+	merge_ranges(&set);
+	store_freed_notes(q, set.ranges, set.cnt);
+	free(set.ranges);
 }
 
 int
-jet_has_relay(struct jet *q)
+jet_has_chained_consumer(struct jet *q)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_form note;
+	struct jet_raw_message note;
 
-	snprintf(subject, sizeof(subject), RELAY_FORMAT, q->name);
-	return jet_get_aside(q, subject, &note);
+	snprintf(subject, sizeof(subject), CHAINED_FORMAT, q->name);
+	return jet_fetch_side_record(q, subject, &note);
 }
 
 void
-jet_note_relay(struct jet *q)
+jet_record_chained_consumer(struct jet *q)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_letter note = { .stream = q->aside, .subject = subject,
-	    .data = "" };
+	struct jet_publication note = { .stream = q->side_stream,
+	    .subject = subject, .data = "" };
 
-	snprintf(subject, sizeof(subject), RELAY_FORMAT, q->name);
-	if (jet_has_relay(q) == 0)
-		(void)jet_store(q, &note, false);
+	snprintf(subject, sizeof(subject), CHAINED_FORMAT, q->name);
+	if (jet_has_chained_consumer(q) == 0)
+		(void)jet_store_message(q, &note, false);
 }

@@ -1,4 +1,6 @@
-/* requeued: see requeued.h. */
+/*
+ * requeued: store, follow and remove the notes that link old and new numbers.
+ */
 
 #include "requeued.h"
 
@@ -12,21 +14,21 @@
 #define NOTES_FORMAT	"dsqaside.%s.requeued."
 
 int
-requeued_note(struct jet *q, uint64_t old_seq, uint64_t new_seq)
+requeued_store_note(struct jet *q, uint64_t old_seq, uint64_t new_seq)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_letter note = { .stream = q->aside, .subject = subject,
-	    .data = "" };
+	struct jet_publication note = { .stream = q->side_stream,
+	    .subject = subject, .data = "" };
 
 	snprintf(subject, sizeof(subject), NOTES_FORMAT "%" PRIu64 ".%" PRIu64,
 	    q->name, old_seq, new_seq);
-	if (jet_store(q, &note, true) == 0)
+	if (jet_store_message(q, &note, true) == 0)
 		return 0;
-	/* Requeueing makes room among the dead letters, so it must go on. */
+	/* The side stream is full.  Requeueing makes room in it, so go on. */
 	if (errno != EAGAIN && errno != ENOSPC)
 		return -1;
-	jet_warn(q, JET_WARN_REQUEUED, "%s; qctl wait takes message %" PRIu64
-	    " for finished", queue_why(errno), old_seq);
+	jet_warn_once(q, JET_WARN_REQUEUED, "%s; qctl wait takes message %"
+	    PRIu64 " for finished", queue_why(errno), old_seq);
 	return 0;
 }
 
@@ -36,30 +38,34 @@ parse_new_number(const char *subject)
 	return strtoull(strrchr(subject, '.') + 1, NULL, 10);
 }
 
-/* Read the first note from position on whose last two words match. */
+/*
+ * Fetch the first note from position on whose "OLD.NEW" matches words.  Return
+ * 1, 0 if there is none, or -1 on error.
+ */
 static int
-read_note(struct jet *q, uint64_t position, const char *words,
-    struct jet_form *note)
+fetch_next_note(struct jet *q, uint64_t position, const char *words,
+    struct jet_raw_message *note)
 {
-	if (jet_api(q, "STREAM.MSG.GET", q->aside, "{\"seq\":%" PRIu64 ","
+	if (jet_call_api(q, "STREAM.MSG.GET", q->side_stream,
+	    "{\"seq\":%" PRIu64 ","
 	    "\"next_by_subj\":\"" NOTES_FORMAT "%s\"}", position, q->name,
 	    words) == -1)
 		return errno == ENOMSG ? 0 : -1;
-	return jet_unpack(q, note);
+	return jet_unpack_message(q, note);
 }
 
 int
-requeued_follow(struct jet *q, uint64_t *seq)
+requeued_find_new_seq(struct jet *q, uint64_t *seq)
 {
-	struct jet_form note;
+	struct jet_raw_message note;
 	char words[32];
 	int found;
 
 	snprintf(words, sizeof(words), "%" PRIu64 ".*", *seq);
-	found = read_note(q, 1, words, &note);
+	found = fetch_next_note(q, 1, words, &note);
 	if (found != 1)
 		return found;
-	/* A server that reuses numbers after a crash could make a circle. */
+	/* Numbers that the server reused after a crash could form a cycle. */
 	if (parse_new_number(note.subject) <= *seq)
 		return 0;
 	*seq = parse_new_number(note.subject);
@@ -67,43 +73,45 @@ requeued_follow(struct jet *q, uint64_t *seq)
 }
 
 /*
- * Is the message stored or dead, under this number or a later one?  We look in
- * the order in which it moves, so that it cannot slip past us.
+ * Return 1 if the message is queued or dead, under this number or a later one,
+ * 0 if it is gone, and -1 on error.  We check the places in the order in which
+ * a message moves, so that we cannot miss it.
  */
 static int
-message_remains(struct jet *q, uint64_t seq)
+does_message_remain(struct jet *q, uint64_t seq)
 {
-	struct jet_form form;
+	struct jet_raw_message raw;
 	int found;
 
 	do {
-		found = jet_get(q, seq, "", &form);
+		found = jet_fetch_message(q, seq, "", &raw);
 		if (found == 0)
-			found = jet_get_dead(q, 1, seq, &form);
+			found = jet_fetch_dead_letter(q, 1, seq, &raw);
 		if (found != 0)
 			return found;
-		found = requeued_follow(q, &seq);
+		found = requeued_find_new_seq(q, &seq);
 	} while (found == 1);
 	return found;
 }
 
 int
-requeued_sweep(struct jet *q, size_t limit)
+requeued_sweep_notes(struct jet *q, size_t limit)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_form note;
+	struct jet_raw_message note;
 	uint64_t position = 1, removed;
 
 	for (size_t i = 0; i < limit; i++) {
-		int found = read_note(q, position, "*.*", &note);
+		int found = fetch_next_note(q, position, "*.*", &note);
 
 		if (found != 1)
 			return found;
 		position = note.seq + 1;
 		(void)strlcpy(subject, note.subject, sizeof(subject));
-		found = message_remains(q, parse_new_number(subject));
+		found = does_message_remain(q, parse_new_number(subject));
 		if (found == 0)
-			found = jet_discard(q, q->aside, subject, 0, &removed);
+			found = jet_purge_matching(q, q->side_stream, subject,
+			    0, &removed);
 		if (found == -1)
 			return -1;
 	}

@@ -10,11 +10,14 @@
 
 #include "lib/queue/nats/wire/queue_handle.h"
 
-/* Store the note.  If there is no room for it, only warn. */
-int	requeued_note(struct jet *q, uint64_t old_seq, uint64_t new_seq);
-/* Replace *seq by the message's next number: 1, 0 if it has none, or -1. */
-int	requeued_follow(struct jet *q, uint64_t *seq);
-/* Look at the limit oldest notes, and remove those of finished messages. */
-int	requeued_sweep(struct jet *q, size_t limit);
+/* Record a message's new number.  If there is no room for that, only warn. */
+int	requeued_store_note(struct jet *q, uint64_t old_seq, uint64_t new_seq);
+/*
+ * If the message was requeued, replace *seq by its next number and return 1.
+ * Return 0 if it was not, and -1 on error.
+ */
+int	requeued_find_new_seq(struct jet *q, uint64_t *seq);
+/* Check up to limit of the oldest notes; remove those of finished messages. */
+int	requeued_sweep_notes(struct jet *q, size_t limit);
 
 #endif /* LIB_QUEUE_NATS_STREAM_REQUEUED_H */

@@ -1,7 +1,4 @@
-/*
- * dead: list, requeue and remove the dead letters that dead_letter.c has
- * stored.
- */
+/* dead_letters: list, requeue and remove dead letters, for qctl dead. */
 
 #include "verbs.h"
 
@@ -15,18 +12,20 @@
 #include "lib/base/crc.h"
 #include "lib/base/num.h"
 
+/* A requeue checks this many more old notes than it adds. */
 #define SWEEP_EXTRA	16U
 
-/* --- the list of them ---------------------------------------------------- */
+/* --- listing dead letters ------------------------------------------------- */
 
-struct jet_letters {			/* the dead letters of one group */
-	bool listed;			/* the numbers are known */
-	uint64_t *seqs;			/* in ascending order */
+/* The numbers of one group's dead letters. */
+struct jet_dead_list {
+	bool listed;			/* The numbers have been fetched. */
+	uint64_t *seqs;			/* They are in ascending order. */
 	size_t cnt, cap;
 };
 
 static int
-ascending(const void *a, const void *b)
+compare_seqs(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 
@@ -34,9 +33,9 @@ ascending(const void *a, const void *b)
 }
 
 static int
-add_number(void *arg, const char *subject)
+add_seq_from_subject(void *arg, const char *subject)
 {
-	struct jet_letters *list = arg;
+	struct jet_dead_list *list = arg;
 
 	if (array_room(&list->seqs, list->cnt, &list->cap,
 	    sizeof(*list->seqs)) == -1)
@@ -45,55 +44,61 @@ add_number(void *arg, const char *subject)
 	return 0;
 }
 
-/* q->answer has their total; list gets their numbers, unless it is NULL. */
+/*
+ * Add the numbers of the group's dead letters to the list, unless it is NULL.
+ * The member "total" of q->answer then has their count.
+ */
 static int
-ask_for_letters(struct jet *q, uint32_t group, struct jet_letters *list)
+fetch_dead_list(struct jet *q, uint32_t group, struct jet_dead_list *list)
 {
 	char filter[JET_SUBJECT_MAX];
 	uint64_t replicas;
 
 	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name,
 	    group);
-	if (jet_subjects(q, q->aside, filter, list == NULL ? NULL : add_number,
-	    list) == -1)
+	if (jet_visit_subjects(q, q->side_stream, filter,
+	    list == NULL ? NULL : add_seq_from_subject, list) == -1)
 		return -1;
-	replicas = json_u64(json_get(q->answer, "config"), "num_replicas");
+	replicas =
+	    json_get_u64(json_get_member(q->answer, "config"), "num_replicas");
 	if (replicas < q->replicas)
-		jet_warn(q, JET_WARN_REPLICAS, "dead letters have %" PRIu64
+		jet_warn_once(q, JET_WARN_REPLICAS, "dead letters have %" PRIu64
 		    " replicas, messages %u; run qctl set replicas=%u",
 		    replicas, q->replicas, q->replicas);
 	return 0;
 }
 
 int
-jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt,
-    uint64_t *aside_bytes)
+jet_count_dead_letters(struct jet *q, uint32_t group, uint64_t *cnt,
+    uint64_t *side_bytes)
 {
-	if (ask_for_letters(q, group, NULL) == -1)
+	if (fetch_dead_list(q, group, NULL) == -1)
 		return -1;
-	*cnt = json_u64(q->answer, "total");
-	*aside_bytes = json_u64(json_get(q->answer, "state"), "bytes");
+	*cnt = json_get_u64(q->answer, "total");
+	*side_bytes =
+	    json_get_u64(json_get_member(q->answer, "state"), "bytes");
 	return 0;
 }
 
 int
-jet_first_dead(struct jet *q, uint32_t group, uint64_t *seq)
+jet_find_next_dead_seq(struct jet *q, uint32_t group, uint64_t *seq)
 {
-	struct jet_letters *list;
+	struct jet_dead_list *list;
 	size_t low = 0, high;
 
-	if (q->letters == NULL)
-		q->letters = calloc(JET_GROUPS_MAX, sizeof(*q->letters));
-	if (q->letters == NULL)
+	if (q->dead_lists == NULL)
+		q->dead_lists = calloc(JET_GROUPS_MAX, sizeof(*q->dead_lists));
+	if (q->dead_lists == NULL)
 		return -1;
-	list = &q->letters[group - 1];
+	list = &q->dead_lists[group - 1];
 	if (*seq == 0 || !list->listed) {
 		list->cnt = 0;
-		list->listed = ask_for_letters(q, group, list) == 0;
+		list->listed = fetch_dead_list(q, group, list) == 0;
 		if (!list->listed)
 			return -1;
 		if (list->cnt > 0)
-			qsort(list->seqs, list->cnt, sizeof(*seq), ascending);
+			qsort(list->seqs, list->cnt, sizeof(*seq),
+			    compare_seqs);
 	}
 	for (high = list->cnt; low < high;) {
 		size_t mid = low + (high - low) / 2;
@@ -110,172 +115,187 @@ jet_first_dead(struct jet *q, uint32_t group, uint64_t *seq)
 }
 
 void
-jet_letters_close(struct jet *q)
+jet_free_dead_lists(struct jet *q)
 {
-	for (size_t i = 0; q->letters != NULL && i < JET_GROUPS_MAX; i++)
-		free(q->letters[i].seqs);
-	free(q->letters);
+	for (size_t i = 0; q->dead_lists != NULL && i < JET_GROUPS_MAX; i++)
+		free(q->dead_lists[i].seqs);
+	free(q->dead_lists);
 }
 
-/* --- one of them --------------------------------------------------------- */
+/* --- reading, requeueing and removing ------------------------------------- */
 
 int
-jet_read_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f,
-    struct queue_dead *d)
+jet_read_dead_letter(struct jet *q, uint32_t group, uint64_t seq,
+    struct jet_raw_message *raw, struct queue_dead *dead)
 {
-	int rc = jet_get_dead(q, group, seq, f);
+	int rc = jet_fetch_dead_letter(q, group, seq, raw);
 
 	if (rc != 1)
 		return rc;
-	f->subject = jet_header(f, "Dsq-Subject", "");
-	jet_form_in(q, f, &d->m);
-	d->m.seq = seq;
-	d->died_ns = f->ts_ns;
-	d->tries = strtoull(jet_header(f, "Dsq-Tries", ""), NULL, 10);
-	d->status = (int)strtol(jet_header(f, "Dsq-Status", ""), NULL, 10);
-	(void)strlcpy(d->reason, jet_header(f, "Dsq-Reason", ""), sizeof(d->reason));
-	if (jet_decode((char *)d->output, sizeof(d->output),
-	    jet_header(f, "Dsq-Stderr", ""), &d->output_len) != (char *)d->output)
-		d->output_len = 0;
+	raw->subject = jet_get_header(raw, "Dsq-Subject", "");
+	jet_decode_message(q, raw, &dead->m);
+	dead->m.seq = seq;
+	dead->died_ns = raw->ts_ns;
+	dead->tries = strtoull(jet_get_header(raw, "Dsq-Tries", ""), NULL, 10);
+	dead->status =
+	    (int)strtol(jet_get_header(raw, "Dsq-Status", ""), NULL, 10);
+	(void)strlcpy(dead->reason, jet_get_header(raw, "Dsq-Reason", ""),
+	    sizeof(dead->reason));
+	if (jet_decode_word((char *)dead->output, sizeof(dead->output),
+	    jet_get_header(raw, "Dsq-Stderr", ""),
+	    &dead->output_len) != (char *)dead->output)
+		dead->output_len = 0;
 	return 1;
 }
 
 int
 jet_dead_next(struct queue *queue, uint32_t group, uint64_t *seq,
-    struct queue_dead *d)
+    struct queue_dead *dead)
 {
-	struct jet *q = jet_of(queue);
-	struct jet_form f;
+	struct jet *q = jet_from_queue(queue);
+	struct jet_raw_message raw;
 	int rc;
 
 	/* The list may be older than the letter that the caller asks for. */
-	if (*seq != 0 && (rc = jet_read_dead(q, group, *seq, &f, d)) != 0)
+	if (*seq != 0 &&
+	    (rc = jet_read_dead_letter(q, group, *seq, &raw, dead)) != 0)
 		return rc;
-	/* A letter of the list may be gone by now. */
-	while ((rc = jet_first_dead(q, group, seq)) == 1 &&
-	    (rc = jet_read_dead(q, group, *seq, &f, d)) == 0)
+	/* A listed dead letter may have been removed since. */
+	while ((rc = jet_find_next_dead_seq(q, group, seq)) == 1 &&
+	    (rc = jet_read_dead_letter(q, group, *seq, &raw, dead)) == 0)
 		(*seq)++;
 	return rc;
 }
 
 static int
-note_place(struct jet_ask *ask, struct line_msg *m)
+on_publish_ack(struct jet_call *call, struct received *received)
 {
-	return jet_stored(ask->q, ask->q->stream, m, ask->arg);
+	return jet_parse_publish_ack(call->q, call->q->stream, received,
+	    call->arg);
 }
 
 static int
-store_again(struct jet *q, struct jet_form *letter, struct jet_out *out,
-    struct jet_place *place)
+publish_requeued_message(struct jet *q, struct jet_raw_message *letter,
+    struct jet_outgoing *out, struct jet_publish_ack *ack)
 {
-	struct jet_ask ask = { .arg = place, .cnt = 1, .letter = &out->letter,
-	    .answer = note_place, .change = true };
-	uint64_t most = json_u64(q->config, "max_msgs"), room;
+	struct jet_call call = { .arg = ack, .cnt = 1,
+	    .request = &out->publication, .on_answer = on_publish_ack,
+	    .changes_data = true };
+	uint64_t limit = json_get_u64(q->config, "max_msgs"), room;
 	const char **headers;
 	int rc;
 
-	if ((most != 0 || jet_bytes_left(q) != UINT64_MAX) && jet_read(q) == -1)
+	if ((limit != 0 || jet_get_bytes_left(q) != UINT64_MAX) &&
+	    jet_fetch_state(q) == -1)
 		return -1;
-	if (most != 0 && q->messages >= most)	/* see answer_one() in push.c */
+	/* Avoid a refusal, which can block the id; see on_push_answer(). */
+	if (limit != 0 && q->messages >= limit)
 		return queue_fail(EAGAIN, "the queue is full");
-	room = jet_bytes_left(q);
-	headers = jet_keep_headers(letter, out->headers);
+	room = jet_get_bytes_left(q);
+	headers = jet_merge_headers(letter, out->headers);
 	if (headers == NULL)
 		return -1;
-	out->letter.headers = headers;
-	rc = jet_room_for(q, &out->letter, &room);
+	out->publication.headers = headers;
+	rc = jet_subtract_room(q, &out->publication, &room);
 	if (rc == 0)
-		rc = jet_ask(q, &ask);
+		rc = jet_call_run(q, &call);
 	free(headers);
 	return rc;
 }
 
 /*
- * Message seq has the id of a dead letter.  0: it is a copy that an interrupted
- * requeue has stored.  1: its id is free again.  EEXIST: neither.
+ * Message seq has the id of the dead letter.  Return 0 if it is the copy that
+ * an interrupted requeue has stored, and 1 if its id is free again.  Otherwise
+ * fail with EEXIST.
  */
 static int
-judge_successor(struct jet *q, uint64_t seq, const struct queue_message *dead)
+classify_id_owner(struct jet *q, uint64_t seq, const struct queue_message *dead)
 {
 	uint64_t hash = hash64(dead->payload, dead->payload_len, 0);
-	struct queue_message m;
-	struct jet_freed *freed;
-	struct jet_form form;
-	int rc = jet_get(q, seq, "", &form);
+	struct queue_message message;
+	struct jet_seq_set *set;
+	struct jet_raw_message raw;
+	int rc = jet_fetch_message(q, seq, "", &raw);
 
 	if (rc == 1) {
-		jet_form_in(q, &form, &m);
-		if (m.ts_ns / NUM_NS_PER_MS == dead->ts_ns / NUM_NS_PER_MS &&
-		    hash64(m.payload, m.payload_len, 0) == hash)
+		jet_decode_message(q, &raw, &message);
+		if (message.ts_ns / NUM_NS_PER_MS ==
+		    dead->ts_ns / NUM_NS_PER_MS &&
+		    hash64(message.payload, message.payload_len, 0) == hash)
 			return 0;
 	}
-	if (rc == -1 || (freed = jet_freed_open(q)) == NULL)
+	if (rc == -1 || (set = jet_fetch_freed_set(q)) == NULL)
 		return -1;
-	rc = jet_freed_has(freed, seq) ? 1 : fail_with(EEXIST);
-	jet_freed_close(freed);
+	rc = jet_seq_set_contains(set, seq) ? 1 : fail_with_errno(EEXIST);
+	jet_seq_set_free(set);
 	return rc;
 }
 
 /*
- * Store a dead letter at the end of the queue, with its key and its id, even if
- * that was the default.  It gets the alias that a new push of the id would get,
- * so only one of the two is stored.  1: try again, with another *alias.
+ * Store a dead letter at the end of the queue, with its key and its id, even a
+ * default id.  It gets the alias that a new push of the id would get, so only
+ * one of the two is stored.  Return 0 when done, 1 if the caller must try again
+ * with the new *alias, and -1 on error.
  */
 static int
-requeue_as(struct queue *queue, uint32_t group, uint64_t seq, uint64_t *alias)
+requeue_under_alias(struct queue *queue, uint32_t group, uint64_t seq,
+    uint64_t *alias)
 {
-	struct jet *q = jet_of(queue);
-	struct jet_place place = { 0 };
-	struct queue_dead d;
-	struct jet_form f;
-	struct jet_out out;
+	struct jet *q = jet_from_queue(queue);
+	struct jet_publish_ack ack = { 0 };
+	struct queue_dead dead;
+	struct jet_raw_message raw;
+	struct jet_outgoing out;
 	char old_id[QUEUE_ID_MAX];
-	int rc = jet_read_dead(q, group, seq, &f, &d);
+	int rc = jet_read_dead_letter(q, group, seq, &raw, &dead);
 
 	if (rc != 1)
-		return rc == 0 ? fail_with(ENOMSG) : -1;
-	if (q->set.closed)
-		return fail_with(ESHUTDOWN);
-	if (d.m.id == NULL) {
-		queue_default_id(queue, &d.m, old_id);
-		d.m.id = old_id;
-		d.m.id_len = strlen(old_id);
-		*alias = (uint64_t)d.died_ns;	/* no push competes for it */
+		return rc == 0 ? fail_with_errno(ENOMSG) : -1;
+	if (q->settings.closed)
+		return fail_with_errno(ESHUTDOWN);
+	if (dead.m.id == NULL) {
+		queue_default_id(queue, &dead.m, old_id);
+		dead.m.id = old_id;
+		dead.m.id_len = strlen(old_id);
+		/*
+		 * No push competes for a default id, so any stable alias works.
+		 */
+		*alias = (uint64_t)dead.died_ns;
 	}
-	if (jet_form_out(q, &d.m, 0, &out) == -1)
+	if (jet_encode_message(q, &dead.m, 0, &out) == -1)
 		return -1;
-	jet_form_alias(&out, *alias);
-	if (store_again(q, &f, &out, &place) == -1)
+	jet_use_alias_id(&out, *alias);
+	if (publish_requeued_message(q, &raw, &out, &ack) == -1)
 		return -1;
-	if (d.m.id == old_id)
-		return requeued_note(q, seq, place.seq);
-	*alias = place.seq;
-	rc = place.duplicate ? judge_successor(q, place.seq, &d.m) : 0;
+	if (dead.m.id == old_id)
+		return requeued_store_note(q, seq, ack.seq);
+	*alias = ack.seq;
+	rc = ack.duplicate ? classify_id_owner(q, ack.seq, &dead.m) : 0;
 	if (rc != 0)
 		return rc;
 	jet_free_ids(q, seq, seq);
-	return requeued_note(q, seq, place.seq);
+	return requeued_store_note(q, seq, ack.seq);
 }
 
 static int
-requeue(struct queue *queue, uint32_t group, uint64_t seq)
+requeue_dead_letter(struct queue *queue, uint32_t group, uint64_t seq)
 {
 	uint64_t alias = seq;
 	int rc;
 
-	if (jet_of(queue)->set.groups_cnt > 1)
+	if (jet_from_queue(queue)->settings.groups_cnt > 1)
 		return queue_fail(ENOTSUP, "cannot requeue a dead letter for "
 		    "one group: NATS would deliver it to all groups");
 	do {
-		rc = requeue_as(queue, group, seq, &alias);
+		rc = requeue_under_alias(queue, group, seq, &alias);
 	} while (rc == 1 && alias > seq);
-	return rc == 1 ? fail_with(EEXIST) : rc;
+	return rc == 1 ? fail_with_errno(EEXIST) : rc;
 }
 
 int
 jet_renumbered(struct queue *queue, uint64_t *seq)
 {
-	return requeued_follow(jet_of(queue), seq);
+	return requeued_find_new_seq(jet_from_queue(queue), seq);
 }
 
 /* The id of a dead letter is free, and stays free when it is removed. */
@@ -283,8 +303,8 @@ static int
 keep_id_free(struct jet *q, uint32_t group, uint64_t seq)
 {
 	struct queue_dead letter;
-	struct jet_form form;
-	int rc = jet_read_dead(q, group, seq, &form, &letter);
+	struct jet_raw_message raw;
+	int rc = jet_read_dead_letter(q, group, seq, &raw, &letter);
 
 	if (rc == 1 && letter.m.id != NULL)
 		jet_free_ids(q, seq, seq);
@@ -295,18 +315,18 @@ int
 jet_dead_many(struct queue *queue, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 	char subject[JET_SUBJECT_MAX];
 
-	/* Look at more old notes than we add, so that they do not pile up. */
-	if (back && requeued_sweep(q, cnt + SWEEP_EXTRA) == -1)
+	/* Check more old notes than we add, so that they do not pile up. */
+	if (back && requeued_sweep_notes(q, cnt + SWEEP_EXTRA) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt; i++) {
-		uint64_t n = 1;
+		uint64_t removed = 1;
 		int rc;
 
 		if (back)
-			rc = requeue(queue, group, seqs[i]);
+			rc = requeue_dead_letter(queue, group, seqs[i]);
 		else
 			rc = keep_id_free(q, group, seqs[i]);
 		errnums[i] = 0;
@@ -316,9 +336,10 @@ jet_dead_many(struct queue *queue, uint32_t group, bool back,
 			errnums[i] = errno;
 			continue;
 		}
-		if (rc == -1 || jet_discard(q, q->aside, subject, 0, &n) == -1)
+		if (rc == -1 || jet_purge_matching(q, q->side_stream, subject,
+		    0, &removed) == -1)
 			return -1;
-		if (n == 0)
+		if (removed == 0)
 			errnums[i] = ENOMSG;
 	}
 	return 0;

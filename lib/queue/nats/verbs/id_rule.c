@@ -5,39 +5,39 @@
 int
 jet_id_facts_fetch(struct jet *q, struct jet_id_facts *facts)
 {
-	int has_relay;
+	int is_chained;
 
-	facts->freed = jet_freed_open(q);
+	facts->freed = jet_fetch_freed_set(q);
 	if (facts->freed == NULL)
 		return -1;
 	if ((facts->flags & QUEUE_PUSH_CHAINED) == 0)
 		return 0;
-	has_relay = jet_has_relay(q);
-	if (has_relay == -1)
+	is_chained = jet_has_chained_consumer(q);
+	if (is_chained == -1)
 		return -1;
-	facts->has_relay = has_relay == 1;
-	facts->in_flight = jet_freed_open_in_flight(q);
+	facts->has_chained_consumer = is_chained == 1;
+	facts->in_flight = jet_fetch_in_flight_set(q);
 	return facts->in_flight == NULL ? -1 : 0;
 }
 
 void
 jet_id_facts_release(struct jet_id_facts *facts)
 {
-	jet_freed_close(facts->freed);
-	jet_freed_close(facts->in_flight);
+	jet_seq_set_free(facts->freed);
+	jet_seq_set_free(facts->in_flight);
 }
 
-/* May the pushed message be the original, back from a ring? */
+/* Could this be the original itself, returning through a cycle of queues? */
 static bool
 may_have_come_back(const struct jet_id_facts *facts,
     const struct jet_original *original)
 {
-	return (facts->flags & QUEUE_PUSH_UNDATED) != 0 || facts->has_relay ||
-	    original->has_same_time;
+	return (facts->flags & QUEUE_PUSH_UNDATED) != 0 ||
+	    facts->has_chained_consumer || original->has_same_time;
 }
 
-enum jet_id_verdict
-jet_id_judge(const struct jet_id_facts *facts,
+enum jet_id_decision
+jet_decide_duplicate(const struct jet_id_facts *facts,
     const struct jet_original *original)
 {
 	if (original->may_be_own_copy)
@@ -46,7 +46,7 @@ jet_id_judge(const struct jet_id_facts *facts,
 	/* A message that is dead, discarded or replaced has freed its id. */
 	if (facts->freed == NULL)
 		return JET_ID_NEEDS_FACTS;
-	if (jet_freed_has(facts->freed, original->seq))
+	if (jet_seq_set_contains(facts->freed, original->seq))
 		return JET_ID_FREE;
 	if ((facts->flags & QUEUE_PUSH_MOVED) == 0)
 		return JET_ID_TAKEN;
@@ -59,7 +59,9 @@ jet_id_judge(const struct jet_id_facts *facts,
 	if ((facts->flags & QUEUE_PUSH_CHAINED) == 0)
 		return JET_ID_TAKEN;
 
-	/* In a ring, this push is what finishes the running job. */
+	/*
+	 * In a cycle of queues, the original's job ends only after this push.
+	 */
 	if (!jet_is_in_flight(facts->in_flight, original->part, original->seq))
 		return JET_ID_TAKEN;
 	if (may_have_come_back(facts, original))

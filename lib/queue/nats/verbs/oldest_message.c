@@ -1,5 +1,5 @@
 /*
- * age: the oldest messages of a group.
+ * oldest_message: find the age of a group's oldest messages, for qdepth.
  *
  * The server reports only the time of a stream's first message.  So we read the
  * first message of interest in each partition, all in one round trip.
@@ -8,30 +8,33 @@
 #include "verbs.h"
 
 struct age_search {
-	bool only_ready;		/* Leave out the messages in flight. */
-	int64_t oldest_ns;		/* This is 0 until one is found. */
+	bool only_ready;	/* Leave out the messages in flight. */
+	int64_t oldest_ns;	/* This is 0 until a message is found. */
 };
 
 static int
-ask_for_first(struct jet_ask *ask, const char *reply)
+request_oldest_of_partition(struct jet_call *call, const char *reply)
 {
-	const struct age_search *search = ask->arg;
-	unsigned int number = (unsigned int)ask->i;
-	const struct jet_part *part = &ask->q->parts[number];
+	const struct age_search *search = call->arg;
+	unsigned int number = (unsigned int)call->index;
+	const struct jet_backlog *backlog = &call->q->backlogs[number];
 
-	if (!search->only_ready && part->out > 0)
-		return jet_send_first(ask->q, number, part->floor + 1, reply);
-	if (part->pending > 0)
-		return jet_send_first(ask->q, number, part->last + 1, reply);
+	if (!search->only_ready && backlog->in_flight > 0)
+		return jet_request_first_message(call->q, number,
+		    backlog->ack_floor + 1, reply);
+	if (backlog->pending > 0)
+		return jet_request_first_message(call->q, number,
+		    backlog->last_delivered + 1, reply);
 	return JET_SKIP;
 }
 
 static int
-keep_oldest(struct jet_ask *ask, struct line_msg *answer)
+keep_oldest_time(struct jet_call *call, struct received *answer)
 {
-	struct age_search *search = ask->arg;
-	struct json_object *message = json_get(ask->q->answer, "message");
-	int64_t stored_ns = jet_parse_time(json_text(message, "time"));
+	struct age_search *search = call->arg;
+	struct json_object *message =
+	    json_get_member(call->q->answer, "message");
+	int64_t stored_ns = jet_parse_time(json_get_text(message, "time"));
 
 	(void)answer;
 	if (search->oldest_ns == 0 || stored_ns < search->oldest_ns)
@@ -43,11 +46,11 @@ static int
 search_partitions(struct jet *q, bool only_ready, int64_t *oldest_ns)
 {
 	struct age_search search = { .only_ready = only_ready };
-	struct jet_ask ask = { .arg = &search, .cnt = q->parts_cnt,
-	    .send = ask_for_first, .answer = keep_oldest, .api = true,
-	    .harmless = ENOMSG };
+	struct jet_call call = { .arg = &search, .cnt = q->backlogs_cnt,
+	    .send = request_oldest_of_partition, .on_answer = keep_oldest_time,
+	    .is_api = true, .harmless_errno = ENOMSG };
 
-	if (jet_ask(q, &ask) == -1)
+	if (jet_call_run(q, &call) == -1)
 		return -1;
 	*oldest_ns = search.oldest_ns;
 	return 0;
@@ -57,23 +60,25 @@ int
 jet_find_oldest(struct jet *q, int64_t *oldest_ns)
 {
 	/* A stream keeps a message until its slowest group has finished it. */
-	if (q->set.groups_cnt > 1)
+	if (q->settings.groups_cnt > 1)
 		return search_partitions(q, false, oldest_ns);
-	*oldest_ns = jet_known(q) == 0 ? 0 : q->first_ns;
+	*oldest_ns = jet_sum_backlogs(q) == 0 ? 0 : q->first_ns;
 	return 0;
 }
 
 int
 jet_complete_stats(struct queue *queue, struct queue_stats *stats)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 
 	for (size_t i = 0; i < stats->groups_cnt; i++) {
 		struct queue_group_stats *group = &stats->groups[i];
 
-		/* We still know the partitions of the group counted last. */
+		/*
+		 * The backlogs of the group that was surveyed last are cached.
+		 */
 		if (q->group != group->group &&
-		    jet_look_at_parts(q, group->group) == -1)
+		    jet_survey_consumers(q, group->group) == -1)
 			return -1;
 		if (search_partitions(q, true, &group->ready_since_ns) == -1)
 			return -1;

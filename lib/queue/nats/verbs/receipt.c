@@ -1,4 +1,4 @@
-/* receipt: leased messages, which any process can settle. */
+/* receipt: make receipts for leased messages, and settle or extend them. */
 
 #include "verbs.h"
 
@@ -13,216 +13,247 @@
 #include "lib/base/num.h"
 #include "lib/queue/nats/consume/round_trips.h"
 
+/* A receipt has this much of the queue's id, and of the reply subject. */
+#define ID_DIGITS	8
 #define RECEIPT_WORDS	5
-#define FEW_LEASES	8U	/* of a message: cheaper to purge one by one */
-#define TIMES_MS	INT64_C(1000000000000)	/* in 2001 */
+/* Up to this many leases of a message, purging each note beats a wildcard. */
+#define FEW_LEASES	8U
+/* A number below this, which is in the year 2001, is not the end of a lease. */
+#define TIME_MIN_MS	INT64_C(1000000000000)
 
 /*
- * The queue's id, in part, and the reply subject without what all have:
- * GROUP-PART.DELIVERED.SEQ.CONSUMER_SEQ.TIME.  In the place of the number of
- * messages that follow stands when the lease ends, in milliseconds.
+ * A receipt is ID.GROUP-PART.DELIVERIES.SEQ.CONSUMER_SEQ.TIME.END.  ID is the
+ * start of the queue's id, and END the end of the lease in milliseconds.  The
+ * words between them come from the delivery's reply subject.
  */
 void
-jet_receipt(const struct queue *queue, const struct queue_claim *c,
-    const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX])
+jet_receipt(const struct queue *queue, const struct queue_claim *claim,
+    const struct queue_message *message, char buf[QUEUE_RECEIPT_MAX])
 {
 	const struct jet *q = (const struct jet *)(const void *)queue;
-	const struct jet_held *h = jet_find_held(c, m->seq);
+	const struct jet_held *held = jet_find_held(claim, message->seq);
 	const char *p, *end;
 
 	buf[0] = '\0';
-	if (h == NULL || (p = strstr(h->r.subject, q->stream)) == NULL)
+	if (held == NULL ||
+	    (p = strstr(held->delivery.ack_subject, q->stream)) == NULL)
 		return;
 	end = p += strlen(q->stream) + 1;
 	for (int n = 0; n < RECEIPT_WORDS && end != NULL; n++)
 		end = strchr(end + 1, '.');
 	if (end != NULL)
 		snprintf(buf, QUEUE_RECEIPT_MAX, "%.8s.%.*s.%" PRId64,
-		    q->set.id, (int)(end - p), p,
-		    h->leased_ns / NUM_NS_PER_MS);
+		    q->settings.id, (int)(end - p), p,
+		    held->leased_ns / NUM_NS_PER_MS);
 }
 
-struct lease {				/* what a receipt stands for */
+/* A parsed receipt. */
+struct lease {
 	char reply[JET_SUBJECT_MAX];
-	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
-	/* A note is the end in milliseconds, then this: a space and the receipt. */
-	char name[QUEUE_RECEIPT_MAX + 1];
-	struct jet_held h;
+	/* A note on this subject overrides the end that the receipt names. */
+	char note_subject[JET_SUBJECT_MAX];
+	/*
+	 * A note has the new end in milliseconds, then a space and the receipt.
+	 */
+	char note_suffix[QUEUE_RECEIPT_MAX + 1];
+	struct jet_held held;
 	int64_t ends_ms;
 };
 
-/* The subject for the lease of this delivery of the message; 0: of all. */
+/* Format the subject of one delivery's lease note, or with 0 a wildcard. */
 static void
-lease_notes(const struct jet *q, const struct lease *l, uint64_t delivery,
-    char subject[JET_SUBJECT_MAX])
+format_lease_subject(const struct jet *q, const struct lease *lease,
+    uint64_t delivery, char subject[JET_SUBJECT_MAX])
 {
 	char word[24] = "*";
 
 	if (delivery > 0)
 		snprintf(word, sizeof(word), "%" PRIu64, delivery);
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.lease.%" PRIu32 ".%"
-	    PRIu64 ".%s", q->name, q->group, l->h.r.seq, word);
+	    PRIu64 ".%s", q->name, q->group, lease->held.delivery.seq, word);
 }
 
 static int
-read_tries(struct jet *q, struct jet_held *h)
+read_tries(struct jet *q, struct jet_held *held)
 {
-	struct jet_ask ask = notes_read_tries(&h, 1);
+	struct jet_call call = notes_read_tries(&held, 1);
 
-	return jet_ask(q, &ask);
+	return jet_call_run(q, &call);
 }
 
 /* A lease is a try only if its holder reports a failure. */
 static int
-count_try(struct jet *q, struct jet_held *h, bool failed)
+count_try(struct jet *q, struct jet_held *held, bool failed)
 {
-	struct jet_ask ask = notes_write_tries(&h, 1);
+	struct jet_call call = notes_write_tries(&held, 1);
 
 	if (failed)
-		h->try = TRY_COUNTED;
+		held->try = TRY_COUNTED;
 	else
-		notes_withdraw(q, h);
-	return jet_ask(q, &ask);
+		notes_withdraw_try(q, held);
+	return jet_call_run(q, &call);
 }
 
 static int
-send_fate(struct jet_ask *ask, const char *reply)
+send_disposition(struct jet_call *call, const char *reply)
 {
-	return errand_send_fate(ask->q, ask->arg, reply);
+	return held_send_disposition(call->q, call->arg, reply);
 }
 
 static int
-tell_fate(struct jet *q, struct lease *l, enum queue_fate_kind kind,
+settle_lease(struct jet *q, struct lease *lease, enum queue_fate_kind kind,
     int64_t due_ns)
 {
-	struct jet_ask ask = { .arg = &l->h, .cnt = 1, .send = send_fate };
+	struct jet_call call = { .arg = &lease->held, .cnt = 1,
+	    .send = send_disposition };
 
-	l->h.fate = kind;
-	l->h.due_ns = due_ns;
-	return jet_ask(q, &ask);
-}
-
-/* The message must be there: the server refuses no acknowledgement. */
-static int
-lease_of(struct jet *q, const char *receipt, struct lease *l)
-{
-	const char *end = strrchr(receipt, '.');
-	char path[JET_SUBJECT_MAX];
-	struct jet_form f;
-
-	if (strncmp(receipt, q->set.id, 8) != 0 || receipt[8] != '.')
-		return fail_with(EINVAL);
-	snprintf(l->reply, sizeof(l->reply), "$JS.ACK.%s.%s", q->stream,
-	    receipt + 9);
-	if (strpbrk(receipt, " *>\t\r\n") != NULL ||
-	    jet_reply(l->reply, &l->h.r) == -1 || l->h.r.seq == 0 ||
-	    l->h.r.delivered == 0)
-		return fail_with(EINVAL);
-	/* The group whose consumer it names. */
-	for (q->group = (uint32_t)q->set.groups_cnt; q->group > 0; q->group--) {
-		const char *name = jet_consumer(q, q->group, l->h.r.part, path);
-
-		(void)strlcat(path, ".", sizeof(path));
-		if (strncmp(receipt + 9, name, strlen(name)) == 0)
-			break;
-	}
-	if (q->group == 0 || l->h.r.part > q->set.parts)
-		return fail_with(EINVAL);
-	lease_notes(q, l, l->h.r.delivered, l->notes);
-	snprintf(l->name, sizeof(l->name), " %s", receipt);
-	/* Receipts of released versions end in a number that is no time. */
-	if ((l->ends_ms = strtoll(end + 1, NULL, 10)) < TIMES_MS)
-		l->ends_ms = INT64_MAX;
-	return jet_original(q, &l->h.r, &f) == -1 ? -1 : read_tries(q, &l->h);
+	lease->held.disposition = kind;
+	lease->held.due_ns = due_ns;
+	return jet_call_run(q, &call);
 }
 
 /*
- * Somebody else may have the message when the lease is over.  After a crash the
- * note may be that of another lease with the same numbers.
+ * Parse a receipt, and read its message's tries.  Fail with EINVAL if it is
+ * malformed, and with ESTALE if the message is gone.  We must check that,
+ * because the server confirms any acknowledgement.
  */
 static int
-check_lease(struct jet *q, const struct lease *l)
+resolve_receipt(struct jet *q, const char *receipt, struct lease *lease)
 {
-	struct jet_form f;
+	const char *end = strrchr(receipt, '.');
+	char path[JET_SUBJECT_MAX];
+	struct jet_raw_message raw;
+
+	if (strncmp(receipt, q->settings.id, ID_DIGITS) != 0 ||
+	    receipt[ID_DIGITS] != '.')
+		return fail_with_errno(EINVAL);
+	snprintf(lease->reply, sizeof(lease->reply), "$JS.ACK.%s.%s", q->stream,
+	    receipt + ID_DIGITS + 1);
+	if (strpbrk(receipt, " *>\t\r\n") != NULL ||
+	    jet_parse_delivery(lease->reply, &lease->held.delivery) == -1 ||
+	    lease->held.delivery.seq == 0 ||
+	    lease->held.delivery.deliveries == 0)
+		return fail_with_errno(EINVAL);
+	/* Find the group whose consumer the receipt names. */
+	for (q->group = (uint32_t)q->settings.groups_cnt; q->group > 0;
+	    q->group--) {
+		const char *name = jet_format_consumer_name(q, q->group,
+		    lease->held.delivery.part, path);
+
+		(void)strlcat(path, ".", sizeof(path));
+		if (strncmp(receipt + ID_DIGITS + 1, name, strlen(name)) == 0)
+			break;
+	}
+	if (q->group == 0 || lease->held.delivery.part > q->settings.partitions)
+		return fail_with_errno(EINVAL);
+	format_lease_subject(q, lease, lease->held.delivery.deliveries,
+	    lease->note_subject);
+	snprintf(lease->note_suffix, sizeof(lease->note_suffix), " %s",
+	    receipt);
+	/* A receipt of an early release does not end in a time. */
+	if ((lease->ends_ms = strtoll(end + 1, NULL, 10)) < TIME_MIN_MS)
+		lease->ends_ms = INT64_MAX;
+	return jet_fetch_delivered_message(q, &lease->held.delivery,
+	    &raw) == -1 ? -1 : read_tries(q, &lease->held);
+}
+
+/*
+ * Fail with ESTALE if the lease is over, since another worker may then have the
+ * message.  Ignore a note with another receipt: after a crash, two leases can
+ * have the same numbers.
+ */
+static int
+check_lease_not_expired(struct jet *q, const struct lease *lease)
+{
+	struct jet_raw_message raw;
 	char *name = NULL;
-	int rc = jet_get_aside(q, l->notes, &f);
-	int64_t ends_ms = rc == 1 ? strtoll(f.data, &name, 10) : 0;
+	int rc = jet_fetch_side_record(q, lease->note_subject, &raw);
+	int64_t ends_ms = rc == 1 ? strtoll(raw.data, &name, 10) : 0;
 
 	if (rc == -1)
 		return -1;
-	if (name == NULL || strcmp(name, l->name) != 0)
-		ends_ms = l->ends_ms;
-	return wall_now_ns() / NUM_NS_PER_MS < ends_ms ? 0 : fail_with(ESTALE);
+	if (name == NULL || strcmp(name, lease->note_suffix) != 0)
+		ends_ms = lease->ends_ms;
+	return wall_now_ns() / NUM_NS_PER_MS < ends_ms ? 0 :
+	    fail_with_errno(ESTALE);
 }
 
 static int
-note_end(struct jet *q, const struct lease *l, int64_t ends_ns)
+store_lease_end(struct jet *q, const struct lease *lease, int64_t ends_ns)
 {
 	char ends[24 + QUEUE_RECEIPT_MAX];
-	struct jet_letter letter = { .stream = q->aside, .subject = l->notes,
-	    .data = ends };
+	struct jet_publication publication = { .stream = q->side_stream,
+	    .subject = lease->note_subject, .data = ends };
 
-	letter.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64 "%s",
-	    ends_ns / NUM_NS_PER_MS, l->name);
-	return jet_store(q, &letter, false);
+	publication.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64 "%s",
+	    ends_ns / NUM_NS_PER_MS, lease->note_suffix);
+	return jet_store_message(q, &publication, false);
 }
 
 static int
-ack_lease(struct jet *q, struct lease *l)
+ack_lease(struct jet *q, struct lease *lease)
 {
 	char notes[JET_SUBJECT_MAX];
-	uint64_t delivery = l->h.r.delivered > FEW_LEASES ? 0 : l->h.r.delivered;
+	uint64_t delivery = lease->held.delivery.deliveries > FEW_LEASES ? 0 :
+	    lease->held.delivery.deliveries;
 
-	/* Those of its earlier leases, too.  A wildcard visits every subject. */
+	/*
+	 * Remove the notes of the message's earlier leases too.  A wildcard
+	 * makes the server visit every subject, so we use it only for many.
+	 */
 	do {
-		lease_notes(q, l, delivery, notes);
-		jet_forget(q, notes);
+		format_lease_subject(q, lease, delivery, notes);
+		notes_remove_subject(q, notes);
 	} while (delivery-- > 1);
-	jet_forget_tries(q, &l->h);
-	return tell_fate(q, l, QUEUE_ACK, 0);
+	notes_remove_tries(q, &lease->held);
+	return settle_lease(q, lease, QUEUE_ACK, 0);
 }
 
+/* Settle a leased message, or extend its lease if disposition is NULL. */
 static int
-one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
-    int64_t lease_ns)
+apply_receipt(struct jet *q, const char *receipt,
+    const struct queue_fate *disposition, int64_t lease_ns)
 {
-	const struct queue_fate *spent = FATE(QUEUE_DIE, "tries");
-	struct lease l = { .ends_ms = 0 };
+	const struct queue_fate *spent = DISPOSITION(QUEUE_DIE, "tries");
+	struct lease lease = { .ends_ms = 0 };
 	int64_t ends_ns = wall_now_ns() + MIN(lease_ns, JET_LEASE_MAX_NS);
 
-	if (lease_of(q, receipt, &l) == -1)
+	if (resolve_receipt(q, receipt, &lease) == -1)
 		return -1;
-	if (fate != NULL && fate->kind == QUEUE_ACK)
-		return ack_lease(q, &l);
-	if (check_lease(q, &l) == -1)
+	if (disposition != NULL && disposition->kind == QUEUE_ACK)
+		return ack_lease(q, &lease);
+	if (check_lease_not_expired(q, &lease) == -1)
 		return -1;
-	if (fate == NULL)
-		return note_end(q, &l, ends_ns) == -1 ? -1 :
-		    tell_fate(q, &l, QUEUE_RETRY, ends_ns);
-	if (fate->kind == QUEUE_RETRY && q->set.tries != 0 && l.h.attempt >= q->set.tries)
-		fate = spent;
-	if (fate->kind == QUEUE_DIE) {
-		if (jet_bury(q, &l.h.r, l.h.attempt, fate) == -1 ||
-		    ack_lease(q, &l) == -1)
+	if (disposition == NULL)
+		return store_lease_end(q, &lease, ends_ns) == -1 ? -1 :
+		    settle_lease(q, &lease, QUEUE_RETRY, ends_ns);
+	if (disposition->kind == QUEUE_RETRY && q->settings.tries != 0 &&
+	    lease.held.attempt >= q->settings.tries)
+		disposition = spent;
+	if (disposition->kind == QUEUE_DIE) {
+		if (jet_store_dead_letter(q, &lease.held.delivery,
+		    lease.held.attempt, disposition) == -1 ||
+		    ack_lease(q, &lease) == -1)
 			return -1;
-		return fate == spent ? QUEUE_NO_TRY_LEFT : 0;
+		return disposition == spent ? QUEUE_NO_TRY_LEFT : 0;
 	}
-	if (count_try(q, &l.h, fate->kind == QUEUE_RETRY) == -1 ||
-	    tell_fate(q, &l, QUEUE_RETRY, fate->due_ns) == -1)
+	if (count_try(q, &lease.held, disposition->kind == QUEUE_RETRY) == -1 ||
+	    settle_lease(q, &lease, QUEUE_RETRY, disposition->due_ns) == -1)
 		return -1;
-	(void)note_end(q, &l, 0);	/* the message is back in any case */
+	/* The message is back in the queue even if this note fails. */
+	(void)store_lease_end(q, &lease, 0);
 	return 0;
 }
 
 int
 jet_receipts(struct queue *queue, char *const *receipts, int *errnums,
-    size_t cnt, const struct queue_fate *fate, int64_t lease_ns)
+    size_t cnt, const struct queue_fate *disposition, int64_t lease_ns)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 	uint32_t group = q->group;
 
 	for (size_t i = 0; i < cnt; i++) {
-		int rc = one_receipt(q, receipts[i], fate, lease_ns);
+		int rc = apply_receipt(q, receipts[i], disposition, lease_ns);
 
 		q->group = group;
 		if (rc == -1 && errno != EINVAL && errno != ESTALE)

@@ -1,4 +1,4 @@
-/* repair: undo what hides or loses messages, and change nothing else. */
+/* repair: undo the changes on a server that hide or lose messages. */
 
 #include "verbs.h"
 
@@ -10,68 +10,81 @@
 
 /* Each group has consumers named GROUP-0 to GROUP-PARTITIONS. */
 static int
-settings_from_consumers(struct jet *q)
+infer_settings_from_consumers(struct jet *q)
 {
-	int rc = jet_api(q, "CONSUMER.LIST", q->stream, "{}");
-	struct json_object *list = json_get(q->answer, "consumers"), *c;
-	struct jet_setting *s = &q->set;
+	int rc = jet_call_api(q, "CONSUMER.LIST", q->stream, "{}");
+	struct json_object *list = json_get_member(q->answer, "consumers"),
+	    *config;
+	struct jet_settings *settings = &q->settings;
 	size_t len;
 
 	if (rc == -1)
 		return -1;
-	jet_default_settings(s);
-	s->parts = 0;
-	for (size_t i = 0; i < json_length(list); i++) {
+	jet_init_settings(settings);
+	settings->partitions = 0;
+	for (size_t i = 0; i < json_get_length(list); i++) {
 		const char *name, *dash;
 
-		c = json_get(json_object_array_get_idx(list, i), "config");
-		name = json_text(c, "durable_name");
+		config = json_get_member(json_object_array_get_idx(list, i),
+		    "config");
+		name = json_get_text(config, "durable_name");
 		if ((dash = strrchr(name, '-')) == NULL)
 			continue;
-		if (s->parts < strtoul(dash + 1, NULL, 10))
-			s->parts = strtoul(dash + 1, NULL, 10);
-		if (strcmp(dash, "-0") != 0 || s->groups_cnt == JET_GROUPS_MAX ||
-		    jet_decode(q->key, sizeof(q->key), name, &len) == name)
+		if (settings->partitions < strtoul(dash + 1, NULL, 10))
+			settings->partitions = strtoul(dash + 1, NULL, 10);
+		if (strcmp(dash, "-0") != 0 ||
+		    settings->groups_cnt == JET_GROUPS_MAX ||
+		    jet_decode_word(q->key, sizeof(q->key), name, &len) == name)
 			continue;
-		snprintf(s->groups[s->groups_cnt++], sizeof(s->groups[0]), "%.*s",
-		    (int)len - 2, q->key);
-		s->ack_wait_ns = json_u64(c, "ack_wait");
+		snprintf(settings->groups[settings->groups_cnt++],
+		    sizeof(settings->groups[0]), "%.*s", (int)len - 2, q->key);
+		settings->ack_wait_ns = json_get_u64(config, "ack_wait");
 	}
-	if (s->parts == 0 || s->groups_cnt * (s->parts + 1) != q->consumers)
+	if (settings->partitions == 0 ||
+	    settings->groups_cnt * (settings->partitions + 1) != q->consumers)
 		return queue_fail(ENOTDIR, "cannot repair stream %s: its "
 		    "description, which holds the queue's settings, is lost, "
 		    "and its consumers are not those of a queue", q->stream);
-	s->made = 1;
-	s->closed = json_u64(q->config, "max_msg_size") == 1;
-	jet_warn(q, JET_WARN_SETTINGS, "the description was lost: tries, backoff, "
+	settings->is_created = 1;
+	settings->closed = json_get_u64(q->config, "max_msg_size") == 1;
+	jet_warn_once(q, JET_WARN_SETTINGS,
+	    "the description was lost: tries, backoff, "
 	    "max-bytes, max-message and paused have their defaults again");
 	return 0;
 }
 
-/* The stream aside has a copy, unless version 0.1 created the queue. */
+/* The side stream has a copy of the description, except in queues of 0.1. */
 int
-jet_mend_description(struct jet *q)
+jet_repair_description(struct jet *q)
 {
-	if (jet_info(q, q->aside) == -1)
-		return errno == EBADMSG ? queue_fail(ENOTDIR, "not a queue") : -1;
-	return jet_read_settings(q, json_get(q->answer, "config")) == -1 &&
-	    settings_from_consumers(q) == -1 ? -1 : jet_save(q, false);
+	if (jet_fetch_stream_info(q, q->side_stream) == -1)
+		return errno == EBADMSG ? queue_fail(ENOTDIR, "not a queue") :
+		    -1;
+	return jet_parse_description(q, json_get_member(q->answer, "config")) ==
+	    -1 && infer_settings_from_consumers(q) == -1 ? -1 :
+	    jet_save_settings(q, false);
 }
 
-/* As dead letters they can be read, and requeued under a subject of ours. */
+/*
+ * No consumer reads a stray subject.  As dead letters, its messages can be read
+ * and requeued.
+ */
 static int
-bury_strays(void *arg, const char *subject)
+move_strays_to_dead_letters(void *arg, const char *subject)
 {
 	struct jet *q = arg;
-	struct jet_reply r = { .seq = 0 };
-	struct jet_form f;
-	int rc = jet_is_stray(q, subject);
+	struct jet_delivery delivery = { .seq = 0 };
+	struct jet_raw_message raw;
+	int rc = jet_is_stray_subject(q, subject);
 
-	while (rc == 1 && (rc = jet_get(q, r.seq + 1, subject, &f)) == 1) {
-		r = (struct jet_reply){ .seq = f.seq, .ts_ns = f.ts_ns };
-		if (jet_bury(q, &r, 0, FATE(QUEUE_DIE, "subject")) == -1 ||
-		    jet_api(q, "STREAM.MSG.DELETE", q->stream,
-		    JET_DELETE_FORMAT, r.seq) == -1)
+	while (rc == 1 &&
+	    (rc = jet_fetch_message(q, delivery.seq + 1, subject, &raw)) == 1) {
+		delivery = (struct jet_delivery){ .seq = raw.seq,
+		    .ts_ns = raw.ts_ns };
+		if (jet_store_dead_letter(q, &delivery, 0,
+		    DISPOSITION(QUEUE_DIE, "subject")) == -1 ||
+		    jet_call_api(q, "STREAM.MSG.DELETE", q->stream,
+		    JET_DELETE_FORMAT, delivery.seq) == -1)
 			return -1;
 	}
 	return rc;
@@ -84,27 +97,27 @@ bury_strays(void *arg, const char *subject)
 int
 jet_repair(struct queue *queue)
 {
-	struct jet *q = jet_of(queue);
+	struct jet *q = jet_from_queue(queue);
 	uint64_t depth;
 
 	q->warned |= JET_WARN_STRAY;
-	/* Counting creates the consumers that are missing. */
-	if (jet_read(q) == -1 || jet_check_settings(q, true) == -1 ||
-	    jet_make_aside(q) == -1 || jet_sweep_notes(q) == -1 ||
-	    requeued_sweep(q, SIZE_MAX) == -1 ||
+	/* jet_depth() also creates the consumers that are missing. */
+	if (jet_fetch_state(q) == -1 || jet_check_settings(q, true) == -1 ||
+	    jet_create_side_stream(q) == -1 || notes_sweep_if_empty(q) == -1 ||
+	    requeued_sweep_notes(q, SIZE_MAX) == -1 ||
 	    jet_depth(queue, 0, &depth) == -1)
 		return -1;
 	if (depth < q->messages &&
-	    (jet_subjects(q, q->stream, ">", bury_strays, q) == -1 ||
-	    jet_depth(queue, 0, &depth) == -1))
+	    (jet_visit_subjects(q, q->stream, ">", move_strays_to_dead_letters,
+	    q) == -1 || jet_depth(queue, 0, &depth) == -1))
 		return -1;
 	if (depth >= q->messages)
 		return 0;
-	if (q->set.groups_cnt > 1)
+	if (q->settings.groups_cnt > 1)
 		return queue_fail(ENOTSUP, "cannot repair the queue: with "
 		    "several groups this would lose messages");
-	for (unsigned int i = 0; i <= q->set.parts; i++)
+	for (unsigned int i = 0; i <= q->settings.partitions; i++)
 		if (jet_replace_consumer(q, i, 0) == -1)
 			return -1;
-	return jet_look_at_parts(q, 1);
+	return jet_survey_consumers(q, 1);
 }

@@ -22,38 +22,42 @@ void	jet_producer_close(struct jet *q);
 
 /* --- lifecycle.c, repair.c ------------------------------------------- */
 
-int	jet_finish(struct jet *q);	/* making it, if nobody did */
-int	jet_make_aside(struct jet *q);	/* if it is missing */
-int	jet_mend_description(struct jet *q);
+/* Complete a half-created queue.  Do nothing if it is complete. */
+int	jet_complete_creation(struct jet *q);
+/* Create the stream of dead letters and notes, if it is missing. */
+int	jet_create_side_stream(struct jet *q);
+int	jet_repair_description(struct jet *q);
 
 /* --- take.c ---------------------------------------------------------- */
 
-#define FATE(what, why)	(&(const struct queue_fate){ .kind = (what), .reason = (why) })
+#define DISPOSITION(what, why) \
+	(&(const struct queue_fate){ .kind = (what), .reason = (why) })
 
-/* Nanoseconds since the epoch end in 2262, here and in the server. */
+/* A lease lasts at most 100 years, because times overflow in the year 2262. */
 #define JET_LEASE_MAX_NS	(NUM_NS_PER_S * 86400 * 36500)
 
-/* The claim's message of that number, unless it is settled; or NULL. */
-struct jet_held *jet_find_held(const struct queue_claim *c, uint64_t seq);
+/* Return the claim's unsettled message with this number, or NULL. */
+struct jet_held *jet_find_held(const struct queue_claim *claim, uint64_t seq);
 
-/* --- age.c ----------------------------------------------------------- */
+/* --- oldest_message.c ----------------------------------------------------- */
 
-/* The time of the oldest unfinished message of q->group, or 0. */
+/* Get the time of the oldest unfinished message of q->group, or 0. */
 int	jet_find_oldest(struct jet *q, int64_t *oldest_ns);
 
-/* --- dead.c ---------------------------------------------------------- */
+/* --- dead_letters.c ------------------------------------------------------- */
 
-/* The same answer gives the size of the whole stream aside. */
-int	jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt,
-	    uint64_t *aside_bytes);
+/* Count a group's dead letters, and get the size of the whole side stream. */
+int	jet_count_dead_letters(struct jet *q, uint32_t group, uint64_t *cnt,
+	    uint64_t *side_bytes);
 /*
- * *seq becomes the first number of a dead letter from there on: 1, 0 none, -1.
- * The list is read when *seq is 0, and kept.
+ * Advance *seq to the first dead letter from that number on.  Return 1, 0 if
+ * there is none, or -1 on error.  The list is cached, and fetched again when
+ * *seq is 0.
  */
-int	jet_first_dead(struct jet *q, uint32_t group, uint64_t *seq);
-/* As jet_get_dead(), and what the letter says. */
-int	jet_read_dead(struct jet *q, uint32_t group, uint64_t seq,
-	    struct jet_form *f, struct queue_dead *d);
-void	jet_letters_close(struct jet *q);
+int	jet_find_next_dead_seq(struct jet *q, uint32_t group, uint64_t *seq);
+/* Fetch and decode a dead letter.  Return 1, 0 if it is absent, or -1. */
+int	jet_read_dead_letter(struct jet *q, uint32_t group, uint64_t seq,
+	    struct jet_raw_message *raw, struct queue_dead *dead);
+void	jet_free_dead_lists(struct jet *q);
 
 #endif /* LIB_QUEUE_NATS_VERBS_VERBS_H */

@@ -1,4 +1,4 @@
-/* api: single questions to the server's API, and warnings to the user. */
+/* api: send single requests to the JetStream API, and warn the user. */
 
 #include "wire.h"
 
@@ -8,39 +8,42 @@
 #include <string.h>
 
 int
-jet_send_api(struct jet *q, const char *what, const char *name, const char *text,
-    const char *reply)
+jet_send_api(struct jet *q, const char *operation, const char *name,
+    const char *text, const char *reply)
 {
 	char subject[2 * JET_SUBJECT_MAX];
 
 	if (text == NULL)
-		return fail_with(ENOMEM);
-	snprintf(subject, sizeof(subject), "%s.%s.%s", q->api, what, name);
-	return line_say(q->line, subject, reply, text);
+		return fail_with_errno(ENOMEM);
+	snprintf(subject, sizeof(subject), "%s.%s.%s", q->api_prefix, operation,
+	    name);
+	return connection_send_text(q->connection, subject, reply, text);
 }
 
-/* Consumers are made again when they are missed. */
+/* Operations on consumers do not count: a missing one is created again. */
 static bool
-changes(const char *what)
+changes_stream(const char *operation)
 {
-	return strncmp(what, "STREAM.", 7) == 0 &&
-	    strcmp(what, "STREAM.INFO") != 0 &&
-	    strcmp(what, "STREAM.MSG.GET") != 0;
+	return strncmp(operation, "STREAM.", 7) == 0 &&
+	    strcmp(operation, "STREAM.INFO") != 0 &&
+	    strcmp(operation, "STREAM.MSG.GET") != 0;
 }
 
 /*
- * A server that is cut off passes its requests on when the partition heals.
- * These two would then undo later work, so no other server may confirm them.
+ * A server that is cut off passes its requests on when the partition heals.  A
+ * late update or deletion would undo later work, so we must not repeat it on
+ * another server.
  */
 static bool
-is_harmful_when_late(const char *what)
+is_harmful_when_late(const char *operation)
 {
-	return strcmp(what, "STREAM.UPDATE") == 0 ||
-	    strcmp(what, "STREAM.DELETE") == 0;
+	return strcmp(operation, "STREAM.UPDATE") == 0 ||
+	    strcmp(operation, "STREAM.DELETE") == 0;
 }
 
 int
-jet_api(struct jet *q, const char *what, const char *name, const char *format, ...)
+jet_call_api(struct jet *q, const char *operation, const char *name,
+    const char *format, ...)
 {
 	char subject[2 * JET_SUBJECT_MAX], *text;
 	va_list ap;
@@ -51,33 +54,37 @@ jet_api(struct jet *q, const char *what, const char *name, const char *format, .
 	va_end(ap);
 	if (rc == -1)
 		return -1;
-	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api, what,
-	    *name == '\0' ? "" : ".", name);
-	q->must_stay = is_harmful_when_late(what);
-	rc = jet_ask(q, &(struct jet_ask){ .cnt = 1, .api = true, .change = changes(what),
-	    .letter = &(struct jet_letter){ NULL, subject, NULL, text, (size_t)rc } });
-	q->must_stay = false;
+	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api_prefix,
+	    operation, *name == '\0' ? "" : ".", name);
+	q->forbids_failover = is_harmful_when_late(operation);
+	rc = jet_call_run(q, &(struct jet_call){ .cnt = 1, .is_api = true,
+	    .changes_data = changes_stream(operation),
+	    .request = &(struct jet_publication){ NULL, subject, NULL, text,
+	    (size_t)rc } });
+	q->forbids_failover = false;
 	free(text);
-	return rc == -1 && errno == ENOENT && name == q->aside ?
+	return rc == -1 && errno == ENOENT && name == q->side_stream ?
 	    queue_fail(EBADMSG, JET_MISSING_FORMAT, name) : rc;
 }
 
 int
-jet_info(struct jet *q, const char *stream)
+jet_fetch_stream_info(struct jet *q, const char *stream)
 {
-	return jet_api(q, "STREAM.INFO", stream, "{}");
+	return jet_call_api(q, "STREAM.INFO", stream, "{}");
 }
 
 int
-jet_do(struct jet *q, const char *what, const char *name, struct json_object *o)
+jet_call_api_object(struct jet *q, const char *operation, const char *name,
+    struct json_object *object)
 {
-	const char *text = json_object_get_string(o);
+	const char *text = json_object_get_string(object);
 
-	return text == NULL ? fail_with(ENOMEM) : jet_api(q, what, name, "%s", text);
+	return text == NULL ? fail_with_errno(ENOMEM) :
+	    jet_call_api(q, operation, name, "%s", text);
 }
 
 void
-jet_warn(struct jet *q, enum jet_warning kind, const char *format, ...)
+jet_warn_once(struct jet *q, enum jet_warning kind, const char *format, ...)
 {
 	char text[2 * JET_SUBJECT_MAX];
 	va_list ap;

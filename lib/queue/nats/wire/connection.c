@@ -1,10 +1,9 @@
 /*
- * connection: the connection to a NATS server.
+ * connection: pass messages between libnats and the thread that uses the queue.
  *
- * Everything that comes is for one subscription.  The library's thread puts it
- * into a list, which the reader takes over as a whole; a descriptor wakes the
- * reader if it sleeps.  The library's threads see no signals, and a command
- * that is started does not inherit its sockets.
+ * The library's thread appends each message to a list, which the reader takes
+ * over as a whole.  An eventfd wakes the reader if it sleeps.  The library's
+ * threads get no signals, and commands do not inherit its sockets.
  */
 
 #include "connection.h"
@@ -28,506 +27,545 @@
 
 #define PONG_MS		2000
 #define PING_BYTES	(256U << 10)
+#define PAYLOAD_DEFAULT	(1U << 20)
 #define FLUSH_MS	1000
-#define MOMENT_MS	2		/* for a few, and one for each hundred */
-#define FEW		64U		/* messages that are not worth a wait */
-#define LISTENS_MAX	4
-#define REFUSALS	8U		/* that are remembered */
+#define GATHER_MS	2		/* The least wait for a whole batch. */
+/* Up to this many sent messages are flushed before a wait. */
+#define FLUSH_AT_ONCE_MAX	64U
+#define SUBSCRIPTIONS_MAX	4
+/* We keep this many permission errors. */
+#define DENIALS_MAX	8U
 
-struct list {
-	struct line_msg **m;
-	size_t at, cnt, cap;
+struct received_list {
+	struct received **messages;
+	size_t next, cnt, cap;
 };
 
-struct line {
-	pthread_rwlock_t in_use;	/* Only line_replace() is a writer. */
-	natsConnection *_Atomic nc;
-	natsSubscription *subs[LISTENS_MAX];
-	char *subjects[LISTENS_MAX];
+struct connection {
+	/* Only connection_replace_handle() takes this lock for writing. */
+	pthread_rwlock_t handle_lock;
+	natsConnection *_Atomic handle;
+	natsSubscription *subs[SUBSCRIPTIONS_MAX];
+	char *subjects[SUBSCRIPTIONS_MAX];
 	size_t subs_cnt;
 	enum libnats_login login;
 	bool is_encrypted;
-	bool is_deaf;			/* A move has lost a subscription. */
-	bool drains;
-	/* libnats may have freed the connection; see subscribe(). */
+	/* A failover could not subscribe again. */
+	bool lost_subscription;
+	bool is_draining;
+	/* libnats may have freed the handle; see subscribe_to_subject(). */
 	bool may_be_released;
-	line_arrived arrived;
+	connection_filter filter;
 	void *arg;
-	atomic_uint number;
-	atomic_uint refusals;		/* so far */
-	unsigned int seen;		/* number when last waited for */
-	atomic_uint fresh;		/* messages sent since then */
-	atomic_size_t unpinged;		/* bytes sent since the last such ping */
+	atomic_uint reconnects;
+	atomic_uint denials_cnt;	/* The number of permission errors. */
+	/* The count at the end of the last wait. */
+	unsigned int seen_reconnects;
+	atomic_uint sent_since_wait;
+	atomic_size_t bytes_since_ping;
 	struct sockets *sockets;
-	/* what came, under the lock */
+	/* The lock protects incoming, wake_at and denials. */
 	pthread_mutex_t lock;
-	struct list in;
-	size_t wake_at;			/* so many wake the reader; 0: awake */
-	char refused[REFUSALS][256];	/* the server's words */
+	struct received_list incoming;
+	/* Wake the reader at this many messages; 0 means never. */
+	size_t wake_at;
+	/* The server's latest permission errors, in a ring. */
+	char denials[DENIALS_MAX][256];
 	int event_fd;
-	struct list got;		/* what the reader took over */
+	struct received_list taken;	/* The reader has taken these over. */
 };
 
-/* The connection is not replaced between these two, which may be nested. */
+/*
+ * Keep the handle from being replaced until leave_library().  Calls may nest.
+ */
 static void
-enter_library(struct line *l)
+enter_library(struct connection *conn)
 {
-	sockets_enter(l->sockets);
-	(void)pthread_rwlock_rdlock(&l->in_use);
+	sockets_begin_call(conn->sockets);
+	(void)pthread_rwlock_rdlock(&conn->handle_lock);
 }
 
 static void
-leave_library(struct line *l)
+leave_library(struct connection *conn)
 {
-	(void)pthread_rwlock_unlock(&l->in_use);
-	sockets_leave(l->sockets);
+	(void)pthread_rwlock_unlock(&conn->handle_lock);
+	sockets_end_call(conn->sockets);
 }
 
 static natsStatus
-flush_line(struct line *l, int timeout_ms)
+flush_connection(struct connection *conn, int timeout_ms)
 {
-	natsStatus s;
+	natsStatus status;
 
-	enter_library(l);
-	s = nats.natsConnection_FlushTimeout(l->nc, timeout_ms);
-	leave_library(l);
-	return s;
+	enter_library(conn);
+	status = nats.natsConnection_FlushTimeout(conn->handle, timeout_ms);
+	leave_library(conn);
+	return status;
 }
 
 /* --- receiving ----------------------------------------------------------- */
 
 static void
-on_message(natsConnection *nc, natsSubscription *sub, natsMsg *m, void *arg)
+on_message(natsConnection *handle, natsSubscription *sub, natsMsg *message,
+    void *arg)
 {
-	struct line *l = arg;
+	struct connection *conn = arg;
 	bool wake = false, kept;
 
-	(void)nc;
+	(void)handle;
 	(void)sub;
-	(void)pthread_mutex_lock(&l->lock);
-	/* Without memory it is as good as lost on its way. */
-	kept = l->arrived(l->arg, (struct line_msg *)m) &&
-	    array_room(&l->in.m, l->in.cnt, &l->in.cap, sizeof(void *)) == 0;
+	(void)pthread_mutex_lock(&conn->lock);
+	/*
+	 * Without memory, the message is dropped as if the network had lost it.
+	 */
+	kept = conn->filter(conn->arg, (struct received *)message) &&
+	    array_room(&conn->incoming.messages, conn->incoming.cnt,
+	    &conn->incoming.cap, sizeof(void *)) == 0;
 	if (kept)
-		l->in.m[l->in.cnt++] = (struct line_msg *)m;
-	if (kept && l->wake_at != 0 && l->in.cnt >= l->wake_at) {
+		conn->incoming.messages[conn->incoming.cnt++] =
+		    (struct received *)message;
+	if (kept && conn->wake_at != 0 && conn->incoming.cnt >= conn->wake_at) {
 		wake = true;
-		l->wake_at = 0;
+		conn->wake_at = 0;
 	}
-	(void)pthread_mutex_unlock(&l->lock);
+	(void)pthread_mutex_unlock(&conn->lock);
 	if (!kept)
-		nats.natsMsg_Destroy(m);
+		nats.natsMsg_Destroy(message);
 	if (wake)
-		(void)eventfd_write(l->event_fd, 1);
+		(void)eventfd_write(conn->event_fd, 1);
 }
 
 /*
- * The server says only with an error of the connection what this user may not
- * send or hear: Permissions Violation for Publish to "SUBJECT"
+ * Remember a permission error.  The server reports it only as an error of the
+ * connection: Permissions Violation for Publish to "SUBJECT"
  */
 static void
 /* cppcheck-suppress constParameter */
-on_error(natsConnection *nc, natsSubscription *sub, natsStatus s, void *arg)
+on_error(natsConnection *handle, natsSubscription *sub, natsStatus status,
+    void *arg)
 {
-	struct line *l = arg;
+	struct connection *conn = arg;
 	const char *text = nats.nats_GetLastError(NULL);
 
 	(void)sub;
-	if (nc != l->nc || s != NATS_NOT_PERMITTED || text == NULL)
+	if (handle != conn->handle || status != NATS_NOT_PERMITTED ||
+	    text == NULL)
 		return;
-	(void)pthread_mutex_lock(&l->lock);
-	(void)strlcpy(l->refused[atomic_fetch_add(&l->refusals, 1) % REFUSALS],
-	    text, sizeof(l->refused[0]));
-	(void)pthread_mutex_unlock(&l->lock);
-	(void)eventfd_write(l->event_fd, 1);
+	(void)pthread_mutex_lock(&conn->lock);
+	(void)strlcpy(conn->denials[atomic_fetch_add(&conn->denials_cnt,
+	    1) % DENIALS_MAX], text, sizeof(conn->denials[0]));
+	(void)pthread_mutex_unlock(&conn->lock);
+	(void)eventfd_write(conn->event_fd, 1);
 }
 
-/* Does this text name the subject, which may end in ">" or be cut off? */
+/* The subject in the server's error text may end in ">", or be cut off. */
 static bool
-is_refused(const char *text, const char *subject)
+denial_covers_subject(const char *text, const char *subject)
 {
-	const char *p = strchr(text, '"');
-	size_t len = p == NULL ? 0 : strcspn(++p, "\"");
-	bool whole;
+	const char *denied = strchr(text, '"');
+	size_t len = denied == NULL ? 0 : strcspn(++denied, "\"");
+	bool is_exact;
 
 	if (len == 0)
 		return false;
-	whole = p[len] != '\0' && p[len - 1] != '>';
-	return strncmp(p, subject, p[len - 1] == '>' ? len - 1 : len) == 0 &&
-	    (!whole || subject[len] == '\0');
+	is_exact = denied[len] != '\0' && denied[len - 1] != '>';
+	return strncmp(denied, subject, denied[len - 1] == '>' ? len - 1 :
+	    len) == 0 && (!is_exact || subject[len] == '\0');
 }
 
 int
-line_permits(struct line *l, const char *subject)
+connection_check_permission(struct connection *conn, const char *subject)
 {
 	int rc = 0;
 
-	if (atomic_load(&l->refusals) == 0)
+	if (atomic_load(&conn->denials_cnt) == 0)
 		return 0;
-	(void)pthread_mutex_lock(&l->lock);
-	for (size_t i = 0; i < REFUSALS && rc == 0; i++)
-		if (is_refused(l->refused[i], subject))
+	(void)pthread_mutex_lock(&conn->lock);
+	for (size_t i = 0; i < DENIALS_MAX && rc == 0; i++)
+		if (denial_covers_subject(conn->denials[i], subject))
 			rc = queue_fail(EACCES, "the server: %s",
-			    l->refused[i]);
-	(void)pthread_mutex_unlock(&l->lock);
+			    conn->denials[i]);
+	(void)pthread_mutex_unlock(&conn->lock);
 	return rc;
 }
 
 static void
 /* cppcheck-suppress constParameter */
-on_reconnect(natsConnection *nc, void *arg)
+on_reconnect(natsConnection *handle, void *arg)
 {
-	struct line *l = arg;
+	struct connection *conn = arg;
 
-	if (nc != l->nc)		/* It is still the scout's. */
+	/* This is a spare handle of failover.c. */
+	if (handle != conn->handle)
 		return;
-	/* Another server, or other permissions. */
-	(void)pthread_mutex_lock(&l->lock);
-	memset(l->refused, 0, sizeof(l->refused));
-	(void)pthread_mutex_unlock(&l->lock);
-	sockets_connected(l->sockets);
-	atomic_fetch_add(&l->number, 1);
-	(void)eventfd_write(l->event_fd, 1);
+	/* The new server may grant other permissions. */
+	(void)pthread_mutex_lock(&conn->lock);
+	memset(conn->denials, 0, sizeof(conn->denials));
+	(void)pthread_mutex_unlock(&conn->lock);
+	sockets_on_connect(conn->sockets);
+	atomic_fetch_add(&conn->reconnects, 1);
+	(void)eventfd_write(conn->event_fd, 1);
 }
 
-struct line_msg *
-line_next(struct line *l)
+struct received *
+connection_next_message(struct connection *conn)
 {
-	struct list empty = { .m = l->got.m, .cap = l->got.cap };
+	struct received_list empty = { .messages = conn->taken.messages,
+	    .cap = conn->taken.cap };
 
-	if (l->got.at == l->got.cnt) {
-		(void)pthread_mutex_lock(&l->lock);
-		l->got = l->in;
-		l->in = empty;
-		(void)pthread_mutex_unlock(&l->lock);
+	if (conn->taken.next == conn->taken.cnt) {
+		(void)pthread_mutex_lock(&conn->lock);
+		conn->taken = conn->incoming;
+		conn->incoming = empty;
+		(void)pthread_mutex_unlock(&conn->lock);
 	}
-	return l->got.cnt == 0 ? NULL : l->got.m[l->got.at++];
+	return conn->taken.cnt == 0 ? NULL :
+	    conn->taken.messages[conn->taken.next++];
 }
 
-/* Sleep until there are so many: 1, 0 not yet, -1 as poll(2) does or EPIPE. */
+/*
+ * Sleep until wake_at messages have arrived.  Return 1 then or when woken, and
+ * 0 after the timeout.  Return -1 if poll() fails, or with EPIPE if fd is
+ * ready.
+ */
 static int
-sleep_for(struct line *l, size_t wake_at, int fd, int timeout_ms)
+wait_for_messages(struct connection *conn, size_t wake_at, int fd,
+    int timeout_ms)
 {
-	struct pollfd p[2] = { { .fd = l->event_fd, .events = POLLIN },
+	struct pollfd fds[2] = { { .fd = conn->event_fd, .events = POLLIN },
 	    { .fd = fd, .events = POLLIN } };
 	uint64_t count;
-	bool there;
-	int n;
+	bool has_enough;
+	int ready_cnt;
 
-	(void)pthread_mutex_lock(&l->lock);
-	there = l->in.cnt >= wake_at;
-	l->wake_at = there ? 0 : wake_at;
-	(void)pthread_mutex_unlock(&l->lock);
-	if (there)
+	(void)pthread_mutex_lock(&conn->lock);
+	has_enough = conn->incoming.cnt >= wake_at;
+	conn->wake_at = has_enough ? 0 : wake_at;
+	(void)pthread_mutex_unlock(&conn->lock);
+	if (has_enough)
 		return 1;
-	n = poll(p, 2, timeout_ms);
-	if (n <= 0)
-		return n;
-	if (p[0].revents != 0)
-		return read(l->event_fd, &count, sizeof(count)) != -1;
-	return fail_with(EPIPE);
+	ready_cnt = poll(fds, 2, timeout_ms);
+	if (ready_cnt <= 0)
+		return ready_cnt;
+	if (fds[0].revents != 0)
+		return read(conn->event_fd, &count, sizeof(count)) != -1;
+	return fail_with_errno(EPIPE);
 }
 
 int
-line_wait(struct line *l, size_t expected, int fd, struct mono deadline)
+connection_wait(struct connection *conn, size_t expected, int fd,
+    struct mono deadline)
 {
-	int n = 0;
+	int woken = 0;
 
 	/*
-	 * The library sends what it was given after a millisecond, to have
-	 * more of it.  A ping pushes few messages out at once, and its answer
+	 * libnats delays its writes by a millisecond to batch them.  If we have
+	 * sent only a few messages, a ping flushes them at once.  Its answer
 	 * comes no later than theirs.
 	 */
-	if (atomic_load(&l->fresh) - 1 < FEW)
-		(void)flush_line(l, 1);
-	atomic_store(&l->fresh, 0);
-	if (line_number(l) == l->seen && l->got.at == l->got.cnt) {
+	if (atomic_load(&conn->sent_since_wait) - 1 < FLUSH_AT_ONCE_MAX)
+		(void)flush_connection(conn, 1);
+	atomic_store(&conn->sent_since_wait, 0);
+	if (connection_count_reconnects(conn) == conn->seen_reconnects &&
+	    conn->taken.next == conn->taken.cnt) {
 		if (expected > 1)
-			n = sleep_for(l, expected, fd, MOMENT_MS +
-			    (int)(expected / 100));
-		if (n == 0)
-			n = sleep_for(l, 1, fd, mono_left_ms(deadline));
-		if (n == 0 && line_number(l) == l->seen)
-			return fail_with(ETIMEDOUT);
+			woken = wait_for_messages(conn, expected, fd,
+			    GATHER_MS + (int)(expected / 100));
+		if (woken == 0)
+			woken = wait_for_messages(conn, 1, fd,
+			    mono_left_ms(deadline));
+		if (woken == 0 &&
+		    connection_count_reconnects(conn) == conn->seen_reconnects)
+			return fail_with_errno(ETIMEDOUT);
 	}
-	l->seen = line_number(l);
-	return n == -1 ? -1 : 0;
+	conn->seen_reconnects = connection_count_reconnects(conn);
+	return woken == -1 ? -1 : 0;
 }
 
 /* --- connecting ---------------------------------------------------------- */
 
 int
-line_open(struct line **lp, const char *servers, int64_t silence_ns,
-    line_arrived arrived, void *arg)
+connection_open(struct connection **result, const char *servers,
+    int64_t timeout_ns, connection_filter filter, void *arg)
 {
 	struct libnats_target target = { .servers = servers,
-	    .reconnected = on_reconnect, .failed = on_error };
-	natsConnection *nc = NULL;
-	struct line *l;
+	    .on_reconnect = on_reconnect, .on_error = on_error };
+	natsConnection *handle = NULL;
+	struct connection *conn;
 	int rc;
 
-	if (libnats_load() == -1 || (*lp = l = malloc(sizeof(*l))) == NULL)
+	if (libnats_load() == -1 ||
+	    (*result = conn = malloc(sizeof(*conn))) == NULL)
 		return -1;
-	*l = (struct line){ .arrived = arrived, .arg = arg,
-	    .in_use = PTHREAD_RWLOCK_INITIALIZER,
+	*conn = (struct connection){ .filter = filter, .arg = arg,
+	    .handle_lock = PTHREAD_RWLOCK_INITIALIZER,
 	    .lock = PTHREAD_MUTEX_INITIALIZER };
-	target.arg = l;
-	if ((l->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
-	    (l->sockets = sockets_open(silence_ns)) == NULL)
+	target.arg = conn;
+	if ((conn->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
+	    (conn->sockets = sockets_open(timeout_ns)) == NULL)
 		return -1;
-	enter_library(l);
-	rc = libnats_dial(&nc, &target);
-	leave_library(l);
+	enter_library(conn);
+	rc = libnats_dial(&handle, &target);
+	leave_library(conn);
 	if (rc == -1)
 		return -1;
-	l->nc = nc;
-	l->login = target.login;
-	l->is_encrypted = libnats_began_tls;
-	sockets_connected(l->sockets);
+	conn->handle = handle;
+	conn->login = target.login;
+	conn->is_encrypted = libnats_began_tls;
+	sockets_on_connect(conn->sockets);
 	return 0;
 }
 
 /* Signals must be blocked, because this starts a thread. */
 static natsStatus
-subscribe(struct line *l, size_t i)
+subscribe_to_subject(struct connection *conn, size_t i)
 {
-	natsStatus s;
+	natsStatus status;
 
-	l->subs[i] = NULL;
-	s = nats.natsConnection_Subscribe(&l->subs[i], l->nc, l->subjects[i],
-	    on_message, l);
+	conn->subs[i] = NULL;
+	status = nats.natsConnection_Subscribe(&conn->subs[i], conn->handle,
+	    conn->subjects[i], on_message, conn);
 	/*
 	 * If libnats 3.14 gets no thread or no memory for a subscription, it
 	 * releases the connection twice.
 	 */
-	if (s == NATS_SYS_ERROR || s == NATS_NO_MEMORY)
-		l->may_be_released = true;
-	if (s == NATS_OK)		/* This fails only on a closed one. */
-		(void)nats.natsSubscription_SetPendingLimits(l->subs[i],
-		    -1, -1);
-	return s;
+	if (status == NATS_SYS_ERROR || status == NATS_NO_MEMORY)
+		conn->may_be_released = true;
+	/* Lifting the limits cannot fail here. */
+	if (status == NATS_OK)
+		(void)nats.natsSubscription_SetPendingLimits(conn->subs[i], -1,
+		    -1);
+	return status;
 }
 
 int
-line_listen(struct line *l, const char *subject)
+connection_subscribe(struct connection *conn, const char *subject)
 {
 	sigset_t all, saved;
-	natsStatus s;
+	natsStatus status;
 
-	if (l->subs_cnt == LISTENS_MAX)
-		return fail_with(EMFILE);
-	l->subjects[l->subs_cnt] = strdup(subject);
-	if (l->subjects[l->subs_cnt] == NULL)
+	if (conn->subs_cnt == SUBSCRIPTIONS_MAX)
+		return fail_with_errno(EMFILE);
+	conn->subjects[conn->subs_cnt] = strdup(subject);
+	if (conn->subjects[conn->subs_cnt] == NULL)
 		return -1;
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	enter_library(l);
-	s = subscribe(l, l->subs_cnt);
-	if (s == NATS_OK)
-		l->subs_cnt++;
+	enter_library(conn);
+	status = subscribe_to_subject(conn, conn->subs_cnt);
+	if (status == NATS_OK)
+		conn->subs_cnt++;
 	else
-		free(l->subjects[l->subs_cnt]);
-	leave_library(l);
+		free(conn->subjects[conn->subs_cnt]);
+	leave_library(conn);
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
-	return s == NATS_OK ? 0 : fail_with(libnats_errno(s));
+	return status == NATS_OK ? 0 :
+	    fail_with_errno(libnats_status_to_errno(status));
 }
 
 static void
-close_connection(struct line *l)
+close_handle(struct connection *conn)
 {
-	nats.natsConnection_Close(l->nc);
-	for (size_t i = 0; i < l->subs_cnt; i++)
-		nats.natsSubscription_Destroy(l->subs[i]);
-	if (!l->may_be_released)
-		nats.natsConnection_Destroy(l->nc);
+	nats.natsConnection_Close(conn->handle);
+	for (size_t i = 0; i < conn->subs_cnt; i++)
+		nats.natsSubscription_Destroy(conn->subs[i]);
+	if (!conn->may_be_released)
+		nats.natsConnection_Destroy(conn->handle);
 }
 
 natsConnection *
-line_connection(struct line *l)
+connection_get_handle(struct connection *conn)
 {
-	return l->nc;
+	return conn->handle;
 }
 
 struct sockets *
-line_sockets(struct line *l)
+connection_get_sockets(struct connection *conn)
 {
-	return l->sockets;
+	return conn->sockets;
 }
 
 int
-line_dial(struct line *l, struct libnats_target target, natsConnection **nc)
+connection_dial_spare(struct connection *conn, struct libnats_target target,
+    natsConnection **handle)
 {
 	int rc;
 
-	target.login = l->login;
-	target.needs_tls = l->is_encrypted;
-	target.reconnected = on_reconnect;
-	target.failed = on_error;
-	target.arg = l;
-	sockets_enter(l->sockets);
-	rc = libnats_redial(nc, &target);
-	sockets_leave(l->sockets);
-	sockets_connected(l->sockets);
+	target.login = conn->login;
+	target.needs_tls = conn->is_encrypted;
+	target.on_reconnect = on_reconnect;
+	target.on_error = on_error;
+	target.arg = conn;
+	sockets_begin_call(conn->sockets);
+	rc = libnats_redial(handle, &target);
+	sockets_end_call(conn->sockets);
+	sockets_on_connect(conn->sockets);
 	return rc;
 }
 
-/* Close first: while both connections listen, a delivery would come twice. */
+/* Close the old handle first, or a delivery could arrive on both. */
 void
-line_replace(struct line *l, natsConnection *nc)
+connection_replace_handle(struct connection *conn, natsConnection *handle)
 {
-	sockets_enter(l->sockets);
-	(void)pthread_rwlock_wrlock(&l->in_use);
-	close_connection(l);
-	l->nc = nc;
-	for (size_t i = 0; i < l->subs_cnt; i++)
-		if (subscribe(l, i) != NATS_OK)
-			l->is_deaf = true;
-	(void)pthread_rwlock_unlock(&l->in_use);
-	sockets_leave(l->sockets);
-	on_reconnect(nc, l);
+	sockets_begin_call(conn->sockets);
+	(void)pthread_rwlock_wrlock(&conn->handle_lock);
+	close_handle(conn);
+	conn->handle = handle;
+	for (size_t i = 0; i < conn->subs_cnt; i++)
+		if (subscribe_to_subject(conn, i) != NATS_OK)
+			conn->lost_subscription = true;
+	(void)pthread_rwlock_unlock(&conn->handle_lock);
+	sockets_end_call(conn->sockets);
+	on_reconnect(handle, conn);
 }
 
 void
-line_drain(struct line *l)
+connection_drain(struct connection *conn)
 {
-	l->drains = true;
-	enter_library(l);
-	for (size_t i = 0; i < l->subs_cnt; i++)
-		(void)nats.natsSubscription_Drain(l->subs[i]);
-	leave_library(l);
+	conn->is_draining = true;
+	enter_library(conn);
+	for (size_t i = 0; i < conn->subs_cnt; i++)
+		(void)nats.natsSubscription_Drain(conn->subs[i]);
+	leave_library(conn);
 }
 
 void
-line_close(struct line *l)
+connection_close(struct connection *conn)
 {
-	struct line_msg *m;
+	struct received *received;
 
-	if (l->nc != NULL) {
-		enter_library(l);
-		for (size_t i = 0; l->drains && i < l->subs_cnt; i++)
+	if (conn->handle != NULL) {
+		enter_library(conn);
+		for (size_t i = 0; conn->is_draining && i < conn->subs_cnt; i++)
 			(void)nats.natsSubscription_WaitForDrainCompletion(
-			    l->subs[i], FLUSH_MS);
-		if (!nats.natsConnection_IsReconnecting(l->nc))
-			(void)flush_line(l, FLUSH_MS);
-		close_connection(l);
-		leave_library(l);
-		while ((m = line_next(l)) != NULL)
-			line_free(m);
+			    conn->subs[i], FLUSH_MS);
+		if (!nats.natsConnection_IsReconnecting(conn->handle))
+			(void)flush_connection(conn, FLUSH_MS);
+		close_handle(conn);
+		leave_library(conn);
+		while ((received = connection_next_message(conn)) != NULL)
+			received_free(received);
 	}
-	if (l->event_fd != -1)
-		(void)close(l->event_fd);
-	(void)pthread_mutex_destroy(&l->lock);
-	(void)pthread_rwlock_destroy(&l->in_use);
-	sockets_close(l->sockets);
-	for (size_t i = 0; i < l->subs_cnt; i++)
-		free(l->subjects[i]);
-	free(l->in.m);
-	free(l->got.m);
-	free(l);
+	if (conn->event_fd != -1)
+		(void)close(conn->event_fd);
+	(void)pthread_mutex_destroy(&conn->lock);
+	(void)pthread_rwlock_destroy(&conn->handle_lock);
+	sockets_close(conn->sockets);
+	for (size_t i = 0; i < conn->subs_cnt; i++)
+		free(conn->subjects[i]);
+	free(conn->incoming.messages);
+	free(conn->taken.messages);
+	free(conn);
 }
 
 /* --- sending ------------------------------------------------------------- */
 
-/* The library gives up for good where the user is not known any more. */
+/* libnats closes the connection for good if the login is no longer valid. */
 static int
-send_failed(struct line *l, natsStatus s)
+report_send_error(struct connection *conn, natsStatus status)
 {
 	const char *text = "";
 
-	enter_library(l);
-	if (s == NATS_CONNECTION_CLOSED && nats.natsConnection_GetLastError(
-	    l->nc, &text) == NATS_CONNECTION_AUTH_FAILED)
+	enter_library(conn);
+	if (status == NATS_CONNECTION_CLOSED &&
+	    nats.natsConnection_GetLastError(conn->handle,
+	    &text) == NATS_CONNECTION_AUTH_FAILED)
 		(void)queue_fail(EACCES, "the server: %s", text);
 	else
-		errno = libnats_errno(s);
-	leave_library(l);
+		errno = libnats_status_to_errno(status);
+	leave_library(conn);
 	return -1;
 }
 
 int
-line_send(struct line *l, const char *subject, const char *reply,
+connection_send(struct connection *conn, const char *subject, const char *reply,
     const char *const *headers, const void *data, size_t len)
 {
-	natsMsg *m = NULL;
-	natsStatus s;
+	natsMsg *message = NULL;
+	natsStatus status;
 
-	atomic_fetch_add(&l->fresh, 1);
-	if (reply != NULL && (line_permits(l, subject) == -1 ||
-	    line_permits(l, reply) == -1))
+	atomic_fetch_add(&conn->sent_since_wait, 1);
+	if (reply != NULL &&
+	    (connection_check_permission(conn, subject) == -1 ||
+	    connection_check_permission(conn, reply) == -1))
 		return -1;
 	if (len > INT_MAX)
-		return fail_with(EMSGSIZE);
-	s = nats.natsMsg_Create(&m, subject, reply, data, (int)len);
-	for (; s == NATS_OK && headers != NULL && *headers != NULL; headers += 2)
-		s = nats.natsMsgHeader_Add(m, headers[0], headers[1]);
-	enter_library(l);
-	if (l->is_deaf)
-		s = NATS_NO_MEMORY;
-	if (s == NATS_OK)
-		s = nats.natsConnection_PublishMsg(l->nc, m);
-	leave_library(l);
-	nats.natsMsg_Destroy(m);
-	/* Without answers to pings the library takes a slow line for a dead one. */
-	if (atomic_fetch_add(&l->unpinged, len) + len > PING_BYTES &&
+		return fail_with_errno(EMSGSIZE);
+	status = nats.natsMsg_Create(&message, subject, reply, data, (int)len);
+	for (; status == NATS_OK && headers != NULL && *headers != NULL;
+	    headers += 2)
+		status =
+		    nats.natsMsgHeader_Add(message, headers[0], headers[1]);
+	enter_library(conn);
+	if (conn->lost_subscription)
+		status = NATS_NO_MEMORY;
+	if (status == NATS_OK)
+		status = nats.natsConnection_PublishMsg(conn->handle, message);
+	leave_library(conn);
+	nats.natsMsg_Destroy(message);
+	/* Ping between large sends, or libnats takes a slow link for dead. */
+	if (atomic_fetch_add(&conn->bytes_since_ping, len) + len > PING_BYTES &&
 	    reply != NULL) {
-		atomic_store(&l->unpinged, 0);
-		(void)flush_line(l, 1);
+		atomic_store(&conn->bytes_since_ping, 0);
+		(void)flush_connection(conn, 1);
 	}
-	return s == NATS_OK ? 0 : send_failed(l, s);
+	return status == NATS_OK ? 0 : report_send_error(conn, status);
 }
 
 int
-line_say(struct line *l, const char *subject, const char *reply, const char *text)
+connection_send_text(struct connection *conn, const char *subject,
+    const char *reply, const char *text)
 {
-	return line_send(l, subject, reply, NULL, text, strlen(text));
+	return connection_send(conn, subject, reply, NULL, text, strlen(text));
 }
 
 bool
-line_ping(struct line *l)
+connection_ping(struct connection *conn)
 {
-	natsStatus s = flush_line(l, PONG_MS);
+	natsStatus status = flush_connection(conn, PONG_MS);
 
 	/* If the connection is closed, the next send reports why. */
-	return s == NATS_OK || s == NATS_CONNECTION_CLOSED;
+	return status == NATS_OK || status == NATS_CONNECTION_CLOSED;
 }
 
 unsigned int
-line_number(struct line *l)
+connection_count_reconnects(struct connection *conn)
 {
-	return atomic_load(&l->number);
+	return atomic_load(&conn->reconnects);
 }
 
 unsigned int
-line_losses(struct line *l)
+connection_count_losses(struct connection *conn)
 {
-	return line_number(l) + atomic_load(&l->refusals);
+	return connection_count_reconnects(conn) +
+	    atomic_load(&conn->denials_cnt);
 }
 
 size_t
-line_payload_max(struct line *l)
+connection_get_payload_max(struct connection *conn)
 {
 	int64_t max;
 
-	enter_library(l);
-	max = nats.natsConnection_GetMaxPayload(l->nc);
-	leave_library(l);
-	return max <= 0 ? 1U << 20 : (size_t)max;
+	enter_library(conn);
+	max = nats.natsConnection_GetMaxPayload(conn->handle);
+	leave_library(conn);
+	return max <= 0 ? PAYLOAD_DEFAULT : (size_t)max;
 }
 
 bool
-line_is_encrypted(const struct line *l)
+connection_is_encrypted(const struct connection *conn)
 {
-	return l->is_encrypted;
+	return conn->is_encrypted;
 }
 
 void
-line_wake(struct line *l)
+connection_wake_reader(struct connection *conn)
 {
-	(void)eventfd_write(l->event_fd, 1);
+	(void)eventfd_write(conn->event_fd, 1);
 }
 
 void
-line_limit_delay(struct line *l, int64_t delay_ns)
+connection_limit_delay(struct connection *conn, int64_t delay_ns)
 {
-	sockets_limit_delay(l->sockets, delay_ns);
+	sockets_limit_delay(conn->sockets, delay_ns);
 }

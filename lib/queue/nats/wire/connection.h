@@ -1,4 +1,4 @@
-/* connection: a connection to NATS servers.  Its users do not know libnats. */
+/* connection: send and receive NATS messages.  This interface hides libnats. */
 #ifndef LIB_QUEUE_NATS_WIRE_CONNECTION_H
 #define LIB_QUEUE_NATS_WIRE_CONNECTION_H
 
@@ -9,73 +9,105 @@
 
 #include "lib/base/clock.h"
 
-struct line;
-struct line_msg;			/* one received; line_free() */
-
-/* A message came, in another thread: false if it is not for the reader. */
-typedef bool (*line_arrived)(void *arg, struct line_msg *m);
+struct connection;
+/* A message from the server.  Release it with received_free(). */
+struct received;
 
 /*
- * Connect to nats://... or tls://... (up to the path).  ENOTSUP: there is no
- * libnats; ECONNREFUSED: no server; EACCES: it does not want us.  If *lp was set,
- * close it even after an error.  No call blocks much longer than silence_ns.
+ * The thread of libnats calls this function for each message that arrives.  It
+ * returns true to queue the message for connection_next_message(), and false to
+ * drop it.
  */
-int	line_open(struct line **lp, const char *servers, int64_t silence_ns,
-	    line_arrived arrived, void *arg);
-void	line_close(struct line *l);	/* what was sent is sent first */
+typedef bool (*connection_filter)(void *arg, struct received *received);
 
 /*
- * headers: names and values in turn, then NULL; or NULL.  ENOTCONN: there is no
- * connection now, one is being made; EMSGSIZE: more than the server takes.
- * Any thread may send.  That the server does not permit it is known later: then
- * what wants a reply gets EACCES, when it is sent again.
+ * Connect to one of the servers, which are given as nats://... or tls://...
+ * without a path.  If *result was set, close it even after an error.  No call
+ * blocks much longer than timeout_ns.
+ *
+ * ENOTSUP means that libnats is missing, ECONNREFUSED that no server answers,
+ * and EACCES that the server refuses the login.
  */
-int	line_send(struct line *l, const char *subject, const char *reply,
-	    const char *const *headers, const void *data, size_t len);
-int	line_say(struct line *l, const char *subject, const char *reply,
-	    const char *text);		/* the same without headers */
-/* Has the server read all that was sent?  Waits two seconds at most. */
-bool	line_ping(struct line *l);
-int	line_listen(struct line *l, const char *subject);
-/* 0, or EACCES: something was sent to this subject, and refused. */
-int	line_permits(struct line *l, const char *subject);
+int	connection_open(struct connection **result, const char *servers,
+	    int64_t timeout_ns, connection_filter filter, void *arg);
+/* Send the buffered messages, and close the connection. */
+void	connection_close(struct connection *conn);
 
-struct line_msg *line_next(struct line *l);	/* NULL: none now */
 /*
- * Until there is a message or the connection was made anew: 0; else -1 with
- * ETIMEDOUT, EINTR, or EPIPE when fd (-1: none) has something.  Where many are
- * expected it is worth a moment to have them at once.
+ * Publish a message; any thread may do so.  headers is NULL, or holds names and
+ * values in turn, followed by NULL.
+ *
+ * ENOTCONN means that libnats is reconnecting, and EMSGSIZE that the message is
+ * too large for the server.  The server reports a missing permission only
+ * later, so a request fails with EACCES when it is sent again.
  */
-int	line_wait(struct line *l, size_t expected, int fd,
+int	connection_send(struct connection *conn, const char *subject,
+	    const char *reply, const char *const *headers, const void *data,
+	    size_t len);
+/* Publish a string without headers, as connection_send() does. */
+int	connection_send_text(struct connection *conn, const char *subject,
+	    const char *reply, const char *text);
+/*
+ * Return true if the server confirms within two seconds that it has read
+ * everything that we sent, or if the connection is closed for good.
+ */
+bool	connection_ping(struct connection *conn);
+int	connection_subscribe(struct connection *conn, const char *subject);
+/* Fail with EACCES if the server has denied us this subject before. */
+int	connection_check_permission(struct connection *conn,
+	    const char *subject);
+
+/* Return the next message that has arrived, or NULL, without waiting. */
+struct received *connection_next_message(struct connection *conn);
+/*
+ * Wait for a message or a reconnection, and return 0.  Fail with ETIMEDOUT,
+ * EINTR, or EPIPE if fd becomes readable; fd may be -1.  If several messages
+ * are expected, wait a few milliseconds for all of them, to save wakeups.
+ */
+int	connection_wait(struct connection *conn, size_t expected, int fd,
 	    struct mono deadline);
-void	line_wake(struct line *l);	/* end that wait, from any thread */
-/* Break the connection rather than deliver what was sent this long ago. */
-void	line_limit_delay(struct line *l, int64_t delay_ns);
+/* Make connection_wait() return.  Any thread may call this. */
+void	connection_wake_reader(struct connection *conn);
+/* Have TCP break the connection if sent data is not acknowledged in time. */
+void	connection_limit_delay(struct connection *conn, int64_t delay_ns);
 
-unsigned int line_number(struct line *l);	/* of connections, so far */
-/* Another number: what was sent may be lost with a connection, or refused. */
-unsigned int line_losses(struct line *l);
-size_t	line_payload_max(struct line *l);
-bool	line_is_encrypted(const struct line *l);
+unsigned int connection_count_reconnects(struct connection *conn);
+/*
+ * Count the reconnections and permission errors.  When this number changes,
+ * messages that we sent may have been lost.
+ */
+unsigned int connection_count_losses(struct connection *conn);
+size_t	connection_get_payload_max(struct connection *conn);
+bool	connection_is_encrypted(const struct connection *conn);
 
-const char *line_subject(struct line_msg *m);
-const char *line_reply(struct line_msg *m);	/* "" if it has none */
-const void *line_data(struct line_msg *m, size_t *len);	/* then a NUL */
-const char *line_header(struct line_msg *m, const char *name);	/* NULL: none */
-void	line_free(struct line_msg *m);
-/* Listen no more; what was on its way still arrives, before line_close(). */
-void	line_drain(struct line *l);
+const char *received_get_subject(struct received *received);
+/* Return the reply subject, or "" if the message has none. */
+const char *received_get_reply(struct received *received);
+/* Return the payload, which is followed by a NUL. */
+const void *received_get_data(struct received *received, size_t *len);
+/* Return the value of a header, or NULL if it is absent. */
+const char *received_get_header(struct received *received, const char *name);
+void	received_free(struct received *received);
+/*
+ * Unsubscribe.  Messages that are already on their way still arrive, before
+ * connection_close() returns.
+ */
+void	connection_drain(struct connection *conn);
 
-#define LINE_NKEY_LEN	56U
+#define LOGIN_NKEY_LEN	56U
 
-/* login.c: the public key of the seed in a file; lib: libnats.  EACCES. */
-int	line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1]);
-/* Decode %XX before the last "@", in place. */
-void	line_decode_login(char *url);
+/*
+ * Read an NKey seed from the file, and derive its public key.  lib is the
+ * handle of libnats from dlopen().  The only error is EACCES.
+ */
+int	login_read_public_key(void *lib, const char *path,
+	    char key[LOGIN_NKEY_LEN + 1]);
+/* Decode the %XX escapes before the URL's last "@", in place. */
+void	login_decode_escapes(char *url);
 
-/* An empty variable counts as unset. */
+/* Return an environment variable, or NULL if it is unset or empty. */
 static inline const char *
-line_variable(const char *name)
+getenv_nonempty(const char *name)
 {
 	const char *value = getenv(name);
 
@@ -83,7 +115,7 @@ line_variable(const char *name)
 }
 
 static inline int
-fail_with(int errnum)
+fail_with_errno(int errnum)
 {
 	errno = errnum;
 	return -1;

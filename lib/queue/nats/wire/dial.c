@@ -15,64 +15,66 @@
 #include "connection.h"
 #include "lib/queue/ops.h"
 
+#define LIBNATS_3_9	0x030900
 #define CONNECT_MS	2000
-#define RECONNECT_MS	50		/* between two attempts, and as much */
-#define PING_MS		5000		/* a silent server is noticed after two */
+/* The pause between two attempts, and also its greatest jitter. */
+#define RECONNECT_MS	50
+#define PING_MS		5000		/* Two missed pongs end a connection. */
 #define SIGNED_LOGIN_TRIES	4
 
-/* What nats(1) takes from the environment. */
+/* Take the credentials from the same environment variables as nats(1). */
 static natsStatus
 set_login(natsOptions *opts, const char *nkey)
 {
-	const char *creds = line_variable("NATS_CREDS");
-	const char *user = line_variable("NATS_USER");
+	const char *creds = getenv_nonempty("NATS_CREDS");
+	const char *user = getenv_nonempty("NATS_USER");
 	const char *password = getenv("NATS_PASSWORD");
-	const char *ca = line_variable("NATS_CA");
-	const char *cert = line_variable("NATS_CERT");
-	const char *key = line_variable("NATS_KEY");
-	const char *token = user != NULL ? user : line_variable("NATS_TOKEN");
-	natsStatus s = NATS_OK;
+	const char *ca = getenv_nonempty("NATS_CA");
+	const char *cert = getenv_nonempty("NATS_CERT");
+	const char *key = getenv_nonempty("NATS_KEY");
+	const char *token = user != NULL ? user : getenv_nonempty("NATS_TOKEN");
+	natsStatus status = NATS_OK;
 
 	if (creds != NULL)
-		s = nats.natsOptions_SetUserCredentialsFromFiles(opts, creds,
-		    NULL);
+		status = nats.natsOptions_SetUserCredentialsFromFiles(opts,
+		    creds, NULL);
 	else if (*nkey != '\0')
-		s = nats.natsOptions_SetNKeyFromSeed(opts, nkey,
-		    line_variable("NATS_NKEY"));
-	if (s == NATS_OK && user != NULL && password != NULL)
-		s = nats.natsOptions_SetUserInfo(opts, user, password);
-	else if (s == NATS_OK && token != NULL)
-		s = nats.natsOptions_SetToken(opts, token);
-	if (s == NATS_OK && ca != NULL)
-		s = nats.natsOptions_LoadCATrustedCertificates(opts, ca);
-	if (s == NATS_OK && cert != NULL)
-		s = nats.natsOptions_LoadCertificatesChain(opts, cert,
+		status = nats.natsOptions_SetNKeyFromSeed(opts, nkey,
+		    getenv_nonempty("NATS_NKEY"));
+	if (status == NATS_OK && user != NULL && password != NULL)
+		status = nats.natsOptions_SetUserInfo(opts, user, password);
+	else if (status == NATS_OK && token != NULL)
+		status = nats.natsOptions_SetToken(opts, token);
+	if (status == NATS_OK && ca != NULL)
+		status = nats.natsOptions_LoadCATrustedCertificates(opts, ca);
+	if (status == NATS_OK && cert != NULL)
+		status = nats.natsOptions_LoadCertificatesChain(opts, cert,
 		    key == NULL ? cert : key);
-	return s;
+	return status;
 }
 
-/* Scheme and login of the first server are those of all that have none. */
+/* Give a server's URL the scheme and login of the first, if it has none. */
 static int
-spread(const char *first, const char *one, char **url)
+complete_url(const char *first, const char *server, char **url)
 {
 	const char *host = strstr(first, "://") + strlen("://");
 	const char *at = strrchr(host, '@');
 
-	if (strstr(one, "://") != NULL)
+	if (strstr(server, "://") != NULL)
 		host = first;
-	else if (at != NULL && strchr(one, '@') == NULL)
+	else if (at != NULL && strchr(server, '@') == NULL)
 		host = at + 1;
-	return asprintf(url, "%.*s%s", (int)(host - first), first, one);
+	return asprintf(url, "%.*s%s", (int)(host - first), first, server);
 }
 
-/* From 3.9 on the library decodes the login itself, so write each % there as %25. */
+/* From 3.9 on, libnats decodes the login itself, so write each % as %25. */
 static natsStatus
-protect_login(char **url)
+escape_percent_signs(char **url)
 {
 	const char *at = strrchr(*url, '@'), *p;
 	char *copy, *end;
 
-	if (at == NULL || nats.nats_GetVersionNumber() < 0x030900)
+	if (at == NULL || nats.nats_GetVersionNumber() < LIBNATS_3_9)
 		return NATS_OK;
 	if ((copy = end = malloc(3 * strlen(*url) + 1)) == NULL)
 		return NATS_NO_MEMORY;
@@ -89,140 +91,144 @@ protect_login(char **url)
  * server refuses one correct login in 256.  Each try signs another nonce.
  */
 static natsStatus
-log_in(natsConnection **nc, natsOptions *opts)
+log_in(natsConnection **handle, natsOptions *opts)
 {
-	bool signs = line_variable("NATS_CREDS") != NULL ||
-	    line_variable("NATS_NKEY") != NULL;
+	bool signs = getenv_nonempty("NATS_CREDS") != NULL ||
+	    getenv_nonempty("NATS_NKEY") != NULL;
 	int tries_left = signs ? SIGNED_LOGIN_TRIES : 1;
-	natsStatus s;
+	natsStatus status;
 
 	do {
 		libnats_began_tls = false;
-		s = nats.natsConnection_Connect(nc, opts);
-	} while (s == NATS_CONNECTION_AUTH_FAILED && --tries_left > 0);
-	return s;
+		status = nats.natsConnection_Connect(handle, opts);
+	} while (status == NATS_CONNECTION_AUTH_FAILED && --tries_left > 0);
+	return status;
 }
 
 static natsStatus
-make_url(const char *first, const char *one, bool decode, char **url)
+make_url(const char *first, const char *server, bool decode, char **url)
 {
-	if (spread(first, one, url) == -1) {
+	if (complete_url(first, server, url) == -1) {
 		*url = NULL;
 		return NATS_NO_MEMORY;
 	}
 	if (decode)
-		line_decode_login(*url);
-	return protect_login(url);
+		login_decode_escapes(*url);
+	return escape_percent_signs(url);
 }
 
 static natsStatus
 set_tls(natsOptions *opts, const struct libnats_target *target)
 {
-	natsStatus s;
+	natsStatus status;
 
 	if (!target->needs_tls && strcasestr(target->servers, "tls://") == NULL)
 		return NATS_OK;
-	s = nats.natsOptions_SetSecure(opts, true);
-	if (s == NATS_OK && target->tls_name != NULL)
-		s = nats.natsOptions_SetExpectedHostname(opts,
+	status = nats.natsOptions_SetSecure(opts, true);
+	if (status == NATS_OK && target->tls_name != NULL)
+		status = nats.natsOptions_SetExpectedHostname(opts,
 		    target->tls_name);
-	return s;
+	return status;
 }
 
 static natsStatus
-connect_to(natsConnection **nc, natsOptions *opts,
+connect_to_any_server(natsConnection **handle, natsOptions *opts,
     const struct libnats_target *target)
 {
 	bool decode = target->login == LOGIN_ESCAPED;
 	const char *preferred = target->preferred;
-	char *copy = strdup(target->servers), *rest = copy, *one;
+	char *copy = strdup(target->servers), *rest = copy, *server;
 	char *urls[LIBNATS_SERVERS_MAX];
-	natsStatus s = NATS_OK;
+	natsStatus status = NATS_OK;
 	int cnt = 0;
 
 	if (copy == NULL)
 		return NATS_NO_MEMORY;
-	one = strsep(&rest, ",");	/* Now copy is the first server. */
+	server = strsep(&rest, ",");	/* Now copy is the first server. */
 	if (preferred != NULL) {
 		(void)nats.natsOptions_SetNoRandomize(opts, true);
-		s = make_url(copy, preferred, decode, &urls[cnt++]);
+		status = make_url(copy, preferred, decode, &urls[cnt++]);
 	}
-	while (s == NATS_OK && one != NULL && cnt < LIBNATS_SERVERS_MAX) {
-		one += strspn(one, " ");
-		if (*one != '\0' &&
-		    (preferred == NULL || strcmp(one, preferred) != 0))
-			s = make_url(copy, one, decode, &urls[cnt++]);
-		one = strsep(&rest, ",");
+	while (status == NATS_OK && server != NULL &&
+	    cnt < LIBNATS_SERVERS_MAX) {
+		server += strspn(server, " ");
+		if (*server != '\0' &&
+		    (preferred == NULL || strcmp(server, preferred) != 0))
+			status = make_url(copy, server, decode, &urls[cnt++]);
+		server = strsep(&rest, ",");
 	}
-	if (s == NATS_OK)
-		s = nats.natsOptions_SetServers(opts,
+	if (status == NATS_OK)
+		status = nats.natsOptions_SetServers(opts,
 		    (const char **)(uintptr_t)urls, cnt);
 	while (cnt > 0)
 		free(urls[--cnt]);
 	free(copy);
-	return s == NATS_OK ? log_in(nc, opts) : s;
+	return status == NATS_OK ? log_in(handle, opts) : status;
 }
 
 /* A password is tried as it is written, then with %XX decoded. */
 static natsStatus
-connect_first(natsConnection **nc, natsOptions *opts,
+connect_and_detect_escapes(natsConnection **handle, natsOptions *opts,
     struct libnats_target *target)
 {
-	natsStatus s;
+	natsStatus status;
 
 	target->login = LOGIN_LITERAL;
-	s = connect_to(nc, opts, target);
-	if (s == NATS_OK || strchr(target->servers, '%') == NULL)
-		return s;
+	status = connect_to_any_server(handle, opts, target);
+	if (status == NATS_OK || strchr(target->servers, '%') == NULL)
+		return status;
 	target->login = LOGIN_ESCAPED;
-	return connect_to(nc, opts, target);
+	return connect_to_any_server(handle, opts, target);
 }
 
-/* "(file.c:123): words": the words. */
+/* Set errno and the error text, without the "(file.c:123): " of libnats. */
 static int
-connect_failed(natsStatus s)
+report_connect_error(natsStatus status)
 {
-	static const char *const files[] = { "NATS_CA", "NATS_CERT", "NATS_KEY" };
+	static const char *const files[] = { "NATS_CA", "NATS_CERT",
+	    "NATS_KEY" };
 	const char *text = nats.nats_GetLastError(NULL), *p;
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	/* The library does not say that it got none. */
+	/* libnats does not report that it got no socket, so we test that. */
 	if (fd == -1)
 		return -1;
 	(void)close(fd);
-	if (libnats_errno(s) == ENOMEM)
-		return fail_with(ENOMEM);
-	/* Nor why it cannot open a file. */
-	for (size_t i = 0; s == NATS_SSL_ERROR && i < 3; i++)
-		if ((p = line_variable(files[i])) != NULL &&
+	if (libnats_status_to_errno(status) == ENOMEM)
+		return fail_with_errno(ENOMEM);
+	/* libnats does not report why it cannot open a certificate or key. */
+	for (size_t i = 0; status == NATS_SSL_ERROR && i < 3; i++)
+		if ((p = getenv_nonempty(files[i])) != NULL &&
 		    access(p, R_OK) == -1)
-			return queue_fail(ECONNREFUSED, "%s: %s: %s", files[i], p,
-			    strerror(errno));
-	if (s == NATS_NO_SERVER || s == NATS_TIMEOUT || text == NULL ||
-	    *text == '\0' || libnats_errno(s) == ENOTCONN)
+			return queue_fail(ECONNREFUSED, "%s: %s: %s", files[i],
+			    p, strerror(errno));
+	if (status == NATS_NO_SERVER || status == NATS_TIMEOUT ||
+	    text == NULL || *text == '\0' ||
+	    libnats_status_to_errno(status) == ENOTCONN)
 		return queue_fail(ECONNREFUSED, "no server answers");
 	p = *text == '(' ? strstr(text, "): ") : NULL;
-	return queue_fail(libnats_errno(s), "%s", p == NULL ? text : p + 3);
+	return queue_fail(libnats_status_to_errno(status), "%s",
+	    p == NULL ? text : p + 3);
 }
 
 int
-libnats_redial(natsConnection **nc, struct libnats_target *target)
+libnats_redial(natsConnection **handle, struct libnats_target *target)
 {
-	const char *seed = line_variable("NATS_NKEY");
-	char nkey[LINE_NKEY_LEN + 1] = "";
+	const char *seed = getenv_nonempty("NATS_NKEY");
+	char nkey[LOGIN_NKEY_LEN + 1] = "";
 	natsOptions *opts = NULL;
-	natsStatus s;
+	natsStatus status;
 	int rc;
 
-	if (seed != NULL && line_variable("NATS_CREDS") == NULL &&
-	    line_variable("NATS_USER") == NULL &&
-	    line_nkey(nats.handle, seed, nkey) == -1)
+	if (seed != NULL && getenv_nonempty("NATS_CREDS") == NULL &&
+	    getenv_nonempty("NATS_USER") == NULL &&
+	    login_read_public_key(nats.handle, seed, nkey) == -1)
 		return -1;
-	if ((s = nats.natsOptions_Create(&opts)) == NATS_OK &&
-	    (s = nats.natsOptions_SetName(opts, getprogname())) == NATS_OK &&
-	    (s = set_login(opts, nkey)) == NATS_OK &&
-	    (s = set_tls(opts, target)) == NATS_OK) {
-		/* These fail only on invalid arguments. */
+	if ((status = nats.natsOptions_Create(&opts)) == NATS_OK &&
+	    (status = nats.natsOptions_SetName(opts, getprogname())) ==
+	    NATS_OK && (status = set_login(opts, nkey)) == NATS_OK &&
+	    (status = set_tls(opts, target)) == NATS_OK) {
+		/* These setters fail only on invalid arguments. */
 		(void)nats.natsOptions_SetTimeout(opts, CONNECT_MS);
 		(void)nats.natsOptions_SetPingInterval(opts, PING_MS);
 		(void)nats.natsOptions_SetMaxReconnect(opts, INT_MAX);
@@ -230,29 +236,32 @@ libnats_redial(natsConnection **nc, struct libnats_target *target)
 		(void)nats.natsOptions_SetReconnectJitter(opts, RECONNECT_MS,
 		    RECONNECT_MS);
 		(void)nats.natsOptions_SetReconnectedCB(opts,
-		    target->reconnected, target->arg);
-		(void)nats.natsOptions_SetErrorHandler(opts, target->failed,
+		    target->on_reconnect, target->arg);
+		(void)nats.natsOptions_SetErrorHandler(opts, target->on_error,
 		    target->arg);
-		/* What cannot be sent now is not kept, but asked again. */
+		/*
+		 * Buffer nothing while reconnecting: request.c sends it again.
+		 */
 		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
 		if (target->login == LOGIN_UNKNOWN)
-			s = connect_first(nc, opts, target);
+			status =
+			    connect_and_detect_escapes(handle, opts, target);
 		else
-			s = connect_to(nc, opts, target);
+			status = connect_to_any_server(handle, opts, target);
 	}
-	rc = s == NATS_OK ? 0 : connect_failed(s);
+	rc = status == NATS_OK ? 0 : report_connect_error(status);
 	nats.natsOptions_Destroy(opts);
 	return rc;
 }
 
 static void
-on_pipe(int sig)
+ignore_sigpipe(int sig)
 {
 	(void)sig;
 }
 
 int
-libnats_dial(natsConnection **nc, struct libnats_target *target)
+libnats_dial(natsConnection **handle, struct libnats_target *target)
 {
 	struct sigaction pipe_action;
 	sigset_t all, saved;
@@ -261,14 +270,15 @@ libnats_dial(natsConnection **nc, struct libnats_target *target)
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
 	(void)sigaction(SIGPIPE, NULL, &pipe_action);
-	rc = libnats_redial(nc, target);
+	rc = libnats_redial(handle, target);
 	/*
-	 * The library ignores SIGPIPE for good.  It needs that only to write through
-	 * TLS, and there a handler does as well, which commands do not inherit.
+	 * libnats sets SIGPIPE to SIG_IGN, which commands would inherit.  It
+	 * needs that only to write through TLS, where an empty handler works
+	 * too.
 	 */
 	if (pipe_action.sa_handler == SIG_DFL &&
 	    strcasestr(target->servers, "tls://") != NULL)
-		pipe_action.sa_handler = on_pipe;
+		pipe_action.sa_handler = ignore_sigpipe;
 	(void)sigaction(SIGPIPE, &pipe_action, NULL);
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
 	return rc;

@@ -1,4 +1,4 @@
-/* failover: see failover.h. */
+/* failover: the thread that probes our server, and picks a healthy one. */
 
 #include "failover.h"
 
@@ -12,65 +12,77 @@
 #include "thread.h"
 #include "lib/base/num.h"
 
-/* A step is the time of a probe: a tenth of DSQUEUE_TIMEOUT, within these. */
+/*
+ * A step is the time limit of a probe: a tenth of DSQUEUE_TIMEOUT, but within
+ * these bounds.
+ */
 #define STEP_MIN_NS	(NUM_NS_PER_S / 4)
 #define STEP_MAX_NS	NUM_NS_PER_S
-#define REST_STEPS	2	/* the pause after a probe that has passed */
-#define LONG_STEPS	15	/* From here on, trouble is no mere election. */
+/* The pause after a probe that has passed. */
+#define REST_STEPS	2
+/* Longer trouble is not just an election. */
+#define LONG_STEPS	15
 
-/* A leader is replaced within nine seconds. */
+/* A call counts as stalled after this time; elections take up to 9 seconds. */
 #define STALL_NS	(10 * NUM_NS_PER_S)
 /* By default, servers close a silent route within this time. */
 #define ROUTE_NS	(120 * NUM_NS_PER_S)
 
-struct scout {
+struct failover {
 	struct jet *q;
 	struct jet_ticker ticker;
 	struct probe_plan plan;
-	struct roster roster;
+	struct server_list servers;
 	struct probe ours;
 	struct mono rest_until;
-	struct mono troubled_since;	/* MONO_NEVER while all is well */
-	struct mono failed_at;		/* the end of the last failed probe */
+	/* This is MONO_NEVER while probes pass. */
+	struct mono troubled_since;
+	struct mono failed_at;		/* When the last failed probe ended. */
 	struct mono moved_at;
-	char left_id[PROBE_ID_MAX];	/* the server that we left then */
+	/* The server that we left at moved_at. */
+	char left_id[PROBE_ID_MAX];
 };
 
 static int64_t
-age_ns(struct mono time)
+get_age_ns(struct mono time)
 {
 	return mono_now().ns - time.ns;
 }
 
 static bool
-is_trouble_long(const struct scout *scout)
+has_trouble_outlasted_election(const struct failover *failover)
 {
-	return age_ns(scout->troubled_since) > LONG_STEPS * scout->plan.wait_ns;
+	return get_age_ns(failover->troubled_since) >
+	    LONG_STEPS * failover->plan.wait_ns;
 }
 
-/* If moving does not help a call, the time between two moves doubles. */
+/*
+ * Has a call been stalled for long enough to try another server?  If moving
+ * does not help the call, the time between two moves doubles.
+ */
 static bool
-has_stalled_call(const struct scout *scout)
+has_stalled_call(const struct failover *failover)
 {
-	struct mono since = { scout->q->calls.stalled_since_ns };
+	struct mono since = { failover->q->calls.stalled_since_ns };
 
-	if (since.ns == 0 || age_ns(since) < STALL_NS ||
-	    age_ns(scout->failed_at) < STALL_NS)
+	if (since.ns == 0 || get_age_ns(since) < STALL_NS ||
+	    get_age_ns(failover->failed_at) < STALL_NS)
 		return false;
-	return age_ns(scout->moved_at) >= MAX(STALL_NS, age_ns(since) / 2);
+	return get_age_ns(failover->moved_at) >=
+	    MAX(STALL_NS, get_age_ns(since) / 2);
 }
 
 /* A server that misses pings is left to libnats: the link may only be busy. */
 static bool
-is_ours_in_trouble(struct scout *scout)
+is_our_server_in_trouble(struct failover *failover)
 {
-	enum probe_result result = probe_line(&scout->ours);
+	enum probe_result result = probe_current_server(&failover->ours);
 
 	if (result == PROBE_PASSED) {
-		roster_forget_departed(&scout->roster);
-		return has_stalled_call(scout);
+		server_list_forget_departed(&failover->servers);
+		return has_stalled_call(failover);
 	}
-	scout->failed_at = mono_now();
+	failover->failed_at = mono_now();
 	return result == PROBE_FAILED;
 }
 
@@ -79,130 +91,142 @@ is_ours_in_trouble(struct scout *scout)
  * have just left, and would reach us there.  So it is the last choice.
  */
 static bool
-is_worth_probing(const struct scout *scout, const struct probe *other)
+is_worth_probing(const struct failover *failover, const struct probe *other)
 {
 	char our_id[PROBE_ID_MAX], other_id[PROBE_ID_MAX];
 
-	probe_server_id(&scout->ours, our_id);
-	probe_server_id(other, other_id);
-	if (strcmp(other_id, our_id) == 0)	/* It has several addresses. */
+	probe_get_server_id(&failover->ours, our_id);
+	probe_get_server_id(other, other_id);
+	/* We have reached our own server again. */
+	if (strcmp(other_id, our_id) == 0)
 		return false;
-	return strcmp(other_id, scout->left_id) != 0 ||
-	    age_ns(scout->moved_at) > ROUTE_NS || is_trouble_long(scout);
+	return strcmp(other_id, failover->left_id) != 0 ||
+	    get_age_ns(failover->moved_at) > ROUTE_NS ||
+	    has_trouble_outlasted_election(failover);
 }
 
-/* A leader that was just cut off has heard nobody since our trouble began. */
+/*
+ * Connect other to a server that passes a probe, or return false.  The leader
+ * must have had contact with a majority since our trouble began; otherwise it
+ * may just have been cut off.
+ */
 static bool
-find_healthy_server(struct scout *scout, struct probe *other)
+find_healthy_server(struct failover *failover, struct probe *other)
 {
-	for (size_t i = 0; i < scout->roster.cnt && !scout->plan.quit; i++) {
-		struct libnats_target target = roster_next(&scout->roster);
+	for (size_t i = 0; i < failover->servers.cnt && !failover->plan.quit;
+	    i++) {
+		struct libnats_target target =
+		    server_list_pick_next(&failover->servers);
 		int64_t contact_ns;
 
-		*other = (struct probe){ .plan = &scout->plan };
-		if (line_dial(scout->q->line, target, &other->nc) == -1)
+		*other = (struct probe){ .plan = &failover->plan };
+		if (connection_dial_spare(failover->q->connection, target,
+		    &other->handle) == -1)
 			continue;
-		contact_ns = MIN(PROBE_CONTACT_NS,
-		    age_ns(scout->troubled_since));
-		if (is_worth_probing(scout, other) &&
-		    probe_spare(other, contact_ns) == PROBE_PASSED)
+		contact_ns =
+		    MIN(PROBE_CONTACT_NS, get_age_ns(failover->troubled_since));
+		if (is_worth_probing(failover, other) &&
+		    probe_other_server(other, contact_ns) == PROBE_PASSED)
 			return true;
-		nats.natsConnection_Destroy(other->nc);
+		nats.natsConnection_Destroy(other->handle);
 	}
 	return false;
 }
 
 static void
-move_line(struct scout *scout, const struct probe *other)
+switch_to_server(struct failover *failover, const struct probe *other)
 {
-	probe_server_id(&scout->ours, scout->left_id);
-	line_replace(scout->q->line, other->nc);
-	scout->ours = *other;
-	scout->moved_at = mono_now();
-	scout->troubled_since = MONO_NEVER;
+	probe_get_server_id(&failover->ours, failover->left_id);
+	connection_replace_handle(failover->q->connection, other->handle);
+	failover->ours = *other;
+	failover->moved_at = mono_now();
+	failover->troubled_since = MONO_NEVER;
 }
 
 static void
-rest(struct scout *scout)
+postpone_next_probe(struct failover *failover)
 {
-	scout->rest_until = mono_after(REST_STEPS * scout->plan.wait_ns);
+	failover->rest_until = mono_after(REST_STEPS * failover->plan.wait_ns);
 }
 
 static void
 check_server(void *arg)
 {
-	struct scout *scout = arg;
+	struct failover *failover = arg;
 	struct probe other;
 
-	roster_learn(&scout->roster, scout->ours.nc);
+	server_list_add_discovered(&failover->servers, failover->ours.handle);
 	/* A lone address may be a load balancer in front of the cluster. */
-	if (scout->roster.cnt < 2 && !scout->q->is_clustered)
+	if (failover->servers.cnt < 2 && !failover->q->is_clustered)
 		return;
-	if (!mono_passed(scout->rest_until))
+	if (!mono_passed(failover->rest_until))
 		return;
-	scout->troubled_since = sooner(scout->troubled_since, mono_now());
-	if (!is_ours_in_trouble(scout)) {
-		scout->troubled_since = MONO_NEVER;
-		rest(scout);
-	} else if (!find_healthy_server(scout, &other)) {
-		if (is_trouble_long(scout))
-			rest(scout);
-	} else if (is_ours_in_trouble(scout) && !scout->q->must_stay) {
-		move_line(scout, &other);
+	failover->troubled_since =
+	    pick_earlier(failover->troubled_since, mono_now());
+	if (!is_our_server_in_trouble(failover)) {
+		failover->troubled_since = MONO_NEVER;
+		postpone_next_probe(failover);
+	} else if (!find_healthy_server(failover, &other)) {
+		if (has_trouble_outlasted_election(failover))
+			postpone_next_probe(failover);
+	} else if (is_our_server_in_trouble(failover) &&
+	    !failover->q->forbids_failover) {
+		switch_to_server(failover, &other);
 	} else {
-		nats.natsConnection_Destroy(other.nc);
+		nats.natsConnection_Destroy(other.handle);
 	}
 }
 
 int
-scout_start(struct jet *q, const char *servers)
+failover_start(struct jet *q, const char *servers)
 {
-	struct scout *scout = malloc(sizeof(*scout));
-	int64_t step_ns = MIN(q->silence_ns / 10, STEP_MAX_NS);
+	struct failover *failover = malloc(sizeof(*failover));
+	int64_t step_ns = MIN(q->timeout_ns / 10, STEP_MAX_NS);
 
-	if (scout == NULL)
+	if (failover == NULL)
 		return -1;
 	step_ns = MAX(step_ns, STEP_MIN_NS);
-	*scout = (struct scout){
+	*failover = (struct failover){
 		.q = q,
-		.ticker = { .tick = check_server, .arg = scout,
+		.ticker = { .tick = check_server, .arg = failover,
 		    .every_ns = step_ns / 2 },
 		.plan = { .q = q, .wait_ns = step_ns },
-		.ours = { .plan = &scout->plan,
-		    .nc = line_connection(q->line) },
+		.ours = { .plan = &failover->plan,
+		    .handle = connection_get_handle(q->connection) },
 		.troubled_since = MONO_NEVER,
 	};
-	if (roster_init(&scout->roster, servers) == 0) {
-		roster_learn(&scout->roster, scout->ours.nc);
-		if (jet_ticker_start(&scout->ticker) == 0) {
-			q->scout = scout;
+	if (server_list_init(&failover->servers, servers) == 0) {
+		server_list_add_discovered(&failover->servers,
+		    failover->ours.handle);
+		if (jet_ticker_start(&failover->ticker) == 0) {
+			q->failover = failover;
 			return 0;
 		}
 	}
-	roster_release(&scout->roster);
-	free(scout);
-	return fail_with(ENOMEM);
+	server_list_release(&failover->servers);
+	free(failover);
+	return fail_with_errno(ENOMEM);
 }
 
 bool
-scout_note_answer(struct jet *q, struct line_msg *m)
+failover_intercept_answer(struct jet *q, struct received *received)
 {
-	return probe_note_answer(q, m);
+	return probe_intercept_answer(q, received);
 }
 
 void
-scout_stop(struct jet *q)
+failover_stop(struct jet *q)
 {
-	struct scout *scout = q->scout;
+	struct failover *failover = q->failover;
 
-	if (scout == NULL)
+	if (failover == NULL)
 		return;
-	scout->plan.quit = true;
+	failover->plan.quit = true;
 	/* The thread may be stuck in the library. */
-	sockets_enter(line_sockets(q->line));
-	jet_ticker_stop(&scout->ticker);
-	sockets_leave(line_sockets(q->line));
-	roster_release(&scout->roster);
-	free(scout);
-	q->scout = NULL;
+	sockets_begin_call(connection_get_sockets(q->connection));
+	jet_ticker_stop(&failover->ticker);
+	sockets_end_call(connection_get_sockets(q->connection));
+	server_list_release(&failover->servers);
+	free(failover);
+	q->failover = NULL;
 }

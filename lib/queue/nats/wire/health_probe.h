@@ -1,10 +1,11 @@
 /*
- * probe: does a server reach the stream's leader, and the leader its majority?
+ * health_probe: test whether a server reaches the stream's leader, and the
+ * leader a majority of the replicas.
  *
  * Source:  nats-server 2.10.27 and 2.15, jsStreamInfoRequest(), clusterInfo().
  *
  * A leader that is cut off goes on answering for up to 20 seconds, but its
- * answers say when it has last heard each replica.
+ * answers say when it last had contact with each replica.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H
 #define LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H
@@ -16,40 +17,43 @@
 #include "lib/base/num.h"
 
 #define PROBE_ID_MAX	64U
-/* A leader sends a heartbeat every second. */
+/* A replica counts as reachable for this long; heartbeats come every second. */
 #define PROBE_CONTACT_NS	(5 * NUM_NS_PER_S / 2)
 
 struct probe_plan {
 	struct jet *q;
-	int64_t wait_ns;		/* for an answer, after the pong */
-	atomic_bool quit;		/* Any thread may end all waits. */
+	int64_t wait_ns;		/* The time limit for an answer. */
+	atomic_bool quit;		/* Any thread sets this to end waits. */
 };
 
 struct probe {
 	const struct probe_plan *plan;
-	natsConnection *nc;		/* It stays the caller's. */
+	natsConnection *handle;		/* The caller owns this connection. */
 };
 
 enum probe_result {
 	PROBE_PASSED,
 	PROBE_FAILED,
-	PROBE_UNKNOWN,			/* The question may not have arrived. */
+	PROBE_UNKNOWN,			/* The request may not have arrived. */
 };
 
 /*
- * Probe the line's own connection.  A server may limit its subscriptions, so
+ * Probe the server that the queue uses.  A server may limit subscriptions, so
  * the answer comes to the queue's inbox.  A late answer to an earlier probe
  * counts too, so that a slow server passes.
  */
-enum probe_result probe_line(const struct probe *probe);
-/* Show it each message that the line receives; true if m answers a probe. */
-bool	probe_note_answer(struct jet *q, struct line_msg *m);
+enum probe_result probe_current_server(const struct probe *probe);
 /*
- * Probe a spare connection, and leave no subscription on it.  The leader must
- * have heard a majority within contact_ns.
+ * Call this for each message that arrives.  Return true if it answers a probe.
  */
-enum probe_result probe_spare(const struct probe *probe, int64_t contact_ns);
-/* The id is "" while there is no connection. */
-void	probe_server_id(const struct probe *probe, char id[PROBE_ID_MAX]);
+bool	probe_intercept_answer(struct jet *q, struct received *received);
+/*
+ * Probe over a spare connection, and leave no subscription on it.  The leader
+ * must have had contact with a majority within contact_ns.
+ */
+enum probe_result probe_other_server(const struct probe *probe,
+	    int64_t contact_ns);
+/* Get the id of the connected server, or "" while there is none. */
+void	probe_get_server_id(const struct probe *probe, char id[PROBE_ID_MAX]);
 
 #endif /* LIB_QUEUE_NATS_WIRE_HEALTH_PROBE_H */

@@ -1,10 +1,9 @@
 /*
  * libnats: load the library, and read its errors and messages.
  *
- * libnats brings OpenSSL with it, which takes longer to load than a push to a
- * directory takes in all: it is opened when the first server is to be spoken
- * to, and its functions are found by name.  Only its core is used, whose types
- * are opaque, so that any version of it will do.
+ * libnats needs OpenSSL, which takes longer to load than a whole push to a
+ * directory.  So we open it with dlopen() only for the first connection.  We
+ * use only its core, whose types are opaque, so that any version will do.
  */
 
 #include "libnats.h"
@@ -17,7 +16,8 @@
 #include "connection.h"
 #include "lib/queue/ops.h"
 
-#define PARSES_MAX	16		/* of one message's headers */
+/* Attempts to parse a message's headers. */
+#define PARSES_MAX	16
 #define NO_ATEXIT	0x80000U	/* OPENSSL_INIT_NO_ATEXIT */
 #define CLASS_SSL	0		/* CRYPTO_EX_INDEX_SSL */
 
@@ -51,7 +51,7 @@ watch_for_tls(void *lib)
 	if (new_index == NULL)		/* The library was built without TLS. */
 		return 0;
 	if (new_index(CLASS_SSL, 0, NULL, on_new_ssl, NULL, NULL) == -1)
-		return fail_with(ENOMEM);
+		return fail_with_errno(ENOMEM);
 	return 0;
 }
 
@@ -61,42 +61,45 @@ libnats_load(void)
 	static const char soname[] = SONAME(NATS_VERSION_MAJOR,
 	    NATS_VERSION_MINOR);
 	int (*init_crypto)(uint64_t options, const void *settings);
-	void *h;
+	void *library;
 
 	if (nats.handle != NULL)
 		return 0;
-	h = dlopen(soname, RTLD_LAZY | RTLD_LOCAL);
-	if (h == NULL)
-		h = dlopen("libnats.so", RTLD_LAZY | RTLD_LOCAL);
-	if (h == NULL)
+	library = dlopen(soname, RTLD_LAZY | RTLD_LOCAL);
+	if (library == NULL)
+		library = dlopen("libnats.so", RTLD_LAZY | RTLD_LOCAL);
+	if (library == NULL)
 		return queue_fail(ENOTSUP, "cannot load %s; Debian has it in "
 		    "the package libnats%d.%d", soname, NATS_VERSION_MAJOR,
 		    NATS_VERSION_MINOR);
 #define FIND(name)							\
-	if ((*(void **)&nats.name = dlsym(h, #name)) == NULL)		\
+	if ((*(void **)&nats.name = dlsym(library, #name)) == NULL)	\
 		return queue_fail(ENOTSUP,				\
 		    "the library %s lacks the function %s", soname, #name);
 	FUNCTIONS(FIND)
-	/* At the exit, OpenSSL would free what a thread of libnats still uses. */
-	if ((*(void **)&init_crypto = dlsym(h, "OPENSSL_init_crypto")) != NULL)
+	/*
+	 * At the exit, OpenSSL would free what a thread of libnats still uses.
+	 */
+	if ((*(void **)&init_crypto = dlsym(library, "OPENSSL_init_crypto")) !=
+	    NULL)
 		(void)init_crypto(NO_ATEXIT, NULL);
-	if (watch_for_tls(h) == -1)
+	if (watch_for_tls(library) == -1)
 		return -1;
-	nats.handle = h;
+	nats.handle = library;
 	return 0;
 }
 
 int
-libnats_errno(natsStatus s)
+libnats_status_to_errno(natsStatus status)
 {
-	switch (s) {
+	switch (status) {
 	case NATS_CONNECTION_AUTH_FAILED:
 	case NATS_NOT_PERMITTED:
 		return EACCES;
 	case NATS_MAX_PAYLOAD:
 		return EMSGSIZE;
 	case NATS_NO_MEMORY:
-	case NATS_SYS_ERROR:		/* no thread */
+	case NATS_SYS_ERROR:		/* A thread could not be started. */
 		return ENOMEM;
 	case NATS_INVALID_ARG:
 	case NATS_ADDRESS_MISSING:
@@ -111,55 +114,62 @@ libnats_errno(natsStatus s)
 	}
 }
 
-/* --- what came ----------------------------------------------------------- */
+/* --- received messages ---------------------------------------------------- */
 
 const char *
-line_subject(struct line_msg *m)
+received_get_subject(struct received *received)
 {
-	return nats.natsMsg_GetSubject((natsMsg *)m);
+	return nats.natsMsg_GetSubject((natsMsg *)received);
 }
 
 const char *
-line_reply(struct line_msg *m)
+received_get_reply(struct received *received)
 {
-	const char *reply = nats.natsMsg_GetReply((natsMsg *)m);
+	const char *reply = nats.natsMsg_GetReply((natsMsg *)received);
 
 	return reply == NULL ? "" : reply;
 }
 
 const void *
-line_data(struct line_msg *m, size_t *len)
+received_get_data(struct received *received, size_t *len)
 {
-	*len = (size_t)nats.natsMsg_GetDataLength((natsMsg *)m);
-	return nats.natsMsg_GetData((natsMsg *)m);
+	*len = (size_t)nats.natsMsg_GetDataLength((natsMsg *)received);
+	return nats.natsMsg_GetData((natsMsg *)received);
 }
 
 /*
- * libnats 3.4 takes the line after an empty header for its value.  If there is no
- * such line it fails, but keeps what it has parsed and goes on at the next call.
+ * libnats 3.4 takes the line after an empty header for its value.  If there is
+ * no such line it fails, but keeps what it has parsed and goes on at the next
+ * call.
  */
 const char *
-line_header(struct line_msg *m, const char *name)
+received_get_header(struct received *received, const char *name)
 {
-	const char **names = NULL, *value = NULL, *p;
-	natsStatus s = NATS_PROTOCOL_ERROR;
+	const char **names = NULL, *value = NULL, *other_value;
+	natsStatus status = NATS_PROTOCOL_ERROR;
 	size_t len = strlen(name);
 	int cnt = 0;
 
-	for (int n = 0; n < PARSES_MAX && s != NATS_OK && s != NATS_NOT_FOUND; n++)
-		s = nats.natsMsgHeader_Get((natsMsg *)m, name, &value);
-	if (s == NATS_NOT_FOUND)
-		(void)nats.natsMsgHeader_Keys((natsMsg *)m, &names, &cnt);
+	for (int n = 0; n < PARSES_MAX && status != NATS_OK &&
+	    status != NATS_NOT_FOUND; n++)
+		status =
+		    nats.natsMsgHeader_Get((natsMsg *)received, name, &value);
+	if (status == NATS_NOT_FOUND)
+		(void)nats.natsMsgHeader_Keys((natsMsg *)received, &names,
+		    &cnt);
 	for (int i = 0; i < cnt; i++)
-		if (nats.natsMsgHeader_Get((natsMsg *)m, names[i], &p) == NATS_OK &&
-		    strncmp(p, name, len) == 0 && p[len] == ':')
-			value = p + len + 1 + (p[len + 1] == ' ');
+		if (nats.natsMsgHeader_Get((natsMsg *)received, names[i],
+		    &other_value) == NATS_OK &&
+		    strncmp(other_value, name, len) == 0 &&
+		    other_value[len] == ':')
+			value = other_value + len + 1 +
+			    (other_value[len + 1] == ' ');
 	free(names);
 	return value;
 }
 
 void
-line_free(struct line_msg *m)
+received_free(struct received *received)
 {
-	nats.natsMsg_Destroy((natsMsg *)m);
+	nats.natsMsg_Destroy((natsMsg *)received);
 }

@@ -56,7 +56,7 @@
 	F(natsMsgHeader_Keys)				\
 	F(nats_GetLastError)
 
-/* nats.natsMsg_Destroy(m) is libnats' function of that name. */
+/* This table has a pointer to each function, as in nats.natsMsg_Destroy(). */
 #define MEMBER(name)	__typeof__(name) *name;	/* NOLINT */
 extern struct libnats {
 	FUNCTIONS(MEMBER)
@@ -64,47 +64,53 @@ extern struct libnats {
 } nats;
 
 /*
- * The library switches to TLS for good when a server demands it, and has no
- * function that tells.  This is set when it begins a handshake in this thread.
+ * libnats switches to TLS when a server demands it, but has no function that
+ * reports this.  The flag is set when it begins a handshake in this thread.
  */
 extern _Thread_local bool libnats_began_tls;
 
-int	libnats_load(void);		/* ENOTSUP */
-int	libnats_errno(natsStatus s);
+/* Load the library once.  ENOTSUP means that it is missing or unsuitable. */
+int	libnats_load(void);
+int	libnats_status_to_errno(natsStatus status);
 
 /* --- dial.c ---------------------------------------------------------- */
 
 #define LIBNATS_SERVERS_MAX	64
 
-/* What %XX in a URL's login means.  The first connection finds that out. */
+/*
+ * A %XX in a URL's login is either literal or an escape.  The first connection
+ * finds out which.
+ */
 enum libnats_login { LOGIN_UNKNOWN, LOGIN_LITERAL, LOGIN_ESCAPED };
 
 struct libnats_target {
-	const char *servers;		/* as for line_open() */
-	const char *preferred;		/* Try this one first; or NULL. */
+	const char *servers;		/* See connection_open(). */
+	const char *preferred;		/* Try this server first; or NULL. */
 	enum libnats_login login;	/* A successful dial sets it. */
-	bool needs_tls;			/* even without tls:// */
-	const char *tls_name;		/* of its certificate; NULL: the host */
-	natsConnectionHandler reconnected;
-	natsErrHandler failed;
-	void *arg;			/* of these two */
+	bool needs_tls;			/* Require TLS even without tls://. */
+	/* The name that the certificate must have; NULL means the host. */
+	const char *tls_name;
+	natsConnectionHandler on_reconnect;
+	natsErrHandler on_error;
+	void *arg;			/* Both handlers get this argument. */
 };
 
-/* The errors are those of line_open(). */
-int	libnats_dial(natsConnection **nc, struct libnats_target *target);
-/* The same for a further connection, in a thread that gets no signals. */
-int	libnats_redial(natsConnection **nc, struct libnats_target *target);
+/* Make the first connection.  The errors are those of connection_open(). */
+int	libnats_dial(natsConnection **handle, struct libnats_target *target);
+/* Make a further connection, from a thread whose signals are blocked. */
+int	libnats_redial(natsConnection **handle, struct libnats_target *target);
 
-/* --- connection.c, for the scout ------------------------------------- */
+/* --- connection.c, for failover.c ----------------------------------------- */
 
-struct line;
+struct connection;
 
-natsConnection *line_connection(struct line *l);
-struct sockets *line_sockets(struct line *l);
-/* Make a connection that could replace that one.  It is the caller's. */
-int	line_dial(struct line *l, struct libnats_target target,
-	    natsConnection **nc);
-/* Close the line's connection, and go on with nc, which is taken. */
-void	line_replace(struct line *l, natsConnection *nc);
+natsConnection *connection_get_handle(struct connection *conn);
+struct sockets *connection_get_sockets(struct connection *conn);
+/* Open a second handle with the same login.  It becomes the caller's. */
+int	connection_dial_spare(struct connection *conn,
+	    struct libnats_target target, natsConnection **handle);
+/* Close the present handle of libnats, and take over the given one. */
+void	connection_replace_handle(struct connection *conn,
+	    natsConnection *handle);
 
 #endif /* LIB_QUEUE_NATS_WIRE_LIBNATS_H */

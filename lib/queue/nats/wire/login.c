@@ -1,7 +1,7 @@
 /*
- * login: decode what libnats does not: %XX in a password, and a user's NKey.
+ * login: decode %XX in a password, and derive the public key of an NKey.
  *
- * libnats signs with the seed, but wants to be told the public key.  Both are base
+ * libnats signs with the seed, but must be given the public key.  Both are base
  * 32 of a prefix (two bytes in a seed, one in a key), 32 bytes of Ed25519 and a
  * CRC-16/XMODEM.
  */
@@ -17,14 +17,15 @@
 #include "lib/base/buf.h"
 #include "lib/queue/ops.h"
 
+#define CRC16_XMODEM	0x1021		/* The polynomial. */
 #define SEED_LEN	58U
 #define ED25519		1087		/* OpenSSL's EVP_PKEY_ED25519 */
 
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+static const char base32_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
-/* With the OpenSSL that libnats has loaded. */
+/* Use the OpenSSL that libnats has loaded, so that we need not link it. */
 static bool
-derive(void *lib, const unsigned char *secret, unsigned char *public)
+derive_public_key(void *lib, const unsigned char *secret, unsigned char *public)
 {
 	void *(*make)(int, void *, const unsigned char *, size_t), *pair;
 	int (*get)(void *, unsigned char *, size_t *), rc;
@@ -43,40 +44,44 @@ derive(void *lib, const unsigned char *secret, unsigned char *public)
 }
 
 int
-line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1])
+login_read_public_key(void *lib, const char *path, char key[LOGIN_NKEY_LEN + 1])
 {
 	unsigned char seed[37] = { 0 }, raw[36] = { ('U' - 'A') << 3 };
-	FILE *f = fopen(path, "re");
+	FILE *file = fopen(path, "re");
 	char word[64];
 	unsigned int crc = 0;
 	bool found = false;
 
-	if (f == NULL)
+	if (file == NULL)
 		return queue_fail(EACCES, "NATS_NKEY: %s", strerror(errno));
-	while (!found && fscanf(f, "%63s", word) == 1)
+	while (!found && fscanf(file, "%63s", word) == 1)
 		found = strncmp(word, "SU", 2) == 0 &&
-		    strspn(word, digits) == SEED_LEN;
-	(void)fclose(f);
+		    strspn(word, base32_digits) == SEED_LEN;
+	(void)fclose(file);
+	/* Decode the seed from base 32. */
 	for (unsigned int bit = 0; found && bit < 5 * SEED_LEN; bit++)
-		if ((strchrnul(digits, word[bit / 5]) - digits) & (16 >> bit % 5))
+		if ((strchrnul(base32_digits, word[bit / 5]) - base32_digits) &
+		    (16 >> bit % 5))
 			seed[bit / 8] |= (unsigned char)(128 >> bit % 8);
-	if (!found || !derive(lib, seed + 2, raw + 1))
+	if (!found || !derive_public_key(lib, seed + 2, raw + 1))
 		return queue_fail(EACCES, "NATS_NKEY: no usable seed (the "
 		    "private key of a user) was found");
+	/* Append the CRC of the prefix and the public key. */
 	for (unsigned int bit = 0; bit < 8 * 33; bit++)
-		crc = crc << 1 ^
-		    ((crc >> 15 ^ raw[bit / 8] >> (7 - bit % 8)) & 1) * 0x1021;
+		crc = crc << 1 ^ ((crc >> 15 ^ raw[bit / 8] >> (7 - bit % 8)) &
+		    1) * CRC16_XMODEM;
 	le_put16(raw + 33, (uint16_t)crc);
-	for (unsigned int bit = 0; bit < 5 * LINE_NKEY_LEN; bit += 5)
-		key[bit / 5] = digits[(raw[bit / 8] << 8 | raw[bit / 8 + 1]) >>
-		    (11 - bit % 8) & 31];
-	key[LINE_NKEY_LEN] = '\0';
+	/* Encode the result in base 32. */
+	for (unsigned int bit = 0; bit < 5 * LOGIN_NKEY_LEN; bit += 5)
+		key[bit / 5] = base32_digits[(raw[bit / 8] << 8 |
+		    raw[bit / 8 + 1]) >> (11 - bit % 8) & 31];
+	key[LOGIN_NKEY_LEN] = '\0';
 	return 0;
 }
 
-/* The library puts the result into JSON without escaping it. */
+/* Escape quotes and backslashes too: libnats copies the login into JSON. */
 void
-line_decode_login(char *url)
+login_decode_escapes(char *url)
 {
 	const char *p = url, *end = strrchr(url, '@');
 
@@ -89,7 +94,7 @@ line_decode_login(char *url)
 			if (c == '"' || c == '\\')
 				*url++ = '\\';
 		}
-		if (c != '\0')		/* it would cut off the host */
+		if (c != '\0')		/* A NUL would cut off the host. */
 			*url++ = c;
 	}
 	memmove(url, p, strlen(p) + 1);

@@ -1,11 +1,13 @@
 /*
- * message: between a message of the queue and one of the server.
+ * message: convert between a message of the queue and one of the server.
  *
- * The subject tells the partition and the key, "Nats-Msg-Id" the user's id
- * ("i" before it) or ours ("n", with the time of the push).  What is too long
- * for that stands there as a hash, and as it is before the payload, as the
- * server takes only 64 KiB of headers: "Dsq-Front" says how long key and id are
- * there.  Any other id is that of another client, and is shown as it is.
+ * The subject holds the partition and the key.  The header Nats-Msg-Id holds
+ * "i" and the user's id, or "n" and a generated id with the time of the push.
+ * Any other id comes from another client, and is shown as it is.
+ *
+ * A long key or id is replaced there by its hash, because the server accepts
+ * only 64 KiB of headers.  Its full text then precedes the payload, and the
+ * header Dsq-Front gives the two lengths.
  */
 
 #include "wire.h"
@@ -18,83 +20,91 @@
 #include "lib/base/crc.h"
 #include "lib/base/num.h"
 
-#define PART_SEED	445135U		/* a to p fall into sixteen partitions */
+/* With this seed, the keys a to p fall into sixteen different partitions. */
+#define PART_SEED	445135U
 
-/* --- out ----------------------------------------------------------------- */
+/* --- encoding ------------------------------------------------------------- */
 
 const char **
-jet_add_header(const char **h, const char *name, const char *value)
+jet_add_header(const char **headers, const char *name, const char *value)
 {
 	if (value != NULL) {
-		*h++ = name;
-		*h++ = value;
+		*headers++ = name;
+		*headers++ = value;
 	}
-	*h = NULL;
-	return h;
+	*headers = NULL;
+	return headers;
 }
 
-/* These two return the length of what is only a hash there, else 0. */
+/* Return the length of the id if it had to be hashed, and otherwise 0. */
 static size_t
-put_id(const struct jet *q, const struct queue_message *m, uint64_t no,
-    struct jet_out *out)
+encode_id(const struct jet *q, const struct queue_message *message,
+    uint64_t number, struct jet_outgoing *out)
 {
-	char *p = stpcpy(out->id, m->id != NULL ? "i" : "n");
+	char *p = stpcpy(out->id, message->id != NULL ? "i" : "n");
 
-	if (m->id != NULL)
-		return jet_encode(p, JET_WORD_MAX, m->id, m->id_len) ? 0 : m->id_len;
-	p = stpcpy(jet_hex(p, q->nonce), "-");
-	p = stpcpy(jet_hex(p, no), "-");
-	(void)stpcpy(p, out->ts);
+	if (message->id != NULL)
+		return jet_encode_word(p, JET_WORD_MAX, message->id,
+		    message->id_len) ? 0 : message->id_len;
+	p = stpcpy(jet_format_hex(p, q->nonce), "-");
+	p = stpcpy(jet_format_hex(p, number), "-");
+	(void)stpcpy(p, out->push_time);
 	return 0;
 }
 
+/* Return the length of the key if it had to be hashed, and otherwise 0. */
 static size_t
-put_subject(const struct jet *q, const struct queue_message *m, struct jet_out *out)
+encode_subject(const struct jet *q, const struct queue_message *message,
+    struct jet_outgoing *out)
 {
 	char *p = stpcpy(stpcpy(out->subject, "dsqueue."), q->name);
 
-	if (m->key == NULL) {
-		/* A subject of its own: max-per-key is none of its business. */
-		(void)stpcpy(stpcpy(p, ".free."), q->per_key ? out->id : "=");
+	if (message->key == NULL) {
+		/* max-per-key limits each subject, so then use a unique one. */
+		(void)stpcpy(stpcpy(p, ".free."),
+		    q->has_key_limit ? out->id : "=");
 		return 0;
 	}
-	p += snprintf(p, 32, ".key.%" PRIu64 ".",
-	    1 + hash64(m->key, m->key_len, PART_SEED) % q->set.parts);
-	return jet_encode(p, JET_WORD_MAX, m->key, m->key_len) ? 0 : m->key_len;
+	p += snprintf(p, 32, ".key.%" PRIu64 ".", 1 + hash64(message->key,
+	    message->key_len, PART_SEED) % q->settings.partitions);
+	return jet_encode_word(p, JET_WORD_MAX, message->key,
+	    message->key_len) ? 0 : message->key_len;
 }
 
 int
-jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
-    struct jet_out *out)
+jet_encode_message(struct jet *q, const struct queue_message *message,
+    uint64_t number, struct jet_outgoing *out)
 {
-	const char **h = out->headers;
+	const char **headers = out->headers;
 	size_t key_len, id_len;
 
-	(void)jet_hex(out->ts, (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
-	id_len = put_id(q, m, no, out);
-	key_len = put_subject(q, m, out);
-	*h++ = "Nats-Msg-Id";
-	*h++ = out->id;
-	h = jet_add_header(h, "Dsq-Time", m->id != NULL ? out->ts : NULL);
-	out->letter = (struct jet_letter){ q->stream, out->subject, out->headers,
-	    m->payload, m->payload_len };
+	(void)jet_format_hex(out->push_time,
+	    (uint64_t)(message->ts_ns / NUM_NS_PER_MS));
+	id_len = encode_id(q, message, number, out);
+	key_len = encode_subject(q, message, out);
+	*headers++ = "Nats-Msg-Id";
+	*headers++ = out->id;
+	headers = jet_add_header(headers, "Dsq-Time",
+	    message->id != NULL ? out->push_time : NULL);
+	out->publication = (struct jet_publication){ q->stream, out->subject,
+	    out->headers, message->payload, message->payload_len };
 	if (key_len + id_len == 0)
 		return 0;
-	/* What is only a hash elsewhere goes before the payload, as it is. */
+	/* The full text of a hashed key or id goes before the payload. */
 	snprintf(out->front, sizeof(out->front), "%zu %zu", key_len, id_len);
-	(void)jet_add_header(h, "Dsq-Front", out->front);
+	(void)jet_add_header(headers, "Dsq-Front", out->front);
 	q->body.len = 0;
-	if (buf_put(&q->body, m->key, key_len) == -1 ||
-	    buf_put(&q->body, m->id, id_len) == -1 ||
-	    buf_put(&q->body, m->payload, m->payload_len) == -1)
+	if (buf_put(&q->body, message->key, key_len) == -1 ||
+	    buf_put(&q->body, message->id, id_len) == -1 ||
+	    buf_put(&q->body, message->payload, message->payload_len) == -1)
 		return -1;
-	out->letter.data = q->body.data;
-	out->letter.len = q->body.len;
+	out->publication.data = q->body.data;
+	out->publication.len = q->body.len;
 	return 0;
 }
 
 void
-jet_form_alias(struct jet_out *out, uint64_t earlier)
+jet_use_alias_id(struct jet_outgoing *out, uint64_t earlier)
 {
 	const char **end = out->headers;
 
@@ -106,12 +116,15 @@ jet_form_alias(struct jet_out *out, uint64_t earlier)
 	(void)jet_add_header(end, "Dsq-Msg-Id", out->id);
 }
 
-/* --- in ------------------------------------------------------------------ */
+/* --- decoding ------------------------------------------------------------- */
 
-/* "$JS.ACK.STREAM.GROUP-PART.DELIVERED.SEQ.CONSUMER_SEQ.TIME.PENDING", with
- * two words more before the stream, and one at the end, on newer servers. */
+/*
+ * The subject is
+ * $JS.ACK.STREAM.GROUP-PART.DELIVERIES.SEQ.CONSUMER_SEQ.TIME.PENDING.  Newer
+ * servers may add two words before the stream, and one at the end.
+ */
 int
-jet_reply(const char *reply, struct jet_reply *r)
+jet_parse_delivery(const char *reply, struct jet_delivery *delivery)
 {
 	const char *words[12], *p = reply, *dash;
 	size_t cnt = 0;
@@ -124,72 +137,83 @@ jet_reply(const char *reply, struct jet_reply *r)
 	}
 	if (cnt != 9 && cnt < 11)
 		return -1;
+	/* From here on, cnt is the index of the word DELIVERIES. */
 	cnt = cnt == 9 ? 4 : 6;
 	if ((dash = memrchr(reply, '-', (size_t)(words[cnt] - reply))) == NULL)
 		return -1;
-	r->subject = reply;
-	r->part = (unsigned int)strtoul(dash + 1, NULL, 10);
-	r->delivered = strtoull(words[cnt], NULL, 10);
-	r->seq = strtoull(words[cnt + 1], NULL, 10);
-	r->consumer_seq = strtoull(words[cnt + 2], NULL, 10);
-	r->ts_ns = strtoll(words[cnt + 3], NULL, 10);
-	r->pending = strtoull(words[cnt + 4], NULL, 10);
+	delivery->ack_subject = reply;
+	delivery->part = (unsigned int)strtoul(dash + 1, NULL, 10);
+	delivery->deliveries = strtoull(words[cnt], NULL, 10);
+	delivery->seq = strtoull(words[cnt + 1], NULL, 10);
+	delivery->consumer_seq = strtoull(words[cnt + 2], NULL, 10);
+	delivery->ts_ns = strtoll(words[cnt + 3], NULL, 10);
+	delivery->pending = strtoull(words[cnt + 4], NULL, 10);
 	return 0;
 }
 
-/* A stream has "NATS/1.0\r\nName: value\r\n...\r\n\r\n"; each \r is a NUL here. */
+/*
+ * A fetched header block is "NATS/1.0\r\nName: value\r\n...\r\n\r\n", in which
+ * each \r has been replaced by a NUL.
+ */
 const char *
-jet_header(const struct jet_form *f, const char *name, const char *otherwise)
+jet_get_header(const struct jet_raw_message *raw, const char *name,
+    const char *otherwise)
 {
-	const char *p = f->headers;
+	const char *p = raw->headers;
 	size_t len = strlen(name);
 
 	if (p == NULL)
-		return (p = line_header(f->m, name)) != NULL ? p : otherwise;
+		return (p = received_get_header(raw->received, name)) != NULL ?
+		    p : otherwise;
 	for (; *p != '\0'; p += strlen(p) + 2)
 		if (strncmp(p, name, len) == 0 && p[len] == ':')
 			return p + len + 1 + (p[len + 1] == ' ');
 	return otherwise;
 }
 
-/* Milliseconds in hexadecimal; what a stranger sent has the server's time. */
+/*
+ * The text holds milliseconds in hexadecimal.  If it does not, as from another
+ * client, the message keeps the server's time.
+ */
 static void
-get_time(const char *text, struct queue_message *m)
+decode_push_time(const char *text, struct queue_message *message)
 {
 	char *end;
 	unsigned long long ms = strtoull(text, &end, 16);
 
 	if (end != text && *end == '\0' &&
 	    ms < (unsigned long long)(INT64_MAX / NUM_NS_PER_MS))
-		m->ts_ns = (int64_t)ms * NUM_NS_PER_MS;
+		message->ts_ns = (int64_t)ms * NUM_NS_PER_MS;
 }
 
-/* Key and id that were too long for their places. */
+/* Split a long key and id off the front of the payload. */
 static void
-get_front(const struct jet_form *f, struct queue_message *m)
+decode_long_key_and_id(const struct jet_raw_message *raw,
+    struct queue_message *message)
 {
-	const unsigned char *p = f->data;
+	const unsigned char *p = raw->data;
 	char *end;
-	unsigned long key_len = strtoul(jet_header(f, "Dsq-Front", ""), &end, 10);
+	unsigned long key_len =
+	    strtoul(jet_get_header(raw, "Dsq-Front", ""), &end, 10);
 	unsigned long id_len = strtoul(end, NULL, 10);
 
-	if (key_len > f->len || id_len > f->len - key_len)
+	if (key_len > raw->len || id_len > raw->len - key_len)
 		return;
 	if (key_len > 0) {
-		m->key = p;
-		m->key_len = key_len;
+		message->key = p;
+		message->key_len = key_len;
 	}
 	if (id_len > 0) {
-		m->id = p + key_len;
-		m->id_len = id_len;
+		message->id = p + key_len;
+		message->id_len = id_len;
 	}
-	m->payload = p + key_len + id_len;
-	m->payload_len = f->len - key_len - id_len;
+	message->payload = p + key_len + id_len;
+	message->payload_len = raw->len - key_len - id_len;
 }
 
-/* "dsqueue.NAME.key.PART.KEY"; the name may be "key", too. */
+/* Parse "dsqueue.NAME.key.PART.KEY" by position, since NAME may be "key". */
 unsigned int
-jet_part_in(const struct jet *q, const char *subject, const char **key)
+jet_parse_partition(const struct jet *q, const char *subject, const char **key)
 {
 	size_t len = strlen("dsqueue.") + strlen(q->name);
 	unsigned long part;
@@ -200,16 +224,17 @@ jet_part_in(const struct jet *q, const char *subject, const char **key)
 	if (strlen(subject) <= len || strncmp(subject + len, ".key.", 5) != 0)
 		return 0;
 	part = strtoul(subject + len + 5, &end, 10);
-	if (*end != '.' || part > q->set.parts || subject[len + 5] < '1')
+	if (*end != '.' || part > q->settings.partitions ||
+	    subject[len + 5] < '1')
 		return 0;
 	if (key != NULL)
 		*key = end + 1;
 	return (unsigned int)part;
 }
 
-/* The time in an id that put_id() made up, "nNONCE-NUMBER-TIME"; else NULL. */
+/* Return the TIME of a generated id "nNONCE-NUMBER-TIME", or else NULL. */
 static const char *
-time_in(const char *id)
+find_time_in_id(const char *id)
 {
 	static const char hex[] = "0123456789abcdef";
 	size_t len = *id == 'n' ? strspn(++id, hex) : 0;
@@ -218,39 +243,45 @@ time_in(const char *id)
 		return NULL;
 	id += len + 1;
 	id += strspn(id, hex);
-	return *id == '-' && id[1 + strspn(id + 1, hex)] == '\0' ? id + 1 : NULL;
+	return *id == '-' &&
+	    id[1 + strspn(id + 1, hex)] == '\0' ? id + 1 : NULL;
 }
 
 void
-jet_form_in(struct jet *q, const struct jet_form *f, struct queue_message *m)
+jet_decode_message(struct jet *q, const struct jet_raw_message *raw,
+    struct queue_message *message)
 {
 	const char *key, *id, *time;
 
-	*m = (struct queue_message){ .payload = f->data,
-	    .payload_len = f->len, .seq = f->seq, .ts_ns = f->ts_ns,
-	    .attempt = f->attempt };
-	(void)jet_part_in(q, f->subject, &key);
+	*message = (struct queue_message){ .payload = raw->data,
+	    .payload_len = raw->len, .seq = raw->seq, .ts_ns = raw->ts_ns,
+	    .attempt = raw->attempt };
+	(void)jet_parse_partition(q, raw->subject, &key);
 	if (key != NULL)
-		m->key = jet_decode(q->key, sizeof(q->key), key, &m->key_len);
-	if ((id = jet_form_id(f)) == NULL)
+		message->key = jet_decode_word(q->key, sizeof(q->key), key,
+		    &message->key_len);
+	if ((id = jet_get_original_id(raw)) == NULL)
 		return;
-	time = *id == 'i' ? jet_header(f, "Dsq-Time", NULL) : time_in(id);
-	get_time(time != NULL ? time : "", m);
+	time = *id == 'i' ? jet_get_header(raw, "Dsq-Time", NULL) :
+	    find_time_in_id(id);
+	decode_push_time(time != NULL ? time : "", message);
 	if (time == NULL) {
-		m->id = id;
-		m->id_len = strlen(id);
+		message->id = id;
+		message->id_len = strlen(id);
 	} else if (*id == 'i') {
-		m->id = jet_decode(q->id, sizeof(q->id), id + 1, &m->id_len);
+		message->id = jet_decode_word(q->id, sizeof(q->id), id + 1,
+		    &message->id_len);
 	}
 	if ((key != NULL && strncmp(key, "==", 2) == 0) ||
 	    strncmp(id, "i==", 3) == 0)
-		get_front(f, m);
+		decode_long_key_and_id(raw, message);
 }
 
 const char *
-jet_form_id(const struct jet_form *f)
+jet_get_original_id(const struct jet_raw_message *raw)
 {
-	const char *id = jet_header(f, "Nats-Msg-Id", NULL);
+	const char *id = jet_get_header(raw, "Nats-Msg-Id", NULL);
 
-	return id == NULL || *id == 'r' ? jet_header(f, "Dsq-Msg-Id", id) : id;
+	return id == NULL ||
+	    *id == 'r' ? jet_get_header(raw, "Dsq-Msg-Id", id) : id;
 }

@@ -1,4 +1,4 @@
-/* name: bytes of users as names of the server, and back. */
+/* name_encoding: escape names, keys and ids for NATS, and split addresses. */
 
 #include "wire.h"
 
@@ -11,25 +11,27 @@
 #include "lib/base/crc.h"
 
 static bool
-plain(unsigned char c)
+is_plain_byte(unsigned char c)
 {
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
 	    (c >= '0' && c <= '9') || c == '-' || c == '_';
 }
 
 bool
-jet_encode(char *out, size_t max, const void *data, size_t len)
+jet_encode_word(char *out, size_t max, const void *data, size_t len)
 {
-	const unsigned char *p = data;
-	size_t n = 0, i = 0;
+	const unsigned char *bytes = data;
+	size_t out_len = 0, i = 0;
 
-	for (; i < len && n + (plain(p[i]) ? 1 : 3) <= max; i++) {
-		if (plain(p[i]))
-			out[n++] = (char)p[i];
+	for (; i < len && out_len + (is_plain_byte(bytes[i]) ? 1 : 3) <= max;
+	    i++) {
+		if (is_plain_byte(bytes[i]))
+			out[out_len++] = (char)bytes[i];
 		else
-			n += (size_t)snprintf(out + n, 4, "=%02X", p[i]);
+			out_len += (size_t)snprintf(out + out_len, 4, "=%02X",
+			    bytes[i]);
 	}
-	(void)stpcpy(out + n, len == 0 ? "=" : "");
+	(void)stpcpy(out + out_len, len == 0 ? "=" : "");
 	if (i < len)
 		snprintf(out, max + 1, "==%016" PRIx64 "%016" PRIx64,
 		    hash64(data, len, 1), hash64(data, len, 2));
@@ -37,37 +39,37 @@ jet_encode(char *out, size_t max, const void *data, size_t len)
 }
 
 const char *
-jet_decode(char *out, size_t max, const char *word, size_t *len)
+jet_decode_word(char *out, size_t max, const char *word, size_t *len)
 {
 	const char *p = strcmp(word, "=") == 0 ? "" : word;
-	size_t n = 0;
+	size_t out_len = 0;
 
-	for (; *p != '\0' && n < max; p += *p == '=' ? 3 : 1) {
+	for (; *p != '\0' && out_len < max; p += *p == '=' ? 3 : 1) {
 		if (*p == '=' && strspn(p + 1, "0123456789ABCDEF") < 2)
 			break;
-		out[n++] = (char)(*p != '=' ? *p :
+		out[out_len++] = (char)(*p != '=' ? *p :
 		    strtol((char[]){ p[1], p[2], 0 }, NULL, 16));
 	}
-	*len = *p == '\0' ? n : strlen(word);
+	*len = *p == '\0' ? out_len : strlen(word);
 	return *p == '\0' ? out : word;
 }
 
-/* printf(3) would take a tenth of the time of a push. */
+/* This avoids printf(3), which would take a tenth of the time of a push. */
 char *
-jet_hex(char *p, uint64_t v)
+jet_format_hex(char *out, uint64_t value)
 {
 	static const char digits[] = "0123456789abcdef";
-	int shift = v == 0 ? 0 : 60 - __builtin_clzll(v) / 4 * 4;
+	int shift = value == 0 ? 0 : 60 - __builtin_clzll(value) / 4 * 4;
 
 	for (; shift >= 0; shift -= 4)
-		*p++ = digits[v >> shift & 15];
-	*p = '\0';
-	return p;
+		*out++ = digits[value >> shift & 15];
+	*out = '\0';
+	return out;
 }
 
-/* The slash that ends the servers; each may begin with a scheme of its own. */
+/* Find the slash after the list of servers, skipping the "://" of each. */
 static const char *
-end_of_servers(const char *p)
+find_end_of_servers(const char *p)
 {
 	while ((p = strchr(p, '/')) != NULL && p[1] == '/' && p[-1] == ':')
 		p += 2;
@@ -75,25 +77,26 @@ end_of_servers(const char *p)
 }
 
 int
-jet_address(const char *path, struct buf *servers, const char **name)
+jet_split_address(const char *path, struct buf *servers, const char **name)
 {
 	const char *host = strstr(path, "://") + strlen("://");
-	const char *slash = end_of_servers(host), *usual = getenv("NATS_URL");
+	const char *slash = find_end_of_servers(host),
+	    *defaults = getenv("NATS_URL");
 	const char *rest;
 
 	if (slash == NULL || slash[1] == '\0')
 		return queue_fail(EINVAL, "the name is missing: "
 		    "nats://host/name");
-	if (usual == NULL || *usual == '\0')
-		usual = "localhost:4222";
-	usual += strspn(usual, ", ");
-	/* The scheme of the address stays first: tls:// holds for all servers. */
-	rest = usual + strcspn(usual, ":,");
-	rest = strncmp(rest, "://", 3) == 0 ? rest + 3 : usual;
+	if (defaults == NULL || *defaults == '\0')
+		defaults = "localhost:4222";
+	defaults += strspn(defaults, ", ");
+	/* Keep the address's own scheme, so that tls:// covers all servers. */
+	rest = defaults + strcspn(defaults, ":,");
+	rest = strncmp(rest, "://", 3) == 0 ? rest + 3 : defaults;
 	*name = slash + 1;
 	if (slash != host)
 		return buf_printf(servers, "%.*s", (int)(slash - path), path);
-	if (strncasecmp(usual, "tls://", 6) == 0)
-		return buf_printf(servers, "%s", usual);
+	if (strncasecmp(defaults, "tls://", 6) == 0)
+		return buf_printf(servers, "%s", defaults);
 	return buf_printf(servers, "%.*s%s", (int)(host - path), path, rest);
 }

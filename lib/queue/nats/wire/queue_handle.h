@@ -1,12 +1,12 @@
 /*
- * state: an open queue on a server.
+ * queue_handle: struct jet, the state of an open queue on a NATS server.
  *
- * It holds the connection and what is known of the stream.  Producer and
- * consumer keep their own state, in verbs/push.c and consume/.
+ * It holds the connection and the last known state of the stream.  Pushing and
+ * taking keep their own state, in verbs/push.c and consume/.
  *
- * Threads: one thread at a time talks to the server, and owns a struct jet.
- *          Others use only line, the names, the atomic members, and what never
- *          changes in set.
+ * One thread at a time talks to the server, and owns the struct jet.  Other
+ * threads use only the connection, the names, the atomic members, and the
+ * settings that never change.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_QUEUE_HANDLE_H
 #define LIB_QUEUE_NATS_WIRE_QUEUE_HANDLE_H
@@ -16,121 +16,140 @@
 #include <stdatomic.h>
 
 #include "connection.h"
+#include "server_faults.h"
 #include "lib/base/buf.h"
 #include "lib/queue/ops.h"
 
 #define JET_PARTS_MAX	ATTR_PARTITIONS_MAX
 #define JET_GROUPS_MAX	16U
-#define JET_NAME_MAX	200U		/* a stream's name, encoded, with its NUL */
+/* Bytes in an encoded name, with NUL. */
+#define JET_NAME_MAX	200U
 #define JET_SUBJECT_MAX	512U
-#define JET_WORD_MAX	128U		/* of a key or an id, encoded */
+#define JET_WORD_MAX	128U		/* Bytes in an encoded key or id. */
 
 struct json_object;
 
-struct jet_setting {			/* what a stream's description keeps */
+/* The settings that are stored as text in the stream's description. */
+struct jet_settings {
 	char id[33];
-	uint64_t parts;			/* of keys; unkeyed messages have their own */
+	uint64_t partitions;		/* Partitions for messages with keys. */
 	uint64_t ack_wait_ns;
-	uint64_t tries;			/* The members above are fixed. */
-	uint64_t max_bytes;		/* see jet_room_for() */
+	uint64_t tries;			/* The members above never change. */
+	uint64_t max_bytes;		/* See jet_subtract_room(). */
 	uint64_t closed, paused;
 	uint64_t others[ATTR_ALL];	/* Attributes without a field above. */
-	uint64_t made;			/* its consumers are there */
+	uint64_t is_created;		/* The queue's creation is complete. */
 	char groups[JET_GROUPS_MAX][QUEUE_NAME_MAX + 1];
 	size_t groups_cnt;
 };
 
-struct jet_reply {			/* what a message's reply subject says */
-	const char *subject;
-	uint64_t delivered, seq, pending;
-	uint64_t consumer_seq;		/* The number of this delivery. */
-	int64_t ts_ns;
-	unsigned int part;
+/* The facts about a delivery, which the server encodes in its reply subject. */
+struct jet_delivery {
+	const char *ack_subject;
+	uint64_t deliveries, seq, pending;
+	uint64_t consumer_seq;	/* It counts the consumer's deliveries. */
+	int64_t ts_ns;		/* When the server stored the message. */
+	unsigned int part;	/* Its partition, or 0 without a key. */
 };
 
-struct jet_listener {			/* gets all that answers no question */
+/* A listener receives the messages that answer no call, such as deliveries. */
+struct jet_listener {
 	void *arg;
-	line_arrived arrived;		/* sees each message first */
-	void	(*receive)(void *arg, struct line_msg *m);	/* frees it */
-	/* Works without waiting, during jet_ask(); returns its next time. */
+	connection_filter filter;	/* This sees each message first. */
+	/* This function must free the message. */
+	void	(*receive)(void *arg, struct received *received);
+	/*
+	 * jet_call_run() calls this between its waits.  It must not block, and
+	 * returns the time when it wants to be called again.
+	 */
 	struct mono (*step)(void *arg);
 };
 
-struct jet_calls {			/* belongs to request.c */
-	TAILQ_HEAD(askings, asking) open;
-	uint32_t last;			/* the number of the newest call */
-	int64_t trip_ns;		/* the running mean of a round trip */
-	unsigned int slowed;		/* how often the window was halved */
-	struct mono alive_at;		/* when a pong or a message last came */
-	bool gave_up;			/* no answer has come since we did */
-	/* For the scout: the oldest last progress of an open call, or 0. */
+/* The state that request.c shares among all calls. */
+struct jet_calls {
+	TAILQ_HEAD(call_trackers, call_tracker) open;
+	uint32_t last_number;	/* The number of the newest call. */
+	int64_t trip_ns;	/* The running mean of a round trip. */
+	unsigned int halvings;	/* How often the send window was halved. */
+	struct mono alive_at;	/* When a pong or a message last came. */
+	/* A call has timed out, and no answer has come since. */
+	bool gave_up;
+	/*
+	 * failover.c reads this: the time since which the slowest open call has
+	 * made no progress, or 0 if no call is open.
+	 */
 	_Atomic int64_t stalled_since_ns;
 };
 
 struct jet {
 	struct queue_kind kind;
 	enum queue_mode mode;
-	struct line *line;
-	struct scout *scout;
-	atomic_bool must_stay;		/* The scout may not move the line. */
+	struct connection *connection;
+	struct failover *failover;
+	atomic_bool forbids_failover;
 	atomic_bool is_clustered;	/* The stream is in a cluster. */
-	atomic_bool has_good_answer;	/* belongs to probe.c */
-	char inbox[40];			/* "_INBOX.XXXXXXXX." */
-	char name[JET_NAME_MAX];	/* encoded */
+	atomic_bool has_probe_passed;	/* health_probe.c owns this. */
+	char inbox[40];		/* The prefix of our reply subjects. */
+	char name[JET_NAME_MAX];	/* The queue's name, encoded. */
 	char stream[JET_NAME_MAX + 16];
-	char aside[JET_NAME_MAX + 16];	/* the stream of the dead and of notes */
-	char api[80];			/* "$JS.API", or that of a domain */
+	/* The name of the stream of dead letters and notes. */
+	char side_stream[JET_NAME_MAX + 16];
+	char api_prefix[80];	/* "$JS.API" or "$JS.DOMAIN.API". */
 	bool has_domain;
-	unsigned int warned;		/* bits of enum jet_warning */
+	unsigned int warned;	/* The jet_warning bits already shown. */
 	queue_slow warn;
 	const void *warn_arg;
-	int64_t silence_ns;		/* how long a server may be gone */
-	struct mono patience;		/* see queue_patience() */
+	int64_t timeout_ns;	/* The value of DSQUEUE_TIMEOUT. */
+	struct mono patience;	/* The deadline of queue_patience(). */
 	struct jet_calls calls;
-	const struct jet_listener *_Atomic listener;	/* or NULL */
-	struct json_object *answer;	/* the last one of the API */
-	bool repeated;			/* it was asked again */
+	/* The listener is NULL until the first take. */
+	const struct jet_listener *_Atomic listener;
+	struct json_object *answer;	/* The API's last answer, parsed. */
+	bool was_resent;	/* The last call resent a request. */
 
-	/* The stream, as it was at read_at. */
+	/* These members describe the message stream as it was at read_at. */
 	struct mono read_at;
-	bool stale;			/* the server says it has changed */
+	bool is_stale;		/* The stream may have changed since. */
 	struct json_object *config;
-	struct jet_setting set;
+	struct jet_settings settings;
 	uint64_t messages, bytes, first_seq, last_seq, consumers;
-	int64_t first_ns;
+	int64_t first_ns;	/* When its oldest message was stored. */
 	unsigned int replicas;
-	bool per_key;			/* there is a max-per-key */
-	unsigned int version;		/* 9: 2.9, 10: 2.10, 11: later */
-	char fs[48];			/* "nats-file-3" */
+	bool has_key_limit;	/* The attribute max-per-key is set. */
+	unsigned int version;	/* The server's enum jet_version. */
+	char storage_name[48];	/* For qctl info, as in "nats-file-3". */
 
 	/* The server's consumers of one group, as backlog.c last saw them. */
-	_Atomic uint32_t group;		/* 0 before the first look */
-	struct jet_part *parts;		/* 0: without a key, then 1 to set.parts */
-	unsigned int parts_cnt;
-	bool has_due_notes;		/* We stored some since our sweep. */
+	_Atomic uint32_t group;	/* This is 0 before the first survey. */
+	struct jet_backlog *backlogs;	/* The index is the partition. */
+	unsigned int backlogs_cnt;
+	/* We have stored due notes since we last swept the side stream. */
+	bool has_due_notes;
 
-	/* For messages on their way out and in. */
-	uint64_t nonce;			/* makes our ids ours */
-	struct buf body;		/* of a struct jet_out */
-	char key[JET_SUBJECT_MAX], id[JET_SUBJECT_MAX];	/* given out last */
-	char *found;			/* of a message that was looked at */
+	/* These members serve to encode and decode messages. */
+	uint64_t nonce;		/* It makes our generated ids unique. */
+	struct buf body;	/* The body of a struct jet_outgoing. */
+	/* The key and id of the message that was decoded last. */
+	char key[JET_SUBJECT_MAX], id[JET_SUBJECT_MAX];
+	char *fetched;		/* The bytes of the message read last. */
 
 	/* Each of these is NULL until it is needed. */
 	struct jet_producer *producer;
 	struct jet_taker *taker;
-	struct jet_letters *letters;	/* the numbers of dead letters */
+	/* The numbers of the dead letters of each group. */
+	struct jet_dead_list *dead_lists;
 	struct jet_browser *browser;
-	int64_t pause_ns;		/* between two looks of queue_wait() */
+	int64_t poll_ns;	/* The polling interval of queue_wait(). */
 };
 
 static inline struct jet *
-jet_of(struct queue *q)
+jet_from_queue(struct queue *q)
 {
 	return (struct jet *)(void *)q;
 }
 
 static inline struct mono
-sooner(struct mono a, struct mono b)
+pick_earlier(struct mono a, struct mono b)
 {
 	return a.ns < b.ns ? a : b;
 }

@@ -1,14 +1,13 @@
 /*
- * request: questions to the server, and their answers.
+ * request: send requests, match their answers, and resend them until a timeout.
  *
- * Each question has a reply subject of its own below our inbox: 'a', the number
- * of the call, '-', the number of the question, in hexadecimal.  All may be on
- * their way at once, but for those that must follow another.  An answer that
- * does not come is asked for again: at once when the connection had to be made
- * anew, else a while after the question has reached the server.  The caller sees
- * to it that this does nothing twice.
+ * A call is a set of requests; see struct jet_call.  Each request has its own
+ * reply subject: our inbox, "a", the number of the call, "-" and the number of
+ * the request, in hexadecimal.  Many requests are in flight at once.  An
+ * unanswered one is sent again: at once after a reconnection, and otherwise a
+ * second after the server is known to have read it.
  *
- * Any number of calls can be open at once; jet_pump() advances all of them.
+ * Any number of calls can be open; jet_advance_calls() advances them all.
  */
 
 #include "wire.h"
@@ -22,158 +21,178 @@
 
 #include "lib/base/num.h"
 
-#define WINDOW_MAX	4096U		/* questions on their way */
-#define AGAIN_NS	NUM_NS_PER_S	/* without an answer: ping, then resend */
-#define LATER_NS	(50 * NUM_NS_PER_MS)	/* nobody was there; doubles */
-#define LATER_MAX_NS	NUM_NS_PER_S
-#define NOBODY_NS	(2 * NUM_NS_PER_S)	/* at the API: it is off */
-#define GONE_NS		(NUM_NS_PER_S / 5)	/* elsewhere: is the queue gone? */
-#define PATIENCE_NS	(5 * NUM_NS_PER_S)	/* even with -W 0 */
+/* A call has at most this many requests in flight. */
+#define WINDOW_MAX	4096U
+#define WINDOW_MIN	16		/* Refusals halve it down to this. */
+/* After this time without an answer we ping, and after as long again resend. */
+#define RESEND_NS	NUM_NS_PER_S
+/* The first pause before a refused request is sent again.  It doubles. */
+#define BACKOFF_NS	(50 * NUM_NS_PER_MS)
+#define BACKOFF_MAX_NS	NUM_NS_PER_S
+/* If nobody listens to the API for this long, JetStream is not enabled. */
+#define NO_API_NS	(2 * NUM_NS_PER_S)
+/* If nobody listens to another subject for this long, the queue may be gone. */
+#define NO_STREAM_NS	(NUM_NS_PER_S / 5)
+/* We wait this long for a silent server even with -W 0. */
+#define PATIENCE_MIN_NS	(5 * NUM_NS_PER_S)
 #define REPLY_MAX	80U
 
-/* The longest silence after a signal.  Work in hand outlasts an election. */
-#define INTERRUPTED_NS		(2 * NUM_NS_PER_S)
+/*
+ * These timeouts apply after a signal.  A call that changes data or reports
+ * work gets the longer one, which outlasts an election.
+ */
+#define INTERRUPTED_NS	(2 * NUM_NS_PER_S)
 #define INTERRUPTED_WORK_NS	(10 * NUM_NS_PER_S)
 
 #define NO_DOMAIN	"the JetStream domain does not answer: either its " \
 			"servers are unreachable, or NATS_JS_DOMAIN is wrong"
 
+/* The states of a request.  A blocked one waits for its predecessor. */
 enum { READY, BLOCKED, SENT, REFUSED, DONE };
 
-struct asking {
-	TAILQ_ENTRY(asking) link;
-	struct jet_ask *ask;
-	uint32_t call;			/* its number in reply subjects */
-	unsigned char *state;		/* of each question */
-	unsigned char *sent;		/* its copies that were not refused */
-	unsigned char *step;		/* how often each got JET_NEXT */
-	uint32_t *queue;		/* ready ones, a ring of ask->cnt */
-	size_t head, ready;
-	size_t out;			/* questions sent or refused */
-	bool progressed;		/* since the timers were last run */
+/* The progress of an open call.  Each array has an element for each request. */
+struct call_tracker {
+	TAILQ_ENTRY(call_tracker) link;
+	struct jet_call *call;
+	uint32_t number;	/* The call's number in reply subjects. */
+	unsigned char *state;
+	unsigned char *copies;	/* Sent copies that were not refused. */
+	unsigned char *step;	/* How often the request got JET_NEXT. */
+	uint32_t *ready_ring;	/* The requests that are to be sent. */
+	size_t head, ready_cnt;
+	size_t in_flight;	/* Requests that are SENT or REFUSED. */
+	/* A request was completed since the timers last ran. */
+	bool progressed;
 	struct mono began_at;
-	struct mono heard_at;		/* the last progress */
-	struct mono again_at;		/* then ping, or send unanswered ones */
-	bool crossed;			/* the server has read all that was sent */
-	bool overdue;			/* its time was up at the last look */
-	struct mono retry_at;		/* then send the refused ones */
-	int64_t later_ns;		/* the next pause after a refusal */
-	unsigned int losses;		/* of the line, when all was asked */
-	struct mono nobody_end;		/* then ask why nobody listens */
+	struct mono progress_at;
+	struct mono resend_at;	/* When to ping, or to resend. */
+	bool is_flushed;	/* The server has read all our requests. */
+	bool overdue;		/* The last check found it timed out. */
+	struct mono retry_at;	/* When to resend the refused requests. */
+	int64_t backoff_ns;	/* The pause after the next refusal. */
+	unsigned int losses;	/* The last connection_count_losses(). */
+	/* When to find out why nobody listens. */
+	struct mono diagnose_at;
 };
 
-/* Keep the first error.  The call ends once no question is out. */
+/* Keep the first error.  The call ends when no request is in flight. */
 void
-jet_ask_fail(struct jet_ask *ask)
+jet_call_record_error(struct jet_call *call)
 {
-	if (ask->errnum != 0)
+	if (call->errnum != 0)
 		return;
-	ask->errnum = errno;
-	(void)strlcpy(ask->why, queue_why(errno), sizeof(ask->why));
+	call->errnum = errno;
+	(void)strlcpy(call->why, queue_why(errno), sizeof(call->why));
 }
 
 static void
-make_ready(struct asking *w, size_t i)
+queue_request(struct call_tracker *tracker, size_t i)
 {
-	w->queue[(w->head + w->ready++) % w->ask->cnt] = (uint32_t)i;
-	w->state[i] = READY;
+	tracker->ready_ring[(tracker->head + tracker->ready_cnt++) %
+	    tracker->call->cnt] = (uint32_t)i;
+	tracker->state[i] = READY;
 }
 
-/* Make the questions in this state ready again. */
+/* Queue every request that is in this state to be sent again. */
 static void
-ask_again(struct asking *w, int state)
+queue_for_resending(struct call_tracker *tracker, int state)
 {
-	w->ask->repeated = true;
-	for (size_t i = 0; i < w->ask->cnt && w->out > 0; i++)
-		if (w->state[i] == state) {
-			make_ready(w, i);
-			w->out--;
+	tracker->call->was_resent = true;
+	for (size_t i = 0; i < tracker->call->cnt && tracker->in_flight > 0;
+	    i++)
+		if (tracker->state[i] == state) {
+			queue_request(tracker, i);
+			tracker->in_flight--;
 		}
 }
 
 /* --- beginning and end --------------------------------------------------- */
 
 void
-jet_ask_begin(struct jet *q, struct jet_ask *ask)
+jet_call_begin(struct jet *q, struct jet_call *call)
 {
-	struct asking *w;
+	struct call_tracker *tracker;
 
-	ask->q = q;
-	ask->errnum = 0;
-	ask->repeated = false;
-	if (ask->cnt == 0)
+	call->q = q;
+	call->errnum = 0;
+	call->was_resent = false;
+	if (call->cnt == 0)
 		return;
-	w = calloc(1, sizeof(*w) + ask->cnt * (sizeof(*w->queue) + 3));
-	if (w == NULL) {
-		jet_ask_fail(ask);
+	/* One block holds the tracker, the ring and the three byte arrays. */
+	tracker = calloc(1,
+	    sizeof(*tracker) + call->cnt * (sizeof(*tracker->ready_ring) + 3));
+	if (tracker == NULL) {
+		jet_call_record_error(call);
 		return;
 	}
-	*w = (struct asking){ .ask = ask, .call = ++q->calls.last,
-	    .losses = line_losses(q->line), .began_at = mono_now(),
-	    .again_at = mono_after(AGAIN_NS), .later_ns = LATER_NS,
-	    .retry_at = MONO_NEVER, .nobody_end = MONO_NEVER };
-	w->heard_at = w->began_at;
-	w->queue = (uint32_t *)(w + 1);
-	w->state = (unsigned char *)(w->queue + ask->cnt);
-	w->sent = w->state + ask->cnt;
-	w->step = w->sent + ask->cnt;
-	for (size_t i = 0; i < ask->cnt; i++) {
-		if (w->state[i] != BLOCKED)
-			make_ready(w, i);
-		if (ask->follows != NULL && ask->follows[i] != 0)
-			w->state[ask->follows[i]] = BLOCKED;
+	*tracker = (struct call_tracker){ .call = call,
+	    .number = ++q->calls.last_number,
+	    .losses = connection_count_losses(q->connection),
+	    .began_at = mono_now(), .resend_at = mono_after(RESEND_NS),
+	    .backoff_ns = BACKOFF_NS, .retry_at = MONO_NEVER,
+	    .diagnose_at = MONO_NEVER };
+	tracker->progress_at = tracker->began_at;
+	tracker->ready_ring = (uint32_t *)(tracker + 1);
+	tracker->state = (unsigned char *)(tracker->ready_ring + call->cnt);
+	tracker->copies = tracker->state + call->cnt;
+	tracker->step = tracker->copies + call->cnt;
+	for (size_t i = 0; i < call->cnt; i++) {
+		if (tracker->state[i] != BLOCKED)
+			queue_request(tracker, i);
+		if (call->successors != NULL && call->successors[i] != 0)
+			tracker->state[call->successors[i]] = BLOCKED;
 	}
-	ask->open = w;
-	TAILQ_INSERT_TAIL(&q->calls.open, w, link);
+	call->tracker = tracker;
+	TAILQ_INSERT_TAIL(&q->calls.open, tracker, link);
 }
 
 static void
-end_call(struct jet *q, struct asking *w)
+end_call(struct jet *q, struct call_tracker *tracker)
 {
-	TAILQ_REMOVE(&q->calls.open, w, link);
+	TAILQ_REMOVE(&q->calls.open, tracker, link);
 	if (TAILQ_EMPTY(&q->calls.open))
 		q->calls.stalled_since_ns = 0;
-	w->ask->open = NULL;
-	free(w);
+	tracker->call->tracker = NULL;
+	free(tracker);
 }
 
-/* End the call with errno, whatever has failed before. */
+/* End the call with errno, which replaces any earlier error. */
 static void
-fail_call(struct jet *q, struct asking *w)
+fail_call(struct jet *q, struct call_tracker *tracker)
 {
-	w->ask->errnum = 0;
-	jet_ask_fail(w->ask);
-	end_call(q, w);
+	tracker->call->errnum = 0;
+	jet_call_record_error(tracker->call);
+	end_call(q, tracker);
 }
 
-/* A server that still answers repeats the cause after every pause. */
+/* Does unknown_cause still apply?  It is renewed while the server answers. */
 static bool
-has_recent_cause(const struct jet_ask *ask)
+has_recent_cause(const struct jet_call *call)
 {
-	return ask->unknown_cause != NULL &&
-	    mono_now().ns - ask->unknown_at.ns < 3 * LATER_MAX_NS;
+	return call->unknown_cause != NULL &&
+	    mono_now().ns - call->unknown_at.ns < 3 * BACKOFF_MAX_NS;
 }
 
-/* The server was given all the time there is. */
+/* End a call that has timed out, with an error that names the likely cause. */
 static void
-give_up(struct jet *q, struct asking *w)
+give_up_call(struct jet *q, struct call_tracker *tracker)
 {
-	const struct jet_ask *ask = w->ask;
+	const struct jet_call *call = tracker->call;
 	const char *limit = "";
 	bool unsure = false, refused = false;
 
 	/* A signal or the caller's deadline may have ended the wait earlier. */
-	if (mono_now().ns - w->heard_at.ns >= q->silence_ns)
+	if (mono_now().ns - tracker->progress_at.ns >= q->timeout_ns)
 		limit = "; gave up after DSQUEUE_TIMEOUT";
-	for (size_t i = 0; i < ask->cnt; i++) {
-		unsure |= w->state[i] != DONE && w->sent[i] > 0;
-		refused |= w->state[i] == REFUSED;
+	for (size_t i = 0; i < call->cnt; i++) {
+		unsure |= tracker->state[i] != DONE && tracker->copies[i] > 0;
+		refused |= tracker->state[i] == REFUSED;
 	}
 	q->calls.gave_up = true;
-	if (unsure && has_recent_cause(ask))
-		(void)queue_fail(EINPROGRESS, "%s%s", ask->unknown_cause,
+	if (unsure && has_recent_cause(call))
+		(void)queue_fail(EINPROGRESS, "%s%s", call->unknown_cause,
 		    limit);
-	else if ((unsure && ask->change) || ask->errnum == EINPROGRESS)
+	else if ((unsure && call->changes_data) || call->errnum == EINPROGRESS)
 		(void)queue_fail(EINPROGRESS, "no answer from the server: "
 		    "it may or may not have been done%s", limit);
 	else if (q->has_domain && q->answer == NULL)
@@ -184,222 +203,245 @@ give_up(struct jet *q, struct asking *w)
 	else
 		(void)queue_fail(ECONNRESET, "the server does not answer%s",
 		    limit);
-	fail_call(q, w);
+	fail_call(q, tracker);
 }
 
-/* A call that needed no second try shows how fast the server is. */
+/* Only a call that needed no resending shows how fast the server is. */
 static void
-learn_speed(struct jet_calls *calls, const struct asking *w)
+update_trip_time_and_window(struct jet_calls *calls,
+    const struct call_tracker *tracker)
 {
-	int64_t took_ns = mono_now().ns - w->began_at.ns;
+	int64_t took_ns = mono_now().ns - tracker->began_at.ns;
 
-	if (w->ask->cnt == 1 && calls->trip_ns == 0)
+	if (tracker->call->cnt == 1 && calls->trip_ns == 0)
 		calls->trip_ns = took_ns;
-	else if (w->ask->cnt == 1)
+	else if (tracker->call->cnt == 1)
 		calls->trip_ns = (7 * calls->trip_ns + took_ns) / 8;
-	if (calls->slowed > 0 && w->ask->cnt > WINDOW_MAX >> calls->slowed)
-		calls->slowed--;
+	if (calls->halvings > 0 &&
+	    tracker->call->cnt > WINDOW_MAX >> calls->halvings)
+		calls->halvings--;
 }
 
 static bool
-end_if_complete(struct jet *q, struct asking *w)
+end_call_if_complete(struct jet *q, struct call_tracker *tracker)
 {
-	if (w->out > 0 || w->ready > 0)
+	if (tracker->in_flight > 0 || tracker->ready_cnt > 0)
 		return false;
-	if (!w->ask->repeated && w->sent[0] > 0)
-		learn_speed(&q->calls, w);
-	if (w->ask->errnum == EINPROGRESS)
-		give_up(q, w);
+	if (!tracker->call->was_resent && tracker->copies[0] > 0)
+		update_trip_time_and_window(&q->calls, tracker);
+	if (tracker->call->errnum == EINPROGRESS)
+		give_up_call(q, tracker);
 	else
-		end_call(q, w);
+		end_call(q, tracker);
 	return true;
 }
 
 int
-jet_ask_result(const struct jet_ask *ask)
+jet_call_get_result(const struct jet_call *call)
 {
-	return ask->errnum == 0 ? 0 : queue_fail(ask->errnum, "%s", ask->why);
+	return call->errnum == 0 ? 0 :
+	    queue_fail(call->errnum, "%s", call->why);
 }
 
 /* --- sending and receiving ----------------------------------------------- */
 
 static int
-send_question(struct jet_ask *ask, const char *reply)
+send_request(struct jet_call *call, const char *reply)
 {
-	const struct jet_letter *l = ask->letter;
+	const struct jet_publication *publication = call->request;
 
-	if (l == NULL)
-		return ask->send(ask, reply);
-	return line_send(ask->q->line, l->subject, reply, l->headers, l->data,
-	    l->len);
+	if (publication == NULL)
+		return call->send(call, reply);
+	return connection_send(call->q->connection, publication->subject, reply,
+	    publication->headers, publication->data, publication->len);
 }
 
-/* Send what may be sent; false if there is no connection now. */
+/* Fill the send window.  Return false if there is no connection now. */
 static bool
-send_ready(struct jet *q, struct asking *w)
+send_ready_requests(struct jet *q, struct call_tracker *tracker)
 {
-	struct jet_ask *ask = w->ask;
-	size_t window = WINDOW_MAX >> q->calls.slowed;
+	struct jet_call *call = tracker->call;
+	size_t window = WINDOW_MAX >> q->calls.halvings;
 	char reply[REPLY_MAX], *end = stpcpy(stpcpy(reply, q->inbox), "a");
 	int rc;
 
-	end = stpcpy(jet_hex(end, w->call), "-");
-	for (; w->ready > 0 && w->out < window; w->ready--, w->head++) {
-		size_t i = w->queue[w->head % ask->cnt];
+	end = stpcpy(jet_format_hex(end, tracker->number), "-");
+	for (; tracker->ready_cnt > 0 && tracker->in_flight < window;
+	    tracker->ready_cnt--, tracker->head++) {
+		size_t i = tracker->ready_ring[tracker->head % call->cnt];
 
-		ask->i = i;
-		ask->unanswered = w->sent[i] > 0;
-		/* After an error, ask again only what may have been done. */
-		if (ask->errnum != 0 && !(ask->unanswered && ask->change))
+		call->index = i;
+		call->may_have_arrived = tracker->copies[i] > 0;
+		/* After an error, resend only a change that may be done. */
+		if (call->errnum != 0 &&
+		    !(call->may_have_arrived && call->changes_data))
 			continue;
-		(void)jet_hex(end, w->step[i] * ask->cnt + i);
-		rc = send_question(ask, reply);
+		(void)jet_format_hex(end, tracker->step[i] * call->cnt + i);
+		rc = send_request(call, reply);
 		if (rc == JET_SKIP) {
-			w->state[i] = DONE;
+			tracker->state[i] = DONE;
 		} else if (rc == 0) {
-			w->state[i] = SENT;
-			w->crossed = false;
-			if (w->sent[i] < UINT8_MAX)
-				w->sent[i]++;
-			w->out++;
+			tracker->state[i] = SENT;
+			tracker->is_flushed = false;
+			if (tracker->copies[i] < UINT8_MAX)
+				tracker->copies[i]++;
+			tracker->in_flight++;
 		} else if (errno == ENOTCONN) {
-			ask->repeated = true;
+			call->was_resent = true;
 			return false;
 		} else {
-			jet_ask_fail(ask);
+			jet_call_record_error(call);
 		}
 	}
 	return true;
 }
 
+/* The server sends status 503 if nobody subscribes to a request's subject. */
 static bool
-nobody_there(struct line_msg *m)
+is_no_responders_status(struct received *received)
 {
 	const char *status;
 	size_t len;
 
-	(void)line_data(m, &len);
-	return len == 0 && (status = line_header(m, "Status")) != NULL &&
+	(void)received_get_data(received, &len);
+	return len == 0 &&
+	    (status = received_get_header(received, "Status")) != NULL &&
 	    strcmp(status, "503") == 0;
 }
 
+/* Resend a refused request after a pause, and shrink the send window. */
 static void
-postpone_question(struct jet *q, struct asking *w, size_t i, bool undone)
+postpone_request(struct jet *q, struct call_tracker *tracker, size_t i,
+    bool had_no_effect)
 {
-	if (w->retry_at.ns == INT64_MAX) {
-		w->retry_at = mono_after(w->later_ns);
-		w->later_ns = MIN(2 * w->later_ns, LATER_MAX_NS);
-		if (w->out > 1 && WINDOW_MAX >> q->calls.slowed > 16)
-			q->calls.slowed++;
+	if (tracker->retry_at.ns == INT64_MAX) {
+		tracker->retry_at = mono_after(tracker->backoff_ns);
+		tracker->backoff_ns =
+		    MIN(2 * tracker->backoff_ns, BACKOFF_MAX_NS);
+		if (tracker->in_flight > 1 &&
+		    WINDOW_MAX >> q->calls.halvings > WINDOW_MIN)
+			q->calls.halvings++;
 	}
-	w->state[i] = REFUSED;
-	if (undone && w->sent[i] > 0 && w->sent[i] < UINT8_MAX)
-		w->sent[i]--;
+	tracker->state[i] = REFUSED;
+	if (had_no_effect && tracker->copies[i] > 0 &&
+	    tracker->copies[i] < UINT8_MAX)
+		tracker->copies[i]--;
 }
 
 static int
-judge_answer(struct jet *q, struct asking *w, struct line_msg *m)
+classify_answer(struct jet *q, struct call_tracker *tracker,
+    struct received *received)
 {
-	struct jet_ask *ask = w->ask;
-	int verdict = JET_DONE;
+	struct jet_call *call = tracker->call;
+	int result = JET_DONE;
 
-	if (nobody_there(m)) {
-		w->nobody_end = sooner(w->nobody_end,
-		    mono_after(ask->api ? NOBODY_NS : GONE_NS));
-		return JET_WAIT;
+	if (is_no_responders_status(received)) {
+		tracker->diagnose_at = pick_earlier(tracker->diagnose_at,
+		    mono_after(call->is_api ? NO_API_NS : NO_STREAM_NS));
+		return JET_RETRY;
 	}
-	if (ask->api)
-		verdict = jet_answer(q, m);
-	if (verdict == JET_DONE && ask->answer != NULL)
-		return ask->answer(ask, m);
-	if (verdict == JET_FAIL && errno == ask->harmless)
+	if (call->is_api)
+		result = jet_parse_answer(q, received);
+	if (result == JET_DONE && call->on_answer != NULL)
+		return call->on_answer(call, received);
+	if (result == JET_FAIL && errno == call->harmless_errno)
 		return JET_DONE;
-	return verdict;
+	return result;
 }
 
 static void
-take_answer(struct jet *q, struct asking *w, size_t i, struct line_msg *m)
+handle_answer(struct jet *q, struct call_tracker *tracker, size_t i,
+    struct received *received)
 {
-	struct jet_ask *ask = w->ask;
-	int verdict;
+	struct jet_call *call = tracker->call;
+	int result;
 
-	ask->i = i;
-	verdict = judge_answer(q, w, m);
-	if (verdict == JET_WAIT || verdict == JET_UNKNOWN) {
-		postpone_question(q, w, i, verdict == JET_WAIT);
+	call->index = i;
+	result = classify_answer(q, tracker, received);
+	if (result == JET_RETRY || result == JET_UNKNOWN) {
+		postpone_request(q, tracker, i, result == JET_RETRY);
 		return;
 	}
-	w->out--;
-	w->state[i] = DONE;
-	w->progressed = true;
+	tracker->in_flight--;
+	tracker->state[i] = DONE;
+	tracker->progressed = true;
 	q->calls.gave_up = false;
-	w->later_ns = LATER_NS;
-	if (verdict == JET_NEXT) {
-		w->sent[i] = 0;
-		w->step[i]++;
-		make_ready(w, i);
-	} else if (verdict == JET_FAIL) {
-		/* A cluster checks these before it looks for an older copy. */
-		if (ask->change && w->sent[i] > 1 &&
+	tracker->backoff_ns = BACKOFF_NS;
+	if (result == JET_NEXT) {
+		tracker->copies[i] = 0;
+		tracker->step[i]++;
+		queue_request(tracker, i);
+	} else if (result == JET_FAIL) {
+		/*
+		 * A cluster checks space and size before duplicates, so an
+		 * earlier copy may have been stored despite this error.
+		 */
+		if (call->changes_data && tracker->copies[i] > 1 &&
 		    (errno == ENOSPC || errno == EMSGSIZE))
-			ask->errnum = EINPROGRESS;
-		jet_ask_fail(ask);
-	} else if (ask->follows != NULL && ask->follows[i] != 0) {
-		make_ready(w, ask->follows[i]);
+			call->errnum = EINPROGRESS;
+		jet_call_record_error(call);
+	} else if (call->successors != NULL && call->successors[i] != 0) {
+		queue_request(tracker, call->successors[i]);
 	}
 }
 
-/* Find the question that "CALL-NUMBER" names; a late answer has none. */
+/*
+ * Pass an answer to the request that "CALL-NUMBER" names.  Ignore a late one.
+ */
 static void
-route_answer(struct jet *q, const char *word, struct line_msg *m)
+route_answer(struct jet *q, const char *word, struct received *received)
 {
 	char *end;
-	unsigned long call = strtoul(word, &end, 16), no, i;
-	struct asking *w;
+	unsigned long call = strtoul(word, &end, 16), number, i;
+	struct call_tracker *tracker;
 
-	TAILQ_FOREACH(w, &q->calls.open, link)
-		if (w->call == call)
+	TAILQ_FOREACH(tracker, &q->calls.open, link)
+		if (tracker->number == call)
 			break;
-	if (w == NULL || *end != '-')
+	if (tracker == NULL || *end != '-')
 		return;
-	no = strtoul(end + 1, NULL, 16);
-	i = no % w->ask->cnt;
-	if (no / w->ask->cnt != w->step[i] ||
-	    (w->state[i] != SENT && w->state[i] != REFUSED))
+	number = strtoul(end + 1, NULL, 16);
+	i = number % tracker->call->cnt;
+	if (number / tracker->call->cnt != tracker->step[i] ||
+	    (tracker->state[i] != SENT && tracker->state[i] != REFUSED))
 		return;
-	take_answer(q, w, i, m);
-	(void)end_if_complete(q, w);
+	handle_answer(q, tracker, i, received);
+	(void)end_call_if_complete(q, tracker);
 }
 
 const char *
-jet_inbox_word(const struct jet *q, struct line_msg *m)
+jet_get_inbox_suffix(const struct jet *q, struct received *received)
 {
-	const char *subject = line_subject(m);
+	const char *subject = received_get_subject(received);
 	size_t len = strlen(q->inbox);
 
 	return strncmp(subject, q->inbox, len) == 0 ? subject + len : "";
 }
 
-/* Stop at the end of the awaited call, so that q->answer stays its answer. */
+/*
+ * Pass each received message to its call or to the listener, and return true if
+ * there was any.  Stop when the awaited call ends, so that q->answer stays its
+ * answer.
+ */
 static bool
-receive_all(struct jet *q, const struct jet_ask *awaited)
+dispatch_messages(struct jet *q, const struct jet_call *awaited)
 {
 	const struct jet_listener *listener = q->listener;
-	struct line_msg *m;
+	struct received *received;
 	bool any = false;
 
-	while ((awaited == NULL || awaited->open != NULL) &&
-	    (m = line_next(q->line)) != NULL) {
-		const char *word = jet_inbox_word(q, m);
+	while ((awaited == NULL || awaited->tracker != NULL) &&
+	    (received = connection_next_message(q->connection)) != NULL) {
+		const char *word = jet_get_inbox_suffix(q, received);
 
 		any = true;
-		if (*word != 'a' && listener != NULL) {
-			listener->receive(listener->arg, m);
+		if (*word != INBOX_ANSWER && listener != NULL) {
+			listener->receive(listener->arg, received);
 			continue;
 		}
-		if (*word == 'a')
-			route_answer(q, word + 1, m);
-		line_free(m);
+		if (*word == INBOX_ANSWER)
+			route_answer(q, word + 1, received);
+		received_free(received);
 	}
 	if (any)
 		q->calls.alive_at = mono_now();
@@ -413,155 +455,164 @@ receive_all(struct jet *q, const struct jet_ask *awaited)
  * answer pings.  A server that answers them may be electing a leader.
  */
 static int64_t
-patience_left_ns(const struct jet *q, const struct asking *w)
+get_patience_left_ns(const struct jet *q, const struct call_tracker *tracker)
 {
-	int64_t alive_ns = MAX(w->heard_at.ns, q->calls.alive_at.ns);
-	int64_t end_ns = MAX(q->patience.ns, alive_ns + PATIENCE_NS);
+	int64_t alive_ns = MAX(tracker->progress_at.ns, q->calls.alive_at.ns);
+	int64_t end_ns = MAX(q->patience.ns, alive_ns + PATIENCE_MIN_NS);
 
 	return end_ns - mono_now().ns;
 }
 
+/* Return the time until the call times out, unless it makes progress. */
 static int64_t
-silence_left_ns(const struct jet *q, const struct asking *w)
+get_time_left_ns(const struct jet *q, const struct call_tracker *tracker)
 {
-	int64_t limit_ns = q->silence_ns, left_ns;
-	int64_t patience_ns = patience_left_ns(q, w);
+	int64_t limit_ns = q->timeout_ns, left_ns;
+	int64_t patience_ns = get_patience_left_ns(q, tracker);
 
-	if (queue_interrupted() && (w->ask->change || w->ask->outcome))
+	if (queue_interrupted() &&
+	    (tracker->call->changes_data || tracker->call->reports_work))
 		limit_ns = MIN(limit_ns, INTERRUPTED_WORK_NS);
 	else if (queue_interrupted())
 		limit_ns = MIN(limit_ns, INTERRUPTED_NS);
-	left_ns = limit_ns - (mono_now().ns - w->heard_at.ns);
+	left_ns = limit_ns - (mono_now().ns - tracker->progress_at.ns);
 	return MAX(0, MIN(left_ns, patience_ns));
 }
 
 static struct mono
-next_timer(const struct jet *q, const struct asking *w)
+find_next_timer(const struct jet *q, const struct call_tracker *tracker)
 {
-	return sooner(sooner(w->again_at, w->retry_at),
-	    mono_after(silence_left_ns(q, w)));
+	return pick_earlier(pick_earlier(tracker->resend_at, tracker->retry_at),
+	    mono_after(get_time_left_ns(q, tracker)));
 }
 
-/* A slow line is no reason to send again, so learn when the server has all. */
+/*
+ * Find out whether the server has read all our requests.  Until then we do not
+ * resend them, because the link may only be slow.
+ */
 static void
 ping_server(struct jet *q)
 {
-	bool crossed = line_ping(q->line);
-	struct asking *w;
+	bool got_pong = connection_ping(q->connection);
+	struct call_tracker *tracker;
 
-	if (crossed)
+	if (got_pong)
 		q->calls.alive_at = mono_now();
-	TAILQ_FOREACH(w, &q->calls.open, link) {
-		if (w->crossed)
+	TAILQ_FOREACH(tracker, &q->calls.open, link) {
+		if (tracker->is_flushed)
 			continue;
-		w->crossed = crossed;
-		w->again_at = mono_after(AGAIN_NS);
+		tracker->is_flushed = got_pong;
+		tracker->resend_at = mono_after(RESEND_NS);
 	}
 }
 
 /*
- * If we were stopped, a ping lets the answers come first.  One is enough: while
- * libnats reconnects, each send may block until the next ping is due.
+ * Has the call timed out?  This process may have been suspended, so allow one
+ * ping, which lets waiting answers arrive.  Allow no second one: while libnats
+ * reconnects, each send may block until the next ping is due.
  */
 static bool
-must_give_up(const struct jet *q, struct asking *w)
+must_give_up(const struct jet *q, struct call_tracker *tracker)
 {
-	bool was_overdue = w->overdue;
+	bool was_overdue = tracker->overdue;
 
-	w->overdue = silence_left_ns(q, w) == 0;
-	return w->overdue && (was_overdue || !mono_passed(w->again_at));
+	tracker->overdue = get_time_left_ns(q, tracker) == 0;
+	return tracker->overdue &&
+	    (was_overdue || !mono_passed(tracker->resend_at));
 }
 
 static void
-publish_stall(struct jet_calls *calls)
+update_stalled_since(struct jet_calls *calls)
 {
-	const struct asking *w;
+	const struct call_tracker *tracker;
 	int64_t since_ns = 0;
 
-	TAILQ_FOREACH(w, &calls->open, link)
-		if (since_ns == 0 || w->heard_at.ns < since_ns)
-			since_ns = w->heard_at.ns;
+	TAILQ_FOREACH(tracker, &calls->open, link)
+		if (since_ns == 0 || tracker->progress_at.ns < since_ns)
+			since_ns = tracker->progress_at.ns;
 	calls->stalled_since_ns = since_ns;
 }
 
 static void
 run_timers(struct jet *q)
 {
-	struct asking *w, *next;
+	struct call_tracker *tracker, *next;
 	bool ping = false;
 
-	TAILQ_FOREACH_SAFE(w, &q->calls.open, link, next) {
-		if (w->progressed) {
-			w->progressed = false;
-			w->heard_at = mono_now();
-			w->again_at = mono_after(AGAIN_NS);
+	TAILQ_FOREACH_SAFE(tracker, &q->calls.open, link, next) {
+		if (tracker->progressed) {
+			tracker->progressed = false;
+			tracker->progress_at = mono_now();
+			tracker->resend_at = mono_after(RESEND_NS);
 		}
-		if (mono_passed(w->retry_at)) {
-			w->retry_at = MONO_NEVER;
-			ask_again(w, REFUSED);
+		if (mono_passed(tracker->retry_at)) {
+			tracker->retry_at = MONO_NEVER;
+			queue_for_resending(tracker, REFUSED);
 		}
-		if (line_losses(q->line) != w->losses ||
-		    (w->crossed && mono_passed(w->again_at))) {
-			w->losses = line_losses(q->line);
-			w->again_at = mono_after(AGAIN_NS);
-			ask_again(w, SENT);
+		if (connection_count_losses(q->connection) != tracker->losses ||
+		    (tracker->is_flushed && mono_passed(tracker->resend_at))) {
+			tracker->losses =
+			    connection_count_losses(q->connection);
+			tracker->resend_at = mono_after(RESEND_NS);
+			queue_for_resending(tracker, SENT);
 		}
-		if (must_give_up(q, w))
-			give_up(q, w);
-		else if (mono_passed(w->again_at))
+		if (must_give_up(q, tracker))
+			give_up_call(q, tracker);
+		else if (mono_passed(tracker->resend_at))
 			ping = true;
 	}
-	publish_stall(&q->calls);
+	update_stalled_since(&q->calls);
 	if (ping)
 		ping_server(q);
 }
 
 static void
-pump_calls(struct jet *q, const struct jet_ask *awaited, size_t expected,
+advance_calls(struct jet *q, const struct jet_call *awaited, size_t expected,
     struct mono until)
 {
-	struct asking *w, *next;
+	struct call_tracker *tracker, *next;
 	bool connected = true, ended = false;
 
-	TAILQ_FOREACH_SAFE(w, &q->calls.open, link, next) {
-		if (connected && w->ready > 0)
-			connected = send_ready(q, w);
-		until = sooner(until, next_timer(q, w));
-		if (awaited != NULL && w == awaited->open)
-			expected = w->out / 2;
-		ended |= end_if_complete(q, w);
+	TAILQ_FOREACH_SAFE(tracker, &q->calls.open, link, next) {
+		if (connected && tracker->ready_cnt > 0)
+			connected = send_ready_requests(q, tracker);
+		until = pick_earlier(until, find_next_timer(q, tracker));
+		if (awaited != NULL && tracker == awaited->tracker)
+			expected = tracker->in_flight / 2;
+		ended |= end_call_if_complete(q, tracker);
 	}
 	if (!connected)
-		until = sooner(until, mono_after(LATER_NS));
-	if (!receive_all(q, awaited) && !ended) {
-		(void)line_wait(q->line, expected, -1, until);
-		(void)receive_all(q, awaited);
+		until = pick_earlier(until, mono_after(BACKOFF_NS));
+	if (!dispatch_messages(q, awaited) && !ended) {
+		(void)connection_wait(q->connection, expected, -1, until);
+		(void)dispatch_messages(q, awaited);
 	}
 	run_timers(q);
 }
 
 void
-jet_pump(struct jet *q, size_t expected, struct mono until)
+jet_advance_calls(struct jet *q, size_t expected, struct mono until)
 {
-	pump_calls(q, NULL, expected, until);
+	advance_calls(q, NULL, expected, until);
 }
 
 void
-jet_receive(struct jet *q)
+jet_dispatch_arrived(struct jet *q)
 {
-	(void)receive_all(q, NULL);
+	(void)dispatch_messages(q, NULL);
 }
 
 /* --- waiting for one call ------------------------------------------------ */
 
 static void
-pump_awaited(struct jet *q, const struct jet_ask *ask, struct mono until)
+advance_calls_and_listener(struct jet *q, const struct jet_call *call,
+    struct mono until)
 {
 	const struct jet_listener *listener = q->listener;
 
 	if (listener != NULL)
-		until = sooner(until, listener->step(listener->arg));
-	pump_calls(q, ask, 1, until);
+		until = pick_earlier(until, listener->step(listener->arg));
+	advance_calls(q, call, 1, until);
 }
 
 void
@@ -570,34 +621,39 @@ jet_sleep(struct jet *q, int64_t ns)
 	struct mono end = mono_after(ns);
 
 	while (!mono_passed(end))
-		pump_awaited(q, NULL, end);
+		advance_calls_and_listener(q, NULL, end);
 }
 
-/* The time for this question counts from heard_at, the last progress. */
+/* This check shares the timeout of the stalled call, from progress_at on. */
 static bool
-stream_is_missing(struct jet *q, const char *stream, struct mono heard_at)
+is_stream_missing(struct jet *q, const char *stream, struct mono progress_at)
 {
 	char subject[JET_SUBJECT_MAX];
-	struct jet_letter letter = { .subject = subject, .data = "" };
-	struct jet_ask ask = { .cnt = 1, .letter = &letter, .api = true };
+	struct jet_publication publication = { .subject = subject, .data = "" };
+	struct jet_call call = { .cnt = 1, .request = &publication,
+	    .is_api = true };
 
-	snprintf(subject, sizeof(subject), "%s.STREAM.INFO.%s", q->api, stream);
-	jet_ask_begin(q, &ask);
-	if (ask.open != NULL)
-		ask.open->heard_at = heard_at;
-	while (ask.open != NULL)
-		pump_awaited(q, &ask, MONO_NEVER);
-	return ask.errnum == ENOENT;
+	snprintf(subject, sizeof(subject), "%s.STREAM.INFO.%s", q->api_prefix,
+	    stream);
+	jet_call_begin(q, &call);
+	if (call.tracker != NULL)
+		call.tracker->progress_at = progress_at;
+	while (call.tracker != NULL)
+		advance_calls_and_listener(q, &call, MONO_NEVER);
+	return call.errnum == ENOENT;
 }
 
-/* Set errno if a stream is gone.  Otherwise a leader is being elected. */
+/*
+ * Return true, and set errno, if one of the queue's streams is gone.  If both
+ * exist but nobody listens, a leader is being elected.
+ */
 static bool
-streams_are_missing(struct jet *q, struct mono heard_at)
+is_either_stream_missing(struct jet *q, struct mono progress_at)
 {
-	if (stream_is_missing(q, q->stream, heard_at))
+	if (is_stream_missing(q, q->stream, progress_at))
 		(void)queue_fail(ENOENT, "no such queue");
-	else if (stream_is_missing(q, q->aside, heard_at))
-		(void)queue_fail(EBADMSG, JET_MISSING_FORMAT, q->aside);
+	else if (is_stream_missing(q, q->side_stream, progress_at))
+		(void)queue_fail(EBADMSG, JET_MISSING_FORMAT, q->side_stream);
 	else
 		return false;
 	return true;
@@ -605,64 +661,68 @@ streams_are_missing(struct jet *q, struct mono heard_at)
 
 /* Does this call wait for a stream or a consumer that does not listen? */
 static bool
-is_unheard(const struct asking *w)
+has_no_responders(const struct call_tracker *tracker)
 {
-	return !w->ask->api && mono_passed(w->nobody_end);
+	return !tracker->call->is_api && mono_passed(tracker->diagnose_at);
 }
 
 bool
-jet_explain_refusals(struct jet *q)
+jet_diagnose_no_responders(struct jet *q)
 {
-	struct asking *w, *next;
+	struct call_tracker *tracker, *next;
 	bool missing;
 
-	TAILQ_FOREACH(w, &q->calls.open, link)
-		if (is_unheard(w))
+	TAILQ_FOREACH(tracker, &q->calls.open, link)
+		if (has_no_responders(tracker))
 			break;
-	if (w == NULL)
+	if (tracker == NULL)
 		return false;
-	missing = streams_are_missing(q, w->heard_at);
-	TAILQ_FOREACH_SAFE(w, &q->calls.open, link, next) {
-		if (!is_unheard(w))
+	missing = is_either_stream_missing(q, tracker->progress_at);
+	TAILQ_FOREACH_SAFE(tracker, &q->calls.open, link, next) {
+		if (!has_no_responders(tracker))
 			continue;
 		if (!missing)
-			w->nobody_end = MONO_NEVER;
-		else if (errno == EBADMSG && w->ask->change)
-			give_up(q, w);
+			tracker->diagnose_at = MONO_NEVER;
+		else if (errno == EBADMSG && tracker->call->changes_data)
+			give_up_call(q, tracker);
 		else
-			fail_call(q, w);
+			fail_call(q, tracker);
 	}
 	return true;
 }
 
-/* A leaf node whose hub is away says the same as of an unknown domain. */
+/*
+ * An unknown domain looks like a leaf node that has lost its hub, so with a
+ * domain we report an outage.
+ */
 static void
-fail_without_api(struct jet *q, struct asking *w)
+fail_without_api(struct jet *q, struct call_tracker *tracker)
 {
 	if (q->has_domain)
 		(void)queue_fail(ECONNRESET, NO_DOMAIN);
 	else
 		(void)queue_fail(ENOTSUP, "JetStream is not enabled there");
-	fail_call(q, w);
+	fail_call(q, tracker);
 }
 
 int
-jet_ask(struct jet *q, struct jet_ask *ask)
+jet_call_run(struct jet *q, struct jet_call *call)
 {
-	jet_ask_begin(q, ask);
-	while (ask->open != NULL) {
-		struct asking *w = ask->open;
+	jet_call_begin(q, call);
+	while (call->tracker != NULL) {
+		struct call_tracker *tracker = call->tracker;
 
 		/* An API that has answered before is only restarting. */
-		if (is_unheard(w)) {
-			(void)jet_explain_refusals(q);
-		} else if (q->answer == NULL && mono_passed(w->nobody_end)) {
-			fail_without_api(q, w);
+		if (has_no_responders(tracker)) {
+			(void)jet_diagnose_no_responders(q);
+		} else if (q->answer == NULL &&
+		    mono_passed(tracker->diagnose_at)) {
+			fail_without_api(q, tracker);
 			break;
 		} else {
-			pump_awaited(q, ask, MONO_NEVER);
+			advance_calls_and_listener(q, call, MONO_NEVER);
 		}
 	}
-	q->repeated = ask->repeated;
-	return jet_ask_result(ask);
+	q->was_resent = call->was_resent;
+	return jet_call_get_result(call);
 }

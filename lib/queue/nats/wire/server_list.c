@@ -1,4 +1,4 @@
-/* server_list: see server_list.h. */
+/* server_list: collect the addresses that a failover can try. */
 
 #include "server_list.h"
 
@@ -9,9 +9,10 @@
 #include "lib/base/num.h"
 #include "lib/base/random.h"
 
-#define DEPARTED_NS	(600 * NUM_NS_PER_S)	/* without an announcement */
+/* A server that is not announced for this long has left the cluster. */
+#define DEPARTED_NS	(600 * NUM_NS_PER_S)
 
-/* Skip the scheme and the login. */
+/* Return the part of a URL after its scheme and login. */
 static const char *
 find_host(const char *url)
 {
@@ -24,16 +25,16 @@ find_host(const char *url)
 }
 
 static int
-add_entry(struct roster *roster, const char *address, size_t len)
+add_entry(struct server_list *list, const char *address, size_t len)
 {
-	struct roster_entry entry = { .announced_at = mono_now() };
+	struct server_list_entry entry = { .announced_at = mono_now() };
 
-	if (roster->cnt == LIBNATS_SERVERS_MAX)
+	if (list->cnt == LIBNATS_SERVERS_MAX)
 		return 0;
 	entry.address = strndup(address, len);
 	if (entry.address == NULL)
 		return -1;
-	roster->entries[roster->cnt++] = entry;
+	list->entries[list->cnt++] = entry;
 	return 0;
 }
 
@@ -42,99 +43,99 @@ add_entry(struct roster *roster, const char *address, size_t len)
  * server needs a certificate for a name that the user has given.
  */
 static int
-choose_tls_name(struct roster *roster)
+choose_tls_name(struct server_list *list)
 {
-	const char *host = find_host(roster->entries[0].address);
+	const char *host = find_host(list->entries[0].address);
 	size_t len = strcspn(host, ":");
 
 	if (*host == '[' || strspn(host, "0123456789.") == len)
 		return 0;
-	roster->tls_name = strndup(host, len);
-	return roster->tls_name == NULL ? -1 : 0;
+	list->tls_name = strndup(host, len);
+	return list->tls_name == NULL ? -1 : 0;
 }
 
 int
-roster_init(struct roster *roster, const char *servers)
+server_list_init(struct server_list *list, const char *servers)
 {
 	/* The clients of a failed server should not all pick the same one. */
-	*roster = (struct roster){ .turn = (size_t)random64() };
-	roster->servers = strdup(servers);
-	if (roster->servers == NULL)
+	*list = (struct server_list){ .last_picked = (size_t)random64() };
+	list->servers = strdup(servers);
+	if (list->servers == NULL)
 		return -1;
 	do {
 		size_t len = strcspn(servers, ",");
 
-		if (add_entry(roster, servers, len) == -1)
+		if (add_entry(list, servers, len) == -1)
 			return -1;
 		servers += len + strspn(servers + len, ", ");
 	} while (*servers != '\0');
-	roster->listed_cnt = roster->cnt;
-	return choose_tls_name(roster);
+	list->listed_cnt = list->cnt;
+	return choose_tls_name(list);
 }
 
 void
-roster_release(struct roster *roster)
+server_list_release(struct server_list *list)
 {
-	for (size_t i = 0; i < roster->cnt; i++)
-		free(roster->entries[i].address);
-	free(roster->servers);
-	free(roster->tls_name);
+	for (size_t i = 0; i < list->cnt; i++)
+		free(list->entries[i].address);
+	free(list->servers);
+	free(list->tls_name);
 }
 
 static void
-note_announcement(struct roster *roster, const char *address)
+record_announcement(struct server_list *list, const char *address)
 {
-	for (size_t i = roster->listed_cnt; i < roster->cnt; i++) {
-		if (strcmp(roster->entries[i].address, address) == 0) {
-			roster->entries[i].announced_at = mono_now();
+	for (size_t i = list->listed_cnt; i < list->cnt; i++) {
+		if (strcmp(list->entries[i].address, address) == 0) {
+			list->entries[i].announced_at = mono_now();
 			return;
 		}
 	}
 	/* Without memory, the next call tries again. */
-	(void)add_entry(roster, address, strlen(address));
+	(void)add_entry(list, address, strlen(address));
 }
 
 void
-roster_learn(struct roster *roster, natsConnection *nc)
+server_list_add_discovered(struct server_list *list, natsConnection *handle)
 {
 	char **urls;
 	int cnt;
 
-	if (nats.natsConnection_GetDiscoveredServers(nc, &urls, &cnt) !=
-	    NATS_OK)
+	if (nats.natsConnection_GetDiscoveredServers(handle, &urls,
+	    &cnt) != NATS_OK)
 		return;
 	for (int i = 0; i < cnt; i++) {
-		note_announcement(roster, find_host(urls[i]));
+		record_announcement(list, find_host(urls[i]));
 		free(urls[i]);
 	}
 	free(urls);
 }
 
 void
-roster_forget_departed(struct roster *roster)
+server_list_forget_departed(struct server_list *list)
 {
-	size_t kept = roster->listed_cnt;
+	size_t kept = list->listed_cnt;
 
-	for (size_t i = kept; i < roster->cnt; i++) {
-		struct roster_entry entry = roster->entries[i];
+	for (size_t i = kept; i < list->cnt; i++) {
+		struct server_list_entry entry = list->entries[i];
 
 		if (mono_now().ns - entry.announced_at.ns < DEPARTED_NS)
-			roster->entries[kept++] = entry;
+			list->entries[kept++] = entry;
 		else
 			free(entry.address);
 	}
-	roster->cnt = kept;
+	list->cnt = kept;
 }
 
 struct libnats_target
-roster_next(struct roster *roster)
+server_list_pick_next(struct server_list *list)
 {
-	struct libnats_target target = { .servers = roster->servers };
+	struct libnats_target target = { .servers = list->servers };
 
-	assert(roster->cnt > 0);
-	roster->turn = (roster->turn + 1) % roster->cnt;
-	target.preferred = roster->entries[roster->turn].address;
-	if (roster->turn >= roster->listed_cnt)
-		target.tls_name = roster->tls_name;
+	assert(list->cnt > 0);
+	list->last_picked = (list->last_picked + 1) % list->cnt;
+	target.preferred = list->entries[list->last_picked].address;
+	if (list->last_picked >= list->listed_cnt)
+		target.tls_name = list->tls_name;
 	return target;
 }

@@ -1,6 +1,8 @@
 /*
- * sockets: libnats does not give out its descriptors.  They are the TCP
- * sockets of the process that were not open before it connected.
+ * socket_watchdog: find and watch the sockets of libnats.
+ *
+ * The library does not reveal its descriptors.  They are those TCP sockets of
+ * the process that were not inherited.
  */
 
 #include "socket_watchdog.h"
@@ -24,21 +26,23 @@
 #include "lib/base/num.h"
 
 #define TICK_MS		500
-#define STUCK_MIN_MS	3000		/* longer than the wait for a pong */
-#define STUCK_MAX_MS	10000		/* then another server is worth a try */
+#define STUCK_MIN_MS	3000		/* This exceeds the wait for a pong. */
+#define STUCK_MAX_MS	10000		/* By then we try another server. */
 
 struct sockets {
-	int *strangers;			/* sockets that were open before */
-	size_t strangers_cnt, strangers_cap;
-	atomic_bool connected;		/* the first connection is made */
-	atomic_int delay_ms;		/* TCP_USER_TIMEOUT, or 0 */
-	atomic_uint entered, left;	/* counts of calls into the library */
+	int *inherited;		/* These sockets are not the library's. */
+	size_t inherited_cnt, inherited_cap;
+	atomic_bool connected;	/* The first connection has been made. */
+	atomic_int delay_ms;	/* TCP_USER_TIMEOUT, or 0 */
+	/* These count the calls into libnats. */
+	atomic_uint begun, ended;
 
-	/* These belong to the ticker. */
+	/* Only the watchdog's thread changes the members below. */
 	struct jet_ticker ticker;
-	unsigned int left_before;	/* the value of left at the last tick */
-	int64_t stuck_ms;		/* no call has returned for this long */
-	int64_t limit_ms;		/* the most that stuck_ms may be */
+	/* The value of ended at the last tick. */
+	unsigned int ended_before;
+	int64_t stuck_ms;	/* No call has returned for this long. */
+	int64_t limit_ms;	/* At this stuck_ms we break the socket. */
 };
 
 static bool
@@ -50,16 +54,17 @@ read_tcp_info(int fd, struct tcp_info *info)
 }
 
 static bool
-is_stranger(const struct sockets *s, int fd)
+is_inherited(const struct sockets *sockets, int fd)
 {
-	for (size_t i = 0; i < s->strangers_cnt; i++)
-		if (s->strangers[i] == fd)
+	for (size_t i = 0; i < sockets->inherited_cnt; i++)
+		if (sockets->inherited[i] == fd)
 			return true;
 	return false;
 }
 
 static void
-visit_sockets(struct sockets *s, void (*visit)(struct sockets *s, int fd))
+visit_sockets(struct sockets *sockets,
+    void (*visit)(struct sockets *sockets, int fd))
 {
 	DIR *dir = opendir("/proc/self/fd");
 	const struct dirent *entry;
@@ -68,28 +73,29 @@ visit_sockets(struct sockets *s, void (*visit)(struct sockets *s, int fd))
 	if (dir == NULL)
 		return;
 	while ((entry = readdir(dir)) != NULL) {
-		int fd = (int)strtol(entry->d_name, NULL, 10);	/* "." is 0 */
+		/* The entries "." and ".." give 0, and so are skipped. */
+		int fd = (int)strtol(entry->d_name, NULL, 10);
 
-		if (fd > STDERR_FILENO && !is_stranger(s, fd) &&
+		if (fd > STDERR_FILENO && !is_inherited(sockets, fd) &&
 		    read_tcp_info(fd, &info))
-			visit(s, fd);
+			visit(sockets, fd);
 	}
 	(void)closedir(dir);
 }
 
 /* An inherited socket is not close-on-exec; that of another queue is. */
 static void
-note_stranger(struct sockets *s, int fd)
+record_if_inherited(struct sockets *sockets, int fd)
 {
-	if (fcntl(fd, F_GETFD) == 0 && array_room(&s->strangers,
-	    s->strangers_cnt, &s->strangers_cap, sizeof(fd)) == 0)
-		s->strangers[s->strangers_cnt++] = fd;
+	if (fcntl(fd, F_GETFD) == 0 && array_room(&sockets->inherited,
+	    sockets->inherited_cnt, &sockets->inherited_cap, sizeof(fd)) == 0)
+		sockets->inherited[sockets->inherited_cnt++] = fd;
 }
 
 static void
-set_options(struct sockets *s, int fd)
+set_socket_options(struct sockets *sockets, int fd)
 {
-	int delay_ms = s->delay_ms;
+	int delay_ms = sockets->delay_ms;
 
 	(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 	if (delay_ms > 0)
@@ -98,100 +104,100 @@ set_options(struct sockets *s, int fd)
 }
 
 static void
-break_if_silent(struct sockets *s, int fd)
+break_socket_if_silent(struct sockets *sockets, int fd)
 {
 	struct tcp_info info;
 
 	if (read_tcp_info(fd, &info) && info.tcpi_state == TCP_ESTABLISHED &&
-	    info.tcpi_last_data_recv >= s->limit_ms)
+	    info.tcpi_last_data_recv >= sockets->limit_ms)
 		(void)shutdown(fd, SHUT_RDWR);
 }
 
-/* Signals are blocked while the first connection is made. */
+/* Signals are blocked during the first connect, so the watchdog must end it. */
 static bool
-signal_waits(const struct sockets *s)
+is_stop_signal_pending(const struct sockets *sockets)
 {
 	sigset_t set;
 
-	return !s->connected && sigpending(&set) == 0 &&
+	return !sockets->connected && sigpending(&set) == 0 &&
 	    (sigismember(&set, SIGTERM) == 1 || sigismember(&set, SIGINT) == 1);
 }
 
 static void
-break_socket(struct sockets *s, int fd)
+break_socket(struct sockets *sockets, int fd)
 {
-	(void)s;
+	(void)sockets;
 	(void)shutdown(fd, SHUT_RDWR);
 }
 
 static void
-watch_calls(void *arg)
+break_stuck_calls(void *arg)
 {
-	struct sockets *s = arg;
-	unsigned int left = s->left;
+	struct sockets *sockets = arg;
+	unsigned int ended = sockets->ended;
 
-	if (left == s->left_before && s->entered != left)
-		s->stuck_ms += TICK_MS;
+	if (ended == sockets->ended_before && sockets->begun != ended)
+		sockets->stuck_ms += TICK_MS;
 	else
-		s->stuck_ms = 0;
-	s->left_before = left;
-	if (signal_waits(s))
-		visit_sockets(s, break_socket);
-	else if (s->stuck_ms >= s->limit_ms)
-		visit_sockets(s, break_if_silent);
+		sockets->stuck_ms = 0;
+	sockets->ended_before = ended;
+	if (is_stop_signal_pending(sockets))
+		visit_sockets(sockets, break_socket);
+	else if (sockets->stuck_ms >= sockets->limit_ms)
+		visit_sockets(sockets, break_socket_if_silent);
 }
 
 struct sockets *
-sockets_open(int64_t silence_ns)
+sockets_open(int64_t timeout_ns)
 {
-	struct sockets *s = calloc(1, sizeof(*s));
+	struct sockets *sockets = calloc(1, sizeof(*sockets));
 
-	if (s == NULL)
+	if (sockets == NULL)
 		return NULL;
-	s->limit_ms = MIN(silence_ns / NUM_NS_PER_MS, STUCK_MAX_MS);
-	s->limit_ms = MAX(s->limit_ms, STUCK_MIN_MS);
-	visit_sockets(s, note_stranger);
-	s->ticker = (struct jet_ticker){ .tick = watch_calls, .arg = s,
-	    .every_ns = TICK_MS * NUM_NS_PER_MS };
-	if (jet_ticker_start(&s->ticker) == 0)
-		return s;
-	free(s->strangers);
-	free(s);
+	sockets->limit_ms = MIN(timeout_ns / NUM_NS_PER_MS, STUCK_MAX_MS);
+	sockets->limit_ms = MAX(sockets->limit_ms, STUCK_MIN_MS);
+	visit_sockets(sockets, record_if_inherited);
+	sockets->ticker = (struct jet_ticker){ .tick = break_stuck_calls,
+	    .arg = sockets, .every_ns = TICK_MS * NUM_NS_PER_MS };
+	if (jet_ticker_start(&sockets->ticker) == 0)
+		return sockets;
+	free(sockets->inherited);
+	free(sockets);
 	return NULL;
 }
 
 void
-sockets_close(struct sockets *s)
+sockets_close(struct sockets *sockets)
 {
-	if (s == NULL)
+	if (sockets == NULL)
 		return;
-	jet_ticker_stop(&s->ticker);
-	free(s->strangers);
-	free(s);
+	jet_ticker_stop(&sockets->ticker);
+	free(sockets->inherited);
+	free(sockets);
 }
 
 void
-sockets_connected(struct sockets *s)
+sockets_on_connect(struct sockets *sockets)
 {
-	s->connected = true;
-	visit_sockets(s, set_options);
+	sockets->connected = true;
+	visit_sockets(sockets, set_socket_options);
 }
 
 void
-sockets_limit_delay(struct sockets *s, int64_t delay_ns)
+sockets_limit_delay(struct sockets *sockets, int64_t delay_ns)
 {
-	s->delay_ms = (int)MIN(delay_ns / NUM_NS_PER_MS, INT_MAX);
-	visit_sockets(s, set_options);
+	sockets->delay_ms = (int)MIN(delay_ns / NUM_NS_PER_MS, INT_MAX);
+	visit_sockets(sockets, set_socket_options);
 }
 
 void
-sockets_enter(struct sockets *s)
+sockets_begin_call(struct sockets *sockets)
 {
-	s->entered++;
+	sockets->begun++;
 }
 
 void
-sockets_leave(struct sockets *s)
+sockets_end_call(struct sockets *sockets)
 {
-	s->left++;
+	sockets->ended++;
 }

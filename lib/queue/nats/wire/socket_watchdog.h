@@ -1,11 +1,12 @@
 /*
- * sockets: what libnats does not do for its own sockets.
+ * socket_watchdog: set options on the sockets of libnats, and break stuck ones.
  *
  * Source:  libnats 3.4, _makeTLSConn() and natsSock_WriteFully(); tcp(7).
  *
- * The library leaves them open across exec, and blocks without a deadline in a
- * write and in the TLS handshake.  A thread here notices a call that is stuck,
- * and shuts the silent socket down; the library then tries the next server.
+ * The library leaves its sockets open across exec, and blocks without a
+ * deadline in a write and in the TLS handshake.  A thread here notices a call
+ * that is stuck, and shuts the silent socket down; the library then tries the
+ * next server.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H
 #define LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H
@@ -14,14 +15,16 @@
 
 struct sockets;
 
-/* Call this before connecting.  NULL: ENOMEM. */
-struct sockets *sockets_open(int64_t silence_ns);
-void	sockets_close(struct sockets *s);	/* NULL is allowed */
-void	sockets_connected(struct sockets *s);	/* after each connection */
-void	sockets_limit_delay(struct sockets *s, int64_t delay_ns);
+/* Start the watchdog before connecting.  Return NULL without memory. */
+struct sockets *sockets_open(int64_t timeout_ns);
+/* Stop the watchdog.  NULL is allowed. */
+void	sockets_close(struct sockets *sockets);
+/* Set the socket options.  Call this after each new connection. */
+void	sockets_on_connect(struct sockets *sockets);
+void	sockets_limit_delay(struct sockets *sockets, int64_t delay_ns);
 
-/* Any thread calls these before and after a call that may block. */
-void	sockets_enter(struct sockets *s);
-void	sockets_leave(struct sockets *s);
+/* Any thread puts these two around a call of libnats that may block. */
+void	sockets_begin_call(struct sockets *sockets);
+void	sockets_end_call(struct sockets *sockets);
 
 #endif /* LIB_QUEUE_NATS_WIRE_SOCKET_WATCHDOG_H */

@@ -1,4 +1,4 @@
-/* thread: see thread.h. */
+/* thread: a ticker sleeps on a semaphore, so that it can be stopped at once. */
 
 #include "thread.h"
 
@@ -24,8 +24,9 @@ run_ticker(void *arg)
 	struct jet_ticker *ticker = arg;
 
 	for (;;) {
-		int64_t at = mono_after(ticker->every_ns).ns;
-		struct timespec ts = { at / NUM_NS_PER_S, at % NUM_NS_PER_S };
+		int64_t next_ns = mono_after(ticker->every_ns).ns;
+		struct timespec ts = { next_ns / NUM_NS_PER_S,
+		    next_ns % NUM_NS_PER_S };
 
 		if (sem_clockwait(&ticker->quit, CLOCK_MONOTONIC, &ts) == 0)
 			return NULL;

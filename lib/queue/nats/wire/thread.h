@@ -1,4 +1,4 @@
-/* thread: threads that get no signals, and one kind that acts at intervals. */
+/* thread: start threads, and tickers, which call a function at intervals. */
 #ifndef LIB_QUEUE_NATS_WIRE_THREAD_H
 #define LIB_QUEUE_NATS_WIRE_THREAD_H
 
@@ -6,18 +6,20 @@
 #include <semaphore.h>
 #include <stdint.h>
 
-/* 0, or -1 with ENOMEM. */
+/* Start a thread that gets no signals.  Return 0, or -1 with ENOMEM. */
 int	jet_thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 
 struct jet_ticker {
-	void	(*tick)(void *arg);	/* the caller sets these three */
+	/* The caller sets tick, arg and every_ns. */
+	void	(*tick)(void *arg);
 	void *arg;
 	int64_t every_ns;
 	pthread_t thread;
 	sem_t quit;
 };
 
-int	jet_ticker_start(struct jet_ticker *ticker);	/* ENOMEM */
+/* Start calling tick in a new thread.  Return 0, or -1 with ENOMEM. */
+int	jet_ticker_start(struct jet_ticker *ticker);
 void	jet_ticker_stop(struct jet_ticker *ticker);
 
 #endif /* LIB_QUEUE_NATS_WIRE_THREAD_H */

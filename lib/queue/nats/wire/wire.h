@@ -1,7 +1,7 @@
 /*
- * wire: names, messages, questions and answers of the server's API ($JS.API.*).
+ * wire: encode names and messages, and send requests to the server.
  *
- * Errors:  as in queue.h; what an errno cannot say is left for queue_why().
+ * Errors are those of queue.h, and queue_why() has the details.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_WIRE_H
 #define LIB_QUEUE_NATS_WIRE_WIRE_H
@@ -10,49 +10,63 @@
 
 #include "queue_handle.h"
 
-/* --- name.c: names --------------------------------------------------- */
+/* --- name_encoding.c ------------------------------------------------- */
 
 /*
- * Write bytes as a word that is allowed in names of streams and subjects:
- * letters, digits, - and _ as they are, others as =XX; "=" alone if empty.
- * false: it would be longer than max, and is "==" and a hash.  A NUL follows.
+ * Encode bytes as a string that is allowed in stream names and subjects.
+ * Letters, digits, - and _ stay, other bytes become =XX, and an empty input
+ * becomes "=".  If the result would be longer than max, write "==" and a hash
+ * instead, and return false.
  */
-bool	jet_encode(char *out, size_t max, const void *data, size_t len);
-/* The reverse: returns out, or word if it was hashed or never encoded by us. */
-const char *jet_decode(char *out, size_t max, const char *word, size_t *len);
+bool	jet_encode_word(char *out, size_t max, const void *data, size_t len);
+/*
+ * Decode the word into out, and return out.  Return the word itself if it is a
+ * hash, is too long, or is not in our encoding.
+ */
+const char *jet_decode_word(char *out, size_t max, const char *word,
+	    size_t *len);
 
-/* Hexadecimal digits at p, which has room for 17; returns their end, a NUL. */
-char	*jet_hex(char *p, uint64_t v);
+/* Write a number in hexadecimal into 17 bytes.  Return its final NUL. */
+char	*jet_format_hex(char *out, uint64_t value);
 
-/* Split nats://SERVERS/NAME; a NUL follows the servers.  EINVAL. */
-int	jet_address(const char *path, struct buf *servers, const char **name);
+/* Split nats://SERVERS/NAME into two strings, or fail with EINVAL. */
+int	jet_split_address(const char *path, struct buf *servers,
+	    const char **name);
 
 /* --- json.c ---------------------------------------------------------- */
 
-struct json_object *json_get(struct json_object *o, const char *name);
-size_t	json_length(struct json_object *o);	/* of an array; else 0 */
-/* value becomes o's. */
-void	json_put(struct json_object *o, const char *name,
+struct json_object *json_get_member(struct json_object *object,
+	    const char *name);
+/* Return the length of an array, or 0 for any other value. */
+size_t	json_get_length(struct json_object *object);
+/* Set a member.  The object takes ownership of the value. */
+void	json_put_member(struct json_object *object, const char *name,
 	    struct json_object *value);
-void	json_put_u64(struct json_object *o, const char *name, uint64_t v);
-void	json_put_text(struct json_object *o, const char *name, const char *text);
-uint64_t json_u64(struct json_object *o, const char *name);
-const char *json_text(struct json_object *o, const char *name);	/* or "" */
+void	json_put_u64(struct json_object *object, const char *name,
+	    uint64_t value);
+void	json_put_text(struct json_object *object, const char *name,
+	    const char *text);
+/* Return a member as a number, or 0 if it is absent or negative. */
+uint64_t json_get_u64(struct json_object *object, const char *name);
+/* Return a member as a string, or "" if it is absent. */
+const char *json_get_text(struct json_object *object, const char *name);
 
 /* --- message.c: messages --------------------------------------------- */
 
-struct jet_letter {			/* one message */
-	const char *stream;		/* that stores it, for jet_store() */
+/* A NATS message that is ready to be sent. */
+struct jet_publication {
+	const char *stream;		/* The stream that should store it. */
 	const char *subject;
-	const char *const *headers;	/* or NULL */
+	const char *const *headers;	/* See connection_send(). */
 	const void *data;
 	size_t len;
 };
 
-struct jet_form {			/* a message on the server */
+/* A message in the server's format, either fetched or delivered. */
+struct jet_raw_message {
 	const char *subject;
-	char *headers;			/* as a stream has them, or NULL: */
-	struct line_msg *m;		/* they are in this delivery */
+	char *headers;		/* The header block if it was fetched. */
+	struct received *received;	/* Otherwise this has the headers. */
 	const void *data;
 	size_t len;
 	uint64_t seq;
@@ -60,85 +74,107 @@ struct jet_form {			/* a message on the server */
 	uint32_t attempt;
 };
 
-/* What "$JS.ACK..." says: 0, or -1 if that is not such a subject. */
-int	jet_reply(const char *reply, struct jet_reply *r);
+/* Parse a reply subject "$JS.ACK...".  Return -1 for any other subject. */
+int	jet_parse_delivery(const char *reply, struct jet_delivery *delivery);
 
 /*
- * The partition that a message's subject names, 0 without a key; *key, if not
- * NULL, is the encoded key, or NULL.
+ * Return the partition that a message's subject names, which is 0 without a
+ * key.  If key is not NULL, set *key to the encoded key, or to NULL.
  */
-unsigned int jet_part_in(const struct jet *q, const char *subject,
+unsigned int jet_parse_partition(const struct jet *q, const char *subject,
 	    const char **key);
-/* Headers and subject for a message on its way; the buffers keep the text. */
-struct jet_out {
-	char subject[JET_SUBJECT_MAX], id[JET_WORD_MAX + 2], ts[24], front[48];
+/* An encoded message, with the buffers that its publication points into. */
+struct jet_outgoing {
+	char subject[JET_SUBJECT_MAX], id[JET_WORD_MAX + 2], push_time[24],
+	    front[48];
 	char alias[JET_WORD_MAX + 24];
 	const char *headers[9];
-	struct jet_letter letter;
+	struct jet_publication publication;
 };
-int	jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
-	    struct jet_out *out);
 /*
- * The server remembers the message's id as that of message number earlier.
- * Give it another id for the server; readers still see the user's.
+ * Encode a message for the server.  If it has no id, generate one from number.
  */
-void	jet_form_alias(struct jet_out *out, uint64_t earlier);
-/* Append a header, unless value is NULL, and a NULL; returns the place of that. */
-const char **jet_add_header(const char **h, const char *name, const char *value);
-const char *jet_header(const struct jet_form *f, const char *name,
+int	jet_encode_message(struct jet *q, const struct queue_message *message,
+	    uint64_t number, struct jet_outgoing *out);
+/*
+ * Give the message a substitute id, because the server still remembers its id
+ * as that of message number earlier.  Readers still see the user's id.
+ */
+void	jet_use_alias_id(struct jet_outgoing *out, uint64_t earlier);
+/*
+ * Append a header at the end of a list, unless value is NULL.  Terminate the
+ * list with NULL, and return its new end.
+ */
+const char **jet_add_header(const char **headers, const char *name,
+	    const char *value);
+const char *jet_get_header(const struct jet_raw_message *raw, const char *name,
 	    const char *otherwise);
-/* The header with the id that it had before it died, if it did; or NULL. */
-const char *jet_form_id(const struct jet_form *f);
-/* m points into f's data and q's buffers. */
-void	jet_form_in(struct jet *q, const struct jet_form *f,
-	    struct queue_message *m);
+/* Return the encoded id with which the message was first pushed, or NULL. */
+const char *jet_get_original_id(const struct jet_raw_message *raw);
+/* Decode a message.  The result points into raw's data and q's buffers. */
+void	jet_decode_message(struct jet *q, const struct jet_raw_message *raw,
+	    struct queue_message *message);
 
 /* --- errors.c -------------------------------------------------------- */
 
-enum jet_verdict {
-	JET_FAIL = -1,			/* not done, see errno */
-	JET_WAIT,			/* not done: ask again */
+/* The meaning of an answer for its request. */
+enum jet_result {
+	JET_FAIL = -1,		/* The request has failed; see errno. */
+	JET_RETRY,		/* Nothing was done; send it again later. */
 	JET_DONE,
-	JET_UNKNOWN,			/* may be done: ask again to know */
-	JET_NEXT,			/* the question has a further step */
+	JET_UNKNOWN,		/* It may be done; resend to find out. */
+	JET_NEXT,		/* A follow-up request must be sent. */
 };
 
-#define JET_EREPLICAS	EHOSTUNREACH	/* there cannot be so many replicas */
+/* This errno means that the cluster cannot provide so many replicas. */
+#define JET_EREPLICAS	EHOSTUNREACH
 
-/* The verdict on an answer of the API, which is q->answer until the next. */
-int	jet_answer(struct jet *q, struct line_msg *m);
+/* Parse an answer of the API into q->answer, and return its enum jet_result. */
+int	jet_parse_answer(struct jet *q, struct received *received);
 
-/* --- request.c: questions -------------------------------------------- */
+/* --- request.c: calls ----------------------------------------------------- */
 
 /*
- * Ask cnt questions, many at a time, until all are answered.  One that gets no
- * answer, or only that nobody is there now, is asked again: asking twice must
- * be as good as once.  follows[i], if not NULL, is a later question that must wait
- * for the answer to i (0: none).
+ * A call sends cnt requests, many at a time, until all are answered.  A request
+ * is sent again if it gets no answer, or nobody listens to its subject.  So
+ * every request must be idempotent.
  */
-struct jet_ask {
+struct jet_call {
 	void *arg;
 	size_t cnt;
-	const struct jet_letter *letter;	/* the only question, or NULL */
-	/* Returns 0, -1, or JET_SKIP if the question needs no asking. */
-	int	(*send)(struct jet_ask *ask, const char *reply);
-	/* Returns a verdict; sees no refusal of the API.  NULL: any will do. */
-	int	(*answer)(struct jet_ask *ask, struct line_msg *m);
-	struct jet *q;			/* set for these two, */
-	size_t i;			/* with the number of the question */
-	bool unanswered;		/* and if a copy may have arrived */
-	int harmless;			/* a refusal of the API that counts as done */
-	const uint32_t *follows;
-	bool change;			/* EINPROGRESS if it may have been done */
-	bool outcome;			/* it reports work that is finished */
-	bool api;			/* the answers are those of the API */
-	/* answer may say why it returns JET_UNKNOWN, in case we give up. */
+	/* A call with one fixed request sets this member instead of send. */
+	const struct jet_publication *request;
+	/* Send request number index.  Return 0, -1, or JET_SKIP to omit it. */
+	int	(*send)(struct jet_call *call, const char *reply);
+	/*
+	 * Handle an answer, and return an enum jet_result.  With is_api, errors
+	 * do not get here.  If this is NULL, any answer completes the request.
+	 */
+	int	(*on_answer)(struct jet_call *call, struct received *received);
+	/* request.c sets the next three members for both callbacks. */
+	struct jet *q;
+	size_t index;		/* The number of the request. */
+	bool may_have_arrived;	/* An earlier copy got no clear answer. */
+	int harmless_errno;	/* This error of the API counts as done. */
+	/*
+	 * Request successors[i], unless that is 0, is sent only when request i
+	 * has succeeded.  The array may be NULL.
+	 */
+	const uint32_t *successors;
+	bool changes_data;	/* A timeout may give EINPROGRESS. */
+	bool reports_work;	/* It gets more time after a signal. */
+	bool is_api;		/* Parse the answers into q->answer. */
+	/*
+	 * on_answer may explain a JET_UNKNOWN, for the error after a timeout.
+	 */
 	const char *unknown_cause;
-	struct mono unknown_at;		/* When it last said so. */
+	struct mono unknown_at;	/* When on_answer last set the cause. */
 
 	/* Only request.c writes these. */
-	struct asking *open;		/* NULL once the call has ended */
-	bool repeated;			/* a question had to be sent again */
+
+	/* This is NULL once the call has ended. */
+	struct call_tracker *tracker;
+	bool was_resent;	/* A request had to be sent again. */
 	int errnum;
 	char why[QUEUE_WHY_MAX];
 };
@@ -147,52 +183,71 @@ struct jet_ask {
 #define JET_MISSING_FORMAT	"stream %s is missing; run qctl repair"
 
 /*
- * Errors of send and answer; ECONNRESET: the server is gone or silent, nothing
- * was done; EINPROGRESS: the same, but something may have been done.
+ * Carry out a call, and wait for its end.  Errors of the callbacks are passed
+ * on.  If the server is gone or silent, the error is ECONNRESET, or EINPROGRESS
+ * if data may have been changed.
  */
-int	jet_ask(struct jet *q, struct jet_ask *ask);
+int	jet_call_run(struct jet *q, struct jet_call *call);
 
-/* The same in steps: begin, pump until ask->open is NULL, get the result. */
-void	jet_ask_begin(struct jet *q, struct jet_ask *ask);
-int	jet_ask_result(const struct jet_ask *ask);
-void	jet_ask_fail(struct jet_ask *ask);	/* errno becomes its result */
-/* Advance all open calls.  If nothing has come, sleep as line_wait() does. */
-void	jet_pump(struct jet *q, size_t expected, struct mono until);
-void	jet_sleep(struct jet *q, int64_t ns);	/* other work goes on */
-void	jet_receive(struct jet *q);	/* only read what has come */
 /*
- * If nobody listens to open calls, ask whether the queue is gone, and end them
- * if it is.  Returns false at once if there is no such call.
+ * Begin a call without waiting.  Then use jet_advance_calls() until
+ * call->tracker is NULL, and get the result.
  */
-bool	jet_explain_refusals(struct jet *q);
-/* The subject after our inbox; "" if the message was not sent there. */
-const char *jet_inbox_word(const struct jet *q, struct line_msg *m);
+void	jet_call_begin(struct jet *q, struct jet_call *call);
+int	jet_call_get_result(const struct jet_call *call);
+/* Make errno the call's result, unless it has failed before. */
+void	jet_call_record_error(struct jet_call *call);
+/* Advance all open calls.  If no message has come, use connection_wait(). */
+void	jet_advance_calls(struct jet *q, size_t expected, struct mono until);
+/* Wait for this time, while open calls and the listener go on. */
+void	jet_sleep(struct jet *q, int64_t ns);
+/* Handle the messages that have arrived, without sending or waiting. */
+void	jet_dispatch_arrived(struct jet *q);
+/*
+ * If nobody listens to the subject of an open call, check whether the queue is
+ * gone, and if so fail the call.  Return false if there is no such call.
+ */
+bool	jet_diagnose_no_responders(struct jet *q);
+
+/* The first letter after our inbox prefix says what a message answers. */
+#define INBOX_ANSWER		'a'	/* A request of a call. */
+#define INBOX_RENEWAL		'h'	/* The renewal of a hold. */
+#define INBOX_BATCH_PULL	'p'	/* A pull request for a batch. */
+#define INBOX_WAITING_PULL	'w'	/* A pull request that waits. */
+
+/*
+ * Return the subject without our inbox prefix, or "" if it lacks that prefix.
+ */
+const char *jet_get_inbox_suffix(const struct jet *q,
+	    struct received *received);
 
 /* --- api.c ----------------------------------------------------------- */
 
 /*
- * One question in JSON to the server's API; what: "STREAM.INFO".  Sets q->answer.
- * ENOENT: the queue or the consumer is missing; EBADMSG: the stream aside is.
+ * Send a JSON request for an operation such as "STREAM.INFO", wait, and set
+ * q->answer.  ENOENT means that the queue or the consumer is missing, and
+ * EBADMSG that the side stream is.
  */
-int	jet_api(struct jet *q, const char *what, const char *name,
+int	jet_call_api(struct jet *q, const char *operation, const char *name,
 	    const char *format, ...) __attribute__((format(printf, 4, 5)));
-int	jet_info(struct jet *q, const char *stream);	/* that very question */
-/* The same with an object, which may be a part of q->answer. */
-int	jet_do(struct jet *q, const char *what, const char *name,
-	    struct json_object *o);
-/* The same without waiting; reply may be NULL. */
-int	jet_send_api(struct jet *q, const char *what, const char *name,
+/* Fetch a stream's configuration and state into q->answer. */
+int	jet_fetch_stream_info(struct jet *q, const char *stream);
+/* Like jet_call_api(), with an object, which may be a part of q->answer. */
+int	jet_call_api_object(struct jet *q, const char *operation,
+	    const char *name, struct json_object *object);
+/* Send a request to the API without waiting.  reply may be NULL. */
+int	jet_send_api(struct jet *q, const char *operation, const char *name,
 	    const char *text, const char *reply);
 
 enum jet_warning {
 	JET_WARN_HALTED = 1, JET_WARN_REPLICAS = 2, JET_WARN_SETTINGS = 4,
 	JET_WARN_STRAY = 8, JET_WARN_TRIES = 16, JET_WARN_IDS = 32,
 	JET_WARN_LATE = 64, JET_WARN_REQUEUED = 128, JET_WARN_TIMEOUT = 256,
-	JET_WARN_CLEAR = 512, JET_WARN_LOSSY = 1024,
+	JET_WARN_UNENCRYPTED = 512, JET_WARN_LOSSY = 1024,
 };
 
-/* Warn the user, once of each kind. */
-void	jet_warn(struct jet *q, enum jet_warning kind, const char *format, ...)
-	    __attribute__((format(printf, 3, 4)));
+/* Warn the user, unless this queue has already given that kind of warning. */
+void	jet_warn_once(struct jet *q, enum jet_warning kind, const char *format,
+	    ...) __attribute__((format(printf, 3, 4)));
 
 #endif /* LIB_QUEUE_NATS_WIRE_WIRE_H */
