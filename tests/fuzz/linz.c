@@ -21,7 +21,8 @@
 static bool
 reads(const struct op_history *h, const struct op *o)
 {
-	return op_is(h->values, o->f, "read") || op_is(h->values, o->f, "get");
+	return op_has_text(h->values, o->f, "read") ||
+	    op_has_text(h->values, o->f, "get");
 }
 
 static void

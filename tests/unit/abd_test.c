@@ -301,7 +301,7 @@ value_id(struct op_values *values, const char *text)
 	uint32_t id = OP_NIL;
 
 	if (text[0] != '\0' &&
-	    op_scalar(values, OP_STRING, text, strlen(text), &id) == -1)
+	    op_intern_scalar(values, OP_STRING, text, strlen(text), &id) == -1)
 		tap_bail("op_scalar");
 	return id;
 }

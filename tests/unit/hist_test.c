@@ -371,7 +371,8 @@ flat(void)
 	    "999999999999999999", "9223372036854775807", "9223372036854775808",
 	    "-9223372036854775808", "99999999999999999999", "true", "null",
 	    "nul", "nulls", "\"\"", "\"null\"", "\"a\\u0062\"", "\"\xc3\xa9\"",
-	    "\"\xff\"", "\"\\udcff\"", "\"}\"", "\"a\tb\"", "", "1 2", "1,", "\"a\" \"b\"", "{}" };
+	    "\"\xff\"", "\"\\udcff\"", "\"}\"", "\"a\tb\"", "", "1 2", "1,",
+	    "\"a\" \"b\"", "{}" };
 	size_t records_cnt = sizeof(records) / sizeof(records[0]);
 	size_t cnt = records_cnt + sizeof(keys) / sizeof(keys[0]);
 	char record[256], text[512], says[2][512];
@@ -411,18 +412,18 @@ values(void)
 	struct buf b = { 0 };
 	uint32_t a, s, k, list, again, items[2];
 
-	if (v == NULL || op_scalar(v, OP_ATOM, "5", 1, &a) == -1 ||
-	    op_scalar(v, OP_STRING, "5", 1, &s) == -1 ||
-	    op_scalar(v, OP_KEYWORD, "5", 1, &k) == -1)
+	if (v == NULL || op_intern_scalar(v, OP_ATOM, "5", 1, &a) == -1 ||
+	    op_intern_scalar(v, OP_STRING, "5", 1, &s) == -1 ||
+	    op_intern_scalar(v, OP_KEYWORD, "5", 1, &k) == -1)
 		tap_bail("op_scalar");
 	ok(a != s && s != k && a != k, "5, \"5\" and :5 differ");
 	items[0] = a;
 	items[1] = OP_NIL;
-	if (op_compound(v, OP_LIST, items, 2, &list) == -1 ||
-	    op_compound(v, OP_LIST, items, 2, &again) == -1)
+	if (op_intern_compound(v, OP_LIST, items, 2, &list) == -1 ||
+	    op_intern_compound(v, OP_LIST, items, 2, &again) == -1)
 		tap_bail("op_compound");
 	is_uint(list, again, "equal lists are one");
-	if (op_compound(v, OP_MAP, items, 2, &again) == -1 ||
+	if (op_intern_compound(v, OP_MAP, items, 2, &again) == -1 ||
 	    op_print(v, list, 100, &b) == -1 || buf_put_byte(&b, 0) == -1)
 		tap_bail("op_print");
 	ok(list != again, "a map is not a list");
@@ -444,11 +445,11 @@ values(void)
 		char text[16];
 		int len = snprintf(text, sizeof(text), "v%d", i);
 
-		if (op_scalar(v, OP_ATOM, text, (size_t)len, &a) == -1)
+		if (op_intern_scalar(v, OP_ATOM, text, (size_t)len, &a) == -1)
 			tap_bail("op_scalar");
 	}
 	is_uint(op_values_count(v), 100006, "many values");
-	is_int(op_scalar(v, OP_ATOM, "v777", 4, &s), 0, "found again");
+	is_int(op_intern_scalar(v, OP_ATOM, "v777", 4, &s), 0, "found again");
 	is_uint(op_values_count(v), 100006, "as the same");
 	b.len = 0;
 	(void)hist_escape(&b, "-", 1);

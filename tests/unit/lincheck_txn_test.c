@@ -101,8 +101,8 @@ static bool
 snapshot(int t, unsigned int set, int key)
 {
 	for (int s = 0; s < txns[t].steps; s++)
-		if (is_read(t, s) && (key == -1 || txns[t].step[s].key == key) &&
-		    !reads(t, s, set, s))
+		if (is_read(t, s) && (key == -1 ||
+		    txns[t].step[s].key == key) && !reads(t, s, set, s))
 			return false;
 	return true;
 }
@@ -164,7 +164,8 @@ static bool
 has_snapshot(int at, int from, unsigned int must)
 {
 	for (int n = from; n <= at; n++)
-		if ((must & ~first(n)) == 0 && snapshot(order[at], first(n), -1))
+		if ((must & ~first(n)) == 0 &&
+		    snapshot(order[at], first(n), -1))
 			return true;
 	return false;
 }
@@ -289,7 +290,8 @@ static void
 invent(void)
 {
 	int keys = 2 + below(KEYS - 1), sloppy = below(6), now = 0;
-	bool pure = below(3) == 0;	/* readers and writers: forks are likely */
+	/* readers and writers: forks are likely */
+	bool pure = below(3) == 0;
 
 	cnt = 3 + below(TXNS - 2);
 	placed = 0;
@@ -324,7 +326,7 @@ value(struct op_history *h, const char *text)
 {
 	uint32_t id;
 
-	if (op_scalar(h->values, OP_ATOM, text, strlen(text), &id) == -1)
+	if (op_intern_scalar(h->values, OP_ATOM, text, strlen(text), &id) == -1)
 		tap_bail("op_scalar");
 	return id;
 }
@@ -391,9 +393,9 @@ print_history(const struct op_history *h, int level, unsigned int want)
 	for (uint32_t t = 0; t < h->cnt; t++) {
 		struct buf b = { 0 };
 
-		if (op_say(h, t, &b) == 0)
-			printf("# %.*s, %d to %d, class %d\n", (int)b.len, b.data,
-			    txns[t].call, txns[t].ret, txns[t].class);
+		if (op_cite(h, t, &b) == 0)
+			printf("# %.*s, %d to %d, class %d\n", (int)b.len,
+			    b.data, txns[t].call, txns[t].ret, txns[t].class);
 		buf_release(&b);
 	}
 }
@@ -419,7 +421,8 @@ main(int argc, char *argv[])
 	seed[2] = (unsigned short)(from >> 16);
 	for (long i = 0; i < trials; i++) {
 		struct op ops[TXNS];
-		struct op_history h = { .ops = ops, .values = op_values_open() };
+		struct op_history h =
+		    { .ops = ops, .values = op_values_open() };
 		unsigned int want;
 
 		if (h.values == NULL)
@@ -438,7 +441,8 @@ main(int argc, char *argv[])
 		op_values_close(h.values);
 	}
 	for (enum txn_level i = 0; i < TXN_LEVELS; i++)
-		ok(wrong[i] == 0 && weakest[i] > 0, "%s: %d verdicts differ; the "
+		ok(wrong[i] == 0 &&
+		    weakest[i] > 0, "%s: %d verdicts differ; the "
 		    "weakest level to fail in %d of %ld histories",
 		    txn_level_name(i), wrong[i], weakest[i], trials);
 	return tap_end();

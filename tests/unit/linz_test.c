@@ -17,7 +17,7 @@
 
 #define BRUTE_MAX	8		/* operations the oracle can bear */
 #define OPS_MAX		28		/* the judges among themselves */
-#define WINDOW_MAX	10		/* of a longer history, still bearable */
+#define WINDOW_MAX	10	/* of a longer history, still bearable */
 #define KEYS		2
 #define TEXT_MAX	64
 #define ITEMS_MAX	OPS_MAX
@@ -541,7 +541,8 @@ number(struct op_values *v, int n)
 	uint32_t id = OP_NIL;
 
 	(void)snprintf(text, sizeof(text), "%d", n);
-	if (n >= 0 && op_scalar(v, OP_ATOM, text, strlen(text), &id) == -1)
+	if (n >= 0 &&
+	    op_intern_scalar(v, OP_ATOM, text, strlen(text), &id) == -1)
 		tap_bail("op_scalar");
 	return id;
 }
@@ -552,7 +553,7 @@ letters(struct op_values *v, const char *text)
 	uint32_t id = OP_NIL;
 
 	if (strcmp(text, "-") != 0 &&
-	    op_scalar(v, OP_STRING, text, strlen(text), &id) == -1)
+	    op_intern_scalar(v, OP_STRING, text, strlen(text), &id) == -1)
 		tap_bail("op_scalar");
 	return id;
 }
@@ -570,7 +571,7 @@ list(struct op_values *v, uint32_t *items, size_t cnt)
 {
 	uint32_t id;
 
-	if (op_compound(v, OP_LIST, items, cnt, &id) == -1)
+	if (op_intern_compound(v, OP_LIST, items, cnt, &id) == -1)
 		tap_bail("op_compound");
 	return id;
 }

@@ -103,7 +103,7 @@ op_describe(const struct op_history *history, uint32_t index,
 }
 
 int
-op_say_focused(const struct op_history *history, uint32_t index,
+op_cite_focused(const struct op_history *history, uint32_t index,
     const struct op_focus *focus, struct buf *out)
 {
 	const struct op *op = &history->ops[index];
@@ -120,7 +120,7 @@ op_say_focused(const struct op_history *history, uint32_t index,
 }
 
 int
-op_say(const struct op_history *history, uint32_t index, struct buf *out)
+op_cite(const struct op_history *history, uint32_t index, struct buf *out)
 {
-	return op_say_focused(history, index, NULL, out);
+	return op_cite_focused(history, index, NULL, out);
 }

@@ -213,9 +213,9 @@ parse_event_line(struct hist_reader *reader, const char *p, const char *end,
 	if (f.len == 0)
 		return hist_refuse(reader, line,
 		    "the operation names no function, such as read or write");
-	if (op_scalar(reader->values, OP_ATOM, process.p, process.len,
-	    &event.proc) == -1 ||
-	    op_scalar(reader->values, OP_KEYWORD, f.p, f.len, &event.f) == -1)
+	if (op_intern_scalar(reader->values, OP_ATOM, process.p, process.len,
+	    &event.proc) == -1 || op_intern_scalar(reader->values, OP_KEYWORD,
+	    f.p, f.len, &event.f) == -1)
 		return -1;
 	event.has_value = read_word(&(const char *){ p }, end).len > 0;
 	if (!is_at_another_event(p, end) &&
@@ -321,7 +321,7 @@ hist_parse_tsv_value(struct hist_reader *reader, uint64_t line, char *p,
 	if (n == -1)
 		return hist_refuse(reader, line,
 		    "unknown escape; a backslash is written \\\\");
-	return op_scalar(reader->values, OP_ATOM, p, (size_t)n, id);
+	return op_intern_scalar(reader->values, OP_ATOM, p, (size_t)n, id);
 }
 
 /*
@@ -347,7 +347,7 @@ parse_cas_argument(struct hist_reader *reader, uint64_t line, char *p,
 	    &pair[0]) == -1 || hist_parse_tsv_value(reader, line, at + skip,
 	    len - skip - (size_t)(at - p), &pair[1]) == -1)
 		return -1;
-	return op_compound(reader->values, OP_LIST, pair, 2, id);
+	return op_intern_compound(reader->values, OP_LIST, pair, 2, id);
 }
 
 /* Return how many bytes of a field an error message quotes. */

@@ -50,7 +50,7 @@ get_process_state(struct hist_reader *reader, uint32_t proc)
 {
 	uint32_t index;
 
-	if (op_number(&reader->procs, proc, &index) == -1 ||
+	if (op_assign_number(&reader->procs, proc, &index) == -1 ||
 	    array_room(&reader->processes, index, &reader->processes_cap,
 	    sizeof(*reader->processes)) == -1)
 		return NULL;
@@ -145,9 +145,9 @@ can_complete(struct hist_reader *reader, const struct op *op,
 	    (event->type == HIST_FAIL || kind == OP_KEYWORD ||
 	    op_kind(reader->values, op->arg) == OP_LIST))
 		return true;
-	return op_is(reader->values, event->value, "OK") ||
-	    op_is(reader->values, event->value, "ok") ||
-	    op_is(reader->values, event->value, "true");
+	return op_has_text(reader->values, event->value, "OK") ||
+	    op_has_text(reader->values, event->value, "ok") ||
+	    op_has_text(reader->values, event->value, "true");
 }
 
 /*
@@ -262,7 +262,7 @@ hist_infer_txn_function(struct hist_reader *reader, struct hist_event *event)
 	    !reader->has_implicit_txn)
 		return 0;
 	reader->has_implicit_txn = true;
-	return op_scalar(reader->values, OP_KEYWORD, "txn", 3,
+	return op_intern_scalar(reader->values, OP_KEYWORD, "txn", 3,
 	    &event->f) == -1 ? -1 : 1;
 }
 

@@ -29,7 +29,7 @@ is_ambiguous_function(struct op_values *values, uint32_t f)
 	enum op_fn fn = op_fn(values, f);
 
 	return fn == OP_GENERATE || fn == OP_TRANSFER ||
-	    (fn == OP_ADD && op_is(values, f, "broadcast"));
+	    (fn == OP_ADD && op_has_text(values, f, "broadcast"));
 }
 
 bool

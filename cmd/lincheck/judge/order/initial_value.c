@@ -33,7 +33,7 @@ guess_initial_count(struct op_values *values, const struct linz_op *ops,
 	/* A lost add is far more likely than a negative initial value. */
 	if ((int64_t)n <= 0)
 		return 0;
-	return op_scalar(values, OP_ATOM, text,
+	return op_intern_scalar(values, OP_ATOM, text,
 	    (size_t)snprintf(text, sizeof(text), "%ju", (uintmax_t)n), value);
 }
 

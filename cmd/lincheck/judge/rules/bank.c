@@ -149,7 +149,7 @@ check_bank_op(struct bank *bank, uint32_t op_index)
 	    (op->result == OP_NIL && bank->conf->nil_any))
 		return 0;
 	if (sum_balances(bank, &audit) == -1 ||
-	    op_number(&bank->bound.keys, op->key, &key) == -1)
+	    op_assign_number(&bank->bound.keys, op->key, &key) == -1)
 		return -1;
 	if (key == bank->finding->keys)
 		bank->first[bank->finding->keys++] = audit;

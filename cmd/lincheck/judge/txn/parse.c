@@ -24,7 +24,10 @@ struct parser {
 	uint32_t txn;
 	const struct op *op;
 	struct op_numbers keys;
-	/* These are copies, because op_scalar() may move the original texts. */
+	/*
+	 * These are copies, because op_intern_scalar() may move the original
+	 * texts.
+	 */
 	struct buf arg, result;
 	uint32_t *items;
 	size_t items_cap;
@@ -110,7 +113,7 @@ add_step(struct parser *parser, bool append, uint32_t key, uint32_t value)
 		errno = EOVERFLOW;
 		return -1;
 	}
-	if (op_number(&parser->keys, key, &key_index) == -1 ||
+	if (op_assign_number(&parser->keys, key, &key_index) == -1 ||
 	    array_room(&lists->keys, key_index, &lists->keys_cap,
 	    sizeof(*lists->keys)) == -1 || array_room(&lists->steps,
 	    lists->steps_cnt, &lists->steps_cap, sizeof(*lists->steps)) == -1)
@@ -168,7 +171,8 @@ parse_list_txn(struct parser *parser)
 static int
 intern_word(struct parser *parser, const char *word, uint32_t *id)
 {
-	return op_scalar(parser->values, OP_ATOM, word, strlen(word), id);
+	return op_intern_scalar(parser->values, OP_ATOM, word, strlen(word),
+	    id);
 }
 
 /* Parse the next line of the result as a list, and store its value id. */
@@ -187,7 +191,8 @@ parse_result_line(struct parser *parser, char **lines, uint32_t *id)
 		    sizeof(*parser->items)) == -1 ||
 		    intern_word(parser, word, &parser->items[cnt++]) == -1)
 			return -1;
-	return op_compound(parser->values, OP_LIST, parser->items, cnt, id);
+	return op_intern_compound(parser->values, OP_LIST, parser->items, cnt,
+	    id);
 }
 
 static int

@@ -294,7 +294,7 @@ compare_by_component(const void *a, const void *b, void *components)
 {
 	const uint32_t *x = a, *y = b, *rank = components;
 
-	return op_by_id(&rank[*y], &rank[*x]);
+	return op_compare_ids(&rank[*y], &rank[*x]);
 }
 
 /* Without a cycle, the components are a serial order. */

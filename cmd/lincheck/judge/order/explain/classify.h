@@ -52,7 +52,7 @@ describe_op(struct classify *classifier, const struct linz_op *op,
 {
 	struct buf *out = &classifier->result->words;
 
-	return op_say_focused(classifier->history, op->history_op,
+	return op_cite_focused(classifier->history, op->history_op,
 	    &classifier->result->focus, out) == -1 ||
 	    buf_put_str(out, remark) == -1 ? -1 : buf_put_byte(out, '\n');
 }

@@ -37,7 +37,7 @@ find_unwritten_prefix(struct classify *classifier, const struct linz_op *op)
 	if (has_writer || len == 0)
 		return 0;
 	classifier->result->anomaly = LINZ_NOWHERE;
-	if (op_say(classifier->history, op->history_op, out) == -1 ||
+	if (op_cite(classifier->history, op->history_op, out) == -1 ||
 	    buf_put_str(out, " saw ") == -1 ||
 	    op_print(classifier->history->values, op->value, EXPLAIN_VALUE_MAX,
 	    out) == -1 ||
@@ -79,7 +79,7 @@ find_text_of_failed_write(struct classify *classifier, const struct linz_op *op)
 		if (is_ruled_out)
 			continue;
 		classifier->result->anomaly = LINZ_FAILED_READ;
-		if (op_say(classifier->history, op->history_op, out) == -1 ||
+		if (op_cite(classifier->history, op->history_op, out) == -1 ||
 		    buf_put_str(out, " saw ") == -1 || op_print(values,
 		    failed->arg, EXPLAIN_VALUE_MAX, out) == -1 ||
 		    buf_printf(out, FAILED_WRITE_FORMAT,

@@ -28,7 +28,7 @@ static int
 add_text_prefixes(struct op_values *values, uint32_t id, uint32_t *value,
     size_t max, size_t *cnt)
 {
-	/* op_scalar() may move the text, so work on a copy. */
+	/* op_intern_scalar() may move the text, so work on a copy. */
 	char copy[LINZ_INITIAL_VALUES_MAX];
 	enum op_kind kind = op_kind(values, id);
 	size_t len;
@@ -39,7 +39,7 @@ add_text_prefixes(struct op_values *values, uint32_t id, uint32_t *value,
 		return 0;
 	memcpy(copy, text, len);
 	for (size_t i = 0; rc == 1 && i < len; i++)
-		rc = op_scalar(values, kind, copy, i, &id) == -1 ?
+		rc = op_intern_scalar(values, kind, copy, i, &id) == -1 ?
 		    -1 : add_initial_value(id, value, max, cnt);
 	return rc;
 }

@@ -267,7 +267,7 @@ describe_blocked_ops(struct order_report *report,
 		    !may_come_next(report, done, i))
 			continue;
 		described++;
-		rc = op_say_focused(report->history,
+		rc = op_cite_focused(report->history,
 		    report->window[i].history_op, &report->result->focus, out);
 		if (rc == 0)
 			rc = buf_put_str(out, linz_can_apply_op(&machine, i) ?

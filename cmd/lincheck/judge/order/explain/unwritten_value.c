@@ -62,7 +62,7 @@ classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
 	    classifier->history->ops[op->history_op].key, value);
 	classifier->result->anomaly = failed == NULL ?
 	    LINZ_NOWHERE : LINZ_FAILED_READ;
-	if (op_say_focused(classifier->history, op->history_op,
+	if (op_cite_focused(classifier->history, op->history_op,
 	    &classifier->result->focus, out) == -1 ||
 	    buf_put_str(out, " saw ") == -1 ||
 	    op_print(classifier->history->values, value, EXPLAIN_VALUE_MAX,

@@ -166,8 +166,8 @@ bind_list_read(struct binding *binding, struct linz_op *op)
 		return 0;
 	if (linz_split_list(binding->history, binding->bound,
 	    binding->recorded->result, false) == -1 ||
-	    op_compound(binding->history->values, OP_LIST, binding->bound->list,
-	    binding->bound->list_cnt, &op->list) == -1)
+	    op_intern_compound(binding->history->values, OP_LIST,
+	    binding->bound->list, binding->bound->list_cnt, &op->list) == -1)
 		return -1;
 	return 1;
 }
@@ -268,7 +268,7 @@ add_txn_part(struct binding *binding, struct linz_op *op, uint32_t key,
 	if (!write &&
 	    (op->optional || (value == OP_NIL && binding->conf->nil_any)))
 		return 0;
-	if (op_number(&bound->keys, key, &key_number) == -1 ||
+	if (op_assign_number(&bound->keys, key, &key_number) == -1 ||
 	    array_room(&bound->parts, bound->parts_cnt, &bound->parts_cap,
 	    sizeof(*bound->parts)) == -1)
 		return -1;
@@ -295,8 +295,8 @@ is_answer_to_txn(const struct op_values *values, uint32_t asked,
 		answer = op_items(values, answers[i], &answer_len);
 		if (request_len != 3 || answer_len != 3 ||
 		    request[0] != answer[0] || request[1] != answer[1] ||
-		    (request[2] != answer[2] && !op_is(values, request[0],
-		    "r") && !op_is(values, request[0], "read")))
+		    (request[2] != answer[2] && !op_has_text(values, request[0],
+		    "r") && !op_has_text(values, request[0], "read")))
 			return false;
 	}
 	return true;
@@ -323,14 +323,14 @@ bind_txn(struct binding *binding, struct linz_op *op)
 			return refuse_op(binding->result, binding->op_index,
 			    "a part of a transaction is "
 			    "not [function key value]");
-		if (!op_is(values, part[0], "r") && !op_is(values, part[0],
-		    "read") && !op_is(values, part[0], "w") &&
-		    !op_is(values, part[0], "write"))
+		if (!op_has_text(values, part[0], "r") && !op_has_text(values,
+		    part[0], "read") && !op_has_text(values, part[0], "w") &&
+		    !op_has_text(values, part[0], "write"))
 			return refuse_op(binding->result, binding->op_index,
 			    "a part of a transaction is "
 			    "neither a read (r) nor a write (w)");
-		write = op_is(values, part[0], "w") ||
-		    op_is(values, part[0], "write");
+		write = op_has_text(values, part[0], "w") ||
+		    op_has_text(values, part[0], "write");
 		if (!write && !op->optional && part[2] == OP_NIL &&
 		    op_kind(values, binding->recorded->result) != OP_LIST &&
 		    !binding->conf->nil_any)
@@ -548,7 +548,8 @@ linz_bind_history(struct op_history *history, const struct linz_conf *conf,
 		if ((missing = describe_missing_field(&binding)) != NULL)
 			return refuse_op(result, i, missing);
 		if (bound->model != LINZ_MULTI_REGISTER)
-			rc = op_number(&bound->keys, recorded->key, &op.key);
+			rc = op_assign_number(&bound->keys, recorded->key,
+			    &op.key);
 		if (rc == 0)
 			rc = bind_op(&binding, &op);
 		if (rc == 1)

@@ -177,7 +177,7 @@ digest_list_as_set(const uint32_t *list, size_t cnt, struct digest *digest)
 	if (copy == NULL)
 		return -1;
 	memcpy(copy, list, cnt * sizeof(*copy));
-	qsort(copy, cnt, sizeof(*copy), op_by_id);
+	qsort(copy, cnt, sizeof(*copy), op_compare_ids);
 	for (size_t i = 0; i < cnt; i++) {
 		*digest = digest_add_element(*digest, copy[i]);
 		/* A repeated item gives the digest a length that no set has. */

@@ -45,8 +45,8 @@ linz_model_has_function(enum linz_model model, enum op_fn fn)
 bool
 linz_is_negative_answer(const struct op_values *values, uint32_t id)
 {
-	return op_is(values, id, "false") || op_is(values, id, "False") ||
-	    op_is(values, id, "0");
+	return op_has_text(values, id, "false") ||
+	    op_has_text(values, id, "False") || op_has_text(values, id, "0");
 }
 
 int
@@ -101,7 +101,7 @@ guess_if_counter(const struct op_history *history, struct op_values *values)
 	 * number.  Take it for a sum if nobody added that number, and if there
 	 * is a second such number, or some number was added twice.
 	 */
-	qsort(added, cnt, sizeof(*added), op_by_id);
+	qsort(added, cnt, sizeof(*added), op_compare_ids);
 	for (size_t i = 1; i < cnt; i++)
 		twice |= added[i] == added[i - 1];
 	for (size_t i = 0; i < history->cnt; i++) {
@@ -109,7 +109,7 @@ guess_if_counter(const struct op_history *history, struct op_values *values)
 
 		if (op_fn(values, op->f) == OP_ADD || op->class != OP_OK ||
 		    op->result == OP_NIL || bsearch(&op->result, added, cnt,
-		    sizeof(*added), op_by_id) != NULL)
+		    sizeof(*added), op_compare_ids) != NULL)
 			continue;
 		sums |= twice || (sum != OP_NIL && sum != op->result);
 		sum = op->result;

@@ -131,8 +131,8 @@ linz_add_initial_items(struct op_history *history, struct linz_bound *bound)
 	if (history->cnt == 0 || bound->model == LINZ_MULTI_REGISTER ||
 	    bound->model == LINZ_COUNTER)
 		return 0;
-	if (op_scalar(history->values, OP_KEYWORD, put, strlen(put),
-	    &initial.add_function) == -1 || op_scalar(history->values,
+	if (op_intern_scalar(history->values, OP_KEYWORD, put, strlen(put),
+	    &initial.add_function) == -1 || op_intern_scalar(history->values,
 	    OP_KEYWORD, "dequeue", 7, &initial.dequeue_function) == -1)
 		goto out;
 	for (uint32_t i = 0; i < history->cnt; i++)

@@ -44,7 +44,7 @@ linz_split_list(struct op_history *history, struct linz_bound *bound,
 	text = op_text(history->values, id, &len);
 	if (id == OP_NIL || (len == 0 && !bound->has_empty_item))
 		return 0;
-	/* op_scalar() may move the text, so work on a copy. */
+	/* op_intern_scalar() may move the text, so work on a copy. */
 	copy = malloc(len + 1);
 	if (copy == NULL)
 		return -1;
@@ -65,8 +65,9 @@ linz_split_list(struct op_history *history, struct linz_bound *bound,
 		item = OP_NIL;
 		/* Only a register can hold nil; elsewhere a dash is an item. */
 		if (!is_cas || end - p != 1 || *p != '-')
-			rc = op_scalar(history->values, is_cas ? OP_ATOM :
-			    bound->item_kind, p, (size_t)(end - p), &item);
+			rc = op_intern_scalar(history->values,
+			    is_cas ? OP_ATOM : bound->item_kind, p,
+			    (size_t)(end - p), &item);
 		if (rc == 0)
 			rc = linz_append_to_list(bound, item);
 	}

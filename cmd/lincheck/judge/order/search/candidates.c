@@ -288,7 +288,7 @@ chain_set_updates(struct search *search, uint32_t key, const uint32_t *want,
 		if (!machine->in_set[i] || machine->elements[i].key != key)
 			continue;
 		if (bsearch(&item, want, want_cnt, sizeof(*want),
-		    op_by_id) != NULL)
+		    op_compare_ids) != NULL)
 			continue;
 		if (!extend_chain(search, key, LINZ_REMOVE, item, 0, len))
 			return false;
@@ -323,7 +323,7 @@ offer_set_read(struct search *search, uint32_t op_index)
 		return -1;
 	if (cnt > 0)
 		memcpy(want, list, cnt * sizeof(*want));
-	qsort(want, cnt, sizeof(*want), op_by_id);
+	qsort(want, cnt, sizeof(*want), op_compare_ids);
 	is_possible = chain_set_updates(search, key, want, cnt, &len);
 	free(want);
 	if (!is_possible)
@@ -436,7 +436,7 @@ static void
 sort_ranks(uint32_t *ranks, size_t cnt)
 {
 	if (cnt > INSERTION_SORT_MAX) {
-		qsort(ranks, cnt, sizeof(*ranks), op_by_id);
+		qsort(ranks, cnt, sizeof(*ranks), op_compare_ids);
 		return;
 	}
 	for (size_t i = 1; i < cnt; i++) {

@@ -132,7 +132,7 @@ record_optional_usage(struct search *search, struct search_visit *entry)
 	}
 	for (size_t i = 0; i < used_cnt; i++)
 		classes[i] = optional->used.words[i];
-	qsort(classes, used_cnt, sizeof(*classes), op_by_id);
+	qsort(classes, used_cnt, sizeof(*classes), op_compare_ids);
 	/* Reserve enough zeroed words even if all the classes differ. */
 	for (size_t i = 0; i < RECORD_PAIRS + 2 * used_cnt; i++)
 		if (search_push_word(search, usage, 0) == -1)
