@@ -11,7 +11,7 @@
 #include "control_page.h"
 #include "files.h"
 
-/* This file in state/ sets blocks aside for a full disk; see txn/reserve.c. */
+/* This file in state/ reserves disk space; see txn/reserve_space.c. */
 #define RESERVE_FILE		".room"
 #define JOURNAL_SEGMENT		(UINT64_C(1) << 20)
 #define JOURNAL_SPARE		(UINT64_C(1) << 20)

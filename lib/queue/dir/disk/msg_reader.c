@@ -231,7 +231,7 @@ msg_read_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 	return got;
 }
 
-/* The next batch's header ends a run, so all of the run is visible. */
+/* A run never crosses into the next batch, which may not be committed yet. */
 void
 msg_extend_run(const struct wal_reader *reader, struct entry *entry,
     uint64_t max_count, uint64_t max_bytes)

@@ -12,7 +12,8 @@
 /* All rates are in messages a second. */
 struct rates {
 	double pushed, finished;
-	double drained;			/* The depth falls this fast; or 0. */
+	/* The rate at which the depth falls, or 0 if it does not. */
+	double drained;
 };
 
 /* Store the counter's value for this second.  Call it before each change. */

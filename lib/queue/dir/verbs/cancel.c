@@ -91,7 +91,7 @@ claim_waiting_message(struct txn *tx, const struct cancel_or_kick *request,
 	struct claimed_range row = { .start = entry->seq, .count = 1,
 	    .pos = entry->pos, .end = entry->end, .key_hash = entry->key_hash,
 	    .due_ns = entry->due_ns, .tries = tries };
-	/* A lease that has run out already needs no holder. */
+	/* The claim is an expired lease, because a lease needs no holder. */
 	struct record claim = { .type = J_CLAIM, .group = request->group,
 	    .claim = { .flags = CLAIM_LEASE, .no = claim_no, .deadline_ns = 1 },
 	    .rows = &row, .rows_cnt = 1 };

@@ -531,7 +531,10 @@ take_from_log(struct txn *tx, struct taking *take, bool untried_only)
 {
 	int got = 1;
 
-	/* The group's cursor would not see that deferred messages are taken. */
+	/*
+	 * The index lacks deferred claims, so a scan at the group's cursor
+	 * would take their messages again.
+	 */
 	if (defer_count_messages(tx, take->group_no) == 0)
 		got = take_at_cursor(tx, take);
 	if (got != 1)

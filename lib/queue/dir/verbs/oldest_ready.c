@@ -21,13 +21,15 @@ struct search {
 	const struct group *group;
 	struct now now;
 	unsigned int steps;
-	unsigned int due_cnt;		/* This counts within one list. */
+	/* The number of due messages examined in the current list. */
+	unsigned int due_cnt;
 	/*
 	 * The earliest message without a delay.  Its count is 0 if none is
 	 * known.
 	 */
 	struct entry first_plain;
-	int64_t since_ns;		/* The best result so far, or 0. */
+	/* The earliest time found at which a message became ready, or 0. */
+	int64_t since_ns;
 };
 
 static int

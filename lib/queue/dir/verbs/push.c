@@ -138,7 +138,9 @@ reclaim_if_all_finished(struct queue *q)
 	return -1;
 }
 
-/* A small disk would fill with finished messages before their segment ends. */
+/*
+ * Finished messages could fill a small disk before their segment is complete.
+ */
 static bool
 should_reclaim_early(const struct disk *disk)
 {
@@ -410,7 +412,7 @@ index_all_ids(struct txn *tx, void *arg)
 	return ids_enter_all(tx);
 }
 
-/* This only spares the next process some work, so it may fail. */
+/* Errors are ignored, since the next producer indexes any ids that are left. */
 void
 producer_index_ids(struct queue *q)
 {

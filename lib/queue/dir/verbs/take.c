@@ -398,7 +398,7 @@ run_take_transactions(struct queue *q, struct taking *take)
 		if (take->looked_ahead && ahead->stop == AHEAD_PAUSED &&
 		    ahead_skim(&q->disk, ahead) == -1)
 			break;
-		/* Without its commit, a transaction has made no progress. */
+		/* Stop repeating if the index keeps refusing to commit. */
 		errno = txn_commit_error(q->engine);
 		refusals = errno == 0 ? 0 : refusals + 1;
 	}
@@ -495,7 +495,10 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 	struct mono patience = q->disk.patience;
 	int taken = 0, saved_errno;
 
-	/* A joint transaction would enter all deferred claims in the index. */
+	/*
+	 * Settle bulk claims separately.  A transaction that both settles and
+	 * takes would enter all deferred claims in the index.
+	 */
 	if (involves_bulk(&q->taker, &all, how)) {
 		q->disk.patience = MONO_NEVER;
 		taken = settlements_finish_lazily(q, &all);

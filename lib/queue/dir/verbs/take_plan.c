@@ -54,7 +54,7 @@ take_plan(const struct queue_take *how, const struct tuning *tuning)
 		plan.claim_flags |= CLAIM_ACKED;
 		plan.may_defer = plan.may_bulk = false;
 	}
-	/* Only the index tells which of the holder's claims has a key. */
+	/* With done_below, the keys of our own claims must be in the index. */
 	if (how->done_below > 0)
 		plan.may_defer = plan.may_bulk = false;
 	return plan;
