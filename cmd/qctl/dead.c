@@ -234,7 +234,7 @@ run_dead_verb(const struct options *options, int argc, char *argv[],
 	struct dead_walk *walk = calloc(1, sizeof(*walk));
 	bool is_read_only = action == ACTION_LS || action == ACTION_PEEK;
 	struct seqs seqs;
-	uint64_t count;
+	uint64_t count, limit;
 	int status;
 
 	if (walk == NULL)
@@ -249,9 +249,9 @@ run_dead_verb(const struct options *options, int argc, char *argv[],
 	walk->path = argv[0];
 	walk->q = open_queue(argv[0], is_read_only ? QUEUE_READ : QUEUE_USE);
 	walk->group = require_group(walk->q, argv[0], options->group);
-	count = visit_dead_letters(walk, action, &seqs,
-	    action == ACTION_PEEK ? choose_output_limit(options, &seqs, 1) :
-	    options->count != 0 ? options->count : UINT64_MAX);
+	limit = choose_output_limit(options, &seqs,
+	    action == ACTION_PEEK ? 1 : UINT64_MAX);
+	count = visit_dead_letters(walk, action, &seqs, limit);
 	if (!is_read_only)
 		count = requeue_or_remove_collected(walk, action);
 	if (!is_read_only && !options->quiet)

@@ -82,8 +82,9 @@ walk_init(struct walk *walk, const struct options *options, struct queue *q,
 	*walk = (struct walk){ .q = q, .path = path, .group = group,
 	    .seqs = seqs };
 	/* A message that is named by its number is shown in any state. */
-	walk->states = options->states != 0 ? options->states :
-	    seqs->cnt > 0 ? UINT_MAX : default_states;
+	walk->states = seqs->cnt > 0 ? UINT_MAX : default_states;
+	if (options->states != 0)
+		walk->states = options->states;
 	walk->damage = (struct damage){ .q = q, .path = path,
 	    .groups = &walk->group, .groups_cnt = 1, .states = walk->states,
 	    .where = "shown" };

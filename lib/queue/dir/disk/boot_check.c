@@ -228,14 +228,32 @@ boot_may_have_other_users(const struct disk *disk)
 /* --- checking the page --------------------------------------------------- */
 
 static enum page_validity
+compare_with_logs(const struct disk *disk, bool has_new_dirs, int *errnum)
+{
+	enum wal_ending log_end = wal_check_end(&disk->log, errnum);
+	enum wal_ending journal_end = wal_check_end(&disk->journal, errnum);
+
+	if (!has_new_dirs && log_end == WAL_END_RIGHT &&
+	    journal_end == WAL_END_RIGHT)
+		return PAGE_VALID;
+	/* The logs may differ from the page while another process appends. */
+	if (has_other_users(disk, errnum))
+		return PAGE_VALID;
+	if (has_new_dirs || journal_end == WAL_END_EARLY)
+		return PAGE_OF_OTHER_FILES;
+	if (log_end == WAL_END_LATE || journal_end == WAL_END_LATE)
+		return PAGE_OLDER_THAN_LOGS;
+	return PAGE_VALID;
+}
+
+static enum page_validity
 classify_page(struct disk *disk, int *errnum)
 {
 	struct page *page = &disk->page;
-	bool is_initialized = word_get(&page->ctl->magic) == CONTROL_MAGIC,
-	    has_witness, same_boot;
+	bool is_initialized = word_get(&page->ctl->magic) == CONTROL_MAGIC;
+	bool has_witness, same_boot;
 	uint64_t stamp;
 	struct witness then, now;
-	enum wal_ending log_end, journal_end;
 	char id[BOOT_ID_SIZE];
 
 	read_boot_id(id);
@@ -255,19 +273,8 @@ classify_page(struct disk *disk, int *errnum)
 	page->stamp = word_get(&page->ctl->stamp);
 	if (!page_is_consistent(page))
 		return PAGE_INCONSISTENT;
-	log_end = wal_check_end(&disk->log, errnum);
-	journal_end = wal_check_end(&disk->journal, errnum);
-	/* The logs may differ from the page while another process appends. */
-	if (((has_witness && then.dirs != now.dirs) ||
-	    log_end != WAL_END_RIGHT || journal_end != WAL_END_RIGHT) &&
-	    !has_other_users(disk, errnum)) {
-		if ((has_witness && then.dirs != now.dirs) ||
-		    journal_end == WAL_END_EARLY)
-			return PAGE_OF_OTHER_FILES;
-		if (log_end == WAL_END_LATE || journal_end == WAL_END_LATE)
-			return PAGE_OLDER_THAN_LOGS;
-	}
-	return PAGE_VALID;
+	return compare_with_logs(disk, has_witness && then.dirs != now.dirs,
+	    errnum);
 }
 
 enum page_validity

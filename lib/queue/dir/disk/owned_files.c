@@ -64,7 +64,9 @@ owned_is_settings_file(int dirfd, const char *name)
 		return errno == ENOENT || errno == ELOOP ? 0 : -1;
 	len = fsdur_pread_all(fd, magic, sizeof(magic), 0);
 	close_fd(fd);
-	return len == -1 ? -1 : len == sizeof(magic) &&
+	if (len == -1)
+		return -1;
+	return len == sizeof(magic) &&
 	    memcmp(magic, "dsqueue ", sizeof(magic)) == 0;
 }
 
@@ -121,9 +123,11 @@ find_id_in_segment(unsigned char raw[WAL_HEAD_SIZE])
 	uint32_t crc = le_get32(raw + SEGMENT_CRC_AT);
 
 	le_put32(raw + SEGMENT_CRC_AT, 0);
-	return (memcmp(raw, "dqlog001", 8) == 0 ||
-	    memcmp(raw, "dqjrn001", 8) == 0) &&
-	    crc == crc32c(raw, WAL_HEAD_SIZE) ? raw + SEGMENT_ID_AT : NULL;
+	if (memcmp(raw, "dqlog001", 8) != 0 && memcmp(raw, "dqjrn001", 8) != 0)
+		return NULL;
+	if (crc != crc32c(raw, WAL_HEAD_SIZE))
+		return NULL;
+	return raw + SEGMENT_ID_AT;
 }
 
 /*
@@ -278,10 +282,12 @@ count_empty_subdir(void *arg, int fd, const char *name)
 int
 owned_dir_is_empty(int dirfd)
 {
-	int cnt = 0,
-	    rc = for_each_dir_entry(dirfd, ".", count_empty_subdir, &cnt);
+	int cnt = 0;
+	int rc = for_each_dir_entry(dirfd, ".", count_empty_subdir, &cnt);
 
-	return rc == -1 ? -1 : rc == 0 && (cnt == 0 || cnt == QUEUE_SUBDIRS);
+	if (rc == -1)
+		return -1;
+	return rc == 0 && (cnt == 0 || cnt == QUEUE_SUBDIRS);
 }
 
 int

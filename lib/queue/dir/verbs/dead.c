@@ -118,15 +118,18 @@ requeue_or_remove_message(struct txn *tx, struct dead_request *request,
 	struct dead_row row;
 	int got = dead_find_next(tx, request->group, &found, &row, NULL);
 
-	if (got == -1 ||
-	    (got == 1 && found == seq && request->type == J_REQUEUE &&
-	    (got = 1 + was_id_pushed_again(tx, seq, row.pos,
-	    &request->needs_kick)) == 0))
+	if (got == -1)
 		return -1;
 	if (got == 0 || found != seq)
 		return ENOMSG;
-	if (got == 2)
-		return EEXIST;
+	if (request->type == J_REQUEUE) {
+		got = was_id_pushed_again(tx, seq, row.pos,
+		    &request->needs_kick);
+		if (got == -1)
+			return -1;
+		if (got == 1)
+			return EEXIST;
+	}
 	return journal_add(tx, &(struct record){ .type = request->type,
 	    .group = request->group, .seq = seq });
 }

@@ -105,15 +105,25 @@ record_lost_messages(struct queue *q, struct salvage *salvage)
 		return -1;
 	salvage->start = 0;
 	do {
-		got = pos >= limit ? ITEM_NONE : msg_read_item(&q->disk.data_rd,
-		    &pos, limit, &batch, &head, &message);
+		got = ITEM_NONE;
+		if (pos < limit)
+			got = msg_read_item(&q->disk.data_rd, &pos, limit,
+			    &batch, &head, &message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_DAMAGE)
 			continue;
-		salvage->end = got == ITEM_NONE ? end_seq :
-		    got == ITEM_BATCH ? batch.seq : head.seq;
-		salvage->pos = got == ITEM_NONE ? limit : pos;
+		salvage->pos = pos;
+		if (got == ITEM_BATCH) {
+			salvage->end = batch.seq;
+			pos += WAL_BATCH_SIZE;
+		} else if (got == ITEM_MESSAGE) {
+			salvage->end = head.seq;
+			pos += head.size;
+		} else {
+			salvage->end = end_seq;
+			salvage->pos = limit;
+		}
 		if (salvage->start < salvage->end) {
 			if (txn_run(q->engine, record_lost_range,
 			    salvage) == -1)
@@ -122,8 +132,6 @@ record_lost_messages(struct queue *q, struct salvage *salvage)
 		}
 		if (got == ITEM_MESSAGE && head.seq == salvage->start)
 			salvage->start++;
-		pos += got == ITEM_BATCH ? WAL_BATCH_SIZE :
-		    got == ITEM_MESSAGE ? head.size : 0;
 	} while (got != ITEM_NONE);
 	return 0;
 }

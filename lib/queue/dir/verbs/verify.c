@@ -7,6 +7,8 @@
  * cursor must also be accounted for.
  */
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -265,23 +267,26 @@ static int
 verify_group_counts(struct txn *tx, const struct group *group,
     struct verifier *verifier)
 {
-	uint64_t accounted = group->ready + group->parked + group->waiting,
-	    seq = 0;
+	uint64_t accounted = group->ready + group->parked + group->waiting;
+	uint64_t seq = 0;
 	struct claim_row claim;
 	struct range range;
 	int got;
 
 	while ((got = done_find_next(tx, group->no, seq, &range)) == 1 &&
 	    range.start < group->cursor_seq) {
-		accounted += (range.end < group->cursor_seq ? range.end :
-		    group->cursor_seq) - range.start;
+		accounted += MIN(range.end, group->cursor_seq) - range.start;
 		seq = range.end;
 	}
-	for (seq = 0;
-	    got != -1 && (got = claim_next(tx, group->no, seq, &claim)) == 1 &&
-	    claim.start < group->cursor_seq; seq = claim.start + 1)
-		if (!(claim.flags & CLAIM_ACKED))
+	if (got == -1)
+		return -1;
+	seq = 0;
+	while ((got = claim_next(tx, group->no, seq, &claim)) == 1 &&
+	    claim.start < group->cursor_seq) {
+		if ((claim.flags & CLAIM_ACKED) == 0)
 			accounted += claim.count;
+		seq = claim.start + 1;
+	}
 	if (got == -1)
 		return -1;
 	if (accounted != group->cursor_seq)
