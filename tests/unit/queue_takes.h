@@ -7,6 +7,8 @@
 #define TESTS_QUEUE_TAKES_H
 
 #include "queue_work.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/verbs/verbs.h"
 
 /* What a process has besides its handle. */
 static struct process {
@@ -358,6 +360,18 @@ has_scanned_all(const struct consumer *consumer, const uint64_t *seqs,
 /* --- taking -------------------------------------------------------------- */
 
 /*
+ * The simulated processes share the POSIX locks of one real process, so a file
+ * that one of them closes drops the locks of all.  Give them their locks back.
+ */
+static void
+restore_process_locks(void)
+{
+	for (int h = 0; h < HANDLES; h++)
+		want_rc("lock", holder_mark_consumer_alive(&handles[h]->disk,
+		    processes[h].order_holder->id, true), 0);
+}
+
+/*
  * Take into the free claim n.  The settlement may be NULL; otherwise the twin
  * has carried it out already.  Returns whether the claim has messages.
  */
@@ -382,6 +396,7 @@ take(const struct consumer *consumer, int n, struct queue_settlement *settling)
 	k->orphaned = false;
 	show_take(consumer);
 	buried.cnt = 0;
+	restore_process_locks();
 	got = queue_settle_and_take(q, settling, settling != NULL,
 	    tw->group[k->group].no, how, &k->c, &again);
 	want_rc("take", got, 0);
