@@ -302,7 +302,7 @@ value_id(struct op_values *values, const char *text)
 
 	if (text[0] != '\0' &&
 	    op_intern_scalar(values, OP_STRING, text, strlen(text), &id) == -1)
-		tap_bail("op_scalar");
+		tap_bail("op_intern_scalar");
 	return id;
 }
 

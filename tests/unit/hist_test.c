@@ -415,13 +415,13 @@ values(void)
 	if (v == NULL || op_intern_scalar(v, OP_ATOM, "5", 1, &a) == -1 ||
 	    op_intern_scalar(v, OP_STRING, "5", 1, &s) == -1 ||
 	    op_intern_scalar(v, OP_KEYWORD, "5", 1, &k) == -1)
-		tap_bail("op_scalar");
+		tap_bail("op_intern_scalar");
 	ok(a != s && s != k && a != k, "5, \"5\" and :5 differ");
 	items[0] = a;
 	items[1] = OP_NIL;
 	if (op_intern_compound(v, OP_LIST, items, 2, &list) == -1 ||
 	    op_intern_compound(v, OP_LIST, items, 2, &again) == -1)
-		tap_bail("op_compound");
+		tap_bail("op_intern_compound");
 	is_uint(list, again, "equal lists are one");
 	if (op_intern_compound(v, OP_MAP, items, 2, &again) == -1 ||
 	    op_print(v, list, 100, &b) == -1 || buf_put_byte(&b, 0) == -1)
@@ -446,7 +446,7 @@ values(void)
 		int len = snprintf(text, sizeof(text), "v%d", i);
 
 		if (op_intern_scalar(v, OP_ATOM, text, (size_t)len, &a) == -1)
-			tap_bail("op_scalar");
+			tap_bail("op_intern_scalar");
 	}
 	is_uint(op_values_count(v), 100006, "many values");
 	is_int(op_intern_scalar(v, OP_ATOM, "v777", 4, &s), 0, "found again");

@@ -327,7 +327,7 @@ value(struct op_history *h, const char *text)
 	uint32_t id;
 
 	if (op_intern_scalar(h->values, OP_ATOM, text, strlen(text), &id) == -1)
-		tap_bail("op_scalar");
+		tap_bail("op_intern_scalar");
 	return id;
 }
 

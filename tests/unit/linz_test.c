@@ -543,7 +543,7 @@ number(struct op_values *v, int n)
 	(void)snprintf(text, sizeof(text), "%d", n);
 	if (n >= 0 &&
 	    op_intern_scalar(v, OP_ATOM, text, strlen(text), &id) == -1)
-		tap_bail("op_scalar");
+		tap_bail("op_intern_scalar");
 	return id;
 }
 
@@ -554,7 +554,7 @@ letters(struct op_values *v, const char *text)
 
 	if (strcmp(text, "-") != 0 &&
 	    op_intern_scalar(v, OP_STRING, text, strlen(text), &id) == -1)
-		tap_bail("op_scalar");
+		tap_bail("op_intern_scalar");
 	return id;
 }
 
@@ -572,7 +572,7 @@ list(struct op_values *v, uint32_t *items, size_t cnt)
 	uint32_t id;
 
 	if (op_intern_compound(v, OP_LIST, items, cnt, &id) == -1)
-		tap_bail("op_compound");
+		tap_bail("op_intern_compound");
 	return id;
 }
 
