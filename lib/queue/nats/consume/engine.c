@@ -315,8 +315,9 @@ read_mailbox(struct jet_engine *engine)
 	engine->search.group = mailbox->group;
 	if (engine->mode == ENGINE_BACKGROUND)
 		engine->q->patience = choose_patience(engine);
-	engine->wanted = mailbox->group == 0 ||
-	    mailbox->errnum != 0 ? 0 : mailbox->wanted;
+	engine->wanted = mailbox->wanted;
+	if (mailbox->group == 0 || mailbox->errnum != 0)
+		engine->wanted = 0;
 	held_list_move(&settled, &mailbox->settled, SIZE_MAX);
 	held_list_move(&early, &mailbox->early, SIZE_MAX);
 	cut_surplus(&mailbox->ready, count_wanted_messages(engine), &surplus);

@@ -86,8 +86,10 @@ set_config_field(struct json_object *config, const char *field, uint64_t value)
 {
 	bool is_limit = strncmp(field, "max_", 4) == 0;
 
-	json_put_member(config, field, json_object_new_int64(is_limit &&
-	    value == 0 ? -1 : (int64_t)value));
+	if (is_limit && value == 0)
+		json_put_member(config, field, json_object_new_int64(-1));
+	else
+		json_put_u64(config, field, value);
 	if (strcmp(field, "max_msgs_per_subject") == 0)
 		json_put_member(config, "discard_new_per_subject",
 		    json_object_new_boolean(value != 0));
@@ -250,6 +252,22 @@ jet_parse_time(const char *text)
 	return (int64_t)timegm(&tm) * NUM_NS_PER_S + ns;
 }
 
+/*
+ * libnats does not report the server's version, so we infer it from the
+ * fields that each version has added.
+ */
+static enum jet_version
+infer_server_version(struct json_object *config)
+{
+	struct json_object *metadata = json_get_member(config, "metadata");
+
+	if (json_get_member(config, "compression") == NULL)
+		return SERVER_2_9;
+	if (json_get_member(metadata, "_nats.ver") == NULL)
+		return SERVER_2_10;
+	return SERVER_2_11;
+}
+
 int
 jet_fetch_state(struct jet *q)
 {
@@ -274,13 +292,7 @@ jet_fetch_state(struct jet *q)
 	q->config = json_object_get(json_get_member(q->answer, "config"));
 	q->replicas = (unsigned int)json_get_u64(q->config, "num_replicas");
 	q->has_key_limit = json_get_u64(q->config, "max_msgs_per_subject") != 0;
-	/*
-	 * libnats does not report the server's version, so we infer it from the
-	 * fields that each version has added.
-	 */
-	q->version = json_get_member(q->config, "compression") == NULL ?
-	    SERVER_2_9 : json_get_member(json_get_member(q->config, "metadata"),
-	    "_nats.ver") == NULL ? SERVER_2_10 : SERVER_2_11;
+	q->version = infer_server_version(q->config);
 	return jet_parse_description(q, q->config);
 }
 
@@ -316,15 +328,19 @@ jet_check_settings(struct jet *q, bool repair)
 			    json_object_get(want));
 		json_object_put(want);
 	}
-	return wrong == 0 ? 0 : !repair ? fail_with_errno(ENOTSUP) :
-	    jet_call_api_object(q, "STREAM.UPDATE", q->stream, q->config);
+	if (wrong == 0)
+		return 0;
+	if (!repair)
+		return fail_with_errno(ENOTSUP);
+	return jet_call_api_object(q, "STREAM.UPDATE", q->stream, q->config);
 }
 
 int
 jet_refresh_state(struct jet *q)
 {
-	return !q->is_stale &&
-	    mono_now().ns - q->read_at.ns < FRESH_NS ? 0 : jet_fetch_state(q);
+	if (!q->is_stale && mono_now().ns - q->read_at.ns < FRESH_NS)
+		return 0;
+	return jet_fetch_state(q);
 }
 
 uint64_t
@@ -332,8 +348,9 @@ jet_get_bytes_left(const struct jet *q)
 {
 	uint64_t limit = get_byte_limit(q);
 
-	return limit == 0 ? UINT64_MAX : limit > q->bytes ? limit - q->bytes :
-	    0;
+	if (limit == 0)
+		return UINT64_MAX;
+	return limit > q->bytes ? limit - q->bytes : 0;
 }
 
 uint64_t
@@ -466,8 +483,10 @@ jet_save_settings(struct jet *q, bool sets_replicas)
 	if (json_get_u64(side_config, "max_bytes") != 0 &&
 	    json_get_u64(side_config, "max_bytes") < limit)
 		json_put_u64(side_config, "max_bytes", limit);
-	return jet_call_api_object(q, "STREAM.UPDATE", q->side_stream,
-	    side_config) == -1 && sets_replicas ? -1 : 0;
+	if (jet_call_api_object(q, "STREAM.UPDATE", q->side_stream,
+	    side_config) == -1)
+		return sets_replicas ? -1 : 0;
+	return 0;
 }
 
 int

@@ -154,17 +154,21 @@ survey_once(struct jet *q, uint32_t group, const struct jet_work_test *work,
 	    .on_answer = on_consumer_info, .harmless_errno = ENOENT,
 	    .is_api = true };
 
-	if (q->backlogs == NULL &&
-	    (q->backlogs = calloc(q->settings.partitions + 1,
-	    sizeof(*q->backlogs))) == NULL)
+	if (q->backlogs == NULL)
+		q->backlogs =
+		    calloc(q->settings.partitions + 1, sizeof(*q->backlogs));
+	if (q->backlogs == NULL)
 		return -1;
 	q->backlogs_cnt = (unsigned int)q->settings.partitions + 1;
 	q->group = group;
 	*survey = (struct survey){ .missing.group = group, .work = work };
 	for (unsigned int i = 0; i <= q->settings.partitions; i++)
 		q->backlogs[i].is_outdated = true;
-	survey->prefix[strlcpy(survey->prefix, jet_format_consumer_name(q,
-	    group, 0, subject), sizeof(survey->prefix)) - 1] = '\0';
+	/* The prefix is the name "GROUP-0" without its last character. */
+	(void)strlcpy(survey->prefix,
+	    jet_format_consumer_name(q, group, 0, subject),
+	    sizeof(survey->prefix));
+	survey->prefix[strlen(survey->prefix) - 1] = '\0';
 	snprintf(subject, sizeof(subject), "%s.CONSUMER.LIST.%s", q->api_prefix,
 	    q->stream);
 	if (jet_call_run(q, &list) == -1)
@@ -194,8 +198,10 @@ repair_consumers(struct jet *q, struct survey *survey, bool may_repair)
 		    jet_replace_consumer(q, i, 0) == -1)
 			return -1;
 	}
-	return may_repair && jet_create_consumers(q, &survey->missing) == -1 &&
-	    errno != EPROTO ? -1 : cnt;
+	if (may_repair && jet_create_consumers(q, &survey->missing) == -1 &&
+	    errno != EPROTO)
+		return -1;
+	return cnt;
 }
 
 uint64_t
@@ -242,6 +248,17 @@ find_lagging_consumer(struct jet *q, unsigned int *part)
 	    !jet_is_stray_subject(q, raw.subject);
 }
 
+static int
+report_faulty_consumer(struct jet *q, bool may_repair)
+{
+	/* The whole queue may have been removed, so check that first. */
+	if (jet_fetch_state(q) == -1)
+		return -1;
+	return queue_fail(EBADMSG,
+	    "a consumer of stream %s is missing or was changed; %s", q->stream,
+	    may_repair ? "it cannot be corrected now" : "run qctl repair");
+}
+
 /* A faulty consumer counts too few messages, so repeat until all are sound. */
 int
 jet_survey_until_work(struct jet *q, uint32_t group,
@@ -260,15 +277,8 @@ jet_survey_until_work(struct jet *q, uint32_t group,
 			return 0;	/* A half-created queue is empty. */
 		if ((wrong = repair_consumers(q, &survey, may_repair)) == -1)
 			return -1;
-		/*
-		 * The whole queue may have been removed, so check that first.
-		 */
 		if (wrong > 0 && (!may_repair || surveys == SURVEYS_MAX))
-			return jet_fetch_state(q) == -1 ? -1 :
-			    queue_fail(EBADMSG, "a consumer of stream %s is "
-			    "missing or was changed; %s", q->stream,
-			    may_repair ? "it cannot be corrected now" :
-			    "run qctl repair");
+			return report_faulty_consumer(q, may_repair);
 		if (wrong == 0 && (rc = find_lagging_consumer(q, &part)) != 1)
 			return rc;
 		if (surveys == SURVEYS_MAX)
@@ -302,22 +312,29 @@ warn_if_stray_subject(void *arg, const char *subject)
 	return 0;
 }
 
+/* Warn if the stream holds messages on a subject that no consumer reads. */
+static int
+warn_of_stray_messages(struct jet *q)
+{
+	uint64_t last_seq = q->last_seq;
+
+	if (jet_sum_backlogs(q) >= q->messages || q->settings.groups_cnt != 1 ||
+	    (q->warned & JET_WARN_STRAY) != 0)
+		return 0;
+	/* Before the costly listing, rule out recent pushes and ACKs. */
+	if (jet_fetch_state(q) == -1)
+		return -1;
+	if (jet_sum_backlogs(q) + (q->last_seq - last_seq) >= q->messages)
+		return 0;
+	return jet_visit_subjects(q, q->stream, ">", warn_if_stray_subject, q);
+}
+
 int
 jet_correct_in_flight_counts(struct jet *q)
 {
-	uint64_t last_seq = q->last_seq;
 	int replaced = 0, rc;
 
-	/*
-	 * The stream may hold messages that no consumer reads.  Listing its
-	 * subjects is expensive, so first rule out that messages merely came or
-	 * went.
-	 */
-	if (jet_sum_backlogs(q) < q->messages && q->settings.groups_cnt == 1 &&
-	    (q->warned & JET_WARN_STRAY) == 0 && (jet_fetch_state(q) == -1 ||
-	    (jet_sum_backlogs(q) + (q->last_seq - last_seq) < q->messages &&
-	    jet_visit_subjects(q, q->stream, ">", warn_if_stray_subject,
-	    q) == -1)))
+	if (warn_of_stray_messages(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
 		struct jet_backlog *backlog = &q->backlogs[i];
@@ -332,8 +349,9 @@ jet_correct_in_flight_counts(struct jet *q)
 		replaced |= rc;
 		backlog->in_flight = 0;
 	}
-	return replaced &&
-	    jet_survey_consumers(q, q->group) == -1 ? -1 : replaced;
+	if (replaced && jet_survey_consumers(q, q->group) == -1)
+		return -1;
+	return replaced;
 }
 
 bool

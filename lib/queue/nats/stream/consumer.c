@@ -103,8 +103,9 @@ jet_find_halt_reason(unsigned int part, struct json_object *info)
 	if (part == 0 &&
 	    has_reached_limit(info, "num_ack_pending", "max_ack_pending"))
 		return "is at its limit max_ack_pending";
-	return has_reached_limit(info, "num_waiting", "max_waiting") ?
-	    "is at its limit max_waiting" : NULL;
+	if (has_reached_limit(info, "num_waiting", "max_waiting"))
+		return "is at its limit max_waiting";
+	return NULL;
 }
 
 int

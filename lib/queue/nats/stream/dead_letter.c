@@ -38,8 +38,11 @@ jet_fetch_delivered_message(struct jet *q, const struct jet_delivery *delivery,
 {
 	int rc = jet_fetch_message(q, delivery->seq, "", raw);
 
-	return rc == -1 ? -1 : rc == 1 &&
-	    raw->ts_ns == delivery->ts_ns ? 0 : fail_with_errno(ESTALE);
+	if (rc == -1)
+		return -1;
+	if (rc == 0 || raw->ts_ns != delivery->ts_ns)
+		return fail_with_errno(ESTALE);
+	return 0;
 }
 
 /* At max_bytes, NATS 2.9 drops the oldest dead letters; keep a quarter free. */
@@ -110,7 +113,9 @@ jet_store_dead_letter(struct jet *q, const struct jet_delivery *delivery,
 	    &(struct jet_publication){ q->side_stream, subject, headers,
 	    raw.data, raw.len });
 	free(headers);
-	return rc == -1 && errno == EMSGSIZE ? queue_fail(EMSGSIZE, "message %"
-	    PRIu64 " is too large to become a dead letter; take it with "
-	    "qpop without a command", delivery->seq) : rc;
+	if (rc == -1 && errno == EMSGSIZE)
+		return queue_fail(EMSGSIZE, "message %" PRIu64 " is too large "
+		    "to become a dead letter; take it with qpop without a "
+		    "command", delivery->seq);
+	return rc;
 }

@@ -125,6 +125,17 @@ jet_complete_creation(struct jet *q)
 	return 0;
 }
 
+/* Compare all members between the id and the groups, including is_created. */
+static bool
+have_same_attributes(const struct jet_settings *a, const struct jet_settings *b)
+{
+	size_t start = offsetof(struct jet_settings, partitions);
+	size_t end = offsetof(struct jet_settings, groups);
+
+	return memcmp((const char *)a + start, (const char *)b + start,
+	    end - start) == 0;
+}
+
 /*
  * A stream of this name exists.  Return 0 if it has our settings and nobody
  * completes it in time: its creation was interrupted, and we continue it.
@@ -146,10 +157,9 @@ adopt_existing_stream(struct jet *q)
 	if (rc == -1)
 		return -1;
 	json_put_u64(config, "num_replicas", q->replicas);
-	return memcmp(&wanted.partitions, &q->settings.partitions,
-	    offsetof(struct jet_settings,
-	    groups) - offsetof(struct jet_settings, partitions)) == 0 ? 0 :
-	    fail_with_errno(EEXIST);
+	if (!have_same_attributes(&wanted, &q->settings))
+		return fail_with_errno(EEXIST);
+	return 0;
 }
 
 /* Unless the user chose the replicas, try three, and fall back to one. */
@@ -197,10 +207,10 @@ check_server_supports_groups(struct jet *q)
 {
 	if (jet_call_api(q, "INFO", "", "{}") == -1)
 		return -1;
-	return json_get_member(q->answer, "reserved_storage") != NULL ? 0 :
-	    queue_fail(ENOTSUP,
-	    "this server would lose messages of several groups; "
-	    "use version 2.10.27 or later");
+	if (json_get_member(q->answer, "reserved_storage") != NULL)
+		return 0;
+	return queue_fail(ENOTSUP, "this server would lose messages of several "
+	    "groups; use version 2.10.27 or later");
 }
 
 /*
@@ -243,9 +253,11 @@ create_queue(struct jet *q, const struct queue_create *how)
 	if ((q->config = json_tokener_parse(text)) == NULL)
 		return fail_with_errno(ENOMEM);
 	if (jet_apply_attributes(q, how->attributes) == -1 ||
-	    jet_format_description(q) == -1 ||
-	    (settings->max_bytes != 0 && jet_reserve_storage(q) == -1) ||
-	    (settings->groups_cnt > 1 && check_server_supports_groups(q) == -1))
+	    jet_format_description(q) == -1)
+		return -1;
+	if (settings->max_bytes != 0 && jet_reserve_storage(q) == -1)
+		return -1;
+	if (settings->groups_cnt > 1 && check_server_supports_groups(q) == -1)
 		return -1;
 	if (create_stream(q, q->config) == -1)
 		return errno == EEXIST && adopt_existing_stream(q) == 0 ?

@@ -274,10 +274,10 @@ on_push_answer(struct jet_call *call, struct received *received)
 	    sending->unanswered == 0) {
 		sending->renamed++;
 		sending->refused = has_id;
-		return sending->refused ?
-		    queue_fail(EAGAIN, "the queue was full, and the "
-		    "server refuses that id until dedup-time is over") :
-		    JET_RETRY;
+		if (!has_id)
+			return JET_RETRY;
+		return queue_fail(EAGAIN, "the queue was full, and the server "
+		    "refuses that id until dedup-time is over");
 	}
 	if (rc == JET_UNKNOWN && sending->ack.duplicate) {
 		call->unknown_cause = "it may or may not have been done: the "
@@ -526,9 +526,10 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 	if (out->done == input->count)
 		return 0;
 	/* EMSGSIZE may only mean that the queue has been closed. */
-	return fail_with_errno(errnum == EMSGSIZE && q->is_stale &&
-	    jet_refresh_state(q) == 0 &&
-	    q->settings.closed ? ESHUTDOWN : errnum);
+	if (errnum == EMSGSIZE && q->is_stale && jet_refresh_state(q) == 0 &&
+	    q->settings.closed)
+		errnum = ESHUTDOWN;
+	return fail_with_errno(errnum);
 }
 
 bool

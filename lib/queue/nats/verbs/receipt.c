@@ -153,8 +153,9 @@ resolve_receipt(struct jet *q, const char *receipt, struct lease *lease)
 	/* A receipt of an early release does not end in a time. */
 	if ((lease->ends_ms = strtoll(end + 1, NULL, 10)) < TIME_MIN_MS)
 		lease->ends_ms = INT64_MAX;
-	return jet_fetch_delivered_message(q, &lease->held.delivery,
-	    &raw) == -1 ? -1 : read_tries(q, &lease->held);
+	if (jet_fetch_delivered_message(q, &lease->held.delivery, &raw) == -1)
+		return -1;
+	return read_tries(q, &lease->held);
 }
 
 /*

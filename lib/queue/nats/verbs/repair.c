@@ -57,12 +57,16 @@ infer_settings_from_consumers(struct jet *q)
 int
 jet_repair_description(struct jet *q)
 {
+	struct json_object *config;
+
 	if (jet_fetch_stream_info(q, q->side_stream) == -1)
 		return errno == EBADMSG ? queue_fail(ENOTDIR, "not a queue") :
 		    -1;
-	return jet_parse_description(q, json_get_member(q->answer, "config")) ==
-	    -1 && infer_settings_from_consumers(q) == -1 ? -1 :
-	    jet_save_settings(q, false);
+	config = json_get_member(q->answer, "config");
+	if (jet_parse_description(q, config) == -1 &&
+	    infer_settings_from_consumers(q) == -1)
+		return -1;
+	return jet_save_settings(q, false);
 }
 
 /*

@@ -63,8 +63,9 @@ jet_call_api(struct jet *q, const char *operation, const char *name,
 	    (size_t)rc } });
 	q->forbids_failover = false;
 	free(text);
-	return rc == -1 && errno == ENOENT && name == q->side_stream ?
-	    queue_fail(EBADMSG, JET_MISSING_FORMAT, name) : rc;
+	if (rc == -1 && errno == ENOENT && name == q->side_stream)
+		return queue_fail(EBADMSG, JET_MISSING_FORMAT, name);
+	return rc;
 }
 
 int

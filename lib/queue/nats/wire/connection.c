@@ -169,8 +169,11 @@ denial_covers_subject(const char *text, const char *subject)
 	if (len == 0)
 		return false;
 	is_exact = denied[len] != '\0' && denied[len - 1] != '>';
-	return strncmp(denied, subject, denied[len - 1] == '>' ? len - 1 :
-	    len) == 0 && (!is_exact || subject[len] == '\0');
+	if (denied[len - 1] == '>')
+		len--;
+	if (strncmp(denied, subject, len) != 0)
+		return false;
+	return !is_exact || subject[len] == '\0';
 }
 
 int

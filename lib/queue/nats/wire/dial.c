@@ -224,10 +224,14 @@ libnats_redial(natsConnection **handle, struct libnats_target *target)
 	    getenv_nonempty("NATS_USER") == NULL &&
 	    login_read_public_key(nats.handle, seed, nkey) == -1)
 		return -1;
-	if ((status = nats.natsOptions_Create(&opts)) == NATS_OK &&
-	    (status = nats.natsOptions_SetName(opts, getprogname())) ==
-	    NATS_OK && (status = set_login(opts, nkey)) == NATS_OK &&
-	    (status = set_tls(opts, target)) == NATS_OK) {
+	status = nats.natsOptions_Create(&opts);
+	if (status == NATS_OK)
+		status = nats.natsOptions_SetName(opts, getprogname());
+	if (status == NATS_OK)
+		status = set_login(opts, nkey);
+	if (status == NATS_OK)
+		status = set_tls(opts, target);
+	if (status == NATS_OK) {
 		/* These setters fail only on invalid arguments. */
 		(void)nats.natsOptions_SetTimeout(opts, CONNECT_MS);
 		(void)nats.natsOptions_SetPingInterval(opts, PING_MS);

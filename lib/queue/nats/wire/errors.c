@@ -100,6 +100,6 @@ jet_parse_answer(struct jet *q, struct received *received)
 	if (!json_object_is_type(q->answer, json_type_object))
 		return queue_fail(EPROTO,
 		    "the server's answer is not valid JSON");
-	return (error = json_get_member(q->answer, "error")) != NULL ?
-	    classify_api_error(error) : JET_DONE;
+	error = json_get_member(q->answer, "error");
+	return error == NULL ? JET_DONE : classify_api_error(error);
 }

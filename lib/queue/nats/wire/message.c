@@ -67,8 +67,9 @@ encode_subject(const struct jet *q, const struct queue_message *message,
 	}
 	p += snprintf(p, 32, ".key.%" PRIu64 ".", 1 + hash64(message->key,
 	    message->key_len, PART_SEED) % q->settings.partitions);
-	return jet_encode_word(p, JET_WORD_MAX, message->key,
-	    message->key_len) ? 0 : message->key_len;
+	if (jet_encode_word(p, JET_WORD_MAX, message->key, message->key_len))
+		return 0;
+	return message->key_len;
 }
 
 int
@@ -243,8 +244,9 @@ find_time_in_id(const char *id)
 		return NULL;
 	id += len + 1;
 	id += strspn(id, hex);
-	return *id == '-' &&
-	    id[1 + strspn(id + 1, hex)] == '\0' ? id + 1 : NULL;
+	if (*id != '-' || id[1 + strspn(id + 1, hex)] != '\0')
+		return NULL;
+	return id + 1;
 }
 
 void
@@ -282,6 +284,8 @@ jet_get_original_id(const struct jet_raw_message *raw)
 {
 	const char *id = jet_get_header(raw, "Nats-Msg-Id", NULL);
 
-	return id == NULL ||
-	    *id == 'r' ? jet_get_header(raw, "Dsq-Msg-Id", id) : id;
+	/* A dead letter has no id for the server, and "r" marks an alias. */
+	if (id == NULL || *id == 'r')
+		return jet_get_header(raw, "Dsq-Msg-Id", id);
+	return id;
 }

@@ -304,9 +304,10 @@ is_no_responders_status(struct received *received)
 	size_t len;
 
 	(void)received_get_data(received, &len);
-	return len == 0 &&
-	    (status = received_get_header(received, "Status")) != NULL &&
-	    strcmp(status, "503") == 0;
+	if (len > 0)
+		return false;
+	status = received_get_header(received, "Status");
+	return status != NULL && strcmp(status, "503") == 0;
 }
 
 /* Resend a refused request after a pause, and shrink the send window. */

@@ -90,7 +90,7 @@
 #ifndef LIB_QUEUE_NATS_WIRE_SERVER_FAULTS_H
 #define LIB_QUEUE_NATS_WIRE_SERVER_FAULTS_H
 
-/* The versions that we tell apart.  jet_fetch_state() detects them. */
+/* The versions that we tell apart.  infer_server_version() detects them. */
 enum jet_version {
 	SERVER_2_9 = 9,
 	SERVER_2_10 = 10,
