@@ -1,23 +1,28 @@
-/* attributes: the queue's attributes in the index. */
+/* attributes: read and write the queue's attributes in the index. */
 #ifndef LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H
 #define LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H
 
 #include "txn.h"
 
+/* An attribute that was never set has its default value. */
 int	attr_get(struct txn *tx, enum attr which, uint64_t *value);
 int	attr_put(struct txn *tx, enum attr which, uint64_t value);
+/* Read all the attributes that the control page mirrors. */
 int	attrs_load(struct txn *tx, uint64_t values[ATTR_CACHED]);
 
-/* --- rate_limit.c ---------------------------------------------------- */
+/* --- rate_limit.c -------------------------------------------------------- */
 
-/* What the last take of a group means for the next. */
+/* The attribute `rate` limits how often a group may take a message. */
 struct rate_limit {
-	int64_t interval_ns;		/* of the attribute rate; 0: none */
-	int64_t next_ns;		/* nothing before this boot_now_ns() */
+	/* The time between two takes, or 0 if there is no limit. */
+	int64_t interval_ns;
+	/* The next take must wait until boot_now_ns() reaches this time. */
+	int64_t next_ns;
 };
 
-int	rate_limit_get(struct txn *tx, uint32_t group, struct rate_limit *p);
-int	rate_limit_put(struct txn *tx, uint32_t group,
-	    const struct rate_limit *p);
+int	rate_limit_get(struct txn *tx, uint32_t group_no,
+	    struct rate_limit *limit);
+int	rate_limit_put(struct txn *tx, uint32_t group_no,
+	    const struct rate_limit *limit);
 
 #endif /* LIB_QUEUE_DIR_INDEX_ATTRIBUTES_H */

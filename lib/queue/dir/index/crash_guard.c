@@ -1,6 +1,8 @@
 /*
- * crash_guard: LMDB trusts its pages, so a crash inside it means a damaged
- * index.
+ * crash_guard: turn a crash inside LMDB into an error.
+ *
+ * LMDB trusts the pages of its file, so such a crash means that the index is
+ * damaged.
  */
 
 #include <errno.h>
@@ -9,14 +11,16 @@
 #include "inside.h"
 #include "lib/queue/dir/disk/sigbus.h"
 
+#define HEADROOM_GROWTH	4
+
 _Thread_local sigjmp_buf index_guard_jump;
 _Thread_local volatile sig_atomic_t index_guard_armed;
 
-/* The actions before index_catch_faults(), by the number of the signal. */
+/* The signal actions that we have replaced, indexed by signal number. */
 static struct sigaction earlier_actions[NSIG];
 
 static void
-on_fault(int sig, siginfo_t *info, void *context)
+handle_fault_signal(int sig, siginfo_t *info, void *context)
 {
 	bool sent_by_process = info->si_code <= 0;
 
@@ -27,14 +31,17 @@ on_fault(int sig, siginfo_t *info, void *context)
 	}
 	if (sig == SIGBUS && !sent_by_process)
 		sigbus_exit_if_watched(info->si_addr);
-	/* The queue is not the cause.  The instruction will fault again. */
+	/*
+	 * The queue did not cause this signal, so restore the earlier action.
+	 * A faulting instruction runs again, and raises it again.
+	 */
 	sigaction(sig, &earlier_actions[sig], NULL);
 	if (sent_by_process)
 		(void)raise(sig);
 }
 
 static void
-on_assert(MDB_env *env, const char *msg)
+handle_lmdb_assertion(MDB_env *env, const char *msg)
 {
 	(void)env;
 	(void)msg;
@@ -47,13 +54,13 @@ on_assert(MDB_env *env, const char *msg)
 static void
 install_handlers(void)
 {
-	struct sigaction sa = { .sa_sigaction = on_fault,
-		.sa_flags = SA_NODEFER | SA_SIGINFO };
+	struct sigaction action = { .sa_sigaction = handle_fault_signal,
+	    .sa_flags = SA_NODEFER | SA_SIGINFO };
 
-	sigaction(SIGSEGV, &sa, &earlier_actions[SIGSEGV]);
-	sigaction(SIGBUS, &sa, &earlier_actions[SIGBUS]);
+	sigaction(SIGSEGV, &action, &earlier_actions[SIGSEGV]);
+	sigaction(SIGBUS, &action, &earlier_actions[SIGBUS]);
 	/* LMDB divides by the page size that it reads from the file. */
-	sigaction(SIGFPE, &sa, &earlier_actions[SIGFPE]);
+	sigaction(SIGFPE, &action, &earlier_actions[SIGFPE]);
 }
 
 void
@@ -68,7 +75,7 @@ void
 index_install_guard(MDB_env *env)
 {
 	index_catch_faults();
-	mdb_env_set_assert(env, on_assert);
+	mdb_env_set_assert(env, handle_lmdb_assertion);
 }
 
 void
@@ -78,7 +85,7 @@ index_mark_broken(struct index *ix)
 	errno = EBADMSG;
 }
 
-/* A code that only damage explains counts as damage. */
+/* Any error of LMDB's own, except a full map or transaction, means damage. */
 int
 index_fail(struct index *ix, int rc)
 {
@@ -88,9 +95,9 @@ index_fail(struct index *ix, int rc)
 		ix->lacks_room = true;
 	if (rc == MDB_MAP_FULL && ix->headroom < MAP_MAX) {
 		ix->outgrew_map = true;
-		ix->headroom *= 4;
+		ix->headroom *= HEADROOM_GROWTH;
 	}
-	/* Its word for a write that the disk took in part. */
+	/* LMDB reports a short write as EIO. */
 	if (rc == EIO && fs_full(&ix->disk->files))
 		rc = ENOSPC;
 	if (rc > 0)

@@ -1,19 +1,20 @@
 /*
- * dedup_ids: which ids were pushed within the window.
+ * dedup_ids: keep the table of message ids in step with the log, and search it.
  *
- * An id is known by its SHA-256, and belongs to the latest message that was
- * pushed with it.  The table is filled from the log, never by who pushes: what
- * is in it is what was appended, also after a crash between the two.  It is
- * consulted under INDEX and APPEND.
+ * An id is stored as its SHA-256, and belongs to the latest message that was
+ * pushed with it.  The table is filled only by reading the log, so even after a
+ * crash it has no id that was not appended.  A push searches it with LOCK_INDEX
+ * and LOCK_APPEND held.
  *
- * So the table may lag behind the log, and a stream of pushes lets it: the
- * producer finds the ids after root->ids_pos with recent_ids.h.  The next process that
- * needs the table enters only those that are still in the window by then.
- * LMDB keeps the pages that this changes in private memory, so a producer's memory
+ * The table may therefore lag behind the log.  A streaming producer lets it
+ * lag, and finds the ids after root->ids_pos with recent_ids.h.  The next
+ * process that needs the table enters only the ids that are still in the
+ * window.  LMDB keeps changed pages in private memory, so a producer's memory
  * depends on the size of the window, not on how much it pushes.
  *
- * A large window is too much for that.  Its ids lag only while it is filling,
- * and only as far as recent_ids.h reaches; then id_bulk_load.h enters them.
+ * A large window would need too much memory for that.  Its ids lag only while
+ * the window is filling, and only as many as recent_ids.h can hold.  Then
+ * id_bulk_load.h enters them.
  *
  * The id of a message that was purged or removed is deleted from the table.
  * verbs/id_rule.c decides whether any other message still holds its id.
@@ -32,114 +33,132 @@
 #include "recent_ids.h"
 #include "message_state.h"
 
+/* One call expires at most this many ids. */
 #define EXPIRE_STEP	64
-#define RESERVE_STEP	256U		/* ids between two looks at the reserve */
-#define WINDOW_MAX	(RECENT_MAX / 2)	/* From here on it is large. */
-#define LAG_MAX		(UINT64_C(128) << 20)	/* bytes that others must read */
-#define LAG_ROOM	(UINT64_C(128) << 20)	/* free, for catching up later */
+/*
+ * The reserved disk space is checked each time this many ids have been pushed.
+ */
+#define RESERVE_STEP	256U
+/* A dedup window of at least this many ids counts as large. */
+#define LARGE_WINDOW	(RECENT_MAX / 2)
+/* The table may lag by this many bytes of log, which others then must read. */
+#define LAG_MAX		(UINT64_C(128) << 20)
+/* The table may lag only while this many bytes are free for catching up. */
+#define LAG_ROOM	(UINT64_C(128) << 20)
 
 _Static_assert(RECENT_MAX / LOAD_STEPS >= LOAD_STEP_IDS,
     "a producer must find all ids that lag in a large window");
 
 /*
- * Whether the push with that number is the latest of its id: 1, 0, -1.  v is
- * its entry in T_ID_ORDER.  After 1, *sum and *row are those of the id.
+ * Check an entry of T_ID_ORDER.  If it is the latest push of its id, fill in
+ * *digest and *row, and return 1.  Return 0 if it is not, and -1 on error.
  */
 static int
-is_latest(struct txn *tx, uint64_t number, const struct ival *v,
-    struct id_digest *sum, struct id_row *row)
+is_latest_push_of_id(struct txn *tx, uint64_t number,
+    const struct ival *order_entry, struct id_digest *digest,
+    struct id_row *row)
 {
 	int got;
 
-	if (v->tail_len != sizeof(sum->bytes))
+	if (order_entry->tail_len != sizeof(digest->bytes))
 		return 0;
-	memcpy(sum->bytes, v->tail, sizeof(sum->bytes));
-	got = id_row_get(tx, sum, row);
+	memcpy(digest->bytes, order_entry->tail, sizeof(digest->bytes));
+	got = id_row_get(tx, digest, row);
 	return got == 1 && row->number != number ? 0 : got;
 }
 
+/*
+ * Delete a push from T_ID_ORDER, and its id too unless that was pushed again.
+ */
 static int
-drop(struct txn *tx, uint64_t number)
+forget_push(struct txn *tx, uint64_t number)
 {
-	struct id_digest sum;
+	struct id_digest digest;
 	struct id_row row;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	id_order_make_key(&k, number);
-	if ((got = index_get(tx->index, &k, &v)) != 1)
+	id_order_make_key(&key, number);
+	if ((got = index_get(tx->index, &key, &value)) != 1)
 		return got;
-	if (index_del(tx->index, &k) == -1)
+	if (index_del(tx->index, &key) == -1)
 		return -1;
-	if ((got = is_latest(tx, number, &v, &sum, &row)) != 1)
+	if ((got = is_latest_push_of_id(tx, number, &value, &digest,
+	    &row)) != 1)
 		return got;
-	return id_row_del(tx, &sum);
+	return id_row_del(tx, &digest);
 }
 
 static int
-add(struct txn *tx, const struct queue_message *m, uint64_t end)
+enter_message_id(struct txn *tx, const struct queue_message *message,
+    uint64_t batch_end)
 {
-	struct id_digest sum = id_compute_digest(m->id, m->id_len);
+	struct id_digest digest = id_compute_digest(message->id,
+	    message->id_len);
 	struct id_row row;
-	struct ikey old;
-	int got = id_row_get(tx, &sum, &row);
+	struct ikey old_order_key;
+	int got = id_row_get(tx, &digest, &row);
 
 	if (got == 1) {
-		id_order_make_key(&old, row.number);
-		got = index_del(tx->index, &old);
+		id_order_make_key(&old_order_key, row.number);
+		got = index_del(tx->index, &old_order_key);
 	}
 	if (got == -1)
 		return -1;
-	row = (struct id_row){ .seq = m->seq, .end = end,
-	    .number = tx->root->ids_next, .stored_ns = (uint64_t)m->stored_ns };
-	if (id_row_put(tx, &sum, &row) == -1)
+	row = (struct id_row){ .seq = message->seq, .end = batch_end,
+	    .number = tx->root->ids_next,
+	    .stored_ns = (uint64_t)message->stored_ns };
+	if (id_row_put(tx, &digest, &row) == -1)
 		return -1;
-	return id_order_append(tx, &sum);
+	return id_order_append(tx, &digest);
 }
 
 /*
- * Is the id of a message that was stored then too old?  A time that is still to
- * come is of before the wall clock was set back.
+ * Is an id that was stored at this time older than dedup-time?  A time in the
+ * future means that the wall clock has been set back, so the steady clock is
+ * used for it.
  */
 static bool
-expired(const struct txn *tx, uint64_t stored_ns)
+is_id_expired(const struct txn *tx, uint64_t stored_ns)
 {
 	struct now now = due_now(tx->disk);
-	uint64_t then = stored_ns > now.wall ? now.steady : now.wall;
+	uint64_t now_ns = stored_ns > now.wall ? now.steady : now.wall;
 
-	return (then > stored_ns ? then - stored_ns :
-	    stored_ns - then) > attr_cached(tx->disk, ATTR_DEDUP_NS);
+	return (now_ns > stored_ns ? now_ns - stored_ns : stored_ns - now_ns) >
+	    attr_cached(tx->disk, ATTR_DEDUP_NS);
 }
 
-/* Delete some ids that are too old, or not among the last `most`. */
+/* Delete some ids that are too old, or not among the newest keep_cnt. */
 static int
-expire(struct txn *tx, uint64_t most)
+expire_old_ids(struct txn *tx, uint64_t keep_cnt)
 {
 	struct root *root = tx->root;
-	struct id_digest sum;
+	struct id_digest digest;
 	struct id_row row;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
 	for (int i = 0; i < EXPIRE_STEP &&
 	    root->ids_first < root->ids_next; i++) {
-		id_order_make_key(&k, root->ids_first);
-		if ((got = index_seek(tx->index, &k, 1, &v)) == -1)
+		id_order_make_key(&key, root->ids_first);
+		if ((got = index_seek(tx->index, &key, TABLE_PREFIX,
+		    &value)) == -1)
 			return -1;
 		root->ids_first = got == 0 ? root->ids_next :
-		    ikey_get64(&k, 1);
+		    ikey_get64(&key, TABLE_PREFIX);
 		if (got == 0)
 			break;
-		if (root->ids_next - root->ids_first <= most) {
-			got = is_latest(tx, root->ids_first, &v, &sum, &row);
+		if (root->ids_next - root->ids_first <= keep_cnt) {
+			got = is_latest_push_of_id(tx, root->ids_first, &value,
+			    &digest, &row);
 			if (got == -1)
 				return -1;
-			if (got == 1 && !expired(tx, row.stored_ns))
+			if (got == 1 && !is_id_expired(tx, row.stored_ns))
 				break;
 		}
-		if (drop(tx, root->ids_first) == -1)
+		if (forget_push(tx, root->ids_first) == -1)
 			return -1;
 		root->ids_first++;
 	}
@@ -148,39 +167,41 @@ expire(struct txn *tx, uint64_t most)
 
 /* --- following the log --------------------------------------------------- */
 
-/* Bytes of the log whose ids are not in the table yet. */
+/* Return the size of the part of the log whose ids are not in the table yet. */
 static uint64_t
-lag(const struct txn *tx)
+count_lagging_bytes(const struct txn *tx)
 {
 	uint64_t end = word_get(&tx->disk->page.ctl->ids_end);
 
-	if (end > wal_tail(&tx->disk->log))	/* its append failed */
+	/* ids_end is beyond the log if the append of that batch failed. */
+	if (end > wal_tail(&tx->disk->log))
 		end = wal_tail(&tx->disk->log);
 	return end > tx->root->ids_pos ? end - tx->root->ids_pos : 0;
 }
 
 /*
- * How many ids the table must keep.  A power cut takes away the ones that are not
- * durable, which brings older ones back into the window.  While the journal is
- * replayed, the size of the window is not known yet.
+ * Work out how many ids the table must keep.  That is more than dedup-count,
+ * because a power failure loses unsynced messages, which brings older ids back
+ * into the window.  During a replay of the journal dedup-count is not known
+ * yet, so all ids are kept.
  */
 static int
-to_keep(struct txn *tx, uint64_t *keep)
+count_ids_to_keep(struct txn *tx, uint64_t *keep_cnt)
 {
 	const struct wal *log = &tx->disk->log;
-	uint64_t unsure = wal_tail_seq(log) - wal_durable(log).seq;
+	uint64_t unsynced_cnt = wal_tail_seq(log) - wal_durable(log).seq;
 
-	*keep = UINT64_MAX;
+	*keep_cnt = UINT64_MAX;
 	if (tx->root->applied != wal_tail(&tx->disk->journal))
 		return 0;
-	if (attr_get(tx, ATTR_DEDUP_COUNT, keep) == -1)
+	if (attr_get(tx, ATTR_DEDUP_COUNT, keep_cnt) == -1)
 		return -1;
-	*keep += unsure < WINDOW_MAX ? unsure : WINDOW_MAX;
+	*keep_cnt += unsynced_cnt < LARGE_WINDOW ? unsynced_cnt : LARGE_WINDOW;
 	return 0;
 }
 
 static int
-follow(struct txn *tx)
+update_recent_ids(struct txn *tx)
 {
 	if (tx->recent == NULL &&
 	    (tx->recent = recent_ids_open(tx->disk)) == NULL)
@@ -189,46 +210,50 @@ follow(struct txn *tx)
 }
 
 static int
-empty_table(struct txn *tx, unsigned char table)
+clear_table(struct txn *tx, unsigned char table)
 {
-	struct ikey k;
+	struct ikey key;
 	int got;
 
-	ikey_init(&k, table);
-	while ((got = index_seek(tx->index, &k, 1, NULL)) == 1)
-		if (index_del(tx->index, &k) == -1)
+	ikey_init(&key, table);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, NULL)) == 1)
+		if (index_del(tx->index, &key) == -1)
 			return -1;
 	return got;
 }
 
-/* If more than `keep` ids are new, begin again with the last of them, at *at. */
+/*
+ * If the new ids in the log fill the whole window, clear the table, and move
+ * *at forward to the ids that are worth entering.
+ */
 static int
-skip_ahead(struct txn *tx, uint64_t keep, struct id_place *at)
+skip_ids_outside_window(struct txn *tx, uint64_t keep_cnt, struct id_place *at)
 {
-	if (keep >= RECENT_MAX || lag(tx) / MSG_HEAD_SIZE <= keep)
+	if (keep_cnt >= RECENT_MAX ||
+	    count_lagging_bytes(tx) / MSG_HEAD_SIZE <= keep_cnt)
 		return 0;
-	if (follow(tx) == -1)
+	if (update_recent_ids(tx) == -1)
 		return -1;
-	if (recent_ids_count(tx->recent) <= keep)
+	if (recent_ids_count(tx->recent) <= keep_cnt)
 		return 0;
-	/* keep may be 0 */
-	*at = recent_ids_locate_nth(tx->recent, keep + 1);
+	/* The count starts at 1, and keep_cnt may be 0. */
+	*at = recent_ids_locate_nth(tx->recent, keep_cnt + 1);
 	tx->root->ids_first = tx->root->ids_next;
-	return empty_table(tx, T_ID) == -1 ? -1 : empty_table(tx, T_ID_ORDER);
+	return clear_table(tx, T_ID) == -1 ? -1 : clear_table(tx, T_ID_ORDER);
 }
 
 /*
- * As id_walk_next().  An unfinished load may have entered the ids of messages
- * that are lost by now.  Its rows must go at the first hole, before other ids
- * get their numbers.
+ * Call id_walk_next(), and clean up at the first damage in the log.  An
+ * interrupted bulk load may have entered the ids of the lost messages.  Its
+ * rows must be deleted before other ids get their numbers.
  */
 static int
-next_to_enter(struct txn *tx, struct id_walk *walk, struct queue_message *m,
-    size_t *size)
+read_next_id(struct txn *tx, struct id_walk *walk,
+    struct queue_message *message, size_t *size)
 {
 	bool had_met_hole = walk->met_hole;
-	int got = id_walk_next(tx->disk, walk, wal_tail(&tx->disk->log), m,
-	    size);
+	int got = id_walk_next(tx->disk, walk, wal_tail(&tx->disk->log),
+	    message, size);
 
 	if (got != -1 && walk->met_hole && !had_met_hole &&
 	    id_rows_del_from(tx, tx->root->ids_next) == -1)
@@ -236,28 +261,33 @@ next_to_enter(struct txn *tx, struct id_walk *walk, struct queue_message *m,
 	return got;
 }
 
-/* Under APPEND: bring the table up to the log's tail. */
+/* Enter the ids up to the end of the log.  The caller holds LOCK_APPEND. */
 static int
-catch_up(struct txn *tx)
+enter_lagging_ids(struct txn *tx)
 {
 	struct id_walk walk = { .at.pos = tx->root->ids_pos };
-	struct queue_message m;
-	uint64_t tail = wal_tail(&tx->disk->log), keep;
+	struct queue_message message;
+	uint64_t tail = wal_tail(&tx->disk->log), keep_cnt;
 	size_t size;
 	int got;
 
-	if (lag(tx) == 0)
+	if (count_lagging_bytes(tx) == 0)
 		return 0;
-	if (to_keep(tx, &keep) == -1 || skip_ahead(tx, keep, &walk.at) == -1)
+	if (count_ids_to_keep(tx, &keep_cnt) == -1 ||
+	    skip_ids_outside_window(tx, keep_cnt, &walk.at) == -1)
 		return -1;
-	for (; (got = next_to_enter(tx, &walk, &m, &size)) == 1;
+	for (; (got = read_next_id(tx, &walk, &message, &size)) == 1;
 	    walk.at.pos += size) {
-		if (add(tx, &m, walk.at.batch_end) == -1)
+		if (enter_message_id(tx, &message, walk.at.batch_end) == -1)
 			return -1;
-		/* Two for one, so that a table that is too large shrinks. */
+		/*
+		 * Drop up to two ids for each new one, so that an oversized
+		 * table shrinks.
+		 */
 		for (int i = 0; i < 2; i++)
-			if (tx->root->ids_next - tx->root->ids_first > keep &&
-			    drop(tx, tx->root->ids_first++) == -1)
+			if (tx->root->ids_next - tx->root->ids_first >
+			    keep_cnt &&
+			    forget_push(tx, tx->root->ids_first++) == -1)
 				return -1;
 	}
 	tx->root->ids_pos = tail;
@@ -267,21 +297,21 @@ catch_up(struct txn *tx)
 int
 ids_enter_all(struct txn *tx)
 {
-	int r;
+	int rc;
 
-	if (lag(tx) == 0)
+	if (count_lagging_bytes(tx) == 0)
 		return 0;
 	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
 		return -1;
-	r = catch_up(tx);
+	rc = enter_lagging_ids(tx);
 	disk_unlock(tx->disk, LOCK_APPEND);
-	return r;
+	return rc;
 }
 
 bool
 ids_may_lack_before(const struct txn *tx, uint64_t pos)
 {
-	return tx->root->ids_pos < pos && lag(tx) > 0;
+	return tx->root->ids_pos < pos && count_lagging_bytes(tx) > 0;
 }
 
 uint64_t
@@ -298,35 +328,37 @@ ids_max_lagging(const struct txn *tx)
 bool
 ids_should_load(const struct txn *tx)
 {
-	return attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX &&
-	    lag(tx) / MSG_HEAD_SIZE > tx->load_step &&
+	return attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= LARGE_WINDOW &&
+	    count_lagging_bytes(tx) / MSG_HEAD_SIZE > tx->load_step &&
 	    ids_max_lagging(tx) > 0 && !index_is_in_memory(tx->index) &&
 	    !fs_has_less_free(&tx->disk->files, LAG_ROOM);
 }
 
 int
-ids_may_lag(struct txn *tx, uint64_t more)
+ids_may_lag(struct txn *tx, uint64_t new_cnt)
 {
-	bool large = attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX;
+	bool large = attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= LARGE_WINDOW;
 
-	if (lag(tx) == 0 || lag(tx) >= LAG_MAX ||
-	    (large && more > ids_max_lagging(tx)) ||
+	if (count_lagging_bytes(tx) == 0 ||
+	    count_lagging_bytes(tx) >= LAG_MAX ||
+	    (large && new_cnt > ids_max_lagging(tx)) ||
 	    fs_has_less_free(&tx->disk->files, LAG_ROOM))
 		return 0;
-	if (follow(tx) == -1)
+	if (update_recent_ids(tx) == -1)
 		return -1;
 	return !large ||
-	    recent_ids_count(tx->recent) + more <= ids_max_lagging(tx);
+	    recent_ids_count(tx->recent) + new_cnt <= ids_max_lagging(tx);
 }
 
 int
 ids_catch_up(struct txn *tx)
 {
-	uint64_t keep;
+	uint64_t keep_cnt;
 
-	if (catch_up(tx) == -1 || to_keep(tx, &keep) == -1)
+	if (enter_lagging_ids(tx) == -1 ||
+	    count_ids_to_keep(tx, &keep_cnt) == -1)
 		return -1;
-	return expire(tx, keep);
+	return expire_old_ids(tx, keep_cnt);
 }
 
 uint64_t
@@ -334,61 +366,68 @@ ids_count(const struct txn *tx)
 {
 	uint64_t cnt = tx->root->ids_next - tx->root->ids_first;
 
-	return lag(tx) > 0 ? cnt + recent_ids_count(tx->recent) : cnt;
+	return count_lagging_bytes(tx) > 0 ?
+	    cnt + recent_ids_count(tx->recent) : cnt;
 }
 
-/* Even with a full window: a copy or a killed checkpoint loses the reserve. */
+/*
+ * The checks continue when the window is full, because the reserved space is
+ * lost when the queue is copied or the writer of a checkpoint is killed.
+ */
 uint64_t
-ids_count_to_reserve(const struct txn *tx, uint64_t more)
+ids_count_to_reserve(const struct txn *tx, uint64_t new_cnt)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
-	uint64_t next = tx->root->ids_first + ids_count(tx);
-	uint64_t then = next + more - tx->root->ids_first;
+	uint64_t next_number = tx->root->ids_first + ids_count(tx);
+	uint64_t future_cnt = next_number + new_cnt - tx->root->ids_first;
 
-	if (next % RESERVE_STEP + more < RESERVE_STEP)
+	if (next_number % RESERVE_STEP + new_cnt < RESERVE_STEP)
 		return 0;
-	return then < window ? then : window;
+	return future_cnt < window ? future_cnt : window;
 }
 
-/* --- whose id it is ------------------------------------------------------ */
+/* --- finding the message that has an id ---------------------------------- */
 
-/* A row of an unfinished load does not count: its message may be lost. */
+/*
+ * Look up an id like id_row_get(), but ignore the rows of an unfinished bulk
+ * load, whose messages may be lost.
+ */
 static int
-find(struct txn *tx, const void *id, size_t len, struct id_row *row)
+find_entered_id(struct txn *tx, const void *id, size_t len, struct id_row *row)
 {
-	struct id_digest sum = id_compute_digest(id, len);
-	int got = id_row_get(tx, &sum, row);
+	struct id_digest digest = id_compute_digest(id, len);
+	int got = id_row_get(tx, &digest, row);
 
 	return got == 1 && row->number >= tx->root->ids_next ? 0 : got;
 }
 
 int
-ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
+ids_find(struct txn *tx, const void *id, size_t len, uint64_t newer_cnt,
     struct id_original *original)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
-	struct queue_message m;
+	struct queue_message message;
 	struct id_row row;
 	int got;
 
-	if (ahead < window && lag(tx) > 0) {
-		got = recent_ids_find(tx->recent, id, len, window - ahead, &m,
-		    &original->end);
+	if (newer_cnt < window && count_lagging_bytes(tx) > 0) {
+		got = recent_ids_find(tx->recent, id, len, window - newer_cnt,
+		    &message, &original->end);
 		if (got == -1)
 			return -1;
 		if (got == 1) {
-			original->seq = m.seq;
-			return !expired(tx, (uint64_t)m.stored_ns);
+			original->seq = message.seq;
+			return !is_id_expired(tx, (uint64_t)message.stored_ns);
 		}
-		ahead += recent_ids_count(tx->recent);
+		newer_cnt += recent_ids_count(tx->recent);
 	}
-	if (ahead >= window)
+	if (newer_cnt >= window)
 		return 0;
-	if ((got = find(tx, id, len, &row)) != 1)
+	if ((got = find_entered_id(tx, id, len, &row)) != 1)
 		return got;
-	/* Expiry goes in steps: what should have gone does not count. */
-	if (tx->root->ids_next + ahead - row.number > window ||
-	    expired(tx, row.stored_ns))
+	/* Old ids are deleted in steps, so the table may have expired ones. */
+	if (tx->root->ids_next + newer_cnt - row.number > window ||
+	    is_id_expired(tx, row.stored_ns))
 		return 0;
 	original->seq = row.seq;
 	original->end = row.end;
@@ -403,28 +442,32 @@ ids_is_reused_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 
 	if (ids_enter_all(tx) == -1)
 		return -1;
-	got = find(tx, id, len, &row);
+	got = find_entered_id(tx, id, len, &row);
 	return got == 1 ? row.seq > seq : got;
 }
 
-/* --- giving ids back ----------------------------------------------------- */
+/* --- freeing ids for reuse ----------------------------------------------- */
 
-/* The first number from *number on that is the latest push of its id. */
+/*
+ * Advance *number to the next push that is the latest of its id, and set *seq
+ * to its message.  Return 1, or 0 if there is none, or -1 on error.
+ */
 static int
-next_latest(struct txn *tx, uint64_t *number, uint64_t *seq)
+find_next_latest_push(struct txn *tx, uint64_t *number, uint64_t *seq)
 {
-	struct id_digest sum;
+	struct id_digest digest;
 	struct id_row row;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	id_order_make_key(&k, *number);
-	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
-		*number = ikey_get64(&k, 1);
-		if ((got = is_latest(tx, *number, &v, &sum, &row)) != 0)
+	id_order_make_key(&key, *number);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, &value)) == 1) {
+		*number = ikey_get64(&key, TABLE_PREFIX);
+		if ((got = is_latest_push_of_id(tx, *number, &value, &digest,
+		    &row)) != 0)
 			break;
-		ikey_advance(&k);
+		ikey_advance(&key);
 	}
 	if (got == 1)
 		*seq = row.seq;
@@ -438,41 +481,41 @@ ids_forget(struct txn *tx, uint64_t start, uint64_t end)
 	uint64_t middle, number, seq;
 	int got;
 
-	/* The numbers of ids grow with those of their messages. */
+	/* Pushes are numbered in the order of their messages, so bisect. */
 	while (low < high) {
 		number = middle = low + (high - low) / 2;
-		if ((got = next_latest(tx, &number, &seq)) == -1)
+		if ((got = find_next_latest_push(tx, &number, &seq)) == -1)
 			return -1;
 		if (got == 1 && seq < start)
 			low = number + 1;
 		else
 			high = middle;
 	}
-	while ((got = next_latest(tx, &low, &seq)) == 1 && seq < end)
-		if (drop(tx, low++) == -1)
+	while ((got = find_next_latest_push(tx, &low, &seq)) == 1 && seq < end)
+		if (forget_push(tx, low++) == -1)
 			return -1;
 	return got == -1 ? -1 : 0;
 }
 
 int
-ids_forget_unfinished(struct txn *tx, const struct group *g, uint64_t end)
+ids_forget_unfinished(struct txn *tx, const struct group *group, uint64_t end)
 {
 	uint64_t seq = 0, next;
-	struct range r;
+	struct range range;
 	int got;
 
-	/* Those that come later are not given back. */
+	/* Enter lagging ids first, or they would come back afterwards. */
 	if (ids_enter_all(tx) == -1)
 		return -1;
 	for (; seq < end; seq = next) {
-		if ((got = done_find(tx, g->no, seq, &r)) == 1) {
-			next = r.end;
+		if ((got = done_find(tx, group->no, seq, &range)) == 1) {
+			next = range.end;
 			continue;
 		}
 		if (got == -1 ||
-		    (got = done_find_next(tx, g->no, seq, &r)) == -1)
+		    (got = done_find_next(tx, group->no, seq, &range)) == -1)
 			return -1;
-		next = got == 1 && r.start < end ? r.start : end;
+		next = got == 1 && range.start < end ? range.start : end;
 		if (ids_forget(tx, seq, next) == -1)
 			return -1;
 	}
@@ -482,39 +525,41 @@ ids_forget_unfinished(struct txn *tx, const struct group *g, uint64_t end)
 int
 ids_count_forgotten(struct txn *tx, uint64_t *cnt)
 {
-	struct ikey k;
+	struct ikey key;
 	int got;
 
 	*cnt = tx->root->ids_next;
-	id_order_make_key(&k, 0);
-	while ((got = index_seek(tx->index, &k, 1, NULL)) == 1) {
+	id_order_make_key(&key, 0);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, NULL)) == 1) {
 		(*cnt)--;
-		ikey_advance(&k);
+		ikey_advance(&key);
 	}
 	return got;
 }
 
-/* --- what the log has lost ----------------------------------------------- */
+/* --- after the log has lost messages ------------------------------------- */
 
 int
 ids_truncate(struct txn *tx, uint64_t seq, uint64_t pos)
 {
 	struct root *root = tx->root;
 	uint64_t number;
-	struct id_digest sum;
+	struct id_digest digest;
 	struct id_row row;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	id_order_make_key(&k, UINT64_MAX);
-	while ((got = index_seek_back(tx->index, &k, 1, &v)) == 1) {
-		number = ikey_get64(&k, 1);
-		if ((got = is_latest(tx, number, &v, &sum, &row)) == -1)
+	id_order_make_key(&key, UINT64_MAX);
+	while ((got = index_seek_back(tx->index, &key, TABLE_PREFIX,
+	    &value)) == 1) {
+		number = ikey_get64(&key, TABLE_PREFIX);
+		if ((got = is_latest_push_of_id(tx, number, &value, &digest,
+		    &row)) == -1)
 			return -1;
 		if (got == 1 && row.seq < seq)
 			break;
-		if (drop(tx, number) == -1)
+		if (forget_push(tx, number) == -1)
 			return -1;
 		root->ids_next = number;
 	}

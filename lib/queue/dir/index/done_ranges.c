@@ -1,127 +1,136 @@
 /*
- * done_ranges: which messages each group has finished, as ranges; and from that,
- * which are finished by all of them or may be removed.
+ * done_ranges: store each group's finished messages as ranges of numbers, and
+ * work out which messages all groups have finished.
  */
 
 #include "message_state.h"
 
 #include <sys/param.h>
 
-/* 1, or -1 for an empty range, on which a walk would never end. */
+/*
+ * Decode a range and return 1.  An empty range would make callers loop for
+ * ever, so treat it as damage and return -1.
+ */
 static int
-range_from(struct txn *tx, const struct ikey *k, const struct ival *v,
-    struct range *r)
+decode_range(struct txn *tx, const struct ikey *key, const struct ival *value,
+    struct range *range)
 {
-	r->start = ikey_get64(k, GROUP_PREFIX);
-	r->end = v->w[0];
-	r->end_pos = v->w[1];
-	if (r->start < r->end)
+	range->start = ikey_get64(key, GROUP_PREFIX);
+	range->end = value->words[0];
+	range->end_pos = value->words[1];
+	if (range->start < range->end)
 		return 1;
 	index_mark_broken(tx->index);
 	return -1;
 }
 
 static int
-range_put(struct txn *tx, uint32_t group, const struct range *r)
+store_range(struct txn *tx, uint32_t group_no, const struct range *range)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	row_make_key(&k, T_DONE, group, r->start);
-	v.n = 2;
-	v.w[0] = r->end;
-	v.w[1] = r->end_pos;
-	v.tail_len = 0;
-	return index_put(tx->index, &k, &v);
+	row_make_key(&key, T_DONE, group_no, range->start);
+	value.words_cnt = 2;
+	value.words[0] = range->end;
+	value.words[1] = range->end_pos;
+	value.tail_len = 0;
+	return index_put(tx->index, &key, &value);
 }
 
 static int
-range_del(struct txn *tx, uint32_t group, uint64_t start)
+delete_range(struct txn *tx, uint32_t group_no, uint64_t start)
 {
-	struct ikey k;
+	struct ikey key;
 
-	row_make_key(&k, T_DONE, group, start);
-	return index_del(tx->index, &k);
+	row_make_key(&key, T_DONE, group_no, start);
+	return index_del(tx->index, &key);
 }
 
-/* The last range that begins at or before seq. */
+/* Find the last finished range that begins at or before message seq. */
 static int
-range_before(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+find_range_at_or_before(struct txn *tx, uint32_t group_no, uint64_t seq,
+    struct range *range)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	*r = (struct range){ 0, 0, 0 };
-	row_make_key(&k, T_DONE, group, seq);
-	got = index_seek_back(tx->index, &k, GROUP_PREFIX, &v);
-	return got == 1 ? range_from(tx, &k, &v, r) : got;
+	*range = (struct range){ 0, 0, 0 };
+	row_make_key(&key, T_DONE, group_no, seq);
+	got = index_seek_back(tx->index, &key, GROUP_PREFIX, &value);
+	return got == 1 ? decode_range(tx, &key, &value, range) : got;
 }
 
 int
-done_find_next(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+done_find_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+    struct range *range)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	*r = (struct range){ 0, 0, 0 };
-	row_make_key(&k, T_DONE, group, seq);
-	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
-	return got == 1 ? range_from(tx, &k, &v, r) : got;
+	*range = (struct range){ 0, 0, 0 };
+	row_make_key(&key, T_DONE, group_no, seq);
+	got = index_seek(tx->index, &key, GROUP_PREFIX, &value);
+	return got == 1 ? decode_range(tx, &key, &value, range) : got;
 }
 
 int
-done_find_last(struct txn *tx, uint32_t group, struct range *r)
+done_find_last(struct txn *tx, uint32_t group_no, struct range *range)
 {
-	return range_before(tx, group, UINT64_MAX, r);
+	return find_range_at_or_before(tx, group_no, UINT64_MAX, range);
 }
 
 int
-done_find(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+done_find(struct txn *tx, uint32_t group_no, uint64_t seq, struct range *range)
 {
-	int got = range_before(tx, group, seq, r);
+	int got = find_range_at_or_before(tx, group_no, seq, range);
 
-	return got == 1 ? r->end > seq : got;
+	return got == 1 ? range->end > seq : got;
 }
 
-/* Messages of [start, end) that every group but `but` (NULL: none) finished. */
+/*
+ * Count the messages in [start, end) that every group has finished, apart from
+ * the group `ignored`, which may be NULL.
+ */
 static int
-done_common(struct txn *tx, const struct group *but, uint64_t start,
-    uint64_t end, uint64_t *cnt)
+count_finished_by_all(struct txn *tx, const struct group *ignored,
+    uint64_t start, uint64_t end, uint64_t *cnt)
 {
 	uint64_t next, up_to;
-	struct range r;
-	bool all;
+	struct range range;
+	bool finished_by_all;
 
 	*cnt = 0;
 	while (start < end) {
-		all = true;
+		finished_by_all = true;
 		up_to = end;
 		next = start;
 		for (size_t i = 0; i < tx->groups_cnt; i++) {
-			const struct group *g = &tx->groups[i];
+			const struct group *group = &tx->groups[i];
 			int got;
 
-			if (g == but)
+			if (group == ignored)
 				continue;
-			if ((got = done_find(tx, g->no, start, &r)) == -1)
+			if ((got = done_find(tx, group->no, start,
+			    &range)) == -1)
 				return -1;
 			if (got == 1) {
-				if (r.end < up_to)
-					up_to = r.end;
+				if (range.end < up_to)
+					up_to = range.end;
 				continue;
 			}
-			all = false;
-			got = done_find_next(tx, g->no, start, &r);
+			finished_by_all = false;
+			got = done_find_next(tx, group->no, start, &range);
 			if (got == -1)
 				return -1;
-			if (got == 0 || r.start >= end)
+			if (got == 0 || range.start >= end)
 				return 0;
-			if (r.start > next)
-				next = r.start;
+			if (range.start > next)
+				next = range.start;
 		}
-		if (all) {
+		if (finished_by_all) {
 			*cnt += up_to - start;
 			start = up_to;
 		} else {
@@ -131,209 +140,230 @@ done_common(struct txn *tx, const struct group *but, uint64_t start,
 	return 0;
 }
 
-/* Count messages that g has newly (un)finished in the queue's own sums. */
+/*
+ * The group has finished the messages [start, end), or made them unfinished
+ * again.  Adjust the queue's totals by those that all other groups have
+ * finished.
+ */
 static int
-finished_by_all(struct txn *tx, const struct group *g, uint64_t start,
-    uint64_t end, uint64_t bytes, bool more)
+update_queue_totals(struct txn *tx, const struct group *group, uint64_t start,
+    uint64_t end, uint64_t bytes, bool is_finished)
 {
-	uint64_t cnt = end - start, part = bytes;
-	struct root *r = tx->root;
+	uint64_t cnt = end - start, counted_bytes = bytes;
+	struct root *root = tx->root;
 
 	if (tx->groups_cnt > 1) {
-		if (done_common(tx, g, start, end, &cnt) == -1)
+		if (count_finished_by_all(tx, group, start, end, &cnt) == -1)
 			return -1;
-		part = end > start ? bytes / (end - start) * cnt : 0;
+		counted_bytes = end > start ? bytes / (end - start) * cnt : 0;
 	}
-	if (more) {
-		r->finished += cnt;
-		r->finished_bytes += part;
+	if (is_finished) {
+		root->finished += cnt;
+		root->finished_bytes += counted_bytes;
 	} else {
-		r->finished -= MIN(cnt, r->finished);
-		r->finished_bytes -= MIN(part, r->finished_bytes);
+		root->finished -= MIN(cnt, root->finished);
+		root->finished_bytes -= MIN(counted_bytes,
+		    root->finished_bytes);
 	}
 	return 0;
 }
 
 /* Count [start, end), which may be empty, as newly finished. */
 static int
-count_new(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
-    uint64_t bytes)
+count_newly_finished(struct txn *tx, struct group *group, uint64_t start,
+    uint64_t end, uint64_t bytes)
 {
 	if (start >= end)
 		return 0;
-	g->finished += end - start;
-	return finished_by_all(tx, g, start, end, bytes, true);
+	group->finished += end - start;
+	return update_queue_totals(tx, group, start, end, bytes, true);
 }
 
 static void
-extend(struct range *r, const struct range *by)
+extend_range(struct range *range, const struct range *other)
 {
-	if (by->end > r->end || (by->end == r->end && by->end_pos > r->end_pos)) {
-		r->end = by->end;
-		r->end_pos = by->end_pos;
+	if (other->end > range->end ||
+	    (other->end == range->end && other->end_pos > range->end_pos)) {
+		range->end = other->end;
+		range->end_pos = other->end_pos;
 	}
 }
 
-/* [start, end) becomes one with all ranges that it overlaps or touches. */
+/* The new range is merged with all ranges that it overlaps or touches. */
 int
-done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
+done_add(struct txn *tx, struct group *group, uint64_t start, uint64_t end,
     uint64_t end_pos, uint64_t bytes)
 {
-	struct range r = { start, end, end_pos }, o;
-	uint64_t counted = start;
+	struct range merged = { start, end, end_pos }, existing;
+	uint64_t counted_end = start;
 	int got;
 
 	if (start >= end)
 		return 0;
 	if (tx->root->touched_end < end)
 		tx->root->touched_end = end;
-	group_limit_plain_run(g, start);
-	g->dirty = true;
-	if ((got = range_before(tx, g->no, start, &o)) == -1)
+	group_limit_plain_run(group, start);
+	group->dirty = true;
+	if ((got = find_range_at_or_before(tx, group->no, start,
+	    &existing)) == -1)
 		return -1;
-	if (got == 1 && o.end >= start) {
-		r.start = o.start;
-		extend(&r, &o);
-		counted = o.end;
+	if (got == 1 && existing.end >= start) {
+		merged.start = existing.start;
+		extend_range(&merged, &existing);
+		counted_end = existing.end;
 	}
-	while (counted <= end && (got = done_find_next(tx, g->no, counted,
-	    &o)) == 1 && o.start <= end) {
-		if (count_new(tx, g, counted, o.start, bytes) == -1 ||
-		    range_del(tx, g->no, o.start) == -1)
+	while (counted_end <= end && (got = done_find_next(tx, group->no,
+	    counted_end, &existing)) == 1 && existing.start <= end) {
+		if (count_newly_finished(tx, group, counted_end, existing.start,
+		    bytes) == -1 ||
+		    delete_range(tx, group->no, existing.start) == -1)
 			return -1;
-		extend(&r, &o);
-		counted = o.end;
+		extend_range(&merged, &existing);
+		counted_end = existing.end;
 	}
-	if (got == -1 || count_new(tx, g, counted, end, bytes) == -1)
+	if (got == -1 ||
+	    count_newly_finished(tx, group, counted_end, end, bytes) == -1)
 		return -1;
-	return range_put(tx, g->no, &r);
+	return store_range(tx, group->no, &merged);
 }
 
 int
-done_remove(struct txn *tx, struct group *g, const struct range *out,
+done_remove(struct txn *tx, struct group *group, const struct range *unfinished,
     uint64_t pos)
 {
-	struct range r, left, right;
+	struct range range, left, right;
 	int got;
 
-	if ((got = done_find(tx, g->no, out->start, &r)) != 1)
+	if ((got = done_find(tx, group->no, unfinished->start, &range)) != 1)
 		return got;
-	if (r.end < out->end)
+	if (range.end < unfinished->end)
 		return 0;
-	if (range_del(tx, g->no, r.start) == -1)
+	if (delete_range(tx, group->no, range.start) == -1)
 		return -1;
-	left = (struct range){ r.start, out->start, pos };
-	right = (struct range){ out->end, r.end, r.end_pos };
-	if (left.start < left.end && range_put(tx, g->no, &left) == -1)
+	left = (struct range){ range.start, unfinished->start, pos };
+	right = (struct range){ unfinished->end, range.end, range.end_pos };
+	if (left.start < left.end && store_range(tx, group->no, &left) == -1)
 		return -1;
-	if (right.start < right.end && range_put(tx, g->no, &right) == -1)
+	if (right.start < right.end && store_range(tx, group->no, &right) == -1)
 		return -1;
-	group_limit_plain_run(g, out->start);
-	g->dirty = true;
-	g->finished -= out->end - out->start;
-	return finished_by_all(tx, g, out->start, out->end, out->end_pos - pos,
-	    false);
+	group_limit_plain_run(group, unfinished->start);
+	group->dirty = true;
+	group->finished -= unfinished->end - unfinished->start;
+	return update_queue_totals(tx, group, unfinished->start,
+	    unfinished->end, unfinished->end_pos - pos, false);
 }
 
 int
 done_recount(struct txn *tx)
 {
-	return done_common(tx, NULL, 0, tx->groups_cnt == 0 ? 0 :
-	    tx->root->touched_end, &tx->root->finished);
+	return count_finished_by_all(tx, NULL, 0,
+	    tx->groups_cnt == 0 ? 0 : tx->root->touched_end,
+	    &tx->root->finished);
 }
 
 int
-done_replace_all(struct txn *tx, struct group *g, uint64_t end,
+done_replace_all(struct txn *tx, struct group *group, uint64_t end,
     uint64_t end_pos)
 {
-	struct range r = { 0, end, end_pos };
+	struct range range = { 0, end, end_pos };
 
-	if (rows_del_group(tx, T_DONE, g->no) == -1)
+	if (rows_del_group(tx, T_DONE, group->no) == -1)
 		return -1;
-	if (end > 0 && range_put(tx, g->no, &r) == -1)
+	if (end > 0 && store_range(tx, group->no, &range) == -1)
 		return -1;
 	if (tx->root->touched_end < end)
 		tx->root->touched_end = end;
-	g->finished = end;
-	g->plain_end = 0;
-	g->dirty = true;
+	group->finished = end;
+	group->plain_end = 0;
+	group->dirty = true;
 	return done_recount(tx);
 }
 
 int
-done_truncate(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
+done_truncate(struct txn *tx, struct group *group, uint64_t end,
+    uint64_t end_pos)
 {
-	struct range r;
+	struct range range;
 	int got;
 
-	while ((got = done_find_last(tx, g->no, &r)) == 1 && r.end > end) {
-		if (range_del(tx, g->no, r.start) == -1)
+	while ((got = done_find_last(tx, group->no, &range)) == 1 &&
+	    range.end > end) {
+		if (delete_range(tx, group->no, range.start) == -1)
 			return -1;
-		g->finished -= r.end - (r.start > end ? r.start : end);
-		if (r.start < end) {
-			r.end = end;
-			r.end_pos = end_pos;
-			if (range_put(tx, g->no, &r) == -1)
+		group->finished -= range.end -
+		    (range.start > end ? range.start : end);
+		if (range.start < end) {
+			range.end = end;
+			range.end_pos = end_pos;
+			if (store_range(tx, group->no, &range) == -1)
 				return -1;
 		}
 	}
-	g->plain_end = 0;
-	g->dirty = true;
+	group->plain_end = 0;
+	group->dirty = true;
 	return got == -1 ? -1 : done_recount(tx);
 }
 
 int
 done_is_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 {
-	uint64_t next = start, seq;
-	struct claim_row c;
-	struct dead_row d;
-	struct range r;
+	uint64_t needed_end = start, seq;
+	struct claim_row claim;
+	struct dead_row dead;
+	struct range range;
 	int got;
 
 	*up_to = end;
 	for (size_t i = 0; i < tx->groups_cnt + tx->leaving_cnt; i++) {
-		const struct group *g = &tx->groups[i];
+		const struct group *group = &tx->groups[i];
 
-		/* Of a group that was removed only its last claims count. */
-		r.end = end;
-		got = i < tx->groups_cnt ? done_find(tx, g->no, start, &r) : 1;
+		/* A removed group needs only the messages of its claims. */
+		range.end = end;
+		got = i < tx->groups_cnt ?
+		    done_find(tx, group->no, start, &range) : 1;
 		if (got == -1)
 			return -1;
 		if (got == 0) {
-			if ((got = done_find_next(tx, g->no, start, &r)) == -1)
+			if ((got = done_find_next(tx, group->no, start,
+			    &range)) == -1)
 				return -1;
-			if (got == 0 || r.start > end)
-				r.start = end;
-			if (r.start > next)
-				next = r.start;
+			if (got == 0 || range.start > end)
+				range.start = end;
+			if (range.start > needed_end)
+				needed_end = range.start;
 			continue;
 		}
-		if (r.end < *up_to)
-			*up_to = r.end;
-		/* Its taker may not have read it yet: with -m, for one. */
-		if ((got = claim_find_covering(tx, g->no, start, &c)) == -1)
+		if (range.end < *up_to)
+			*up_to = range.end;
+		/*
+		 * A finished message is needed while it is claimed: qpop -m
+		 * acknowledges a message before reading it.
+		 */
+		if ((got = claim_find_covering(tx, group->no, start,
+		    &claim)) == -1)
 			return -1;
-		if (got == 1 && next < c.start + c.count)
-			next = c.start + c.count < end ? c.start + c.count :
-			    end;
-		else if (got == 0 && (got = claim_next(tx, g->no, start,
-		    &c)) == 1 && c.start < *up_to)
-			*up_to = c.start;
+		if (got == 1 && needed_end < claim.start + claim.count)
+			needed_end = claim.start + claim.count < end ?
+			    claim.start + claim.count : end;
+		else if (got == 0 &&
+		    (got = claim_next(tx, group->no, start, &claim)) == 1 &&
+		    claim.start < *up_to)
+			*up_to = claim.start;
 		if (got == -1)
 			return -1;
 		seq = start;
-		if (g->dead == 0)
+		if (group->dead == 0)
 			continue;
-		if ((got = dead_find_next(tx, g->no, &seq, &d, NULL)) == -1)
+		if ((got = dead_find_next(tx, group->no, &seq, &dead,
+		    NULL)) == -1)
 			return -1;
-		if (got == 1 && seq == start && next == start)
-			next = start + 1;
+		if (got == 1 && seq == start && needed_end == start)
+			needed_end = start + 1;
 		if (got == 1 && seq < *up_to)
 			*up_to = seq;
 	}
-	if (next > start) {
-		*up_to = next;
+	if (needed_end > start) {
+		*up_to = needed_end;
 		return 0;
 	}
 	return 1;

@@ -1,8 +1,10 @@
 /*
  * entry: read and write the entries of the index.
  *
- * To detect damage, every value carries a tag over key and value, and the root
- * carries the sum of the tags of all state entries.
+ * A stored value consists of the number of words (u32), the length of the tail
+ * (u32), the words, the tail, and a checksum over key and value.  The root
+ * holds the sum of the checksums of all state entries, which reveals missing
+ * ones.
  */
 
 #include <assert.h>
@@ -14,320 +16,371 @@
 #include "lib/base/buf.h"
 #include "lib/base/crc.h"
 
-#define TAG		8U
+#define VALUE_HEAD_SIZE	8
+#define TAIL_LEN_OFFSET	4
+#define WORD_SIZE	8
+#define CHECKSUM_SIZE	8U
 
-/* --- values --------------------------------------------------------------- */
+/* --- values -------------------------------------------------------------- */
 
 static uint64_t
-tag_of(const void *key, size_t key_len, const void *val, size_t val_len)
+compute_checksum(const void *raw_key, size_t key_len, const void *raw_value,
+    size_t val_len)
 {
-	return hash64(val, val_len, hash64(key, key_len, 0));
+	return hash64(raw_value, val_len, hash64(raw_key, key_len, 0));
 }
 
+/* Does this entry belong in a checkpoint?  Such tables have capital letters. */
 static bool
-is_state(const void *key)
+is_state_entry(const void *raw_key)
 {
-	const unsigned char *b = key;
+	const unsigned char *bytes = raw_key;
 
-	return b[0] >= 'A' && b[0] <= 'Z';
+	return bytes[0] >= 'A' && bytes[0] <= 'Z';
 }
 
-/* Layout: u32 words, u32 tail_len, words, tail, tag. */
+/* Are the lengths and the checksum of this stored value correct? */
 static bool
-is_whole(const MDB_val *key, const MDB_val *val)
+is_entry_intact(const MDB_val *raw_key, const MDB_val *raw_value)
 {
-	const unsigned char *p = val->mv_data;
-	size_t n, tail_len;
+	const unsigned char *bytes = raw_value->mv_data;
+	size_t words_cnt, tail_len;
 
-	if (val->mv_size < 8 + TAG || val->mv_size > 8 + TAG +
-	    8 * IVAL_WORDS + IVAL_TAIL)
+	if (raw_value->mv_size < VALUE_HEAD_SIZE + CHECKSUM_SIZE ||
+	    raw_value->mv_size > VALUE_HEAD_SIZE + CHECKSUM_SIZE +
+	    WORD_SIZE * IVAL_WORDS + IVAL_TAIL)
 		return false;
-	n = le_get32(p);
-	tail_len = le_get32(p + 4);
-	return n <= IVAL_WORDS && tail_len <= IVAL_TAIL &&
-	    val->mv_size == 8 + 8 * n + tail_len + TAG &&
-	    le_get64(p + val->mv_size - TAG) == tag_of(key->mv_data,
-	    key->mv_size, p, val->mv_size - TAG);
+	words_cnt = le_get32(bytes);
+	tail_len = le_get32(bytes + TAIL_LEN_OFFSET);
+	return words_cnt <= IVAL_WORDS && tail_len <= IVAL_TAIL &&
+	    raw_value->mv_size == VALUE_HEAD_SIZE +
+	    WORD_SIZE * words_cnt + tail_len + CHECKSUM_SIZE &&
+	    le_get64(bytes + raw_value->mv_size - CHECKSUM_SIZE) ==
+	    compute_checksum(raw_key->mv_data, raw_key->mv_size, bytes,
+	    raw_value->mv_size - CHECKSUM_SIZE);
 }
 
+/*
+ * Verify a stored value, and decode it unless `value` is NULL.  Return 1, or -1
+ * if it is damaged.
+ */
 static int
-decode(struct index *ix, const MDB_val *key, const MDB_val *val, struct ival *v)
+decode_value(struct index *ix, const MDB_val *raw_key, const MDB_val *raw_value,
+    struct ival *value)
 {
-	const unsigned char *p = val->mv_data;
+	const unsigned char *bytes = raw_value->mv_data;
 
-	if (!is_whole(key, val)) {
+	if (!is_entry_intact(raw_key, raw_value)) {
 		index_mark_broken(ix);
 		return -1;
 	}
-	if (v == NULL)
+	if (value == NULL)
 		return 1;
-	v->n = le_get32(p);
-	v->tail_len = le_get32(p + 4);
+	value->words_cnt = le_get32(bytes);
+	value->tail_len = le_get32(bytes + TAIL_LEN_OFFSET);
 	for (size_t i = 0; i < IVAL_WORDS; i++)
-		v->w[i] = i < v->n ? le_get64(p + 8 + 8 * i) : 0;
-	if (v->tail_len > 0)
-		memcpy(v->tail, p + 8 + 8 * v->n, v->tail_len);
+		value->words[i] = i < value->words_cnt ?
+		    le_get64(bytes + VALUE_HEAD_SIZE + WORD_SIZE * i) : 0;
+	if (value->tail_len > 0)
+		memcpy(value->tail,
+		    bytes + VALUE_HEAD_SIZE + WORD_SIZE * value->words_cnt,
+		    value->tail_len);
 	return 1;
 }
 
-/* --- entries -------------------------------------------------------------- */
+/* --- entries ------------------------------------------------------------- */
 
 static uint64_t
-be_get64(const unsigned char *p)
+read_big_endian64(const unsigned char *bytes)
 {
-	uint64_t v;
+	uint64_t word;
 
-	memcpy(&v, p, sizeof(v));
-	return be64toh(v);
+	memcpy(&word, bytes, sizeof(word));
+	return be64toh(word);
 }
 
-/* LMDB's own order, that of the bytes, but faster for keys as short as ours. */
+/* Compare keys in LMDB's default byte order, but faster for short keys. */
 int
 index_compare_keys(const MDB_val *a, const MDB_val *b)
 {
 	size_t len = a->mv_size < b->mv_size ? a->mv_size : b->mv_size;
-	const unsigned char *p = a->mv_data, *q = b->mv_data;
-	uint64_t x = 0, y = 0;
+	const unsigned char *a_bytes = a->mv_data, *b_bytes = b->mv_data;
+	uint64_t a_part = 0, b_part = 0;
 
-	for (size_t i = 0; len < 8 && i < len && x == y; i++) {
-		x = p[i];
-		y = q[i];
+	for (size_t i = 0; len < WORD_SIZE && i < len && a_part == b_part;
+	    i++) {
+		a_part = a_bytes[i];
+		b_part = b_bytes[i];
 	}
-	for (size_t i = 0; len >= 8 && i < len && x == y; i += 8) {
-		size_t at = i < len - 8 ? i : len - 8;	/* the last overlaps */
+	for (size_t i = 0; len >= WORD_SIZE && i < len && a_part == b_part;
+	    i += WORD_SIZE) {
+		/* The last word may overlap the one before it. */
+		size_t at = i < len - WORD_SIZE ? i : len - WORD_SIZE;
 
-		x = be_get64(p + at);
-		y = be_get64(q + at);
+		a_part = read_big_endian64(a_bytes + at);
+		b_part = read_big_endian64(b_bytes + at);
 	}
-	if (x == y) {
-		x = a->mv_size;
-		y = b->mv_size;
+	if (a_part == b_part) {
+		a_part = a->mv_size;
+		b_part = b->mv_size;
 	}
-	return (x > y) - (x < y);
+	return (a_part > b_part) - (a_part < b_part);
 }
 
-/* Each table has a cursor: a key on its page is found without a descent. */
+/*
+ * Make the table's cursor the current one, and return an LMDB code.  With a
+ * cursor for each table, LMDB can often find a key on the cursor's page,
+ * without descending the tree.
+ */
 static int
-use_table(struct index *ix, unsigned char table)
+select_table_cursor(struct index *ix, unsigned char table)
 {
-	MDB_cursor **cur = &ix->cursors[table % CURSORS];
+	MDB_cursor **cursor = &ix->cursors[table % CURSORS];
 	int rc = 0;
 
 	assert(disk_holds(ix->disk, LOCK_INDEX) && !ix->suspended);
 	if (ix->txn == NULL)
 		return EINVAL;
-	if (*cur == NULL)
-		rc = mdb_cursor_open(ix->txn, ix->dbi, cur);
-	ix->cur = *cur;
+	if (*cursor == NULL)
+		rc = mdb_cursor_open(ix->txn, ix->dbi, cursor);
+	ix->cursor = *cursor;
 	return rc;
 }
 
 static int
-move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+move_cursor(struct index *ix, MDB_val *raw_key, MDB_val *raw_value,
+    MDB_cursor_op op)
 {
 	int rc;
 
 	ix->lookups++;
-	GUARDED(rc, mdb_cursor_get(ix->cur, key, val, op));
+	GUARDED(rc, mdb_cursor_get(ix->cursor, raw_key, raw_value, op));
 	return rc;
 }
 
 static int
-find(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+look_up_key(struct index *ix, MDB_val *raw_key, MDB_val *raw_value,
+    MDB_cursor_op op)
 {
-	int rc = use_table(ix, *(unsigned char *)key->mv_data);
+	int rc = select_table_cursor(ix, *(unsigned char *)raw_key->mv_data);
 
-	return rc != 0 ? rc : move(ix, key, val, op);
+	return rc != 0 ? rc : move_cursor(ix, raw_key, raw_value, op);
 }
 
 int
-index_get(struct index *ix, const struct ikey *k, struct ival *v)
+index_get(struct index *ix, const struct ikey *key, struct ival *value)
 {
-	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b }, val;
-	int rc = find(ix, &key, &val, MDB_SET);
+	struct ikey copy = *key;
+	MDB_val raw_key = { copy.len, copy.bytes }, raw_value;
+	int rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET);
 
 	if (rc != 0)
 		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
-	return decode(ix, &key, &val, v);
+	return decode_value(ix, &raw_key, &raw_value, value);
 }
 
 static uint64_t
-tag_in(const MDB_val *val)
+read_stored_checksum(const MDB_val *raw_value)
 {
-	return le_get64((unsigned char *)val->mv_data + val->mv_size - TAG);
+	return le_get64((unsigned char *)raw_value->mv_data +
+	    raw_value->mv_size - CHECKSUM_SIZE);
 }
 
-/* A state entry is about to be replaced or deleted: take it off the sum. */
+/*
+ * Before an entry is replaced or deleted, take its checksum off the root's sum.
+ */
 static int
-forget_tag(struct index *ix, const MDB_val *key, const MDB_val *val)
+subtract_checksum(struct index *ix, const MDB_val *raw_key,
+    const MDB_val *raw_value)
 {
-	if (decode(ix, key, val, NULL) == -1)
+	if (decode_value(ix, raw_key, raw_value, NULL) == -1)
 		return -1;
-	ix->root.sum -= tag_in(val);
+	ix->root.sum -= read_stored_checksum(raw_value);
 	return 0;
 }
 
 static int
-insert(struct index *ix, MDB_val *key, MDB_val *val, unsigned int flags)
+put_at_cursor(struct index *ix, MDB_val *raw_key, MDB_val *raw_value,
+    unsigned int flags)
 {
 	int rc;
 
 	ix->written = true;
-	GUARDED(rc, mdb_cursor_put(ix->cur, key, val, flags));
+	GUARDED(rc, mdb_cursor_put(ix->cursor, raw_key, raw_value, flags));
 	return rc;
 }
 
 static int
-store(struct index *ix, MDB_val *key, MDB_val *val)
+store_entry(struct index *ix, MDB_val *raw_key, MDB_val *raw_value)
 {
-	MDB_val old = *val;
-	int rc = use_table(ix, *(unsigned char *)key->mv_data);
+	MDB_val old = *raw_value;
+	int rc = select_table_cursor(ix, *(unsigned char *)raw_key->mv_data);
 
 	if (rc != 0)
 		return index_fail(ix, rc);
-	if (is_state(key->mv_data)) {
-		ix->root.sum += tag_in(val);
-		if ((rc = insert(ix, key, &old, MDB_NOOVERWRITE)) != MDB_KEYEXIST)
+	if (is_state_entry(raw_key->mv_data)) {
+		ix->root.sum += read_stored_checksum(raw_value);
+		/* If the entry exists, LMDB returns its value in `old`. */
+		if ((rc = put_at_cursor(ix, raw_key, &old, MDB_NOOVERWRITE)) !=
+		    MDB_KEYEXIST)
 			return rc == 0 ? 0 : index_fail(ix, rc);
-		if (forget_tag(ix, key, &old) == -1)
+		if (subtract_checksum(ix, raw_key, &old) == -1)
 			return -1;
 	}
-	return (rc = insert(ix, key, val, 0)) == 0 ? 0 : index_fail(ix, rc);
+	return (rc = put_at_cursor(ix, raw_key, raw_value, 0)) == 0 ? 0 :
+	    index_fail(ix, rc);
 }
 
 int
 index_load_entry(struct index *ix, unsigned char *key, size_t key_len,
     unsigned char *val, size_t val_len)
 {
-	static const unsigned char sizes['Z' + 1] = {	/* of keys */
+	static const unsigned char key_sizes['Z' + 1] = {
 		[T_GROUP] = 5, [T_DONE] = 13, [T_CLAIM] = 13, [T_HELD] = 21,
 		[T_LEASE] = 21, [T_NOTE] = 13, [T_DEAD] = 13, [T_ID] = 33,
 		[T_ID_ORDER] = 9, [T_ATTR] = 3,
 	};
-	MDB_val k = { key_len, key }, v = { val_len, val };
+	MDB_val raw_key = { key_len, key }, raw_value = { val_len, val };
 
-	if (key_len == 0 || *key >= sizeof(sizes) || sizes[*key] != key_len ||
-	    !is_whole(&k, &v)) {
+	if (key_len == 0 || *key >= sizeof(key_sizes) ||
+	    key_sizes[*key] != key_len ||
+	    !is_entry_intact(&raw_key, &raw_value)) {
 		errno = EBADMSG;
 		return -1;
 	}
-	return store(ix, &k, &v);
+	return store_entry(ix, &raw_key, &raw_value);
 }
 
 int
-index_put(struct index *ix, const struct ikey *k, const struct ival *v)
+index_put(struct index *ix, const struct ikey *key, const struct ival *value)
 {
-	unsigned char raw[8 + 8 * IVAL_WORDS + IVAL_TAIL + TAG];
-	size_t len = 8 + 8 * v->n + v->tail_len;
-	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b }, val = { len + TAG, raw };
+	unsigned char raw[VALUE_HEAD_SIZE + WORD_SIZE * IVAL_WORDS + IVAL_TAIL +
+	    CHECKSUM_SIZE];
+	size_t len = VALUE_HEAD_SIZE + WORD_SIZE * value->words_cnt +
+	    value->tail_len;
+	struct ikey copy = *key;
+	MDB_val raw_key = { copy.len, copy.bytes },
+	    raw_value = { len + CHECKSUM_SIZE, raw };
 
-	le_put32(raw, (uint32_t)v->n);
-	le_put32(raw + 4, (uint32_t)v->tail_len);
-	for (size_t i = 0; i < v->n; i++)
-		le_put64(raw + 8 + 8 * i, v->w[i]);
-	memcpy(raw + 8 + 8 * v->n, v->tail, v->tail_len);
-	le_put64(raw + len, tag_of(k->b, k->len, raw, len));
-	return store(ix, &key, &val);
+	le_put32(raw, (uint32_t)value->words_cnt);
+	le_put32(raw + TAIL_LEN_OFFSET, (uint32_t)value->tail_len);
+	for (size_t i = 0; i < value->words_cnt; i++)
+		le_put64(raw + VALUE_HEAD_SIZE + WORD_SIZE * i,
+		    value->words[i]);
+	memcpy(raw + VALUE_HEAD_SIZE + WORD_SIZE * value->words_cnt,
+	    value->tail, value->tail_len);
+	le_put64(raw + len, compute_checksum(key->bytes, key->len, raw, len));
+	return store_entry(ix, &raw_key, &raw_value);
 }
 
 int
-index_del(struct index *ix, const struct ikey *k)
+index_del(struct index *ix, const struct ikey *key)
 {
-	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b }, val;
-	int rc = find(ix, &key, &val, MDB_SET);
+	struct ikey copy = *key;
+	MDB_val raw_key = { copy.len, copy.bytes }, raw_value;
+	int rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET);
 
 	if (rc != 0)
 		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
-	if (is_state(k->b) && forget_tag(ix, &key, &val) == -1)
+	if (is_state_entry(key->bytes) &&
+	    subtract_checksum(ix, &raw_key, &raw_value) == -1)
 		return -1;
 	ix->written = true;
-	GUARDED(rc, mdb_cursor_del(ix->cur, 0));
+	GUARDED(rc, mdb_cursor_del(ix->cursor, 0));
 	return rc == 0 ? 1 : index_fail(ix, rc);
 }
 
-/* What the cursor found, if it still begins with the prefix. */
+/*
+ * Copy out the entry that a seek has found, and return 1.  Return 0 if its key
+ * has another prefix, and -1 if it is damaged.
+ */
 static int
-found(struct index *ix, struct ikey *k, size_t prefix, MDB_val *key,
-    MDB_val *val, struct ival *v)
+decode_if_prefix_matches(struct index *ix, struct ikey *key, size_t prefix_len,
+    MDB_val *raw_key, MDB_val *raw_value, struct ival *value)
 {
-	if (key->mv_size < prefix || key->mv_size > sizeof(k->b) ||
-	    memcmp(key->mv_data, k->b, prefix) != 0)
+	if (raw_key->mv_size < prefix_len ||
+	    raw_key->mv_size > sizeof(key->bytes) ||
+	    memcmp(raw_key->mv_data, key->bytes, prefix_len) != 0)
 		return 0;
-	if (decode(ix, key, val, v) == -1)
+	if (decode_value(ix, raw_key, raw_value, value) == -1)
 		return -1;
-	memcpy(k->b, key->mv_data, key->mv_size);
-	k->len = key->mv_size;
+	memcpy(key->bytes, raw_key->mv_data, raw_key->mv_size);
+	key->len = raw_key->mv_size;
 	return 1;
 }
 
 int
-index_seek(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
+index_seek(struct index *ix, struct ikey *key, size_t prefix_len,
+    struct ival *value)
 {
-	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b }, val;
+	struct ikey copy = *key;
+	MDB_val raw_key = { copy.len, copy.bytes }, raw_value;
 	int rc;
 
-	rc = find(ix, &key, &val, MDB_SET_RANGE);
+	rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET_RANGE);
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (rc != 0)
 		return index_fail(ix, rc);
-	return found(ix, k, prefix, &key, &val, v);
+	return decode_if_prefix_matches(ix, key, prefix_len, &raw_key,
+	    &raw_value, value);
 }
 
 int
-index_seek_back(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
+index_seek_back(struct index *ix, struct ikey *key, size_t prefix_len,
+    struct ival *value)
 {
-	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b }, val;
+	struct ikey copy = *key;
+	MDB_val raw_key = { copy.len, copy.bytes }, raw_value;
 	int rc;
 
-	rc = find(ix, &key, &val, MDB_SET_RANGE);
-	if (rc == 0 && key.mv_size == k->len &&
-	    memcmp(key.mv_data, k->b, k->len) == 0)
-		return found(ix, k, prefix, &key, &val, v);
+	rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET_RANGE);
+	if (rc == 0 && raw_key.mv_size == key->len &&
+	    memcmp(raw_key.mv_data, key->bytes, key->len) == 0)
+		return decode_if_prefix_matches(ix, key, prefix_len, &raw_key,
+		    &raw_value, value);
 	if (rc == MDB_NOTFOUND)
-		rc = move(ix, &key, &val, MDB_LAST);
+		rc = move_cursor(ix, &raw_key, &raw_value, MDB_LAST);
 	else if (rc == 0)
-		rc = move(ix, &key, &val, MDB_PREV);
+		rc = move_cursor(ix, &raw_key, &raw_value, MDB_PREV);
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (rc != 0)
 		return index_fail(ix, rc);
-	return found(ix, k, prefix, &key, &val, v);
+	return decode_if_prefix_matches(ix, key, prefix_len, &raw_key,
+	    &raw_value, value);
 }
 
-/* --- walking all ---------------------------------------------------------- */
+/* --- reading the whole index --------------------------------------------- */
 
-/* Hand over every state entry as it is; -1 when put says so. */
 int
 index_dump_state(struct index *ix, int (*put)(void *arg, const void *key,
     size_t key_len, const void *val, size_t val_len), void *arg)
 {
-	MDB_val key, val;
+	MDB_val raw_key, raw_value;
 	uint64_t sum = 0;
 	int rc;
 
-	if ((rc = use_table(ix, 0)) == 0)
-		rc = move(ix, &key, &val, MDB_FIRST);
+	if ((rc = select_table_cursor(ix, 0)) == 0)
+		rc = move_cursor(ix, &raw_key, &raw_value, MDB_FIRST);
 	while (rc == 0) {
-		if (key.mv_size == 0 || key.mv_size > sizeof(struct ikey) ||
-		    decode(ix, &key, &val, NULL) == -1) {
+		if (raw_key.mv_size == 0 ||
+		    raw_key.mv_size > sizeof(struct ikey) ||
+		    decode_value(ix, &raw_key, &raw_value, NULL) == -1) {
 			index_mark_broken(ix);
 			return -1;
 		}
-		if (is_state(key.mv_data)) {
-			sum += tag_in(&val);
-			if (put != NULL && put(arg, key.mv_data, key.mv_size,
-			    val.mv_data, val.mv_size) == -1)
+		if (is_state_entry(raw_key.mv_data)) {
+			sum += read_stored_checksum(&raw_value);
+			if (put != NULL &&
+			    put(arg, raw_key.mv_data, raw_key.mv_size,
+			    raw_value.mv_data, raw_value.mv_size) == -1)
 				return -1;
-		} else if (put != NULL && *(unsigned char *)key.mv_data > 'Z') {
-			break;		/* views come last */
+		} else if (put != NULL &&
+		    *(unsigned char *)raw_key.mv_data > 'Z') {
+			break;		/* No state entries follow. */
 		}
-		rc = move(ix, &key, &val, MDB_NEXT);
+		rc = move_cursor(ix, &raw_key, &raw_value, MDB_NEXT);
 	}
 	if (rc != 0 && rc != MDB_NOTFOUND)
 		return index_fail(ix, rc);

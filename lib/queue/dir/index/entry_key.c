@@ -1,6 +1,8 @@
 /*
- * entry_key: keys of the index: a table's letter, then big-endian fields, so
- * that the order of bytes is the order of numbers.
+ * entry_key: build and parse the keys of index entries.
+ *
+ * A key is a table's letter and big-endian fields, so keys sort by their
+ * numbers.
  */
 
 #include <endian.h>
@@ -9,75 +11,75 @@
 #include "index.h"
 
 void
-ikey_init(struct ikey *k, unsigned char table)
+ikey_init(struct ikey *key, unsigned char table)
 {
-	k->b[0] = table;
-	k->len = 1;
+	key->bytes[0] = table;
+	key->len = 1;
 }
 
 static void
-key_be(struct ikey *k, uint64_t v, unsigned int bytes)
+append_big_endian(struct ikey *key, uint64_t field, unsigned int size)
 {
-	v = htobe64(v << (64 - 8 * bytes));
-	memcpy(k->b + k->len, &v, bytes);
-	k->len += bytes;
+	field = htobe64(field << (64 - 8 * size));
+	memcpy(key->bytes + key->len, &field, size);
+	key->len += size;
 }
 
 static uint64_t
-get_be(const struct ikey *k, size_t off, unsigned int bytes)
+read_big_endian(const struct ikey *key, size_t offset, unsigned int size)
 {
-	uint64_t v = 0;
+	uint64_t field = 0;
 
-	while (bytes-- > 0 && off < k->len)
-		v = v << 8 | k->b[off++];
-	return v;
+	while (size-- > 0 && offset < key->len)
+		field = field << 8 | key->bytes[offset++];
+	return field;
 }
 
 void
-ikey_append_u16(struct ikey *k, unsigned int v)
+ikey_append_u16(struct ikey *key, unsigned int field)
 {
-	key_be(k, v, 2);
+	append_big_endian(key, field, 2);
 }
 
 void
-ikey_append_u32(struct ikey *k, uint32_t v)
+ikey_append_u32(struct ikey *key, uint32_t field)
 {
-	key_be(k, v, 4);
+	append_big_endian(key, field, 4);
 }
 
 void
-ikey_append_u64(struct ikey *k, uint64_t v)
+ikey_append_u64(struct ikey *key, uint64_t field)
 {
-	key_be(k, v, 8);
+	append_big_endian(key, field, 8);
 }
 
 void
-ikey_append_bytes(struct ikey *k, const void *p, size_t len)
+ikey_append_bytes(struct ikey *key, const void *bytes, size_t len)
 {
-	memcpy(k->b + k->len, p, len);
-	k->len += len;
+	memcpy(key->bytes + key->len, bytes, len);
+	key->len += len;
 }
 
 uint64_t
-ikey_get64(const struct ikey *k, size_t off)
+ikey_get64(const struct ikey *key, size_t offset)
 {
-	return get_be(k, off, 8);
+	return read_big_endian(key, offset, 8);
 }
 
 uint32_t
-ikey_get32(const struct ikey *k, size_t off)
+ikey_get32(const struct ikey *key, size_t offset)
 {
-	return (uint32_t)get_be(k, off, 4);
+	return (uint32_t)read_big_endian(key, offset, 4);
 }
 
 unsigned int
-ikey_get16(const struct ikey *k, size_t off)
+ikey_get16(const struct ikey *key, size_t offset)
 {
-	return (unsigned int)get_be(k, off, 2);
+	return (unsigned int)read_big_endian(key, offset, 2);
 }
 
 void
-ikey_advance(struct ikey *k)
+ikey_advance(struct ikey *key)
 {
-	k->b[k->len++] = 0;
+	key->bytes[key->len++] = 0;
 }

@@ -1,6 +1,4 @@
-/*
- * group: the groups of consumers, in memory while a transaction is open.
- */
+/* group: load, find, add and remove the consumer groups of a transaction. */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -12,82 +10,87 @@
 #define GROUP_WORDS	11U
 
 /*
- * Behind the groups stand those that were removed while somebody worked on a
- * message of theirs: they have finished all there will ever be, and keep its
- * key busy until that consumer has gone.
+ * This count of finished messages marks a "leaving" group: one that was removed
+ * while it had claims.  Such a group keeps the claimed keys busy until the
+ * claims end.  In tx->groups, the leaving groups come last.
  */
 #define ALL_FINISHED	UINT64_MAX
 
 static size_t
-all_cnt(const struct txn *tx)
+count_all_groups(const struct txn *tx)
 {
 	return tx->groups_cnt + tx->leaving_cnt;
 }
 
+/* Add a zeroed group to tx->groups.  Return it, or NULL if memory runs out. */
 static struct group *
-group_room(struct txn *tx, bool leaving)
+add_group_slot(struct txn *tx, bool leaving)
 {
-	struct group *g = reallocarray(tx->groups, all_cnt(tx) + 1, sizeof(*g));
+	struct group *group = reallocarray(tx->groups, count_all_groups(tx) + 1,
+	    sizeof(*group));
 
-	if (g == NULL)
+	if (group == NULL)
 		return NULL;
-	tx->groups = g;
-	g += leaving ? all_cnt(tx) : tx->groups_cnt;
+	tx->groups = group;
+	group += leaving ? count_all_groups(tx) : tx->groups_cnt;
+	/* The first leaving group moves to the end, to free its slot. */
 	if (!leaving && tx->leaving_cnt > 0)
-		g[tx->leaving_cnt] = *g;
+		group[tx->leaving_cnt] = *group;
 	tx->groups_cnt += !leaving;
 	tx->leaving_cnt += leaving;
-	memset(g, 0, sizeof(*g));
-	return g;
+	memset(group, 0, sizeof(*group));
+	return group;
 }
 
-/* Moves the others. */
+/* Remove a group from tx->groups.  Other groups move to fill the gap. */
 static void
-group_forget(struct txn *tx, struct group *g)
+remove_group_slot(struct txn *tx, struct group *group)
 {
-	struct group *last = &tx->groups[all_cnt(tx) - 1];
+	struct group *last = &tx->groups[count_all_groups(tx) - 1];
 
-	if (g < tx->groups + tx->groups_cnt) {
-		*g = tx->groups[--tx->groups_cnt];
-		g = &tx->groups[tx->groups_cnt];
+	if (group < tx->groups + tx->groups_cnt) {
+		*group = tx->groups[--tx->groups_cnt];
+		group = &tx->groups[tx->groups_cnt];
 	} else {
 		tx->leaving_cnt--;
 	}
-	if (g != last)
-		*g = *last;
+	if (group != last)
+		*group = *last;
 }
 
 int
 groups_load(struct txn *tx)
 {
-	struct ikey k;
-	struct ival v;
-	struct group *g;
+	struct ikey key;
+	struct ival value;
+	struct group *group;
 	int got;
 
 	tx->groups_cnt = tx->leaving_cnt = 0;
-	ikey_init(&k, T_GROUP);
-	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
-		if ((g = group_room(tx, v.w[1] == ALL_FINISHED)) == NULL)
+	ikey_init(&key, T_GROUP);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, &value)) == 1) {
+		if ((group = add_group_slot(tx,
+		    value.words[1] == ALL_FINISHED)) == NULL)
 			return -1;
-		g->no = ikey_get32(&k, 1);
-		g->view = (uint32_t)v.w[0];
-		g->finished = v.w[1];
-		g->dead = v.w[2];
-		g->in_flight = v.w[3];
-		g->notes = v.w[4];
-		g->cursor_seq = v.w[5];
-		g->cursor_pos = v.w[6];
-		g->ready = v.w[7];
-		g->parked = v.w[8];
-		g->blocked = v.w[9];
-		g->waiting = v.w[10];
-		if (v.n != GROUP_WORDS || v.tail_len > QUEUE_NAME_MAX) {
+		group->no = ikey_get32(&key, TABLE_PREFIX);
+		group->view = (uint32_t)value.words[0];
+		group->finished = value.words[1];
+		group->dead = value.words[2];
+		group->in_flight = value.words[3];
+		group->notes = value.words[4];
+		group->cursor_seq = value.words[5];
+		group->cursor_pos = value.words[6];
+		group->ready = value.words[7];
+		group->parked = value.words[8];
+		group->blocked = value.words[9];
+		group->waiting = value.words[10];
+		if (value.words_cnt != GROUP_WORDS ||
+		    value.tail_len > QUEUE_NAME_MAX) {
 			index_mark_broken(tx->index);
 			return -1;
 		}
-		memcpy(g->name, v.tail, v.tail_len);
-		ikey_advance(&k);
+		memcpy(group->name, value.tail, value.tail_len);
+		ikey_advance(&key);
 	}
 	return got;
 }
@@ -95,31 +98,31 @@ groups_load(struct txn *tx)
 int
 groups_save(struct txn *tx)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	for (size_t i = 0; i < all_cnt(tx); i++) {
-		const struct group *g = &tx->groups[i];
+	for (size_t i = 0; i < count_all_groups(tx); i++) {
+		const struct group *group = &tx->groups[i];
 
-		if (!g->dirty)
+		if (!group->dirty)
 			continue;
-		ikey_init(&k, T_GROUP);
-		ikey_append_u32(&k, g->no);
-		v.n = GROUP_WORDS;
-		v.w[0] = g->view;
-		v.w[1] = g->finished;
-		v.w[2] = g->dead;
-		v.w[3] = g->in_flight;
-		v.w[4] = g->notes;
-		v.w[5] = g->cursor_seq;
-		v.w[6] = g->cursor_pos;
-		v.w[7] = g->ready;
-		v.w[8] = g->parked;
-		v.w[9] = g->blocked;
-		v.w[10] = g->waiting;
-		v.tail_len = strlen(g->name);
-		memcpy(v.tail, g->name, v.tail_len);
-		if (index_put(tx->index, &k, &v) == -1)
+		ikey_init(&key, T_GROUP);
+		ikey_append_u32(&key, group->no);
+		value.words_cnt = GROUP_WORDS;
+		value.words[0] = group->view;
+		value.words[1] = group->finished;
+		value.words[2] = group->dead;
+		value.words[3] = group->in_flight;
+		value.words[4] = group->notes;
+		value.words[5] = group->cursor_seq;
+		value.words[6] = group->cursor_pos;
+		value.words[7] = group->ready;
+		value.words[8] = group->parked;
+		value.words[9] = group->blocked;
+		value.words[10] = group->waiting;
+		value.tail_len = strlen(group->name);
+		memcpy(value.tail, group->name, value.tail_len);
+		if (index_put(tx->index, &key, &value) == -1)
 			return -1;
 		tx->groups[i].dirty = false;
 	}
@@ -127,27 +130,27 @@ groups_save(struct txn *tx)
 }
 
 bool
-group_is_leaving(const struct txn *tx, const struct group *g)
+group_is_leaving(const struct txn *tx, const struct group *group)
 {
-	return g >= tx->groups + tx->groups_cnt;
+	return group >= tx->groups + tx->groups_cnt;
 }
 
 struct group *
-group_find_any(struct txn *tx, uint32_t no)
+group_find_any(struct txn *tx, uint32_t group_no)
 {
-	for (size_t i = 0; i < all_cnt(tx); i++)
-		if (tx->groups[i].no == no)
+	for (size_t i = 0; i < count_all_groups(tx); i++)
+		if (tx->groups[i].no == group_no)
 			return &tx->groups[i];
 	return NULL;
 }
 
 struct group *
-group_find(struct txn *tx, uint32_t no)
+group_find(struct txn *tx, uint32_t group_no)
 {
-	struct group *g = group_find_any(tx, no);
+	struct group *group = group_find_any(tx, group_no);
 
-	if (g != NULL && !group_is_leaving(tx, g))
-		return g;
+	if (group != NULL && !group_is_leaving(tx, group))
+		return group;
 	errno = ESRCH;
 	return NULL;
 }
@@ -161,80 +164,81 @@ group_find_by_name(struct txn *tx, const char *name)
 	return NULL;
 }
 
-/* Moves the others. */
 struct group *
-group_make(struct txn *tx, uint32_t no, const char *name)
+group_make(struct txn *tx, uint32_t group_no, const char *name)
 {
-	struct group *g = group_room(tx, false);
+	struct group *group = add_group_slot(tx, false);
 
-	if (g == NULL)
+	if (group == NULL)
 		return NULL;
-	g->no = no;
-	g->view = (uint32_t)tx->root->next_view++;
-	g->dirty = true;
-	strncat(g->name, name, sizeof(g->name) - 1);
-	return g;
+	group->no = group_no;
+	group->view = (uint32_t)tx->root->next_view++;
+	group->dirty = true;
+	strncat(group->name, name, sizeof(group->name) - 1);
+	return group;
 }
 
 struct group *
 group_find_leaving(struct txn *tx, const char *name)
 {
-	for (size_t i = tx->groups_cnt; i < all_cnt(tx); i++)
+	for (size_t i = tx->groups_cnt; i < count_all_groups(tx); i++)
 		if (strcmp(tx->groups[i].name, name) == 0)
 			return &tx->groups[i];
 	return NULL;
 }
 
 int
-group_leave(struct txn *tx, struct group *g)
+group_leave(struct txn *tx, struct group *group)
 {
-	struct group left;
+	struct group copy;
 
-	tx->root->dead -= g->dead;
-	if (rows_del_group(tx, T_DONE, g->no) == -1 ||
-	    rows_del_group(tx, T_NOTE, g->no) == -1 ||
-	    rows_del_group(tx, T_DEAD, g->no) == -1 || view_reset(tx, g) == -1)
+	tx->root->dead -= group->dead;
+	if (rows_del_group(tx, T_DONE, group->no) == -1 ||
+	    rows_del_group(tx, T_NOTE, group->no) == -1 ||
+	    rows_del_group(tx, T_DEAD, group->no) == -1 ||
+	    view_reset(tx, group) == -1)
 		return -1;
-	g->finished = ALL_FINISHED;
-	g->dead = g->notes = 0;
-	left = *g;
-	group_forget(tx, g);
-	if ((g = group_room(tx, true)) == NULL)
+	group->finished = ALL_FINISHED;
+	group->dead = group->notes = 0;
+	copy = *group;
+	remove_group_slot(tx, group);
+	if ((group = add_group_slot(tx, true)) == NULL)
 		return -1;
-	*g = left;
+	*group = copy;
 	return 0;
 }
 
 struct group *
-group_revive(struct txn *tx, struct group *g)
+group_revive(struct txn *tx, struct group *group)
 {
-	struct group back = *g;
+	struct group copy = *group;
 
-	group_forget(tx, g);
-	if ((g = group_room(tx, false)) == NULL)
+	remove_group_slot(tx, group);
+	if ((group = add_group_slot(tx, false)) == NULL)
 		return NULL;
-	*g = back;
-	g->finished = 0;
-	return g;
+	*group = copy;
+	group->finished = 0;
+	return group;
 }
 
 int
 groups_prune_leaving(struct txn *tx)
 {
-	struct claim_row c;
-	struct group *g;
+	struct claim_row claim;
+	struct group *group;
 	int got;
 
-	for (size_t i = all_cnt(tx); i > tx->groups_cnt; i--) {
-		g = &tx->groups[i - 1];
-		if ((got = claim_next(tx, g->no, 0, &c)) == -1)
+	for (size_t i = count_all_groups(tx); i > tx->groups_cnt; i--) {
+		group = &tx->groups[i - 1];
+		if ((got = claim_next(tx, group->no, 0, &claim)) == -1)
 			return -1;
 		if (got == 1)
 			continue;
-		if (view_reset(tx, g) == -1 || rows_del_group(tx, T_NOTE,
-		    g->no) == -1 || rows_del_group(tx, T_GROUP, g->no) == -1)
+		if (view_reset(tx, group) == -1 ||
+		    rows_del_group(tx, T_NOTE, group->no) == -1 ||
+		    rows_del_group(tx, T_GROUP, group->no) == -1)
 			return -1;
-		group_forget(tx, g);
+		remove_group_slot(tx, group);
 	}
 	return 0;
 }

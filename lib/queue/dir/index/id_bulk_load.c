@@ -1,4 +1,4 @@
-/* id_bulk_load: see id_bulk_load.h. */
+/* id_bulk_load: read ids from the log, sort them, and index them in steps. */
 
 #include "id_bulk_load.h"
 
@@ -14,13 +14,13 @@
 #include "lib/base/array.h"
 
 struct loaded_id {
-	struct id_digest sum;
+	struct id_digest digest;
 	uint64_t seq, end, stored_ns;
 };
 
 struct load_rank {
-	uint32_t prefix;	/* The first bytes of the sum, as a number. */
-	uint32_t index;		/* Its place in load->ids. */
+	uint32_t prefix;	/* The first bytes of the id's digest. */
+	uint32_t index;		/* The id's index in load->ids. */
 };
 
 int
@@ -53,7 +53,7 @@ sort_ids(struct id_load *load)
 	for (uint32_t i = 0; i < load->cnt; i++) {
 		uint32_t prefix;
 
-		memcpy(&prefix, load->ids[i].sum.bytes, sizeof(prefix));
+		memcpy(&prefix, load->ids[i].digest.bytes, sizeof(prefix));
 		load->ranks[i] = (struct load_rank){ be32toh(prefix), i };
 	}
 	qsort(load->ranks, load->cnt, sizeof(*load->ranks), compare_ranks);
@@ -65,20 +65,20 @@ id_load_read_log(struct disk *disk, struct id_load *load)
 {
 	struct id_walk walk = { .at.pos = load->from_pos };
 	uint64_t end = wal_durable(&disk->log).pos;
-	struct queue_message m;
+	struct queue_message message;
 	size_t size;
 	int got;
 
 	load->end_pos = load->from_pos;
-	while ((got = id_walk_next(disk, &walk, end, &m, &size)) == 1 &&
+	while ((got = id_walk_next(disk, &walk, end, &message, &size)) == 1 &&
 	    !walk.met_hole && load->cnt < load->room) {
 		if (array_room(&load->ids, load->cnt, &load->cap,
 		    sizeof(*load->ids)) == -1)
 			return -1;
 		load->ids[load->cnt++] = (struct loaded_id){
-		    .sum = id_compute_digest(m.id, m.id_len), .seq = m.seq,
-		    .end = walk.at.batch_end,
-		    .stored_ns = (uint64_t)m.stored_ns };
+		    .digest = id_compute_digest(message.id, message.id_len),
+		    .seq = message.seq, .end = walk.at.batch_end,
+		    .stored_ns = (uint64_t)message.stored_ns };
 		walk.at.pos += size;
 		load->end_pos = walk.at.pos;
 	}
@@ -90,15 +90,16 @@ id_load_read_log(struct disk *disk, struct id_load *load)
 }
 
 /*
- * An id can occur twice, and another load may be further on in the log.  The
- * later message keeps it; the earlier number just stays in T_ID_ORDER.
+ * Store one id, unless the table has it for a later message.  That happens if
+ * the id was pushed twice, or if another load has read further.  The earlier
+ * push then appears only in T_ID_ORDER.
  */
 static int
 enter_id(struct txn *tx, const struct id_load *load, size_t index)
 {
 	const struct loaded_id *id = &load->ids[index];
 	struct id_row row;
-	int got = id_row_get(tx, &id->sum, &row);
+	int got = id_row_get(tx, &id->digest, &row);
 
 	if (got == -1)
 		return -1;
@@ -106,24 +107,25 @@ enter_id(struct txn *tx, const struct id_load *load, size_t index)
 		return 0;
 	row = (struct id_row){ .seq = id->seq, .end = id->end,
 	    .number = load->first_number + index, .stored_ns = id->stored_ns };
-	return id_row_put(tx, &id->sum, &row);
+	return id_row_put(tx, &id->digest, &row);
 }
 
 static int
 complete_load(struct txn *tx, const struct id_load *load)
 {
 	for (size_t i = 0; i < load->cnt; i++)
-		if (id_order_append(tx, &load->ids[i].sum) == -1)
+		if (id_order_append(tx, &load->ids[i].digest) == -1)
 			return -1;
 	tx->root->ids_pos = load->end_pos;
 	return 0;
 }
 
 int
-load_step(struct txn *tx, const struct id_load *load)
+id_load_enter_next(struct txn *tx, const struct id_load *load)
 {
 	size_t cnt = MIN(load->cnt - load->entered_cnt, tx->load_step);
 
+	/* Give up if the index was replaced, or others have entered ids. */
 	if (tx->reopen_cnt != load->reopen_cnt ||
 	    tx->root->ids_pos != load->from_pos ||
 	    tx->root->ids_next != load->first_number)

@@ -1,100 +1,106 @@
-/* id_rows: see id_rows.h. */
+/* id_rows: encode and decode the entries of the tables T_ID and T_ID_ORDER. */
 
 #include "id_rows.h"
 
 #include <sha2.h>
 #include <string.h>
 
+enum { WORD_SEQ, WORD_END, WORD_NUMBER, WORD_STORED_NS, ID_ROW_WORDS };
+
 struct id_digest
 id_compute_digest(const void *id, size_t len)
 {
-	struct id_digest sum;
+	struct id_digest digest;
 	SHA2_CTX context;
 
 	SHA256Init(&context);
 	SHA256Update(&context, id, len);
-	SHA256Final(sum.bytes, &context);
-	return sum;
+	SHA256Final(digest.bytes, &context);
+	return digest;
 }
 
 static void
-id_key(struct ikey *k, const struct id_digest *sum)
+make_id_key(struct ikey *key, const struct id_digest *digest)
 {
-	ikey_init(k, T_ID);
-	ikey_append_bytes(k, sum->bytes, sizeof(sum->bytes));
+	ikey_init(key, T_ID);
+	ikey_append_bytes(key, digest->bytes, sizeof(digest->bytes));
 }
 
 int
-id_row_get(struct txn *tx, const struct id_digest *sum, struct id_row *row)
+id_row_get(struct txn *tx, const struct id_digest *digest, struct id_row *row)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	id_key(&k, sum);
-	if ((got = index_get(tx->index, &k, &v)) == 1)
-		*row = (struct id_row){ v.w[0], v.w[1], v.w[2], v.w[3] };
+	make_id_key(&key, digest);
+	if ((got = index_get(tx->index, &key, &value)) == 1)
+		*row = (struct id_row){ value.words[WORD_SEQ],
+		    value.words[WORD_END], value.words[WORD_NUMBER],
+		    value.words[WORD_STORED_NS] };
 	return got;
 }
 
 int
-id_row_put(struct txn *tx, const struct id_digest *sum,
+id_row_put(struct txn *tx, const struct id_digest *digest,
     const struct id_row *row)
 {
-	struct ikey k;
-	struct ival v;		/* It is too large to be zeroed for each id. */
+	struct ikey key;
+	/* This struct is too large to be zeroed for each id. */
+	struct ival value;
 
-	id_key(&k, sum);
-	v.n = 4;
-	v.tail_len = 0;
-	v.w[0] = row->seq;
-	v.w[1] = row->end;
-	v.w[2] = row->number;
-	v.w[3] = row->stored_ns;
-	return index_put(tx->index, &k, &v);
+	make_id_key(&key, digest);
+	value.words_cnt = ID_ROW_WORDS;
+	value.tail_len = 0;
+	value.words[WORD_SEQ] = row->seq;
+	value.words[WORD_END] = row->end;
+	value.words[WORD_NUMBER] = row->number;
+	value.words[WORD_STORED_NS] = row->stored_ns;
+	return index_put(tx->index, &key, &value);
 }
 
 int
-id_row_del(struct txn *tx, const struct id_digest *sum)
+id_row_del(struct txn *tx, const struct id_digest *digest)
 {
-	struct ikey k;
+	struct ikey key;
 
-	id_key(&k, sum);
-	return index_del(tx->index, &k) == -1 ? -1 : 0;
+	make_id_key(&key, digest);
+	return index_del(tx->index, &key) == -1 ? -1 : 0;
 }
 
 int
 id_rows_del_from(struct txn *tx, uint64_t number)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	ikey_init(&k, T_ID);
-	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
-		if (v.w[2] >= number && index_del(tx->index, &k) == -1)
+	ikey_init(&key, T_ID);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, &value)) == 1) {
+		if (value.words[WORD_NUMBER] >= number &&
+		    index_del(tx->index, &key) == -1)
 			return -1;
-		ikey_advance(&k);
+		ikey_advance(&key);
 	}
 	return got;
 }
 
 void
-id_order_make_key(struct ikey *k, uint64_t number)
+id_order_make_key(struct ikey *key, uint64_t number)
 {
-	ikey_init(k, T_ID_ORDER);
-	ikey_append_u64(k, number);
+	ikey_init(key, T_ID_ORDER);
+	ikey_append_u64(key, number);
 }
 
 int
-id_order_append(struct txn *tx, const struct id_digest *sum)
+id_order_append(struct txn *tx, const struct id_digest *digest)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	id_order_make_key(&k, tx->root->ids_next++);
-	v.n = 0;
-	v.tail_len = sizeof(sum->bytes);
-	memcpy(v.tail, sum->bytes, sizeof(sum->bytes));
-	return index_put(tx->index, &k, &v);
+	id_order_make_key(&key, tx->root->ids_next++);
+	value.words_cnt = 0;
+	value.tail_len = sizeof(digest->bytes);
+	memcpy(value.tail, digest->bytes, sizeof(digest->bytes));
+	return index_put(tx->index, &key, &value);
 }

@@ -1,10 +1,10 @@
 /*
- * index: the LMDB file, its transactions and its root.
+ * index: open the LMDB file, run its transactions, and keep its root entry.
  *
- * LMDB is used without its own locks and without syncs: INDEX (an OFD lock)
- * keeps everybody apart, readers too, and after a reboot the file is thrown
- * away.  Within one boot its pages can still be damaged, by a flipped bit or a
- * copy.  entry.c and crash_guard.c detect that, and the index is then rebuilt.
+ * LMDB runs without its own locks, because readers and writers all hold
+ * LOCK_INDEX.  It never syncs, because the file is discarded after a reboot.
+ * Within one boot its pages can still be damaged, by a flipped bit or a copy.
+ * entry.c and crash_guard.c detect that, and the index is then rebuilt.
  */
 
 #include "index.h"
@@ -26,35 +26,39 @@
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
 
-#define HEADROOM	((size_t)16 << 20)	/* of the map, at first */
-#define SMALL		(UINT64_C(256) << 10)	/* walked when opened */
-#define SUSPEND_LOOKUPS	16384U	/* This is the work of about 600 jobs. */
+/* At first, the memory map has this many spare bytes for new pages. */
+#define HEADROOM	((size_t)16 << 20)
+/* An index up to this size is verified completely when it is opened. */
+#define VERIFY_BYTES_MAX		(UINT64_C(256) << 10)
+/* After this many lookups (about 600 jobs), a commit is no longer put off. */
+#define SUSPEND_LOOKUPS	16384U
+#define ROOT_TABLE	0
 
-/* --- the root ------------------------------------------------------------- */
+/* --- the root ------------------------------------------------------------ */
 
 static void
-root_key(struct ikey *k)
+make_root_key(struct ikey *key)
 {
-	ikey_init(k, 0);
+	ikey_init(key, ROOT_TABLE);
 }
 
 static int
-root_load(struct index *ix)
+load_root(struct index *ix)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	v.n = 0;
-	root_key(&k);
-	got = index_get(ix, &k, &v);
+	value.words_cnt = 0;
+	make_root_key(&key);
+	got = index_get(ix, &key, &value);
 	if (got == -1)
 		return -1;
-	if (got == 0 || v.n != ROOT_WORDS) {
+	if (got == 0 || value.words_cnt != ROOT_WORDS) {
 		index_mark_broken(ix);
 		return -1;
 	}
-	memcpy(&ix->root, v.w, sizeof(ix->root));
+	memcpy(&ix->root, value.words, sizeof(ix->root));
 	if (ix->root.stamp != ix->disk->page.stamp) {
 		index_mark_broken(ix);
 		return -1;
@@ -63,19 +67,18 @@ root_load(struct index *ix)
 }
 
 static int
-root_save(struct index *ix)
+save_root(struct index *ix)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	root_key(&k);
-	v.n = ROOT_WORDS;
-	v.tail_len = 0;
-	memcpy(v.w, &ix->root, sizeof(ix->root));
-	return index_put(ix, &k, &v);
+	make_root_key(&key);
+	value.words_cnt = ROOT_WORDS;
+	value.tail_len = 0;
+	memcpy(value.words, &ix->root, sizeof(ix->root));
+	return index_put(ix, &key, &value);
 }
 
-/* Nothing is in it and nothing said; a transaction is open. */
 int
 index_clear(struct index *ix)
 {
@@ -91,7 +94,7 @@ index_clear(struct index *ix)
 	return 0;
 }
 
-/* --- opening -------------------------------------------------------------- */
+/* --- opening ------------------------------------------------------------- */
 
 void
 index_abort(struct index *ix)
@@ -105,21 +108,24 @@ index_abort(struct index *ix)
 	ix->suspended = false;
 }
 
-/* Where LMDB faulted it is left alone: closing it might fault too.  It is kept
- * in sight, so that the leak checker does not take it for forgotten. */
-static MDB_env *volatile left_alone[16];
+/*
+ * An environment in which LMDB has crashed is never closed, because that might
+ * crash too.  These pointers keep the leak checker from reporting it.
+ */
+static MDB_env *volatile crashed_envs[16];
 
 void
 index_close(struct index *ix)
 {
-	static _Atomic unsigned int cnt;
-	const size_t most = sizeof(left_alone) / sizeof(left_alone[0]);
+	static _Atomic unsigned int crashed_cnt;
+	const size_t crashed_max =
+	    sizeof(crashed_envs) / sizeof(crashed_envs[0]);
 
 	index_abort(ix);
 	if (ix->env != NULL && !ix->faulted)
 		mdb_env_close(ix->env);
 	else if (ix->env != NULL)
-		left_alone[cnt++ % most] = ix->env;
+		crashed_envs[crashed_cnt++ % crashed_max] = ix->env;
 	ix->env = NULL;
 	ix->gen = 0;
 	ix->broken = ix->faulted = false;
@@ -127,18 +133,19 @@ index_close(struct index *ix)
 }
 
 /*
- * LMDB opens by name, and follows links: it gets that of a descriptor.  Without
- * /proc, the file's own has to do.
+ * Open the index file in LMDB.  LMDB takes only a path, and follows symbolic
+ * links, so it gets the path of our descriptor in /proc.  Without /proc it gets
+ * the file's own path.
  */
 static int
-env_open(struct index *ix, uint64_t gen, int file)
+open_lmdb_env(struct index *ix, uint64_t gen, int file_fd)
 {
 	char path[4096];
 	MDB_txn *txn = NULL;
-	int rc, fd;
+	int rc, lmdb_fd;
 
 	if (access("/proc/self/fd", X_OK) == 0) {
-		snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
+		snprintf(path, sizeof(path), "/proc/self/fd/%d", file_fd);
 	} else if (gen == INDEX_IN_MEMORY) {
 		errno = ENOSPC;
 		return -1;
@@ -154,8 +161,8 @@ env_open(struct index *ix, uint64_t gen, int file)
 	index_install_guard(ix->env);
 	GUARDED(rc, mdb_env_open(ix->env, path, MDB_NOSYNC | MDB_NOLOCK |
 	    MDB_NOSUBDIR | MDB_NORDAHEAD, ix->disk->files.file_mode));
-	if (rc == 0 && mdb_env_get_fd(ix->env, &fd) == 0)
-		(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+	if (rc == 0 && mdb_env_get_fd(ix->env, &lmdb_fd) == 0)
+		(void)fcntl(lmdb_fd, F_SETFD, FD_CLOEXEC);
 	if (rc == 0)
 		GUARDED(rc, mdb_txn_begin(ix->env, NULL, 0, &txn));
 	if (rc == 0)
@@ -179,7 +186,7 @@ index_open(struct index *ix)
 	struct stat file = { .st_size = 0 };
 	uint64_t gen = word_get(&ix->disk->page.ctl->index_gen);
 	char name[24];
-	int fd, r = -1, saved;
+	int fd, rc = -1, saved_errno;
 
 	assert(disk_holds(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
@@ -189,15 +196,18 @@ index_open(struct index *ix)
 	if (fd == -1 || (fstat(fd, &file) == 0 && file.st_size == 0))
 		index_mark_broken(ix);
 	else if (file.st_size > 0)
-		r = env_open(ix, gen, fd);
-	saved = errno;
+		rc = open_lmdb_env(ix, gen, fd);
+	saved_errno = errno;
 	if (fd != -1)
 		close(fd);
-	errno = saved;
-	if (r == -1)
+	errno = saved_errno;
+	if (rc == -1)
 		return -1;
-	/* A file that ends early faults where it is looked at. */
-	if ((uint64_t)file.st_size <= SMALL) {
+	/*
+	 * Verify a small file now.  In a large one, damage or truncation is
+	 * found when the affected page is read.
+	 */
+	if ((uint64_t)file.st_size <= VERIFY_BYTES_MAX) {
 		if (index_begin(ix) == -1)
 			return -1;
 		if (index_dump_state(ix, NULL, NULL) == -1)
@@ -208,11 +218,11 @@ index_open(struct index *ix)
 }
 
 /*
- * The map cannot grow during a transaction.  So leave room to copy every page,
- * and the headroom for new ones.  Returns a code of LMDB.
+ * LMDB's memory map cannot grow during a transaction.  So make it large enough
+ * for a copy of every page, plus the headroom.  Return an LMDB code.
  */
 static int
-fit_map(struct index *ix)
+grow_map_if_needed(struct index *ix)
 {
 	MDB_envinfo info;
 	MDB_stat stat;
@@ -229,7 +239,8 @@ fit_map(struct index *ix)
 	if (info.me_mapsize >= needed)
 		return 0;
 	rc = mdb_env_set_mapsize(ix->env, MIN(needed + HEADROOM, MAP_MAX));
-	if (rc != 0) {			/* The old map is gone, too. */
+	/* After a failure, LMDB has already unmapped the old map. */
+	if (rc != 0) {
 		mdb_env_close(ix->env);
 		ix->env = NULL;
 	}
@@ -237,13 +248,13 @@ fit_map(struct index *ix)
 }
 
 static int
-begin_only(struct index *ix)
+begin_lmdb_txn(struct index *ix)
 {
 	int rc;
 
 	memset(ix->cursors, 0, sizeof(ix->cursors));
 	ix->outgrew_map = false;
-	GUARDED(rc, fit_map(ix));
+	GUARDED(rc, grow_map_if_needed(ix));
 	if (rc == 0)
 		GUARDED(rc, mdb_txn_begin(ix->env, NULL, 0, &ix->txn));
 	if (rc == 0)
@@ -256,7 +267,7 @@ int
 index_create(struct index *ix, uint64_t gen)
 {
 	char name[24];
-	int fd, r;
+	int fd, rc;
 
 	assert(disk_holds(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
@@ -268,9 +279,9 @@ index_create(struct index *ix, uint64_t gen)
 	if (fd == -1)
 		return index_fail(ix, errno);
 	wal_disable_cow(fd);
-	r = env_open(ix, gen, fd);
+	rc = open_lmdb_env(ix, gen, fd);
 	close(fd);
-	return r == -1 ? -1 : begin_only(ix);
+	return rc == -1 ? -1 : begin_lmdb_txn(ix);
 }
 
 /* Has the journal gained or lost records since index_suspend()? */
@@ -313,11 +324,11 @@ index_begin(struct index *ix)
 		ix->suspended = false;
 		return 0;
 	}
-	ix->lookups_begun = ix->lookups;
+	ix->lookups_at_begin = ix->lookups;
 	ix->journal_losses = wal_losses(&ix->disk->journal);
-	if (begin_only(ix) == -1 || root_load(ix) == -1)
+	if (begin_lmdb_txn(ix) == -1 || load_root(ix) == -1)
 		return -1;
-	ix->begun = ix->root;
+	ix->root_at_begin = ix->root;
 	ix->written = false;
 	return 0;
 }
@@ -326,7 +337,7 @@ bool
 index_has_changed(const struct index *ix)
 {
 	return ix->written ||
-	    memcmp(&ix->begun, &ix->root, sizeof(ix->root)) != 0;
+	    memcmp(&ix->root_at_begin, &ix->root, sizeof(ix->root)) != 0;
 }
 
 int
@@ -335,7 +346,7 @@ index_commit(struct index *ix)
 	int rc;
 
 	assert(disk_holds(ix->disk, LOCK_INDEX));
-	if (root_save(ix) == -1)
+	if (save_root(ix) == -1)
 		return -1;
 	GUARDED(rc, mdb_txn_commit(ix->txn));
 	ix->txn = NULL;
@@ -346,14 +357,15 @@ index_commit(struct index *ix)
 }
 
 /*
- * LMDB keeps changed pages in private memory until the commit.  It writes some
- * earlier only if there are over 100,000, far more than these lookups can find.
+ * A suspended transaction must not have written to the file.  LMDB writes
+ * changed pages before the commit only if there are over 100,000, far more than
+ * SUSPEND_LOOKUPS lookups can reach.
  */
 bool
 index_suspend(struct index *ix, unsigned int alone_min)
 {
 	ix->suspended = ix->alone_cnt >= alone_min &&
-	    ix->lookups - ix->lookups_begun < SUSPEND_LOOKUPS;
+	    ix->lookups - ix->lookups_at_begin < SUSPEND_LOOKUPS;
 	return ix->suspended;
 }
 
@@ -363,7 +375,7 @@ index_is_suspended(const struct index *ix)
 	return ix->suspended;
 }
 
-/* --- the handle ----------------------------------------------------------- */
+/* --- the handle ---------------------------------------------------------- */
 
 struct index *
 index_new(const struct disk *disk)
@@ -377,8 +389,9 @@ index_new(const struct disk *disk)
 	return ix;
 }
 
+/* Tests measure the work of a process by its number of index lookups. */
 static void
-log_lookups(const struct index *ix)
+log_lookup_count(const struct index *ix)
 {
 	const char *path = secure_getenv("DSUTILS_LOOKUP_LOG");
 	FILE *log;
@@ -394,7 +407,7 @@ index_free(struct index *ix)
 {
 	if (ix == NULL)
 		return;
-	log_lookups(ix);
+	log_lookup_count(ix);
 	index_close(ix);
 	free(ix);
 }
@@ -453,7 +466,7 @@ index_is_current(const struct index *ix)
 	    ix->gen == word_get(&ix->disk->page.ctl->index_gen);
 }
 
-/* --- removing files ------------------------------------------------------- */
+/* --- removing files ------------------------------------------------------ */
 
 void
 index_remove(const struct disk *disk, uint64_t gen)
@@ -467,7 +480,7 @@ index_remove(const struct disk *disk, uint64_t gen)
 }
 
 static int
-remove_numbered(void *arg, int dirfd, const char *name)
+remove_if_index_file(void *arg, int dirfd, const char *name)
 {
 	(void)arg;
 	if (name[strspn(name, "0123456789")] == '\0')
@@ -479,6 +492,6 @@ void
 index_remove_all(const struct disk *disk)
 {
 	assert(disk_holds(disk, LOCK_INDEX));
-	(void)for_each_dir_entry(disk->files.index_fd, ".", remove_numbered,
-	    NULL);
+	(void)for_each_dir_entry(disk->files.index_fd, ".",
+	    remove_if_index_file, NULL);
 }

@@ -1,6 +1,6 @@
 /*
- * inside: what the files that call LMDB share: index.c, entry.c and
- * crash_guard.c.
+ * inside: the private declarations of the three files that call LMDB: index.c,
+ * entry.c and crash_guard.c.
  */
 #ifndef LIB_QUEUE_DIR_INDEX_INSIDE_H
 #define LIB_QUEUE_DIR_INDEX_INSIDE_H
@@ -12,40 +12,48 @@
 #include "index.h"
 
 #define CURSORS		32U
-#define MAP_MAX		((size_t)64 << 30)	/* Releases map this much. */
+/* No release maps more than this many bytes of the index. */
+#define MAP_MAX		((size_t)64 << 30)
 
 struct index {
 	const struct disk *disk;
-	MDB_env *env;		/* NULL: no file is open */
+	MDB_env *env;		/* It is NULL while no file is open. */
 	MDB_dbi dbi;
 	MDB_txn *txn;
-	MDB_cursor *cursors[CURSORS];	/* by table; opened when needed */
-	MDB_cursor *cur;	/* the one that was used last */
-	uint64_t gen;		/* the open file's number */
-	bool broken;		/* damage was met: rebuild */
-	bool faulted;		/* LMDB itself crashed: never call it again */
+	/* A table's cursor is opened at its first use in a transaction. */
+	MDB_cursor *cursors[CURSORS];
+	MDB_cursor *cursor;	/* The cursor that was used last. */
+	uint64_t gen;		/* The number of the open index file. */
+	bool broken;		/* The file is damaged; rebuild it. */
+	/* LMDB has crashed on this file, and must not be called again. */
+	bool faulted;
 	bool lacks_room, outgrew_map;
-	size_t used_bytes;	/* Of the file, when the transaction began. */
-	size_t headroom;	/* Bytes that are mapped beyond those. */
-	bool written;		/* this transaction has changed an entry */
-	bool suspended;		/* See index_suspend(). */
-	uint64_t lookups, lookups_begun;	/* Now, and when txn began. */
-	uint64_t journal_losses;	/* wal_losses(), when txn began. */
+	/* The file had this size when the transaction began. */
+	size_t used_bytes;
+	/* The memory map has this many spare bytes for new pages. */
+	size_t headroom;
+	bool written;		/* This transaction has changed an entry. */
+	/* The transaction is kept open while the index is unlocked. */
+	bool suspended;
+	uint64_t lookups, lookups_at_begin;
+	/* The journal's count of failed syncs when the transaction began. */
+	uint64_t journal_losses;
 	size_t last_commit;	/* The id of the newest commit that we know. */
-	uint64_t alone_cnt;	/* Our transactions since a foreign commit. */
-	struct root root, begun;	/* now, and at index_begin() */
+	/* We have begun this many transactions since another process wrote. */
+	uint64_t alone_cnt;
+	struct root root, root_at_begin;
 };
 
 extern _Thread_local sigjmp_buf index_guard_jump;
 extern _Thread_local volatile sig_atomic_t index_guard_armed;
 
-/* x, an LMDB call, or MDB_PANIC if it faulted. */
-#define GUARDED(rc, x) do {						\
-	if (sigsetjmp(index_guard_jump, 0) != 0) {				\
+/* Set rc to the result of an LMDB call, or to MDB_PANIC if the call crashes. */
+#define GUARDED(rc, call) do {						\
+	if (sigsetjmp(index_guard_jump, 0) != 0) {			\
 		(rc) = MDB_PANIC;					\
 	} else {							\
 		index_guard_armed = 1;					\
-		(rc) = (x);						\
+		(rc) = (call);						\
 		index_guard_armed = 0;					\
 	}								\
 } while (0)

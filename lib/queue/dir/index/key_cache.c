@@ -1,4 +1,7 @@
-/* key_cache: see key_cache.h.  A full cache is saved, and begins again. */
+/*
+ * key_cache: a write-back hash table in front of the table T_KEY.  A full cache
+ * is flushed and emptied.
+ */
 
 #include "key_cache.h"
 
@@ -8,21 +11,27 @@
 #include "lib/base/array.h"
 
 #define SLOTS		65536U
-#define CACHED_MAX	(SLOTS / 2)	/* more than one claim has */
-#define SORTED_MIN	256U		/* keys that pay for a walk over all slots */
+#define SLOT_SHIFT	48
+/* The cache holds more keys than any single claim has. */
+#define CACHED_MAX	(SLOTS / 2)
+/*
+ * A flush of at least this many keys scans all slots, to write the keys roughly
+ * in the order of the index.
+ */
+#define SORTED_MIN	256U
 
 struct cached_key {
 	uint64_t key_hash;
 	uint32_t view, slot;
-	struct key_row now, stored;
+	struct key_row current, stored;
 };
 
 static void
-entry_key(struct ikey *k, const struct cached_key *c)
+make_entry_key(struct ikey *key, const struct cached_key *cached)
 {
-	ikey_init(k, T_KEY);
-	ikey_append_u32(k, c->view);
-	ikey_append_u64(k, c->key_hash);
+	ikey_init(key, T_KEY);
+	ikey_append_u32(key, cached->view);
+	ikey_append_u64(key, cached->key_hash);
 }
 
 bool
@@ -32,54 +41,57 @@ key_is_in_use(const struct key_row *row)
 }
 
 static struct key_row *
-load(struct key_cache *keys, uint32_t view, uint64_t key_hash, uint32_t slot)
+load_row(struct key_cache *cache, uint32_t view, uint64_t key_hash,
+    uint32_t slot)
 {
-	struct cached_key *c;
-	struct ikey k;
-	struct ival v;
+	struct cached_key *cached;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	if (array_room(&keys->rows, keys->cnt, &keys->cap, sizeof(*c)) == -1)
+	if (array_room(&cache->rows, cache->cnt, &cache->cap,
+	    sizeof(*cached)) == -1)
 		return NULL;
-	c = &keys->rows[keys->cnt];
-	c->key_hash = key_hash;
-	c->view = view;
-	c->slot = slot;
-	entry_key(&k, c);
-	if ((got = index_get(keys->index, &k, &v)) == -1)
+	cached = &cache->rows[cache->cnt];
+	cached->key_hash = key_hash;
+	cached->view = view;
+	cached->slot = slot;
+	make_entry_key(&key, cached);
+	if ((got = index_get(cache->index, &key, &value)) == -1)
 		return NULL;
 	if (got == 0)
-		v.w[0] = v.w[1] = v.w[2] = v.w[3] = 0;
-	c->now = c->stored =
-	    (struct key_row){ v.w[0], v.w[1], v.w[2], v.w[3], false };
-	keys->slots[slot] = (uint16_t)++keys->cnt;
-	return &c->now;
+		value.words[0] = value.words[1] = value.words[2] =
+		    value.words[3] = 0;
+	cached->current = cached->stored = (struct key_row){ value.words[0],
+	    value.words[1], value.words[2], value.words[3], false };
+	cache->slots[slot] = (uint16_t)++cache->cnt;
+	return &cached->current;
 }
 
 struct key_row *
-key_cache_get_row(struct key_cache *keys, uint32_t view, uint64_t key_hash)
+key_cache_get_row(struct key_cache *cache, uint32_t view, uint64_t key_hash)
 {
-	/* in the order of the index */
-	uint32_t slot = (uint32_t)(key_hash >> 48);
-	struct cached_key *c;
+	/* Using the top bits puts the slots in the order of the index. */
+	uint32_t slot = (uint32_t)(key_hash >> SLOT_SHIFT);
+	struct cached_key *cached;
 
-	if (keys->slots == NULL &&
-	    (keys->slots = calloc(SLOTS, sizeof(*keys->slots))) == NULL)
+	if (cache->slots == NULL &&
+	    (cache->slots = calloc(SLOTS, sizeof(*cache->slots))) == NULL)
 		return NULL;
-	if (keys->cnt == CACHED_MAX && key_cache_flush(keys) == -1)
+	if (cache->cnt == CACHED_MAX && key_cache_flush(cache) == -1)
 		return NULL;
-	for (; keys->slots[slot] != 0; slot = (slot + 1) % SLOTS) {
-		c = &keys->rows[keys->slots[slot] - 1];
-		if (c->key_hash == key_hash && c->view == view)
-			return &c->now;
+	for (; cache->slots[slot] != 0; slot = (slot + 1) % SLOTS) {
+		cached = &cache->rows[cache->slots[slot] - 1];
+		if (cached->key_hash == key_hash && cached->view == view)
+			return &cached->current;
 	}
-	return load(keys, view, key_hash, slot);
+	return load_row(cache, view, key_hash, slot);
 }
 
 int
-key_cache_mark(struct key_cache *keys, uint32_t view, uint64_t key_hash)
+key_cache_mark(struct key_cache *cache, uint32_t view, uint64_t key_hash)
 {
-	struct key_row *row = key_cache_get_row(keys, view, key_hash);
+	struct key_row *row = key_cache_get_row(cache, view, key_hash);
 
 	if (row == NULL)
 		return -1;
@@ -88,51 +100,53 @@ key_cache_mark(struct key_cache *keys, uint32_t view, uint64_t key_hash)
 }
 
 static int
-save(struct index *ix, const struct cached_key *c)
+save_row_if_changed(struct index *ix, const struct cached_key *cached)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	if (memcmp(&c->now, &c->stored, offsetof(struct key_row, marked)) == 0)
+	if (memcmp(&cached->current, &cached->stored,
+	    offsetof(struct key_row, marked)) == 0)
 		return 0;
-	entry_key(&k, c);
-	if (!key_is_in_use(&c->now))
-		return index_del(ix, &k);
-	v.n = 4;
-	v.tail_len = 0;
-	v.w[0] = c->now.claimed;
-	v.w[1] = c->now.leader;
-	v.w[2] = c->now.leader_due;
-	v.w[3] = c->now.parked;
-	return index_put(ix, &k, &v);
+	make_entry_key(&key, cached);
+	if (!key_is_in_use(&cached->current))
+		return index_del(ix, &key);
+	value.words_cnt = 4;
+	value.tail_len = 0;
+	value.words[0] = cached->current.claimed;
+	value.words[1] = cached->current.leader;
+	value.words[2] = cached->current.leader_due;
+	value.words[3] = cached->current.parked;
+	return index_put(ix, &key, &value);
 }
 
 int
-key_cache_flush(struct key_cache *keys)
+key_cache_flush(struct key_cache *cache)
 {
-	bool sorted = keys->cnt >= SORTED_MIN;
+	bool sorted = cache->cnt >= SORTED_MIN;
 
-	keys->saves++;
-	for (size_t i = 0; i < (sorted ? SLOTS : keys->cnt); i++) {
-		size_t nth = sorted ? keys->slots[i] : i + 1;
+	cache->saves++;
+	for (size_t i = 0; i < (sorted ? SLOTS : cache->cnt); i++) {
+		size_t nth = sorted ? cache->slots[i] : i + 1;
 
-		if (nth != 0 && save(keys->index, &keys->rows[nth - 1]) == -1)
+		if (nth != 0 && save_row_if_changed(cache->index,
+		    &cache->rows[nth - 1]) == -1)
 			return -1;
 	}
-	key_cache_discard(keys);
+	key_cache_discard(cache);
 	return 0;
 }
 
 void
-key_cache_discard(struct key_cache *keys)
+key_cache_discard(struct key_cache *cache)
 {
-	while (keys->cnt > 0)
-		keys->slots[keys->rows[--keys->cnt].slot] = 0;
+	while (cache->cnt > 0)
+		cache->slots[cache->rows[--cache->cnt].slot] = 0;
 }
 
 void
-key_cache_release(struct key_cache *keys)
+key_cache_release(struct key_cache *cache)
 {
-	free(keys->rows);
-	free(keys->slots);
+	free(cache->rows);
+	free(cache->slots);
 }

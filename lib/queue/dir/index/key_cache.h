@@ -1,38 +1,56 @@
 /*
- * key_cache: the table T_KEY, through a cache.  A transaction reads and writes the
- * entry of a key once, however many of its messages it handles.
+ * key_cache: cache the state of message keys (table T_KEY) during a
+ * transaction.
+ *
+ * A transaction then reads and writes a key's entry once, however many messages
+ * of that key it handles.
  */
 #ifndef LIB_QUEUE_DIR_INDEX_KEY_CACHE_H
 #define LIB_QUEUE_DIR_INDEX_KEY_CACHE_H
 
 #include "index.h"
 
-struct key_row {		/* all 0: the key has no entry */
-	uint64_t claimed;	/* messages of the key in claims */
-	uint64_t leader;	/* 1 + number of the one that may be taken, or 0 */
-	uint64_t leader_due;	/* where it is: T_READY, or T_WAIT at that time */
-	uint64_t parked;	/* how many wait behind it */
-	bool marked;		/* by key_cache_mark(); not stored */
+/*
+ * This is the state of one message key in one group.  The key's "leader" is its
+ * earliest waiting message, the only one that may be taken.  A row that is all
+ * zero is not stored.
+ */
+struct key_row {
+	/* This many messages of the key are in claims. */
+	uint64_t claimed;
+	/* The leader's message number plus 1, or 0 if there is no leader. */
+	uint64_t leader;
+	/* The leader's due time in T_WAIT, or 0 if the leader is in T_READY. */
+	uint64_t leader_due;
+	/* This many messages are blocked by another one with this key. */
+	uint64_t parked;
+	/* key_cache_mark() sets this flag, which is not stored. */
+	bool marked;
 };
 
-struct key_cache {			/* zeroed at first, except for index */
+/* To initialize a cache, zero it and set `index`. */
+struct key_cache {
 	struct index *index;
 	struct cached_key *rows;
 	size_t cnt, cap;
-	uint16_t *slots;	/* a hash table of 1 + place in rows */
-	uint64_t saves;		/* calls of key_cache_flush() */
+	/* Each slot of this hash table holds 1 + an index into rows, or 0. */
+	uint16_t *slots;
+	uint64_t saves;			/* Counts calls of key_cache_flush(). */
 };
 
-/* The row of a key, to be read or changed until the next call; NULL: error. */
-struct key_row *key_cache_get_row(struct key_cache *keys, uint32_t view,
+/*
+ * Return the cached row of a message key, or NULL on error.  The caller may
+ * read or change the row until the next call.
+ */
+struct key_row *key_cache_get_row(struct key_cache *cache, uint32_t view,
 	    uint64_t key_hash);
-/* The claim being made has this key.  A full cache forgets that. */
-int	key_cache_mark(struct key_cache *keys, uint32_t view,
+/* Note that the claim being built has this key.  A flush clears the mark. */
+int	key_cache_mark(struct key_cache *cache, uint32_t view,
 	    uint64_t key_hash);
 bool	key_is_in_use(const struct key_row *row);
 /* Write the changed rows to the index, and empty the cache. */
-int	key_cache_flush(struct key_cache *keys);
-void	key_cache_discard(struct key_cache *keys);
-void	key_cache_release(struct key_cache *keys);
+int	key_cache_flush(struct key_cache *cache);
+void	key_cache_discard(struct key_cache *cache);
+void	key_cache_release(struct key_cache *cache);
 
 #endif /* LIB_QUEUE_DIR_INDEX_KEY_CACHE_H */

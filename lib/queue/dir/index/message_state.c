@@ -1,7 +1,4 @@
-/*
- * message_state: what the index knows of single messages: claims, notes (tries and
- * backoff), the dead.
- */
+/* message_state: store claims, retry notes and dead letters in the index. */
 
 #include "message_state.h"
 
@@ -10,24 +7,25 @@
 #include "lib/queue/dir/disk/holder.h"
 
 void
-row_make_key(struct ikey *k, unsigned char table, uint32_t group, uint64_t seq)
+row_make_key(struct ikey *key, unsigned char table, uint32_t group_no,
+    uint64_t seq)
 {
-	ikey_init(k, table);
-	ikey_append_u32(k, group);
-	ikey_append_u64(k, seq);
+	ikey_init(key, table);
+	ikey_append_u32(key, group_no);
+	ikey_append_u64(key, seq);
 }
 
 int
-rows_del_group(struct txn *tx, unsigned char table, uint32_t no)
+rows_del_group(struct txn *tx, unsigned char table, uint32_t group_no)
 {
-	struct ikey k;
+	struct ikey key;
 	int got;
 
-	ikey_init(&k, table);
-	ikey_append_u32(&k, no);
-	while ((got = index_seek(tx->index, &k, k.len < GROUP_PREFIX ? k.len :
-	    GROUP_PREFIX, NULL)) == 1)
-		if (index_del(tx->index, &k) == -1)
+	ikey_init(&key, table);
+	ikey_append_u32(&key, group_no);
+	while ((got = index_seek(tx->index, &key,
+	    key.len < GROUP_PREFIX ? key.len : GROUP_PREFIX, NULL)) == 1)
+		if (index_del(tx->index, &key) == -1)
 			return -1;
 	return got;
 }
@@ -36,230 +34,240 @@ rows_del_group(struct txn *tx, unsigned char table, uint32_t no)
 
 #define CLAIM_WORDS	9U
 
-/* 1, or -1 for an impossible row, on which a walk would never end. */
+/*
+ * Decode a claim row and return 1.  An empty or overflowing range would make
+ * callers loop for ever, so treat it as damage and return -1.
+ */
 static int
-claim_from(struct txn *tx, const struct ikey *k, const struct ival *v,
-    struct claim_row *c)
+decode_claim(struct txn *tx, const struct ikey *key, const struct ival *value,
+    struct claim_row *claim)
 {
-	c->start = ikey_get64(k, GROUP_PREFIX);
-	memcpy(&c->count, v->w, CLAIM_WORDS * sizeof(uint64_t));
-	if (c->count > 0 && c->count <= UINT64_MAX - c->start)
+	claim->start = ikey_get64(key, GROUP_PREFIX);
+	/* The value holds all members of the row except `start`. */
+	memcpy(&claim->count, value->words, CLAIM_WORDS * sizeof(uint64_t));
+	if (claim->count > 0 && claim->count <= UINT64_MAX - claim->start)
 		return 1;
 	index_mark_broken(tx->index);
 	return -1;
 }
 
 int
-claim_next(struct txn *tx, uint32_t group, uint64_t seq, struct claim_row *c)
+claim_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+    struct claim_row *claim)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	row_make_key(&k, T_CLAIM, group, seq);
-	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
-	return got == 1 ? claim_from(tx, &k, &v, c) : got;
+	row_make_key(&key, T_CLAIM, group_no, seq);
+	got = index_seek(tx->index, &key, GROUP_PREFIX, &value);
+	return got == 1 ? decode_claim(tx, &key, &value, claim) : got;
 }
 
 bool
-claim_has_command(const struct claim_row *c)
+claim_has_command(const struct claim_row *claim)
 {
-	return (c->flags & CLAIM_RUN) != 0 || holder_is_for_commands(c->holder);
+	return (claim->flags & CLAIM_RUN) != 0 ||
+	    holder_is_for_commands(claim->holder);
 }
 
 int
-claim_find_covering(struct txn *tx, uint32_t group, uint64_t seq,
-    struct claim_row *c)
+claim_find_covering(struct txn *tx, uint32_t group_no, uint64_t seq,
+    struct claim_row *claim)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	row_make_key(&k, T_CLAIM, group, seq);
-	got = index_seek_back(tx->index, &k, GROUP_PREFIX, &v);
-	if (got != 1 || (got = claim_from(tx, &k, &v, c)) != 1)
+	row_make_key(&key, T_CLAIM, group_no, seq);
+	got = index_seek_back(tx->index, &key, GROUP_PREFIX, &value);
+	if (got != 1 || (got = decode_claim(tx, &key, &value, claim)) != 1)
 		return got;
-	return seq - c->start < c->count;
+	return seq - claim->start < claim->count;
 }
 
+/*
+ * Each claim row has a second entry, by which it is found when it expires.  A
+ * lease is listed under its deadline, and any other claim under its holder.
+ */
 static void
-held_key(struct ikey *k, uint32_t group, const struct claim_row *c)
+make_expiry_key(struct ikey *key, uint32_t group_no,
+    const struct claim_row *claim)
 {
-	if (c->flags & CLAIM_LEASE) {
-		ikey_init(k, T_LEASE);
-		ikey_append_u64(k, c->deadline_ns);
+	if (claim->flags & CLAIM_LEASE) {
+		ikey_init(key, T_LEASE);
+		ikey_append_u64(key, claim->deadline_ns);
 	} else {
-		ikey_init(k, T_HELD);
-		ikey_append_u64(k, c->holder);
+		ikey_init(key, T_HELD);
+		ikey_append_u64(key, claim->holder);
 	}
-	ikey_append_u32(k, group);
-	ikey_append_u64(k, c->start);
+	ikey_append_u32(key, group_no);
+	ikey_append_u64(key, claim->start);
 }
 
 int
-claim_put(struct txn *tx, uint32_t group, const struct claim_row *c)
+claim_put(struct txn *tx, uint32_t group_no, const struct claim_row *claim)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 
-	row_make_key(&k, T_CLAIM, group, c->start);
-	v.n = CLAIM_WORDS;
-	memcpy(v.w, &c->count, CLAIM_WORDS * sizeof(uint64_t));
-	v.tail_len = 0;
-	if (index_put(tx->index, &k, &v) == -1)
+	row_make_key(&key, T_CLAIM, group_no, claim->start);
+	value.words_cnt = CLAIM_WORDS;
+	memcpy(value.words, &claim->count, CLAIM_WORDS * sizeof(uint64_t));
+	value.tail_len = 0;
+	if (index_put(tx->index, &key, &value) == -1)
 		return -1;
-	held_key(&k, group, c);
-	v.n = 1;
-	v.w[0] = c->no;
-	return index_put(tx->index, &k, &v);
+	make_expiry_key(&key, group_no, claim);
+	value.words_cnt = 1;
+	value.words[0] = claim->no;
+	return index_put(tx->index, &key, &value);
 }
 
 int
-claim_del(struct txn *tx, uint32_t group, const struct claim_row *c)
+claim_del(struct txn *tx, uint32_t group_no, const struct claim_row *claim)
 {
-	struct ikey k;
+	struct ikey key;
 
-	row_make_key(&k, T_CLAIM, group, c->start);
-	if (index_del(tx->index, &k) == -1)
+	row_make_key(&key, T_CLAIM, group_no, claim->start);
+	if (index_del(tx->index, &key) == -1)
 		return -1;
-	held_key(&k, group, c);
-	return index_del(tx->index, &k) == -1 ? -1 : 0;
+	make_expiry_key(&key, group_no, claim);
+	return index_del(tx->index, &key) == -1 ? -1 : 0;
 }
 
 /* --- notes --------------------------------------------------------------- */
 
 int
-note_get(struct txn *tx, const struct group *g, uint64_t seq, uint64_t *tries,
-    uint64_t *due_ns)
+note_get(struct txn *tx, const struct group *group, uint64_t seq,
+    uint64_t *tries, uint64_t *due_ns)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got = 0;
 
 	*tries = *due_ns = 0;
-	if (g->notes == 0)
+	if (group->notes == 0)
 		return 0;
-	row_make_key(&k, T_NOTE, g->no, seq);
-	got = index_get(tx->index, &k, &v);
+	row_make_key(&key, T_NOTE, group->no, seq);
+	got = index_get(tx->index, &key, &value);
 	if (got == 1) {
-		*tries = v.w[0];
-		*due_ns = v.w[1];
+		*tries = value.words[0];
+		*due_ns = value.words[1];
 	}
 	return got;
 }
 
 int
-note_put(struct txn *tx, struct group *g, uint64_t seq, uint64_t tries,
+note_put(struct txn *tx, struct group *group, uint64_t seq, uint64_t tries,
     uint64_t due_ns)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	row_make_key(&k, T_NOTE, g->no, seq);
+	row_make_key(&key, T_NOTE, group->no, seq);
 	if (tries == 0 && due_ns == 0) {
-		if (g->notes == 0)
+		if (group->notes == 0)
 			return 0;
-		if ((got = index_del(tx->index, &k)) == -1)
+		if ((got = index_del(tx->index, &key)) == -1)
 			return -1;
-		g->notes -= (uint64_t)got;
-		g->dirty = true;
+		group->notes -= (uint64_t)got;
+		group->dirty = true;
 		return 0;
 	}
-	if ((got = index_get(tx->index, &k, NULL)) == -1)
+	if ((got = index_get(tx->index, &key, NULL)) == -1)
 		return -1;
-	g->notes += got == 0;
-	g->dirty = true;
-	group_limit_plain_run(g, seq);
-	v.n = 2;
-	v.w[0] = tries;
-	v.w[1] = due_ns;
-	v.tail_len = 0;
-	return index_put(tx->index, &k, &v);
+	group->notes += got == 0;
+	group->dirty = true;
+	group_limit_plain_run(group, seq);
+	value.words_cnt = 2;
+	value.words[0] = tries;
+	value.words[1] = due_ns;
+	value.tail_len = 0;
+	return index_put(tx->index, &key, &value);
 }
 
 int
-notes_del(struct txn *tx, struct group *g, uint64_t start, uint64_t end)
+notes_del(struct txn *tx, struct group *group, uint64_t start, uint64_t end)
 {
-	struct ikey k;
+	struct ikey key;
 	int got = 0;
 
-	if (g->notes == 0 || start >= end)
+	if (group->notes == 0 || start >= end)
 		return 0;
-	row_make_key(&k, T_NOTE, g->no, start);
-	while ((got = index_seek(tx->index, &k, GROUP_PREFIX, NULL)) == 1 &&
-	    ikey_get64(&k, GROUP_PREFIX) < end) {
-		if (index_del(tx->index, &k) == -1)
+	row_make_key(&key, T_NOTE, group->no, start);
+	while ((got = index_seek(tx->index, &key, GROUP_PREFIX, NULL)) == 1 &&
+	    ikey_get64(&key, GROUP_PREFIX) < end) {
+		if (index_del(tx->index, &key) == -1)
 			return -1;
-		g->notes--;
-		g->dirty = true;
+		group->notes--;
+		group->dirty = true;
 	}
 	return got == -1 ? -1 : 0;
 }
 
-/* --- the dead ------------------------------------------------------------ */
+/* --- dead letters -------------------------------------------------------- */
 
 #define DEAD_WORDS	6U
 
 int
-dead_find_next(struct txn *tx, uint32_t group, uint64_t *seq,
-    struct dead_row *d, struct ival *v)
+dead_find_next(struct txn *tx, uint32_t group_no, uint64_t *seq,
+    struct dead_row *dead, struct ival *value)
 {
-	struct ival own;
-	struct ikey k;
+	struct ival scratch;
+	struct ikey key;
 	int got;
 
-	if (v == NULL)
-		v = &own;
-	row_make_key(&k, T_DEAD, group, *seq);
-	got = index_seek(tx->index, &k, GROUP_PREFIX, v);
+	if (value == NULL)
+		value = &scratch;
+	row_make_key(&key, T_DEAD, group_no, *seq);
+	got = index_seek(tx->index, &key, GROUP_PREFIX, value);
 	if (got == 1) {
-		*seq = ikey_get64(&k, GROUP_PREFIX);
-		memcpy(d, v->w, DEAD_WORDS * sizeof(uint64_t));
+		*seq = ikey_get64(&key, GROUP_PREFIX);
+		memcpy(dead, value->words, DEAD_WORDS * sizeof(uint64_t));
 	}
 	return got;
 }
 
 int
-dead_put(struct txn *tx, struct group *g, uint64_t seq,
-    const struct dead_row *d, const void *tail, size_t tail_len)
+dead_put(struct txn *tx, struct group *group, uint64_t seq,
+    const struct dead_row *dead, const void *tail, size_t tail_len)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	row_make_key(&k, T_DEAD, g->no, seq);
-	if ((got = index_get(tx->index, &k, NULL)) == -1)
+	row_make_key(&key, T_DEAD, group->no, seq);
+	if ((got = index_get(tx->index, &key, NULL)) == -1)
 		return -1;
-	g->dead += got == 0;
+	group->dead += got == 0;
 	tx->root->dead += got == 0;
-	g->dirty = true;
-	v.n = DEAD_WORDS;
-	memcpy(v.w, d, DEAD_WORDS * sizeof(uint64_t));
-	v.tail_len = tail_len < IVAL_TAIL ? tail_len : IVAL_TAIL;
-	memcpy(v.tail, tail, v.tail_len);
-	return index_put(tx->index, &k, &v);
+	group->dirty = true;
+	value.words_cnt = DEAD_WORDS;
+	memcpy(value.words, dead, DEAD_WORDS * sizeof(uint64_t));
+	value.tail_len = tail_len < IVAL_TAIL ? tail_len : IVAL_TAIL;
+	memcpy(value.tail, tail, value.tail_len);
+	return index_put(tx->index, &key, &value);
 }
 
 int
-dead_del(struct txn *tx, struct group *g, uint64_t seq)
+dead_del(struct txn *tx, struct group *group, uint64_t seq)
 {
-	struct ikey k;
+	struct ikey key;
 	int got;
 
-	row_make_key(&k, T_DEAD, g->no, seq);
-	if ((got = index_del(tx->index, &k)) == 1) {
-		g->dead--;
+	row_make_key(&key, T_DEAD, group->no, seq);
+	if ((got = index_del(tx->index, &key)) == 1) {
+		group->dead--;
 		tx->root->dead--;
-		g->dirty = true;
+		group->dirty = true;
 	}
 	return got;
 }
 
-/* State entries changed at or above seq: look again before passing there. */
 void
-group_limit_plain_run(struct group *g, uint64_t seq)
+group_limit_plain_run(struct group *group, uint64_t seq)
 {
-	if (g->plain_end > seq)
-		g->plain_end = seq;
+	if (group->plain_end > seq)
+		group->plain_end = seq;
 }

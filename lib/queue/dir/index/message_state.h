@@ -1,91 +1,125 @@
-/* message_state: what a group has done with messages: finished, taken, tried, dead. */
+/*
+ * message_state: record which messages a group has claimed, tried, given up or
+ * finished.
+ *
+ * A function that looks up a row returns 1 if it is found, 0 if not, and -1 on
+ * error.
+ */
 #ifndef LIB_QUEUE_DIR_INDEX_MESSAGE_STATE_H
 #define LIB_QUEUE_DIR_INDEX_MESSAGE_STATE_H
 
 #include "txn.h"
 
-#define GROUP_PREFIX	5U	/* bytes of a key: table, group */
+/* The table's letter and the group take this many bytes of a key. */
+#define GROUP_PREFIX	5U
 
-void	row_make_key(struct ikey *k, unsigned char table, uint32_t group,
+void	row_make_key(struct ikey *key, unsigned char table, uint32_t group_no,
 	    uint64_t seq);
-/* Delete all entries of the table that belong to group `no`. */
-int	rows_del_group(struct txn *tx, unsigned char table, uint32_t no);
-/* A row changed at seq: the cursor must look it up before passing there. */
-void	group_limit_plain_run(struct group *g, uint64_t seq);
+/* Delete all of one group's entries from a table. */
+int	rows_del_group(struct txn *tx, unsigned char table, uint32_t group_no);
+/*
+ * Message seq may have a claim, a note or a finished range.  Make the group's
+ * cursor consult the index before it passes that message.
+ */
+void	group_limit_plain_run(struct group *group, uint64_t seq);
 
-/* --- claims ---------------------------------------------------------- */
+/* --- claims -------------------------------------------------------------- */
 
+/*
+ * A claim has one row for each run of consecutive messages.  The run has
+ * `count` messages from number `start` on, at the log positions [pos, end).
+ * All rows of a claim have the same number, `no`.
+ */
 struct claim_row {
 	uint64_t start, count, no, holder, pos, end, key_hash, flags,
 	    deadline_ns, tries;
 };
-#define CLAIM_RUN	1U	/* counts an attempt */
-#define CLAIM_LEASE	2U	/* until deadline_ns of CLOCK_BOOTTIME */
-#define CLAIM_ACKED	4U	/* finished already (-m); keeps its key */
-#define CLAIM_FENCED	8U	/* ended by an administrator; keeps its key */
+#define CLAIM_RUN	1U	/* The delivery counts as a try. */
+/* The claim expires when CLOCK_BOOTTIME reaches deadline_ns. */
+#define CLAIM_LEASE	2U
+/* The messages are already finished (qpop -m), but their key is still busy. */
+#define CLAIM_ACKED	4U
+/* An administrator has ended the claim, but its key is still busy. */
+#define CLAIM_FENCED	8U
 
-/* Is it for a command?  One that was taken in order lacks CLAIM_RUN. */
-bool	claim_has_command(const struct claim_row *c);
+/*
+ * Was the message claimed for a command?  The flags alone do not show that,
+ * because qpop -k omits CLAIM_RUN.
+ */
+bool	claim_has_command(const struct claim_row *claim);
 
-/* The claim that covers seq; the first that begins at or after it. */
-int	claim_find_covering(struct txn *tx, uint32_t group, uint64_t seq,
-	    struct claim_row *c);
-int	claim_next(struct txn *tx, uint32_t group, uint64_t seq,
-	    struct claim_row *c);
-int	claim_put(struct txn *tx, uint32_t group, const struct claim_row *c);
-int	claim_del(struct txn *tx, uint32_t group, const struct claim_row *c);
+/* Find the claim row that contains message seq. */
+int	claim_find_covering(struct txn *tx, uint32_t group_no, uint64_t seq,
+	    struct claim_row *claim);
+/* Find the first claim row that begins at or after message seq. */
+int	claim_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+	    struct claim_row *claim);
+int	claim_put(struct txn *tx, uint32_t group_no,
+	    const struct claim_row *claim);
+int	claim_del(struct txn *tx, uint32_t group_no,
+	    const struct claim_row *claim);
 
-/* --- notes: tries so far, and the time of the next; 0 and 0 is no note - */
+/* --- notes: a message's tries so far, and the time of its next try ------- */
 
-int	note_get(struct txn *tx, const struct group *g, uint64_t seq,
+int	note_get(struct txn *tx, const struct group *group, uint64_t seq,
 	    uint64_t *tries, uint64_t *due_ns);
-int	note_put(struct txn *tx, struct group *g, uint64_t seq, uint64_t tries,
-	    uint64_t due_ns);
-int	notes_del(struct txn *tx, struct group *g, uint64_t start,
+/* Store the message's note, or delete it if tries and due_ns are both 0. */
+int	note_put(struct txn *tx, struct group *group, uint64_t seq,
+	    uint64_t tries, uint64_t due_ns);
+int	notes_del(struct txn *tx, struct group *group, uint64_t start,
 	    uint64_t end);
 
-/* --- dead letters; the value's tail is reason, NUL, output ------------ */
+/* --- dead letters -------------------------------------------------------- */
 
 struct dead_row {
 	uint64_t pos, end, key_hash, tries, died_ns, status;
 };
 
-/* The first at or after *seq, which is set to it; v may be NULL. */
-int	dead_find_next(struct txn *tx, uint32_t group, uint64_t *seq,
-	    struct dead_row *d, struct ival *v);
-int	dead_put(struct txn *tx, struct group *g, uint64_t seq,
-	    const struct dead_row *d, const void *tail, size_t tail_len);
-int	dead_del(struct txn *tx, struct group *g, uint64_t seq);
+/*
+ * Find the first dead letter at or after *seq, and set *seq to its number.
+ * Unless value is NULL, its tail receives the reason, a NUL and the command's
+ * output.
+ */
+int	dead_find_next(struct txn *tx, uint32_t group_no, uint64_t *seq,
+	    struct dead_row *dead, struct ival *value);
+int	dead_put(struct txn *tx, struct group *group, uint64_t seq,
+	    const struct dead_row *dead, const void *tail, size_t tail_len);
+int	dead_del(struct txn *tx, struct group *group, uint64_t seq);
 
-/* --- done_ranges.c: ranges of finished messages ----------------------------- */
+/* --- done_ranges.c: ranges of finished messages -------------------------- */
 
+/* The messages [start, end) end at position end_pos of the log. */
 struct range {
 	uint64_t start, end, end_pos;
 };
 
-/* The range that covers seq; the first that begins at or after it. */
-int	done_find(struct txn *tx, uint32_t group, uint64_t seq,
-	    struct range *r);
-int	done_find_next(struct txn *tx, uint32_t group, uint64_t seq,
-	    struct range *r);
-/* The last range; without one, *r is all zero. */
-int	done_find_last(struct txn *tx, uint32_t group, struct range *r);
-int	done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
-	    uint64_t end_pos, uint64_t bytes);
-/* Make the messages of `out`, which begin at pos, unfinished again. */
-int	done_remove(struct txn *tx, struct group *g, const struct range *out,
-	    uint64_t pos);
+/* Find the finished range that contains message seq. */
+int	done_find(struct txn *tx, uint32_t group_no, uint64_t seq,
+	    struct range *range);
+/* Find the first finished range that begins at or after message seq. */
+int	done_find_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+	    struct range *range);
+/* Find the group's last finished range.  If there is none, zero *range. */
+int	done_find_last(struct txn *tx, uint32_t group_no, struct range *range);
+/* Mark the messages [start, end), whose size is `bytes`, as finished. */
+int	done_add(struct txn *tx, struct group *group, uint64_t start,
+	    uint64_t end, uint64_t end_pos, uint64_t bytes);
+/* Make a range of messages unfinished again.  It begins at log position pos. */
+int	done_remove(struct txn *tx, struct group *group,
+	    const struct range *unfinished, uint64_t pos);
 /* Replace all of the group's ranges by [0, end). */
-int	done_replace_all(struct txn *tx, struct group *g, uint64_t end,
+int	done_replace_all(struct txn *tx, struct group *group, uint64_t end,
 	    uint64_t end_pos);
-/* Forget the messages at or above end. */
-int	done_truncate(struct txn *tx, struct group *g, uint64_t end,
+/* Remove all messages from number `end` on from the finished ranges. */
+int	done_truncate(struct txn *tx, struct group *group, uint64_t end,
 	    uint64_t end_pos);
 /* Recompute root->finished from all groups. */
 int	done_recount(struct txn *tx);
 /*
- * 1: all of [start, *up_to) is finished in every group, and neither dead nor
- * claimed in any.  0: none of it is.  start must be below end.
+ * Return 1 if message `start` may be removed from the log, 0 if not, and -1 on
+ * error.  It may if every group has finished it, and none has it in a claim or
+ * as a dead letter.  The same answer holds for all of [start, *up_to).  start
+ * must be less than end.
  */
 int	done_is_removable(struct txn *tx, uint64_t start, uint64_t end,
 	    uint64_t *up_to);

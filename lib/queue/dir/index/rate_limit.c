@@ -1,50 +1,52 @@
 /*
- * rate_limit: when a group may take its next message.
+ * rate_limit: store the time at which a group may take its next message.
  *
- * The row is a hint and is not journaled: a new index allows the earliest message
- * at once.
+ * This time is not journaled, so after a rebuild of the index the group may
+ * take one message at once.
  */
 
 #include "attributes.h"
 
 static void
-pace_key(struct ikey *k, uint32_t group)
+make_rate_limit_key(struct ikey *key, uint32_t group_no)
 {
-	ikey_init(k, T_RATE_LIMIT);
-	ikey_append_u32(k, group);
+	ikey_init(key, T_RATE_LIMIT);
+	ikey_append_u32(key, group_no);
 }
 
 int
-rate_limit_get(struct txn *tx, uint32_t group, struct rate_limit *p)
+rate_limit_get(struct txn *tx, uint32_t group_no, struct rate_limit *limit)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	uint64_t rate;
 	int got;
 
 	if (attr_get(tx, ATTR_RATE, &rate) == -1)
 		return -1;
-	*p = (struct rate_limit){
+	*limit = (struct rate_limit){
 	    .interval_ns = rate == 0 ? 0 : attr_rate_ns(rate) };
 	if (rate == 0)
 		return 0;
-	pace_key(&k, group);
-	if ((got = index_get(tx->index, &k, &v)) != 1)
+	make_rate_limit_key(&key, group_no);
+	if ((got = index_get(tx->index, &key, &value)) != 1)
 		return got;
-	p->next_ns = (int64_t)v.w[0];
-	if (p->next_ns <= boot_now_ns() + p->interval_ns)
+	limit->next_ns = (int64_t)value.words[0];
+	if (limit->next_ns <= boot_now_ns() + limit->interval_ns)
 		return 0;
 	/* The rate was raised: wait for one new interval, from now. */
-	p->next_ns = boot_now_ns() + p->interval_ns;
-	return rate_limit_put(tx, group, p);
+	limit->next_ns = boot_now_ns() + limit->interval_ns;
+	return rate_limit_put(tx, group_no, limit);
 }
 
 int
-rate_limit_put(struct txn *tx, uint32_t group, const struct rate_limit *p)
+rate_limit_put(struct txn *tx, uint32_t group_no,
+    const struct rate_limit *limit)
 {
-	struct ival v = { .n = 1, .w = { (uint64_t)p->next_ns } };
-	struct ikey k;
+	struct ival value = { .words_cnt = 1,
+	    .words = { (uint64_t)limit->next_ns } };
+	struct ikey key;
 
-	pace_key(&k, group);
-	return index_put(tx->index, &k, &v);
+	make_rate_limit_key(&key, group_no);
+	return index_put(tx->index, &key, &value);
 }

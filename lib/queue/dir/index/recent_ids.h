@@ -1,52 +1,63 @@
 /*
- * recent_ids: where the latest messages with an id are in the log.  It is private to
- * one process, and lets a stream of pushes find duplicates without the index.
+ * recent_ids: an in-memory table that locates the latest message ids in the
+ * log.  It lets a streaming producer find duplicates without updating the
+ * index.
  *
- * Memory:  10 MiB at most.
+ * Memory:  A table takes at most 10 MiB, and is private to one process.
  */
 #ifndef LIB_QUEUE_DIR_INDEX_RECENT_IDS_H
 #define LIB_QUEUE_DIR_INDEX_RECENT_IDS_H
 
 #include "lib/queue/dir/disk/msg_reader.h"
 
-#define RECENT_MAX	(UINT64_C(1) << 18)	/* older ids are only counted */
+/* The table can locate this many ids.  Older ones are only counted. */
+#define RECENT_MAX	(UINT64_C(1) << 18)
 
 struct id_place {
-	uint64_t pos;		/* of the message */
+	uint64_t pos;			/* The message's position in the log. */
 	uint64_t batch_end;
 };
 
 struct id_walk {
 	struct id_place at;
-	bool met_hole;		/* It has passed damaged or missing bytes. */
+	/* The walk has skipped damaged or missing bytes of the log. */
+	bool met_hole;
 };
 
 struct recent_ids;
 
-/* NULL with ENOMEM. */
+/* Allocate an empty table.  Return NULL if memory runs out. */
 struct recent_ids *recent_ids_open(struct disk *disk);
-void	recent_ids_close(struct recent_ids *r);
+void	recent_ids_close(struct recent_ids *recent);
 
 /*
- * Under APPEND: cover the log from position `from` to its tail.  With the same
- * `from` as before, only the new messages are read.
+ * Read the ids from position `from` to the end of the log.  If `from` is the
+ * same as in the last call, read only the new messages.  The caller holds
+ * LOCK_APPEND.
  */
-int	recent_ids_follow_log(struct recent_ids *r, uint64_t from);
-/* How many ids that part of the log has. */
-uint64_t recent_ids_count(const struct recent_ids *r);
+int	recent_ids_follow_log(struct recent_ids *recent, uint64_t from);
+/* Return how many ids recent_ids_follow_log() has found. */
+uint64_t recent_ids_count(const struct recent_ids *recent);
 /*
- * The nth id from the end: 1 up to recent_ids_count(), and RECENT_MAX at most.
+ * Return the location of the nth newest id, counting from 1.  nth must exceed
+ * neither recent_ids_count() nor RECENT_MAX.
  */
-struct id_place recent_ids_locate_nth(const struct recent_ids *r, uint64_t nth);
-/* The latest message with this id, among the last `within` ids: 1, 0, -1. */
-int	recent_ids_find(struct recent_ids *r, const void *id, size_t len,
-	    uint64_t within, struct queue_message *m, uint64_t *batch_end);
+struct id_place recent_ids_locate_nth(const struct recent_ids *recent,
+	    uint64_t nth);
+/*
+ * Find the latest message with this id among the newest `within` ids.  Return 1
+ * if there is one, 0 if not, and -1 on error.
+ */
+int	recent_ids_find(struct recent_ids *recent, const void *id, size_t len,
+	    uint64_t within, struct queue_message *message,
+	    uint64_t *batch_end);
 
 /*
- * Move walk->at to the first message with an id from there up to `end`, whose
- * record has *size bytes: 1, 0, -1.  Beyond the durable part this needs APPEND.
+ * Advance walk->at to the next message with an id, and set *size to the size of
+ * its record.  Return 1, or 0 if there is none before position `end`, or -1 on
+ * error.  Reading beyond the durable part of the log needs LOCK_APPEND.
  */
 int	id_walk_next(struct disk *disk, struct id_walk *walk, uint64_t end,
-	    struct queue_message *m, size_t *size);
+	    struct queue_message *message, size_t *size);
 
 #endif /* LIB_QUEUE_DIR_INDEX_RECENT_IDS_H */

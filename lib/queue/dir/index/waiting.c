@@ -1,125 +1,136 @@
 /*
- * waiting: what waits below a group's cursor, and why.
+ * waiting: sort a group's waiting messages into ready, delayed and parked ones.
  *
- * A message without a key stands in ready, or in waiting until its time.  Of
- * the messages of one key that the cursor has passed, at most one, the
- * earliest, stands there too: the key's leader.  The others are parked behind
- * it.  While a message of the key is taken there is no leader at all.
+ * A message without a key is in T_READY, or in T_WAIT until it is due.  Of the
+ * messages with one key, only the earliest is in these tables: the key's
+ * "leader".  The others are parked in T_PARKED.  While a message of the key is
+ * claimed, the key has no leader.
  */
 
 #include "waiting.h"
 
 #include "message_state.h"
 
-#define VIEW_PREFIX	5U	/* table, view */
-#define TRASH_STEP	200	/* entries deleted a transaction */
+/* An entry's key begins with its table and view, then a lane or a key hash. */
+#define VIEW_PREFIX	5U
+#define LANE_PREFIX	(VIEW_PREFIX + 2)
+#define KEY_HASH_PREFIX	(VIEW_PREFIX + 8)
+/* One transaction deletes at most this many entries of an abandoned view. */
+#define TRASH_STEP	200
 
 /* --- entries ------------------------------------------------------------- */
 
 static int
-entry_put(struct txn *tx, const struct ikey *k, const struct entry *e)
+store_entry(struct txn *tx, const struct ikey *key, const struct entry *entry)
 {
-	struct ival v;		/* too large to be zeroed for each message */
+	/* This struct is too large to be zeroed for each message. */
+	struct ival value;
 
-	v.n = 5;
-	v.tail_len = 0;
-	v.w[0] = e->count;
-	v.w[1] = e->pos;
-	v.w[2] = e->end;
-	v.w[3] = e->key_hash;
-	v.w[4] = e->due_ns;
-	return index_put(tx->index, k, &v);
+	value.words_cnt = 5;
+	value.tail_len = 0;
+	value.words[0] = entry->count;
+	value.words[1] = entry->pos;
+	value.words[2] = entry->end;
+	value.words[3] = entry->key_hash;
+	value.words[4] = entry->due_ns;
+	return index_put(tx->index, key, &value);
 }
 
 static void
-entry_from(const struct ikey *k, const struct ival *v, struct entry *e)
+decode_entry(const struct ikey *key, const struct ival *value,
+    struct entry *entry)
 {
-	e->seq = ikey_get64(k, k->len - 8);
-	e->count = v->w[0];
-	e->pos = v->w[1];
-	e->end = v->w[2];
-	e->key_hash = v->w[3];
-	e->due_ns = v->w[4];
+	/* In all three tables, the key ends with the message number. */
+	entry->seq = ikey_get64(key, key->len - sizeof(uint64_t));
+	entry->count = value->words[0];
+	entry->pos = value->words[1];
+	entry->end = value->words[2];
+	entry->key_hash = value->words[3];
+	entry->due_ns = value->words[4];
 }
 
 static void
-ready_key(struct ikey *k, const struct group *g, uint64_t key_hash,
+make_ready_key(struct ikey *key, const struct group *group, uint64_t key_hash,
     uint64_t seq)
 {
-	ikey_init(k, T_READY);
-	ikey_append_u32(k, g->view);
-	ikey_append_u16(k,
+	ikey_init(key, T_READY);
+	ikey_append_u32(key, group->view);
+	ikey_append_u16(key,
 	    key_hash == 0 ? 0 : 1 + (unsigned int)(key_hash % LANES));
-	ikey_append_u64(k, seq);
+	ikey_append_u64(key, seq);
 }
 
 static void
-wait_key(struct ikey *k, const struct group *g, uint64_t due, uint64_t seq)
-{
-	ikey_init(k, T_WAIT);
-	ikey_append_u32(k, g->view);
-	ikey_append_u64(k, due);
-	ikey_append_u64(k, seq);
-}
-
-static void
-parked_key(struct ikey *k, const struct group *g, uint64_t key_hash,
+make_delayed_key(struct ikey *key, const struct group *group, uint64_t due,
     uint64_t seq)
 {
-	ikey_init(k, T_PARKED);
-	ikey_append_u32(k, g->view);
-	ikey_append_u64(k, key_hash);
-	ikey_append_u64(k, seq);
+	ikey_init(key, T_WAIT);
+	ikey_append_u32(key, group->view);
+	ikey_append_u64(key, due);
+	ikey_append_u64(key, seq);
 }
 
-/* Where it can be taken from: ready, or waiting for its time. */
-static int
-place(struct txn *tx, struct group *g, const struct entry *e)
+static void
+make_parked_key(struct ikey *key, const struct group *group, uint64_t key_hash,
+    uint64_t seq)
 {
-	struct ikey k;
+	ikey_init(key, T_PARKED);
+	ikey_append_u32(key, group->view);
+	ikey_append_u64(key, key_hash);
+	ikey_append_u64(key, seq);
+}
 
-	g->dirty = true;
-	if (e->due_ns != 0) {
-		wait_key(&k, g, e->due_ns, e->seq);
-		g->waiting += e->count;
+/* Store messages that no key blocks, as ready or as delayed. */
+static int
+add_unblocked(struct txn *tx, struct group *group, const struct entry *entry)
+{
+	struct ikey key;
+
+	group->dirty = true;
+	if (entry->due_ns != 0) {
+		make_delayed_key(&key, group, entry->due_ns, entry->seq);
+		group->waiting += entry->count;
 	} else {
-		ready_key(&k, g, e->key_hash, e->seq);
-		g->ready += e->count;
+		make_ready_key(&key, group, entry->key_hash, entry->seq);
+		group->ready += entry->count;
 	}
-	return entry_put(tx, &k, e);
+	return store_entry(tx, &key, entry);
 }
 
-/* Undo place; e is filled in. 1, 0 it is not there, -1. */
+/*
+ * Remove a ready or delayed entry, and copy it to *entry.  Return 1, or 0 if
+ * there is no such entry, or -1 on error.
+ */
 static int
-displace(struct txn *tx, struct group *g, uint64_t key_hash, uint64_t due,
-    uint64_t seq, struct entry *e)
+remove_unblocked(struct txn *tx, struct group *group, uint64_t key_hash,
+    uint64_t due, uint64_t seq, struct entry *entry)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
 	if (due != 0)
-		wait_key(&k, g, due, seq);
+		make_delayed_key(&key, group, due, seq);
 	else
-		ready_key(&k, g, key_hash, seq);
-	if ((got = index_get(tx->index, &k, &v)) != 1)
+		make_ready_key(&key, group, key_hash, seq);
+	if ((got = index_get(tx->index, &key, &value)) != 1)
 		return got;
-	entry_from(&k, &v, e);
+	decode_entry(&key, &value, entry);
 	if (due != 0)
-		g->waiting -= e->count;
+		group->waiting -= entry->count;
 	else
-		g->ready -= e->count;
-	g->dirty = true;
-	return index_del(tx->index, &k);
+		group->ready -= entry->count;
+	group->dirty = true;
+	return index_del(tx->index, &key);
 }
 
 /* --- keys ---------------------------------------------------------------- */
 
 int
-view_get_key_row(struct txn *tx, const struct group *g, uint64_t key_hash,
+view_get_key_row(struct txn *tx, const struct group *group, uint64_t key_hash,
     struct key_row *row)
 {
-	const struct key_row *cached = key_cache_get_row(&tx->keys, g->view,
+	const struct key_row *cached = key_cache_get_row(&tx->keys, group->view,
 	    key_hash);
 
 	if (cached == NULL)
@@ -128,332 +139,348 @@ view_get_key_row(struct txn *tx, const struct group *g, uint64_t key_hash,
 	return key_is_in_use(row);
 }
 
+/* Change the state of a message key, and adjust the group's counts. */
 static int
-key_put(struct txn *tx, struct group *g, uint64_t key_hash,
+update_key_row(struct txn *tx, struct group *group, uint64_t key_hash,
     const struct key_row *row)
 {
-	struct key_row *cached = key_cache_get_row(&tx->keys, g->view,
+	struct key_row *cached = key_cache_get_row(&tx->keys, group->view,
 	    key_hash);
 
 	if (cached == NULL)
 		return -1;
-	g->blocked += (row->parked > 0) - (cached->parked > 0);
-	g->parked += row->parked - cached->parked;
-	g->dirty = true;
+	group->blocked += (row->parked > 0) - (cached->parked > 0);
+	group->parked += row->parked - cached->parked;
+	group->dirty = true;
 	*cached = *row;
 	return 0;
 }
 
-/* Let the earliest message of a key that nobody has taken lead. */
+/*
+ * Unless a message with this key is claimed, make the key's earliest waiting
+ * message its leader, so that it can be taken.
+ */
 static int
-elect(struct txn *tx, struct group *g, uint64_t key_hash, struct key_row *row)
+unblock_earliest_of_key(struct txn *tx, struct group *group, uint64_t key_hash,
+    struct key_row *row)
 {
-	struct entry e, old;
-	struct ikey k;
-	struct ival v;
+	struct entry earliest, old_leader;
+	struct ikey key;
+	struct ival value;
 	int got;
 
 	if (row->claimed > 0 || row->parked == 0)
 		return 0;
-	parked_key(&k, g, key_hash, 0);
-	if ((got = index_seek(tx->index, &k, VIEW_PREFIX + 8, &v)) != 1) {
+	make_parked_key(&key, group, key_hash, 0);
+	if ((got = index_seek(tx->index, &key, KEY_HASH_PREFIX, &value)) != 1) {
 		if (got == 0)
 			index_mark_broken(tx->index);
 		return -1;
 	}
-	entry_from(&k, &v, &e);
-	if (row->leader != 0 && row->leader - 1 < e.seq)
+	decode_entry(&key, &value, &earliest);
+	if (row->leader != 0 && row->leader - 1 < earliest.seq)
 		return 0;
-	if (index_del(tx->index, &k) == -1)
+	if (index_del(tx->index, &key) == -1)
 		return -1;
 	row->parked--;
+	/* The old leader is a later message, so park it. */
 	if (row->leader != 0) {
-		if ((got = displace(tx, g, key_hash, row->leader_due,
-		    row->leader - 1, &old)) != 1) {
+		if ((got = remove_unblocked(tx, group, key_hash,
+		    row->leader_due, row->leader - 1, &old_leader)) != 1) {
 			if (got == 0)
 				index_mark_broken(tx->index);
 			return -1;
 		}
-		parked_key(&k, g, key_hash, old.seq);
-		if (entry_put(tx, &k, &old) == -1)
+		make_parked_key(&key, group, key_hash, old_leader.seq);
+		if (store_entry(tx, &key, &old_leader) == -1)
 			return -1;
 		row->parked++;
 	}
-	row->leader = e.seq + 1;
-	row->leader_due = e.due_ns;
-	return place(tx, g, &e);
+	row->leader = earliest.seq + 1;
+	row->leader_due = earliest.due_ns;
+	return add_unblocked(tx, group, &earliest);
 }
 
-/* --- looking ------------------------------------------------------------- */
+/* --- finding entries ----------------------------------------------------- */
 
 int
-view_find_ready(struct txn *tx, const struct group *g, unsigned int *lane,
-    uint64_t seq, struct entry *e)
+view_find_ready(struct txn *tx, const struct group *group, unsigned int *lane,
+    uint64_t seq, struct entry *entry)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	ikey_init(&k, T_READY);
-	ikey_append_u32(&k, g->view);
-	ikey_append_u16(&k, *lane);
-	ikey_append_u64(&k, seq);
-	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1) {
-		*lane = ikey_get16(&k, VIEW_PREFIX);
-		entry_from(&k, &v, e);
+	ikey_init(&key, T_READY);
+	ikey_append_u32(&key, group->view);
+	ikey_append_u16(&key, *lane);
+	ikey_append_u64(&key, seq);
+	if ((got = index_seek(tx->index, &key, VIEW_PREFIX, &value)) == 1) {
+		*lane = ikey_get16(&key, VIEW_PREFIX);
+		decode_entry(&key, &value, entry);
 	}
 	return got;
 }
 
 int
-view_find_delayed(struct txn *tx, const struct group *g, uint64_t due,
-    uint64_t seq, struct entry *e)
+view_find_delayed(struct txn *tx, const struct group *group, uint64_t due,
+    uint64_t seq, struct entry *entry)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	wait_key(&k, g, due, seq);
-	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1)
-		entry_from(&k, &v, e);
+	make_delayed_key(&key, group, due, seq);
+	if ((got = index_seek(tx->index, &key, VIEW_PREFIX, &value)) == 1)
+		decode_entry(&key, &value, entry);
 	return got;
 }
 
 int
-view_find_parked(struct txn *tx, const struct group *g, uint64_t key_hash,
-    uint64_t seq, struct entry *e)
+view_find_parked(struct txn *tx, const struct group *group, uint64_t key_hash,
+    uint64_t seq, struct entry *entry)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	parked_key(&k, g, key_hash, seq);
-	if ((got = index_seek(tx->index, &k, VIEW_PREFIX + 8, &v)) == 1)
-		entry_from(&k, &v, e);
+	make_parked_key(&key, group, key_hash, seq);
+	if ((got = index_seek(tx->index, &key, KEY_HASH_PREFIX, &value)) == 1)
+		decode_entry(&key, &value, entry);
 	return got;
 }
 
 int
-view_next_parked(struct txn *tx, const struct group *g, struct entry *e)
+view_next_parked(struct txn *tx, const struct group *group, struct entry *entry)
 {
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	parked_key(&k, g, e->key_hash, e->seq);
-	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1)
-		entry_from(&k, &v, e);
+	make_parked_key(&key, group, entry->key_hash, entry->seq);
+	if ((got = index_seek(tx->index, &key, VIEW_PREFIX, &value)) == 1)
+		decode_entry(&key, &value, entry);
 	return got;
 }
 
 int
-view_promote_due(struct txn *tx, struct group *g, const struct now *now,
-    unsigned int most, bool *more)
+view_promote_due(struct txn *tx, struct group *group, const struct now *now,
+    unsigned int max_cnt, bool *has_more)
 {
 	uint64_t due = 0, seq = 0;
 	struct key_row row;
-	struct entry e = { .seq = 0 };
-	struct ikey k;
+	struct entry entry = { .seq = 0 };
+	struct ikey key;
 	int got;
 
-	*more = false;
-	while (g->waiting > 0 &&
-	    (got = view_find_delayed(tx, g, due, seq, &e)) != 0) {
+	*has_more = false;
+	while (group->waiting > 0 &&
+	    (got = view_find_delayed(tx, group, due, seq, &entry)) != 0) {
 		if (got == -1)
 			return -1;
-		if (e.due_ns > now->steady)
+		if (entry.due_ns > now->steady)
 			return 0;
-		due = e.due_ns;
-		seq = e.seq + 1;
+		due = entry.due_ns;
+		seq = entry.seq + 1;
 		if (!due_passed(now, due))
-			continue;	/* the wall clock was set back */
-		if (most-- == 0) {
-			*more = true;
+			continue;	/* The wall clock was set back. */
+		if (max_cnt-- == 0) {
+			*has_more = true;
 			return 0;
 		}
-		if (displace(tx, g, e.key_hash, e.due_ns, e.seq, &e) == -1)
+		if (remove_unblocked(tx, group, entry.key_hash, entry.due_ns,
+		    entry.seq, &entry) == -1)
 			return -1;
-		ready_key(&k, g, e.key_hash, e.seq);
-		g->ready += e.count;
-		if (entry_put(tx, &k, &e) == -1)
+		make_ready_key(&key, group, entry.key_hash, entry.seq);
+		group->ready += entry.count;
+		if (store_entry(tx, &key, &entry) == -1)
 			return -1;
-		if (e.key_hash == 0)
+		if (entry.key_hash == 0)
 			continue;
-		if (view_get_key_row(tx, g, e.key_hash, &row) == -1)
+		if (view_get_key_row(tx, group, entry.key_hash, &row) == -1)
 			return -1;
 		row.leader_due = 0;
-		if (key_put(tx, g, e.key_hash, &row) == -1)
+		if (update_key_row(tx, group, entry.key_hash, &row) == -1)
 			return -1;
 	}
 	return 0;
 }
 
-/* --- what happens to messages -------------------------------------------- */
+/* --- adding and removing messages ---------------------------------------- */
 
 int
-view_add(struct txn *tx, struct group *g, const struct entry *e)
+view_add(struct txn *tx, struct group *group, const struct entry *entry)
 {
 	struct key_row row;
-	struct ikey k;
+	struct ikey key;
 
-	if (e->key_hash == 0)
-		return place(tx, g, e);
-	if (view_get_key_row(tx, g, e->key_hash, &row) == -1)
+	if (entry->key_hash == 0)
+		return add_unblocked(tx, group, entry);
+	if (view_get_key_row(tx, group, entry->key_hash, &row) == -1)
 		return -1;
 	if (!key_is_in_use(&row)) {
-		row.leader = e->seq + 1;
-		row.leader_due = e->due_ns;
-		if (place(tx, g, e) == -1)
+		row.leader = entry->seq + 1;
+		row.leader_due = entry->due_ns;
+		if (add_unblocked(tx, group, entry) == -1)
 			return -1;
 	} else {
-		parked_key(&k, g, e->key_hash, e->seq);
-		if (entry_put(tx, &k, e) == -1)
+		make_parked_key(&key, group, entry->key_hash, entry->seq);
+		if (store_entry(tx, &key, entry) == -1)
 			return -1;
 		row.parked++;
-		if ((row.leader == 0 || e->seq < row.leader) &&
-		    elect(tx, g, e->key_hash, &row) == -1)
+		if ((row.leader == 0 || entry->seq < row.leader) &&
+		    unblock_earliest_of_key(tx, group, entry->key_hash,
+		    &row) == -1)
 			return -1;
 	}
-	return key_put(tx, g, e->key_hash, &row);
+	return update_key_row(tx, group, entry->key_hash, &row);
 }
 
-/* A run of plain messages, out of whichever runs hold them. */
+/*
+ * Remove a run of messages without keys from the view.  A stored run that
+ * overlaps it only in part keeps its other messages.
+ */
 static int
-remove_plain(struct txn *tx, struct group *g, const struct entry *e)
+remove_keyless_run(struct txn *tx, struct group *group,
+    const struct entry *entry)
 {
-	uint64_t at = e->seq, last = e->seq + e->count;
+	uint64_t start = entry->seq, end = entry->seq + entry->count;
 	struct entry old, part;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	if (e->due_ns != 0) {
-		got = displace(tx, g, 0, e->due_ns, e->seq, &old);
+	if (entry->due_ns != 0) {
+		got = remove_unblocked(tx, group, 0, entry->due_ns, entry->seq,
+		    &old);
 		if (got != 0)
 			return got == -1 ? -1 : 0;
 	}
-	/* The run that covers the first one, then those that follow. */
-	ready_key(&k, g, 0, at);
-	if ((got = index_seek_back(tx->index, &k, VIEW_PREFIX + 2, &v)) == -1)
+	/* Begin with the run that has the first message, or else the next. */
+	make_ready_key(&key, group, 0, start);
+	if ((got = index_seek_back(tx->index, &key, LANE_PREFIX, &value)) == -1)
 		return -1;
 	if (got == 1) {
-		entry_from(&k, &v, &old);
-		if (old.seq + old.count <= at)
+		decode_entry(&key, &value, &old);
+		if (old.seq + old.count <= start)
 			got = 0;
 	}
 	if (got == 0) {
-		ready_key(&k, g, 0, at);
-		got = index_seek(tx->index, &k, VIEW_PREFIX + 2, &v);
+		make_ready_key(&key, group, 0, start);
+		got = index_seek(tx->index, &key, LANE_PREFIX, &value);
 	}
 	while (got == 1) {
-		entry_from(&k, &v, &old);
-		if (old.seq >= last)
+		decode_entry(&key, &value, &old);
+		if (old.seq >= end)
 			break;
-		if (index_del(tx->index, &k) == -1)
+		if (index_del(tx->index, &key) == -1)
 			return -1;
-		g->ready -= old.count;
-		g->dirty = true;
-		if (old.seq < at) {
+		group->ready -= old.count;
+		group->dirty = true;
+		if (old.seq < start) {
 			part = old;
-			part.count = at - old.seq;
-			part.end = e->pos;
-			if (place(tx, g, &part) == -1)
+			part.count = start - old.seq;
+			part.end = entry->pos;
+			if (add_unblocked(tx, group, &part) == -1)
 				return -1;
 		}
-		if (old.seq + old.count > last) {
+		if (old.seq + old.count > end) {
 			part = old;
-			part.seq = last;
-			part.count = old.seq + old.count - last;
-			part.pos = e->end;
-			if (place(tx, g, &part) == -1)
+			part.seq = end;
+			part.count = old.seq + old.count - end;
+			part.pos = entry->end;
+			if (add_unblocked(tx, group, &part) == -1)
 				return -1;
 			break;
 		}
-		ready_key(&k, g, 0, old.seq + old.count);
-		got = index_seek(tx->index, &k, VIEW_PREFIX + 2, &v);
+		make_ready_key(&key, group, 0, old.seq + old.count);
+		got = index_seek(tx->index, &key, LANE_PREFIX, &value);
 	}
 	return got == -1 ? -1 : 0;
 }
 
 static int
-remove_entry(struct txn *tx, struct group *g, const struct entry *e)
+remove_entry(struct txn *tx, struct group *group, const struct entry *entry)
 {
 	struct key_row row;
 	struct entry old;
-	struct ikey k;
+	struct ikey key;
 	int got;
 
-	if (e->key_hash == 0)
-		return remove_plain(tx, g, e);
-	if ((got = view_get_key_row(tx, g, e->key_hash, &row)) != 1)
+	if (entry->key_hash == 0)
+		return remove_keyless_run(tx, group, entry);
+	if ((got = view_get_key_row(tx, group, entry->key_hash, &row)) != 1)
 		return got;
-	if (row.leader == e->seq + 1) {
-		if (displace(tx, g, e->key_hash, row.leader_due, e->seq,
-		    &old) == -1)
+	if (row.leader == entry->seq + 1) {
+		if (remove_unblocked(tx, group, entry->key_hash, row.leader_due,
+		    entry->seq, &old) == -1)
 			return -1;
 		row.leader = row.leader_due = 0;
 	} else {
-		parked_key(&k, g, e->key_hash, e->seq);
-		if ((got = index_del(tx->index, &k)) != 1)
+		make_parked_key(&key, group, entry->key_hash, entry->seq);
+		if ((got = index_del(tx->index, &key)) != 1)
 			return got;
 		row.parked--;
 	}
-	return key_put(tx, g, e->key_hash, &row);
+	return update_key_row(tx, group, entry->key_hash, &row);
 }
 
 int
-view_take(struct txn *tx, struct group *g, const struct entry *e)
+view_take(struct txn *tx, struct group *group, const struct entry *entry)
 {
-	if (e->seq < g->cursor_seq && remove_entry(tx, g, e) == -1)
+	if (entry->seq < group->cursor_seq &&
+	    remove_entry(tx, group, entry) == -1)
 		return -1;
-	return view_adjust_claimed(tx, g, e->key_hash, (int)e->count);
+	return view_adjust_claimed(tx, group, entry->key_hash,
+	    (int)entry->count);
 }
 
 int
-view_adjust_claimed(struct txn *tx, struct group *g, uint64_t key_hash,
+view_adjust_claimed(struct txn *tx, struct group *group, uint64_t key_hash,
     int change)
 {
 	struct key_row row;
 
 	if (key_hash == 0)
 		return 0;
-	if (view_get_key_row(tx, g, key_hash, &row) == -1)
+	if (view_get_key_row(tx, group, key_hash, &row) == -1)
 		return -1;
 	if (change > 0)
 		row.claimed += (uint64_t)change;
 	else
 		row.claimed -= row.claimed < (uint64_t)-change ?
 		    row.claimed : (uint64_t)-change;
-	if (elect(tx, g, key_hash, &row) == -1)
+	if (unblock_earliest_of_key(tx, group, key_hash, &row) == -1)
 		return -1;
-	return key_put(tx, g, key_hash, &row);
+	return update_key_row(tx, group, key_hash, &row);
 }
 
-/* --- forgetting all ------------------------------------------------------ */
+/* --- discarding a view --------------------------------------------------- */
 
 int
-view_reset(struct txn *tx, struct group *g)
+view_reset(struct txn *tx, struct group *group)
 {
-	struct ival v = { .n = 0, .tail_len = 0 };
-	struct claim_row c;
+	struct ival value = { .words_cnt = 0, .tail_len = 0 };
+	struct claim_row claim;
 	uint64_t seq = 0;
-	struct ikey k;
+	struct ikey key;
 	int got;
 
-	ikey_init(&k, T_TRASH);
-	ikey_append_u32(&k, g->view);
-	if (index_put(tx->index, &k, &v) == -1)
+	ikey_init(&key, T_TRASH);
+	ikey_append_u32(&key, group->view);
+	if (index_put(tx->index, &key, &value) == -1)
 		return -1;
-	g->view = (uint32_t)tx->root->next_view++;
-	g->cursor_seq = g->cursor_pos = 0;
-	g->ready = g->parked = g->blocked = g->waiting = 0;
-	g->plain_end = 0;
-	g->dirty = true;
-	/* Keys of what is taken stay busy. */
-	while ((got = claim_next(tx, g->no, seq, &c)) == 1) {
-		if (view_adjust_claimed(tx, g, c.key_hash, (int)c.count) == -1)
+	group->view = (uint32_t)tx->root->next_view++;
+	group->cursor_seq = group->cursor_pos = 0;
+	group->ready = group->parked = group->blocked = group->waiting = 0;
+	group->plain_end = 0;
+	group->dirty = true;
+	/* The keys of claimed messages stay busy in the new view. */
+	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+		if (view_adjust_claimed(tx, group, claim.key_hash,
+		    (int)claim.count) == -1)
 			return -1;
-		seq = c.start + 1;
+		seq = claim.start + 1;
 	}
 	return got;
 }
@@ -463,26 +490,26 @@ view_empty_trash(struct txn *tx)
 {
 	static const unsigned char tables[] = { T_READY, T_PARKED, T_WAIT,
 		T_KEY };
-	struct ikey k, t;
-	int got, left = TRASH_STEP;
+	struct ikey key, trash_key;
+	int got, deletes_left = TRASH_STEP;
 	uint32_t view;
 
-	ikey_init(&t, T_TRASH);
-	if ((got = index_seek(tx->index, &t, 1, NULL)) != 1)
+	ikey_init(&trash_key, T_TRASH);
+	if ((got = index_seek(tx->index, &trash_key, TABLE_PREFIX, NULL)) != 1)
 		return got;
-	view = ikey_get32(&t, 1);
+	view = ikey_get32(&trash_key, TABLE_PREFIX);
 	for (size_t i = 0; i < sizeof(tables); i++) {
-		ikey_init(&k, tables[i]);
-		ikey_append_u32(&k, view);
-		while ((got = index_seek(tx->index, &k, VIEW_PREFIX,
+		ikey_init(&key, tables[i]);
+		ikey_append_u32(&key, view);
+		while ((got = index_seek(tx->index, &key, VIEW_PREFIX,
 		    NULL)) == 1) {
-			if (index_del(tx->index, &k) == -1)
+			if (index_del(tx->index, &key) == -1)
 				return -1;
-			if (--left == 0)
+			if (--deletes_left == 0)
 				return 0;
 		}
 		if (got == -1)
 			return -1;
 	}
-	return index_del(tx->index, &t) == -1 ? -1 : 0;
+	return index_del(tx->index, &trash_key) == -1 ? -1 : 0;
 }

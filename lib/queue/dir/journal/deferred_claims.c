@@ -32,12 +32,13 @@ defer_load(struct txn *tx)
 	ikey_init(&k, T_DEFERRED);
 	if ((got = index_get(tx->index, &k, &v)) != 1)
 		return got;
-	if (v.w[0] != tx->root->applied || v.tail_len > sizeof(tx->deferred))
+	if (v.words[0] != tx->root->applied ||
+	    v.tail_len > sizeof(tx->deferred))
 		return 0;
 	memcpy(tx->deferred, v.tail, v.tail_len);
 	tx->deferred_cnt = v.tail_len / sizeof(*tx->deferred);
-	tx->deferred_end = tx->root->applied = v.w[1];
-	tx->root->next_claim = v.w[2];
+	tx->deferred_end = tx->root->applied = v.words[1];
+	tx->root->next_claim = v.words[2];
 	return 0;
 }
 
@@ -56,10 +57,10 @@ defer_save(struct txn *tx)
 	if (end == tx->deferred_end)	/* The list has not changed. */
 		return 0;
 	ikey_init(&k, T_DEFERRED);
-	v.n = 3;
-	v.w[0] = tx->root->applied;
-	v.w[1] = end;
-	v.w[2] = next_claim;
+	v.words_cnt = 3;
+	v.words[0] = tx->root->applied;
+	v.words[1] = end;
+	v.words[2] = next_claim;
 	v.tail_len = tx->deferred_cnt * sizeof(*tx->deferred);
 	memcpy(v.tail, tx->deferred, v.tail_len);
 	return index_put(tx->index, &k, &v);

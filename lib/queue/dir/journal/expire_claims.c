@@ -74,7 +74,7 @@ back_all(struct txn *tx, uint64_t holder)
 	for (; (got = index_seek(tx->index, &k, 9, &v)) == 1;
 	    ikey_advance(&k)) {
 		uint32_t group = ikey_get32(&k, 9);
-		uint64_t start = ikey_get64(&k, 13), no = v.w[0];
+		uint64_t start = ikey_get64(&k, 13), no = v.words[0];
 
 		if ((no != back.back.claim_no || back.rows_cnt == BACK_ROWS) &&
 		    add_gathered(tx, &back) == -1)
@@ -100,7 +100,7 @@ sweep_leases(struct txn *tx)
 	ikey_init(&k, T_LEASE);
 	while ((got = index_seek(tx->index, &k, 1, &v)) == 1 &&
 	    ikey_get64(&k, 1) <= now) {
-		if (back_one(tx, &k, v.w[0]) == -1)
+		if (back_one(tx, &k, v.words[0]) == -1)
 			return -1;
 		ikey_advance(&k);
 	}

@@ -111,7 +111,7 @@ int
 passed_save(const struct passed_keys *set, struct index *ix,
     const struct ikey *name)
 {
-	struct ival v = { .n = 0 };
+	struct ival v = { .words_cnt = 0 };
 
 	for (uint32_t at = 0; at < set->cnt; at += KEYS_PER_ENTRY) {
 		size_t cnt = MIN(set->cnt - at, KEYS_PER_ENTRY);

@@ -38,8 +38,9 @@ reach_load(struct txn *tx, const struct group *g, struct reach *reach)
 	got = index_get(tx->index, &k, &v);
 	if (got == -1)
 		return -1;
-	if (got == 1 && v.w[0] == g->view && v.w[1] > g->cursor_seq)
-		*reach = (struct reach){ .seq = v.w[1], .checks = v.w[2] };
+	if (got == 1 && v.words[0] == g->view && v.words[1] > g->cursor_seq)
+		*reach = (struct reach){ .seq = v.words[1],
+		    .checks = v.words[2] };
 	else
 		*reach = (struct reach){ .seq = g->cursor_seq };
 	return 0;
@@ -84,10 +85,10 @@ reach_add_take(struct txn *tx, const struct group *g,
 	if (reach.seq == stored->seq && reach.checks == stored->checks)
 		return 0;
 	name_reach(&k, g);
-	v.n = 3;
-	v.w[0] = g->view;
-	v.w[1] = reach.seq;
-	v.w[2] = reach.checks;
+	v.words_cnt = 3;
+	v.words[0] = g->view;
+	v.words[1] = reach.seq;
+	v.words[2] = reach.checks;
 	v.tail_len = 0;
 	return index_put(tx->index, &k, &v);
 }

@@ -77,8 +77,8 @@ saved_cursor_update(struct txn *tx, const struct group *g, struct ahead *a)
 		return 0;
 	a->unsaved_bytes = 0;
 	name_copy(&k, g, a);
-	v.n = 1;
-	v.w[0] = a->passed.cnt;
+	v.words_cnt = 1;
+	v.words[0] = a->passed.cnt;
 	v.tail_len = sizeof(a->mark);
 	memcpy(v.tail, &a->mark, sizeof(a->mark));
 	if (index_put(tx->index, &k, &v) == -1)
@@ -107,7 +107,7 @@ saved_cursor_restore(struct txn *tx, const struct group *g, struct ahead *a)
 	if (got == 1 && v.tail_len == sizeof(a->mark))
 		memcpy(&a->mark, v.tail, sizeof(a->mark));
 	if (got == 1 && mark_is_useful(&a->mark, g, era)) {
-		a->loaded_cnt = v.w[0];
+		a->loaded_cnt = v.words[0];
 		return passed_load(&a->passed, tx->index, &k, a->loaded_cnt);
 	}
 	a->mark.era = era;

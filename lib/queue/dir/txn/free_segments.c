@@ -122,7 +122,7 @@ count_wanted(struct txn *tx, void *segment)
 	}
 	name_copied(&k, s);
 	got = index_get(tx->index, &k, &v);
-	s->copied = got == 1 ? v.w[0] : s->end_seq - s->seq;
+	s->copied = got == 1 ? v.words[0] : s->end_seq - s->seq;
 	return got;
 }
 
@@ -130,7 +130,7 @@ static int
 remember_copy(struct txn *tx, void *segment)
 {
 	const struct segment *s = segment;
-	struct ival v = { .n = 1, .w = { s->wanted } };
+	struct ival v = { .words_cnt = 1, .words = { s->wanted } };
 	struct ikey k;
 
 	name_copied(&k, s);

@@ -32,7 +32,7 @@ begin_fn(struct txn *tx, void *load)
 static int
 step_fn(struct txn *tx, void *load)
 {
-	return load_step(tx, load);
+	return id_load_enter_next(tx, load);
 }
 
 /* Returns 1 if there may be more ids to load, 0, or -1. */
