@@ -1,11 +1,12 @@
 /*
- * apply: what each record of the journal does to the index.
+ * apply: carry out each type of journal record on the index.
  *
- * The same code runs when a record is written and when it is met again by
- * recovery.  So it decides by nothing but the record, the index, and the ids in
- * the log (dedup_ids.c), and does not mind when what the record speaks of is not
- * there (a damaged batch was lost) or lies above the cursor (the cursor was
- * moved back: it will find the state entry).
+ * The same code runs when a record is written and when it is replayed.  So it
+ * may depend only on the record, the index, and the ids in the log.
+ *
+ * A record may refer to a claim or group that does not exist, because a damaged
+ * batch was skipped.  It may also refer to messages beyond the cursor, because
+ * the cursor was moved back.  The cursor finds their state when it gets there.
  */
 
 #include <string.h>
@@ -15,9 +16,12 @@
 #include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/index/waiting.h"
 
-/* Finished messages may be needed again: tell a running reclaim. */
+/*
+ * Signal that finished messages may be needed again.  This invalidates running
+ * compactions, and the lookahead of consumers.
+ */
 static void
-wanted_again(struct disk *disk)
+announce_wanted_again(struct disk *disk)
 {
 	word_put(&disk->page.ctl->wanted_again,
 	    word_get(&disk->page.ctl->wanted_again) + 1);
@@ -26,57 +30,59 @@ wanted_again(struct disk *disk)
 /* --- ending claims ------------------------------------------------------- */
 
 /*
- * The first messages of the claim row, up to seq `end` (its log position is
- * end_pos), are taken no more.  c becomes the part that was ended.
+ * End the claim on the row's messages before number `end`, which is at log
+ * position end_pos.  Later messages stay claimed.  On return, *claim describes
+ * the part that has ended.
  */
 static int
-cut(struct txn *tx, struct group *g, struct claim_row *c, uint64_t end,
-    uint64_t end_pos)
+end_claim_before(struct txn *tx, struct group *group, struct claim_row *claim,
+    uint64_t end, uint64_t end_pos)
 {
-	struct claim_row rest = *c;
+	struct claim_row rest = *claim;
 
-	if (claim_del(tx, g->no, c) == -1)
+	if (claim_del(tx, group->no, claim) == -1)
 		return -1;
-	if (end < c->start + c->count) {
+	if (end < claim->start + claim->count) {
 		rest.start = end;
-		rest.count = c->start + c->count - end;
+		rest.count = claim->start + claim->count - end;
 		rest.pos = end_pos;
-		if (claim_put(tx, g->no, &rest) == -1)
+		if (claim_put(tx, group->no, &rest) == -1)
 			return -1;
-		c->count = end - c->start;
-		c->end = end_pos;
+		claim->count = end - claim->start;
+		claim->end = end_pos;
 	}
-	if (!(c->flags & CLAIM_ACKED))
-		g->in_flight -= c->count < g->in_flight ? c->count :
-		    g->in_flight;
-	g->dirty = true;
+	if (!(claim->flags & CLAIM_ACKED))
+		group->in_flight -= claim->count < group->in_flight ?
+		    claim->count : group->in_flight;
+	group->dirty = true;
 	return 0;
 }
 
-/* --- taking -------------------------------------------------------------- */
+/* --- claiming messages --------------------------------------------------- */
 
 /*
- * An older claim on the same messages: how it ended was lost with a damaged
- * batch, and the newer one proves that it did.
+ * End any older claims on the messages of a new claim.  They must have ended,
+ * but the record of that was lost in a damaged batch.
  */
 static int
-supersede(struct txn *tx, struct group *g, const struct claim_row *c)
+end_overlapping_claims(struct txn *tx, struct group *group,
+    const struct claim_row *claim)
 {
-	uint64_t end = c->start + c->count, seq = c->start;
+	uint64_t end = claim->start + claim->count, seq = claim->start;
 	struct claim_row old;
 	int got;
 
 	while (seq < end) {
-		if ((got = claim_find_covering(tx, g->no, seq, &old)) == -1)
+		if ((got = claim_find_covering(tx, group->no, seq, &old)) == -1)
 			return -1;
 		if (got == 0 &&
-		    ((got = claim_next(tx, g->no, seq, &old)) == -1))
+		    ((got = claim_next(tx, group->no, seq, &old)) == -1))
 			return -1;
 		if (got == 0 || old.start >= end)
 			return 0;
 		seq = old.start + old.count;
-		if (cut(tx, g, &old, seq, old.end) == -1 ||
-		    view_adjust_claimed(tx, g, old.key_hash,
+		if (end_claim_before(tx, group, &old, seq, old.end) == -1 ||
+		    view_adjust_claimed(tx, group, old.key_hash,
 		    -(int)old.count) == -1)
 			return -1;
 	}
@@ -84,95 +90,104 @@ supersede(struct txn *tx, struct group *g, const struct claim_row *c)
 }
 
 static int
-apply_claim(struct txn *tx, struct group *g, const struct record *r,
-    bool viewed)
+apply_claim(struct txn *tx, struct group *group, const struct record *record,
+    bool view_is_updated)
 {
 	struct root *root = tx->root;
-	struct claim_row c = { .flags = r->claim.flags, .no = r->claim.no,
-		.holder = r->claim.holder,
-		.deadline_ns = r->claim.deadline_ns };
+	struct claim_row claim = { .flags = record->claim.flags,
+	    .no = record->claim.no, .holder = record->claim.holder,
+	    .deadline_ns = record->claim.deadline_ns };
 	struct claimed_range row;
-	struct entry e;
+	struct entry entry;
 
-	for (size_t i = 0; record_get_row(r, i, &row, sizeof(row)); i++) {
-		c.start = row.start;
-		c.count = row.count;
-		c.pos = row.pos;
-		c.end = row.end;
-		c.key_hash = row.key_hash;
-		c.tries = row.tries;
-		if (c.count == 0 || c.count > UINT64_MAX - c.start)
+	for (size_t i = 0; record_get_row(record, i, &row, sizeof(row)); i++) {
+		claim.start = row.start;
+		claim.count = row.count;
+		claim.pos = row.pos;
+		claim.end = row.end;
+		claim.key_hash = row.key_hash;
+		claim.tries = row.tries;
+		if (claim.count == 0 || claim.count > UINT64_MAX - claim.start)
 			return 0;
-		if (root->touched_end < c.start + c.count)
-			root->touched_end = c.start + c.count;
-		e = (struct entry){ c.start, c.count, c.pos, c.end, c.key_hash,
-			row.due_ns };
-		if ((!viewed && (supersede(tx, g, &c) == -1 || view_take(tx, g,
-		    &e) == -1)) || claim_put(tx, g->no, &c) == -1)
+		if (root->touched_end < claim.start + claim.count)
+			root->touched_end = claim.start + claim.count;
+		entry = (struct entry){ claim.start, claim.count, claim.pos,
+		    claim.end, claim.key_hash, row.due_ns };
+		if ((!view_is_updated &&
+		    (end_overlapping_claims(tx, group, &claim) == -1 ||
+		    view_take(tx, group, &entry) == -1)) ||
+		    claim_put(tx, group->no, &claim) == -1)
 			return -1;
-		if (!(c.flags & CLAIM_ACKED))
-			g->in_flight += c.count;
-		else if (done_add(tx, g, c.start, c.start + c.count, c.end,
-		    c.end - c.pos) == -1 ||
-		    notes_del(tx, g, c.start, c.start + c.count) == -1)
+		if (!(claim.flags & CLAIM_ACKED))
+			group->in_flight += claim.count;
+		else if (done_add(tx, group, claim.start,
+		    claim.start + claim.count,
+		    claim.end, claim.end - claim.pos) == -1 ||
+		    notes_del(tx, group, claim.start,
+		    claim.start + claim.count) == -1)
 			return -1;
-		g->dirty = true;
+		group->dirty = true;
 	}
 	return 0;
 }
 
-/* --- what becomes of them ------------------------------------------------ */
+/* --- settling claims ----------------------------------------------------- */
 
 int
-apply_finished(struct txn *tx, struct group *g, const struct range *r,
+apply_finished(struct txn *tx, struct group *group, const struct range *range,
     uint64_t bytes)
 {
-	if (done_add(tx, g, r->start, r->end, r->end_pos, bytes) == -1)
+	if (done_add(tx, group, range->start, range->end, range->end_pos,
+	    bytes) == -1)
 		return -1;
-	return notes_del(tx, g, r->start, r->end);
+	return notes_del(tx, group, range->start, range->end);
 }
 
-/* Finished: [start, end), of which a claim may hold parts. */
+/* Mark the messages [start, end) as finished, and end the claims on them. */
 static int
-finish(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
-    uint64_t end_pos)
+finish_messages(struct txn *tx, struct group *group, uint64_t start,
+    uint64_t end, uint64_t end_pos)
 {
-	struct range done = { start, start, 0 };	/* rows not yet added */
-	struct claim_row c;
+	/* Adjacent claim rows are collected here, to be finished together. */
+	struct range done = { start, start, 0 };
+	struct claim_row claim;
 	uint64_t bytes = 0;
 	int got = 0;
 
-	while (start < end && (got = claim_find_covering(tx, g->no, start,
-	    &c)) == 1 && c.start == start) {
-		if (cut(tx, g, &c, end, end_pos) == -1 ||
-		    view_adjust_claimed(tx, g, c.key_hash, -(int)c.count) == -1)
+	while (start < end &&
+	    (got = claim_find_covering(tx, group->no, start, &claim)) == 1 &&
+	    claim.start == start) {
+		if (end_claim_before(tx, group, &claim, end, end_pos) == -1 ||
+		    view_adjust_claimed(tx, group, claim.key_hash,
+		    -(int)claim.count) == -1)
 			return -1;
-		start += c.count;
-		if (!(c.flags & CLAIM_ACKED)) {
+		start += claim.count;
+		if (!(claim.flags & CLAIM_ACKED)) {
 			done.end = start;
-			done.end_pos = c.end;
-			bytes += c.end - c.pos;
+			done.end_pos = claim.end;
+			bytes += claim.end - claim.pos;
 			continue;
 		}
-		if (apply_finished(tx, g, &done, bytes) == -1)
+		/* This row is finished already, so do not count it again. */
+		if (apply_finished(tx, group, &done, bytes) == -1)
 			return -1;
 		done.start = done.end = start;
 		bytes = 0;
 	}
-	if (got == -1 || apply_finished(tx, g, &done, bytes) == -1)
+	if (got == -1 || apply_finished(tx, group, &done, bytes) == -1)
 		return -1;
-	return done_add(tx, g, start, end, end_pos, 0);
+	return done_add(tx, group, start, end, end_pos, 0);
 }
 
 static int
-apply_ack(struct txn *tx, struct group *g, const struct record *r)
+apply_ack(struct txn *tx, struct group *group, const struct record *record)
 {
 	struct acked_range row;
 
-	for (size_t i = 0; record_get_row(r, i, &row, sizeof(row)); i++) {
+	for (size_t i = 0; record_get_row(record, i, &row, sizeof(row)); i++) {
 		if (row.count > UINT64_MAX - row.start)
 			return 0;
-		if (finish(tx, g, row.start, row.start + row.count,
+		if (finish_messages(tx, group, row.start, row.start + row.count,
 		    row.end_pos) == -1)
 			return -1;
 	}
@@ -180,288 +195,329 @@ apply_ack(struct txn *tx, struct group *g, const struct record *r)
 }
 
 /*
- * The whole row: waiting again, in its old place; counted: a try was made, by a
- * command or by a lease holder that says until when to wait.
+ * End a claim row, and let its messages wait again in their old place.  If
+ * `counted` is set, add a try, provided that the claim has CLAIM_RUN or a retry
+ * time is given.
  */
 static int
-give_back(struct txn *tx, struct group *g, struct claim_row *c, bool counted,
-    uint64_t due)
+give_back_claim(struct txn *tx, struct group *group, struct claim_row *claim,
+    bool counted, uint64_t due_ns)
 {
-	struct entry e = { c->start, c->count, c->pos, c->end, c->key_hash,
-	    due };
-	uint64_t tries = c->tries + (counted && (due != 0 ||
-	    (c->flags & CLAIM_RUN) != 0));
+	struct entry entry = { claim->start, claim->count, claim->pos,
+	    claim->end, claim->key_hash, due_ns };
+	uint64_t tries = claim->tries + (counted &&
+	    (due_ns != 0 || (claim->flags & CLAIM_RUN) != 0));
 
-	if (cut(tx, g, c, c->start + c->count, c->end) == -1)
+	if (end_claim_before(tx, group, claim, claim->start + claim->count,
+	    claim->end) == -1)
 		return -1;
-	if (!(c->flags & CLAIM_ACKED)) {
-		if (c->count == 1 &&
-		    note_put(tx, g, c->start, tries, due) == -1)
+	if (!(claim->flags & CLAIM_ACKED)) {
+		if (claim->count == 1 &&
+		    note_put(tx, group, claim->start, tries, due_ns) == -1)
 			return -1;
-		if (c->start < g->cursor_seq && view_add(tx, g, &e) == -1)
+		if (claim->start < group->cursor_seq &&
+		    view_add(tx, group, &entry) == -1)
 			return -1;
 	}
-	return view_adjust_claimed(tx, g, c->key_hash, -(int)c->count);
+	return view_adjust_claimed(tx, group, claim->key_hash,
+	    -(int)claim->count);
 }
 
 static int
-apply_back(struct txn *tx, struct group *g, const struct record *r)
+apply_give_back(struct txn *tx, struct group *group,
+    const struct record *record)
 {
 	uint64_t start;
-	struct claim_row c;
+	struct claim_row claim;
 	int got;
 
-	for (size_t i = 0; record_get_row(r, i, &start, sizeof(start)); i++) {
-		if ((got = claim_find_covering(tx, g->no, start, &c)) == -1)
+	for (size_t i = 0; record_get_row(record, i, &start, sizeof(start));
+	    i++) {
+		if ((got = claim_find_covering(tx, group->no, start,
+		    &claim)) == -1)
 			return -1;
-		if (got == 1 && c.no == r->back.claim_no && give_back(tx, g, &c,
-		    r->back.uncounted == 0, r->back.due_ns) == -1)
+		if (got == 1 && claim.no == record->back.claim_no &&
+		    give_back_claim(tx, group, &claim,
+		    record->back.uncounted == 0, record->back.due_ns) == -1)
 			return -1;
 	}
 	return 0;
 }
 
-/* A claim that was acknowledged when taken (-m), but not durably: undone. */
+/*
+ * qpop -m acknowledges messages as it takes them.  Undo that for the remaining
+ * rows of a claim, so that their messages wait again.
+ */
 static int
-apply_unack(struct txn *tx, struct group *g, const struct record *r)
+apply_unack(struct txn *tx, struct group *group, const struct record *record)
 {
-	uint64_t no = r->claim_no, seq = 0;
-	struct claim_row c;
-	struct range out;
+	uint64_t claim_no = record->claim_no, seq = 0;
+	struct claim_row claim;
+	struct range unfinished;
 	int got = 0;
 
-	while ((got = claim_next(tx, g->no, seq, &c)) == 1) {
-		seq = c.start + 1;
-		if (c.no != no || (c.flags & CLAIM_ACKED) == 0)
+	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+		seq = claim.start + 1;
+		if (claim.no != claim_no || (claim.flags & CLAIM_ACKED) == 0)
 			continue;
-		out = (struct range){ c.start, c.start + c.count, c.end };
-		if (done_remove(tx, g, &out, c.pos) == -1)
+		unfinished = (struct range){ claim.start,
+		    claim.start + claim.count, claim.end };
+		if (done_remove(tx, group, &unfinished, claim.pos) == -1)
 			return -1;
-		c.flags &= ~(uint64_t)CLAIM_ACKED;
-		g->in_flight += c.count;
-		if (claim_put(tx, g->no, &c) == -1 ||
-		    give_back(tx, g, &c, false, 0) == -1)
+		claim.flags &= ~(uint64_t)CLAIM_ACKED;
+		group->in_flight += claim.count;
+		if (claim_put(tx, group->no, &claim) == -1 ||
+		    give_back_claim(tx, group, &claim, false, 0) == -1)
 			return -1;
 	}
 	return got;
 }
 
 static int
-apply_dead(struct txn *tx, struct group *g, const struct record *r)
+apply_dead_letter(struct txn *tx, struct group *group,
+    const struct record *record)
 {
-	uint64_t seq = r->dead.seq;
+	uint64_t seq = record->dead.seq;
 
-	if (finish(tx, g, seq, seq + 1, r->dead.row.end) == -1)
+	if (finish_messages(tx, group, seq, seq + 1,
+	    record->dead.row.end) == -1)
 		return -1;
-	return dead_put(tx, g, seq, &r->dead.row, r->text, r->text_len);
+	return dead_put(tx, group, seq, &record->dead.row, record->text,
+	    record->text_len);
 }
 
 static int
-apply_requeue(struct txn *tx, struct group *g, const struct record *r)
+apply_requeue(struct txn *tx, struct group *group, const struct record *record)
 {
-	uint64_t seq = r->seq, found = seq;
-	struct range out = { seq, seq + 1, 0 };
-	struct dead_row d;
-	struct entry e;
+	uint64_t seq = record->seq, found = seq;
+	struct range unfinished = { seq, seq + 1, 0 };
+	struct dead_row dead;
+	struct entry entry;
 	int got;
 
-	if ((got = dead_find_next(tx, g->no, &found, &d, NULL)) != 1 ||
+	if ((got = dead_find_next(tx, group->no, &found, &dead, NULL)) != 1 ||
 	    found != seq)
 		return got == -1 ? -1 : 0;
-	e = (struct entry){ seq, 1, d.pos, d.end, d.key_hash, 0 };
-	out.end_pos = d.end;
-	wanted_again(tx->disk);
-	if (dead_del(tx, g, seq) == -1 || done_remove(tx, g, &out,
-	    d.pos) == -1 || note_put(tx, g, seq, 0, 0) == -1)
+	entry = (struct entry){ seq, 1, dead.pos, dead.end, dead.key_hash, 0 };
+	unfinished.end_pos = dead.end;
+	announce_wanted_again(tx->disk);
+	if (dead_del(tx, group, seq) == -1 ||
+	    done_remove(tx, group, &unfinished, dead.pos) == -1 ||
+	    note_put(tx, group, seq, 0, 0) == -1)
 		return -1;
-	return seq < g->cursor_seq ? view_add(tx, g, &e) : 0;
+	return seq < group->cursor_seq ? view_add(tx, group, &entry) : 0;
 }
 
 static int
-apply_buried(struct txn *tx, struct group *g, const struct record *r)
+apply_discard_message(struct txn *tx, struct group *group,
+    const struct record *record)
 {
-	uint64_t seq = r->seq;
+	uint64_t seq = record->seq;
 
 	if (ids_enter_all(tx) == -1 || ids_forget(tx, seq, seq + 1) == -1)
 		return -1;
-	return dead_del(tx, g, seq) == -1 ? -1 : 0;
+	return dead_del(tx, group, seq) == -1 ? -1 : 0;
 }
 
 static int
-apply_extend(struct txn *tx, struct group *g, const struct record *r)
+apply_extend_lease(struct txn *tx, struct group *group,
+    const struct record *record)
 {
-	uint64_t start = r->extend.start, deadline = r->extend.deadline_ns;
-	struct claim_row c;
+	uint64_t start = record->extend.start,
+	    deadline = record->extend.deadline_ns;
+	struct claim_row claim;
 	int got;
 
-	if ((got = claim_find_covering(tx, g->no, start, &c)) != 1)
+	if ((got = claim_find_covering(tx, group->no, start, &claim)) != 1)
 		return got;
-	if (claim_del(tx, g->no, &c) == -1)
+	if (claim_del(tx, group->no, &claim) == -1)
 		return -1;
-	c.deadline_ns = deadline;
-	return claim_put(tx, g->no, &c);
+	claim.deadline_ns = deadline;
+	return claim_put(tx, group->no, &claim);
 }
 
+/*
+ * An administrator has ended a claim.  Unless that is forced, the messages wait
+ * again only when their holder has exited.
+ */
 static int
-apply_fence(struct txn *tx, struct group *g, const struct record *r)
+apply_fence(struct txn *tx, struct group *group, const struct record *record)
 {
-	uint64_t start = r->fence.start, force = r->fence.force;
-	struct claim_row c;
+	uint64_t start = record->fence.start, force = record->fence.force;
+	struct claim_row claim;
 	int got;
 
-	if ((got = claim_find_covering(tx, g->no, start, &c)) != 1)
+	if ((got = claim_find_covering(tx, group->no, start, &claim)) != 1)
 		return got;
 	if (force != 0)
-		return give_back(tx, g, &c, false, 0);
-	c.flags |= CLAIM_FENCED;
-	return claim_put(tx, g->no, &c);
+		return give_back_claim(tx, group, &claim, false, 0);
+	claim.flags |= CLAIM_FENCED;
+	return claim_put(tx, group->no, &claim);
 }
 
 /* --- groups -------------------------------------------------------------- */
 
-/* A run of plain messages that begins before `from` and goes on behind it. */
+/*
+ * If message `from` is inside the claim row, split the row there.  The second
+ * part is stored.  *claim becomes the first part, which the caller must store.
+ */
 static int
-split(struct txn *tx, struct group *g, struct claim_row *c, uint64_t from,
-    uint64_t from_pos)
+split_claim(struct txn *tx, struct group *group, struct claim_row *claim,
+    uint64_t from, uint64_t from_pos)
 {
-	struct claim_row rest = *c;
+	struct claim_row rest = *claim;
 
-	if (from <= c->start || from >= c->start + c->count)
+	if (from <= claim->start || from >= claim->start + claim->count)
 		return 0;
-	if (claim_del(tx, g->no, c) == -1)
+	if (claim_del(tx, group->no, claim) == -1)
 		return -1;
 	rest.start = from;
-	rest.count -= from - c->start;
+	rest.count -= from - claim->start;
 	rest.pos = from_pos;
-	c->count = from - c->start;
-	c->end = from_pos;
-	return claim_put(tx, g->no, &rest);
+	claim->count = from - claim->start;
+	claim->end = from_pos;
+	return claim_put(tx, group->no, &rest);
 }
 
 /*
- * End every claim of the group, but for the keys.  Messages before `from` are
- * finished for good, those from there on wait again once their holder ends.  A
- * lease has nobody whose end could be told, and an acknowledged run no key.
+ * End all claims of the group, but keep their keys busy until the holders exit.
+ * Messages before `from` are finished; the others will wait again.
  */
 static int
-fence_all(struct txn *tx, struct group *g, uint64_t from, uint64_t from_pos)
+fence_all_claims(struct txn *tx, struct group *group, uint64_t from,
+    uint64_t from_pos)
 {
-	struct claim_row c;
+	struct claim_row claim;
 	uint64_t seq = 0;
 	int got;
 
-	g->in_flight = 0;
-	g->dirty = true;
-	while ((got = claim_next(tx, g->no, seq, &c)) == 1) {
-		seq = c.start + 1;
-		if (split(tx, g, &c, from, from_pos) == -1)
+	group->in_flight = 0;
+	group->dirty = true;
+	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+		seq = claim.start + 1;
+		if (split_claim(tx, group, &claim, from, from_pos) == -1)
 			return -1;
-		if ((c.flags & CLAIM_LEASE) != 0 || (c.count > 1 &&
-		    (c.start < from || (c.flags & CLAIM_ACKED) != 0))) {
-			if (claim_del(tx, g->no, &c) == -1)
+		/*
+		 * A lease has no holder to wait for, and a finished run of
+		 * several messages has no key to keep busy.
+		 */
+		if ((claim.flags & CLAIM_LEASE) != 0 || (claim.count > 1 &&
+		    (claim.start < from || (claim.flags & CLAIM_ACKED) != 0))) {
+			if (claim_del(tx, group->no, &claim) == -1)
 				return -1;
 			continue;
 		}
-		c.flags |= CLAIM_FENCED;
-		if (c.start < from) {
-			c.flags |= CLAIM_ACKED;
+		claim.flags |= CLAIM_FENCED;
+		if (claim.start < from) {
+			claim.flags |= CLAIM_ACKED;
 		} else {
-			c.flags &= ~(uint64_t)CLAIM_ACKED;
-			g->in_flight += c.count;
+			claim.flags &= ~(uint64_t)CLAIM_ACKED;
+			group->in_flight += claim.count;
 		}
-		if (claim_put(tx, g->no, &c) == -1)
+		if (claim_put(tx, group->no, &claim) == -1)
 			return -1;
 	}
 	return got;
 }
 
 static int
-dead_from(struct txn *tx, struct group *g, uint64_t seq)
+delete_dead_letters_from(struct txn *tx, struct group *group, uint64_t seq)
 {
-	struct dead_row d;
+	struct dead_row dead;
 	int got = 0;
 
-	while (g->dead > 0 &&
-	    (got = dead_find_next(tx, g->no, &seq, &d, NULL)) == 1)
-		if (dead_del(tx, g, seq) == -1)
+	while (group->dead > 0 &&
+	    (got = dead_find_next(tx, group->no, &seq, &dead, NULL)) == 1)
+		if (dead_del(tx, group, seq) == -1)
 			return -1;
 	return got == -1 ? -1 : 0;
 }
 
 static int
-apply_purge(struct txn *tx, struct group *g, const struct record *r)
+apply_purge(struct txn *tx, struct group *group, const struct record *record)
 {
-	uint64_t end = r->from.seq, end_pos = r->from.pos;
+	uint64_t end = record->from.seq, end_pos = record->from.pos;
 
-	if (ids_forget_unfinished(tx, g, end) == -1 || fence_all(tx, g, end,
-	    end_pos) == -1 || notes_del(tx, g, 0, end) == -1 ||
-	    done_add(tx, g, 0, end, end_pos, 0) == -1)
+	if (ids_forget_unfinished(tx, group, end) == -1 ||
+	    fence_all_claims(tx, group, end, end_pos) == -1 ||
+	    notes_del(tx, group, 0, end) == -1 ||
+	    done_add(tx, group, 0, end, end_pos, 0) == -1)
 		return -1;
 	if (tx->groups_cnt == 1)
 		tx->root->finished_bytes = end_pos;
-	return view_reset(tx, g);
+	return view_reset(tx, group);
 }
 
-/* Begin (again) at that number, whatever was before. */
+/* Reset the group so that exactly the messages before `from` are finished. */
 static int
-begin_from(struct txn *tx, struct group *g, uint64_t from, uint64_t from_pos)
+restart_group_at(struct txn *tx, struct group *group, uint64_t from,
+    uint64_t from_pos)
 {
-	wanted_again(tx->disk);
-	if (fence_all(tx, g, from, from_pos) == -1 || dead_from(tx, g,
-	    from) == -1 || notes_del(tx, g, 0, UINT64_MAX) == -1 ||
-	    done_replace_all(tx, g, from, from_pos) == -1)
+	announce_wanted_again(tx->disk);
+	if (fence_all_claims(tx, group, from, from_pos) == -1 ||
+	    delete_dead_letters_from(tx, group, from) == -1 ||
+	    notes_del(tx, group, 0, UINT64_MAX) == -1 ||
+	    done_replace_all(tx, group, from, from_pos) == -1)
 		return -1;
-	return view_reset(tx, g);
+	return view_reset(tx, group);
 }
 
 static int
-apply_reset(struct txn *tx, struct group *g, const struct record *r)
+apply_reset_group(struct txn *tx, struct group *group,
+    const struct record *record)
 {
-	uint64_t from = r->from.seq, from_pos = r->from.pos;
+	uint64_t from = record->from.seq, from_pos = record->from.pos;
 
-	return ids_forget_unfinished(tx, g, from) == -1 ? -1 :
-	    begin_from(tx, g, from, from_pos);
+	return ids_forget_unfinished(tx, group, from) == -1 ? -1 :
+	    restart_group_at(tx, group, from, from_pos);
 }
 
 static int
-apply_group(struct txn *tx, const struct record *r)
+apply_create_group(struct txn *tx, const struct record *record)
 {
-	uint32_t no = r->group;
-	uint64_t from = r->from.seq, from_pos = r->from.pos;
+	uint32_t group_no = record->group;
+	uint64_t from = record->from.seq, from_pos = record->from.pos;
 	char name[QUEUE_NAME_MAX + 1];
-	struct group *g = group_find_any(tx, no);
+	struct group *group = group_find_any(tx, group_no);
 
-	if (r->text_len == 0 || r->text_len > QUEUE_NAME_MAX ||
-	    (g != NULL && !group_is_leaving(tx, g)))
+	if (record->text_len == 0 || record->text_len > QUEUE_NAME_MAX ||
+	    (group != NULL && !group_is_leaving(tx, group)))
 		return 0;
-	memcpy(name, r->text, r->text_len);
-	name[r->text_len] = '\0';
-	if (tx->root->next_group <= no)
-		tx->root->next_group = no + 1;
-	g = g != NULL ? group_revive(tx, g) : group_make(tx, no, name);
-	return g == NULL ? -1 : begin_from(tx, g, from, from_pos);
+	memcpy(name, record->text, record->text_len);
+	name[record->text_len] = '\0';
+	if (tx->root->next_group <= group_no)
+		tx->root->next_group = group_no + 1;
+	group = group != NULL ? group_revive(tx, group) :
+	    group_make(tx, group_no, name);
+	return group == NULL ? -1 : restart_group_at(tx, group, from, from_pos);
 }
 
-/* Their bytes were given back before the group could want them. */
+/*
+ * Finish messages that were removed from the log or cancelled.  Claims on them
+ * remain, and keep their keys busy.
+ */
 static int
-apply_gone(struct txn *tx, struct group *g, const struct record *r)
+apply_removed_ranges(struct txn *tx, struct group *group,
+    const struct record *record)
 {
 	struct range gone;
 	uint64_t seq;
-	struct claim_row c;
+	struct claim_row claim;
 	int got;
 
-	for (size_t i = 0; record_get_row(r, i, &gone, sizeof(gone)); i++) {
-		for (seq = gone.start; (got = claim_next(tx, g->no, seq,
-		    &c)) == 1 && c.start < gone.end; seq = c.start + 1) {
-			if (c.flags & CLAIM_ACKED)
+	for (size_t i = 0; record_get_row(record, i, &gone, sizeof(gone));
+	    i++) {
+		for (seq = gone.start;
+		    (got = claim_next(tx, group->no, seq, &claim)) == 1 &&
+		    claim.start < gone.end; seq = claim.start + 1) {
+			if (claim.flags & CLAIM_ACKED)
 				continue;
-			g->in_flight -= c.count;
-			c.flags |= CLAIM_ACKED;
-			if (claim_put(tx, g->no, &c) == -1)
+			group->in_flight -= claim.count;
+			claim.flags |= CLAIM_ACKED;
+			if (claim_put(tx, group->no, &claim) == -1)
 				return -1;
 		}
-		if (got == -1 || done_add(tx, g, gone.start, gone.end,
+		if (got == -1 || done_add(tx, group, gone.start, gone.end,
 		    gone.end_pos, 0) == -1)
 			return -1;
 	}
@@ -469,22 +525,23 @@ apply_gone(struct txn *tx, struct group *g, const struct record *r)
 }
 
 static int
-apply_ungroup(struct txn *tx, struct group *g)
+apply_remove_group(struct txn *tx, struct group *group)
 {
-	if (group_is_leaving(tx, g))
+	if (group_is_leaving(tx, group))
 		return 0;
-	if (fence_all(tx, g, 0, 0) == -1 || group_leave(tx, g) == -1)
+	if (fence_all_claims(tx, group, 0, 0) == -1 ||
+	    group_leave(tx, group) == -1)
 		return -1;
 	return done_recount(tx);
 }
 
-/* --- the log ------------------------------------------------------------- */
+/* --- damage and losses in the log ---------------------------------------- */
 
 static int
-apply_gap(struct txn *tx, const struct record *r)
+apply_damaged_range(struct txn *tx, const struct record *record)
 {
-	uint64_t start = r->gap.start, end = r->gap.end;
-	uint64_t end_pos = r->gap.end_pos;
+	uint64_t start = record->gap.start, end = record->gap.end;
+	uint64_t end_pos = record->gap.end_pos;
 
 	if (start >= end)
 		return 0;
@@ -497,57 +554,64 @@ apply_gap(struct txn *tx, const struct record *r)
 	return 0;
 }
 
-/* Nothing is true any more of messages at or above end; boot: nor is any
- * message taken, since all holders are gone. */
+/*
+ * Delete the group's state for the messages from number `end` on, which the log
+ * has lost.  After a reboot, also end all other claims: their holders are gone.
+ */
 static int
-cut_group(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos,
-    bool boot)
+truncate_group(struct txn *tx, struct group *group, uint64_t end,
+    uint64_t end_pos, bool is_reboot)
 {
-	struct claim_row c;
-	uint64_t seq = boot ? 0 : end;
-	int got = claim_find_covering(tx, g->no, end, &c);
+	struct claim_row claim;
+	uint64_t seq = is_reboot ? 0 : end;
+	int got = claim_find_covering(tx, group->no, end, &claim);
 
-	/* A run may have been lost in part. */
-	if (got == -1 || (got == 1 && (split(tx, g, &c, end, end_pos) == -1 ||
-	    claim_put(tx, g->no, &c) == -1)))
+	/* The log may now end in the middle of a claimed run. */
+	if (got == -1 ||
+	    (got == 1 && (split_claim(tx, group, &claim, end, end_pos) == -1 ||
+	    claim_put(tx, group->no, &claim) == -1)))
 		return -1;
-	while ((got = claim_next(tx, g->no, seq, &c)) == 1) {
-		seq = c.start + 1;
-		if (cut(tx, g, &c, c.start + c.count, c.end) == -1)
+	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+		seq = claim.start + 1;
+		if (end_claim_before(tx, group, &claim,
+		    claim.start + claim.count, claim.end) == -1)
 			return -1;
-		if (c.start < end && (c.flags & CLAIM_RUN) != 0 &&
-		    (c.flags & CLAIM_ACKED) == 0 &&
-		    note_put(tx, g, c.start, c.tries + 1, 0) == -1)
+		/* A command that the reboot interrupted counts as a try. */
+		if (claim.start < end && (claim.flags & CLAIM_RUN) != 0 &&
+		    (claim.flags & CLAIM_ACKED) == 0 &&
+		    note_put(tx, group, claim.start, claim.tries + 1, 0) == -1)
 			return -1;
 	}
-	if (got == -1 || done_truncate(tx, g, end, end_pos) == -1 ||
-	    notes_del(tx, g, end, UINT64_MAX) == -1 ||
-	    dead_from(tx, g, end) == -1)
+	if (got == -1 || done_truncate(tx, group, end, end_pos) == -1 ||
+	    notes_del(tx, group, end, UINT64_MAX) == -1 ||
+	    delete_dead_letters_from(tx, group, end) == -1)
 		return -1;
-	return view_reset(tx, g);
+	return view_reset(tx, group);
 }
 
 static int
-apply_cut(struct txn *tx, const struct record *r, bool boot)
+apply_log_truncation(struct txn *tx, const struct record *record,
+    bool is_reboot)
 {
-	uint64_t end = r->cut.seq, end_pos = r->cut.pos;
-	uint64_t lost_gen = r->cut.lost_gen;
+	uint64_t end = record->cut.seq, end_pos = record->cut.pos;
+	uint64_t lost_gen = record->cut.lost_gen;
 
 	for (size_t i = 0; i < tx->groups_cnt + tx->leaving_cnt; i++)
-		if (cut_group(tx, &tx->groups[i], end, end_pos, boot) == -1)
+		if (truncate_group(tx, &tx->groups[i], end, end_pos,
+		    is_reboot) == -1)
 			return -1;
 	if (ids_truncate(tx, end, end_pos) == -1)
 		return -1;
 	if (tx->root->touched_end > end)
 		tx->root->touched_end = end;
-	tx->root->lost_gen = boot ? 0 : lost_gen;
+	tx->root->lost_gen = is_reboot ? 0 : lost_gen;
 	return done_recount(tx);
 }
 
 static int
-apply_attr(struct txn *tx, const struct record *r)
+apply_set_attribute(struct txn *tx, const struct record *record)
 {
-	uint64_t which = r->attr.which, value = r->attr.value;
+	uint64_t which = record->attr.which, value = record->attr.value;
 
 	if (which >= ATTR_ALL)
 		return 0;
@@ -555,50 +619,52 @@ apply_attr(struct txn *tx, const struct record *r)
 }
 
 static int
-apply_to_group(struct txn *tx, const struct record *r, bool viewed)
+apply_to_group(struct txn *tx, const struct record *record,
+    bool view_is_updated)
 {
-	struct group *g = group_find_any(tx, r->group);
+	struct group *group = group_find_any(tx, record->group);
 
-	if (g == NULL)
+	if (group == NULL)
 		return 0;
-	switch (r->type) {
-	case J_CLAIM:	return apply_claim(tx, g, r, viewed);
-	case J_ACK:	return apply_ack(tx, g, r);
-	case J_BACK:	return apply_back(tx, g, r);
-	case J_DEAD:	return apply_dead(tx, g, r);
-	case J_REQUEUE:	return apply_requeue(tx, g, r);
-	case J_BURIED:	return apply_buried(tx, g, r);
-	case J_PURGE:	return apply_purge(tx, g, r);
-	case J_RESET:	return apply_reset(tx, g, r);
-	case J_EXTEND:	return apply_extend(tx, g, r);
-	case J_FENCE:	return apply_fence(tx, g, r);
-	case J_UNACK:	return apply_unack(tx, g, r);
-	case J_GONE:	return apply_gone(tx, g, r);
-	case J_UNGROUP:	return apply_ungroup(tx, g);
+	switch (record->type) {
+	case J_CLAIM:	return apply_claim(tx, group, record, view_is_updated);
+	case J_ACK:	return apply_ack(tx, group, record);
+	case J_BACK:	return apply_give_back(tx, group, record);
+	case J_DEAD:	return apply_dead_letter(tx, group, record);
+	case J_REQUEUE:	return apply_requeue(tx, group, record);
+	case J_BURIED:	return apply_discard_message(tx, group, record);
+	case J_PURGE:	return apply_purge(tx, group, record);
+	case J_RESET:	return apply_reset_group(tx, group, record);
+	case J_EXTEND:	return apply_extend_lease(tx, group, record);
+	case J_FENCE:	return apply_fence(tx, group, record);
+	case J_UNACK:	return apply_unack(tx, group, record);
+	case J_GONE:	return apply_removed_ranges(tx, group, record);
+	case J_UNGROUP:	return apply_remove_group(tx, group);
 	default:	return 0;
 	}
 }
 
 static int
-apply_complete(struct txn *tx, const struct record *r, bool viewed)
+apply_by_type(struct txn *tx, const struct record *record, bool view_is_updated)
 {
-	switch (r->type) {
-	case J_GROUP:	return apply_group(tx, r);
-	case J_ATTR:	return apply_attr(tx, r);
-	case J_GAP:	return apply_gap(tx, r);
-	case J_BOOT:	return apply_cut(tx, r, true);
-	case J_CUT:	return apply_cut(tx, r, false);
-	default:	return apply_to_group(tx, r, viewed);
+	switch (record->type) {
+	case J_GROUP:	return apply_create_group(tx, record);
+	case J_ATTR:	return apply_set_attribute(tx, record);
+	case J_GAP:	return apply_damaged_range(tx, record);
+	case J_BOOT:	return apply_log_truncation(tx, record, true);
+	case J_CUT:	return apply_log_truncation(tx, record, false);
+	default:	return apply_to_group(tx, record, view_is_updated);
 	}
 }
 
 int
-apply_record(struct txn *tx, const struct record *r, bool viewed)
+apply_record(struct txn *tx, const struct record *record, bool view_is_updated)
 {
 	/* Even a claim that cannot be applied has used up its number. */
-	if (r->type == J_CLAIM && r->claim.no >= tx->root->next_claim)
-		tx->root->next_claim = r->claim.no + 1;
-	if (!r->incomplete && apply_complete(tx, r, viewed) == -1)
+	if (record->type == J_CLAIM && record->claim.no >= tx->root->next_claim)
+		tx->root->next_claim = record->claim.no + 1;
+	if (!record->incomplete &&
+	    apply_by_type(tx, record, view_is_updated) == -1)
 		return -1;
 	return tx->leaving_cnt == 0 ? 0 : groups_prune_leaving(tx);
 }

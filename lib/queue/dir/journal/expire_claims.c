@@ -9,29 +9,39 @@
 #include "journal.h"
 #include "lib/queue/dir/disk/holder.h"
 
-#define BACK_ROWS	256U			/* in one record */
-#define PROBE_NS	INT64_C(5000000)	/* at most so often, */
-#define PROBE_MAX	256			/* and so many at once */
+/* One J_BACK record lists at most this many claim rows. */
+#define BACK_ROWS	256U
+/* Busy consumers check for dead holders at most once in this time. */
+#define PROBE_NS	INT64_C(5000000)
+/* One such check covers at most this many holders. */
+#define PROBE_MAX	256
 
-/* BACK for the claim that a row of T_HELD or T_LEASE speaks of. */
+/* In a key of T_HELD or T_LEASE, these fields follow the holder or deadline. */
+#define GROUP_OFFSET	9
+#define START_OFFSET	13
+
+/* Add a J_BACK record for the claim row that a T_HELD or T_LEASE key names. */
 static int
-back_one(struct txn *tx, const struct ikey *k, uint64_t no)
+give_back_row(struct txn *tx, const struct ikey *key, uint64_t claim_no)
 {
-	uint32_t group = ikey_get32(k, 9);
-	uint64_t start = ikey_get64(k, 13);
-	struct claim_row c;
-	int got = claim_find_covering(tx, group, start, &c);
+	uint32_t group_no = ikey_get32(key, GROUP_OFFSET);
+	uint64_t start = ikey_get64(key, START_OFFSET);
+	struct claim_row claim;
+	int got = claim_find_covering(tx, group_no, start, &claim);
 
 	if (got == -1)
 		return -1;
-	if (got == 0 || c.no != no)	/* of a damaged journal: no claim */
-		return index_del(tx->index, k) == -1 ? -1 : 0;
-	return journal_add_back(tx, group, no, false, 0, start);
+	/*
+	 * After damage to the journal, the entry may have outlived its claim.
+	 */
+	if (got == 0 || claim.no != claim_no)
+		return index_del(tx->index, key) == -1 ? -1 : 0;
+	return journal_add_back(tx, group_no, claim_no, false, 0, start);
 }
 
-/* Move the gathered rows, if any, into the journal's batch. */
+/* Add the J_BACK record to the journal's batch if it has rows, and empty it. */
 static int
-add_gathered(struct txn *tx, struct record *back)
+flush_back_record(struct txn *tx, struct record *back)
 {
 	int rc = back->rows_cnt == 0 ? 0 : journal_add(tx, back);
 
@@ -39,96 +49,110 @@ add_gathered(struct txn *tx, struct record *back)
 	return rc;
 }
 
-/* Does the row of T_HELD need nothing but a plain BACK?  1, 0, -1. */
+/*
+ * Return 1 if this claim row can be given back in one record with others, 0 if
+ * not, and -1 on error.  A row with a note may need a due time of its own.
+ */
 static int
-can_share_record(struct txn *tx, uint32_t group, uint64_t start, uint64_t no)
+can_share_record(struct txn *tx, uint32_t group_no, uint64_t start,
+    uint64_t claim_no)
 {
-	const struct group *g = group_find_any(tx, group);
+	const struct group *group = group_find_any(tx, group_no);
 	uint64_t tries, due_ns;
-	struct claim_row c;
-	int got = claim_find_covering(tx, group, start, &c);
+	struct claim_row claim;
+	int got = claim_find_covering(tx, group_no, start, &claim);
 
 	if (got != 1)
 		return got;
-	if (g == NULL || c.no != no)
+	if (group == NULL || claim.no != claim_no)
 		return 0;
-	got = note_get(tx, g, start, &tries, &due_ns);
+	got = note_get(tx, group, start, &tries, &due_ns);
 	return got == -1 ? -1 : !got;
 }
 
 /*
- * Give back everything that the dead holder had.  A record for each row of a
- * stream would not fit in the journal's reserve, so rows share records.
+ * Give back all messages of a dead holder.  Rows share records, because a
+ * record for each row of a large claim would not fit in the journal's reserved
+ * space.
  */
 static int
-back_all(struct txn *tx, uint64_t holder)
+give_back_holder_claims(struct txn *tx, uint64_t holder)
 {
 	uint64_t starts[BACK_ROWS];
 	struct record back = { .type = J_BACK, .back = { 0 }, .rows = starts };
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	ikey_init(&k, T_HELD);
-	ikey_append_u64(&k, holder);
-	for (; (got = index_seek(tx->index, &k, 9, &v)) == 1;
-	    ikey_advance(&k)) {
-		uint32_t group = ikey_get32(&k, 9);
-		uint64_t start = ikey_get64(&k, 13), no = v.words[0];
+	ikey_init(&key, T_HELD);
+	ikey_append_u64(&key, holder);
+	for (; (got = index_seek(tx->index, &key, GROUP_OFFSET, &value)) == 1;
+	    ikey_advance(&key)) {
+		uint32_t group_no = ikey_get32(&key, GROUP_OFFSET);
+		uint64_t start = ikey_get64(&key, START_OFFSET),
+		    claim_no = value.words[0];
 
-		if ((no != back.back.claim_no || back.rows_cnt == BACK_ROWS) &&
-		    add_gathered(tx, &back) == -1)
+		if ((claim_no != back.back.claim_no ||
+		    back.rows_cnt == BACK_ROWS) &&
+		    flush_back_record(tx, &back) == -1)
 			return -1;
-		back.group = group;
-		back.back.claim_no = no;
-		if ((got = can_share_record(tx, group, start, no)) == 1)
+		back.group = group_no;
+		back.back.claim_no = claim_no;
+		if ((got = can_share_record(tx, group_no, start,
+		    claim_no)) == 1)
 			starts[back.rows_cnt++] = start;
-		else if (got == -1 || back_one(tx, &k, no) == -1)
+		else if (got == -1 || give_back_row(tx, &key, claim_no) == -1)
 			return -1;
 	}
-	return got == -1 ? -1 : add_gathered(tx, &back);
+	return got == -1 ? -1 : flush_back_record(tx, &back);
 }
 
 static int
-sweep_leases(struct txn *tx)
+expire_leases(struct txn *tx)
 {
 	uint64_t now = (uint64_t)boot_now_ns();
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	ikey_init(&k, T_LEASE);
-	while ((got = index_seek(tx->index, &k, 1, &v)) == 1 &&
-	    ikey_get64(&k, 1) <= now) {
-		if (back_one(tx, &k, v.words[0]) == -1)
+	ikey_init(&key, T_LEASE);
+	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, &value)) == 1 &&
+	    ikey_get64(&key, TABLE_PREFIX) <= now) {
+		if (give_back_row(tx, &key, value.words[0]) == -1)
 			return -1;
-		ikey_advance(&k);
+		ikey_advance(&key);
 	}
 	return got;
 }
 
-/* The holder with claims at or after id, or 0. */
+/*
+ * Set *found to the first holder from `id` on that has claims.  Return 1, or 0
+ * if there is none, or -1 on error.
+ */
 static int
-next_holder(struct txn *tx, uint64_t id, uint64_t *found)
+find_next_holder(struct txn *tx, uint64_t id, uint64_t *found)
 {
-	struct ikey k;
+	struct ikey key;
 	int got;
 
 	*found = 0;
-	ikey_init(&k, T_HELD);
-	ikey_append_u64(&k, id);
-	if ((got = index_seek(tx->index, &k, 1, NULL)) == 1)
-		*found = ikey_get64(&k, 1);
+	ikey_init(&key, T_HELD);
+	ikey_append_u64(&key, id);
+	if ((got = index_seek(tx->index, &key, TABLE_PREFIX, NULL)) == 1)
+		*found = ikey_get64(&key, TABLE_PREFIX);
 	return got;
 }
 
-/* Busy consumers share one probe every PROBE_NS; `all` probes at once. */
+/*
+ * Is it time to check for dead holders?  If so, note the time in the control
+ * page, so that other consumers skip their checks.
+ */
 static bool
-probe_due(struct disk *disk, bool all)
+begin_probe_if_due(struct disk *disk, bool probe_all)
 {
 	uint64_t now = (uint64_t)mono_now().ns;
 
-	if (!all &&
+	if (!probe_all &&
 	    now - word_get(&disk->page.ctl->probed_ns) < (uint64_t)PROBE_NS)
 		return false;
 	word_put(&disk->page.ctl->probed_ns, now);
@@ -145,41 +169,43 @@ apply_abandoned_claims(struct txn *tx)
 	return 0;
 }
 
-/* One transaction has room for so many dead holders. */
+/* Work like expire_claims(), but stop after PROBE_MAX dead holders. */
 static int
-sweep_some(struct txn *tx, bool all, bool *any)
+expire_some_claims(struct txn *tx, bool probe_all, bool *any_expired)
 {
 	struct disk *disk = tx->disk;
-	uint64_t id = all ? 0 : word_get(&disk->page.ctl->probe_next), found;
+	uint64_t id = probe_all ? 0 : word_get(&disk->page.ctl->probe_next),
+	    holder;
 	uint64_t dead[PROBE_MAX];
 	size_t dead_cnt = 0;
 	int got;
 
-	*any = false;
-	if (sweep_leases(tx) == -1)
+	*any_expired = false;
+	if (expire_leases(tx) == -1)
 		return -1;
-	if (probe_due(disk, all)) {
+	if (begin_probe_if_due(disk, probe_all)) {
 		if (apply_abandoned_claims(tx) == -1)
 			return -1;
-		for (int i = 0; (all || i < PROBE_MAX) &&
-		    dead_cnt < PROBE_MAX; i++) {
-			if ((got = next_holder(tx, id, &found)) == -1)
+		for (int i = 0;
+		    (probe_all || i < PROBE_MAX) && dead_cnt < PROBE_MAX; i++) {
+			if ((got = find_next_holder(tx, id, &holder)) == -1)
 				return -1;
-			id = got == 0 ? 0 : found + 1;
+			id = got == 0 ? 0 : holder + 1;
 			if (got == 0)
 				break;
-			if (found == disk->holder ||
-			    (got = holder_alive(disk, found, NULL)) == 1)
+			if (holder == disk->holder ||
+			    (got = holder_alive(disk, holder, NULL)) == 1)
 				continue;
-			if (got == -1 || back_all(tx, found) == -1)
+			if (got == -1 ||
+			    give_back_holder_claims(tx, holder) == -1)
 				return -1;
-			dead[dead_cnt++] = found;
+			dead[dead_cnt++] = holder;
 		}
 		word_put(&disk->page.ctl->probe_next, id);
 	}
 	if (!journal_has_pending(tx))
 		return 0;
-	*any = true;
+	*any_expired = true;
 	if (journal_commit(tx) == -1)
 		return -1;
 	while (dead_cnt > 0)
@@ -192,38 +218,38 @@ sweep_some(struct txn *tx, bool all, bool *any)
 }
 
 int
-expire_claims(struct txn *tx, bool all, bool *any)
+expire_claims(struct txn *tx, bool probe_all, bool *any_expired)
 {
-	bool some;
-	int r;
+	bool expired_now;
+	int rc;
 
-	*any = false;
+	*any_expired = false;
 	do {
-		r = sweep_some(tx, all, &some);
-		*any |= some;
-	} while (r == 0 && all && some);
-	return r;
+		rc = expire_some_claims(tx, probe_all, &expired_now);
+		*any_expired |= expired_now;
+	} while (rc == 0 && probe_all && expired_now);
+	return rc;
 }
 
 int
-expire_all_claims(struct txn *tx, void *any)
+expire_all_claims(struct txn *tx, void *any_expired)
 {
-	return expire_claims(tx, true, any);
+	return expire_claims(tx, true, any_expired);
 }
 
 int
 expire_missing_holders(struct txn *tx)
 {
-	uint64_t id = 0, found;
+	uint64_t id = 0, holder;
 	int got;
 
-	while ((got = next_holder(tx, id, &found)) == 1) {
-		id = found + 1;
-		if (found == 0 || !holder_fifo_gone(tx->disk, found))
+	while ((got = find_next_holder(tx, id, &holder)) == 1) {
+		id = holder + 1;
+		if (holder == 0 || !holder_fifo_gone(tx->disk, holder))
 			continue;
-		if ((got = holder_is_locked(tx->disk, found)) == 1)
+		if ((got = holder_is_locked(tx->disk, holder)) == 1)
 			continue;
-		if (got == -1 || back_all(tx, found) == -1)
+		if (got == -1 || give_back_holder_claims(tx, holder) == -1)
 			return -1;
 	}
 	if (got == -1)
@@ -236,7 +262,7 @@ find_uncheckable_holder(struct txn *tx, uint64_t *id)
 {
 	int got;
 
-	while ((got = next_holder(tx, *id, id)) == 1 && (*id == 0 ||
+	while ((got = find_next_holder(tx, *id, id)) == 1 && (*id == 0 ||
 	    holder_uses_lock(*id) || !holder_fifo_gone(tx->disk, *id)))
 		++*id;
 	return got;
@@ -245,17 +271,17 @@ find_uncheckable_holder(struct txn *tx, uint64_t *id)
 int
 list_other_holders(struct txn *tx, uint64_t *ids, size_t max)
 {
-	uint64_t id = 0, found;
-	size_t n = 0;
+	uint64_t id = 0, holder;
+	size_t cnt = 0;
 	int got = 0;
 
-	for (size_t i = 0; i < tx->deferred_cnt && n < max; i++)
+	for (size_t i = 0; i < tx->deferred_cnt && cnt < max; i++)
 		if (tx->deferred[i].holder != tx->disk->holder)
-			ids[n++] = tx->deferred[i].holder;
-	while (n < max && (got = next_holder(tx, id, &found)) == 1) {
-		if (found != tx->disk->holder)
-			ids[n++] = found;
-		id = found + 1;
+			ids[cnt++] = tx->deferred[i].holder;
+	while (cnt < max && (got = find_next_holder(tx, id, &holder)) == 1) {
+		if (holder != tx->disk->holder)
+			ids[cnt++] = holder;
+		id = holder + 1;
 	}
-	return n < max && got == -1 ? -1 : (int)n;
+	return cnt < max && got == -1 ? -1 : (int)cnt;
 }

@@ -7,15 +7,25 @@
 
 #include "lib/queue/dir/index/txn.h"
 
-/* Commits; *any says whether it had to.  Without `all`, probes only some. */
-int	expire_claims(struct txn *tx, bool all, bool *any);
-/* The same with `all`, as a callback of txn_run(). */
-int	expire_all_claims(struct txn *tx, void *any);
-/* Also count as dead the holders that have neither FIFO nor lock. */
+/*
+ * Give back the messages of dead holders and expired leases, and commit that to
+ * the journal.  Set *any_expired if there were any.  Unless probe_all is set,
+ * check only a limited number of holders, and none if that was just done.
+ */
+int	expire_claims(struct txn *tx, bool probe_all, bool *any_expired);
+/* This callback for txn_run() calls expire_claims() for all holders. */
+int	expire_all_claims(struct txn *tx, void *any_expired);
+/* Give back the messages of the holders that have neither a FIFO nor a lock. */
 int	expire_missing_holders(struct txn *tx);
-/* The first holder from *id on whose life cannot be checked: 1, 0, -1. */
+/*
+ * Advance *id to the next holder that may or may not be alive: its FIFO is
+ * gone, and it uses no lock.  Return 1, or 0 if there is none, or -1 on error.
+ */
 int	find_uncheckable_holder(struct txn *tx, uint64_t *id);
-/* List up to max other holders that have claims; returns how many, or -1. */
+/*
+ * List up to max holders that have claims, apart from this process.  Return
+ * their number, or -1 on error.
+ */
 int	list_other_holders(struct txn *tx, uint64_t *ids, size_t max);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_EXPIRE_CLAIMS_H */

@@ -1,10 +1,8 @@
 /*
- * journal: records of what consumers and administrators do: built,
- * appended as one batch, applied; and applied again by a process that finds
- * an index that has not seen them.
+ * journal: collect records into a batch, append it, and apply it to the index.
+ * A process that finds the index out of date replays the missing batches.
  *
- * A damaged batch is stepped over: what it said is forgotten, and messages may
- * be delivered again.
+ * A replay skips damaged batches, so messages may be delivered again.
  */
 
 #include "journal.h"
@@ -13,45 +11,51 @@
 
 #include "lib/queue/dir/disk/msg_reader.h"
 
-#define REDO_STEP	256	/* batches a transaction */
+/* A replay commits the index each time it has applied this many batches. */
+#define REDO_STEP	256
+#define BATCH_ALIGNMENT	8
 
 int
-journal_add(struct txn *tx, const struct record *r)
+journal_add(struct txn *tx, const struct record *record)
 {
-	static const unsigned char header[WAL_BATCH_SIZE];	/* the log's */
+	/* wal_append() fills in this blank header later. */
+	static const unsigned char header[WAL_BATCH_SIZE];
 	struct buf *batch = &tx->journal->batch;
 
 	assert(disk_holds(tx->disk, LOCK_INDEX));
 	if ((batch->len == 0 && buf_put(batch, header, sizeof(header)) == -1) ||
-	    record_encode(batch, r) == -1)
+	    record_encode(batch, record) == -1)
 		return -1;
 	tx->journal->batch_cnt++;
-	tx->journal->acks_cnt += r->type == J_ACK;
+	tx->journal->acks_cnt += record->type == J_ACK;
 	return 0;
 }
 
 int
-journal_add_back(struct txn *tx, uint32_t group, uint64_t no, bool uncounted,
-    uint64_t due_ns, uint64_t start)
+journal_add_back(struct txn *tx, uint32_t group_no, uint64_t claim_no,
+    bool uncounted, uint64_t due_ns, uint64_t start)
 {
-	const struct group *g = group_find(tx, group);
-	struct claim_row c;
+	const struct group *group = group_find(tx, group_no);
+	struct claim_row claim;
 	uint64_t tries;
 	int got = 0;
 
-	if (due_ns == 0 && g != NULL && g->notes > 0 &&
-	    (got = claim_find_covering(tx, group, start, &c)) == -1)
+	if (due_ns == 0 && group != NULL && group->notes > 0 &&
+	    (got = claim_find_covering(tx, group_no, start, &claim)) == -1)
 		return -1;
-	/* Without tries or a time its note would go, and with it a kick. */
-	if (got == 1 && c.count == 1 && c.tries == 0 &&
-	    (uncounted || (c.flags & CLAIM_RUN) == 0)) {
-		if (note_get(tx, g, start, &tries, &due_ns) == -1)
+	/*
+	 * A message that is given back with no tries and no due time loses its
+	 * note.  The note may record a `qctl kick`, so repeat its time.
+	 */
+	if (got == 1 && claim.count == 1 && claim.tries == 0 &&
+	    (uncounted || (claim.flags & CLAIM_RUN) == 0)) {
+		if (note_get(tx, group, start, &tries, &due_ns) == -1)
 			return -1;
 		uncounted = true;
 	}
-	struct record back = { .type = J_BACK, .group = group,
-		.back = { no, uncounted, due_ns },
-		.rows = &start, .rows_cnt = 1 };
+	struct record back = { .type = J_BACK, .group = group_no,
+	    .back = { claim_no, uncounted, due_ns }, .rows = &start,
+	    .rows_cnt = 1 };
 
 	return journal_add(tx, &back);
 }
@@ -72,13 +76,15 @@ journal_discard(struct txn *tx)
 }
 
 static int
-apply_batch(struct txn *tx, const unsigned char *p, size_t len, bool viewed)
+apply_batch(struct txn *tx, const unsigned char *bytes, size_t len,
+    bool view_is_updated)
 {
-	struct record r;
+	struct record record;
 	size_t size;
 
-	for (; (size = record_decode(p, len, &r)) > 0; p += size, len -= size)
-		if (apply_record(tx, &r, viewed) == -1)
+	for (; (size = record_decode(bytes, len, &record)) > 0;
+	    bytes += size, len -= size)
+		if (apply_record(tx, &record, view_is_updated) == -1)
 			return -1;
 	return 0;
 }
@@ -87,23 +93,23 @@ int
 journal_append(struct txn *tx)
 {
 	struct buf *batch = &tx->journal->batch;
-	struct wal_place at;
-	int r;
+	struct wal_place place;
+	int rc;
 
 	assert(disk_holds(tx->disk, LOCK_INDEX));
-	r = wal_append(&tx->disk->journal, batch->data,
-	    batch->len - WAL_BATCH_SIZE, tx->journal->batch_cnt, 0, &at);
-	if (r == 0 && tx->journal->staged_written != NULL)
+	rc = wal_append(&tx->disk->journal, batch->data,
+	    batch->len - WAL_BATCH_SIZE, tx->journal->batch_cnt, 0, &place);
+	if (rc == 0 && tx->journal->staged_written != NULL)
 		*tx->journal->staged_written = true;
 	journal_discard(tx);
-	tx->journal->refused = r == -1;
-	if (r == -1)
+	tx->journal->refused = rc == -1;
+	if (rc == -1)
 		return -1;
 	/* The next sync must also report a loss of our earlier batches. */
 	if (tx->journal->unsynced.end != 0)
-		at.lost_gen = tx->journal->unsynced.lost_gen;
-	tx->journal->unsynced = at;
-	tx->root->applied = at.end;
+		place.lost_gen = tx->journal->unsynced.lost_gen;
+	tx->journal->unsynced = place;
+	tx->root->applied = place.end;
 	return 0;
 }
 
@@ -124,21 +130,25 @@ journal_stage(struct txn *tx, bool *written)
 }
 
 static int
-commit(struct txn *tx, bool viewed)
+append_and_apply(struct txn *tx, bool view_is_updated)
 {
 	const struct buf batch = tx->journal->batch;
 	size_t skip = WAL_BATCH_SIZE + tx->journal->staged_len;
 
 	if (!journal_has_pending(tx))
 		return 0;
-	/* Only a J_ACK may be applied twice, as deferred_claims.c requires. */
+	/*
+	 * Older releases replay all records after a deferred claim, and only a
+	 * J_ACK is safe to apply twice.  So other records end the deferral.
+	 */
 	if (tx->journal->acks_cnt < tx->journal->batch_cnt &&
 	    journal_apply_deferred(tx) == -1)
 		return -1;
 	if (journal_append(tx) == -1)
 		return -1;
-	/* The change stands even if the index cannot follow. */
-	if (apply_batch(tx, batch.data + skip, batch.len - skip, viewed) == -1)
+	/* The journal has the change, so only the index can still fail. */
+	if (apply_batch(tx, batch.data + skip, batch.len - skip,
+	    view_is_updated) == -1)
 		index_mark_broken(tx->index);
 	return 0;
 }
@@ -146,82 +156,85 @@ commit(struct txn *tx, bool viewed)
 int
 journal_commit(struct txn *tx)
 {
-	return commit(tx, false);
+	return append_and_apply(tx, false);
 }
 
 int
 journal_commit_taken(struct txn *tx)
 {
-	return commit(tx, true);
+	return append_and_apply(tx, true);
 }
 
 int
-journal_write(struct txn *tx, const struct record *r)
+journal_write(struct txn *tx, const struct record *record)
 {
-	return journal_add(tx, r) == -1 ? -1 : journal_commit(tx);
+	return journal_add(tx, record) == -1 ? -1 : journal_commit(tx);
 }
 
-/* As journal_read_batch, but *pos stays where something is damaged. */
+/* Work like journal_read_batch(), but leave *pos at a damaged batch. */
 static int
-batch_at(struct disk *disk, uint64_t *pos, uint64_t tail,
-    const unsigned char **body, struct wal_batch *b)
+try_read_batch(struct disk *disk, uint64_t *pos, uint64_t tail,
+    const unsigned char **body, struct wal_batch *batch)
 {
-	const unsigned char *p;
-	uint64_t at = *pos;
+	const unsigned char *bytes;
+	uint64_t start = *pos;
 	size_t avail;
 	int got;
 
-	got = wal_read(&disk->jrn_rd, pos, tail, WAL_BATCH_SIZE, &p, &avail);
+	got = wal_read(&disk->jrn_rd, pos, tail, WAL_BATCH_SIZE, &bytes,
+	    &avail);
 	if (got == -1)
 		return -1;
 	if (got == 0) {
 		*pos = tail;
 		return 0;
 	}
-	if (*pos != at)
+	if (*pos != start)
 		return 0;
-	if (avail >= WAL_BATCH_SIZE && wal_batch_decode(&disk->journal, at, p,
-	    b) == 0 && b->body_len <= tail - at - WAL_BATCH_SIZE) {
+	if (avail >= WAL_BATCH_SIZE &&
+	    wal_batch_decode(&disk->journal, start, bytes, batch) == 0 &&
+	    batch->body_len <= tail - start - WAL_BATCH_SIZE) {
 		got = wal_read(&disk->jrn_rd, pos, tail,
-		    WAL_BATCH_SIZE + (size_t)b->body_len, &p, &avail);
+		    WAL_BATCH_SIZE + (size_t)batch->body_len, &bytes, &avail);
 		if (got == -1)
 			return -1;
-		if (got == 1 && *pos == at && avail >= WAL_BATCH_SIZE +
-		    (size_t)b->body_len && journal_verify_batch(&disk->journal,
-		    p + WAL_BATCH_SIZE, b, at) == 0) {
-			*body = p + WAL_BATCH_SIZE;
+		if (got == 1 && *pos == start &&
+		    avail >= WAL_BATCH_SIZE + (size_t)batch->body_len &&
+		    journal_verify_batch(&disk->journal, bytes + WAL_BATCH_SIZE,
+		    batch, start) == 0) {
+			*body = bytes + WAL_BATCH_SIZE;
 			return 1;
 		}
 	}
-	*pos = at;
+	*pos = start;
 	return 0;
 }
 
 int
 journal_read_batch(struct disk *disk, uint64_t *pos, uint64_t tail,
-    const unsigned char **body, struct wal_batch *b)
+    const unsigned char **body, struct wal_batch *batch)
 {
-	uint64_t at = *pos;
-	int got = batch_at(disk, pos, tail, body, b);
+	uint64_t start = *pos;
+	int got = try_read_batch(disk, pos, tail, body, batch);
 
-	if (got == 0 && *pos == at && wal_prepare_reread(&disk->jrn_rd))
-		got = batch_at(disk, pos, tail, body, b);
-	if (got == 0 && *pos == at)
-		*pos += 8;
+	if (got == 0 && *pos == start && wal_prepare_reread(&disk->jrn_rd))
+		got = try_read_batch(disk, pos, tail, body, batch);
+	if (got == 0 && *pos == start)
+		*pos += BATCH_ALIGNMENT;
 	return got;
 }
 
 int
 journal_read_deferred(struct txn *tx, const struct deferred_claim *claim,
-    struct record *r)
+    struct record *record)
 {
 	uint64_t pos = claim->pos, tail = wal_tail(&tx->disk->journal);
 	const unsigned char *body;
-	struct wal_batch b;
-	int got = journal_read_batch(tx->disk, &pos, tail, &body, &b);
+	struct wal_batch batch;
+	int got = journal_read_batch(tx->disk, &pos, tail, &body, &batch);
 
-	if (got == 1 && record_decode(body, b.body_len, r) > 0 &&
-	    r->type == J_CLAIM && r->claim.no == claim->no)
+	if (got == 1 && record_decode(body, batch.body_len, record) > 0 &&
+	    record->type == J_CLAIM && record->claim.no == claim->no)
 		return 0;
 	if (got != -1)
 		index_mark_broken(tx->index);
@@ -231,11 +244,11 @@ journal_read_deferred(struct txn *tx, const struct deferred_claim *claim,
 int
 journal_apply_deferred(struct txn *tx)
 {
-	struct record r;
+	struct record record;
 
 	for (size_t i = 0; i < tx->deferred_cnt; i++)
-		if (journal_read_deferred(tx, &tx->deferred[i], &r) == -1 ||
-		    apply_record(tx, &r, false) == -1)
+		if (journal_read_deferred(tx, &tx->deferred[i],
+		    &record) == -1 || apply_record(tx, &record, false) == -1)
 			return -1;
 	tx->deferred_cnt = 0;
 	return 0;
@@ -247,9 +260,9 @@ journal_redo(struct txn *tx)
 	uint64_t tail = wal_tail(&tx->disk->journal);
 	uint64_t pos = tx->root->applied;
 	const unsigned char *body;
-	struct wal_batch b;
-	bool lost = false;
-	int got, step = 0;
+	struct wal_batch batch;
+	bool met_damage = false;
+	int got, applied_cnt = 0;
 
 	if (pos > tail) {
 		index_mark_broken(tx->index);
@@ -258,25 +271,25 @@ journal_redo(struct txn *tx)
 	if (pos < tail && journal_apply_deferred(tx) == -1)
 		return -1;
 	while (pos < tail) {
-		got = journal_read_batch(tx->disk, &pos, tail, &body, &b);
+		got = journal_read_batch(tx->disk, &pos, tail, &body, &batch);
 		if (got == -1)
 			return -1;
 		if (got == 0) {
-			lost = true;
+			met_damage = true;
 			continue;
 		}
-		if (apply_batch(tx, body, b.body_len, false) == -1)
+		if (apply_batch(tx, body, batch.body_len, false) == -1)
 			return -1;
-		pos += WAL_BATCH_SIZE + b.body_len;
+		pos += WAL_BATCH_SIZE + batch.body_len;
 		tx->root->applied = pos;
-		if (++step == REDO_STEP) {
-			step = 0;
+		if (++applied_cnt == REDO_STEP) {
+			applied_cnt = 0;
 			if (txn_commit(tx) == -1 || txn_begin(tx) == -1)
 				return -1;
 		}
 	}
 	tx->root->applied = tail;
-	if (lost)
+	if (met_damage)
 		files_warn(&tx->disk->files, QUEUE_WARNING_ONCE,
 		    "part of the journal is lost or damaged; "
 		    "messages may be delivered again");

@@ -1,14 +1,16 @@
 /*
- * record: the journal's records, as structures and as bytes.
+ * record: encode and decode the records of the journal.
  *
- * Layout:  u32 type, u32 bytes of body, body, zeros up to a multiple of 8.  The
- *          body: the group if the type has one; the type's structure as 64-bit
- *          little-endian words; then rows or text.  The order of members below
- *          is therefore the format of dsqueue(5).
- * Limits:  released programs share the journal and skip unknown types, so a
- *          new feature must be expressed with these.  A kick is a CLAIM and a
- *          BACK, whose time replaces that of the push.  A cancel is CLAIM, ACK and
- *          BURIED; during a command FENCE, GONE and BURIED, which keep the key busy.
+ * Layout:  A record has a type (u32), the size of its body (u32), the body, and
+ *          zeros up to a multiple of 8.  The body has the group if the type
+ *          needs one, the type's structure as 64-bit little-endian words, and
+ *          then rows or text.  So the order of the members below is the format
+ *          of dsqueue(5).
+ * Limits:  Released programs share the journal and skip unknown types, so a new
+ *          feature must use the existing types.  `qctl kick` writes a CLAIM and
+ *          a BACK, whose time replaces that of the push.  `qctl cancel` writes
+ *          CLAIM, ACK and BURIED.  If a command is running, it writes FENCE,
+ *          GONE and BURIED, which keep the key busy.
  */
 #ifndef LIB_QUEUE_DIR_JOURNAL_RECORD_H
 #define LIB_QUEUE_DIR_JOURNAL_RECORD_H
@@ -16,26 +18,28 @@
 #include "lib/base/buf.h"
 #include "lib/queue/dir/index/message_state.h"
 
-/* Each type, the member of struct record that it uses, and what it says. */
+/* The parentheses name the members of struct record that each type uses. */
 enum record_type {
-	J_CLAIM = 1,	/* claim, rows of struct claimed: taken */
-	J_ACK,		/* claim_no, rows of struct acked: finished */
-	J_BACK,		/* back, rows of one uint64_t, start: waiting again */
-	J_DEAD,		/* dead, text (reason, NUL, output): given up */
-	J_REQUEUE,	/* seq: a dead letter waits again */
-	J_BURIED,	/* seq: its dead letter and its id are dropped */
-	J_PURGE,	/* from: all before it is finished */
-	J_RESET,	/* from: the group begins again there */
-	J_GROUP,	/* from, text (the name): a new group */
-	J_UNGROUP,	/* the group is removed */
-	J_ATTR,		/* attr; no group */
-	J_GAP,		/* gap; no group: these messages are damaged */
-	J_BOOT,		/* cut; no group: as J_CUT, and all claims are void */
-	J_CUT,		/* cut; no group: the log has lost all after it */
-	J_EXTEND,	/* extend: a lease has a new deadline */
-	J_FENCE,	/* fence: an administrator ends a claim */
-	J_GONE,		/* rows of struct range: finished without delivery */
-	J_UNACK,	/* claim_no: undo CLAIM_ACKED; waiting again */
+	J_CLAIM = 1,	/* Messages are taken (claim, rows of claimed_range). */
+	J_ACK,		/* Messages are done (claim_no, rows of acked_range). */
+	/* Claimed ranges wait again (back, their starts as rows). */
+	J_BACK,
+	J_DEAD,		/* A message becomes a dead letter (dead, text). */
+	J_REQUEUE,	/* A dead letter waits again (seq). */
+	J_BURIED,	/* A message's dead letter and id are dropped (seq). */
+	J_PURGE,	/* All earlier messages are finished (from). */
+	J_RESET,	/* The group starts again at a message (from). */
+	J_GROUP,	/* A group is created (from, its name as text). */
+	J_UNGROUP,	/* The group is removed. */
+	J_ATTR,		/* An attribute of the queue is set (attr). */
+	J_GAP,		/* Damaged messages are skipped by all groups (gap). */
+	J_BOOT,		/* A reboot ends all claims, and acts as J_CUT (cut). */
+	J_CUT,		/* The log has lost all messages after a point (cut). */
+	J_EXTEND,	/* A lease gets a new deadline (extend). */
+	J_FENCE,	/* An administrator ends a claim (fence). */
+	/* Removed or cancelled messages count as finished (rows of range). */
+	J_GONE,
+	J_UNACK,	/* A claim of qpop -m is undone (claim_no). */
 };
 
 struct claimed_range {
@@ -47,7 +51,8 @@ struct acked_range {
 };
 
 struct record {
-	uint32_t type;			/* enum record_type, or an unknown one */
+	/* This is an enum record_type, unless a later release wrote it. */
+	uint32_t type;
 	uint32_t group;
 	union {
 		uint64_t claim_no, seq;
@@ -60,27 +65,31 @@ struct record {
 		struct { uint64_t seq, pos, lost_gen; } cut;
 		struct { uint64_t start, deadline_ns; } extend;
 		struct { uint64_t start, force; } fence;
-		uint64_t words[7];	/* any of them, for record.c */
+		/* record.c accesses each of the members above as words. */
+		uint64_t words[7];
 	};
-	/* once decoded: only for record_get_row() */
+	/* Read the rows of a decoded record only with record_get_row(). */
 	const void *rows;
 	size_t rows_cnt;
 	const void *text;
 	size_t text_len;
-	bool incomplete;		/* unknown type, or words missing (now 0) */
+	/* The type is unknown, or the body was too short and is zero-filled. */
+	bool incomplete;
 };
 
-/* Append the record to out.  -1 with ENOMEM leaves out unchanged. */
-int	record_encode(struct buf *out, const struct record *r);
+/* Append the record to `out`.  If memory runs out, `out` is unchanged. */
+int	record_encode(struct buf *out, const struct record *record);
 
 /*
- * Decode the record at p; rows and text point into p.  Returns its size, or 0
- * if it does not fit in len.  Extra words and incomplete rows are ignored.
+ * Decode one record, whose rows and text then point into `bytes`.  Return its
+ * size, or 0 if it does not fit in len.  Extra words and incomplete rows are
+ * ignored.
  */
-size_t	record_decode(const unsigned char *p, size_t len, struct record *r);
+size_t	record_decode(const unsigned char *bytes, size_t len,
+	    struct record *record);
 
-/* Copy row i of a decoded record; false if there is no such row. */
-bool	record_get_row(const struct record *r, size_t i, void *row,
+/* Copy row i of a decoded record.  Return false if there is no such row. */
+bool	record_get_row(const struct record *record, size_t i, void *row,
 	    size_t row_size);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_RECORD_H */

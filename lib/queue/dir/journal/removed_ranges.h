@@ -1,5 +1,5 @@
 /*
- * removed_ranges: numbers whose messages were removed from the log to free
+ * removed_ranges: find the messages that were removed from the log to free
  * space.
  */
 #ifndef LIB_QUEUE_DIR_JOURNAL_REMOVED_RANGES_H
@@ -8,17 +8,23 @@
 #include "lib/base/buf.h"
 #include "lib/queue/dir/index/txn.h"
 
-/* Keep other processes from freeing space; waits for one that is at it. */
+/* Wait until no other process is freeing space, and keep them from starting. */
 int	reclaim_lock(struct disk *disk);
 void	reclaim_unlock(struct disk *disk);
 
-/* Append a struct range for each run that the log lacks from (seq, pos) on. */
+/*
+ * Read the log from message seq at position pos on, and append a struct range
+ * for each run of missing messages.
+ */
 int	removed_find_missing(struct disk *disk, uint64_t seq, uint64_t pos,
 	    struct buf *ranges);
-/* Keep only what was removed on purpose; the rest is damage. */
+/*
+ * Reduce the ranges to the messages that no group needs; any others were lost
+ * to damage.  Call this before changing the groups.
+ */
 int	removed_exclude_damage(struct txn *tx, struct buf *ranges);
-/* Add a J_GONE for the ranges, if there are any. */
-int	removed_add_record(struct txn *tx, uint32_t group,
+/* Add a J_GONE record for the ranges to the journal, unless there are none. */
+int	removed_add_record(struct txn *tx, uint32_t group_no,
 	    const struct buf *ranges);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_REMOVED_RANGES_H */

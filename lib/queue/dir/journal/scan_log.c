@@ -1,9 +1,9 @@
 /*
- * scan_log: a group's cursor over the message log.
+ * scan_log: read the log at a group's cursor.
  *
- * Ranges of finished messages and claims are jumped over by their positions.
- * What the log should hold but does not (a damaged record) is journaled as a
- * gap, once, and is then finished for every group.
+ * The cursor jumps over finished and claimed ranges without reading them.
+ * Messages that are damaged or missing are journaled once as a gap, and then
+ * count as finished in every group.
  */
 
 #include "scan_log.h"
@@ -13,11 +13,13 @@
 #include "journal.h"
 
 static int
-gap(struct txn *tx, uint64_t start, uint64_t end, uint64_t end_pos)
+record_damaged_range(struct txn *tx, uint64_t start, uint64_t end,
+    uint64_t end_pos)
 {
-	struct record r = { .type = J_GAP, .gap = { start, end, end_pos } };
+	struct record record = { .type = J_GAP,
+	    .gap = { start, end, end_pos } };
 
-	if (journal_write(tx, &r) == -1)
+	if (journal_write(tx, &record) == -1)
 		return -1;
 	if (index_is_broken(tx->index)) {
 		errno = EBADMSG;
@@ -28,195 +30,213 @@ gap(struct txn *tx, uint64_t start, uint64_t end, uint64_t end_pos)
 }
 
 static void
-jump(struct group *g, uint64_t seq, uint64_t pos)
+advance_cursor(struct group *group, uint64_t seq, uint64_t pos)
 {
 	/* A take that finds nothing must not cause a commit. */
-	if (seq == g->cursor_seq && pos <= g->cursor_pos)
+	if (seq == group->cursor_seq && pos <= group->cursor_pos)
 		return;
-	g->cursor_seq = seq;
-	if (g->cursor_pos < pos)
-		g->cursor_pos = pos;
-	g->dirty = true;
+	group->cursor_seq = seq;
+	if (group->cursor_pos < pos)
+		group->cursor_pos = pos;
+	group->dirty = true;
 }
 
 int
-scan_skip_finished(struct txn *tx, struct group *g)
+scan_skip_finished(struct txn *tx, struct group *group)
 {
-	struct range r;
-	int got = done_find(tx, g->no, g->cursor_seq, &r);
+	struct range range;
+	int got = done_find(tx, group->no, group->cursor_seq, &range);
 
 	if (got == 1)
-		jump(g, r.end, r.end_pos);
+		advance_cursor(group, range.end, range.end_pos);
 	return got;
 }
 
-/* Get past finished and taken messages; find how far nothing more is known. */
+/*
+ * Move the cursor past finished and claimed messages.  Then set
+ * group->plain_end to the next message that needs a lookup in the index.  Set
+ * *has_note if the message at the cursor has a note.
+ */
 static int
-settle(struct txn *tx, struct group *g, bool *noted)
+skip_finished_and_claimed(struct txn *tx, struct group *group, bool *has_note)
 {
 	uint64_t tries, due;
-	struct claim_row c;
-	struct range r;
-	struct ikey k;
+	struct claim_row claim;
+	struct range range;
+	struct ikey key;
 	int got;
 
 	for (;;) {
-		if ((got = scan_skip_finished(tx, g)) == -1)
+		if ((got = scan_skip_finished(tx, group)) == -1)
 			return -1;
 		if (got == 1)
 			continue;
-		if ((got = claim_find_covering(tx, g->no, g->cursor_seq,
-		    &c)) == -1)
+		if ((got = claim_find_covering(tx, group->no, group->cursor_seq,
+		    &claim)) == -1)
 			return -1;
 		if (got == 0)
 			break;
-		jump(g, c.start + c.count, c.end);
+		advance_cursor(group, claim.start + claim.count, claim.end);
 	}
-	g->plain_end = UINT64_MAX;
-	if ((got = done_find_next(tx, g->no, g->cursor_seq, &r)) == -1)
+	group->plain_end = UINT64_MAX;
+	if ((got = done_find_next(tx, group->no, group->cursor_seq,
+	    &range)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(g, r.start);
-	if ((got = claim_next(tx, g->no, g->cursor_seq, &c)) == -1)
+		group_limit_plain_run(group, range.start);
+	if ((got = claim_next(tx, group->no, group->cursor_seq, &claim)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(g, c.start);
-	if (g->notes == 0)
+		group_limit_plain_run(group, claim.start);
+	if (group->notes == 0)
 		return 0;
-	if ((got = note_get(tx, g, g->cursor_seq, &tries, &due)) == -1)
+	if ((got = note_get(tx, group, group->cursor_seq, &tries, &due)) == -1)
 		return -1;
 	if (got == 1) {
-		*noted = true;
-		group_limit_plain_run(g, g->cursor_seq + 1);
+		*has_note = true;
+		group_limit_plain_run(group, group->cursor_seq + 1);
 		return 0;
 	}
-	ikey_init(&k, T_NOTE);
-	ikey_append_u32(&k, g->no);
-	ikey_append_u64(&k, g->cursor_seq);
-	if ((got = index_seek(tx->index, &k, 5, NULL)) == -1)
+	ikey_init(&key, T_NOTE);
+	ikey_append_u32(&key, group->no);
+	ikey_append_u64(&key, group->cursor_seq);
+	if ((got = index_seek(tx->index, &key, GROUP_PREFIX, NULL)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(g, ikey_get64(&k, 5));
+		group_limit_plain_run(group, ikey_get64(&key, GROUP_PREFIX));
 	return 0;
 }
 
-/* At the visible end, but numbers are missing: damage to the very last. */
+/*
+ * The cursor has reached the end of the log.  If it has not seen all message
+ * numbers, the last messages are damaged, so journal a gap.
+ */
 static int
-gap_at_end(struct txn *tx, struct group *g)
+record_damage_at_end(struct txn *tx, struct group *group)
 {
 	struct disk *disk = tx->disk;
 	uint64_t tail, tail_seq;
-	int r = 0;
+	int rc = 0;
 
-	if (wal_visible(&disk->log).seq <= g->cursor_seq)
+	if (wal_visible(&disk->log).seq <= group->cursor_seq)
 		return 0;
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
-	r = wal_end(&disk->log, &tail, &tail_seq);
-	if (r == -1 && errno == ENOENT)
-		r = 0;			/* the file is lost, and all in it */
-	if (r == 0 && wal_visible(&disk->log).pos == tail &&
-	    g->cursor_pos >= tail && tail_seq > g->cursor_seq)
-		r = gap(tx, g->cursor_seq, tail_seq, tail);
+	rc = wal_end(&disk->log, &tail, &tail_seq);
+	if (rc == -1 && errno == ENOENT)
+		/* The segment is lost, with its messages. */
+		rc = 0;
+	if (rc == 0 && wal_visible(&disk->log).pos == tail &&
+	    group->cursor_pos >= tail && tail_seq > group->cursor_seq)
+		rc = record_damaged_range(tx, group->cursor_seq, tail_seq,
+		    tail);
 	disk_unlock(disk, LOCK_APPEND);
-	return r;
+	return rc;
 }
 
 int
-scan_next(struct txn *tx, struct group *g, struct scanned *s)
+scan_next(struct txn *tx, struct group *group, struct scanned *scanned)
 {
 	uint64_t limit = wal_visible(&tx->disk->log).pos, pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
-	bool noted = false;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
+	bool has_note = false;
 	int got;
 
 	for (;;) {
-		if (g->cursor_seq >= g->plain_end &&
-		    settle(tx, g, &noted) == -1)
+		if (group->cursor_seq >= group->plain_end &&
+		    skip_finished_and_claimed(tx, group, &has_note) == -1)
 			return -1;
-		pos = g->cursor_pos;
+		pos = group->cursor_pos;
 		got = pos >= limit ? ITEM_NONE :
-		    msg_read_item(&tx->disk->log_rd, &pos, limit, &b, &h, &m);
+		    msg_read_item(&tx->disk->log_rd, &pos, limit, &batch, &head,
+		    &message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE) {
-			jump(g, g->cursor_seq, limit);
-			return gap_at_end(tx, g);
+			advance_cursor(group, group->cursor_seq, limit);
+			return record_damage_at_end(tx, group);
 		}
-		jump(g, g->cursor_seq, pos);
+		advance_cursor(group, group->cursor_seq, pos);
 		if (got == ITEM_DAMAGE)
 			continue;
 		if (got == ITEM_BATCH)
-			h.seq = b.seq;
-		if (h.seq > g->cursor_seq) {
-			if (gap(tx, g->cursor_seq, h.seq, pos) == -1)
+			head.seq = batch.seq;
+		/* A jump in the numbers means that messages were lost. */
+		if (head.seq > group->cursor_seq) {
+			if (record_damaged_range(tx, group->cursor_seq,
+			    head.seq, pos) == -1)
 				return -1;
 			continue;
 		}
 		if (got == ITEM_BATCH) {
-			jump(g, g->cursor_seq, pos + WAL_BATCH_SIZE);
+			advance_cursor(group, group->cursor_seq,
+			    pos + WAL_BATCH_SIZE);
 			continue;
 		}
-		if (h.seq == g->cursor_seq)
+		if (head.seq == group->cursor_seq)
 			break;
-		jump(g, g->cursor_seq, pos + h.size);
+		advance_cursor(group, group->cursor_seq, pos + head.size);
 	}
-	*s = (struct scanned){ .e = msg_as_entry(pos, &h, &m),
-		.record = h.record };
-	return noted ? scan_apply_note(tx, g, s) : 1;
+	*scanned = (struct scanned){ .e = msg_as_entry(pos, &head, &message),
+	    .record = head.record };
+	return has_note ? scan_apply_note(tx, group, scanned) : 1;
 }
 
 int
-scan_apply_note(struct txn *tx, const struct group *g, struct scanned *s)
+scan_apply_note(struct txn *tx, const struct group *group,
+    struct scanned *scanned)
 {
 	uint64_t due;
-	int got = note_get(tx, g, s->e.seq, &s->tries, &due);
+	int got = note_get(tx, group, scanned->e.seq, &scanned->tries, &due);
 
-	s->tried = got == 1;
-	if (s->tried)		/* tried or kicked: its first delay is over */
-		s->e.due_ns = due;
+	scanned->tried = got == 1;
+	/* After a try or a kick, the delay of the push no longer applies. */
+	if (scanned->tried)
+		scanned->e.due_ns = due;
 	return got == -1 ? -1 : 1;
 }
 
 void
-scan_extend_run(const struct txn *tx, const struct group *g, struct scanned *s,
-    uint64_t max_count, uint64_t max_bytes)
+scan_extend_run(const struct txn *tx, const struct group *group,
+    struct scanned *scanned, uint64_t max_count, uint64_t max_bytes)
 {
-	if (s->e.key_hash != 0 || s->e.due_ns != 0 || s->tried)
+	if (scanned->e.key_hash != 0 || scanned->e.due_ns != 0 ||
+	    scanned->tried)
 		return;
-	if (max_count > g->plain_end - s->e.seq)
-		max_count = g->plain_end - s->e.seq;
-	msg_extend_run(&tx->disk->log_rd, &s->e, max_count, max_bytes);
+	if (max_count > group->plain_end - scanned->e.seq)
+		max_count = group->plain_end - scanned->e.seq;
+	msg_extend_run(&tx->disk->log_rd, &scanned->e, max_count, max_bytes);
 }
 
 void
-scan_pass(struct group *g, const struct scanned *s)
+scan_pass(struct group *group, const struct scanned *scanned)
 {
-	g->cursor_seq = s->e.seq + s->e.count;
-	g->cursor_pos = s->e.end;
-	g->dirty = true;
+	group->cursor_seq = scanned->e.seq + scanned->e.count;
+	group->cursor_pos = scanned->e.end;
+	group->dirty = true;
 }
 
 int
-scan_read(struct disk *disk, struct wal_mark from, struct scanned *s)
+scan_read(struct disk *disk, struct wal_mark from, struct scanned *scanned)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, pos = from.pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 
 	while (pos < limit) {
-		int got = msg_read_item(&disk->log_rd, &pos, limit, &b, &h, &m);
+		int got = msg_read_item(&disk->log_rd, &pos, limit, &batch,
+		    &head, &message);
 
-		if (got == ITEM_MESSAGE && h.seq >= from.seq) {
-			s->e = msg_as_entry(pos, &h, &m);
-			s->record = h.record;
+		if (got == ITEM_MESSAGE && head.seq >= from.seq) {
+			scanned->e = msg_as_entry(pos, &head, &message);
+			scanned->record = head.record;
 			return got;
 		}
 		if (got == ITEM_MESSAGE)
-			pos += h.size;
+			pos += head.size;
 		else if (got == ITEM_BATCH)
 			pos += WAL_BATCH_SIZE;
 		else if (got == -1)
@@ -229,17 +249,17 @@ scan_read(struct disk *disk, struct wal_mark from, struct scanned *s)
 
 int
 scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
-    uint64_t *count, uint64_t bytes, uint64_t *end)
+    uint64_t *count, uint64_t max_bytes, uint64_t *end)
 {
-	uint64_t limit = wal_visible(&disk->log).pos, from = pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	uint64_t limit = wal_visible(&disk->log).pos, start_pos = pos;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
 	*end = pos;
-	while ((got = msg_read_item(&disk->log_rd, &pos, limit, &b, &h,
-	    &m)) != ITEM_NONE) {
+	while ((got = msg_read_item(&disk->log_rd, &pos, limit, &batch, &head,
+	    &message)) != ITEM_NONE) {
 		if (got == -1)
 			return -1;
 		if (got == ITEM_BATCH) {
@@ -248,15 +268,16 @@ scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
 		}
 		if (got == ITEM_DAMAGE)
 			continue;
-		if (h.seq >= seq + *count)
+		if (head.seq >= seq + *count)
 			break;
-		if (*end > from && pos + h.size - from > bytes) {
-			*count = h.seq - seq;
+		if (*end > start_pos &&
+		    pos + head.size - start_pos > max_bytes) {
+			*count = head.seq - seq;
 			break;
 		}
-		pos += h.size;
+		pos += head.size;
 		*end = pos;
-		if (h.seq + 1 == seq + *count)
+		if (head.seq + 1 == seq + *count)
 			break;
 	}
 	return 0;

@@ -1,9 +1,9 @@
 /*
- * scan_log: move a group's cursor over the log.
+ * scan_log: move a group's cursor over the log to find its next message.
  *
- * The cursor is not journaled.  Each message that it passes, unless finished or
- * taken, gets one entry in the view.  That entry follows from what lies below
- * the cursor, so it does no harm if a crash moves the cursor back.
+ * Each message that the cursor passes gets an entry in the group's view, unless
+ * it is finished or claimed.  The cursor is not journaled.  If a crash moves it
+ * back, it just creates the same entries again.
  */
 #ifndef LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H
 #define LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H
@@ -13,32 +13,49 @@
 
 struct scanned {
 	struct entry e;
-	const unsigned char *record;	/* Good until the log is read again. */
+	/* These bytes are valid until the log is read again. */
+	const unsigned char *record;
 	uint64_t tries;
-	bool tried;		/* It has a note, though perhaps no tries. */
+	/* The message has a note in T_NOTE, from a try or from `qctl kick`. */
+	bool tried;
 };
 
 /*
- * The next visible message that is neither finished nor taken: 1, 0, -1.  The
- * cursor stays before it until scan_pass().  Damage commits a J_GAP.
+ * Read the next visible message that is neither finished nor claimed.  Return
+ * 1, or 0 if there is none, or -1 on error.  The cursor stays before the
+ * message until scan_pass().  Damaged messages are journaled as a J_GAP.
  */
-int	scan_next(struct txn *tx, struct group *g, struct scanned *s);
-/* Add to a plain message some of those that follow, within these limits. */
-void	scan_extend_run(const struct txn *tx, const struct group *g,
-	    struct scanned *s, uint64_t max_count, uint64_t max_bytes);
-void	scan_pass(struct group *g, const struct scanned *s);
-/* Move the cursor past the finished range that it is in: 1, 0, -1. */
-int	scan_skip_finished(struct txn *tx, struct group *g);
-/* Add the tries and the time from the message's note, if it has one: 1, -1. */
-int	scan_apply_note(struct txn *tx, const struct group *g,
-	    struct scanned *s);
-/* Read the first message from `from` on: ITEM_MESSAGE, ITEM_NONE or -1. */
-int	scan_read(struct disk *disk, struct wal_mark from, struct scanned *s);
+int	scan_next(struct txn *tx, struct group *group, struct scanned *scanned);
 /*
- * Find the *end of *count messages from (seq, pos) on.  If they exceed `bytes`,
- * lower *count, but not below 1.
+ * If the scanned message has no key, delay or note, extend it to a run with
+ * similar messages that follow, within the limits.
+ */
+void	scan_extend_run(const struct txn *tx, const struct group *group,
+	    struct scanned *scanned, uint64_t max_count, uint64_t max_bytes);
+/* Move the group's cursor past the scanned messages. */
+void	scan_pass(struct group *group, const struct scanned *scanned);
+/*
+ * If the cursor is in a range of finished messages, move it past them and
+ * return 1.  Return 0 if it is not, and -1 on error.
+ */
+int	scan_skip_finished(struct txn *tx, struct group *group);
+/*
+ * Copy the tries and the due time from the message's note, if it has one.
+ * Return 1 in either case, and -1 on error.
+ */
+int	scan_apply_note(struct txn *tx, const struct group *group,
+	    struct scanned *scanned);
+/*
+ * Read the first message at or after `from`, without consulting the index.
+ * Return ITEM_MESSAGE, or ITEM_NONE at the end of the log, or -1 on error.
+ */
+int	scan_read(struct disk *disk, struct wal_mark from,
+	    struct scanned *scanned);
+/*
+ * Set *end to the log position after *count messages, starting with message seq
+ * at pos.  If they exceed max_bytes, reduce *count, but not below 1.
  */
 int	scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
-	    uint64_t *count, uint64_t bytes, uint64_t *end);
+	    uint64_t *count, uint64_t max_bytes, uint64_t *end);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H */
