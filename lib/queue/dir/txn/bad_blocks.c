@@ -15,47 +15,54 @@
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 
-/* Of a segment that has lost its header: what its first whole item tells. */
+/*
+ * Find a segment's first message number from its first intact batch or message,
+ * since its header may be unreadable.  Return 1, or 0 if nothing is intact, or
+ * -1 on error.
+ */
 static int
-first_number(struct disk *disk, uint64_t base, uint64_t end, uint64_t *seq)
+find_first_seq(struct disk *disk, uint64_t base, uint64_t end, uint64_t *seq)
 {
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
+	struct queue_message message;
+	struct wal_batch batch;
+	struct msg_head head;
 	int got;
 
 	do {
-		got = msg_read_item(&disk->data_rd, &base, end, &b, &h, &m);
-		*seq = got == ITEM_BATCH ? b.seq : h.seq;
+		got = msg_read_item(&disk->data_rd, &base, end, &batch, &head,
+		    &message);
+		*seq = got == ITEM_BATCH ? batch.seq : head.seq;
 	} while (got == ITEM_DAMAGE);
 	return got == -1 ? -1 : got != ITEM_NONE;
 }
 
-/* The segment bases[i], if it has lost something. */
+/* If segment bases[i] has unreadable blocks, replace it by a compact copy. */
 static int
-replace_lost(struct engine *engine, const uint64_t *bases, size_t i)
+replace_if_unreadable(struct engine *engine, const uint64_t *bases, size_t i)
 {
-	struct segment s = { .base = bases[i], .end = bases[i + 1] };
+	struct segment segment = { .base = bases[i], .end = bases[i + 1] };
 	uint64_t freed = 0;
 	struct stat st;
-	char name[17];
+	char name[WAL_NAME_SIZE];
 	off_t lost;
-	int fd, r;
+	int fd, rc;
 
-	wal_name(s.base, name);
+	wal_name(segment.base, name);
 	if ((fd = openat(engine->disk->files.log_fd, name,
 	    O_RDONLY | FSDUR_INSIDE)) == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fstat(fd, &st) == -1 ? -1 : wal_find_bad_blocks(fd, &lost);
+	rc = fstat(fd, &st) == -1 ? -1 : wal_find_bad_blocks(fd, &lost);
 	close(fd);
-	if (r == -1 || lost == 0)
-		return r;
-	s.size = st.st_size;
-	r = first_number(engine->disk, s.base, s.end, &s.seq);
-	if (r == 0)
+	if (rc == -1 || lost == 0)
+		return rc;
+	segment.size = st.st_size;
+	rc = find_first_seq(engine->disk, segment.base, segment.end,
+	    &segment.seq);
+	if (rc == 0)
 		return fsdur_unlink(engine->disk->files.log_fd, name);
-	s.end_seq = UINT64_MAX;	/* what is missing was marked before */
-	if (r == -1 || compact_segment(engine, &s, &freed) == -1)
+	/* No end is needed: the lost messages are already marked as damaged. */
+	segment.end_seq = UINT64_MAX;
+	if (rc == -1 || compact_segment(engine, &segment, &freed) == -1)
 		return -1;
 	return 0;
 }
@@ -65,20 +72,20 @@ reclaim_bad_blocks(struct engine *engine)
 {
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
-	int r = -1, saved;
+	int rc = -1, saved_errno;
 
 	assert(disk_is_unlocked(engine->disk));
 	if (reclaim_lock(engine->disk) == -1)
 		return -1;
 	if (disk_roll_log(engine->disk) == 0)
-		r = wal_list(engine->disk->files.log_fd, &bases, &cnt);
-	for (size_t i = 0; r == 0 && i + 1 < cnt; i++)
-		r = replace_lost(engine, bases, i);
-	saved = errno;
+		rc = wal_list(engine->disk->files.log_fd, &bases, &cnt);
+	for (size_t i = 0; rc == 0 && i + 1 < cnt; i++)
+		rc = replace_if_unreadable(engine, bases, i);
+	saved_errno = errno;
 	free(bases);
 	reclaim_unlock(engine->disk);
 	disk_announce_segments(engine->disk);
 	(void)disk_count_freed(engine->disk);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }

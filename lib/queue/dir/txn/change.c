@@ -1,10 +1,11 @@
 /*
- * change: one change of the queue, from the lock to the commit.
+ * change: run one transaction, from taking the lock to the commit.
  *
- * change_run() is the way into everything but plain pushes: under INDEX the
- * index is brought up to what the journal says, the change is decided and
- * journaled, the shared page told, the index committed.  A process killed in
- * between has changed the queue if its records are in the journal.
+ * Every operation that uses the index goes through change_run().  It locks the
+ * index and applies any new journal records.  Then the callback decides on its
+ * change and journals it.  Finally the control page is updated, and the index
+ * is committed.  If the process is killed on the way, the change counts as soon
+ * as its records are in the journal.
  */
 
 #include <sys/file.h>
@@ -22,31 +23,35 @@
 #define RUN_TRIES	3
 #define GROWTHS_MAX	10
 
-/* The disk lost appended messages: what was said of them is void. */
+/*
+ * If a failed sync has lost messages from the log, write a J_CUT record, which
+ * voids all earlier records about them.
+ */
 static int
-note_loss(struct txn *tx)
+record_log_loss(struct txn *tx)
 {
 	uint64_t lost_gen = wal_losses(&tx->disk->log), end, end_pos;
-	int r;
+	int rc;
 
 	if (lost_gen == tx->root->lost_gen)
 		return 0;
 	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
 		return -1;
-	r = wal_end(&tx->disk->log, &end_pos, &end);
+	rc = wal_end(&tx->disk->log, &end_pos, &end);
 	disk_unlock(tx->disk, LOCK_APPEND);
-	if (r == -1)
+	if (rc == -1)
 		return -1;
 	return journal_write(tx, &(struct record){ .type = J_CUT,
 		.cut = { .seq = end, .pos = end_pos, .lost_gen = lost_gen } });
 }
 
 /*
- * The disk lost journal records, perhaps the one that ended a claim.  Its holder
- * has then removed its FIFO, so end the claims of holders without one.
+ * A failed sync may have lost the journal record that ended a claim, and the
+ * holder may have removed its FIFO since.  So after such a loss, end the claims
+ * of the holders that have no FIFO.
  */
 static int
-note_forgotten(struct txn *tx)
+handle_journal_loss(struct txn *tx)
 {
 	uint64_t lost_gen = wal_losses(&tx->disk->journal);
 
@@ -60,9 +65,9 @@ note_forgotten(struct txn *tx)
 
 /* Open the current index, begin a transaction, and bring it up to date. */
 static int
-prepare(struct txn *tx, const struct change *c)
+prepare_index(struct txn *tx, const struct change *change)
 {
-	journal_discard(tx);	/* left by an attempt that failed */
+	journal_discard(tx);	/* A failed attempt may have left records. */
 	if (word_get(&tx->disk->page.ctl->index_bad) != 0) {
 		if (rebuild_index(tx) == -1)
 			return -1;
@@ -75,16 +80,16 @@ prepare(struct txn *tx, const struct change *c)
 	if (txn_begin(tx) == -1 || defer_load(tx) == -1 ||
 	    journal_redo(tx) == -1)
 		return -1;
-	if (!c->lazy && journal_apply_deferred(tx) == -1)
+	if (!change->lazy && journal_apply_deferred(tx) == -1)
 		return -1;
 	rates_sample(tx->disk->page.ctl->finished_rate, mono_now(),
 	    tx->root->finished);
-	return note_loss(tx) == -1 ? -1 : note_forgotten(tx);
+	return record_log_loss(tx) == -1 ? -1 : handle_journal_loss(tx);
 }
 
-/* Have the next prepare(), in whichever process, rebuild the index. */
+/* Make the next transaction, in whichever process, rebuild the index. */
 static void
-condemn_index(struct txn *tx)
+request_rebuild(struct txn *tx)
 {
 	index_close(tx->index);
 	word_put(&tx->disk->page.ctl->index_bad, 1);
@@ -95,7 +100,7 @@ condemn_index(struct txn *tx)
  * agrees with the journal, and the next process applies the records again.
  */
 static int
-finish(struct txn *tx)
+commit_change(struct txn *tx)
 {
 	/* The index must never be ahead of the journal. */
 	assert(!journal_has_pending(tx));
@@ -106,7 +111,8 @@ finish(struct txn *tx)
 		return -1;
 	if (defer_save(tx) == -1)
 		return -1;
-	if (!index_has_changed(tx->index)) {	/* most calls only look */
+	/* Most transactions only read, and need no commit. */
+	if (!index_has_changed(tx->index)) {
 		index_abort(tx->index);
 		return 0;
 	}
@@ -120,58 +126,60 @@ finish(struct txn *tx)
 }
 
 enum outcome {
-	DONE,			/* the result is the callback's */
-	FAILED,			/* errno says why */
-	PAGE_GONE,		/* removed, or recovered by another process */
-	INDEX_DAMAGED,		/* the next attempt rebuilds it */
-	INDEX_TOO_SMALL,	/* the next attempt has more room */
+	DONE,			/* The callback has succeeded. */
+	FAILED,			/* The reason is in errno. */
+	PAGE_GONE,		/* The control page was removed or replaced. */
+	INDEX_DAMAGED,		/* The next attempt rebuilds the index. */
+	INDEX_TOO_SMALL,	/* The next attempt has more room. */
 };
 
 static enum outcome
-attempt_locked(struct txn *tx, struct change *c)
+try_change_locked(struct txn *tx, struct change *change)
 {
-	int r = prepare(tx, c), saved;
+	int rc = prepare_index(tx, change), saved_errno;
 	uint64_t tail;
 	bool journaled;
 
-	if (r == -1 && index_is_broken(tx->index)) {
-		condemn_index(tx);
-		r = prepare(tx, c);
+	if (rc == -1 && index_is_broken(tx->index)) {
+		request_rebuild(tx);
+		rc = prepare_index(tx, change);
 	}
 	tail = wal_tail(&tx->disk->journal);
-	if (r != -1)
-		r = c->fn(tx, c->arg);
-	saved = errno;
-	c->result = r;
-	journaled = r != -1 && wal_tail(&tx->disk->journal) != tail;
-	/* A refused commit is no failure: the journal has the change. */
-	c->commit_error = 0;
-	if (r != -1 && !index_is_broken(tx->index) && finish(tx) == -1)
-		c->commit_error = errno;
+	if (rc != -1)
+		rc = change->fn(tx, change->arg);
+	saved_errno = errno;
+	change->result = rc;
+	journaled = rc != -1 && wal_tail(&tx->disk->journal) != tail;
+	/* If the index cannot commit, the journal still has the change. */
+	change->commit_error = 0;
+	if (rc != -1 && !index_is_broken(tx->index) && commit_change(tx) == -1)
+		change->commit_error = errno;
 	if (!index_is_suspended(tx->index))
 		index_abort(tx->index);
 	if (index_lacks_room(tx->index)) {
 		evict_index(tx);
-		return r == -1 ? INDEX_TOO_SMALL : DONE;
+		return rc == -1 ? INDEX_TOO_SMALL : DONE;
 	}
 	if (index_is_broken(tx->index)) {
-		condemn_index(tx);
+		request_rebuild(tx);
+		/* A change that is in the journal must not be made twice. */
 		return journaled ? DONE : INDEX_DAMAGED;
 	}
-	if (r == -1 && index_outgrew_map(tx->index))
+	if (rc == -1 && index_outgrew_map(tx->index))
 		return INDEX_TOO_SMALL;
-	if (r == -1 && saved == ENOENT && page_is_removed(&tx->disk->page))
+	if (rc == -1 && saved_errno == ENOENT &&
+	    page_is_removed(&tx->disk->page))
 		return PAGE_GONE;
-	errno = saved;
-	return r == -1 ? FAILED : DONE;
+	errno = saved_errno;
+	return rc == -1 ? FAILED : DONE;
 }
 
 static enum outcome
-attempt(struct engine *engine, struct change *c)
+try_change(struct engine *engine, struct change *change)
 {
 	struct txn *tx = &engine->txn;
 	enum outcome outcome = PAGE_GONE;
-	int saved;
+	int saved_errno;
 
 	disk_close_stale(tx->disk);
 	if (disk_lock(tx->disk, LOCK_INDEX) == -1)
@@ -180,18 +188,18 @@ attempt(struct engine *engine, struct change *c)
 	engine->is_in_txn = true;
 	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
 	    disk_flock_journal(tx->disk, LOCK_SH) == 0)
-		outcome = attempt_locked(tx, c);
+		outcome = try_change_locked(tx, change);
 	assert(!disk_holds(tx->disk, LOCK_APPEND));
 	engine->is_in_txn = false;
-	saved = errno;
+	saved_errno = errno;
 	(void)disk_flock_journal(tx->disk, LOCK_UN);
 	disk_unlock(tx->disk, LOCK_INDEX);
-	errno = saved;
+	errno = saved_errno;
 	return outcome;
 }
 
 int
-change_run(struct engine *engine, struct change *c)
+change_run(struct engine *engine, struct change *change)
 {
 	const struct page *page = &engine->disk->page;
 	int tries = 0, growths = 0;
@@ -203,9 +211,9 @@ change_run(struct engine *engine, struct change *c)
 	while (tries < RUN_TRIES) {
 		if (!page->snapshot && engine_refresh_page(engine) == -1)
 			return disk_translate_errno(engine->disk);
-		switch (attempt(engine, c)) {
+		switch (try_change(engine, change)) {
 		case DONE:
-			return c->result;
+			return change->result;
 		case INDEX_TOO_SMALL:
 			if (++growths < GROWTHS_MAX)
 				break;
@@ -215,7 +223,10 @@ change_run(struct engine *engine, struct change *c)
 			return disk_translate_errno(engine->disk);
 		case PAGE_GONE:
 		case INDEX_DAMAGED:
-			/* A removed page that we can replace costs no try. */
+			/*
+			 * A deleted control page that we can replace does not
+			 * count as a failed attempt.
+			 */
 			if (page->lock.held_cnt > 0 || !page_is_removed(page))
 				tries++;
 			break;

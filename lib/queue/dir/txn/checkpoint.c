@@ -1,9 +1,9 @@
 /*
- * checkpoint: write the state entries of the index out.
+ * checkpoint: write the state entries of the index to a checkpoint file.
  *
- * The two newest are kept, and the journal from the older one's position on:
- * one damaged file costs nothing.  A checkpoint is made only when the sum over
- * the entries agrees.
+ * The two newest checkpoints are kept, with the journal from the older one's
+ * position on, so one damaged checkpoint loses nothing.  A checkpoint is
+ * completed only if the checksums of the index are correct.
  */
 
 #include "checkpoint.h"
@@ -26,143 +26,159 @@
 #include "lib/os/shared_file.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 
-#define KEPT		2U
+#define CHECKPOINTS_KEPT		2U
 
-/* --- writing -------------------------------------------------------------- */
+/* --- writing ------------------------------------------------------------- */
 
-struct out {
+struct writer {
 	int fd;
-	off_t off;
-	uint64_t chain;
+	off_t offset;
+	uint64_t chained_hash;
 	struct buf buf;
-	char tmp[40];
-	struct wal_place at;		/* where its journal ends */
+	char tmp_name[40];
+	struct wal_place journal_end;
 };
 
 static int
-flush(struct out *o)
+write_block(struct writer *writer)
 {
-	unsigned char head[BLOCK_HEAD];
-	size_t len = o->buf.len;
+	unsigned char head[BLOCK_HEAD_SIZE];
+	size_t len = writer->buf.len;
 
-	o->chain = hash64(o->buf.data, len, o->chain);
+	writer->chained_hash = hash64(writer->buf.data, len,
+	    writer->chained_hash);
 	le_put32(head, (uint32_t)len);
-	le_put32(head + 4, 0);
-	le_put64(head + 8, o->chain);
-	if (fsdur_pwrite_all(o->fd, head, sizeof(head), o->off) == -1 ||
-	    (len > 0 && fsdur_pwrite_all(o->fd, o->buf.data, len, o->off +
-	    (off_t)sizeof(head)) == -1))
+	le_put32(head + BLOCK_ZERO_OFFSET, 0);
+	le_put64(head + BLOCK_HASH_OFFSET, writer->chained_hash);
+	if (fsdur_pwrite_all(writer->fd, head, sizeof(head),
+	    writer->offset) == -1 || (len > 0 && fsdur_pwrite_all(writer->fd,
+	    writer->buf.data, len, writer->offset + (off_t)sizeof(head)) == -1))
 		return -1;
-	o->off += (off_t)(sizeof(head) + len);
-	o->buf.len = 0;
+	writer->offset += (off_t)(sizeof(head) + len);
+	writer->buf.len = 0;
 	return 0;
 }
 
 static int
-put_entry(void *arg, const void *key, size_t key_len, const void *val,
+write_entry(void *arg, const void *key, size_t key_len, const void *val,
     size_t val_len)
 {
-	struct out *o = arg;
-	unsigned char head[6];
+	struct writer *writer = arg;
+	unsigned char head[ENTRY_HEAD_SIZE];
 
 	le_put16(head, (uint16_t)key_len);
-	le_put32(head + 2, (uint32_t)val_len);
-	if (buf_put(&o->buf, head, sizeof(head)) == -1 ||
-	    buf_put(&o->buf, key, key_len) == -1 ||
-	    buf_put(&o->buf, val, val_len) == -1)
+	le_put32(head + ENTRY_VALUE_LEN_OFFSET, (uint32_t)val_len);
+	if (buf_put(&writer->buf, head, sizeof(head)) == -1 ||
+	    buf_put(&writer->buf, key, key_len) == -1 ||
+	    buf_put(&writer->buf, val, val_len) == -1)
 		return -1;
-	return o->buf.len >= BLOCK ? flush(o) : 0;
+	return writer->buf.len >= BLOCK_DATA_SIZE ? write_block(writer) : 0;
 }
 
 static int
-put_head(struct txn *tx, struct out *o)
+write_header(struct txn *tx, struct writer *writer)
 {
-	const struct root *r = tx->root;
+	const struct root *root = tx->root;
 	unsigned char raw[HEAD_SIZE];
 	uint64_t words[ROOT_WORDS];
 
-	memcpy(raw, CHECKPOINT_MAGIC, 8);	/* NOLINT: no string */
-	le_put64(raw + 8, 1);
-	memcpy(raw + 16, tx->disk->files.id, 16);
-	le_put64(raw + 32, o->at.end);
-	memcpy(words, r, sizeof(words));
+	/* NOLINTNEXTLINE: The magic is stored without a NUL on purpose. */
+	memcpy(raw, CHECKPOINT_MAGIC, HEAD_MAGIC_SIZE);
+	le_put64(raw + HEAD_VERSION_OFFSET, CHECKPOINT_VERSION);
+	memcpy(raw + HEAD_QUEUE_ID_OFFSET, tx->disk->files.id,
+	    sizeof(tx->disk->files.id));
+	le_put64(raw + HEAD_POSITION_OFFSET, writer->journal_end.end);
+	memcpy(words, root, sizeof(words));
 	for (size_t i = 0; i < ROOT_WORDS; i++)
-		le_put64(raw + 40 + 8 * i, words[i]);
-	return buf_put(&o->buf, raw, sizeof(raw));
+		le_put64(raw + HEAD_ROOT_OFFSET + sizeof(*words) * i, words[i]);
+	return buf_put(&writer->buf, raw, sizeof(raw));
 }
 
 /*
- * A name nobody else has, in whatever PID namespace, and locked as long as it
- * is being written; under INDEX, so that it never looks abandoned.
+ * Create the checkpoint's temporary file, and lock it while it is written.  Its
+ * name is random, because pids repeat across namespaces.  The caller holds
+ * LOCK_INDEX, so no other process sees the file unlocked and removes it.
  */
 static int
-open_tmp(struct disk *disk, struct out *o)
+open_temp_file(struct disk *disk, struct writer *writer)
 {
-	snprintf(o->tmp, sizeof(o->tmp), FSDUR_TMP_PREFIX "%016" PRIx64,
-	    random64());
+	snprintf(writer->tmp_name, sizeof(writer->tmp_name),
+	    FSDUR_TMP_PREFIX "%016" PRIx64, random64());
 	reserve_free_abandoned(disk);
-	/* What was set aside may be another user's, and has its mode. */
-	if (reserve_take(disk, o->tmp) == 0 && (o->fd =
-	    openat(disk->files.state_fd, o->tmp, O_RDWR | FSDUR_INSIDE)) == -1)
-		(void)unlinkat(disk->files.state_fd, o->tmp, 0);
-	if (o->fd == -1 && (o->fd = share_new(disk->files.state_fd, o->tmp,
-	    disk->files.file_mode, disk->files.gid)) == -1)
+	/*
+	 * The reserve file may belong to another user.  If we cannot open it,
+	 * free its blocks for a new file.
+	 */
+	if (reserve_take(disk, writer->tmp_name) == 0 &&
+	    (writer->fd = openat(disk->files.state_fd, writer->tmp_name,
+	    O_RDWR | FSDUR_INSIDE)) == -1)
+		(void)unlinkat(disk->files.state_fd, writer->tmp_name, 0);
+	if (writer->fd == -1 && (writer->fd = share_new(disk->files.state_fd,
+	    writer->tmp_name, disk->files.file_mode, disk->files.gid)) == -1)
 		return -1;
-	return flock(o->fd, LOCK_EX | LOCK_NB);
+	return flock(writer->fd, LOCK_EX | LOCK_NB);
 }
 
 static int
-write_out(struct txn *tx, void *arg)
+write_index_state(struct txn *tx, void *arg)
 {
 	struct disk *disk = tx->disk;
-	struct out *o = arg;
+	struct writer *writer = arg;
 
-	if (o->fd == -1 && open_tmp(disk, o) == -1)
+	if (writer->fd == -1 && open_temp_file(disk, writer) == -1)
 		return -1;
 	if (groups_save(tx) == -1)
 		return -1;
-	/* A second try begins anew. */
-	o->off = 0;
-	o->chain = 0;
-	o->buf.len = 0;
-	o->at.end = tx->root->applied;
-	o->at.lost_gen = wal_losses(&disk->journal);
-	/* Segments may go once this is on disk, and ids with them. */
+	/* The transaction may be repeated, so start the file again. */
+	writer->offset = 0;
+	writer->chained_hash = 0;
+	writer->buf.len = 0;
+	writer->journal_end.end = tx->root->applied;
+	writer->journal_end.lost_gen = wal_losses(&disk->journal);
+	/* The checkpoint needs all ids: their segments may be deleted next. */
 	if (ids_enter_all(tx) == -1)
 		return -1;
-	/* What nobody has pushed with an id need not be looked at again. */
+	/* The rest of the log has no ids, so it need not be read for them. */
 	if (tx->root->ids_pos >= word_get(&disk->page.ctl->ids_end) &&
 	    tx->root->ids_pos < wal_durable(&disk->log).pos)
 		tx->root->ids_pos = wal_durable(&disk->log).pos;
-	if (put_head(tx, o) == -1 || index_dump_state(tx->index, put_entry,
-	    o) == -1 || (o->buf.len > 0 && flush(o) == -1) || flush(o) == -1)
+	/* The last write_block() adds the empty block that ends the file. */
+	if (write_header(tx, writer) == -1 ||
+	    index_dump_state(tx->index, write_entry, writer) == -1 ||
+	    (writer->buf.len > 0 && write_block(writer) == -1) ||
+	    write_block(writer) == -1)
 		return -1;
 	return 0;
 }
 
-/* Under INDEX: forget checkpoints and journal files nobody needs. */
+/*
+ * Delete all but the newest keep_cnt checkpoints, and the journal segments that
+ * precede those.  The caller holds LOCK_INDEX.
+ */
 static int
-forget_old(struct disk *disk, size_t kept)
+delete_old_files(struct disk *disk, size_t keep_cnt)
 {
-	bool urgent = fs_nearly_full(&disk->files);
-	uint64_t *points = NULL, *bases = NULL, oldest;
-	size_t points_cnt = 0, bases_cnt = 0;
-	char name[17];
+	bool disk_is_full = fs_nearly_full(&disk->files);
+	uint64_t *checkpoints = NULL, *bases = NULL, oldest;
+	size_t checkpoints_cnt = 0, bases_cnt = 0;
+	char name[WAL_NAME_SIZE];
 
 	assert(disk_holds(disk, LOCK_INDEX));
-	if (wal_list(disk->files.state_fd, &points, &points_cnt) == -1)
+	if (wal_list(disk->files.state_fd, &checkpoints,
+	    &checkpoints_cnt) == -1)
 		return -1;
-	oldest = points_cnt < kept ? 0 : points[points_cnt - kept];
-	for (size_t i = 0; i + kept < points_cnt; i++) {
-		wal_name(points[i], name);
+	oldest = checkpoints_cnt < keep_cnt ? 0 :
+	    checkpoints[checkpoints_cnt - keep_cnt];
+	for (size_t i = 0; i + keep_cnt < checkpoints_cnt; i++) {
+		wal_name(checkpoints[i], name);
 		(void)unlinkat(disk->files.state_fd, name, 0);
 	}
-	free(points);
+	free(checkpoints);
 	if (wal_list(disk->files.journal_fd, &bases, &bases_cnt) == -1)
 		return -1;
 	for (size_t i = 0; i + 1 < bases_cnt && bases[i + 1] <= oldest; i++) {
 		wal_name(bases[i], name);
-		if (urgent)
+		if (disk_is_full)
 			files_discard(disk->files.journal_fd, name);
 		else
 			(void)unlinkat(disk->files.journal_fd, name, 0);
@@ -172,57 +188,62 @@ forget_old(struct disk *disk, size_t kept)
 }
 
 static int
-forget_old_fn(struct txn *tx, void *arg)
+delete_old_files_in_txn(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return forget_old(tx->disk, KEPT);
+	return delete_old_files(tx->disk, CHECKPOINTS_KEPT);
 }
 
 int
 checkpoint_drop_older(struct disk *disk)
 {
-	uint64_t *points = NULL;
+	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
-	int rc = wal_list(disk->files.state_fd, &points, &cnt);
+	int rc = wal_list(disk->files.state_fd, &checkpoints, &cnt);
 
-	/* Its writer may have neither announced it nor synced its name yet. */
+	/*
+	 * The writer of the newest checkpoint may not yet have updated the
+	 * control page or synced the directory, so do both here.
+	 */
 	if (rc == 0 && cnt > 0) {
-		rc = checkpoint_verify(disk, points[cnt - 1]);
-		word_put(&disk->page.ctl->checkpointed, points[cnt - 1]);
+		rc = checkpoint_verify(disk, checkpoints[cnt - 1]);
+		word_put(&disk->page.ctl->checkpointed, checkpoints[cnt - 1]);
 	}
-	free(points);
+	free(checkpoints);
 	if (rc == -1 || fsdur_sync_dir(disk->files.state_fd) == -1)
 		return -1;
-	return forget_old(disk, 1);
+	return delete_old_files(disk, 1);
 }
 
 int
 checkpoint_write(struct engine *engine)
 {
 	struct disk *disk = engine->disk;
-	struct out o = { .fd = -1 };
-	struct change writing = { .fn = write_out, .arg = &o };
-	struct change forgetting = { .fn = forget_old_fn, .lazy = true };
-	char name[17];
-	int r = -1, saved;
+	struct writer writer = { .fd = -1 };
+	struct change writing = { .fn = write_index_state, .arg = &writer };
+	struct change deleting = { .fn = delete_old_files_in_txn,
+	    .lazy = true };
+	char name[WAL_NAME_SIZE];
+	int rc = -1, saved_errno;
 
 	if (change_run(engine, &writing) == -1 ||
-	    fsdur_truncate(o.fd, o.off) == -1 || fsdur_sync(o.fd) == -1 ||
-	    wal_commit(&disk->journal, &o.at) == -1)
+	    fsdur_truncate(writer.fd, writer.offset) == -1 ||
+	    fsdur_sync(writer.fd) == -1 ||
+	    wal_commit(&disk->journal, &writer.journal_end) == -1)
 		goto out;
-	wal_name(o.at.end, name);
-	if (fsdur_rename(disk->files.state_fd, o.tmp, name) == -1)
+	wal_name(writer.journal_end.end, name);
+	if (fsdur_rename(disk->files.state_fd, writer.tmp_name, name) == -1)
 		goto out;
-	word_put(&disk->page.ctl->checkpointed, o.at.end);
-	word_put(&disk->page.ctl->checkpoint_bytes, (uint64_t)o.off);
-	r = change_run(engine, &forgetting);
+	word_put(&disk->page.ctl->checkpointed, writer.journal_end.end);
+	word_put(&disk->page.ctl->checkpoint_bytes, (uint64_t)writer.offset);
+	rc = change_run(engine, &deleting);
 out:
-	saved = errno;
-	if (r == -1 && o.fd != -1)
-		(void)unlinkat(disk->files.state_fd, o.tmp, 0);
-	if (o.fd != -1)
-		close(o.fd);
-	buf_release(&o.buf);
-	errno = saved;
-	return r;
+	saved_errno = errno;
+	if (rc == -1 && writer.fd != -1)
+		(void)unlinkat(disk->files.state_fd, writer.tmp_name, 0);
+	if (writer.fd != -1)
+		close(writer.fd);
+	buf_release(&writer.buf);
+	errno = saved_errno;
+	return rc;
 }

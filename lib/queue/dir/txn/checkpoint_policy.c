@@ -1,6 +1,6 @@
 /*
- * checkpoint_policy: keep the journal short, by a checkpoint when one is due.
- * Unlike full_disk.c, this may run transactions, so no lock may be held.
+ * checkpoint_policy: decide when to write a checkpoint, which keeps the journal
+ * short.  The caller must hold no lock.
  */
 
 #include <sys/param.h>
@@ -9,8 +9,12 @@
 
 #include "inside.h"
 
-#define DUE_BYTES	(UINT64_C(16) << 20)	/* of journal */
-#define DUE_CHECKPOINTS	4U	/* Or this many times its size. */
+/*
+ * A checkpoint is due when the journal has grown by DUE_BYTES, and also by
+ * DUE_CHECKPOINTS times the size of a checkpoint.
+ */
+#define DUE_BYTES	(UINT64_C(16) << 20)
+#define DUE_CHECKPOINTS	4U
 
 int
 checkpoint_make(struct engine *engine)
@@ -53,10 +57,10 @@ checkpoint_if_due(struct engine *engine)
 }
 
 int
-engine_publish(struct engine *engine, bool checkpoint)
+engine_publish(struct engine *engine, bool with_checkpoint)
 {
 	if (engine_sync(engine) == -1)
 		return -1;
 	page_wake_waiters(&engine->disk->page);
-	return checkpoint ? checkpoint_make(engine) : 0;
+	return with_checkpoint ? checkpoint_make(engine) : 0;
 }

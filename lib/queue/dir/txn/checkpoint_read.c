@@ -1,8 +1,8 @@
 /*
- * checkpoint_read: read a checkpoint back into an empty index.
+ * checkpoint_read: verify a checkpoint, and load it into an empty index.
  *
- * Of one that cannot be used to its end nothing counts; then the one before it
- * does, and the journal from there on.
+ * A checkpoint with any damage is ignored completely.  The previous one is used
+ * instead, with the journal from there on.
  */
 
 #include <errno.h>
@@ -16,135 +16,154 @@
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"
 
-#define LOAD_STEP	1000	/* entries a transaction */
+/* The index is committed each time this many entries have been loaded. */
+#define LOAD_STEP	1000
+#define READ_TRIES	2
+#define BLOCK_LEN_MAX	(4 * BLOCK_DATA_SIZE)
 
-struct in {
-	const struct wal *journal;	/* says how to read the disk */
+struct reader {
+	/* The file is read with the same handling of bad blocks as this log. */
+	const struct wal *journal;
 	int fd;
-	off_t off;
-	uint64_t chain;
-	struct buf buf;		/* bytes not used yet */
-	size_t at;
+	off_t offset;
+	uint64_t chained_hash;
+	struct buf buf;			/* The data of the verified blocks. */
+	size_t consumed;
 	bool ended;
 };
 
 static int
-bad(void)
+fail_as_damaged(void)
 {
 	errno = EBADMSG;
 	return -1;
 }
 
-/* Have want bytes at in->buf.data + in->at. */
+/*
+ * Read and verify blocks until the buffer has wanted_len unconsumed bytes.
+ * Return 1, or 0 if the checkpoint ends first, or -1 on error.
+ */
 static int
-need(struct in *in, size_t want)
+buffer_bytes(struct reader *reader, size_t wanted_len)
 {
-	unsigned char head[BLOCK_HEAD];
+	unsigned char head[BLOCK_HEAD_SIZE];
 	uint32_t len;
 
-	if (in->buf.len - in->at >= want)
+	if (reader->buf.len - reader->consumed >= wanted_len)
 		return 1;
-	if (in->at > 0) {
-		buf_drop(&in->buf, in->at);
-		in->at = 0;
+	if (reader->consumed > 0) {
+		buf_drop(&reader->buf, reader->consumed);
+		reader->consumed = 0;
 	}
-	while (in->buf.len < want && !in->ended) {
-		if (wal_pread_all(in->journal, in->fd, head, sizeof(head),
-		    in->off) == -1)
+	while (reader->buf.len < wanted_len && !reader->ended) {
+		if (wal_pread_all(reader->journal, reader->fd, head,
+		    sizeof(head), reader->offset) == -1)
 			return -1;
 		len = le_get32(head);
-		if (len > 4 * BLOCK)
-			return bad();
-		if (buf_reserve(&in->buf, len + 1) == -1)
+		if (len > BLOCK_LEN_MAX)
+			return fail_as_damaged();
+		if (buf_reserve(&reader->buf, len + 1) == -1)
 			return -1;
-		if (wal_pread_all(in->journal, in->fd,
-		    in->buf.data + in->buf.len, len,
-		    in->off + (off_t)sizeof(head)) == -1)
+		if (wal_pread_all(reader->journal, reader->fd,
+		    reader->buf.data + reader->buf.len, len,
+		    reader->offset + (off_t)sizeof(head)) == -1)
 			return -1;
-		in->chain = hash64(in->buf.data + in->buf.len, len,
-		    in->chain);
-		if (in->chain != le_get64(head + 8) || le_get32(head + 4) != 0)
-			return bad();
-		in->buf.len += len;
-		in->off += (off_t)(sizeof(head) + len);
-		in->ended = len == 0;
+		reader->chained_hash =
+		    hash64(reader->buf.data + reader->buf.len, len,
+		    reader->chained_hash);
+		if (reader->chained_hash !=
+		    le_get64(head + BLOCK_HASH_OFFSET) ||
+		    le_get32(head + BLOCK_ZERO_OFFSET) != 0)
+			return fail_as_damaged();
+		reader->buf.len += len;
+		reader->offset += (off_t)(sizeof(head) + len);
+		reader->ended = len == 0;
 	}
-	return in->buf.len >= want ? 1 : 0;
+	return reader->buf.len >= wanted_len ? 1 : 0;
 }
 
 static void
-rewind_in(struct in *in)
+rewind_reader(struct reader *reader)
 {
-	in->off = 0;
-	in->chain = 0;
-	in->buf.len = in->at = 0;
-	in->ended = false;
+	reader->offset = 0;
+	reader->chained_hash = 0;
+	reader->buf.len = reader->consumed = 0;
+	reader->ended = false;
 }
 
-/* Every block is right, on the disk: only then does anything of it count. */
+/*
+ * Verify every block, and rewind.  Damage may be only in the page cache, so a
+ * file that fails is read once more from the disk.
+ */
 static int
-check_all(struct in *in)
+verify_all_blocks(struct reader *reader)
 {
 	int got = -1;
 
-	for (int look = 0; got == -1 && look < 2; look++) {
-		rewind_in(in);
-		while ((got = need(in, 1)) == 1)
-			in->at = in->buf.len;
+	for (int tries = 0; got == -1 && tries < READ_TRIES; tries++) {
+		rewind_reader(reader);
+		while ((got = buffer_bytes(reader, 1)) == 1)
+			reader->consumed = reader->buf.len;
 		if (got == -1 && errno != EBADMSG)
 			return -1;
 		if (got == -1)
-			wal_forget_pages(in->fd);
+			wal_forget_pages(reader->fd);
 	}
-	rewind_in(in);
+	rewind_reader(reader);
 	return got;
 }
 
 static int
-read_head(const struct disk *disk, struct in *in, uint64_t applied,
-    struct root *r)
+read_header(const struct disk *disk, struct reader *reader, uint64_t applied,
+    struct root *root)
 {
 	uint64_t words[ROOT_WORDS];
-	const unsigned char *p;
+	const unsigned char *header;
 	int got;
 
-	if ((got = need(in, HEAD_SIZE)) != 1)
-		return got == -1 ? -1 : bad();
-	p = in->buf.data;
-	if (memcmp(p, CHECKPOINT_MAGIC, 8) != 0 || memcmp(p + 16,
-	    disk->files.id, 16) != 0 || le_get64(p + 32) != applied)
-		return bad();
-	if (le_get64(p + 8) != 1) {
+	if ((got = buffer_bytes(reader, HEAD_SIZE)) != 1)
+		return got == -1 ? -1 : fail_as_damaged();
+	header = reader->buf.data;
+	if (memcmp(header, CHECKPOINT_MAGIC, HEAD_MAGIC_SIZE) != 0 ||
+	    memcmp(header + HEAD_QUEUE_ID_OFFSET, disk->files.id,
+	    sizeof(disk->files.id)) != 0 ||
+	    le_get64(header + HEAD_POSITION_OFFSET) != applied)
+		return fail_as_damaged();
+	if (le_get64(header + HEAD_VERSION_OFFSET) != CHECKPOINT_VERSION) {
 		errno = EPROTONOSUPPORT;
 		return -1;
 	}
 	for (size_t i = 0; i < ROOT_WORDS; i++)
-		words[i] = le_get64(p + 40 + 8 * i);
-	memcpy(r, words, sizeof(words));
-	in->at = HEAD_SIZE;
+		words[i] =
+		    le_get64(header + HEAD_ROOT_OFFSET + sizeof(*words) * i);
+	memcpy(root, words, sizeof(words));
+	reader->consumed = HEAD_SIZE;
 	return 0;
 }
 
 static int
-load_entries(struct txn *tx, struct in *in)
+load_entries(struct txn *tx, struct reader *reader)
 {
 	size_t key_len, val_len;
-	unsigned char *p;
-	int got, step = 0;
+	unsigned char *key;
+	int got, loaded_cnt = 0;
 
-	while ((got = need(in, 6)) == 1) {
-		key_len = le_get16(in->buf.data + in->at);
-		val_len = le_get32(in->buf.data + in->at + 2);
-		if (key_len + val_len > BLOCK)
-			return bad();
-		if ((got = need(in, 6 + key_len + val_len)) != 1)
-			return got == -1 ? -1 : bad();
-		p = in->buf.data + in->at + 6;
-		if (index_load_entry(tx->index, p, key_len, p + key_len,
+	while ((got = buffer_bytes(reader, ENTRY_HEAD_SIZE)) == 1) {
+		key_len = le_get16(reader->buf.data + reader->consumed);
+		val_len = le_get32(reader->buf.data + reader->consumed +
+		    ENTRY_VALUE_LEN_OFFSET);
+		if (key_len + val_len > BLOCK_DATA_SIZE)
+			return fail_as_damaged();
+		if ((got = buffer_bytes(reader,
+		    ENTRY_HEAD_SIZE + key_len + val_len)) != 1)
+			return got == -1 ? -1 : fail_as_damaged();
+		key = reader->buf.data + reader->consumed + ENTRY_HEAD_SIZE;
+		if (index_load_entry(tx->index, key, key_len, key + key_len,
 		    val_len) == -1)
 			return -1;
-		in->at += 6 + key_len + val_len;
-		if (++step % LOAD_STEP == 0 && (index_commit(tx->index) == -1 ||
+		reader->consumed += ENTRY_HEAD_SIZE + key_len + val_len;
+		if (++loaded_cnt % LOAD_STEP == 0 &&
+		    (index_commit(tx->index) == -1 ||
 		    index_begin(tx->index) == -1))
 			return -1;
 	}
@@ -152,87 +171,90 @@ load_entries(struct txn *tx, struct in *in)
 }
 
 static int
-open_in(struct in *in, const struct disk *disk, uint64_t applied)
+open_checkpoint(struct reader *reader, const struct disk *disk,
+    uint64_t applied)
 {
-	char name[17];
+	char name[WAL_NAME_SIZE];
 
 	wal_name(applied, name);
-	*in = (struct in){ .journal = &disk->journal,
-		.fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE) };
-	return in->fd == -1 ? -1 : 0;
+	*reader = (struct reader){ .journal = &disk->journal,
+	    .fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE) };
+	return reader->fd == -1 ? -1 : 0;
 }
 
-/* Returns result, and keeps errno. */
+/* Close the file and return `result`.  errno is preserved. */
 static int
-close_in(struct in *in, int result)
+close_checkpoint(struct reader *reader, int result)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
-	close(in->fd);
-	buf_release(&in->buf);
-	errno = saved;
+	close(reader->fd);
+	buf_release(&reader->buf);
+	errno = saved_errno;
 	return result;
 }
 
 int
 checkpoint_verify(struct disk *disk, uint64_t applied)
 {
-	struct in in;
+	struct reader reader;
 
-	if (open_in(&in, disk, applied) == -1)
+	if (open_checkpoint(&reader, disk, applied) == -1)
 		return -1;
-	return close_in(&in, check_all(&in));
+	return close_checkpoint(&reader, verify_all_blocks(&reader));
 }
 
 int
 checkpoint_read_root(const struct disk *disk, uint64_t applied,
     struct root *root)
 {
-	struct in in;
+	struct reader reader;
 
-	if (open_in(&in, disk, applied) == -1)
+	if (open_checkpoint(&reader, disk, applied) == -1)
 		return -1;
-	return close_in(&in, read_head(disk, &in, applied, root));
+	return close_checkpoint(&reader,
+	    read_header(disk, &reader, applied, root));
 }
 
 static int
-load(struct txn *tx, uint64_t applied)
+load_checkpoint_at(struct txn *tx, uint64_t applied)
 {
 	uint64_t stamp = tx->root->stamp;
-	struct in in;
+	struct reader reader;
 
-	if (open_in(&in, tx->disk, applied) == -1)
+	if (open_checkpoint(&reader, tx->disk, applied) == -1)
 		return -1;
-	if (check_all(&in) == -1 ||
-	    read_head(tx->disk, &in, applied, tx->root) == -1)
-		return close_in(&in, -1);
+	if (verify_all_blocks(&reader) == -1 ||
+	    read_header(tx->disk, &reader, applied, tx->root) == -1)
+		return close_checkpoint(&reader, -1);
 	tx->root->stamp = stamp;
-	tx->root->sum = 0;		/* grows again with the entries */
-	return close_in(&in, load_entries(tx, &in));
+	/* Loading the entries adds up their checksums again. */
+	tx->root->sum = 0;
+	return close_checkpoint(&reader, load_entries(tx, &reader));
 }
 
 int
 checkpoint_load(struct txn *tx, uint64_t *applied)
 {
-	uint64_t *points = NULL;
+	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
-	int r;
+	int rc;
 
-	if (wal_list(tx->disk->files.state_fd, &points, &cnt) == -1)
+	if (wal_list(tx->disk->files.state_fd, &checkpoints, &cnt) == -1)
 		return -1;
-	/* Of one that cannot be used to its end nothing counts. */
-	while ((r = index_clear(tx->index)) == 0 && cnt-- > 0) {
-		if (load(tx, points[cnt]) == 0) {
-			*applied = points[cnt];
-			r = 1;
+	/* Each try clears the index, to drop a partly loaded checkpoint. */
+	while ((rc = index_clear(tx->index)) == 0 && cnt-- > 0) {
+		if (load_checkpoint_at(tx, checkpoints[cnt]) == 0) {
+			*applied = checkpoints[cnt];
+			rc = 1;
 			break;
 		}
 		if (index_is_broken(tx->index) ||
 		    (errno != EBADMSG && errno != ENOENT)) {
-			r = -1;
+			rc = -1;
 			break;
 		}
 	}
-	free(points);
-	return r;
+	free(checkpoints);
+	return rc;
 }

@@ -1,8 +1,8 @@
 /*
- * engine: open the control page, and open it again when it was replaced.
+ * engine: open the control page, and open it again when it has been replaced.
  *
- * It is a cache, and is thrown away when the machine was booted since, or the
- * directory is a copy.
+ * The page is a cache.  It is filled again after a reboot, and in a copy of the
+ * queue.
  */
 
 #include "engine.h"
@@ -22,14 +22,19 @@
 #include "lib/queue/dir/disk/boot_check.h"
 #include "lib/queue/dir/disk/sigbus.h"
 
-#define SNAPSHOT_NS	INT64_C(500000000)	/* then look again */
-#define LOOKS		5		/* at words that others write */
+/* A read-only process builds a new snapshot when its own is this old. */
+#define SNAPSHOT_NS	INT64_C(500000000)
+/* A control page that seems inconsistent is checked again this many times. */
+#define RECHECKS_MAX		5
 
-/* The page as others keep it, if it is worth something: 1, 0, -1. */
+/*
+ * Map the shared control page for reading.  Return 1 if it is valid, 0 if it is
+ * missing or stale, and -1 on error.
+ */
 static int
-map_others(struct disk *disk)
+map_page_readonly(struct disk *disk)
 {
-	enum page_validity worth;
+	enum page_validity validity;
 	struct stat st;
 
 	disk->page.fd = openat(disk->files.dirfd, "control",
@@ -41,24 +46,25 @@ map_others(struct disk *disk)
 	if (st.st_size < (off_t)CONTROL_SIZE)
 		return 0;
 	if (disk_map(disk, PROT_READ, false) == -1 ||
-	    (worth = boot_check_page(disk)) == PAGE_CHECK_FAILED)
+	    (validity = boot_check_page(disk)) == PAGE_CHECK_FAILED)
 		return -1;
-	/* Words that do not agree may be about to be changed, or be damaged. */
-	for (int i = 0; worth == PAGE_INCONSISTENT && i < LOOKS; i++)
-		worth = boot_check_page(disk);
-	/* PAGE_OLDER_THAN_LOGS may only mean that somebody is appending. */
-	return worth == PAGE_VALID || worth == PAGE_OLDER_THAN_LOGS;
+	/* The page also looks inconsistent while another process updates it. */
+	for (int i = 0; validity == PAGE_INCONSISTENT && i < RECHECKS_MAX; i++)
+		validity = boot_check_page(disk);
+	/* A valid page also looks older than the logs during an append. */
+	return validity == PAGE_VALID || validity == PAGE_OLDER_THAN_LOGS;
 }
 
 /*
- * For a process that may not write.  If the shared page is out of date, or more
- * than the depth is wanted, build a private page and index in memory.
+ * Open the queue for a process that may not write.  If the shared control page
+ * is stale, or more than the depth is wanted, build a private page and index in
+ * memory.
  */
 static int
 open_snapshot(struct engine *engine, bool depth_only)
 {
 	struct page *page = &engine->disk->page;
-	int got = map_others(engine->disk);
+	int got = map_page_readonly(engine->disk);
 
 	page->readonly = depth_only;
 	if (got == -1 || (got == 1 && depth_only))
@@ -69,7 +75,8 @@ open_snapshot(struct engine *engine, bool depth_only)
 	    disk_map(engine->disk, PROT_READ | PROT_WRITE, true) == -1)
 		return -1;
 	page->snapshot_until = mono_after(SNAPSHOT_NS);
-	page->trusted = got == 1;	/* then the claims are good */
+	/* A valid shared page shows that no reboot has ended the claims. */
+	page->trusted = got == 1;
 	return snapshot_build(&engine->txn);
 }
 
@@ -89,7 +96,10 @@ open_page(struct engine *engine)
 	    lock_may_store(&disk->page.lock) == -1) ||
 	    recover_shared_page(&engine->txn) == -1)
 		return -1;
-	/* Show batches that a killed producer left, or that the page forgot. */
+	/*
+	 * Make complete batches visible that a killed producer has left, or
+	 * that the control page does not list as visible.
+	 */
 	if (wal_visible(&disk->log).pos < wal_tail(&disk->log) &&
 	    !boot_may_have_other_users(disk) &&
 	    wal_commit_orphans(&disk->log) == -1)
@@ -104,41 +114,42 @@ open_page(struct engine *engine)
 }
 
 static void
-leave_page(struct engine *engine)
+close_page_and_index(struct engine *engine)
 {
 	index_close(engine->txn.index);
 	disk_unmap(engine->disk);
 }
 
-/* Did a call fail because the page was removed, but not the queue? */
+/* Did a call fail because the control page was removed, but not the queue? */
 static bool
-page_alone(const struct disk *disk)
+only_page_was_removed(const struct disk *disk)
 {
-	int saved = errno;
-	bool alone = saved == ENOENT && page_is_removed(&disk->page) &&
+	int saved_errno = errno;
+	bool only_page = saved_errno == ENOENT &&
+	    page_is_removed(&disk->page) &&
 	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0;
 
-	errno = saved;
-	return alone;
+	errno = saved_errno;
+	return only_page;
 }
 
 static int
-control_open(struct engine *engine)
+open_page_with_retry(struct engine *engine)
 {
-	/* It may be removed while we wait for its locks. */
+	/* The control page may be removed while we wait for its locks. */
 	while (open_page(engine) == -1) {
-		if (!page_alone(engine->disk))
+		if (!only_page_was_removed(engine->disk))
 			return -1;
-		leave_page(engine);
+		close_page_and_index(engine);
 	}
 	return 0;
 }
 
 static int
-open_again(struct engine *engine)
+reopen_page(struct engine *engine)
 {
-	leave_page(engine);
-	if (control_open(engine) == -1)
+	close_page_and_index(engine);
+	if (open_page_with_retry(engine) == -1)
 		return -1;
 	/* Recovery has synced the journal, and counts losses from 0. */
 	engine->journal.unsynced.end = 0;
@@ -154,13 +165,13 @@ engine_refresh_page(struct engine *engine)
 	if (page->lock.held_cnt > 0)
 		return 0;
 	if (page->snapshot)
-		return mono_passed(page->snapshot_until) ? open_again(engine) :
+		return mono_passed(page->snapshot_until) ? reopen_page(engine) :
 		    0;
 	if (page_is_removed(page)) {
 		if (faccessat(engine->disk->files.dirfd, "queue", F_OK,
 		    0) == -1)
 			return -1;
-		return open_again(engine);
+		return reopen_page(engine);
 	}
 	if (word_get(&page->ctl->stamp) == page->stamp || page->readonly)
 		return 0;
@@ -171,7 +182,8 @@ bool
 engine_reopen_for_retry(struct engine *engine)
 {
 	return engine->disk->page.lock.held_cnt == 0 &&
-	    page_alone(engine->disk) && engine_refresh_page(engine) == 0;
+	    only_page_was_removed(engine->disk) &&
+	    engine_refresh_page(engine) == 0;
 }
 
 int
@@ -187,7 +199,7 @@ engine_open(struct engine **enginep, struct disk *disk)
 	index_catch_faults();
 	if (txn_init(&engine->txn, disk, &engine->journal) == -1)
 		return -1;
-	return control_open(engine);
+	return open_page_with_retry(engine);
 }
 
 void
@@ -205,7 +217,7 @@ int
 engine_sync(struct engine *engine)
 {
 	assert(disk_is_unlocked(engine->disk));
-	/* If the page alone was removed, its maker syncs the journal. */
+	/* If the control page was removed, recovery syncs the journal. */
 	if (engine->journal.unsynced.end != 0 &&
 	    wal_commit(&engine->disk->journal, &engine->journal.unsynced) ==
 	    -1 && (errno != ENOENT || engine_refresh_page(engine) == -1))

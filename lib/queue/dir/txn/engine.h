@@ -1,10 +1,12 @@
 /*
- * engine: keep page, index and journal in step, across crashes and boots.  This
- * is how the verbs reach the index.
+ * engine: run transactions for the verbs, and keep the control page, the index
+ * and the journal consistent across crashes and reboots.
+ *
+ * A process may be killed at any point.  This table shows who cleans up:
  *
  * killed in		leaves				cleaned up by the next
  * an append		bytes after the tail		append
- * moving the tail	too high a next number		holder of APPEND
+ * moving the tail	too high a next number		holder of LOCK_APPEND
  * waiting to sync	messages that are not visible	push or waiting consumer
  * a sync		a sync whose lock is free	open or push
  * a new segment	log/.BASE, or an unused file	append or boot
@@ -22,90 +24,105 @@
 
 struct engine;
 
-/* Open the page, and recover if needed.  Close *enginep even after a failure. */
+/*
+ * Open the control page, and recover the queue if needed.  The caller must
+ * close *enginep even after a failure.
+ */
 int	engine_open(struct engine **enginep, struct disk *disk);
 void	engine_close(struct engine *engine);
-/* Reopen the page if it was removed or replaced.  ENOENT: the queue is gone. */
+/*
+ * Reopen the control page if it was removed or replaced.  Fail with ENOENT if
+ * the whole queue is gone.
+ */
 int	engine_refresh_page(struct engine *engine);
 /*
- * After a failed call: if the cause was that only the page was removed, reopen
- * it and return true; the call can then be repeated.
+ * If the last call failed only because the control page was removed, reopen the
+ * page and return true.  The caller can then repeat the call.
  */
 bool	engine_reopen_for_retry(struct engine *engine);
-/* Outside INDEX: make our journal records durable. */
+/* Make our journal records durable.  The caller must hold no lock. */
 int	engine_sync(struct engine *engine);
 
-/* --- retry_when_full.c, change.c ------------------------------------------------- */
+/* --- retry_when_full.c, change.c ----------------------------------------- */
 
 typedef int (*txn_fn)(struct txn *tx, void *arg);
 
 /*
- * Call fn under INDEX with an index that is up to date, and return its result.
- * The transaction is committed unless that is -1.
+ * Lock the index, bring it up to date, call fn, and return its result.  The
+ * transaction is committed unless that is -1.
  *
- * If the index proves damaged, it is rebuilt and fn is called again; what fn had
- * committed to the journal stands.  So a journal_commit() that must not happen
- * twice has to be fn's last act.
+ * If the index proves damaged, it is rebuilt and fn is called again.  Records
+ * that fn has committed stay in the journal.  So a journal_commit() that must
+ * not happen twice has to be the last thing that fn does.
  */
 int	txn_run(struct engine *engine, txn_fn fn, void *arg);
-/* The same, but the index may lack deferred claims; see journal/deferred_claims.c. */
+/*
+ * Work like txn_run(), but leave deferred claims out of the index; see
+ * journal/deferred_claims.c.
+ */
 int	txn_run_lazy(struct engine *engine, txn_fn fn, void *arg);
 /*
- * The errno with which the index refused the last commit, or 0.  The changes
- * that are in the journal stand even so; the others are lost.
+ * Return the errno of the last commit of the index, or 0 if it succeeded.
+ * After a failed commit, only the changes that are in the journal survive.
  */
 int	txn_commit_error(const struct engine *engine);
-/* Apply the records that killed processes left. */
+/* Apply the journal records that killed processes wrote but did not apply. */
 int	engine_catch_up(struct engine *engine);
 /*
- * Call before journaling what an earlier look at the log found.  EIO: the log
- * has lost messages since lost_gen, so numbers may now mean other messages.
+ * Fail with EIO if the log has lost messages since its count of losses was
+ * lost_gen.  Call this before journaling message numbers that were read
+ * earlier, because lost numbers are used again.
  */
 int	txn_check_no_loss(const struct txn *tx, uint64_t lost_gen);
 
-/* --- load_ids.c, checkpoint_policy.c, reclaim.c, bad_blocks.c -------- */
+/* --- load_ids.c, checkpoint_policy.c, reclaim.c, bad_blocks.c ------------ */
 
 /* The caller of these functions must hold no lock. */
 
 /*
- * Enter lagging ids in the way of index/id_bulk_load.h, if that pays.  It reports no
- * failure: the caller's own transaction enters the rest, or meets the error.
+ * If the index lacks many ids, enter them by a bulk load.  Failures are not
+ * reported: the caller's own transaction enters the rest, or meets the error.
  */
 void	engine_load_ids(struct engine *engine);
 
+/* Write a checkpoint.  If the disk is full, make room for it. */
 int	checkpoint_make(struct engine *engine);
 /*
- * Sync our records and wake all waiters.  With a checkpoint, two files know of
- * the change, so that one damaged block cannot undo it.
+ * Sync our journal records, and wake all waiting processes.  A checkpoint
+ * stores the change in a second file, so that one damaged block cannot undo it.
  */
-int	engine_publish(struct engine *engine, bool checkpoint);
+int	engine_publish(struct engine *engine, bool with_checkpoint);
 
-struct reclaim_seen {		/* at the last reclaim_while_waiting() */
+/* reclaim_while_waiting() keeps this state from one call to the next. */
+struct reclaim_seen {
 	uint64_t finished;
 	bool idle;
 };
 
-/* Give back space if enough messages were finished. */
+/* Free disk space if enough messages have been finished since the last time. */
 int	reclaim_if_due(struct engine *engine);
-/* Give back all that can be, unless another process is at it. */
+/* Free as much disk space as possible, unless another process is doing so. */
 int	reclaim_all(struct engine *engine, uint64_t *freed_bytes);
-/* The same for a producer that waits for room; call it about once a second. */
+/* Free space while a producer waits for room.  Call it about once a second. */
 void	reclaim_while_waiting(struct engine *engine, struct reclaim_seen *seen);
 /* Replace segments with unreadable blocks, once their loss is journaled. */
 int	reclaim_bad_blocks(struct engine *engine);
 
-/* --- reserve_space.c: blocks set aside for a full disk --------------------- */
+/* --- reserve_space.c: blocks set aside for a full disk ------------------- */
 
-/* Fails if not all of them could be allocated. */
+/* Allocate the reserved blocks.  Fail if the disk cannot supply all of them. */
 int	reserve_fill(struct disk *disk);
-/* The same, if the next checkpoint will hold so many ids. */
+/* Allocate the reserved blocks, including room to checkpoint ids_cnt ids. */
 int	reserve_for_ids(struct disk *disk, uint64_t ids_cnt);
 
-/* --- for verifying --------------------------------------------------- */
+/* --- for verifying ------------------------------------------------------- */
 
-/* Read a checkpoint through.  EBADMSG: it is damaged. */
+/*
+ * Read the whole checkpoint of journal position `applied`.  Fail with EBADMSG
+ * if it is damaged.
+ */
 int	checkpoint_verify(struct disk *disk, uint64_t applied);
-/* Make index file gen from checkpoint and journal. */
+/* Build index file number gen from the newest checkpoint and the journal. */
 int	rebuild_index_file(struct txn *tx, uint64_t gen);
 
 #endif /* LIB_QUEUE_DIR_TXN_ENGINE_H */

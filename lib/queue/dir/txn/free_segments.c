@@ -1,5 +1,5 @@
 /*
- * free_segments: decide which segments of the log to unlink, and which to shrink.
+ * free_segments: decide which segments of the log to unlink or to compact.
  *
  * A message is wanted until every group has finished it and none has it as a
  * dead letter.  A segment is copied each time its wanted messages have halved,
@@ -25,148 +25,161 @@
 /* --- listing ------------------------------------------------------------- */
 
 static int
-read_touched(struct txn *tx, void *touched)
+read_touched_end(struct txn *tx, void *touched_end)
 {
-	*(uint64_t *)touched = tx->root->touched_end;
+	*(uint64_t *)touched_end = tx->root->touched_end;
 	return 0;
 }
 
 /*
- * List the segments, up to the first that consumers have not touched.  The last
- * one gets no end, and neither does one that precedes a damaged header.
+ * List the segments, up to the first one that no consumer has reached.  A
+ * segment's end comes from the next one's header, so it stays 0 for the last
+ * segment, and before a damaged header.
  */
 static int
-list_segments(struct disk *disk, uint64_t touched, struct segment **list,
+list_segments(struct disk *disk, uint64_t touched_end, struct segment **list,
     size_t *cnt)
 {
-	uint64_t last = wal_base(&disk->log), *bases = NULL;
-	struct segment *s = NULL;
-	struct wal_head h;
+	uint64_t newest_base = wal_base(&disk->log), *bases = NULL;
+	struct segment *segments = NULL;
+	struct wal_head head;
 	struct stat st;
-	size_t n = 0, all = 0;
-	char name[17];
-	int r = -1;
+	size_t listed_cnt = 0, bases_cnt = 0;
+	char name[WAL_NAME_SIZE];
+	int rc = -1;
 
-	if (wal_list(disk->files.log_fd, &bases, &all) == -1 ||
-	    (s = calloc(all + 1, sizeof(*s))) == NULL)
+	if (wal_list(disk->files.log_fd, &bases, &bases_cnt) == -1 ||
+	    (segments = calloc(bases_cnt + 1, sizeof(*segments))) == NULL)
 		goto out;
-	for (size_t i = 0; i < all && bases[i] <= last; i++) {
+	for (size_t i = 0; i < bases_cnt && bases[i] <= newest_base; i++) {
 		wal_name(bases[i], name);
-		if (wal_head_read(&disk->log, bases[i], &h) == -1 ||
+		if (wal_head_read(&disk->log, bases[i], &head) == -1 ||
 		    fstatat(disk->files.log_fd, name, &st, 0) == -1) {
 			if (errno == EBADMSG || errno == ENOENT)
 				continue;
 			goto out;
 		}
-		if (n > 0 && s[n - 1].base == bases[i - 1]) {
-			s[n - 1].end = bases[i];
-			s[n - 1].end_seq = h.seq;
-			s[n - 1].newest_ns = h.created_ms *
-			    (uint64_t)NUM_NS_PER_MS;
+		if (listed_cnt > 0 &&
+		    segments[listed_cnt - 1].base == bases[i - 1]) {
+			segments[listed_cnt - 1].end = bases[i];
+			segments[listed_cnt - 1].end_seq = head.seq;
+			segments[listed_cnt - 1].newest_ns =
+			    head.created_ms * (uint64_t)NUM_NS_PER_MS;
 		}
-		s[n].base = bases[i];
-		s[n].seq = h.seq;
-		s[n].size = st.st_size;
-		s[n].compact = (h.flags & WAL_COMPACT) != 0;
-		n++;
-		if (h.seq >= touched)
+		segments[listed_cnt].base = bases[i];
+		segments[listed_cnt].seq = head.seq;
+		segments[listed_cnt].size = st.st_size;
+		segments[listed_cnt].compact = (head.flags & WAL_COMPACT) != 0;
+		listed_cnt++;
+		if (head.seq >= touched_end)
 			break;
 	}
-	r = 0;
+	rc = 0;
 out:
 	free(bases);
-	if (r == -1)
-		free(s);
-	*list = r == 0 ? s : NULL;
-	*cnt = n;
-	return r;
+	if (rc == -1)
+		free(segments);
+	*list = rc == 0 ? segments : NULL;
+	*cnt = listed_cnt;
+	return rc;
 }
 
+/* Do the attributes retain or retain-bytes keep this segment? */
 static bool
-is_retained(const struct disk *disk, const struct segment *s)
+is_retained(const struct disk *disk, const struct segment *segment)
 {
 	uint64_t ns = attr_cached(disk, ATTR_RETAIN_NS);
 	uint64_t bytes = attr_cached(disk, ATTR_RETAIN_BYTES);
 
-	if (ns != 0 && s->newest_ns + ns > (uint64_t)wall_now_ns())
+	if (ns != 0 && segment->newest_ns + ns > (uint64_t)wall_now_ns())
 		return true;
-	return bytes != 0 && s->end + bytes > wal_tail(&disk->log);
+	return bytes != 0 && segment->end + bytes > wal_tail(&disk->log);
 }
 
-/* --- judging ------------------------------------------------------------- */
+/* --- counting the wanted messages ---------------------------------------- */
 
 static void
-name_copied(struct ikey *k, const struct segment *s)
+make_copied_key(struct ikey *key, const struct segment *segment)
 {
-	ikey_init(k, T_COPIED);
-	ikey_append_u64(k, s->base);
+	ikey_init(key, T_COPIED);
+	ikey_append_u64(key, segment->base);
 }
 
-/* Set `wanted` and `copied`.  A new index has forgotten all copies. */
+/*
+ * Set the segment's wanted_cnt and copied_cnt.  A rebuilt index does not know
+ * of earlier compactions, so all messages then count as copied.
+ */
 static int
-count_wanted(struct txn *tx, void *segment)
+count_wanted_messages(struct txn *tx, void *arg)
 {
-	struct segment *s = segment;
+	struct segment *segment = arg;
 	uint64_t up_to;
-	struct ikey k;
-	struct ival v;
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	s->wanted = 0;
-	for (uint64_t at = s->seq; at < s->end_seq; at = up_to) {
-		got = done_is_removable(tx, at, s->end_seq, &up_to);
+	segment->wanted_cnt = 0;
+	for (uint64_t seq = segment->seq; seq < segment->end_seq; seq = up_to) {
+		got = done_is_removable(tx, seq, segment->end_seq, &up_to);
 		if (got == -1)
 			return -1;
 		if (got == 0)
-			s->wanted += up_to - at;
+			segment->wanted_cnt += up_to - seq;
 	}
-	name_copied(&k, s);
-	got = index_get(tx->index, &k, &v);
-	s->copied = got == 1 ? v.words[0] : s->end_seq - s->seq;
+	make_copied_key(&key, segment);
+	got = index_get(tx->index, &key, &value);
+	segment->copied_cnt = got == 1 ? value.words[0] :
+	    segment->end_seq - segment->seq;
 	return got;
 }
 
 static int
-remember_copy(struct txn *tx, void *segment)
+record_compaction(struct txn *tx, void *arg)
 {
-	const struct segment *s = segment;
-	struct ival v = { .words_cnt = 1, .words = { s->wanted } };
-	struct ikey k;
+	const struct segment *segment = arg;
+	struct ival value = { .words_cnt = 1,
+	    .words = { segment->wanted_cnt } };
+	struct ikey key;
 
-	name_copied(&k, s);
-	return index_put(tx->index, &k, &v);
+	make_copied_key(&key, segment);
+	return index_put(tx->index, &key, &value);
 }
 
-/* These two are false for a segment that was not counted. */
+/* A segment whose messages were not counted has copied_cnt 0, and is kept. */
 static bool
-should_unlink(const struct segment *s)
+should_unlink(const struct segment *segment)
 {
-	return s->wanted == 0 && s->copied > 0;
+	return segment->wanted_cnt == 0 && segment->copied_cnt > 0;
 }
 
 static bool
-should_shrink(const struct segment *s, bool force)
+should_shrink(const struct segment *segment, bool force)
 {
-	if (s->wanted == 0)
+	if (segment->wanted_cnt == 0)
 		return false;
-	return force ? s->wanted < s->copied : s->wanted <= s->copied / 2;
+	return force ? segment->wanted_cnt < segment->copied_cnt :
+	    segment->wanted_cnt <= segment->copied_cnt / 2;
 }
 
-/* Is there a segment to unlink or to shrink?  1, 0, -1. */
+/*
+ * Count the wanted messages of the segments.  Return 1 if any segment should be
+ * unlinked or compacted, 0 if none, and -1 on error.
+ */
 static int
-judge_segments(struct engine *engine, struct segment *list, size_t cnt,
+find_segments_to_free(struct engine *engine, struct segment *list, size_t cnt,
     bool force)
 {
 	bool found = false;
 
 	for (size_t i = 0; i < cnt; i++) {
-		struct segment *s = &list[i];
+		struct segment *segment = &list[i];
 
-		if (s->end_seq <= s->seq || is_retained(engine->disk, s))
+		if (segment->end_seq <= segment->seq ||
+		    is_retained(engine->disk, segment))
 			continue;
-		if (txn_run(engine, count_wanted, s) == -1)
+		if (txn_run(engine, count_wanted_messages, segment) == -1)
 			return -1;
-		if (should_unlink(s) || should_shrink(s, force))
+		if (should_unlink(segment) || should_shrink(segment, force))
 			found = true;
 	}
 	return found;
@@ -174,9 +187,12 @@ judge_segments(struct engine *engine, struct segment *list, size_t cnt,
 
 /* --- freeing ------------------------------------------------------------- */
 
-/* 1: the index lacked ids before the position. */
+/*
+ * If the index may lack ids from before *pos, enter them and return 1.  Return
+ * 0 if it has them all, and -1 on error.
+ */
 static int
-enter_ids(struct txn *tx, void *pos)
+enter_missing_ids(struct txn *tx, void *pos)
 {
 	if (!ids_may_lack_before(tx, *(uint64_t *)pos))
 		return 0;
@@ -185,94 +201,98 @@ enter_ids(struct txn *tx, void *pos)
 
 /*
  * The index reads ids from the log, so it must have them before their segment
- * goes.  A full disk refuses a commit silently, so a second transaction checks.
+ * is deleted.  txn_run() does not report a commit that a full disk has refused,
+ * so a second transaction checks the result.
  */
 static int
 save_ids(struct engine *engine, uint64_t end)
 {
-	int got = txn_run(engine, enter_ids, &end);
+	int got = txn_run(engine, enter_missing_ids, &end);
 
-	if (got == 1 && (got = txn_run(engine, enter_ids, &end)) == 1)
+	if (got == 1 && (got = txn_run(engine, enter_missing_ids, &end)) == 1)
 		errno = ENOSPC;
 	return got == 0 ? 0 : -1;
 }
 
 /*
- * A file may go on behind its end, with what a killed producer left.  Only the
- * next file hides that: cut it off before the next one goes.
+ * A killed producer may have left bytes after a segment's end.  Only the start
+ * of the next segment marks them as invalid, so cut them off before that
+ * segment is deleted.
  */
 static int
-cut_to_end(const struct disk *disk, const struct segment *s)
+truncate_to_valid_end(const struct disk *disk, const struct segment *segment)
 {
-	off_t size = (off_t)(WAL_HEAD_SIZE + s->end - s->base);
-	char name[17];
-	int fd, r, saved;
+	off_t size = (off_t)(WAL_HEAD_SIZE + segment->end - segment->base);
+	char name[WAL_NAME_SIZE];
+	int fd, rc, saved_errno;
 
-	if (s->compact || s->end == 0 || s->size <= size)
+	if (segment->compact || segment->end == 0 || segment->size <= size)
 		return 0;
-	wal_name(s->base, name);
+	wal_name(segment->base, name);
 	if ((fd = openat(disk->files.log_fd, name,
 	    O_RDWR | FSDUR_INSIDE)) == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fsdur_truncate(fd, size) == -1 ? -1 : fsdur_sync(fd);
-	saved = errno;
+	rc = fsdur_truncate(fd, size) == -1 ? -1 : fsdur_sync(fd);
+	saved_errno = errno;
 	close(fd);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
-/* A group may have been reset since the segment was judged, so count again. */
+/*
+ * A group may have been reset since the messages were counted, so count again.
+ */
 static int
-unlink_if_unwanted(struct txn *tx, void *segment)
+unlink_if_unwanted(struct txn *tx, void *arg)
 {
-	struct segment *s = segment;
-	struct ikey k;
-	char name[17];
+	struct segment *segment = arg;
+	struct ikey key;
+	char name[WAL_NAME_SIZE];
 
-	if (count_wanted(tx, s) == -1)
+	if (count_wanted_messages(tx, segment) == -1)
 		return -1;
-	if (s->wanted > 0)
+	if (segment->wanted_cnt > 0)
 		return 0;
-	wal_name(s->base, name);
+	wal_name(segment->base, name);
 	if (unlinkat(tx->disk->files.log_fd, name, 0) == -1 && errno != ENOENT)
 		return -1;
-	name_copied(&k, s);
-	return index_del(tx->index, &k);
+	make_copied_key(&key, segment);
+	return index_del(tx->index, &key);
 }
 
 static int
 unlink_segment(struct engine *engine, struct segment *list, size_t i,
-    struct reclaim_result *harvest)
+    struct reclaim_result *result)
 {
-	struct segment *s = &list[i];
+	struct segment *segment = &list[i];
 
-	if (save_ids(engine, s->end) == -1 ||
+	if (save_ids(engine, segment->end) == -1 ||
 	    wal_commit_all(&engine->disk->journal) == -1)
 		return -1;
-	if (i > 0 && cut_to_end(engine->disk, &list[i - 1]) == -1)
+	if (i > 0 && truncate_to_valid_end(engine->disk, &list[i - 1]) == -1)
 		return -1;
 	if (fsdur_fault_point("unlink") == -1 ||
-	    txn_run(engine, unlink_if_unwanted, s) == -1)
+	    txn_run(engine, unlink_if_unwanted, segment) == -1)
 		return -1;
-	if (s->wanted > 0)
+	if (segment->wanted_cnt > 0)
 		return 0;
-	harvest->kept_cnt--;
-	if (s->size > (off_t)WAL_HEAD_SIZE)
-		harvest->freed_bytes += (uint64_t)s->size - WAL_HEAD_SIZE;
+	result->kept_cnt--;
+	if (segment->size > (off_t)WAL_HEAD_SIZE)
+		result->freed_bytes += (uint64_t)segment->size - WAL_HEAD_SIZE;
 	return 0;
 }
 
 static int
-shrink_segment(struct engine *engine, struct segment *s, uint64_t *freed)
+shrink_segment(struct engine *engine, struct segment *segment, uint64_t *freed)
 {
 	int rc;
 
-	if (save_ids(engine, s->end) == -1)
+	if (save_ids(engine, segment->end) == -1)
 		return -1;
-	rc = compact_segment(engine, s, freed);
+	rc = compact_segment(engine, segment, freed);
 	if (rc != 0)
 		return rc;
-	return txn_run(engine, remember_copy, s);
+	return txn_run(engine, record_compaction, segment);
 }
 
 /*
@@ -280,8 +300,8 @@ shrink_segment(struct engine *engine, struct segment *s, uint64_t *freed)
  * A segment stays as it is if its copy finds no room, or meets damage.
  */
 static int
-free_judged(struct engine *engine, struct segment *list, size_t cnt, bool force,
-    struct reclaim_result *harvest)
+unlink_and_compact(struct engine *engine, struct segment *list, size_t cnt,
+    bool force, struct reclaim_result *result)
 {
 	bool full = false;
 
@@ -289,20 +309,20 @@ free_judged(struct engine *engine, struct segment *list, size_t cnt, bool force,
 		return -1;
 	for (size_t i = 0; i < cnt; i++)
 		if (should_unlink(&list[i]) &&
-		    unlink_segment(engine, list, i, harvest) == -1)
+		    unlink_segment(engine, list, i, result) == -1)
 			return -1;
 	for (size_t i = 0; i < cnt; i++) {
-		struct segment *s = &list[i];
+		struct segment *segment = &list[i];
 
-		if (!should_shrink(s, force) ||
-		    shrink_segment(engine, s, &harvest->freed_bytes) != -1)
+		if (!should_shrink(segment, force) ||
+		    shrink_segment(engine, segment, &result->freed_bytes) != -1)
 			continue;
 		if (fs_refused_space(errno))
 			full = true;
 		else if (errno != EBADMSG)
 			return -1;
 	}
-	if (full && harvest->freed_bytes == 0) {
+	if (full && result->freed_bytes == 0) {
 		errno = ENOSPC;
 		return -1;
 	}
@@ -310,28 +330,29 @@ free_judged(struct engine *engine, struct segment *list, size_t cnt, bool force,
 }
 
 int
-segments_free(struct engine *engine, bool force, struct reclaim_result *harvest)
+segments_free(struct engine *engine, bool force, struct reclaim_result *result)
 {
 	bool full = word_get(&engine->disk->page.ctl->no_space) != 0;
 	struct segment *list;
-	uint64_t touched;
+	uint64_t touched_end;
 	size_t cnt;
-	int rc, saved;
+	int rc, saved_errno;
 
-	*harvest = (struct reclaim_result){ .freed_bytes = 0 };
+	*result = (struct reclaim_result){ .freed_bytes = 0 };
 	compact_remove_abandoned(engine->disk);
 	/* The checkpoint comes later, so it has all ids of these segments. */
-	if (txn_run(engine, read_touched, &touched) == -1 ||
-	    list_segments(engine->disk, touched, &list, &cnt) == -1)
+	if (txn_run(engine, read_touched_end, &touched_end) == -1 ||
+	    list_segments(engine->disk, touched_end, &list, &cnt) == -1)
 		return -1;
-	harvest->kept_cnt = cnt;
-	rc = judge_segments(engine, list, cnt, force);
+	result->kept_cnt = cnt;
+	rc = find_segments_to_free(engine, list, cnt, force);
 	if (rc == 1)
-		rc = free_judged(engine, list, cnt, force, harvest);
+		rc = unlink_and_compact(engine, list, cnt, force, result);
 	else if (rc == 0 && (force || full))
-		rc = checkpoint_make(engine);	/* This frees the journal. */
-	saved = errno;
+		/* A checkpoint at least allows old journal segments to go. */
+		rc = checkpoint_make(engine);
+	saved_errno = errno;
 	free(list);
-	errno = saved;
+	errno = saved_errno;
 	return rc;
 }

@@ -1,6 +1,6 @@
 /*
- * free_segments: remove finished messages from the files of the log.  The caller has
- * locked state/, and holds no other lock.
+ * free_segments: remove finished messages from the files of the log.  The
+ * caller has locked the directory state/, and holds no other lock.
  */
 #ifndef LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H
 #define LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H
@@ -10,33 +10,38 @@
 struct segment {
 	uint64_t base, end;		/* These are positions in the log. */
 	uint64_t seq, end_seq;
-	uint64_t newest_ns;		/* No message in it is younger. */
+	/* No message in the segment was stored after this time. */
+	uint64_t newest_ns;
 	off_t size;
 	bool compact;
-	uint64_t wanted;		/* This many messages must be kept. */
-	uint64_t copied;		/* The last copy had this many. */
+	uint64_t wanted_cnt;		/* This many messages must be kept. */
+	/* The last compaction kept this many messages; at first, all count. */
+	uint64_t copied_cnt;
 };
 
 struct reclaim_result {
 	uint64_t freed_bytes;
-	uint64_t kept_cnt;		/* The next pass judges these again. */
+	/* This many segments remain for the next pass to examine. */
+	uint64_t kept_cnt;
 };
 
 /*
- * free_segments.c: unlink the empty segments, and shrink the half empty ones, or
- * with `force` all that have lost a message.  Even a failure fills in *harvest.
+ * Unlink the segments whose messages are no longer wanted, and compact those in
+ * which at most half are.  With `force`, compact every segment that has an
+ * unwanted message.  *result is filled in even after a failure.
  */
 int	segments_free(struct engine *engine, bool force,
-	    struct reclaim_result *harvest);
+	    struct reclaim_result *result);
 
 /*
- * compact_segment.c: replace the segment by a copy of its wanted messages, unless that
- * is hardly smaller, and add the gain to *freed.  Returns 1 if the copy was
- * outdated before it could be used.  EBADMSG: a wanted message is damaged.
+ * Replace the segment by a copy of its wanted messages, unless that is hardly
+ * smaller, and add the saved bytes to *freed.  Return 0, or 1 if the copy
+ * became outdated before it could be used, or -1 on error.  EBADMSG means that
+ * a wanted message is damaged.
  */
-int	compact_segment(struct engine *engine, const struct segment *s,
+int	compact_segment(struct engine *engine, const struct segment *segment,
 	    uint64_t *freed);
-/* Remove the copies that killed processes have left. */
+/* Remove the incomplete segment copies that killed processes have left. */
 void	compact_remove_abandoned(struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_TXN_FREE_SEGMENTS_H */

@@ -15,7 +15,8 @@
 
 #define RECOVER_TRIES	3
 
-enum sacrifice { RESERVE, INDEX, OLDER_CHECKPOINT };
+/* These are given up to make room, in this order. */
+enum sacrifice { GIVE_UP_RESERVE, GIVE_UP_INDEX, GIVE_UP_OLDER_CHECKPOINT };
 
 bool
 space_ran_out(const struct disk *disk)
@@ -48,42 +49,47 @@ begin_bare_segment(struct disk *disk)
 	return rc;
 }
 
-/* Under INDEX.  The new segment leaves nothing for the checkpoint to sync. */
+/*
+ * Begin a new journal segment and write a checkpoint, so that old segments can
+ * be deleted.  The caller holds LOCK_INDEX.  Once the new segment has begun,
+ * the checkpoint has no journal records left to sync.
+ */
 static int
 replace_journal(struct engine *engine, enum sacrifice sacrifice)
 {
 	struct disk *disk = engine->disk;
 
-	if (sacrifice == INDEX)
+	if (sacrifice == GIVE_UP_INDEX)
 		evict_index(&engine->txn);
-	if (sacrifice == OLDER_CHECKPOINT && checkpoint_drop_older(disk) == -1)
+	if (sacrifice == GIVE_UP_OLDER_CHECKPOINT &&
+	    checkpoint_drop_older(disk) == -1)
 		return -1;
 	if (begin_bare_segment(disk) == -1 || checkpoint_write(engine) == -1)
 		return -1;
 	(void)reserve_fill(disk);
 	if (reserve_has_journal(disk))
 		return 0;
-	if (sacrifice == OLDER_CHECKPOINT)
+	if (sacrifice == GIVE_UP_OLDER_CHECKPOINT)
 		return checkpoint_drop_older(disk);
 	errno = ENOSPC;
 	return -1;
 }
 
 static int
-recover_once(struct engine *engine)
+try_to_make_room(struct engine *engine)
 {
-	enum sacrifice sacrifice = RESERVE;
-	int rc, saved;
+	enum sacrifice sacrifice = GIVE_UP_RESERVE;
+	int rc, saved_errno;
 
 	if (disk_lock(engine->disk, LOCK_INDEX) == -1)
 		return -1;
 	while ((rc = replace_journal(engine, sacrifice)) == -1 &&
-	    fs_refused_space(errno) && sacrifice != OLDER_CHECKPOINT)
+	    fs_refused_space(errno) && sacrifice != GIVE_UP_OLDER_CHECKPOINT)
 		sacrifice++;
-	saved = errno;
+	saved_errno = errno;
 	(void)reserve_fill(engine->disk);
 	disk_unlock(engine->disk, LOCK_INDEX);
-	errno = saved;
+	errno = saved_errno;
 	return rc;
 }
 
@@ -92,8 +98,11 @@ space_recover(struct engine *engine)
 {
 	static const struct timespec pause = { 0, 50 * NUM_NS_PER_MS };
 
-	/* Another process may have the blocks in a file that it is writing. */
-	for (int tries = 1; recover_once(engine) == -1; tries++) {
+	/*
+	 * Retry, because another process may hold the reserved blocks in a file
+	 * that it is still writing.
+	 */
+	for (int tries = 1; try_to_make_room(engine) == -1; tries++) {
 		if (!fs_refused_space(errno) || tries == RECOVER_TRIES)
 			return -1;
 		(void)nanosleep(&pause, NULL);
@@ -101,9 +110,9 @@ space_recover(struct engine *engine)
 	return 0;
 }
 
-/* The journal could not begin a new segment when it was time. */
+/* Has the journal's newest segment grown beyond its size limit? */
 static bool
-journal_overdue(const struct disk *disk)
+is_journal_roll_overdue(const struct disk *disk)
 {
 	const struct wal *journal = &disk->journal;
 	uint64_t base = wal_base(journal);
@@ -117,14 +126,14 @@ journal_roll_if_overdue(struct engine *engine)
 	struct disk *disk = engine->disk;
 	int rc = 0;
 
-	if (!journal_overdue(disk))
+	if (!is_journal_roll_overdue(disk))
 		return 0;
 	if (disk_lock(disk, LOCK_INDEX) == -1)
 		return -1;
-	if (journal_overdue(disk))
+	if (is_journal_roll_overdue(disk))
 		rc = wal_roll(&disk->journal);
 	if (rc == -1 && space_ran_out(disk))
-		rc = recover_once(engine);
+		rc = try_to_make_room(engine);
 	disk_unlock(disk, LOCK_INDEX);
 	return rc;
 }

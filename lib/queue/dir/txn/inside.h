@@ -1,16 +1,17 @@
-/* inside: what the files of txn/ share. */
+/* inside: the private declarations that the files of txn/ share. */
 #ifndef LIB_QUEUE_DIR_TXN_INSIDE_H
 #define LIB_QUEUE_DIR_TXN_INSIDE_H
 
 #include "lib/queue/dir/journal/journal.h"
 #include "engine.h"
 
-#define ID_BYTES	150U		/* its two entries in a checkpoint */
+/* The two entries of one id take about this many bytes in a checkpoint. */
+#define ID_BYTES	150U
 
 struct engine {
 	struct disk *disk;
 	struct journal journal;
-	struct txn txn;			/* reused by every transaction */
+	struct txn txn;			/* Every transaction reuses it. */
 	int commit_error;
 	bool is_in_txn;			/* Transactions do not nest. */
 };
@@ -18,54 +19,68 @@ struct engine {
 struct change {
 	txn_fn fn;
 	void *arg;
-	bool lazy;			/* Claims may stay deferred. */
+	/* Deferred claims need not be entered in the index first. */
+	bool lazy;
 	int result, commit_error;
 };
 
-/* change.c: as txn_run(), but it makes no room for the journal. */
-int	change_run(struct engine *engine, struct change *c);
+/* Work like txn_run(), but do not try to make room if the disk is full. */
+int	change_run(struct engine *engine, struct change *change);
 
-/* recover.c.  Unlike other users of a struct txn, these take the locks. */
+/* The next two functions, in recover.c, take the locks themselves. */
 
-/* If the shared page cannot be trusted, fill it anew. */
+/* Recover the queue from its files, unless the control page is valid. */
 int	recover_shared_page(struct txn *tx);
-/* Fill a new private page and an index in memory; write no file. */
+/* Build a private control page and index in memory, without writing a file. */
 int	snapshot_build(struct txn *tx);
 
-/* Make a new index: a file that the page names, or else one in memory. */
+/* Rebuild the index: in a new shared file, or in memory if the disk is full. */
 int	rebuild_index(struct txn *tx);
-/* Under INDEX: remove the index from the disk to free its blocks. */
+/* Delete the index file to free its blocks.  The caller holds LOCK_INDEX. */
 void	evict_index(struct txn *tx);
 
-/* As checkpoint_make(), but it makes no room. */
+/* Write a checkpoint, but do not try to make room if the disk is full. */
 int	checkpoint_write(struct engine *engine);
-/* Under INDEX: keep only the newest checkpoint, if that one is whole. */
+/*
+ * Verify the newest checkpoint, and then delete the older ones and their
+ * journal.  The caller holds LOCK_INDEX.
+ */
 int	checkpoint_drop_older(struct disk *disk);
-/* Load the newest valid checkpoint into an empty index: 1, 0 none, -1. */
+/*
+ * Fill the index from the newest valid checkpoint, and set *applied to its
+ * journal position.  Return 1, or 0 if there is none, or -1 on error.
+ */
 int	checkpoint_load(struct txn *tx, uint64_t *applied);
-/* Read only its root. */
+/* Read only the index's counters from the header of a checkpoint. */
 int	checkpoint_read_root(const struct disk *disk, uint64_t applied,
 	    struct root *root);
-/* Turn the reserve into the file state/name. */
+/*
+ * Rename the file of reserved blocks to state/name, to write into its blocks.
+ */
 int	reserve_take(struct disk *disk, const char *name);
-/* Does the journal have its reserve? */
+/* Try to reserve the minimum of blocks for the journal; return true if done. */
 bool	reserve_has_journal(const struct disk *disk);
-/* Under INDEX: remove what killed processes have half made of the reserve. */
+/*
+ * Remove the incomplete checkpoints and journal segments of killed processes.
+ * The caller holds LOCK_INDEX.
+ */
 void	reserve_free_abandoned(struct disk *disk);
-/* Under INDEX: free the journal's reserve; with `all`, also state/.room. */
+/*
+ * Free the blocks that are reserved for the journal.  If `all` is set, delete
+ * state/.room too.  The caller holds LOCK_INDEX.
+ */
 void	reserve_release(struct disk *disk, bool all);
 
-/* full_disk.c: replace the journal by a checkpoint, to make room for it. */
+/* Make room on a full disk by replacing the journal with a checkpoint. */
 int	space_recover(struct engine *engine);
-/* Did the last call fail because the disk is full?  Keeps errno. */
+/* Did the last call fail because the disk is full?  errno is preserved. */
 bool	space_ran_out(const struct disk *disk);
 /* Begin a new journal segment if a full disk has delayed that. */
 int	journal_roll_if_overdue(struct engine *engine);
 
 /*
- * checkpoint_policy.c: the bytes of ids that the next checkpoint will hold, as
- * of our last transaction.  It is 0 where room is too scarce to put a
- * checkpoint off.
+ * Estimate the bytes that ids will take in the next checkpoint, as of our last
+ * transaction.  Return 0 if space is too scarce to postpone a checkpoint.
  */
 uint64_t checkpoint_cost_of_ids(const struct engine *engine);
 int	checkpoint_if_due(struct engine *engine);

@@ -1,4 +1,7 @@
-/* load_ids: run the transactions of index/id_bulk_load.h, and unlock between them. */
+/*
+ * load_ids: run a bulk load of ids (index/id_bulk_load.h) as a series of
+ * transactions, and let other processes work between them.
+ */
 
 #include <assert.h>
 #include <errno.h>
@@ -11,9 +14,12 @@
 #define TURN_NS		(100 * NUM_NS_PER_MS)
 #define PAUSE_NS	(3 * NUM_NS_PER_MS)
 
-/* Others poll for the lock, and would miss the instant between two steps. */
+/*
+ * Pause from time to time.  Other processes poll for the index lock, and would
+ * miss the instant between two of our transactions.
+ */
 static void
-let_others_in(struct mono *turn_ends)
+pause_if_turn_is_over(struct mono *turn_ends)
 {
 	static const struct timespec pause = { 0, PAUSE_NS };
 
@@ -24,24 +30,24 @@ let_others_in(struct mono *turn_ends)
 }
 
 static int
-begin_fn(struct txn *tx, void *load)
+begin_load_in_txn(struct txn *tx, void *load)
 {
 	return id_load_begin(tx, load);
 }
 
 static int
-step_fn(struct txn *tx, void *load)
+enter_ids_in_txn(struct txn *tx, void *load)
 {
 	return id_load_enter_next(tx, load);
 }
 
-/* Returns 1 if there may be more ids to load, 0, or -1. */
+/* Return 1 if more ids may remain to be loaded, 0 if not, and -1 on error. */
 static int
-load_once(struct engine *engine, struct id_load *load, int64_t patience_ns)
+run_bulk_load(struct engine *engine, struct id_load *load, int64_t lock_wait_ns)
 {
 	struct disk *disk = engine->disk;
 	struct mono turn_ends = mono_after(TURN_NS);
-	int got = txn_run_lazy(engine, begin_fn, load);
+	int got = txn_run_lazy(engine, begin_load_in_txn, load);
 
 	if (got != 1)
 		return got;
@@ -49,10 +55,10 @@ load_once(struct engine *engine, struct id_load *load, int64_t patience_ns)
 	    id_load_read_log(disk, load) == -1)
 		return -1;
 	do {
-		let_others_in(&turn_ends);
-		/* Our own work must not use up the time for waiting. */
-		disk->patience = mono_after(patience_ns);
-		got = txn_run_lazy(engine, step_fn, load);
+		pause_if_turn_is_over(&turn_ends);
+		/* Our own work must not count towards the lock's timeout. */
+		disk->patience = mono_after(lock_wait_ns);
+		got = txn_run_lazy(engine, enter_ids_in_txn, load);
 		if (got == -1 || txn_commit_error(engine) != 0)
 			return -1;
 		load->entered_cnt += (size_t)got;
@@ -63,15 +69,15 @@ load_once(struct engine *engine, struct id_load *load, int64_t patience_ns)
 void
 engine_load_ids(struct engine *engine)
 {
-	int64_t patience_ns = mono_left_ns(engine->disk->patience);
-	int saved = errno, got;
+	int64_t lock_wait_ns = mono_left_ns(engine->disk->patience);
+	int saved_errno = errno, got;
 
 	assert(disk_is_unlocked(engine->disk));
 	do {
 		struct id_load load = { .cnt = 0 };
 
-		got = load_once(engine, &load, patience_ns);
+		got = run_bulk_load(engine, &load, lock_wait_ns);
 		id_load_release(&load);
 	} while (got == 1);
-	errno = saved;
+	errno = saved_errno;
 }

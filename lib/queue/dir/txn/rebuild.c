@@ -15,29 +15,37 @@
 #include "lib/base/num.h"
 #include "lib/queue/dir/index/waiting.h"
 
-#define OLD_FILES	16	/* earlier index files that may still exist */
-#define RETURN_ROOM	(UINT64_C(4) << 20)	/* free, beyond the index */
-#define RETURN_PAUSE_NS	(10 * NUM_NS_PER_S)	/* between two tries */
+/* A rebuild removes leftover index files up to this many numbers back. */
+#define OLD_FILES	16
+/*
+ * The index returns to disk only if this many more bytes are free than it
+ * needs.
+ */
+#define RETURN_ROOM	(UINT64_C(4) << 20)
+/* After an eviction, the index stays in memory for at least this long. */
+#define RETURN_PAUSE_NS	(10 * NUM_NS_PER_S)
 
+/* Create the groups that are listed in the queue's settings file. */
 static int
-first_groups(struct txn *tx)
+create_initial_groups(struct txn *tx)
 {
 	char *copy = strdup(tx->disk->files.first_groups), *name, *save = NULL;
-	int r = 0;
+	int rc = 0;
 
 	if (copy == NULL)
 		return -1;
-	for (name = strtok_r(copy, ",", &save); name != NULL && r == 0;
+	for (name = strtok_r(copy, ",", &save); name != NULL && rc == 0;
 	    name = strtok_r(NULL, ",", &save))
 		if (group_make(tx, (uint32_t)tx->root->next_group++,
 		    name) == NULL)
-			r = -1;
+			rc = -1;
 	free(copy);
-	return r;
+	return rc;
 }
 
+/* Fill a new index from a checkpoint, or else with the state of a new queue. */
 static int
-fill(struct txn *tx)
+load_starting_state(struct txn *tx)
 {
 	struct root *root = tx->root;
 	uint64_t applied = 0;
@@ -46,11 +54,14 @@ fill(struct txn *tx)
 	tx->groups_cnt = tx->leaving_cnt = 0;
 	if ((got = checkpoint_load(tx, &applied)) == -1)
 		return -1;
-	if (got == 0 && first_groups(tx) == -1)
+	if (got == 0 && create_initial_groups(tx) == -1)
 		return -1;
 	if (got == 1 && groups_load(tx) == -1)
 		return -1;
-	/* The checkpoint may be newer than a snapshot's look at the journal. */
+	/*
+	 * A snapshot does not lock out writers, so a checkpoint may have been
+	 * written since it found the end of the journal.
+	 */
 	if (tx->disk->page.snapshot && wal_tail(&tx->disk->journal) < applied &&
 	    wal_begin(&tx->disk->journal, applied, 0, 0) == -1)
 		return -1;
@@ -63,11 +74,12 @@ fill(struct txn *tx)
 }
 
 static int
-replay_into(struct txn *tx, uint64_t gen)
+create_and_replay(struct txn *tx, uint64_t gen)
 {
 	txn_drop_caches(tx);
-	if (index_create(tx->index, gen) == -1 || fill(tx) == -1 ||
-	    txn_commit(tx) == -1 || txn_begin(tx) == -1)
+	if (index_create(tx->index, gen) == -1 ||
+	    load_starting_state(tx) == -1 || txn_commit(tx) == -1 ||
+	    txn_begin(tx) == -1)
 		return -1;
 	if (journal_redo(tx) == -1)
 		return -1;
@@ -81,13 +93,13 @@ rebuild_index_file(struct txn *tx, uint64_t gen)
 
 	do {
 		index_close(tx->index);
-		rc = replay_into(tx, gen);
+		rc = create_and_replay(tx, gen);
 	} while (rc == -1 && index_outgrew_map(tx->index));
 	return rc;
 }
 
 static int
-rebuild_shared(struct txn *tx)
+rebuild_shared_index(struct txn *tx)
 {
 	struct page *page = &tx->disk->page;
 	uint64_t gen = word_get(&page->ctl->index_gen) + 1;
@@ -97,7 +109,10 @@ rebuild_shared(struct txn *tx)
 	tx->attrs_changed = true;
 	word_put(&page->ctl->index_gen, gen);
 	word_put(&page->ctl->index_bad, 0);
-	word_put(&page->ctl->reserve_ns, 0);	/* it has none yet */
+	/*
+	 * The new file has no reserved blocks yet, so have them checked soon.
+	 */
+	word_put(&page->ctl->reserve_ns, 0);
 	for (uint64_t old = gen; old-- > 0 && gen - old < OLD_FILES; )
 		index_remove(tx->disk, old);
 	return 0;
@@ -112,22 +127,26 @@ evict_index(struct txn *tx)
 
 	if (!index_is_in_memory(tx->index))
 		index_close(tx->index);
-	/* The free space does not show a quota. */
+	/* Wait before returning to disk: free space does not reveal a quota. */
 	tx->stay_in_memory = mono_after(RETURN_PAUSE_NS);
-	word_put(&ctl->no_space, 1);	/* The blocks are not for producers. */
+	/* Keep producers from using the blocks that we are about to free. */
+	word_put(&ctl->no_space, 1);
 	word_put(&ctl->index_bad, INDEX_EVICTED);
 	index_remove_all(tx->disk);
-	/* The file was part of the reserve for its ids. */
+	/*
+	 * The index file counted as reserved space for checkpointing its ids.
+	 */
 	(void)reserve_for_ids(tx->disk,
 	    tx->root->ids_next - tx->root->ids_first);
 }
 
 /*
- * This value changes when records or ids may have left the logs.  An index in
- * memory may not have read them yet, so it begins again from the checkpoint.
+ * Return a value that changes whenever journal records or messages may have
+ * been deleted.  An index in memory may not have read them yet, so it must then
+ * be rebuilt from the checkpoint.
  */
 static uint64_t
-summarize_files(const struct disk *disk)
+hash_file_state(const struct disk *disk)
 {
 	const struct control *ctl = disk->page.ctl;
 	uint64_t words[] = { word_get(&ctl->checkpointed),
@@ -140,7 +159,7 @@ summarize_files(const struct disk *disk)
 static int
 use_index_in_memory(struct txn *tx)
 {
-	uint64_t files = summarize_files(tx->disk);
+	uint64_t files = hash_file_state(tx->disk);
 
 	if (index_is_in_memory(tx->index) && tx->files_seen == files)
 		return 0;
@@ -153,11 +172,11 @@ use_index_in_memory(struct txn *tx)
 }
 
 /*
- * A rebuilt index has empty views.  Without room for full ones, it could grow,
- * be evicted and return for ever.
+ * Estimate the disk space that the index needs once it lists every waiting
+ * message.  With less, it could return to disk, grow and be evicted for ever.
  */
 static uint64_t
-estimate_room(const struct txn *tx)
+estimate_index_space(const struct txn *tx)
 {
 	uint64_t bytes = 2 * index_used_bytes(tx->index) + RETURN_ROOM;
 	uint64_t stored = wal_visible(&tx->disk->log).seq;
@@ -171,11 +190,14 @@ estimate_room(const struct txn *tx)
 static bool
 may_return_to_disk(const struct txn *tx)
 {
-	/* A caller that holds the lock itself is using the free blocks. */
+	/*
+	 * A caller that holds LOCK_INDEX around the transaction needs the free
+	 * blocks for itself.
+	 */
 	return index_is_in_memory(tx->index) &&
 	    tx->disk->page.lock.depth[LOCK_INDEX] == 1 &&
 	    mono_passed(tx->stay_in_memory) &&
-	    !fs_has_less_free(&tx->disk->files, estimate_room(tx));
+	    !fs_has_less_free(&tx->disk->files, estimate_index_space(tx));
 }
 
 int
@@ -184,7 +206,7 @@ rebuild_index(struct txn *tx)
 	if (word_get(&tx->disk->page.ctl->index_bad) == INDEX_EVICTED &&
 	    !may_return_to_disk(tx))
 		return use_index_in_memory(tx);
-	if (rebuild_shared(tx) == 0)
+	if (rebuild_shared_index(tx) == 0)
 		return 0;
 	if (!index_lacks_room(tx->index))
 		return -1;

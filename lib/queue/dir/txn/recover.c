@@ -1,12 +1,15 @@
 /*
- * recover: fill the control page from the files: the shared page after a boot
- * or damage, or a private one for a process that may not write.
+ * recover: fill the control page from the queue's files.  This is the shared
+ * page after a reboot or damage, or a private one for a process that may not
+ * write.
  *
- * After a boot the logs are read to where they end, new segments begin there,
- * and the journal says so before anything else: a BOOT record, on disk before
- * the queue is used, voids every claim and all that is said of messages that
- * did not survive.  If messages were lost without a boot, the record is a CUT.
- * No existing segment changes, so it may be killed anywhere and is then done again.
+ * Recovery finds the ends of the log and the journal, and begins new segments
+ * there.  After a reboot it syncs a J_BOOT record before the queue is used.
+ * That record ends every claim, and voids all records about messages that did
+ * not survive.  If messages were lost without a reboot, the record is a J_CUT.
+ *
+ * Recovery changes no data in existing segments, so it may be killed at any
+ * point and run again.
  */
 
 #include <sys/file.h>
@@ -24,40 +27,47 @@
 #include "lib/queue/dir/disk/boot_check.h"
 #include "lib/queue/dir/disk/holder.h"
 
-/* --- steps of both kinds -------------------------------------------------- */
+#define EPOCH_TOP_BIT	0x80000000U
 
-/* Where the newest checkpoint stands; 0: there is none. */
+/* --- steps for both the shared page and a snapshot ----------------------- */
+
+/* Set *newest to the journal position of the newest checkpoint, or to 0. */
 static int
-newest_checkpoint(struct disk *disk, uint64_t *newest)
+find_newest_checkpoint(struct disk *disk, uint64_t *newest)
 {
-	uint64_t *points = NULL;
+	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
 
-	if (wal_list(disk->files.state_fd, &points, &cnt) == -1)
+	if (wal_list(disk->files.state_fd, &checkpoints, &cnt) == -1)
 		return -1;
-	*newest = cnt > 0 ? points[cnt - 1] : 0;
-	free(points);
+	*newest = cnt > 0 ? checkpoints[cnt - 1] : 0;
+	free(checkpoints);
 	return 0;
 }
 
-/* Never the magic of a batch: that is how a record is told from one. */
+/*
+ * Return a random epoch.  Its top bit keeps it different from the magic number
+ * of a batch, which is how readers distinguish a message from a batch header.
+ */
 static uint32_t
-new_epoch(void)
+draw_epoch(void)
 {
-	return (uint32_t)random64() | 0x80000000U;
+	return (uint32_t)random64() | EPOCH_TOP_BIT;
 }
 
 /*
- * Say where the log ends.  Without a boot that is needed if the disk was away
- * and has lost messages that the journal speaks of: new ones get their numbers.
+ * Record in the journal where the log ends.  Without a reboot, this is needed
+ * only if the index knows of messages that the log has lost, because new
+ * messages will reuse their numbers.
  */
 static int
-end_record(struct txn *tx, bool boot, uint64_t end_seq, uint64_t end_pos)
+record_log_end(struct txn *tx, bool is_reboot, uint64_t end_seq,
+    uint64_t end_pos)
 {
-	struct record cut = { .type = boot ? J_BOOT : J_CUT,
-		.cut = { .seq = end_seq, .pos = end_pos } };
+	struct record cut = { .type = is_reboot ? J_BOOT : J_CUT,
+	    .cut = { .seq = end_seq, .pos = end_pos } };
 
-	if (!boot && tx->root->touched_end <= end_seq &&
+	if (!is_reboot && tx->root->touched_end <= end_seq &&
 	    tx->root->ids_pos <= end_pos)
 		return 0;
 	if (journal_write(tx, &cut) == -1 || index_is_broken(tx->index)) {
@@ -67,16 +77,16 @@ end_record(struct txn *tx, bool boot, uint64_t end_seq, uint64_t end_pos)
 	return 0;
 }
 
-/* Find the end of the log.  All before `floor` was once known to be durable. */
+/* Find the end of the log, which is known to have been synced up to `floor`. */
 static int
 find_log_end(struct disk *disk, struct wal_mark floor, struct wal_mark *end)
 {
-	if (wal_recover(&disk->log, floor.pos, new_epoch(), &end->seq) == -1)
+	if (wal_recover(&disk->log, floor.pos, draw_epoch(), &end->seq) == -1)
 		return -1;
 	/* If durable messages are missing, do not reuse their numbers. */
 	if (wal_tail(&disk->log) <= floor.pos && end->seq < floor.seq) {
 		if (wal_begin(&disk->log, floor.pos, floor.seq,
-		    new_epoch()) == -1)
+		    draw_epoch()) == -1)
 			return -1;
 		end->seq = floor.seq;
 	}
@@ -93,41 +103,45 @@ skip_lost_journal(struct disk *disk, uint64_t floor, uint64_t seq)
 {
 	uint64_t newest;
 
-	if (newest_checkpoint(disk, &newest) == -1)
+	if (find_newest_checkpoint(disk, &newest) == -1)
 		return -1;
 	if (newest < floor)
 		newest = floor;
 	if (wal_tail(&disk->journal) < newest)
-		return wal_begin(&disk->journal, newest, seq, new_epoch());
+		return wal_begin(&disk->journal, newest, seq, draw_epoch());
 	return 0;
 }
 
-/* Set the page's other words.  all: also those that damage alone leaves true. */
+/*
+ * Reset the control page's fields other than the ends of the logs.  Unless
+ * reset_all is set, keep the index and the state of freeing space, which remain
+ * valid if the page was only inconsistent.
+ */
 static int
-reset_words(struct disk *disk, bool all)
+reset_control_fields(struct disk *disk, bool reset_all)
 {
-	struct control *c = disk->page.ctl;
+	struct control *ctl = disk->page.ctl;
 	uint64_t newest;
 
-	if (all) {
-		word_put(&c->index_bad, 1);
-		word_put(&c->linked, 0);
-		word_put(&c->reclaim_at, 0);
+	if (reset_all) {
+		word_put(&ctl->index_bad, 1);
+		word_put(&ctl->linked, 0);
+		word_put(&ctl->reclaim_at, 0);
 	}
 	wal_reset_losses(&disk->log);
-	word_put(&c->lost_seen, 0);
+	word_put(&ctl->lost_seen, 0);
 	wal_reset_losses(&disk->journal);
-	word_put(&c->ids_end, wal_tail(&disk->log));
-	if (newest_checkpoint(disk, &newest) == -1 ||
-	    (all && disk_count_freed(disk) == -1))
+	word_put(&ctl->ids_end, wal_tail(&disk->log));
+	if (find_newest_checkpoint(disk, &newest) == -1 ||
+	    (reset_all && disk_count_freed(disk) == -1))
 		return -1;
-	word_put(&c->checkpointed, newest);
+	word_put(&ctl->checkpointed, newest);
 	return 0;
 }
 
 /* Open or rebuild the index, begin a transaction, and apply the journal. */
 static int
-begin_index(struct txn *tx)
+open_and_update_index(struct txn *tx)
 {
 	index_close(tx->index);
 	journal_discard(tx);
@@ -140,12 +154,12 @@ begin_index(struct txn *tx)
 	return txn_begin(tx) == -1 ? -1 : journal_redo(tx);
 }
 
-/* Journal the log's end durably, fill the page's mirror, and commit. */
+/* Sync a record of the log's end, update the control page, and commit. */
 static int
-commit_index(struct txn *tx, bool boot, struct wal_mark end)
+commit_recovery(struct txn *tx, bool is_reboot, struct wal_mark end)
 {
 	tx->attrs_changed = true;
-	if (end_record(tx, boot, end.seq, end.pos) == -1 ||
+	if (record_log_end(tx, is_reboot, end.seq, end.pos) == -1 ||
 	    wal_commit_all(&tx->disk->journal) == -1 ||
 	    txn_update_mirror(tx) == -1 || txn_commit(tx) == -1)
 		return -1;
@@ -153,9 +167,9 @@ commit_index(struct txn *tx, bool boot, struct wal_mark end)
 	return 0;
 }
 
-/* The last step: from here on the page is trusted. */
+/* Finish recovery.  From here on, other processes trust the control page. */
 static void
-seal_page(struct disk *disk)
+mark_page_valid(struct disk *disk)
 {
 	assert(disk->page.lock.held_cnt == LOCK_MAX);
 	word_put(&disk->page.ctl->magic, CONTROL_MAGIC);
@@ -168,85 +182,91 @@ static const unsigned int lock_order[LOCK_MAX] = {
 	LOCK_LOG_COMMIT, LOCK_JOURNAL_COMMIT, LOCK_INDEX, LOCK_APPEND
 };
 
-/* Call fn with all locks held, if the page still needs it then: 1, 0, -1. */
+/*
+ * Take all locks, and call fill_page() if the control page is still invalid.
+ * Return 1 after filling it, 0 if that was not needed, and -1 on error.
+ */
 static int
-with_all_locks(struct txn *tx,
-    int (*fn)(struct txn *tx, enum page_validity worth))
+recover_with_all_locks(struct txn *tx,
+    int (*fill_page)(struct txn *tx, enum page_validity validity))
 {
-	enum page_validity worth = PAGE_CHECK_FAILED;
-	size_t n = 0;
-	int r, saved;
+	enum page_validity validity = PAGE_CHECK_FAILED;
+	size_t locked_cnt = 0;
+	int rc, saved_errno;
 
-	while (n < LOCK_MAX && disk_lock(tx->disk, lock_order[n]) == 0)
-		n++;
-	if (n == LOCK_MAX && disk_flock_journal(tx->disk, LOCK_EX) == 0)
-		worth = boot_check_page(tx->disk);
-	if (worth == PAGE_VALID)
-		r = 0;
+	while (locked_cnt < LOCK_MAX &&
+	    disk_lock(tx->disk, lock_order[locked_cnt]) == 0)
+		locked_cnt++;
+	if (locked_cnt == LOCK_MAX &&
+	    disk_flock_journal(tx->disk, LOCK_EX) == 0)
+		validity = boot_check_page(tx->disk);
+	if (validity == PAGE_VALID)
+		rc = 0;
 	else
-		r = worth == PAGE_CHECK_FAILED || fn(tx, worth) == -1 ? -1 : 1;
-	saved = errno;
-	if (r == -1)
+		rc = validity == PAGE_CHECK_FAILED ||
+		    fill_page(tx, validity) == -1 ? -1 : 1;
+	saved_errno = errno;
+	if (rc == -1)
 		index_close(tx->index);
 	(void)disk_flock_journal(tx->disk, LOCK_UN);
-	while (n-- > 0)
-		disk_unlock(tx->disk, lock_order[n]);
-	errno = saved;
-	return r;
+	while (locked_cnt-- > 0)
+		disk_unlock(tx->disk, lock_order[locked_cnt]);
+	errno = saved_errno;
+	return rc;
 }
 
-/* --- the shared page ------------------------------------------------------ */
+/* --- the shared page ----------------------------------------------------- */
 
-/* What memory shows of the newest segment must be what the disk has. */
+/* Sync the newest segment, so that recovery reads only data that is on disk. */
 static int
-sync_last(int dirfd)
+sync_newest_segment(int dirfd)
 {
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
-	char name[17];
-	int fd = -1, r = 0, saved;
+	char name[WAL_NAME_SIZE];
+	int fd = -1, rc = 0, saved_errno;
 
 	if (wal_list(dirfd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0) {
 		wal_name(bases[cnt - 1], name);
 		fd = openat(dirfd, name, O_RDWR | FSDUR_INSIDE);
-		r = fd == -1 ? -1 : fsdur_sync(fd);
-		if (r == 0)
+		rc = fd == -1 ? -1 : fsdur_sync(fd);
+		if (rc == 0)
 			wal_trim(fd);
 	}
-	saved = errno;
+	saved_errno = errno;
 	free(bases);
 	if (fd != -1)
 		close(fd);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
 /*
- * A backup was put back, whose journal ends here: later checkpoints would hide
- * its messages.
+ * Rename the checkpoints that are newer than the journal of a restored backup.
+ * They would hide the backup's messages.
  */
 static int
-later_aside(struct disk *disk, uint64_t end)
+set_aside_later_checkpoints(struct disk *disk, uint64_t journal_end)
 {
-	uint64_t *points = NULL;
+	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
-	char name[17], to[32];
-	int r = wal_list(disk->files.state_fd, &points, &cnt);
+	char name[WAL_NAME_SIZE], new_name[32];
+	int rc = wal_list(disk->files.state_fd, &checkpoints, &cnt);
 
-	while (r == 0 && cnt-- > 0 && points[cnt] > end) {
-		wal_name(points[cnt], name);
-		(void)snprintf(to, sizeof(to), "%s.later", name);
-		r = renameat(disk->files.state_fd, name, disk->files.state_fd,
-		    to);
-		if (r == 0)
+	while (rc == 0 && cnt-- > 0 && checkpoints[cnt] > journal_end) {
+		wal_name(checkpoints[cnt], name);
+		(void)snprintf(new_name, sizeof(new_name), "%s.later", name);
+		rc = renameat(disk->files.state_fd, name, disk->files.state_fd,
+		    new_name);
+		if (rc == 0)
 			files_warn(&disk->files, QUEUE_WARNING_ONCE,
 			    "state/%s is younger than the journal; "
-			    "it is state/%s now", name, to);
+			    "it is state/%s now", name, new_name);
 	}
-	free(points);
-	return r;
+	free(checkpoints);
+	return rc;
 }
 
 /* Remove or set aside the files that have no use after a boot. */
@@ -262,126 +282,132 @@ clear_leftovers(struct disk *disk)
 
 /* Find the ends of both logs, and begin new segments there. */
 static int
-recover_logs(struct disk *disk, enum page_validity worth, struct wal_mark *end)
+recover_logs(struct disk *disk, enum page_validity validity,
+    struct wal_mark *end)
 {
-	const struct control *c = disk->page.ctl;
+	const struct control *ctl = disk->page.ctl;
 	struct wal_mark log_floor = { 0, 0 };
 	uint64_t journal_floor = 0, seq;
 
-	/* However old the page is, what it calls durable was durable. */
-	if (word_get(&c->magic) == CONTROL_MAGIC &&
-	    worth != PAGE_OF_OTHER_FILES) {
-		if (wal_offsets_intact(&c->log))
+	/* Even a stale page is right that the logs were synced this far. */
+	if (word_get(&ctl->magic) == CONTROL_MAGIC &&
+	    validity != PAGE_OF_OTHER_FILES) {
+		if (wal_offsets_intact(&ctl->log))
 			log_floor = wal_durable(&disk->log);
-		journal_floor = wal_floor(&c->journal);
+		journal_floor = wal_floor(&ctl->journal);
 	}
 	wal_release(&disk->log);
 	wal_release(&disk->journal);
-	if (sync_last(disk->files.log_fd) == -1 ||
-	    sync_last(disk->files.journal_fd) == -1 ||
+	if (sync_newest_segment(disk->files.log_fd) == -1 ||
+	    sync_newest_segment(disk->files.journal_fd) == -1 ||
 	    find_log_end(disk, log_floor, end) == -1 ||
-	    wal_recover(&disk->journal, journal_floor, new_epoch(), &seq) == -1)
+	    wal_recover(&disk->journal, journal_floor, draw_epoch(),
+	    &seq) == -1)
 		return -1;
-	if (worth == PAGE_OF_OTHER_FILES &&
-	    later_aside(disk, wal_tail(&disk->journal)) == -1)
+	if (validity == PAGE_OF_OTHER_FILES &&
+	    set_aside_later_checkpoints(disk, wal_tail(&disk->journal)) == -1)
 		return -1;
 	return skip_lost_journal(disk, journal_floor, seq);
 }
 
 /* On a full disk, the reserve and the index make room for the new segments. */
 static int
-recover_logs_with_room(struct disk *disk, enum page_validity worth,
+recover_logs_with_room(struct disk *disk, enum page_validity validity,
     struct wal_mark *end)
 {
-	if (recover_logs(disk, worth, end) == 0)
+	if (recover_logs(disk, validity, end) == 0)
 		return 0;
 	if (!fs_refused_space(errno))
 		return -1;
 	reserve_release(disk, true);
 	word_put(&disk->page.ctl->index_bad, 1);
 	index_remove_all(disk);
-	return recover_logs(disk, worth, end);
+	return recover_logs(disk, validity, end);
 }
 
 static int
-fill_shared(struct txn *tx, enum page_validity worth)
+fill_shared_page(struct txn *tx, enum page_validity validity)
 {
-	struct control *c = tx->disk->page.ctl;
-	bool boot = worth == PAGE_OF_OTHER_BOOT || worth == PAGE_OF_OTHER_FILES;
+	struct control *ctl = tx->disk->page.ctl;
+	bool is_reboot = validity == PAGE_OF_OTHER_BOOT ||
+	    validity == PAGE_OF_OTHER_FILES;
 	struct wal_mark end;
 
-	if (boot && clear_leftovers(tx->disk) == -1)
+	if (is_reboot && clear_leftovers(tx->disk) == -1)
 		return -1;
 	/*
-	 * An old page would look right once its logs are recovered.  Spoil a
-	 * complement, so that the next process recovers again if we are killed.
+	 * A stale page would look valid as soon as the logs are recovered.
+	 * Make it inconsistent on purpose, so that the next process recovers
+	 * again if we are killed.
 	 */
-	if (worth == PAGE_OLDER_THAN_LOGS) {
-		word_put(&c->index_bad, 1);
-		word_put(&c->now_not.finished, word_get(&c->now.finished));
+	if (validity == PAGE_OLDER_THAN_LOGS) {
+		word_put(&ctl->index_bad, 1);
+		word_put(&ctl->now_not.finished, word_get(&ctl->now.finished));
 	}
-	if (recover_logs_with_room(tx->disk, worth, &end) == -1 ||
-	    reset_words(tx->disk, worth != PAGE_INCONSISTENT) == -1)
+	if (recover_logs_with_room(tx->disk, validity, &end) == -1 ||
+	    reset_control_fields(tx->disk, validity != PAGE_INCONSISTENT) == -1)
 		return -1;
-	while (begin_index(tx) == -1 || commit_index(tx, boot, end) == -1) {
+	while (open_and_update_index(tx) == -1 ||
+	    commit_recovery(tx, is_reboot, end) == -1) {
 		if (index_lacks_room(tx->index))
 			evict_index(tx);
 		else if (!index_outgrew_map(tx->index))
 			return -1;
 	}
-	if (boot && holder_remove_all(tx->disk) == -1)
+	if (is_reboot && holder_remove_all(tx->disk) == -1)
 		return -1;
-	seal_page(tx->disk);
+	mark_page_valid(tx->disk);
 	return 0;
 }
 
 int
 recover_shared_page(struct txn *tx)
 {
-	enum page_validity worth = boot_check_page(tx->disk);
+	enum page_validity validity = boot_check_page(tx->disk);
 	int recovered;
 
-	if (worth == PAGE_VALID)
+	if (validity == PAGE_VALID)
 		return 0;
-	if (worth == PAGE_CHECK_FAILED ||
-	    (recovered = with_all_locks(tx, fill_shared)) == -1)
+	if (validity == PAGE_CHECK_FAILED ||
+	    (recovered = recover_with_all_locks(tx, fill_shared_page)) == -1)
 		return -1;
 	page_wake_waiters(&tx->disk->page);
-	/* Take back the blocks of the old files before another program does. */
+	/* Reserve the freed blocks before another program takes them. */
 	if (recovered == 1)
 		(void)reserve_fill(tx->disk);
 	return 0;
 }
 
-/* --- a private snapshot --------------------------------------------------- */
+/* --- a private snapshot -------------------------------------------------- */
 
 static int
-fill_snapshot(struct txn *tx, enum page_validity worth)
+fill_snapshot(struct txn *tx, enum page_validity validity)
 {
 	static const struct wal_mark no_floor;
 	struct wal_mark end;
 	uint64_t seq;
 
 	if (find_log_end(tx->disk, no_floor, &end) == -1 ||
-	    wal_recover(&tx->disk->journal, 0, new_epoch(), &seq) == -1 ||
+	    wal_recover(&tx->disk->journal, 0, draw_epoch(), &seq) == -1 ||
 	    skip_lost_journal(tx->disk, 0, seq) == -1 ||
-	    reset_words(tx->disk, true) == -1 || begin_index(tx) == -1)
+	    reset_control_fields(tx->disk, true) == -1 ||
+	    open_and_update_index(tx) == -1)
 		return -1;
 	/*
-	 * Other processes keep writing, so look at the log again.  If it were
-	 * older than the journal, the depth would come out too small.
+	 * Other processes keep writing, so find the log's end again.  If it
+	 * were older than the journal's, the depth would come out too small.
 	 */
 	if (find_log_end(tx->disk, no_floor, &end) == -1)
 		return -1;
 	word_put(&tx->disk->page.ctl->ids_end, end.pos);
-	if (commit_index(tx, worth == PAGE_OF_OTHER_BOOT, end) == -1)
+	if (commit_recovery(tx, validity == PAGE_OF_OTHER_BOOT, end) == -1)
 		return -1;
-	seal_page(tx->disk);
+	mark_page_valid(tx->disk);
 	return 0;
 }
 
 int
 snapshot_build(struct txn *tx)
 {
-	return with_all_locks(tx, fill_snapshot) == -1 ? -1 : 0;
+	return recover_with_all_locks(tx, fill_snapshot) == -1 ? -1 : 0;
 }

@@ -1,15 +1,16 @@
 /*
- * reserve_space: how consumers go on when the disk is full.
+ * reserve_space: set disk blocks aside, so that consumers can continue when the
+ * disk is full.
  *
- * Journal and index have blocks behind their ends.  When those of the journal
- * are used up it needs a new segment, and the old one only goes when two
- * checkpoints are younger; so state/.room holds blocks for all of that.  It
- * becomes the next checkpoint's file, which gives back what it does not need.
- * The first process after a boot frees it for the same purpose.  full_disk.c does
- * the rest when that is not enough.
+ * The journal and the index have spare blocks allocated after their ends.  When
+ * the journal has used up its blocks, it needs a new segment, and the old one
+ * can only be deleted after two more checkpoints.  The file state/.room holds
+ * the blocks for all of that.  It becomes the next checkpoint's file, which
+ * frees the blocks that it does not need.  Recovery on a full disk also frees
+ * it.  If that is not enough, full_disk.c makes more room.
  *
- * Producers see to all this, and push nothing while they fail to.  Where a file
- * system cannot set blocks aside there is no such promise.
+ * Producers refill this reserve, and push nothing while they cannot.  A file
+ * system that cannot preallocate blocks has no reserve.
  */
 
 #include <sys/file.h>
@@ -29,13 +30,19 @@
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
 
-#define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
-#define FILL_MIN	(INT64_C(16) << 10)
-#define AMPLE		(UINT64_C(128) << 20)	/* free; see room_size() */
+/* The journal and the index keep at least this many bytes after their ends. */
+#define SPARE_MIN	(INT64_C(1) << 20)
+#define ALLOCATION_MIN	(INT64_C(16) << 10)
+#define STAT_BLOCK_SIZE	INT64_C(512)	/* The unit of st_blocks. */
+/* A disk with this many bytes to spare gets the full reserve for ids. */
+#define AMPLE_FREE	(UINT64_C(128) << 20)
 
-/* On a full disk as much as there is, but -1 all the same. */
+/*
+ * Allocate blocks without changing the file's size.  On a full disk, take as
+ * many as possible, but still return -1.
+ */
 static int
-allocate(int fd, int64_t from, int64_t len)
+allocate_blocks(int fd, int64_t from, int64_t len)
 {
 	int64_t end = from + len;
 
@@ -45,60 +52,63 @@ allocate(int fd, int64_t from, int64_t len)
 		if (fallocate(fd, FALLOC_FL_KEEP_SIZE, from, len) == 0)
 			from += len;
 		else if ((errno != ENOSPC && errno != EDQUOT) ||
-		    (len /= 2) < FILL_MIN)
+		    (len /= 2) < ALLOCATION_MIN)
 			return -1;
 	}
 	return 0;
 }
 
 /*
- * The file has `least` bytes of blocks behind its end, or gets `most`.  fd is
- * what opening it returned, and is closed.
+ * If the file has less than min_bytes allocated after its end, allocate
+ * refill_bytes there.  fd may be the -1 of a failed open; a missing file is no
+ * error.
  */
 static int
-fill(int fd, int64_t least, int64_t most)
+top_up_and_close(int fd, int64_t min_bytes, int64_t refill_bytes)
 {
 	struct stat st;
-	int r, saved;
+	int rc, saved_errno;
 
 	if (fd == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fstat(fd, &st);
-	if (r == 0 && st.st_blocks * INT64_C(512) - st.st_size < least)
-		r = allocate(fd, st.st_size, most);
-	if (r == -1 && (errno == EOPNOTSUPP || errno == ENOSYS))
-		r = 0;
-	saved = errno;
+	rc = fstat(fd, &st);
+	if (rc == 0 && st.st_blocks * STAT_BLOCK_SIZE - st.st_size < min_bytes)
+		rc = allocate_blocks(fd, st.st_size, refill_bytes);
+	if (rc == -1 && (errno == EOPNOTSUPP || errno == ENOSYS))
+		rc = 0;
+	saved_errno = errno;
 	close(fd);
-	errno = saved;
-	return r;
+	errno = saved_errno;
+	return rc;
 }
 
-struct weight {			/* bytes of a checkpoint */
+/* A checkpoint's bytes are divided into those for ids and the rest. */
+struct checkpoint_size {
 	int64_t ids, rest;
 };
 
-static struct weight
-weigh(const struct disk *disk, uint64_t checkpoint)
+static struct checkpoint_size
+measure_checkpoint(const struct disk *disk, uint64_t checkpoint)
 {
-	struct weight w = { 0, 0 };
+	struct checkpoint_size size = { 0, 0 };
 	struct root root;
 	struct stat st;
-	char name[17];
+	char name[WAL_NAME_SIZE];
 
 	wal_name(checkpoint, name);
 	if (fstatat(disk->files.state_fd, name, &st, 0) == -1)
-		return w;
-	/* An unreadable one counts as all rest, which reserves more. */
+		return size;
+	/* If the header is unreadable, assume no ids, which reserves more. */
 	if (checkpoint_read_root(disk, checkpoint, &root) == 0)
-		w.ids = (int64_t)MIN((root.ids_next - root.ids_first) * ID_BYTES,
+		size.ids =
+		    (int64_t)MIN((root.ids_next - root.ids_first) * ID_BYTES,
 		    (uint64_t)st.st_size);
-	w.rest = st.st_size - w.ids;
-	return w;
+	size.rest = st.st_size - size.ids;
+	return size;
 }
 
 static int
-open_index(const struct disk *disk)
+open_index_file(const struct disk *disk)
 {
 	char name[24];
 
@@ -108,19 +118,19 @@ open_index(const struct disk *disk)
 }
 
 static int
-open_journal(const struct disk *disk)
+open_newest_journal_segment(const struct disk *disk)
 {
-	char name[17];
+	char name[WAL_NAME_SIZE];
 
 	wal_name(wal_base(&disk->journal), name);
 	return openat(disk->files.journal_fd, name, O_RDWR | FSDUR_INSIDE);
 }
 
 static int64_t
-measure_index(const struct disk *disk)
+measure_index_file(const struct disk *disk)
 {
 	struct stat st = { .st_size = 0 };
-	int fd = open_index(disk);
+	int fd = open_index_file(disk);
 
 	if (fd != -1)
 		(void)fstat(fd, &st);
@@ -129,58 +139,65 @@ measure_index(const struct disk *disk)
 }
 
 /*
- * The room is for some checkpoints like the newest, and a segment of the
- * journal.  Consumers add no ids, so those need no margin: they are in the two
- * checkpoints that are kept, and in the one that is being written.  A small
- * disk gets only what full_disk.c needs after it has given up the index and the
+ * Return the size for state/.room: a journal segment, and several checkpoints
+ * like the newest one.
+ *
+ * Consumers add no ids, so ids need no margin.  They need room three times: in
+ * the two checkpoints that are kept, and in the one being written.  A small
+ * disk gets only what full_disk.c needs after it has deleted the index and the
  * older checkpoint.
  */
 static int64_t
-room_size(const struct disk *disk, uint64_t ids_cnt)
+compute_reserve_size(const struct disk *disk, uint64_t ids_cnt)
 {
-	struct weight kept[2] = { { 0, 0 }, { 0, 0 } };
-	uint64_t *points = NULL;
+	struct checkpoint_size kept[2] = { { 0, 0 }, { 0, 0 } };
+	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
 	int64_t room = (int64_t)(JOURNAL_SEGMENT + JOURNAL_SPARE) + (64 << 10);
 	int64_t ids, saved_ids, ample;
 
-	if (wal_list(disk->files.state_fd, &points, &cnt) == 0) {
+	if (wal_list(disk->files.state_fd, &checkpoints, &cnt) == 0) {
 		for (size_t i = 0; i < 2 && i < cnt; i++)
-			kept[i] = weigh(disk, points[cnt - 1 - i]);
-		free(points);
+			kept[i] = measure_checkpoint(disk,
+			    checkpoints[cnt - 1 - i]);
+		free(checkpoints);
 	}
 	ids = MAX((int64_t)(ids_cnt * ID_BYTES), kept[0].ids);
 	saved_ids = kept[0].ids + kept[1].ids;
 	room += 4 * kept[0].rest;
 	if (word_get(&disk->page.ctl->index_bad) == INDEX_EVICTED)
-		room += BEHIND;
+		room += SPARE_MIN;
 	if (ids == 0)
 		return room;
 	ample = MAX(ids, 3 * ids - saved_ids);
-	if (!fs_has_less_free(&disk->files, (uint64_t)ample + AMPLE))
+	if (!fs_has_less_free(&disk->files, (uint64_t)ample + AMPLE_FREE))
 		return room + ample;
-	return room + MAX(0, 2 * ids - saved_ids - measure_index(disk));
+	return room + MAX(0, 2 * ids - saved_ids - measure_index_file(disk));
 }
 
 bool
 reserve_has_journal(const struct disk *disk)
 {
-	return fill(open_journal(disk), BEHIND, BEHIND) == 0;
+	return top_up_and_close(open_newest_journal_segment(disk), SPARE_MIN,
+	    SPARE_MIN) == 0;
 }
 
 int
 reserve_for_ids(struct disk *disk, uint64_t ids_cnt)
 {
-	int64_t room = room_size(disk, ids_cnt);
-	int r = fill(open_journal(disk), BEHIND, 2 * BEHIND);
+	int64_t room = compute_reserve_size(disk, ids_cnt);
+	int rc = top_up_and_close(open_newest_journal_segment(disk), SPARE_MIN,
+	    2 * SPARE_MIN);
 
-	if (r == 0)
-		r = fill(open_index(disk), BEHIND, 2 * BEHIND);
-	if (r == 0)
-		r = fill(share_open(disk->files.state_fd, RESERVE_FILE,
-		    disk->files.file_mode, disk->files.gid), room, room);
-	word_put(&disk->page.ctl->no_space, r == -1);
-	return r;
+	if (rc == 0)
+		rc = top_up_and_close(open_index_file(disk), SPARE_MIN,
+		    2 * SPARE_MIN);
+	if (rc == 0)
+		rc = top_up_and_close(share_open(disk->files.state_fd,
+		    RESERVE_FILE, disk->files.file_mode, disk->files.gid),
+		    room, room);
+	word_put(&disk->page.ctl->no_space, rc == -1);
+	return rc;
 }
 
 int
@@ -201,7 +218,7 @@ reserve_fill(struct disk *disk)
 
 /* A half-made checkpoint that nobody has locked was left by a dead process. */
 static int
-remove_abandoned(void *arg, int dirfd, const char *name)
+remove_abandoned_checkpoint(void *arg, int dirfd, const char *name)
 {
 	int fd;
 
@@ -219,15 +236,15 @@ void
 reserve_free_abandoned(struct disk *disk)
 {
 	assert(disk_holds(disk, LOCK_INDEX));
-	(void)for_each_dir_entry(disk->files.state_fd, ".", remove_abandoned,
-	    NULL);
+	(void)for_each_dir_entry(disk->files.state_fd, ".",
+	    remove_abandoned_checkpoint, NULL);
 	owned_remove_incomplete(disk->files.journal_fd);
 }
 
 void
 reserve_release(struct disk *disk, bool all)
 {
-	int fd = open_journal(disk);
+	int fd = open_newest_journal_segment(disk);
 
 	word_put(&disk->page.ctl->no_space, 1);
 	if (fd != -1)
@@ -241,7 +258,8 @@ reserve_release(struct disk *disk, bool all)
 int
 reserve_take(struct disk *disk, const char *name)
 {
-	word_put(&disk->page.ctl->reserve_ns, 0);	/* refill it soon */
+	/* Have the reserve checked, and so refilled, soon. */
+	word_put(&disk->page.ctl->reserve_ns, 0);
 	return renameat(disk->files.state_fd, RESERVE_FILE,
 	    disk->files.state_fd, name);
 }

@@ -1,11 +1,15 @@
-/* retry_when_full: carry out a change, and again if its records first needed room. */
+/*
+ * retry_when_full: run a transaction.  If the disk is too full for its journal
+ * records, make room and run it again.
+ */
 
 #include "inside.h"
 
-#define ROOM_TRIES	3	/* Other consumers may use up what we free. */
+/* Room is made up to this many times, because other consumers may use it up. */
+#define ROOM_TRIES	3
 
 static int
-run_with_room(struct engine *engine, struct change *change)
+run_and_retry_when_full(struct engine *engine, struct change *change)
 {
 	int result;
 
@@ -16,7 +20,7 @@ run_with_room(struct engine *engine, struct change *change)
 		if (result != -1 || !engine->journal.refused ||
 		    tries == ROOM_TRIES || !space_ran_out(engine->disk))
 			return result;
-		/* Even a failed recovery may have freed enough. */
+		/* Even if this fails, it may have freed enough space. */
 		(void)space_recover(engine);
 	}
 }
@@ -26,7 +30,7 @@ txn_run(struct engine *engine, txn_fn fn, void *arg)
 {
 	struct change change = { .fn = fn, .arg = arg };
 
-	return run_with_room(engine, &change);
+	return run_and_retry_when_full(engine, &change);
 }
 
 int
@@ -34,7 +38,7 @@ txn_run_lazy(struct engine *engine, txn_fn fn, void *arg)
 {
 	struct change change = { .fn = fn, .arg = arg, .lazy = true };
 
-	return run_with_room(engine, &change);
+	return run_and_retry_when_full(engine, &change);
 }
 
 int
