@@ -1,18 +1,18 @@
 /*
- * ahead: a consumer's own cursor, which looks past messages that have to wait.
+ * ahead: a consumer's own cursor, which reads past messages that have to wait.
  *
- * The group's cursor gives each message that it passes an entry in the view.
- * This one runs ahead of it, and only remembers for each key where its
- * unfinished messages lie.  When the key is free, it reads that part of the log
- * again.  To other processes, of any release, its claims look as if a crash had
- * moved the group's cursor back.
+ * The group's cursor writes an index entry for each message that it passes.
+ * This cursor runs ahead of it, and only remembers for each key where its
+ * unfinished messages lie.  When a key becomes free, it reads that part of the
+ * log again.  To other processes, of any release, its claims look as if a crash
+ * had moved the group's cursor back.
  *
- * A message in a claim counts as unfinished.  So no other consumer can make the
- * memory wrong, only wider than it needs to be.  When finished messages are
- * wanted again, the cursor begins again at the group's.
+ * A claimed message counts as unfinished.  So the work of other consumers can
+ * make a remembered range wider than needed, but never wrong.  When finished
+ * messages are requeued or reset, this cursor restarts at the group's.
  *
  * A take calls ahead_begin(), then ahead_next() and ahead_pass() in turn, and
- * ahead_end().  If the transaction fails, it calls ahead_reset().
+ * finally ahead_end().  If the transaction fails, it calls ahead_reset().
  */
 #ifndef LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_H
 #define LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_H
@@ -23,47 +23,77 @@
 #include "lib/queue/dir/journal/scan_log.h"
 #include "passed_keys.h"
 
-/* What has been read.  A copy in T_AHEAD spares new processes the reading. */
+/*
+ * The mark is the part of the log that the cursor has read.  A copy in T_AHEAD
+ * saves new processes from reading that part again.
+ */
 struct ahead_mark {
-	uint64_t era;			/* See current_era(). */
-	uint64_t from_seq;		/* The group's cursor at that time. */
+	/*
+	 * The mark is valid only while hash_queue_state() returns this value.
+	 */
+	uint64_t state_hash;
+	/*
+	 * The group's cursor was at this message when the mark was last used.
+	 */
+	uint64_t from_seq;
 	struct wal_mark end;
 };
 
+/* These are the reasons why ahead_next() may return no message. */
 enum ahead_stop {
-	AHEAD_DONE,			/* The log has no more. */
+	AHEAD_DONE,			/* The log has no more messages. */
 	AHEAD_PAUSED,			/* Continue in another transaction. */
-	AHEAD_AT_LIMIT,			/* It has reached limit_seq. */
-	AHEAD_GAVE_UP,			/* It met damage, or too many keys. */
+	AHEAD_AT_LIMIT,			/* The cursor has reached limit_seq. */
+	/* The log is damaged, or too many keys have been passed. */
+	AHEAD_GAVE_UP,
 };
 
-struct ahead {				/* All zero when it is new. */
+/* A new cursor must be zeroed. */
+struct ahead {
 	struct ahead_mark mark;
-	struct passed_keys passed;		/* The keys before mark.end. */
+	/* These keys may have unfinished messages before mark.end. */
+	struct passed_keys passed;
 	unsigned int part, parts;
-	uint64_t reopen_cnt;		/* That of the transactions. */
+	/* The mark is invalid once this differs from tx->reopen_cnt. */
+	uint64_t reopen_cnt;
 	uint64_t acked_claim;
-	uint64_t unsaved_bytes;		/* Read since the last copy. */
+	/* This many bytes were read since the cursor was saved in the index. */
+	uint64_t unsaved_bytes;
 
-	/* During one take: */
-	bool is_first_take;		/* It could not use our own mark. */
-	size_t loaded_cnt;		/* Keys loaded from the saved copy. */
-	size_t skipped_cnt;		/* Ranges of finished messages. */
-	/* Keys to read again, by seq. */
-	struct passed_keys freed;
-	size_t freed_cnt;
-	size_t freed_begun;		/* These many have been reached, */
-	uint64_t freed_end;		/* and they end before this number. */
+	/* The remaining members are valid only during one take. */
+
+	/* The cursor was loaded from the index or restarted for this take. */
+	bool is_first_take;
+	/* This many keys were loaded from the saved cursor. */
+	size_t loaded_cnt;
+	/* This many ranges of finished messages were skipped. */
+	size_t skipped_cnt;
+	/*
+	 * These keys have become free.  They are sorted by their first message.
+	 */
+	struct passed_keys unblocked;
+	size_t unblocked_cnt;
+	/* The cursor has begun to reread this many of the unblocked keys. */
+	size_t reread_cnt;
+	/* Rereading for the current key ends before this message number. */
+	uint64_t reread_end;
 	struct wal_mark at;
 	uint64_t limit_seq, bytes_left;
-	struct range next_done;		/* The first ones that end after */
-	struct claim_row next_claim;	/* the last message looked up. */
+	/* These cache the next finished range and claim row from `at` on. */
+	struct range next_done;
+	struct claim_row next_claim;
 	enum ahead_stop stop;
-	uint64_t next_due_ns;		/* The earliest time waited for. */
-	size_t delayed_cnt;		/* These many keys wait for a time. */
+	/* The earliest due time of the delayed messages passed, or 0. */
+	uint64_t next_due_ns;
+	/* This many keys begin with a delayed message. */
+	size_t delayed_cnt;
 };
 
-/* Is a message with this hash of its key for that part?  parts 0: all are. */
+/*
+ * Consumers can divide the keys into `parts` parts, numbered from 1.  Does this
+ * key belong to `part`?  Messages without a key belong to every part, and so do
+ * all keys if parts is 0.
+ */
 static inline bool
 part_has_key(unsigned int part, unsigned int parts, uint64_t key_hash)
 {
@@ -71,41 +101,57 @@ part_has_key(unsigned int part, unsigned int parts, uint64_t key_hash)
 	    (unsigned int)(key_hash % LANES) % parts == part - 1;
 }
 
-/* Does the index let this take have the key's next message?  1, 0, -1. */
-int	key_is_free(struct txn *tx, const struct group *g,
+/*
+ * Return 1 if no message in the index blocks this take from claiming the key's
+ * next message, 0 if one does, and -1 on error.
+ */
+int	key_is_free(struct txn *tx, const struct group *group,
 	    const struct queue_take *how, uint64_t key_hash);
 
-void	ahead_reset(struct ahead *a);
-void	ahead_release(struct ahead *a);
+void	ahead_reset(struct ahead *ahead);
+void	ahead_release(struct ahead *ahead);
 
-/* No message from limit_seq on will be returned. */
-int	ahead_begin(struct txn *tx, const struct group *g, struct ahead *a,
-	    const struct queue_take *how, uint64_t limit_seq);
+/* Prepare the cursor for a take of messages before number limit_seq. */
+int	ahead_begin(struct txn *tx, const struct group *group,
+	    struct ahead *ahead, const struct queue_take *how,
+	    uint64_t limit_seq);
 /*
- * The next waiting message of our part that does not follow a passed one of its
- * key: 1; 0, and a->stop says why; -1.
+ * Find the next waiting message of our part that no passed message with its key
+ * blocks.  Return 1 if there is one, and -1 on error.  Otherwise return 0, with
+ * the reason in ahead->stop.
  */
-int	ahead_next(struct txn *tx, const struct group *g, struct ahead *a,
-	    struct scanned *s);
+int	ahead_next(struct txn *tx, const struct group *group,
+	    struct ahead *ahead, struct scanned *scanned);
 /*
- * Move past the message, which was put into claim claim_no, or with 0 was left.
- * e->due_ns must be 0 unless the message waits for nothing but that time.
+ * Move past a message.  claim_no is the claim that has taken it, or 0 if it was
+ * left waiting.  entry->due_ns must be 0 unless the message waits only for that
+ * time.
  */
-int	ahead_pass(struct ahead *a, const struct entry *e, uint64_t claim_no);
-int	ahead_end(struct txn *tx, const struct group *g, struct ahead *a);
+int	ahead_pass(struct ahead *ahead, const struct entry *entry,
+	    uint64_t claim_no);
+int	ahead_end(struct txn *tx, const struct group *group,
+	    struct ahead *ahead);
 
 /*
- * Fill a->passed of a new cursor with the keys that consumers have passed.  It
- * may miss some if the index has no copy and they have read very far.
+ * Fill ahead->passed of a new cursor with the keys that consumers have passed,
+ * for statistics.  Some may be missed if the consumers have read very far and
+ * saved no cursor.
  */
-int	ahead_survey(struct txn *tx, const struct group *g, struct ahead *a);
+int	ahead_survey(struct txn *tx, const struct group *group,
+	    struct ahead *ahead);
 
-/* Does the claim block one of our first few messages after it?  1, 0, -1. */
+/*
+ * Return 1 if another consumer's claim blocks one of the first few messages of
+ * our part that follow it, 0 if not, and -1 on error.
+ */
 int	ahead_is_blocked_by(struct txn *tx, const struct deferred_claim *claim,
 	    const struct queue_take *how);
-/* With no lock held: move past the messages of keys that were passed before. */
-int	ahead_skim(struct disk *disk, struct ahead *a);
-/* All of the claim was acknowledged, so it need not be read again. */
-void	ahead_forget_claim(struct ahead *a, uint64_t claim_no);
+/*
+ * Between two transactions, move past further messages of the keys that were
+ * already passed.  The caller holds no lock.
+ */
+int	ahead_skim(struct disk *disk, struct ahead *ahead);
+/* Note that a whole claim is acknowledged, so its messages are not reread. */
+void	ahead_forget_claim(struct ahead *ahead, uint64_t claim_no);
 
 #endif /* LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_H */

@@ -1,4 +1,7 @@
-/* passed_keys: an array of keys, and a hash table with linear probing over it. */
+/*
+ * passed_keys: keep the keys that a consumer has read past in an array, with a
+ * hash table (linear probing) to find them.
+ */
 
 #include "passed_keys.h"
 
@@ -10,14 +13,19 @@
 #include "lib/base/array.h"
 
 #define SLOTS_MIN	64U
-#define KEYS_PER_ENTRY	32U	/* An entry of the index stays within a page. */
+/* The hash table grows and shrinks at these numbers of slots for each key. */
+#define GROW_RATIO	3
+#define SHRINK_RATIO	16
+/* With this many keys, a saved entry still fits in one page of the index. */
+#define KEYS_PER_ENTRY	32U
 #define GOLDEN_RATIO	UINT64_C(0x9e3779b97f4a7c15)
 
 void
 passed_clear(struct passed_keys *set)
 {
 	/* Clearing a table that once was large must not slow every take. */
-	if (set->slots_cnt > SLOTS_MIN && set->slots_cnt > 16 * set->cnt)
+	if (set->slots_cnt > SLOTS_MIN &&
+	    set->slots_cnt > SHRINK_RATIO * set->cnt)
 		set->slots_cnt /= 2;
 	if (set->cnt > 0)
 		memset(set->slots, 0, set->slots_cnt * sizeof(*set->slots));
@@ -31,7 +39,7 @@ passed_release(struct passed_keys *set)
 	free(set->slots);
 }
 
-/* The slot that has the key, or the empty one where it belongs. */
+/* Return the slot that has the key, or the empty slot where it belongs. */
 static uint32_t *
 find_slot(const struct passed_keys *set, uint64_t key_hash, uint64_t seq)
 {
@@ -93,7 +101,7 @@ passed_add(struct passed_keys *set, const struct passed_key *key)
 {
 	uint32_t *slot;
 
-	if (3 * set->cnt >= set->slots_cnt && grow_slots(set) == -1)
+	if (GROW_RATIO * set->cnt >= set->slots_cnt && grow_slots(set) == -1)
 		return -1;
 	slot = find_slot(set, key->key_hash, key->seq);
 	if (*slot != 0) {
@@ -109,41 +117,41 @@ passed_add(struct passed_keys *set, const struct passed_key *key)
 
 int
 passed_save(const struct passed_keys *set, struct index *ix,
-    const struct ikey *name)
+    const struct ikey *prefix)
 {
-	struct ival v = { .words_cnt = 0 };
+	struct ival value = { .words_cnt = 0 };
 
 	for (uint32_t at = 0; at < set->cnt; at += KEYS_PER_ENTRY) {
 		size_t cnt = MIN(set->cnt - at, KEYS_PER_ENTRY);
-		struct ikey k = *name;
+		struct ikey entry_key = *prefix;
 
-		ikey_append_u32(&k, at);
-		v.tail_len = cnt * sizeof(*set->keys);
-		memcpy(v.tail, &set->keys[at], v.tail_len);
-		if (index_put(ix, &k, &v) == -1)
+		ikey_append_u32(&entry_key, at);
+		value.tail_len = cnt * sizeof(*set->keys);
+		memcpy(value.tail, &set->keys[at], value.tail_len);
+		if (index_put(ix, &entry_key, &value) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 int
-passed_load(struct passed_keys *set, struct index *ix, const struct ikey *name,
-    size_t cnt)
+passed_load(struct passed_keys *set, struct index *ix,
+    const struct ikey *prefix, size_t cnt)
 {
 	struct passed_key key;
-	struct ival v;
+	struct ival value;
 
 	for (uint32_t at = 0; at < cnt; at += KEYS_PER_ENTRY) {
-		struct ikey k = *name;
+		struct ikey entry_key = *prefix;
 		int got;
 
-		ikey_append_u32(&k, at);
-		if ((got = index_get(ix, &k, &v)) == 0)
+		ikey_append_u32(&entry_key, at);
+		if ((got = index_get(ix, &entry_key, &value)) == 0)
 			index_mark_broken(ix);
 		if (got != 1)
 			return -1;
-		for (size_t i = 0; i < v.tail_len / sizeof(key); i++) {
-			memcpy(&key, v.tail + i * sizeof(key), sizeof(key));
+		for (size_t i = 0; i < value.tail_len / sizeof(key); i++) {
+			memcpy(&key, value.tail + i * sizeof(key), sizeof(key));
 			if (passed_add(set, &key) == -1)
 				return -1;
 		}

@@ -1,6 +1,6 @@
 /*
- * recheck_keys: at the start of a take, sort the passed keys into those that still
- * have to wait and those that were freed.  Each key costs a lookup or two.
+ * recheck_keys: at the start of a take, find out which of the passed keys have
+ * become free.  Each key costs one or two lookups in the index.
  */
 
 #include <stdlib.h>
@@ -9,34 +9,36 @@
 #include "inside.h"
 
 int
-key_is_free(struct txn *tx, const struct group *g,
+key_is_free(struct txn *tx, const struct group *group,
     const struct queue_take *how, uint64_t key_hash)
 {
-	const struct key_row *row = key_cache_get_row(&tx->keys, g->view,
+	const struct key_row *row = key_cache_get_row(&tx->keys, group->view,
 	    key_hash);
 
 	if (row == NULL)
 		return -1;
 	if (row->parked != 0 || row->leader != 0)
 		return 0;
-	/* A stream may add to the messages of a key that it is taking. */
+	/*
+	 * A streaming consumer may have several messages of a key in one claim.
+	 */
 	return row->claimed == 0 || (row->marked && how->taker == QUEUE_STREAM);
 }
 
 int
-recheck_later(struct ahead *a, const struct passed_key *key)
+recheck_later(struct ahead *ahead, const struct passed_key *key)
 {
 	if (key->due_ns != 0) {
-		a->delayed_cnt++;
-		if (a->next_due_ns == 0 || key->due_ns < a->next_due_ns)
-			a->next_due_ns = key->due_ns;
+		ahead->delayed_cnt++;
+		if (ahead->next_due_ns == 0 || key->due_ns < ahead->next_due_ns)
+			ahead->next_due_ns = key->due_ns;
 	}
-	return passed_add(&a->passed, key);
+	return passed_add(&ahead->passed, key);
 }
 
-/* Drop what lies before `from`.  Returns whether anything is left. */
+/* Cut off the key's messages before `from`.  Return whether any remain. */
 static bool
-clip_key(struct passed_key *key, struct wal_mark from)
+trim_key_range(struct passed_key *key, struct wal_mark from)
 {
 	if (key->seq < from.seq) {
 		key->seq = from.seq;
@@ -46,128 +48,143 @@ clip_key(struct passed_key *key, struct wal_mark from)
 	return key->seq <= key->last_seq;
 }
 
-/* The index does not know that the keys of a deferred claim are busy. */
+/*
+ * Add a deferred claim's keys to the passed ones, because the index does not
+ * show them as busy.
+ */
 static int
-pass_deferred_claim(struct txn *tx, struct ahead *a,
+block_deferred_keys(struct txn *tx, struct ahead *ahead,
     const struct deferred_claim *claim)
 {
 	struct claimed_range row;
-	struct record r;
+	struct record record;
 
-	if (journal_read_deferred(tx, claim, &r) == -1)
+	if (journal_read_deferred(tx, claim, &record) == -1)
 		return -1;
-	for (size_t i = 0; record_get_row(&r, i, &row, sizeof(row)); i++) {
+	for (size_t i = 0; record_get_row(&record, i, &row, sizeof(row)); i++) {
 		struct passed_key key = { .key_hash = row.key_hash,
 		    .pos = row.pos };
 
-		if (!part_has_key(a->part, a->parts, row.key_hash))
+		if (!part_has_key(ahead->part, ahead->parts, row.key_hash))
 			continue;
 		for (uint64_t n = 0; n < row.count; n++) {
 			key.seq = key.last_seq = row.start + n;
-			if (passed_add(&a->passed, &key) == -1)
+			if (passed_add(&ahead->passed, &key) == -1)
 				return -1;
 		}
 	}
 	return 0;
 }
 
-/* Is the key's first message still delayed?  It may be kicked or cancelled. */
+/*
+ * Return 1 if the key's first message is still delayed, 0 if not, and -1 on
+ * error.  It may have been kicked or cancelled since it was passed.
+ */
 static int
-is_still_delayed(struct txn *tx, const struct group *g, struct passed_key *key)
+is_still_delayed(struct txn *tx, const struct group *group,
+    struct passed_key *key)
 {
-	struct scanned s = { .e = { .seq = key->seq, .due_ns = key->due_ns } };
+	struct scanned scanned = {
+	    .e = { .seq = key->seq, .due_ns = key->due_ns } };
 	struct now now = due_now(tx->disk);
 	struct range done;
 	int got;
 
 	key->due_ns = 0;
-	if (scan_apply_note(tx, g, &s) == -1 ||
-	    (got = done_find(tx, g->no, key->seq, &done)) == -1)
+	if (scan_apply_note(tx, group, &scanned) == -1 ||
+	    (got = done_find(tx, group->no, key->seq, &done)) == -1)
 		return -1;
-	if (got == 1 || due_passed(&now, s.e.due_ns))
+	if (got == 1 || due_passed(&now, scanned.e.due_ns))
 		return 0;
-	key->due_ns = s.e.due_ns;
+	key->due_ns = scanned.e.due_ns;
 	return 1;
 }
 
+/* Return 1 if the key is delayed or blocked, 0 if it is free, -1 on error. */
 static int
-has_to_wait(struct txn *tx, const struct group *g, const struct ahead *a,
-    const struct queue_take *how, struct passed_key *key)
+key_has_to_wait(struct txn *tx, const struct group *group,
+    const struct ahead *ahead, const struct queue_take *how,
+    struct passed_key *key)
 {
 	struct claim_row claim;
 	int got;
 
-	if (key->due_ns != 0 && (got = is_still_delayed(tx, g, key)) != 0)
+	if (key->due_ns != 0 && (got = is_still_delayed(tx, group, key)) != 0)
 		return got;
-	if (passed_find(&a->passed, key->key_hash, key->seq) != NULL)
+	if (passed_find(&ahead->passed, key->key_hash, key->seq) != NULL)
 		return 1;
 	if (key->key_hash == 0)
-		return claim_find_covering(tx, g->no, key->seq, &claim);
-	got = key_is_free(tx, g, how, key->key_hash);
+		return claim_find_covering(tx, group->no, key->seq, &claim);
+	got = key_is_free(tx, group, how, key->key_hash);
 	return got == -1 ? -1 : !got;
 }
 
 static int
-compare_keys(const void *left, const void *right)
+compare_first_seqs(const void *left, const void *right)
 {
 	const struct passed_key *x = left, *y = right;
 
 	return (x->seq > y->seq) - (x->seq < y->seq);
 }
 
-/* Move the keys that still have to wait from a->freed back to a->passed. */
+/*
+ * Move the keys that still have to wait from ahead->unblocked back to
+ * ahead->passed, and sort the others by their first message.
+ */
 static int
-sort_keys(struct txn *tx, const struct group *g, struct ahead *a,
-    const struct queue_take *how)
+separate_waiting_keys(struct txn *tx, const struct group *group,
+    struct ahead *ahead, const struct queue_take *how)
 {
-	struct passed_key *keys = a->freed.keys;
-	size_t cnt = a->freed.cnt;
+	struct passed_key *keys = ahead->unblocked.keys;
+	size_t cnt = ahead->unblocked.cnt;
 
-	/* From here on it is only an array. */
-	passed_clear(&a->freed);
+	/* Clearing the set keeps its array, which is filtered in place. */
+	passed_clear(&ahead->unblocked);
 	for (size_t i = 0; i < cnt; i++) {
 		struct passed_key key = keys[i];
 		int waits;
 
-		if ((key.claim_no != 0 && key.claim_no == a->acked_claim) ||
-		    !clip_key(&key, a->at))
+		if ((key.claim_no != 0 && key.claim_no == ahead->acked_claim) ||
+		    !trim_key_range(&key, ahead->at))
 			continue;
 		key.claim_no = 0;
-		if ((waits = has_to_wait(tx, g, a, how, &key)) == -1)
+		if ((waits = key_has_to_wait(tx, group, ahead, how,
+		    &key)) == -1)
 			return -1;
 		if (waits == 0)
-			keys[a->freed_cnt++] = key;
-		else if (recheck_later(a, &key) == -1)
+			keys[ahead->unblocked_cnt++] = key;
+		else if (recheck_later(ahead, &key) == -1)
 			return -1;
 	}
-	if (a->freed_cnt > 1)
-		qsort(keys, a->freed_cnt, sizeof(*keys), compare_keys);
+	if (ahead->unblocked_cnt > 1)
+		qsort(keys, ahead->unblocked_cnt, sizeof(*keys),
+		    compare_first_seqs);
 	return 0;
 }
 
 int
-recheck_keys(struct txn *tx, const struct group *g, struct ahead *a,
+recheck_keys(struct txn *tx, const struct group *group, struct ahead *ahead,
     const struct queue_take *how)
 {
 	struct passed_keys empty;
 
-	passed_clear(&a->freed);
-	empty = a->freed;
-	a->freed = a->passed;
-	a->passed = empty;
+	passed_clear(&ahead->unblocked);
+	empty = ahead->unblocked;
+	ahead->unblocked = ahead->passed;
+	ahead->passed = empty;
 	for (size_t i = 0; i < tx->deferred_cnt; i++)
-		if (tx->deferred[i].group == g->no &&
-		    pass_deferred_claim(tx, a, &tx->deferred[i]) == -1)
+		if (tx->deferred[i].group == group->no &&
+		    block_deferred_keys(tx, ahead, &tx->deferred[i]) == -1)
 			return -1;
-	return sort_keys(tx, g, a, how);
+	return separate_waiting_keys(tx, group, ahead, how);
 }
 
 int
-recheck_keep_unread(struct ahead *a)
+recheck_keep_unread(struct ahead *ahead)
 {
-	for (size_t i = 0; i < a->freed_cnt; i++)
-		if (clip_key(&a->freed.keys[i], a->at) &&
-		    passed_add(&a->passed, &a->freed.keys[i]) == -1)
+	for (size_t i = 0; i < ahead->unblocked_cnt; i++)
+		if (trim_key_range(&ahead->unblocked.keys[i], ahead->at) &&
+		    passed_add(&ahead->passed, &ahead->unblocked.keys[i]) == -1)
 			return -1;
 	return 0;
 }

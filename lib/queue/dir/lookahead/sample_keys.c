@@ -1,27 +1,31 @@
 /*
- * sample_keys: guess from a few messages whether another stream's claim has the keys
- * that we would need next.
+ * sample_keys: guess from a few messages whether another consumer's claim has
+ * the keys that we would need next.
  */
 
 #include "lib/queue/dir/journal/journal.h"
 #include "ahead.h"
 
-#define SAMPLE	32U	/* This many messages after the claim are read. */
+/* The guess is based on this many messages after the claim. */
+#define SAMPLE_SIZE	32U
 
-/* Get the keys of our part among the next messages; returns how many, or -1. */
+/*
+ * Collect the hashes of our part's keys among the next few messages.  Return
+ * their number, or -1 on error.
+ */
 static int
 sample_keys(struct disk *disk, struct wal_mark at, const struct queue_take *how,
-    uint64_t hashes[SAMPLE])
+    uint64_t hashes[SAMPLE_SIZE])
 {
-	struct scanned s;
+	struct scanned scanned;
 	int cnt = 0, got = ITEM_NONE;
 
-	for (unsigned int i = 0; i < SAMPLE &&
-	    (got = scan_read(disk, at, &s)) == ITEM_MESSAGE; i++) {
-		if (s.e.key_hash != 0 &&
-		    part_has_key(how->part, how->parts, s.e.key_hash))
-			hashes[cnt++] = s.e.key_hash;
-		at = (struct wal_mark){ s.e.end, s.e.seq + 1 };
+	for (unsigned int i = 0; i < SAMPLE_SIZE &&
+	    (got = scan_read(disk, at, &scanned)) == ITEM_MESSAGE; i++) {
+		if (scanned.e.key_hash != 0 &&
+		    part_has_key(how->part, how->parts, scanned.e.key_hash))
+			hashes[cnt++] = scanned.e.key_hash;
+		at = (struct wal_mark){ scanned.e.end, scanned.e.seq + 1 };
 	}
 	return got == -1 ? -1 : cnt;
 }
@@ -30,21 +34,21 @@ int
 ahead_is_blocked_by(struct txn *tx, const struct deferred_claim *claim,
     const struct queue_take *how)
 {
-	uint64_t hashes[SAMPLE];
+	uint64_t hashes[SAMPLE_SIZE];
 	struct claimed_range row;
-	struct record r;
+	struct record record;
 	int cnt;
 
-	if (journal_read_deferred(tx, claim, &r) == -1)
+	if (journal_read_deferred(tx, claim, &record) == -1)
 		return -1;
-	if (!record_get_row(&r, r.rows_cnt - 1, &row, sizeof(row)) ||
+	if (!record_get_row(&record, record.rows_cnt - 1, &row, sizeof(row)) ||
 	    !part_has_key(how->part, how->parts, row.key_hash))
 		return 0;
 	cnt = sample_keys(tx->disk, (struct wal_mark){ row.end, row.start },
 	    how, hashes);
 	if (cnt <= 0)
 		return cnt;
-	for (size_t i = 0; record_get_row(&r, i, &row, sizeof(row)); i++)
+	for (size_t i = 0; record_get_row(&record, i, &row, sizeof(row)); i++)
 		for (int k = 0; k < cnt; k++)
 			if (hashes[k] == row.key_hash)
 				return 1;

@@ -1,6 +1,6 @@
 /*
- * saved_cursor: decide whether what a cursor has read still holds, and keep a copy of
- * it in the index, so that a new process need not read the same messages.
+ * saved_cursor: check whether a lookahead cursor is still valid, and save it in
+ * the index, so that a new process need not read the same messages.
  */
 
 #include <sys/param.h>
@@ -10,107 +10,122 @@
 #include "inside.h"
 #include "lib/base/crc.h"
 
-/* A copy in the index has to spare this much reading, and more for each key. */
+/*
+ * The cursor is saved only if that spares a new process SAVE_BYTES of reading,
+ * plus SAVE_KEY_BYTES for each saved key.
+ */
 #define SAVE_BYTES	(UINT64_C(128) << 10)
 #define SAVE_KEY_BYTES	4096U
 #define SAVE_KEYS_MAX	4096U
-/* A finished key or range costs every new process lookups, and counts this. */
+/*
+ * Each finished key or range costs a new process lookups, which count as much
+ * as reading this many bytes.
+ */
 #define STALE_BYTES	(UINT64_C(16) << 10)
 
 void
-ahead_reset(struct ahead *a)
+ahead_reset(struct ahead *ahead)
 {
-	a->mark.era = 0;
-	a->acked_claim = 0;
-	passed_clear(&a->passed);
+	ahead->mark.state_hash = 0;
+	ahead->acked_claim = 0;
+	passed_clear(&ahead->passed);
 }
 
-/* A value other than 0 that changes when what was read may have become void. */
+/* Hash the values whose change invalidates a cursor.  The result is never 0. */
 static uint64_t
-current_era(const struct txn *tx, const struct group *g, const struct ahead *a)
+hash_queue_state(const struct txn *tx, const struct group *group,
+    const struct ahead *ahead)
 {
-	uint64_t words[] = { g->view, a->part, a->parts,
-		word_get(&tx->disk->page.ctl->wanted_again),
-		wal_losses(&tx->disk->journal), wal_losses(&tx->disk->log) };
+	uint64_t words[] = { group->view, ahead->part, ahead->parts,
+	    word_get(&tx->disk->page.ctl->wanted_again),
+	    wal_losses(&tx->disk->journal), wal_losses(&tx->disk->log) };
 
 	return hash64(words, sizeof(words), 0) | 1;
 }
 
 static bool
-mark_is_useful(const struct ahead_mark *mark, const struct group *g,
-    uint64_t era)
+mark_is_useful(const struct ahead_mark *mark, const struct group *group,
+    uint64_t state_hash)
 {
-	return mark->era == era && mark->from_seq <= g->cursor_seq &&
-	    mark->end.seq > g->cursor_seq;
+	return mark->state_hash == state_hash &&
+	    mark->from_seq <= group->cursor_seq &&
+	    mark->end.seq > group->cursor_seq;
 }
 
 static void
-name_copy(struct ikey *k, const struct group *g, const struct ahead *a)
+make_saved_cursor_key(struct ikey *key, const struct group *group,
+    const struct ahead *ahead)
 {
-	ikey_init(k, T_AHEAD);
-	ikey_append_u32(k, g->no);
-	ikey_append_u16(k, a->parts);
-	ikey_append_u16(k, a->part);
+	ikey_init(key, T_AHEAD);
+	ikey_append_u32(key, group->no);
+	ikey_append_u16(key, ahead->parts);
+	ikey_append_u16(key, ahead->part);
 }
 
 /*
- * A copy also gets stale as its messages are finished, with little to read.
- * Only the first take after loading it shows how much work that causes.
+ * Count the keys and ranges that were finished since the cursor was saved.
+ * Only the first take after loading the cursor can measure that.
  */
 static uint64_t
-count_stale(const struct ahead *a)
+count_stale_items(const struct ahead *ahead)
 {
-	size_t gone_cnt = a->loaded_cnt - MIN(a->loaded_cnt, a->passed.cnt);
+	size_t gone_cnt = ahead->loaded_cnt - MIN(ahead->loaded_cnt,
+	    ahead->passed.cnt);
 
-	return a->is_first_take ? gone_cnt + a->skipped_cnt : 0;
+	return ahead->is_first_take ? gone_cnt + ahead->skipped_cnt : 0;
 }
 
 int
-saved_cursor_update(struct txn *tx, const struct group *g, struct ahead *a)
+saved_cursor_update(struct txn *tx, const struct group *group,
+    struct ahead *ahead)
 {
-	uint64_t spared = a->unsaved_bytes + STALE_BYTES * count_stale(a);
-	struct ikey k;
-	struct ival v;
+	uint64_t spared = ahead->unsaved_bytes +
+	    STALE_BYTES * count_stale_items(ahead);
+	struct ikey key;
+	struct ival value;
 
-	if (a->passed.cnt > SAVE_KEYS_MAX ||
-	    spared < SAVE_BYTES + SAVE_KEY_BYTES * a->passed.cnt)
+	if (ahead->passed.cnt > SAVE_KEYS_MAX ||
+	    spared < SAVE_BYTES + SAVE_KEY_BYTES * ahead->passed.cnt)
 		return 0;
-	a->unsaved_bytes = 0;
-	name_copy(&k, g, a);
-	v.words_cnt = 1;
-	v.words[0] = a->passed.cnt;
-	v.tail_len = sizeof(a->mark);
-	memcpy(v.tail, &a->mark, sizeof(a->mark));
-	if (index_put(tx->index, &k, &v) == -1)
+	ahead->unsaved_bytes = 0;
+	make_saved_cursor_key(&key, group, ahead);
+	value.words_cnt = 1;
+	value.words[0] = ahead->passed.cnt;
+	value.tail_len = sizeof(ahead->mark);
+	memcpy(value.tail, &ahead->mark, sizeof(ahead->mark));
+	if (index_put(tx->index, &key, &value) == -1)
 		return -1;
-	return passed_save(&a->passed, tx->index, &k);
+	return passed_save(&ahead->passed, tx->index, &key);
 }
 
 int
-saved_cursor_restore(struct txn *tx, const struct group *g, struct ahead *a)
+saved_cursor_restore(struct txn *tx, const struct group *group,
+    struct ahead *ahead)
 {
-	uint64_t era = current_era(tx, g, a);
-	struct ikey k;
-	struct ival v;
+	uint64_t state_hash = hash_queue_state(tx, group, ahead);
+	struct ikey key;
+	struct ival value;
 	int got;
 
-	a->is_first_take = a->reopen_cnt != tx->reopen_cnt ||
-	    !mark_is_useful(&a->mark, g, era);
-	if (!a->is_first_take)
+	ahead->is_first_take = ahead->reopen_cnt != tx->reopen_cnt ||
+	    !mark_is_useful(&ahead->mark, group, state_hash);
+	if (!ahead->is_first_take)
 		return 0;
-	ahead_reset(a);
-	a->loaded_cnt = 0;
-	a->reopen_cnt = tx->reopen_cnt;
-	name_copy(&k, g, a);
-	if ((got = index_get(tx->index, &k, &v)) == -1)
+	ahead_reset(ahead);
+	ahead->loaded_cnt = 0;
+	ahead->reopen_cnt = tx->reopen_cnt;
+	make_saved_cursor_key(&key, group, ahead);
+	if ((got = index_get(tx->index, &key, &value)) == -1)
 		return -1;
-	if (got == 1 && v.tail_len == sizeof(a->mark))
-		memcpy(&a->mark, v.tail, sizeof(a->mark));
-	if (got == 1 && mark_is_useful(&a->mark, g, era)) {
-		a->loaded_cnt = v.words[0];
-		return passed_load(&a->passed, tx->index, &k, a->loaded_cnt);
+	if (got == 1 && value.tail_len == sizeof(ahead->mark))
+		memcpy(&ahead->mark, value.tail, sizeof(ahead->mark));
+	if (got == 1 && mark_is_useful(&ahead->mark, group, state_hash)) {
+		ahead->loaded_cnt = value.words[0];
+		return passed_load(&ahead->passed, tx->index, &key,
+		    ahead->loaded_cnt);
 	}
-	a->mark.era = era;
-	a->mark.end = (struct wal_mark){ g->cursor_pos, g->cursor_seq };
+	ahead->mark.state_hash = state_hash;
+	ahead->mark.end = (struct wal_mark){ group->cursor_pos,
+	    group->cursor_seq };
 	return 0;
 }
