@@ -3,7 +3,7 @@
  *
  * Each shortcut avoids a different cost of the index:
  *
- *   defer    journal/deferred_claims.c   The rows of a stream's keys, which would be
+ *   defer    defer_claim()     The rows of a stream's keys, which would be
  *                              deleted a few milliseconds later.
  *   bulk     bulk_take.h       The row of each message in a large batch.
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
