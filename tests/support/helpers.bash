@@ -159,9 +159,7 @@ run() {
 	output=$("$@" 2>"$file") && status=0 || status=$?
 	set "-$flags"
 	IFS= read -rd '' stderr <"$file" || :
-	# start_cluster of nats.bash sets this for servers that always get it.
-	[ -z "${EXPECTED_WARNING-}" ] ||
-	    stderr=$(grep -avF "$EXPECTED_WARNING" "$file") || :
+	[ -z "${EXPECTED_WARNING-}" ] || stderr=$(diagnostics_in "$file")
 	while [[ $stderr = *$'\n' ]]; do stderr=${stderr%$'\n'}; done
 	IFS=$'\n' read -rd '' -a lines <<<"$output" || :
 
@@ -374,3 +372,6 @@ no_leftovers() {
 	! DSUTILS_TEST='' grep -qsz "$mark" /proc/[0-9]*/environ ||
 	    [ -z "$(leftovers)" ]
 }
+
+# Print a file without the warning that start_cluster of nats.bash expects.
+diagnostics_in() { sed "${EXPECTED_WARNING:+/$EXPECTED_WARNING/d}" "$1"; }

@@ -105,7 +105,7 @@ removed_under() {
 	echo >go
 	for i in "${!pids[@]}"; do
 		wait_status 66 "${pids[i]}"
-		assert_match "$(<"${errs[i]}")" \
+		assert_match "$(diagnostics_in "${errs[i]}")" \
 		    "^q[a-z]+: $1: no such queue"$'(\nqpush: stored 2)?$'
 	done
 }
