@@ -1,8 +1,8 @@
 /*
  * dir: the table of operations for a queue that is stored in a directory.
  *
- * Each layer uses only those after it: verbs/, txn/, journal/, index/, disk/.
- * ARCHITECTURE.md follows one message through them.
+ * Each layer uses only those after it: verbs/, txn/, lookahead/, journal/,
+ * index/, disk/.  ARCHITECTURE.md follows one message through them.
  */
 
 #include "lib/queue/dir/verbs/verbs.h"

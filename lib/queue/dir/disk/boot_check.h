@@ -13,9 +13,9 @@ enum page_validity {
 	PAGE_OLDER_THAN_LOGS,
 	/* The page was deleted and created again while the queue was in use. */
 	PAGE_RECREATED,
-	/* A backup has been restored. */
+	/* A backup was restored, or the queue was copied during this boot. */
 	PAGE_OF_OTHER_FILES,
-	/* The machine was rebooted, or the queue is a copy. */
+	/* Nothing shows that the queue has been used since the last reboot. */
 	PAGE_OF_OTHER_BOOT,
 };
 

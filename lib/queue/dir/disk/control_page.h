@@ -38,7 +38,7 @@ struct control {
 	/* A hash of the boot and the files.  A mismatch calls for recovery. */
 	_Atomic uint64_t stamp;
 	_Atomic uint64_t bell;		/* A write here wakes all waiters. */
-	/* The pid that holds each lock. */
+	/* The pid of the last process that took each lock. */
 	_Atomic uint64_t owner[LOCK_MAX];
 	struct wal_shared log, journal;
 	_Atomic uint64_t index_gen;	/* The number of the index file. */
@@ -72,7 +72,7 @@ struct control {
 	 * that the message count at the start of that second; see rates.h.
 	 */
 	_Atomic uint64_t pushed_rate[RATE_SLOTS], finished_rate[RATE_SLOTS];
-	/* This grows whenever finished messages become needed again. */
+	/* This counter grows whenever finished messages become needed again. */
 	_Atomic uint64_t wanted_again;
 	/* The journal's count of losses that transactions have dealt with. */
 	_Atomic uint64_t lost_seen;

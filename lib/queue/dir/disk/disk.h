@@ -26,8 +26,10 @@ struct disk {
 	 * reader, so that they do not invalidate a message that is being
 	 * delivered.
 	 */
-	struct wal_reader log_rd;	/* It scans the log in transactions. */
-	struct wal_reader data_rd;	/* It reads messages for the caller. */
+	/* The reader for scans of the log in transactions. */
+	struct wal_reader log_rd;
+	/* The reader for messages that are returned to the caller. */
+	struct wal_reader data_rd;
 	struct wal_reader jrn_rd;
 	struct wal_mark last_found;	/* The last result of msg_find(). */
 	/* The count of damaged messages passed, and the number of the first. */

@@ -20,7 +20,8 @@
 struct files {
 	/* The caller of files_open() sets these three members. */
 	enum queue_mode mode;
-	queue_slow slow;		/* It receives warnings, or is NULL. */
+	/* The callback for warnings, or NULL. */
+	queue_slow slow;
 	const void *slow_arg;
 
 	char *path;
@@ -74,13 +75,14 @@ bool	settings_groups_are_valid(const char *list);
 /*
  * A process shows its presence by a shared lock on a byte of the file `queue`.
  */
-/* Every process that has the queue open locks this byte. */
+/* Every process that has the queue open with write access locks this byte. */
 #define BYTE_QUEUE_OPEN	0
 /* A consumer that feeds another queue locks this byte. */
 #define BYTE_RELAY	1
 int	settings_lock_byte(int fd, off_t offset, bool on);
 /*
- * Return 1 if the byte has any lock except an OFD lock of settings_fd itself.
+ * Return 1 if the byte is locked.  A lock that we took on settings_fd with
+ * settings_lock_byte() does not count.
  */
 int	settings_byte_is_locked(const struct files *files, off_t offset);
 
@@ -146,7 +148,10 @@ int	owned_errno_without_settings(int dirfd);
  * proves that the leftovers belong to a queue and may be removed.
  */
 int	owned_remove_files(int dirfd);
-/* Remove temporary files.  The caller ensures that nobody is writing one. */
+/*
+ * Remove temporary files, including the reserve file .room.  The caller ensures
+ * that nobody is writing one.
+ */
 void	owned_remove_incomplete(int dirfd);
 /* Rename segments and checkpoints of other queues, with a warning. */
 int	owned_rename_foreign(struct files *files);

@@ -202,7 +202,7 @@ decode_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 			return ITEM_BATCH;
 	} else if (decode_message(reader->w, data, avail, at, head,
 	    message) == 0) {
-		return ITEM_MESSAGE;	/* It was all in the buffer. */
+		return ITEM_MESSAGE;	/* The whole record was buffered. */
 	} else if (msg_head(data, avail, head) == 0 &&
 	    head->size <= limit - at) {
 		got = wal_read(reader, pos, limit, head->size, &data, &avail);

@@ -13,7 +13,10 @@
 #define COUNT_BITS	40
 #define COUNT_MASK	((UINT64_C(1) << COUNT_BITS) - 1)
 #define SECOND_MASK	(UINT64_MAX >> COUNT_BITS)
-/* A queue counts as draining once its depth has fallen in this many seconds. */
+/*
+ * A fall of the depth counts as a trend once it has occurred in this many
+ * different seconds.
+ */
 #define TREND_MIN	2
 
 static uint64_t

@@ -236,7 +236,7 @@ skip_ids_outside_window(struct txn *tx, uint64_t keep_cnt, struct id_place *at)
 		return -1;
 	if (recent_ids_count(tx->recent) <= keep_cnt)
 		return 0;
-	/* The count starts at 1, and keep_cnt may be 0. */
+	/* Keep one more id, because keep_cnt may be 0 and nth counts from 1. */
 	*at = recent_ids_locate_nth(tx->recent, keep_cnt + 1);
 	tx->root->ids_first = tx->root->ids_next;
 	return clear_table(tx, T_ID) == -1 ? -1 : clear_table(tx, T_ID_ORDER);

@@ -221,8 +221,8 @@ store_entry(struct index *ix, MDB_val *raw_key, MDB_val *raw_value)
 	if (is_state_entry(raw_key->mv_data)) {
 		ix->root.sum += read_stored_checksum(raw_value);
 		/* If the entry exists, LMDB returns its value in `old`. */
-		if ((rc = put_at_cursor(ix, raw_key, &old, MDB_NOOVERWRITE)) !=
-		    MDB_KEYEXIST)
+		if ((rc = put_at_cursor(ix, raw_key, &old,
+		    MDB_NOOVERWRITE)) != MDB_KEYEXIST)
 			return rc == 0 ? 0 : index_fail(ix, rc);
 		if (subtract_checksum(ix, raw_key, &old) == -1)
 			return -1;

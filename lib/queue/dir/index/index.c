@@ -156,7 +156,7 @@ open_lmdb_env(struct index *ix, uint64_t gen, int file_fd)
 	}
 	if ((rc = mdb_env_create(&ix->env)) != 0)
 		return index_fail(ix, rc);
-	/* LMDB raises this to the size of the file. */
+	/* LMDB enlarges the map if the file is larger. */
 	mdb_env_set_mapsize(ix->env, 2 * ix->headroom);
 	index_install_guard(ix->env);
 	GUARDED(rc, mdb_env_open(ix->env, path, MDB_NOSYNC | MDB_NOLOCK |

@@ -88,7 +88,8 @@ struct ival {
 
 /* The root is a special entry with the counters of the whole index. */
 struct root {
-	uint64_t stamp;		/* It must equal the control page's. */
+	/* The index is valid only if the control page has the same stamp. */
+	uint64_t stamp;
 	/* The index reflects the journal up to this position. */
 	uint64_t applied;
 	/* The sum of the checksums of all state entries. */
@@ -105,12 +106,12 @@ struct root {
 	uint64_t ids_pos;
 	/* The keys of T_ID_ORDER lie in [ids_first, ids_next). */
 	uint64_t ids_first, ids_next;
-	/* The journal has recorded this many failed syncs of the log. */
+	/* The journal has recorded this many losses; see wal_losses(). */
 	uint64_t lost_gen;
 };
 #define ROOT_WORDS	(sizeof(struct root) / sizeof(uint64_t))
 
-struct index;			/* It is defined in inside.h. */
+struct index;			/* inside.h defines the members. */
 
 /* Allocate a handle without opening a file.  Return NULL if memory runs out. */
 struct index *index_new(const struct disk *disk);

@@ -36,7 +36,7 @@ struct index {
 	/* The transaction is kept open while the index is unlocked. */
 	bool suspended;
 	uint64_t lookups, lookups_at_begin;
-	/* The journal's count of failed syncs when the transaction began. */
+	/* The journal's wal_losses() when the transaction began. */
 	uint64_t journal_losses;
 	size_t last_commit;	/* The id of the newest commit that we know. */
 	/* We have begun this many transactions since another process wrote. */

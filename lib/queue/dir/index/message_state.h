@@ -37,7 +37,10 @@ struct claim_row {
 #define CLAIM_RUN	1U	/* The delivery counts as a try. */
 /* The claim expires when CLOCK_BOOTTIME reaches deadline_ns. */
 #define CLAIM_LEASE	2U
-/* The messages are already finished (qpop -m), but their key is still busy. */
+/*
+ * The messages are already finished (by qpop -m, a purge or a cancel), but
+ * their key is still busy.
+ */
 #define CLAIM_ACKED	4U
 /* An administrator has ended the claim, but its key is still busy. */
 #define CLAIM_FENCED	8U

@@ -28,7 +28,7 @@ struct recent_ids {
 	uint64_t seed;
 	/* The log has been read between these two positions. */
 	uint64_t from, to;
-	/* The log's count of failed syncs when it was read. */
+	/* The log's wal_losses() when the ids were read. */
 	uint64_t losses;
 	uint64_t last_number, count;
 	uint64_t chains[RECENT_MAX];

@@ -77,14 +77,17 @@ struct txn {
 	/* A bulk load enters this many ids a step; only tests change it. */
 	size_t load_step;
 	uint64_t reopen_cnt;		/* Counts calls of txn_drop_caches(). */
-	/* txn/rebuild.c uses these two while the index is kept in memory. */
+	/*
+	 * txn/rebuild.c uses the next two members while the index is kept in
+	 * memory.
+	 */
 	uint64_t files_seen;
 	struct mono stay_in_memory;
 	/* The control page's copy of the attributes must be updated. */
 	bool attrs_changed;
 	/*
-	 * If a callback sets this, it is passed to index_suspend(), and the
-	 * commit may be put off.
+	 * A callback sets this member to let the commit be put off.  The value
+	 * is alone_min for index_suspend(); 0 means commit at once.
 	 */
 	unsigned int suspend_after;
 	/* The records to be written, or NULL if we only replay the journal. */

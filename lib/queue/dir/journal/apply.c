@@ -17,8 +17,8 @@
 #include "lib/queue/dir/index/waiting.h"
 
 /*
- * Signal that finished messages may be needed again.  This invalidates running
- * compactions, and the lookahead of consumers.
+ * Signal that finished messages may be needed again.  The signal invalidates
+ * running compactions, and the lookahead of consumers.
  */
 static void
 announce_wanted_again(struct disk *disk)
@@ -195,9 +195,9 @@ apply_ack(struct txn *tx, struct group *group, const struct record *record)
 }
 
 /*
- * End a claim row, and let its messages wait again in their old place.  If
- * `counted` is set, add a try, provided that the claim has CLAIM_RUN or a retry
- * time is given.
+ * End a claim row.  Unless its messages are finished already, they wait again
+ * in their old place.  If `counted` is set, add a try, provided that the claim
+ * has CLAIM_RUN or a retry time is given.
  */
 static int
 give_back_claim(struct txn *tx, struct group *group, struct claim_row *claim,
@@ -338,7 +338,7 @@ apply_extend_lease(struct txn *tx, struct group *group,
 
 /*
  * An administrator has ended a claim.  Unless that is forced, the messages wait
- * again only when their holder has exited.
+ * again only when their holder has settled them or exited.
  */
 static int
 apply_fence(struct txn *tx, struct group *group, const struct record *record)
@@ -380,8 +380,9 @@ split_claim(struct txn *tx, struct group *group, struct claim_row *claim,
 }
 
 /*
- * End all claims of the group, but keep their keys busy until the holders exit.
- * Messages before `from` are finished; the others will wait again.
+ * End all claims of the group, but keep their keys busy until the holders
+ * settle them or exit.  Messages before `from` are finished; the others will
+ * wait again.
  */
 static int
 fence_all_claims(struct txn *tx, struct group *group, uint64_t from,

@@ -10,7 +10,8 @@
 /*
  * Give back the messages of dead holders and expired leases, and commit that to
  * the journal.  Set *any_expired if there were any.  Unless probe_all is set,
- * check only a limited number of holders, and none if that was just done.
+ * check only a limited number of holders, and none if some process has just
+ * checked.
  */
 int	expire_claims(struct txn *tx, bool probe_all, bool *any_expired);
 /* This callback for txn_run() calls expire_claims() for all holders. */

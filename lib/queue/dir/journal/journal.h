@@ -17,7 +17,9 @@ struct journal {
 	uint32_t batch_cnt, acks_cnt;
 	/* journal_stage() has already applied this many bytes of records. */
 	size_t staged_len;
-	/* Unless it is NULL, this flag is set when the batch is written. */
+	/*
+	 * Writing the batch sets *staged_written, unless the pointer is NULL.
+	 */
 	bool *staged_written;
 	/* The location of our latest batch.  Its end is 0 once it is synced. */
 	struct wal_place unsynced;

@@ -22,7 +22,7 @@
 enum record_type {
 	J_CLAIM = 1,	/* Messages are taken (claim, rows of claimed_range). */
 	J_ACK,		/* Messages are done (claim_no, rows of acked_range). */
-	/* Claimed ranges wait again (back, their starts as rows). */
+	/* Claim rows wait again (back, rows with each one's first message). */
 	J_BACK,
 	J_DEAD,		/* A message becomes a dead letter (dead, text). */
 	J_REQUEUE,	/* A dead letter waits again (seq). */

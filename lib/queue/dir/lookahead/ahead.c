@@ -181,8 +181,8 @@ read_next_unfinished(struct txn *tx, const struct group *group,
 			return stop_reading(ahead, AHEAD_GAVE_UP);
 		if (ahead->bytes_left == 0)
 			return stop_reading(ahead, AHEAD_PAUSED);
-		if ((got = scan_read(tx->disk, ahead->at, scanned)) !=
-		    ITEM_MESSAGE)
+		if ((got = scan_read(tx->disk, ahead->at,
+		    scanned)) != ITEM_MESSAGE)
 			return got == -1 ? -1 : 0;
 		ahead->bytes_left -= MIN(ahead->bytes_left,
 		    entry->end - entry->pos);

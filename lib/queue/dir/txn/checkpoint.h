@@ -13,7 +13,7 @@
 
 #include "lib/queue/dir/index/index.h"
 
-/* It is stored without the NUL. */
+/* The magic string is stored without the NUL. */
 #define CHECKPOINT_MAGIC	"dqcheck1"
 #define CHECKPOINT_VERSION	1
 

@@ -46,7 +46,7 @@ struct copy {
 	uint64_t run_pos, run_len;
 	off_t run_off;
 	char tmp_name[24];
-	/* The value of this counter in the control page when copying began. */
+	/* The value of ctl->wanted_again when copying began. */
 	uint64_t wanted_again;
 };
 
@@ -143,7 +143,7 @@ copy_from_log(struct copy *copy, uint64_t pos, size_t len)
 }
 
 /*
- * This caches the answers of done_is_removable() for consecutive ranges.
+ * A cache of the answers of done_is_removable() for consecutive ranges.
  * is_removable is the answer for the messages [seq, up_to).
  */
 struct removable_cache {
@@ -228,7 +228,7 @@ copy_wanted_messages(struct copy *copy)
 		}
 		if (got != ITEM_MESSAGE)
 			continue;
-		/* A segment with a foreign message number is not compacted. */
+		/* A number beyond the segment's range means damage. */
 		if (head.seq >= copy->segment->end_seq &&
 		    !copy->reader.w->salvage) {
 			errno = EBADMSG;

@@ -219,8 +219,9 @@ engine_sync(struct engine *engine)
 	assert(disk_is_unlocked(engine->disk));
 	/* If the control page was removed, recovery syncs the journal. */
 	if (engine->journal.unsynced.end != 0 &&
-	    wal_commit(&engine->disk->journal, &engine->journal.unsynced) ==
-	    -1 && (errno != ENOENT || engine_refresh_page(engine) == -1))
+	    wal_commit(&engine->disk->journal,
+	    &engine->journal.unsynced) == -1 &&
+	    (errno != ENOENT || engine_refresh_page(engine) == -1))
 		return -1;
 	engine->journal.unsynced.end = 0;
 	return 0;

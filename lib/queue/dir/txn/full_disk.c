@@ -15,7 +15,7 @@
 
 #define RECOVER_TRIES	3
 
-/* These are given up to make room, in this order. */
+/* To make room on a full disk, files are given up in this order. */
 enum sacrifice { GIVE_UP_RESERVE, GIVE_UP_INDEX, GIVE_UP_OLDER_CHECKPOINT };
 
 bool

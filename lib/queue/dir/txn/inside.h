@@ -11,7 +11,8 @@
 struct engine {
 	struct disk *disk;
 	struct journal journal;
-	struct txn txn;			/* Every transaction reuses it. */
+	/* All transactions reuse this struct. */
+	struct txn txn;
 	int commit_error;
 	bool is_in_txn;			/* Transactions do not nest. */
 };

@@ -17,10 +17,7 @@
 
 /* A rebuild removes leftover index files up to this many numbers back. */
 #define OLD_FILES	16
-/*
- * The index returns to disk only if this many more bytes are free than it
- * needs.
- */
+/* The index returns to disk only if that leaves this many bytes free. */
 #define RETURN_ROOM	(UINT64_C(4) << 20)
 /* After an eviction, the index stays in memory for at least this long. */
 #define RETURN_PAUSE_NS	(10 * NUM_NS_PER_S)

@@ -1,7 +1,7 @@
 /*
- * recover: fill the control page from the queue's files.  This is the shared
- * page after a reboot or damage, or a private one for a process that may not
- * write.
+ * recover: fill the control page from the queue's files.  The shared page needs
+ * that after a reboot or damage.  A process that may not write fills a private
+ * page instead.
  *
  * Recovery finds the ends of the log and the journal, and begins new segments
  * there.  After a reboot it syncs a J_BOOT record before the queue is used.
@@ -57,8 +57,8 @@ draw_epoch(void)
 
 /*
  * Record in the journal where the log ends.  Without a reboot, this is needed
- * only if the index knows of messages that the log has lost, because new
- * messages will reuse their numbers.
+ * only if the index knows of messages that the log has lost, as after the disk
+ * was detached.  New messages will reuse their numbers.
  */
 static int
 record_log_end(struct txn *tx, bool is_reboot, uint64_t end_seq,
@@ -289,7 +289,10 @@ recover_logs(struct disk *disk, enum page_validity validity,
 	struct wal_mark log_floor = { 0, 0 };
 	uint64_t journal_floor = 0, seq;
 
-	/* Even a stale page is right that the logs were synced this far. */
+	/*
+	 * Even a stale page proves that the logs were once durable up to the
+	 * positions that it records.
+	 */
 	if (word_get(&ctl->magic) == CONTROL_MAGIC &&
 	    validity != PAGE_OF_OTHER_FILES) {
 		if (wal_offsets_intact(&ctl->log))
@@ -310,7 +313,10 @@ recover_logs(struct disk *disk, enum page_validity validity,
 	return skip_lost_journal(disk, journal_floor, seq);
 }
 
-/* On a full disk, the reserve and the index make room for the new segments. */
+/*
+ * If the disk is too full for the new segments, delete the reserve and the
+ * index, and try again.
+ */
 static int
 recover_logs_with_room(struct disk *disk, enum page_validity validity,
     struct wal_mark *end)

@@ -29,7 +29,7 @@ struct cancel_or_kick {
 	const uint64_t *seqs;
 	int *errnums;
 	size_t cnt;
-	uint64_t claims_made;		/* This counts within a transaction. */
+	uint64_t claims_made;		/* The claims of this transaction. */
 	/* An array of uint64_t holder ids. */
 	struct buf holders_to_notify;
 };
@@ -110,7 +110,10 @@ cancel_waiting(struct txn *tx, struct cancel_or_kick *request,
 	    entry->end);
 }
 
-/* Finish a message whose command runs.  Its key stays busy until that ends. */
+/*
+ * Finish a message whose command runs.  Its key stays busy until the command
+ * ends.
+ */
 static int
 cancel_running(struct txn *tx, struct cancel_or_kick *request,
     const struct claim_row *claim)

@@ -37,7 +37,10 @@
  * A checkpoint of this many index entries fits in the reserve of a full disk.
  */
 #define ENTRIES_MAX_FULL 16384U
-/* With more entries, a take stays within this many messages of the cursor. */
+/*
+ * If an index in memory has more entries than that, a take stays within this
+ * many messages of the cursor.
+ */
 #define LEAD_MAX_FULL	4096U
 
 /*
@@ -249,8 +252,9 @@ take_rest_of_key(struct txn *tx, struct taking *take, uint64_t key_hash,
 	int got = 0;
 
 	while (!take->plan.one_by_one &&
-	    (got = view_find_parked(tx, take->group, key_hash, seq, &entry)) ==
-	    1 && due_passed(&take->now, entry.due_ns) &&
+	    (got = view_find_parked(tx, take->group, key_hash, seq,
+	    &entry)) == 1 &&
+	    due_passed(&take->now, entry.due_ns) &&
 	    !is_claim_full(take, &entry)) {
 		if (note_get(tx, take->group, entry.seq, &tries, &due) == -1 ||
 		    add_to_claim(tx, take, &entry, tries) == -1)

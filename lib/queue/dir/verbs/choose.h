@@ -8,7 +8,7 @@
 #include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/record.h"
 
-/* One transaction adds or moves at most this many waiting index entries. */
+/* One transaction adds or moves at most this many messages in the view. */
 #define SCAN_STEP	500
 #define CLAIM_ROWS_MAX	20000U
 #define GIVE_WAY_NS	(50 * NUM_NS_PER_MS)
@@ -63,7 +63,7 @@ struct taking {
 	bool looked_ahead;
 
 	/*
-	 * Only choose.c uses the remaining members.  It saves these three
+	 * Only choose.c uses the remaining members.  It saves the next three
 	 * before the choice, for choose_undo().
 	 */
 	struct wal_mark cursor;

@@ -23,10 +23,10 @@ struct change_marks {
 
 struct idle {
 	bool is_confirmed;		/* The take found nothing. */
-	struct change_marks marks;	/* They were read before the take. */
+	struct change_marks marks;	/* The marks before the take. */
 	uint32_t group;
 	unsigned int part, parts;
-	uint64_t due_ns;		/* A message is due then; or 0. */
+	uint64_t due_ns;		/* The earliest due time, or 0. */
 	uint64_t depth;
 };
 

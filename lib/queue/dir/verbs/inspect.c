@@ -117,10 +117,10 @@ struct state_query {
 	int64_t due_ns;
 	uint32_t tries;
 	enum queue_state state;
-	/* Its id is checked, unless this is NULL. */
+	/* Unless message is NULL, check whether a later message has its id. */
 	const struct queue_message *message;
 	bool id_passed_on;
-	/* The messages up to this number have the same state; 0 if unknown. */
+	/* The messages [seq, same_end) have the same state; 0 if unknown. */
 	uint64_t same_end;
 };
 

@@ -274,8 +274,9 @@ populate_dir(struct files *files, const char *path,
 	owned_remove_incomplete(files->dirfd);
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
-	if (settings_write(files, SETTINGS_WHILE_CREATING, how->force_fs) ==
-	    0 && create_subdirs(files) == 0 &&
+	if (settings_write(files, SETTINGS_WHILE_CREATING,
+	    how->force_fs) == 0 &&
+	    create_subdirs(files) == 0 &&
 	    set_initial_attributes(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
 	    fsdur_rename(files->dirfd, SETTINGS_WHILE_CREATING, "queue") == 0)

@@ -112,7 +112,10 @@ check_room(struct disk *disk, const struct queue_batch *batch,
 	if (full == -1)
 		return -1;
 	if (full == 1) {
-		/* Waiting cannot help: nobody can take the earlier batches. */
+		/*
+		 * An atomic push must not wait for room, because no consumer
+		 * can take its earlier batches.
+		 */
 		errno = continues_atomic ? EMSGSIZE : EAGAIN;
 		return -1;
 	}
@@ -288,7 +291,7 @@ struct indexed_push {
 	struct queue_pushed *out;
 	struct dedup *dedup;
 	bool expects_more;		/* More pushes are likely to follow. */
-	/* Many ids must be loaded into the index first, or have been. */
+	/* The push needs engine_load_ids() first, or has called it already. */
 	bool needs_load, has_loaded;
 	/* Earlier pushes, or the record of a loss, must be synced first. */
 	bool needs_sync;

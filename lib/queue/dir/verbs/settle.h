@@ -13,7 +13,10 @@ enum {
 /* Find the claim's row that begins at seq.  Return a ROW_ constant, or -1. */
 int	settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no,
 	    uint64_t seq, struct claim_row *claim);
-/* Add the journal record that acknowledges, puts back or buries a row. */
+/*
+ * Add the journal record that acknowledges a row, puts it back or makes it a
+ * dead letter.
+ */
 int	settle_add_record(struct txn *tx, uint32_t group,
 	    const struct claim_row *row, const struct queue_fate *disposition);
 

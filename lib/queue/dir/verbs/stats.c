@@ -160,8 +160,9 @@ fill_group_stats(struct txn *tx, const struct group *group,
 	stats->done = group->finished - MIN(group->dead, group->finished);
 	stats->blocked_keys = group->blocked;
 	if (count_delayed_below_cursor(tx, group, &below) == -1 ||
-	    count_delayed_beyond_cursor(tx, group, &ahead, &stats->partly) ==
-	    -1 || find_oldest_push_time(tx, group, &stats->oldest_ns) == -1)
+	    count_delayed_beyond_cursor(tx, group, &ahead,
+	    &stats->partly) == -1 ||
+	    find_oldest_push_time(tx, group, &stats->oldest_ns) == -1)
 		return -1;
 	if (add_retries_ahead(tx, group, &ahead, &stats->partly) == -1)
 		return -1;
@@ -173,9 +174,10 @@ fill_group_stats(struct txn *tx, const struct group *group,
 
 /*
  * The running total of finished bytes is an estimate: it misses some headers of
- * batches, and knows nothing of groups that were reset.  But all groups have
- * finished the log up to one position, and some group nothing after another.
- * When messages finish in order, the two are the same and the result is exact.
+ * batches, and knows nothing of groups that were reset.  So the result is kept
+ * between two bounds, which come from each group's first and last finished
+ * range.  When messages finish in order, the bounds are equal and the result is
+ * exact.
  */
 static int
 measure_live_bytes(struct txn *tx, uint64_t *bytes)
@@ -310,7 +312,8 @@ complete_group_stats(struct txn *tx, void *arg)
 	struct queue_group_stats *stats = arg;
 	const struct group *group = group_find(tx, stats->group);
 
-	if (group == NULL)			/* It was removed meanwhile. */
+	/* The group was removed meanwhile. */
+	if (group == NULL)
 		return 0;
 	if (blocked_count_keys(tx, group, stats) == -1)
 		return -1;

@@ -183,7 +183,10 @@ schedule_next_take(struct txn *tx, struct taking *take)
 		    (int64_t)(due_ns - (take->now.steady - take->now.wall));
 	if (check_for_lost_entries(tx, take) == -1)
 		return -1;
-	/* Due times beyond the cursor may be unknown, so keep trying then. */
+	/*
+	 * Due times beyond the cursor may be unknown, so a take that has looked
+	 * ahead does not count as idle.
+	 */
 	if (take->looked_ahead)
 		return 0;
 	return idle_confirm(&take->taker->idle, tx, take->group, due_ns);
@@ -280,8 +283,9 @@ take_in_transaction(struct txn *tx, void *arg)
 		return -1;
 	if (take->rows_cnt > 0) {
 		sort_extents(take->claim);
-		if (ensure_command_holder(tx->disk, take->how, take->claim) ==
-		    -1 || commit_claim(tx, take) == -1)
+		if (ensure_command_holder(tx->disk, take->how,
+		    take->claim) == -1 ||
+		    commit_claim(tx, take) == -1)
 			return -1;
 		if (take->claim->bulk)
 			bulk_lengthen_journal(tx->disk, take);
@@ -398,7 +402,7 @@ run_take_transactions(struct queue *q, struct taking *take)
 		if (take->looked_ahead && ahead->stop == AHEAD_PAUSED &&
 		    ahead_skim(&q->disk, ahead) == -1)
 			break;
-		/* Stop repeating if the index keeps refusing to commit. */
+		/* A transaction whose commit failed has made no progress. */
 		errno = txn_commit_error(q->engine);
 		refusals = errno == 0 ? 0 : refusals + 1;
 	}

@@ -9,7 +9,8 @@
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
  *   ahead    lookahead/        An entry in the view for each blocked message.
  *
- * The fifth one is for producers: index/dedup_ids.c lets the table of ids lag.
+ * A fifth shortcut is for producers: index/dedup_ids.c lets the table of ids
+ * lag.
  *
  *   taker    option        order     defer  bulk  suspend  ahead
  *   stream                 earliest  yes    -     -        yes
@@ -37,7 +38,10 @@ struct tuning {
 	 * no other writer has interrupted.
 	 */
 	unsigned int alone_min;
-	/* A smaller batch is not taken in bulk, as its command costs more. */
+	/*
+	 * A bulk take needs a batch size of at least this many messages.  The
+	 * index rows of a smaller batch cost less than running its command.
+	 */
 	uint64_t bulk_min;
 	/*
 	 * A bulk claim of this many messages lets the journal's segment grow.

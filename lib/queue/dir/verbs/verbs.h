@@ -61,7 +61,7 @@ struct taker {
 	/* The blocked message at which the group's cursor last stopped. */
 	struct entry stopped_at;
 	uint32_t stopped_view;
-	/* Until then a fast stream is assumed to hold the next keys. */
+	/* Until this time, a fast stream is assumed to hold the next keys. */
 	struct mono give_way_until;
 	/*
 	 * On a full disk, a take fails if the count of finished messages is
@@ -97,7 +97,10 @@ struct cached_range {
 
 /* The state that inspect.c keeps while it browses the messages. */
 struct browser {
-	/* Browsing covers the messages below this number. */
+	/*
+	 * dir_expect() reports no message from this number on, because it may
+	 * have been pushed after the log was read.
+	 */
 	uint64_t end_seq;
 	struct cached_range cached;
 };

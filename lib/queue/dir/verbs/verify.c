@@ -158,7 +158,10 @@ verify_log(struct queue *q, struct verifier *verifier)
 
 /* --- journal and checkpoints --------------------------------------------- */
 
-/* The start can move at any time, since a checkpoint removes old segments. */
+/*
+ * The journal's start can move at any time, since a checkpoint removes old
+ * segments.
+ */
 static int
 find_journal_start(const struct disk *disk, uint64_t tail, uint64_t *start)
 {

@@ -3,9 +3,9 @@
  *
  * A process that changes the queue writes to the control page, which inotify
  * reports.  A holder's FIFO reports its death.  One poll(2) waits for both.
- * Every wait ends after a second, in case a process was killed before it could
- * wake us.  If the user has no inotify instance left, short sleeps on a futex
- * replace it.
+ * Every wait ends after a second at most, in case a process was killed before
+ * it could wake us.  If the user has no inotify instance left, we check the
+ * page between short sleeps on a futex.
  */
 
 #include <sys/syscall.h>
@@ -135,7 +135,8 @@ sleep_on_bell(const struct disk *disk, int64_t left_ns)
 }
 
 /*
- * Return 1 if the queue has an event.  Fail with EPIPE if the caller's fd has.
+ * Return 1 if the queue has an event.  Fail with EPIPE if the caller's
+ * descriptor has an event.
  */
 static int
 check_poll_events(const struct pollfd *fds, size_t cnt)
