@@ -126,10 +126,8 @@ lock_take(struct lock *lock, unsigned int which, struct mono deadline)
 		if (mono_passed(warn_at)) {
 			if (lock->slow != NULL)
 				lock->slow(lock->slow_arg, which,
-				    lock->owner == NULL ?
-				    0 :
-				    (pid_t)atomic_load(
-				    &lock->owner[which]));
+				    lock->owner == NULL ? 0 :
+				    (pid_t)atomic_load(&lock->owner[which]));
 			warn_at = mono_after(10 * SLOW_NS);
 		}
 		if (tries++ < YIELDS_MAX) {

@@ -159,8 +159,8 @@ read_run_table(const struct wal_reader *reader, const struct table_key *key,
 	struct wal_run *runs = NULL;
 
 	if (raw == NULL ||
-	    wal_pread_all(reader->w, reader->fd, raw, len, end - (off_t)len) ==
-	    -1)
+	    wal_pread_all(reader->w, reader->fd, raw, len,
+	    end - (off_t)len) == -1)
 		goto done;
 	if (crc32c(raw, len) != key->checksum) {
 		errno = EBADMSG;
@@ -431,7 +431,7 @@ fill_window(struct wal_reader *reader, uint64_t pos, uint64_t off, uint64_t len,
 	if (size < min_len)
 		size = min_len;
 	if (reader->win_cap < size || reader->win_cap > KEPT_MAX) {
-		/* Its contents are not needed. */
+		/* The old window's contents need not be kept. */
 		free(reader->win);
 		reader->win_len = reader->win_cap = 0;
 		if ((reader->win = malloc(size)) == NULL)

@@ -335,8 +335,8 @@ wal_rewrite_tail(struct wal *wal)
 	if (from < wal->fd_base)
 		from = wal->fd_base;
 	/* A sync that ends meanwhile moves durable_seq past this batch. */
-	if (wal_read_batch_header(wal, wal->fd, wal->fd_base, from, &first) ==
-	    0)
+	if (wal_read_batch_header(wal, wal->fd, wal->fd_base, from,
+	    &first) == 0)
 		seq = first.seq;
 	else if (errno == EBADMSG)
 		seq = shared_load(&offsets->durable_seq);
@@ -405,7 +405,7 @@ wal_roll(struct wal *wal)
 	if (shared_load(&offsets->durable) < tail) {
 		if (shared_load(&offsets->syncing) != 0)
 			return rewrite_tail_without_loss(wal);
-		/* This mark stays set if both the sync and the rewrite fail. */
+		/* `syncing` stays set if both the sync and the rewrite fail. */
 		shared_store(&offsets->syncing, tail);
 		if (wal_sync_segment(wal, wal->fd) == -1)
 			return rewrite_tail_without_loss(wal);

@@ -49,8 +49,8 @@ wal_find_valid_end(const struct wal *wal, int fd, uint64_t base, uint64_t from,
 	*end = from;
 	*end_seq = seq;
 	while (pos + WAL_BATCH_SIZE <= to) {
-		if ((rc = wal_read_batch_header(wal, fd, base, pos, &batch)) ==
-		    -1 ||
+		if ((rc = wal_read_batch_header(wal, fd, base, pos,
+		    &batch)) == -1 ||
 		    batch.seq != seq ||
 		    batch.body_len > to - pos - WAL_BATCH_SIZE ||
 		    (rc = verify_batch_body(wal, fd, base, pos, &batch, &body,

@@ -101,9 +101,9 @@ wal_append(struct wal *wal, unsigned char *batch, size_t body_len,
 		off = (off_t)(WAL_HEAD_SIZE + shared_load(&offsets->tail) -
 		    wal->fd_base);
 		/* Truncate any unpublished bytes after the tail. */
-		if (st.st_size > off && (wal_end(wal, &wal->pending,
-		    &wal->pending_seq) == -1 || fsdur_truncate(wal->fd, off) ==
-		    -1))
+		if (st.st_size > off &&
+		    (wal_end(wal, &wal->pending, &wal->pending_seq) == -1 ||
+		    fsdur_truncate(wal->fd, off) == -1))
 			goto fail;
 		wal->pending = shared_load(&offsets->tail);
 		wal->pending_seq = shared_load(&offsets->tail_seq);
@@ -165,7 +165,7 @@ sync_to_tail(struct wal *wal)
 
 	if (wal_sync_segment(wal, wal->fd) == 0) {
 		wal_publish_durable(wal, tail, seq);
-		/* If we were stopped, another sync may own the mark now. */
+		/* If we were stopped, a later sync may have set `syncing`. */
 		if (shared_load(&offsets->syncing) == tail)
 			shared_store(&offsets->syncing, 0);
 		return 0;
@@ -211,8 +211,8 @@ wal_repair_tail(struct wal *wal)
 	    lock_try(wal->lock, wal->lock_commit) == -1)
 		return 0;
 	if (shared_load(&wal->offsets->syncing) != 0) {
-		if ((rc = lock_take(wal->lock, wal->lock_append, MONO_NEVER)) ==
-		    0) {
+		if ((rc = lock_take(wal->lock, wal->lock_append,
+		    MONO_NEVER)) == 0) {
 			rc = wal_rewrite_tail(wal);
 			lock_drop(wal->lock, wal->lock_append);
 		}

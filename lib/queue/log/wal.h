@@ -53,7 +53,8 @@
 /* The state of the log that all processes share in the control page. */
 struct wal_offsets {
 	_Atomic uint64_t base;		/* The start of the current segment. */
-	_Atomic uint64_t epoch;		/* The epoch of the current segment. */
+	/* The epoch of the current segment, a number that recovery chooses. */
+	_Atomic uint64_t epoch;
 	/* This generation grows when segments are added or removed. */
 	_Atomic uint64_t gen;
 	_Atomic uint64_t tail;		/* The end of the appended batches. */
@@ -252,7 +253,10 @@ struct wal_mark {
 	uint64_t pos, seq;
 };
 
-/* Use these offsets.  With snapshot, they are a copy and no file is written. */
+/*
+ * Make the log use these offsets.  With snapshot, they are a private copy and
+ * no file is written.
+ */
 void	wal_attach(struct wal *wal, struct wal_shared *shared, bool snapshot);
 
 /*
@@ -399,7 +403,7 @@ bool	wal_prepare_reread(struct wal_reader *reader);
  */
 void	wal_disable_cow(int fd);
 
-/* Free the preallocated blocks after the end of a finished segment. */
+/* Free the preallocated blocks after the end of a segment's file. */
 void	wal_trim(int fd);
 
 /* List the bases of all segments in ascending order.  The caller frees them. */
