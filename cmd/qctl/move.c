@@ -34,7 +34,7 @@
 struct move_end {
 	const char *path;
 	struct queue *q;
-	struct queue_stats stats;	/* They were read before the move. */
+	struct queue_stats stats;	/* The figures before the move. */
 };
 
 struct move {
@@ -42,7 +42,7 @@ struct move {
 	struct move_end from, to;
 	uint32_t group;			/* The group to move messages from. */
 	uint64_t max_message;		/* The size limit of the new queue. */
-	/* It is NULL unless from is a server. */
+	/* The claim is NULL unless the old queue is on a server. */
 	struct queue_claim *claim;
 	struct move_batch batch;
 	/* These two are sets of key hashes, for tsearch(3). */

@@ -10,7 +10,8 @@
 
 struct move_item {
 	uint64_t seq;			/* Its number in the old queue. */
-	uint64_t key_hash;		/* This is 0 if it has no key. */
+	/* The hash of its key, or 0 for none. */
+	uint64_t key_hash;
 	uint64_t digest;		/* A hash of payload, key and time. */
 	/* This is false if a different message has its id in the new queue. */
 	bool stored;

@@ -16,7 +16,8 @@ struct queue *
 open_queue(const char *path, enum queue_mode mode)
 {
 	/*
-	 * This is static, so that an exit on an error does not leak the queue.
+	 * A static pointer keeps the queue reachable, so that an exit on an
+	 * error is not reported as a leak.
 	 */
 	static struct queue *opened;
 

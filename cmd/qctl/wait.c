@@ -44,14 +44,14 @@ wait_for_change(const struct waiter *waiter)
 static uint64_t
 count_unfinished(struct queue *q, uint32_t group, const char *path)
 {
-	uint64_t count_unfinished;
+	uint64_t depth;
 
 	if (queue_arm(q) == -1 ||
-	    queue_depth(q, group, &count_unfinished) == -1 ||
-	    (count_unfinished == 0 && (queue_push_finish(q) == -1 ||
-	    queue_depth(q, group, &count_unfinished) == -1)))
+	    queue_depth(q, group, &depth) == -1 ||
+	    (depth == 0 && (queue_push_finish(q) == -1 ||
+	    queue_depth(q, group, &depth) == -1)))
 		exit_with_queue_error(path, NULL);
-	return count_unfinished;
+	return depth;
 }
 
 static int

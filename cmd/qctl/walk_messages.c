@@ -81,7 +81,7 @@ walk_init(struct walk *walk, const struct options *options, struct queue *q,
 {
 	*walk = (struct walk){ .q = q, .path = path, .group = group,
 	    .seqs = seqs };
-	/* A message that is named by its number is shown in any state. */
+	/* Without -S, a message named by its number is shown in any state. */
 	walk->states = seqs->cnt > 0 ? UINT_MAX : default_states;
 	if (options->states != 0)
 		walk->states = options->states;
