@@ -110,6 +110,27 @@ connect_from() {	# node socket
 	partsim assert blocked n1 n2
 }
 
+@test "partsim --hosts: flap and release report a bypass too" {
+	hosts
+	serve_on n1 server.sock
+	connect_from n2 server.sock
+	partsim flap n1 n3 up 1h down 1s
+	assert_eq "$(<"$warnings")" ''
+	partsim flap n1 n2 up 1h down 1s
+	grep 'bypasses the cut between n1 and n2' "$warnings"
+
+	partsim heal
+	partsim kill n2
+	wait_until 5 direct null
+	partsim flap n1 n2 down		# The old bypass does not count against it.
+	partsim assert blocked n1 n2
+
+	partsim hold n1 n3
+	connect_from n3 server.sock
+	partsim release n1 n3
+	partsim log | grep 'bypassed n1 n3'
+}
+
 @test "partsim --hosts: Unix connections within a node, or of clients, are no bypass" {
 	local node
 	mkdir run

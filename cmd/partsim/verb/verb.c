@@ -127,19 +127,36 @@ static verb_handler *const handlers[NETCTL_VERBS] = {
 };
 
 static bool
-is_cut(enum netctl_verb verb)
+is_cut(const struct netctl *command)
 {
-	return netctl_table[verb].flags & NETCTL_CUTS;
+	if (command->verb == NETCTL_FLAP)
+		return command->what == NETCTL_PLAIN ||
+		    command->what == NETCTL_DOWN;
+	return netctl_table[command->verb].flags & NETCTL_CUTS;
 }
 
 /*
  * Would a connection that bypasses the net make the verb's answer misleading?
  */
 static bool
-needs_bypass_check(enum netctl_verb verb)
+needs_bypass_check(const struct netctl *command)
 {
-	return is_cut(verb) || verb == NETCTL_HEAL || verb == NETCTL_ASSERT ||
-	    verb == NETCTL_STATUS;
+	enum netctl_verb verb = command->verb;
+
+	return is_cut(command) || verb == NETCTL_FLAP ||
+	    verb == NETCTL_HEAL || verb == NETCTL_RELEASE ||
+	    verb == NETCTL_ASSERT || verb == NETCTL_STATUS;
+}
+
+/* A flapping link counts even while it is up, since its timer runs no verb. */
+static bool
+is_cut_or_flapping(const struct net *net, const struct link *link)
+{
+	const struct link *back =
+	    net->links[link->to->index][link->from->index];
+
+	return (link->faults & FAULT_BLOCKS) || link->flap.leads ||
+	    (back != NULL && back->flap.leads);
 }
 
 static void
@@ -157,19 +174,19 @@ mark_if_bypassed(struct net *net, struct link *link)
  * effects, the mark stays after healing, until the next cut.
  */
 static void
-note_bypasses(struct net *net, enum netctl_verb verb)
+note_bypasses(struct net *net, const struct netctl *command)
 {
 	struct link *link;
 
-	if (!needs_bypass_check(verb))
+	if (!needs_bypass_check(command))
 		return;
 	for (size_t i = 1; i < net->nodes_cnt; i++)
 		for (size_t j = 1; j < net->nodes_cnt; j++) {
 			if ((link = net->links[i][j]) == NULL)
 				continue;
-			if (link->faults & FAULT_BLOCKS)
+			if (is_cut_or_flapping(net, link))
 				mark_if_bypassed(net, link);
-			else if (is_cut(verb))
+			else if (is_cut(command))
 				link->bypassed = false;
 		}
 }
@@ -182,14 +199,14 @@ verb_run(struct net *net, const struct netctl *command, struct answer *answer)
 
 	if (handler == NULL)
 		handler = net->traffic->handlers[command->verb];
-	if (needs_bypass_check(command->verb))
+	if (needs_bypass_check(command))
 		direct = net->traffic->count_direct(net);
 	net->verbs++;
 	net->verb = netctl_verb_name(command->verb);
 	answer->logged = netctl_table[command->verb].flags & NETCTL_NO_REPLAY;
-	note_bypasses(net, command->verb);
+	note_bypasses(net, command);
 	handler(net, command, answer);
-	note_bypasses(net, command->verb);
+	note_bypasses(net, command);
 	if (direct > 0 && !command->shows)
 		answer_result(answer, "direct=%u", direct);
 	return answer->status == 0 ? 0 : -1;
