@@ -181,6 +181,15 @@ verbs() {
 	assert_match "$stderr" 'no isolation touched any traffic'
 }
 
+@test "nemesis: an isolation that a Unix socket bypasses does not count" {
+	net 2
+	partsim start n1 socat unix-listen:past,fork 'system:echo ready; exec cat'
+	spawn_ready partsim exec n2 socat -u unix:past,retry=1500,interval=0.02 -
+	attack 2 isolate '' --fault-limit 1s
+	assert_match "$(field .reason)" 'must talk through partsim'
+	partsim assert bit
+}
+
 @test "nemesis: a pid file and a log do not hide a wrong data directory" {
 	cut_lone_store 2 elsewhere
 	assert_match "$(field .reason)" 'writes succeeded without a sync'

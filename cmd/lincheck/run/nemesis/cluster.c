@@ -141,6 +141,22 @@ has_touched_traffic(struct cluster *cluster, uint64_t isolated)
 	return ask_net(cluster, line, &reply) && reply.status == 0;
 }
 
+/* With hosts, "assert bit" holds even if a Unix socket bypasses the cut. */
+static bool
+has_isolation_leaked(struct cluster *cluster, uint64_t isolated)
+{
+	char line[NETCTL_LINE_MAX];
+	struct netctl_reply reply;
+	uint64_t others = cluster->all & ~isolated;
+
+	if (others == 0)
+		return false;
+	(void)snprintf(line, sizeof(line), "assert blocked %s %s",
+	    cluster_format_names(cluster, isolated).text,
+	    cluster_format_names(cluster, others).text);
+	return ask_net(cluster, line, &reply) && reply.status != 0;
+}
+
 /* --- faults -------------------------------------------------------------- */
 
 void
@@ -270,7 +286,8 @@ cluster_repair(struct cluster *cluster, uint64_t nodes)
 {
 	uint64_t isolated = cluster->isolated & nodes;
 
-	if (isolated != 0 && has_touched_traffic(cluster, isolated))
+	if (isolated != 0 && has_touched_traffic(cluster, isolated) &&
+	    !has_isolation_leaked(cluster, isolated))
 		cluster->isolation_touched_traffic = true;
 	send_verb(cluster, NETCTL_HEAL, isolated);
 	send_verb(cluster, NETCTL_RESUME, cluster->paused & nodes);

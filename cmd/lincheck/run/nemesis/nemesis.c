@@ -338,8 +338,8 @@ check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_touched_traffic)
 		cluster_forbid_pass(cluster,
-		    "no isolation touched any traffic; the "
-		    "nodes must talk through partsim");
+		    "no isolation touched any traffic, or direct connections "
+		    "bypassed it; the nodes must talk through partsim");
 }
 
 static bool
