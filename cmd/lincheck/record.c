@@ -65,7 +65,8 @@ struct record {
 	struct job *job;
 	int out;		/* The pipe from the command's stdout. */
 	int signals_fd;
-	struct job_signal caught;	/* Its number is 0 if none has come. */
+	/* The first signal received; its number is 0 if there was none. */
+	struct job_signal caught;
 	int64_t start_ns, end_ns;
 	/* A timeout, a signal or too much output has ended the wait. */
 	bool is_abandoned;
@@ -216,7 +217,7 @@ forward_output(struct record *record)
 	for (; done < n && record->out_errno == 0; done += written) {
 		written = write(STDOUT_FILENO, data + done, (size_t)(n - done));
 		if (written == -1 && errno != EINTR)
-			/* The command goes on. */
+			/* Report the error later, and let the command go on. */
 			record->out_errno = errno;
 		if (written == -1)
 			written = 0;

@@ -85,8 +85,9 @@ looks_like_edn_tag(const char *p, const char *end)
 	for (p++; p < end && !is_space(*p); p++)
 		if (strchr("{[(", *p) != NULL && *p != '\0')
 			return true;
-	return p < end && p[-1] != '#' && memchr(p, '{', (size_t)(end - p)) !=
-	    NULL && detect_json_or_edn(p, end) == HIST_EDN;
+	return p < end && p[-1] != '#' &&
+	    memchr(p, '{', (size_t)(end - p)) != NULL &&
+	    detect_json_or_edn(p, end) == HIST_EDN;
 }
 
 /*

@@ -352,7 +352,7 @@ parse_cas_argument(struct hist_reader *reader, uint64_t line, char *p,
 
 /* Return how many bytes of a field an error message quotes. */
 static int
-limit_quote(size_t len)
+cap_quote_len(size_t len)
 {
 	return len > HIST_QUOTE_MAX ? HIST_QUOTE_MAX : (int)len;
 }
@@ -366,7 +366,7 @@ parse_tsv_outcome(struct hist_reader *reader, uint64_t line, const char *p,
 	if (hist_type_parse(p, len, &type) == -1 || type == HIST_INVOKE)
 		return hist_refuse(reader, line,
 		    "class is \"%.*s\", not ok, fail or info",
-		    limit_quote(len), p);
+		    cap_quote_len(len), p);
 	if (type == HIST_OK)
 		*class = OP_OK;
 	else if (type == HIST_FAIL)
@@ -385,13 +385,13 @@ parse_tsv_times(struct hist_reader *reader, uint64_t line, char *const *field,
 	if (hist_parse_time(field[TSV_START], len[TSV_START], &op->call) == -1)
 		return hist_refuse(reader, line,
 		    "start is \"%.*s\", not a decimal number of seconds",
-		    limit_quote(len[TSV_START]), field[TSV_START]);
+		    cap_quote_len(len[TSV_START]), field[TSV_START]);
 	op->ret = OP_NEVER;
 	if (!has_no_end &&
 	    hist_parse_time(field[TSV_END], len[TSV_END], &op->ret) == -1)
 		return hist_refuse(reader, line,
 		    "end is \"%.*s\", neither a decimal "
-		    "number of seconds nor -", limit_quote(len[TSV_END]),
+		    "number of seconds nor -", cap_quote_len(len[TSV_END]),
 		    field[TSV_END]);
 	if (op->ret < op->call)
 		return hist_refuse(reader, line, "it ends before it starts");

@@ -276,8 +276,9 @@ hist_add_event(struct hist_reader *reader, const struct hist_event *event)
 	if (event->line > UINT32_MAX)
 		return hist_refuse(reader, event->line,
 		    "the history has too many lines");
-	if (hist_skip_record(reader, event->proc, event->f, (event->type ==
-	    HIST_INVOKE || event->type == HIST_OK) && event->value != OP_NIL))
+	if (hist_skip_record(reader, event->proc, event->f,
+	    (event->type == HIST_INVOKE || event->type == HIST_OK) &&
+	    event->value != OP_NIL))
 		return 0;
 	if (event->proc == OP_NIL)
 		return hist_refuse(reader, event->line,
@@ -338,8 +339,8 @@ is_pair(const struct op_values *values, uint32_t id)
 
 /*
  * Guess whether the values are [key value] pairs.  All arguments, and all
- * results of successful operations, must be pairs.  At least one must allow no
- * other reading: [key nil] for a function without an argument, or [key [old
+ * results of successful operations, must be pairs.  At least one argument must
+ * be unmistakable: [key nil] for a function without an argument, or [key [old
  * new]] for a cas.
  */
 static bool
@@ -395,8 +396,9 @@ split_off_keys(struct hist_reader *reader)
 
 		if (op->class != OP_OK)
 			op->result = OP_NIL;
-		if (!is_pair(history->values, op->arg) || (op->result !=
-		    OP_NIL && !is_pair(history->values, op->result)))
+		if (!is_pair(history->values, op->arg) ||
+		    (op->result != OP_NIL &&
+		    !is_pair(history->values, op->result)))
 			return hist_refuse(reader, op->call_line,
 			    "the value is not a [key value] pair");
 		item = op_items(history->values, op->arg, &cnt);

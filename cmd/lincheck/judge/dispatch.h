@@ -21,7 +21,10 @@ struct question {
 	struct rules_bank bank;
 	enum question_model model;
 	enum question_ask ask;
-	/* This is TXN_LEVELS if -c names no isolation level. */
+	/*
+	 * The level for transactions, or TXN_LEVELS if -c names one that they
+	 * do not have, such as regular or eventual.
+	 */
 	enum txn_level isolation;
 	/* The argument of -c, or NULL if it is absent or "all". */
 	const char *level;

@@ -40,7 +40,10 @@ struct window {
 	bool keyed;
 	uint32_t key;		/* The key that failed or is undecided. */
 
-	/* These say how far a search without an answer has come. */
+	/*
+	 * A search without an answer has placed this many of the operations
+	 * that it has to place.
+	 */
 	uint64_t placed, to_place;
 	bool hit_limit;
 	/* A second model that fits but gives another verdict, or NULL. */
@@ -53,10 +56,14 @@ struct window {
 	uint32_t culprit;
 	bool is_least;			/* No step can be left out. */
 	bool of_lock;
-	bool cropped;			/* The earlier state does not matter. */
+	/* The steps have no order, whatever the state was before them. */
+	bool cropped;
 	/* If cropped, this initial value allows the longest partial order. */
 	uint32_t start;
-	/* This is false for the level regular, which judges each read alone. */
+	/*
+	 * All operations must fit one order.  The level regular does not demand
+	 * that, because it judges each read alone.
+	 */
 	bool needs_one_order;
 	const uint32_t *longest;	/* The longest partial order. */
 	size_t longest_cnt;
@@ -82,7 +89,7 @@ struct verdict {
 	struct verdict_levels levels;
 	/* For a set or counter without an order: whether -c eventual holds. */
 	enum verdict_answer converged;
-	/* This is NULL if no items were counted. */
+	/* The counts of lost and repeated items, or NULL if none were made. */
 	const struct finding_items *items;
 	struct buf advice;	/* Hints to print after the explanation. */
 
@@ -102,7 +109,10 @@ struct verdict {
 	const struct buf *words;
 	struct op_focus focus;
 
-	/* This says why the answer is unknown, or why misfit was refused. */
+	/*
+	 * The reason for the answer unknown, or for refusing the operation
+	 * "misfit".
+	 */
 	const char *reason;
 	uint32_t misfit;	/* The operation that does not fit the model. */
 
@@ -111,7 +121,9 @@ struct verdict {
 		struct window window;
 		struct cycle cycle;
 	};
-	/* This owns the memory that the const pointers above refer to. */
+	/*
+	 * The judges' own results.  The const pointers above point into them.
+	 */
 	struct judge_results *results;
 };
 
@@ -120,11 +132,11 @@ struct verdict_word {
 	char text[48];
 };
 
-/* These return lincheck's exit status, and the first word of its output. */
+/* Return lincheck's exit status, or the first word of its output. */
 int	verdict_status(const struct verdict *verdict);
 struct verdict_word verdict_word(const struct verdict *verdict);
 
-/* These list the operations that prove a violation, the decisive ones first. */
+/* Count or fetch the operations of the proof; the decisive ones come first. */
 size_t	verdict_proof_cnt(const struct verdict *verdict);
 uint32_t verdict_proof_op(const struct verdict *verdict, size_t i);
 

@@ -12,7 +12,10 @@
 /* The victims' column is at most this wide.  A longer list shifts its row. */
 #define VICTIMS_LEN_MAX	30
 #define SEARCH_NS	(500 * NUM_NS_PER_MS)
-/* Judging pauses the load, so the next one waits this many times as long. */
+/*
+ * Judging pauses the load, so the next judging waits this many times as long as
+ * the last one took.
+ */
 #define REST_FACTOR	10
 
 /*

@@ -265,7 +265,10 @@ needs_interim_report(const struct run *run, struct drive_result result)
 		return false;
 	if (result.signal != 0)
 		return true;
-	/* A signal may yet come during the search; a file can be rewritten. */
+	/*
+	 * A signal may yet come during the search.  Only a regular file can
+	 * take an interim report now, and the final one later.
+	 */
 	return result.status == EX_OK && lstat(path, &st) == 0 &&
 	    S_ISREG(st.st_mode);
 }

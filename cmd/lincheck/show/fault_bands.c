@@ -42,8 +42,8 @@ count_names(const char *set)
 }
 
 /*
- * A lane may be named after an address or a process.  If the victims have no
- * lane, the fault covers all of them.
+ * Return a bit for the lane of each victim.  If no lane matches, as when lanes
+ * are named after addresses or processes, return all lanes.
  */
 static unsigned int
 find_lanes(const struct overview *view, const struct span *span)

@@ -23,7 +23,7 @@
 
 /* The line, or a part of it without its quotes. */
 struct piece {
-	char *text;			/* It ends with a NUL. */
+	char *text;			/* The text ends with a NUL. */
 	size_t *places;		/* Each byte's offset in the whole line. */
 	size_t len;
 	/* A flag for each byte of the whole line, shared by all pieces. */
@@ -235,11 +235,14 @@ predict_next_word(const struct piece *word, enum expected previous,
 
 /* --- the options of well-known clients ----------------------------------- */
 
-/* These options take a password, but only in the programs named here. */
+/*
+ * These options take a password, but only in the programs named here.  Other
+ * programs have the same options with harmless values.
+ */
 static const struct client_option {
-	const char *program;		/* The beginning of its name. */
+	const char *program;		/* A prefix of the program's name. */
 	const char *name;
-	/* These flags may come before it in the same word, as in -su. */
+	/* These flags may precede the option in the same word, as in -su. */
 	const char *flags;
 	bool has_user;			/* The value is user:password. */
 	bool is_attached;		/* The next word is never its value. */
@@ -273,7 +276,10 @@ struct command {
 	const struct client_option *pending;
 };
 
-/* Return what follows the option in this word, or NULL if it is another. */
+/*
+ * Return the rest of the word after the option, or NULL if the word is not this
+ * option.
+ */
 static const char *
 skip_option(const char *text, const struct client_option *option)
 {
@@ -332,7 +338,10 @@ mask_client_options(const struct piece *word, struct command *command)
 
 /* --- a line of words ----------------------------------------------------- */
 
-/* The format of a printf may hold the lines of a configuration. */
+/*
+ * Is this \n or \t?  These separate words, because the format of a printf may
+ * hold the lines of a configuration.
+ */
 static bool
 is_escaped_blank(const char *text)
 {

@@ -12,12 +12,12 @@ struct report {
 	const struct op_history *history;
 	const struct verdict *verdict;
 	const struct faults *faults;
-	/* This is NULL except in lincheck run. */
+	/* The facts about the run, or NULL outside lincheck run. */
 	const struct experiment *experiment;
 	const char *command;	/* lincheck's own command line, shell-quoted. */
 	/*
-	 * Print units after times.  Only the web page does, for scripts expect
-	 * bare numbers.
+	 * Print units after times.  Only the web page does so, because scripts
+	 * expect bare numbers.
 	 */
 	bool names_units;
 };

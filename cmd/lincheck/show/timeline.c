@@ -225,7 +225,10 @@ timeline_find_violation(const struct report *report)
 	return last;
 }
 
-/* Of the faults before the diagram ends, take those around the violation. */
+/*
+ * Choose the faults to draw: those around the violation, but none after the end
+ * of the diagram.
+ */
 static void
 choose_faults(struct diagram *diagram)
 {

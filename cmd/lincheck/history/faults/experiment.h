@@ -19,7 +19,8 @@
 /* One fault that the nemesis has injected, and its effect on the store. */
 struct injection {
 	const char *fault;
-	bool is_compound;		/* It takes several verbs of partsim. */
+	/* The fault consists of several verbs of partsim. */
+	bool is_compound;
 	char *victims;			/* The nodes' names, with commas. */
 	int64_t at, lasted_ns;
 	/* The writes that began and were acknowledged during the fault. */
@@ -45,7 +46,8 @@ struct warning {
 	bool concerns_pass;
 };
 
-struct experiment {			/* It begins zeroed. */
+/* The caller must zero this struct before its first use. */
+struct experiment {
 	uint64_t seed;
 	char *client;		/* The client's command, shell-quoted. */
 	/* Adding this to a monotonic time gives the time of day. */

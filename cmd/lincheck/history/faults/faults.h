@@ -20,7 +20,8 @@ struct fault_events {
 	size_t cnt, cap;
 };
 
-struct faults {				/* It begins zeroed. */
+/* The caller must zero this struct before its first use. */
+struct faults {
 	bool known;			/* A log was read. */
 	/* The verbs of partsim that began or ended a fault. */
 	struct fault_events verbs;

@@ -11,7 +11,7 @@
 #include "lib/base/num.h"
 #include "lib/netctl/fault_change.h"
 
-/* The log has one more name than the net has nodes: "?". */
+/* Besides the nodes of the net, the log can name the node "?". */
 #define NODES_MAX	(NETCTL_NODES_MAX + 1)
 #define CHAOS_SUFFIX	" chaos"
 /* With this share of packets lost, TCP backs off for seconds. */
@@ -46,7 +46,10 @@ get_owners(struct spans *spans)
 	return spans->owners;
 }
 
-/* Find or add a node.  Returns NULL if no net can have it. */
+/*
+ * Find or add a node.  Return NULL if its name is too long, or the table is
+ * full.
+ */
 static struct known_node *
 find_or_add_node(struct owners *owners, const char *name, size_t len)
 {
@@ -146,7 +149,10 @@ apply_to_all_targets(struct spans *spans, int64_t at,
 	return ended;
 }
 
-/* The lag is infinite if the fault may let no message through. */
+/*
+ * Estimate how long the fault can delay a message.  Return INFINITY if it may
+ * let no message through.
+ */
 static double
 estimate_lag_ns(const struct netctl *command)
 {

@@ -13,7 +13,11 @@
 #define SPAN_OPEN	INT64_MAX	/* The fault has not ended. */
 
 struct span {
-	int64_t from, until;		/* They are equal for a reset. */
+	/*
+	 * The start and end of the fault; equal for an instant, such as a
+	 * reset.
+	 */
+	int64_t from, until;
 	enum netctl_verb verb;
 	char *text;
 	/* The names of the affected nodes, with commas, or NULL for all. */
@@ -24,8 +28,9 @@ struct span {
 	size_t owned_cnt;
 };
 
-struct spans {				/* It begins zeroed. */
-	struct span *list;		/* They are sorted by start time. */
+/* The caller must zero this struct before its first use. */
+struct spans {
+	struct span *list;		/* Sorted by start time. */
 	size_t cnt, cap;
 	struct owners *owners;
 };
@@ -36,10 +41,10 @@ struct spans {				/* It begins zeroed. */
 bool	spans_add_verb(struct spans *spans, int64_t at,
 	    const struct netctl *command);
 
-/* A server was started.  Returns true if its node had been killed. */
+/* Record the start of a server.  Return true if its node had been killed. */
 bool	spans_add_start(struct spans *spans, int64_t at, const char *node);
 
-/* Call this after the last verb.  It adds the offset to all times. */
+/* Finish the spans after the last verb, and add the offset to all times. */
 void	spans_finish(struct spans *spans, int64_t offset);
 void	spans_release(struct spans *spans);
 

@@ -33,7 +33,7 @@ struct finding_op {
 	char why[FINDING_LINE_MAX];
 };
 
-/* These count the items of sets or queues, summed over all keys. */
+/* The counts of the items of sets or queues, summed over all keys. */
 struct finding_items {
 	/* For each operation, whether its item is lost; NULL if not counted. */
 	bool *is_lost;
@@ -55,7 +55,7 @@ struct finding {
 	const char *model;
 	/* The numbers of operations and keys that were judged. */
 	uint64_t ops, keys;
-	/* This says why there is no verdict, or why bad_op was refused. */
+	/* The reason why there is no verdict, or why bad_op was refused. */
 	const char *reason;
 	uint32_t bad_op;	/* The operation that does not fit the model. */
 	uint32_t *order;	/* A valid order, if one was asked for. */

@@ -21,8 +21,8 @@
 #define FIRST_ROUND_STATES	UINT64_C(20000)
 
 /*
- * judge_sequential() first tries linearizability, with a budget of this many
- * times FIRST_ROUND_STATES.
+ * judge_sequential() first tries linearizability.  Without --states, that
+ * attempt may examine this many times FIRST_ROUND_STATES.
  */
 #define SHORTCUT_ROUNDS	50
 
@@ -185,7 +185,10 @@ decide_problem(struct judging *judging, const struct linz_conf *conf,
 	size_t n = 0;
 	int rc = 0;
 
-	/* Binding has added the initial items of queues, sets and logs. */
+	/*
+	 * For queues, sets and logs, linz_bind_history() has already added the
+	 * initial items.
+	 */
 	if (!conf->init_unknown || (problem->model > LINZ_MUTEX &&
 	    problem->model != LINZ_MULTI_REGISTER &&
 	    problem->model != LINZ_COUNTER && level != LINZ_SEQUENTIAL))

@@ -16,7 +16,7 @@ struct bank {
 	struct op_history *history;
 	const struct rules_bank *conf;
 	struct finding *finding;
-	/* This is used only to number keys and to split lists. */
+	/* The bank uses "bound" only to number keys and to split lists. */
 	struct linz_bound bound;
 	struct audit *first;		/* The first read of each key. */
 	size_t reads, wrong;

@@ -20,7 +20,10 @@
 
 /* The facts about one element of a set.  They are all zero at first. */
 struct element {
-	/* The add or final read that first proved the element to be there. */
+	/*
+	 * Of the adds of the element and the final reads that have it, the one
+	 * that returned first.
+	 */
 	const struct linz_op *known;
 	/* The last final reads that had the element, and that lacked it. */
 	const struct linz_op *read_with, *read_without;

@@ -42,7 +42,8 @@ rules_check_unique_ids(const struct op_history *history,
 		const struct linz_writer *writer = &ids.list[i];
 
 		finding->verdict = FINDING_YES;
-		if (i == 0 || history->ops[writer[-1].op].key !=
+		if (i == 0 ||
+		    history->ops[writer[-1].op].key !=
 		    history->ops[writer->op].key) {
 			finding->keys++;
 		} else if (writer[-1].key_and_value == writer->key_and_value &&

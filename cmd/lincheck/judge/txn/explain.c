@@ -205,7 +205,8 @@ name_cycle_anomaly(const struct lists *lists, const struct path *path,
 		    "read from the future" : "circular information flow";
 	} else if (timed) {
 		finding->anomaly = "stale read";
-	} else if (path->cnt == 2 && lists->steps[edges[0].from].key ==
+	} else if (path->cnt == 2 &&
+	    lists->steps[edges[0].from].key ==
 	    lists->steps[edges[1].from].key) {
 		finding->anomaly = cnt[EDGE_WW] > 0 ?
 		    "lost update" : "non-repeatable read";

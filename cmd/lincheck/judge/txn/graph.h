@@ -38,11 +38,15 @@ struct walk {
 	/* Unless this is NULL, a path stays within one of these components. */
 	const uint32_t *within;
 	/* Only graph_find_path() uses the remaining members. */
-	/* Components whose order shows which vertices cannot reach the goal. */
+	/*
+	 * An optional result of graph_find_components().  A vertex with a lower
+	 * entry than the goal cannot reach it, and is skipped.
+	 */
 	const uint32_t *ranks;
 	size_t edges_max;	/* The longest path allowed, or 0 for any. */
 	/*
-	 * A cycle must return to a read no later than the one that it left by.
+	 * A cycle counts only if it enters its first transaction at a read that
+	 * is no later than the read by which it left.
 	 */
 	bool monotonic;
 };

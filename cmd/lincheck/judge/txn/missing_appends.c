@@ -28,7 +28,7 @@ int
 lists_count_missing(const struct lists *lists, uint64_t *cnt)
 {
 	const struct op *ops = lists->history->ops;
-	/* This has the step of each key's last read, counted from 1. */
+	/* For each key, the step of its last read plus 1, or 0. */
 	uint32_t *last_read = calloc(lists->keys_cnt + 1, sizeof(*last_read));
 
 	if (last_read == NULL)

@@ -25,8 +25,8 @@ struct parser {
 	const struct op *op;
 	struct op_numbers keys;
 	/*
-	 * These are copies, because op_intern_scalar() may move the original
-	 * texts.
+	 * Copies of the operation's texts; op_intern_scalar() may move the
+	 * originals.
 	 */
 	struct buf arg, result;
 	uint32_t *items;

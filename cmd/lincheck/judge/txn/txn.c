@@ -30,8 +30,8 @@ static const struct level {
 	/* The level allows this flaw, and all milder ones. */
 	enum flaw_kind allows;
 	/*
-	 * The level forbids cycles of these edges, and of rw edges by this
-	 * rule.
+	 * The level forbids cycles that consist of the kinds in "edges", and of
+	 * as many rw edges as the rule "rw" permits.
 	 */
 	unsigned int edges;
 	enum rw_rule rw;
@@ -74,12 +74,15 @@ static const struct level {
 struct judging {
 	struct lists lists;
 	struct graph *graph;
-	/* The components with all ww, wr and rw edges, and those in orders. */
+	/*
+	 * The strongly connected components of the graph that has all ww, wr
+	 * and rw edges, and the kinds of edge in "orders".
+	 */
 	uint32_t *components;
 	unsigned int orders;		/* A combination of PROCESS and TIME. */
 	/* There is one verdict for each level. */
 	enum finding_verdict *verdicts;
-	/* This says why the last level could not be decided. */
+	/* The reason why the most recent level could not be decided. */
 	const char *reason;
 	struct path cycle;
 };
@@ -290,7 +293,7 @@ prove_violation(struct judging *judging, struct txn_conf *conf,
 }
 
 static int
-compare_by_component(const void *a, const void *b, void *components)
+compare_in_serial_order(const void *a, const void *b, void *components)
 {
 	const uint32_t *x = a, *y = b, *rank = components;
 
@@ -309,7 +312,7 @@ build_serial_order(struct judging *judging, struct finding *finding)
 		if (judging->lists.committed[i])
 			finding->order[finding->order_cnt++] = i;
 	qsort_r(finding->order, finding->order_cnt, sizeof(*finding->order),
-	    compare_by_component, judging->components);
+	    compare_in_serial_order, judging->components);
 	return 0;
 }
 

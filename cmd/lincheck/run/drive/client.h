@@ -14,7 +14,7 @@
 
 struct client {
 	char **argv;			/* The command, with the node's name. */
-	/* This is NULL while the client has no processes. */
+	/* The client's processes, or NULL while it has none. */
 	struct job *job;
 	int request_fd, answer_fd;	/* Each is -1 when closed. */
 	/* The client's output since the last request. */

@@ -45,7 +45,10 @@ struct client_slot {
 	bool unrecorded;		/* The request is not yet recorded. */
 	bool starting;			/* The client has read no request. */
 	struct mono sent, deadline, start_deadline;
-	/* The slot has waited since then for a client to read a request. */
+	/*
+	 * The time at which the slot began to wait for a client to read its
+	 * first request.
+	 */
 	struct mono starting_since;
 	/* The last client never read its first request. */
 	bool start_has_failed;

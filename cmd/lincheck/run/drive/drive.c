@@ -31,7 +31,7 @@
 #define SKIP_NS		(10 * NUM_NS_PER_MS)
 /* A client has this long to exit after its input is closed. */
 #define LEAVE_NS	(2 * NUM_NS_PER_S)
-/* It has only this long if the run is aborted. */
+/* A client has only this long to exit if the run is aborted. */
 #define ABORT_LEAVE_NS	(200 * NUM_NS_PER_MS)
 #define SPARES_PER_NODE	8
 
@@ -461,7 +461,10 @@ prepare_slot(struct drive *drive, unsigned int index)
 	slot->timeout_ns = plan->timeout_ns;
 	slot->probe_timeout_ns = plan->timeout_ns;
 	memcpy(client->random, &seed, sizeof(client->random));
-	/* Otherwise all clients of a node that is cut off hang in a write. */
+	/*
+	 * Half of the clients prefer reads, or else all clients of an isolated
+	 * node would hang in a write.
+	 */
 	client->prefers_reads = plan->workload.has_readers &&
 	    index / plan->nodes_cnt % 2 == 1;
 	client_init(&slot->client, plan->command, slot->node);

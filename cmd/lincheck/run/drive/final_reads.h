@@ -9,7 +9,7 @@ struct final_plan {
 	bool accepts_refusals;
 	/* An old client may still be connected to a deposed leader. */
 	bool needs_new_clients;
-	void (*between_rounds)(void *arg);	/* It may be NULL. */
+	void (*between_rounds)(void *arg);	/* Optional. */
 	void *arg;
 };
 

@@ -89,7 +89,10 @@ find_exit_status(const struct json_value *line)
 	return (int)status;
 }
 
-/* A node of the proxy without a process appears only in its links. */
+/*
+ * Update a node from one line of the status.  In proxy mode, a node without a
+ * process appears only in the lines of its links.
+ */
 static void
 parse_status_line(struct net_status *status, const struct json_value *line)
 {

@@ -155,7 +155,7 @@ recorder_end_load(struct recorder *recorder)
 
 /* Seek to just after the first newline at or beyond this offset. */
 static void
-skip_lines(int fd, off_t offset)
+seek_to_next_line(int fd, off_t offset)
 {
 	char block[BUFSIZ];
 	const char *newline = NULL;
@@ -178,7 +178,7 @@ copy_lines(const char *path, off_t skipped_len, int to_fd)
 	if (from_fd == -1)
 		return -1;
 	if (skipped_len > 0)
-		skip_lines(from_fd, skipped_len);
+		seek_to_next_line(from_fd, skipped_len);
 	do
 		len = sendfile(to_fd, from_fd, NULL, INT_MAX);
 	while (len > 0);

@@ -272,7 +272,10 @@ cluster_begin_fault(struct cluster *cluster, enum netctl_verb verb,
 		cluster->paused |= nodes;
 	else
 		cluster->down |= nodes;
-	/* Only a write can be acknowledged while its sync is left waiting. */
+	/*
+	 * Send only writes now, so that the power cut can catch one that was
+	 * acknowledged before its sync.
+	 */
 	if (verb == NETCTL_POWERCUT)
 		workload_only_write(cluster->drive->workload);
 	send_verb(cluster, verb, nodes);

@@ -274,9 +274,9 @@ end_injection(struct injector *injector, struct injection *injection)
 }
 
 /*
- * A node may wait for its peers, and then go on alone or serve stale reads.  An
- * acknowledged write shows that its wait is over.  Otherwise -T is the longest
- * wait whose end a client would see.
+ * Keep a node isolated until its own timeouts have passed, since it may then go
+ * on alone or serve stale reads.  An acknowledged write shows that they have.
+ * Otherwise wait for -T, the longest timeout that a client could observe.
  */
 static void
 outlast_timeouts(struct injector *injector, size_t node)

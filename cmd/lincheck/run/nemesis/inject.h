@@ -23,7 +23,7 @@ struct injector {
 	int64_t recovery_ns;
 	struct mono end;		/* No fault begins later. */
 	uint64_t ever_isolated;		/* These nodes have been isolated. */
-	/* This is called after each fault and the wait for its recovery. */
+	/* The callback runs after each fault and the wait for its recovery. */
 	void (*after_injection)(void *arg);
 	void *arg;
 	/* For complaints about the last fault: its name, and what it undid. */

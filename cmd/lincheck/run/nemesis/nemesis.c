@@ -131,7 +131,10 @@ choose_if_possible(struct nemesis *nemesis, enum kind kind)
 	if (!is_named && !nemesis->plan->wants_all)
 		return;
 	if (cluster->nodes_cnt < nodes_min) {
-		/* A single node has no peers, so it misses no isolation. */
+		/*
+		 * A single node has no peers to be isolated from, so the run
+		 * may pass without that fault.
+		 */
 		if (is_named && kind != ISOLATE)
 			cluster_forbid_pass(cluster,
 			    "%s could not be made: it needs %zu nodes", name,
@@ -196,10 +199,10 @@ inject_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
 }
 
 /*
- * A round that stalls only its victims has probably missed a leader that moved,
- * and is repeated.  If the victims of an isolation go on writing as well, the
- * clients do not show who leads, and the fault ended before any failover.
- * Returns true in that case.
+ * Repeat a round of faults until the other nodes stall; a round without a stall
+ * has probably missed a leader that moved.  Return true if even the victims of
+ * an isolation went on writing.  Then the clients do not show who leads, and
+ * the fault ended before any failover.
  */
 static bool
 inject_until_stall(struct nemesis *nemesis, enum kind kind)
@@ -258,9 +261,9 @@ inject_on_groups(struct nemesis *nemesis, enum kind kind)
 }
 
 /*
- * Cut the power of a single node several times.  A cut exposes an answer that
- * precedes its sync only if a write is under way, and no later one hides the
- * loss.
+ * Cut the power of a single node several times.  One cut may miss a store that
+ * answers before it syncs: a write must be under way at that moment, and no
+ * later write may hide the loss.
  */
 static void
 repeat_single_node_cut(struct nemesis *nemesis)

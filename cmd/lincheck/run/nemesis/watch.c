@@ -137,7 +137,7 @@ watch_failover(struct watch *watch, uint64_t victims, struct mono deadline)
 
 /* --- probes -------------------------------------------------------------- */
 
-/* Probe each node once. */
+/* Probe each node once, to learn which nodes serve reads. */
 static void
 find_usual_readers(struct watch *watch, struct mono deadline)
 {
@@ -156,7 +156,10 @@ find_usual_readers(struct watch *watch, struct mono deadline)
 	watch->usual_readers = tally->reading;
 }
 
-/* The nodes are only counted, because a new leader may read for the old one. */
+/*
+ * Only the number of reading nodes matters, because a new leader may serve
+ * reads instead of the old one.
+ */
 uint64_t
 watch_readers(struct watch *watch, struct mono deadline)
 {
@@ -269,8 +272,9 @@ watch_start(struct watch *watch, struct mono deadline)
 }
 
 /*
- * A second writer beside a single primary has yet to step down.  Where several
- * nodes write anyway, one more was only late for the first survey.
+ * Do as many nodes take writes as at the start?  If there was one primary, a
+ * second has yet to step down.  If there were several writers, an additional
+ * one merely missed the first survey.
  */
 static bool
 has_usual_writers(const struct watch *watch)

@@ -26,7 +26,8 @@ struct key_coverage {			/* Each member is a set of nodes. */
 	uint64_t refused;
 };
 
-struct coverage {			/* It begins zeroed. */
+/* The caller must zero this struct before its first use. */
+struct coverage {
 	struct key_coverage keys[COVERAGE_KEYS_MAX];
 	size_t keys_cnt;	/* The final reads cover this many keys. */
 	uint64_t writers;		/* These nodes have taken a write. */

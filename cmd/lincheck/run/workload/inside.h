@@ -16,10 +16,11 @@
 struct workload {
 	struct workload_plan plan;
 	void *state;			/* See state_size in type.h. */
-	uint64_t last_item;		/* Increment it for a new value. */
+	/* The newest value; a workload increments it to get a unique one. */
+	uint64_t last_item;
 	uint64_t progress;		/* See observe_final() in type.h. */
 
-	/* A workload's file only reads these. */
+	/* A workload must not change the following members. */
 	uint64_t keys_cnt;		/* The number of keys used so far. */
 	uint64_t writes_done;
 	bool only_writes;		/* A power cut is about to happen. */

@@ -11,7 +11,11 @@
 #define MEETS_HOLDER	1
 
 struct lock_use {
-	bool is_held;			/* No release has been sent yet. */
+	/*
+	 * A client has acquired the lock, and has not yet been asked to release
+	 * it.
+	 */
+	bool is_held;
 	bool was_released, was_contended;
 };
 

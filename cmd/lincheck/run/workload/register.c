@@ -4,7 +4,9 @@
 
 /* One in this many operations of a writer is a write. */
 #define WRITE_ODDS	2
-/* After a fault, writes to a key are this rare until it has been read. */
+/*
+ * After a fault, only one in this many is a write, until the key has been read.
+ */
 #define UNREAD_ODDS	16
 
 struct registers {
@@ -46,7 +48,7 @@ observe_success(struct workload *workload, struct client_state *client,
 
 /* Read first after a fault, because a new write would hide a lost one. */
 static void
-prefer_reads(struct workload *workload)
+mark_keys_unread(struct workload *workload)
 {
 	struct registers *registers = workload->state;
 
@@ -69,5 +71,5 @@ const struct workload_type register_workload = {
 	.is_judged_after_faults = true,
 	.state_size = sizeof(struct registers),
 	.observe = observe_success,
-	.observe_fault = prefer_reads,
+	.observe_fault = mark_keys_unread,
 };

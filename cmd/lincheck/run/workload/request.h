@@ -14,24 +14,32 @@ struct request {
 	/* The key and the argument are "-" if the request has none. */
 	char key[WORKLOAD_KEY_MAX];
 	char argument[WORKLOAD_ARGUMENT_MAX];
-	uint64_t item;			/* The last value it writes, or 0. */
+	uint64_t item;			/* The last value written, or 0. */
 	uint64_t key_index;	/* The key's number; a transaction has none. */
 	size_t reads_cnt;	/* The number of results in the answer. */
-	/* It changes the store, so its success shows that the store works. */
+	/*
+	 * The request changes the store, so its success shows that the store
+	 * works.
+	 */
 	bool is_write;
 	bool is_transaction;		/* Semicolons separate its results. */
-	bool consumes;			/* It removes what it reads. */
+	/* The request removes the item that it reads. */
+	bool consumes;
 	bool is_final;
-	/* It only tests whether a node serves reads, and is not recorded. */
+	/*
+	 * The request only tests whether a node serves reads, and is not
+	 * recorded.
+	 */
 	bool is_probe;
-	uint64_t note;			/* The workload may use it freely. */
+	uint64_t note;			/* Private data of the workload. */
 };
 
 /* The workload's state for one client.  It begins zeroed. */
 struct client_state {
 	unsigned short random[3];	/* The state of erand48(3). */
 	size_t node;			/* The index of its node in -n. */
-	bool prefers_reads;		/* It leaves writing to others. */
+	/* The client leaves writing to others. */
+	bool prefers_reads;
 	/* After a restart, the client keeps its process name in the history. */
 	bool keeps_name;
 	/*

@@ -35,8 +35,9 @@ struct set {
 
 struct replica {
 	size_t next_key;		/* The key of the node's next add. */
-	bool was_read;			/* It has answered a final read. */
-	/* The number of items that it returned in this round, from all sets. */
+	/* The node has answered a final read. */
+	bool was_read;
+	/* The number of items that the node returned in this round. */
 	uint64_t items_read;
 	uint64_t most_items;	/* The highest items_read of any round. */
 };

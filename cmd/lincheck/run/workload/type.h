@@ -21,7 +21,7 @@ struct workload_type {
 	/* Choose a client's next operation, or return false to skip a turn. */
 	bool (*choose)(struct workload *workload, struct client_state *client,
 	    struct request *request);
-	/* Choose its next final read; ask_for_unread_key() suits plain keys. */
+	/* Choose a client's next final read; see ask_for_unread_key(). */
 	void (*choose_final)(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 
@@ -36,7 +36,8 @@ struct workload_type {
 	bool allows_regular, allows_isolation_levels;
 	/* Each request has one key, and keys may be in different shards. */
 	bool has_separate_keys;
-	bool takes_keys_option;		/* It uses plan.keys_cnt keys. */
+	/* The workload uses plan.keys_cnt keys, as set by --keys. */
+	bool takes_keys_option;
 	bool has_readers;		/* Half of the clients prefer reads. */
 	bool needs_two_clients;
 	/*
@@ -52,7 +53,7 @@ struct workload_type {
 	/* Take note of an operation of the load that succeeded, or a probe. */
 	void (*observe)(struct workload *workload, struct client_state *client,
 	    const struct request *request, const char *result);
-	/* Take note of such an operation that definitely failed. */
+	/* Take note of a load operation or probe that definitely failed. */
 	void (*observe_failure)(struct workload *workload,
 	    const struct client_state *client, const struct request *request);
 	/* A fault has begun or ended. */
@@ -79,8 +80,9 @@ struct workload_type {
 	bool (*has_settled)(const struct workload *workload);
 
 	/*
-	 * These return NULL, or a sentence: why the run proves nothing although
-	 * writes succeeded, and what the user should be warned of.
+	 * The first returns why the run proves nothing although writes
+	 * succeeded, and the second a warning for the user.  Both may return
+	 * NULL.
 	 */
 	const char *(*find_missing_evidence)(const struct workload *workload);
 	const char *(*find_warning)(const struct workload *workload);

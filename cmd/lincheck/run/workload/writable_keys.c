@@ -3,7 +3,8 @@
 #include "writable_keys.h"
 
 /*
- * A key counts as stuck after this many failures a node; fewer may be chance.
+ * A key counts as stuck after this many failed writes per node.  Fewer failures
+ * may be chance.
  */
 #define UNACKED_WRITES_PER_NODE	6
 

@@ -16,7 +16,8 @@ struct key_writes {
 	uint64_t unacked_writes, unacked_nodes;
 };
 
-struct writable_keys {			/* It begins zeroed. */
+/* The caller must zero this struct before its first use. */
+struct writable_keys {
 	struct key_writes keys[COVERAGE_KEYS_MAX];
 	size_t awaited_cnt;
 	/* The set workload must write only the awaited keys. */

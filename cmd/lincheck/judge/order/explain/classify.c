@@ -60,9 +60,9 @@ find_stale_read(struct classify *classifier)
 			if (source != NULL && describe_op(classifier, source,
 			    " ended before the next began") == -1)
 				return -1;
-			if (describe_op(classifier, write,
-			    " overwrote it and ended before the next began") ==
-			    -1 || describe_op(classifier, op,
+			if (describe_op(classifier, write, " overwrote it and "
+			    "ended before the next began") == -1 ||
+			    describe_op(classifier, op,
 			    " still saw the old value") == -1)
 				return -1;
 			return 1;
@@ -133,9 +133,12 @@ find_read_inversion(struct classify *classifier)
 	return 1;
 }
 
-/* The initial value counts as one write. */
+/*
+ * Return true if the read's value was written at most once.  The initial value
+ * counts as one write.
+ */
 static bool
-is_value_written_once(const struct classify *classifier,
+is_written_at_most_once(const struct classify *classifier,
     const struct linz_op *read)
 {
 	size_t writers = read->value == classifier->problem->init;
@@ -166,7 +169,7 @@ find_reappearing_value(struct classify *classifier)
 				second = op;
 			if (second == NULL || op->value != first->value ||
 			    !ended_before(second, op) ||
-			    !is_value_written_once(classifier, first))
+			    !is_written_at_most_once(classifier, first))
 				continue;
 			classifier->result->anomaly = LINZ_INVERSION;
 			if (describe_op(classifier, first,

@@ -9,7 +9,7 @@
 #include "explain.h"
 
 struct classify {
-	/* This has all operations of the key. */
+	/* The whole problem, with all operations of the key. */
 	const struct linz_problem *problem;
 	const struct op_history *history;
 	/* These few operations prove the violation. */

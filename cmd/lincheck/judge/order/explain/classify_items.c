@@ -89,9 +89,8 @@ classify_queue(struct classify *classifier)
 		if (is_empty_dequeue(&classifier->window[i])) {
 			classifier->result->anomaly = LINZ_WRONG_EMPTY;
 			rc = describe_op(classifier, &classifier->window[i],
-			    " found nothing, but at no time "
-			    "while it ran can the queue have been empty") ==
-			    -1 ? -1 : 1;
+			    " found nothing, but at no time while it ran can "
+			    "the queue have been empty") == -1 ? -1 : 1;
 		}
 	if (rc != 0 || (classifier->problem->model != LINZ_FIFO &&
 	    classifier->problem->model != LINZ_STACK))

@@ -91,9 +91,8 @@ classify_lock(struct classify *classifier)
 		    "but only %zu releases had begun: the last two acquires "
 		    "are left over\n", acquires, releases) == -1 ? -1 : 1;
 	if (other == NULL)
-		return describe_op(classifier, culprit,
-		    " was given it, but there are too few releases before") ==
-		    -1 ? -1 : 1;
+		return describe_op(classifier, culprit, " was given it, but "
+		    "there are too few releases before") == -1 ? -1 : 1;
 	if (describe_op(classifier, other, " had the lock") == -1 ||
 	    describe_op(classifier, culprit, " was given "
 	    "it, but nobody can have released it before") == -1)

@@ -108,7 +108,10 @@ accept_trial(struct shrinker *shrinker)
 
 /* --- the steps that shrink the window ------------------------------------ */
 
-/* Make an operation optional.  Return false if it only reads, and can go. */
+/*
+ * Make an operation optional.  Return false instead if it only reads; the
+ * caller then drops it.
+ */
 static bool
 make_optional(const struct shrinker *shrinker, struct linz_op *op)
 {

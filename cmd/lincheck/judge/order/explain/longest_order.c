@@ -65,7 +65,10 @@ format_items(struct order_report *report, struct buf *out,
 		uint32_t item;
 
 		if (elements) {
-			/* The shift drops the flag from a bag's count. */
+			/*
+			 * The shift drops the top bit of a bag's count; see
+			 * EVER_ADDED in machine.c.
+			 */
 			if (machine->elements[i].key != key ||
 			    (machine->kind == KIND_SET ?
 			    machine->in_set[i] == 0 :

@@ -544,9 +544,9 @@ report_reordered_items(struct fifo *fifo)
 }
 
 /*
- * Look at either the enqueues or the dequeues.  One of them can be next if no
- * remaining one returned before its call.  Append an item to the sequence once
- * both its operations can be next.  at has a cursor for each list in by_time.
+ * Find the enqueues, or the dequeues, that can come next: no remaining one
+ * returned before their call.  Append an item to the sequence once both its
+ * operations can come next.  "at" has a cursor for each list in by_time.
  */
 static void
 find_ready_items(struct fifo *fifo, int call, int ret, size_t at[ITEM_TIMES],

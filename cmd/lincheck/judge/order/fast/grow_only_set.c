@@ -19,7 +19,8 @@
 struct step {
 	const struct linz_op *op;
 	/*
-	 * A read of n items has stage 2n + 1, and its new items' adds have 2n.
+	 * A read of n items has stage 2n + 1.  An add has stage 2n if the
+	 * smallest read that contains its item has n items.
 	 */
 	uint64_t stage;
 	/* For an add, this is the last read found to contain its item. */
@@ -44,7 +45,10 @@ struct growing {
 
 /* --- stages -------------------------------------------------------------- */
 
-/* Returns false if the read repeats an item, or has one that nobody added. */
+/*
+ * Set the stage of a read, and put the adds of its items before it.  Return
+ * false if the read repeats an item, or has one that nobody added.
+ */
 static bool
 assign_read_stage(struct growing *set, const struct linz_writers *adds,
     struct step *read)
@@ -100,15 +104,15 @@ static int
 compare_by_key(const void *a, const void *b)
 {
 	const struct step *x = *(struct step *const *)a;
-	const struct step *step = *(struct step *const *)b;
+	const struct step *y = *(struct step *const *)b;
 
-	if (x->op->key != step->op->key)
-		return x->op->key < step->op->key ? -1 : 1;
-	if (x->stage != step->stage)
-		return x->stage < step->stage ? -1 : 1;
-	if (x->op->call != step->op->call)
-		return x->op->call < step->op->call ? -1 : 1;
-	return x < step ? -1 : x > step;
+	if (x->op->key != y->op->key)
+		return x->op->key < y->op->key ? -1 : 1;
+	if (x->stage != y->stage)
+		return x->stage < y->stage ? -1 : 1;
+	if (x->op->call != y->op->call)
+		return x->op->call < y->op->call ? -1 : 1;
+	return x < y ? -1 : x > y;
 }
 
 /* An indeterminate add that no read has may as well not have happened. */
@@ -122,7 +126,7 @@ list_by_key(struct growing *set)
 	qsort(set->by_key, set->cnt, sizeof(struct step *), compare_by_key);
 }
 
-/* Each read must have all the items of the stages before it. */
+/* Return true if each read has all the items that earlier stages added. */
 static bool
 reads_are_nested(const struct growing *set)
 {
@@ -171,20 +175,20 @@ static int
 compare_by_process(const void *a, const void *b)
 {
 	const struct step *x = *(struct step *const *)a;
-	const struct step *step = *(struct step *const *)b;
+	const struct step *y = *(struct step *const *)b;
 
-	if (x->op->proc != step->op->proc)
-		return x->op->proc < step->op->proc ? -1 : 1;
-	if (x->op->call != step->op->call)
-		return x->op->call < step->op->call ? -1 : 1;
-	return x < step ? -1 : x > step;
+	if (x->op->proc != y->op->proc)
+		return x->op->proc < y->op->proc ? -1 : 1;
+	if (x->op->call != y->op->call)
+		return x->op->call < y->op->call ? -1 : 1;
+	return x < y ? -1 : x > y;
 }
 
 /* Sort the steps by process.  Return false if a process has no clear order. */
 static bool
 list_by_process(struct growing *set)
 {
-	/* This is the previous completed operation. */
+	/* The previous completed operation. */
 	const struct linz_op *last = NULL;
 
 	for (size_t i = 0; i < set->cnt; i++)

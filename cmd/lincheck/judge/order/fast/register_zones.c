@@ -24,7 +24,8 @@ struct zone {
 	int64_t first_ret, last_call;
 	/* The time at which the zone's operations go into the order. */
 	int64_t at;
-	uint32_t write;		/* This is NONE for the initial value. */
+	/* The write of the zone's value, or NONE for the initial value. */
+	uint32_t write;
 	/* The operations that have first_ret and last_call. */
 	uint32_t first, last;
 	uint32_t reads;			/* The number of reads of the value. */
@@ -146,8 +147,9 @@ add_read(struct zones *zones, uint32_t op_index, uint32_t zone_index)
 }
 
 /*
- * Group each write with the reads of its value.  Return 1, or 0 if a value is
- * written twice and this method does not apply, or -1 on error.
+ * Group each write with the reads of its value; this may already find a
+ * violation.  Return 1, or 0 if a value is written twice and this method does
+ * not apply, or -1 on error.
  */
 static int
 build_zones(struct zones *zones, uint32_t *table, size_t mask)

@@ -14,7 +14,7 @@ struct linz_bound {
 	size_t cnt, cap;
 	struct linz_part *parts;
 	size_t parts_cnt, parts_cap;
-	struct op_numbers keys;		/* This numbers the keys from 0. */
+	struct op_numbers keys;		/* Maps each key to a number from 0. */
 	uint32_t *list;		/* linz_split_list() leaves its items here. */
 	size_t list_cnt, list_cap;
 	/* A character that occurs inside an item cannot separate items. */

@@ -28,12 +28,12 @@ uint64_t digest_scramble(uint64_t x);
 struct digest digest_text(const char *text, size_t len);
 struct digest digest_concat(struct digest head, struct digest tail);
 
-/* These return the digest of a list after a change at one of its ends. */
+/* Return the digest of a list after a change at one of its ends. */
 struct digest digest_append_item(struct digest digest, uint32_t item);
 struct digest digest_drop_last(struct digest digest, uint32_t last);
 struct digest digest_drop_first(struct digest digest, uint32_t first);
 
-/* These return the digest of a set after it gains or loses an element. */
+/* Return the digest of a set after it gains or loses an element. */
 struct digest digest_add_element(struct digest digest, uint32_t item);
 struct digest digest_remove_element(struct digest digest, uint32_t item);
 

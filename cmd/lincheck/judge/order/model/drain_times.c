@@ -67,8 +67,8 @@ linz_assign_drain_times(struct linz_bound *bound)
 
 		from = find_time_index(times, cnt, bound->ops[i].call);
 		to = find_time_index(times, cnt, bound->ops[i].ret);
-		alone = to - from <= 1 && uses[from] + uses[to] ==
-		    (from == to ? 4 : 2);
+		alone = to - from <= 1 &&
+		    uses[from] + uses[to] == (from == to ? 4 : 2);
 		for (next = i; next < bound->cnt &&
 		    bound->ops[next].history_op == bound->ops[i].history_op;
 		    next++) {

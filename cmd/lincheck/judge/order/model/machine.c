@@ -360,8 +360,8 @@ choose_bag_element(const struct linz_machine *machine, const struct linz_op *op)
 	if (!op->optional)
 		return find_element(machine, key, op->item);
 	/*
-	 * Any element will do: the search uses optional dequeues only to empty
-	 * the whole queue.
+	 * An optional dequeue may take any element, because the search uses
+	 * such dequeues only to empty the whole queue.
 	 */
 	while (machine->elements[at].key != key ||
 	    (machine->items[at] & ~EVER_ADDED) == 0)
@@ -618,7 +618,10 @@ linz_undo_op(struct linz_machine *machine, uint32_t op_index,
 		assert(in_set != NULL);
 		*in_set = op->f == LINZ_REMOVE;
 	}
-	/* A push may have overwritten a popped item, which is needed again. */
+	/*
+	 * Restore the element's count in a bag.  In a stack, restore the popped
+	 * item that this push has overwritten.
+	 */
 	if (machine->kind == KIND_BAG &&
 	    !linz_is_read_only(machine->problem, op))
 		machine->items[undo->element] = undo->old_item;

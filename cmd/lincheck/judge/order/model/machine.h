@@ -47,7 +47,10 @@ struct linz_cell {
 struct linz_undo {
 	struct linz_cell cell;
 	uint64_t fingerprint[2];
-	/* The changed entry of items: its index in a bag, and old content. */
+	/*
+	 * The index of the changed element of a bag, and the previous content
+	 * of the changed entry of the machine's items.
+	 */
 	uint32_t element, old_item;
 };
 

@@ -13,7 +13,7 @@
 
 #include "types.h"
 
-/* This stands for any value of a register that no operation reads. */
+/* This id stands for all values of a register that no operation reads. */
 #define LINZ_UNREAD_VALUE	UINT32_MAX
 
 /* A held mutex has the value 1, and a held lock its holder's id plus 1. */
@@ -78,7 +78,10 @@ struct linz_op {
 	union {
 		uint32_t operand2;
 		uint32_t new_value;
-		/* This is 0 if the append did not return its offset. */
+		/*
+		 * The append's position in the log plus 1, or 0 if it is
+		 * unknown.
+		 */
 		uint32_t offset_plus_one;
 		uint32_t start_offset;
 		uint32_t parts_cnt;
@@ -147,7 +150,7 @@ struct linz_limit {
 	size_t memory_max;
 	uint64_t states_max;
 	uint64_t states;	/* The number of states examined so far. */
-	/* This has the progress callback.  It may be NULL. */
+	/* The settings with the progress callback, or NULL. */
 	const struct linz_conf *conf;
 };
 
@@ -155,7 +158,10 @@ struct linz_limit {
 struct linz_outcome {
 	enum linz_verdict verdict;
 	enum linz_reason reason;
-	/* The length of the longest order found, and of a complete one. */
+	/*
+	 * The number of completed operations in the longest order found, and in
+	 * total.
+	 */
 	size_t placed, to_place;
 	bool want_order, want_best;
 	/* A valid order, after a yes with want_order. */
@@ -169,8 +175,9 @@ struct linz_outcome {
 	/* The number of states that the search examined. */
 	uint64_t states;
 	/*
-	 * Of the operations that a failed search never got past, this is the
-	 * first to return.  It is UINT32_MAX if unknown.
+	 * After a search has refuted linearizability: the first operation, by
+	 * return time, that no partial order got past.  UINT32_MAX means
+	 * unknown.
 	 */
 	uint32_t farthest;
 };
@@ -204,7 +211,7 @@ struct linz_writers {
 int	linz_writers_collect(struct linz_writers *writers,
 	    const struct linz_problem *problem);
 
-/* These build an index by hand.  Sort it before the first lookup. */
+/* Build an index one writer at a time.  Sort it before the first lookup. */
 int	linz_writers_add(struct linz_writers *writers, uint32_t key,
 	    uint32_t value, int64_t call, uint32_t op);
 void	linz_writers_sort(struct linz_writers *writers);

@@ -10,7 +10,7 @@ linz_focus_on_item(const struct linz_problem *problem,
 {
 	size_t cnt;
 	const uint32_t *items = op_items(problem->values, read->list, &cnt);
-	/* This maps a value to its position in the read, counted from 1. */
+	/* For each value id, its position in the read plus 1, or 0. */
 	size_t *places =
 	    calloc(op_values_count(problem->values), sizeof(*places));
 

@@ -72,7 +72,10 @@ enum linz_reason {
 
 /* A long search reports its progress in this form. */
 struct linz_progress {
-	/* The length of the current key's longest order, and of a full one. */
+	/*
+	 * For the current key: the number of completed operations in the
+	 * longest order found, and in total.
+	 */
 	uint64_t placed, to_place;
 	uint64_t states;	/* The states examined, over all keys. */
 };
@@ -81,12 +84,14 @@ struct linz_conf {
 	enum linz_model model;
 	enum linz_level level;
 	bool nil_any;			/* A read of nil matches any value. */
-	uint32_t init;		/* The initial value of each register. */
+	/* The initial value of each register or counter. */
+	uint32_t init;
 	bool init_unknown;		/* Any initial state is allowed. */
 	uint64_t log_base;		/* The offset of a log's first item. */
 	struct mono deadline;
 	size_t memory_max;	/* The search may use this many bytes. */
-	uint64_t states_max;	/* 0 lets the search examine any number. */
+	/* The most states that the search may examine, or 0 for no limit. */
+	uint64_t states_max;
 	bool want_order;		/* After a yes, return a valid order. */
 	bool want_window;		/* After a no, explain the violation. */
 	/* If this is set, a search calls it every few hundred steps. */
@@ -109,7 +114,10 @@ struct linz_result {
 	uint64_t ops;			/* The number of operations judged. */
 	uint64_t keys;
 	uint64_t states;		/* The number of states examined. */
-	/* The length of that key's longest order, and of a complete one. */
+	/*
+	 * For the key below: the number of completed operations in the longest
+	 * order found, and in total.
+	 */
 	uint64_t placed, to_place;
 	uint32_t key;		/* The key that failed or is undecided. */
 	bool keyed;

@@ -223,8 +223,8 @@ offer_register_op(struct search *search, uint32_t op_index)
 
 	/*
 	 * Pruning: if the operation fits now, no optional write goes before it.
-	 * A write would overwrite it unseen, and a read or cas needs the value
-	 * that is there already.
+	 * A completed write would hide the optional one, and a read or cas
+	 * needs the value that is there already.
 	 */
 	if (linz_can_apply_op(&search->machine, op_index))
 		return offer_op_alone(search, op_index);
@@ -315,7 +315,10 @@ offer_set_read(struct search *search, uint32_t op_index)
 	/* A read that fits without optional operations is placed already. */
 	if (search->optional.classes_cnt == 0)
 		return 0;
-	/* A read that repeats an item has an impossibly long digest. */
+	/*
+	 * No set fits a read that repeats an item; digest_list_as_set() has
+	 * marked such a read with a huge length.
+	 */
 	if (machine->digests[2 * (size_t)op_index].len > cnt)
 		return 0;
 	want = malloc((cnt + 1) * sizeof(*want));

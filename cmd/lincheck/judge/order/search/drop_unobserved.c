@@ -12,8 +12,9 @@
 #include "lib/base/array.h"
 
 /*
- * This value marks a key whose reads depend on operations that they do not
- * name: a sum depends on every add, and a log offset on every earlier append.
+ * ANY_VALUE marks a key whose results depend on operations that they do not
+ * name.  A sum depends on every add, a log offset on every earlier append, a
+ * dequeue on the other dequeues, and a read of a set on the removes.
  */
 #define ANY_VALUE	UINT32_MAX
 

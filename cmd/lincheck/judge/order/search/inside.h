@@ -10,7 +10,10 @@
 #include "search.h"
 
 #define NONE	UINT32_MAX
-/* At most this many optional operations are placed for one completed one. */
+/*
+ * The search gives up if one completed operation needs more optional operations
+ * than this before it.
+ */
 #define SEARCH_CHAIN_MAX 4096
 
 /*
@@ -30,7 +33,10 @@ struct search_completed {
 	uint32_t cnt;
 	uint32_t *by_return;
 	uint32_t *rank;		/* Each operation's index in by_return. */
-	/* Some drain has dequeues that their times do not keep in order. */
+	/*
+	 * The times of some drain's dequeues do not enforce their order, so the
+	 * search has to.
+	 */
 	bool has_drains;
 };
 
@@ -54,7 +60,7 @@ struct search_optional {
 	uint32_t classes_cnt;
 	uint32_t *members;	/* The operations, by class and then by call. */
 	uint32_t *class_of;	/* The class of each optional operation. */
-	/* This stack has one word for each placed operation: its class. */
+	/* A stack with the class of each optional operation that is placed. */
 	struct search_words used;
 	/* A hash of how many members of each class are placed. */
 	uint64_t fingerprint[2];
@@ -92,7 +98,10 @@ struct search_unplaced {
 	uint32_t lists_end;
 	/* For each operation, the list whose members may have to precede it. */
 	uint32_t *list_of;
-	/* These describe the unplaced operation that returns first. */
+	/*
+	 * The rank and return time of the unplaced operation that returns
+	 * first.
+	 */
 	uint32_t first_rank;
 	int64_t first_return;
 };
@@ -137,7 +146,8 @@ struct search_visited {
 
 /* The longest read of a text or log shows which appends can come next. */
 struct search_longest {
-	uint32_t op;		/* This is NONE if nobody read the whole key. */
+	/* The read, or NONE if nobody read the key's whole value. */
+	uint32_t op;
 	/* For a text, the digest of each prefix by its length; or NULL. */
 	struct digest *prefix;
 	/* The number of unplaced operations that replace the key's value. */
@@ -244,7 +254,7 @@ void	search_update_first_return(struct search *search);
 
 /*
  * Record a visit of the current configuration.  Return 1 if it must be
- * explored, 0 if an earlier visit covers it, and -1 on error.
+ * explored, 0 if an earlier visit covers it or a limit is hit, and -1 on error.
  */
 int	search_mark_visited(struct search *search);
 
