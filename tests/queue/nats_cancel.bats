@@ -133,6 +133,38 @@ old_release() {
 	refuses_while_running 5 "$old/qpop" -k
 }
 
+# Act like a crash before the server has stored its consumers' deliveries.
+forget_deliveries() {
+	stop "${server_pids[1]}"
+	find store1 -name o.dat -delete
+	restart 1
+	wait_until 30 answers 1
+}
+
+@test "nats: a job whose snooze the server forgot cannot be cancelled" {
+	[ -z "${NATS_CLUSTER-}" ] || skip 'this test has one server'
+	qpush -k key $q job
+	snooze 30d
+	forget_deliveries
+	refuses_while_running 1 qpop -k
+	qpush $q job leased
+	snooze 30d
+	snooze 30d
+	forget_deliveries
+	refuses_while_running 2 qpop -k -n 1
+	qpop -W 20 -l 1h $q
+	wait_until 20 has_notes 0
+	refuses 3
+}
+
+@test "nats: -k keeps its order while another job has a due note" {
+	qpush $q job
+	snooze 30d
+	seq 300 | qpush $q
+	qpop -k -P 16 -W 20 -n 300 -x $q echo | cmp - <(seq 300)
+	run -0 qctl cancel $q 1
+}
+
 # deny SUBJECT: $q now logs in as a user who may not publish there.
 deny() {
 	[ -z "${NATS_CLUSTER-}" ] || skip 'this test has one server'

@@ -12,6 +12,8 @@
 #include "lib/base/num.h"
 
 #define LONG_WAIT_NS	(60 * NUM_NS_PER_S)
+/* A server takes longer than this to crash, return and deliver to us again. */
+#define DETECT_GAP_NS	(100 * NUM_NS_PER_MS)
 
 struct due_note {
 	int64_t since_ns;		/* The server's time of the try note. */
@@ -19,10 +21,16 @@ struct due_note {
 	uint64_t consumer_seq;		/* The delivery that was put back. */
 };
 
+static bool
+can_queue_cancel(const struct jet *q)
+{
+	return q->version != SERVER_2_9 && q->settings.groups_cnt <= 1;
+}
+
 bool
 due_note_is_useful(const struct jet *q, const struct jet_held *held)
 {
-	if (q->version == SERVER_2_9 || q->settings.groups_cnt > 1)
+	if (!can_queue_cancel(q))
 		return false;
 	if (held->disposition != QUEUE_RETRY &&
 	    held->disposition != QUEUE_RETRY_UNCOUNTED)
@@ -56,6 +64,42 @@ due_notes_write(struct jet_held **messages, size_t cnt)
 		cnt--;
 	return (struct jet_call){ .arg = messages, .cnt = cnt,
 	    .send = send_due_note };
+}
+
+static int
+request_any_due_note(struct jet_call *call, const char *reply)
+{
+	struct jet *q = call->q;
+	char text[JET_SUBJECT_MAX];
+
+	snprintf(text, sizeof(text), "{\"last_by_subj\":\"dsqaside.%s.due.>\"}",
+	    q->name);
+	return jet_send_api(q, "STREAM.MSG.GET", q->side_stream, text, reply);
+}
+
+static int
+on_any_due_note(struct jet_call *call, struct received *received)
+{
+	struct jet *q = call->q;
+	int result = jet_parse_answer(q, received);
+	/* ENOENT means that the whole side stream is missing. */
+	bool has_none = result == JET_FAIL &&
+	    (errno == ENOMSG || errno == ENOENT);
+
+	if (result != JET_DONE && !has_none)
+		return result;
+	q->doubts_first_deliveries = !has_none;
+	q->detect_due_notes_at = mono_after(DETECT_GAP_NS);
+	return JET_DONE;
+}
+
+struct jet_call
+due_notes_detect(const struct jet *q)
+{
+	if (!can_queue_cancel(q) || !mono_passed(q->detect_due_notes_at))
+		return (struct jet_call){ .cnt = 0 };
+	return (struct jet_call){ .cnt = 1, .send = request_any_due_note,
+	    .on_answer = on_any_due_note };
 }
 
 /*

@@ -14,7 +14,7 @@
  *
  *	- Its try note is the message's last.  A worker stores another one
  *	  before it starts a job, even if its release knows no due notes.  The
- *	  exception is qpop -k before 0.8, or on a seemingly first delivery.
+ *	  exception is qpop -k before 0.8.
  *	- The server's consumer has not been created again since.
  *	- If the message has a key, that consumer has delivered nothing since.
  *	  This also reveals the readers that store no try note.
@@ -36,6 +36,13 @@ bool	due_note_is_useful(const struct jet *q, const struct jet_held *held);
 
 /* Prepare a call that stores a note for each message with gets_due_note. */
 struct jet_call due_notes_write(struct jet_held **messages, size_t cnt);
+
+/*
+ * A server that has crashed may present a waiting message as a first delivery,
+ * whose notes we would not read.  Prepare a call that sets
+ * q->doubts_first_deliveries if the queue has any due note.
+ */
+struct jet_call due_notes_detect(const struct jet *q);
 
 /*
  * Does a valid note say that the message waits for more than ack-wait from now?

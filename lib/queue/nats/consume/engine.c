@@ -243,6 +243,20 @@ end_settling(struct jet_engine *engine, const struct round_trips *trips)
 	}
 }
 
+/* qpop -k gets its messages as they arrived, whichever is prepared first. */
+static bool
+must_await_earlier_messages(const struct jet_engine *engine,
+    const struct round_trips *trips)
+{
+	const struct round_trips *oldest = TAILQ_FIRST(&engine->open_trips);
+
+	if (!engine->how.in_order || trips->kind != TRIPS_PREPARE)
+		return false;
+	while (oldest->kind != TRIPS_PREPARE)
+		oldest = TAILQ_NEXT(oldest, link);
+	return oldest != trips;
+}
+
 /* Return true if any of the round trips have ended. */
 static bool
 advance_round_trips(struct jet_engine *engine)
@@ -251,7 +265,8 @@ advance_round_trips(struct jet_engine *engine)
 	bool ended = false;
 
 	TAILQ_FOREACH_SAFE(trips, &engine->open_trips, link, next) {
-		if (round_trips_advance(trips) != TRIPS_ENDED)
+		if (round_trips_advance(trips) != TRIPS_ENDED ||
+		    must_await_earlier_messages(engine, trips))
 			continue;
 		if (trips->kind == TRIPS_PREPARE)
 			end_preparing(engine, trips);

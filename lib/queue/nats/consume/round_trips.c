@@ -93,6 +93,21 @@ verify_order(struct round_trips *trips)
 	return 0;
 }
 
+/*
+ * qpop -k and leases store no try note for a first delivery, so they must find
+ * a due note in order to make it stale.
+ */
+static struct jet_call
+prepare_detecting_due_notes(struct round_trips *trips)
+{
+	const struct queue_take *how = trips->how;
+
+	if (how->taker == QUEUE_LEASE ||
+	    (how->in_order && queue_runs_command(how)))
+		return due_notes_detect(trips->q);
+	return (struct jet_call){ .cnt = 0 };
+}
+
 static struct jet_call
 prepare_reading_tries(struct round_trips *trips)
 {
@@ -378,6 +393,8 @@ prepare_step(struct round_trips *trips)
 	switch (trips->step++) {
 	case STEP_CHECK_ORDER:
 		return prepare_order_check(trips);
+	case STEP_DETECT_DUE:
+		return prepare_detecting_due_notes(trips);
 	case STEP_READ_TRIES:
 		return prepare_reading_tries(trips);
 	case STEP_COUNT_TRIES:

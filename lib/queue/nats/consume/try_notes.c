@@ -91,7 +91,7 @@ request_try_note(struct jet_call *call, const char *reply)
 	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 24];
 
 	held->attempt = 1;
-	if (held->delivery.deliveries == 1)
+	if (held->delivery.deliveries == 1 && !q->doubts_first_deliveries)
 		return JET_SKIP;
 	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}",
 	    format_try_subject(q, &held->delivery, subject));

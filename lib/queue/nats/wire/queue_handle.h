@@ -125,6 +125,9 @@ struct jet {
 	unsigned int backlogs_cnt;
 	/* We have stored due notes since we last swept the side stream. */
 	bool has_due_notes;
+	/* The last result of due_notes_detect(), and when it expires. */
+	bool doubts_first_deliveries;
+	struct mono detect_due_notes_at;
 
 	/* These members serve to encode and decode messages. */
 	uint64_t nonce;		/* It makes our generated ids unique. */
