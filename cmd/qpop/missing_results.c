@@ -143,8 +143,9 @@ drop_routine_findings(struct memo_findings *findings)
 }
 
 /*
- * Without a command, the messages may be the only copy of some results.  Other
- * groups still need the queue.
+ * Is it safe to advise removing the queue and starting over?  Without a
+ * command, the messages may be the only copy of some results.  Other groups, if
+ * any, still need the queue.
  */
 static bool
 can_run_again(const struct consumer *consumer)
@@ -248,8 +249,8 @@ missing_report_file(const void *arg, const struct memo_findings *from_memo)
 		return;
 	earlier_jobs = findings.jobs;
 	warn_of_missing(findings.path, findings.missing,
-	    "jobs were finished before this "
-	    "file was created, or by another consumer");
+	    "jobs were finished before this file was created, or by another "
+	    "consumer");
 	if (findings.unrecorded > 0)
 		warnx("%s: up to %" PRIu64 " of the results may be missing, "
 		    "because jobs were finished before qpop began its record "
@@ -310,9 +311,8 @@ report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
 
 	if (expects_all_results(consumer) && done > known)
 		warn_of_missing(consumer->options->path, done - known,
-		    "jobs were "
-		    "removed, or finished by another consumer, during this "
-		    "run");
+		    "jobs were removed, or finished by another consumer, "
+		    "during this run");
 }
 
 void

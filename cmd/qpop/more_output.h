@@ -1,10 +1,10 @@
 /*
  * more_output: will more output come before the written output is acknowledged?
  *
- * Both loops ask this when they have nothing to write, and tell the sink.
- * After SINK_NO_MORE, -u acknowledges the last message without proof that the
- * reader has finished it.  So that answer is given only if qpop would otherwise
- * wait for ever, or end.
+ * print/stream.c and run/run.c ask this when they have nothing to write, and
+ * tell the sink.  After SINK_NO_MORE, -u acknowledges the last message without
+ * proof that the reader has finished it.  So that answer is given only if qpop
+ * would otherwise wait for ever, or end.
  */
 #ifndef CMD_QPOP_MORE_OUTPUT_H
 #define CMD_QPOP_MORE_OUTPUT_H

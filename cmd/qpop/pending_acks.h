@@ -24,7 +24,7 @@ struct pending_item {
 /*
  * Acknowledge the work, except for the messages whose output lies within
  * unsafe_len of its mark.  Return the number of the first message that goes
- * back to the queue for want of safe output, or PENDING_NO_RETURN.
+ * back to the queue because its output is unsafe, or PENDING_NO_RETURN.
  */
 typedef uint64_t (*pending_settler)(void *arg, void *work, uint64_t unsafe_len);
 

@@ -406,7 +406,7 @@ check_unbuffered(const struct options *options)
 		errx(EX_USAGE, "-u %s", obstacle);
 }
 
-/* Batches, workers and -J have lines anyway, so there the option is allowed. */
+/* --lines is allowed with batches, workers and -J, which have lines anyway. */
 static void
 check_lines(const struct options *options)
 {
@@ -470,7 +470,10 @@ check_options(const struct options *options, const struct given *given)
 	usage_check_placeholders(options);
 }
 
-/* No command looks like an option, so scripts get these hints, too. */
+/*
+ * Explain an option that follows the queue.  No real command looks like an
+ * option, so the hint is printed even without a terminal.
+ */
 static void
 explain_late_option(const char *queue, const char *word)
 {

@@ -26,11 +26,11 @@
  * 1, or by its reader.  With --results, run/output/results_sync.c replaces
  * steps 3 and 4.  After a signal, qpop skips step 1 and completes the others.
  *
- * Beside that way, qpop.c reads the options, command/ makes the arguments of -x
- * and -e, and feed/ watches a qpush that writes to standard input.
- * usage_errors.c refuses unsafe command lines, usage_warnings.c warns of those
- * that miss their message, empty_queue.c says why there was nothing to take,
- * and missing_results.c why the output of -k or --into is not whole.
+ * Apart from these steps, qpop.c reads the options, command/ makes the
+ * arguments of -x and -e, and feed/ watches a qpush that writes to standard
+ * input.  usage_errors.c refuses unsafe command lines, usage_warnings.c warns
+ * of those that miss their message, empty_queue.c says why there was nothing to
+ * take, and missing_results.c why the output of -k or --into is not whole.
  */
 #ifndef CMD_QPOP_QPOP_H
 #define CMD_QPOP_QPOP_H
@@ -113,10 +113,11 @@ struct consumer {
 	/* The time at which the next delayed message is due, or 0. */
 	int64_t again_ns;
 	bool armed;	/* queue_arm() was called before the last take. */
-	bool drained;			/* The queue is closed and empty. */
+	/* Pushes have ended, and the group has finished all messages. */
+	bool drained;
 	/* The next take_await_change() follows this advice. */
 	enum named_advice advice;
-	int fatal_signal;		/* qpop will die of it, or 0. */
+	int fatal_signal;		/* The signal to exit by, or 0. */
 	/* The exit status for the first failure of the queue, or 0. */
 	int status;
 };

@@ -24,7 +24,10 @@ static const char *const fixed_names[PLACEHOLDER_FIELD] = {
 
 /* --- reading -------------------------------------------------------------- */
 
-/* "{.c,.h}" and "{.items[0]}" are meant for other programs. */
+/*
+ * Does the path consist only of plain or quoted member names?  Words such as
+ * "{.c,.h}" and "{.items[0]}" are meant for other programs.
+ */
 static bool
 has_plain_names(const char *path)
 {
@@ -116,7 +119,7 @@ remove_final_slashes(struct field_value *path)
 		path->len--;
 }
 
-/* The result is that of dirname(1). */
+/* Shorten the path to its directory, as dirname(1) does. */
 static void
 keep_directory(struct field_value *path)
 {

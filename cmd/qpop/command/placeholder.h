@@ -34,7 +34,7 @@ struct placeholder_input {
 	unsigned int slot;
 };
 
-/* No value is longer than its message by more than this. */
+/* A value is at most this many bytes longer than its message. */
 #define PLACEHOLDER_EXTRA_MAX	20U
 
 #define PLACEHOLDER_REASON_MAX	32U

@@ -56,7 +56,7 @@ struct simple_command {
 static enum reader	scan_command(struct scanner *scanner);
 static enum reader	scan_list(struct scanner *scanner);
 
-/* fnmatch(3) would take long with the whole rest of a script. */
+/* Match only the start, because fnmatch(3) is slow on a whole script. */
 static bool
 start_matches(const char *text, const char *pattern)
 {
@@ -182,7 +182,7 @@ add_word(const struct scanner *scanner, struct simple_command *command)
 	}
 }
 
-/* This also consumes the redirections that follow a compound command. */
+/* Read a simple command, or the redirections after a compound command. */
 static struct simple_command
 read_simple_command(struct scanner *scanner)
 {
@@ -201,7 +201,7 @@ read_simple_command(struct scanner *scanner)
 		is_output = is_word(scanner, "*>");
 		next_token(scanner);
 	}
-	if (is_input)		/* It is the "<(command)" of bash. */
+	if (is_input)		/* The "<" begins a "<(command)" of bash. */
 		command.is_redirected = true;
 	return command;
 }
@@ -381,9 +381,10 @@ find_parameters(const char *text)
 }
 
 /*
- * qpop must refuse the same scripts as its releases: more would break a user's
- * line, and fewer would lose messages.  So this rule must not become smarter.
- * It splits the code at blanks and separators, and knows no grammar.
+ * qpop must refuse the same scripts as earlier releases.  Refusing more would
+ * break working command lines, and refusing fewer would lose messages.  So this
+ * rule must not become smarter.  It splits the code at blanks and separators,
+ * and knows no grammar.
  */
 static bool
 uses_only_fixed_arguments(const struct token *token)
@@ -412,7 +413,10 @@ uses_only_fixed_arguments(const struct token *token)
 		if (word == NULL || matches(word, "do"))
 			return false;
 	}
-	/* A doubt counts only if some word, even in a text, could reach all. */
+	/*
+	 * Doubts matter only if the script has a word, even in quotes, that
+	 * could give access to all arguments.
+	 */
 	if (mentions_shift || (find_parameters(text) & SCRIPT_ALL) != 0 ||
 	    matches(text, "*for *") || matches(text, "*. *") ||
 	    matches(text, "*source *"))

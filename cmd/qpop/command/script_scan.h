@@ -35,9 +35,10 @@ struct script {
 	bool is_unclear;	/* Quoted text may be code, as with eval. */
 	bool shifts, loops;
 	bool is_fixed;		/* See SCRIPT_FIXED. */
-	/* It sources a file, which sees the arguments. */
+	/* The script sources a file, which sees the arguments. */
 	bool reads_file;
-	bool sets_arguments;	/* It has "set --", or defines a function. */
+	/* The script has "set --", or defines a function. */
+	bool sets_arguments;
 	bool skips_last_line;	/* "while read" reads its standard input. */
 };
 

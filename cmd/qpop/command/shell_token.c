@@ -124,7 +124,10 @@ read_word(struct token *token, const char *start)
 			in_quotes = !in_quotes;
 		else if (*at == '}' || (*at == '$' && at[1] == '{'))
 			in_braces = *at == '$';
-		/* Releases take the " #" of ${line%% #*} for a comment. */
+		/*
+		 * Like earlier releases, mask the " #" of ${line%% #*} and the
+		 * rest of its line as a comment.
+		 */
 		if (in_braces && !in_quotes && strncmp(at, " #", 2) == 0)
 			(void)mask_literal_text(token, at, strcspn(at, "\n"));
 		if (*at == '\'' && !in_quotes)

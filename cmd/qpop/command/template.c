@@ -61,8 +61,8 @@ append_bytes(struct buf *buf, const void *data, size_t len)
 /* --- reading the command -------------------------------------------------- */
 
 /*
- * Halve the backslashes before a placeholder, which end the literal text.
- * Returns true if one is left over, and so makes the braces literal.
+ * Halve the backslashes before a placeholder.  Return true if their number was
+ * odd, which makes the braces literal.
  */
 static bool
 read_backslashes(struct word *word, const char *text, size_t offset)

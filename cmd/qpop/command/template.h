@@ -27,7 +27,10 @@ void	template_close(struct template *template);	/* NULL is allowed */
 const char	*template_first_placeholder(const struct template *template,
 		    size_t word_index);
 
-/* Does a batch move some word after this one, by repeating an earlier one? */
+/*
+ * Would a batch shift the positions of arguments after word_index?  It does if
+ * one of them, other than the last, is repeated for each message.
+ */
 bool	template_moves_words(const struct template *template,
 	    size_t word_index);
 

@@ -67,13 +67,13 @@ bool	named_await_queue(struct mono deadline);
 #define NAMED_QUEUES_MAX	16U
 
 /*
- * qpop reads this queue, so it waits for a qpush that fills it.  *again_ns is
- * the latest result of queue_take().
+ * Register a queue that qpop reads, so that it waits for a qpush that fills it.
+ * The caller keeps *again_ns up to date; see queue_take().
  */
 void	named_add_queue(struct queue *queue, const int64_t *again_ns);
 
 /*
- * Advise a consumer that has nothing in hand and found nothing to take.  taken
+ * Advise a consumer that holds no message and found nothing to take.  taken
  * counts its messages so far.
  */
 enum named_advice	named_advise(uint64_t taken, struct mono deadline);

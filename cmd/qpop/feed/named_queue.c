@@ -38,7 +38,7 @@ static bool may_have_qpush;
 static struct watched queues[NAMED_QUEUES_MAX];
 static size_t queues_cnt;
 
-/* The present wait of qpush for room, in which qpop has taken nothing. */
+/* This tracks how long qpush has waited for room while qpop took nothing. */
 static struct {
 	bool begun;
 	uint64_t taken;

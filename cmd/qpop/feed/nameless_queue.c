@@ -21,7 +21,7 @@ static int qpush_status = NO_STATUS;
 static struct resume_words resume;
 static struct meeting_news created;
 
-/* Without a qpush that waits for us, does the operand "-" make sense? */
+/* Could the operand "-" be the name of a queue, if no qpush joins us? */
 static bool
 may_be_name(const struct nameless_request *request)
 {

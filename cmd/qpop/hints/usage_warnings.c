@@ -25,7 +25,10 @@ find_word(char *const *words, const char *const *patterns)
 	return NULL;
 }
 
-/* Braces in the code of another language are its own, also within sh -c. */
+/*
+ * Like find_word(), but skip code in other languages, also within sh -c,
+ * because its braces are not placeholders.
+ */
 static char *const *
 find_braces(char *const *command, const char *const *patterns)
 {
@@ -37,7 +40,10 @@ find_braces(char *const *command, const char *const *patterns)
 	return word;
 }
 
-/* A program counts by its whole name, even in the command of ssh or su -c. */
+/*
+ * Do the words mention a program whose whole name matches the pattern?  It may
+ * be inside a word, such as the command of ssh or su -c.
+ */
 static bool
 names_program(char *const *words, const char *pattern)
 {
@@ -130,7 +136,7 @@ check_unexpanded_placeholders(char *const *command)
 static void
 check_unknown_placeholders(char *const *command)
 {
-	/* ${HOME}, %{http_code}, @{u} and awk's {print} are no such words. */
+	/* Do not warn of ${HOME}, %{http_code}, @{u} or awk's {print}. */
 	char *const *word = find_braces(command,
 	    ANY("?(*[!$%@^{\\\\]){[a-zA-Z_]*([-a-zA-Z0-9_])}*"));
 

@@ -56,7 +56,8 @@ TAILQ_HEAD(mux_channels, mux_channel);
 struct mux {
 	struct buf outgoing;
 	uint64_t written;	/* Bytes written to stdout so far. */
-	uint64_t record_end;	/* A line or a flush has ended at this count. */
+	/* The offset in stdout at which the last whole line or flush ended. */
+	uint64_t record_end;
 	/* The channel whose long line is partly outgoing, or NULL. */
 	const struct mux_channel *in_mid_line;
 	bool watches_stdout;
@@ -159,8 +160,9 @@ mux_connect(struct mux_channel *channel)
 	    &channel->readable) == -1)
 		return -1;
 	/*
-	 * A serial job is used to a file.  Node's process.exit() drops all that
-	 * a pipe has not taken, so this one takes as much as the disk could.
+	 * Without -P, a job usually writes straight to the file.  Node's
+	 * process.exit() drops output that does not fit into a pipe, so make
+	 * the pipe as large as the room on an almost full disk.
 	 */
 	if (channel->mux->is_serial)
 		(void)fcntl(channel->write_fd, F_SETPIPE_SZ, SINK_ROOM_MIN);
@@ -512,7 +514,10 @@ mux_count_since_flush(const struct mux_channel *channel)
 	return written - MIN(written, channel->flush_end);
 }
 
-/* A write to the closed pipe leaves no trace, and the command may ignore it. */
+/*
+ * Assume a loss if the flush is incomplete, because a write to the closed pipe
+ * leaves no trace, and the command may ignore its failure.
+ */
 bool
 mux_lost_output(const struct mux_channel *channel)
 {

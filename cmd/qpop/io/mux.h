@@ -35,7 +35,7 @@ void	mux_close(struct mux *mux, bool quiet);
 struct mux_channel *mux_open_channel(struct mux *mux);
 void	mux_close_channel(struct mux_channel *channel);
 
-/* The job's output is flushed.  Returns the channel for the next job. */
+/* Once a job's output is flushed, return the channel for the next job. */
 struct mux_channel *mux_renew_channel(struct mux_channel *channel);
 
 /* Return the stdout for a command, or -1.  The channel owns the descriptor. */

@@ -176,7 +176,7 @@ create_or_open_directory(struct results *results)
 	return 0;
 }
 
-/* Make sure that the directory exists and serves our queue, or say why not. */
+/* Make sure that the directory exists and serves our queue.  Warn if not. */
 static int
 claim_directory(struct results *results)
 {
@@ -243,7 +243,7 @@ results_close(struct results *results)
 
 /* --- the files of one try ------------------------------------------------- */
 
-/* Put a new file under this name, with the bytes of the one that we had. */
+/* Create one file of the result again, and copy its old content, if any. */
 static int
 replace_file(struct result *result, int directory_fd, int index)
 {

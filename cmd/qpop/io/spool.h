@@ -18,7 +18,8 @@
 
 struct spool {
 	int pipe_fd;		/* The reading end, or -1. */
-	int file_fd;		/* It is -1 while the output is in memory. */
+	/* The temporary file, or -1 before one is needed. */
+	int file_fd;
 	bool readable;		/* The pipe may hold data. */
 	struct buf memory;
 	uint64_t len;

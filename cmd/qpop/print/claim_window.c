@@ -189,7 +189,7 @@ settle_printout(struct window *window, struct printout *printout)
 	take_restart_timeout(consumer);
 }
 
-/* Are the first cnt messages safe?  The claim's mark is that of len bytes. */
+/* Are the first cnt messages safe?  The claim's mark is at offset len. */
 static bool
 are_safe(const struct printout *printout, size_t cnt, uint64_t len)
 {
@@ -199,7 +199,7 @@ are_safe(const struct printout *printout, size_t cnt, uint64_t len)
 	return end == 0 || sink_is_safe(mark - MIN(mark, len - end));
 }
 
-/* This is a pending_settler.  Only the bytes that are safe count as written. */
+/* Acknowledge the messages whose bytes are safe; see pending_settler. */
 static uint64_t
 settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
 {

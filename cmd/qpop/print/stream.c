@@ -1,10 +1,10 @@
 /*
  * stream: the loop that prints messages.
  *
- * It takes a claim, lets writer.c print it, and hands it to claim_window.c,
- * which settles it.  A claim holds only as much as the reader reads in a few
- * hundredths of a second, so that a slow reader leaves the other messages to
- * other consumers.
+ * The loop takes a claim, lets writer.c print it, and hands it to
+ * claim_window.c, which settles it.  A claim holds only as much as the reader
+ * reads in a few hundredths of a second, so that a slow reader leaves the other
+ * messages to other consumers.
  */
 
 #include <sys/epoll.h>

@@ -283,7 +283,7 @@ report_format_failure(struct consumer *consumer)
 
 /*
  * Format all messages of the claim.  Returns 0 after the last one, -1 if the
- * queue fails, and 1 if formatting or writing stops early.
+ * queue fails or memory runs out, and 1 if formatting or writing stops early.
  */
 static int
 put_messages(struct writer *writer)

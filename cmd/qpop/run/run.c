@@ -33,7 +33,7 @@
 struct run {
 	struct input_queues inputs;
 	struct pool pool;
-	/* The first -P slots take jobs.  The others have been replaced. */
+	/* The first -P slots take jobs.  The others wait for late output. */
 	struct slot *slots[QPOP_JOBS_MAX + REPLACED_SLOTS_MAX];
 	size_t slots_cnt, slots_max;
 	bool signals_readable;

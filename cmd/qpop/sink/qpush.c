@@ -2,8 +2,9 @@
  * qpush: a pipe to a qpush, in which output is safe once qpush has stored it.
  * raftctl propose confirms in the same way.
  *
- * chain/ has the protocol.  Its positions begin where qpush began to read, so
- * they are shifted past all marks that were given out before it joined.
+ * chain/ has the protocol.  The protocol's positions begin where qpush began to
+ * read, so they are shifted past all marks that were given out before it
+ * joined.
  */
 
 #include "inside.h"

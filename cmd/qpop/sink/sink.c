@@ -330,7 +330,8 @@ has_reader_left(void)
 
 /*
  * The blocks that are reserved for root count as used, because ext4 adds blocks
- * to them that root cannot use either.  A file system without a size says 0.
+ * to them that root cannot use either.  A file system without a size reports 0
+ * blocks.
  */
 static bool
 has_disk_less_than(unsigned int room)

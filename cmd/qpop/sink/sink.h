@@ -46,7 +46,7 @@ struct sink_options {
 	bool syncs_file;	/* A regular file may be synced. */
 	bool shares_syncs;	/* Several jobs must share one sync. */
 	bool awaits_qpush;	/* Acknowledgements may wait for a qpush. */
-	bool follows_reader;	/* This is -u. */
+	bool follows_reader;	/* The option -u was given. */
 	bool could_follow;	/* The other options would allow -u. */
 	bool quiet;
 };
@@ -180,7 +180,7 @@ int	sink_fd(void);
 /* The time by which sink_step() must be called again, or MONO_NEVER. */
 struct mono sink_deadline(bool marks_wait);
 
-/* Without an event loop: sleep until that time, an event or a signal. */
+/* Sleep until sink_deadline(), progress of qpush, or a signal. */
 void	sink_wait(void);
 
 /* Record that a signal is ending qpop.  Further calls change nothing. */

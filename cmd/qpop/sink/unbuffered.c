@@ -173,7 +173,8 @@ needs_last_message(void)
 
 /*
  * Jobs without output would pile up after the last output, until that had to be
- * acknowledged without proof.  So they pass it, unless a key forbids that.
+ * acknowledged without proof.  So they are safe at once, unless keys require
+ * them to stay in order.
  */
 static uint64_t
 mark_output(struct sink *sink, const struct sink_output *output)

@@ -15,7 +15,7 @@
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 
-/* bytes read from descriptor 3 */
+/* We ignore all answers if descriptor 3 has received more bytes than this. */
 #define ANSWERS_BYTES_MAX	(4U << 20)
 #define ANSWER_LINE_MAX	40U
 #define UNANSWERED	(-1)
@@ -81,7 +81,7 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 	free(text);
 }
 
-/* Return a status or UNREPORTED for each record.  The caller frees them. */
+/* Return a status or UNANSWERED for each record.  The caller frees them. */
 static int *
 collect_statuses(int fd, size_t cnt, bool quiet)
 {

@@ -47,7 +47,7 @@ delivery_make(void)
 	return delivery;
 }
 
-/* Copy a part of a message to room; returns the room that is left. */
+/* Copy a part of a message to room, and return the end of the copy. */
 static void *
 relocate_part(const void **part, size_t len, void *room)
 {

@@ -28,7 +28,7 @@ struct delivery {
 	struct source *source;
 	struct batch *batch;	/* The messages that were taken with it. */
 	struct queue_message message;	/* In a bundle, this is the first. */
-	size_t messages_cnt;	/* It is more than 1 in a bundle. */
+	size_t messages_cnt;	/* This exceeds 1 only in a bundle. */
 	struct buf bundled;	/* Each further payload, after its length. */
 	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
@@ -80,8 +80,8 @@ void	delivery_keep_bytes(struct delivery *delivery);
 void	delivery_drop_bytes(struct delivery *delivery);
 
 /*
- * Return ": " and the start of one of the delivery's payloads for a terminal;
- * logs get "".  A payload that was dropped is NULL.
+ * Return ": " and the start of a payload, or "" if stderr is not a terminal.
+ * whole is the payload's length.  start is NULL if the payload was dropped.
  */
 const char *delivery_show_payload(const struct delivery *delivery,
 	    const char *start, size_t whole);

@@ -107,7 +107,7 @@ await_output(struct delivery *delivery, struct deliveries *list, uint64_t mark)
 	pending_add(&source->pending, &delivery->pending, delivery, mark);
 }
 
-/* This is a pending_settler.  The output of a job counts only as a whole. */
+/* Collect a job, whose output is safe only as a whole; see pending_settler. */
 static uint64_t
 end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
 {
@@ -700,7 +700,10 @@ source_take(struct source *source, struct queue_take *how,
 		close_batch(source, batch);
 		return false;
 	}
-	/* Under -k, a crash counts no try. */
+	/*
+	 * Make the try durable, except under -k, where a crash does not count
+	 * as a try.
+	 */
 	if (!consumer->options->keep_order)
 		start_sync(source);
 	if (read_batch(source, batch, taken) == -1) {

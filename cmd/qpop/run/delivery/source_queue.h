@@ -41,10 +41,10 @@ void	source_release(struct source *source);
 
 /*
  * Write the collected dispositions, and take messages into the empty list.  The
- * caller sets max_messages, max_bytes and holder in how.  Returns false if the
- * queue has nothing now; after true, the list is empty if all messages were
- * damaged.  The bytes of a command's single message last until the queue is
- * next used, except under -k.
+ * caller sets max_messages, max_bytes, holder and done_below in how.  Returns
+ * false if the queue has nothing now; after true, the list is empty if all
+ * messages were damaged.  The bytes of a command's single message last until
+ * the queue is next used, except under -k.
  */
 bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
@@ -77,8 +77,8 @@ bool	source_is_revoked(const struct delivery *delivery);
 bool	source_any_revoked(const struct deliveries *list);
 
 /*
- * Return the safety of the least safe hold on these messages.  An unsafe hold
- * is reported once.
+ * Return the safety of the least safe hold on these messages.  Warn once of
+ * each lost hold, and with --strict-hold of each unsafe one.
  */
 enum queue_grip source_check_holds(const struct deliveries *list);
 

@@ -61,7 +61,7 @@ void	output_release(struct output *output);
  */
 int	output_open(struct output *output, const struct deliveries *messages);
 
-/* The process has inherited its descriptors, or has failed to start. */
+/* Call this once the process has started, or has failed to start. */
 void	output_hand_over(struct output *output);
 
 /* Does the process print directly, although a write is now likely to fail? */

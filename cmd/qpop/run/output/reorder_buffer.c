@@ -55,7 +55,7 @@ struct reorder_buffer {
 	struct source *source;
 	struct queue *queue;
 	struct queue_holder *holder;
-	struct places line;
+	struct places places;
 	struct backlog backlog;
 	uint64_t files_max, output_max;
 	struct stall stall;
@@ -83,7 +83,7 @@ reorder_open(struct source *source, struct mux *mux)
 	    .queue = consumer->queue, .writer = { .mux = mux,
 	    .into = consumer->into }, .output_max = tempqueue_choose_bound(),
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
-	TAILQ_INIT(&buffer->line);
+	TAILQ_INIT(&buffer->places);
 	if (queue_holder_open(buffer->queue, &buffer->holder) == -1)
 		exit(queue_warn(consumer->options->path, NULL));
 	return buffer;
@@ -148,11 +148,11 @@ remove_if_empty(struct place *place)
 	discard_output(place);
 	place->buffer->backlog.places--;
 	place->buffer->backlog.memory -= place->memory;
-	TAILQ_REMOVE(&place->buffer->line, place, link);
+	TAILQ_REMOVE(&place->buffer->places, place, link);
 	free(place);
 }
 
-/* A bundle counts for as much as it needs after a split. */
+/* Return the memory that a delivery needs, once its bundle is split. */
 static uint64_t
 measure_message(const struct delivery *delivery)
 {
@@ -269,7 +269,7 @@ reorder_find_done_below(const struct reorder_buffer *buffer)
 
 	if (!sink_limits()->needs_next_output || !buffer->has_seen_keys)
 		return 0;
-	TAILQ_FOREACH(place, &buffer->line, link)
+	TAILQ_FOREACH(place, &buffer->places, link)
 		least_seq = MIN(least_seq, place->least_seq);
 	return least_seq;
 }
@@ -284,7 +284,7 @@ reorder_add(struct reorder_buffer *buffer, struct deliveries *taken)
 		place->least_seq = MIN(place->least_seq, delivery->message.seq);
 		buffer->has_seen_keys |= delivery->message.key != NULL;
 	}
-	TAILQ_INSERT_TAIL(&buffer->line, place, link);
+	TAILQ_INSERT_TAIL(&buffer->places, place, link);
 	keep_unseen_messages(place, taken);
 	stall_end(&buffer->stall);
 	/* The work of an earlier qpop does not count for -n. */
@@ -322,7 +322,7 @@ limits_allow_start(const struct place *place)
 	const struct reorder_buffer *buffer = place->buffer;
 	const struct delivery *first = TAILQ_FIRST(&place->messages);
 
-	if (place == TAILQ_FIRST(&buffer->line))
+	if (place == TAILQ_FIRST(&buffer->places))
 		return true;
 	if (!has_room_for_output(buffer))
 		return false;
@@ -359,8 +359,8 @@ count_tries(const struct delivery *delivery)
 }
 
 /*
- * Ask the queue whether the place's first message may run now.  If not, this
- * may have freed the place.
+ * Ask the queue whether the place's first message may run now.  After a result
+ * of false, the place may have been freed.
  */
 static bool
 request_next_try(struct place *place)
@@ -421,11 +421,11 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 struct place *
 reorder_start_job(struct reorder_buffer *buffer, struct deliveries *messages)
 {
-	struct place *place = TAILQ_FIRST(&buffer->line), *next = NULL;
+	struct place *place = TAILQ_FIRST(&buffer->places), *next = NULL;
 
 	if (place != NULL && place->state == PLACE_WAITING)
 		stall_watch(&buffer->stall, TAILQ_FIRST(&place->messages));
-	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next)
+	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next)
 		if (place->state == PLACE_WAITING &&
 		    mono_passed(find_start_time(place)) &&
 		    request_next_try(place))
@@ -505,7 +505,7 @@ place_postpone(struct place *place, struct deliveries *unseen)
 	struct place *next = make_place(place->buffer, PLACE_WAITING,
 	    place->least_seq);
 
-	TAILQ_INSERT_AFTER(&place->buffer->line, place, next, link);
+	TAILQ_INSERT_AFTER(&place->buffer->places, place, next, link);
 	keep_unseen_messages(next, unseen);
 	remove_if_empty(next);
 }
@@ -580,11 +580,11 @@ write_done_places(struct reorder_buffer *buffer)
 {
 	struct place *place, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
+	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
 		enum ordered_progress progress;
 
 		if (buffer->has_gap || place->state != PLACE_DONE ||
-		    place != TAILQ_FIRST(&buffer->line))
+		    place != TAILQ_FIRST(&buffer->places))
 			break;
 		progress = write_place(place);
 		buffer->blocked = progress == ORDERED_BLOCKED;
@@ -604,7 +604,7 @@ reorder_step(struct reorder_buffer *buffer)
 	struct place *place;
 	bool more = false;
 
-	TAILQ_FOREACH(place, &buffer->line, link) {
+	TAILQ_FOREACH(place, &buffer->places, link) {
 		if (place->output.readable && spool_fill(&place->output) == -1)
 			report_lost_output(place);
 		if (place->output.readable)
@@ -618,15 +618,15 @@ reorder_step(struct reorder_buffer *buffer)
 struct mono
 reorder_deadline(const struct reorder_buffer *buffer, bool starved)
 {
-	const struct place *first = TAILQ_FIRST(&buffer->line);
+	const struct place *first = TAILQ_FIRST(&buffer->places);
 	struct mono at = MONO_NEVER;
 	const struct place *place;
 
-	/* The place before it has left the buffer since the last step. */
+	/* A finished job has become the first since the last step. */
 	if (first != NULL && first->state == PLACE_DONE && !buffer->blocked)
 		return mono_now();
 	if (starved && !buffer->halted)
-		TAILQ_FOREACH(place, &buffer->line, link)
+		TAILQ_FOREACH(place, &buffer->places, link)
 			at = mono_earlier(at, find_start_time(place));
 	return at;
 }
@@ -634,13 +634,13 @@ reorder_deadline(const struct reorder_buffer *buffer, bool starved)
 bool
 reorder_is_empty(const struct reorder_buffer *buffer)
 {
-	return TAILQ_EMPTY(&buffer->line);
+	return TAILQ_EMPTY(&buffer->places);
 }
 
 bool
 reorder_has_output(const struct reorder_buffer *buffer)
 {
-	const struct place *first = TAILQ_FIRST(&buffer->line);
+	const struct place *first = TAILQ_FIRST(&buffer->places);
 
 	return first != NULL && first->state == PLACE_DONE && !buffer->has_gap;
 }
@@ -650,7 +650,7 @@ reorder_count(const struct reorder_buffer *buffer, struct meter_counts *counts)
 {
 	const struct place *place;
 
-	TAILQ_FOREACH(place, &buffer->line, link) {
+	TAILQ_FOREACH(place, &buffer->places, link) {
 		size_t cnt = deliveries_count(&place->messages);
 
 		counts->running -= cnt;
@@ -669,14 +669,14 @@ reorder_interrupt(struct reorder_buffer *buffer)
 void
 reorder_halt(struct reorder_buffer *buffer)
 {
-	struct place *place = TAILQ_FIRST(&buffer->line), *next = NULL;
+	struct place *place = TAILQ_FIRST(&buffer->places), *next = NULL;
 
 	buffer->halted = true;
 	if (place != NULL && place->state == PLACE_WAITING)
 		buffer->has_gap = true;
 	if (!buffer->has_gap)
 		return;
-	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
+	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
 		if (place->state == PLACE_RUNNING)
 			continue;
 		while (!TAILQ_EMPTY(&place->messages))
@@ -691,8 +691,8 @@ reorder_inspect(struct reorder_buffer *buffer)
 	bool notified = queue_holder_notified(buffer->holder);
 	struct place *place, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &buffer->line, link, next) {
-		bool half_written = place == TAILQ_FIRST(&buffer->line) &&
+	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
+		bool half_written = place == TAILQ_FIRST(&buffer->places) &&
 		    buffer->writer.written > 0;
 
 		(void)source_check_holds(&place->messages);

@@ -100,7 +100,7 @@ void	reorder_inspect(struct reorder_buffer *buffer);
  */
 struct mono reorder_deadline(const struct reorder_buffer *buffer, bool starved);
 
-/* Count the messages that wait for a retry or for their turn as left. */
+/* Move the messages that wait here from counts->running to counts->left. */
 void	reorder_count(const struct reorder_buffer *buffer,
 	    struct meter_counts *counts);
 

@@ -28,7 +28,7 @@ expects_output_or_hangup(const struct slot *slot)
 	return output_has_writer(&slot->output);
 }
 
-/* A filter cannot finish while our own reader holds it up. */
+/* A filter such as tee(1) cannot finish while our reader holds it up. */
 static bool
 deserves_more_time(const struct slot *slot)
 {

@@ -36,7 +36,8 @@ struct pool {
 	 */
 	struct job_signal signal;
 	int error_status;	/* The exit status for our failure, or 0. */
-	int stop_status;	/* 124, 126 or 127 from a command, or 0. */
+	/* The exit status if a job or a broken worker stops qpop, or 0. */
+	int stop_status;
 };
 
 /* Has something happened after which no message may be started? */
@@ -54,7 +55,7 @@ bool	slot_can_be_replaced(const struct slot *slot);
 /* The number of messages that the slot could start now. */
 uint64_t slot_room(const struct slot *slot);
 
-/* Take messages and start them.  The rest is as for inputs_take(). */
+/* Take messages and start them.  See inputs_take() for total_room. */
 bool	slot_fill(struct slot *slot, uint64_t total_room);
 
 /*

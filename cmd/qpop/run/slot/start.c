@@ -37,14 +37,15 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 	}
 	plan->answer_fd = slot->answer_fd;
 	if (pool->out.reorder != NULL)
-		plan->held_fds_cnt = queue_holder_fds(
-		    reorder_holder(pool->out.reorder), plan->held_fds);
+		plan->held_fds_cnt =
+		    queue_holder_fds(reorder_holder(pool->out.reorder),
+		    plan->held_fds);
 	else
 		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
 		    plan->held_fds);
 	status = spawn_command(pool->spawner, plan, &slot->running, &slot->job);
 	slot->input_fd = plan->stdin_fd;
-	/* Under -k, a retry does not read the messages again. */
+	/* Under -k, keep the bytes, because a retry needs them. */
 	if (!pool->options->keep_order)
 		TAILQ_FOREACH(delivery, &slot->running, link)
 			delivery_drop_bytes(delivery);

@@ -93,7 +93,8 @@ supervise_command(struct slot *slot)
 		return;
 	if (exited) {
 		/*
-		 * Its messages will run again, so no child may go on working.
+		 * If the messages will run again, no child of the command may
+		 * go on working on them.
 		 */
 		if (slot->cause == END_INTERRUPTED)
 			stop_processes(slot, END_INTERRUPTED);

@@ -33,7 +33,8 @@ void	worker_add(struct worker *worker, struct deliveries *messages);
 
 /*
  * Turn the waiting messages that may run now into input.  stderr_size is how
- * much the process has printed so far.
+ * much the process has printed so far.  A message that contains the delimiter
+ * is moved to refused.
  */
 void	worker_send_waiting(struct worker *worker, off_t stderr_size,
 	    struct deliveries *refused);

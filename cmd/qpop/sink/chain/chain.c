@@ -177,7 +177,10 @@ receive_offsets(void)
 	last_mark = measure_end();
 }
 
-/* The reader may begin just before the connection, or end just after it. */
+/*
+ * Test for raftctl propose both before and after connecting, because it may
+ * start or end in between.
+ */
 static void
 try_to_join(void)
 {

@@ -64,8 +64,8 @@ void	chain_link_release(struct chain_link *link);
 
 /*
  * Return the mark for output that is written.  len is the least number of its
- * bytes; printed_since counts those that have been written after it.  An
- * earlier byte of the output has the mark less the distance between them.
+ * bytes; printed_since counts those that have been written after it.  The mark
+ * of an earlier byte is lower by its distance from the end.
  */
 uint64_t chain_mark(uint64_t len, uint64_t printed_since);
 

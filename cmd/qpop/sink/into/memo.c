@@ -208,7 +208,10 @@ is_file_set_back(const struct memo *memo, const struct commit_record *record,
 	    (record->closed || jobs >= sum_jobs(memo));
 }
 
-/* Does the memo count this file?  A plain copy has lost the record's time. */
+/*
+ * Is the memo's count that of this record?  A plain copy has lost the record's
+ * time, so then only the lengths are compared.
+ */
 static bool
 is_count_current(const struct memo *memo, const struct target *target,
     const struct commit_record *record)

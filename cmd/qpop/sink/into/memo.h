@@ -10,8 +10,8 @@
  * Errors:  None.  The memo serves only for warnings, so one that cannot be
  *          read or written is treated as absent, silently.
  */
-#ifndef CMD_QPOP_INTO_MEMO_H
-#define CMD_QPOP_INTO_MEMO_H
+#ifndef CMD_QPOP_SINK_INTO_MEMO_H
+#define CMD_QPOP_SINK_INTO_MEMO_H
 
 #include "into.h"
 #include "target_file.h"
@@ -63,4 +63,4 @@ void	memo_save(struct memo *memo, const struct target *target,
 	    const struct commit_record *record,
 	    const struct into_origin *origin);
 
-#endif /* CMD_QPOP_INTO_MEMO_H */
+#endif /* CMD_QPOP_SINK_INTO_MEMO_H */
