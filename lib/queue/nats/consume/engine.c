@@ -217,7 +217,10 @@ end_settling(struct jet_engine *engine, const struct round_trips *trips)
 {
 	int rc = jet_call_get_result(&trips->call);
 
-	/* ESTALE: the message was purged before it could die. */
+	/*
+	 * ESTALE is harmless: the message was purged before its dead letter
+	 * could be stored.
+	 */
 	if (rc == -1 && trips->kind == TRIPS_PUT_BACK)
 		report_failed_take(engine);
 	else if (rc == -1 && errno != ESTALE)

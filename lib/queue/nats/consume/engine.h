@@ -27,7 +27,8 @@
  * From "arrived" on, hold.c renews our hold.  If the renewals stop, the server
  * redelivers the message after ack-wait.  We rely on that if a NAK is unsafe,
  * or if the message has overtaken another.  retry_fairness.c may defer a retry
- * before it counts as arrived.
+ * before it counts as arrived.  A message that the caller puts back takes the
+ * path of a retry, but its try does not count.
  *
  * qpop -m sends the ACK before the use, and qpop -l a NAK that is delayed until
  * the lease ends; that is TRIPS_SETTLE_EARLY.

@@ -144,8 +144,9 @@ renew_holds(void *arg)
 		snprintf(reply, sizeof(reply), "%sh%u.%" PRId64,
 		    holds->q->inbox, held->delivery.part, now_ns);
 		if (connection_send_text(holds->q->connection,
-		    held->delivery.ack_subject, held ==
-		    last[held->delivery.part] ? reply : NULL, "+WPI") == -1)
+		    held->delivery.ack_subject,
+		    held == last[held->delivery.part] ? reply : NULL,
+		    "+WPI") == -1)
 			break;
 	}
 	if (holds->needs_majority && !TAILQ_EMPTY(&holds->all))
@@ -164,8 +165,8 @@ holds_send_first_renewal(struct holds *holds, struct jet_held *held,
 	held->guarded = strict;
 	(void)pthread_mutex_unlock(&holds->lock);
 	/*
-	 * A younger message is covered by the margin of holds_get_safety(),
-	 * which is twice this age.
+	 * A younger message needs no renewal yet, because the margin of
+	 * holds_get_safety() is twice this threshold.
 	 */
 	if (age_ns >= holds->ack_wait_ns / RENEWALS / 2)
 		(void)connection_send_text(holds->q->connection,

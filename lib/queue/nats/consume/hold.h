@@ -20,9 +20,9 @@
 /* How the message's try note records the present try. */
 enum held_try {
 	TRY_UNSTARTED,
-	TRY_RESERVED,		/* It has a note, but is not counted. */
+	TRY_RESERVED,		/* A note exists, but does not count the try. */
 	TRY_COUNTED,		/* The note counts the try. */
-	TRY_FAILED,		/* It counts, and its guard has ended. */
+	TRY_FAILED,		/* The try counts, and its guard has ended. */
 	TRY_WITHDRAWN,		/* A second note has undone the count. */
 };
 
@@ -92,8 +92,8 @@ void	holds_close(struct holds *holds);
 void	holds_require_majority(struct holds *holds);
 
 /*
- * Begin to hold a message, and take ownership of it.  If sent_at is MONO_NEVER,
- * the hold counts from now.  Return NULL without memory.
+ * Begin to hold a message, and on success take ownership of it.  If sent_at is
+ * MONO_NEVER, the hold counts from now.  Return NULL without memory.
  */
 struct jet_held *holds_add(struct holds *holds, struct received *received,
 	    const struct jet_delivery *delivery, struct mono sent_at);

@@ -27,8 +27,8 @@ struct mailbox {
 	uint32_t group;		/* This is 0 before the first take. */
 	struct queue_take how;	/* The options of the last take. */
 	struct mono patience;	/* The deadline of the last take. */
-	uint64_t wanted;	/* How many messages it could use now. */
-	/* Messages that it has finished with. */
+	uint64_t wanted;	/* How many messages the caller could use. */
+	/* Messages that the caller has finished with. */
 	struct held_list settled;
 	/* Messages to acknowledge or lease before the caller uses them. */
 	struct held_list early;

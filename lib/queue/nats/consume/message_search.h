@@ -44,7 +44,7 @@ struct search {
 
 void	search_restart(struct search *search);
 bool	search_is_exhausted(const struct search *search);
-/* Have we surveyed the consumers, and recently read if the queue is paused? */
+/* Have we surveyed the consumers, and are the cached settings recent? */
 bool	search_has_fresh_state(const struct search *search);
 /*
  * Have a pull request wait at every partition, and subscribe to changes of the

@@ -1,4 +1,4 @@
-/* partition: the transitions of a partition's state, one function an event. */
+/* partition: the transitions of a partition's state, by event. */
 
 #include "partition.h"
 

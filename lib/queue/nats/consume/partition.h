@@ -43,7 +43,8 @@ enum partition_head {
 
 /* The reason why the server ended a pull request. */
 enum partition_end {
-	END_EMPTY,		/* No message is left, or it expired. */
+	/* No message is left, or the request has expired. */
+	END_EMPTY,
 	END_LIMIT,		/* The request exceeds a limit. */
 	END_BROKEN,		/* There is no consumer, or no leader. */
 };
@@ -71,7 +72,7 @@ struct partition {
 	uint64_t pending;	/* Messages that were never delivered. */
 	uint64_t last_delivered;
 	uint64_t last_finished;	/* The last message that we finished. */
-	uint64_t mean_size;	/* The mean payload, in bytes. */
+	uint64_t mean_size;	/* The running mean of the payload sizes. */
 	uint64_t held_cnt;	/* Messages that we have not settled. */
 	unsigned int stuck_cnt;	/* Surveys in a row that found it stuck. */
 };

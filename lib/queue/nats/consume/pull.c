@@ -28,7 +28,7 @@
 #define BATCH_NS	NUM_NS_PER_S
 /* A request is lost if its end is overdue by this time. */
 #define LOST_NS		(5 * NUM_NS_PER_S)
-/* Beside other workers, we keep to a partition for this many round trips. */
+/* If there are rivals, we stay at a partition for this many round trips. */
 #define STAY_TRIPS	100
 
 void
@@ -115,8 +115,8 @@ is_staying_at_partition(const struct pull *pull, unsigned int part)
 /*
  * Return the partition, from number lowest on, that is furthest behind, or -1
  * if none has a message.  A request at a busy partition brings a message that
- * we must put back.  So beside other workers we keep to one partition for a
- * while, since our own acknowledgement frees it.
+ * we must put back.  So if there are other workers, we stay at one partition
+ * for a while, since our own acknowledgement frees it.
  */
 static int
 choose_partition(const struct pull *pull, unsigned int lowest)

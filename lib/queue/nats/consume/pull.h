@@ -18,7 +18,7 @@ struct pull {
 	struct holds *holds;
 	/* The engine takes messages from here. */
 	struct held_list arrived;
-	struct retry_fairness fairness;	/* It holds some retries back. */
+	struct retry_fairness fairness;	/* This defers some retries. */
 	uint64_t events;	/* This counts deliveries and outcomes. */
 	unsigned int parts_cnt;
 	struct partition parts[JET_PARTS_MAX + 1];
@@ -31,6 +31,7 @@ struct pull {
 	/* Another worker seems to have taken a message that we expected. */
 	bool has_rivals;
 	unsigned int preferred;	/* This partition wins a tie. */
+	/* pull_put_back_delivery() sets these for pull_run_timers(). */
 	atomic_bool was_put_back[JET_PARTS_MAX + 1];
 	/* We keep to a partition until this time; see choose_partition(). */
 	struct mono stay_until[JET_PARTS_MAX + 1];

@@ -48,8 +48,8 @@ on_order_answer(struct jet_call *call, struct received *received)
 	struct json_object *first = json_get_member(call->q->answer, "message");
 
 	(void)received;
-	held->may_be_out_of_order = json_get_u64(first, "seq") <
-	    held->delivery.seq;
+	held->may_be_out_of_order =
+	    json_get_u64(first, "seq") < held->delivery.seq;
 	return JET_DONE;
 }
 

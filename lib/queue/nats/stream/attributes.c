@@ -23,7 +23,7 @@
 #define DESCRIPTION_MAX	4096U
 #define HEADER_ROOM	8192		/* Bytes that we keep for headers. */
 #define FRESH_NS	NUM_NS_PER_S
-/* We measure a queue's growth for this fraction of a second. */
+/* We measure a queue's growth for 1/SAMPLES_PER_S of a second. */
 #define SAMPLES_PER_S	10
 /* The server's overhead for each message, including "NATS/1.0". */
 #define RECORD_BYTES	46U
@@ -441,7 +441,10 @@ check_message_limit(struct jet *q, struct attr_setting setting)
 	    "excess; consume some messages first", row->name, limit, expected);
 }
 
-/* Reserve twice max-bytes, since NATS 2.9 drops old messages at its limit. */
+/*
+ * If the account demands a limit, reserve twice max-bytes, because NATS 2.9
+ * drops old messages at its own limit.
+ */
 int
 jet_reserve_storage(struct jet *q)
 {

@@ -62,7 +62,10 @@ jet_store_message(struct jet *q, struct jet_publication *publication,
 
 /* --- reading -------------------------------------------------------------- */
 
-/* Drop the Nats-* headers, which instructed the server for one publication. */
+/*
+ * Drop the old Dsq-* headers, and the Nats-* headers, which instructed the
+ * server for one publication only.
+ */
 const char **
 jet_merge_headers(struct jet_raw_message *raw, const char *const *ours)
 {

@@ -153,8 +153,8 @@ int	jet_request_first_message(struct jet *q, unsigned int part,
 int	jet_create_consumers(struct jet *q, struct jet_partition_list *parts);
 /*
  * Delete a consumer, create it again with its settings, and return 1.  No other
- * function deletes consumers.  unused counts its messages that we hold and will
- * not use.
+ * function deletes consumers.  The argument unused counts its messages in
+ * flight that we hold and will not use.
  *
  * Return 0 if the consumer must stay: the queue has several groups, or the
  * consumer is halted, has another worker's message in flight, or has moved

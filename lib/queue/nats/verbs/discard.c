@@ -79,8 +79,8 @@ on_message_found(struct jet_call *call, struct received *answer)
 	jet_decode_message(call->q, &raw, &message);
 	part = jet_parse_partition(call->q, raw.subject, NULL);
 	target->has_id = message.id != NULL;
-	target->was_delivered = raw.seq <=
-	    call->q->backlogs[part].last_delivered;
+	target->was_delivered =
+	    raw.seq <= call->q->backlogs[part].last_delivered;
 	target->held.delivery = (struct jet_delivery){ .seq = raw.seq,
 	    .ts_ns = raw.ts_ns, .part = part };
 	batch->errnums[call->index] = 0;

@@ -90,7 +90,10 @@ try_to_complete_creation(struct jet *q)
 	return jet_save_settings(q, false);
 }
 
-/* For a moment, servers of a cluster may deny that a new stream exists. */
+/*
+ * For a moment, servers of a cluster may deny that a new stream exists.  If
+ * errno may be due to that and time is left, pause and return true.
+ */
 static bool
 wait_for_cluster(struct jet *q, struct mono end)
 {

@@ -498,11 +498,11 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 	    q->consumers <
 	    q->settings.groups_cnt * (q->settings.partitions + 1))
 		return queue_fail(EBADMSG,
-		    "consumers of stream %s are missing; run "
-		    "qctl repair", q->stream);
+		    "consumers of stream %s are missing; run qctl repair",
+		    q->stream);
 	if (prepare_producer(q, input->count) == -1 ||
-	    (batch.messages = calloc(input->count, sizeof(*batch.messages))) ==
-	    NULL)
+	    (batch.messages = calloc(input->count,
+	    sizeof(*batch.messages))) == NULL)
 		return -1;
 	/* Stop at the first unsupported message; errno then has the reason. */
 	while (cnt < input->count &&

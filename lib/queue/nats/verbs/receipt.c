@@ -13,7 +13,10 @@
 #include "lib/base/num.h"
 #include "lib/queue/nats/consume/round_trips.h"
 
-/* A receipt has this much of the queue's id, and of the reply subject. */
+/*
+ * A receipt has so many digits of the queue's id, and so many words of the
+ * reply subject.
+ */
 #define ID_DIGITS	8
 #define RECEIPT_WORDS	5
 /* Up to this many leases of a message, purging each note beats a wildcard. */
@@ -150,7 +153,7 @@ resolve_receipt(struct jet *q, const char *receipt, struct lease *lease)
 	    lease->note_subject);
 	snprintf(lease->note_suffix, sizeof(lease->note_suffix), " %s",
 	    receipt);
-	/* A receipt of an early release does not end in a time. */
+	/* Receipts from older versions of qpop do not end in a time. */
 	if ((lease->ends_ms = strtoll(end + 1, NULL, 10)) < TIME_MIN_MS)
 		lease->ends_ms = INT64_MAX;
 	if (jet_fetch_delivered_message(q, &lease->held.delivery, &raw) == -1)

@@ -29,7 +29,8 @@
 #define PING_BYTES	(256U << 10)
 #define PAYLOAD_DEFAULT	(1U << 20)
 #define FLUSH_MS	1000
-#define GATHER_MS	2		/* The least wait for a whole batch. */
+/* We wait at most this long for a whole batch, plus 1 ms per 100 messages. */
+#define GATHER_MS	2
 /* Up to this many sent messages are flushed before a wait. */
 #define FLUSH_AT_ONCE_MAX	64U
 #define SUBSCRIPTIONS_MAX	4
@@ -59,7 +60,7 @@ struct connection {
 	void *arg;
 	atomic_uint reconnects;
 	atomic_uint denials_cnt;	/* The number of permission errors. */
-	/* The count at the end of the last wait. */
+	/* The value of reconnects at the end of the last wait. */
 	unsigned int seen_reconnects;
 	atomic_uint sent_since_wait;
 	atomic_size_t bytes_since_ping;

@@ -22,7 +22,8 @@
 
 struct probe_plan {
 	struct jet *q;
-	int64_t wait_ns;		/* The time limit for an answer. */
+	/* The time limit for an answer, once the server has the request. */
+	int64_t wait_ns;
 	atomic_bool quit;		/* Any thread sets this to end waits. */
 };
 

@@ -80,8 +80,8 @@ libnats_load(void)
 	/*
 	 * At the exit, OpenSSL would free what a thread of libnats still uses.
 	 */
-	if ((*(void **)&init_crypto = dlsym(library, "OPENSSL_init_crypto")) !=
-	    NULL)
+	if ((*(void **)&init_crypto =
+	    dlsym(library, "OPENSSL_init_crypto")) != NULL)
 		(void)init_crypto(NO_ATEXIT, NULL);
 	if (watch_for_tls(library) == -1)
 		return -1;

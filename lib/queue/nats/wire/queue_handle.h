@@ -34,7 +34,9 @@ struct jet_settings {
 	char id[33];
 	uint64_t partitions;		/* Partitions for messages with keys. */
 	uint64_t ack_wait_ns;
-	uint64_t tries;			/* The members above never change. */
+	/* The members above never change; see update_settings(). */
+
+	uint64_t tries;
 	uint64_t max_bytes;		/* See jet_subtract_room(). */
 	uint64_t closed, paused;
 	uint64_t others[ATTR_ALL];	/* Attributes without a field above. */

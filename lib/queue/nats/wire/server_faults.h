@@ -10,10 +10,10 @@
  *   warn: jet_warn_if_lossy().
  * - At max_bytes, a stream drops old messages for a new one that almost fits:
  *   jet_subtract_room(), jet_reserve_storage(), store_if_room().
- * - A restart drops the messages that only some groups have taken:
- *   check_server_supports_groups().
- * - Deleting the last message of a subject hides the one before it:
- *   jet_cancel().
+ * - A restart drops the messages that only some groups have taken.  We refuse
+ *   several groups: check_server_supports_groups().
+ * - Deleting the last message of a subject hides the one before it.  We refuse
+ *   to cancel: jet_cancel().
  * - After removals out of order, a search by subject can miss a message:
  *   jet_has_delivered_message().
  * - A redelivery to an expired or abandoned pull request is lost for ack-wait:
@@ -26,8 +26,8 @@
  *
  * Clusters of NATS 2.9 and 2.10
  *
- * - A consumer can skip a message when its leader changes:
- *   jet_check_for_skipped_message().
+ * - A consumer can skip a message when its leader changes.  We detect that only
+ *   for keys in a queue with one group: jet_check_for_skipped_message().
  *
  * Clusters of NATS 2.10
  *
@@ -72,6 +72,7 @@
  *
  * - It obeys an ACK or NAK from a worker whose hold has expired:
  *   may_send_disposition().
+ * - It confirms an ACK even if the message is gone: resolve_receipt().
  * - It drops the messages above a lowered limit: check_message_limit().
  *
  * libnats
@@ -79,6 +80,7 @@
  * - 3.4 fails one signed login in 256: log_in().
  * - 3.4 misreads an empty header: received_get_header().
  * - Only 3.9 and later decode %XX in a login: escape_percent_signs().
+ * - It copies a login into JSON without escaping it: login_decode_escapes().
  * - 3.14 releases the connection twice if a subscription fails:
  *   subscribe_to_subject().
  * - It blocks without a deadline, and leaves its sockets open across exec:

@@ -1,4 +1,7 @@
-/* thread: a ticker sleeps on a semaphore, so that it can be stopped at once. */
+/*
+ * thread: start threads and tickers.  A ticker sleeps on a semaphore, so that
+ * it can be stopped at once.
+ */
 
 #include "thread.h"
 

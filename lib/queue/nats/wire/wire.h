@@ -26,7 +26,7 @@ bool	jet_encode_word(char *out, size_t max, const void *data, size_t len);
 const char *jet_decode_word(char *out, size_t max, const char *word,
 	    size_t *len);
 
-/* Write a number in hexadecimal into 17 bytes.  Return its final NUL. */
+/* Write a number in hexadecimal into 17 bytes.  Return a pointer to its NUL. */
 char	*jet_format_hex(char *out, uint64_t value);
 
 /* Split nats://SERVERS/NAME into two strings, or fail with EINVAL. */
@@ -151,7 +151,10 @@ struct jet_call {
 	 * do not get here.  If this is NULL, any answer completes the request.
 	 */
 	int	(*on_answer)(struct jet_call *call, struct received *received);
-	/* request.c sets the next three members for both callbacks. */
+	/*
+	 * request.c sets q and index for both callbacks, and may_have_arrived
+	 * only for send.
+	 */
 	struct jet *q;
 	size_t index;		/* The number of the request. */
 	bool may_have_arrived;	/* An earlier copy got no clear answer. */
@@ -209,7 +212,10 @@ void	jet_dispatch_arrived(struct jet *q);
  */
 bool	jet_diagnose_no_responders(struct jet *q);
 
-/* The first letter after our inbox prefix says what a message answers. */
+/*
+ * The first letter after our inbox prefix says what a message answers.
+ * health_probe.c also uses "s".
+ */
 #define INBOX_ANSWER		'a'	/* A request of a call. */
 #define INBOX_RENEWAL		'h'	/* The renewal of a hold. */
 #define INBOX_BATCH_PULL	'p'	/* A pull request for a batch. */
