@@ -1,7 +1,4 @@
-/*
- * fsm: the state as a whole: what expires, and log entries applied.
- * What all its parts use is below them, in ground.c.
- */
+/* fsm: create the state, apply log entries to it, and run reads on it. */
 
 #include "fsm.h"
 

@@ -30,6 +30,10 @@ struct blob	*blob_ref(struct blob *b);
 void		blob_drop(struct blob *b);	/* NULL is allowed */
 int		blob_cmp(const struct blob *a, const struct blob *b);
 
+void	*fsm_alloc(struct fsm *f, size_t size);	/* zeros */
+
+/* --- expiry_list.c -------------------------------------------------------- */
+
 /*
  * What expires, in an order that is the same on every node: by time, then
  * keys before locks, then by name.
@@ -49,7 +53,8 @@ void	due_set(struct fsm *f, struct due *d, int64_t at);	/* 0: never */
 struct due	*due_first(struct fsm *f);	/* NULL: nothing expires */
 int64_t	due_left(const struct fsm *f, const struct due *d);	/* or -1 */
 
-void	*fsm_alloc(struct fsm *f, size_t size);	/* zeros */
+/* --- command_io.c --------------------------------------------------------- */
+
 bool	fsm_number(const struct resp_arg *arg, int64_t min, int64_t max,
 	    int64_t *v);
 
