@@ -4,7 +4,7 @@
 # and takes the smallest input beyond them.
 #
 # Other files cross these:
-#	consensus/backlog.c: TRAILING, BACKLOG_BYTES	catch_up.bats
+#	consensus/log_retention.c: TRAILING, BACKLOG_BYTES	catch_up.bats
 #	consensus/send.c: PART_BYTES, SENDING_BYTES	raftnode_load.bats
 #	consensus/snapshot.c: EARLY_BYTES		raftnode_load.bats
 #	serve/serve.h: NODE_CONNS_MAX, NODE_WAITS_MAX	raftnode_load.bats
@@ -70,7 +70,7 @@ survives_backup() {
 	assert_eq "$(ctl list)" k0502
 }
 
-# data/propose.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/ring.c: REPLY_CNT and
+# data/propose.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/history_ring.c: REPLY_CNT and
 # REPLY_BYTES
 # bats test_tags=quick
 @test "thresholds: propose and tail have every record of several batches" {
@@ -110,7 +110,7 @@ survives_backup() {
 	cat answers? | tr -d ':\r' | sort -n | cmp - <(seq 9225)
 }
 
-# serve/script_txn.c: ACTIVE_MAX and UNSENT_MAX; serve/runner.c, script/script.c: CHUNK
+# serve/script_txn.c: ACTIVE_MAX and UNSENT_MAX; serve/script_runner.c, script/script.c: CHUNK
 @test "thresholds: more scripts than run at once each write their long value" {
 	perl -MIO::Socket::UNIX -e '
 	    my @clients = map { IO::Socket::UNIX->new(Peer => $ARGV[0]) } 1 .. 65;
@@ -125,7 +125,7 @@ survives_backup() {
 	pairs | cmp - <(perl -e 'printf "k%04d %065537d\n", $_, $_ for 1 .. 65')
 }
 
-# script/sandbox.c: KEEP_BYTES; script/value.c: DEPTH_MAX
+# script/sandbox.c: KEEP_BYTES; script/lua_value.c: DEPTH_MAX
 @test "thresholds: scripts still run after much garbage, or too deep a result" {
 	cat >requests <<-'END'
 		EVAL "return #string.rep('x', 4194305)" 0
@@ -145,7 +145,7 @@ survives_backup() {
 	    talk 1 | tr -d '\r' | grep '^k' | cmp - <(seq -f k%04g 2 1026)
 }
 
-# state/snap.c: BLOCK
+# state/snapshot_format.c: BLOCK
 # bats test_tags=quick
 @test "thresholds: a value that lies in two blocks of a snapshot stays whole" {
 	fill 2 600000
@@ -157,7 +157,7 @@ survives_backup() {
 	done
 }
 
-# state/snap.c: BEHIND
+# state/snapshot_format.c: BEHIND
 @test "thresholds: a snapshot of many blocks has every value" {
 	fill 9 1000000
 	pairs >want

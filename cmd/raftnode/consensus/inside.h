@@ -25,7 +25,7 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 #define CAPACITY_MIN	(CONSENSUS_SEGMENT / 1024)	/* KiB of unused log */
 #define FEATURE_CAPACITY 0x0001		/* libraft's: capacity is reported */
 #define FEATURE_FULL	0x8000		/* see store_full(); libraft ignores it */
-#define FEATURE_FETCHING 0x4000		/* see backlog.c; libraft ignores it */
+#define FEATURE_FETCHING 0x4000		/* see log_retention.c; libraft ignores it */
 #define RECORD_LEN	48
 #define RETRY_NS	INT64_C(1000000000)	/* to save or fetch a state */
 #define FORGOTTEN	"the leader lacks entries that were committed: a " \
@@ -224,10 +224,10 @@ end_step(struct consensus *c)
 	c->raft.tracer = c->host.disk.tracer;
 }
 
-/* heap.c: raft_malloc() and its like succeed, or the node ends. */
+/* libraft_heap.c: raft_malloc() and its like succeed, or the node ends. */
 void	heap_init(void);
 
-/* record.c: a record that is not readable gives -1. */
+/* snapshot_record.c: a record that is not readable gives -1. */
 void	record_encode(const struct state_record *r, unsigned char p[RECORD_LEN]);
 int	record_decode(const struct raft_buffer *b, struct state_record *r);
 
@@ -247,13 +247,13 @@ const char	*members_unfit(const struct consensus *c, uint64_t id);
 bool	members_lack_room(const struct consensus *c, uint64_t id, bool voter);
 void	members_sweep(struct consensus *c);
 
-/* backoff.c */
+/* election_backoff.c */
 void	backoff_begin_term(struct consensus *c);
 void	backoff_count_write(struct consensus *c, int64_t took_ms);
 void	backoff_hear(struct consensus *c, const struct raft_message *message);
 void	backoff_tick(struct consensus *c, raft_term committed_term);
 
-/* backlog.c */
+/* log_retention.c */
 /* How many entries a snapshot that is taken now leaves in the log. */
 unsigned int	backlog_trailing(struct consensus *c);
 /* Before libraft gets the result; match is what the member had until then. */
@@ -326,7 +326,7 @@ int64_t	compare_answer(struct consensus *c, uint64_t index, uint64_t committed);
 void	compare_answered(struct consensus *c, int64_t theirs);
 void	compare_sweep(struct consensus *c);
 
-/* store.c */
+/* log_store.c */
 void	store_wrap(struct raft_io *io);
 int	store_checked(struct consensus *c, int rv, const char *what);
 int	store_load(struct consensus *c, struct loaded *l, struct consensus_end *end);
@@ -360,7 +360,7 @@ void	confirm_answered(struct consensus *c, uint64_t from, int64_t number);
 void	confirm_turn(struct consensus *c);
 void	confirm_end(struct consensus *c);
 
-/* transfer.c */
+/* leader_transfer.c */
 #define NO_ROOM		"NOSPACE the disks of a majority are full"
 #define CHANGING	"BUSY leadership is changing"
 void	transfer_request(struct consensus *c, const struct consensus_change *q);
@@ -371,7 +371,7 @@ void	change_answered(struct consensus *c, int64_t level);
 void	change_turn(struct consensus *c);
 void	change_sweep(struct consensus *c);
 
-/* lead.c */
+/* leader.c */
 void	lead_turn(struct consensus *c);
 void	lead_end(struct consensus *c);
 

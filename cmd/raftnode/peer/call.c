@@ -1,7 +1,7 @@
 /*
  * call: connections to other nodes: one is made, greets, asks, hears answers in
  * the order of its questions, and hangs up.  Requests on their way to the
- * leader (serve/forward.c), the questions of consensus (ask.c) and the
+ * leader (serve/forward.c), the questions of consensus (peer_query.c) and the
  * state for a node that is far behind (snapshot_transfer.c) go this way.  The
  * first message tells who calls and what for: the hello of raft-wire(5).
  *

@@ -19,7 +19,7 @@ script_must(int rc)
 /* confine.c: from now on, only compute and use descriptor 0 */
 bool	confine(void);
 
-/* value.c: replies as values of Lua, by the rules of Redis */
+/* lua_value.c: replies as values of Lua, by the rules of Redis */
 void	value_push(lua_State *lua, struct resp_arg *reply);
 void	value_wrap(lua_State *lua, const char *field);	/* the top becomes {field = top} */
 void	value_reply(lua_State *lua, struct buf *out);	/* pops */

@@ -271,7 +271,7 @@ node_needs_password(const struct node *n)
 	return n->password[0] != '\0' || n->o.users_file != NULL;
 }
 
-/* --- time.c -------------------------------------------------------------- */
+/* --- cluster_clock.c -------------------------------------------------------------- */
 
 /* Did this process stand still for long, until now or a moment ago? */
 bool	node_hung(const struct node *n);
@@ -351,7 +351,7 @@ void	park_look(struct node *n);	/* something was applied */
 void	relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 	    const struct buf *command);
 
-/* --- survey.c: what a leader has to know of the others ------------------- */
+/* --- member_survey.c: what a leader has to know of the others ------------------- */
 
 void	survey_sweep(struct node *n);
 
@@ -370,7 +370,7 @@ bool	survey_seeking(const struct node *n);
 bool	admit_later(struct node *n, const struct request *q);
 void	admit(struct node *n, const struct request *q);
 
-/* --- runner.c: the process for scripts ----------------------------------- */
+/* --- script_runner.c: the process for scripts ----------------------------------- */
 
 struct runner {
 	struct node *node;
@@ -419,13 +419,13 @@ void	forward_encode(const struct request *q, struct buf *b);
 bool	forward_forbidden(const struct node *n, struct slot *s);
 bool	forward_not_leader(const unsigned char *answer, size_t len);
 
-/* --- member.c ------------------------------------------------------------ */
+/* --- member_command.c ------------------------------------------------------------ */
 
 serve_fn	member_command;
 void	member_changed(void *arg, void *ticket, const char *error);
 void	member_turn(struct node *n);
 
-/* --- compact.c: SNAPSHOT ------------------------------------------------- */
+/* --- snapshot_command.c: SNAPSHOT ------------------------------------------------- */
 
 void	compact_ask(struct node *n, struct slot *s, bool wait);
 void	compact_stored(void *arg, uint64_t applied);
@@ -437,7 +437,7 @@ const char	*compact_error(void);	/* why the last attempt failed, or "" */
 void	info_text(struct node *n, struct buf *out);
 void	info_members(struct node *n, struct buf *out);
 
-/* --- redis.c: commands about the connection, as Redis has them ----------- */
+/* --- redis_compat.c: commands about the connection, as Redis has them ----------- */
 
 serve_fn	redis_ping, redis_echo, redis_hello, redis_auth, redis_quit,
 		redis_select, redis_command, redis_client, redis_config,

@@ -212,7 +212,7 @@ void	read_forget_cursors(struct fsm *f);
 fsm_fn	string_getdel, string_append, string_setrange, string_getrange, string_msetnx;
 fsm_fn	expire_set, expire_persist, expire_getex;
 
-/* watch.c */
+/* txn_watch.c */
 fsm_fn	watch_stamp;
 /* Take the conditions from the front of a transaction: do all of them hold? */
 bool	watch_holds(struct fsm *f, struct resp_arg *body, struct resp_request *room);
@@ -233,7 +233,7 @@ void	member_expired(struct fsm *f, struct due *d);
 void	lock_free_all(struct fsm *f);
 void	lock_no_leases(struct fsm *f);	/* for those who wait: level 1 */
 
-/* ring.c */
+/* history_ring.c */
 fsm_fn	ring_propose, ring_recovered;
 fsm_wait_fn	ring_watch, ring_tail;
 void	ring_add(struct fsm *f, struct ring *r, char kind, struct blob *key,

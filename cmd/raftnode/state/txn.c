@@ -1,6 +1,6 @@
 /*
  * txn: a transaction as one command, "TXN bytes piece ...", put together and carried out.
- * The pieces, joined, are requests: conditions (watch.c), then commands.  The quota is
+ * The pieces, joined, are requests: conditions (txn_watch.c), then commands.  The quota is
  * checked once, for those bytes, so that it cannot stop a transaction in the middle.
  */
 

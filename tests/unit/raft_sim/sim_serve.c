@@ -101,7 +101,7 @@ server_propose(struct server *server, const struct resp_arg *argv, size_t argc)
 		round_propose(&server->node, argv, argc);
 }
 
-/* --- in place of serve/runner.c ------------------------------------------ */
+/* --- in place of serve/script_runner.c ------------------------------------------ */
 
 int
 runner_start(struct runner *r)

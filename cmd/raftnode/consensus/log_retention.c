@@ -1,5 +1,5 @@
 /*
- * backlog: the log that a leader keeps for members that are behind.
+ * log_retention: the log that a leader keeps for members that are behind.
  *
  * A snapshot cuts the log.  If the cut passes a member that is still fetching
  * the last snapshot, or the entries after it, that member must fetch the next

@@ -1,4 +1,4 @@
-/* redis: the commands about a connection that clients of Redis expect. */
+/* redis_compat: the commands about a connection that clients of Redis expect. */
 
 #include <string.h>
 

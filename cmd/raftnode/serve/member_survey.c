@@ -1,5 +1,5 @@
 /*
- * survey: what a leader has to know of the other members.
+ * member_survey: what a leader has to know of the other members.
  *
  * Which commands may be in the log: a node of an older release would apply new
  * ones differently, so each is asked which level it understands (state/fsm.h),

@@ -1,4 +1,4 @@
-/* ring: the last items of a numbered sequence: history, and records. */
+/* history_ring: the last items of a numbered sequence: history, and records. */
 
 #include <assert.h>
 #include <stdlib.h>

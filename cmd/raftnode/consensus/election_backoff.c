@@ -1,5 +1,5 @@
 /*
- * backoff: how long an election may take.  The candidate and then each voter
+ * election_backoff: how long an election may take.  The candidate and then each voter
  * write to the disk twice, so with a fixed timeout slow disks never elect a
  * leader.  Each term that fails therefore doubles the timeout of the next.
  *

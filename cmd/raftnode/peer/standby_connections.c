@@ -1,5 +1,5 @@
 /*
- * standby: connections to other nodes that are made before they are needed.
+ * standby_connections: connections to other nodes that are made before they are needed.
  *
  * Followers have nothing to say to each other until their leader fails.  A new
  * connection would then cost two round trips for TCP and TLS, once for each

@@ -1,5 +1,5 @@
 /*
- * preview: the log as a recovery would leave it, in a directory of its own.
+ * recovery_preview: the log as a recovery would leave it, in a directory of its own.
  *
  * libraft can load a truncated segment only after its broken entry is cut off.
  * If --last did that to the real file, the node could start again without

@@ -1,4 +1,4 @@
-/* time: what time it is in the cluster, and whether this process has stood still. */
+/* cluster_clock: what time it is in the cluster, and whether this process has stood still. */
 
 #include "serve.h"
 

@@ -1,4 +1,4 @@
-/* compact: clients that ask for a snapshot, and why the last one has failed. */
+/* snapshot_command: clients that ask for a snapshot, and why the last one has failed. */
 
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * member: the command MEMBER, except for LIST.  The rules are in consensus/.
+ * member_command: the command MEMBER, except for LIST.  The rules are in consensus/.
  *
  * A change may take seconds, so it goes to the leader on a connection of its own.  It has
  * no time limit and no session.  It leaves only after the leader has answered a question

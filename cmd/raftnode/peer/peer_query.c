@@ -1,5 +1,5 @@
 /*
- * ask: the questions that nodes have for each other, and their answers.  Each topic has a
+ * peer_query: the questions that nodes have for each other, and their answers.  Each topic has a
  * connection of its own to each node, so that none waits behind another.
  */
 

@@ -1,5 +1,5 @@
 /*
- * heap: libraft's memory.  When it gets none, libraft often goes on without the
+ * libraft_heap: libraft's memory.  When it gets none, libraft often goes on without the
  * entries that it was to write, or the file that it was to close or load.  It would
  * store later entries under wrong numbers, so the node ends instead.
  */

@@ -1,5 +1,5 @@
 /*
- * save: the state is written while the work goes on.  A child of this process writes the
+ * snapshot_writer: the state is written while the work goes on.  A child of this process writes the
  * file: fork(2) freezes the state for it, and the parent pays for the pages that it
  * changes meanwhile.
  */

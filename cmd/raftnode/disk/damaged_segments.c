@@ -1,5 +1,5 @@
 /*
- * damaged: open segments whose end is torn, corrupt or missing.
+ * damaged_segments: open segments whose end is torn, corrupt or missing.
  *
  * libraft takes a bad checksum in an open segment for an unfinished write, and
  * cuts the file there.  If the disk has damaged an older entry, the entries

@@ -1,4 +1,4 @@
-/* runner: the node's end of the process that runs scripts; script/script.h. */
+/* script_runner: the node's end of the process that runs scripts; script/script.h. */
 
 #include <sys/socket.h>
 #include <sys/wait.h>

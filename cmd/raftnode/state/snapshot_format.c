@@ -1,5 +1,5 @@
 /*
- * snap: all state as bytes and back; the format is in raft-wire(5).  A
+ * snapshot_format: all state as bytes and back; the format is in raft-wire(5).  A
  * snapshot is read into a new state first, so a bad one changes nothing.
  */
 

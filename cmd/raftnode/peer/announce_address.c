@@ -1,5 +1,5 @@
 /*
- * announce: tell silent members where this node listens.
+ * announce_address: tell silent members where this node listens.
  *
  * Answers travel on connections of their own.  A member that was down when this
  * node joined finds its address only in a log entry, and gets that entry only

@@ -1,4 +1,4 @@
-/* record: the 48 bytes that libraft stores and sends as a snapshot; raft-wire(5). */
+/* snapshot_record: the 48 bytes that libraft stores and sends as a snapshot; raft-wire(5). */
 
 #include "inside.h"
 #include "lib/base/crc.h"

@@ -1,5 +1,5 @@
 /*
- * watch: the conditions of a transaction.  "IF key revision expiry" holds while the key
+ * txn_watch: the conditions of a transaction.  "IF key revision expiry" holds while the key
  * has both.  "IF key revision" holds if the key has been absent since that revision of the
  * cluster, as far as the history can tell.
  */

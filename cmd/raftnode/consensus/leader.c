@@ -1,5 +1,5 @@
 /*
- * lead: a node becomes the leader, takes entries, and steps down.  A new leader serves
+ * leader: a node becomes the leader, takes entries, and steps down.  A new leader serves
  * only once an entry of its own term is committed.
  */
 

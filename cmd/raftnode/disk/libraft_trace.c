@@ -1,5 +1,5 @@
 /*
- * trace: what libraft tells about itself, as events.  Elections, votes and
+ * libraft_trace: what libraft tells about itself, as events.  Elections, votes and
  * step-downs with their reasons are told always, the rest with -v.  libraft
  * tries for ever to make a file; here that ends the node, unless it is for lack
  * of space, which may come back.  libraft does not say why it failed, so the disk

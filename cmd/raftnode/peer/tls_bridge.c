@@ -1,5 +1,5 @@
 /*
- * bridge: libraft writes its messages to a descriptor itself, where they cannot be
+ * tls_bridge: libraft writes its messages to a descriptor itself, where they cannot be
  * encrypted.  So for TCP it gets one of a pair of sockets, and what it writes is passed
  * on to a stream.  When either side ends, both do.
  */

@@ -1,5 +1,5 @@
 /*
- * transfer: leadership is handed over.  The leader first finishes the requests that it
+ * leader_transfer: leadership is handed over.  The leader first finishes the requests that it
  * has taken, because it could not say afterwards what became of them.
  */
 

@@ -1,4 +1,4 @@
-/* value: replies become values of Lua and back.  No code of a script runs here. */
+/* lua_value: replies become values of Lua and back.  No code of a script runs here. */
 
 #include "inside.h"
 

@@ -1,5 +1,5 @@
 /*
- * store: libraft's log on the disk, watched.  Any error ends the node, because libraft
+ * log_store: libraft's log on the disk, watched.  Any error ends the node, because libraft
  * would go on or try again in silence; a full disk is waited for.  The time that a write
  * takes is measured, and where the log ends is noted (log_end_file.c).
  */

@@ -1,5 +1,5 @@
 /*
- * data: is this data ours, and all of it?  The log's directory bears a
+ * data_dir: is this data ours, and all of it?  The log's directory bears a
  * mark that is made once, before the first start is noted in the cluster file.
  * A node that has started and finds no mark has lost its log: it may have
  * voted, and must not do so again.
