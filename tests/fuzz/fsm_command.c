@@ -43,10 +43,10 @@ apply(struct fsm_batch *batch, int64_t clock_ms)
 	same(&x, &y);
 	must(fsm_save(b, &snapshot) == 0 &&
 	    fsm_load(b, snapshot.data, snapshot.len) == 0);
-	fsm_info(a, &i);
-	fsm_info(b, &j);
+	fsm_get_info(a, &i);
+	fsm_get_info(b, &j);
 	must(memcmp(&i, &j, sizeof(i)) == 0 &&
-	    fsm_next_due(a) == fsm_next_due(b));
+	    fsm_get_next_expiry(a) == fsm_get_next_expiry(b));
 	buf_release(&snapshot);
 	buf_release(&x);
 	buf_release(&y);
@@ -64,9 +64,9 @@ look(const struct resp_request *r, enum command_kind kind)
 		must(fsm_read(a, r->argv, r->argc, 0, &x) ==
 		    fsm_read(b, r->argv, r->argc, 0, &y));
 	} else {
-		(void)fsm_wait_ms(r->argv, r->argc);
-		must(fsm_wait(a, r->argv, r->argc, &from, true, &x) ==
-		    fsm_wait(b, r->argv, r->argc, &from2, true, &y));
+		(void)fsm_parse_timeout_ms(r->argv, r->argc);
+		must(fsm_poll_blocked(a, r->argv, r->argc, &from, true, &x) ==
+		    fsm_poll_blocked(b, r->argv, r->argc, &from2, true, &y));
 	}
 	same(&x, &y);
 	buf_release(&x);
@@ -77,7 +77,7 @@ look(const struct resp_request *r, enum command_kind kind)
 static void
 prepare(struct resp_request *r, struct fsm_txn *txn)
 {
-	static struct spelling room = { .unix_ms = 5000 };
+	static struct rewritten_request room = { .unix_ms = 5000 };
 	static struct fsm_txn_request exec;
 	const struct resp_arg *argv = r->argv;
 	struct buf stamps = { 0 };
@@ -90,7 +90,7 @@ prepare(struct resp_request *r, struct fsm_txn *txn)
 	} else if (r->argc > 1 && resp_is(argv, "QUEUE")) {
 		(void)fsm_txn_add(txn, argv + 1, r->argc - 1);
 	} else if (resp_is(argv, "EXEC")) {
-		fsm_txn_request(txn, &exec);
+		fsm_txn_build_request(txn, &exec);
 		*txn = (struct fsm_txn){ .body = { txn->body.data, 0, txn->body.cap } };
 		argv = exec.argv;
 		r->argc = exec.argc;
@@ -113,7 +113,8 @@ obey(unsigned char *data, size_t size, uint32_t most, int64_t step_ms)
 		if (r.argc > 0)
 			prepare(&r, &txn);
 		kind = COMMAND_SERVED;
-		if (r.argc > 0 && command_fits(command_find(r.argv), r.argc))
+		if (r.argc > 0 &&
+		    command_accepts_argc(command_find(r.argv), r.argc))
 			kind = command_find(r.argv)->kind;
 		n++;
 		if (kind == COMMAND_WRITE)

@@ -36,16 +36,16 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	le_put32(entry.data + 4, (uint32_t)(hash64(entry.data + 8, HEAD - 8 +
 	    size - 1, 0) >> 32));
 	entry.len = (HEAD + size - 1 + 7) & ~(size_t)7;
-	fsm_info(f, &before);
+	fsm_get_info(f, &before);
 	if (fsm_apply(f, entry.data, entry.len, NULL, NULL) == -1) {
 		must(errno == EBADMSG);
-		fsm_info(f, &after);
+		fsm_get_info(f, &after);
 		must(memcmp(&before, &after, sizeof(before)) == 0);
 	} else {
-		fsm_info(f, &before);
+		fsm_get_info(f, &before);
 		must(fsm_save(f, &snapshot) == 0 && fsm_load(f,
 		    snapshot.data, snapshot.len) == 0);
-		fsm_info(f, &after);
+		fsm_get_info(f, &after);
 		must(memcmp(&before, &after, sizeof(before)) == 0);
 	}
 	buf_release(&entry);

@@ -80,15 +80,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	le_put64(in.data + 8, size);
 	le_put32(in.data + 4, (uint32_t)(hash64(in.data + 8, size - 8, 0) >>
 	    32));
-	fsm_info(f, &before);
+	fsm_get_info(f, &before);
 	if (fsm_load(f, in.data, size) == -1) {
 		must(errno == EBADMSG);
-		fsm_info(f, &after);
+		fsm_get_info(f, &after);
 		must(memcmp(&before, &after, sizeof(before)) == 0);
 	} else {
 		must(fsm_save(f, &out) == 0 && out.len == size &&
 		    memcmp(out.data, in.data, size) == 0);
-		fsm_info(f, &after);
+		fsm_get_info(f, &after);
 		/* Beyond this no entry's clock may be. */
 		if (after.clock_ms > INT64_MAX / 2 - 100)
 			goto out;

@@ -107,7 +107,7 @@ upgrade(const uint8_t *data, size_t size)
 
 	must(copy != NULL);
 	memcpy(copy, data, size);
-	must((len = resp_upgrade(copy, size)) <= size);
+	must((len = resp_convert_to_v3(copy, size)) <= size);
 	must(memchr(data, '-', size) != NULL || memcmp(copy, data, len) == 0);
 	free(copy);
 }
@@ -118,10 +118,11 @@ replies(const uint8_t *data, size_t size)
 	size_t used, again;
 
 	upgrade(data, size);
-	while (size > 0 && resp_frame(data, size, &used) == 1) {
+	while (size > 0 && resp_measure_reply(data, size, &used) == 1) {
 		must(used > 0 && used <= size);
-		must(resp_frame(data, used, &again) == 1 && again == used);
-		must(resp_frame(data, used - 1, &again) == 0);
+		must(resp_measure_reply(data, used, &again) == 1 &&
+		    again == used);
+		must(resp_measure_reply(data, used - 1, &again) == 0);
 		data += used;
 		size -= used;
 	}

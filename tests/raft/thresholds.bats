@@ -11,7 +11,7 @@
 #	serve/serve.h: NODE_OUT_MAX, NODE_REQUEST_MAX	raftnode_load.bats
 #	state/fsm.h: FSM_TXN_BYTES, FSM_TXN_CNT		redis_transactions.bats
 #	state/resp.h: RESP_ARGS_MAX, RESP_SKIP_MAX	redis_connections.bats
-#	state/inside.h: LEADS_MAX			../unit/fsm_test.c
+#	state/inside.h: ORIGIN_RUNS_MAX		../unit/fsm_test.c
 #	net/stream.c: CROWD; tls.c: REKEY_RECORDS	peer_keys.bats
 
 bats_require_minimum_version 1.8.0
@@ -157,7 +157,7 @@ survives_backup() {
 	done
 }
 
-# state/snapshot_format.c: BEHIND
+# state/snapshot_format.c: WRITEBACK_BYTES
 @test "thresholds: a snapshot of many blocks has every value" {
 	fill 9 1000000
 	pairs >want

@@ -78,7 +78,7 @@ await(const char *line, uint64_t *cursor, bool last)
 	struct buf out = { 0 };
 	char copy[4096];
 	size_t argc = split(line, copy, argv);
-	int rc = fsm_wait(f, argv, argc, cursor, last, &out);
+	int rc = fsm_poll_blocked(f, argv, argc, cursor, last, &out);
 
 	reply[0] = '\0';
 	if (out.len > 0)
@@ -160,14 +160,14 @@ test_time(void)
 	read_ms = 5000;
 	ASK("PTTL a", ":1\r\n");
 	read_ms = 0;
-	is_int(fsm_next_due(f), 1100, "time: when something is due");
+	is_int(fsm_get_next_expiry(f), 1100, "time: when something is due");
 	now_ms = 1099;
 	DO("SET b 1", "+OK\r\n");
 	ASK("GET a", "$1\r\n1\r\n");
 	now_ms = 1100;
 	DO("SET b 2", "+OK\r\n");
 	ASK("GET a", "$-1\r\n");
-	is_int(fsm_next_due(f), INT64_MAX, "time: nothing is due");
+	is_int(fsm_get_next_expiry(f), INT64_MAX, "time: nothing is due");
 	now_ms = 50;
 	DO("SET c 1 EX 1", "+OK\r\n");
 	ASK("PTTL c", ":1000\r\n");
@@ -320,7 +320,8 @@ static const char *
 gone(int64_t at_ms, int64_t since_ms, int64_t until_ms)
 {
 	reply[0] = '\0';
-	(void)fsm_gone(f, at_ms, since_ms, until_ms, note_owner, reply);
+	(void)fsm_find_silent_waiters(f, at_ms, since_ms, until_ms, note_owner,
+	    reply);
 	return reply;
 }
 
@@ -339,18 +340,23 @@ test_level(void)
 	DO("LOCK l A 1000", ":1\r\n");
 	DO("LOCK l B 1000", ":0\r\n");
 	argc = split("LOCK l B 1000", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 1), "level 0: waiting needs entries");
-	DO(FSM_RAISE " 3", ":0\r\n");
-	DO(FSM_RAISE " 1", ":1\r\n");
-	fsm_info(f, &info);
+	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	    "level 0: waiting needs entries");
+	DO(FSM_RAISE_LEVEL " 3", ":0\r\n");
+	DO(FSM_RAISE_LEVEL " 1", ":1\r\n");
+	fsm_get_info(f, &info);
 	is_uint(info.level, 1, "level 1: as all have agreed");
-	ok(fsm_waits(f, argv, argc, 4000), "level 1: B is heard without one");
+	ok(fsm_refresh_waiter(f, argv, argc, 4000),
+	    "level 1: B is heard without one");
 	argc = split("LOCK l B 2000", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 5000), "level 1: another TTL is a change");
+	ok(!fsm_refresh_waiter(f, argv, argc, 5000),
+	    "level 1: another TTL is a change");
 	argc = split("LOCK l A 1000", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 1), "level 1: so is the holder's renewal");
+	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	    "level 1: so is the holder's renewal");
 	argc = split("KEEPALIVE l C", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 1), "level 1: and who is not in line");
+	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	    "level 1: and who is not in line");
 	DO("LOCK l C 500", ":0\r\n");
 	now_ms += 900;
 	DO("KEEPALIVE l A", ":1\r\n");
@@ -373,7 +379,7 @@ test_level(void)
 	if (fsm_save(f, &snap) == -1 || fsm_load(f, snap.data, snap.len) == -1)
 		tap_bail("snapshot");
 	buf_release(&snap);
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.level, 1, "level 1: is part of the snapshot");
 
 	b.level = 1;
@@ -410,9 +416,9 @@ test_origin(void)
 
 	open_new(NULL);
 	made_by(7);
-	ok(!fsm_origin(f, 1, &origin), "origin: not known before level 1");
+	ok(!fsm_find_origin(f, 1, &origin), "origin: not known before level 1");
 	DO("LEVEL 1", ":1\r\n");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	first = info.batches + 1;
 	for (i = 0; i < 10; i++)
 		made_by(100 + i);
@@ -422,19 +428,20 @@ test_origin(void)
 		tap_bail("snapshot");
 	buf_release(&snap);
 	for (i = 0; i < 10; i++)
-		right = right && fsm_origin(f, first + i, &origin) &&
+		right = right && fsm_find_origin(f, first + i, &origin) &&
 		    origin == 100 + i;
 	ok(right, "origin: of all that a leader made, through a snapshot");
-	ok(fsm_origin(f, first + 10, &origin) && origin == 50 &&
-	    fsm_origin(f, first + 11, &origin) && origin == 110,
+	ok(fsm_find_origin(f, first + 10, &origin) && origin == 50 &&
+	    fsm_find_origin(f, first + 11, &origin) && origin == 110,
 	    "origin: of other leaders");
-	ok(fsm_origin(f, first + 12, &origin) && origin == 0,
+	ok(fsm_find_origin(f, first + 12, &origin) && origin == 0,
 	    "origin: an entry that is not there has none");
-	ok(!fsm_origin(f, 1, &origin), "origin: old ones stay unknown");
+	ok(!fsm_find_origin(f, 1, &origin), "origin: old ones stay unknown");
 	for (i = 0; i < 1000; i++)
 		made_by(1000 + 2 * i);
-	ok(!fsm_origin(f, first, &origin) &&
-	    fsm_origin(f, first + 12 + 999, &origin) && origin == 1000 + 1998,
+	ok(!fsm_find_origin(f, first, &origin) &&
+	    fsm_find_origin(f, first + 12 + 999, &origin) &&
+	    origin == 1000 + 1998,
 	    "origin: the last leaders are kept");
 }
 
@@ -462,7 +469,7 @@ test_retries(void)
 	    "retry: the least recently used session made room");
 	now_ms += 1001;
 	(void)doit("", 0, "INCR n");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.sessions, 0, "retry: idle sessions end");
 }
 
@@ -527,10 +534,10 @@ test_digest(void)
 
 	open_new(NULL);
 	DO("SET a 1", "+OK\r\n");
-	fsm_info(f, &a);
+	fsm_get_info(f, &a);
 	open_new(NULL);
 	DO("SET a 2", "+OK\r\n");
-	fsm_info(f, &b);
+	fsm_get_info(f, &b);
 	ok(a.digest != b.digest, "digest: another value, another digest");
 }
 
@@ -583,7 +590,8 @@ random_line(char *line, size_t len)
 		(void)snprintf(line, len, "GONE l%u o%u", k % 3, v % 5);
 		break;
 	case 12:
-		(void)snprintf(line, len, v == 0 ? FSM_RAISE " 1" : "DEL x");
+		(void)snprintf(line, len,
+		    v == 0 ? FSM_RAISE_LEVEL " 1" : "DEL x");
 		break;
 	default:
 		(void)snprintf(line, len, "SET k%u v IFREV %u", k, v);
@@ -624,7 +632,7 @@ transact(const char *stamps, const char *line)
 	    fsm_txn_add(&t, argv, split("INCR n", copy, argv)) != NULL ||
 	    fsm_txn_add(&t, argv, split(line, copy, argv)) != NULL)
 		tap_bail("transaction %s", line);
-	fsm_txn_request(&t, &r);
+	fsm_txn_build_request(&t, &r);
 	(void)snprintf(copy, sizeof(copy), "TXN %s %.*s", r.number, (int)r.argv[2].len,
 	    (const char *)r.argv[2].data);
 	buf_release(&t.body);
@@ -670,14 +678,14 @@ test_limits(void)
 	is_int(i, 255, "limits: 256 MiB of state, with their cost");
 	DO("DEL k0", ":1\r\n");
 	is_str(big("SET", "k0"), "+OK\r\n", "limits: deletes make room");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.rev + 1 - info.watch_first, 64,
 	    "limits: 64 MiB of history, with their cost");
 
 	open_new(NULL);
 	for (i = 0; i < 70; i++)
 		(void)big("PROPOSE", "");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.tail_next - info.tail_first, 63,
 	    "limits: 64 MiB of records, with their cost");
 
@@ -685,15 +693,15 @@ test_limits(void)
 		(void)snprintf(name, sizeof(name), "c%d", i);
 		(void)doit(name, 1, "SET a 1");
 	}
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.sessions, 10000, "limits: 10,000 sessions");
 	now_ms += 3600000;
 	(void)doit("", 0, "SET a 1");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.sessions, 10000, "limits: for an hour");
 	now_ms += 1;
 	(void)doit("", 0, "SET a 1");
-	fsm_info(f, &info);
+	fsm_get_info(f, &info);
 	is_uint(info.sessions, 0, "limits: and not longer");
 }
 
@@ -712,11 +720,11 @@ test_file(void)
 		(void)big("SET", name);
 	}
 	(void)doit("c", 1, "INCR n");
-	fsm_info(f, &before);
+	fsm_get_info(f, &before);
 	is_int(fsm_save(f, &snap), 0, "file: written");
 	open_new(NULL);
 	is_int(fsm_load(f, snap.data, snap.len), 0, "file: read");
-	fsm_info(f, &after);
+	fsm_get_info(f, &after);
 	is_uint(after.bytes, before.bytes, "file: all data is back");
 	buf_release(&snap);
 }
@@ -769,8 +777,8 @@ test_same(uint64_t seed)
 		}
 		buf_release(&snap);
 		buf_release(&again);
-		fsm_info(f, &a);
-		fsm_info(other, &b);
+		fsm_get_info(f, &a);
+		fsm_get_info(other, &b);
 		if (memcmp(&a, &b, sizeof(a)) != 0)
 			break;
 	}

@@ -103,16 +103,20 @@ test_frame(void)
 	bool less = true;
 
 	for (n = 0; n < first; n++)
-		less = less && resp_frame(p, n, &used) == 0;
+		less = less && resp_measure_reply(p, n, &used) == 0;
 	ok(less, "frame: cut anywhere, more is wanted");
-	is_int(resp_frame(p, sizeof(two) - 1, &used), 1, "frame: whole");
+	is_int(resp_measure_reply(p, sizeof(two) - 1, &used), 1,
+	    "frame: whole");
 	is_uint(used, first, "frame: only the first");
-	is_err(resp_frame((const unsigned char *)"?\r\n", 3, &used), EBADMSG,
-	    "frame: no such type");
-	is_err(resp_frame((const unsigned char *)"*9999999999\r\n", 13, &used),
+	is_err(resp_measure_reply((const unsigned char *)"?\r\n", 3, &used),
+	    EBADMSG, "frame: no such type");
+	is_err(resp_measure_reply((const unsigned char *)"*9999999999\r\n", 13,
+	    &used),
 	    EBADMSG, "frame: absurd");
-	is_int(resp_frame((const unsigned char *)":-9223372036854775808\r\n", 23,
-	    &used), 1, "frame: the lowest number");
+	is_int(resp_measure_reply(
+	    (const unsigned char *)":-9223372036854775808\r\n", 23,
+	    &used),
+	    1, "frame: the lowest number");
 }
 
 static void

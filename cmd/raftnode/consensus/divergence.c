@@ -12,8 +12,8 @@
  * newest entry that it knows to be committed.
  *
  * A follower asks each new leader, and then once a second, if it has applied
- * something since.  One that differs stops, and keeps its log: it may be the one
- * that is right.
+ * something since.  One that differs stops, and keeps its log: it may be the
+ * one that is right.
  */
 
 #include "inside.h"
@@ -26,7 +26,7 @@ note(struct consensus *c, uint64_t index)
 {
 	struct fsm_info info;
 
-	fsm_info(c->fsm, &info);
+	fsm_get_info(c->fsm, &info);
 	c->compare.recent[c->compare.newest % DIGESTS].index = index;
 	c->compare.recent[c->compare.newest % DIGESTS].digest = info.digest;
 }
@@ -53,12 +53,13 @@ compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied)
 	uint64_t ours, theirs;
 
 	/* It was slow, and this node has caught up by itself. */
-	if (applied < raft_last_applied(&c->raft) || applied < c->last.committed)
+	if (applied < raft_last_applied(&c->raft) ||
+	    applied < c->last.committed)
 		return;
 	/* A restored state may be ahead of the log, and so of this one. */
-	fsm_info(applied < c->snapshot.restored ? f : c->fsm, &info);
-	if (fsm_origin(c->fsm, info.batches, &ours) &&
-	    fsm_origin(f, info.batches, &theirs) && theirs != ours)
+	fsm_get_info(applied < c->snapshot.restored ? f : c->fsm, &info);
+	if (fsm_find_origin(c->fsm, info.batches, &ours) &&
+	    fsm_find_origin(f, info.batches, &theirs) && theirs != ours)
 		node_die(EX_DATAERR, FORGOTTEN);
 }
 

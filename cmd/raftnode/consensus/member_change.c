@@ -20,7 +20,9 @@
 
 /* --- the rules ----------------------------------------------------------- */
 
-/* Does it answer, and has it nearly all of the log?  A new leader learns that. */
+/*
+ * Does it answer, and has it nearly all of the log?  A new leader learns that.
+ */
 static bool
 follows(struct consensus *c, uint64_t id)
 {
@@ -68,16 +70,19 @@ explain_silence(const struct consensus *c, uint64_t id)
 
 /* NULL, or why the change is refused, perhaps in text. */
 static const char *
-refusal(struct consensus *c, const struct consensus_change *q, char text[TEXT_MAX])
+refusal(struct consensus *c, const struct consensus_change *q,
+    char text[TEXT_MAX])
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	const struct raft_server *s = members_find(conf, q->id);
-	bool add = q->verb == CONSENSUS_ADD, vote = q->verb == CONSENSUS_PROMOTE;
+	bool add = q->verb == CONSENSUS_ADD,
+	    vote = q->verb == CONSENSUS_PROMOTE;
 
 	if (c->change.ticket != NULL)
 		return "BUSY a change of members is under way";
 	if (add ? s != NULL && s->role != RAFT_SPARE : s == NULL)
-		return add ? "ERR it is a member already" : "ERR it is not a member";
+		return add ? "ERR it is a member already" :
+		    "ERR it is not a member";
 	/* Half added before, and not to be changed. */
 	if (add && s != NULL && q->address[0] != '\0' &&
 	    strcmp(s->address, q->address) != 0) {
@@ -94,10 +99,11 @@ refusal(struct consensus *c, const struct consensus_change *q, char text[TEXT_MA
 	if (!add && !safe(c, q->id, vote, text, TEXT_MAX))
 		return q->hung || q->fresh ? CONSENSUS_TOO_NEW : text;
 	/*
-	 * libraft's own check counts the room of voters that are down.  If room is
-	 * lacking already, the change may be a step of the repair.
+	 * libraft's own check counts the room of voters that are down.  If room
+	 * is lacking already, the change may be a step of the repair.
 	 */
-	if (members_lack_room(c, q->id, vote) && !members_lack_room(c, 0, false))
+	if (members_lack_room(c, q->id, vote) &&
+	    !members_lack_room(c, 0, false))
 		return "NOSPACE the disks of a majority would be full";
 	if (cures(c, FAULT_LONE_HEIR) && q->id == c->id && !vote &&
 	    members_voters(conf) == 2) {
@@ -134,8 +140,8 @@ on_change(struct raft_change *req, int status)
 	} else if (status == RAFT_NOCONNECTION) {
 		end(c, LAGGING);
 	} else {
-		(void)snprintf(text, sizeof(text), "UNKNOWN %s; see MEMBER LIST",
-		    raft_strerror(status));
+		(void)snprintf(text, sizeof(text),
+		    "UNKNOWN %s; see MEMBER LIST", raft_strerror(status));
 		end(c, text);
 	}
 }
@@ -150,7 +156,10 @@ begun(struct consensus *c, int rv)
 		return;
 	(void)snprintf(text, sizeof(text), "%s %s",
 	    rv == RAFT_CANTCHANGE ? "BUSY" : "ERR", raft_strerror(rv));
-	end(c, rv == RAFT_NOSPACE ? NO_ROOM : rv == RAFT_NOTLEADER ? CHANGING : text);
+	end(c,
+	    rv == RAFT_NOSPACE	     ? NO_ROOM :
+	    rv == RAFT_NOTLEADER ? CHANGING :
+	    text);
 }
 
 static int
@@ -182,7 +191,7 @@ change_answered(struct consensus *c, int64_t level)
 
 	c->change.candidate = 0;
 	c->host.net.hang_up(c->host.net.arg, ASK_LEVEL);
-	fsm_info(c->fsm, &info);
+	fsm_get_info(c->fsm, &info);
 	if (level == ANSWER_LOST)
 		end(c, explain_silence(c, id));
 	else if (info.level > 0 && level < (int64_t)info.level)
@@ -195,8 +204,8 @@ change_answered(struct consensus *c, int64_t level)
 }
 
 /*
- * A node of an older release stops at the next entry, and nobody may have noticed
- * that yet: then the cluster would count on a voter that cannot stay.
+ * A node of an older release stops at the next entry, and nobody may have
+ * noticed that yet: then the cluster would count on a voter that cannot stay.
  */
 static void
 promote(struct consensus *c, uint64_t id)
@@ -212,7 +221,8 @@ promote(struct consensus *c, uint64_t id)
 void
 change_sweep(struct consensus *c)
 {
-	if (c->change.candidate != 0 && now_ns(c) - c->change.asked_ns > PATIENCE_NS)
+	if (c->change.candidate != 0 &&
+	    now_ns(c) - c->change.asked_ns > PATIENCE_NS)
 		change_answered(c, ANSWER_LOST);
 	if (cures(c, FAULT_CHANGE_DROPPED) && consensus_serves(c) &&
 	    c->change.ticket != NULL && c->change.candidate == 0 &&
@@ -232,13 +242,16 @@ begin(struct consensus *c, const struct consensus_change *q)
 	if (q->verb == CONSENSUS_PROMOTE) {
 		promote(c, q->id);
 	} else if (q->verb == CONSENSUS_REMOVE) {
-		begun(c, raft_remove(&c->raft, &c->change.req, q->id, on_change));
+		begun(c,
+		    raft_remove(&c->raft, &c->change.req, q->id, on_change));
 	} else if (members_find(&c->raft.configuration, q->id) != NULL) {
 		begun(c, assign(c, q->id, RAFT_STANDBY));
 	} else {
 		c->change.learner = q->id;
 		members_address(q->id, q->address, address);
-		begun(c, raft_add(&c->raft, &c->change.req, q->id, address, on_change));
+		begun(c,
+		    raft_add(&c->raft, &c->change.req, q->id, address,
+		    on_change));
 	}
 }
 

@@ -48,13 +48,14 @@ call_learn(const struct peers *p, uint64_t id, const char *address)
 }
 
 /*
- * As the log has it, or else the cluster file, or else the node itself said.  Its
- * own word comes first until the members change here: the log may still have the
- * address of a former member with that number.  For the same reason the file comes
- * before the log of a node that is joining.
+ * As the log has it, or else the cluster file, or else the node itself said.
+ * Its own word comes first until the members change here: the log may still
+ * have the address of a former member with that number.  For the same reason
+ * the file comes before the log of a node that is joining.
  */
 static const char *
-address_of(const struct peers *p, const struct consensus_members *m, uint64_t id)
+address_of(const struct peers *p, const struct consensus_members *m,
+    uint64_t id)
 {
 	struct consensus_status s;
 	const char *said = "", *has_file = NULL;
@@ -253,7 +254,7 @@ on_read(void *arg, const unsigned char *data, size_t len)
 		return;
 	}
 	c->heard_ns = mono_now().ns;
-	while ((rc = resp_frame(c->in.data + used, c->in.len - used,
+	while ((rc = resp_measure_reply(c->in.data + used, c->in.len - used,
 	    &one)) == 1) {
 		c->answer(c, c->in.data + used, one);
 		if (c->stream != stream)
@@ -305,7 +306,8 @@ call_ask(struct call *c, const char *word, uint64_t first, uint64_t second)
 
 	(void)snprintf(text[0], sizeof(text[0]), "%" PRIu64, first);
 	(void)snprintf(text[1], sizeof(text[1]), "%" PRIu64, second);
-	if (resp_array(&b, 3) == -1 || resp_bulk(&b, word, strlen(word)) == -1 ||
+	if (resp_array(&b, 3) == -1 ||
+	    resp_bulk(&b, word, strlen(word)) == -1 ||
 	    resp_bulk(&b, text[0], strlen(text[0])) == -1 ||
 	    resp_bulk(&b, text[1], strlen(text[1])) == -1)
 		node_die(EX_OSERR, "out of memory");

@@ -1,6 +1,7 @@
 /*
- * peer_query: the questions that nodes have for each other, and their answers.  Each topic has a
- * connection of its own to each node, so that none waits behind another.
+ * peer_query: the questions that nodes have for each other, and their answers.
+ * Each topic has a connection of its own to each node, so that none waits
+ * behind another.
  */
 
 #include "inside.h"
@@ -18,16 +19,16 @@ static struct asking {
 static void
 on_answer(struct call *c, const unsigned char *data, size_t len)
 {
-	consensus_answered(c->peers->consensus, c->to, ((struct asking *)c)->topic,
-	    call_number(data, len));
+	consensus_answered(c->peers->consensus, c->to,
+	    ((struct asking *)c)->topic, call_number(data, len));
 }
 
 static void
 on_ended(struct call *c, const char *why)
 {
 	(void)why;
-	consensus_answered(c->peers->consensus, c->to, ((struct asking *)c)->topic,
-	    ANSWER_LOST);
+	consensus_answered(c->peers->consensus, c->to,
+	    ((struct asking *)c)->topic, ANSWER_LOST);
 }
 
 /* A new node takes the place of the one that has not been asked for longest. */
@@ -79,8 +80,9 @@ peer_answer(struct peers *p, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	struct consensus_question q = { 0 };
-	bool numbers = argc == 3 && resp_number(&argv[1], INT64_MAX, &q.first) &&
-	    resp_number(&argv[2], INT64_MAX, &q.second);
+	bool numbers = argc == 3 &&
+	    resp_parse_number(&argv[1], INT64_MAX, &q.first) &&
+	    resp_parse_number(&argv[2], INT64_MAX, &q.second);
 	int rc;
 
 	while (q.topic < ASK_TOPICS && !resp_is(argv, words[q.topic]))
@@ -91,7 +93,8 @@ peer_answer(struct peers *p, const struct resp_arg *argv, size_t argc,
 		rc = copy_serve(p, q.first, q.second, out);
 	else if (numbers && resp_is(argv, "ROOM"))
 		rc = resp_int(out, !p->disk->full);
-	else if (argc == 2 && resp_is(argv, "ADDRESS") && announce_hear(p, &argv[1]))
+	else if (argc == 2 && resp_is(argv, "ADDRESS") &&
+	    announce_hear(p, &argv[1]))
 		rc = buf_put_str(out, "+OK\r\n");
 	else
 		return false;

@@ -1,4 +1,7 @@
-/* lua_value: replies become values of Lua and back.  No code of a script runs here. */
+/*
+ * lua_value: replies become values of Lua and back.  No code of a script runs
+ * here.
+ */
 
 #include "inside.h"
 
@@ -17,7 +20,7 @@ value_push(lua_State *lua, struct resp_arg *reply)	/* NOLINT(misc-no-recursion) 
 {
 	struct resp_arg text;
 	int64_t number;
-	int type = resp_part(reply, &number, &text);
+	int type = resp_take_element(reply, &number, &text);
 
 	if (type == ':') {
 		lua_pushnumber(lua, (lua_Number)number);
@@ -41,7 +44,8 @@ put_line(struct buf *out, const char *head, const char *text)
 {
 	script_must(buf_put_str(out, head));
 	for (; *text != '\0'; text++)
-		script_must(buf_put_byte(out, *text == '\r' || *text == '\n' ? ' ' : *text));
+		script_must(buf_put_byte(out,
+		    *text == '\r' || *text == '\n' ? ' ' : *text));
 	script_must(buf_put_str(out, "\r\n"));
 }
 
@@ -81,18 +85,22 @@ value_reply(lua_State *lua, struct buf *out)	/* NOLINT(misc-no-recursion) */
 	int type = lua_type(lua, -1);
 
 	if (type == LUA_TSTRING) {
-		script_must(resp_bulk(out, lua_tostring(lua, -1), lua_objlen(lua, -1)));
+		script_must(
+		    resp_bulk(out, lua_tostring(lua, -1), lua_objlen(lua, -1)));
 	} else if (type == LUA_TNUMBER) {
 		lua_Number n = lua_tonumber(lua, -1);
-		bool fits = n > (lua_Number)INT64_MIN && n < (lua_Number)INT64_MAX;
+		bool fits = n > (lua_Number)INT64_MIN &&
+		    n < (lua_Number)INT64_MAX;
 
 		script_must(resp_int(out, fits ? (int64_t)n : INT64_MIN));
 	} else if (type != LUA_TTABLE) {
 		script_must(type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
 		    resp_int(out, 1) : resp_nil(out));
 	} else if (lua_gettop(lua) > DEPTH_MAX || !lua_checkstack(lua, 2)) {
-		put_line(out, "-", "ERR the tables of the result are nested too deeply");
-	} else if (!put_field(lua, "err", "-", out) && !put_field(lua, "ok", "+", out)) {
+		put_line(out, "-",
+		    "ERR the tables of the result are nested too deeply");
+	} else if (!put_field(lua, "err", "-", out) &&
+	    !put_field(lua, "ok", "+", out)) {
 		int cnt = length(lua);
 
 		script_must(resp_array(out, (size_t)cnt));
@@ -110,7 +118,8 @@ void
 value_error(lua_State *lua, struct buf *out)
 {
 	if (!lua_istable(lua, -1) || !put_field(lua, "err", "-", out))
-		put_line(out, "-ERR ", lua_isstring(lua, -1) ? lua_tostring(lua, -1) :
+		put_line(out, "-ERR ",
+		    lua_isstring(lua, -1) ? lua_tostring(lua, -1) :
 		    "the script failed");
 	lua_pop(lua, 1);
 }

@@ -1,6 +1,7 @@
 /*
- * sandbox: what a script sees of Lua.  All scripts share one interpreter, but no table:
- * each run has globals of its own, and reaches the libraries through proxies.
+ * sandbox: what a script sees of Lua.  All scripts share one interpreter, but
+ * no table: each run has globals of its own, and reaches the libraries through
+ * proxies.
  */
 
 #include <sha1.h>
@@ -11,9 +12,12 @@
 
 #include "inside.h"
 
-#define KEEP_BYTES	((size_t)4 << 20)	/* compiled scripts and garbage */
+#define KEEP_BYTES	((size_t)4 << 20) /* compiled scripts and garbage */
 
-/* Takes redis.pcall and redis.sha1hex; returns the metatable of a script's globals. */
+/*
+ * Takes redis.pcall and redis.sha1hex; returns the metatable of a script's
+ * globals.
+ */
 static const char prelude[] =
     "local command, sha1hex = ...\n"
     "local function only(from, names)\n"
@@ -109,7 +113,8 @@ sandbox_open(lua_CFunction command)
 
 	for (size_t i = 0; i < sizeof(libraries) / sizeof(libraries[0]); i++)
 		script_must(lua_cpcall(lua, libraries[i], NULL));
-	script_must(luaL_loadbuffer(lua, prelude, strlen(prelude), "=raftnode"));
+	script_must(
+	    luaL_loadbuffer(lua, prelude, strlen(prelude), "=raftnode"));
 	lua_pushcfunction(lua, command);
 	lua_pushcfunction(lua, sha1hex);
 	lua_call(lua, 2, 1);
@@ -132,7 +137,10 @@ compile(lua_State *lua, const char *text, size_t len)
 	if (!lua_isnil(lua, -1))
 		return true;
 	lua_pop(lua, 1);
-	/* The parser of Lua 5.1.5 does not protect the chunk's name from the collector. */
+	/*
+	 * The parser of Lua 5.1.5 does not protect the chunk's name from the
+	 * collector.
+	 */
 	lua_pushliteral(lua, "@user_script");
 	rc = luaL_loadbuffer(lua, text, len, lua_tostring(lua, -1));
 	lua_remove(lua, -2);
@@ -145,7 +153,8 @@ compile(lua_State *lua, const char *text, size_t len)
 }
 
 static void
-set_list(lua_State *lua, const char *name, const struct resp_arg *list, size_t cnt)
+set_list(lua_State *lua, const char *name, const struct resp_arg *list,
+    size_t cnt)
 {
 	lua_createtable(lua, (int)cnt, 0);
 	for (size_t i = 0; i < cnt; i++) {
@@ -156,13 +165,14 @@ set_list(lua_State *lua, const char *name, const struct resp_arg *list, size_t c
 }
 
 void
-sandbox_run(lua_State *lua, const struct resp_arg *argv, size_t argc, struct buf *out)
+sandbox_run(lua_State *lua, const struct resp_arg *argv, size_t argc,
+    struct buf *out)
 {
 	bool good = compile(lua, (const char *)argv[0].data, argv[0].len);
 	uint64_t keys = 0;
 
 	if (good) {
-		(void)resp_number(&argv[1], argc - 2, &keys);
+		(void)resp_parse_number(&argv[1], argc - 2, &keys);
 		lua_createtable(lua, 0, 2);
 		set_list(lua, "KEYS", argv + 2, keys);
 		set_list(lua, "ARGV", argv + 2 + keys, argc - 2 - keys);

@@ -1,4 +1,7 @@
-/* script: the loop of the process, and the commands of a script, tried on a draft. */
+/*
+ * script: the loop of the process, and the commands of a script, tried on a
+ * draft.
+ */
 
 #include "script.h"
 
@@ -11,7 +14,8 @@
 
 #define CHUNK		65536
 #define ARRAY_HEAD_MAX	16	/* bytes of "*COUNT\r\n" */
-#define KNOWN		"known"	/* in the registry: the keys that were copied or asked for */
+/* in the registry: the keys that were copied or asked for */
+#define KNOWN		"known"
 
 static struct fsm *draft;
 static uint64_t unix_us;
@@ -22,7 +26,8 @@ static void
 flush(void)
 {
 	for (size_t at = 0; at < to_node.len;) {
-		ssize_t n = write(STDIN_FILENO, to_node.data + at, to_node.len - at);
+		ssize_t n = write(STDIN_FILENO, to_node.data + at,
+		    to_node.len - at);
 
 		if (n <= 0)
 			_exit(0);
@@ -39,7 +44,10 @@ tell(const struct resp_arg *argv, size_t argc)
 		flush();
 }
 
-/* Once its answer is too long, a transaction skips writes that the script saw succeed. */
+/*
+ * Once its answer is too long, a transaction skips writes that the script saw
+ * succeed.
+ */
 static void
 tell_write(const struct resp_arg *argv, size_t argc)
 {
@@ -77,12 +85,14 @@ distance_between_keys(unsigned int flags, size_t argc)
 	return argc;
 }
 
-/* A key without a copy seems absent.  The run goes on, to find more such keys. */
+/*
+ * A key without a copy seems absent.  The run goes on, to find more such keys.
+ */
 static const char *
 try_command(lua_State *lua, const struct command *c,
     const struct resp_arg *argv, size_t argc)
 {
-	unsigned int flags = command_traits(c, argv, argc).flags;
+	unsigned int flags = command_get_traits(c, argv, argc).flags;
 	size_t step = distance_between_keys(flags, argc);
 	char seconds[24], rest[24];
 
@@ -93,18 +103,19 @@ try_command(lua_State *lua, const struct command *c,
 		    resp_decimal(rest, (int64_t)unix_us % 1000000) }, 2));
 		return NULL;
 	}
-	if (c != NULL && !command_fits(c, argc))
+	if (c != NULL && !command_accepts_argc(c, argc))
 		return "ERR wrong number of arguments";
 	if (c == NULL || (flags & IN_SCRIPT) == 0)
 		return lua_pushfstring(lua, "ERR '%s' or one of its options is "
 		    "unknown, or not allowed in a script",
 		    lua_tostring(lua, 1));
-	if (fsm_repeats(argv, argc))
-		return FSM_REPEATS;
+	if (fsm_has_repeated_option(argv, argc))
+		return FSM_REPEATED_OPTION;
 	for (size_t i = 1; i < argc; i += step)
 		if (argv[i].len <= FSM_KEY_MAX && meet(lua, &argv[i]))
-			tell((struct resp_arg[]){ resp_word("NEED"), argv[i] }, 2);
-	script_must(fsm_try(draft, argv, argc, &answer));
+			tell((struct resp_arg[]){ resp_word("NEED"), argv[i] },
+			    2);
+	script_must(fsm_run_on_draft(draft, argv, argc, &answer));
 	if (c->kind == COMMAND_WRITE && answer.data[0] != '-')
 		tell_write(argv, argc);
 	return NULL;
@@ -123,7 +134,7 @@ static int
 command(lua_State *lua)
 {
 	static struct resp_arg words[RESP_ARGS_MAX];
-	static struct spelling room;
+	static struct rewritten_request room;
 	size_t argc = (size_t)lua_gettop(lua);
 	const struct resp_arg *argv = words;
 	const struct command *c;
@@ -133,14 +144,18 @@ command(lua_State *lua)
 	if (argc == 0 || argc > RESP_ARGS_MAX)
 		return refuse(lua, "ERR a command has 1 to 1024 arguments");
 	for (int i = 1; i <= (int)argc; i++) {
-		if (lua_type(lua, i) == LUA_TNUMBER) {	/* Lua would keep 14 digits */
-			(void)snprintf(number, sizeof(number), "%.17g", lua_tonumber(lua, i));
+		/* Lua would keep 14 digits */
+		if (lua_type(lua, i) == LUA_TNUMBER) {
+			(void)snprintf(number, sizeof(number), "%.17g",
+			    lua_tonumber(lua, i));
 			lua_pushstring(lua, number);
 			lua_replace(lua, i);
 		}
-		words[i - 1].data = (const void *)lua_tolstring(lua, i, &words[i - 1].len);
+		words[i - 1].data = (const void *)lua_tolstring(lua, i,
+		    &words[i - 1].len);
 		if (words[i - 1].data == NULL)
-			return refuse(lua, "ERR arguments must be strings or numbers");
+			return refuse(lua,
+			    "ERR arguments must be strings or numbers");
 	}
 	room.unix_ms = (int64_t)unix_us / 1000;
 	c = command_rewrite(command_find(argv), &argv, &argc, &room);
@@ -155,30 +170,37 @@ new_draft(lua_State *lua)
 {
 	txn_answer_len = 0;
 	fsm_close(draft);
-	script_must(fsm_open(&draft, &(struct fsm_limits){ .state_bytes = SCRIPT_MEMORY }));
+	script_must(fsm_open(&draft,
+	    &(struct fsm_limits){ .state_bytes = SCRIPT_MEMORY }));
 	lua_newtable(lua);
 	lua_setfield(lua, LUA_REGISTRYINDEX, KNOWN);
-	if (setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = SCRIPT_SECONDS },
+	if (setitimer(ITIMER_PROF,
+	    &(struct itimerval){ .it_value.tv_sec = SCRIPT_SECONDS },
 	    NULL) == -1)
 		_exit(SCRIPT_UNCONFINED);
 }
 
-/* Each answer leaves before the next run, so the node knows which script ended us. */
+/*
+ * Each answer leaves before the next run, so the node knows which script ended
+ * us.
+ */
 static void
 obey(lua_State *lua, const struct resp_arg *argv, size_t argc)
 {
 	struct buf reply = { 0 };
 
 	if (resp_is(argv, "RUN")) {
-		(void)resp_number(&argv[1], INT64_MAX, &unix_us);
-		srand((unsigned int)unix_us);	/* each run of a request draws the same */
+		(void)resp_parse_number(&argv[1], INT64_MAX, &unix_us);
+		/* each run of a request draws the same */
+		srand((unsigned int)unix_us);
 		sandbox_run(lua, argv + 2, argc - 2, &reply);
-		tell((struct resp_arg[]){ resp_word("DONE"), { reply.data, reply.len } }, 2);
+		tell((struct resp_arg[]){ resp_word("DONE"),
+		    { reply.data, reply.len } }, 2);
 		flush();
 		new_draft(lua);
 	} else {
 		(void)meet(lua, &argv[1]);
-		script_must(fsm_try(draft, argv, argc, &reply));
+		script_must(fsm_run_on_draft(draft, argv, argc, &reply));
 	}
 	buf_release(&reply);
 }
@@ -202,7 +224,8 @@ script_main(void)
 		if ((n = read(STDIN_FILENO, in.data + in.len, CHUNK)) <= 0)
 			_exit(0);
 		in.len += (size_t)n;
-		for (rest = (struct resp_arg){ in.data, in.len }; resp_next(&rest, &r);)
+		for (rest = (struct resp_arg){ in.data,
+		    in.len }; resp_take_request(&rest, &r);)
 			obey(lua, r.argv, r.argc);
 		buf_drop(&in, in.len - rest.len);
 	}

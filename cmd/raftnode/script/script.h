@@ -1,9 +1,10 @@
 /*
- * script: the process in which a node runs Lua.  It is raftnode itself, executed again
- * under the name SCRIPT_PROCESS, with a socket as descriptor 0 and nothing else.
+ * script: the process in which a node runs Lua.  It is raftnode itself,
+ * executed again under the name SCRIPT_PROCESS, with a socket as descriptor 0
+ * and nothing else.
  *
  * Layout:  both sides send requests of Redis's protocol.  For one run the node sends
- *              SET or DEL                      a copy of each key; see fsm_copy()
+ *              SET or DEL                      a copy of each key; see fsm_encode_key_copy()
  *              RUN unix_us text numkeys arg... the operands of EVAL
  *          and need not wait before the next.  The process answers each run with
  *              any write                       in the order in which the script made them
@@ -18,8 +19,9 @@
 #include <stddef.h>
 
 #define SCRIPT_PROCESS	"raftnode-lua"
-#define SCRIPT_SECONDS	1			/* of processor time for a run */
-#define SCRIPT_MEMORY	((size_t)64 << 20)	/* for Lua, and again for the draft */
+#define SCRIPT_SECONDS	1	/* of processor time for a run */
+/* for Lua, and again for the draft */
+#define SCRIPT_MEMORY	((size_t)64 << 20)
 
 enum { SCRIPT_UNCONFINED = 10, SCRIPT_NO_MEMORY, SCRIPT_LONG_REPLY };
 

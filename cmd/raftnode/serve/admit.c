@@ -16,7 +16,7 @@ check_level(struct node *n, const struct request *q)
 	struct fsm_info info;
 	unsigned int level;
 
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	if (info.level == FSM_LEVEL)
 		return NULL;
 	level = fsm_level_needed(q->command, q->argv, q->argc);
@@ -36,8 +36,8 @@ refusal(struct node *n, const struct request *q)
 
 	if (error != NULL)
 		return error;
-	if (n->disk.full && fsm_grows(n->fsm, q->command, q->argv) &&
-	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
+	if (n->disk.full && fsm_may_grow(n->fsm, q->command, q->argv) &&
+	    !fsm_is_request_done(n->fsm, q->client, q->client_len, q->seq))
 		return survey_seeking(n) ?
 		    "BUSY the leader's disk is full; looking for another" :
 		    "NOSPACE the leader's disk is full";
@@ -52,7 +52,7 @@ bool
 admit_later(struct node *n, const struct request *q)
 {
 	return request_writes(q) && consensus_disks_lag(n->consensus) &&
-	    fsm_grows(n->fsm, q->command, q->argv);
+	    fsm_may_grow(n->fsm, q->command, q->argv);
 }
 
 void

@@ -44,7 +44,8 @@ look(struct park *p, bool last)
 	struct buf out = { 0 };
 	int rc;
 
-	rc = fsm_wait(p->node->fsm, p->argv, p->argc, &p->cursor, last, &out);
+	rc = fsm_poll_blocked(p->node->fsm, p->argv, p->argc, &p->cursor, last,
+	    &out);
 	if (rc == -1)
 		node_die(EX_OSERR, "out of memory");
 	if (rc == 1) {
@@ -91,7 +92,7 @@ void
 park_add(struct node *n, const struct request *q)
 {
 	struct park *p;
-	int64_t ms = fsm_wait_ms(q->argv, q->argc);
+	int64_t ms = fsm_parse_timeout_ms(q->argv, q->argc);
 
 	if (n->parks_cnt >= NODE_WAITS_MAX) {
 		conn_error(q->conn, "BUSY too many requests are waiting");

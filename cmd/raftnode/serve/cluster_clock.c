@@ -1,4 +1,7 @@
-/* cluster_clock: what time it is in the cluster, and whether this process has stood still. */
+/*
+ * cluster_clock: what time it is in the cluster, and whether this process has
+ * stood still.
+ */
 
 #include "serve.h"
 
@@ -21,8 +24,9 @@ node_hung(const struct node *n)
 }
 
 /*
- * The next sweep or libraft's next tick ends the wait.  uv_backend_timeout() is no
- * help: after any change of a watcher it says 0, and the loop waits all the same.
+ * The next sweep or libraft's next tick ends the wait.  uv_backend_timeout() is
+ * no help: after any change of a watcher it says 0, and the loop waits all the
+ * same.
  */
 void
 node_waits(struct node *n)
@@ -43,8 +47,9 @@ node_waits(struct node *n)
 }
 
 /*
- * While this node leads, its own clock is the one that counts.  One that hung may
- * apply what the next leader wrote before it notes that it does not lead any more.
+ * While this node leads, its own clock is the one that counts.  One that hung
+ * may apply what the next leader wrote before it notes that it does not lead
+ * any more.
  */
 void
 node_clock_set(struct node *n)
@@ -53,7 +58,7 @@ node_clock_set(struct node *n)
 
 	if (consensus_serves(n->consensus))
 		return;
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	n->clock_base = info.clock_ms;
 	n->boot_base = boot_now_ns();
 }

@@ -1,9 +1,9 @@
 /*
- * conn: a client's connection.  Requests are read while there is room
- * for their answers; answers leave in the order of the requests, written once
- * a turn of the loop.  Limits slow down one connection, never others: while its
- * answers are large, it has few requests at a time.  Only a client that stopped
- * reading is hung up on, and only when there is no room for the answers of others.
+ * conn: a client's connection.  Requests are read while there is room for their
+ * answers; answers leave in the order of the requests, written once a turn of
+ * the loop.  Limits slow down one connection, never others: while its answers
+ * are large, it has few requests at a time.  Only a client that stopped reading
+ * is hung up on, and only when there is no room for the answers of others.
  */
 
 #include <sys/socket.h>
@@ -18,9 +18,9 @@
 #include "lib/os/sock.h"
 #include "lib/service/log.h"
 
-#define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
+#define KEEP_SIZE	((size_t)262144) /* an empty buffer of more is freed */
 #define OUT_SLOW	(UINT64_C(1) << 20)	/* unwritten: read no more */
-#define OUT_SHORT	1024U		/* an answer this short always has room */
+#define OUT_SHORT	1024U	/* an answer this short always has room */
 #define STALLED_NS	INT64_C(10000000000)
 
 /* --- slots --------------------------------------------------------------- */
@@ -80,13 +80,14 @@ put_answer(const struct slot *s, struct buf *b, const void *data, size_t len)
 	if (len > c->answer_len)
 		c->answer_len = len;
 	if (len > OUT_SHORT && c->node->out_bytes + len > NODE_OUT_ALL) {
-		data = s->write ? "-UNKNOWN too many answers are unread; perhaps done\r\n" :
+		data = s->write ?
+		    "-UNKNOWN too many answers are unread; perhaps done\r\n" :
 		    "-BUSY too many answers are unread\r\n";
 		len = strlen(data);
 	}
 	put(b, data, len);
 	if (s->resp3)
-		b->len = at + resp_upgrade(b->data + at, len);
+		b->len = at + resp_convert_to_v3(b->data + at, len);
 	c->node->out_bytes += b->len - at;
 }
 
@@ -402,7 +403,9 @@ on_read(void *arg, const unsigned char *data, size_t len)
 {
 	struct conn *c = arg;
 
-	/* The client may have asked another node by now, even for the opposite. */
+	/*
+	 * The client may have asked another node by now, even for the opposite.
+	 */
 	if (node_hung(c->node) && stream_abandoned(c->stream)) {
 		log_warn("client_closed id=%llu why=too_late",
 		    (unsigned long long)c->id);
@@ -439,7 +442,8 @@ conn_resume_all(struct node *n)
 struct conn *
 conn_new(struct node *n, struct stream *s, bool peer)
 {
-	static const struct stream_owner owner = { on_read, on_ended, on_drained };
+	static const struct stream_owner owner = { on_read, on_ended,
+	    on_drained };
 	struct conn *c = node_alloc(sizeof(*c));
 
 	c->node = n;
@@ -468,7 +472,8 @@ refuse(struct stream *s, const char *text)
 bool
 conn_admit(const struct node *n, struct stream *s)
 {
-	if (n->conns_cnt < n->conns_max || stream_evict(STREAM_CLIENT, "too_many"))
+	if (n->conns_cnt < n->conns_max ||
+	    stream_evict(STREAM_CLIENT, "too_many"))
 		return true;
 	refuse(s, "-BUSY too many connections\r\n");
 	return false;
@@ -482,7 +487,8 @@ conn_accept(struct node *n, int listener, bool tcp)
 	int fd, i;
 
 	for (i = 0; i < 64 && (fd = sock_accept(listener)) != -1; i++) {
-		struct stream *s = stream_open(fd, STREAM_CLIENT, tcp, stranger);
+		struct stream *s = stream_open(fd, STREAM_CLIENT, tcp,
+		    stranger);
 
 		if (tcp ? sock_tcp_expect_client(fd) == -1 :
 		    sock_check(fd, false, &who) == -1) {
@@ -497,7 +503,8 @@ conn_accept(struct node *n, int listener, bool tcp)
 			if (stranger)
 				c->role = ROLE_STRANGER;
 			if (tcp)
-				(void)getsockname(fd, (struct sockaddr *)&c->called, &len);
+				(void)getsockname(fd,
+				    (struct sockaddr *)&c->called, &len);
 		}
 	}
 }

@@ -66,7 +66,7 @@ static bool
 is_present(const struct node *n, const struct request *q)
 {
 	return consensus_serves(n->consensus) && next_in_turn(q) &&
-	    fsm_next_due(n->fsm) > node_clock(n);
+	    fsm_get_next_expiry(n->fsm) > node_clock(n);
 }
 
 static void
@@ -89,18 +89,23 @@ on_setnx(struct slot *s, struct resp_arg *reply)
 		*reply = resp_word(reply->data[0] == '+' ? ":1\r\n" : ":0\r\n");
 }
 
-/* Sessions keep their answers outside the quota.  SETNX needs no level 2 as SET NX. */
+/*
+ * Sessions keep their answers outside the quota.  SETNX needs no level 2 as SET
+ * NX.
+ */
 static void
 route_write(const struct request *q)
 {
-	struct traits traits = command_traits(q->command, q->argv, q->argc);
+	struct traits traits = command_get_traits(q->command, q->argv, q->argc);
 
-	if (fsm_repeats(q->argv, q->argc))
-		conn_error(q->conn, FSM_REPEATS);
-	else if (q->client_len > 0 && (traits.flags & GIVES_VALUES) != 0)
-		conn_error(q->conn, "ERR REQ takes no write that answers with a value");
+	if (fsm_has_repeated_option(q->argv, q->argc))
+		conn_error(q->conn, FSM_REPEATED_OPTION);
+	else if (q->client_len > 0 && (traits.flags & RETURNS_VALUES) != 0)
+		conn_error(q->conn,
+		    "ERR REQ takes no write that answers with a value");
 	else if (q->client_len == 0 && resp_is(q->argv, "SETNX"))
-		forward_for(q->conn, (struct resp_arg[]){ resp_word("SET"), q->argv[1],
+		forward_for(q->conn,
+		    (struct resp_arg[]){ resp_word("SET"), q->argv[1],
 		    q->argv[2], resp_word("NX") }, 4, on_setnx);
 	else
 		forward_request(q);
@@ -118,7 +123,7 @@ on_many_values(struct slot *s, struct resp_arg *reply)
 	if (reply->data[0] == '-')
 		return;
 	do
-		type = resp_part(&rest, &number, &text);
+		type = resp_take_element(&rest, &number, &text);
 	while (type != 0 && type != '-');
 	if (type == '-')
 		*reply = resp_word("-TOOBIG the values of more than 1015 keys "
@@ -145,7 +150,7 @@ read_many_keys(const struct request *q)
 			return;
 		}
 	}
-	fsm_txn_request(&txn, &packed);
+	fsm_txn_build_request(&txn, &packed);
 	whole.command = command_find(packed.argv);
 	whole.argv = packed.argv;
 	whole.argc = packed.argc;
@@ -205,7 +210,7 @@ find_row(const struct request *q, unsigned int origin)
 		row = command_search(state_commands, q->argv, q->argc, origin);
 	if (row == NULL)
 		row = command_search(node_commands, q->argv, q->argc, origin);
-	if (row != NULL && (row->flags & OF_SENTINEL) != 0 &&
+	if (row != NULL && (row->flags & SENTINEL_ONLY) != 0 &&
 	    q->conn->node->o.master_name == NULL)
 		return NULL;
 	return row;
@@ -214,7 +219,7 @@ find_row(const struct request *q, unsigned int origin)
 static void
 dispatch_request(struct request *q, unsigned int origin)
 {
-	static struct spelling room;
+	static struct rewritten_request room;
 	const struct command *row = find_row(q, origin);
 	struct conn *c = q->conn;
 
@@ -227,11 +232,11 @@ dispatch_request(struct request *q, unsigned int origin)
 	else if (c->multi.open &&
 	    (row == NULL || (row->flags & NOT_QUEUED) == 0))
 		multi_queue(q);
-	else if (origin == FROM_PEER && !command_fits(row, q->argc))
+	else if (origin == FROM_PEER && !command_accepts_argc(row, q->argc))
 		conn_error(c, NOT_FOR_PEERS);
 	else if (row == NULL)
 		unknown(q);
-	else if (!command_fits(row, q->argc))
+	else if (!command_accepts_argc(row, q->argc))
 		misused(q);
 	else if (row->kind == COMMAND_READ)
 		route_read(q);
@@ -299,7 +304,7 @@ ask_other_node(const struct request *q)
 	if (q->argv[1].len < sizeof(name))
 		memcpy(name, q->argv[1].data, q->argv[1].len);
 	if (inner == NULL || cluster_parse_id(name, &id) == -1 ||
-	    !resp_number(&q->argv[2], RELAY_MS_MAX, &ms)) {
+	    !resp_parse_number(&q->argv[2], RELAY_MS_MAX, &ms)) {
 		conn_error(q->conn, "ERR NODE n ms INFO or SNAPSHOT [WAIT]");
 		return;
 	}
@@ -321,7 +326,7 @@ unwrap_request(struct request *q, size_t at)
 	q->argv += at + 2;
 	q->argc -= at + 2;
 	return client->len <= FSM_CLIENT_MAX &&
-	    resp_number(seq, UINT64_MAX, &q->seq);
+	    resp_parse_number(seq, UINT64_MAX, &q->seq);
 }
 
 /* REQ client seq command... */
@@ -407,13 +412,13 @@ const struct command node_commands[] = {
 	    .subcommand = "LIST", .serve = route_read },
 	{ "MEMBER", 1, ANY, ROLE_ADMIN, FROM_CLIENT | IN_SESSION | IN_FORWARD,
 	    .serve = member_command },
-	{ "SENTINEL", 2, 3, ROLE_READ, FROM_CLIENT | OF_SENTINEL,
+	{ "SENTINEL", 2, 3, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,
 	    .serve = sentinel_command },
-	{ "ROLE", 1, 1, ROLE_READ, FROM_CLIENT | OF_SENTINEL,
+	{ "ROLE", 1, 1, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,
 	    .serve = sentinel_role },
-	{ "SUBSCRIBE", 2, ANY, ROLE_READ, FROM_CLIENT | OF_SENTINEL,
+	{ "SUBSCRIBE", 2, ANY, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,
 	    .serve = sentinel_subscribe },
-	{ "PSUBSCRIBE", 2, ANY, ROLE_READ, FROM_CLIENT | OF_SENTINEL,
+	{ "PSUBSCRIBE", 2, ANY, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,
 	    .serve = sentinel_subscribe },
 	{ "LEVEL", 3, 3, ROLE_ADMIN, FROM_PEER, .serve = answer_peer },
 	{ "DIGEST", 3, 3, ROLE_ADMIN, FROM_PEER, .serve = answer_peer },

@@ -1,6 +1,6 @@
 /*
- * eval: EVAL, EVALSHA and SCRIPT at the client's node, which remembers scripts by their
- * SHA-1.  The leader always gets the text; script_txn.c runs it.
+ * eval: EVAL, EVALSHA and SCRIPT at the client's node, which remembers scripts
+ * by their SHA-1.  The leader always gets the text; script_txn.c runs it.
  */
 
 #include <sha1.h>
@@ -20,7 +20,8 @@ struct script {
 };
 
 /* The last used one first. */
-static TAILQ_HEAD(script_list, script) scripts = TAILQ_HEAD_INITIALIZER(scripts);
+static TAILQ_HEAD(script_list,
+    script) scripts = TAILQ_HEAD_INITIALIZER(scripts);
 static size_t scripts_cnt;
 
 static struct script *
@@ -71,7 +72,10 @@ load(struct conn *c, const struct resp_arg *text)
 	return s;
 }
 
-/* The result comes inside a string, so that no node takes it for an error of the leader. */
+/*
+ * The result comes inside a string, so that no node takes it for an error of
+ * the leader.
+ */
 static void
 on_result(struct slot *s, struct resp_arg *reply)
 {
@@ -80,7 +84,7 @@ on_result(struct slot *s, struct resp_arg *reply)
 
 	if (s->conn != NULL)
 		s->conn->paused = false;
-	if (resp_part(&rest, &len, &result) == '$')
+	if (resp_take_element(&rest, &len, &result) == '$')
 		*reply = result;
 	else
 		forward_explain(s, reply);

@@ -1,13 +1,14 @@
 /*
- * forward: requests that only the leader can answer.  Another node passes them on over its
- * uplink, each as "FWD CONSISTENCY CLIENT SEQ COMMAND..."; answers come back in order, and
- * the receiver never passes them on again.  Only a script, which may wait for
- * many commits, gets its answer out of order; see slot_detach().
+ * forward: requests that only the leader can answer.  Another node passes them
+ * on over its uplink, each as "FWD CONSISTENCY CLIENT SEQ COMMAND..."; answers
+ * come back in order, and the receiver never passes them on again.  Only a
+ * script, which may wait for many commits, gets its answer out of order; see
+ * slot_detach().
  *
- * While leadership moves, requests are held.  So are those that the last leader returns
- * undone.  They keep their order: none leaves for the next leader until the last one has
- * answered all, or is given up.  Only a write that was sent and not answered is perhaps
- * done.
+ * While leadership moves, requests are held.  So are those that the last leader
+ * returns undone.  They keep their order: none leaves for the next leader until
+ * the last one has answered all, or is given up.  Only a write that was sent
+ * and not answered is perhaps done.
  *
  * While the disks are late with the next file of the log, a write is delayed on
  * the node of its client, and offered to the leader again.  So it holds up no
@@ -30,7 +31,10 @@
 #define RETRY_NS	(RETRY_MS * INT64_C(1000000))
 #define SLOW_ANSWER_NS	INT64_C(1000000000)
 #define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
-/* A client that uses REQ tries again by itself, perhaps at a node that is better off. */
+/*
+ * A client that uses REQ tries again by itself, perhaps at a node that is
+ * better off.
+ */
 #define HOLD_REQ_NS	INT64_C(100000000)
 #define DELAY_NS	INT64_C(30000000000)	/* for slow disks, in all */
 #define DELAY_STEP_NS	INT64_C(100000000)	/* between two offers */
@@ -187,7 +191,9 @@ hold_returned(struct forwarder *fw)
 	fw->stalled = true;
 }
 
-/* What is known to be undone is held again, unless a later write may be done. */
+/*
+ * What is known to be undone is held again, unless a later write may be done.
+ */
 static void
 on_ended(struct call *c, const char *why)
 {
@@ -232,8 +238,8 @@ read_due_ticket(struct forwarder *fw, const unsigned char *data, size_t len)
 
 	if (len <= head + 2 || memcmp(data, SLOT_RESULT, head) != 0)
 		return false;
-	return resp_number(&(struct resp_arg){ data + head, len - head - 2 },
-	    UINT64_MAX, &fw->due_ticket);
+	return resp_parse_number(&(struct resp_arg){ data + head,
+	    len - head - 2 }, UINT64_MAX, &fw->due_ticket);
 }
 
 static void
@@ -338,7 +344,9 @@ is_overdue(const struct node *n, const struct forward *oldest, int64_t now)
 	return MIN(silent_ns, now - fw->moved_ns) > FORWARD_PATIENCE_NS;
 }
 
-/* A leader that has stepped down still answers; one that has failed is silent. */
+/*
+ * A leader that has stepped down still answers; one that has failed is silent.
+ */
 static void
 check_uplink(const struct node *n, uint64_t leader, int64_t now)
 {
@@ -417,8 +425,9 @@ take_held(struct node *n)
 		struct forward *f = pop(&fw->held);
 		struct request q = { .slot = f->slot, .argv = r.argv + 4 };
 
-		if (resp_read(f->request.data, f->request.len, f->request.len, &r) != 1 ||
-		    !resp_number(&r.argv[3], UINT64_MAX, &q.seq))
+		if (resp_read(f->request.data, f->request.len, f->request.len,
+		    &r) != 1 ||
+		    !resp_parse_number(&r.argv[3], UINT64_MAX, &q.seq))
 			node_die(EX_SOFTWARE, "internal error: cannot parse a "
 			    "request that was waiting for a leader");
 		q.argc = r.argc - 4;
@@ -445,13 +454,16 @@ hold_ns(const struct node *n)
 	return ns < FORWARD_PATIENCE_NS ? ns : FORWARD_PATIENCE_NS;
 }
 
-/* The node that takes requests, or 0.  A transfer that drags on stops no reads. */
+/*
+ * The node that takes requests, or 0.  A transfer that drags on stops no reads.
+ */
 static uint64_t
 destination(const struct node *n)
 {
 	struct forwarder *fw = n->forwarder;
 	uint64_t leader = consensus_leader(n->consensus);
-	bool yields = n->resigning != NULL || consensus_transferring(n->consensus);
+	bool yields = n->resigning != NULL ||
+	    consensus_transferring(n->consensus);
 
 	if (leader != 0 && (leader != n->o.id || !yields)) {
 		fw->unsettled_ns = 0;
@@ -472,14 +484,16 @@ forward_forbidden(const struct node *n, struct slot *s)
 	    (leader = consensus_leader(n->consensus)) == n->o.id)
 		return false;
 	if (s->conn->peer || leader == 0) {
-		slot_error(s, s->conn->peer ? "NOTLEADER this node does not lead" :
+		slot_error(s,
+		    s->conn->peer ? "NOTLEADER this node does not lead" :
 		    FORWARD_NO_LEADER);
 		return true;
 	}
-	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", n->o.dir, leader);
+	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", n->o.dir,
+	    leader);
 	if (access(path, F_OK) == 0)
 		(void)snprintf(text, sizeof(text), "MOVED 0 unix:%s", path);
-	else	/* on another machine, where this node does not know its address */
+	else /* on another machine, where this node does not know its address */
 		(void)snprintf(text, sizeof(text), "MOVED 0 n%" PRIu64, leader);
 	slot_error(s, text);
 	return true;
@@ -498,7 +512,9 @@ sift(const struct node *n, uint64_t leader, int64_t now)
 			end(f, NULL);
 		else if (fw->stalled &&
 		    (now >= f->until_ns || f->slot->conn == NULL))
-			end(f, leader == 0 ? FORWARD_NO_LEADER : FORWARD_UNREACHABLE);
+			end(f,
+			    leader == 0 ? FORWARD_NO_LEADER :
+			    FORWARD_UNREACHABLE);
 		else
 			push(&fw->held, f);
 	}
@@ -619,8 +635,8 @@ void
 forward_for(struct conn *c, const struct resp_arg *argv, size_t argc,
     slot_fn *answered)
 {
-	struct request q = { .conn = c, .slot = slot_new(c), .argv = argv, .argc = argc,
-	    .client = (const unsigned char *)"" };
+	struct request q = { .conn = c, .slot = slot_new(c), .argv = argv,
+	    .argc = argc, .client = (const unsigned char *)"" };
 
 	q.slot->answered = answered;
 	q.command = command_find(argv);
@@ -633,7 +649,8 @@ forward_explain(struct slot *s, struct resp_arg *reply)
 	static const char unknown[] = "-ERR unknown command";
 
 	(void)s;
-	if (reply->len > strlen(unknown) && memcmp(reply->data, unknown, strlen(unknown)) == 0)
+	if (reply->len > strlen(unknown) &&
+	    memcmp(reply->data, unknown, strlen(unknown)) == 0)
 		*reply = resp_word("-" ADMIT_TOO_OLD("2", "0.2.0") "\r\n");
 }
 

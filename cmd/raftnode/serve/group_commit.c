@@ -56,7 +56,7 @@ add_write(struct node *n, const struct request *q)
 	    q->argv, q->argc) == -1)
 		fail();
 	if (s != NULL)
-		s->in_line = fsm_waits(n->fsm, q->argv, q->argc,
+		s->in_line = fsm_refresh_waiter(n->fsm, q->argv, q->argc,
 		    mono_now().ns / 1000000);
 	r->writes[r->writes_cnt++] = s;
 }
@@ -145,7 +145,8 @@ not_done(struct round *r)
 static void
 no_room(struct round *r)
 {
-	static const char again[] = "CLUSTERDOWN the disks of a majority are full";
+	static const char again[] =
+	    "CLUSTERDOWN the disks of a majority are full";
 
 	for (size_t i = 0; i < r->writes_cnt; i++) {
 		if (r->writes[i] == NULL || !r->writes[i]->in_line)
@@ -229,7 +230,10 @@ apply(void *arg, const void *entry, size_t len)
 
 /* --- the beginning of one ------------------------------------------------ */
 
-/* Also when a confirmation is overdue: all later requests wait behind its reads. */
+/*
+ * Also when a confirmation is overdue: all later requests wait behind its
+ * reads.
+ */
 static void
 through_log(void *arg)
 {
@@ -238,7 +242,7 @@ through_log(void *arg)
 	struct fsm_info info;
 
 	r->origin = ++n->origin == 0 ? ++n->origin : n->origin;
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	if (r->batch.level < info.level)
 		r->batch.level = info.level;
 	r->clock = node_clock(n);
@@ -272,8 +276,8 @@ propose_gone(void *arg, const struct resp_arg *argv, size_t argc)
 }
 
 /*
- * After this node hung, their requests may still wait to be read.  When the room
- * is used up, the next round goes on.
+ * After this node hung, their requests may still wait to be read.  When the
+ * room is used up, the next round goes on.
  */
 static void
 remove_silent(struct node *n, int64_t now_ms)
@@ -281,7 +285,8 @@ remove_silent(struct node *n, int64_t now_ms)
 	struct removals r = { n,
 	    fsm_batch_size(&n->next->batch) + NODE_ENTRY_BYTES, 0 };
 
-	if (node_hung(n) || fsm_gone(n->fsm, now_ms, n->hearing_ms,
+	if (node_hung(n) ||
+	    fsm_find_silent_waiters(n->fsm, now_ms, n->hearing_ms,
 	    n->read_until_ms, propose_gone, &r))
 		n->read_until_ms = 0;
 }
@@ -295,7 +300,7 @@ round_submit(struct node *n)
 
 	if (n->flying != NULL || !consensus_serves(n->consensus))
 		return;
-	waits = fsm_batch_waits(n->fsm, &r->batch, now_ms);
+	waits = fsm_batch_refresh_waiters(n->fsm, &r->batch, now_ms);
 	if (n->read_until_ms != 0)
 		remove_silent(n, now_ms);
 	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
@@ -347,8 +352,10 @@ on_due(uv_timer_t *t)
 void
 round_due(struct node *n)
 {
-	int64_t at = consensus_serves(n->consensus) ? fsm_next_due(n->fsm) :
-	    INT64_MAX, left;
+	int64_t at = consensus_serves(n->consensus) ?
+	    fsm_get_next_expiry(n->fsm) :
+	    INT64_MAX,
+	    left;
 
 	if (n->tick_wanted || n->flying != NULL)
 		return;
@@ -370,7 +377,8 @@ round_due(struct node *n)
 bool
 round_busy(const struct node *n)
 {
-	return n->flying != NULL || n->next->writes_cnt + n->next->reads_cnt + n->jobs_cnt > 0;
+	return n->flying != NULL ||
+	    n->next->writes_cnt + n->next->reads_cnt + n->jobs_cnt > 0;
 }
 
 static bool

@@ -63,8 +63,10 @@ put_raft(struct node *n, struct buf *out)
 
 	consensus_members(n->consensus, false, &m);
 	consensus_status(n->consensus, &s);
-	(void)buf_printf(out, "# Raft\r\nid:n%" PRIu64 "\r\ncluster:%s\r\n"
-	    "role:%s\r\nleader:", n->o.id, n->disk.cluster.name, own_role(n, &s));
+	(void)buf_printf(out,
+	    "# Raft\r\nid:n%" PRIu64 "\r\ncluster:%s\r\n"
+	    "role:%s\r\nleader:",
+	    n->o.id, n->disk.cluster.name, own_role(n, &s));
 	if (leader != 0)
 		(void)buf_printf(out, "n%" PRIu64, leader);
 	(void)buf_printf(out, "\r\nterm:%" PRIu64 "\r\nvoted_for:%" PRIu64
@@ -75,10 +77,12 @@ put_raft(struct node *n, struct buf *out)
 	for (size_t i = 0; i < m.cnt; i++)
 		(void)buf_printf(out, "%sn%" PRIu64 "=%s", i > 0 ? "," : "",
 		    m.list[i].id, roles[m.list[i].role]);
-	(void)buf_printf(out, "\r\nfsync_p99_us:%" PRId64 "\r\nsnapshots:%d\r\n"
+	(void)buf_printf(out,
+	    "\r\nfsync_p99_us:%" PRId64 "\r\nsnapshots:%d\r\n"
 	    "election_ms:%" PRId64 "\r\ndisk_wait_ms:%" PRId64
-	    "\r\nsnapshot_error:%s\r\n", consensus_sync_p99_ns(n->consensus) / 1000,
-	    !n->disk.no_snapshots, n->o.election_ms, s.disk_wait_ms, compact_error());
+	    "\r\nsnapshot_error:%s\r\n",
+	    consensus_sync_p99_ns(n->consensus) / 1000, !n->disk.no_snapshots,
+	    n->o.election_ms, s.disk_wait_ms, compact_error());
 	(void)buf_printf(out, "pre_vote:%d\r\nterm_is_led:%d\r\n",
 	    s.pre_vote, s.term_is_led);
 	put_log_end(n, out);
@@ -97,19 +101,21 @@ info_text(struct node *n, struct buf *out)
 {
 	struct fsm_info i;
 
-	fsm_info(n->fsm, &i);
+	fsm_get_info(n->fsm, &i);
 	(void)buf_printf(out, "# Server\r\nserver:raftnode\r\nversion:%s\r\n"
 	    "redis_version:" REDIS_VERSION "\r\n"
 	    "process_id:%d\r\n\r\n", VERSION, (int)uv_os_getpid());
 	put_raft(n, out);
-	(void)buf_printf(out, "digest:%016" PRIx64 "\r\nentries:%" PRIu64
-	    "\r\n\r\n# State\r\nlevel:%" PRIu64 "\r\nrevision:%" PRIu64 "\r\nkeys:%" PRIu64
-	    "\r\nlocks:%" PRIu64 "\r\nsessions:%" PRIu64 "\r\nbytes:%" PRIu64
-	    "\r\ntoken:%" PRIu64 "\r\nwatch_first:%" PRIu64
+	(void)buf_printf(out,
+	    "digest:%016" PRIx64 "\r\nentries:%" PRIu64
+	    "\r\n\r\n# State\r\nlevel:%" PRIu64 "\r\nrevision:%" PRIu64
+	    "\r\nkeys:%" PRIu64 "\r\nlocks:%" PRIu64 "\r\nsessions:%" PRIu64
+	    "\r\nbytes:%" PRIu64 "\r\ntoken:%" PRIu64 "\r\nwatch_first:%" PRIu64
 	    "\r\ntail_first:%" PRIu64 "\r\ntail_next:%" PRIu64
 	    "\r\nclock_ms:%" PRId64 "\r\n\r\n",
-	    i.digest, i.batches, i.level, i.rev, i.keys, i.locks, i.sessions, i.bytes,
-	    i.token, i.watch_first, i.tail_first, i.tail_next, i.clock_ms);
+	    i.digest, i.batches, i.level, i.rev, i.keys, i.locks, i.sessions,
+	    i.bytes, i.token, i.watch_first, i.tail_first, i.tail_next,
+	    i.clock_ms);
 	node_must(buf_printf(out, "# Clients\r\nconnected_clients:%zu\r\n"
 	    "waiting:%zu\r\ncommands:%" PRIu64 "\r\noutput_bytes:%" PRIu64
 	    "\r\ndisk_full:%d\r\n", n->conns_cnt, n->parks_cnt, n->commands,
@@ -121,8 +127,8 @@ info_text(struct node *n, struct buf *out)
 }
 
 /*
- * [[id, role, address] ...]; the address is nK in the file system.  A change that
- * is not committed may still be lost.
+ * [[id, role, address] ...]; the address is nK in the file system.  A change
+ * that is not committed may still be lost.
  */
 void
 info_members(struct node *n, struct buf *out)
@@ -133,7 +139,8 @@ info_members(struct node *n, struct buf *out)
 	consensus_members(n->consensus, true, &m);
 	reply_array(out, m.cnt);
 	for (size_t i = 0; i < m.cnt; i++) {
-		const char *role = roles[m.list[i].role], *address = m.list[i].address;
+		const char *role = roles[m.list[i].role],
+		    *address = m.list[i].address;
 
 		(void)snprintf(id, sizeof(id), "n%" PRIu64, m.list[i].id);
 		reply_array(out, 3);

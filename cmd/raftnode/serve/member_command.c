@@ -1,9 +1,11 @@
 /*
- * member_command: the command MEMBER, except for LIST.  The rules are in consensus/.
+ * member_command: the command MEMBER, except for LIST.  The rules are in
+ * consensus/.
  *
- * A change may take seconds, so it goes to the leader on a connection of its own.  It has
- * no time limit and no session.  It leaves only after the leader has answered a question
- * there, so that it does not wait in a link that is cut, and happen when that is healed.
+ * A change may take seconds, so it goes to the leader on a connection of its
+ * own.  It has no time limit and no session.  It leaves only after the leader
+ * has answered a question there, so that it does not wait in a link that is
+ * cut, and happen when that is healed.
  */
 
 #include <string.h>
@@ -26,8 +28,9 @@ static struct errand {
 } errands[ERRANDS_MAX];
 
 /*
- * A leader that loses its vote steps down, and could not say what became of later
- * entries.  So it first finishes the requests that it has taken; new ones are held.
+ * A leader that loses its vote steps down, and could not say what became of
+ * later entries.  So it first finishes the requests that it has taken; new ones
+ * are held.
  */
 static struct consensus_change resignation;	/* ticket NULL: none waits */
 static struct mono resign_by;
@@ -73,8 +76,12 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 static void
 pass_on(struct node *n, const struct request *q)
 {
-	/* A new connection takes two round trips, and one may take an election timeout. */
-	int64_t ms = 2 * n->o.election_ms > KNOCK_MS ? 2 * n->o.election_ms : KNOCK_MS;
+	/*
+	 * A new connection takes two round trips, and one may take an election
+	 * timeout.
+	 */
+	int64_t ms = 2 * n->o.election_ms > KNOCK_MS ? 2 * n->o.election_ms :
+	    KNOCK_MS;
 	uint64_t leader = consensus_leader(n->consensus);
 	struct slot *s = slot_new(q->conn);
 	struct errand *e = errands;
@@ -88,8 +95,8 @@ pass_on(struct node *n, const struct request *q)
 		    "BUSY too many requests are waiting");
 		return;
 	}
-	*e = (struct errand){ .call = { .answer = on_answer, .ended = on_ended },
-	    .slot = s, .until = mono_after(ms * 1000000) };
+	*e = (struct errand){ .call = { .answer = on_answer,
+	    .ended = on_ended }, .slot = s, .until = mono_after(ms * 1000000) };
 	forward_encode(q, &e->request);
 	if (call_begin(&e->call, &n->peers, leader))
 		call_ask(&e->call, "LEVEL", FSM_LEVEL, 0);
@@ -111,7 +118,10 @@ resign(struct node *n)
 		member_changed(n, change.ticket, FORWARD_CHANGED);
 }
 
-/* The last leader still has some time to say how a change ended, above all a transfer. */
+/*
+ * The last leader still has some time to say how a change ended, above all a
+ * transfer.
+ */
 void
 member_turn(struct node *n)
 {
@@ -120,7 +130,8 @@ member_turn(struct node *n)
 	for (struct errand *e = errands; e < errands + ERRANDS_MAX; e++) {
 		if (e->slot == NULL)
 			continue;
-		if (e->request.len == 0 && e->call.to == consensus_leader(n->consensus))
+		if (e->request.len == 0 &&
+		    e->call.to == consensus_leader(n->consensus))
 			e->until = mono_after(FORWARD_PATIENCE_NS);
 		if (n->closing || mono_passed(e->until))
 			on_ended(&e->call, "timeout");
@@ -140,7 +151,9 @@ member_changed(void *arg, void *ticket, const char *error)
 		slot_error(ticket, error);
 }
 
-/* MEMBER ADD n[=tcp:HOST:PORT] | PROMOTE n | DEMOTE n | REMOVE n | TRANSFER [n] */
+/*
+ * MEMBER ADD n[=tcp:HOST:PORT] | PROMOTE n | DEMOTE n | REMOVE n | TRANSFER [n]
+ */
 static bool
 parse(const struct request *q, struct consensus_change *change)
 {
@@ -171,7 +184,7 @@ takes_names(const struct node *n)
 	for (size_t i = 0; i < m.cnt; i++)
 		if (sock_tcp_named(m.list[i].address))
 			return true;
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	return info.level >= NAMES_LEVEL;
 }
 
@@ -180,7 +193,8 @@ member_command(const struct request *q)
 {
 	struct node *n = q->conn->node;
 	struct consensus_change change = { .hung = node_hung(n),
-	    .fresh = mono_now().ns / 1000000 - n->hearing_ms < CONSENSUS_NEW_MS };
+	    .fresh =
+	    mono_now().ns / 1000000 - n->hearing_ms < CONSENSUS_NEW_MS };
 
 	resign(n);		/* changes keep their order */
 	if (!parse(q, &change)) {
@@ -193,10 +207,12 @@ member_command(const struct request *q)
 	} else if (!consensus_serves(n->consensus)) {
 		conn_error(q->conn, CONSENSUS_TOO_NEW);
 	} else if (sock_tcp_named(change.address) && !takes_names(n)) {
-		conn_error(q->conn, "ERR host names wait until every member has run "
-		    "release 0.2 or later; use an IP address");
+		conn_error(q->conn,
+		    "ERR host names wait until every member has run release "
+		    "0.2 or later; use an IP address");
 	} else if (change.id == n->o.id && n->resigning == NULL &&
-	    (change.verb == CONSENSUS_DEMOTE || change.verb == CONSENSUS_REMOVE)) {
+	    (change.verb == CONSENSUS_DEMOTE ||
+	    change.verb == CONSENSUS_REMOVE)) {
 		change.ticket = n->resigning = slot_new(q->conn);
 		resignation = change;
 		resign_by = mono_after(n->o.election_ms * 1000000);

@@ -33,12 +33,16 @@ static struct member members[CLUSTER_NODES_MAX];
 static size_t members_cnt;	/* without this node */
 static unsigned int rounds;	/* in which nobody with room was found */
 
-/* To the highest level that all have said they understand since they were asked last. */
+/*
+ * To the highest level that all have said they understand since they were asked
+ * last.
+ */
 static void
 raise_level(struct node *n)
 {
 	struct resp_arg argv[2] = {
-	    { (const unsigned char *)FSM_RAISE, strlen(FSM_RAISE) } };
+	    { (const unsigned char *)FSM_RAISE_LEVEL,
+	    strlen(FSM_RAISE_LEVEL) } };
 	struct fsm_info info;
 	uint64_t level = FSM_LEVEL;
 	char text[16];
@@ -47,8 +51,9 @@ raise_level(struct node *n)
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[LEVEL] < level)
 			level = members[i].answer[LEVEL];
-	fsm_info(n->fsm, &info);
-	if (level <= info.level || !consensus_serves(n->consensus) || n->entry_full)
+	fsm_get_info(n->fsm, &info);
+	if (level <= info.level || !consensus_serves(n->consensus) ||
+	    n->entry_full)
 		return;
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
 	argv[1].data = (const unsigned char *)text;
@@ -173,7 +178,7 @@ survey_sweep(struct node *n)
 {
 	struct fsm_info info;
 
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	if (!consensus_serves(n->consensus) ||
 	    (info.level >= FSM_LEVEL && !n->disk.full)) {
 		forget_all();

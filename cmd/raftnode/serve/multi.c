@@ -1,6 +1,7 @@
 /*
- * multi: WATCH, MULTI and EXEC.  The client's node collects the transaction, and the leader
- * gets it as one command.  So a watch outlasts a change of the leader.
+ * multi: WATCH, MULTI and EXEC.  The client's node collects the transaction,
+ * and the leader gets it as one command.  So a watch outlasts a change of the
+ * leader.
  */
 
 #include <string.h>
@@ -14,7 +15,10 @@ forget(struct conn *c)
 	c->multi = (struct multi){ 0 };
 }
 
-/* A client that sends EXEC without waiting for this answer must not write unguarded. */
+/*
+ * A client that sends EXEC without waiting for this answer must not write
+ * unguarded.
+ */
 static void
 on_stamps(struct slot *s, struct resp_arg *reply)
 {
@@ -27,7 +31,8 @@ on_stamps(struct slot *s, struct resp_arg *reply)
 	error = fsm_txn_watch(&c->multi.txn, reply, c->multi.asked_cnt);
 	c->multi.unguarded |= error != NULL;
 	if (reply->data[0] != '-')
-		*reply = resp_word(error == NULL ? "+OK\r\n" : "-" FSM_TXN_TOOBIG "\r\n");
+		*reply = resp_word(
+		    error == NULL ? "+OK\r\n" : "-" FSM_TXN_TOOBIG "\r\n");
 	forward_explain(s, reply);
 }
 
@@ -53,7 +58,9 @@ multi_begin(const struct request *q)
 {
 	struct conn *c = q->conn;
 
-	conn_text(c, c->multi.open ? "-ERR MULTI calls can not be nested\r\n" : "+OK\r\n");
+	conn_text(c,
+	    c->multi.open ? "-ERR MULTI calls can not be nested\r\n" :
+	    "+OK\r\n");
 	c->multi.open = true;
 }
 
@@ -68,11 +75,13 @@ multi_exec(const struct request *q)
 		return;
 	}
 	if (c->multi.spoiled) {
-		conn_error(c, "EXECABORT Transaction discarded because of previous errors.");
+		conn_error(c,
+		    "EXECABORT Transaction discarded because of previous "
+		    "errors.");
 	} else if (c->multi.unguarded) {
 		conn_text(c, FSM_TXN_CHANGED);
 	} else {
-		fsm_txn_request(&c->multi.txn, &r);
+		fsm_txn_build_request(&c->multi.txn, &r);
 		forward_for(c, r.argv, r.argc, forward_explain);
 	}
 	forget(c);

@@ -1,4 +1,7 @@
-/* script_runner: the node's end of the process that runs scripts; script/script.h. */
+/*
+ * script_runner: the node's end of the process that runs scripts;
+ * script/script.h.
+ */
 
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -16,7 +19,8 @@
 void
 runner_stop(struct runner *r)
 {
-	const char *error = "ERR the process for scripts has failed; nothing was written";
+	const char *error =
+	    "ERR the process for scripts has failed; nothing was written";
 	int status = 0, code;
 
 	if (r->poll == NULL)
@@ -32,14 +36,17 @@ runner_stop(struct runner *r)
 	r->sent = 0;
 	code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
 	if (code == -SIGPROF)
-		error = "ERR the script ran for more than 1 second; nothing was written";
+		error = "ERR the script ran for more than 1 second; nothing "
+		    "was written";
 	else if (code == SCRIPT_NO_MEMORY)
-		error = "TOOBIG a script has at most 64 MiB of memory; nothing was written";
+		error = "TOOBIG a script has at most 64 MiB of memory; nothing "
+		    "was written";
 	else if (code == SCRIPT_LONG_REPLY)
-		error = "TOOBIG a script or its writes may return at most 16 MiB; "
-		    "nothing was written";
+		error = "TOOBIG a script or its writes may return at most 16 "
+		    "MiB; nothing was written";
 	else if (code == SCRIPT_UNCONFINED)
-		error = "ERR the leader runs no scripts: it cannot confine them with seccomp";
+		error = "ERR the leader runs no scripts: it cannot confine "
+		    "them with seccomp";
 	r->ended(r, error);
 }
 
@@ -58,7 +65,8 @@ on_ready(uv_poll_t *h, int status, int events)
 		if (n == -1 && errno == EAGAIN && status == 0)
 			return;
 		r->in.len += n > 0 ? (size_t)n : 0;
-		for (rest = (struct resp_arg){ r->in.data, r->in.len }; resp_next(&rest, &q);)
+		for (rest = (struct resp_arg){ r->in.data,
+		    r->in.len }; resp_take_request(&rest, &q);)
 			r->said(r, q.argv, q.argc);
 		buf_drop(&r->in, r->in.len - rest.len);
 	} while (status != 0 && n > 0);
@@ -74,7 +82,8 @@ runner_flush(struct runner *r)
 
 	if (r->out.len == 0)
 		return;
-	n = send(r->fd, r->out.data + r->sent, r->out.len - r->sent, MSG_DONTWAIT);
+	n = send(r->fd, r->out.data + r->sent, r->out.len - r->sent,
+	    MSG_DONTWAIT);
 	r->sent += n > 0 ? (size_t)n : 0;
 	blocked = r->sent < r->out.len;
 	if (!blocked) {
@@ -82,15 +91,19 @@ runner_flush(struct runner *r)
 		r->sent = 0;
 	}
 	if (blocked != r->blocked)
-		(void)uv_poll_start(r->poll, UV_READABLE | (blocked ? UV_WRITABLE : 0), on_ready);
+		(void)uv_poll_start(r->poll,
+		    UV_READABLE | (blocked ? UV_WRITABLE : 0), on_ready);
 	r->blocked = blocked;
 }
 
-/* /proc/self/exe is this program even after an upgrade has replaced its file. */
+/*
+ * /proc/self/exe is this program even after an upgrade has replaced its file.
+ */
 static int
 spawn(pid_t *pid, int fd)
 {
-	char name[] = SCRIPT_PROCESS, *argv[] = { name, NULL }, *env[] = { NULL, NULL };
+	char name[] = SCRIPT_PROCESS, *argv[] = { name, NULL },
+	    *env[] = { NULL, NULL };
 	posix_spawn_file_actions_t actions;
 	int rc;
 

@@ -5,8 +5,9 @@
  * runs again.  So the copies may be old, and Lua has no part in applying the
  * log.
  *
- * Scripts that share a key take turns: they would only spoil each other's runs.  When plain
- * writes keep doing that, the leader reads no requests until the script is through.
+ * Scripts that share a key take turns: they would only spoil each other's runs.
+ * When plain writes keep doing that, the leader reads no requests until the
+ * script is through.
  */
 
 #include <errno.h>
@@ -18,7 +19,7 @@
 #include "lib/base/crc.h"
 
 #define JOBS_MAX	4096
-#define ACTIVE_MAX	64		/* running, or waiting for room in an entry */
+#define ACTIVE_MAX	64	/* running, or waiting for room in an entry */
 #define UNSENT_MAX	((size_t)1 << 20)
 #define RUNS_MAX	100
 #define STARVING	4		/* conflicts */
@@ -76,10 +77,12 @@ end(struct job *j, const char *error)
 static void
 add_key(struct job *j, const struct resp_arg *key)
 {
-	node_must(array_room(&j->keys, j->keys_cnt, &j->keys_cap, sizeof(*j->keys)));
+	node_must(
+	    array_room(&j->keys, j->keys_cnt, &j->keys_cap, sizeof(*j->keys)));
 	j->keys[j->keys_cnt++] = (struct job_key){ j->names.len, key->len,
 	    hash64(key->data, key->len, 0) % BUCKETS };
-	node_must(buf_reserve(&j->names, 1));	/* an empty name has an address, too */
+	/* an empty name has an address, too */
+	node_must(buf_reserve(&j->names, 1));
 	node_must(buf_put(&j->names, key->data, key->len));
 }
 
@@ -95,17 +98,21 @@ copy_keys(struct node *n, struct job *j)
 	struct buf stamp = { 0 };
 	const char *error = NULL;
 
-	for (j->copied = 0; j->copied < j->keys_cnt && error == NULL; j->copied++) {
+	for (j->copied = 0; j->copied < j->keys_cnt && error == NULL;
+	    j->copied++) {
 		const struct job_key *k = &j->keys[j->copied];
 		struct resp_arg argv[] = { resp_word(FSM_STAMP),
 		    { j->names.data + k->at, k->len } };
 
 		stamp.len = 0;
 		node_must(fsm_read(n->fsm, argv, 2, clock, &stamp));
-		node_must(fsm_copy(n->fsm, &argv[1], clock, &jobs->runner.out));
-		error = fsm_txn_watch(&j->txn, &(struct resp_arg){ stamp.data, stamp.len }, 1);
+		node_must(fsm_encode_key_copy(n->fsm, &argv[1], clock,
+		    &jobs->runner.out));
+		error = fsm_txn_watch(&j->txn,
+		    &(struct resp_arg){ stamp.data, stamp.len }, 1);
 		if (jobs->runner.out.len - before > FSM_TXN_BYTES)
-			error = "TOOBIG the keys of a script have at most 16 MiB";
+			error =
+			    "TOOBIG the keys of a script have at most 16 MiB";
 	}
 	if (error != NULL)
 		jobs->runner.out.len = before;
@@ -123,11 +130,13 @@ run(struct node *n, struct job *j)
 	j->txn = (struct fsm_txn){ 0 };
 	j->result.len = 0;
 	if (j->runs == RUNS_MAX) {
-		end(j, "BUSY in 100 runs of the script, its keys changed or were not in KEYS; "
-		    "nothing was written");
+		end(j,
+		    "BUSY in 100 runs of the script, its keys changed or were "
+		    "not in KEYS; nothing was written");
 	} else if (runner_start(&jobs->runner) == -1) {
-		(void)snprintf(text, sizeof(text), "ERR the leader cannot start the process "
-		    "for scripts: %s", strerror(errno));
+		(void)snprintf(text, sizeof(text),
+		    "ERR the leader cannot start the process for scripts: %s",
+		    strerror(errno));
 		end(j, text);
 	} else if ((j->error = copy_keys(n, j)) != NULL) {
 		end(j, j->error);
@@ -150,8 +159,10 @@ on_said(struct runner *r, const struct resp_arg *argv, size_t argc)
 	if (j == NULL)
 		return;
 	if (argc == 2 && resp_is(argv, "DONE")) {
-		if (resp_frame(argv[1].data, argv[1].len, &len) != 1 || len != argv[1].len)
-			j->error = "ERR the result of the script is not readable";
+		if (resp_measure_reply(argv[1].data, argv[1].len, &len) != 1 ||
+		    len != argv[1].len)
+			j->error =
+			    "ERR the result of the script is not readable";
 		node_must(resp_bulk(&j->result, argv[1].data, argv[1].len));
 		TAILQ_REMOVE(&jobs->running, j, running_entry);
 		j->state = RAN;
@@ -159,7 +170,8 @@ on_said(struct runner *r, const struct resp_arg *argv, size_t argc)
 		jobs->silent_sweeps = 0;
 	} else if (argc == 2 && resp_is(argv, "NEED")) {
 		if (j->keys_cnt <= FSM_TXN_CNT && j->names.len <= FSM_TXN_BYTES)
-			add_key(j, &argv[1]);	/* beyond that, the next run is refused */
+			/* beyond that, the next run is refused */
+			add_key(j, &argv[1]);
 	} else if (j->error == NULL) {
 		j->error = fsm_txn_add(&j->txn, argv, argc);
 	}
@@ -172,7 +184,8 @@ on_ended(struct runner *r, const char *error)
 	struct jobs *jobs = r->node->jobs;
 	struct job *first = TAILQ_FIRST(&jobs->running);
 
-	for (struct job *j = first; j != NULL; j = TAILQ_NEXT(j, running_entry)) {
+	for (struct job *j = first; j != NULL;
+	    j = TAILQ_NEXT(j, running_entry)) {
 		j->state = WAITING;
 		jobs->active_cnt--;
 	}
@@ -186,7 +199,10 @@ on_ended(struct runner *r, const char *error)
 
 /* --- its transaction ----------------------------------------------------- */
 
-/* Any error ends the job: after -UNKNOWN, another run could write a second time. */
+/*
+ * Any error ends the job: after -UNKNOWN, another run could write a second
+ * time.
+ */
 static void
 on_decided(struct slot *s, struct resp_arg *reply)
 {
@@ -211,7 +227,7 @@ propose(struct node *n, struct job *j)
 	struct request q = { .client = (const unsigned char *)"" };
 	struct fsm_txn_request r;
 
-	fsm_txn_request(&j->txn, &r);
+	fsm_txn_build_request(&j->txn, &r);
 	q.argv = r.argv;
 	q.argc = r.argc;
 	q.command = command_find(r.argv);
@@ -253,7 +269,8 @@ advance(struct node *n, struct job *j, bool its_turn)
 	} else if (j->state != WAITING) {
 		return;
 	}
-	if (n->closing || !consensus_leads(n->consensus) || j->slot->conn == NULL)
+	if (n->closing || !consensus_leads(n->consensus) ||
+	    j->slot->conn == NULL)
 		end(j, FORWARD_CHANGED);
 	else if (j->state == RAN && j->error != NULL)
 		end(j, j->error);
@@ -273,7 +290,7 @@ job_turn(struct node *n)
 	size_t before;
 
 	runner_flush(&jobs->runner);
-	do {			/* a job that has ended may have held up others */
+	do {	/* a job that has ended may have held up others */
 		before = n->jobs_cnt;
 		n->job_starves = false;
 		pass++;
@@ -295,8 +312,10 @@ job_add(struct node *n, const struct request *q)
 	uint64_t keys;
 	char text[24];
 
-	if (q->argc < 3 || !resp_number(&q->argv[2], q->argc - 3, &keys)) {
-		slot_error(q->slot, "ERR the number of keys does not fit the arguments");
+	if (q->argc < 3 ||
+	    !resp_parse_number(&q->argv[2], q->argc - 3, &keys)) {
+		slot_error(q->slot,
+		    "ERR the number of keys does not fit the arguments");
 		return;
 	}
 	if (n->jobs_cnt == JOBS_MAX) {
@@ -313,7 +332,8 @@ job_add(struct node *n, const struct request *q)
 	node_must(resp_bulk(&j->request, "RUN", 3));
 	node_must(resp_bulk(&j->request, now.data, now.len));
 	for (size_t i = 1; i < q->argc; i++)
-		node_must(resp_bulk(&j->request, q->argv[i].data, q->argv[i].len));
+		node_must(
+		    resp_bulk(&j->request, q->argv[i].data, q->argv[i].len));
 	for (size_t i = 0; i < keys; i++)
 		add_key(j, &q->argv[3 + i]);
 	TAILQ_INSERT_TAIL(&n->jobs->all, j, entry);

@@ -6,43 +6,43 @@
 #include "inside.h"
 
 void *
-fsm_alloc(struct fsm *f, size_t size)
+fsm_alloc(struct fsm *fsm, size_t size)
 {
 	void *p = calloc(1, size);
 
 	if (p == NULL)
-		f->failed = true;
+		fsm->failed = true;
 	return p;
 }
 
 struct blob *
-blob_new(struct fsm *f, const void *data, size_t len)
+blob_new(struct fsm *fsm, const void *data, size_t len)
 {
-	struct blob *b = malloc(sizeof(*b) + len);
+	struct blob *blob = malloc(sizeof(*blob) + len);
 
-	if (b == NULL) {
-		f->failed = true;
+	if (blob == NULL) {
+		fsm->failed = true;
 		return NULL;
 	}
-	b->refs = 1;
-	b->len = (uint32_t)len;
+	blob->refs = 1;
+	blob->len = (uint32_t)len;
 	if (len > 0)
-		memcpy(b->data, data, len);
-	return b;
+		memcpy(blob->data, data, len);
+	return blob;
 }
 
 struct blob *
-blob_ref(struct blob *b)
+blob_ref(struct blob *blob)
 {
-	b->refs++;
-	return b;
+	blob->refs++;
+	return blob;
 }
 
 void
-blob_drop(struct blob *b)
+blob_unref(struct blob *blob)
 {
-	if (b != NULL && --b->refs == 0)
-		free(b);
+	if (blob != NULL && --blob->refs == 0)
+		free(blob);
 }
 
 int

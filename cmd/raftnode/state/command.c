@@ -1,4 +1,4 @@
-/* command: the table of commands, and what is known of one before it runs. */
+/* command: the table of the commands that use the state, and its lookup. */
 
 #include "command.h"
 
@@ -11,20 +11,20 @@
 #define KEYS	(KEY | ALL_KEYS)
 #define PAIRS	(KEY | KEY_PAIRS)
 
-/* LEVEL n: the cluster's level is n, or more already */
+/* "LEVEL n" raises the cluster level to n.  It never lowers the level. */
 static void
-raise_level(struct fsm *f, const struct resp_arg *argv, size_t argc,
+raise_level(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	int64_t n;
 
 	(void)argc;
-	if (fsm_number(&argv[1], 1, FSM_LEVEL, &n) &&
-	    (uint64_t)n > f->level) {
-		f->level = (uint64_t)n;
-		lock_no_leases(f);
+	if (arg_parse_int(&argv[1], 1, FSM_LEVEL, &n) &&
+	    (uint64_t)n > fsm->level) {
+		fsm->level = (uint64_t)n;
+		lock_clear_waiter_leases(fsm);
 	}
-	(void)fsm_put(f, resp_int(out, (int64_t)f->level));
+	(void)fsm_check_alloc(fsm, resp_int(out, (int64_t)fsm->level));
 }
 
 static void
@@ -33,12 +33,12 @@ read_set_options(const struct resp_arg *argv, size_t argc,
 {
 	if (argc <= 3)
 		return;
-	if (key_option(argv, argc, "GET") != 0) {
+	if (key_find_option(argv, argc, "GET") != 0) {
 		traits->level = 2;
-		traits->flags |= GIVES_VALUES;
+		traits->flags |= RETURNS_VALUES;
 	}
-	if (key_option(argv, argc, "IFREV") != 0 ||
-	    key_option(argv, argc, "FENCE") != 0)
+	if (key_find_option(argv, argc, "IFREV") != 0 ||
+	    key_find_option(argv, argc, "FENCE") != 0)
 		traits->flags &= ~(unsigned int)IN_SCRIPT;
 }
 
@@ -51,18 +51,18 @@ read_expire_options(const struct resp_arg *argv, size_t argc,
 		traits->level = 2;
 }
 
-/* The most usual ones first: the table is searched in order. */
+/* The table is searched in order, so the most common commands come first. */
 const struct command state_commands[] = {
-	{ "GET", 2, 2, ROLE_READ, KEY | GIVES_VALUES, COMMAND_READ,
+	{ "GET", 2, 2, ROLE_READ, KEY | RETURNS_VALUES, COMMAND_READ,
 	    .run = read_get },
 	{ "SET", 3, 16, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
-	    .run = key_set, .rewrite = spell_date_option,
+	    .run = key_set, .rewrite = rewrite_date_option,
 	    .read_options = read_set_options },
 	{ "INCR", 2, 2, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_incr },
 	{ "DEL", 2, ANY, ROLE_WRITE, KEYS, COMMAND_WRITE, .level = 0,
 	    .run = key_del },
-	{ "MGET", 2, ANY, ROLE_READ, KEYS | GIVES_VALUES, COMMAND_READ,
+	{ "MGET", 2, ANY, ROLE_READ, KEYS | RETURNS_VALUES, COMMAND_READ,
 	    .run = read_mget },
 	{ "MSET", 3, ANY, ROLE_WRITE, PAIRS | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_mset },
@@ -70,19 +70,20 @@ const struct command state_commands[] = {
 	    .run = NULL },
 	{ TXN_READ, 2, ANY, ROLE_READ, IN_FORWARD, COMMAND_READ, .run = NULL },
 	{ FSM_STAMP, 2, ANY, ROLE_READ, IN_FORWARD, COMMAND_READ,
-	    .run = watch_stamp },
+	    .run = watch_stamp_keys },
 	{ "KEEPALIVE", 3, 3, ROLE_WRITE, PUBLIC, COMMAND_WRITE, .level = 0,
 	    .run = lock_keepalive },
 	{ "LOCK", 4, 7, ROLE_WRITE, PUBLIC | GROWS, COMMAND_WRITE, .level = 0,
-	    .run = lock_lock },
+	    .run = lock_acquire },
 	{ "UNLOCK", 3, 3, ROLE_WRITE, PUBLIC, COMMAND_WRITE, .level = 0,
-	    .run = lock_unlock },
+	    .run = lock_release },
 	{ "LOCKWAIT", 4, 4, ROLE_READ, LOCAL, COMMAND_WAIT, .wait = lock_wait },
 	{ "ELECT", 5, 6, ROLE_WRITE, PUBLIC | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = lock_elect },
 	{ "RESIGN", 3, 3, ROLE_WRITE, PUBLIC, COMMAND_WRITE, .level = 0,
-	    .run = lock_unlock },
-	{ "HOLDER", 2, 2, ROLE_READ, PUBLIC, COMMAND_READ, .run = lock_holder },
+	    .run = lock_release },
+	{ "HOLDER", 2, 2, ROLE_READ, PUBLIC, COMMAND_READ,
+	    .run = lock_get_holder },
 	{ "HOLDERWAIT", 4, 4, ROLE_READ, LOCAL, COMMAND_WAIT,
 	    .wait = lock_holder_wait },
 	{ "LOCKS", 1, 1, ROLE_READ, PUBLIC, COMMAND_READ, .run = lock_list },
@@ -104,21 +105,21 @@ const struct command state_commands[] = {
 	    .run = expire_set, .read_options = read_expire_options },
 	{ "PERSIST", 2, 2, ROLE_WRITE, KEY, COMMAND_WRITE, .level = 0,
 	    .run = expire_persist },
-	{ "GETDEL", 2, 2, ROLE_WRITE, KEY | GIVES_VALUES, COMMAND_WRITE,
+	{ "GETDEL", 2, 2, ROLE_WRITE, KEY | RETURNS_VALUES, COMMAND_WRITE,
 	    .level = 2, .run = string_getdel },
-	{ "GETEX", 2, 4, ROLE_WRITE, KEY | GIVES_VALUES, COMMAND_WRITE,
-	    .level = 2, .run = expire_getex, .rewrite = spell_date_option },
+	{ "GETEX", 2, 4, ROLE_WRITE, KEY | RETURNS_VALUES, COMMAND_WRITE,
+	    .level = 2, .run = expire_getex, .rewrite = rewrite_date_option },
 	{ "APPEND", 3, 3, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 2,
 	    .run = string_append },
 	{ "SETRANGE", 4, 4, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 2,
 	    .run = string_setrange },
-	{ "GETRANGE", 4, 4, ROLE_READ, KEY | GIVES_VALUES, COMMAND_READ,
+	{ "GETRANGE", 4, 4, ROLE_READ, KEY | RETURNS_VALUES, COMMAND_READ,
 	    .run = string_getrange },
 	{ "SETNX", 3, 3, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 2,
 	    .run = string_msetnx },
 	{ "MSETNX", 3, ANY, ROLE_WRITE, PAIRS | GROWS, COMMAND_WRITE,
 	    .level = 2, .run = string_msetnx },
-	{ "GETREV", 2, 2, ROLE_READ, PUBLIC | IN_TXN | GIVES_VALUES,
+	{ "GETREV", 2, 2, ROLE_READ, PUBLIC | IN_TXN | RETURNS_VALUES,
 	    COMMAND_READ, .run = read_getrev },
 	{ "EXISTS", 2, ANY, ROLE_READ, KEYS, COMMAND_READ, .run = read_exists },
 	{ "STRLEN", 2, 2, ROLE_READ, KEY, COMMAND_READ, .run = read_strlen },
@@ -135,23 +136,23 @@ const struct command state_commands[] = {
 	{ "RECORDS", 1, 1, ROLE_READ, PUBLIC, COMMAND_READ,
 	    .run = read_records },
 	{ FSM_RECOVERED, 1, 1, ROLE_ADMIN, PUBLIC, COMMAND_WRITE, .level = 0,
-	    .run = ring_recovered },
+	    .run = ring_skip_lost_numbers },
 	{ "SETEX", 4, 4, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_setex },
+	    .rewrite = rewrite_setex },
 	{ "PSETEX", 4, 4, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_setex },
+	    .rewrite = rewrite_setex },
 	{ "GETSET", 3, 3, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_getset },
+	    .rewrite = rewrite_getset },
 	{ "EXPIREAT", 3, 5, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_expireat },
+	    .rewrite = rewrite_expireat },
 	{ "PEXPIREAT", 3, 5, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_expireat },
+	    .rewrite = rewrite_expireat },
 	{ "UNLINK", 2, ANY, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
-	    .rewrite = spell_unlink },
+	    .rewrite = rewrite_unlink },
 	/* Only the leader itself proposes these two. */
 	{ "GONE", 3, 3, ROLE_ADMIN, 0, COMMAND_WRITE, .level = 0,
-	    .run = lock_gone },
-	{ FSM_RAISE, 2, 2, ROLE_ADMIN, 0, COMMAND_WRITE, .level = 0,
+	    .run = lock_remove_waiter },
+	{ FSM_RAISE_LEVEL, 2, 2, ROLE_ADMIN, 0, COMMAND_WRITE, .level = 0,
 	    .run = raise_level },
 	{ .name = NULL }
 };
@@ -160,12 +161,14 @@ const struct command *
 command_search(const struct command *table, const struct resp_arg *argv,
     size_t argc, unsigned int flags)
 {
-	for (const struct command *c = table; c->name != NULL; c++) {
-		if (!resp_is(argv, c->name) || (c->flags & flags) != flags)
+	for (const struct command *command = table; command->name != NULL;
+	    command++) {
+		if (!resp_is(argv, command->name) ||
+		    (command->flags & flags) != flags)
 			continue;
-		if (c->subcommand == NULL ||
-		    (argc > 1 && resp_is(&argv[1], c->subcommand)))
-			return c;
+		if (command->subcommand == NULL ||
+		    (argc > 1 && resp_is(&argv[1], command->subcommand)))
+			return command;
 	}
 	return NULL;
 }
@@ -177,44 +180,45 @@ command_find(const struct resp_arg *name)
 }
 
 bool
-command_fits(const struct command *c, size_t argc)
+command_accepts_argc(const struct command *command, size_t argc)
 {
-	return c != NULL && argc >= c->min && argc <= c->max;
+	return command != NULL && argc >= command->min && argc <= command->max;
 }
 
 struct traits
-command_traits(const struct command *c, const struct resp_arg *argv,
+command_get_traits(const struct command *command, const struct resp_arg *argv,
     size_t argc)
 {
 	struct traits traits = { 0 };
 
-	if (!command_fits(c, argc))
+	if (!command_accepts_argc(command, argc))
 		return traits;
-	traits.flags = c->flags;
-	traits.level = c->level;
-	if (c->read_options != NULL)
-		c->read_options(argv, argc, &traits);
+	traits.flags = command->flags;
+	traits.level = command->level;
+	if (command->read_options != NULL)
+		command->read_options(argv, argc, &traits);
 	return traits;
 }
 
 const struct command *
-command_rewrite(const struct command *c, const struct resp_arg **argv,
-    size_t *argc, struct spelling *room)
+command_rewrite(const struct command *command, const struct resp_arg **argv,
+    size_t *argc, struct rewritten_request *rewritten)
 {
-	if (!command_fits(c, *argc) || c->rewrite == NULL ||
-	    !c->rewrite(*argv, *argc, room))
-		return c;
-	*argv = room->argv;
-	*argc = room->argc;
-	return command_find(room->argv);
+	if (!command_accepts_argc(command, *argc) || command->rewrite == NULL ||
+	    !command->rewrite(*argv, *argc, rewritten))
+		return command;
+	*argv = rewritten->argv;
+	*argc = rewritten->argc;
+	return command_find(rewritten->argv);
 }
 
 bool
-fsm_grows(struct fsm *f, const struct command *c, const struct resp_arg *argv)
+fsm_may_grow(struct fsm *fsm, const struct command *command,
+    const struct resp_arg *argv)
 {
-	if (c->run == lock_lock || c->run == lock_elect)
-		return lock_member(f, &argv[1], &argv[2]) == NULL;
+	if (command->run == lock_acquire || command->run == lock_elect)
+		return lock_find_member(fsm, &argv[1], &argv[2]) == NULL;
 	if (resp_is(argv, TXN_WRITE))
 		return !resp_is(&argv[1], "0");
-	return (c->flags & GROWS) != 0;
+	return (command->flags & GROWS) != 0;
 }

@@ -3,7 +3,7 @@
 #include "inside.h"
 
 bool
-fsm_number(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
+arg_parse_int(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
 {
 	size_t i = 0;
 	int64_t n = 0;
@@ -17,7 +17,7 @@ fsm_number(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
 		if (arg->data[i] < '0' || arg->data[i] > '9' ||
 		    __builtin_mul_overflow(n, 10, &n))
 			return false;
-		/* Downwards when negative: INT64_MIN has no positive twin. */
+		/* Accumulate negatively, because -INT64_MIN would overflow. */
 		if (minus ? __builtin_sub_overflow(n, arg->data[i] - '0', &n) :
 		    __builtin_add_overflow(n, arg->data[i] - '0', &n))
 			return false;
@@ -27,24 +27,25 @@ fsm_number(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
 }
 
 bool
-fsm_put(struct fsm *f, int rc)
+fsm_check_alloc(struct fsm *fsm, int rc)
 {
 	if (rc == -1)
-		f->failed = true;
+		fsm->failed = true;
 	return rc == 0;
 }
 
 void
-fsm_error(struct fsm *f, struct buf *out, const char *text)
+reply_error(struct fsm *fsm, struct buf *out, const char *text)
 {
-	(void)fsm_put(f, buf_printf(out, "-%s\r\n", text));
+	(void)fsm_check_alloc(fsm, buf_printf(out, "-%s\r\n", text));
 }
 
 bool
-fsm_full(struct fsm *f, uint64_t more, struct buf *out)
+refuse_over_quota(struct fsm *fsm, uint64_t more, struct buf *out)
 {
-	if (f->bytes + more <= f->limits.state_bytes)
+	if (fsm->bytes + more <= fsm->limits.state_bytes)
 		return false;
-	fsm_error(f, out, "NOSPACE the state is at its quota; delete something");
+	reply_error(fsm, out,
+	    "NOSPACE the state is at its quota; delete something");
 	return true;
 }

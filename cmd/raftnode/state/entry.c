@@ -1,124 +1,134 @@
-/* entry: log entries as bytes, made and read back; raft-wire(5). */
+/* entry: encode and decode log entries; raft-wire(5) has the format. */
 
 #include <stdlib.h>
 
 #include "inside.h"
 #include "lib/base/crc.h"
 
-#define ENTRY_MAGIC	UINT32_C(0x31424652)	/* "RFB1", of level 0 */
-#define ENTRY_LEVEL	UINT32_C(0x01000000)	/* "RFB2" of level 1 ... */
-#define ENTRY_HEAD	32
+#define ENTRY_MAGIC		UINT32_C(0x31424652)	/* "RFB1", of level 0 */
+/* Each level adds this to the magic number, so level 1 has "RFB2". */
+#define ENTRY_LEVEL		UINT32_C(0x01000000)
+#define ENTRY_HEADER_LEN	32
+#define COMMAND_HEADER_LEN	13	/* argc, length of client, seq */
+
+/* Offsets in the header, after the magic number and the checksum. */
+enum { AT_CLOCK = 8, AT_ORIGIN = 16, AT_COUNT = 24, AT_BODY_LEN = 28 };
 
 static bool
-take(struct entry *e, size_t len, const unsigned char **p)
+take_bytes(struct entry *entry, size_t len, const unsigned char **p)
 {
-	if (e->left < len)
+	if (entry->left < len)
 		return false;
-	*p = e->p;
-	e->p += len;
-	e->left -= len;
+	*p = entry->p;
+	entry->p += len;
+	entry->left -= len;
 	return true;
 }
 
 static bool
-take_arg(struct entry *e, struct resp_arg *arg)
+take_arg(struct entry *entry, struct resp_arg *arg)
 {
 	const unsigned char *p;
 
-	if (!take(e, 4, &p))
+	if (!take_bytes(entry, 4, &p))
 		return false;
 	arg->len = le_get32(p);
-	return take(e, arg->len, &arg->data);
+	return take_bytes(entry, arg->len, &arg->data);
 }
 
 static bool
-take_command(struct entry *e, struct entry_command *c)
+take_command(struct entry *entry, struct entry_command *command)
 {
 	const unsigned char *p;
 	size_t i;
 
-	if (!take(e, 13, &p))
+	if (!take_bytes(entry, COMMAND_HEADER_LEN, &p))
 		return false;
-	c->argc = le_get32(p);
-	c->client_len = p[4];
-	c->seq = le_get64(p + 5);
-	if (c->argc == 0 || c->argc > RESP_ARGS_MAX ||
-	    c->client_len > FSM_CLIENT_MAX ||
-	    !take(e, c->client_len, &c->client))
+	command->argc = le_get32(p);
+	command->client_len = p[4];
+	command->seq = le_get64(p + 5);
+	if (command->argc == 0 || command->argc > RESP_ARGS_MAX ||
+	    command->client_len > FSM_CLIENT_MAX ||
+	    !take_bytes(entry, command->client_len, &command->client))
 		return false;
-	for (i = 0; i < c->argc; i++)
-		if (!take_arg(e, &c->argv[i]))
+	for (i = 0; i < command->argc; i++)
+		if (!take_arg(entry, &command->argv[i]))
 			return false;
 	return true;
 }
 
-/* All of it is readable, before anything of it is done. */
+/* Check all commands first, so that a bad entry is never half applied. */
 static bool
-whole(struct entry e, struct entry_command *c)
+are_commands_valid(struct entry entry, struct entry_command *command)
 {
-	while (e.count-- > 0)
-		if (!take_command(&e, c))
+	while (entry.count-- > 0)
+		if (!take_command(&entry, command))
 			return false;
-	return e.left == 0;
+	return entry.left == 0;
 }
 
 bool
 entry_open(const void *entry, size_t len, struct entry *e,
-    struct entry_command *c)
+    struct entry_command *command)
 {
 	const unsigned char *p = entry;
 	size_t body;
 
-	if (len < ENTRY_HEAD || (le_get32(p) - ENTRY_MAGIC) % ENTRY_LEVEL != 0 ||
+	if (len < ENTRY_HEADER_LEN ||
+	    (le_get32(p) - ENTRY_MAGIC) % ENTRY_LEVEL != 0 ||
 	    (le_get32(p) - ENTRY_MAGIC) / ENTRY_LEVEL > FSM_LEVEL)
 		return false;
-	body = le_get32(p + 28);
-	if (body > len - ENTRY_HEAD || len - ENTRY_HEAD - body > 7 ||
-	    le_get64(p + 8) > CLOCK_MAX ||
-	    hash64(p + 8, ENTRY_HEAD - 8 + body, 0) >> 32 != le_get32(p + 4))
+	body = le_get32(p + AT_BODY_LEN);
+	if (body > len - ENTRY_HEADER_LEN ||
+	    len - ENTRY_HEADER_LEN - body > 7 ||
+	    le_get64(p + AT_CLOCK) > CLOCK_MAX ||
+	    hash64(p + 8, ENTRY_HEADER_LEN - 8 + body, 0) >> 32 !=
+	    le_get32(p + 4))
 		return false;
-	*e = (struct entry){ p + ENTRY_HEAD, body, le_get32(p + 24),
-	    (int64_t)le_get64(p + 8) };
-	return whole(*e, c);
+	*e = (struct entry){ p + ENTRY_HEADER_LEN, body, le_get32(p + AT_COUNT),
+	    (int64_t)le_get64(p + AT_CLOCK) };
+	return are_commands_valid(*e, command);
 }
 
 bool
-entry_next(struct entry *e, struct entry_command *c)
+entry_next(struct entry *entry, struct entry_command *command)
 {
-	if (e->count == 0)
+	if (entry->count == 0)
 		return false;
-	e->count--;
-	return take_command(e, c);
+	entry->count--;
+	return take_command(entry, command);
 }
 
 /* --- making entries ------------------------------------------------------ */
 
 static int
-put_arg(struct buf *b, const void *data, size_t len)
+put_arg(struct buf *buf, const void *data, size_t len)
 {
 	unsigned char word[4];
 
 	le_put32(word, (uint32_t)len);
-	return buf_put(b, word, 4) == -1 || buf_put(b, data, len) == -1 ? -1 :
+	return buf_put(buf, word, 4) == -1 || buf_put(buf, data, len) == -1 ?
+	    -1 :
 	    0;
 }
 
 static int
-batch_begin(struct fsm_batch *batch)
+reserve_header(struct fsm_batch *batch)
 {
-	static const unsigned char zero[ENTRY_HEAD];
+	static const unsigned char zero[ENTRY_HEADER_LEN];
 
-	return batch->b.len > 0 ? 0 : buf_put(&batch->b, zero, ENTRY_HEAD);
+	return batch->b.len > 0 ? 0 :
+	    buf_put(&batch->b, zero, ENTRY_HEADER_LEN);
 }
 
 int
 fsm_batch_add(struct fsm_batch *batch, const void *client, size_t client_len,
     uint64_t seq, const struct resp_arg *argv, size_t argc)
 {
-	unsigned char head[13];
+	unsigned char head[COMMAND_HEADER_LEN];
 	size_t at, i;
 
-	if (batch_begin(batch) == -1)
+	if (reserve_header(batch) == -1)
 		return -1;
 	at = batch->b.len;
 	le_put32(head, (uint32_t)argc);
@@ -144,19 +154,21 @@ fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms, uint64_t origin)
 	unsigned char *p;
 	size_t len;
 
-	if (batch_begin(batch) == -1)
+	if (reserve_header(batch) == -1)
 		return -1;
 	len = batch->b.len;
 	if (buf_put(&batch->b, zero, -len % 8) == -1)
 		return -1;
 	p = batch->b.data;
 	le_put32(p, ENTRY_MAGIC + (uint32_t)batch->level * ENTRY_LEVEL);
-	le_put64(p + 8, (uint64_t)clock_ms);
-	le_put64(p + 16, origin);
-	le_put32(p + 24, batch->count);
-	le_put32(p + 28, (uint32_t)(len - ENTRY_HEAD));
+	le_put64(p + AT_CLOCK, (uint64_t)clock_ms);
+	le_put64(p + AT_ORIGIN, origin);
+	le_put32(p + AT_COUNT, batch->count);
+	le_put32(p + AT_BODY_LEN, (uint32_t)(len - ENTRY_HEADER_LEN));
 	le_put32(p + 4, (uint32_t)(hash64(p + 8, len - 8, 0) >> 32));
-	/* The log keeps it for long: without what it had in reserve. */
+	/*
+	 * The log keeps the entry for a long time, so free the spare capacity.
+	 */
 	if ((p = realloc(batch->b.data, batch->b.len)) != NULL) {
 		batch->b.data = p;
 		batch->b.cap = batch->b.len;
@@ -165,18 +177,20 @@ fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms, uint64_t origin)
 }
 
 bool
-fsm_batch_waits(struct fsm *f, const struct fsm_batch *batch, int64_t now_ms)
+fsm_batch_refresh_waiters(struct fsm *fsm, const struct fsm_batch *batch,
+    int64_t now_ms)
 {
-	static _Thread_local struct entry_command c;
-	struct entry e;
+	static _Thread_local struct entry_command command;
+	struct entry entry;
 	bool all = true;
 
 	if (batch->count == 0)
 		return true;
-	e = (struct entry){ batch->b.data + ENTRY_HEAD,
-	    batch->b.len - ENTRY_HEAD, batch->count, 0 };
-	while (entry_next(&e, &c))
-		all &= fsm_waits(f, c.argv, c.argc, now_ms);
+	entry = (struct entry){ batch->b.data + ENTRY_HEADER_LEN,
+	    batch->b.len - ENTRY_HEADER_LEN, batch->count, 0 };
+	while (entry_next(&entry, &command))
+		all &= fsm_refresh_waiter(fsm, command.argv, command.argc,
+		    now_ms);
 	return all;
 }
 
@@ -191,5 +205,5 @@ fsm_entry_origin(const void *entry, size_t len)
 {
 	const unsigned char *p = entry;
 
-	return len < ENTRY_HEAD ? 0 : le_get64(p + 16);
+	return len < ENTRY_HEADER_LEN ? 0 : le_get64(p + AT_ORIGIN);
 }

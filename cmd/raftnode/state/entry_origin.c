@@ -1,37 +1,42 @@
 /*
- * entry_origin: who made the entries.  The process of a leader counts its
- * entries from a random number, their origin.  So a few numbers for each leader
- * tell which entry stood where, long after it has left the log.
+ * entry_origin: remember which entry was applied at each position.  Each
+ * process numbers the entries that it creates, starting at a random value; that
+ * number is the entry's origin.  One record for each leader therefore
+ * identifies all its entries, even after they have left the log.
  */
 
 #include <string.h>
 
 #include "inside.h"
 
-/* The last entry has this origin. */
+/* Record the origin of the entry that was just applied. */
 void
-lead_applied(struct fsm *f, uint64_t origin)
+origin_record_entry(struct fsm *fsm, uint64_t origin)
 {
-	struct lead *last = f->lead_cnt == 0 ? NULL : &f->leads[f->lead_cnt - 1];
+	struct origin_run *last = fsm->origin_run_cnt == 0 ?
+	    NULL :
+	    &fsm->origin_runs[fsm->origin_run_cnt - 1];
 
-	if (last != NULL && origin == last->origin + (f->batches - last->first))
+	if (last != NULL &&
+	    origin == last->origin + (fsm->batches - last->first))
 		return;
-	if (f->lead_cnt == LEADS_MAX)
-		memmove(f->leads, f->leads + 1,
-		    --f->lead_cnt * sizeof(f->leads[0]));
-	f->leads[f->lead_cnt++] = (struct lead){ f->batches, origin };
+	if (fsm->origin_run_cnt == ORIGIN_RUNS_MAX)
+		memmove(fsm->origin_runs, fsm->origin_runs + 1,
+		    --fsm->origin_run_cnt * sizeof(fsm->origin_runs[0]));
+	fsm->origin_runs[fsm->origin_run_cnt++] =
+	    (struct origin_run){ fsm->batches, origin };
 }
 
 bool
-fsm_origin(const struct fsm *f, uint64_t number, uint64_t *origin)
+fsm_find_origin(const struct fsm *fsm, uint64_t number, uint64_t *origin)
 {
-	size_t i = f->lead_cnt;
+	size_t i = fsm->origin_run_cnt;
 
-	while (i > 0 && f->leads[i - 1].first > number)
+	while (i > 0 && fsm->origin_runs[i - 1].first > number)
 		i--;
 	if (i == 0)
 		return false;
-	*origin = number > f->batches ? 0 : f->leads[i - 1].origin +
-	    (number - f->leads[i - 1].first);
+	*origin = number > fsm->batches ? 0 : fsm->origin_runs[i - 1].origin +
+	    (number - fsm->origin_runs[i - 1].first);
 	return true;
 }

@@ -3,7 +3,7 @@
 #include "inside.h"
 
 static int
-due_cmp(const struct due *a, const struct due *b)
+compare_expiries(const struct expiry *a, const struct expiry *b)
 {
 	int c;
 
@@ -11,35 +11,37 @@ due_cmp(const struct due *a, const struct due *b)
 		return a->at < b->at ? -1 : 1;
 	if (a->kind != b->kind)
 		return a->kind < b->kind ? -1 : 1;
-	if ((c = blob_cmp(a->name, b->name)) != 0 || a->kind == DUE_KEY)
+	if ((c = blob_cmp(a->name, b->name)) != 0 || a->kind == EXPIRY_KEY)
 		return c;
-	return blob_cmp(a->sub, b->sub);
+	return blob_cmp(a->owner, b->owner);
 }
 
 /* cppcheck-suppress unknownMacro */
-TREE(due_tree, due, node, due_cmp)
+TREE(expiry_tree, expiry, node, compare_expiries)
 
 void
-due_set(struct fsm *f, struct due *d, int64_t at)
+expiry_set_time(struct fsm *fsm, struct expiry *d, int64_t at)
 {
 	if (d->at != 0)
-		(void)RB_REMOVE(due_tree, &f->dues, d);
-	if (d->kind == DUE_KEY)
-		f->expiring_cnt += (at != 0) - (d->at != 0);
+		(void)RB_REMOVE(expiry_tree, &fsm->expiries, d);
+	if (d->kind == EXPIRY_KEY)
+		fsm->expiring_cnt += (at != 0) - (d->at != 0);
 	d->at = at;
 	if (at != 0)
-		(void)RB_INSERT(due_tree, &f->dues, d);
+		(void)RB_INSERT(expiry_tree, &fsm->expiries, d);
 }
 
-struct due *
-due_first(struct fsm *f)
+struct expiry *
+expiry_find_first(struct fsm *fsm)
 {
-	return RB_MIN(due_tree, &f->dues);
+	return RB_MIN(expiry_tree, &fsm->expiries);
 }
 
-/* At least 1: what is due is there until the entry that ends it. */
+/* An overdue key or lease reports 1 ms until an entry removes it. */
 int64_t
-due_left(const struct fsm *f, const struct due *d)
+expiry_get_ms_left(const struct fsm *fsm, const struct expiry *expiry)
 {
-	return d->at == 0 ? -1 : d->at > f->now ? d->at - f->now : 1;
+	return expiry->at == 0	  ? -1 :
+	    expiry->at > fsm->now ? expiry->at - fsm->now :
+	    1;
 }

@@ -17,146 +17,148 @@ static const struct fsm_limits defaults = {
 	.session_ms = INT64_C(3600000),
 };
 
-/* --- what expires -------------------------------------------------------- */
+/* --- expiry -------------------------------------------------------------- */
 
 int64_t
-fsm_next_due(const struct fsm *f)
+fsm_get_next_expiry(const struct fsm *fsm)
 {
-	const struct due *d = f->dues.rbh_root;
+	const struct expiry *expiry = fsm->expiries.rbh_root;
 
-	while (d != NULL && d->node.rbe_left != NULL)
-		d = d->node.rbe_left;
-	return d == NULL ? INT64_MAX : d->at;
+	while (expiry != NULL && expiry->node.rbe_left != NULL)
+		expiry = expiry->node.rbe_left;
+	return expiry == NULL ? INT64_MAX : expiry->at;
 }
 
 void
-fsm_expire(struct fsm *f, int64_t clock_ms)
+fsm_expire(struct fsm *fsm, int64_t clock_ms)
 {
-	struct due *d;
+	struct expiry *expiry;
 
-	if (clock_ms > f->clock)
-		f->clock = clock_ms;
-	while ((d = due_first(f)) != NULL && d->at <= f->clock) {
-		if (d->kind == DUE_KEY)
-			key_expired(f, d);
+	if (clock_ms > fsm->clock)
+		fsm->clock = clock_ms;
+	while ((expiry = expiry_find_first(fsm)) != NULL &&
+	    expiry->at <= fsm->clock) {
+		if (expiry->kind == EXPIRY_KEY)
+			key_drop_expired(fsm, expiry);
 		else
-			member_expired(f, d);
+			lock_expire_lease(fsm, expiry);
 	}
-	session_expire(f);
+	session_expire(fsm);
 }
 
-/* --- the whole ----------------------------------------------------------- */
+/* --- opening, closing and reading ---------------------------------------- */
 
 int
 fsm_open(struct fsm **fp, const struct fsm_limits *limits)
 {
-	struct fsm *f = calloc(1, sizeof(*f));
+	struct fsm *fsm = calloc(1, sizeof(*fsm));
 
-	if (f == NULL)
+	if (fsm == NULL)
 		return -1;
-	f->limits = limits != NULL ? *limits : defaults;
-	RB_INIT(&f->keys);
-	RB_INIT(&f->locks);
-	RB_INIT(&f->dues);
-	RB_INIT(&f->sessions);
-	TAILQ_INIT(&f->used);
-	f->history.first = 1;
-	f->records.first = 1;
-	f->next_record = 1;
-	*fp = f;
+	fsm->limits = limits != NULL ? *limits : defaults;
+	RB_INIT(&fsm->keys);
+	RB_INIT(&fsm->locks);
+	RB_INIT(&fsm->expiries);
+	RB_INIT(&fsm->sessions);
+	TAILQ_INIT(&fsm->used);
+	fsm->history.first = 1;
+	fsm->records.first = 1;
+	fsm->next_record = 1;
+	*fp = fsm;
 	return 0;
 }
 
 void
-fsm_close(struct fsm *f)
+fsm_close(struct fsm *fsm)
 {
-	if (f == NULL)
+	if (fsm == NULL)
 		return;
-	read_forget_cursors(f);
-	key_free_all(f);
-	lock_free_all(f);
-	session_free_all(f);
-	ring_free(&f->history);
-	ring_free(&f->records);
-	buf_release(&f->reply);
-	free(f);
+	read_forget_cursors(fsm);
+	key_free_all(fsm);
+	lock_free_all(fsm);
+	session_free_all(fsm);
+	ring_free(&fsm->history);
+	ring_free(&fsm->records);
+	buf_release(&fsm->reply);
+	free(fsm);
 }
 
 void
-fsm_info(const struct fsm *f, struct fsm_info *info)
+fsm_get_info(const struct fsm *fsm, struct fsm_info *info)
 {
 	*info = (struct fsm_info){
-		.level = f->level,
-		.clock_ms = f->clock,
-		.rev = f->rev,
-		.keys = f->key_cnt,
-		.expiring = f->expiring_cnt,
-		.locks = f->lock_cnt,
-		.sessions = f->session_cnt,
-		.bytes = f->bytes,
-		.token = f->token,
-		.watch_first = f->history.first,
-		.tail_first = f->records.first,
-		.tail_next = f->next_record,
-		.batches = f->batches,
-		.digest = f->digest,
+		.level = fsm->level,
+		.clock_ms = fsm->clock,
+		.rev = fsm->rev,
+		.keys = fsm->key_cnt,
+		.expiring = fsm->expiring_cnt,
+		.locks = fsm->lock_cnt,
+		.sessions = fsm->session_cnt,
+		.bytes = fsm->bytes,
+		.token = fsm->token,
+		.watch_first = fsm->history.first,
+		.tail_first = fsm->records.first,
+		.tail_next = fsm->next_record,
+		.batches = fsm->batches,
+		.digest = fsm->digest,
 	};
 }
 
 static int
-failed(struct fsm *f)
+check_out_of_memory(struct fsm *fsm)
 {
-	if (!f->failed)
+	if (!fsm->failed)
 		return 0;
 	errno = ENOMEM;
 	return -1;
 }
 
 int
-fsm_read(struct fsm *f, const struct resp_arg *argv, size_t argc,
+fsm_read(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     int64_t clock_ms, struct buf *out)
 {
-	const struct command *c = command_find(&argv[0]);
+	const struct command *command = command_find(&argv[0]);
 
-	if (c == NULL || c->kind != COMMAND_READ) {
+	if (command == NULL || command->kind != COMMAND_READ) {
 		errno = EINVAL;
 		return -1;
 	}
-	f->now = clock_ms > f->clock ? clock_ms : f->clock;
-	(c->run != NULL ? c->run : txn_run)(f, argv, argc, out);
-	return failed(f);
+	fsm->now = clock_ms > fsm->clock ? clock_ms : fsm->clock;
+	(command->run != NULL ? command->run : txn_run)(fsm, argv, argc, out);
+	return check_out_of_memory(fsm);
 }
 
 int
-fsm_try(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out)
+fsm_run_on_draft(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    struct buf *out)
 {
-	f->level = FSM_LEVEL;
-	command_find(argv)->run(f, argv, argc, out);
-	return failed(f);
+	fsm->level = FSM_LEVEL;
+	command_find(argv)->run(fsm, argv, argc, out);
+	return check_out_of_memory(fsm);
 }
 
 int
-fsm_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool last, struct buf *out)
+fsm_poll_blocked(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	const struct command *c = command_find(&argv[0]);
+	const struct command *command = command_find(&argv[0]);
 	int rc;
 
-	if (c == NULL || c->kind != COMMAND_WAIT) {
+	if (command == NULL || command->kind != COMMAND_WAIT) {
 		errno = EINVAL;
 		return -1;
 	}
-	rc = c->wait(f, argv, argc, cursor, last, out);
-	return failed(f) == -1 ? -1 : rc;
+	rc = command->wait(fsm, argv, argc, cursor, timed_out, out);
+	return check_out_of_memory(fsm) == -1 ? -1 : rc;
 }
 
 int64_t
-fsm_wait_ms(const struct resp_arg *argv, size_t argc)
+fsm_parse_timeout_ms(const struct resp_arg *argv, size_t argc)
 {
 	int64_t ms;
 	size_t at = resp_is(&argv[0], "TAIL") ? 2 : 3;
 
-	if (argc <= at || !fsm_number(&argv[at], 0, FSM_TTL_MAX, &ms))
+	if (argc <= at || !arg_parse_int(&argv[at], 0, FSM_TTL_MAX, &ms))
 		return 0;
 	return ms;
 }
@@ -164,78 +166,84 @@ fsm_wait_ms(const struct resp_arg *argv, size_t argc)
 /* --- applying ------------------------------------------------------------ */
 
 static void
-run(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out)
+run_write(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    struct buf *out)
 {
-	const struct command *c = command_find(&argv[0]);
+	const struct command *command = command_find(&argv[0]);
 
-	f->now = f->clock;
-	if (!command_fits(c, argc) || c->kind != COMMAND_WRITE ||
-	    c->level > f->level)
-		fsm_error(f, out, "ERR not a command of the log");
+	fsm->now = fsm->clock;
+	if (!command_accepts_argc(command, argc) ||
+	    command->kind != COMMAND_WRITE || command->level > fsm->level)
+		reply_error(fsm, out, "ERR not a command of the log");
 	else
-		(c->run != NULL ? c->run : txn_run)(f, argv, argc, out);
+		(command->run != NULL ? command->run : txn_run)(fsm, argv, argc,
+		    out);
 }
 
-/* One command of an entry, once even if it comes twice. */
+/* Run one command of an entry.  A retry in a session gets the stored reply. */
 static void
-run_once(struct fsm *f, const struct entry_command *c)
+run_write_once(struct fsm *fsm, const struct entry_command *command)
 {
-	struct session *s = NULL;
+	struct session *session = NULL;
 
-	f->reply.len = 0;
-	if (c->client_len > 0 &&
-	    (s = session_get(f, c->client, c->client_len)) == NULL)
+	fsm->reply.len = 0;
+	if (command->client_len > 0 &&
+	    (session = session_find_or_create(fsm, command->client,
+	    command->client_len)) == NULL)
 		return;
-	if (s != NULL && s->reply != NULL && c->seq == s->seq) {
-		(void)fsm_put(f, buf_put(&f->reply, s->reply->data,
-		    s->reply->len));
-		return;
-	}
-	if (s != NULL && c->seq < s->seq) {
-		fsm_error(f, &f->reply, "UNKNOWN an older request of this "
-		    "client; perhaps done");
+	if (session != NULL && session->reply != NULL &&
+	    command->seq == session->seq) {
+		(void)fsm_check_alloc(fsm,
+		    buf_put(&fsm->reply, session->reply->data,
+		    session->reply->len));
 		return;
 	}
-	run(f, c->argv, c->argc, &f->reply);
-	if (s != NULL)
-		session_reply(f, s, c->seq, &f->reply);
+	if (session != NULL && command->seq < session->seq) {
+		reply_error(fsm, &fsm->reply,
+		    "UNKNOWN an older request of this client; perhaps done");
+		return;
+	}
+	run_write(fsm, command->argv, command->argc, &fsm->reply);
+	if (session != NULL)
+		session_store_reply(fsm, session, command->seq, &fsm->reply);
 }
 
+/* Mix the entry and the counters into the hash that nodes compare. */
 static void
-digest(struct fsm *f, const void *entry, size_t len)
+update_digest(struct fsm *fsm, const void *entry, size_t len)
 {
 	unsigned char state[48];
 
-	le_put64(state, (uint64_t)f->clock);
-	le_put64(state + 8, f->rev);
-	le_put64(state + 16, f->token);
-	le_put64(state + 24, f->next_record);
-	le_put64(state + 32, f->key_cnt + f->lock_cnt + f->session_cnt);
-	le_put64(state + 40, f->bytes);
-	f->digest = hash64(entry, len, f->digest);
-	f->digest = hash64(state, sizeof(state), f->digest);
+	le_put64(state, (uint64_t)fsm->clock);
+	le_put64(state + 8, fsm->rev);
+	le_put64(state + 16, fsm->token);
+	le_put64(state + 24, fsm->next_record);
+	le_put64(state + 32, fsm->key_cnt + fsm->lock_cnt + fsm->session_cnt);
+	le_put64(state + 40, fsm->bytes);
+	fsm->digest = hash64(entry, len, fsm->digest);
+	fsm->digest = hash64(state, sizeof(state), fsm->digest);
 }
 
 int
-fsm_apply(struct fsm *f, const void *entry, size_t len, fsm_reply_fn *reply,
+fsm_apply(struct fsm *fsm, const void *entry, size_t len, fsm_reply_fn *reply,
     void *arg)
 {
-	static _Thread_local struct entry_command c;
+	static _Thread_local struct entry_command command;
 	struct entry e;
 
-	if (!entry_open(entry, len, &e, &c)) {
+	if (!entry_open(entry, len, &e, &command)) {
 		errno = EBADMSG;
 		return -1;
 	}
-	fsm_expire(f, e.clock);
-	while (entry_next(&e, &c)) {
-		run_once(f, &c);
+	fsm_expire(fsm, e.clock);
+	while (entry_next(&e, &command)) {
+		run_write_once(fsm, &command);
 		if (reply != NULL)
-			reply(arg, f->reply.data, f->reply.len);
+			reply(arg, fsm->reply.data, fsm->reply.len);
 	}
-	f->batches++;
-	digest(f, entry, len);
-	if (f->level > 0)
-		lead_applied(f, fsm_entry_origin(entry, len));
-	return failed(f);
+	fsm->batches++;
+	update_digest(fsm, entry, len);
+	if (fsm->level > 0)
+		origin_record_entry(fsm, fsm_entry_origin(entry, len));
+	return check_out_of_memory(fsm);
 }

@@ -25,122 +25,148 @@
 #include "lib/raft/limits.h"
 
 /*
- * What entries mean may change from release to release.  A cluster is at a
- * level of which every member has said that it understands it; the command
- * LEVEL, which older nodes take as an unknown one without effect, raises it.
- * From then on entries bear another mark, at which nodes of older releases stop
- * rather than apply them in their own way.
- * 0	release 0.1
- * 1	who waits for a lock has no lease: waiting needs no entries; the state
- *	knows who made the entries
- * 2	transactions, more commands on strings; host names in the addresses of members
+ * The cluster level says which commands the log may contain, and what they
+ * mean.  The leader raises it with the command LEVEL once every member supports
+ * the new level.  Later entries have a new magic number, so a node of an older
+ * release stops instead of applying them differently.
+ *
+ * Level 0 is that of release 0.1.
+ *
+ * At level 1, a client that waits for a lock has no lease, so waiting needs no
+ * entries.  The state also records the origin of each entry.
+ *
+ * Level 2 adds transactions, more commands on strings, and host names in the
+ * addresses of members.
  */
-#define FSM_LEVEL	2		/* the highest that is understood here */
-#define FSM_RAISE	"LEVEL"		/* n */
+#define FSM_LEVEL	2	/* This release supports up to this level. */
+#define FSM_RAISE_LEVEL	"LEVEL"		/* Its argument is the new level. */
 
 struct fsm;
 
-/* All nodes must have the same ones: they decide what commands answer. */
+/* All nodes must use the same limits, because replies depend on them. */
 struct fsm_limits {
-	uint64_t state_bytes;	/* keys, values, locks; then -NOSPACE */
+	uint64_t state_bytes;	/* The quota for keys, values and locks. */
 	uint64_t watch_bytes;	/* history for RWATCH */
 	uint64_t tail_bytes;	/* records for TAIL */
 	size_t watch_cnt;	/* revisions of history */
 	size_t session_cnt;
-	int64_t session_ms;	/* an idle session ends */
+	int64_t session_ms;	/* A session expires after this idle time. */
 };
 
 struct fsm_info {
 	uint64_t level;
 	int64_t clock_ms;
-	uint64_t rev;		/* of the last change */
+	uint64_t rev;		/* The revision of the last change. */
 	uint64_t keys, locks, sessions;
 	uint64_t expiring;	/* keys that have a TTL */
-	uint64_t bytes;		/* that count towards state_bytes */
+	uint64_t bytes;		/* The bytes that count towards the quota. */
 	uint64_t token;		/* the last fencing token given */
 	uint64_t watch_first;	/* oldest revision in the history */
 	uint64_t tail_first, tail_next;
 	uint64_t batches;	/* entries applied since the beginning */
-	uint64_t digest;	/* of all of them */
+	uint64_t digest;	/* A running hash of all applied entries. */
 };
 
-int	fsm_open(struct fsm **fp, const struct fsm_limits *limits); /* or NULL */
-void	fsm_close(struct fsm *f);
-void	fsm_info(const struct fsm *f, struct fsm_info *info);
+/* Create an empty state.  If limits is NULL, the defaults apply. */
+int	fsm_open(struct fsm **fp, const struct fsm_limits *limits);
 
-/* When something expires next, or INT64_MAX: then an entry is wanted. */
-int64_t	fsm_next_due(const struct fsm *f);
-
-/* Let end what is over at the time of the entry that is to be applied next. */
-void	fsm_expire(struct fsm *f, int64_t clock_ms);
-
-/* The cluster level that a write needs; for a transaction, its highest. */
-unsigned int	fsm_level_needed(const struct command *c,
-		    const struct resp_arg *argv, size_t argc);
-
-/* Has it a condition or a time twice?  Then it must not enter the log. */
-bool	fsm_repeats(const struct resp_arg *argv, size_t argc);
-#define FSM_REPEATS	"ERR syntax error: a condition or a time is given twice"
+void	fsm_close(struct fsm *fsm);
+void	fsm_get_info(const struct fsm *fsm, struct fsm_info *info);
 
 /*
- * A command against the quota: may it add bytes?  Deletions, unlocks and
- * renewals may go on when a disk is nearly full.  A repeated LOCK is a renewal.
+ * Return the time at which the next key or lease expires, or INT64_MAX.  The
+ * leader must submit an entry then, because only entries advance the clock.
  */
-bool	fsm_grows(struct fsm *f, const struct command *c,
+int64_t	fsm_get_next_expiry(const struct fsm *fsm);
+
+/*
+ * Advance the clock to the time of the entry that will be applied next, and
+ * remove the keys, leases and sessions that have expired by then.
+ */
+void	fsm_expire(struct fsm *fsm, int64_t clock_ms);
+
+/*
+ * Return the cluster level that a write needs.  A transaction needs the highest
+ * level of its commands.
+ */
+unsigned int	fsm_level_needed(const struct command *command,
+		    const struct resp_arg *argv, size_t argc);
+
+/*
+ * Does a SET or DELIF repeat a condition or a TTL?  Such a request must not
+ * enter the log.
+ */
+bool	fsm_has_repeated_option(const struct resp_arg *argv, size_t argc);
+#define FSM_REPEATED_OPTION \
+	"ERR syntax error: a condition or a time is given twice"
+
+/*
+ * Can this command add bytes to the state?  Deletions, unlocks and renewals
+ * cannot, so they still work on a nearly full disk.  A repeated LOCK is a
+ * renewal.
+ */
+bool	fsm_may_grow(struct fsm *fsm, const struct command *command,
 	    const struct resp_arg *argv);
 
 /*
- * Is this a request of somebody who waits in line for a lock, and would change
- * nothing?  Then it needs no entry: the answer is 0.  A client in line counts as
- * heard at now_ms, a time of this machine, even when its request changes the TTL.
+ * If the request comes from a client that waits for a lock, mark that client as
+ * seen at now_ms, a time of this machine.  Return true if the request changes
+ * nothing else: it then needs no log entry, and its reply is 0.
  */
-bool	fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
-	    int64_t now_ms);
+bool	fsm_refresh_waiter(struct fsm *fsm, const struct resp_arg *argv,
+	    size_t argc, int64_t now_ms);
 
 /*
- * Find the clients in line that were silent for as long as their lease would be,
- * between since_ms and until_ms.  For each, propose gets the command that removes
- * it, and returns false to end the search; then the result is false, too.  A client
- * that was found counts as heard at now_ms.
+ * Find the lock waiters that were silent for their whole TTL between since_ms
+ * and until_ms, and mark them as seen at now_ms.  For each, propose receives
+ * the command that removes it.  Stop and return false if propose returns false.
  */
-typedef bool fsm_propose_fn(void *arg, const struct resp_arg *argv, size_t argc);
-bool	fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
-	    int64_t until_ms, fsm_propose_fn *propose, void *arg);
+typedef bool fsm_propose_fn(void *arg, const struct resp_arg *argv,
+    size_t argc);
+bool	fsm_find_silent_waiters(struct fsm *fsm, int64_t now_ms,
+	    int64_t since_ms, int64_t until_ms, fsm_propose_fn *propose,
+	    void *arg);
 
 /* Is this request, or a later one of the client, done already? */
-bool	fsm_answered(struct fsm *f, const void *client, size_t len,
+bool	fsm_is_request_done(struct fsm *fsm, const void *client, size_t len,
 	    uint64_t seq);
 
 /*
- * Append the reply; argv is a COMMAND_READ that fits.  What is left of
- * a TTL counts from clock_ms, or from the last entry if that is later.
+ * Run a COMMAND_READ with a valid argument count, and append its reply.  TTLs
+ * are reported as of clock_ms, or as of the last entry if that is later.
  */
-int	fsm_read(struct fsm *f, const struct resp_arg *argv, size_t argc,
+int	fsm_read(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 	    int64_t clock_ms, struct buf *out);
 
 /*
- * A COMMAND_WAIT: 1 the reply is in out, 0 not yet, ask again when more was
- * applied, -1.  *cursor is 0 the first time and remembers how far we looked.
- * last: time is up, answer now.
+ * Try to answer a COMMAND_WAIT.  Return 1 if the reply is in out, 0 if the
+ * command must wait for more entries, and -1 on error.  *cursor starts at 0 and
+ * keeps the position between calls.  With timed_out, there is always a reply.
  */
-int	fsm_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
-	    uint64_t *cursor, bool last, struct buf *out);
-int64_t	fsm_wait_ms(const struct resp_arg *argv, size_t argc);
+int	fsm_poll_blocked(struct fsm *fsm, const struct resp_arg *argv,
+	    size_t argc, uint64_t *cursor, bool timed_out, struct buf *out);
+int64_t	fsm_parse_timeout_ms(const struct resp_arg *argv, size_t argc);
 
-/* --- transactions ---------------------------------------------------- */
+/* --- transactions -------------------------------------------------------- */
 
-#define FSM_TXN_BYTES	((size_t)16 << 20)	/* and again of its answer */
+/* This limits a transaction, and separately its reply. */
+#define FSM_TXN_BYTES	((size_t)16 << 20)
 #define FSM_TXN_CNT	10000			/* commands and watched keys */
 #define FSM_TXN_TOOBIG	"TOOBIG a transaction has at most 10000 commands and " \
 			"watched keys, and 16 MiB"
-#define FSM_TXN_CHANGED	"*-1\r\n"		/* the answer if a watched key did */
-#define FSM_STAMP	"STAMP"			/* key ...: a read, for fsm_txn_watch() */
+/* EXEC gets this reply if a watched key has changed. */
+#define FSM_TXN_CHANGED	"*-1\r\n"
+/* "STAMP key ..." reads the conditions for fsm_txn_watch(). */
+#define FSM_STAMP	"STAMP"
 
-/* One that is being put together, watches first.  Begins as zeros; release body. */
+/*
+ * A transaction under construction: first the watches, then the commands.
+ * Initialize it with zeros, and release body afterwards.
+ */
 struct fsm_txn {
 	struct buf body;
 	size_t cnt;
-	uint64_t grows;		/* the state, by at most so many bytes */
+	uint64_t grows;		/* It adds at most this many bytes. */
 	bool writes;
 };
 
@@ -151,36 +177,42 @@ struct fsm_txn_request {
 };
 
 /*
- * Add the answer to FSM_STAMP of cnt keys, or a command.  Returns NULL, or the error
- * for the client; after that, the transaction must not be sent.
+ * Add the answer to FSM_STAMP of cnt keys, or a command.  Returns NULL, or the
+ * error for the client; after that, the transaction must not be sent.
  */
-const char	*fsm_txn_watch(struct fsm_txn *t, const struct resp_arg *stamps,
-		    size_t cnt);
-const char	*fsm_txn_add(struct fsm_txn *t, const struct resp_arg *argv, size_t argc);
-/* All of it as one command, a write if t->writes.  It points into t. */
-void	fsm_txn_request(const struct fsm_txn *t, struct fsm_txn_request *r);
+const char	*fsm_txn_watch(struct fsm_txn *txn,
+		    const struct resp_arg *stamps, size_t cnt);
+const char	*fsm_txn_add(struct fsm_txn *txn, const struct resp_arg *argv,
+	    size_t argc);
+
+/* Encode the transaction as a single command, which points into txn. */
+void	fsm_txn_build_request(const struct fsm_txn *txn,
+	    struct fsm_txn_request *packed);
 
 /*
- * A script works on a draft: a state of its own with copies of some keys.  fsm_copy()
- * appends the request that makes the copy, a SET or a DEL; clock_ms is as for fsm_read().
- * fsm_try() runs a command with IN_SCRIPT on a draft, without an entry.
+ * A script works on a draft: a state of its own with copies of some keys.
+ * fsm_encode_key_copy() appends the request that makes the copy, a SET or a
+ * DEL; clock_ms is as for fsm_read().  fsm_run_on_draft() runs a command with
+ * IN_SCRIPT on a draft, without an entry.
  */
-int	fsm_copy(struct fsm *f, const struct resp_arg *key, int64_t clock_ms,
-	    struct buf *out);
-int	fsm_try(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out);
+int	fsm_encode_key_copy(struct fsm *fsm, const struct resp_arg *key,
+	    int64_t clock_ms, struct buf *out);
+int	fsm_run_on_draft(struct fsm *fsm, const struct resp_arg *argv,
+	    size_t argc, struct buf *out);
 
-/* --- log entries ----------------------------------------------------- */
+/* --- log entries --------------------------------------------------------- */
 
 struct fsm_batch {
 	struct buf b;
 	uint32_t count;
-	uint64_t level;		/* of the cluster, from fsm_info() */
+	uint64_t level;		/* The current cluster level. */
 };
 
 /*
- * An empty batch may be ended too; it moves the clock.  client: "" for a
- * command that is not part of a session.  After fsm_batch_end() the bytes in
- * b.data, a multiple of 8, are the entry and may be taken away (free(3)).
+ * Collect commands into one log entry.  client is "" for a command outside a
+ * session.  After fsm_batch_end(), b.data holds the entry, padded to a multiple
+ * of 8 bytes; the caller may take it and free(3) it.  An entry without commands
+ * only advances the clock.
  */
 int	fsm_batch_add(struct fsm_batch *batch, const void *client,
 	    size_t client_len, uint64_t seq, const struct resp_arg *argv,
@@ -188,35 +220,43 @@ int	fsm_batch_add(struct fsm_batch *batch, const void *client,
 int	fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms,
 	    uint64_t origin);
 size_t	fsm_batch_size(const struct fsm_batch *batch);
-/* fsm_waits() for every command, before fsm_batch_end(): is it true of all? */
-bool	fsm_batch_waits(struct fsm *f, const struct fsm_batch *batch,
-	    int64_t now_ms);
-uint64_t	fsm_entry_origin(const void *entry, size_t len); /* 0: none */
 
 /*
- * The origin of the entry with this number, counted as fsm_info() does, also
- * after it has left the log; 0 if there is none yet.  False: not known, because
- * it was made before level 1, or hundreds of leaders ago.
+ * Call fsm_refresh_waiter() for each command of an unfinished batch.  Return
+ * true if none of them needs a log entry.
  */
-bool	fsm_origin(const struct fsm *f, uint64_t number, uint64_t *origin);
+bool	fsm_batch_refresh_waiters(struct fsm *fsm,
+	    const struct fsm_batch *batch, int64_t now_ms);
 
-/* Called once a command, in order; the reply is gone after the call. */
+/* Return the id that the leader gave this entry, or 0 if it has none. */
+uint64_t	fsm_entry_origin(const void *entry, size_t len);
+
+/*
+ * Find the origin of an applied entry, even after it has left the log.  number
+ * counts like fsm_info.batches; *origin is 0 for an entry that is not applied
+ * yet.  Return false if the entry predates level 1, or is hundreds of leaders
+ * old.
+ */
+bool	fsm_find_origin(const struct fsm *fsm, uint64_t number,
+	    uint64_t *origin);
+
+/* This receives each command's reply, which is valid only during the call. */
 typedef void fsm_reply_fn(void *arg, const void *reply, size_t len);
 
 /* Apply an entry; reply may be NULL. */
-int	fsm_apply(struct fsm *f, const void *entry, size_t len,
+int	fsm_apply(struct fsm *fsm, const void *entry, size_t len,
 	    fsm_reply_fn *reply, void *arg);
 
-/* --- snapshots ------------------------------------------------------- */
+/* --- snapshots ----------------------------------------------------------- */
 
 /*
- * Write all state to an empty file open for reading and writing; not synced,
- * but most of it on the disk already.  Changes nothing and allocates nothing,
- * so a child of a process with threads may call it; one call at a time.
+ * Write the whole state to an empty file that is open for reading and writing.
+ * The caller must sync it.  The function allocates nothing, so a forked child
+ * of a threaded process may call it.  It is not reentrant.
  */
-int	fsm_save_file(struct fsm *f, int fd);
+int	fsm_save_file(struct fsm *fsm, int fd);
 
-/* Replace all state; after EBADMSG it is as before. */
-int	fsm_load(struct fsm *f, const void *data, size_t len);
+/* Replace the state with a snapshot.  After EBADMSG the state is unchanged. */
+int	fsm_load(struct fsm *fsm, const void *data, size_t len);
 
 #endif /* CMD_RAFTNODE_STATE_FSM_H */

@@ -1,4 +1,7 @@
-/* history_ring: the last items of a numbered sequence: history, and records. */
+/*
+ * history_ring: ring buffers of the latest key changes and records, and the
+ * commands RWATCH, PROPOSE and TAIL that use them.
+ */
 
 #include <assert.h>
 #include <stdlib.h>
@@ -11,236 +14,264 @@
 #define ITEM_COST	32
 
 struct item *
-ring_at(const struct ring *r, size_t i)
+ring_at(const struct ring *ring, size_t i)
 {
-	assert(r->cap > 0);
-	return &r->items[(r->head + i) % r->cap];
+	assert(ring->cap > 0);
+	return &ring->items[(ring->head + i) % ring->cap];
 }
 
 static uint64_t
-cost(const struct item *it)
+count_item_bytes(const struct item *item)
 {
-	return ITEM_COST + (it->key == NULL ? 0 : it->key->len) +
-	    (it->value == NULL ? 0 : it->value->len);
+	return ITEM_COST + (item->key == NULL ? 0 : item->key->len) +
+	    (item->value == NULL ? 0 : item->value->len);
 }
 
 static void
-drop_first(struct ring *r)
+drop_first(struct ring *ring)
 {
-	struct item *it = ring_at(r, 0);
+	struct item *item = ring_at(ring, 0);
 
-	r->bytes -= cost(it);
-	r->first++;
-	blob_drop(it->key);
-	blob_drop(it->value);
-	r->head = (r->head + 1) % r->cap;
-	r->cnt--;
+	ring->bytes -= count_item_bytes(item);
+	ring->first++;
+	blob_unref(item->key);
+	blob_unref(item->value);
+	ring->head = (ring->head + 1) % ring->cap;
+	ring->cnt--;
 }
 
 void
-ring_trim(struct ring *r, size_t cnt, uint64_t bytes)
+ring_trim(struct ring *ring, size_t cnt, uint64_t bytes)
 {
-	while (r->cnt > 0 && (r->cnt > cnt || r->bytes > bytes))
-		drop_first(r);
+	while (ring->cnt > 0 && (ring->cnt > cnt || ring->bytes > bytes))
+		drop_first(ring);
 }
 
 static bool
-grow(struct fsm *f, struct ring *r)
+grow_if_full(struct fsm *fsm, struct ring *ring)
 {
-	size_t cap = r->cap == 0 ? 64 : r->cap * 2, i;
+	size_t cap = ring->cap == 0 ? 64 : ring->cap * 2, i;
 	struct item *items;
 
-	if (r->cnt < r->cap)
+	if (ring->cnt < ring->cap)
 		return true;
 	if ((items = calloc(cap, sizeof(*items))) == NULL) {
-		f->failed = true;
+		fsm->failed = true;
 		return false;
 	}
-	for (i = 0; i < r->cnt; i++)
-		items[i] = *ring_at(r, i);
-	free(r->items);
-	r->items = items;
-	r->cap = cap;
-	r->head = 0;
+	for (i = 0; i < ring->cnt; i++)
+		items[i] = *ring_at(ring, i);
+	free(ring->items);
+	ring->items = items;
+	ring->cap = cap;
+	ring->head = 0;
 	return true;
 }
 
 void
-ring_add(struct fsm *f, struct ring *r, char kind, struct blob *key,
+ring_add(struct fsm *fsm, struct ring *ring, char kind, struct blob *key,
     struct blob *value)
 {
-	struct item *it;
+	struct item *item;
 
-	if (!grow(f, r)) {
-		blob_drop(key);
-		blob_drop(value);
+	if (!grow_if_full(fsm, ring)) {
+		blob_unref(key);
+		blob_unref(value);
 		return;
 	}
-	it = ring_at(r, r->cnt++);
-	*it = (struct item){ key, value, kind };
-	r->bytes += cost(it);
+	item = ring_at(ring, ring->cnt++);
+	*item = (struct item){ key, value, kind };
+	ring->bytes += count_item_bytes(item);
 }
 
 void
-ring_free(struct ring *r)
+ring_free(struct ring *ring)
 {
-	while (r->cnt > 0)
-		drop_first(r);
-	free(r->items);
-	memset(r, 0, sizeof(*r));
+	while (ring->cnt > 0)
+		drop_first(ring);
+	free(ring->items);
+	memset(ring, 0, sizeof(*ring));
 }
 
-/* PROPOSE record ...: the number of the last one */
+/*
+ * "PROPOSE record ..." appends the records, and replies with the last number.
+ */
 void
-ring_propose(struct fsm *f, const struct resp_arg *argv, size_t argc,
+ring_propose(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct blob *b;
+	struct blob *blob;
 	size_t i;
 
 	for (i = 1; i < argc; i++) {
 		if (argv[i].len > FSM_VALUE_MAX) {
-			fsm_error(f, out,
+			reply_error(fsm, out,
 			    "TOOBIG a record has at most 1048576 bytes");
 			return;
 		}
 	}
 	for (i = 1; i < argc; i++) {
-		if ((b = blob_new(f, argv[i].data, argv[i].len)) == NULL)
+		if ((blob = blob_new(fsm, argv[i].data, argv[i].len)) == NULL)
 			return;
-		ring_add(f, &f->records, 'r', NULL, b);
-		f->next_record++;
+		ring_add(fsm, &fsm->records, ITEM_RECORD, NULL, blob);
+		fsm->next_record++;
 	}
-	ring_trim(&f->records, SIZE_MAX, f->limits.tail_bytes);
-	(void)fsm_put(f, resp_int(out, (int64_t)f->next_record - 1));
+	ring_trim(&fsm->records, SIZE_MAX, fsm->limits.tail_bytes);
+	(void)fsm_check_alloc(fsm,
+	    resp_int(out, (int64_t)fsm->next_record - 1));
 }
 
-/* RECOVERED: what was numbered by those who are lost is not numbered again. */
+/*
+ * RECOVERED makes all counters jump ahead, so that a recovered cluster does not
+ * reuse revisions, tokens or record numbers that the lost nodes issued.
+ */
 void
-ring_recovered(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
+ring_skip_lost_numbers(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, struct buf *out)
 {
 	(void)argv;
 	(void)argc;
-	ring_trim(&f->history, 0, 0);
-	f->rev += FSM_RECOVERED_JUMP;
-	f->history.first = f->rev + 1;
-	f->token += FSM_RECOVERED_JUMP;
-	f->records.first += FSM_RECOVERED_JUMP;
-	f->next_record += FSM_RECOVERED_JUMP;
-	(void)fsm_put(f, resp_int(out, (int64_t)f->rev));
+	ring_trim(&fsm->history, 0, 0);
+	fsm->rev += FSM_RECOVERED_JUMP;
+	fsm->history.first = fsm->rev + 1;
+	fsm->token += FSM_RECOVERED_JUMP;
+	fsm->records.first += FSM_RECOVERED_JUMP;
+	fsm->next_record += FSM_RECOVERED_JUMP;
+	(void)fsm_check_alloc(fsm, resp_int(out, (int64_t)fsm->rev));
 }
 
-struct ask {
+struct ring_query {
 	const struct ring *ring;
 	uint64_t next;		/* the number the next item will have */
-	const struct resp_arg *prefix;	/* or NULL: all */
+	const struct resp_arg *prefix;	/* NULL matches all items. */
 	int64_t count;
-	bool last;
+	bool timed_out;
 };
 
 static bool
-wanted(const struct ask *a, const struct item *it)
+matches_prefix(const struct ring_query *query, const struct item *item)
 {
-	return a->prefix == NULL || (it->key->len >= a->prefix->len &&
-	    memcmp(it->key->data, a->prefix->data, a->prefix->len) == 0);
+	return query->prefix == NULL ||
+	    (item->key->len >= query->prefix->len &&
+	    memcmp(item->key->data, query->prefix->data,
+	    query->prefix->len) == 0);
 }
 
 static void
-put_item(struct fsm *f, uint64_t num, const struct item *it, struct buf *out)
+put_item(struct fsm *fsm, uint64_t num, const struct item *item,
+    struct buf *out)
 {
-	const char *kind = it->kind == 'p' ? "put" : it->kind == 'd' ? "del" :
+	const char *kind = item->kind == ITEM_PUT ? "put" :
+	    item->kind == ITEM_DELETE		  ? "del" :
 	    "expire";
 
-	if (it->kind == 'r') {
-		if (fsm_put(f, resp_array(out, 2)) &&
-		    fsm_put(f, resp_int(out, (int64_t)num)))
-			(void)fsm_put(f, resp_bulk(out, it->value->data,
-			    it->value->len));
+	if (item->kind == ITEM_RECORD) {
+		if (fsm_check_alloc(fsm, resp_array(out, 2)) &&
+		    fsm_check_alloc(fsm, resp_int(out, (int64_t)num)))
+			(void)fsm_check_alloc(fsm,
+			    resp_bulk(out, item->value->data,
+			    item->value->len));
 		return;
 	}
-	if (!fsm_put(f, resp_array(out, 4)) ||
-	    !fsm_put(f, resp_int(out, (int64_t)num)) ||
-	    !fsm_put(f, resp_bulk(out, kind, strlen(kind))) ||
-	    !fsm_put(f, resp_bulk(out, it->key->data, it->key->len)))
+	if (!fsm_check_alloc(fsm, resp_array(out, 4)) ||
+	    !fsm_check_alloc(fsm, resp_int(out, (int64_t)num)) ||
+	    !fsm_check_alloc(fsm, resp_bulk(out, kind, strlen(kind))) ||
+	    !fsm_check_alloc(fsm,
+	    resp_bulk(out, item->key->data, item->key->len)))
 		return;
-	if (it->value == NULL)
-		(void)fsm_put(f, resp_nil(out));
+	if (item->value == NULL)
+		(void)fsm_check_alloc(fsm, resp_nil(out));
 	else
-		(void)fsm_put(f, resp_bulk(out, it->value->data,
-		    it->value->len));
+		(void)fsm_check_alloc(fsm, resp_bulk(out, item->value->data,
+		    item->value->len));
 }
 
-/* [next, item ...] from *cursor on; numbers in a ring have no holes. */
+/*
+ * Reply [next cursor, item ...] with the items from *cursor on, and return 1.
+ * Return 0 if the query must wait for an item.
+ */
 static int
-answer(struct fsm *f, const struct ask *a, uint64_t *cursor, struct buf *out)
+answer_query(struct fsm *fsm, const struct ring_query *query, uint64_t *cursor,
+    struct buf *out)
 {
-	const struct ring *r = a->ring;
+	const struct ring *ring = query->ring;
 	struct buf found = { 0 };
 	int64_t n = 0;
 
-	if (*cursor < r->first) {
-		(void)fsm_put(f, buf_printf(out, "-COMPACTED %llu is the "
-		    "oldest\r\n", (unsigned long long)r->first));
+	if (*cursor < ring->first) {
+		(void)fsm_check_alloc(fsm,
+		    buf_printf(out, "-COMPACTED %llu is the oldest\r\n",
+		    (unsigned long long)ring->first));
 		return 1;
 	}
-	for (; *cursor < a->next && n < a->count && found.len < REPLY_BYTES;
+	for (; *cursor < query->next && n < query->count &&
+	    found.len < REPLY_BYTES;
 	    (*cursor)++) {
-		const struct item *it = ring_at(r,
-		    (size_t)(*cursor - r->first));
+		const struct item *item = ring_at(ring,
+		    (size_t)(*cursor - ring->first));
 
-		if (!wanted(a, it))
+		if (!matches_prefix(query, item))
 			continue;
-		put_item(f, *cursor, it, &found);
+		put_item(fsm, *cursor, item, &found);
 		n++;
 	}
-	if (n == 0 && !a->last)
+	if (n == 0 && !query->timed_out)
 		return 0;
-	if (fsm_put(f, resp_array(out, (size_t)n + 1)) &&
-	    fsm_put(f, resp_int(out, (int64_t)*cursor)))
-		(void)fsm_put(f, buf_put(out, found.data, found.len));
+	if (fsm_check_alloc(fsm, resp_array(out, (size_t)n + 1)) &&
+	    fsm_check_alloc(fsm, resp_int(out, (int64_t)*cursor)))
+		(void)fsm_check_alloc(fsm, buf_put(out, found.data, found.len));
 	buf_release(&found);
 	return 1;
 }
 
 static int
-ask(struct fsm *f, struct ask *a, const struct resp_arg *from,
-    const struct resp_arg *ms, const struct resp_arg *count, uint64_t zero,
-    uint64_t *cursor, struct buf *out)
+parse_and_answer_query(struct fsm *fsm, struct ring_query *query,
+    const struct resp_arg *from, const struct resp_arg *ms,
+    const struct resp_arg *count, uint64_t default_start, uint64_t *cursor,
+    struct buf *out)
 {
 	int64_t n, wait;
 
-	a->count = REPLY_CNT;
-	if (!fsm_number(from, 0, INT64_MAX - 1, &n) ||
-	    !fsm_number(ms, 0, FSM_TTL_MAX, &wait) ||
-	    (count != NULL && !fsm_number(count, 1, REPLY_CNT, &a->count))) {
-		fsm_error(f, out,
+	query->count = REPLY_CNT;
+	if (!arg_parse_int(from, 0, INT64_MAX - 1, &n) ||
+	    !arg_parse_int(ms, 0, FSM_TTL_MAX, &wait) ||
+	    (count != NULL &&
+	    !arg_parse_int(count, 1, REPLY_CNT, &query->count))) {
+		reply_error(fsm, out,
 		    "ERR value is not an integer or out of range");
 		return 1;
 	}
 	if (*cursor == 0)
-		*cursor = n == 0 ? zero : (uint64_t)n;
-	return answer(f, a, cursor, out);
+		*cursor = n == 0 ? default_start : (uint64_t)n;
+	return answer_query(fsm, query, cursor, out);
 }
 
-/* RWATCH prefix from ms [count]: changes from a revision on; 0: from now on */
+/*
+ * "RWATCH prefix from ms [count]" waits for changes from that revision on.  If
+ * from is 0, it starts with the next change.
+ */
 int
-ring_watch(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool last, struct buf *out)
+ring_watch(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	struct ask a = { &f->history, f->rev + 1, &argv[1], 0, last };
+	struct ring_query query = { &fsm->history, fsm->rev + 1, &argv[1], 0,
+	    timed_out };
 
-	return ask(f, &a, &argv[2], &argv[3], argc > 4 ? &argv[4] : NULL,
-	    f->rev + 1, cursor, out);
+	return parse_and_answer_query(fsm, &query, &argv[2], &argv[3],
+	    argc > 4 ? &argv[4] : NULL, fsm->rev + 1, cursor, out);
 }
 
-/* TAIL from ms [count]: records; 0: from the oldest that is kept */
+/*
+ * "TAIL from ms [count]" waits for records from that number on.  If from is 0,
+ * it starts with the oldest record that is kept.
+ */
 int
-ring_tail(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool last, struct buf *out)
+ring_tail(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	struct ask a = { &f->records, f->next_record, NULL, 0, last };
+	struct ring_query query = { &fsm->records, fsm->next_record, NULL, 0,
+	    timed_out };
 
-	return ask(f, &a, &argv[1], &argv[2], argc > 3 ? &argv[3] : NULL,
-	    f->records.first, cursor, out);
+	return parse_and_answer_query(fsm, &query, &argv[1], &argv[2],
+	    argc > 3 ? &argv[3] : NULL, fsm->records.first, cursor, out);
 }

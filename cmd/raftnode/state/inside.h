@@ -1,4 +1,4 @@
-/* inside: what the files of the state share, from the ground up. */
+/* inside: the types and functions that the files of state/ share. */
 #ifndef CMD_RAFTNODE_STATE_INSIDE_H
 #define CMD_RAFTNODE_STATE_INSIDE_H
 
@@ -12,11 +12,11 @@
 #include "resp.h"
 #include "lib/base/buf.h"
 
-/* tree.h's functions, of which a file needs some; cppcheck finds no tree.h. */
+/* Generate the functions of a red-black tree; a file may leave some unused. */
 #define TREE(name, type, field, cmp) RB_GENERATE_INTERNAL(name, type, field, \
 	cmp, static __attribute__((unused)))
 
-/* --- ground.c ------------------------------------------------------------ */
+/* --- blob.c -------------------------------------------------------------- */
 
 /* Immutable bytes that several places may hold. */
 struct blob {
@@ -25,49 +25,58 @@ struct blob {
 	unsigned char data[];
 };
 
-struct blob	*blob_new(struct fsm *f, const void *data, size_t len);
-struct blob	*blob_ref(struct blob *b);
-void		blob_drop(struct blob *b);	/* NULL is allowed */
+struct blob	*blob_new(struct fsm *fsm, const void *data, size_t len);
+struct blob	*blob_ref(struct blob *blob);
+void		blob_unref(struct blob *blob);	/* NULL is allowed */
 int		blob_cmp(const struct blob *a, const struct blob *b);
 
-void	*fsm_alloc(struct fsm *f, size_t size);	/* zeros */
+/* Allocate zeroed memory.  On failure, set fsm->failed and return NULL. */
+void	*fsm_alloc(struct fsm *fsm, size_t size);
 
-/* --- expiry_list.c -------------------------------------------------------- */
+/* --- expiry_list.c ------------------------------------------------------- */
 
 /*
- * What expires, in an order that is the same on every node: by time, then
- * keys before locks, then by name.
+ * The expiry of a key or a lease.  Every node sorts these the same way: by
+ * time, then keys before leases, then by name.
  */
-enum due_kind { DUE_KEY, DUE_MEMBER };
+enum expiry_kind { EXPIRY_KEY, EXPIRY_LEASE };
 
-struct due {
-	RB_ENTRY(due) node;
-	int64_t at;		/* 0: does not expire, not in the tree */
-	enum due_kind kind;
-	const struct blob *name, *sub;
+struct expiry {
+	RB_ENTRY(expiry) node;
+	int64_t at;	/* 0 if it never expires, and so is not in the tree. */
+	enum expiry_kind kind;
+	const struct blob *name, *owner;
 };
 
-RB_HEAD(due_tree, due);
+RB_HEAD(expiry_tree, expiry);
 
-void	due_set(struct fsm *f, struct due *d, int64_t at);	/* 0: never */
-struct due	*due_first(struct fsm *f);	/* NULL: nothing expires */
-int64_t	due_left(const struct fsm *f, const struct due *d);	/* or -1 */
+/* Schedule the expiry, or cancel it if at is 0. */
+void	expiry_set_time(struct fsm *fsm, struct expiry *expiry, int64_t at);
 
-/* --- command_io.c --------------------------------------------------------- */
+/* Return the earliest expiry, or NULL if nothing expires. */
+struct expiry	*expiry_find_first(struct fsm *fsm);
 
-bool	fsm_number(const struct resp_arg *arg, int64_t min, int64_t max,
+/* Return the remaining milliseconds, or -1 if no expiry is set. */
+int64_t	expiry_get_ms_left(const struct fsm *fsm, const struct expiry *expiry);
+
+/* --- command_io.c -------------------------------------------------------- */
+
+bool	arg_parse_int(const struct resp_arg *arg, int64_t min, int64_t max,
 	    int64_t *v);
 
-/* Replies: a failed append is noted in f, and makes the state unusable. */
-bool	fsm_put(struct fsm *f, int rc);
-void	fsm_error(struct fsm *f, struct buf *out, const char *text);
+/*
+ * Check the result of a call that allocates, such as an append to a reply.  If
+ * rc is -1, mark the state as unusable and return false.
+ */
+bool	fsm_check_alloc(struct fsm *fsm, int rc);
+void	reply_error(struct fsm *fsm, struct buf *out, const char *text);
 
 #define NOT_A_NUMBER	"ERR value is not an integer or out of range"
 #define VALUE_TOOBIG	"TOOBIG a value has at most 1048576 bytes"
 #define ANSWER_TOOBIG	"TOOBIG the answer of a transaction has at most 16 MiB"
 
-/* Would more bytes exceed the quota?  Then out says so. */
-bool	fsm_full(struct fsm *f, uint64_t more, struct buf *out);
+/* If more bytes would exceed the quota, append an error and return true. */
+bool	refuse_over_quota(struct fsm *fsm, uint64_t more, struct buf *out);
 
 /* --- the state ----------------------------------------------------------- */
 
@@ -75,7 +84,7 @@ struct key {
 	RB_ENTRY(key) node;
 	struct blob *name, *value;
 	uint64_t create_rev, mod_rev;
-	struct due due;
+	struct expiry expiry;
 };
 
 RB_HEAD(key_tree, key);
@@ -83,21 +92,22 @@ RB_HEAD(key_tree, key);
 /* The first member holds the lock, the others wait in order. */
 struct member {
 	TAILQ_ENTRY(member) entry;
-	struct lock_name *lock;
+	struct lock *lock;
 	struct blob *owner, *value;
-	uint64_t token;		/* 0: waits */
+	uint64_t token;		/* The fencing token, or 0 while waiting. */
 	int64_t ttl;
-	struct due due;
-	int64_t heard_ms;	/* here, not part of the state; see fsm_waits() */
+	struct expiry expiry;
+	/* This is not replicated; see fsm_refresh_waiter(). */
+	int64_t last_seen_ms;
 };
 
-struct lock_name {
-	RB_ENTRY(lock_name) node;
+struct lock {
+	RB_ENTRY(lock) node;
 	struct blob *name;
 	TAILQ_HEAD(member_list, member) members;
 };
 
-RB_HEAD(lock_tree, lock_name);
+RB_HEAD(lock_tree, lock);
 
 struct session {
 	RB_ENTRY(session) node;
@@ -110,13 +120,21 @@ struct session {
 RB_HEAD(session_tree, session);
 TAILQ_HEAD(session_list, session);
 
+/* Snapshots store these letters. */
+enum item_kind {
+	ITEM_PUT = 'p',
+	ITEM_DELETE = 'd',
+	ITEM_EXPIRE = 'e',
+	ITEM_RECORD = 'r',
+};
+
 /*
- * The last items of a numbered sequence, history or records, without holes:
- * the number is first + place.  There may be 100,000 small ones, so no padding.
+ * A change in the history of keys, or a record.  Its number follows from its
+ * position in the ring.  The struct is packed, because there may be 100,000.
  */
 struct item {
 	struct blob *key, *value;
-	char kind;		/* 'p' put, 'd' del, 'e' expire, 'r' record */
+	char kind;		/* an enum item_kind */
 } __attribute__((packed));
 
 struct ring {
@@ -126,19 +144,20 @@ struct ring {
 	uint64_t first;		/* the oldest number that is still here */
 };
 
-/* The number of an entry, and its origin; those after it have the next ones. */
-struct lead {
+/* A run of entries with consecutive origins, described by its first entry. */
+struct origin_run {
 	uint64_t first, origin;
 };
 
-#define LEADS_MAX	512
+#define ORIGIN_RUNS_MAX	512
 
 struct fsm {
 	struct fsm_limits limits;
 	struct key_tree keys;
-	struct key **found;	/* lately, by the hash of their names; or NULL */
+	/* Recently used keys, indexed by a hash of their names, or NULL. */
+	struct key **key_cache;
 	struct lock_tree locks;
-	struct due_tree dues;
+	struct expiry_tree expiries;
 	struct session_tree sessions;
 	struct session_list used;
 	struct ring history, records;
@@ -148,18 +167,25 @@ struct fsm {
 	uint64_t expiring_cnt;	/* keys that have a TTL */
 	uint64_t batches, digest;
 	uint64_t level;
-	struct lead leads[LEADS_MAX];	/* the last ones, from level 1 on */
-	size_t lead_cnt;
-	int64_t now;		/* of the present read; not part of the state */
-	struct blob **cursors;	/* of SCAN, or NULL; not part of the state */
-	bool in_txn;		/* so the answer has a limit */
-	struct buf reply;	/* of the command being applied */
+	/* The most recent runs; they are recorded from level 1 on. */
+	struct origin_run origin_runs[ORIGIN_RUNS_MAX];
+	size_t origin_run_cnt;
+	/* The time of the current read; it is not replicated. */
+	int64_t now;
+	/*
+	 * The key names for recent SCAN cursors, or NULL; they are not
+	 * replicated.
+	 */
+	struct blob **cursors;
+	bool in_txn;		/* A transaction limits the reply's size. */
+	struct buf reply;	/* The reply to the current command. */
 	bool failed;		/* out of memory: the state is not to be used */
 };
 
-/* Fixed costs, so that many small things also reach the quota. */
+/* Each key and lock member has a fixed cost, so empty ones use quota too. */
 #define KEY_COST	96
-#define CLOCK_MAX	((uint64_t)INT64_MAX / 2)	/* now + TTL fits */
+/* With this limit on the clock, adding a TTL cannot overflow. */
+#define CLOCK_MAX	((uint64_t)INT64_MAX / 2)
 #define MEMBER_COST	160
 
 /* entry.c */
@@ -171,89 +197,111 @@ struct entry {
 };
 
 struct entry_command {
-	const unsigned char *client;	/* none: no session */
+	const unsigned char *client;	/* It is empty outside a session. */
 	size_t client_len, argc;
 	uint64_t seq;
 	struct resp_arg argv[RESP_ARGS_MAX];
 };
 
-/* False if any of it is not readable; c is room to look at the commands. */
+/*
+ * Validate the whole entry, and prepare to iterate over its commands.  Return
+ * false if it is malformed.  The last argument is scratch space.
+ */
 bool	entry_open(const void *entry, size_t len, struct entry *e,
-	    struct entry_command *c);
-bool	entry_next(struct entry *e, struct entry_command *c);
+	    struct entry_command *command);
+bool	entry_next(struct entry *entry, struct entry_command *command);
 
 /* entry_origin.c */
-void	lead_applied(struct fsm *f, uint64_t origin);
+void	origin_record_entry(struct fsm *fsm, uint64_t origin);
 
 /* key.c */
 fsm_fn	key_set, key_mset, key_del, key_delif, key_incr;
-/* Change the value and keep the TTL; false: out has the error. */
-bool	key_store(struct fsm *f, const struct resp_arg *name,
+/* Set the value and keep the TTL.  On failure, out has the error reply. */
+bool	key_store(struct fsm *fsm, const struct resp_arg *name,
 	    const struct resp_arg *value, struct buf *out);
-void	key_drop(struct fsm *f, struct key *k, char kind);	/* of struct item */
-void	key_reply(struct fsm *f, const struct key *k, struct buf *out);	/* NULL: nil */
-/* The place of this option in SET, DELIF or GETEX, or 0. */
-size_t	key_option(const struct resp_arg *argv, size_t argc, const char *word);
-struct key	*key_find(struct fsm *f, const struct resp_arg *name);
-struct key	*key_load(struct fsm *f, const struct resp_arg *name,
+
+/* Delete the key, and record that in the history as an item of this kind. */
+void	key_drop(struct fsm *fsm, struct key *key, char kind);
+
+/* Append the key's value as a reply, or nil if key is NULL. */
+void	key_reply_value(struct fsm *fsm, const struct key *key,
+	    struct buf *out);
+
+/* Return the index of this option in argv, or 0 if it is absent. */
+size_t	key_find_option(const struct resp_arg *argv, size_t argc,
+	    const char *word);
+struct key	*key_find(struct fsm *fsm, const struct resp_arg *name);
+struct key	*key_insert(struct fsm *fsm, const struct resp_arg *name,
 		    const struct resp_arg *value);
-void	key_expired(struct fsm *f, struct due *d);
-void	key_free_all(struct fsm *f);
-struct key	*key_first(struct fsm *f);
-struct key	*key_from(struct fsm *f, const struct resp_arg *name);
-struct key	*key_next(struct key *k);
+void	key_drop_expired(struct fsm *fsm, struct expiry *expiry);
+void	key_free_all(struct fsm *fsm);
+struct key	*key_first(struct fsm *fsm);
+struct key	*key_find_at_or_after(struct fsm *fsm,
+	    const struct resp_arg *name);
+struct key	*key_next(struct key *key);
 
 /* read.c */
 fsm_fn	read_get, read_getrev, read_mget, read_exists, read_ttl, read_keys,
-	read_scan, read_list, read_dbsize, read_type, read_strlen, read_revision, read_records;
-void	read_forget_cursors(struct fsm *f);
+	read_scan, read_list, read_dbsize, read_type, read_strlen,
+	    read_revision, read_records;
+void	read_forget_cursors(struct fsm *fsm);
 
 /* string.c, expire.c */
-fsm_fn	string_getdel, string_append, string_setrange, string_getrange, string_msetnx;
+fsm_fn	string_getdel, string_append, string_setrange, string_getrange,
+	    string_msetnx;
 fsm_fn	expire_set, expire_persist, expire_getex;
 
 /* txn_watch.c */
-fsm_fn	watch_stamp;
-/* Take the conditions from the front of a transaction: do all of them hold? */
-bool	watch_holds(struct fsm *f, struct resp_arg *body, struct resp_request *room);
+fsm_fn	watch_stamp_keys;
+/* Consume the conditions at the start of body.  Return true if all hold. */
+bool	watch_check_conditions(struct fsm *fsm, struct resp_arg *body,
+	    struct resp_request *scratch);
 
 /* lock.c */
-fsm_fn	lock_lock, lock_unlock, lock_keepalive, lock_elect, lock_holder,
-	lock_list, lock_gone;
+fsm_fn	lock_acquire, lock_release, lock_keepalive, lock_elect, lock_get_holder,
+	lock_list, lock_remove_waiter;
 fsm_wait_fn	lock_wait, lock_holder_wait;
-struct member	*lock_load(struct fsm *f, const struct resp_arg *name,
+struct member	*lock_add_member(struct fsm *fsm, const struct resp_arg *name,
 		    const struct resp_arg *owner, const struct resp_arg *value);
-struct member	*lock_member(struct fsm *f, const struct resp_arg *name,
+struct member	*lock_find_member(struct fsm *fsm, const struct resp_arg *name,
 		    const struct resp_arg *owner);
-struct lock_name	*lock_first(struct fsm *f);
-struct lock_name	*lock_next(struct lock_name *l);
-bool	lock_fenced(struct fsm *f, const struct resp_arg *fence,
+struct lock	*lock_first(struct fsm *fsm);
+struct lock	*lock_next(struct lock *lock);
+bool	lock_check_fence(struct fsm *fsm, const struct resp_arg *fence,
 	    struct buf *out);
-void	member_expired(struct fsm *f, struct due *d);
-void	lock_free_all(struct fsm *f);
-void	lock_no_leases(struct fsm *f);	/* for those who wait: level 1 */
+void	lock_expire_lease(struct fsm *fsm, struct expiry *expiry);
+void	lock_free_all(struct fsm *fsm);
+
+/* Cancel the leases of all waiters, which have none from level 1 on. */
+void	lock_clear_waiter_leases(struct fsm *fsm);
 
 /* history_ring.c */
-fsm_fn	ring_propose, ring_recovered;
+fsm_fn	ring_propose, ring_skip_lost_numbers;
 fsm_wait_fn	ring_watch, ring_tail;
-void	ring_add(struct fsm *f, struct ring *r, char kind, struct blob *key,
-	    struct blob *value);	/* takes references */
-void	ring_trim(struct ring *r, size_t cnt, uint64_t bytes);
-struct item	*ring_at(const struct ring *r, size_t i);
-void	ring_free(struct ring *r);
+/* Append an item, which takes over the references to key and value. */
+void	ring_add(struct fsm *fsm, struct ring *ring, char kind,
+	    struct blob *key, struct blob *value);
+
+void	ring_trim(struct ring *ring, size_t cnt, uint64_t bytes);
+struct item	*ring_at(const struct ring *ring, size_t i);
+void	ring_free(struct ring *ring);
 
 /* session.c */
-struct session	*session_find(struct fsm *f, const void *client, size_t len);
-struct session	*session_get(struct fsm *f, const void *client, size_t len);
-void	session_reply(struct fsm *f, struct session *s, uint64_t seq,
-	    const struct buf *reply);
-void	session_expire(struct fsm *f);
-void	session_free_all(struct fsm *f);
-void	session_moved(struct fsm *f);	/* *f was copied from elsewhere */
+struct session	*session_find(struct fsm *fsm, const void *client, size_t len);
+struct session	*session_find_or_create(struct fsm *fsm, const void *client,
+	    size_t len);
+void	session_store_reply(struct fsm *fsm, struct session *session,
+	    uint64_t seq, const struct buf *reply);
+void	session_expire(struct fsm *fsm);
+void	session_free_all(struct fsm *fsm);
+
+/* Repair the list of sessions after the struct fsm was copied. */
+void	session_relink_list(struct fsm *fsm);
 
 /* rewrite.c */
-rewrite_fn	spell_date_option, spell_setex, spell_getset, spell_expireat,
-		spell_unlink;
+rewrite_fn	rewrite_date_option, rewrite_setex, rewrite_getset,
+	    rewrite_expireat,
+		rewrite_unlink;
 
 /* command.c */
 #define TXN_WRITE	"TXN"

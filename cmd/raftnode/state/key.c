@@ -1,4 +1,4 @@
-/* key: keys, their revisions and TTLs; every change makes history. */
+/* key: store keys with their revisions and TTLs, and record each change. */
 
 #include <assert.h>
 #include <stdlib.h>
@@ -7,8 +7,8 @@
 #include "inside.h"
 #include "lib/base/crc.h"
 
-#define FOUND_CNT	65536
-#define FOUND_FROM	8	/* keys; fewer are found quickly enough */
+#define CACHE_SLOTS	65536
+#define CACHE_MIN_KEYS	8	/* With fewer keys, the tree is fast enough. */
 
 static int
 key_cmp(const struct key *a, const struct key *b)
@@ -21,164 +21,170 @@ TREE(key_tree, key, node, key_cmp)
 
 /* Compare as blob_cmp() does, without making a blob. */
 static int
-name_cmp(const struct resp_arg *a, const struct blob *b)
+name_cmp(const struct resp_arg *a, const struct blob *blob)
 {
-	int c = memcmp(a->data, b->data, a->len < b->len ? a->len : b->len);
+	int c = memcmp(a->data, blob->data,
+	    a->len < blob->len ? a->len : blob->len);
 
 	if (c != 0)
 		return c;
-	return a->len < b->len ? -1 : a->len > b->len;
+	return a->len < blob->len ? -1 : a->len > blob->len;
 }
 
-/* A shortcut past the walk down the tree, which has two cache misses a level. */
+/* This cache avoids the tree, where each level costs two CPU cache misses. */
 static struct key **
-found_at(const struct fsm *f, const void *name, size_t len)
+find_cache_slot(const struct fsm *fsm, const void *name, size_t len)
 {
-	return f->found == NULL ? NULL : &f->found[hash64(name, len, 0) % FOUND_CNT];
+	return fsm->key_cache == NULL ?
+	    NULL :
+	    &fsm->key_cache[hash64(name, len, 0) % CACHE_SLOTS];
 }
 
 struct key *
-key_find(struct fsm *f, const struct resp_arg *name)
+key_find(struct fsm *fsm, const struct resp_arg *name)
 {
-	struct key *k = RB_ROOT(&f->keys), **found;
+	struct key *key = RB_ROOT(&fsm->keys), **cached;
 	int c;
 
 	assert(name != NULL);
-	if (f->found == NULL && f->key_cnt >= FOUND_FROM)
-		f->found = calloc(FOUND_CNT, sizeof(struct key *));
-	found = found_at(f, name->data, name->len);
-	if (found != NULL && *found != NULL && name_cmp(name, (*found)->name) == 0)
-		return *found;
-	while (k != NULL && (c = name_cmp(name, k->name)) != 0)
-		k = c < 0 ? RB_LEFT(k, node) : RB_RIGHT(k, node);
-	if (found != NULL && k != NULL)
-		*found = k;
-	return k;
+	if (fsm->key_cache == NULL && fsm->key_cnt >= CACHE_MIN_KEYS)
+		fsm->key_cache = calloc(CACHE_SLOTS, sizeof(struct key *));
+	cached = find_cache_slot(fsm, name->data, name->len);
+	if (cached != NULL && *cached != NULL &&
+	    name_cmp(name, (*cached)->name) == 0)
+		return *cached;
+	while (key != NULL && (c = name_cmp(name, key->name)) != 0)
+		key = c < 0 ? RB_LEFT(key, node) : RB_RIGHT(key, node);
+	if (cached != NULL && key != NULL)
+		*cached = key;
+	return key;
 }
 
-/* The first key that is not before name. */
 struct key *
-key_from(struct fsm *f, const struct resp_arg *name)
+key_find_at_or_after(struct fsm *fsm, const struct resp_arg *name)
 {
-	struct key *k = RB_ROOT(&f->keys), *best = NULL;
+	struct key *key = RB_ROOT(&fsm->keys), *best = NULL;
 
-	while (k != NULL) {
-		if (name_cmp(name, k->name) <= 0) {
-			best = k;
-			k = RB_LEFT(k, node);
+	while (key != NULL) {
+		if (name_cmp(name, key->name) <= 0) {
+			best = key;
+			key = RB_LEFT(key, node);
 		} else {
-			k = RB_RIGHT(k, node);
+			key = RB_RIGHT(key, node);
 		}
 	}
 	return best;
 }
 
 struct key *
-key_first(struct fsm *f)
+key_first(struct fsm *fsm)
 {
-	return RB_MIN(key_tree, &f->keys);
+	return RB_MIN(key_tree, &fsm->keys);
 }
 
 struct key *
-key_next(struct key *k)
+key_next(struct key *key)
 {
-	return RB_NEXT(key_tree, NULL, k);
+	return RB_NEXT(key_tree, NULL, key);
 }
 
 static uint64_t
-cost(const struct key *k)
+count_quota_bytes(const struct key *key)
 {
-	return KEY_COST + k->name->len + k->value->len;
+	return KEY_COST + key->name->len + key->value->len;
 }
 
 static void
-key_free(struct key *k)
+key_free(struct key *key)
 {
-	blob_drop(k->name);
-	blob_drop(k->value);
-	free(k);
+	blob_unref(key->name);
+	blob_unref(key->value);
+	free(key);
 }
 
 struct key *
-key_load(struct fsm *f, const struct resp_arg *name,
+key_insert(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *value)
 {
-	struct key *k = fsm_alloc(f, sizeof(*k));
+	struct key *key = fsm_alloc(fsm, sizeof(*key));
 
-	if (k == NULL)
+	if (key == NULL)
 		return NULL;
-	k->name = blob_new(f, name->data, name->len);
-	k->value = blob_new(f, value->data, value->len);
-	if (k->name == NULL || k->value == NULL) {
-		key_free(k);
-		return NULL;
-	}
-	k->due.kind = DUE_KEY;
-	k->due.name = k->name;
-	if (RB_INSERT(key_tree, &f->keys, k) != NULL) {
-		key_free(k);
+	key->name = blob_new(fsm, name->data, name->len);
+	key->value = blob_new(fsm, value->data, value->len);
+	if (key->name == NULL || key->value == NULL) {
+		key_free(key);
 		return NULL;
 	}
-	f->key_cnt++;
-	f->bytes += cost(k);
-	return k;
+	key->expiry.kind = EXPIRY_KEY;
+	key->expiry.name = key->name;
+	if (RB_INSERT(key_tree, &fsm->keys, key) != NULL) {
+		key_free(key);
+		return NULL;
+	}
+	fsm->key_cnt++;
+	fsm->bytes += count_quota_bytes(key);
+	return key;
 }
 
 static void
-remember(struct fsm *f, char kind, struct key *k)
+add_to_history(struct fsm *fsm, char kind, struct key *key)
 {
-	ring_add(f, &f->history, kind, blob_ref(k->name),
-	    kind == 'p' ? blob_ref(k->value) : NULL);
-	ring_trim(&f->history, f->limits.watch_cnt, f->limits.watch_bytes);
+	ring_add(fsm, &fsm->history, kind, blob_ref(key->name),
+	    kind == ITEM_PUT ? blob_ref(key->value) : NULL);
+	ring_trim(&fsm->history, fsm->limits.watch_cnt,
+	    fsm->limits.watch_bytes);
 }
 
 void
-key_drop(struct fsm *f, struct key *k, char kind)
+key_drop(struct fsm *fsm, struct key *key, char kind)
 {
-	struct key **found = found_at(f, k->name->data, k->name->len);
+	struct key **cached = find_cache_slot(fsm, key->name->data,
+	    key->name->len);
 
-	if (found != NULL)
-		*found = NULL;
-	f->rev++;
-	remember(f, kind, k);
-	due_set(f, &k->due, 0);
-	(void)RB_REMOVE(key_tree, &f->keys, k);
-	f->key_cnt--;
-	f->bytes -= cost(k);
-	key_free(k);
+	if (cached != NULL)
+		*cached = NULL;
+	fsm->rev++;
+	add_to_history(fsm, kind, key);
+	expiry_set_time(fsm, &key->expiry, 0);
+	(void)RB_REMOVE(key_tree, &fsm->keys, key);
+	fsm->key_cnt--;
+	fsm->bytes -= count_quota_bytes(key);
+	key_free(key);
 }
 
 void
-key_expired(struct fsm *f, struct due *d)
+key_drop_expired(struct fsm *fsm, struct expiry *d)
 {
-	/* due is a member of key */
-	key_drop(f, (struct key *)(void *)((char *)d - offsetof(struct key, due)),
-	    'e');
+	/* Find the key in which the expiry is embedded. */
+	key_drop(fsm,
+	    (struct key *)(void *)((char *)d - offsetof(struct key, expiry)),
+	    ITEM_EXPIRE);
 }
 
 void
-key_free_all(struct fsm *f)
+key_free_all(struct fsm *fsm)
 {
-	struct key *k;
+	struct key *key;
 
-	free(f->found);
-	f->found = NULL;
-	while ((k = RB_ROOT(&f->keys)) != NULL) {
-		if (k->due.at != 0)
-			due_set(f, &k->due, 0);
-		(void)RB_REMOVE(key_tree, &f->keys, k);
-		key_free(k);
+	free(fsm->key_cache);
+	fsm->key_cache = NULL;
+	while ((key = RB_ROOT(&fsm->keys)) != NULL) {
+		if (key->expiry.at != 0)
+			expiry_set_time(fsm, &key->expiry, 0);
+		(void)RB_REMOVE(key_tree, &fsm->keys, key);
+		key_free(key);
 	}
 }
 
 static bool
-too_big(struct fsm *f, const struct resp_arg *name,
+refuse_too_big(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *value, struct buf *out)
 {
 	if (name->len > FSM_KEY_MAX)
-		fsm_error(f, out, "TOOBIG a key has at most 65536 bytes");
+		reply_error(fsm, out, "TOOBIG a key has at most 65536 bytes");
 	else if (value != NULL && value->len > FSM_VALUE_MAX)
-		fsm_error(f, out, VALUE_TOOBIG);
+		reply_error(fsm, out, VALUE_TOOBIG);
 	else
 		return false;
 	return true;
@@ -186,66 +192,72 @@ too_big(struct fsm *f, const struct resp_arg *name,
 
 /* The caller has checked sizes and quota. */
 static struct key *
-put(struct fsm *f, const struct resp_arg *name, const struct resp_arg *value)
+put_value(struct fsm *fsm, const struct resp_arg *name,
+    const struct resp_arg *value)
 {
-	struct key *k = key_find(f, name);
-	struct blob *b;
+	struct key *key = key_find(fsm, name);
+	struct blob *blob;
 
-	f->rev++;
-	if (k == NULL) {
-		if ((k = key_load(f, name, value)) == NULL)
+	fsm->rev++;
+	if (key == NULL) {
+		if ((key = key_insert(fsm, name, value)) == NULL)
 			return NULL;
-		k->create_rev = f->rev;
+		key->create_rev = fsm->rev;
 	} else {
-		if ((b = blob_new(f, value->data, value->len)) == NULL)
+		if ((blob = blob_new(fsm, value->data, value->len)) == NULL)
 			return NULL;
-		f->bytes = f->bytes - k->value->len + b->len;
-		blob_drop(k->value);
-		k->value = b;
+		fsm->bytes = fsm->bytes - key->value->len + blob->len;
+		blob_unref(key->value);
+		key->value = blob;
 	}
-	k->mod_rev = f->rev;
-	remember(f, 'p', k);
-	return k;
+	key->mod_rev = fsm->rev;
+	add_to_history(fsm, ITEM_PUT, key);
+	return key;
 }
 
-/* Smaller than before is always allowed. */
+/* A value may always shrink, even if the state is over its quota. */
 static bool
-no_room(struct fsm *f, const struct key *k, const struct resp_arg *name,
-    const struct resp_arg *value, struct buf *out)
+refuse_growth_over_quota(struct fsm *fsm, const struct key *key,
+    const struct resp_arg *name, const struct resp_arg *value, struct buf *out)
 {
-	if (k == NULL)
-		return fsm_full(f, KEY_COST + name->len + value->len, out);
-	return value->len > k->value->len && fsm_full(f, value->len - k->value->len, out);
+	if (key == NULL)
+		return refuse_over_quota(fsm, KEY_COST + name->len + value->len,
+		    out);
+	return value->len > key->value->len &&
+	    refuse_over_quota(fsm, value->len - key->value->len, out);
 }
 
 bool
-key_store(struct fsm *f, const struct resp_arg *name, const struct resp_arg *value,
-    struct buf *out)
+key_store(struct fsm *fsm, const struct resp_arg *name,
+    const struct resp_arg *value, struct buf *out)
 {
-	return !too_big(f, name, value, out) &&
-	    !no_room(f, key_find(f, name), name, value, out) && put(f, name, value) != NULL;
+	return !refuse_too_big(fsm, name, value, out) &&
+	    !refuse_growth_over_quota(fsm, key_find(fsm, name), name, value,
+	    out) &&
+	    put_value(fsm, name, value) != NULL;
 }
 
 void
-key_reply(struct fsm *f, const struct key *k, struct buf *out)
+key_reply_value(struct fsm *fsm, const struct key *key, struct buf *out)
 {
-	(void)fsm_put(f, k == NULL ? resp_nil(out) :
-	    resp_bulk(out, k->value->data, k->value->len));
+	(void)fsm_check_alloc(fsm, key == NULL ? resp_nil(out) :
+	    resp_bulk(out, key->value->data, key->value->len));
 }
 
 size_t
-key_option(const struct resp_arg *argv, size_t argc, const char *word)
+key_find_option(const struct resp_arg *argv, size_t argc, const char *word)
 {
 	for (size_t i = resp_is(argv, "SET") ? 3 : 2; i < argc; i++) {
 		if (resp_is(&argv[i], word))
 			return i;
-		i += resp_is(&argv[i], "IFEQ");	/* only its value can be any word */
+		/* Skip the value of IFEQ, which could look like an option. */
+		i += resp_is(&argv[i], "IFEQ");
 	}
 	return 0;
 }
 
-/* What a change may ask for. */
-struct terms {
+/* The options of SET and DELIF. */
+struct write_options {
 	bool absent, present, keep_ttl, get;
 	const struct resp_arg *if_value, *if_rev, *fence;
 	uint64_t rev;
@@ -253,46 +265,46 @@ struct terms {
 };
 
 static bool
-read_ttl_arg(const struct resp_arg *arg, int64_t unit, int64_t *ttl)
+parse_ttl(const struct resp_arg *arg, int64_t unit, int64_t *ttl)
 {
-	return fsm_number(arg, 1, FSM_TTL_MAX / unit, ttl) &&
+	return arg_parse_int(arg, 1, FSM_TTL_MAX / unit, ttl) &&
 	    !__builtin_mul_overflow(*ttl, unit, ttl);
 }
 
 static bool
-read_terms(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct terms *t, struct buf *out)
+parse_write_options(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    struct write_options *options, struct buf *out)
 {
 	const char *why = "ERR syntax error";
 	size_t i;
 	int64_t n;
 
-	memset(t, 0, sizeof(*t));
+	memset(options, 0, sizeof(*options));
 	for (i = 0; i < argc; i++) {
 		bool more = i + 1 < argc;
 
 		if (resp_is(&argv[i], "NX")) {
-			t->absent = true;
+			options->absent = true;
 		} else if (resp_is(&argv[i], "XX")) {
-			t->present = true;
+			options->present = true;
 		} else if (resp_is(&argv[i], "KEEPTTL")) {
-			t->keep_ttl = true;
-		} else if (f->level >= 2 && resp_is(&argv[i], "GET")) {
-			t->get = true;
+			options->keep_ttl = true;
+		} else if (fsm->level >= 2 && resp_is(&argv[i], "GET")) {
+			options->get = true;
 		} else if (more && resp_is(&argv[i], "IFEQ")) {
-			t->if_value = &argv[++i];
+			options->if_value = &argv[++i];
 		} else if (more && resp_is(&argv[i], "FENCE")) {
-			t->fence = &argv[++i];
+			options->fence = &argv[++i];
 		} else if (more && resp_is(&argv[i], "IFREV")) {
-			t->if_rev = &argv[++i];
-			if (!fsm_number(t->if_rev, 0, INT64_MAX, &n))
+			options->if_rev = &argv[++i];
+			if (!arg_parse_int(options->if_rev, 0, INT64_MAX, &n))
 				goto bad;
-			t->rev = (uint64_t)n;
+			options->rev = (uint64_t)n;
 		} else if (more && (resp_is(&argv[i], "EX") ||
 		    resp_is(&argv[i], "PX"))) {
 			why = "ERR invalid expire time in 'set' command";
-			if (!read_ttl_arg(&argv[i + 1],
-			    resp_is(&argv[i], "EX") ? 1000 : 1, &t->ttl))
+			if (!parse_ttl(&argv[i + 1],
+			    resp_is(&argv[i], "EX") ? 1000 : 1, &options->ttl))
 				goto bad;
 			why = "ERR syntax error";
 			i++;
@@ -300,20 +312,22 @@ read_terms(struct fsm *f, const struct resp_arg *argv, size_t argc,
 			goto bad;
 		}
 	}
-	if ((t->absent && t->present) || (t->keep_ttl && t->ttl != 0))
+	if ((options->absent && options->present) ||
+	    (options->keep_ttl && options->ttl != 0))
 		goto bad;
 	return true;
 bad:
-	fsm_error(f, out, why);
+	reply_error(fsm, out, why);
 	return false;
 }
 
 /*
- * Of a condition or a time that is given twice, read_terms() takes the last one.
- * Nodes of release 0.1 do so, too; so such requests have to stay out of the log.
+ * If a condition or a TTL is repeated, parse_write_options() uses only the last
+ * one, as release 0.1 does.  Such requests are therefore refused before they
+ * enter the log.
  */
 bool
-fsm_repeats(const struct resp_arg *argv, size_t argc)
+fsm_has_repeated_option(const struct resp_arg *argv, size_t argc)
 {
 	static const char *const words[] = { "IFEQ", "IFREV", "FENCE", "EX",
 	    "PX" };
@@ -328,7 +342,8 @@ fsm_repeats(const struct resp_arg *argv, size_t argc)
 				break;
 		if (word == 5)
 			continue;
-		word = word == 4 ? 3 : word;	/* both are times */
+		/* EX and PX count as the same option. */
+		word = word == 4 ? 3 : word;
 		if (seen[word])
 			return true;
 		seen[word] = true;
@@ -337,157 +352,162 @@ fsm_repeats(const struct resp_arg *argv, size_t argc)
 	return false;
 }
 
-/* IFREV 0 means: absent. */
+/* "IFREV 0" requires that the key does not exist. */
 static bool
-holds(const struct terms *t, const struct key *k)
+meets_conditions(const struct write_options *options, const struct key *key)
 {
-	if (t->absent && k != NULL)
+	if (options->absent && key != NULL)
 		return false;
-	if (t->present && k == NULL)
+	if (options->present && key == NULL)
 		return false;
-	if (t->if_rev != NULL && t->rev != (k == NULL ? 0 : k->mod_rev))
+	if (options->if_rev != NULL &&
+	    options->rev != (key == NULL ? 0 : key->mod_rev))
 		return false;
-	if (t->if_value != NULL &&
-	    (k == NULL || name_cmp(t->if_value, k->value) != 0))
+	if (options->if_value != NULL &&
+	    (key == NULL || name_cmp(options->if_value, key->value) != 0))
 		return false;
 	return true;
 }
 
-/* SET key value [NX|XX] [GET] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n] [FENCE l:t] */
+/*
+ * SET key value [NX|XX] [GET] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n] [FENCE
+ * l:t]
+ */
 void
-key_set(struct fsm *f, const struct resp_arg *argv, size_t argc,
+key_set(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	const struct resp_arg *name = &argv[1], *value = &argv[2];
-	struct terms t;
-	struct key *k;
+	struct write_options options;
+	struct key *key;
 
-	if (!read_terms(f, argv + 3, argc - 3, &t, out) ||
-	    too_big(f, name, value, out))
+	if (!parse_write_options(fsm, argv + 3, argc - 3, &options, out) ||
+	    refuse_too_big(fsm, name, value, out))
 		return;
-	if (t.fence != NULL && !lock_fenced(f, t.fence, out))
+	if (options.fence != NULL && !lock_check_fence(fsm, options.fence, out))
 		return;
-	k = key_find(f, name);
-	if (!holds(&t, k)) {
-		key_reply(f, t.get ? k : NULL, out);
+	key = key_find(fsm, name);
+	if (!meets_conditions(&options, key)) {
+		key_reply_value(fsm, options.get ? key : NULL, out);
 		return;
 	}
-	if (no_room(f, k, name, value, out))
+	if (refuse_growth_over_quota(fsm, key, name, value, out))
 		return;
-	if (t.get)
-		key_reply(f, k, out);
+	if (options.get)
+		key_reply_value(fsm, key, out);
 	else
-		(void)fsm_put(f, buf_put(out, "+OK\r\n", 5));
-	if ((k = put(f, name, value)) == NULL)
+		(void)fsm_check_alloc(fsm, buf_put(out, "+OK\r\n", 5));
+	if ((key = put_value(fsm, name, value)) == NULL)
 		return;
-	if (t.ttl != 0)
-		due_set(f, &k->due, f->clock + t.ttl);
-	else if (!t.keep_ttl)
-		due_set(f, &k->due, 0);
+	if (options.ttl != 0)
+		expiry_set_time(fsm, &key->expiry, fsm->clock + options.ttl);
+	else if (!options.keep_ttl)
+		expiry_set_time(fsm, &key->expiry, 0);
 }
 
 void
-key_mset(struct fsm *f, const struct resp_arg *argv, size_t argc,
+key_mset(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	uint64_t more = 0;
-	struct key *k;
+	struct key *key;
 	size_t i;
 
 	if (argc % 2 == 0) {
-		fsm_error(f, out,
+		reply_error(fsm, out,
 		    "ERR wrong number of arguments for 'mset' command");
 		return;
 	}
 	for (i = 1; i < argc; i += 2) {
-		if (too_big(f, &argv[i], &argv[i + 1], out))
+		if (refuse_too_big(fsm, &argv[i], &argv[i + 1], out))
 			return;
 		more += KEY_COST + argv[i].len + argv[i + 1].len;
 	}
-	if (fsm_full(f, more, out))
+	if (refuse_over_quota(fsm, more, out))
 		return;
 	for (i = 1; i < argc; i += 2) {
-		if ((k = put(f, &argv[i], &argv[i + 1])) == NULL)
+		if ((key = put_value(fsm, &argv[i], &argv[i + 1])) == NULL)
 			return;
-		due_set(f, &k->due, 0);
+		expiry_set_time(fsm, &key->expiry, 0);
 	}
-	(void)fsm_put(f, buf_put(out, "+OK\r\n", 5));
+	(void)fsm_check_alloc(fsm, buf_put(out, "+OK\r\n", 5));
 }
 
 void
-key_del(struct fsm *f, const struct resp_arg *argv, size_t argc,
+key_del(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct key *k;
+	struct key *key;
 	int64_t n = 0;
 	size_t i;
 
 	for (i = 1; i < argc; i++) {
-		if ((k = key_find(f, &argv[i])) == NULL)
+		if ((key = key_find(fsm, &argv[i])) == NULL)
 			continue;
-		key_drop(f, k, 'd');
+		key_drop(fsm, key, ITEM_DELETE);
 		n++;
 	}
-	(void)fsm_put(f, resp_int(out, n));
+	(void)fsm_check_alloc(fsm, resp_int(out, n));
 }
 
 /* DELIF key [IFEQ v] [IFREV n] [FENCE lock:token] */
 void
-key_delif(struct fsm *f, const struct resp_arg *argv, size_t argc,
+key_delif(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct terms t;
-	struct key *k;
+	struct write_options options;
+	struct key *key;
 
-	if (!read_terms(f, argv + 2, argc - 2, &t, out))
+	if (!parse_write_options(fsm, argv + 2, argc - 2, &options, out))
 		return;
-	if (t.absent || t.present || t.keep_ttl || t.get || t.ttl != 0) {
-		fsm_error(f, out, "ERR syntax error");
-		return;
-	}
-	if (t.fence != NULL && !lock_fenced(f, t.fence, out))
-		return;
-	k = key_find(f, &argv[1]);
-	if (k == NULL || !holds(&t, k)) {
-		(void)fsm_put(f, resp_int(out, 0));
+	if (options.absent || options.present || options.keep_ttl ||
+	    options.get || options.ttl != 0) {
+		reply_error(fsm, out, "ERR syntax error");
 		return;
 	}
-	key_drop(f, k, 'd');
-	(void)fsm_put(f, resp_int(out, 1));
+	if (options.fence != NULL && !lock_check_fence(fsm, options.fence, out))
+		return;
+	key = key_find(fsm, &argv[1]);
+	if (key == NULL || !meets_conditions(&options, key)) {
+		(void)fsm_check_alloc(fsm, resp_int(out, 0));
+		return;
+	}
+	key_drop(fsm, key, ITEM_DELETE);
+	(void)fsm_check_alloc(fsm, resp_int(out, 1));
 }
 
 /* INCR key, DECR key, INCRBY key n, DECRBY key n; the TTL stays. */
 void
-key_incr(struct fsm *f, const struct resp_arg *argv, size_t argc,
+key_incr(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	bool down = resp_is(&argv[0], "DECR") || resp_is(&argv[0], "DECRBY");
 	struct resp_arg value;
-	struct key *k;
+	struct key *key;
 	int64_t n = 0, by = 1;
 	char text[24];
 
-	if (too_big(f, &argv[1], NULL, out))
+	if (refuse_too_big(fsm, &argv[1], NULL, out))
 		return;
-	if ((k = key_find(f, &argv[1])) != NULL) {
-		value = (struct resp_arg){ k->value->data, k->value->len };
-		if (!fsm_number(&value, INT64_MIN, INT64_MAX, &n))
+	if ((key = key_find(fsm, &argv[1])) != NULL) {
+		value = (struct resp_arg){ key->value->data, key->value->len };
+		if (!arg_parse_int(&value, INT64_MIN, INT64_MAX, &n))
 			goto bad;
 	}
-	if (argc == 3 && !fsm_number(&argv[2], -INT64_MAX, INT64_MAX, &by))
+	if (argc == 3 && !arg_parse_int(&argv[2], -INT64_MAX, INT64_MAX, &by))
 		goto bad;
 	if (__builtin_add_overflow(n, down ? -by : by, &n)) {
-		fsm_error(f, out,
+		reply_error(fsm, out,
 		    "ERR increment or decrement would overflow");
 		return;
 	}
-	if (k == NULL && fsm_full(f, KEY_COST + argv[1].len, out))
+	if (key == NULL && refuse_over_quota(fsm, KEY_COST + argv[1].len, out))
 		return;
 	value.data = (const unsigned char *)text;
 	value.len = (size_t)snprintf(text, sizeof(text), "%lld", (long long)n);
-	if (put(f, &argv[1], &value) != NULL)
-		(void)fsm_put(f, resp_int(out, n));
+	if (put_value(fsm, &argv[1], &value) != NULL)
+		(void)fsm_check_alloc(fsm, resp_int(out, n));
 	return;
 bad:
-	fsm_error(f, out, NOT_A_NUMBER);
+	reply_error(fsm, out, NOT_A_NUMBER);
 }

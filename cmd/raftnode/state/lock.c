@@ -1,7 +1,7 @@
 /*
- * lock: locks as queues.  The first member holds, the others wait in the
- * order in which they came; all of them have a lease, and a lease that ended
- * takes its member out before anybody is granted anything.
+ * lock: fair locks with leases and fencing tokens.  Each lock is a queue: the
+ * first member holds it, and the others wait in order of arrival. A member
+ * whose lease has expired is removed before the lock is granted again.
  */
 
 #include <stdlib.h>
@@ -10,279 +10,287 @@
 #include "inside.h"
 
 static int
-lock_cmp(const struct lock_name *a, const struct lock_name *b)
+lock_cmp(const struct lock *a, const struct lock *b)
 {
 	return blob_cmp(a->name, b->name);
 }
 
 /* cppcheck-suppress unknownMacro */
-TREE(lock_tree, lock_name, node, lock_cmp)
+TREE(lock_tree, lock, node, lock_cmp)
 
 static bool
-same(const struct resp_arg *a, const struct blob *b)
+equals_blob(const struct resp_arg *a, const struct blob *blob)
 {
-	return a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
+	return a->len == blob->len && memcmp(a->data, blob->data, a->len) == 0;
 }
 
-static struct lock_name *
-find(struct fsm *f, const struct resp_arg *name)
+static struct lock *
+find_lock(struct fsm *fsm, const struct resp_arg *name)
 {
-	struct lock_name *l = RB_ROOT(&f->locks);
+	struct lock *lock = RB_ROOT(&fsm->locks);
 	int c;
 
-	while (l != NULL) {
-		size_t n = name->len < l->name->len ? name->len : l->name->len;
+	while (lock != NULL) {
+		size_t n = name->len < lock->name->len ? name->len :
+		    lock->name->len;
 
-		if ((c = memcmp(name->data, l->name->data, n)) == 0)
-			c = name->len < l->name->len ? -1 :
-			    name->len > l->name->len;
+		if ((c = memcmp(name->data, lock->name->data, n)) == 0)
+			c = name->len < lock->name->len ? -1 :
+			    name->len > lock->name->len;
 		if (c == 0)
 			break;
-		l = c < 0 ? RB_LEFT(l, node) : RB_RIGHT(l, node);
+		lock = c < 0 ? RB_LEFT(lock, node) : RB_RIGHT(lock, node);
 	}
-	return l;
+	return lock;
 }
 
 static struct member *
-member_of(struct lock_name *l, const struct resp_arg *owner)
+find_member(struct lock *lock, const struct resp_arg *owner)
 {
-	struct member *m;
+	struct member *member;
 
-	TAILQ_FOREACH(m, &l->members, entry)
-		if (same(owner, m->owner))
-			return m;
+	TAILQ_FOREACH(member, &lock->members, entry)
+		if (equals_blob(owner, member->owner))
+			return member;
 	return NULL;
 }
 
 struct member *
-lock_member(struct fsm *f, const struct resp_arg *name,
+lock_find_member(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *owner)
 {
-	struct lock_name *l = find(f, name);
+	struct lock *lock = find_lock(fsm, name);
 
-	return l == NULL ? NULL : member_of(l, owner);
+	return lock == NULL ? NULL : find_member(lock, owner);
 }
 
-struct lock_name *
-lock_first(struct fsm *f)
+struct lock *
+lock_first(struct fsm *fsm)
 {
-	return RB_MIN(lock_tree, &f->locks);
+	return RB_MIN(lock_tree, &fsm->locks);
 }
 
-struct lock_name *
-lock_next(struct lock_name *l)
+struct lock *
+lock_next(struct lock *lock)
 {
-	return RB_NEXT(lock_tree, NULL, l);
+	return RB_NEXT(lock_tree, NULL, lock);
 }
 
 static uint64_t
-cost(const struct member *m)
+count_quota_bytes(const struct member *member)
 {
-	return MEMBER_COST + m->owner->len + m->value->len;
+	return MEMBER_COST + member->owner->len + member->value->len;
 }
 
 static void
-member_free(struct member *m)
+member_free(struct member *member)
 {
-	blob_drop(m->owner);
-	blob_drop(m->value);
-	free(m);
+	blob_unref(member->owner);
+	blob_unref(member->value);
+	free(member);
 }
 
-/* Append a member that waits, with its lock if that is new; no lease yet. */
+/* Append a waiter without a lease, and create the lock if it is new. */
 struct member *
-lock_load(struct fsm *f, const struct resp_arg *name,
+lock_add_member(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *owner, const struct resp_arg *value)
 {
-	struct lock_name *l = find(f, name);
-	struct member *m = fsm_alloc(f, sizeof(*m));
+	struct lock *lock = find_lock(fsm, name);
+	struct member *member = fsm_alloc(fsm, sizeof(*member));
 
-	if (m == NULL)
+	if (member == NULL)
 		return NULL;
-	m->owner = blob_new(f, owner->data, owner->len);
-	m->value = blob_new(f, value->data, value->len);
-	if (m->owner == NULL || m->value == NULL)
+	member->owner = blob_new(fsm, owner->data, owner->len);
+	member->value = blob_new(fsm, value->data, value->len);
+	if (member->owner == NULL || member->value == NULL)
 		goto fail;
-	if (l == NULL) {
-		if ((l = fsm_alloc(f, sizeof(*l))) == NULL)
+	if (lock == NULL) {
+		if ((lock = fsm_alloc(fsm, sizeof(*lock))) == NULL)
 			goto fail;
-		if ((l->name = blob_new(f, name->data, name->len)) == NULL) {
-			free(l);
+		if ((lock->name = blob_new(fsm, name->data, name->len)) ==
+		    NULL) {
+			free(lock);
 			goto fail;
 		}
-		TAILQ_INIT(&l->members);
-		(void)RB_INSERT(lock_tree, &f->locks, l);
-		f->lock_cnt++;
+		TAILQ_INIT(&lock->members);
+		(void)RB_INSERT(lock_tree, &fsm->locks, lock);
+		fsm->lock_cnt++;
 	}
-	m->lock = l;
-	m->due.kind = DUE_MEMBER;
-	m->due.name = l->name;
-	m->due.sub = m->owner;
-	TAILQ_INSERT_TAIL(&l->members, m, entry);
-	f->bytes += cost(m);
-	return m;
+	member->lock = lock;
+	member->expiry.kind = EXPIRY_LEASE;
+	member->expiry.name = lock->name;
+	member->expiry.owner = member->owner;
+	TAILQ_INSERT_TAIL(&lock->members, member, entry);
+	fsm->bytes += count_quota_bytes(member);
+	return member;
 fail:
-	member_free(m);
+	member_free(member);
 	return NULL;
 }
 
 /*
- * The lease of a member begins again.  Who waits has none, so that waiting
- * needs no entries: the leader hears of him otherwise, and has him leave
- * (fsm_gone()).
+ * Restart a member's lease.  From level 1 on a waiter has none, so that waiting
+ * needs no log entries; the leader removes dead waiters with
+ * fsm_find_silent_waiters().
  */
 static void
-renew(struct fsm *f, struct member *m)
+renew_lease(struct fsm *fsm, struct member *member)
 {
-	due_set(f, &m->due, m->token == 0 && f->level > 0 ? 0 :
-	    f->clock + m->ttl);
+	expiry_set_time(fsm, &member->expiry,
+	    member->token == 0 && fsm->level > 0 ? 0 :
+	    fsm->clock + member->ttl);
 }
 
 void
-lock_no_leases(struct fsm *f)
+lock_clear_waiter_leases(struct fsm *fsm)
 {
-	struct lock_name *l;
-	struct member *m;
+	struct lock *lock;
+	struct member *member;
 
-	RB_FOREACH(l, lock_tree, &f->locks)
-		TAILQ_FOREACH(m, &l->members, entry)
-			if (m->token == 0)
-				due_set(f, &m->due, 0);
+	RB_FOREACH(lock, lock_tree, &fsm->locks)
+		TAILQ_FOREACH(member, &lock->members, entry)
+			if (member->token == 0)
+				expiry_set_time(fsm, &member->expiry, 0);
 }
 
-/* Whoever is first now holds the lock, from now on. */
+/* Grant the lock to its first member, or free it if no member is left. */
 static void
-grant(struct fsm *f, struct lock_name *l)
+grant_or_free_lock(struct fsm *fsm, struct lock *lock)
 {
-	struct member *m = TAILQ_FIRST(&l->members);
+	struct member *member = TAILQ_FIRST(&lock->members);
 
-	if (m == NULL) {
-		(void)RB_REMOVE(lock_tree, &f->locks, l);
-		f->lock_cnt--;
-		blob_drop(l->name);
-		free(l);
-	} else if (m->token == 0) {
-		m->token = ++f->token;
-		renew(f, m);
+	if (member == NULL) {
+		(void)RB_REMOVE(lock_tree, &fsm->locks, lock);
+		fsm->lock_cnt--;
+		blob_unref(lock->name);
+		free(lock);
+	} else if (member->token == 0) {
+		member->token = ++fsm->token;
+		renew_lease(fsm, member);
 	}
 }
 
 static void
-leave(struct fsm *f, struct member *m)
+remove_member(struct fsm *fsm, struct member *member)
 {
-	struct lock_name *l = m->lock;
+	struct lock *lock = member->lock;
 
-	due_set(f, &m->due, 0);
-	TAILQ_REMOVE(&l->members, m, entry);
-	f->bytes -= cost(m);
-	member_free(m);
-	/* One that is due as well is not granted: it leaves on its own turn. */
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): m is out of the list */
-	while ((m = TAILQ_FIRST(&l->members)) != NULL && m->due.at != 0 &&
-	    m->due.at <= f->clock) {
-		due_set(f, &m->due, 0);
-		TAILQ_REMOVE(&l->members, m, entry);
-		f->bytes -= cost(m);
-		member_free(m);
+	expiry_set_time(fsm, &member->expiry, 0);
+	TAILQ_REMOVE(&lock->members, member, entry);
+	fsm->bytes -= count_quota_bytes(member);
+	member_free(member);
+	/* Remove expired waiters too, so that none of them gets the lock. */
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it was unlinked */
+	while ((member = TAILQ_FIRST(&lock->members)) != NULL &&
+	    member->expiry.at != 0 && member->expiry.at <= fsm->clock) {
+		expiry_set_time(fsm, &member->expiry, 0);
+		TAILQ_REMOVE(&lock->members, member, entry);
+		fsm->bytes -= count_quota_bytes(member);
+		member_free(member);
 	}
-	grant(f, l);
+	grant_or_free_lock(fsm, lock);
 }
 
 void
-member_expired(struct fsm *f, struct due *d)
+lock_expire_lease(struct fsm *fsm, struct expiry *d)
 {
-	leave(f, (struct member *)(void *)((char *)d -
-	    offsetof(struct member, due)));
+	remove_member(fsm, (struct member *)(void *)((char *)d -
+	    offsetof(struct member, expiry)));
 }
 
 void
-lock_free_all(struct fsm *f)
+lock_free_all(struct fsm *fsm)
 {
-	struct lock_name *l;
-	struct member *m;
+	struct lock *lock;
+	struct member *member;
 
-	while ((l = RB_ROOT(&f->locks)) != NULL) {
-		while ((m = TAILQ_FIRST(&l->members)) != NULL) {
+	while ((lock = RB_ROOT(&fsm->locks)) != NULL) {
+		while ((member = TAILQ_FIRST(&lock->members)) != NULL) {
 			/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
-			if (m->due.at != 0)
-				due_set(f, &m->due, 0);
-			TAILQ_REMOVE(&l->members, m, entry);
-			member_free(m);
+			if (member->expiry.at != 0)
+				expiry_set_time(fsm, &member->expiry, 0);
+			TAILQ_REMOVE(&lock->members, member, entry);
+			member_free(member);
 		}
-		(void)RB_REMOVE(lock_tree, &f->locks, l);
-		blob_drop(l->name);
-		free(l);
+		(void)RB_REMOVE(lock_tree, &fsm->locks, lock);
+		blob_unref(lock->name);
+		free(lock);
 	}
 }
 
-/* Does LOCK:TOKEN name the present holder? */
+/* Return true if LOCK:TOKEN names the holder; otherwise append an error. */
 bool
-lock_fenced(struct fsm *f, const struct resp_arg *fence, struct buf *out)
+lock_check_fence(struct fsm *fsm, const struct resp_arg *fence, struct buf *out)
 {
 	struct resp_arg name = *fence, token;
-	struct lock_name *l;
-	struct member *m;
+	struct lock *lock;
+	struct member *member;
 	size_t i = fence->len;
 	int64_t n;
 
 	while (i > 0 && fence->data[i - 1] != ':')
 		i--;
 	if (i == 0) {
-		fsm_error(f, out, "ERR a fence is LOCK:TOKEN");
+		reply_error(fsm, out, "ERR a fence is LOCK:TOKEN");
 		return false;
 	}
 	name.len = i - 1;
 	token = (struct resp_arg){ fence->data + i, fence->len - i };
-	if (!fsm_number(&token, 1, INT64_MAX, &n)) {
-		fsm_error(f, out, "ERR a fence is LOCK:TOKEN");
+	if (!arg_parse_int(&token, 1, INT64_MAX, &n)) {
+		reply_error(fsm, out, "ERR a fence is LOCK:TOKEN");
 		return false;
 	}
-	if ((l = find(f, &name)) == NULL ||
-	    (m = TAILQ_FIRST(&l->members)) == NULL ||
-	    m->token != (uint64_t)n) {
-		fsm_error(f, out, "FENCED the token is not the holder's");
+	if ((lock = find_lock(fsm, &name)) == NULL ||
+	    (member = TAILQ_FIRST(&lock->members)) == NULL ||
+	    member->token != (uint64_t)n) {
+		reply_error(fsm, out, "FENCED the token is not the holder's");
 		return false;
 	}
 	return true;
 }
 
 static void
-take(struct fsm *f, const struct resp_arg *argv, const struct resp_arg *value,
-    bool wait, struct buf *out)
+acquire_or_enqueue(struct fsm *fsm, const struct resp_arg *argv,
+    const struct resp_arg *value, bool wait, struct buf *out)
 {
-	struct lock_name *l;
-	struct member *m = NULL;
+	struct lock *lock;
+	struct member *member = NULL;
 	int64_t ttl;
 
-	if (!fsm_number(&argv[3], 1, FSM_TTL_MAX, &ttl)) {
-		fsm_error(f, out, "ERR the TTL is in milliseconds");
+	if (!arg_parse_int(&argv[3], 1, FSM_TTL_MAX, &ttl)) {
+		reply_error(fsm, out, "ERR the TTL is in milliseconds");
 		return;
 	}
 	if (argv[1].len > FSM_NAME_MAX || argv[2].len > FSM_NAME_MAX ||
 	    value->len > FSM_NAME_MAX) {
-		fsm_error(f, out, "TOOBIG names have at most 1024 bytes");
+		reply_error(fsm, out, "TOOBIG names have at most 1024 bytes");
 		return;
 	}
-	if ((l = find(f, &argv[1])) != NULL)
-		m = member_of(l, &argv[2]);
-	if (m == NULL) {
-		if (l != NULL && !wait) {
-			(void)fsm_put(f, resp_nil(out));
+	if ((lock = find_lock(fsm, &argv[1])) != NULL)
+		member = find_member(lock, &argv[2]);
+	if (member == NULL) {
+		if (lock != NULL && !wait) {
+			(void)fsm_check_alloc(fsm, resp_nil(out));
 			return;
 		}
-		if (fsm_full(f, MEMBER_COST + argv[2].len + value->len, out) ||
-		    (m = lock_load(f, &argv[1], &argv[2], value)) == NULL)
+		if (refuse_over_quota(fsm,
+		    MEMBER_COST + argv[2].len + value->len, out) ||
+		    (member = lock_add_member(fsm, &argv[1], &argv[2],
+		    value)) == NULL)
 			return;
 	}
-	m->ttl = ttl;
-	renew(f, m);
-	grant(f, m->lock);
-	(void)fsm_put(f, resp_int(out, (int64_t)m->token));
+	member->ttl = ttl;
+	renew_lease(fsm, member);
+	grant_or_free_lock(fsm, member->lock);
+	(void)fsm_check_alloc(fsm, resp_int(out, (int64_t)member->token));
 }
 
-/* LOCK name owner ttl [NOWAIT] [VALUE text]: token, 0 queued, nil not got */
+/*
+ * Run "LOCK name owner ttl [NOWAIT] [VALUE text]".  The reply is the fencing
+ * token, 0 if the owner must wait, or nil if NOWAIT found the lock taken.
+ */
 void
-lock_lock(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_acquire(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	struct resp_arg value = { (const unsigned char *)"", 0 };
@@ -295,219 +303,248 @@ lock_lock(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		} else if (resp_is(&argv[i], "VALUE") && i + 1 < argc) {
 			value = argv[++i];
 		} else {
-			fsm_error(f, out, "ERR syntax error");
+			reply_error(fsm, out, "ERR syntax error");
 			return;
 		}
 	}
-	take(f, argv, &value, wait, out);
+	acquire_or_enqueue(fsm, argv, &value, wait, out);
 }
 
 /* ELECT name owner ttl value [NOWAIT] */
 void
-lock_elect(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_elect(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	if (argc == 6 && !resp_is(&argv[5], "NOWAIT")) {
-		fsm_error(f, out, "ERR syntax error");
+		reply_error(fsm, out, "ERR syntax error");
 		return;
 	}
-	take(f, argv, &argv[4], argc == 5, out);
+	acquire_or_enqueue(fsm, argv, &argv[4], argc == 5, out);
 }
 
-/* UNLOCK name owner, RESIGN name owner: 1, or 0 if it was neither */
+/*
+ * Run "UNLOCK name owner" or "RESIGN name owner".  The reply is 1 if the owner
+ * held the lock or waited for it, and otherwise 0.
+ */
 void
-lock_unlock(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_release(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *m = lock_member(f, &argv[1], &argv[2]);
+	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
 
 	(void)argc;
-	if (m != NULL)
-		leave(f, m);
-	(void)fsm_put(f, resp_int(out, m != NULL));
+	if (member != NULL)
+		remove_member(fsm, member);
+	(void)fsm_check_alloc(fsm, resp_int(out, member != NULL));
 }
 
-/* GONE name owner: as UNLOCK, but only if he still waits */
+/* "GONE name owner" is like UNLOCK, but never removes the holder. */
 void
-lock_gone(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_remove_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *m = lock_member(f, &argv[1], &argv[2]);
-	bool waits = m != NULL && m->token == 0;
+	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
+	bool waits = member != NULL && member->token == 0;
 
 	(void)argc;
 	if (waits)
-		leave(f, m);
-	(void)fsm_put(f, resp_int(out, waits));
+		remove_member(fsm, member);
+	(void)fsm_check_alloc(fsm, resp_int(out, waits));
 }
 
 static void
-standing(struct fsm *f, const struct member *m, struct buf *out)
+reply_token(struct fsm *fsm, const struct member *member, struct buf *out)
 {
-	if (m == NULL)
-		(void)fsm_put(f, resp_nil(out));
+	if (member == NULL)
+		(void)fsm_check_alloc(fsm, resp_nil(out));
 	else
-		(void)fsm_put(f, resp_int(out, (int64_t)m->token));
+		(void)fsm_check_alloc(fsm,
+		    resp_int(out, (int64_t)member->token));
 }
 
-/* KEEPALIVE name owner: token, 0 still waiting, nil lost */
+/*
+ * "KEEPALIVE name owner" renews the lease.  The reply is the fencing token, 0
+ * if the owner still waits, or nil if it has lost its place.
+ */
 void
-lock_keepalive(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_keepalive(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *m = lock_member(f, &argv[1], &argv[2]);
+	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
 
 	(void)argc;
-	if (m != NULL)
-		renew(f, m);
-	standing(f, m, out);
+	if (member != NULL)
+		renew_lease(fsm, member);
+	reply_token(fsm, member, out);
 }
 
-/* LOCKWAIT name owner ms: as KEEPALIVE, once it is not 0 or time is up */
+/*
+ * "LOCKWAIT name owner ms" blocks while the owner waits for the lock, and then
+ * replies like KEEPALIVE.
+ */
 int
-lock_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool last, struct buf *out)
+lock_wait(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	struct member *m = lock_member(f, &argv[1], &argv[2]);
+	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
 	int64_t ms;
 
 	(void)argc;
-	if (!fsm_number(&argv[3], 0, FSM_TTL_MAX, &ms)) {
-		fsm_error(f, out,
+	if (!arg_parse_int(&argv[3], 0, FSM_TTL_MAX, &ms)) {
+		reply_error(fsm, out,
 		    "ERR value is not an integer or out of range");
 		return 1;
 	}
-	/* A node that lags behind may not know yet who has come. */
-	if (m != NULL)
+	/*
+	 * A lagging node may not have applied the LOCK yet.  The cursor records
+	 * that the owner has been seen, so only a later absence means that it
+	 * was removed.
+	 */
+	if (member != NULL)
 		*cursor = 1;
-	if (!last && (m == NULL ? *cursor == 0 : m->token == 0))
+	if (!timed_out && (member == NULL ? *cursor == 0 : member->token == 0))
 		return 0;
-	standing(f, m, out);
+	reply_token(fsm, member, out);
 	return 1;
 }
 
 static size_t
-waiting(const struct lock_name *l)
+count_waiters(const struct lock *lock)
 {
-	const struct member *m;
+	const struct member *member;
 	size_t n = 0;
 
-	TAILQ_FOREACH(m, &l->members, entry)
+	TAILQ_FOREACH(member, &lock->members, entry)
 		n++;
 	return n - 1;
 }
 
 static void
-show(struct fsm *f, const struct lock_name *l, struct buf *out)
+reply_holder(struct fsm *fsm, const struct lock *lock, struct buf *out)
 {
-	const struct member *m = TAILQ_FIRST(&l->members);
+	const struct member *member = TAILQ_FIRST(&lock->members);
 
-	if (fsm_put(f, resp_array(out, 6)) &&
-	    fsm_put(f, resp_bulk(out, l->name->data, l->name->len)) &&
-	    fsm_put(f, resp_bulk(out, m->owner->data, m->owner->len)) &&
-	    fsm_put(f, resp_int(out, (int64_t)m->token)) &&
-	    fsm_put(f, resp_bulk(out, m->value->data, m->value->len)) &&
-	    fsm_put(f, resp_int(out, due_left(f, &m->due))))
-		(void)fsm_put(f, resp_int(out, (int64_t)waiting(l)));
+	if (fsm_check_alloc(fsm, resp_array(out, 6)) &&
+	    fsm_check_alloc(fsm,
+	    resp_bulk(out, lock->name->data, lock->name->len)) &&
+	    fsm_check_alloc(fsm,
+	    resp_bulk(out, member->owner->data, member->owner->len)) &&
+	    fsm_check_alloc(fsm, resp_int(out, (int64_t)member->token)) &&
+	    fsm_check_alloc(fsm,
+	    resp_bulk(out, member->value->data, member->value->len)) &&
+	    fsm_check_alloc(fsm,
+	    resp_int(out, expiry_get_ms_left(fsm, &member->expiry))))
+		(void)fsm_check_alloc(fsm,
+		    resp_int(out, (int64_t)count_waiters(lock)));
 }
 
-/* HOLDER name: [name, owner, token, value, ms left, waiting], or nil */
+/*
+ * "HOLDER name" replies [name, owner, token, value, ms left, waiters], or nil
+ * if the lock is free.
+ */
 void
-lock_holder(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_get_holder(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct lock_name *l = find(f, &argv[1]);
+	struct lock *lock = find_lock(fsm, &argv[1]);
 
 	(void)argc;
-	if (l == NULL)
-		(void)fsm_put(f, buf_put(out, "*-1\r\n", 5));
+	if (lock == NULL)
+		(void)fsm_check_alloc(fsm, buf_put(out, "*-1\r\n", 5));
 	else
-		show(f, l, out);
+		reply_holder(fsm, lock, out);
 }
 
-/* HOLDERWAIT name token ms: the holder's token or 0, once that differs */
+/*
+ * "HOLDERWAIT name token ms" blocks until the holder's token differs from the
+ * given one.  It replies with the new token, or 0 if the lock is free.
+ */
 int
-lock_holder_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool last, struct buf *out)
+lock_holder_wait(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	const struct lock_name *l = find(f, &argv[1]);
+	const struct lock *lock = find_lock(fsm, &argv[1]);
 	int64_t known, ms, token = 0;
 
 	(void)argc;
 	(void)cursor;
-	if (!fsm_number(&argv[2], 0, INT64_MAX, &known) ||
-	    !fsm_number(&argv[3], 0, FSM_TTL_MAX, &ms)) {
-		fsm_error(f, out,
+	if (!arg_parse_int(&argv[2], 0, INT64_MAX, &known) ||
+	    !arg_parse_int(&argv[3], 0, FSM_TTL_MAX, &ms)) {
+		reply_error(fsm, out,
 		    "ERR value is not an integer or out of range");
 		return 1;
 	}
-	if (l != NULL)
-		token = (int64_t)TAILQ_FIRST(&l->members)->token;
-	if (token == known && !last)
+	if (lock != NULL)
+		token = (int64_t)TAILQ_FIRST(&lock->members)->token;
+	if (token == known && !timed_out)
 		return 0;
-	(void)fsm_put(f, resp_int(out, token));
+	(void)fsm_check_alloc(fsm, resp_int(out, token));
 	return 1;
 }
 
 void
-lock_list(struct fsm *f, const struct resp_arg *argv, size_t argc,
+lock_list(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct lock_name *l;
+	struct lock *lock;
 
 	(void)argv;
 	(void)argc;
-	if (!fsm_put(f, resp_array(out, f->lock_cnt)))
+	if (!fsm_check_alloc(fsm, resp_array(out, fsm->lock_cnt)))
 		return;
-	RB_FOREACH(l, lock_tree, &f->locks)
-		show(f, l, out);
+	RB_FOREACH(lock, lock_tree, &fsm->locks)
+		reply_holder(fsm, lock, out);
 }
 
-/* --- who waits ----------------------------------------------------------- */
+/* --- detecting dead waiters ---------------------------------------------- */
 
 bool
-fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
+fsm_refresh_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     int64_t now_ms)
 {
-	bool asks = argc > 3 && (resp_is(&argv[0], "LOCK") ||
+	bool is_acquire = argc > 3 && (resp_is(&argv[0], "LOCK") ||
 	    resp_is(&argv[0], "ELECT"));
-	struct member *m;
+	struct member *member;
 	int64_t ttl;
 
-	if (f->level == 0 ||
-	    (!asks && (argc != 3 || !resp_is(&argv[0], "KEEPALIVE"))))
+	if (fsm->level == 0 ||
+	    (!is_acquire && (argc != 3 || !resp_is(&argv[0], "KEEPALIVE"))))
 		return false;
-	m = lock_member(f, &argv[1], &argv[2]);
-	if (m == NULL || m->token != 0)
+	member = lock_find_member(fsm, &argv[1], &argv[2]);
+	if (member == NULL || member->token != 0)
 		return false;
-	m->heard_ms = now_ms;
-	return !asks ||
-	    (fsm_number(&argv[3], 1, FSM_TTL_MAX, &ttl) && ttl == m->ttl);
+	member->last_seen_ms = now_ms;
+	return !is_acquire ||
+	    (arg_parse_int(&argv[3], 1, FSM_TTL_MAX, &ttl) &&
+	    ttl == member->ttl);
 }
 
 bool
-fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms, int64_t until_ms,
-    fsm_propose_fn *propose, void *arg)
+fsm_find_silent_waiters(struct fsm *fsm, int64_t now_ms, int64_t since_ms,
+    int64_t until_ms, fsm_propose_fn *propose, void *arg)
 {
 	struct resp_arg argv[3] = { { (const unsigned char *)"GONE", 4 } };
-	struct lock_name *l;
-	struct member *m;
-	int64_t heard;
+	struct lock *lock;
+	struct member *member;
+	int64_t seen_ms;
 
-	if (f->level == 0)
+	if (fsm->level == 0)
 		return true;
-	RB_FOREACH(l, lock_tree, &f->locks) {
-		TAILQ_FOREACH(m, &l->members, entry) {
-			if (m->heard_ms == 0)	/* a new one */
-				m->heard_ms = now_ms;
-			heard = m->heard_ms > since_ms ? m->heard_ms : since_ms;
-			if (m->token != 0 || until_ms - heard < m->ttl)
+	RB_FOREACH(lock, lock_tree, &fsm->locks) {
+		TAILQ_FOREACH(member, &lock->members, entry) {
+			if (member->last_seen_ms == 0) /* This member is new. */
+				member->last_seen_ms = now_ms;
+			seen_ms = member->last_seen_ms > since_ms ?
+			    member->last_seen_ms :
+			    since_ms;
+			if (member->token != 0 ||
+			    until_ms - seen_ms < member->ttl)
 				continue;
-			m->heard_ms = now_ms;
-			argv[1] = (struct resp_arg){ l->name->data,
-			    l->name->len };
-			argv[2] = (struct resp_arg){ m->owner->data,
-			    m->owner->len };
+			member->last_seen_ms = now_ms;
+			argv[1] = (struct resp_arg){ lock->name->data,
+			    lock->name->len };
+			argv[2] = (struct resp_arg){ member->owner->data,
+			    member->owner->len };
 			if (!propose(arg, argv, 3))
 				return false;
 		}

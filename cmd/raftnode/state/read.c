@@ -1,4 +1,4 @@
-/* read: what can be asked about keys. */
+/* read: the read-only commands on keys, such as GET, TTL, SCAN and LIST. */
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,145 +13,149 @@
 #define CURSOR_STEP	10000
 
 static void
-value_of(struct fsm *f, const struct resp_arg *name, struct buf *out)
+reply_value(struct fsm *fsm, const struct resp_arg *name, struct buf *out)
 {
-	if (f->in_txn && out->len > FSM_TXN_BYTES)
-		fsm_error(f, out, ANSWER_TOOBIG);
+	if (fsm->in_txn && out->len > FSM_TXN_BYTES)
+		reply_error(fsm, out, ANSWER_TOOBIG);
 	else
-		key_reply(f, key_find(f, name), out);
+		key_reply_value(fsm, key_find(fsm, name), out);
 }
 
 void
-read_get(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_get(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	(void)argc;
-	value_of(f, &argv[1], out);
+	reply_value(fsm, &argv[1], out);
 }
 
-/* [value, revision, revision of creation, ms to live or -1], or nil */
+/*
+ * GETREV replies [value, revision, revision of creation, TTL in ms or -1], or
+ * nil if the key does not exist.
+ */
 void
-read_getrev(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_getrev(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct key *k = key_find(f, &argv[1]);
+	struct key *key = key_find(fsm, &argv[1]);
 
 	(void)argc;
-	if (k == NULL) {
-		(void)fsm_put(f, buf_put(out, "*-1\r\n", 5));
+	if (key == NULL) {
+		(void)fsm_check_alloc(fsm, buf_put(out, "*-1\r\n", 5));
 		return;
 	}
-	if (fsm_put(f, resp_array(out, 4)) &&
-	    fsm_put(f, resp_bulk(out, k->value->data, k->value->len)) &&
-	    fsm_put(f, resp_int(out, (int64_t)k->mod_rev)) &&
-	    fsm_put(f, resp_int(out, (int64_t)k->create_rev)))
-		(void)fsm_put(f, resp_int(out, due_left(f, &k->due)));
+	if (fsm_check_alloc(fsm, resp_array(out, 4)) &&
+	    fsm_check_alloc(fsm,
+	    resp_bulk(out, key->value->data, key->value->len)) &&
+	    fsm_check_alloc(fsm, resp_int(out, (int64_t)key->mod_rev)) &&
+	    fsm_check_alloc(fsm, resp_int(out, (int64_t)key->create_rev)))
+		(void)fsm_check_alloc(fsm,
+		    resp_int(out, expiry_get_ms_left(fsm, &key->expiry)));
 }
 
 void
-read_mget(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_mget(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	size_t i;
 
-	if (!fsm_put(f, resp_array(out, argc - 1)))
+	if (!fsm_check_alloc(fsm, resp_array(out, argc - 1)))
 		return;
 	for (i = 1; i < argc; i++)
-		value_of(f, &argv[i], out);
+		reply_value(fsm, &argv[i], out);
 }
 
 void
-read_exists(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_exists(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	int64_t n = 0;
 	size_t i;
 
 	for (i = 1; i < argc; i++)
-		n += key_find(f, &argv[i]) != NULL;
-	(void)fsm_put(f, resp_int(out, n));
+		n += key_find(fsm, &argv[i]) != NULL;
+	(void)fsm_check_alloc(fsm, resp_int(out, n));
 }
 
 void
-read_ttl(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_ttl(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct key *k = key_find(f, &argv[1]);
+	struct key *key = key_find(fsm, &argv[1]);
 	int64_t left = -2;
 
 	(void)argc;
-	if (k != NULL)
-		left = due_left(f, &k->due);
+	if (key != NULL)
+		left = expiry_get_ms_left(fsm, &key->expiry);
 	if (left > 0 && resp_is(&argv[0], "TTL"))
 		left = (left + 999) / 1000;
-	(void)fsm_put(f, resp_int(out, left));
+	(void)fsm_check_alloc(fsm, resp_int(out, left));
 }
 
 void
-read_strlen(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_strlen(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct key *k = key_find(f, &argv[1]);
+	struct key *key = key_find(fsm, &argv[1]);
 
 	(void)argc;
-	(void)fsm_put(f, resp_int(out, k == NULL ? 0 : k->value->len));
+	(void)fsm_check_alloc(fsm,
+	    resp_int(out, key == NULL ? 0 : key->value->len));
 }
 
 void
-read_type(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_type(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	(void)argc;
-	(void)fsm_put(f, buf_put_str(out,
-	    key_find(f, &argv[1]) != NULL ? "+string\r\n" : "+none\r\n"));
+	(void)fsm_check_alloc(fsm, buf_put_str(out,
+	    key_find(fsm, &argv[1]) != NULL ? "+string\r\n" : "+none\r\n"));
 }
 
 void
-read_dbsize(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
-{
-	(void)argv;
-	(void)argc;
-	(void)fsm_put(f, resp_int(out, (int64_t)f->key_cnt));
-}
-
-/* The revision of the last change: where a watch that begins now begins. */
-void
-read_revision(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_dbsize(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	(void)argv;
 	(void)argc;
-	(void)fsm_put(f, resp_int(out, (int64_t)f->rev));
+	(void)fsm_check_alloc(fsm, resp_int(out, (int64_t)fsm->key_cnt));
 }
 
-/* [the oldest record that is kept, the number the next will have] */
+/* REVISION replies with the revision of the last change. */
 void
-read_records(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_revision(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	(void)argv;
 	(void)argc;
-	if (fsm_put(f, resp_array(out, 2)) &&
-	    fsm_put(f, resp_int(out, (int64_t)f->records.first)))
-		(void)fsm_put(f, resp_int(out, (int64_t)f->next_record));
+	(void)fsm_check_alloc(fsm, resp_int(out, (int64_t)fsm->rev));
+}
+
+/* RECORDS replies with the numbers of the oldest record and of the next one. */
+void
+read_records(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+    struct buf *out)
+{
+	(void)argv;
+	(void)argc;
+	if (fsm_check_alloc(fsm, resp_array(out, 2)) &&
+	    fsm_check_alloc(fsm, resp_int(out, (int64_t)fsm->records.first)))
+		(void)fsm_check_alloc(fsm,
+		    resp_int(out, (int64_t)fsm->next_record));
 }
 
 /* --- many keys ----------------------------------------------------------- */
 
-/*
- * Does the glob match the name?  * ? [a-z] [^a] and \ as in Redis.  Iterative
- * for *, with one place to go back to, so that no pattern costs more than the
- * product of both lengths.
- */
+/* Match c against a class such as [a-z], and report the class's length. */
 static bool
-in_set(const unsigned char *p, size_t left, unsigned char c, size_t *took)
+matches_char_class(const unsigned char *p, size_t left, unsigned char c,
+    size_t *consumed)
 {
-	bool no = false, found = false;
+	bool negated = false, found = false;
 	size_t i = 1;
 
 	if (i < left && p[i] == '^') {
-		no = true;
+		negated = true;
 		i++;
 	}
 	for (; i < left && p[i] != ']'; i++) {
@@ -168,15 +172,20 @@ in_set(const unsigned char *p, size_t left, unsigned char c, size_t *took)
 			found |= p[i] == c;
 		}
 	}
-	*took = i < left ? i + 1 : left;
-	return found != no;
+	*consumed = i < left ? i + 1 : left;
+	return found != negated;
 }
 
+/*
+ * Match a name against a pattern with * ? [a-z] [^a] and \, as Redis does.
+ * Only the last * is backtracked, so the cost is at most the product of both
+ * lengths.
+ */
 static bool
-glob(const struct resp_arg *pattern, const struct blob *name)
+matches_glob(const struct resp_arg *pattern, const struct blob *name)
 {
 	const unsigned char *p = pattern->data;
-	size_t pi = 0, ni = 0, back_p = 0, back_n = 0, took;
+	size_t pi = 0, ni = 0, back_p = 0, back_n = 0, consumed;
 	bool star = false;
 
 	while (ni < name->len || pi < pattern->len) {
@@ -187,14 +196,16 @@ glob(const struct resp_arg *pattern, const struct blob *name)
 			continue;
 		}
 		if (pi < pattern->len && ni < name->len) {
-			took = 1;
+			consumed = 1;
 			if (p[pi] == '?' ||
-			    (p[pi] == '[' ? in_set(p + pi, pattern->len - pi,
-			    name->data[ni], &took) :
+			    (p[pi] == '[' ? matches_char_class(p + pi,
+			    pattern->len - pi,
+			    name->data[ni], &consumed) :
 			    p[pi] == '\\' && pi + 1 < pattern->len ?
-			    (took = 2, p[pi + 1] == name->data[ni]) :
+			    (consumed = 2,
+			    p[pi + 1] == name->data[ni]) :
 			    p[pi] == name->data[ni])) {
-				pi += took;
+				pi += consumed;
 				ni++;
 				continue;
 			}
@@ -208,90 +219,95 @@ glob(const struct resp_arg *pattern, const struct blob *name)
 }
 
 void
-read_keys(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_keys(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct key *k;
+	struct key *key;
 	size_t n = 0;
 
 	(void)argc;
-	for (k = key_first(f); k != NULL; k = key_next(k))
-		n += glob(&argv[1], k->name);
-	if (!fsm_put(f, resp_array(out, n)))
+	for (key = key_first(fsm); key != NULL; key = key_next(key))
+		n += matches_glob(&argv[1], key->name);
+	if (!fsm_check_alloc(fsm, resp_array(out, n)))
 		return;
-	for (k = key_first(f); k != NULL; k = key_next(k))
-		if (glob(&argv[1], k->name))
-			(void)fsm_put(f, resp_bulk(out, k->name->data,
-			    k->name->len));
+	for (key = key_first(fsm); key != NULL; key = key_next(key))
+		if (matches_glob(&argv[1], key->name))
+			(void)fsm_check_alloc(fsm,
+			    resp_bulk(out, key->name->data, key->name->len));
 }
 
 /*
- * A cursor is a hash of the next key's name.  It is so large that an older node refuses
- * it rather than count keys with it, and has 15 digits and zeros: some clients keep it
- * in a double.
+ * A SCAN cursor is a hash of the next key's name.  It is so large that an older
+ * node refuses it instead of taking it for an offset.  It has only 15
+ * significant digits, because some clients keep it in a double.
  */
 static int64_t
-cursor_of(const struct blob *name)
+compute_cursor(const struct blob *name)
 {
-	return (int64_t)(UINT64_C(470000000000000) + hash64(name->data, name->len, 0) %
-	    UINT64_C(450000000000000)) * CURSOR_STEP;
+	return (int64_t)(UINT64_C(470000000000000) +
+	    hash64(name->data, name->len, 0) %
+	    UINT64_C(450000000000000)) *
+	    CURSOR_STEP;
 }
 
-/* The name is kept for a while, because the key may be deleted. */
+/* Remember the cursor's key name, because the key may be deleted meanwhile. */
 static int64_t
-give_cursor(struct fsm *f, const struct key *k)
+issue_cursor(struct fsm *fsm, const struct key *key)
 {
-	int64_t cursor = cursor_of(k->name);
+	int64_t cursor = compute_cursor(key->name);
 
-	if (f->cursors == NULL)
-		f->cursors = calloc(CURSORS, sizeof(struct blob *));
-	if (f->cursors != NULL) {
-		struct blob **kept = &f->cursors[cursor / CURSOR_STEP % CURSORS];
+	if (fsm->cursors == NULL)
+		fsm->cursors = calloc(CURSORS, sizeof(struct blob *));
+	if (fsm->cursors != NULL) {
+		struct blob **kept =
+		    &fsm->cursors[cursor / CURSOR_STEP % CURSORS];
 
-		blob_drop(*kept);
-		*kept = blob_ref(k->name);
+		blob_unref(*kept);
+		*kept = blob_ref(key->name);
 	}
 	return cursor;
 }
 
-/* If neither the name nor the key is here, the scan starts over. */
+/* Return the key at which a SCAN resumes.  An unknown cursor starts over. */
 static struct key *
-follow_cursor(struct fsm *f, int64_t cursor)
+follow_cursor(struct fsm *fsm, int64_t cursor)
 {
-	const struct blob *name = f->cursors == NULL ? NULL :
-	    f->cursors[cursor / CURSOR_STEP % CURSORS];
+	const struct blob *name = fsm->cursors == NULL ? NULL :
+	    fsm->cursors[cursor / CURSOR_STEP % CURSORS];
 
-	if (name != NULL && cursor_of(name) == cursor)
-		return key_from(f, &(struct resp_arg){ name->data, name->len });
-	for (struct key *k = key_first(f); cursor != 0 && k != NULL; k = key_next(k))
-		if (cursor_of(k->name) == cursor)
-			return k;
-	return key_first(f);
+	if (name != NULL && compute_cursor(name) == cursor)
+		return key_find_at_or_after(fsm,
+		    &(struct resp_arg){ name->data, name->len });
+	for (struct key *key = key_first(fsm); cursor != 0 && key != NULL;
+	    key = key_next(key))
+		if (compute_cursor(key->name) == cursor)
+			return key;
+	return key_first(fsm);
 }
 
 void
-read_forget_cursors(struct fsm *f)
+read_forget_cursors(struct fsm *fsm)
 {
-	for (size_t i = 0; f->cursors != NULL && i < CURSORS; i++)
-		blob_drop(f->cursors[i]);
-	free(f->cursors);
+	for (size_t i = 0; fsm->cursors != NULL && i < CURSORS; i++)
+		blob_unref(fsm->cursors[i]);
+	free(fsm->cursors);
 }
 
 /* SCAN cursor [MATCH glob] [COUNT n] [TYPE t] */
 void
-read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_scan(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	const struct resp_arg *match = NULL;
 	int64_t cursor, count = 10;
 	struct buf found = { 0 };
-	struct key *k;
+	struct key *key;
 	size_t n = 0, j;
 	char next[24];
 	bool strings = true;
 
-	if (!fsm_number(&argv[1], 0, INT64_MAX, &cursor)) {
-		fsm_error(f, out, "ERR invalid cursor");
+	if (!arg_parse_int(&argv[1], 0, INT64_MAX, &cursor)) {
+		reply_error(fsm, out, "ERR invalid cursor");
 		return;
 	}
 	for (j = 2; j + 1 < argc; j += 2) {
@@ -300,80 +316,86 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		else if (resp_is(&argv[j], "TYPE"))
 			strings = resp_is(&argv[j + 1], "STRING");
 		else if (!resp_is(&argv[j], "COUNT") ||
-		    !fsm_number(&argv[j + 1], 1, 1000000, &count))
+		    !arg_parse_int(&argv[j + 1], 1, 1000000, &count))
 			break;
 	}
 	if (j != argc) {
-		fsm_error(f, out, "ERR syntax error");
+		reply_error(fsm, out, "ERR syntax error");
 		return;
 	}
-	for (k = follow_cursor(f, cursor); k != NULL && count-- > 0; k = key_next(k)) {
-		if (!strings || (match != NULL && !glob(match, k->name)))
+	for (key = follow_cursor(fsm, cursor); key != NULL && count-- > 0;
+	    key = key_next(key)) {
+		if (!strings ||
+		    (match != NULL && !matches_glob(match, key->name)))
 			continue;
-		if (!fsm_put(f, resp_bulk(&found, k->name->data,
-		    k->name->len)))
+		if (!fsm_check_alloc(fsm, resp_bulk(&found, key->name->data,
+		    key->name->len)))
 			break;
 		n++;
 	}
 	(void)snprintf(next, sizeof(next), "%lld",
-	    (long long)(k == NULL ? 0 : give_cursor(f, k)));
-	if (fsm_put(f, resp_array(out, 2)) &&
-	    fsm_put(f, resp_bulk(out, next, strlen(next))) &&
-	    fsm_put(f, resp_array(out, n)))
-		(void)fsm_put(f, buf_put(out, found.data, found.len));
+	    (long long)(key == NULL ? 0 : issue_cursor(fsm, key)));
+	if (fsm_check_alloc(fsm, resp_array(out, 2)) &&
+	    fsm_check_alloc(fsm, resp_bulk(out, next, strlen(next))) &&
+	    fsm_check_alloc(fsm, resp_array(out, n)))
+		(void)fsm_check_alloc(fsm, buf_put(out, found.data, found.len));
 	buf_release(&found);
 }
 
 /*
- * LIST prefix [after [count [TTL]]]: [more, [key, value, rev]...]; more is 1 if
- * the list goes on behind the last key.  after "" begins at the beginning.
- * With TTL, each has the milliseconds to live as well, or -1.
+ * "LIST prefix [after [count [TTL]]]" replies [more, [key, value, rev] ...],
+ * where more is 1 if further keys follow.  An empty after starts at the first
+ * key.  TTL adds each key's remaining milliseconds, or -1.
  */
 void
-read_list(struct fsm *f, const struct resp_arg *argv, size_t argc,
+read_list(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	const struct resp_arg *prefix = &argv[1];
 	bool resume = argc > 2 && argv[2].len > 0, ttl = argc > 4;
 	struct buf found = { 0 };
-	struct key *k, *first = key_from(f, prefix);
+	struct key *key, *first = key_find_at_or_after(fsm, prefix);
 	int64_t count = LIST_MAX, n = 0;
 
-	if (argc > 3 && !fsm_number(&argv[3], 1, LIST_MAX, &count)) {
-		fsm_error(f, out, "ERR count is 1 to 1000");
+	if (argc > 3 && !arg_parse_int(&argv[3], 1, LIST_MAX, &count)) {
+		reply_error(fsm, out, "ERR count is 1 to 1000");
 		return;
 	}
 	if (ttl && !resp_is(&argv[4], "TTL")) {
-		fsm_error(f, out, "ERR syntax error");
+		reply_error(fsm, out, "ERR syntax error");
 		return;
 	}
-	k = resume ? key_from(f, &argv[2]) : first;
-	/* It may be a name before all that are asked for. */
-	if (k != NULL && first != NULL && blob_cmp(k->name, first->name) < 0)
-		k = first;
-	if (resume && k != NULL && k->name->len == argv[2].len &&
-	    memcmp(k->name->data, argv[2].data, argv[2].len) == 0)
-		k = key_next(k);
-	for (; k != NULL && n < count && found.len < LIST_BYTES;
-	    k = key_next(k), n++) {
-		if (k->name->len < prefix->len ||
-		    memcmp(k->name->data, prefix->data, prefix->len) != 0)
+	key = resume ? key_find_at_or_after(fsm, &argv[2]) : first;
+	/* The name in "after" may sort before the prefix. */
+	if (key != NULL && first != NULL &&
+	    blob_cmp(key->name, first->name) < 0)
+		key = first;
+	if (resume && key != NULL && key->name->len == argv[2].len &&
+	    memcmp(key->name->data, argv[2].data, argv[2].len) == 0)
+		key = key_next(key);
+	for (; key != NULL && n < count && found.len < LIST_BYTES;
+	    key = key_next(key), n++) {
+		if (key->name->len < prefix->len ||
+		    memcmp(key->name->data, prefix->data, prefix->len) != 0)
 			break;
-		if (!fsm_put(f, resp_array(&found, 3 + ttl)) ||
-		    !fsm_put(f, resp_bulk(&found, k->name->data,
-		    k->name->len)) ||
-		    !fsm_put(f, resp_bulk(&found, k->value->data,
-		    k->value->len)) ||
-		    !fsm_put(f, resp_int(&found, (int64_t)k->mod_rev)) ||
-		    (ttl && !fsm_put(f, resp_int(&found, due_left(f,
-		    &k->due)))))
+		if (!fsm_check_alloc(fsm, resp_array(&found, 3 + ttl)) ||
+		    !fsm_check_alloc(fsm,
+		    resp_bulk(&found, key->name->data, key->name->len)) ||
+		    !fsm_check_alloc(fsm,
+		    resp_bulk(&found, key->value->data, key->value->len)) ||
+		    !fsm_check_alloc(fsm,
+		    resp_int(&found, (int64_t)key->mod_rev)) ||
+		    (ttl &&
+		    !fsm_check_alloc(fsm,
+		    resp_int(&found,
+		    expiry_get_ms_left(fsm, &key->expiry)))))
 			break;
 	}
-	if (k != NULL && (k->name->len < prefix->len ||
-	    memcmp(k->name->data, prefix->data, prefix->len) != 0))
-		k = NULL;
-	if (fsm_put(f, resp_array(out, (size_t)n + 1)) &&
-	    fsm_put(f, resp_int(out, k != NULL)))
-		(void)fsm_put(f, buf_put(out, found.data, found.len));
+	if (key != NULL && (key->name->len < prefix->len ||
+	    memcmp(key->name->data, prefix->data, prefix->len) != 0))
+		key = NULL;
+	if (fsm_check_alloc(fsm, resp_array(out, (size_t)n + 1)) &&
+	    fsm_check_alloc(fsm, resp_int(out, key != NULL)))
+		(void)fsm_check_alloc(fsm, buf_put(out, found.data, found.len));
 	buf_release(&found);
 }

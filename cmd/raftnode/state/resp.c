@@ -1,4 +1,4 @@
-/* resp: find the CRLF, read the number, step over the bytes. */
+/* resp: parse and encode the requests and replies of Redis's protocol. */
 
 #include "resp.h"
 
@@ -9,12 +9,12 @@
 
 #include "lib/base/num.h"
 
-#define LINE_MAX_	32		/* of a *N or $N line */
-#define EMPTY_ARG_LEN	6		/* "$0" and twice CRLF */
+#define NUMBER_LINE_MAX	32	/* The longest "*COUNT" or "$LENGTH" line. */
+#define EMPTY_ARG_LEN	6		/* An empty argument is "$0\r\n\r\n". */
 
 /*
- * A line "xNUMBER\r\n" at pos: the number, and where the next byte is.  Takes
- * -1 for nil; anything else that is not a plain decimal is refused.
+ * Parse the line at pos: a type byte, a signed decimal number, and CRLF.  Set
+ * *next to the position after the line.
  */
 static int
 read_number(const unsigned char *data, size_t len, size_t pos, int64_t *v,
@@ -25,7 +25,7 @@ read_number(const unsigned char *data, size_t len, size_t pos, int64_t *v,
 	bool minus = false;
 
 	for (end = pos; end < len && data[end] != '\r'; end++)
-		if (end - pos >= LINE_MAX_)
+		if (end - pos >= NUMBER_LINE_MAX)
 			return -1;
 	if (end + 1 >= len)
 		return 0;
@@ -51,23 +51,23 @@ read_number(const unsigned char *data, size_t len, size_t pos, int64_t *v,
 }
 
 static int
-broken(struct resp_request *r, const char *why)
+fail_malformed(struct resp_request *request, const char *why)
 {
-	r->why = why;
+	request->why = why;
 	errno = EBADMSG;
 	return -1;
 }
 
 static int
-exceeded(struct resp_request *r, const char *why)
+fail_too_big(struct resp_request *request, const char *why)
 {
-	r->too_big = true;
-	return broken(r, why);
+	request->too_big = true;
+	return fail_malformed(request, why);
 }
 
 int
 resp_read_into(const struct resp_arg *input, size_t arg_max,
-    struct resp_arg *argv, size_t argv_max, struct resp_request *r)
+    struct resp_arg *argv, size_t argv_max, struct resp_request *request)
 {
 	const unsigned char *data = input->data;
 	size_t len = input->len;
@@ -75,35 +75,40 @@ resp_read_into(const struct resp_arg *input, size_t arg_max,
 	int64_t n, bytes;
 	int rc;
 
-	r->too_big = false;
+	request->too_big = false;
 	if ((rc = read_number(data, len, 0, &n, &pos)) <= 0)
-		return rc == 0 ? 0 : broken(r, "invalid multibulk length");
+		return rc == 0 ?
+		    0 :
+		    fail_malformed(request, "invalid multibulk length");
 	if (n > (int64_t)argv_max)
-		return exceeded(r, "too many arguments");
+		return fail_too_big(request, "too many arguments");
 	if (n < 0)
 		n = 0;
 	for (i = 0; i < (size_t)n; i++) {
 		if (pos == len)
 			return 0;
 		if (data[pos] != '$')
-			return broken(r, "expected '$'");
+			return fail_malformed(request, "expected '$'");
 		if ((rc = read_number(data, len, pos, &bytes, &pos)) <= 0)
-			return rc == 0 ? 0 : broken(r, "invalid bulk length");
+			return rc == 0 ?
+			    0 :
+			    fail_malformed(request, "invalid bulk length");
 		if (bytes < 0)
-			return broken(r, "invalid bulk length");
+			return fail_malformed(request, "invalid bulk length");
 		if ((uint64_t)bytes > arg_max)
-			return exceeded(r, "invalid bulk length");
+			return fail_too_big(request, "invalid bulk length");
 		if (len - pos < (size_t)bytes + 2)
 			return 0;
 		argv[i].data = data + pos;
 		argv[i].len = (size_t)bytes;
 		pos += (size_t)bytes;
 		if (data[pos] != '\r' || data[pos + 1] != '\n')
-			return broken(r, "expected CRLF behind a bulk string");
+			return fail_malformed(request,
+			    "expected CRLF behind a bulk string");
 		pos += 2;
 	}
-	r->argc = (size_t)n;
-	r->used = pos;
+	request->argc = (size_t)n;
+	request->used = pos;
 	return 1;
 }
 
@@ -182,7 +187,7 @@ resp_skip(struct resp_skip *skip, const unsigned char *data, size_t len,
 }
 
 static int
-hex(unsigned char c)
+parse_hex_digit(unsigned char c)
 {
 	if (c >= '0' && c <= '9')
 		return c - '0';
@@ -193,11 +198,11 @@ hex(unsigned char c)
 	return -1;
 }
 
-/* What stands behind a backslash inside double quotes; its length in *took. */
+/* Decode the escape after a backslash, and set *consumed to its length. */
 static unsigned char
-unescape(const unsigned char *p, size_t left, size_t *took)
+decode_escape(const unsigned char *p, size_t left, size_t *consumed)
 {
-	*took = 1;
+	*consumed = 1;
 	switch (p[0]) {
 	case 'n':
 		return '\n';
@@ -210,9 +215,11 @@ unescape(const unsigned char *p, size_t left, size_t *took)
 	case 'a':
 		return '\a';
 	case 'x':
-		if (left >= 3 && hex(p[1]) >= 0 && hex(p[2]) >= 0) {
-			*took = 3;
-			return (unsigned char)(hex(p[1]) * 16 + hex(p[2]));
+		if (left >= 3 && parse_hex_digit(p[1]) >= 0 &&
+		    parse_hex_digit(p[2]) >= 0) {
+			*consumed = 3;
+			return (unsigned char)(parse_hex_digit(p[1]) * 16 +
+			    parse_hex_digit(p[2]));
 		}
 		return 'x';
 	default:
@@ -221,13 +228,13 @@ unescape(const unsigned char *p, size_t left, size_t *took)
 }
 
 /*
- * One word from *from on, written over the line; false if a quote is not
- * closed or something follows it without a blank.
+ * Parse the word at *from, and unquote it in place.  Return false if a quote is
+ * not closed, or is followed by something other than a blank.
  */
 static bool
 read_word(unsigned char *line, size_t end, size_t *from, struct resp_arg *arg)
 {
-	size_t in = *from, out = in, took;
+	size_t in = *from, out = in, consumed;
 	unsigned char quote = 0;
 
 	arg->data = line + out;
@@ -242,9 +249,9 @@ read_word(unsigned char *line, size_t end, size_t *from, struct resp_arg *arg)
 				return false;
 			quote = 0;
 		} else if (line[in] == '\\' && in + 1 < end && quote == '"') {
-			line[out++] = unescape(line + in + 1, end - in - 1,
-			    &took);
-			in += took;
+			line[out++] = decode_escape(line + in + 1, end - in - 1,
+			    &consumed);
+			in += consumed;
 		} else if (line[in] == '\\' && in + 1 < end &&
 		    quote == '\'' && line[in + 1] == '\'') {
 			line[out++] = '\'';
@@ -260,7 +267,7 @@ read_word(unsigned char *line, size_t end, size_t *from, struct resp_arg *arg)
 
 static int
 read_inline(unsigned char *data, size_t len, size_t arg_max,
-    struct resp_request *r)
+    struct resp_request *request)
 {
 	const unsigned char *nl;
 	size_t end, pos = 0;
@@ -268,12 +275,13 @@ read_inline(unsigned char *data, size_t len, size_t arg_max,
 	nl = memchr(data, '\n', len < RESP_INLINE_MAX ? len : RESP_INLINE_MAX);
 	if (nl == NULL) {
 		if (len >= RESP_INLINE_MAX)
-			return broken(r, "too big inline request");
+			return fail_malformed(request,
+			    "too big inline request");
 		return 0;
 	}
 	end = (size_t)(nl - data);
-	r->used = end + 1;
-	r->argc = 0;
+	request->used = end + 1;
+	request->argc = 0;
 	if (end > 0 && data[end - 1] == '\r')
 		end--;
 	for (;;) {
@@ -281,45 +289,46 @@ read_inline(unsigned char *data, size_t len, size_t arg_max,
 			pos++;
 		if (pos == end)
 			return 1;
-		if (r->argc == RESP_ARGS_MAX)
-			return broken(r, "too many arguments");
-		if (!read_word(data, end, &pos, &r->argv[r->argc]))
-			return broken(r, "unbalanced quotes in request");
-		if (r->argv[r->argc].len > arg_max)
-			return broken(r, "invalid bulk length");
-		r->argc++;
+		if (request->argc == RESP_ARGS_MAX)
+			return fail_malformed(request, "too many arguments");
+		if (!read_word(data, end, &pos, &request->argv[request->argc]))
+			return fail_malformed(request,
+			    "unbalanced quotes in request");
+		if (request->argv[request->argc].len > arg_max)
+			return fail_malformed(request, "invalid bulk length");
+		request->argc++;
 	}
 }
 
 int
 resp_read(unsigned char *data, size_t len, size_t arg_max,
-    struct resp_request *r)
+    struct resp_request *request)
 {
-	r->used = r->argc = 0;
-	r->why = NULL;
-	r->too_big = false;
+	request->used = request->argc = 0;
+	request->why = NULL;
+	request->too_big = false;
 	if (len == 0)
 		return 0;
 	if (data[0] == '*')
 		return resp_read_into(&(struct resp_arg){ data, len }, arg_max,
-		    r->argv, RESP_ARGS_MAX, r);
-	return read_inline(data, len, arg_max, r);
+		    request->argv, RESP_ARGS_MAX, request);
+	return read_inline(data, len, arg_max, request);
 }
 
 bool
-resp_next(struct resp_arg *rest, struct resp_request *r)
+resp_take_request(struct resp_arg *rest, struct resp_request *request)
 {
 	if (rest->len == 0 || rest->data[0] != '*' ||
-	    resp_read_into(rest, RESP_REPLY_MAX, r->argv, RESP_ARGS_MAX,
-	    r) != 1 || r->argc == 0)
+	    resp_read_into(rest, RESP_REPLY_MAX, request->argv, RESP_ARGS_MAX,
+	    request) != 1 || request->argc == 0)
 		return false;
-	rest->data += r->used;
-	rest->len -= r->used;
+	rest->data += request->used;
+	rest->len -= request->used;
 	return true;
 }
 
 int
-resp_part(struct resp_arg *rest, int64_t *number, struct resp_arg *text)
+resp_take_element(struct resp_arg *rest, int64_t *number, struct resp_arg *text)
 {
 	const unsigned char *p = rest->data, *nl;
 	size_t used;
@@ -344,14 +353,15 @@ resp_part(struct resp_arg *rest, int64_t *number, struct resp_arg *text)
 }
 
 size_t
-resp_upgrade(unsigned char *data, size_t len)
+resp_convert_to_v3(unsigned char *data, size_t len)
 {
 	struct resp_arg rest = { data, len }, part = rest, text;
 	size_t done = 0;
 	int64_t number;
 	int type;
 
-	for (; (type = resp_part(&rest, &number, &text)) != 0; part = rest) {
+	for (; (type = resp_take_element(&rest, &number, &text)) != 0;
+	    part = rest) {
 		part.len -= rest.len;
 		if (type != ':' && number < 0)
 			part = resp_word("_\r\n");
@@ -362,16 +372,16 @@ resp_upgrade(unsigned char *data, size_t len)
 }
 
 int
-resp_frame(const unsigned char *data, size_t len, size_t *used)
+resp_measure_reply(const unsigned char *data, size_t len, size_t *used)
 {
-	uint64_t open = 1;		/* values still to come */
+	uint64_t pending = 1;	/* values still to come */
 	size_t pos = 0;
 	const unsigned char *nl;
 	int64_t n;
 	int rc;
 
-	/* Nesting needs no stack: an array adds its elements to what is open. */
-	for (; open > 0; open--) {
+	/* Nesting needs no stack: an array adds its elements to pending. */
+	for (; pending > 0; pending--) {
 		if (pos == len)
 			return 0;
 		switch (data[pos]) {
@@ -393,8 +403,8 @@ resp_frame(const unsigned char *data, size_t len, size_t *used)
 			if (data[pos] == '*') {
 				if (n > (int64_t)RESP_REPLY_MAX)
 					goto bad;
-				open += n > 0 ? (uint64_t)n : 0;
-				if (open > RESP_REPLY_MAX)
+				pending += n > 0 ? (uint64_t)n : 0;
+				if (pending > RESP_REPLY_MAX)
 					goto bad;
 			} else if (data[pos] == '$' && n >= 0) {
 				if (n > (int64_t)RESP_REPLY_MAX)
@@ -417,7 +427,7 @@ bad:
 }
 
 int
-resp_int(struct buf *b, int64_t v)
+resp_int(struct buf *buf, int64_t v)
 {
 	unsigned char text[24];
 	size_t i = sizeof(text);
@@ -431,52 +441,52 @@ resp_int(struct buf *b, int64_t v)
 	if (v < 0)
 		text[--i] = '-';
 	text[--i] = ':';
-	return buf_put(b, text + i, sizeof(text) - i);
+	return buf_put(buf, text + i, sizeof(text) - i);
 }
 
 static int
-put_head(struct buf *b, unsigned char kind, size_t n)
+put_length_line(struct buf *buf, unsigned char kind, size_t n)
 {
-	size_t at = b->len;
+	size_t at = buf->len;
 
-	if (resp_int(b, (int64_t)n) == -1)
+	if (resp_int(buf, (int64_t)n) == -1)
 		return -1;
-	b->data[at] = kind;
+	buf->data[at] = kind;
 	return 0;
 }
 
 int
-resp_bulk(struct buf *b, const void *data, size_t len)
+resp_bulk(struct buf *buf, const void *data, size_t len)
 {
-	size_t at = b->len;
+	size_t at = buf->len;
 
-	if (put_head(b, '$', len) == -1 || buf_put(b, data, len) == -1 ||
-	    buf_put(b, "\r\n", 2) == -1) {
-		b->len = at;
+	if (put_length_line(buf, '$', len) == -1 ||
+	    buf_put(buf, data, len) == -1 || buf_put(buf, "\r\n", 2) == -1) {
+		buf->len = at;
 		return -1;
 	}
 	return 0;
 }
 
 int
-resp_array(struct buf *b, size_t count)
+resp_array(struct buf *buf, size_t count)
 {
-	return put_head(b, '*', count);
+	return put_length_line(buf, '*', count);
 }
 
 int
-resp_nil(struct buf *b)
+resp_nil(struct buf *buf)
 {
-	return buf_put(b, "$-1\r\n", 5);
+	return buf_put(buf, "$-1\r\n", 5);
 }
 
 int
-resp_command(struct buf *b, const struct resp_arg *argv, size_t argc)
+resp_command(struct buf *buf, const struct resp_arg *argv, size_t argc)
 {
-	int rc = resp_array(b, argc);
+	int rc = resp_array(buf, argc);
 
 	for (size_t i = 0; i < argc; i++)
-		rc |= resp_bulk(b, argv[i].data, argv[i].len);
+		rc |= resp_bulk(buf, argv[i].data, argv[i].len);
 	return rc;
 }
 
@@ -487,14 +497,14 @@ resp_word(const char *text)
 }
 
 struct resp_arg
-resp_decimal(char room[24], int64_t v)
+resp_decimal(char storage[24], int64_t v)
 {
-	(void)snprintf(room, 24, "%lld", (long long)v);
-	return resp_word(room);
+	(void)snprintf(storage, 24, "%lld", (long long)v);
+	return resp_word(storage);
 }
 
 bool
-resp_number(const struct resp_arg *arg, uint64_t max, uint64_t *v)
+resp_parse_number(const struct resp_arg *arg, uint64_t max, uint64_t *v)
 {
 	char text[24];
 

@@ -1,12 +1,12 @@
 /*
- * resp: Redis's protocol, version 2: requests in, replies framed.
+ * resp: Redis's protocol, version 2: parse and encode requests and replies.
  *
  * Source:  https://redis.io/docs/reference/protocol-spec; inline commands as
  *          redis-server's sdssplitargs() reads them.
  * Layout:  a request is *N CRLF and N times $LEN CRLF BYTES CRLF, or one line
  *          of words; see raft-wire(5).
- * Errors:  readers: 1 got it, 0 more bytes are needed, -1 with EBADMSG: this
- *          is no RESP, the connection cannot go on.
+ * Errors:  A reader returns 1 on success, 0 if it needs more bytes, and -1
+ *          with EBADMSG for invalid input, which must end the connection.
  * Memory:  nothing is allocated; arguments point into the caller's bytes.
  * Cost:    a call looks at each argument once, not at its bytes, so a caller
  *          that asks again after every read stays cheap.
@@ -25,7 +25,8 @@
 #define RESP_ARGS_MAX	1024		/* arguments of one request */
 #define RESP_INLINE_MAX	65536		/* bytes of an inline request */
 #define RESP_REPLY_MAX	(UINT64_C(512) << 20)
-#define RESP_SKIP_MAX	(UINT64_C(513) << 20)	/* Redis takes values of 512M */
+/* This is just above Redis's limit of 512 MiB for a value. */
+#define RESP_SKIP_MAX	(UINT64_C(513) << 20)
 
 struct resp_arg {
 	const unsigned char *data;
@@ -34,28 +35,32 @@ struct resp_arg {
 
 struct resp_request {
 	size_t used;		/* bytes of input this request took */
-	size_t argc;		/* 0: an empty line or *0; nothing to answer */
+	size_t argc;	/* 0 for an empty request, which gets no reply. */
 	struct resp_arg argv[RESP_ARGS_MAX];
-	const char *why;	/* after -1, a phrase for the error reply */
-	bool too_big;		/* after -1: it may be valid, but is too long */
+	const char *why;	/* On error, the text for the reply. */
+	bool too_big;		/* On error: the request exceeds a limit. */
 };
 
 /*
- * Read one request from the front of data.  Quoted words of an inline request
- * are unescaped in place, so data is changed, but not when 0 is returned.
- * arg_max: no argument may be longer.
+ * Parse one request at the start of data.  No argument may exceed arg_max
+ * bytes.  Quoted words of an inline request are unescaped in place, unless the
+ * result is 0.
  */
 int	resp_read(unsigned char *data, size_t len, size_t arg_max,
-	    struct resp_request *r);
+	    struct resp_request *request);
 
-/* The same for an array of up to argv_max arguments; r->argv is not used. */
+/*
+ * Parse a request in array form into the caller's argv, which has space for
+ * argv_max arguments.  request->argv is not used.
+ */
 int	resp_read_into(const struct resp_arg *input, size_t arg_max,
-	    struct resp_arg *argv, size_t argv_max, struct resp_request *r);
+	    struct resp_arg *argv, size_t argv_max,
+	    struct resp_request *request);
 
 /* How far a request has been skipped.  It begins as zeros. */
 struct resp_skip {
-	uint64_t args_left;	/* that have not begun */
-	uint64_t bytes_left;	/* of the present argument, with its CRLF */
+	uint64_t args_left;	/* These arguments have not begun yet. */
+	uint64_t bytes_left;	/* The rest of this argument, with CRLF. */
 	uint64_t size;		/* the request has at least so many bytes */
 	uint64_t args_begun;
 	unsigned char name[16];	/* the beginning of the first argument */
@@ -69,22 +74,26 @@ struct resp_skip {
 int	resp_skip(struct resp_skip *skip, const unsigned char *data, size_t len,
 	    size_t *used);
 
-/* Take a request in the form of an array from the front of *rest; false: there is none. */
-bool	resp_next(struct resp_arg *rest, struct resp_request *r);
+/* Consume one request in array form.  Return false if *rest has none. */
+bool	resp_take_request(struct resp_arg *rest, struct resp_request *request);
 
 /*
- * Take the next part from the front of a reply, and return its first byte, or 0 at the
- * end.  *number is that of : $ and *, whose elements follow; *text is that of + - and $.
+ * Consume the next element of a reply, and return its type byte, or 0 at the
+ * end.  *number gets an integer, or the length of a bulk string or an array.
+ * *text gets the content of a status, an error or a bulk string.
  */
-int	resp_part(struct resp_arg *rest, int64_t *number, struct resp_arg *text);
+int	resp_take_element(struct resp_arg *rest, int64_t *number,
+	    struct resp_arg *text);
 
-/* Turn a whole reply into version 3, where nil is shorter.  Returns the new length. */
-size_t	resp_upgrade(unsigned char *data, size_t len);
+/*
+ * Convert a reply to RESP3 in place; only nil differs.  Return the new length.
+ */
+size_t	resp_convert_to_v3(unsigned char *data, size_t len);
 
-/* How many bytes the first reply in data takes: *used, when 1 is returned. */
-int	resp_frame(const unsigned char *data, size_t len, size_t *used);
+/* Set *used to the length of the first reply in data, if it is complete. */
+int	resp_measure_reply(const unsigned char *data, size_t len, size_t *used);
 
-/* Is the argument this word, in any case?  Each request is compared with many. */
+/* Compare an argument with a word, ignoring case.  This is a hot path. */
 static inline bool
 resp_is(const struct resp_arg *arg, const char *text)
 {
@@ -93,18 +102,19 @@ resp_is(const struct resp_arg *arg, const char *text)
 	    strncasecmp((const char *)arg->data, text, arg->len) == 0;
 }
 
-/* Is it a decimal number up to max? */
-bool	resp_number(const struct resp_arg *arg, uint64_t max, uint64_t *v);
+/* Parse a decimal number.  Return false if it is invalid or exceeds max. */
+bool	resp_parse_number(const struct resp_arg *arg, uint64_t max,
+	    uint64_t *v);
 
-/* Append to a reply or a request: 0, or -1 with ENOMEM. */
-int	resp_int(struct buf *b, int64_t v);
-int	resp_bulk(struct buf *b, const void *data, size_t len);
-int	resp_array(struct buf *b, size_t count);
-int	resp_nil(struct buf *b);
-int	resp_command(struct buf *b, const struct resp_arg *argv, size_t argc);
+/* These append one RESP value, and return 0, or -1 with ENOMEM. */
+int	resp_int(struct buf *buf, int64_t v);
+int	resp_bulk(struct buf *buf, const void *data, size_t len);
+int	resp_array(struct buf *buf, size_t count);
+int	resp_nil(struct buf *buf);
+int	resp_command(struct buf *buf, const struct resp_arg *argv, size_t argc);
 
-/* Arguments from a string, and from a number that is written into room. */
+/* Make an argument from a string, or from a number formatted into storage. */
 struct resp_arg	resp_word(const char *text);
-struct resp_arg	resp_decimal(char room[24], int64_t v);
+struct resp_arg	resp_decimal(char storage[24], int64_t v);
 
 #endif /* CMD_RAFTNODE_STATE_RESP_H */

@@ -15,9 +15,9 @@ session_cmp(const struct session *a, const struct session *b)
 TREE(session_tree, session, node, session_cmp)
 
 struct session *
-session_find(struct fsm *f, const void *client, size_t len)
+session_find(struct fsm *fsm, const void *client, size_t len)
 {
-	struct session *s = RB_ROOT(&f->sessions);
+	struct session *s = RB_ROOT(&fsm->sessions);
 	int c;
 
 	while (s != NULL) {
@@ -33,90 +33,94 @@ session_find(struct fsm *f, const void *client, size_t len)
 }
 
 bool
-fsm_answered(struct fsm *f, const void *client, size_t len, uint64_t seq)
+fsm_is_request_done(struct fsm *fsm, const void *client, size_t len,
+    uint64_t seq)
 {
-	const struct session *s = len == 0 ? NULL : session_find(f, client, len);
+	const struct session *session = len == 0 ?
+	    NULL :
+	    session_find(fsm, client, len);
 
-	return s != NULL && s->seq >= seq;
+	return session != NULL && session->seq >= seq;
 }
 
 static void
-end(struct fsm *f, struct session *s)
+remove_session(struct fsm *fsm, struct session *session)
 {
-	(void)RB_REMOVE(session_tree, &f->sessions, s);
-	TAILQ_REMOVE(&f->used, s, used);
-	f->session_cnt--;
-	blob_drop(s->client);
-	blob_drop(s->reply);
-	free(s);
+	(void)RB_REMOVE(session_tree, &fsm->sessions, session);
+	TAILQ_REMOVE(&fsm->used, session, used);
+	fsm->session_cnt--;
+	blob_unref(session->client);
+	blob_unref(session->reply);
+	free(session);
 }
 
-/* The client's session, made if need be, and now the last used one. */
+/* This also marks the session as the most recently used one. */
 struct session *
-session_get(struct fsm *f, const void *client, size_t len)
+session_find_or_create(struct fsm *fsm, const void *client, size_t len)
 {
-	struct session *s = session_find(f, client, len);
+	struct session *session = session_find(fsm, client, len);
 
-	if (s != NULL) {
-		TAILQ_REMOVE(&f->used, s, used);
+	if (session != NULL) {
+		TAILQ_REMOVE(&fsm->used, session, used);
 	} else {
-		if (f->session_cnt >= f->limits.session_cnt)
-			end(f, TAILQ_FIRST(&f->used));
-		if ((s = fsm_alloc(f, sizeof(*s))) == NULL)
+		if (fsm->session_cnt >= fsm->limits.session_cnt)
+			remove_session(fsm, TAILQ_FIRST(&fsm->used));
+		if ((session = fsm_alloc(fsm, sizeof(*session))) == NULL)
 			return NULL;
-		if ((s->client = blob_new(f, client, len)) == NULL) {
-			free(s);
+		if ((session->client = blob_new(fsm, client, len)) == NULL) {
+			free(session);
 			return NULL;
 		}
-		(void)RB_INSERT(session_tree, &f->sessions, s);
-		f->session_cnt++;
+		(void)RB_INSERT(session_tree, &fsm->sessions, session);
+		fsm->session_cnt++;
 	}
-	s->used_ms = f->clock;
-	TAILQ_INSERT_TAIL(&f->used, s, used);
-	return s;
+	session->used_ms = fsm->clock;
+	TAILQ_INSERT_TAIL(&fsm->used, session, used);
+	return session;
 }
 
 void
-session_reply(struct fsm *f, struct session *s, uint64_t seq,
+session_store_reply(struct fsm *fsm, struct session *session, uint64_t seq,
     const struct buf *reply)
 {
-	struct blob *b = blob_new(f, reply->data, reply->len);
+	struct blob *blob = blob_new(fsm, reply->data, reply->len);
 
-	if (b == NULL)
+	if (blob == NULL)
 		return;
-	blob_drop(s->reply);
-	s->reply = b;
-	s->seq = seq;
+	blob_unref(session->reply);
+	session->reply = blob;
+	session->seq = seq;
 }
 
 void
-session_expire(struct fsm *f)
+session_expire(struct fsm *fsm)
 {
-	struct session *s;
+	struct session *session;
 
-	while ((s = TAILQ_FIRST(&f->used)) != NULL &&
-	    f->clock - s->used_ms > f->limits.session_ms)
-		end(f, s);
+	while ((session = TAILQ_FIRST(&fsm->used)) != NULL &&
+	    fsm->clock - session->used_ms > fsm->limits.session_ms)
+		remove_session(fsm, session);
 }
 
 void
-session_free_all(struct fsm *f)
+session_free_all(struct fsm *fsm)
 {
-	struct session *s;
+	struct session *session;
 
-	/* end() takes it out of the list. */
-	while ((s = TAILQ_FIRST(&f->used)) != NULL)
-		end(f, s);	/* NOLINT(clang-analyzer-unix.Malloc) */
+	/* remove_session() takes it out of the list. */
+	while ((session = TAILQ_FIRST(&fsm->used)) != NULL)
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
+		remove_session(fsm, session);
 }
 
 void
-session_moved(struct fsm *f)
+session_relink_list(struct fsm *fsm)
 {
-	struct session *first = TAILQ_FIRST(&f->used);
+	struct session *first = TAILQ_FIRST(&fsm->used);
 
-	/* The list points back into the struct it was made in. */
+	/* The list still points into the struct from which it was copied. */
 	if (first == NULL)
-		TAILQ_INIT(&f->used);
+		TAILQ_INIT(&fsm->used);
 	else
-		first->used.tqe_prev = &f->used.tqh_first;
+		first->used.tqe_prev = &fsm->used.tqh_first;
 }

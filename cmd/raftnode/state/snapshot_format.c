@@ -1,6 +1,7 @@
 /*
- * snapshot_format: all state as bytes and back; the format is in raft-wire(5).  A
- * snapshot is read into a new state first, so a bad one changes nothing.
+ * snapshot_format: serialize the whole state, and load it again; see
+ * raft-wire(5).  A snapshot is loaded into a new state, so a bad one changes
+ * nothing.
  */
 
 #include <sys/mman.h>
@@ -14,13 +15,31 @@
 #include "lib/os/durable_file.h"
 
 #define SNAP_MAGIC	UINT32_C(0x31534652)	/* "RFS1" */
-#define SNAP_HEAD	120
+#define HEADER_LEN	120
 
-#define BLOCK		(UINT64_C(1) << 20)	/* written at once */
-#define BEHIND		(UINT64_C(8) << 20)	/* given to the disk at once */
+#define BLOCK		(UINT64_C(1) << 20)	/* The size of one write. */
+/* Writeback is forced after this many bytes. */
+#define WRITEBACK_BYTES	(UINT64_C(8) << 20)
+
+/* Offsets in the header, after the magic number, checksum and length. */
+enum {
+	AT_CLOCK = 16,
+	AT_REVISION = 24,
+	AT_TOKEN = 32,
+	AT_BATCHES = 40,
+	AT_DIGEST = 48,
+	AT_KEY_CNT = 56,
+	AT_MEMBER_CNT = 64,
+	AT_HISTORY_FIRST = 72,
+	AT_HISTORY_CNT = 80,
+	AT_RECORDS_FIRST = 88,
+	AT_RECORDS_CNT = 96,
+	AT_SESSION_CNT = 104,
+	AT_LEVEL = 112,
+};
 
 /* The file that a snapshot goes into, block by block. */
-struct sink {
+struct writer {
 	int fd;
 	off_t at;
 	off_t synced;
@@ -30,96 +49,101 @@ struct sink {
 
 static unsigned char block[BLOCK];
 
-/* The disk gets it bit by bit: a sync of all at once would hold up others. */
+/* Force writeback in steps, because one large sync would stall other writes. */
 static void
-flush(struct sink *to)
+flush_block(struct writer *writer)
 {
-	if (to->failed || to->used == 0)
+	if (writer->failed || writer->used == 0)
 		return;
-	if (fsdur_pwrite_all(to->fd, block, to->used, to->at) == -1) {
-		to->failed = true;
+	if (fsdur_pwrite_all(writer->fd, block, writer->used, writer->at) ==
+	    -1) {
+		writer->failed = true;
 		return;
 	}
-	to->at += (off_t)to->used;
-	to->used = 0;
-	if (to->at - to->synced < (off_t)BEHIND)
+	writer->at += (off_t)writer->used;
+	writer->used = 0;
+	if (writer->at - writer->synced < (off_t)WRITEBACK_BYTES)
 		return;
-	/* An error of the disk is told once: the sync at the end would not. */
-	to->failed = fsdur_fault_point("range") == -1 ||
-	    sync_file_range(to->fd, to->synced, to->at - to->synced,
+	/*
+	 * The kernel reports a disk error only once, so the final sync would
+	 * miss it.
+	 */
+	writer->failed = fsdur_fault_point("range") == -1 ||
+	    sync_file_range(writer->fd, writer->synced,
+	    writer->at - writer->synced,
 	    SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
 	    SYNC_FILE_RANGE_WAIT_AFTER) == -1;
-	to->synced = to->at;
+	writer->synced = writer->at;
 }
 
 static void
-put(struct sink *to, const void *data, size_t len)
+put_bytes(struct writer *writer, const void *data, size_t len)
 {
 	const unsigned char *p = data;
 	size_t n;
 
-	while (len > 0 && !to->failed) {
-		n = len < BLOCK - to->used ? len : BLOCK - to->used;
-		memcpy(block + to->used, p, n);
-		to->used += n;
+	while (len > 0 && !writer->failed) {
+		n = len < BLOCK - writer->used ? len : BLOCK - writer->used;
+		memcpy(block + writer->used, p, n);
+		writer->used += n;
 		p += n;
 		len -= n;
-		if (to->used == BLOCK)
-			flush(to);
+		if (writer->used == BLOCK)
+			flush_block(writer);
 	}
 }
 
 static void
-put64(struct sink *to, uint64_t v)
+put64(struct writer *writer, uint64_t v)
 {
 	unsigned char word[8];
 
 	le_put64(word, v);
-	put(to, word, sizeof(word));
+	put_bytes(writer, word, sizeof(word));
 }
 
-/* NULL is not the same as empty. */
+/* The length UINT32_MAX distinguishes a NULL blob from an empty one. */
 static void
-put_blob(struct sink *to, const struct blob *v)
+put_blob(struct writer *writer, const struct blob *blob)
 {
 	unsigned char word[4];
 
-	le_put32(word, v == NULL ? UINT32_MAX : v->len);
-	put(to, word, sizeof(word));
-	if (v != NULL)
-		put(to, v->data, v->len);
+	le_put32(word, blob == NULL ? UINT32_MAX : blob->len);
+	put_bytes(writer, word, sizeof(word));
+	if (blob != NULL)
+		put_bytes(writer, blob->data, blob->len);
 }
 
 static void
-save_keys(struct fsm *f, struct sink *to)
+save_keys(struct fsm *fsm, struct writer *writer)
 {
-	struct key *k;
+	struct key *key;
 
-	for (k = key_first(f); k != NULL; k = key_next(k)) {
-		put_blob(to, k->name);
-		put_blob(to, k->value);
-		put64(to, k->create_rev);
-		put64(to, k->mod_rev);
-		put64(to, (uint64_t)k->due.at);
+	for (key = key_first(fsm); key != NULL; key = key_next(key)) {
+		put_blob(writer, key->name);
+		put_blob(writer, key->value);
+		put64(writer, key->create_rev);
+		put64(writer, key->mod_rev);
+		put64(writer, (uint64_t)key->expiry.at);
 	}
 }
 
 static uint64_t
-save_locks(struct fsm *f, struct sink *to)
+save_locks(struct fsm *fsm, struct writer *writer)
 {
-	struct lock_name *l;
-	struct member *m;
+	struct lock *lock;
+	struct member *member;
 	uint64_t n = 0;
 
-	for (l = lock_first(f); l != NULL; l = lock_next(l)) {
-		TAILQ_FOREACH(m, &l->members, entry) {
-			put_blob(to, l->name);
+	for (lock = lock_first(fsm); lock != NULL; lock = lock_next(lock)) {
+		TAILQ_FOREACH(member, &lock->members, entry) {
+			put_blob(writer, lock->name);
 			/* cppcheck-suppress uninitvar; TAILQ_FOREACH sets it */
-			put_blob(to, m->owner);
-			put_blob(to, m->value);
-			put64(to, m->token);
-			put64(to, (uint64_t)m->ttl);
-			put64(to, (uint64_t)m->due.at);
+			put_blob(writer, member->owner);
+			put_blob(writer, member->value);
+			put64(writer, member->token);
+			put64(writer, (uint64_t)member->ttl);
+			put64(writer, (uint64_t)member->expiry.at);
 			n++;
 		}
 	}
@@ -127,105 +151,106 @@ save_locks(struct fsm *f, struct sink *to)
 }
 
 static void
-save_ring(const struct ring *r, struct sink *to)
+save_ring(const struct ring *ring, struct writer *writer)
 {
-	const struct item *it;
+	const struct item *item;
 	unsigned char kind;
 	size_t i;
 
-	for (i = 0; i < r->cnt; i++) {
-		it = ring_at(r, i);
-		kind = (unsigned char)it->kind;
-		put(to, &kind, 1);
-		put_blob(to, it->key);
-		put_blob(to, it->value);
+	for (i = 0; i < ring->cnt; i++) {
+		item = ring_at(ring, i);
+		kind = (unsigned char)item->kind;
+		put_bytes(writer, &kind, 1);
+		put_blob(writer, item->key);
+		put_blob(writer, item->value);
 	}
 }
 
 static void
-save_sessions(const struct fsm *f, struct sink *to)
+save_sessions(const struct fsm *fsm, struct writer *writer)
 {
-	const struct session *s;
+	const struct session *session;
 
-	TAILQ_FOREACH(s, &f->used, used) {
+	TAILQ_FOREACH(session, &fsm->used, used) {
 		/* cppcheck-suppress uninitvar; TAILQ_FOREACH sets it */
-		put_blob(to, s->client);
-		put_blob(to, s->reply);
-		put64(to, s->seq);
-		put64(to, (uint64_t)s->used_ms);
+		put_blob(writer, session->client);
+		put_blob(writer, session->reply);
+		put64(writer, session->seq);
+		put64(writer, (uint64_t)session->used_ms);
 	}
 }
 
 static void
-save_leads(const struct fsm *f, struct sink *to)
+save_origin_runs(const struct fsm *fsm, struct writer *writer)
 {
 	size_t i;
 
-	for (i = 0; i < f->lead_cnt; i++) {
-		put64(to, f->leads[i].first);
-		put64(to, f->leads[i].origin);
+	for (i = 0; i < fsm->origin_run_cnt; i++) {
+		put64(writer, fsm->origin_runs[i].first);
+		put64(writer, fsm->origin_runs[i].origin);
 	}
 }
 
-/* Everything with a header that lacks length and check. */
+/* Write the state, and fill in head except for its length and checksum. */
 static void
-save(struct fsm *f, struct sink *to, unsigned char head[SNAP_HEAD])
+save_state(struct fsm *fsm, struct writer *writer,
+    unsigned char head[HEADER_LEN])
 {
 	uint64_t members;
 
-	memset(head, 0, SNAP_HEAD);
-	put(to, head, SNAP_HEAD);
-	save_keys(f, to);
-	members = save_locks(f, to);
-	save_ring(&f->history, to);
-	save_ring(&f->records, to);
-	save_sessions(f, to);
-	save_leads(f, to);
+	memset(head, 0, HEADER_LEN);
+	put_bytes(writer, head, HEADER_LEN);
+	save_keys(fsm, writer);
+	members = save_locks(fsm, writer);
+	save_ring(&fsm->history, writer);
+	save_ring(&fsm->records, writer);
+	save_sessions(fsm, writer);
+	save_origin_runs(fsm, writer);
 	le_put32(head, SNAP_MAGIC);
-	le_put64(head + 16, (uint64_t)f->clock);
-	le_put64(head + 24, f->rev);
-	le_put64(head + 32, f->token);
-	le_put64(head + 40, f->batches);
-	le_put64(head + 48, f->digest);
-	le_put64(head + 56, f->key_cnt);
-	le_put64(head + 64, members);
-	le_put64(head + 72, f->history.first);
-	le_put64(head + 80, f->history.cnt);
-	le_put64(head + 88, f->records.first);
-	le_put64(head + 96, f->records.cnt);
-	le_put64(head + 104, f->session_cnt);
-	le_put64(head + 112, f->level);
+	le_put64(head + AT_CLOCK, (uint64_t)fsm->clock);
+	le_put64(head + AT_REVISION, fsm->rev);
+	le_put64(head + AT_TOKEN, fsm->token);
+	le_put64(head + AT_BATCHES, fsm->batches);
+	le_put64(head + AT_DIGEST, fsm->digest);
+	le_put64(head + AT_KEY_CNT, fsm->key_cnt);
+	le_put64(head + AT_MEMBER_CNT, members);
+	le_put64(head + AT_HISTORY_FIRST, fsm->history.first);
+	le_put64(head + AT_HISTORY_CNT, fsm->history.cnt);
+	le_put64(head + AT_RECORDS_FIRST, fsm->records.first);
+	le_put64(head + AT_RECORDS_CNT, fsm->records.cnt);
+	le_put64(head + AT_SESSION_CNT, fsm->session_cnt);
+	le_put64(head + AT_LEVEL, fsm->level);
 }
 
-/* p has the whole snapshot but for its header. */
+/* Store the header, with length and checksum, in the mapped snapshot at p. */
 static void
-finish(unsigned char *p, size_t len, unsigned char head[SNAP_HEAD])
+finish_header(unsigned char *p, size_t len, unsigned char head[HEADER_LEN])
 {
 	le_put64(head + 8, len);
-	memcpy(p, head, SNAP_HEAD);
+	memcpy(p, head, HEADER_LEN);
 	le_put32(p + 4, (uint32_t)(hash64(p + 8, len - 8, 0) >> 32));
 }
 
 int
-fsm_save_file(struct fsm *f, int fd)
+fsm_save_file(struct fsm *fsm, int fd)
 {
-	struct sink to = { .fd = fd };
-	unsigned char head[SNAP_HEAD];
+	struct writer writer = { .fd = fd };
+	unsigned char head[HEADER_LEN];
 	void *p;
 
-	save(f, &to, head);
-	flush(&to);
-	if (to.failed)
+	save_state(fsm, &writer, head);
+	flush_block(&writer);
+	if (writer.failed)
 		return -1;
-	p = mmap(NULL, (size_t)to.at, PROT_READ | PROT_WRITE, MAP_SHARED, fd,
-	    0);
+	p = mmap(NULL, (size_t)writer.at, PROT_READ | PROT_WRITE, MAP_SHARED,
+	    fd, 0);
 	if (p == MAP_FAILED)
 		return -1;
-	finish(p, (size_t)to.at, head);
-	return munmap(p, (size_t)to.at);
+	finish_header(p, (size_t)writer.at, head);
+	return munmap(p, (size_t)writer.at);
 }
 
-/* --- and back ------------------------------------------------------------ */
+/* --- loading ------------------------------------------------------------- */
 
 struct reader {
 	const unsigned char *p;
@@ -234,242 +259,257 @@ struct reader {
 };
 
 static uint64_t
-get64(struct reader *r)
+get64(struct reader *reader)
 {
 	uint64_t v;
 
-	if (r->left < 8) {
-		r->bad = true;
+	if (reader->left < 8) {
+		reader->bad = true;
 		return 0;
 	}
-	v = le_get64(r->p);
-	r->p += 8;
-	r->left -= 8;
+	v = le_get64(reader->p);
+	reader->p += 8;
+	reader->left -= 8;
 	return v;
 }
 
-/* false for NULL, and for what is too long or cut off: that is also bad. */
+/*
+ * Read a byte string.  Return false if it is a NULL blob, too long or
+ * truncated; the last two cases also set reader->bad.
+ */
 static bool
-get_bytes(struct reader *r, size_t max, struct resp_arg *a)
+get_bytes(struct reader *reader, size_t max, struct resp_arg *a)
 {
 	uint32_t len;
 
-	*a = (struct resp_arg){ r->p, 0 };
-	if (r->left < 4) {
-		r->bad = true;
+	*a = (struct resp_arg){ reader->p, 0 };
+	if (reader->left < 4) {
+		reader->bad = true;
 		return false;
 	}
-	len = le_get32(r->p);
-	r->p += 4;
-	r->left -= 4;
+	len = le_get32(reader->p);
+	reader->p += 4;
+	reader->left -= 4;
 	if (len == UINT32_MAX)
 		return false;
-	if (len > max || len > r->left) {
-		r->bad = true;
+	if (len > max || len > reader->left) {
+		reader->bad = true;
 		return false;
 	}
-	*a = (struct resp_arg){ r->p, len };
-	r->p += len;
-	r->left -= len;
+	*a = (struct resp_arg){ reader->p, len };
+	reader->p += len;
+	reader->left -= len;
 	return true;
 }
 
-/* A time that may stand in a snapshot: not negative, not absurd. */
+/* Read a time, and refuse it if adding a TTL could overflow. */
 static int64_t
-get_time(struct reader *r)
+get_time(struct reader *reader)
 {
-	uint64_t v = get64(r);
+	uint64_t v = get64(reader);
 
 	if (v > (uint64_t)INT64_MAX - (uint64_t)FSM_TTL_MAX)
-		r->bad = true;
-	return r->bad ? 0 : (int64_t)v;
+		reader->bad = true;
+	return reader->bad ? 0 : (int64_t)v;
 }
 
 static void
-load_keys(struct fsm *f, struct reader *r, uint64_t cnt)
+load_keys(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 {
 	struct resp_arg name, value;
-	struct key *k, *last = NULL;
+	struct key *key, *last = NULL;
 
-	for (; cnt > 0 && !r->bad; cnt--, last = k) {
-		if (!get_bytes(r, FSM_KEY_MAX, &name) ||
-		    !get_bytes(r, FSM_VALUE_MAX, &value) ||
-		    (k = key_load(f, &name, &value)) == NULL) {
-			r->bad = true;
+	for (; cnt > 0 && !reader->bad; cnt--, last = key) {
+		if (!get_bytes(reader, FSM_KEY_MAX, &name) ||
+		    !get_bytes(reader, FSM_VALUE_MAX, &value) ||
+		    (key = key_insert(fsm, &name, &value)) == NULL) {
+			reader->bad = true;
 			return;
 		}
-		k->create_rev = get64(r);
-		k->mod_rev = get64(r);
-		due_set(f, &k->due, get_time(r));
-		if (last != NULL && blob_cmp(last->name, k->name) >= 0)
-			r->bad = true;
+		key->create_rev = get64(reader);
+		key->mod_rev = get64(reader);
+		expiry_set_time(fsm, &key->expiry, get_time(reader));
+		if (last != NULL && blob_cmp(last->name, key->name) >= 0)
+			reader->bad = true;
 	}
 }
 
 static void
-load_locks(struct fsm *f, struct reader *r, uint64_t cnt)
+load_locks(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 {
 	struct resp_arg name, owner, value;
-	struct member *m, *last = NULL;
+	struct member *member, *last = NULL;
 
-	for (; cnt > 0 && !r->bad; cnt--, last = m) {
-		if (!get_bytes(r, FSM_NAME_MAX, &name) ||
-		    !get_bytes(r, FSM_NAME_MAX, &owner) ||
-		    !get_bytes(r, FSM_NAME_MAX, &value) ||
-		    lock_member(f, &name, &owner) != NULL ||
-		    (m = lock_load(f, &name, &owner, &value)) == NULL) {
-			r->bad = true;
+	for (; cnt > 0 && !reader->bad; cnt--, last = member) {
+		if (!get_bytes(reader, FSM_NAME_MAX, &name) ||
+		    !get_bytes(reader, FSM_NAME_MAX, &owner) ||
+		    !get_bytes(reader, FSM_NAME_MAX, &value) ||
+		    lock_find_member(fsm, &name, &owner) != NULL ||
+		    (member = lock_add_member(fsm, &name, &owner, &value)) ==
+		    NULL) {
+			reader->bad = true;
 			return;
 		}
-		m->token = get64(r);
-		m->ttl = get_time(r);
-		due_set(f, &m->due, get_time(r));
-		if (m->ttl < 1 || m->ttl > FSM_TTL_MAX || (m->due.at == 0 &&
-		    (m->token != 0 || f->level == 0)) ||
-		    (last != NULL && blob_cmp(last->lock->name,
-		    m->lock->name) > 0))
-			r->bad = true;
+		member->token = get64(reader);
+		member->ttl = get_time(reader);
+		expiry_set_time(fsm, &member->expiry, get_time(reader));
+		if (member->ttl < 1 || member->ttl > FSM_TTL_MAX ||
+		    (member->expiry.at == 0 &&
+		    (member->token != 0 || fsm->level == 0)) ||
+		    (last != NULL &&
+		    blob_cmp(last->lock->name, member->lock->name) > 0))
+			reader->bad = true;
 	}
 }
 
 static void
-load_ring(struct fsm *f, struct ring *ring, struct reader *r, uint64_t first,
-    uint64_t cnt, bool history)
+load_ring(struct fsm *fsm, struct ring *ring, struct reader *reader,
+    uint64_t first, uint64_t cnt, bool history)
 {
 	struct resp_arg key, value;
-	struct blob *kb, *vb;
+	struct blob *key_blob, *value_blob;
 	char kind;
 	bool has_key, has_value;
 
 	ring->first = first;
-	for (; cnt > 0 && !r->bad; cnt--) {
-		if (r->left < 1) {
-			r->bad = true;
+	for (; cnt > 0 && !reader->bad; cnt--) {
+		if (reader->left < 1) {
+			reader->bad = true;
 			return;
 		}
-		kind = (char)*r->p++;
-		r->left--;
-		has_key = get_bytes(r, FSM_KEY_MAX, &key);
-		has_value = get_bytes(r, FSM_VALUE_MAX, &value);
-		if (r->bad || has_key != history ||
-		    has_value != (kind == 'p' || kind == 'r') ||
+		kind = (char)*reader->p++;
+		reader->left--;
+		has_key = get_bytes(reader, FSM_KEY_MAX, &key);
+		has_value = get_bytes(reader, FSM_VALUE_MAX, &value);
+		if (reader->bad || has_key != history ||
+		    has_value != (kind == ITEM_PUT || kind == ITEM_RECORD) ||
 		    strchr(history ? "pde" : "r", kind) == NULL ||
 		    kind == '\0') {
-			r->bad = true;
+			reader->bad = true;
 			return;
 		}
-		kb = has_key ? blob_new(f, key.data, key.len) : NULL;
-		vb = has_value ? blob_new(f, value.data, value.len) : NULL;
-		if ((has_key && kb == NULL) || (has_value && vb == NULL)) {
-			blob_drop(kb);
-			blob_drop(vb);
+		key_blob = has_key ? blob_new(fsm, key.data, key.len) : NULL;
+		value_blob = has_value ? blob_new(fsm, value.data, value.len) :
+		    NULL;
+		if ((has_key && key_blob == NULL) ||
+		    (has_value && value_blob == NULL)) {
+			blob_unref(key_blob);
+			blob_unref(value_blob);
 			return;
 		}
-		ring_add(f, ring, kind, kb, vb);
+		ring_add(fsm, ring, kind, key_blob, value_blob);
 	}
 }
 
 static void
-load_sessions(struct fsm *f, struct reader *r, uint64_t cnt)
+load_sessions(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 {
 	struct resp_arg client, reply;
-	struct session *s;
-	int64_t clock = f->clock;
-	struct buf b;
+	struct session *session;
+	int64_t clock = fsm->clock;
+	struct buf buf;
 
-	for (; cnt > 0 && !r->bad; cnt--) {
-		if (!get_bytes(r, FSM_CLIENT_MAX, &client) ||
-		    !get_bytes(r, UINT32_MAX - 1, &reply) ||
-		    session_find(f, client.data, client.len) != NULL ||
-		    f->session_cnt >= f->limits.session_cnt ||
-		    (s = session_get(f, client.data, client.len)) == NULL) {
-			r->bad = true;
+	for (; cnt > 0 && !reader->bad; cnt--) {
+		if (!get_bytes(reader, FSM_CLIENT_MAX, &client) ||
+		    !get_bytes(reader, UINT32_MAX - 1, &reply) ||
+		    session_find(fsm, client.data, client.len) != NULL ||
+		    fsm->session_cnt >= fsm->limits.session_cnt ||
+		    (session = session_find_or_create(fsm, client.data,
+		    client.len)) == NULL) {
+			reader->bad = true;
 			return;
 		}
-		b = (struct buf){ NULL, reply.len, 0 };
-		/* session_reply() only reads it */
-		memcpy(&b.data, &reply.data, sizeof(b.data));
-		session_reply(f, s, get64(r), &b);
-		s->used_ms = get_time(r);
-		if (s->used_ms > clock)
-			r->bad = true;
+		buf = (struct buf){ NULL, reply.len, 0 };
+		/* Drop the const; session_store_reply() only reads the data. */
+		memcpy(&buf.data, &reply.data, sizeof(buf.data));
+		session_store_reply(fsm, session, get64(reader), &buf);
+		session->used_ms = get_time(reader);
+		if (session->used_ms > clock)
+			reader->bad = true;
 	}
 }
 
-/* All that is left; at level 0 there are none. */
+/* The origin runs fill the rest of the snapshot.  Level 0 has none. */
 static void
-load_leads(struct fsm *f, struct reader *r)
+load_origin_runs(struct fsm *fsm, struct reader *reader)
 {
-	struct lead *l;
+	struct origin_run *run;
 	uint64_t before = 0;
 
-	while (r->left > 0 && !r->bad && f->level > 0 &&
-	    f->lead_cnt < LEADS_MAX) {
-		l = &f->leads[f->lead_cnt++];
-		l->first = get64(r);
-		l->origin = get64(r);
-		if (l->first <= before || l->first > f->batches)
-			r->bad = true;
-		before = l->first;
+	while (reader->left > 0 && !reader->bad && fsm->level > 0 &&
+	    fsm->origin_run_cnt < ORIGIN_RUNS_MAX) {
+		run = &fsm->origin_runs[fsm->origin_run_cnt++];
+		run->first = get64(reader);
+		run->origin = get64(reader);
+		if (run->first <= before || run->first > fsm->batches)
+			reader->bad = true;
+		before = run->first;
 	}
 }
 
 static bool
-load(struct fsm *f, const unsigned char *p, size_t len)
+load_state(struct fsm *fsm, const unsigned char *p, size_t len)
 {
-	struct reader r = { p + SNAP_HEAD, len - SNAP_HEAD, false };
+	struct reader reader = { p + HEADER_LEN, len - HEADER_LEN, false };
 	uint64_t history, records;
 
-	f->clock = (int64_t)le_get64(p + 16);
-	f->rev = le_get64(p + 24);
-	f->token = le_get64(p + 32);
-	f->batches = le_get64(p + 40);
-	f->digest = le_get64(p + 48);
-	history = le_get64(p + 80);
-	records = le_get64(p + 96);
-	f->next_record = le_get64(p + 88) + records;
-	/* Numbers have no holes: history ends at the last revision. */
-	if ((uint64_t)f->clock > CLOCK_MAX || f->rev > INT64_MAX || f->token > INT64_MAX ||
-	    history > len || records > len || f->next_record > INT64_MAX ||
-	    le_get64(p + 88) == 0 || le_get64(p + 72) == 0 ||
-	    le_get64(p + 72) + history != f->rev + 1 || le_get64(p + 112) > FSM_LEVEL)
+	fsm->clock = (int64_t)le_get64(p + AT_CLOCK);
+	fsm->rev = le_get64(p + AT_REVISION);
+	fsm->token = le_get64(p + AT_TOKEN);
+	fsm->batches = le_get64(p + AT_BATCHES);
+	fsm->digest = le_get64(p + AT_DIGEST);
+	history = le_get64(p + AT_HISTORY_CNT);
+	records = le_get64(p + AT_RECORDS_CNT);
+	fsm->next_record = le_get64(p + AT_RECORDS_FIRST) + records;
+	/*
+	 * Revisions are consecutive, so the history must end at the last one.
+	 */
+	if ((uint64_t)fsm->clock > CLOCK_MAX || fsm->rev > INT64_MAX ||
+	    fsm->token > INT64_MAX || history > len || records > len ||
+	    fsm->next_record > INT64_MAX ||
+	    le_get64(p + AT_RECORDS_FIRST) == 0 ||
+	    le_get64(p + AT_HISTORY_FIRST) == 0 ||
+	    le_get64(p + AT_HISTORY_FIRST) + history != fsm->rev + 1 ||
+	    le_get64(p + AT_LEVEL) > FSM_LEVEL)
 		return false;
-	f->level = le_get64(p + 112);
-	load_keys(f, &r, le_get64(p + 56));
-	load_locks(f, &r, le_get64(p + 64));
-	load_ring(f, &f->history, &r, le_get64(p + 72), history, true);
-	load_ring(f, &f->records, &r, le_get64(p + 88), records, false);
-	load_sessions(f, &r, le_get64(p + 104));
-	load_leads(f, &r);
-	return !r.bad && r.left == 0;
+	fsm->level = le_get64(p + AT_LEVEL);
+	load_keys(fsm, &reader, le_get64(p + AT_KEY_CNT));
+	load_locks(fsm, &reader, le_get64(p + AT_MEMBER_CNT));
+	load_ring(fsm, &fsm->history, &reader, le_get64(p + AT_HISTORY_FIRST),
+	    history, true);
+	load_ring(fsm, &fsm->records, &reader, le_get64(p + AT_RECORDS_FIRST),
+	    records, false);
+	load_sessions(fsm, &reader, le_get64(p + AT_SESSION_CNT));
+	load_origin_runs(fsm, &reader);
+	return !reader.bad && reader.left == 0;
 }
 
 int
-fsm_load(struct fsm *f, const void *data, size_t len)
+fsm_load(struct fsm *fsm, const void *data, size_t len)
 {
 	const unsigned char *p = data;
 	struct fsm *new;
 	struct fsm old;
 
-	if (len < SNAP_HEAD || le_get32(p) != SNAP_MAGIC ||
+	if (len < HEADER_LEN || le_get32(p) != SNAP_MAGIC ||
 	    le_get64(p + 8) != len ||
 	    hash64(p + 8, len - 8, 0) >> 32 != le_get32(p + 4)) {
 		errno = EBADMSG;
 		return -1;
 	}
-	if (fsm_open(&new, &f->limits) == -1)
+	if (fsm_open(&new, &fsm->limits) == -1)
 		return -1;
-	if (!load(new, p, len)) {
+	if (!load_state(new, p, len)) {
 		errno = new->failed ? ENOMEM : EBADMSG;
 		fsm_close(new);
 		return -1;
 	}
-	/* Lists with a head in the struct cannot be copied: mend the ends. */
-	old = *f;
-	*f = *new;
+	/* Swap the states, then repair the list pointers that refer to them. */
+	old = *fsm;
+	*fsm = *new;
 	*new = old;
-	session_moved(f);
-	session_moved(new);
+	session_relink_list(fsm);
+	session_relink_list(new);
 	fsm_close(new);
 	return 0;
 }

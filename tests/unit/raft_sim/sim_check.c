@@ -67,7 +67,7 @@ check_state(const struct node *n)
 	struct fsm_info info;
 
 	consensus_status(n->p.c, &s);
-	fsm_info(consensus_state(n->p.c), &info);
+	fsm_get_info(consensus_state(n->p.c), &info);
 	if (history[s.applied].digest == 0)
 		history[s.applied].digest = info.digest | 1;
 	if (history[s.applied].digest != (info.digest | 1))

@@ -56,7 +56,8 @@ on_read(void *arg, const unsigned char *data, size_t len)
 
 	if (buf_put(&client->in, data, len) == -1)
 		fail("out of memory");
-	while (resp_frame(client->in.data, client->in.len, &used) == 1) {
+	while (
+	    resp_measure_reply(client->in.data, client->in.len, &used) == 1) {
 		take_answer(client, (struct resp_arg){ client->in.data, used });
 		buf_drop(&client->in, used);
 	}
@@ -380,7 +381,8 @@ on_linear_read(const struct resp_arg *argv)
 	/* A later leader may commit the entry that a read has waited for. */
 	if (!consensus_leads(n->p.c))
 		return;
-	if (!resp_is(argv, "MGET") || !resp_number(&argv[2], INT32_MAX, &id))
+	if (!resp_is(argv, "MGET") ||
+	    !resp_parse_number(&argv[2], INT32_MAX, &id))
 		return;
 	op = history_find((int64_t)id);
 	check_read_quorum(n, op);

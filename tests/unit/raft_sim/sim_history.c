@@ -51,12 +51,12 @@ read_first_number(struct resp_arg reply)
 	int type;
 
 	do
-		type = resp_part(&reply, &number, &text);
+		type = resp_take_element(&reply, &number, &text);
 	while (type == '*');
 	if (type == ':')
 		return number;
 	if (type == '$' && number > 0)
-		(void)resp_number(&text, INT64_MAX, &value);
+		(void)resp_parse_number(&text, INT64_MAX, &value);
 	return (int64_t)value;
 }
 
@@ -113,8 +113,8 @@ history_apply(const void *entry, size_t len)
 
 	if (reference == NULL && fsm_open(&reference, NULL) == -1)
 		fail("out of memory");
-	fsm_info(reference, &ours);
-	fsm_info(consensus_state(sim.current->p.c), &theirs);
+	fsm_get_info(reference, &ours);
+	fsm_get_info(consensus_state(sim.current->p.c), &theirs);
 	if (theirs.batches != ours.batches)
 		return;
 	check_origin(ours.batches, fsm_entry_origin(entry, len));

@@ -39,11 +39,11 @@ raise_level(void *arg)
 {
 	struct node *n = arg;
 	char text[24];
-	struct resp_arg argv[] = { resp_word(FSM_RAISE),
+	struct resp_arg argv[] = { resp_word(FSM_RAISE_LEVEL),
 	    resp_decimal(text, FSM_LEVEL) };
 	struct fsm_info info;
 
-	fsm_info(n->fsm, &info);
+	fsm_get_info(n->fsm, &info);
 	if (info.level < FSM_LEVEL)
 		round_propose(n, argv, 2);
 }
@@ -101,7 +101,7 @@ server_propose(struct server *server, const struct resp_arg *argv, size_t argc)
 		round_propose(&server->node, argv, argc);
 }
 
-/* --- in place of serve/script_runner.c ------------------------------------------ */
+/* --- in place of serve/script_runner.c ----------------------------------- */
 
 int
 runner_start(struct runner *r)
@@ -135,7 +135,7 @@ run_script(struct runner *r, const struct resp_request *run, uint64_t value)
 	struct buf result = { 0 };
 	uint64_t amount = 0;
 
-	(void)resp_number(last, INT64_MAX, &amount);
+	(void)resp_parse_number(last, INT64_MAX, &amount);
 	if (resp_is(&run->argv[3], "1"))
 		r->said(r, (struct resp_arg[]){ resp_word("INCRBY"),
 		    run->argv[4], *last }, 3);
@@ -153,9 +153,10 @@ server_run_scripts(struct server *server)
 	struct resp_arg rest = { r->out.data, r->out.len };
 	uint64_t value = 0;
 
-	while (resp_next(&rest, &request)) {
+	while (resp_take_request(&rest, &request)) {
 		if (resp_is(request.argv, "SET")) {
-			(void)resp_number(&request.argv[2], INT64_MAX, &value);
+			(void)resp_parse_number(&request.argv[2], INT64_MAX,
+			    &value);
 		} else if (resp_is(request.argv, "RUN")) {
 			run_script(r, &request, value);
 			value = 0;

@@ -564,7 +564,7 @@ digest_of(const struct node *n)
 {
 	struct fsm_info info;
 
-	fsm_info(consensus_state(n->p.c), &info);
+	fsm_get_info(consensus_state(n->p.c), &info);
 	return info.digest;
 }
 
