@@ -5,8 +5,9 @@
  * clients that watch a follower would wait for that.  So the leader sends an
  * extra heartbeat that follows the committed entry.
  *
- * Under load the next entry brings the news for free.  If an entry has closely
- * followed the commit before, the leader expects another one, and waits for it.
+ * Under load the next entry carries the commit index anyway.  If an entry has
+ * closely followed the commit before, the leader expects another one, and waits
+ * for it.
  */
 
 #include <assert.h>
@@ -31,10 +32,11 @@ note_commit(struct consensus *c)
  * are still queued, its link has no room to spare.
  */
 static bool
-can_announce_to(const struct consensus *c, const struct peer *p)
+can_announce_to(const struct consensus *c, const struct peer *peer)
 {
-	return flight_reaches(&p->flight, c->lead.serving, c->commit.index) &&
-	    !p->fetching && p->sending == 0;
+	return inflight_includes(&peer->inflight, c->lead.serving,
+	    c->commit.index) &&
+	    !peer->fetching && peer->sending == 0;
 }
 
 static void
@@ -66,12 +68,12 @@ announce_to(struct consensus *c, const struct raft_server *member)
 }
 
 bool
-consensus_announce(struct consensus *c)
+consensus_announce_commit(struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	bool is_known = true;
 
-	if (!consensus_serves(c) || !cures(c, FAULT_SILENT_COMMIT))
+	if (!consensus_is_serving(c) || !works_around(c, FAULT_SILENT_COMMIT))
 		return false;
 	if (c->commit.index != raft_commit_index(&c->raft))
 		note_commit(c);
@@ -79,12 +81,13 @@ consensus_announce(struct consensus *c)
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++) {
 		const struct raft_server *member = &conf->servers[i];
-		const struct peer *p = members_known(c, member->id);
+		const struct peer *peer = members_get_peer(c, member->id);
 
-		if (member->id == c->id || p->flight.commit >= c->commit.index)
+		if (member->id == c->id ||
+		    peer->inflight.commit >= c->commit.index)
 			continue;
 		is_known = false;
-		if (!can_announce_to(c, p))
+		if (!can_announce_to(c, peer))
 			continue;
 		if (c->commit.is_held && now_ns(c) - c->commit.at_ns < HOLD_NS)
 			return true;

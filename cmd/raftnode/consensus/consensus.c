@@ -1,14 +1,16 @@
-/* consensus: its beginning and end, and where each event goes. */
+/* consensus: start and stop libraft, and dispatch each event to its handler. */
 
 #include <assert.h>
 #include <stdio.h>
 
 #include "inside.h"
 
-#define INFLIGHT	128U
+#define INFLIGHT_ENTRIES_MAX	128U
+#define INSTALL_TIMEOUT_MS	10000
+#define CATCH_UP_ROUND_MS	2000
 
 static void
-must(struct consensus *c, int rv, const char *what)
+die_on_raft_error(struct consensus *c, int rv, const char *what)
 {
 	char text[512];
 
@@ -32,8 +34,8 @@ consensus_open(const struct consensus_host *host)
 	c->id = host->disk.cluster->id;
 	if (fsm_open(&c->fsm, NULL) == -1)
 		node_die(EX_OSERR, "out of memory");
-	last_open(c);
-	join_open(c);
+	end_file_read(c);
+	join_load_goal(c);
 	return c;
 }
 
@@ -43,13 +45,14 @@ init_raft(struct consensus *c)
 	struct raft_io *io = c->host.disk.io;
 	char address[CLUSTER_ADDRESS_MAX];
 
-	c->real = *io;
-	store_wrap(io);
-	send_wrap(c, io);
-	give_wrap(io);
-	snapshot_wrap(c, io);
-	members_address(c->id, c->host.disk.cluster->address, address);
-	must(c, raft_init(&c->raft, io, &c->raft_fsm, c->id, address), "init");
+	c->real_io = *io;
+	store_wrap_io(io);
+	send_wrap_io(c, io);
+	receive_wrap_io(io);
+	snapshot_wrap_io(c, io);
+	members_format_address(c->id, c->host.disk.cluster->address, address);
+	die_on_raft_error(c,
+	    raft_init(&c->raft, io, &c->raft_fsm, c->id, address), "init");
 	/*
 	 * libraft's own seed is made of two clocks.  Nodes that start together
 	 * could get the same: then they become candidates together for ever.
@@ -58,17 +61,18 @@ init_raft(struct consensus *c)
 	c->raft.data = c;
 	c->raft.tracer = c->host.disk.tracer;
 	raft_set_election_timeout(&c->raft, (unsigned int)c->host.election_ms);
-	raft_set_heartbeat_timeout(&c->raft, (unsigned int)c->host.heartbeat_ms);
+	raft_set_heartbeat_timeout(&c->raft,
+	    (unsigned int)c->host.heartbeat_ms);
 	raft_set_pre_vote(&c->raft, true);
-	raft_set_max_inflight_entries(&c->raft, INFLIGHT);
-	raft_set_install_snapshot_timeout(&c->raft, 10000);
-	raft_set_max_catch_up_round_duration(&c->raft, 2000);
+	raft_set_max_inflight_entries(&c->raft, INFLIGHT_ENTRIES_MAX);
+	raft_set_install_snapshot_timeout(&c->raft, INSTALL_TIMEOUT_MS);
+	raft_set_max_catch_up_round_duration(&c->raft, CATCH_UP_ROUND_MS);
 	snapshot_schedule(c, 0);
 }
 
-/* The configuration that init wrote down becomes the log's first entry. */
+/* Store the members from raftctl init as the first entry of the log. */
 static void
-bootstrap(struct consensus *c)
+bootstrap_log(struct consensus *c)
 {
 	const struct cluster *cl = c->host.disk.cluster;
 	struct raft_configuration conf;
@@ -77,31 +81,34 @@ bootstrap(struct consensus *c)
 
 	raft_configuration_init(&conf);
 	for (i = 0; i < cl->voters_cnt; i++) {
-		members_address(cl->voters[i], cl->addresses[i],
+		members_format_address(cl->voters[i], cl->addresses[i],
 		    address);
-		must(c, raft_configuration_add(&conf, cl->voters[i],
-		    address, RAFT_VOTER), "configuration");
+		die_on_raft_error(c,
+		    raft_configuration_add(&conf, cl->voters[i], address,
+		    RAFT_VOTER),
+		    "configuration");
 	}
-	must(c, raft_bootstrap(&c->raft, &conf), "bootstrap");
+	die_on_raft_error(c, raft_bootstrap(&c->raft, &conf), "bootstrap");
 	raft_configuration_close(&conf);
 }
 
 /*
- * Of the log only this node is a voter from here on.  Done again if we die
- * before the first entry is noted in the cluster file: that does no harm.
+ * Make this node the only voter.  After a crash this may run again, which is
+ * harmless.
  */
 static void
-recover(struct consensus *c)
+recover_as_only_voter(struct consensus *c)
 {
 	const struct cluster *cl = c->host.disk.cluster;
 	struct raft_configuration conf;
 	char address[CLUSTER_ADDRESS_MAX];
 
 	raft_configuration_init(&conf);
-	members_address(c->id, cl->address, address);
-	must(c, raft_configuration_add(&conf, c->id, address, RAFT_VOTER),
+	members_format_address(c->id, cl->address, address);
+	die_on_raft_error(c,
+	    raft_configuration_add(&conf, c->id, address, RAFT_VOTER),
 	    "configuration");
-	must(c, raft_recover(&c->raft, &conf), "recover");
+	die_on_raft_error(c, raft_recover(&c->raft, &conf), "recover");
 	raft_configuration_close(&conf);
 	c->host.disk.adopted(c->host.disk.arg);
 }
@@ -115,20 +122,24 @@ consensus_start(struct consensus *c)
 	c->started = true;
 	init_raft(c);
 	if (state == CLUSTER_NEW)
-		bootstrap(c);
+		bootstrap_log(c);
 	if (state == CLUSTER_RECOVERING)
-		recover(c);
+		recover_as_only_voter(c);
 	else if (state != CLUSTER_STARTED)
 		c->host.disk.started(c->host.disk.arg);
-	if (cures(c, FAULT_FORGOTTEN_COMMIT))
-		guard_restore_commit(&c->raft);
-	must(c, raft_start(&c->raft), "start");
-	if (!guard_layout(&c->raft, c->store.loaded))
+	if (works_around(c, FAULT_FORGOTTEN_COMMIT))
+		libraft_restore_commit(&c->raft);
+	die_on_raft_error(c, raft_start(&c->raft), "start");
+	if (!libraft_check_layout(&c->raft, c->store.loaded))
 		node_die(EX_CONFIG, "the installed libraft is not the one that "
 		    "raftnode was built with; install libraft 0.22.1");
-	if (cures(c, FAULT_OLD_SNAPSHOT_MEMBERS))
-		must(c, guard_started(&c->raft), "start");
-	/* A lone voter leads at once: that is news, too. */
+	if (works_around(c, FAULT_OLD_SNAPSHOT_MEMBERS))
+		die_on_raft_error(c, libraft_repair_loaded_members(&c->raft),
+		    "start");
+	/*
+	 * Start as a follower, so that a lone voter's immediate leadership is
+	 * noticed as a change.
+	 */
 	c->lead.state = RAFT_FOLLOWER;
 	c->lead.term = raft_current_term(&c->raft);
 }
@@ -137,38 +148,47 @@ void
 consensus_inspect(struct consensus *c, struct consensus_end *end)
 {
 	const struct cluster *cl = c->host.disk.cluster;
-	struct loaded l = { 0 };
+	struct loaded loaded = { 0 };
 
 	assert(!c->started);
 	*end = (struct consensus_end){ 0 };
 	if (cl->state != CLUSTER_NEW && cl->state != CLUSTER_JOINING) {
 		init_raft(c);
-		must(c, store_load(c, &l, end), "log");
+		die_on_raft_error(c, store_load(c, &loaded, end), "log");
 	}
-	end->lost = end->index < c->last.end ? c->last.end - end->index : 0;
-	end->snapshot = l.snapshot != NULL;
-	if (end->snapshot && record_decode(l.snapshot->bufs, &end->record) == -1)
+	end->lost = end->index < c->end_file.end ?
+	    c->end_file.end - end->index :
+	    0;
+	end->snapshot = loaded.snapshot != NULL;
+	if (end->snapshot &&
+	    record_decode(loaded.snapshot->bufs, &end->record) == -1)
 		end->record = (struct state_record){ 0 };
-	/* The term of that entry is not known; it is at least the log's. */
+	/*
+	 * The state may be ahead of the log.  The log's term is then a lower
+	 * bound.
+	 */
 	if (end->record.applied > end->index)
 		end->index = end->record.applied;
 	if (!c->join.pending)
 		return;
-	/* Its log has only voters of the past; any member at its addition may vote. */
+	/*
+	 * A joining node's log lists outdated voters.  Any node that was a
+	 * member when this one was added may be a voter.
+	 */
 	end->members.cnt = cl->voters_cnt;
 	for (size_t i = 0; i < cl->voters_cnt; i++) {
 		struct consensus_member *m = &end->members.list[i];
 
 		m->id = cl->voters[i];
 		m->role = CONSENSUS_VOTER;
-		members_address(m->id, cl->addresses[i], m->address);
+		members_format_address(m->id, cl->addresses[i], m->address);
 	}
 }
 
 static void
-on_closed(struct raft *r)
+on_closed(struct raft *raft)
 {
-	struct consensus *c = r->data;
+	struct consensus *c = raft->data;
 
 	c->host.user.stopped(c->host.user.arg);
 }
@@ -178,7 +198,7 @@ consensus_stop(struct consensus *c)
 {
 	assert(c->started && !c->stopping);
 	c->stopping = true;
-	lead_end(c);
+	leader_stop_serving(c);
 	raft_close(&c->raft, on_closed);
 	snapshot_stop(c);
 }
@@ -187,7 +207,7 @@ void
 consensus_close(struct consensus *c)
 {
 	assert(c->stopping);
-	fetch_release(c);
+	install_release(c);
 	fsm_close(c->fsm);
 	raft_free(c);
 }
@@ -195,124 +215,135 @@ consensus_close(struct consensus *c)
 /* --- events -------------------------------------------------------------- */
 
 void
-consensus_turn(struct consensus *c)
+consensus_run_pending(struct consensus *c)
 {
 	assert(c->started && !c->in_step);
-	send_turn(c);
-	/* The commit index is noted before any client is told. */
-	last_stored(c, c->raft.last_stored);
+	send_report_dropped(c);
+	/* Record the commit index before any client gets its reply. */
+	end_file_record_stored(c, c->raft.last_stored);
 	if (c->stopping)
 		return;
-	store_turn(c);
+	store_update_capacity(c);
 	if (c->join.pending)
-		join_stored(c, guard_stored_term(&c->raft), c->raft.last_stored);
-	fetch_turn(c);
-	snapshot_turn(c);
-	change_turn(c);
-	lead_turn(c);
-	confirm_turn(c);
-	transfer_turn(c);
+		join_check_goal(c, libraft_get_stored_term(&c->raft),
+		    c->raft.last_stored);
+	install_deliver_when_ready(c);
+	snapshot_retry_failed(c);
+	change_assign_learner(c);
+	leader_track_role(c);
+	read_index_retry(c);
+	transfer_advance(c);
 }
 
 void
-consensus_sweep(struct consensus *c)
+consensus_run_periodic(struct consensus *c)
 {
-	members_sweep(c);
-	change_sweep(c);
-	compare_sweep(c);
+	members_update_progress(c);
+	change_fail_if_stuck(c);
+	divergence_query_leader(c);
 }
 
 static void
-heard(struct consensus *c, uint64_t id)
+mark_peer_seen(struct consensus *c, uint64_t id)
 {
-	struct peer *p = members_peer(c, id);
+	struct peer *peer = members_track_peer(c, id);
 
-	p->heard_ns = now_ns(c);
-	p->away = p->hung_up = false;
+	peer->received_ns = now_ns(c);
+	peer->unreachable = peer->hung_up = false;
 }
 
 void
-consensus_hung_up(struct consensus *c, uint64_t id)
+consensus_on_disconnect(struct consensus *c, uint64_t id)
 {
-	members_peer(c, id)->hung_up = true;
+	members_track_peer(c, id)->hung_up = true;
 }
 
 void
-consensus_receive(struct consensus *c, struct raft_message *m)
+consensus_receive(struct consensus *c, struct raft_message *message)
 {
-	/* A node that nobody can reach asks for votes all the time. */
-	if (m->type != RAFT_REQUEST_VOTE)
-		heard(c, m->server_id);
-	if (m->type == RAFT_INSTALL_SNAPSHOT)
-		fetch_offer(c, m);
+	/*
+	 * A vote request does not show that its sender works: a node that
+	 * receives nothing sends them all the time.
+	 */
+	if (message->type != RAFT_REQUEST_VOTE)
+		mark_peer_seen(c, message->server_id);
+	if (message->type == RAFT_INSTALL_SNAPSHOT)
+		install_receive_offer(c, message);
 	else
-		give_message(c, m);
+		receive_message(c, message);
 }
 
 void
-consensus_receive_header(struct consensus *c, const struct raft_message *m)
+consensus_receive_header(struct consensus *c,
+    const struct raft_message *message)
 {
-	heard(c, m->server_id);
-	members_peer(c, m->server_id)->arriving_ns = now_ns(c);
-	give_header(c, m);
+	mark_peer_seen(c, message->server_id);
+	members_track_peer(c, message->server_id)->arriving_ns = now_ns(c);
+	receive_header(c, message);
 }
 
 int64_t
-consensus_answer(struct consensus *c, const struct consensus_question *q)
+consensus_answer_question(struct consensus *c,
+    const struct consensus_question *question)
 {
-	switch (q->topic) {
+	switch (question->topic) {
 	case ASK_CONFIRM:
-		return raft_current_term(&c->raft) == q->first ? (int64_t)q->second : 0;
+		return raft_current_term(&c->raft) == question->first ?
+		    (int64_t)question->second :
+		    0;
 	case ASK_DIGEST:
-		return compare_answer(c, q->first, q->second);
+		return divergence_answer_query(c, question->first,
+		    question->second);
 	default:
 		return FSM_LEVEL;
 	}
 }
 
 void
-consensus_answered(struct consensus *c, uint64_t from, enum consensus_topic topic,
-    int64_t answer)
+consensus_on_answer(struct consensus *c, uint64_t from,
+    enum consensus_topic topic, int64_t answer)
 {
 	if (topic == ASK_CONFIRM)
-		confirm_answered(c, from, answer);
+		read_index_on_answer(c, from, answer);
 	else if (topic == ASK_DIGEST)
-		compare_answered(c, answer);
+		divergence_check_answer(c, answer);
 	else
-		change_answered(c, answer);
+		change_on_level_answer(c, answer);
 }
 
 /* --- status -------------------------------------------------------------- */
 
 struct fsm *
-consensus_state(const struct consensus *c)
+consensus_get_fsm(const struct consensus *c)
 {
 	return c->fsm;
 }
 
 void
-consensus_status(struct consensus *c, struct consensus_status *s)
+consensus_get_status(struct consensus *c, struct consensus_status *status)
 {
-	struct raft *r = &c->raft;
+	struct raft *raft = &c->raft;
 
-	*s = (struct consensus_status){
-		.voter = raft_role(r) == RAFT_VOTER,
-		.candidate = raft_state(r) == RAFT_CANDIDATE,
-		.pre_vote = raft_state(r) == RAFT_CANDIDATE &&
-		    r->candidate_state.in_pre_vote,
-		.term_is_led = consensus_leads(c) || c->backoff.has_leader,
+	*status = (struct consensus_status){
+		.voter = raft_role(raft) == RAFT_VOTER,
+		.candidate = raft_state(raft) == RAFT_CANDIDATE,
+		.pre_vote = raft_state(raft) == RAFT_CANDIDATE &&
+		    raft->candidate_state.in_pre_vote,
+		.term_is_led = consensus_is_leader(c) || c->backoff.has_leader,
 		.joining = c->join.pending,
-		.members_cnt = r->configuration.n,
-		.voters_cnt = members_voters(&r->configuration),
-		.term = raft_current_term(r),
-		.voted_for = raft_voted_for(r),
-		.commit = raft_commit_index(r),
-		.applied = snapshot_applied(c),
-		.last = raft_last_index(r),
-		.disk_wait_ms = c->store.writing == 0 ? 0 :
+		.members_cnt = raft->configuration.n,
+		.voters_cnt = members_count_voters(&raft->configuration),
+		.term = raft_current_term(raft),
+		.voted_for = raft_voted_for(raft),
+		.commit = raft_commit_index(raft),
+		.applied = snapshot_get_applied_index(c),
+		.last = raft_last_index(raft),
+		.disk_wait_ms = c->store.writing == 0 ?
+		    0 :
 		    (now_ns(c) - c->store.writing_ns) / 1000000,
-		.snapshot_fresh = raft_last_applied(r) == c->snapshot.index &&
-		    !r->legacy.snapshot_taking,
+		.snapshot_fresh = raft_last_applied(raft) ==
+		    c->snapshot.index &&
+		    !raft->legacy.snapshot_taking,
 		.snapshot_storing = c->snapshot.step == SNAPSHOT_STORING,
 	};
 }

@@ -1,4 +1,4 @@
-/* die: how a node ends that must not go on.  It leaves what a crash would. */
+/* die: log a fatal error and exit at once, without any cleanup. */
 #ifndef CMD_RAFTNODE_CONSENSUS_DIE_H
 #define CMD_RAFTNODE_CONSENSUS_DIE_H
 

@@ -1,8 +1,9 @@
 /*
- * divergence: has this node the same history as its leader?  After the same log
- * entry all nodes must have the same digest.  A node that was restored from an
- * older copy may have voted twice in a term; then two leaders gave the same
- * numbers to different entries, and libraft takes them for the same.
+ * divergence: detect that this node's history differs from its leader's.  After
+ * the same log entry all nodes must have the same digest.  A node that was
+ * restored from an older copy may have voted twice in a term; then two leaders
+ * gave the same numbers to different entries, and libraft takes them for the
+ * same.
  *
  * Not every entry changes the state, and the two histories may have different
  * ones of that kind.  So the question is for the digest after a log index, and
@@ -18,117 +19,126 @@
 
 #include "inside.h"
 
-#define PATIENCE	5		/* seconds, for an answer */
-#define LACKING		(-1)		/* an answer */
+#define ANSWER_TIMEOUT_SWEEPS	5	/* There is one sweep a second. */
+/* The leader answers this if its log lacks committed entries. */
+#define ANSWER_LACKS_ENTRIES	(-1)
 
 static void
-note(struct consensus *c, uint64_t index)
+store_digest(struct consensus *c, uint64_t index)
 {
 	struct fsm_info info;
 
 	fsm_get_info(c->fsm, &info);
-	c->compare.recent[c->compare.newest % DIGESTS].index = index;
-	c->compare.recent[c->compare.newest % DIGESTS].digest = info.digest;
+	c->divergence.recent[c->divergence.newest % DIGESTS].index = index;
+	c->divergence.recent[c->divergence.newest % DIGESTS].digest =
+	    info.digest;
 }
 
 void
-compare_applied(struct consensus *c, uint64_t index)
+divergence_record_digest(struct consensus *c, uint64_t index)
 {
-	c->compare.newest++;
-	note(c, index);
+	c->divergence.newest++;
+	store_digest(c, index);
 }
 
 void
-compare_restored(struct consensus *c, uint64_t index)
+divergence_reset_digests(struct consensus *c, uint64_t index)
 {
-	c->compare.newest = 0;
-	note(c, index);
+	c->divergence.newest = 0;
+	store_digest(c, index);
 }
 
-/* A state replaces this node's, log and all: has it what is committed here? */
+/*
+ * A fetched state is about to replace this node's state and log.  Exit if it
+ * lacks an entry that is committed here.
+ */
 void
-compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied)
+divergence_check_fetched(struct consensus *c, const struct fsm *fsm,
+    uint64_t applied)
 {
 	struct fsm_info info;
 	uint64_t ours, theirs;
 
-	/* It was slow, and this node has caught up by itself. */
+	/* This node has overtaken the snapshot while fetching it. */
 	if (applied < raft_last_applied(&c->raft) ||
-	    applied < c->last.committed)
+	    applied < c->end_file.committed)
 		return;
-	/* A restored state may be ahead of the log, and so of this one. */
-	fsm_get_info(applied < c->snapshot.restored ? f : c->fsm, &info);
+	/* Compare at the older state, which may be the fetched one. */
+	fsm_get_info(applied < c->snapshot.restored ? fsm : c->fsm, &info);
 	if (fsm_find_origin(c->fsm, info.batches, &ours) &&
-	    fsm_find_origin(f, info.batches, &theirs) && theirs != ours)
-		node_die(EX_DATAERR, FORGOTTEN);
+	    fsm_find_origin(fsm, info.batches, &theirs) && theirs != ours)
+		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
 }
 
-/* 63 bits of the digest after this index, never 0; 0: not known. */
+/* Return the digest after this index as a positive number, or 0 if unknown. */
 static int64_t
-digest_at(struct consensus *c, uint64_t index)
+find_digest_at(struct consensus *c, uint64_t index)
 {
 	size_t i, back;
 
 	if (index > raft_last_applied(&c->raft))
 		return 0;
-	for (back = 0; back < DIGESTS && back <= c->compare.newest; back++) {
-		i = (c->compare.newest - back) % DIGESTS;
-		if (c->compare.recent[i].index <= index)
-			return (int64_t)(c->compare.recent[i].digest >> 1 | 1);
+	for (back = 0; back < DIGESTS && back <= c->divergence.newest; back++) {
+		i = (c->divergence.newest - back) % DIGESTS;
+		if (c->divergence.recent[i].index <= index)
+			return (
+			    int64_t)(c->divergence.recent[i].digest >> 1 | 1);
 	}
 	return 0;
 }
 
 int64_t
-compare_answer(struct consensus *c, uint64_t index, uint64_t committed)
+divergence_answer_query(struct consensus *c, uint64_t index, uint64_t committed)
 {
-	if (consensus_leads(c) && raft_last_index(&c->raft) < committed)
-		return LACKING;
-	return digest_at(c, index);
+	if (consensus_is_leader(c) && raft_last_index(&c->raft) < committed)
+		return ANSWER_LACKS_ENTRIES;
+	return find_digest_at(c, index);
 }
 
 static void
-forget(struct consensus *c)
+cancel_query(struct consensus *c)
 {
 	c->host.net.hang_up(c->host.net.arg, ASK_DIGEST);
-	c->compare.asked = c->compare.agreed = 0;
+	c->divergence.asked = c->divergence.agreed = 0;
 }
 
 void
-compare_answered(struct consensus *c, int64_t theirs)
+divergence_check_answer(struct consensus *c, int64_t theirs)
 {
-	int64_t ours = digest_at(c, c->compare.asked);
+	int64_t ours = find_digest_at(c, c->divergence.asked);
 	bool known = ours != 0 && theirs > 0;
 
-	if (theirs == LACKING)
-		node_die(EX_DATAERR, FORGOTTEN);
+	if (theirs == ANSWER_LACKS_ENTRIES)
+		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
 	if (known && ours != theirs)
 		node_die(EX_DATAERR, "the data differs from the leader's: a "
 		    "node has come back from an older copy; see raftnode(8), "
 		    "CAVEATS");
 	if (known || theirs == ANSWER_UNKNOWN)
-		c->compare.agreed = c->compare.asked;
-	c->compare.asked = 0;
+		c->divergence.agreed = c->divergence.asked;
+	c->divergence.asked = 0;
 	if (theirs == ANSWER_LOST)
-		forget(c);
+		cancel_query(c);
 }
 
 void
-compare_sweep(struct consensus *c)
+divergence_query_leader(struct consensus *c)
 {
-	struct consensus_question q = { ASK_DIGEST, raft_last_applied(&c->raft),
-	    c->last.committed };
-	uint64_t id = consensus_leads(c) ? 0 : consensus_leader(c);
+	struct consensus_question question = { ASK_DIGEST,
+	    raft_last_applied(&c->raft), c->end_file.committed };
+	uint64_t id = consensus_is_leader(c) ? 0 : consensus_get_leader(c);
 
-	if (q.second < c->snapshot.restored)
-		q.second = c->snapshot.restored;
-	if (id != c->compare.leader ||
-	    (c->compare.asked != 0 && ++c->compare.waited == PATIENCE))
-		forget(c);
-	c->compare.leader = id;
-	if (id == 0 || c->compare.asked != 0 || q.first == c->compare.agreed ||
-	    !c->host.net.ask(c->host.net.arg, id, &q))
+	if (question.second < c->snapshot.restored)
+		question.second = c->snapshot.restored;
+	if (id != c->divergence.leader ||
+	    (c->divergence.asked != 0 &&
+	    ++c->divergence.waited == ANSWER_TIMEOUT_SWEEPS))
+		cancel_query(c);
+	c->divergence.leader = id;
+	if (id == 0 || c->divergence.asked != 0 ||
+	    question.first == c->divergence.agreed ||
+	    !c->host.net.ask(c->host.net.arg, id, &question))
 		return;
-	c->compare.asked = q.first;
-	c->compare.waited = 0;
+	c->divergence.asked = question.first;
+	c->divergence.waited = 0;
 }

@@ -1,7 +1,7 @@
 /*
- * election_backoff: how long an election may take.  The candidate and then each voter
- * write to the disk twice, so with a fixed timeout slow disks never elect a
- * leader.  Each term that fails therefore doubles the timeout of the next.
+ * election_backoff: how long an election may take.  The candidate and then each
+ * voter write to the disk twice, so with a fixed timeout slow disks never elect
+ * a leader.  Each term that fails therefore doubles the timeout of the next.
  *
  * A pre-vote writes nothing and keeps the configured timeout.  So a node that
  * was cut off for long is as quick as ever when the network heals.
@@ -31,7 +31,7 @@ backoff_count_write(struct consensus *c, int64_t took_ms)
 }
 
 void
-backoff_hear(struct consensus *c, const struct raft_message *message)
+backoff_observe_message(struct consensus *c, const struct raft_message *message)
 {
 	if (message->type == RAFT_APPEND_ENTRIES &&
 	    message->append_entries.term == raft_current_term(&c->raft))
@@ -42,41 +42,41 @@ backoff_hear(struct consensus *c, const struct raft_message *message)
 static int64_t
 choose_timeout_ms(const struct consensus *c)
 {
-	const struct raft *r = &c->raft;
+	const struct raft *raft = &c->raft;
 	int64_t wanted_ms = c->backoff.term_ms + c->backoff.writing_ms;
 
 	if (c->backoff.term_ms == 0 || c->backoff.has_leader)
 		return c->host.election_ms;
-	if (r->state == RAFT_CANDIDATE && r->candidate_state.in_pre_vote)
+	if (raft->state == RAFT_CANDIDATE && raft->candidate_state.in_pre_vote)
 		return c->host.election_ms;
 	return MAX(MIN(wanted_ms, BACKOFF_MAX_MS), c->host.election_ms);
 }
 
-/* The random wait that libraft has drawn keeps its proportion. */
+/* Set the election timeout, and scale libraft's randomized timeout with it. */
 static void
-set_timeout(struct raft *r, int64_t ms)
+set_timeout(struct raft *raft, int64_t ms)
 {
-	unsigned int *drawn = &r->follower_state.randomized_election_timeout;
+	unsigned int *drawn = &raft->follower_state.randomized_election_timeout;
 
-	if (r->state == RAFT_CANDIDATE)
-		drawn = &r->candidate_state.randomized_election_timeout;
-	if (r->state != RAFT_LEADER)
-		*drawn = (unsigned int)(*drawn * ms / r->election_timeout);
-	r->election_timeout = (unsigned int)ms;
+	if (raft->state == RAFT_CANDIDATE)
+		drawn = &raft->candidate_state.randomized_election_timeout;
+	if (raft->state != RAFT_LEADER)
+		*drawn = (unsigned int)(*drawn * ms / raft->election_timeout);
+	raft->election_timeout = (unsigned int)ms;
 }
 
 void
-backoff_tick(struct consensus *c, raft_term committed_term)
+backoff_update_timeout(struct consensus *c, raft_term committed_term)
 {
-	struct raft *r = &c->raft;
-	raft_time now = r->io->time(r->io);
-	raft_time start = r->election_timer_start + c->backoff.blocked_ms;
+	struct raft *raft = &c->raft;
+	raft_time now = raft->io->time(raft->io);
+	raft_time start = raft->election_timer_start + c->backoff.blocked_ms;
 
-	/* The node could neither send nor hear while it wrote its vote. */
-	if (r->state != RAFT_LEADER)
-		r->election_timer_start = MIN(start, now);
+	/* Do not count the time for which storing a vote blocked this node. */
+	if (raft->state != RAFT_LEADER)
+		raft->election_timer_start = MIN(start, now);
 	c->backoff.blocked_ms = 0;
-	if (committed_term == raft_current_term(r))
+	if (committed_term == raft_current_term(raft))
 		c->backoff.term_ms = 0;
-	set_timeout(r, choose_timeout_ms(c));
+	set_timeout(raft, choose_timeout_ms(c));
 }

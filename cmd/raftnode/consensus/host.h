@@ -1,6 +1,7 @@
 /*
- * host: what a struct consensus is given, and how the results come back.  raftnode fills
- * the three parts in disk/, peer/ and serve/.  Each function gets the arg of its part.
+ * host: the callbacks through which consensus reaches the disk, the network and
+ * the clients, and the functions that report their results.  disk/, peer/ and
+ * serve/ each fill in one struct, whose arg is passed to its callbacks.
  */
 #ifndef CMD_RAFTNODE_CONSENSUS_HOST_H
 #define CMD_RAFTNODE_CONSENSUS_HOST_H
@@ -13,7 +14,8 @@
 #include "lib/base/clock.h"
 #include "lib/raft/cluster_file.h"
 
-#define CONSENSUS_SEGMENT	(4U << 20)	/* libraft's log grows by so much */
+/* The size of one log segment, in bytes. */
+#define CONSENSUS_SEGMENT	(4U << 20)
 
 struct consensus;
 struct fsm;
@@ -23,10 +25,10 @@ struct raft_tracer;
 
 /* --- the disk ------------------------------------------------------------ */
 
-/* Stands for a file of the state in libraft's snapshots. */
+/* libraft's snapshot holds only this record, which refers to a state file. */
 struct state_record {
-	uint64_t index;		/* in the file's name */
-	uint64_t applied;	/* the last entry that is in it */
+	uint64_t index;		/* The file is named state-INDEX. */
+	uint64_t applied;	/* The last entry that the file includes. */
 	uint64_t len, check;
 };
 
@@ -35,37 +37,56 @@ enum consensus_note { NOTE_LAST, NOTE_JOINING, NOTES };
 
 struct consensus_disk {
 	void *arg;
-	const char *name;		/* of the log, for messages */
-	const struct cluster *cluster;	/* who this node is */
-	uint64_t added_term;		/* see cluster_term_read() */
-	struct raft_io *io;		/* also ticks and sends; wrapped in place */
-	struct raft_tracer *tracer;	/* or NULL */
-	bool trace_all;			/* the routine of each entry, too */
+	const char *name;	/* The log's name in error messages. */
+	const struct cluster *cluster;	/* This node's cluster file. */
+	uint64_t added_term;	/* The term in which this node was added. */
+	/*
+	 * libraft's storage, timer and sender; consensus wraps its methods in
+	 * place.
+	 */
+	struct raft_io *io;
+	struct raft_tracer *tracer;	/* It may be NULL. */
+	bool trace_all;		/* Trace routine replication too. */
 
-	/* The length that was read; -1: there is no such note. */
+	/* Return the number of bytes read, or -1 if the note does not exist. */
 	ssize_t (*note_read)(void *arg, enum consensus_note note, void *data,
 	    size_t len);
-	/* 0, or -1 with errno.  A length of 0 removes the note. */
+	/* Return 0, or -1 with errno.  A length of 0 removes the note. */
 	int (*note_write)(void *arg, enum consensus_note note, const void *data,
 	    size_t len, bool sync);
-	void (*started)(void *arg);	/* store that as the state of cluster */
-	void (*adopted)(void *arg);	/* a recovered log is this cluster's now */
-	bool (*has_room)(void *arg);	/* for another segment */
+	/* Record in the cluster file that this node has started. */
+	void (*started)(void *arg);
+	/* Mark a recovered log as belonging to the new cluster. */
+	void (*adopted)(void *arg);
+	/* Is there disk space for another log segment? */
+	bool (*has_room)(void *arg);
 	void (*failed)(void *arg);	/* end the node; does not return */
 
-	/* Begin to store f as it is now; consensus_saved() follows if true. */
-	bool (*save)(void *arg, struct fsm *f, uint64_t index, uint64_t applied);
-	/* libraft has stored the record: older files can go. */
-	void (*recorded)(void *arg, const struct state_record *r);
-	struct fsm *(*load)(void *arg, const struct state_record *r);	/* or end */
-	void (*discard)(void *arg, struct fsm *f);
+	/*
+	 * Start saving the current state.  If the result is true,
+	 * consensus_on_state_saved() must follow.
+	 */
+	bool (*save)(void *arg, struct fsm *fsm, uint64_t index,
+	    uint64_t applied);
+	/*
+	 * libraft has stored the record, so older state files can be deleted.
+	 */
+	void (*recorded)(void *arg, const struct state_record *record);
+	/* Load a state file, or exit the process if that fails. */
+	struct fsm *(*load)(void *arg, const struct state_record *record);
+	void (*discard)(void *arg, struct fsm *fsm);
 };
 
-void	consensus_saved(struct consensus *c, const struct state_record *r); /* or NULL */
+/* Report the result of disk.save.  The record is NULL if saving has failed. */
+void	consensus_on_state_saved(struct consensus *c,
+	    const struct state_record *record);
 
 /* --- the other nodes ----------------------------------------------------- */
 
-/* Questions of two numbers, with one as the answer; raft-wire(5). */
+/*
+ * A question to another node has two numbers, and its answer has one; see
+ * raft-wire(5).
+ */
 enum consensus_topic { ASK_CONFIRM, ASK_LEVEL, ASK_DIGEST, ASK_TOPICS };
 
 struct consensus_question {
@@ -74,42 +95,71 @@ struct consensus_question {
 };
 
 #define ANSWER_LOST	INT64_MIN		/* the connection has ended */
-#define ANSWER_UNKNOWN	(INT64_MIN + 1)		/* an older node lacks the topic */
+#define ANSWER_UNKNOWN	(INT64_MIN + 1)	/* an older node lacks the topic */
 
 struct consensus_net {
 	void *arg;
-	/* False: not sent.  Otherwise consensus_answered() may follow. */
-	bool (*ask)(void *arg, uint64_t to, const struct consensus_question *q);
-	/* No earlier question of this topic is answered any more. */
+	/*
+	 * Send a question, or return false.  Its answer goes to
+	 * consensus_on_answer().
+	 */
+	bool (*ask)(void *arg, uint64_t to,
+	    const struct consensus_question *question);
+	/* Cancel all open questions of this topic. */
 	void (*hang_up)(void *arg, enum consensus_topic topic);
-	/* Copy a state to this disk; consensus_fetched() follows, perhaps at once. */
-	void (*fetch)(void *arg, uint64_t from, const struct state_record *r);
+	/*
+	 * Download a state file, then call consensus_on_state_fetched(),
+	 * possibly at once.
+	 */
+	void (*fetch)(void *arg, uint64_t from,
+	    const struct state_record *record);
 };
 
-void	consensus_receive(struct consensus *c, struct raft_message *m);	/* takes it */
-/* The header of entries that are still arriving; m stays the caller's. */
-void	consensus_receive_header(struct consensus *c, const struct raft_message *m);
-void	consensus_hung_up(struct consensus *c, uint64_t id);	/* that node has */
-int64_t	consensus_answer(struct consensus *c, const struct consensus_question *q);
-void	consensus_answered(struct consensus *c, uint64_t from,
+/* Process a message from another node, and take over its memory. */
+void	consensus_receive(struct consensus *c, struct raft_message *message);
+
+/*
+ * Process the header of an AppendEntries whose entries are still arriving.  The
+ * message stays the caller's.
+ */
+void	consensus_receive_header(struct consensus *c,
+	    const struct raft_message *message);
+
+/* Report that the connection to this node has ended. */
+void	consensus_on_disconnect(struct consensus *c, uint64_t id);
+
+int64_t	consensus_answer_question(struct consensus *c,
+	    const struct consensus_question *question);
+void	consensus_on_answer(struct consensus *c, uint64_t from,
 	    enum consensus_topic topic, int64_t answer);
-void	consensus_fetched(struct consensus *c, struct fsm *f);	/* takes it; or NULL */
+
+/* Take over the state that net.fetch has loaded; NULL means that it failed. */
+void	consensus_on_state_fetched(struct consensus *c, struct fsm *fsm);
 
 /* --- the clients --------------------------------------------------------- */
 
 struct consensus_user {
 	void *arg;
-	/* Apply a committed entry to consensus_state(). */
+	/* Apply a committed entry to consensus_get_fsm(). */
 	void (*apply)(void *arg, const void *entry, size_t len);
-	void (*restored)(void *arg);	/* consensus_state() is another one */
-	void (*snapshot)(void *arg, uint64_t applied);	/* one is on the disk */
+	/* A snapshot has replaced the state machine. */
+	void (*restored)(void *arg);
+	/* A snapshot up to this index is on the disk. */
+	void (*snapshot)(void *arg, uint64_t applied);
 	void (*serves)(void *arg);
-	void (*deposed)(void *arg);	/* also if it has not led */
-	void (*lost)(void *arg);	/* the submitted entry may still be applied */
+	/* This node is not the leader now, whether or not it was before. */
+	void (*deposed)(void *arg);
+	/*
+	 * The outcome of the submitted entry is unknown; it may still be
+	 * applied.
+	 */
+	void (*lost)(void *arg);
 	void (*confirmed)(void *arg);
 	void (*overdue)(void *arg);
-	bool (*busy)(void *arg);	/* would a transfer break off requests? */
-	/* error is NULL, or begins with a word of raft-commands(7), "Errors". */
+	bool (*busy)(void *arg); /* would a transfer break off requests? */
+	/*
+	 * error is NULL, or begins with a word of raft-commands(7), "Errors".
+	 */
 	void (*changed)(void *arg, void *ticket, const char *error);
 	void (*stopped)(void *arg);
 };
@@ -117,8 +167,9 @@ struct consensus_user {
 struct consensus_host {
 	int64_t election_ms, heartbeat_ms;
 	unsigned int snapshot_entries;
-	unsigned int seed;		/* of election timeouts */
-	uint64_t without;		/* bits of enum workaround; only tests set any */
+	unsigned int seed;	/* It randomizes the election timeouts. */
+	/* A bit for each enum workaround to disable; only tests set any. */
+	uint64_t without;
 	struct mono (*now)(void);
 	struct consensus_disk disk;
 	struct consensus_net net;

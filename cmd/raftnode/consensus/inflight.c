@@ -8,7 +8,7 @@
  * if entries were lost, and only then are they sent again.
  *
  * libraft also counts entries as sent that the queue had no room for.  The
- * follower could not use those behind such a gap, so they stay here as well,
+ * follower could not use those after such a gap, so they stay here as well,
  * until its rejection sets libraft back.
  */
 
@@ -17,11 +17,11 @@
 #include "inside.h"
 
 static bool
-continues_flight(const struct flight *flight,
+continues_sent_range(const struct inflight *inflight,
     const struct raft_append_entries *message)
 {
-	return message->term == flight->term &&
-	    message->prev_log_index >= flight->before;
+	return message->term == inflight->term &&
+	    message->prev_log_index >= inflight->before;
 }
 
 static void
@@ -35,8 +35,8 @@ skip_entries(struct raft_append_entries *message, unsigned int cnt)
 
 /* The follower has the log up to match, perhaps from a snapshot. */
 void
-flight_trim(struct flight *flight, struct raft_append_entries *message,
-    raft_index match)
+inflight_skip_sent(struct inflight *inflight,
+    struct raft_append_entries *message, raft_index match)
 {
 	raft_index before = message->prev_log_index;
 	raft_index last = before + message->n_entries;
@@ -44,19 +44,22 @@ flight_trim(struct flight *flight, struct raft_append_entries *message,
 
 	if (message->n_entries == 0)
 		return;
-	if (!continues_flight(flight, message)) {
-		flight->term = message->term;
-		flight->before = before;
-		flight->last = before;
+	if (!continues_sent_range(inflight, message)) {
+		inflight->term = message->term;
+		inflight->before = before;
+		inflight->last = before;
 	}
-	flight->last = MAX(flight->last, MIN(before, match));
-	if (before > flight->last) {
+	inflight->last = MAX(inflight->last, MIN(before, match));
+	if (before > inflight->last) {
 		message->n_entries = 0;
 		return;
 	}
-	sent_cnt = (unsigned int)(MIN(last, flight->last) - before);
-	if (sent_cnt > 0 && flight->rejecting) {
-		/* The follower can accept this even after a second loss. */
+	sent_cnt = (unsigned int)(MIN(last, inflight->last) - before);
+	if (sent_cnt > 0 && inflight->rejecting) {
+		/*
+		 * Send a plain heartbeat, which the follower can accept even
+		 * after a second loss.
+		 */
 		message->n_entries = 0;
 		return;
 	}
@@ -64,35 +67,39 @@ flight_trim(struct flight *flight, struct raft_append_entries *message,
 		skip_entries(message, sent_cnt);
 }
 
-/* Note the entries of this message as sent.  Call flight_trim() first. */
+/*
+ * Note the entries of this message as sent.  Call inflight_skip_sent() first.
+ */
 void
-flight_add(struct flight *flight, const struct raft_append_entries *message)
+inflight_record_sent(struct inflight *inflight,
+    const struct raft_append_entries *message)
 {
 	raft_index last = message->prev_log_index + message->n_entries;
 
 	if (message->n_entries > 0)
-		flight->last = last;
-	flight->commit = MIN(message->leader_commit, last);
+		inflight->last = last;
+	inflight->commit = MIN(message->leader_commit, last);
 }
 
 bool
-flight_reaches(const struct flight *flight, raft_term term, raft_index index)
+inflight_includes(const struct inflight *inflight, raft_term term,
+    raft_index index)
 {
-	return flight->term == term && flight->last >= index &&
-	    !flight->rejecting;
+	return inflight->term == term && inflight->last >= index &&
+	    !inflight->rejecting;
 }
 
 void
-flight_forget(struct flight *flight)
+inflight_reset(struct inflight *inflight)
 {
-	flight->term = 0;
+	inflight->term = 0;
 }
 
-/* All messages after a lost one are rejected, so only the first is news. */
+/* A follower rejects all messages after a lost one, so reset only once. */
 void
-flight_answered(struct flight *flight, bool rejected)
+inflight_record_result(struct inflight *inflight, bool rejected)
 {
-	if (rejected && !flight->rejecting)
-		flight_forget(flight);
-	flight->rejecting = rejected;
+	if (rejected && !inflight->rejecting)
+		inflight_reset(inflight);
+	inflight->rejecting = rejected;
 }

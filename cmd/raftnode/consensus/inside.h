@@ -1,6 +1,7 @@
 /*
- * inside: struct consensus.  Each of its parts belongs to the file of its name.
- * Files call only those that are declared above them here; consensus.c calls all.
+ * inside: struct consensus, which every function here calls c, and the
+ * functions that the files of consensus/ share.  Each inner struct belongs to
+ * one file.  A file calls only those that are declared above it here.
  */
 #ifndef CMD_RAFTNODE_CONSENSUS_INSIDE_H
 #define CMD_RAFTNODE_CONSENSUS_INSIDE_H
@@ -17,44 +18,56 @@
 
 #ifndef ANY_LIBRAFT
 _Static_assert(RAFT_VERSION_NUMBER == 2201,
-    "raftnode uses private fields of libraft 0.22.1; make ANY_LIBRAFT=1 overrides this");
+    "raftnode uses private fields of libraft 0.22.1; "
+    "make ANY_LIBRAFT=1 overrides this");
 #endif
 
-#define LATENCIES	1024		/* of the last writes */
-#define DIGESTS		4096		/* of the last changes */
-#define CAPACITY_MIN	(CONSENSUS_SEGMENT / 1024)	/* KiB of unused log */
-#define FEATURE_CAPACITY 0x0001		/* libraft's: capacity is reported */
-#define FEATURE_FULL	0x8000		/* see store_full(); libraft ignores it */
-#define FEATURE_FETCHING 0x4000		/* see log_retention.c; libraft ignores it */
+#define LATENCIES	1024	/* This many write latencies are kept. */
+#define DIGESTS		4096		/* This many state digests are kept. */
+/* libraft needs this many KiB of preallocated log to accept entries. */
+#define CAPACITY_MIN	(CONSENSUS_SEGMENT / 1024)
+/* libraft sets this flag in results that report a capacity. */
+#define FEATURE_CAPACITY 0x0001
+/* Our own flag, which libraft ignores: the sender's disk is full. */
+#define FEATURE_FULL	0x8000
+/* Our own flag, too: the sender is downloading a snapshot. */
+#define FEATURE_FETCHING 0x4000
 #define RECORD_LEN	48
-#define RETRY_NS	INT64_C(1000000000)	/* to save or fetch a state */
-#define FORGOTTEN	"the leader lacks entries that were committed: a " \
+/* The pause after a failure to save or fetch a state. */
+#define RETRY_NS	INT64_C(1000000000)
+#define LEADER_LOST_COMMITS \
+	"the leader lacks entries that were committed: a " \
 	"node has come back from an older copy; see raftnode(8), CAVEATS"
 
-struct flight {
-	raft_term term;		/* in which entries were sent; 0: none were */
-	raft_index before, last;	/* the first one is before + 1 */
-	raft_index commit;	/* the last message has told it of this one */
+struct inflight {
+	raft_term term;	/* The term of sending, or 0 if nothing was sent. */
+	/* The entries before + 1 to last were sent. */
+	raft_index before, last;
+	raft_index commit;	/* The commit index in the last message. */
 	bool rejecting;		/* the last answer was a rejection */
 };
 
 struct peer {
-	uint64_t id;		/* 0: free */
+	uint64_t id;		/* 0 marks an unused element. */
 	unsigned int sending;
-	size_t sending_bytes;	/* of the entries copied for it */
-	bool away;		/* entries did not reach it, and it is silent since */
-	bool hung_up;		/* and it is silent since */
-	struct flight flight;
-	int64_t heard_ns;
-	int64_t arriving_ns;	/* a part of a long message came then */
-	int64_t catching_up_ns;	/* far behind, it made progress then; or 0 */
-	bool fetching;		/* a snapshot, by its last answer */
-	bool forgot;		/* it lacks entries that it had acknowledged */
+	size_t sending_bytes;	/* The size of its queued entries. */
+	/* Sending entries failed, and no message has come from it since. */
+	bool unreachable;
+	/* It disconnected, and no message has come from it since. */
+	bool hung_up;
+	struct inflight inflight;
+	int64_t received_ns;
+	/* When a part of a long message last arrived. */
+	int64_t arriving_ns;
+	/* When it last made progress while far behind, or 0. */
+	int64_t catching_up_ns;
+	bool fetching;		/* It is downloading a snapshot. */
+	bool lost_entries;	/* it lacks entries that it had acknowledged */
 	bool full;		/* its disk has too little room for libraft */
 	bool short_of_log;	/* it has allocated less than CAPACITY_MIN */
 };
 
-/* What a member has stored, and since when that is too little. */
+/* A lagging member's match index, and when that index last changed. */
 struct progress {
 	uint64_t id;
 	raft_index match;
@@ -63,55 +76,64 @@ struct progress {
 
 struct consensus {
 	struct consensus_host host;
-	uint64_t id;		/* raft.id is another one while the node joins */
+	uint64_t id;		/* raft.id differs while the node joins. */
 	struct raft raft;
-	struct raft_io real;	/* host.disk.io before it was wrapped */
+	struct raft_io real_io;	/* host.disk.io before it was wrapped */
 	struct raft_fsm raft_fsm;
 	struct fsm *fsm;
 	bool started, stopping;
 	bool in_step;		/* see begin_step() */
 	struct peer peers[CLUSTER_NODES_MAX];
-	struct progress progress[CLUSTER_NODES_MAX];	/* in the order of members */
+	/* This array is in the order of the member list. */
+	struct progress progress[CLUSTER_NODES_MAX];
 
 	struct {
-		uint64_t end, committed, term, vote;	/* as in the note */
-	} last;
+		/* The contents of the file "last"; see log_end_file.c. */
+		uint64_t end, committed, term, vote;
+	} end_file;
 	struct {
 		bool pending;
-		uint64_t term, index;	/* the goal */
-		raft_term heard;	/* of the newest leader so far */
+		uint64_t term, index;	/* Joining ends with this entry. */
+		raft_term leader_term;	/* The newest leader's term so far. */
 	} join;
 	struct {
 		raft_index loaded;	/* the end of the log at the start */
-		bool appended;		/* since then */
+		bool appended;	/* An entry was appended since the start. */
 		bool full;
-		unsigned int writing;	/* appends that are not on the disk yet */
-		int64_t writing_ns;	/* none of them has ended since then */
-		int64_t latency_ns[LATENCIES], slow_told_ns;
+		unsigned int writing; /* appends that are not on the disk yet */
+		/* When the appends last made progress. */
+		int64_t writing_ns;
+		int64_t latency_ns[LATENCIES], slow_logged_ns;
 		uint64_t latency_cnt;
 	} store;
 	struct {
-		int64_t term_ms;	/* its timeout; 0 after a commit */
-		int64_t writing_ms;	/* to store this term and its vote */
-		int64_t blocked_ms;	/* by such writes since the last tick */
+		/* This term's election timeout, or 0 after a commit. */
+		int64_t term_ms;
+		/* The time spent storing this term and its vote. */
+		int64_t writing_ms;
+		/* The time spent in such writes since the last tick. */
+		int64_t blocked_ms;
 		bool has_leader;	/* another node leads in this term */
 	} backoff;
 	struct {
 		struct consensus_drop dropped;
-	} terms;
+	} log_tail;
 	struct {
 		STAILQ_HEAD(sending_list, sending) dropped;
 	} send;
 	struct {
 		raft_io_recv_cb recv;
 		raft_io_tick_cb tick;
-		bool outdated;		/* the message that libraft is answering */
+		/* libraft is handling a message of an old term. */
+		bool outdated;
 		/* The start of the pre-vote that was left to a rival, or 0. */
 		raft_time yielded;
-	} give;
+	} receive;
 	struct {
-		enum { FETCH_IDLE, FETCH_COPYING, FETCH_READY, FETCH_GIVEN } step;
-		struct raft_message message;	/* ours until it is given */
+		enum { FETCH_IDLE, FETCH_COPYING, FETCH_READY,
+		    FETCH_DELIVERED } step;
+		/* We own the InstallSnapshot until libraft receives it. */
+		struct raft_message message;
 		struct state_record record;
 		struct fsm *fsm;
 		int64_t retry_ns;
@@ -119,71 +141,85 @@ struct consensus {
 	struct {
 		enum { SNAPSHOT_IDLE, SNAPSHOT_SAVING, SNAPSHOT_FAILED,
 		    SNAPSHOT_STORING, SNAPSHOT_INSTALLING } step;
-		uint64_t index;		/* of the last one */
-		uint64_t len;		/* of its state */
-		uint64_t restored;	/* the last entry in the restored state */
-		uint64_t asked;		/* a snapshot with this entry is wanted */
-		uint64_t applied_bytes;	/* since the last one */
-		uint64_t bytes;		/* of them make the next one due */
-		int64_t early_ns;	/* from then on, fewer do */
-		unsigned int entries;	/* or so many entries */
+		uint64_t index;	/* The last snapshot's index. */
+		uint64_t len;	/* The size of its state file. */
+		uint64_t restored; /* the last entry in the restored state */
+		uint64_t asked;	/* a snapshot with this entry is wanted */
+		/* The size of the entries applied since the last snapshot. */
+		uint64_t applied_bytes;
+		/* A snapshot is due when applied_bytes reaches this. */
+		uint64_t bytes;
+		/* After this time, EARLY_BYTES are enough. */
+		int64_t early_ns;
+		/* A snapshot is also due after this many entries. */
+		unsigned int entries;
 		int64_t retry_ns;
 		struct state_record record;
 		/* libraft's request, kept back until the state is saved */
-		struct raft_io_snapshot_put mine, *req;
+		struct raft_io_snapshot_put inner, *req;
 		const struct raft_snapshot *put;
 		raft_io_snapshot_put_cb cb;
 		unsigned int trailing;
 	} snapshot;
 	struct {
 		bool open;
-		uint64_t number;	/* of the question */
+		uint64_t number;	/* It identifies the open question. */
 		uint64_t agreed[CLUSTER_NODES_MAX];
 		size_t agreed_cnt;
 		int64_t again_ns, late_ns;
-	} confirm;
+	} read_index;
 	struct {
 		struct raft_transfer req;
 		enum { TRANSFER_IDLE, TRANSFER_DRAINING, TRANSFER_BEGUN } step;
 		uint64_t to;
-		void *ticket;		/* NULL: nobody waits */
+		void *ticket;	/* NULL if no client waits. */
 		int64_t since_ns;
 	} transfer;
 	struct {
 		struct raft_change req;
-		void *ticket;		/* NULL: none is under way */
-		uint64_t learner;	/* added, to become a learner next */
+		void *ticket;	/* NULL if no change is in progress. */
+		/* The node that is being added, and then becomes a learner. */
+		uint64_t learner;
 		bool learner_ready;
-		uint64_t candidate;	/* is being asked for its level */
+		/* The node that is asked for its level before its promotion. */
+		uint64_t candidate;
 		int64_t asked_ns;
 	} change;
 	struct {
-		unsigned short state;	/* these three as of the last turn */
+		/* The role, term and leader as of the last turn of the loop. */
+		unsigned short state;
 		raft_term term;
 		uint64_t leader;
-		raft_term serving;	/* an entry of this term is committed; or 0 */
-		int64_t begin_ns;	/* try again then to serve; 0: no need */
+		/*
+		 * The term in which this leader has committed an entry, or 0.
+		 */
+		raft_term serving;
+		/* When to submit the term's first entry, or 0. */
+		int64_t begin_ns;
 		int64_t submitted_ns;
 	} lead;
 	struct {
-		raft_index index;	/* as of the last turn as a leader */
-		int64_t at_ns;		/* when that was committed */
-		bool is_held;		/* the next entry is expected soon */
-		bool is_known;		/* all members have been told */
+		/* The last commit index that this leader has seen. */
+		raft_index index;
+		int64_t at_ns;	/* When that index was committed. */
+		bool is_held;	/* the next entry is expected soon */
+		bool is_known;	/* All members have been notified. */
 	} commit;
 	struct {
-		uint64_t leader;	/* that is asked */
-		uint64_t asked, agreed;	/* log indexes; 0: none */
+		uint64_t leader;	/* The node to compare with. */
+		/* The indexes being compared and last found equal, or 0. */
+		uint64_t asked, agreed;
 		unsigned int waited;
-		size_t newest;		/* modulo DIGESTS */
+		size_t newest;	/* An index into recent, modulo DIGESTS. */
 		struct {
 			uint64_t index, digest;
-		} recent[DIGESTS];	/* the first stands for the empty state */
-	} compare;
+		/* Element 0 starts as the empty state. */
+		} recent[DIGESTS];
+	} divergence;
 };
 
 static inline bool
-cures(const struct consensus *c, enum workaround fault)
+works_around(const struct consensus *c, enum workaround fault)
 {
 	return (c->host.without >> fault & 1) == 0;
 }
@@ -201,11 +237,12 @@ consensus_of(const struct raft_io *io)
 }
 
 /*
- * These two enclose a step of libraft: a message, a new entry or a finished
- * write.  libraft is not reentrant, so its callbacks must not begin another.
+ * begin_step() and end_step() enclose each call that gives libraft a message, a
+ * new entry or a finished write.  libraft is not reentrant, so its callbacks
+ * must not begin another step.
  *
  * A routine step is not traced, because libraft would format some twenty lines
- * for each entry.  A change of members is news.
+ * for each entry.  During a change of members, all steps are traced.
  */
 static inline void
 begin_step(struct consensus *c, bool routine)
@@ -227,86 +264,103 @@ end_step(struct consensus *c)
 /* libraft_heap.c: raft_malloc() and its like succeed, or the node ends. */
 void	heap_init(void);
 
-/* snapshot_record.c: a record that is not readable gives -1. */
-void	record_encode(const struct state_record *r, unsigned char p[RECORD_LEN]);
-int	record_decode(const struct raft_buffer *b, struct state_record *r);
+/* snapshot_record.c: record_decode() returns -1 for a malformed record. */
+void	record_encode(const struct state_record *record,
+	    unsigned char p[RECORD_LEN]);
+int	record_decode(const struct raft_buffer *b, struct state_record *record);
 
 /* members.c */
-unsigned int	members_voters(const struct raft_configuration *conf);
-const struct raft_server	*members_find(const struct raft_configuration *conf,
-	    uint64_t id);
+unsigned int	members_count_voters(const struct raft_configuration *conf);
+const struct raft_server	*members_find(
+	    const struct raft_configuration *conf, uint64_t id);
 void	members_copy(const struct raft_configuration *conf,
-	    struct consensus_members *m);
-void	members_address(uint64_t id, const char *address,
+	    struct consensus_members *members);
+void	members_format_address(uint64_t id, const char *address,
 	    char out[CLUSTER_ADDRESS_MAX]);
-struct peer	*members_peer(struct consensus *c, uint64_t id);
-const struct peer	*members_known(const struct consensus *c, uint64_t id);
-bool	members_hears(const struct consensus *c, uint64_t id, int64_t within_ms);
-bool	members_alive(const struct consensus *c, uint64_t id);
-const char	*members_unfit(const struct consensus *c, uint64_t id);
+struct peer	*members_track_peer(struct consensus *c, uint64_t id);
+const struct peer	*members_get_peer(const struct consensus *c,
+	    uint64_t id);
+bool	members_seen_within(const struct consensus *c, uint64_t id,
+	    int64_t within_ms);
+bool	members_is_alive(const struct consensus *c, uint64_t id);
+const char	*members_explain_unfit(const struct consensus *c, uint64_t id);
 bool	members_lack_room(const struct consensus *c, uint64_t id, bool voter);
-void	members_sweep(struct consensus *c);
+void	members_update_progress(struct consensus *c);
 
 /* election_backoff.c */
 void	backoff_begin_term(struct consensus *c);
 void	backoff_count_write(struct consensus *c, int64_t took_ms);
-void	backoff_hear(struct consensus *c, const struct raft_message *message);
-void	backoff_tick(struct consensus *c, raft_term committed_term);
+void	backoff_observe_message(struct consensus *c,
+	    const struct raft_message *message);
+void	backoff_update_timeout(struct consensus *c, raft_term committed_term);
 
 /* log_retention.c */
 /* How many entries a snapshot that is taken now leaves in the log. */
-unsigned int	backlog_trailing(struct consensus *c);
-/* Before libraft gets the result; match is what the member had until then. */
-void	backlog_hear(struct consensus *c, struct peer *p,
-	    const struct raft_append_entries_result *result, raft_index match);
-bool	backlog_is_catching_up(const struct consensus *c, uint64_t id);
-bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
+unsigned int	retention_count_trailing(struct consensus *c);
 
-/* inflight.c: flight_trim() takes out the entries that were already sent. */
-void	flight_trim(struct flight *flight, struct raft_append_entries *message,
-	    raft_index match);
-void	flight_add(struct flight *flight,
+/* Call this before libraft gets the result; match is the old match index. */
+void	retention_track_progress(struct consensus *c, struct peer *peer,
+	    const struct raft_append_entries_result *result, raft_index match);
+bool	retention_is_catching_up(const struct consensus *c, uint64_t id);
+
+/* Must the next snapshot wait for a member that is catching up? */
+bool	retention_delays_snapshot(struct consensus *c);
+
+/*
+ * inflight.c: inflight_skip_sent() takes out the entries that were already
+ * sent.
+ */
+void	inflight_skip_sent(struct inflight *inflight,
+	    struct raft_append_entries *message, raft_index match);
+void	inflight_record_sent(struct inflight *inflight,
 	    const struct raft_append_entries *message);
+
 /* Was this entry sent in this term, and is none known to be lost? */
-bool	flight_reaches(const struct flight *flight, raft_term term,
+bool	inflight_includes(const struct inflight *inflight, raft_term term,
 	    raft_index index);
-void	flight_forget(struct flight *flight);
-void	flight_answered(struct flight *flight, bool rejected);
+void	inflight_reset(struct inflight *inflight);
+void	inflight_record_result(struct inflight *inflight, bool rejected);
 
 /* libraft_private.c */
-bool	guard_layout(struct raft *r, raft_index loaded);
-void	guard_restore_commit(struct raft *r);
-raft_term	guard_term(const struct raft *r, raft_index index);
-raft_term	guard_stored_term(const struct raft *r);
-bool	guard_snapshot(const struct consensus *c, struct raft_message *message);
-bool	guard_conflict(const struct raft *r, const struct raft_message *message);
-raft_index	guard_first_replaced(const struct raft *r,
-		    const struct raft_append_entries *a);
-void	guard_entries(struct consensus *c, struct raft_message *message);
-bool	guard_commit_first(struct raft *r, const struct raft_message *message);
-void	guard_give(struct consensus *c, struct raft_message *message);
-void	guard_tick(struct raft_io *io);
-bool	guard_change_dropped(struct raft *r);
-bool	guard_members_fit(struct raft *r);
-int	guard_started(struct raft *r);
+bool	libraft_check_layout(struct raft *raft, raft_index loaded);
+void	libraft_restore_commit(struct raft *raft);
+raft_term	libraft_get_term(const struct raft *raft, raft_index index);
+raft_term	libraft_get_stored_term(const struct raft *raft);
+bool	libraft_correct_snapshot(const struct consensus *c,
+	    struct raft_message *message);
+bool	libraft_has_commit_conflict(const struct raft *raft,
+	    const struct raft_message *message);
+raft_index	libraft_find_first_replaced(const struct raft *raft,
+		    const struct raft_append_entries *append);
+void	libraft_trim_entries(struct consensus *c, struct raft_message *message);
+bool	libraft_needs_commit_first(struct raft *raft,
+	    const struct raft_message *message);
+void	libraft_deliver_message(struct consensus *c,
+	    struct raft_message *message);
+void	libraft_run_tick(struct raft_io *io);
+bool	libraft_clear_dropped_change(struct raft *raft);
+bool	libraft_are_members_current(struct raft *raft);
+int	libraft_repair_loaded_members(struct raft *raft);
 
-/* log_tail.c: before and after libraft gets a message. */
-struct consensus_drop	terms_foresee_drop(struct consensus *c,
+/* log_tail.c: call these before and after libraft receives a message. */
+struct consensus_drop	log_tail_predict_drop(struct consensus *c,
 			    const struct raft_message *message);
-void	terms_confirm_drop(struct consensus *c,
+void	log_tail_confirm_drop(struct consensus *c,
 	    const struct consensus_drop *drop);
 
 /* log_end_file.c */
-void	last_open(struct consensus *c);
-void	last_loaded(struct consensus *c, uint64_t end, uint64_t term, uint64_t vote);
-void	last_voted(struct consensus *c, uint64_t term, uint64_t vote);
-void	last_stored(struct consensus *c, uint64_t end);
-int	last_shorten(struct consensus *c, uint64_t end);
+void	end_file_read(struct consensus *c);
+void	end_file_check_loaded_log(struct consensus *c, uint64_t end,
+	    uint64_t term, uint64_t vote);
+void	end_file_record_vote(struct consensus *c, uint64_t term, uint64_t vote);
+void	end_file_record_stored(struct consensus *c, uint64_t end);
+int	end_file_record_truncation(struct consensus *c, uint64_t end);
 
 /* join.c */
-void	join_open(struct consensus *c);
-void	join_hear(struct consensus *c, const struct raft_message *m);
-void	join_stored(struct consensus *c, raft_term term, raft_index index);
+void	join_load_goal(struct consensus *c);
+void	join_update_goal(struct consensus *c,
+	    const struct raft_message *message);
+void	join_check_goal(struct consensus *c, raft_term term, raft_index index);
 
 /* A log as it was loaded. */
 struct loaded {
@@ -319,60 +373,66 @@ struct loaded {
 };
 
 /* divergence.c */
-void	compare_applied(struct consensus *c, uint64_t index);
-void	compare_restored(struct consensus *c, uint64_t index);
-void	compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied);
-int64_t	compare_answer(struct consensus *c, uint64_t index, uint64_t committed);
-void	compare_answered(struct consensus *c, int64_t theirs);
-void	compare_sweep(struct consensus *c);
+void	divergence_record_digest(struct consensus *c, uint64_t index);
+void	divergence_reset_digests(struct consensus *c, uint64_t index);
+void	divergence_check_fetched(struct consensus *c, const struct fsm *fsm,
+	    uint64_t applied);
+int64_t	divergence_answer_query(struct consensus *c, uint64_t index,
+	    uint64_t committed);
+void	divergence_check_answer(struct consensus *c, int64_t theirs);
+void	divergence_query_leader(struct consensus *c);
 
 /* log_store.c */
-void	store_wrap(struct raft_io *io);
-int	store_checked(struct consensus *c, int rv, const char *what);
-int	store_load(struct consensus *c, struct loaded *l, struct consensus_end *end);
-bool	store_full(struct consensus *c);
-void	store_turn(struct consensus *c);
+void	store_wrap_io(struct raft_io *io);
+int	store_die_on_error(struct consensus *c, int rv, const char *what);
+int	store_load(struct consensus *c, struct loaded *loaded,
+	    struct consensus_end *end);
+bool	store_check_full(struct consensus *c);
+void	store_update_capacity(struct consensus *c);
 
 /* send.c */
-void	send_wrap(struct consensus *c, struct raft_io *io);
-void	send_turn(struct consensus *c);
+void	send_wrap_io(struct consensus *c, struct raft_io *io);
+void	send_report_dropped(struct consensus *c);
 
 /* receive.c */
-void	give_wrap(struct raft_io *io);
-void	give_message(struct consensus *c, struct raft_message *message);
-void	give_header(struct consensus *c, const struct raft_message *message);
+void	receive_wrap_io(struct raft_io *io);
+void	receive_message(struct consensus *c, struct raft_message *message);
+void	receive_header(struct consensus *c, const struct raft_message *message);
 
 /* install_snapshot.c */
-void	fetch_offer(struct consensus *c, struct raft_message *m);
-struct fsm	*fetch_take(struct consensus *c, uint64_t index);
-void	fetch_turn(struct consensus *c);
-void	fetch_release(struct consensus *c);
+void	install_receive_offer(struct consensus *c,
+	    struct raft_message *message);
+struct fsm	*install_take_state(struct consensus *c, uint64_t index);
+void	install_deliver_when_ready(struct consensus *c);
+void	install_release(struct consensus *c);
 
 /* snapshot.c */
-void	snapshot_wrap(struct consensus *c, struct raft_io *io);
+void	snapshot_wrap_io(struct consensus *c, struct raft_io *io);
 void	snapshot_schedule(struct consensus *c, uint64_t len);
-uint64_t	snapshot_applied(struct consensus *c);
-void	snapshot_turn(struct consensus *c);
+uint64_t	snapshot_get_applied_index(struct consensus *c);
+void	snapshot_retry_failed(struct consensus *c);
 void	snapshot_stop(struct consensus *c);
 
 /* read_index.c */
-void	confirm_answered(struct consensus *c, uint64_t from, int64_t number);
-void	confirm_turn(struct consensus *c);
-void	confirm_end(struct consensus *c);
+void	read_index_on_answer(struct consensus *c, uint64_t from,
+	    int64_t number);
+void	read_index_retry(struct consensus *c);
+void	read_index_cancel(struct consensus *c);
 
 /* leader_transfer.c */
 #define NO_ROOM		"NOSPACE the disks of a majority are full"
 #define CHANGING	"BUSY leadership is changing"
-void	transfer_request(struct consensus *c, const struct consensus_change *q);
-void	transfer_turn(struct consensus *c);
+void	transfer_request(struct consensus *c,
+	    const struct consensus_change *change);
+void	transfer_advance(struct consensus *c);
 
 /* member_change.c */
-void	change_answered(struct consensus *c, int64_t level);
-void	change_turn(struct consensus *c);
-void	change_sweep(struct consensus *c);
+void	change_on_level_answer(struct consensus *c, int64_t level);
+void	change_assign_learner(struct consensus *c);
+void	change_fail_if_stuck(struct consensus *c);
 
 /* leader.c */
-void	lead_turn(struct consensus *c);
-void	lead_end(struct consensus *c);
+void	leader_track_role(struct consensus *c);
+void	leader_stop_serving(struct consensus *c);
 
 #endif /* CMD_RAFTNODE_CONSENSUS_INSIDE_H */

@@ -11,48 +11,53 @@
 #include "inside.h"
 
 static void
-drop_message(struct raft_message *m)
+drop_message(struct raft_message *message)
 {
-	raft_configuration_close(&m->install_snapshot.conf);
-	raft_free(m->install_snapshot.data.base);
+	raft_configuration_close(&message->install_snapshot.conf);
+	raft_free(message->install_snapshot.data.base);
 }
 
-/* An InstallSnapshot has come; it is ours now. */
+/*
+ * Take over an InstallSnapshot, and start fetching its state if it is needed.
+ */
 void
-fetch_offer(struct consensus *c, struct raft_message *m)
+install_receive_offer(struct consensus *c, struct raft_message *message)
 {
-	const struct raft_install_snapshot *s = &m->install_snapshot;
-	struct state_record r;
+	const struct raft_install_snapshot *install =
+	    &message->install_snapshot;
+	struct state_record record;
 
-	if (record_decode(&s->data, &r) == -1) {
+	if (record_decode(&install->data, &record) == -1) {
 		log_warn("peer_refused why=not_a_snapshot");
-		drop_message(m);
-	} else if (s->term < raft_current_term(&c->raft) ||
-	    s->last_index <= raft_commit_index(&c->raft)) {
-		give_message(c, m);	/* libraft only answers */
-	} else if (c->fetch.step != FETCH_IDLE || now_ns(c) < c->fetch.retry_ns) {
-		drop_message(m);
+		drop_message(message);
+	} else if (install->term < raft_current_term(&c->raft) ||
+	    install->last_index <= raft_commit_index(&c->raft)) {
+		/* libraft only replies to an outdated offer. */
+		receive_message(c, message);
+	} else if (c->fetch.step != FETCH_IDLE ||
+	    now_ns(c) < c->fetch.retry_ns) {
+		drop_message(message);
 	} else {
-		c->fetch.message = *m;
-		c->fetch.record = r;
+		c->fetch.message = *message;
+		c->fetch.record = record;
 		c->fetch.step = FETCH_COPYING;
-		c->host.net.fetch(c->host.net.arg, m->server_id, &r);
+		c->host.net.fetch(c->host.net.arg, message->server_id, &record);
 	}
 }
 
 void
-consensus_fetched(struct consensus *c, struct fsm *f)
+consensus_on_state_fetched(struct consensus *c, struct fsm *fsm)
 {
 	assert(c->fetch.step == FETCH_COPYING && c->fetch.fsm == NULL);
-	c->fetch.fsm = f;
-	c->fetch.step = f == NULL ? FETCH_IDLE : FETCH_READY;
-	if (f != NULL)
+	c->fetch.fsm = fsm;
+	c->fetch.step = fsm == NULL ? FETCH_IDLE : FETCH_READY;
+	if (fsm != NULL)
 		return;
 	drop_message(&c->fetch.message);
 	c->fetch.retry_ns = now_ns(c) + RETRY_NS;
 }
 
-/* The node has caught up by itself meanwhile. */
+/* Discard a fetched state that the node no longer needs. */
 static void
 drop_state(struct consensus *c)
 {
@@ -62,53 +67,57 @@ drop_state(struct consensus *c)
 }
 
 /*
- * Give the message to libraft once it can take it.  There may be another leader by now.
- * What was committed is in its log as well, so the message becomes one of its own.
+ * Deliver the InstallSnapshot once its state is fetched and libraft is ready.
+ * The message is attributed to the current leader, which may be a new one.
+ * That is safe, because every leader has all committed entries.
  */
 void
-fetch_turn(struct consensus *c)
+install_deliver_when_ready(struct consensus *c)
 {
 	char address[CLUSTER_ADDRESS_MAX];
-	struct raft_message m;
+	struct raft_message message;
 
 	if (c->fetch.step != FETCH_READY)
 		return;
 	assert(c->fetch.fsm != NULL);
-	m = c->fetch.message;
-	if (consensus_leads(c)) {
-		drop_message(&m);
+	message = c->fetch.message;
+	if (consensus_is_leader(c)) {
+		drop_message(&message);
 		drop_state(c);
 		return;
 	}
-	raft_leader(&c->raft, &m.server_id, &m.server_address);
-	if (m.server_id == 0 ||
-	    (cures(c, FAULT_TWO_SNAPSHOTS) && c->snapshot.step != SNAPSHOT_IDLE))
+	raft_leader(&c->raft, &message.server_id, &message.server_address);
+	if (message.server_id == 0 ||
+	    (works_around(c, FAULT_TWO_SNAPSHOTS) &&
+	    c->snapshot.step != SNAPSHOT_IDLE))
 		return;
-	(void)strlcpy(address, m.server_address, sizeof(address));
-	m.server_address = address;
-	m.install_snapshot.term = raft_current_term(&c->raft);
-	compare_fetched(c, c->fetch.fsm, c->fetch.record.applied);
-	c->fetch.step = FETCH_GIVEN;
-	give_message(c, &m);
-	if (c->fetch.step == FETCH_GIVEN && !c->raft.snapshot.installing)
+	(void)strlcpy(address, message.server_address, sizeof(address));
+	message.server_address = address;
+	message.install_snapshot.term = raft_current_term(&c->raft);
+	divergence_check_fetched(c, c->fetch.fsm, c->fetch.record.applied);
+	c->fetch.step = FETCH_DELIVERED;
+	receive_message(c, &message);
+	if (c->fetch.step == FETCH_DELIVERED && !c->raft.snapshot.installing)
 		drop_state(c);
 }
 
-/* The state that libraft is installing; NULL: it was not fetched. */
+/*
+ * Hand over the fetched state with this index, or return NULL if there is none.
+ */
 struct fsm *
-fetch_take(struct consensus *c, uint64_t index)
+install_take_state(struct consensus *c, uint64_t index)
 {
-	struct fsm *f = c->fetch.fsm;
+	struct fsm *fsm = c->fetch.fsm;
 
-	if (c->fetch.step != FETCH_GIVEN || c->fetch.record.index != index)
+	if (c->fetch.step != FETCH_DELIVERED || c->fetch.record.index != index)
 		return NULL;
 	c->fetch.fsm = NULL;
 	c->fetch.step = FETCH_IDLE;
-	return f;
+	return fsm;
 }
 
 void
-fetch_release(struct consensus *c)
+install_release(struct consensus *c)
 {
 	if (c->fetch.step == FETCH_COPYING || c->fetch.step == FETCH_READY)
 		drop_message(&c->fetch.message);

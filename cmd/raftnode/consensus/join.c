@@ -14,8 +14,8 @@
  * Heartbeats for the former member may still wait in the queue of an earlier
  * leader, so the goal is the newest entry asked for while the log is empty.
  * Messages in that queue may ask for no entry, if the former member had none
- * either.  If a leader begins with such a message, its term and commit index count
- * as the entry that it asked for.
+ * either.  If a leader begins with such a message, its term and commit index
+ * count as the entry that it asked for.
  */
 
 #include <err.h>
@@ -24,48 +24,51 @@
 
 #include "inside.h"
 
-#define NOBODY		UINT64_MAX
+#define UNLISTED_ID	UINT64_MAX
 #define NOTE_LEN	(16 + CLUSTER_NAME_LEN)
 
-/* Store the goal, or that there is none any more. */
+/* Write the goal to the file "joining", or remove the file if not pending. */
 static void
 set_pending(struct consensus *c, bool pending)
 {
-	const struct consensus_disk *d = &c->host.disk;
+	const struct consensus_disk *disk = &c->host.disk;
 	unsigned char raw[NOTE_LEN];
 
 	le_put64(raw, c->join.term);
 	le_put64(raw + 8, c->join.index);
-	memcpy(raw + 16, d->cluster->name, CLUSTER_NAME_LEN);
-	if (d->note_write(d->arg, NOTE_JOINING, raw, pending ? sizeof(raw) : 0,
-	    true) == -1)
+	memcpy(raw + 16, disk->cluster->name, CLUSTER_NAME_LEN);
+	if (disk->note_write(disk->arg, NOTE_JOINING, raw,
+	    pending ? sizeof(raw) : 0, true) == -1)
 		node_die(exit_status(errno), strerror(errno));
 	c->join.pending = pending;
 }
 
 void
-join_open(struct consensus *c)
+join_load_goal(struct consensus *c)
 {
-	const struct consensus_disk *d = &c->host.disk;
+	const struct consensus_disk *disk = &c->host.disk;
 	unsigned char raw[NOTE_LEN];
-	ssize_t got = d->note_read(d->arg, NOTE_JOINING, raw, sizeof(raw));
+	ssize_t got = disk->note_read(disk->arg, NOTE_JOINING, raw,
+	    sizeof(raw));
 
 	if (got == -1)
 		return;
 	if (got != sizeof(raw))
-		errx(EX_DATAERR, "%s/joining is damaged; bring in a new node with "
-		    "raftctl member replace", d->name);
+		errx(EX_DATAERR,
+		    "%s/joining is damaged; bring in a new node with raftctl "
+		    "member replace",
+		    disk->name);
 	c->join.pending = true;
 	c->join.term = le_get64(raw);
 	c->join.index = le_get64(raw + 8);
-	/* It was recovered from, perhaps by a release that leaves the file. */
-	if (memcmp(raw + 16, d->cluster->name, CLUSTER_NAME_LEN) != 0)
+	/* The file predates a recovery, which gave the cluster a new name. */
+	if (memcmp(raw + 16, disk->cluster->name, CLUSTER_NAME_LEN) != 0)
 		set_pending(c, false);
 }
 
-/* Less than 0 for an entry before the goal, more than 0 for one after it. */
+/* Return -1, 0 or 1 if the entry is before, at or after the goal. */
 static int
-compare(const struct consensus *c, raft_term term, raft_index index)
+compare_with_goal(const struct consensus *c, raft_term term, raft_index index)
 {
 	if (term != c->join.term)
 		return term < c->join.term ? -1 : 1;
@@ -73,38 +76,39 @@ compare(const struct consensus *c, raft_term term, raft_index index)
 }
 
 void
-join_hear(struct consensus *c, const struct raft_message *m)
+join_update_goal(struct consensus *c, const struct raft_message *message)
 {
-	const struct raft_append_entries *a = &m->append_entries;
+	const struct raft_append_entries *append = &message->append_entries;
 	raft_term term;
 	raft_index index;
 
-	if (!cures(c, FAULT_PAST_VOTER) || m->type != RAFT_APPEND_ENTRIES ||
+	if (!works_around(c, FAULT_PAST_VOTER) ||
+	    message->type != RAFT_APPEND_ENTRIES ||
 	    raft_last_index(&c->raft) != 0)
 		return;
-	term = a->prev_log_term;
-	index = a->prev_log_index;
-	if (index == 0 && a->term > c->join.heard) {
-		term = a->term;
-		index = a->leader_commit;
+	term = append->prev_log_term;
+	index = append->prev_log_index;
+	if (index == 0 && append->term > c->join.leader_term) {
+		term = append->term;
+		index = append->leader_commit;
 	}
-	if (a->term > c->join.heard)
-		c->join.heard = a->term;
-	if (compare(c, term, index) <= 0)
+	if (append->term > c->join.leader_term)
+		c->join.leader_term = append->term;
+	if (compare_with_goal(c, term, index) <= 0)
 		return;
 	c->join.term = term;
 	c->join.index = index;
 	set_pending(c, true);
-	c->raft.id = NOBODY;
+	c->raft.id = UNLISTED_ID;
 }
 
-/* The log on the disk ends with this entry. */
+/* Finish joining if this entry, the last one on the disk, reaches the goal. */
 void
-join_stored(struct consensus *c, raft_term term, raft_index index)
+join_check_goal(struct consensus *c, raft_term term, raft_index index)
 {
-	if (c->join.pending && compare(c, term, index) >= 0) {
+	if (c->join.pending && compare_with_goal(c, term, index) >= 0) {
 		set_pending(c, false);
 		log_info("joined index=%llu", index);
 	}
-	c->raft.id = c->join.pending ? NOBODY : c->id;
+	c->raft.id = c->join.pending ? UNLISTED_ID : c->id;
 }

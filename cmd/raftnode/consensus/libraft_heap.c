@@ -1,7 +1,7 @@
 /*
- * libraft_heap: libraft's memory.  When it gets none, libraft often goes on without the
- * entries that it was to write, or the file that it was to close or load.  It would
- * store later entries under wrong numbers, so the node ends instead.
+ * libraft_heap: an allocator for libraft that exits when memory runs out.
+ * After a failed allocation libraft often skips a write or a file and
+ * continues.  It would then store later entries under the wrong indexes.
  */
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "inside.h"
 
 static void *
-got(void *p, size_t len)
+die_if_null(void *p, size_t len)
 {
 	if (p == NULL && len > 0)
 		node_die(EX_OSERR, "out of memory");
@@ -20,28 +20,28 @@ static void *
 on_malloc(void *data, size_t len)
 {
 	(void)data;
-	return got(malloc(len), len);
+	return die_if_null(malloc(len), len);
 }
 
 static void *
 on_calloc(void *data, size_t cnt, size_t len)
 {
 	(void)data;
-	return got(calloc(cnt, len), cnt == 0 ? 0 : len);
+	return die_if_null(calloc(cnt, len), cnt == 0 ? 0 : len);
 }
 
 static void *
 on_realloc(void *data, void *p, size_t len)
 {
 	(void)data;
-	return got(realloc(p, len), len);
+	return die_if_null(realloc(p, len), len);
 }
 
 static void *
 on_aligned_alloc(void *data, size_t alignment, size_t len)
 {
 	(void)data;
-	return got(aligned_alloc(alignment, len), len);
+	return die_if_null(aligned_alloc(alignment, len), len);
 }
 
 static void

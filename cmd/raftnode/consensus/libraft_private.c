@@ -1,6 +1,5 @@
 /*
- * libraft_private: the cures of workaround.h that need libraft's records of
- * terms, or write its private fields.
+ * libraft_private: the workarounds that read or write libraft's private fields.
  */
 
 #include <sys/param.h>
@@ -11,38 +10,46 @@
 
 #define FIRST_WAIT_DIVISOR	4	/* see hasten_first_attempt() */
 
-/* The term of an entry, from libraft's own records; 0: compacted or unknown. */
+/* Return the term of an entry, or 0 if it is compacted or unknown. */
 static raft_term
-term_of(const struct raft_trail *t, raft_index index)
+find_term(const struct raft_trail *trail, raft_index index)
 {
 	unsigned int i;
 
-	if (index > t->offset)
-		for (i = t->front; i != t->back; i = (i + 1) % t->size)
-			if (index <= t->records[i].index)
-				return t->records[i].term;
-	return index == t->snapshot.index ? t->snapshot.term : 0;
+	if (index > trail->offset)
+		for (i = trail->front; i != trail->back;
+		    i = (i + 1) % trail->size)
+			if (index <= trail->records[i].index)
+				return trail->records[i].term;
+	return index == trail->snapshot.index ? trail->snapshot.term : 0;
 }
 
 /*
- * Are the private fields where libraft's header said?  Its releases move them under one
- * soname, and it does not export its version.  The log was loaded up to this entry.
+ * Check that the installed libraft has its private fields where its header
+ * says.  Releases move them under one soname, and the library does not export
+ * its version.  loaded is the last index of the loaded log.
  */
 bool
-guard_layout(struct raft *r, raft_index loaded)
+libraft_check_layout(struct raft *raft, raft_index loaded)
 {
-	const struct raft_trail *t = &r->trail;
-	raft_index last = t->snapshot.index;
+	const struct raft_trail *trail = &raft->trail;
+	raft_index last = trail->snapshot.index;
 
-	/* The numbers first: records may not be a pointer. */
-	if (t->offset > loaded || last > loaded)
+	/*
+	 * Check the numbers first: with a wrong layout, records is no valid
+	 * pointer.
+	 */
+	if (trail->offset > loaded || last > loaded)
 		return false;
-	if (t->front != t->back) {
-		if (t->front >= t->size || t->back >= t->size)
+	if (trail->front != trail->back) {
+		if (trail->front >= trail->size || trail->back >= trail->size)
 			return false;
-		last = t->records[(t->back + t->size - 1) % t->size].index;
+		last =
+		    trail
+		    ->records[(trail->back + trail->size - 1) % trail->size]
+		    .index;
 	}
-	return last == raft_last_index(r) && last >= loaded;
+	return last == raft_last_index(raft) && last >= loaded;
 }
 
 /*
@@ -50,262 +57,284 @@ guard_layout(struct raft *r, raft_index loaded)
  * that is committed.
  */
 static void
-restore_commit(struct raft *r)
+restore_commit(struct raft *raft)
 {
-	const struct consensus *c = r->data;
-	raft_index committed = MIN(c->last.committed, r->last_stored);
+	const struct consensus *c = raft->data;
+	raft_index committed = MIN(c->end_file.committed, raft->last_stored);
 
-	r->legacy.step_cb = NULL;
-	if (guard_layout(r, c->store.loaded) && committed > r->commit_index)
-		r->commit_index = committed;
+	raft->legacy.step_cb = NULL;
+	if (libraft_check_layout(raft, c->store.loaded) &&
+	    committed > raft->commit_index)
+		raft->commit_index = committed;
 }
 
 /* Make raft_start() apply the log up to the noted commit index. */
 void
-guard_restore_commit(struct raft *r)
+libraft_restore_commit(struct raft *raft)
 {
-	r->legacy.step_cb = restore_commit;
+	raft->legacy.step_cb = restore_commit;
 }
 
-/* The term of an entry; 0: it is compacted, or not there yet. */
+/* Return the term of an entry, or 0 if it is compacted or not in the log. */
 raft_term
-guard_term(const struct raft *r, raft_index index)
+libraft_get_term(const struct raft *raft, raft_index index)
 {
-	return term_of(&r->trail, index);
+	return find_term(&raft->trail, index);
 }
 
-/* The term of the last entry on the disk; 0: there is none. */
+/* Return the term of the last entry on the disk, or 0 if there is none. */
 raft_term
-guard_stored_term(const struct raft *r)
+libraft_get_stored_term(const struct raft *raft)
 {
-	return term_of(&r->trail, r->last_stored);
+	return find_term(&raft->trail, raft->last_stored);
 }
 
 /*
- * Give a snapshot that is to be sent the term and the members of its last entry.  False:
- * the term is not known.  message is a copy that owns nothing.
+ * Give an outgoing snapshot the term and the members of its last entry.  Return
+ * false if the term is unknown.  message is a copy that owns nothing.
  */
 bool
-guard_snapshot(const struct consensus *c, struct raft_message *message)
+libraft_correct_snapshot(const struct consensus *c,
+    struct raft_message *message)
 {
-	struct raft_install_snapshot *s = &message->install_snapshot;
-	const struct raft *r = &c->raft;
-	const struct raft_server *to = members_find(&r->configuration,
+	struct raft_install_snapshot *install = &message->install_snapshot;
+	const struct raft *raft = &c->raft;
+	const struct raft_server *to = members_find(&raft->configuration,
 	    message->server_id);
 
-	if (cures(c, FAULT_SNAPSHOT_ADDRESS))
+	if (works_around(c, FAULT_SNAPSHOT_ADDRESS))
 		message->server_address = to == NULL ? "" : to->address;
-	/* guard_started() has not repaired the file. */
-	if (cures(c, FAULT_OLD_SNAPSHOT_MEMBERS) &&
-	    s->conf_index < r->configuration_committed_index &&
-	    r->configuration_committed_index <= s->last_index) {
-		s->conf = r->configuration_committed;
-		s->conf_index = r->configuration_committed_index;
+	/*
+	 * The file may have stale members; they were repaired only in memory.
+	 */
+	if (works_around(c, FAULT_OLD_SNAPSHOT_MEMBERS) &&
+	    install->conf_index < raft->configuration_committed_index &&
+	    raft->configuration_committed_index <= install->last_index) {
+		install->conf = raft->configuration_committed;
+		install->conf_index = raft->configuration_committed_index;
 	}
-	if (cures(c, FAULT_SNAPSHOT_TERM))
-		s->last_term = term_of(&r->trail, s->last_index);
-	return s->last_term != 0;
+	if (works_around(c, FAULT_SNAPSHOT_TERM))
+		install->last_term = find_term(&raft->trail,
+		    install->last_index);
+	return install->last_term != 0;
 }
 
 static bool
-contradicts_commit(const struct raft *r, raft_index index, raft_term term)
+contradicts_commit(const struct raft *raft, raft_index index, raft_term term)
 {
-	return index > r->trail.offset && index <= raft_commit_index(r) &&
-	    term_of(&r->trail, index) != term;
+	return index > raft->trail.offset && index <= raft_commit_index(raft) &&
+	    find_term(&raft->trail, index) != term;
 }
 
 /* Does the leader have another entry where a committed one of ours is? */
 bool
-guard_conflict(const struct raft *r, const struct raft_message *message)
+libraft_has_commit_conflict(const struct raft *raft,
+    const struct raft_message *message)
 {
-	const struct raft_append_entries *a = &message->append_entries;
+	const struct raft_append_entries *append = &message->append_entries;
 
 	if (message->type != RAFT_APPEND_ENTRIES ||
-	    a->term < raft_current_term(r))
+	    append->term < raft_current_term(raft))
 		return false;
-	for (unsigned int i = 0; i < a->n_entries; i++)
-		if (contradicts_commit(r, a->prev_log_index + 1 + i,
-		    a->entries[i].term))
+	for (unsigned int i = 0; i < append->n_entries; i++)
+		if (contradicts_commit(raft, append->prev_log_index + 1 + i,
+		    append->entries[i].term))
 			return true;
-	return contradicts_commit(r, a->prev_log_index, a->prev_log_term);
+	return contradicts_commit(raft, append->prev_log_index,
+	    append->prev_log_term);
 }
 
 static void
-keep_entries(struct raft_append_entries *a, unsigned int first, unsigned int cnt)
+keep_entries(struct raft_append_entries *append, unsigned int first,
+    unsigned int cnt)
 {
 	if (cnt > 0) {
-		memmove(a->entries, a->entries + first,
-		    cnt * sizeof(a->entries[0]));
-	} else if (a->n_entries > 0) {
-		raft_free(a->entries[0].batch);
-		raft_free(a->entries);
-		a->entries = NULL;
+		memmove(append->entries, append->entries + first,
+		    cnt * sizeof(append->entries[0]));
+	} else if (append->n_entries > 0) {
+		raft_free(append->entries[0].batch);
+		raft_free(append->entries);
+		append->entries = NULL;
 	}
-	a->n_entries = cnt;
+	append->n_entries = cnt;
 }
 
-/* What is committed here is the same at the leader, so it is taken off the front. */
+/* Remove the entries that are already committed here from the message. */
 static void
-skip_committed(struct raft *r, struct raft_append_entries *a)
+skip_committed(struct raft *raft, struct raft_append_entries *append)
 {
 	raft_term term;
 	raft_index cut;
 
-	if (a->prev_log_index >= raft_commit_index(r))
+	if (append->prev_log_index >= raft_commit_index(raft))
 		return;
-	if ((term = term_of(&r->trail, raft_commit_index(r))) == 0)
+	if ((term = find_term(&raft->trail, raft_commit_index(raft))) == 0)
 		return;
-	cut = raft_commit_index(r) - a->prev_log_index;
-	a->prev_log_index = raft_commit_index(r);
-	a->prev_log_term = term;
-	if (cut > a->n_entries)
-		cut = a->n_entries;
-	keep_entries(a, (unsigned int)cut, a->n_entries - (unsigned int)cut);
+	cut = raft_commit_index(raft) - append->prev_log_index;
+	append->prev_log_index = raft_commit_index(raft);
+	append->prev_log_term = term;
+	if (cut > append->n_entries)
+		cut = append->n_entries;
+	keep_entries(append, (unsigned int)cut,
+	    append->n_entries - (unsigned int)cut);
 }
 
 /*
- * End the message before a change of members that libraft would note wrongly.  The
- * leader sends the rest again, as after a lost message.
+ * End the message before a change of members that libraft would note wrongly.
+ * The leader sends the rest again, as after a lost message.
  */
 static void
-end_before_change(struct raft *r, struct raft_append_entries *a)
+end_before_change(struct raft *raft, struct raft_append_entries *append)
 {
-	raft_index open = r->configuration_uncommitted_index, index;
+	raft_index uncommitted = raft->configuration_uncommitted_index, index;
 	bool first = true;
 
-	for (unsigned int i = 0; i < a->n_entries; i++) {
-		index = a->prev_log_index + 1 + i;
-		if (term_of(&r->trail, index) == a->entries[i].term)
+	for (unsigned int i = 0; i < append->n_entries; i++) {
+		index = append->prev_log_index + 1 + i;
+		if (find_term(&raft->trail, index) == append->entries[i].term)
 			continue;
-		if (a->entries[i].type == RAFT_CHANGE && (!first ||
-		    (open > raft_last_applied(r) && open < index))) {
-			/* No change is made before the last is committed; a
-			 * leader that has just started does not know that. */
-			if (first && a->leader_commit < open)
-				a->leader_commit = open;
-			keep_entries(a, 0, i);
+		if (append->entries[i].type == RAFT_CHANGE &&
+		    (!first ||
+		    (uncommitted > raft_last_applied(raft) &&
+		    uncommitted < index))) {
+			/*
+			 * A new change of members proves that the previous one
+			 * is committed, even if a restarted leader does not
+			 * know that yet.
+			 */
+			if (first && append->leader_commit < uncommitted)
+				append->leader_commit = uncommitted;
+			keep_entries(append, 0, i);
 			return;
 		}
 		first = false;
 	}
 }
 
-/* The first entry in our log that the message would replace, or 0. */
+/* Return the first index in our log that the message would replace, or 0. */
 raft_index
-guard_first_replaced(const struct raft *r, const struct raft_append_entries *a)
+libraft_find_first_replaced(const struct raft *raft,
+    const struct raft_append_entries *append)
 {
-	for (unsigned int i = 0; i < a->n_entries; i++) {
-		raft_index index = a->prev_log_index + 1 + i;
-		raft_term ours = term_of(&r->trail, index);
+	for (unsigned int i = 0; i < append->n_entries; i++) {
+		raft_index index = append->prev_log_index + 1 + i;
+		raft_term ours = find_term(&raft->trail, index);
 
-		if (ours != 0 && ours != a->entries[i].term)
+		if (ours != 0 && ours != append->entries[i].term)
 			return index;
 	}
 	return 0;
 }
 
-/* Changes the message in place, and frees what it takes off, as libraft would. */
+/* Remove and free the entries of a message that libraft would mishandle. */
 void
-guard_entries(struct consensus *c, struct raft_message *message)
+libraft_trim_entries(struct consensus *c, struct raft_message *message)
 {
-	struct raft_append_entries *a = &message->append_entries;
-	struct raft *r = &c->raft;
-	bool busy = c->store.writing > 0 || c->snapshot.step >= SNAPSHOT_STORING;
+	struct raft_append_entries *append = &message->append_entries;
+	struct raft *raft = &c->raft;
+	bool busy = c->store.writing > 0 ||
+	    c->snapshot.step >= SNAPSHOT_STORING;
 
 	if (message->type != RAFT_APPEND_ENTRIES ||
-	    a->term < raft_current_term(r))
+	    append->term < raft_current_term(raft))
 		return;
 	/* Our snapshot is committed, so this leader knows its term. */
-	if (cures(c, FAULT_OLD_SNAPSHOT_TERM) &&
-	    a->prev_log_index == r->trail.snapshot.index)
-		r->trail.snapshot.term = a->prev_log_term;
-	if (cures(c, FAULT_COMPACTED))
-		skip_committed(r, a);
-	if (cures(c, FAULT_CHANGE_INDEX))
-		end_before_change(r, a);
-	if (cures(c, FAULT_BUSY_CUT) && busy && guard_first_replaced(r, a) != 0)
-		keep_entries(a, 0, 0);
+	if (works_around(c, FAULT_OLD_SNAPSHOT_TERM) &&
+	    append->prev_log_index == raft->trail.snapshot.index)
+		raft->trail.snapshot.term = append->prev_log_term;
+	if (works_around(c, FAULT_COMPACTED))
+		skip_committed(raft, append);
+	if (works_around(c, FAULT_CHANGE_INDEX))
+		end_before_change(raft, append);
+	if (works_around(c, FAULT_BUSY_CUT) && busy &&
+	    libraft_find_first_replaced(raft, append) != 0)
+		keep_entries(append, 0, 0);
 }
 
 /*
- * Does the message begin with a change of members, while the change before is not
- * applied here?  Its commit index applies that one, if libraft gets the header first.
+ * Does the message begin with a change of members, while the change before is
+ * not applied here?  Its commit index applies that one, if libraft gets the
+ * header first.
  */
 bool
-guard_commit_first(struct raft *r, const struct raft_message *message)
+libraft_needs_commit_first(struct raft *raft,
+    const struct raft_message *message)
 {
-	const struct raft_append_entries *a = &message->append_entries;
+	const struct raft_append_entries *append = &message->append_entries;
 
-	return message->type == RAFT_APPEND_ENTRIES && a->n_entries > 0 &&
-	    a->entries[0].type == RAFT_CHANGE &&
-	    r->configuration_uncommitted_index > raft_last_applied(r) &&
-	    r->configuration_uncommitted_index <= a->prev_log_index &&
-	    term_of(&r->trail, a->prev_log_index) == a->prev_log_term;
+	return message->type == RAFT_APPEND_ENTRIES && append->n_entries > 0 &&
+	    append->entries[0].type == RAFT_CHANGE &&
+	    raft->configuration_uncommitted_index > raft_last_applied(raft) &&
+	    raft->configuration_uncommitted_index <= append->prev_log_index &&
+	    find_term(&raft->trail, append->prev_log_index) ==
+	    append->prev_log_term;
 }
 
 static bool
-votes_in(const struct raft_configuration *conf, raft_id id)
+is_voter_in(const struct raft_configuration *conf, raft_id id)
 {
-	const struct raft_server *s = members_find(conf, id);
+	const struct raft_server *server = members_find(conf, id);
 
-	return s != NULL && s->role == RAFT_VOTER;
+	return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* Our own place in the list, if it has no vote. */
+/* Return this node's record in the configuration if it is no voter, or NULL. */
 static struct raft_server *
-as_learner(const struct raft *r)
+find_self_if_non_voter(const struct raft *raft)
 {
-	for (unsigned int i = 0; i < r->configuration.n; i++) {
-		struct raft_server *s = &r->configuration.servers[i];
+	for (unsigned int i = 0; i < raft->configuration.n; i++) {
+		struct raft_server *server = &raft->configuration.servers[i];
 
-		if (s->id == r->id && s->role != RAFT_VOTER)
-			return s;
+		if (server->id == raft->id && server->role != RAFT_VOTER)
+			return server;
 	}
 	return NULL;
 }
 
 /* Has this node lost its vote by a change that may not be committed? */
 static bool
-leaving(const struct consensus *c)
+is_losing_vote(const struct consensus *c)
 {
-	const struct raft *r = &c->raft;
+	const struct raft *raft = &c->raft;
 
-	return cures(c, FAULT_LEAVING_VOTER) &&
-	    r->configuration_uncommitted_index > c->last.committed &&
-	    votes_in(&r->configuration_committed, r->id) &&
-	    !votes_in(&r->configuration, r->id);
+	return works_around(c, FAULT_LEAVING_VOTER) &&
+	    raft->configuration_uncommitted_index > c->end_file.committed &&
+	    is_voter_in(&raft->configuration_committed, raft->id) &&
+	    !is_voter_in(&raft->configuration, raft->id);
 }
 
 static bool
-knows_more(struct raft *r, const struct raft_request_vote *v)
+has_candidate_newer_log(struct raft *raft, const struct raft_request_vote *v)
 {
-	raft_index last = raft_last_index(r);
-	raft_term term = term_of(&r->trail, last);
+	raft_index last = raft_last_index(raft);
+	raft_term term = find_term(&raft->trail, last);
 
 	return v->last_log_term != term ? v->last_log_term > term :
 	    v->last_log_index > last;
 }
 
 /*
- * A learner votes for a candidate with a newer log, which may have its promotion.  Any
- * other candidate has missed a demotion, and gets no answer: its term would reach the
- * leader through the learner, and unseat it.
+ * A learner votes for a candidate with a newer log, which may have its
+ * promotion.  Any other candidate has missed a demotion, and gets no answer:
+ * its term would reach the leader through the learner, and unseat it.
  */
 static void
 vote_as_learner(struct consensus *c, struct raft_message *message)
 {
-	struct raft *r = &c->raft;
+	struct raft *raft = &c->raft;
 
-	if (!knows_more(r, &message->request_vote))
+	if (!has_candidate_newer_log(raft, &message->request_vote))
 		return;
-	/* libraft uses the number only to look up whether it may vote. */
-	for (unsigned int i = 0; i < r->configuration.n; i++)
-		if (r->configuration.servers[i].role == RAFT_VOTER)
-			r->id = r->configuration.servers[i].id;
-	/* A learner never gives up its last leader. */
+	/*
+	 * Borrow a voter's id.  libraft uses it only to check that it may vote.
+	 */
+	for (unsigned int i = 0; i < raft->configuration.n; i++)
+		if (raft->configuration.servers[i].role == RAFT_VOTER)
+			raft->id = raft->configuration.servers[i].id;
+	/* A learner never forgets its last leader, and would refuse to vote. */
 	message->request_vote.disrupt_leader = true;
-	c->give.recv(r->io, message);
-	r->id = c->id;
+	c->receive.recv(raft->io, message);
+	raft->id = c->id;
 }
 
 /*
@@ -314,10 +343,12 @@ vote_as_learner(struct consensus *c, struct raft_message *message)
  * the leader has been silent for the shortest timeout (Ongaro, 4.2.3).
  */
 static bool
-has_lost_leader(const struct raft *r)
+has_lost_leader(const struct raft *raft)
 {
-	return r->state == RAFT_FOLLOWER && as_learner(r) == NULL &&
-	    r->io->time(r->io) >= r->election_timer_start + r->election_timeout;
+	return raft->state == RAFT_FOLLOWER &&
+	    find_self_if_non_voter(raft) == NULL &&
+	    raft->io->time(raft->io) >=
+	    raft->election_timer_start + raft->election_timeout;
 }
 
 /*
@@ -326,75 +357,81 @@ has_lost_leader(const struct raft *r)
  * second election.  So the node with the higher number gives up this attempt.
  */
 static bool
-must_yield_to(const struct raft *r, const struct raft_request_vote *rival)
+must_yield_to(const struct raft *raft, const struct raft_request_vote *rival)
 {
-	return r->state == RAFT_CANDIDATE && r->candidate_state.in_pre_vote &&
-	    rival->pre_vote && rival->term == r->current_term + 1 &&
-	    rival->last_log_index == r->last_stored &&
-	    rival->last_log_term == guard_stored_term(r) &&
-	    rival->candidate_id < r->id;
+	return raft->state == RAFT_CANDIDATE &&
+	    raft->candidate_state.in_pre_vote && rival->pre_vote &&
+	    rival->term == raft->current_term + 1 &&
+	    rival->last_log_index == raft->last_stored &&
+	    rival->last_log_term == libraft_get_stored_term(raft) &&
+	    rival->candidate_id < raft->id;
 }
 
 /* Returns false if libraft must not see the message. */
 static bool
 hasten_election(struct consensus *c, struct raft_message *message)
 {
-	const struct raft *r = &c->raft;
+	const struct raft *raft = &c->raft;
 
 	if (message->type == RAFT_REQUEST_VOTE) {
-		if (has_lost_leader(r))
+		if (has_lost_leader(raft))
 			message->request_vote.disrupt_leader = true;
-		if (must_yield_to(r, &message->request_vote))
-			c->give.yielded = r->election_timer_start;
+		if (must_yield_to(raft, &message->request_vote))
+			c->receive.yielded = raft->election_timer_start;
 	}
 	if (message->type == RAFT_REQUEST_VOTE_RESULT &&
 	    message->request_vote_result.vote_granted)
-		return c->give.yielded != r->election_timer_start;
+		return c->receive.yielded != raft->election_timer_start;
 	return true;
 }
 
 void
-guard_give(struct consensus *c, struct raft_message *message)
+libraft_deliver_message(struct consensus *c, struct raft_message *message)
 {
-	struct raft *r = &c->raft;
+	struct raft *raft = &c->raft;
 	raft_index match;
 
-	if (cures(c, FAULT_LATE_VOTE) &&
-	    message->type == RAFT_REQUEST_VOTE_RESULT && r->state != RAFT_CANDIDATE)
+	if (works_around(c, FAULT_LATE_VOTE) &&
+	    message->type == RAFT_REQUEST_VOTE_RESULT &&
+	    raft->state != RAFT_CANDIDATE)
 		return;
 	if (!hasten_election(c, message))
 		return;
-	if (cures(c, FAULT_LEARNER_VOTE) && message->type == RAFT_REQUEST_VOTE &&
-	    r->state != RAFT_LEADER && (as_learner(r) != NULL || leaving(c)))
+	if (works_around(c, FAULT_LEARNER_VOTE) &&
+	    message->type == RAFT_REQUEST_VOTE && raft->state != RAFT_LEADER &&
+	    (find_self_if_non_voter(raft) != NULL || is_losing_vote(c)))
 		vote_as_learner(c, message);
 	else
-		c->give.recv(r->io, message);
-	if (cures(c, FAULT_ELECTED_FULL) && r->state == RAFT_LEADER)
-		r->legacy.prev_state = RAFT_LEADER;
-	if (cures(c, FAULT_EARLY_TRANSFER) &&
-	    raft_match_index(r, raft_transferee(r), &match) == 0 &&
-	    match < raft_last_index(r))
-		r->leader_state.transferring = false;
+		c->receive.recv(raft->io, message);
+	if (works_around(c, FAULT_ELECTED_FULL) && raft->state == RAFT_LEADER)
+		raft->legacy.prev_state = RAFT_LEADER;
+	if (works_around(c, FAULT_EARLY_TRANSFER) &&
+	    raft_match_index(raft, raft_transferee(raft), &match) == 0 &&
+	    match < raft_last_index(raft))
+		raft->leader_state.transferring = false;
 }
 
 /*
- * Become a candidate when a voter would.  libraft then counts only the votes of the new
- * list, and steps down once the change is committed.  With one voter left it would commit
- * without that voter; the cures for lone voters make this needless there.
+ * Become a candidate when a voter would.  libraft then counts only the votes of
+ * the new list, and steps down once the change is committed.  With one voter
+ * left it would commit without that voter; the workarounds for lone voters make
+ * this needless there.
  */
 static bool
-stand_without_vote(struct raft *r)
+campaign_as_non_voter(struct raft *raft)
 {
-	unsigned int voters = members_voters(&r->configuration);
+	unsigned int voters = members_count_voters(&raft->configuration);
 
-	if (voters < 2 || r->io->time(r->io) < raft_timeout(r) ||
-	    r->snapshot.installing || r->last_stored < raft_last_index(r))
+	if (voters < 2 || raft->io->time(raft->io) < raft_timeout(raft) ||
+	    raft->snapshot.installing ||
+	    raft->last_stored < raft_last_index(raft))
 		return false;
-	raft_free(r->follower_state.current_leader.address);
-	r->state = r->legacy.prev_state = RAFT_CANDIDATE;
-	r->candidate_state.votes = raft_calloc(voters, sizeof(*r->candidate_state.votes));
-	r->candidate_state.in_pre_vote = true;
-	r->candidate_state.disrupt_leader = false;
+	raft_free(raft->follower_state.current_leader.address);
+	raft->state = raft->legacy.prev_state = RAFT_CANDIDATE;
+	raft->candidate_state.votes = raft_calloc(voters,
+	    sizeof(*raft->candidate_state.votes));
+	raft->candidate_state.in_pre_vote = true;
+	raft->candidate_state.disrupt_leader = false;
 	return true;
 }
 
@@ -404,99 +441,124 @@ stand_without_vote(struct raft *r)
  * lost.  Later attempts keep the whole range, which ends any tie.
  */
 static void
-hasten_first_attempt(struct raft *r)
+hasten_first_attempt(struct raft *raft)
 {
-	unsigned int *timeout = &r->follower_state.randomized_election_timeout;
+	unsigned int *timeout =
+	    &raft->follower_state.randomized_election_timeout;
 	unsigned int shorter;
 
-	if (!has_lost_leader(r) || r->follower_state.current_leader.id == 0)
+	if (!has_lost_leader(raft) ||
+	    raft->follower_state.current_leader.id == 0)
 		return;
-	shorter = r->election_timeout +
-	    (*timeout - r->election_timeout) / FIRST_WAIT_DIVISOR;
-	if (r->io->time(r->io) >= r->election_timer_start + shorter)
-		*timeout = shorter;	/* this tick draws the next one */
+	shorter = raft->election_timeout +
+	    (*timeout - raft->election_timeout) / FIRST_WAIT_DIVISOR;
+	if (raft->io->time(raft->io) >= raft->election_timer_start + shorter)
+		/*
+		 * The election starts in this tick, which picks a new timeout.
+		 */
+		*timeout = shorter;
 }
 
 void
-guard_tick(struct raft_io *io)
+libraft_run_tick(struct raft_io *io)
 {
 	struct consensus *c = consensus_of(io);
-	struct raft *r = &c->raft;
-	struct raft_server *self = r->state == RAFT_LEADER ? as_learner(r) : NULL;
+	struct raft *raft = &c->raft;
+	struct raft_server *self = raft->state == RAFT_LEADER ?
+	    find_self_if_non_voter(raft) :
+	    NULL;
 
-	if (cures(c, FAULT_FIXED_TIMEOUT))
-		backoff_tick(c, term_of(&r->trail, raft_commit_index(r)));
-	if (cures(c, FAULT_DEMOTED_LEADER) && self != NULL) {
-		struct raft_server real = *self;
+	if (works_around(c, FAULT_FIXED_TIMEOUT))
+		backoff_update_timeout(c,
+		    find_term(&raft->trail, raft_commit_index(raft)));
+	if (works_around(c, FAULT_DEMOTED_LEADER) && self != NULL) {
+		struct raft_server real_io = *self;
 
 		/* A spare gets no heartbeats, unless its id is 0. */
 		self->id = UINT64_MAX;
 		self->role = RAFT_SPARE;
-		c->give.tick(io);	/* leaves the list in place */
-		*self = real;
+		/*
+		 * The tick does not move the member list, so self stays valid.
+		 */
+		c->receive.tick(io);
+		*self = real_io;
 		return;
 	}
-	if (r->state == RAFT_FOLLOWER && leaving(c) && !stand_without_vote(r)) {
-		raft_time since = r->election_timer_start;
+	if (raft->state == RAFT_FOLLOWER && is_losing_vote(c) &&
+	    !campaign_as_non_voter(raft)) {
+		raft_time since = raft->election_timer_start;
 
-		c->give.tick(io);	/* would restart the timer of a removed node */
-		r->election_timer_start = since;
+		/*
+		 * The tick restarts a removed node's election timer; undo that.
+		 */
+		c->receive.tick(io);
+		raft->election_timer_start = since;
 		return;
 	}
-	if (cures(c, FAULT_ONE_PRE_VOTE) && r->state == RAFT_CANDIDATE &&
-	    r->io->time(r->io) >= r->election_timer_start +
-	    r->candidate_state.randomized_election_timeout) {
-		r->candidate_state.in_pre_vote = true;
-		r->candidate_state.disrupt_leader = false;
+	if (works_around(c, FAULT_ONE_PRE_VOTE) &&
+	    raft->state == RAFT_CANDIDATE &&
+	    raft->io->time(raft->io) >= raft->election_timer_start +
+	    raft->candidate_state.randomized_election_timeout) {
+		raft->candidate_state.in_pre_vote = true;
+		raft->candidate_state.disrupt_leader = false;
 	}
-	hasten_first_attempt(r);
-	c->give.tick(io);
+	hasten_first_attempt(raft);
+	c->receive.tick(io);
 }
 
-/* True once for a change for which libraft has made no entry. */
+/*
+ * If libraft has silently dropped a change of members, clear its request and
+ * return true.
+ */
 bool
-guard_change_dropped(struct raft *r)
+libraft_clear_dropped_change(struct raft *raft)
 {
-	if (r->legacy.change == NULL || r->legacy.change->catch_up_id != 0 ||
-	    r->configuration_uncommitted_index != 0 ||
-	    r->configuration_committed_index > raft_last_applied(r))
+	if (raft->legacy.change == NULL ||
+	    raft->legacy.change->catch_up_id != 0 ||
+	    raft->configuration_uncommitted_index != 0 ||
+	    raft->configuration_committed_index > raft_last_applied(raft))
 		return false;
-	r->legacy.change = NULL;
+	raft->legacy.change = NULL;
 	return true;
 }
 
 static bool
-members_stale(struct raft *r)
+are_members_stale(struct raft *raft)
 {
-	return r->configuration_uncommitted_index != 0 &&
-	    r->configuration_uncommitted_index <= raft_last_applied(r);
+	return raft->configuration_uncommitted_index != 0 &&
+	    raft->configuration_uncommitted_index <= raft_last_applied(raft);
 }
 
 /* Would a snapshot get the members of its last entry? */
 bool
-guard_members_fit(struct raft *r)
+libraft_are_members_current(struct raft *raft)
 {
-	return !members_stale(r) &&
-	    r->configuration_committed_index <= raft_last_applied(r);
+	return !are_members_stale(raft) &&
+	    raft->configuration_committed_index <= raft_last_applied(raft);
 }
 
-/* Apply a change that the loaded snapshot covers but lacks.  Returns libraft's code. */
+/*
+ * Apply a change that the loaded snapshot covers but lacks.  Returns libraft's
+ * code.
+ */
 int
-guard_started(struct raft *r)
+libraft_repair_loaded_members(struct raft *raft)
 {
 	int rv = 0;
 
-	if (!members_stale(r))
+	if (!are_members_stale(raft))
 		return 0;
-	raft_configuration_close(&r->configuration_committed);
-	raft_configuration_init(&r->configuration_committed);
-	for (unsigned int i = 0; rv == 0 && i < r->configuration.n; i++) {
-		const struct raft_server *s = &r->configuration.servers[i];
+	raft_configuration_close(&raft->configuration_committed);
+	raft_configuration_init(&raft->configuration_committed);
+	for (unsigned int i = 0; rv == 0 && i < raft->configuration.n; i++) {
+		const struct raft_server *server =
+		    &raft->configuration.servers[i];
 
-		rv = raft_configuration_add(&r->configuration_committed, s->id,
-		    s->address, s->role);
+		rv = raft_configuration_add(&raft->configuration_committed,
+		    server->id, server->address, server->role);
 	}
-	r->configuration_committed_index = r->configuration_uncommitted_index;
-	r->configuration_uncommitted_index = 0;
+	raft->configuration_committed_index =
+	    raft->configuration_uncommitted_index;
+	raft->configuration_uncommitted_index = 0;
 	return rv;
 }

@@ -1,19 +1,19 @@
 /*
- * log_end_file: where the log ended.  libraft takes a damaged entry in the
- * segment it was writing for a write that the power cut short, and forgets it
- * and all behind it, acknowledged or not (Alagappan et al., "Protocol-Aware
- * Recovery for Consensus-Based Storage", FAST 2018).  So a file beside the log
- * says where that ended: never beyond what was on disk, and after a power cut
- * perhaps less.
+ * log_end_file: the file "last", which detects lost entries and votes.
  *
- * It also has the last commit index, written before a client hears that its
- * write is done: a process that is killed then still knows.  At its start the
- * node applies the log up to there.  A leader that makes us take back what was
- * committed is one that has lost it: somebody was restored from an older copy,
- * and is part of its majority.
+ * libraft takes a damaged entry in an open segment for a torn write, and drops
+ * it with all later entries, even acknowledged ones (Alagappan et al.,
+ * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).  So the
+ * file records the last stored index.  That index is never too high, but after
+ * a power cut it may be too low.
  *
- * And it has the last vote: libraft takes a file of votes that is missing or cut
- * off for one that was never written, and the node could vote a second time.
+ * The file also has the commit index, which is written before a client gets its
+ * reply.  A restarted node applies the log up to there.  A leader that wants to
+ * replace a committed entry has lost it: a node of its majority was restored
+ * from an older copy.
+ *
+ * Finally, the file has the last vote.  libraft treats a missing or truncated
+ * metadata file as never written, so the node could vote twice in a term.
  */
 
 #include <err.h>
@@ -23,116 +23,128 @@
 
 #define NOTE_LEN	64
 
-/* Each number is there twice. */
+/* Store the number and its complement, so that damage can be detected. */
 static void
-put(unsigned char *p, uint64_t v)
+put_checked_number(unsigned char *p, uint64_t v)
 {
 	le_put64(p, v);
 	le_put64(p + 8, ~v);
 }
 
-/* What is damaged or not there says nothing. */
+/* Return the stored number, or 0 if it is damaged or missing. */
 static uint64_t
-get(const unsigned char *p)
+get_checked_number(const unsigned char *p)
 {
 	return le_get64(p) == ~le_get64(p + 8) ? le_get64(p) : 0;
 }
 
 static int
-say(struct consensus *c, uint64_t end, uint64_t committed, bool sync)
+write_end_file(struct consensus *c, uint64_t end, uint64_t committed, bool sync)
 {
-	const struct consensus_disk *d = &c->host.disk;
+	const struct consensus_disk *disk = &c->host.disk;
 	unsigned char raw[NOTE_LEN];
 
-	put(raw, end);
-	put(raw + 16, committed);
-	put(raw + 32, c->last.term);
-	put(raw + 48, c->last.vote);
-	if (d->note_write(d->arg, NOTE_LAST, raw, sizeof(raw), sync) == -1)
+	put_checked_number(raw, end);
+	put_checked_number(raw + 16, committed);
+	put_checked_number(raw + 32, c->end_file.term);
+	put_checked_number(raw + 48, c->end_file.vote);
+	if (disk->note_write(disk->arg, NOTE_LAST, raw, sizeof(raw), sync) ==
+	    -1)
 		return -1;
-	c->last.end = end;
-	c->last.committed = committed;
+	c->end_file.end = end;
+	c->end_file.committed = committed;
 	return 0;
 }
 
 void
-last_open(struct consensus *c)
+end_file_read(struct consensus *c)
 {
 	unsigned char raw[NOTE_LEN] = { 0 };
 
-	(void)c->host.disk.note_read(c->host.disk.arg, NOTE_LAST, raw, sizeof(raw));
-	c->last.end = get(raw);
-	c->last.committed = get(raw + 16);
-	c->last.term = get(raw + 32);
-	c->last.vote = get(raw + 48);
+	(void)c->host.disk.note_read(c->host.disk.arg, NOTE_LAST, raw,
+	    sizeof(raw));
+	c->end_file.end = get_checked_number(raw);
+	c->end_file.committed = get_checked_number(raw + 16);
+	c->end_file.term = get_checked_number(raw + 32);
+	c->end_file.vote = get_checked_number(raw + 48);
 }
 
 uint64_t
-consensus_noted_end(const struct consensus *c)
+consensus_get_noted_log_end(const struct consensus *c)
 {
-	return c->last.end;
+	return c->end_file.end;
 }
 
-/* Has libraft loaded all that was noted?  Only a recovery goes on with less. */
+/* Exit if libraft has lost recorded entries or a vote, except in a recovery. */
 void
-last_loaded(struct consensus *c, uint64_t end, uint64_t term, uint64_t vote)
+end_file_check_loaded_log(struct consensus *c, uint64_t end, uint64_t term,
+    uint64_t vote)
 {
 	const char *name = c->host.disk.name;
 	bool recovering = c->host.disk.cluster->state == CLUSTER_RECOVERING;
-	bool remembers = term > c->last.term || (term == c->last.term &&
-	    (c->last.vote == 0 || vote == c->last.vote));
+	bool has_vote = term > c->end_file.term || (term == c->end_file.term &&
+	    (c->end_file.vote == 0 || vote == c->end_file.vote));
 
-	if (end < c->last.end && !recovering)
-		errx(EX_DATAERR, "%s: the log is damaged, %" PRIu64
+	if (end < c->end_file.end && !recovering)
+		errx(EX_DATAERR,
+		    "%s: the log is damaged, %" PRIu64
 		    " entries are lost: others may count on them, and this "
-		    "node must not come back as n%" PRIu64 "; bring in a new "
-		    "node with raftctl member add", name, c->last.end - end, c->id);
-	if (!remembers && !recovering)
-		errx(EX_DATAERR, "%s: metadata1 or metadata2 is damaged or "
-		    "missing: this node has forgotten how it voted, and must not "
-		    "come back as n%" PRIu64 "; bring in a new node with raftctl "
-		    "member replace", name, c->id);
-	if (end < c->last.end && say(c, end, c->last.committed < end ?
-	    c->last.committed : end, true) == -1)
+		    "node must not come back as n%" PRIu64
+		    "; bring in a new node with raftctl member add",
+		    name, c->end_file.end - end, c->id);
+	if (!has_vote && !recovering)
+		errx(EX_DATAERR,
+		    "%s: metadata1 or metadata2 is damaged or missing: this "
+		    "node has forgotten how it voted, and must not come back "
+		    "as n%" PRIu64
+		    "; bring in a new node with raftctl member replace",
+		    name, c->id);
+	if (end < c->end_file.end &&
+	    write_end_file(c, end,
+	    c->end_file.committed < end ? c->end_file.committed : end,
+	    true) == -1)
 		err(EX_IOERR, "%s/last", name);
-	c->last.term = term;
-	c->last.vote = vote;
+	c->end_file.term = term;
+	c->end_file.vote = vote;
 }
 
-/* Only after libraft has written it: it may be newer there, but never older. */
+/* Call this after libraft has stored the vote: our copy must never be newer. */
 void
-last_voted(struct consensus *c, uint64_t term, uint64_t vote)
+end_file_record_vote(struct consensus *c, uint64_t term, uint64_t vote)
 {
-	c->last.term = term;
-	c->last.vote = vote;
-	(void)say(c, c->last.end, c->last.committed, false);
+	c->end_file.term = term;
+	c->end_file.vote = vote;
+	(void)write_end_file(c, c->end_file.end, c->end_file.committed, false);
 }
 
 /*
- * The log on the disk reaches at least to end.  A follower may hear of a commit before it
- * has stored the entries, while others with their numbers wait to be taken back: only
- * what is stored counts as committed here.  A failed write notes too little: no harm.
+ * Record that the log is stored up to end, and the commit index.  That index is
+ * limited to the stored entries, because a follower's disk may still hold
+ * conflicting ones beyond them.  A failed write is harmless: the file then only
+ * lags.
  */
 void
-last_stored(struct consensus *c, uint64_t end)
+end_file_record_stored(struct consensus *c, uint64_t end)
 {
 	uint64_t commit = raft_commit_index(&c->raft);
 
-	if (end < c->last.end)
-		end = c->last.end;
+	if (end < c->end_file.end)
+		end = c->end_file.end;
 	if (commit > c->raft.last_stored)
 		commit = c->raft.last_stored;
 	if (commit > end)
 		commit = end;
-	if (commit < c->last.committed)
-		commit = c->last.committed;
-	if (end > c->last.end || commit > c->last.committed)
-		(void)say(c, end, commit, false);
+	if (commit < c->end_file.committed)
+		commit = c->end_file.committed;
+	if (end > c->end_file.end || commit > c->end_file.committed)
+		(void)write_end_file(c, end, commit, false);
 }
 
-/* Before the log is cut.  0, or -1. */
+/* Lower the recorded end durably before a truncation.  Return -1 on error. */
 int
-last_shorten(struct consensus *c, uint64_t end)
+end_file_record_truncation(struct consensus *c, uint64_t end)
 {
-	return end >= c->last.end ? 0 : say(c, end, c->last.committed, true);
+	return end >= c->end_file.end ?
+	    0 :
+	    write_end_file(c, end, c->end_file.committed, true);
 }

@@ -13,23 +13,24 @@
 
 #include "inside.h"
 
-#define TRAILING	1024U
-#define TRAILING_MIN	16U
-#define TRAILING_BYTES	(UINT64_C(2) << 20)
-#define PATIENCE_NS	INT64_C(60000000000)	/* for a long message */
-#define SILENT_MS	10000
-#define BACKLOG_BYTES	(UINT64_C(64) << 20)
-#define ENTRY_BYTES	128	/* that libraft needs beside an entry's data */
+#define TRAILING		1024U
+#define TRAILING_MIN		16U
+#define TRAILING_BYTES		(UINT64_C(2) << 20)
+/* One long message may take this long to arrive. */
+#define PROGRESS_TIMEOUT_NS	INT64_C(60000000000)
+#define SILENT_MS		10000
+#define BACKLOG_BYTES		(UINT64_C(64) << 20)
+#define ENTRY_BYTES		128	/* libraft's overhead for each entry. */
 
 unsigned int
-backlog_trailing(struct consensus *c)
+retention_count_trailing(struct consensus *c)
 {
 	uint64_t since = raft_last_applied(&c->raft) -
 	    c->snapshot.index, budget = TRAILING_BYTES, entries = TRAILING;
 
 	if (entries > c->host.snapshot_entries)
 		entries = c->host.snapshot_entries;
-	/* Or is just being sent a state that took long to fetch. */
+	/* A large state takes long to fetch, so keep more entries with it. */
 	if (c->snapshot.entries > c->host.snapshot_entries) {
 		budget = c->snapshot.bytes / 2;
 		entries = c->snapshot.entries;
@@ -40,28 +41,28 @@ backlog_trailing(struct consensus *c)
 	return entries < TRAILING_MIN ? TRAILING_MIN : (unsigned int)entries;
 }
 
-/* A node whose fetch stands still gives it up after seconds. */
+/* Fetching counts as progress, because a node aborts a stalled fetch itself. */
 void
-backlog_hear(struct consensus *c, struct peer *p,
+retention_track_progress(struct consensus *c, struct peer *peer,
     const struct raft_append_entries_result *result, raft_index match)
 {
 	raft_index stored = result->last_log_index;
 
-	if (!consensus_leads(c))
+	if (!consensus_is_leader(c))
 		return;
-	if (p->fetching) {
-		p->catching_up_ns = now_ns(c);
+	if (peer->fetching) {
+		peer->catching_up_ns = now_ns(c);
 	} else if (result->rejected == 0 && stored > match) {
-		bool is_far_behind = stored + backlog_trailing(c) <
+		bool is_far_behind = stored + retention_count_trailing(c) <
 		    raft_commit_index(&c->raft);
 
-		p->catching_up_ns = is_far_behind ? now_ns(c) : 0;
+		peer->catching_up_ns = is_far_behind ? now_ns(c) : 0;
 	}
 }
 
-/* A log that is longer than the state costs the member more than a snapshot. */
+/* Once the log is larger than the state, a snapshot is cheaper to send. */
 static bool
-has_room(struct consensus *c)
+can_log_grow(struct consensus *c)
 {
 	uint64_t entries = raft_last_applied(&c->raft) - c->snapshot.index;
 	uint64_t bytes = c->snapshot.applied_bytes + entries * ENTRY_BYTES;
@@ -70,23 +71,24 @@ has_room(struct consensus *c)
 }
 
 bool
-backlog_is_catching_up(const struct consensus *c, uint64_t id)
+retention_is_catching_up(const struct consensus *c, uint64_t id)
 {
-	const struct peer *p = members_known(c, id);
+	const struct peer *peer = members_get_peer(c, id);
 
-	return p->catching_up_ns != 0 && members_hears(c, id, SILENT_MS) &&
-	    now_ns(c) - p->catching_up_ns < PATIENCE_NS;
+	return peer->catching_up_ns != 0 &&
+	    members_seen_within(c, id, SILENT_MS) &&
+	    now_ns(c) - peer->catching_up_ns < PROGRESS_TIMEOUT_NS;
 }
 
 bool
-backlog_is_needed(struct consensus *c)
+retention_delays_snapshot(struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 
-	if (!consensus_leads(c) || !has_room(c))
+	if (!consensus_is_leader(c) || !can_log_grow(c))
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++)
-		if (backlog_is_catching_up(c, conf->servers[i].id))
+		if (retention_is_catching_up(c, conf->servers[i].id))
 			return true;
 	return false;
 }

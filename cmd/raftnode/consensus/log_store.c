@@ -1,7 +1,7 @@
 /*
- * log_store: libraft's log on the disk, watched.  Any error ends the node, because libraft
- * would go on or try again in silence; a full disk is waited for.  The time that a write
- * takes is measured, and where the log ends is noted (log_end_file.c).
+ * log_store: wrap libraft's disk operations, to measure them and to record the
+ * end of the log (log_end_file.c).  An error stops the node, because libraft
+ * would silently continue or retry.  On a full disk the node waits.
  */
 
 #include <assert.h>
@@ -13,18 +13,22 @@
 #define SLOW_NS		INT64_C(100000000)
 
 struct append {
-	struct raft_io_append mine, *req;
+	struct raft_io_append inner, *req;
 	raft_io_append_cb cb;
 	struct consensus *consensus;
 	int64_t begin_ns;
 };
 
-/* Returns rv, libraft's code, unless it is a failure of the disk. */
+/*
+ * Stop the node if libraft's code rv is an error, except during shutdown.
+ * Return rv.
+ */
 int
-store_checked(struct consensus *c, int rv, const char *what)
+store_die_on_error(struct consensus *c, int rv, const char *what)
 {
 	if (rv != 0 && !c->stopping) {
-		log_error("disk_error op=%s error=\"%s\"", what, raft_strerror(rv));
+		log_error("disk_error op=%s error=\"%s\"", what,
+		    raft_strerror(rv));
 		c->host.disk.failed(c->host.disk.arg);
 	}
 	return rv;
@@ -35,9 +39,9 @@ warn_if_slow(struct consensus *c, int64_t took_ns, const char *what)
 {
 	int64_t now = now_ns(c);
 
-	if (took_ns <= SLOW_NS || now - c->store.slow_told_ns <= 1000000000)
+	if (took_ns <= SLOW_NS || now - c->store.slow_logged_ns <= 1000000000)
 		return;
-	c->store.slow_told_ns = now;
+	c->store.slow_logged_ns = now;
 	log_warn("slow_disk ms=%lld op=%s", (long long)took_ns / 1000000, what);
 }
 
@@ -47,11 +51,11 @@ finish_vote(struct consensus *c, raft_term term, raft_id vote, int64_t begin_ns)
 {
 	int64_t took_ns = now_ns(c) - begin_ns;
 
-	if (term != c->last.term)
+	if (term != c->end_file.term)
 		backoff_begin_term(c);
 	backoff_count_write(c, took_ns / 1000000);
 	warn_if_slow(c, took_ns, "vote");
-	last_voted(c, term, vote);
+	end_file_record_vote(c, term, vote);
 }
 
 static int
@@ -61,9 +65,9 @@ io_set_term(struct raft_io *io, raft_term term)
 	int64_t begin_ns = now_ns(c);
 	int rv;
 
-	if (cures(c, FAULT_ERASED_VOTE) && term == c->last.term)
+	if (works_around(c, FAULT_ERASED_VOTE) && term == c->end_file.term)
 		return 0;
-	rv = store_checked(c, c->real.set_term(io, term), "set_term");
+	rv = store_die_on_error(c, c->real_io.set_term(io, term), "set_term");
 	if (rv == 0)
 		finish_vote(c, term, 0, begin_ns);
 	return rv;
@@ -78,9 +82,9 @@ io_set_vote(struct raft_io *io, raft_id id)
 	int rv;
 
 	/* A new term is stored without a vote, so that needs no second sync. */
-	if (term == c->last.term && id == c->last.vote)
+	if (term == c->end_file.term && id == c->end_file.vote)
 		return 0;
-	rv = store_checked(c, c->real.set_vote(io, id), "set_vote");
+	rv = store_die_on_error(c, c->real_io.set_vote(io, id), "set_vote");
 	if (rv == 0)
 		finish_vote(c, term, id, begin_ns);
 	return rv;
@@ -88,69 +92,78 @@ io_set_vote(struct raft_io *io, raft_id id)
 
 /* --- loading ------------------------------------------------------------- */
 
-/* The newest members in the log, committed or not. */
+/* Find the newest member list in the log, committed or not. */
 static void
-find_members(const struct loaded *l, struct consensus_members *m)
+find_members(const struct loaded *loaded, struct consensus_members *members)
 {
 	struct raft_configuration conf;
-	size_t i = l->cnt;
+	size_t i = loaded->cnt;
 
-	while (i > 0 && l->entries[i - 1].type != RAFT_CHANGE)
+	while (i > 0 && loaded->entries[i - 1].type != RAFT_CHANGE)
 		i--;
-	if (i > 0 && raft_configuration_decode(&l->entries[i - 1].buf, &conf) == 0) {
-		members_copy(&conf, m);
+	if (i > 0 &&
+	    raft_configuration_decode(&loaded->entries[i - 1].buf, &conf) ==
+	    0) {
+		members_copy(&conf, members);
 		raft_configuration_close(&conf);
-	} else if (l->snapshot != NULL) {
-		members_copy(&l->snapshot->configuration, m);
+	} else if (loaded->snapshot != NULL) {
+		members_copy(&loaded->snapshot->configuration, members);
 	}
 }
 
-/* As libraft loads the log, damaged or not.  end is zeroed by the caller. */
+/* Load the log without checking it for lost entries.  The caller zeroes end. */
 int
-store_load(struct consensus *c, struct loaded *l, struct consensus_end *end)
+store_load(struct consensus *c, struct loaded *loaded,
+    struct consensus_end *end)
 {
-	int rv = c->real.load(c->host.disk.io, &l->term, &l->vote, &l->snapshot,
-	    &l->start, &l->entries, &l->cnt);
+	int rv = c->real_io.load(c->host.disk.io, &loaded->term, &loaded->vote,
+	    &loaded->snapshot, &loaded->start, &loaded->entries, &loaded->cnt);
 
 	if (rv != 0)
 		return rv;
 	/* libraft overlooks an empty snapshot, and counts the log from 1. */
-	if (l->snapshot == NULL && l->cnt > 0 &&
-	    l->entries[0].type != RAFT_CHANGE)
+	if (loaded->snapshot == NULL && loaded->cnt > 0 &&
+	    loaded->entries[0].type != RAFT_CHANGE)
 		node_die(EX_DATAERR, "the snapshot that precedes the log is "
 		    "missing or empty");
-	if (l->cnt > 0) {
-		end->index = l->start + l->cnt - 1;
-		end->term = l->entries[l->cnt - 1].term;
+	if (loaded->cnt > 0) {
+		end->index = loaded->start + loaded->cnt - 1;
+		end->term = loaded->entries[loaded->cnt - 1].term;
 	}
-	if (l->snapshot != NULL && l->snapshot->index > end->index) {
-		end->index = l->snapshot->index;
-		end->term = l->snapshot->term;
+	if (loaded->snapshot != NULL && loaded->snapshot->index > end->index) {
+		end->index = loaded->snapshot->index;
+		end->term = loaded->snapshot->term;
 	}
-	find_members(l, &end->members);
-	join_stored(c, end->term, end->index);
+	find_members(loaded, &end->members);
+	join_check_goal(c, end->term, end->index);
 	return 0;
 }
 
 /* Is this node the only voter, beside other members? */
 static bool
-votes_alone(const struct consensus *c, const struct consensus_members *m)
+is_only_voter(const struct consensus *c,
+    const struct consensus_members *members)
 {
-	for (size_t i = 0; i < m->cnt; i++)
-		if ((m->list[i].role == CONSENSUS_VOTER) !=
-		    (m->list[i].id == c->raft.id))
+	for (size_t i = 0; i < members->cnt; i++)
+		if ((members->list[i].role == CONSENSUS_VOTER) !=
+		    (members->list[i].id == c->raft.id))
 			return false;
-	return m->cnt > 1;
+	return members->cnt > 1;
 }
 
 static raft_term
-first_term(const struct consensus *c, raft_term term, const struct consensus_end *end)
+choose_start_term(const struct consensus *c, raft_term term,
+    const struct consensus_end *end)
 {
-	if (cures(c, FAULT_REUSED_NUMBER) && term < c->host.disk.added_term)
+	if (works_around(c, FAULT_REUSED_NUMBER) &&
+	    term < c->host.disk.added_term)
 		term = c->host.disk.added_term;
-	if (term < end->term)		/* recover accepts a node that has lost it */
+	/* A recovery accepts a node that has lost its stored term. */
+	if (term < end->term)
 		return end->term + 1;
-	return term + (cures(c, FAULT_LONE_RESTART) && votes_alone(c, &end->members));
+	return term +
+	    (works_around(c, FAULT_LONE_RESTART) &&
+	    is_only_voter(c, &end->members));
 }
 
 static int
@@ -160,20 +173,20 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 {
 	struct consensus *c = consensus_of(io);
 	struct consensus_end end = { 0 };
-	struct loaded l;
-	int rv = store_load(c, &l, &end);
+	struct loaded loaded;
+	int rv = store_load(c, &loaded, &end);
 
 	if (rv != 0)
 		return rv;
-	last_loaded(c, end.index, l.term, l.vote);
+	end_file_check_loaded_log(c, end.index, loaded.term, loaded.vote);
 	c->store.loaded = end.index;
-	*term = first_term(c, l.term, &end);
-	*voted_for = *term == l.term ? l.vote : 0;
-	*snapshot = l.snapshot;
-	*start = l.start;
-	*entries = l.entries;
-	*cnt = l.cnt;
-	return *term == l.term ? 0 : io_set_term(io, *term);
+	*term = choose_start_term(c, loaded.term, &end);
+	*voted_for = *term == loaded.term ? loaded.vote : 0;
+	*snapshot = loaded.snapshot;
+	*start = loaded.start;
+	*entries = loaded.entries;
+	*cnt = loaded.cnt;
+	return *term == loaded.term ? 0 : io_set_term(io, *term);
 }
 
 /* --- writing ------------------------------------------------------------- */
@@ -183,31 +196,34 @@ io_truncate(struct raft_io *io, raft_index index)
 {
 	struct consensus *c = consensus_of(io);
 
-	if (index <= c->last.committed)
-		node_die(EX_DATAERR, FORGOTTEN);
-	return store_checked(c, last_shorten(c, index - 1) == -1 ? RAFT_IOERR :
-	    c->real.truncate(io, index), "truncate");
+	if (index <= c->end_file.committed)
+		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
+	return store_die_on_error(c,
+	    end_file_record_truncation(c, index - 1) == -1 ?
+	    RAFT_IOERR :
+	    c->real_io.truncate(io, index),
+	    "truncate");
 }
 
 static void
-on_appended(struct raft_io_append *mine, int status)
+on_appended(struct raft_io_append *inner, int status)
 {
-	struct append *a = mine->data;
-	struct consensus *c = a->consensus;
-	int64_t now = now_ns(c), took = now - a->begin_ns;
+	struct append *append = inner->data;
+	struct consensus *c = append->consensus;
+	int64_t now = now_ns(c), took = now - append->begin_ns;
 
-	(void)store_checked(c, status, "append");
+	(void)store_die_on_error(c, status, "append");
 	assert(c->store.writing > 0);
 	c->store.writing--;
 	c->store.writing_ns = now;
 	c->store.latency_ns[c->store.latency_cnt++ % LATENCIES] = took;
 	warn_if_slow(c, took, "append");
 	begin_step(c, true);
-	a->cb(a->req, status);
+	append->cb(append->req, status);
 	end_step(c);
 	if (status == 0)
-		last_stored(c, c->raft.last_stored);
-	raft_free(a);
+		end_file_record_stored(c, c->raft.last_stored);
+	raft_free(append);
 }
 
 static int
@@ -215,22 +231,23 @@ io_append(struct raft_io *io, struct raft_io_append *req,
     const struct raft_entry entries[], unsigned int cnt, raft_io_append_cb cb)
 {
 	struct consensus *c = consensus_of(io);
-	struct append *a = raft_calloc(1, sizeof(*a));
+	struct append *append = raft_calloc(1, sizeof(*append));
 	int rv;
 
-	*a = (struct append){ { .data = a }, req, cb, c, now_ns(c) };
+	*append = (struct append){ { .data = append }, req, cb, c, now_ns(c) };
 	c->store.appended = true;
-	rv = store_checked(c, c->real.append(io, &a->mine, entries, cnt,
-	    on_appended), "append");
+	rv = store_die_on_error(c,
+	    c->real_io.append(io, &append->inner, entries, cnt, on_appended),
+	    "append");
 	if (rv != 0)
-		raft_free(a);
+		raft_free(append);
 	else if (c->store.writing++ == 0)
-		c->store.writing_ns = a->begin_ns;
+		c->store.writing_ns = append->begin_ns;
 	return rv;
 }
 
 void
-store_wrap(struct raft_io *io)
+store_wrap_io(struct raft_io *io)
 {
 	io->set_term = io_set_term;
 	io->set_vote = io_set_vote;
@@ -239,39 +256,43 @@ store_wrap(struct raft_io *io)
 	io->append = io_append;
 }
 
-/* --- room and speed ------------------------------------------------------ */
+/* --- disk space and latency ---------------------------------------------- */
 
 /*
- * libraft also counts too little room while large writes use up segments faster
- * than a slow disk makes new ones.  A disk that was full counts as full until libraft
- * has made a segment, which it tries only every 5 seconds.
+ * Return whether the disk is full.  libraft's capacity alone does not show
+ * that: it is also low while writes use up segments faster than a slow disk
+ * creates them.  A full disk counts as full until libraft has created a
+ * segment, which it tries every 5 seconds.
  */
 bool
-store_full(struct consensus *c)
+store_check_full(struct consensus *c)
 {
-	const struct consensus_disk *d = &c->host.disk;
+	const struct consensus_disk *disk = &c->host.disk;
 
-	c->store.full = d->io->capacity < CAPACITY_MIN &&
-	    (c->store.full || !d->has_room(d->arg));
+	c->store.full = disk->io->capacity < CAPACITY_MIN &&
+	    (c->store.full || !disk->has_room(disk->arg));
 	return c->store.full;
 }
 
 void
-store_turn(struct consensus *c)
+store_update_capacity(struct consensus *c)
 {
-	const struct consensus_disk *d = &c->host.disk;
+	const struct consensus_disk *disk = &c->host.disk;
 
-	if (cures(c, FAULT_STARTED_FULL) && !c->store.appended &&
-	    d->io->capacity == 0 && d->has_room(d->arg))
-		d->io->capacity = CAPACITY_MIN;
-	(void)store_full(c);	/* a leader must notice it, too */
-	/* libraft would refuse all entries, as if the disks were full. */
+	if (works_around(c, FAULT_STARTED_FULL) && !c->store.appended &&
+	    disk->io->capacity == 0 && disk->has_room(disk->arg))
+		disk->io->capacity = CAPACITY_MIN;
+	(void)store_check_full(c);	/* Update store.full on a leader too. */
+	/*
+	 * On merely slow disks, libraft must not refuse entries for lack of
+	 * space.
+	 */
 	raft_set_capacity_threshold(&c->raft,
 	    consensus_disks_lag(c) ? 0 : CAPACITY_MIN);
 }
 
 static int
-compare(const void *a, const void *b)
+compare_latencies(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
@@ -288,7 +309,10 @@ consensus_sync_p99_ns(const struct consensus *c)
 	if (cnt == 0)
 		return 0;
 	memcpy(sorted, c->store.latency_ns, cnt * sizeof(sorted[0]));
-	qsort(sorted, cnt, sizeof(sorted[0]), compare);
-	/* The nearest rank: of fewer than 100, p99 is the slowest. */
+	qsort(sorted, cnt, sizeof(sorted[0]), compare_latencies);
+	/*
+	 * Use the nearest rank: with fewer than 100 samples, p99 is the
+	 * slowest.
+	 */
 	return sorted[(cnt * 99 + 99) / 100 - 1];
 }

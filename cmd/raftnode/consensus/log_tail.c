@@ -1,5 +1,6 @@
 /*
- * log_tail: the end of the log as people see it, and the entries that it lost.
+ * log_tail: report the terms of the last entries, and dropped entries, for
+ * INFO.
  */
 
 #include <inttypes.h>
@@ -7,42 +8,42 @@
 #include "inside.h"
 
 struct consensus_drop
-terms_foresee_drop(struct consensus *c, const struct raft_message *message)
+log_tail_predict_drop(struct consensus *c, const struct raft_message *message)
 {
 	struct consensus_drop drop = { 0 };
 
 	if (message->type == RAFT_APPEND_ENTRIES)
-		drop.first = guard_first_replaced(&c->raft,
+		drop.first = libraft_find_first_replaced(&c->raft,
 		    &message->append_entries);
 	if (drop.first == 0)
 		return drop;
 	drop.last = raft_last_index(&c->raft);
-	drop.first_term = guard_term(&c->raft, drop.first);
-	drop.last_term = guard_term(&c->raft, drop.last);
+	drop.first_term = libraft_get_term(&c->raft, drop.first);
+	drop.last_term = libraft_get_term(&c->raft, drop.last);
 	return drop;
 }
 
 /* libraft may have rejected the message, for a conflict before its entries. */
 void
-terms_confirm_drop(struct consensus *c, const struct consensus_drop *drop)
+log_tail_confirm_drop(struct consensus *c, const struct consensus_drop *drop)
 {
 	if (drop->first == 0 ||
-	    guard_term(&c->raft, drop->first) == drop->first_term)
+	    libraft_get_term(&c->raft, drop->first) == drop->first_term)
 		return;
-	c->terms.dropped = *drop;
+	c->log_tail.dropped = *drop;
 	log_info("entries_dropped first=%" PRIu64 " last=%" PRIu64
 	    " first_term=%" PRIu64 " last_term=%" PRIu64, drop->first,
 	    drop->last, drop->first_term, drop->last_term);
 }
 
 void
-consensus_log_end(struct consensus *c, struct consensus_log_end *end)
+consensus_get_log_tail(struct consensus *c, struct consensus_log_tail *end)
 {
 	raft_index index = raft_last_index(&c->raft);
 
-	*end = (struct consensus_log_end){ .dropped = c->terms.dropped };
+	*end = (struct consensus_log_tail){ .dropped = c->log_tail.dropped };
 	for (; index > 0 && end->cnt < LOG_TERMS_MAX; index--) {
-		raft_term term = guard_term(&c->raft, index);
+		raft_term term = libraft_get_term(&c->raft, index);
 
 		if (term == 0)
 			break;

@@ -1,7 +1,7 @@
 /*
- * member_change: who belongs to the cluster.  One change at a time, by a
- * leader that has committed in its own term, and never one after which the
- * voters that answer would be less than a majority.
+ * member_change: add, promote, demote and remove members.  The leader makes one
+ * change at a time, and only after it has committed in its own term.  It
+ * refuses a change that would leave no responsive majority.
  */
 
 #include <assert.h>
@@ -10,8 +10,8 @@
 
 #include "inside.h"
 
-#define BEHIND		128		/* entries: more than are under way */
-#define PATIENCE_NS	INT64_C(2000000000)
+#define LAG_MAX		128	/* A member lags if it lacks more entries. */
+#define ANSWER_TIMEOUT_NS	INT64_C(2000000000)
 #define TEXT_MAX	160
 
 /* raftctl of every release tries again if it finds "does not answer". */
@@ -20,37 +20,37 @@
 
 /* --- the rules ----------------------------------------------------------- */
 
-/*
- * Does it answer, and has it nearly all of the log?  A new leader learns that.
- */
+/* Does the member respond, and does it have nearly all of the log? */
 static bool
-follows(struct consensus *c, uint64_t id)
+is_keeping_up(struct consensus *c, uint64_t id)
 {
-	struct consensus_progress p;
+	struct consensus_progress progress;
 
-	if (!consensus_progress(c, id, &p) || p.stuck)
+	if (!consensus_get_progress(c, id, &progress) || progress.stuck)
 		return false;
-	return id == c->id || (members_unfit(c, id) == NULL &&
-	    raft_last_index(&c->raft) - p.match <= BEHIND);
+	return id == c->id || (members_explain_unfit(c, id) == NULL &&
+	    raft_last_index(&c->raft) - progress.match <= LAG_MAX);
 }
 
 /*
- * Would a majority of the voters answer, were id (not) one of them?  Those that
- * are far behind cannot commit the change; libraft waits for a new voter.
+ * Would a majority of the voters respond after node id gains or loses its vote?
+ * A lagging voter does not count, except the new one, for which libraft waits.
  */
 static bool
-safe(struct consensus *c, uint64_t id, bool voter, char *why, size_t why_len)
+would_keep_quorum(struct consensus *c, uint64_t id, bool voter, char *why,
+    size_t why_len)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	unsigned int all = 0, up = 0, i;
 
 	for (i = 0; i < conf->n; i++) {
-		const struct raft_server *s = &conf->servers[i];
+		const struct raft_server *server = &conf->servers[i];
 
-		if (s->id == id ? !voter : s->role != RAFT_VOTER)
+		if (server->id == id ? !voter : server->role != RAFT_VOTER)
 			continue;
 		all++;
-		up += s->id == id ? members_alive(c, id) : follows(c, s->id);
+		up += server->id == id ? members_is_alive(c, id) :
+		    is_keeping_up(c, server->id);
 	}
 	if (all > 0 && up >= all / 2 + 1)
 		return true;
@@ -63,61 +63,64 @@ safe(struct consensus *c, uint64_t id, bool voter, char *why, size_t why_len)
 static const char *
 explain_silence(const struct consensus *c, uint64_t id)
 {
-	if (backlog_is_catching_up(c, id) && !members_known(c, id)->hung_up)
+	if (retention_is_catching_up(c, id) &&
+	    !members_get_peer(c, id)->hung_up)
 		return LAGGING;
 	return SILENT;
 }
 
-/* NULL, or why the change is refused, perhaps in text. */
+/*
+ * Return NULL if the change is allowed, or an error that may be stored in text.
+ */
 static const char *
-refusal(struct consensus *c, const struct consensus_change *q,
+check_change(struct consensus *c, const struct consensus_change *change,
     char text[TEXT_MAX])
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
-	const struct raft_server *s = members_find(conf, q->id);
-	bool add = q->verb == CONSENSUS_ADD,
-	    vote = q->verb == CONSENSUS_PROMOTE;
+	const struct raft_server *server = members_find(conf, change->id);
+	bool add = change->verb == CONSENSUS_ADD,
+	    vote = change->verb == CONSENSUS_PROMOTE;
 
 	if (c->change.ticket != NULL)
 		return "BUSY a change of members is under way";
-	if (add ? s != NULL && s->role != RAFT_SPARE : s == NULL)
+	if (add ? server != NULL && server->role != RAFT_SPARE : server == NULL)
 		return add ? "ERR it is a member already" :
 		    "ERR it is not a member";
-	/* Half added before, and not to be changed. */
-	if (add && s != NULL && q->address[0] != '\0' &&
-	    strcmp(s->address, q->address) != 0) {
+	/* An interrupted ADD can be resumed, but only with the same address. */
+	if (add && server != NULL && change->address[0] != '\0' &&
+	    strcmp(server->address, change->address) != 0) {
 		(void)snprintf(text, TEXT_MAX, "ERR it was added with the "
-		    "address %s; remove it first", s->address);
+		    "address %s; remove it first", server->address);
 		return text;
 	}
-	if (vote && !members_alive(c, q->id))
-		return explain_silence(c, q->id);
-	if (vote && members_unfit(c, q->id) != NULL)
-		return members_unfit(c, q->id);
-	if (add && s == NULL && conf->n >= CLUSTER_NODES_MAX)
+	if (vote && !members_is_alive(c, change->id))
+		return explain_silence(c, change->id);
+	if (vote && members_explain_unfit(c, change->id) != NULL)
+		return members_explain_unfit(c, change->id);
+	if (add && server == NULL && conf->n >= CLUSTER_NODES_MAX)
 		return "ERR too many members";
-	if (!add && !safe(c, q->id, vote, text, TEXT_MAX))
-		return q->hung || q->fresh ? CONSENSUS_TOO_NEW : text;
+	if (!add && !would_keep_quorum(c, change->id, vote, text, TEXT_MAX))
+		return change->hung || change->fresh ? CONSENSUS_TOO_NEW : text;
 	/*
 	 * libraft's own check counts the room of voters that are down.  If room
 	 * is lacking already, the change may be a step of the repair.
 	 */
-	if (members_lack_room(c, q->id, vote) &&
+	if (members_lack_room(c, change->id, vote) &&
 	    !members_lack_room(c, 0, false))
 		return "NOSPACE the disks of a majority would be full";
-	if (cures(c, FAULT_LONE_HEIR) && q->id == c->id && !vote &&
-	    members_voters(conf) == 2) {
+	if (works_around(c, FAULT_LONE_HEIR) && change->id == c->id && !vote &&
+	    members_count_voters(conf) == 2) {
 		(void)consensus_hand_over(c, 0);
 		return members_lack_room(c, 0, false) ? NO_ROOM :
 		    "BUSY the other voter takes over first";
 	}
-	return consensus_transferring(c) ? CHANGING : NULL;
+	return consensus_is_transferring(c) ? CHANGING : NULL;
 }
 
 /* --- carrying it out ----------------------------------------------------- */
 
 static void
-end(struct consensus *c, const char *error)
+finish_change(struct consensus *c, const char *error)
 {
 	void *ticket = c->change.ticket;
 
@@ -136,19 +139,19 @@ on_change(struct raft_change *req, int status)
 	if (status == 0 && c->change.learner != 0) {
 		c->change.learner_ready = true;
 	} else if (status == 0) {
-		end(c, NULL);
+		finish_change(c, NULL);
 	} else if (status == RAFT_NOCONNECTION) {
-		end(c, LAGGING);
+		finish_change(c, LAGGING);
 	} else {
 		(void)snprintf(text, sizeof(text),
 		    "UNKNOWN %s; see MEMBER LIST", raft_strerror(status));
-		end(c, text);
+		finish_change(c, text);
 	}
 }
 
-/* libraft has taken the change, or has not. */
+/* rv is the result of the libraft call that was to start the change. */
 static void
-begun(struct consensus *c, int rv)
+fail_change_if_refused(struct consensus *c, int rv)
 {
 	char text[TEXT_MAX];
 
@@ -156,21 +159,21 @@ begun(struct consensus *c, int rv)
 		return;
 	(void)snprintf(text, sizeof(text), "%s %s",
 	    rv == RAFT_CANTCHANGE ? "BUSY" : "ERR", raft_strerror(rv));
-	end(c,
+	finish_change(c,
 	    rv == RAFT_NOSPACE	     ? NO_ROOM :
 	    rv == RAFT_NOTLEADER ? CHANGING :
 	    text);
 }
 
 static int
-assign(struct consensus *c, uint64_t id, int role)
+assign_role(struct consensus *c, uint64_t id, int role)
 {
 	return raft_assign(&c->raft, &c->change.req, id, role, on_change);
 }
 
-/* What was added replicates nothing yet: make it a learner. */
+/* libraft adds a node as a spare, which gets no entries.  Make it a learner. */
 void
-change_turn(struct consensus *c)
+change_assign_learner(struct consensus *c)
 {
 	uint64_t id = c->change.learner;
 
@@ -178,13 +181,16 @@ change_turn(struct consensus *c)
 		return;
 	c->change.learner_ready = false;
 	c->change.learner = 0;
-	if (!consensus_serves(c) || assign(c, id, RAFT_STANDBY) != 0)
-		end(c, "UNKNOWN added, not a learner yet; add it again");
+	if (!consensus_is_serving(c) || assign_role(c, id, RAFT_STANDBY) != 0)
+		finish_change(c,
+		    "UNKNOWN added, not a learner yet; add it again");
 }
 
-/* The node that is to vote has said which level it understands. */
+/*
+ * Continue a promotion once the node has reported the level that it supports.
+ */
 void
-change_answered(struct consensus *c, int64_t level)
+change_on_level_answer(struct consensus *c, int64_t level)
 {
 	uint64_t id = c->change.candidate;
 	struct fsm_info info;
@@ -193,79 +199,84 @@ change_answered(struct consensus *c, int64_t level)
 	c->host.net.hang_up(c->host.net.arg, ASK_LEVEL);
 	fsm_get_info(c->fsm, &info);
 	if (level == ANSWER_LOST)
-		end(c, explain_silence(c, id));
+		finish_change(c, explain_silence(c, id));
 	else if (info.level > 0 && level < (int64_t)info.level)
-		end(c, "ERR the node runs an older release, which cannot read "
-		    "the log of this cluster any more");
-	else if (!consensus_serves(c))	/* it may have been elected again */
-		end(c, CHANGING);
+		finish_change(c,
+		    "ERR the node runs an older release, which cannot read the "
+		    "log of this cluster any more");
+	else if (!consensus_is_serving(c))
+		/* Leadership may have been lost, or lost and won again. */
+		finish_change(c, CHANGING);
 	else
-		begun(c, assign(c, id, RAFT_VOTER));
+		fail_change_if_refused(c, assign_role(c, id, RAFT_VOTER));
 }
 
 /*
- * A node of an older release stops at the next entry, and nobody may have
- * noticed that yet: then the cluster would count on a voter that cannot stay.
+ * Ask the node for its level first.  A node of an older release would exit at
+ * the next entry, and must not become a voter.
  */
 static void
-promote(struct consensus *c, uint64_t id)
+start_promotion(struct consensus *c, uint64_t id)
 {
-	struct consensus_question q = { ASK_LEVEL, FSM_LEVEL, 0 };
+	struct consensus_question question = { ASK_LEVEL, FSM_LEVEL, 0 };
 
 	c->change.candidate = id;
 	c->change.asked_ns = now_ns(c);
-	if (!c->host.net.ask(c->host.net.arg, id, &q))
-		change_answered(c, ANSWER_LOST);
+	if (!c->host.net.ask(c->host.net.arg, id, &question))
+		change_on_level_answer(c, ANSWER_LOST);
 }
 
 void
-change_sweep(struct consensus *c)
+change_fail_if_stuck(struct consensus *c)
 {
 	if (c->change.candidate != 0 &&
-	    now_ns(c) - c->change.asked_ns > PATIENCE_NS)
-		change_answered(c, ANSWER_LOST);
-	if (cures(c, FAULT_CHANGE_DROPPED) && consensus_serves(c) &&
+	    now_ns(c) - c->change.asked_ns > ANSWER_TIMEOUT_NS)
+		change_on_level_answer(c, ANSWER_LOST);
+	if (works_around(c, FAULT_CHANGE_DROPPED) && consensus_is_serving(c) &&
 	    c->change.ticket != NULL && c->change.candidate == 0 &&
-	    guard_change_dropped(&c->raft))
-		end(c, NO_ROOM);
+	    libraft_clear_dropped_change(&c->raft))
+		finish_change(c, NO_ROOM);
 }
 
 static void
-begin(struct consensus *c, const struct consensus_change *q)
+start_change(struct consensus *c, const struct consensus_change *change)
 {
 	char address[CLUSTER_ADDRESS_MAX];
 
 	/* Two changes at once could create two majorities. */
 	assert(c->change.ticket == NULL);
 	c->change.req = (struct raft_change){ .data = c };
-	c->change.ticket = q->ticket;
-	if (q->verb == CONSENSUS_PROMOTE) {
-		promote(c, q->id);
-	} else if (q->verb == CONSENSUS_REMOVE) {
-		begun(c,
-		    raft_remove(&c->raft, &c->change.req, q->id, on_change));
-	} else if (members_find(&c->raft.configuration, q->id) != NULL) {
-		begun(c, assign(c, q->id, RAFT_STANDBY));
+	c->change.ticket = change->ticket;
+	if (change->verb == CONSENSUS_PROMOTE) {
+		start_promotion(c, change->id);
+	} else if (change->verb == CONSENSUS_REMOVE) {
+		fail_change_if_refused(c,
+		    raft_remove(&c->raft, &c->change.req, change->id,
+		    on_change));
+	} else if (members_find(&c->raft.configuration, change->id) != NULL) {
+		fail_change_if_refused(c,
+		    assign_role(c, change->id, RAFT_STANDBY));
 	} else {
-		c->change.learner = q->id;
-		members_address(q->id, q->address, address);
-		begun(c,
-		    raft_add(&c->raft, &c->change.req, q->id, address,
+		c->change.learner = change->id;
+		members_format_address(change->id, change->address, address);
+		fail_change_if_refused(c,
+		    raft_add(&c->raft, &c->change.req, change->id, address,
 		    on_change));
 	}
 }
 
 void
-consensus_change(struct consensus *c, const struct consensus_change *q)
+consensus_request_change(struct consensus *c,
+    const struct consensus_change *change)
 {
 	char text[TEXT_MAX];
 	const char *error;
 
-	assert(q->ticket != NULL && !c->in_step);
-	if (q->verb == CONSENSUS_TRANSFER)
-		transfer_request(c, q);
-	else if ((error = refusal(c, q, text)) != NULL)
-		c->host.user.changed(c->host.user.arg, q->ticket, error);
+	assert(change->ticket != NULL && !c->in_step);
+	if (change->verb == CONSENSUS_TRANSFER)
+		transfer_request(c, change);
+	else if ((error = check_change(c, change, text)) != NULL)
+		c->host.user.changed(c->host.user.arg, change->ticket, error);
 	else
-		begin(c, q);
+		start_change(c, change);
 }

@@ -1,4 +1,4 @@
-/* members: who they are, who leads, and what this node has heard of each. */
+/* members: the member list, and the liveness and progress of each member. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #define STUCK_NS	INT64_C(3000000000)
 
 unsigned int
-members_voters(const struct raft_configuration *conf)
+members_count_voters(const struct raft_configuration *conf)
 {
 	unsigned int i, n = 0;
 
@@ -30,33 +30,43 @@ members_find(const struct raft_configuration *conf, uint64_t id)
 }
 
 void
-members_copy(const struct raft_configuration *conf, struct consensus_members *m)
+members_copy(const struct raft_configuration *conf,
+    struct consensus_members *members)
 {
-	m->cnt = conf->n < CLUSTER_NODES_MAX ? conf->n : CLUSTER_NODES_MAX;
-	for (size_t i = 0; i < m->cnt; i++) {
-		const struct raft_server *s = &conf->servers[i];
+	members->cnt = conf->n < CLUSTER_NODES_MAX ? conf->n :
+	    CLUSTER_NODES_MAX;
+	for (size_t i = 0; i < members->cnt; i++) {
+		const struct raft_server *server = &conf->servers[i];
 
-		m->list[i].id = s->id;
-		m->list[i].role = s->role == RAFT_VOTER ? CONSENSUS_VOTER :
-		    s->role == RAFT_STANDBY ? CONSENSUS_LEARNER : CONSENSUS_SPARE;
-		(void)strlcpy(m->list[i].address, s->address, CLUSTER_ADDRESS_MAX);
+		members->list[i].id = server->id;
+		members->list[i].role = server->role == RAFT_VOTER ?
+		    CONSENSUS_VOTER :
+		    server->role == RAFT_STANDBY ? CONSENSUS_LEARNER :
+		    CONSENSUS_SPARE;
+		(void)strlcpy(members->list[i].address, server->address,
+		    CLUSTER_ADDRESS_MAX);
 	}
 }
 
 void
-consensus_members(const struct consensus *c, bool committed,
-    struct consensus_members *m)
+consensus_get_members(const struct consensus *c, bool committed,
+    struct consensus_members *members)
 {
-	const struct raft *r = &c->raft;
+	const struct raft *raft = &c->raft;
 
-	members_copy(committed ? &r->configuration_committed : &r->configuration, m);
-	m->index = committed || r->configuration_uncommitted_index == 0 ?
-	    r->configuration_committed_index : r->configuration_uncommitted_index;
+	members_copy(committed ? &raft->configuration_committed :
+	    &raft->configuration,
+	    members);
+	members->index = committed ||
+	    raft->configuration_uncommitted_index == 0 ?
+	    raft->configuration_committed_index :
+	    raft->configuration_uncommitted_index;
 }
 
-/* As the log has it: "tcp:...", or nK for "". */
+/* Format an address for the log: "tcp:...", or "nID" if address is empty. */
 void
-members_address(uint64_t id, const char *address, char out[CLUSTER_ADDRESS_MAX])
+members_format_address(uint64_t id, const char *address,
+    char out[CLUSTER_ADDRESS_MAX])
 {
 	if (address[0] != '\0')
 		(void)strlcpy(out, address, CLUSTER_ADDRESS_MAX);
@@ -64,55 +74,58 @@ members_address(uint64_t id, const char *address, char out[CLUSTER_ADDRESS_MAX])
 		(void)snprintf(out, CLUSTER_ADDRESS_MAX, "n%" PRIu64, id);
 }
 
-/* --- what was heard ------------------------------------------------------ */
+/* --- contact with peers -------------------------------------------------- */
 
-/* A new one takes the place of the one that has been silent for longest. */
+/*
+ * Find or create a peer's record.  In a full table, replace the peer that has
+ * been silent for longest.
+ */
 struct peer *
-members_peer(struct consensus *c, uint64_t id)
+members_track_peer(struct consensus *c, uint64_t id)
 {
-	struct peer *p = c->peers, *spare = p;
+	struct peer *peer = c->peers, *spare = peer;
 
-	for (; p < c->peers + CLUSTER_NODES_MAX && spare->id != 0; p++) {
-		if (p->id == id)
-			return p;
-		if (p->id == 0 || p->heard_ns < spare->heard_ns)
-			spare = p;
+	for (; peer < c->peers + CLUSTER_NODES_MAX && spare->id != 0; peer++) {
+		if (peer->id == id)
+			return peer;
+		if (peer->id == 0 || peer->received_ns < spare->received_ns)
+			spare = peer;
 	}
 	spare->id = id;
-	spare->heard_ns = 0;
+	spare->received_ns = 0;
 	return spare;
 }
 
-/* All zeros for a node that this one has had nothing to do with. */
+/* Return a peer's record, which is all zeros for an unknown node. */
 const struct peer *
-members_known(const struct consensus *c, uint64_t id)
+members_get_peer(const struct consensus *c, uint64_t id)
 {
-	static const struct peer stranger;
+	static const struct peer unknown_peer;
 
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		if (c->peers[i].id == id)
 			return &c->peers[i];
-	return &stranger;
+	return &unknown_peer;
 }
 
 int64_t
 consensus_silence_ms(const struct consensus *c, uint64_t id)
 {
-	int64_t heard_ns = members_known(c, id)->heard_ns;
+	int64_t received_ns = members_get_peer(c, id)->received_ns;
 
-	return heard_ns == 0 ? -1 : (now_ns(c) - heard_ns) / 1000000;
+	return received_ns == 0 ? -1 : (now_ns(c) - received_ns) / 1000000;
 }
 
 bool
 consensus_receives_entries(const struct consensus *c, uint64_t id)
 {
-	int64_t since_ns = now_ns(c) - members_known(c, id)->arriving_ns;
+	int64_t since_ns = now_ns(c) - members_get_peer(c, id)->arriving_ns;
 
 	return since_ns / 1000000 < c->host.election_ms;
 }
 
 bool
-members_hears(const struct consensus *c, uint64_t id, int64_t within_ms)
+members_seen_within(const struct consensus *c, uint64_t id, int64_t within_ms)
 {
 	int64_t ms = id == c->id ? 0 : consensus_silence_ms(c, id);
 
@@ -120,75 +133,82 @@ members_hears(const struct consensus *c, uint64_t id, int64_t within_ms)
 }
 
 bool
-consensus_leads(const struct consensus *c)
+consensus_is_leader(const struct consensus *c)
 {
 	return c->raft.state == RAFT_LEADER;
 }
 
 /*
- * A voter that hears no leader becomes a candidate within this time.  Others
- * stay followers for ever, and so does a learner that has been removed.
+ * Return the leader's id, or 0 if it has been silent for two election timeouts.
+ * A voter becomes a candidate by then, but other nodes would name the old
+ * leader for ever.
  */
 uint64_t
-consensus_leader(const struct consensus *c)
+consensus_get_leader(const struct consensus *c)
 {
 	uint64_t id = c->raft.state == RAFT_LEADER ? c->id :
 	    c->raft.state == RAFT_FOLLOWER ?
 	    c->raft.follower_state.current_leader.id : 0;
 
-	return id != 0 && members_hears(c, id, 2 * c->host.election_ms) ? id : 0;
+	return id != 0 && members_seen_within(c, id, 2 * c->host.election_ms) ?
+	    id :
+	    0;
 }
 
 bool
-consensus_serves(const struct consensus *c)
+consensus_is_serving(const struct consensus *c)
 {
-	return consensus_leads(c) && c->lead.serving == c->raft.current_term;
+	return consensus_is_leader(c) &&
+	    c->lead.serving == c->raft.current_term;
 }
 
-/* --- what a leader makes of it ------------------------------------------- */
+/* --- the health of members ----------------------------------------------- */
 
 /* A long election timeout must not make a dead node count for that long. */
 bool
-members_alive(const struct consensus *c, uint64_t id)
+members_is_alive(const struct consensus *c, uint64_t id)
 {
-	return members_hears(c, id, c->host.election_ms) &&
-	    (members_hears(c, id, SILENT_MS) ||
-	    members_hears(c, id, SILENT_BEATS * c->host.heartbeat_ms));
+	return members_seen_within(c, id, c->host.election_ms) &&
+	    (members_seen_within(c, id, SILENT_MS) ||
+	    members_seen_within(c, id, SILENT_BEATS * c->host.heartbeat_ms));
 }
 
-/* Why it can neither vote nor lead; NULL: nothing is known against it. */
+/* Return the reason why a node can neither vote nor lead, or NULL. */
 const char *
-members_unfit(const struct consensus *c, uint64_t id)
+members_explain_unfit(const struct consensus *c, uint64_t id)
 {
-	if (!members_alive(c, id))
+	if (!members_is_alive(c, id))
 		return "ERR the node does not answer";
-	if (members_known(c, id)->forgot)
-		return "ERR the node has lost entries that it had acknowledged; "
-		    "replace it";
+	if (members_get_peer(c, id)->lost_entries)
+		return "ERR the node has lost entries that it had "
+		    "acknowledged; replace it";
 	return NULL;
 }
 
 /*
- * Does a majority of the voters answer, but not have room?  Then libraft makes no
- * entries, or none is committed.  The node id, unless 0, votes or not as voter says.
+ * Does a majority of the voters respond, while too few have disk space to
+ * commit an entry?  Unless id is 0, that node counts as a voter only if voter
+ * is true.
  */
 bool
 members_lack_room(const struct consensus *c, uint64_t id, bool voter)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
-	unsigned int all = 0, up = 0, able = 0;
+	unsigned int all = 0, up = 0, with_room = 0;
 
 	for (unsigned int i = 0; i < conf->n; i++) {
-		const struct raft_server *s = &conf->servers[i];
+		const struct raft_server *server = &conf->servers[i];
 
-		if (s->id == id ? !voter : s->role != RAFT_VOTER)
+		if (server->id == id ? !voter : server->role != RAFT_VOTER)
 			continue;
 		all++;
-		up += members_alive(c, s->id);
-		able += members_alive(c, s->id) && !(s->id == c->id ?
-		    c->store.full : members_known(c, s->id)->full);
+		up += members_is_alive(c, server->id);
+		with_room += members_is_alive(c, server->id) &&
+		    !(server->id == c->id ?
+		    c->store.full :
+		    members_get_peer(c, server->id)->full);
 	}
-	return up > all / 2 && able <= all / 2;
+	return up > all / 2 && with_room <= all / 2;
 }
 
 static bool
@@ -196,7 +216,7 @@ is_short_of_log(const struct consensus *c, uint64_t id)
 {
 	if (id == c->id)
 		return c->host.disk.io->capacity < CAPACITY_MIN;
-	return members_known(c, id)->short_of_log;
+	return members_get_peer(c, id)->short_of_log;
 }
 
 static bool
@@ -214,53 +234,59 @@ bool
 consensus_disks_lag(const struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
-	unsigned int half = members_voters(conf) / 2, up = 0, ready = 0;
+	unsigned int half = members_count_voters(conf) / 2, up = 0, ready = 0;
 
-	/* This is asked for each write, so the usual answer reads no clock. */
-	if (!consensus_leads(c) || !is_any_short_of_log(c))
+	/*
+	 * This runs for each write, so the common case avoids reading the
+	 * clock.
+	 */
+	if (!consensus_is_leader(c) || !is_any_short_of_log(c))
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++) {
-		const struct raft_server *s = &conf->servers[i];
+		const struct raft_server *server = &conf->servers[i];
 
-		if (s->role != RAFT_VOTER || !members_alive(c, s->id))
+		if (server->role != RAFT_VOTER ||
+		    !members_is_alive(c, server->id))
 			continue;
 		up++;
-		ready += !is_short_of_log(c, s->id);
+		ready += !is_short_of_log(c, server->id);
 	}
 	return up > half && ready <= half && !members_lack_room(c, 0, false);
 }
 
 void
-members_sweep(struct consensus *c)
+members_update_progress(struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++) {
-		struct progress now = { i < conf->n ? conf->servers[i].id : 0, 0,
-		    now_ns(c) };
+		struct progress now = { i < conf->n ? conf->servers[i].id : 0,
+		    0, now_ns(c) };
 
-		if (!consensus_serves(c) ||
-		    !members_hears(c, now.id, c->host.election_ms) ||
+		if (!consensus_is_serving(c) ||
+		    !members_seen_within(c, now.id, c->host.election_ms) ||
 		    raft_match_index(&c->raft, now.id, &now.match) != 0 ||
 		    now.match >= raft_commit_index(&c->raft))
 			now.id = 0;
-		if (now.id != c->progress[i].id || now.match != c->progress[i].match)
+		if (now.id != c->progress[i].id ||
+		    now.match != c->progress[i].match)
 			c->progress[i] = now;
 	}
 }
 
 /* A node whose disk hangs goes on answering heartbeats. */
 bool
-consensus_progress(const struct consensus *c, uint64_t id,
-    struct consensus_progress *p)
+consensus_get_progress(const struct consensus *c, uint64_t id,
+    struct consensus_progress *progress)
 {
 	raft_index match;
 
 	if (raft_match_index(&c->raft, id, &match) != 0)
 		return false;
-	*p = (struct consensus_progress){ .match = match };
+	*progress = (struct consensus_progress){ .match = match };
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		if (c->progress[i].id == id && c->progress[i].match == match)
-			p->stuck = now_ns(c) - c->progress[i].since_ns > STUCK_NS;
+			progress->stuck = now_ns(c) - c->progress[i].since_ns >
+			    STUCK_NS;
 	return true;
 }

@@ -1,95 +1,104 @@
-/* receive: messages of other nodes on their way into libraft. */
+/* receive: correct the messages of other nodes, and deliver them to libraft. */
 
 #include "inside.h"
 
 static void
-take_result(struct consensus *c, uint64_t id, struct raft_append_entries_result *r)
+process_append_result(struct consensus *c, uint64_t id,
+    struct raft_append_entries_result *result)
 {
-	struct peer *p = members_peer(c, id);
+	struct peer *peer = members_track_peer(c, id);
 	raft_index match = 0;
 
-	/* A smaller number that was never set cannot be told from a true one. */
-	if (cures(c, FAULT_OLD_OUTDATED) && r->rejected == 0 &&
-	    r->last_log_index > raft_last_index(&c->raft))
-		r->last_log_index = 0;
 	/*
-	 * libraft still counts the entries that a node has lost.  Only a rejection shows
-	 * the loss: a node that accepts an old heartbeat reports less than it has, too.
+	 * An old node may send an uninitialized index.  That is detectable only
+	 * if the index is beyond our log.
+	 */
+	if (works_around(c, FAULT_OLD_OUTDATED) && result->rejected == 0 &&
+	    result->last_log_index > raft_last_index(&c->raft))
+		result->last_log_index = 0;
+	/*
+	 * libraft still counts the entries that a node has lost.  Only a
+	 * rejection shows the loss: a node that accepts an old heartbeat
+	 * reports less than it has, too.
 	 */
 	(void)raft_match_index(&c->raft, id, &match);
-	p->forgot = (p->forgot || r->rejected != 0) && r->last_log_index < match;
-	p->fetching = (r->features & FEATURE_FETCHING) != 0;
-	backlog_hear(c, p, r, match);
-	flight_answered(&p->flight, r->rejected != 0);
-	p->full = (r->features & FEATURE_FULL) != 0;
-	p->short_of_log = (r->features & FEATURE_CAPACITY) != 0 &&
-	    r->capacity < CAPACITY_MIN;
-	if (cures(c, FAULT_LATE_REJECTION) && r->rejected != 0 &&
-	    (p->forgot || r->rejected <= match)) {
-		r->last_log_index = match;
-		if (r->rejected <= match)
-			r->rejected = 0;
+	peer->lost_entries = (peer->lost_entries || result->rejected != 0) &&
+	    result->last_log_index < match;
+	peer->fetching = (result->features & FEATURE_FETCHING) != 0;
+	retention_track_progress(c, peer, result, match);
+	inflight_record_result(&peer->inflight, result->rejected != 0);
+	peer->full = (result->features & FEATURE_FULL) != 0;
+	peer->short_of_log = (result->features & FEATURE_CAPACITY) != 0 &&
+	    result->capacity < CAPACITY_MIN;
+	if (works_around(c, FAULT_LATE_REJECTION) && result->rejected != 0 &&
+	    (peer->lost_entries || result->rejected <= match)) {
+		result->last_log_index = match;
+		if (result->rejected <= match)
+			result->rejected = 0;
 	}
 }
 
-/* Does it bring entries or a snapshot from an earlier term? */
 static bool
-outdated(const struct raft *r, const struct raft_message *message)
+is_from_old_term(const struct raft *raft, const struct raft_message *message)
 {
 	if (message->type == RAFT_APPEND_ENTRIES)
-		return message->append_entries.term < raft_current_term(r);
+		return message->append_entries.term < raft_current_term(raft);
 	return message->type == RAFT_INSTALL_SNAPSHOT &&
-	    message->install_snapshot.term < raft_current_term(r);
+	    message->install_snapshot.term < raft_current_term(raft);
 }
 
 static bool
-routine(const struct raft *r, const struct raft_message *m)
+is_routine_replication(const struct raft *raft,
+    const struct raft_message *message)
 {
-	if (m->type == RAFT_APPEND_ENTRIES)
-		return r->state == RAFT_FOLLOWER &&
-		    m->append_entries.term == r->current_term;
-	return m->type == RAFT_APPEND_ENTRIES_RESULT &&
-	    m->append_entries_result.term == r->current_term;
+	if (message->type == RAFT_APPEND_ENTRIES)
+		return raft->state == RAFT_FOLLOWER &&
+		    message->append_entries.term == raft->current_term;
+	return message->type == RAFT_APPEND_ENTRIES_RESULT &&
+	    message->append_entries_result.term == raft->current_term;
 }
 
 static void
-give(struct consensus *c, struct raft_message *message)
+correct_and_deliver(struct consensus *c, struct raft_message *message)
 {
 	struct consensus_drop drop;
 
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
-		take_result(c, message->server_id, &message->append_entries_result);
-	if (cures(c, FAULT_CONFLICT) && guard_conflict(&c->raft, message))
-		node_die(EX_DATAERR, FORGOTTEN);
-	join_hear(c, message);
-	guard_entries(c, message);
-	drop = terms_foresee_drop(c, message);
-	c->give.outdated = outdated(&c->raft, message);
-	begin_step(c, routine(&c->raft, message));
-	guard_give(c, message);
+		process_append_result(c, message->server_id,
+		    &message->append_entries_result);
+	if (works_around(c, FAULT_CONFLICT) &&
+	    libraft_has_commit_conflict(&c->raft, message))
+		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
+	join_update_goal(c, message);
+	libraft_trim_entries(c, message);
+	drop = log_tail_predict_drop(c, message);
+	c->receive.outdated = is_from_old_term(&c->raft, message);
+	begin_step(c, is_routine_replication(&c->raft, message));
+	libraft_deliver_message(c, message);
 	end_step(c);
-	c->give.outdated = false;
-	terms_confirm_drop(c, &drop);
-	backoff_hear(c, message);
+	c->receive.outdated = false;
+	log_tail_confirm_drop(c, &drop);
+	backoff_observe_message(c, message);
 }
 
-/* AppendEntries without the entries, which stay the caller's. */
+/* Deliver an AppendEntries without its entries, which stay the caller's. */
 void
-give_header(struct consensus *c, const struct raft_message *message)
+receive_header(struct consensus *c, const struct raft_message *message)
 {
 	struct raft_message m = *message;
 
 	m.append_entries.entries = NULL;
 	m.append_entries.n_entries = 0;
-	give(c, &m);
+	correct_and_deliver(c, &m);
 }
 
 void
-give_message(struct consensus *c, struct raft_message *message)
+receive_message(struct consensus *c, struct raft_message *message)
 {
-	if (cures(c, FAULT_CHANGE_RESENT) && guard_commit_first(&c->raft, message))
-		give_header(c, message);
-	give(c, message);
+	if (works_around(c, FAULT_CHANGE_RESENT) &&
+	    libraft_needs_commit_first(&c->raft, message))
+		receive_header(c, message);
+	correct_and_deliver(c, message);
 }
 
 static int
@@ -98,14 +107,17 @@ io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
 {
 	struct consensus *c = consensus_of(io);
 
-	/* Only guard_give() calls recv: libraft's own reader is not used. */
-	c->give.recv = recv;
-	c->give.tick = tick;
-	return c->real.start(io, msecs, guard_tick, recv);
+	/*
+	 * Only libraft_deliver_message() calls recv: libraft's own reader is
+	 * not used.
+	 */
+	c->receive.recv = recv;
+	c->receive.tick = tick;
+	return c->real_io.start(io, msecs, libraft_run_tick, recv);
 }
 
 void
-give_wrap(struct raft_io *io)
+receive_wrap_io(struct raft_io *io)
 {
 	io->start = io_start;
 }

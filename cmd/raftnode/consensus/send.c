@@ -1,6 +1,6 @@
 /*
- * send: libraft's messages on their way out.  They are corrected, counted and bounded
- * for each peer, and long ones are sent in parts.
+ * send: libraft's messages on their way out.  They are corrected, counted and
+ * bounded for each peer, and long ones are sent in parts.
  */
 
 #include <assert.h>
@@ -9,50 +9,53 @@
 
 #include "inside.h"
 
-#define PART_BYTES	(UINT64_C(4) << 20)	/* of entries in a message */
-#define SENDING_MAX	128			/* messages on their way to a peer */
-#define SENDING_BYTES	(UINT64_C(16) << 20)	/* of entries in them */
+/* One message carries about this many bytes of entries. */
+#define PART_BYTES	(UINT64_C(4) << 20)
+#define SENDING_MAX	128	/* messages on their way to a peer */
+/* The entries that are queued for one peer have about this size at most. */
+#define SENDING_BYTES	(UINT64_C(16) << 20)
 
 struct sending {
-	struct raft_io_send *req;	/* NULL: libraft has it back */
+	struct raft_io_send *req;	/* NULL once cb has been called. */
 	raft_io_send_cb cb;
 	struct peer *peer;
 	bool has_entries;
-	unsigned int parts;	/* on their way */
+	unsigned int parts;	/* These are still being sent. */
 	STAILQ_ENTRY(sending) entry;
 };
 
 struct part {
-	struct raft_io_send mine;
-	struct sending *of;
+	struct raft_io_send inner;
+	struct sending *sending;
 	size_t data_len;
-	struct raft_entry entries[];	/* copies; their data follows */
+	/* These are copies, and their data follows in the same allocation. */
+	struct raft_entry entries[];
 };
 
 static void
-sent(struct sending *s, int status)
+finish_sending(struct sending *sending, int status)
 {
-	assert(s->parts == 0 && s->peer->sending > 0);
-	s->peer->sending--;
-	if (status != 0 && s->has_entries) {
-		s->peer->away = true;
-		flight_forget(&s->peer->flight);
+	assert(sending->parts == 0 && sending->peer->sending > 0);
+	sending->peer->sending--;
+	if (status != 0 && sending->has_entries) {
+		sending->peer->unreachable = true;
+		inflight_reset(&sending->peer->inflight);
 	}
-	if (s->req != NULL)
-		s->cb(s->req, status);
-	raft_free(s);
+	if (sending->req != NULL)
+		sending->cb(sending->req, status);
+	raft_free(sending);
 }
 
 static void
-on_sent(struct raft_io_send *mine, int status)
+on_sent(struct raft_io_send *inner, int status)
 {
-	struct part *p = mine->data;
-	struct sending *s = p->of;
+	struct part *part = inner->data;
+	struct sending *sending = part->sending;
 
-	s->peer->sending_bytes -= p->data_len;
-	free(p);
-	if (--s->parts == 0)
-		sent(s, status);
+	sending->peer->sending_bytes -= part->data_len;
+	free(part);
+	if (--sending->parts == 0)
+		finish_sending(sending, status);
 }
 
 static struct part *
@@ -61,160 +64,180 @@ part_new(const struct raft_entry *entries, unsigned int cnt)
 	size_t len = sizeof(struct part) + cnt * sizeof(*entries);
 	size_t data_len = 0;
 	unsigned char *data;
-	struct part *p;
+	struct part *part;
 
 	for (unsigned int i = 0; i < cnt; i++)
 		data_len += entries[i].buf.len;
-	if ((p = malloc(len + data_len)) == NULL)
+	if ((part = malloc(len + data_len)) == NULL)
 		return NULL;
-	p->data_len = data_len;
-	data = (unsigned char *)&p->entries[cnt];
+	part->data_len = data_len;
+	data = (unsigned char *)&part->entries[cnt];
 	for (unsigned int i = 0; i < cnt; i++) {
-		p->entries[i] = entries[i];
-		p->entries[i].buf.base = data;
+		part->entries[i] = entries[i];
+		part->entries[i].buf.base = data;
 		if (entries[i].buf.len > 0)
 			memcpy(data, entries[i].buf.base, entries[i].buf.len);
 		data += entries[i].buf.len;
 	}
-	return p;
+	return part;
 }
 
 static int
-send_part(struct consensus *c, struct sending *s, const struct raft_message *message)
+send_part(struct consensus *c, struct sending *sending,
+    const struct raft_message *message)
 {
 	struct raft_message m = *message;
-	struct raft_append_entries *a = &m.append_entries;
-	struct part *p = m.type == RAFT_APPEND_ENTRIES ?
-	    part_new(a->entries, a->n_entries) : part_new(NULL, 0);
+	struct raft_append_entries *append = &m.append_entries;
+	struct part *part = m.type == RAFT_APPEND_ENTRIES ?
+	    part_new(append->entries, append->n_entries) : part_new(NULL, 0);
 	int rv;
 
-	if (p == NULL)
+	if (part == NULL)
 		return RAFT_NOMEM;
 	if (m.type == RAFT_APPEND_ENTRIES)
-		a->entries = p->entries;
-	p->mine.data = p;
-	p->of = s;
-	rv = c->real.send(c->host.disk.io, &p->mine, &m, on_sent);
+		append->entries = part->entries;
+	part->inner.data = part;
+	part->sending = sending;
+	rv = c->real_io.send(c->host.disk.io, &part->inner, &m, on_sent);
 	if (rv != 0) {
-		free(p);
+		free(part);
 		return rv;
 	}
-	s->parts++;
-	s->peer->sending_bytes += p->data_len;
+	sending->parts++;
+	sending->peer->sending_bytes += part->data_len;
 	return 0;
 }
 
-/* How many entries the queue has room for; the last one may stick out. */
+/*
+ * Count the entries that fit the peer's queue; the last may exceed the limit.
+ */
 static unsigned int
-fitting_cnt(const struct peer *peer, const struct raft_append_entries *a)
+count_fitting_entries(const struct peer *peer,
+    const struct raft_append_entries *append)
 {
 	size_t len = peer->sending_bytes;
 	unsigned int cnt = 0;
 
-	while (cnt < a->n_entries && len < SENDING_BYTES)
-		len += a->entries[cnt++].buf.len;
+	while (cnt < append->n_entries && len < SENDING_BYTES)
+		len += append->entries[cnt++].buf.len;
 	return cnt;
 }
 
-/* A change of members begins a part. */
+/*
+ * Count the entries of the next part.  A change of members starts a new part.
+ */
 static unsigned int
-part_length(const struct consensus *c, const struct raft_entry *entries,
+count_part_entries(const struct consensus *c, const struct raft_entry *entries,
     unsigned int cnt)
 {
 	uint64_t len = 0;
 
 	for (unsigned int i = 0; i < cnt; i++) {
 		len += entries[i].buf.len;
-		if (i > 0 && (len > PART_BYTES || (entries[i].type == RAFT_CHANGE &&
-		    cures(c, FAULT_OLD_CHANGE_INDEX))))
+		if (i > 0 &&
+		    (len > PART_BYTES ||
+		    (entries[i].type == RAFT_CHANGE &&
+		    works_around(c, FAULT_OLD_CHANGE_INDEX))))
 			return i;
 	}
 	return cnt;
 }
 
 /*
- * The change that leaves one voter waits until that voter has stored it.  It is sent
- * again, as after a loss.
+ * The change that leaves one voter waits until that voter has stored it.  It is
+ * sent again, as after a loss.
  */
 static unsigned int
-ready_cnt(const struct raft *r, const struct raft_append_entries *a)
+count_sendable_entries(const struct raft *raft,
+    const struct raft_append_entries *append)
 {
-	raft_index change = r->configuration_uncommitted_index;
+	raft_index change = raft->configuration_uncommitted_index;
 
-	if (change <= r->last_stored || members_voters(&r->configuration) != 1 ||
-	    change <= a->prev_log_index || change > a->prev_log_index + a->n_entries)
-		return a->n_entries;
-	return (unsigned int)(change - a->prev_log_index - 1);
+	if (change <= raft->last_stored ||
+	    members_count_voters(&raft->configuration) != 1 ||
+	    change <= append->prev_log_index ||
+	    change > append->prev_log_index + append->n_entries)
+		return append->n_entries;
+	return (unsigned int)(change - append->prev_log_index - 1);
 }
 
 /*
- * libraft limits the number of entries in a message, but not their length, and a
- * node refuses a message that is too long.  So the entries leave in several
+ * libraft limits the number of entries in a message, but not their length, and
+ * a node refuses a message that is too long.  So the entries leave in several
  * messages, each of which follows the one before.
  *
  * Entries are not copied again and again for a node that is down: it must
  * answer a heartbeat first.
  */
 static void
-send_parts(struct consensus *c, struct sending *s, struct raft_message *m)
+send_parts(struct consensus *c, struct sending *sending,
+    struct raft_message *message)
 {
-	struct raft_append_entries *a = &m->append_entries;
+	struct raft_append_entries *append = &message->append_entries;
 	raft_index match = 0;
 	unsigned int left;
 
-	(void)raft_match_index(&c->raft, m->server_id, &match);
-	if (cures(c, FAULT_LONE_DEMOTION))
-		a->n_entries = ready_cnt(&c->raft, a);
-	if (s->peer->away)
-		a->n_entries = 0;
-	if (cures(c, FAULT_SENT_AGAIN))
-		flight_trim(&s->peer->flight, a, match);
-	a->n_entries = fitting_cnt(s->peer, a);
-	flight_add(&s->peer->flight, a);
-	left = a->n_entries;
-	s->has_entries = left > 0;
+	(void)raft_match_index(&c->raft, message->server_id, &match);
+	if (works_around(c, FAULT_LONE_DEMOTION))
+		append->n_entries = count_sendable_entries(&c->raft, append);
+	if (sending->peer->unreachable)
+		append->n_entries = 0;
+	if (works_around(c, FAULT_SENT_AGAIN))
+		inflight_skip_sent(&sending->peer->inflight, append, match);
+	append->n_entries = count_fitting_entries(sending->peer, append);
+	inflight_record_sent(&sending->peer->inflight, append);
+	left = append->n_entries;
+	sending->has_entries = left > 0;
 	do {
-		a->n_entries = part_length(c, a->entries, left);
-		if (send_part(c, s, m) != 0 || a->n_entries == 0)
+		append->n_entries = count_part_entries(c, append->entries,
+		    left);
+		if (send_part(c, sending, message) != 0 ||
+		    append->n_entries == 0)
 			return;
-		a->prev_log_index += a->n_entries;
-		a->prev_log_term = a->entries[a->n_entries - 1].term;
-		a->entries += a->n_entries;
-		left -= a->n_entries;
+		append->prev_log_index += append->n_entries;
+		append->prev_log_term =
+		    append->entries[append->n_entries - 1].term;
+		append->entries += append->n_entries;
+		left -= append->n_entries;
 	} while (left > 0);
 }
 
 static void
-correct_result(struct consensus *c, struct raft_append_entries_result *r)
+correct_result(struct consensus *c, struct raft_append_entries_result *result)
 {
-	/* It tells the term, and nothing else. */
-	if (cures(c, FAULT_OUTDATED) && c->give.outdated)
-		r->rejected = r->last_log_index = 0;
-	/* With an index that the leader did not ask about, it counts as an old one. */
-	if (cures(c, FAULT_OFFERED_AGAIN) && c->fetch.step != FETCH_IDLE &&
-	    r->rejected > 0)
-		r->rejected++;
-	if (store_full(c))
-		r->features |= FEATURE_FULL;
+	/* The reply to an outdated message must carry only the term. */
+	if (works_around(c, FAULT_OUTDATED) && c->receive.outdated)
+		result->rejected = result->last_log_index = 0;
+	/*
+	 * Report a wrong index while fetching.  The leader then ignores the
+	 * rejection as stale, and does not offer its snapshot again.
+	 */
+	if (works_around(c, FAULT_OFFERED_AGAIN) &&
+	    c->fetch.step != FETCH_IDLE && result->rejected > 0)
+		result->rejected++;
+	if (store_check_full(c))
+		result->features |= FEATURE_FULL;
 	if (c->fetch.step != FETCH_IDLE)
-		r->features |= FEATURE_FETCHING;
+		result->features |= FEATURE_FETCHING;
 }
 
-/* False: the message must not be sent. */
+/* Correct an outgoing message.  Return false if it must not be sent. */
 static bool
-correct(struct consensus *c, struct raft_message *m)
+correct_message(struct consensus *c, struct raft_message *message)
 {
-	struct raft_request_vote_result *v = &m->request_vote_result;
+	struct raft_request_vote_result *v = &message->request_vote_result;
 
-	if (m->type == RAFT_APPEND_ENTRIES_RESULT)
-		correct_result(c, &m->append_entries_result);
-	if (cures(c, FAULT_REFUSAL_TERM) && m->type == RAFT_REQUEST_VOTE_RESULT &&
-	    !v->vote_granted && v->term < raft_current_term(&c->raft))
+	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+		correct_result(c, &message->append_entries_result);
+	if (works_around(c, FAULT_REFUSAL_TERM) &&
+	    message->type == RAFT_REQUEST_VOTE_RESULT && !v->vote_granted &&
+	    v->term < raft_current_term(&c->raft))
 		v->term = raft_current_term(&c->raft);
-	if (m->type != RAFT_INSTALL_SNAPSHOT || guard_snapshot(c, m))
+	if (message->type != RAFT_INSTALL_SNAPSHOT ||
+	    libraft_correct_snapshot(c, message))
 		return true;
 	log_warn("snapshot_not_sent index=%llu why=term_unknown",
-	    m->install_snapshot.last_index);
+	    message->install_snapshot.last_index);
 	return false;
 }
 
@@ -223,41 +246,46 @@ io_send(struct raft_io *io, struct raft_io_send *req,
     const struct raft_message *message, raft_io_send_cb cb)
 {
 	struct consensus *c = consensus_of(io);
-	struct sending *s = raft_calloc(1, sizeof(*s));
+	struct sending *sending = raft_calloc(1, sizeof(*sending));
 	struct raft_message m = *message;
 
-	*s = (struct sending){ .req = req, .cb = cb,
-	    .peer = members_peer(c, m.server_id) };
-	if (++s->peer->sending <= SENDING_MAX && correct(c, &m)) {
+	*sending = (struct sending){ .req = req, .cb = cb,
+	    .peer = members_track_peer(c, m.server_id) };
+	if (++sending->peer->sending <= SENDING_MAX && correct_message(c, &m)) {
 		if (m.type == RAFT_APPEND_ENTRIES)
-			send_parts(c, s, &m);
+			send_parts(c, sending, &m);
 		else
-			(void)send_part(c, s, &m);
+			(void)send_part(c, sending, &m);
 	}
-	/* The parts have copies. */
-	if (cures(c, FAULT_LENT_ENTRIES) && m.type == RAFT_APPEND_ENTRIES) {
-		s->req = NULL;
+	/*
+	 * The parts have copies of the entries, so libraft can release its own.
+	 */
+	if (works_around(c, FAULT_LENT_ENTRIES) &&
+	    m.type == RAFT_APPEND_ENTRIES) {
+		sending->req = NULL;
 		cb(req, 0);
 	}
-	/* libraft would take an error for its own end, so it hears on the next turn. */
-	if (s->parts == 0)
-		STAILQ_INSERT_TAIL(&c->send.dropped, s, entry);
+	/*
+	 * libraft treats an error here as fatal, so report it in the next turn.
+	 */
+	if (sending->parts == 0)
+		STAILQ_INSERT_TAIL(&c->send.dropped, sending, entry);
 	return 0;
 }
 
 void
-send_turn(struct consensus *c)
+send_report_dropped(struct consensus *c)
 {
-	struct sending *s;
+	struct sending *sending;
 
-	while ((s = STAILQ_FIRST(&c->send.dropped)) != NULL) {
+	while ((sending = STAILQ_FIRST(&c->send.dropped)) != NULL) {
 		STAILQ_REMOVE_HEAD(&c->send.dropped, entry);
-		sent(s, RAFT_NOCONNECTION);
+		finish_sending(sending, RAFT_NOCONNECTION);
 	}
 }
 
 void
-send_wrap(struct consensus *c, struct raft_io *io)
+send_wrap_io(struct consensus *c, struct raft_io *io)
 {
 	STAILQ_INIT(&c->send.dropped);
 	io->send = io_send;

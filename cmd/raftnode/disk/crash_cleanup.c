@@ -5,20 +5,19 @@
  * here, before it looks.  All that is deleted is of no use to anybody:
  *
  * First start: the log's first entry is written after the term.  As long as the
- *	cluster file says `new`, this node has neither voted nor stored anything
- *	for others, so the first start begins again from nothing.
- * Snapshot from a leader: it is written first, the old log is deleted later.
- *	A snapshot is written only after all segments in use were closed.  One
- *	that this node took itself therefore lies within the closed segments.
- *	If these end before the snapshot, it was sent, and it has all that they
- *	have.  They must go: the entries of open segments follow the snapshot,
- *	and libraft would number them as if they followed the closed ones.
- * Entries taken back: the segment in which the cut lies is written again,
- *	shorter; then the long one and all later ones are deleted.  A crash
- *	leaves both, or a gap where the cut is; last_shorten() has noted the cut
- *	before.  What lies behind the cut contradicts a leader's log, so it was
- *	never committed.  Nothing new lies there: libraft writes on only after
- *	the old segments are gone from the disk.
+ * cluster file says `new`, this node has neither voted nor stored anything for
+ * others, so the first start begins again from nothing.  Snapshot from a
+ * leader: it is written first, the old log is deleted later.  A snapshot is
+ * written only after all segments in use were closed.  One that this node took
+ * itself therefore lies within the closed segments.  If these end before the
+ * snapshot, it was sent, and it has all that they have.  They must go: the
+ * entries of open segments follow the snapshot, and libraft would number them
+ * as if they followed the closed ones.  Entries taken back: the segment in
+ * which the cut lies is written again, shorter; then the long one and all later
+ * ones are deleted.  A crash leaves both, or a gap where the cut is;
+ * end_file_record_truncation() has noted the cut before.  What lies behind the
+ * cut contradicts a leader's log, so it was never committed.  Nothing new lies
+ * there: libraft writes on only after the old segments are gone from the disk.
  *
  * A gap anywhere else is damage, and left for libraft to refuse.
  */
@@ -91,7 +90,9 @@ numbers(const char *text, uint64_t v[], int cnt)
 	return true;
 }
 
-/* FIRST-END is a closed segment, snapshot-TERM-INDEX-TIME has a .meta beside. */
+/*
+ * FIRST-END is a closed segment, snapshot-TERM-INDEX-TIME has a .meta beside.
+ */
 static void
 look_at(const char *name, struct files *f)
 {
@@ -156,7 +157,9 @@ delete_after(const struct disk *d, const struct files *f,
 			delete(d, f->segments[i].name, why);
 }
 
-/* Where entries were being taken back: the last one that stays; or UINT64_MAX. */
+/*
+ * Where entries were being taken back: the last one that stays; or UINT64_MAX.
+ */
 static uint64_t
 find_cut(const struct files *f, uint64_t noted_end)
 {
@@ -189,7 +192,7 @@ clear_leftovers(const struct disk *d)
 		delete_after(d, &f, 0, "in_snapshot");
 	} else {
 		delete_after(d, &f, find_cut(&f,
-		    consensus_noted_end(d->consensus)), "taken_back");
+		    consensus_get_noted_log_end(d->consensus)), "taken_back");
 	}
 	/* The snapshot before and the log after it can replace the newest. */
 	if (f.older == f.index || (f.cnt > 0 &&

@@ -51,8 +51,8 @@ data_started(void *arg)
 }
 
 /*
- * raftctl finds the other members in the cluster file when this node is down.  For such
- * a hint the newest list is good enough, committed or not.
+ * raftctl finds the other members in the cluster file when this node is down.
+ * For such a hint the newest list is good enough, committed or not.
  */
 static void
 note_members(struct disk *d)
@@ -61,8 +61,8 @@ note_members(struct disk *d)
 	struct consensus_members m;
 	struct consensus_status s;
 
-	consensus_members(d->consensus, false, &m);
-	consensus_status(d->consensus, &s);
+	consensus_get_members(d->consensus, false, &m);
+	consensus_get_status(d->consensus, &s);
 	if (now.state != CLUSTER_STARTED || m.cnt == 0 || s.joining)
 		return;
 	memset(now.voters, 0, sizeof(now.voters));
@@ -80,7 +80,10 @@ note_members(struct disk *d)
 		d->cluster = now;
 }
 
-/* The next start needs the cluster file.  On a full disk, a later call writes it. */
+/*
+ * The next start needs the cluster file.  On a full disk, a later call writes
+ * it.
+ */
 void
 data_sweep(struct disk *d)
 {
@@ -130,11 +133,13 @@ read_cluster(struct disk *d)
 {
 	if (cluster_read(d->dir, d->id, &d->cluster) == -1) {
 		if (errno == ENOENT)
-			errx(EX_CONFIG, "%s/n%" PRIu64 "/data: no cluster file: "
-			    "raftctl init or raftctl member add makes it\n"
-			    "For a new cluster of one node, type: "
-			    "raftctl -C %s init -n 1", d->dir, d->id,
-			    quote_word(d->dir));
+			errx(EX_CONFIG,
+			    "%s/n%" PRIu64
+			    "/data: no cluster file: raftctl init or raftctl "
+			    "member add makes it\n"
+			    "For a new cluster of one node, type: raftctl -C "
+			    "%s init -n 1",
+			    d->dir, d->id, quote_word(d->dir));
 		if (errno == EBADMSG)
 			errx(EX_CONFIG, "%s/n%" PRIu64 "/data/cluster: the "
 			    "file is damaged; see raft-wire(5) for its format",
@@ -143,8 +148,10 @@ read_cluster(struct disk *d)
 		    d->id);
 	}
 	if (d->cluster.state == CLUSTER_RETIRED)
-		errx(EX_CONFIG, "n%" PRIu64 ": the cluster was recovered without "
-		    "this node; bring in a new one with raftctl member add",
+		errx(EX_CONFIG,
+		    "n%" PRIu64
+		    ": the cluster was recovered without this node; bring in a "
+		    "new one with raftctl member add",
 		    d->id);
 }
 
@@ -181,7 +188,8 @@ data_open(struct disk *d)
 	if (d->log_fd == -1 && errno == ENOENT) {
 		if (mkdir(d->log_dir, 0700) == -1)
 			err(EX_CANTCREAT, "%s", d->log_dir);
-		d->log_fd = open(d->log_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		d->log_fd = open(d->log_dir,
+		    O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
 	if (d->log_fd == -1)
 		err(exit_status(errno), "%s", d->log_dir);

@@ -38,7 +38,8 @@ note_write(void *arg, enum consensus_note note, const void *data, size_t len,
 	if (len == 0)
 		return fsdur_unlink(d->log_fd, notes[note]);
 	if (note != NOTE_LAST)
-		return share_write(d->log_fd, notes[note], data, len, 0600, (gid_t)-1);
+		return share_write(d->log_fd, notes[note], data, len, 0600,
+		    (gid_t)-1);
 	if (fsdur_pwrite_all(d->last_fd, data, len, 0) == -1)
 		return -1;
 	return sync ? fsdur_sync(d->last_fd) : 0;
@@ -67,7 +68,8 @@ disk_open(struct disk *d, struct raft_uv_transport *transport,
 	libraft_dir = d->preview_dir[0] != '\0' ? d->preview_dir : d->log_dir;
 	if (raft_uv_init(&io, d->loop, libraft_dir, transport) != 0)
 		node_die(EX_OSERR, io.errmsg);
-	tracer = (struct raft_tracer){ .impl = d, .version = 2, .emit = trace_emit };
+	tracer = (struct raft_tracer){ .impl = d, .version = 2,
+	    .emit = trace_emit };
 	raft_uv_set_segment_size(&io, CONSENSUS_SEGMENT);
 	raft_uv_set_auto_recovery(&io, false);
 	raft_uv_set_tracer(&io, &tracer);
@@ -97,10 +99,11 @@ disk_prepare(struct disk *d, struct consensus *c)
 {
 	d->consensus = c;
 	/*
-	 * The cluster file is older than the log if somebody has copied the directory
-	 * here once more, as it was before the first start.
+	 * The cluster file is older than the log if somebody has copied the
+	 * directory here once more, as it was before the first start.
 	 */
-	if (d->cluster.state < CLUSTER_STARTED && consensus_noted_end(c) != 0)
+	if (d->cluster.state < CLUSTER_STARTED &&
+	    consensus_get_noted_log_end(c) != 0)
 		data_started(d);
 	clear_leftovers(d);
 	if (d->preview_dir[0] != '\0')

@@ -1,7 +1,7 @@
 /*
- * snapshot_writer: the state is written while the work goes on.  A child of this process writes the
- * file: fork(2) freezes the state for it, and the parent pays for the pages that it
- * changes meanwhile.
+ * snapshot_writer: the state is written while the work goes on.  A child of
+ * this process writes the file: fork(2) freezes the state for it, and the
+ * parent pays for the pages that it changes meanwhile.
  */
 
 #include <sys/prctl.h>
@@ -24,7 +24,8 @@
 #include "lib/service/log.h"
 
 #define NICE		10
-#define TRIM_MAX	(UINT64_C(64) << 20)	/* a bigger heap takes long to look at */
+/* a bigger heap takes long to look at */
+#define TRIM_MAX	(UINT64_C(64) << 20)
 
 /* What the child says when it is done. */
 struct result {
@@ -59,7 +60,8 @@ save(const struct disk *d, struct fsm *f, struct result *r)
 
 /* Nothing of the parent's may stay open here: peers would wait for its end. */
 static _Noreturn void
-child(const struct disk *d, struct fsm *f, struct result *r, int out, pid_t parent)
+child(const struct disk *d, struct fsm *f, struct result *r, int out,
+    pid_t parent)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)signal(SIGTERM, SIG_DFL);
@@ -103,7 +105,7 @@ on_result(uv_poll_t *h, int status, int events)
 		d->snapshot_failed(r.error, true);
 	if (r.error == EIO)
 		node_die(EX_IOERR, "the disk failed");
-	consensus_saved(d->consensus, r.error == 0 ? &r.record : NULL);
+	consensus_on_state_saved(d->consensus, r.error == 0 ? &r.record : NULL);
 }
 
 static int

@@ -61,10 +61,10 @@ announce_sweep(struct peers *p)
 	if (++sweeps % PATIENCE == 0)
 		for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 			call_end(&calls[i]);
-	consensus_members(p->consensus, false, &m);
-	consensus_status(p->consensus, &s);
+	consensus_get_members(p->consensus, false, &m);
+	consensus_get_status(p->consensus, &s);
 	if (p->links || p->disk->cluster.address[0] == '\0' ||
-	    !(s.candidate || consensus_leads(p->consensus)))
+	    !(s.candidate || consensus_is_leader(p->consensus)))
 		return;
 	for (size_t i = 0; i < m.cnt; i++) {
 		uint64_t id = m.list[i].id;

@@ -37,7 +37,7 @@ call_learn(const struct peers *p, uint64_t id, const char *address)
 	struct consensus_members m;
 	size_t i = 0;
 
-	consensus_members(p->consensus, false, &m);
+	consensus_get_members(p->consensus, false, &m);
 	while (i < CLUSTER_NODES_MAX && learnt[i].id != id)
 		i++;
 	if (i == CLUSTER_NODES_MAX)
@@ -71,7 +71,7 @@ address_of(const struct peers *p, const struct consensus_members *m,
 	for (i = 0; i < p->disk->cluster.voters_cnt; i++)
 		if (p->disk->cluster.voters[i] == id)
 			has_file = p->disk->cluster.addresses[i];
-	consensus_status(p->consensus, &s);
+	consensus_get_status(p->consensus, &s);
 	if (has_file != NULL && s.joining)
 		return has_file;
 	for (i = 0; i < m->cnt; i++)
@@ -86,7 +86,7 @@ call_find_address(const struct peers *p, uint64_t id,
 {
 	struct consensus_members members;
 
-	consensus_members(p->consensus, false, &members);
+	consensus_get_members(p->consensus, false, &members);
 	(void)strlcpy(address, address_of(p, &members, id),
 	    CLUSTER_ADDRESS_MAX);
 }
@@ -171,7 +171,7 @@ call_sweep(const struct peers *p)
 	struct consensus_members members;
 	struct route route;
 
-	consensus_members(p->consensus, false, &members);
+	consensus_get_members(p->consensus, false, &members);
 	for (size_t i = 0; i < members.cnt; i++) {
 		const struct consensus_member *member = &members.list[i];
 

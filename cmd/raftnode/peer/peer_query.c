@@ -19,7 +19,7 @@ static struct asking {
 static void
 on_answer(struct call *c, const unsigned char *data, size_t len)
 {
-	consensus_answered(c->peers->consensus, c->to,
+	consensus_on_answer(c->peers->consensus, c->to,
 	    ((struct asking *)c)->topic, call_number(data, len));
 }
 
@@ -27,7 +27,7 @@ static void
 on_ended(struct call *c, const char *why)
 {
 	(void)why;
-	consensus_answered(c->peers->consensus, c->to,
+	consensus_on_answer(c->peers->consensus, c->to,
 	    ((struct asking *)c)->topic, ANSWER_LOST);
 }
 
@@ -88,7 +88,7 @@ peer_answer(struct peers *p, const struct resp_arg *argv, size_t argc,
 	while (q.topic < ASK_TOPICS && !resp_is(argv, words[q.topic]))
 		q.topic++;
 	if (numbers && q.topic < ASK_TOPICS)
-		rc = resp_int(out, consensus_answer(p->consensus, &q));
+		rc = resp_int(out, consensus_answer_question(p->consensus, &q));
 	else if (numbers && resp_is(argv, "STATE"))
 		rc = copy_serve(p, q.first, q.second, out);
 	else if (numbers && resp_is(argv, "ROOM"))

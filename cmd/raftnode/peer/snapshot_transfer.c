@@ -123,7 +123,7 @@ give_up(const char *why)
 	call_end(&fetch.call);
 	fetch.in.len = 0;
 	fetch.step = IDLE;
-	consensus_fetched(fetch.peers->consensus, NULL);
+	consensus_on_state_fetched(fetch.peers->consensus, NULL);
 }
 
 /* --- slices -------------------------------------------------------------- */
@@ -153,7 +153,8 @@ static void
 on_load(uv_work_t *w)
 {
 	(void)w;
-	if (state_publish(fetch.peers->disk, fetch.fd, fetch.record.index) == -1 ||
+	if (state_publish(fetch.peers->disk, fetch.fd, fetch.record.index) ==
+	    -1 ||
 	    (fetch.fsm = state_read(fetch.fd, &fetch.record)) == NULL)
 		fetch.error = errno;
 }
@@ -177,7 +178,7 @@ on_worked(uv_work_t *w, int status)
 		log_info("snapshot_fetched index=%" PRIu64 " bytes=%" PRIu64
 		    " ms=%lld", fetch.record.index, fetch.record.len,
 		    (long long)(fetch.moved_ns - fetch.begin_ns) / 1000000);
-		consensus_fetched(fetch.peers->consensus, fetch.fsm);
+		consensus_on_state_fetched(fetch.peers->consensus, fetch.fsm);
 		return;
 	}
 	go_on();
@@ -260,7 +261,7 @@ copy_begin(void *arg, uint64_t from, const struct state_record *r)
 	struct peers *p = arg;
 
 	if (fetch.working) {		/* on a slice of the last attempt */
-		consensus_fetched(p->consensus, NULL);
+		consensus_on_state_fetched(p->consensus, NULL);
 		return;
 	}
 	if (memcmp(r, &fetch.record, sizeof(*r)) != 0)

@@ -1,10 +1,11 @@
 /*
  * transport: the connections on which libraft sends.
  *
- * libraft learns that one has ended only by losing a message on it.  Followers send each
- * other nothing, so after a node's restart that message would be a vote, or the first of
- * a new leader.  But libraft connects again when an address changes.  So the end of a
- * connection is noticed here, and changes the address that libraft sees.
+ * libraft learns that one has ended only by losing a message on it.  Followers
+ * send each other nothing, so after a node's restart that message would be a
+ * vote, or the first of a new leader.  But libraft connects again when an
+ * address changes.  So the end of a connection is noticed here, and changes the
+ * address that libraft sees.
  */
 
 #include <sys/queue.h>
@@ -17,7 +18,8 @@
 #include "inside.h"
 
 #define RETRY_MS	50
-#define ENDS		251	/* nodes that share a counter only reconnect too often */
+/* nodes that share a counter only reconnect too often */
+#define ENDS		251
 
 struct line {
 	uv_pipe_t pipe;		/* must be first: libraft frees it */
@@ -33,7 +35,8 @@ struct attempt {
 	LIST_ENTRY(attempt) entry;
 };
 
-static LIST_HEAD(attempt_set, attempt) attempts = LIST_HEAD_INITIALIZER(attempts);
+static LIST_HEAD(attempt_set,
+    attempt) attempts = LIST_HEAD_INITIALIZER(attempts);
 static raft_uv_transport_close_cb close_cb;
 static struct raft_uv_transport transport;
 static struct raft_io real;
@@ -60,7 +63,7 @@ on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
 		return;
 	(void)uv_read_stop(stream);
 	ends[to % ENDS]++;
-	consensus_hung_up(p->consensus, to);
+	consensus_on_disconnect(p->consensus, to);
 }
 
 /*
@@ -131,7 +134,8 @@ open_line(const struct peers *p, uint64_t to)
 	if (fd == -1)
 		return NULL;
 	if ((line = calloc(1, sizeof(*line))) == NULL ||
-	    uv_pipe_init(p->loop, &line->pipe, 0) != 0 || uv_pipe_open(&line->pipe, fd) != 0)
+	    uv_pipe_init(p->loop, &line->pipe, 0) != 0 ||
+	    uv_pipe_open(&line->pipe, fd) != 0)
 		node_die(EX_OSERR, "out of memory");
 	line->to = to;
 	return &line->pipe;

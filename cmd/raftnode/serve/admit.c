@@ -22,7 +22,7 @@ check_level(struct node *n, const struct request *q)
 	level = fsm_level_needed(q->command, q->argv, q->argc);
 	if (level <= info.level)
 		return NULL;
-	if (!consensus_serves(n->consensus))
+	if (!consensus_is_serving(n->consensus))
 		return CONSENSUS_TOO_NEW;
 	(void)snprintf(text, sizeof(text), ADMIT_TOO_OLD("%u", "%s"), level,
 	    releases[level]);

@@ -56,7 +56,7 @@ node_clock_set(struct node *n)
 {
 	struct fsm_info info;
 
-	if (consensus_serves(n->consensus))
+	if (consensus_is_serving(n->consensus))
 		return;
 	fsm_get_info(n->fsm, &info);
 	n->clock_base = info.clock_ms;

@@ -65,7 +65,7 @@ next_in_turn(const struct request *q)
 static bool
 is_present(const struct node *n, const struct request *q)
 {
-	return consensus_serves(n->consensus) && next_in_turn(q) &&
+	return consensus_is_serving(n->consensus) && next_in_turn(q) &&
 	    fsm_get_next_expiry(n->fsm) > node_clock(n);
 }
 

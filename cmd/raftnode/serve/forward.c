@@ -172,7 +172,8 @@ offer_delayed(const struct node *n)
 
 	if (fw->delayed.cnt == 0)
 		return;
-	if (mono_now().ns < fw->offer_ns && (!consensus_leads(n->consensus) ||
+	if (mono_now().ns < fw->offer_ns &&
+	    (!consensus_is_leader(n->consensus) ||
 	    consensus_disks_lag(n->consensus)))
 		return;
 	while (fw->delayed.cnt > 0)
@@ -461,9 +462,9 @@ static uint64_t
 destination(const struct node *n)
 {
 	struct forwarder *fw = n->forwarder;
-	uint64_t leader = consensus_leader(n->consensus);
+	uint64_t leader = consensus_get_leader(n->consensus);
 	bool yields = n->resigning != NULL ||
-	    consensus_transferring(n->consensus);
+	    consensus_is_transferring(n->consensus);
 
 	if (leader != 0 && (leader != n->o.id || !yields)) {
 		fw->unsettled_ns = 0;
@@ -481,7 +482,7 @@ forward_forbidden(const struct node *n, struct slot *s)
 	char path[600], text[640];
 
 	if (s->conn == NULL || !(s->conn->peer || s->conn->no_forward) ||
-	    (leader = consensus_leader(n->consensus)) == n->o.id)
+	    (leader = consensus_get_leader(n->consensus)) == n->o.id)
 		return false;
 	if (s->conn->peer || leader == 0) {
 		slot_error(s,

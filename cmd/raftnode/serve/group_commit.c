@@ -298,7 +298,7 @@ round_submit(struct node *n)
 	int64_t now_ms = mono_now().ns / 1000000;
 	bool waits;
 
-	if (n->flying != NULL || !consensus_serves(n->consensus))
+	if (n->flying != NULL || !consensus_is_serving(n->consensus))
 		return;
 	waits = fsm_batch_refresh_waiters(n->fsm, &r->batch, now_ms);
 	if (n->read_until_ms != 0)
@@ -308,11 +308,11 @@ round_submit(struct node *n)
 	n->flying = r;
 	n->next = r == &n->rounds[0] ? &n->rounds[1] : &n->rounds[0];
 	n->entry_full = false;
-	if (!waits || n->tick_wanted || consensus_confirming(n->consensus)) {
+	if (!waits || n->tick_wanted || consensus_is_confirming(n->consensus)) {
 		n->tick_wanted = false;
 		through_log(n);
 	} else {
-		consensus_confirm(n->consensus);
+		consensus_confirm_leadership(n->consensus);
 	}
 }
 
@@ -341,7 +341,7 @@ on_due(uv_timer_t *t)
 	struct node *n = t->data;
 
 	n->due_at = INT64_MAX;
-	if (consensus_serves(n->consensus))
+	if (consensus_is_serving(n->consensus))
 		n->tick_wanted = true;
 }
 
@@ -352,7 +352,7 @@ on_due(uv_timer_t *t)
 void
 round_due(struct node *n)
 {
-	int64_t at = consensus_serves(n->consensus) ?
+	int64_t at = consensus_is_serving(n->consensus) ?
 	    fsm_get_next_expiry(n->fsm) :
 	    INT64_MAX,
 	    left;

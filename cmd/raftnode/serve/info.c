@@ -15,7 +15,7 @@ static const char *const roles[] = { [CONSENSUS_SPARE] = "spare",
 static const char *
 own_role(const struct node *n, const struct consensus_status *s)
 {
-	if (consensus_leads(n->consensus))
+	if (consensus_is_leader(n->consensus))
 		return "leader";
 	if (!s->voter)
 		return "learner";
@@ -28,7 +28,7 @@ put_peer(const struct node *n, uint64_t id, uint64_t last, struct buf *out)
 {
 	struct consensus_progress p;
 
-	if (id == n->o.id || !consensus_progress(n->consensus, id, &p))
+	if (id == n->o.id || !consensus_get_progress(n->consensus, id, &p))
 		return;
 	(void)buf_printf(out, "peer_n%" PRIu64 ":match=%" PRIu64 ",lag=%" PRIu64
 	    ",heard_ms=%" PRId64 "\r\n", id, p.match, last - p.match,
@@ -40,10 +40,10 @@ put_peer(const struct node *n, uint64_t id, uint64_t last, struct buf *out)
 static void
 put_log_end(struct node *n, struct buf *out)
 {
-	struct consensus_log_end end;
+	struct consensus_log_tail end;
 	const struct consensus_drop *drop = &end.dropped;
 
-	consensus_log_end(n->consensus, &end);
+	consensus_get_log_tail(n->consensus, &end);
 	(void)buf_put_str(out, "last_terms:");
 	for (size_t i = 0; i < end.cnt; i++)
 		(void)buf_printf(out, "%s%" PRIu64, i > 0 ? "," : "",
@@ -57,23 +57,25 @@ put_log_end(struct node *n, struct buf *out)
 static void
 put_raft(struct node *n, struct buf *out)
 {
-	uint64_t leader = consensus_leader(n->consensus);
+	uint64_t leader = consensus_get_leader(n->consensus);
 	struct consensus_members m;
 	struct consensus_status s;
 
-	consensus_members(n->consensus, false, &m);
-	consensus_status(n->consensus, &s);
+	consensus_get_members(n->consensus, false, &m);
+	consensus_get_status(n->consensus, &s);
 	(void)buf_printf(out,
 	    "# Raft\r\nid:n%" PRIu64 "\r\ncluster:%s\r\n"
 	    "role:%s\r\nleader:",
 	    n->o.id, n->disk.cluster.name, own_role(n, &s));
 	if (leader != 0)
 		(void)buf_printf(out, "n%" PRIu64, leader);
-	(void)buf_printf(out, "\r\nterm:%" PRIu64 "\r\nvoted_for:%" PRIu64
-	    "\r\ncommit:%" PRIu64 "\r\napplied:%" PRIu64 "\r\nlast:%" PRIu64
+	(void)buf_printf(out,
+	    "\r\nterm:%" PRIu64 "\r\nvoted_for:%" PRIu64 "\r\ncommit:%" PRIu64
+	    "\r\napplied:%" PRIu64 "\r\nlast:%" PRIu64
 	    "\r\nserving:%d\r\nvoters:%u\r\nquorum:%u\r\nmembers:",
 	    s.term, s.voted_for, s.commit, s.applied, s.last,
-	    consensus_serves(n->consensus), s.voters_cnt, s.voters_cnt / 2 + 1);
+	    consensus_is_serving(n->consensus), s.voters_cnt,
+	    s.voters_cnt / 2 + 1);
 	for (size_t i = 0; i < m.cnt; i++)
 		(void)buf_printf(out, "%sn%" PRIu64 "=%s", i > 0 ? "," : "",
 		    m.list[i].id, roles[m.list[i].role]);
@@ -136,7 +138,7 @@ info_members(struct node *n, struct buf *out)
 	struct consensus_members m;
 	char id[32];
 
-	consensus_members(n->consensus, true, &m);
+	consensus_get_members(n->consensus, true, &m);
 	reply_array(out, m.cnt);
 	for (size_t i = 0; i < m.cnt; i++) {
 		const char *role = roles[m.list[i].role],

@@ -82,7 +82,7 @@ pass_on(struct node *n, const struct request *q)
 	 */
 	int64_t ms = 2 * n->o.election_ms > KNOCK_MS ? 2 * n->o.election_ms :
 	    KNOCK_MS;
-	uint64_t leader = consensus_leader(n->consensus);
+	uint64_t leader = consensus_get_leader(n->consensus);
 	struct slot *s = slot_new(q->conn);
 	struct errand *e = errands;
 
@@ -112,8 +112,8 @@ resign(struct node *n)
 	if (change.ticket == NULL)
 		return;
 	resignation.ticket = NULL;
-	if (consensus_serves(n->consensus))
-		consensus_change(n->consensus, &change);
+	if (consensus_is_serving(n->consensus))
+		consensus_request_change(n->consensus, &change);
 	else
 		member_changed(n, change.ticket, FORWARD_CHANGED);
 }
@@ -131,7 +131,7 @@ member_turn(struct node *n)
 		if (e->slot == NULL)
 			continue;
 		if (e->request.len == 0 &&
-		    e->call.to == consensus_leader(n->consensus))
+		    e->call.to == consensus_get_leader(n->consensus))
 			e->until = mono_after(FORWARD_PATIENCE_NS);
 		if (n->closing || mono_passed(e->until))
 			on_ended(&e->call, "timeout");
@@ -180,7 +180,7 @@ takes_names(const struct node *n)
 	struct consensus_members m;
 	struct fsm_info info;
 
-	consensus_members(n->consensus, false, &m);
+	consensus_get_members(n->consensus, false, &m);
 	for (size_t i = 0; i < m.cnt; i++)
 		if (sock_tcp_named(m.list[i].address))
 			return true;
@@ -202,9 +202,9 @@ member_command(const struct request *q)
 		    "DEMOTE n, REMOVE n or TRANSFER [n]");
 	} else if (change.verb == CONSENSUS_VERBS) {
 		conn_error(q->conn, "ERR unknown subcommand of MEMBER");
-	} else if (!consensus_leads(n->consensus)) {
+	} else if (!consensus_is_leader(n->consensus)) {
 		pass_on(n, q);
-	} else if (!consensus_serves(n->consensus)) {
+	} else if (!consensus_is_serving(n->consensus)) {
 		conn_error(q->conn, CONSENSUS_TOO_NEW);
 	} else if (sock_tcp_named(change.address) && !takes_names(n)) {
 		conn_error(q->conn,
@@ -218,6 +218,6 @@ member_command(const struct request *q)
 		resign_by = mono_after(n->o.election_ms * 1000000);
 	} else {
 		change.ticket = slot_new(q->conn);
-		consensus_change(n->consensus, &change);
+		consensus_request_change(n->consensus, &change);
 	}
 }

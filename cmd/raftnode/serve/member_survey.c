@@ -52,7 +52,7 @@ raise_level(struct node *n)
 		if (members[i].answer[LEVEL] < level)
 			level = members[i].answer[LEVEL];
 	fsm_get_info(n->fsm, &info);
-	if (level <= info.level || !consensus_serves(n->consensus) ||
+	if (level <= info.level || !consensus_is_serving(n->consensus) ||
 	    n->entry_full)
 		return;
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
@@ -113,7 +113,7 @@ find_members(const struct node *n)
 	struct consensus_members m;
 	size_t cnt = 0, i;
 
-	consensus_members(n->consensus, false, &m);
+	consensus_get_members(n->consensus, false, &m);
 	for (i = 0; i < m.cnt; i++) {
 		if (m.list[i].id == n->o.id)
 			continue;
@@ -157,7 +157,7 @@ look_for_room(struct node *n)
 {
 	size_t i;
 
-	if (consensus_transferring(n->consensus))
+	if (consensus_is_transferring(n->consensus))
 		return;
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[ROOM] != 0 &&
@@ -179,7 +179,7 @@ survey_sweep(struct node *n)
 	struct fsm_info info;
 
 	fsm_get_info(n->fsm, &info);
-	if (!consensus_serves(n->consensus) ||
+	if (!consensus_is_serving(n->consensus) ||
 	    (info.level >= FSM_LEVEL && !n->disk.full)) {
 		forget_all();
 	} else {
@@ -189,7 +189,7 @@ survey_sweep(struct node *n)
 		if (n->disk.full)
 			look_for_room(n);
 	}
-	if (!consensus_serves(n->consensus) || !n->disk.full)
+	if (!consensus_is_serving(n->consensus) || !n->disk.full)
 		rounds = 0;
 }
 
@@ -198,7 +198,7 @@ survey_seeking(const struct node *n)
 {
 	struct consensus_status s;
 
-	consensus_status(n->consensus, &s);
+	consensus_get_status(n->consensus, &s);
 	return s.members_cnt > 1 &&
-	    (consensus_transferring(n->consensus) || rounds < ROUNDS_MAX);
+	    (consensus_is_transferring(n->consensus) || rounds < ROUNDS_MAX);
 }

@@ -1,4 +1,6 @@
-/* redis_compat: the commands about a connection that clients of Redis expect. */
+/*
+ * redis_compat: the commands about a connection that clients of Redis expect.
+ */
 
 #include <string.h>
 
@@ -40,7 +42,8 @@ set_name(struct conn *c, const struct resp_arg *name)
 void
 redis_map(const struct conn *c, struct buf *b, size_t pairs)
 {
-	node_must(c->resp3 ? buf_printf(b, "%%%zu\r\n", pairs) : resp_array(b, 2 * pairs));
+	node_must(c->resp3 ? buf_printf(b, "%%%zu\r\n", pairs) :
+	    resp_array(b, 2 * pairs));
 }
 
 /* HELLO [2|3 [AUTH user password] [SETNAME name]] */
@@ -49,7 +52,7 @@ redis_hello(const struct request *q)
 {
 	struct conn *c = q->conn;
 	struct buf b = { 0 };
-	const char *role = consensus_leads(c->node->consensus) ||
+	const char *role = consensus_is_leader(c->node->consensus) ||
 	    c->node->o.master_name != NULL ? "master" : "replica";
 	const struct resp_arg *name = NULL;
 
@@ -187,7 +190,8 @@ redis_time(const struct request *q)
 	char seconds[24], rest[24];
 	struct buf b = { 0 };
 
-	node_must(resp_command(&b, (struct resp_arg[]){ resp_decimal(seconds, us / 1000000),
+	node_must(resp_command(&b,
+	    (struct resp_arg[]){ resp_decimal(seconds, us / 1000000),
 	    resp_decimal(rest, us % 1000000) }, 2));
 	conn_send(q->conn, &b);
 }

@@ -269,7 +269,7 @@ advance(struct node *n, struct job *j, bool its_turn)
 	} else if (j->state != WAITING) {
 		return;
 	}
-	if (n->closing || !consensus_leads(n->consensus) ||
+	if (n->closing || !consensus_is_leader(n->consensus) ||
 	    j->slot->conn == NULL)
 		end(j, FORWARD_CHANGED);
 	else if (j->state == RAN && j->error != NULL)
@@ -278,7 +278,7 @@ advance(struct node *n, struct job *j, bool its_turn)
 		propose(n, j);
 	else if (its_turn && jobs->active_cnt < ACTIVE_MAX &&
 	    jobs->runner.out.len < UNSENT_MAX &&
-	    consensus_serves(n->consensus))
+	    consensus_is_serving(n->consensus))
 		run(n, j);
 }
 

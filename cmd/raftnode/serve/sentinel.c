@@ -1,7 +1,8 @@
 /*
- * sentinel: how clients of Redis find a node that works.  They take the nodes for
- * Sentinels, and ask one after the other for the master.  Any node that has a leader can
- * serve them, so it names itself, and no node needs the client address of another.
+ * sentinel: how clients of Redis find a node that works.  They take the nodes
+ * for Sentinels, and ask one after the other for the master.  Any node that has
+ * a leader can serve them, so it names itself, and no node needs the client
+ * address of another.
  */
 
 #include <sys/socket.h>
@@ -23,35 +24,41 @@ struct address {
 static bool
 is_master(const struct node *n)
 {
-	return consensus_leader(n->consensus) != 0;
+	return consensus_get_leader(n->consensus) != 0;
 }
 
-/* That of --listen, "tcp:HOST:PORT"; for a wildcard, the one that the client has called. */
+/*
+ * That of --listen, "tcp:HOST:PORT"; for a wildcard, the one that the client
+ * has called.
+ */
 static void
 own_address(const struct conn *c, struct address *a)
 {
-	const char *host = c->node->o.listen + strlen("tcp:"), *colon = strrchr(host, ':');
+	const char *host = c->node->o.listen + strlen("tcp:"),
+	    *colon = strrchr(host, ':');
 	int brackets = host[0] == '[';
 
-	(void)snprintf(a->host, sizeof(a->host), "%.*s", (int)(colon - host) - 2 * brackets,
-	    host + brackets);
+	(void)snprintf(a->host, sizeof(a->host), "%.*s",
+	    (int)(colon - host) - 2 * brackets, host + brackets);
 	(void)strlcpy(a->port, colon + 1, sizeof(a->port));
-	if (c->called.sin6_family != 0 && a->host[strspn(a->host, "0.:")] == '\0')
-		(void)getnameinfo((const struct sockaddr *)&c->called, sizeof(c->called),
-		    a->host, sizeof(a->host), NULL, 0, NI_NUMERICHOST);
+	if (c->called.sin6_family != 0 &&
+	    a->host[strspn(a->host, "0.:")] == '\0')
+		(void)getnameinfo((const struct sockaddr *)&c->called,
+		    sizeof(c->called), a->host, sizeof(a->host), NULL, 0,
+		    NI_NUMERICHOST);
 }
 
 static void
 put_master(const struct conn *c, const struct address *a, struct buf *b)
 {
 	char others[24];
-	const char *words[] = { "name", c->node->o.master_name, "ip", a->host, "port", a->port,
-	    "flags", "master", "num-slaves", "0", "num-other-sentinels", others,
-	    "config-epoch", "0" };
+	const char *words[] = { "name", c->node->o.master_name, "ip", a->host,
+	    "port", a->port, "flags", "master", "num-slaves", "0",
+	    "num-other-sentinels", others, "config-epoch", "0" };
 	size_t cnt = sizeof(words) / sizeof(words[0]);
 	struct consensus_status s;
 
-	consensus_status(c->node->consensus, &s);
+	consensus_get_status(c->node->consensus, &s);
 	(void)resp_decimal(others, (int64_t)s.members_cnt - 1);
 	redis_map(c, b, cnt / 2);
 	for (size_t i = 0; i < cnt; i++)
@@ -77,7 +84,8 @@ sentinel_command(const struct request *q)
 	} else if (resp_is(&q->argv[1], "GET-MASTER-ADDR-BY-NAME")) {
 		if (known && master)
 			node_must(resp_command(&b,
-			    (struct resp_arg[]){ resp_word(a.host), resp_word(a.port) }, 2));
+			    (struct resp_arg[]){ resp_word(a.host),
+			    resp_word(a.port) }, 2));
 		else
 			text = "*-1\r\n";
 	} else if (q->argc == 3 && !known) {
@@ -196,8 +204,8 @@ has_lost_member(const struct node *n)
 	uint64_t lost;
 	bool news;
 
-	consensus_members(n->consensus, false, &members);
-	if (!consensus_serves(n->consensus)) {
+	consensus_get_members(n->consensus, false, &members);
+	if (!consensus_is_serving(n->consensus)) {
 		known_lost = 0;
 		if (members.cnt > known_cnt)
 			known_cnt = members.cnt;
@@ -234,7 +242,10 @@ sentinel_sweep(struct node *n)
 	}
 }
 
-/* Of two fields with one name, raftctl reads the first, and Redis's clients the last. */
+/*
+ * Of two fields with one name, raftctl reads the first, and Redis's clients the
+ * last.
+ */
 void
 sentinel_info(const struct node *n, struct buf *out)
 {
@@ -258,14 +269,17 @@ sentinel_turn(struct node *n)
 		lonely = false;
 	} else if (!lonely) {
 		lonely = true;
-		patience = mono_after(LONELY_ELECTIONS * n->o.election_ms * 1000000);
+		patience = mono_after(
+		    LONELY_ELECTIONS * n->o.election_ms * 1000000);
 		last_id = UINT64_MAX;
 	} else if (mono_passed(patience)) {
 		if (last_id == UINT64_MAX)
 			last_id = n->next_conn;
-		for (struct conn *c = LIST_FIRST(&n->conns), *next; c != NULL; c = next) {
+		for (struct conn *c = LIST_FIRST(&n->conns), *next; c != NULL;
+		    c = next) {
 			next = LIST_NEXT(c, entry);
-			if (c->called.sin6_family != 0 && c->id <= last_id && c->soon_cnt == 0)
+			if (c->called.sin6_family != 0 && c->id <= last_id &&
+			    c->soon_cnt == 0)
 				conn_close(c);
 		}
 	}

@@ -1,4 +1,7 @@
-/* serve: the parts of a node put together, and what they do in each turn of the loop. */
+/*
+ * serve: the parts of a node put together, and what they do in each turn of the
+ * loop.
+ */
 
 #include "serve.h"
 
@@ -11,7 +14,7 @@ on_restored(void *arg)
 {
 	struct node *n = arg;
 
-	n->fsm = consensus_state(n->consensus);
+	n->fsm = consensus_get_fsm(n->consensus);
 	node_clock_set(n);
 	n->applied_something = true;
 }
@@ -97,7 +100,7 @@ on_sweep(uv_timer_t *t)
 	survey_sweep(n);
 	job_sweep(n);
 	sentinel_sweep(n);
-	consensus_sweep(n->consensus);
+	consensus_run_periodic(n->consensus);
 	/* A client is not silent while its requests are not read, or held. */
 	n->read_until_ms = forward_holds(n) ? 0 : conn_unread_since_ms(n);
 }
@@ -121,7 +124,7 @@ on_announce_due(uv_timer_t *timer)
 static void
 announce_commit(struct node *n)
 {
-	if (consensus_announce(n->consensus))
+	if (consensus_announce_commit(n->consensus))
 		(void)uv_timer_start(&n->announce_timer, on_announce_due,
 		    CONSENSUS_HOLD_MS, 0);
 	else
@@ -131,7 +134,7 @@ announce_commit(struct node *n)
 void
 serve_turn(struct node *n)
 {
-	consensus_turn(n->consensus);
+	consensus_run_pending(n->consensus);
 	if (n->applied_something) {
 		n->applied_something = false;
 		park_look(n);
@@ -156,19 +159,22 @@ serve_leave(struct node *n)
 	struct consensus_status s;
 
 	n->leaving = true;
-	consensus_status(n->consensus, &s);
+	consensus_get_status(n->consensus, &s);
 	if (s.voters_cnt > 2 && consensus_hand_over(n->consensus, 0))
 		log_info("handing_over why=stopping");
 }
 
-/* Another node closes its uplink once it has all answers and knows the new leader. */
+/*
+ * Another node closes its uplink once it has all answers and knows the new
+ * leader.
+ */
 bool
 serve_needed(const struct node *n)
 {
 	const struct conn *c;
 
 	LIST_FOREACH(c, &n->conns, entry)
-		if (c->peer ? c->uplink && !consensus_leads(n->consensus) :
+		if (c->peer ? c->uplink && !consensus_is_leader(n->consensus) :
 		    c->soon_cnt > 0)
 			return true;
 	return consensus_awaits_successor(n->consensus);

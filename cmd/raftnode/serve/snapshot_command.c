@@ -1,4 +1,7 @@
-/* snapshot_command: clients that ask for a snapshot, and why the last one has failed. */
+/*
+ * snapshot_command: clients that ask for a snapshot, and why the last one has
+ * failed.
+ */
 
 #include <errno.h>
 #include <string.h>
@@ -37,9 +40,10 @@ compact_failed(int errnum, bool attempt)
 		log_warn("snapshot_failed why=\"%s\"", cause(errnum));
 		failure = errnum;
 	}
-	(void)snprintf(text, sizeof(text), "%s the snapshot is not written yet: "
-	    "%s; the node keeps trying", errnum == ENOSPC || errnum == EDQUOT ?
-	    "NOSPACE" : "ERR", cause(errnum));
+	(void)snprintf(text, sizeof(text),
+	    "%s the snapshot is not written yet: %s; the node keeps trying",
+	    errnum == ENOSPC || errnum == EDQUOT ? "NOSPACE" : "ERR",
+	    cause(errnum));
 	for (size_t i = 0; i < WAITING_MAX; i++) {
 		slot_error(waiting[i].slot, text);
 		waiting[i].slot = NULL;
@@ -65,21 +69,24 @@ compact_ask(struct node *n, struct slot *s, bool wait)
 	struct consensus_status status;
 	size_t i = 0;
 
-	consensus_status(n->consensus, &status);
+	consensus_get_status(n->consensus, &status);
 	while (i < WAITING_MAX && waiting[i].slot != NULL)
 		i++;
 	if (n->disk.no_snapshots) {
 		slot_error(s, "ERR " DISK_NO_SNAPSHOTS);
 	} else if (!wait || status.snapshot_fresh) {
 		if (!wait)
-			(void)consensus_snapshot(n->consensus);
+			(void)consensus_request_snapshot(n->consensus);
 		slot_reply(s, "+OK\r\n", 5);
 	} else if (i == WAITING_MAX) {
 		slot_error(s, "BUSY too many wait for a snapshot");
 	} else {
 		waiting[i].slot = s;
-		waiting[i].applied = consensus_snapshot(n->consensus);
-		/* libraft has failed already, and tries again only after seconds. */
+		waiting[i].applied = consensus_request_snapshot(n->consensus);
+		/*
+		 * libraft has failed already, and tries again only after
+		 * seconds.
+		 */
 		if (n->disk.no_room && status.snapshot_storing)
 			compact_failed(ENOSPC, false);
 	}

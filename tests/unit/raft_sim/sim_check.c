@@ -66,8 +66,8 @@ check_state(const struct node *n)
 	struct consensus_status s;
 	struct fsm_info info;
 
-	consensus_status(n->p.c, &s);
-	fsm_get_info(consensus_state(n->p.c), &info);
+	consensus_get_status(n->p.c, &s);
+	fsm_get_info(consensus_get_fsm(n->p.c), &info);
 	if (history[s.applied].digest == 0)
 		history[s.applied].digest = info.digest | 1;
 	if (history[s.applied].digest != (info.digest | 1))
@@ -218,15 +218,15 @@ check_agreed(void)
 
 	if (l == NULL)
 		return false;
-	consensus_members(l->p.c, false, &all);
+	consensus_get_members(l->p.c, false, &all);
 	for (size_t i = 0; i < all.cnt; i++) {
 		const struct node *n = &sim.nodes[all.list[i].id];
 		struct consensus_status s;
 
 		if (n->p.c == NULL || all.list[i].role == CONSENSUS_SPARE)
 			continue;
-		consensus_members(n->p.c, true, &own);
-		consensus_status(n->p.c, &s);
+		consensus_get_members(n->p.c, true, &own);
+		consensus_get_status(n->p.c, &s);
 		if (n->p.checked != raft_last_index(raft_of(l)) ||
 		    s.applied != n->p.checked || s.joining || own.index != all.index)
 			return false;

@@ -271,7 +271,7 @@ client_load(struct node *none, void *arg)
 	}
 	after(up_to(sim.client_us), none, client_load, arg);
 	EACH(n) {
-		bool serves = n->p.c != NULL && consensus_serves(n->p.c);
+		bool serves = n->p.c != NULL && consensus_is_serving(n->p.c);
 
 		if (below(serves ? 3 : 8) == 0)
 			send_some_requests(n);
@@ -334,7 +334,7 @@ static void
 on_change(struct node *n, void *change)
 {
 	n->p.tickets++;
-	consensus_change(n->p.c, change);
+	consensus_request_change(n->p.c, change);
 }
 
 /* n serves, and is not paused. */
@@ -362,7 +362,7 @@ lists(const struct node *n, bool committed, uint64_t id)
 {
 	struct consensus_members m;
 
-	consensus_members(n->p.c, committed, &m);
+	consensus_get_members(n->p.c, committed, &m);
 	for (size_t i = 0; i < m.cnt; i++)
 		if (m.list[i].id == id)
 			return true;
@@ -379,7 +379,7 @@ on_linear_read(const struct resp_arg *argv)
 	uint64_t id;
 
 	/* A later leader may commit the entry that a read has waited for. */
-	if (!consensus_leads(n->p.c))
+	if (!consensus_is_leader(n->p.c))
 		return;
 	if (!resp_is(argv, "MGET") ||
 	    !resp_parse_number(&argv[2], INT32_MAX, &id))

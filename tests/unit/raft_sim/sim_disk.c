@@ -361,11 +361,11 @@ on_saved(struct node *n, void *arg)
 
 	if (n->full || below(250) < sim.mishaps) {
 		sim.counts->failed_saves++;
-		consensus_saved(n->p.c, NULL);
+		consensus_on_state_saved(n->p.c, NULL);
 		return;
 	}
 	publish(n, file);
-	consensus_saved(n->p.c, &file->record);
+	consensus_on_state_saved(n->p.c, &file->record);
 }
 
 static bool

@@ -114,7 +114,7 @@ history_apply(const void *entry, size_t len)
 	if (reference == NULL && fsm_open(&reference, NULL) == -1)
 		fail("out of memory");
 	fsm_get_info(reference, &ours);
-	fsm_get_info(consensus_state(sim.current->p.c), &theirs);
+	fsm_get_info(consensus_get_fsm(sim.current->p.c), &theirs);
 	if (theirs.batches != ours.batches)
 		return;
 	check_origin(ours.batches, fsm_entry_origin(entry, len));

@@ -288,7 +288,7 @@ on_answer(struct node *n, void *arg)
 	if (y->answer != ANSWER_LOST)
 		note_postmark(n, y->to, y->postmark);
 	if (y->life == n->life && y->call == n->p.calls[y->q.topic])
-		consensus_answered(n->p.c, y->to->id, y->q.topic, y->answer);
+		consensus_on_answer(n->p.c, y->to->id, y->q.topic, y->answer);
 	raft_free(y);
 }
 
@@ -298,7 +298,7 @@ on_question(struct node *n, void *arg)
 	struct query *y = arg;
 
 	y->answer = mishap(&sim.counts->lost) ? ANSWER_LOST :
-	    consensus_answer(n->p.c, &y->q);
+	    consensus_answer_question(n->p.c, &y->q);
 	y->postmark = (struct postmark){ sim.now, n->d.term };
 	if (reaches(n, y->from) && y->from->late_answers)
 		after(ELECTION_MS * MS + up_to(ELECTION_MS * MS), y->from,
@@ -339,7 +339,7 @@ on_fetched(struct node *n, void *arg)
 	    "has fetched", (int)f->record.index);
 	sim.counts->fetches += state != NULL;
 	raft_free(f);
-	consensus_fetched(n->p.c, state);
+	consensus_on_state_fetched(n->p.c, state);
 }
 
 static void

@@ -23,7 +23,8 @@ leader(void)
 	struct node *best = NULL;
 
 	EACH(n)
-		if (n->p.c != NULL && !n->p.paused && consensus_serves(n->p.c) &&
+		if (n->p.c != NULL && !n->p.paused &&
+		    consensus_is_serving(n->p.c) &&
 		    (best == NULL || n->d.term > best->d.term))
 			best = n;
 	return best;
@@ -117,7 +118,7 @@ static void
 on_sweep(struct node *n, void *arg)
 {
 	after(CONSENSUS_SWEEP_MS * MS, n, on_sweep, arg);
-	consensus_sweep(n->p.c);
+	consensus_run_periodic(n->p.c);
 }
 
 /* In place of libc's.  The clocks of the nodes are hours apart. */

@@ -162,7 +162,7 @@ static void
 snapshot(struct node *n)
 {
 	if (n->p.c != NULL)
-		(void)consensus_snapshot(n->p.c);
+		(void)consensus_request_snapshot(n->p.c);
 }
 
 static void

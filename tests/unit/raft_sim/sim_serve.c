@@ -97,7 +97,7 @@ server_accept(struct server *server, struct stream *stream, bool peer)
 void
 server_propose(struct server *server, const struct resp_arg *argv, size_t argc)
 {
-	if (consensus_serves(server->node.consensus))
+	if (consensus_is_serving(server->node.consensus))
 		round_propose(&server->node, argv, argc);
 }
 

@@ -216,7 +216,7 @@ leader_leaves_alone(void)
 	net_isolate(n1, LINK_DROPS);
 	client_change(n1, below(2) == 0 ? CONSENSUS_REMOVE : CONSENSUS_DEMOTE, 1);
 	node_crash(n4, false);
-	UNTIL(!consensus_leads(n1->p.c));
+	UNTIL(!consensus_is_leader(n1->p.c));
 	heal(n4);
 	client_expect_service();
 }
@@ -306,7 +306,7 @@ first_candidate_wins(void)
 	UNTIL(raft_of(n2)->state != RAFT_FOLLOWER ||
 	    raft_of(n3)->state != RAFT_FOLLOWER);
 	run_ms(30);
-	EXPECT(consensus_leads(n2->p.c) || consensus_leads(n3->p.c));
+	EXPECT(consensus_is_leader(n2->p.c) || consensus_is_leader(n3->p.c));
 }
 
 static void
@@ -333,7 +333,7 @@ crossed_pre_votes_split_no_vote(void)
 	net_link(n2, n3, LINK_OPEN);
 	net_link(n3, n2, LINK_OPEN);
 	run_ms(30);
-	EXPECT(consensus_leads(n2->p.c));
+	EXPECT(consensus_is_leader(n2->p.c));
 }
 
 /* n2 and n3 yield to n1, which cannot win, but only for one attempt. */
@@ -367,7 +367,7 @@ first_entry_leaves_at_once(void)
 	lose_idle_leader();
 	last = raft_last_index(raft_of(n2));
 	sim.filter = drop_append_results;
-	UNTIL(consensus_leads(n2->p.c) || consensus_leads(n3->p.c));
+	UNTIL(consensus_is_leader(n2->p.c) || consensus_is_leader(n3->p.c));
 	run_ms(10);
 	EXPECT(raft_last_index(raft_of(n2)) > last);
 	EXPECT(raft_last_index(raft_of(n3)) > last);
@@ -406,7 +406,7 @@ demoted_without_majority(void)
 	begin(3);
 	node_crash(n3, false);
 	client_change(n1, CONSENSUS_DEMOTE, 1);
-	UNTIL(!consensus_leads(n1->p.c));
+	UNTIL(!consensus_is_leader(n1->p.c));
 	expect_recovery();
 }
 
@@ -419,7 +419,7 @@ elected_without_room(void)
 	restart(n1);
 	restart(n2);
 	n2->full = true;
-	UNTIL(consensus_leads(n1->p.c) || consensus_leads(n2->p.c));
+	UNTIL(consensus_is_leader(n1->p.c) || consensus_is_leader(n2->p.c));
 	n2->full = false;
 	UNTIL((l = leader()) != NULL);
 	net_isolate(l, LINK_DROPS);
@@ -564,7 +564,7 @@ digest_of(const struct node *n)
 {
 	struct fsm_info info;
 
-	fsm_get_info(consensus_state(n->p.c), &info);
+	fsm_get_info(consensus_get_fsm(n->p.c), &info);
 	return info.digest;
 }
 
@@ -818,7 +818,7 @@ snapshot_on_request_during_fetch(void)
 
 	begin_fetch(20000);
 	write_some(1);
-	wanted = consensus_snapshot(n1->p.c);
+	wanted = consensus_request_snapshot(n1->p.c);
 	run_ms(200);
 	EXPECT(snapshot_index(n1) >= wanted);
 }
@@ -841,7 +841,7 @@ offer_while_snapshot_is_stored(void)
 	make_leader(n2);
 	write_some(1);
 	sim.save_us = 1000 * MS;
-	(void)consensus_snapshot(n2->p.c);
+	(void)consensus_request_snapshot(n2->p.c);
 	UNTIL(n2->d.snapshot->term == n2->d.term);
 	expect_recovery();
 }
@@ -851,7 +851,7 @@ fetch_while_saving(void)
 {
 	begin_far_behind();
 	sim.save_us = 3000 * MS;
-	(void)consensus_snapshot(n3->p.c);
+	(void)consensus_request_snapshot(n3->p.c);
 	run_ms(100);
 	expect_recovery();
 }
@@ -922,7 +922,7 @@ old_node_left_wrong_members(void)
 	first = copy_members(&raft_of(n1)->configuration);
 	write_some(20);
 	add(n2);
-	(void)consensus_snapshot(n1->p.c);
+	(void)consensus_request_snapshot(n1->p.c);
 	UNTIL(n1->d.snapshot != NULL);
 	n1->d.snapshot->configuration = first;
 	n1->d.snapshot->configuration_index = 1;
