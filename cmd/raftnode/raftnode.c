@@ -243,7 +243,8 @@ parse(struct options *o, int argc, char *argv[])
 		    HOW_TO_WRITE);
 	if (o->tls.cert != NULL ? o->listen == NULL :
 	    o->tls.key != NULL || o->tls.ca != NULL)
-		errx(EX_USAGE, "TLS for clients needs both --listen and --tls-cert");
+		errx(EX_USAGE,
+		    "TLS for clients needs both --listen and --tls-cert");
 	if (o->election_ms < ELECTION_MIN_MS ||
 	    o->heartbeat_ms * 2 > o->election_ms)
 		errx(EX_USAGE, "the election timeout must be at least 10ms, "
@@ -270,7 +271,7 @@ warn_of_piped_input(const struct options *o)
 static void
 require_key_for_users(const struct node *n)
 {
-	if (n->o.users_file != NULL && n->disk.cluster.address[0] != '\0')
+	if (n->options.users_file != NULL && n->disk.cluster.address[0] != '\0')
 		trust_forbid_plain("--users: any user could get all rights at "
 		    "a port for nodes that needs no key; see raft-machines(7)");
 }
@@ -291,17 +292,17 @@ static void
 on_check(uv_check_t *h)
 {
 	(void)h;
-	serve_turn(&node);
+	serve_run_pending(&node);
 }
 
 static void
 on_prepare(uv_prepare_t *h)
 {
 	(void)h;
-	serve_turn(&node);
-	if (node.leaving && !node.closing && !serve_needed(&node))
+	serve_run_pending(&node);
+	if (node.leaving && !node.closing && !serve_is_draining(&node))
 		(void)uv_timer_start(&stop_timer, stop, 0, 0);
-	node_waits(&node);
+	node_before_poll(&node);
 }
 
 static void
@@ -313,14 +314,15 @@ on_signal(uv_signal_t *h, int sig)
 	log_info("closing signal=%d", sig);
 	ready_notify("STOPPING=1");
 	caught = sig;
-	serve_leave(&node);
+	serve_begin_shutdown(&node);
 	(void)uv_timer_start(&stop_timer, stop, LEAVE_MS, 0);
 }
 
 static void
 on_hangup(uv_signal_t *h, int sig)
 {
-	bool good = trust_load(node.o.dir, node.o.id, &node.o.tls);
+	bool good = trust_load(node.options.dir, node.options.id,
+	    &node.options.tls);
 
 	(void)h;
 	(void)sig;
@@ -348,9 +350,9 @@ open_socket(struct node *n, const char *name)
 	char path[PATH_MAX];
 	int fd;
 
-	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/%s", n->o.dir,
-	    n->o.id, name) >= (int)sizeof(path))
-		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", n->o.dir);
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/%s", n->options.dir,
+	    n->options.id, name) >= (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", n->options.dir);
 	if ((fd = sock_listen(path, 0600)) == -1)
 		err(errno == EADDRINUSE ? EX_TEMPFAIL : exit_status(errno),
 		    "%s", path);
@@ -374,11 +376,16 @@ open_tcp(const char *address)
 	if ((fd = sock_tcp_listen(&places)) == -1)
 		err(errno == EADDRINUSE ? EX_TEMPFAIL : exit_status(errno),
 		    "%s", address);
-	/* Debian's /etc/hosts gives the machine's own name the address 127.0.1.1. */
+	/*
+	 * Debian's /etc/hosts gives the machine's own name the address
+	 * 127.0.1.1.
+	 */
 	if (sock_tcp_named(address) && sock_tcp_loopback(fd) &&
 	    strstr(address, "localhost") == NULL)
-		log_warn("loopback_name address=%s advice=\"other machines cannot reach "
-		    "it; give 0.0.0.0 to --bind or --listen\"", address);
+		log_warn(
+		    "loopback_name address=%s advice=\"other machines cannot "
+		    "reach it; give 0.0.0.0 to --bind or --listen\"",
+		    address);
 	return fd;
 }
 
@@ -386,12 +393,14 @@ static void
 warn_of_open_ports(const struct node *n, int clients, int peers)
 {
 	if (clients != -1 && !sock_tcp_loopback(clients) &&
-	    !node_needs_password(n) && n->o.tls.ca == NULL)
+	    !node_needs_password(n) && n->options.tls.ca == NULL)
 		log_warn("no_password address=%s advice=\"anybody who reaches "
-		    "it may do everything; see --password-file\"", n->o.listen);
+		    "it may do everything; see --password-file\"",
+		    n->options.listen);
 	if (peers != -1 && !sock_tcp_loopback(peers) && trust_plain_peers())
-		log_warn("plain_peers address=%s advice=\"callers need no key; see "
-		    "raft-machines(7)\"", n->disk.cluster.address);
+		log_warn("plain_peers address=%s advice=\"callers need no key; "
+		    "see raft-machines(7)\"",
+		    n->disk.cluster.address);
 }
 
 /* The sockets in the file system are always there, those of TCP if told. */
@@ -400,23 +409,30 @@ open_sockets(struct node *n)
 {
 	const char *own = n->disk.cluster.address;
 
-	if (n->o.bind != NULL && own[0] == '\0')
-		errx(EX_USAGE, "--bind: n%" PRIu64 " has no TCP address", n->o.id);
+	if (n->options.bind != NULL && own[0] == '\0')
+		errx(EX_USAGE, "--bind: n%" PRIu64 " has no TCP address",
+		    n->options.id);
 	listeners[0] = (struct listener){ .fd = open_socket(n, "client") };
-	listeners[1] = (struct listener){ .fd = open_socket(n, "raft"), .peers = true };
-	listeners[2] = (struct listener){ .fd = open_tcp(n->o.listen), .tcp = true };
+	listeners[1] = (struct listener){ .fd = open_socket(n, "raft"),
+	    .peers = true };
+	listeners[2] = (struct listener){ .fd = open_tcp(n->options.listen),
+	    .tcp = true };
 	listeners[3] = (struct listener){ .peers = true, .tcp = true,
-	    .fd = open_tcp(n->o.bind != NULL ? n->o.bind : own) };
+	    .fd = open_tcp(n->options.bind != NULL ? n->options.bind : own) };
 	warn_of_open_ports(n, listeners[2].fd, listeners[3].fd);
 	for (struct listener *l = listeners; l < listeners + LISTENERS; l++) {
 		l->poll.data = l;
-		if (l->fd != -1 && (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
+		if (l->fd != -1 &&
+		    (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
 		    uv_poll_start(&l->poll, UV_READABLE, on_listener) != 0))
 			errx(EX_OSERR, "cannot start the event loop");
 	}
 }
 
-/* libuv runs the handle that was started last first, and libraft's must precede ours. */
+/*
+ * libuv runs the handle that was started last first, and libraft's must precede
+ * ours.
+ */
 static void
 start_loop(uv_loop_t *l)
 {
@@ -465,14 +481,14 @@ main(int argc, char *argv[])
 	if (argc == 1 && strcmp(argv[0], SCRIPT_PROCESS) == 0)
 		script_main();
 	standard_streams();
-	n->o = (struct options){ .election_ms = 300, .heartbeat_ms = 50,
+	n->options = (struct options){ .election_ms = 300, .heartbeat_ms = 50,
 	    .reserve = UINT64_C(64) << 20, .ready_fd = -1,
 	    .snapshot_entries = SNAPSHOT_ENTRIES };
-	parse(&n->o, argc, argv);
-	warn_of_piped_input(&n->o);
-	(void)snprintf(id, sizeof(id), "n%" PRIu64, n->o.id);
-	log_init(id, n->o.quiet || n->o.last ? LOG_LEVEL_WARN :
-	    n->o.verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
+	parse(&n->options, argc, argv);
+	warn_of_piped_input(&n->options);
+	(void)snprintf(id, sizeof(id), "n%" PRIu64, n->options.id);
+	log_init(id, n->options.quiet || n->options.last ? LOG_LEVEL_WARN :
+	    n->options.verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "cannot set up signal handling");
 	n->conns_max = clients_max();
@@ -481,16 +497,17 @@ main(int argc, char *argv[])
 
 	serve_open(n);
 	access_load(n);
-	if (n->o.last)
+	if (n->options.last)
 		disk_inspect(&n->disk);
 	require_key_for_users(n);
-	(void)trust_load(n->o.dir, n->o.id, &n->o.tls);
+	(void)trust_load(n->options.dir, n->options.id, &n->options.tls);
 	open_sockets(n);
 	start_loop(n->loop);
 	serve_start(n);
-	if (n->o.times)
+	if (n->options.times)
 		log_info("ready");
-	ready_say(n->o.times, n->o.ready_fd);	/* -q is about the log */
+	/* -q is about the log */
+	ready_say(n->options.times, n->options.ready_fd);
 	(void)uv_run(n->loop, UV_RUN_DEFAULT);
 
 	consensus_close(n->consensus);

@@ -59,7 +59,7 @@ static bool
 is_refused(enum role role, bool in_multi, const char *line)
 {
 	const struct resp_request *request = parse_request(line);
-	struct node node = { .o.master_name = "main" };
+	struct node node = { .options.master_name = "main" };
 	struct user user = { "ann", "secret", role };
 	struct conn conn = { .node = &node, .role = role, .user = &user };
 	bool refused;
@@ -67,9 +67,9 @@ is_refused(enum role role, bool in_multi, const char *line)
 	TAILQ_INIT(&node.dirty);
 	STAILQ_INIT(&conn.slots);
 	conn.multi.open = in_multi;
-	command(&conn, request->argv, request->argc);
+	dispatch_command(&conn, request->argv, request->argc);
 	refused = conn.out.len > 0 && conn.out.data[0] == '-' &&
-	    conn.multi.spoiled == in_multi;
+	    conn.multi.has_error == in_multi;
 	buf_release(&conn.out);
 	return refused;
 }

@@ -34,64 +34,69 @@ read_users(const char *path, struct users *users, char why[WHY_SIZE])
 }
 
 void
-access_load(struct node *n)
+access_load(struct node *node)
 {
 	char why[WHY_SIZE];
 	int status;
 
-	if (n->o.password_file != NULL &&
-	    password_read(n->o.password_file, n->password) == -1)
+	if (node->options.password_file != NULL &&
+	    password_read(node->options.password_file, node->password) == -1)
 		errx(errno == EBADMSG ? EX_DATAERR : exit_status(errno),
-		    "%s: %s", n->o.password_file, password_strerror(errno));
-	if (n->o.users_file == NULL)
+		    "%s: %s", node->options.password_file,
+		    password_strerror(errno));
+	if (node->options.users_file == NULL)
 		return;
-	status = read_users(n->o.users_file, &n->users, why);
+	status = read_users(node->options.users_file, &node->users, why);
 	if (status != EX_OK)
 		errx(status, "%s", why);
 }
 
-/* Closing ends all that the old role began: waits, and queued commands. */
+/*
+ * Disconnect a client whose rights were reduced.  That also cancels its blocked
+ * requests and queued commands.
+ */
 static void
-review_client(struct conn *c, const struct users *users)
+recheck_client_access(struct conn *conn, const struct users *users)
 {
-	const struct user *now = users_find(users, resp_word(c->user->name));
+	const struct user *current = users_find(users,
+	    resp_word(conn->user->name));
 
-	if (now == NULL || now->role < c->role ||
-	    strcmp(now->password, c->user->password) != 0) {
+	if (current == NULL || current->role < conn->role ||
+	    strcmp(current->password, conn->user->password) != 0) {
 		log_warn("client_closed id=%" PRIu64 " why=access_withdrawn",
-		    c->id);
-		conn_close(c);
+		    conn->id);
+		conn_close(conn);
 		return;
 	}
-	c->user = now;
-	c->role = now->role;
+	conn->user = current;
+	conn->role = current->role;
 }
 
 bool
-access_reload(struct node *n)
+access_reload(struct node *node)
 {
 	char why[WHY_SIZE], quoted[2 * WHY_SIZE];
-	struct conn *c, *next;
+	struct conn *conn, *next;
 	struct users users;
 
-	if (n->o.users_file == NULL)
+	if (node->options.users_file == NULL)
 		return true;
-	if (read_users(n->o.users_file, &users, why) != EX_OK) {
+	if (read_users(node->options.users_file, &users, why) != EX_OK) {
 		log_error("reload_failed why=%s",
 		    log_quote(why, quoted, sizeof(quoted)));
 		return false;
 	}
-	for (c = LIST_FIRST(&n->conns); c != NULL; c = next) {
-		next = LIST_NEXT(c, entry);
-		if (c->user != NULL)
-			review_client(c, &users);
+	for (conn = LIST_FIRST(&node->conns); conn != NULL; conn = next) {
+		next = LIST_NEXT(conn, entry);
+		if (conn->user != NULL)
+			recheck_client_access(conn, &users);
 	}
-	users_release(&n->users);
-	n->users = users;
+	users_release(&node->users);
+	node->users = users;
 	return true;
 }
 
-/* It takes as long for a nearly right guess as for any of that length. */
+/* Compare in constant time, so that timing does not reveal a partial match. */
 static bool
 is_password(const char *password, const struct resp_arg *guess)
 {
@@ -104,53 +109,54 @@ is_password(const char *password, const struct resp_arg *guess)
 }
 
 bool
-access_log_in(struct conn *c, const struct resp_arg *argv, size_t argc)
+access_log_in(struct conn *conn, const struct resp_arg *argv, size_t argc)
 {
 	const struct user *user = NULL;
 	const char *password = "";
 
-	if (!node_needs_password(c->node)) {
-		conn_error(c, "ERR AUTH called without any password "
+	if (!node_needs_password(conn->node)) {
+		conn_reply_error(conn, "ERR AUTH called without any password "
 		    "configured");
 		return false;
 	}
 	if (argc == 1 || resp_is(&argv[0], USERS_DEFAULT))
-		password = c->node->password;
+		password = conn->node->password;
 	else
-		user = users_find(&c->node->users, argv[0]);
+		user = users_find(&conn->node->users, argv[0]);
 	if (user != NULL)
 		password = user->password;
 	if (!is_password(password, &argv[argc - 1])) {
 		trust_warn("client_refused", "password", "");
-		conn_error(c, "WRONGPASS invalid username-password pair or "
-		    "user is disabled.");
+		conn_reply_error(conn,
+		    "WRONGPASS invalid username-password pair or user is "
+		    "disabled.");
 		return false;
 	}
-	if (c->needs_password) {
-		c->user = user;
-		c->role = user != NULL ? user->role : ROLE_ADMIN;
+	if (conn->needs_password) {
+		conn->user = user;
+		conn->role = user != NULL ? user->role : ROLE_ADMIN;
 	}
 	return true;
 }
 
-/* A stranger does not even learn that a command is unknown. */
+/* An unauthenticated client does not even learn that a command is unknown. */
 bool
-access_allows(struct conn *c, const struct command *command)
+access_allows(struct conn *conn, const struct command *command)
 {
 	char text[256];
 
-	if (command != NULL && c->role >= command->role)
+	if (command != NULL && conn->role >= command->role)
 		return true;
-	if (c->role == ROLE_STRANGER) {
-		conn_error(c, "NOAUTH Authentication required.");
+	if (conn->role == ROLE_STRANGER) {
+		conn_reply_error(conn, "NOAUTH Authentication required.");
 		return false;
 	}
 	if (command == NULL)
 		return true;
 	(void)snprintf(text, sizeof(text),
-	    "NOPERM user %s has the role %s, but %s needs %s", c->user->name,
-	    users_role_name(c->role), command->name,
+	    "NOPERM user %s has the role %s, but %s needs %s", conn->user->name,
+	    users_role_name(conn->role), command->name,
 	    users_role_name(command->role));
-	conn_error(c, text);
+	conn_reply_error(conn, text);
 	return false;
 }

@@ -1,4 +1,4 @@
-/* admit: which requests a leader lets into its next round. */
+/* admit: decide which requests the leader accepts into its next round. */
 
 #include "serve.h"
 
@@ -10,19 +10,20 @@ _Static_assert(sizeof(releases) / sizeof(releases[0]) == FSM_LEVEL + 1,
 
 /* Returns NULL, or an error that is valid until the next call. */
 static const char *
-check_level(struct node *n, const struct request *q)
+check_level(struct node *node, const struct request *request)
 {
 	static char text[160];
 	struct fsm_info info;
 	unsigned int level;
 
-	fsm_get_info(n->fsm, &info);
+	fsm_get_info(node->fsm, &info);
 	if (info.level == FSM_LEVEL)
 		return NULL;
-	level = fsm_level_needed(q->command, q->argv, q->argc);
+	level = fsm_level_needed(request->command, request->argv,
+	    request->argc);
 	if (level <= info.level)
 		return NULL;
-	if (!consensus_is_serving(n->consensus))
+	if (!consensus_is_serving(node->consensus))
 		return CONSENSUS_TOO_NEW;
 	(void)snprintf(text, sizeof(text), ADMIT_TOO_OLD("%u", "%s"), level,
 	    releases[level]);
@@ -30,39 +31,42 @@ check_level(struct node *n, const struct request *q)
 }
 
 static const char *
-refusal(struct node *n, const struct request *q)
+check_write(struct node *node, const struct request *request)
 {
-	const char *error = check_level(n, q);
+	const char *error = check_level(node, request);
 
 	if (error != NULL)
 		return error;
-	if (n->disk.full && fsm_may_grow(n->fsm, q->command, q->argv) &&
-	    !fsm_is_request_done(n->fsm, q->client, q->client_len, q->seq))
-		return survey_seeking(n) ?
+	if (node->disk.full &&
+	    fsm_may_grow(node->fsm, request->command, request->argv) &&
+	    !fsm_is_request_done(node->fsm, request->client,
+	    request->client_len, request->seq))
+		return survey_is_seeking_successor(node) ?
 		    "BUSY the leader's disk is full; looking for another" :
 		    "NOSPACE the leader's disk is full";
 	return NULL;
 }
 
 /*
- * Deletes and renewals of leases are small, and must not be late.  A script
- * passes here, and is judged by the transaction that it makes.
+ * Only writes that add data are delayed, never deletes or lease renewals.  A
+ * script is checked later, when it has become a transaction.
  */
 bool
-admit_later(struct node *n, const struct request *q)
+admit_must_delay(struct node *node, const struct request *request)
 {
-	return request_writes(q) && consensus_disks_lag(n->consensus) &&
-	    fsm_may_grow(n->fsm, q->command, q->argv);
+	return request_writes(request) &&
+	    consensus_disks_lag(node->consensus) &&
+	    fsm_may_grow(node->fsm, request->command, request->argv);
 }
 
 void
-admit(struct node *n, const struct request *q)
+admit_request(struct node *node, const struct request *request)
 {
-	bool write = request_writes(q);
-	const char *error = write ? refusal(n, q) : NULL;
+	bool write = request_writes(request);
+	const char *error = write ? check_write(node, request) : NULL;
 
 	if (error != NULL)
-		slot_error(q->slot, error);
+		slot_reply_error(request->slot, error);
 	else
-		round_add(n, q, write);
+		round_add(node, request, write);
 }

@@ -7,9 +7,9 @@
 #include "serve.h"
 #include "lib/base/exits.h"
 
-/* An answer that waits for something to happen in the state. */
-struct park {
-	LIST_ENTRY(park) entry;
+/* A request that waits for a change of the state. */
+struct blocked_request {
+	LIST_ENTRY(blocked_request) entry;
 	struct node *node;
 	struct slot *slot;
 	uv_timer_t timer;
@@ -22,35 +22,35 @@ struct park {
 static void
 on_closed(uv_handle_t *h)
 {
-	struct park *p = h->data;
+	struct blocked_request *blocked = h->data;
 
-	buf_release(&p->args);
-	free(p->argv);
-	free(p);
+	buf_release(&blocked->args);
+	free(blocked->argv);
+	free(blocked);
 }
 
 static void
-leave(struct park *p)
+remove_blocked(struct blocked_request *blocked)
 {
-	LIST_REMOVE(p, entry);
-	p->node->parks_cnt--;
-	uv_close((uv_handle_t *)&p->timer, on_closed);
+	LIST_REMOVE(blocked, entry);
+	blocked->node->blocked_cnt--;
+	uv_close((uv_handle_t *)&blocked->timer, on_closed);
 }
 
-/* Answer if it can be answered; last: in any case. */
+/* Return true if the request was answered, as it always is with timed_out. */
 static bool
-look(struct park *p, bool last)
+try_to_answer(struct blocked_request *blocked, bool timed_out)
 {
 	struct buf out = { 0 };
 	int rc;
 
-	rc = fsm_poll_blocked(p->node->fsm, p->argv, p->argc, &p->cursor, last,
-	    &out);
+	rc = fsm_poll_blocked(blocked->node->fsm, blocked->argv, blocked->argc,
+	    &blocked->cursor, timed_out, &out);
 	if (rc == -1)
 		node_die(EX_OSERR, "out of memory");
 	if (rc == 1) {
-		slot_reply(p->slot, out.data, out.len);
-		leave(p);
+		slot_reply(blocked->slot, out.data, out.len);
+		remove_blocked(blocked);
 	}
 	buf_release(&out);
 	return rc == 1;
@@ -59,65 +59,69 @@ look(struct park *p, bool last)
 static void
 on_timer(uv_timer_t *t)
 {
-	(void)look(t->data, true);
+	(void)try_to_answer(t->data, true);
 }
 
-/* Whoever asked has gone, or says no more: he may still hear the answers. */
+/* Answer at once, because a client that has only half-closed can still read. */
 static void
-abandon(struct slot *s)
+on_client_gone(struct slot *slot)
 {
-	(void)look(s->waits, true);
+	(void)try_to_answer(slot->context, true);
 }
 
 static void
-copy_args(struct park *p, const struct request *q)
+copy_args(struct blocked_request *blocked, const struct request *request)
 {
 	size_t i, at = 0;
 
-	p->argc = q->argc;
-	p->argv = calloc(q->argc, sizeof(*p->argv));
-	if (p->argv == NULL)
+	blocked->argc = request->argc;
+	blocked->argv = calloc(request->argc, sizeof(*blocked->argv));
+	if (blocked->argv == NULL)
 		node_die(EX_OSERR, "out of memory");
-	for (i = 0; i < q->argc; i++)
-		node_must(buf_put(&p->args, q->argv[i].data, q->argv[i].len));
-	for (i = 0; i < q->argc; i++) {
-		p->argv[i].data = p->args.data == NULL ?
-		    (const unsigned char *)"" : p->args.data + at;
-		p->argv[i].len = q->argv[i].len;
-		at += q->argv[i].len;
+	for (i = 0; i < request->argc; i++)
+		node_check_alloc(buf_put(&blocked->args, request->argv[i].data,
+		    request->argv[i].len));
+	for (i = 0; i < request->argc; i++) {
+		blocked->argv[i].data = blocked->args.data == NULL ?
+		    (const unsigned char *)"" : blocked->args.data + at;
+		blocked->argv[i].len = request->argv[i].len;
+		at += request->argv[i].len;
 	}
 }
 
 void
-park_add(struct node *n, const struct request *q)
+blocked_add_request(struct node *node, const struct request *request)
 {
-	struct park *p;
-	int64_t ms = fsm_parse_timeout_ms(q->argv, q->argc);
+	struct blocked_request *blocked;
+	int64_t ms = fsm_parse_timeout_ms(request->argv, request->argc);
 
-	if (n->parks_cnt >= NODE_WAITS_MAX) {
-		conn_error(q->conn, "BUSY too many requests are waiting");
+	if (node->blocked_cnt >= NODE_WAITS_MAX) {
+		conn_reply_error(request->conn,
+		    "BUSY too many requests are waiting");
 		return;
 	}
-	p = node_alloc(sizeof(*p));
-	p->node = n;
-	p->slot = slot_new(q->conn);
-	slot_waits(p->slot, abandon, p);
-	copy_args(p, q);
-	LIST_INSERT_HEAD(&n->parks, p, entry);
-	n->parks_cnt++;
-	(void)uv_timer_init(n->loop, &p->timer);
-	p->timer.data = p;
-	if (!look(p, ms == 0))
-		(void)uv_timer_start(&p->timer, on_timer, (uint64_t)ms, 0);
+	blocked = node_alloc(sizeof(*blocked));
+	blocked->node = node;
+	blocked->slot = slot_new(request->conn);
+	slot_mark_blocked(blocked->slot, on_client_gone, blocked);
+	copy_args(blocked, request);
+	LIST_INSERT_HEAD(&node->blocked, blocked, entry);
+	node->blocked_cnt++;
+	(void)uv_timer_init(node->loop, &blocked->timer);
+	blocked->timer.data = blocked;
+	if (!try_to_answer(blocked, ms == 0))
+		(void)uv_timer_start(&blocked->timer, on_timer, (uint64_t)ms,
+		    0);
 }
 
 void
-park_look(struct node *n)
+blocked_poll_all(struct node *node)
 {
-	struct park *p, *next;
+	struct blocked_request *blocked, *next;
 
-	for (p = LIST_FIRST(&n->parks); p != NULL; p = next) {
-		next = LIST_NEXT(p, entry);
-		(void)look(p, false);
+	for (blocked = LIST_FIRST(&node->blocked); blocked != NULL;
+	    blocked = next) {
+		next = LIST_NEXT(blocked, entry);
+		(void)try_to_answer(blocked, false);
 	}
 }

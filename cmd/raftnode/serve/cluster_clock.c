@@ -1,64 +1,65 @@
 /*
- * cluster_clock: what time it is in the cluster, and whether this process has
- * stood still.
+ * cluster_clock: estimate the cluster's time, and detect stalls of this
+ * process.
  */
 
 #include "serve.h"
 
-#define HUNG_NS		INT64_C(500000000)	/* later than the loop wanted */
-#define WAKING_NS	INT64_C(1000000000)	/* and for so long after that */
+/* The process was stalled if its loop wakes this much too late. */
+#define STALL_NS	INT64_C(500000000)
+/* It still counts as stalled for this long afterwards. */
+#define WAKING_NS	INT64_C(1000000000)
 
 int64_t
-node_clock(const struct node *n)
+node_read_clock(const struct node *node)
 {
-	return n->clock_base + (boot_now_ns() - n->boot_base) / 1000000;
+	return node->clock_base + (boot_now_ns() - node->boot_base) / 1000000;
 }
 
 bool
-node_hung(const struct node *n)
+node_was_stalled(const struct node *node)
 {
 	int64_t now = boot_now_ns();
 
-	return now - n->wake_ns > HUNG_NS ||
-	    (n->hung_ns != 0 && now - n->hung_ns < WAKING_NS);
+	return now - node->wake_ns > STALL_NS ||
+	    (node->stalled_ns != 0 && now - node->stalled_ns < WAKING_NS);
 }
 
 /*
- * The next sweep or libraft's next tick ends the wait.  uv_backend_timeout() is
- * no help: after any change of a watcher it says 0, and the loop waits all the
- * same.
+ * The periodic timer or libraft's next tick ends the wait.
+ * uv_backend_timeout() cannot predict that: it returns 0 after any change of a
+ * watcher.
  */
 void
-node_waits(struct node *n)
+node_before_poll(struct node *node)
 {
 	int64_t now = boot_now_ns();
-	int64_t ms = (int64_t)uv_timer_get_due_in(&n->sweep_timer);
+	int64_t ms = (int64_t)uv_timer_get_due_in(&node->sweep_timer);
 
-	if (ms > n->o.heartbeat_ms)
-		ms = n->o.heartbeat_ms;
-	if (n->wake_ns != 0 && now - n->wake_ns > HUNG_NS) {
-		n->hung_ns = now;
-		n->hearing_ms = mono_now().ns / 1000000;
+	if (ms > node->options.heartbeat_ms)
+		ms = node->options.heartbeat_ms;
+	if (node->wake_ns != 0 && now - node->wake_ns > STALL_NS) {
+		node->stalled_ns = now;
+		node->listening_since_ms = mono_now().ns / 1000000;
 	}
-	n->wake_ns = now + ms * 1000000;
+	node->wake_ns = now + ms * 1000000;
 	/* A new connection is accepted in one turn, and read in the next. */
-	n->polled_ms = n->polling_ms;
-	n->polling_ms = mono_now().ns / 1000000;
+	node->polled_ms = node->polling_ms;
+	node->polling_ms = mono_now().ns / 1000000;
 }
 
 /*
- * While this node leads, its own clock is the one that counts.  One that hung
- * may apply what the next leader wrote before it notes that it does not lead
- * any more.
+ * A serving leader defines the cluster clock.  Any other node follows the log,
+ * including a stalled leader that has just been deposed.
  */
 void
-node_clock_set(struct node *n)
+node_sync_clock(struct node *node)
 {
 	struct fsm_info info;
 
-	if (consensus_is_serving(n->consensus))
+	if (consensus_is_serving(node->consensus))
 		return;
-	fsm_get_info(n->fsm, &info);
-	n->clock_base = info.clock_ms;
-	n->boot_base = boot_now_ns();
+	fsm_get_info(node->fsm, &info);
+	node->clock_base = info.clock_ms;
+	node->boot_base = boot_now_ns();
 }

@@ -1,9 +1,10 @@
 /*
- * conn: a client's connection.  Requests are read while there is room for their
- * answers; answers leave in the order of the requests, written once a turn of
- * the loop.  Limits slow down one connection, never others: while its answers
- * are large, it has few requests at a time.  Only a client that stopped reading
- * is hung up on, and only when there is no room for the answers of others.
+ * conn: read a client's requests, and send the replies in the same order, once
+ * in each turn of the event loop.
+ *
+ * Back-pressure applies to each connection separately: one with large replies
+ * may have only a few requests pending.  A client is disconnected only if it
+ * has stopped reading and its replies take memory that others need.
  */
 
 #include <sys/socket.h>
@@ -18,203 +19,209 @@
 #include "lib/os/sock.h"
 #include "lib/service/log.h"
 
-#define KEEP_SIZE	((size_t)262144) /* an empty buffer of more is freed */
-#define OUT_SLOW	(UINT64_C(1) << 20)	/* unwritten: read no more */
-#define OUT_SHORT	1024U	/* an answer this short always has room */
+/* A buffer that is larger than this is freed once it is empty. */
+#define KEEP_SIZE	((size_t)262144)
+/* With more unsent bytes than this, a connection is not read. */
+#define OUT_SLOW	(UINT64_C(1) << 20)
+/* A reply up to this size is never refused for lack of memory. */
+#define OUT_SHORT	1024U
+#define ACCEPTS_MAX	64	/* connections in one turn of the loop */
 #define STALLED_NS	INT64_C(10000000000)
 
 /* --- slots --------------------------------------------------------------- */
 
 struct slot *
-slot_new(struct conn *c)
+slot_new(struct conn *conn)
 {
-	struct slot *s = node_alloc(sizeof(*s));
+	struct slot *slot = node_alloc(sizeof(*slot));
 
-	s->conn = c;
-	s->soon = true;
-	s->resp3 = c->resp3;
-	STAILQ_INSERT_TAIL(&c->slots, s, entry);
-	c->slots_cnt++;
-	c->soon_cnt++;
-	return s;
+	slot->conn = conn;
+	slot->is_active = true;
+	slot->resp3 = conn->resp3;
+	STAILQ_INSERT_TAIL(&conn->slots, slot, entry);
+	conn->slots_cnt++;
+	conn->active_cnt++;
+	return slot;
 }
 
 static void
-not_soon(struct slot *s)
+deactivate_slot(struct slot *slot)
 {
-	s->conn->soon_cnt -= s->soon;
-	s->soon = false;
+	slot->conn->active_cnt -= slot->is_active;
+	slot->is_active = false;
 }
 
 void
-slot_waits(struct slot *s, void (*abandon)(struct slot *), void *waits)
+slot_mark_blocked(struct slot *slot, void (*abandon)(struct slot *),
+    void *context)
 {
-	s->abandon = abandon;
-	s->waits = waits;
-	not_soon(s);
+	slot->abandon = abandon;
+	slot->context = context;
+	deactivate_slot(slot);
 }
 
 static void
-mark_dirty(struct conn *c)
+mark_dirty(struct conn *conn)
 {
-	if (!c->dirty && !c->closing) {
-		c->dirty = true;
-		TAILQ_INSERT_TAIL(&c->node->dirty, c, dirty_entry);
+	if (!conn->dirty && !conn->closing) {
+		conn->dirty = true;
+		TAILQ_INSERT_TAIL(&conn->node->dirty, conn, dirty_entry);
 	}
 }
 
 static void
-put(struct buf *b, const void *data, size_t len)
+append_bytes(struct buf *buf, const void *data, size_t len)
 {
-	node_must(buf_put(b, data, len));
+	node_check_alloc(buf_put(buf, data, len));
 }
 
-/* An answer of this connection, if there is room for it. */
+/* Append a reply, or an error instead if too many replies are unsent. */
 static void
-put_answer(const struct slot *s, struct buf *b, const void *data, size_t len)
+put_answer(const struct slot *slot, struct buf *buf, const void *data,
+    size_t len)
 {
-	struct conn *c = s->conn;
-	size_t at = b->len;
+	struct conn *conn = slot->conn;
+	size_t at = buf->len;
 
-	c->answer_len -= c->answer_len / 4;
-	if (len > c->answer_len)
-		c->answer_len = len;
-	if (len > OUT_SHORT && c->node->out_bytes + len > NODE_OUT_ALL) {
-		data = s->write ?
+	conn->answer_len -= conn->answer_len / 4;
+	if (len > conn->answer_len)
+		conn->answer_len = len;
+	if (len > OUT_SHORT && conn->node->out_bytes + len > NODE_OUT_ALL) {
+		data = slot->write ?
 		    "-UNKNOWN too many answers are unread; perhaps done\r\n" :
 		    "-BUSY too many answers are unread\r\n";
 		len = strlen(data);
 	}
-	put(b, data, len);
-	if (s->resp3)
-		b->len = at + resp_convert_to_v3(b->data + at, len);
-	c->node->out_bytes += b->len - at;
+	append_bytes(buf, data, len);
+	if (slot->resp3)
+		buf->len = at + resp_convert_to_v3(buf->data + at, len);
+	conn->node->out_bytes += buf->len - at;
 }
 
-/* What is answered at the head of the line leaves. */
+/* Move the finished replies at the head of the queue to the output buffer. */
 static void
-advance(struct conn *c)
+queue_ready_replies(struct conn *conn)
 {
-	struct slot *s;
+	struct slot *slot;
 
-	while ((s = STAILQ_FIRST(&c->slots)) != NULL && s->done) {
-		STAILQ_REMOVE_HEAD(&c->slots, entry);
-		c->slots_cnt--;
-		c->held -= s->reply.len;
-		put(&c->out, s->reply.data, s->reply.len);
-		buf_release(&s->reply);
-		free(s);
+	while ((slot = STAILQ_FIRST(&conn->slots)) != NULL && slot->done) {
+		STAILQ_REMOVE_HEAD(&conn->slots, entry);
+		conn->slots_cnt--;
+		conn->held -= slot->reply.len;
+		append_bytes(&conn->out, slot->reply.data, slot->reply.len);
+		buf_release(&slot->reply);
+		free(slot);
 	}
-	mark_dirty(c);
+	mark_dirty(conn);
 }
 
-/* A detached slot has its reply, and takes the last place in the line. */
+/* Queue a detached slot again, after a line that announces its ticket. */
 static void
 attach_slot(struct slot *s)
 {
-	struct conn *c = s->conn;
-	struct slot *label = slot_new(c);
+	struct conn *conn = s->conn;
+	struct slot *label = slot_new(conn);
 
-	node_must(buf_printf(&label->reply, SLOT_RESULT "%" PRIu64 "\r\n",
-	    s->ticket));
-	not_soon(label);
+	node_check_alloc(buf_printf(&label->reply,
+	    SLOT_RESULT "%" PRIu64 "\r\n", s->ticket));
+	deactivate_slot(label);
 	label->done = true;
-	c->held += label->reply.len;
-	c->node->out_bytes += label->reply.len;
-	STAILQ_REMOVE(&c->detached, s, slot, entry);
-	STAILQ_INSERT_TAIL(&c->slots, s, entry);
-	advance(c);
+	conn->held += label->reply.len;
+	conn->node->out_bytes += label->reply.len;
+	STAILQ_REMOVE(&conn->detached, s, slot, entry);
+	STAILQ_INSERT_TAIL(&conn->slots, s, entry);
+	queue_ready_replies(conn);
 }
 
 void
-slot_reply(struct slot *s, const void *data, size_t len)
+slot_reply(struct slot *slot, const void *data, size_t len)
 {
 	struct resp_arg reply = { data, len };
-	struct conn *c;
+	struct conn *conn;
 
-	if (s == NULL)
+	if (slot == NULL)
 		return;
-	if (s->answered != NULL)
-		s->answered(s, &reply);
-	if ((c = s->conn) == NULL) {
-		free(s);
-		return;
-	}
-	not_soon(s);
-	if (c->delayed == s)
-		c->delayed = NULL;
-	if (s->ticket != 0)
-		attach_slot(s);
-	if (s == STAILQ_FIRST(&c->slots)) {
-		STAILQ_REMOVE_HEAD(&c->slots, entry);
-		c->slots_cnt--;
-		put_answer(s, &c->out, reply.data, reply.len);
-		free(s);
-		advance(c);
+	if (slot->answered != NULL)
+		slot->answered(slot, &reply);
+	if ((conn = slot->conn) == NULL) {
+		free(slot);
 		return;
 	}
-	s->done = true;
-	put_answer(s, &s->reply, reply.data, reply.len);
-	c->held += s->reply.len;
+	deactivate_slot(slot);
+	if (conn->delayed == slot)
+		conn->delayed = NULL;
+	if (slot->ticket != 0)
+		attach_slot(slot);
+	if (slot == STAILQ_FIRST(&conn->slots)) {
+		STAILQ_REMOVE_HEAD(&conn->slots, entry);
+		conn->slots_cnt--;
+		put_answer(slot, &conn->out, reply.data, reply.len);
+		free(slot);
+		queue_ready_replies(conn);
+		return;
+	}
+	slot->done = true;
+	put_answer(slot, &slot->reply, reply.data, reply.len);
+	conn->held += slot->reply.len;
 }
 
 struct slot *
-slot_detach(struct slot *s, uint64_t ticket)
+slot_detach(struct slot *slot, uint64_t ticket)
 {
 	struct slot *later = node_alloc(sizeof(*later));
 
-	later->conn = s->conn;
-	later->write = s->write;
+	later->conn = slot->conn;
+	later->write = slot->write;
 	later->ticket = ticket;
-	STAILQ_INSERT_TAIL(&s->conn->detached, later, entry);
-	s->conn->slots_cnt++;
-	slot_reply(s, SLOT_LATER, strlen(SLOT_LATER));
+	STAILQ_INSERT_TAIL(&slot->conn->detached, later, entry);
+	slot->conn->slots_cnt++;
+	slot_reply(slot, SLOT_LATER, strlen(SLOT_LATER));
 	return later;
 }
 
 void
-slot_error(struct slot *s, const char *text)
+slot_reply_error(struct slot *slot, const char *text)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	node_must(buf_printf(&b, "-%s\r\n", text));
-	slot_reply(s, b.data, b.len);
-	buf_release(&b);
+	node_check_alloc(buf_printf(&buf, "-%s\r\n", text));
+	slot_reply(slot, buf.data, buf.len);
+	buf_release(&buf);
 }
 
 void
-conn_reply(struct conn *c, const void *data, size_t len)
+conn_reply(struct conn *conn, const void *data, size_t len)
 {
-	slot_reply(slot_new(c), data, len);
+	slot_reply(slot_new(conn), data, len);
 }
 
 void
-conn_send(struct conn *c, struct buf *reply)
+conn_reply_buf(struct conn *conn, struct buf *reply)
 {
-	conn_reply(c, reply->data, reply->len);
+	conn_reply(conn, reply->data, reply->len);
 	buf_release(reply);
 }
 
 void
-conn_text(struct conn *c, const char *text)
+conn_reply_text(struct conn *conn, const char *text)
 {
-	conn_reply(c, text, strlen(text));
+	conn_reply(conn, text, strlen(text));
 }
 
 void
-conn_bulk(struct conn *c, const void *data, size_t len)
+conn_reply_bulk(struct conn *conn, const void *data, size_t len)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	node_must(resp_bulk(&b, data, len));
-	conn_send(c, &b);
+	node_check_alloc(resp_bulk(&buf, data, len));
+	conn_reply_buf(conn, &buf);
 }
 
 void
-conn_error(struct conn *c, const char *text)
+conn_reply_error(struct conn *conn, const char *text)
 {
-	c->multi.spoiled |= c->multi.open;
-	slot_error(slot_new(c), text);
+	conn->multi.has_error |= conn->multi.open;
+	slot_reply_error(slot_new(conn), text);
 }
 
 /* --- writing ------------------------------------------------------------- */
@@ -222,75 +229,80 @@ conn_error(struct conn *c, const char *text)
 static void
 on_drained(void *arg)
 {
-	struct conn *c = arg;
+	struct conn *conn = arg;
 
-	c->node->out_bytes -= c->writing;
-	c->writing = 0;
-	mark_dirty(c);
+	conn->node->out_bytes -= conn->writing;
+	conn->writing = 0;
+	mark_dirty(conn);
 }
 
 static void
-flush(struct conn *c)
+flush_output(struct conn *conn)
 {
-	c->dirty = false;
-	TAILQ_REMOVE(&c->node->dirty, c, dirty_entry);
-	if (c->closing || c->writing > 0)
+	conn->dirty = false;
+	TAILQ_REMOVE(&conn->node->dirty, conn, dirty_entry);
+	if (conn->closing || conn->writing > 0)
 		return;
-	if (!stream_write(c->stream, c->out.data, c->out.len)) {
-		conn_close(c);
+	if (!stream_write(conn->stream, conn->out.data, conn->out.len)) {
+		conn_close(conn);
 		return;
 	}
-	c->writing = stream_unsent(c->stream);
-	c->node->out_bytes = c->node->out_bytes - c->out.len + c->writing;
-	c->out.len = 0;
-	if (c->out.cap > KEEP_SIZE)
-		buf_release(&c->out);
-	if (c->ending && c->slots_cnt == 0 && c->writing == 0)
-		conn_close(c);
+	conn->writing = stream_unsent(conn->stream);
+	conn->node->out_bytes = conn->node->out_bytes - conn->out.len +
+	    conn->writing;
+	conn->out.len = 0;
+	if (conn->out.cap > KEEP_SIZE)
+		buf_release(&conn->out);
+	if (conn->ending && conn->slots_cnt == 0 && conn->writing == 0)
+		conn_close(conn);
 }
 
 static void
-conn_free(struct conn *c)
+conn_free(struct conn *conn)
 {
-	buf_release(&c->in);
-	buf_release(&c->out);
-	free(c);
+	buf_release(&conn->in);
+	buf_release(&conn->out);
+	free(conn);
 }
 
 void
-conn_flush_all(struct node *n)
+conn_flush_all(struct node *node)
 {
-	struct conn *c, *next;
+	struct conn *conn, *next;
 
-	while ((c = TAILQ_FIRST(&n->dirty)) != NULL)
-		flush(c);
-	/* Here no caller uses them any more. */
-	for (c = TAILQ_FIRST(&n->closed); c != NULL; c = next) {
-		next = TAILQ_NEXT(c, dirty_entry);
-		conn_free(c);
+	while ((conn = TAILQ_FIRST(&node->dirty)) != NULL)
+		flush_output(conn);
+	/*
+	 * Free closed connections only here, where no caller can still use
+	 * them.
+	 */
+	for (conn = TAILQ_FIRST(&node->closed); conn != NULL; conn = next) {
+		next = TAILQ_NEXT(conn, dirty_entry);
+		conn_free(conn);
 	}
-	TAILQ_INIT(&n->closed);
+	TAILQ_INIT(&node->closed);
 }
 
-/* Clients that have taken nothing for long, when others need the room. */
+/* When reply memory is scarce, close the clients that have stopped reading. */
 void
-conn_sweep(struct node *n)
+conn_close_stalled(struct node *node)
 {
 	int64_t now = mono_now().ns;
-	struct conn *c, *next;
+	struct conn *conn, *next;
 	size_t unread;
 
-	for (c = LIST_FIRST(&n->conns); c != NULL; c = next) {
-		next = LIST_NEXT(c, entry);
-		unread = c->out.len + stream_unsent(c->stream);
-		if (unread != c->unread || unread <= OUT_SLOW || c->peer) {
-			c->unread = unread;
-			c->took_ns = now;
-		} else if (now - c->took_ns > STALLED_NS &&
-		    n->out_bytes > NODE_OUT_ALL / 2) {
+	for (conn = LIST_FIRST(&node->conns); conn != NULL; conn = next) {
+		next = LIST_NEXT(conn, entry);
+		unread = conn->out.len + stream_unsent(conn->stream);
+		if (unread != conn->unread || unread <= OUT_SLOW ||
+		    conn->peer) {
+			conn->unread = unread;
+			conn->progress_ns = now;
+		} else if (now - conn->progress_ns > STALLED_NS &&
+		    node->out_bytes > NODE_OUT_ALL / 2) {
 			log_warn("client_closed id=%llu why=unread_replies",
-			    (unsigned long long)c->id);
-			conn_close(c);
+			    (unsigned long long)conn->id);
+			conn_close(conn);
 		}
 	}
 }
@@ -298,30 +310,31 @@ conn_sweep(struct node *n)
 /* --- reading ------------------------------------------------------------- */
 
 static bool
-at_limit(const struct conn *c)
+is_at_reply_limit(const struct conn *conn)
 {
-	return c->slots_cnt >= NODE_SLOTS_MAX ||
-	    c->held + c->soon_cnt * c->answer_len >= NODE_OUT_MAX ||
-	    c->out.len + c->writing > OUT_SLOW;
+	return conn->slots_cnt >= NODE_SLOTS_MAX ||
+	    conn->held + conn->active_cnt * conn->answer_len >= NODE_OUT_MAX ||
+	    conn->out.len + conn->writing > OUT_SLOW;
 }
 
 static bool
-must_stop(const struct conn *c)
+must_stop_reading(const struct conn *conn)
 {
-	return at_limit(c) || c->paused || c->delayed != NULL ||
-	    c->node->entry_full || c->node->closing || c->node->job_starves ||
-	    (c->node->leaving && !c->peer);
+	return is_at_reply_limit(conn) || conn->paused ||
+	    conn->delayed != NULL || conn->node->entry_full ||
+	    conn->node->closing || conn->node->script_is_starving ||
+	    (conn->node->leaving && !conn->peer);
 }
 
 static void
-stop(struct conn *c)
+stop_reading(struct conn *conn)
 {
-	if (c->stopped)
+	if (conn->stopped)
 		return;
-	c->stopped = true;
-	c->stopped_ms = c->node->polled_ms;
-	TAILQ_INSERT_TAIL(&c->node->stopped, c, stopped_entry);
-	stream_pause(c->stream, true);
+	conn->stopped = true;
+	conn->stopped_ms = conn->node->polled_ms;
+	TAILQ_INSERT_TAIL(&conn->node->stopped, conn, stopped_entry);
+	stream_pause(conn->stream, true);
 }
 
 /*
@@ -329,220 +342,229 @@ stop(struct conn *c)
  * answers or by waiting for an event: that may last for ever.
  */
 int64_t
-conn_unread_since_ms(const struct node *n)
+conn_unread_since_ms(const struct node *node)
 {
-	const struct conn *c;
+	const struct conn *conn;
 
-	TAILQ_FOREACH(c, &n->stopped, stopped_entry)
-		if (c->soon_cnt > 0 || !at_limit(c))
-			return c->stopped_ms;
-	return n->polled_ms;
+	TAILQ_FOREACH(conn, &node->stopped, stopped_entry)
+		if (conn->active_cnt > 0 || !is_at_reply_limit(conn))
+			return conn->stopped_ms;
+	return node->polled_ms;
 }
 
-/* Run what has come, until it is used up or the answers have no room. */
 static void
-consume(struct conn *c)
+run_buffered_requests(struct conn *conn)
 {
 	size_t used = 0, len;
 
-	while (!c->closing && !c->ending && used < c->in.len) {
-		if (must_stop(c)) {
-			stop(c);
+	while (!conn->closing && !conn->ending && used < conn->in.len) {
+		if (must_stop_reading(conn)) {
+			stop_reading(conn);
 			break;
 		}
-		len = c->node->take_request(c, c->in.data + used,
-		    c->in.len - used);
+		len = conn->node->take_request(conn, conn->in.data + used,
+		    conn->in.len - used);
 		if (len == 0)
 			break;
 		used += len;
 	}
-	if (c->closing)
+	if (conn->closing)
 		return;
-	if (c->role != ROLE_STRANGER)
-		stream_trust(c->stream);
-	buf_drop(&c->in, used);
-	if (c->in.len == 0 && c->in.cap > KEEP_SIZE)
-		buf_release(&c->in);
+	if (conn->role != ROLE_STRANGER)
+		stream_trust(conn->stream);
+	buf_drop(&conn->in, used);
+	if (conn->in.len == 0 && conn->in.cap > KEEP_SIZE)
+		buf_release(&conn->in);
 }
 
-/* Nobody will ask for what is waited for. */
 static void
-abandon_all(struct conn *c)
+abandon_blocked_requests(struct conn *conn)
 {
-	struct slot *s = STAILQ_FIRST(&c->slots);
+	struct slot *slot = STAILQ_FIRST(&conn->slots);
 	void (*abandon)(struct slot *);
 
-	while (s != NULL) {
-		if ((abandon = s->abandon) == NULL) {
-			s = STAILQ_NEXT(s, entry);
+	while (slot != NULL) {
+		if ((abandon = slot->abandon) == NULL) {
+			slot = STAILQ_NEXT(slot, entry);
 			continue;
 		}
-		s->abandon = NULL;
-		abandon(s);		/* frees it, and perhaps others */
-		s = STAILQ_FIRST(&c->slots);
+		slot->abandon = NULL;
+		/* This frees the slot and perhaps others, so start over. */
+		abandon(slot);
+		slot = STAILQ_FIRST(&conn->slots);
 	}
 }
 
-/* Half closed: answers may still be on their way out. */
+/* A half-closed connection stays open until its replies have been sent. */
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	struct conn *c = arg;
+	struct conn *conn = arg;
 
-	if (!half) {
-		conn_close(c);
+	if (!half_closed) {
+		conn_close(conn);
 		return;
 	}
-	c->ending = true;
-	abandon_all(c);
-	mark_dirty(c);
+	conn->ending = true;
+	abandon_blocked_requests(conn);
+	mark_dirty(conn);
 }
 
 static void
 on_read(void *arg, const unsigned char *data, size_t len)
 {
-	struct conn *c = arg;
+	struct conn *conn = arg;
 
 	/*
-	 * The client may have asked another node by now, even for the opposite.
+	 * After a stall, drop the requests of a client that has left.  It may
+	 * have sent newer writes to another node meanwhile.
 	 */
-	if (node_hung(c->node) && stream_abandoned(c->stream)) {
+	if (node_was_stalled(conn->node) && stream_abandoned(conn->stream)) {
 		log_warn("client_closed id=%llu why=too_late",
-		    (unsigned long long)c->id);
-		conn_close(c);
-	} else if (buf_put(&c->in, data, len) == -1) {
-		conn_close(c);
+		    (unsigned long long)conn->id);
+		conn_close(conn);
+	} else if (buf_put(&conn->in, data, len) == -1) {
+		conn_close(conn);
 	} else {
-		consume(c);
+		run_buffered_requests(conn);
 	}
 }
 
 bool
-conn_resume_all(struct node *n)
+conn_resume_all(struct node *node)
 {
-	struct conn *c, *next;
+	struct conn *conn, *next;
 	bool any = false;
 
-	for (c = TAILQ_FIRST(&n->stopped); c != NULL; c = next) {
-		next = TAILQ_NEXT(c, stopped_entry);
-		if (must_stop(c))
+	for (conn = TAILQ_FIRST(&node->stopped); conn != NULL; conn = next) {
+		next = TAILQ_NEXT(conn, stopped_entry);
+		if (must_stop_reading(conn))
 			continue;
-		TAILQ_REMOVE(&n->stopped, c, stopped_entry);
-		c->stopped = false;
-		consume(c);
-		if (!c->stopped && !c->closing && !c->ending)
-			stream_pause(c->stream, false);
+		TAILQ_REMOVE(&node->stopped, conn, stopped_entry);
+		conn->stopped = false;
+		run_buffered_requests(conn);
+		if (!conn->stopped && !conn->closing && !conn->ending)
+			stream_pause(conn->stream, false);
 		any = true;
 	}
 	return any;
 }
 
-/* --- beginning and end --------------------------------------------------- */
+/* --- opening and closing ------------------------------------------------- */
 
 struct conn *
-conn_new(struct node *n, struct stream *s, bool peer)
+conn_new(struct node *node, struct stream *stream, bool peer)
 {
 	static const struct stream_owner owner = { on_read, on_ended,
 	    on_drained };
-	struct conn *c = node_alloc(sizeof(*c));
+	struct conn *conn = node_alloc(sizeof(*conn));
 
-	c->node = n;
-	c->stream = s;
-	c->peer = peer;
-	c->role = ROLE_ADMIN;
-	c->id = ++n->next_conn;
-	c->answer_len = FSM_VALUE_MAX;	/* until it is known */
-	STAILQ_INIT(&c->slots);
-	STAILQ_INIT(&c->detached);
-	LIST_INSERT_HEAD(&n->conns, c, entry);
-	n->conns_cnt++;
-	stream_own(s, &owner, c);
-	return c;
+	conn->node = node;
+	conn->stream = stream;
+	conn->peer = peer;
+	conn->role = ROLE_ADMIN;
+	conn->id = ++node->next_conn;
+	conn->answer_len = FSM_VALUE_MAX; /* Assume large replies at first. */
+	STAILQ_INIT(&conn->slots);
+	STAILQ_INIT(&conn->detached);
+	LIST_INSERT_HEAD(&node->conns, conn, entry);
+	node->conns_cnt++;
+	stream_own(stream, &owner, conn);
+	return conn;
 }
 
 static void
-refuse(struct stream *s, const char *text)
+refuse_connection(struct stream *stream, const char *text)
 {
-	/* A fresh socket takes this much at once; TLS is not ready for it. */
-	(void)stream_write(s, text, strlen(text));
-	stream_close(s);
+	/*
+	 * A new socket accepts this short text at once.  TLS clients do not get
+	 * it.
+	 */
+	(void)stream_write(stream, text, strlen(text));
+	stream_close(stream);
 }
 
-/* Not logged: refused clients try again many times a second. */
+/* Refusals are not logged, because clients retry many times a second. */
 bool
-conn_admit(const struct node *n, struct stream *s)
+conn_admit(const struct node *node, struct stream *stream)
 {
-	if (n->conns_cnt < n->conns_max ||
+	if (node->conns_cnt < node->conns_max ||
 	    stream_evict(STREAM_CLIENT, "too_many"))
 		return true;
-	refuse(s, "-BUSY too many connections\r\n");
+	refuse_connection(stream, "-BUSY too many connections\r\n");
 	return false;
 }
 
 void
-conn_accept(struct node *n, int listener, bool tcp)
+conn_accept(struct node *node, int listener, bool tcp)
 {
 	struct sock_peer who = { 0 };
-	bool stranger = tcp && node_needs_password(n);
+	bool needs_password = tcp && node_needs_password(node);
 	int fd, i;
 
-	for (i = 0; i < 64 && (fd = sock_accept(listener)) != -1; i++) {
-		struct stream *s = stream_open(fd, STREAM_CLIENT, tcp,
-		    stranger);
+	for (i = 0; i < ACCEPTS_MAX && (fd = sock_accept(listener)) != -1;
+	    i++) {
+		struct stream *stream = stream_open(fd, STREAM_CLIENT, tcp,
+		    needs_password);
 
 		if (tcp ? sock_tcp_expect_client(fd) == -1 :
 		    sock_check(fd, false, &who) == -1) {
 			log_warn("client_refused uid=%ju",
 			    (uintmax_t)who.uid);
-			refuse(s, "-NOPERM this node serves its own user\r\n");
-		} else if (conn_admit(n, s)) {
-			struct conn *c = conn_new(n, s, false);
-			socklen_t len = sizeof(c->called);
+			refuse_connection(stream,
+			    "-NOPERM this node serves its own user\r\n");
+		} else if (conn_admit(node, stream)) {
+			struct conn *conn = conn_new(node, stream, false);
+			socklen_t len = sizeof(conn->local_address);
 
-			c->needs_password = stranger;
-			if (stranger)
-				c->role = ROLE_STRANGER;
+			conn->needs_password = needs_password;
+			if (needs_password)
+				conn->role = ROLE_STRANGER;
 			if (tcp)
 				(void)getsockname(fd,
-				    (struct sockaddr *)&c->called, &len);
+				    (struct sockaddr *)&conn->local_address,
+				    &len);
 		}
 	}
 }
 
 void
-conn_close(struct conn *c)
+conn_close(struct conn *conn)
 {
-	struct slot *s;
+	struct slot *slot;
 
-	if (c->closing)
+	if (conn->closing)
 		return;
-	c->closing = true;
-	buf_release(&c->multi.txn.body);
-	if (c->dirty) {
-		c->dirty = false;
-		TAILQ_REMOVE(&c->node->dirty, c, dirty_entry);
+	conn->closing = true;
+	buf_release(&conn->multi.txn.body);
+	if (conn->dirty) {
+		conn->dirty = false;
+		TAILQ_REMOVE(&conn->node->dirty, conn, dirty_entry);
 	}
-	if (c->stopped) {
-		c->stopped = false;
-		TAILQ_REMOVE(&c->node->stopped, c, stopped_entry);
+	if (conn->stopped) {
+		conn->stopped = false;
+		TAILQ_REMOVE(&conn->node->stopped, conn, stopped_entry);
 	}
-	LIST_REMOVE(c, entry);
-	c->node->conns_cnt--;
-	c->node->out_bytes -= c->out.len + c->writing;
-	STAILQ_CONCAT(&c->slots, &c->detached);
-	/* Whoever has an open slot will answer it, and it frees itself then. */
-	while ((s = STAILQ_FIRST(&c->slots)) != NULL) {
-		STAILQ_REMOVE_HEAD(&c->slots, entry);
-		if (s->done) {
-			c->node->out_bytes -= s->reply.len;
-			buf_release(&s->reply);
-			free(s);
+	LIST_REMOVE(conn, entry);
+	conn->node->conns_cnt--;
+	conn->node->out_bytes -= conn->out.len + conn->writing;
+	STAILQ_CONCAT(&conn->slots, &conn->detached);
+	/*
+	 * An unanswered slot stays with its owner, and is freed by
+	 * slot_reply().
+	 */
+	while ((slot = STAILQ_FIRST(&conn->slots)) != NULL) {
+		STAILQ_REMOVE_HEAD(&conn->slots, entry);
+		if (slot->done) {
+			conn->node->out_bytes -= slot->reply.len;
+			buf_release(&slot->reply);
+			free(slot);
 			continue;
 		}
-		s->conn = NULL;
-		if (s->abandon != NULL)
-			s->abandon(s);
+		slot->conn = NULL;
+		if (slot->abandon != NULL)
+			slot->abandon(slot);
 	}
-	stream_close(c->stream);
-	TAILQ_INSERT_TAIL(&c->node->closed, c, dirty_entry);
+	stream_close(conn->stream);
+	TAILQ_INSERT_TAIL(&conn->node->closed, conn, dirty_entry);
 }

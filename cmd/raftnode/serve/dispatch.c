@@ -1,7 +1,7 @@
 /*
- * dispatch: what a request asks for, and where it is answered: here, behind
- * the log, or by the leader.  Every request passes dispatch_request(), and so
- * does the command inside REQ or FWD.
+ * dispatch: look up a request's command, check its access, and route it to a
+ * local handler or to the leader.  Every request passes dispatch_request(), and
+ * so does the command inside REQ or FWD.
  */
 
 #include <string.h>
@@ -10,13 +10,13 @@
 #include "lib/base/exits.h"
 #include "lib/service/log.h"
 
-#define RELAY_MS_MAX	3600000
-#define ANY		RESP_ARGS_MAX
+#define NODE_QUERY_MS_MAX	3600000
+#define ANY			RESP_ARGS_MAX
 /* raftctl takes this for the answer of a node that is too old. */
-#define NOT_FOR_PEERS	"ERR not a forwarded request"
+#define NOT_FOR_PEERS		"ERR not a forwarded request"
 
 static bool
-consistency(const struct resp_arg *arg, enum consistency *out)
+parse_consistency(const struct resp_arg *arg, enum consistency *out)
 {
 	if (resp_is(arg, "linear"))
 		*out = READ_LINEAR;
@@ -32,94 +32,102 @@ consistency(const struct resp_arg *arg, enum consistency *out)
 /* --- commands about the state -------------------------------------------- */
 
 void
-command_read(struct node *n, const struct resp_arg *argv, size_t argc,
+dispatch_local_read(struct node *node, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	if (resp_is(&argv[0], "MEMBER"))
-		info_members(n, out);
+		info_format_members(node, out);
 	else
-		node_must(fsm_read(n->fsm, argv, argc, node_clock(n), out));
+		node_check_alloc(fsm_read(node->fsm, argv, argc,
+		    node_read_clock(node), out));
 }
 
 static void
-read_here(const struct request *q)
+read_locally(const struct request *request)
 {
-	struct slot *slot = q->slot;
+	struct slot *slot = request->slot;
 	struct buf out = { 0 };
 
 	if (slot == NULL)
-		slot = slot_new(q->conn);
-	command_read(q->conn->node, q->argv, q->argc, &out);
+		slot = slot_new(request->conn);
+	dispatch_local_read(request->conn->node, request->argv, request->argc,
+	    &out);
 	slot_reply(slot, out.data, out.len);
 	buf_release(&out);
 }
 
-/* Is all done that this client has asked for before? */
 static bool
-next_in_turn(const struct request *q)
+has_no_earlier_requests(const struct request *request)
 {
-	return STAILQ_EMPTY(&q->conn->slots);
+	return STAILQ_EMPTY(&request->conn->slots);
 }
 
-/* Has the state all that there is, and nothing that is over? */
+/* The state must include this client's earlier writes, and no expired key. */
 static bool
-is_present(const struct node *n, const struct request *q)
+can_leader_read_now(const struct node *node, const struct request *request)
 {
-	return consensus_is_serving(n->consensus) && next_in_turn(q) &&
-	    fsm_get_next_expiry(n->fsm) > node_clock(n);
+	return consensus_is_serving(node->consensus) &&
+	    has_no_earlier_requests(request) &&
+	    fsm_get_next_expiry(node->fsm) > node_read_clock(node);
 }
 
 static void
-route_read(const struct request *q)
+route_read(const struct request *request)
 {
-	const struct node *n = q->conn->node;
+	const struct node *node = request->conn->node;
 
-	if (q->consistency == READ_STALE ||
-	    (q->consistency == READ_LEADER && is_present(n, q)))
-		read_here(q);
+	if (request->consistency == READ_STALE ||
+	    (request->consistency == READ_LEADER &&
+	    can_leader_read_now(node, request)))
+		read_locally(request);
 	else
-		forward_request(q);
+		forward_request(request);
 }
 
 static void
-on_setnx(struct slot *s, struct resp_arg *reply)
+convert_setnx_reply(struct slot *slot, struct resp_arg *reply)
 {
-	(void)s;
+	(void)slot;
 	if (reply->data[0] != '-')
 		*reply = resp_word(reply->data[0] == '+' ? ":1\r\n" : ":0\r\n");
 }
 
 /*
- * Sessions keep their answers outside the quota.  SETNX needs no level 2 as SET
- * NX.
+ * A session may not store a value as its reply, because sessions are outside
+ * the quota.  SETNX is sent as SET NX, which also works below level 2.
  */
 static void
-route_write(const struct request *q)
+route_write(const struct request *request)
 {
-	struct traits traits = command_get_traits(q->command, q->argv, q->argc);
+	struct traits traits = command_get_traits(request->command,
+	    request->argv, request->argc);
 
-	if (fsm_has_repeated_option(q->argv, q->argc))
-		conn_error(q->conn, FSM_REPEATED_OPTION);
-	else if (q->client_len > 0 && (traits.flags & RETURNS_VALUES) != 0)
-		conn_error(q->conn,
+	if (fsm_has_repeated_option(request->argv, request->argc))
+		conn_reply_error(request->conn, FSM_REPEATED_OPTION);
+	else if (request->client_len > 0 &&
+	    (traits.flags & RETURNS_VALUES) != 0)
+		conn_reply_error(request->conn,
 		    "ERR REQ takes no write that answers with a value");
-	else if (q->client_len == 0 && resp_is(q->argv, "SETNX"))
-		forward_for(q->conn,
-		    (struct resp_arg[]){ resp_word("SET"), q->argv[1],
-		    q->argv[2], resp_word("NX") }, 4, on_setnx);
+	else if (request->client_len == 0 && resp_is(request->argv, "SETNX"))
+		forward_substitute(request->conn,
+		    (struct resp_arg[]){ resp_word("SET"), request->argv[1],
+		    request->argv[2], resp_word("NX") }, 4,
+		    convert_setnx_reply);
 	else
-		forward_request(q);
+		forward_request(request);
 }
 
-/* A library would take an error among the values for a value. */
+/*
+ * Fail the whole MGET, because a library would take a nested error for a value.
+ */
 static void
-on_many_values(struct slot *s, struct resp_arg *reply)
+check_long_mget_reply(struct slot *slot, struct resp_arg *reply)
 {
 	struct resp_arg rest = *reply, text;
 	int64_t number;
 	int type;
 
-	forward_explain(s, reply);
+	forward_explain_old_leader(slot, reply);
 	if (reply->data[0] == '-')
 		return;
 	do
@@ -130,22 +138,24 @@ on_many_values(struct slot *s, struct resp_arg *reply)
 		    "have at most 16 MiB\r\n");
 }
 
-/* Nodes pass on few arguments, so a long MGET becomes a transaction of GETs. */
+/*
+ * FWD takes only few arguments, so a long MGET becomes a transaction of GETs.
+ */
 static void
-read_many_keys(const struct request *q)
+read_many_keys(const struct request *request)
 {
 	struct resp_arg get[2] = { resp_word("GET") };
 	struct fsm_txn_request packed;
 	struct fsm_txn txn = { 0 };
-	struct request whole = *q;
+	struct request whole = *request;
 
-	for (size_t i = 1; i < q->argc; i++) {
+	for (size_t i = 1; i < request->argc; i++) {
 		const char *error;
 
-		get[1] = q->argv[i];
+		get[1] = request->argv[i];
 		error = fsm_txn_add(&txn, get, 2);
 		if (error != NULL) {
-			conn_error(q->conn, error);
+			conn_reply_error(request->conn, error);
 			buf_release(&txn.body);
 			return;
 		}
@@ -154,217 +164,229 @@ read_many_keys(const struct request *q)
 	whole.command = command_find(packed.argv);
 	whole.argv = packed.argv;
 	whole.argc = packed.argc;
-	whole.slot = slot_new(q->conn);
-	whole.slot->answered = on_many_values;
+	whole.slot = slot_new(request->conn);
+	whole.slot->answered = check_long_mget_reply;
 	route_read(&whole);
 	buf_release(&txn.body);
 }
 
 static void
-route_long_request(const struct request *q)
+route_long_request(const struct request *request)
 {
-	if (resp_is(q->argv, "MGET") && !q->conn->multi.open) {
-		read_many_keys(q);
+	if (resp_is(request->argv, "MGET") && !request->conn->multi.open) {
+		read_many_keys(request);
 		return;
 	}
-	if (resp_is(q->argv, "WATCH"))
-		q->conn->multi.unguarded = true;
-	conn_error(q->conn, "TOOBIG too many arguments");
+	if (resp_is(request->argv, "WATCH"))
+		request->conn->multi.watch_failed = true;
+	conn_reply_error(request->conn, "TOOBIG too many arguments");
 }
 
 /* --- from a request to its handler --------------------------------------- */
 
 static void
-misused(const struct request *q)
+reply_wrong_argc(const struct request *request)
 {
 	char text[128];
 
 	(void)snprintf(text, sizeof(text),
 	    "ERR wrong number of arguments for '%.*s' command",
-	    (int)(q->argv[0].len < 32 ? q->argv[0].len : 32),
-	    (const char *)q->argv[0].data);
-	conn_error(q->conn, text);
+	    (int)(request->argv[0].len < 32 ? request->argv[0].len : 32),
+	    (const char *)request->argv[0].data);
+	conn_reply_error(request->conn, text);
 }
 
 static void
-unknown(const struct request *q)
+reply_unknown_command(const struct request *request)
 {
 	char text[128];
-	size_t i, len = q->argv[0].len < 64 ? q->argv[0].len : 64;
+	size_t i, len = request->argv[0].len < 64 ? request->argv[0].len : 64;
 
 	(void)snprintf(text, sizeof(text), "ERR unknown command '%.*s'",
-	    (int)len, (const char *)q->argv[0].data);
+	    (int)len, (const char *)request->argv[0].data);
 	for (i = 0; text[i] != '\0'; i++)
 		if ((unsigned char)text[i] < ' ')
 			text[i] = '?';
-	conn_error(q->conn, text);
+	conn_reply_error(request->conn, text);
 }
 
 /* origin is the flag that says where the request has come from. */
 static const struct command *
-find_row(const struct request *q, unsigned int origin)
+find_command(const struct request *request, unsigned int origin)
 {
 	const struct command *row = NULL;
 
 	if (origin != FROM_PEER)
-		row = command_search(state_commands, q->argv, q->argc, origin);
+		row = command_search(state_commands, request->argv,
+		    request->argc, origin);
 	if (row == NULL)
-		row = command_search(node_commands, q->argv, q->argc, origin);
+		row = command_search(node_commands, request->argv,
+		    request->argc, origin);
 	if (row != NULL && (row->flags & SENTINEL_ONLY) != 0 &&
-	    q->conn->node->o.master_name == NULL)
+	    request->conn->node->options.master_name == NULL)
 		return NULL;
 	return row;
 }
 
 static void
-dispatch_request(struct request *q, unsigned int origin)
+dispatch_request(struct request *request, unsigned int origin)
 {
-	static struct rewritten_request room;
-	const struct command *row = find_row(q, origin);
-	struct conn *c = q->conn;
+	static struct rewritten_request rewritten;
+	const struct command *row = find_command(request, origin);
+	struct conn *conn = request->conn;
 
-	row = command_rewrite(row, &q->argv, &q->argc, &room);
-	q->command = row;
-	if (!access_allows(c, row))
+	row = command_rewrite(row, &request->argv, &request->argc, &rewritten);
+	request->command = row;
+	if (!access_allows(conn, row))
 		return;
-	if (!c->peer && q->argc > NODE_ARGS_MAX)
-		route_long_request(q);
-	else if (c->multi.open &&
+	if (!conn->peer && request->argc > NODE_ARGS_MAX)
+		route_long_request(request);
+	else if (conn->multi.open &&
 	    (row == NULL || (row->flags & NOT_QUEUED) == 0))
-		multi_queue(q);
-	else if (origin == FROM_PEER && !command_accepts_argc(row, q->argc))
-		conn_error(c, NOT_FOR_PEERS);
+		multi_queue(request);
+	else if (origin == FROM_PEER &&
+	    !command_accepts_argc(row, request->argc))
+		conn_reply_error(conn, NOT_FOR_PEERS);
 	else if (row == NULL)
-		unknown(q);
-	else if (!command_accepts_argc(row, q->argc))
-		misused(q);
+		reply_unknown_command(request);
+	else if (!command_accepts_argc(row, request->argc))
+		reply_wrong_argc(request);
 	else if (row->kind == COMMAND_READ)
-		route_read(q);
+		route_read(request);
 	else if (row->kind == COMMAND_WRITE)
-		route_write(q);
+		route_write(request);
 	else if (row->kind == COMMAND_WAIT)
-		park_add(c->node, q);
+		blocked_add_request(conn->node, request);
 	else
-		row->serve(q);
+		row->serve(request);
 }
 
 void
-command(struct conn *c, const struct resp_arg *argv, size_t argc)
+dispatch_command(struct conn *conn, const struct resp_arg *argv, size_t argc)
 {
-	struct request q = { .conn = c, .argv = argv, .argc = argc,
-	    .consistency = c->consistency,
+	struct request request = { .conn = conn, .argv = argv, .argc = argc,
+	    .consistency = conn->consistency,
 	    .client = (const unsigned char *)"" };
 
-	if (c->multi.watching)
-		q.consistency = READ_LINEAR;
-	dispatch_request(&q, c->peer ? FROM_PEER : FROM_CLIENT);
+	if (conn->multi.watching)
+		request.consistency = READ_LINEAR;
+	dispatch_request(&request, conn->peer ? FROM_PEER : FROM_CLIENT);
 }
 
 /* --- commands about the connection and the node -------------------------- */
 
 static void
-answer_info(const struct request *q)
+answer_info(const struct request *request)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	info_text(q->conn->node, &b);
-	sentinel_info(q->conn->node, &b);
-	conn_bulk(q->conn, b.data, b.len);
-	buf_release(&b);
+	info_format_text(request->conn->node, &buf);
+	sentinel_append_info(request->conn->node, &buf);
+	conn_reply_bulk(request->conn, buf.data, buf.len);
+	buf_release(&buf);
 }
 
 static void
-set_consistency(const struct request *q)
+set_consistency(const struct request *request)
 {
-	if (consistency(&q->argv[1], &q->conn->consistency))
-		conn_text(q->conn, "+OK\r\n");
+	if (parse_consistency(&request->argv[1], &request->conn->consistency))
+		conn_reply_text(request->conn, "+OK\r\n");
 	else
-		conn_error(q->conn, "ERR linear, leader or stale");
+		conn_reply_error(request->conn, "ERR linear, leader or stale");
 }
 
 static void
-take_snapshot(const struct request *q)
+take_snapshot(const struct request *request)
 {
-	if (q->argc > 1 && !resp_is(&q->argv[1], "WAIT"))
-		conn_error(q->conn, "ERR SNAPSHOT [WAIT]");
+	if (request->argc > 1 && !resp_is(&request->argv[1], "WAIT"))
+		conn_reply_error(request->conn, "ERR SNAPSHOT [WAIT]");
 	else
-		compact_ask(q->conn->node, slot_new(q->conn), q->argc > 1);
+		snapshot_command_run(request->conn->node,
+		    slot_new(request->conn), request->argc > 1);
 }
 
-/* NODE n ms command...  That node trusts this one to have checked the role. */
+/* Run "NODE n ms command...".  The other node does not check the role again. */
 static void
-ask_other_node(const struct request *q)
+ask_other_node(const struct request *request)
 {
 	const struct command *inner = command_search(node_commands,
-	    q->argv + 3, q->argc - 3, FROM_CLIENT | FROM_PEER);
-	struct buf b = { 0 };
+	    request->argv + 3, request->argc - 3, FROM_CLIENT | FROM_PEER);
+	struct buf buf = { 0 };
 	char name[16] = "";
 	uint64_t id, ms;
 
-	if (q->argv[1].len < sizeof(name))
-		memcpy(name, q->argv[1].data, q->argv[1].len);
+	if (request->argv[1].len < sizeof(name))
+		memcpy(name, request->argv[1].data, request->argv[1].len);
 	if (inner == NULL || cluster_parse_id(name, &id) == -1 ||
-	    !resp_parse_number(&q->argv[2], RELAY_MS_MAX, &ms)) {
-		conn_error(q->conn, "ERR NODE n ms INFO or SNAPSHOT [WAIT]");
+	    !resp_parse_number(&request->argv[2], NODE_QUERY_MS_MAX, &ms)) {
+		conn_reply_error(request->conn,
+		    "ERR NODE n ms INFO or SNAPSHOT [WAIT]");
 		return;
 	}
-	if (!access_allows(q->conn, inner))
+	if (!access_allows(request->conn, inner))
 		return;
-	node_must(resp_command(&b, q->argv + 3, q->argc - 3));
-	relay_add(q->conn->node, q->conn, id, ms, &b);
-	buf_release(&b);
+	node_check_alloc(
+	    resp_command(&buf, request->argv + 3, request->argc - 3));
+	node_query_start(request->conn->node, request->conn, id, ms, &buf);
+	buf_release(&buf);
 }
 
-/* Make q the command that follows a client and a number at argv[at]. */
+/*
+ * Consume the client id and the sequence number at argv[at], leaving the inner
+ * command.  Return false if they are invalid.
+ */
 static bool
-unwrap_request(struct request *q, size_t at)
+unwrap_request(struct request *request, size_t at)
 {
-	const struct resp_arg *client = &q->argv[at], *seq = &q->argv[at + 1];
+	const struct resp_arg *client = &request->argv[at],
+	    *seq = &request->argv[at + 1];
 
-	q->client = client->data;
-	q->client_len = client->len;
-	q->argv += at + 2;
-	q->argc -= at + 2;
+	request->client = client->data;
+	request->client_len = client->len;
+	request->argv += at + 2;
+	request->argc -= at + 2;
 	return client->len <= FSM_CLIENT_MAX &&
-	    resp_parse_number(seq, UINT64_MAX, &q->seq);
+	    resp_parse_number(seq, UINT64_MAX, &request->seq);
 }
 
 /* REQ client seq command... */
 static void
-run_in_session(const struct request *q)
+run_in_session(const struct request *request)
 {
-	struct request inner = *q;
+	struct request inner = *request;
 
 	if (unwrap_request(&inner, 1) && inner.client_len > 0)
 		dispatch_request(&inner, IN_SESSION);
 	else
-		conn_error(q->conn, "ERR REQ client seq command...");
+		conn_reply_error(request->conn,
+		    "ERR REQ client seq command...");
 }
 
 /* FWD consistency client seq command... */
 static void
-run_forwarded(const struct request *q)
+run_forwarded(const struct request *request)
 {
-	struct request inner = *q;
+	struct request inner = *request;
 
-	if (!consistency(&q->argv[1], &inner.consistency) ||
+	if (!parse_consistency(&request->argv[1], &inner.consistency) ||
 	    !unwrap_request(&inner, 2)) {
-		conn_error(q->conn, NOT_FOR_PEERS);
+		conn_reply_error(request->conn, NOT_FOR_PEERS);
 		return;
 	}
-	q->conn->uplink = true;
+	request->conn->uplink = true;
 	dispatch_request(&inner, IN_FORWARD);
 }
 
 static void
-answer_peer(const struct request *q)
+answer_peer(const struct request *request)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	if (peer_answer(&q->conn->node->peers, q->argv, q->argc, &b))
-		conn_send(q->conn, &b);
+	if (peer_answer(&request->conn->node->peers, request->argv,
+	    request->argc, &buf))
+		conn_reply_buf(request->conn, &buf);
 	else
-		conn_error(q->conn, NOT_FOR_PEERS);
+		conn_reply_error(request->conn, NOT_FOR_PEERS);
 }
 
 /* The first row that matches counts, so a subcommand precedes its command. */
@@ -378,7 +400,8 @@ const struct command node_commands[] = {
 	    .serve = eval_text },
 	{ "EVAL", 3, ANY, ROLE_WRITE, IN_FORWARD | RUNS_SCRIPT,
 	    .serve = forward_request },
-	{ "SCRIPT", 2, ANY, ROLE_WRITE, FROM_CLIENT, .serve = eval_script },
+	{ "SCRIPT", 2, ANY, ROLE_WRITE, FROM_CLIENT,
+	    .serve = eval_manage_scripts },
 	{ "MULTI", 1, 1, ROLE_READ, FROM_CLIENT | NOT_QUEUED,
 	    .serve = multi_begin },
 	{ "EXEC", 1, 1, ROLE_READ, FROM_CLIENT | NOT_QUEUED,
@@ -392,8 +415,10 @@ const struct command node_commands[] = {
 	{ "AUTH", 2, 3, ROLE_STRANGER, FROM_CLIENT, .serve = redis_auth },
 	{ "QUIT", 1, 1, ROLE_STRANGER, FROM_CLIENT | NOT_QUEUED,
 	    .serve = redis_quit },
-	{ "POST", 1, ANY, ROLE_STRANGER, FROM_CLIENT, .serve = redis_http },
-	{ "Host:", 1, ANY, ROLE_STRANGER, FROM_CLIENT, .serve = redis_http },
+	{ "POST", 1, ANY, ROLE_STRANGER, FROM_CLIENT,
+	    .serve = redis_refuse_http },
+	{ "Host:", 1, ANY, ROLE_STRANGER, FROM_CLIENT,
+	    .serve = redis_refuse_http },
 	{ "PING", 1, 2, ROLE_READ, FROM_CLIENT, .serve = redis_ping },
 	{ "ECHO", 2, 2, ROLE_READ, FROM_CLIENT, .serve = redis_echo },
 	{ "SELECT", 2, 2, ROLE_READ, FROM_CLIENT, .serve = redis_select },
@@ -411,7 +436,7 @@ const struct command node_commands[] = {
 	{ "MEMBER", 2, 2, ROLE_READ, FROM_CLIENT | IN_SESSION | IN_FORWARD,
 	    .subcommand = "LIST", .serve = route_read },
 	{ "MEMBER", 1, ANY, ROLE_ADMIN, FROM_CLIENT | IN_SESSION | IN_FORWARD,
-	    .serve = member_command },
+	    .serve = member_run_command },
 	{ "SENTINEL", 2, 3, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,
 	    .serve = sentinel_command },
 	{ "ROLE", 1, 1, ROLE_READ, FROM_CLIENT | SENTINEL_ONLY,

@@ -19,57 +19,58 @@ struct script {
 	unsigned char text[];
 };
 
-/* The last used one first. */
-static TAILQ_HEAD(script_list,
-    script) scripts = TAILQ_HEAD_INITIALIZER(scripts);
-static size_t scripts_cnt;
+/* The most recently used script comes first. */
+static TAILQ_HEAD(script_list, script) cache = TAILQ_HEAD_INITIALIZER(cache);
+static size_t cache_cnt;
 
 static struct script *
-find(struct resp_arg sha)
+find_script(struct resp_arg sha)
 {
-	struct script *s = TAILQ_FIRST(&scripts);
+	struct script *script = TAILQ_FIRST(&cache);
 
-	while (s != NULL && !resp_is(&sha, s->sha))
-		s = TAILQ_NEXT(s, entry);
-	if (s != NULL) {
-		TAILQ_REMOVE(&scripts, s, entry);
-		TAILQ_INSERT_HEAD(&scripts, s, entry);
+	while (script != NULL && !resp_is(&sha, script->sha))
+		script = TAILQ_NEXT(script, entry);
+	if (script != NULL) {
+		TAILQ_REMOVE(&cache, script, entry);
+		TAILQ_INSERT_HEAD(&cache, script, entry);
 	}
-	return s;
+	return script;
 }
 
 static void
-keep_only(size_t cnt)
+trim_cache(size_t cnt)
 {
-	for (; scripts_cnt > cnt; scripts_cnt--) {
-		struct script *s = TAILQ_LAST(&scripts, script_list);
+	for (; cache_cnt > cnt; cache_cnt--) {
+		struct script *script = TAILQ_LAST(&cache, script_list);
 
-		TAILQ_REMOVE(&scripts, s, entry);
-		free(s);
+		TAILQ_REMOVE(&cache, script, entry);
+		free(script);
 	}
 }
 
-/* NULL: the client has its answer. */
+/* Return the cached script, or reply with an error and return NULL. */
 static const struct script *
-load(struct conn *c, const struct resp_arg *text)
+cache_script(struct conn *conn, const struct resp_arg *text)
 {
 	char sha[SHA1_DIGEST_STRING_LENGTH];
-	struct script *s;
+	struct script *script;
 
 	if (text->len > TEXT_MAX) {
-		conn_error(c, "TOOBIG a script has at most 65536 bytes");
+		conn_reply_error(conn,
+		    "TOOBIG a script has at most 65536 bytes");
 		return NULL;
 	}
-	if ((s = find(resp_word(SHA1Data(text->data, text->len, sha)))) != NULL)
-		return s;
-	keep_only(SCRIPTS_MAX - 1);
-	s = node_alloc(sizeof(*s) + text->len);
-	memcpy(s->sha, sha, sizeof(sha));
-	memcpy(s->text, text->data, text->len);
-	s->len = text->len;
-	TAILQ_INSERT_HEAD(&scripts, s, entry);
-	scripts_cnt++;
-	return s;
+	if ((script = find_script(
+	    resp_word(SHA1Data(text->data, text->len, sha)))) != NULL)
+		return script;
+	trim_cache(SCRIPTS_MAX - 1);
+	script = node_alloc(sizeof(*script) + text->len);
+	memcpy(script->sha, sha, sizeof(sha));
+	memcpy(script->text, text->data, text->len);
+	script->len = text->len;
+	TAILQ_INSERT_HEAD(&cache, script, entry);
+	cache_cnt++;
+	return script;
 }
 
 /*
@@ -77,78 +78,83 @@ load(struct conn *c, const struct resp_arg *text)
  * the leader.
  */
 static void
-on_result(struct slot *s, struct resp_arg *reply)
+on_result(struct slot *slot, struct resp_arg *reply)
 {
 	struct resp_arg rest = *reply, result;
 	int64_t len;
 
-	if (s->conn != NULL)
-		s->conn->paused = false;
+	if (slot->conn != NULL)
+		slot->conn->paused = false;
 	if (resp_take_element(&rest, &len, &result) == '$')
 		*reply = result;
 	else
-		forward_explain(s, reply);
+		forward_explain_old_leader(slot, reply);
 }
 
 static void
-run(const struct request *q, const struct script *s)
+forward_script(const struct request *request, const struct script *script)
 {
 	static struct resp_arg words[RESP_ARGS_MAX];
 	static uint64_t last_ticket;
-	struct request eval = *q;
+	struct request eval = *request;
 
-	memcpy(words, q->argv, q->argc * sizeof(words[0]));
+	memcpy(words, request->argv, request->argc * sizeof(words[0]));
 	words[0] = resp_word("EVAL");
-	words[1] = (struct resp_arg){ s->text, s->len };
+	words[1] = (struct resp_arg){ script->text, script->len };
 	eval.argv = words;
 	eval.seq = ++last_ticket;
-	eval.slot = slot_new(q->conn);
+	eval.slot = slot_new(request->conn);
 	eval.slot->answered = on_result;
-	/* Its next request would overtake the script. */
-	q->conn->paused = true;
+	/*
+	 * Pause the client, because its next request could overtake the script.
+	 */
+	request->conn->paused = true;
 	forward_request(&eval);
 }
 
 void
-eval_text(const struct request *q)
+eval_text(const struct request *request)
 {
-	const struct script *s = load(q->conn, &q->argv[1]);
+	const struct script *script = cache_script(request->conn,
+	    &request->argv[1]);
 
-	if (s != NULL)
-		run(q, s);
+	if (script != NULL)
+		forward_script(request, script);
 }
 
 void
-eval_sha(const struct request *q)
+eval_sha(const struct request *request)
 {
-	const struct script *s = find(q->argv[1]);
+	const struct script *script = find_script(request->argv[1]);
 
-	if (s != NULL)
-		run(q, s);
+	if (script != NULL)
+		forward_script(request, script);
 	else
-		conn_error(q->conn,
+		conn_reply_error(request->conn,
 		    "NOSCRIPT No matching script. Please use EVAL.");
 }
 
 void
-eval_script(const struct request *q)
+eval_manage_scripts(const struct request *request)
 {
-	struct conn *c = q->conn;
-	const struct script *s;
-	struct buf b = { 0 };
+	struct conn *conn = request->conn;
+	const struct script *script;
+	struct buf buf = { 0 };
 
-	if (q->argc == 3 && resp_is(&q->argv[1], "LOAD")) {
-		if ((s = load(c, &q->argv[2])) != NULL)
-			conn_bulk(c, s->sha, strlen(s->sha));
-	} else if (q->argc >= 3 && resp_is(&q->argv[1], "EXISTS")) {
-		node_must(resp_array(&b, q->argc - 2));
-		for (size_t i = 2; i < q->argc; i++)
-			node_must(resp_int(&b, find(q->argv[i]) != NULL));
-		conn_send(c, &b);
-	} else if (q->argc <= 3 && resp_is(&q->argv[1], "FLUSH")) {
-		keep_only(0);
-		conn_text(c, "+OK\r\n");
+	if (request->argc == 3 && resp_is(&request->argv[1], "LOAD")) {
+		if ((script = cache_script(conn, &request->argv[2])) != NULL)
+			conn_reply_bulk(conn, script->sha, strlen(script->sha));
+	} else if (request->argc >= 3 && resp_is(&request->argv[1], "EXISTS")) {
+		node_check_alloc(resp_array(&buf, request->argc - 2));
+		for (size_t i = 2; i < request->argc; i++)
+			node_check_alloc(resp_int(&buf,
+			    find_script(request->argv[i]) != NULL));
+		conn_reply_buf(conn, &buf);
+	} else if (request->argc <= 3 && resp_is(&request->argv[1], "FLUSH")) {
+		trim_cache(0);
+		conn_reply_text(conn, "+OK\r\n");
 	} else {
-		conn_error(c, "ERR SCRIPT LOAD text, EXISTS sha ... or FLUSH");
+		conn_reply_error(conn,
+		    "ERR SCRIPT LOAD text, EXISTS sha ... or FLUSH");
 	}
 }

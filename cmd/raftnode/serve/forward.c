@@ -1,9 +1,9 @@
 /*
- * forward: requests that only the leader can answer.  Another node passes them
- * on over its uplink, each as "FWD CONSISTENCY CLIENT SEQ COMMAND..."; answers
- * come back in order, and the receiver never passes them on again.  Only a
- * script, which may wait for many commits, gets its answer out of order; see
- * slot_detach().
+ * forward: route requests to the leader.  A follower passes them on over its
+ * connection to the leader, the uplink, each as "FWD CONSISTENCY CLIENT SEQ
+ * COMMAND..."; answers come back in order, and the receiver never passes them
+ * on again.  Only a script, which may wait for many commits, gets its answer
+ * out of order; see slot_detach().
  *
  * While leadership moves, requests are held.  So are those that the last leader
  * returns undone.  They keep their order: none leaves for the next leader until
@@ -25,93 +25,105 @@
 #include "serve.h"
 
 #define WAITING_MAX	8192		/* unanswered requests */
-#define BYTES_MAX	(UINT64_C(16) << 20)	/* held, and again unwritten */
-#define COPIES_MAX	(UINT64_C(64) << 20)	/* sent and unanswered */
+/* This limits held, delayed and unsent bytes, each separately. */
+#define BYTES_MAX	(UINT64_C(16) << 20)
+/* This limits the copies of requests that are sent but unanswered. */
+#define COPIES_MAX	(UINT64_C(64) << 20)
 #define RETRY_MS	10
 #define RETRY_NS	(RETRY_MS * INT64_C(1000000))
 #define SLOW_ANSWER_NS	INT64_C(1000000000)
-#define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
+/* Hold requests for this many election timeouts, to outlast a split vote. */
+#define HOLD_ELECTIONS	4
 /*
  * A client that uses REQ tries again by itself, perhaps at a node that is
  * better off.
  */
 #define HOLD_REQ_NS	INT64_C(100000000)
-#define DELAY_NS	INT64_C(30000000000)	/* for slow disks, in all */
-#define DELAY_STEP_NS	INT64_C(100000000)	/* between two offers */
+/* A write waits at most this long for slow disks. */
+#define DELAY_NS	INT64_C(30000000000)
+/* The pause between two attempts of such a write. */
+#define DELAY_STEP_NS	INT64_C(100000000)
 
 struct forward {
 	STAILQ_ENTRY(forward) entry;
 	struct slot *slot;
 	const struct command *command;
-	uint64_t ticket;	/* of a script */
-	int64_t until_ns;	/* it is held no longer */
-	int64_t delay_until_ns;	/* it is delayed no longer */
+	uint64_t ticket;	/* It matches a script with its result. */
+	int64_t until_ns;	/* The deadline for finding a leader. */
+	int64_t delay_until_ns;	/* The deadline for slow disks. */
 	int64_t sent_ns;
 	struct buf request;
 };
 
-struct forwards {
+struct forward_queue {
 	STAILQ_HEAD(forward_list, forward) list;
 	size_t cnt, bytes;
 };
 
 struct forwarder {
-	struct call uplink;	/* must be first */
-	struct forwards returned, sent, held;	/* in the order of arrival */
-	struct forwards running;	/* scripts whose result comes later */
-	struct forwards delayed;	/* writes that wait for slow disks */
-	int64_t offer_ns;	/* they are offered again then */
-	uint64_t due_ticket;	/* the next answer is its result; or 0 */
-	int64_t called_ns;	/* the uplink was begun */
-	int64_t retry_ns;	/* its node is not tried again before this */
-	int64_t moved_ns;	/* a long request has made progress */
-	size_t undelivered;	/* bytes of the uplink, at the last look */
-	int64_t unsettled_ns;	/* since when leadership moves; or 0 */
+	struct call uplink;	/* It is first, so that callbacks can cast. */
+	/*
+	 * Requests that the leader has returned undone, that await its reply,
+	 * and that are not sent yet.  Together they are in order of arrival.
+	 */
+	struct forward_queue returned, sent, held;
+	struct forward_queue running;	/* scripts whose result comes later */
+	struct forward_queue delayed;	/* writes that wait for slow disks */
+	int64_t offer_ns;	/* When to retry the delayed writes. */
+	uint64_t due_ticket;	/* The script whose result comes next, or 0. */
+	int64_t opened_ns;	/* When the uplink was opened. */
+	/* The earliest time to try the same leader again. */
+	int64_t retry_ns;
+	int64_t progress_ns;	/* When a long request last made progress. */
+	size_t undelivered;	/* The uplink's backlog at the last check. */
+	int64_t unsettled_ns;	/* When the change of leader began, or 0. */
 	bool stalled;		/* the last turn found no way to a leader */
 	uv_timer_t timer;
 };
 
 static void
-push(struct forwards *l, struct forward *f)
+push_request(struct forward_queue *queue, struct forward *pending)
 {
-	STAILQ_INSERT_TAIL(&l->list, f, entry);
-	l->cnt++;
-	l->bytes += f->request.len;
+	STAILQ_INSERT_TAIL(&queue->list, pending, entry);
+	queue->cnt++;
+	queue->bytes += pending->request.len;
 }
 
 static struct forward *
-pop(struct forwards *l)
+pop_request(struct forward_queue *queue)
 {
-	struct forward *f = STAILQ_FIRST(&l->list);
+	struct forward *pending = STAILQ_FIRST(&queue->list);
 
-	STAILQ_REMOVE_HEAD(&l->list, entry);
-	l->cnt--;
-	l->bytes -= f->request.len;
-	return f;
+	STAILQ_REMOVE_HEAD(&queue->list, entry);
+	queue->cnt--;
+	queue->bytes -= pending->request.len;
+	return pending;
 }
 
 static void
-move(struct forwards *to, struct forwards *from)
+move_requests(struct forward_queue *to, struct forward_queue *from)
 {
 	while (from->cnt > 0)
-		push(to, pop(from));
+		push_request(to, pop_request(from));
 }
 
-/* With error NULL, the slot is no longer ours. */
+/*
+ * Free the request.  Without an error, its slot must be answered or passed on.
+ */
 static void
-end(struct forward *f, const char *error)
+finish_request(struct forward *pending, const char *error)
 {
 	if (error != NULL)
-		slot_error(f->slot, error);
-	buf_release(&f->request);
-	free(f);
+		slot_reply_error(pending->slot, error);
+	buf_release(&pending->request);
+	free(pending);
 }
 
 static void
-refuse_all(struct forwards *l, const char *error)
+refuse_all(struct forward_queue *queue, const char *error)
 {
-	while (l->cnt > 0)
-		end(pop(l), error);
+	while (queue->cnt > 0)
+		finish_request(pop_request(queue), error);
 }
 
 /* --- slow disks ---------------------------------------------------------- */
@@ -121,63 +133,64 @@ refuse_all(struct forwards *l, const char *error)
  * is not read meanwhile, and the write is refused if one has been read already.
  */
 static bool
-can_delay(const struct forwarder *fw, const struct forward *f, int64_t now)
+can_delay(const struct forwarder *fw, const struct forward *pending,
+    int64_t now)
 {
-	const struct slot *s = f->slot;
+	const struct slot *slot = pending->slot;
 
-	return s->conn != NULL && !s->conn->peer &&
-	    STAILQ_NEXT(s, entry) == NULL && now < f->delay_until_ns &&
+	return slot->conn != NULL && !slot->conn->peer &&
+	    STAILQ_NEXT(slot, entry) == NULL && now < pending->delay_until_ns &&
 	    fw->delayed.bytes <= BYTES_MAX;
 }
 
 static void
-delay_or_refuse(struct forwarder *fw, struct forward *f)
+delay_or_refuse(struct forwarder *fw, struct forward *pending)
 {
 	int64_t now = mono_now().ns;
 
-	if (!can_delay(fw, f, now)) {
-		end(f, ADMIT_LATER);
+	if (!can_delay(fw, pending, now)) {
+		finish_request(pending, ADMIT_LATER);
 		return;
 	}
 	if (fw->delayed.cnt == 0)
 		fw->offer_ns = now + DELAY_STEP_NS;
-	f->slot->conn->delayed = f->slot;
-	push(&fw->delayed, f);
+	pending->slot->conn->delayed = pending->slot;
+	push_request(&fw->delayed, pending);
 }
 
 /*
  * A client that has given up may have written again, and that must not be
- * undone: neither by this write, nor by those that were sent behind it.  A
+ * undone: neither by this write, nor by those that were sent after it.  A
  * client that has only half-closed looks the same, and still reads the refusal.
  */
 static void
-offer_or_refuse(struct forwarder *fw, struct forward *f)
+offer_or_refuse(struct forwarder *fw, struct forward *pending)
 {
-	struct conn *c = f->slot->conn;
+	struct conn *conn = pending->slot->conn;
 
-	if (c != NULL && !stream_input_ended(c->stream)) {
-		push(&fw->held, f);
+	if (conn != NULL && !stream_input_ended(conn->stream)) {
+		push_request(&fw->held, pending);
 		return;
 	}
-	if (c != NULL)
-		c->gave_up = true;
-	end(f, ADMIT_LATER);
+	if (conn != NULL)
+		conn->gave_up = true;
+	finish_request(pending, ADMIT_LATER);
 }
 
 /* Only the leader knows when the disks are ready; other nodes have to try. */
 static void
-offer_delayed(const struct node *n)
+offer_delayed(const struct node *node)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 
 	if (fw->delayed.cnt == 0)
 		return;
 	if (mono_now().ns < fw->offer_ns &&
-	    (!consensus_is_leader(n->consensus) ||
-	    consensus_disks_lag(n->consensus)))
+	    (!consensus_is_leader(node->consensus) ||
+	    consensus_disks_lag(node->consensus)))
 		return;
 	while (fw->delayed.cnt > 0)
-		offer_or_refuse(fw, pop(&fw->delayed));
+		offer_or_refuse(fw, pop_request(&fw->delayed));
 }
 
 /* --- the uplink ---------------------------------------------------------- */
@@ -186,47 +199,48 @@ offer_delayed(const struct node *n)
 static void
 hold_returned(struct forwarder *fw)
 {
-	move(&fw->returned, &fw->held);
-	move(&fw->held, &fw->returned);
+	move_requests(&fw->returned, &fw->held);
+	move_requests(&fw->held, &fw->returned);
 	fw->retry_ns = mono_now().ns + RETRY_NS;
 	fw->stalled = true;
 }
 
 /*
- * What is known to be undone is held again, unless a later write may be done.
+ * A write that was sent has an unknown outcome.  Other requests are held for a
+ * retry, unless that would reorder them with such a write.
  */
 static void
-on_ended(struct call *c, const char *why)
+on_uplink_ended(struct call *call, const char *why)
 {
-	struct forwarder *fw = (struct forwarder *)c;
+	struct forwarder *fw = (struct forwarder *)call;
 
 	log_debug("forward_closed to=n%" PRIu64 " why=\"%s\" unanswered=%zu",
-	    c->to, why, fw->sent.cnt);
-	move(&fw->sent, &fw->running);
+	    call->to, why, fw->sent.cnt);
+	move_requests(&fw->sent, &fw->running);
 	fw->due_ticket = 0;
 	while (!STAILQ_EMPTY(&fw->sent.list)) {
-		struct forward *f = pop(&fw->sent);
+		struct forward *pending = pop_request(&fw->sent);
 
-		if (f->slot->write) {
+		if (pending->slot->write) {
 			refuse_all(&fw->returned,
 			    "CLUSTERDOWN the leader went away");
-			end(f, FORWARD_UNKNOWN);
+			finish_request(pending, FORWARD_UNKNOWN);
 		} else {
-			push(&fw->returned, f);
+			push_request(&fw->returned, pending);
 		}
 	}
 	hold_returned(fw);
 }
 
 static void
-hang_up(struct forwarder *fw, const char *why)
+close_uplink(struct forwarder *fw, const char *why)
 {
 	call_end(&fw->uplink);
-	on_ended(&fw->uplink, why);
+	on_uplink_ended(&fw->uplink, why);
 }
 
 bool
-forward_not_leader(const unsigned char *answer, size_t len)
+forward_is_notleader_reply(const unsigned char *answer, size_t len)
 {
 	return len > 11 && memcmp(answer, "-NOTLEADER ", 11) == 0;
 }
@@ -246,26 +260,26 @@ read_due_ticket(struct forwarder *fw, const unsigned char *data, size_t len)
 static void
 finish_script(struct forwarder *fw, const unsigned char *result, size_t len)
 {
-	struct forward *f = STAILQ_FIRST(&fw->running.list);
+	struct forward *pending = STAILQ_FIRST(&fw->running.list);
 
-	while (f != NULL && f->ticket != fw->due_ticket)
-		f = STAILQ_NEXT(f, entry);
+	while (pending != NULL && pending->ticket != fw->due_ticket)
+		pending = STAILQ_NEXT(pending, entry);
 	fw->due_ticket = 0;
-	if (f == NULL) {
-		hang_up(fw, "protocol");
+	if (pending == NULL) {
+		close_uplink(fw, "protocol");
 		return;
 	}
-	STAILQ_REMOVE(&fw->running.list, f, forward, entry);
+	STAILQ_REMOVE(&fw->running.list, pending, forward, entry);
 	fw->running.cnt--;
-	slot_reply(f->slot, result, len);
-	end(f, NULL);
+	slot_reply(pending->slot, result, len);
+	finish_request(pending, NULL);
 }
 
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	struct forwarder *fw = (struct forwarder *)c;
-	struct forward *f;
+	struct forwarder *fw = (struct forwarder *)call;
+	struct forward *pending;
 
 	if (fw->due_ticket != 0) {
 		finish_script(fw, data, len);
@@ -274,46 +288,47 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	if (read_due_ticket(fw, data, len))
 		return;
 	if (fw->sent.cnt == 0) {
-		hang_up(fw, "protocol");
+		close_uplink(fw, "protocol");
 		return;
 	}
-	f = pop(&fw->sent);
-	if (forward_not_leader(data, len)) {
-		push(&fw->returned, f);
+	pending = pop_request(&fw->sent);
+	if (forward_is_notleader_reply(data, len)) {
+		push_request(&fw->returned, pending);
 		return;
 	}
 	/* This request has overtaken the returned ones. */
 	refuse_all(&fw->returned, FORWARD_CHANGED);
 	if (resp_is(&(struct resp_arg){ data, len }, SLOT_LATER)) {
-		buf_release(&f->request);
-		push(&fw->running, f);
+		buf_release(&pending->request);
+		push_request(&fw->running, pending);
 		return;
 	}
 	if (resp_is(&(struct resp_arg){ data, len }, "-" ADMIT_LATER "\r\n")) {
-		delay_or_refuse(fw, f);
+		delay_or_refuse(fw, pending);
 		return;
 	}
-	slot_reply(f->slot, data, len);
-	end(f, NULL);
+	slot_reply(pending->slot, data, len);
+	finish_request(pending, NULL);
 }
 
 /*
  * The uplink stays open as long as requests may be sent to its node, even if
  * that has returned some: a leader that is stopping exits when it is closed.
- * A new key is taken into use before the old one is withdrawn under a write.
+ * An idle uplink reconnects with a new key, so that withdrawing the old key
+ * interrupts no write.
  */
 static void
 check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
 {
 	if (fw->uplink.to != leader)
-		hang_up(fw, "leader_changed");
+		close_uplink(fw, "leader_changed");
 	else if (fw->returned.cnt > 0)
 		hold_returned(fw);
 	else if (!stream_connected(fw->uplink.stream) &&
-	    fw->called_ns < now - FORWARD_PATIENCE_NS)
-		hang_up(fw, "timeout");
+	    fw->opened_ns < now - FORWARD_TIMEOUT_NS)
+		close_uplink(fw, "timeout");
 	else if (stream_outdated(fw->uplink.stream))
-		hang_up(fw, "new_key");
+		close_uplink(fw, "new_key");
 }
 
 /*
@@ -321,37 +336,37 @@ check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
  * come back as an entry.  The delivery of later requests is no progress.
  */
 static bool
-makes_progress(const struct node *n, const struct forward *oldest)
+makes_progress(const struct node *node, const struct forward *oldest)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 	size_t later_bytes = fw->sent.bytes - oldest->request.len;
 	size_t before = fw->undelivered;
 
 	fw->undelivered = stream_undelivered(fw->uplink.stream);
 	if (fw->undelivered < before && fw->undelivered > later_bytes)
 		return true;
-	return consensus_receives_entries(n->consensus, fw->uplink.to);
+	return consensus_receives_entries(node->consensus, fw->uplink.to);
 }
 
 static bool
-is_overdue(const struct node *n, const struct forward *oldest, int64_t now)
+is_overdue(const struct node *node, const struct forward *oldest, int64_t now)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 	int64_t silent_ns = now - MAX(oldest->sent_ns, fw->uplink.heard_ns);
 
 	/* A quick answer costs no system call. */
-	if (silent_ns > SLOW_ANSWER_NS && makes_progress(n, oldest))
-		fw->moved_ns = now;
-	return MIN(silent_ns, now - fw->moved_ns) > FORWARD_PATIENCE_NS;
+	if (silent_ns > SLOW_ANSWER_NS && makes_progress(node, oldest))
+		fw->progress_ns = now;
+	return MIN(silent_ns, now - fw->progress_ns) > FORWARD_TIMEOUT_NS;
 }
 
 /*
  * A leader that has stepped down still answers; one that has failed is silent.
  */
 static void
-check_uplink(const struct node *n, uint64_t leader, int64_t now)
+check_uplink(const struct node *node, uint64_t leader, int64_t now)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 	const struct forward *oldest = STAILQ_FIRST(&fw->running.list);
 
 	if (oldest == NULL)
@@ -359,28 +374,31 @@ check_uplink(const struct node *n, uint64_t leader, int64_t now)
 	if (oldest == NULL)
 		check_idle_uplink(fw, leader, now);
 	else if (fw->uplink.to != leader &&
-	    now - fw->uplink.heard_ns >= n->o.election_ms * 1000000 &&
-	    consensus_silence_ms(n->consensus, fw->uplink.to) >=
-	    n->o.election_ms)
-		hang_up(fw, "leader_changed");
-	else if (is_overdue(n, oldest, now))
-		hang_up(fw, "timeout");
+	    now - fw->uplink.heard_ns >= node->options.election_ms * 1000000 &&
+	    consensus_silence_ms(node->consensus, fw->uplink.to) >=
+	    node->options.election_ms)
+		close_uplink(fw, "leader_changed");
+	else if (is_overdue(node, oldest, now))
+		close_uplink(fw, "timeout");
 }
 
-/* False: there is no way to that node now. */
+/*
+ * Send the held requests if the uplink is ready.  Return false if the leader
+ * cannot be reached now.
+ */
 static bool
-send_held(struct node *n, uint64_t leader, int64_t now)
+send_held(struct node *node, uint64_t leader, int64_t now)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 	struct buf out = { 0 };
 
 	if (fw->uplink.to == leader && now < fw->retry_ns)
 		return false;
 	if (fw->uplink.stream == NULL) {
 		fw->uplink.to = leader;
-		fw->called_ns = now;
+		fw->opened_ns = now;
 		fw->retry_ns = now;
-		if (!call_begin(&fw->uplink, &n->peers, leader))
+		if (!call_begin(&fw->uplink, &node->peers, leader))
 			fw->retry_ns += RETRY_NS;
 	}
 	if (fw->uplink.stream == NULL || fw->uplink.to != leader ||
@@ -392,11 +410,12 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 	    fw->sent.bytes > COPIES_MAX)
 		return true;
 	while (fw->held.cnt > 0) {
-		struct forward *f = pop(&fw->held);
+		struct forward *pending = pop_request(&fw->held);
 
-		node_must(buf_put(&out, f->request.data, f->request.len));
-		f->sent_ns = now;
-		push(&fw->sent, f);
+		node_check_alloc(
+		    buf_put(&out, pending->request.data, pending->request.len));
+		pending->sent_ns = now;
+		push_request(&fw->sent, pending);
 	}
 	call_send(&fw->uplink, &out);
 	buf_release(&out);
@@ -406,41 +425,44 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 /* --- this node leads ----------------------------------------------------- */
 
 static void
-take(struct node *n, const struct request *q)
+run_as_leader(struct node *node, const struct request *request)
 {
-	if ((q->command->flags & RUNS_SCRIPT) != 0)
-		job_add(n, q);
+	if ((request->command->flags & RUNS_SCRIPT) != 0)
+		script_txn_add(node, request);
 	else
-		admit(n, q);
+		admit_request(node, request);
 }
 
-/* False: the last leader has not answered the earlier requests yet. */
+/*
+ * Return false if the previous leader still owes replies to earlier requests.
+ */
 static bool
-take_held(struct node *n)
+run_held_as_leader(struct node *node)
 {
-	static struct resp_request r;
-	struct forwarder *fw = n->forwarder;
+	static struct resp_request request;
+	struct forwarder *fw = node->forwarder;
 
 	while (fw->uplink.stream == NULL && fw->held.cnt > 0 &&
-	    !n->entry_full) {
-		struct forward *f = pop(&fw->held);
-		struct request q = { .slot = f->slot, .argv = r.argv + 4 };
+	    !node->entry_full) {
+		struct forward *pending = pop_request(&fw->held);
+		struct request q = { .slot = pending->slot,
+		    .argv = request.argv + 4 };
 
-		if (resp_read(f->request.data, f->request.len, f->request.len,
-		    &r) != 1 ||
-		    !resp_parse_number(&r.argv[3], UINT64_MAX, &q.seq))
+		if (resp_read(pending->request.data, pending->request.len,
+		    pending->request.len, &request) != 1 ||
+		    !resp_parse_number(&request.argv[3], UINT64_MAX, &q.seq))
 			node_die(EX_SOFTWARE, "internal error: cannot parse a "
 			    "request that was waiting for a leader");
-		q.argc = r.argc - 4;
-		q.client = r.argv[2].data;
-		q.client_len = r.argv[2].len;
-		q.command = f->command;
-		if (admit_later(n, &q)) {
-			delay_or_refuse(fw, f);
+		q.argc = request.argc - 4;
+		q.client = request.argv[2].data;
+		q.client_len = request.argv[2].len;
+		q.command = pending->command;
+		if (admit_must_delay(node, &q)) {
+			delay_or_refuse(fw, pending);
 			continue;
 		}
-		take(n, &q);
-		end(f, NULL);
+		run_as_leader(node, &q);
+		finish_request(pending, NULL);
 	}
 	return fw->uplink.stream == NULL;
 }
@@ -448,221 +470,235 @@ take_held(struct node *n)
 /* --- holding ------------------------------------------------------------- */
 
 static int64_t
-hold_ns(const struct node *n)
+compute_hold_ns(const struct node *node)
 {
-	int64_t ns = HOLD_ELECTIONS * n->o.election_ms * 1000000;
+	int64_t ns = HOLD_ELECTIONS * node->options.election_ms * 1000000;
 
-	return ns < FORWARD_PATIENCE_NS ? ns : FORWARD_PATIENCE_NS;
+	return ns < FORWARD_TIMEOUT_NS ? ns : FORWARD_TIMEOUT_NS;
 }
 
 /*
- * The node that takes requests, or 0.  A transfer that drags on stops no reads.
+ * Return the node that should get requests, or 0 to hold them.  If a transfer
+ * takes long, the old leader gets them again, so that reads continue.
  */
 static uint64_t
-destination(const struct node *n)
+choose_destination(const struct node *node)
 {
-	struct forwarder *fw = n->forwarder;
-	uint64_t leader = consensus_get_leader(n->consensus);
-	bool yields = n->resigning != NULL ||
-	    consensus_is_transferring(n->consensus);
+	struct forwarder *fw = node->forwarder;
+	uint64_t leader = consensus_get_leader(node->consensus);
+	bool is_handing_over = node->resigning != NULL ||
+	    consensus_is_transferring(node->consensus);
 
-	if (leader != 0 && (leader != n->o.id || !yields)) {
+	if (leader != 0 && (leader != node->options.id || !is_handing_over)) {
 		fw->unsettled_ns = 0;
 		return leader;
 	}
 	if (fw->unsettled_ns == 0)
 		fw->unsettled_ns = mono_now().ns;
-	return mono_now().ns - fw->unsettled_ns < hold_ns(n) / 2 ? 0 : leader;
+	return mono_now().ns - fw->unsettled_ns < compute_hold_ns(node) / 2 ?
+	    0 :
+	    leader;
 }
 
 bool
-forward_forbidden(const struct node *n, struct slot *s)
+forward_refuse_if_forbidden(const struct node *node, struct slot *slot)
 {
 	uint64_t leader;
 	char path[600], text[640];
 
-	if (s->conn == NULL || !(s->conn->peer || s->conn->no_forward) ||
-	    (leader = consensus_get_leader(n->consensus)) == n->o.id)
+	if (slot->conn == NULL ||
+	    !(slot->conn->peer || slot->conn->no_forward) ||
+	    (leader = consensus_get_leader(node->consensus)) ==
+	    node->options.id)
 		return false;
-	if (s->conn->peer || leader == 0) {
-		slot_error(s,
-		    s->conn->peer ? "NOTLEADER this node does not lead" :
+	if (slot->conn->peer || leader == 0) {
+		slot_reply_error(slot,
+		    slot->conn->peer ? "NOTLEADER this node does not lead" :
 		    FORWARD_NO_LEADER);
 		return true;
 	}
-	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", n->o.dir,
-	    leader);
+	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client",
+	    node->options.dir, leader);
 	if (access(path, F_OK) == 0)
 		(void)snprintf(text, sizeof(text), "MOVED 0 unix:%s", path);
-	else /* on another machine, where this node does not know its address */
+	else	/* The leader's client address is unknown. */
 		(void)snprintf(text, sizeof(text), "MOVED 0 n%" PRIu64, leader);
-	slot_error(s, text);
+	slot_reply_error(slot, text);
 	return true;
 }
 
-/* Answer the held requests that cannot go on. */
+/* Refuse held requests that may not be forwarded, or have waited too long. */
 static void
-sift(const struct node *n, uint64_t leader, int64_t now)
+refuse_unroutable_requests(const struct node *node, uint64_t leader,
+    int64_t now)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 
 	for (size_t cnt = fw->held.cnt; cnt > 0; cnt--) {
-		struct forward *f = pop(&fw->held);
+		struct forward *pending = pop_request(&fw->held);
 
-		if (forward_forbidden(n, f->slot))
-			end(f, NULL);
+		if (forward_refuse_if_forbidden(node, pending->slot))
+			finish_request(pending, NULL);
 		else if (fw->stalled &&
-		    (now >= f->until_ns || f->slot->conn == NULL))
-			end(f,
+		    (now >= pending->until_ns || pending->slot->conn == NULL))
+			finish_request(pending,
 			    leader == 0 ? FORWARD_NO_LEADER :
 			    FORWARD_UNREACHABLE);
 		else
-			push(&fw->held, f);
+			push_request(&fw->held, pending);
 	}
 }
 
 static void
 on_timer(uv_timer_t *t)
 {
-	(void)t;		/* a turn follows */
+	(void)t;		/* The timer only wakes the event loop. */
 }
 
 void
-forward_turn(struct node *n)
+forward_advance(struct node *node)
 {
-	struct forwarder *fw = n->forwarder;
-	uint64_t leader = destination(n);
+	struct forwarder *fw = node->forwarder;
+	uint64_t leader = choose_destination(node);
 	int64_t now;
 
-	offer_delayed(n);
+	offer_delayed(node);
 	if (fw->uplink.stream == NULL && fw->held.cnt + fw->delayed.cnt == 0)
 		return;
 	now = mono_now().ns;
 	if (fw->uplink.stream != NULL)
-		check_uplink(n, leader, now);
+		check_uplink(node, leader, now);
 	fw->stalled = fw->stalled || leader == 0;
-	sift(n, leader, now);
-	fw->stalled = fw->held.cnt > 0 && (leader == 0 ||
-	    !(leader == n->o.id ? take_held(n) : send_held(n, leader, now)));
+	refuse_unroutable_requests(node, leader, now);
+	fw->stalled = fw->held.cnt > 0 &&
+	    (leader == 0 ||
+	    !(leader == node->options.id ? run_held_as_leader(node) :
+	    send_held(node, leader, now)));
 	if (fw->held.cnt + fw->delayed.cnt > 0)
 		(void)uv_timer_start(&fw->timer, on_timer, RETRY_MS, 0);
 }
 
 void
-forward_encode(const struct request *q, struct buf *b)
+forward_encode(const struct request *request, struct buf *buf)
 {
 	static const char *const words[] = { "linear", "leader", "stale" };
-	const char *word = words[q->consistency];
+	const char *word = words[request->consistency];
 	char seq[24];
 
-	(void)snprintf(seq, sizeof(seq), "%" PRIu64, q->seq);
-	reply_array(b, q->argc + 4);
-	reply_text(b, "FWD");
-	reply_text(b, word);
-	reply_bytes(b, q->client, q->client_len);
-	reply_text(b, seq);
-	for (size_t i = 0; i < q->argc; i++)
-		reply_bytes(b, q->argv[i].data, q->argv[i].len);
+	(void)snprintf(seq, sizeof(seq), "%" PRIu64, request->seq);
+	reply_array(buf, request->argc + 4);
+	reply_text(buf, "FWD");
+	reply_text(buf, word);
+	reply_bytes(buf, request->client, request->client_len);
+	reply_text(buf, seq);
+	for (size_t i = 0; i < request->argc; i++)
+		reply_bytes(buf, request->argv[i].data, request->argv[i].len);
 }
 
-/* A node that has been without a leader for the whole time refuses at once. */
+/*
+ * The deadline counts from the loss of the leader, so a node that has long been
+ * without one refuses at once.
+ */
 static struct forward *
-copy_request(const struct node *n, const struct request *q)
+copy_request(const struct node *node, const struct request *request)
 {
-	const struct forwarder *fw = n->forwarder;
-	struct forward *f = node_alloc(sizeof(*f));
+	const struct forwarder *fw = node->forwarder;
+	struct forward *pending = node_alloc(sizeof(*pending));
 	int64_t now = mono_now().ns;
 
-	f->slot = q->slot;
-	f->command = q->command;
-	f->ticket = q->seq;
-	f->until_ns = (fw->unsettled_ns != 0 ? fw->unsettled_ns : now) +
-	    hold_ns(n);
-	if (q->client_len > 0 && f->until_ns > now + HOLD_REQ_NS)
-		f->until_ns = now + HOLD_REQ_NS;
-	f->delay_until_ns = now + (q->client_len > 0 ? HOLD_REQ_NS : DELAY_NS);
-	forward_encode(q, &f->request);
-	return f;
+	pending->slot = request->slot;
+	pending->command = request->command;
+	pending->ticket = request->seq;
+	pending->until_ns = (fw->unsettled_ns != 0 ? fw->unsettled_ns : now) +
+	    compute_hold_ns(node);
+	if (request->client_len > 0 && pending->until_ns > now + HOLD_REQ_NS)
+		pending->until_ns = now + HOLD_REQ_NS;
+	pending->delay_until_ns = now +
+	    (request->client_len > 0 ? HOLD_REQ_NS : DELAY_NS);
+	forward_encode(request, &pending->request);
+	return pending;
 }
 
 static void
-hold(const struct node *n, const struct request *q)
+hold_request(const struct node *node, const struct request *request)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 
 	fw->stalled = fw->stalled && fw->held.cnt > 0;
-	push(&fw->held, copy_request(n, q));
+	push_request(&fw->held, copy_request(node, request));
 }
 
 /* Nodes of release 0.1 refuse messages, and so entries, of 256 MiB. */
 static bool
-too_big(const struct request *q)
+is_too_big(const struct request *request)
 {
 	uint64_t len = 0;
 	size_t i;
 
-	for (i = 0; i < q->argc; i++)
-		len += q->argv[i].len;
+	for (i = 0; i < request->argc; i++)
+		len += request->argv[i].len;
 	return len > NODE_REQUEST_MAX;
 }
 
 void
-forward_request(const struct request *q)
+forward_request(const struct request *request)
 {
-	struct node *n = q->conn->node;
-	struct forwarder *fw = n->forwarder;
-	bool write = request_writes(q);
+	struct node *node = request->conn->node;
+	struct forwarder *fw = node->forwarder;
+	bool write = request_writes(request);
 	size_t waiting = fw->returned.cnt + fw->sent.cnt + fw->held.cnt;
-	struct request mine = *q;
+	struct request copy = *request;
 
-	if (mine.slot == NULL)
-		mine.slot = slot_new(q->conn);
-	mine.slot->write = write;
-	if (write && too_big(q))
-		slot_error(mine.slot, "TOOBIG a request has at most 32 MiB");
-	else if (write && q->conn->gave_up)
-		slot_error(mine.slot, ADMIT_LATER);
-	else if (waiting == 0 && admit_later(n, q))
-		delay_or_refuse(fw, copy_request(n, &mine));
-	else if (destination(n) == n->o.id && waiting == 0)
-		take(n, &mine);
+	if (copy.slot == NULL)
+		copy.slot = slot_new(request->conn);
+	copy.slot->write = write;
+	if (write && is_too_big(request))
+		slot_reply_error(copy.slot,
+		    "TOOBIG a request has at most 32 MiB");
+	else if (write && request->conn->gave_up)
+		slot_reply_error(copy.slot, ADMIT_LATER);
+	else if (waiting == 0 && admit_must_delay(node, request))
+		delay_or_refuse(fw, copy_request(node, &copy));
+	else if (choose_destination(node) == node->options.id && waiting == 0)
+		run_as_leader(node, &copy);
 	else if (waiting >= WAITING_MAX || fw->held.bytes > BYTES_MAX)
-		slot_error(mine.slot, "BUSY too many requests are waiting");
+		slot_reply_error(copy.slot,
+		    "BUSY too many requests are waiting");
 	else
-		hold(n, &mine);
+		hold_request(node, &copy);
 }
 
 void
-forward_for(struct conn *c, const struct resp_arg *argv, size_t argc,
+forward_substitute(struct conn *conn, const struct resp_arg *argv, size_t argc,
     slot_fn *answered)
 {
-	struct request q = { .conn = c, .slot = slot_new(c), .argv = argv,
-	    .argc = argc, .client = (const unsigned char *)"" };
+	struct request request = { .conn = conn, .slot = slot_new(conn),
+	    .argv = argv, .argc = argc, .client = (const unsigned char *)"" };
 
-	q.slot->answered = answered;
-	q.command = command_find(argv);
-	forward_request(&q);
+	request.slot->answered = answered;
+	request.command = command_find(argv);
+	forward_request(&request);
 }
 
 void
-forward_explain(struct slot *s, struct resp_arg *reply)
+forward_explain_old_leader(struct slot *slot, struct resp_arg *reply)
 {
 	static const char unknown[] = "-ERR unknown command";
 
-	(void)s;
+	(void)slot;
 	if (reply->len > strlen(unknown) &&
 	    memcmp(reply->data, unknown, strlen(unknown)) == 0)
 		*reply = resp_word("-" ADMIT_TOO_OLD("2", "0.2.0") "\r\n");
 }
 
 bool
-forward_holds(const struct node *n)
+forward_has_held_requests(const struct node *node)
 {
-	return n->forwarder->held.cnt > 0;
+	return node->forwarder->held.cnt > 0;
 }
 
 void
-forward_init(struct node *n)
+forward_init(struct node *node)
 {
 	struct forwarder *fw = node_alloc(sizeof(*fw));
 
@@ -673,17 +709,17 @@ forward_init(struct node *n)
 	STAILQ_INIT(&fw->delayed.list);
 	fw->uplink.urgent = true;
 	fw->uplink.answer = on_answer;
-	fw->uplink.ended = on_ended;
-	(void)uv_timer_init(n->loop, &fw->timer);
-	n->forwarder = fw;
+	fw->uplink.ended = on_uplink_ended;
+	(void)uv_timer_init(node->loop, &fw->timer);
+	node->forwarder = fw;
 }
 
 void
-forward_close(struct node *n)
+forward_close(struct node *node)
 {
-	struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = node->forwarder;
 
-	hang_up(fw, "closing");
-	move(&fw->held, &fw->delayed);
+	close_uplink(fw, "closing");
+	move_requests(&fw->held, &fw->delayed);
 	refuse_all(&fw->held, "CLUSTERDOWN this node is stopping");
 }

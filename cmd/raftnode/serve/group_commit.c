@@ -1,14 +1,16 @@
 /*
- * group_commit: group commit.  Commands that have come go through the log as
- * one entry, one entry at a time; those that come meanwhile make up the next.
- * Reads wait for the entry that is submitted after they came, or for the
- * voters' confirmation when there is nothing to write: then this node was still
- * the leader after they came, and all that was acknowledged before is in the
- * state.  While a confirmation is overdue, reads get an entry without commands.
+ * group_commit: batch the leader's requests into rounds.  The writes of a round
+ * form one log entry.  One round is in flight at a time, and requests that
+ * arrive meanwhile form the next.
  *
- * Clients that only keep their places in line for a lock need no entry either.
- * Who is in line, and who has been silent for too long, is decided when a round
- * begins: before that, the entry on its way may change it.
+ * Reads are answered when their round's entry commits.  A round without writes
+ * only asks the voters to confirm the leader.  Either proves that this node
+ * still led after the reads arrived, so they are linearizable.  While a
+ * confirmation is overdue, reads get an empty entry.
+ *
+ * Requests that only refresh a lock waiter need no entry either.  Waiters are
+ * checked when a round is submitted, because the previous entry may change
+ * them.
  */
 
 #include <errno.h>
@@ -20,169 +22,178 @@
 #include "lib/base/random.h"
 
 static _Noreturn void
-fail(void)
+die_out_of_memory(void)
 {
 	node_die(EX_OSERR, "out of memory");
 }
 
 static void
-add_read(struct round *r, const struct request *q)
+add_read(struct round *round, const struct request *request)
 {
 	unsigned char word[8];
 	size_t i;
 
-	if (array_room(&r->reads, r->reads_cnt, &r->reads_cap,
-	    sizeof(*r->reads)) == -1)
-		fail();
-	r->reads[r->reads_cnt++] = (struct waiting_read){ q->slot,
-	    r->writes_cnt, r->args.len, q->argc };
-	for (i = 0; i < q->argc; i++) {
-		le_put64(word, q->argv[i].len);
-		if (buf_put(&r->args, word, sizeof(word)) == -1 ||
-		    buf_put(&r->args, q->argv[i].data, q->argv[i].len) == -1)
-			fail();
+	if (array_room(&round->reads, round->reads_cnt, &round->reads_cap,
+	    sizeof(*round->reads)) == -1)
+		die_out_of_memory();
+	round->reads[round->reads_cnt++] = (struct waiting_read){ request->slot,
+	    round->writes_cnt, round->args.len, request->argc };
+	for (i = 0; i < request->argc; i++) {
+		le_put64(word, request->argv[i].len);
+		if (buf_put(&round->args, word, sizeof(word)) == -1 ||
+		    buf_put(&round->args, request->argv[i].data,
+		    request->argv[i].len) == -1)
+			die_out_of_memory();
 	}
 }
 
 static void
-add_write(struct node *n, const struct request *q)
+add_write(struct node *node, const struct request *request)
 {
-	struct round *r = n->next;
-	struct slot *s = q->slot;
+	struct round *round = node->next;
+	struct slot *slot = request->slot;
 
-	if (array_room(&r->writes, r->writes_cnt, &r->writes_cap,
+	if (array_room(&round->writes, round->writes_cnt, &round->writes_cap,
 	    sizeof(struct slot *)) == -1 ||
-	    fsm_batch_add(&r->batch, q->client, q->client_len, q->seq,
-	    q->argv, q->argc) == -1)
-		fail();
-	if (s != NULL)
-		s->in_line = fsm_refresh_waiter(n->fsm, q->argv, q->argc,
-		    mono_now().ns / 1000000);
-	r->writes[r->writes_cnt++] = s;
+	    fsm_batch_add(&round->batch, request->client, request->client_len,
+	    request->seq, request->argv, request->argc) == -1)
+		die_out_of_memory();
+	if (slot != NULL)
+		slot->is_lock_waiter = fsm_refresh_waiter(node->fsm,
+		    request->argv, request->argc, mono_now().ns / 1000000);
+	round->writes[round->writes_cnt++] = slot;
 }
 
-/* The caller knows that this node leads. */
+/* Only the leader may call this. */
 void
-round_add(struct node *n, const struct request *q, bool write)
+round_add(struct node *node, const struct request *request, bool write)
 {
 	if (write)
-		add_write(n, q);
+		add_write(node, request);
 	else
-		add_read(n->next, q);
-	n->entry_full = fsm_batch_size(&n->next->batch) >= NODE_ENTRY_BYTES ||
-	    n->next->writes_cnt + n->next->reads_cnt >= NODE_ENTRY_CNT;
+		add_read(node->next, request);
+	node->entry_full = fsm_batch_size(&node->next->batch) >=
+	    NODE_ENTRY_BYTES ||
+	    node->next->writes_cnt + node->next->reads_cnt >= NODE_ENTRY_CNT;
 }
 
 void
-round_propose(struct node *n, const struct resp_arg *argv, size_t argc)
+round_propose(struct node *node, const struct resp_arg *argv, size_t argc)
 {
-	struct request q = { .argv = argv, .argc = argc,
+	struct request request = { .argv = argv, .argc = argc,
 	    .client = (const unsigned char *)"" };
 
-	round_add(n, &q, true);
+	round_add(node, &request, true);
 }
 
 /* --- the end of a round -------------------------------------------------- */
 
 static void
-empty(struct round *r)
+reset_round(struct round *round)
 {
-	r->writes_cnt = r->reads_cnt = r->read_next = r->answered = 0;
-	r->args.len = 0;
-	r->origin = 0;
-	if (r->args.cap > NODE_ENTRY_BYTES)
-		buf_release(&r->args);
-	buf_release(&r->batch.b);
-	r->batch.count = 0;
-	r->batch.level = 0;
+	round->writes_cnt = round->reads_cnt = round->read_next =
+	    round->answered = 0;
+	round->args.len = 0;
+	round->origin = 0;
+	if (round->args.cap > NODE_ENTRY_BYTES)
+		buf_release(&round->args);
+	buf_release(&round->batch.b);
+	round->batch.count = 0;
+	round->batch.level = 0;
 }
 
-/* Those that came before the next write of the round. */
+/* Answer the reads that arrived before the round's next unapplied write. */
 static void
-answer_reads(struct node *n, struct round *r)
+answer_reads(struct node *node, struct round *round)
 {
 	static struct resp_arg argv[RESP_ARGS_MAX];
 	struct buf out = { 0 };
 	size_t i, j, at;
 
-	for (; r->read_next < r->reads_cnt; r->read_next++) {
-		i = r->read_next;
-		if (r->reads[i].after > r->answered)
+	for (; round->read_next < round->reads_cnt; round->read_next++) {
+		i = round->read_next;
+		if (round->reads[i].after > round->answered)
 			break;
-		at = r->reads[i].at;
-		for (j = 0; j < r->reads[i].argc; j++) {
-			argv[j].len = le_get64(r->args.data + at);
-			argv[j].data = r->args.data + at + 8;
+		at = round->reads[i].at;
+		for (j = 0; j < round->reads[i].argc; j++) {
+			argv[j].len = le_get64(round->args.data + at);
+			argv[j].data = round->args.data + at + 8;
 			at += 8 + argv[j].len;
 		}
 		out.len = 0;
-		n->read(n, argv, r->reads[i].argc, &out);
-		slot_reply(r->reads[i].slot, out.data, out.len);
+		node->read(node, argv, round->reads[i].argc, &out);
+		slot_reply(round->reads[i].slot, out.data, out.len);
 	}
 	buf_release(&out);
 }
 
 static void
-give_up(struct round *r, const char *writes, const char *reads)
+fail_round(struct round *round, const char *writes, const char *reads)
 {
 	size_t i;
 
-	for (i = r->answered; i < r->writes_cnt; i++)
-		slot_error(r->writes[i], writes);
-	for (i = r->read_next; i < r->reads_cnt; i++)
-		slot_error(r->reads[i].slot, reads);
-	empty(r);
+	for (i = round->answered; i < round->writes_cnt; i++)
+		slot_reply_error(round->writes[i], writes);
+	for (i = round->read_next; i < round->reads_cnt; i++)
+		slot_reply_error(round->reads[i].slot, reads);
+	reset_round(round);
 }
 
 static void
-not_done(struct round *r)
+fail_unsubmitted_round(struct round *round)
 {
-	give_up(r, "CLUSTERDOWN leadership was lost",
+	fail_round(round, "CLUSTERDOWN leadership was lost",
 	    "CLUSTERDOWN leadership was lost");
 }
 
-/* Clients in line need no room, so they may ask again, as readers do. */
+/*
+ * Lock waiters need no disk space, so like readers they get a retryable error.
+ */
 static void
-no_room(struct round *r)
+fail_round_disks_full(struct round *round)
 {
 	static const char again[] =
 	    "CLUSTERDOWN the disks of a majority are full";
 
-	for (size_t i = 0; i < r->writes_cnt; i++) {
-		if (r->writes[i] == NULL || !r->writes[i]->in_line)
+	for (size_t i = 0; i < round->writes_cnt; i++) {
+		if (round->writes[i] == NULL ||
+		    !round->writes[i]->is_lock_waiter)
 			continue;
-		slot_error(r->writes[i], again);
-		r->writes[i] = NULL;
+		slot_reply_error(round->writes[i], again);
+		round->writes[i] = NULL;
 	}
-	give_up(r, "NOSPACE the disks of a majority are full", again);
+	fail_round(round, "NOSPACE the disks of a majority are full", again);
 }
 
-/* A round without an entry; its turn in the loop goes on to submit the next. */
+/*
+ * Finish a round without an entry.  Its writes are from lock waiters, whose
+ * reply is 0.
+ */
 static void
-confirmed(void *arg)
+on_leadership_confirmed(void *arg)
 {
-	struct node *n = arg;
-	struct round *r = n->flying;
+	struct node *node = arg;
+	struct round *round = node->in_flight;
 
-	if (r == NULL || r->origin != 0)
+	if (round == NULL || round->origin != 0)
 		return;
-	n->flying = NULL;
-	while (r->answered < r->writes_cnt)
-		slot_reply(r->writes[r->answered++], ":0\r\n", 4);
-	answer_reads(n, r);
-	empty(r);
+	node->in_flight = NULL;
+	while (round->answered < round->writes_cnt)
+		slot_reply(round->writes[round->answered++], ":0\r\n", 4);
+	answer_reads(node, round);
+	reset_round(round);
 }
 
 static void
-lost(void *arg)
+on_entry_lost(void *arg)
 {
-	struct node *n = arg;
-	struct round *r = n->flying;
+	struct node *node = arg;
+	struct round *round = node->in_flight;
 
-	if (r == NULL)		/* the next leader has committed it */
+	if (round == NULL)		/* The entry was committed after all. */
 		return;
-	n->flying = NULL;
-	give_up(r, "UNKNOWN leadership was lost; perhaps done",
+	node->in_flight = NULL;
+	fail_round(round, "UNKNOWN leadership was lost; perhaps done",
 	    "CLUSTERDOWN leadership was lost");
 }
 
@@ -192,213 +203,221 @@ struct replies {
 };
 
 static void
-one_reply(void *arg, const void *reply, size_t len)
+on_write_reply(void *arg, const void *reply, size_t len)
 {
 	struct replies *to = arg;
-	struct round *r = to->round;
+	struct round *round = to->round;
 
-	if (r == NULL || r->answered >= r->writes_cnt)
+	if (round == NULL || round->answered >= round->writes_cnt)
 		return;
-	slot_reply(r->writes[r->answered++], reply, len);
-	answer_reads(to->node, r);
+	slot_reply(round->writes[round->answered++], reply, len);
+	answer_reads(to->node, round);
 }
 
-/* An entry is committed, here or elsewhere made. */
+/* Apply a committed entry.  If it is this node's round, answer the clients. */
 static void
-apply(void *arg, const void *entry, size_t len)
+apply_entry(void *arg, const void *entry, size_t len)
 {
-	struct node *n = arg;
-	struct replies to = { n, NULL };
+	struct node *node = arg;
+	struct replies to = { node, NULL };
 	uint64_t origin = fsm_entry_origin(entry, len);
 
-	if (n->flying != NULL && n->flying->origin != 0 &&
-	    n->flying->origin == origin) {
-		to.round = n->flying;
-		/* What was over when they came is not to be read any more. */
-		fsm_expire(n->fsm, to.round->clock);
-		answer_reads(n, to.round);
+	if (node->in_flight != NULL && node->in_flight->origin != 0 &&
+	    node->in_flight->origin == origin) {
+		to.round = node->in_flight;
+		/* The reads must not see keys that have expired. */
+		fsm_expire(node->fsm, to.round->clock);
+		answer_reads(node, to.round);
 	}
-	if (fsm_apply(n->fsm, entry, len, one_reply, &to) == -1)
+	if (fsm_apply(node->fsm, entry, len, on_write_reply, &to) == -1)
 		node_die(EX_SOFTWARE, "a committed entry is not readable");
-	node_clock_set(n);
-	n->applied_something = true;
+	node_sync_clock(node);
+	node->applied_something = true;
 	if (to.round != NULL) {
-		n->flying = NULL;
-		empty(to.round);
+		node->in_flight = NULL;
+		reset_round(to.round);
 	}
 }
 
-/* --- the beginning of one ------------------------------------------------ */
+/* --- submitting a round -------------------------------------------------- */
 
 /*
- * Also when a confirmation is overdue: all later requests wait behind its
- * reads.
+ * A round of reads comes here too if its confirmation is overdue, because it
+ * blocks all later requests.
  */
 static void
-through_log(void *arg)
+submit_round_as_entry(void *arg)
 {
-	struct node *n = arg;
-	struct round *r = n->flying;
+	struct node *node = arg;
+	struct round *round = node->in_flight;
 	struct fsm_info info;
 
-	r->origin = ++n->origin == 0 ? ++n->origin : n->origin;
-	fsm_get_info(n->fsm, &info);
-	if (r->batch.level < info.level)
-		r->batch.level = info.level;
-	r->clock = node_clock(n);
-	if (fsm_batch_end(&r->batch, r->clock, r->origin) == -1)
-		fail();
-	if (consensus_submit(n->consensus, &r->batch.b) == 0)
+	round->origin = ++node->origin == 0 ? ++node->origin : node->origin;
+	fsm_get_info(node->fsm, &info);
+	if (round->batch.level < info.level)
+		round->batch.level = info.level;
+	round->clock = node_read_clock(node);
+	if (fsm_batch_end(&round->batch, round->clock, round->origin) == -1)
+		die_out_of_memory();
+	if (consensus_submit(node->consensus, &round->batch.b) == 0)
 		return;
-	n->flying = NULL;
+	node->in_flight = NULL;
 	if (errno == ENOSPC)
-		no_room(r);
+		fail_round_disks_full(round);
 	else
-		not_done(r);
+		fail_unsubmitted_round(round);
 }
 
-/* Removals have room of their own in an entry: clients may fill every one. */
+/*
+ * Waiter removals have their own budget, because clients may fill every entry.
+ */
 struct removals {
 	struct node *node;
 	size_t size_max, cnt;
 };
 
 static bool
-propose_gone(void *arg, const struct resp_arg *argv, size_t argc)
+propose_waiter_removal(void *arg, const struct resp_arg *argv, size_t argc)
 {
-	struct removals *r = arg;
-	struct node *n = r->node;
+	struct removals *removals = arg;
+	struct node *node = removals->node;
 
-	round_propose(n, argv, argc);
-	n->tick_wanted = true;
-	return fsm_batch_size(&n->next->batch) < r->size_max &&
-	    ++r->cnt < NODE_ENTRY_CNT;
+	round_propose(node, argv, argc);
+	node->needs_entry = true;
+	return fsm_batch_size(&node->next->batch) < removals->size_max &&
+	    ++removals->cnt < NODE_ENTRY_CNT;
 }
 
 /*
- * After this node hung, their requests may still wait to be read.  When the
- * room is used up, the next round goes on.
+ * Skip the check after a stall, when the waiters' requests may still be unread.
+ * If the budget runs out, the next round continues.
  */
 static void
-remove_silent(struct node *n, int64_t now_ms)
+remove_silent_waiters(struct node *node, int64_t now_ms)
 {
-	struct removals r = { n,
-	    fsm_batch_size(&n->next->batch) + NODE_ENTRY_BYTES, 0 };
+	struct removals removals = { node,
+	    fsm_batch_size(&node->next->batch) + NODE_ENTRY_BYTES, 0 };
 
-	if (node_hung(n) ||
-	    fsm_find_silent_waiters(n->fsm, now_ms, n->hearing_ms,
-	    n->read_until_ms, propose_gone, &r))
-		n->read_until_ms = 0;
+	if (node_was_stalled(node) ||
+	    fsm_find_silent_waiters(node->fsm, now_ms, node->listening_since_ms,
+	    node->read_until_ms, propose_waiter_removal, &removals))
+		node->read_until_ms = 0;
 }
 
 void
-round_submit(struct node *n)
+round_submit(struct node *node)
 {
-	struct round *r = n->next;
+	struct round *round = node->next;
 	int64_t now_ms = mono_now().ns / 1000000;
-	bool waits;
+	bool needs_no_entry;
 
-	if (n->flying != NULL || !consensus_is_serving(n->consensus))
+	if (node->in_flight != NULL || !consensus_is_serving(node->consensus))
 		return;
-	waits = fsm_batch_refresh_waiters(n->fsm, &r->batch, now_ms);
-	if (n->read_until_ms != 0)
-		remove_silent(n, now_ms);
-	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
+	needs_no_entry = fsm_batch_refresh_waiters(node->fsm, &round->batch,
+	    now_ms);
+	if (node->read_until_ms != 0)
+		remove_silent_waiters(node, now_ms);
+	if (round->writes_cnt == 0 && round->reads_cnt == 0 &&
+	    !node->needs_entry)
 		return;
-	n->flying = r;
-	n->next = r == &n->rounds[0] ? &n->rounds[1] : &n->rounds[0];
-	n->entry_full = false;
-	if (!waits || n->tick_wanted || consensus_is_confirming(n->consensus)) {
-		n->tick_wanted = false;
-		through_log(n);
+	node->in_flight = round;
+	node->next = round == &node->rounds[0] ? &node->rounds[1] :
+	    &node->rounds[0];
+	node->entry_full = false;
+	if (!needs_no_entry || node->needs_entry ||
+	    consensus_is_confirming(node->consensus)) {
+		node->needs_entry = false;
+		submit_round_as_entry(node);
 	} else {
-		consensus_confirm_leadership(n->consensus);
+		consensus_confirm_leadership(node->consensus);
 	}
 }
 
 static void
-deposed(void *arg)
+on_deposed(void *arg)
 {
-	struct node *n = arg;
-	struct round *r = n->flying;
+	struct node *node = arg;
+	struct round *round = node->in_flight;
 
-	(void)uv_timer_stop(&n->due_timer);
-	n->due_at = INT64_MAX;
-	if (r != NULL && r->origin == 0) {
-		n->flying = NULL;
-		not_done(r);
+	(void)uv_timer_stop(&node->expiry_timer);
+	node->expiry_at = INT64_MAX;
+	if (round != NULL && round->origin == 0) {
+		node->in_flight = NULL;
+		fail_unsubmitted_round(round);
 	}
-	not_done(n->next);
-	n->entry_full = false;
-	n->tick_wanted = false;
+	fail_unsubmitted_round(node->next);
+	node->entry_full = false;
+	node->needs_entry = false;
 }
 
-/* --- what expires -------------------------------------------------------- */
+/* --- expiry -------------------------------------------------------------- */
 
 static void
-on_due(uv_timer_t *t)
+on_expiry_timer(uv_timer_t *t)
 {
-	struct node *n = t->data;
+	struct node *node = t->data;
 
-	n->due_at = INT64_MAX;
-	if (consensus_is_serving(n->consensus))
-		n->tick_wanted = true;
+	node->expiry_at = INT64_MAX;
+	if (consensus_is_serving(node->consensus))
+		node->needs_entry = true;
 }
 
 /*
- * Set the timer for the next thing that expires.  Timers stand still while the
- * machine sleeps, and the cluster clock does not.
+ * Set the timer for the next expiry.  Check the cluster clock too, because it
+ * keeps running while the machine is suspended, and timers do not.
  */
 void
-round_due(struct node *n)
+round_schedule_expiry(struct node *node)
 {
-	int64_t at = consensus_is_serving(n->consensus) ?
-	    fsm_get_next_expiry(n->fsm) :
+	int64_t at = consensus_is_serving(node->consensus) ?
+	    fsm_get_next_expiry(node->fsm) :
 	    INT64_MAX,
 	    left;
 
-	if (n->tick_wanted || n->flying != NULL)
+	if (node->needs_entry || node->in_flight != NULL)
 		return;
-	n->tick_wanted = at <= node_clock(n);
-	if (n->tick_wanted || at == n->due_at)
+	node->needs_entry = at <= node_read_clock(node);
+	if (node->needs_entry || at == node->expiry_at)
 		return;
-	n->due_at = at;
+	node->expiry_at = at;
 	if (at == INT64_MAX) {
-		(void)uv_timer_stop(&n->due_timer);
+		(void)uv_timer_stop(&node->expiry_timer);
 		return;
 	}
-	left = at - node_clock(n);
-	(void)uv_timer_start(&n->due_timer, on_due,
+	left = at - node_read_clock(node);
+	(void)uv_timer_start(&node->expiry_timer, on_expiry_timer,
 	    left < 0 ? 0 : (uint64_t)left + 1, 0);
 }
 
-/* --- for consensus ------------------------------------------------------- */
+/* --- callbacks for consensus --------------------------------------------- */
 
 bool
-round_busy(const struct node *n)
+round_has_requests(const struct node *node)
 {
-	return n->flying != NULL ||
-	    n->next->writes_cnt + n->next->reads_cnt + n->jobs_cnt > 0;
+	return node->in_flight != NULL ||
+	    node->next->writes_cnt + node->next->reads_cnt +
+	    node->script_runs_cnt >
+	    0;
 }
 
 static bool
-busy(void *arg)
+is_busy(void *arg)
 {
-	return round_busy(arg);
+	return round_has_requests(arg);
 }
 
 void
-round_init(struct node *n, struct consensus_user *user)
+round_init(struct node *node, struct consensus_user *user)
 {
-	n->next = &n->rounds[0];
-	n->origin = random64();
-	n->due_at = INT64_MAX;
-	(void)uv_timer_init(n->loop, &n->due_timer);
-	n->due_timer.data = n;
-	user->apply = apply;
-	user->deposed = deposed;
-	user->lost = lost;
-	user->confirmed = confirmed;
-	user->overdue = through_log;
-	user->busy = busy;
+	node->next = &node->rounds[0];
+	node->origin = random64();
+	node->expiry_at = INT64_MAX;
+	(void)uv_timer_init(node->loop, &node->expiry_timer);
+	node->expiry_timer.data = node;
+	user->apply = apply_entry;
+	user->deposed = on_deposed;
+	user->lost = on_entry_lost;
+	user->confirmed = on_leadership_confirmed;
+	user->overdue = submit_round_as_entry;
+	user->busy = is_busy;
 }

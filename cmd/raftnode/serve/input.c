@@ -1,7 +1,7 @@
 /*
- * input: from the bytes of a connection to its requests.  A request that is
- * too large is discarded as it arrives, and answered like any other.  After a
- * hang-up, a library would send the requests around it again and again.
+ * input: split a connection's bytes into requests.  An oversized request is
+ * discarded as it arrives, and gets an error reply.  Disconnecting instead
+ * would make client libraries resend the neighbouring requests again and again.
  */
 
 #include "serve.h"
@@ -12,63 +12,66 @@
 #define UNFINISHED_MAX	((size_t)RESP_ARGS_MAX * FSM_KEY_MAX)
 
 static void
-end_with_error(struct conn *c, const char *why)
+end_with_error(struct conn *conn, const char *why)
 {
 	char text[128];
 
 	(void)snprintf(text, sizeof(text), "ERR Protocol error: %s", why);
-	conn_error(c, text);
-	c->ending = true;
+	conn_reply_error(conn, text);
+	conn->ending = true;
 }
 
 static size_t
-discard_request(struct conn *c, const unsigned char *data, size_t len)
+discard_request(struct conn *conn, const unsigned char *data, size_t len)
 {
 	size_t used;
-	int rc = resp_skip(&c->skipped, data, len, &used);
+	int rc = resp_skip(&conn->skipped, data, len, &used);
 
-	c->discarding = rc == 0;
+	conn->discarding = rc == 0;
 	if (rc == -1)
-		end_with_error(c, "invalid request, or longer than 512 MiB");
+		end_with_error(conn, "invalid request, or longer than 512 MiB");
 	if (rc == 1) {
-		struct resp_arg name = { c->skipped.name, c->skipped.name_len };
+		struct resp_arg name = { conn->skipped.name,
+		    conn->skipped.name_len };
 
 		/* An EXEC may have been sent already, and must not run. */
 		if (resp_is(&name, "WATCH"))
-			c->multi.unguarded = true;
-		c->skipped = (struct resp_skip){ 0 };
-		conn_error(c, "TOOBIG a value has at most 1048576 bytes, and a "
-		    "request 1016 arguments and 32 MiB");
+			conn->multi.watch_failed = true;
+		conn->skipped = (struct resp_skip){ 0 };
+		conn_reply_error(conn,
+		    "TOOBIG a value has at most 1048576 bytes, and a request "
+		    "1016 arguments and 32 MiB");
 	}
 	return used;
 }
 
 size_t
-input_take_request(struct conn *c, unsigned char *data, size_t len)
+input_take_request(struct conn *conn, unsigned char *data, size_t len)
 {
 	static struct resp_arg many[MANY_ARGS_MAX];
-	static struct resp_request r;
-	bool known_client = !c->peer && c->role != ROLE_STRANGER;
-	const struct resp_arg *argv = r.argv;
+	static struct resp_request request;
+	bool known_client = !conn->peer && conn->role != ROLE_STRANGER;
+	const struct resp_arg *argv = request.argv;
 	int rc;
 
-	if (c->discarding)
-		return discard_request(c, data, len);
-	rc = resp_read(data, len, ARG_BYTES_MAX, &r);
-	if (known_client && r.too_big) {
+	if (conn->discarding)
+		return discard_request(conn, data, len);
+	rc = resp_read(data, len, ARG_BYTES_MAX, &request);
+	if (known_client && request.too_big) {
 		argv = many;
 		rc = resp_read_into(&(struct resp_arg){ data, len },
-		    ARG_BYTES_MAX, many, MANY_ARGS_MAX, &r);
+		    ARG_BYTES_MAX, many, MANY_ARGS_MAX, &request);
 	}
-	if (known_client && (r.too_big || (rc == 0 && len > UNFINISHED_MAX)))
-		return discard_request(c, data, len);
+	if (known_client &&
+	    (request.too_big || (rc == 0 && len > UNFINISHED_MAX)))
+		return discard_request(conn, data, len);
 	if (rc == -1)
-		end_with_error(c, r.why);
+		end_with_error(conn, request.why);
 	if (rc != 1)
 		return 0;
-	if (r.argc > 0) {
-		c->node->commands++;
-		command(c, argv, r.argc);
+	if (request.argc > 0) {
+		conn->node->commands++;
+		dispatch_command(conn, argv, request.argc);
 	}
-	return r.used;
+	return request.used;
 }

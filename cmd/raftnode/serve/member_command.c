@@ -1,11 +1,11 @@
 /*
- * member_command: the command MEMBER, except for LIST.  The rules are in
- * consensus/.
+ * member_run_command: the command MEMBER, except for LIST.  The rules are in
+ * consensus/member_change.c.
  *
- * A change may take seconds, so it goes to the leader on a connection of its
- * own.  It has no time limit and no session.  It leaves only after the leader
- * has answered a question there, so that it does not wait in a link that is
- * cut, and happen when that is healed.
+ * A change may take seconds, so a follower forwards it on a separate
+ * connection, without a time limit or a session.  The follower probes the
+ * leader first.  Otherwise the change could wait in a partitioned link, and
+ * take effect when that heals.
  */
 
 #include <string.h>
@@ -13,211 +13,224 @@
 #include "serve.h"
 #include "lib/os/sock.h"
 
-#define ERRANDS_MAX	16
-#define KNOCK_MS	2000
-#define NAMES_LEVEL	2
+#define REMOTE_CHANGES_MAX	16
+#define PROBE_MS		2000
+#define HOST_NAMES_LEVEL	2
 
 static const char *const verbs[CONSENSUS_VERBS] = { "ADD", "PROMOTE", "DEMOTE",
     "REMOVE", "TRANSFER" };
 
-static struct errand {
-	struct call call;	/* must be first */
-	struct slot *slot;	/* NULL: free */
-	struct buf request;	/* empty once it has left */
+static struct remote_change {
+	struct call call;	/* It is first, so that callbacks can cast. */
+	struct slot *slot;	/* NULL marks an unused element. */
+	struct buf request;	/* It is empty once it has been sent. */
 	struct mono until;
-} errands[ERRANDS_MAX];
+} remote_changes[REMOTE_CHANGES_MAX];
 
 /*
- * A leader that loses its vote steps down, and could not say what became of
+ * A leader that loses its vote steps down, and could not report the outcome of
  * later entries.  So it first finishes the requests that it has taken; new ones
- * are held.
+ * are held.  The ticket is NULL if no such change is pending.
  */
-static struct consensus_change resignation;	/* ticket NULL: none waits */
+static struct consensus_change resignation;
 static struct mono resign_by;
 
-/* With error NULL, the slot has its answer. */
+/* If error is NULL, the caller has already replied. */
 static void
-end(struct errand *e, const char *error)
+finish_remote_change(struct remote_change *remote, const char *error)
 {
 	if (error != NULL)
-		slot_error(e->slot, error);
-	e->slot = NULL;
-	call_end(&e->call);
-	buf_release(&e->request);
+		slot_reply_error(remote->slot, error);
+	remote->slot = NULL;
+	call_end(&remote->call);
+	buf_release(&remote->request);
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
-	struct errand *e = (struct errand *)c;
+	struct remote_change *remote = (struct remote_change *)call;
 
 	(void)why;
-	end(e, e->request.len > 0 ? FORWARD_UNREACHABLE : FORWARD_UNKNOWN);
+	finish_remote_change(remote,
+	    remote->request.len > 0 ? FORWARD_UNREACHABLE : FORWARD_UNKNOWN);
 }
 
-/* To the question any answer will do: an older node does not know it. */
+/* Any answer to the probe will do, even an older node's error. */
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	struct errand *e = (struct errand *)c;
+	struct remote_change *remote = (struct remote_change *)call;
 
-	if (e->request.len > 0) {
-		call_send(c, &e->request);
-		e->request.len = 0;
-		e->until = mono_after(FORWARD_PATIENCE_NS);
-	} else if (forward_not_leader(data, len)) {
-		end(e, FORWARD_CHANGED);
+	if (remote->request.len > 0) {
+		call_send(call, &remote->request);
+		remote->request.len = 0;
+		remote->until = mono_after(FORWARD_TIMEOUT_NS);
+	} else if (forward_is_notleader_reply(data, len)) {
+		finish_remote_change(remote, FORWARD_CHANGED);
 	} else {
-		slot_reply(e->slot, data, len);
-		end(e, NULL);
+		slot_reply(remote->slot, data, len);
+		finish_remote_change(remote, NULL);
 	}
 }
 
 static void
-pass_on(struct node *n, const struct request *q)
+forward_change(struct node *node, const struct request *request)
 {
 	/*
 	 * A new connection takes two round trips, and one may take an election
 	 * timeout.
 	 */
-	int64_t ms = 2 * n->o.election_ms > KNOCK_MS ? 2 * n->o.election_ms :
-	    KNOCK_MS;
-	uint64_t leader = consensus_get_leader(n->consensus);
-	struct slot *s = slot_new(q->conn);
-	struct errand *e = errands;
+	int64_t ms = 2 * node->options.election_ms > PROBE_MS ?
+	    2 * node->options.election_ms :
+	    PROBE_MS;
+	uint64_t leader = consensus_get_leader(node->consensus);
+	struct slot *slot = slot_new(request->conn);
+	struct remote_change *remote = remote_changes;
 
-	if (forward_forbidden(n, s))
+	if (forward_refuse_if_forbidden(node, slot))
 		return;
-	while (e < errands + ERRANDS_MAX && e->slot != NULL)
-		e++;
-	if (leader == 0 || e == errands + ERRANDS_MAX) {
-		slot_error(s, leader == 0 ? FORWARD_NO_LEADER :
+	while (remote < remote_changes + REMOTE_CHANGES_MAX &&
+	    remote->slot != NULL)
+		remote++;
+	if (leader == 0 || remote == remote_changes + REMOTE_CHANGES_MAX) {
+		slot_reply_error(slot, leader == 0 ? FORWARD_NO_LEADER :
 		    "BUSY too many requests are waiting");
 		return;
 	}
-	*e = (struct errand){ .call = { .answer = on_answer,
-	    .ended = on_ended }, .slot = s, .until = mono_after(ms * 1000000) };
-	forward_encode(q, &e->request);
-	if (call_begin(&e->call, &n->peers, leader))
-		call_ask(&e->call, "LEVEL", FSM_LEVEL, 0);
+	*remote = (struct remote_change){ .call = { .answer = on_answer,
+	    .ended = on_ended }, .slot = slot,
+	    .until = mono_after(ms * 1000000) };
+	forward_encode(request, &remote->request);
+	if (call_begin(&remote->call, &node->peers, leader))
+		call_ask(&remote->call, "LEVEL", FSM_LEVEL, 0);
 	else
-		end(e, FORWARD_UNREACHABLE);
+		finish_remote_change(remote, FORWARD_UNREACHABLE);
 }
 
 static void
-resign(struct node *n)
+start_pending_resignation(struct node *node)
 {
 	struct consensus_change change = resignation;
 
 	if (change.ticket == NULL)
 		return;
 	resignation.ticket = NULL;
-	if (consensus_is_serving(n->consensus))
-		consensus_request_change(n->consensus, &change);
+	if (consensus_is_serving(node->consensus))
+		consensus_request_change(node->consensus, &change);
 	else
-		member_changed(n, change.ticket, FORWARD_CHANGED);
+		member_report_result(node, change.ticket, FORWARD_CHANGED);
 }
 
 /*
- * The last leader still has some time to say how a change ended, above all a
- * transfer.
+ * A former leader gets some time to report the result of a change or transfer.
  */
 void
-member_turn(struct node *n)
+member_advance_changes(struct node *node)
 {
-	if (n->resigning != NULL && (!round_busy(n) || mono_passed(resign_by)))
-		resign(n);
-	for (struct errand *e = errands; e < errands + ERRANDS_MAX; e++) {
-		if (e->slot == NULL)
+	if (node->resigning != NULL &&
+	    (!round_has_requests(node) || mono_passed(resign_by)))
+		start_pending_resignation(node);
+	for (struct remote_change *remote = remote_changes;
+	    remote < remote_changes + REMOTE_CHANGES_MAX; remote++) {
+		if (remote->slot == NULL)
 			continue;
-		if (e->request.len == 0 &&
-		    e->call.to == consensus_get_leader(n->consensus))
-			e->until = mono_after(FORWARD_PATIENCE_NS);
-		if (n->closing || mono_passed(e->until))
-			on_ended(&e->call, "timeout");
+		if (remote->request.len == 0 &&
+		    remote->call.to == consensus_get_leader(node->consensus))
+			remote->until = mono_after(FORWARD_TIMEOUT_NS);
+		if (node->closing || mono_passed(remote->until))
+			on_ended(&remote->call, "timeout");
 	}
 }
 
 void
-member_changed(void *arg, void *ticket, const char *error)
+member_report_result(void *arg, void *ticket, const char *error)
 {
-	struct node *n = arg;
+	struct node *node = arg;
 
-	if (ticket == n->resigning)
-		n->resigning = NULL;
+	if (ticket == node->resigning)
+		node->resigning = NULL;
 	if (error == NULL)
 		slot_reply(ticket, "+OK\r\n", 5);
 	else
-		slot_error(ticket, error);
+		slot_reply_error(ticket, error);
 }
 
 /*
  * MEMBER ADD n[=tcp:HOST:PORT] | PROMOTE n | DEMOTE n | REMOVE n | TRANSFER [n]
  */
 static bool
-parse(const struct request *q, struct consensus_change *change)
+parse_change(const struct request *request, struct consensus_change *change)
 {
 	char text[CLUSTER_ADDRESS_MAX + 16] = "";
 
-	if (q->argc < 2 || q->argc > 3)
+	if (request->argc < 2 || request->argc > 3)
 		return false;
 	while (change->verb < CONSENSUS_VERBS &&
-	    !resp_is(&q->argv[1], verbs[change->verb]))
+	    !resp_is(&request->argv[1], verbs[change->verb]))
 		change->verb++;
-	if (q->argc == 2)
+	if (request->argc == 2)
 		return change->verb == CONSENSUS_TRANSFER;
-	if (q->argv[2].len >= sizeof(text))
+	if (request->argv[2].len >= sizeof(text))
 		return false;
-	memcpy(text, q->argv[2].data, q->argv[2].len);
+	memcpy(text, request->argv[2].data, request->argv[2].len);
 	return cluster_parse_member(text, &change->id, change->address) == 0 &&
 	    (change->address[0] == '\0' || change->verb == CONSENSUS_ADD);
 }
 
-/* An older node could neither call a name nor read its cluster file again. */
+/*
+ * An older node can neither resolve a host name nor parse it in its cluster
+ * file.
+ */
 static bool
-takes_names(const struct node *n)
+supports_host_names(const struct node *node)
 {
-	struct consensus_members m;
+	struct consensus_members members;
 	struct fsm_info info;
 
-	consensus_get_members(n->consensus, false, &m);
-	for (size_t i = 0; i < m.cnt; i++)
-		if (sock_tcp_named(m.list[i].address))
+	consensus_get_members(node->consensus, false, &members);
+	for (size_t i = 0; i < members.cnt; i++)
+		if (sock_tcp_named(members.list[i].address))
 			return true;
-	fsm_get_info(n->fsm, &info);
-	return info.level >= NAMES_LEVEL;
+	fsm_get_info(node->fsm, &info);
+	return info.level >= HOST_NAMES_LEVEL;
 }
 
 void
-member_command(const struct request *q)
+member_run_command(const struct request *request)
 {
-	struct node *n = q->conn->node;
-	struct consensus_change change = { .hung = node_hung(n),
+	struct node *node = request->conn->node;
+	struct consensus_change change = { .hung = node_was_stalled(node),
 	    .fresh =
-	    mono_now().ns / 1000000 - n->hearing_ms < CONSENSUS_NEW_MS };
+	    mono_now(
+	    ).ns / 1000000 - node->listening_since_ms < CONSENSUS_NEW_MS };
 
-	resign(n);		/* changes keep their order */
-	if (!parse(q, &change)) {
-		conn_error(q->conn, "ERR MEMBER LIST, ADD n, PROMOTE n, "
-		    "DEMOTE n, REMOVE n or TRANSFER [n]");
+	/* An earlier change must start first. */
+	start_pending_resignation(node);
+	if (!parse_change(request, &change)) {
+		conn_reply_error(request->conn,
+		    "ERR MEMBER LIST, ADD n, PROMOTE n, DEMOTE n, REMOVE n or "
+		    "TRANSFER [n]");
 	} else if (change.verb == CONSENSUS_VERBS) {
-		conn_error(q->conn, "ERR unknown subcommand of MEMBER");
-	} else if (!consensus_is_leader(n->consensus)) {
-		pass_on(n, q);
-	} else if (!consensus_is_serving(n->consensus)) {
-		conn_error(q->conn, CONSENSUS_TOO_NEW);
-	} else if (sock_tcp_named(change.address) && !takes_names(n)) {
-		conn_error(q->conn,
+		conn_reply_error(request->conn,
+		    "ERR unknown subcommand of MEMBER");
+	} else if (!consensus_is_leader(node->consensus)) {
+		forward_change(node, request);
+	} else if (!consensus_is_serving(node->consensus)) {
+		conn_reply_error(request->conn, CONSENSUS_TOO_NEW);
+	} else if (sock_tcp_named(change.address) &&
+	    !supports_host_names(node)) {
+		conn_reply_error(request->conn,
 		    "ERR host names wait until every member has run release "
 		    "0.2 or later; use an IP address");
-	} else if (change.id == n->o.id && n->resigning == NULL &&
+	} else if (change.id == node->options.id && node->resigning == NULL &&
 	    (change.verb == CONSENSUS_DEMOTE ||
 	    change.verb == CONSENSUS_REMOVE)) {
-		change.ticket = n->resigning = slot_new(q->conn);
+		change.ticket = node->resigning = slot_new(request->conn);
 		resignation = change;
-		resign_by = mono_after(n->o.election_ms * 1000000);
+		resign_by = mono_after(node->options.election_ms * 1000000);
 	} else {
-		change.ticket = slot_new(q->conn);
-		consensus_request_change(n->consensus, &change);
+		change.ticket = slot_new(request->conn);
+		consensus_request_change(node->consensus, &change);
 	}
 }

@@ -1,12 +1,12 @@
 /*
- * member_survey: what a leader has to know of the other members.
+ * member_survey: the leader asks the other members for two things.
  *
- * Which commands may be in the log: a node of an older release would apply new
- * ones differently, so each is asked which level it understands (state/fsm.h),
- * and that of the cluster is raised once all have said so.
+ * The first is the level that each supports (state/fsm.h).  The cluster level
+ * is raised only when all support it, because an older node would apply new
+ * commands differently.
  *
- * Who has room on his disk: when the leader's is full, it hands leadership
- * over.
+ * The second is free disk space.  A leader with a full disk hands over to a
+ * member that has some.
  */
 
 #include <stdlib.h>
@@ -15,30 +15,29 @@
 #include "serve.h"
 #include "lib/service/log.h"
 
-#define ROUNDS_MAX	4		/* a second each, of looking for room */
+#define SEARCHES_MAX	4		/* There is one search a second. */
 
 enum topic { LEVEL, ROOM, TOPICS };
 
 static const char *const words[TOPICS] = { "LEVEL", "ROOM" };
 
 struct member {
-	struct call call;	/* must be first */
-	uint64_t id;		/* 0: free */
+	struct call call;	/* It is first, so that callbacks can cast. */
+	uint64_t id;		/* 0 marks an unused element. */
 	enum topic asked[TOPICS];
-	size_t open;		/* questions */
-	uint64_t answer[TOPICS];	/* 0: none, or an older node's */
+	size_t pending_cnt;
+	uint64_t answer[TOPICS];	/* 0 if no valid answer has come. */
 };
 
 static struct member members[CLUSTER_NODES_MAX];
-static size_t members_cnt;	/* without this node */
-static unsigned int rounds;	/* in which nobody with room was found */
+static size_t members_cnt;	/* This node is not counted. */
+static unsigned int failed_searches;
 
 /*
- * To the highest level that all have said they understand since they were asked
- * last.
+ * Raise the cluster level to the highest that all members have just reported.
  */
 static void
-raise_level(struct node *n)
+raise_level(struct node *node)
 {
 	struct resp_arg argv[2] = {
 	    { (const unsigned char *)FSM_RAISE_LEVEL,
@@ -51,154 +50,156 @@ raise_level(struct node *n)
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[LEVEL] < level)
 			level = members[i].answer[LEVEL];
-	fsm_get_info(n->fsm, &info);
-	if (level <= info.level || !consensus_is_serving(n->consensus) ||
-	    n->entry_full)
+	fsm_get_info(node->fsm, &info);
+	if (level <= info.level || !consensus_is_serving(node->consensus) ||
+	    node->entry_full)
 		return;
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
 	argv[1].data = (const unsigned char *)text;
-	round_propose(n, argv, 2);
+	round_propose(node, argv, 2);
 	/* An older node must stop at this entry: there may never be a next. */
-	if (n->next->batch.level < level)
-		n->next->batch.level = level;
+	if (node->next->batch.level < level)
+		node->next->batch.level = level;
 }
 
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	struct member *m = (struct member *)c;
+	struct member *member = (struct member *)call;
 	int64_t number = call_number(data, len);
-	enum topic topic = m->asked[0];
+	enum topic topic = member->asked[0];
 
-	if (m->open == 0)
+	if (member->pending_cnt == 0)
 		return;
-	m->answer[topic] = number < 0 ? 0 : (uint64_t)number;
-	m->asked[0] = m->asked[1];
-	m->open--;
+	member->answer[topic] = number < 0 ? 0 : (uint64_t)number;
+	member->asked[0] = member->asked[1];
+	member->pending_cnt--;
 	if (topic == LEVEL)
-		raise_level(c->peers->arg);
+		raise_level(call->peers->arg);
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
-	(void)why;		/* it is called again */
-	((struct member *)c)->open = 0;
+	(void)why;		/* The next survey reconnects. */
+	((struct member *)call)->pending_cnt = 0;
 }
 
 static void
-forget(struct member *m)
+reset_member(struct member *member)
 {
-	call_end(&m->call);
-	memset(m, 0, sizeof(*m));
-	m->call.answer = on_answer;
-	m->call.ended = on_ended;
+	call_end(&member->call);
+	memset(member, 0, sizeof(*member));
+	member->call.answer = on_answer;
+	member->call.ended = on_ended;
 }
 
 static void
-ask(struct node *n, struct member *m, enum topic topic)
+ask_member(struct node *node, struct member *member, enum topic topic)
 {
-	m->answer[topic] = 0;
-	if (m->open == TOPICS ||
-	    (m->call.stream == NULL && !call_begin(&m->call, &n->peers, m->id)))
+	member->answer[topic] = 0;
+	if (member->pending_cnt == TOPICS ||
+	    (member->call.stream == NULL &&
+	    !call_begin(&member->call, &node->peers, member->id)))
 		return;
-	call_ask(&m->call, words[topic], FSM_LEVEL, 0);
-	m->asked[m->open++] = topic;
+	call_ask(&member->call, words[topic], FSM_LEVEL, 0);
+	member->asked[member->pending_cnt++] = topic;
 }
 
-/* Those that are members now have a place each, in the order of the log. */
+/* Make members[] match the current configuration, without this node. */
 static void
-find_members(const struct node *n)
+update_member_list(const struct node *node)
 {
 	struct consensus_members m;
 	size_t cnt = 0, i;
 
-	consensus_get_members(n->consensus, false, &m);
+	consensus_get_members(node->consensus, false, &m);
 	for (i = 0; i < m.cnt; i++) {
-		if (m.list[i].id == n->o.id)
+		if (m.list[i].id == node->options.id)
 			continue;
 		if (members[cnt].id != m.list[i].id) {
-			forget(&members[cnt]);
+			reset_member(&members[cnt]);
 			members[cnt].id = m.list[i].id;
 		}
 		cnt++;
 	}
 	for (i = cnt; i < members_cnt; i++)
-		forget(&members[i]);
+		reset_member(&members[i]);
 	members_cnt = cnt;
 }
 
 static void
-forget_all(void)
+reset_all_members(void)
 {
 	size_t i;
 
 	for (i = 0; i < members_cnt; i++)
-		forget(&members[i]);
+		reset_member(&members[i]);
 	members_cnt = 0;
 }
 
 /* ------------------------------------------------------------------------- */
 
 static void
-ask_levels(struct node *n)
+ask_levels(struct node *node)
 {
 	size_t i;
 
 	for (i = 0; i < members_cnt; i++)
-		ask(n, &members[i], LEVEL);
+		ask_member(node, &members[i], LEVEL);
 	if (members_cnt == 0)
-		raise_level(n);
+		raise_level(node);
 }
 
-/* A node with room may fail to take over, so each gets one attempt a round. */
+/* A handover may fail, so each positive answer is used only once. */
 static void
-look_for_room(struct node *n)
+seek_successor_with_space(struct node *node)
 {
 	size_t i;
 
-	if (consensus_is_transferring(n->consensus))
+	if (consensus_is_transferring(node->consensus))
 		return;
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[ROOM] != 0 &&
-		    consensus_hand_over(n->consensus, members[i].id)) {
+		    consensus_hand_over(node->consensus, members[i].id)) {
 			members[i].answer[ROOM] = 0;
-			rounds = 0;
+			failed_searches = 0;
 			log_warn("handing_over to=n%llu why=disk_full",
 			    (unsigned long long)members[i].id);
 			return;
 		}
-	rounds++;
+	failed_searches++;
 	for (i = 0; i < members_cnt; i++)
-		ask(n, &members[i], ROOM);
+		ask_member(node, &members[i], ROOM);
 }
 
 void
-survey_sweep(struct node *n)
+survey_query_members(struct node *node)
 {
 	struct fsm_info info;
 
-	fsm_get_info(n->fsm, &info);
-	if (!consensus_is_serving(n->consensus) ||
-	    (info.level >= FSM_LEVEL && !n->disk.full)) {
-		forget_all();
+	fsm_get_info(node->fsm, &info);
+	if (!consensus_is_serving(node->consensus) ||
+	    (info.level >= FSM_LEVEL && !node->disk.full)) {
+		reset_all_members();
 	} else {
-		find_members(n);
+		update_member_list(node);
 		if (info.level < FSM_LEVEL)
-			ask_levels(n);
-		if (n->disk.full)
-			look_for_room(n);
+			ask_levels(node);
+		if (node->disk.full)
+			seek_successor_with_space(node);
 	}
-	if (!consensus_is_serving(n->consensus) || !n->disk.full)
-		rounds = 0;
+	if (!consensus_is_serving(node->consensus) || !node->disk.full)
+		failed_searches = 0;
 }
 
 bool
-survey_seeking(const struct node *n)
+survey_is_seeking_successor(const struct node *node)
 {
-	struct consensus_status s;
+	struct consensus_status status;
 
-	consensus_get_status(n->consensus, &s);
-	return s.members_cnt > 1 &&
-	    (consensus_is_transferring(n->consensus) || rounds < ROUNDS_MAX);
+	consensus_get_status(node->consensus, &status);
+	return status.members_cnt > 1 &&
+	    (consensus_is_transferring(node->consensus) ||
+	    failed_searches < SEARCHES_MAX);
 }

@@ -9,110 +9,111 @@
 #include "serve.h"
 
 static void
-forget(struct conn *c)
+reset_transaction(struct conn *conn)
 {
-	buf_release(&c->multi.txn.body);
-	c->multi = (struct multi){ 0 };
+	buf_release(&conn->multi.txn.body);
+	conn->multi = (struct multi){ 0 };
 }
 
-/*
- * A client that sends EXEC without waiting for this answer must not write
- * unguarded.
- */
+/* If WATCH fails, the EXEC must fail too: the client may have pipelined it. */
 static void
-on_stamps(struct slot *s, struct resp_arg *reply)
+on_watch_reply(struct slot *slot, struct resp_arg *reply)
 {
-	struct conn *c = s->conn;
+	struct conn *conn = slot->conn;
 	const char *error;
 
-	if (c == NULL)
+	if (conn == NULL)
 		return;
-	c->paused = false;
-	error = fsm_txn_watch(&c->multi.txn, reply, c->multi.asked_cnt);
-	c->multi.unguarded |= error != NULL;
+	conn->paused = false;
+	error = fsm_txn_watch(&conn->multi.txn, reply, conn->multi.asked_cnt);
+	conn->multi.watch_failed |= error != NULL;
 	if (reply->data[0] != '-')
 		*reply = resp_word(
 		    error == NULL ? "+OK\r\n" : "-" FSM_TXN_TOOBIG "\r\n");
-	forward_explain(s, reply);
+	forward_explain_old_leader(slot, reply);
 }
 
 void
-multi_watch(const struct request *q)
+multi_watch(const struct request *request)
 {
-	struct conn *c = q->conn;
+	struct conn *conn = request->conn;
 	static struct resp_arg words[RESP_ARGS_MAX];
 
-	if (c->multi.open) {
-		conn_text(c, "-ERR WATCH inside MULTI is not allowed\r\n");
+	if (conn->multi.open) {
+		conn_reply_text(conn,
+		    "-ERR WATCH inside MULTI is not allowed\r\n");
 		return;
 	}
-	memcpy(words, q->argv, q->argc * sizeof(*q->argv));
+	memcpy(words, request->argv, request->argc * sizeof(*request->argv));
 	words[0] = resp_word(FSM_STAMP);
-	c->multi.asked_cnt = q->argc - 1;
-	c->multi.watching = c->paused = true;
-	forward_for(c, words, q->argc, on_stamps);
+	conn->multi.asked_cnt = request->argc - 1;
+	conn->multi.watching = conn->paused = true;
+	forward_substitute(conn, words, request->argc, on_watch_reply);
 }
 
 void
-multi_begin(const struct request *q)
+multi_begin(const struct request *request)
 {
-	struct conn *c = q->conn;
+	struct conn *conn = request->conn;
 
-	conn_text(c,
-	    c->multi.open ? "-ERR MULTI calls can not be nested\r\n" :
+	conn_reply_text(conn,
+	    conn->multi.open ? "-ERR MULTI calls can not be nested\r\n" :
 	    "+OK\r\n");
-	c->multi.open = true;
+	conn->multi.open = true;
 }
 
 void
-multi_exec(const struct request *q)
+multi_exec(const struct request *request)
 {
-	struct conn *c = q->conn;
-	struct fsm_txn_request r;
+	struct conn *conn = request->conn;
+	struct fsm_txn_request packed;
 
-	if (!c->multi.open) {
-		conn_error(c, "ERR EXEC without MULTI");
+	if (!conn->multi.open) {
+		conn_reply_error(conn, "ERR EXEC without MULTI");
 		return;
 	}
-	if (c->multi.spoiled) {
-		conn_error(c,
+	if (conn->multi.has_error) {
+		conn_reply_error(conn,
 		    "EXECABORT Transaction discarded because of previous "
 		    "errors.");
-	} else if (c->multi.unguarded) {
-		conn_text(c, FSM_TXN_CHANGED);
+	} else if (conn->multi.watch_failed) {
+		conn_reply_text(conn, FSM_TXN_CHANGED);
 	} else {
-		fsm_txn_build_request(&c->multi.txn, &r);
-		forward_for(c, r.argv, r.argc, forward_explain);
+		fsm_txn_build_request(&conn->multi.txn, &packed);
+		forward_substitute(conn, packed.argv, packed.argc,
+		    forward_explain_old_leader);
 	}
-	forget(c);
+	reset_transaction(conn);
 }
 
-/* DISCARD, and UNWATCH outside MULTI */
+/* Run DISCARD, or UNWATCH outside MULTI. */
 void
-multi_discard(const struct request *q)
+multi_discard(const struct request *request)
 {
-	struct conn *c = q->conn;
+	struct conn *conn = request->conn;
 
-	if (!c->multi.open && resp_is(q->argv, "DISCARD")) {
-		conn_error(c, "ERR DISCARD without MULTI");
+	if (!conn->multi.open && resp_is(request->argv, "DISCARD")) {
+		conn_reply_error(conn, "ERR DISCARD without MULTI");
 		return;
 	}
-	forget(c);
-	conn_text(c, "+OK\r\n");
+	reset_transaction(conn);
+	conn_reply_text(conn, "+OK\r\n");
 }
 
 void
-multi_queue(const struct request *q)
+multi_queue(const struct request *request)
 {
 	const char *error;
 
-	if (q->command != NULL && (q->command->flags & RUNS_SCRIPT) != 0)
+	if (request->command != NULL &&
+	    (request->command->flags & RUNS_SCRIPT) != 0)
 		error = "ERR a transaction cannot contain scripts; use a "
 		    "pipeline without MULTI";
 	else
-		error = fsm_txn_add(&q->conn->multi.txn, q->argv, q->argc);
+		error = fsm_txn_add(&request->conn->multi.txn, request->argv,
+		    request->argc);
 	if (error != NULL)
-		conn_error(q->conn, error);
+		conn_reply_error(request->conn, error);
 	else
-		conn_text(q->conn, "+QUEUED\r\n");
+		conn_reply_text(request->conn, "+QUEUED\r\n");
 }

@@ -1,8 +1,7 @@
 /*
- * node_query: what a client wants to know of another node, which it may not be
- * able to reach itself: NODE n ms command...  The node is asked over a
- * connection of its own; one that does not answer in time is said to have given
- * no answer.
+ * node_query: "NODE n ms command..." runs a command on another node, which the
+ * client may be unable to reach.  Each query has its own connection, and fails
+ * with NOANSWER after the timeout.
  */
 
 #include <stdlib.h>
@@ -10,15 +9,16 @@
 #include "serve.h"
 #include "lib/base/exits.h"
 
-#define CONNS_PER_RELAY	16	/* each relay takes a descriptor, too */
+/* Queries are limited too, because each needs a descriptor. */
+#define CONNS_PER_QUERY	16
 
-struct relay {
-	struct call call;	/* must be first */
+struct node_query {
+	struct call call;	/* It is first, so that callbacks can cast. */
 	struct slot *slot;
 	uv_timer_t timer;
 };
 
-static size_t relays_cnt;
+static size_t queries_cnt;
 
 static void
 on_closed(uv_handle_t *h)
@@ -27,33 +27,33 @@ on_closed(uv_handle_t *h)
 }
 
 static void
-leave(struct relay *r)
+finish_query(struct node_query *query)
 {
-	relays_cnt--;
-	call_end(&r->call);
-	uv_close((uv_handle_t *)&r->timer, on_closed);
+	queries_cnt--;
+	call_end(&query->call);
+	uv_close((uv_handle_t *)&query->timer, on_closed);
 }
 
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	struct relay *r = (struct relay *)c;
+	struct node_query *query = (struct node_query *)call;
 
-	slot_reply(r->slot, data, len);
-	leave(r);
+	slot_reply(query->slot, data, len);
+	finish_query(query);
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
-	struct relay *r = (struct relay *)c;
+	struct node_query *query = (struct node_query *)call;
 	char text[64];
 
 	(void)why;
 	(void)snprintf(text, sizeof(text), "NOANSWER from n%llu",
-	    (unsigned long long)c->to);
-	slot_error(r->slot, text);
-	leave(r);
+	    (unsigned long long)call->to);
+	slot_reply_error(query->slot, text);
+	finish_query(query);
 }
 
 static void
@@ -63,29 +63,29 @@ on_timer(uv_timer_t *t)
 }
 
 void
-relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
+node_query_start(struct node *node, struct conn *conn, uint64_t to, uint64_t ms,
     const struct buf *command)
 {
-	struct relay *r;
+	struct node_query *query;
 
-	if (relays_cnt * CONNS_PER_RELAY >= n->conns_max) {
-		conn_error(c, "BUSY too many requests are waiting");
+	if (queries_cnt * CONNS_PER_QUERY >= node->conns_max) {
+		conn_reply_error(conn, "BUSY too many requests are waiting");
 		return;
 	}
-	r = node_alloc(sizeof(*r));
-	relays_cnt++;
-	r->slot = slot_new(c);
-	slot_waits(r->slot, NULL, NULL);
-	r->call.to = to;
-	r->call.urgent = true;
-	r->call.answer = on_answer;
-	r->call.ended = on_ended;
-	(void)uv_timer_init(n->loop, &r->timer);
-	r->timer.data = r;
-	if (!call_begin(&r->call, &n->peers, to)) {
-		on_ended(&r->call, "no connection");
+	query = node_alloc(sizeof(*query));
+	queries_cnt++;
+	query->slot = slot_new(conn);
+	slot_mark_blocked(query->slot, NULL, NULL);
+	query->call.to = to;
+	query->call.urgent = true;
+	query->call.answer = on_answer;
+	query->call.ended = on_ended;
+	(void)uv_timer_init(node->loop, &query->timer);
+	query->timer.data = query;
+	if (!call_begin(&query->call, &node->peers, to)) {
+		on_ended(&query->call, "no connection");
 		return;
 	}
-	call_send(&r->call, command);
-	(void)uv_timer_start(&r->timer, on_timer, ms, 0);
+	call_send(&query->call, command);
+	(void)uv_timer_start(&query->timer, on_timer, ms, 0);
 }

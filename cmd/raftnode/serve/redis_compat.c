@@ -7,191 +7,197 @@
 #include "serve.h"
 
 void
-redis_ping(const struct request *q)
+redis_ping(const struct request *request)
 {
-	if (q->argc > 1)
-		conn_bulk(q->conn, q->argv[1].data, q->argv[1].len);
+	if (request->argc > 1)
+		conn_reply_bulk(request->conn, request->argv[1].data,
+		    request->argv[1].len);
 	else
-		conn_text(q->conn, "+PONG\r\n");
+		conn_reply_text(request->conn, "+PONG\r\n");
 }
 
 void
-redis_echo(const struct request *q)
+redis_echo(const struct request *request)
 {
-	conn_bulk(q->conn, q->argv[1].data, q->argv[1].len);
+	conn_reply_bulk(request->conn, request->argv[1].data,
+	    request->argv[1].len);
 }
 
 void
-redis_auth(const struct request *q)
+redis_auth(const struct request *request)
 {
-	if (access_log_in(q->conn, q->argv + 1, q->argc - 1))
-		conn_text(q->conn, "+OK\r\n");
+	if (access_log_in(request->conn, request->argv + 1, request->argc - 1))
+		conn_reply_text(request->conn, "+OK\r\n");
 }
 
-/* false: it is too long, and the name stays as it was */
+/* Return false, and keep the old name, if the new one is too long. */
 static bool
-set_name(struct conn *c, const struct resp_arg *name)
+set_name(struct conn *conn, const struct resp_arg *name)
 {
-	if (name->len >= sizeof(c->name))
+	if (name->len >= sizeof(conn->name))
 		return false;
-	memcpy(c->name, name->data, name->len);
-	c->name[name->len] = '\0';
+	memcpy(conn->name, name->data, name->len);
+	conn->name[name->len] = '\0';
 	return true;
 }
 
 void
-redis_map(const struct conn *c, struct buf *b, size_t pairs)
+redis_begin_map(const struct conn *conn, struct buf *buf, size_t pairs)
 {
-	node_must(c->resp3 ? buf_printf(b, "%%%zu\r\n", pairs) :
-	    resp_array(b, 2 * pairs));
+	node_check_alloc(conn->resp3 ? buf_printf(buf, "%%%zu\r\n", pairs) :
+	    resp_array(buf, 2 * pairs));
 }
 
 /* HELLO [2|3 [AUTH user password] [SETNAME name]] */
 void
-redis_hello(const struct request *q)
+redis_hello(const struct request *request)
 {
-	struct conn *c = q->conn;
-	struct buf b = { 0 };
-	const char *role = consensus_is_leader(c->node->consensus) ||
-	    c->node->o.master_name != NULL ? "master" : "replica";
+	struct conn *conn = request->conn;
+	struct buf buf = { 0 };
+	const char *role = consensus_is_leader(conn->node->consensus) ||
+	    conn->node->options.master_name != NULL ? "master" : "replica";
 	const struct resp_arg *name = NULL;
 
-	if (q->argc > 1 && !resp_is(&q->argv[1], "2") &&
-	    !resp_is(&q->argv[1], "3")) {
-		conn_error(c, "NOPROTO unsupported protocol version");
+	if (request->argc > 1 && !resp_is(&request->argv[1], "2") &&
+	    !resp_is(&request->argv[1], "3")) {
+		conn_reply_error(conn, "NOPROTO unsupported protocol version");
 		return;
 	}
-	for (size_t i = 2; i + 1 < q->argc; i++) {
-		if (resp_is(&q->argv[i], "SETNAME")) {
-			name = &q->argv[++i];
-		} else if (resp_is(&q->argv[i], "AUTH") && i + 2 < q->argc) {
-			if (!access_log_in(c, q->argv + i + 1, 2))
+	for (size_t i = 2; i + 1 < request->argc; i++) {
+		if (resp_is(&request->argv[i], "SETNAME")) {
+			name = &request->argv[++i];
+		} else if (resp_is(&request->argv[i], "AUTH") &&
+		    i + 2 < request->argc) {
+			if (!access_log_in(conn, request->argv + i + 1, 2))
 				return;
 			i += 2;
 		}
 	}
-	if (c->role == ROLE_STRANGER) {
-		conn_error(c, "NOAUTH HELLO must be called with the client "
-		    "already authenticated");
+	if (conn->role == ROLE_STRANGER) {
+		conn_reply_error(conn,
+		    "NOAUTH HELLO must be called with the client already "
+		    "authenticated");
 		return;
 	}
 	if (name != NULL)
-		(void)set_name(c, name);
-	if (q->argc > 1)
-		c->resp3 = resp_is(&q->argv[1], "3");
-	redis_map(c, &b, 7);
-	reply_text(&b, "server");
-	reply_text(&b, "raftnode");
-	reply_text(&b, "version");
-	reply_text(&b, VERSION);
-	reply_text(&b, "proto");
-	reply_number(&b, 2 + c->resp3);
-	reply_text(&b, "id");
-	reply_number(&b, (int64_t)c->id);
-	reply_text(&b, "role");
-	reply_text(&b, role);
-	reply_text(&b, "mode");
-	reply_text(&b, "standalone");
-	reply_text(&b, "modules");
-	reply_array(&b, 0);
-	conn_send(c, &b);
+		(void)set_name(conn, name);
+	if (request->argc > 1)
+		conn->resp3 = resp_is(&request->argv[1], "3");
+	redis_begin_map(conn, &buf, 7);
+	reply_text(&buf, "server");
+	reply_text(&buf, "raftnode");
+	reply_text(&buf, "version");
+	reply_text(&buf, VERSION);
+	reply_text(&buf, "proto");
+	reply_number(&buf, 2 + conn->resp3);
+	reply_text(&buf, "id");
+	reply_number(&buf, (int64_t)conn->id);
+	reply_text(&buf, "role");
+	reply_text(&buf, role);
+	reply_text(&buf, "mode");
+	reply_text(&buf, "standalone");
+	reply_text(&buf, "modules");
+	reply_array(&buf, 0);
+	conn_reply_buf(conn, &buf);
 }
 
 void
-redis_quit(const struct request *q)
+redis_quit(const struct request *request)
 {
-	conn_text(q->conn, "+OK\r\n");
-	q->conn->ending = true;
+	conn_reply_text(request->conn, "+OK\r\n");
+	request->conn->ending = true;
 }
 
 void
-redis_select(const struct request *q)
+redis_select(const struct request *request)
 {
-	if (resp_is(&q->argv[1], "0"))
-		conn_text(q->conn, "+OK\r\n");
+	if (resp_is(&request->argv[1], "0"))
+		conn_reply_text(request->conn, "+OK\r\n");
 	else
-		conn_error(q->conn, "ERR DB index is out of range");
+		conn_reply_error(request->conn, "ERR DB index is out of range");
 }
 
 void
-redis_command(const struct request *q)
+redis_command(const struct request *request)
 {
-	if (q->argc > 1 && resp_is(&q->argv[1], "COUNT"))
-		conn_text(q->conn, ":0\r\n");
+	if (request->argc > 1 && resp_is(&request->argv[1], "COUNT"))
+		conn_reply_text(request->conn, ":0\r\n");
 	else
-		conn_text(q->conn, "*0\r\n");
+		conn_reply_text(request->conn, "*0\r\n");
 }
 
 void
-redis_client(const struct request *q)
+redis_client(const struct request *request)
 {
-	struct conn *c = q->conn;
-	struct buf b = { 0 };
+	struct conn *conn = request->conn;
+	struct buf buf = { 0 };
 
-	if (resp_is(&q->argv[1], "ID")) {
-		reply_number(&b, (int64_t)c->id);
-		conn_send(c, &b);
-	} else if (resp_is(&q->argv[1], "GETNAME")) {
-		if (c->name[0] == '\0')
-			conn_text(c, "$-1\r\n");
+	if (resp_is(&request->argv[1], "ID")) {
+		reply_number(&buf, (int64_t)conn->id);
+		conn_reply_buf(conn, &buf);
+	} else if (resp_is(&request->argv[1], "GETNAME")) {
+		if (conn->name[0] == '\0')
+			conn_reply_text(conn, "$-1\r\n");
 		else
-			conn_bulk(c, c->name, strlen(c->name));
-	} else if (resp_is(&q->argv[1], "SETNAME") && q->argc == 3) {
-		if (set_name(c, &q->argv[2]))
-			conn_text(c, "+OK\r\n");
+			conn_reply_bulk(conn, conn->name, strlen(conn->name));
+	} else if (resp_is(&request->argv[1], "SETNAME") &&
+	    request->argc == 3) {
+		if (set_name(conn, &request->argv[2]))
+			conn_reply_text(conn, "+OK\r\n");
 		else
-			conn_error(c, "TOOBIG a name has at most 63 bytes");
-	} else if (resp_is(&q->argv[1], "SETINFO")) {
-		conn_text(c, "+OK\r\n");
-	} else if (resp_is(&q->argv[1], "NOFORWARD")) {
-		c->no_forward = true;
-		conn_text(c, "+OK\r\n");
+			conn_reply_error(conn,
+			    "TOOBIG a name has at most 63 bytes");
+	} else if (resp_is(&request->argv[1], "SETINFO")) {
+		conn_reply_text(conn, "+OK\r\n");
+	} else if (resp_is(&request->argv[1], "NOFORWARD")) {
+		conn->no_forward = true;
+		conn_reply_text(conn, "+OK\r\n");
 	} else {
-		conn_error(c, "ERR unknown subcommand of CLIENT");
+		conn_reply_error(conn, "ERR unknown subcommand of CLIENT");
 	}
 }
 
-/* What redis-benchmark asks for; nothing can be configured here. */
+/* CONFIG GET knows only the two settings that redis-benchmark asks for. */
 void
-redis_config(const struct request *q)
+redis_config(const struct request *request)
 {
-	struct conn *c = q->conn;
+	struct conn *conn = request->conn;
 	bool save = false, appendonly = false;
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	if (q->argc < 3 || !resp_is(&q->argv[1], "GET")) {
-		conn_error(c, "ERR only CONFIG GET");
+	if (request->argc < 3 || !resp_is(&request->argv[1], "GET")) {
+		conn_reply_error(conn, "ERR only CONFIG GET");
 		return;
 	}
-	for (size_t i = 2; i < q->argc; i++) {
-		save |= resp_is(&q->argv[i], "save");
-		appendonly |= resp_is(&q->argv[i], "appendonly");
+	for (size_t i = 2; i < request->argc; i++) {
+		save |= resp_is(&request->argv[i], "save");
+		appendonly |= resp_is(&request->argv[i], "appendonly");
 	}
-	redis_map(c, &b, save + appendonly);
-	node_must(buf_printf(&b, "%s%s",
+	redis_begin_map(conn, &buf, save + appendonly);
+	node_check_alloc(buf_printf(&buf, "%s%s",
 	    appendonly ? "$10\r\nappendonly\r\n$3\r\nyes\r\n" : "",
 	    save ? "$4\r\nsave\r\n$0\r\n\r\n" : ""));
-	conn_send(c, &b);
+	conn_reply_buf(conn, &buf);
 }
 
-/* A web page that posts here from a browser: nothing behind this is run. */
+/* Disconnect an HTTP client, so that a web page cannot post commands here. */
 void
-redis_http(const struct request *q)
+redis_refuse_http(const struct request *request)
 {
 	log_warn("client_closed id=%llu why=http",
-	    (unsigned long long)q->conn->id);
-	conn_close(q->conn);
+	    (unsigned long long)request->conn->id);
+	conn_close(request->conn);
 }
 
 void
-redis_time(const struct request *q)
+redis_time(const struct request *request)
 {
 	int64_t us = wall_now_ns() / 1000;
 	char seconds[24], rest[24];
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	node_must(resp_command(&b,
+	node_check_alloc(resp_command(&buf,
 	    (struct resp_arg[]){ resp_decimal(seconds, us / 1000000),
 	    resp_decimal(rest, us % 1000000) }, 2));
-	conn_send(q->conn, &b);
+	conn_reply_buf(request->conn, &buf);
 }

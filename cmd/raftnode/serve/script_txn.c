@@ -1,13 +1,13 @@
 /*
- * script_txn: a script at the leader.  It runs on copies of its keys, and its
- * writes become a transaction that watches these keys.  The client gets the
- * result, an error too, only if none of them has changed; otherwise the script
- * runs again.  So the copies may be old, and Lua has no part in applying the
- * log.
+ * script_txn: run a script at the leader, with optimistic concurrency control.
+ * The script works on copies of its keys, and its writes become a transaction
+ * that watches those keys.  The client gets the result, even an error, only if
+ * no key has changed; otherwise the script runs again.  So the copies may be
+ * stale, and applying the log needs no Lua.
  *
- * Scripts that share a key take turns: they would only spoil each other's runs.
- * When plain writes keep doing that, the leader reads no requests until the
- * script is through.
+ * Scripts that share a key take turns, since they would conflict.  If plain
+ * writes keep causing conflicts, the leader reads no requests until the script
+ * has finished.
  */
 
 #include <errno.h>
@@ -18,353 +18,362 @@
 #include "lib/base/array.h"
 #include "lib/base/crc.h"
 
-#define JOBS_MAX	4096
-#define ACTIVE_MAX	64	/* running, or waiting for room in an entry */
-#define UNSENT_MAX	((size_t)1 << 20)
-#define RUNS_MAX	100
-#define STARVING	4		/* conflicts */
-#define SILENT_SWEEPS	10
-#define BUCKETS		16384
+#define SCRIPT_RUNS_MAX		4096
+/* This many scripts may be running, or waiting for space in an entry. */
+#define ACTIVE_MAX		64
+#define UNSENT_MAX		((size_t)1 << 20)
+#define ATTEMPTS_MAX		100
+#define STARVING_CONFLICTS	4
+#define SILENT_SWEEPS		10
+#define BUCKETS			16384
 
-struct job_key {
-	size_t at, len;		/* in names */
+struct script_key {
+	size_t at, len;		/* The key's position in script_run.names. */
 	size_t bucket;
 };
 
-struct job {
-	TAILQ_ENTRY(job) entry, running_entry;
+struct script_run {
+	TAILQ_ENTRY(script_run) entry, running_entry;
 	enum { WAITING, RUNNING, RAN, PROPOSED } state;
 	struct node *node;
 	struct slot *slot;
 	struct buf request, names;
-	struct job_key *keys;
+	struct script_key *keys;
 	size_t keys_cnt, keys_cap;
-	unsigned int runs, conflicts;
+	unsigned int attempts, conflicts;
 
-	/* of the last run */
-	size_t copied;		/* keys */
+	/* The rest describes the latest attempt. */
+	size_t copied;		/* The number of keys that it was given. */
 	struct fsm_txn txn;
 	struct buf result;
 	const char *error;
 };
 
-TAILQ_HEAD(job_list, job);
+TAILQ_HEAD(script_run_list, script_run);
 
 /* The scripts of one node. */
-struct jobs {
+struct scripts {
 	struct runner runner;
-	struct job_list all, running;
+	struct script_run_list all, running;
 	size_t active_cnt;
 	unsigned int silent_sweeps;
 };
 
-/* With error NULL, the slot has its answer. */
+/* If error is NULL, the caller has already replied. */
 static void
-end(struct job *j, const char *error)
+finish_run(struct script_run *run, const char *error)
 {
 	if (error != NULL)
-		slot_error(j->slot, error);
-	TAILQ_REMOVE(&j->node->jobs->all, j, entry);
-	j->node->jobs_cnt--;
-	buf_release(&j->request);
-	buf_release(&j->names);
-	buf_release(&j->txn.body);
-	buf_release(&j->result);
-	free(j->keys);
-	free(j);
+		slot_reply_error(run->slot, error);
+	TAILQ_REMOVE(&run->node->scripts->all, run, entry);
+	run->node->script_runs_cnt--;
+	buf_release(&run->request);
+	buf_release(&run->names);
+	buf_release(&run->txn.body);
+	buf_release(&run->result);
+	free(run->keys);
+	free(run);
 }
 
 static void
-add_key(struct job *j, const struct resp_arg *key)
+add_key(struct script_run *run, const struct resp_arg *key)
 {
-	node_must(
-	    array_room(&j->keys, j->keys_cnt, &j->keys_cap, sizeof(*j->keys)));
-	j->keys[j->keys_cnt++] = (struct job_key){ j->names.len, key->len,
-	    hash64(key->data, key->len, 0) % BUCKETS };
-	/* an empty name has an address, too */
-	node_must(buf_reserve(&j->names, 1));
-	node_must(buf_put(&j->names, key->data, key->len));
+	node_check_alloc(array_room(&run->keys, run->keys_cnt, &run->keys_cap,
+	    sizeof(*run->keys)));
+	run->keys[run->keys_cnt++] = (struct script_key){ run->names.len,
+	    key->len, hash64(key->data, key->len, 0) % BUCKETS };
+	/* Make sure that names.data is not NULL, even for an empty key. */
+	node_check_alloc(buf_reserve(&run->names, 1));
+	node_check_alloc(buf_put(&run->names, key->data, key->len));
 }
 
-/* --- a run --------------------------------------------------------------- */
+/* --- one attempt --------------------------------------------------------- */
 
 /* Watch the keys and send their copies, both as of the same moment. */
 static const char *
-copy_keys(struct node *n, struct job *j)
+copy_keys(struct node *node, struct script_run *run)
 {
-	struct jobs *jobs = n->jobs;
-	size_t before = jobs->runner.out.len;
-	int64_t clock = node_clock(n);
+	struct scripts *scripts = node->scripts;
+	size_t before = scripts->runner.out.len;
+	int64_t clock = node_read_clock(node);
 	struct buf stamp = { 0 };
 	const char *error = NULL;
 
-	for (j->copied = 0; j->copied < j->keys_cnt && error == NULL;
-	    j->copied++) {
-		const struct job_key *k = &j->keys[j->copied];
+	for (run->copied = 0; run->copied < run->keys_cnt && error == NULL;
+	    run->copied++) {
+		const struct script_key *k = &run->keys[run->copied];
 		struct resp_arg argv[] = { resp_word(FSM_STAMP),
-		    { j->names.data + k->at, k->len } };
+		    { run->names.data + k->at, k->len } };
 
 		stamp.len = 0;
-		node_must(fsm_read(n->fsm, argv, 2, clock, &stamp));
-		node_must(fsm_encode_key_copy(n->fsm, &argv[1], clock,
-		    &jobs->runner.out));
-		error = fsm_txn_watch(&j->txn,
+		node_check_alloc(fsm_read(node->fsm, argv, 2, clock, &stamp));
+		node_check_alloc(fsm_encode_key_copy(node->fsm, &argv[1], clock,
+		    &scripts->runner.out));
+		error = fsm_txn_watch(&run->txn,
 		    &(struct resp_arg){ stamp.data, stamp.len }, 1);
-		if (jobs->runner.out.len - before > FSM_TXN_BYTES)
+		if (scripts->runner.out.len - before > FSM_TXN_BYTES)
 			error =
 			    "TOOBIG the keys of a script have at most 16 MiB";
 	}
 	if (error != NULL)
-		jobs->runner.out.len = before;
+		scripts->runner.out.len = before;
 	buf_release(&stamp);
 	return error;
 }
 
 static void
-run(struct node *n, struct job *j)
+start_attempt(struct node *node, struct script_run *run)
 {
-	struct jobs *jobs = n->jobs;
+	struct scripts *scripts = node->scripts;
 	char text[128];
 
-	buf_release(&j->txn.body);
-	j->txn = (struct fsm_txn){ 0 };
-	j->result.len = 0;
-	if (j->runs == RUNS_MAX) {
-		end(j,
+	buf_release(&run->txn.body);
+	run->txn = (struct fsm_txn){ 0 };
+	run->result.len = 0;
+	if (run->attempts == ATTEMPTS_MAX) {
+		finish_run(run,
 		    "BUSY in 100 runs of the script, its keys changed or were "
 		    "not in KEYS; nothing was written");
-	} else if (runner_start(&jobs->runner) == -1) {
+	} else if (runner_start(&scripts->runner) == -1) {
 		(void)snprintf(text, sizeof(text),
 		    "ERR the leader cannot start the process for scripts: %s",
 		    strerror(errno));
-		end(j, text);
-	} else if ((j->error = copy_keys(n, j)) != NULL) {
-		end(j, j->error);
+		finish_run(run, text);
+	} else if ((run->error = copy_keys(node, run)) != NULL) {
+		finish_run(run, run->error);
 	} else {
-		node_must(buf_put(&jobs->runner.out, j->request.data,
-		    j->request.len));
-		TAILQ_INSERT_TAIL(&jobs->running, j, running_entry);
-		j->state = RUNNING;
-		jobs->active_cnt++;
+		node_check_alloc(buf_put(&scripts->runner.out,
+		    run->request.data, run->request.len));
+		TAILQ_INSERT_TAIL(&scripts->running, run, running_entry);
+		run->state = RUNNING;
+		scripts->active_cnt++;
 	}
 }
 
 static void
-on_said(struct runner *r, const struct resp_arg *argv, size_t argc)
+on_runner_message(struct runner *runner, const struct resp_arg *argv,
+    size_t argc)
 {
-	struct jobs *jobs = r->node->jobs;
-	struct job *j = TAILQ_FIRST(&jobs->running);
+	struct scripts *scripts = runner->node->scripts;
+	struct script_run *run = TAILQ_FIRST(&scripts->running);
 	size_t len;
 
-	if (j == NULL)
+	if (run == NULL)
 		return;
 	if (argc == 2 && resp_is(argv, "DONE")) {
 		if (resp_measure_reply(argv[1].data, argv[1].len, &len) != 1 ||
 		    len != argv[1].len)
-			j->error =
+			run->error =
 			    "ERR the result of the script is not readable";
-		node_must(resp_bulk(&j->result, argv[1].data, argv[1].len));
-		TAILQ_REMOVE(&jobs->running, j, running_entry);
-		j->state = RAN;
-		j->runs++;
-		jobs->silent_sweeps = 0;
+		node_check_alloc(
+		    resp_bulk(&run->result, argv[1].data, argv[1].len));
+		TAILQ_REMOVE(&scripts->running, run, running_entry);
+		run->state = RAN;
+		run->attempts++;
+		scripts->silent_sweeps = 0;
 	} else if (argc == 2 && resp_is(argv, "NEED")) {
-		if (j->keys_cnt <= FSM_TXN_CNT && j->names.len <= FSM_TXN_BYTES)
-			/* beyond that, the next run is refused */
-			add_key(j, &argv[1]);
-	} else if (j->error == NULL) {
-		j->error = fsm_txn_add(&j->txn, argv, argc);
+		/* Over these limits, the next attempt is refused anyway. */
+		if (run->keys_cnt <= FSM_TXN_CNT &&
+		    run->names.len <= FSM_TXN_BYTES)
+			add_key(run, &argv[1]);
+	} else if (run->error == NULL) {
+		run->error = fsm_txn_add(&run->txn, argv, argc);
 	}
 }
 
-/* The first one is to blame; the others have not begun. */
+/*
+ * Fail the script that was running, and queue again those that had not begun.
+ */
 static void
-on_ended(struct runner *r, const char *error)
+on_runner_ended(struct runner *runner, const char *error)
 {
-	struct jobs *jobs = r->node->jobs;
-	struct job *first = TAILQ_FIRST(&jobs->running);
+	struct scripts *scripts = runner->node->scripts;
+	struct script_run *first = TAILQ_FIRST(&scripts->running);
 
-	for (struct job *j = first; j != NULL;
-	    j = TAILQ_NEXT(j, running_entry)) {
-		j->state = WAITING;
-		jobs->active_cnt--;
+	for (struct script_run *run = first; run != NULL;
+	    run = TAILQ_NEXT(run, running_entry)) {
+		run->state = WAITING;
+		scripts->active_cnt--;
 	}
-	TAILQ_INIT(&jobs->running);
-	jobs->silent_sweeps = 0;
+	TAILQ_INIT(&scripts->running);
+	scripts->silent_sweeps = 0;
 	if (first != NULL) {
 		log_warn("script_stopped why=\"%s\"", error);
-		end(first, error);
+		finish_run(first, error);
 	}
 }
 
 /* --- its transaction ----------------------------------------------------- */
 
-/*
- * Any error ends the job: after -UNKNOWN, another run could write a second
- * time.
- */
+/* Retry only after a conflict.  After -UNKNOWN, a retry could write twice. */
 static void
-on_decided(struct slot *s, struct resp_arg *reply)
+on_txn_reply(struct slot *slot, struct resp_arg *reply)
 {
-	struct job *j = s->waits;
+	struct script_run *run = slot->context;
 
 	if (resp_is(reply, FSM_TXN_CHANGED)) {
-		j->conflicts++;
-		j->state = WAITING;
+		run->conflicts++;
+		run->state = WAITING;
 		return;
 	}
 	if (reply->data[0] == '-')
-		slot_reply(j->slot, reply->data, reply->len);
+		slot_reply(run->slot, reply->data, reply->len);
 	else
-		slot_reply(j->slot, j->result.data, j->result.len);
-	end(j, NULL);
+		slot_reply(run->slot, run->result.data, run->result.len);
+	finish_run(run, NULL);
 }
 
-/* A job that waited for slow disks would hold up all scripts with its keys. */
+/*
+ * On slow disks a script fails, because waiting would block others on its keys.
+ */
 static void
-propose(struct node *n, struct job *j)
+propose_txn(struct node *node, struct script_run *run)
 {
-	struct request q = { .client = (const unsigned char *)"" };
-	struct fsm_txn_request r;
+	struct request request = { .client = (const unsigned char *)"" };
+	struct fsm_txn_request packed;
 
-	fsm_txn_build_request(&j->txn, &r);
-	q.argv = r.argv;
-	q.argc = r.argc;
-	q.command = command_find(r.argv);
-	if (admit_later(n, &q)) {
-		end(j, ADMIT_LATER);
+	fsm_txn_build_request(&run->txn, &packed);
+	request.argv = packed.argv;
+	request.argc = packed.argc;
+	request.command = command_find(packed.argv);
+	if (admit_must_delay(node, &request)) {
+		finish_run(run, ADMIT_LATER);
 		return;
 	}
-	q.slot = node_alloc(sizeof(*q.slot));
-	*q.slot = (struct slot){ .answered = on_decided, .waits = j };
-	j->state = PROPOSED;
-	admit(n, &q);
+	request.slot = node_alloc(sizeof(*request.slot));
+	*request.slot = (struct slot){ .answered = on_txn_reply,
+	    .context = run };
+	run->state = PROPOSED;
+	admit_request(node, &request);
 }
 
-/* --- all jobs ------------------------------------------------------------ */
+/* --- scheduling ---------------------------------------------------------- */
 
-/* Claim its keys for this pass.  False: an earlier job has one of them. */
+/* Claim the keys for this pass.  Return false if an earlier script has one. */
 static bool
-claim(const struct job *j, uint32_t pass)
+claim_keys(const struct script_run *run, uint32_t pass)
 {
 	static uint32_t claimed[BUCKETS];
 	bool first = true;
 
-	for (size_t i = 0; i < j->keys_cnt; i++)
-		first &= claimed[j->keys[i].bucket] != pass;
-	for (size_t i = 0; i < j->keys_cnt; i++)
-		claimed[j->keys[i].bucket] = pass;
+	for (size_t i = 0; i < run->keys_cnt; i++)
+		first &= claimed[run->keys[i].bucket] != pass;
+	for (size_t i = 0; i < run->keys_cnt; i++)
+		claimed[run->keys[i].bucket] = pass;
 	return first;
 }
 
 static void
-advance(struct node *n, struct job *j, bool its_turn)
+advance_run(struct node *node, struct script_run *run, bool has_keys)
 {
-	struct jobs *jobs = n->jobs;
+	struct scripts *scripts = node->scripts;
 
-	if (j->state == RAN && !n->entry_full) {
-		jobs->active_cnt--;
-		if (j->copied < j->keys_cnt)
-			j->state = WAITING;
-	} else if (j->state != WAITING) {
+	if (run->state == RAN && !node->entry_full) {
+		scripts->active_cnt--;
+		if (run->copied < run->keys_cnt)
+			run->state = WAITING;
+	} else if (run->state != WAITING) {
 		return;
 	}
-	if (n->closing || !consensus_is_leader(n->consensus) ||
-	    j->slot->conn == NULL)
-		end(j, FORWARD_CHANGED);
-	else if (j->state == RAN && j->error != NULL)
-		end(j, j->error);
-	else if (j->state == RAN)
-		propose(n, j);
-	else if (its_turn && jobs->active_cnt < ACTIVE_MAX &&
-	    jobs->runner.out.len < UNSENT_MAX &&
-	    consensus_is_serving(n->consensus))
-		run(n, j);
+	if (node->closing || !consensus_is_leader(node->consensus) ||
+	    run->slot->conn == NULL)
+		finish_run(run, FORWARD_CHANGED);
+	else if (run->state == RAN && run->error != NULL)
+		finish_run(run, run->error);
+	else if (run->state == RAN)
+		propose_txn(node, run);
+	else if (has_keys && scripts->active_cnt < ACTIVE_MAX &&
+	    scripts->runner.out.len < UNSENT_MAX &&
+	    consensus_is_serving(node->consensus))
+		start_attempt(node, run);
 }
 
 void
-job_turn(struct node *n)
+script_txn_advance_all(struct node *node)
 {
 	static uint32_t pass;
-	struct jobs *jobs = n->jobs;
+	struct scripts *scripts = node->scripts;
 	size_t before;
 
-	runner_flush(&jobs->runner);
-	do {	/* a job that has ended may have held up others */
-		before = n->jobs_cnt;
-		n->job_starves = false;
+	runner_flush(&scripts->runner);
+	do {	/* A finished script may unblock others, so repeat. */
+		before = node->script_runs_cnt;
+		node->script_is_starving = false;
 		pass++;
-		for (struct job *j = TAILQ_FIRST(&jobs->all), *next; j != NULL;
-		    j = next) {
-			next = TAILQ_NEXT(j, entry);
-			n->job_starves |= j->conflicts >= STARVING;
-			advance(n, j, claim(j, pass));
+		for (struct script_run *run = TAILQ_FIRST(&scripts->all), *next;
+		    run != NULL; run = next) {
+			next = TAILQ_NEXT(run, entry);
+			node->script_is_starving |= run->conflicts >=
+			    STARVING_CONFLICTS;
+			advance_run(node, run, claim_keys(run, pass));
 		}
-	} while (n->jobs_cnt < before);
-	runner_flush(&jobs->runner);
+	} while (node->script_runs_cnt < before);
+	runner_flush(&scripts->runner);
 }
 
 void
-job_add(struct node *n, const struct request *q)
+script_txn_add(struct node *node, const struct request *request)
 {
 	struct resp_arg now;
-	struct job *j;
+	struct script_run *run;
 	uint64_t keys;
 	char text[24];
 
-	if (q->argc < 3 ||
-	    !resp_parse_number(&q->argv[2], q->argc - 3, &keys)) {
-		slot_error(q->slot,
+	if (request->argc < 3 ||
+	    !resp_parse_number(&request->argv[2], request->argc - 3, &keys)) {
+		slot_reply_error(request->slot,
 		    "ERR the number of keys does not fit the arguments");
 		return;
 	}
-	if (n->jobs_cnt == JOBS_MAX) {
-		slot_error(q->slot, "BUSY too many requests are waiting");
+	if (node->script_runs_cnt == SCRIPT_RUNS_MAX) {
+		slot_reply_error(request->slot,
+		    "BUSY too many requests are waiting");
 		return;
 	}
-	j = node_alloc(sizeof(*j));
-	j->node = n;
-	j->slot = q->slot;
-	if (q->seq != 0 && q->slot->conn != NULL && q->slot->conn->peer)
-		j->slot = slot_detach(q->slot, q->seq);
+	run = node_alloc(sizeof(*run));
+	run->node = node;
+	run->slot = request->slot;
+	if (request->seq != 0 && request->slot->conn != NULL &&
+	    request->slot->conn->peer)
+		run->slot = slot_detach(request->slot, request->seq);
 	now = resp_decimal(text, wall_now_ns() / 1000);
-	node_must(resp_array(&j->request, q->argc + 1));
-	node_must(resp_bulk(&j->request, "RUN", 3));
-	node_must(resp_bulk(&j->request, now.data, now.len));
-	for (size_t i = 1; i < q->argc; i++)
-		node_must(
-		    resp_bulk(&j->request, q->argv[i].data, q->argv[i].len));
+	node_check_alloc(resp_array(&run->request, request->argc + 1));
+	node_check_alloc(resp_bulk(&run->request, "RUN", 3));
+	node_check_alloc(resp_bulk(&run->request, now.data, now.len));
+	for (size_t i = 1; i < request->argc; i++)
+		node_check_alloc(resp_bulk(&run->request, request->argv[i].data,
+		    request->argv[i].len));
 	for (size_t i = 0; i < keys; i++)
-		add_key(j, &q->argv[3 + i]);
-	TAILQ_INSERT_TAIL(&n->jobs->all, j, entry);
-	n->jobs_cnt++;
+		add_key(run, &request->argv[3 + i]);
+	TAILQ_INSERT_TAIL(&node->scripts->all, run, entry);
+	node->script_runs_cnt++;
 }
 
-/* The limit on processor time does not end a process that stands still. */
+/* The CPU limit cannot end a process that is stopped, so kill a silent one. */
 void
-job_sweep(struct node *n)
+script_txn_stop_hung_runner(struct node *node)
 {
-	struct jobs *jobs = n->jobs;
+	struct scripts *scripts = node->scripts;
 
-	if (!TAILQ_EMPTY(&jobs->running) &&
-	    ++jobs->silent_sweeps > SILENT_SWEEPS)
-		runner_stop(&jobs->runner);
-}
-
-void
-job_init(struct node *n)
-{
-	struct jobs *jobs = node_alloc(sizeof(*jobs));
-
-	jobs->runner = (struct runner){ .node = n, .said = on_said,
-	    .ended = on_ended };
-	TAILQ_INIT(&jobs->all);
-	TAILQ_INIT(&jobs->running);
-	n->jobs = jobs;
+	if (!TAILQ_EMPTY(&scripts->running) &&
+	    ++scripts->silent_sweeps > SILENT_SWEEPS)
+		runner_stop(&scripts->runner);
 }
 
 void
-job_close(struct node *n)
+script_txn_init(struct node *node)
 {
-	runner_stop(&n->jobs->runner);
+	struct scripts *scripts = node_alloc(sizeof(*scripts));
+
+	scripts->runner = (struct runner){ .node = node,
+	    .on_message = on_runner_message, .ended = on_runner_ended };
+	TAILQ_INIT(&scripts->all);
+	TAILQ_INIT(&scripts->running);
+	node->scripts = scripts;
+}
+
+void
+script_txn_close(struct node *node)
+{
+	runner_stop(&node->scripts->runner);
 }

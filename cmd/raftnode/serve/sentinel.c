@@ -1,8 +1,8 @@
 /*
- * sentinel: how clients of Redis find a node that works.  They take the nodes
- * for Sentinels, and ask one after the other for the master.  Any node that has
- * a leader can serve them, so it names itself, and no node needs the client
- * address of another.
+ * sentinel: emulate Redis Sentinel, so that clients find a working node.  They
+ * take the nodes for Sentinels, and ask one after the other for the master.
+ * Any node that has a leader can serve them, so it names itself, and no node
+ * needs the client address of another.
  */
 
 #include <sys/socket.h>
@@ -13,8 +13,12 @@
 
 #include "serve.h"
 
-#define LONELY_ELECTIONS	4	/* timeouts without a leader */
-#define LOST_ELECTIONS		2	/* timeouts that a member is silent */
+/*
+ * Clients are disconnected after this many election timeouts without a leader.
+ */
+#define LEADERLESS_ELECTIONS	4
+/* A member counts as lost after this many election timeouts of silence. */
+#define LOST_ELECTIONS		2
 #define SWITCH_CHANNEL		"+switch-master"
 
 struct address {
@@ -22,171 +26,177 @@ struct address {
 };
 
 static bool
-is_master(const struct node *n)
+is_master(const struct node *node)
 {
-	return consensus_get_leader(n->consensus) != 0;
+	return consensus_get_leader(node->consensus) != 0;
 }
 
 /*
- * That of --listen, "tcp:HOST:PORT"; for a wildcard, the one that the client
- * has called.
+ * Use the address of --listen, or for a wildcard the one that the client used.
  */
 static void
-own_address(const struct conn *c, struct address *a)
+find_own_address(const struct conn *conn, struct address *address)
 {
-	const char *host = c->node->o.listen + strlen("tcp:"),
+	const char *host = conn->node->options.listen + strlen("tcp:"),
 	    *colon = strrchr(host, ':');
 	int brackets = host[0] == '[';
 
-	(void)snprintf(a->host, sizeof(a->host), "%.*s",
+	(void)snprintf(address->host, sizeof(address->host), "%.*s",
 	    (int)(colon - host) - 2 * brackets, host + brackets);
-	(void)strlcpy(a->port, colon + 1, sizeof(a->port));
-	if (c->called.sin6_family != 0 &&
-	    a->host[strspn(a->host, "0.:")] == '\0')
-		(void)getnameinfo((const struct sockaddr *)&c->called,
-		    sizeof(c->called), a->host, sizeof(a->host), NULL, 0,
-		    NI_NUMERICHOST);
+	(void)strlcpy(address->port, colon + 1, sizeof(address->port));
+	if (conn->local_address.sin6_family != 0 &&
+	    address->host[strspn(address->host, "0.:")] == '\0')
+		(void)getnameinfo((const struct sockaddr *)&conn->local_address,
+		    sizeof(conn->local_address), address->host,
+		    sizeof(address->host), NULL, 0, NI_NUMERICHOST);
 }
 
 static void
-put_master(const struct conn *c, const struct address *a, struct buf *b)
+append_master_info(const struct conn *conn, const struct address *address,
+    struct buf *buf)
 {
 	char others[24];
-	const char *words[] = { "name", c->node->o.master_name, "ip", a->host,
-	    "port", a->port, "flags", "master", "num-slaves", "0",
-	    "num-other-sentinels", others, "config-epoch", "0" };
+	const char *words[] = { "name", conn->node->options.master_name, "ip",
+	    address->host, "port", address->port, "flags", "master",
+	    "num-slaves", "0", "num-other-sentinels", others, "config-epoch",
+	    "0" };
 	size_t cnt = sizeof(words) / sizeof(words[0]);
-	struct consensus_status s;
+	struct consensus_status status;
 
-	consensus_get_status(c->node->consensus, &s);
-	(void)resp_decimal(others, (int64_t)s.members_cnt - 1);
-	redis_map(c, b, cnt / 2);
+	consensus_get_status(conn->node->consensus, &status);
+	(void)resp_decimal(others, (int64_t)status.members_cnt - 1);
+	redis_begin_map(conn, buf, cnt / 2);
 	for (size_t i = 0; i < cnt; i++)
-		node_must(resp_bulk(b, words[i], strlen(words[i])));
+		node_check_alloc(resp_bulk(buf, words[i], strlen(words[i])));
 }
 
 void
-sentinel_command(const struct request *q)
+sentinel_command(const struct request *request)
 {
-	struct conn *c = q->conn;
-	bool known = q->argc == 3 &&
-	    resp_is(&q->argv[2], c->node->o.master_name);
-	bool master = is_master(c->node);
+	struct conn *conn = request->conn;
+	bool known = request->argc == 3 &&
+	    resp_is(&request->argv[2], conn->node->options.master_name);
+	bool master = is_master(conn->node);
 	const char *text = "";
-	struct buf b = { 0 };
-	struct address a = { 0 };
+	struct buf buf = { 0 };
+	struct address address = { 0 };
 
-	own_address(c, &a);
-	if (resp_is(&q->argv[1], "MASTERS")) {
-		node_must(resp_array(&b, master));
+	find_own_address(conn, &address);
+	if (resp_is(&request->argv[1], "MASTERS")) {
+		node_check_alloc(resp_array(&buf, master));
 		if (master)
-			put_master(c, &a, &b);
-	} else if (resp_is(&q->argv[1], "GET-MASTER-ADDR-BY-NAME")) {
+			append_master_info(conn, &address, &buf);
+	} else if (resp_is(&request->argv[1], "GET-MASTER-ADDR-BY-NAME")) {
 		if (known && master)
-			node_must(resp_command(&b,
-			    (struct resp_arg[]){ resp_word(a.host),
-			    resp_word(a.port) }, 2));
+			node_check_alloc(resp_command(&buf,
+			    (struct resp_arg[]){ resp_word(address.host),
+			    resp_word(address.port) }, 2));
 		else
 			text = "*-1\r\n";
-	} else if (q->argc == 3 && !known) {
+	} else if (request->argc == 3 && !known) {
 		text = "-ERR No such master with that name\r\n";
-	} else if (known && resp_is(&q->argv[1], "MASTER")) {
+	} else if (known && resp_is(&request->argv[1], "MASTER")) {
 		if (master)
-			put_master(c, &a, &b);
+			append_master_info(conn, &address, &buf);
 		else
 			text = "-" FORWARD_NO_LEADER "\r\n";
-	} else if (resp_is(&q->argv[1], "SENTINELS") ||
-	    resp_is(&q->argv[1], "REPLICAS") ||
-	    resp_is(&q->argv[1], "SLAVES")) {
+	} else if (resp_is(&request->argv[1], "SENTINELS") ||
+	    resp_is(&request->argv[1], "REPLICAS") ||
+	    resp_is(&request->argv[1], "SLAVES")) {
 		text = "*0\r\n";
 	} else {
 		text = "-ERR unknown subcommand of SENTINEL\r\n";
 	}
-	node_must(buf_put_str(&b, text));
-	conn_send(c, &b);
+	node_check_alloc(buf_put_str(&buf, text));
+	conn_reply_buf(conn, &buf);
 }
 
 void
-sentinel_role(const struct request *q)
+sentinel_role(const struct request *request)
 {
-	conn_text(q->conn, is_master(q->conn->node) ?
+	conn_reply_text(request->conn, is_master(request->conn->node) ?
 	    "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n" :
 	    "*5\r\n$5\r\nslave\r\n$1\r\n?\r\n:0\r\n$7\r\nconnect\r\n:-1\r\n");
 }
 
 static void
-note_pattern(struct conn *c, const struct resp_arg *pattern)
+note_pattern(struct conn *conn, const struct resp_arg *pattern)
 {
-	char text[sizeof(c->pattern)] = "";
+	char text[sizeof(conn->pattern)] = "";
 
 	if (pattern->len >= sizeof(text))
 		return;
 	memcpy(text, pattern->data, pattern->len);
 	if (fnmatch(text, SWITCH_CHANNEL, 0) == 0)
-		memcpy(c->pattern, text, sizeof(text));
+		memcpy(conn->pattern, text, sizeof(text));
 }
 
 static void
-begin_message(const struct conn *c, struct buf *b, const char *kind, int parts)
+begin_message(const struct conn *conn, struct buf *buf, const char *kind,
+    int parts)
 {
-	node_must(buf_printf(b, "%c%d\r\n", c->resp3 ? '>' : '*', parts));
-	reply_text(b, kind);
+	node_check_alloc(
+	    buf_printf(buf, "%c%d\r\n", conn->resp3 ? '>' : '*', parts));
+	reply_text(buf, kind);
 }
 
 /* Any channel is accepted, but only SWITCH_CHANNEL ever has a message. */
 void
-sentinel_subscribe(const struct request *q)
+sentinel_subscribe(const struct request *request)
 {
-	bool by_name = resp_is(q->argv, "SUBSCRIBE");
-	struct conn *c = q->conn;
-	struct buf b = { 0 };
+	bool by_name = resp_is(request->argv, "SUBSCRIBE");
+	struct conn *conn = request->conn;
+	struct buf buf = { 0 };
 
-	for (size_t i = 1; i < q->argc; i++) {
+	for (size_t i = 1; i < request->argc; i++) {
 		if (by_name)
-			c->subscribed |= resp_is(&q->argv[i], SWITCH_CHANNEL);
+			conn->subscribed |= resp_is(&request->argv[i],
+			    SWITCH_CHANNEL);
 		else
-			note_pattern(c, &q->argv[i]);
-		begin_message(c, &b, by_name ? "subscribe" : "psubscribe", 3);
-		reply_bytes(&b, q->argv[i].data, q->argv[i].len);
-		reply_number(&b, (int64_t)i);
+			note_pattern(conn, &request->argv[i]);
+		begin_message(conn, &buf, by_name ? "subscribe" : "psubscribe",
+		    3);
+		reply_bytes(&buf, request->argv[i].data, request->argv[i].len);
+		reply_number(&buf, (int64_t)i);
 	}
-	conn_send(c, &b);
+	conn_reply_buf(conn, &buf);
 }
 
 /* The address of the old master is not known here, and clients ignore it. */
 static void
-publish_switch(struct conn *c, bool by_name)
+publish_switch(struct conn *conn, bool by_name)
 {
-	struct buf b = { 0 }, text = { 0 };
+	struct buf buf = { 0 }, text = { 0 };
 	struct address own = { 0 };
 
-	own_address(c, &own);
-	node_must(buf_printf(&text, "%s 0.0.0.0 0 %s %s",
-	    c->node->o.master_name, own.host, own.port));
+	find_own_address(conn, &own);
+	node_check_alloc(buf_printf(&text, "%s 0.0.0.0 0 %s %s",
+	    conn->node->options.master_name, own.host, own.port));
 	if (by_name) {
-		begin_message(c, &b, "message", 3);
+		begin_message(conn, &buf, "message", 3);
 	} else {
-		begin_message(c, &b, "pmessage", 4);
-		reply_text(&b, c->pattern);
+		begin_message(conn, &buf, "pmessage", 4);
+		reply_text(&buf, conn->pattern);
 	}
-	reply_text(&b, SWITCH_CHANNEL);
-	reply_bytes(&b, text.data, text.len);
+	reply_text(&buf, SWITCH_CHANNEL);
+	reply_bytes(&buf, text.data, text.len);
 	buf_release(&text);
-	conn_send(c, &b);
+	conn_reply_buf(conn, &buf);
 }
 
-/* Returns a bit for each member that this leader no longer hears. */
+/* Return a bit for each member from which this leader receives nothing. */
 static uint64_t
-find_lost_members(const struct node *n, const struct consensus_members *members)
+find_lost_members(const struct node *node,
+    const struct consensus_members *members)
 {
-	int64_t limit_ms = LOST_ELECTIONS * n->o.election_ms;
+	int64_t limit_ms = LOST_ELECTIONS * node->options.election_ms;
 	uint64_t lost = 0;
 
 	for (size_t i = 0; i < members->cnt; i++) {
 		uint64_t id = members->list[i].id;
-		int64_t silence_ms = consensus_silence_ms(n->consensus, id);
+		int64_t silence_ms = consensus_silence_ms(node->consensus, id);
 
-		if (id == n->o.id)
+		if (id == node->options.id)
 			continue;
 		if (silence_ms == -1 || silence_ms >= limit_ms)
 			lost |= UINT64_C(1) << i;
@@ -196,49 +206,51 @@ find_lost_members(const struct node *n, const struct consensus_members *members)
 
 /* Has a member fallen silent, or been removed, since the last call? */
 static bool
-has_lost_member(const struct node *n)
+has_lost_member(const struct node *node)
 {
 	static uint64_t known_lost;
 	static size_t known_cnt;
 	struct consensus_members members;
 	uint64_t lost;
-	bool news;
+	bool has_changed;
 
-	consensus_get_members(n->consensus, false, &members);
-	if (!consensus_is_serving(n->consensus)) {
+	consensus_get_members(node->consensus, false, &members);
+	if (!consensus_is_serving(node->consensus)) {
 		known_lost = 0;
 		if (members.cnt > known_cnt)
 			known_cnt = members.cnt;
 		return false;
 	}
-	/* A leader that is new, or has stood still, must listen first. */
-	if (node_hung(n) ||
-	    mono_now().ns / 1000000 - n->hearing_ms < n->o.election_ms)
+	/* A new or stalled leader cannot know yet which members are silent. */
+	if (node_was_stalled(node) ||
+	    mono_now().ns / 1000000 - node->listening_since_ms <
+	    node->options.election_ms)
 		return false;
-	lost = find_lost_members(n, &members);
-	news = (lost & ~known_lost) != 0 || members.cnt < known_cnt;
+	lost = find_lost_members(node, &members);
+	has_changed = (lost & ~known_lost) != 0 || members.cnt < known_cnt;
 	known_lost = lost;
 	known_cnt = members.cnt;
-	return news;
+	return has_changed;
 }
 
 /*
  * Some clients ask for the master once, and then only listen to all Sentinels.
  * Any node may be their master, and only the leader notices the loss of any
- * node.  So it then calls all of them to itself.
+ * node.  So the leader then announces itself as the new master.
  */
 void
-sentinel_sweep(struct node *n)
+sentinel_publish_if_member_lost(struct node *node)
 {
-	struct conn *c;
+	struct conn *conn;
 
-	if (n->o.master_name == NULL || !has_lost_member(n))
+	if (node->options.master_name == NULL || !has_lost_member(node))
 		return;
-	for (c = LIST_FIRST(&n->conns); c != NULL; c = LIST_NEXT(c, entry)) {
-		if (c->subscribed)
-			publish_switch(c, true);
-		if (c->pattern[0] != '\0')
-			publish_switch(c, false);
+	for (conn = LIST_FIRST(&node->conns); conn != NULL;
+	    conn = LIST_NEXT(conn, entry)) {
+		if (conn->subscribed)
+			publish_switch(conn, true);
+		if (conn->pattern[0] != '\0')
+			publish_switch(conn, false);
 	}
 }
 
@@ -247,40 +259,41 @@ sentinel_sweep(struct node *n)
  * last.
  */
 void
-sentinel_info(const struct node *n, struct buf *out)
+sentinel_append_info(const struct node *node, struct buf *out)
 {
-	if (n->o.master_name != NULL)
-		node_must(buf_printf(out, "\r\n# Replication\r\nrole:%s\r\n",
-		    is_master(n) ? "master" : "slave"));
+	if (node->options.master_name != NULL)
+		node_check_alloc(
+		    buf_printf(out, "\r\n# Replication\r\nrole:%s\r\n",
+		    is_master(node) ? "master" : "slave"));
 }
 
 /*
- * Most clients ask again only when their connection ends.  Those that connect
- * after the node has stopped naming itself know what they do, and may stay.
+ * Most clients look for a new master only after a disconnect.  Clients that
+ * connect later have chosen this leaderless node on purpose, and may stay.
  */
 void
-sentinel_turn(struct node *n)
+sentinel_disconnect_if_leaderless(struct node *node)
 {
-	static struct mono patience;
+	static struct mono deadline;
 	static uint64_t last_id;
-	static bool lonely;
+	static bool is_leaderless;
 
-	if (n->o.master_name == NULL || is_master(n)) {
-		lonely = false;
-	} else if (!lonely) {
-		lonely = true;
-		patience = mono_after(
-		    LONELY_ELECTIONS * n->o.election_ms * 1000000);
+	if (node->options.master_name == NULL || is_master(node)) {
+		is_leaderless = false;
+	} else if (!is_leaderless) {
+		is_leaderless = true;
+		deadline = mono_after(
+		    LEADERLESS_ELECTIONS * node->options.election_ms * 1000000);
 		last_id = UINT64_MAX;
-	} else if (mono_passed(patience)) {
+	} else if (mono_passed(deadline)) {
 		if (last_id == UINT64_MAX)
-			last_id = n->next_conn;
-		for (struct conn *c = LIST_FIRST(&n->conns), *next; c != NULL;
-		    c = next) {
-			next = LIST_NEXT(c, entry);
-			if (c->called.sin6_family != 0 && c->id <= last_id &&
-			    c->soon_cnt == 0)
-				conn_close(c);
+			last_id = node->next_conn;
+		for (struct conn *conn = LIST_FIRST(&node->conns), *next;
+		    conn != NULL; conn = next) {
+			next = LIST_NEXT(conn, entry);
+			if (conn->local_address.sin6_family != 0 &&
+			    conn->id <= last_id && conn->active_cnt == 0)
+				conn_close(conn);
 		}
 	}
 }

@@ -1,7 +1,4 @@
-/*
- * serve: the parts of a node put together, and what they do in each turn of the
- * loop.
- */
+/* serve: assemble the parts of a node, and drive them from the event loop. */
 
 #include "serve.h"
 
@@ -12,107 +9,114 @@
 static void
 on_restored(void *arg)
 {
-	struct node *n = arg;
+	struct node *node = arg;
 
-	n->fsm = consensus_get_fsm(n->consensus);
-	node_clock_set(n);
-	n->applied_something = true;
+	node->fsm = consensus_get_fsm(node->consensus);
+	node_sync_clock(node);
+	node->applied_something = true;
 }
 
 static void
-on_serves(void *arg)
+on_serving_started(void *arg)
 {
-	struct node *n = arg;
+	struct node *node = arg;
 
-	n->hearing_ms = mono_now().ns / 1000000;
-	survey_sweep(n);
+	node->listening_since_ms = mono_now().ns / 1000000;
+	survey_query_members(node);
 }
 
 static void
 on_stopped(void *arg)
 {
-	const struct node *n = arg;
+	const struct node *node = arg;
 
 	disk_close();
-	uv_stop(n->loop);
+	uv_stop(node->loop);
 }
 
 static void
-on_guest(void *arg, struct stream *s, enum hello_kind kind)
+on_peer_port_client(void *arg, struct stream *stream, enum hello_kind kind)
 {
-	if (kind == HELLO_ASK || conn_admit(arg, s))
-		(void)conn_new(arg, s, kind == HELLO_ASK);
+	if (kind == HELLO_ASK || conn_admit(arg, stream))
+		(void)conn_new(arg, stream, kind == HELLO_ASK);
 }
 
 void
-serve_init(struct node *n, struct consensus_user *user)
+serve_init(struct node *node, struct consensus_user *user)
 {
-	*user = (struct consensus_user){ .arg = n, .restored = on_restored,
-	    .serves = on_serves, .snapshot = compact_stored,
-	    .changed = member_changed, .stopped = on_stopped };
-	if ((n->loop = uv_default_loop()) == NULL)
+	*user = (struct consensus_user){ .arg = node, .restored = on_restored,
+	    .serves = on_serving_started,
+	    .snapshot = snapshot_command_on_stored,
+	    .changed = member_report_result, .stopped = on_stopped };
+	if ((node->loop = uv_default_loop()) == NULL)
 		node_die(EX_OSERR, "cannot start the event loop");
-	n->take_request = input_take_request;
-	n->read = command_read;
-	TAILQ_INIT(&n->dirty);
-	TAILQ_INIT(&n->stopped);
-	TAILQ_INIT(&n->closed);
-	(void)uv_timer_init(n->loop, &n->announce_timer);
-	round_init(n, user);
-	job_init(n);
-	forward_init(n);
+	node->take_request = input_take_request;
+	node->read = dispatch_local_read;
+	TAILQ_INIT(&node->dirty);
+	TAILQ_INIT(&node->stopped);
+	TAILQ_INIT(&node->closed);
+	(void)uv_timer_init(node->loop, &node->announce_timer);
+	round_init(node, user);
+	script_txn_init(node);
+	forward_init(node);
 }
 
 void
-serve_open(struct node *n)
+serve_open(struct node *node)
 {
 	struct consensus_host host = {
-		.election_ms = n->o.election_ms,
-		.heartbeat_ms = n->o.heartbeat_ms,
-		.snapshot_entries = n->o.snapshot_entries,
+		.election_ms = node->options.election_ms,
+		.heartbeat_ms = node->options.heartbeat_ms,
+		.snapshot_entries = node->options.snapshot_entries,
 		.seed = (unsigned int)random64(),
 		.now = mono_now,
 	};
 
-	serve_init(n, &host.user);
-	n->disk = (struct disk){ .dir = n->o.dir, .id = n->o.id,
-	    .reserve = n->o.reserve, .verbose = n->o.verbose, .loop = n->loop,
-	    .inspects = n->o.last, .snapshot_failed = compact_failed };
-	n->peers = (struct peers){ .loop = n->loop, .disk = &n->disk,
-	    .links = n->o.links, .heartbeat_ms = n->o.heartbeat_ms,
-	    .guest = on_guest, .arg = n };
-	disk_open(&n->disk, peer_transport(&n->peers), &host.disk);
-	peer_host(&n->peers, &host);
-	n->consensus = n->peers.consensus = consensus_open(&host);
-	on_restored(n);
-	disk_prepare(&n->disk, n->consensus);
+	serve_init(node, &host.user);
+	node->disk = (struct disk){ .dir = node->options.dir,
+	    .id = node->options.id, .reserve = node->options.reserve,
+	    .verbose = node->options.verbose, .loop = node->loop,
+	    .inspects = node->options.last,
+	    .snapshot_failed = snapshot_command_on_failed };
+	node->peers = (struct peers){ .loop = node->loop, .disk = &node->disk,
+	    .links = node->options.links,
+	    .heartbeat_ms = node->options.heartbeat_ms,
+	    .guest = on_peer_port_client, .arg = node };
+	disk_open(&node->disk, peer_transport(&node->peers), &host.disk);
+	peer_host(&node->peers, &host);
+	node->consensus = node->peers.consensus = consensus_open(&host);
+	on_restored(node);
+	disk_prepare(&node->disk, node->consensus);
 }
 
 static void
-on_sweep(uv_timer_t *t)
+on_periodic_timer(uv_timer_t *t)
 {
-	struct node *n = t->data;
+	struct node *node = t->data;
 
-	disk_sweep(&n->disk);
+	disk_sweep(&node->disk);
 	stream_sweep();
-	peer_sweep(&n->peers);
-	conn_sweep(n);
-	survey_sweep(n);
-	job_sweep(n);
-	sentinel_sweep(n);
-	consensus_run_periodic(n->consensus);
+	peer_sweep(&node->peers);
+	conn_close_stalled(node);
+	survey_query_members(node);
+	script_txn_stop_hung_runner(node);
+	sentinel_publish_if_member_lost(node);
+	consensus_run_periodic(node->consensus);
 	/* A client is not silent while its requests are not read, or held. */
-	n->read_until_ms = forward_holds(n) ? 0 : conn_unread_since_ms(n);
+	node->read_until_ms = forward_has_held_requests(node) ?
+	    0 :
+	    conn_unread_since_ms(node);
 }
 
 void
-serve_start(struct node *n)
+serve_start(struct node *node)
 {
-	(void)uv_timer_init(n->loop, &n->sweep_timer);
-	n->sweep_timer.data = n;
-	(void)uv_timer_start(&n->sweep_timer, on_sweep, 0, CONSENSUS_SWEEP_MS);
-	consensus_start(n->consensus);
-	disk_started(&n->disk);
+	(void)uv_timer_init(node->loop, &node->sweep_timer);
+	node->sweep_timer.data = node;
+	(void)uv_timer_start(&node->sweep_timer, on_periodic_timer, 0,
+	    CONSENSUS_SWEEP_MS);
+	consensus_start(node->consensus);
+	disk_started(&node->disk);
 }
 
 static void
@@ -122,45 +126,46 @@ on_announce_due(uv_timer_t *timer)
 }
 
 static void
-announce_commit(struct node *n)
+announce_commit(struct node *node)
 {
-	if (consensus_announce_commit(n->consensus))
-		(void)uv_timer_start(&n->announce_timer, on_announce_due,
+	if (consensus_announce_commit(node->consensus))
+		(void)uv_timer_start(&node->announce_timer, on_announce_due,
 		    CONSENSUS_HOLD_MS, 0);
 	else
-		(void)uv_timer_stop(&n->announce_timer);
+		(void)uv_timer_stop(&node->announce_timer);
 }
 
 void
-serve_turn(struct node *n)
+serve_run_pending(struct node *node)
 {
-	consensus_run_pending(n->consensus);
-	if (n->applied_something) {
-		n->applied_something = false;
-		park_look(n);
+	consensus_run_pending(node->consensus);
+	if (node->applied_something) {
+		node->applied_something = false;
+		blocked_poll_all(node);
 	}
-	member_turn(n);
-	round_due(n);
+	member_advance_changes(node);
+	round_schedule_expiry(node);
 	do {
-		forward_turn(n);
-		job_turn(n);
-		round_submit(n);
-		job_turn(n);	/* before clients fill the next entry */
-		conn_flush_all(n);
-	} while (conn_resume_all(n));
-	announce_commit(n);
-	sentinel_turn(n);
+		forward_advance(node);
+		script_txn_advance_all(node);
+		round_submit(node);
+		/* Scripts go first, before clients fill the next entry. */
+		script_txn_advance_all(node);
+		conn_flush_all(node);
+	} while (conn_resume_all(node));
+	announce_commit(node);
+	sentinel_disconnect_if_leaderless(node);
 }
 
-/* Of fewer than three voters, the rest is no majority. */
+/* With one or two voters no majority would remain, so a handover is useless. */
 void
-serve_leave(struct node *n)
+serve_begin_shutdown(struct node *node)
 {
-	struct consensus_status s;
+	struct consensus_status status;
 
-	n->leaving = true;
-	consensus_get_status(n->consensus, &s);
-	if (s.voters_cnt > 2 && consensus_hand_over(n->consensus, 0))
+	node->leaving = true;
+	consensus_get_status(node->consensus, &status);
+	if (status.voters_cnt > 2 && consensus_hand_over(node->consensus, 0))
 		log_info("handing_over why=stopping");
 }
 
@@ -169,25 +174,26 @@ serve_leave(struct node *n)
  * leader.
  */
 bool
-serve_needed(const struct node *n)
+serve_is_draining(const struct node *node)
 {
-	const struct conn *c;
+	const struct conn *conn;
 
-	LIST_FOREACH(c, &n->conns, entry)
-		if (c->peer ? c->uplink && !consensus_is_leader(n->consensus) :
-		    c->soon_cnt > 0)
+	LIST_FOREACH(conn, &node->conns, entry)
+		if (conn->peer ?
+		    conn->uplink && !consensus_is_leader(node->consensus) :
+		    conn->active_cnt > 0)
 			return true;
-	return consensus_awaits_successor(n->consensus);
+	return consensus_awaits_successor(node->consensus);
 }
 
 void
-serve_stop(struct node *n)
+serve_stop(struct node *node)
 {
-	n->closing = true;
-	(void)uv_timer_stop(&n->sweep_timer);
-	forward_close(n);
-	job_close(n);
-	peer_stop(&n->peers);
+	node->closing = true;
+	(void)uv_timer_stop(&node->sweep_timer);
+	forward_close(node);
+	script_txn_close(node);
+	peer_stop(&node->peers);
 	disk_stop();
-	consensus_stop(n->consensus);
+	consensus_stop(node->consensus);
 }

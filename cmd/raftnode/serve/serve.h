@@ -1,20 +1,20 @@
 /*
- * serve: clients and their requests.  One loop, one thread, one struct node.  Files call
- * only those that are declared above them here.
+ * serve: handle clients and their requests, on the thread of the event loop.
+ * A file calls only those that are declared above it here.
  *
  * A SET of a client, from file to file:
  *   conn.c          reads it and keeps a slot for its answer, in order
  *   dispatch.c      finds its row, checks the role, and sees that it is a write
  *   forward.c       passes it on to the leader, or holds it until there is one
- *   group_commit.c  at the leader, puts it into the next entry; serve_turn()
- *                   submits that once the one before is committed
+ *   group_commit.c  at the leader, puts it into the next entry, which is
+ *                   submitted once the previous one is committed
  *   consensus/      stores and sends the entry, and learns of its commit
  *   state/          applies it; group_commit.c fills the slot
- * A GET waits in the same round, which needs only a confirmation if it has no writes.
- * A request that waits for a change or a lock is parked: blocked.c.
- * A transaction is collected by multi.c, and then takes the way of a SET.  A script takes
- * it from eval.c as far as the leader, where script_txn.c makes a transaction
- * of it.
+ * The requests that share an entry are a round.  A GET joins a round too; a
+ * round without writes only needs the voters to confirm the leader.
+ * blocked.c keeps the requests that wait for a change or a lock.  multi.c
+ * collects a transaction, which then travels like a SET.  eval.c sends a script
+ * to the leader, where script_txn.c turns it into a transaction.
  */
 #ifndef CMD_RAFTNODE_SERVE_SERVE_H
 #define CMD_RAFTNODE_SERVE_SERVE_H
@@ -34,15 +34,22 @@
 #include "lib/raft/password.h"
 
 #define NODE_CONNS_MAX		1024	/* client connections */
-#define NODE_FILES		256U	/* descriptors that clients leave alone */
-#define NODE_WAITS_MAX		1024	/* requests that are parked */
-#define NODE_SLOTS_MAX		1024	/* unanswered requests a connection */
-#define NODE_OUT_MAX		(UINT64_C(32) << 20)	/* replies asked for at once */
-#define NODE_OUT_ALL		(UINT64_C(256) << 20)	/* and all unread ones */
-#define NODE_ENTRY_BYTES	(UINT64_C(512) << 10)	/* a batch is full */
+/* These descriptors are reserved for peers and files. */
+#define NODE_FILES		256U
+#define NODE_WAITS_MAX		1024	/* blocked requests */
+/* One connection may have this many unanswered requests. */
+#define NODE_SLOTS_MAX		1024
+/* The limit on the pending replies of one connection, in bytes. */
+#define NODE_OUT_MAX		(UINT64_C(32) << 20)
+/* The limit on the unsent replies of all connections. */
+#define NODE_OUT_ALL		(UINT64_C(256) << 20)
+/* A log entry is full at this size, or with this many requests. */
+#define NODE_ENTRY_BYTES	(UINT64_C(512) << 10)
 #define NODE_ENTRY_CNT		8192
-#define NODE_REQUEST_MAX	(UINT64_C(32) << 20)	/* one that writes */
-#define NODE_ARGS_MAX		(RESP_ARGS_MAX - 8)	/* a client's request */
+/* The limit on the size of one write request. */
+#define NODE_REQUEST_MAX	(UINT64_C(32) << 20)
+/* A client's request must leave space for the arguments of FWD. */
+#define NODE_ARGS_MAX		(RESP_ARGS_MAX - 8)
 
 enum consistency { READ_LINEAR, READ_LEADER, READ_STALE };
 
@@ -51,7 +58,7 @@ struct conn;
 struct slot;
 
 static inline void
-node_must(int rc)
+node_check_alloc(int rc)
 {
 	if (rc != 0)
 		node_die(EX_OSERR, "out of memory");
@@ -70,46 +77,50 @@ node_alloc(size_t size)
 /* These append a part of a reply or a request, and cannot fail. */
 
 static inline void
-reply_array(struct buf *b, size_t count)
+reply_array(struct buf *buf, size_t count)
 {
-	node_must(resp_array(b, count));
+	node_check_alloc(resp_array(buf, count));
 }
 
 static inline void
-reply_number(struct buf *b, int64_t number)
+reply_number(struct buf *buf, int64_t number)
 {
-	node_must(resp_int(b, number));
+	node_check_alloc(resp_int(buf, number));
 }
 
 static inline void
-reply_bytes(struct buf *b, const void *data, size_t len)
+reply_bytes(struct buf *buf, const void *data, size_t len)
 {
-	node_must(resp_bulk(b, data, len));
+	node_check_alloc(resp_bulk(buf, data, len));
 }
 
 static inline void
-reply_text(struct buf *b, const char *text)
+reply_text(struct buf *buf, const char *text)
 {
-	reply_bytes(b, text, strlen(text));
+	reply_bytes(buf, text, strlen(text));
 }
 
-/* Sees the reply before the client, even one that has gone, and may replace it. */
-typedef void slot_fn(struct slot *s, struct resp_arg *reply);
+/*
+ * This hook may replace a reply.  It runs even if the client has disconnected.
+ */
+typedef void slot_fn(struct slot *slot, struct resp_arg *reply);
 
-/* The place of a reply in its connection's order. */
+/* A placeholder for one reply, which keeps replies in the order of requests. */
 struct slot {
 	STAILQ_ENTRY(slot) entry;
-	struct conn *conn;	/* NULL: it is gone */
-	bool soon, done;
+	struct conn *conn;	/* NULL after the connection was closed. */
+	bool is_active;		/* It is neither answered nor blocked. */
+	bool done;
 	bool write;		/* its request may change the state */
-	/* Its request only keeps a place; see group_commit.c. */
-	bool in_line;
-	bool resp3;		/* its reply comes in version 2, and leaves in 3 */
+	/* Its request only refreshes a lock waiter; see group_commit.c. */
+	bool is_lock_waiter;
+	bool resp3;		/* Its reply must be converted to RESP3. */
 	struct buf reply;
-	uint64_t ticket;	/* of a detached slot; otherwise 0 */
-	slot_fn *answered;	/* or NULL */
-	void (*abandon)(struct slot *s);	/* see slot_waits() */
-	void *waits;
+	/* It identifies a detached slot; otherwise 0. */
+	uint64_t ticket;
+	slot_fn *answered;	/* An optional hook for the reply. */
+	void (*abandon)(struct slot *slot);	/* see slot_mark_blocked() */
+	void *context;
 };
 
 STAILQ_HEAD(slot_list, slot);
@@ -119,8 +130,8 @@ struct multi {
 	struct fsm_txn txn;
 	size_t asked_cnt;	/* keys of the last WATCH */
 	bool watching, open;
-	bool unguarded;		/* a WATCH has failed */
-	bool spoiled;		/* a command was refused after MULTI */
+	bool watch_failed;
+	bool has_error;		/* a command was refused after MULTI */
 };
 
 struct conn {
@@ -129,66 +140,77 @@ struct conn {
 	struct node *node;
 	struct stream *stream;
 	struct buf in, out;
-	size_t writing;		/* bytes in the stream, until all have left */
+	size_t writing;		/* Bytes that the stream had to buffer. */
 	struct slot_list slots;
 	struct slot_list detached;	/* see slot_detach() */
-	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
-	size_t held;		/* bytes of answers behind an open slot */
-	size_t answer_len;	/* expected, from the last ones */
-	size_t unread;		/* since took_ns; for conn_sweep() */
-	int64_t took_ns;
-	int64_t stopped_ms;	/* a request has been unread since then */
+	size_t slots_cnt, active_cnt;	/* All slots, and the active ones. */
+	size_t held;	/* Bytes of replies that wait for an earlier one. */
+	size_t answer_len;	/* The estimated size of a reply. */
+	size_t unread;		/* Unsent bytes, unchanged since progress_ns. */
+	int64_t progress_ns;
+	int64_t stopped_ms;	/* When reading was stopped. */
 	enum consistency consistency;
 	uint64_t id;
-	bool peer;		/* another node forwards */
-	bool uplink;		/* and has done so */
+	bool peer;		/* The other side is a node, not a client. */
+	bool uplink;		/* That node has forwarded requests here. */
 	bool no_forward;
-	bool needs_password;	/* false: it always has all rights */
+	bool needs_password;	/* If false, the client has all rights. */
 	enum role role;
-	const struct user *user;	/* of --users, who logged in; or NULL */
+	const struct user *user;	/* The user who logged in, or NULL. */
 	bool dirty, stopped, ending, closing;
 	bool paused;		/* its next request has to wait for an answer */
-	const struct slot *delayed;	/* likewise, for this one; or NULL */
-	bool gave_up;		/* on a delayed write; it may write no more */
+	/*
+	 * The write that waits for slow disks and pauses the connection, or
+	 * NULL.
+	 */
+	const struct slot *delayed;
+	/*
+	 * The client hung up on a delayed write, so later writes are refused.
+	 */
+	bool gave_up;
 	bool resp3;
 	bool discarding;	/* a request that is too large is arriving */
-	struct resp_skip skipped;	/* of that request */
-	bool subscribed;	/* to +switch-master, by that name */
-	char pattern[32];	/* of a PSUBSCRIBE that matches it, or "" */
+	struct resp_skip skipped;	/* The progress of discarding it. */
+	bool subscribed;	/* It has subscribed to +switch-master. */
+	/* Its PSUBSCRIBE pattern that matches +switch-master, or "". */
+	char pattern[32];
 	struct multi multi;
-	struct sockaddr_in6 called;	/* by a client of --listen; otherwise zeros */
+	/* The address that a TCP client connected to; otherwise zeros. */
+	struct sockaddr_in6 local_address;
 	char name[64];
 };
 
-/* A command with all that travels with it; client "": not part of a session. */
+/* A parsed command and its context.  client is "" outside a session. */
 struct request {
 	struct conn *conn;
-	struct slot *slot;	/* for round_add(); NULL: nobody waits */
-	const struct command *command;	/* its row; NULL if it is unknown */
+	struct slot *slot;	/* The reply goes here; NULL if nobody waits. */
+	const struct command *command;	/* NULL for an unknown command. */
 	const struct resp_arg *argv;
 	size_t argc;
 	enum consistency consistency;
 	const unsigned char *client;
 	size_t client_len;
-	uint64_t seq;		/* in its session; for a script, a ticket */
+	/* The sequence number in a session, or a script's ticket. */
+	uint64_t seq;
 };
 
 /* May a request for the leader change the state? */
 static inline bool
-request_writes(const struct request *q)
+request_writes(const struct request *request)
 {
-	return q->command->kind == COMMAND_WRITE ||
-	    (q->command->flags & RUNS_SCRIPT) != 0;
+	return request->command->kind == COMMAND_WRITE ||
+	    (request->command->flags & RUNS_SCRIPT) != 0;
 }
 
-/* A read that waits for a round, behind so many of its writes. */
+/* A read in a round.  It runs after that many of the round's writes. */
 struct waiting_read {
 	struct slot *slot;
 	size_t after;
-	size_t at, argc;	/* in round.args */
+	/* Its arguments start at this offset in round.args. */
+	size_t at, argc;
 };
 
-/* What goes through the log together; see group_commit.c. */
+/* The requests that share one log entry; see group_commit.c. */
 struct round {
 	struct fsm_batch batch;
 	struct slot **writes;
@@ -196,8 +218,8 @@ struct round {
 	struct waiting_read *reads;
 	size_t reads_cnt, reads_cap, read_next;
 	struct buf args;
-	uint64_t origin;	/* 0: no entry, but a confirmation */
-	int64_t clock;		/* of its entry */
+	uint64_t origin;	/* The entry's id, or 0 if there is no entry. */
+	int64_t clock;		/* The cluster time in the entry. */
 };
 
 struct options {
@@ -208,100 +230,137 @@ struct options {
 	int64_t election_ms, heartbeat_ms;
 	uint64_t reserve;
 	unsigned int snapshot_entries;
-	const char *master_name;	/* for Sentinel's clients, or NULL */
+	/* The master's name for Sentinel clients, or NULL. */
+	const char *master_name;
 	int ready_fd;
-	const char *listen;	/* clients by TCP, or NULL */
+	const char *listen;	/* The TCP address for clients, or NULL. */
 	const char *password_file, *users_file;
-	const char *bind;	/* for other nodes; NULL: where they call */
+	/* Where to listen for nodes; NULL means this node's member address. */
+	const char *bind;
 	struct tls_files tls;
 	bool last, verbose, quiet;
 };
 
 struct node {
-	struct options o;
-	char password[PASSWORD_MAX];	/* of clients over TCP; "": none */
+	struct options options;
+	/* The password of TCP clients, or "". */
+	char password[PASSWORD_MAX];
 	struct users users;
 	uv_loop_t *loop;
 	struct disk disk;
 	struct peers peers;
 	struct consensus *consensus;
-	struct fsm *fsm;	/* its state */
-	struct slot *resigning;	/* has asked this leader to give up its vote */
+	struct fsm *fsm;	/* The same as consensus_get_fsm(). */
+	/* The pending request to demote or remove this leader, or NULL. */
+	struct slot *resigning;
 	bool leaving;		/* no more requests of clients are read */
-	bool closing;		/* nor those of other nodes */
-	int64_t hearing_ms;	/* of others since then, by mono_now() */
-	int64_t clock_base, boot_base;	/* the cluster clock, and when */
+	bool closing;		/* No requests are read at all. */
+	/*
+	 * When this node began to serve, or woke from a stall.  The silence of
+	 * others counts from then.
+	 */
+	int64_t listening_since_ms;
+	/* The cluster clock was clock_base at the boot time boot_base. */
+	int64_t clock_base, boot_base;
 	uv_timer_t sweep_timer;
 	struct forwarder *forwarder;	/* private to forward.c */
-	struct jobs *jobs;		/* private to script_txn.c */
+	struct scripts *scripts;	/* private to script_txn.c */
 
-	/* rounds */
+	/* The state of group commit. */
 	struct round rounds[2];
-	struct round *next, *flying;
-	bool entry_full;	/* next takes no more */
+	struct round *next, *in_flight;
+	bool entry_full;	/* The next round is full. */
 	uint64_t origin;
-	size_t jobs_cnt;	/* scripts on their way into a round */
-	bool job_starves;	/* so no more requests are read for now */
-	bool tick_wanted;
-	int64_t read_until_ms;	/* look for clients in line who were silent
-				   until then; 0: no look is due */
-	uv_timer_t due_timer;
-	uv_timer_t announce_timer;	/* only causes a turn */
-	int64_t due_at;
+	size_t script_runs_cnt;	/* scripts on their way into a round */
+	/* A script keeps conflicting with writes, so no requests are read. */
+	bool script_is_starving;
+	bool needs_entry;
+	/*
+	 * All requests up to this time have been read, so the next round can
+	 * check for silent lock waiters.  It is 0 if no check is due.
+	 */
+	int64_t read_until_ms;
+	uv_timer_t expiry_timer;
+	uv_timer_t announce_timer;	/* It only wakes the event loop. */
+	int64_t expiry_at;
 
-	/* clients */
-	/* Bytes have come; this is input_take_request(). */
-	size_t (*take_request)(struct conn *c, unsigned char *data, size_t len);
-	void (*read)(struct node *n, const struct resp_arg *argv, size_t argc,
-	    struct buf *out);	/* it may be answered now */
+	/* The connections and their blocked requests. */
+	/*
+	 * These point to input_take_request() and dispatch_local_read(), which
+	 * the lower layers may not call directly.
+	 */
+	size_t (*take_request)(struct conn *conn, unsigned char *data,
+	    size_t len);
+	void (*read)(struct node *node, const struct resp_arg *argv,
+	    size_t argc, struct buf *out);
 	LIST_HEAD(conn_set, conn) conns;
 	TAILQ_HEAD(conn_list, conn) dirty, stopped, closed;
-	LIST_HEAD(park_set, park) parks;
-	size_t conns_cnt, conns_max, parks_cnt;
+	LIST_HEAD(blocked_list, blocked_request) blocked;
+	size_t conns_cnt, conns_max, blocked_cnt;
 	uint64_t out_bytes, next_conn, commands;
-	int64_t wake_ns, hung_ns;	/* the loop wants to go on; it was late */
-	int64_t polling_ms;	/* the last wait for events began then */
-	int64_t polled_ms;	/* later requests may not have been seen yet */
+	/* When the loop should wake up, and when it last woke far too late. */
+	int64_t wake_ns, stalled_ns;
+	int64_t polling_ms;	/* When the last wait for events began. */
+	/* Input that arrived after this time may not have been seen yet. */
+	int64_t polled_ms;
 	bool applied_something;
 };
 
 static inline bool
-node_needs_password(const struct node *n)
+node_needs_password(const struct node *node)
 {
-	return n->password[0] != '\0' || n->o.users_file != NULL;
+	return node->password[0] != '\0' || node->options.users_file != NULL;
 }
 
-/* --- cluster_clock.c -------------------------------------------------------------- */
+/* --- cluster_clock.c ----------------------------------------------------- */
 
-/* Did this process stand still for long, until now or a moment ago? */
-bool	node_hung(const struct node *n);
-void	node_waits(struct node *n);		/* its loop is about to */
+/* Was this process stalled or suspended, until now or a moment ago? */
+bool	node_was_stalled(const struct node *node);
 
 /*
- * The cluster clock, as far as this node knows: never ahead of the leader's.  It
- * goes on from the last entry that was applied here, with or without a leader.
+ * Record the times for node_was_stalled(), just before the loop waits for
+ * events.
  */
-int64_t	node_clock(const struct node *n);
-void	node_clock_set(struct node *n);		/* the state has another time */
+void	node_before_poll(struct node *node);
+
+/*
+ * Estimate the cluster clock: the time of the last applied entry, plus the time
+ * since.  The estimate is never ahead of the leader's clock.
+ */
+int64_t	node_read_clock(const struct node *node);
+
+/* Restart that estimate from the state's clock, unless this node serves. */
+void	node_sync_clock(struct node *node);
 
 /* --- conn.c: clients, and other nodes that ask --------------------------- */
 
-struct conn	*conn_new(struct node *n, struct stream *s, bool peer);
-void	conn_accept(struct node *n, int listener, bool tcp);
-bool	conn_admit(const struct node *n, struct stream *s);	/* or close it */
-void	conn_close(struct conn *c);
-void	conn_flush_all(struct node *n);
-bool	conn_resume_all(struct node *n);	/* were there any? */
-void	conn_sweep(struct node *n);
-/* Since when may a request have waited for this node to read it? */
-int64_t	conn_unread_since_ms(const struct node *n);
-struct slot	*slot_new(struct conn *c);
+struct conn	*conn_new(struct node *node, struct stream *stream, bool peer);
+void	conn_accept(struct node *node, int listener, bool tcp);
+
+/* Return true if another connection is allowed; otherwise close the stream. */
+bool	conn_admit(const struct node *node, struct stream *stream);
+
+void	conn_close(struct conn *conn);
+void	conn_flush_all(struct node *node);
 
 /*
- * It may take long.  abandon, unless NULL, is called once if whoever asked has
- * gone, and must still reply; waits is for it.
+ * Resume the stopped connections that may read again; return true if any did.
  */
-void	slot_waits(struct slot *s, void (*abandon)(struct slot *), void *waits);
+bool	conn_resume_all(struct node *node);
+
+void	conn_close_stalled(struct node *node);
+
+/* Return the time from which on requests may still be unread. */
+int64_t	conn_unread_since_ms(const struct node *node);
+struct slot	*slot_new(struct conn *conn);
+
+/*
+ * Mark a slot whose reply may take long.  If the client disconnects, abandon is
+ * called once, unless it is NULL, and must reply.  context is stored for it.
+ */
+void	slot_mark_blocked(struct slot *s, void (*abandon)(struct slot *),
+	    void *context);
+
 /*
  * Answer SLOT_LATER to another node, so that its other answers need not wait.
  * The reply to the slot that is returned leaves whenever it is ready, after a
@@ -309,54 +368,70 @@ void	slot_waits(struct slot *s, void (*abandon)(struct slot *), void *waits);
  */
 #define SLOT_LATER	"+LATER\r\n"
 #define SLOT_RESULT	"+RESULT "
-struct slot	*slot_detach(struct slot *s, uint64_t ticket);
-void	slot_reply(struct slot *s, const void *data, size_t len);	/* or NULL */
-void	slot_error(struct slot *s, const char *text);
-void	conn_reply(struct conn *c, const void *data, size_t len);
-void	conn_send(struct conn *c, struct buf *reply);	/* and release it */
-void	conn_text(struct conn *c, const char *text);	/* a whole reply */
-void	conn_bulk(struct conn *c, const void *data, size_t len);
-void	conn_error(struct conn *c, const char *text);
+struct slot	*slot_detach(struct slot *slot, uint64_t ticket);
+
+/* Store the reply and give up the slot.  A NULL slot is ignored. */
+void	slot_reply(struct slot *slot, const void *data, size_t len);
+void	slot_reply_error(struct slot *slot, const char *text);
+void	conn_reply(struct conn *conn, const void *data, size_t len);
+
+/* Reply with the contents of the buffer, and release the buffer. */
+void	conn_reply_buf(struct conn *conn, struct buf *reply);
+
+/* Reply with text that is already encoded as RESP. */
+void	conn_reply_text(struct conn *conn, const char *text);
+
+void	conn_reply_bulk(struct conn *conn, const void *data, size_t len);
+void	conn_reply_error(struct conn *conn, const char *text);
 
 /* --- access.c: who a client is, and what it may do ----------------------- */
 
 /* Read the password and the users, or end the process. */
-void	access_load(struct node *n);
-/* Read the users again; false: that is logged, and nothing has changed. */
-bool	access_reload(struct node *n);
+void	access_load(struct node *node);
+
+/*
+ * Reload the users.  On failure, log it, keep the old ones, and return false.
+ */
+bool	access_reload(struct node *node);
+
 /*
  * argv is a name and a password, or only a password.  If either function
- * returns false, the client has its answer.
+ * returns false, it has already sent the error to the client.
  */
-bool	access_log_in(struct conn *c, const struct resp_arg *argv, size_t argc);
-bool	access_allows(struct conn *c, const struct command *command);
+bool	access_log_in(struct conn *conn, const struct resp_arg *argv,
+	    size_t argc);
+bool	access_allows(struct conn *conn, const struct command *command);
 
 /* --- group_commit.c ------------------------------------------------------ */
 
-void	round_init(struct node *n, struct consensus_user *user);
-void	round_add(struct node *n, const struct request *q, bool write);
-/* A write that nobody but this node has asked for. */
-void	round_propose(struct node *n, const struct resp_arg *argv, size_t argc);
-bool	round_busy(const struct node *n);	/* is any request unanswered? */
-void	round_submit(struct node *n);
-void	round_due(struct node *n);
+void	round_init(struct node *node, struct consensus_user *user);
+void	round_add(struct node *node, const struct request *request, bool write);
+
+/* Add a write of the leader's own, for which no client waits. */
+void	round_propose(struct node *node, const struct resp_arg *argv,
+	    size_t argc);
+bool	round_has_requests(const struct node *node);
+void	round_submit(struct node *node);
+void	round_schedule_expiry(struct node *node);
 
 /* --- blocked.c ----------------------------------------------------------- */
 
-void	park_add(struct node *n, const struct request *q);
-void	park_look(struct node *n);	/* something was applied */
+void	blocked_add_request(struct node *node, const struct request *request);
 
-/* --- node_query.c: what other nodes say, for a client -------------------- */
+/* Retry all blocked requests, after the state has changed. */
+void	blocked_poll_all(struct node *node);
 
-void	relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
-	    const struct buf *command);
+/* --- node_query.c: asking another node for a client ---------------------- */
 
-/* --- member_survey.c: what a leader has to know of the others ------------------- */
+void	node_query_start(struct node *node, struct conn *conn, uint64_t to,
+	    uint64_t ms, const struct buf *command);
 
-void	survey_sweep(struct node *n);
+/* --- member_survey.c: the levels and disk space of members --------------- */
 
-/* Is another member with room to lead soon, because this disk is full? */
-bool	survey_seeking(const struct node *n);
+void	survey_query_members(struct node *node);
+
+/* Is this leader, whose disk is full, still trying to hand over? */
+bool	survey_is_seeking_successor(const struct node *node);
 
 /* --- admit.c ------------------------------------------------------------- */
 
@@ -367,35 +442,40 @@ bool	survey_seeking(const struct node *n);
 #define ADMIT_LATER	"BUSY the disks of a majority are slow"
 
 /* Must the request wait until the disks have allocated more of the log? */
-bool	admit_later(struct node *n, const struct request *q);
-void	admit(struct node *n, const struct request *q);
+bool	admit_must_delay(struct node *node, const struct request *request);
+void	admit_request(struct node *node, const struct request *request);
 
-/* --- script_runner.c: the process for scripts ----------------------------------- */
+/* --- script_runner.c: the process for scripts ---------------------------- */
 
 struct runner {
 	struct node *node;
-	void (*said)(struct runner *r, const struct resp_arg *argv, size_t argc);
-	void (*ended)(struct runner *r, const char *error);
-	struct buf out;		/* append to it while the process is there */
+	void (*on_message)(struct runner *runner, const struct resp_arg *argv,
+	    size_t argc);
+	void (*ended)(struct runner *runner, const char *error);
+	struct buf out;		/* Requests for the running process. */
 	struct buf in;
-	size_t sent;		/* of out */
+	size_t sent;		/* So many bytes of out were sent. */
 	bool blocked;
-	uv_poll_t *poll;	/* NULL: there is no process */
+	uv_poll_t *poll;	/* NULL if no process is running. */
 	pid_t pid;
 	int fd;
 };
 
-int	runner_start(struct runner *r);		/* unless it is there; -1 with errno */
-void	runner_flush(struct runner *r);
-void	runner_stop(struct runner *r);		/* if it is there; calls ended */
+/* Start the process unless it is running.  Return 0, or -1 with errno. */
+int	runner_start(struct runner *runner);
+
+void	runner_flush(struct runner *runner);
+
+/* Kill the process if it is running, and call ended. */
+void	runner_stop(struct runner *runner);
 
 /* --- script_txn.c: scripts at the leader --------------------------------- */
 
-void	job_init(struct node *n);
-void	job_add(struct node *n, const struct request *q);	/* EVAL */
-void	job_turn(struct node *n);
-void	job_sweep(struct node *n);
-void	job_close(struct node *n);
+void	script_txn_init(struct node *node);
+void	script_txn_add(struct node *node, const struct request *request);
+void	script_txn_advance_all(struct node *node);
+void	script_txn_stop_hung_runner(struct node *node);
+void	script_txn_close(struct node *node);
 
 /* --- forward.c: requests for the leader, whichever node that is ---------- */
 
@@ -403,79 +483,107 @@ void	job_close(struct node *n);
 #define FORWARD_NO_LEADER	"CLUSTERDOWN there is no leader"
 #define FORWARD_CHANGED		"CLUSTERDOWN the leader has changed"
 #define FORWARD_UNKNOWN		"UNKNOWN the leader went away; perhaps done"
-#define FORWARD_PATIENCE_NS	INT64_C(5000000000)
+#define FORWARD_TIMEOUT_NS	INT64_C(5000000000)
 
-void	forward_init(struct node *n);
+void	forward_init(struct node *node);
 serve_fn	forward_request;
-/* A request that this node makes in place of the client's.  A read is linear. */
-void	forward_for(struct conn *c, const struct resp_arg *argv, size_t argc,
-	    slot_fn *answered);
-slot_fn	forward_explain;	/* why an older leader does not know such a request */
-void	forward_turn(struct node *n);
-bool	forward_holds(const struct node *n);	/* any request? */
-void	forward_close(struct node *n);
-void	forward_encode(const struct request *q, struct buf *b);
-/* If the request must not be passed on to another node, answer it and return true. */
-bool	forward_forbidden(const struct node *n, struct slot *s);
-bool	forward_not_leader(const unsigned char *answer, size_t len);
+/*
+ * A request that this node makes in place of the client's.  A read is linear.
+ */
+void	forward_substitute(struct conn *conn, const struct resp_arg *argv,
+	    size_t argc, slot_fn *answered);
 
-/* --- member_command.c ------------------------------------------------------------ */
+/* Replace an older leader's "unknown command" with advice to upgrade. */
+slot_fn	forward_explain_old_leader;
+void	forward_advance(struct node *node);
+bool	forward_has_held_requests(const struct node *node);
+void	forward_close(struct node *node);
+void	forward_encode(const struct request *request, struct buf *buf);
 
-serve_fn	member_command;
-void	member_changed(void *arg, void *ticket, const char *error);
-void	member_turn(struct node *n);
+/*
+ * If the request must not be passed on to another node, answer it and return
+ * true.
+ */
+bool	forward_refuse_if_forbidden(const struct node *node, struct slot *slot);
+bool	forward_is_notleader_reply(const unsigned char *answer, size_t len);
 
-/* --- snapshot_command.c: SNAPSHOT ------------------------------------------------- */
+/* --- member_command.c ---------------------------------------------------- */
 
-void	compact_ask(struct node *n, struct slot *s, bool wait);
-void	compact_stored(void *arg, uint64_t applied);
-void	compact_failed(int errnum, bool attempt);
-const char	*compact_error(void);	/* why the last attempt failed, or "" */
+serve_fn	member_run_command;
+void	member_report_result(void *arg, void *ticket, const char *error);
+void	member_advance_changes(struct node *node);
+
+/* --- snapshot_command.c: SNAPSHOT ---------------------------------------- */
+
+void	snapshot_command_run(struct node *node, struct slot *slot, bool wait);
+void	snapshot_command_on_stored(void *arg, uint64_t applied);
+void	snapshot_command_on_failed(int errnum, bool attempt);
+
+/* Return why the last snapshot failed, or "" if it succeeded. */
+const char	*snapshot_command_get_error(void);
 
 /* --- info.c -------------------------------------------------------------- */
 
-void	info_text(struct node *n, struct buf *out);
-void	info_members(struct node *n, struct buf *out);
+void	info_format_text(struct node *node, struct buf *out);
+void	info_format_members(struct node *node, struct buf *out);
 
-/* --- redis_compat.c: commands about the connection, as Redis has them ----------- */
+/* --- redis_compat.c: commands about the connection, as Redis has them ---- */
 
 serve_fn	redis_ping, redis_echo, redis_hello, redis_auth, redis_quit,
 		redis_select, redis_command, redis_client, redis_config,
-		redis_time, redis_http;
-void	redis_map(const struct conn *c, struct buf *b, size_t pairs);	/* its head */
+		redis_time, redis_refuse_http;
+/* Append the header of a map, which in RESP2 is a flat array. */
+void	redis_begin_map(const struct conn *conn, struct buf *buf, size_t pairs);
 
 /* --- multi.c, eval.c, sentinel.c ----------------------------------------- */
 
 serve_fn	multi_begin, multi_exec, multi_watch, multi_discard;
-serve_fn	multi_queue;	/* any request between MULTI and EXEC */
-serve_fn	eval_text, eval_sha, eval_script;
+serve_fn	multi_queue;	/* Queue a request between MULTI and EXEC. */
+serve_fn	eval_text, eval_sha, eval_manage_scripts;
 serve_fn	sentinel_command, sentinel_role, sentinel_subscribe;
-void	sentinel_info(const struct node *n, struct buf *out);
-void	sentinel_turn(struct node *n);
-void	sentinel_sweep(struct node *n);
+void	sentinel_append_info(const struct node *node, struct buf *out);
+void	sentinel_disconnect_if_leaderless(struct node *node);
+void	sentinel_publish_if_member_lost(struct node *node);
 
 /* --- dispatch.c ---------------------------------------------------------- */
 
 extern const struct command node_commands[];
 
-void	command(struct conn *c, const struct resp_arg *argv, size_t argc);
-void	command_read(struct node *n, const struct resp_arg *argv, size_t argc,
-	    struct buf *out);
+void	dispatch_command(struct conn *conn, const struct resp_arg *argv,
+	    size_t argc);
+void	dispatch_local_read(struct node *node, const struct resp_arg *argv,
+	    size_t argc, struct buf *out);
 
 /* --- input.c ------------------------------------------------------------- */
 
-/* Run or discard the first request.  Returns the bytes used; 0: too few. */
-size_t	input_take_request(struct conn *c, unsigned char *data, size_t len);
+/*
+ * Run or discard the first request in data.  Return the number of bytes used,
+ * or 0 if the request is incomplete or invalid.
+ */
+size_t	input_take_request(struct conn *conn, unsigned char *data, size_t len);
 
 /* --- serve.c ------------------------------------------------------------- */
 
 /* The part of serve_open() that needs no disk and no peers; it fills user. */
-void	serve_init(struct node *n, struct consensus_user *user);
-void	serve_open(struct node *n);	/* n->o is set; the log is not read yet */
-void	serve_start(struct node *n);
-void	serve_turn(struct node *n);	/* before and after each wait for events */
-void	serve_leave(struct node *n);	/* hand over, and finish what was taken */
-bool	serve_needed(const struct node *n);	/* is that still going on? */
-void	serve_stop(struct node *n);	/* the loop ends soon */
+void	serve_init(struct node *node, struct consensus_user *user);
+
+/*
+ * Open the node's directory, but do not load the log.  The options must be set.
+ */
+void	serve_open(struct node *node);
+
+void	serve_start(struct node *node);
+
+/* Do all deferred work.  Call this before and after each wait for events. */
+void	serve_run_pending(struct node *node);
+
+/* Stop reading from clients, and hand over leadership. */
+void	serve_begin_shutdown(struct node *node);
+
+/* Must the shutdown still wait for replies, or for the new leader? */
+bool	serve_is_draining(const struct node *node);
+
+/* Stop all parts of the node; the event loop ends soon afterwards. */
+void	serve_stop(struct node *node);
 
 #endif /* CMD_RAFTNODE_SERVE_SERVE_H */

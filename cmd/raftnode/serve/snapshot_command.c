@@ -1,7 +1,4 @@
-/*
- * snapshot_command: clients that ask for a snapshot, and why the last one has
- * failed.
- */
+/* snapshot_command: the command SNAPSHOT, and the last snapshot's error. */
 
 #include <errno.h>
 #include <string.h>
@@ -10,15 +7,17 @@
 
 #define WAITING_MAX	16
 
-/* Each waits for a snapshot with all that was applied when it asked. */
+/*
+ * Each of these clients waits for a snapshot that includes the index applied.
+ */
 static struct {
-	struct slot *slot;	/* NULL: free */
+	struct slot *slot;	/* NULL marks an unused element. */
 	uint64_t applied;
 } waiting[WAITING_MAX];
-static int failure;		/* of the last attempt; 0: it succeeded */
+static int last_errno;		/* 0 if the last attempt succeeded. */
 
 static const char *
-cause(int errnum)
+describe_error(int errnum)
 {
 	if (errnum == DISK_IN_LIBRAFT)
 		return "libraft cannot create its files";
@@ -26,35 +25,35 @@ cause(int errnum)
 }
 
 const char *
-compact_error(void)
+snapshot_command_get_error(void)
 {
-	return failure == 0 ? "" : cause(failure);
+	return last_errno == 0 ? "" : describe_error(last_errno);
 }
 
 void
-compact_failed(int errnum, bool attempt)
+snapshot_command_on_failed(int errnum, bool attempt)
 {
 	char text[160];
 
 	if (attempt) {
-		log_warn("snapshot_failed why=\"%s\"", cause(errnum));
-		failure = errnum;
+		log_warn("snapshot_failed why=\"%s\"", describe_error(errnum));
+		last_errno = errnum;
 	}
 	(void)snprintf(text, sizeof(text),
 	    "%s the snapshot is not written yet: %s; the node keeps trying",
 	    errnum == ENOSPC || errnum == EDQUOT ? "NOSPACE" : "ERR",
-	    cause(errnum));
+	    describe_error(errnum));
 	for (size_t i = 0; i < WAITING_MAX; i++) {
-		slot_error(waiting[i].slot, text);
+		slot_reply_error(waiting[i].slot, text);
 		waiting[i].slot = NULL;
 	}
 }
 
 void
-compact_stored(void *arg, uint64_t applied)
+snapshot_command_on_stored(void *arg, uint64_t applied)
 {
 	(void)arg;
-	failure = 0;
+	last_errno = 0;
 	for (size_t i = 0; i < WAITING_MAX; i++) {
 		if (waiting[i].applied > applied)
 			continue;
@@ -64,30 +63,31 @@ compact_stored(void *arg, uint64_t applied)
 }
 
 void
-compact_ask(struct node *n, struct slot *s, bool wait)
+snapshot_command_run(struct node *node, struct slot *slot, bool wait)
 {
 	struct consensus_status status;
 	size_t i = 0;
 
-	consensus_get_status(n->consensus, &status);
+	consensus_get_status(node->consensus, &status);
 	while (i < WAITING_MAX && waiting[i].slot != NULL)
 		i++;
-	if (n->disk.no_snapshots) {
-		slot_error(s, "ERR " DISK_NO_SNAPSHOTS);
+	if (node->disk.no_snapshots) {
+		slot_reply_error(slot, "ERR " DISK_NO_SNAPSHOTS);
 	} else if (!wait || status.snapshot_fresh) {
 		if (!wait)
-			(void)consensus_request_snapshot(n->consensus);
-		slot_reply(s, "+OK\r\n", 5);
+			(void)consensus_request_snapshot(node->consensus);
+		slot_reply(slot, "+OK\r\n", 5);
 	} else if (i == WAITING_MAX) {
-		slot_error(s, "BUSY too many wait for a snapshot");
+		slot_reply_error(slot, "BUSY too many wait for a snapshot");
 	} else {
-		waiting[i].slot = s;
-		waiting[i].applied = consensus_request_snapshot(n->consensus);
+		waiting[i].slot = slot;
+		waiting[i].applied = consensus_request_snapshot(
+		    node->consensus);
 		/*
 		 * libraft has failed already, and tries again only after
 		 * seconds.
 		 */
-		if (n->disk.no_room && status.snapshot_storing)
-			compact_failed(ENOSPC, false);
+		if (node->disk.no_room && status.snapshot_storing)
+			snapshot_command_on_failed(ENOSPC, false);
 	}
 }

@@ -30,7 +30,7 @@ answer_read(struct node *n, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	((struct server *)n)->hooks.reads(argv);
-	command_read(n, argv, argc, out);
+	dispatch_local_read(n, argv, argc, out);
 }
 
 /* All nodes are of this release, so the leader needs no survey. */
@@ -55,7 +55,7 @@ server_open(const struct cluster *all, const struct server_hooks *hooks,
 	struct server *server = node_alloc(sizeof(*server));
 	struct node *n = &server->node;
 
-	n->o = (struct options){ .id = all->id,
+	n->options = (struct options){ .id = all->id,
 	    .election_ms = host->election_ms,
 	    .heartbeat_ms = host->heartbeat_ms };
 	n->disk.id = all->id;
@@ -83,8 +83,8 @@ server_start(struct server *server, struct consensus *consensus)
 bool
 server_turn(struct server *server)
 {
-	serve_turn(&server->node);
-	node_waits(&server->node);
+	serve_run_pending(&server->node);
+	node_before_poll(&server->node);
 	return uv_is_active((uv_handle_t *)&server->node.announce_timer);
 }
 
@@ -137,10 +137,10 @@ run_script(struct runner *r, const struct resp_request *run, uint64_t value)
 
 	(void)resp_parse_number(last, INT64_MAX, &amount);
 	if (resp_is(&run->argv[3], "1"))
-		r->said(r, (struct resp_arg[]){ resp_word("INCRBY"),
+		r->on_message(r, (struct resp_arg[]){ resp_word("INCRBY"),
 		    run->argv[4], *last }, 3);
 	reply_number(&result, (int64_t)(value + amount));
-	r->said(r, (struct resp_arg[]){ resp_word("DONE"),
+	r->on_message(r, (struct resp_arg[]){ resp_word("DONE"),
 	    { result.data, result.len } }, 2);
 	buf_release(&result);
 }
