@@ -47,16 +47,17 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	preamble[9] = (unsigned char)(len >> 8);
 	data += skip;
 	size -= skip;
-	if (message_preamble(preamble, &len) == -1 || len > size)
+	if (message_decode_preamble(preamble, &len) == -1 || len > size)
 		return 0;
 	if ((header = malloc(len)) == NULL)
 		return 0;
 	memcpy(header, data, len);
-	if (message_header(preamble, header, len, 1, &m, &payload_len) == 0) {
+	if (message_decode_header(preamble, header, len, 1, &m, &payload_len) ==
+	    0) {
 		if (payload_len > 0 && payload_len <= size - len) {
 			payload = raft_malloc(payload_len);
 			memcpy(payload, data + len, payload_len);
-			if (message_payload(&m, payload) == 0) {
+			if (message_attach_payload(&m, payload) == 0) {
 				walk(&m);
 				message_drop(&m);
 			}

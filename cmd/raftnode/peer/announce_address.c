@@ -12,72 +12,74 @@
 #include "inside.h"
 #include "lib/base/exits.h"
 
-#define SILENT_MS	1000
-#define PATIENCE	3		/* seconds, for an answer */
+#define SILENT_MS		1000
+#define ANSWER_TIMEOUT_SWEEPS	3	/* There is one sweep a second. */
 
-static struct call calls[CLUSTER_NODES_MAX];	/* in the order of members */
+/* There is one call for each member, in the order of the member list. */
+static struct call calls[CLUSTER_NODES_MAX];
 
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	(void)data;		/* an older node does not know the word */
+	(void)data;	/* Ignore the answer; an older node sends an error. */
 	(void)len;
-	call_end(c);
+	call_close(call);
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
-	(void)c;		/* the next sweep tries again */
+	(void)call;		/* the next sweep tries again */
 	(void)why;
 }
 
 static void
-announce(struct peers *p, struct call *c, uint64_t to)
+send_address(struct peers *peers, struct call *call, uint64_t to)
 {
 	char text[CLUSTER_ADDRESS_MAX + 32];
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	c->answer = on_answer;
-	c->ended = on_ended;
-	if (!call_begin(c, p, to))
+	call->answer = on_answer;
+	call->ended = on_ended;
+	if (!call_open(call, peers, to))
 		return;
-	(void)snprintf(text, sizeof(text), "n%" PRIu64 "=%s", p->disk->id,
-	    p->disk->cluster.address);
-	if (resp_array(&b, 2) == -1 || resp_bulk(&b, "ADDRESS", 7) == -1 ||
-	    resp_bulk(&b, text, strlen(text)) == -1)
+	(void)snprintf(text, sizeof(text), "n%" PRIu64 "=%s", peers->disk->id,
+	    peers->disk->cluster.address);
+	if (resp_array(&buf, 2) == -1 || resp_bulk(&buf, "ADDRESS", 7) == -1 ||
+	    resp_bulk(&buf, text, strlen(text)) == -1)
 		node_die(EX_OSERR, "out of memory");
-	call_send(c, &b);
-	buf_release(&b);
+	call_send(call, &buf);
+	buf_release(&buf);
 }
 
 void
-announce_sweep(struct peers *p)
+announce_to_silent_members(struct peers *peers)
 {
 	static unsigned int sweeps;
-	struct consensus_members m;
-	struct consensus_status s;
+	struct consensus_members members;
+	struct consensus_status status;
 
-	if (++sweeps % PATIENCE == 0)
+	if (++sweeps % ANSWER_TIMEOUT_SWEEPS == 0)
 		for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
-			call_end(&calls[i]);
-	consensus_get_members(p->consensus, false, &m);
-	consensus_get_status(p->consensus, &s);
-	if (p->links || p->disk->cluster.address[0] == '\0' ||
-	    !(s.candidate || consensus_is_leader(p->consensus)))
+			call_close(&calls[i]);
+	consensus_get_members(peers->consensus, false, &members);
+	consensus_get_status(peers->consensus, &status);
+	if (peers->links || peers->disk->cluster.address[0] == '\0' ||
+	    !(status.candidate || consensus_is_leader(peers->consensus)))
 		return;
-	for (size_t i = 0; i < m.cnt; i++) {
-		uint64_t id = m.list[i].id;
-		int64_t silence = consensus_silence_ms(p->consensus, id);
+	for (size_t i = 0; i < members.cnt; i++) {
+		uint64_t id = members.list[i].id;
+		int64_t silence = consensus_silence_ms(peers->consensus, id);
 
-		if (id != p->disk->id && calls[i].stream == NULL &&
+		if (id != peers->disk->id && calls[i].stream == NULL &&
 		    (silence == -1 || silence > SILENT_MS))
-			announce(p, &calls[i], id);
+			send_address(peers, &calls[i], id);
 	}
 }
 
 bool
-announce_hear(const struct peers *p, const struct resp_arg *member)
+announce_receive_address(const struct peers *peers,
+    const struct resp_arg *member)
 {
 	char text[CLUSTER_ADDRESS_MAX + 32] = "", address[CLUSTER_ADDRESS_MAX];
 	uint64_t id;
@@ -87,6 +89,6 @@ announce_hear(const struct peers *p, const struct resp_arg *member)
 	memcpy(text, member->data, member->len);
 	if (cluster_parse_member(text, &id, address) == -1)
 		return false;
-	call_learn(p, id, address);
+	call_remember_address(peers, id, address);
 	return true;
 }

@@ -1,12 +1,11 @@
 /*
- * call: connections to other nodes: one is made, greets, asks, hears answers in
- * the order of its questions, and hangs up.  Requests on their way to the
- * leader (serve/forward.c), the questions of consensus (peer_query.c) and the
- * state for a node that is far behind (snapshot_transfer.c) go this way.  The
- * first message tells who calls and what for: the hello of raft-wire(5).
+ * call: open connections to other nodes, send requests, and read the answers in
+ * order.  Forwarded requests, the questions of consensus/ and snapshot
+ * transfers all use calls.  Each begins with the hello of raft-wire(5), which
+ * names the caller and the purpose.
  *
- * With --links a node is reached through DIR/nME/to/nK; else at its address of
- * TCP, if it has one, or through DIR/nK/raft.
+ * With --links, a node is reached through DIR/nME/to/nK.  Otherwise it is
+ * reached at its TCP address if it has one, or else through DIR/nK/raft.
  */
 
 #include <inttypes.h>
@@ -26,90 +25,92 @@
 
 static struct {
 	uint64_t id;
-	uint64_t members;	/* the list that this node had then */
+	uint64_t members;	/* The index of our member list at that time. */
 	char address[CLUSTER_ADDRESS_MAX];
-} learnt[CLUSTER_NODES_MAX];
+} announced[CLUSTER_NODES_MAX];
 
 void
-call_learn(const struct peers *p, uint64_t id, const char *address)
+call_remember_address(const struct peers *peers, uint64_t id,
+    const char *address)
 {
 	static size_t oldest;
-	struct consensus_members m;
+	struct consensus_members members;
 	size_t i = 0;
 
-	consensus_get_members(p->consensus, false, &m);
-	while (i < CLUSTER_NODES_MAX && learnt[i].id != id)
+	consensus_get_members(peers->consensus, false, &members);
+	while (i < CLUSTER_NODES_MAX && announced[i].id != id)
 		i++;
 	if (i == CLUSTER_NODES_MAX)
 		i = oldest++ % CLUSTER_NODES_MAX;
-	learnt[i].id = id;
-	learnt[i].members = m.index;
-	(void)strlcpy(learnt[i].address, address, sizeof(learnt[i].address));
+	announced[i].id = id;
+	announced[i].members = members.index;
+	(void)strlcpy(announced[i].address, address,
+	    sizeof(announced[i].address));
 }
 
 /*
- * As the log has it, or else the cluster file, or else the node itself said.
- * Its own word comes first until the members change here: the log may still
- * have the address of a former member with that number.  For the same reason
- * the file comes before the log of a node that is joining.
+ * Prefer the address in the log, then the cluster file, then an announcement.
+ * But the log may still have a former member with the same id.  So an
+ * announcement wins until the members change, and a joining node prefers the
+ * file to its log.
  */
 static const char *
-address_of(const struct peers *p, const struct consensus_members *m,
-    uint64_t id)
+choose_address(const struct peers *peers,
+    const struct consensus_members *members, uint64_t id)
 {
-	struct consensus_status s;
-	const char *said = "", *has_file = NULL;
+	struct consensus_status status;
+	const char *from_node = "", *from_file = NULL;
 	size_t i;
 
 	for (i = 0; i < CLUSTER_NODES_MAX; i++) {
-		if (learnt[i].id != id)
+		if (announced[i].id != id)
 			continue;
-		said = learnt[i].address;
-		if (learnt[i].members == m->index)
-			return said;
+		from_node = announced[i].address;
+		if (announced[i].members == members->index)
+			return from_node;
 	}
-	for (i = 0; i < p->disk->cluster.voters_cnt; i++)
-		if (p->disk->cluster.voters[i] == id)
-			has_file = p->disk->cluster.addresses[i];
-	consensus_get_status(p->consensus, &s);
-	if (has_file != NULL && s.joining)
-		return has_file;
-	for (i = 0; i < m->cnt; i++)
-		if (m->list[i].id == id)
-			return m->list[i].address;
-	return has_file != NULL ? has_file : said;
+	for (i = 0; i < peers->disk->cluster.voters_cnt; i++)
+		if (peers->disk->cluster.voters[i] == id)
+			from_file = peers->disk->cluster.addresses[i];
+	consensus_get_status(peers->consensus, &status);
+	if (from_file != NULL && status.joining)
+		return from_file;
+	for (i = 0; i < members->cnt; i++)
+		if (members->list[i].id == id)
+			return members->list[i].address;
+	return from_file != NULL ? from_file : from_node;
 }
 
 void
-call_find_address(const struct peers *p, uint64_t id,
+call_find_address(const struct peers *peers, uint64_t id,
     char address[CLUSTER_ADDRESS_MAX])
 {
 	struct consensus_members members;
 
-	consensus_get_members(p->consensus, false, &members);
-	(void)strlcpy(address, address_of(p, &members, id),
+	consensus_get_members(peers->consensus, false, &members);
+	(void)strlcpy(address, choose_address(peers, &members, id),
 	    CLUSTER_ADDRESS_MAX);
 }
 
 /* Returns whether the route leads over TCP. */
 static bool
-find_route(const struct peers *p, uint64_t to, enum hello_kind kind,
+find_route(const struct peers *peers, uint64_t to, enum hello_kind kind,
     struct route *route)
 {
 	route->to = to;
 	route->kind = kind;
-	call_find_address(p, to, route->address);
-	return !p->links && strncmp(route->address, "tcp:", 4) == 0;
+	call_find_address(peers, to, route->address);
+	return !peers->links && strncmp(route->address, "tcp:", 4) == 0;
 }
 
 static void
-make_hello(const struct peers *p, const struct route *route,
+make_hello(const struct peers *peers, const struct route *route,
     unsigned char bytes[HELLO_LEN])
 {
-	struct hello hello = { p->disk->cluster.name, p->disk->id, route->to,
-	    route->kind };
+	struct hello hello = { peers->disk->cluster.name, peers->disk->id,
+	    route->to, route->kind };
 
-	/* A node that asks itself, for a client, is somebody else. */
+	/* A hello from a node to itself is invalid, so use another id. */
 	if (hello.from == hello.to)
 		hello.from = hello.to % CLUSTER_ID_MAX + 1;
 	hello_write(&hello, bytes);
@@ -117,12 +118,12 @@ make_hello(const struct peers *p, const struct route *route,
 
 /* Returns NULL if the call has failed at once. */
 static struct stream *
-connect_by_tcp(const struct peers *p, const struct route *route)
+connect_by_tcp(const struct peers *peers, const struct route *route)
 {
 	struct stream *stream = stream_dial(route->address);
 	unsigned char hello[HELLO_LEN];
 
-	make_hello(p, route, hello);
+	make_hello(peers, route, hello);
 	if (stream != NULL)
 		(void)stream_write(stream, hello, sizeof(hello));
 	return stream;
@@ -130,22 +131,22 @@ connect_by_tcp(const struct peers *p, const struct route *route)
 
 /* Returns a socket, or -1. */
 static int
-connect_by_path(const struct peers *p, const struct route *route)
+connect_by_path(const struct peers *peers, const struct route *route)
 {
 	unsigned char hello[HELLO_LEN];
 	char path[PATH_MAX];
 	int fd, len;
 
-	if (p->links && route->to != p->disk->id)
+	if (peers->links && route->to != peers->disk->id)
 		len = snprintf(path, sizeof(path), "%s/n%" PRIu64 "/to/n%"
-		    PRIu64, p->disk->dir, p->disk->id, route->to);
+		    PRIu64, peers->disk->dir, peers->disk->id, route->to);
 	else
 		len = snprintf(path, sizeof(path), "%s/n%" PRIu64 "/raft",
-		    p->disk->dir, route->to);
+		    peers->disk->dir, route->to);
 	if (len >= (int)sizeof(path))
 		return -1;
 	fd = sock_connect(path);
-	make_hello(p, route, hello);
+	make_hello(peers, route, hello);
 	if (fd != -1 && write(fd, hello, sizeof(hello)) != sizeof(hello)) {
 		(void)close(fd);
 		return -1;
@@ -154,64 +155,65 @@ connect_by_path(const struct peers *p, const struct route *route)
 }
 
 static void
-prepare_standby(const struct peers *p, const struct route *route)
+prepare_standby(const struct peers *peers, const struct route *route)
 {
 	struct stream *stream;
 
 	if (standby_keep(route))
 		return;
-	stream = connect_by_tcp(p, route);
+	stream = connect_by_tcp(peers, route);
 	if (stream != NULL)
 		standby_add(route, stream);
 }
 
 void
-call_sweep(const struct peers *p)
+call_prepare_connections(const struct peers *peers)
 {
 	struct consensus_members members;
 	struct route route;
 
-	consensus_get_members(p->consensus, false, &members);
+	consensus_get_members(peers->consensus, false, &members);
 	for (size_t i = 0; i < members.cnt; i++) {
 		const struct consensus_member *member = &members.list[i];
 
-		if (!find_route(p, member->id, HELLO_ASK, &route))
+		if (!find_route(peers, member->id, HELLO_ASK, &route))
 			continue;
 		dns_cache_keep_fresh(route.address);
-		if (route.to == p->disk->id || member->role != CONSENSUS_VOTER)
+		if (route.to == peers->disk->id ||
+		    member->role != CONSENSUS_VOTER)
 			continue;
-		prepare_standby(p, &route);
+		prepare_standby(peers, &route);
 		route.kind = HELLO_RAFT;
 		if (!bridge_exists(route.to))
-			prepare_standby(p, &route);
+			prepare_standby(peers, &route);
 	}
 	standby_close_unwanted();
 }
 
 int
-call_raft(const struct peers *p, uint64_t to)
+call_open_raft_socket(const struct peers *peers, uint64_t to)
 {
 	struct stream *stream;
 	struct route route;
 
-	if (!find_route(p, to, HELLO_RAFT, &route))
-		return connect_by_path(p, &route);
+	if (!find_route(peers, to, HELLO_RAFT, &route))
+		return connect_by_path(peers, &route);
 	stream = standby_take(&route);
 	if (stream == NULL)
-		stream = connect_by_tcp(p, &route);
+		stream = connect_by_tcp(peers, &route);
 	if (stream == NULL)
 		return -1;
 	return bridge_open(stream, to);
 }
 
 static struct stream *
-connect_for_questions(const struct peers *p, uint64_t to, bool urgent)
+connect_for_questions(const struct peers *peers, uint64_t to, bool urgent)
 {
 	struct stream *stream = NULL;
 	struct route route;
 
-	if (!find_route(p, to, HELLO_ASK, &route)) {
-		int fd = connect_by_path(p, &route);
+	if (!find_route(peers, to, HELLO_ASK, &route)) {
+		int fd = connect_by_path(peers, &route);
 
 		if (fd == -1)
 			return NULL;
@@ -220,68 +222,68 @@ connect_for_questions(const struct peers *p, uint64_t to, bool urgent)
 	if (urgent)
 		stream = standby_take(&route);
 	if (stream == NULL)
-		return connect_by_tcp(p, &route);
-	prepare_standby(p, &route);
+		return connect_by_tcp(peers, &route);
+	prepare_standby(peers, &route);
 	return stream;
 }
 
 /* --- asking -------------------------------------------------------------- */
 
 static void
-broken(struct call *c, const char *why)
+fail_call(struct call *call, const char *why)
 {
-	call_end(c);
-	c->ended(c, why);
+	call_close(call);
+	call->ended(call, why);
 }
 
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	(void)half;
-	broken(arg, "the connection is lost");
+	(void)half_closed;
+	fail_call(arg, "the connection is lost");
 }
 
 static void
 on_read(void *arg, const unsigned char *data, size_t len)
 {
-	struct call *c = arg;
-	const struct stream *stream = c->stream;
-	size_t used = 0, one;
+	struct call *call = arg;
+	const struct stream *stream = call->stream;
+	size_t used = 0, answer_len;
 	int rc;
 
-	if (buf_put(&c->in, data, len) == -1) {
-		broken(c, "out of memory");
+	if (buf_put(&call->in, data, len) == -1) {
+		fail_call(call, "out of memory");
 		return;
 	}
-	c->heard_ns = mono_now().ns;
-	while ((rc = resp_measure_reply(c->in.data + used, c->in.len - used,
-	    &one)) == 1) {
-		c->answer(c, c->in.data + used, one);
-		if (c->stream != stream)
-			return;		/* it was the last one */
-		used += one;
+	call->received_ns = mono_now().ns;
+	while ((rc = resp_measure_reply(call->in.data + used,
+	    call->in.len - used, &answer_len)) == 1) {
+		call->answer(call, call->in.data + used, answer_len);
+		if (call->stream != stream)
+			return;	/* The callback has closed the call. */
+		used += answer_len;
 	}
-	buf_drop(&c->in, used);
-	if (rc == -1 || c->in.len > ANSWER_MAX)
-		broken(c, "not an answer");
+	buf_drop(&call->in, used);
+	if (rc == -1 || call->in.len > ANSWER_MAX)
+		fail_call(call, "not an answer");
 }
 
 bool
-call_begin(struct call *c, struct peers *p, uint64_t to)
+call_open(struct call *call, struct peers *peers, uint64_t to)
 {
 	static const struct stream_owner owner = { on_read, on_ended, NULL };
 
-	c->stream = connect_for_questions(p, to, c->urgent);
-	if (c->stream == NULL)
+	call->stream = connect_for_questions(peers, to, call->urgent);
+	if (call->stream == NULL)
 		return false;
-	c->peers = p;
-	c->to = to;
-	stream_own(c->stream, &owner, c);
+	call->peers = peers;
+	call->to = to;
+	stream_own(call->stream, &owner, call);
 	return true;
 }
 
 int64_t
-call_number(const unsigned char *data, size_t len)
+call_parse_number(const unsigned char *data, size_t len)
 {
 	char text[24] = "";
 
@@ -293,33 +295,33 @@ call_number(const unsigned char *data, size_t len)
 
 /* After a failure, the answers that have come are still read. */
 void
-call_send(struct call *c, const struct buf *questions)
+call_send(struct call *call, const struct buf *questions)
 {
-	(void)stream_write(c->stream, questions->data, questions->len);
+	(void)stream_write(call->stream, questions->data, questions->len);
 }
 
 void
-call_ask(struct call *c, const char *word, uint64_t first, uint64_t second)
+call_ask(struct call *call, const char *word, uint64_t first, uint64_t second)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 	char text[2][24];
 
 	(void)snprintf(text[0], sizeof(text[0]), "%" PRIu64, first);
 	(void)snprintf(text[1], sizeof(text[1]), "%" PRIu64, second);
-	if (resp_array(&b, 3) == -1 ||
-	    resp_bulk(&b, word, strlen(word)) == -1 ||
-	    resp_bulk(&b, text[0], strlen(text[0])) == -1 ||
-	    resp_bulk(&b, text[1], strlen(text[1])) == -1)
+	if (resp_array(&buf, 3) == -1 ||
+	    resp_bulk(&buf, word, strlen(word)) == -1 ||
+	    resp_bulk(&buf, text[0], strlen(text[0])) == -1 ||
+	    resp_bulk(&buf, text[1], strlen(text[1])) == -1)
 		node_die(EX_OSERR, "out of memory");
-	call_send(c, &b);
-	buf_release(&b);
+	call_send(call, &buf);
+	buf_release(&buf);
 }
 
 void
-call_end(struct call *c)
+call_close(struct call *call)
 {
-	if (c->stream != NULL)
-		stream_close(c->stream);
-	c->stream = NULL;
-	buf_release(&c->in);
+	if (call->stream != NULL)
+		stream_close(call->stream);
+	call->stream = NULL;
+	buf_release(&call->in);
 }

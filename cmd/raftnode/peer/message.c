@@ -1,6 +1,6 @@
 /*
- * message: a reader over bounded bytes; it goes bad at the first thing
- * that is missing, too much or out of range, and stays so.
+ * message: decode Raft messages with a bounds-checked reader.  The first
+ * missing or invalid field sets reader->bad, which stays set.
  */
 
 #include "message.h"
@@ -11,7 +11,8 @@
 #include "lib/raft/cluster_file.h"
 
 #define ENTRIES_MAX	2048U
-#define INDEX_MAX	(UINT64_C(1) << 56)	/* of terms and indexes */
+/* No valid term or index is larger. */
+#define INDEX_MAX	(UINT64_C(1) << 56)
 #define CONF_FORMAT	1
 
 struct reader {
@@ -21,41 +22,41 @@ struct reader {
 };
 
 static const unsigned char *
-take(struct reader *r, size_t len)
+take_bytes(struct reader *reader, size_t len)
 {
 	static const unsigned char zero[8] = { 0 };
-	const unsigned char *p = r->p;
+	const unsigned char *p = reader->p;
 
-	if (r->bad || r->left < len) {
-		r->bad = true;
-		return zero;	/* nobody asks for more than 8 at once */
+	if (reader->bad || reader->left < len) {
+		reader->bad = true;
+		return zero;	/* No caller takes more than 8 bytes. */
 	}
-	r->p += len;
-	r->left -= len;
+	reader->p += len;
+	reader->left -= len;
 	return p;
 }
 
 static uint64_t
-get64(struct reader *r)
+get64(struct reader *reader)
 {
-	return le_get64(take(r, 8));
+	return le_get64(take_bytes(reader, 8));
 }
 
-/* A term or an index. */
+/* Read a term or an index, and check its range. */
 static uint64_t
-get_index(struct reader *r)
+get_index(struct reader *reader)
 {
-	uint64_t v = get64(r);
+	uint64_t v = get64(reader);
 
 	if (v > INDEX_MAX)
-		r->bad = true;
+		reader->bad = true;
 	return v;
 }
 
 static unsigned short
-get16(struct reader *r)
+get16(struct reader *reader)
 {
-	const unsigned char *p = take(r, 2);
+	const unsigned char *p = take_bytes(reader, 2);
 
 	return (unsigned short)(p[0] | p[1] << 8);
 }
@@ -63,49 +64,52 @@ get16(struct reader *r)
 /* --- a configuration ----------------------------------------------------- */
 
 static void
-get_server(struct reader *r, struct raft_configuration *conf)
+decode_server(struct reader *reader, struct raft_configuration *conf)
 {
-	uint64_t id = get64(r);
-	const char *address = (const char *)r->p;
-	size_t len = strnlen(address, r->left);
+	uint64_t id = get64(reader);
+	const char *address = (const char *)reader->p;
+	size_t len = strnlen(address, reader->left);
 	int role;
 
-	if (r->bad || len == r->left || len == 0 ||
+	if (reader->bad || len == reader->left || len == 0 ||
 	    len >= CLUSTER_ADDRESS_MAX || id == 0 || id > CLUSTER_ID_MAX) {
-		r->bad = true;
+		reader->bad = true;
 		return;
 	}
-	r->p += len + 1;
-	r->left -= len + 1;
-	role = *take(r, 1);
-	/* Refuses a second server with this number or address. */
-	if (r->bad || (role != RAFT_VOTER && role != RAFT_STANDBY &&
+	reader->p += len + 1;
+	reader->left -= len + 1;
+	role = *take_bytes(reader, 1);
+	/* raft_configuration_add() refuses a duplicate id or address. */
+	if (reader->bad || (role != RAFT_VOTER && role != RAFT_STANDBY &&
 	    role != RAFT_SPARE) || (conf->n >= CLUSTER_NODES_MAX) ||
 	    raft_configuration_add(conf, id, address, role) != 0)
-		r->bad = true;
+		reader->bad = true;
 }
 
-/* The bytes of one and up to 7 zeros; conf is to be closed if it went well. */
+/*
+ * Up to 7 zeros of padding may follow.  On success the caller must close conf.
+ */
 static int
-get_conf(const unsigned char *p, size_t len, struct raft_configuration *conf)
+decode_configuration(const unsigned char *p, size_t len,
+    struct raft_configuration *conf)
 {
-	struct reader r = { p, len, false };
+	struct reader reader = { p, len, false };
 	uint64_t n;
 
 	raft_configuration_init(conf);
-	if (*take(&r, 1) != CONF_FORMAT)
-		r.bad = true;
-	n = get64(&r);
+	if (*take_bytes(&reader, 1) != CONF_FORMAT)
+		reader.bad = true;
+	n = get64(&reader);
 	if (n == 0 || n > CLUSTER_NODES_MAX)
-		r.bad = true;
-	for (; n > 0 && !r.bad; n--)
-		get_server(&r, conf);
-	if (r.left > 7)
-		r.bad = true;
-	while (!r.bad && r.left > 0)
-		if (*take(&r, 1) != 0)
-			r.bad = true;
-	if (!r.bad)
+		reader.bad = true;
+	for (; n > 0 && !reader.bad; n--)
+		decode_server(&reader, conf);
+	if (reader.left > 7)
+		reader.bad = true;
+	while (!reader.bad && reader.left > 0)
+		if (*take_bytes(&reader, 1) != 0)
+			reader.bad = true;
+	if (!reader.bad)
 		return 0;
 	raft_configuration_close(conf);
 	return -1;
@@ -114,156 +118,162 @@ get_conf(const unsigned char *p, size_t len, struct raft_configuration *conf)
 /* --- headers ------------------------------------------------------------- */
 
 static void
-vote(struct reader *r, int version, uint64_t from, struct raft_request_vote *m)
+decode_request_vote(struct reader *reader, int version, uint64_t from,
+    struct raft_request_vote *m)
 {
 	uint64_t flags;
 
 	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	m->candidate_id = get64(r);
-	m->last_log_index = get_index(r);
-	m->last_log_term = get_index(r);
-	flags = get64(r);
+	m->term = get_index(reader);
+	m->candidate_id = get64(reader);
+	m->last_log_index = get_index(reader);
+	m->last_log_term = get_index(reader);
+	flags = get64(reader);
 	m->disrupt_leader = flags & 1;
 	m->pre_vote = flags & 2;
 	if (m->candidate_id != from || m->term == 0 || flags > 3 ||
 	    m->last_log_term > m->term)
-		r->bad = true;
+		reader->bad = true;
 }
 
 static void
-vote_result(struct reader *r, int version, struct raft_request_vote_result *m)
+decode_vote_result(struct reader *reader, int version,
+    struct raft_request_vote_result *m)
 {
 	uint64_t granted;
 	int flags;
 
 	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	granted = get64(r);
+	m->term = get_index(reader);
+	granted = get64(reader);
 	m->vote_granted = granted != 0;
-	flags = *take(r, 1);
+	flags = *take_bytes(reader, 1);
 	m->pre_vote = flags & 1;
-	(void)take(r, 1);
-	m->features = get16(r);
-	m->capacity = get16(r);
-	(void)take(r, 2);
+	(void)take_bytes(reader, 1);
+	m->features = get16(reader);
+	m->capacity = get16(reader);
+	(void)take_bytes(reader, 2);
 	if (granted > 1 || flags > 1)
-		r->bad = true;
+		reader->bad = true;
 }
 
 static void
-get_entry(struct reader *r, struct raft_append_entries *m,
-    struct raft_entry *e, raft_term before)
+decode_entry_header(struct reader *reader, struct raft_append_entries *append,
+    struct raft_entry *e, raft_term previous_term)
 {
-	e->term = get_index(r);
-	e->type = *take(r, 1);
-	(void)take(r, 3);
-	e->buf.len = le_get32(take(r, 4));
+	e->term = get_index(reader);
+	e->type = *take_bytes(reader, 1);
+	(void)take_bytes(reader, 3);
+	e->buf.len = le_get32(take_bytes(reader, 4));
 	if ((e->type != RAFT_COMMAND && e->type != RAFT_BARRIER &&
 	    e->type != RAFT_CHANGE) || e->buf.len % 8 != 0 ||
 	    (e->buf.len == 0 && e->type != RAFT_BARRIER) || e->term == 0 ||
-	    e->term > m->term || e->term < before)
-		r->bad = true;
+	    e->term > append->term || e->term < previous_term)
+		reader->bad = true;
 }
 
 static void
-append(struct reader *r, int version, struct raft_append_entries *m,
-    size_t *payload_len)
+decode_append_entries(struct reader *reader, int version,
+    struct raft_append_entries *append, size_t *payload_len)
 {
-	raft_term before;
+	raft_term previous_term;
 	uint64_t n, sum = 0;
 	size_t i;
 
-	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	m->prev_log_index = get_index(r);
-	m->prev_log_term = get_index(r);
-	m->leader_commit = get_index(r);
-	n = get64(r);
-	if (m->term == 0 || m->prev_log_term > m->term ||
-	    (m->prev_log_index == 0) != (m->prev_log_term == 0) ||
-	    n > ENTRIES_MAX || r->left != 16 * n + 8)
-		r->bad = true;
-	if (r->bad || n == 0) {
-		(void)get64(r);
+	append->version = (unsigned char)version;
+	append->term = get_index(reader);
+	append->prev_log_index = get_index(reader);
+	append->prev_log_term = get_index(reader);
+	append->leader_commit = get_index(reader);
+	n = get64(reader);
+	if (append->term == 0 || append->prev_log_term > append->term ||
+	    (append->prev_log_index == 0) != (append->prev_log_term == 0) ||
+	    n > ENTRIES_MAX || reader->left != 16 * n + 8)
+		reader->bad = true;
+	if (reader->bad || n == 0) {
+		(void)get64(reader);
 		return;
 	}
-	if ((m->entries = raft_calloc((size_t)n, sizeof(*m->entries))) ==
-	    NULL) {
-		r->bad = true;
+	if ((append->entries = raft_calloc((size_t)n,
+	    sizeof(*append->entries))) == NULL) {
+		reader->bad = true;
 		return;
 	}
-	m->n_entries = (unsigned int)n;
-	before = m->prev_log_term;
-	for (i = 0; i < n && !r->bad; i++) {
-		get_entry(r, m, &m->entries[i], before);
-		before = m->entries[i].term;
-		sum += m->entries[i].buf.len;
+	append->n_entries = (unsigned int)n;
+	previous_term = append->prev_log_term;
+	for (i = 0; i < n && !reader->bad; i++) {
+		decode_entry_header(reader, append, &append->entries[i],
+		    previous_term);
+		previous_term = append->entries[i].term;
+		sum += append->entries[i].buf.len;
 	}
-	(void)get64(r);
-	if (sum > (n == 1 ? MESSAGE_ENTRY_MAX : MESSAGE_PAYLOAD_MAX) || sum == 0)
-		r->bad = true;
+	(void)get64(reader);
+	if (sum > (n == 1 ? MESSAGE_ENTRY_MAX : MESSAGE_PAYLOAD_MAX) ||
+	    sum == 0)
+		reader->bad = true;
 	*payload_len = (size_t)sum;
-	if (r->bad) {
-		raft_free(m->entries);
-		m->entries = NULL;
+	if (reader->bad) {
+		raft_free(append->entries);
+		append->entries = NULL;
 	}
 }
 
 static void
-append_result(struct reader *r, int version,
-    struct raft_append_entries_result *m)
+decode_append_result(struct reader *reader, int version,
+    struct raft_append_entries_result *result)
 {
-	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	m->rejected = get_index(r);
-	m->last_log_index = get_index(r);
-	m->features = get16(r);
-	m->capacity = get16(r);
-	(void)take(r, 4);
+	result->version = (unsigned char)version;
+	result->term = get_index(reader);
+	result->rejected = get_index(reader);
+	result->last_log_index = get_index(reader);
+	result->features = get16(reader);
+	result->capacity = get16(reader);
+	(void)take_bytes(reader, 4);
 }
 
 static void
-snapshot(struct reader *r, int version, struct raft_install_snapshot *m,
-    size_t *payload_len)
+decode_install_snapshot(struct reader *reader, int version,
+    struct raft_install_snapshot *install, size_t *payload_len)
 {
 	const unsigned char *conf;
 	uint64_t len;
 
-	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	m->last_index = get_index(r);
-	m->last_term = get_index(r);
-	m->conf_index = get_index(r);
-	len = get64(r);
-	if (r->bad || m->term == 0 || m->last_index == 0 || m->last_term == 0 ||
-	    m->last_term > m->term || m->conf_index > m->last_index ||
-	    r->left < 16 || len != r->left - 16) {
-		r->bad = true;
+	install->version = (unsigned char)version;
+	install->term = get_index(reader);
+	install->last_index = get_index(reader);
+	install->last_term = get_index(reader);
+	install->conf_index = get_index(reader);
+	len = get64(reader);
+	if (reader->bad || install->term == 0 || install->last_index == 0 ||
+	    install->last_term == 0 || install->last_term > install->term ||
+	    install->conf_index > install->last_index || reader->left < 16 ||
+	    len != reader->left - 16) {
+		reader->bad = true;
 		return;
 	}
-	conf = r->p;
-	r->p += len;
-	r->left -= len;
-	m->data.len = get64(r);
-	(void)get64(r);
-	if (m->data.len == 0 || m->data.len > MESSAGE_PAYLOAD_MAX ||
-	    get_conf(conf, (size_t)len, &m->conf) == -1)
-		r->bad = true;
-	*payload_len = m->data.len;
+	conf = reader->p;
+	reader->p += len;
+	reader->left -= len;
+	install->data.len = get64(reader);
+	(void)get64(reader);
+	if (install->data.len == 0 || install->data.len > MESSAGE_PAYLOAD_MAX ||
+	    decode_configuration(conf, (size_t)len, &install->conf) == -1)
+		reader->bad = true;
+	*payload_len = install->data.len;
 }
 
 static void
-timeout_now(struct reader *r, int version, struct raft_timeout_now *m)
+decode_timeout_now(struct reader *reader, int version,
+    struct raft_timeout_now *m)
 {
 	m->version = (unsigned char)version;
-	m->term = get_index(r);
-	m->last_log_index = get_index(r);
-	m->last_log_term = get_index(r);
+	m->term = get_index(reader);
+	m->last_log_index = get_index(reader);
+	m->last_log_term = get_index(reader);
 }
 
 int
-message_preamble(const unsigned char p[MESSAGE_PREAMBLE], size_t *len)
+message_decode_preamble(const unsigned char p[MESSAGE_PREAMBLE], size_t *len)
 {
 	uint64_t have = le_get64(p + 8), want;
 
@@ -292,57 +302,62 @@ message_preamble(const unsigned char p[MESSAGE_PREAMBLE], size_t *len)
 }
 
 int
-message_header(const unsigned char p[MESSAGE_PREAMBLE],
+message_decode_header(const unsigned char p[MESSAGE_PREAMBLE],
     const unsigned char *header, size_t len, uint64_t from,
-    struct raft_message *m, size_t *payload_len)
+    struct raft_message *message, size_t *payload_len)
 {
-	struct reader r = { header, len, false };
+	struct reader reader = { header, len, false };
 	int version = p[2];
 
-	memset(m, 0, sizeof(*m));
-	m->type = p[0];
-	m->server_id = from;
+	memset(message, 0, sizeof(*message));
+	message->type = p[0];
+	message->server_id = from;
 	*payload_len = 0;
 	switch (p[0]) {
 	case RAFT_REQUEST_VOTE:
-		vote(&r, version, from, &m->request_vote);
+		decode_request_vote(&reader, version, from,
+		    &message->request_vote);
 		break;
 	case RAFT_REQUEST_VOTE_RESULT:
-		vote_result(&r, version, &m->request_vote_result);
+		decode_vote_result(&reader, version,
+		    &message->request_vote_result);
 		break;
 	case RAFT_APPEND_ENTRIES:
-		append(&r, version, &m->append_entries, payload_len);
+		decode_append_entries(&reader, version,
+		    &message->append_entries, payload_len);
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
-		append_result(&r, version, &m->append_entries_result);
+		decode_append_result(&reader, version,
+		    &message->append_entries_result);
 		break;
 	case RAFT_INSTALL_SNAPSHOT:
-		snapshot(&r, version, &m->install_snapshot, payload_len);
+		decode_install_snapshot(&reader, version,
+		    &message->install_snapshot, payload_len);
 		break;
 	case RAFT_TIMEOUT_NOW:
-		timeout_now(&r, version, &m->timeout_now);
+		decode_timeout_now(&reader, version, &message->timeout_now);
 		break;
 	default:
 		return -1;
 	}
-	return r.bad || r.left != 0 ? -1 : 0;
+	return reader.bad || reader.left != 0 ? -1 : 0;
 }
 
 /* --- payloads ------------------------------------------------------------ */
 
-/* libraft decodes the entries that change the configuration when they come. */
+/* Validate configuration entries, because libraft decodes them on arrival. */
 static int
-check_entries(const struct raft_append_entries *m)
+check_entries(const struct raft_append_entries *append)
 {
 	struct raft_configuration conf;
 	unsigned int i;
 
-	for (i = 0; i < m->n_entries; i++) {
-		const struct raft_entry *e = &m->entries[i];
+	for (i = 0; i < append->n_entries; i++) {
+		const struct raft_entry *e = &append->entries[i];
 
 		if (e->type != RAFT_CHANGE)
 			continue;
-		if (get_conf(e->buf.base, e->buf.len, &conf) == -1)
+		if (decode_configuration(e->buf.base, e->buf.len, &conf) == -1)
 			return -1;
 		raft_configuration_close(&conf);
 	}
@@ -350,32 +365,34 @@ check_entries(const struct raft_append_entries *m)
 }
 
 int
-message_payload(struct raft_message *m, unsigned char *payload)
+message_attach_payload(struct raft_message *message, unsigned char *payload)
 {
-	struct raft_append_entries *a = &m->append_entries;
+	struct raft_append_entries *append = &message->append_entries;
 	unsigned char *p = payload;
 	unsigned int i;
 
-	if (m->type == RAFT_INSTALL_SNAPSHOT) {
-		m->install_snapshot.data.base = payload;
+	if (message->type == RAFT_INSTALL_SNAPSHOT) {
+		message->install_snapshot.data.base = payload;
 		return 0;
 	}
-	for (i = 0; i < a->n_entries; i++) {
-		a->entries[i].batch = payload;
-		a->entries[i].buf.base = a->entries[i].buf.len == 0 ? NULL : p;
-		p += a->entries[i].buf.len;
+	for (i = 0; i < append->n_entries; i++) {
+		append->entries[i].batch = payload;
+		append->entries[i].buf.base = append->entries[i].buf.len == 0 ?
+		    NULL :
+		    p;
+		p += append->entries[i].buf.len;
 	}
-	if (check_entries(a) == 0)
+	if (check_entries(append) == 0)
 		return 0;
-	message_drop(m);
+	message_drop(message);
 	return -1;
 }
 
 void
-message_drop(struct raft_message *m)
+message_drop(struct raft_message *message)
 {
-	if (m->type == RAFT_APPEND_ENTRIES)
-		raft_free(m->append_entries.entries);
-	else if (m->type == RAFT_INSTALL_SNAPSHOT)
-		raft_configuration_close(&m->install_snapshot.conf);
+	if (message->type == RAFT_APPEND_ENTRIES)
+		raft_free(message->append_entries.entries);
+	else if (message->type == RAFT_INSTALL_SNAPSHOT)
+		raft_configuration_close(&message->install_snapshot.conf);
 }

@@ -1,6 +1,7 @@
 /*
- * peer: connections of other nodes to this one.  Each begins with a hello; for Raft it
- * then belongs to receive.c, for questions it becomes a connection like a client's.
+ * peer: connections of other nodes to this one.  Each begins with a hello; for
+ * Raft it then belongs to receive.c, for questions it becomes a connection like
+ * a client's.
  */
 
 #include <limits.h>
@@ -16,7 +17,7 @@
 
 #define GUESTS_MAX	64
 
-/* Somebody connected and has not said hello yet. */
+/* A guest is an incoming connection whose hello is not complete yet. */
 struct guest {
 	struct peers *peers;
 	struct stream *stream;
@@ -27,48 +28,52 @@ struct guest {
 static size_t guests_cnt;
 
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	struct guest *g = arg;
+	struct guest *guest = arg;
 
-	(void)half;
-	stream_close(g->stream);
+	(void)half_closed;
+	stream_close(guest->stream);
 	guests_cnt--;
-	free(g);
+	free(guest);
 }
 
 static void
-on_read(void *arg, const unsigned char *data, size_t len)
+on_hello_bytes(void *arg, const unsigned char *data, size_t len)
 {
-	struct guest *g = arg;
-	struct peers *p = g->peers;
-	struct stream *s = g->stream;
-	struct hello h = { .cluster = p->disk->cluster.name, .to = p->disk->id };
-	size_t used = len < HELLO_LEN - g->have ? len : HELLO_LEN - g->have;
+	struct guest *guest = arg;
+	struct peers *peers = guest->peers;
+	struct stream *stream = guest->stream;
+	struct hello hello = { .cluster = peers->disk->cluster.name,
+	    .to = peers->disk->id };
+	size_t used = len < HELLO_LEN - guest->have ? len :
+	    HELLO_LEN - guest->have;
 	const char *why;
 
-	memcpy(g->hello + g->have, data, used);
-	if ((g->have += used) < HELLO_LEN)
+	memcpy(guest->hello + guest->have, data, used);
+	if ((guest->have += used) < HELLO_LEN)
 		return;
-	if ((why = hello_read(g->hello, &h)) != NULL) {
-		stream_refuse(s, why);
+	if ((why = hello_read(guest->hello, &hello)) != NULL) {
+		stream_refuse(stream, why);
 		return;
 	}
 	guests_cnt--;
-	free(g);
-	stream_trust(s);
-	if (h.kind == HELLO_CLIENT)
-		stream_expect_client(s);
-	if (h.kind == HELLO_RAFT)
-		receive_new(p, h.from, s);
+	free(guest);
+	stream_trust(stream);
+	if (hello.kind == HELLO_CLIENT)
+		stream_expect_client(stream);
+	if (hello.kind == HELLO_RAFT)
+		receive_add_sender(peers, hello.from, stream);
 	else
-		p->guest(p->arg, s, h.kind);
-	stream_deliver(s, data + used, len - used);
+		peers->guest(peers->arg, stream, hello.kind);
+	stream_deliver(stream, data + used, len - used);
 }
 
-/* In the file system: our own user only.  Over TCP the stream checks the key. */
+/*
+ * On a Unix socket, check the peer's user.  On TCP, the stream checks the key.
+ */
 static bool
-welcome(int fd, bool tcp)
+admit_socket(int fd, bool tcp)
 {
 	struct sock_peer who;
 
@@ -81,38 +86,40 @@ welcome(int fd, bool tcp)
 }
 
 void
-peer_accept(struct peers *p, int listener, bool tcp)
+peer_accept(struct peers *peers, int listener, bool tcp)
 {
-	static const struct stream_owner owner = { on_read, on_ended, NULL };
-	struct guest *g;
+	static const struct stream_owner owner = { on_hello_bytes, on_ended,
+	    NULL };
+	struct guest *guest;
 	int fd, i;
 
 	for (i = 0; i < 16 && (fd = sock_accept(listener)) != -1; i++) {
-		if (!welcome(fd, tcp)) {
+		if (!admit_socket(fd, tcp)) {
 			(void)close(fd);
 			continue;
 		}
 		if (guests_cnt >= GUESTS_MAX)
 			(void)stream_evict(STREAM_GUEST, "too_many");
-		if ((g = calloc(1, sizeof(*g))) == NULL)
+		if ((guest = calloc(1, sizeof(*guest))) == NULL)
 			node_die(EX_OSERR, "out of memory");
 		guests_cnt++;
-		g->peers = p;
-		g->stream = stream_open(fd, STREAM_GUEST, tcp, true);
-		stream_own(g->stream, &owner, g);
+		guest->peers = peers;
+		guest->stream = stream_open(fd, STREAM_GUEST, tcp, true);
+		stream_own(guest->stream, &owner, guest);
 	}
 }
 
 /* A node with a TCP address may be behind partsim in other ways. */
 static void
-warn_if_net_is_bypassed(const struct peers *p)
+warn_if_net_is_bypassed(const struct peers *peers)
 {
 	static bool warned;
 	char control[PATH_MAX];
 
-	if (warned || p->links || p->disk->cluster.address[0] != '\0')
+	if (warned || peers->links || peers->disk->cluster.address[0] != '\0')
 		return;
-	(void)snprintf(control, sizeof(control), "%s/control", p->disk->dir);
+	(void)snprintf(control, sizeof(control), "%s/control",
+	    peers->disk->dir);
 	if (sock_probe(control) != 1)
 		return;
 	log_warn("net_bypassed advice=\"partsim runs in this directory, but "
@@ -121,28 +128,29 @@ warn_if_net_is_bypassed(const struct peers *p)
 }
 
 void
-peer_sweep(struct peers *p)
+peer_run_periodic(struct peers *peers)
 {
-	warn_if_net_is_bypassed(p);
-	copy_sweep();
-	announce_sweep(p);
-	call_sweep(p);
+	warn_if_net_is_bypassed(peers);
+	snapshot_transfer_check_timeouts();
+	announce_to_silent_members(peers);
+	call_prepare_connections(peers);
 }
 
 void
-peer_stop(struct peers *p)
+peer_stop(struct peers *peers)
 {
 	while (stream_evict(STREAM_GUEST, NULL))
 		;
 	receive_stop();
 	standby_close_all();
 	for (enum consensus_topic t = 0; t < ASK_TOPICS; t++)
-		ask_hang_up(p, t);
+		peer_query_cancel(peers, t);
 }
 
 void
-peer_host(struct peers *p, struct consensus_host *host)
+peer_init_callbacks(struct peers *peers, struct consensus_host *host)
 {
-	transport_wrap(host->disk.io);
-	host->net = (struct consensus_net){ p, ask_peer, ask_hang_up, copy_begin };
+	transport_wrap_io(host->disk.io);
+	host->net = (struct consensus_net){ peers, peer_query_send,
+	    peer_query_cancel, snapshot_transfer_fetch };
 }

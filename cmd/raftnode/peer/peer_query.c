@@ -1,7 +1,7 @@
 /*
- * peer_query: the questions that nodes have for each other, and their answers.
- * Each topic has a connection of its own to each node, so that none waits
- * behind another.
+ * peer_query: send the questions of consensus/ to other nodes, and answer
+ * theirs.  Each topic has its own connection to each node, so that topics do
+ * not delay each other.
  */
 
 #include "inside.h"
@@ -10,91 +10,97 @@
 
 static const char *const words[ASK_TOPICS] = { "CONFIRM", "LEVEL", "DIGEST" };
 
-static struct asking {
-	struct call call;	/* must be first */
+static struct query_conn {
+	struct call call;	/* It is first, so that callbacks can cast. */
 	enum consensus_topic topic;
-	uint64_t used;		/* by the question with this number */
-} askings[ASK_TOPICS][CLUSTER_NODES_MAX];
+	uint64_t last_used;	/* The number of its latest question. */
+} query_conns[ASK_TOPICS][CLUSTER_NODES_MAX];
 
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	consensus_on_answer(c->peers->consensus, c->to,
-	    ((struct asking *)c)->topic, call_number(data, len));
+	consensus_on_answer(call->peers->consensus, call->to,
+	    ((struct query_conn *)call)->topic, call_parse_number(data, len));
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
 	(void)why;
-	consensus_on_answer(c->peers->consensus, c->to,
-	    ((struct asking *)c)->topic, ANSWER_LOST);
+	consensus_on_answer(call->peers->consensus, call->to,
+	    ((struct query_conn *)call)->topic, ANSWER_LOST);
 }
 
-/* A new node takes the place of the one that has not been asked for longest. */
-static struct asking *
-find(enum consensus_topic topic, uint64_t to)
+/* For a new node, reuse the least recently used connection record. */
+static struct query_conn *
+find_query_conn(enum consensus_topic topic, uint64_t to)
 {
-	struct asking *all = askings[topic], *spare = all;
+	struct query_conn *all = query_conns[topic], *spare = all;
 
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++) {
 		if (all[i].call.to == to)
 			return &all[i];
-		if (all[i].used < spare->used)
+		if (all[i].last_used < spare->last_used)
 			spare = &all[i];
 	}
-	call_end(&spare->call);
-	*spare = (struct asking){ .topic = topic,
+	call_close(&spare->call);
+	*spare = (struct query_conn){ .topic = topic,
 	    .call = { .to = to, .answer = on_answer, .ended = on_ended } };
 	spare->call.urgent = topic == ASK_CONFIRM;
 	return spare;
 }
 
 bool
-ask_peer(void *arg, uint64_t to, const struct consensus_question *q)
+peer_query_send(void *arg, uint64_t to,
+    const struct consensus_question *question)
 {
 	static uint64_t questions;
-	struct asking *a = find(q->topic, to);
+	struct query_conn *conn = find_query_conn(question->topic, to);
 
-	a->used = ++questions;
-	if (a->call.stream == NULL && !call_begin(&a->call, arg, to))
+	conn->last_used = ++questions;
+	if (conn->call.stream == NULL && !call_open(&conn->call, arg, to))
 		return false;
-	if (stream_unsent(a->call.stream) <= UNSENT_MAX) {
-		call_ask(&a->call, words[q->topic], q->first, q->second);
+	if (stream_unsent(conn->call.stream) <= UNSENT_MAX) {
+		call_ask(&conn->call, words[question->topic], question->first,
+		    question->second);
 		return true;
 	}
-	call_end(&a->call);	/* a node that does not read is called again */
+	/* The node is not reading, so reconnect for the next question. */
+	call_close(&conn->call);
 	return false;
 }
 
 void
-ask_hang_up(void *arg, enum consensus_topic topic)
+peer_query_cancel(void *arg, enum consensus_topic topic)
 {
 	(void)arg;
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
-		call_end(&askings[topic][i].call);
+		call_close(&query_conns[topic][i].call);
 }
 
 bool
-peer_answer(struct peers *p, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
+peer_answer_question(struct peers *peers, const struct resp_arg *argv,
+    size_t argc, struct buf *out)
 {
-	struct consensus_question q = { 0 };
+	struct consensus_question question = { 0 };
 	bool numbers = argc == 3 &&
-	    resp_parse_number(&argv[1], INT64_MAX, &q.first) &&
-	    resp_parse_number(&argv[2], INT64_MAX, &q.second);
+	    resp_parse_number(&argv[1], INT64_MAX, &question.first) &&
+	    resp_parse_number(&argv[2], INT64_MAX, &question.second);
 	int rc;
 
-	while (q.topic < ASK_TOPICS && !resp_is(argv, words[q.topic]))
-		q.topic++;
-	if (numbers && q.topic < ASK_TOPICS)
-		rc = resp_int(out, consensus_answer_question(p->consensus, &q));
+	while (question.topic < ASK_TOPICS &&
+	    !resp_is(argv, words[question.topic]))
+		question.topic++;
+	if (numbers && question.topic < ASK_TOPICS)
+		rc = resp_int(out,
+		    consensus_answer_question(peers->consensus, &question));
 	else if (numbers && resp_is(argv, "STATE"))
-		rc = copy_serve(p, q.first, q.second, out);
+		rc = snapshot_transfer_serve(peers, question.first,
+		    question.second, out);
 	else if (numbers && resp_is(argv, "ROOM"))
-		rc = resp_int(out, !p->disk->full);
+		rc = resp_int(out, !peers->disk->full);
 	else if (argc == 2 && resp_is(argv, "ADDRESS") &&
-	    announce_hear(p, &argv[1]))
+	    announce_receive_address(peers, &argv[1]))
 		rc = buf_put_str(out, "+OK\r\n");
 	else
 		return false;

@@ -1,8 +1,7 @@
 /*
- * receive: connections over which other nodes send libraft's messages.  Each
- * message is read in its parts, preamble, header and payload, into memory of
- * just that size, checked, and given to libraft.  What is no such message ends
- * the connection: the sender makes a new one.
+ * receive: read Raft messages from incoming connections.  The preamble, the
+ * header and the payload are each read and checked, and then go to consensus/.
+ * A malformed message closes the connection, and the sender reconnects.
  */
 
 #include <sys/queue.h>
@@ -27,11 +26,12 @@ struct sender {
 	char address[CLUSTER_ADDRESS_MAX];
 	enum part part;
 	unsigned char preamble[MESSAGE_PREAMBLE];
-	unsigned char *header, *payload;	/* payload is libraft's in the end */
+	unsigned char *header, *payload; /* libraft takes over the payload. */
 	size_t header_len;
-	unsigned char *at;	/* where the part goes on */
+	unsigned char *at;	/* The next byte is stored here. */
 	size_t left;
-	int64_t heard_ns;	/* the message began then, or had a sign of life */
+	/* When the last message or header was delivered. */
+	int64_t received_ns;
 	struct raft_message message;
 };
 
@@ -39,40 +39,40 @@ static LIST_HEAD(sender_set, sender) senders = LIST_HEAD_INITIALIZER(senders);
 static size_t senders_cnt;
 
 static void
-begin(struct sender *s)
+expect_next_message(struct sender *sender)
 {
-	s->part = PREAMBLE;
-	s->at = s->preamble;
-	s->left = sizeof(s->preamble);
-	s->heard_ns = mono_now().ns;
-	raft_free(s->header);
-	s->header = s->payload = NULL;
+	sender->part = PREAMBLE;
+	sender->at = sender->preamble;
+	sender->left = sizeof(sender->preamble);
+	sender->received_ns = mono_now().ns;
+	raft_free(sender->header);
+	sender->header = sender->payload = NULL;
 }
 
 static void
-leave(struct sender *s)
+close_sender(struct sender *sender)
 {
-	if (s->part == PAYLOAD) {
-		message_drop(&s->message);
-		raft_free(s->payload);
+	if (sender->part == PAYLOAD) {
+		message_drop(&sender->message);
+		raft_free(sender->payload);
 	}
-	raft_free(s->header);
-	LIST_REMOVE(s, entry);
+	raft_free(sender->header);
+	LIST_REMOVE(sender, entry);
 	senders_cnt--;
-	stream_close(s->stream);
-	free(s);
+	stream_close(sender->stream);
+	free(sender);
 }
 
 /* --- parts --------------------------------------------------------------- */
 
 static void
-deliver(struct sender *s)
+deliver_message(struct sender *sender)
 {
-	struct raft_message m = s->message;
+	struct raft_message message = sender->message;
 
-	m.server_address = s->address;
-	begin(s);
-	consensus_receive(s->peers->consensus, &m);
+	message.server_address = sender->address;
+	expect_next_message(sender);
+	consensus_receive(sender->peers->consensus, &message);
 }
 
 /*
@@ -80,133 +80,136 @@ deliver(struct sender *s)
  * behind it.  Its header without the entries is as good as one.
  */
 static void
-sign_of_life(struct sender *s)
+deliver_header_as_heartbeat(struct sender *sender)
 {
-	struct raft_message m = s->message;
+	struct raft_message message = sender->message;
 	int64_t now = mono_now().ns;
 
-	if (s->part != PAYLOAD || m.type != RAFT_APPEND_ENTRIES ||
-	    now - s->heard_ns < s->peers->heartbeat_ms * 1000000)
+	if (sender->part != PAYLOAD || message.type != RAFT_APPEND_ENTRIES ||
+	    now - sender->received_ns < sender->peers->heartbeat_ms * 1000000)
 		return;
-	s->heard_ns = now;
-	m.server_address = s->address;
-	consensus_receive_header(s->peers->consensus, &m);
+	sender->received_ns = now;
+	message.server_address = sender->address;
+	consensus_receive_header(sender->peers->consensus, &message);
 }
 
 static int
-preamble_done(struct sender *s)
+finish_preamble(struct sender *sender)
 {
-	if (message_preamble(s->preamble, &s->header_len) == -1)
+	if (message_decode_preamble(sender->preamble, &sender->header_len) ==
+	    -1)
 		return -1;
-	if ((s->header = raft_malloc(s->header_len)) == NULL)
+	if ((sender->header = raft_malloc(sender->header_len)) == NULL)
 		node_die(EX_OSERR, "out of memory");
-	s->part = HEADER;
-	s->at = s->header;
-	s->left = s->header_len;
+	sender->part = HEADER;
+	sender->at = sender->header;
+	sender->left = sender->header_len;
 	return 0;
 }
 
 static int
-header_done(struct sender *s)
+finish_header(struct sender *sender)
 {
 	size_t len;
 
-	if (message_header(s->preamble, s->header, s->header_len, s->id,
-	    &s->message, &len) == -1)
+	if (message_decode_header(sender->preamble, sender->header,
+	    sender->header_len, sender->id, &sender->message, &len) == -1)
 		return -1;
 	if (len == 0) {
-		deliver(s);
+		deliver_message(sender);
 		return 0;
 	}
-	if ((s->payload = raft_malloc(len)) == NULL)
+	if ((sender->payload = raft_malloc(len)) == NULL)
 		node_die(EX_OSERR, "out of memory");
-	s->part = PAYLOAD;
-	s->at = s->payload;
-	s->left = len;
+	sender->part = PAYLOAD;
+	sender->at = sender->payload;
+	sender->left = len;
 	return 0;
 }
 
 static int
-payload_done(struct sender *s)
+finish_payload(struct sender *sender)
 {
-	if (message_payload(&s->message, s->payload) == 0) {
-		deliver(s);
+	if (message_attach_payload(&sender->message, sender->payload) == 0) {
+		deliver_message(sender);
 		return 0;
 	}
-	raft_free(s->payload);
-	begin(s);
+	raft_free(sender->payload);
+	expect_next_message(sender);
 	return -1;
 }
 
 static int
-part_done(struct sender *s)
+finish_part(struct sender *sender)
 {
-	switch (s->part) {
+	switch (sender->part) {
 	case PREAMBLE:
-		return preamble_done(s);
+		return finish_preamble(sender);
 	case HEADER:
-		return header_done(s);
+		return finish_header(sender);
 	default:
-		return payload_done(s);
+		return finish_payload(sender);
 	}
 }
 
 static void
 on_read(void *arg, const unsigned char *data, size_t len)
 {
-	struct sender *s = arg;
+	struct sender *sender = arg;
 
 	for (size_t at = 0, n; at < len; at += n) {
-		n = len - at < s->left ? len - at : s->left;
-		s->at = mempcpy(s->at, data + at, n);
-		s->left -= n;
-		if (s->left == 0 && part_done(s) == -1) {
-			log_warn("peer_refused why=not_a_message id=%s", s->address);
-			leave(s);
+		n = len - at < sender->left ? len - at : sender->left;
+		sender->at = mempcpy(sender->at, data + at, n);
+		sender->left -= n;
+		if (sender->left == 0 && finish_part(sender) == -1) {
+			log_warn("peer_refused why=not_a_message id=%s",
+			    sender->address);
+			close_sender(sender);
 			return;
 		}
 	}
-	sign_of_life(s);
+	deliver_header_as_heartbeat(sender);
 }
 
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	(void)half;
-	leave(arg);
+	(void)half_closed;
+	close_sender(arg);
 }
 
-/* --- beginning and end --------------------------------------------------- */
+/* --- opening and closing ------------------------------------------------- */
 
 void
-receive_new(struct peers *p, uint64_t id, struct stream *stream)
+receive_add_sender(struct peers *peers, uint64_t id, struct stream *stream)
 {
 	static const struct stream_owner owner = { on_read, on_ended, NULL };
-	struct sender *s;
+	struct sender *sender;
 
 	if (senders_cnt >= SENDERS_MAX) {
 		log_warn("peer_refused why=too_many");
 		stream_close(stream);
 		return;
 	}
-	if ((s = calloc(1, sizeof(*s))) == NULL)
+	if ((sender = calloc(1, sizeof(*sender))) == NULL)
 		node_die(EX_OSERR, "out of memory");
-	s->peers = p;
-	s->stream = stream;
-	s->id = id;
-	(void)snprintf(s->address, sizeof(s->address), "n%llu",
+	sender->peers = peers;
+	sender->stream = stream;
+	sender->id = id;
+	(void)snprintf(sender->address, sizeof(sender->address), "n%llu",
 	    (unsigned long long)id);
-	LIST_INSERT_HEAD(&senders, s, entry);
+	LIST_INSERT_HEAD(&senders, sender, entry);
 	senders_cnt++;
-	begin(s);
-	stream_own(stream, &owner, s);
+	expect_next_message(sender);
+	stream_own(stream, &owner, sender);
 }
 
 void
 receive_stop(void)
 {
-	for (struct sender *s = LIST_FIRST(&senders), *next; s != NULL; s = next) {
-		next = LIST_NEXT(s, entry);
-		leave(s);
+	for (struct sender *sender = LIST_FIRST(&senders), *next;
+	    sender != NULL; sender = next) {
+		next = LIST_NEXT(sender, entry);
+		close_sender(sender);
 	}
 }

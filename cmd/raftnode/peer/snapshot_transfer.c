@@ -1,10 +1,10 @@
 /*
- * snapshot_transfer: a file of the state goes to a node that is far behind.  It
- * is fetched over a connection of its own, slice by slice, written, synced and
- * read into a new state, all beside the loop.
+ * snapshot_transfer: copy a state file to a node that is far behind.  That node
+ * fetches it in slices over a separate connection.  Worker threads write, sync
+ * and load the file.
  *
- * A fetch that breaks off goes on where it was when the same state is offered
- * again; the leader offers as soon as it hears that entries are missing.
+ * An interrupted fetch resumes when the leader offers the same state again,
+ * which it does as soon as it learns that entries are missing.
  */
 
 #include <sys/stat.h>
@@ -21,6 +21,7 @@
 #include "lib/service/log.h"
 
 #define SLICE		(UINT64_C(1) << 20)
+#define SLICES_PER_SYNC	8
 #define SILENT_NS	INT64_C(5000000000)
 #define KEEP_NS		INT64_C(60000000000)
 
@@ -30,13 +31,13 @@ static struct {
 	struct peers *peers;
 	enum step step;
 	struct state_record record;
-	int64_t begin_ns, moved_ns;
+	int64_t begin_ns, progress_ns;
 
 	struct call call;
 	struct buf in;		/* the answer that has come, not written yet */
 
-	int fd;			/* has no name yet; 0: none */
-	uint64_t got;		/* bytes, with those that are being written */
+	int fd;			/* The unnamed file being written, or 0. */
+	uint64_t got;	/* Bytes received, whether written yet or not. */
 	struct buf slice;
 	uint64_t slice_at;
 	size_t slice_from;	/* where in slice the bytes begin */
@@ -46,46 +47,47 @@ static struct {
 	struct fsm *fsm;
 } fetch;
 
-/* --- giving -------------------------------------------------------------- */
+/* --- serving a state file ------------------------------------------------ */
 
 static struct {
-	uint64_t index;		/* 0: none */
+	uint64_t index;		/* 0 if no file is open. */
 	int fd;
 	int64_t used_ns;
-} given;
+} served;
 
 static void
-close_given(void)
+close_served_file(void)
 {
-	if (given.index != 0)
-		(void)close(given.fd);
-	given.index = 0;
+	if (served.index != 0)
+		(void)close(served.fd);
+	served.index = 0;
 }
 
-/* It stays open: what is being fetched may be deleted meanwhile. */
+/* Keep the file open, because it may be deleted during the transfer. */
 static int
-open_given(const struct peers *p, uint64_t index)
+open_served_file(const struct peers *peers, uint64_t index)
 {
-	if (given.index != index) {
-		int fd = state_open(p->disk, index);
+	if (served.index != index) {
+		int fd = state_open(peers->disk, index);
 
 		if (fd == -1)
 			return -1;
-		close_given();
-		given.index = index;
-		given.fd = fd;
+		close_served_file();
+		served.index = index;
+		served.fd = fd;
 	}
-	given.used_ns = mono_now().ns;
-	return given.fd;
+	served.used_ns = mono_now().ns;
+	return served.fd;
 }
 
 int
-copy_serve(struct peers *p, uint64_t index, uint64_t at, struct buf *out)
+snapshot_transfer_serve(struct peers *peers, uint64_t index, uint64_t at,
+    struct buf *out)
 {
 	size_t before = out->len;
 	uint64_t len;
 	struct stat st;
-	int fd = open_given(p, index);
+	int fd = open_served_file(peers, index);
 
 	if (fd == -1 || fstat(fd, &st) == -1 || at > (uint64_t)st.st_size)
 		return buf_put_str(out, "-ERR no such state\r\n");
@@ -106,7 +108,7 @@ copy_serve(struct peers *p, uint64_t index, uint64_t at, struct buf *out)
 /* --- the end of a fetch -------------------------------------------------- */
 
 static void
-forget_file(void)
+close_download(void)
 {
 	if (fetch.fd != 0)
 		(void)close(fetch.fd);
@@ -114,13 +116,13 @@ forget_file(void)
 	fetch.got = 0;
 }
 
-/* What has come stays, for the next time. */
+/* The partial file is kept, so that the next attempt can resume. */
 static void
-give_up(const char *why)
+abort_fetch(const char *why)
 {
 	log_warn("snapshot_fetch_failed index=%" PRIu64 " why=\"%s\" bytes=%"
 	    PRIu64, fetch.record.index, why, fetch.got);
-	call_end(&fetch.call);
+	call_close(&fetch.call);
 	fetch.in.len = 0;
 	fetch.step = IDLE;
 	consensus_on_state_fetched(fetch.peers->consensus, NULL);
@@ -128,29 +130,30 @@ give_up(const char *why)
 
 /* --- slices -------------------------------------------------------------- */
 
-static void	go_on(void);
+static void	advance_fetch(void);
 
 static void
-ask(void)
+request_next_slice(void)
 {
 	call_ask(&fetch.call, "STATE", fetch.record.index, fetch.got);
 }
 
 static void
-on_write(uv_work_t *w)
+write_slice(uv_work_t *w)
 {
 	size_t len = fetch.slice.len - fetch.slice_from - 2;
 
 	(void)w;
-	if (fsdur_pwrite_all(fetch.fd, fetch.slice.data + fetch.slice_from,
-	    len, (off_t)fetch.slice_at) == -1 || (fetch.slice_at / SLICE % 8 ==
-	    7 && fsdur_sync(fetch.fd) == -1))
+	if (fsdur_pwrite_all(fetch.fd, fetch.slice.data + fetch.slice_from, len,
+	    (off_t)fetch.slice_at) == -1 ||
+	    (fetch.slice_at / SLICE % SLICES_PER_SYNC == SLICES_PER_SYNC - 1 &&
+	    fsdur_sync(fetch.fd) == -1))
 		fetch.error = errno;
 }
 
-/* All is there: on the disk, and in a state of its own. */
+/* A worker thread runs this once the file is complete. */
 static void
-on_load(uv_work_t *w)
+publish_and_load_state(uv_work_t *w)
 {
 	(void)w;
 	if (state_publish(fetch.peers->disk, fetch.fd, fetch.record.index) ==
@@ -160,40 +163,41 @@ on_load(uv_work_t *w)
 }
 
 static void
-on_worked(uv_work_t *w, int status)
+on_work_done(uv_work_t *w, int status)
 {
 	(void)w;
 	(void)status;
 	fetch.working = false;
-	fetch.moved_ns = mono_now().ns;
+	fetch.progress_ns = mono_now().ns;
 	if (fetch.error != 0) {
 		if (fetch.step != IDLE)
-			give_up(strerror(fetch.error));
-		forget_file();
+			abort_fetch(strerror(fetch.error));
+		close_download();
 		return;
 	}
 	if (fetch.step == READING) {
 		fetch.step = IDLE;
-		forget_file();
+		close_download();
 		log_info("snapshot_fetched index=%" PRIu64 " bytes=%" PRIu64
 		    " ms=%lld", fetch.record.index, fetch.record.len,
-		    (long long)(fetch.moved_ns - fetch.begin_ns) / 1000000);
+		    (long long)(fetch.progress_ns - fetch.begin_ns) / 1000000);
 		consensus_on_state_fetched(fetch.peers->consensus, fetch.fsm);
 		return;
 	}
-	go_on();
+	advance_fetch();
 }
 
 static void
-work(uv_work_cb fn)
+run_in_thread(uv_work_cb fn)
 {
 	fetch.working = true;
 	fetch.error = 0;
-	if (uv_queue_work(fetch.peers->loop, &fetch.work, fn, on_worked) != 0)
+	if (uv_queue_work(fetch.peers->loop, &fetch.work, fn, on_work_done) !=
+	    0)
 		node_die(EX_OSERR, "cannot start a background task");
 }
 
-/* A slice that has come whole is written while the next one is on its way. */
+/* Write the received slice, and request the next one meanwhile. */
 static void
 take_slice(void)
 {
@@ -205,7 +209,7 @@ take_slice(void)
 	if (fetch.in.data[0] != '$' ||
 	    (nl = memchr(fetch.in.data, '\n', fetch.in.len)) == NULL ||
 	    fetch.in.len - (size_t)(nl + 1 - fetch.in.data) != want + 2) {
-		give_up("it is not there any more");
+		abort_fetch("it is not there any more");
 		return;
 	}
 	swap = fetch.slice;
@@ -215,13 +219,13 @@ take_slice(void)
 	fetch.in = swap;
 	fetch.in.len = 0;
 	fetch.got += want;
-	work(on_write);
+	run_in_thread(write_slice);
 	if (fetch.got < fetch.record.len)
-		ask();
+		request_next_slice();
 }
 
 static void
-go_on(void)
+advance_fetch(void)
 {
 	if (fetch.step != ASKING || fetch.working)
 		return;
@@ -230,72 +234,74 @@ go_on(void)
 			take_slice();
 		return;
 	}
-	call_end(&fetch.call);
+	call_close(&fetch.call);
 	buf_release(&fetch.in);
 	buf_release(&fetch.slice);
 	fetch.step = READING;
-	work(on_load);
+	run_in_thread(publish_and_load_state);
 }
 
-/* One question at a time, so in is empty. */
+/* Only one slice is requested at a time, so fetch.in is empty. */
 static void
-on_answer(struct call *c, const unsigned char *data, size_t len)
+on_answer(struct call *call, const unsigned char *data, size_t len)
 {
-	(void)c;
+	(void)call;
 	if (buf_put(&fetch.in, data, len) == -1)
 		node_die(EX_OSERR, "out of memory");
-	fetch.moved_ns = mono_now().ns;
-	go_on();
+	fetch.progress_ns = mono_now().ns;
+	advance_fetch();
 }
 
 static void
-on_ended(struct call *c, const char *why)
+on_ended(struct call *call, const char *why)
 {
-	(void)c;
-	give_up(why);
+	(void)call;
+	abort_fetch(why);
 }
 
 void
-copy_begin(void *arg, uint64_t from, const struct state_record *r)
+snapshot_transfer_fetch(void *arg, uint64_t from,
+    const struct state_record *record)
 {
-	struct peers *p = arg;
+	struct peers *peers = arg;
 
-	if (fetch.working) {		/* on a slice of the last attempt */
-		consensus_on_state_fetched(p->consensus, NULL);
+	if (fetch.working) {		/* The last attempt is still writing. */
+		consensus_on_state_fetched(peers->consensus, NULL);
 		return;
 	}
-	if (memcmp(r, &fetch.record, sizeof(*r)) != 0)
-		forget_file();
-	fetch.peers = p;
-	fetch.record = *r;
-	if (fetch.fd == 0 && (fetch.fd = state_new(p->disk)) == -1) {
+	if (memcmp(record, &fetch.record, sizeof(*record)) != 0)
+		close_download();
+	fetch.peers = peers;
+	fetch.record = *record;
+	if (fetch.fd == 0 && (fetch.fd = state_new(peers->disk)) == -1) {
 		fetch.fd = 0;
-		give_up(strerror(errno));
+		abort_fetch(strerror(errno));
 		return;
 	}
 	fetch.call.answer = on_answer;
 	fetch.call.ended = on_ended;
-	fetch.begin_ns = fetch.moved_ns = mono_now().ns;
+	fetch.begin_ns = fetch.progress_ns = mono_now().ns;
 	fetch.step = ASKING;
-	log_info("snapshot_offered index=%" PRIu64 " bytes=%" PRIu64 " from=n%"
-	    PRIu64 " have=%" PRIu64, r->index, r->len, from, fetch.got);
-	if (fetch.got == r->len)
-		go_on();
-	else if (call_begin(&fetch.call, p, from))
-		ask();
+	log_info("snapshot_offered index=%" PRIu64 " bytes=%" PRIu64
+	    " from=n%" PRIu64 " have=%" PRIu64,
+	    record->index, record->len, from, fetch.got);
+	if (fetch.got == record->len)
+		advance_fetch();
+	else if (call_open(&fetch.call, peers, from))
+		request_next_slice();
 	else
-		give_up("no connection");
+		abort_fetch("no connection");
 }
 
 void
-copy_sweep(void)
+snapshot_transfer_check_timeouts(void)
 {
 	int64_t now = mono_now().ns;
 
 	if (fetch.step == ASKING && !fetch.working &&
-	    now - fetch.moved_ns > SILENT_NS &&
-	    now - fetch.call.heard_ns > SILENT_NS)
-		give_up("silence");
-	if (given.index != 0 && now - given.used_ns > KEEP_NS)
-		close_given();
+	    now - fetch.progress_ns > SILENT_NS &&
+	    now - fetch.call.received_ns > SILENT_NS)
+		abort_fetch("silence");
+	if (served.index != 0 && now - served.used_ns > KEEP_NS)
+		close_served_file();
 }

@@ -1,9 +1,10 @@
 /*
- * standby_connections: connections to other nodes that are made before they are needed.
+ * standby_connections: connections to other nodes that are made before they are
+ * needed.
  *
- * Followers have nothing to say to each other until their leader fails.  A new
- * connection would then cost two round trips for TCP and TLS, once for each
- * direction of the vote and again for the first request to the new leader.
+ * Followers exchange no messages until their leader fails.  A new connection
+ * would then cost two round trips for TCP and TLS, once for each direction of
+ * the vote and again for the first request to the new leader.
  */
 
 #include <sys/queue.h>
@@ -17,12 +18,13 @@ struct standby {
 	LIST_ENTRY(standby) entry;
 	struct route route;
 	struct stream *stream;
-	bool wanted;		/* since the last standby_close_unwanted() */
+	/* It was added or kept since the last standby_close_unwanted(). */
+	bool wanted;
 };
 
 static LIST_HEAD(standby_set, standby) standbys;
 
-/* Returns its stream, which is the caller's now. */
+/* Free the record, and hand its stream over to the caller. */
 static struct stream *
 remove_standby(struct standby *standby)
 {
@@ -34,9 +36,9 @@ remove_standby(struct standby *standby)
 }
 
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	(void)half;
+	(void)half_closed;
 	stream_close(remove_standby(arg));
 }
 
@@ -89,7 +91,7 @@ standby_keep(const struct route *route)
 	return standby != NULL;
 }
 
-/* One that is not connected yet may be waiting to repeat a lost packet. */
+/* Skip a standby that is still connecting: it may be waiting to retransmit. */
 struct stream *
 standby_take(const struct route *route)
 {

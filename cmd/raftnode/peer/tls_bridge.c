@@ -1,7 +1,7 @@
 /*
- * tls_bridge: libraft writes its messages to a descriptor itself, where they cannot be
- * encrypted.  So for TCP it gets one of a pair of sockets, and what it writes is passed
- * on to a stream.  When either side ends, both do.
+ * tls_bridge: libraft writes its messages to a descriptor itself, where they
+ * cannot be encrypted.  So for TCP it gets one of a pair of sockets, and what
+ * it writes is passed on to a stream.  When either side ends, both do.
  */
 
 #include <sys/queue.h>
@@ -22,10 +22,10 @@ static LIST_HEAD(bridge_set, bridge) bridges = LIST_HEAD_INITIALIZER(bridges);
 static void
 on_message(void *arg, const unsigned char *data, size_t len)
 {
-	struct bridge *b = arg;
+	struct bridge *bridge = arg;
 
-	(void)stream_write(b->far, data, len);
-	stream_pause(b->near, stream_unsent(b->far) > 0);
+	(void)stream_write(bridge->far, data, len);
+	stream_pause(bridge->near, stream_unsent(bridge->far) > 0);
 }
 
 static void
@@ -35,19 +35,19 @@ on_drained(void *arg)
 }
 
 static void
-on_ended(void *arg, bool half)
+on_ended(void *arg, bool half_closed)
 {
-	struct bridge *b = arg;
+	struct bridge *bridge = arg;
 
-	(void)half;
-	stream_close(b->near);
-	stream_close(b->far);
-	LIST_REMOVE(b, entry);
-	free(b);
+	(void)half_closed;
+	stream_close(bridge->near);
+	stream_close(bridge->far);
+	LIST_REMOVE(bridge, entry);
+	free(bridge);
 }
 
 static void
-on_answer(void *arg, const unsigned char *data, size_t len)
+on_unexpected_data(void *arg, const unsigned char *data, size_t len)
 {
 	(void)data;
 	(void)len;
@@ -57,33 +57,34 @@ on_answer(void *arg, const unsigned char *data, size_t len)
 int
 bridge_open(struct stream *far, uint64_t to)
 {
-	static const struct stream_owner near_owner = { on_message, on_ended, NULL },
-	    far_owner = { on_answer, on_ended, on_drained };
-	struct bridge *b = malloc(sizeof(*b));
+	static const struct stream_owner near_owner = { on_message, on_ended,
+	    NULL }, far_owner = { on_unexpected_data, on_ended, on_drained };
+	struct bridge *bridge = malloc(sizeof(*bridge));
 	int pair[2];
 
-	if (b == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK,
-	    0, pair) == -1) {
+	if (bridge == NULL ||
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0,
+	    pair) == -1) {
 		stream_close(far);
-		free(b);
+		free(bridge);
 		return -1;
 	}
-	*b = (struct bridge){ .near = stream_open(pair[0], STREAM_CALL, false, false),
-	    .far = far, .to = to };
-	stream_own(b->near, &near_owner, b);
-	stream_own(far, &far_owner, b);
-	LIST_INSERT_HEAD(&bridges, b, entry);
+	*bridge = (struct bridge){ .near = stream_open(pair[0], STREAM_CALL,
+	    false, false), .far = far, .to = to };
+	stream_own(bridge->near, &near_owner, bridge);
+	stream_own(far, &far_owner, bridge);
+	LIST_INSERT_HEAD(&bridges, bridge, entry);
 	return pair[1];
 }
 
 static struct bridge *
 find_bridge(uint64_t to)
 {
-	struct bridge *b = LIST_FIRST(&bridges);
+	struct bridge *bridge = LIST_FIRST(&bridges);
 
-	while (b != NULL && b->to != to)
-		b = LIST_NEXT(b, entry);
-	return b;
+	while (bridge != NULL && bridge->to != to)
+		bridge = LIST_NEXT(bridge, entry);
+	return bridge;
 }
 
 bool
@@ -93,10 +94,10 @@ bridge_exists(uint64_t to)
 }
 
 void
-bridge_hurry(uint64_t to)
+bridge_forward_now(uint64_t to)
 {
-	struct bridge *b = find_bridge(to);
+	struct bridge *bridge = find_bridge(to);
 
-	if (b != NULL)
-		stream_read_now(b->near);
+	if (bridge != NULL)
+		stream_read_now(bridge->near);
 }

@@ -17,11 +17,11 @@
 
 #include "inside.h"
 
-#define RETRY_MS	50
-/* nodes that share a counter only reconnect too often */
-#define ENDS		251
+#define RETRY_MS		50
+/* Two nodes may share a counter, which only causes extra reconnects. */
+#define DISCONNECT_COUNTERS	251
 
-struct line {
+struct connection {
 	uv_pipe_t pipe;		/* must be first: libraft frees it */
 	uint64_t to;
 };
@@ -39,8 +39,8 @@ static LIST_HEAD(attempt_set,
     attempt) attempts = LIST_HEAD_INITIALIZER(attempts);
 static raft_uv_transport_close_cb close_cb;
 static struct raft_uv_transport transport;
-static struct raft_io real;
-static unsigned int ends[ENDS];
+static struct raft_io real_io;
+static unsigned int disconnects[DISCONNECT_COUNTERS];
 
 static void
 on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
@@ -55,15 +55,15 @@ on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
 static void
 on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
 {
-	const struct peers *p = transport.impl;
-	uint64_t to = ((struct line *)stream)->to;
+	const struct peers *peers = transport.impl;
+	uint64_t to = ((struct connection *)stream)->to;
 
 	(void)b;
 	if (nread >= 0)
 		return;
 	(void)uv_read_stop(stream);
-	ends[to % ENDS]++;
-	consensus_on_disconnect(p->consensus, to);
+	disconnects[to % DISCONNECT_COUNTERS]++;
+	consensus_on_disconnect(peers->consensus, to);
 }
 
 /*
@@ -80,84 +80,84 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 
 	call_find_address(transport.impl, m.server_id, address);
 	(void)snprintf(label, sizeof(label), "%s %u", address,
-	    ends[m.server_id % ENDS]);
+	    disconnects[m.server_id % DISCONNECT_COUNTERS]);
 	m.server_address = label;
-	rv = real.send(io, req, &m, cb);
-	bridge_hurry(m.server_id);
+	rv = real_io.send(io, req, &m, cb);
+	bridge_forward_now(m.server_id);
 	return rv;
 }
 
 void
-transport_wrap(struct raft_io *io)
+transport_wrap_io(struct raft_io *io)
 {
 	raft_uv_set_connect_retry_delay(io, RETRY_MS);
-	real = *io;
+	real_io = *io;
 	io->send = io_send;
 }
 
 static void
-attempt_free(uv_handle_t *h)
+free_attempt(uv_handle_t *h)
 {
 	free(h->data);
 }
 
 static void
-attempt_end(struct attempt *a, int status)
+finish_attempt(struct attempt *attempt, int status)
 {
-	uv_pipe_t *pipe = a->pipe;
+	uv_pipe_t *pipe = attempt->pipe;
 
-	LIST_REMOVE(a, entry);
+	LIST_REMOVE(attempt, entry);
 	if (status != 0 && pipe != NULL) {
 		uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
 		pipe = NULL;
 	}
 	if (pipe != NULL)
 		(void)uv_read_start((uv_stream_t *)pipe, on_alloc, on_read);
-	a->cb(a->req, (struct uv_stream_s *)pipe, status);
-	uv_close((uv_handle_t *)&a->timer, attempt_free);
+	attempt->cb(attempt->req, (struct uv_stream_s *)pipe, status);
+	uv_close((uv_handle_t *)&attempt->timer, free_attempt);
 }
 
 static void
 on_attempt(uv_timer_t *t)
 {
-	struct attempt *a = t->data;
+	struct attempt *attempt = t->data;
 
-	attempt_end(a, a->pipe == NULL ? RAFT_NOCONNECTION : 0);
+	finish_attempt(attempt, attempt->pipe == NULL ? RAFT_NOCONNECTION : 0);
 }
 
 static uv_pipe_t *
-open_line(const struct peers *p, uint64_t to)
+open_connection(const struct peers *peers, uint64_t to)
 {
-	int fd = call_raft(p, to);
-	struct line *line;
+	int fd = call_open_raft_socket(peers, to);
+	struct connection *connection;
 
 	if (fd == -1)
 		return NULL;
-	if ((line = calloc(1, sizeof(*line))) == NULL ||
-	    uv_pipe_init(p->loop, &line->pipe, 0) != 0 ||
-	    uv_pipe_open(&line->pipe, fd) != 0)
+	if ((connection = calloc(1, sizeof(*connection))) == NULL ||
+	    uv_pipe_init(peers->loop, &connection->pipe, 0) != 0 ||
+	    uv_pipe_open(&connection->pipe, fd) != 0)
 		node_die(EX_OSERR, "out of memory");
-	line->to = to;
-	return &line->pipe;
+	connection->to = to;
+	return &connection->pipe;
 }
 
 static int
 transport_connect(struct raft_uv_transport *t, struct raft_uv_connect *req,
     raft_id id, const char *address, raft_uv_connect_cb cb)
 {
-	struct peers *p = t->impl;
-	struct attempt *a = calloc(1, sizeof(*a));
+	struct peers *peers = t->impl;
+	struct attempt *attempt = calloc(1, sizeof(*attempt));
 
 	(void)address;
-	if (a == NULL)
+	if (attempt == NULL)
 		return RAFT_NOMEM;
-	a->req = req;
-	a->cb = cb;
-	a->pipe = open_line(p, id);
-	LIST_INSERT_HEAD(&attempts, a, entry);
-	(void)uv_timer_init(p->loop, &a->timer);
-	a->timer.data = a;
-	(void)uv_timer_start(&a->timer, on_attempt, 0, 0);
+	attempt->req = req;
+	attempt->cb = cb;
+	attempt->pipe = open_connection(peers, id);
+	LIST_INSERT_HEAD(&attempts, attempt, entry);
+	(void)uv_timer_init(peers->loop, &attempt->timer);
+	attempt->timer.data = attempt;
+	(void)uv_timer_start(&attempt->timer, on_attempt, 0, 0);
 	return 0;
 }
 
@@ -170,7 +170,7 @@ transport_init(struct raft_uv_transport *t, raft_id id, const char *address)
 	return 0;
 }
 
-/* Who connects is heard by receive.c, not by libraft. */
+/* libraft accepts no connections; peer.c and receive.c handle them. */
 static int
 transport_listen(struct raft_uv_transport *t, raft_uv_accept_cb cb)
 {
@@ -189,25 +189,25 @@ on_transport_closed(uv_timer_t *timer)
 static void
 transport_close(struct raft_uv_transport *t, raft_uv_transport_close_cb cb)
 {
-	struct peers *p = t->impl;
+	struct peers *peers = t->impl;
 	uv_timer_t *timer = malloc(sizeof(*timer));
-	struct attempt *a;
+	struct attempt *attempt;
 
-	while ((a = LIST_FIRST(&attempts)) != NULL)
-		attempt_end(a, RAFT_CANCELED);
+	while ((attempt = LIST_FIRST(&attempts)) != NULL)
+		finish_attempt(attempt, RAFT_CANCELED);
 	if (timer == NULL)
 		node_die(EX_OSERR, "out of memory");
 	close_cb = cb;
-	(void)uv_timer_init(p->loop, timer);
+	(void)uv_timer_init(peers->loop, timer);
 	(void)uv_timer_start(timer, on_transport_closed, 0, 0);
 }
 
 struct raft_uv_transport *
-peer_transport(struct peers *p)
+peer_init_transport(struct peers *peers)
 {
 	transport = (struct raft_uv_transport){
 		.version = 1,
-		.impl = p,
+		.impl = peers,
 		.init = transport_init,
 		.listen = transport_listen,
 		.connect = transport_connect,

@@ -382,7 +382,7 @@ answer_peer(const struct request *request)
 {
 	struct buf buf = { 0 };
 
-	if (peer_answer(&request->conn->node->peers, request->argv,
+	if (peer_answer_question(&request->conn->node->peers, request->argv,
 	    request->argc, &buf))
 		conn_reply_buf(request->conn, &buf);
 	else

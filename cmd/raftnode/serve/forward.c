@@ -235,7 +235,7 @@ on_uplink_ended(struct call *call, const char *why)
 static void
 close_uplink(struct forwarder *fw, const char *why)
 {
-	call_end(&fw->uplink);
+	call_close(&fw->uplink);
 	on_uplink_ended(&fw->uplink, why);
 }
 
@@ -352,7 +352,7 @@ static bool
 is_overdue(const struct node *node, const struct forward *oldest, int64_t now)
 {
 	struct forwarder *fw = node->forwarder;
-	int64_t silent_ns = now - MAX(oldest->sent_ns, fw->uplink.heard_ns);
+	int64_t silent_ns = now - MAX(oldest->sent_ns, fw->uplink.received_ns);
 
 	/* A quick answer costs no system call. */
 	if (silent_ns > SLOW_ANSWER_NS && makes_progress(node, oldest))
@@ -374,7 +374,8 @@ check_uplink(const struct node *node, uint64_t leader, int64_t now)
 	if (oldest == NULL)
 		check_idle_uplink(fw, leader, now);
 	else if (fw->uplink.to != leader &&
-	    now - fw->uplink.heard_ns >= node->options.election_ms * 1000000 &&
+	    now - fw->uplink.received_ns >=
+	    node->options.election_ms * 1000000 &&
 	    consensus_silence_ms(node->consensus, fw->uplink.to) >=
 	    node->options.election_ms)
 		close_uplink(fw, "leader_changed");
@@ -398,7 +399,7 @@ send_held(struct node *node, uint64_t leader, int64_t now)
 		fw->uplink.to = leader;
 		fw->opened_ns = now;
 		fw->retry_ns = now;
-		if (!call_begin(&fw->uplink, &node->peers, leader))
+		if (!call_open(&fw->uplink, &node->peers, leader))
 			fw->retry_ns += RETRY_NS;
 	}
 	if (fw->uplink.stream == NULL || fw->uplink.to != leader ||

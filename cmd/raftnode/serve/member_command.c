@@ -42,7 +42,7 @@ finish_remote_change(struct remote_change *remote, const char *error)
 	if (error != NULL)
 		slot_reply_error(remote->slot, error);
 	remote->slot = NULL;
-	call_end(&remote->call);
+	call_close(&remote->call);
 	buf_release(&remote->request);
 }
 
@@ -102,7 +102,7 @@ forward_change(struct node *node, const struct request *request)
 	    .ended = on_ended }, .slot = slot,
 	    .until = mono_after(ms * 1000000) };
 	forward_encode(request, &remote->request);
-	if (call_begin(&remote->call, &node->peers, leader))
+	if (call_open(&remote->call, &node->peers, leader))
 		call_ask(&remote->call, "LEVEL", FSM_LEVEL, 0);
 	else
 		finish_remote_change(remote, FORWARD_UNREACHABLE);

@@ -66,7 +66,7 @@ static void
 on_answer(struct call *call, const unsigned char *data, size_t len)
 {
 	struct member *member = (struct member *)call;
-	int64_t number = call_number(data, len);
+	int64_t number = call_parse_number(data, len);
 	enum topic topic = member->asked[0];
 
 	if (member->pending_cnt == 0)
@@ -88,7 +88,7 @@ on_ended(struct call *call, const char *why)
 static void
 reset_member(struct member *member)
 {
-	call_end(&member->call);
+	call_close(&member->call);
 	memset(member, 0, sizeof(*member));
 	member->call.answer = on_answer;
 	member->call.ended = on_ended;
@@ -100,7 +100,7 @@ ask_member(struct node *node, struct member *member, enum topic topic)
 	member->answer[topic] = 0;
 	if (member->pending_cnt == TOPICS ||
 	    (member->call.stream == NULL &&
-	    !call_begin(&member->call, &node->peers, member->id)))
+	    !call_open(&member->call, &node->peers, member->id)))
 		return;
 	call_ask(&member->call, words[topic], FSM_LEVEL, 0);
 	member->asked[member->pending_cnt++] = topic;

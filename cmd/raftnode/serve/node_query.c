@@ -30,7 +30,7 @@ static void
 finish_query(struct node_query *query)
 {
 	queries_cnt--;
-	call_end(&query->call);
+	call_close(&query->call);
 	uv_close((uv_handle_t *)&query->timer, on_closed);
 }
 
@@ -82,7 +82,7 @@ node_query_start(struct node *node, struct conn *conn, uint64_t to, uint64_t ms,
 	query->call.ended = on_ended;
 	(void)uv_timer_init(node->loop, &query->timer);
 	query->timer.data = query;
-	if (!call_begin(&query->call, &node->peers, to)) {
+	if (!call_open(&query->call, &node->peers, to)) {
 		on_ended(&query->call, "no connection");
 		return;
 	}

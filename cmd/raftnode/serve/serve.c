@@ -82,8 +82,8 @@ serve_open(struct node *node)
 	    .links = node->options.links,
 	    .heartbeat_ms = node->options.heartbeat_ms,
 	    .guest = on_peer_port_client, .arg = node };
-	disk_open(&node->disk, peer_transport(&node->peers), &host.disk);
-	peer_host(&node->peers, &host);
+	disk_open(&node->disk, peer_init_transport(&node->peers), &host.disk);
+	peer_init_callbacks(&node->peers, &host);
 	node->consensus = node->peers.consensus = consensus_open(&host);
 	on_restored(node);
 	disk_prepare(&node->disk, node->consensus);
@@ -96,7 +96,7 @@ on_periodic_timer(uv_timer_t *t)
 
 	disk_sweep(&node->disk);
 	stream_sweep();
-	peer_sweep(&node->peers);
+	peer_run_periodic(&node->peers);
 	conn_close_stalled(node);
 	survey_query_members(node);
 	script_txn_stop_hung_runner(node);
