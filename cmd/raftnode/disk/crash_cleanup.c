@@ -1,25 +1,24 @@
 /*
- * crash_cleanup: what a crash leaves in the log's directory.  libraft 0.22.1
- * changes its log in several steps, and does not load a log that it left
- * half-way: healthy nodes would never start again.  So the last steps are done
- * here, before it looks.  All that is deleted is of no use to anybody:
+ * crash_cleanup: finish the changes to the log that a crash has interrupted.
+ * libraft 0.22.1 changes its log in several steps, and refuses to load a
+ * half-changed one.  There are three cases.
  *
- * First start: the log's first entry is written after the term.  As long as the
- * cluster file says `new`, this node has neither voted nor stored anything for
- * others, so the first start begins again from nothing.  Snapshot from a
- * leader: it is written first, the old log is deleted later.  A snapshot is
- * written only after all segments in use were closed.  One that this node took
- * itself therefore lies within the closed segments.  If these end before the
- * snapshot, it was sent, and it has all that they have.  They must go: the
- * entries of open segments follow the snapshot, and libraft would number them
- * as if they followed the closed ones.  Entries taken back: the segment in
- * which the cut lies is written again, shorter; then the long one and all later
- * ones are deleted.  A crash leaves both, or a gap where the cut is;
- * end_file_record_truncation() has noted the cut before.  What lies behind the
- * cut contradicts a leader's log, so it was never committed.  Nothing new lies
- * there: libraft writes on only after the old segments are gone from the disk.
+ * The first start writes the term before the first entry.  While the cluster
+ * file says "new", the node has neither voted nor acknowledged anything, so it
+ * starts from nothing again.
  *
- * A gap anywhere else is damage, and left for libraft to refuse.
+ * A leader's snapshot is written before the old log is deleted.  A node's own
+ * snapshot always lies within its closed segments.  So if these end before the
+ * snapshot, it came from a leader and replaces them.  They must be deleted, or
+ * libraft would number the open segments as if they followed the closed ones.
+ *
+ * A truncation writes a shorter copy of one segment, then deletes the original
+ * and all later ones.  A crash leaves both copies, or a gap at the index that
+ * end_file_record_truncation() has recorded.  The entries after that index
+ * conflict with a leader's log, so they were never committed.  No new entries
+ * are among them, because libraft appends only once the old segments are gone.
+ *
+ * Any other gap is damage, which libraft refuses.
  */
 
 #include <dirent.h>
@@ -43,16 +42,16 @@ struct segment {
 };
 
 struct files {
-	struct segment *segments;	/* the closed ones, in order */
+	struct segment *segments;	/* The closed segments, sorted. */
 	size_t cnt;
-	uint64_t term, index;	/* of the newest snapshot */
-	uint64_t older;		/* the index of the one before; 0: none */
+	uint64_t term, index;	/* These identify the newest snapshot. */
+	uint64_t older;		/* The previous snapshot's index, or 0. */
 };
 
-static char needed[NAME_MAX + 1];	/* for clear_needed_snapshot() */
+static char needed_snapshot[NAME_MAX + 1];
 
 static int
-by_first(const void *a, const void *b)
+compare_segments(const void *a, const void *b)
 {
 	const struct segment *x = a, *y = b;
 
@@ -62,20 +61,20 @@ by_first(const void *a, const void *b)
 }
 
 static void
-add_segment(struct files *f, const struct segment *s)
+add_segment(struct files *files, const struct segment *s)
 {
-	struct segment *more = reallocarray(f->segments, f->cnt + 1,
+	struct segment *more = reallocarray(files->segments, files->cnt + 1,
 	    sizeof(*more));
 
 	if (more == NULL)
 		err(EX_OSERR, NULL);
-	f->segments = more;
-	f->segments[f->cnt++] = *s;
+	files->segments = more;
+	files->segments[files->cnt++] = *s;
 }
 
-/* Is this cnt numbers with a hyphen between them, and nothing else? */
+/* Parse exactly cnt numbers separated by hyphens, or return false. */
 static bool
-numbers(const char *text, uint64_t v[], int cnt)
+parse_numbers(const char *text, uint64_t numbers[], int cnt)
 {
 	char *end;
 	int i;
@@ -83,7 +82,7 @@ numbers(const char *text, uint64_t v[], int cnt)
 	for (i = 0; i < cnt; i++, text = end + 1) {
 		if (*text < '0' || *text > '9')
 			return false;
-		v[i] = strtoull(text, &end, 10);
+		numbers[i] = strtoull(text, &end, 10);
 		if (*end != (i + 1 < cnt ? '-' : '\0'))
 			return false;
 	}
@@ -91,84 +90,87 @@ numbers(const char *text, uint64_t v[], int cnt)
 }
 
 /*
- * FIRST-END is a closed segment, snapshot-TERM-INDEX-TIME has a .meta beside.
+ * A closed segment is named FIRST-END, and a snapshot snapshot-TERM-INDEX-TIME.
  */
 static void
-look_at(const char *name, struct files *f)
+classify_file(const char *name, struct files *files)
 {
 	struct segment s = { 0 };
-	uint64_t v[3];
+	uint64_t numbers[3];
 
-	if (numbers(name, v, 2) &&
+	if (parse_numbers(name, numbers, 2) &&
 	    strlcpy(s.name, name, sizeof(s.name)) < sizeof(s.name)) {
-		s.first = v[0];
-		s.end = v[1];
-		add_segment(f, &s);
+		s.first = numbers[0];
+		s.end = numbers[1];
+		add_segment(files, &s);
 	}
-	if (strncmp(name, "snapshot-", 9) != 0 || !numbers(name + 9, v, 3))
+	if (strncmp(name, "snapshot-", 9) != 0 ||
+	    !parse_numbers(name + 9, numbers, 3))
 		return;
-	if (v[0] > f->term || (v[0] == f->term && v[1] > f->index)) {
-		f->older = f->index;
-		f->term = v[0];
-		f->index = v[1];
-		(void)strlcpy(needed, name, sizeof(needed));
-	} else if (v[1] > f->older) {
-		f->older = v[1];
+	if (numbers[0] > files->term ||
+	    (numbers[0] == files->term && numbers[1] > files->index)) {
+		files->older = files->index;
+		files->term = numbers[0];
+		files->index = numbers[1];
+		(void)strlcpy(needed_snapshot, name, sizeof(needed_snapshot));
+	} else if (numbers[1] > files->older) {
+		files->older = numbers[1];
 	}
 }
 
 static void
-look(const struct disk *d, struct files *f)
+scan_log_dir(const struct disk *disk, struct files *files)
 {
-	const struct dirent *e;
-	DIR *dir = opendir(d->log_dir);
+	const struct dirent *file;
+	DIR *dir = opendir(disk->log_dir);
 
 	if (dir == NULL)
-		err(exit_status(errno), "%s", d->log_dir);
-	while (errno = 0, (e = readdir(dir)) != NULL)
-		look_at(e->d_name, f);
+		err(exit_status(errno), "%s", disk->log_dir);
+	while (errno = 0, (file = readdir(dir)) != NULL)
+		classify_file(file->d_name, files);
 	if (errno != 0)
-		err(exit_status(errno), "%s", d->log_dir);
+		err(exit_status(errno), "%s", disk->log_dir);
 	(void)closedir(dir);
-	if (f->cnt > 0)
-		qsort(f->segments, f->cnt, sizeof(f->segments[0]), by_first);
+	if (files->cnt > 0)
+		qsort(files->segments, files->cnt, sizeof(files->segments[0]),
+		    compare_segments);
 }
 
 static void
-delete(const struct disk *d, const char *name, const char *why)
+delete_file(const struct disk *disk, const char *name, const char *why)
 {
-	if (fsdur_unlink(d->log_fd, name) == -1) {
+	if (fsdur_unlink(disk->log_fd, name) == -1) {
 		if (errno == ENOENT)
 			return;
-		err(exit_status(errno), "%s/%s", d->log_dir, name);
+		err(exit_status(errno), "%s/%s", disk->log_dir, name);
 	}
 	log_info("cleared file=%s why=%s", name, why);
 }
 
-/* The last ones first: should we crash, the rest still tells of the cut. */
+/* Delete backwards, so that the truncation is found again after a crash. */
 static void
-delete_after(const struct disk *d, const struct files *f,
+delete_segments_after(const struct disk *disk, const struct files *files,
     uint64_t last, const char *why)
 {
 	size_t i;
 
-	for (i = f->cnt; i-- > 0;)
-		if (f->segments[i].end > last)
-			delete(d, f->segments[i].name, why);
+	for (i = files->cnt; i-- > 0;)
+		if (files->segments[i].end > last)
+			delete_file(disk, files->segments[i].name, why);
 }
 
 /*
- * Where entries were being taken back: the last one that stays; or UINT64_MAX.
+ * Return the last index to keep, or UINT64_MAX if no truncation was under way.
  */
 static uint64_t
-find_cut(const struct files *f, uint64_t noted_end)
+find_interrupted_truncation(const struct files *files, uint64_t noted_end)
 {
-	const struct segment *s = f->segments;
-	uint64_t end = f->index;
+	const struct segment *s = files->segments;
+	uint64_t end = files->index;
 	size_t i;
 
-	for (i = 0; i < f->cnt; i++) {
-		if (i + 1 < f->cnt && s[i].first == s[i + 1].first)
+	for (i = 0; i < files->cnt; i++) {
+		if (i + 1 < files->cnt && s[i].first == s[i + 1].first)
 			return s[i].end;
 		if (end != 0 && s[i].first > end + 1)
 			return end == noted_end ? end : UINT64_MAX;
@@ -179,31 +181,37 @@ find_cut(const struct files *f, uint64_t noted_end)
 }
 
 void
-clear_leftovers(const struct disk *d)
+cleanup_after_crash(const struct disk *disk)
 {
-	struct files f = { 0 };
+	struct files files = { 0 };
 
-	look(d, &f);
-	if (d->cluster.state == CLUSTER_NEW) {
-		delete_after(d, &f, 0, "first_start");
-		delete(d, "metadata1", "first_start");
-		delete(d, "metadata2", "first_start");
-	} else if (f.cnt > 0 && f.segments[f.cnt - 1].end < f.index) {
-		delete_after(d, &f, 0, "in_snapshot");
+	scan_log_dir(disk, &files);
+	if (disk->cluster.state == CLUSTER_NEW) {
+		delete_segments_after(disk, &files, 0, "first_start");
+		delete_file(disk, "metadata1", "first_start");
+		delete_file(disk, "metadata2", "first_start");
+	} else if (files.cnt > 0 &&
+	    files.segments[files.cnt - 1].end < files.index) {
+		delete_segments_after(disk, &files, 0, "in_snapshot");
 	} else {
-		delete_after(d, &f, find_cut(&f,
-		    consensus_get_noted_log_end(d->consensus)), "taken_back");
+		delete_segments_after(disk, &files,
+		    find_interrupted_truncation(&files,
+		    consensus_get_noted_log_end(disk->consensus)),
+		    "taken_back");
 	}
-	/* The snapshot before and the log after it can replace the newest. */
-	if (f.older == f.index || (f.cnt > 0 &&
-	    f.segments[0].first <= f.older + 1 &&
-	    f.segments[f.cnt - 1].end >= f.index))
-		needed[0] = '\0';
-	free(f.segments);
+	/*
+	 * The newest snapshot is not needed if the previous one and the log
+	 * cover it.
+	 */
+	if (files.older == files.index || (files.cnt > 0 &&
+	    files.segments[0].first <= files.older + 1 &&
+	    files.segments[files.cnt - 1].end >= files.index))
+		needed_snapshot[0] = '\0';
+	free(files.segments);
 }
 
 const char *
-clear_needed_snapshot(void)
+cleanup_get_needed_snapshot(void)
 {
-	return needed[0] == '\0' ? NULL : needed;
+	return needed_snapshot[0] == '\0' ? NULL : needed_snapshot;
 }

@@ -50,7 +50,7 @@ read_segment(int fd, struct buf *content)
 	return 0;
 }
 
-/* Returns 0 or -1. */
+/* Save the content as damaged-TIME-SEGMENT.  Return 0, or -1 with errno. */
 static int
 write_copy(const struct disk *disk, const char *segment,
     const struct buf *content)
@@ -103,7 +103,8 @@ is_open_segment(const struct dirent *file)
 
 /* Read the segment into the empty buffer. */
 static struct segment_end
-examine(const struct disk *disk, const char *segment, struct buf *content)
+inspect_segment(const struct disk *disk, const char *segment,
+    struct buf *content)
 {
 	int fd = openat(disk->log_fd, segment, O_RDONLY | O_CLOEXEC);
 
@@ -114,7 +115,8 @@ examine(const struct disk *disk, const char *segment, struct buf *content)
 }
 
 static void
-resize(const struct disk *disk, const char *segment, size_t len, bool sync)
+resize_segment(const struct disk *disk, const char *segment, size_t len,
+    bool sync)
 {
 	int fd = openat(disk->log_fd, segment, O_WRONLY | O_CLOEXEC);
 
@@ -126,13 +128,13 @@ resize(const struct disk *disk, const char *segment, size_t len, bool sync)
 
 /* Add the zeros that libraft needs.  Returns false for a truncated segment. */
 static bool
-pad(const struct disk *disk, const char *segment)
+pad_segment(const struct disk *disk, const char *segment)
 {
 	struct buf content = { 0 };
-	struct segment_end end = examine(disk, segment, &content);
+	struct segment_end end = inspect_segment(disk, segment, &content);
 
 	if (end.loadable_len > content.len)
-		resize(disk, segment, end.loadable_len, false);
+		resize_segment(disk, segment, end.loadable_len, false);
 	buf_release(&content);
 	return !end.is_truncated;
 }
@@ -141,23 +143,24 @@ static void
 add_to_preview(const struct disk *disk, const char *segment)
 {
 	struct buf content = { 0 };
-	struct segment_end end = examine(disk, segment, &content);
+	struct segment_end end = inspect_segment(disk, segment, &content);
 
 	preview_add(disk, segment, content.data, content.len, end.loadable_len);
 	buf_release(&content);
 }
 
 static void
-cut(const struct disk *disk, const char *segment, bool follows_gap)
+back_up_and_truncate(const struct disk *disk, const char *segment,
+    bool follows_gap)
 {
 	struct buf content = { 0 };
-	struct segment_end end = examine(disk, segment, &content);
+	struct segment_end end = inspect_segment(disk, segment, &content);
 
 	if (!segment_is_unused(content.data, content.len) &&
 	    write_copy(disk, segment, &content) == -1)
 		err(exit_status(errno), "%s/%s: cannot keep a copy",
 		    disk->log_dir, segment);
-	resize(disk, segment, follows_gap ? 0 : end.loadable_len, true);
+	resize_segment(disk, segment, follows_gap ? 0 : end.loadable_len, true);
 	buf_release(&content);
 }
 
@@ -175,7 +178,7 @@ end_log_at(struct disk *disk, struct dirent *files[], int cnt, int gap)
 	} else if (disk->cluster.state == CLUSTER_RECOVERING) {
 		/* Backwards, so that the gap is found again after a crash. */
 		for (int i = cnt - 1; i >= gap; i--)
-			cut(disk, files[i]->d_name, i > gap);
+			back_up_and_truncate(disk, files[i]->d_name, i > gap);
 	} else {
 		refuse_start(disk, files[gap]->d_name);
 	}
@@ -190,7 +193,7 @@ damaged_prepare_segments(struct disk *disk)
 
 	if (cnt == -1)
 		err(exit_status(errno), "%s", disk->log_dir);
-	while (whole < cnt && pad(disk, files[whole]->d_name))
+	while (whole < cnt && pad_segment(disk, files[whole]->d_name))
 		whole++;
 	if (whole < cnt)
 		end_log_at(disk, files, cnt, whole);

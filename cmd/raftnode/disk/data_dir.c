@@ -1,9 +1,8 @@
 /*
- * data_dir: is this data ours, and all of it?  The log's directory bears a
- * mark that is made once, before the first start is noted in the cluster file.
- * A node that has started and finds no mark has lost its log: it may have
- * voted, and must not do so again.
- * Nor if it has lost the end of it: consensus/log_end_file.c.
+ * data_dir: open and lock the node's directory, and check that the log is its
+ * own.  The file "owner" is written before the first start is recorded in the
+ * cluster file.  A started node without it has lost its log and its votes, and
+ * must not run again.  consensus/log_end_file.c detects a partial loss.
  */
 
 #include <sys/file.h>
@@ -29,24 +28,24 @@
 #include "lib/service/log.h"
 
 void
-data_own(void *arg)
+data_dir_write_owner(void *arg)
 {
-	const struct disk *d = arg;
+	const struct disk *disk = arg;
 	char text[CLUSTER_OWNER_LEN];
-	int len = cluster_format_owner(&d->cluster, text);
+	int len = cluster_format_owner(&disk->cluster, text);
 
-	if (share_write(d->log_fd, "owner", text, (size_t)len, 0600,
+	if (share_write(disk->log_fd, "owner", text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
-		err(exit_status(errno), "%s/owner", d->log_dir);
+		err(exit_status(errno), "%s/owner", disk->log_dir);
 }
 
 void
-data_started(void *arg)
+data_dir_mark_started(void *arg)
 {
-	struct disk *d = arg;
+	struct disk *disk = arg;
 
-	d->cluster.state = CLUSTER_STARTED;
-	if (cluster_write(d->dir, &d->cluster) == -1)
+	disk->cluster.state = CLUSTER_STARTED;
+	if (cluster_write(disk->dir, &disk->cluster) == -1)
 		node_die(exit_status(errno), strerror(errno));
 }
 
@@ -55,83 +54,88 @@ data_started(void *arg)
  * For such a hint the newest list is good enough, committed or not.
  */
 static void
-note_members(struct disk *d)
+record_members(struct disk *disk)
 {
-	struct cluster now = d->cluster;
-	struct consensus_members m;
-	struct consensus_status s;
+	struct cluster updated = disk->cluster;
+	struct consensus_members members;
+	struct consensus_status status;
 
-	consensus_get_members(d->consensus, false, &m);
-	consensus_get_status(d->consensus, &s);
-	if (now.state != CLUSTER_STARTED || m.cnt == 0 || s.joining)
+	consensus_get_members(disk->consensus, false, &members);
+	consensus_get_status(disk->consensus, &status);
+	if (updated.state != CLUSTER_STARTED || members.cnt == 0 ||
+	    status.joining)
 		return;
-	memset(now.voters, 0, sizeof(now.voters));
-	memset(now.addresses, 0, sizeof(now.addresses));
-	now.voters_cnt = m.cnt;
-	for (size_t i = 0; i < m.cnt; i++) {
-		now.voters[i] = m.list[i].id;
-		if (strncmp(m.list[i].address, "tcp:", 4) == 0)
-			(void)strlcpy(now.addresses[i], m.list[i].address,
-			    CLUSTER_ADDRESS_MAX);
+	memset(updated.voters, 0, sizeof(updated.voters));
+	memset(updated.addresses, 0, sizeof(updated.addresses));
+	updated.voters_cnt = members.cnt;
+	for (size_t i = 0; i < members.cnt; i++) {
+		updated.voters[i] = members.list[i].id;
+		if (strncmp(members.list[i].address, "tcp:", 4) == 0)
+			(void)strlcpy(updated.addresses[i],
+			    members.list[i].address, CLUSTER_ADDRESS_MAX);
 	}
-	if ((memcmp(now.voters, d->cluster.voters, sizeof(now.voters)) != 0 ||
-	    memcmp(now.addresses, d->cluster.addresses,
-	    sizeof(now.addresses)) != 0) && cluster_write(d->dir, &now) == 0)
-		d->cluster = now;
+	if ((memcmp(updated.voters, disk->cluster.voters,
+	    sizeof(updated.voters)) != 0 ||
+	    memcmp(updated.addresses, disk->cluster.addresses,
+	    sizeof(updated.addresses)) != 0) &&
+	    cluster_write(disk->dir, &updated) == 0)
+		disk->cluster = updated;
 }
 
 /*
- * The next start needs the cluster file.  On a full disk, a later call writes
- * it.
+ * Restore a deleted cluster file, which the next start needs.  If the disk is
+ * full, a later call tries again.
  */
 void
-data_sweep(struct disk *d)
+data_dir_update_cluster_file(struct disk *disk)
 {
-	struct cluster there;
+	struct cluster on_disk;
 
-	if (cluster_read(d->dir, d->id, &there) == -1 && errno == ENOENT &&
-	    cluster_write(d->dir, &d->cluster) == 0)
+	if (cluster_read(disk->dir, disk->id, &on_disk) == -1 &&
+	    errno == ENOENT && cluster_write(disk->dir, &disk->cluster) == 0)
 		log_warn("cluster_file_restored");
-	note_members(d);
+	record_members(disk);
 }
 
 static void
-check_mark(struct disk *d)
+check_owner_file(struct disk *disk)
 {
 	char want[CLUSTER_OWNER_LEN], have[CLUSTER_OWNER_LEN] = "";
 	size_t from = 0;
-	int fd, len = cluster_format_owner(&d->cluster, want);
+	int fd, len = cluster_format_owner(&disk->cluster, want);
 	ssize_t got;
 
-	fd = openat(d->log_fd, "owner", O_RDONLY | O_CLOEXEC);
+	fd = openat(disk->log_fd, "owner", O_RDONLY | O_CLOEXEC);
 	if (fd == -1 && errno == ENOENT &&
-	    (d->cluster.state == CLUSTER_NEW ||
-	    d->cluster.state == CLUSTER_JOINING)) {
-		data_own(d);
+	    (disk->cluster.state == CLUSTER_NEW ||
+	    disk->cluster.state == CLUSTER_JOINING)) {
+		data_dir_write_owner(disk);
 		return;
 	}
 	if (fd == -1 && errno == ENOENT)
 		errx(EX_CONFIG, "%s: this node has started before, and its log "
 		    "is gone: it may have voted and must not come back as n%"
 		    PRIu64 "; bring in a new node with raftctl member add",
-		    d->log_dir, d->id);
+		    disk->log_dir, disk->id);
 	if (fd == -1 ||
 	    (got = fsdur_pread_all(fd, have, sizeof(have) - 1, 0)) == -1)
-		err(exit_status(errno), "%s/owner", d->log_dir);
+		err(exit_status(errno), "%s/owner", disk->log_dir);
 	(void)close(fd);
-	/* The log of the cluster before becomes this one's. */
-	if (d->cluster.state == CLUSTER_RECOVERING)
+	/*
+	 * A recovery adopts the old cluster's log, so ignore the cluster name.
+	 */
+	if (disk->cluster.state == CLUSTER_RECOVERING)
 		from = CLUSTER_NAME_LEN;
 	if (got != len || memcmp(want + from, have + from,
 	    (size_t)len - from) != 0)
 		errx(EX_CONFIG, "%s: this is the log of another node or "
-		    "cluster", d->log_dir);
+		    "cluster", disk->log_dir);
 }
 
 static void
-read_cluster(struct disk *d)
+read_cluster(struct disk *disk)
 {
-	if (cluster_read(d->dir, d->id, &d->cluster) == -1) {
+	if (cluster_read(disk->dir, disk->id, &disk->cluster) == -1) {
 		if (errno == ENOENT)
 			errx(EX_CONFIG,
 			    "%s/n%" PRIu64
@@ -139,34 +143,34 @@ read_cluster(struct disk *d)
 			    "member add makes it\n"
 			    "For a new cluster of one node, type: raftctl -C "
 			    "%s init -n 1",
-			    d->dir, d->id, quote_word(d->dir));
+			    disk->dir, disk->id, quote_word(disk->dir));
 		if (errno == EBADMSG)
 			errx(EX_CONFIG, "%s/n%" PRIu64 "/data/cluster: the "
 			    "file is damaged; see raft-wire(5) for its format",
-			    d->dir, d->id);
-		err(exit_status(errno), "%s/n%" PRIu64 "/data/cluster", d->dir,
-		    d->id);
+			    disk->dir, disk->id);
+		err(exit_status(errno), "%s/n%" PRIu64 "/data/cluster",
+		    disk->dir, disk->id);
 	}
-	if (d->cluster.state == CLUSTER_RETIRED)
+	if (disk->cluster.state == CLUSTER_RETIRED)
 		errx(EX_CONFIG,
 		    "n%" PRIu64
 		    ": the cluster was recovered without this node; bring in a "
 		    "new one with raftctl member add",
-		    d->id);
+		    disk->id);
 }
 
 /*
- * Files that root made would keep the owner of the directory from starting his
- * node again.  libraft makes most of them, so this process becomes the owner.
+ * When run as root, switch to the directory's owner.  Otherwise libraft would
+ * create files that keep the owner from starting the node again.
  */
 static void
-become_owner(const struct disk *d)
+become_owner(const struct disk *disk)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
 	if (geteuid() != 0 || snprintf(path, sizeof(path), "%s/n%" PRIu64
-	    "/data", d->dir, d->id) >= (int)sizeof(path) ||
+	    "/data", disk->dir, disk->id) >= (int)sizeof(path) ||
 	    stat(path, &st) == -1 || st.st_uid == 0)
 		return;
 	if (setgroups(0, NULL) == -1 || setgid(st.st_gid) == -1 ||
@@ -176,29 +180,30 @@ become_owner(const struct disk *d)
 }
 
 void
-data_open(struct disk *d)
+data_dir_open(struct disk *disk)
 {
-	become_owner(d);
-	read_cluster(d);
-	if (snprintf(d->log_dir, sizeof(d->log_dir), "%s/n%" PRIu64 "/data/log",
-	    d->dir, d->id) >= (int)sizeof(d->log_dir))
+	become_owner(disk);
+	read_cluster(disk);
+	if (snprintf(disk->log_dir, sizeof(disk->log_dir),
+	    "%s/n%" PRIu64 "/data/log", disk->dir,
+	    disk->id) >= (int)sizeof(disk->log_dir))
 		errx(EX_CANTCREAT, "%s: the path has more than %zu bytes",
-		    d->dir, sizeof(d->log_dir) - 24);
-	d->log_fd = open(d->log_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (d->log_fd == -1 && errno == ENOENT) {
-		if (mkdir(d->log_dir, 0700) == -1)
-			err(EX_CANTCREAT, "%s", d->log_dir);
-		d->log_fd = open(d->log_dir,
+		    disk->dir, sizeof(disk->log_dir) - 24);
+	disk->log_fd = open(disk->log_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (disk->log_fd == -1 && errno == ENOENT) {
+		if (mkdir(disk->log_dir, 0700) == -1)
+			err(EX_CANTCREAT, "%s", disk->log_dir);
+		disk->log_fd = open(disk->log_dir,
 		    O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
-	if (d->log_fd == -1)
-		err(exit_status(errno), "%s", d->log_dir);
-	if (flock(d->log_fd, LOCK_EX | LOCK_NB) == -1)
-		errx(EX_TEMPFAIL, "n%" PRIu64 " is running already", d->id);
-	/* It may have changed while we did not hold the lock. */
-	read_cluster(d);
-	if (cluster_term_read(d->dir, d->id, &d->added_term) == -1)
+	if (disk->log_fd == -1)
+		err(exit_status(errno), "%s", disk->log_dir);
+	if (flock(disk->log_fd, LOCK_EX | LOCK_NB) == -1)
+		errx(EX_TEMPFAIL, "n%" PRIu64 " is running already", disk->id);
+	/* The cluster file may have changed before we got the lock. */
+	read_cluster(disk);
+	if (cluster_term_read(disk->dir, disk->id, &disk->added_term) == -1)
 		err(errno == EBADMSG ? EX_CONFIG : exit_status(errno),
-		    "%s/n%" PRIu64 "/data/term", d->dir, d->id);
-	check_mark(d);
+		    "%s/n%" PRIu64 "/data/term", disk->dir, disk->id);
+	check_owner_file(disk);
 }

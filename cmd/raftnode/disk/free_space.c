@@ -1,4 +1,4 @@
-/* free_space: is the disk of the log still there, and has it room? */
+/* free_space: check that the log's disk is present, writable and not full. */
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -14,14 +14,14 @@
 #include "lib/base/exits.h"
 #include "lib/service/log.h"
 
-/* As libraft allocates its segments: a quota is noticed, too. */
+/* Allocate in the same way as libraft, so that a quota is detected too. */
 int
-room_try(const struct disk *d)
+space_try_allocate(const struct disk *disk)
 {
-	char path[sizeof(d->log_dir) + 8];
+	char path[sizeof(disk->log_dir) + 8];
 	int fd, errnum;
 
-	(void)snprintf(path, sizeof(path), "%s/room", d->log_dir);
+	(void)snprintf(path, sizeof(path), "%s/room", disk->log_dir);
 	fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (fd == -1)
 		return errno;
@@ -32,39 +32,41 @@ room_try(const struct disk *d)
 }
 
 bool
-room_left(void *arg)
+space_fits_segment(void *arg)
 {
-	const struct disk *d = arg;
-	struct statvfs v;
+	const struct disk *disk = arg;
+	struct statvfs fs;
 
-	return !d->no_room && statvfs(d->log_dir, &v) == 0 &&
-	    (v.f_files == 0 || v.f_favail > 0) &&
-	    (uint64_t)v.f_bavail * v.f_frsize >= CONSENSUS_SEGMENT;
+	return !disk->no_room && statvfs(disk->log_dir, &fs) == 0 &&
+	    (fs.f_files == 0 || fs.f_favail > 0) &&
+	    (uint64_t)fs.f_bavail * fs.f_frsize >= CONSENSUS_SEGMENT;
 }
 
-/* Is the log not where it was?  It was deleted, or a copy has its place. */
+/* Was the log deleted, moved, or replaced by a copy? */
 static bool
-gone(const struct disk *d)
+is_log_gone(const struct disk *disk)
 {
-	char path[sizeof(d->log_dir) + 8];
-	struct stat ours, there;
+	char path[sizeof(disk->log_dir) + 8];
+	struct stat ours, at_path;
 
-	(void)snprintf(path, sizeof(path), "%s/last", d->log_dir);
-	return fstat(d->last_fd, &ours) == -1 || stat(path, &there) == -1 ||
-	    ours.st_ino != there.st_ino || ours.st_dev != there.st_dev;
+	(void)snprintf(path, sizeof(path), "%s/last", disk->log_dir);
+	return fstat(disk->last_fd, &ours) == -1 ||
+	    stat(path, &at_path) == -1 || ours.st_ino != at_path.st_ino ||
+	    ours.st_dev != at_path.st_dev;
 }
 
 /*
- * An idle node writes nothing, so no failure would tell it.  statvfs(2) does not show
- * that ext4 has become read-only after an error; an open for writing does.
+ * An idle node writes nothing, so it would not notice a failed disk.
+ * statvfs(2) does not show that ext4 has become read-only after an error; an
+ * open for writing does.
  */
 static void
-check_writable(const struct disk *d)
+check_writable(const struct disk *disk)
 {
-	char path[sizeof(d->log_dir) + 8];
+	char path[sizeof(disk->log_dir) + 8];
 	int fd;
 
-	(void)snprintf(path, sizeof(path), "%s/last", d->log_dir);
+	(void)snprintf(path, sizeof(path), "%s/last", disk->log_dir);
 	if ((fd = open(path, O_WRONLY | O_CLOEXEC)) != -1) {
 		(void)close(fd);
 	} else if (errno == EROFS || errno == EIO) {
@@ -74,28 +76,28 @@ check_writable(const struct disk *d)
 }
 
 void
-room_sweep(struct disk *d)
+space_check_disk(struct disk *disk)
 {
-	struct statvfs v;
+	struct statvfs fs;
 	bool full;
 
-	/* What goes into files without a name is lost when we end. */
-	if (gone(d) || statvfs(d->log_dir, &v) == -1)
+	/* Writes to deleted files would be lost when the process exits. */
+	if (is_log_gone(disk) || statvfs(disk->log_dir, &fs) == -1)
 		node_die(EX_IOERR, "the log was deleted or moved, or its disk "
 		    "is gone");
-	check_writable(d);
+	check_writable(disk);
 	/*
-	 * Only a try is certain: statvfs(2) may not know a quota, and some file
-	 * systems report no free inodes although they have some.
+	 * Only an allocation is reliable: statvfs(2) may not know a quota, and
+	 * some file systems report no free inodes although they have some.
 	 */
-	if (d->no_room || (v.f_files > 0 && v.f_favail == 0))
-		d->no_room = room_try(d) != 0;
-	full = d->no_room ||
-	    (uint64_t)v.f_bavail * v.f_frsize < d->reserve;
-	if (full != d->full)
+	if (disk->no_room || (fs.f_files > 0 && fs.f_favail == 0))
+		disk->no_room = space_try_allocate(disk) != 0;
+	full = disk->no_room ||
+	    (uint64_t)fs.f_bavail * fs.f_frsize < disk->reserve;
+	if (full != disk->full)
 		log_warn("disk_%s free=%llu reserve=%llu",
 		    full ? "full" : "has_room",
-		    (unsigned long long)v.f_bavail * v.f_frsize,
-		    (unsigned long long)d->reserve);
-	d->full = full;
+		    (unsigned long long)fs.f_bavail * fs.f_frsize,
+		    (unsigned long long)disk->reserve);
+	disk->full = full;
 }

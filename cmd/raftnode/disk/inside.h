@@ -1,4 +1,6 @@
-/* inside: what the files of disk/ share.  An arg is the struct disk. */
+/*
+ * inside: the functions that the files of disk/ share.  arg is a struct disk.
+ */
 #ifndef CMD_RAFTNODE_DISK_INSIDE_H
 #define CMD_RAFTNODE_DISK_INSIDE_H
 
@@ -6,44 +8,57 @@
 #include "cmd/raftnode/state/fsm.h"
 #include "disk.h"
 
-void	data_open(struct disk *d);
-void	data_own(void *arg);		/* mark the log as this cluster's */
-void	data_started(void *arg);
-void	data_sweep(struct disk *d);
+void	data_dir_open(struct disk *disk);
+void	data_dir_write_owner(void *arg); /* mark the log as this cluster's */
+void	data_dir_mark_started(void *arg);
+void	data_dir_update_cluster_file(struct disk *disk);
 
-void	clear_leftovers(const struct disk *d);
-/* Afterwards: the newest snapshot's file, unless the log can replace it; or NULL. */
-const char	*clear_needed_snapshot(void);
+void	cleanup_after_crash(const struct disk *disk);
+
+/*
+ * After the cleanup, return the file name of the newest snapshot if the node
+ * cannot do without it, and otherwise NULL.
+ */
+const char	*cleanup_get_needed_snapshot(void);
 
 /*
  * Copy this file of the log to damaged-TIME-SEGMENT.  A failure is only logged:
  * a node whose last write was torn must start even on a full disk.
  */
 void	damaged_save_copy(const struct disk *disk, const char *segment);
+
 /*
- * Give the open segments lengths at which libraft can load them.  A truncated
- * one ends the process, unless it recovers, or inspects and so gets a preview.
+ * Resize the open segments so that libraft can load them.  A truncated segment
+ * is fatal, except in a recovery, or with --last, which uses a preview.
  */
 void	damaged_prepare_segments(struct disk *disk);
 
 void	preview_create(struct disk *disk);	/* sets preview_dir */
+
 /* Add an open segment with these bytes, cut or padded to file_len. */
 void	preview_add(const struct disk *disk, const char *name,
 	    const void *bytes, size_t len, size_t file_len);
 void	preview_link_rest(const struct disk *disk);
-void	preview_remove(const struct disk *disk);	/* if there is one */
+void	preview_remove(const struct disk *disk);
 
-int	room_try(const struct disk *d);	/* can the log grow?  0, or an errno */
-bool	room_left(void *arg);
-void	room_sweep(struct disk *d);
+/* Try to allocate one log segment.  Return 0, or an errno. */
+int	space_try_allocate(const struct disk *disk);
 
-struct fsm	*state_load(void *arg, const struct state_record *r);
-void	state_free(void *arg, struct fsm *f);		/* beside the loop */
-void	state_sweep(struct disk *d, uint64_t newest);	/* delete older ones */
+bool	space_fits_segment(void *arg);
+void	space_check_disk(struct disk *disk);
 
-void	save_check(struct disk *d);	/* sets no_snapshots */
-bool	save_begin(void *arg, struct fsm *f, uint64_t index, uint64_t applied);
-void	save_recorded(void *arg, const struct state_record *r);
+struct fsm	*statefile_load_or_die(void *arg,
+	    const struct state_record *record);
+void	state_free_in_background(void *arg, struct fsm *fsm);
+void	statefile_delete_old(struct disk *disk, uint64_t newest);
+
+/* Set no_snapshots if the file system cannot store snapshots. */
+void	snapshot_writer_check_support(struct disk *disk);
+
+bool	snapshot_writer_start(void *arg, struct fsm *fsm, uint64_t index,
+	    uint64_t applied);
+void	snapshot_writer_on_recorded(void *arg,
+	    const struct state_record *record);
 
 void	trace_emit(struct raft_tracer *t, int type, const void *info);
 

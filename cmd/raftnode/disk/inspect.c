@@ -1,4 +1,4 @@
-/* inspect: raftnode --last. */
+/* inspect: print the term and index at which the log ends, for --last. */
 
 #include <err.h>
 #include <inttypes.h>
@@ -7,18 +7,18 @@
 
 #include "inside.h"
 
-/* As in the cluster file: a node that is reached by its socket has no address. */
+/* Use the format of the cluster file, where only TCP nodes have an address. */
 static void
-print_voters(const struct consensus_members *m)
+print_voters(const struct consensus_members *members)
 {
 	const char *before = "voters ";
 
-	for (size_t i = 0; i < m->cnt; i++) {
-		if (m->list[i].role != CONSENSUS_VOTER)
+	for (size_t i = 0; i < members->cnt; i++) {
+		if (members->list[i].role != CONSENSUS_VOTER)
 			continue;
-		printf("%sn%" PRIu64, before, m->list[i].id);
-		if (strncmp(m->list[i].address, "tcp:", 4) == 0)
-			printf("=%s", m->list[i].address);
+		printf("%sn%" PRIu64, before, members->list[i].id);
+		if (strncmp(members->list[i].address, "tcp:", 4) == 0)
+			printf("=%s", members->list[i].address);
 		before = ",";
 	}
 	if (*before == ',')
@@ -26,17 +26,17 @@ print_voters(const struct consensus_members *m)
 }
 
 void
-disk_inspect(struct disk *d)
+disk_inspect(struct disk *disk)
 {
 	struct consensus_end end;
 
-	consensus_inspect(d->consensus, &end);
-	preview_remove(d);
+	consensus_inspect(disk->consensus, &end);
+	preview_remove(disk);
 	if (end.lost > 0)
 		warnx("%s: the log is damaged, %" PRIu64 " entries are lost",
-		    d->log_dir, end.lost);
+		    disk->log_dir, end.lost);
 	printf("%" PRIu64 " %" PRIu64 "\n", end.term, end.index);
-	if (d->verbose)
+	if (disk->verbose)
 		print_voters(&end.members);
 	if (fflush(stdout) == EOF || ferror(stdout))
 		node_die(EX_IOERR, "stdout");
@@ -44,6 +44,6 @@ disk_inspect(struct disk *d)
 	if (end.snapshot && end.record.len == 0)
 		node_die(EX_DATAERR, "a snapshot is not readable");
 	if (end.snapshot)
-		fsm_close(state_load(d, &end.record));
-	_exit(EX_OK);		/* the log in memory goes with us */
+		fsm_close(statefile_load_or_die(disk, &end.record));
+	_exit(EX_OK);		/* The loaded log need not be freed. */
 }

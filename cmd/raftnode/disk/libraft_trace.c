@@ -1,13 +1,14 @@
 /*
- * libraft_trace: what libraft tells about itself, as events.  Elections, votes and
- * step-downs with their reasons are told always, the rest with -v.  libraft
- * tries for ever to make a file; here that ends the node, unless it is for lack
- * of space, which may come back.  libraft does not say why it failed, so the disk
- * is asked.  A failed write of entries always ends the node, because libraft
- * crashes when it tries again.
+ * libraft_trace: log libraft's trace messages, and detect disk errors in them.
+ * Elections, votes and step-downs are always logged, and the rest with -v.
  *
- * When libraft cannot close a segment or take entries back, it tells nobody else
- * and writes on.  The next start would read those entries in the wrong place.
+ * libraft retries for ever to create a file, and gives no reason.  So the disk
+ * is probed, and the node exits on any error but a lack of space.  A failed
+ * write of entries is always fatal, because libraft crashes when it retries.
+ *
+ * If libraft cannot close a segment or truncate the log, it only traces that
+ * and continues.  The next start would read entries at the wrong indexes, so
+ * this is fatal too.
  */
 
 #include <errno.h>
@@ -21,19 +22,19 @@
 #include "lib/base/exits.h"
 #include "lib/service/log.h"
 
-static const char *const told[] = {
+static const char *const notable_phrases[] = {
 	"start election", "start pre-election", "convert to ", "step down",
 	"grant vote", "vote granted", "vote not granted", "reject",
 	"transfer leadership", "leader removed",
 };
 
-/* Not news: they come with every heartbeat of a peer that is behind. */
-static const char *const dull[] = {
+/* These are not logged: they come with every heartbeat of a lagging peer. */
+static const char *const routine_phrases[] = {
 	"missing previous entry", "stale rejected", "-> ignore",
 };
 
 static bool
-any(const char *text, const char *const *list, size_t cnt)
+contains_any(const char *text, const char *const *list, size_t cnt)
 {
 	size_t i;
 
@@ -44,7 +45,7 @@ any(const char *text, const char *const *list, size_t cnt)
 }
 
 static bool
-begins(const char *text, const char *words)
+starts_with(const char *text, const char *words)
 {
 	return strncmp(text, words, strlen(words)) == 0;
 }
@@ -54,36 +55,41 @@ begins(const char *text, const char *words)
  * fails for ever because the file exists.
  */
 static bool
-left_behind(const struct disk *d, const char *text)
+is_segment_left_over(const struct disk *disk, const char *text)
 {
-	char path[sizeof(d->log_dir) + 32];
+	char path[sizeof(disk->log_dir) + 32];
 	const char *name = strstr(text, "open-");
 
-	return name != NULL && snprintf(path, sizeof(path), "%s/%s", d->log_dir,
-	    name) < (int)sizeof(path) && access(path, F_OK) == 0;
+	return name != NULL &&
+	    snprintf(path, sizeof(path), "%s/%s", disk->log_dir, name) <
+	    (int)sizeof(path) &&
+	    access(path, F_OK) == 0;
 }
 
 static void
-disk(struct disk *d, const char *text)
+diagnose_disk_retry(struct disk *disk, const char *text)
 {
 	char quoted[256];
 	int errnum;
 
 	(void)log_quote(text, quoted, sizeof(quoted));
-	if (left_behind(d, text)) {
+	if (is_segment_left_over(disk, text)) {
 		errnum = EIO;
-	} else if ((errnum = room_try(d)) == 0) {
+	} else if ((errnum = space_try_allocate(disk)) == 0) {
 		log_info("disk_retry message=%s", quoted);
-		/* There is room again, or only for one of a snapshot's files. */
-		if (begins(text, "retry snapshot w"))
-			d->snapshot_failed(DISK_IN_LIBRAFT, true);
+		/*
+		 * There is room again, or only for one of a snapshot's files.
+		 */
+		if (starts_with(text, "retry snapshot w"))
+			disk->snapshot_failed(DISK_IN_LIBRAFT, true);
 		return;
 	}
 	if (errnum == ENOSPC || errnum == EDQUOT) {
-		if (!d->full)
+		if (!disk->full)
 			log_warn("disk_full message=%s", quoted);
-		d->full = d->no_room = true;
-		d->snapshot_failed(errnum, false);	/* it waits for the log, too */
+		disk->full = disk->no_room = true;
+		/* A snapshot cannot be stored either until the log can grow. */
+		disk->snapshot_failed(errnum, false);
 		return;
 	}
 	log_error("disk_error message=%s error=\"%s\"", quoted,
@@ -92,25 +98,25 @@ disk(struct disk *d, const char *text)
 }
 
 /*
- * Ending at once, even in one of libraft's threads, leaves what a crash would.
- * Not every failure to take entries back has a message, but success has one.
+ * Exiting is as safe as a crash, even in one of libraft's threads.  A failed
+ * truncation may have no message, so the missing message of success reveals it.
  */
 static void
-watch_segments(const char *text)
+die_on_segment_error(const char *text)
 {
-	static atomic_bool taken_back;
+	static atomic_bool truncated;
 	char quoted[256];
 
-	if (begins(text, "uv truncate work cb ok"))
-		atomic_store(&taken_back, true);
-	if (begins(text, "retry failed write"))
+	if (starts_with(text, "uv truncate work cb ok"))
+		atomic_store(&truncated, true);
+	if (starts_with(text, "retry failed write"))
 		log_error("disk_error op=append message=%s",
 		    log_quote(text, quoted, sizeof(quoted)));
-	else if (begins(text, "truncate segment "))
+	else if (starts_with(text, "truncate segment "))
 		log_error("disk_error op=close_segment message=%s",
 		    log_quote(text, quoted, sizeof(quoted)));
-	else if (begins(text, "uv truncate after work") &&
-	    !atomic_exchange(&taken_back, false))
+	else if (starts_with(text, "uv truncate after work") &&
+	    !atomic_exchange(&truncated, false))
 		log_error("disk_error op=truncate");
 	else
 		return;
@@ -118,20 +124,20 @@ watch_segments(const char *text)
 }
 
 /*
- * libraft takes a snapshot that it cannot read for a damaged one, and tries the one
- * before.  If the entries between them are gone, it reports the log as damaged, or
- * gives the later entries their numbers for good.
+ * libraft takes a snapshot that it cannot read for a damaged one, and tries the
+ * one before.  If the entries between them are gone, it reports the log as
+ * damaged, or gives the later entries their numbers for good.
  */
 static void
-watch_snapshots(const struct disk *d, const char *text)
+die_on_unreadable_snapshot(const struct disk *disk, const char *text)
 {
 	static const char *const calls[] = { "open snapshot-", "read snapshot-",
 	    "stat snapshot-", "is_empty snapshot-" };
-	const char *needed = clear_needed_snapshot();
+	const char *needed = cleanup_get_needed_snapshot();
 	char quoted[256];
 
-	if (d->loaded || needed == NULL || strstr(text, needed) == NULL ||
-	    !any(text, calls, sizeof(calls) / sizeof(calls[0])) ||
+	if (disk->loaded || needed == NULL || strstr(text, needed) == NULL ||
+	    !contains_any(text, calls, sizeof(calls) / sizeof(calls[0])) ||
 	    strstr(text, "short read") != NULL)
 		return;
 	log_error("disk_error op=load message=%s",
@@ -139,23 +145,23 @@ watch_snapshots(const struct disk *d, const char *text)
 	node_die(EX_IOERR, "a snapshot cannot be read");
 }
 
-/* libraft says this just before it cuts data off an open segment. */
+/* libraft traces this just before it cuts data off an open segment. */
 static void
-watch_truncation(const struct disk *d, const char *text)
+back_up_before_truncation(const struct disk *disk, const char *text)
 {
 	char segment[32];
 
-	if (d->loaded || strstr(text, " has non-zero trail") == NULL)
+	if (disk->loaded || strstr(text, " has non-zero trail") == NULL)
 		return;
 	if (sscanf(text, "%31s", segment) == 1)
-		damaged_save_copy(d, segment);
+		damaged_save_copy(disk, segment);
 }
 
 void
 trace_emit(struct raft_tracer *t, int type, const void *info)
 {
 	const struct raft_tracer_info *i = info;
-	struct disk *d = t->impl;
+	struct disk *disk = t->impl;
 	const char *text;
 	char quoted[256];
 
@@ -164,21 +170,24 @@ trace_emit(struct raft_tracer *t, int type, const void *info)
 	text = i->diagnostic.message;
 	while (*text == ' ' || *text == '>')
 		text++;
-	if (!d->verbose && begins(text, "connection available"))	/* each message */
+	/* libraft traces this for every message that it sends. */
+	if (!disk->verbose && starts_with(text, "connection available"))
 		return;
-	watch_segments(text);
-	watch_snapshots(d, text);
-	watch_truncation(d, text);
-	if (begins(text, "retry creating segment") ||
-	    begins(text, "retry snapshot w")) {
-		disk(d, text);
+	die_on_segment_error(text);
+	die_on_unreadable_snapshot(disk, text);
+	back_up_before_truncation(disk, text);
+	if (starts_with(text, "retry creating segment") ||
+	    starts_with(text, "retry snapshot w")) {
+		diagnose_disk_retry(disk, text);
 		return;
 	}
-	if (any(text, told, sizeof(told) / sizeof(told[0])) &&
-	    !any(text, dull, sizeof(dull) / sizeof(dull[0])))
+	if (contains_any(text, notable_phrases,
+	    sizeof(notable_phrases) / sizeof(notable_phrases[0])) &&
+	    !contains_any(text, routine_phrases,
+	    sizeof(routine_phrases) / sizeof(routine_phrases[0])))
 		log_info("raft text=%s", log_quote(text, quoted,
 		    sizeof(quoted)));
-	else if (d->verbose)
+	else if (disk->verbose)
 		log_debug("raft text=%s", log_quote(text, quoted,
 		    sizeof(quoted)));
 }

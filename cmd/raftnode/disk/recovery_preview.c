@@ -1,5 +1,6 @@
 /*
- * recovery_preview: the log as a recovery would leave it, in a directory of its own.
+ * recovery_preview: the log as a recovery would leave it, in a directory of its
+ * own.
  *
  * libraft can load a truncated segment only after its broken entry is cut off.
  * If --last did that to the real file, the node could start again without
@@ -70,7 +71,7 @@ preview_link_rest(const struct disk *disk)
 	(void)closedir(dir);
 }
 
-/* If something stays, the next preview_create() reports it. */
+/* Errors are ignored here; the next preview_create() reports leftovers. */
 void
 preview_remove(const struct disk *disk)
 {

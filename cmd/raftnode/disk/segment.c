@@ -1,4 +1,4 @@
-/* segment: see segment.h. */
+/* segment: find the end of the complete batches in an open log segment. */
 
 #include "segment.h"
 
@@ -8,11 +8,14 @@
 #include "lib/base/buf.h"
 
 #define FORMAT_LEN	8
-#define CHECKSUMS_LEN	8	/* of the headers, and of the data */
-#define START_LEN	16	/* the checksums, then the number of entries */
-#define HEADER_LEN	16	/* ends with the data's length, in 4 bytes */
-#define ENTRIES_MAX	262144	/* libraft takes more for damage */
-#define BATCH_MAX	(UINT64_C(260) << 20)	/* a message, and its headers */
+#define CHECKSUMS_LEN	8	/* One covers the headers, one the data. */
+/* A batch starts with the checksums and the number of entries. */
+#define START_LEN	16
+/* An entry's header ends with the length of its data, in 4 bytes. */
+#define HEADER_LEN	16
+#define ENTRIES_MAX	262144	/* libraft treats a larger count as damage. */
+/* No batch is larger than the largest message with its headers. */
+#define BATCH_MAX	(UINT64_C(260) << 20)
 
 bool
 segment_is_unused(const unsigned char *bytes, size_t len)

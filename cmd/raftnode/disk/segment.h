@@ -28,6 +28,7 @@ struct segment_end {
 /* bytes are the whole file, which had allocated_len before its first write. */
 struct segment_end	segment_find_end(const unsigned char *bytes, size_t len,
 			    size_t allocated_len);
+
 /* Are these bytes of a segment all zeros? */
 bool	segment_is_unused(const unsigned char *bytes, size_t len);
 

@@ -1,7 +1,6 @@
 /*
- * snapshot_writer: the state is written while the work goes on.  A child of
- * this process writes the file: fork(2) freezes the state for it, and the
- * parent pays for the pages that it changes meanwhile.
+ * snapshot_writer: write the state to a file in a child process, while the node
+ * keeps serving.  fork(2) gives the child a frozen copy-on-write view.
  */
 
 #include <sys/prctl.h>
@@ -24,44 +23,46 @@
 #include "lib/service/log.h"
 
 #define NICE		10
-/* a bigger heap takes long to look at */
+/* With a larger state, malloc_trim() would take too long. */
 #define TRIM_MAX	(UINT64_C(64) << 20)
 
-/* What the child says when it is done. */
+/* The child sends this through a pipe when it has finished. */
 struct result {
 	struct state_record record;
 	int error;		/* an errno, or 0 */
 };
 
-/* One at a time. */
+/* Only one writer runs at a time. */
 static struct {
-	pid_t pid;		/* 0: none is running */
-	int fd;			/* where its result comes from */
+	pid_t pid;		/* 0 if no writer is running. */
+	int fd;			/* The pipe for its result. */
 	uv_poll_t *poll;
 	int64_t begin_ns, pause_ns;
-	int64_t saved_begin_ns, saved_pause_ns;	/* of the last that succeeded */
+	/* The same two times for the last writer that has finished. */
+	int64_t saved_begin_ns, saved_pause_ns;
 } saving;
 
 static int
-save(const struct disk *d, struct fsm *f, struct result *r)
+write_state_file(const struct disk *disk, struct fsm *fsm,
+    struct result *result)
 {
 	unsigned char check[4];
-	int fd = state_new(d);
+	int fd = statefile_new(disk);
 	off_t len;
 
-	if (fd == -1 || fsm_save_file(f, fd) == -1 ||
+	if (fd == -1 || fsm_save_file(fsm, fd) == -1 ||
 	    (len = lseek(fd, 0, SEEK_END)) == -1 ||
 	    fsdur_pread_all(fd, check, sizeof(check), 4) != sizeof(check))
 		return -1;
-	r->record.len = (uint64_t)len;
-	r->record.check = le_get32(check);
-	return state_publish(d, fd, r->record.index);
+	result->record.len = (uint64_t)len;
+	result->record.check = le_get32(check);
+	return statefile_publish(disk, fd, result->record.index);
 }
 
-/* Nothing of the parent's may stay open here: peers would wait for its end. */
+/* Close the inherited descriptors, or peers would not see connections end. */
 static _Noreturn void
-child(const struct disk *d, struct fsm *f, struct result *r, int out,
-    pid_t parent)
+run_writer_process(const struct disk *disk, struct fsm *fsm,
+    struct result *result, int out, pid_t parent)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)signal(SIGTERM, SIG_DFL);
@@ -73,13 +74,13 @@ child(const struct disk *d, struct fsm *f, struct result *r, int out,
 	(void)setpriority(PRIO_PROCESS, 0, NICE);
 	if (getppid() != parent)
 		_exit(EX_OSERR);
-	if (save(d, f, r) == -1)
-		r->error = errno == 0 ? EIO : errno;
-	_exit(write(out, r, sizeof(*r)) != (ssize_t)sizeof(*r));
+	if (write_state_file(disk, fsm, result) == -1)
+		result->error = errno == 0 ? EIO : errno;
+	_exit(write(out, result, sizeof(*result)) != (ssize_t)sizeof(*result));
 }
 
 static void
-reap(void)
+reap_writer(void)
 {
 	uv_close((uv_handle_t *)saving.poll, (uv_close_cb)free);
 	(void)close(saving.fd);
@@ -91,25 +92,26 @@ reap(void)
 static void
 on_result(uv_poll_t *h, int status, int events)
 {
-	struct disk *d = h->data;
-	struct result r;
+	struct disk *disk = h->data;
+	struct result result;
 
 	(void)status;
 	(void)events;
-	if (read(saving.fd, &r, sizeof(r)) != (ssize_t)sizeof(r))
-		r.error = ECHILD;	/* killed */
-	reap();
+	if (read(saving.fd, &result, sizeof(result)) != (ssize_t)sizeof(result))
+		result.error = ECHILD;	/* The writer was killed. */
+	reap_writer();
 	saving.saved_begin_ns = saving.begin_ns;
 	saving.saved_pause_ns = saving.pause_ns;
-	if (r.error != 0)
-		d->snapshot_failed(r.error, true);
-	if (r.error == EIO)
+	if (result.error != 0)
+		disk->snapshot_failed(result.error, true);
+	if (result.error == EIO)
 		node_die(EX_IOERR, "the disk failed");
-	consensus_on_state_saved(d->consensus, r.error == 0 ? &r.record : NULL);
+	consensus_on_state_saved(disk->consensus,
+	    result.error == 0 ? &result.record : NULL);
 }
 
 static int
-begin(struct disk *d, struct fsm *f, struct result *r)
+fork_writer(struct disk *disk, struct fsm *fsm, struct result *result)
 {
 	pid_t parent = getpid();
 	int fd[2];
@@ -119,7 +121,7 @@ begin(struct disk *d, struct fsm *f, struct result *r)
 	saving.begin_ns = mono_now().ns;
 	saving.pid = fork();
 	if (saving.pid == 0)
-		child(d, f, r, fd[1], parent);
+		run_writer_process(disk, fsm, result, fd[1], parent);
 	saving.pause_ns = mono_now().ns - saving.begin_ns;
 	(void)close(fd[1]);
 	if (saving.pid == -1) {
@@ -129,64 +131,63 @@ begin(struct disk *d, struct fsm *f, struct result *r)
 	}
 	saving.fd = fd[0];
 	if ((saving.poll = malloc(sizeof(*saving.poll))) == NULL ||
-	    uv_poll_init(d->loop, saving.poll, saving.fd) != 0 ||
+	    uv_poll_init(disk->loop, saving.poll, saving.fd) != 0 ||
 	    uv_poll_start(saving.poll, UV_READABLE, on_result) != 0)
 		node_die(EX_OSERR,
 		    "cannot watch the process that writes a snapshot");
-	saving.poll->data = d;
+	saving.poll->data = disk;
 	return 0;
 }
 
 bool
-save_begin(void *arg, struct fsm *f, uint64_t index, uint64_t applied)
+snapshot_writer_start(void *arg, struct fsm *fsm, uint64_t index,
+    uint64_t applied)
 {
-	struct result r = { .record = { .index = index, .applied = applied } };
-	struct disk *d = arg;
+	struct result result = { .record = { .index = index,
+	    .applied = applied } };
+	struct disk *disk = arg;
 
-	if (d->no_snapshots)
+	if (disk->no_snapshots)
 		return false;
-	if (begin(d, f, &r) == 0)
+	if (fork_writer(disk, fsm, &result) == 0)
 		return true;
-	d->snapshot_failed(errno, true);
+	disk->snapshot_failed(errno, true);
 	return false;
 }
 
 void
-save_recorded(void *arg, const struct state_record *r)
+snapshot_writer_on_recorded(void *arg, const struct state_record *record)
 {
 	log_info("snapshot_taken index=%" PRIu64 " bytes=%" PRIu64
-	    " ms=%lld pause_us=%lld", r->index, r->len,
+	    " ms=%lld pause_us=%lld", record->index, record->len,
 	    (long long)(mono_now().ns - saving.saved_begin_ns) / 1000000,
 	    (long long)saving.saved_pause_ns / 1000);
-	state_sweep(arg, r->index);
-	/* The log in memory is short again. */
-	if (r->len <= TRIM_MAX)
+	statefile_delete_old(arg, record->index);
+	/* The log in memory has shrunk, so return memory to the kernel. */
+	if (record->len <= TRIM_MAX)
 		(void)malloc_trim(0);
 }
 
-/*
- * libraft, too, makes its files of snapshots without a name first, and there is
- * no other way to have it store one.
- */
+/* Without O_TMPFILE no snapshot is possible, because libraft needs it too. */
 void
-save_check(struct disk *d)
+snapshot_writer_check_support(struct disk *disk)
 {
-	int fd = state_new(d);
+	int fd = statefile_new(disk);
 
 	if (fd != -1) {
 		(void)close(fd);
 	} else if (errno == EOPNOTSUPP || errno == EISDIR) {
-		d->no_snapshots = true;
+		disk->no_snapshots = true;
 		log_warn("no_snapshots dir=%s advice=\"" DISK_NO_SNAPSHOTS "\"",
-		    d->log_dir);
+		    disk->log_dir);
 	}
 }
 
 void
-disk_stop(void)
+disk_stop_snapshot_writer(void)
 {
 	if (saving.pid == 0)
 		return;
 	(void)kill(saving.pid, SIGKILL);
-	reap();
+	reap_writer();
 }

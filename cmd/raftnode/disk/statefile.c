@@ -1,6 +1,6 @@
 /*
- * statefile: the state in files of its own, state-INDEX in the log's directory.
- * Files older than the last two snapshots are deleted, as libraft does.
+ * statefile: create, load and delete the files state-INDEX, which hold the data
+ * of snapshots.  Like libraft, it keeps those of the last two snapshots.
  */
 
 #include <sys/mman.h>
@@ -19,45 +19,46 @@
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 
+#define DELETES_MAX	16	/* files after each snapshot */
 #define NAME_LEN	32
 
 static void
-name_of(uint64_t index, char name[NAME_LEN])
+format_file_name(uint64_t index, char name[NAME_LEN])
 {
 	(void)snprintf(name, NAME_LEN, "state-%" PRIu64, index);
 }
 
 int
-state_open(const struct disk *d, uint64_t index)
+statefile_open(const struct disk *disk, uint64_t index)
 {
-	char path[sizeof(d->log_dir) + NAME_LEN], name[NAME_LEN];
+	char path[sizeof(disk->log_dir) + NAME_LEN], name[NAME_LEN];
 
-	name_of(index, name);
-	(void)snprintf(path, sizeof(path), "%s/%s", d->log_dir, name);
+	format_file_name(index, name);
+	(void)snprintf(path, sizeof(path), "%s/%s", disk->log_dir, name);
 	return open(path, O_RDONLY | O_CLOEXEC);
 }
 
 int
-state_new(const struct disk *d)
+statefile_new(const struct disk *disk)
 {
 	if (fsdur_fault_point("tmpfile") == -1)
 		return -1;
-	return open(d->log_dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	return open(disk->log_dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 }
 
-/* Give a file without a name its name, for good. */
+/* Sync an unnamed file, and link it durably as state-INDEX. */
 int
-state_publish(const struct disk *d, int fd, uint64_t index)
+statefile_publish(const struct disk *disk, int fd, uint64_t index)
 {
 	char name[NAME_LEN], self[32];
 	int dir, rc = -1;
 
-	if (fsdur_sync(fd) == -1 || (dir = open(d->log_dir, O_RDONLY |
+	if (fsdur_sync(fd) == -1 || (dir = open(disk->log_dir, O_RDONLY |
 	    O_DIRECTORY | O_CLOEXEC)) == -1)
 		return -1;
-	name_of(index, name);
+	format_file_name(index, name);
 	(void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
-	/* One that is there was left by a crash, or is the very same. */
+	/* An existing file was left by a crash, or has the same content. */
 	if ((unlinkat(dir, name, 0) == 0 || errno == ENOENT) &&
 	    linkat(AT_FDCWD, self, dir, name, AT_SYMLINK_FOLLOW) == 0)
 		rc = fsdur_sync_dir(dir);
@@ -65,57 +66,59 @@ state_publish(const struct disk *d, int fd, uint64_t index)
 	return rc;
 }
 
-/* The state in a file: NULL with EBADMSG if it is not what the record says. */
+/*
+ * Load a state file.  Return NULL with EBADMSG if it does not match the record.
+ */
 struct fsm *
-state_read(int fd, const struct state_record *r)
+statefile_read(int fd, const struct state_record *record)
 {
-	struct fsm *f = NULL;
+	struct fsm *fsm = NULL;
 	struct stat st;
 	unsigned char *p;
 
 	if (fstat(fd, &st) == -1)
 		return NULL;
 	errno = EBADMSG;
-	if ((uint64_t)st.st_size != r->len || r->len < 8)
+	if ((uint64_t)st.st_size != record->len || record->len < 8)
 		return NULL;
-	p = mmap(NULL, (size_t)r->len, PROT_READ, MAP_PRIVATE, fd, 0);
+	p = mmap(NULL, (size_t)record->len, PROT_READ, MAP_PRIVATE, fd, 0);
 	if (p == MAP_FAILED)
 		return NULL;
-	if (le_get32(p + 4) == r->check && fsm_open(&f, NULL) == 0 &&
-	    fsm_load(f, p, (size_t)r->len) == -1) {
-		fsm_close(f);
-		f = NULL;
+	if (le_get32(p + 4) == record->check && fsm_open(&fsm, NULL) == 0 &&
+	    fsm_load(fsm, p, (size_t)record->len) == -1) {
+		fsm_close(fsm);
+		fsm = NULL;
 	}
-	(void)munmap(p, (size_t)r->len);
-	return f;
+	(void)munmap(p, (size_t)record->len);
+	return fsm;
 }
 
 struct fsm *
-state_load(void *arg, const struct state_record *r)
+statefile_load_or_die(void *arg, const struct state_record *record)
 {
-	int fd = state_open(arg, r->index);
-	struct fsm *f = fd == -1 ? NULL : state_read(fd, r);
+	int fd = statefile_open(arg, record->index);
+	struct fsm *fsm = fd == -1 ? NULL : statefile_read(fd, record);
 
-	if (f == NULL && (errno == ENOENT || errno == EBADMSG))
+	if (fsm == NULL && (errno == ENOENT || errno == EBADMSG))
 		node_die(EX_DATAERR,
 		    "a snapshot's data file is missing or damaged");
-	if (f == NULL)
+	if (fsm == NULL)
 		node_die(exit_status(errno), strerror(errno));
 	(void)close(fd);
-	return f;
+	return fsm;
 }
 
-/* --- deleting what is old ------------------------------------------------ */
+/* --- deleting old files -------------------------------------------------- */
 
-struct sweep {
+struct delete_task {
 	uv_work_t work;
 	char dir[sizeof(((struct disk *)NULL)->log_dir)];
-	uint64_t newest;	/* and later ones stay */
+	uint64_t newest;	/* Files from this index on are kept. */
 };
 
-/* The number in a name that begins so; 0: it does not. */
+/* Return the number that follows prefix in name, or 0 without that prefix. */
 static uint64_t
-number_after(const char *name, const char *prefix, char **end)
+parse_number_after(const char *name, const char *prefix, char **end)
 {
 	size_t len = strlen(prefix);
 
@@ -125,75 +128,77 @@ number_after(const char *name, const char *prefix, char **end)
 
 /* Does libraft still have the snapshot of that index?  If unsure, yes. */
 static bool
-wanted(DIR *dir, uint64_t index)
+has_snapshot(DIR *dir, uint64_t index)
 {
-	const struct dirent *e;
+	const struct dirent *file;
 	char *rest;
 
 	rewinddir(dir);
-	while (errno = 0, (e = readdir(dir)) != NULL)
-		if (number_after(e->d_name, "snapshot-", &rest) != 0 &&
-		    number_after(rest, "-", NULL) == index)
+	while (errno = 0, (file = readdir(dir)) != NULL)
+		if (parse_number_after(file->d_name, "snapshot-", &rest) != 0 &&
+		    parse_number_after(rest, "-", NULL) == index)
 			return true;
 	return errno != 0;
 }
 
 static void
-on_sweep(uv_work_t *w)
+delete_old_files(uv_work_t *w)
 {
-	struct sweep *s = w->data;
-	uint64_t old[16], index;
-	const struct dirent *e;
+	struct delete_task *task = w->data;
+	uint64_t old[DELETES_MAX], index;
+	const struct dirent *file;
 	char name[NAME_LEN];
 	size_t cnt = 0;
-	DIR *dir = opendir(s->dir);
+	DIR *dir = opendir(task->dir);
 
 	if (dir == NULL)
 		return;
-	while ((e = readdir(dir)) != NULL && cnt < 16)
-		if ((index = number_after(e->d_name, "state-", NULL)) != 0 &&
-		    index < s->newest)
+	while ((file = readdir(dir)) != NULL && cnt < DELETES_MAX)
+		if ((index = parse_number_after(file->d_name, "state-",
+		    NULL)) != 0 &&
+		    index < task->newest)
 			old[cnt++] = index;
 	while (cnt-- > 0) {
-		name_of(old[cnt], name);
-		if (!wanted(dir, old[cnt]))
+		format_file_name(old[cnt], name);
+		if (!has_snapshot(dir, old[cnt]))
 			(void)unlinkat(dirfd(dir), name, 0);
 	}
 	(void)closedir(dir);
 }
 
 static void
-on_swept(uv_work_t *w, int status)
+on_files_deleted(uv_work_t *w, int status)
 {
 	(void)status;
 	free(w->data);
 }
 
 void
-state_sweep(struct disk *d, uint64_t newest)
+statefile_delete_old(struct disk *disk, uint64_t newest)
 {
-	struct sweep *s = calloc(1, sizeof(*s));
+	struct delete_task *task = calloc(1, sizeof(*task));
 
-	if (s == NULL)
+	if (task == NULL)
 		node_die(EX_OSERR, "out of memory");
-	s->work.data = s;
-	s->newest = newest;
-	(void)strlcpy(s->dir, d->log_dir, sizeof(s->dir));
-	if (uv_queue_work(d->loop, &s->work, on_sweep, on_swept) != 0)
-		free(s);
+	task->work.data = task;
+	task->newest = newest;
+	(void)strlcpy(task->dir, disk->log_dir, sizeof(task->dir));
+	if (uv_queue_work(disk->loop, &task->work, delete_old_files,
+	    on_files_deleted) != 0)
+		free(task);
 }
 
 /* --- freeing ------------------------------------------------------------- */
 
-struct corpse {
+struct free_task {
 	uv_work_t work;
 	struct fsm *fsm;
 };
 
 static void
-on_free(uv_work_t *w)
+free_state(uv_work_t *w)
 {
-	fsm_close(((struct corpse *)w->data)->fsm);
+	fsm_close(((struct free_task *)w->data)->fsm);
 }
 
 static void
@@ -203,17 +208,17 @@ on_freed(uv_work_t *w, int status)
 	free(w->data);
 }
 
-/* A big state takes a while to free. */
+/* A large state takes long to free, so a worker thread does it. */
 void
-state_free(void *arg, struct fsm *f)
+state_free_in_background(void *arg, struct fsm *fsm)
 {
-	const struct disk *d = arg;
-	struct corpse *c = calloc(1, sizeof(*c));
+	const struct disk *disk = arg;
+	struct free_task *task = calloc(1, sizeof(*task));
 
-	if (c == NULL)
+	if (task == NULL)
 		node_die(EX_OSERR, "out of memory");
-	c->work.data = c;
-	c->fsm = f;
-	if (uv_queue_work(d->loop, &c->work, on_free, on_freed) != 0)
+	task->work.data = task;
+	task->fsm = fsm;
+	if (uv_queue_work(disk->loop, &task->work, free_state, on_freed) != 0)
 		node_die(EX_OSERR, "cannot start a background task");
 }

@@ -68,7 +68,7 @@ static int
 open_served_file(const struct peers *peers, uint64_t index)
 {
 	if (served.index != index) {
-		int fd = state_open(peers->disk, index);
+		int fd = statefile_open(peers->disk, index);
 
 		if (fd == -1)
 			return -1;
@@ -156,9 +156,9 @@ static void
 publish_and_load_state(uv_work_t *w)
 {
 	(void)w;
-	if (state_publish(fetch.peers->disk, fetch.fd, fetch.record.index) ==
-	    -1 ||
-	    (fetch.fsm = state_read(fetch.fd, &fetch.record)) == NULL)
+	if (statefile_publish(fetch.peers->disk, fetch.fd,
+	    fetch.record.index) == -1 ||
+	    (fetch.fsm = statefile_read(fetch.fd, &fetch.record)) == NULL)
 		fetch.error = errno;
 }
 
@@ -273,7 +273,7 @@ snapshot_transfer_fetch(void *arg, uint64_t from,
 		close_download();
 	fetch.peers = peers;
 	fetch.record = *record;
-	if (fetch.fd == 0 && (fetch.fd = state_new(peers->disk)) == -1) {
+	if (fetch.fd == 0 && (fetch.fd = statefile_new(peers->disk)) == -1) {
 		fetch.fd = 0;
 		abort_fetch(strerror(errno));
 		return;

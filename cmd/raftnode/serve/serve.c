@@ -94,7 +94,7 @@ on_periodic_timer(uv_timer_t *t)
 {
 	struct node *node = t->data;
 
-	disk_sweep(&node->disk);
+	disk_run_periodic(&node->disk);
 	stream_sweep();
 	peer_run_periodic(&node->peers);
 	conn_close_stalled(node);
@@ -116,7 +116,7 @@ serve_start(struct node *node)
 	(void)uv_timer_start(&node->sweep_timer, on_periodic_timer, 0,
 	    CONSENSUS_SWEEP_MS);
 	consensus_start(node->consensus);
-	disk_started(&node->disk);
+	disk_mark_loaded(&node->disk);
 }
 
 static void
@@ -194,6 +194,6 @@ serve_stop(struct node *node)
 	forward_close(node);
 	script_txn_close(node);
 	peer_stop(&node->peers);
-	disk_stop();
+	disk_stop_snapshot_writer();
 	consensus_stop(node->consensus);
 }
