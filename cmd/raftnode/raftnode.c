@@ -329,7 +329,7 @@ on_hangup(uv_signal_t *h, int sig)
 	stream_end_withdrawn();
 	if (access_reload(&node) && good)
 		log_info("reloaded peer_keys=%s",
-		    keys_format_names(trust_keys()));
+		    keys_format_names(trust_get_keys()));
 }
 
 static void
@@ -397,7 +397,8 @@ warn_of_open_ports(const struct node *n, int clients, int peers)
 		log_warn("no_password address=%s advice=\"anybody who reaches "
 		    "it may do everything; see --password-file\"",
 		    n->options.listen);
-	if (peers != -1 && !sock_tcp_loopback(peers) && trust_plain_peers())
+	if (peers != -1 && !sock_tcp_loopback(peers) &&
+	    trust_allows_plain_peers())
 		log_warn("plain_peers address=%s advice=\"callers need no key; "
 		    "see raft-machines(7)\"",
 		    n->disk.cluster.address);

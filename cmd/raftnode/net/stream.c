@@ -1,8 +1,8 @@
 /*
- * stream: a call tries each address of its host, and shakes hands.  It waits
- * for a lookup only if no address is known.  An accepted connection shows by
- * its first byte whether it is TLS.  The owner gets all that one read(2)
- * decrypts to, so no input waits anywhere but in the kernel.
+ * stream: non-blocking connections, with or without TLS.  An outgoing one tries
+ * each address of its host, and waits for DNS only if none is cached.  An
+ * accepted one shows by its first byte whether it uses TLS.  All decrypted
+ * input is delivered at once, so unread input waits only in the kernel.
  */
 
 #include "stream.h"
@@ -23,15 +23,19 @@
 #include "lib/os/sock.h"
 #include "lib/raft/dns_cache.h"
 
-#define READ_SIZE	65536
-#define READS_MAX	32		/* before other streams have their turn */
-#define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
-#define STRANGER_BYTES	((size_t)131072)
-#define PEER_SWEEPS	5		/* to authenticate */
-#define CLIENT_SWEEPS	10
-#define CROWD		64		/* unauthenticated streams */
+#define READ_SIZE		65536
+/* After this many reads in a row, other streams get their turn. */
+#define READS_MAX		32
+/* A buffer that is larger than this is freed once it is empty. */
+#define KEEP_SIZE		((size_t)262144)
+#define PRE_AUTH_BYTES_MAX	((size_t)131072)
+/* A peer and a client have this many seconds to authenticate. */
+#define PEER_SWEEPS		5
+#define CLIENT_SWEEPS		10
+/* With more unauthenticated streams than this, clients get a time limit. */
+#define CROWD			64
 
-enum step { LOOKING, CONNECTING, SHAKING, OPEN, CLOSED };
+enum step { RESOLVING, CONNECTING, HANDSHAKING, OPEN, CLOSED };
 
 struct stream {
 	TAILQ_ENTRY(stream) entry;
@@ -39,308 +43,344 @@ struct stream {
 	void *arg;
 	enum stream_role role;
 	enum step step;
-	bool tcp, stranger, paused;
+	bool tcp, needs_auth, paused;
 	bool lost_authority;	/* Its certificate is no longer trusted. */
 	int fd, events;
 	uv_poll_t *poll;
-	struct tls *tls;	/* NULL: plain, or not known yet */
-	struct buf held;	/* written before it was open */
-	struct buf out;		/* for the socket, from out_at on */
-	size_t out_at, got;
+	/* NULL if it is plain, or that is not known yet. */
+	struct tls *tls;
+	struct buf held;	/* Output that waits for the handshake. */
+	struct buf out;		/* Output for the socket, from out_at on. */
+	size_t out_at, received_len;
 	unsigned int sweeps;
-	char address[SOCK_ADDRESS_MAX];	/* of the other side, over TCP */
+	/* The address of the other side, if this is a TCP stream. */
+	char address[SOCK_ADDRESS_MAX];
 	struct sock_places places;
 };
 
-static TAILQ_HEAD(stream_list, stream) streams = TAILQ_HEAD_INITIALIZER(streams);
+static TAILQ_HEAD(stream_list,
+    stream) streams = TAILQ_HEAD_INITIALIZER(streams);
 
 static void	on_poll(uv_poll_t *h, int status, int events);
 
 /* --- the descriptor ------------------------------------------------------ */
 
 static void
-watch(struct stream *s)
+update_poll_events(struct stream *stream)
 {
-	int events = s->step == CONNECTING ? UV_WRITABLE :
-	    (s->paused ? 0 : UV_READABLE) | (s->out.len > 0 ? UV_WRITABLE : 0);
+	int events = stream->step == CONNECTING ?
+	    UV_WRITABLE :
+	    (stream->paused ? 0 : UV_READABLE) |
+	    (stream->out.len > 0 ? UV_WRITABLE : 0);
 
-	if (s->step != CLOSED && events != s->events)
-		(void)uv_poll_start(s->poll, s->events = events, on_poll);
+	if (stream->step != CLOSED && events != stream->events)
+		(void)uv_poll_start(stream->poll, stream->events = events,
+		    on_poll);
 }
 
 static void
-use(struct stream *s, int fd, enum step step)
+attach_fd(struct stream *stream, int fd, enum step step)
 {
-	if (s->poll != NULL) {
-		uv_close((uv_handle_t *)s->poll, (uv_close_cb)free);
-		(void)close(s->fd);
+	if (stream->poll != NULL) {
+		uv_close((uv_handle_t *)stream->poll, (uv_close_cb)free);
+		(void)close(stream->fd);
 	}
-	if ((s->poll = malloc(sizeof(*s->poll))) == NULL ||
-	    uv_poll_init(uv_default_loop(), s->poll, fd) != 0)
+	if ((stream->poll = malloc(sizeof(*stream->poll))) == NULL ||
+	    uv_poll_init(uv_default_loop(), stream->poll, fd) != 0)
 		node_die(EX_OSERR, "out of memory");
-	s->poll->data = s;
-	s->fd = fd;
-	s->step = step;
-	s->events = 0;
+	stream->poll->data = stream;
+	stream->fd = fd;
+	stream->step = step;
+	stream->events = 0;
 }
 
 void
-stream_refuse(struct stream *s, const char *why)
+stream_refuse(struct stream *stream, const char *why)
 {
 	static const char *const events[] = { "client_refused", "peer_refused",
 	    "call_failed" };
 
 	if (why != NULL)
-		trust_warn(events[s->role], why, s->address);
-	s->owner->ended(s->arg, false);
+		trust_log_refusal(events[stream->role], why, stream->address);
+	stream->owner->ended(stream->arg, false);
 }
 
 /* --- writing ------------------------------------------------------------- */
 
 /* Call it after read(2) or write(2) has failed. */
 static bool
-has_client_left(const struct stream *s)
+has_client_left(const struct stream *stream)
 {
-	return s->role == STREAM_CLIENT &&
+	return stream->role == STREAM_CLIENT &&
 	    (errno == EPIPE || errno == ECONNRESET);
 }
 
 static bool
-flush(struct stream *s)
+flush_output(struct stream *stream)
 {
 	ssize_t n;
 
-	if (s->out.len == 0)
+	if (stream->out.len == 0)
 		return true;
-	n = write(s->fd, s->out.data + s->out_at, s->out.len - s->out_at);
+	n = write(stream->fd, stream->out.data + stream->out_at,
+	    stream->out.len - stream->out_at);
 	/* A client that takes no answers may still have requests to be read. */
-	if (n == -1 && has_client_left(s))
-		n = (ssize_t)(s->out.len - s->out_at);
+	if (n == -1 && has_client_left(stream))
+		n = (ssize_t)(stream->out.len - stream->out_at);
 	if (n == -1)
 		return errno == EAGAIN || errno == EINTR;
-	s->out_at += (size_t)n;
-	if (s->out_at > s->out.len / 2) {
-		buf_drop(&s->out, s->out_at);
-		s->out_at = 0;
+	stream->out_at += (size_t)n;
+	if (stream->out_at > stream->out.len / 2) {
+		buf_drop(&stream->out, stream->out_at);
+		stream->out_at = 0;
 	}
-	if (s->out.len == 0 && s->out.cap > KEEP_SIZE)
-		buf_release(&s->out);
+	if (stream->out.len == 0 && stream->out.cap > KEEP_SIZE)
+		buf_release(&stream->out);
 	return true;
 }
 
 bool
-stream_write(struct stream *s, const void *data, size_t len)
+stream_write(struct stream *stream, const void *data, size_t len)
 {
-	bool waits = s->out.len > 0, good;
+	bool has_backlog = stream->out.len > 0, good;
 
-	if (s->step != OPEN || s->tls == NULL) {
-		if (buf_put(s->step == OPEN ? &s->out : &s->held, data, len) == -1)
+	if (stream->step != OPEN || stream->tls == NULL) {
+		if (buf_put(stream->step == OPEN ? &stream->out : &stream->held,
+		    data, len) == -1)
 			node_die(EX_OSERR, "out of memory");
-	} else if (tls_send(s->tls, data, len, &s->out) == -1) {
-		(void)shutdown(s->fd, SHUT_RDWR);
+	} else if (tls_send(stream->tls, data, len, &stream->out) == -1) {
+		(void)shutdown(stream->fd, SHUT_RDWR);
 		return false;
 	}
-	good = waits || flush(s);
-	watch(s);
+	good = has_backlog || flush_output(stream);
+	update_poll_events(stream);
 	return good;
 }
 
 size_t
-stream_unsent(const struct stream *s)
+stream_count_unsent(const struct stream *stream)
 {
-	return s->held.len + s->out.len - s->out_at;
+	return stream->held.len + stream->out.len - stream->out_at;
 }
 
 size_t
-stream_undelivered(const struct stream *s)
+stream_count_undelivered(const struct stream *stream)
 {
 	int queued = 0;
 
-	(void)ioctl(s->fd, TIOCOUTQ, &queued);
-	return stream_unsent(s) + (size_t)queued;
+	(void)ioctl(stream->fd, TIOCOUTQ, &queued);
+	return stream_count_unsent(stream) + (size_t)queued;
 }
 
 static void
-opened(struct stream *s)
+mark_open(struct stream *stream)
 {
-	s->step = OPEN;
-	s->sweeps = 0;
-	(void)stream_write(s, s->held.data, s->held.len);
-	buf_release(&s->held);
+	stream->step = OPEN;
+	stream->sweeps = 0;
+	(void)stream_write(stream, stream->held.data, stream->held.len);
+	buf_release(&stream->held);
 }
 
 /* --- reading ------------------------------------------------------------- */
 
 static bool
-is_unproven(const struct stream *s)
+is_unauthenticated(const struct stream *stream)
 {
-	return s->step == SHAKING || (s->step == OPEN && s->stranger);
+	return stream->step == HANDSHAKING ||
+	    (stream->step == OPEN && stream->needs_auth);
 }
 
 void
-stream_deliver(struct stream *s, const unsigned char *data, size_t len)
+stream_deliver(struct stream *stream, const unsigned char *data, size_t len)
 {
-	if (s->step == OPEN && len > 0)
-		s->owner->read(s->arg, data, len);
+	if (stream->step == OPEN && len > 0)
+		stream->owner->read(stream->arg, data, len);
 }
 
 static void
-decrypt(struct stream *s, const unsigned char *data, size_t len)
+decrypt_and_deliver(struct stream *stream, const unsigned char *data,
+    size_t len)
 {
 	static struct buf plain;
 	int rc;
 
 	plain.len = 0;
-	rc = s->tls == NULL ? -1 : tls_receive(s->tls, data, len, &plain, &s->out);
-	(void)flush(s);
+	rc = stream->tls == NULL ?
+	    -1 :
+	    tls_receive(stream->tls, data, len, &plain, &stream->out);
+	(void)flush_output(stream);
 	if (rc == -1) {
-		stream_refuse(s, tls_last_error());
+		stream_refuse(stream, tls_last_error());
 		return;
 	}
-	if (rc == 0)		/* the end comes when the owner reads on */
-		(void)shutdown(s->fd, SHUT_RD);
-	if (s->step == SHAKING && tls_is_ready(s->tls))
-		opened(s);
-	stream_deliver(s, plain.data, plain.len);
+	/* TLS was closed, so make the next read return end of file. */
+	if (rc == 0)
+		(void)shutdown(stream->fd, SHUT_RD);
+	if (stream->step == HANDSHAKING && tls_is_ready(stream->tls))
+		mark_open(stream);
+	stream_deliver(stream, plain.data, plain.len);
 }
 
-/* A node would take any word for the answer to its question, so it is told nothing. */
+/* A refused node gets no error text, which it would take for an answer. */
 static void
-read_first(struct stream *s, const unsigned char *data, size_t len)
+detect_tls_and_deliver(struct stream *stream, const unsigned char *data,
+    size_t len)
 {
-	bool plain = data[0] != TLS_FIRST_BYTE, client = s->role == STREAM_CLIENT;
+	bool plain = data[0] != TLS_FIRST_BYTE,
+	    client = stream->role == STREAM_CLIENT;
 
-	if (client && plain != trust_plain_clients()) {
-		const char *why = plain ? "this port needs TLS" : "this port has no TLS";
+	if (client && plain != trust_allows_plain_clients()) {
+		const char *why = plain ? "this port needs TLS" :
+		    "this port has no TLS";
 
-		(void)buf_printf(&s->out, "-DENIED %s\r\n", why);
-		(void)flush(s);
-		stream_refuse(s, why);
+		(void)buf_printf(&stream->out, "-DENIED %s\r\n", why);
+		(void)flush_output(stream);
+		stream_refuse(stream, why);
 	} else if (!plain) {
-		s->step = SHAKING;
-		s->tls = client ? tls_accept_client() : tls_accept_peer(trust_keys());
-		decrypt(s, data, len);
-	} else if (client || trust_plain_peers()) {
-		stream_deliver(s, data, len);
+		stream->step = HANDSHAKING;
+		stream->tls = client ? tls_accept_client() :
+		    tls_accept_peer(trust_get_keys());
+		decrypt_and_deliver(stream, data, len);
+	} else if (client || trust_allows_plain_peers()) {
+		stream_deliver(stream, data, len);
 	} else {
-		stream_refuse(s, "the caller is plain, and this node needs a key");
+		stream_refuse(stream,
+		    "the caller is plain, and this node needs a key");
 	}
 }
 
 static void
-read_ended(struct stream *s, bool half)
+handle_end_of_input(struct stream *stream, bool half_closed)
 {
-	stream_pause(s, true);
-	if (s->role == STREAM_CALL && s->step == SHAKING)
-		stream_refuse(s, "closed in the TLS handshake: stopped, or release 0.1");
+	stream_pause(stream, true);
+	if (stream->role == STREAM_CALL && stream->step == HANDSHAKING)
+		stream_refuse(stream,
+		    "closed in the TLS handshake: stopped, or release 0.1");
 	else
-		s->owner->ended(s->arg, half && s->step == OPEN);
+		stream->owner->ended(stream->arg,
+		    half_closed && stream->step == OPEN);
 }
 
 void
-stream_read_now(struct stream *s)
+stream_read_now(struct stream *stream)
 {
 	unsigned char data[READ_SIZE];
 	ssize_t n = READ_SIZE;
 
-	for (int i = 0; i < READS_MAX && n == READ_SIZE && !s->paused; i++) {
-		bool first = s->got == 0 && s->tcp && s->role != STREAM_CALL;
+	for (int i = 0; i < READS_MAX && n == READ_SIZE && !stream->paused;
+	    i++) {
+		bool first = stream->received_len == 0 && stream->tcp &&
+		    stream->role != STREAM_CALL;
 
-		if ((n = read(s->fd, data, sizeof(data))) <= 0) {
+		if ((n = read(stream->fd, data, sizeof(data))) <= 0) {
 			if (n == 0 || (errno != EAGAIN && errno != EINTR))
-				read_ended(s, n == 0 || has_client_left(s));
+				handle_end_of_input(stream,
+				    n == 0 || has_client_left(stream));
 			return;
 		}
-		s->got += (size_t)n;
+		stream->received_len += (size_t)n;
 		if (first)
-			read_first(s, data, (size_t)n);
-		else if (s->tls != NULL)
-			decrypt(s, data, (size_t)n);
+			detect_tls_and_deliver(stream, data, (size_t)n);
+		else if (stream->tls != NULL)
+			decrypt_and_deliver(stream, data, (size_t)n);
 		else
-			stream_deliver(s, data, (size_t)n);
-		if (is_unproven(s) && s->got > STRANGER_BYTES)
-			stream_refuse(s, "too many bytes before authentication");
+			stream_deliver(stream, data, (size_t)n);
+		if (is_unauthenticated(stream) &&
+		    stream->received_len > PRE_AUTH_BYTES_MAX)
+			stream_refuse(stream,
+			    "too many bytes before authentication");
 	}
 }
 
 void
-stream_pause(struct stream *s, bool paused)
+stream_pause(struct stream *stream, bool paused)
 {
-	s->paused = paused || s->step == CLOSED;
-	watch(s);
+	stream->paused = paused || stream->step == CLOSED;
+	update_poll_events(stream);
 }
 
-/* --- beginning and end --------------------------------------------------- */
+/* --- opening and closing ------------------------------------------------- */
 
-/* The lookup has ended, or an attempt to connect. */
+/* Take the next step after a DNS lookup or a connection attempt has ended. */
 static void
-dial_on(struct stream *s)
+continue_connecting(struct stream *stream)
 {
-	const struct peer_key *key = keys_get_outgoing(trust_keys());
+	const struct peer_key *key = keys_get_outgoing(trust_get_keys());
 	struct dns_answer name = { 0 };
 	int fd;
 
-	if (s->step == LOOKING) {
-		dns_cache_find(s->address, &name);
-		s->places = name.places;
+	if (stream->step == RESOLVING) {
+		dns_cache_find(stream->address, &name);
+		stream->places = name.places;
 	}
 	if (name.why != NULL) {
-		stream_refuse(s, name.why);
-	} else if (s->step == LOOKING || !sock_tcp_connected(s->fd)) {
-		if ((fd = sock_tcp_connect(&s->places)) != -1)
-			use(s, fd, CONNECTING);
+		stream_refuse(stream, name.why);
+	} else if (stream->step == RESOLVING ||
+	    !sock_tcp_connected(stream->fd)) {
+		if ((fd = sock_tcp_connect(&stream->places)) != -1)
+			attach_fd(stream, fd, CONNECTING);
 		else
-			s->owner->ended(s->arg, false);
+			stream->owner->ended(stream->arg, false);
 	} else if (key == NULL) {
-		opened(s);
+		mark_open(stream);
 	} else {
-		s->step = SHAKING;
-		s->tls = tls_connect_peer(key);
-		decrypt(s, NULL, 0);
+		stream->step = HANDSHAKING;
+		stream->tls = tls_connect_peer(key);
+		decrypt_and_deliver(stream, NULL, 0);
 	}
 }
 
 static void
 on_poll(uv_poll_t *h, int status, int events)
 {
-	struct stream *s = h->data;
-	bool waited = stream_unsent(s) > 0;
+	struct stream *stream = h->data;
+	bool had_backlog = stream_count_unsent(stream) > 0;
 
-	if (status != 0) {	/* libuv has stopped; read(2) or write(2) says why */
-		s->events = 0;
+	/*
+	 * After an error libuv stops polling; read(2) or write(2) finds the
+	 * cause.
+	 */
+	if (status != 0) {
+		stream->events = 0;
 		events = UV_READABLE | UV_WRITABLE;
 	}
-	if (s->step < SHAKING)
-		dial_on(s);
+	if (stream->step < HANDSHAKING)
+		continue_connecting(stream);
 	else if ((events & UV_READABLE) != 0)
-		stream_read_now(s);
-	if (s->step != CLOSED && (events & UV_WRITABLE) != 0 && !flush(s))
-		s->owner->ended(s->arg, false);
-	if (s->step == OPEN && waited && s->out.len == 0 && s->owner->drained != NULL)
-		s->owner->drained(s->arg);
-	watch(s);
+		stream_read_now(stream);
+	if (stream->step != CLOSED && (events & UV_WRITABLE) != 0 &&
+	    !flush_output(stream))
+		stream->owner->ended(stream->arg, false);
+	if (stream->step == OPEN && had_backlog && stream->out.len == 0 &&
+	    stream->owner->drained != NULL)
+		stream->owner->drained(stream->arg);
+	update_poll_events(stream);
 }
 
 struct stream *
-stream_open(int fd, enum stream_role role, bool tcp, bool stranger)
+stream_open(int fd, enum stream_role role, bool tcp, bool needs_auth)
 {
-	struct stream *s = malloc(sizeof(*s));
+	struct stream *stream = malloc(sizeof(*stream));
 
-	if (s == NULL)
+	if (stream == NULL)
 		node_die(EX_OSERR, "out of memory");
-	*s = (struct stream){ .role = role, .tcp = tcp, .stranger = stranger };
+	*stream = (struct stream){ .role = role, .tcp = tcp,
+	    .needs_auth = needs_auth };
 	if (tcp && role != STREAM_CALL)
-		sock_tcp_caller(fd, s->address);
-	use(s, fd, tcp && role == STREAM_CLIENT && !trust_plain_clients() ? SHAKING : OPEN);
-	TAILQ_INSERT_TAIL(&streams, s, entry);
-	return s;
+		sock_tcp_caller(fd, stream->address);
+	attach_fd(stream, fd,
+	    tcp && role == STREAM_CLIENT && !trust_allows_plain_clients() ?
+	    HANDSHAKING :
+	    OPEN);
+	TAILQ_INSERT_TAIL(&streams, stream, entry);
+	return stream;
 }
 
 struct stream *
 stream_dial(const char *address)
 {
 	struct dns_answer name;
-	struct stream *s;
+	struct stream *stream;
 	int fd = -1;
 
 	dns_cache_find(address, &name);
@@ -349,163 +389,181 @@ stream_dial(const char *address)
 	else if (name.lookup_fd != -1)
 		fd = fcntl(name.lookup_fd, F_DUPFD_CLOEXEC, 0);
 	else
-		trust_warn("call_failed", name.why, address);
+		trust_log_refusal("call_failed", name.why, address);
 	if (fd == -1)
 		return NULL;
-	s = stream_open(fd, STREAM_CALL, true, false);
-	s->step = name.why == NULL ? CONNECTING : LOOKING;
-	s->places = name.places;
-	(void)strlcpy(s->address, address, sizeof(s->address));
-	return s;
+	stream = stream_open(fd, STREAM_CALL, true, false);
+	stream->step = name.why == NULL ? CONNECTING : RESOLVING;
+	stream->places = name.places;
+	(void)strlcpy(stream->address, address, sizeof(stream->address));
+	return stream;
 }
 
 void
-stream_own(struct stream *s, const struct stream_owner *owner, void *arg)
+stream_set_owner(struct stream *stream, const struct stream_owner *owner,
+    void *arg)
 {
-	s->owner = owner;
-	s->arg = arg;
-	watch(s);
+	stream->owner = owner;
+	stream->arg = arg;
+	update_poll_events(stream);
 }
 
 static void
 on_closed(uv_handle_t *h)
 {
-	struct stream *s = h->data;
+	struct stream *stream = h->data;
 
-	tls_close(s->tls);
-	buf_release(&s->held);
-	buf_release(&s->out);
-	free(s);
+	tls_close(stream->tls);
+	buf_release(&stream->held);
+	buf_release(&stream->out);
+	free(stream);
 	free(h);
 }
 
 void
-stream_close(struct stream *s)
+stream_close(struct stream *stream)
 {
-	if (s->step == OPEN && s->tls != NULL && s->out.len == 0) {
-		tls_send_close_notify(s->tls, &s->out);
-		(void)flush(s);
+	if (stream->step == OPEN && stream->tls != NULL &&
+	    stream->out.len == 0) {
+		tls_send_close_notify(stream->tls, &stream->out);
+		(void)flush_output(stream);
 	}
-	s->step = CLOSED;
-	s->paused = true;
-	TAILQ_REMOVE(&streams, s, entry);
-	uv_close((uv_handle_t *)s->poll, on_closed);
-	(void)close(s->fd);
+	stream->step = CLOSED;
+	stream->paused = true;
+	TAILQ_REMOVE(&streams, stream, entry);
+	uv_close((uv_handle_t *)stream->poll, on_closed);
+	(void)close(stream->fd);
 }
 
 bool
-stream_connected(const struct stream *s)
+stream_is_connected(const struct stream *stream)
 {
-	return s->step == OPEN;
+	return stream->step == OPEN;
 }
 
 bool
-stream_input_ended(const struct stream *s)
+stream_input_ended(const struct stream *stream)
 {
-	struct pollfd p = { .fd = s->fd, .events = POLLRDHUP };
+	struct pollfd p = { .fd = stream->fd, .events = POLLRDHUP };
 
 	return poll(&p, 1, 0) == 1;
 }
 
 bool
-stream_abandoned(const struct stream *s)
+stream_is_abandoned(const struct stream *stream)
 {
-	struct pollfd p = { .fd = s->fd, .events = POLLRDHUP };
+	struct pollfd p = { .fd = stream->fd, .events = POLLRDHUP };
 
-	return poll(&p, 1, 0) == 1 && (s->tcp || (p.revents & POLLHUP) != 0);
+	return poll(&p, 1, 0) == 1 &&
+	    (stream->tcp || (p.revents & POLLHUP) != 0);
 }
 
-/* --- who may stay -------------------------------------------------------- */
+/* --- authentication ------------------------------------------------------ */
 
 void
-stream_trust(struct stream *s)
+stream_mark_authenticated(struct stream *stream)
 {
-	s->stranger = false;
+	stream->needs_auth = false;
 }
 
 void
-stream_expect_client(struct stream *s)
+stream_expect_client(struct stream *stream)
 {
-	if (s->tcp)
-		(void)sock_tcp_expect_client(s->fd);
+	if (stream->tcp)
+		(void)sock_tcp_expect_client(stream->fd);
 }
 
-/* "" if it needs no key, or has named none yet. */
+/*
+ * Return the name of the stream's key, or "" if it needs none or has none yet.
+ */
 static const char *
-key_name(const struct stream *s)
+get_key_name(const struct stream *stream)
 {
-	if (s->tls != NULL)
-		return tls_get_key_name(s->tls);
-	return s->tcp && (s->role == STREAM_CALL ? s->step == OPEN :
-	    s->role == STREAM_GUEST && s->got > 0) ? KEYS_PLAIN : "";
+	if (stream->tls != NULL)
+		return tls_get_key_name(stream->tls);
+	return stream->tcp &&
+	    (stream->role == STREAM_CALL ? stream->step == OPEN :
+	    stream->role == STREAM_GUEST &&
+	    stream->received_len > 0) ?
+	    KEYS_PLAIN :
+	    "";
 }
 
 bool
-stream_outdated(const struct stream *s)
+stream_has_old_key(const struct stream *stream)
 {
-	return key_name(s)[0] != '\0' &&
-	    strcmp(key_name(s), trust_keys()->list[0].name) != 0;
+	return get_key_name(stream)[0] != '\0' &&
+	    strcmp(get_key_name(stream), trust_get_keys()->list[0].name) != 0;
 }
 
-/* One that has named a key is probably a node in its handshake, and goes last. */
+/* A stream that has named a key is probably a node, so it is evicted last. */
 bool
 stream_evict(enum stream_role role, const char *why)
 {
-	struct stream *s, *victim = NULL;
+	struct stream *stream, *victim = NULL;
 
-	for (s = TAILQ_FIRST(&streams); s != NULL; s = TAILQ_NEXT(s, entry))
-		if (s->role == role && s->owner != NULL && is_unproven(s) &&
+	for (stream = TAILQ_FIRST(&streams); stream != NULL;
+	    stream = TAILQ_NEXT(stream, entry))
+		if (stream->role == role && stream->owner != NULL &&
+		    is_unauthenticated(stream) &&
 		    (victim == NULL ||
-		    (key_name(victim)[0] != '\0' && key_name(s)[0] == '\0')))
-			victim = s;
+		    (get_key_name(victim)[0] != '\0' &&
+		    get_key_name(stream)[0] == '\0')))
+			victim = stream;
 	if (victim != NULL)
 		stream_refuse(victim, why);
 	return victim != NULL;
 }
 
 static void
-refuse_all(bool (*must_go)(const struct stream *), const char *why)
+refuse_matching(bool (*must_go)(const struct stream *), const char *why)
 {
-	struct stream *s = TAILQ_FIRST(&streams);
+	struct stream *stream = TAILQ_FIRST(&streams);
 
-	while (s != NULL) {
-		if (must_go(s)) {
-			stream_refuse(s, why);	/* its owner may close others too */
-			s = TAILQ_FIRST(&streams);
+	while (stream != NULL) {
+		if (must_go(stream)) {
+			/*
+			 * The owner may close other streams too, so start over.
+			 */
+			stream_refuse(stream, why);
+			stream = TAILQ_FIRST(&streams);
 		} else {
-			s = TAILQ_NEXT(s, entry);
+			stream = TAILQ_NEXT(stream, entry);
 		}
 	}
 }
 
 static bool
-is_withdrawn(const struct stream *s)
+is_withdrawn(const struct stream *stream)
 {
-	return key_name(s)[0] != '\0' && keys_find(trust_keys(), key_name(s)) == NULL;
+	return get_key_name(stream)[0] != '\0' &&
+	    keys_find(trust_get_keys(), get_key_name(stream)) == NULL;
 }
 
 static bool
-has_lost_authority(const struct stream *s)
+has_lost_authority(const struct stream *stream)
 {
-	return s->lost_authority;
+	return stream->lost_authority;
 }
 
 void
 stream_end_withdrawn(void)
 {
-	struct stream *s;
+	struct stream *stream;
 
-	TAILQ_FOREACH(s, &streams, entry)
-		if (s->role == STREAM_CLIENT && s->tls != NULL)
-			s->lost_authority = !tls_recheck_client(s->tls);
-	refuse_all(has_lost_authority, "its authority was withdrawn");
-	refuse_all(is_withdrawn, "its key was withdrawn");
+	TAILQ_FOREACH(stream, &streams, entry)
+		if (stream->role == STREAM_CLIENT && stream->tls != NULL)
+			stream->lost_authority = !tls_recheck_client(
+			    stream->tls);
+	refuse_matching(has_lost_authority, "its authority was withdrawn");
+	refuse_matching(is_withdrawn, "its key was withdrawn");
 }
 
 static bool
-is_late(const struct stream *s)
+has_auth_timed_out(const struct stream *stream)
 {
-	return s->sweeps > (s->role == STREAM_CLIENT ? CLIENT_SWEEPS : PEER_SWEEPS);
+	return stream->sweeps >
+	    (stream->role == STREAM_CLIENT ? CLIENT_SWEEPS : PEER_SWEEPS);
 }
 
 /*
@@ -513,24 +571,28 @@ is_late(const struct stream *s)
  * run out only when a crowd of others has not authenticated either.
  */
 static bool
-has_time_limit(const struct stream *s, bool crowded)
+has_time_limit(const struct stream *stream, bool crowded)
 {
-	if (s->role != STREAM_CLIENT || s->step == SHAKING)
+	if (stream->role != STREAM_CLIENT || stream->step == HANDSHAKING)
 		return true;
-	return crowded || s->sweeps > 0;
+	return crowded || stream->sweeps > 0;
 }
 
-/* Sweeps are counted, so the time in which this process stood still is not. */
+/*
+ * Timeouts count calls instead of time, so a stall of this process is excluded.
+ */
 void
-stream_sweep(void)
+stream_check_auth_timeouts(void)
 {
-	size_t unproven_cnt = 0;
-	struct stream *s;
+	size_t unauthenticated_cnt = 0;
+	struct stream *stream;
 
-	for (s = TAILQ_FIRST(&streams); s != NULL; s = TAILQ_NEXT(s, entry))
-		unproven_cnt += is_unproven(s);
-	TAILQ_FOREACH(s, &streams, entry)
-		if (is_unproven(s) && has_time_limit(s, unproven_cnt > CROWD))
-			s->sweeps++;
-	refuse_all(is_late, "silent");
+	for (stream = TAILQ_FIRST(&streams); stream != NULL;
+	    stream = TAILQ_NEXT(stream, entry))
+		unauthenticated_cnt += is_unauthenticated(stream);
+	TAILQ_FOREACH(stream, &streams, entry)
+		if (is_unauthenticated(stream) &&
+		    has_time_limit(stream, unauthenticated_cnt > CROWD))
+			stream->sweeps++;
+	refuse_matching(has_auth_timed_out, "silent");
 }

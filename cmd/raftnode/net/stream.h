@@ -1,6 +1,7 @@
 /*
- * stream: a connection, whether it is a Unix socket, plain TCP or TLS.  It can be written
- * to at once; the bytes wait until the other side has been found and has proved itself.
+ * stream: a connection, whether it is a Unix socket, plain TCP or TLS.  It can
+ * be written to at once; the bytes wait until the other side is connected and
+ * authenticated.
  *
  * Errors:  refusals are logged here.  Lack of memory ends the process.
  * Threads: that of libuv's default loop.
@@ -20,50 +21,81 @@ enum stream_role {
 /* Each of these may close the stream, and none is called after that. */
 struct stream_owner {
 	void (*read)(void *arg, const unsigned char *data, size_t len);
-	/* Must close it, unless half: the other side says no more, but may listen. */
-	void (*ended)(void *arg, bool half);
-	void (*drained)(void *arg);	/* nothing is unsent any more; may be NULL */
+	/*
+	 * This must close the stream, unless the other side has only
+	 * half-closed.
+	 */
+	void (*ended)(void *arg, bool half_closed);
+	/* All output has been written.  This callback may be NULL. */
+	void (*drained)(void *arg);
 };
 
 struct stream;
 
-/* Takes fd.  A stranger is limited in bytes and time until stream_trust(). */
-struct stream	*stream_open(int fd, enum stream_role role, bool tcp, bool stranger);
-/* To the peer port at tcp:HOST:PORT.  NULL: it has failed at once. */
+/*
+ * Take over fd.  With needs_auth, input and time are limited until
+ * stream_mark_authenticated() is called.
+ */
+struct stream	*stream_open(int fd, enum stream_role role, bool tcp,
+	    bool needs_auth);
+
+/* Connect to a node at tcp:HOST:PORT.  Return NULL on an immediate failure. */
 struct stream	*stream_dial(const char *address);
-/* Must follow either of them, and may be called again. */
-void	stream_own(struct stream *s, const struct stream_owner *owner, void *arg);
-void	stream_trust(struct stream *s);
+
+/* Set or replace the callbacks.  Every new stream needs this call. */
+void	stream_set_owner(struct stream *stream,
+	    const struct stream_owner *owner, void *arg);
+void	stream_mark_authenticated(struct stream *stream);
+
 /* Give a client at the port for nodes the TCP timeouts of a client. */
-void	stream_expect_client(struct stream *s);
-void	stream_close(struct stream *s);		/* unsent bytes are lost */
-void	stream_refuse(struct stream *s, const char *why);	/* log it; ended() */
+void	stream_expect_client(struct stream *stream);
+void	stream_close(struct stream *stream);	/* unsent bytes are lost */
 
-/* Never calls the owner.  False: the stream is broken, and ended() will follow. */
-bool	stream_write(struct stream *s, const void *data, size_t len);
-size_t	stream_unsent(const struct stream *s);
-/* The same, and the bytes that the kernel has not delivered yet. */
-size_t	stream_undelivered(const struct stream *s);
-void	stream_pause(struct stream *s, bool paused);	/* reading */
-void	stream_read_now(struct stream *s);	/* a Unix socket, ahead of the loop */
-/* Give the new owner what the last one has read too much. */
-void	stream_deliver(struct stream *s, const unsigned char *data, size_t len);
-
-bool	stream_connected(const struct stream *s);	/* or no byte has left */
-bool	stream_outdated(const struct stream *s);	/* a call would use another key */
-/* Has the other side closed or half-closed, even behind unread bytes? */
-bool	stream_input_ended(const struct stream *s);
-/* Over TCP, a caller that has gone looks like one that only says no more. */
-bool	stream_abandoned(const struct stream *s);
+/* Log the reason, and make the owner close the stream. */
+void	stream_refuse(struct stream *stream, const char *why);
 
 /*
- * End the oldest stream that has not authenticated; false: there is none.
- * If why is NULL, nothing is logged.
+ * Queue data, without calling the owner.  Return false if the stream is broken;
+ * ended() is then called later.
+ */
+bool	stream_write(struct stream *stream, const void *data, size_t len);
+size_t	stream_count_unsent(const struct stream *stream);
+
+/* Count the unsent bytes, including those in the kernel's send queue. */
+size_t	stream_count_undelivered(const struct stream *stream);
+
+/* Stop or resume reading. */
+void	stream_pause(struct stream *stream, bool paused);
+
+/* Read from a Unix socket now, without waiting for the event loop. */
+void	stream_read_now(struct stream *stream);
+
+/* Pass bytes that the previous owner did not consume to the new owner. */
+void	stream_deliver(struct stream *stream, const unsigned char *data,
+	    size_t len);
+
+/* While this is false, none of the owner's data has been sent. */
+bool	stream_is_connected(const struct stream *stream);
+
+/* Would a new connection use a different key? */
+bool	stream_has_old_key(const struct stream *stream);
+
+/* Has the other side closed or half-closed, even behind unread bytes? */
+bool	stream_input_ended(const struct stream *stream);
+
+/* Has the other side closed?  Over TCP, a half-close looks the same. */
+bool	stream_is_abandoned(const struct stream *stream);
+
+/*
+ * End the oldest unauthenticated stream, or return false if there is none.  If
+ * why is NULL, nothing is logged.
  */
 bool	stream_evict(enum stream_role role, const char *why);
 
 /* End the streams whose key or authority is no longer accepted. */
 void	stream_end_withdrawn(void);
-void	stream_sweep(void);		/* once a second */
+
+/* Call this once a second. */
+void	stream_check_auth_timeouts(void);
 
 #endif /* CMD_RAFTNODE_NET_STREAM_H */

@@ -1,4 +1,6 @@
-/* trust: see trust.h. */
+/*
+ * trust: load the peer keys and the certificate, and rate-limit refusal logs.
+ */
 
 #include "trust.h"
 
@@ -15,20 +17,22 @@
 #include "lib/service/log.h"
 
 #define QUIET_NS	INT64_C(10000000000)
-#define CAUSES_MAX	32	/* that are logged in that time */
+/* At most this many causes are logged within QUIET_NS. */
+#define CAUSES_MAX	32
 
 static struct keys keys;
-static bool certified;
+static bool has_certificate;
 static const char *why_not_plain;	/* NULL if plain peers are allowed */
 
 static void
-load_failed(bool first, int status, const char *why)
+report_load_error(bool first, int status, const char *why)
 {
 	char quoted[1024];
 
 	if (first)
 		errx(status, "%s", why);
-	log_error("reload_failed why=%s", log_quote(why, quoted, sizeof(quoted)));
+	log_error("reload_failed why=%s",
+	    log_quote(why, quoted, sizeof(quoted)));
 }
 
 void
@@ -49,48 +53,49 @@ trust_load(const char *dir, uint64_t id, const struct tls_files *files)
 		int status = errno == ENOKEY || errno == EBADMSG ? EX_CONFIG :
 		    exit_status(errno);
 
-		(void)snprintf(why, sizeof(why), "%s/n%" PRIu64 "/data/" CLUSTER_KEYS
-		    ": %s", dir, id, keys_strerror(errno));
-		load_failed(first, status, why);
+		(void)snprintf(why, sizeof(why),
+		    "%s/n%" PRIu64 "/data/" CLUSTER_KEYS ": %s", dir, id,
+		    keys_strerror(errno));
+		report_load_error(first, status, why);
 		good = false;
 	}
-	if (why_not_plain != NULL && trust_plain_peers()) {
-		load_failed(first, EX_CONFIG, why_not_plain);
+	if (why_not_plain != NULL && trust_allows_plain_peers()) {
+		report_load_error(first, EX_CONFIG, why_not_plain);
 		keys = before;
 		good = false;
 	}
-	certified = files->cert != NULL;
-	if (certified && tls_load_certificates(files, true) == -1) {
-		load_failed(first, EX_CONFIG, tls_last_error());
+	has_certificate = files->cert != NULL;
+	if (has_certificate && tls_load_certificates(files, true) == -1) {
+		report_load_error(first, EX_CONFIG, tls_last_error());
 		good = false;
 	}
-	/* The other nodes still need this one's vote. */
-	if (certified && tls_get_expiry() <= time(NULL))
+	/* Only warn, because the cluster still needs this node's vote. */
+	if (has_certificate && tls_get_expiry() <= time(NULL))
 		log_warn("certificate_expired file=%s",
 		    log_quote(files->cert, why, sizeof(why)));
 	return good;
 }
 
 const struct keys *
-trust_keys(void)
+trust_get_keys(void)
 {
 	return &keys;
 }
 
 bool
-trust_plain_peers(void)
+trust_allows_plain_peers(void)
 {
 	return keys_find(&keys, KEYS_PLAIN) != NULL;
 }
 
 bool
-trust_plain_clients(void)
+trust_allows_plain_clients(void)
 {
-	return !certified;
+	return !has_certificate;
 }
 
 void
-trust_warn(const char *event, const char *why, const char *address)
+trust_log_refusal(const char *event, const char *why, const char *address)
 {
 	static struct cause {
 		char text[256];
@@ -110,5 +115,6 @@ trust_warn(const char *event, const char *why, const char *address)
 	if (spare == NULL)
 		return;
 	*spare = now;
-	log_warn("%s%s%s", now.text, address[0] != '\0' ? " address=" : "", address);
+	log_warn("%s%s%s", now.text, address[0] != '\0' ? " address=" : "",
+	    address);
 }

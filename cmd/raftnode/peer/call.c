@@ -278,7 +278,7 @@ call_open(struct call *call, struct peers *peers, uint64_t to)
 		return false;
 	call->peers = peers;
 	call->to = to;
-	stream_own(call->stream, &owner, call);
+	stream_set_owner(call->stream, &owner, call);
 	return true;
 }
 

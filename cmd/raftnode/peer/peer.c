@@ -59,7 +59,7 @@ on_hello_bytes(void *arg, const unsigned char *data, size_t len)
 	}
 	guests_cnt--;
 	free(guest);
-	stream_trust(stream);
+	stream_mark_authenticated(stream);
 	if (hello.kind == HELLO_CLIENT)
 		stream_expect_client(stream);
 	if (hello.kind == HELLO_RAFT)
@@ -105,7 +105,7 @@ peer_accept(struct peers *peers, int listener, bool tcp)
 		guests_cnt++;
 		guest->peers = peers;
 		guest->stream = stream_open(fd, STREAM_GUEST, tcp, true);
-		stream_own(guest->stream, &owner, guest);
+		stream_set_owner(guest->stream, &owner, guest);
 	}
 }
 

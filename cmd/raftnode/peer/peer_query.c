@@ -60,7 +60,7 @@ peer_query_send(void *arg, uint64_t to,
 	conn->last_used = ++questions;
 	if (conn->call.stream == NULL && !call_open(&conn->call, arg, to))
 		return false;
-	if (stream_unsent(conn->call.stream) <= UNSENT_MAX) {
+	if (stream_count_unsent(conn->call.stream) <= UNSENT_MAX) {
 		call_ask(&conn->call, words[question->topic], question->first,
 		    question->second);
 		return true;

@@ -201,7 +201,7 @@ receive_add_sender(struct peers *peers, uint64_t id, struct stream *stream)
 	LIST_INSERT_HEAD(&senders, sender, entry);
 	senders_cnt++;
 	expect_next_message(sender);
-	stream_own(stream, &owner, sender);
+	stream_set_owner(stream, &owner, sender);
 }
 
 void

@@ -61,7 +61,7 @@ find_standby(const struct route *route)
 		if (standby->route.to == route->to &&
 		    standby->route.kind == route->kind &&
 		    strcmp(standby->route.address, route->address) == 0 &&
-		    !stream_outdated(standby->stream))
+		    !stream_has_old_key(standby->stream))
 			return standby;
 	return NULL;
 }
@@ -78,7 +78,7 @@ standby_add(const struct route *route, struct stream *stream)
 	standby->stream = stream;
 	standby->wanted = true;
 	LIST_INSERT_HEAD(&standbys, standby, entry);
-	stream_own(stream, &owner, standby);
+	stream_set_owner(stream, &owner, standby);
 }
 
 bool
@@ -97,7 +97,7 @@ standby_take(const struct route *route)
 {
 	struct standby *standby = find_standby(route);
 
-	if (standby == NULL || !stream_connected(standby->stream))
+	if (standby == NULL || !stream_is_connected(standby->stream))
 		return NULL;
 	return remove_standby(standby);
 }

@@ -25,7 +25,7 @@ on_message(void *arg, const unsigned char *data, size_t len)
 	struct bridge *bridge = arg;
 
 	(void)stream_write(bridge->far, data, len);
-	stream_pause(bridge->near, stream_unsent(bridge->far) > 0);
+	stream_pause(bridge->near, stream_count_unsent(bridge->far) > 0);
 }
 
 static void
@@ -71,8 +71,8 @@ bridge_open(struct stream *far, uint64_t to)
 	}
 	*bridge = (struct bridge){ .near = stream_open(pair[0], STREAM_CALL,
 	    false, false), .far = far, .to = to };
-	stream_own(bridge->near, &near_owner, bridge);
-	stream_own(far, &far_owner, bridge);
+	stream_set_owner(bridge->near, &near_owner, bridge);
+	stream_set_owner(far, &far_owner, bridge);
 	LIST_INSERT_HEAD(&bridges, bridge, entry);
 	return pair[1];
 }

@@ -126,7 +126,7 @@ access_log_in(struct conn *conn, const struct resp_arg *argv, size_t argc)
 	if (user != NULL)
 		password = user->password;
 	if (!is_password(password, &argv[argc - 1])) {
-		trust_warn("client_refused", "password", "");
+		trust_log_refusal("client_refused", "password", "");
 		conn_reply_error(conn,
 		    "WRONGPASS invalid username-password pair or user is "
 		    "disabled.");

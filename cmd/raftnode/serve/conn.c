@@ -247,7 +247,7 @@ flush_output(struct conn *conn)
 		conn_close(conn);
 		return;
 	}
-	conn->writing = stream_unsent(conn->stream);
+	conn->writing = stream_count_unsent(conn->stream);
 	conn->node->out_bytes = conn->node->out_bytes - conn->out.len +
 	    conn->writing;
 	conn->out.len = 0;
@@ -293,7 +293,7 @@ conn_close_stalled(struct node *node)
 
 	for (conn = LIST_FIRST(&node->conns); conn != NULL; conn = next) {
 		next = LIST_NEXT(conn, entry);
-		unread = conn->out.len + stream_unsent(conn->stream);
+		unread = conn->out.len + stream_count_unsent(conn->stream);
 		if (unread != conn->unread || unread <= OUT_SLOW ||
 		    conn->peer) {
 			conn->unread = unread;
@@ -371,7 +371,7 @@ run_buffered_requests(struct conn *conn)
 	if (conn->closing)
 		return;
 	if (conn->role != ROLE_STRANGER)
-		stream_trust(conn->stream);
+		stream_mark_authenticated(conn->stream);
 	buf_drop(&conn->in, used);
 	if (conn->in.len == 0 && conn->in.cap > KEEP_SIZE)
 		buf_release(&conn->in);
@@ -419,7 +419,7 @@ on_read(void *arg, const unsigned char *data, size_t len)
 	 * After a stall, drop the requests of a client that has left.  It may
 	 * have sent newer writes to another node meanwhile.
 	 */
-	if (node_was_stalled(conn->node) && stream_abandoned(conn->stream)) {
+	if (node_was_stalled(conn->node) && stream_is_abandoned(conn->stream)) {
 		log_warn("client_closed id=%llu why=too_late",
 		    (unsigned long long)conn->id);
 		conn_close(conn);
@@ -469,7 +469,7 @@ conn_new(struct node *node, struct stream *stream, bool peer)
 	STAILQ_INIT(&conn->detached);
 	LIST_INSERT_HEAD(&node->conns, conn, entry);
 	node->conns_cnt++;
-	stream_own(stream, &owner, conn);
+	stream_set_owner(stream, &owner, conn);
 	return conn;
 }
 

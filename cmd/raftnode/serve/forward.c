@@ -324,10 +324,10 @@ check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
 		close_uplink(fw, "leader_changed");
 	else if (fw->returned.cnt > 0)
 		hold_returned(fw);
-	else if (!stream_connected(fw->uplink.stream) &&
+	else if (!stream_is_connected(fw->uplink.stream) &&
 	    fw->opened_ns < now - FORWARD_TIMEOUT_NS)
 		close_uplink(fw, "timeout");
-	else if (stream_outdated(fw->uplink.stream))
+	else if (stream_has_old_key(fw->uplink.stream))
 		close_uplink(fw, "new_key");
 }
 
@@ -342,7 +342,7 @@ makes_progress(const struct node *node, const struct forward *oldest)
 	size_t later_bytes = fw->sent.bytes - oldest->request.len;
 	size_t before = fw->undelivered;
 
-	fw->undelivered = stream_undelivered(fw->uplink.stream);
+	fw->undelivered = stream_count_undelivered(fw->uplink.stream);
 	if (fw->undelivered < before && fw->undelivered > later_bytes)
 		return true;
 	return consensus_receives_entries(node->consensus, fw->uplink.to);
@@ -405,9 +405,9 @@ send_held(struct node *node, uint64_t leader, int64_t now)
 	if (fw->uplink.stream == NULL || fw->uplink.to != leader ||
 	    fw->returned.cnt > 0)
 		return false;
-	if (!stream_connected(fw->uplink.stream) ||
-	    stream_outdated(fw->uplink.stream) ||
-	    stream_unsent(fw->uplink.stream) > BYTES_MAX ||
+	if (!stream_is_connected(fw->uplink.stream) ||
+	    stream_has_old_key(fw->uplink.stream) ||
+	    stream_count_unsent(fw->uplink.stream) > BYTES_MAX ||
 	    fw->sent.bytes > COPIES_MAX)
 		return true;
 	while (fw->held.cnt > 0) {

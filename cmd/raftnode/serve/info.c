@@ -96,9 +96,10 @@ append_raft_section(struct node *node, struct buf *out)
 	    status.pre_vote, status.term_is_led);
 	append_log_tail(node, out);
 	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n",
-	    keys_format_names(trust_keys()),
-	    node->disk.cluster.address[0] != '\0' && trust_plain_peers());
-	if (!trust_plain_clients())
+	    keys_format_names(trust_get_keys()),
+	    node->disk.cluster.address[0] != '\0' &&
+	    trust_allows_plain_peers());
+	if (!trust_allows_plain_clients())
 		(void)buf_printf(out, "certificate_expiry:%" PRId64 "\r\n",
 		    tls_get_expiry());
 	for (size_t i = 0; i < members.cnt; i++)

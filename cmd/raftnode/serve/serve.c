@@ -95,7 +95,7 @@ on_periodic_timer(uv_timer_t *t)
 	struct node *node = t->data;
 
 	disk_run_periodic(&node->disk);
-	stream_sweep();
+	stream_check_auth_timeouts();
 	peer_run_periodic(&node->peers);
 	conn_close_stalled(node);
 	survey_query_members(node);

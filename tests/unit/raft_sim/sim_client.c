@@ -87,7 +87,7 @@ connect_client(struct node *n, uint64_t number)
 	if (client->stream == NULL) {
 		client->node = n;
 		client->stream = streams_connect(NULL, n);
-		stream_own(client->stream, &owner, client);
+		stream_set_owner(client->stream, &owner, client);
 	}
 	return client;
 }

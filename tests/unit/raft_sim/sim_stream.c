@@ -121,9 +121,9 @@ deliver_bytes(struct node *n, void *arg)
 			len = limit_to_link(len);
 		s->owner->read(s->arg, s->coming.data, len);
 		buf_drop(&s->coming, len);
-		if (s->coming.len > 0 || stream_abandoned(s))
+		if (s->coming.len > 0 || stream_is_abandoned(s))
 			schedule_delivery(s);
-	} else if (stream_abandoned(s)) {
+	} else if (stream_is_abandoned(s)) {
 		s->ended = true;
 		s->owner->ended(s->arg, !s->broken);
 	}
@@ -169,7 +169,7 @@ stream_dial(const char *address)
 }
 
 void
-stream_own(struct stream *s, const struct stream_owner *owner, void *arg)
+stream_set_owner(struct stream *s, const struct stream_owner *owner, void *arg)
 {
 	s->owner = owner;
 	s->arg = arg;
@@ -202,7 +202,7 @@ stream_pause(struct stream *s, bool paused)
 }
 
 bool
-stream_connected(const struct stream *s)
+stream_is_connected(const struct stream *s)
 {
 	return s->other->owner != NULL;
 }
@@ -215,33 +215,33 @@ stream_input_ended(const struct stream *s)
 
 /* No simulated client half-closes. */
 bool
-stream_abandoned(const struct stream *s)
+stream_is_abandoned(const struct stream *s)
 {
 	return stream_input_ended(s);
 }
 
 size_t
-stream_unsent(const struct stream *s)
+stream_count_unsent(const struct stream *s)
 {
 	(void)s;
 	return 0;
 }
 
 size_t
-stream_undelivered(const struct stream *s)
+stream_count_undelivered(const struct stream *s)
 {
 	return s->other->coming.len;
 }
 
 bool
-stream_outdated(const struct stream *s)
+stream_has_old_key(const struct stream *s)
 {
 	(void)s;
 	return false;
 }
 
 void
-stream_trust(struct stream *s)
+stream_mark_authenticated(struct stream *s)
 {
 	(void)s;
 }
@@ -258,5 +258,5 @@ bool stream_evict(enum stream_role role, const char *why) NOT_SIMULATED
 void stream_expect_client(struct stream *s) NOT_SIMULATED
 void stream_read_now(struct stream *s) NOT_SIMULATED
 void stream_refuse(struct stream *s, const char *why) NOT_SIMULATED
-void stream_sweep(void) NOT_SIMULATED
+void stream_check_auth_timeouts(void) NOT_SIMULATED
 /* NOLINTEND(misc-unused-parameters) */
