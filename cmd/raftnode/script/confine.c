@@ -1,4 +1,7 @@
-/* confine: what the kernel keeps from a script, should it ever get out of Lua. */
+/*
+ * confine: restrict the Lua process with seccomp and resource limits, in case a
+ * script escapes from the interpreter.
+ */
 
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -11,32 +14,33 @@
 #include "inside.h"
 
 static bool
-filter(void)
+install_seccomp_filter(void)
 {
 	/* AddressSanitizer calls sigaltstack(2) at each error of Lua. */
-	static const int harmless[] = { SCMP_SYS(brk), SCMP_SYS(munmap), SCMP_SYS(mremap),
-	    SCMP_SYS(setitimer), SCMP_SYS(sigaltstack), SCMP_SYS(exit_group) };
-	scmp_filter_ctx c = seccomp_init(SCMP_ACT_ERRNO(EPERM));
+	static const int harmless[] = { SCMP_SYS(brk), SCMP_SYS(munmap),
+	    SCMP_SYS(mremap), SCMP_SYS(setitimer), SCMP_SYS(sigaltstack),
+	    SCMP_SYS(exit_group) };
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM));
 	int rc = 0;
 
-	if (c == NULL)
+	if (filter == NULL)
 		return false;
 	for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
-		rc |= seccomp_rule_add(c, SCMP_ACT_ALLOW, harmless[i], 0);
-	rc |= seccomp_rule_add(c, SCMP_ACT_ALLOW, SCMP_SYS(read), 1,
+		rc |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, harmless[i], 0);
+	rc |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(read), 1,
 	    SCMP_A0(SCMP_CMP_EQ, STDIN_FILENO, 0));
-	rc |= seccomp_rule_add(c, SCMP_ACT_ALLOW, SCMP_SYS(write), 1,
+	rc |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(write), 1,
 	    SCMP_A0(SCMP_CMP_EQ, STDIN_FILENO, 0));
-	rc |= seccomp_rule_add(c, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1,
+	rc |= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1,
 	    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0));
 	if (rc == 0)
-		rc = seccomp_load(c);
-	seccomp_release(c);
+		rc = seccomp_load(filter);
+	seccomp_release(filter);
 	return rc == 0;
 }
 
 static bool
-limit(int resource, rlim_t most)
+lower_rlimit(int resource, rlim_t most)
 {
 	struct rlimit now;
 
@@ -45,11 +49,14 @@ limit(int resource, rlim_t most)
 }
 
 bool
-confine(void)
+confine_process(void)
 {
 	sigset_t blocked;
 
-	/* A signal to the whole service is for the node, which finishes its scripts. */
+	/*
+	 * Block signals that are sent to the whole service, so that scripts can
+	 * finish while the node shuts down.
+	 */
 	(void)sigemptyset(&blocked);
 	(void)sigaddset(&blocked, SIGHUP);
 	(void)sigaddset(&blocked, SIGINT);
@@ -57,10 +64,11 @@ confine(void)
 	(void)prctl(PR_SET_NAME, SCRIPT_PROCESS);
 	closefrom(STDIN_FILENO + 1);
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-	if (!limit(RLIMIT_AS, 8 * SCRIPT_MEMORY))
+	if (!lower_rlimit(RLIMIT_AS, 8 * SCRIPT_MEMORY))
 		return false;
 #endif
 	return sigprocmask(SIG_SETMASK, &blocked, NULL) == 0 &&
-	    signal(SIGPROF, SIG_DFL) != SIG_ERR && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-	    limit(RLIMIT_CORE, 0) && filter();
+	    signal(SIGPROF, SIG_DFL) != SIG_ERR &&
+	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+	    lower_rlimit(RLIMIT_CORE, 0) && install_seccomp_filter();
 }

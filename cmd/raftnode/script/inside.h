@@ -10,24 +10,33 @@
 #include "script.h"
 
 static inline void
-script_must(int rc)
+script_check_alloc(int rc)
 {
 	if (rc != 0)
 		_exit(SCRIPT_NO_MEMORY);
 }
 
-/* confine.c: from now on, only compute and use descriptor 0 */
-bool	confine(void);
+/*
+ * confine.c: allow only computing, and I/O on descriptor 0.  False means
+ * failure.
+ */
+bool	confine_process(void);
 
-/* lua_value.c: replies as values of Lua, by the rules of Redis */
-void	value_push(lua_State *lua, struct resp_arg *reply);
-void	value_wrap(lua_State *lua, const char *field);	/* the top becomes {field = top} */
-void	value_reply(lua_State *lua, struct buf *out);	/* pops */
-void	value_error(lua_State *lua, struct buf *out);	/* the same for what was thrown */
+/*
+ * lua_value.c: convert between replies and Lua values, by the rules of Redis.
+ */
+void	value_push_reply(lua_State *lua, struct resp_arg *reply);
 
-/* sandbox.c: command is redis.pcall() */
+/* Replace the value on top of the stack with the table {field = value}. */
+void	value_wrap_in_table(lua_State *lua, const char *field);
+
+void	value_pop_as_reply(lua_State *lua, struct buf *out);
+void	value_pop_as_error(lua_State *lua, struct buf *out);
+
+/* sandbox.c: create the interpreter; command implements redis.pcall(). */
 lua_State	*sandbox_open(lua_CFunction command);
-/* argv is text numkeys arg...; the reply is appended. */
+
+/* Run a script and append its reply.  argv is "text numkeys arg...". */
 void	sandbox_run(lua_State *lua, const struct resp_arg *argv, size_t argc,
 	    struct buf *out);
 

@@ -1,6 +1,5 @@
 /*
- * lua_value: replies become values of Lua and back.  No code of a script runs
- * here.
+ * lua_value: convert replies to Lua values and back, without running Lua code.
  */
 
 #include "inside.h"
@@ -8,7 +7,7 @@
 #define DEPTH_MAX	32
 
 void
-value_wrap(lua_State *lua, const char *field)
+value_wrap_in_table(lua_State *lua, const char *field)
 {
 	lua_createtable(lua, 0, 1);
 	lua_insert(lua, -2);
@@ -16,7 +15,8 @@ value_wrap(lua_State *lua, const char *field)
 }
 
 void
-value_push(lua_State *lua, struct resp_arg *reply)	/* NOLINT(misc-no-recursion) */
+value_push_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
+    struct resp_arg *reply)
 {
 	struct resp_arg text;
 	int64_t number;
@@ -29,27 +29,27 @@ value_push(lua_State *lua, struct resp_arg *reply)	/* NOLINT(misc-no-recursion) 
 	} else if (type == '*') {
 		lua_createtable(lua, (int)number, 0);
 		for (int i = 1; i <= number; i++) {
-			value_push(lua, reply);
+			value_push_reply(lua, reply);
 			lua_rawseti(lua, -2, i);
 		}
 	} else {
 		lua_pushlstring(lua, (const char *)text.data, text.len);
 		if (type != '$')
-			value_wrap(lua, type == '+' ? "ok" : "err");
+			value_wrap_in_table(lua, type == '+' ? "ok" : "err");
 	}
 }
 
 static void
 put_line(struct buf *out, const char *head, const char *text)
 {
-	script_must(buf_put_str(out, head));
+	script_check_alloc(buf_put_str(out, head));
 	for (; *text != '\0'; text++)
-		script_must(buf_put_byte(out,
+		script_check_alloc(buf_put_byte(out,
 		    *text == '\r' || *text == '\n' ? ' ' : *text));
-	script_must(buf_put_str(out, "\r\n"));
+	script_check_alloc(buf_put_str(out, "\r\n"));
 }
 
-/* False: the table on top has no such string. */
+/* Append a string field of the top table, or return false if it has none. */
 static bool
 put_field(lua_State *lua, const char *field, const char *head, struct buf *out)
 {
@@ -66,7 +66,7 @@ put_field(lua_State *lua, const char *field, const char *head, struct buf *out)
 
 /* An array ends at its first nil. */
 static int
-length(lua_State *lua)
+count_array_elements(lua_State *lua)
 {
 	for (int cnt = 0;; cnt++) {
 		bool end;
@@ -80,33 +80,37 @@ length(lua_State *lua)
 }
 
 void
-value_reply(lua_State *lua, struct buf *out)	/* NOLINT(misc-no-recursion) */
+value_pop_as_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
+    struct buf *out)
 {
 	int type = lua_type(lua, -1);
 
 	if (type == LUA_TSTRING) {
-		script_must(
+		script_check_alloc(
 		    resp_bulk(out, lua_tostring(lua, -1), lua_objlen(lua, -1)));
 	} else if (type == LUA_TNUMBER) {
 		lua_Number n = lua_tonumber(lua, -1);
 		bool fits = n > (lua_Number)INT64_MIN &&
 		    n < (lua_Number)INT64_MAX;
 
-		script_must(resp_int(out, fits ? (int64_t)n : INT64_MIN));
+		script_check_alloc(
+		    resp_int(out, fits ? (int64_t)n : INT64_MIN));
 	} else if (type != LUA_TTABLE) {
-		script_must(type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
-		    resp_int(out, 1) : resp_nil(out));
+		script_check_alloc(
+		    type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
+		    resp_int(out, 1) :
+		    resp_nil(out));
 	} else if (lua_gettop(lua) > DEPTH_MAX || !lua_checkstack(lua, 2)) {
 		put_line(out, "-",
 		    "ERR the tables of the result are nested too deeply");
 	} else if (!put_field(lua, "err", "-", out) &&
 	    !put_field(lua, "ok", "+", out)) {
-		int cnt = length(lua);
+		int cnt = count_array_elements(lua);
 
-		script_must(resp_array(out, (size_t)cnt));
+		script_check_alloc(resp_array(out, (size_t)cnt));
 		for (int i = 1; i <= cnt; i++) {
 			lua_rawgeti(lua, -1, i);
-			value_reply(lua, out);
+			value_pop_as_reply(lua, out);
 		}
 	}
 	if (out->len > FSM_TXN_BYTES)
@@ -115,7 +119,7 @@ value_reply(lua_State *lua, struct buf *out)	/* NOLINT(misc-no-recursion) */
 }
 
 void
-value_error(lua_State *lua, struct buf *out)
+value_pop_as_error(lua_State *lua, struct buf *out)
 {
 	if (!lua_istable(lua, -1) || !put_field(lua, "err", "-", out))
 		put_line(out, "-ERR ",

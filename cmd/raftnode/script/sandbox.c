@@ -1,7 +1,7 @@
 /*
- * sandbox: what a script sees of Lua.  All scripts share one interpreter, but
- * no table: each run has globals of its own, and reaches the libraries through
- * proxies.
+ * sandbox: run a script in a restricted Lua environment.  All scripts share one
+ * interpreter, but no table: each run has globals of its own, and reaches the
+ * libraries through proxies.
  */
 
 #include <sha1.h>
@@ -12,11 +12,14 @@
 
 #include "inside.h"
 
-#define KEEP_BYTES	((size_t)4 << 20) /* compiled scripts and garbage */
+/*
+ * With more memory in use after a run, compiled scripts and garbage are freed.
+ */
+#define KEEP_BYTES	((size_t)4 << 20)
 
 /*
- * Takes redis.pcall and redis.sha1hex; returns the metatable of a script's
- * globals.
+ * This Lua code receives redis.pcall and redis.sha1hex, and returns the
+ * metatable for a script's globals.
  */
 static const char prelude[] =
     "local command, sha1hex = ...\n"
@@ -71,14 +74,14 @@ static const char prelude[] =
     "    tostring(name) .. \"'\", 2)\n"
     "end}))\n";
 
-/* What stays on the stack between runs. */
+/* The stack positions of the two tables that outlive a run. */
 enum { GLOBALS_META = 1, COMPILED };
 
 static size_t allocated;
 
 /* The process ends at the limit, because a script could catch an error. */
 static void *
-allocate(void *arg, void *old, size_t old_len, size_t len)
+allocate_within_limit(void *arg, void *old, size_t old_len, size_t len)
 {
 	void *p;
 
@@ -94,7 +97,7 @@ allocate(void *arg, void *old, size_t old_len, size_t len)
 }
 
 static int
-sha1hex(lua_State *lua)
+compute_sha1hex(lua_State *lua)
 {
 	char hex[SHA1_DIGEST_STRING_LENGTH];
 	size_t len;
@@ -109,22 +112,22 @@ sandbox_open(lua_CFunction command)
 {
 	static const lua_CFunction libraries[] = { luaopen_base, luaopen_string,
 	    luaopen_table, luaopen_math };
-	lua_State *lua = lua_newstate(allocate, NULL);
+	lua_State *lua = lua_newstate(allocate_within_limit, NULL);
 
 	for (size_t i = 0; i < sizeof(libraries) / sizeof(libraries[0]); i++)
-		script_must(lua_cpcall(lua, libraries[i], NULL));
-	script_must(
+		script_check_alloc(lua_cpcall(lua, libraries[i], NULL));
+	script_check_alloc(
 	    luaL_loadbuffer(lua, prelude, strlen(prelude), "=raftnode"));
 	lua_pushcfunction(lua, command);
-	lua_pushcfunction(lua, sha1hex);
+	lua_pushcfunction(lua, compute_sha1hex);
 	lua_call(lua, 2, 1);
 	lua_newtable(lua);
 	return lua;
 }
 
-/* Push the function, or with false the error. */
+/* Push the compiled function, or push an error and return false. */
 static bool
-compile(lua_State *lua, const char *text, size_t len)
+compile_script(lua_State *lua, const char *text, size_t len)
 {
 	int rc;
 
@@ -153,7 +156,7 @@ compile(lua_State *lua, const char *text, size_t len)
 }
 
 static void
-set_list(lua_State *lua, const char *name, const struct resp_arg *list,
+set_string_array(lua_State *lua, const char *name, const struct resp_arg *list,
     size_t cnt)
 {
 	lua_createtable(lua, (int)cnt, 0);
@@ -168,19 +171,20 @@ void
 sandbox_run(lua_State *lua, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	bool good = compile(lua, (const char *)argv[0].data, argv[0].len);
+	bool good = compile_script(lua, (const char *)argv[0].data,
+	    argv[0].len);
 	uint64_t keys = 0;
 
 	if (good) {
 		(void)resp_parse_number(&argv[1], argc - 2, &keys);
 		lua_createtable(lua, 0, 2);
-		set_list(lua, "KEYS", argv + 2, keys);
-		set_list(lua, "ARGV", argv + 2 + keys, argc - 2 - keys);
+		set_string_array(lua, "KEYS", argv + 2, keys);
+		set_string_array(lua, "ARGV", argv + 2 + keys, argc - 2 - keys);
 		lua_pushvalue(lua, GLOBALS_META);
 		(void)lua_setmetatable(lua, -2);
 		good = lua_setfenv(lua, -2) && lua_pcall(lua, 0, 1, 0) == 0;
 	}
-	(good ? value_reply : value_error)(lua, out);
+	(good ? value_pop_as_reply : value_pop_as_error)(lua, out);
 	if (allocated > KEEP_BYTES) {
 		lua_newtable(lua);
 		lua_replace(lua, COMPILED);
