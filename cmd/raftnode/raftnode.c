@@ -23,12 +23,13 @@
 #include "lib/service/log.h"
 #include "lib/service/ready.h"
 
-#define ELECTION_MIN_MS	10
-#define ELECTION_MAX_MS	60000
+#define ELECTION_MIN_MS		10
+#define ELECTION_MAX_MS		60000
 #define SNAPSHOT_ENTRIES	8192
-#define LEAVE_MS	2000		/* from the signal, to hand over */
-#define LISTENERS	4
-#define HOW_TO_WRITE	"a node reads no input; to write, type: " \
+/* The time that a shutdown may spend on handing over. */
+#define LEAVE_MS		2000
+#define LISTENERS		4
+#define HOW_TO_WRITE		"a node reads no input; to write, type: " \
 			"raftctl put KEY VALUE"
 #define HOW_TO_BEGIN	"name the cluster with -C or RAFT_DIR; to create " \
 			"one, type: raftctl -C cluster init -n 3\n" \
@@ -116,15 +117,15 @@ static const struct opt_set set = {
 
 static struct node node;
 static struct listener {
-	int fd;			/* or -1 */
+	int fd;			/* -1 if this listener is not configured. */
 	bool peers, tcp;
 	uv_poll_t poll;
 } listeners[LISTENERS];
 static uv_timer_t stop_timer;
-static int caught;		/* the signal */
+static int caught_signal;
 
 static int64_t
-milliseconds(void)
+parse_timeout_ms(void)
 {
 	int64_t ms = opt_duration(NUM_NS_PER_MS) / NUM_NS_PER_MS;
 
@@ -133,135 +134,141 @@ milliseconds(void)
 	return ms;
 }
 
-/* A user may have typed either name of the option, and often omits "tcp:". */
+/*
+ * Check a TCP address, and suggest the prefix "tcp:" if only that is missing.
+ */
 static void
 check_address(const char *option)
 {
-	char mended[128];
+	char with_prefix[128];
 
 	if (sock_tcp_valid(optarg))
 		return;
-	(void)snprintf(mended, sizeof(mended), "tcp:%s", optarg);
-	if (sock_tcp_valid(mended))
+	(void)snprintf(with_prefix, sizeof(with_prefix), "tcp:%s", optarg);
+	if (sock_tcp_valid(with_prefix))
 		errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM "; write %s", option,
-		    optarg, mended);
+		    optarg, with_prefix);
 	errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM, option, optarg);
 }
 
 static void
-one_option(struct options *o, int ch)
+apply_option(struct options *opts, int ch)
 {
 	switch (ch) {
 	case 'a':
 		check_address("--listen/-a");
-		if (o->listen != NULL && strcmp(o->listen, optarg) != 0)
+		if (opts->listen != NULL && strcmp(opts->listen, optarg) != 0)
 			warnx("%s is ignored: only the last -a counts",
-			    o->listen);
-		o->listen = optarg;
+			    opts->listen);
+		opts->listen = optarg;
 		break;
 	case 'b':
-		o->heartbeat_ms = milliseconds();
+		opts->heartbeat_ms = parse_timeout_ms();
 		break;
 	case OPT_BIND:
 		check_address("--bind");
-		o->bind = optarg;
+		opts->bind = optarg;
 		break;
 	case 'C':
-		o->dir = optarg;
+		opts->dir = optarg;
 		break;
 	case 'e':
-		o->election_ms = milliseconds();
+		opts->election_ms = parse_timeout_ms();
 		break;
 	case 'i':
-		if (cluster_parse_id(optarg, &o->id) == -1)
+		if (cluster_parse_id(optarg, &opts->id) == -1)
 			opt_refuse("not a node name, such as n2");
 		break;
 	case 'l':
-		o->links = true;
+		opts->links = true;
 		break;
 	case 'm':
-		o->master_name = optarg;
+		opts->master_name = optarg;
 		break;
 	case OPT_LAST:
-		o->last = true;
+		opts->last = true;
 		break;
 	case OPT_PASSWORD:
-		o->password_file = optarg;
+		opts->password_file = optarg;
 		break;
 	case 'q':
-		o->quiet = true;
+		opts->quiet = true;
 		break;
 	case 'r':
-		o->reserve = opt_size(0, INT64_MAX);
+		opts->reserve = opt_size(0, INT64_MAX);
 		break;
 	case OPT_READY_FD:
-		o->ready_fd = opt_descriptor();
+		opts->ready_fd = opt_descriptor();
 		break;
 	case OPT_SNAPSHOT:
-		o->snapshot_entries = (unsigned int)opt_number(16, 1000000);
+		opts->snapshot_entries = (unsigned int)opt_number(16, 1000000);
 		break;
 	case OPT_TIMES:
-		o->times = true;
+		opts->times = true;
 		log_show_times();
 		break;
 	case OPT_TLS_CA:
-		o->tls.ca = optarg;
+		opts->tls.ca = optarg;
 		break;
 	case OPT_TLS_CERT:
-		o->tls.cert = optarg;
+		opts->tls.cert = optarg;
 		break;
 	case OPT_TLS_KEY:
-		o->tls.key = optarg;
+		opts->tls.key = optarg;
 		break;
 	case OPT_USERS:
-		o->users_file = optarg;
+		opts->users_file = optarg;
 		break;
 	case 'v':
-		o->verbose = true;
+		opts->verbose = true;
 		break;
 	}
 }
 
 static void
-parse(struct options *o, int argc, char *argv[])
+parse_command_line(struct options *opts, int argc, char *argv[])
 {
 	const char *dir = getenv("RAFT_DIR");
 	int ch;
 
 	if (dir != NULL && dir[0] != '\0')
-		o->dir = dir;
+		opts->dir = dir;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
-		one_option(o, ch);
-	if (optind < argc && o->id == 0)
+		apply_option(opts, ch);
+	if (optind < argc && opts->id == 0)
 		opt_usage_because(&set, "%s: unexpected operand; %s",
-		    argv[optind], o->dir == NULL ? HOW_TO_BEGIN : HOW_TO_WRITE);
+		    argv[optind],
+		    opts->dir == NULL ? HOW_TO_BEGIN : HOW_TO_WRITE);
 	opt_check_operands(&set, argv + optind, 0, 0);
-	if (o->dir == NULL)
+	if (opts->dir == NULL)
 		opt_usage_because(&set, HOW_TO_BEGIN);
-	if (o->id == 0)
+	if (opts->id == 0)
 		opt_usage_because(&set, "name the node to run, as in -i 1; "
 		    HOW_TO_WRITE);
-	if (o->tls.cert != NULL ? o->listen == NULL :
-	    o->tls.key != NULL || o->tls.ca != NULL)
+	if (opts->tls.cert != NULL ? opts->listen == NULL :
+	    opts->tls.key != NULL || opts->tls.ca != NULL)
 		errx(EX_USAGE,
 		    "TLS for clients needs both --listen and --tls-cert");
-	if (o->election_ms < ELECTION_MIN_MS ||
-	    o->heartbeat_ms * 2 > o->election_ms)
+	if (opts->election_ms < ELECTION_MIN_MS ||
+	    opts->heartbeat_ms * 2 > opts->election_ms)
 		errx(EX_USAGE, "the election timeout must be at least 10ms, "
 		    "and at least twice the heartbeat");
-	if (o->master_name != NULL && o->listen == NULL)
+	if (opts->master_name != NULL && opts->listen == NULL)
 		errx(EX_USAGE, "--master-name needs --listen");
 }
 
-/* The pipe may also be one that a script has left open, or bring a secret. */
+/*
+ * Stay silent if a script may have left the pipe open, or it may carry a
+ * secret.
+ */
 static void
-warn_of_piped_input(const struct options *o)
+warn_of_piped_input(const struct options *opts)
 {
-	bool may_be_read = o->password_file != NULL || o->users_file != NULL ||
-	    o->tls.cert != NULL;
+	bool may_be_read = opts->password_file != NULL ||
+	    opts->users_file != NULL || opts->tls.cert != NULL;
 	struct stat st;
 
-	if (o->quiet || o->last || may_be_read || !isatty(STDERR_FILENO))
+	if (opts->quiet || opts->last || may_be_read || !isatty(STDERR_FILENO))
 		return;
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode))
 		warnx(HOW_TO_WRITE);
@@ -279,7 +286,7 @@ require_key_for_users(const struct node *n)
 /* --- the loop ------------------------------------------------------------ */
 
 static void
-stop(uv_timer_t *t)
+stop_node(uv_timer_t *t)
 {
 	(void)uv_timer_stop(t);
 	for (int i = 0; i < LISTENERS; i++)
@@ -301,7 +308,7 @@ on_prepare(uv_prepare_t *h)
 	(void)h;
 	serve_run_pending(&node);
 	if (node.leaving && !node.closing && !serve_is_draining(&node))
-		(void)uv_timer_start(&stop_timer, stop, 0, 0);
+		(void)uv_timer_start(&stop_timer, stop_node, 0, 0);
 	node_before_poll(&node);
 }
 
@@ -313,9 +320,9 @@ on_signal(uv_signal_t *h, int sig)
 		_exit(128 + sig);
 	log_info("closing signal=%d", sig);
 	ready_notify("STOPPING=1");
-	caught = sig;
+	caught_signal = sig;
 	serve_begin_shutdown(&node);
-	(void)uv_timer_start(&stop_timer, stop, LEAVE_MS, 0);
+	(void)uv_timer_start(&stop_timer, stop_node, LEAVE_MS, 0);
 }
 
 static void
@@ -335,13 +342,13 @@ on_hangup(uv_signal_t *h, int sig)
 static void
 on_listener(uv_poll_t *h, int status, int events)
 {
-	const struct listener *l = h->data;
+	const struct listener *listener = h->data;
 
 	(void)events;
-	if (status == 0 && l->peers)
-		peer_accept(&node.peers, l->fd, l->tcp);
+	if (status == 0 && listener->peers)
+		peer_accept(&node.peers, listener->fd, listener->tcp);
 	else if (status == 0)
-		conn_accept(&node, l->fd, l->tcp);
+		conn_accept(&node, listener->fd, listener->tcp);
 }
 
 static int
@@ -404,7 +411,7 @@ warn_of_open_ports(const struct node *n, int clients, int peers)
 		    n->disk.cluster.address);
 }
 
-/* The sockets in the file system are always there, those of TCP if told. */
+/* Always listen on the Unix sockets, and on TCP if an address is configured. */
 static void
 open_sockets(struct node *n)
 {
@@ -421,11 +428,14 @@ open_sockets(struct node *n)
 	listeners[3] = (struct listener){ .peers = true, .tcp = true,
 	    .fd = open_tcp(n->options.bind != NULL ? n->options.bind : own) };
 	warn_of_open_ports(n, listeners[2].fd, listeners[3].fd);
-	for (struct listener *l = listeners; l < listeners + LISTENERS; l++) {
-		l->poll.data = l;
-		if (l->fd != -1 &&
-		    (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
-		    uv_poll_start(&l->poll, UV_READABLE, on_listener) != 0))
+	for (struct listener *listener = listeners;
+	    listener < listeners + LISTENERS; listener++) {
+		listener->poll.data = listener;
+		if (listener->fd != -1 &&
+		    (uv_poll_init(n->loop, &listener->poll, listener->fd) !=
+		    0 ||
+		    uv_poll_start(&listener->poll, UV_READABLE,
+		    on_listener) != 0))
 			errx(EX_OSERR, "cannot start the event loop");
 	}
 }
@@ -455,9 +465,9 @@ start_loop(uv_loop_t *l)
 		errx(EX_OSERR, "cannot start the event loop");
 }
 
-/* Clients must not use up what peers and disk need. */
+/* Limit the clients, so that descriptors remain for peers and the disk. */
 static size_t
-clients_max(void)
+choose_client_limit(void)
 {
 	struct rlimit rl, more;
 
@@ -485,14 +495,14 @@ main(int argc, char *argv[])
 	n->options = (struct options){ .election_ms = 300, .heartbeat_ms = 50,
 	    .reserve = UINT64_C(64) << 20, .ready_fd = -1,
 	    .snapshot_entries = SNAPSHOT_ENTRIES };
-	parse(&n->options, argc, argv);
+	parse_command_line(&n->options, argc, argv);
 	warn_of_piped_input(&n->options);
 	(void)snprintf(id, sizeof(id), "n%" PRIu64, n->options.id);
 	log_init(id, n->options.quiet || n->options.last ? LOG_LEVEL_WARN :
 	    n->options.verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "cannot set up signal handling");
-	n->conns_max = clients_max();
+	n->conns_max = choose_client_limit();
 	/* Two writers to one disk are enough; each thread has a stack. */
 	(void)setenv("UV_THREADPOOL_SIZE", "2", 0);
 
@@ -507,12 +517,12 @@ main(int argc, char *argv[])
 	serve_start(n);
 	if (n->options.times)
 		log_info("ready");
-	/* -q is about the log */
+	/* -q affects only the log, not this notice. */
 	ready_say(n->options.times, n->options.ready_fd);
 	(void)uv_run(n->loop, UV_RUN_DEFAULT);
 
 	consensus_close(n->consensus);
-	if (caught == SIGINT)
+	if (caught_signal == SIGINT)
 		exit_by_signal(SIGINT);
 	return EX_OK;
 }

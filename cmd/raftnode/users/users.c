@@ -1,4 +1,4 @@
-/* users: the text of the file is kept, and cut into words in place. */
+/* users: parse the file of --users; names and passwords point into its text. */
 
 #include "users.h"
 
@@ -45,7 +45,7 @@ users_release(struct users *users)
 }
 
 static int
-report_damage(struct users_error *error, const char *why)
+report_invalid_file(struct users_error *error, const char *why)
 {
 	error->why = why;
 	errno = EBADMSG;
@@ -118,7 +118,7 @@ parse_line(struct users *users, char *line, struct users_error *error)
 	user.password = rest;
 	why = check_user(users, &user);
 	if (why != NULL)
-		return report_damage(error, why);
+		return report_invalid_file(error, why);
 	if (array_room(&users->list, users->cnt, &users->cap,
 	    sizeof(user)) == -1)
 		return -1;
@@ -135,7 +135,8 @@ users_parse(struct users *users, const void *data, size_t len,
 	*users = (struct users){ 0 };
 	*error = (struct users_error){ 0 };
 	if (memchr(data, '\0', len) != NULL)
-		return report_damage(error, "has a NUL byte; save it as UTF-8");
+		return report_invalid_file(error,
+		    "has a NUL byte; save it as UTF-8");
 	users->text = strndup(data, len);
 	if (users->text == NULL)
 		return -1;
@@ -162,10 +163,10 @@ read_regular_file(int fd, struct buf *text, struct users_error *error)
 	if (fstat(fd, &st) == -1)
 		return -1;
 	if (!S_ISREG(st.st_mode))
-		return report_damage(error, "not a regular file");
+		return report_invalid_file(error, "not a regular file");
 	do {
 		if (text->len > USERS_FILE_MAX)
-			return report_damage(error, "longer than 1 MiB");
+			return report_invalid_file(error, "longer than 1 MiB");
 		if (buf_reserve(text, READ_SIZE) == -1)
 			return -1;
 		got = read(fd, text->data + text->len, READ_SIZE);

@@ -20,14 +20,16 @@ struct user {
 	enum role role;
 };
 
-/* Zeros are an empty list. */
+/* A zeroed struct is an empty list. */
 struct users {
 	struct user *list;
 	size_t cnt, cap;
 	char *text;
 };
 
-/* It never quotes the file, where any word may be a misplaced password. */
+/*
+ * An error never quotes the file, where any word may be a misplaced password.
+ */
 struct users_error {
 	size_t line;		/* from 1; 0 if it is about the whole file */
 	const char *why;
@@ -39,7 +41,7 @@ int	users_read(struct users *users, const char *path,
 	    struct users_error *error);
 void	users_release(struct users *users);
 
-/* NULL if there is no such user.  Names are case-sensitive. */
+/* Return the user with this case-sensitive name, or NULL. */
 const struct user	*users_find(const struct users *users,
 			    struct resp_arg name);
 const char	*users_role_name(enum role role);
