@@ -414,8 +414,8 @@ main(int argc, char *argv[])
 	for (size_t i = 0; i < VERBS_CNT; i++)
 		if (argc > 1 && strcmp(argv[1], verbs[i].name) == 0)
 			verb = &verbs[i];
-	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
-	    strcmp(argv[1], "--help") == 0))
+	if (argc == 2 &&
+	    (strcmp(argv[1], "-h") == 0 || strcmp(argv[1], "--help") == 0))
 		(void)opt_next(&program, argc, argv);
 	if (argc > 1 && strcmp(argv[1], verb->name) == 0) {
 		/* Drop the verb, but keep the program's name for messages. */

@@ -20,7 +20,7 @@
 
 /*
  * While a node has not recovered, the load is extended by a quarter of its
- * duration, at most this often.
+ * duration, at most this many times.
  */
 #define EXTRA_QUARTERS	4
 
@@ -102,8 +102,8 @@ save_histories(const struct run *run)
 	if (run->options->prints_history)
 		return history_to_stdout(&run->recording);
 	for (int i = 0; run->options->history != NULL && i <= HISTORY_ALL; i++)
-		if ((status =
-		    history_save(&run->recording, (enum history)i)) != EX_OK)
+		if ((status = history_save(&run->recording,
+		    (enum history)i)) != EX_OK)
 			worst = status;
 	return worst;
 }

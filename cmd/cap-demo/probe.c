@@ -207,8 +207,8 @@ choose_partition(const struct run *run)
 	named = count_nodes_to_name(shape, cnt);
 	/* Did the user name a node after the shape?  Then at is its index. */
 	len = strcspn(node, ",");
-	while (at < cnt && (strncmp(names[at], node, len) != 0 ||
-	    names[at][len] != '\0'))
+	while (at < cnt &&
+	    (strncmp(names[at], node, len) != 0 || names[at][len] != '\0'))
 		at++;
 	if (at < cnt && node[len] == '\0' && strcmp(shape, "bridge") == 0) {
 		/* The named bridge comes first, and the rest stay shuffled. */
@@ -242,8 +242,8 @@ static void
 check_command(const char *option, const char *command, bool is_put)
 {
 	const char *missing = command == NULL ? NULL :
-	    strstr(command, "{key}") == NULL ? "{key}" : is_put &&
-	    strstr(command, "{value}") == NULL ? "{value}" : NULL;
+	    strstr(command, "{key}") == NULL ? "{key}" :
+	    is_put && strstr(command, "{value}") == NULL ? "{value}" : NULL;
 
 	if (missing != NULL)
 		errx(EX_USAGE, "--%s %s: %s is missing from the command; the "

@@ -131,7 +131,8 @@ static const struct opt_meaning meanings[] = {
 
 /*
  * These synopses list the shared options: LOCAL_VERB for the verbs that talk to
- * no node, and ANY_VERB for all others.
+ * no node, and ANY_VERB for all others.  Every verb accepts the options of
+ * ANY_VERB, even if its help omits them.
  */
 #define LOCAL_VERB	"[-q] [-C dir] verb [arg ...]"
 #define ANY_VERB	"[-qv] [-C dir] [-c consistency] [-i id] [-W wait] " \
@@ -611,7 +612,8 @@ handle_help_after_action(int argc, char *argv[])
 }
 
 /*
- * Take an unset option from the environment.  An empty value counts as unset.
+ * If an option was not given, take it from the environment.  An empty value
+ * from either source becomes NULL.
  */
 static void
 default_from_environment(const char **value, const char *variable)

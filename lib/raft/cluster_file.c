@@ -54,8 +54,9 @@ cluster_parse_member(const char *text, uint64_t *id,
 	address[0] = '\0';
 	if (equals == NULL)
 		return cluster_parse_id(text, id);
-	if ((size_t)(equals - text) >= sizeof(name) || strlcpy(address,
-	    equals + 1, CLUSTER_ADDRESS_MAX) >= CLUSTER_ADDRESS_MAX ||
+	if ((size_t)(equals - text) >= sizeof(name) ||
+	    strlcpy(address, equals + 1, CLUSTER_ADDRESS_MAX) >=
+	    CLUSTER_ADDRESS_MAX ||
 	    !sock_tcp_valid(address)) {
 		errno = EINVAL;
 		return -1;
@@ -247,8 +248,9 @@ format_cluster_file(const struct cluster *cluster, struct buf *out)
 	size_t i;
 
 	if (buf_printf(out, FIRST_LINE "cluster %s\nnode",
-	    cluster->name) == -1 || format_member(out, cluster->id,
-	    cluster->address) == -1 || buf_printf(out, "\nstate %s\nvoters",
+	    cluster->name) == -1 ||
+	    format_member(out, cluster->id, cluster->address) == -1 ||
+	    buf_printf(out, "\nstate %s\nvoters",
 	    state_names[cluster->state]) == -1)
 		return -1;
 	for (i = 0; i < cluster->voters_cnt; i++)

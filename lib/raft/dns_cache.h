@@ -21,8 +21,8 @@ struct dns_answer {
 	/* No IP address is known because no name server has answered. */
 	bool unanswered;
 	/*
-	 * This becomes readable when the running lookup ends, and is -1 if none
-	 * runs.  The next call for the same address may close it.
+	 * This descriptor becomes readable when the running lookup ends, and is
+	 * -1 if none runs.  The next call for the same address may close it.
 	 */
 	int lookup_fd;
 };

@@ -8,7 +8,8 @@
 #ifndef LIB_RAFT_PASSWORD_H
 #define LIB_RAFT_PASSWORD_H
 
-#define PASSWORD_MAX	512		/* This size includes the NUL. */
+/* The size of the buffer.  The longest password is two bytes shorter. */
+#define PASSWORD_MAX	512
 
 int	password_read(const char *path, char password[PASSWORD_MAX]);
 

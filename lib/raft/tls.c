@@ -129,8 +129,9 @@ load_pem_files(SSL_CTX *ctx, const struct tls_files *files, bool server)
 		return set_file_error(files->cert,
 		    ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL ? NULL :
 		    "not a certificate in PEM format");
-	if (key != NULL && (SSL_CTX_use_PrivateKey_file(ctx, key,
-	    SSL_FILETYPE_PEM) != 1 || SSL_CTX_check_private_key(ctx) != 1))
+	if (key != NULL &&
+	    (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1 ||
+	    SSL_CTX_check_private_key(ctx) != 1))
 		return set_file_error(key, "not the private key of the "
 		    "certificate, in PEM format and without a passphrase");
 	if (files->ca != NULL && SSL_CTX_load_verify_file(ctx, files->ca) != 1)
@@ -144,8 +145,8 @@ load_pem_files(SSL_CTX *ctx, const struct tls_files *files, bool server)
 	    SSL_CTX_set_default_verify_paths(ctx) != 1)
 		return set_error("TLS", NULL);
 	if (files->ca != NULL || !server)
-		SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER |
-		    SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+		SSL_CTX_set_verify(ctx,
+		    SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	return 0;
 }
 
@@ -258,8 +259,10 @@ create_psk_session(SSL *ssl, const struct peer_key *key, SSL_SESSION **session)
 {
 	SSL_SESSION *created = SSL_SESSION_new();
 
-	if (created == NULL || SSL_SESSION_set1_master_key(created, key->secret,
-	    sizeof(key->secret)) != 1 || SSL_SESSION_set_cipher(created,
+	if (created == NULL ||
+	    SSL_SESSION_set1_master_key(created, key->secret,
+	    sizeof(key->secret)) != 1 ||
+	    SSL_SESSION_set_cipher(created,
 	    SSL_CIPHER_find(ssl, PEER_SUITE_ID)) != 1 ||
 	    SSL_SESSION_set_protocol_version(created, TLS1_3_VERSION) != 1) {
 		SSL_SESSION_free(created);

@@ -56,9 +56,9 @@ void	tls_close(struct tls *tls);
 
 /*
  * Process bytes from the socket; the connecting side starts the handshake by
- * passing none.  Append the decrypted data to plain.  Append the bytes that
- * must be sent to wire, even after a failure.  Return 1 if more may come, and 0
- * if the other side has closed the session.
+ * passing none.  Append the decrypted data to plain.  Append outgoing bytes to
+ * wire; the caller must send them even after a failure.  Return 1 if more may
+ * come, and 0 if the other side has closed the session.
  */
 int	tls_receive(struct tls *tls, const void *data, size_t len,
     struct buf *plain, struct buf *wire);

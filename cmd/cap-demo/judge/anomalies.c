@@ -184,8 +184,9 @@ judge_find_losing_writes(const struct recording *recording, bool *overlapped,
 
 			if (is_relevant_write(&query, op) && op->done &&
 			    op->outcome != ABD_REFUSED)
-				add_write(&query, op, op->outcome ==
-				    ABD_UNKNOWN ? NEVER : op->end, op->start);
+				add_write(&query, op,
+				    op->outcome == ABD_UNKNOWN ?
+				    NEVER : op->end, op->start);
 			if (op->is_put && op->key == key && op_succeeded(op))
 				add_window(&query, i, op->start, op->end);
 		}

@@ -241,8 +241,8 @@ static void
 choose_best_warm_ups(const struct recording *recording,
     const struct op *best[][KEYS_MAX][2])
 {
-	for (size_t i = 0; i < recording->ops_cnt &&
-	    is_warm_up(recording, &recording->ops[i]);
+	for (size_t i = 0;
+	    i < recording->ops_cnt && is_warm_up(recording, &recording->ops[i]);
 	    i++) {
 		const struct op *op = &recording->ops[i];
 		const struct op **best_so_far =

@@ -64,7 +64,10 @@ compute_op_stats(const struct recording *recording, struct op_stats *stats,
 	stats->p99 = judge_percentile(latencies, stats->ok, 99);
 	stats->refusal_p50 = judge_percentile(refusal_latencies, stats->refused,
 	    50);
-	/* Late answers count as unknown, as they were during the partition. */
+	/*
+	 * Late answers count as unknown, because their outcome was not known
+	 * while the partition lasted.
+	 */
 	stats->ok -= stats->late;
 	stats->unknown += stats->late;
 	free(latencies);
@@ -240,8 +243,8 @@ count_lost_updates(const struct recording *recording, struct results *results)
 				continue;
 			stats->acked += op_succeeded(op);
 			stats->present += op_succeeded(op) && present[i];
-			stats->unknown += !op_succeeded(op) && !(op->done &&
-			    op->outcome == ABD_REFUSED);
+			stats->unknown += !op_succeeded(op) &&
+			    !(op->done && op->outcome == ABD_REFUSED);
 		}
 		/* A counter may include increments with an unknown outcome. */
 		if (!is_set)

@@ -71,7 +71,8 @@ enum verdict { INCONCLUSIVE, BEHAVED_CP, BEHAVED_AP, BEHAVED_NEITHER,
 
 /*
  * The availability of one level.  Each uint32_t is a set, in which bit n stands
- * for node n.  The base_ members count operations before the partition.
+ * for node n.  asked and unanswered count operations during the partition, and
+ * the base_ members those before it.
  */
 struct availability {
 	unsigned int asked, unanswered;

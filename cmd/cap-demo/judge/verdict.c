@@ -34,7 +34,10 @@ was_overloaded(const struct recording *recording,
 	    availability->base_unanswered > availability->base_asked / 4;
 }
 
-/* Nodes cannot be expected to agree while a fault of the user hinders them. */
+/*
+ * Did the nodes end up different under a fault that we did not set?  They
+ * cannot be expected to agree then.
+ */
 static bool
 other_fault_kept_apart(const struct recording *recording, unsigned int level)
 {

@@ -93,8 +93,8 @@ window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 			    .newest = writes[added_cnt].stamp };
 
 			for (size_t at = count_times_above(times, writes_cnt,
-			    writes[added_cnt].first_ns) + 1; at <= writes_cnt;
-			    at += at & -at)
+			    writes[added_cnt].first_ns) + 1;
+			    at <= writes_cnt; at += at & -at)
 				add_to_summary(&tree[at], &one);
 		}
 		window->cnt = 0;

@@ -79,8 +79,9 @@ choose_operation(struct run *run, struct op *op)
 	op->node = (uint8_t)(1 +
 	    draw_below(&run->random, run->recording.facts.nodes_cnt));
 	op->is_put = !is_rmw &&
-	    draw_below(&run->random, 100) < (run->options->no_write_back ||
-	    run->options->amnesia ? RARE_PERCENT : PUT_PERCENT);
+	    draw_below(&run->random, 100) <
+	    (run->options->no_write_back || run->options->amnesia ?
+	    RARE_PERCENT : PUT_PERCENT);
 	op->level = (uint8_t)key->level;
 	if (key->class == MIXED_KEYS)
 		op->level = (uint8_t)draw_below(&run->random, LEVELS);

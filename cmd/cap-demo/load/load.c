@@ -88,8 +88,8 @@ load_parse_value(const struct run *run, const unsigned char *text)
 	if (text[0] != 'v' || text[1] < '1' || text[1] > '9')
 		return FOREIGN_VALUE;
 	value = strtoul((const char *)text + 1, &end, 10);
-	return *end != '\0' ||
-	    value > run->recording.ops_cnt ? FOREIGN_VALUE : (uint32_t)value;
+	return *end != '\0' || value > run->recording.ops_cnt ? FOREIGN_VALUE :
+	    (uint32_t)value;
 }
 
 /* --- the schedule --------------------------------------------------------- */
@@ -144,7 +144,10 @@ show_progress_and_wait(struct run *run, int64_t until_ns)
 		run->next_progress = now + PROGRESS_NS;
 	}
 	run->driver->await_answers(run, until_ns);
-	/* Notice a stop now, or it would be blamed on the next operations. */
+	/*
+	 * Check for SIGCONT now.  Otherwise the next operations would be marked
+	 * as suspended by an earlier stop.
+	 */
 	(void)load_last_resume_ns(run);
 }
 

@@ -151,8 +151,9 @@ operation_expire(struct run *run, int64_t now)
 	    i++) {
 		struct op *op = &run->recording.ops[i];
 
-		if (!op->done && now - MAX(op->start,
-		    resumed_ns) > run->options->timeout_ns + GRACE_NS)
+		if (!op->done &&
+		    now - MAX(op->start, resumed_ns) >
+		    run->options->timeout_ns + GRACE_NS)
 			operation_end(run, op,
 			    op->is_put ? ABD_UNKNOWN : ABD_REFUSED,
 			    REGWIRE_TIMEOUT);

@@ -135,8 +135,9 @@ expand_placeholders(const struct run *run, const struct op *op,
 		if (*word == '{' && (end = strchr(word, '}')) != NULL)
 			text = look_up_placeholder(run, op, word + 1,
 			    (size_t)(end - word - 1), value);
-		if (text == NULL ? buf_put_byte(&out,
-		    (unsigned char)*word) == -1 : buf_put_str(&out, text) == -1)
+		if (text == NULL ?
+		    buf_put_byte(&out, (unsigned char)*word) == -1 :
+		    buf_put_str(&out, text) == -1)
 			err(EX_OSERR, NULL);
 		if (text != NULL)
 			word = end;
@@ -505,7 +506,8 @@ choose_probe_operation(struct run *run, struct op *op)
 	/*
 	 * A write that arrives after healing makes the nodes equal even if the
 	 * store repairs nothing.  So stop writing the first key of each level
-	 * when three quarters of the partition have passed.
+	 * when three quarters of the partition have passed, which gives its
+	 * last writes time to end before healing.
 	 */
 	if (op->is_put && op->key % PROBE_KEYS == 0 &&
 	    op->due > run->recording.heal_ns -

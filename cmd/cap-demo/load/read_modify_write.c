@@ -79,8 +79,8 @@ rmw_send_write(struct run *run, const struct op *get, const struct dvv *entry)
 		highest = count > highest ? count : highest;
 	}
 	if (!is_set || set_has_room(run, get, value.len)) {
-		(void)snprintf(next, sizeof(next), "%zu", is_set ?
-		    run->recording.ops_cnt + 1 : highest + 1);
+		(void)snprintf(next, sizeof(next), "%zu",
+		    is_set ? run->recording.ops_cnt + 1 : highest + 1);
 		add_element(&value, next, strlen(next));
 		put = recording_add_op(&run->recording, load_now_ns(run),
 		    read.phase);

@@ -15,8 +15,8 @@ find_known_since(struct op *write, const struct op *read)
 {
 	if (write->first_read == NEVER)
 		write->first_read = read->end;
-	return op_succeeded(write) &&
-	    write->end < write->first_read ? write->end : write->first_read;
+	return op_succeeded(write) && write->end < write->first_read ?
+	    write->end : write->first_read;
 }
 
 /*

@@ -9,7 +9,7 @@
 #include "lib/netctl/client.h"
 
 struct net {
-	/* The caller provides this, and the functions below fill it in. */
+	/* The caller owns the facts, and the functions below fill them in. */
 	struct facts *facts;
 	char *dir;			/* The directory of net and replicas. */
 	bool dir_is_temporary;		/* net_stop() removes the directory. */

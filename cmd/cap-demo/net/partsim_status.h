@@ -25,7 +25,8 @@ struct link_status {
 
 	/* The net counts these from its start. */
 	uint64_t carried, held, dropped, vanished;
-	uint64_t deferred;	/* It includes refused and reset connections. */
+	/* The number of connections that were deferred, refused or reset. */
+	uint64_t deferred;
 };
 
 struct net_status {

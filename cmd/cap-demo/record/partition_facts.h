@@ -49,7 +49,7 @@ struct facts {
 	/* The links just before the cut, or NULL if we made no partition. */
 	struct link_facts *links_before;
 	size_t links_before_cnt;
-	/* The sides, such as "n3/n1,n2", or else the name of the shape. */
+	/* The sides, such as "n3/n1,n2", or else the partition's operands. */
 	char groups[NET_NODES_MAX * 40];
 	/* A direct connection between nodes avoided the partition. */
 	bool bypassed;

@@ -172,8 +172,9 @@ op_is_on_register(const struct recording *recording, const struct op *op)
 static inline bool
 op_found_value(const struct recording *recording, const struct op *op)
 {
-	return !op->is_put && op_succeeded(op) && op_is_on_register(recording,
-	    op) && op->value != 0 && op->value != FOREIGN_VALUE;
+	return !op->is_put && op_succeeded(op) &&
+	    op_is_on_register(recording, op) && op->value != 0 &&
+	    op->value != FOREIGN_VALUE;
 }
 
 /* Did a read return a value of this run that was never written to its key? */

@@ -58,8 +58,8 @@ send_differing_keys(struct node *node, const struct regwire_msg *msg)
 	peer->compared_at = mono_now();
 	for (uint64_t left = regstore_count_keys(node->store);
 	    left > 0 && node_can_send(peer); left--) {
-		if ((item =
-		    regstore_next(node->store, peer->last_compared)) == NULL)
+		if ((item = regstore_next(node->store,
+		    peer->last_compared)) == NULL)
 			item = regstore_next(node->store, NULL);
 		peer->last_compared = item;
 		if (ours[regstore_bucket_of(item)] ==
@@ -325,8 +325,9 @@ poll_and_dispatch(struct node *node, const int listeners[LISTENERS],
 	for (unsigned int i = 1; i <= node->replicas_cnt; i++) {
 		struct conn *conn = &node->peers[i].conn;
 
-		if ((watches[LISTENERS + cnt + i - 1].revents & ~POLLOUT) !=
-		    0 && conn->fd != -1 && (conn_read_input(conn) == -1 ||
+		if ((watches[LISTENERS + cnt + i - 1].revents &
+		    ~POLLOUT) != 0 && conn->fd != -1 &&
+		    (conn_read_input(conn) == -1 ||
 		    handle_frames(node, conn, i) == -1))
 			disconnect_peer(&node->peers[i]);
 	}
@@ -422,8 +423,8 @@ init_replica(struct node *node, const struct options *options)
 		node->peers[i].conn.fd = -1;
 		(void)snprintf(rest, sizeof(rest), "to/n%u.store", i);
 		node->peers[i].path = options->links ?
-		    make_replica_path(options->dir, options->id,
-		    rest) : make_replica_path(options->dir, i, "store");
+		    make_replica_path(options->dir, options->id, rest) :
+		    make_replica_path(options->dir, i, "store");
 	}
 	(void)snprintf(name, sizeof(name), "n%u", node->id);
 	log_init(name, options->verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN);

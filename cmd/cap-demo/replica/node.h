@@ -49,7 +49,9 @@ struct node {
 	struct hlc clock;
 	uint64_t seq, last_op_id, sync_bytes, declined;
 	struct peer peers[DVV_NODES_MAX + 1];
-	/* Clients and peers send requests here. */
+	/*
+	 * The accepted connections, on which clients and peers send requests.
+	 */
 	struct conn *conns[CONNS_MAX];
 	size_t conns_cnt;
 	uint64_t last_serial;

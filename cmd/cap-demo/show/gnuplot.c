@@ -53,9 +53,11 @@ run_gnuplot(const struct buf *script, struct buf *out)
 	ssize_t got;
 	pid_t pid;
 
-	if (script_fd == -1 || svg_fd == -1 || write(script_fd, script->data,
-	    script->len) != (ssize_t)script->len || lseek(script_fd, 0,
-	    SEEK_SET) == -1 || (pid = child_start(&plan)) == -1)
+	if (script_fd == -1 || svg_fd == -1 ||
+	    write(script_fd, script->data, script->len) !=
+	    (ssize_t)script->len ||
+	    lseek(script_fd, 0, SEEK_SET) == -1 ||
+	    (pid = child_start(&plan)) == -1)
 		err(EX_OSERR, "cannot start gnuplot");
 	if (pid == 0)
 		return child_status_of(errno);
@@ -103,8 +105,8 @@ append_formatted(struct buf *out, const char *format, va_list ap)
 	char line[1024];
 	int len = vsnprintf(line, sizeof(line), format, ap);
 
-	if (len < 0 || (size_t)len >= sizeof(line) || buf_put(out, line,
-	    (size_t)len) == -1)
+	if (len < 0 || (size_t)len >= sizeof(line) ||
+	    buf_put(out, line, (size_t)len) == -1)
 		err(EX_OSERR, NULL);
 }
 

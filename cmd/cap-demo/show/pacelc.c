@@ -35,8 +35,9 @@ to_percent(unsigned int part, unsigned int all)
 static const char *
 format_step_range(int step, char buf[24])
 {
-	(void)snprintf(buf, 24, "%d-%d", step == 0 ? 0 :
-	    (int)pbs_steps_ms[step - 1], (int)pbs_steps_ms[step]);
+	(void)snprintf(buf, 24, "%d-%d",
+	    step == 0 ? 0 : (int)pbs_steps_ms[step - 1],
+	    (int)pbs_steps_ms[step]);
 	return buf;
 }
 

@@ -164,9 +164,11 @@ plot_latency(FILE *out, const struct recording *recording)
 				    (double)judge_percentile(latencies, cnt,
 				    percent) / 1e6, percent);
 			plot_append_script(&plot, "EOD\n");
-			plot_add_series(&plot, phase == BEFORE ? PLOT_LINE :
-			    PLOT_DASHED, colours[level], format_title(level,
-			    phase_names[phase], title), "$d%d%d", phase, level);
+			plot_add_series(&plot,
+			    phase == BEFORE ? PLOT_LINE : PLOT_DASHED,
+			    colours[level],
+			    format_title(level, phase_names[phase], title),
+			    "$d%d%d", phase, level);
 		}
 	plot_end(&plot, out,
 	    is_probe(recording) ? "Latency: how many of the answered "
@@ -310,8 +312,8 @@ plot_write_outcomes(FILE *out, const struct recording *recording,
 		if (!is_probe(recording) || parts[i].for_probe)
 			plot_add_series(&plot, PLOT_BOX, parts[i].colour,
 			    i == 0 && is_probe(recording) ? "acknowledged" :
-			    parts[i].name, "$d using %zu%s", i + 2,
-			    i == 0 ? ":xtic(1)" : "");
+			    parts[i].name,
+			    "$d using %zu%s", i + 2, i == 0 ? ":xtic(1)" : "");
 	plot_end(&plot, out,
 	    is_probe(recording) ? "Writes, by the keys they went to: how "
 	    "many were acknowledged, refused, or are unknown, which means that "

@@ -502,8 +502,9 @@ explain_broken_assumptions(FILE *out, const struct recording *recording,
 		    "strong writes were lost\n", out);
 	} else if (options->weak_writer) {
 		fprintf(out, "--weak-writer: a key is as strong as its weakest "
-		    "writer: %s\n", results->weak_writer_check.status ==
-		    CHECK_PASSED ? "no violation this time" :
+		    "writer: %s\n",
+		    results->weak_writer_check.status == CHECK_PASSED ?
+		    "no violation this time" :
 		    describe_check(&results->weak_writer_check));
 		if (with_proof)
 			print_counterexample(out, options,
@@ -552,7 +553,7 @@ print_summary(const struct recording *recording, const struct results *results)
 	if (breaks_an_assumption(recording->options))
 		explain_broken_assumptions(stdout, recording, results, false);
 	else if (!is_probe(recording) && recording->options->level != LEVEL_MIX)
-		/* With only one level, the screen has room for this. */
+		/* With only one level, the screen has room for lost updates. */
 		print_lost_updates(results);
 	puts("Run with -l for latencies, each phase and side, and the proofs.");
 	putchar('\n');

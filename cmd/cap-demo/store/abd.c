@@ -112,6 +112,6 @@ abd_on_store_reply(struct abd *abd, unsigned int from, bool accepted)
 enum abd_outcome
 abd_give_up(const struct abd *abd)
 {
-	return abd->is_write &&
-	    abd->phase == ABD_STORING ? ABD_UNKNOWN : ABD_REFUSED;
+	return abd->is_write && abd->phase == ABD_STORING ? ABD_UNKNOWN :
+	    ABD_REFUSED;
 }

@@ -54,8 +54,8 @@ void	dvv_release(struct dvv *set);
 int	dvv_copy(struct dvv *to, const struct dvv *from);
 
 /*
- * Merge another set into this one, and keep the newest limit versions.  Add the
- * number of versions that exceeded the limit to *discarded.
+ * Merge another set into this one, and keep at most limit versions, the newest
+ * ones.  Add the number of versions that exceeded the limit to *discarded.
  */
 int	dvv_merge(struct dvv *set, const struct dvv *from, size_t limit,
 	    uint64_t *discarded);

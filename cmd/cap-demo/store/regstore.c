@@ -242,9 +242,9 @@ out:
 }
 
 static bool
-is_same_file(const struct stat *a, const struct stat *out)
+is_same_file(const struct stat *a, const struct stat *b)
 {
-	return a->st_dev == out->st_dev && a->st_ino == out->st_ino;
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
 /*

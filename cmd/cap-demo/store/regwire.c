@@ -54,8 +54,9 @@ encode_u64(struct buf *out, uint64_t value)
 static int
 encode_stamp(struct buf *out, const struct stamp *stamp)
 {
-	return encode_u64(out, stamp->hlc) == -1 || encode_u64(out,
-	    stamp->seq) == -1 || encode_u16(out, stamp->node) == -1 ? -1 : 0;
+	return encode_u64(out, stamp->hlc) == -1 ||
+	    encode_u64(out, stamp->seq) == -1 ||
+	    encode_u16(out, stamp->node) == -1 ? -1 : 0;
 }
 
 static int
@@ -129,8 +130,9 @@ encode_request(struct buf *out, const struct regwire_msg *msg)
 static int
 encode_info(struct buf *out, const struct regwire_info *info)
 {
-	return encode_u64(out, info->digest) == -1 || encode_u64(out,
-	    info->keys) == -1 || encode_u64(out, info->discarded) == -1 ||
+	return encode_u64(out, info->digest) == -1 ||
+	    encode_u64(out, info->keys) == -1 ||
+	    encode_u64(out, info->discarded) == -1 ||
 	    encode_u64(out, info->sync_bytes) == -1 ||
 	    encode_u64(out, info->declined) == -1 ||
 	    encode_u32(out, info->reachable) == -1 ? -1 : 0;
@@ -146,8 +148,8 @@ encode_body(struct buf *out, const struct regwire_msg *msg)
 		return regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_STORE:
 	case REGWIRE_SYNC:
-		return encode_key(out,
-		    msg) == -1 ? -1 : regwire_encode_entry(out, &msg->entry);
+		return encode_key(out, msg) == -1 ? -1 :
+		    regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_STORED:
 		return buf_put_byte(out, msg->accepted);
 	case REGWIRE_DIGEST:
@@ -162,8 +164,8 @@ encode_body(struct buf *out, const struct regwire_msg *msg)
 		return buf_put_byte(out, msg->outcome) == -1 ||
 		    buf_put_byte(out, msg->rounds) == -1 ||
 		    buf_put_byte(out, msg->reason) == -1 ||
-		    encode_stamp(out, &msg->stamp) == -1 ? -1 :
-		    regwire_encode_entry(out, &msg->entry);
+		    encode_stamp(out, &msg->stamp) == -1 ?
+		    -1 : regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_INFO:
 		return encode_info(out, &msg->info);
 	case REGWIRE_PING:

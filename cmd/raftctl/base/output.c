@@ -44,8 +44,9 @@ ctl_check_alloc(int rc)
 static void
 write_stdout(const struct buf *bytes)
 {
-	if (bytes->len > 0 && (fwrite(bytes->data, 1, bytes->len, stdout) !=
-	    bytes->len || ferror(stdout)))
+	if (bytes->len > 0 &&
+	    (fwrite(bytes->data, 1, bytes->len, stdout) != bytes->len ||
+	    ferror(stdout)))
 		ctl_exit_on_stdout_error();
 }
 

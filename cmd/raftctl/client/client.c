@@ -11,12 +11,13 @@ client_open(const struct options *opt)
 {
 	static struct client client;
 
-	client =
-	    (struct client){ .dir = opt->dir, .by_address = opt->by_address,
-	    .id = opt->id, .consistency = opt->consistency, .user = opt->user,
+	client = (struct client){ .dir = opt->dir,
+	    .by_address = opt->by_address, .id = opt->id,
+	    .consistency = opt->consistency, .user = opt->user,
 	    .password_file = opt->password_file, .tls = opt->tls,
-	    .wait_ns = opt->wait_ns, .try_ns = CLIENT_TRY_NS, .overtime_ns =
-	    opt->overtime_ns, .quiet = opt->quiet, .verbose = opt->verbose };
+	    .wait_ns = opt->wait_ns, .try_ns = CLIENT_TRY_NS,
+	    .overtime_ns = opt->overtime_ns, .quiet = opt->quiet,
+	    .verbose = opt->verbose };
 	endpoint_find_all(&client);
 	(void)strlcpy(client.cluster_name, client.local_file.name,
 	    sizeof(client.cluster_name));

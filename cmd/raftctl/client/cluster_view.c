@@ -105,7 +105,8 @@ query_through_other_nodes(struct client *client, struct view *view)
 			client->current = endpoint;
 			view_query_node(client, view, i);
 			/*
-			 * An earlier endpoint could forward, and got no answer.
+			 * This endpoint is too old to forward the query, so
+			 * keep the earlier result.
 			 */
 			if (view->why[i] == node_unasked)
 				view->why[i] = node_silent;
@@ -299,7 +300,7 @@ view_check_addresses(struct client *client, const struct view *view)
 	char known_cluster[sizeof(client->local_file.name)] = "",
 	    name[sizeof(known_cluster)];
 	const char *known_address = NULL;
-	/* This is static, so that errx() causes no report of a leak. */
+	/* The buffer is static, so that no leak is reported after errx(). */
 	static struct buf silent;
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
@@ -309,8 +310,9 @@ view_check_addresses(struct client *client, const struct view *view)
 		if (name[0] == '\0' && client->endpoints[i].ip_index > 0)
 			continue;
 		if (name[0] == '\0') {
-			ctl_check_alloc(buf_printf(&silent, "%s%s", silent.len >
-			    0 ? "," : "", client->endpoints[i].address));
+			ctl_check_alloc(buf_printf(&silent, "%s%s",
+			    silent.len > 0 ? "," : "",
+			    client->endpoints[i].address));
 			continue;
 		}
 		if (known_address != NULL && strcmp(name, known_cluster) != 0)

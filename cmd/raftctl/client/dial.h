@@ -21,7 +21,10 @@ struct dial {
 	struct mono deadline;
 };
 
-/* Start connecting.  Each IP address is tried, from the index first_ip on. */
+/*
+ * Start connecting.  The IP addresses are tried in turn, beginning at the index
+ * first_ip and wrapping around.
+ */
 void	dial_begin(struct dial *dial, const char *address, size_t first_ip,
 	    int64_t timeout_ns);
 

@@ -142,8 +142,9 @@ drop_leftover_copies(struct client *client)
 	size_t i, kept = 0;
 
 	for (i = 0; i < client->local.cnt; i++)
-		if (cluster_read(client->dir, client->local.ids[i], &cluster) ==
-		    -1 || !local_is_leftover_copy(client->dir, &cluster))
+		if (cluster_read(client->dir, client->local.ids[i],
+		    &cluster) == -1 ||
+		    !local_is_leftover_copy(client->dir, &cluster))
 			client->local.ids[kept++] = client->local.ids[i];
 	/*
 	 * If no node would remain, this is a new cluster that has not run yet.
@@ -205,8 +206,8 @@ add_endpoint_for_next_ip(struct client *client)
 
 	next.ip_index = 0;
 	for (size_t i = 0; i < client->endpoints_cnt; i++)
-		next.ip_index += strcmp(client->endpoints[i].address,
-		    next.address) == 0;
+		next.ip_index +=
+		    strcmp(client->endpoints[i].address, next.address) == 0;
 	(void)endpoint_strip_tls(next.address, address);
 	dns_cache_find(address, &name);
 	if (next.ip_index >= name.places.cnt)

@@ -393,8 +393,9 @@ bool
 greeting_begin(struct client *client, struct greeting *greeting,
     const struct endpoint *endpoint, int64_t timeout_ns, bool must_ping)
 {
-	*greeting = (struct greeting){ .step = GREETING_FAILED, .endpoint =
-	    *endpoint, .step_ns = timeout_ns, .must_ping = must_ping };
+	*greeting = (struct greeting){ .step = GREETING_FAILED,
+	    .endpoint = *endpoint, .step_ns = timeout_ns,
+	    .must_ping = must_ping };
 	if (is_tcp(greeting))
 		return begin_tcp_greeting(client, greeting);
 	return begin_unix_greeting(client, greeting);

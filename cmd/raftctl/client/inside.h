@@ -135,7 +135,10 @@ void	client_cancel_attempts(struct client *client);
 bool	client_connect(struct client *client, const struct endpoint *endpoint,
     int64_t timeout_ns);
 
-/* Connect to a local node, ignoring -c.  Return false with errno on failure. */
+/*
+ * Connect to a local node, and ignore -c from now on.  Return false with errno
+ * on failure.
+ */
 bool	client_connect_local(struct client *client, uint64_t id,
     int64_t timeout_ns);
 

@@ -23,8 +23,9 @@ link_open(int fd)
 
 	if (fd == -1)
 		return NULL;
-	if ((link = calloc(1, sizeof(*link))) == NULL || fcntl(fd, F_SETFL,
-	    0) == -1 || (link->reader = redisReaderCreate()) == NULL) {
+	if ((link = calloc(1, sizeof(*link))) == NULL ||
+	    fcntl(fd, F_SETFL, 0) == -1 ||
+	    (link->reader = redisReaderCreate()) == NULL) {
 		(void)close(fd);
 		free(link);
 		return NULL;
@@ -101,8 +102,8 @@ receive_into_parser(struct link *link, int flags)
 	ssize_t len = recv(link->fd, raw, sizeof(raw), flags);
 
 	if (len == 0 || (len == -1 && errno != EINTR))
-		record_failure(link, len == -1 &&
-		    errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
+		record_failure(link,
+		    len == -1 && errno == EAGAIN ? LINK_SILENT : LINK_CLOSED);
 	if (len > 0 && link->tls != NULL) {
 		link->plain.len = 0;
 		flush_tls_output(link, tls_receive(link->tls, raw, (size_t)len,

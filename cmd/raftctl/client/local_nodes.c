@@ -177,8 +177,10 @@ local_is_leftover_copy(const char *dir, const struct cluster *cluster)
 {
 	char path[PATH_MAX];
 
-	return cluster->address[0] != '\0' && (cluster->state == CLUSTER_NEW ||
-	    cluster->state == CLUSTER_JOINING) && snprintf(path, sizeof(path),
-	    "%s/n%" PRIu64 "/client", dir, cluster->id) < (int)sizeof(path) &&
+	return cluster->address[0] != '\0' &&
+	    (cluster->state == CLUSTER_NEW ||
+	    cluster->state == CLUSTER_JOINING) &&
+	    snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", dir,
+	    cluster->id) < (int)sizeof(path) &&
 	    sock_probe(path) != 1;
 }

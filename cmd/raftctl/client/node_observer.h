@@ -15,7 +15,7 @@ enum node_role {
 	ROLE_UNSEEN,		/* The node has not been queried yet. */
 	ROLE_DOWN,
 	ROLE_SILENT,
-	/* This role and all below it mean that the node has answered. */
+	/* The remaining roles mean that the node has answered. */
 	ROLE_LEARNER,
 	ROLE_FOLLOWER,
 	ROLE_LEADER,

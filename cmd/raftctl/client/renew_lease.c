@@ -34,8 +34,8 @@ send_keepalive(struct renewal *renewal, int64_t within_ns)
 	arguments_add(&request, renewal->owner);
 	if (link_send(client->link, &request)) {
 		/*
-		 * Give up the newest request: a slow cluster answers the oldest
-		 * first.
+		 * If the list is full, give up its newest request: a slow
+		 * cluster answers the oldest first.
 		 */
 		if (renewal->pending_cnt == RENEW_PENDING_MAX)
 			link_close(

@@ -75,8 +75,9 @@ is_time_to_warn(struct retry *retry)
 /* --- one try ------------------------------------------------------------- */
 
 /*
- * Give the last try a minimum time, even beyond the deadline.  If it had no
- * time for its answer, a definite failure would become an unknown outcome.
+ * Unless an earlier try may have arrived, give the last try a minimum time,
+ * even beyond the deadline.  If it had no time for its answer, a definite
+ * failure would become an unknown outcome.
  */
 static int64_t
 choose_try_timeout(const struct client *client, struct mono deadline,

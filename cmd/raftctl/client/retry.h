@@ -13,7 +13,8 @@
 
 enum retry_outcome {
 	RETRY_ANSWERED,		/* The reply is final, but may be an error. */
-	RETRY_DECLINED,		/* The node is busy, or has no leader. */
+	/* The node is busy, has no leader, or lost it during the request. */
+	RETRY_DECLINED,
 	RETRY_SILENT,		/* No node was reached, or none answered. */
 };
 

@@ -17,7 +17,10 @@
 #include "lib/base/exits.h"
 
 #define NAME_LEN	32
-/* Try at least this often, because one successful read can use up all of -W. */
+/*
+ * Make at least this many tries, because one successful read can use up all of
+ * -W.
+ */
 #define TRIES_MIN	3
 
 struct opinion {
@@ -46,8 +49,9 @@ ask_who_leads(struct client *client)
 static bool
 is_same_opinion(const struct opinion *before, const struct opinion *after)
 {
-	return before->endpoint == after->endpoint && before->term ==
-	    after->term && strcmp(before->leader, after->leader) == 0;
+	return before->endpoint == after->endpoint &&
+	    before->term == after->term &&
+	    strcmp(before->leader, after->leader) == 0;
 }
 
 int

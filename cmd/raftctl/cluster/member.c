@@ -331,7 +331,8 @@ warn_of_missing_addresses(const struct cluster *cluster)
 }
 
 /*
- * Make one change.  If the first is refused, remove the new node's directory.
+ * Make one membership change of an addition.  If the first change is refused,
+ * remove the new node's directory.
  */
 static void
 run_addition_step(struct client *client, const char *change, uint64_t id,
@@ -358,8 +359,9 @@ add_learner(struct client *client, const struct options *opt, uint64_t id,
 	redisReply *members = fetch_members(client);
 	const redisReply *former = find_member(members, old_id);
 	const char *role = get_role(members, id);
-	bool has_dir, is_added, shares_address = former != NULL &&
-	    address[0] != '\0' && strcmp(get_tcp_address(former), address) == 0;
+	bool has_dir, is_added,
+	    shares_address = former != NULL && address[0] != '\0' &&
+	    strcmp(get_tcp_address(former), address) == 0;
 	struct cluster cluster, existing;
 	char keys[KEYS_NAMES_SIZE];
 	uint64_t term =
@@ -512,8 +514,8 @@ replace_member(struct client *client, const struct options *opt,
 		    "yet, or the leader cannot reach it.  Start it with "
 		    "%s/n%" PRIu64 ", on its machine, then run %s", id,
 		    new_node_get_parent_dir(opt), id, next_command);
-	client_set_partly_done(client, client_is_partly_done(client) ||
-	    !is_voter);
+	client_set_partly_done(client,
+	    client_is_partly_done(client) || !is_voter);
 	return has_old_node ?
 	    change_member_or_exit(client, opt, "REMOVE", old_id) : EX_OK;
 }

@@ -9,7 +9,8 @@ void	metrics_print(const struct view *view, unsigned int voters,
     unsigned int healthy);
 
 /*
- * Print whether the cluster's state is known.  If not, print no other metric.
+ * Print whether the cluster's state is known.  If it is not, the caller prints
+ * no other metric.
  */
 void	metrics_print_known(bool known);
 

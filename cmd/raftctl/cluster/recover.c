@@ -154,8 +154,9 @@ inspect_node(const struct options *opt, uint64_t id, struct survivor *survivor)
 	if ((index = strchr(index, ' ')) == NULL)
 		return;
 	*index++ = '\0';
-	if (num_u64(text, 0, UINT64_MAX, &survivor->term) == 0 && num_u64(index,
-	    0, UINT64_MAX, &survivor->index) == 0 && status == EX_OK)
+	if (num_u64(text, 0, UINT64_MAX, &survivor->term) == 0 &&
+	    num_u64(index, 0, UINT64_MAX, &survivor->index) == 0 &&
+	    status == EX_OK)
 		survivor->condition = survivor->index > 0 ? USABLE : UNREADABLE;
 }
 
@@ -204,8 +205,9 @@ choose_newest_survivor(const struct options *opt,
 			errx(EX_DATAERR, "n%" PRIu64 " and n%" PRIu64
 			    " are of different clusters", local_nodes.ids[best],
 			    local_nodes.ids[i]);
-		if (best == SIZE_MAX || has_newer_log(&survivors[i],
-		    &survivors[best]) || (local_nodes.ids[i] == wanted_id &&
+		if (best == SIZE_MAX ||
+		    has_newer_log(&survivors[i], &survivors[best]) ||
+		    (local_nodes.ids[i] == wanted_id &&
 		    !has_newer_log(&survivors[best], &survivors[i])))
 			best = i;
 	}
@@ -240,8 +242,9 @@ is_log_covered(const struct survivor *survivors,
     const struct survivor *survivor)
 {
 	for (size_t i = 0; survivor->index > 0 && i < local_nodes.cnt; i++)
-		if (survivors[i].condition == USABLE && !has_newer_log(survivor,
-		    &survivors[i]) && strcmp(survivor->cluster.name,
+		if (survivors[i].condition == USABLE &&
+		    !has_newer_log(survivor, &survivors[i]) &&
+		    strcmp(survivor->cluster.name,
 		    survivors[i].cluster.name) == 0)
 			return true;
 	return false;
@@ -331,8 +334,9 @@ are_all_voters_accounted_for(const struct options *opt,
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is not "
 				    "lost; its directory is here", opt->lost,
 				    id);
-		} else if (!is_listed(opt->lost, id) && buf_printf(&missing,
-		    "%sn%" PRIu64, missing.len == 0 ? "" : ",", id) == -1) {
+		} else if (!is_listed(opt->lost, id) &&
+		    buf_printf(&missing, "%sn%" PRIu64,
+		    missing.len == 0 ? "" : ",", id) == -1) {
 			err(EX_OSERR, NULL);
 		}
 	}

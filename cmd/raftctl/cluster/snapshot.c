@@ -47,8 +47,9 @@ snapshot_node(struct client *client, const struct options *opt, uint64_t id)
 	if (strncmp(client_get_error(client), "BUSY ", 5) == 0)
 		why = client_get_error(client);
 	if (reply == NULL || reply->type != REDIS_REPLY_STATUS) {
-		warnx("n%" PRIu64 ": %s", id, reply != NULL &&
-		    reply->type == REDIS_REPLY_ERROR ? reply->str : why);
+		warnx("n%" PRIu64 ": %s", id,
+		    reply != NULL && reply->type == REDIS_REPLY_ERROR ?
+		    reply->str : why);
 		rc = EX_UNAVAILABLE;
 	}
 	freeReplyObject(reply);

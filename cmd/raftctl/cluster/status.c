@@ -502,8 +502,8 @@ static void
 print_why_no_info(const struct client *client, const struct options *opt,
     const struct view *view)
 {
-	const char *why = view->cnt > 0 &&
-	    view->why[0] == node_unasked ? NOT_ASKED : client_get_error(client);
+	const char *why = view->cnt > 0 && view->why[0] == node_unasked ?
+	    NOT_ASKED : client_get_error(client);
 	struct json_writer *json;
 
 	if (client_has_dns_timeout(client))
@@ -586,8 +586,9 @@ warn_if_partsim_is_missing(const struct client *client, const char *dir,
 
 	(void)snprintf(control, sizeof(control), "%s/control", dir);
 	for (size_t i = 0; i < view->cnt; i++)
-		if (view->info[i] != NULL && client_is_local_node(client,
-		    view->ids[i]) && has_links_option(view->info[i]->str) &&
+		if (view->info[i] != NULL &&
+		    client_is_local_node(client, view->ids[i]) &&
+		    has_links_option(view->info[i]->str) &&
 		    sock_probe(control) == 0) {
 			warnx("n%" PRIu64 " was started with --links, "
 			    "but no partsim runs in %s; see partsim up",
@@ -621,8 +622,8 @@ ctl_status(struct client *client, const struct options *opt, int argc,
 		view_check_addresses(client, &view);
 	if (view.best_info != NULL)
 		votes = count_votes(&view);
-	rc = view.has_leader &&
-	    votes.healthy >= votes.majority ? EX_OK : EX_UNAVAILABLE;
+	rc = view.has_leader && votes.healthy >= votes.majority ? EX_OK :
+	    EX_UNAVAILABLE;
 	if (opt->metrics) {
 		bool known = view.best_info != NULL ||
 		    !client_has_dns_timeout(client);

@@ -144,8 +144,8 @@ request_transfer(struct client *client, uint64_t target_id,
 	 */
 	has_timed_out = reply->type == REDIS_REPLY_ERROR &&
 	    strstr(reply->str, "in time") != NULL;
-	client_set_partly_done(client, client_is_partly_done(client) ||
-	    has_timed_out);
+	client_set_partly_done(client,
+	    client_is_partly_done(client) || has_timed_out);
 	is_accepted = !reply_is_error(reply, "CLUSTERDOWN") &&
 	    !reply_is_error(reply, "BUSY") && !has_timed_out;
 	/*

@@ -132,7 +132,10 @@ read_changes(struct client *client, const struct options *opt,
 	}
 }
 
-/* Read the key's current time to live.  Return false if the key is gone. */
+/*
+ * Read the key's current time to live.  If the key was written again meanwhile,
+ * that is the time of the newer write.  Return false if the key is gone.
+ */
 static bool
 fetch_ttl(struct client *client, struct entry *entry)
 {
@@ -193,8 +196,9 @@ choose_source(struct client *client, const struct options *opt)
 
 	/* Stale pages from different nodes would not be consistent. */
 	client_set_linear(client);
-	if (opt->consistency == NULL || strcmp(opt->consistency,
-	    "stale") != 0 || client_finds_majority(client))
+	if (opt->consistency == NULL ||
+	    strcmp(opt->consistency, "stale") != 0 ||
+	    client_finds_majority(client))
 		return;
 	why = client_describe_failure(client);
 	if ((id = client_choose_newest_replica(client)) == 0)

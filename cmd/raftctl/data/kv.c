@@ -19,8 +19,8 @@
 #include "lib/base/num.h"
 #include "lib/raft/limits.h"
 
-/* The most keys that one request deletes. */
 #define READ_SIZE	65536
+/* One request deletes at most this many keys. */
 #define DEL_MAX		500
 
 /*

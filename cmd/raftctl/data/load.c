@@ -106,7 +106,8 @@ parse_key_line(const struct json_value members[], size_t line,
 struct dump {
 	struct entries keys;
 	/*
-	 * These come from the dump's first line, and are -1 if it lacks them.
+	 * The revision and token come from the dump's first line, and are -1 if
+	 * it lacks them.
 	 */
 	int64_t rev, token;
 	size_t line;		/* The number of the last line read. */

@@ -63,8 +63,9 @@ static void
 confirm_input(const struct proposal *proposal, size_t unfinished_len)
 {
 	assert(proposal->request.cnt == 1);
-	ctl_check_alloc(confirm_add_fragment(0, proposal->position +
-	    unfinished_len, proposal->input.data, unfinished_len));
+	ctl_check_alloc(confirm_add_fragment(0,
+	    proposal->position + unfinished_len, proposal->input.data,
+	    unfinished_len));
 	confirm_submit_milestones();
 }
 

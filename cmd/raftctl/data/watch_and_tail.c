@@ -121,8 +121,9 @@ ctl_print_changes(struct client *client, const struct options *opt, int argc,
 	if (from == 0)
 		from = next;
 	while (opt->count == 0 || printed < opt->count) {
-		reply = expect_stream_page(ctl_read_changes(client, argc == 1 ?
-		    argv[0] : "", from, choose_page_size(opt, printed)));
+		reply = expect_stream_page(ctl_read_changes(client,
+		    argc == 1 ? argv[0] : "", from,
+		    choose_page_size(opt, printed)));
 		for (i = 1; i < reply->elements; i++, printed++)
 			print_change(opt, reply->element[i]);
 		from = reply->element[0]->integer;

@@ -35,8 +35,9 @@ create_value_file(const redisReply *value)
 {
 	int fd = memfd_create("value", MFD_CLOEXEC);
 
-	if (fd == -1 || (value != NULL && fsdur_pwrite_all(fd, value->str,
-	    value->len, 0) == -1))
+	if (fd == -1 ||
+	    (value != NULL &&
+	    fsdur_pwrite_all(fd, value->str, value->len, 0) == -1))
 		err(EX_OSERR, "cannot create a temporary file for the value");
 	return fd;
 }

@@ -25,7 +25,8 @@ struct election {
 	const char *name;
 	int64_t token;		/* The holder's token, or 0 without a holder. */
 	/*
-	 * This is 0 after an empty line, and -1 if a line must be printed next.
+	 * The token of the winner that was printed last.  It is 0 after an
+	 * empty line, and -1 if a line must be printed next.
 	 */
 	int64_t printed_token;
 	/* Poll until this time, because the node lacks HOLDERWAIT. */

@@ -251,7 +251,10 @@ to_poll_timeout_ms(int64_t ns)
 
 /* --- the guardian -------------------------------------------------------- */
 
-/* Close all descriptors except these three, which may be -1. */
+/*
+ * Close all descriptors except these three, which may be -1.  The standard
+ * streams are redirected to /dev/null instead.
+ */
 static void
 close_other_descriptors(int parent_pipe, int guardian_pipe, int signal_fd)
 {
@@ -259,8 +262,8 @@ close_other_descriptors(int parent_pipe, int guardian_pipe, int signal_fd)
 
 	for (fd = 0; null != -1 && fd < 3; fd++)
 		(void)dup2(null, fd);
-	for (fd = 3; fd <= parent_pipe || fd <= guardian_pipe ||
-	    fd <= signal_fd; fd++)
+	for (fd = 3;
+	    fd <= parent_pipe || fd <= guardian_pipe || fd <= signal_fd; fd++)
 		if (fd != parent_pipe && fd != guardian_pipe && fd != signal_fd)
 			(void)close(fd);
 	closefrom(fd);

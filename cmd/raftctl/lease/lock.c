@@ -57,7 +57,7 @@ struct claim {
 
 enum claim_outcome {
 	CLAIM_GRANTED,
-	/* It was granted, but may have expired since. */
+	/* The lock was granted, but may have expired since. */
 	CLAIM_LATE,
 	CLAIM_IN_LINE,		/* We are in the lock's queue of waiters. */
 	/* The lock is busy, and -W 0 forbids waiting. */
@@ -115,7 +115,8 @@ begin_silent_retry(const struct claim *claim, int64_t wait_ns)
 
 /*
  * Release the lock, or leave its queue.  Return false if no node confirms that.
- * Trying for longer than the ttl is pointless, since the lock then expires.
+ * Try for -W or the ttl, whichever is shorter, but at least for WITHDRAW_NS.
+ * After the ttl, the lock expires anyway.
  */
 static bool
 withdraw_claim(struct claim *claim)
@@ -249,8 +250,9 @@ report_holder(const struct claim *claim)
 	if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
 	    reply->elements == HOLDER_FIELDS) {
 		elected = reply->element[HOLDER_VALUE]->len > 0;
-		ctl_add_column(claim->opt, &holder, reply->element[elected ?
-		    HOLDER_VALUE : HOLDER_OWNER], false);
+		ctl_add_column(claim->opt, &holder,
+		    reply->element[elected ? HOLDER_VALUE : HOLDER_OWNER],
+		    false);
 		end = elected ? NULL : memrchr(holder.data, ':', holder.len);
 		warnx("%s: held by %.*s; waiting", claim->name, end != NULL ?
 		    (int)(end - (const char *)holder.data) : (int)holder.len,

@@ -65,7 +65,7 @@ update_observed_nodes(struct monitor *monitor, struct timeline *sampled)
 
 /*
  * Exit over refused access only if no voter answers.  While a password is being
- * changed, some nodes still accept it.
+ * changed, only some of the nodes refuse ours.
  */
 static void
 exit_if_refused(const struct samples *samples, const struct sample *sample)

@@ -11,7 +11,8 @@
 #include "lib/base/num.h"
 
 /*
- * A node needs time to learn of a new leader, so it is cut off only after this.
+ * A node needs time to learn of a new leader, so it counts as cut off only
+ * after this long without contact.
  */
 #define CUT_OFF_NS	NUM_NS_PER_S
 #define CELL_NS		(TIMELINE_CELL_MS * NUM_NS_PER_MS)

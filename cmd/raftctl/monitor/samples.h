@@ -57,7 +57,8 @@ const char	*sample_get_role_name(const struct sample *sample);
 bool	sample_has_answer(const struct sample *sample);
 
 /*
- * These return NULL if the node has no timeline, or there is no room for one.
+ * Find or add a node's timeline.  Finding returns NULL if the node has none,
+ * and adding if there is no room.
  */
 struct timeline	*samples_find_timeline(struct samples *samples, uint64_t id);
 struct timeline	*samples_add_timeline(struct samples *samples, uint64_t id);
@@ -71,7 +72,8 @@ void	samples_update_node(struct samples *samples, struct timeline *timeline,
 void	samples_advance_time(struct samples *samples);
 
 /*
- * Does the node answer us, but has had no contact with the leader for a second?
+ * Does the node answer us, although for a second it has not followed the
+ * leader, or the leader has not heard from it?
  */
 bool	timeline_is_cut_off(const struct timeline *timeline);
 

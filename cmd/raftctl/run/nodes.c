@@ -289,9 +289,7 @@ nodes_stop(void)
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
 		(void)netctl_ask(&net, verbs[i], &reply, deadline);
 	netctl_close(&net);
-	/*
-	 * The command may have stopped partsim, which is then already reaped.
-	 */
+	/* The command may have ended partsim, which is then already reaped. */
 	if (waitpid(net_pid, NULL, WNOHANG) == 0) {
 		child_signal(net_pid, SIGTERM);
 		(void)waitpid(net_pid, NULL, 0);

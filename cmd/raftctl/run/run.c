@@ -114,8 +114,9 @@ ctl_run(struct client *client, const struct options *opt, int argc,
 	(void)signal(SIGCHLD, SIG_DFL);
 	work_dir_open(&work_dir, opt->dir);
 	cleaner_start(&work_dir);
-	if (atexit(end_cluster) != 0 || setenv("RAFT_DIR", work_dir.dir,
-	    1) == -1 || setenv("PARTSIM_NET", work_dir.dir, 1) == -1)
+	if (atexit(end_cluster) != 0 ||
+	    setenv("RAFT_DIR", work_dir.dir, 1) == -1 ||
+	    setenv("PARTSIM_NET", work_dir.dir, 1) == -1)
 		err(EX_OSERR, NULL);
 	nodes_start(&work_dir, opt);
 	if (argc > 0)

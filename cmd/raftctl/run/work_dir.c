@@ -52,8 +52,8 @@ claim_directory(const char *path)
 		if (!is_directory_empty(directory, path))
 			errx(EX_CANTCREAT, "%s: not empty, and not made by "
 			    "raftctl run; name a new directory", path);
-		if (mknodat(dirfd(directory), MARK_NAME, S_IFREG | 0600, 0) ==
-		    -1)
+		if (mknodat(dirfd(directory), MARK_NAME,
+		    S_IFREG | 0600, 0) == -1)
 			err(exit_status_made(errno), "%s", path);
 	}
 	(void)closedir(directory);
