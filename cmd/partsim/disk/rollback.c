@@ -99,8 +99,9 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 }
 
 /*
- * Report a file whose unsynced data survives.  An empty file has no data, and
- * an exempt one is reported by visit_hard_link().
+ * Report a file whose unsynced change survives.  An empty file has no data to
+ * lose, but a real cut can undo the resize that emptied it.  An exempt file is
+ * reported by visit_hard_link().
  */
 static void
 report_if_spared(struct undo *undo, const char *path, const struct stat *st)
@@ -111,7 +112,9 @@ report_if_spared(struct undo *undo, const char *path, const struct stat *st)
 	if (!spared_take(&undo->spared_files, st->st_dev, st->st_ino, path,
 	    &reason))
 		return;
-	if (st->st_size > 0 && (file == NULL || !file->exempt))
+	if (st->st_size == 0 && reason != UNDO_RESIZED)
+		return;
+	if (file == NULL || !file->exempt)
 		report_spared(undo, reason, path, st->st_size);
 }
 
