@@ -12,7 +12,9 @@
 # and strict ones.  A pass is still no proof.  These unsafe ways can pass:
 # - leaving no file for a moment, as "rm FILE; mv NEW FILE" and "mv -b" do;
 # - overwriting the file in place, which a real power cut can leave half done;
-# - moving in a file from outside the directory, and syncing it only afterwards.
+# - moving in a file that was resized or written outside the directory, and syncing it
+#   only afterwards;
+# - a brief mistake between two syncs, which a cut hits only by chance.
 #
 # The status is 1 if a finished save was lost, or the file was left empty or missing,
 # and 2 without a verdict.  Other content counts as that of the interrupted save.
@@ -37,9 +39,12 @@ conclude() {
 
 # Once the command has returned, a cut must not change the file.
 cut_after_save() {
-	local began saved files
+	local began cause saved files
 	began=$(now_ms)
-	partsim exec n1 "$@" || conclude 2 'no verdict: the command failed'
+	if ! partsim exec n1 "$@"; then
+		cause=${revived:+ after a power cut brought back $revived}
+		conclude 2 "no verdict: the command failed$cause"
+	fi
 	save_ms=$(($(now_ms) - began))
 	[ -s "$file" ] || conclude 2 'no verdict: the command did not write this file'
 	saved=$(describe)
@@ -51,10 +56,11 @@ cut_after_save() {
 	    revived=$(list_files ! -empty | comm -23 - <(echo "$files") | head -n 1)
 }
 
+print_last_cut() { partsim log | tac | sed "/ powercut $node /q"; }
+
 # Print the unsynced changes that the last cut has kept; a real cut may lose them.
 list_doubts() {
-	partsim log | tac | sed "/ powercut $node /q" | grep -v O_SYNC |
-	    sed -En 's/.* (kept|spared) n1 # //p'
+	print_last_cut | grep -v O_SYNC | sed -En 's/.* (kept|spared) n1 # //p'
 }
 
 # cut_during_saves delay command ...: the file must survive, old or new.
@@ -72,17 +78,22 @@ cut_during_saves() {
 	then
 		conclude 1 'UNSAFE: the file was replaced before its new content was synced'
 	fi
+	# A plain cut leaves a part of such a file, which looks like a new save.
+	if print_last_cut | sed -n 's/.* replaced n1 # //p' | grep -qxF -- "${file##*/}"
+	then
+		was_partial=yes
+	fi
 }
 
 # try file command ...
 try() (
-	file=$1 node=n1 revived=''
+	file=$1 node=n1 revived='' was_partial=''
 	shift
 	[ -z "${FIRST-}" ] || cp -- "$FIRST" "$file" || exit 2
 	cut_after_save "$@"	# This may create the file, and the next replaces it.
 	cut_after_save "$@"
 	doubt=$(list_doubts | head -n 1)
-	# A cut catches any sync within 100 ms, so these steps leave no gap.
+	# A cut stops the command at its next sync within 100 ms; these steps are shorter.
 	cuts=$((8 + save_ms / 50))
 	for node in n1 plain; do
 		for ((i = 0; i < cuts; i++)); do
@@ -92,6 +103,8 @@ try() (
 	[ -z "$doubt" ] || conclude 2 "no verdict: partsim could not undo $doubt"
 	[ -z "$revived" ] ||
 	    conclude 2 "no verdict: a power cut after a save brought back $revived"
+	[ -z "$was_partial" ] ||
+	    conclude 2 'no verdict: the file was replaced by one that was only partly synced'
 	conclude 0 "no loss in $((2 * cuts + 2)) power cuts"
 )
 

@@ -55,6 +55,26 @@ try() {
 	assert_match "$output" 'UNSAFE: .* before its new content was synced$'
 }
 
+# bats test_tags=slow
+@test "safe-save.sh: a journal that is emptied without a sync does not pass" {
+	sqlite3 database 'create table t (id)'
+	FIRST=database try 2 data/f sqlite3 data/f 'pragma journal_mode = truncate;
+	    pragma synchronous = normal; insert into t values (1)'
+	assert_match "$output" 'f-journal: resized, but not synced$'
+}
+
+# bats test_tags=slow
+@test "safe-save.sh: a file that is only half synced at its rename does not pass" {
+	try 2 data/f sh -c 'cd data; date >new; sync new; date >>new; mv new f
+	    timeout 0.2 tail -f /dev/null; sync f .'
+	assert_match "$output" 'no verdict: .* only partly synced$'
+}
+
+@test "safe-save.sh: names a file that came back and may have stopped the command" {
+	try 2 data/f sh -Cec 'cd data; date >swap; date >>f; sync swap f .; rm swap'
+	assert_match "$output" 'failed after a power cut brought back swap$'
+}
+
 # Each row has a pattern for the status, and a command that saves data/f.  The order of
 # the command's system calls must show it to be $1: safe or unsafe.
 try_table() {
