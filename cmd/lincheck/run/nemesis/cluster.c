@@ -154,7 +154,9 @@ has_isolation_leaked(struct cluster *cluster, uint64_t isolated)
 	(void)snprintf(line, sizeof(line), "assert blocked %s %s",
 	    cluster_format_names(cluster, isolated).text,
 	    cluster_format_names(cluster, others).text);
-	return ask_net(cluster, line, &reply) && reply.status != 0;
+	/* The assertion also fails if the user's script has healed a link. */
+	return ask_net(cluster, line, &reply) && reply.status != 0 &&
+	    strstr(reply.text, "bypassed the cut") != NULL;
 }
 
 /* --- faults -------------------------------------------------------------- */
@@ -289,9 +291,10 @@ cluster_repair(struct cluster *cluster, uint64_t nodes)
 {
 	uint64_t isolated = cluster->isolated & nodes;
 
-	if (isolated != 0 && has_touched_traffic(cluster, isolated) &&
-	    !has_isolation_leaked(cluster, isolated))
+	if (isolated != 0 && has_touched_traffic(cluster, isolated))
 		cluster->isolation_touched_traffic = true;
+	if (isolated != 0 && has_isolation_leaked(cluster, isolated))
+		cluster->bypassed |= isolated;
 	send_verb(cluster, NETCTL_HEAL, isolated);
 	send_verb(cluster, NETCTL_RESUME, cluster->paused & nodes);
 	send_verb(cluster, NETCTL_RESTART, cluster->down & nodes);

@@ -40,6 +40,8 @@ struct cluster {
 	/* The files that a node's first cut emptied; inject.c clears it. */
 	struct buf first_emptied;
 	bool isolation_touched_traffic;
+	/* A direct connection has bypassed an isolation of these nodes. */
+	uint64_t bypassed;
 	/* The time of the next check for servers that have exited. */
 	struct mono next_check;
 	bool is_halted;

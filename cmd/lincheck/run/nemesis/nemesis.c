@@ -239,7 +239,8 @@ inject_long_isolations(struct nemesis *nemesis)
 		    HOLD_FACTOR * nemesis->failover_ns);
 	else if (plan->has_limit)
 		(void)inject_round(nemesis, ISOLATE, plan->limit_ns);
-	else if (!cluster_is_halted(&nemesis->cluster))
+	else if (!cluster_is_halted(&nemesis->cluster) &&
+	    nemesis->cluster.bypassed == 0)
 		experiment_warn_of_pass(nemesis->cluster.experiment, "no "
 		    "isolation stalled any writes, so none may have lasted "
 		    "until a failover; give a --fault-limit that is longer "
@@ -338,11 +339,16 @@ check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 		    "not its data directory");
 	else if (nemesis->chosen & KIND_BIT(POWERCUT))
 		warn_of_unsynced_disks(cluster);
-	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
+	if (cluster->bypassed != 0)
+		cluster_forbid_pass(cluster,
+		    "direct connections bypassed the isolation of %s; the "
+		    "nodes must talk through partsim",
+		    cluster_format_names(cluster, cluster->bypassed).text);
+	else if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_touched_traffic)
 		cluster_forbid_pass(cluster,
-		    "no isolation touched any traffic, or direct connections "
-		    "bypassed it; the nodes must talk through partsim");
+		    "no isolation touched any traffic; the "
+		    "nodes must talk through partsim");
 }
 
 static bool
