@@ -203,6 +203,9 @@ read_link(struct summary *summary, const struct json_value *line)
 		summary->direct.has[from][to] = true;
 		summary->has_direct = true;
 	}
+	if (member_is_truthy(line, "flapping") &&
+	    member_equals(line, "state", "open"))
+		add_fault(summary, (struct row){ "flap, now up" }, from, to);
 	while (json_next(&cursor, NULL, &fault))
 		add_fault(summary, label_fault(&fault), from, to);
 }

@@ -32,6 +32,7 @@ has_status() { partsim status | grep "$1"; }
 		cut n3 n4 p 0.5
 		delay all all 50ms jitter 5ms
 		rate ? n3 1kbps
+		flap n1 n2 up 1h down 1s
 		pause n3
 		kill n4
 		at +1h heal
@@ -47,6 +48,7 @@ has_status() { partsim status | grep "$1"; }
 		n4    down     CUT  CUT SOME    -  CUT
 		n5    crashed  CUT  CUT   ok   ok    -
 
+		flap, now up: n1 <-> n2
 		delay 50ms jitter 5ms: between all nodes
 		partition: n1,n2 <-> n3,n4,n5
 		cut: n3 <-> n4

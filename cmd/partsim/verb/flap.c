@@ -84,6 +84,15 @@ flap_stop(struct net *net, struct link *link)
 	link->flap.line_no = 0;
 }
 
+bool
+flap_is_running(const struct net *net, const struct link *link)
+{
+	const struct link *back =
+	    net->links[link->to->index][link->from->index];
+
+	return link->flap.leads || (back != NULL && back->flap.leads);
+}
+
 struct flapping {
 	const struct netctl *command;
 	uint64_t line_no;

@@ -127,6 +127,8 @@ show_link(struct net *net, struct link *link, void *fields)
 		fields_add_number(line, "vanished", link->vanished);
 	if (health.missing > 0)
 		fields_add_number(line, "missing", health.missing);
+	if (line->json && flap_is_running(net, link))
+		fields_add_bool(line, "flapping", true);
 	if (link->conns == 0 && !was_used(link))
 		fields_add_remark(line, "never-used");
 	fields_end(line);

@@ -152,11 +152,7 @@ needs_bypass_check(const struct netctl *command)
 static bool
 is_cut_or_flapping(const struct net *net, const struct link *link)
 {
-	const struct link *back =
-	    net->links[link->to->index][link->from->index];
-
-	return (link->faults & FAULT_BLOCKS) || link->flap.leads ||
-	    (back != NULL && back->flap.leads);
+	return (link->faults & FAULT_BLOCKS) || flap_is_running(net, link);
 }
 
 static void

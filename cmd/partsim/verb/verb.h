@@ -195,6 +195,8 @@ int	condition_check(struct net *net, const struct netctl *command,
 	    struct answer *answer, char *why, size_t why_len);
 
 /* flap.c, chaos.c, schedule.c */
+/* Does a timer take the link down and up? */
+bool	flap_is_running(const struct net *net, const struct link *link);
 /* Stop the flapping, and leave the link in its current state. */
 void	flap_stop(struct net *net, struct link *link);
 
