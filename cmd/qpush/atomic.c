@@ -1,9 +1,10 @@
 /*
- * atomic: all of standard input, or nothing.
+ * atomic: store all of standard input or none of it, for qpush -A.
  *
- * What fits into one batch is pushed as one.  More is kept in a file without a
- * name, batch by batch, until the input has ended well: only then are other
- * producers kept waiting, for as long as it takes to copy it.
+ * Input that fits into one batch is pushed as that batch.  Larger input is
+ * first spooled to an unlinked temporary file, until it has ended without an
+ * error.  Other producers are therefore locked out only while the spool is
+ * copied into the queue.
  */
 
 #include <errno.h>
@@ -18,6 +19,7 @@
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 
+/* This header precedes each batch in the temporary file. */
 struct spool_head {
 	size_t len;
 	uint32_t count, flags;
@@ -25,189 +27,207 @@ struct spool_head {
 };
 
 struct spool {
-	int fd;				/* or -1 */
+	int fd;				/* The temporary file, or -1. */
 	off_t end;
 	uint64_t batches, count;
-	struct queue_batch last;	/* not in the file */
-	bool whole;			/* must be one batch */
+	struct queue_batch last;	/* This batch is not in the file yet. */
+	bool needs_single_batch;
 };
 
 static int
-spool_open(struct spool *sp, struct failure *f)
+spool_open(struct spool *spool, struct failure *failure)
 {
 	char path[4096];
 
 	if (snprintf(path, sizeof(path), "%s/qpush.XXXXXX",
 	    fsdur_temp_dir()) >= (int)sizeof(path))
-		return fail_errno(f,
+		return fail_errno(failure,
 		    "cannot create a temporary file in TMPDIR", ENAMETOOLONG);
-	if ((sp->fd = mkostemp(path, O_CLOEXEC)) == -1)
-		return fail(f, exit_status_made(errno), "%s: %s", path,
+	if ((spool->fd = mkostemp(path, O_CLOEXEC)) == -1)
+		return fail(failure, exit_status_made(errno), "%s: %s", path,
 		    strerror(errno));
 	(void)unlink(path);
 	return 0;
 }
 
 static int
-spool_write(struct spool *sp, const void *data, size_t len,
-    struct failure *f)
+spool_write(struct spool *spool, const void *data, size_t len,
+    struct failure *failure)
 {
-	if (fsdur_pwrite_all(sp->fd, data, len, sp->end) == -1)
-		return fail_errno(f, "cannot use the temporary file", errno);
-	sp->end += (off_t)len;
+	if (fsdur_pwrite_all(spool->fd, data, len, spool->end) == -1)
+		return fail_errno(failure, "cannot use the temporary file",
+		    errno);
+	spool->end += (off_t)len;
 	return 0;
 }
 
-/* Put the last batch into the file. */
+/* Append the batch that is in memory to the temporary file, and empty it. */
 static int
-spool_flush(struct spool *sp, struct failure *f)
+spool_flush(struct spool *spool, struct failure *failure)
 {
-	struct queue_batch *b = &sp->last;
-	struct spool_head head = { .len = b->len, .count = b->count,
-	    .flags = b->flags, .payload_bytes = b->payload_bytes };
+	struct queue_batch *batch = &spool->last;
+	struct spool_head head = { .len = batch->len, .count = batch->count,
+	    .flags = batch->flags, .payload_bytes = batch->payload_bytes };
 
-	if (sp->fd == -1 && spool_open(sp, f) == -1)
+	if (spool->fd == -1 && spool_open(spool, failure) == -1)
 		return -1;
-	if (spool_write(sp, &head, sizeof(head), f) == -1 ||
-	    spool_write(sp, b->data, b->len, f) == -1)
+	if (spool_write(spool, &head, sizeof(head), failure) == -1 ||
+	    spool_write(spool, batch->data, batch->len, failure) == -1)
 		return -1;
-	sp->batches++;
-	queue_batch_clear(b);
+	spool->batches++;
+	queue_batch_clear(batch);
 	return 0;
 }
 
+/* Read the batch at offset *at of the file, and advance *at past it. */
 static int
-spool_read(const struct spool *sp, off_t *at, struct queue_batch *b,
-    struct failure *f)
+spool_read(const struct spool *spool, off_t *at, struct queue_batch *batch,
+    struct failure *failure)
 {
 	struct spool_head head;
 
-	if (fsdur_pread_all(sp->fd, &head, sizeof(head), *at) !=
+	if (fsdur_pread_all(spool->fd, &head, sizeof(head), *at) !=
 	    (ssize_t)sizeof(head))
-		return fail_errno(f, "cannot use the temporary file", EIO);
-	queue_batch_clear(b);
-	if (queue_batch_reserve(b, head.len) == -1)
-		return fail_errno(f, "cannot buffer the messages", errno);
-	if (fsdur_pread_all(sp->fd, b->data, head.len,
+		return fail_errno(failure, "cannot use the temporary file",
+		    EIO);
+	queue_batch_clear(batch);
+	if (queue_batch_reserve(batch, head.len) == -1)
+		return fail_errno(failure, "cannot buffer the messages", errno);
+	if (fsdur_pread_all(spool->fd, batch->data, head.len,
 	    *at + (off_t)sizeof(head)) != (ssize_t)head.len)
-		return fail_errno(f, "cannot use the temporary file", EIO);
-	b->len = head.len;
-	b->count = head.count;
-	b->flags = head.flags;
-	b->payload_bytes = head.payload_bytes;
+		return fail_errno(failure, "cannot use the temporary file",
+		    EIO);
+	batch->len = head.len;
+	batch->count = head.count;
+	batch->flags = head.flags;
+	batch->payload_bytes = head.payload_bytes;
 	*at += (off_t)(sizeof(head) + head.len);
 	return 0;
 }
 
 /* Read all of the input into the spool. */
 static int
-collect(struct spool *sp, const struct store *s, struct source *src,
-    struct maker *m, struct failure *f)
+spool_input(struct spool *spool, const struct store *store,
+    struct source *source, struct maker *maker, struct failure *failure)
 {
-	uint64_t max = s->limits.max_messages,
-	    max_bytes = s->limits.max_bytes;
-	struct frame_record rec;
+	uint64_t max = store->limits.max_messages,
+	    max_bytes = store->limits.max_bytes;
+	struct frame_record record;
 	int rc;
 
 	do {
-		if (source_fill(src, f) == -1)
+		if (source_fill(source, failure) == -1)
 			return -1;
-		m->now_ns = wall_now_ns();
-		while ((rc = source_next(src, m, &rec, f)) == 1) {
-			if (max != 0 && m->records == max)
-				return fail(f, EX_DATAERR, "%s: the input has "
-				    "more than max-messages (%" PRIu64 ")",
-				    s->o->path, max);
-			if (sp->last.len >= BATCH_BYTES && !sp->whole &&
-			    spool_flush(sp, f) == -1)
+		maker->now_ns = wall_now_ns();
+		while ((rc = source_next_record(source, maker, &record,
+		    failure)) == 1) {
+			if (max != 0 && maker->records == max)
+				return fail(failure, EX_DATAERR,
+				    "%s: the input has more than max-messages "
+				    "(%" PRIu64 ")", store->options->path, max);
+			if (spool->last.len >= BATCH_BYTES &&
+			    !spool->needs_single_batch &&
+			    spool_flush(spool, failure) == -1)
 				return -1;
-			m->unended = rec.used == rec.len;
-			if (maker_add(m, &sp->last, rec.data, rec.len,
-			    f) == -1)
+			maker->lacks_delimiter = record.used == record.len;
+			if (maker_add_record(maker, &spool->last, record.data,
+			    record.len, failure) == -1)
 				return -1;
 		}
 		if (rc == -1)
 			return -1;
-		if (max_bytes != 0 && (uint64_t)sp->end + sp->last.len >
+		if (max_bytes != 0 && (uint64_t)spool->end + spool->last.len >
 		    max_bytes)
-			return fail(f, EX_DATAERR, "%s: the input is larger "
-			    "than the queue's max-bytes limit", s->o->path);
-		meter_show(0, src->bytes);
-	} while (!src->eof);
-	if (src->interrupted)
-		return fail(f, EX_TEMPFAIL, "interrupted");
+			return fail(failure, EX_DATAERR, "%s: the input is "
+			    "larger than the queue's max-bytes limit",
+			    store->options->path);
+		meter_show(0, source->bytes);
+	} while (!source->eof);
+	if (source->interrupted)
+		return fail(failure, EX_TEMPFAIL, "interrupted");
 	return 0;
 }
 
-/* Push everything: 1 no room, 0, -1. */
+/*
+ * Push all batches as one atomic push.  Return 0 on success, 1 if the queue has
+ * no room, and -1 on error.
+ */
 static int
-push_all(struct spool *sp, struct store *s, struct queue_batch *b,
-    struct queue_pushed *pushed, struct failure *f)
+push_spooled_batches(struct spool *spool, struct store *store,
+    struct queue_batch *batch, struct queue_pushed *pushed,
+    struct failure *failure)
 {
 	uint64_t first = 0;
 	off_t at = 0;
 	int rc;
 
-	for (uint64_t i = 0; i < sp->batches; i++) {
-		if (spool_read(sp, &at, b, f) == -1)
+	for (uint64_t i = 0; i < spool->batches; i++) {
+		if (spool_read(spool, &at, batch, failure) == -1)
 			return -1;
-		rc = store_push(s, b, QUEUE_PUSH_MORE, i == 0, pushed, f);
+		rc = store_push(store, batch, QUEUE_PUSH_MORE, i == 0, pushed,
+		    failure);
 		if (rc != 0)
 			return rc;
 		if (i == 0)
 			first = pushed->seq;
 	}
-	rc = store_push(s, &sp->last, 0, false, pushed, f);
+	rc = store_push(store, &spool->last, 0, false, pushed, failure);
 	pushed->seq = first;
 	return rc;
 }
 
 static int
-store_spool(struct spool *sp, struct store *s, struct failure *f)
+store_spool(struct spool *spool, struct store *store, struct failure *failure)
 {
 	struct queue_pushed pushed;
-	struct queue_batch b;
+	struct queue_batch batch;
 	int rc = 0;
 
-	queue_batch_init(&b);
-	s->need = sp->count;
+	queue_batch_init(&batch);
+	store->atomic_cnt = spool->count;
 	do {
-		rc = push_all(sp, s, &b, &pushed, f);
+		rc = push_spooled_batches(spool, store, &batch, &pushed,
+		    failure);
 		if (rc != 0)
-			queue_push_abandon(s->q);
-		if (rc == 1 && store_wait(s, f) == -1)
+			queue_push_abandon(store->queue);
+		if (rc == 1 && store_wait_for_room(store, failure) == -1)
 			rc = -1;
 	} while (rc == 1);
 	if (rc == 0)
-		rc = store_commit(s, &pushed, sp->count, f);
-	queue_batch_release(&b);
+		rc = store_commit(store, &pushed, spool->count, failure);
+	queue_batch_release(&batch);
 	return rc;
 }
 
 int
-atomic_run(struct store *s, int fd, struct failure *f)
+atomic_push_input(struct store *store, int fd, struct failure *failure)
 {
-	const struct options *o = s->o;
-	struct maker m;
-	struct spool sp = { .fd = -1 };
-	struct source src;
+	const struct options *options = store->options;
+	struct maker maker;
+	struct spool spool = { .fd = -1 };
+	struct source source;
 	int rc;
 
-	maker_init(&m, o, s->limits.max_message);
-	/* Who must look at every message does so in one batch only. */
-	sp.whole = may_have_ids(o) || s->limits.max_per_key != 0;
-	queue_batch_init(&sp.last);
-	if (source_init(&src, fd, &o->how, maker_record_max(&m), f) == -1)
+	maker_init(&maker, options, store->limits.max_message);
+	/*
+	 * The queue can check ids and max-per-key only if an atomic push is a
+	 * single batch.
+	 */
+	spool.needs_single_batch = may_have_ids(options) ||
+	    store->limits.max_per_key != 0;
+	queue_batch_init(&spool.last);
+	if (source_init(&source, fd, &options->how, maker_record_max(&maker),
+	    failure) == -1)
 		return -1;
-	rc = collect(&sp, s, &src, &m, f);
-	sp.count = m.records;
-	source_release(&src);
-	if (rc == 0 && sp.count > 0)
-		rc = sp.batches > 0 ? store_spool(&sp, s, f) :
-		    store_whole(s, &sp.last, f);
-	queue_batch_release(&sp.last);
-	maker_release(&m);
-	if (sp.fd != -1)
-		(void)close(sp.fd);
+	rc = spool_input(&spool, store, &source, &maker, failure);
+	spool.count = maker.records;
+	source_release(&source);
+	if (rc == 0 && spool.count > 0)
+		rc = spool.batches > 0 ? store_spool(&spool, store, failure) :
+		    store_batch_atomically(store, &spool.last, failure);
+	queue_batch_release(&spool.last);
+	maker_release(&maker);
+	if (spool.fd != -1)
+		(void)close(spool.fd);
 	return rc;
 }

@@ -1,4 +1,4 @@
-/* content_id: see content_id.h. */
+/* content_id: make the ids of --resume by hashing and counting messages. */
 
 #include "content_id.h"
 
@@ -14,14 +14,14 @@
 #define HASH_LEN	16U
 #define CAPACITY_MIN	1024U
 
-struct census_entry {
+struct content_count {
 	unsigned char hash[HASH_LEN];
-	uint64_t count;		/* It is 0 in a free entry. */
+	uint64_t count;		/* The count is 0 in a free entry. */
 };
 
 /* Return the entry of this hash, or the free one in which it belongs. */
-static struct census_entry *
-find_entry(struct census_entry *entries, size_t capacity,
+static struct content_count *
+find_entry(struct content_count *entries, size_t capacity,
     const unsigned char *hash)
 {
 	size_t index = le_get64(hash) & (capacity - 1);
@@ -33,26 +33,29 @@ find_entry(struct census_entry *entries, size_t capacity,
 }
 
 static int
-grow_table(struct census *census)
+grow_table(struct content_ids *ids)
 {
-	size_t capacity = MAX(2 * census->capacity, CAPACITY_MIN);
-	struct census_entry *entries = calloc(capacity, sizeof(*entries));
+	size_t capacity = MAX(2 * ids->capacity, CAPACITY_MIN);
+	struct content_count *entries = calloc(capacity, sizeof(*entries));
 
 	if (entries == NULL)
 		return -1;
-	for (size_t i = 0; i < census->capacity; i++) {
-		const struct census_entry *old = &census->entries[i];
+	for (size_t i = 0; i < ids->capacity; i++) {
+		const struct content_count *old = &ids->entries[i];
 
 		if (old->count != 0)
 			*find_entry(entries, capacity, old->hash) = *old;
 	}
-	free(census->entries);
-	census->entries = entries;
-	census->capacity = capacity;
+	free(ids->entries);
+	ids->entries = entries;
+	ids->capacity = capacity;
 	return 0;
 }
 
-/* A key has no NUL, so the hashed bytes can be read in only one way. */
+/*
+ * Hash the salt, the key and the payload.  A NUL marks unambiguously where the
+ * payload begins, because a key cannot contain one.
+ */
 static void
 hash_message(const char *salt, const struct queue_message *message,
     bool with_key, unsigned char hash[SHA256_DIGEST_LENGTH])
@@ -71,7 +74,7 @@ hash_message(const char *salt, const struct queue_message *message,
 }
 
 static size_t
-format_id(const struct census_entry *entry, char *id)
+format_id(const struct content_count *entry, char *id)
 {
 	static const char digits[] = "0123456789abcdef";
 	size_t len = 0;
@@ -85,30 +88,30 @@ format_id(const struct census_entry *entry, char *id)
 }
 
 int
-census_give_id(struct census *census, const struct queue *queue,
+content_id_assign(struct content_ids *ids, const struct queue *queue,
     struct queue_message *message, bool with_key)
 {
 	unsigned char hash[SHA256_DIGEST_LENGTH];
-	struct census_entry *entry;
+	struct content_count *entry;
 
-	if (census->used >= census->capacity / 4 * 3 &&
-	    grow_table(census) == -1)
+	if (ids->used >= ids->capacity / 4 * 3 &&
+	    grow_table(ids) == -1)
 		return -1;
 	hash_message(queue_id(queue), message, with_key, hash);
-	entry = find_entry(census->entries, census->capacity, hash);
+	entry = find_entry(ids->entries, ids->capacity, hash);
 	if (entry->count == 0) {
 		memcpy(entry->hash, hash, HASH_LEN);
-		census->used++;
+		ids->used++;
 	}
 	entry->count++;
-	message->id = census->id;
-	message->id_len = format_id(entry, census->id);
+	message->id = ids->id;
+	message->id_len = format_id(entry, ids->id);
 	return 0;
 }
 
 void
-census_release(struct census *census)
+content_id_release(struct content_ids *ids)
 {
-	free(census->entries);
-	*census = (struct census){ .entries = NULL };
+	free(ids->entries);
+	*ids = (struct content_ids){ .entries = NULL };
 }

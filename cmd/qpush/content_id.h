@@ -1,7 +1,7 @@
 /*
- * content_id: the ids of --resume, made of a message's content and its
- * occurrence.  They differ from queue to queue, or a merge would discard equal
- * lines.
+ * content_id: compute the message ids of --resume.  An id consists of a hash of
+ * the message and a count of its occurrences so far.  Ids differ from queue to
+ * queue, because merging two queues would otherwise discard equal lines.
  *
  * Layout:  dsqueue(5), "Message".  Queues keep these ids, so every
  *          later version must make the same ones.
@@ -15,17 +15,22 @@
 
 #include "lib/queue/queue.h"
 
-/* It starts zeroed, and its members are private. */
-struct census {
-	struct census_entry *entries;	/* A hash table with linear probing. */
+/*
+ * A count of each distinct message.  It starts zeroed; its members are private.
+ */
+struct content_ids {
+	struct content_count *entries;	/* A hash table with linear probing. */
 	size_t capacity, used;
 	char id[64];
 };
 
-/* Count the message and set its id, valid until the next call.  ENOMEM. */
-int	census_give_id(struct census *census, const struct queue *queue,
+/*
+ * Count the message and set its id, which is valid until the next call.  Return
+ * 0, or -1 with ENOMEM.
+ */
+int	content_id_assign(struct content_ids *ids, const struct queue *queue,
 	    struct queue_message *message, bool with_key);
 
-void	census_release(struct census *census);
+void	content_id_release(struct content_ids *ids);
 
 #endif /* CMD_QPUSH_CONTENT_ID_H */

@@ -1,4 +1,6 @@
-/* fail: why qpush ends early, kept until what was stored is told. */
+/*
+ * fail: record an error, which main() prints with the count of stored messages.
+ */
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -9,19 +11,20 @@
 #include "lib/base/exits.h"
 
 int
-fail(struct failure *f, int status, const char *format, ...)
+fail(struct failure *failure, int status, const char *format, ...)
 {
 	va_list ap;
 
-	f->status = status;
+	failure->status = status;
 	va_start(ap, format);
-	vsnprintf(f->text, sizeof(f->text), format, ap);
+	vsnprintf(failure->text, sizeof(failure->text), format, ap);
 	va_end(ap);
 	return -1;
 }
 
 int
-fail_record(struct failure *f, const struct maker *m, const char *format, ...)
+fail_record(struct failure *failure, const struct maker *maker,
+    const char *format, ...)
 {
 	char cause[2 * SELECTOR_MAX];
 	va_list ap;
@@ -29,17 +32,22 @@ fail_record(struct failure *f, const struct maker *m, const char *format, ...)
 	va_start(ap, format);
 	vsnprintf(cause, sizeof(cause), format, ap);
 	va_end(ap);
-	/* With names, many lines are no records, so a count would mislead. */
-	if (m->lines && (selects_by(m->o, FIELD_COLUMN) ||
-	    selects_by(m->o, FIELD_MEMBER)))
-		return fail(f, EX_DATAERR, "line %" PRIu64 ": %s", m->line,
-		    cause);
-	return fail(f, EX_DATAERR, "record %" PRIu64 ": %s", m->records + 1,
-	    cause);
+	/*
+	 * When fields are selected by name, headers and blank lines are
+	 * skipped.  A record number would then mislead, so print the line
+	 * number.
+	 */
+	if (maker->lines && (selects_by(maker->options, FIELD_COLUMN) ||
+	    selects_by(maker->options, FIELD_MEMBER)))
+		return fail(failure, EX_DATAERR, "line %" PRIu64 ": %s",
+		    maker->line, cause);
+	return fail(failure, EX_DATAERR, "record %" PRIu64 ": %s",
+	    maker->records + 1, cause);
 }
 
 int
-fail_errno(struct failure *f, const char *what, int errnum)
+fail_errno(struct failure *failure, const char *what, int errnum)
 {
-	return fail(f, exit_status(errnum), "%s: %s", what, strerror(errnum));
+	return fail(failure, exit_status(errnum), "%s: %s", what,
+	    strerror(errnum));
 }

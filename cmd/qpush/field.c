@@ -1,5 +1,5 @@
 /*
- * field: the part of a record that is its key or its id; see qpush(1).
+ * field: extract a key or an id from a record, by field number or delimiter.
  *
  * Tables come as spreadsheets and other systems save them: with a byte order
  * mark at their start, with a carriage return before each newline, and with
@@ -17,105 +17,117 @@
 
 #define SAMPLE_MAX	30U
 
-/* The record without what belongs to the file rather than to it. */
+/* Leave out the file's byte order mark and the line's carriage return. */
 static void
-strip(const struct maker *m, const unsigned char **p,
+strip_bom_and_cr(const struct maker *maker, const unsigned char **start,
     const unsigned char **end)
 {
-	if (m->records == 0)
-		*p += cell_measure_mark(*p, (size_t)(*end - *p));
-	if (m->lines && *end > *p && (*end)[-1] == '\r')
+	if (maker->records == 0)
+		*start += cell_measure_mark(*start, (size_t)(*end - *start));
+	if (maker->lines && *end > *start && (*end)[-1] == '\r')
 		(*end)--;
 }
 
 int
-field_from_cell(struct cell *cell, struct field_value *part, struct failure *f)
+field_from_cell(struct cell *cell, struct field_value *value,
+    struct failure *failure)
 {
-	if (cell_unquote(cell, &part->text) == -1)
-		return fail_errno(f, "cannot extract the field", errno);
-	part->at = cell->text;
-	part->len = cell->len;
+	if (cell_unquote(cell, &value->text) == -1)
+		return fail_errno(failure, "cannot extract the field", errno);
+	value->at = cell->text;
+	value->len = cell->len;
 	return 0;
 }
 
-/* Tables that spreadsheets also save, but that have no lines for us. */
+/*
+ * Refuse a table that cannot be split into lines: one in UTF-16, or one whose
+ * lines end with a carriage return alone.
+ */
 static int
-check_table(const struct maker *m, unsigned char sep, const unsigned char *p,
-    size_t len, struct failure *f)
+check_table_encoding(const struct maker *maker, unsigned char sep,
+    const unsigned char *start, size_t len, struct failure *failure)
 {
-	if (m->records > 0 || !m->lines || !field_is_quotable(sep) || len < 2)
+	if (maker->records > 0 || !maker->lines || !field_is_quotable(sep) ||
+	    len < 2)
 		return 0;
-	if ((p[0] == 0xff && p[1] == 0xfe) || (p[0] == 0xfe && p[1] == 0xff))
-		return fail(f, EX_DATAERR, "record 1: the table is in UTF-16; "
-		    "convert it with iconv -f UTF-16 -t UTF-8");
-	if (m->unended && memchr(p, '\r', len - 1) != NULL)
-		return fail(f, EX_DATAERR, "record 1: the lines of the table end "
-		    "with a carriage return alone; convert it with "
-		    "tr '\\r' '\\n'");
+	if ((start[0] == 0xff && start[1] == 0xfe) ||
+	    (start[0] == 0xfe && start[1] == 0xff))
+		return fail(failure, EX_DATAERR, "record 1: the table is in "
+		    "UTF-16; convert it with iconv -f UTF-16 -t UTF-8");
+	if (maker->lacks_delimiter && memchr(start, '\r', len - 1) != NULL)
+		return fail(failure, EX_DATAERR,
+		    "record 1: the lines of the table end with a carriage "
+		    "return alone; convert it with tr '\\r' '\\n'");
 	return 0;
 }
 
-/* Turn any result but FIELD_MISSING into 0, or into -1 and a failure. */
+/*
+ * Fail if picking a field ran out of memory or met an unclosed quote.  The
+ * caller handles FIELD_MISSING.
+ */
 static int
-check_picked(const struct maker *m, enum field_result result,
-    const struct field_value *value, struct failure *f)
+check_pick_result(const struct maker *maker, enum field_result result,
+    const struct field_value *value, struct failure *failure)
 {
 	if (result == FIELD_NO_MEMORY)
-		return fail_errno(f, "cannot extract the field", ENOMEM);
+		return fail_errno(failure, "cannot extract the field", ENOMEM);
 	if (result != FIELD_OPEN_QUOTE)
 		return 0;
-	return fail_record(f, m, "a field begins with a quote that is not "
-	    "closed: %.*s", (int)MIN(value->len, SAMPLE_MAX),
-	    (const char *)value->at);
+	return fail_record(failure, maker,
+	    "a field begins with a quote that is not closed: %.*s",
+	    (int)MIN(value->len, SAMPLE_MAX), (const char *)value->at);
 }
 
 int
-field_take(const struct maker *m, const struct field *field, const void *data,
-    size_t len, struct field_value *part, struct failure *f)
+field_extract(const struct maker *maker, const struct field *field,
+    const void *data, size_t len, struct field_value *value,
+    struct failure *failure)
 {
-	const unsigned char *p = data, *end = p + len;
+	const unsigned char *start = data, *end = start + len;
 	enum field_result result;
 
-	strip(m, &p, &end);
-	if (check_table(m, field->sep, data, len, f) == -1)
+	strip_bom_and_cr(maker, &start, &end);
+	if (check_table_encoding(maker, field->sep, data, len, failure) == -1)
 		return -1;
-	result = field_pick_number(field, p, end, part);
+	result = field_pick_number(field, start, end, value);
 	if (result == FIELD_MISSING)
-		return fail_record(f, m, "there is no field %" PRIu64,
+		return fail_record(failure, maker, "there is no field %" PRIu64,
 		    field->number);
-	return check_picked(m, result, part, f);
+	return check_pick_result(maker, result, value, failure);
 }
 
 int
-field_split(const struct maker *m, const void *data, size_t len,
-    struct field_value *part, size_t *rest, struct failure *f)
+field_split_key(const struct maker *maker, const void *data, size_t len,
+    struct field_value *value, size_t *payload_at, struct failure *failure)
 {
-	const struct options *o = m->o;
-	const unsigned char *p = data, *end = p + len, *stop = end;
+	const struct options *options = maker->options;
+	const unsigned char *start = data, *end = start + len, *stop = end;
 
-	*rest = 0;
-	if (o->key_delim_len == 1 && check_table(m,
-	    (unsigned char)*o->key_delim, data, len, f) == -1)
+	*payload_at = 0;
+	if (options->key_delim_len == 1 && check_table_encoding(maker,
+	    (unsigned char)*options->key_delim, data, len, failure) == -1)
 		return -1;
-	if (memmem(data, len, o->key_delim, o->key_delim_len) == NULL)
+	if (memmem(data, len, options->key_delim,
+	    options->key_delim_len) == NULL)
 		return 0;
-	strip(m, &p, &end);
+	strip_bom_and_cr(maker, &start, &end);
 	end = (const unsigned char *)data + len;
-	if (o->key_delim_len == 1) {
-		enum field_result result = field_pick_first(
-		    (unsigned char)*o->key_delim, p, end, &stop, part);
+	if (options->key_delim_len == 1) {
+		enum field_result result =
+		    field_pick_first((unsigned char)*options->key_delim, start,
+		    end, &stop, value);
 
-		if (check_picked(m, result, part, f) == -1)
+		if (check_pick_result(maker, result, value, failure) == -1)
 			return -1;
 	} else {
-		stop = memmem(p, (size_t)(end - p), o->key_delim,
-		    o->key_delim_len);
-		part->at = p;
-		part->len = (size_t)(stop - p);
+		stop = memmem(start, (size_t)(end - start), options->key_delim,
+		    options->key_delim_len);
+		value->at = start;
+		value->len = (size_t)(stop - start);
 	}
-	if (stop == end)		/* it is only between quotes */
+	if (stop == end)	/* The delimiter occurs only inside quotes. */
 		return 0;
-	*rest = (size_t)(stop - (const unsigned char *)data) +
-	    o->key_delim_len;
+	*payload_at = (size_t)(stop - (const unsigned char *)data) +
+	    options->key_delim_len;
 	return 1;
 }

@@ -1,11 +1,11 @@
 /*
- * input: records of standard input, read and framed while the last
- * batch is being stored.
+ * input: read standard input and split it into records, in a thread that runs
+ * while the previous batch is being stored.
  *
- * The thread holds the batch while it adds (BUSY) and lets go of it while it
- * waits (PARKED): in read(2), so that a lone message goes on its way at once,
- * or because all batches are full.  So what arrives while the disk is busy is
- * stored with the next sync, and a slow disk gets larger syncs.
+ * The reading thread owns the current batch while it adds records (INPUT_BUSY).
+ * It gives the batch up while it waits for input or for a free batch
+ * (INPUT_PARKED), so a single message is stored at once.  All records that
+ * arrive while the disk is busy share the next sync.
  */
 
 #include <err.h>
@@ -26,390 +26,428 @@
 
 #define PIPE_BYTES	(1 << 20)
 
-/* --- a stream ------------------------------------------------------------ */
+/* --- splitting a stream into records ------------------------------------- */
 
 int
-source_init(struct source *s, int fd, const struct frame *how,
-    size_t record_max, struct failure *f)
+source_init(struct source *source, int fd, const struct frame *how,
+    size_t record_max, struct failure *failure)
 {
-	memset(s, 0, sizeof(*s));
-	s->fd = fd;
-	s->cap = BATCH_BYTES;
-	if ((s->data = malloc(s->cap)) == NULL)
-		return fail_errno(f, "cannot read the input", errno);
-	frame_reader_init(&s->frames, how, record_max);
-	/* Only fails where it is no pipe, or the user has too many of them. */
+	memset(source, 0, sizeof(*source));
+	source->fd = fd;
+	source->cap = BATCH_BYTES;
+	if ((source->data = malloc(source->cap)) == NULL)
+		return fail_errno(failure, "cannot read the input", errno);
+	frame_reader_init(&source->frames, how, record_max);
+	/*
+	 * A failure is harmless: the input is no pipe, or the user has reached
+	 * the limit for pipe buffers.
+	 */
 	(void)fcntl(fd, F_SETPIPE_SZ, PIPE_BYTES);
 	return 0;
 }
 
 void
-source_release(struct source *s)
+source_release(struct source *source)
 {
-	free(s->data);
-	s->data = NULL;
-	buf_release(&s->titles);
+	free(source->data);
+	source->data = NULL;
+	buf_release(&source->titles);
 }
 
-/* Room for more: what was used goes, or the record grows. */
+/* Drop the consumed bytes, and double the buffer if it is still full. */
 static int
-source_room(struct source *s, struct failure *f)
+make_buffer_room(struct source *source, struct failure *failure)
 {
-	size_t cap = s->cap;
-	unsigned char *p;
+	size_t cap = source->cap;
+	unsigned char *larger;
 
-	if (s->from > 0) {
-		memmove(s->data, s->data + s->from, s->to - s->from);
-		s->to -= s->from;
-		s->from = 0;
+	if (source->from > 0) {
+		memmove(source->data, source->data + source->from,
+		    source->to - source->from);
+		source->to -= source->from;
+		source->from = 0;
 	}
-	if (s->to < s->cap)
+	if (source->to < source->cap)
 		return 0;
 	if (__builtin_mul_overflow(cap, 2, &cap) ||
-	    (p = realloc(s->data, cap)) == NULL)
-		return fail_errno(f, "cannot read the input", ENOMEM);
-	s->data = p;
-	s->cap = cap;
+	    (larger = realloc(source->data, cap)) == NULL)
+		return fail_errno(failure, "cannot read the input", ENOMEM);
+	source->data = larger;
+	source->cap = cap;
 	return 0;
 }
 
-/* The position in the input at which the next record begins. */
+/* Return the offset in the input at which the next record begins. */
 static uint64_t
-locate_next_record(const struct source *s)
+locate_next_record(const struct source *source)
 {
-	return s->bytes - (s->to - s->from);
+	return source->bytes - (source->to - source->from);
 }
 
 /* ^C ends the producer too, perhaps in the middle of a record. */
 static bool
-is_cut_short(struct source *s)
+is_input_cut_short(struct source *source)
 {
-	if (qpush_signal_sent())
+	if (qpush_was_signalled())
 		return true;
-	if (s->from == s->to || !confirm_is_torn(locate_next_record(s)))
+	if (source->from == source->to ||
+	    !confirm_is_torn(locate_next_record(source)))
 		return false;
 	warnx("qpop ended in the middle of a record, which is not stored");
-	s->from = s->to;
+	source->from = source->to;
 	return true;
 }
 
 int
-source_fill(struct source *s, struct failure *f)
+source_fill(struct source *source, struct failure *failure)
 {
 	struct pollfd fds[3] = {
-		{ .fd = s->fd, .events = POLLIN },
+		{ .fd = source->fd, .events = POLLIN },
 		{ .fd = qpush_wake_fd(), .events = POLLIN },
-		{ .fd = nameless_fd(), .events = POLLIN },
+		{ .fd = nameless_qpop_fd(), .events = POLLIN },
 	};
 	ssize_t n;
 
-	if (source_room(s, f) == -1)
+	if (make_buffer_room(source, failure) == -1)
 		return -1;
 	if (poll(fds, 3, -1) == -1) {
 		if (errno == EINTR)
 			return 0;
-		return fail_errno(f, "cannot wait for events", errno);
+		return fail_errno(failure, "cannot wait for events", errno);
 	}
-	/* Even without qpop, an input that has ended is not cut short. */
+	/*
+	 * Stop after a signal, or if qpop has ended.  If the input has ended as
+	 * well as qpop, it is complete, and does not count as interrupted.
+	 */
 	if (fds[1].revents != 0 ||
 	    (fds[2].revents != 0 && fds[0].revents != POLLHUP)) {
-		s->eof = s->interrupted = true;
+		source->eof = source->interrupted = true;
 		return 0;
 	}
-	n = confirm_read(s->fd, s->data + s->to, s->cap - s->to);
+	n = confirm_read(source->fd, source->data + source->to,
+	    source->cap - source->to);
 	if (n == -1) {
 		if (errno == EINTR || errno == EAGAIN)
 			return 0;
-		return fail(f, EX_IOERR, "stdin: %s",
+		return fail(failure, EX_IOERR, "stdin: %s",
 		    strerror(errno));
 	}
 	if (n == 0) {
-		s->eof = true;
-		s->interrupted = is_cut_short(s);
-		if (!s->interrupted)
+		source->eof = true;
+		source->interrupted = is_input_cut_short(source);
+		if (!source->interrupted)
 			nameless_note_end_of_input();
 	}
-	s->to += (size_t)n;
-	s->bytes += (uint64_t)n;
+	source->to += (size_t)n;
+	source->bytes += (uint64_t)n;
 	return 0;
 }
 
 static void
-report_skipped(struct maker *m, enum table_result result)
+report_skipped_rows(struct maker *maker, enum table_result result)
 {
-	const struct table *table = &m->table;
+	const struct table *table = &maker->table;
 
-	if (m->o->quiet)
+	if (maker->options->quiet)
 		return;
 	if (result == TABLE_HEADER && table->titles > 0)
 		warnx("line %" PRIu64 " is the header; skipped %u row%s above "
 		    "it", table->line, table->titles,
 		    table->titles == 1 ? "" : "s");
-	if (result == TABLE_HEADER_AGAIN && !m->told_header_again) {
+	if (result == TABLE_HEADER_AGAIN && !maker->warned_of_second_header) {
 		warnx("line %" PRIu64 " repeats the header; such rows are "
 		    "skipped", table->line);
-		m->told_header_again = true;
+		maker->warned_of_second_header = true;
 	}
 }
 
-/* In a chain, a row above the header may be the rest of an earlier table. */
+/*
+ * Keep a copy of a skipped row above the header.  If the input comes from qpop,
+ * that row may be the rest of an earlier table, and must not be lost.
+ */
 static int
-remember_title(struct source *s, const struct table *table, size_t len)
+remember_title(struct source *source, const struct table *table, size_t len)
 {
-	if (table->titles == s->titles_cnt || !confirm_is_wanted())
+	if (table->titles == source->titles_cnt || !confirm_is_wanted())
 		return 0;
-	s->titles_cnt = table->titles;
-	return buf_put(&s->titles, s->data + s->from, len);
+	source->titles_cnt = table->titles;
+	return buf_put(&source->titles, source->data + source->from, len);
 }
 
 /* A row of a table can span lines, so the table finds its own records. */
 static int
-next_row(struct source *s, struct maker *m, struct frame_record *rec,
-    struct failure *f)
+read_table_row(struct source *source, struct maker *maker,
+    struct frame_record *record, struct failure *failure)
 {
 	enum table_result result;
 
-	m->table.row_max = s->frames.max;
+	maker->table.row_max = source->frames.max;
 	do {
-		result = table_next(&m->table, s->data + s->from,
-		    s->to - s->from, s->eof && !s->interrupted, rec);
+		result = table_next(&maker->table, source->data + source->from,
+		    source->to - source->from, source->eof &&
+		    !source->interrupted, record);
 		if (result == TABLE_MORE)
 			return 0;
 		if (result == TABLE_BAD)
-			return fail(f, EX_DATAERR, "%s", m->table.why);
+			return fail(failure, EX_DATAERR, "%s",
+			    maker->table.why);
 		if (result == TABLE_NO_MEMORY ||
-		    remember_title(s, &m->table, rec->used) == -1)
-			return fail_errno(f, "cannot read the table", ENOMEM);
-		report_skipped(m, result);
-		s->from += rec->used;
+		    remember_title(source, &maker->table, record->used) == -1)
+			return fail_errno(failure, "cannot read the table",
+			    ENOMEM);
+		report_skipped_rows(maker, result);
+		source->from += record->used;
 	} while (result != TABLE_ROW);
-	m->line = m->table.line;
+	maker->line = maker->table.line;
 	return 1;
 }
 
 int
-source_next(struct source *s, struct maker *m, struct frame_record *rec,
-    struct failure *f)
+source_next_record(struct source *source, struct maker *maker,
+    struct frame_record *record, struct failure *failure)
 {
 	char size[24];
 	int rc;
 
-	if (selects_by(m->o, FIELD_COLUMN))
-		return next_row(s, m, rec, f);
-	rc = frame_next(&s->frames, s->data + s->from, s->to - s->from,
-	    s->eof && !s->interrupted, rec);
+	if (selects_by(maker->options, FIELD_COLUMN))
+		return read_table_row(source, maker, record, failure);
+	rc = frame_next(&source->frames, source->data + source->from,
+	    source->to - source->from, source->eof &&
+	    !source->interrupted, record);
 	if (rc == 0)
 		return 0;
-	m->line++;
+	maker->line++;
 	if (rc == 1) {
-		s->from += rec->used;
+		source->from += record->used;
 		return 1;
 	}
 	if (errno == EMSGSIZE)
-		return fail_record(f, m, "longer than max-message (%s)",
-		    num_format_size(m->max_message, size, sizeof(size)));
-	return fail_record(f, m, "the input ends in the middle of this record");
+		return fail_record(failure, maker,
+		    "longer than max-message (%s)",
+		    num_format_size(maker->max_message, size, sizeof(size)));
+	return fail_record(failure, maker,
+	    "the input ends in the middle of this record");
 }
 
-/* --- the thread ---------------------------------------------------------- */
+/* --- the reading thread -------------------------------------------------- */
 
-/* Let the batch be taken; when it is full, go on with the next one. */
+/*
+ * Let the storing thread take the current batch.  If that batch is full, move
+ * on to the next, and wait until it is free.  Return false if the reading
+ * thread has to stop.
+ */
 static bool
-park(struct input *in, bool full)
+offer_batch(struct input *input, bool full)
 {
 	bool stop;
 
 	confirm_submit_milestones();
-	pthread_mutex_lock(&in->lock);
+	pthread_mutex_lock(&input->lock);
 	if (full) {
-		in->full++;
-		in->filling = (in->filling + 1) % BATCHES_MAX;
+		input->full++;
+		input->filling = (input->filling + 1) % BATCHES_MAX;
 	}
-	in->state = INPUT_PARKED;
-	pthread_cond_broadcast(&in->changed);
-	while (in->full == BATCHES_MAX && !in->stop)
-		pthread_cond_wait(&in->changed, &in->lock);
-	stop = in->stop;
-	pthread_mutex_unlock(&in->lock);
+	input->state = INPUT_PARKED;
+	pthread_cond_broadcast(&input->changed);
+	while (input->full == BATCHES_MAX && !input->stop)
+		pthread_cond_wait(&input->changed, &input->lock);
+	stop = input->stop;
+	pthread_mutex_unlock(&input->lock);
 	return !stop;
 }
 
-/* Have the batch again. */
+/* Take the current batch back, and refresh the size limit and the time. */
 static void
-unpark(struct input *in)
+resume_filling(struct input *input)
 {
-	pthread_mutex_lock(&in->lock);
-	in->state = INPUT_BUSY;
-	pthread_mutex_unlock(&in->lock);
-	in->maker.max_message = in->max_message;
-	in->maker.now_ns = wall_now_ns();
-	in->source.frames.max = maker_record_max(&in->maker);
+	pthread_mutex_lock(&input->lock);
+	input->state = INPUT_BUSY;
+	pthread_mutex_unlock(&input->lock);
+	input->maker.max_message = input->max_message;
+	input->maker.now_ns = wall_now_ns();
+	input->source.frames.max = maker_record_max(&input->maker);
 }
 
 static int
-add_milestone(struct input *in, uint64_t position)
+add_milestone(struct input *input, uint64_t position)
 {
-	if (confirm_add_milestone(in->maker.records, position) == -1)
-		return fail_errno(&in->failure, "cannot read the input", errno);
+	if (confirm_add_milestone(input->maker.records, position) == -1)
+		return fail_errno(&input->failure, "cannot read the input",
+		    errno);
 	return 0;
 }
 
 /*
- * A short cut for lines that need only a copy.  It stops at a full batch
- * and before anything unusual, which source_next() and maker_add() then meet.
+ * This is the fast path for lines that only have to be copied into the batch.
+ * It stops at a full batch, and leaves any unusual record to
+ * source_next_record() and maker_add_record().
  */
 static int
-add_plain_records(struct input *in, bool confirms_each)
+add_plain_records(struct input *input, bool confirms_each)
 {
-	struct queue_batch *batch = &in->batches[in->filling];
-	struct source *s = &in->source;
-	struct maker *m = &in->maker;
+	struct queue_batch *batch = &input->batches[input->filling];
+	struct source *source = &input->source;
+	struct maker *maker = &input->maker;
 
 	while (batch->len < BATCH_BYTES) {
-		const unsigned char *line = s->data + s->from;
-		const unsigned char *end = memchr(line, s->frames.how.delim,
-		    s->to - s->from);
+		const unsigned char *line = source->data + source->from;
+		const unsigned char *end = memchr(line,
+		    source->frames.how.delim, source->to - source->from);
 		size_t len;
 
 		if (end == NULL)
 			break;
 		len = (size_t)(end - line);
-		if (len > m->max_message ||
-		    queue_batch_add_plain(batch, line, len, m->now_ns) == -1)
+		if (len > maker->max_message || queue_batch_add_plain(batch,
+		    line, len, maker->now_ns) == -1)
 			break;
-		s->from += len + 1;
-		m->line++;
-		m->records++;
+		source->from += len + 1;
+		maker->line++;
+		maker->records++;
 		if (confirms_each &&
-		    add_milestone(in, locate_next_record(s)) == -1)
+		    add_milestone(input, locate_next_record(source)) == -1)
 			return -1;
 	}
 	return 0;
 }
 
-/* Add all records that are there: 0, 1 stopped, -1. */
+/*
+ * Add all complete records of the buffer to batches.  Return 0 on success, 1 if
+ * the thread has to stop, and -1 on error.
+ */
 static int
-add_records(struct input *in)
+add_records(struct input *input)
 {
-	struct source *s = &in->source;
+	struct source *source = &input->source;
 	bool confirms_each = confirm_is_wanted();
-	bool is_plain = maker_is_plain(&in->maker);
-	struct frame_record rec;
+	bool is_plain = maker_is_plain(&input->maker);
+	struct frame_record record;
 	int rc;
 
-	while ((rc = source_next(s, &in->maker, &rec, &in->failure)) == 1) {
-		in->maker.unended = rec.used == rec.len;
-		if (maker_add(&in->maker, &in->batches[in->filling], rec.data,
-		    rec.len, &in->failure) == -1)
+	while ((rc = source_next_record(source, &input->maker, &record,
+	    &input->failure)) == 1) {
+		input->maker.lacks_delimiter = record.used == record.len;
+		if (maker_add_record(&input->maker,
+		    &input->batches[input->filling], record.data, record.len,
+		    &input->failure) == -1)
 			return -1;
 		if (confirms_each &&
-		    add_milestone(in, locate_next_record(s)) == -1)
+		    add_milestone(input, locate_next_record(source)) == -1)
 			return -1;
-		if (is_plain && add_plain_records(in, confirms_each) == -1)
+		if (is_plain && add_plain_records(input, confirms_each) == -1)
 			return -1;
-		if (in->batches[in->filling].len < BATCH_BYTES)
+		if (input->batches[input->filling].len < BATCH_BYTES)
 			continue;
-		if (!park(in, true))
+		if (!offer_batch(input, true))
 			return 1;
-		unpark(in);
+		resume_filling(input);
 	}
 	if (rc == -1)
 		return -1;
-	/* Output without a final delimiter must not keep its qpop waiting. */
-	if (confirm_add_fragment(in->maker.records, s->bytes,
-	    s->data + s->from, s->to - s->from) == -1)
-		return fail_errno(&in->failure, "cannot read the input", errno);
+	/*
+	 * Confirm an incomplete last record too, or the qpop that wrote it
+	 * would keep waiting.
+	 */
+	if (confirm_add_fragment(input->maker.records, source->bytes,
+	    source->data + source->from, source->to - source->from) == -1)
+		return fail_errno(&input->failure, "cannot read the input",
+		    errno);
 	return 0;
 }
 
 static void *
-input_main(void *arg)
+run_reader_thread(void *arg)
 {
-	struct input *in = arg;
+	struct input *input = arg;
 	int rc;
 
 	do {
-		if (!park(in, false))
+		if (!offer_batch(input, false))
 			break;
-		rc = source_fill(&in->source, &in->failure);
-		unpark(in);
+		rc = source_fill(&input->source, &input->failure);
+		resume_filling(input);
 		if (rc == 0)
-			rc = add_records(in);
-	} while (rc == 0 && !in->source.eof);
+			rc = add_records(input);
+	} while (rc == 0 && !input->source.eof);
 
 	confirm_submit_milestones();
-	pthread_mutex_lock(&in->lock);
-	in->state = INPUT_ENDED;
-	pthread_cond_broadcast(&in->changed);
-	pthread_mutex_unlock(&in->lock);
+	pthread_mutex_lock(&input->lock);
+	input->state = INPUT_ENDED;
+	pthread_cond_broadcast(&input->changed);
+	pthread_mutex_unlock(&input->lock);
 	return NULL;
 }
 
 int
-input_start(struct input *in, const struct options *o, int fd,
-    uint64_t max_message, struct failure *f)
+input_start(struct input *input, const struct options *options, int fd,
+    uint64_t max_message, struct failure *failure)
 {
 	int error;
 
-	memset(in, 0, sizeof(*in));
-	maker_init(&in->maker, o, max_message);
-	in->max_message = max_message;
-	if (source_init(&in->source, fd, &o->how,
-	    maker_record_max(&in->maker), f) == -1)
+	memset(input, 0, sizeof(*input));
+	maker_init(&input->maker, options, max_message);
+	input->max_message = max_message;
+	if (source_init(&input->source, fd, &options->how,
+	    maker_record_max(&input->maker), failure) == -1)
 		return -1;
 	for (size_t i = 0; i < BATCHES_MAX; i++)
-		queue_batch_init(&in->batches[i]);
-	pthread_mutex_init(&in->lock, NULL);
-	pthread_cond_init(&in->changed, NULL);
-	in->state = INPUT_BUSY;
-	if (thread_start(&in->thread, input_main, in, NULL) == -1) {
+		queue_batch_init(&input->batches[i]);
+	pthread_mutex_init(&input->lock, NULL);
+	pthread_cond_init(&input->changed, NULL);
+	input->state = INPUT_BUSY;
+	if (thread_start(&input->thread, run_reader_thread, input,
+	    NULL) == -1) {
 		error = errno;
-		source_release(&in->source);
-		return fail_errno(f, "cannot start a thread", error);
+		source_release(&input->source);
+		return fail_errno(failure, "cannot start a thread", error);
 	}
 	return 0;
 }
 
 int
-input_take(struct input *in, struct queue_batch *b, bool *more)
+input_take_batch(struct input *input, struct queue_batch *batch, bool *more)
 {
-	struct queue_batch empty = *b, *first = &in->batches[in->first];
+	struct queue_batch empty = *batch,
+	    *first = &input->batches[input->first];
 	int got = 0;
 
-	pthread_mutex_lock(&in->lock);
-	/* A full one can be taken at any time. */
-	while (in->full == 0 && (in->state == INPUT_BUSY ||
-	    (in->state == INPUT_PARKED && first->count == 0)))
-		pthread_cond_wait(&in->changed, &in->lock);
+	pthread_mutex_lock(&input->lock);
+	/*
+	 * Wait for a full batch, or for a partial one that the reading thread
+	 * has offered.
+	 */
+	while (input->full == 0 && (input->state == INPUT_BUSY ||
+	    (input->state == INPUT_PARKED && first->count == 0)))
+		pthread_cond_wait(&input->changed, &input->lock);
 	if (first->count > 0) {
-		*b = *first;
+		*batch = *first;
 		*first = empty;
 		got = 1;
 	}
-	if (in->full > 0) {
-		in->first = (in->first + 1) % BATCHES_MAX;
-		in->full--;
-		pthread_cond_broadcast(&in->changed);
+	if (input->full > 0) {
+		input->first = (input->first + 1) % BATCHES_MAX;
+		input->full--;
+		pthread_cond_broadcast(&input->changed);
 	}
-	*more = in->full > 0;
-	pthread_mutex_unlock(&in->lock);
+	*more = input->full > 0;
+	pthread_mutex_unlock(&input->lock);
 	return got;
 }
 
 void
-input_stop(struct input *in)
+input_stop(struct input *input)
 {
-	pthread_mutex_lock(&in->lock);
-	in->stop = true;
-	pthread_cond_broadcast(&in->changed);
-	pthread_mutex_unlock(&in->lock);
-	qpush_wake();
-	pthread_join(in->thread, NULL);
-	rescue_confirmed_input("qpush", &in->source.titles);
-	source_release(&in->source);
+	pthread_mutex_lock(&input->lock);
+	input->stop = true;
+	pthread_cond_broadcast(&input->changed);
+	pthread_mutex_unlock(&input->lock);
+	qpush_wake_reader();
+	pthread_join(input->thread, NULL);
+	rescue_confirmed_input("qpush", &input->source.titles);
+	source_release(&input->source);
 	for (size_t i = 0; i < BATCHES_MAX; i++)
-		queue_batch_release(&in->batches[i]);
-	maker_release(&in->maker);
-	pthread_mutex_destroy(&in->lock);
-	pthread_cond_destroy(&in->changed);
+		queue_batch_release(&input->batches[i]);
+	maker_release(&input->maker);
+	pthread_mutex_destroy(&input->lock);
+	pthread_cond_destroy(&input->changed);
 }

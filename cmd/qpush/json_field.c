@@ -1,4 +1,4 @@
-/* json_field: keys and ids from the members of a JSON object. */
+/* json_field: extract keys and ids from the members of a JSON object. */
 
 #include <errno.h>
 #include <string.h>
@@ -6,28 +6,34 @@
 #include "qpush.h"
 #include "lib/json/json.h"
 
-/* value is the member that the first name of the path selects. */
+/*
+ * Follow a path such as .user.id, starting at value, which is the member that
+ * the path names first.
+ */
 static int
-follow_path(const struct maker *m, const struct field *field,
-    const struct json_value *value, struct field_value *part, struct failure *f)
+extract_nested_member(const struct maker *maker, const struct field *field,
+    const struct json_value *value, struct field_value *part,
+    struct failure *failure)
 {
-	const char *misfit;
+	const char *problem;
 
 	switch (field_pick_member(field, value, part)) {
 	case FIELD_FOUND:
 		return 0;
 	case FIELD_NO_MEMORY:
-		return fail_errno(f, "cannot read the JSON input", ENOMEM);
+		return fail_errno(failure, "cannot read the JSON input",
+		    ENOMEM);
 	case FIELD_MISSING:
-		misfit = "is missing";
+		problem = "is missing";
 		break;
 	case FIELD_NULL:
-		misfit = "is null";
+		problem = "is null";
 		break;
 	default:
-		misfit = "is neither a string nor a number";
+		problem = "is neither a string nor a number";
 	}
-	return fail_record(f, m, "the member %s %s", field->typed, misfit);
+	return fail_record(failure, maker, "the member %s %s", field->typed,
+	    problem);
 }
 
 static const char *
@@ -43,28 +49,34 @@ suggest_conversion(const char *text, size_t len)
 }
 
 int
-member_take(struct maker *m, const char *text, size_t len, struct failure *f)
+json_field_extract(struct maker *maker, const char *text, size_t len,
+    struct failure *failure)
 {
-	const struct field *key = &m->o->key_field, *id = &m->o->id_field;
-	size_t mark = cell_measure_mark(text, len), count = 0;
+	const struct field *key = &maker->options->key_field,
+	    *id = &maker->options->id_field;
+	size_t bom_len = cell_measure_mark(text, len), count = 0;
 	struct json_value values[2];
 	const char *names[2] = { NULL, NULL }, *why;
 
-	/* One pass finds both; their paths may begin with the same name. */
+	/*
+	 * One pass finds both the key and the id, whose paths may begin with
+	 * the same name.
+	 */
 	if (key->kind == FIELD_MEMBER)
 		names[count++] = key->path[0];
 	if (id->kind == FIELD_MEMBER &&
 	    (count == 0 || strcmp(names[0], id->path[0]) != 0))
 		names[count++] = id->path[0];
-	text += mark;
-	len -= mark;
+	text += bom_len;
+	len -= bom_len;
 	if (json_parse_record(text, len, names, values, count, &why) == -1)
-		return fail_record(f, m, "bad JSON: %s%s", why,
+		return fail_record(failure, maker, "bad JSON: %s%s", why,
 		    suggest_conversion(text, len));
-	if (id->kind == FIELD_MEMBER &&
-	    follow_path(m, id, &values[count - 1], &m->id, f) == -1)
+	if (id->kind == FIELD_MEMBER && extract_nested_member(maker, id,
+	    &values[count - 1], &maker->id, failure) == -1)
 		return -1;
 	if (key->kind == FIELD_MEMBER)
-		return follow_path(m, key, &values[0], &m->key, f);
+		return extract_nested_member(maker, key, &values[0],
+		    &maker->key, failure);
 	return 0;
 }

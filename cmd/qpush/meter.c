@@ -1,4 +1,4 @@
-/* meter: the text of the progress line: what is stored, and what is left. */
+/* meter: show a progress line with the count, the rate and the time left. */
 
 #include <sys/stat.h>
 
@@ -14,7 +14,7 @@
 #define DRAW_GAP_NS	(200 * NUM_NS_PER_MS)
 
 static struct {
-	uint64_t input_size;		/* It is 0 if it is not known. */
+	uint64_t input_size;		/* This is 0 if the size is unknown. */
 	struct mono began_at;
 } meter;
 
@@ -23,7 +23,7 @@ meter_start(int input_fd)
 {
 	struct stat st;
 
-	/* The line would erase what the user is typing. */
+	/* A progress line would erase what the user is typing. */
 	if (isatty(input_fd))
 		return;
 	progress_enable(DRAW_GAP_NS);
@@ -38,7 +38,10 @@ meter_show(uint64_t stored, uint64_t bytes_read)
 	char rest[PROGRESS_TEXT_MAX] = "";
 	double seconds;
 
-	/* A qpop that feeds us, and its commands, report on the terminal. */
+	/*
+	 * If the input comes from qpop, leave the terminal to qpop and its
+	 * commands.
+	 */
 	if (!progress_is_due() || confirm_is_wanted())
 		return;
 	seconds = (double)(mono_now().ns - meter.began_at.ns) / 1e9;

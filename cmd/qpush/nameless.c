@@ -1,4 +1,7 @@
-/* nameless: qpush's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
+/*
+ * nameless: create and finish the temporary queue of "qpush | qpop", where the
+ * user names no queue.  lib/qpipe/handshake.h describes the protocol.
+ */
 
 #include <err.h>
 #include <errno.h>
@@ -16,16 +19,20 @@
 static int qpop_fd = -1;
 static struct resume_words resume;
 static struct meeting_news created;
-static struct failure clogged;	/* Set once dead letters fill the queue. */
+/* This is set once dead letters fill the queue. */
+static struct failure dead_letter_failure;
 static bool has_read_all;
 
 void
-nameless_meet(const struct opt_set *set)
+nameless_await_qpop(const struct opt_set *set)
 {
 	qpop_fd = meeting_await_qpop(&resume);
 	if (qpop_fd != -1)
 		return;
-	/* The reader has said what is wrong, which a usage would bury. */
+	/*
+	 * The next program has printed its own error, which our usage text
+	 * would bury.
+	 */
 	if (errno == EPIPE)
 		errx(EX_USAGE, "no queue is named, and the next program in the "
 		    "pipeline has exited; no input was read");
@@ -45,24 +52,27 @@ nameless_meet(const struct opt_set *set)
 }
 
 int
-nameless_create(struct options *o, struct failure *f)
+nameless_create_queue(struct options *options, struct failure *failure)
 {
-	if (tempqueue_create(created.path, !o->nosync) == -1) {
+	if (tempqueue_create(created.path, !options->nosync) == -1) {
 		created.path[0] = '\0';
-		return fail(f, exit_status_made(errno), "cannot create a queue "
-		    "in %s: %s; set TMPDIR to another directory",
+		return fail(failure, exit_status_made(errno), "cannot create a "
+		    "queue in %s: %s; set TMPDIR to another directory",
 		    fsdur_temp_dir(), strerror(errno));
 	}
-	o->path = created.path;
-	/* A qpop that has ended already is noticed before any input is read. */
+	options->path = created.path;
+	/*
+	 * EPIPE means that qpop has ended; source_fill() notices that before it
+	 * reads any input.
+	 */
 	if (meeting_send(qpop_fd, &created, sizeof(created)) == -1 &&
 	    errno != EPIPE)
-		return fail_errno(f, "cannot reach qpop", errno);
+		return fail_errno(failure, "cannot reach qpop", errno);
 	return 0;
 }
 
 int
-nameless_fd(void)
+nameless_qpop_fd(void)
 {
 	return qpop_fd;
 }
@@ -98,52 +108,55 @@ count_lone_dead_letters(struct queue *queue)
 
 /* Read no more input, and let the queue take all that has been read. */
 static int
-lift_bound(struct store *s)
+remove_size_limit(struct store *store)
 {
-	qpush_wake();
-	if (queue_set(s->q, "max-bytes", "0") == -1)
+	qpush_wake_reader();
+	if (queue_set(store->queue, "max-bytes", "0") == -1)
 		return -1;
-	s->bound_lifted = true;
+	store->bound_lifted = true;
 	return 1;
 }
 
 int
-nameless_make_room(struct store *s)
+nameless_make_room(struct store *store)
 {
 	uint64_t freed;
 	char bound[24];
 
-	/* A user has set some other limit on the queue. */
-	if (s->bound_lifted) {
+	/*
+	 * The queue is still full without max-bytes, so a user has set another
+	 * limit.
+	 */
+	if (store->bound_lifted) {
 		errno = EAGAIN;
 		return -1;
 	}
-	if (qpush_signal() != 0 || has_qpop_ended())
-		return lift_bound(s);
-	if (count_lone_dead_letters(s->q) == 0)
+	if (qpush_caught_signal() != 0 || has_qpop_ended())
+		return remove_size_limit(store);
+	if (count_lone_dead_letters(store->queue) == 0)
 		return 0;
 	/* Finished messages between the dead ones may still take up space. */
-	if (!s->compacted) {
-		s->compacted = true;
-		if (queue_compact(s->q, &freed) == -1)
+	if (!store->compacted) {
+		store->compacted = true;
+		if (queue_compact(store->queue, &freed) == -1)
 			return -1;
 		return 1;
 	}
-	(void)fail(&clogged, EX_TEMPFAIL, "%s: dead letters fill the queue "
-	    "(%s); reading no more input", created.path,
-	    num_format_size(s->limits.max_bytes, bound, sizeof(bound)));
-	return lift_bound(s);
+	(void)fail(&dead_letter_failure, EX_TEMPFAIL, "%s: dead letters fill "
+	    "the queue (%s); reading no more input", created.path,
+	    num_format_size(store->limits.max_bytes, bound, sizeof(bound)));
+	return remove_size_limit(store);
 }
 
 bool
-nameless_leave(struct failure *f)
+nameless_finish(struct failure *failure)
 {
 	struct meeting_news end = { 0 };
 
-	if (f->status == 0)
-		*f = clogged;
-	end.status = (unsigned char)f->status;
-	if (qpush_signal() != 0)
+	if (failure->status == 0)
+		*failure = dead_letter_failure;
+	end.status = (unsigned char)failure->status;
+	if (qpush_caught_signal() != 0)
 		end.status = EX_IOERR;
 	if (meeting_send(qpop_fd, &end, sizeof(end)) == 0)
 		return false;

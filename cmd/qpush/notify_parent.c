@@ -1,4 +1,7 @@
-/* notify_parent: tell the qpop in whose job we run; see lib/qpipe/parent.h. */
+/*
+ * notify_parent: if qpush runs in a job of qpop, notify that qpop before ids
+ * are stored.  lib/qpipe/parent.h explains why.
+ */
 
 #include <err.h>
 #include <errno.h>
@@ -10,25 +13,28 @@
 #include "lib/base/num.h"
 #include "lib/qpipe/parent.h"
 
-#define LOOK_MS		100
-/* A name that is busy for longer is not that of a qpop any more. */
-#define CALLS_MAX	20
+#define POLL_MS		100
+/* A socket that is still busy after this many tries is not that of a qpop. */
+#define CONNECT_TRIES_MAX	20
 
-/* Returns -1 if there is no qpop to wait for. */
+/* Return a socket, or -1 if there is no qpop to wait for. */
 static int
-call_qpop(void)
+connect_to_parent(void)
 {
-	for (int calls = 0; calls < CALLS_MAX; calls++) {
+	for (int tries = 0; tries < CONNECT_TRIES_MAX; tries++) {
 		int fd = parent_call();
 
 		if (fd != -1 || errno != EAGAIN)
 			return fd;
-		(void)poll(NULL, 0, LOOK_MS);
+		(void)poll(NULL, 0, POLL_MS);
 	}
 	return -1;
 }
 
-/* After a signal the job fails, and so its qpop keeps the message. */
+/*
+ * Wait until qpop closes the connection.  A signal may end the wait safely,
+ * because the job then fails, and qpop keeps its message.
+ */
 static int
 await_hangup(int fd, const struct options *options, struct mono deadline,
     struct failure *failure)
@@ -36,7 +42,7 @@ await_hangup(int fd, const struct options *options, struct mono deadline,
 	struct pollfd qpop = { .fd = fd, .events = POLLIN };
 	struct mono warn_at = mono_after(NUM_NS_PER_S);
 
-	while (poll(&qpop, 1, LOOK_MS) != 1 && qpush_signal() == 0) {
+	while (poll(&qpop, 1, POLL_MS) != 1 && qpush_caught_signal() == 0) {
 		if (mono_passed(deadline))
 			return fail(failure, EX_TEMPFAIL, "the qpop that runs "
 			    "this job does not answer");
@@ -49,16 +55,16 @@ await_hangup(int fd, const struct options *options, struct mono deadline,
 }
 
 int
-announce_ids(const struct options *options, struct mono deadline,
+notify_parent_of_ids(const struct options *options, struct mono deadline,
     struct failure *failure)
 {
-	static bool has_called;
+	static bool has_notified;
 	int fd, rc;
 
-	if (has_called)
+	if (has_notified)
 		return 0;
-	has_called = true;
-	fd = call_qpop();
+	has_notified = true;
+	fd = connect_to_parent();
 	if (fd == -1)
 		return 0;
 	rc = await_hangup(fd, options, deadline, failure);

@@ -19,7 +19,7 @@
 #include "lib/qcli/due.h"
 #include "lib/qpipe/presence.h"
 
-#define DELIM_MAX	64U		/* bytes of -K */
+#define DELIM_MAX	64U	/* The longest delimiter of -K, in bytes. */
 
 enum { OPT_PRINT_SEQ = 256, OPT_RESUME };
 
@@ -106,13 +106,13 @@ static const struct opt_set set = {
 	.page = "qpush(1)",
 };
 
-/* For what fails before there is a queue. */
+/* Report an error that occurs before the queue is open, and exit. */
 static _Noreturn void
-refuse(int status, const char *format, ...)
+exit_with_nothing_stored(int status, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 static _Noreturn void
-refuse(int status, const char *format, ...)
+exit_with_nothing_stored(int status, const char *format, ...)
 {
 	va_list ap;
 
@@ -126,31 +126,32 @@ refuse(int status, const char *format, ...)
 /* --- options ------------------------------------------------------------- */
 
 static void
-key_delim_option(struct options *o)
+parse_key_delimiter(struct options *opts)
 {
 	size_t len = strlen(optarg);
 
-	if (num_delim(optarg, &o->key_delim_byte) == 0) {
-		o->key_delim = (const char *)&o->key_delim_byte;
-		o->key_delim_len = 1;
+	if (num_delim(optarg, &opts->key_delim_byte) == 0) {
+		opts->key_delim = (const char *)&opts->key_delim_byte;
+		opts->key_delim_len = 1;
 	} else if (len >= 1 && len <= DELIM_MAX) {
-		o->key_delim = optarg;
-		o->key_delim_len = len;
+		opts->key_delim = optarg;
+		opts->key_delim_len = len;
 	} else {
 		opt_refuse("not a delimiter of 1 to %u bytes", DELIM_MAX);
 	}
 }
 
 static const char *
-name_option(int letter)
+parse_key_or_id(int letter)
 {
 	if (strlen(optarg) > QUEUE_KEY_MAX)
-		refuse(EX_DATAERR, "-%c: longer than 64k", letter);
+		exit_with_nothing_stored(EX_DATAERR, "-%c: longer than 64k",
+		    letter);
 	return optarg;
 }
 
 static void
-field_option(struct field *field)
+parse_field_selector(struct field *field)
 {
 	const char *problem = field_parse(field, optarg);
 
@@ -159,80 +160,80 @@ field_option(struct field *field)
 }
 
 static void
-delay_option(struct options *o)
+parse_delay(struct options *opts)
 {
-	if (num_duration(optarg, &o->delay_ns) == 0)
+	if (num_duration(optarg, &opts->delay_ns) == 0)
 		return;
-	if (due_parse(optarg, wall_now_ns(), &o->due_ns) == -1)
+	if (due_parse(optarg, wall_now_ns(), &opts->due_ns) == -1)
 		opt_refuse("not a duration, such as 5m, nor a time, such as "
 		    "18:30 or 2026-12-24T08:00");
 }
 
 static void
-one_option(struct options *o, int ch)
+apply_option(struct options *opts, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&o->how, ch, optarg) == -1)
+		if (frame_option(&opts->how, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		break;
 	case 'A':
-		o->atomic = true;
+		opts->atomic = true;
 		break;
 	case 'D':
-		delay_option(o);
+		parse_delay(opts);
 		break;
 	case 'F':
-		field_option(&o->key_field);
+		parse_field_selector(&opts->key_field);
 		break;
 	case 'i':
-		o->id = name_option(ch);
+		opts->id = parse_key_or_id(ch);
 		break;
 	case 'I':
-		field_option(&o->id_field);
+		parse_field_selector(&opts->id_field);
 		break;
 	case 'J':
-		o->json = true;
+		opts->json = true;
 		break;
 	case 'k':
-		o->key = name_option(ch);
+		opts->key = parse_key_or_id(ch);
 		break;
 	case 'K':
-		key_delim_option(o);
+		parse_key_delimiter(opts);
 		break;
 	case OPT_PRINT_SEQ:
-		o->print_seq = true;
+		opts->print_seq = true;
 		break;
 	case 'q':
-		o->quiet = true;
+		opts->quiet = true;
 		break;
 	case OPT_RESUME:
-		o->resume = true;
+		opts->resume = true;
 		break;
 	case 'S':
-		o->nosync = true;
+		opts->nosync = true;
 		break;
 	case 'v':
-		o->verbose = true;
+		opts->verbose = true;
 		break;
 	case 'W':
-		o->wait_ns = opt_duration(0);
+		opts->wait_ns = opt_duration(0);
 		break;
 	}
 }
 
 static void
-check_columns(const struct options *o, int messages)
+check_column_options(const struct options *opts, int messages)
 {
-	const struct field *key = &o->key_field, *id = &o->id_field;
+	const struct field *key = &opts->key_field, *id = &opts->id_field;
 
-	if (messages > 0 || !reads_lines(o))
+	if (messages > 0 || !reads_lines(opts))
 		errx(EX_USAGE, "%s is not a field's number; a column name "
 		    "works only for a table on standard input, without message "
 		    "operands, -0, -d, -L or -w",
 		    key->kind == FIELD_COLUMN ? key->typed : id->typed);
-	if (selects_by(o, FIELD_MEMBER))
+	if (selects_by(opts, FIELD_MEMBER))
 		errx(EX_USAGE, "-F and -I: the input is either a table or "
 		    "JSON; for JSON, begin both names with a dot");
 	if (key->sep != '\0' && id->sep != '\0' && key->sep != id->sep)
@@ -240,135 +241,144 @@ check_columns(const struct options *o, int messages)
 }
 
 static void
-check_options(const struct options *o, int messages)
+check_options(const struct options *opts, int messages)
 {
-	int keys = (o->key != NULL) + (o->key_delim != NULL) +
-	    (o->key_field.kind != FIELD_NONE);
-	int ids = (o->id != NULL) + (o->id_field.kind != FIELD_NONE);
-	bool own_ids = o->id_field.kind == FIELD_MEMBER &&
-	    strcmp(o->id_field.typed, ".id") == 0;
+	int keys = (opts->key != NULL) + (opts->key_delim != NULL) +
+	    (opts->key_field.kind != FIELD_NONE);
+	int ids = (opts->id != NULL) + (opts->id_field.kind != FIELD_NONE);
+	bool own_ids = opts->id_field.kind == FIELD_MEMBER &&
+	    strcmp(opts->id_field.typed, ".id") == 0;
 
-	if (o->nameless && o->print_seq)
+	if (opts->nameless && opts->print_seq)
 		opt_usage_because(&set, "--print-seq needs a queue with a "
 		    "name");
 	if (keys > 1)
 		errx(EX_USAGE, "use only one of -k, -K and -F");
 	if (ids > 1)
 		errx(EX_USAGE, "use either -i or -I");
-	if (o->json && (keys > 0 || (ids > 0 && !own_ids) || o->delay_ns > 0 ||
-	    o->due_ns != 0))
+	if (opts->json && (keys > 0 || (ids > 0 && !own_ids) ||
+	    opts->delay_ns > 0 || opts->due_ns != 0))
 		errx(EX_USAGE, "with -J, the input contains keys, ids and "
 		    "delays: do not use options for them, except -I .id");
-	if (o->id != NULL && messages > 1)
+	if (opts->id != NULL && messages > 1)
 		errx(EX_USAGE, "-i is for one message only");
-	if (selects_by(o, FIELD_COLUMN))
-		check_columns(o, messages);
+	if (selects_by(opts, FIELD_COLUMN))
+		check_column_options(opts, messages);
 }
 
-/* --- the work ------------------------------------------------------------ */
+/* --- pushing ------------------------------------------------------------- */
 
 static int
-push_operands(struct store *s, int argc, char *argv[], struct failure *f)
+push_operands(struct store *store, int argc, char *argv[],
+    struct failure *failure)
 {
-	struct maker m = { .o = s->o, .max_message = s->limits.max_message };
-	struct queue_batch b;
-	struct failure later;		/* after what comes before it */
-	int rc = 0, bad = 0;
+	struct maker maker = { .options = store->options,
+	    .max_message = store->limits.max_message };
+	struct queue_batch batch;
+	/* This is reported once the operands before it are stored. */
+	struct failure bad_operand;
+	int rc = 0, add_rc = 0;
 
-	queue_batch_init(&b);
-	m.now_ns = wall_now_ns();
-	for (int i = 0; i < argc && bad == 0 && rc == 0; i++) {
-		bad = maker_add(&m, &b, argv[i], strlen(argv[i]), &later);
-		if (b.len >= BATCH_BYTES && !s->o->atomic)
-			rc = store_batch(s, &b, false, f);
+	queue_batch_init(&batch);
+	maker.now_ns = wall_now_ns();
+	for (int i = 0; i < argc && add_rc == 0 && rc == 0; i++) {
+		add_rc = maker_add_record(&maker, &batch, argv[i],
+		    strlen(argv[i]), &bad_operand);
+		if (batch.len >= BATCH_BYTES && !store->options->atomic)
+			rc = store_batch(store, &batch, false, failure);
 	}
-	if (rc == 0 && b.count > 0 && !(bad == -1 && s->o->atomic))
-		rc = s->o->atomic ? store_whole(s, &b, f) :
-		    store_batch(s, &b, false, f);
-	if (rc == 0 && bad == -1) {
-		*f = later;
+	if (rc == 0 && batch.count > 0 &&
+	    !(add_rc == -1 && store->options->atomic))
+		rc = store->options->atomic ?
+		    store_batch_atomically(store, &batch, failure) :
+		    store_batch(store, &batch, false, failure);
+	if (rc == 0 && add_rc == -1) {
+		*failure = bad_operand;
 		rc = -1;
 	}
-	queue_batch_release(&b);
-	maker_release(&m);
+	queue_batch_release(&batch);
+	maker_release(&maker);
 	return rc;
 }
 
 static int
-push_input(struct store *s, struct failure *f)
+push_input(struct store *store, struct failure *failure)
 {
-	struct queue_batch b;
-	struct input in;
+	struct queue_batch batch;
+	struct input input;
 	bool more;
 	int rc = 0;
 
-	if (input_start(&in, s->o, STDIN_FILENO, s->limits.max_message,
-	    f) == -1)
+	if (input_start(&input, store->options, STDIN_FILENO,
+	    store->limits.max_message, failure) == -1)
 		return -1;
-	queue_batch_init(&b);
-	while (rc == 0 && input_take(&in, &b, &more)) {
-		rc = store_batch(s, &b, more, f);
-		queue_batch_clear(&b);
-		in.max_message = s->limits.max_message;
-		meter_show(s->stored, in.source.bytes);
+	queue_batch_init(&batch);
+	while (rc == 0 && input_take_batch(&input, &batch, &more)) {
+		rc = store_batch(store, &batch, more, failure);
+		queue_batch_clear(&batch);
+		input.max_message = store->limits.max_message;
+		meter_show(store->stored, input.source.bytes);
 	}
-	input_stop(&in);
-	if (rc == 0 && in.failure.status != 0) {
-		if (in.failure.status == EX_DATAERR)
+	input_stop(&input);
+	if (rc == 0 && input.failure.status != 0) {
+		if (input.failure.status == EX_DATAERR)
 			confirm_show_refusal();
-		*f = in.failure;
+		*failure = input.failure;
 		rc = -1;
 	}
-	queue_batch_release(&b);
+	queue_batch_release(&batch);
 	return rc;
 }
 
 static void
-tell_duplicates(const struct options *o, uint64_t duplicates, uint64_t stored)
+report_duplicates(const struct options *opts, uint64_t duplicates,
+    uint64_t stored)
 {
-	if (duplicates == 0 || !reports_counts(o))
+	if (duplicates == 0 || !reports_counts(opts))
 		return;
-	if (o->resume)
+	if (opts->resume)
 		warnx("%s: skipped %" PRIu64 " of %" PRIu64 " messages, which "
-		    "were stored before", o->path, duplicates, stored);
+		    "were stored before", opts->path, duplicates, stored);
 	else
 		warnx("%s: %" PRIu64 " of %" PRIu64 " messages were duplicates "
-		    "and were not stored again", o->path, duplicates, stored);
+		    "and were not stored again", opts->path, duplicates,
+		    stored);
 }
 
-/* Push the operands, or else standard input; returns how many are stored. */
+/* Push the operands, or else standard input.  Return how many are stored. */
 static uint64_t
-push_messages(struct options *o, int argc, char *argv[], struct failure *f)
+push_messages(struct options *opts, int argc, char *argv[],
+    struct failure *failure)
 {
-	struct store s;
+	struct store store;
 	uint64_t stored;
 
-	if (o->nameless && nameless_create(o, f) == -1)
+	if (opts->nameless && nameless_create_queue(opts, failure) == -1)
 		return 0;
-	if (store_open(&s, o, f) == -1)
+	if (store_open(&store, opts, failure) == -1)
 		return 0;
-	if (o->resume && resume_prepare(&s, f) == -1) {
-		store_close(&s);
+	if (opts->resume && resume_prepare(&store, failure) == -1) {
+		store_close(&store);
 		return 0;
 	}
-	o->q = s.q;
-	if (!o->quiet && argc == 0)
+	opts->queue = store.queue;
+	if (!opts->quiet && argc == 0)
 		meter_start(STDIN_FILENO);
 	if (argc > 0)
-		push_operands(&s, argc, argv, f);
-	else if (o->atomic)
-		atomic_run(&s, STDIN_FILENO, f);
+		push_operands(&store, argc, argv, failure);
+	else if (opts->atomic)
+		atomic_push_input(&store, STDIN_FILENO, failure);
 	else
-		push_input(&s, f);
+		push_input(&store, failure);
 	progress_erase();
-	stored = s.stored;
-	tell_duplicates(o, s.duplicates, stored);
-	store_close(&s);
+	stored = store.stored;
+	report_duplicates(opts, store.duplicates, stored);
+	store_close(&store);
 	return stored;
 }
 
 static void
-show_end(int status, void *unused)
+publish_exit_status(int status, void *unused)
 {
 	(void)unused;
 	presence_show_end(status == EX_OK);
@@ -377,47 +387,50 @@ show_end(int status, void *unused)
 int
 main(int argc, char *argv[])
 {
-	struct options o = { .how = FRAME_LINES, .wait_ns = -1 };
-	struct failure f = { 0 };
+	struct options opts = { .how = FRAME_LINES, .wait_ns = -1 };
+	struct failure failure = { 0 };
 	uint64_t stored;
 	bool qpop_left;
 	int ch;
 
 	standard_streams();
-	(void)on_exit(show_end, NULL);
+	(void)on_exit(publish_exit_status, NULL);
 	while ((ch = opt_next(&set, argc, argv)) != -1)
-		one_option(&o, ch);
+		apply_option(&opts, ch);
 	argc -= optind;
 	argv += optind;
-	o.nameless = argc == 0;
-	if (!o.nameless) {
-		if (!o.quiet)
-			surprise_check_operands(&set, argv);
-		o.path = argv[0];
+	opts.nameless = argc == 0;
+	if (!opts.nameless) {
+		if (!opts.quiet)
+			usage_check_operands(&set, argv);
+		opts.path = argv[0];
 		argc--;
 		argv++;
 	}
-	check_options(&o, argc);
-	if (o.resume)
-		resume_check_options(&o, argc == 0);
-	/* -A and -w store nothing before qpop has ended. */
-	if (argc == 0 && !o.atomic && o.how.kind != FRAME_WHOLE)
+	check_options(&opts, argc);
+	if (opts.resume)
+		resume_check_options(&opts, argc == 0);
+	/*
+	 * With -A or -w, nothing is stored until the input ends, so a qpop that
+	 * writes the input must not wait for confirmations.
+	 */
+	if (argc == 0 && !opts.atomic && opts.how.kind != FRAME_WHOLE)
 		confirm_start();
-	if (o.nameless)
-		nameless_meet(&set);
+	if (opts.nameless)
+		nameless_await_qpop(&set);
 
-	if (qpush_catch() == -1)
-		refuse(EX_OSERR,
+	if (qpush_catch_signals() == -1)
+		exit_with_nothing_stored(EX_OSERR,
 		    "cannot set up signal handling: %s", strerror(errno));
-	stored = push_messages(&o, argc, argv, &f);
-	qpop_left = o.nameless && nameless_leave(&f);
-	if (f.status != 0)
-		warnx("%s", f.text);
-	if (f.status != 0 || qpush_signal() != 0 || qpop_left)
+	stored = push_messages(&opts, argc, argv, &failure);
+	qpop_left = opts.nameless && nameless_finish(&failure);
+	if (failure.status != 0)
+		warnx("%s", failure.text);
+	if (failure.status != 0 || qpush_caught_signal() != 0 || qpop_left)
 		warnx("stored %" PRIu64, stored);
-	if (qpush_signal() != 0)
-		exit_by_signal(qpush_signal());
+	if (qpush_caught_signal() != 0)
+		exit_by_signal(qpush_caught_signal());
 	if (qpop_left)
 		return qpush_end_by_sigpipe();
-	return f.status;
+	return failure.status;
 }

@@ -1,5 +1,5 @@
 /*
- * qpush: what its files share; see qpush(1).
+ * qpush: the types and functions that the files of qpush(1) share.
  *
  * qpush.c reads the options and pushes operands.  Records of standard input are
  * read by a thread, input.c, made into messages by record.c, and
@@ -28,277 +28,327 @@
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/produce.h"
 
-#define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
-#define BATCHES_MAX	8		/* that gather while the disk is busy */
+/* A batch counts as full once it has this many bytes. */
+#define BATCH_BYTES	(UINT32_C(1) << 20)
+/* This many batches can be filled while the disk is busy. */
+#define BATCHES_MAX	8
 
 struct options {
 	struct frame how;
 	bool json, atomic, nosync, quiet, verbose, print_seq;
 	bool resume;
 	bool needs_last_delimiter;	/* The producer may have been killed. */
-	const char *key;		/* -k */
-	const char *key_delim;		/* -K */
+	const char *key;		/* The key of all messages, from -k. */
+	const char *key_delim;	/* The delimiter after a key, from -K. */
 	size_t key_delim_len;
 	unsigned char key_delim_byte;
 	struct field key_field, id_field;
-	const char *id;			/* -i */
-	int64_t delay_ns, due_ns;	/* from now; or wall clock */
-	int64_t wait_ns;		/* -1: for ever */
-	const struct queue *q;		/* for its clock and its id */
+	const char *id;		/* The id of the only message, from -i. */
+	/* -D gives either a delay from now or a time of the wall clock. */
+	int64_t delay_ns, due_ns;
+	int64_t wait_ns;	/* The limit of -W, or -1 for no limit. */
+	/* Delays need the queue's clock, and --resume needs the queue's id. */
+	const struct queue *queue;
 	const char *path;
-	bool nameless;			/* The queue is made for one qpop. */
+	/* qpush creates a temporary queue for the qpop in its pipeline. */
+	bool nameless;
 };
 
 static inline bool
-may_have_ids(const struct options *o)
+may_have_ids(const struct options *options)
 {
-	return o->json || o->resume || o->id != NULL ||
-	    o->id_field.kind != FIELD_NONE;
+	return options->json || options->resume || options->id != NULL ||
+	    options->id_field.kind != FIELD_NONE;
 }
 
 /* Is the user told how many messages were skipped or requeued? */
 static inline bool
-reports_counts(const struct options *o)
+reports_counts(const struct options *options)
 {
-	return o->verbose || (!o->quiet && isatty(STDERR_FILENO));
+	return options->verbose || (!options->quiet && isatty(STDERR_FILENO));
 }
 
 /* Is the argument of -F or -I of this kind? */
 static inline bool
-selects_by(const struct options *o, enum field_kind kind)
+selects_by(const struct options *options, enum field_kind kind)
 {
-	return o->key_field.kind == kind || o->id_field.kind == kind;
+	return options->key_field.kind == kind ||
+	    options->id_field.kind == kind;
 }
 
 static inline bool
-reads_lines(const struct options *o)
+reads_lines(const struct options *options)
 {
-	return o->how.kind == FRAME_DELIM && o->how.delim == '\n';
+	return options->how.kind == FRAME_DELIM && options->how.delim == '\n';
 }
 
-/* --- fail.c ---------------------------------------------------------- */
+/* --- fail.c: recording errors -------------------------------------------- */
 
-/* Why it ends early; status 0: it does not. */
+/* The exit status and text of an error.  A status of 0 means no error. */
 struct failure {
 	int status;
 	char text[PATH_MAX + QUEUE_WHY_MAX];
 };
 
-/* Set f and return -1. */
-int	fail(struct failure *f, int status, const char *format, ...)
+/* Record the exit status and the text in *failure, and return -1. */
+int	fail(struct failure *failure, int status, const char *format, ...)
 	    __attribute__((format(printf, 3, 4)));
-/* The same for an errno of the library; what: what could not be done. */
-int	fail_errno(struct failure *f, const char *what, int errnum);
+/* Fail with the text "WHAT: ERROR", and the exit status that fits errnum. */
+int	fail_errno(struct failure *failure, const char *what, int errnum);
 
-/* The record at hand is bad: fail with 65 and the record's number. */
+/* Fail with status 65, and name the current record as the cause. */
 struct maker;
-int	fail_record(struct failure *f, const struct maker *m,
+int	fail_record(struct failure *failure, const struct maker *maker,
 	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* --- signal.c -------------------------------------------------------- */
+/* --- signal.c: SIGINT and SIGTERM ---------------------------------------- */
 
-int	qpush_catch(void);		/* from here on; -1: errno */
-/* The signal that asks to end, or 0. */
-int	qpush_signal(void);
-/* Has one been sent?  For any thread, also before the handler has run. */
-bool	qpush_signal_sent(void);
-/* A descriptor that becomes readable with it, or by qpush_wake(). */
+/* Install the signal handlers.  Return 0, or -1 with errno. */
+int	qpush_catch_signals(void);
+/* Return the SIGINT or SIGTERM that has been caught, or 0. */
+int	qpush_caught_signal(void);
+/*
+ * Has SIGINT or SIGTERM arrived, even if its handler has not run yet?  Any
+ * thread may call this.
+ */
+bool	qpush_was_signalled(void);
+/*
+ * Return a descriptor that becomes readable after a signal or a call of
+ * qpush_wake_reader().
+ */
 int	qpush_wake_fd(void);
-void	qpush_wake(void);
+void	qpush_wake_reader(void);
 /* Die of SIGPIPE; or return an exit status, if qpush began with it ignored. */
 int	qpush_end_by_sigpipe(void);
 
 /* --- record.c: from a record to a message ---------------------------- */
 
-/* These are the places of -F and -I among the names of a table. */
+/* The indexes of the columns of -F and -I in table.names and table.cells. */
 enum { COLUMN_OF_KEY, COLUMN_OF_ID };
 
+/* A maker converts the records of the input into messages. */
 struct maker {
-	const struct options *o;
-	bool lines;			/* the records are lines of a file */
+	const struct options *options;
+	bool lines;			/* The records are lines of input. */
 	struct msgjson json;
 	struct table table;
-	struct census census;
-	bool told_header_again;
-	uint64_t line;			/* The record at hand begins in it. */
-	struct field_value key, id;	/* of the last record */
-	uint64_t held;			/* empty lines; perhaps the last ones */
-	size_t held_len;		/* 0, or 1 for a carriage return */
-	uint64_t records;		/* made so far */
-	bool unended;			/* no newline ends the record at hand */
+	struct content_ids content_ids;
+	bool warned_of_second_header;
+	/* The line in which the current record begins. */
+	uint64_t line;
+	struct field_value key, id;	/* The key and id of the last record. */
+	/*
+	 * The number of empty lines that are held back in case they end the
+	 * input.
+	 */
+	uint64_t deferred_cnt;
+	/* The length of each such line: 0, or 1 for a carriage return. */
+	size_t deferred_len;
+	uint64_t records;	/* The number of messages made so far. */
+	bool lacks_delimiter;	/* No delimiter ends the current record. */
 	uint64_t max_message;
-	int64_t now_ns;			/* when the records came */
+	int64_t now_ns;		/* The time at which the records were read. */
 	/* This stays zero: gcc copies a message faster than it clears one. */
 	struct queue_message blank;
 };
 
 /* Prepare to make messages from standard input. */
-void	maker_init(struct maker *m, const struct options *o,
+void	maker_init(struct maker *maker, const struct options *options,
 	    uint64_t max_message);
 
-/* For any thread: has a record of -J had an id, but no time? */
+/* Has any record of -J had an id but no time?  Any thread may call this. */
 bool	maker_has_undated_ids(void);
 
-/* Is each record delimited, and its message no more than that payload? */
-bool	maker_is_plain(const struct maker *m);
+/* Are the records delimited, and stored without any key, id or delay? */
+bool	maker_is_plain(const struct maker *maker);
 
-/* The longest record that can become a message. */
-size_t	maker_record_max(const struct maker *m);
+/* Return the length of the longest record that can become a message. */
+size_t	maker_record_max(const struct maker *maker);
 
-/* Add the record to the batch; -1: *f says why not, nothing was added. */
-int	maker_add(struct maker *m, struct queue_batch *b, const void *data,
-	    size_t len, struct failure *f);
+/*
+ * Convert the record to a message, and add that to the batch.  Return 0, or -1
+ * if the record was not added.
+ */
+int	maker_add_record(struct maker *maker, struct queue_batch *batch,
+	    const void *data, size_t len, struct failure *failure);
 
-void	maker_release(struct maker *m);
+void	maker_release(struct maker *maker);
 
 /* --- field.c: keys and ids in a record ------------------------------- */
 
-/* The field of a record; -1: there is none, or its quotes do not close. */
-int	field_take(const struct maker *m, const struct field *field,
-	    const void *data, size_t len, struct field_value *part,
-	    struct failure *f);
+/*
+ * Extract a numbered field from a record.  Return -1 if the field is missing or
+ * a quote is not closed.
+ */
+int	field_extract(const struct maker *maker, const struct field *field,
+	    const void *data, size_t len, struct field_value *value,
+	    struct failure *failure);
 /* Use the text of a cell as the key or id. */
-int	field_from_cell(struct cell *cell, struct field_value *part,
-	    struct failure *f);
-/* The key before the delimiter of -K: 1, and *rest is where the payload begins; 0
- * there is no key; -1. */
-int	field_split(const struct maker *m, const void *data, size_t len,
-	    struct field_value *part, size_t *rest, struct failure *f);
+int	field_from_cell(struct cell *cell, struct field_value *value,
+	    struct failure *failure);
+/*
+ * Extract the key that precedes the delimiter of -K, set *payload_at to the
+ * offset of the payload, and return 1.  Return 0 if the record has no key, and
+ * -1 on error.
+ */
+int	field_split_key(const struct maker *maker, const void *data, size_t len,
+	    struct field_value *value, size_t *payload_at,
+	    struct failure *failure);
 
 /* --- json_field.c: keys and ids in JSON ------------------------------ */
 
-/* Check the object, and set m->key and m->id if members are to give them. */
-int	member_take(struct maker *m, const char *text, size_t len,
-	    struct failure *f);
+/*
+ * Parse a JSON object, and set maker->key and maker->id to the members that -F
+ * and -I select.
+ */
+int	json_field_extract(struct maker *maker, const char *text, size_t len,
+	    struct failure *failure);
 
 /* --- input.c: records of standard input ------------------------------ */
 
 /*
- * A stream and what was read of it.  source_next() returns 1 with a record,
- * 0 when the next would have to be waited for (or there is none: eof), -1;
- * source_fill() reads once: 0, or -1.  A signal ends the input, a record that
- * is not whole by then is dropped.
+ * A source is an input stream with its buffer.  A signal ends the input, and a
+ * record that is incomplete by then is dropped.
  */
 struct source {
 	int fd;
 	struct frame_reader frames;
 	unsigned char *data;
+	/* The unconsumed bytes lie between from and to. */
 	size_t from, to, cap;
-	struct buf titles;		/* rows of a qpop above the header */
+	/* The skipped rows above a table's header, if they came from qpop. */
+	struct buf titles;
 	unsigned int titles_cnt;
 	bool eof, interrupted;
-	_Atomic uint64_t bytes;		/* read so far */
+	_Atomic uint64_t bytes;		/* The number of bytes read so far. */
 };
 
-int	source_init(struct source *s, int fd, const struct frame *how,
-	    size_t record_max, struct failure *f);
-void	source_release(struct source *s);
-int	source_fill(struct source *s, struct failure *f);
-int	source_next(struct source *s, struct maker *m,
-	    struct frame_record *rec, struct failure *f);
+int	source_init(struct source *source, int fd, const struct frame *how,
+	    size_t record_max, struct failure *failure);
+void	source_release(struct source *source);
+/* Wait for input, and read once.  Return 0, or -1 on error. */
+int	source_fill(struct source *source, struct failure *failure);
+/*
+ * Get the next record from the buffer, and return 1.  Return 0 if the buffer
+ * has no complete record, and -1 on error.
+ */
+int	source_next_record(struct source *source, struct maker *maker,
+	    struct frame_record *record, struct failure *failure);
 
 /*
- * A thread that reads and frames the next input while the last is being
- * stored.  It fills batches, one after the other; the storing thread exchanges
- * its empty batch for the first of them as soon as it has time, unless records
- * that have arrived are just being added to that one.
+ * The reading thread fills a ring of batches.  Whenever the storing thread is
+ * ready, it exchanges its empty batch for the oldest one, unless records are
+ * just being added to that batch.
  */
 struct input {
 	struct source source;
 	struct maker maker;
-	_Atomic uint64_t max_message;	/* told by the storing thread */
+	_Atomic uint64_t max_message;	/* The storing thread updates this. */
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	struct queue_batch batches[BATCHES_MAX];	/* a ring */
-	unsigned int first, full;	/* full ones, then the one that is filled */
-	unsigned int filling;		/* the thread's */
+	struct queue_batch batches[BATCHES_MAX];
+	/* The index of the oldest batch, and the number of full batches. */
+	unsigned int first, full;
+	/* The index of the batch that the reading thread fills. */
+	unsigned int filling;
 	enum { INPUT_BUSY, INPUT_PARKED, INPUT_ENDED } state;
 	bool stop;
-	struct failure failure;		/* once ended */
+	struct failure failure;		/* This is valid after INPUT_ENDED. */
 };
 
-int	input_start(struct input *in, const struct options *o, int fd,
-	    uint64_t max_message, struct failure *f);
+int	input_start(struct input *input, const struct options *options, int fd,
+	    uint64_t max_message, struct failure *failure);
 /*
- * Exchange b, which is empty, for what has arrived: 1; 0 at the end.  *more: the
- * next call will not have to wait.
+ * Wait for messages, exchange the empty batch for them, and return 1.  Return 0
+ * at the end of the input.  *more is true if the next call will not wait.
  */
-int	input_take(struct input *in, struct queue_batch *b, bool *more);
-void	input_stop(struct input *in);
+int	input_take_batch(struct input *input, struct queue_batch *batch,
+	    bool *more);
+void	input_stop(struct input *input);
 
-/* --- store.c: batches into the queue --------------------------------- */
+/* --- store.c: pushing batches to the queue ------------------------------- */
 
 struct store {
-	struct queue *q;
-	const struct options *o;
+	struct queue *queue;
+	const struct options *options;
 	struct queue_limits limits;
-	uint64_t stored;		/* a prefix of the input */
-	uint64_t duplicates;		/* of them, stored before */
-	uint64_t *seqs;			/* of one push, for --print-seq */
+	/* This many messages from the start of the input are stored. */
+	uint64_t stored;
+	/* This many of them were in the queue before. */
+	uint64_t duplicates;
+	/* The sequence numbers of the last push, for --print-seq. */
+	uint64_t *seqs;
 	size_t seqs_cap;
-	uint64_t beyond;		/* stored, but not one before them */
-	uint64_t need;			/* room an atomic push must find */
-	struct queue_pushed owed;	/* appended, and to be synced with more */
-	uint64_t owed_cnt;
-	unsigned int owed_batches;
-	bool waiting;			/* and queue_waiting() knows */
+	/* This many messages were stored after one that failed. */
+	uint64_t beyond;
+	/* The number of messages in an atomic push of several batches, or 0. */
+	uint64_t atomic_cnt;
+	/* These messages are appended, and will be synced with later ones. */
+	struct queue_pushed unsynced;
+	uint64_t unsynced_cnt;
+	unsigned int unsynced_batches;
+	bool waiting;			/* qpush is waiting for room. */
 	uint64_t refusals;		/* This many tries found no room. */
-	bool compacted;			/* This wait has freed all it can. */
-	bool bound_lifted;		/* See nameless_make_room(). */
-	struct mono say_at;		/* then the user is told, once */
-	struct mono clogged_at;		/* See say_clogged(). */
-	bool said_clogged;
-	struct mono deadline;		/* of this wait */
+	bool compacted;		/* The queue was compacted during this wait. */
+	/* nameless_make_room() has removed the limit max-bytes. */
+	bool bound_lifted;
+	/* When to warn that the queue is full. */
+	struct mono warn_full_at;
+	/* When to warn that dead letters fill the queue. */
+	struct mono warn_dead_at;
+	bool warned_of_dead;
+	struct mono deadline;		/* When to give up the wait for room. */
 };
 
-/* Open the queue, or make it. */
-int	store_open(struct store *s, const struct options *o,
-	    struct failure *f);
-void	store_close(struct store *s);
+/* Open the queue, and create it if it does not exist. */
+int	store_open(struct store *store, const struct options *options,
+	    struct failure *failure);
+void	store_close(struct store *store);
 
 /*
- * Store all of b, waiting for room, and have it on stable storage; b is spoilt.
- * -1: perhaps a first part of it, as s->stored says.  more: another batch follows
- * at once, and may be synced together with this one.
+ * Store the batch durably, and wait for room if necessary.  The batch is
+ * overwritten.  After an error, store->stored counts the part that was stored.
+ * If more is true, another batch follows at once, and the sync may wait for it.
  */
-int	store_batch(struct store *s, struct queue_batch *b, bool more,
-	    struct failure *f);
+int	store_batch(struct store *store, struct queue_batch *batch, bool more,
+	    struct failure *failure);
 
-/* The same, all of it at once or nothing. */
-int	store_whole(struct store *s, struct queue_batch *b,
-	    struct failure *f);
+/* Like store_batch(), but store either all of the messages or none. */
+int	store_batch_atomically(struct store *store, struct queue_batch *batch,
+	    struct failure *failure);
 
 /*
- * The steps, for what is stored in another way.  store_push() returns 1 when
- * there is no room, and store_wait() waits for some; first: not the middle of
- * an atomic push.  store_commit() wants the number of the first message.
+ * These are the single steps of storing, for atomic.c.  store_push() returns 1
+ * if the queue has no room; first is false for the later batches of an atomic
+ * push.  For store_commit(), pushed->seq must be the number of the first
+ * message.
  */
-int	store_push(struct store *s, struct queue_batch *b, int flags,
-	    bool first, struct queue_pushed *pushed, struct failure *f);
-int	store_wait(struct store *s, struct failure *f);
-int	store_commit(struct store *s, const struct queue_pushed *pushed,
-	    uint64_t count, struct failure *f);
+int	store_push(struct store *store, struct queue_batch *batch, int flags,
+	    bool first, struct queue_pushed *pushed, struct failure *failure);
+int	store_wait_for_room(struct store *store, struct failure *failure);
+int	store_commit(struct store *store, const struct queue_pushed *pushed,
+	    uint64_t count, struct failure *failure);
 
-/* --- notify_parent.c ------------------------------------------------- */
+/* --- notify_parent.c: qpush inside a job of qpop ------------------------- */
 
 /*
  * Call this before ids are stored.  If qpush runs in a job of qpop, the first
  * call waits until that qpop has told its queues, or fails at the deadline.
  */
-int	announce_ids(const struct options *options, struct mono deadline,
-	    struct failure *failure);
+int	notify_parent_of_ids(const struct options *options,
+	    struct mono deadline, struct failure *failure);
 
 /* --- nameless.c: "qpush | qpop" -------------------------------------- */
 
 /* Wait for a qpop to join, or end the program with the usage. */
-void	nameless_meet(const struct opt_set *set);
+void	nameless_await_qpop(const struct opt_set *set);
 
-/* Create the queue, set o->path, and send it to qpop. */
-int	nameless_create(struct options *o, struct failure *f);
+/* Create the queue, set options->path, and send it to qpop. */
+int	nameless_create_queue(struct options *options, struct failure *failure);
 
 /* Return a descriptor that is readable once qpop has ended; -1 without qpop. */
-int	nameless_fd(void);
+int	nameless_qpop_fd(void);
 
 /* All input has been read; the command that resumes the pipe will say so. */
 void	nameless_note_end_of_input(void);
@@ -307,35 +357,38 @@ void	nameless_note_end_of_input(void);
  * The queue is full.  If nobody is going to make room, end the input and lift
  * the bound.  Returns 1 to push again, 0 to wait, or -1 with errno.
  */
-int	nameless_make_room(struct store *s);
+int	nameless_make_room(struct store *store);
 
 /*
  * Tell qpop how the input has ended.  If qpop has ended first, remove or report
  * the queue, and return true.
  */
-bool	nameless_leave(struct failure *f);
+bool	nameless_finish(struct failure *failure);
 
 /* --- resume.c: --resume ---------------------------------------------- */
 
-/* Set o->needs_last_delimiter, or end the program if --resume cannot work. */
-void	resume_check_options(struct options *o, bool reads_input);
+/*
+ * Set options->needs_last_delimiter, or end the program if --resume cannot
+ * work.
+ */
+void	resume_check_options(struct options *options, bool reads_input);
 
 /* Make sure that the queue forgets no id, and requeue its dead letters. */
-int	resume_prepare(struct store *s, struct failure *f);
+int	resume_prepare(struct store *store, struct failure *failure);
 
 /* --- usage_warnings.c: warnings -------------------------------------- */
 
 /* The operands are a part of argv, and begin with the queue. */
-void	surprise_check_operands(const struct opt_set *set,
+void	usage_check_operands(const struct opt_set *set,
 	    char *const operands[]);
-void	surprise_check_ids(const struct store *s);
-void	surprise_check_discards(const struct store *s,
+void	usage_check_ids(const struct store *store);
+void	usage_check_discards(const struct store *store,
 	    const struct queue_pushed *pushed);
 
 /* --- atomic.c: -A ---------------------------------------------------- */
 
-/* All of standard input, or nothing. */
-int	atomic_run(struct store *s, int fd, struct failure *f);
+/* Store all of the input, or none of it. */
+int	atomic_push_input(struct store *store, int fd, struct failure *failure);
 
 /* --- meter.c: the text of the progress line -------------------------- */
 

@@ -1,4 +1,6 @@
-/* record: from a record of the input to a message; see qpush(1). */
+/*
+ * record: convert a record of the input into a message with key, id and delay.
+ */
 
 #include <ctype.h>
 #include <errno.h>
@@ -10,7 +12,10 @@
 #include "lib/base/num.h"
 #include "lib/chain/confirm.h"
 
-/* A byte may take six as JSON, and the rest of the object has its bounds. */
+/*
+ * JSON may need six bytes for each byte of a payload.  JSON_REST allows for the
+ * key, the id and the other members.
+ */
 #define JSON_FACTOR	6U
 #define JSON_REST	(2U * JSON_FACTOR * QUEUE_KEY_MAX + 65536U)
 #define CLOCK_SKEW_NS	(600 * NUM_NS_PER_S)
@@ -24,7 +29,7 @@ maker_has_undated_ids(void)
 }
 
 static void
-name_column(struct table *table, int which, const struct field *field)
+select_column(struct table *table, int which, const struct field *field)
 {
 	if (field->kind != FIELD_COLUMN)
 		return;
@@ -34,194 +39,207 @@ name_column(struct table *table, int which, const struct field *field)
 }
 
 void
-maker_init(struct maker *m, const struct options *o, uint64_t max_message)
+maker_init(struct maker *maker, const struct options *options,
+    uint64_t max_message)
 {
-	*m = (struct maker){ .o = o, .max_message = max_message,
-	    .lines = reads_lines(o) };
-	name_column(&m->table, COLUMN_OF_KEY, &o->key_field);
-	name_column(&m->table, COLUMN_OF_ID, &o->id_field);
+	*maker = (struct maker){ .options = options, .max_message = max_message,
+	    .lines = reads_lines(options) };
+	select_column(&maker->table, COLUMN_OF_KEY, &options->key_field);
+	select_column(&maker->table, COLUMN_OF_ID, &options->id_field);
 }
 
 bool
-maker_is_plain(const struct maker *m)
+maker_is_plain(const struct maker *maker)
 {
-	const struct options *o = m->o;
-	bool has_keys = o->key != NULL || o->key_delim != NULL ||
-	    o->key_field.kind != FIELD_NONE;
-	bool has_delay = o->delay_ns > 0 || o->due_ns != 0;
+	const struct options *options = maker->options;
+	bool has_keys = options->key != NULL || options->key_delim != NULL ||
+	    options->key_field.kind != FIELD_NONE;
+	bool has_delay = options->delay_ns > 0 || options->due_ns != 0;
 
-	return o->how.kind == FRAME_DELIM && !has_keys && !has_delay &&
-	    !may_have_ids(o);
+	return options->how.kind == FRAME_DELIM && !has_keys && !has_delay &&
+	    !may_have_ids(options);
 }
 
 size_t
-maker_record_max(const struct maker *m)
+maker_record_max(const struct maker *maker)
 {
-	uint64_t max = m->max_message;
+	uint64_t max = maker->max_message;
 
-	if (m->o->json) {
+	if (maker->options->json) {
 		max = max * JSON_FACTOR + JSON_REST;
 		if (max > INT_MAX)
 			max = INT_MAX;
-	} else if (m->o->key_delim != NULL) {
-		max += QUEUE_KEY_MAX + m->o->key_delim_len;
+	} else if (maker->options->key_delim != NULL) {
+		max += QUEUE_KEY_MAX + maker->options->key_delim_len;
 	}
 	return max;
 }
 
 static int
-check_name(const struct maker *m, const char *what, const void *name,
-    size_t len, struct failure *f)
+check_name(const struct maker *maker, const char *what, const void *name,
+    size_t len, struct failure *failure)
 {
 	if (name == NULL)
 		return 0;
 	if (len > QUEUE_KEY_MAX)
-		return fail_record(f, m, "the %s is longer than 64k", what);
+		return fail_record(failure, maker, "the %s is longer than 64k",
+		    what);
 	if (len > 0 && memchr(name, '\0', len) != NULL)
-		return fail_record(f, m, "there is a NUL in the %s", what);
+		return fail_record(failure, maker, "there is a NUL in the %s",
+		    what);
 	return 0;
 }
 
 /*
- * A message that comes back in a ring of queues is known by its id and time.
- * So it keeps its time even if the clock of its producer is ahead of ours.
+ * Return the latest timestamp that is accepted for an imported message.  A
+ * message that comes back in a ring of queues is recognized by its id and time,
+ * so it keeps its time even if its producer's clock is ahead of ours.
  */
 static int64_t
-latest_push_time(const struct maker *m, const struct queue_message *msg)
+latest_push_time(const struct maker *maker, const struct queue_message *msg)
 {
 	if (msg->id != NULL && confirm_is_wanted())
-		return m->now_ns + CLOCK_SKEW_NS;
-	return m->now_ns;
+		return maker->now_ns + CLOCK_SKEW_NS;
+	return maker->now_ns;
 }
 
 static int
-from_json(struct maker *m, struct queue_message *msg, const void *data,
-    size_t len, struct failure *f)
+parse_json_message(struct maker *maker, struct queue_message *msg,
+    const void *data, size_t len, struct failure *failure)
 {
 	const char *why;
 
-	if (msgjson_get(&m->json, data, len, msg, &why) == -1) {
+	if (msgjson_get(&maker->json, data, len, msg, &why) == -1) {
 		if (errno == EILSEQ)
-			return fail_record(f, m, "not a message in JSON: %s",
-			    why);
-		return fail_errno(f, "cannot read the JSON input", errno);
+			return fail_record(failure, maker,
+			    "not a message in JSON: %s", why);
+		return fail_errno(failure, "cannot read the JSON input", errno);
 	}
 	if (msg->id != NULL && msg->ts_ns == 0)
 		has_undated_ids = true;
-	/* Nobody pushed it in the future, or before there were clocks. */
-	if (msg->ts_ns < 0 || msg->ts_ns > latest_push_time(m, msg))
-		msg->ts_ns = m->now_ns;
-	if (msg->due_ns <= m->now_ns)
+	/* Replace a timestamp that is negative or in the future. */
+	if (msg->ts_ns < 0 || msg->ts_ns > latest_push_time(maker, msg))
+		msg->ts_ns = maker->now_ns;
+	if (msg->due_ns <= maker->now_ns)
 		msg->due_ns = 0;
 	return 0;
 }
 
 /* Take a key or an id by number or from the cell that the table has found. */
 static int
-take_field(struct maker *m, int which, const void *data, size_t len,
-    struct failure *f)
+extract_key_or_id(struct maker *maker, int which, const void *data, size_t len,
+    struct failure *failure)
 {
-	const struct field *field = &m->o->key_field;
-	struct cell *cell = &m->table.cells[which];
-	struct field_value *part = &m->key;
+	const struct field *field = &maker->options->key_field;
+	struct cell *cell = &maker->table.cells[which];
+	struct field_value *value = &maker->key;
 
 	if (which == COLUMN_OF_ID) {
-		field = &m->o->id_field;
-		part = &m->id;
+		field = &maker->options->id_field;
+		value = &maker->id;
 	}
 	if (field->kind == FIELD_NUMBER)
-		return field_take(m, field, data, len, part, f);
+		return field_extract(maker, field, data, len, value, failure);
 	if (field->kind == FIELD_COLUMN)
-		return field_from_cell(cell, part, f);
+		return field_from_cell(cell, value, failure);
 	return 0;
 }
 
 static int
-from_record(struct maker *m, struct queue_message *msg, const void *data,
-    size_t len, struct failure *f)
+parse_plain_record(struct maker *maker, struct queue_message *msg,
+    const void *data, size_t len, struct failure *failure)
 {
-	const struct options *o = m->o;
-	bool has_key_field = o->key_field.kind != FIELD_NONE;
-	bool has_id_field = o->id_field.kind != FIELD_NONE;
-	size_t rest = 0;
+	const struct options *options = maker->options;
+	bool has_key_field = options->key_field.kind != FIELD_NONE;
+	bool has_id_field = options->id_field.kind != FIELD_NONE;
+	size_t payload_at = 0;
 	int got = 0;
 
-	if (has_key_field && take_field(m, COLUMN_OF_KEY, data, len, f) == -1)
+	if (has_key_field &&
+	    extract_key_or_id(maker, COLUMN_OF_KEY, data, len, failure) == -1)
 		return -1;
-	if (has_id_field && take_field(m, COLUMN_OF_ID, data, len, f) == -1)
+	if (has_id_field &&
+	    extract_key_or_id(maker, COLUMN_OF_ID, data, len, failure) == -1)
 		return -1;
-	if (o->key_delim != NULL && (got = field_split(m, data, len, &m->key,
-	    &rest, f)) == -1)
+	if (options->key_delim != NULL && (got = field_split_key(maker, data,
+	    len, &maker->key, &payload_at, failure)) == -1)
 		return -1;
-	msg->payload = (const unsigned char *)data + rest;
-	msg->payload_len = len - rest;
-	if (selects_by(o, FIELD_MEMBER) &&
-	    member_take(m, msg->payload, msg->payload_len, f) == -1)
+	msg->payload = (const unsigned char *)data + payload_at;
+	msg->payload_len = len - payload_at;
+	if (selects_by(options, FIELD_MEMBER) && json_field_extract(maker,
+	    msg->payload, msg->payload_len, failure) == -1)
 		return -1;
 	if (has_key_field || got == 1) {
-		msg->key = m->key.at;
-		msg->key_len = m->key.len;
+		msg->key = maker->key.at;
+		msg->key_len = maker->key.len;
 	}
 	if (has_id_field) {
-		msg->id = m->id.at;
-		msg->id_len = m->id.len;
+		msg->id = maker->id.at;
+		msg->id_len = maker->id.len;
 	}
-	if (o->key != NULL) {
-		msg->key = o->key;
-		msg->key_len = strlen(o->key);
+	if (options->key != NULL) {
+		msg->key = options->key;
+		msg->key_len = strlen(options->key);
 	}
-	if (o->id != NULL) {
-		if (m->records > 0)
-			return fail_record(f, m, "-i is for one message only");
-		msg->id = o->id;
-		msg->id_len = strlen(o->id);
+	if (options->id != NULL) {
+		if (maker->records > 0)
+			return fail_record(failure, maker,
+			    "-i is for one message only");
+		msg->id = options->id;
+		msg->id_len = strlen(options->id);
 	}
-	if (o->delay_ns > 0)
-		msg->due_ns = queue_due(o->q, o->delay_ns);
-	if (o->due_ns > m->now_ns)
-		msg->due_ns = o->due_ns;
+	if (options->delay_ns > 0)
+		msg->due_ns = queue_due(options->queue, options->delay_ns);
+	if (options->due_ns > maker->now_ns)
+		msg->due_ns = options->due_ns;
 	return 0;
 }
 
 static int
-add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
-    struct failure *f)
+add_message(struct maker *maker, struct queue_batch *batch, const void *data,
+    size_t len, struct failure *failure)
 {
-	struct queue_message msg = m->blank;
+	struct queue_message msg = maker->blank;
 	char size[24];
 
-	msg.ts_ns = m->now_ns;
-	if (m->o->json) {
-		if (from_json(m, &msg, data, len, f) == -1)
+	msg.ts_ns = maker->now_ns;
+	if (maker->options->json) {
+		if (parse_json_message(maker, &msg, data, len, failure) == -1)
 			return -1;
-	} else if (from_record(m, &msg, data, len, f) == -1) {
+	} else if (parse_plain_record(maker, &msg, data, len, failure) == -1) {
 		return -1;
 	}
 	if (msg.id_len == 0)
-		msg.id = NULL;		/* an empty id is none */
-	if (check_name(m, "key", msg.key, msg.key_len, f) == -1 ||
-	    check_name(m, "id", msg.id, msg.id_len, f) == -1)
+		msg.id = NULL;		/* An empty id counts as no id. */
+	if (check_name(maker, "key", msg.key, msg.key_len, failure) == -1 ||
+	    check_name(maker, "id", msg.id, msg.id_len, failure) == -1)
 		return -1;
-	if (msg.payload_len > m->max_message)
-		return fail_record(f, m, "longer than max-message (%s)",
-		    num_format_size(m->max_message, size, sizeof(size)));
-	/* qpop sends only the rest, so a repeated line would seem stored. */
-	if (m->o->resume && msg.id == NULL && confirm_is_wanted())
-		return fail_record(f, m, "--resume needs the whole input each "
-		    "time, but qpop sends only the messages that are still in "
-		    "its queue; omit --resume, or give ids with -I");
-	/* A key of -F is a part of the payload. */
-	if (m->o->resume && msg.id == NULL && census_give_id(&m->census,
-	    m->o->q, &msg, m->o->key_field.kind == FIELD_NONE) == -1)
-		return fail_errno(f, "cannot compute the id", errno);
-	if (queue_batch_add(b, &msg) == -1)
-		return fail_errno(f, "cannot buffer the messages", errno);
-	m->records++;
+	if (msg.payload_len > maker->max_message)
+		return fail_record(failure, maker,
+		    "longer than max-message (%s)",
+		    num_format_size(maker->max_message, size, sizeof(size)));
+	/*
+	 * When it is run again, qpop sends only the remaining messages, so a
+	 * repeated line would be mistaken for its first occurrence.
+	 */
+	if (maker->options->resume && msg.id == NULL && confirm_is_wanted())
+		return fail_record(failure, maker,
+		    "--resume needs the whole input each time, but qpop sends "
+		    "only the messages that are still in its queue; omit "
+		    "--resume, or give ids with -I");
+	/* A key of -F is a part of the payload, so it is not hashed again. */
+	if (maker->options->resume && msg.id == NULL &&
+	    content_id_assign(&maker->content_ids, maker->options->queue, &msg,
+	    maker->options->key_field.kind == FIELD_NONE) == -1)
+		return fail_errno(failure, "cannot compute the id", errno);
+	if (queue_batch_add(batch, &msg) == -1)
+		return fail_errno(failure, "cannot buffer the messages", errno);
+	maker->records++;
 	return 0;
 }
 
 static bool
-is_blank(const unsigned char *line, size_t len)
+is_blank_line(const unsigned char *line, size_t len)
 {
 	while (len > 0 && isspace(line[len - 1]))
 		len--;
@@ -229,40 +247,44 @@ is_blank(const unsigned char *line, size_t len)
 }
 
 /*
- * Empty lines behind a table are none of its rows.  So they wait until another
- * line shows that they were in the middle.
+ * Empty lines at the end of a table are not rows.  An empty line is therefore
+ * held back until a later line shows that it was in the middle.
  */
 int
-maker_add(struct maker *m, struct queue_batch *b, const void *data,
-    size_t len, struct failure *f)
+maker_add_record(struct maker *maker, struct queue_batch *batch,
+    const void *data, size_t len, struct failure *failure)
 {
 	bool empty = len == 0 || (len == 1 && *(const char *)data == '\r');
 
-	if (m->unended && m->o->needs_last_delimiter)
-		return fail_record(f, m, "no delimiter ends it, so it may have "
-		    "been cut short; --resume accepts that only from a file");
-	if (empty && m->lines && m->o->json)
+	if (maker->lacks_delimiter && maker->options->needs_last_delimiter)
+		return fail_record(failure, maker,
+		    "no delimiter ends it, so it may have been cut short; "
+		    "--resume accepts that only from a file");
+	if (empty && maker->lines && maker->options->json)
 		return 0;
-	if (selects_by(m->o, FIELD_MEMBER) && m->lines && is_blank(data, len))
+	if (selects_by(maker->options, FIELD_MEMBER) && maker->lines &&
+	    is_blank_line(data, len))
 		return 0;
-	empty = empty && m->lines && selects_by(m->o, FIELD_NUMBER);
-	if (!empty || len != m->held_len)
-		for (; m->held > 0; m->held--)
-			if (add(m, b, "\r", m->held_len, f) == -1)
+	empty = empty && maker->lines &&
+	    selects_by(maker->options, FIELD_NUMBER);
+	if (!empty || len != maker->deferred_len)
+		for (; maker->deferred_cnt > 0; maker->deferred_cnt--)
+			if (add_message(maker, batch, "\r", maker->deferred_len,
+			    failure) == -1)
 				return -1;
 	if (!empty)
-		return add(m, b, data, len, f);
-	m->held++;
-	m->held_len = len;
+		return add_message(maker, batch, data, len, failure);
+	maker->deferred_cnt++;
+	maker->deferred_len = len;
 	return 0;
 }
 
 void
-maker_release(struct maker *m)
+maker_release(struct maker *maker)
 {
-	msgjson_release(&m->json);
-	census_release(&m->census);
-	table_release(&m->table);
-	buf_release(&m->key.text);
-	buf_release(&m->id.text);
+	msgjson_release(&maker->json);
+	content_id_release(&maker->content_ids);
+	table_release(&maker->table);
+	buf_release(&maker->key.text);
+	buf_release(&maker->id.text);
 }

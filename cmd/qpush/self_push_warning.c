@@ -1,4 +1,4 @@
-/* self_push_warning: see self_push_warning.h. */
+/* self_push_warning: detect that a job's push of its own id was discarded. */
 
 #include "self_push_warning.h"
 
@@ -18,7 +18,7 @@ static uint64_t original_seq = NONE;
 static bool has_warned;
 
 bool
-own_id_is_watched(const struct options *options)
+self_push_is_possible(const struct options *options)
 {
 	bool has_delay = options->delay_ns > 0 || options->due_ns != 0;
 
@@ -35,13 +35,14 @@ variable_equals(const char *name, const void *text, size_t len)
 }
 
 void
-own_id_find(const struct store *store, const struct queue_batch *batch)
+self_push_find_own_id(const struct store *store,
+    const struct queue_batch *batch)
 {
 	struct queue_message message;
 	size_t at = 0;
 
 	index_in_batch = NONE;
-	if (store->seqs == NULL || !own_id_is_watched(store->o))
+	if (store->seqs == NULL || !self_push_is_possible(store->options))
 		return;
 	for (uint64_t i = 0; queue_batch_next(batch, &at, &message) == 1; i++) {
 		if (variable_equals("Q_ID", message.id, message.id_len)) {
@@ -52,7 +53,8 @@ own_id_find(const struct store *store, const struct queue_batch *batch)
 }
 
 void
-own_id_note(const struct store *store, const struct queue_pushed *pushed)
+self_push_note_duplicate(const struct store *store,
+    const struct queue_pushed *pushed)
 {
 	if (index_in_batch == NONE)
 		return;
@@ -60,7 +62,10 @@ own_id_note(const struct store *store, const struct queue_pushed *pushed)
 		original_seq = store->seqs[index_in_batch];
 }
 
-/* Q_QUEUE proves nothing, because the job may have changed its directory. */
+/*
+ * Is this the message of the job in which we run?  Its number and time decide.
+ * The path in Q_QUEUE cannot, because the job may have changed its directory.
+ */
 static bool
 is_this_job(const struct queue_message *message)
 {
@@ -74,7 +79,10 @@ is_this_job(const struct queue_message *message)
 	return variable_equals("Q_TIMESTAMP", text, strlen(text));
 }
 
-/* Returns NULL if the original may still run, or cannot be read. */
+/*
+ * Describe the message that ours duplicates, for the warning.  Return NULL if
+ * that message may still run, or cannot be read.
+ */
 static const char *
 describe_original(struct queue *queue)
 {
@@ -97,17 +105,18 @@ describe_original(struct queue *queue)
 }
 
 void
-own_id_report(const struct store *store)
+self_push_warn(const struct store *store)
 {
 	const char *original;
 
 	if (original_seq == NONE || has_warned)
 		return;
-	original = describe_original(store->q);
+	original = describe_original(store->queue);
 	original_seq = NONE;
 	if (original == NULL)
 		return;
 	has_warned = true;
 	warnx("%s: the message was discarded as a duplicate of %s; to run a "
-	    "job again later, use \"qctl snooze\"", store->o->path, original);
+	    "job again later, use \"qctl snooze\"", store->options->path,
+	    original);
 }

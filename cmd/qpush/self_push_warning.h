@@ -10,13 +10,17 @@
 
 #include "qpush.h"
 
-/* If so, each push needs store->seqs. */
-bool	own_id_is_watched(const struct options *options);
+/*
+ * Does a job of qpop push with a delay, and without -q?  If so, each push needs
+ * store->seqs.
+ */
+bool	self_push_is_possible(const struct options *options);
 
 /* Call these before a push, after its success, and after its commit. */
-void	own_id_find(const struct store *store, const struct queue_batch *batch);
-void	own_id_note(const struct store *store,
+void	self_push_find_own_id(const struct store *store,
+	    const struct queue_batch *batch);
+void	self_push_note_duplicate(const struct store *store,
 	    const struct queue_pushed *pushed);
-void	own_id_report(const struct store *store);
+void	self_push_warn(const struct store *store);
 
 #endif /* CMD_QPUSH_SELF_PUSH_WARNING_H */

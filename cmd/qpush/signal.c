@@ -9,8 +9,9 @@
 #include "qpush.h"
 #include "lib/base/exits.h"
 
-static const int sigs[] = { SIGINT, SIGTERM };
-static sigset_t ours;		/* of those: neither ignored nor blocked */
+static const int signals[] = { SIGINT, SIGTERM };
+/* The signals that were neither ignored nor blocked at the start. */
+static sigset_t handled;
 static volatile sig_atomic_t caught;
 static int wake_fd = -1;
 static bool sigpipe_was_ignored;
@@ -20,27 +21,30 @@ on_signal(int sig)
 {
 	caught = sig;
 	queue_interrupt();
-	qpush_wake();
+	qpush_wake_reader();
 }
 
 int
-qpush_signal(void)
+qpush_caught_signal(void)
 {
 	return caught;
 }
 
-/* A signal is pending, or its handler is reset: the kernel does that in one step. */
+/*
+ * A signal that has arrived is either pending, or SA_RESETHAND has reset its
+ * handler.  The kernel changes from one state to the other atomically.
+ */
 bool
-qpush_signal_sent(void)
+qpush_was_signalled(void)
 {
 	struct sigaction now;
 	sigset_t pending;
 
 	(void)sigpending(&pending);
-	for (size_t i = 0; i < sizeof(sigs) / sizeof(sigs[0]); i++)
-		if (sigismember(&ours, sigs[i]) == 1 &&
-		    (sigismember(&pending, sigs[i]) == 1 ||
-		    (sigaction(sigs[i], NULL, &now) == 0 &&
+	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+		if (sigismember(&handled, signals[i]) == 1 &&
+		    (sigismember(&pending, signals[i]) == 1 ||
+		    (sigaction(signals[i], NULL, &now) == 0 &&
 		    now.sa_handler != on_signal)))
 			return true;
 	return false;
@@ -53,13 +57,13 @@ qpush_wake_fd(void)
 }
 
 void
-qpush_wake(void)
+qpush_wake_reader(void)
 {
 	static const uint64_t one = 1;
 	int saved = errno;
 
 	if (write(wake_fd, &one, sizeof(one)) == -1)
-		errno = saved;	/* it is readable already */
+		errno = saved;	/* The eventfd is readable already. */
 }
 
 int
@@ -71,7 +75,7 @@ qpush_end_by_sigpipe(void)
 }
 
 int
-qpush_catch(void)
+qpush_catch_signals(void)
 {
 	struct sigaction sa = { .sa_handler = on_signal,
 	    .sa_flags = SA_RESETHAND }, old;
@@ -82,13 +86,13 @@ qpush_catch(void)
 	/* qpush must live to report how many messages are stored. */
 	sigpipe_was_ignored = signal(SIGPIPE, SIG_IGN) == SIG_IGN;
 	sigemptyset(&sa.sa_mask);
-	sigemptyset(&ours);
+	sigemptyset(&handled);
 	(void)sigprocmask(SIG_BLOCK, NULL, &blocked);
-	for (size_t i = 0; i < sizeof(sigs) / sizeof(sigs[0]); i++)
-		if (sigaction(sigs[i], NULL, &old) == 0 &&
+	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+		if (sigaction(signals[i], NULL, &old) == 0 &&
 		    old.sa_handler != SIG_IGN &&
-		    sigismember(&blocked, sigs[i]) == 0 &&
-		    sigaction(sigs[i], &sa, NULL) == 0)
-			sigaddset(&ours, sigs[i]);
+		    sigismember(&blocked, signals[i]) == 0 &&
+		    sigaction(signals[i], &sa, NULL) == 0)
+			sigaddset(&handled, signals[i]);
 	return 0;
 }

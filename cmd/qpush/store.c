@@ -1,6 +1,6 @@
 /*
- * store: batches into the queue.  A batch that finds no room is cut: what
- * fits is stored, the rest waits.
+ * store: push batches to the queue, and sync them.  If a batch does not fit,
+ * its first messages are stored, and the others wait for room.
  */
 
 #include <sys/param.h>
@@ -26,117 +26,128 @@
 #include "lib/queue/admin.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
-#define PATIENCE_NS	(2 * NUM_NS_PER_S)
-#define SAY_NS		NUM_NS_PER_S	/* a shorter wait needs no word */
+#define LOCK_WAIT_MIN_NS	(2 * NUM_NS_PER_S)
+/* A shorter wait for room is not reported. */
+#define WARN_AFTER_NS		NUM_NS_PER_S
 /* The bytes of finished messages are freed only after some quiet seconds. */
 #define FREE_BYTES_NS	(5 * NUM_NS_PER_S)
 
 static int
-fail_queue(const struct store *s, int errnum, struct failure *f)
+fail_with_queue_error(const struct store *store, int errnum,
+    struct failure *failure)
 {
-	const char *path = s->o->path, *why = queue_why(errnum);
+	const char *path = store->options->path, *why = queue_why(errnum);
 	int status = queue_status(errnum);
 
-	if (s->beyond > 0 && status != EX_NOINPUT)
-		return fail(f, EX_UNKNOWN, "%s: %s; of the next ones %" PRIu64
-		    " are stored too", path, why, s->beyond);
+	if (store->beyond > 0 && status != EX_NOINPUT)
+		return fail(failure, EX_UNKNOWN,
+		    "%s: %s; of the next ones %" PRIu64 " are stored too", path,
+		    why, store->beyond);
 	/* Scripts may compare the error, so only a terminal gets the advice. */
 	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
-		return fail(f, status, "%s: %s; to open it, type: qctl open %s",
-		    path, why, quote_path(path));
-	return fail(f, status, "%s: %s", path, why);
+		return fail(failure, status, "%s: %s; to open it, type: qctl "
+		    "open %s", path, why, quote_path(path));
+	return fail(failure, status, "%s: %s", path, why);
 }
 
 /* Let a qpop that reads standard output know whether to wait for us. */
 static void
-show_state(const struct store *s, enum presence state)
+publish_state(const struct store *store, enum presence state)
 {
-	if (s->o->print_seq)
+	if (store->options->print_seq)
 		state = PRESENCE_UNRELATED;
-	presence_show(state, s->q);
+	presence_show(state, store->queue);
 }
 
 /* Let qpop see that one more try has found no room. */
 static void
-show_refusal(struct store *s)
+publish_queue_full(struct store *store)
 {
 	confirm_show_full(true);
-	s->refusals++;
-	if (s->refusals % 2 == 0)
-		show_state(s, PRESENCE_FULL);
+	store->refusals++;
+	if (store->refusals % 2 == 0)
+		publish_state(store, PRESENCE_FULL);
 	else
-		show_state(s, PRESENCE_STILL_FULL);
+		publish_state(store, PRESENCE_STILL_FULL);
 }
 
 int
-store_open(struct store *s, const struct options *o, struct failure *f)
+store_open(struct store *store, const struct options *options,
+    struct failure *failure)
 {
-	*s = (struct store){ .o = o };
-	show_state(s, PRESENCE_OPENING);
-	if (queue_open(&s->q, o->path, QUEUE_MAKE, o->quiet ?
-	    queue_warn_once : queue_warn_slow, o->path) == -1)
-		return fail_queue(s, errno, f);
-	show_state(s, PRESENCE_PUSHING);
-	confirm_show_queue(fingerprint_queue(s->q, o->path));
-	queue_limits(s->q, &s->limits);
+	*store = (struct store){ .options = options };
+	publish_state(store, PRESENCE_OPENING);
+	if (queue_open(&store->queue, options->path, QUEUE_MAKE,
+	    options->quiet ? queue_warn_once : queue_warn_slow,
+	    options->path) == -1)
+		return fail_with_queue_error(store, errno, failure);
+	publish_state(store, PRESENCE_PUSHING);
+	confirm_show_queue(fingerprint_queue(store->queue, options->path));
+	queue_limits(store->queue, &store->limits);
 	return 0;
 }
 
 void
-store_close(struct store *s)
+store_close(struct store *store)
 {
-	queue_close(s->q);
-	free(s->seqs);
-	*s = (struct store){ 0 };
+	queue_close(store->queue);
+	free(store->seqs);
+	*store = (struct store){ 0 };
 }
 
 static int
-make_seqs(struct store *s, size_t cnt, struct failure *f)
+reserve_seqs(struct store *store, size_t cnt, struct failure *failure)
 {
-	bool is_needed = s->o->print_seq || own_id_is_watched(s->o);
-	uint64_t *p;
+	bool is_needed = store->options->print_seq ||
+	    self_push_is_possible(store->options);
+	uint64_t *seqs;
 
-	if (!is_needed || cnt <= s->seqs_cap)
+	if (!is_needed || cnt <= store->seqs_cap)
 		return 0;
-	if ((p = reallocarray(s->seqs, cnt, sizeof(*p))) == NULL)
-		return fail_errno(f, "cannot keep the sequence numbers", errno);
-	s->seqs = p;
-	s->seqs_cap = cnt;
+	if ((seqs = reallocarray(store->seqs, cnt, sizeof(*seqs))) == NULL)
+		return fail_errno(failure, "cannot keep the sequence numbers",
+		    errno);
+	store->seqs = seqs;
+	store->seqs_cap = cnt;
 	return 0;
 }
 
 static void
-say_waiting(struct store *s, bool on)
+set_waiting(struct store *store, bool is_waiting)
 {
-	if (s->waiting == on)
+	if (store->waiting == is_waiting)
 		return;
-	s->waiting = on;
-	s->compacted = false;
-	queue_waiting(s->q, on);
-	if (!on) {
-		show_state(s, PRESENCE_PUSHING);
+	store->waiting = is_waiting;
+	store->compacted = false;
+	queue_waiting(store->queue, is_waiting);
+	if (!is_waiting) {
+		publish_state(store, PRESENCE_PUSHING);
 		confirm_show_full(false);
 	}
-	s->deadline = on ? mono_after(s->o->wait_ns) : MONO_NEVER;
-	s->say_at = on && !s->o->quiet ? mono_after(SAY_NS) : MONO_NEVER;
-	s->clogged_at = MONO_NEVER;
+	store->deadline = is_waiting ?
+	    mono_after(store->options->wait_ns) : MONO_NEVER;
+	store->warn_full_at = is_waiting && !store->options->quiet ?
+	    mono_after(WARN_AFTER_NS) : MONO_NEVER;
+	store->warn_dead_at = MONO_NEVER;
 }
 
-/* The user may not know that there is a limit. */
+/* Warn once in each wait, since the user may not know of the queue's limit. */
 static void
-say_full(struct store *s)
+warn_if_still_full(struct store *store)
 {
-	uint64_t most = s->limits.max_messages, room = queue_room(s->q);
+	uint64_t limit = store->limits.max_messages,
+	    room = queue_room(store->queue);
 
-	if (!mono_passed(s->say_at))
+	if (!mono_passed(store->warn_full_at))
 		return;
-	s->say_at = MONO_NEVER;
-	if (most != 0 && room < most)
+	store->warn_full_at = MONO_NEVER;
+	if (limit != 0 && room < limit)
 		warnx("%s: the queue is full (%" PRIu64 " of %" PRIu64
-		    " messages); waiting for room", s->o->path, most - room,
-		    most);
+		    " messages); waiting for room", store->options->path,
+		    limit - room, limit);
 	else
-		warnx("%s: the queue is full; waiting for room", s->o->path);
+		warnx("%s: the queue is full; waiting for room",
+		    store->options->path);
 }
 
 /* If this returns true, the caller frees stats->groups. */
@@ -154,309 +165,342 @@ has_only_dead_letters(struct queue *queue, struct queue_stats *stats)
 }
 
 /*
- * No consumer can make room in a queue that dead letters fill.  One look proves
- * nothing, because the last other message may have left since our last try.
- * On a server, dead letters take no room.
+ * No consumer can make room in a queue that dead letters fill.  Warn only if
+ * that state lasts, because the last other message may have left since our last
+ * push.  On a server, dead letters take no room.
  */
 static void
-say_clogged(struct store *s)
+warn_if_full_of_dead_letters(struct store *store)
 {
-	int64_t proof_ns = s->limits.max_bytes != 0 ? FREE_BYTES_NS : SAY_NS;
+	int64_t grace_ns = store->limits.max_bytes != 0 ?
+	    FREE_BYTES_NS : WARN_AFTER_NS;
 	struct queue_stats stats;
 
-	if (s->o->quiet || s->said_clogged || !queue_is_directory(s->o->path))
+	if (store->options->quiet || store->warned_of_dead ||
+	    !queue_is_directory(store->options->path))
 		return;
-	if (!has_only_dead_letters(s->q, &stats)) {
-		s->clogged_at = MONO_NEVER;
+	if (!has_only_dead_letters(store->queue, &stats)) {
+		store->warn_dead_at = MONO_NEVER;
 		return;
 	}
-	s->clogged_at = mono_earlier(s->clogged_at, mono_after(proof_ns));
-	if (mono_passed(s->clogged_at)) {
-		s->said_clogged = true;
+	store->warn_dead_at =
+	    mono_earlier(store->warn_dead_at, mono_after(grace_ns));
+	if (mono_passed(store->warn_dead_at)) {
+		store->warned_of_dead = true;
 		warnx("%s: dead letters fill the queue; waiting until they are "
-		    "requeued or removed", s->o->path);
+		    "requeued or removed", store->options->path);
 		for (size_t i = 0; i < stats.groups_cnt; i++)
-			queue_warn_dead(s->o->path, stats.groups[i].name,
-			    stats.groups[i].dead);
+			queue_warn_dead(store->options->path,
+			    stats.groups[i].name, stats.groups[i].dead);
 	}
 	free(stats.groups);
 }
 
-/* Push, if there is room for all that is going to follow. */
+/* Push the batch.  An atomic push begins only if all its messages fit. */
 static int
-try_push(struct store *s, struct queue_batch *b, int flags, bool first,
+try_push(struct store *store, struct queue_batch *batch, int flags, bool first,
     struct queue_pushed *pushed)
 {
 	int rc, errnum;
 
-	if (first && s->need > 0 && queue_room(s->q) < s->need) {
+	if (first && store->atomic_cnt > 0 &&
+	    queue_room(store->queue) < store->atomic_cnt) {
 		errno = EAGAIN;
 		return -1;
 	}
-	own_id_find(s, b);
-	rc = queue_push(s->q, b, flags, pushed, s->seqs);
+	self_push_find_own_id(store, batch);
+	rc = queue_push(store->queue, batch, flags, pushed, store->seqs);
 	errnum = errno;
 	if (rc == 0)
-		own_id_note(s, pushed);
-	surprise_check_discards(s, pushed);
+		self_push_note_duplicate(store, pushed);
+	usage_check_discards(store, pushed);
 	errno = errnum;
 	return rc;
 }
 
-/* Is it worth waiting, or trying with fewer messages? */
+/* Could the failed push succeed after a wait, or with fewer messages? */
 static bool
-no_room(const struct store *s, const struct queue_batch *b, bool first,
-    int errnum)
+is_lack_of_room(const struct store *store, const struct queue_batch *batch,
+    bool first, int errnum)
 {
 	if (errnum == EAGAIN)
 		return true;
 	/*
-	 * More than the limits allow can be stored in parts; an atomic push
-	 * that began may have lost its room to another producer.
+	 * A batch that exceeds the limits can be stored in parts.  An atomic
+	 * push that has begun may have lost its room to another producer.
 	 */
-	return errnum == EMSGSIZE && (s->o->atomic ? !first : b->count > 1);
+	return errnum == EMSGSIZE &&
+	    (store->options->atomic ? !first : batch->count > 1);
 }
 
 static struct mono
-choose_lock_deadline(const struct options *o)
+choose_lock_deadline(const struct options *options)
 {
-	if (o->wait_ns < 0)
+	if (options->wait_ns < 0)
 		return MONO_NEVER;
-	return mono_after(MAX(o->wait_ns, PATIENCE_NS));
+	return mono_after(MAX(options->wait_ns, LOCK_WAIT_MIN_NS));
 }
 
 int
-store_push(struct store *s, struct queue_batch *b, int flags, bool first,
-    struct queue_pushed *pushed, struct failure *f)
+store_push(struct store *store, struct queue_batch *batch, int flags,
+    bool first, struct queue_pushed *pushed, struct failure *failure)
 {
-	struct mono deadline = choose_lock_deadline(s->o);
+	struct mono deadline = choose_lock_deadline(store->options);
 
 	*pushed = (struct queue_pushed){ 0 };
-	if (s->o->nosync)
+	if (store->options->nosync)
 		flags |= QUEUE_PUSH_NOSYNC;
-	if (s->o->resume)
+	if (store->options->resume)
 		flags |= QUEUE_PUSH_RESUME;
-	else if (s->o->json && s->o->id_field.kind == FIELD_NONE)
+	else if (store->options->json &&
+	    store->options->id_field.kind == FIELD_NONE)
 		flags |= QUEUE_PUSH_MOVED;
 	if ((flags & QUEUE_PUSH_MOVED) != 0 && confirm_is_wanted())
 		flags |= QUEUE_PUSH_CHAINED;
 	if (maker_has_undated_ids())
 		flags |= QUEUE_PUSH_UNDATED;
-	if (queue_batch_has_ids(b) && announce_ids(s->o, deadline, f) == -1)
+	if (queue_batch_has_ids(batch) &&
+	    notify_parent_of_ids(store->options, deadline, failure) == -1)
 		return -1;
-	queue_patience(s->q, deadline);
+	queue_patience(store->queue, deadline);
 	for (;;) {
-		/* Then looked: room that appears later ends store_wait(). */
-		if (s->waiting && queue_arm(s->q) == -1)
-			return fail_queue(s, errno, f);
-		if (try_push(s, b, flags, first, pushed) == 0)
+		/*
+		 * Arm before the push, so that store_wait_for_room() cannot
+		 * miss room that appears after it.
+		 */
+		if (store->waiting && queue_arm(store->queue) == -1)
+			return fail_with_queue_error(store, errno, failure);
+		if (try_push(store, batch, flags, first, pushed) == 0)
 			return 0;
-		if (!no_room(s, b, first, errno)) {
-			if (pushed->done > 0 || pushed->beyond > s->beyond)
-				s->beyond = pushed->beyond;
-			return fail_queue(s, errno, f);
+		if (!is_lack_of_room(store, batch, first, errno)) {
+			if (pushed->done > 0 || pushed->beyond > store->beyond)
+				store->beyond = pushed->beyond;
+			return fail_with_queue_error(store, errno, failure);
 		}
+		/* Progress restarts the time limit. */
 		if (pushed->done > 0)
-			say_waiting(s, false);	/* a new wait */
-		if (s->waiting)
+			set_waiting(store, false);
+		if (store->waiting)
 			return 1;
-		say_waiting(s, true);
+		set_waiting(store, true);
 		if (pushed->done > 0)
 			return 1;
 	}
 }
 
 int
-store_wait(struct store *s, struct failure *f)
+store_wait_for_room(struct store *store, struct failure *failure)
 {
-	int rc = s->o->nameless ? nameless_make_room(s) : 0;
+	int rc = store->options->nameless ? nameless_make_room(store) : 0;
 
 	if (rc == -1)
-		return fail_queue(s, errno, f);
+		return fail_with_queue_error(store, errno, failure);
 	if (rc == 1)
 		return 0;
-	if (qpush_signal() != 0)
-		return fail_queue(s, EAGAIN, f);
-	say_full(s);
-	say_clogged(s);
-	show_refusal(s);
-	if (queue_wait(s->q, 0, nameless_fd(), s->deadline) == 0)
+	if (qpush_caught_signal() != 0)
+		return fail_with_queue_error(store, EAGAIN, failure);
+	warn_if_still_full(store);
+	warn_if_full_of_dead_letters(store);
+	publish_queue_full(store);
+	if (queue_wait(store->queue, 0, nameless_qpop_fd(),
+	    store->deadline) == 0)
 		return 0;
+	/* The next call handles the signal, or the end of qpop. */
 	if (errno == EINTR || errno == EPIPE)
-		return 0;		/* looked at above */
-	return fail_queue(s, errno == ETIMEDOUT ? EAGAIN : errno, f);
+		return 0;
+	return fail_with_queue_error(store, errno == ETIMEDOUT ? EAGAIN : errno,
+	    failure);
 }
 
-/* So many more are stored, and their numbers known. */
+/* Count newly stored messages, confirm them to qpop, and obey --print-seq. */
 static int
-count_stored(struct store *s, const struct queue_pushed *pushed,
-    uint64_t count, struct failure *f)
+record_stored(struct store *store, const struct queue_pushed *pushed,
+    uint64_t count, struct failure *failure)
 {
-	s->stored += count;
-	confirm_show_stored(s->stored);
-	/* Of an atomic push in parts the last one speaks for itself only. */
-	if (s->need == 0)
-		s->duplicates += count - pushed->stored;
-	surprise_check_ids(s);
-	own_id_report(s);
-	if (!s->o->print_seq)
+	store->stored += count;
+	confirm_show_stored(store->stored);
+	/*
+	 * After an atomic push of several batches, pushed->stored covers only
+	 * the last batch.
+	 */
+	if (store->atomic_cnt == 0)
+		store->duplicates += count - pushed->stored;
+	usage_check_ids(store);
+	self_push_warn(store);
+	if (!store->options->print_seq)
 		return 0;
 	progress_erase();
 	for (uint64_t i = 0; i < count; i++)
-		printf("%" PRIu64 "\n", s->seqs == NULL ? pushed->seq + i :
-		    s->seqs[i]);
+		printf("%" PRIu64 "\n", store->seqs == NULL ? pushed->seq + i :
+		    store->seqs[i]);
 	if (fflush(stdout) == EOF)
-		return fail(f, EX_IOERR, "stdout: %s",
+		return fail(failure, EX_IOERR, "stdout: %s",
 		    strerror(errno));
 	return 0;
 }
 
 static int
-commit(struct store *s, const struct queue_pushed *pushed, uint64_t count,
-    struct failure *f)
+sync_and_record(struct store *store, const struct queue_pushed *pushed,
+    uint64_t count, struct failure *failure)
 {
-	if (!s->o->nosync && queue_push_commit(s->q, pushed) == -1)
-		return fail_queue(s, errno, f);
-	return count_stored(s, pushed, count, f);
+	if (!store->options->nosync &&
+	    queue_push_commit(store->queue, pushed) == -1)
+		return fail_with_queue_error(store, errno, failure);
+	return record_stored(store, pushed, count, failure);
 }
 
 int
-store_commit(struct store *s, const struct queue_pushed *pushed,
-    uint64_t count, struct failure *f)
+store_commit(struct store *store, const struct queue_pushed *pushed,
+    uint64_t count, struct failure *failure)
 {
-	say_waiting(s, false);
-	return commit(s, pushed, count, f);
+	set_waiting(store, false);
+	return sync_and_record(store, pushed, count, failure);
 }
 
 /*
- * Have on stable storage, and count, what was left for later; also in the middle
- * of a wait for room, which goes on.
+ * Sync and count the messages whose commit was deferred.  This does not end a
+ * wait for room.
  */
 static int
-settle_owed(struct store *s, struct failure *f)
+commit_unsynced(struct store *store, struct failure *failure)
 {
-	struct queue_pushed owed = s->owed;
-	uint64_t cnt = s->owed_cnt;
+	struct queue_pushed unsynced = store->unsynced;
+	uint64_t cnt = store->unsynced_cnt;
 
-	s->owed_cnt = 0;
-	s->owed_batches = 0;
-	return cnt == 0 ? 0 : commit(s, &owed, cnt, f);
+	store->unsynced_cnt = 0;
+	store->unsynced_batches = 0;
+	return cnt == 0 ? 0 : sync_and_record(store, &unsynced, cnt, failure);
 }
 
 /*
- * So many messages were appended.  One sync covers all before it, so it waits for
- * batches that are there already, while the disk begins to write the first ones.
+ * Commit count appended messages, or defer that if another batch is ready.  One
+ * sync then covers several batches, while the disk begins to write the first.
  */
 static int
-owe(struct store *s, const struct queue_pushed *pushed, uint64_t count,
-    bool more, struct failure *f)
+commit_or_defer(struct store *store, const struct queue_pushed *pushed,
+    uint64_t count, bool more, struct failure *failure)
 {
-	struct queue_pushed *owed = &s->owed;
+	struct queue_pushed *unsynced = &store->unsynced;
 
-	say_waiting(s, false);
-	if (s->owed_cnt == 0) {
-		*owed = *pushed;
-	} else {		/* lost_gen stays: it says what was lost since */
-		owed->stored += pushed->stored;
-		if (owed->end < pushed->end)
-			owed->end = pushed->end;
+	set_waiting(store, false);
+	if (store->unsynced_cnt == 0) {
+		*unsynced = *pushed;
+	} else {
+		/* Keep the first lost_gen, to detect any loss since then. */
+		unsynced->stored += pushed->stored;
+		if (unsynced->end < pushed->end)
+			unsynced->end = pushed->end;
 	}
-	s->owed_cnt += count;
-	if (more && ++s->owed_batches < BATCHES_MAX && !s->o->print_seq)
+	store->unsynced_cnt += count;
+	if (more && ++store->unsynced_batches < BATCHES_MAX &&
+	    !store->options->print_seq)
 		return 0;
-	return settle_owed(s, f);
+	return commit_unsynced(store, failure);
 }
 
 /*
- * Of so many messages that found no room, how many to try instead; 0: wait.
- * Room for messages is known; in bytes, or of a key, it is found by halving.
- * One with an id may be there already, and then needs none.
+ * After count messages did not fit, return how many to try next, or 0 to wait.
+ * The room under max-messages is known; under other limits it is found by
+ * halving.  A message with an id is tried even in a full queue, because a
+ * duplicate needs no room.
  */
 static uint32_t
-fitting(struct store *s, uint32_t count)
+choose_smaller_count(struct store *store, uint32_t count)
 {
-	uint64_t room = queue_room(s->q);
+	uint64_t room = queue_room(store->queue);
 
-	if (room == 0 && count > 1 && may_have_ids(s->o))
+	if (room == 0 && count > 1 && may_have_ids(store->options))
 		return 1;
 	return room < count ? (uint32_t)room : count / 2;
 }
 
-/* Store the first count messages of b, and remove them: 1 no room, 0, -1. */
+/*
+ * Store the first count messages, and remove them from the batch.  Return 0 on
+ * success, 1 if the queue has no room, and -1 on error.
+ */
 static int
-store_some(struct store *s, struct queue_batch *b, uint32_t count, bool more,
-    struct queue_batch *head, struct failure *f)
+store_first_messages(struct store *store, struct queue_batch *batch,
+    uint32_t count, bool more, struct queue_batch *head,
+    struct failure *failure)
 {
-	struct failure later;
+	struct failure ignored;
 	struct queue_pushed pushed;
-	struct queue_batch *all = count == b->count ? b : head;
+	struct queue_batch *part = count == batch->count ? batch : head;
 	int rc;
 
-	if (all == head && queue_batch_head(b, count, head) == -1)
-		return fail_errno(f, "cannot buffer the messages", errno);
-	rc = store_push(s, all, 0, true, &pushed, f);
-	if (rc == 0 || pushed.done > 0 || pushed.beyond > s->beyond)
-		s->beyond = pushed.beyond;
-	/* Nobody can make room for messages that nobody sees yet. */
-	if (rc != 0 && settle_owed(s, rc == 1 ? f : &later) == -1)
+	if (part == head && queue_batch_head(batch, count, head) == -1)
+		return fail_errno(failure, "cannot buffer the messages", errno);
+	rc = store_push(store, part, 0, true, &pushed, failure);
+	if (rc == 0 || pushed.done > 0 || pushed.beyond > store->beyond)
+		store->beyond = pushed.beyond;
+	/*
+	 * Commit before waiting: consumers can only make room by taking
+	 * messages that they see.
+	 */
+	if (rc != 0 &&
+	    commit_unsynced(store, rc == 1 ? failure : &ignored) == -1)
 		return -1;
 	if (rc == 0)
-		rc = owe(s, &pushed, count, more, f);
+		rc = commit_or_defer(store, &pushed, count, more, failure);
 	else if (pushed.done > 0) {
-		if (count_stored(s, &pushed, pushed.done, f) == -1)
+		if (record_stored(store, &pushed, pushed.done, failure) == -1)
 			return -1;
-		queue_batch_drop(b, (uint32_t)pushed.done);
+		queue_batch_drop(batch, (uint32_t)pushed.done);
 	}
 	if (rc == 0)
-		queue_batch_drop(b, count);
+		queue_batch_drop(batch, count);
 	return rc;
 }
 
 int
-store_batch(struct store *s, struct queue_batch *b, bool more,
-    struct failure *f)
+store_batch(struct store *store, struct queue_batch *batch, bool more,
+    struct failure *failure)
 {
 	struct queue_batch head;
-	uint32_t fits = b->count;
+	uint32_t fits = batch->count;
 	int rc = 0;
 
 	queue_batch_init(&head);
-	if (make_seqs(s, b->count, f) == -1)
+	if (reserve_seqs(store, batch->count, failure) == -1)
 		return -1;
-	while (b->count > 0) {
-		rc = store_some(s, b, fits, more, &head, f);
+	while (batch->count > 0) {
+		rc = store_first_messages(store, batch, fits, more, &head,
+		    failure);
 		if (rc == 1) {
-			fits = fitting(s, fits < b->count ? fits : b->count);
+			fits = choose_smaller_count(store,
+			    fits < batch->count ? fits : batch->count);
 			if (fits > 0)
 				continue;
-			rc = store_wait(s, f);
+			rc = store_wait_for_room(store, failure);
 		}
 		if (rc == -1)
 			break;
-		fits = b->count;
+		fits = batch->count;
 	}
-	say_waiting(s, false);
+	set_waiting(store, false);
 	queue_batch_release(&head);
-	queue_limits(s->q, &s->limits);
+	queue_limits(store->queue, &store->limits);
 	return rc;
 }
 
 int
-store_whole(struct store *s, struct queue_batch *b, struct failure *f)
+store_batch_atomically(struct store *store, struct queue_batch *batch,
+    struct failure *failure)
 {
 	struct queue_pushed pushed;
-	uint32_t count = b->count;
+	uint32_t count = batch->count;
 	int rc;
 
-	if (make_seqs(s, count, f) == -1)
+	if (reserve_seqs(store, count, failure) == -1)
 		return -1;
 	do {
-		rc = store_push(s, b, QUEUE_PUSH_WHOLE, true, &pushed, f);
-		if (rc == 1 && store_wait(s, f) == -1)
+		rc = store_push(store, batch, QUEUE_PUSH_WHOLE, true, &pushed,
+		    failure);
+		if (rc == 1 && store_wait_for_room(store, failure) == -1)
 			rc = -1;
 	} while (rc == 1);
 	if (rc == 0)
-		rc = store_commit(s, &pushed, count, f);
-	say_waiting(s, false);
+		rc = store_commit(store, &pushed, count, failure);
+	set_waiting(store, false);
 	return rc;
 }

@@ -44,7 +44,7 @@ is_option(const struct opt_set *set, const char *word)
 	return true;
 }
 
-/* Returns NULL if there is none. */
+/* Return the first word that is an option of qpush, or NULL. */
 static const char *
 find_option(const struct opt_set *set, char *const words[])
 {
@@ -86,7 +86,7 @@ check_unknown_options(const struct opt_set *set, char *const messages[])
 }
 
 void
-surprise_check_operands(const struct opt_set *set, char *const operands[])
+usage_check_operands(const struct opt_set *set, char *const operands[])
 {
 	char *const *before = operands - 1, *const *messages = operands + 1;
 	const char *option;
@@ -99,7 +99,10 @@ surprise_check_operands(const struct opt_set *set, char *const operands[])
 		check_ignored_input(set, messages);
 		return;
 	}
-	/* A script's "$message" may be anything: only a terminal is told. */
+	/*
+	 * A script's "$message" may look like an option, so opt_hint() warns
+	 * only at a terminal.
+	 */
 	opt_hint(set, operands);
 	option = find_option(set, messages + 1);
 	if (option != NULL && strcmp(messages[0], "--") != 0)
@@ -108,55 +111,59 @@ surprise_check_operands(const struct opt_set *set, char *const operands[])
 }
 
 static bool
-is_key_the_id(const struct options *o)
+is_key_the_id(const struct options *options)
 {
 	unsigned char delimiter;
 
-	if (o->key_delim == NULL || o->id_field.number != 1)
+	if (options->key_delim == NULL || options->id_field.number != 1)
 		return false;
-	delimiter = (unsigned char)o->key_delim[0];
-	if (o->id_field.blanks)
-		return isblank(delimiter) ||
-		    isblank((unsigned char)o->key_delim[o->key_delim_len - 1]);
-	return o->id_field.sep == delimiter;
+	delimiter = (unsigned char)options->key_delim[0];
+	if (options->id_field.blanks)
+		return isblank(delimiter) || isblank(
+		    (unsigned char)options->key_delim[options->key_delim_len -
+		    1]);
+	return options->id_field.sep == delimiter;
 }
 
 void
-surprise_check_ids(const struct store *s)
+usage_check_ids(const struct store *store)
 {
 	static bool warned_of_key, warned_of_window;
-	const struct options *o = s->o;
-	uint64_t window = s->limits.dedup_count;
+	const struct options *options = store->options;
+	uint64_t window = store->limits.dedup_count;
 
-	if (o->quiet || o->id_field.kind == FIELD_NONE)
+	if (options->quiet || options->id_field.kind == FIELD_NONE)
 		return;
-	if (!warned_of_key && s->duplicates > 0 && is_key_the_id(o)) {
+	if (!warned_of_key && store->duplicates > 0 && is_key_the_id(options)) {
 		warned_of_key = true;
 		warnx("-I counts the key of -K as field 1, so later messages "
 		    "of a key are discarded; the message begins at field 2");
 	}
-	/* Nobody pushes to the queue of a pipe a second time. */
-	if (warned_of_window || o->nameless || window == 0)
+	/* A temporary queue never gets the same input a second time. */
+	if (warned_of_window || options->nameless || window == 0)
 		return;
-	if (s->stored - s->duplicates > window) {
+	if (store->stored - store->duplicates > window) {
 		warned_of_window = true;
 		warnx("%s: the input has more ids than the queue remembers (%"
 		    PRIu64 "), so pushing it again would store it twice; raise "
-		    "dedup-count with qctl set", o->path, window);
+		    "dedup-count with qctl set", options->path, window);
 	}
 }
 
-/* qpop is told of most jobs that send their message back, but not of all. */
+/*
+ * Warn if the duplicate of a running job was discarded.  The job may have sent
+ * its own message back in a way that qpop could not detect.
+ */
 void
-surprise_check_discards(const struct store *s,
+usage_check_discards(const struct store *store,
     const struct queue_pushed *pushed)
 {
 	static bool warned;
 
-	if (warned || s->o->quiet || !pushed->has_running_original)
+	if (warned || store->options->quiet || !pushed->has_running_original)
 		return;
 	warned = true;
 	warnx("%s: discarded a duplicate of a running job, which is a loss if "
 	    "that job sent it; if duplicates are expected, add -I .id",
-	    s->o->path);
+	    store->options->path);
 }

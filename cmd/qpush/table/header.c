@@ -1,4 +1,4 @@
-/* header: see header.h. */
+/* header: match the column names of -F and -I against the cells of a row. */
 
 #include "header.h"
 
@@ -14,10 +14,13 @@ enum likeness { DIFFERENT, SAME_BUT_CASE, SAME };
 
 struct match {
 	enum likeness best;
-	size_t count;		/* This many cells are as good as the best. */
+	size_t count;		/* The number of cells that match this well. */
 };
 
-/* The user's locale must not decide which column is found. */
+/*
+ * Convert to upper case in a fixed locale, so that the user's locale cannot
+ * change which column is found.
+ */
 static wint_t
 fold_case(wint_t character)
 {

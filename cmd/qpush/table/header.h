@@ -14,14 +14,18 @@
 
 struct header {
 	unsigned char separator;
-	size_t width;			/* The row has this many cells, */
-	size_t filled;			/* and this many are not blank. */
-	size_t columns[HEADER_NAMES];	/* They count from 1; 0 is none. */
+	size_t width;			/* The number of cells in the row. */
+	size_t filled;		/* The number of cells that are not blank. */
+	/* The column of each name, counted from 1, or 0 if there is none. */
+	size_t columns[HEADER_NAMES];
 	const char *missing;		/* A name that no cell has, or NULL. */
 	const char *repeated;		/* A name of several cells, or NULL. */
 };
 
-/* Read a row without its line end.  A name may be NULL.  ENOMEM. */
+/*
+ * Find the named columns in a row that is given without its line end.  A name
+ * may be NULL.  Return 0, or -1 with ENOMEM.
+ */
 int	header_read(struct header *header, const unsigned char *row, size_t len,
 	    unsigned char separator, const char *const names[HEADER_NAMES]);
 

@@ -1,5 +1,5 @@
 /*
- * table: see table.h.
+ * table: split a CSV or TSV table into rows, and detect its header.
  *
  * Each leading row is read with every possible separator, until one reading has
  * the named columns.  That row is the header, and fixes the separator.  A wrong
@@ -50,7 +50,7 @@ measure_span(struct span span)
 	return (size_t)(span.end - span.start);
 }
 
-/* Return the first such byte, or the end. */
+/* Return the first occurrence of byte, or end if there is none. */
 static const unsigned char *
 find_byte(const unsigned char *at, const unsigned char *end, int byte)
 {
@@ -157,7 +157,7 @@ read_separator_line(struct table *table, struct span row)
 }
 
 static enum table_result
-refuse_headless(struct table *table)
+refuse_missing_header(struct table *table)
 {
 	const char *advice = "";
 
@@ -223,14 +223,14 @@ read_leading_row(struct table *table, struct span row)
 	}
 	table->titles++;
 	if (table->titles == TABLE_LEADING_MAX)
-		return refuse_headless(table);
+		return refuse_missing_header(table);
 	return TABLE_SKIPPED;
 }
 
 /* --- below the header ---------------------------------------------------- */
 
 static enum table_result
-refuse_misfit(struct table *table, const char *cause)
+refuse_mismatched_row(struct table *table, const char *cause)
 {
 	char sample[TABLE_SAMPLE_MAX];
 
@@ -240,8 +240,9 @@ refuse_misfit(struct table *table, const char *cause)
 }
 
 /*
- * A quote that was never closed reaches to the opening quote of a later row,
- * and so the text of that row's field follows it.
+ * Does the cell include later rows because a quote was never closed?  Such a
+ * quote seems to be closed by the opening quote of a later row, and is
+ * recognized by the text that follows that quote.
  */
 static bool
 has_swallowed_rows(const struct table *table, struct cell cell)
@@ -282,10 +283,11 @@ pick_cells(struct table *table, struct span row, unsigned char separator)
 	if (last_filled == 0)
 		return TABLE_SKIPPED;
 	if (last_filled > header->width && table->separator[0] == '\0')
-		return refuse_misfit(table, "the row seems to have several "
-		    "fields; if it has one, " NAME_SEPARATOR);
+		return refuse_mismatched_row(table, "the row seems to have "
+		    "several fields; if it has one, " NAME_SEPARATOR);
 	if (last_filled > header->width)
-		return refuse_misfit(table, "the row has too many fields");
+		return refuse_mismatched_row(table,
+		    "the row has too many fields");
 	for (size_t i = 0; i < HEADER_NAMES; i++)
 		if (header->columns[i] > width)
 			return refuse_row(table, "the row ends before the "
@@ -303,8 +305,8 @@ check_for_better_header(struct table *table, struct span row)
 	    table->header.separator, table->names) == -1)
 		return TABLE_NO_MEMORY;
 	if (other.missing == NULL && other.filled > table->header.filled)
-		return refuse_misfit(table, "this row looks like a header, "
-		    "too; if it is, remove the lines above it");
+		return refuse_mismatched_row(table, "this row looks like a "
+		    "header, too; if it is, remove the lines above it");
 	return TABLE_ROW;
 }
 
@@ -374,7 +376,7 @@ table_next(struct table *table, const unsigned char *data, size_t len, bool eof,
 
 	table->line = table->lines_read + 1;
 	if (len == 0 && eof && !has_header && table->titles > 0)
-		return refuse_headless(table);
+		return refuse_missing_header(table);
 	if (len == 0)
 		return TABLE_MORE;
 	if (table->line == 1 && begins_as_utf16(data, len))

@@ -1,5 +1,5 @@
 /*
- * table: the rows of a table with a header, as spreadsheets save it.
+ * table: read the rows of a CSV or TSV table that has a header.
  *
  * Source:  qpush(1), "Tables"; lib/field/cell.h for quotes.
  * Memory:  Rows and cells point into the caller's data.
@@ -16,7 +16,8 @@
 #include "lib/cli/frame.h"
 #include "lib/field/cell.h"
 
-#define TABLE_LEADING_MAX	30	/* The header is among so many rows. */
+/* The header must be among this many rows at the start. */
+#define TABLE_LEADING_MAX	30
 #define TABLE_SAMPLE_MAX	200
 
 enum table_result {
@@ -25,28 +26,32 @@ enum table_result {
 	TABLE_HEADER,
 	TABLE_HEADER_AGAIN,	/* Several files were concatenated. */
 	TABLE_SKIPPED,		/* The row is empty, or above the header. */
-	TABLE_BAD,		/* See the member "why". */
+	TABLE_BAD,		/* The input is invalid; table.why says why. */
 	TABLE_NO_MEMORY,
 };
 
 /* A table starts zeroed, except for the first three members. */
 struct table {
-	const char *names[HEADER_NAMES];	/* Some may be NULL. */
-	char separator[2];	/* If it is "", the input decides. */
-	size_t row_max;		/* No row may have more bytes. */
+	/* The names of the wanted columns; an entry may be NULL. */
+	const char *names[HEADER_NAMES];
+	char separator[2];	/* If this is "", the separator is detected. */
+	size_t row_max;		/* The longest allowed row, in bytes. */
 
-	/* These describe the last result. */
+	/* These members describe the last result of table_next(). */
 	uint64_t line;		/* The row begins in this line. */
 	struct cell cells[HEADER_NAMES];
-	unsigned int titles;	/* Rows above the header that are not empty. */
+	/* The number of rows above the header that are not empty. */
+	unsigned int titles;
 	char why[512];
 
-	/* These are private. */
-	unsigned char newline;	/* It is 0 until the first line has ended. */
+	/* The other members are private. */
+	/* The byte that ends a line, or 0 until the first line has ended. */
+	unsigned char newline;
 	uint64_t lines_read, rows_read;
 	struct header header;
-	struct buf header_text;	/* It is empty until the header is found. */
-	struct header likeliest;	/* The fullest row without the names. */
+	struct buf header_text;	/* This is empty until the header is found. */
+	/* For an error message: the leading row with the most filled cells. */
+	struct header likeliest;
 	char likeliest_text[TABLE_SAMPLE_MAX];
 };
 
