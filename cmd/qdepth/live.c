@@ -1,7 +1,4 @@
-/*
- * live: a picture of the queues on a terminal, drawn once a second over
- * the last one.
- */
+/* live: draw the charts of qdepth -f on a terminal, once a second. */
 
 #include <sys/ioctl.h>
 #include <sys/param.h>
@@ -21,68 +18,71 @@
 #include "lib/cli/column_escape.h"
 
 #define SAMPLES		60
-#define LEFT		24		/* columns before a sparkline */
-#define LEVELS		8
+#define LABEL_COLUMNS		24	/* The width of a sparkline's label. */
+#define LEVELS		8	/* A sparkline has this many heights. */
+#define USUAL_COLUMNS	80
 
 enum { LINE_DEPTH, LINE_IN, LINE_OUT, LINES };
 
 struct history {
-	double sample[LINES][SAMPLES];	/* the newest last */
+	double sample[LINES][SAMPLES];	/* The newest sample is the last. */
 	uint64_t pushed, finished;
 	struct mono at;
 	bool begun;
 };
 
 static struct {
-	struct history *of;		/* each queue */
-	size_t lines;			/* of the last picture */
+	struct history *histories;	/* There is one for each queue. */
+	size_t lines;			/* The height of the last drawing. */
 	sigset_t sigcont;
 	bool utf8, begun;
 } live;
 
 static size_t
-width(void)
+get_terminal_width(void)
 {
 	struct winsize ws;
 
 	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &ws) == -1 || ws.ws_col == 0)
-		return 80;
+		return USUAL_COLUMNS;
 	return ws.ws_col;
 }
 
 /* A count falls after a requeue, or when the queue was created again. */
 static double
-count_rise(uint64_t before, uint64_t after)
+measure_increase(uint64_t before, uint64_t after)
 {
 	return after > before ? (double)(after - before) : 0;
 }
 
 static void
-add_sample(struct history *h, const struct view *v)
+add_sample(struct history *history, const struct view *view)
 {
 	struct mono now = mono_now();
-	double secs = (double)(now.ns - h->at.ns) / 1e9;
-	double in = v->st.push_rate, out = v->st.finish_rate;
+	double secs = (double)(now.ns - history->at.ns) / 1e9;
+	double in = view->stats.push_rate, out = view->stats.finish_rate;
 
-	if (h->begun && secs > 0) {
-		in = count_rise(h->pushed, v->st.pushed) / secs;
-		out = count_rise(h->finished, v->st.finished) / secs;
+	if (history->begun && secs > 0) {
+		in = measure_increase(history->pushed, view->stats.pushed) /
+		    secs;
+		out = measure_increase(history->finished,
+		    view->stats.finished) / secs;
 	}
 	for (size_t i = 0; i < LINES; i++)
-		memmove(&h->sample[i][0], &h->sample[i][1],
-		    (SAMPLES - 1) * sizeof(h->sample[i][0]));
-	h->sample[LINE_DEPTH][SAMPLES - 1] = (double)v->number;
-	h->sample[LINE_IN][SAMPLES - 1] = in;
-	h->sample[LINE_OUT][SAMPLES - 1] = out;
-	h->pushed = v->st.pushed;
-	h->finished = v->st.finished;
-	h->at = now;
-	h->begun = true;
+		memmove(&history->sample[i][0], &history->sample[i][1],
+		    (SAMPLES - 1) * sizeof(history->sample[i][0]));
+	history->sample[LINE_DEPTH][SAMPLES - 1] = (double)view->number;
+	history->sample[LINE_IN][SAMPLES - 1] = in;
+	history->sample[LINE_OUT][SAMPLES - 1] = out;
+	history->pushed = view->stats.pushed;
+	history->finished = view->stats.finished;
+	history->at = now;
+	history->begun = true;
 }
 
-/* The last samples that fit, from 0 to the largest of them. */
+/* Draw the newest samples that fit, scaled from 0 to the largest of them. */
 static int
-sparkline(struct buf *out, const double *sample, size_t columns)
+draw_sparkline(struct buf *out, const double *sample, size_t columns)
 {
 	static const char *const blocks[] = { "▁", "▂", "▃", "▄", "▅", "▆",
 	    "▇", "█" };
@@ -107,17 +107,17 @@ sparkline(struct buf *out, const double *sample, size_t columns)
 }
 
 static int
-line_end(struct buf *out)
+end_line(struct buf *out)
 {
 	live.lines++;
 	return buf_put_str(out, "\033[K\n");
 }
 
-/* Begin a line with the text, cut to the terminal. */
+/* Begin a line with the text, cut to the width of the terminal. */
 static int
-line_begin(struct buf *out, const char *text)
+begin_line(struct buf *out, const char *text)
 {
-	size_t len_max = out->len + width() - 1;
+	size_t len_max = out->len + get_terminal_width() - 1;
 	int rc = column_put(out, text, strlen(text), false);
 
 	out->len = MIN(out->len, len_max);
@@ -125,15 +125,15 @@ line_begin(struct buf *out, const char *text)
 }
 
 static int
-line_text(struct buf *out, const char *text)
+draw_text_line(struct buf *out, const char *text)
 {
-	int rc = line_begin(out, text);
+	int rc = begin_line(out, text);
 
-	return rc | line_end(out);
+	return rc | end_line(out);
 }
 
 static int
-line_spark(struct buf *out, const char *what, double now, const char *unit,
+draw_chart_line(struct buf *out, const char *what, double now, const char *unit,
     const double *sample)
 {
 	char number[32], label[64];
@@ -141,41 +141,44 @@ line_spark(struct buf *out, const char *what, double now, const char *unit,
 
 	snprintf(number, sizeof(number), "%.0f%s", now, unit);
 	snprintf(label, sizeof(label), "  %-6s%14s  ", what, number);
-	rc = line_begin(out, label);
-	rc |= sparkline(out, sample, MAX(width() - 1, LEFT) - LEFT);
-	return rc | line_end(out);
+	rc = begin_line(out, label);
+	rc |= draw_sparkline(out, sample,
+	    MAX(get_terminal_width() - 1, LABEL_COLUMNS) - LABEL_COLUMNS);
+	return rc | end_line(out);
 }
 
 static int
-line_states(struct buf *out, const struct view *v)
+draw_group_states(struct buf *out, const struct view *view)
 {
 	char text[256], age[24], delayed[24] = "or";
 	int rc = 0;
 
-	for (size_t i = 0; i < v->st.groups_cnt; i++) {
-		const struct queue_group_stats *g = &v->st.groups[i];
+	for (size_t i = 0; i < view->stats.groups_cnt; i++) {
+		const struct queue_group_stats *group = &view->stats.groups[i];
 
-		if (!view_wants(v, g))
+		if (!view_includes_group(view, group))
 			continue;
-		if (!v->st.remote)
-			snprintf(delayed, sizeof(delayed), "%" PRIu64, g->delayed);
+		if (!view->stats.remote)
+			snprintf(delayed, sizeof(delayed), "%" PRIu64,
+			    group->delayed);
 		snprintf(text, sizeof(text), "  %s: %" PRIu64 " ready, %" PRIu64
-		    " in flight, %s delayed, %" PRIu64 " dead, "
-		    "oldest %s", g->name, g->ready, g->in_flight, delayed,
-		    g->dead, g->oldest_ns == 0 ? "-" :
-		    num_format_duration(view_age_ns(g->oldest_ns), age,
+		    " in flight, %s delayed, %" PRIu64 " dead, oldest %s",
+		    group->name, group->ready, group->in_flight, delayed,
+		    group->dead, group->oldest_ns == 0 ? "-" :
+		    num_format_duration(view_age_ns(group->oldest_ns), age,
 		    sizeof(age)));
-		rc |= line_text(out, text);
+		rc |= draw_text_line(out, text);
 	}
 	return rc;
 }
 
 static int
-draw(struct buf *out, const struct view *v, const struct history *h)
+draw_queue(struct buf *out, const struct view *view,
+    const struct history *history)
 {
-	double in = h->sample[LINE_IN][SAMPLES - 1],
-	    done = h->sample[LINE_OUT][SAMPLES - 1],
-	    secs = view_drain(&v->st);
+	double in = history->sample[LINE_IN][SAMPLES - 1],
+	    done = history->sample[LINE_OUT][SAMPLES - 1],
+	    secs = view_drain_seconds(&view->stats);
 	char text[256], drain[24] = "never";
 	int rc;
 
@@ -183,14 +186,15 @@ draw(struct buf *out, const struct view *v, const struct history *h)
 		num_format_duration((int64_t)(secs * 1e9), drain,
 		    sizeof(drain));
 	snprintf(text, sizeof(text), "%s: drained in: %s, consumers: %u, "
-	    "waiting producers: %u", v->path, drain, v->st.consumers,
-	    v->st.producers_waiting);
-	rc = line_text(out, v->st.remote ? v->path : text);
-	rc |= line_spark(out, "depth", (double)v->number, "",
-	    h->sample[LINE_DEPTH]);
-	rc |= line_spark(out, "in", in, "/s", h->sample[LINE_IN]);
-	rc |= line_spark(out, "out", done, "/s", h->sample[LINE_OUT]);
-	return rc | line_states(out, v);
+	    "waiting producers: %u", view->path, drain, view->stats.consumers,
+	    view->stats.producers_waiting);
+	rc = draw_text_line(out, view->stats.remote ? view->path : text);
+	rc |= draw_chart_line(out, "depth", (double)view->number, "",
+	    history->sample[LINE_DEPTH]);
+	rc |= draw_chart_line(out, "in", in, "/s", history->sample[LINE_IN]);
+	rc |=
+	    draw_chart_line(out, "out", done, "/s", history->sample[LINE_OUT]);
+	return rc | draw_group_states(out, view);
 }
 
 void
@@ -210,26 +214,30 @@ was_stopped(void)
 }
 
 int
-live_draw(struct buf *out, const struct view *v, size_t cnt)
+live_draw(struct buf *out, const struct view *views, size_t cnt)
 {
 	int rc = 0;
 
 	if (!live.begun) {
-		if ((live.of = calloc(cnt, sizeof(*live.of))) == NULL)
+		if ((live.histories = calloc(cnt,
+		    sizeof(*live.histories))) == NULL)
 			return -1;
 		live.begun = true;
 		setlocale(LC_CTYPE, "");
 		live.utf8 = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
 	}
-	/* After ^Z, the shell has written below the last picture. */
+	/*
+	 * Move up to overwrite the last drawing, unless the shell has written
+	 * below it after ^Z.
+	 */
 	if (!was_stopped() && live.lines > 0)
 		rc |= buf_printf(out, "\033[%zuA", live.lines);
 	live.lines = 0;
 	for (size_t i = 0; i < cnt; i++) {
-		if (v[i].bad)
+		if (views[i].has_failed)
 			continue;
-		add_sample(&live.of[i], &v[i]);
-		rc |= draw(out, &v[i], &live.of[i]);
+		add_sample(&live.histories[i], &views[i]);
+		rc |= draw_queue(out, &views[i], &live.histories[i]);
 	}
 	rc |= buf_put_str(out, "\033[J");
 	if (rc != 0)
@@ -240,6 +248,6 @@ live_draw(struct buf *out, const struct view *v, size_t cnt)
 void
 live_release(void)
 {
-	free(live.of);
-	live.of = NULL;
+	free(live.histories);
+	live.histories = NULL;
 }

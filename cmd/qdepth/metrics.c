@@ -6,17 +6,18 @@
 #include "qdepth.h"
 #include "lib/base/utf8.h"
 
-/* A metric of a queue, or of its groups in one state. */
+/* A metric has one value for each queue, or one for each consumer group. */
 struct metric {
 	const char *name, *type, *help;
-	double (*of_queue)(const struct view *v);
+	double (*of_queue)(const struct view *view);
 	double (*of_group)(const struct queue_group_stats *g);
-	const char *label;		/* e.g. state="ready" */
+	/* An extra label such as state="ready", or NULL. */
+	const char *label;
 };
 
 #define OF_QUEUE(name, expr)						\
 	static double							\
-	name(const struct view *v)					\
+	name(const struct view *view)					\
 	{								\
 		return (double)(expr);					\
 	}
@@ -27,16 +28,16 @@ struct metric {
 		return (double)(expr);					\
 	}
 
-OF_QUEUE(q_depth, v->st.depth)
-OF_QUEUE(q_damaged, v->st.damaged)
-OF_QUEUE(q_pushed, v->st.pushed)
-OF_QUEUE(q_finished, v->st.finished)
-OF_QUEUE(q_consumers, v->st.consumers)
-OF_QUEUE(q_waiting, v->st.producers_waiting)
-OF_QUEUE(q_live, v->st.live_bytes)
-OF_QUEUE(q_disk, v->st.disk_bytes)
-OF_QUEUE(q_drain, view_drain(&v->st))
-OF_QUEUE(q_paused, v->paused)
+OF_QUEUE(q_depth, view->stats.depth)
+OF_QUEUE(q_damaged, view->stats.damaged)
+OF_QUEUE(q_pushed, view->stats.pushed)
+OF_QUEUE(q_finished, view->stats.finished)
+OF_QUEUE(q_consumers, view->stats.consumers)
+OF_QUEUE(q_waiting, view->stats.producers_waiting)
+OF_QUEUE(q_live, view->stats.live_bytes)
+OF_QUEUE(q_disk, view->stats.disk_bytes)
+OF_QUEUE(q_drain, view_drain_seconds(&view->stats))
+OF_QUEUE(q_paused, view->paused)
 OF_GROUP(g_ready, g->ready)
 OF_GROUP(g_in_flight, g->in_flight)
 OF_GROUP(g_delayed, g->delayed)
@@ -87,9 +88,12 @@ static const struct metric metrics[] = {
 	{ BYTES, q_disk, NULL, "kind=\"disk\"" },
 };
 
-/* For a byte that is no UTF-8, Prometheus would refuse the whole text. */
+/*
+ * Append name="value".  Bytes that are not UTF-8 are escaped, because
+ * Prometheus would otherwise refuse the whole text.
+ */
 static int
-prom_label(struct buf *out, const char *name, const char *value)
+put_label(struct buf *out, const char *name, const char *value)
 {
 	size_t left = strlen(value), len;
 	int rc = buf_printf(out, "%s=\"", name);
@@ -111,50 +115,56 @@ prom_label(struct buf *out, const char *name, const char *value)
 }
 
 static int
-prom_sample(struct buf *out, const struct metric *m, const char *path,
+put_sample(struct buf *out, const struct metric *metric, const char *path,
     const char *group, double value)
 {
-	int rc = buf_printf(out, "%s{", m->name);
+	int rc = buf_printf(out, "%s{", metric->name);
 
-	rc |= prom_label(out, "queue", path);
+	rc |= put_label(out, "queue", path);
 	if (group != NULL) {
 		rc |= buf_put_byte(out, ',');
-		rc |= prom_label(out, "group", group);
+		rc |= put_label(out, "group", group);
 	}
-	if (m->label != NULL)
-		rc |= buf_printf(out, ",%s", m->label);
-	/* Whole numbers as such, times to the millisecond. */
+	if (metric->label != NULL)
+		rc |= buf_printf(out, ",%s", metric->label);
+	/*
+	 * Print whole numbers without decimals, and times to the millisecond.
+	 */
 	return rc | buf_printf(out, "} %.*f\n", value == trunc(value) ? 0 : 3,
 	    value);
 }
 
 int
-metrics_show(struct buf *out, const struct view *v, size_t cnt)
+format_prometheus(struct buf *out, const struct view *views, size_t cnt)
 {
 	const char *last = "";
 	int rc = 0;
 
 	for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++) {
-		const struct metric *m = &metrics[i];
+		const struct metric *metric = &metrics[i];
 
-		if (strcmp(m->name, last) != 0)
+		if (strcmp(metric->name, last) != 0)
 			rc |= buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n",
-			    m->name, m->help, m->name, m->type);
-		last = m->name;
+			    metric->name, metric->help, metric->name,
+			    metric->type);
+		last = metric->name;
 		for (size_t j = 0; j < cnt; j++) {
-			const struct queue_stats *st = &v[j].st;
+			const struct queue_stats *stats = &views[j].stats;
 
-			if (v[j].bad)
+			if (views[j].has_failed)
 				continue;
-			if (m->of_queue != NULL)
-				rc |= prom_sample(out, m, v[j].path, NULL,
-				    m->of_queue(&v[j]));
-			for (size_t k = 0; m->of_group != NULL &&
-			    k < st->groups_cnt; k++)
-				if (view_wants(&v[j], &st->groups[k]))
-					rc |= prom_sample(out, m, v[j].path,
-					    st->groups[k].name,
-					    m->of_group(&st->groups[k]));
+			if (metric->of_queue != NULL)
+				rc |= put_sample(out, metric, views[j].path,
+				    NULL, metric->of_queue(&views[j]));
+			for (size_t k = 0; metric->of_group != NULL &&
+			    k < stats->groups_cnt; k++)
+				if (view_includes_group(&views[j],
+				    &stats->groups[k]))
+					rc |= put_sample(out, metric,
+					    views[j].path,
+					    stats->groups[k].name,
+					    metric->of_group(
+					    &stats->groups[k]));
 		}
 	}
 	return rc;

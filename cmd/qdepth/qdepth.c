@@ -1,4 +1,4 @@
-/* qdepth: how many messages a queue holds; see qdepth(1). */
+/* qdepth: print how many messages a queue holds; see qdepth(1). */
 
 #include <err.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static const struct opt_set set = {
 /* --- options ------------------------------------------------------------- */
 
 static enum queue_state
-state_option(const char *text)
+parse_state(const char *text)
 {
 	static const struct {
 		const char *name;
@@ -79,81 +79,83 @@ state_option(const char *text)
 }
 
 static void
-form_option(struct options *o, enum form form)
+set_format(struct options *opts, enum format format)
 {
-	if (o->form != FORM_NUMBER && o->form != form)
+	if (opts->format != FORMAT_NUMBER && opts->format != format)
 		errx(EX_USAGE, "use only one of -a, -J and -o");
-	o->form = form;
+	opts->format = format;
 }
 
 static void
-one_option(struct options *o, int ch)
+apply_option(struct options *opts, int ch)
 {
 	switch (ch) {
 	case 'A':
-		o->age_ns = opt_duration(0);
+		opts->age_ns = opt_duration(0);
 		break;
 	case 'a':
-		form_option(o, FORM_TABLE);
+		set_format(opts, FORMAT_TABLE);
 		break;
 	case 'f':
-		o->follow = true;
+		opts->follow = true;
 		break;
 	case 'g':
-		o->group = optarg;
+		opts->group = optarg;
 		break;
 	case 'J':
-		form_option(o, FORM_JSON);
+		set_format(opts, FORMAT_JSON);
 		break;
 	case 'o':
 		if (strcmp(optarg, "prom") != 0)
 			opt_refuse("the only output format is prom "
 			    "(Prometheus)");
-		form_option(o, FORM_PROM);
+		set_format(opts, FORMAT_PROMETHEUS);
 		break;
 	case 'q':
-		o->quiet = true;
+		opts->quiet = true;
 		break;
 	case 'S':
-		o->state = state_option(optarg);
+		opts->state = parse_state(optarg);
 		break;
 	case 'x':
-		o->max = opt_number(0, UINT64_MAX);
-		o->has_max = true;
+		opts->max = opt_number(0, UINT64_MAX);
+		opts->has_max = true;
 		break;
 	}
 }
 
-/* --- once, or again and again -------------------------------------------- */
+/* --- reporting ----------------------------------------------------------- */
 
 static void
-print(const struct buf *out)
+write_output(const struct buf *out)
 {
 	if ((out->len > 0 && fwrite(out->data, out->len, 1, stdout) != 1) ||
 	    fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
 }
 
-/* Look at all of them and show it; returns the exit status. */
+/* Read and print the statistics of all queues once.  Return the exit status. */
 static int
-look(struct view *v, size_t cnt, const struct options *o)
+report_queues(struct view *views, size_t cnt, const struct options *opts)
 {
-	bool live = o->follow && o->form == FORM_NUMBER &&
+	bool live = opts->follow && opts->format == FORMAT_NUMBER &&
 	    isatty(STDOUT_FILENO) && !progress_is_in_background(STDOUT_FILENO);
 	struct buf out = { 0 };
 	int status = EX_OK, rc;
 
 	for (size_t i = 0; i < cnt; i++)
-		if ((rc = view_look(&v[i], o)) != EX_OK && status == EX_OK)
+		if ((rc = view_refresh(&views[i], opts)) != EX_OK &&
+		    status == EX_OK)
 			status = rc;
-	if (o->follow && status != EX_OK)
+	if (opts->follow && status != EX_OK)
 		return status;
-	if ((live ? live_draw(&out, v, cnt) : show(&out, o, v, cnt)) == -1)
+	if ((live ? live_draw(&out, views, cnt) :
+	    format_views(&out, opts, views, cnt)) == -1)
 		err(EX_OSERR, NULL);
-	print(&out);
+	write_output(&out);
 	buf_release(&out);
 	for (size_t i = 0; i < cnt && status == EX_OK; i++)
-		if (view_above(&v[i], o))
+		if (view_exceeds_limits(&views[i], opts))
 			status = EX_NO;
 	return status;
 }
@@ -162,36 +164,36 @@ int
 main(int argc, char *argv[])
 {
 	static const struct timespec second = { .tv_sec = 1 };
-	struct options o = { .age_ns = -1 };
-	struct view *v;
+	struct options opts = { .age_ns = -1 };
+	struct view *views;
 	size_t cnt;
 	int ch, status;
 
 	standard_streams();
 	while ((ch = opt_next(&set, argc, argv)) != -1)
-		one_option(&o, ch);
+		apply_option(&opts, ch);
 	opt_hint(&set, argv + optind);
 	argc -= optind;
 	argv += optind;
 	if (argc < 1)
 		opt_usage_because(&set, "name a queue, as in: qdepth jobs");
 	cnt = (size_t)argc;
-	if ((v = calloc(cnt, sizeof(*v))) == NULL)
+	if ((views = calloc(cnt, sizeof(*views))) == NULL)
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < cnt; i++)
-		v[i].path = argv[i];
-	if (o.follow)
+		views[i].path = argv[i];
+	if (opts.follow)
 		live_watch_for_stops();
-	/* Following ends with the first thing that is not as it should be. */
+	/* With -f, repeat until an error occurs or a limit is exceeded. */
 	for (;;) {
-		status = look(v, cnt, &o);
-		if (!o.follow || status != EX_OK)
+		status = report_queues(views, cnt, &opts);
+		if (!opts.follow || status != EX_OK)
 			break;
 		nanosleep(&second, NULL);
 	}
 	for (size_t i = 0; i < cnt; i++)
-		free(v[i].st.groups);
-	free(v);
+		free(views[i].stats.groups);
+	free(views);
 	live_release();
 	return status;
 }

@@ -1,4 +1,4 @@
-/* qdepth: what its files share; see qdepth(1). */
+/* qdepth: the types and functions that the files of qdepth(1) share. */
 #ifndef CMD_QDEPTH_QDEPTH_H
 #define CMD_QDEPTH_QDEPTH_H
 
@@ -10,70 +10,84 @@
 #include "lib/base/buf.h"
 #include "lib/queue/admin.h"
 
-enum form { FORM_NUMBER, FORM_TABLE, FORM_JSON, FORM_PROM };
+enum format { FORMAT_NUMBER, FORMAT_TABLE, FORMAT_JSON, FORMAT_PROMETHEUS };
 
 struct options {
-	enum form form;
+	enum format format;
 	bool follow, quiet;
-	enum queue_state state;		/* -S; 0: the depth */
-	const char *group;		/* -g; NULL: all */
+	enum queue_state state;	/* The state of -S, or 0 for the depth. */
+	const char *group;		/* The group of -g, or NULL for all. */
 	bool has_max;
-	uint64_t max;			/* -x */
-	int64_t age_ns;			/* -A; -1: not asked */
+	uint64_t max;			/* The limit of -x. */
+	int64_t age_ns;			/* The limit of -A, or -1 for none. */
 };
 
-struct view {				/* a queue that is looked at */
+/* A view holds the latest statistics of one queue that the user has named. */
+struct view {
 	const char *path;
-	struct queue *q;		/* It is open only during a look. */
-	uint32_t group;			/* of -g, or 0 */
-	uint64_t number;		/* what the plain form prints */
-	struct queue_stats st;		/* unless the number is enough */
+	/* The queue is open only during view_refresh(). */
+	struct queue *queue;
+	uint32_t group;			/* The group of -g, or 0 for all. */
+	uint64_t number;	/* The count that is printed by default. */
+	/* These are read only if the depth alone is not enough. */
+	struct queue_stats stats;
 	bool paused;
-	bool old;			/* a message is older than -A allows */
-	bool bad;			/* could not be looked at */
-	bool partly;			/* and told so */
-	bool was_seen;			/* Some look has succeeded. */
+	bool is_too_old;	/* A message is older than -A allows. */
+	bool has_failed;	/* The queue could not be read. */
+	/* The user was warned that some counts are inexact. */
+	bool warned_inexact;
+	bool was_seen;			/* The queue was read at least once. */
 };
 
-/* --- view.c ---------------------------------------------------------- */
+/* --- view.c: reading the statistics -------------------------------------- */
 
 /*
- * Open the queue, read its figures and close it; returns the exit status.  So
- * each look notices a queue that was removed, or created again.
+ * Open the queue, read its statistics, close it, and return an exit status.
+ * Opening it each time detects a queue that was removed or created again.
  */
-int	view_look(struct view *v, const struct options *o);
-/* Is it above what -x and -A allow? */
-bool	view_above(const struct view *v, const struct options *o);
+int	view_refresh(struct view *view, const struct options *options);
+/* Does the queue exceed the limit of -x or -A? */
+bool	view_exceeds_limits(const struct view *view,
+	    const struct options *options);
 
-/* Age in nanoseconds of a message pushed then; 0: there is none. */
+/* Return the age of a timestamp in nanoseconds, or 0 if the timestamp is 0. */
 int64_t	view_age_ns(int64_t ts_ns);
 
-/* Seconds until the queue is empty; -1: never. */
-double	view_drain(const struct queue_stats *st);
+/* Estimate the seconds until the queue is empty.  Return -1 for never. */
+double	view_drain_seconds(const struct queue_stats *stats);
 
-/* Seconds for which the oldest ready message has waited; 0 none, -1 unknown. */
-double	view_ready_age(const struct queue_group_stats *g);
+/*
+ * Return the seconds for which the oldest ready message has waited.  Return 0
+ * if no message is ready, and -1 if the time is unknown.
+ */
+double	view_ready_age(const struct queue_group_stats *group);
 
-/* Of all groups, or the one asked for. */
-uint64_t view_depth(const struct view *v);
+/* Return the depth of the group of -g, or else that of the whole queue. */
+uint64_t view_depth(const struct view *view);
 
-/* Is this one of the groups asked for? */
-bool	view_wants(const struct view *v, const struct queue_group_stats *g);
+/* Does -g select this group?  Without -g, all groups are selected. */
+bool	view_includes_group(const struct view *view,
+	    const struct queue_group_stats *group);
 
-/* --- show.c, metrics.c, live.c --------------------------------------- */
+/* --- formatting the output ----------------------------------------------- */
 
-/* All views in one of the forms; -1: errno. */
-int	show(struct buf *out, const struct options *o, const struct view *v,
+/* Append all views in the chosen format.  Return 0, or -1 with ENOMEM. */
+int	format_views(struct buf *out, const struct options *options,
+	    const struct view *views, size_t cnt);
+
+/*
+ * Append all views as metrics of Prometheus.  Return 0 unless memory runs out.
+ */
+int	format_prometheus(struct buf *out, const struct view *views,
 	    size_t cnt);
-
-/* The form of Prometheus; not 0 if there was no memory. */
-int	metrics_show(struct buf *out, const struct view *v, size_t cnt);
 
 /* Call this before a thread is started, which would swallow SIGCONT. */
 void	live_watch_for_stops(void);
 
-/* One more sample of them; the picture replaces the last. */
-int	live_draw(struct buf *out, const struct view *v, size_t cnt);
+/*
+ * Add a sample of each view, and append a chart that overwrites the last one.
+ */
+int	live_draw(struct buf *out, const struct view *views, size_t cnt);
 void	live_release(void);
 
 #endif /* CMD_QDEPTH_QDEPTH_H */

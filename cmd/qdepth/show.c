@@ -1,4 +1,4 @@
-/* show: print the figures as numbers, a table or JSON; see qdepth(1). */
+/* show: format the statistics of queues as numbers, a table or JSON. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,34 +15,34 @@
 #define TEXT_MAX	32
 
 static int
-put_path(struct buf *out, const struct view *v)
+put_path(struct buf *out, const struct view *view)
 {
-	return column_put(out, v->path, strlen(v->path), true) |
+	return column_put(out, view->path, strlen(view->path), true) |
 	    buf_put_byte(out, '\n');
 }
 
 /* --- numbers ------------------------------------------------------------- */
 
 static int
-show_numbers(struct buf *out, const struct view *v, size_t cnt)
+format_numbers(struct buf *out, const struct view *views, size_t cnt)
 {
 	int rc = 0;
 
 	for (size_t i = 0; i < cnt; i++) {
-		if (v[i].bad)
+		if (views[i].has_failed)
 			continue;
 		if (cnt == 1)
-			rc |= buf_printf(out, "%" PRIu64 "\n", v[i].number);
+			rc |= buf_printf(out, "%" PRIu64 "\n", views[i].number);
 		else
-			rc |= buf_printf(out, "%" PRIu64 "\t", v[i].number) |
-			    put_path(out, &v[i]);
+			rc |= buf_printf(out, "%" PRIu64 "\t",
+			    views[i].number) | put_path(out, &views[i]);
 	}
 	return rc;
 }
 
 /* --- a table ------------------------------------------------------------- */
 
-/* What a row means, for a person at a terminal. */
+/* At a terminal, these explanations follow the rows of the table. */
 static const char *const legend[][2] = {
 	{ "depth", "messages that are not finished" },
 	{ "in", "messages pushed, over the last minute" },
@@ -56,121 +56,132 @@ static const char *const legend[][2] = {
 };
 
 static int
-row(struct buf *out, const char *what, const char *value, const char *group)
+put_row(struct buf *out, const char *label, const char *value,
+    const char *group)
 {
-	int rc = buf_printf(out, "%-9s  %12s", what, value);
+	int rc = buf_printf(out, "%-9s  %12s", label, value);
 
 	if (group != NULL)
 		rc |= buf_printf(out, "  %s", group);
 	for (size_t i = 0; i < sizeof(legend) / sizeof(legend[0]); i++)
-		if (strcmp(legend[i][0], what) == 0 && isatty(STDOUT_FILENO))
+		if (strcmp(legend[i][0], label) == 0 && isatty(STDOUT_FILENO))
 			rc |= buf_printf(out, "  (%s)", legend[i][1]);
 	return rc | buf_put_byte(out, '\n');
 }
 
 static int
-row_number(struct buf *out, const char *what, uint64_t n, const char *group)
+put_number_row(struct buf *out, const char *label, uint64_t n,
+    const char *group)
 {
 	char text[TEXT_MAX];
 
 	snprintf(text, sizeof(text), "%" PRIu64, n);
-	return row(out, what, text, group);
+	return put_row(out, label, text, group);
 }
 
-/* A number that a server cannot give. */
+/*
+ * Append a number, or "-" if the queue is on a server, which cannot report it.
+ */
 static int
-row_local(struct buf *out, const struct queue_stats *st, const char *what,
-    uint64_t n, const char *group)
+put_directory_only_row(struct buf *out, const struct queue_stats *stats,
+    const char *label, uint64_t n, const char *group)
 {
-	return st->remote ? row(out, what, "-", group) :
-	    row_number(out, what, n, group);
+	return stats->remote ? put_row(out, label, "-", group) :
+	    put_number_row(out, label, n, group);
 }
 
 static int
-row_age(struct buf *out, const char *what, int64_t ts_ns, const char *group)
+put_age_row(struct buf *out, const char *label, int64_t ts_ns,
+    const char *group)
 {
 	char text[TEXT_MAX] = "-";
 
 	if (ts_ns != 0)
 		num_format_duration(view_age_ns(ts_ns), text, sizeof(text));
-	return row(out, what, text, group);
+	return put_row(out, label, text, group);
 }
 
 static int
-row_rate(struct buf *out, const struct queue_stats *st, const char *what,
-    double rate)
+put_rate_row(struct buf *out, const struct queue_stats *stats,
+    const char *label, double rate)
 {
 	char text[TEXT_MAX];
 
 	snprintf(text, sizeof(text), rate < 10 ? "%.1f/s" : "%.0f/s", rate);
-	return row(out, what, st->remote ? "-" : text, NULL);
+	return put_row(out, label, stats->remote ? "-" : text, NULL);
 }
 
 static int
-row_size(struct buf *out, const char *what, uint64_t bytes)
+put_size_row(struct buf *out, const char *label, uint64_t bytes)
 {
 	char text[TEXT_MAX];
 
-	return row(out, what, num_format_size(bytes, text, sizeof(text)),
+	return put_row(out, label, num_format_size(bytes, text, sizeof(text)),
 	    NULL);
 }
 
 static int
-row_drain(struct buf *out, const struct queue_stats *st)
+put_drain_row(struct buf *out, const struct queue_stats *stats)
 {
-	double secs = view_drain(st);
+	double secs = view_drain_seconds(stats);
 	char text[TEXT_MAX] = "never";
 
 	if (secs > 1e9)
 		secs = 1e9;
 	if (secs >= 0)
 		num_format_duration((int64_t)(secs * 1e9), text, sizeof(text));
-	return row(out, "drain", st->remote ? "-" : text, NULL);
+	return put_row(out, "drain", stats->remote ? "-" : text, NULL);
 }
 
 static int
-table_group(struct buf *out, const struct queue_stats *st,
-    const struct queue_group_stats *g)
+put_group_rows(struct buf *out, const struct queue_stats *stats,
+    const struct queue_group_stats *group)
 {
 	int rc = 0;
 
-	rc |= row_number(out, "ready", g->ready, g->name);
-	rc |= row_number(out, "in-flight", g->in_flight, g->name);
-	rc |= row_local(out, st, "delayed", g->delayed, g->name);
-	rc |= row_number(out, "dead", g->dead, g->name);
-	rc |= row_local(out, st, "blocked", g->blocked_keys, g->name);
-	rc |= row_age(out, "oldest", g->oldest_ns, g->name);
+	rc |= put_number_row(out, "ready", group->ready, group->name);
+	rc |= put_number_row(out, "in-flight", group->in_flight, group->name);
+	rc |= put_directory_only_row(out, stats, "delayed", group->delayed,
+	    group->name);
+	rc |= put_number_row(out, "dead", group->dead, group->name);
+	rc |= put_directory_only_row(out, stats, "blocked", group->blocked_keys,
+	    group->name);
+	rc |= put_age_row(out, "oldest", group->oldest_ns, group->name);
 	return rc;
 }
 
 static int
-show_table(struct buf *out, const struct view *v, size_t cnt)
+format_table(struct buf *out, const struct view *views, size_t cnt)
 {
 	int rc = 0;
 
 	for (size_t i = 0; i < cnt; i++) {
-		const struct queue_stats *st = &v[i].st;
+		const struct queue_stats *stats = &views[i].stats;
 
-		if (v[i].bad)
+		if (views[i].has_failed)
 			continue;
 		if (cnt > 1)
 			rc |= buf_printf(out, "%-9s  ", "queue") |
-			    put_path(out, &v[i]);
-		rc |= row_number(out, "depth", view_depth(&v[i]), NULL);
-		rc |= row_rate(out, st, "in", st->push_rate);
-		rc |= row_rate(out, st, "out", st->finish_rate);
-		rc |= row_drain(out, st);
-		rc |= row_local(out, st, "consumers", st->consumers, NULL);
-		rc |= row_local(out, st, "waiting", st->producers_waiting, NULL);
-		if (v[i].paused)
-			rc |= row(out, "paused", "yes", NULL);
-		if (st->damaged > 0)
-			rc |= row_number(out, "damaged", st->damaged, NULL);
-		rc |= row_size(out, "live", st->live_bytes);
-		rc |= row_size(out, "disk", st->disk_bytes);
-		for (size_t j = 0; j < st->groups_cnt; j++)
-			if (view_wants(&v[i], &st->groups[j]))
-				rc |= table_group(out, st, &st->groups[j]);
+			    put_path(out, &views[i]);
+		rc |= put_number_row(out, "depth", view_depth(&views[i]), NULL);
+		rc |= put_rate_row(out, stats, "in", stats->push_rate);
+		rc |= put_rate_row(out, stats, "out", stats->finish_rate);
+		rc |= put_drain_row(out, stats);
+		rc |= put_directory_only_row(out, stats, "consumers",
+		    stats->consumers, NULL);
+		rc |= put_directory_only_row(out, stats, "waiting",
+		    stats->producers_waiting, NULL);
+		if (views[i].paused)
+			rc |= put_row(out, "paused", "yes", NULL);
+		if (stats->damaged > 0)
+			rc |= put_number_row(out, "damaged", stats->damaged,
+			    NULL);
+		rc |= put_size_row(out, "live", stats->live_bytes);
+		rc |= put_size_row(out, "disk", stats->disk_bytes);
+		for (size_t j = 0; j < stats->groups_cnt; j++)
+			if (view_includes_group(&views[i], &stats->groups[j]))
+				rc |= put_group_rows(out, stats,
+				    &stats->groups[j]);
 	}
 	return rc;
 }
@@ -188,84 +199,86 @@ add_measure(struct json_writer *writer, const char *name, double value)
 }
 
 static double
-age_secs(int64_t ts_ns)
+compute_age_seconds(int64_t ts_ns)
 {
 	return ts_ns == 0 ? -1 : (double)view_age_ns(ts_ns) / 1e9;
 }
 
 static void
-add_group(struct json_writer *writer, const struct queue_group_stats *g)
+add_group(struct json_writer *writer, const struct queue_group_stats *group)
 {
 	json_open_object(writer, NULL);
-	json_add_text(writer, "group", g->name);
-	json_add_uint(writer, "depth", g->depth);
-	json_add_uint(writer, "ready", g->ready);
-	json_add_uint(writer, "in_flight", g->in_flight);
-	json_add_uint(writer, "delayed", g->delayed);
-	json_add_uint(writer, "dead", g->dead);
-	json_add_uint(writer, "blocked_keys", g->blocked_keys);
-	add_measure(writer, "oldest_seconds", age_secs(g->oldest_ns));
+	json_add_text(writer, "group", group->name);
+	json_add_uint(writer, "depth", group->depth);
+	json_add_uint(writer, "ready", group->ready);
+	json_add_uint(writer, "in_flight", group->in_flight);
+	json_add_uint(writer, "delayed", group->delayed);
+	json_add_uint(writer, "dead", group->dead);
+	json_add_uint(writer, "blocked_keys", group->blocked_keys);
+	add_measure(writer, "oldest_seconds",
+	    compute_age_seconds(group->oldest_ns));
 	add_measure(writer, "oldest_ready_seconds",
-	    age_secs(g->ready_since_ns));
+	    compute_age_seconds(group->ready_since_ns));
 	json_close_object(writer);
 }
 
-/* The greatest age of a ready message in the chosen groups, or -1. */
+/* Return the greatest age of a ready message in the chosen groups, or -1. */
 static double
-find_oldest_ready(const struct view *v)
+find_oldest_ready(const struct view *view)
 {
 	double oldest = -1;
 
-	for (size_t i = 0; i < v->st.groups_cnt; i++) {
-		const struct queue_group_stats *g = &v->st.groups[i];
-		double age = age_secs(g->ready_since_ns);
+	for (size_t i = 0; i < view->stats.groups_cnt; i++) {
+		const struct queue_group_stats *group = &view->stats.groups[i];
+		double age = compute_age_seconds(group->ready_since_ns);
 
-		if (view_wants(v, g) && age > oldest)
+		if (view_includes_group(view, group) && age > oldest)
 			oldest = age;
 	}
 	return oldest;
 }
 
 static void
-add_queue_members(struct json_writer *writer, const struct view *v)
+add_queue_members(struct json_writer *writer, const struct view *view)
 {
-	const struct queue_stats *st = &v->st;
+	const struct queue_stats *stats = &view->stats;
 
-	json_add_bytes(writer, "queue", v->path, strlen(v->path));
-	json_add_uint(writer, "depth", view_depth(v));
-	json_add_uint(writer, "dead", st->dead);
-	json_add_uint(writer, "damaged", st->damaged);
-	json_add_uint(writer, "pushed", st->pushed);
-	json_add_uint(writer, "finished", st->finished);
-	add_measure(writer, "oldest_seconds", age_secs(st->oldest_ns));
-	add_measure(writer, "in_rate", st->push_rate);
-	add_measure(writer, "out_rate", st->finish_rate);
-	add_measure(writer, "drain_seconds", view_drain(st));
-	json_add_uint(writer, "consumers", st->consumers);
-	json_add_uint(writer, "producers_waiting", st->producers_waiting);
-	json_add_uint(writer, "live_bytes", st->live_bytes);
-	json_add_uint(writer, "disk_bytes", st->disk_bytes);
-	json_add_bool(writer, "durable", st->durable);
-	json_add_bool(writer, "paused", v->paused);
-	add_measure(writer, "oldest_ready_seconds", find_oldest_ready(v));
+	json_add_bytes(writer, "queue", view->path, strlen(view->path));
+	json_add_uint(writer, "depth", view_depth(view));
+	json_add_uint(writer, "dead", stats->dead);
+	json_add_uint(writer, "damaged", stats->damaged);
+	json_add_uint(writer, "pushed", stats->pushed);
+	json_add_uint(writer, "finished", stats->finished);
+	add_measure(writer, "oldest_seconds",
+	    compute_age_seconds(stats->oldest_ns));
+	add_measure(writer, "in_rate", stats->push_rate);
+	add_measure(writer, "out_rate", stats->finish_rate);
+	add_measure(writer, "drain_seconds", view_drain_seconds(stats));
+	json_add_uint(writer, "consumers", stats->consumers);
+	json_add_uint(writer, "producers_waiting", stats->producers_waiting);
+	json_add_uint(writer, "live_bytes", stats->live_bytes);
+	json_add_uint(writer, "disk_bytes", stats->disk_bytes);
+	json_add_bool(writer, "durable", stats->durable);
+	json_add_bool(writer, "paused", view->paused);
+	add_measure(writer, "oldest_ready_seconds", find_oldest_ready(view));
 	json_open_array(writer, "groups");
-	for (size_t i = 0; i < st->groups_cnt; i++)
-		if (view_wants(v, &st->groups[i]))
-			add_group(writer, &st->groups[i]);
+	for (size_t i = 0; i < stats->groups_cnt; i++)
+		if (view_includes_group(view, &stats->groups[i]))
+			add_group(writer, &stats->groups[i]);
 	json_close_array(writer);
 }
 
 static int
-show_json(struct buf *out, const struct view *v, size_t cnt)
+format_json(struct buf *out, const struct view *views, size_t cnt)
 {
 	struct json_writer writer = { 0 };
 	int rc = 0;
 
 	for (size_t i = 0; i < cnt && rc == 0; i++) {
-		if (v[i].bad)
+		if (views[i].has_failed)
 			continue;
 		json_start(&writer);
-		add_queue_members(&writer, &v[i]);
+		add_queue_members(&writer, &views[i]);
 		rc = json_finish(&writer);
 		if (rc == 0)
 			rc = frame_put(&FRAME_LINES, out, writer.text.data,
@@ -275,26 +288,26 @@ show_json(struct buf *out, const struct view *v, size_t cnt)
 	return rc;
 }
 
-/* ------------------------------------------------------------------------- */
+/* --- choosing the format ------------------------------------------------- */
 
 int
-show(struct buf *out, const struct options *o, const struct view *v,
-    size_t cnt)
+format_views(struct buf *out, const struct options *options,
+    const struct view *views, size_t cnt)
 {
 	int rc = -1;
 
-	switch (o->form) {
-	case FORM_NUMBER:
-		rc = show_numbers(out, v, cnt);
+	switch (options->format) {
+	case FORMAT_NUMBER:
+		rc = format_numbers(out, views, cnt);
 		break;
-	case FORM_TABLE:
-		rc = show_table(out, v, cnt);
+	case FORMAT_TABLE:
+		rc = format_table(out, views, cnt);
 		break;
-	case FORM_JSON:
-		rc = show_json(out, v, cnt);
+	case FORMAT_JSON:
+		rc = format_json(out, views, cnt);
 		break;
-	case FORM_PROM:
-		rc = metrics_show(out, v, cnt);
+	case FORMAT_PROMETHEUS:
+		rc = format_prometheus(out, views, cnt);
 		break;
 	}
 	if (rc != 0)

@@ -1,4 +1,4 @@
-/* view: look at a queue, and what follows from the numbers; see qdepth(1). */
+/* view: read the statistics of a queue, and compare them with -x and -A. */
 
 #include <err.h>
 #include <errno.h>
@@ -24,170 +24,187 @@ view_age_ns(int64_t ts_ns)
 }
 
 double
-view_drain(const struct queue_stats *st)
+view_drain_seconds(const struct queue_stats *stats)
 {
-	if (st->depth == 0)
+	if (stats->depth == 0)
 		return 0;
-	return st->drain_rate > 0 ? (double)st->depth / st->drain_rate : -1;
+	return stats->drain_rate > 0 ?
+	    (double)stats->depth / stats->drain_rate : -1;
 }
 
 double
-view_ready_age(const struct queue_group_stats *g)
+view_ready_age(const struct queue_group_stats *group)
 {
-	if (!g->ready_since_known)
+	if (!group->ready_since_known)
 		return -1;
-	return (double)view_age_ns(g->ready_since_ns) / 1e9;
+	return (double)view_age_ns(group->ready_since_ns) / 1e9;
 }
 
 bool
-view_wants(const struct view *v, const struct queue_group_stats *g)
+view_includes_group(const struct view *view,
+    const struct queue_group_stats *group)
 {
-	return v->group == 0 || v->group == g->group;
+	return view->group == 0 || view->group == group->group;
 }
 
 static uint64_t
-in_state(const struct queue_group_stats *g, enum queue_state state)
+get_state_count(const struct queue_group_stats *group, enum queue_state state)
 {
 	switch (state) {
 	case QUEUE_READY:
-		return g->ready;
+		return group->ready;
 	case QUEUE_IN_FLIGHT:
-		return g->in_flight;
+		return group->in_flight;
 	case QUEUE_DELAYED:
-		return g->delayed;
+		return group->delayed;
 	case QUEUE_DEAD:
-		return g->dead;
+		return group->dead;
 	default:
 		return 0;
 	}
 }
 
 uint64_t
-view_depth(const struct view *v)
+view_depth(const struct view *view)
 {
-	for (size_t i = 0; i < v->st.groups_cnt; i++)
-		if (v->group != 0 && view_wants(v, &v->st.groups[i]))
-			return v->st.groups[i].depth;
-	return v->st.depth;
+	for (size_t i = 0; i < view->stats.groups_cnt; i++)
+		if (view->group != 0 &&
+		    view_includes_group(view, &view->stats.groups[i]))
+			return view->stats.groups[i].depth;
+	return view->stats.depth;
 }
 
-/* What -S asks for, over the groups asked for. */
+/* Count the messages that are in this state, over the selected groups. */
 static uint64_t
-view_state(const struct view *v, enum queue_state state)
+sum_state_counts(const struct view *view, enum queue_state state)
 {
 	uint64_t n = 0;
 
-	for (size_t i = 0; i < v->st.groups_cnt; i++)
-		if (view_wants(v, &v->st.groups[i]))
-			n += in_state(&v->st.groups[i], state);
+	for (size_t i = 0; i < view->stats.groups_cnt; i++)
+		if (view_includes_group(view, &view->stats.groups[i]))
+			n += get_state_count(&view->stats.groups[i], state);
 	return n;
 }
 
-/* Ready and delayed ones may be shown that are not told apart: say so, once. */
+/* Warn once if the output may count some delayed messages as ready. */
 static void
-view_partly(struct view *v, const struct options *o)
+warn_if_inexact(struct view *view, const struct options *options)
 {
-	if (o->quiet || v->partly || (o->form == FORM_NUMBER &&
-	    o->state != QUEUE_READY && o->state != QUEUE_DELAYED))
+	if (options->quiet || view->warned_inexact ||
+	    (options->format == FORMAT_NUMBER &&
+	    options->state != QUEUE_READY && options->state != QUEUE_DELAYED))
 		return;
-	for (size_t i = 0; i < v->st.groups_cnt && !v->partly; i++)
-		v->partly = view_wants(v, &v->st.groups[i]) &&
-		    v->st.groups[i].partly;
-	if (v->partly)
-		queue_warn_partly(v->path);
+	for (size_t i = 0; i < view->stats.groups_cnt && !view->warned_inexact;
+	    i++)
+		view->warned_inexact = view_includes_group(view,
+		    &view->stats.groups[i]) && view->stats.groups[i].partly;
+	if (view->warned_inexact)
+		queue_warn_partly(view->path);
 }
 
-/* Has an unfinished message been due for longer than age_ns?  1, 0, -1. */
+/*
+ * Return 1 if an unfinished message has been due for longer than age_ns, 0 if
+ * none has, and -1 on error.
+ */
 static int
-overdue(struct queue *q, uint32_t group, int64_t age_ns)
+find_overdue_message(struct queue *queue, uint32_t group, int64_t age_ns)
 {
-	struct queue_message m;
+	struct queue_message msg;
 	enum queue_state state;
 	uint64_t pos = 0;
 	int got;
 
-	while ((got = queue_browse(q, group, &pos, &m, &state)) == 1) {
+	while ((got = queue_browse(queue, group, &pos, &msg, &state)) == 1) {
 		if (state == QUEUE_FINISHED || state == QUEUE_DEAD)
 			continue;
-		if (view_age_ns(m.ts_ns) <= age_ns)
-			return 0;	/* the rest is younger */
-		if (m.due_ns == 0 || queue_due_left(q, m.due_ns) < -age_ns)
+		if (view_age_ns(msg.ts_ns) <= age_ns)
+			return 0;	/* All later messages are younger. */
+		if (msg.due_ns == 0 ||
+		    queue_due_left(queue, msg.due_ns) < -age_ns)
 			return 1;
 	}
 	return got;
 }
 
 static int
-view_age(struct view *v, const struct options *o)
+check_age_limit(struct view *view, const struct options *options)
 {
 	int got = 0;
 
-	for (size_t i = 0; i < v->st.groups_cnt && got == 0; i++) {
-		const struct queue_group_stats *g = &v->st.groups[i];
+	for (size_t i = 0; i < view->stats.groups_cnt && got == 0; i++) {
+		const struct queue_group_stats *group = &view->stats.groups[i];
 
-		if (view_wants(v, g) && view_age_ns(g->oldest_ns) > o->age_ns)
-			got = o->state != QUEUE_READY ? 1 :
-			    overdue(v->q, g->group, o->age_ns);
+		if (view_includes_group(view, group) &&
+		    view_age_ns(group->oldest_ns) > options->age_ns)
+			got = options->state != QUEUE_READY ?
+			    1 : find_overdue_message(view->queue, group->group,
+			    options->age_ns);
 	}
-	v->old = got == 1;
+	view->is_too_old = got == 1;
 	return got;
 }
 
 static int
-read_figures(struct view *v, const struct options *o)
+read_statistics(struct view *view, const struct options *options)
 {
-	bool enough = o->form == FORM_NUMBER && o->state == 0 &&
-	    o->age_ns < 0 && !(o->follow && isatty(STDOUT_FILENO));
+	bool needs_only_depth = options->format == FORMAT_NUMBER &&
+	    options->state == 0 && options->age_ns < 0 &&
+	    !(options->follow && isatty(STDOUT_FILENO));
 	struct queue_limits limits;
 
-	if (o->group != NULL && queue_group(v->q, o->group, &v->group) == -1)
+	if (options->group != NULL &&
+	    queue_group(view->queue, options->group, &view->group) == -1)
 		return -1;
-	if (enough)
-		return queue_depth(v->q, v->group, &v->number);
-	free(v->st.groups);
-	memset(&v->st, 0, sizeof(v->st));
-	if (queue_stats(v->q, &v->st) == -1 ||
-	    (o->age_ns >= 0 && view_age(v, o) == -1))
+	if (needs_only_depth)
+		return queue_depth(view->queue, view->group, &view->number);
+	free(view->stats.groups);
+	memset(&view->stats, 0, sizeof(view->stats));
+	if (queue_stats(view->queue, &view->stats) == -1 ||
+	    (options->age_ns >= 0 && check_age_limit(view, options) == -1))
 		return -1;
-	if (o->form != FORM_NUMBER && queue_complete_stats(v->q, &v->st) == -1)
+	if (options->format != FORMAT_NUMBER &&
+	    queue_complete_stats(view->queue, &view->stats) == -1)
 		return -1;
-	queue_limits(v->q, &limits);
-	v->paused = limits.paused;
-	view_partly(v, o);
-	v->number = o->state == 0 ? view_depth(v) : view_state(v, o->state);
+	queue_limits(view->queue, &limits);
+	view->paused = limits.paused;
+	warn_if_inexact(view, options);
+	view->number = options->state == 0 ?
+	    view_depth(view) : sum_state_counts(view, options->state);
 	return 0;
 }
 
 int
-view_look(struct view *v, const struct options *o)
+view_refresh(struct view *view, const struct options *options)
 {
-	queue_slow warn_slow = o->quiet ? queue_warn_once : queue_warn_slow;
+	queue_slow warn_slow = options->quiet ?
+	    queue_warn_once : queue_warn_slow;
 	int status = EX_OK;
 
-	if (queue_open(&v->q, v->path, QUEUE_READ, warn_slow, v->path) == -1 ||
-	    read_figures(v, o) == -1) {
-		bool is_missing = v->q == NULL && errno == ENOENT;
+	if (queue_open(&view->queue, view->path, QUEUE_READ, warn_slow,
+	    view->path) == -1 || read_statistics(view, options) == -1) {
+		bool is_missing = view->queue == NULL && errno == ENOENT;
 
-		status = queue_warn(v->path, NULL);
+		status = queue_warn(view->path, NULL);
 		/* A user may expect -f to wait for the queue, as qpop does. */
-		if (is_missing && o->follow && !v->was_seen)
+		if (is_missing && options->follow && !view->was_seen)
 			warnx("to watch a new queue, create it first: "
-			    "qctl create %s", quote_path(v->path));
-		if (is_missing && !o->follow && !o->quiet &&
+			    "qctl create %s", quote_path(view->path));
+		if (is_missing && !options->follow && !options->quiet &&
 		    isatty(STDERR_FILENO))
 			warnx("the first push creates a queue, as in: "
-			    "qpush %s hello", quote_path(v->path));
-		v->bad = true;
+			    "qpush %s hello", quote_path(view->path));
+		view->has_failed = true;
 	} else {
-		v->was_seen = true;
+		view->was_seen = true;
 	}
-	queue_close(v->q);
-	v->q = NULL;
+	queue_close(view->queue);
+	view->queue = NULL;
 	return status;
 }
 
 bool
-view_above(const struct view *v, const struct options *o)
+view_exceeds_limits(const struct view *view, const struct options *options)
 {
-	return !v->bad && (v->old || (o->has_max && v->number > o->max));
+	return !view->has_failed && (view->is_too_old ||
+	    (options->has_max && view->number > options->max));
 }
