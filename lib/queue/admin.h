@@ -13,78 +13,97 @@
 /* --- the queue and its attributes ------------------------------------ */
 
 struct queue_create {
-	mode_t mode;			/* of files; directories get x as well */
-	gid_t gid;			/* (gid_t)-1: the creator's */
-	uint64_t segment;		/* bytes of a segment, 0: the default */
-	const char *groups;		/* "a,b"; NULL: "main" */
-	bool force_fs;			/* on a network file system all the same */
-	const char *const *attributes;	/* "name=value", then NULL; or NULL */
+	/* The mode of files.  Directories also get execute permission. */
+	mode_t mode;
+	gid_t gid;		/* The group, or (gid_t)-1 for the creator's. */
+	/* The size of a segment, or 0 for the default. */
+	uint64_t segment;
+	/* The consumer groups as in "a,b", or NULL for "main". */
+	const char *groups;
+	bool force_fs;			/* Allow even a network file system. */
+	/* A list of "name=value" that ends with NULL.  The list may be NULL. */
+	const char *const *attributes;
 	/*
-	 * Save syncs: until its first queue_push_commit(), a power cut may
-	 * leave the directory unusable.  Its name must not be needed again.
+	 * Create the queue with fewer syncs.  Until its first
+	 * queue_push_commit(), a power cut may leave the directory unusable, so
+	 * its name must not be needed again.
 	 */
 	bool temporary;
 };
 
 /*
- * Make the queue.  NULL: all defaults.  Nobody sees it without its attributes.
- * EEXIST: there is one, or something else of that name; ENXIO: there is no
- * directory to make it in; EBUSY: one is being removed there; EINVAL: no such
- * attribute, or no such value.
+ * Create a queue; how may be NULL for the defaults.  No process sees the queue
+ * without its attributes.  The call fails with EEXIST if the name is taken,
+ * ENXIO if the parent directory is missing, EBUSY if a queue of that name is
+ * being removed, and EINVAL for a bad attribute or value.
  */
 int	queue_create(const char *path, const struct queue_create *how);
 
-int	queue_remove(const char *path);		/* with all it holds */
+/* Remove the queue with all its messages. */
+int	queue_remove(const char *path);
 
-/* From now on these two pass their warnings to warn, with the path as arg. */
+/*
+ * Set the function that receives the warnings of queue_create() and
+ * queue_remove().  Its first argument is the queue's path.
+ */
 void	queue_set_admin_warner(queue_slow warn);
 
 /*
- * Set one attribute by its name in qctl(1), from text; durable on return.
- * EINVAL: no such attribute, or not such a value.
+ * Set one attribute durably, from a name and a value as qctl(1) takes them.
+ * Fail with EINVAL if either is invalid.
  */
 int	queue_set(struct queue *q, const char *name, const char *value);
 
-/* The same, without setting it: 0 if the value is allowed. */
+/* Return 0 if queue_set() would accept this value, but do not set it. */
 int	queue_check(struct queue *q, const char *name, const char *value);
 
 /*
- * Attribute number i as text: its name, or NULL: with errno 0 behind the last,
- * else it could not be read.
+ * Format the value of attribute number i, and return its name.  Return NULL
+ * with errno 0 after the last attribute, and with another errno on error.
  */
 const char *queue_attribute(struct queue *q, size_t i, char *value,
 	    size_t value_len);
 
-/* --- looking --------------------------------------------------------- */
+/* --- inspecting ---------------------------------------------------------- */
 
 struct queue_group_stats {
 	char name[QUEUE_NAME_MAX + 1];
 	uint32_t group;
 	uint64_t depth, ready, in_flight, delayed, dead, blocked_keys;
-	uint64_t done;	/* These are finished and not dead; 0 on a server. */
-	int64_t oldest_ns;		/* ts of the oldest unfinished; 0 none */
-	bool partly;	/* some delayed messages may be counted as ready */
+	/* The number of finished messages that are not dead; 0 on a server. */
+	uint64_t done;
+	/* The timestamp of the oldest unfinished message, or 0. */
+	int64_t oldest_ns;
+	bool partly;	/* Some delayed messages may be counted as ready. */
 	/*
 	 * Since when the oldest ready message has been ready: the time of its
 	 * push, or the end of its delay or backoff.  It is 0 if no message is
 	 * ready, and also if the bounded search has given up.
 	 */
 	int64_t ready_since_ns;
-	bool ready_since_known;		/* The search has come to an end. */
+	/* The search for ready_since_ns did not give up. */
+	bool ready_since_known;
 };
 
 struct queue_stats {
 	uint64_t depth, dead, damaged;
-	uint64_t pushed, finished;	/* since the queue was made */
+	/* These count messages since the queue was created. */
+	uint64_t pushed, finished;
 	uint64_t live_bytes, disk_bytes;
-	double push_rate, finish_rate;	/* a second, over the last minute */
+	/* These are messages per second, over the last minute. */
+	double push_rate, finish_rate;
 	double drain_rate;		/* How fast the depth falls, or 0. */
 	unsigned int consumers, producers_waiting;
-	struct queue_group_stats *groups;	/* the caller's, free() */
+	/* The caller frees this array. */
+	struct queue_group_stats *groups;
 	size_t groups_cnt;
 	int64_t oldest_ns;
-	bool durable;			/* false on a file system in memory */
-	bool remote;	/* rates, processes, delayed and blocked_keys are unknown: 0 */
+	bool durable;		/* This is false on a file system in memory. */
+	/*
+	 * The queue is on a server.  The rates, the counts of processes,
+	 * delayed and blocked_keys are then unknown, and are 0.
+	 */
+	bool remote;
 	const char *fs;
 };
 
@@ -92,20 +111,22 @@ int	queue_stats(struct queue *q, struct queue_stats *st);
 int	queue_stats_of_group(struct queue *q, uint32_t group,
 	    struct queue_group_stats *stats);
 /*
- * Add the figures that need a search to those statistics: blocked_keys and
- * ready_since_ns.  This may read many messages, but their number is bounded.
+ * Add the figures that need a search to the result of queue_stats():
+ * blocked_keys and ready_since_ns.  This may read many messages, but their
+ * number is bounded.
  */
 int	queue_complete_stats(struct queue *q, struct queue_stats *st);
 
 /*
- * Does the queue keep ids for qpush --resume?  It then stands for one piece of
- * work, which the same line can push again.
+ * Does the queue remember ids for qpush --resume, so that the same command line
+ * can safely be run again?
  */
 bool	queue_is_resumable(struct queue *q);
 
 /*
- * How many messages have given their ids back, for example because they were
- * cancelled, purged or removed?  This reads all ids.  A server answers 0.
+ * Count the messages whose ids may be pushed again, for example because they
+ * were cancelled, purged or removed.  This reads all ids.  On a server the
+ * count is 0.
  */
 int	queue_count_forgotten(struct queue *q, uint64_t *cnt);
 
@@ -115,68 +136,80 @@ enum queue_state {
 };
 
 /*
- * Walk the stored messages of a group in order, leaving everything as it is.
- * *pos starts at 0 and is moved on; 1, 0 at the end, -1.  m points into q.
+ * Read the group's next stored message without changing its state.  *pos is 0
+ * at first, and is advanced.  Return 1, 0 at the end, or -1 on error.  m points
+ * into q.
  */
 int	queue_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	    struct queue_message *m, enum queue_state *state);
 
 /*
- * The message of that number, as browsing returns it; 0: it is not stored.  It
- * costs the same wherever the message is.
+ * Read message seq as queue_browse() would, at a cost that does not depend on
+ * its position.  Return 1, 0 if it is not stored, or -1 on error.
  */
 int	queue_find(struct queue *q, uint32_t group, uint64_t seq,
 	    struct queue_message *m, enum queue_state *state);
 
 /*
- * The first number from *seq up to end (UINT64_MAX: the last one there was when
- * browsing began) whose message is stored and not acknowledged by the group,
- * whether it can be read or not: 1, 0 none, -1.  What browsing and queue_find()
- * did not return is damaged.
+ * Advance *seq to the first message below end that is stored and not
+ * acknowledged by the group, whether or not it can be read.  If queue_browse()
+ * or queue_find() did not return that message, it is damaged.  Messages that
+ * were pushed after browsing began are ignored.  Return 1, 0 if there is no
+ * such message, or -1 on error.
  */
 int	queue_expect(struct queue *q, uint32_t group, uint64_t *seq,
 	    uint64_t end, enum queue_state *state);
 
-/* How the message seq is held in the group: 1, 0 not in flight.  A message that
- * was read before stays good. */
+/*
+ * Describe the claim that holds message seq in the group.  Return 1, or 0 if
+ * the message is not in flight.  The pointers of a message that was read
+ * earlier stay valid.
+ */
 struct queue_hold {
 	uint64_t claim;
-	char holder[64];		/* path of the FIFO below the queue; "" */
-	int64_t lease_left_ns;		/* of a lease; else -1 */
-	bool fenced;
+	/* The path of the holder's FIFO within the queue, or "". */
+	char holder[64];
+	int64_t lease_left_ns;		/* This is -1 unless it is a lease. */
+	bool fenced;		/* An administrator has ended the claim. */
 };
 int	queue_hold(struct queue *q, uint32_t group, uint64_t seq,
 	    struct queue_hold *h);
 
-/* --- the dead -------------------------------------------------------- */
+/* --- dead letters -------------------------------------------------------- */
 
 struct queue_dead {
-	struct queue_message m;		/* points into q until the next call */
+	/* The message points into the queue's handle until the next call. */
+	struct queue_message m;
 	uint64_t tries;
 	int64_t died_ns;
-	int status;			/* as in struct queue_fate */
+	int status;		/* The exit status, or minus the signal. */
 	char reason[32];
 	unsigned char output[QUEUE_OUTPUT_MAX];
 	size_t output_len;
-	bool damaged;			/* of m, only the number is known */
+	/* The message is unreadable; only m.seq is valid. */
+	bool damaged;
 };
 
-/* The first dead message with a number >= *seq; *seq becomes its number. */
+/*
+ * Read the first dead letter whose number is at least *seq, and set *seq to its
+ * number.  Return 1, 0 if there is none, or -1 on error.
+ */
 int	queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
-	    struct queue_dead *d);		/* 1, 0 none, -1 */
+	    struct queue_dead *d);
 
 /*
- * Requeue (back) or remove dead messages; durable on return.  In a directory
- * 10,000 are done at once: all of them, or none when killed.  errnums gets for
- * each 0; ENOMSG: it is not dead; EEXIST: its id was pushed again since, and it
- * stays dead.
+ * Requeue dead letters if back is true, and otherwise remove them.  The change
+ * is durable on return; in a directory, each step of 10,000 is atomic.  errnums
+ * gets a result for each message: 0 for success, ENOMSG if it is not dead, or
+ * EEXIST if it stays dead because its id has been pushed again.
  */
 int	queue_dead_many(struct queue *q, uint32_t group, bool back,
 	    const uint64_t *seqs, int *errnums, size_t cnt);
 
 /*
- * On a server a requeued message has a new number.  Replace *seq by it: 1, 0 if
- * the message has no other number, or -1.
+ * On a server, a requeued message has a new number.  Replace *seq by that
+ * number, and return 1.  Return 0 if the message has no other number, and -1 on
+ * error.
  */
 int	queue_renumbered(struct queue *q, uint64_t *seq);
 
@@ -184,24 +217,31 @@ int	queue_renumbered(struct queue *q, uint64_t *seq);
 
 enum queue_from { QUEUE_OLDEST, QUEUE_NEW, QUEUE_SEQ, QUEUE_TIME };
 
-/* value: the number, or wall clock ns.  *first: where it begins.  EEXIST. */
+/*
+ * Add a consumer group, or fail with EEXIST.  value is the message number for
+ * QUEUE_SEQ, or the time for QUEUE_TIME.  *first gets the number of the message
+ * at which the group begins.
+ */
 int	queue_group_add(struct queue *q, const char *name,
 	    enum queue_from from, uint64_t value, uint64_t *first);
 int	queue_group_reset(struct queue *q, uint32_t group,
 	    enum queue_from from, uint64_t value, uint64_t *first);
-int	queue_group_remove(struct queue *q, uint32_t group);	/* EBUSY: last */
+/* Remove a group.  Fail with EBUSY if it is the last one. */
+int	queue_group_remove(struct queue *q, uint32_t group);
 
 /*
- * End the claims on messages in flight: their holders' acknowledgements will be
- * refused.  Unforced, a key stays blocked until its holder has gone.  errnums
- * gets for each 0; ENOMSG: it is not in flight; EBUSY, unless forced: its
- * consumer writes it to its output, with others of the same claim.
+ * End the claims on messages in flight, so that their holders' acknowledgements
+ * are refused.  Without force, a key stays blocked until its holder has gone.
+ *
+ * errnums gets a result for each message: 0 for success, or ENOMSG if it is not
+ * in flight.  Without force it gets EBUSY if a consumer is writing the message
+ * to its output, with others of the same claim.
  */
 int	queue_nack(struct queue *q, uint32_t group, bool force,
 	    const uint64_t *seqs, int *errnums, size_t cnt);
 
 /*
- * Finish messages in the group before they are done.  errnums gets for each
+ * Cancel messages in the group.  errnums gets a result for each message:
  *	0		it waited, or was held by a receipt, which is stale now;
  *	EINPROGRESS	a command works on it, and its consumer was told to end
  *			it: once it has ended, queue_hold() returns 0;
@@ -213,8 +253,9 @@ int	queue_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
 	    int *errnums, size_t cnt);
 
 /*
- * End the delay or backoff of messages; their tries stay.  errnums gets for each
- * 0; EALREADY: it was ready; ENOMSG: it is in flight, finished or unknown.
+ * End the delay or backoff of messages, and keep their counts of tries.
+ * errnums gets a result for each message: 0 for success, EALREADY if it was
+ * ready, or ENOMSG if it is in flight, finished or unknown.
  */
 int	queue_kick(struct queue *q, uint32_t group, const uint64_t *seqs,
 	    int *errnums, size_t cnt);
@@ -223,17 +264,19 @@ int	queue_purge(struct queue *q, uint32_t group, uint64_t *count);
 int	queue_compact(struct queue *q, uint64_t *freed_bytes);
 
 /*
- * Compare everything with everything.  report is called once per finding;
- * 0 and *findings.
+ * Check that the files of the queue are consistent.  Call report for each
+ * problem, and count the problems in *findings.  The result is 0 even if there
+ * are some.
  */
 typedef void (*queue_report)(void *arg, const char *text);
 int	queue_verify(struct queue *q, queue_report report, void *arg,
 	    uint64_t *findings);
 
-int	queue_repair(struct queue *q);		/* rebuild what is derived */
+/* Rebuild the derived data of the queue, such as its index. */
+int	queue_repair(struct queue *q);
 /*
- * Of a queue that was opened with QUEUE_MEND: report each message that the disk
- * has lost, and let the others go on without them.
+ * Report each message that the disk has lost, and make the queue usable without
+ * those messages.  The queue must have been opened with QUEUE_MEND.
  */
 int	queue_salvage(struct queue *q, queue_report report, void *arg);
 

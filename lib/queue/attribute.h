@@ -42,7 +42,7 @@ enum attr {
  */
 #define ATTR_CACHED	12
 
-/* How users spell a value: 100, 16M, 10s, yes, or 30/m. */
+/* The notation of a value, such as 100, 16M, 10s, yes, or 30/m. */
 enum attr_kind {
 	ATTR_IS_COUNT,
 	ATTR_IS_SIZE,
@@ -87,7 +87,8 @@ struct attr_setting {
 
 /*
  * Convert a name and a value as a user typed them.  queue_why() explains each
- * failure.  EINVAL: no such attribute or value; ENOTSUP: NATS lacks it.
+ * failure.  errno is EINVAL for a bad name or value, and ENOTSUP for an
+ * attribute that NATS lacks.
  */
 int	attr_parse(enum attr_backend backend, const char *name,
 	    const char *text, struct attr_setting *setting);

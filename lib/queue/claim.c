@@ -1,4 +1,4 @@
-/* claim: what a claim holds in this process. */
+/* claim: manage the memory and descriptors of a claim on messages. */
 
 #include "claim.h"
 
@@ -9,53 +9,53 @@
 struct queue_claim *
 queue_claim_open(void)
 {
-	struct queue_claim *c = calloc(1, sizeof(*c));
+	struct queue_claim *claim = calloc(1, sizeof(*claim));
 
-	if (c != NULL)
-		c->holder_fd = c->lock_fd = -1;
-	return c;
+	if (claim != NULL)
+		claim->holder_fd = claim->lock_fd = -1;
+	return claim;
 }
 
 void
-queue_claim_close(struct queue_claim *c)
+queue_claim_close(struct queue_claim *claim)
 {
-	if (c != NULL)
-		queue_claim_release(c);
-	free(c);
+	if (claim != NULL)
+		queue_claim_release(claim);
+	free(claim);
 }
 
 size_t
-queue_claim_fds(const struct queue_claim *c, int fds[QUEUE_CLAIM_FDS])
+queue_claim_fds(const struct queue_claim *claim, int fds[QUEUE_CLAIM_FDS])
 {
 	size_t cnt = 0;
 
-	if (c->holder_fd != -1)
-		fds[cnt++] = c->holder_fd;
-	if (c->lock_fd != -1)
-		fds[cnt++] = c->lock_fd;
+	if (claim->holder_fd != -1)
+		fds[cnt++] = claim->holder_fd;
+	if (claim->lock_fd != -1)
+		fds[cnt++] = claim->lock_fd;
 	return cnt;
 }
 
 void
-queue_claim_release(struct queue_claim *c)
+queue_claim_release(struct queue_claim *claim)
 {
 	int saved = errno;
 
-	if (c->holder_fd != -1)
-		close(c->holder_fd);
-	if (c->lock_fd != -1)
-		close(c->lock_fd);
-	c->holder_fd = c->lock_fd = -1;
-	free(c->extents);
-	c->extents = NULL;
-	c->extents_cnt = c->extents_cap = 0;
+	if (claim->holder_fd != -1)
+		close(claim->holder_fd);
+	if (claim->lock_fd != -1)
+		close(claim->lock_fd);
+	claim->holder_fd = claim->lock_fd = -1;
+	free(claim->extents);
+	claim->extents = NULL;
+	claim->extents_cnt = claim->extents_cap = 0;
 	errno = saved;
 }
 
 uint64_t
-queue_claim_size(const struct queue_claim *c)
+queue_claim_size(const struct queue_claim *claim)
 {
-	return c->messages;
+	return claim->messages;
 }
 
 size_t

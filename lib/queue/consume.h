@@ -39,18 +39,19 @@ struct queue_holder;
 
 /* Return an empty claim, for any number of takes; or NULL with ENOMEM. */
 struct queue_claim *queue_claim_open(void);
-void	queue_claim_close(struct queue_claim *c);	/* NULL is allowed. */
+void	queue_claim_close(struct queue_claim *claim);	/* NULL is allowed. */
 
 /*
  * Empty the claim for the next take, even if it is settled.  Unsettled messages
  * stay in flight while their holder lives.
  */
-void	queue_claim_release(struct queue_claim *c);
+void	queue_claim_release(struct queue_claim *claim);
 
 /* Only a stream gets several messages of a key at a time. */
 enum queue_taker {
 	QUEUE_STREAM,		/* The process itself holds the claim. */
-	QUEUE_LEASE,		/* Nobody holds it; it ends after lease_ns. */
+	/* The claim has no holder, and ends after lease_ns. */
+	QUEUE_LEASE,
 	QUEUE_COMMAND,		/* A command is started for the claim. */
 	QUEUE_WORKER,		/* One command gets one claim after another. */
 };
@@ -59,26 +60,30 @@ enum queue_taker {
 struct queue_take {
 	enum queue_taker taker;
 	uint64_t max_messages;		/* This must be at least 1. */
-	uint64_t max_bytes;		/* The first message may exceed it. */
+	uint64_t max_bytes;	/* The first message may exceed this limit. */
 	unsigned int part, parts;	/* As in qpop -p; 0 means all keys. */
-	bool in_order;			/* See "keeping the order" below. */
+	bool in_order;		/* See queue_try_again() for this mode. */
 	bool at_most_once;		/* The take acknowledges, durably. */
 
 	/*
 	 * With in_order, in a directory: the holder's messages below this
 	 * number are done but not yet settled, so their keys block no others.
-	 * The caller must not acknowledge a later one and put such a one back.
+	 * The caller must not acknowledge a later message and then put one of
+	 * these back.
 	 */
 	uint64_t done_below;
 
-	/* For a stream: */
+	/* This field is only for QUEUE_STREAM. */
 	bool may_give_way;		/* The caller waits if queue_paced(). */
 
-	/* For a lease; otherwise it must be 0: */
+	/* This field is only for QUEUE_LEASE, and must otherwise be 0. */
 	int64_t lease_ns;
 
-	/* For a command or a worker, whose take counts as an attempt: */
-	struct queue_holder *holder;	/* NULL: the claim gets its own. */
+	/*
+	 * The rest is for a command or worker, whose take counts as an attempt.
+	 */
+	/* If this is NULL, the claim gets a holder of its own. */
+	struct queue_holder *holder;
 	bool retry_alone;		/* A take may end after one retry. */
 	bool strict_hold;		/* The caller obeys queue_grip(). */
 	/*
@@ -103,11 +108,11 @@ int	queue_take(struct queue *q, uint32_t group,
  * Read the claim's next message.  Return 1, or 0 after the last.  The pointers
  * in m last until the next call on q.  A damaged message is skipped.
  */
-int	queue_claim_next(struct queue *q, struct queue_claim *c,
+int	queue_claim_next(struct queue *q, struct queue_claim *claim,
 	    struct queue_message *m);
 
 /* Count the claim's unsettled messages, including the damaged ones. */
-uint64_t queue_claim_size(const struct queue_claim *c);
+uint64_t queue_claim_size(const struct queue_claim *claim);
 
 /*
  * Count the damaged messages that were skipped since the last call, and set
@@ -128,7 +133,10 @@ queue_runs_command(const struct queue_take *how)
 	return how->taker == QUEUE_COMMAND || how->taker == QUEUE_WORKER;
 }
 
-/* Do retries and untried messages take turns?  A stream fails no message. */
+/*
+ * Does this consumer alternate between retries and untried messages?  A stream
+ * consumer does not, because it never fails a message.
+ */
 static inline bool
 queue_takes_turns(const struct queue_take *how)
 {
@@ -143,7 +151,7 @@ queue_takes_turns(const struct queue_take *how)
  * an attempt, even if they were taken with at_most_once.
  * ESTALE: an administrator has ended the claim.
  */
-int	queue_settle(struct queue *q, struct queue_claim *c, uint64_t end);
+int	queue_settle(struct queue *q, struct queue_claim *claim, uint64_t end);
 
 /*
  * Make the settlements of all processes durable.  Without this call they
@@ -157,34 +165,39 @@ enum queue_fate_kind {
 	QUEUE_ACK,
 	QUEUE_BACK,		/* Put it back; the attempt does not count. */
 	QUEUE_RETRY,		/* Deliver it again at due_ns. */
-	QUEUE_RETRY_UNCOUNTED,	/* Likewise, but the attempt does not count. */
+	/* Retry the message, but do not count this attempt. */
+	QUEUE_RETRY_UNCOUNTED,
 	QUEUE_DIE,		/* Make it a dead letter. */
 };
 
+/* A disposition says how one message in flight is to be settled. */
 struct queue_fate {
 	uint64_t seq;
 	enum queue_fate_kind kind;
 	int64_t due_ns;		/* See queue_due(); 0 means at once. */
 
-	/* A dead letter keeps these: */
+	/* The next four fields are stored with a dead letter. */
 	int status;		/* The exit status, or minus the signal. */
 	const char *reason;	/* "tries", "rejected" and so on; or NULL. */
 	const void *output;	/* The command's standard error. */
 	size_t output_len;	/* The last QUEUE_OUTPUT_MAX bytes are kept. */
 
-	bool stale;		/* On return: an administrator had ended it. */
+	/* This is set on return if an administrator had ended the claim. */
+	bool stale;
 };
 
 /*
- * Give each of these messages its fate; the rest of the claim stays in flight.
- * A stream must use queue_settle() instead of this function and the next two.
- * ESTALE: some fates are marked as stale, and the others were carried out.
+ * Settle each of these messages as its disposition says; the rest of the claim
+ * stays in flight.  A stream must use queue_settle() instead of this function
+ * and the next two.  After ESTALE, some dispositions are marked as stale, and
+ * the others were carried out.
  */
-int	queue_settle_each(struct queue *q, struct queue_claim *c,
+int	queue_settle_each(struct queue *q, struct queue_claim *claim,
 	    struct queue_fate *fates, size_t fates_cnt);
 
-/* Give QUEUE_BACK to the claim's messages from this number on, read or not. */
-int	queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from);
+/* Put back the claim's messages from this number on, even unread ones. */
+int	queue_put_back(struct queue *q, struct queue_claim *claim,
+	    uint64_t from);
 
 /* The arguments of one queue_settle_each(), and its outcome. */
 struct queue_settlement {
@@ -215,14 +228,15 @@ int	queue_settle_and_take(struct queue *q,
  * claim's.
  */
 #define QUEUE_CLAIM_FDS	2
-size_t	queue_claim_fds(const struct queue_claim *c, int fds[QUEUE_CLAIM_FDS]);
+size_t	queue_claim_fds(const struct queue_claim *claim,
+	    int fds[QUEUE_CLAIM_FDS]);
 
 /*
  * Has one of the claim's messages been cancelled since the last call?  Ask now
  * and then while the command runs; it costs a read(2).  If so, end the command
  * and give QUEUE_BACK to all its messages.  The cancelled ones stay finished.
  */
-bool	queue_cancelled(struct queue *q, const struct queue_claim *c);
+bool	queue_cancelled(struct queue *q, const struct queue_claim *claim);
 
 /*
  * A holder keeps the messages of any number of claims in flight, so a process
@@ -242,15 +256,15 @@ bool	queue_holder_notified(const struct queue_holder *holder);
 
 /*
  * A server gives a message to another consumer when its hold was not renewed
- * for ack-wait.  In a directory the grip is always firm.
+ * for ack-wait.  In a directory a hold is always safe.
  */
 enum queue_grip {
 	QUEUE_GRIP_FIRM,
 	QUEUE_GRIP_SLIPPING,	/* Less than a third of ack-wait is left. */
-	QUEUE_GRIP_LOST,	/* Less than a sixth is left, or nothing. */
+	QUEUE_GRIP_LOST,	/* Less than a sixth of ack-wait is left. */
 };
 
-enum queue_grip queue_grip(struct queue *q, const struct queue_claim *c,
+enum queue_grip queue_grip(struct queue *q, const struct queue_claim *claim,
 	    uint64_t seq);
 
 /* --- keeping the order --------------------------------------------------- */
@@ -260,16 +274,17 @@ enum queue_grip queue_grip(struct queue *q, const struct queue_claim *c,
  * In a directory it ends before the first message whose key the consumer holds.
  * It is paced while the commands of a dead consumer of this kind hold messages.
  * Commands need one holder for all claims, and an attempt counts only when
- * the consumer reports its failure: by a fate, or by this function.  While that
- * holder has claims, the process must close no other holder or handle of the
- * same queue, or other consumers would take it for dead.
+ * the consumer reports its failure: by settling the message, or by this
+ * function.  While that holder has claims, the process must close no other
+ * holder or handle of the same queue, or other consumers would take it for
+ * dead.
  *
  * Begin another attempt at a message that stays in its claim, after this many
  * counted tries.  If *wait_ns is not 0, the queue is paused or has a rate: call
  * again after that time.  ESTALE: an administrator has ended the claim.
  * A server learns of the tries only when the message is settled.
  */
-int	queue_try_again(struct queue *q, const struct queue_claim *c,
+int	queue_try_again(struct queue *q, const struct queue_claim *claim,
 	    uint64_t seq, uint32_t tries, int64_t *wait_ns);
 
 /* --- consumers with an event loop ---------------------------------------- */
@@ -296,10 +311,11 @@ bool	queue_pending(const struct queue *q);
 /* --- consumers that push ------------------------------------------------- */
 
 /*
- * This consumer or its jobs push into another queue, so its messages may come
- * back with another ts_ns.  A directory knows this until the queue is closed; a
- * server knows it for ever.  After queue_want() the result may be false: the
- * server has yet to answer, so call again when queue_wait_fd() is readable.
+ * Announce a chained consumer: this consumer or its jobs push into another
+ * queue, so its messages may come back with another ts_ns.  A directory knows
+ * this until the queue is closed; a server knows it for ever.  After
+ * queue_want() the result may be false: the server has yet to answer, so call
+ * again when queue_wait_fd() is readable.
  */
 bool	queue_announce_relay(struct queue *q);
 
@@ -309,13 +325,14 @@ bool	queue_announce_relay(struct queue *q);
 #define QUEUE_NO_TRY_LEFT	(-2)
 
 /* Make the text with which any process can settle a leased message. */
-void	queue_receipt(const struct queue *q, const struct queue_claim *c,
+void	queue_receipt(const struct queue *q, const struct queue_claim *claim,
 	    const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX]);
 
 /*
- * Give one fate, whose seq is ignored, to the messages of these receipts.  If
- * fate is NULL, let their leases end lease_ns from now.  One sync makes all of
- * that durable before the return.  errnums gets 0 for each receipt, or:
+ * Apply one disposition, whose seq is ignored, to the messages of these
+ * receipts.  If it is NULL, let their leases end lease_ns from now.  One sync
+ * makes all of that durable before the return.  errnums gets 0 for each
+ * receipt, or:
  *
  *	EINVAL             The text is not a receipt.
  *	ESTALE             The receipt is no longer valid.

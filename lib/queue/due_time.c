@@ -1,25 +1,30 @@
 /*
- * due_time: durations that do not grow when the wall clock is set back.
+ * due_time: compute when a delayed message is due, so that its delay does not
+ * grow if the wall clock is set back.
  *
- * queue_limits() copies the queue's clock into the handle, so that other threads
- * can read it without touching the queue.
+ * queue_limits() copies the queue's clock into the handle, so that other
+ * threads can read it without touching the queue.
  */
 
 #include "ops.h"
 #include "lib/base/num.h"
 
 void
-queue_limits(struct queue *q, struct queue_limits *l)
+queue_limits(struct queue *q, struct queue_limits *limits)
 {
 	struct queue_kind *kind = (void *)q;
 	int64_t now_ns;
 
-	ops_of(q)->limits(q, l);
-	now_ns = wall_now_ns() + l->ahead_ns;
+	ops_of(q)->limits(q, limits);
+	now_ns = wall_now_ns() + limits->ahead_ns;
 	kind->steady_ns = now_ns - boot_now_ns();
 }
 
-/* In this order, a pause between the clocks does not look like a step back. */
+/*
+ * Return the time that the wall clock would show had it not been set back.  The
+ * wall clock is read last, so that a pause between the two readings does not
+ * look like a step back.
+ */
 static int64_t
 steady_now_ns(const struct queue *q)
 {

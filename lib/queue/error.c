@@ -1,4 +1,4 @@
-/* error: an errno of the queue's in words, and as an exit status. */
+/* error: convert the errors of a queue to texts and exit statuses. */
 
 #include <errno.h>
 #include <stdarg.h>
@@ -9,10 +9,10 @@
 #include "ops.h"
 #include "lib/base/exits.h"
 
-/* Where a queue means something else by it than other files do. */
+/* These error numbers have a special meaning for a queue. */
 static const struct meaning {
 	int errnum, status;
-	const char *words;
+	const char *text;
 } meanings[] = {
 	{ ENOENT, EX_NOINPUT, "no such queue" },
 	{ ESRCH, EX_NOINPUT, "no such group" },
@@ -24,7 +24,7 @@ static const struct meaning {
 	{ ENAMETOOLONG, EX_CANTCREAT, "the name is too long" },
 	{ EIO, EX_IOERR, "Input/output error; if reading keeps failing, run "
 	    "qctl repair" },
-	/* Of a file: programs have words of their own for claims. */
+	/* This is about a file.  Programs describe a stale claim themselves. */
 	{ ESTALE, EX_IOERR, "Stale file handle" },
 	{ EAGAIN, EX_TEMPFAIL, "the queue is full" },
 	{ ESHUTDOWN, EX_TEMPFAIL, "the queue is closed" },
@@ -33,8 +33,8 @@ static const struct meaning {
 	{ ENOMSG, EX_NO, "no such message" },
 };
 
-static _Thread_local char why[QUEUE_WHY_MAX];
-static _Thread_local int why_errnum;
+static _Thread_local char detail[QUEUE_WHY_MAX];
+static _Thread_local int detail_errnum;
 
 int
 queue_fail(int errnum, const char *format, ...)
@@ -42,9 +42,9 @@ queue_fail(int errnum, const char *format, ...)
 	va_list ap;
 
 	va_start(ap, format);
-	vsnprintf(why, sizeof(why), format, ap);
+	vsnprintf(detail, sizeof(detail), format, ap);
 	va_end(ap);
-	why_errnum = errnum;
+	detail_errnum = errnum;
 	errno = errnum;
 	return -1;
 }
@@ -52,11 +52,11 @@ queue_fail(int errnum, const char *format, ...)
 void
 queue_say_nothing(void)
 {
-	why_errnum = 0;
+	detail_errnum = 0;
 }
 
 static const struct meaning *
-meaning_of(int errnum)
+find_meaning(int errnum)
 {
 	for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)
 		if (meanings[i].errnum == errnum)
@@ -67,17 +67,17 @@ meaning_of(int errnum)
 const char *
 queue_why(int errnum)
 {
-	const struct meaning *m = meaning_of(errnum);
+	const struct meaning *meaning = find_meaning(errnum);
 
-	if (errnum != 0 && errnum == why_errnum)
-		return why;
-	return m == NULL ? strerror(errnum) : m->words;
+	if (errnum != 0 && errnum == detail_errnum)
+		return detail;
+	return meaning == NULL ? strerror(errnum) : meaning->text;
 }
 
 int
 queue_status(int errnum)
 {
-	const struct meaning *m = meaning_of(errnum);
+	const struct meaning *meaning = find_meaning(errnum);
 
-	return m == NULL ? exit_status(errnum) : m->status;
+	return meaning == NULL ? exit_status(errnum) : meaning->status;
 }

@@ -1,4 +1,4 @@
-/* interrupt: whether the process was told to stop. */
+/* interrupt: remember that a signal has asked the process to stop. */
 
 #include <stdatomic.h>
 

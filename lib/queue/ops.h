@@ -1,10 +1,11 @@
 /*
- * ops: what every kind of queue provides.  There are two: a directory (dir/)
- * and a stream of a NATS server (nats/).  queue.c picks one by the name.
- * Programs call the functions of queue.h, produce.h, consume.h and admin.h.
+ * ops: the interface of a back end.  There are two back ends: a directory
+ * (dir/) and a stream of a NATS server (nats/).  queue.c picks one by the
+ * queue's name.  Programs call the functions of queue.h, produce.h, consume.h
+ * and admin.h.
  *
  * An OP() has the type of the function of its name in those headers, and does
- * the same.  A missing entry means that this kind cannot do it, or that
+ * the same.  A missing entry means that the back end cannot do it, or that
  * there is nothing to do: queue.c says which.
  */
 #ifndef LIB_QUEUE_OPS_H
@@ -14,16 +15,22 @@
 #include "claim.h"
 #include "queue.h"
 
-/* A due_ns from queue_due() leaves this remainder; see dsqueue(5). */
+/*
+ * A due time from queue_due() is recognized by its remainder, QUEUE_DUE_MARK,
+ * when it is divided by QUEUE_DUE_UNIT; see dsqueue(5).
+ */
 #define QUEUE_DUE_UNIT	INT64_C(1024)
 #define QUEUE_DUE_MARK	INT64_C(677)
 
 #define OP(name)	__typeof__(queue_##name) *name	/* NOLINT */
 
 struct queue_ops {
-	/* ENOENT, ENOTDIR, ENOTEMPTY may be what they are of directories. */
+	/*
+	 * This may fail with the file system's ENOENT, ENOTDIR or ENOTEMPTY,
+	 * which queue_create() translates.
+	 */
 	OP(create);
-	OP(open);			/* never asked to make one */
+	OP(open);			/* The mode is never QUEUE_MAKE. */
 	/* queue_open() has just created the queue: warn of its limits. */
 	void (*warn_about_new)(struct queue *q);
 	OP(close);
@@ -69,7 +76,7 @@ struct queue_ops {
 
 	OP(arm);
 	OP(wait);
-	/* After a wait that timed out: readable when it would have ended. */
+	/* Return the descriptor that queue_wait_fd() describes. */
 	int (*wait_fd)(struct queue *q);
 
 	OP(depth);
@@ -101,10 +108,13 @@ struct queue_ops {
 
 #undef OP
 
-/* Every struct queue, whatever its kind, begins with this; queue.c sets it. */
+/* The struct queue of every back end begins with this, which queue.c sets. */
 struct queue_kind {
 	const struct queue_ops *ops;
-	/* Plus boot_now_ns(): the wall clock, had it not been set back. */
+	/*
+	 * Adding boot_now_ns() gives the time of a wall clock that was never
+	 * set back.
+	 */
 	_Atomic int64_t steady_ns;
 };
 
@@ -114,18 +124,20 @@ ops_of(const struct queue *q)
 	return ((const struct queue_kind *)(const void *)q)->ops;
 }
 
-extern const struct queue_ops queue_dir_ops;	/* dir/dir.c */
-/* nats/jet.c; its address is NULL where that was not built. */
+extern const struct queue_ops queue_dir_ops;	/* See dir/dir.c. */
+/* nats/jet.c defines this.  In a build without libnats, its address is NULL. */
 extern const struct queue_ops queue_jet_ops __attribute__((weak));
 
 struct queue_limits queue_limits_from_values(
 	    const uint64_t values[ATTR_CACHED]);
 
-/* Set errno, and better words for queue_why(); returns -1. */
+/* Set errno and the text that queue_why() returns for it.  Return -1. */
 int	queue_fail(int errnum, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	queue_say_nothing(void);	/* the errno that follows is enough */
-bool	queue_interrupted(void);	/* was queue_interrupt() called? */
-queue_slow queue_admin_warner(void);	/* NULL: none was set */
+/* Discard the text of queue_fail(), so that errno alone describes the error. */
+void	queue_say_nothing(void);
+bool	queue_interrupted(void);	/* Was queue_interrupt() called? */
+/* Return the function of queue_set_admin_warner(), or NULL if none was set. */
+queue_slow queue_admin_warner(void);
 
 #endif /* LIB_QUEUE_OPS_H */

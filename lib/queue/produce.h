@@ -31,64 +31,70 @@ struct queue_batch {
 	uint64_t payload_bytes;
 };
 
-void	queue_batch_init(struct queue_batch *b);
-void	queue_batch_release(struct queue_batch *b);
+void	queue_batch_init(struct queue_batch *batch);
+void	queue_batch_release(struct queue_batch *batch);
 /* Remove all messages, but keep the memory. */
-void	queue_batch_clear(struct queue_batch *b);
+void	queue_batch_clear(struct queue_batch *batch);
 
 /*
- * Add a copy of the message.  EMSGSIZE: the batch or a key would be too large.
- * The caller must compare the payload with max_message of queue_limits().
+ * Add a copy of the message.  Fail with EMSGSIZE if the batch or a key would be
+ * too large.  The caller must compare the payload with max_message of
+ * queue_limits().
  */
-int	queue_batch_add(struct queue_batch *b, const struct queue_message *m);
+int	queue_batch_add(struct queue_batch *batch,
+	    const struct queue_message *m);
 
-/* This is faster for a message that has only a payload and a time. */
-int	queue_batch_add_plain(struct queue_batch *b, const void *payload,
+/* This is a faster queue_batch_add() for a message without key, id or delay. */
+int	queue_batch_add_plain(struct queue_batch *batch, const void *payload,
 	    size_t len, int64_t ts_ns);
 
 /* Make room for extra bytes, which the caller writes to data itself. */
-int	queue_batch_reserve(struct queue_batch *b, size_t extra);
+int	queue_batch_reserve(struct queue_batch *batch, size_t extra);
 
-bool	queue_batch_has_ids(const struct queue_batch *b);
+bool	queue_batch_has_ids(const struct queue_batch *batch);
 
 /*
  * Read the message at *pos, which is 0 at first, and advance *pos.  Return 1,
  * 0 at the end, or -1 with EBADMSG.  m points into the batch.
  */
-int	queue_batch_next(const struct queue_batch *b, size_t *pos,
+int	queue_batch_next(const struct queue_batch *batch, size_t *pos,
 	    struct queue_message *m);
 
 /*
  * These two divide a batch that does not fit as a whole.  The first copies its
  * first count messages to head, and the second removes them from the batch.
  */
-int	queue_batch_head(const struct queue_batch *b, uint32_t count,
+int	queue_batch_head(const struct queue_batch *batch, uint32_t count,
 	    struct queue_batch *head);
-void	queue_batch_drop(struct queue_batch *b, uint32_t count);
+void	queue_batch_drop(struct queue_batch *batch, uint32_t count);
 
 /* --- pushing ------------------------------------------------------------- */
 
 enum {
-	QUEUE_PUSH_MORE = 1,	/* It is atomic with the batches that follow. */
+	/* This batch and those that follow form one atomic push. */
+	QUEUE_PUSH_MORE = 1,
 	QUEUE_PUSH_NOSYNC = 2,	/* Consumers may see it before the commit. */
-	QUEUE_PUSH_WHOLE = 4,	/* Store all or nothing; a server refuses. */
+	/* Store all messages or none.  A server refuses this flag. */
+	QUEUE_PUSH_WHOLE = 4,
 };
 
 struct queue_pushed {
 	uint64_t seq;		/* The number of the first new message. */
-	uint64_t stored;	/* The other messages were duplicates. */
+	/* The number of new messages; the others were duplicates. */
+	uint64_t stored;
 	uint64_t end, lost_gen;	/* These are for queue_push_commit(). */
 	/* With QUEUE_PUSH_CHAINED: a running job's duplicate was dropped. */
 	bool has_running_original;
 	/* A server may have stored a part of a batch whose push has failed. */
-	uint64_t done;		/* This many at its start are stored. */
+	/* This many messages at the start of the batch are stored. */
+	uint64_t done;
 	uint64_t beyond;	/* This many later ones are stored, too. */
 };
 
 /*
  * Append the batch, without its duplicates.  A directory appends all or none.
- * Unless seqs is NULL, it gets the number of each of the b->count messages; for
- * a duplicate, that is the number of the original.
+ * Unless seqs is NULL, it gets the number of each of the batch->count messages;
+ * for a duplicate, that is the number of the original.
  *
  * The batch stays the caller's, but the push overwrites its content: clear it
  * before the next use.  Only after EAGAIN and ESHUTDOWN is it intact.  To try
@@ -100,7 +106,7 @@ struct queue_pushed {
  * checked for each batch.  Such a push fails with ENOTSUP if it has ids, or if
  * it has keys and the queue has max-per-key.
  */
-int	queue_push(struct queue *q, struct queue_batch *b, int flags,
+int	queue_push(struct queue *q, struct queue_batch *batch, int flags,
 	    struct queue_pushed *out, uint64_t *seqs);
 
 /*
@@ -154,10 +160,13 @@ void	queue_waiting(struct queue *q, bool on);
  * an id out of the window fails with EMSGSIZE.
  */
 enum {
-	QUEUE_PUSH_MOVED = 8,		/* From a queue, perhaps this one. */
-	QUEUE_PUSH_RESUME = 16,		/* No id is given up. */
-	QUEUE_PUSH_CHAINED = 32,	/* Moved, and confirmed to qpop. */
-	QUEUE_PUSH_UNDATED = 64,	/* Some came with an id, but no time. */
+	/* The messages come from a queue, perhaps from this one. */
+	QUEUE_PUSH_MOVED = 8,
+	QUEUE_PUSH_RESUME = 16,		/* The queue must not forget any id. */
+	/* The messages come from a qpop that waits for their confirmation. */
+	QUEUE_PUSH_CHAINED = 32,
+	/* Some messages came with an id, but without a timestamp. */
+	QUEUE_PUSH_UNDATED = 64,
 };
 
 /* A queue of qpush --resume remembers ids for at least this time. */

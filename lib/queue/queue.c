@@ -1,6 +1,6 @@
 /*
- * queue: the door.  Each call is passed on to the kind of queue that the name
- * asks for; see ops.h.
+ * queue: pass each call of the public headers on to the queue's back end, a
+ * directory or a NATS server.  ops.h is the interface of the back ends.
  */
 
 #include "queue.h"
@@ -12,23 +12,24 @@
 #include "ops.h"
 
 static bool
-is_address(const char *path)
+is_server_address(const char *path)
 {
 	return strncmp(path, "nats://", 7) == 0 ||
 	    strncmp(path, "tls://", 6) == 0;
 }
 
 /*
- * A plain name may stand for a queue at the server that $DSQUEUE_AT names.
- * NULL, errno: that kind was not built.
+ * Return the back end for a queue's name.  A plain name is on the server in
+ * $DSQUEUE_AT, if that is set.  Return NULL with errno if the back end was not
+ * built.
  */
 static const struct queue_ops *
-ops_for(const char *path)
+choose_backend(const char *path)
 {
-	const char *at = getenv("DSQUEUE_AT");
+	const char *server = getenv("DSQUEUE_AT");
 
-	if (!is_address(path) && (at == NULL || !is_address(at) ||
-	    strchr(path, '/') != NULL))
+	if (!is_server_address(path) && (server == NULL ||
+	    !is_server_address(server) || strchr(path, '/') != NULL))
 		return &queue_dir_ops;
 	if (&queue_jet_ops == NULL)
 		(void)queue_fail(ENOTSUP, "built without libnats, which queues "
@@ -39,12 +40,12 @@ ops_for(const char *path)
 bool
 queue_is_directory(const char *path)
 {
-	return ops_for(path) == &queue_dir_ops;
+	return choose_backend(path) == &queue_dir_ops;
 }
 
-/* One kind has no such entry: it cannot do it. */
+/* Fail because the back end does not provide an operation. */
 static int
-refused(const char *why)
+fail_unsupported(const char *why)
 {
 	return queue_fail(ENOTSUP, "%s", why);
 }
@@ -52,7 +53,7 @@ refused(const char *why)
 int
 queue_create(const char *path, const struct queue_create *how)
 {
-	const struct queue_ops *ops = ops_for(path);
+	const struct queue_ops *ops = choose_backend(path);
 	int rc = ops == NULL ? -1 : ops->create(path, how);
 
 	if (rc == -1 && errno == ENOENT)
@@ -63,15 +64,17 @@ queue_create(const char *path, const struct queue_create *how)
 }
 
 static int
-open_as(const struct queue_ops *ops, struct queue **qp, const char *path,
-    enum queue_mode mode, queue_slow slow, const void *slow_arg)
+open_with_backend(const struct queue_ops *ops, struct queue **qp,
+    const char *path, enum queue_mode mode, queue_slow slow,
+    const void *slow_arg)
 {
-	struct queue_limits l;
+	struct queue_limits limits;
 
 	if (ops == NULL || ops->open(qp, path, mode, slow, slow_arg) == -1)
 		return -1;
 	((struct queue_kind *)(void *)*qp)->ops = ops;
-	queue_limits(*qp, &l);		/* sets the clock of queue_due() */
+	/* This also sets the clock that queue_due() uses. */
+	queue_limits(*qp, &limits);
 	return 0;
 }
 
@@ -83,18 +86,20 @@ queue_open(struct queue **qp, const char *path, enum queue_mode mode,
 	bool make = mode == QUEUE_MAKE, made;
 	int rc;
 
-	queue_say_nothing();		/* of another queue */
-	ops = ops_for(path);
+	/* An earlier error text would be about another queue. */
+	queue_say_nothing();
+	ops = choose_backend(path);
 	if (make)
 		mode = QUEUE_USE;
-	rc = open_as(ops, qp, path, mode, slow, slow_arg);
+	rc = open_with_backend(ops, qp, path, mode, slow, slow_arg);
 	if (rc == 0 || errno != ENOENT || !make)
 		return rc;
 	made = queue_create(path, NULL) == 0;
 	if (made || errno == EEXIST) {
-		rc = open_as(ops, qp, path, mode, slow, slow_arg);
+		rc = open_with_backend(ops, qp, path, mode, slow, slow_arg);
+		/* The name is taken by something that is not a queue. */
 		if (rc == -1 && errno == ENOENT && !made)
-			errno = EEXIST;		/* but it is no queue */
+			errno = EEXIST;
 	}
 	if (rc == 0 && made && ops->warn_about_new != NULL)
 		ops->warn_about_new(*qp);
@@ -125,7 +130,7 @@ queue_patience(struct queue *q, struct mono deadline)
 int
 queue_remove(const char *path)
 {
-	const struct queue_ops *ops = ops_for(path);
+	const struct queue_ops *ops = choose_backend(path);
 
 	return ops == NULL ? -1 : ops->remove(path);
 }
@@ -189,10 +194,10 @@ queue_attribute(struct queue *q, size_t i, char *value, size_t value_len)
 }
 
 int
-queue_push(struct queue *q, struct queue_batch *b, int flags,
+queue_push(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
-	return ops_of(q)->push(q, b, flags, out, seqs);
+	return ops_of(q)->push(q, batch, flags, out, seqs);
 }
 
 void
@@ -203,10 +208,10 @@ queue_push_abandon(struct queue *q)
 }
 
 int
-queue_push_commit(struct queue *q, const struct queue_pushed *p)
+queue_push_commit(struct queue *q, const struct queue_pushed *pushed)
 {
 	return ops_of(q)->push_commit == NULL ? 0 :
-	    ops_of(q)->push_commit(q, p);
+	    ops_of(q)->push_commit(q, pushed);
 }
 
 int
@@ -263,18 +268,18 @@ queue_pending(const struct queue *q)
 }
 
 enum queue_grip
-queue_grip(struct queue *q, const struct queue_claim *c, uint64_t seq)
+queue_grip(struct queue *q, const struct queue_claim *claim, uint64_t seq)
 {
 	if (ops_of(q)->grip == NULL)
 		return QUEUE_GRIP_FIRM;
-	return ops_of(q)->grip(q, c, seq);
+	return ops_of(q)->grip(q, claim, seq);
 }
 
 int
-queue_try_again(struct queue *q, const struct queue_claim *c, uint64_t seq,
+queue_try_again(struct queue *q, const struct queue_claim *claim, uint64_t seq,
     uint32_t tries, int64_t *wait_ns)
 {
-	return ops_of(q)->try_again(q, c, seq, tries, wait_ns);
+	return ops_of(q)->try_again(q, claim, seq, tries, wait_ns);
 }
 
 bool
@@ -284,10 +289,10 @@ queue_paced(const struct queue *q)
 }
 
 int
-queue_claim_next(struct queue *q, struct queue_claim *c,
+queue_claim_next(struct queue *q, struct queue_claim *claim,
     struct queue_message *m)
 {
-	return ops_of(q)->claim_next(q, c, m);
+	return ops_of(q)->claim_next(q, claim, m);
 }
 
 uint64_t
@@ -297,16 +302,16 @@ queue_skipped(struct queue *q, uint64_t *first)
 }
 
 int
-queue_settle(struct queue *q, struct queue_claim *c, uint64_t end)
+queue_settle(struct queue *q, struct queue_claim *claim, uint64_t end)
 {
-	return ops_of(q)->settle(q, c, end);
+	return ops_of(q)->settle(q, claim, end);
 }
 
 int
-queue_settle_each(struct queue *q, struct queue_claim *c,
+queue_settle_each(struct queue *q, struct queue_claim *claim,
     struct queue_fate *fates, size_t fates_cnt)
 {
-	return ops_of(q)->settle_each(q, c, fates, fates_cnt);
+	return ops_of(q)->settle_each(q, claim, fates, fates_cnt);
 }
 
 int
@@ -320,12 +325,13 @@ queue_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 		return ops_of(q)->settle_and_take(q, settlements,
 		    settlements_cnt, group, how, claim, again_ns);
 	for (size_t i = 0; i < settlements_cnt; i++) {
-		struct queue_settlement *s = &settlements[i];
+		struct queue_settlement *settlement = &settlements[i];
 
-		s->errnum = 0;
-		if (queue_settle_each(q, s->claim, s->fates, s->fates_cnt) == 0)
+		settlement->errnum = 0;
+		if (queue_settle_each(q, settlement->claim, settlement->fates,
+		    settlement->fates_cnt) == 0)
 			continue;
-		s->errnum = errno;
+		settlement->errnum = errno;
 		if (errno != ESTALE)
 			failure = errno;
 	}
@@ -339,7 +345,7 @@ queue_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 }
 
 int
-queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from)
+queue_put_back(struct queue *q, struct queue_claim *claim, uint64_t from)
 {
 	struct queue_fate *fates;
 	size_t cnt = 0;
@@ -347,17 +353,18 @@ queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from)
 
 	if (from == UINT64_MAX)
 		return 0;
-	if ((fates = calloc(c->messages + 1, sizeof(*fates))) == NULL)
+	if ((fates = calloc(claim->messages + 1, sizeof(*fates))) == NULL)
 		return -1;
-	for (size_t i = 0; i < c->extents_cnt; i++) {
-		const struct queue_extent *x = &c->extents[i];
+	for (size_t i = 0; i < claim->extents_cnt; i++) {
+		const struct queue_extent *extent = &claim->extents[i];
 
-		for (uint64_t seq = x->seq; seq < x->seq + x->count; seq++)
+		for (uint64_t seq = extent->seq;
+		    seq < extent->seq + extent->count; seq++)
 			if (seq >= from)
 				fates[cnt++] = (struct queue_fate){ .seq = seq,
 				    .kind = QUEUE_BACK };
 	}
-	rc = queue_settle_each(q, c, fates, cnt);
+	rc = queue_settle_each(q, claim, fates, cnt);
 	free(fates);
 	return rc;
 }
@@ -402,10 +409,10 @@ queue_needs_sync(const struct queue *q)
 }
 
 void
-queue_receipt(const struct queue *q, const struct queue_claim *c,
+queue_receipt(const struct queue *q, const struct queue_claim *claim,
     const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX])
 {
-	ops_of(q)->receipt(q, c, m, buf);
+	ops_of(q)->receipt(q, claim, m, buf);
 }
 
 int
@@ -440,9 +447,9 @@ queue_depth(struct queue *q, uint32_t group, uint64_t *depth)
 }
 
 int
-queue_stats(struct queue *q, struct queue_stats *st)
+queue_stats(struct queue *q, struct queue_stats *stats)
 {
-	return ops_of(q)->stats(q, st);
+	return ops_of(q)->stats(q, stats);
 }
 
 int
@@ -466,11 +473,11 @@ queue_stats_of_group(struct queue *q, uint32_t group,
 }
 
 int
-queue_complete_stats(struct queue *q, struct queue_stats *st)
+queue_complete_stats(struct queue *q, struct queue_stats *stats)
 {
 	if (ops_of(q)->complete_stats == NULL)
 		return 0;
-	return ops_of(q)->complete_stats(q, st);
+	return ops_of(q)->complete_stats(q, stats);
 }
 
 bool
@@ -514,17 +521,18 @@ queue_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
 }
 
 int
-queue_hold(struct queue *q, uint32_t group, uint64_t seq, struct queue_hold *h)
+queue_hold(struct queue *q, uint32_t group, uint64_t seq,
+    struct queue_hold *hold)
 {
 	return ops_of(q)->hold == NULL ? 0 :
-	    ops_of(q)->hold(q, group, seq, h);
+	    ops_of(q)->hold(q, group, seq, hold);
 }
 
 int
 queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
-    struct queue_dead *d)
+    struct queue_dead *dead)
 {
-	return ops_of(q)->dead_next(q, group, seq, d);
+	return ops_of(q)->dead_next(q, group, seq, dead);
 }
 
 int
@@ -547,8 +555,8 @@ queue_group_add(struct queue *q, const char *name, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
 	if (ops_of(q)->group_add == NULL)
-		return refused("the groups of a NATS queue are fixed when the "
-		    "queue is made");
+		return fail_unsupported("the groups of a NATS queue are fixed "
+		    "when the queue is made");
 	return ops_of(q)->group_add(q, name, from, value, first);
 }
 
@@ -557,8 +565,8 @@ queue_group_reset(struct queue *q, uint32_t group, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
 	if (ops_of(q)->group_reset == NULL)
-		return refused("a NATS queue does not keep acknowledged "
-		    "messages");
+		return fail_unsupported("a NATS queue does not keep "
+		    "acknowledged messages");
 	return ops_of(q)->group_reset(q, group, from, value, first);
 }
 
@@ -566,8 +574,8 @@ int
 queue_group_remove(struct queue *q, uint32_t group)
 {
 	if (ops_of(q)->group_remove == NULL)
-		return refused("the groups of a NATS queue are fixed when the "
-		    "queue is made");
+		return fail_unsupported("the groups of a NATS queue are fixed "
+		    "when the queue is made");
 	return ops_of(q)->group_remove(q, group);
 }
 
@@ -576,8 +584,8 @@ queue_nack(struct queue *q, uint32_t group, bool force, const uint64_t *seqs,
     int *errnums, size_t cnt)
 {
 	if (ops_of(q)->nack == NULL)
-		return refused("a NATS queue needs a receipt to take a message "
-		    "back");
+		return fail_unsupported("a NATS queue needs a receipt to take "
+		    "a message back");
 	return ops_of(q)->nack(q, group, force, seqs, errnums, cnt);
 }
 
@@ -589,9 +597,9 @@ queue_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
 }
 
 bool
-queue_cancelled(struct queue *q, const struct queue_claim *c)
+queue_cancelled(struct queue *q, const struct queue_claim *claim)
 {
-	return ops_of(q)->cancelled != NULL && ops_of(q)->cancelled(q, c);
+	return ops_of(q)->cancelled != NULL && ops_of(q)->cancelled(q, claim);
 }
 
 int
@@ -599,7 +607,7 @@ queue_kick(struct queue *q, uint32_t group, const uint64_t *seqs, int *errnums,
     size_t cnt)
 {
 	if (ops_of(q)->kick == NULL)
-		return refused(
+		return fail_unsupported(
 		    "a NATS server cannot shorten the wait of a message");
 	return ops_of(q)->kick(q, group, seqs, errnums, cnt);
 }
@@ -614,8 +622,8 @@ int
 queue_compact(struct queue *q, uint64_t *freed_bytes)
 {
 	if (ops_of(q)->compact == NULL)
-		return refused("not supported on NATS: the server manages its "
-		    "own files");
+		return fail_unsupported("not supported on NATS: the server "
+		    "manages its own files");
 	return ops_of(q)->compact(q, freed_bytes);
 }
 
@@ -637,7 +645,7 @@ queue_verify(struct queue *q, queue_report report, void *arg,
     uint64_t *findings)
 {
 	if (ops_of(q)->verify == NULL)
-		return refused("not supported on NATS: the server manages its "
-		    "own files");
+		return fail_unsupported("not supported on NATS: the server "
+		    "manages its own files");
 	return ops_of(q)->verify(q, report, arg, findings);
 }

@@ -55,12 +55,15 @@
 #include "lib/base/clock.h"
 
 #define QUEUE_KEY_MAX		65536U	/* Bytes in a key or an id. */
-#define QUEUE_MESSAGE_MAX	(UINT32_C(1) << 30)	/* See max-message. */
+/* The attribute max-message cannot be larger than this. */
+#define QUEUE_MESSAGE_MAX	(UINT32_C(1) << 30)
 #define QUEUE_NAME_MAX		64U	/* Bytes in a group's name. */
-#define QUEUE_PARTS_MAX		256U	/* The n of qpop -p i/n. */
+#define QUEUE_PARTS_MAX		256U	/* The largest n of qpop -p i/n. */
 #define QUEUE_OUTPUT_MAX	4096U	/* Bytes of stderr in a dead letter. */
-#define QUEUE_ID_MAX		64U	/* A default id, with its NUL. */
-#define QUEUE_WHY_MAX		256U	/* A text of queue_why(), likewise. */
+/* The size of a default id, with its NUL. */
+#define QUEUE_ID_MAX		64U
+/* The size of a text from queue_why(), with its NUL. */
+#define QUEUE_WHY_MAX		256U
 
 /* --- opening ------------------------------------------------------------- */
 
@@ -76,8 +79,8 @@ enum queue_mode {
 /*
  * The queue calls this function about once a second while it waits for a lock:
  * what names the lock, and pid its holder.  If pid is one of the constants
- * below, what is a warning instead.  No process repeats a warning of the second
- * kind, so a program should print it even with -q.
+ * below, what is a warning instead.  No process repeats a QUEUE_WARNING_ONCE,
+ * so a program should print it even with -q.
  */
 typedef void (*queue_slow)(const void *arg, const char *what, pid_t pid);
 enum { QUEUE_WARNING = 0, QUEUE_WARNING_ONCE = -1 };
@@ -125,20 +128,27 @@ void	queue_interrupt(void);
 struct queue_message {
 	const void *payload;
 	size_t payload_len;
-	const void *key;	/* Messages of a key stay in order; or NULL. */
+	/* The key, or NULL.  Messages with the same key stay in order. */
+	const void *key;
 	size_t key_len;
-	const void *id;		/* Duplicates have the same id; or NULL. */
+	/* The id by which duplicates are recognized, or NULL. */
+	const void *id;
 	size_t id_len;
 	int64_t ts_ns;		/* The time of the push; 0 means now. */
-	int64_t due_ns;		/* It is not delivered before then; or 0. */
+	int64_t due_ns;		/* The earliest time of delivery, or 0. */
 
 	/* The queue sets the rest when it returns a message. */
-	int64_t stored_ns;	/* ts_ns, or later if it was imported. */
-	int64_t ready_ns;	/* Browsing: due_ns, or that of its retry. */
+	/* This equals ts_ns, or is later if the message was imported. */
+	int64_t stored_ns;
+	/* When browsing, this is due_ns or the time of the next retry. */
+	int64_t ready_ns;
 	uint64_t seq;		/* Its number, in the order of the queue. */
 	uint32_t epoch;		/* This differs if a number is used again. */
 	uint32_t attempt;	/* This is 1 at the first delivery. */
-	bool id_passed_on;	/* Browsing: a later message has its id. */
+	/*
+	 * When browsing, this says that a later message has taken over the id.
+	 */
+	bool id_passed_on;
 };
 
 /* Make the id of a message that was pushed without one.  It is unique. */
@@ -187,7 +197,7 @@ struct queue_limits {
 };
 
 /* Read the attributes below ATTR_CACHED.  This is quick, and cannot fail. */
-void	queue_limits(struct queue *q, struct queue_limits *l);
+void	queue_limits(struct queue *q, struct queue_limits *limits);
 
 /* Read any attribute.  If the back end lacks it, *value is its default. */
 int	queue_get(struct queue *q, enum attr which, uint64_t *value);
