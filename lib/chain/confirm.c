@@ -1,4 +1,4 @@
-/* confirm: see confirm.h. */
+/* confirm: track how much input is stored, and publish that offset to qpop. */
 
 #include "confirm.h"
 
@@ -24,6 +24,7 @@
 #define STACK_BYTES	(256U << 10)
 #define RETRY_MS	100
 
+/* Once this many messages are stored, the input is safe up to position. */
 struct milestone {
 	uint64_t messages;
 	uint64_t position;
@@ -31,40 +32,51 @@ struct milestone {
 
 /* A part of an unfinished record. */
 struct fragment {
-	uint64_t begin;		/* The position of that record. */
+	uint64_t begin;		/* The offset at which the record begins. */
 	struct buf bytes;
 };
 
 /* The milestones of one submission, in ascending order. */
-struct stretch {
-	STAILQ_ENTRY(stretch) link;
+struct submission {
+	STAILQ_ENTRY(submission) link;
 	struct milestone *milestones;
 	size_t cnt, cap;
 	size_t passed_cnt;
-	struct fragment tail;	/* Without the bytes of earlier stretches. */
+	/*
+	 * The unfinished record at the end, without the bytes of earlier
+	 * submissions.
+	 */
+	struct fragment tail;
 };
 
-STAILQ_HEAD(stretch_list, stretch);
+STAILQ_HEAD(submission_list, submission);
 
 static int listener = -1;
 static atomic_bool is_wanted;
-static struct stretch *draft;		/* It belongs to the reading thread. */
-static uint64_t copied_to;		/* The last tail ended here. */
+/* The reading thread collects its next submission here. */
+static struct submission *draft;
+static uint64_t copied_to;	/* The offset at which the last tail ended. */
 
 /* The lock guards the variables below it. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct ledger private_ledger;	/* It serves until a qpop joins. */
-static struct ledger *ledger = &private_ledger;
-static int ledger_fd = -1;
+/* This replaces the shared memory until a qpop connects. */
+static struct ledger private_offsets;
+static struct ledger *offsets = &private_offsets;
+static int offsets_fd = -1;
 static int *qpop_fds;
 static size_t qpops_cnt, qpops_cap;
-static struct stretch_list stretches = STAILQ_HEAD_INITIALIZER(stretches);
+static struct submission_list submissions =
+    STAILQ_HEAD_INITIALIZER(submissions);
 static uint64_t stored_messages;
-static struct fragment fragment;	/* The last one that was confirmed. */
+/* The last fragment that was confirmed. */
+static struct fragment fragment;
 
 /* --- the qpops ----------------------------------------------------------- */
 
-/* This also forgets those that have ended.  A full socket has news already. */
+/*
+ * Send a byte to each qpop, and forget the qpops that have ended.  A full
+ * socket is no error, because it is readable already.
+ */
 static void
 wake_qpops(void)
 {
@@ -81,12 +93,12 @@ wake_qpops(void)
 }
 
 static int
-share_ledger(void)
+share_offsets(void)
 {
 	struct ledger *shared;
 	int fd;
 
-	if (ledger_fd != -1)
+	if (offsets_fd != -1)
 		return 0;
 	fd = ledger_create();
 	if (fd == -1)
@@ -94,14 +106,17 @@ share_ledger(void)
 	shared = ledger_map(fd);
 	if (shared == NULL)
 		return endpoint_abandon(fd, errno);
-	memcpy(shared, ledger, sizeof(*shared));
-	ledger = shared;
-	ledger_fd = fd;
+	memcpy(shared, offsets, sizeof(*shared));
+	offsets = shared;
+	offsets_fd = fd;
 	is_wanted = true;
 	return 0;
 }
 
-/* A qpop that gets no ledger fails, and keeps its messages. */
+/*
+ * Send the shared memory to a new qpop.  If that fails, the qpop fails too, and
+ * keeps its messages.
+ */
 static void
 admit_qpop(int fd)
 {
@@ -109,18 +124,21 @@ admit_qpop(int fd)
 
 	pthread_mutex_lock(&lock);
 	wake_qpops();
-	if (share_ledger() == 0 &&
+	if (share_offsets() == 0 &&
 	    array_room(&qpop_fds, qpops_cnt, &qpops_cap, sizeof(fd)) == 0 &&
-	    pass_send(fd, &greeting, 1, &ledger_fd, 1) == 0)
+	    pass_send(fd, &greeting, 1, &offsets_fd, 1) == 0)
 		qpop_fds[qpops_cnt++] = fd;
 	else
 		(void)close(fd);
 	pthread_mutex_unlock(&lock);
 }
 
-/* The listener closes only with the process, and so along with the pipe. */
+/*
+ * This thread accepts connections for as long as the process lives, so the
+ * socket and the pipe close together.
+ */
 static void *
-serve_listener(void *unused)
+accept_qpops(void *unused)
 {
 	struct pollfd caller = { .fd = listener, .events = POLLIN };
 
@@ -141,7 +159,7 @@ start_thread(void)
 	const struct thread_options options = { .stack_size = STACK_BYTES };
 	pthread_t thread;
 
-	if (thread_start(&thread, serve_listener, NULL, &options) == -1)
+	if (thread_start(&thread, accept_qpops, NULL, &options) == -1)
 		return false;
 	(void)pthread_detach(thread);
 	return true;
@@ -211,7 +229,7 @@ confirm_add_fragment(uint64_t messages, uint64_t position,
 }
 
 static void
-adopt_tail(struct fragment *tail)
+keep_confirmed_fragment(struct fragment *tail)
 {
 	if (tail->begin != fragment.begin)
 		fragment.bytes.len = 0;
@@ -221,39 +239,43 @@ adopt_tail(struct fragment *tail)
 	buf_release(&tail->bytes);
 }
 
-/* Advance *position past the stored messages.  True: the stretch is done. */
+/*
+ * Advance *position past the stored messages.  Return true if all milestones of
+ * the submission are passed.
+ */
 static bool
-pass_stretch(struct stretch *stretch, uint64_t *position)
+pass_stored_milestones(struct submission *submission, uint64_t *position)
 {
-	const struct milestone *milestones = stretch->milestones;
-	size_t at = stretch->passed_cnt;
+	const struct milestone *milestones = submission->milestones;
+	size_t at = submission->passed_cnt;
 
-	while (at < stretch->cnt && milestones[at].messages <= stored_messages)
+	while (at < submission->cnt &&
+	    milestones[at].messages <= stored_messages)
 		at++;
 	if (at > 0)
 		*position = milestones[at - 1].position;
-	stretch->passed_cnt = at;
-	return at == stretch->cnt;
+	submission->passed_cnt = at;
+	return at == submission->cnt;
 }
 
 static void
 publish_progress(void)
 {
-	uint64_t position = ledger->stored;
+	uint64_t position = offsets->stored;
 
-	while (!STAILQ_EMPTY(&stretches)) {
-		struct stretch *first = STAILQ_FIRST(&stretches);
+	while (!STAILQ_EMPTY(&submissions)) {
+		struct submission *first = STAILQ_FIRST(&submissions);
 
-		if (!pass_stretch(first, &position))
+		if (!pass_stored_milestones(first, &position))
 			break;
-		STAILQ_REMOVE_HEAD(&stretches, link);
-		adopt_tail(&first->tail);
+		STAILQ_REMOVE_HEAD(&submissions, link);
+		keep_confirmed_fragment(&first->tail);
 		free(first->milestones);
 		free(first);
 	}
-	if (position == ledger->stored)
+	if (position == offsets->stored)
 		return;
-	ledger->stored = position;
+	offsets->stored = position;
 	wake_qpops();
 }
 
@@ -263,13 +285,13 @@ confirm_submit_milestones(void)
 	if (draft == NULL)
 		return;
 	pthread_mutex_lock(&lock);
-	STAILQ_INSERT_TAIL(&stretches, draft, link);
+	STAILQ_INSERT_TAIL(&submissions, draft, link);
 	draft = NULL;
 	publish_progress();
 	pthread_mutex_unlock(&lock);
 }
 
-/* --- the ledger ---------------------------------------------------------- */
+/* --- the shared offsets -------------------------------------------------- */
 
 ssize_t
 confirm_read(int fd, void *data, size_t len)
@@ -277,13 +299,13 @@ confirm_read(int fd, void *data, size_t len)
 	ssize_t got;
 
 	pthread_mutex_lock(&lock);
-	ledger->read_limit = ledger->read + len;
+	offsets->read_limit = offsets->read + len;
 	pthread_mutex_unlock(&lock);
 	got = read(fd, data, len);
 	pthread_mutex_lock(&lock);
 	if (got > 0)
-		ledger->read += (uint64_t)got;
-	ledger->read_limit = ledger->read;
+		offsets->read += (uint64_t)got;
+	offsets->read_limit = offsets->read;
 	pthread_mutex_unlock(&lock);
 	return got;
 }
@@ -294,7 +316,7 @@ confirm_is_torn(uint64_t position)
 	bool is_torn;
 
 	pthread_mutex_lock(&lock);
-	is_torn = ledger->writers > 0 && ledger->relied_on <= position;
+	is_torn = offsets->writers > 0 && offsets->relied_on <= position;
 	pthread_mutex_unlock(&lock);
 	return is_torn;
 }
@@ -305,7 +327,7 @@ confirm_show_queue(uint64_t fingerprint)
 	if (listener == -1)
 		return;
 	pthread_mutex_lock(&lock);
-	ledger->queue = fingerprint;
+	offsets->queue = fingerprint;
 	wake_qpops();
 	pthread_mutex_unlock(&lock);
 }
@@ -323,7 +345,7 @@ void
 confirm_show_full(bool is_full)
 {
 	pthread_mutex_lock(&lock);
-	ledger->is_full = is_full;
+	offsets->is_full = is_full;
 	if (is_full)
 		wake_qpops();
 	pthread_mutex_unlock(&lock);
@@ -333,7 +355,7 @@ const struct buf *
 confirm_get_fragment(void)
 {
 	pthread_mutex_lock(&lock);
-	if (ledger->stored > fragment.begin + fragment.bytes.len)
+	if (offsets->stored > fragment.begin + fragment.bytes.len)
 		fragment.bytes.len = 0;
 	pthread_mutex_unlock(&lock);
 	return &fragment.bytes;
@@ -343,6 +365,6 @@ void
 confirm_show_refusal(void)
 {
 	pthread_mutex_lock(&lock);
-	ledger->has_refused = true;
+	offsets->has_refused = true;
 	pthread_mutex_unlock(&lock);
 }

@@ -1,6 +1,6 @@
 /*
- * confirm: tell each qpop that writes to standard input how much of that input
- * is stored; see confirmed_offset.h.
+ * confirm: report to each qpop that writes to our standard input how much of
+ * that input is stored.  confirmed_offset.h describes the protocol.
  *
  * Threads: A thread of its own admits the qpops, so that none has to wait while
  *          the program is blocked.  The state is static.  One thread may both
@@ -18,18 +18,24 @@
 
 #include "lib/base/buf.h"
 
-/* Call this before the program first sleeps: qpop waits only until then. */
+/*
+ * Begin to accept connections from qpops.  Call this before the program first
+ * sleeps, because qpop waits for the socket only until then.
+ */
 void	confirm_start(void);
 
-/* Has any qpop joined? */
+/* Has a qpop connected to ask for confirmations? */
 bool	confirm_is_wanted(void);
 
 /* --- for the thread that reads ------------------------------------------- */
 
-/* This is read(2), with the bytes counted. */
+/* Call read(2), and publish how many bytes have been read. */
 ssize_t	confirm_read(int fd, void *data, size_t len);
 
-/* Once so many messages are stored, the input is safe up to the position. */
+/*
+ * Note that the input up to position can be confirmed as soon as this many
+ * messages are stored.
+ */
 int	confirm_add_milestone(uint64_t messages, uint64_t position);
 
 /*
@@ -39,7 +45,10 @@ int	confirm_add_milestone(uint64_t messages, uint64_t position);
 int	confirm_add_fragment(uint64_t messages, uint64_t position,
 	    const unsigned char *data, size_t len);
 
-/* Put the milestones into effect, before their messages can be stored. */
+/*
+ * Hand the new milestones to the storing thread.  Call this before their
+ * messages can be stored.
+ */
 void	confirm_submit_milestones(void);
 
 /*
@@ -54,10 +63,13 @@ void	confirm_show_queue(uint64_t fingerprint);
 void	confirm_show_stored(uint64_t messages);
 void	confirm_show_full(bool is_full);
 
-/* After the last read: the confirmed part of a record that is not stored. */
+/*
+ * After the last read, return the bytes of an unfinished record that were
+ * confirmed to qpop but not stored.
+ */
 const struct buf *confirm_get_fragment(void);
 
-/* The program ends because the first record that is not stored is bad. */
+/* Report to qpop that we exit because the first unstored record is invalid. */
 void	confirm_show_refusal(void);
 
 #endif /* LIB_CHAIN_CONFIRM_H */

@@ -1,4 +1,6 @@
-/* confirmed_offset: see confirmed_offset.h. */
+/*
+ * confirmed_offset: create and map the memory that qpop and its reader share.
+ */
 
 #include "confirmed_offset.h"
 

@@ -1,4 +1,4 @@
-/* pipe_socket: see pipe_socket.h. */
+/* pipe_socket: connect the two ends of a pipe through an abstract socket. */
 
 #include "pipe_socket.h"
 
@@ -47,7 +47,10 @@ open_socket(const char *name, struct sockaddr_un *address)
 	return socket(AF_UNIX, SOCK_SEQPACKET | SOCKET_FLAGS, 0);
 }
 
-/* Root is no exception: a temporary queue is private to its user. */
+/*
+ * Return fd if the peer runs as our user, and otherwise close it.  Even root is
+ * refused, because a temporary queue is private to its user.
+ */
 static int
 require_same_user(int fd)
 {

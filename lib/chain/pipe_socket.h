@@ -13,14 +13,17 @@
 
 #define ENDPOINT_NAME_MAX	107
 
-/* Store "PROTOCOL/DEVICE/INODE". */
+/* Format the socket's name for this pipe, as "PROTOCOL/DEVICE/INODE". */
 int	endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol,
 	    int pipe_fd);
 
-/* These return a socket.  EACCES: the peer runs as another user. */
+/* These return a socket.  EACCES means that the peer runs as another user. */
 int	endpoint_listen(const char *name);
 int	endpoint_accept(int listener);
-/* ECONNREFUSED: nobody listens; EAGAIN: too many others wait. */
+/*
+ * Return a connected socket.  Fail with ECONNREFUSED if nobody listens, and
+ * with EAGAIN if the listener's backlog is full.
+ */
 int	endpoint_connect(const char *name);
 
 /* Close fd after a failure, and return -1 with this errno. */

@@ -1,4 +1,4 @@
-/* rescue: see rescue.h. */
+/* rescue: save confirmed but unstored input to a temporary file. */
 
 #include "rescue.h"
 
@@ -13,7 +13,7 @@
 #include "lib/os/durable_file.h"
 
 static int
-write_both(int fd, const struct buf *titles, const struct buf *fragment)
+write_and_sync(int fd, const struct buf *titles, const struct buf *fragment)
 {
 	if (fsdur_pwrite_all(fd, titles->data, titles->len, 0) == -1 ||
 	    fsdur_pwrite_all(fd, fragment->data, fragment->len,
@@ -35,7 +35,7 @@ rescue_confirmed_input(const char *program, const struct buf *titles)
 	(void)snprintf(path, sizeof(path), "%s/%s-saved.XXXXXX",
 	    fsdur_temp_dir(), program);
 	fd = mkostemp(path, O_CLOEXEC);
-	if (fd == -1 || write_both(fd, titles, fragment) == -1)
+	if (fd == -1 || write_and_sync(fd, titles, fragment) == -1)
 		warn("lost %zu bytes that may have left qpop's queue: %s", len,
 		    path);
 	else
