@@ -1,4 +1,4 @@
-/* fingerprint: see fingerprint.h. */
+/* fingerprint: identify a queue by a hash of its id and its inode. */
 
 #include "fingerprint.h"
 

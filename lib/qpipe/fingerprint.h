@@ -10,7 +10,10 @@
 
 #include "lib/queue/queue.h"
 
-/* Tell queues apart, even a directory from its copy.  The result is never 0. */
+/*
+ * Return a number that distinguishes the queue from others, even from a copy of
+ * its directory.  The result is never 0.
+ */
 uint64_t fingerprint_queue(const struct queue *queue, const char *path);
 
 #endif /* LIB_QPIPE_FINGERPRINT_H */

@@ -1,4 +1,4 @@
-/* handshake: qpush listens, and qpop connects; see handshake.h. */
+/* handshake: connect the programs of "qpush | qpop"; qpush is the listener. */
 
 #include "handshake.h"
 
@@ -15,7 +15,7 @@
 #include "lib/base/num.h"
 #include "lib/chain/pipe_socket.h"
 
-#define PATIENCE_NS	(3 * NUM_NS_PER_S)
+#define WAIT_MIN_NS	(3 * NUM_NS_PER_S)
 #define PAUSE_MAX_MS	100
 #define PROTOCOL	"dsqueue-pipe-1"
 
@@ -47,18 +47,21 @@ meeting_receive(int fd, void *packet, size_t len)
 }
 
 /*
- * Ask this before an attempt to meet, not after it: a partner that arrives in
- * between is no longer starting, and would be missed.
+ * Call this before an attempt to connect, not after it.  A peer that becomes
+ * ready in between is no longer starting, and would be missed.
  */
 static bool
 is_last_attempt(int pipe_fd, struct mono since, bool is_patient)
 {
-	if (is_patient && mono_now().ns - since.ns < PATIENCE_NS)
+	if (is_patient && mono_now().ns - since.ns < WAIT_MIN_NS)
 		return false;
 	return !partner_is_starting(pipe_fd, since);
 }
 
-/* Any user can connect to an abstract socket, so a stranger ends no wait. */
+/*
+ * Wait for a connection from our own user.  Anybody can connect to an abstract
+ * socket, so a connection from another user does not end the wait.
+ */
 static int
 accept_same_user(int listener)
 {

@@ -27,7 +27,7 @@
 
 #include "tempqueue.h"
 
-/* The end of the message to a user whose programs did not meet. */
+/* This advice ends the error message when qpush and qpop miss each other. */
 #define MEETING_FORMS \
 	"; name a queue on both sides of a pipe, or on neither:\n" \
 	"    producer | qpush jobs | qpop -a jobs [command]\n" \
@@ -35,14 +35,14 @@
 	"Across network namespaces, use the first form with qpop -f, and " \
 	"run qctl close after the last push."
 
-/* The end of the message for EPROTOTYPE. */
+/* This text ends the error message when the pipe is a socket (EPROTOTYPE). */
 #define MEETING_SOCKET \
 	"is a socket, as ksh93 and Node make them, and qpush and qpop meet " \
 	"only at a pipe; type: bash -c '... | qpush | qpop ...'"
 
 struct meeting_news {
 	unsigned char status;	/* The exit status of qpush, once it ends. */
-	char path[PATH_MAX];	/* The queue, or "" when qpush ends. */
+	char path[PATH_MAX];	/* The queue's path, or "" when qpush ends. */
 };
 
 /*
@@ -52,8 +52,9 @@ struct meeting_news {
 int	meeting_await_qpop(struct resume_words *resume);
 
 /*
- * Look for the qpush at standard input while it may be starting, and if
- * is_patient, for a few seconds in any case.  Returns the socket.
+ * Connect to the qpush that writes to standard input, and return the socket.
+ * Keep trying while that qpush may be starting; with is_patient, try for a few
+ * seconds in any case.
  */
 int	meeting_find_qpush(bool is_patient);
 

@@ -1,4 +1,4 @@
-/* parent: see parent.h. */
+/* parent: connect a job's qpush to the qpop that started the job. */
 
 #include "parent.h"
 

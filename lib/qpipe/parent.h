@@ -3,7 +3,7 @@
  * about to store ids.
  *
  * Such a job may send its own message round a ring of queues, so its queue must
- * learn of that first; see queue_announce_relay().  qpop listens at an endpoint
+ * learn of that first; see queue_announce_relay().  qpop listens at a socket
  * that it names in the environment, because a job may close the descriptors
  * that it inherits.  No data is sent: qpop hangs up when its queues know.
  *
@@ -17,13 +17,15 @@
 
 #define PARENT_VARIABLE	"DSQUEUE_PARENT"
 
-/* Listen under a new name, which is the value for the variable. */
+/*
+ * Listen under a new random name, which the caller puts into PARENT_VARIABLE.
+ */
 int	parent_listen(char name[ENDPOINT_NAME_MAX]);
 
 /*
- * Call the qpop that the environment names.  The returned socket becomes
- * readable when that qpop hangs up.  EAGAIN: call again; any other failure
- * means that no qpop of this user needs to be told.
+ * Connect to the qpop that the environment names.  The returned socket becomes
+ * readable when that qpop hangs up.  After EAGAIN, try again; any other failure
+ * means that no qpop of this user needs to be notified.
  */
 int	parent_call(void);
 

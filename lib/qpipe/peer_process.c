@@ -1,7 +1,7 @@
 /*
- * peer_process: see peer_process.h.
+ * peer_process: examine in /proc the processes at the other end of a pipe.
  *
- * The partners are children of the shell that made the pipe.  That shell is our
+ * The peers are children of the shell that made the pipe.  That shell is our
  * parent, unless wrappers such as timeout(1) are in between, which hold our end
  * of the pipe, too.
  */
@@ -22,36 +22,48 @@
 
 #define WRAPPERS_MAX	16
 #define PROCESSES_MAX	1024
-#define START_CPU_MS	500	/* An interpreter starts in less. */
-#define START_MAX_NS	(60 * NUM_NS_PER_S)	/* A disk may never answer. */
-#define FORK_MAX_NS	(2 * NUM_NS_PER_S)	/* A shell forks in less. */
-#define FORK_CPU_TICKS	2	/* It also needs no more processor time. */
+/* Even an interpreter needs less processor time than this to start. */
+#define START_CPU_MS	500
+/* The wait has this limit because a disk may never answer. */
+#define START_MAX_NS	(60 * NUM_NS_PER_S)
+/* A shell forks the next command of a pipeline within this time. */
+#define FORK_MAX_NS	(2 * NUM_NS_PER_S)
+/* A shell needs at most this much processor time for that fork. */
+#define FORK_CPU_TICKS	2
 #define PAUSE_MAX_NS	(100 * NUM_NS_PER_MS)
-#define DESCRIPTORS_MAX	64	/* A shell has fewer. */
+/* A shell has fewer open descriptors than this. */
+#define DESCRIPTORS_MAX	64
 
 /* One end of a pipe, as /proc/PID/fd shows it. */
 struct end {
-	int fd;			/* Its usual descriptor. */
+	int fd;			/* The descriptor that this end usually has. */
 	mode_t mode;		/* The mode of the link has this bit. */
 };
 
 static const struct end reading_end = { STDIN_FILENO, S_IRUSR };
 static const struct end writing_end = { STDOUT_FILENO, S_IWUSR };
 
-/* One look at the partners and their descendants. */
+/* A snapshot of the peers and their descendants. */
 struct survey {
-	char pipe[PROC_TARGET_MAX];	/* Its name in /proc: "pipe:[123]". */
+	/* The pipe's name in /proc, such as "pipe:[123]". */
+	char pipe[PROC_TARGET_MAX];
 	struct end ours, theirs;
 	pid_t pids[PROCESSES_MAX];
 	size_t count;
-	bool is_early;		/* Our reader may just be forked or exit. */
-	bool runnable;		/* A young process is not asleep. */
-	uint64_t progress;	/* This sum changes as young processes work. */
+	/*
+	 * The wait has just begun, so our reader may still be forked, or be
+	 * exiting.
+	 */
+	bool is_early;
+	/* A process that may be starting is not asleep. */
+	bool runnable;
+	/* This sum of pids and page faults changes while processes start. */
+	uint64_t progress;
 };
 
 typedef bool process_test(const struct survey *survey, pid_t pid);
 
-/* Here and below, a process that cannot be examined is no partner. */
+/* Return false if the process cannot be examined; it then is not a peer. */
 static bool
 read_process(pid_t pid, struct proc_stat *process)
 {
@@ -78,7 +90,7 @@ is_exiting(const struct survey *survey, pid_t pid)
 }
 
 static bool
-has_mode(pid_t pid, int fd, mode_t mode)
+fd_has_mode(pid_t pid, int fd, mode_t mode)
 {
 	char path[sizeof("/proc/-2147483648/fd/-2147483648")];
 	struct stat st;
@@ -94,7 +106,7 @@ is_pipe_end(const struct survey *survey, pid_t pid, struct end end)
 
 	return proc_fd_target(pid, end.fd, target) == 1 &&
 	    strcmp(target, survey->pipe) == 0 &&
-	    has_mode(pid, end.fd, end.mode);
+	    fd_has_mode(pid, end.fd, end.mode);
 }
 
 struct end_search {
@@ -105,22 +117,22 @@ struct end_search {
 };
 
 static bool
-seek_their_end(void *arg, int fd, const char *target)
+check_fd_for_peer_end(void *arg, int fd, const char *target)
 {
 	struct end_search *search = arg;
 
 	search->found = strcmp(target, search->survey->pipe) == 0 &&
-	    has_mode(search->pid, fd, search->survey->theirs.mode);
+	    fd_has_mode(search->pid, fd, search->survey->theirs.mode);
 	search->visited_cnt++;
 	return !search->found && search->visited_cnt < DESCRIPTORS_MAX;
 }
 
 static bool
-holds_their_end(const struct survey *survey, pid_t pid)
+holds_peer_end(const struct survey *survey, pid_t pid)
 {
 	struct end_search search = { .survey = survey, .pid = pid };
 
-	(void)proc_each_fd(pid, seek_their_end, &search);
+	(void)proc_each_fd(pid, check_fd_for_peer_end, &search);
 	return search.found;
 }
 
@@ -130,17 +142,17 @@ holds_their_end(const struct survey *survey, pid_t pid)
  * because the pipe may move in between.
  */
 static bool
-is_partner(const struct survey *survey, pid_t pid)
+is_peer(const struct survey *survey, pid_t pid)
 {
 	return is_pipe_end(survey, pid, survey->theirs) ||
-	    holds_their_end(survey, pid) ||
+	    holds_peer_end(survey, pid) ||
 	    is_pipe_end(survey, pid, survey->theirs);
 }
 
 static bool
-may_be_partner(const struct survey *survey, pid_t pid)
+may_be_peer(const struct survey *survey, pid_t pid)
 {
-	return is_partner(survey, pid) || is_exiting(survey, pid);
+	return is_peer(survey, pid) || is_exiting(survey, pid);
 }
 
 /*
@@ -148,7 +160,7 @@ may_be_partner(const struct survey *survey, pid_t pid)
  * descriptor until it gets a processor.
  */
 static bool
-may_be_opening(const struct survey *survey, pid_t pid)
+may_be_opening_fifo(const struct survey *survey, pid_t pid)
 {
 	struct proc_stat process;
 
@@ -175,7 +187,7 @@ add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
 }
 
 /*
- * A shell holds the other end until it has forked the partner.  A program that
+ * A shell holds the other end until it has forked the peer.  A program that
  * reads our output itself holds it too, but sleeps or goes on computing.
  */
 static bool
@@ -186,7 +198,7 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 	long long ticks = (long long)process->cpu_ticks;
 
 	if (!survey->is_early || !is_runnable(survey, process) ||
-	    !is_partner(survey, pid))
+	    !is_peer(survey, pid))
 		return false;
 	if (first_ticks == -1)
 		first_ticks = ticks;
@@ -194,7 +206,7 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 }
 
 static void
-find_partners(struct survey *survey, process_test *is_wanted)
+find_peers(struct survey *survey, process_test *is_wanted)
 {
 	struct proc_stat process;
 	pid_t pid = getppid();
@@ -210,9 +222,12 @@ find_partners(struct survey *survey, process_test *is_wanted)
 	}
 }
 
-/* This counts user and system time, also of children that have ended. */
+/*
+ * Has the process used no more processor time than a start takes?  The time of
+ * its ended children counts, too.
+ */
 static bool
-is_young(const struct proc_stat *process)
+has_used_little_cpu(const struct proc_stat *process)
 {
 	uint64_t ticks = process->cpu_ticks + process->children_cpu_ticks;
 
@@ -248,7 +263,7 @@ examine_process(struct survey *survey, pid_t pid)
 	struct proc_stat process;
 
 	survey->progress += pid;
-	if (!read_process(pid, &process) || !is_young(&process))
+	if (!read_process(pid, &process) || !has_used_little_cpu(&process))
 		return;
 	if (is_runnable(survey, &process) ||
 	    (survey->is_early && is_reaping(pid, &process)))
@@ -259,7 +274,7 @@ examine_process(struct survey *survey, pid_t pid)
 }
 
 static void
-take_survey(struct survey *survey, int fd, int64_t waited_ns)
+survey_peers(struct survey *survey, int fd, int64_t waited_ns)
 {
 	char path[sizeof("/proc/self/fd/-2147483648")];
 	bool is_fifo;
@@ -273,10 +288,10 @@ take_survey(struct survey *survey, int fd, int64_t waited_ns)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (readlink(path, survey->pipe, sizeof(survey->pipe) - 1) == -1)
 		return;
-	find_partners(survey, may_be_partner);
+	find_peers(survey, may_be_peer);
 	is_fifo = survey->pipe[0] == '/';
 	if (is_fifo && survey->is_early && survey->count == 0)
-		find_partners(survey, may_be_opening);
+		find_peers(survey, may_be_opening_fifo);
 	for (size_t i = 0; i < survey->count && !survey->runnable; i++)
 		examine_process(survey, survey->pids[i]);
 }
@@ -293,10 +308,10 @@ partner_is_starting(int fd, struct mono since)
 
 	if (waited_ns > START_MAX_NS)
 		return false;
-	take_survey(&first, fd, waited_ns);
+	survey_peers(&first, fd, waited_ns);
 	if (first.runnable)
 		return true;
-	take_survey(&second, fd, waited_ns);
+	survey_peers(&second, fd, waited_ns);
 	return second.runnable || second.progress != first.progress;
 }
 

@@ -1,5 +1,5 @@
 /*
- * presence: see presence.h.
+ * presence: publish the state of qpush through locks and mode bits of its pipe.
  *
  * The offsets of the pipe are divided into regions: two fixed ones, and three
  * for each queue.  A qpush locks the byte of its process id in a region, so
@@ -26,10 +26,16 @@
 
 enum { REGION_UNRELATED, REGION_OPENING, REGION_FIRST_QUEUE };
 
-/* Another qpush's mark stays, because that one may have failed. */
+/*
+ * We clear the pipe's sticky bit only if we set it, because another qpush that
+ * set it may have failed.
+ */
 static bool has_set_mark;
 
-/* A FIFO with a name is the user's file, so only a pipe gets the mark. */
+/*
+ * Get the mode of an anonymous pipe.  Return false for anything else: a named
+ * FIFO is the user's file, whose mode we must not change.
+ */
 static bool
 read_pipe_mode(int fd, mode_t *mode)
 {
@@ -64,7 +70,10 @@ presence_show_end(bool succeeded)
 		(void)fchmod(STDOUT_FILENO, mode & ~S_ISVTX);
 }
 
-/* A queue is known by its id, because it can have many names. */
+/*
+ * Return the region that stands for a state and a queue.  The queue's id is
+ * used, because a queue can have many names.
+ */
 static int64_t
 compute_region(enum presence state, const struct queue *queue)
 {
@@ -109,7 +118,10 @@ presence_show(enum presence state, const struct queue *queue)
 	shown = region;
 }
 
-/* Return a region with a lock, among count regions (0: all), or NO_REGION. */
+/*
+ * Search count regions for a lock, or all regions if count is 0.  Return a
+ * locked region, or NO_REGION.
+ */
 static int64_t
 find_lock(int64_t first, int64_t count)
 {
@@ -126,7 +138,10 @@ presence_look(const struct queue *queue)
 {
 	int64_t region = find_lock(REGION_OPENING, 1);
 
-	/* Of several writers, one that may push to this queue counts most. */
+	/*
+	 * If the pipe has several writers, prefer one that may push to this
+	 * queue.
+	 */
 	if (region == NO_REGION && queue != NULL)
 		region = find_lock(compute_region(PRESENCE_PUSHING, queue),
 		    QUEUE_REGIONS);
@@ -153,7 +168,10 @@ is_marked_unfinished(void)
 	return read_pipe_mode(STDIN_FILENO, &mode) && (mode & S_ISVTX) != 0;
 }
 
-/* A qpush may begin or end meanwhile, but has its lock while it has a mark. */
+/*
+ * The sticky bit without a lock means that qpush has failed.  The bit is read
+ * twice, because a qpush may begin or end between the tests.
+ */
 bool
 presence_has_failed(void)
 {

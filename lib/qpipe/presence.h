@@ -19,17 +19,20 @@
 
 enum presence {
 	PRESENCE_NONE,		/* No qpush with a queue's name is seen. */
-	PRESENCE_UNRELATED,	/* It has another queue, or --print-seq. */
-	PRESENCE_OPENING,	/* It is opening or creating some queue. */
-	PRESENCE_PUSHING,	/* It has the queue open. */
-	PRESENCE_FULL,		/* It waits for room in the queue. */
-	PRESENCE_STILL_FULL,	/* These two alternate with each failed try. */
+	PRESENCE_UNRELATED,	/* qpush has another queue, or --print-seq. */
+	PRESENCE_OPENING,	/* qpush is opening or creating some queue. */
+	PRESENCE_PUSHING,	/* qpush has this queue open. */
+	PRESENCE_FULL,		/* qpush waits for room in this queue. */
+	/* This state alternates with PRESENCE_FULL at each failed push. */
+	PRESENCE_STILL_FULL,
 };
 
-/* Show the new state of this qpush.  The last three states need a queue. */
+/* Publish the new state of this qpush.  The last three states need a queue. */
 void	presence_show(enum presence state, const struct queue *queue);
 
-/* Show how this qpush ends.  One that is killed need not call this. */
+/*
+ * Publish whether this qpush has succeeded.  A killed qpush counts as failed.
+ */
 void	presence_show_end(bool succeeded);
 
 /* Is there a qpush at standard input, or has there been one? */
@@ -41,7 +44,7 @@ bool	presence_has_failed(void);
 /* Return the state of the qpush at standard input.  queue may be NULL. */
 enum presence	presence_look(const struct queue *queue);
 
-/* Wait until standard input has no writer left; false if time is up first. */
+/* Wait until standard input has no writer left.  Return false on timeout. */
 bool	presence_await_hangup(int wait_ms);
 
 #endif /* LIB_QPIPE_PRESENCE_H */

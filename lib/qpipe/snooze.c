@@ -1,4 +1,4 @@
-/* snooze: see snooze.h. */
+/* snooze: format and check the ticket with which a job can postpone itself. */
 
 #include "snooze.h"
 

@@ -1,7 +1,7 @@
 /*
  * snooze: how "qctl snooze" reaches the qpop that runs its job.
  *
- * A variable gives the job a ticket, which names qpop's endpoint and the job.
+ * A variable gives the job a ticket, which names qpop's socket and the job.
  * An older qpop within that job passes the variable on to its own jobs.  So the
  * ticket also has a checksum of the variables that such a qpop replaces.
  *
@@ -19,17 +19,17 @@
 #define SNOOZE_ASSIGNMENT_MAX	80
 
 struct snooze_ticket {
-	uint64_t endpoint;	/* This number is random. */
+	uint64_t endpoint;	/* A random number that names qpop's socket. */
 	uint64_t job;
 };
 
 /* A request uses one of these fields, and the other is 0. */
 struct snooze_wait {
-	int64_t delay_ns;	/* It counts from the end of the job. */
-	int64_t due_ns;		/* It is a time of the wall clock. */
+	int64_t delay_ns;	/* A delay from the end of the job. */
+	int64_t due_ns;		/* A time of the wall clock. */
 };
 
-/* This is the caller's only packet. */
+/* This is the only packet that qctl snooze sends. */
 struct snooze_request {
 	uint64_t job;
 	struct snooze_wait wait;
@@ -49,7 +49,10 @@ void	snooze_name_endpoint(char name[ENDPOINT_NAME_MAX], uint64_t endpoint);
 void	snooze_format_ticket(char assignment[SNOOZE_ASSIGNMENT_MAX],
 	    const struct snooze_ticket *ticket, char *const *variables);
 
-/* ENOENT: our environment has no ticket; ESTALE: it is not for this job. */
+/*
+ * Read the ticket from the environment.  Fail with ENOENT if there is none, and
+ * with ESTALE if it is not for this job.
+ */
 int	snooze_read_ticket(struct snooze_ticket *ticket);
 
 #endif /* LIB_QPIPE_SNOOZE_H */

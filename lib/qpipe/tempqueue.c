@@ -1,4 +1,4 @@
-/* tempqueue: see tempqueue.h. */
+/* tempqueue: create a pipeline's temporary queue, and remove or keep it. */
 
 #include "tempqueue.h"
 
@@ -96,7 +96,7 @@ count_messages(const char *path, struct queue_stats *stats)
 }
 
 static void
-report_kept(const char *path, const struct queue_stats *stats,
+report_kept_queue(const char *path, const struct queue_stats *stats,
     const struct resume_words *resume, bool is_whole)
 {
 	char name[RESUME_TEXT_MAX], size[24];
@@ -124,7 +124,7 @@ tempqueue_finish(const char *path, const struct resume_words *resume,
 	int rc = count_messages(path, &stats);
 
 	if (rc == 0 && stats.depth + stats.dead + stats.damaged > 0)
-		report_kept(path, &stats, resume, is_whole);
+		report_kept_queue(path, &stats, resume, is_whole);
 	else if (rc == 0)
 		rc = queue_remove(path);
 	if (rc == -1 && errno != ENOENT)

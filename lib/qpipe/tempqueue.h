@@ -1,5 +1,6 @@
 /*
- * tempqueue: the temporary queue of "qpush | qpop"; see dsqueue-pipe(7).
+ * tempqueue: create and remove the temporary queue of "qpush | qpop"; see
+ * dsqueue-pipe(7).
  *
  * Layout:  An ordinary queue in $TMPDIR/qpipe.XXXXXX.
  * Errors:  As in queue.h, except that tempqueue_finish() prints.
@@ -15,12 +16,12 @@
 #define RESUME_TEXT_MAX	4095
 
 /*
- * The words of qpop before and after its queue, from tempqueue_quote().  This
- * is also a packet of handshake.h.
+ * The quoted arguments of qpop before and after the queue's name, for the
+ * command that resumes a pipeline.  This is also a packet of handshake.h.
  */
 struct resume_words {
 	char options[RESUME_TEXT_MAX];
-	unsigned char is_redirected;	/* Its output goes to no terminal. */
+	unsigned char is_redirected;	/* qpop's output is not a terminal. */
 	char command[RESUME_TEXT_MAX];
 	unsigned char unused;
 };
