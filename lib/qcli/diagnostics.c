@@ -1,4 +1,4 @@
-/* diagnostics: see diagnostics.h. */
+/* diagnostics: print the errors and warnings of a queue to standard error. */
 
 #include "diagnostics.h"
 
@@ -17,7 +17,7 @@ queue_warn(const char *path, const char *what)
 {
 	int errnum = errno;
 
-	/* Of a queue that is gone there is nothing more to say. */
+	/* If the queue does not exist, it does not matter which step failed. */
 	if (what == NULL || errnum == ENOENT)
 		warnx("%s: %s", path, queue_why(errnum));
 	else

@@ -1,6 +1,6 @@
 /*
- * diagnostics: what the programs of the queue tell their users on stderr, each
- * in the same words.  lib/queue itself never prints.
+ * diagnostics: the warnings that all queue programs print in the same words.
+ * lib/queue itself never prints.
  */
 #ifndef LIB_QCLI_DIAGNOSTICS_H
 #define LIB_QCLI_DIAGNOSTICS_H
@@ -10,16 +10,19 @@
 #include <stdint.h>
 
 /*
- * "PATH: WHAT: WHY", as errno has it of a function of queue.h; what may be
- * NULL.  Returns the exit status.
+ * Print "PATH: WHAT: ERROR" after a function of queue.h has failed, and return
+ * the exit status for errno.  what may be NULL.
  */
 int	queue_warn(const char *path, const char *what);
 
-/* For queue_open(), with the queue's name; the second one for -q. */
+/*
+ * These are warning callbacks for queue_open(), with the queue's name as their
+ * argument.  The second is for -q, and prints only a QUEUE_WARNING_ONCE.
+ */
 void	queue_warn_slow(const void *path, const char *what, pid_t pid);
 void	queue_warn_once(const void *path, const char *what, pid_t pid);
 
-/* For struct queue_group_stats, where it counts partly. */
+/* Warn that the statistics count some delayed messages as ready. */
 void	queue_warn_partly(const char *path);
 
 /* Unless cnt is 0, mention these dead letters, and how to list them. */

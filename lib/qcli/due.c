@@ -1,4 +1,4 @@
-/* due: see due.h. */
+/* due: parse dates and times of day into nanoseconds since the epoch. */
 
 #include "due.h"
 
@@ -9,47 +9,54 @@
 
 #include "lib/base/num.h"
 
-/* The local time as if summer time was or was not in force; does it exist? */
+/*
+ * Convert a local time, assuming that daylight saving time is or is not in
+ * force.  Return false if no such time exists.
+ */
 static bool
-when(const struct tm *wanted, int isdst, time_t *t)
+convert_with_dst(const struct tm *wanted, int isdst, time_t *seconds)
 {
 	struct tm tm = *wanted;
 
 	tm.tm_isdst = isdst;
-	*t = mktime(&tm);
+	*seconds = mktime(&tm);
 	return tm.tm_hour == wanted->tm_hour && tm.tm_min == wanted->tm_min;
 }
 
 static time_t
-local(const struct tm *tm)
+convert_local_time(const struct tm *tm)
 {
 	time_t winter, summer;
-	bool in_winter = when(tm, 0, &winter), in_summer = when(tm, 1, &summer);
+	bool in_winter = convert_with_dst(tm, 0, &winter),
+	    in_summer = convert_with_dst(tm, 1, &summer);
 
 	if (in_winter != in_summer)
 		return in_winter ? winter : summer;
+	/*
+	 * Take the earlier time if both exist, and the later if neither does.
+	 */
 	return (winter < summer) == in_winter ? winter : summer;
 }
 
 static int
-bad(void)
+fail_invalid(void)
 {
 	errno = EINVAL;
 	return -1;
 }
 
 static int
-from_time(time_t t, int64_t fraction_ns, int64_t *ns)
+convert_to_ns(time_t seconds, int64_t fraction_ns, int64_t *ns)
 {
-	return __builtin_mul_overflow((int64_t)t, NUM_NS_PER_S, ns) ||
-	    __builtin_add_overflow(*ns, fraction_ns, ns) ? bad() : 0;
+	return __builtin_mul_overflow((int64_t)seconds, NUM_NS_PER_S, ns) ||
+	    __builtin_add_overflow(*ns, fraction_ns, ns) ? fail_invalid() : 0;
 }
 
-/* Read "18:30", "18:30:05" or "18:30:05.25"; returns the rest, or NULL. */
+/* Parse "18:30", "18:30:05" or "18:30:05.25".  Return the rest, or NULL. */
 static const char *
-time_of_day(const char *p, struct tm *tm, int64_t *fraction_ns)
+parse_time_of_day(const char *p, struct tm *tm, int64_t *fraction_ns)
 {
-	int64_t digit = NUM_NS_PER_S / 10;
+	int64_t digit_ns = NUM_NS_PER_S / 10;
 
 	tm->tm_sec = 0;
 	*fraction_ns = 0;
@@ -58,8 +65,8 @@ time_of_day(const char *p, struct tm *tm, int64_t *fraction_ns)
 		return p;
 	if (*++p < '0' || *p > '9')
 		return NULL;
-	for (; *p >= '0' && *p <= '9'; p++, digit /= 10)
-		*fraction_ns += (*p - '0') * digit;
+	for (; *p >= '0' && *p <= '9'; p++, digit_ns /= 10)
+		*fraction_ns += (*p - '0') * digit_ns;
 	return p;
 }
 
@@ -74,16 +81,17 @@ due_date(const char *text, int64_t *ns)
 		return num_duration(text + 1, ns);
 	p = strptime(text, "%Y-%m-%d", &tm);
 	day = tm;
-	(void)timegm(&day);		/* turns November 31 into December 1 */
+	/* This normalizes a day such as November 31, which is then refused. */
+	(void)timegm(&day);
 	if (p == NULL || day.tm_mday != tm.tm_mday || strspn(p, "Tt ") != 1 ||
-	    (p = time_of_day(p + 1, &tm, &fraction_ns)) == NULL)
-		return bad();
+	    (p = parse_time_of_day(p + 1, &tm, &fraction_ns)) == NULL)
+		return fail_invalid();
 	if (*p == '\0')
-		return from_time(local(&tm), fraction_ns, ns);
+		return convert_to_ns(convert_local_time(&tm), fraction_ns, ns);
 	if (strcmp(p, "z") != 0 && (*p == ' ' ||
 	    (p = strptime(p, "%z", &zone)) == NULL || *p != '\0'))
-		return bad();
-	return from_time(timegm(&tm) - zone.tm_gmtoff, fraction_ns, ns);
+		return fail_invalid();
+	return convert_to_ns(timegm(&tm) - zone.tm_gmtoff, fraction_ns, ns);
 }
 
 int
@@ -95,11 +103,12 @@ due_parse(const char *text, int64_t now_ns, int64_t *due_ns)
 	struct tm tm;
 
 	if (due_date(text, due_ns) == 0)
-		return *due_ns < 0 ? bad() : 0;
+		return *due_ns < 0 ? fail_invalid() : 0;
 	if (localtime_r(&now, &tm) == NULL ||
-	    (end = time_of_day(text, &tm, &fraction_ns)) == NULL || *end != '\0')
-		return bad();
-	if (local(&tm) <= now)
+	    (end = parse_time_of_day(text, &tm, &fraction_ns)) == NULL ||
+	    *end != '\0')
+		return fail_invalid();
+	if (convert_local_time(&tm) <= now)
 		tm.tm_mday++;
-	return from_time(local(&tm), fraction_ns, due_ns);
+	return convert_to_ns(convert_local_time(&tm), fraction_ns, due_ns);
 }

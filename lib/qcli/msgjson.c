@@ -15,8 +15,10 @@
 /* The members beside the payload usually fit into this many bytes. */
 #define OTHER_MEMBERS_LEN	256U
 
-/* The messages of a batch have the same time: it is converted once. */
-struct known_time {
+/*
+ * The last conversion is cached, as the messages of a batch share their time.
+ */
+struct cached_time {
 	int64_t ns;
 	char text[MSGJSON_TIME_MAX];
 };
@@ -45,7 +47,7 @@ msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
 void
 msgjson_add_time(struct json_writer *writer, const char *name, int64_t ns)
 {
-	static _Thread_local struct known_time last;
+	static _Thread_local struct cached_time last;
 
 	if (last.text[0] == '\0' || last.ns != ns) {
 		last.ns = ns;
@@ -56,40 +58,43 @@ msgjson_add_time(struct json_writer *writer, const char *name, int64_t ns)
 
 static void
 add_id(struct json_writer *writer, const struct queue *q,
-    const struct queue_message *m)
+    const struct queue_message *message)
 {
 	char default_id[QUEUE_ID_MAX];
 
-	if (m->id == NULL) {
-		queue_default_id(q, m, default_id);
+	if (message->id == NULL) {
+		queue_default_id(q, message, default_id);
 		json_add_bytes(writer, "id", default_id, strlen(default_id));
 		return;
 	}
-	json_add_bytes(writer, "id", m->id, m->id_len);
-	if (m->id_passed_on)
+	json_add_bytes(writer, "id", message->id, message->id_len);
+	if (message->id_passed_on)
 		json_add_bool(writer, "id_given", false);
-	else if (queue_is_default_id(m->id, m->id_len, m->seq))
+	else if (queue_is_default_id(message->id, message->id_len,
+	    message->seq))
 		json_add_bool(writer, "id_given", true);
 }
 
 void
 msgjson_start(struct json_writer *writer, const struct queue *q,
-    const struct queue_message *m)
+    const struct queue_message *message)
 {
 	/* One allocation is faster than growing in steps, but not required. */
 	writer->text.len = 0;
-	(void)buf_reserve(&writer->text, m->payload_len + OTHER_MEMBERS_LEN);
+	(void)buf_reserve(&writer->text,
+	    message->payload_len + OTHER_MEMBERS_LEN);
 
 	json_start(writer);
-	json_add_uint(writer, "seq", m->seq);
-	msgjson_add_time(writer, "ts", m->ts_ns);
-	if (m->due_ns != 0)
-		msgjson_add_time(writer, "due", m->due_ns);
-	if (m->key != NULL)
-		json_add_bytes(writer, "key", m->key, m->key_len);
-	add_id(writer, q, m);
-	json_add_uint(writer, "attempt", m->attempt);
-	json_add_bytes(writer, "payload", m->payload, m->payload_len);
+	json_add_uint(writer, "seq", message->seq);
+	msgjson_add_time(writer, "ts", message->ts_ns);
+	if (message->due_ns != 0)
+		msgjson_add_time(writer, "due", message->due_ns);
+	if (message->key != NULL)
+		json_add_bytes(writer, "key", message->key, message->key_len);
+	add_id(writer, q, message);
+	json_add_uint(writer, "attempt", message->attempt);
+	json_add_bytes(writer, "payload", message->payload,
+	    message->payload_len);
 }
 
 int
@@ -119,12 +124,12 @@ static const char *const member_names[M_CNT] = {
 };
 
 void
-msgjson_release(struct msgjson *j)
+msgjson_release(struct msgjson *scratch)
 {
-	buf_release(&j->payload);
-	buf_release(&j->key);
-	buf_release(&j->id);
-	buf_release(&j->time);
+	buf_release(&scratch->payload);
+	buf_release(&scratch->key);
+	buf_release(&scratch->id);
+	buf_release(&scratch->time);
 }
 
 static int
@@ -137,15 +142,15 @@ refuse_message(const char **why, const char *text)
 
 /* Convert the member ts or due.  *ns is unchanged if the member is not set. */
 static int
-read_time(struct msgjson *j, const struct json_value *member, int64_t *ns,
+read_time(struct msgjson *scratch, const struct json_value *member, int64_t *ns,
     const char **why)
 {
-	static _Thread_local struct known_time last;
+	static _Thread_local struct cached_time last;
 	const char *text;
 
 	if (!json_is_set(member))
 		return 0;
-	text = json_to_text(member, &j->time);
+	text = json_to_text(member, &scratch->time);
 	if (text == NULL)
 		return -1;
 	if (text[0] != '\0' && strcmp(text, last.text) == 0) {
@@ -162,11 +167,13 @@ read_time(struct msgjson *j, const struct json_value *member, int64_t *ns,
 }
 
 /*
- * Did a user choose the id of m?  Output also shows the default id of a message
- * that has none, and such an id must not make later pushes count as duplicates.
+ * Did a user choose the message's id?  Output also shows the default id of a
+ * message that has none, and such an id must not make later pushes count as
+ * duplicates.
  */
 static bool
-has_users_id(const struct queue_message *m, const struct json_value members[])
+has_users_id(const struct queue_message *message,
+    const struct json_value members[])
 {
 	const struct json_value *seq = &members[M_SEQ];
 	uint64_t number = 0;
@@ -178,36 +185,36 @@ has_users_id(const struct queue_message *m, const struct json_value members[])
 	/* Other tools may have turned 7 into 7.0 or "7". */
 	if (json_to_uint64(seq, &number) == -1)
 		number = strtoull(seq->text, NULL, 10);
-	return !queue_is_default_id(m->id, m->id_len, number);
+	return !queue_is_default_id(message->id, message->id_len, number);
 }
 
 int
-msgjson_get(struct msgjson *j, const void *text, size_t len,
-    struct queue_message *m, const char **why)
+msgjson_get(struct msgjson *scratch, const void *text, size_t len,
+    struct queue_message *message, const char **why)
 {
 	struct json_value members[M_CNT];
 
-	*m = (struct queue_message){ 0 };
+	*message = (struct queue_message){ 0 };
 	*why = "out of memory";
 	if (json_parse_object(text, len, member_names, members, M_CNT,
 	    why) == -1)
 		return -1;
-	if (json_pair_to_bytes(&members[M_PAYLOAD], &j->payload, &m->payload,
-	    &m->payload_len, why) == -1)
+	if (json_pair_to_bytes(&members[M_PAYLOAD], &scratch->payload,
+	    &message->payload, &message->payload_len, why) == -1)
 		return -1;
-	if (m->payload == NULL)
+	if (message->payload == NULL)
 		return refuse_message(why, "it has no payload");
-	if (json_pair_to_bytes(&members[M_KEY], &j->key, &m->key, &m->key_len,
-	    why) == -1)
+	if (json_pair_to_bytes(&members[M_KEY], &scratch->key, &message->key,
+	    &message->key_len, why) == -1)
 		return -1;
-	if (json_pair_to_bytes(&members[M_ID], &j->id, &m->id, &m->id_len,
-	    why) == -1)
+	if (json_pair_to_bytes(&members[M_ID], &scratch->id, &message->id,
+	    &message->id_len, why) == -1)
 		return -1;
-	if (m->id != NULL && !has_users_id(m, members)) {
-		m->id = NULL;
-		m->id_len = 0;
+	if (message->id != NULL && !has_users_id(message, members)) {
+		message->id = NULL;
+		message->id_len = 0;
 	}
-	if (read_time(j, &members[M_TS], &m->ts_ns, why) == -1)
+	if (read_time(scratch, &members[M_TS], &message->ts_ns, why) == -1)
 		return -1;
-	return read_time(j, &members[M_DUE], &m->due_ns, why);
+	return read_time(scratch, &members[M_DUE], &message->due_ns, why);
 }

@@ -5,17 +5,17 @@
  * Source:  RFC 8259; RFC 3339; RFC 4648 section 4; described in qpop(1).
  * Layout:  {"seq":7,"ts":"2026-11-23T10:00:00.000000000Z","key":"k",
  *          "id":"...","attempt":1,"payload":"..."}
- *          seq, attempt  numbers; told, not taken over when read
+ *          seq, attempt  numbers; they are written, but not imported
  *          ts            when it was pushed: UTC, always nine decimals
- *          due           not delivered before; only of a delayed message
- *          key           absent: no key; "" is the empty key
- *          id            the user's, or the default one, which is not taken
- *                        over when read
- *          id_given      true: it is the user's, though it looks like the other;
- *                        false: a later message has it, it is not taken over
+ *          due           the earliest delivery, if the message is delayed
+ *          key           absent without a key; "" is the empty key
+ *          id            the user's, or the default one, which is not imported
+ *          id_given      true for a user's id that looks like a default id;
+ *                        false if a later message has the id, which is then not
+ *                        imported
  *          payload       the bytes, where they are UTF-8
- *          For what is not UTF-8, base64 stands in payload_b64, key_b64 or
- *          id_b64 instead.  Reading passes over members it does not know.
+ *          Bytes that are not UTF-8 are written in base64, as payload_b64,
+ *          key_b64 or id_b64.  The reader ignores unknown members.
  * Errors:  as each function says.
  * Threads: one struct msgjson per thread.
  */
@@ -30,41 +30,45 @@
 #include "lib/json/json.h"
 #include "lib/queue/queue.h"
 
-#define MSGJSON_TIME_MAX	40U	/* a time, with its NUL */
+#define MSGJSON_TIME_MAX	40U	/* The size of a time, with its NUL. */
 
-/* Start the object of m.  The caller may add members of its own. */
+/* Start the JSON object of a message.  The caller may add further members. */
 void	msgjson_start(struct json_writer *writer, const struct queue *q,
-	    const struct queue_message *m);
+	    const struct queue_message *message);
 
-/* Add wall clock nanoseconds, spelt as by msgjson_time(). */
+/* Add a time of the wall clock, formatted as by msgjson_time(). */
 void	msgjson_add_time(struct json_writer *writer, const char *name,
 	    int64_t ns);
 
 /*
  * Close the writer's object and append it to out as one record.  With
- * FRAME_WHOLE, a newline ends it.  ENOMEM; EMSGSIZE: too long for its frame.
+ * FRAME_WHOLE, a newline ends it.  Fail with ENOMEM, or with EMSGSIZE if the
+ * object is too long for the framing.
  */
 int	msgjson_finish(struct json_writer *writer, const struct frame *how,
 	    struct buf *out);
 
-/* Wall clock nanoseconds as RFC 3339 with nine decimals; returns buf. */
+/*
+ * Format a time of the wall clock as RFC 3339 with nine decimals.  Return buf.
+ */
 char	*msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX]);
 
 /* --- reading --------------------------------------------------------- */
 
-/* Room for members that have to be decoded.  It starts zeroed. */
+/* Buffers for the members that have to be decoded.  They start zeroed. */
 struct msgjson {
 	struct buf payload, key, id, time;
 };
 
-void	msgjson_release(struct msgjson *j);
+void	msgjson_release(struct msgjson *scratch);
 
 /*
- * Read one object.  m gets payload, key, id, ts_ns and due_ns (0: not said),
- * and points into text or j until the next call.
- * EILSEQ: not such an object, *why says what is wrong; ENOMEM.
+ * Parse one object into a message's payload, key, id, ts_ns and due_ns; an
+ * absent time becomes 0.  The message points into text or scratch until the
+ * next call.  Fail with ENOMEM, or with EILSEQ and a description of the mistake
+ * in *why.
  */
-int	msgjson_get(struct msgjson *j, const void *text, size_t len,
-	    struct queue_message *m, const char **why);
+int	msgjson_get(struct msgjson *scratch, const void *text, size_t len,
+	    struct queue_message *message, const char **why);
 
 #endif /* LIB_QCLI_MSGJSON_H */
