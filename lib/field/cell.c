@@ -1,4 +1,4 @@
-/* cell: see cell.h. */
+/* cell: read, unquote and trim one cell of a CSV or TSV row. */
 
 #include "cell.h"
 

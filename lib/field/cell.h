@@ -1,5 +1,5 @@
 /*
- * cell: one field of a table, which may be in double quotes.
+ * cell: read one field of a table, which may be in double quotes.
  *
  * Source:  RFC 4180, with the leniency of spreadsheets: a quote counts only at
  *          the start of a cell, and if text follows the closing quote, both
@@ -18,7 +18,8 @@ struct cell {
 	const unsigned char *text;	/* Enclosing quotes are left out. */
 	size_t len;
 	bool quoted;			/* Quotes in the text are doubled. */
-	const unsigned char *stop;	/* Its separator, or the row's end. */
+	/* The separator after the cell, or the end of the row. */
+	const unsigned char *stop;
 };
 
 /* Return the length of a UTF-8 byte order mark at the start of data, or 0. */
@@ -28,11 +29,17 @@ size_t	cell_measure_mark(const void *data, size_t len);
 const unsigned char	*cell_find_closing(const unsigned char *open,
 			    const unsigned char *end);
 
-/* Read the cell at start, in a row that ends at end.  False: an open quote. */
+/*
+ * Read the cell at start, in a row that ends at end.  Return false if a quote
+ * is not closed.
+ */
 bool	cell_read(struct cell *cell, const unsigned char *start,
 	    const unsigned char *end, unsigned char separator);
 
-/* Undo the doubling of quotes; the text may move into scratch.  ENOMEM. */
+/*
+ * Undo the doubling of quotes; the text may move into scratch.  Return 0, or -1
+ * with ENOMEM.
+ */
 int	cell_unquote(struct cell *cell, struct buf *scratch);
 
 /* Leave out the blanks around the text. */

@@ -22,26 +22,30 @@
 
 enum field_kind { FIELD_NONE, FIELD_NUMBER, FIELD_COLUMN, FIELD_MEMBER };
 
-/* path points into name, so a field cannot be copied. */
+/* A parsed selector.  It must not be copied, because path points into name. */
 struct field {
 	enum field_kind kind;
 	const char *typed;		/* The text that was parsed. */
-	uint64_t number;		/* It counts from 1; 0 for a name. */
+	/* The field's number from 1, or 0 if it is selected by name. */
+	uint64_t number;
 	bool blanks;			/* Runs of blanks separate fields. */
-	unsigned char sep;		/* For a column, 0 means any. */
-	char name[SELECTOR_MAX];	/* The column, or the bytes of path. */
+	/* The separator.  For a named column, 0 means that it is detected. */
+	unsigned char sep;
+	/* The column's name, or the storage for the names in path. */
+	char name[SELECTOR_MAX];
 	const char *path[MEMBER_DEPTH_MAX];
 	size_t depth;
 };
 
-/* Read a selector.  Returns NULL, or what is wrong with the text. */
+/* Parse a selector.  Return NULL on success, or else an error text. */
 const char	*field_parse(struct field *field, const char *text);
 
-/* It starts zeroed, and its owner releases the buffer. */
+/* The bytes of a picked field.  It starts zeroed; its owner releases text. */
 struct field_value {
 	const unsigned char *at;
 	size_t len;
-	struct buf text;	/* It holds a value with quotes or escapes. */
+	/* This holds the value if it had to be unquoted or unescaped. */
+	struct buf text;
 };
 
 enum field_result {
@@ -49,7 +53,8 @@ enum field_result {
 	FIELD_OTHER_JSON,	/* The value is a boolean, array or object. */
 	FIELD_MISSING,
 	FIELD_NULL,
-	FIELD_OPEN_QUOTE,	/* The value is the text from that quote on. */
+	/* A quote is not closed; the value is the text from that quote on. */
+	FIELD_OPEN_QUOTE,
 	FIELD_NO_MEMORY,
 };
 

@@ -39,8 +39,8 @@ field_pick_first(unsigned char separator, const unsigned char *start,
 }
 
 /*
- * If a quote is still open at the end of the record, its field goes on in the
- * next record, which is then no row of the table.
+ * Check that the rest of the record closes all its quotes.  Otherwise a field
+ * continues in the next record, which would be mistaken for a row.
  */
 static enum field_result
 check_later_quotes(unsigned char separator, const unsigned char *at,

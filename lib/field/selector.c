@@ -1,4 +1,4 @@
-/* selector: how a user names a field: by number, column or member. */
+/* selector: parse how a user names a field: by number, column or member. */
 
 #include <ctype.h>
 #include <string.h>
