@@ -1,4 +1,4 @@
-/* array: see array.h. */
+/* array: grow a dynamic array by half when it is full. */
 
 #include "array.h"
 
@@ -8,17 +8,18 @@
 int
 array_room(void *array, size_t cnt, size_t *cap, size_t size)
 {
-	size_t want = *cap + *cap / 2 + 64;
-	void *old, *p;
+	size_t new_cap = *cap + *cap / 2 + 64;
+	void *old, *larger;
 
 	if (cnt < *cap)
 		return 0;
-	memcpy(&old, array, sizeof(old));	/* a pointer to some type */
-	p = reallocarray(old, want, size);
-	if (p == NULL)
+	/* The pointer's type is unknown here, so it is copied as bytes. */
+	memcpy(&old, array, sizeof(old));
+	larger = reallocarray(old, new_cap, size);
+	if (larger == NULL)
 		return -1;
-	memcpy(array, &p, sizeof(p));
-	*cap = want;
+	memcpy(array, &larger, sizeof(larger));
+	*cap = new_cap;
 	/* cppcheck-suppress memleak ; array has it */
 	return 0;
 }

@@ -1,5 +1,5 @@
 /*
- * array: room for one element more.
+ * array: grow a dynamic array.
  *
  * Units:   elements.
  * Errors:  0, or -1 with ENOMEM; the array is then as it was.
@@ -10,9 +10,10 @@
 #include <stddef.h>
 
 /*
- * array is the address of the pointer to the elements, of which there are cnt
- * in use and *cap allocated, each size bytes.  It and *cap change when there
- * was no room.  The elements belong to the caller, who frees them.
+ * Make room for one more element.  array is the address of the pointer to the
+ * elements, which have size bytes each; cnt of them are in use, and *cap are
+ * allocated.  The pointer and *cap change if the array grows.  The caller frees
+ * the elements.
  */
 int	array_room(void *array, size_t cnt, size_t *cap, size_t size);
 

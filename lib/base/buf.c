@@ -1,4 +1,4 @@
-/* buf: grow by half, never shrink; put and get fixed-width integers. */
+/* buf: append to a byte buffer, which grows by half and never shrinks. */
 
 #include "buf.h"
 
@@ -8,63 +8,65 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CAPACITY_MIN	64
+
 void
-buf_release(struct buf *b)
+buf_release(struct buf *buf)
 {
-	free(b->data);
-	memset(b, 0, sizeof(*b));
+	free(buf->data);
+	memset(buf, 0, sizeof(*buf));
 }
 
 int
-buf_reserve(struct buf *b, size_t extra)
+buf_reserve(struct buf *buf, size_t extra)
 {
 	size_t need, cap;
-	void *p;
+	void *larger;
 
-	if (__builtin_add_overflow(b->len, extra, &need)) {
+	if (__builtin_add_overflow(buf->len, extra, &need)) {
 		errno = ENOMEM;
 		return -1;
 	}
-	if (need <= b->cap)
+	if (need <= buf->cap)
 		return 0;
-	cap = b->cap + b->cap / 2;
+	cap = buf->cap + buf->cap / 2;
 	if (cap < need)
 		cap = need;
-	if (cap < 64)
-		cap = 64;
-	if ((p = realloc(b->data, cap)) == NULL)
+	if (cap < CAPACITY_MIN)
+		cap = CAPACITY_MIN;
+	if ((larger = realloc(buf->data, cap)) == NULL)
 		return -1;
-	b->data = p;
-	b->cap = cap;
+	buf->data = larger;
+	buf->cap = cap;
 	return 0;
 }
 
 int
-buf_put(struct buf *b, const void *data, size_t len)
+buf_put(struct buf *buf, const void *data, size_t len)
 {
 	if (len == 0)
 		return 0;
-	if (buf_reserve(b, len) == -1)
+	if (buf_reserve(buf, len) == -1)
 		return -1;
-	memcpy(b->data + b->len, data, len);
-	b->len += len;
+	memcpy(buf->data + buf->len, data, len);
+	buf->len += len;
 	return 0;
 }
 
 int
-buf_put_str(struct buf *b, const char *text)
+buf_put_str(struct buf *buf, const char *text)
 {
-	return buf_put(b, text, strlen(text));
+	return buf_put(buf, text, strlen(text));
 }
 
 int
-buf_put_byte(struct buf *b, unsigned char c)
+buf_put_byte(struct buf *buf, unsigned char c)
 {
-	return buf_put(b, &c, 1);
+	return buf_put(buf, &c, 1);
 }
 
 int
-buf_printf(struct buf *b, const char *format, ...)
+buf_printf(struct buf *buf, const char *format, ...)
 {
 	va_list ap;
 	int n;
@@ -72,22 +74,22 @@ buf_printf(struct buf *b, const char *format, ...)
 	va_start(ap, format);
 	n = vsnprintf(NULL, 0, format, ap);
 	va_end(ap);
-	if (n < 0 || buf_reserve(b, (size_t)n + 1) == -1)
+	if (n < 0 || buf_reserve(buf, (size_t)n + 1) == -1)
 		return -1;
 	va_start(ap, format);
-	vsnprintf((char *)b->data + b->len, (size_t)n + 1, format, ap);
+	vsnprintf((char *)buf->data + buf->len, (size_t)n + 1, format, ap);
 	va_end(ap);
-	b->len += (size_t)n;
+	buf->len += (size_t)n;
 	return 0;
 }
 
 void
-buf_drop(struct buf *b, size_t len)
+buf_drop(struct buf *buf, size_t len)
 {
-	if (len >= b->len) {
-		b->len = 0;
+	if (len >= buf->len) {
+		buf->len = 0;
 		return;
 	}
-	memmove(b->data, b->data + len, b->len - len);
-	b->len -= len;
+	memmove(buf->data, buf->data + len, buf->len - len);
+	buf->len -= len;
 }

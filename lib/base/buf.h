@@ -16,67 +16,71 @@
 
 struct buf {
 	unsigned char *data;
-	size_t len;		/* bytes in use */
-	size_t cap;		/* bytes allocated */
+	size_t len;		/* The number of bytes in use. */
+	size_t cap;		/* The number of bytes allocated. */
 };
 
-void	buf_release(struct buf *b);		/* free and empty */
-int	buf_reserve(struct buf *b, size_t extra);	/* room for extra more */
-int	buf_put(struct buf *b, const void *data, size_t len);
-int	buf_put_str(struct buf *b, const char *text);	/* without the NUL */
-int	buf_put_byte(struct buf *b, unsigned char c);
-int	buf_printf(struct buf *b, const char *format, ...)
+/* Free the memory, and leave an empty buffer that can be used again. */
+void	buf_release(struct buf *buf);
+/* Make room for extra bytes after those in use. */
+int	buf_reserve(struct buf *buf, size_t extra);
+int	buf_put(struct buf *buf, const void *data, size_t len);
+/* Append a string without its NUL. */
+int	buf_put_str(struct buf *buf, const char *text);
+int	buf_put_byte(struct buf *buf, unsigned char c);
+int	buf_printf(struct buf *buf, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	buf_drop(struct buf *b, size_t len);	/* remove the first len bytes */
+/* Remove the first len bytes of the buffer. */
+void	buf_drop(struct buf *buf, size_t len);
 
-/* Fixed-width little-endian integers, for disk and wire. */
+/* Write and read little-endian integers, for files and network protocols. */
 
 static inline void
-le_put16(void *p, uint16_t v)
+le_put16(void *p, uint16_t value)
 {
-	v = htole16(v);
-	memcpy(p, &v, sizeof(v));
+	value = htole16(value);
+	memcpy(p, &value, sizeof(value));
 }
 
 static inline void
-le_put32(void *p, uint32_t v)
+le_put32(void *p, uint32_t value)
 {
-	v = htole32(v);
-	memcpy(p, &v, sizeof(v));
+	value = htole32(value);
+	memcpy(p, &value, sizeof(value));
 }
 
 static inline void
-le_put64(void *p, uint64_t v)
+le_put64(void *p, uint64_t value)
 {
-	v = htole64(v);
-	memcpy(p, &v, sizeof(v));
+	value = htole64(value);
+	memcpy(p, &value, sizeof(value));
 }
 
 static inline uint16_t
 le_get16(const void *p)
 {
-	uint16_t v;
+	uint16_t value;
 
-	memcpy(&v, p, sizeof(v));
-	return le16toh(v);
+	memcpy(&value, p, sizeof(value));
+	return le16toh(value);
 }
 
 static inline uint32_t
 le_get32(const void *p)
 {
-	uint32_t v;
+	uint32_t value;
 
-	memcpy(&v, p, sizeof(v));
-	return le32toh(v);
+	memcpy(&value, p, sizeof(value));
+	return le32toh(value);
 }
 
 static inline uint64_t
 le_get64(const void *p)
 {
-	uint64_t v;
+	uint64_t value;
 
-	memcpy(&v, p, sizeof(v));
-	return le64toh(v);
+	memcpy(&value, p, sizeof(value));
+	return le64toh(value);
 }
 
 #endif /* LIB_BASE_BUF_H */

@@ -1,4 +1,4 @@
-/* clock: thin, total functions over clock_gettime; it cannot fail here. */
+/* clock: read the clocks and compute deadlines.  No function here can fail. */
 
 #include "clock.h"
 
@@ -6,7 +6,7 @@
 #include <time.h>
 
 static int64_t
-now_ns(clockid_t id)
+read_clock_ns(clockid_t id)
 {
 	struct timespec ts = { 0, 0 };
 
@@ -17,29 +17,29 @@ now_ns(clockid_t id)
 struct mono
 mono_now(void)
 {
-	return (struct mono){ now_ns(CLOCK_MONOTONIC) };
+	return (struct mono){ read_clock_ns(CLOCK_MONOTONIC) };
 }
 
 int64_t
 wall_now_ns(void)
 {
-	return now_ns(CLOCK_REALTIME);
+	return read_clock_ns(CLOCK_REALTIME);
 }
 
 int64_t
 boot_now_ns(void)
 {
-	return now_ns(CLOCK_BOOTTIME);
+	return read_clock_ns(CLOCK_BOOTTIME);
 }
 
 struct mono
 mono_after(int64_t ns)
 {
-	struct mono t = mono_now();
+	struct mono deadline = mono_now();
 
-	if (ns < 0 || __builtin_add_overflow(t.ns, ns, &t.ns))
+	if (ns < 0 || __builtin_add_overflow(deadline.ns, ns, &deadline.ns))
 		return MONO_NEVER;
-	return t;
+	return deadline;
 }
 
 int64_t

@@ -12,22 +12,24 @@
 #include <stdint.h>
 
 struct mono {
-	int64_t ns;		/* CLOCK_MONOTONIC */
+	int64_t ns;		/* A time of CLOCK_MONOTONIC. */
 };
 
 #define MONO_NEVER	((struct mono){ INT64_MAX })
 
 struct mono	mono_now(void);
-int64_t		wall_now_ns(void);	/* CLOCK_REALTIME, since the epoch */
-int64_t		boot_now_ns(void);	/* CLOCK_BOOTTIME, counts suspend */
+/* Return the time since the epoch, from CLOCK_REALTIME. */
+int64_t		wall_now_ns(void);
+/* Return the time since boot, including suspension, from CLOCK_BOOTTIME. */
+int64_t		boot_now_ns(void);
 
-/* The deadline ns from now; ns < 0 means never; never overflows. */
+/* Return the time ns from now, or MONO_NEVER if ns is negative or too large. */
 struct mono	mono_after(int64_t ns);
 
-/* Nanoseconds until the deadline, 0 once it has passed. */
+/* Return the nanoseconds until the deadline, or 0 once it has passed. */
 int64_t		mono_left_ns(struct mono deadline);
 
-/* The same for poll(2): rounded up to milliseconds, -1 for MONO_NEVER. */
+/* Return the timeout for poll(2): rounded up to ms, or -1 for MONO_NEVER. */
 int		mono_left_ms(struct mono deadline);
 bool		mono_passed(struct mono deadline);
 

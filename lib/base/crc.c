@@ -1,10 +1,12 @@
-/* crc: thin wrappers, so that ISA-L and xxHash are named in one place. */
+/* crc: compute checksums with ISA-L and hashes with xxHash. */
 
 #include "crc.h"
 
 #include <isa-l/crc.h>
 #include <limits.h>
-/* For a length that is known here, the hash shrinks to a few instructions. */
+/*
+ * When it is inlined, the hash of a fixed length takes only a few instructions.
+ */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

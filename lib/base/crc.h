@@ -13,11 +13,14 @@
 #include <stdint.h>
 
 uint32_t	crc32c(const void *data, size_t len);
-/* The CRC of the bytes that gave `before`, followed by these. */
+/* Continue the checksum "before" over len further bytes. */
 uint32_t	crc32c_extend(uint32_t before, const void *data, size_t len);
+/* Hash the position and number of a record, to be mixed into its checksum. */
 uint32_t	crc_place(uint64_t seed, uint64_t pos, uint64_t seq);
 
-/* XXH3 64 bit (https://xxhash.com), for hash tables and entry tags. */
+/*
+ * Return the 64-bit XXH3 (https://xxhash.com), for hash tables and entry tags.
+ */
 uint64_t	hash64(const void *data, size_t len, uint64_t seed);
 
 #endif /* LIB_BASE_CRC_H */

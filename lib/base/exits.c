@@ -1,4 +1,4 @@
-/* exits: errno to exit status, in one table. */
+/* exits: convert errno to an exit status, and exit by a signal. */
 
 #include "exits.h"
 
@@ -58,5 +58,5 @@ exit_by_signal(int sig)
 	(void)sigaddset(&set, sig);
 	(void)kill(getpid(), sig);
 	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
-	_exit(128 + sig);		/* not reached */
+	_exit(128 + sig);		/* This is not reached. */
 }

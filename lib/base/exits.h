@@ -9,27 +9,27 @@
 
 #include <sysexits.h>
 
-#define EX_NO		1	/* an honest no: empty, absent, over the limit */
-#define EX_NOVERDICT	2	/* lincheck, cap-demo: nothing can be concluded */
-#define EX_UNKNOWN	79	/* it may or may not have happened */
-#define EX_SOMEFAILED	123	/* of the commands run, at least one failed */
-#define EX_STOPPED	124	/* a command's 255 stopped the run */
-#define EX_CANNOTRUN	126	/* the command cannot be executed */
-#define EX_NOTFOUND	127	/* the command was not found */
+/* The answer is no: empty, absent, or over the limit. */
+#define EX_NO		1
+#define EX_NOVERDICT	2	/* lincheck or cap-demo reached no verdict. */
+/* The operation may or may not have happened. */
+#define EX_UNKNOWN	79
+#define EX_SOMEFAILED	123	/* At least one command has failed. */
+/* A command stopped the run by exiting with 255. */
+#define EX_STOPPED	124
+#define EX_CANNOTRUN	126	/* The command cannot be executed. */
+#define EX_NOTFOUND	127	/* The command was not found. */
 
 /*
- * The exit status for an errno of this library: EX_NOINPUT for ENOENT,
- * EX_DATAERR for EBADMSG and EMSGSIZE, EX_TEMPFAIL for ENOSPC, EDQUOT, EFBIG,
- * EAGAIN, EBUSY and ETIMEDOUT, EX_IOERR for EIO, EX_NOPERM for EACCES and
- * EPERM, EX_CONFIG for EPROTONOSUPPORT and EOPNOTSUPP, EX_UNAVAILABLE for
- * ECONNREFUSED and its kin, EX_UNKNOWN for EINPROGRESS, EX_CANTCREAT for
- * ENAMETOOLONG, EROFS and EEXIST, EX_NO for ENOMSG and ESTALE; else EX_OSERR.
+ * Return the exit status for an errno, such as EX_NOINPUT for ENOENT or
+ * EX_TEMPFAIL for ENOSPC.  exits.c has the table; the default is EX_OSERR.
  */
 int	exit_status(int errnum);
 
 /*
- * The same of a file that was to be made: when it is its place that is missing,
- * or nothing says more, EX_CANTCREAT.
+ * Return the exit status after a file could not be created.  This is like
+ * exit_status(), but a missing directory or an unspecific error gives
+ * EX_CANTCREAT.
  */
 int	exit_status_made(int errnum);
 

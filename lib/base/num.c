@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-__extension__ typedef unsigned __int128 wide;	/* a product of two uint64_t */
+/* This type can hold the product of two uint64_t. */
+__extension__ typedef unsigned __int128 uint128;
 
 struct unit {
 	const char *name;
@@ -39,7 +40,7 @@ static const struct unit size_units[] = {
 int
 num_u64(const char *text, uint64_t min, uint64_t max, uint64_t *out)
 {
-	uint64_t v = 0;
+	uint64_t value = 0;
 
 	if (*text == '\0') {
 		errno = EINVAL;
@@ -50,25 +51,26 @@ num_u64(const char *text, uint64_t min, uint64_t max, uint64_t *out)
 			errno = EINVAL;
 			return -1;
 		}
-		if (__builtin_mul_overflow(v, 10, &v) ||
-		    __builtin_add_overflow(v, (uint64_t)(*text - '0'), &v)) {
+		if (__builtin_mul_overflow(value, 10, &value) ||
+		    __builtin_add_overflow(value, (uint64_t)(*text - '0'),
+		    &value)) {
 			errno = ERANGE;
 			return -1;
 		}
 	}
-	if (v < min || v > max) {
+	if (value < min || value > max) {
 		errno = ERANGE;
 		return -1;
 	}
-	*out = v;
+	*out = value;
 	return 0;
 }
 
-/* DIGITS[.DIGITS]UNIT as a whole number of the smallest unit, rounded down. */
+/* Parse DIGITS[.DIGITS]UNIT into nanoseconds or bytes, rounded down. */
 static int
-scaled(const char *text, const struct unit *units, uint64_t *out)
+parse_with_unit(const char *text, const struct unit *units, uint64_t *out)
 {
-	uint64_t whole = 0, frac = 0, frac_div = 1, v;
+	uint64_t whole = 0, frac = 0, frac_div = 1, value;
 	bool digits = false;
 
 	for (; isdigit((unsigned char)*text); text++, digits = true)
@@ -79,8 +81,9 @@ scaled(const char *text, const struct unit *units, uint64_t *out)
 	if (*text == '.') {
 		for (text++; isdigit((unsigned char)*text); text++) {
 			digits = true;
+			/* Ignore all decimals after the ninth. */
 			if (frac_div >= UINT64_C(1000000000))
-				continue;	/* below a nanosecond */
+				continue;
 			frac = frac * 10 + (uint64_t)(*text - '0');
 			frac_div *= 10;
 		}
@@ -95,13 +98,16 @@ scaled(const char *text, const struct unit *units, uint64_t *out)
 		errno = EINVAL;
 		return -1;
 	}
-	if (__builtin_mul_overflow(whole, units->scale, &v))
+	if (__builtin_mul_overflow(whole, units->scale, &value))
 		goto range;
-	/* frac < frac_div <= 1e9 and scale < 2^47: use 128 bits. */
-	frac = (uint64_t)((wide)frac * units->scale / frac_div);
-	if (__builtin_add_overflow(v, frac, &v) || v > INT64_MAX)
+	/*
+	 * The product needs 128 bits: frac can reach 1e9, and scale nearly
+	 * 2^47.
+	 */
+	frac = (uint64_t)((uint128)frac * units->scale / frac_div);
+	if (__builtin_add_overflow(value, frac, &value) || value > INT64_MAX)
 		goto range;
-	*out = v;
+	*out = value;
 	return 0;
 range:
 	errno = ERANGE;
@@ -111,35 +117,36 @@ range:
 int
 num_duration(const char *text, int64_t *ns)
 {
-	uint64_t v;
+	uint64_t value;
 
-	if (scaled(text, duration_units, &v) == -1)
+	if (parse_with_unit(text, duration_units, &value) == -1)
 		return -1;
-	*ns = (int64_t)v;
+	*ns = (int64_t)value;
 	return 0;
 }
 
 int
 num_size(const char *text, uint64_t *bytes)
 {
-	return scaled(text, size_units, bytes);
+	return parse_with_unit(text, size_units, bytes);
 }
 
-/* A byte from at most `most` digits, which end the text. */
+/* Parse the code of a byte from a string of at most digits_max digits. */
 static int
-byte_of(const char *digits, int base, size_t most, unsigned char *out)
+parse_byte_code(const char *digits, int base, size_t digits_max,
+    unsigned char *out)
 {
 	size_t len = strlen(digits);
-	unsigned long v;
+	unsigned long value;
 	char *end;
 
-	if (len == 0 || len > most || digits[0] == '-' || digits[0] == '+' ||
-	    digits[0] == ' ')
+	if (len == 0 || len > digits_max || digits[0] == '-' ||
+	    digits[0] == '+' || digits[0] == ' ')
 		return -1;
-	v = strtoul(digits, &end, base);
-	if (*end != '\0' || v > 255)
+	value = strtoul(digits, &end, base);
+	if (*end != '\0' || value > 255)
 		return -1;
-	*out = (unsigned char)v;
+	*out = (unsigned char)value;
 	return 0;
 }
 
@@ -158,19 +165,19 @@ num_delim(const char *text, unsigned char *out)
 		*out = (unsigned char)bytes[p - names];
 		return 0;
 	}
-	if (text[0] == '\\' && (text[1] == 'x' ?
-	    byte_of(text + 2, 16, 2, out) : byte_of(text + 1, 8, 3, out)) ==
-	    0)
+	if (text[0] == '\\' && (text[1] == 'x' ? parse_byte_code(text + 2, 16,
+	    2, out) : parse_byte_code(text + 1, 8, 3, out)) == 0)
 		return 0;
 	errno = EINVAL;
 	return -1;
 }
 
-/* V/SCALE with at most one decimal, without a trailing ".0". */
+/* Format value / scale with at most one decimal, and no trailing ".0". */
 static char *
-format(uint64_t v, uint64_t scale, const char *unit, char *buf, size_t buf_len)
+format_with_unit(uint64_t value, uint64_t scale, const char *unit, char *buf,
+    size_t buf_len)
 {
-	uint64_t tenths = v / scale * 10 + v % scale * 10 / scale;
+	uint64_t tenths = value / scale * 10 + value % scale * 10 / scale;
 
 	if (tenths % 10 == 0 || tenths >= 1000)
 		snprintf(buf, buf_len, "%" PRIu64 "%s", tenths / 10, unit);
@@ -191,12 +198,12 @@ num_format_duration(int64_t ns, char *buf, size_t buf_len)
 		{ "ms", UINT64_C(1000000) },
 		{ "us", UINT64_C(1000) },
 	};
-	uint64_t v = ns < 0 ? 0 : (uint64_t)ns;
+	uint64_t value = ns < 0 ? 0 : (uint64_t)ns;
 
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
-		if (v >= steps[i].scale)
-			return format(v, steps[i].scale, steps[i].name, buf,
-			    buf_len);
+		if (value >= steps[i].scale)
+			return format_with_unit(value, steps[i].scale,
+			    steps[i].name, buf, buf_len);
 	snprintf(buf, buf_len, "%s", "0s");
 	return buf;
 }
@@ -206,9 +213,9 @@ num_format_size(uint64_t bytes, char *buf, size_t buf_len)
 {
 	for (size_t i = 3; i > 0; i--)
 		if (bytes >= size_units[i].scale)
-			return format(bytes, size_units[i].scale,
+			return format_with_unit(bytes, size_units[i].scale,
 			    size_units[i].name, buf, buf_len);
-	return format(bytes, 1, "", buf, buf_len);
+	return format_with_unit(bytes, 1, "", buf, buf_len);
 }
 
 size_t

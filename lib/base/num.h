@@ -1,9 +1,9 @@
 /*
- * num: numbers, durations and sizes as users write them, and back.
+ * num: parse and format numbers, durations and sizes as users write them.
  *
  * Units:   durations in nanoseconds, sizes in bytes.
- * Errors:  0, or -1 with errno: EINVAL not such a number, ERANGE outside
- *          [min, max].  The whole string must be the number.
+ * Errors:  0, or -1 with errno: EINVAL for bad syntax, ERANGE for a value
+ *          outside [min, max].  The whole string must be the number.
  */
 #ifndef LIB_BASE_NUM_H
 #define LIB_BASE_NUM_H
@@ -15,28 +15,38 @@
 #define NUM_NS_PER_MS	INT64_C(1000000)
 #define NUM_NS_PER_S	INT64_C(1000000000)
 
-/* Decimal digits, no sign, no blanks. */
+/* Parse decimal digits, without a sign or blanks. */
 int	num_u64(const char *text, uint64_t min, uint64_t max, uint64_t *out);
 
-/* Decimal number with an optional fraction, then us ms s m h d; bare = s. */
+/*
+ * Parse a duration such as 1.5s.  The units are us, ms, s, m, h and d; a bare
+ * number means seconds.
+ */
 int	num_duration(const char *text, int64_t *ns);
 
-/* Decimal number with an optional fraction, then k M G (powers of 1024). */
+/*
+ * Parse a size such as 512 or 1.5M.  The units k, M and G are powers of 1024.
+ */
 int	num_size(const char *text, uint64_t *bytes);
 
 /*
- * One delimiter byte: a single byte as it is, or \n \t \r \0 \\ \a \xHH, or
+ * Parse a delimiter: a single byte as it is, or \n \t \r \0 \\ \a \xHH, or
  * three octal digits after a backslash.
  */
 int	num_delim(const char *text, unsigned char *out);
 
-/* In decimal, faster than printf; buf holds 21 bytes; returns the length. */
+/*
+ * Format n in decimal, faster than printf(3), and return the length.  buf must
+ * hold 21 bytes.
+ */
 size_t	num_format_u64(uint64_t n, char *buf);
 
-/* "1.5s", "320ms", "2d"; buf holds at least 24 bytes; returns buf. */
+/*
+ * Format a duration such as "1.5s" or "320ms" in 24 bytes or less.  Return buf.
+ */
 char	*num_format_duration(int64_t ns, char *buf, size_t buf_len);
 
-/* "512", "1.5k", "20M"; buf holds at least 24 bytes; returns buf. */
+/* Format a size such as "512" or "1.5k" in 24 bytes or less.  Return buf. */
 char	*num_format_size(uint64_t bytes, char *buf, size_t buf_len);
 
 #endif /* LIB_BASE_NUM_H */

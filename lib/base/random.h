@@ -1,8 +1,8 @@
 /*
- * random: bytes from the kernel.
+ * random: get random numbers from the kernel.
  *
- * arc4random(3) of libbsd wants a little memory the first time, and without it
- * ends the program with status 1, silently: to us that is "nothing there".
+ * libbsd's arc4random(3) is not used.  If its first allocation fails, it
+ * silently exits with status 1, which our users would read as "nothing found".
  */
 #ifndef LIB_BASE_RANDOM_H
 #define LIB_BASE_RANDOM_H
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* So few bytes are always to be had. */
+/* Return 64 random bits.  The kernel can always supply so few bytes. */
 static inline uint64_t
 random64(void)
 {

@@ -1,4 +1,7 @@
-/* utf8: the first byte says how many follow, and what the second may be. */
+/*
+ * utf8: validate a UTF-8 character.  Its first byte determines its length and
+ * the range of its second byte.
+ */
 
 #include "utf8.h"
 
@@ -6,21 +9,21 @@ size_t
 utf8_next(const void *data, size_t len)
 {
 	const unsigned char *p = data;
-	unsigned char c = p[0], low = 0x80, high = 0xbf;
+	unsigned char first = p[0], low = 0x80, high = 0xbf;
 	size_t size;
 
-	if (c < 0x80)
+	if (first < 0x80)
 		return 1;
-	if (c < 0xc2 || c > 0xf4)
+	if (first < 0xc2 || first > 0xf4)
 		return 0;
-	size = c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
-	if (c == 0xe0)
+	size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+	if (first == 0xe0)
 		low = 0xa0;
-	else if (c == 0xed)
+	else if (first == 0xed)
 		high = 0x9f;
-	else if (c == 0xf0)
+	else if (first == 0xf0)
 		low = 0x90;
-	else if (c == 0xf4)
+	else if (first == 0xf4)
 		high = 0x8f;
 	if (len < size)
 		return 0;

@@ -1,5 +1,5 @@
 /*
- * utf8: where a character of UTF-8 ends.
+ * utf8: validate and measure a UTF-8 character.
  *
  * Source:  The Unicode Standard, table 3-7: no overlong forms, no surrogates,
  *          nothing beyond U+10FFFF.
@@ -9,7 +9,10 @@
 
 #include <stddef.h>
 
-/* Bytes of the character at data, of which there is one; 0: it is none. */
+/*
+ * Return the length of the character at data, or 0 if it is not valid UTF-8.
+ * len must be at least 1.
+ */
 size_t	utf8_next(const void *data, size_t len);
 
 #endif /* LIB_BASE_UTF8_H */
