@@ -1,4 +1,4 @@
-/* column_escape: see column_escape.h. */
+/* column_escape: escape the control characters in one column of a listing. */
 
 #include "column_escape.h"
 
@@ -22,7 +22,8 @@ int
 column_put(struct buf *out, const void *data, size_t len, bool last)
 {
 	const unsigned char *text = data;
-	static int terminal = -1;	/* long listings ask once */
+	/* This caches the result of isatty(). */
+	static int terminal = -1;
 
 	if (terminal == -1)
 		terminal = isatty(STDOUT_FILENO);

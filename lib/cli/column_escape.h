@@ -1,6 +1,6 @@
 /*
- * column_escape: names, keys and values in listings that scripts read line by
- * line and column by column.
+ * column_escape: escape names, keys and values for listings that scripts read
+ * line by line and column by column.
  *
  * A newline becomes "\n", and a tab "\t" unless the column is the last one, so
  * that no user's bytes make a line or a column of their own.  A backslash stays
@@ -15,7 +15,10 @@
 
 #include "lib/base/buf.h"
 
-/* 0, or -1 with ENOMEM. */
+/*
+ * Append the escaped data; last is true for the last column.  Return 0, or -1
+ * with ENOMEM.
+ */
 int	column_put(struct buf *out, const void *data, size_t len, bool last);
 
 #endif /* LIB_CLI_COLUMN_ESCAPE_H */

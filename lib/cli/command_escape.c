@@ -1,4 +1,4 @@
-/* command_escape: see command_escape.h. */
+/* command_escape: quote a command so that it fits on one line of a log. */
 
 #include "command_escape.h"
 
@@ -7,9 +7,12 @@
 #include "quote.h"
 #include "lib/base/buf.h"
 
-/* Both stand between single quotes.  The tab is that of quote_shell(). */
-#define SPELLED_NEWLINE	"'$'\\n''"
-#define SPELLED_TAB	"'\"$(printf '\\011')\"'"
+/*
+ * These replace a newline and a tab inside single quotes.  The tab is written
+ * as quote_shell() writes it.
+ */
+#define QUOTED_NEWLINE	"'$'\\n''"
+#define QUOTED_TAB	"'\"$(printf '\\011')\"'"
 
 static int
 put_word(struct buf *line, const char *word)
@@ -19,7 +22,7 @@ put_word(struct buf *line, const char *word)
 
 	for (size_t i = 0; rc == 0 && i < quoted.len; i++) {
 		if (quoted.data[i] == '\n')
-			rc = buf_put_str(line, SPELLED_NEWLINE);
+			rc = buf_put_str(line, QUOTED_NEWLINE);
 		else
 			rc = buf_put_byte(line, quoted.data[i]);
 	}
@@ -27,7 +30,10 @@ put_word(struct buf *line, const char *word)
 	return rc;
 }
 
-/* The beginning of a URL would show a password without the "@" that tells. */
+/*
+ * Copy the command, and truncate it only between words.  A truncated URL could
+ * show a password without the "@" by which it is recognized.
+ */
 static void
 copy_whole_words(const char *whole, char *line, size_t size)
 {
@@ -76,9 +82,9 @@ oneline_restore(char *line)
 	bool is_cut = false;
 
 	while (*from != '\0' && !is_cut) {
-		if (skip_prefix(&from, SPELLED_NEWLINE))
+		if (skip_prefix(&from, QUOTED_NEWLINE))
 			*line++ = '\n';
-		else if (skip_prefix(&from, SPELLED_TAB))
+		else if (skip_prefix(&from, QUOTED_TAB))
 			*line++ = '\t';
 		else if (strcmp(from, ONELINE_CUT_MARK) == 0)
 			is_cut = true;

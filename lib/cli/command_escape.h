@@ -1,5 +1,6 @@
 /*
- * command_escape: a command as one line of partsim's log, and back.
+ * command_escape: write a command as one line of partsim's log, and read it
+ * back.
  *
  * Source:  partsim-log(5); sh(1), "Dollar-Single-Quotes".
  */
@@ -9,7 +10,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A whole command cannot end like this, because its brackets are quoted. */
+/*
+ * This marks a truncated command.  A complete command cannot end like this,
+ * because its brackets would be quoted.
+ */
 #define ONELINE_CUT_MARK	" [cut short]"
 
 /*
@@ -20,8 +24,9 @@
 int	oneline_spell(char *const *argv, char *line, size_t size);
 
 /*
- * Give back its newlines and tabs to a command that oneline_spell() or
- * quote_shell() has written, and remove the mark.  Returns true if it had one.
+ * Restore the newlines and tabs in a command that oneline_spell() or
+ * quote_shell() has written.  If ONELINE_CUT_MARK ends it, remove the mark and
+ * return true.
  */
 bool	oneline_restore(char *line);
 

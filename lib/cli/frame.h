@@ -1,6 +1,6 @@
 /*
- * frame: records in a stream of bytes, in the framings that every program
- * shares; see dsutils(7), "Records".
+ * frame: read and write the records of a byte stream, in the framings that all
+ * programs share; see dsutils(7), "Records".
  *
  * Layout:  FRAME_DELIM   each record ends with one byte (-d, -0, newline);
  *          FRAME_LENGTH  each is preceded by its length, 32 bits, big-endian
@@ -20,41 +20,46 @@
 
 #include "lib/base/buf.h"
 
-#define FRAME_HEAD_LEN	4U		/* of FRAME_LENGTH */
+/* The size of the length before a record, with FRAME_LENGTH. */
+#define FRAME_HEAD_LEN	4U
 
 enum frame_kind { FRAME_DELIM, FRAME_LENGTH, FRAME_WHOLE };
 
 struct frame {
 	enum frame_kind kind;
-	unsigned char delim;		/* of FRAME_DELIM */
+	/* The byte that ends a record, with FRAME_DELIM. */
+	unsigned char delim;
 };
 
 #define FRAME_LINES	((struct frame){ FRAME_DELIM, '\n' })
 
 /*
- * Obey one of the options 0 d L w (arg: of d); the last one given holds.
- * EINVAL: arg is no delimiter, or the letter none of them.
+ * Set the framing from one of the options -0, -d, -L and -w; arg is the
+ * argument of -d.  Fail with EINVAL for a bad delimiter or another letter.
  */
-int	frame_option(struct frame *f, int letter, const char *arg);
+int	frame_option(struct frame *frame, int letter, const char *arg);
 
 /*
- * Append the record as the framing has it; FRAME_WHOLE adds nothing.
- * EMSGSIZE: longer than 32 bits can say, in FRAME_LENGTH.  ENOMEM.
+ * Append a record with its delimiter or length; FRAME_WHOLE adds neither.  Fail
+ * with ENOMEM, or with EMSGSIZE if the length does not fit the 32 bits of
+ * FRAME_LENGTH.
  */
-int	frame_put_any(const struct frame *f, struct buf *out, const void *data,
-	    size_t len);
+int	frame_put_any(const struct frame *frame, struct buf *out,
+	    const void *data, size_t len);
 
-/* The same, without a call for a line that fits. */
+/* This is frame_put_any() with an inline fast path for delimited records. */
 static inline int
-frame_put(const struct frame *f, struct buf *out, const void *data, size_t len)
+frame_put(const struct frame *frame, struct buf *out, const void *data,
+    size_t len)
 {
 	unsigned char *place;
 
-	if (f->kind != FRAME_DELIM || len == 0 || len >= out->cap - out->len)
-		return frame_put_any(f, out, data, len);
+	if (frame->kind != FRAME_DELIM || len == 0 ||
+	    len >= out->cap - out->len)
+		return frame_put_any(frame, out, data, len);
 	place = out->data + out->len;
 	out->len += len + 1;
-	place[len] = f->delim;
+	place[len] = frame->delim;
 	memcpy(place, data, len);
 	return 0;
 }
@@ -63,29 +68,33 @@ frame_put(const struct frame *f, struct buf *out, const void *data, size_t len)
 
 struct frame_reader {
 	struct frame how;
-	size_t max;			/* longest record that is accepted */
-	size_t looked;			/* bytes without delimiter at the front */
-	bool ended;			/* FRAME_WHOLE: the record was returned */
+	size_t max;			/* Longer records are refused. */
+	/* This many bytes at the start are known to have no delimiter. */
+	size_t searched_len;
+	/* The only record of FRAME_WHOLE has been returned. */
+	bool ended;
 };
 
 struct frame_record {
 	const unsigned char *data;
 	size_t len;
-	size_t used;			/* bytes of input, framing included */
+	/* The record's size in the input, including its framing. */
+	size_t used;
 };
 
-void	frame_reader_init(struct frame_reader *r, const struct frame *how,
+void	frame_reader_init(struct frame_reader *reader, const struct frame *how,
 	    size_t max);
 
 /*
- * The first record of data, which begins where the last one ended and may be
- * longer at every call; eof: nothing will follow it.
- * 1: rec is it, the caller goes on rec->used bytes further.
- * 0: it is not all there yet, or (eof) there is none any more.
- * -1: EMSGSIZE, it is longer than max; EBADMSG, the stream ends in the middle
- * of a record of FRAME_LENGTH.
+ * Find the first record in data, which begins where the last record ended and
+ * may grow between calls.  eof says that no more data will follow.
+ *
+ * Return 1 and set *rec; the caller then advances by rec->used bytes.  Return 0
+ * if the record is incomplete, or at eof if none is left.  Return -1 with
+ * EMSGSIZE if the record is too long, or with EBADMSG if the stream ends inside
+ * a record of FRAME_LENGTH.
  */
-int	frame_next(struct frame_reader *r, const unsigned char *data,
+int	frame_next(struct frame_reader *reader, const unsigned char *data,
 	    size_t len, bool eof, struct frame_record *rec);
 
 #endif /* LIB_CLI_FRAME_H */

@@ -1,4 +1,4 @@
-/* opt: see opt.h. */
+/* opt: parse options with getopt_long(3), and print help and usage errors. */
 
 #include "opt.h"
 
@@ -20,25 +20,27 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define NO_LETTER	256	/* ids from here on have none */
+/* Options with this id or a higher one have no letter. */
+#define NO_LETTER	256
 #define OPTIONS_MAX	64
 #define WIDTH		80
-#define HELP_AT_MAX	28	/* the column in which the help begins, at most */
+/* The help of an option begins in this column at the latest. */
+#define HELP_AT_MAX	28
 #define CONTINUED_AT	8	/* Completions join lines with this indent. */
 #define UNGROUPED_MAX	6	/* Up to this many options need no headings. */
 
-static const struct opt standard[] = {
+static const struct opt standard_options[] = {
 	{ 'h', "help", NULL, "print this" },
 	{ 'V', "version", NULL, "print the version" },
 	{ 0, NULL, NULL, NULL }
 };
 
-static const struct opt *current;	/* the option that was read last */
+static const struct opt *current;	/* The option that was parsed last. */
 
-/* --- which options a synopsis names ---------------------------------------- */
+/* --- which options a synopsis names -------------------------------------- */
 
 static bool
-names(const char *synopsis, const struct opt *o)
+synopsis_names_option(const char *synopsis, const struct opt *opt)
 {
 	const char *p, *end;
 
@@ -47,11 +49,11 @@ names(const char *synopsis, const struct opt *o)
 		if (p != synopsis && strchr(" [|", p[-1]) == NULL)
 			continue;
 		if (p[1] != '-') {
-			if (o->id < NO_LETTER && memchr(p + 1, o->id,
+			if (opt->id < NO_LETTER && memchr(p + 1, opt->id,
 			    (size_t)(end - p - 1)) != NULL)
 				return true;
-		} else if (strlen(o->name) == (size_t)(end - p - 2) &&
-		    strncmp(o->name, p + 2, strlen(o->name)) == 0) {
+		} else if (strlen(opt->name) == (size_t)(end - p - 2) &&
+		    strncmp(opt->name, p + 2, strlen(opt->name)) == 0) {
 			return true;
 		}
 	}
@@ -59,39 +61,40 @@ names(const char *synopsis, const struct opt *o)
 }
 
 static bool
-is_heading(const struct opt *o)
+is_heading(const struct opt *opt)
 {
-	return o->id == 0;
+	return opt->id == 0;
 }
 
 static bool
-is_named_by(const char *const *synopses, const struct opt *o)
+is_in_synopses(const char *const *synopses, const struct opt *opt)
 {
-	if (synopses == NULL || is_heading(o) || o->help == NULL)
+	if (synopses == NULL || is_heading(opt) || opt->help == NULL)
 		return false;
 	for (size_t i = 0; synopses[i] != NULL; i++)
-		if (names(synopses[i], o))
+		if (synopsis_names_option(synopses[i], opt))
 			return true;
 	return false;
 }
 
 static bool
-is_listed(const struct opt_set *set, const struct opt *o)
+is_listed_in_help(const struct opt_set *set, const struct opt *opt)
 {
-	return is_named_by(set->synopses, o);
+	return is_in_synopses(set->synopses, opt);
 }
 
 static bool
-taken(const struct opt_set *set, const struct opt *o)
+is_accepted(const struct opt_set *set, const struct opt *opt)
 {
-	return is_listed(set, o) || is_named_by(set->unlisted, o);
+	return is_listed_in_help(set, opt) ||
+	    is_in_synopses(set->unlisted, opt);
 }
 
-/* --- what is printed -------------------------------------------------------- */
+/* --- printing help and usage --------------------------------------------- */
 
-/* The length of the next word; "[-n count]" and "queue ..." are one. */
+/* Return the next word's length.  "[-n count]" and "queue ..." are one word. */
 static size_t
-word_len(const char *text)
+measure_synopsis_word(const char *text)
 {
 	size_t i;
 	int depth = 0;
@@ -102,18 +105,22 @@ word_len(const char *text)
 	return i;
 }
 
-/* Words from column AT on, and from column IN on in the lines that follow. */
+/*
+ * Print text with line breaks between words.  The cursor is in column "at", and
+ * further lines begin in column "indent".
+ */
 static void
-wrapped(FILE *to, const char *text, int at, int in, size_t (*len)(const char *))
+print_wrapped(FILE *to, const char *text, int at, int indent,
+    size_t (*measure)(const char *))
 {
 	bool first = true;
 
 	while (text[0] != '\0') {
-		int n = (int)len(text);
+		int n = (int)measure(text);
 
 		if (!first && at + 1 + n >= WIDTH) {
-			fprintf(to, "\n%*s", in, "");
-			at = in;
+			fprintf(to, "\n%*s", indent, "");
+			at = indent;
 			first = true;
 		}
 		fprintf(to, "%s%.*s", first ? "" : " ", n, text);
@@ -125,13 +132,13 @@ wrapped(FILE *to, const char *text, int at, int in, size_t (*len)(const char *))
 }
 
 static size_t
-plain_len(const char *text)
+measure_word(const char *text)
 {
 	return strcspn(text, " ");
 }
 
 static void
-synopses(FILE *to, const struct opt_set *set)
+print_synopses(FILE *to, const struct opt_set *set)
 {
 	const char *const *lines = set->brief;
 
@@ -141,53 +148,55 @@ synopses(FILE *to, const struct opt_set *set)
 		int at = fprintf(to, "%s %s ", i == 0 ? "usage:" : "      ",
 		    getprogname());
 
-		wrapped(to, lines[i], at, at, word_len);
+		print_wrapped(to, lines[i], at, at, measure_synopsis_word);
 	}
 }
 
-/* "  -n, --count count"; its width. */
+/* Print an option as in "  -n, --count count", and return the width. */
 static int
-print_option(FILE *to, const struct opt *o)
+print_option(FILE *to, const struct opt *opt)
 {
-	const char *arg = o->arg == NULL ? "" : o->arg;
-	const char *space = o->arg == NULL ? "" : " ";
+	const char *arg = opt->arg == NULL ? "" : opt->arg;
+	const char *space = opt->arg == NULL ? "" : " ";
 
-	if (o->id < NO_LETTER)
-		return fprintf(to, "  -%c, --%s%s%s", o->id, o->name, space, arg);
-	return fprintf(to, "      --%s%s%s", o->name, space, arg);
+	if (opt->id < NO_LETTER)
+		return fprintf(to, "  -%c, --%s%s%s", opt->id, opt->name, space,
+		    arg);
+	return fprintf(to, "      --%s%s%s", opt->name, space, arg);
 }
 
 static int
-option_width(const struct opt *o)
+measure_option(const struct opt *opt)
 {
-	return 8 + (int)(strlen(o->name) +
-	    (o->arg == NULL ? 0 : 1 + strlen(o->arg)));
+	return 8 + (int)(strlen(opt->name) +
+	    (opt->arg == NULL ? 0 : 1 + strlen(opt->arg)));
 }
 
 static const char *
-find_help(const struct opt_set *set, const struct opt *o)
+find_help(const struct opt_set *set, const struct opt *opt)
 {
 	const struct opt_meaning *row = set->meanings;
 
 	if (row == NULL || set->verb == NULL)
-		return o->help;
+		return opt->help;
 	for (; row->verb != NULL; row++)
-		if (row->id == o->id && strcmp(row->verb, set->verb) == 0)
+		if (row->id == opt->id && strcmp(row->verb, set->verb) == 0)
 			return row->help;
-	return o->help;
+	return opt->help;
 }
 
 static void
-help_line(const struct opt_set *set, const struct opt *o, int column)
+print_option_help(const struct opt_set *set, const struct opt *opt, int column)
 {
-	int at = print_option(stdout, o);
+	int at = print_option(stdout, opt);
 
 	if (at + 2 > column) {
 		putchar('\n');
 		at = 0;
 	}
 	printf("%*s", column - at, "");
-	wrapped(stdout, find_help(set, o), column, column, plain_len);
+	print_wrapped(stdout, find_help(set, opt), column, column,
+	    measure_word);
 }
 
 /* Return the column in which the explanations of the options begin. */
@@ -196,10 +205,10 @@ find_help_column(const struct opt_set *set)
 {
 	int column = sizeof("  -V, --version  ") - 1;
 
-	for (const struct opt *o = set->options; o->name != NULL; o++) {
-		int needed = option_width(o) + 2;
+	for (const struct opt *opt = set->options; opt->name != NULL; opt++) {
+		int needed = measure_option(opt) + 2;
 
-		if (is_listed(set, o) && needed <= HELP_AT_MAX)
+		if (is_listed_in_help(set, opt) && needed <= HELP_AT_MAX)
 			column = MAX(column, needed);
 	}
 	return column;
@@ -210,8 +219,8 @@ count_options(const struct opt_set *set)
 {
 	size_t cnt = 0;
 
-	for (const struct opt *o = set->options; o->name != NULL; o++)
-		if (is_listed(set, o))
+	for (const struct opt *opt = set->options; opt->name != NULL; opt++)
+		if (is_listed_in_help(set, opt))
 			cnt++;
 	return cnt;
 }
@@ -236,17 +245,17 @@ print_options(const struct opt_set *set)
 
 	if (!grouped)
 		putchar('\n');
-	for (const struct opt *o = set->options; o->name != NULL; o++) {
-		if (grouped && is_heading(o))
-			heading = o->help;
-		if (is_listed(set, o)) {
+	for (const struct opt *opt = set->options; opt->name != NULL; opt++) {
+		if (grouped && is_heading(opt))
+			heading = opt->help;
+		if (is_listed_in_help(set, opt)) {
 			print_new_heading(heading, &last);
-			help_line(set, o, column);
+			print_option_help(set, opt, column);
 		}
 	}
 	print_new_heading(grouped ? others.help : heading, &last);
-	for (const struct opt *o = standard; o->name != NULL; o++)
-		help_line(set, o, column);
+	for (const struct opt *opt = standard_options; opt->name != NULL; opt++)
+		print_option_help(set, opt, column);
 }
 
 /* Print the next name of a list; see opt_list_name(). */
@@ -276,7 +285,8 @@ print_described_verbs(const struct opt_verb *verbs)
 		if (verb->about == NULL)
 			continue;
 		printf("  %-*s", column - 2, verb->name);
-		wrapped(stdout, verb->about, column, column, plain_len);
+		print_wrapped(stdout, verb->about, column, column,
+		    measure_word);
 	}
 }
 
@@ -296,9 +306,9 @@ print_other_verbs(const struct opt_verb *verbs)
 static _Noreturn void
 print_help_and_exit(const struct opt_set *set)
 {
-	synopses(stdout, set);
+	print_synopses(stdout, set);
 	if (set->about != NULL)
-		wrapped(stdout, set->about, 0, 0, plain_len);
+		print_wrapped(stdout, set->about, 0, 0, measure_word);
 	if (set->examples[0] != NULL)
 		printf("\nExamples:\n  $ %s\n", set->examples[0]);
 	if (set->examples[1] != NULL)
@@ -318,7 +328,7 @@ print_help_and_exit(const struct opt_set *set)
 static void
 print_usage(const struct opt_set *set)
 {
-	synopses(stderr, set);
+	print_synopses(stderr, set);
 	fprintf(stderr, "For help, type: %s", getprogname());
 	if (set->verb != NULL)
 		fprintf(stderr, " %s", set->verb);
@@ -359,9 +369,11 @@ opt_check_operands(const struct opt_set *set, char *const operands[], int min,
 	opt_usage_because(set, "%s: unexpected operand", operands[max]);
 }
 
-/* --- wrong guesses ------------------------------------------------------- */
+/* --- advice for unknown options ------------------------------------------ */
 
-/* The options of other tools.  The advice is a list of our long names. */
+/*
+ * This maps the options of other tools to our long options of similar meaning.
+ */
 static const struct opt_guess synonyms[] = {
 	{ "--timeout* --deadline --block* --duration --time --seconds",
 	    "wait limit time timeout" },
@@ -394,12 +406,12 @@ static const struct opt_guess synonyms[] = {
 
 /* Does one of the patterns, which have spaces between them, match? */
 static bool
-matches_any(const char *patterns, const char *word)
+matches_any_pattern(const char *patterns, const char *word)
 {
 	char pattern[WIDTH];
 
 	while (*patterns != '\0') {
-		int len = (int)plain_len(patterns);
+		int len = (int)measure_word(patterns);
 
 		(void)snprintf(pattern, sizeof(pattern), "%.*s", len, patterns);
 		if (fnmatch(pattern, word, 0) == 0)
@@ -413,7 +425,7 @@ const char *
 opt_find_advice(const struct opt_guess *guesses, const char *word)
 {
 	for (; guesses != NULL && guesses->patterns != NULL; guesses++)
-		if (matches_any(guesses->patterns, word))
+		if (matches_any_pattern(guesses->patterns, word))
 			return guesses->advice;
 	return NULL;
 }
@@ -433,9 +445,10 @@ opt_advise(const struct opt_set *set, const char *word)
 	}
 	if ((similar = opt_find_advice(synonyms, name)) == NULL)
 		return false;
-	for (const struct opt *o = set->options; o->name != NULL; o++) {
-		if (is_listed(set, o) && matches_any(similar, o->name)) {
-			warnx("try --%s: %s", o->name, find_help(set, o));
+	for (const struct opt *opt = set->options; opt->name != NULL; opt++) {
+		if (is_listed_in_help(set, opt) &&
+		    matches_any_pattern(similar, opt->name)) {
+			warnx("try --%s: %s", opt->name, find_help(set, opt));
 			found = true;
 		}
 	}
@@ -465,21 +478,23 @@ opt_list_options(FILE *to, const struct opt_set *set)
 	char name[WIDTH];
 	int column = 0;
 
-	for (const struct opt *o = set->options; o->name != NULL; o++) {
-		if (!is_listed(set, o))
+	for (const struct opt *opt = set->options; opt->name != NULL; opt++) {
+		if (!is_listed_in_help(set, opt))
 			continue;
-		if (o->id < NO_LETTER)
-			(void)snprintf(name, sizeof(name), "-%c --%s", o->id,
-			    o->name);
+		if (opt->id < NO_LETTER)
+			(void)snprintf(name, sizeof(name), "-%c --%s", opt->id,
+			    opt->name);
 		else
-			(void)snprintf(name, sizeof(name), "--%s", o->name);
+			(void)snprintf(name, sizeof(name), "--%s", opt->name);
 		print_list_name(to, "Options", name, &column);
 	}
 	if (column > 0)
 		putc('\n', to);
 }
 
-/* getopt_long(3) leaves 0 in optopt after a long name that it cannot place. */
+/*
+ * getopt_long(3) leaves 0 in optopt after an unknown or ambiguous long option.
+ */
 static void
 advise_on_refused_option(const struct opt_set *set, const char *word)
 {
@@ -489,58 +504,59 @@ advise_on_refused_option(const struct opt_set *set, const char *word)
 		opt_list_options(stderr, set);
 }
 
-/* --- reading ---------------------------------------------------------------- */
+/* --- parsing options ----------------------------------------------------- */
 
-struct tables {
-	char letters[2 * OPTIONS_MAX + 2];	/* for getopt_long(3) */
+struct getopt_tables {
+	char letters[2 * OPTIONS_MAX + 2];
 	struct option longs[OPTIONS_MAX + 1];
 	size_t len, cnt;
 };
 
 static void
-add(struct tables *t, const struct opt *o)
+add_getopt_entry(struct getopt_tables *tables, const struct opt *opt)
 {
-	bool arg = o->arg != NULL;
+	bool arg = opt->arg != NULL;
 
-	if (t->cnt == OPTIONS_MAX)
+	if (tables->cnt == OPTIONS_MAX)
 		errx(EX_SOFTWARE, "too many options (limit: %d)", OPTIONS_MAX);
-	t->longs[t->cnt++] = (struct option){ o->name,
-	    arg ? required_argument : no_argument, NULL, o->id };
-	if (o->id < NO_LETTER)
-		t->letters[t->len++] = (char)o->id;
-	if (o->id < NO_LETTER && arg)
-		t->letters[t->len++] = ':';
+	tables->longs[tables->cnt++] = (struct option){ opt->name,
+	    arg ? required_argument : no_argument, NULL, opt->id };
+	if (opt->id < NO_LETTER)
+		tables->letters[tables->len++] = (char)opt->id;
+	if (opt->id < NO_LETTER && arg)
+		tables->letters[tables->len++] = ':';
 }
 
 static const struct opt *
-find(const struct opt *o, int id)
+find_option(const struct opt *opt, int id)
 {
-	while (o->name != NULL && o->id != id)
-		o++;
-	return o->name != NULL ? o : NULL;
+	while (opt->name != NULL && opt->id != id)
+		opt++;
+	return opt->name != NULL ? opt : NULL;
 }
 
 int
 opt_next(const struct opt_set *set, int argc, char *argv[])
 {
-	struct tables t = { .letters = "+", .len = 1 };
-	const struct opt *o;
+	struct getopt_tables tables = { .letters = "+", .len = 1 };
+	const struct opt *opt;
 	int id;
 
-	for (o = set->options; o->name != NULL; o++) {
-		const struct opt *full = o->help != NULL ? o : find(set->options, o->id);
+	for (opt = set->options; opt->name != NULL; opt++) {
+		const struct opt *full = opt->help != NULL ?
+		    opt : find_option(set->options, opt->id);
 
-		if (o->id == 'V' || (full != NULL && taken(set, full)))
-			add(&t, o);
+		if (opt->id == 'V' || (full != NULL && is_accepted(set, full)))
+			add_getopt_entry(&tables, opt);
 	}
-	for (o = standard; o->name != NULL; o++)
-		add(&t, o);
-	/* An option that begins with h does not take --h from --help. */
-	add(&t, &(struct opt){ .id = 'h', .name = "h" });
-	id = getopt_long(argc, argv, t.letters, t.longs, NULL);
+	for (opt = standard_options; opt->name != NULL; opt++)
+		add_getopt_entry(&tables, opt);
+	/* --h always means --help, even if another option begins with h. */
+	add_getopt_entry(&tables, &(struct opt){ .id = 'h', .name = "h" });
+	id = getopt_long(argc, argv, tables.letters, tables.longs, NULL);
 	if (id == -1)
 		return -1;
-	current = find(set->options, id);
+	current = find_option(set->options, id);
 	if (current != NULL && id != 'V')
 		return id;
 	if (id == 'h')
@@ -574,15 +590,15 @@ opt_translate_help(char *words[])
 bool
 opt_looks_taken(const struct opt_set *set, const char *word)
 {
-	const struct opt *o;
-	/* Of a long name, which may be abbreviated. */
+	const struct opt *opt;
+	/* This is the length of a long name, which may be abbreviated, or 0. */
 	size_t len = strncmp(word, "--", 2) == 0 ? strcspn(word + 2, "=") : 0;
 
 	if (word[0] != '-' || word[1] == '\0')
 		return false;
-	for (o = set->options; o->name != NULL; o++)
-		if (taken(set, o) && (len > 0 ?
-		    strncmp(word + 2, o->name, len) == 0 : word[1] == o->id))
+	for (opt = set->options; opt->name != NULL; opt++)
+		if (is_accepted(set, opt) && (len > 0 ? strncmp(word + 2,
+		    opt->name, len) == 0 : word[1] == opt->id))
 			return true;
 	return false;
 }
@@ -599,7 +615,7 @@ opt_hint(const struct opt_set *set, char *const operands[])
 		    "%s; options go first", operands[1], operands[0]);
 }
 
-/* --- arguments -------------------------------------------------------------- */
+/* --- arguments ----------------------------------------------------------- */
 
 void
 opt_refuse(const char *fmt, ...)
@@ -618,10 +634,10 @@ opt_refuse(const char *fmt, ...)
 uint64_t
 opt_number(uint64_t min, uint64_t max)
 {
-	uint64_t v;
+	uint64_t value;
 
-	if (num_u64(optarg, min, max, &v) == 0)
-		return v;
+	if (num_u64(optarg, min, max, &value) == 0)
+		return value;
 	if (max >= INT64_MAX)
 		opt_refuse("expected a whole number of at least %" PRIu64,
 		    min);
@@ -633,7 +649,9 @@ opt_descriptor(void)
 {
 	int fd = (int)opt_number(0, INT_MAX);
 
-	/* Else the next file that is opened would get this number. */
+	/*
+	 * If it were closed, the next file that we open could get its number.
+	 */
 	if (fcntl(fd, F_GETFD) == -1)
 		opt_refuse("this descriptor is not open");
 	return fd;
@@ -652,10 +670,10 @@ uint64_t
 opt_size(uint64_t min, uint64_t max)
 {
 	char from[24], to[24];
-	uint64_t v;
+	uint64_t value;
 
-	if (num_size(optarg, &v) == 0 && v >= min && v <= max)
-		return v;
+	if (num_size(optarg, &value) == 0 && value >= min && value <= max)
+		return value;
 	opt_refuse("not a size from %s to %s",
 	    num_format_size(min, from, sizeof(from)),
 	    num_format_size(max, to, sizeof(to)));

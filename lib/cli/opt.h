@@ -1,6 +1,6 @@
 /*
- * opt: the options of a program or of one of its verbs, from one table.  It
- * reads them, says what is wrong with them, and writes the text of -h.
+ * opt: parse the options of a program or verb, report mistakes in them, and
+ * print the text of -h, all from one table.
  *
  * The first 24 lines of that text are enough to begin: the usage, what the
  * program is for, the examples, and the common verbs.  The options follow.
@@ -8,10 +8,9 @@
  * expect of it.
  *
  * Source:  getopt_long(3), whose messages and abbreviations these are.
- * Errors:  for mains: what the user got wrong is printed to standard error
- *          with the SYNOPSIS or the option's name, and ends the program with
- *          64.  -h and -V print their text and end it with 0.
- * Threads: none; getopt(3) has one state a process.
+ * Errors:  A usage error is printed to standard error with the SYNOPSIS or the
+ *          option's name, and exits with 64.  -h and -V exit with 0.
+ * Threads: Only one thread may call this, as getopt(3) has global state.
  */
 #ifndef LIB_CLI_OPT_H
 #define LIB_CLI_OPT_H
@@ -21,14 +20,17 @@
 #include <stdio.h>
 
 /*
- * A second entry with the same id and no help keeps an abbreviation working that a newer
- * option would make ambiguous.  With the id 'V', it abbreviates --version.
+ * A second entry with the same id and no help keeps an abbreviation working
+ * that a newer option would make ambiguous.  With the id 'V', it abbreviates
+ * --version.
  */
 struct opt {
-	int id;			/* the letter, or above 255 if it has none */
-	const char *name;	/* after "--" */
-	const char *arg;	/* the name of its argument; NULL: it has none */
-	const char *help;	/* begins with a verb: "print at most count ..." */
+	/* The letter, or a number above 255 for a long option without one. */
+	int id;
+	const char *name;	/* The long name, without "--". */
+	/* The name of the argument, or NULL if there is none. */
+	const char *arg;
+	const char *help;	/* The text for -h, which begins with a verb. */
 };
 
 /*
@@ -47,7 +49,7 @@ struct opt_meaning {
 
 /* Advice for an option or a verb that a user may expect from other tools. */
 struct opt_guess {
-	const char *patterns;	/* of the shell, as in "--max* --limit" */
+	const char *patterns;	/* Shell patterns, as in "--max* --limit". */
 	const char *advice;
 };
 
@@ -59,22 +61,23 @@ struct opt_verb {
 
 /*
  * A synopsis holds what the manual page shows after the program's name, as in
- * "[-aJ] [-n count] [--force] queue ...".  The options that it names are those
- * that are taken, besides -h and -V.
+ * "[-aJ] [-n count] [--force] queue ...".  Only the options that it names are
+ * accepted, besides -h and -V.
  */
 struct opt_set {
-	const struct opt *options;	/* ends with an entry without a name */
-	const char *const *synopses;	/* ends with NULL */
-	const char *about;		/* for -h, a sentence; may be NULL */
-	void (*more)(void);		/* for -h, what follows; may be NULL */
-	const char *verb;		/* The verb that it is for, or NULL. */
+	const struct opt *options;	/* The last entry has no name. */
+	const char *const *synopses;	/* The last entry is NULL. */
+	const char *about;		/* A summary for -h, or NULL. */
+	/* A function that prints more help after the options, or NULL. */
+	void (*more)(void);
+	const char *verb;	/* The verb that has these options, or NULL. */
 	/*
 	 * Commands that -h shows, or NULL.  The first example of a program
 	 * must work in an empty directory.
 	 */
 	const char *examples[2];
 	const char *page;		/* The manual page, as in "qpop(1)". */
-	/* The rest may be NULL.  Each ends with an entry that is NULL. */
+	/* The lists below are optional.  Each ends with a NULL entry. */
 	const struct opt_meaning *meanings;
 	const struct opt_guess *guesses;
 	const char *const *unlisted;	/* Synopses that -h does not show. */
@@ -84,9 +87,9 @@ struct opt_set {
 };
 
 /*
- * The id of the next option, its argument in optarg; -1 when optind is the
- * first operand.  Options end there.  For another set or another argv, give
- * optind the value 0 before the first call.
+ * Return the id of the next option, and leave its argument in optarg.  Return
+ * -1 at the first operand, whose index is then optind.  To parse another set or
+ * another argv, first set optind to 0.
  */
 int	opt_next(const struct opt_set *set, int argc, char *argv[]);
 
@@ -97,9 +100,9 @@ int	opt_next(const struct opt_set *set, int argc, char *argv[]);
 void	opt_translate_help(char *words[]);
 
 /*
- * After the last option, with argv + optind: on a terminal, say so when the
- * word after the first operand is an option of the set.  Options end at the
- * first operand, so that word is not read as one.
+ * At a terminal, warn if the word after the first operand is an option of the
+ * set, because options end at the first operand.  Call this after the last
+ * option, with argv + optind.
  */
 void	opt_hint(const struct opt_set *set, char *const operands[]);
 
@@ -108,8 +111,9 @@ const char	*opt_find_advice(const struct opt_guess *guesses,
 		    const char *word);
 
 /*
- * Say what to type instead of an unknown long option: the advice of the set,
- * or else its options that have a similar meaning.  False if there are none.
+ * Suggest what to type instead of an unknown long option: print the set's
+ * advice, or else its options of a similar meaning.  Return false if there is
+ * no suggestion.
  */
 bool	opt_advise(const struct opt_set *set, const char *word);
 
@@ -125,7 +129,7 @@ void	opt_list_verbs(const struct opt_set *set);
 /* Print the names of the set's options, after "Options:". */
 void	opt_list_options(FILE *to, const struct opt_set *set);
 
-/* Is the word an option of the set, as it is typed? */
+/* Does this word of a command line begin like an option of the set? */
 bool	opt_looks_taken(const struct opt_set *set, const char *word);
 
 /* Print the SYNOPSIS, how to get help, and the reason; then exit with 64. */
@@ -133,20 +137,26 @@ _Noreturn void	opt_usage_because(const struct opt_set *set,
 		    const char *format, ...)
 		    __attribute__((format(printf, 2, 3)));
 
-/* End that way unless there are min to max operands; max may be -1 for any. */
+/*
+ * Exit with a usage error unless there are min to max operands.  A max of -1
+ * means no limit.
+ */
 void	opt_check_operands(const struct opt_set *set, char *const operands[],
 	    int min, int max);
 
-/* The argument of the option that opt_next() returned last. */
+/*
+ * These parse the argument of the option that opt_next() returned last, and
+ * exit with 64 if it is invalid.
+ */
 uint64_t	opt_number(uint64_t min, uint64_t max);
 uint64_t	opt_size(uint64_t min, uint64_t max);
 int64_t		opt_duration(int64_t min_ns);
-int		opt_descriptor(void);	/* one that is open */
+int		opt_descriptor(void);	/* The descriptor must be open. */
 
-/* The name of a file or directory to create.  It warns of the name "-". */
+/* Return the argument as the path of an output file, and warn if it is "-". */
 const char	*opt_output_path(void);
 
-/* Say what is wrong with that argument: "-n 0: " and this. */
+/* Print the current option, its argument and this reason; then exit with 64. */
 _Noreturn void	opt_refuse(const char *fmt, ...)
 		    __attribute__((format(printf, 1, 2)));
 

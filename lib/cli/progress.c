@@ -1,4 +1,4 @@
-/* progress: see progress.h. */
+/* progress: draw and erase a progress line without disturbing other output. */
 
 #include "progress.h"
 
@@ -29,7 +29,8 @@ static struct {
 	char text[PROGRESS_TEXT_MAX];
 	atomic_bool visible;
 	atomic_bool in_mid_line;	/* Other output lacks its newline. */
-	atomic_uint chart_lines;	/* They are just above the cursor. */
+	/* The height of the chart that is just above the cursor. */
+	atomic_uint chart_lines;
 } progress;
 
 bool

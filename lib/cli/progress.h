@@ -1,5 +1,5 @@
 /*
- * progress: what long work draws on the terminal of standard error.
+ * progress: draw a progress line on the terminal of standard error.
  *
  * Programs only format their text.  This module decides whether to draw it: on
  * a terminal that can erase a line, in the foreground, and not after ^S.  If
@@ -26,11 +26,11 @@
 void	progress_enable(int64_t gap_ns);
 bool	progress_is_enabled(void);
 
-/* The time at which progress_show() should be called, or MONO_NEVER. */
+/* Return when progress_show() should next be called, or MONO_NEVER. */
 struct mono progress_deadline(void);
 bool	progress_is_due(void);
 
-/* The number of characters that fit into a line. */
+/* Return the number of characters that fit into the progress line. */
 size_t	progress_width(void);
 
 void	progress_show(const char *format, ...)

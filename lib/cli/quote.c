@@ -1,4 +1,4 @@
-/* quote: see quote.h. */
+/* quote: find control characters in text, and quote words for a shell. */
 
 #include "quote.h"
 
@@ -10,7 +10,7 @@
 
 #define PLAIN_BYTES	"abcdefghijklmnopqrstuvwxyz" \
 			"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=./:,@%"
-/* In UTF-8, this byte and the code itself stand for U+0080 to U+00BF. */
+/* UTF-8 encodes U+0080 to U+00BF as this byte, followed by the code itself. */
 #define UTF8_LEAD_OF_C1	0xc2
 
 static bool
@@ -36,7 +36,7 @@ quote_count_harmless(const void *data, size_t len)
 	return at;
 }
 
-/* zsh expands a word that begins with "=". */
+/* Does the word need no quotes?  zsh expands a word that begins with "=". */
 static bool
 is_plain_word(const char *word)
 {
@@ -45,7 +45,10 @@ is_plain_word(const char *word)
 	return word[strspn(word, PLAIN_BYTES)] == '\0';
 }
 
-/* Append a byte that cannot stand between single quotes.  dash lacks $'\e'. */
+/*
+ * Append a quote or a control character in the middle of a single-quoted word.
+ * printf is used because dash lacks $'\e'.
+ */
 static int
 put_outside_quotes(struct buf *out, unsigned char byte)
 {

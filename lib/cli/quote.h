@@ -1,5 +1,5 @@
 /*
- * quote: users' text in what a person reads at a terminal, or pastes from it.
+ * quote: make users' text safe to show at a terminal, or to paste into a shell.
  *
  * Source:  ECMA-48, the control characters C0 and C1; sh(1), "Quoting".
  * Errors:  int functions return 0, or -1 with ENOMEM.
@@ -25,10 +25,11 @@ size_t	quote_count_harmless(const void *data, size_t len);
 int	quote_shell(struct buf *out, const char *word);
 
 /*
- * Return the word quoted in that way, for a command that a diagnostic suggests.
- * quote_path() also puts "./" before a name that would be read as an option.
- * The text is valid for the next QUOTE_RESULTS_MAX - 1 calls; it is "..." if
- * memory is lacking.  errno is kept.  Only one thread may call these two.
+ * Return the word quoted as by quote_shell(), for a command that a diagnostic
+ * suggests.  quote_path() also puts "./" before a name that would be read as an
+ * option.  The text is valid for the next QUOTE_RESULTS_MAX - 1 calls; it is
+ * "..." if memory is lacking.  errno is kept.  Only one thread may call these
+ * two.
  */
 #define QUOTE_RESULTS_MAX	8U
 const char	*quote_word(const char *word);

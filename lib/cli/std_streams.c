@@ -1,4 +1,7 @@
-/* std_streams: see std_streams.h. */
+/*
+ * std_streams: guard closed standard streams, detect failed output at exit, and
+ * escape diagnostics at a terminal.
+ */
 
 #include "std_streams.h"
 
@@ -14,17 +17,20 @@
 #include "lib/base/exits.h"
 #include "lib/testhook/crash_log.h"
 
-/* Any other status says already that something went wrong, or was a no. */
+/*
+ * Turn exit status 0 into EX_IOERR if output was lost.  Any other status stays,
+ * since it does not claim success.
+ */
 static void
-check_output(int status, void *arg)
+check_stdout_at_exit(int status, void *arg)
 {
 	(void)arg;
 	if (status != EX_OK)
 		return;
-	/* A network file system may say only at the close that it is full. */
+	/* A network file system may report a full disk only at close(2). */
 	if (fflush(stdout) == EOF || close(STDOUT_FILENO) == -1)
 		warn("stdout");
-	else if (ferror(stdout))	/* errno is of a later call by now */
+	else if (ferror(stdout))	/* That write's errno is lost. */
 		warnx("stdout: not all of it could be written");
 	else
 		return;
@@ -33,7 +39,7 @@ check_output(int status, void *arg)
 
 /* Newline and tab are the only control characters that diagnostics need. */
 static size_t
-count_bytes_to_pass(const char *text, size_t len)
+count_printable_bytes(const char *text, size_t len)
 {
 	size_t cnt = quote_count_harmless(text, len);
 
@@ -52,7 +58,7 @@ write_diagnostic(void *cookie, const char *text, size_t len)
 	(void)cookie;
 	progress_make_way(text, len);
 	for (size_t at = 0; at < len; at++) {
-		size_t cnt = count_bytes_to_pass(text + at, len - at);
+		size_t cnt = count_printable_bytes(text + at, len - at);
 
 		(void)!write(STDERR_FILENO, text + at, cnt);
 		at += cnt;
@@ -73,7 +79,7 @@ filter_diagnostics(void)
 	if (stream == NULL)
 		err(EX_OSERR, "cannot set up the standard streams");
 	(void)setvbuf(stream, NULL, _IOLBF, 0);
-	stderr = stream;	/* The manual of glibc allows this. */
+	stderr = stream;	/* glibc allows an assignment to stderr. */
 }
 
 void
@@ -84,7 +90,7 @@ standard_streams(void)
 			err(EX_OSERR, "cannot set up the standard streams");
 	if (isatty(STDERR_FILENO))
 		filter_diagnostics();
-	(void)on_exit(check_output, NULL);
+	(void)on_exit(check_stdout_at_exit, NULL);
 	crash_log_init();
 }
 

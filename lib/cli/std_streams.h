@@ -1,5 +1,6 @@
 /*
- * std_streams: the standard streams, also when a program began without them.
+ * std_streams: set up the standard streams, even if they were closed when the
+ * program began.
  *
  * Source:  open(2), O_PATH: such a descriptor is there, but reading and writing
  *          fail with EBADF, as on one that is closed.
@@ -10,10 +11,10 @@
 #define LIB_CLI_STD_STREAMS_H
 
 /*
- * Occupy each of the descriptors 0 to 2 that is closed.  Some cron and some
- * daemons start programs that way; the next file or socket would get the
- * number, and be read or written as if it were the stream.  Ends the program
- * with EX_OSERR when that is not possible.
+ * Occupy each of the descriptors 0 to 2 that is closed.  Some versions of cron
+ * and some daemons start programs that way; the next file or socket would get
+ * the number, and be read or written as if it were the stream.  Ends the
+ * program with EX_OSERR when that is not possible.
  *
  * From then on exit(EX_OK) becomes EX_IOERR, with a message, when something
  * that was printed did not reach stdout.
@@ -25,13 +26,15 @@
 void	standard_streams(void);
 
 /*
- * Before a command of the user is started: replace what standard_streams()
- * occupied by a /dev/null that works.  Only system calls, so a child may call
- * it between fork() and exec.  Without a /dev/null the streams stay as closed.
+ * Before a user's command is executed, replace the placeholders for closed
+ * streams by /dev/null, if that can be opened.  This makes only system calls,
+ * so a child may call it between fork() and exec.
  */
 void	standard_streams_command(void);
 
-/* Do that for one stream, if the command does not get all three. */
+/*
+ * Replace the placeholder of one stream, if the command does not get all three.
+ */
 void	standard_stream_command(int fd);
 
 #endif /* LIB_CLI_STD_STREAMS_H */
