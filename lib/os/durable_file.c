@@ -1,9 +1,9 @@
 /*
- * durable_file: thin loops over system calls.  Every call goes through
- * fault_before() first, which is one load and a branch unless DSUTILS_FAULT is
- * set.
+ * durable_file: write, sync, rename and unlink files, with retries after EINTR.
+ * Each of these calls fault_before() first, which costs one load and a branch
+ * unless DSUTILS_FAULT is set.
  *
- * What fails half-way is left to the caller, who alone knows how to mend it.
+ * If an operation fails half-way, the caller has to repair the result.
  */
 
 #include "durable_file.h"
@@ -24,9 +24,9 @@ static _Thread_local bool omits_syncs;
 int
 fsdur_fault_point(const char *op)
 {
-	enum inject what = fault_before(op);
+	enum inject fault = fault_before(op);
 
-	return what == INJECT_ERROR ? -1 : fault_after(what, 0);
+	return fault == INJECT_ERROR ? -1 : fault_after(fault, 0);
 }
 
 ssize_t
@@ -40,24 +40,24 @@ fsdur_pwrite_all(int fd, const void *buf, size_t len, off_t off)
 		return -1;
 	}
 	while (done < len) {
-		enum inject what = fault_before("write");
+		enum inject fault = fault_before("write");
 		size_t want = len - done;
 		ssize_t n = -1;
 
-		if (what == INJECT_SHORT || what == INJECT_TORN)
+		if (fault == INJECT_SHORT || fault == INJECT_TORN)
 			want = (want + 1) / 2;
-		if (what != INJECT_ERROR)
+		if (fault != INJECT_ERROR)
 			n = pwrite(fd, p + done, want, off + (off_t)done);
 		if (n == -1 && errno == EINTR)
 			continue;
 		if (n == -1)
 			return -1;
-		if (n == 0) {		/* no file does this; do not spin */
+		if (n == 0) {	/* No file should do this; avoid looping. */
 			errno = EIO;
 			return -1;
 		}
 		done += (size_t)n;
-		(void)fault_after(what, 0);
+		(void)fault_after(fault, 0);
 	}
 	return (ssize_t)done;
 }
@@ -86,9 +86,9 @@ fsdur_pread_all(int fd, void *buf, size_t len, off_t off)
 	return (ssize_t)done;
 }
 
-/* A file that cannot be synced (EINVAL) is not on stable storage either. */
+/* Turn EINVAL into EIO: a file that cannot be synced is not durable either. */
 static int
-synced(int rc)
+map_sync_error(int rc)
 {
 	if (rc == -1 && errno == EINVAL)
 		errno = EIO;
@@ -116,58 +116,58 @@ fsdur_omit_syncs(bool omit)
 int
 fsdur_sync(int fd)
 {
-	enum inject what;
+	enum inject fault;
 	int rc;
 
 	if (omits_syncs)
 		return 0;
 	do {
-		what = fault_before("sync");
-		rc = what == INJECT_ERROR ? -1 : synced(fdatasync(fd));
+		fault = fault_before("sync");
+		rc = fault == INJECT_ERROR ? -1 : map_sync_error(fdatasync(fd));
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(what, rc);
+	return fault_after(fault, rc);
 }
 
 int
 fsdur_sync_dir(int dirfd)
 {
-	enum inject what;
+	enum inject fault;
 	int rc;
 
 	if (omits_syncs)
 		return 0;
 	do {
-		what = fault_before("sync");
-		rc = what == INJECT_ERROR ? -1 : synced(fsync(dirfd));
+		fault = fault_before("sync");
+		rc = fault == INJECT_ERROR ? -1 : map_sync_error(fsync(dirfd));
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(what, rc);
+	return fault_after(fault, rc);
 }
 
 int
 fsdur_truncate(int fd, off_t len)
 {
-	enum inject what;
+	enum inject fault;
 	int rc;
 
 	do {
-		what = fault_before("truncate");
-		rc = what == INJECT_ERROR ? -1 : ftruncate(fd, len);
+		fault = fault_before("truncate");
+		rc = fault == INJECT_ERROR ? -1 : ftruncate(fd, len);
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(what, rc);
+	return fault_after(fault, rc);
 }
 
 int
 fsdur_rename(int dirfd, const char *from, const char *to)
 {
-	enum inject what;
+	enum inject fault;
 	int rc;
 
 	do {
-		what = fault_before("rename");
-		rc = what == INJECT_ERROR ? -1 :
+		fault = fault_before("rename");
+		rc = fault == INJECT_ERROR ? -1 :
 		    renameat(dirfd, from, dirfd, to);
 	} while (rc == -1 && errno == EINTR);
-	if (fault_after(what, rc) == -1)
+	if (fault_after(fault, rc) == -1)
 		return -1;
 	return fsdur_sync_dir(dirfd);
 }
@@ -175,14 +175,14 @@ fsdur_rename(int dirfd, const char *from, const char *to)
 int
 fsdur_unlink(int dirfd, const char *name)
 {
-	enum inject what;
+	enum inject fault;
 	int rc;
 
 	do {
-		what = fault_before("unlink");
-		rc = what == INJECT_ERROR ? -1 : unlinkat(dirfd, name, 0);
+		fault = fault_before("unlink");
+		rc = fault == INJECT_ERROR ? -1 : unlinkat(dirfd, name, 0);
 	} while (rc == -1 && errno == EINTR);
-	if (fault_after(what, rc) == -1)
+	if (fault_after(fault, rc) == -1)
 		return -1;
 	return fsdur_sync_dir(dirfd);
 }

@@ -7,7 +7,7 @@
  *          OSDI 2014.
  * Errors:  0 or a count, or -1 with the errno of the call that failed.  A sync
  *          that failed is never tried again: the kernel may have dropped the
- *          bytes, and the next sync would say 0.
+ *          bytes, and the next sync would report success.
  * Signals: EINTR is retried everywhere.
  * Threads: safe; nothing is shared but the fault's counter.
  */
@@ -20,35 +20,40 @@
 #include <stdio.h>
 #include <sys/types.h>
 
-/* Names of half-made files begin so; whoever locks the directory sweeps them. */
+/*
+ * The names of unfinished files have this prefix.  The process that locks the
+ * directory removes such files.
+ */
 #define FSDUR_TMP_PREFIX	".tmp-"
 
 /*
- * For openat(2) in a directory that others may write, too: a symbolic link put
- * there must not lead us to a file that only we may touch.
+ * Use these flags for openat(2) in a directory that other users can write.
+ * Their symbolic link must not lead us to a file that only we may access.
  */
 #define FSDUR_INSIDE	(O_NOFOLLOW | O_CLOEXEC)
 
-/* Write all of buf at off: len, or -1 and any prefix may have been written. */
+/* Write all of buf at off, and return len.  After -1, a part may be written. */
 ssize_t	fsdur_pwrite_all(int fd, const void *buf, size_t len, off_t off);
 
-/* Read until len bytes or the end of the file: how many came, or -1. */
+/* Read len bytes, or fewer at the end of the file.  Return the count, or -1. */
 ssize_t	fsdur_pread_all(int fd, void *buf, size_t len, off_t off);
 
 /*
- * fstat(2) for st_size and st_nlink only.  Since Linux 6.13, asking for a file's
- * times makes its next write update the inode, which is slow for a busy file.
+ * fstat(2) for st_size and st_nlink only.  Since Linux 6.13, asking for a
+ * file's times makes its next write update the inode, which is slow for a busy
+ * file.
  */
 struct stat;
 int	fsdur_stat(int fd, struct stat *st);
 
-int	fsdur_sync(int fd);		/* data and size of the file */
-int	fsdur_sync_dir(int dirfd);	/* names in the directory */
-int	fsdur_truncate(int fd, off_t len);	/* not synced */
+int	fsdur_sync(int fd);		/* Sync the data and size of a file. */
+int	fsdur_sync_dir(int dirfd);	/* Sync the entries of a directory. */
+int	fsdur_truncate(int fd, off_t len);	/* This does not sync. */
 
 /*
- * Rename within dirfd, then sync it; from must have been synced by the caller.
- * After -1 the file has either name; which one survives a crash is open too.
+ * Rename a file within dirfd, and sync the directory.  The caller must have
+ * synced the file.  After an error the file may have either name, before and
+ * after a crash.
  */
 int	fsdur_rename(int dirfd, const char *from, const char *to);
 
@@ -56,14 +61,16 @@ int	fsdur_rename(int dirfd, const char *from, const char *to);
 int	fsdur_unlink(int dirfd, const char *name);
 
 /*
- * For what may be lost: a file of output, emptied if it is there, else made
- * for its owner alone.  NULL with errno; fclose() it.
+ * Open an output file that need not be durable.  An existing file is emptied,
+ * and a new one gets mode 0600.  Return a stream that the caller closes, or
+ * NULL with errno.
  */
 FILE	*fsdur_output(const char *path);
 
 /*
- * For callers with system calls of their own: 0 go on, -1 with errno as if the
- * call had failed; kills the process for kill, killafter and torn.
+ * Let a test inject a fault before a system call that the caller makes itself.
+ * Return 0 to go on, or -1 with errno as if the call had failed.  The actions
+ * kill, killafter and torn kill the process.
  */
 int	fsdur_fault_point(const char *op);
 

@@ -11,7 +11,7 @@
 
 #define PASS_FDS_MAX	8	/* The limit for cnt, in both functions. */
 
-/* The cnt descriptors stay the caller's. */
+/* Send a message with cnt descriptors, which the caller still has to close. */
 int	pass_send(int sock, void *data, size_t len, const int *fds, size_t cnt);
 
 /* Wait for a message of len bytes.  Descriptors that did not come are -1. */

@@ -24,18 +24,18 @@
 #include "durable_file.h"
 #include "lib/base/random.h"
 
-#define TRIES	100
+#define OPEN_TRIES_MAX	100
 
 static void
-random_name(char tmp[SHARE_TMP_SIZE])
+make_random_name(char tmp[SHARE_TMP_SIZE])
 {
 	(void)snprintf(tmp, SHARE_TMP_SIZE, "%s%016" PRIx64, FSDUR_TMP_PREFIX,
 	    random64());
 }
 
-/* Close fd, unless it is -1, and leave errno as it is. */
+/* Close fd unless it is -1, preserve errno, and return -1. */
 static int
-fail(int fd)
+close_and_fail(int fd)
 {
 	int saved = errno;
 
@@ -46,30 +46,30 @@ fail(int fd)
 }
 
 static int
-fail_unlink(int fd, int dirfd, const char *name, int flags)
+unlink_and_fail(int fd, int dirfd, const char *name, int flags)
 {
 	int saved = errno;
 
 	(void)unlinkat(dirfd, name, flags);
 	errno = saved;
-	return fail(fd);
+	return close_and_fail(fd);
 }
 
 /* --- owner, group, mode -------------------------------------------------- */
 
 /*
- * Remove an ACL that was inherited.  Asking comes first: it is cheap, and
- * nearly no file has one.  An O_PATH descriptor is reached by its path.
+ * Remove an inherited ACL.  Test for it first, because the test is cheap and
+ * few files have one.  An O_PATH descriptor is reached through its path.
  */
 static int
 drop_acl(int fd, const char *path, const char *which)
 {
-	ssize_t has = fgetxattr(fd, which, NULL, 0);
-	bool by_path = has == -1 && errno == EBADF;
+	ssize_t acl_len = fgetxattr(fd, which, NULL, 0);
+	bool by_path = acl_len == -1 && errno == EBADF;
 
 	if (by_path)
-		has = getxattr(path, which, NULL, 0);
-	if (has <= 0)
+		acl_len = getxattr(path, which, NULL, 0);
+	if (acl_len <= 0)
 		return 0;
 	return by_path ? removexattr(path, which) : fremovexattr(fd, which);
 }
@@ -85,7 +85,10 @@ share_set(int fd, int dirfd, mode_t mode, gid_t gid)
 		return -1;
 	if (gid == (gid_t)-1)
 		gid = dir.st_gid;
-	/* Who is treated like everybody else need not be set. */
+	/*
+	 * A failure to set the owner or group is harmless if the mode gives
+	 * them the same rights as everybody else.
+	 */
 	if (geteuid() == 0 && st.st_uid != dir.st_uid && fchownat(fd, "",
 	    dir.st_uid, (gid_t)-1, AT_EMPTY_PATH) == -1 &&
 	    (owner != group || owner != other))
@@ -113,7 +116,7 @@ create_by_name(int dirfd, const char *name, mode_t mode, gid_t gid)
 	fd = openat(dirfd, name, O_RDWR | O_CREAT | O_EXCL | FSDUR_INSIDE,
 	    0600);
 	if (fd != -1 && share_set(fd, dirfd, mode, gid) == -1)
-		return fail_unlink(fd, dirfd, name, 0);
+		return unlink_and_fail(fd, dirfd, name, 0);
 	return fd;
 }
 
@@ -128,7 +131,7 @@ share_new(int dirfd, const char *name, mode_t mode, gid_t gid)
 int
 share_create(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
 {
-	random_name(tmp);
+	make_random_name(tmp);
 	return share_new(dirfd, tmp, mode, gid);
 }
 
@@ -144,8 +147,9 @@ share_name(int dirfd, const char *tmp, const char *name)
 	if (errno != EINVAL && errno != ENOSYS)
 		return -1;
 	/*
-	 * Not every file system can do that.  A link does not replace a file,
-	 * either; and a directory may replace the empty one that we made.
+	 * This file system lacks RENAME_NOREPLACE.  For a file, use a hard
+	 * link, which also fails if the name exists.  For a directory, reserve
+	 * the name with an empty directory, and replace that.
 	 */
 	if (linkat(dirfd, tmp, dirfd, name, 0) == 0) {
 		(void)unlinkat(dirfd, tmp, 0);
@@ -162,7 +166,7 @@ share_name(int dirfd, const char *tmp, const char *name)
 		return -1;
 	if (renameat(dirfd, tmp, dirfd, name) == 0)
 		return 0;
-	return fail_unlink(-1, dirfd, name, AT_REMOVEDIR);
+	return unlink_and_fail(-1, dirfd, name, AT_REMOVEDIR);
 }
 
 int
@@ -171,7 +175,7 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 	char tmp[SHARE_TMP_SIZE];
 	int fd;
 
-	for (int i = 0; i < TRIES; i++) {
+	for (int i = 0; i < OPEN_TRIES_MAX; i++) {
 		fd = openat(dirfd, name, O_RDWR | FSDUR_INSIDE);
 		if (fd != -1 || errno != ENOENT)
 			return fd;
@@ -184,14 +188,17 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 		(void)close(fd);
 		if (share_name(dirfd, tmp, name) == 0)
 			continue;
-		(void)fail_unlink(-1, dirfd, tmp, 0);
+		(void)unlink_and_fail(-1, dirfd, tmp, 0);
 		/* exFAT has no links, and no owners that must be set first. */
 		if (errno == EOPNOTSUPP) {
 			fd = create_by_name(dirfd, name, mode, gid);
 			if (fd != -1)
 				return fd;
 		}
-		/* Somebody was quicker, or swept the directory. */
+		/*
+		 * Try again if another process has created the file first, or
+		 * has removed our temporary file.
+		 */
 		if (errno != EEXIST && errno != ENOENT)
 			return -1;
 	}
@@ -224,7 +231,8 @@ fail:
 	saved = errno;
 	if (fd != -1)
 		(void)close(fd);
-	(void)unlinkat(dirfd, tmp, 0);		/* gone already if renamed */
+	/* This fails harmlessly if the file was renamed already. */
+	(void)unlinkat(dirfd, tmp, 0);
 	errno = saved;
 	return -1;
 }
@@ -242,12 +250,12 @@ share_create_dir(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
 {
 	int fd;
 
-	random_name(tmp);
+	make_random_name(tmp);
 	if (mkdirat(dirfd, tmp, 0700) == -1)
 		return -1;
 	if ((fd = open_dir(dirfd, tmp)) == -1 ||
 	    share_set(fd, dirfd, mode, gid) == -1)
-		return fail_unlink(fd, dirfd, tmp, AT_REMOVEDIR);
+		return unlink_and_fail(fd, dirfd, tmp, AT_REMOVEDIR);
 	return fd;
 }
 
@@ -263,7 +271,7 @@ share_dir(int dirfd, const char *name, mode_t mode, gid_t gid)
 		return -1;
 	if (share_name(dirfd, tmp, name) == 0)
 		return fd;
-	(void)fail_unlink(fd, dirfd, tmp, AT_REMOVEDIR);
+	(void)unlink_and_fail(fd, dirfd, tmp, AT_REMOVEDIR);
 	return errno == EEXIST ? open_dir(dirfd, name) : -1;
 }
 
@@ -276,7 +284,7 @@ share_fifo(int dirfd, const char *name, mode_t mode, gid_t gid)
 		return -1;
 	fd = openat(dirfd, name, O_RDONLY | O_NONBLOCK | FSDUR_INSIDE);
 	if (fd == -1 || share_set(fd, dirfd, mode, gid) == -1)
-		return fail_unlink(fd, dirfd, name, 0);
+		return unlink_and_fail(fd, dirfd, name, 0);
 	return fd;
 }
 
@@ -284,7 +292,7 @@ int
 share_socket(const char *path, mode_t mode, gid_t gid)
 {
 	char *copy = strdup(path);
-	int fd = -1, dirfd = -1, r = -1;
+	int fd = -1, dirfd = -1, rc = -1;
 	struct stat st;
 
 	if (copy == NULL)
@@ -293,14 +301,14 @@ share_socket(const char *path, mode_t mode, gid_t gid)
 	if (dirfd != -1)
 		fd = open(path, O_PATH | FSDUR_INSIDE);
 	if (fd != -1 && fstat(fd, &st) == 0) {
-		/* In the directory of another user it may be his by now. */
+		/* The owner of the directory may have replaced our socket. */
 		if (S_ISSOCK(st.st_mode) && st.st_uid == geteuid())
-			r = share_set(fd, dirfd, mode, gid);
+			rc = share_set(fd, dirfd, mode, gid);
 		else
 			errno = EADDRINUSE;
 	}
 	free(copy);
-	(void)fail(fd);
-	(void)fail(dirfd);
-	return r;
+	(void)close_and_fail(fd);
+	(void)close_and_fail(dirfd);
+	return rc;
 }

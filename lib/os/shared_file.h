@@ -1,12 +1,12 @@
 /*
- * shared_file: how every file is made that more than one user may open.
+ * shared_file: create files that more than one user may open.
  *
  * Source:  open(2), chown(2), acl(5), unix(7).
  * Making:  a new file gets a random name and is open to its maker alone.  Its
  *          owner, group and mode are set on the open descriptor.  Only then
- *          does it get the name under which others look for it.  So nobody
- *          finds a file that he cannot open yet, and a maker that is killed
- *          leaves nothing but a name that begins with FSDUR_TMP_PREFIX.
+ *          does it get the name under which others look for it.  So no process
+ *          finds a file that it cannot open yet, and a killed process leaves
+ *          nothing but a name that begins with FSDUR_TMP_PREFIX.
  * Owner:   the user who makes the file.  When root makes it in the directory
  *          of another user, it belongs to that user.
  * Group:   gid; (gid_t)-1 stands for the group of the directory.
@@ -32,11 +32,13 @@
 
 #include <sys/types.h>
 
-#define SHARE_TMP_SIZE	24		/* a random name and its NUL */
+/* The size of a temporary name, with its NUL. */
+#define SHARE_TMP_SIZE	24
 
 /*
  * Make a file for reading and writing under a random name, which is stored in
- * tmp.  Sync it, then name it with fsdur_rename() or share_name(); or unlink it.
+ * tmp.  Sync it, then name it with fsdur_rename() or share_name(); or unlink
+ * it.
  */
 int	share_create(int dirfd, mode_t mode, gid_t gid,
 	    char tmp[SHARE_TMP_SIZE]);
@@ -49,15 +51,16 @@ int	share_write(int dirfd, const char *name, const void *data, size_t len,
 	    mode_t mode, gid_t gid);
 
 /*
- * share_create() under a name that one process at a time uses, and nobody looks
- * for: what a killed process left there is removed.
+ * Like share_create(), but with a fixed temporary name, which only one process
+ * at a time may use.  A file that a killed process left under that name is
+ * removed.
  */
 int	share_new(int dirfd, const char *name, mode_t mode, gid_t gid);
 
 /*
- * Give what is called tmp the name `name`, unless that exists: EEXIST, and tmp
- * is still there.  Works for files and directories.  The directory is not
- * synced.  EOPNOTSUPP: the file system cannot do this for a file.
+ * Rename the file or directory tmp to name, without syncing the directory.  If
+ * name exists, fail with EEXIST and keep tmp.  EOPNOTSUPP means that the file
+ * system cannot rename a file in this way.
  */
 int	share_name(int dirfd, const char *tmp, const char *name);
 
@@ -78,9 +81,9 @@ int	share_create_dir(int dirfd, mode_t mode, gid_t gid,
 	    char tmp[SHARE_TMP_SIZE]);
 
 /*
- * Make a FIFO and open its reading end, without blocking.  EEXIST: the name is
- * taken.  Names are for the caller to choose, and random: nobody looks for it
- * before he is told of it.
+ * Create a FIFO and open its reading end, without blocking.  Fail with EEXIST
+ * if the name is taken.  The caller must choose a random name, so that no
+ * process opens the FIFO before it is ready.
  */
 int	share_fifo(int dirfd, const char *name, mode_t mode, gid_t gid);
 
@@ -91,8 +94,8 @@ int	share_fifo(int dirfd, const char *name, mode_t mode, gid_t gid);
 int	share_socket(const char *path, mode_t mode, gid_t gid);
 
 /*
- * The step that all of these share: set owner, group and mode of something
- * that this process has just made in dirfd.  fd may be an O_PATH descriptor.
+ * Set the owner, group and mode of a file that this process has just created in
+ * dirfd.  fd may be an O_PATH descriptor.
  */
 int	share_set(int fd, int dirfd, mode_t mode, gid_t gid);
 

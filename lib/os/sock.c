@@ -1,11 +1,9 @@
 /*
- * sock: an address is made once, with the directory descriptor that a long
- * path needs; it is valid for as long as that descriptor is open.
+ * sock: listen and connect on Unix stream sockets, even under long paths.
  *
- * Listening: probe, remove what is stale, bind under the wanted mode, listen.
- * The umask is not touched (it belongs to the process): the socket is bound
- * with what comes, and gets its owner and mode before listen(2), so that nobody
- * can connect while they are wrong.
+ * A listener removes a stale socket, binds, sets the owner and mode, and only
+ * then calls listen(2).  So nobody can connect while the permissions are wrong,
+ * and the umask, which all threads share, need not be changed.
  */
 
 #include "sock.h"
@@ -30,37 +28,38 @@ _Static_assert(sizeof("/proc/self/fd/2147483647/") - 1 + SOCK_NAME_MAX <
 
 struct address {
 	struct sockaddr_un sun;
-	int dirfd;			/* or -1 */
+	/* The directory through which a long path is reached, or -1. */
+	int dirfd;
 };
 
 static void
-address_release(struct address *a)
+address_release(struct address *address)
 {
 	int saved = errno;
 
-	if (a->dirfd != -1)
-		(void)close(a->dirfd);
-	a->dirfd = -1;
+	if (address->dirfd != -1)
+		(void)close(address->dirfd);
+	address->dirfd = -1;
 	errno = saved;
 }
 
-/* Write path into a, through its opened directory if it is too long. */
+/* Make the address of path.  A long path goes through its opened directory. */
 static int
-address_init(struct address *a, const char *path)
+address_init(struct address *address, const char *path)
 {
 	size_t len = strlen(path);
 	const char *slash, *last;
 	char *dir;
 
-	memset(a, 0, sizeof(*a));
-	a->sun.sun_family = AF_UNIX;
-	a->dirfd = -1;
-	if (len == 0) {			/* would bind an abstract name */
+	memset(address, 0, sizeof(*address));
+	address->sun.sun_family = AF_UNIX;
+	address->dirfd = -1;
+	if (len == 0) {		/* An empty path would bind an abstract name. */
 		errno = ENOENT;
 		return -1;
 	}
-	if (len < sizeof(a->sun.sun_path)) {
-		memcpy(a->sun.sun_path, path, len + 1);
+	if (len < sizeof(address->sun.sun_path)) {
+		memcpy(address->sun.sun_path, path, len + 1);
 		return 0;
 	}
 	slash = strrchr(path, '/');
@@ -72,31 +71,31 @@ address_init(struct address *a, const char *path)
 	dir = strndup(path, slash == path ? 1 : (size_t)(slash - path));
 	if (dir == NULL)
 		return -1;
-	a->dirfd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	address->dirfd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	free(dir);
-	if (a->dirfd == -1)
+	if (address->dirfd == -1)
 		return -1;
-	(void)snprintf(a->sun.sun_path, sizeof(a->sun.sun_path),
-	    "/proc/self/fd/%d/%s", a->dirfd, last);
+	(void)snprintf(address->sun.sun_path, sizeof(address->sun.sun_path),
+	    "/proc/self/fd/%d/%s", address->dirfd, last);
 	return 0;
 }
 
 static int
-stream(void)
+open_stream_socket(void)
 {
 	return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 }
 
-/* A connected socket, or -1. */
+/* Return a connected socket, or -1. */
 static int
-connect_to(const struct address *a)
+connect_to_address(const struct address *address)
 {
-	int fd = stream(), saved;
+	int fd = open_stream_socket(), saved;
 
 	if (fd == -1)
 		return -1;
-	while (connect(fd, (const struct sockaddr *)&a->sun,
-	    sizeof(a->sun)) == -1) {
+	while (connect(fd, (const struct sockaddr *)&address->sun,
+	    sizeof(address->sun)) == -1) {
 		if (errno == EINTR)
 			continue;
 		saved = errno;
@@ -108,15 +107,15 @@ connect_to(const struct address *a)
 }
 
 static int
-probe(const struct address *a)
+probe_listener(const struct address *address)
 {
-	int fd = connect_to(a);
+	int fd = connect_to_address(address);
 
 	if (fd != -1) {
 		(void)close(fd);
 		return 1;
 	}
-	if (errno == EAGAIN)		/* alive, and busy */
+	if (errno == EAGAIN)		/* The listener's backlog is full. */
 		return 1;
 	if (errno == ECONNREFUSED || errno == ENOENT)
 		return 0;
@@ -126,44 +125,44 @@ probe(const struct address *a)
 int
 sock_probe(const char *path)
 {
-	struct address a;
+	struct address address;
 	int rc;
 
-	if (address_init(&a, path) == -1)
+	if (address_init(&address, path) == -1)
 		return errno == ENOENT ? 0 : -1;
-	rc = probe(&a);
-	address_release(&a);
+	rc = probe_listener(&address);
+	address_release(&address);
 	return rc;
 }
 
 int
 sock_connect(const char *path)
 {
-	struct address a;
+	struct address address;
 	int fd;
 
-	if (address_init(&a, path) == -1)
+	if (address_init(&address, path) == -1)
 		return -1;
-	fd = connect_to(&a);
-	address_release(&a);
+	fd = connect_to_address(&address);
+	address_release(&address);
 	return fd;
 }
 
-/* Remove a socket nobody answers at; 0 also if there is nothing. */
+/* Remove the socket if nobody listens at it.  A missing file is no error. */
 static int
-remove_stale(const struct address *a)
+remove_stale_socket(const struct address *address)
 {
 	struct stat st;
 
-	if (lstat(a->sun.sun_path, &st) == -1)
+	if (lstat(address->sun.sun_path, &st) == -1)
 		return errno == ENOENT ? 0 : -1;
-	if (!S_ISSOCK(st.st_mode)) {	/* never unlink somebody's file */
+	if (!S_ISSOCK(st.st_mode)) {	/* Never unlink another kind of file. */
 		errno = EADDRINUSE;
 		return -1;
 	}
-	switch (probe(a)) {
+	switch (probe_listener(address)) {
 	case 0:
-		if (unlink(a->sun.sun_path) == -1 && errno != ENOENT)
+		if (unlink(address->sun.sun_path) == -1 && errno != ENOENT)
 			return -1;
 		return 0;
 	case 1:
@@ -177,31 +176,32 @@ remove_stale(const struct address *a)
 int
 sock_bind(const char *path, mode_t mode)
 {
-	struct address a;
+	struct address address;
 	bool bound = false;
 	int fd, saved;
 
-	if (address_init(&a, path) == -1)
+	if (address_init(&address, path) == -1)
 		return -1;
-	fd = stream();
-	if (fd == -1 || remove_stale(&a) == -1)
+	fd = open_stream_socket();
+	if (fd == -1 || remove_stale_socket(&address) == -1)
 		goto fail;
-	if (bind(fd, (const struct sockaddr *)&a.sun, sizeof(a.sun)) == -1)
+	if (bind(fd, (const struct sockaddr *)&address.sun,
+	    sizeof(address.sun)) == -1)
 		goto fail;
 	bound = true;
-	if (share_socket(a.sun.sun_path, mode, (gid_t)-1) == -1)
+	if (share_socket(address.sun.sun_path, mode, (gid_t)-1) == -1)
 		goto fail;
-	address_release(&a);
+	address_release(&address);
 	return fd;
 
 fail:
 	saved = errno;
 	if (bound)
-		(void)unlink(a.sun.sun_path);
+		(void)unlink(address.sun.sun_path);
 	if (fd != -1)
 		(void)close(fd);
 	errno = saved;
-	address_release(&a);
+	address_release(&address);
 	return -1;
 }
 

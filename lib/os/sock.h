@@ -1,6 +1,5 @@
 /*
- * sock: stream sockets in the file system, and who is at the other end; and
- * those of TCP, for those who ask for them.
+ * sock: listen and connect on Unix and TCP stream sockets, and identify peers.
  *
  * Source:  unix(7); the order of steps after OpenBSD bgpd's control.c.
  * Paths:   a path longer than sun_path is reached through /proc/self/fd/N of
@@ -8,7 +7,8 @@
  *          SOCK_NAME_MAX bytes.
  * Errors:  a descriptor or 0, or -1 with errno.  ENAMETOOLONG: the last
  *          component is too long; print strlen() beside SOCK_NAME_MAX.
- *          EADDRINUSE: somebody answers there, or it is not a socket.
+ *          EADDRINUSE: a process listens at the path, or the file is not a
+ *          socket.
  * Sockets: all are non-blocking and close-on-exec.
  * Threads: safe, but sock_listen() sets modes without a race only where the
  *          directory keeps others out until it returns.
@@ -21,7 +21,7 @@
 
 #include <stdbool.h>
 
-/* "/proc/self/fd/" and ten digits and "/" before it, a NUL after it. */
+/* A name of this length fits into sun_path after "/proc/self/fd/N/". */
 #define SOCK_NAME_MAX	82
 
 /*
@@ -32,80 +32,93 @@
  */
 int	sock_listen(const char *path, mode_t mode);
 
-/* The same, but callers are refused until listen(2). */
+/* Like sock_listen(), but connections are refused until listen(2) is called. */
 int	sock_bind(const char *path, mode_t mode);
 
 /*
- * Begin to connect: a local connection is there at once or fails.  EAGAIN: the
- * listener's backlog is full; ECONNREFUSED, ENOENT: nobody is there.
+ * Connect to a Unix socket, which succeeds or fails at once.  EAGAIN means that
+ * the listener's backlog is full; ECONNREFUSED and ENOENT mean that nobody
+ * listens.
  */
 int	sock_connect(const char *path);
 
 /*
- * 1 somebody listens at path, 0 nobody does (a stale socket, or nothing),
- * -1 cannot tell.
+ * Return 1 if a process listens at path, 0 if the socket is stale or missing,
+ * and -1 on error.
  */
 int	sock_probe(const char *path);
 
 /*
- * The next connection, or -1: EAGAIN none now; EMFILE, ENFILE, ENOBUFS,
- * ENOMEM: stop accepting for a while, the connection stays in the backlog.
- * What went wrong with one peer (ECONNABORTED, EINTR) is stepped over.
+ * Accept the next connection, or return -1 with EAGAIN if none waits.  After
+ * EMFILE, ENFILE, ENOBUFS or ENOMEM the connection stays in the backlog, and
+ * the caller should pause.  ECONNABORTED and EINTR are retried.
  */
 int	sock_accept(int fd);
 
 struct sock_peer {
-	pid_t pid;			/* 0: not in our PID namespace */
+	/* This is 0 if the peer is outside our PID namespace. */
+	pid_t pid;
 	uid_t uid;
 	gid_t gid;
 };
 
-int	sock_peer(int fd, struct sock_peer *peer);	/* SO_PEERCRED */
+/* Get the credentials of the peer from SO_PEERCRED. */
+int	sock_peer(int fd, struct sock_peer *peer);
 
 /*
- * 0 if the peer may talk to us: our own effective uid or root, anybody when
- * widened (the socket's mode was widened on purpose, and the kernel checked
- * it).  EACCES: it may not.  peer may be NULL.
+ * Return 0 if the peer runs as our effective user or as root, and otherwise
+ * fail with EACCES.  If widened is true, accept any user: the socket's mode
+ * admits others on purpose, and the kernel has checked it.  peer may be NULL.
  */
 int	sock_check(int fd, bool widened, struct sock_peer *peer);
 
 /* --- TCP ------------------------------------------------------------- */
 
-#define SOCK_ADDRESS_MAX	80	/* with its NUL */
+#define SOCK_ADDRESS_MAX	80	/* This size includes the NUL. */
 #define SOCK_PLACES_MAX		8
 #define SOCK_TCP_FORM		"tcp:HOST:PORT, in at most 79 bytes"
 
-/* An address is "tcp:HOST:PORT"; HOST is a name, 127.0.0.1 or [::1]. */
+/*
+ * Is the address "tcp:HOST:PORT"?  HOST is a name, or like 127.0.0.1 or [::1].
+ */
 bool	sock_tcp_valid(const char *address);
-bool	sock_tcp_named(const char *address);	/* valid, and HOST is a name */
-/* Copy HOST, without brackets; returns PORT, or NULL if the address is not valid. */
-const char	*sock_tcp_split(const char *address, char host[SOCK_ADDRESS_MAX]);
+/* Is the address valid, with a host name instead of an IP address? */
+bool	sock_tcp_named(const char *address);
+/* Copy HOST without its brackets.  Return PORT, or NULL for a bad address. */
+const char	*sock_tcp_split(const char *address,
+	    char host[SOCK_ADDRESS_MAX]);
 
-/* What an address stands for at the moment. */
+/* The IP addresses that a lookup has found. */
 struct sock_places {
 	struct sockaddr_storage list[SOCK_PLACES_MAX];
 	size_t cnt, tried;
-	int error;		/* of getaddrinfo(3) */
+	int error;		/* The result of getaddrinfo(3). */
 };
 
 /*
- * Begin to look an address up.  Returns a descriptor, which is readable when that has
- * ended and may be closed at any time.
+ * Start to resolve an address.  Return a descriptor that becomes readable when
+ * the lookup ends, and that may be closed at any time.
  */
 int	sock_tcp_lookup(const char *address);
-/* Wait for the result: NULL, or why there are no places. */
-const char	*sock_tcp_found(int fd, struct sock_places *p);
+/*
+ * Wait for the result of a lookup.  Return NULL on success, or an error text.
+ */
+const char	*sock_tcp_found(int fd, struct sock_places *resolved);
 
-/* At the first place where that is possible; errors as bind(2). */
-int	sock_tcp_listen(struct sock_places *p);
-bool	sock_tcp_loopback(int fd);	/* can only this machine reach it? */
+/* Listen at the first usable IP address.  The errors are those of bind(2). */
+int	sock_tcp_listen(struct sock_places *resolved);
+/*
+ * Is the socket bound to a loopback address, which only this machine reaches?
+ */
+bool	sock_tcp_loopback(int fd);
 
 /*
- * Begin to connect to the next place; -1 if none is left.  After some seconds at most
- * the socket is writable, and sock_tcp_connected() has the outcome.  A connection over
- * which nothing is acknowledged for that long ends, too.
+ * Start to connect to the next IP address, and return the socket, or -1 if no
+ * address is left.  Within a few seconds the socket becomes writable, and
+ * sock_tcp_connected() has the outcome.  The connection also ends if its data
+ * stays unacknowledged for that long.
  */
-int	sock_tcp_connect(struct sock_places *p);
+int	sock_tcp_connect(struct sock_places *resolved);
 bool	sock_tcp_connected(int fd);
 
 /*
@@ -115,6 +128,7 @@ bool	sock_tcp_connected(int fd);
  */
 int	sock_tcp_expect_node(int fd);
 int	sock_tcp_expect_client(int fd);
-void	sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX]);	/* "" if it has gone */
+/* Format the IP address of the peer, or "" if the peer has gone. */
+void	sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX]);
 
 #endif /* LIB_OS_SOCK_H */

@@ -1,7 +1,9 @@
 /*
- * sock_tcp: each name is looked up by a thread of its own, so that a silent name server
- * holds up nothing else.  A silent peer is given up by the kernel: TCP_USER_TIMEOUT, and
- * two tries to connect.
+ * sock_tcp: resolve host names, and listen and connect over TCP.
+ *
+ * Each name is resolved in a thread of its own, so that a silent name server
+ * delays nothing else.  The kernel gives up on a silent peer after
+ * TCP_USER_TIMEOUT, or after two tries to connect.
  */
 
 #include "sock.h"
@@ -25,19 +27,21 @@
 
 #define SILENT_MS	5000
 #define CLIENT_IDLE_S	30
-#define PROBES		3
+#define KEEPALIVE_PROBES		3
 #define LOOKUPS_MAX	64
-#define NAME_BYTES	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
+#define SCHEME_LEN	4	/* The length of "tcp:". */
+#define NAME_BYTES	"abcdefghijklmnopqrstuvwxyz" \
+			"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 
 struct lookup {
 	char address[SOCK_ADDRESS_MAX];
 	int fd;
 };
 
-static atomic_int lookups;
+static atomic_int lookups_cnt;
 
 static bool
-is_number(const char *host)
+is_ip_address(const char *host)
 {
 	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST }, *info;
 
@@ -54,14 +58,16 @@ sock_tcp_split(const char *address, char host[SOCK_ADDRESS_MAX])
 	uint64_t port;
 	int brackets;
 
-	if (strncmp(address, "tcp:", 4) != 0 || strlen(address) >= SOCK_ADDRESS_MAX ||
-	    colon <= address + 4 || num_u64(colon + 1, 1, 65535, &port) == -1)
+	if (strncmp(address, "tcp:", SCHEME_LEN) != 0 ||
+	    strlen(address) >= SOCK_ADDRESS_MAX || colon <= address +
+	    SCHEME_LEN || num_u64(colon + 1, 1, UINT16_MAX, &port) == -1)
 		return NULL;
-	brackets = address[4] == '[' && colon[-1] == ']';
-	(void)snprintf(host, SOCK_ADDRESS_MAX, "%.*s",
-	    (int)(colon - address) - 4 - 2 * brackets, address + 4 + brackets);
-	/* 10.0.0.256 is a mistake, not a name. */
-	return is_number(host) || (!brackets && host[strspn(host, NAME_BYTES)] == '\0' &&
+	brackets = address[SCHEME_LEN] == '[' && colon[-1] == ']';
+	(void)snprintf(host, SOCK_ADDRESS_MAX, "%.*s", (int)(colon - address) -
+	    SCHEME_LEN - 2 * brackets, address + SCHEME_LEN + brackets);
+	/* A host such as 10.0.0.256 is a mistyped address, not a name. */
+	return is_ip_address(host) ||
+	    (!brackets && host[strspn(host, NAME_BYTES)] == '\0' &&
 	    host[strspn(host, "0123456789.")] != '\0') ? colon + 1 : NULL;
 }
 
@@ -78,43 +84,45 @@ sock_tcp_named(const char *address)
 {
 	char host[SOCK_ADDRESS_MAX];
 
-	return sock_tcp_split(address, host) != NULL && !is_number(host);
+	return sock_tcp_split(address, host) != NULL && !is_ip_address(host);
 }
 
 static void
-lookup_end(struct lookup *l, const struct sock_places *p)
+finish_lookup(struct lookup *lookup, const struct sock_places *resolved)
 {
-	(void)send(l->fd, p, sizeof(*p), MSG_NOSIGNAL);
-	(void)close(l->fd);
-	free(l);
-	lookups--;
+	(void)send(lookup->fd, resolved, sizeof(*resolved), MSG_NOSIGNAL);
+	(void)close(lookup->fd);
+	free(lookup);
+	lookups_cnt--;
 }
 
 static void *
-look_up(void *arg)
+resolve_address(void *arg)
 {
-	struct lookup *l = arg;
+	struct lookup *lookup = arg;
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *all;
-	struct sock_places p = { .error = EAI_NONAME };
+	struct sock_places resolved = { .error = EAI_NONAME };
 	char host[SOCK_ADDRESS_MAX];
-	const char *port = sock_tcp_split(l->address, host);
+	const char *port = sock_tcp_split(lookup->address, host);
 
-	if (port != NULL && (p.error = getaddrinfo(host, port, &hints, &all)) == 0) {
+	if (port != NULL &&
+	    (resolved.error = getaddrinfo(host, port, &hints, &all)) == 0) {
 		for (const struct addrinfo *a = all; a != NULL &&
-		    p.cnt < SOCK_PLACES_MAX; a = a->ai_next)
-			memcpy(&p.list[p.cnt++], a->ai_addr, a->ai_addrlen);
+		    resolved.cnt < SOCK_PLACES_MAX; a = a->ai_next)
+			memcpy(&resolved.list[resolved.cnt++], a->ai_addr,
+			    a->ai_addrlen);
 		freeaddrinfo(all);
 	}
-	lookup_end(l, &p);
+	finish_lookup(lookup, &resolved);
 	return NULL;
 }
 
 static bool
-start_thread(struct lookup *l)
+start_lookup_thread(struct lookup *lookup)
 {
 	pthread_t thread;
 
-	if (thread_start(&thread, look_up, l, NULL) == -1)
+	if (thread_start(&thread, resolve_address, lookup, NULL) == -1)
 		return false;
 	(void)pthread_detach(thread);
 	return true;
@@ -123,34 +131,36 @@ start_thread(struct lookup *l)
 int
 sock_tcp_lookup(const char *address)
 {
-	struct lookup *l = malloc(sizeof(*l));
+	struct lookup *lookup = malloc(sizeof(*lookup));
 	int pair[2];
 
-	if (l == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1) {
-		free(l);
+	if (lookup == NULL ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1) {
+		free(lookup);
 		return -1;
 	}
-	(void)strlcpy(l->address, address, sizeof(l->address));
-	l->fd = pair[1];
-	lookups++;
+	(void)strlcpy(lookup->address, address, sizeof(lookup->address));
+	lookup->fd = pair[1];
+	lookups_cnt++;
 	if (!sock_tcp_named(address))
-		(void)look_up(l);
-	else if (lookups > LOOKUPS_MAX || !start_thread(l))
-		lookup_end(l, &(struct sock_places){ .error = EAI_AGAIN });
+		(void)resolve_address(lookup);
+	else if (lookups_cnt > LOOKUPS_MAX || !start_lookup_thread(lookup))
+		finish_lookup(lookup,
+		    &(struct sock_places){ .error = EAI_AGAIN });
 	return pair[0];
 }
 
 const char *
-sock_tcp_found(int fd, struct sock_places *p)
+sock_tcp_found(int fd, struct sock_places *resolved)
 {
-	if (read(fd, p, sizeof(*p)) != sizeof(*p))
-		*p = (struct sock_places){ .error = EAI_AGAIN };
-	return p->error == 0 ? NULL : gai_strerror(p->error);
+	if (read(fd, resolved, sizeof(*resolved)) != sizeof(*resolved))
+		*resolved = (struct sock_places){ .error = EAI_AGAIN };
+	return resolved->error == 0 ? NULL : gai_strerror(resolved->error);
 }
 
 /*
- * A side that only reads learns of a dead host by the probes of keepalive.
- * There is time for several probes, so that a lost one ends nothing.
+ * Keepalive probes detect a dead host even if we only read.  Several are sent,
+ * so that one lost probe does not end the connection.
  */
 static int
 set_timeouts(int fd, int unacknowledged_ms, int idle_s, int interval_s)
@@ -162,7 +172,7 @@ set_timeouts(int fd, int unacknowledged_ms, int idle_s, int interval_s)
 		{ IPPROTO_TCP, TCP_USER_TIMEOUT, unacknowledged_ms },
 		{ IPPROTO_TCP, TCP_KEEPIDLE, idle_s },
 		{ IPPROTO_TCP, TCP_KEEPINTVL, interval_s },
-		{ IPPROTO_TCP, TCP_KEEPCNT, PROBES },
+		{ IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES },
 		{ SOL_SOCKET, SO_KEEPALIVE, 1 },
 	};
 	size_t i;
@@ -177,18 +187,20 @@ set_timeouts(int fd, int unacknowledged_ms, int idle_s, int interval_s)
 int
 sock_tcp_expect_node(int fd)
 {
-	return set_timeouts(fd, SILENT_MS, SILENT_MS / 1000 - PROBES, 1);
+	return set_timeouts(fd, SILENT_MS, SILENT_MS / 1000 - KEEPALIVE_PROBES,
+	    1);
 }
 
 /* TCP_USER_TIMEOUT would also end a client that only pauses in its reading. */
 int
 sock_tcp_expect_client(int fd)
 {
-	return set_timeouts(fd, 0, CLIENT_IDLE_S, CLIENT_IDLE_S / PROBES);
+	return set_timeouts(fd, 0, CLIENT_IDLE_S,
+	    CLIENT_IDLE_S / KEEPALIVE_PROBES);
 }
 
 static int
-listen_at(int fd, const struct sockaddr_storage *at)
+bind_and_listen(int fd, const struct sockaddr_storage *at)
 {
 	int one = 1;
 
@@ -200,7 +212,7 @@ listen_at(int fd, const struct sockaddr_storage *at)
 }
 
 static int
-connect_to(int fd, const struct sockaddr_storage *at)
+start_connecting(int fd, const struct sockaddr_storage *at)
 {
 	int tries = 1;
 
@@ -213,36 +225,43 @@ connect_to(int fd, const struct sockaddr_storage *at)
 	return 0;
 }
 
+/* Return a socket for the next address on which set_up succeeds, or -1. */
 static int
-make(struct sock_places *p, int (*fn)(int, const struct sockaddr_storage *))
+open_next_address(struct sock_places *resolved,
+    int (*set_up)(int, const struct sockaddr_storage *))
 {
-	while (p->tried < p->cnt) {
-		const struct sockaddr_storage *at = &p->list[p->tried++];
+	while (resolved->tried < resolved->cnt) {
+		const struct sockaddr_storage *at =
+		    &resolved->list[resolved->tried++];
 		int fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC |
 		    SOCK_NONBLOCK, 0), saved;
 
 		if (fd == -1)
 			continue;
-		if (fn(fd, at) == 0)
+		if (set_up(fd, at) == 0)
 			return fd;
 		saved = errno;
 		(void)close(fd);
-		if ((errno = saved) == EADDRINUSE)	/* callers would go there */
+		/*
+		 * Try no further address, because clients would reach the other
+		 * listener at this one.
+		 */
+		if ((errno = saved) == EADDRINUSE)
 			break;
 	}
 	return -1;
 }
 
 int
-sock_tcp_listen(struct sock_places *p)
+sock_tcp_listen(struct sock_places *resolved)
 {
-	return make(p, listen_at);
+	return open_next_address(resolved, bind_and_listen);
 }
 
 int
-sock_tcp_connect(struct sock_places *p)
+sock_tcp_connect(struct sock_places *resolved)
 {
-	return make(p, connect_to);
+	return open_next_address(resolved, start_connecting);
 }
 
 bool
@@ -251,25 +270,27 @@ sock_tcp_connected(int fd)
 	int error;
 	socklen_t len = sizeof(error);
 
-	return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 && error == 0;
+	return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 &&
+	    error == 0;
 }
 
 static void
-ip_of(int fd, bool own, char ip[SOCK_ADDRESS_MAX])
+format_ip(int fd, bool own, char ip[SOCK_ADDRESS_MAX])
 {
-	struct sockaddr_storage room;
-	struct sockaddr *at = (struct sockaddr *)&room;
-	socklen_t len = sizeof(room);
+	struct sockaddr_storage storage;
+	struct sockaddr *at = (struct sockaddr *)&storage;
+	socklen_t len = sizeof(storage);
 
-	if ((own ? getsockname(fd, at, &len) : getpeername(fd, at, &len)) == -1 ||
-	    getnameinfo(at, len, ip, SOCK_ADDRESS_MAX, NULL, 0, NI_NUMERICHOST) != 0)
+	if ((own ? getsockname(fd, at, &len) :
+	    getpeername(fd, at, &len)) == -1 || getnameinfo(at, len, ip,
+	    SOCK_ADDRESS_MAX, NULL, 0, NI_NUMERICHOST) != 0)
 		ip[0] = '\0';
 }
 
 void
 sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX])
 {
-	ip_of(fd, false, ip);
+	format_ip(fd, false, ip);
 }
 
 bool
@@ -277,6 +298,6 @@ sock_tcp_loopback(int fd)
 {
 	char ip[SOCK_ADDRESS_MAX];
 
-	ip_of(fd, true, ip);
+	format_ip(fd, true, ip);
 	return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
 }
