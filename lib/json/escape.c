@@ -1,4 +1,4 @@
-/* escape: decode \uXXXX, which spells one unit of UTF-16. */
+/* escape: decode \uXXXX, which encodes one unit of UTF-16. */
 
 #include "escape.h"
 

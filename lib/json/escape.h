@@ -1,6 +1,6 @@
 /*
- * escape: how characters are spelt within a string of JSON.  This header
- * is private to lib/json_*.c, which spend most of their time in its functions.
+ * escape: find and decode the escapes in a JSON string.  This header is private
+ * to lib/json, which spends most of its time in these functions.
  */
 #ifndef LIB_JSON_ESCAPE_H
 #define LIB_JSON_ESCAPE_H
@@ -17,7 +17,10 @@ json_skip_plain_ascii(const char *p, const char *end)
 	const uint64_t ones = UINT64_C(0x0101010101010101);
 
 	for (; end - p >= 8; p += 8) {
-		/* Each line sets the top bit in the first byte of its kind. */
+		/*
+		 * Test eight bytes at once.  Each subtraction sets the top bit
+		 * of the first control character, quote or backslash.
+		 */
 		uint64_t bytes = le_get64(p);
 		uint64_t control = bytes - ones * ' ';
 		uint64_t quote = (bytes ^ ones * '"') - ones;

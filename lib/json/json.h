@@ -40,7 +40,7 @@ enum json_kind {
 };
 
 /*
- * A value as it is spelt in the parsed text, which must outlive it.  It does
+ * A value as it is written in the parsed text, which must outlive it.  It does
  * not end with a NUL.  The quotes of a string are left out.
  */
 struct json_value {
@@ -50,13 +50,17 @@ struct json_value {
 	bool has_escapes;	/* The value is a string with a backslash. */
 };
 
-/* Check that text is one value with optional white space around it.  EILSEQ. */
+/*
+ * Check that text is one value with optional white space around it, or fail
+ * with EILSEQ.
+ */
 int	json_parse(const char *text, size_t len, struct json_value *value,
 	    const char **why);
 
 /*
  * Check that text is one object, and in the same pass set values[i] to its
- * member names[i].  Both arrays have cnt elements; the names differ.  EILSEQ.
+ * member names[i].  Both arrays have cnt elements; the names must differ.
+ * Invalid text fails with EILSEQ.
  */
 int	json_parse_object(const char *text, size_t len,
 	    const char *const names[], struct json_value values[], size_t cnt,
@@ -71,7 +75,10 @@ int	json_parse_record(const char *text, size_t len,
 	    const char *const names[], struct json_value values[], size_t cnt,
 	    const char **why);
 
-/* The result is JSON_ABSENT also if object is a value of another kind. */
+/*
+ * Return the named member.  Its kind is JSON_ABSENT if it is missing, or if
+ * object is not an object.
+ */
 struct json_value json_find_member(const struct json_value *object,
 	    const char *name);
 
@@ -81,7 +88,10 @@ struct json_cursor {
 	bool in_object;
 };
 
-/* A value that is neither an object nor an array counts as empty. */
+/*
+ * Return a cursor for json_next().  A value that is neither an object nor an
+ * array counts as empty.
+ */
 struct json_cursor json_iterate(const struct json_value *container);
 
 /*
@@ -107,7 +117,7 @@ bool	json_is_truthy(const struct json_value *value);
 bool	json_equals_text(const struct json_value *value, const char *text);
 
 /*
- * Return the decoded bytes of a string, or the spelling of any other value.
+ * Return the decoded bytes of a string, or the source text of any other value.
  * They are in the parsed text or in scratch, which is overwritten, and do not
  * end with a NUL.  The result is NULL only with ENOMEM.
  */
@@ -118,8 +128,9 @@ const char *json_to_bytes(const struct json_value *value, struct buf *scratch,
 const char *json_to_text(const struct json_value *value, struct buf *scratch);
 
 /*
- * EINVAL: the value is not an integer, and *number is unchanged.
- * ERANGE: it does not fit, and *number is the nearest number that does.
+ * Convert an integer.  For any other value, fail with EINVAL and leave *number
+ * unchanged.  If the integer does not fit, fail with ERANGE and store the
+ * nearest number that does.
  */
 int	json_to_int64(const struct json_value *value, int64_t *number);
 int	json_to_uint64(const struct json_value *value, uint64_t *number);
@@ -127,7 +138,7 @@ int	json_to_uint64(const struct json_value *value, uint64_t *number);
 /*
  * Read what json_add_bytes() wrote: pair holds the members NAME and NAME_b64.
  * *data is NULL if neither is set; otherwise it is as with json_to_bytes().
- * EILSEQ, ENOMEM.
+ * The errors are EILSEQ and ENOMEM.
  */
 int	json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
 	    const void **data, size_t *len, const char **why);
@@ -146,7 +157,7 @@ struct json_writer {
 /* Discard the previous object, and open a new one. */
 void	json_start(struct json_writer *writer);
 
-/* Close the object.  ENOMEM: some call since json_start() has failed. */
+/* Close the object.  Fail with ENOMEM if any call since json_start() did. */
 int	json_finish(struct json_writer *writer);
 
 void	json_release(struct json_writer *writer);

@@ -274,7 +274,9 @@ scan_value(struct scanner *scanner, const char *p, struct json_value *value)
 
 /* --- whole texts --------------------------------------------------------- */
 
-/* Succeed if a scan_ function has returned p, and only white space follows. */
+/*
+ * Check that the scan succeeded, and that only white space follows its end, p.
+ */
 static int
 finish_scan(struct scanner *scanner, const char *p, const char **why)
 {

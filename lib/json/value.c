@@ -174,7 +174,7 @@ json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
 
 /* --- numbers ------------------------------------------------------------- */
 
-/* Read an integer without its sign.  ERANGE: it was reduced to max. */
+/* Read an integer without its sign.  Above max, store max and set ERANGE. */
 static int
 read_magnitude(const struct json_value *integer, uint64_t max,
     uint64_t *magnitude)
