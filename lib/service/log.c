@@ -1,4 +1,4 @@
-/* log: the line is built on the stack and written at once, or cut short. */
+/* log: format each event on the stack, and print it with a single write(2). */
 
 #include "log.h"
 
@@ -17,8 +17,10 @@
 
 #define LINE_MAX_LEN	2048
 #define ID_MAX		64
+/* Room for \xHH, the closing quote and a NUL. */
+#define ESCAPE_ROOM	6
 
-static char name[ID_MAX + 2];		/* "[id]" */
+static char bracketed_id[ID_MAX + 2];
 static _Atomic int level_max = LOG_LEVEL_INFO;
 static bool shows_times;
 
@@ -26,9 +28,10 @@ void
 log_init(const char *id, enum log_level level)
 {
 	if (id == NULL)
-		name[0] = '\0';
+		bracketed_id[0] = '\0';
 	else
-		(void)snprintf(name, sizeof(name), "[%.*s]", ID_MAX - 2, id);
+		(void)snprintf(bracketed_id, sizeof(bracketed_id), "[%.*s]",
+		    ID_MAX - 2, id);
 	atomic_store(&level_max, (int)level);
 }
 
@@ -56,7 +59,8 @@ format_time(char line[LINE_MAX_LEN])
 void
 log_event(enum log_level level, const char *format, ...)
 {
-	static const char *const words[] = { "error", "warn", "info", "debug" };
+	static const char *const level_names[] =
+	    { "error", "warn", "info", "debug" };
 	char line[LINE_MAX_LEN];
 	size_t len;
 	va_list ap;
@@ -66,7 +70,7 @@ log_event(enum log_level level, const char *format, ...)
 		return;
 	len = shows_times ? format_time(line) : 0;
 	n = snprintf(line + len, sizeof(line) - len, "%.64s%s %s ",
-	    getprogname(), name, words[level]);
+	    getprogname(), bracketed_id, level_names[level]);
 	len += n < 0 ? 0 : (size_t)n;
 	va_start(ap, format);
 	n = vsnprintf(line + len, sizeof(line) - len, format, ap);
@@ -86,7 +90,7 @@ log_event(enum log_level level, const char *format, ...)
 }
 
 static bool
-plain(const char *value)
+needs_no_quotes(const char *value)
 {
 	for (const char *p = value; *p != '\0'; p++)
 		if ((unsigned char)*p <= ' ' || *p == 0x7f || *p == '"' ||
@@ -101,12 +105,12 @@ log_quote(const char *value, char *buf, unsigned int buf_len)
 	static const char hex[] = "0123456789abcdef";
 	unsigned int at = 0;
 
-	if (plain(value) && strlen(value) < buf_len) {
+	if (needs_no_quotes(value) && strlen(value) < buf_len) {
 		(void)strlcpy(buf, value, buf_len);
 		return buf;
 	}
 	buf[at++] = '"';
-	for (; *value != '\0' && at + 6 <= buf_len; value++) {
+	for (; *value != '\0' && at + ESCAPE_ROOM <= buf_len; value++) {
 		unsigned char c = (unsigned char)*value;
 
 		if (c == '"' || c == '\\') {

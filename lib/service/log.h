@@ -1,5 +1,5 @@
 /*
- * log: what a service tells its operator, one line an event on stderr.
+ * log: write the events of a service to standard error, one line for each.
  *
  * Layout:  PROG[ID] LEVEL EVENT KEY=VALUE ...; a value with blanks, quotes or
  *          control characters is quoted and escaped, so one event is one line
@@ -14,8 +14,9 @@ enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO,
     LOG_LEVEL_DEBUG };
 
 /*
- * id tells services of one kind apart ("n1"); NULL: none.  Copied.  Lines
- * above level are dropped; before the first call the level is INFO.
+ * Set the id of this service, such as "n1", which is copied and may be NULL.
+ * Events that are more verbose than level are dropped; the default is
+ * LOG_LEVEL_INFO.
  */
 void	log_init(const char *id, enum log_level level);
 
@@ -23,8 +24,8 @@ void	log_init(const char *id, enum log_level level);
 void	log_show_times(void);
 
 /*
- * One event: "EVENT KEY=VALUE ...".  Control characters in the result become
- * '?'; values that come from outside go through log_quote().
+ * Log one event of the form "EVENT KEY=VALUE ...".  Control characters become
+ * '?'. Pass untrusted values through log_quote() first.
  */
 void	log_event(enum log_level level, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
@@ -35,8 +36,8 @@ void	log_event(enum log_level level, const char *format, ...)
 #define log_debug(...)	log_event(LOG_LEVEL_DEBUG, __VA_ARGS__)
 
 /*
- * The value as it may stand behind '=': as it is, or quoted, cut to what
- * fits in buf (at least 8 bytes); returns buf.
+ * Copy a value for KEY=VALUE to buf, quoted if necessary and cut to fit.  buf
+ * must hold at least 8 bytes.  Return buf.
  */
 char	*log_quote(const char *value, char *buf, unsigned int buf_len);
 

@@ -1,4 +1,4 @@
-/* ready: three ways to say one thing; see ready.h. */
+/* ready: announce readiness on stdout, on a descriptor, and to systemd. */
 
 #include "ready.h"
 
@@ -36,9 +36,12 @@ ready_notify(const char *state)
 	(void)close(fd);
 }
 
-/* The next file that is opened must not become a standard stream. */
+/*
+ * Close fd.  A standard stream is replaced by /dev/null instead, so that the
+ * next file that is opened does not get its number.
+ */
 static void
-end(int fd)
+close_ready_fd(int fd)
 {
 	int null = fd > STDERR_FILENO ? -1 : open("/dev/null", O_RDWR |
 	    O_CLOEXEC);
@@ -56,12 +59,13 @@ ready_say(bool quiet, int fd)
 		puts("ready");
 	if (fflush(stdout) == EOF) {
 		warn("stdout");
-		clearerr(stdout);	/* the service is up all the same */
+		/* The service runs despite the error. */
+		clearerr(stdout);
 	}
 	if (fd != -1) {
 		if (write(fd, "\n", 1) == -1)
 			warn("--ready-fd %d", fd);
-		end(fd);
+		close_ready_fd(fd);
 	}
 	ready_notify("READY=1");
 }

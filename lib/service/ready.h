@@ -1,8 +1,8 @@
 /*
- * ready: how a service says that it can be used.
+ * ready: announce that a service is ready for use.
  *
  * Source:  sd_notify(3); s6's readiness descriptors.
- * Errors:  told by warn(3); a service that nobody listens to goes on.
+ * Errors:  A failed write is reported with warn(3), and the service goes on.
  */
 #ifndef LIB_SERVICE_READY_H
 #define LIB_SERVICE_READY_H
@@ -10,10 +10,11 @@
 #include <stdbool.h>
 
 /*
- * "ready" on stdout unless quiet, a newline on fd, which is closed, unless it
- * is -1, and READY=1 to $NOTIFY_SOCKET.
+ * Print "ready" unless quiet is true.  Write a newline to fd and close it,
+ * unless it is -1.  Send READY=1 to $NOTIFY_SOCKET.
  */
 void	ready_say(bool quiet, int fd);
-void	ready_notify(const char *state);	/* to $NOTIFY_SOCKET alone */
+/* Send a state such as "READY=1" to $NOTIFY_SOCKET, if that is set. */
+void	ready_notify(const char *state);
 
 #endif /* LIB_SERVICE_READY_H */
