@@ -1,4 +1,4 @@
-/* crash_log: see crash_log.h. */
+/* crash_log: on a crash, append the program's name to $DSUTILS_CRASH_LOG. */
 
 #include "crash_log.h"
 

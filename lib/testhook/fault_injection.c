@@ -22,7 +22,7 @@
 struct fault {
 	char op[OP_MAX];
 	uint64_t nth;
-	bool onwards;
+	bool repeats;
 	enum inject action;
 	int errnum;
 	_Atomic uint64_t calls;
@@ -53,27 +53,31 @@ static _Atomic int state = UNREAD;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static int
-parse_fault(char *text, struct fault *f)
+parse_fault(char *text, struct fault *fault)
 {
 	char *op = strsep(&text, ":"), *nth = strsep(&text, ":");
 	size_t len;
 
 	if (nth == NULL || text == NULL || *op == '\0' ||
-	    strlcpy(f->op, op, sizeof(f->op)) >= sizeof(f->op))
+	    strlcpy(fault->op, op, sizeof(fault->op)) >= sizeof(fault->op))
 		return -1;
 	len = strlen(nth);
 	if (len > 0 && nth[len - 1] == '+') {
 		nth[len - 1] = '\0';
-		f->onwards = true;
+		fault->repeats = true;
 	}
-	if (num_u64(nth, 1, UINT64_MAX, &f->nth) == -1)
+	if (num_u64(nth, 1, UINT64_MAX, &fault->nth) == -1)
 		return -1;
 	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
 		if (strcmp(text, actions[i].name) == 0) {
-			f->action = actions[i].action;
-			f->errnum = actions[i].errnum;
-			/* Interrupted for ever would be retried for ever. */
-			return f->errnum == EINTR && f->onwards ? -1 : 0;
+			fault->action = actions[i].action;
+			fault->errnum = actions[i].errnum;
+			/*
+			 * Refuse an EINTR that repeats, which would be retried
+			 * for ever.
+			 */
+			return fault->errnum == EINTR && fault->repeats ?
+			    -1 : 0;
 		}
 	return -1;
 }
@@ -82,7 +86,7 @@ static void
 read_faults(void)
 {
 	const char *spec = secure_getenv("DSUTILS_FAULT");
-	char copy[512], *rest = copy, *one;
+	char copy[512], *rest = copy, *item;
 	int result = ON;
 
 	if (spec == NULL || *spec == '\0') {
@@ -91,9 +95,9 @@ read_faults(void)
 	}
 	if (strlcpy(copy, spec, sizeof(copy)) >= sizeof(copy))
 		result = BAD;
-	while (result == ON && (one = strsep(&rest, ",")) != NULL) {
+	while (result == ON && (item = strsep(&rest, ",")) != NULL) {
 		if (faults_cnt == FAULTS_MAX ||
-		    parse_fault(one, &faults[faults_cnt]) == -1)
+		    parse_fault(item, &faults[faults_cnt]) == -1)
 			result = BAD;
 		else
 			faults_cnt++;
@@ -101,9 +105,9 @@ read_faults(void)
 	atomic_store(&state, result);
 }
 
-/* As a crash: nothing of this process runs after it. */
+/* Simulate a crash: no further code of this process runs. */
 static _Noreturn void
-die(void)
+kill_self(void)
 {
 	(void)kill(getpid(), SIGKILL);
 	for (;;)
@@ -111,9 +115,9 @@ die(void)
 }
 
 static enum inject
-fault_slow(const char *op)
+match_faults(const char *op)
 {
-	enum inject what = INJECT_NONE;
+	enum inject action = INJECT_NONE;
 	int errnum = 0;
 
 	(void)pthread_once(&once, read_faults);
@@ -122,23 +126,23 @@ fault_slow(const char *op)
 		return INJECT_ERROR;
 	}
 	for (size_t i = 0; i < faults_cnt; i++) {
-		struct fault *f = &faults[i];
+		struct fault *fault = &faults[i];
 		uint64_t n;
 
-		if (strcmp(f->op, "any") != 0 && strcmp(f->op, op) != 0)
+		if (strcmp(fault->op, "any") != 0 && strcmp(fault->op, op) != 0)
 			continue;
-		n = atomic_fetch_add(&f->calls, 1) + 1;
-		if (what == INJECT_NONE &&
-		    (n == f->nth || (f->onwards && n > f->nth))) {
-			what = f->action;
-			errnum = f->errnum;
+		n = atomic_fetch_add(&fault->calls, 1) + 1;
+		if (action == INJECT_NONE &&
+		    (n == fault->nth || (fault->repeats && n > fault->nth))) {
+			action = fault->action;
+			errnum = fault->errnum;
 		}
 	}
-	if (what == INJECT_KILL)
-		die();
-	if (what == INJECT_ERROR)
+	if (action == INJECT_KILL)
+		kill_self();
+	if (action == INJECT_ERROR)
 		errno = errnum;
-	return what;
+	return action;
 }
 
 enum inject
@@ -147,15 +151,15 @@ fault_before(const char *op)
 	if (__builtin_expect(atomic_load_explicit(&state,
 	    memory_order_relaxed) == OFF, 1))
 		return INJECT_NONE;
-	return fault_slow(op);
+	return match_faults(op);
 }
 
 int
-fault_after(enum inject what, int rc)
+fault_after(enum inject action, int rc)
 {
-	if (__builtin_expect(what == INJECT_KILLAFTER ||
-	    what == INJECT_TORN, 0) && rc != -1)
-		die();
+	if (__builtin_expect(action == INJECT_KILLAFTER ||
+	    action == INJECT_TORN, 0) && rc != -1)
+		kill_self();
 	return rc;
 }
 

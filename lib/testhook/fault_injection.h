@@ -22,16 +22,16 @@
 
 enum inject {
 	INJECT_NONE, INJECT_KILL, INJECT_KILLAFTER, INJECT_TORN, INJECT_SHORT,
-	INJECT_ERROR		/* errno is set; do not make the call */
+	INJECT_ERROR		/* Skip the call and fail; errno is set. */
 };
 
-/* Count a call of op and say what to do to it.  May kill the process. */
+/* Count a call of op, and return the fault to inject.  This may kill us. */
 enum inject fault_before(const char *op);
-/* Return rc, the call's result, unless `what` kills the process now. */
-int	fault_after(enum inject what, int rc);
+/* Return rc, the call's result, unless the action kills the process now. */
+int	fault_after(enum inject action, int rc);
 
-/* What to use instead of the kernel's answer, or NULL. */
-const char *fault_boot_id(void);	/* DSUTILS_BOOT_ID */
-const char *fault_fs_name(void);	/* DSUTILS_FS */
+/* Return the fake boot id or file system type that a test has set, or NULL. */
+const char *fault_boot_id(void);	/* This reads DSUTILS_BOOT_ID. */
+const char *fault_fs_name(void);	/* This reads DSUTILS_FS. */
 
 #endif /* LIB_TESTHOOK_FAULT_INJECTION_H */
