@@ -1,10 +1,10 @@
 /*
- * child: see child.h.
+ * child: find a command, start it, and send it signals.
  *
- * The child shares our memory until it has become the command, so that starting
- * costs no page tables, however large we are.  It has descriptors, signal actions
- * and a stack of its own, makes only system calls, and leaves the errno of what
- * failed in that memory.
+ * The child shares our memory until its exec, so no page tables are copied,
+ * however large we are.  It has its own descriptors, signal actions and stack.
+ * It makes only system calls, and leaves the errno of a failure in the shared
+ * memory.
  */
 
 #include "child.h"
@@ -30,12 +30,14 @@
 #include "lib/cli/std_streams.h"
 
 #define STACK_SIZE	(64U << 10)
-#define SIGNALS_END	32		/* nobody ignores real-time signals */
+/* Real-time signals, from this number on, are assumed not to be ignored. */
+#define SIGNALS_END	32
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define ALONE	__attribute__((no_sanitize("address", "thread", "undefined")))
+#define NO_SANITIZE \
+	__attribute__((no_sanitize("address", "thread", "undefined")))
 #else
-#define ALONE
+#define NO_SANITIZE
 #endif
 
 /*
@@ -49,27 +51,27 @@
 #pragma redefine_extname sigaction __sigaction
 #endif
 
-/* --- as our program was given it ----------------------------------------- */
+/* --- the state that our program inherited -------------------------------- */
 
 static struct {
 	sigset_t blocked, ignored;
 	struct rlimit files;
-} given;
+} inherited;
 
-/* Before main(): no program can forget it, or do it too late. */
+/* This runs before main(), so no program can change the state before it. */
 __attribute__((constructor)) static void
-note_given(void)
+save_inherited_state(void)
 {
 	struct sigaction sa;
 
-	(void)sigprocmask(SIG_BLOCK, NULL, &given.blocked);
-	(void)sigemptyset(&given.ignored);
+	(void)sigprocmask(SIG_BLOCK, NULL, &inherited.blocked);
+	(void)sigemptyset(&inherited.ignored);
 	for (int sig = 1; sig < SIGNALS_END; sig++)
 		if (sigaction(sig, NULL, &sa) == 0 && sa.sa_handler == SIG_IGN)
-			(void)sigaddset(&given.ignored, sig);
-	(void)getrlimit(RLIMIT_NOFILE, &given.files);
-	/* The status of a child is lost where SIGCHLD is ignored. */
-	if (sigismember(&given.ignored, SIGCHLD))
+			(void)sigaddset(&inherited.ignored, sig);
+	(void)getrlimit(RLIMIT_NOFILE, &inherited.files);
+	/* While SIGCHLD is ignored, the kernel discards exit statuses. */
+	if (sigismember(&inherited.ignored, SIGCHLD))
 		(void)signal(SIGCHLD, SIG_DFL);
 }
 
@@ -80,27 +82,30 @@ struct start {
 	const char *path;
 	char *const *argv;
 	pid_t parent;
-	bool ready;		/* all but the command itself was in order */
+	bool reached_exec;	/* All steps before execve(2) have succeeded. */
 	int errnum;
 };
 
-/* Nothing of ours is tidied up: it is the parent's. */
-ALONE static _Noreturn void
-quit(struct start *st)
+/* Pass errno to the parent, and exit without cleaning up its memory. */
+NO_SANITIZE static _Noreturn void
+exit_child(struct start *start)
 {
-	st->errnum = errno;
+	start->errnum = errno;
 	for (;;)
 		(void)syscall(SYS_exit_group, EX_NOTFOUND);
 }
 
-/* No handler of ours may run in the child, so all signals are blocked. */
-ALONE static void
-give_signals(void)
+/*
+ * Restore the signal actions with which our program started.  All signals are
+ * blocked meanwhile, because none of our handlers may run in the child.
+ */
+NO_SANITIZE static void
+restore_signal_actions(void)
 {
 	struct sigaction sa, want = { .sa_handler = SIG_DFL };
 
 	for (int sig = 1; sig < SIGNALS_END; sig++) {
-		want.sa_handler = sigismember(&given.ignored, sig) ?
+		want.sa_handler = sigismember(&inherited.ignored, sig) ?
 		    SIG_IGN : SIG_DFL;
 		if (sigaction(sig, NULL, &sa) == 0 &&
 		    sa.sa_handler != want.sa_handler)
@@ -108,9 +113,9 @@ give_signals(void)
 	}
 }
 
-/* A signal that is pending by now was meant for the parent's process group. */
-ALONE static void
-leave_group(void)
+/* Pending signals are discarded: they were meant for the parent's group. */
+NO_SANITIZE static void
+enter_own_process_group(void)
 {
 	static const uint64_t all_signals = UINT64_MAX;
 	static const struct timespec no_wait;
@@ -121,62 +126,66 @@ leave_group(void)
 		;
 }
 
-ALONE static int
-child(void *arg)
+NO_SANITIZE static int
+set_up_and_exec(void *arg)
 {
-	struct start *st = arg;
-	const struct child_plan *p = st->plan;
+	struct start *start = arg;
+	const struct child_plan *plan = start->plan;
 
-	if (!p->foreground)
-		leave_group();
+	if (!plan->foreground)
+		enter_own_process_group();
 	/* A parent in another pid namespace has the number 0. */
-	if (p->on_death != 0 && (prctl(PR_SET_PDEATHSIG, p->on_death) == -1 ||
-	    (getppid() != st->parent && getppid() != 0)))
-		quit(st);		/* there is nobody to work for */
-	for (size_t i = 0; i < p->fds_cnt; i++) {
-		const struct child_fd *fd = &p->fds[i];
+	if (plan->on_death != 0 &&
+	    (prctl(PR_SET_PDEATHSIG, plan->on_death) == -1 ||
+	    (getppid() != start->parent && getppid() != 0)))
+		exit_child(start);	/* The parent may have died already. */
+	for (size_t i = 0; i < plan->fds_cnt; i++) {
+		const struct child_fd *fd = &plan->fds[i];
 
 		if ((fd->ours == fd->its ? fcntl(fd->its, F_SETFD, 0) :
 		    dup2(fd->ours, fd->its)) == -1)
-			quit(st);
+			exit_child(start);
 	}
 	standard_streams_command();
-	(void)setrlimit(RLIMIT_NOFILE, &given.files);
-	give_signals();
-	st->ready = true;
-	(void)sigprocmask(SIG_SETMASK, &given.blocked, NULL);
-	(void)execve(st->path, st->argv, p->env != NULL ? p->env : environ);
-	quit(st);
+	(void)setrlimit(RLIMIT_NOFILE, &inherited.files);
+	restore_signal_actions();
+	start->reached_exec = true;
+	(void)sigprocmask(SIG_SETMASK, &inherited.blocked, NULL);
+	(void)execve(start->path, start->argv,
+	    plan->env != NULL ? plan->env : environ);
+	exit_child(start);
 }
 
-/* As child_start(). */
+/* Execute path in a new process.  The result is that of child_start(). */
+/* The parent and the child share this structure until the exec. */
 static pid_t
-start(const struct child_plan *plan, const char *path, char *const *argv)
+clone_and_exec(const struct child_plan *plan, const char *path,
+    char *const *argv)
 {
 	static _Alignas(16) unsigned char stack[STACK_SIZE];
-	struct start st = { .plan = plan, .path = path, .argv = argv,
+	struct start start = { .plan = plan, .path = path, .argv = argv,
 	    .parent = getpid() };
 	sigset_t all, before;
 	pid_t pid;
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before);
-	/* We sleep until the child has left our memory. */
-	pid = clone(child, stack + sizeof(stack),
-	    CLONE_VM | CLONE_VFORK | SIGCHLD, &st);
+	/* CLONE_VFORK suspends us until the child executes or exits. */
+	pid = clone(set_up_and_exec, stack + sizeof(stack),
+	    CLONE_VM | CLONE_VFORK | SIGCHLD, &start);
 	if (pid == -1)
-		st.errnum = errno;
+		start.errnum = errno;
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
-	if (pid != -1 && st.errnum != 0) {
+	if (pid != -1 && start.errnum != 0) {
 		while (waitpid(pid, NULL, 0) == -1 && errno == EINTR)
 			;
-		pid = st.ready ? 0 : -1;
+		pid = start.reached_exec ? 0 : -1;
 	}
-	errno = st.errnum;
+	errno = start.errnum;
 	return pid;
 }
 
-/* A script without "#!" is the shell's, as with execvp(3). */
+/* Run a script that lacks "#!" with /bin/sh, as execvp(3) does. */
 static pid_t
 start_script(const struct child_plan *plan, const char *path)
 {
@@ -192,7 +201,7 @@ start_script(const struct child_plan *plan, const char *path)
 		argv[0] = plan->argv[0];
 		argv[1] = file;
 		memcpy(argv + 2, plan->argv + 1, argc * sizeof(*argv));
-		pid = start(plan, shell, argv);
+		pid = clone_and_exec(plan, shell, argv);
 	}
 	free(argv);
 	free(file);
@@ -208,7 +217,7 @@ child_start(const struct child_plan *plan)
 
 	if (path == NULL && (path = found = child_find(plan->argv[0])) == NULL)
 		return errno == ENOMEM ? -1 : 0;
-	pid = start(plan, path, plan->argv);
+	pid = clone_and_exec(plan, path, plan->argv);
 	if (pid == 0 && errno == ENOEXEC)
 		pid = start_script(plan, path);
 	free(found);
@@ -217,9 +226,9 @@ child_start(const struct child_plan *plan)
 
 /* --- the command's file, and its status ---------------------------------- */
 
-/* A file that can be executed: 0, or the errno why not. */
+/* Return 0 if path is an executable file, and otherwise an error number. */
 static int
-executable(const char *path)
+check_executable(const char *path)
 {
 	struct stat st;
 
@@ -238,7 +247,7 @@ child_find(const char *name)
 	int errnum = ENOENT, rc;
 
 	if (strchr(name, '/') != NULL) {
-		errno = executable(name);
+		errno = check_executable(name);
 		return errno != 0 ? NULL : strdup(name);
 	}
 	copy = rest = strdup(dirs != NULL ? dirs : "/bin:/usr/bin");
@@ -252,7 +261,7 @@ child_find(const char *name)
 			errnum = ENOMEM;
 			break;
 		}
-		if ((rc = executable(path)) == 0)
+		if ((rc = check_executable(path)) == 0)
 			break;
 		if (rc == EACCES)
 			errnum = EACCES;
@@ -272,7 +281,7 @@ child_find_sibling(const char *name)
 	if (realpath("/proc/self/exe", path) != NULL) {
 		strrchr(path, '/')[1] = '\0';
 		if (strlcat(path, name, sizeof(path)) < sizeof(path) &&
-		    executable(path) == 0)
+		    check_executable(path) == 0)
 			return strdup(path);
 	}
 	return child_find(name);
@@ -324,7 +333,7 @@ child_pass_key(pid_t pid, int sig)
 }
 
 static void
-signal_all(pid_t pid, int sig)
+signal_command_group(pid_t pid, int sig)
 {
 	pid_t *pids = NULL, group = getpgid(pid);
 	ssize_t cnt;
@@ -344,9 +353,9 @@ signal_all(pid_t pid, int sig)
 void
 child_signal(pid_t pid, int sig)
 {
-	signal_all(pid, sig);
+	signal_command_group(pid, sig);
 	if (sig == SIGINT || sig == SIGTERM || sig == SIGHUP || sig == SIGQUIT)
-		signal_all(pid, SIGCONT);
+		signal_command_group(pid, SIGCONT);
 }
 
 bool
@@ -368,7 +377,10 @@ child_stopped(pid_t pid)
 	    si.si_pid == pid;
 }
 
-/* The others may have something to tidy up; we stop for certain. */
+/*
+ * The group gets SIGTSTP, so that its programs can tidy up first.  We get
+ * SIGSTOP, which cannot be ignored.
+ */
 void
 child_stop_job(void)
 {

@@ -1,4 +1,4 @@
-/* child_tree: find all processes of a command in proc(5); see child.h. */
+/* child_tree: find all processes of a command in /proc, and signal them. */
 
 #include "child.h"
 
@@ -16,20 +16,21 @@
 
 struct process {
 	pid_t pid, parent, group;
-	uint64_t start;			/* tells it from others with its pid */
-	bool below;
+	/* The start time distinguishes processes that reuse a pid. */
+	uint64_t start_ticks;
+	bool in_tree;
 };
 
-/* Children that we had before: somebody else's business. */
-static pid_t *strangers;
-static size_t strangers_cnt;
+/* The children that we had before child_adopt() belong to no command. */
+static pid_t *prior_children;
+static size_t prior_children_cnt;
 
 /*
- * 1: a living process; 0: it has ended, as zombies have, or the mount option
- * hidepid hides it; -1 with errno.
+ * Return 1 for a living process.  Return 0 if it has ended, is a zombie, or is
+ * hidden by the mount option hidepid.  Return -1 on error.
  */
 static int
-read_process(pid_t pid, struct process *p)
+read_process(pid_t pid, struct process *process)
 {
 	struct proc_stat stat;
 	int found = proc_stat(pid, &stat);
@@ -38,22 +39,25 @@ read_process(pid_t pid, struct process *p)
 		return -1;
 	if (found != 1 || proc_has_ended(&stat))
 		return 0;
-	*p = (struct process){ .pid = pid, .parent = stat.parent,
-	    .group = stat.group, .start = stat.start_ticks };
+	*process = (struct process){ .pid = pid, .parent = stat.parent,
+	    .group = stat.group, .start_ticks = stat.start_ticks };
 	return 1;
 }
 
 static int
-by_pid(const void *a, const void *b)
+compare_pids(const void *a, const void *b)
 {
 	const struct process *x = a, *y = b;
 
 	return (x->pid > y->pid) - (x->pid < y->pid);
 }
 
-/* Sorted; NULL with errno.  We are among them, so there is always one. */
+/*
+ * Return all living processes, sorted by pid, or NULL with errno.  The list is
+ * never empty, because it includes this process.
+ */
 static struct process *
-all_processes(size_t *cnt)
+list_processes(size_t *cnt)
 {
 	struct process *all = NULL;
 	struct proc_list list;
@@ -61,7 +65,7 @@ all_processes(size_t *cnt)
 
 	*cnt = 0;
 	if (found == 0)
-		errno = ENOENT;		/* Nothing is mounted there. */
+		errno = ENOENT;		/* /proc is not mounted. */
 	if (found == 1)
 		all = calloc(list.cnt, sizeof(*all));
 	for (size_t i = 0; all != NULL && found != -1 && i < list.cnt; i++) {
@@ -74,22 +78,26 @@ all_processes(size_t *cnt)
 		free(all);
 		return NULL;
 	}
-	qsort(all, *cnt, sizeof(*all), by_pid);
+	qsort(all, *cnt, sizeof(*all), compare_pids);
 	return all;
 }
 
 static bool
-is_stranger(pid_t pid)
+is_prior_child(pid_t pid)
 {
-	for (size_t i = 0; i < strangers_cnt; i++)
-		if (strangers[i] == pid)
+	for (size_t i = 0; i < prior_children_cnt; i++)
+		if (prior_children[i] == pid)
 			return true;
 	return false;
 }
 
-/* Parents mostly have the lower number, so one or two rounds are enough. */
+/*
+ * Mark the descendants of root and of the marked processes, and return how many
+ * were added.  Parents usually have lower pids, so one or two passes are
+ * enough.
+ */
 static size_t
-mark_below(struct process *all, size_t cnt, pid_t root)
+mark_descendants(struct process *all, size_t cnt, pid_t root)
 {
 	size_t found = 0, before;
 
@@ -98,12 +106,13 @@ mark_below(struct process *all, size_t cnt, pid_t root)
 		for (size_t i = 0; i < cnt; i++) {
 			struct process key = { .pid = all[i].parent }, *parent;
 
-			if (all[i].below || is_stranger(all[i].pid))
+			if (all[i].in_tree || is_prior_child(all[i].pid))
 				continue;
-			parent = bsearch(&key, all, cnt, sizeof(*all), by_pid);
-			all[i].below = all[i].parent == root ||
-			    (parent != NULL && parent->below);
-			found += all[i].below;
+			parent =
+			    bsearch(&key, all, cnt, sizeof(*all), compare_pids);
+			all[i].in_tree = all[i].parent == root ||
+			    (parent != NULL && parent->in_tree);
+			found += all[i].in_tree;
 		}
 	} while (found != before);
 	return found;
@@ -113,15 +122,15 @@ ssize_t
 child_below(pid_t root, pid_t **pids)
 {
 	size_t cnt, found, n = 0;
-	struct process *all = all_processes(&cnt);
+	struct process *all = list_processes(&cnt);
 
 	*pids = NULL;
 	if (all == NULL)
 		return -1;
-	found = mark_below(all, cnt, root);
+	found = mark_descendants(all, cnt, root);
 	if ((*pids = calloc(found + 1, sizeof(**pids))) != NULL)
 		for (size_t i = 0; i < cnt; i++)
-			if (all[i].below)
+			if (all[i].in_tree)
 				(*pids)[n++] = all[i].pid;
 	free(all);
 	return *pids == NULL ? -1 : (ssize_t)found;
@@ -142,24 +151,25 @@ child_adopt(void)
 	struct process *all = NULL;
 	size_t cnt = 0;
 
-	free(strangers);
-	strangers = NULL;
-	strangers_cnt = 0;
-	if (has_children() && ((all = all_processes(&cnt)) == NULL ||
-	    (strangers = calloc(cnt + 1, sizeof(*strangers))) == NULL)) {
+	free(prior_children);
+	prior_children = NULL;
+	prior_children_cnt = 0;
+	if (has_children() &&
+	    ((all = list_processes(&cnt)) == NULL || (prior_children =
+	    calloc(cnt + 1, sizeof(*prior_children))) == NULL)) {
 		free(all);
 		return -1;
 	}
 	for (size_t i = 0; i < cnt; i++)
 		if (all[i].parent == getpid())
-			strangers[strangers_cnt++] = all[i].pid;
+			prior_children[prior_children_cnt++] = all[i].pid;
 	free(all);
 	return prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
 /*
- * The kernel tells of all children, of other users, too.  Only with strangers among
- * them it has to be /proc.
+ * waitid(2) sees all children, even those of other users.  /proc is needed only
+ * to leave out the children that we had before child_adopt().
  */
 bool
 child_none(void)
@@ -169,7 +179,7 @@ child_none(void)
 
 	if (!has_children())
 		return true;
-	if (strangers_cnt == 0)
+	if (prior_children_cnt == 0)
 		return false;
 	cnt = child_below(getpid(), &pids);
 	free(pids);
@@ -179,7 +189,7 @@ child_none(void)
 /* --- signalling a tree --------------------------------------------------- */
 
 static bool
-has_file(pid_t pid, int fd, const struct stat *file)
+has_file_open(pid_t pid, int fd, const struct stat *file)
 {
 	struct stat st;
 	char path[64];
@@ -191,44 +201,50 @@ has_file(pid_t pid, int fd, const struct stat *file)
 
 /* Does the process belong to the tree, whoever its parent is? */
 static bool
-belongs(const struct child_tree *t, const struct process *p,
+belongs_to_tree(const struct child_tree *tree, const struct process *process,
     const struct stat *mark)
 {
-	const struct process *old = t->seen == NULL ? NULL :
-	    bsearch(p, t->seen, t->seen_cnt, sizeof(*p), by_pid);
+	const struct process *old = tree->seen == NULL ? NULL : bsearch(process,
+	    tree->seen, tree->seen_cnt, sizeof(*process), compare_pids);
 
-	if (p->pid == t->command || (t->group > 0 && p->group == t->group))
+	if (process->pid == tree->command ||
+	    (tree->group > 0 && process->group == tree->group))
 		return true;
-	if (old != NULL && old->start == p->start)
-		return old->below;
-	/* Our other children have the mark until their exec is complete. */
-	return mark != NULL && p->pid != getpid() && p->parent != getpid() &&
-	    (has_file(p->pid, t->mark, mark) ||
-	    has_file(p->pid, STDERR_FILENO, mark));
+	if (old != NULL && old->start_ticks == process->start_ticks)
+		return old->in_tree;
+	/*
+	 * Test for the inherited marker file.  Skip our own children, which all
+	 * have it open until their exec is complete.
+	 */
+	return mark != NULL && process->pid != getpid() &&
+	    process->parent != getpid() &&
+	    (has_file_open(process->pid, tree->mark, mark) ||
+	    has_file_open(process->pid, STDERR_FILENO, mark));
 }
 
 static int
-search(struct child_tree *t)
+find_tree_members(struct child_tree *tree)
 {
 	struct stat st;
-	bool marked = !t->adopted && fstat(t->mark, &st) == 0;
+	bool marked = !tree->adopted && fstat(tree->mark, &st) == 0;
 	size_t cnt;
-	struct process *all = all_processes(&cnt);
+	struct process *all = list_processes(&cnt);
 
 	if (all == NULL)
 		return -1;
 	for (size_t i = 0; i < cnt; i++)
-		all[i].below = belongs(t, &all[i], marked ? &st : NULL);
-	(void)mark_below(all, cnt, t->adopted ? getpid() : -1);
-	free(t->seen);
-	t->seen = all;
-	t->seen_cnt = cnt;
+		all[i].in_tree =
+		    belongs_to_tree(tree, &all[i], marked ? &st : NULL);
+	(void)mark_descendants(all, cnt, tree->adopted ? getpid() : -1);
+	free(tree->seen);
+	tree->seen = all;
+	tree->seen_cnt = cnt;
 	return 0;
 }
 
-/* A stopped process would not act on a request to end. */
+/* SIGCONT follows the signal, because a stopped process would not act on it. */
 static bool
-send_to(pid_t pid, int sig)
+signal_and_continue(pid_t pid, int sig)
 {
 	if (kill(pid, sig) == -1)
 		return false;
@@ -238,30 +254,33 @@ send_to(pid_t pid, int sig)
 }
 
 bool
-child_tree_signal(struct child_tree *t, int sig)
+child_tree_signal(struct child_tree *tree, int sig)
 {
-	bool searched = search(t) == 0, any = false;
-	bool group = t->group > 0 && send_to(-t->group, sig);
+	bool searched = find_tree_members(tree) == 0, any_alive = false;
+	bool group = tree->group > 0 && signal_and_continue(-tree->group, sig);
 
-	if (t->command > 0 && !(group && getpgid(t->command) == t->group))
-		(void)send_to(t->command, sig);
-	if (!group && t->command == 0)
-		t->group = 0;		/* a stranger may get its number */
-	for (size_t i = 0; searched && i < t->seen_cnt; i++) {
-		const struct process *p = &t->seen[i];
+	if (tree->command > 0 &&
+	    !(group && getpgid(tree->command) == tree->group))
+		(void)signal_and_continue(tree->command, sig);
+	/* The group has ended, and its number may be reused. */
+	if (!group && tree->command == 0)
+		tree->group = 0;
+	for (size_t i = 0; searched && i < tree->seen_cnt; i++) {
+		const struct process *process = &tree->seen[i];
 
-		if (!p->below || p->pid == t->spared)
+		if (!process->in_tree || process->pid == tree->spared)
 			continue;
-		any = true;
-		if (p->pid != t->command && !(group && p->group == t->group))
-			(void)send_to(p->pid, sig);
+		any_alive = true;
+		if (process->pid != tree->command &&
+		    !(group && process->group == tree->group))
+			(void)signal_and_continue(process->pid, sig);
 	}
-	return searched ? any : group && sig != SIGKILL;
+	return searched ? any_alive : group && sig != SIGKILL;
 }
 
 void
-child_tree_release(struct child_tree *t)
+child_tree_release(struct child_tree *tree)
 {
-	free(t->seen);
-	t->seen = NULL;
+	free(tree->seen);
+	tree->seen = NULL;
 }

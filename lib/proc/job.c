@@ -1,5 +1,6 @@
 /*
- * job: see job.h.
+ * job: start, suspend and stop commands, and handle the signals that concern
+ * them.
  *
  * Signals and children belong to the whole process, so this file keeps one list
  * of all jobs.  SIGCHLD reports the exit of a command.  Nothing reports the
@@ -24,7 +25,8 @@
 #define SAMPLES_MIN		10U
 #define SEARCH_GAP_MIN_NS	(5 * NUM_NS_PER_MS)
 #define SEARCH_GAP_MAX_NS	(100 * NUM_NS_PER_MS)
-#define MARK_FD_MIN		10	/* Shell scripts use the lower ones. */
+/* Shell scripts use the descriptors below this number. */
+#define MARK_FD_MIN		10
 
 struct job {
 	LIST_ENTRY(job) link;
@@ -32,17 +34,23 @@ struct job {
 	enum job_scope scope;
 	pid_t pid;		/* The command, or 0 once it has been reaped. */
 	int wait_status;
-	/* These two are read in the foreground only. */
+	/* These two are read from /proc only for a job in the foreground. */
 	struct proc_stat at_exit, last_sample;
 	unsigned int samples_cnt;
 	struct child_tree tree;
-	int own_mark_fd;	/* The mark if this file made it, or -1. */
+	/* The marker file if job_start() opened it, or -1. */
+	int own_mark_fd;
 	bool foreground;
 	bool suspend_with_us;
 	bool suspends_alone;
-	bool wants_terminal;	/* job_wants_terminal() has yet to report it. */
+	/*
+	 * The job was stopped for using the terminal, which is not reported
+	 * yet.
+	 */
+	bool wants_terminal;
 	int64_t grace_ns;
-	struct mono kill_at;	/* It is MONO_NEVER before job_stop(). */
+	/* When to send SIGKILL; MONO_NEVER before job_stop(). */
+	struct mono kill_at;
 	struct mono search_at;	/* When to look for living processes again. */
 	int64_t search_gap_ns;
 };
@@ -54,16 +62,21 @@ static struct {
 	int fd;
 	sigset_t mask_before;
 	struct job_signal_options options;
-	bool suspend_asked;	/* SIGTSTP has come, and we still run. */
+	/* SIGTSTP has arrived, and we are not suspended yet. */
+	bool suspend_asked;
 	bool suspend_typed;	/* That SIGTSTP came from the keyboard. */
-	int companion_signal;	/* What has suspended the companion, or 0. */
+	/* The signal that has suspended the job of find_companion(), or 0. */
+	int companion_signal;
 } signals;
 
 /* --- starting ------------------------------------------------------------ */
 
-/* Any file with an inode of its own can be a mark; this is an empty pipe. */
+/*
+ * Open a file that a job's processes inherit, and by which they are recognized.
+ * Any file with its own inode would do; this is an empty pipe.
+ */
 static int
-make_mark(void)
+open_marker_file(void)
 {
 	int ends[2], fd;
 
@@ -75,7 +88,7 @@ make_mark(void)
 	return fd;
 }
 
-/* Start a command that inherits the job's mark; returns as child_start(). */
+/* Like child_start(), but the command also inherits the job's marker file. */
 static pid_t
 start_with_mark(struct job *job, const struct job_plan *plan)
 {
@@ -85,7 +98,7 @@ start_with_mark(struct job *job, const struct job_plan *plan)
 	pid_t pid;
 
 	if (mark == 0) {
-		mark = make_mark();
+		mark = open_marker_file();
 		if (mark == -1)
 			return -1;
 		job->own_mark_fd = mark;
@@ -170,7 +183,7 @@ signal_processes(struct job *job, int sig)
 
 /* Most descendants end right after their command, so look often at first. */
 static void
-search_soon(struct job *job)
+schedule_first_search(struct job *job)
 {
 	job->search_at = mono_now();
 	job->search_gap_ns = SEARCH_GAP_MIN_NS;
@@ -185,7 +198,7 @@ record_exit(struct job *job, int wait_status)
 	if (job->state == JOB_RUNNING)
 		job->state = JOB_ENDED;
 	else
-		search_soon(job);
+		schedule_first_search(job);
 }
 
 void
@@ -205,7 +218,7 @@ job_stop(struct job *job, const struct job_signal *received)
 	job->search_gap_ns = SEARCH_GAP_MAX_NS;
 	job->search_at = mono_after(SEARCH_GAP_MAX_NS);
 	if (job->pid == 0)
-		search_soon(job);
+		schedule_first_search(job);
 	if (received != NULL)
 		job_forward(job, received);
 	else
@@ -290,7 +303,10 @@ job_ignored_signal(const struct job *job, int sig)
 	return proc_ignores(&job->at_exit, sig);
 }
 
-/* EIO comes between the end of a pseudo-terminal's master and the hangup. */
+/*
+ * Opening /dev/tty gives EIO after the master of a pseudo-terminal is closed,
+ * and ENXIO after the hangup.
+ */
 bool
 job_has_lost_terminal(const struct job *job)
 {
@@ -314,7 +330,7 @@ job_wants_terminal(struct job *job)
 	return wants;
 }
 
-/* The companion is the job that is suspended together with us, if any. */
+/* Return the companion, the job that is suspended together with us, or NULL. */
 static struct job *
 find_companion(void)
 {
@@ -331,7 +347,7 @@ find_companion(void)
  * kernel discards it where there is no shell that could continue us.
  */
 static void
-suspend_as_by_key(pid_t target)
+suspend_with_sigtstp(pid_t target)
 {
 	sigset_t key, before;
 
@@ -352,9 +368,9 @@ suspend_program(const struct job *companion)
 		options->before_suspend(options->arg);
 	/* The shell waits for all of our process group to be suspended. */
 	if (companion != NULL && companion->foreground)
-		suspend_as_by_key(0);
+		suspend_with_sigtstp(0);
 	else if (signals.suspend_typed)
-		suspend_as_by_key(getpid());
+		suspend_with_sigtstp(getpid());
 	else
 		(void)kill(getpid(), SIGSTOP);
 	if (companion != NULL)
@@ -381,7 +397,7 @@ suspension_is_due(const struct job *companion)
 /* --- signals ------------------------------------------------------------- */
 
 static void
-record_change(struct job *job, int wait_status)
+record_state_change(struct job *job, int wait_status)
 {
 	int sig = WIFSTOPPED(wait_status) ? WSTOPSIG(wait_status) : 0;
 
@@ -398,7 +414,7 @@ record_change(struct job *job, int wait_status)
  * examined first, because only its zombie shows which signals it ignored.
  */
 static pid_t
-collect_change(int *wait_status)
+collect_state_change(int *wait_status)
 {
 	const int changes = WNOHANG | WUNTRACED | WCONTINUED;
 	struct job *companion = find_companion();
@@ -422,14 +438,14 @@ reap_children(void)
 	int wait_status;
 	pid_t pid;
 
-	while ((pid = collect_change(&wait_status)) > 0)
+	while ((pid = collect_state_change(&wait_status)) > 0)
 		LIST_FOREACH(job, &jobs, link)
 			if (job->pid == pid)
-				record_change(job, wait_status);
+				record_state_change(job, wait_status);
 }
 
 static bool
-concerns_jobs(int sig, bool all_fatal)
+is_job_signal(int sig, bool all_fatal)
 {
 	switch (sig) {
 	case SIGCHLD: case SIGHUP: case SIGINT: case SIGTERM: case SIGTSTP:
@@ -445,7 +461,7 @@ concerns_jobs(int sig, bool all_fatal)
 }
 
 static bool
-is_obeyed(int sig)
+is_signal_obeyed(int sig)
 {
 	struct sigaction action;
 
@@ -465,8 +481,8 @@ job_signals_open(const struct job_signal_options *options)
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)sigemptyset(&set);
 	for (int sig = 1; sig <= SIGRTMAX; sig++)
-		if (concerns_jobs(sig, signals.options.all_fatal) &&
-		    is_obeyed(sig))
+		if (is_job_signal(sig, signals.options.all_fatal) &&
+		    is_signal_obeyed(sig))
 			(void)sigaddset(&set, sig);
 	/* Linux does not discard an ignored signal while it is blocked. */
 	if (signals.options.report_ignored) {
@@ -510,7 +526,8 @@ job_signals_next(struct job_signal *received)
 				child_pass_key(companion->pid, SIGSTOP);
 			continue;
 		}
-		*received = (struct job_signal){ sig, typed, !is_obeyed(sig) };
+		*received =
+		    (struct job_signal){ sig, typed, !is_signal_obeyed(sig) };
 		if (typed && !received->is_ignored && companion != NULL &&
 		    companion->foreground)
 			child_pass_key(companion->pid, sig);

@@ -39,7 +39,8 @@
 struct job_signal {
 	int number;
 	bool from_terminal;	/* Our whole process group has received it. */
-	bool is_ignored;	/* We must not end; see report_ignored. */
+	/* Our program ignores this signal; see report_ignored. */
+	bool is_ignored;
 };
 
 struct job_signal_options {
@@ -60,7 +61,7 @@ struct job_signal_options {
  */
 int	job_signals_open(const struct job_signal_options *options);
 
-/* Close that descriptor, and unblock the signals. */
+/* Close the descriptor of job_signals_open(), and unblock the signals. */
 void	job_signals_close(void);
 
 /*
@@ -93,7 +94,8 @@ struct job_plan {
 	 */
 	int mark_fd;
 	int64_t grace_ns;	/* The time between job_stop() and SIGKILL. */
-	bool suspend_with_us;	/* ^Z suspends it even in the background. */
+	/* ^Z suspends the job even if it is in the background. */
+	bool suspend_with_us;
 	/* If anything but ^Z suspends the job, our program keeps running. */
 	bool suspends_alone;
 };
@@ -121,7 +123,7 @@ void	job_close(struct job *job);
  */
 enum job_state job_step(struct job *job);
 
-/* The time by which job_step() must be called again, or MONO_NEVER. */
+/* Return the time by which job_step() must be called again, or MONO_NEVER. */
 struct mono job_deadline(const struct job *job);
 
 /*
@@ -138,10 +140,10 @@ void	job_forward(struct job *job, const struct job_signal *received);
 /* Ask the kernel whether the command itself has exited by now. */
 bool	job_has_exited(const struct job *job);
 
-/* The status of the command once the job has ended, in the form of wait(2). */
+/* Return the command's status of wait(2), once the job has ended. */
 int	job_wait_status(const struct job *job);
 
-/* The process of the command, or 0 once it has been reaped. */
+/* Return the pid of the command, or 0 once it has been reaped. */
 pid_t	job_pid(const struct job *job);
 
 bool	job_in_foreground(const struct job *job);
