@@ -13,7 +13,7 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/qcli/diagnostics.h"
-#include "lib/qcli/due.h"
+#include "lib/qcli/due_parse.h"
 
 struct start {
 	enum queue_from from;

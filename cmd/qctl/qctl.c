@@ -13,7 +13,7 @@
 #include "lib/base/num.h"
 #include "lib/cli/opt.h"
 #include "lib/cli/std_streams.h"
-#include "lib/qcli/due.h"
+#include "lib/qcli/due_parse.h"
 
 #define SYNOPSES_MAX	2
 #define VERB_NAME_MAX	32

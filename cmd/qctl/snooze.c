@@ -12,7 +12,7 @@
 
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/qcli/due.h"
+#include "lib/qcli/due_parse.h"
 #include "lib/qpipe/snooze.h"
 
 /* A NATS server adds the delay to its own clock, which must not overflow. */

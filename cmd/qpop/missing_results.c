@@ -21,7 +21,7 @@
 #include "cmd/qpop/sink/sink.h"
 #include "lib/base/exits.h"
 #include "lib/cli/quote.h"
-#include "lib/qpipe/presence.h"
+#include "lib/qpipe/qpush_presence.h"
 #include "lib/queue/admin.h"
 
 #define NEW_FILE_S	60

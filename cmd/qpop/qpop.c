@@ -18,7 +18,7 @@
 #include "lib/base/num.h"
 #include "lib/cli/opt.h"
 #include "lib/cli/std_streams.h"
-#include "lib/qpipe/presence.h"
+#include "lib/qpipe/qpush_presence.h"
 #include "lib/queue/admin.h"
 
 #define TRIES_MAX	UINT32_MAX

@@ -21,7 +21,7 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/chain/confirm.h"
-#include "lib/chain/rescue.h"
+#include "lib/chain/rescue_input.h"
 #include "lib/os/thread.h"
 
 #define PIPE_BYTES	(1 << 20)

@@ -1,6 +1,6 @@
 /*
  * notify_parent: if qpush runs in a job of qpop, notify that qpop before ids
- * are stored.  lib/qpipe/parent.h explains why.
+ * are stored.  lib/qpipe/parent_qpop.h explains why.
  */
 
 #include <err.h>
@@ -11,7 +11,7 @@
 #include "qpush.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/qpipe/parent.h"
+#include "lib/qpipe/parent_qpop.h"
 
 #define POLL_MS		100
 /* A socket that is still busy after this many tries is not that of a qpop. */

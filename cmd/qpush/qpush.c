@@ -16,8 +16,8 @@
 #include "lib/cli/opt.h"
 #include "lib/cli/progress.h"
 #include "lib/cli/std_streams.h"
-#include "lib/qcli/due.h"
-#include "lib/qpipe/presence.h"
+#include "lib/qcli/due_parse.h"
+#include "lib/qpipe/qpush_presence.h"
 
 #define DELIM_MAX	64U	/* The longest delimiter of -K, in bytes. */
 

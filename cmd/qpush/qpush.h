@@ -2,9 +2,9 @@
  * qpush: the types and functions that the files of qpush(1) share.
  *
  * qpush.c reads the options and pushes operands.  Records of standard input are
- * read by a thread, input.c, made into messages by record.c, and
+ * read by a thread, input.c, made into messages by message_maker.c, and
  * stored batch by batch by store.c, which waits for room; with -A
- * atomic.c stores them all at once.  nameless.c provides the queue of
+ * atomic.c stores them all at once.  nameless_queue.c provides the queue of
  * "qpush | qpop".  Keys and ids come from field.c (by number), table/ (by
  * column) and json_field.c (from JSON).
  */
@@ -121,7 +121,7 @@ void	qpush_wake_reader(void);
 /* Die of SIGPIPE; or return an exit status, if qpush began with it ignored. */
 int	qpush_end_by_sigpipe(void);
 
-/* --- record.c: from a record to a message ---------------------------- */
+/* --- message_maker.c: from a record to a message ------------------------- */
 
 /* The indexes of the columns of -F and -I in table.names and table.cells. */
 enum { COLUMN_OF_KEY, COLUMN_OF_ID };
@@ -339,7 +339,7 @@ int	store_commit(struct store *store, const struct queue_pushed *pushed,
 int	notify_parent_of_ids(const struct options *options,
 	    struct mono deadline, struct failure *failure);
 
-/* --- nameless.c: "qpush | qpop" -------------------------------------- */
+/* --- nameless_queue.c: "qpush | qpop" ------------------------------------ */
 
 /* Wait for a qpop to join, or end the program with the usage. */
 void	nameless_await_qpop(const struct opt_set *set);
@@ -390,7 +390,7 @@ void	usage_check_discards(const struct store *store,
 /* Store all of the input, or none of it. */
 int	atomic_push_input(struct store *store, int fd, struct failure *failure);
 
-/* --- meter.c: the text of the progress line -------------------------- */
+/* --- progress_meter.c: the text of the progress line --------------------- */
 
 void	meter_start(int input_fd);
 void	meter_show(uint64_t stored, uint64_t bytes_read);

@@ -22,7 +22,7 @@
 #include "lib/cli/quote.h"
 #include "lib/qcli/diagnostics.h"
 #include "lib/qpipe/fingerprint.h"
-#include "lib/qpipe/presence.h"
+#include "lib/qpipe/qpush_presence.h"
 #include "lib/queue/admin.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */

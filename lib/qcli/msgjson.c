@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "due.h"
+#include "due_parse.h"
 #include "lib/base/num.h"
 
 /* The members beside the payload usually fit into this many bytes. */

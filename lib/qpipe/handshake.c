@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "peer_process.h"
-#include "presence.h"
+#include "qpush_presence.h"
 #include "lib/base/clock.h"
 #include "lib/base/num.h"
 #include "lib/chain/pipe_socket.h"

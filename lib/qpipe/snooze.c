@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "parent.h"
+#include "parent_qpop.h"
 #include "lib/base/crc.h"
 
 _Static_assert(sizeof(struct snooze_request) == 24, "the packet is fixed");

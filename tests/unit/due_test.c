@@ -1,6 +1,6 @@
 /* due_test: times as users write them, in a zone with summer time. */
 
-#include "lib/qcli/due.h"
+#include "lib/qcli/due_parse.h"
 
 #include <errno.h>
 #include <inttypes.h>

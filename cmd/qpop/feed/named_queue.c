@@ -1,8 +1,8 @@
 /*
  * named_queue: qpop's side of "qpush jobs | qpop jobs".
  *
- * A running qpush shows itself on the pipe; see lib/qpipe/presence.h.  But a
- * shell starts both programs at once, so qpop may check too early.  It
+ * A running qpush shows itself on the pipe; see lib/qpipe/qpush_presence.h.
+ * But a shell starts both programs at once, so qpop may check too early.  It
  * therefore checks again for as long as a writer of the pipe is still starting.
  */
 
@@ -14,7 +14,7 @@
 #include "feed.h"
 #include "lib/base/num.h"
 #include "lib/qpipe/peer_process.h"
-#include "lib/qpipe/presence.h"
+#include "lib/qpipe/qpush_presence.h"
 #include "lib/queue/admin.h"
 
 #define PAUSE_MS	2

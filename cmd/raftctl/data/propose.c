@@ -26,7 +26,7 @@
 #include "lib/base/exits.h"
 #include "lib/chain/confirm.h"
 #include "lib/chain/confirmed_offset.h"
-#include "lib/chain/rescue.h"
+#include "lib/chain/rescue_input.h"
 #include "lib/raft/limits.h"
 
 #define BATCH_CNT	500

@@ -9,7 +9,7 @@
 
 #include <sys/param.h>
 
-#include "lib/qpipe/presence.h"
+#include "lib/qpipe/qpush_presence.h"
 
 #define WAIT_NS		(500 * NUM_NS_PER_MS)
 

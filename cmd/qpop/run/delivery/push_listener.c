@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 #include "cmd/qpop/io/events.h"
-#include "lib/qpipe/parent.h"
+#include "lib/qpipe/parent_qpop.h"
 
 static char name[ENDPOINT_NAME_MAX];
 static int listener = -1;

@@ -1,6 +1,6 @@
 /*
  * push_listener: the qpushes in our jobs that wait before they store ids; see
- * lib/qpipe/parent.h.
+ * lib/qpipe/parent_qpop.h.
  *
  * The first call marks our queues for the whole run, so later callers are
  * refused, and do not wait.  The state is static, and needs events.h to be

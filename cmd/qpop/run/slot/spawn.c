@@ -27,7 +27,7 @@
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 #include "lib/qcli/diagnostics.h"
-#include "lib/qpipe/parent.h"
+#include "lib/qpipe/parent_qpop.h"
 
 #define ANSWER_FILENO	3
 #define WRITE_BYTES	60000U	/* Such a buffer stays in the cache. */

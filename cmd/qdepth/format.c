@@ -1,4 +1,4 @@
-/* show: format the statistics of queues as numbers, a table or JSON. */
+/* format: format the statistics of queues as numbers, a table or JSON. */
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,7 @@
-/* id: make and recognize the id of a message that was pushed without one. */
+/*
+ * default_id: make and recognize the id of a message that was pushed without
+ * one.
+ */
 
 #include "queue.h"
 

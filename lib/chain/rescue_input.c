@@ -1,6 +1,6 @@
-/* rescue: save confirmed but unstored input to a temporary file. */
+/* rescue_input: save confirmed but unstored input to a temporary file. */
 
-#include "rescue.h"
+#include "rescue_input.h"
 
 #include <err.h>
 #include <fcntl.h>

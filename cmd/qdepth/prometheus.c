@@ -1,4 +1,4 @@
-/* metrics: print the figures in the text format of Prometheus. */
+/* prometheus: print the figures in the text format of Prometheus. */
 
 #include <math.h>
 #include <string.h>

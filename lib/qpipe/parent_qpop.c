@@ -1,6 +1,6 @@
-/* parent: connect a job's qpush to the qpop that started the job. */
+/* parent_qpop: connect a job's qpush to the qpop that started the job. */
 
-#include "parent.h"
+#include "parent_qpop.h"
 
 #include <errno.h>
 #include <inttypes.h>

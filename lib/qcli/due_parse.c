@@ -1,6 +1,6 @@
-/* due: parse dates and times of day into nanoseconds since the epoch. */
+/* due_parse: parse dates and times of day into nanoseconds since the epoch. */
 
-#include "due.h"
+#include "due_parse.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -1,5 +1,6 @@
 /*
- * record: convert a record of the input into a message with key, id and delay.
+ * message_maker: convert a record of the input into a message with key, id and
+ * delay.
  */
 
 #include <ctype.h>

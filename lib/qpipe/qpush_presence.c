@@ -1,12 +1,13 @@
 /*
- * presence: publish the state of qpush through locks and mode bits of its pipe.
+ * qpush_presence: publish the state of qpush through locks and mode bits of its
+ * pipe.
  *
  * The offsets of the pipe are divided into regions: two fixed ones, and three
  * for each queue.  A qpush locks the byte of its process id in a region, so
  * that several of them can write to one pipe.
  */
 
-#include "presence.h"
+#include "qpush_presence.h"
 
 #include <sys/stat.h>
 #include <sys/vfs.h>

@@ -1,4 +1,4 @@
-/* live: draw the charts of qdepth -f on a terminal, once a second. */
+/* live_chart: draw the charts of qdepth -f on a terminal, once a second. */
 
 #include <sys/ioctl.h>
 #include <sys/param.h>

@@ -1,5 +1,6 @@
 /*
- * rescue: save input that was confirmed but not stored; see dsqueue-pipe(7).
+ * rescue_input: save input that was confirmed but not stored; see
+ * dsqueue-pipe(7).
  *
  * A reader confirms the beginning of a record, and the rows above a table's
  * header, because qpop may send nothing more until it does.  If these bytes
@@ -7,8 +8,8 @@
  *
  * Errors:  Success and failure are both reported on standard error.
  */
-#ifndef LIB_CHAIN_RESCUE_H
-#define LIB_CHAIN_RESCUE_H
+#ifndef LIB_CHAIN_RESCUE_INPUT_H
+#define LIB_CHAIN_RESCUE_INPUT_H
 
 #include "lib/base/buf.h"
 
@@ -18,4 +19,4 @@
  */
 void	rescue_confirmed_input(const char *program, const struct buf *titles);
 
-#endif /* LIB_CHAIN_RESCUE_H */
+#endif /* LIB_CHAIN_RESCUE_INPUT_H */

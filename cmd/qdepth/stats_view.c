@@ -1,4 +1,6 @@
-/* view: read the statistics of a queue, and compare them with -x and -A. */
+/*
+ * stats_view: read the statistics of a queue, and compare them with -x and -A.
+ */
 
 #include <err.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /*
- * nameless: create and finish the temporary queue of "qpush | qpop", where the
- * user names no queue.  lib/qpipe/handshake.h describes the protocol.
+ * nameless_queue: create and finish the temporary queue of "qpush | qpop",
+ * where the user names no queue.  lib/qpipe/handshake.h describes the protocol.
  */
 
 #include <err.h>

@@ -1,5 +1,5 @@
 /*
- * parent: how a job's qpush tells the qpop that started the job that it is
+ * parent_qpop: how a job's qpush tells the qpop that started the job that it is
  * about to store ids.
  *
  * Such a job may send its own message round a ring of queues, so its queue must
@@ -10,8 +10,8 @@
  * Source:  dsqueue-handshake(5).
  * Errors:  -1 with errno.
  */
-#ifndef LIB_QPIPE_PARENT_H
-#define LIB_QPIPE_PARENT_H
+#ifndef LIB_QPIPE_PARENT_QPOP_H
+#define LIB_QPIPE_PARENT_QPOP_H
 
 #include "lib/chain/pipe_socket.h"
 
@@ -29,4 +29,4 @@ int	parent_listen(char name[ENDPOINT_NAME_MAX]);
  */
 int	parent_call(void);
 
-#endif /* LIB_QPIPE_PARENT_H */
+#endif /* LIB_QPIPE_PARENT_QPOP_H */

@@ -1,4 +1,7 @@
-/* meter: show a progress line with the count, the rate and the time left. */
+/*
+ * progress_meter: show a progress line with the count, the rate and the time
+ * left.
+ */
 
 #include <sys/stat.h>
 

@@ -1,5 +1,5 @@
 /*
- * presence: how qpop sees what qpush does in "qpush jobs | qpop jobs".
+ * qpush_presence: how qpop sees what qpush does in "qpush jobs | qpop jobs".
  *
  * Source:  dsqueue-pipe(7); fcntl(2), whose record locks also work on a pipe.
  * Layout:  qpush locks a byte of its standard output, and qpop tests for locks
@@ -10,8 +10,8 @@
  *          The owner's execute bit is set with it, and never cleared.
  * Errors:  None.  Without a pipe or without locks, qpush is not seen.
  */
-#ifndef LIB_QPIPE_PRESENCE_H
-#define LIB_QPIPE_PRESENCE_H
+#ifndef LIB_QPIPE_QPUSH_PRESENCE_H
+#define LIB_QPIPE_QPUSH_PRESENCE_H
 
 #include <stdbool.h>
 
@@ -47,4 +47,4 @@ enum presence	presence_look(const struct queue *queue);
 /* Wait until standard input has no writer left.  Return false on timeout. */
 bool	presence_await_hangup(int wait_ms);
 
-#endif /* LIB_QPIPE_PRESENCE_H */
+#endif /* LIB_QPIPE_QPUSH_PRESENCE_H */
