@@ -1,4 +1,7 @@
-/* error: convert the errors of a queue to texts and exit statuses. */
+/*
+ * error: convert the errors of a queue to texts and exit statuses, and keep the
+ * callback for warnings that arise while no queue is open.
+ */
 
 #include <errno.h>
 #include <stdarg.h>
@@ -35,6 +38,7 @@ static const struct meaning {
 
 static _Thread_local char detail[QUEUE_WHY_MAX];
 static _Thread_local int detail_errnum;
+static queue_slow admin_warner;
 
 int
 queue_fail(int errnum, const char *format, ...)
@@ -80,4 +84,16 @@ queue_status(int errnum)
 	const struct meaning *meaning = find_meaning(errnum);
 
 	return meaning == NULL ? exit_status(errnum) : meaning->status;
+}
+
+void
+queue_set_admin_warner(queue_slow warn)
+{
+	admin_warner = warn;
+}
+
+queue_slow
+queue_admin_warner(void)
+{
+	return admin_warner;
 }
