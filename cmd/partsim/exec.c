@@ -40,7 +40,7 @@ forward_signals_until_exit(pid_t pid, const sigset_t *signals)
 			suspending = sig == SIGTSTP;
 		if (sig != SIGCHLD) {
 			if (child_has_signal(sig, info.si_code))
-				child_pass_key(pid, sig);
+				child_forward_signal(pid, sig);
 			else
 				(void)kill(pid, sig);
 		} else if (waitpid(pid, &status, WNOHANG | WUNTRACED) == pid) {

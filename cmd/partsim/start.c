@@ -172,7 +172,7 @@ kill_descendants(struct supervisor *supervisor)
 	struct pollfd exits = { .fd = supervisor->exits, .events = POLLIN };
 	struct child_tree tree = { .adopted = true };
 
-	for (int i = 0; i < DYING_POLLS && !child_none(); i++) {
+	for (int i = 0; i < DYING_POLLS && !child_all_reaped(); i++) {
 		(void)child_tree_signal(&tree, SIGKILL);
 		(void)poll(&exits, 1, DYING_POLL_MS);
 		reap_exited(supervisor);
@@ -268,7 +268,7 @@ become_supervisor(const struct options *options, const char *node, char *argv[],
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
-	if (oneline_spell(argv, message.text, sizeof(message.text)) == -1)
+	if (command_escape(argv, message.text, sizeof(message.text)) == -1)
 		exit_with_error(EX_OSERR, node, strerror(errno));
 	ask_net(supervisor.net, node, &message);
 	run_command(&supervisor, &message);

@@ -431,7 +431,7 @@ partsim_up(const struct options *options)
 
 	bring_net_up(options);
 	if (caught == 0 && net_state(net) != NET_FAILED)
-		ready_say(options->quiet, options->ready_fd);
+		ready_announce(options->quiet, options->ready_fd);
 	while (caught == 0 && net_state(net) != NET_QUIT &&
 	    net_state(net) != NET_FAILED)
 		step_net(MONO_NEVER);

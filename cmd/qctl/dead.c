@@ -106,7 +106,8 @@ list_dead_letter(struct dead_walk *walk)
 		return;
 	}
 	printf("%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t", dead->m.seq,
-	    msgjson_time(dead->died_ns, time), dead->tries, dead->reason);
+	    msgjson_format_time(dead->died_ns, time), dead->tries,
+	    dead->reason);
 	print_exit_status(stdout, dead->status);
 	putchar('\t');
 	if (dead->m.key == NULL)
@@ -136,7 +137,7 @@ print_dead_letter(struct dead_walk *walk)
 		flush_output();
 		fprintf(stderr, "%s: seq %" PRIu64 ", died %s of %s, status ",
 		    getprogname(), dead->m.seq,
-		    msgjson_time(dead->died_ns, time), dead->reason);
+		    msgjson_format_time(dead->died_ns, time), dead->reason);
 		print_exit_status(stderr, dead->status);
 		fprintf(stderr, ", tries %" PRIu64 "\n", dead->tries);
 		fwrite(dead->output, 1, dead->output_len, stderr);
@@ -163,7 +164,7 @@ requeue_or_remove_collected(struct dead_walk *walk, enum action action)
 
 	if (errnums == NULL)
 		err(EX_OSERR, NULL);
-	if (cnt > 0 && queue_dead_many(walk->q, walk->group,
+	if (cnt > 0 && queue_resolve_dead(walk->q, walk->group,
 	    action == ACTION_REQUEUE, seqs, errnums, cnt) == -1)
 		exit_with_queue_error(walk->path, NULL);
 	/* A dead letter that has vanished meanwhile is silently skipped. */

@@ -33,7 +33,7 @@ parse_time(const char *text, uint64_t *wall_ns)
 		rc = num_duration(text + 1, &ns);
 		ns = now - ns;
 	} else {
-		rc = due_date(text, &ns);
+		rc = due_parse_date(text, &ns);
 	}
 	*wall_ns = rc == -1 || ns < 0 ? 0 : (uint64_t)ns;
 	return rc == 0;
@@ -156,7 +156,7 @@ qctl_group_ls(const struct options *options, int argc, char *argv[])
 		if (options->json) {
 			print_group_as_json(&stats.groups[i]);
 			if (stats.groups[i].partly)
-				queue_warn_partly(argv[0]);
+				queue_warn_inexact(argv[0]);
 		} else {
 			printf("%s\t%" PRIu64 "\t%" PRIu64 "\n",
 			    stats.groups[i].name, stats.groups[i].depth,

@@ -189,7 +189,7 @@ qctl_create(const struct options *options, int argc, char *argv[])
 	argv[kept] = NULL;
 	if (kept > 1)
 		how.attributes = (const char *const *)argv + 1;
-	queue_set_admin_warner(queue_warn_slow);
+	queue_set_admin_warn_fn(queue_warn_slow);
 	if (queue_create(argv[0], &how) == -1)
 		exit_with_queue_error(argv[0], NULL);
 	return EX_OK;
@@ -200,7 +200,7 @@ qctl_rm(const struct options *options, int argc, char *argv[])
 {
 	(void)options;
 	(void)argc;
-	queue_set_admin_warner(queue_warn_slow);
+	queue_set_admin_warn_fn(queue_warn_slow);
 	if (queue_remove(argv[0]) == -1)
 		exit_with_queue_error(argv[0], NULL);
 	return EX_OK;

@@ -110,7 +110,7 @@ int
 qctl_repair(const struct options *options, int argc, char *argv[])
 {
 	struct options copy = *options;
-	struct queue *q = open_queue(argv[0], QUEUE_MEND);
+	struct queue *q = open_queue(argv[0], QUEUE_REPAIR);
 
 	(void)argc;
 	if (queue_salvage(q, print_finding, &copy) == -1 ||

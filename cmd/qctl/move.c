@@ -163,14 +163,16 @@ find_obstacle(const struct move *move, const struct queue_message *message,
 static int
 finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 {
-	static struct queue_fate fates[MOVE_BATCH_MAX];
+	static struct queue_disposition dispositions[MOVE_BATCH_MAX];
 	static int errnums[MOVE_BATCH_MAX];
 
 	if (move->claim != NULL) {
 		for (size_t i = 0; i < cnt; i++)
-			fates[i] = (struct queue_fate){ .seq = seqs[i],
+			dispositions[i] =
+			    (struct queue_disposition){ .seq = seqs[i],
 			    .kind = QUEUE_ACK };
-		return queue_settle_each(move->from.q, move->claim, fates, cnt);
+		return queue_settle_each(move->from.q, move->claim,
+		    dispositions, cnt);
 	}
 	if (queue_cancel(move->from.q, move->group, seqs, errnums, cnt) == -1)
 		return -1;
@@ -239,13 +241,13 @@ send_when_room(struct move *move)
 		    move_batch_send(&move->batch) == 0)
 			break;
 		if (errno == EAGAIN) {
-			queue_waiting(move->to.q, true);
+			queue_set_waiting(move->to.q, true);
 			wait_for_room(move, since, deadline);
 		} else {
 			fail_move(move, &move->to);
 		}
 	}
-	queue_waiting(move->to.q, false);
+	queue_set_waiting(move->to.q, false);
 }
 
 static void

@@ -26,16 +26,16 @@ allocate_errnums(int cnt)
  */
 static int
 apply_receipts(const struct options *options, int argc, char *argv[],
-    struct queue_fate *fate)
+    struct queue_disposition *disposition)
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
 	int cnt = argc - 1, *errnums = allocate_errnums(cnt), status = EX_OK;
 	char **receipts = argv + 1;
 
-	if (fate != NULL && options->delay_ns >= 0)
-		fate->due_ns = queue_due(q, options->delay_ns);
-	if (queue_receipts(q, receipts, errnums, (size_t)cnt, fate,
-	    options->lease_ns) == -1) {
+	if (disposition != NULL && options->delay_ns >= 0)
+		disposition->due_ns = queue_due(q, options->delay_ns);
+	if (queue_settle_receipts(q, receipts, errnums, (size_t)cnt,
+	    disposition, options->lease_ns) == -1) {
 		free(errnums);
 		exit_with_queue_error(argv[0], NULL);
 	}
@@ -62,9 +62,9 @@ apply_receipts(const struct options *options, int argc, char *argv[],
 int
 qctl_ack(const struct options *options, int argc, char *argv[])
 {
-	struct queue_fate fate = { .kind = QUEUE_ACK };
+	struct queue_disposition disposition = { .kind = QUEUE_ACK };
 
-	return apply_receipts(options, argc, argv, &fate);
+	return apply_receipts(options, argc, argv, &disposition);
 }
 
 /* Take messages away from the consumers that hold them. */
@@ -100,7 +100,7 @@ nack_by_number(const struct options *options, int argc, char *argv[])
 int
 qctl_nack(const struct options *options, int argc, char *argv[])
 {
-	struct queue_fate fate = { .kind = QUEUE_BACK };
+	struct queue_disposition disposition = { .kind = QUEUE_BACK };
 	bool is_number = argv[1][strspn(argv[1], "0123456789")] == '\0';
 	bool has_delay = options->due_ns != 0 || options->delay_ns >= 0;
 
@@ -116,13 +116,13 @@ qctl_nack(const struct options *options, int argc, char *argv[])
 	if (options->dead && has_delay)
 		errx(EX_USAGE, "use either --dead or -D");
 	if (options->dead) {
-		fate.kind = QUEUE_DIE;
-		fate.reason = "nacked";
+		disposition.kind = QUEUE_DIE;
+		disposition.reason = "nacked";
 	} else if (has_delay) {
-		fate.kind = QUEUE_RETRY;
-		fate.due_ns = options->due_ns;
+		disposition.kind = QUEUE_RETRY;
+		disposition.due_ns = options->due_ns;
 	}
-	return apply_receipts(options, argc, argv, &fate);
+	return apply_receipts(options, argc, argv, &disposition);
 }
 
 int

@@ -86,12 +86,12 @@ send_snooze_request(struct snooze_wait wait)
 {
 	const struct snooze_ticket ticket = require_ticket();
 	const struct snooze_request request = { ticket.job, wait };
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 	unsigned char answer;
 	int fd;
 
-	snooze_name_endpoint(name, ticket.endpoint);
-	fd = endpoint_connect(name);
+	snooze_name_socket(name, ticket.endpoint);
+	fd = pipe_socket_connect(name);
 	if (fd == -1 || send(fd, &request, sizeof(request), MSG_NOSIGNAL) == -1)
 		report_unreachable_qpop();
 	answer = await_answer(fd);

@@ -135,7 +135,7 @@ wait_for_message(const struct waiter *waiter,
 	do {
 		status = wait_for_number(waiter, group, seq);
 	} while (status == EX_OK &&
-	    exit_on_error(waiter, queue_renumbered(waiter->q, &seq)));
+	    exit_on_error(waiter, queue_find_new_seq(waiter->q, &seq)));
 	return status;
 }
 
@@ -180,8 +180,9 @@ qctl_wait(const struct options *options, int argc, char *argv[])
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	waiter.q = open_queue(waiter.path, QUEUE_READ);
 	/* Busy consumers must not make -W 0 fail for a finished message. */
-	queue_patience(waiter.q, seqs.cnt > 0 && mono_left_ns(waiter.deadline) <
-	    NUM_NS_PER_S ? mono_after(NUM_NS_PER_S) : waiter.deadline);
+	queue_set_deadline(waiter.q, seqs.cnt > 0 &&
+	    mono_left_ns(waiter.deadline) < NUM_NS_PER_S ?
+	    mono_after(NUM_NS_PER_S) : waiter.deadline);
 	if (options->group != NULL)
 		waiter.group = require_group(waiter.q, waiter.path,
 		    options->group);

@@ -29,8 +29,9 @@ find_omitted_message(struct damage *damage, uint64_t end, uint64_t *first)
 	for (size_t i = 0; i < damage->groups_cnt; i++) {
 		uint64_t seq = damage->next;
 
-		while ((rc = queue_expect(damage->q, damage->groups[i], &seq,
-		    *first, &state)) == 1 && (state & damage->states) == 0)
+		while ((rc = queue_next_unacked(damage->q, damage->groups[i],
+		    &seq, *first, &state)) == 1 &&
+		    (state & damage->states) == 0)
 			seq++;
 		if (rc == -1)
 			exit_with_queue_error(damage->path, NULL);

@@ -101,7 +101,7 @@ warn_if_inexact(struct view *view, const struct options *options)
 		view->warned_inexact = view_includes_group(view,
 		    &view->stats.groups[i]) && view->stats.groups[i].partly;
 	if (view->warned_inexact)
-		queue_warn_partly(view->path);
+		queue_warn_inexact(view->path);
 }
 
 /*
@@ -178,7 +178,7 @@ read_statistics(struct view *view, const struct options *options)
 int
 view_refresh(struct view *view, const struct options *options)
 {
-	queue_slow warn_slow = options->quiet ?
+	queue_warn_fn warn_slow = options->quiet ?
 	    queue_warn_once : queue_warn_slow;
 	int status = EX_OK;
 

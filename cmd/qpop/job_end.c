@@ -99,7 +99,7 @@ is_rejected(const struct job_end *end)
 	    has_own_status(end, QMAIL_NEVER);
 }
 
-static enum queue_fate_kind
+static enum queue_disposition_kind
 choose_disposition(const struct job_end *end, const struct job_facts *facts,
     const struct job_policy *policy)
 {

@@ -97,7 +97,7 @@ struct job_policy {
 };
 
 struct job_end {
-	enum queue_fate_kind disposition;
+	enum queue_disposition_kind disposition;
 	enum end_reason reason;
 	int status;		/* An exit status, or a negated signal. */
 	bool succeeded;		/* The work ended by itself with status 0. */

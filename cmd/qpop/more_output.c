@@ -16,7 +16,7 @@ more_output_predict(struct consumer *consumer,
 		return SINK_NO_MORE;
 	if (facts->is_taking)
 		return SINK_MORE_LATER;
-	if (queue_paced(consumer->queue) && take_should_wait(consumer))
+	if (queue_is_throttled(consumer->queue) && take_should_wait(consumer))
 		return SINK_MORE_LATER;
 	return SINK_NO_MORE;
 }

@@ -17,7 +17,7 @@ pending_name_queue(struct pending *pending, struct queue *queue,
 	pending->queue = queue;
 	pending->has_announced = chain_feeds_queue();
 	if (pending->has_announced)
-		queue_announce_relay(queue);
+		queue_announce_chained(queue);
 	chain_link_init(&pending->link, queue, path);
 }
 
@@ -30,9 +30,9 @@ announce_late_qpush(struct pending *pending)
 
 	pending->has_announced = true;
 	if (queue_is_directory(path)) {
-		queue_announce_relay(pending->queue);
+		queue_announce_chained(pending->queue);
 	} else if (queue_open(&other, path, QUEUE_USE, NULL, NULL) == 0) {
-		queue_announce_relay(other);
+		queue_announce_chained(other);
 		queue_close(other);
 	}
 }

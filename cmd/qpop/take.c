@@ -28,7 +28,7 @@ limit_lock_wait(struct queue *queue, const struct options *options,
 	struct mono least = mono_after(LOCK_WAIT_NS);
 
 	if (options->wait_ns >= 0)
-		queue_patience(queue,
+		queue_set_deadline(queue,
 		    deadline.ns < least.ns ? least : deadline);
 }
 
@@ -98,7 +98,7 @@ take_open(struct consumer *consumer, struct options *options)
 		fail_opening(options);
 	if (options->follow)
 		queue_warn_if_lossy(queue);
-	queue_patience(queue, MONO_NEVER);
+	queue_set_deadline(queue, MONO_NEVER);
 	*consumer = (struct consumer){ .queue = queue, .options = options };
 	named_add_queue(queue, &consumer->again_ns);
 	take_restart_timeout(consumer);
@@ -128,8 +128,8 @@ bool
 take_is_unfinished(const struct consumer *consumer, uint64_t seq)
 {
 	enum queue_state state;
-	int got = queue_expect(consumer->queue, consumer->options->group, &seq,
-	    seq + 1, &state);
+	int got = queue_next_unacked(consumer->queue, consumer->options->group,
+	    &seq, seq + 1, &state);
 
 	return got == 1 || (got == -1 && errno != ESRCH);
 }
@@ -137,7 +137,7 @@ take_is_unfinished(const struct consumer *consumer, uint64_t seq)
 void
 take_report_skipped(const struct consumer *consumer)
 {
-	uint64_t first, cnt = queue_skipped(consumer->queue, &first);
+	uint64_t first, cnt = queue_count_skipped(consumer->queue, &first);
 
 	if (cnt == 0)
 		return;
@@ -177,7 +177,7 @@ take_after_settling(struct consumer *consumer,
 	if (rc == 1)
 		consumer->armed = false;
 	if (options->wait_ns >= 0)
-		queue_patience(consumer->queue, MONO_NEVER);
+		queue_set_deadline(consumer->queue, MONO_NEVER);
 	take_report_skipped(consumer);
 	return rc == 1;
 }
@@ -216,7 +216,7 @@ expects_message(struct consumer *consumer)
 	if (waits_for_first(consumer))
 		return !mono_passed(consumer->deadline);
 	if ((consumer->options->all || consumer->options->keep_order) &&
-	    queue_paced(consumer->queue))
+	    queue_is_throttled(consumer->queue))
 		return true;
 	/* With --first, the operand's consumer asks for all queues. */
 	if (consumer->options->urgent)

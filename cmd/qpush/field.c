@@ -23,7 +23,7 @@ strip_bom_and_cr(const struct maker *maker, const unsigned char **start,
     const unsigned char **end)
 {
 	if (maker->records == 0)
-		*start += cell_measure_mark(*start, (size_t)(*end - *start));
+		*start += cell_measure_bom(*start, (size_t)(*end - *start));
 	if (maker->lines && *end > *start && (*end)[-1] == '\r')
 		(*end)--;
 }

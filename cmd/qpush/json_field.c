@@ -54,7 +54,7 @@ json_field_extract(struct maker *maker, const char *text, size_t len,
 {
 	const struct field *key = &maker->options->key_field,
 	    *id = &maker->options->id_field;
-	size_t bom_len = cell_measure_mark(text, len), count = 0;
+	size_t bom_len = cell_measure_bom(text, len), count = 0;
 	struct json_value values[2];
 	const char *names[2] = { NULL, NULL }, *why;
 

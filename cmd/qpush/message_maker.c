@@ -110,7 +110,7 @@ parse_json_message(struct maker *maker, struct queue_message *msg,
 {
 	const char *why;
 
-	if (msgjson_get(&maker->json, data, len, msg, &why) == -1) {
+	if (msgjson_parse(&maker->json, data, len, msg, &why) == -1) {
 		if (errno == EILSEQ)
 			return fail_record(failure, maker,
 			    "not a message in JSON: %s", why);
@@ -244,7 +244,7 @@ is_blank_line(const unsigned char *line, size_t len)
 {
 	while (len > 0 && isspace(line[len - 1]))
 		len--;
-	return len == cell_measure_mark(line, len);
+	return len == cell_measure_bom(line, len);
 }
 
 /*

@@ -18,7 +18,7 @@
 
 static int qpop_fd = -1;
 static struct resume_words resume;
-static struct meeting_news created;
+static struct handshake_packet created;
 /* This is set once dead letters fill the queue. */
 static struct failure dead_letter_failure;
 static bool has_read_all;
@@ -26,7 +26,7 @@ static bool has_read_all;
 void
 nameless_await_qpop(const struct opt_set *set)
 {
-	qpop_fd = meeting_await_qpop(&resume);
+	qpop_fd = handshake_await_qpop(&resume);
 	if (qpop_fd != -1)
 		return;
 	/*
@@ -38,13 +38,13 @@ nameless_await_qpop(const struct opt_set *set)
 		    "pipeline has exited; no input was read");
 	if (errno == EPROTOTYPE)
 		opt_usage_because(set, "no queue is named; standard output "
-		    MEETING_SOCKET);
+		    HANDSHAKE_SOCKET_HINT);
 	if (errno == ESPIPE)
 		opt_usage_because(set, "no queue is named, and standard output "
 		    "is not a pipe to qpop");
 	if (errno == ESRCH || errno == EADDRINUSE)
 		opt_usage_because(set, "no queue is named, and no qpop has "
-		    "joined" MEETING_FORMS);
+		    "joined" HANDSHAKE_USAGE_HINT);
 	if (errno == EACCES)
 		errx(EX_NOPERM, "qpop runs as another user; name a queue that "
 		    "both users may use");
@@ -65,7 +65,7 @@ nameless_create_queue(struct options *options, struct failure *failure)
 	 * EPIPE means that qpop has ended; source_fill() notices that before it
 	 * reads any input.
 	 */
-	if (meeting_send(qpop_fd, &created, sizeof(created)) == -1 &&
+	if (handshake_send(qpop_fd, &created, sizeof(created)) == -1 &&
 	    errno != EPIPE)
 		return fail_errno(failure, "cannot reach qpop", errno);
 	return 0;
@@ -151,14 +151,14 @@ nameless_make_room(struct store *store)
 bool
 nameless_finish(struct failure *failure)
 {
-	struct meeting_news end = { 0 };
+	struct handshake_packet end = { 0 };
 
 	if (failure->status == 0)
 		*failure = dead_letter_failure;
 	end.status = (unsigned char)failure->status;
 	if (qpush_caught_signal() != 0)
 		end.status = EX_IOERR;
-	if (meeting_send(qpop_fd, &end, sizeof(end)) == 0)
+	if (handshake_send(qpop_fd, &end, sizeof(end)) == 0)
 		return false;
 	if (created.path[0] != '\0')
 		tempqueue_finish(created.path, &resume,

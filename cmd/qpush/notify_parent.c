@@ -22,7 +22,7 @@ static int
 connect_to_parent(void)
 {
 	for (int tries = 0; tries < CONNECT_TRIES_MAX; tries++) {
-		int fd = parent_call();
+		int fd = parent_connect();
 
 		if (fd != -1 || errno != EAGAIN)
 			return fd;

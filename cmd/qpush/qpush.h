@@ -87,7 +87,7 @@ reads_lines(const struct options *options)
 /* The exit status and text of an error.  A status of 0 means no error. */
 struct failure {
 	int status;
-	char text[PATH_MAX + QUEUE_WHY_MAX];
+	char text[PATH_MAX + QUEUE_ERROR_MAX];
 };
 
 /* Record the exit status and the text in *failure, and return -1. */

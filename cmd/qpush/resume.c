@@ -48,7 +48,7 @@ static int
 fail_with_queue_error(const struct store *store, struct failure *failure)
 {
 	return fail(failure, queue_status(errno), "%s: %s",
-	    store->options->path, queue_why(errno));
+	    store->options->path, queue_strerror(errno));
 }
 
 /*
@@ -92,7 +92,7 @@ requeue_group(struct queue *queue, uint32_t group, uint64_t *total)
 		while (cnt < REQUEUE_STEP &&
 		    (got = queue_dead_next(queue, group, &seq, &dead)) == 1)
 			seqs[cnt++] = seq++;
-		if (got == -1 || queue_dead_many(queue, group, true, seqs,
+		if (got == -1 || queue_resolve_dead(queue, group, true, seqs,
 		    errnums, cnt) == -1)
 			return -1;
 		for (size_t i = 0; i < cnt; i++)

@@ -36,7 +36,7 @@ static int
 fail_with_queue_error(const struct store *store, int errnum,
     struct failure *failure)
 {
-	const char *path = store->options->path, *why = queue_why(errnum);
+	const char *path = store->options->path, *why = queue_strerror(errnum);
 	int status = queue_status(errnum);
 
 	if (store->beyond > 0 && status != EX_NOINPUT)
@@ -119,7 +119,7 @@ set_waiting(struct store *store, bool is_waiting)
 		return;
 	store->waiting = is_waiting;
 	store->compacted = false;
-	queue_waiting(store->queue, is_waiting);
+	queue_set_waiting(store->queue, is_waiting);
 	if (!is_waiting) {
 		publish_state(store, PRESENCE_PUSHING);
 		confirm_show_full(false);
@@ -262,7 +262,7 @@ store_push(struct store *store, struct queue_batch *batch, int flags,
 	if (queue_batch_has_ids(batch) &&
 	    notify_parent_of_ids(store->options, deadline, failure) == -1)
 		return -1;
-	queue_patience(store->queue, deadline);
+	queue_set_deadline(store->queue, deadline);
 	for (;;) {
 		/*
 		 * Arm before the push, so that store_wait_for_room() cannot

@@ -518,7 +518,7 @@ main(int argc, char *argv[])
 	if (n->options.times)
 		log_info("ready");
 	/* -q affects only the log, not this notice. */
-	ready_say(n->options.times, n->options.ready_fd);
+	ready_announce(n->options.times, n->options.ready_fd);
 	(void)uv_run(n->loop, UV_RUN_DEFAULT);
 
 	consensus_close(n->consensus);

@@ -60,8 +60,8 @@ static uint64_t copied_to;	/* The offset at which the last tail ended. */
 /* The lock guards the variables below it. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 /* This replaces the shared memory until a qpop connects. */
-static struct ledger private_offsets;
-static struct ledger *offsets = &private_offsets;
+static struct confirmed_offsets private_offsets;
+static struct confirmed_offsets *offsets = &private_offsets;
 static int offsets_fd = -1;
 static int *qpop_fds;
 static size_t qpops_cnt, qpops_cap;
@@ -95,17 +95,17 @@ wake_qpops(void)
 static int
 share_offsets(void)
 {
-	struct ledger *shared;
+	struct confirmed_offsets *shared;
 	int fd;
 
 	if (offsets_fd != -1)
 		return 0;
-	fd = ledger_create();
+	fd = confirmed_offsets_create();
 	if (fd == -1)
 		return -1;
-	shared = ledger_map(fd);
+	shared = confirmed_offsets_map(fd);
 	if (shared == NULL)
-		return endpoint_abandon(fd, errno);
+		return pipe_socket_abandon(fd, errno);
 	memcpy(shared, offsets, sizeof(*shared));
 	offsets = shared;
 	offsets_fd = fd;
@@ -143,7 +143,7 @@ accept_qpops(void *unused)
 	struct pollfd caller = { .fd = listener, .events = POLLIN };
 
 	while (poll(&caller, 1, -1) != -1 || errno == EINTR) {
-		int fd = endpoint_accept(listener);
+		int fd = pipe_socket_accept(listener);
 
 		if (fd != -1)
 			admit_qpop(fd);
@@ -176,12 +176,12 @@ has_input_hung_up(void)
 void
 confirm_start(void)
 {
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 
-	if (endpoint_name(name, LEDGER_PROTOCOL, STDIN_FILENO) == -1 ||
-	    has_input_hung_up())
+	if (pipe_socket_make_name(name, CONFIRMED_PROTOCOL,
+	    STDIN_FILENO) == -1 || has_input_hung_up())
 		return;
-	listener = endpoint_listen(name);
+	listener = pipe_socket_listen(name);
 	if (listener != -1 && !start_thread()) {
 		(void)close(listener);
 		listener = -1;

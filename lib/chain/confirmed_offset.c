@@ -13,29 +13,30 @@
 
 #include "pipe_socket.h"
 
-_Static_assert(sizeof(struct ledger) == 64, "released programs share this");
+_Static_assert(sizeof(struct confirmed_offsets) == 64,
+    "released programs share this");
 
 int
-ledger_create(void)
+confirmed_offsets_create(void)
 {
 	int fd = memfd_create("ledger", MFD_CLOEXEC);
 
-	if (fd != -1 && ftruncate(fd, sizeof(struct ledger)) == -1)
-		return endpoint_abandon(fd, errno);
+	if (fd != -1 && ftruncate(fd, sizeof(struct confirmed_offsets)) == -1)
+		return pipe_socket_abandon(fd, errno);
 	return fd;
 }
 
-struct ledger *
-ledger_map(int fd)
+struct confirmed_offsets *
+confirmed_offsets_map(int fd)
 {
-	void *memory = mmap(NULL, sizeof(struct ledger), PROT_READ | PROT_WRITE,
-	    MAP_SHARED, fd, 0);
+	void *memory = mmap(NULL, sizeof(struct confirmed_offsets),
+	    PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 
 	return memory == MAP_FAILED ? NULL : memory;
 }
 
 void
-ledger_show_proposer(void)
+confirmed_mark_proposer(void)
 {
 	struct flock first_byte = { .l_type = F_RDLCK, .l_len = 1 };
 	struct stat st;
@@ -45,7 +46,7 @@ ledger_show_proposer(void)
 }
 
 bool
-ledger_has_proposer(void)
+confirmed_has_proposer(void)
 {
 	struct flock first_byte = { .l_type = F_WRLCK, .l_len = 1 };
 

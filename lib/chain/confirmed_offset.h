@@ -19,9 +19,9 @@
 #include <stdint.h>
 
 /* If the layout changes, the version in this name must change too. */
-#define LEDGER_PROTOCOL	"dsqueue-chain-1"
+#define CONFIRMED_PROTOCOL	"dsqueue-chain-1"
 
-struct ledger {
+struct confirmed_offsets {
 	/* The reader of the pipe writes these members. */
 	/* The fingerprint of the reader's queue, or 0. */
 	_Atomic uint64_t queue;
@@ -43,15 +43,15 @@ struct ledger {
 };
 
 /* Create the zeroed shared memory, and return its descriptor. */
-int	ledger_create(void);
-struct ledger *ledger_map(int fd);
+int	confirmed_offsets_create(void);
+struct confirmed_offsets *confirmed_offsets_map(int fd);
 
 /*
  * raftctl propose locks a byte of its standard input before it listens, and
  * qpop tests its standard output.  So qpop can name even a reader that shares
  * no memory, because it fails at once or runs as another user.
  */
-void	ledger_show_proposer(void);
-bool	ledger_has_proposer(void);
+void	confirmed_mark_proposer(void);
+bool	confirmed_has_proposer(void);
 
 #endif /* LIB_CHAIN_CONFIRMED_OFFSET_H */

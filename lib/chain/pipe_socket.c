@@ -15,7 +15,7 @@
 #define SOCKET_FLAGS	(SOCK_CLOEXEC | SOCK_NONBLOCK)
 
 int
-endpoint_abandon(int fd, int errnum)
+pipe_socket_abandon(int fd, int errnum)
 {
 	(void)close(fd);
 	errno = errnum;
@@ -23,7 +23,8 @@ endpoint_abandon(int fd, int errnum)
 }
 
 int
-endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol, int pipe_fd)
+pipe_socket_make_name(char name[PIPE_SOCKET_NAME_MAX], const char *protocol,
+    int pipe_fd)
 {
 	struct stat st;
 
@@ -33,7 +34,7 @@ endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol, int pipe_fd)
 		errno = S_ISSOCK(st.st_mode) ? EPROTOTYPE : ESPIPE;
 		return -1;
 	}
-	(void)snprintf(name, ENDPOINT_NAME_MAX, "%s/%ju/%ju", protocol,
+	(void)snprintf(name, PIPE_SOCKET_NAME_MAX, "%s/%ju/%ju", protocol,
 	    (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
 	return 0;
 }
@@ -43,7 +44,7 @@ static int
 open_socket(const char *name, struct sockaddr_un *address)
 {
 	*address = (struct sockaddr_un){ .sun_family = AF_UNIX };
-	(void)strlcpy(address->sun_path + 1, name, ENDPOINT_NAME_MAX);
+	(void)strlcpy(address->sun_path + 1, name, PIPE_SOCKET_NAME_MAX);
 	return socket(AF_UNIX, SOCK_SEQPACKET | SOCKET_FLAGS, 0);
 }
 
@@ -59,12 +60,12 @@ require_same_user(int fd)
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == -1 ||
 	    peer.uid != geteuid())
-		return endpoint_abandon(fd, EACCES);
+		return pipe_socket_abandon(fd, EACCES);
 	return fd;
 }
 
 int
-endpoint_listen(const char *name)
+pipe_socket_listen(const char *name)
 {
 	struct sockaddr_un address;
 	int fd = open_socket(name, &address);
@@ -73,12 +74,12 @@ endpoint_listen(const char *name)
 		return -1;
 	if (bind(fd, (struct sockaddr *)&address, sizeof(address)) == -1 ||
 	    listen(fd, SOMAXCONN) == -1)
-		return endpoint_abandon(fd, errno);
+		return pipe_socket_abandon(fd, errno);
 	return fd;
 }
 
 int
-endpoint_accept(int listener)
+pipe_socket_accept(int listener)
 {
 	int fd = accept4(listener, NULL, NULL, SOCKET_FLAGS);
 
@@ -88,7 +89,7 @@ endpoint_accept(int listener)
 }
 
 int
-endpoint_connect(const char *name)
+pipe_socket_connect(const char *name)
 {
 	struct sockaddr_un address;
 	int fd = open_socket(name, &address);
@@ -96,6 +97,6 @@ endpoint_connect(const char *name)
 	if (fd == -1)
 		return -1;
 	if (connect(fd, (struct sockaddr *)&address, sizeof(address)) == -1)
-		return endpoint_abandon(fd, errno);
+		return pipe_socket_abandon(fd, errno);
 	return require_same_user(fd);
 }

@@ -11,22 +11,22 @@
 #ifndef LIB_CHAIN_PIPE_SOCKET_H
 #define LIB_CHAIN_PIPE_SOCKET_H
 
-#define ENDPOINT_NAME_MAX	107
+#define PIPE_SOCKET_NAME_MAX	107
 
 /* Format the socket's name for this pipe, as "PROTOCOL/DEVICE/INODE". */
-int	endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol,
-	    int pipe_fd);
+int	pipe_socket_make_name(char name[PIPE_SOCKET_NAME_MAX],
+	    const char *protocol, int pipe_fd);
 
 /* These return a socket.  EACCES means that the peer runs as another user. */
-int	endpoint_listen(const char *name);
-int	endpoint_accept(int listener);
+int	pipe_socket_listen(const char *name);
+int	pipe_socket_accept(int listener);
 /*
  * Return a connected socket.  Fail with ECONNREFUSED if nobody listens, and
  * with EAGAIN if the listener's backlog is full.
  */
-int	endpoint_connect(const char *name);
+int	pipe_socket_connect(const char *name);
 
 /* Close fd after a failure, and return -1 with this errno. */
-int	endpoint_abandon(int fd, int errnum);
+int	pipe_socket_abandon(int fd, int errnum);
 
 #endif /* LIB_CHAIN_PIPE_SOCKET_H */

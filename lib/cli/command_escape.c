@@ -37,17 +37,17 @@ put_word(struct buf *line, const char *word)
 static void
 copy_whole_words(const char *whole, char *line, size_t size)
 {
-	size_t len = size - sizeof(ONELINE_CUT_MARK);
+	size_t len = size - sizeof(COMMAND_CUT_MARK);
 
 	if (strlcpy(line, whole, size) < size)
 		return;
 	while (len > 0 && whole[len] != ' ')
 		len--;
-	(void)strlcpy(line + len, ONELINE_CUT_MARK, size - len);
+	(void)strlcpy(line + len, COMMAND_CUT_MARK, size - len);
 }
 
 int
-oneline_spell(char *const *argv, char *line, size_t size)
+command_escape(char *const *argv, char *line, size_t size)
 {
 	struct buf whole = { 0 };
 	int rc = 0;
@@ -76,7 +76,7 @@ skip_prefix(const char **text, const char *prefix)
 }
 
 bool
-oneline_restore(char *line)
+command_unescape(char *line)
 {
 	const char *from = line;
 	bool is_cut = false;
@@ -86,7 +86,7 @@ oneline_restore(char *line)
 			*line++ = '\n';
 		else if (skip_prefix(&from, QUOTED_TAB))
 			*line++ = '\t';
-		else if (strcmp(from, ONELINE_CUT_MARK) == 0)
+		else if (strcmp(from, COMMAND_CUT_MARK) == 0)
 			is_cut = true;
 		else
 			*line++ = *from++;

@@ -14,20 +14,20 @@
  * This marks a truncated command.  A complete command cannot end like this,
  * because its brackets would be quoted.
  */
-#define ONELINE_CUT_MARK	" [cut short]"
+#define COMMAND_CUT_MARK	" [cut short]"
 
 /*
  * Write the command as a shell would read it, without any control character.
- * If it does not fit, it ends at a blank, and ONELINE_CUT_MARK follows; size
+ * If it does not fit, it ends at a blank, and COMMAND_CUT_MARK follows; size
  * has room for that.  Returns 0, or -1 with ENOMEM.
  */
-int	oneline_spell(char *const *argv, char *line, size_t size);
+int	command_escape(char *const *argv, char *line, size_t size);
 
 /*
- * Restore the newlines and tabs in a command that oneline_spell() or
- * quote_shell() has written.  If ONELINE_CUT_MARK ends it, remove the mark and
+ * Restore the newlines and tabs in a command that command_escape() or
+ * quote_shell() has written.  If COMMAND_CUT_MARK ends it, remove the mark and
  * return true.
  */
-bool	oneline_restore(char *line);
+bool	command_unescape(char *line);
 
 #endif /* LIB_CLI_COMMAND_ESCAPE_H */

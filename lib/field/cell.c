@@ -6,7 +6,7 @@
 #include <string.h>
 
 size_t
-cell_measure_mark(const void *data, size_t len)
+cell_measure_bom(const void *data, size_t len)
 {
 	static const unsigned char mark[] = { 0xef, 0xbb, 0xbf };
 

@@ -23,7 +23,7 @@ struct cell {
 };
 
 /* Return the length of a UTF-8 byte order mark at the start of data, or 0. */
-size_t	cell_measure_mark(const void *data, size_t len);
+size_t	cell_measure_bom(const void *data, size_t len);
 
 /* Return the quote that closes the one at open, or NULL. */
 const unsigned char	*cell_find_closing(const unsigned char *open,

@@ -323,7 +323,7 @@ child_has_signal(int sig, int code)
 }
 
 void
-child_pass_key(pid_t pid, int sig)
+child_forward_signal(pid_t pid, int sig)
 {
 	int errnum = errno;
 
@@ -342,7 +342,7 @@ signal_command_group(pid_t pid, int sig)
 		(void)kill(-pid, sig);
 		return;
 	}
-	cnt = child_below(pid, &pids);
+	cnt = child_list_descendants(pid, &pids);
 	(void)kill(pid, sig);
 	for (ssize_t i = 0; i < cnt; i++)
 		if (getpgid(pids[i]) == group)

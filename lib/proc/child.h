@@ -94,7 +94,7 @@ bool	child_has_signal(int sig, int code);
  * made its own process group, as timeout(1) does.  A signal handler may call
  * this.
  */
-void	child_pass_key(pid_t pid, int sig);
+void	child_forward_signal(pid_t pid, int sig);
 
 /*
  * Signal the process group of a command that has not been reaped.  If the
@@ -132,20 +132,20 @@ void	child_stop_job(void);
 
 /*
  * Become the subreaper: from now on an orphaned descendant becomes our child,
- * so it cannot escape child_below().  The children that we already have are
- * never counted.
+ * so it cannot escape child_list_descendants().  The children that we already
+ * have are never counted.
  */
 int	child_adopt(void);
 
 /*
  * List the living descendants of root in *pids, which the caller frees.  Return
  * their number, or -1 if /proc cannot be read.  /proc may hide the processes of
- * other users, but child_none() notices them.
+ * other users, but child_all_reaped() notices them.
  */
-ssize_t	child_below(pid_t root, pid_t **pids);
+ssize_t	child_list_descendants(pid_t root, pid_t **pids);
 
 /* After child_adopt(), have all our descendants ended and been reaped? */
-bool	child_none(void);
+bool	child_all_reaped(void);
 
 /* --- ending a command with all that it started --------------------------- */
 

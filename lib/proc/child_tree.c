@@ -119,7 +119,7 @@ mark_descendants(struct process *all, size_t cnt, pid_t root)
 }
 
 ssize_t
-child_below(pid_t root, pid_t **pids)
+child_list_descendants(pid_t root, pid_t **pids)
 {
 	size_t cnt, found, n = 0;
 	struct process *all = list_processes(&cnt);
@@ -172,7 +172,7 @@ child_adopt(void)
  * to leave out the children that we had before child_adopt().
  */
 bool
-child_none(void)
+child_all_reaped(void)
 {
 	pid_t *pids;
 	ssize_t cnt;
@@ -181,7 +181,7 @@ child_none(void)
 		return true;
 	if (prior_children_cnt == 0)
 		return false;
-	cnt = child_below(getpid(), &pids);
+	cnt = child_list_descendants(getpid(), &pids);
 	free(pids);
 	return cnt == 0;
 }

@@ -374,7 +374,7 @@ suspend_program(const struct job *companion)
 	else
 		(void)kill(getpid(), SIGSTOP);
 	if (companion != NULL)
-		child_pass_key(companion->pid, SIGCONT);
+		child_forward_signal(companion->pid, SIGCONT);
 	if (options->after_suspend != NULL)
 		options->after_suspend(options->arg);
 	signals.suspend_asked = false;
@@ -523,14 +523,14 @@ job_signals_next(struct job_signal *received)
 			signals.suspend_asked = true;
 			signals.suspend_typed = typed;
 			if (companion != NULL)
-				child_pass_key(companion->pid, SIGSTOP);
+				child_forward_signal(companion->pid, SIGSTOP);
 			continue;
 		}
 		*received =
 		    (struct job_signal){ sig, typed, !is_signal_obeyed(sig) };
 		if (typed && !received->is_ignored && companion != NULL &&
 		    companion->foreground)
-			child_pass_key(companion->pid, sig);
+			child_forward_signal(companion->pid, sig);
 		return true;
 	}
 	companion = find_companion();

@@ -19,9 +19,9 @@ queue_warn(const char *path, const char *what)
 
 	/* If the queue does not exist, it does not matter which step failed. */
 	if (what == NULL || errnum == ENOENT)
-		warnx("%s: %s", path, queue_why(errnum));
+		warnx("%s: %s", path, queue_strerror(errnum));
 	else
-		warnx("%s: %s: %s", path, what, queue_why(errnum));
+		warnx("%s: %s: %s", path, what, queue_strerror(errnum));
 	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
 		warnx("to open it, type: qctl open %s", quote_path(path));
 	return queue_status(errnum);
@@ -46,7 +46,7 @@ queue_warn_once(const void *path, const char *what, pid_t pid)
 }
 
 void
-queue_warn_partly(const char *path)
+queue_warn_inexact(const char *path)
 {
 	warnx("%s: too many messages ahead of the consumers; some delayed ones "
 	    "are counted as ready", path);

@@ -23,7 +23,7 @@ void	queue_warn_slow(const void *path, const char *what, pid_t pid);
 void	queue_warn_once(const void *path, const char *what, pid_t pid);
 
 /* Warn that the statistics count some delayed messages as ready. */
-void	queue_warn_partly(const char *path);
+void	queue_warn_inexact(const char *path);
 
 /* Unless cnt is 0, mention these dead letters, and how to list them. */
 void	queue_warn_dead(const char *path, const char *group, uint64_t cnt);

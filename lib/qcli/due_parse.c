@@ -71,7 +71,7 @@ parse_time_of_day(const char *p, struct tm *tm, int64_t *fraction_ns)
 }
 
 int
-due_date(const char *text, int64_t *ns)
+due_parse_date(const char *text, int64_t *ns)
 {
 	struct tm tm = { 0 }, day, zone = { 0 };
 	int64_t fraction_ns;
@@ -102,7 +102,7 @@ due_parse(const char *text, int64_t now_ns, int64_t *due_ns)
 	const char *end;
 	struct tm tm;
 
-	if (due_date(text, due_ns) == 0)
+	if (due_parse_date(text, due_ns) == 0)
 		return *due_ns < 0 ? fail_invalid() : 0;
 	if (localtime_r(&now, &tm) == NULL ||
 	    (end = parse_time_of_day(text, &tm, &fraction_ns)) == NULL ||

@@ -17,6 +17,6 @@ int	due_parse(const char *text, int64_t now_ns, int64_t *due_ns);
 /*
  * Like due_parse(), for times that may be past: a bare time of day is refused.
  */
-int	due_date(const char *text, int64_t *ns);
+int	due_parse_date(const char *text, int64_t *ns);
 
 #endif /* LIB_QCLI_DUE_PARSE_H */

@@ -24,7 +24,7 @@ struct cached_time {
 };
 
 char *
-msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
+msgjson_format_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
 {
 	int64_t frac = ns % NUM_NS_PER_S;
 	time_t secs = (time_t)(ns / NUM_NS_PER_S);
@@ -51,7 +51,7 @@ msgjson_add_time(struct json_writer *writer, const char *name, int64_t ns)
 
 	if (last.text[0] == '\0' || last.ns != ns) {
 		last.ns = ns;
-		msgjson_time(ns, last.text);
+		msgjson_format_time(ns, last.text);
 	}
 	json_add_text(writer, name, last.text);
 }
@@ -157,7 +157,7 @@ read_time(struct msgjson *scratch, const struct json_value *member, int64_t *ns,
 		*ns = last.ns;
 		return 0;
 	}
-	if (due_date(text, ns) == -1)
+	if (due_parse_date(text, ns) == -1)
 		return refuse_message(why,
 		    "the members ts and due must be times in RFC 3339 format");
 	last.ns = *ns;
@@ -189,7 +189,7 @@ has_users_id(const struct queue_message *message,
 }
 
 int
-msgjson_get(struct msgjson *scratch, const void *text, size_t len,
+msgjson_parse(struct msgjson *scratch, const void *text, size_t len,
     struct queue_message *message, const char **why)
 {
 	struct json_value members[M_CNT];

@@ -36,7 +36,7 @@
 void	msgjson_start(struct json_writer *writer, const struct queue *q,
 	    const struct queue_message *message);
 
-/* Add a time of the wall clock, formatted as by msgjson_time(). */
+/* Add a time of the wall clock, formatted as by msgjson_format_time(). */
 void	msgjson_add_time(struct json_writer *writer, const char *name,
 	    int64_t ns);
 
@@ -51,7 +51,7 @@ int	msgjson_finish(struct json_writer *writer, const struct frame *how,
 /*
  * Format a time of the wall clock as RFC 3339 with nine decimals.  Return buf.
  */
-char	*msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX]);
+char	*msgjson_format_time(int64_t ns, char buf[MSGJSON_TIME_MAX]);
 
 /* --- reading --------------------------------------------------------- */
 
@@ -68,7 +68,7 @@ void	msgjson_release(struct msgjson *scratch);
  * next call.  Fail with ENOMEM, or with EILSEQ and a description of the mistake
  * in *why.
  */
-int	msgjson_get(struct msgjson *scratch, const void *text, size_t len,
+int	msgjson_parse(struct msgjson *scratch, const void *text, size_t len,
 	    struct queue_message *message, const char **why);
 
 #endif /* LIB_QCLI_MSGJSON_H */

@@ -20,7 +20,7 @@
 #define PROTOCOL	"dsqueue-pipe-1"
 
 int
-meeting_send(int fd, const void *packet, size_t len)
+handshake_send(int fd, const void *packet, size_t len)
 {
 	if (send(fd, packet, len, MSG_NOSIGNAL) != -1)
 		return 0;
@@ -30,7 +30,7 @@ meeting_send(int fd, const void *packet, size_t len)
 }
 
 int
-meeting_receive(int fd, void *packet, size_t len)
+handshake_receive(int fd, void *packet, size_t len)
 {
 	struct pollfd readable = { .fd = fd, .events = POLLIN };
 	ssize_t got;
@@ -55,7 +55,7 @@ is_last_attempt(int pipe_fd, struct mono since, bool is_patient)
 {
 	if (is_patient && mono_now().ns - since.ns < WAIT_MIN_NS)
 		return false;
-	return !partner_is_starting(pipe_fd, since);
+	return !peer_process_is_starting(pipe_fd, since);
 }
 
 /*
@@ -85,7 +85,7 @@ accept_same_user(int listener)
 		}
 		if (fds[0].revents == 0)
 			continue;
-		fd = endpoint_accept(listener);
+		fd = pipe_socket_accept(listener);
 		if (fd != -1 || errno != EACCES)
 			return fd;
 		reason = EACCES;
@@ -95,45 +95,45 @@ accept_same_user(int listener)
 }
 
 int
-meeting_await_qpop(struct resume_words *resume)
+handshake_await_qpop(struct resume_words *resume)
 {
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 	int listener, fd;
 
-	if (endpoint_name(name, PROTOCOL, STDOUT_FILENO) == -1)
+	if (pipe_socket_make_name(name, PROTOCOL, STDOUT_FILENO) == -1)
 		return -1;
-	listener = endpoint_listen(name);
+	listener = pipe_socket_listen(name);
 	if (listener == -1)
 		return -1;
 	fd = accept_same_user(listener);
 	if (fd == -1)
-		return endpoint_abandon(listener, errno);
+		return pipe_socket_abandon(listener, errno);
 	(void)close(listener);
-	if (meeting_receive(fd, resume, sizeof(*resume)) == -1)
-		return endpoint_abandon(fd, errno);
+	if (handshake_receive(fd, resume, sizeof(*resume)) == -1)
+		return pipe_socket_abandon(fd, errno);
 	resume->options[sizeof(resume->options) - 1] = '\0';
 	resume->command[sizeof(resume->command) - 1] = '\0';
 	return fd;
 }
 
 int
-meeting_find_qpush(bool is_patient)
+handshake_find_qpush(bool is_patient)
 {
 	struct mono since = mono_now();
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 	bool last = false;
 
-	if (endpoint_name(name, PROTOCOL, STDIN_FILENO) == -1)
+	if (pipe_socket_make_name(name, PROTOCOL, STDIN_FILENO) == -1)
 		return -1;
 	for (;;) {
-		int fd = endpoint_connect(name);
+		int fd = pipe_socket_connect(name);
 
 		if (fd != -1 || (errno != ECONNREFUSED && errno != EAGAIN))
 			return fd;
-		if (last || presence_look(NULL) != PRESENCE_NONE ||
+		if (last || presence_read_state(NULL) != PRESENCE_NONE ||
 		    presence_await_hangup(0))
 			break;
-		partner_pause(since);
+		peer_process_back_off(since);
 		last = is_last_attempt(STDIN_FILENO, since, is_patient);
 	}
 	errno = ESRCH;

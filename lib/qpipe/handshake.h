@@ -7,8 +7,8 @@
  *          the pipe itself.  They exchange three packets:
  *
  *            qpop    struct resume_words   "I will take your messages."
- *            qpush   struct meeting_news   the path of the queue
- *            qpush   struct meeting_news   its exit status
+ *            qpush   struct handshake_packet   the path of the queue
+ *            qpush   struct handshake_packet   its exit status
  *
  *          Every packet consists of bytes alone.  Another layout needs another
  *          version in the name of the socket.
@@ -28,7 +28,7 @@
 #include "tempqueue.h"
 
 /* This advice ends the error message when qpush and qpop miss each other. */
-#define MEETING_FORMS \
+#define HANDSHAKE_USAGE_HINT \
 	"; name a queue on both sides of a pipe, or on neither:\n" \
 	"    producer | qpush jobs | qpop -a jobs [command]\n" \
 	"    producer | qpush | qpop [- command]\n" \
@@ -36,11 +36,11 @@
 	"run qctl close after the last push."
 
 /* This text ends the error message when the pipe is a socket (EPROTOTYPE). */
-#define MEETING_SOCKET \
+#define HANDSHAKE_SOCKET_HINT \
 	"is a socket, as ksh93 and Node make them, and qpush and qpop meet " \
 	"only at a pipe; type: bash -c '... | qpush | qpop ...'"
 
-struct meeting_news {
+struct handshake_packet {
 	unsigned char status;	/* The exit status of qpush, once it ends. */
 	char path[PATH_MAX];	/* The queue's path, or "" when qpush ends. */
 };
@@ -49,17 +49,17 @@ struct meeting_news {
  * Wait a few seconds for the qpop that reads standard output, and receive its
  * first packet.  Returns the socket.
  */
-int	meeting_await_qpop(struct resume_words *resume);
+int	handshake_await_qpop(struct resume_words *resume);
 
 /*
  * Connect to the qpush that writes to standard input, and return the socket.
  * Keep trying while that qpush may be starting; with is_patient, try for a few
  * seconds in any case.
  */
-int	meeting_find_qpush(bool is_patient);
+int	handshake_find_qpush(bool is_patient);
 
 /* These two fail with EPIPE if the other program has ended. */
-int	meeting_send(int fd, const void *packet, size_t len);
-int	meeting_receive(int fd, void *packet, size_t len);
+int	handshake_send(int fd, const void *packet, size_t len);
+int	handshake_receive(int fd, void *packet, size_t len);
 
 #endif /* LIB_QPIPE_HANDSHAKE_H */

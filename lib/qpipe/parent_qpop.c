@@ -13,15 +13,15 @@
 #define NAME_PREFIX	"dsqueue-parent-1/"
 
 int
-parent_listen(char name[ENDPOINT_NAME_MAX])
+parent_listen(char name[PIPE_SOCKET_NAME_MAX])
 {
-	(void)snprintf(name, ENDPOINT_NAME_MAX, NAME_PREFIX "%016" PRIx64,
+	(void)snprintf(name, PIPE_SOCKET_NAME_MAX, NAME_PREFIX "%016" PRIx64,
 	    random64());
-	return endpoint_listen(name);
+	return pipe_socket_listen(name);
 }
 
 int
-parent_call(void)
+parent_connect(void)
 {
 	const char *name = getenv(PARENT_VARIABLE);
 
@@ -30,5 +30,5 @@ parent_call(void)
 		errno = ENOENT;
 		return -1;
 	}
-	return endpoint_connect(name);
+	return pipe_socket_connect(name);
 }

@@ -3,7 +3,7 @@
  * about to store ids.
  *
  * Such a job may send its own message round a ring of queues, so its queue must
- * learn of that first; see queue_announce_relay().  qpop listens at a socket
+ * learn of that first; see queue_announce_chained().  qpop listens at a socket
  * that it names in the environment, because a job may close the descriptors
  * that it inherits.  No data is sent: qpop hangs up when its queues know.
  *
@@ -20,13 +20,13 @@
 /*
  * Listen under a new random name, which the caller puts into PARENT_VARIABLE.
  */
-int	parent_listen(char name[ENDPOINT_NAME_MAX]);
+int	parent_listen(char name[PIPE_SOCKET_NAME_MAX]);
 
 /*
  * Connect to the qpop that the environment names.  The returned socket becomes
  * readable when that qpop hangs up.  After EAGAIN, try again; any other failure
  * means that no qpop of this user needs to be notified.
  */
-int	parent_call(void);
+int	parent_connect(void);
 
 #endif /* LIB_QPIPE_PARENT_QPOP_H */

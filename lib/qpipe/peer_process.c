@@ -301,7 +301,7 @@ survey_peers(struct survey *survey, int fd, int64_t waited_ns)
  * one of them runs at all times.  A second survey then shows their progress.
  */
 bool
-partner_is_starting(int fd, struct mono since)
+peer_process_is_starting(int fd, struct mono since)
 {
 	int64_t waited_ns = mono_now().ns - since.ns;
 	struct survey first, second;
@@ -316,7 +316,7 @@ partner_is_starting(int fd, struct mono since)
 }
 
 void
-partner_pause(struct mono since)
+peer_process_back_off(struct mono since)
 {
 	int64_t pause_ns = (mono_now().ns - since.ns) / 4;
 	struct timespec pause = { .tv_nsec = MIN(pause_ns, PAUSE_MAX_NS) };

@@ -22,9 +22,9 @@
  * false once all peers and their descendants sleep, or have used more
  * processor time than a start takes, and in any case after a minute.
  */
-bool	partner_is_starting(int fd, struct mono since);
+bool	peer_process_is_starting(int fd, struct mono since);
 
 /* Sleep before the next check, for at most a quarter of the wait so far. */
-void	partner_pause(struct mono since);
+void	peer_process_back_off(struct mono since);
 
 #endif /* LIB_QPIPE_PEER_PROCESS_H */

@@ -135,7 +135,7 @@ find_lock(int64_t first, int64_t count)
 }
 
 enum presence
-presence_look(const struct queue *queue)
+presence_read_state(const struct queue *queue)
 {
 	int64_t region = find_lock(REGION_OPENING, 1);
 
@@ -176,7 +176,8 @@ is_marked_unfinished(void)
 bool
 presence_has_failed(void)
 {
-	return is_marked_unfinished() && presence_look(NULL) == PRESENCE_NONE &&
+	return is_marked_unfinished() &&
+	    presence_read_state(NULL) == PRESENCE_NONE &&
 	    is_marked_unfinished();
 }
 

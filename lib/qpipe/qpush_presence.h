@@ -42,7 +42,7 @@ bool	presence_has_begun(void);
 bool	presence_has_failed(void);
 
 /* Return the state of the qpush at standard input.  queue may be NULL. */
-enum presence	presence_look(const struct queue *queue);
+enum presence	presence_read_state(const struct queue *queue);
 
 /* Wait until standard input has no writer left.  Return false on timeout. */
 bool	presence_await_hangup(int wait_ms);

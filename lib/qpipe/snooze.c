@@ -29,9 +29,9 @@ checksum_variable(const char *assignment)
 }
 
 void
-snooze_name_endpoint(char name[ENDPOINT_NAME_MAX], uint64_t endpoint)
+snooze_name_socket(char name[PIPE_SOCKET_NAME_MAX], uint64_t endpoint)
 {
-	(void)snprintf(name, ENDPOINT_NAME_MAX, "dsqueue-snooze-1/%" PRIx64,
+	(void)snprintf(name, PIPE_SOCKET_NAME_MAX, "dsqueue-snooze-1/%" PRIx64,
 	    endpoint);
 }
 

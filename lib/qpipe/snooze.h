@@ -43,7 +43,7 @@ enum snooze_answer {
 	SNOOZE_SEVERAL_MESSAGES,
 };
 
-void	snooze_name_endpoint(char name[ENDPOINT_NAME_MAX], uint64_t endpoint);
+void	snooze_name_socket(char name[PIPE_SOCKET_NAME_MAX], uint64_t endpoint);
 
 /* Write "NAME=value" for a job that gets these other variables. */
 void	snooze_format_ticket(char assignment[SNOOZE_ASSIGNMENT_MAX],

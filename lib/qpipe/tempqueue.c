@@ -128,5 +128,5 @@ tempqueue_finish(const char *path, const struct resume_words *resume,
 	else if (rc == 0)
 		rc = queue_remove(path);
 	if (rc == -1 && errno != ENOENT)
-		warnx("%s is kept: %s", path, queue_why(errno));
+		warnx("%s is kept: %s", path, queue_strerror(errno));
 }

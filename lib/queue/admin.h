@@ -46,7 +46,7 @@ int	queue_remove(const char *path);
  * Set the function that receives the warnings of queue_create() and
  * queue_remove().  Its first argument is the queue's path.
  */
-void	queue_set_admin_warner(queue_slow warn);
+void	queue_set_admin_warn_fn(queue_warn_fn warn);
 
 /*
  * Set one attribute durably, from a name and a value as qctl(1) takes them.
@@ -157,7 +157,7 @@ int	queue_find(struct queue *q, uint32_t group, uint64_t seq,
  * were pushed after browsing began are ignored.  Return 1, 0 if there is no
  * such message, or -1 on error.
  */
-int	queue_expect(struct queue *q, uint32_t group, uint64_t *seq,
+int	queue_next_unacked(struct queue *q, uint32_t group, uint64_t *seq,
 	    uint64_t end, enum queue_state *state);
 
 /*
@@ -203,7 +203,7 @@ int	queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
  * gets a result for each message: 0 for success, ENOMSG if it is not dead, or
  * EEXIST if it stays dead because its id has been pushed again.
  */
-int	queue_dead_many(struct queue *q, uint32_t group, bool back,
+int	queue_resolve_dead(struct queue *q, uint32_t group, bool back,
 	    const uint64_t *seqs, int *errnums, size_t cnt);
 
 /*
@@ -211,7 +211,7 @@ int	queue_dead_many(struct queue *q, uint32_t group, bool back,
  * number, and return 1.  Return 0 if the message has no other number, and -1 on
  * error.
  */
-int	queue_renumbered(struct queue *q, uint64_t *seq);
+int	queue_find_new_seq(struct queue *q, uint64_t *seq);
 
 /* --- administration -------------------------------------------------- */
 
@@ -276,7 +276,7 @@ int	queue_verify(struct queue *q, queue_report report, void *arg,
 int	queue_repair(struct queue *q);
 /*
  * Report each message that the disk has lost, and make the queue usable without
- * those messages.  The queue must have been opened with QUEUE_MEND.
+ * those messages.  The queue must have been opened with QUEUE_REPAIR.
  */
 int	queue_salvage(struct queue *q, queue_report report, void *arg);
 

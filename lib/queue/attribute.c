@@ -183,7 +183,7 @@ ends_with_size_unit(const char *text)
 static int
 refuse_name(enum attr_backend backend, const char *name, const char *text)
 {
-	char names[QUEUE_WHY_MAX] = "";
+	char names[QUEUE_ERROR_MAX] = "";
 
 	if (backend == ATTR_ON_NATS && attr_find(name) != ATTR_ALL)
 		return queue_fail(ENOTSUP,

@@ -86,8 +86,8 @@ struct attr_setting {
 };
 
 /*
- * Convert a name and a value as a user typed them.  queue_why() explains each
- * failure.  errno is EINVAL for a bad name or value, and ENOTSUP for an
+ * Convert a name and a value as a user typed them.  queue_strerror() explains
+ * each failure.  errno is EINVAL for a bad name or value, and ENOTSUP for an
  * attribute that NATS lacks.
  */
 int	attr_parse(enum attr_backend backend, const char *name,

@@ -74,7 +74,7 @@ struct queue_take {
 	uint64_t done_below;
 
 	/* This field is only for QUEUE_STREAM. */
-	bool may_give_way;		/* The caller waits if queue_paced(). */
+	bool may_give_way;	/* The caller waits if queue_is_throttled(). */
 
 	/* This field is only for QUEUE_LEASE, and must otherwise be 0. */
 	int64_t lease_ns;
@@ -85,7 +85,7 @@ struct queue_take {
 	/* If this is NULL, the claim gets a holder of its own. */
 	struct queue_holder *holder;
 	bool retry_alone;		/* A take may end after one retry. */
-	bool strict_hold;		/* The caller obeys queue_grip(). */
+	bool strict_hold;	/* The caller obeys queue_hold_safety(). */
 	/*
 	 * The take makes a dead letter of a message that has had this many
 	 * tries, and then calls died, unless that is NULL.  0 means no limit.
@@ -118,14 +118,14 @@ uint64_t queue_claim_size(const struct queue_claim *claim);
  * Count the damaged messages that were skipped since the last call, and set
  * *first to the number of the first.  Only one process learns of each.
  */
-uint64_t queue_skipped(struct queue *q, uint64_t *first);
+uint64_t queue_count_skipped(struct queue *q, uint64_t *first);
 
 /*
  * Did the last queue_take() give nothing only for the moment?  The cause is the
  * attribute rate, a full disk on which other consumers must catch up, or, with
  * may_give_way, a fast stream that has the keys.  Try again at *again_ns.
  */
-bool	queue_paced(const struct queue *q);
+bool	queue_is_throttled(const struct queue *q);
 
 static inline bool
 queue_runs_command(const struct queue_take *how)
@@ -161,7 +161,7 @@ int	queue_sync(struct queue *q);
 /* Does queue_sync() wait for a disk?  Another thread can then do that. */
 bool	queue_needs_sync(const struct queue *q);
 
-enum queue_fate_kind {
+enum queue_disposition_kind {
 	QUEUE_ACK,
 	QUEUE_BACK,		/* Put it back; the attempt does not count. */
 	QUEUE_RETRY,		/* Deliver it again at due_ns. */
@@ -171,9 +171,9 @@ enum queue_fate_kind {
 };
 
 /* A disposition says how one message in flight is to be settled. */
-struct queue_fate {
+struct queue_disposition {
 	uint64_t seq;
-	enum queue_fate_kind kind;
+	enum queue_disposition_kind kind;
 	int64_t due_ns;		/* See queue_due(); 0 means at once. */
 
 	/* The next four fields are stored with a dead letter. */
@@ -193,7 +193,7 @@ struct queue_fate {
  * the others were carried out.
  */
 int	queue_settle_each(struct queue *q, struct queue_claim *claim,
-	    struct queue_fate *fates, size_t fates_cnt);
+	    struct queue_disposition *dispositions, size_t dispositions_cnt);
 
 /* Put back the claim's messages from this number on, even unread ones. */
 int	queue_put_back(struct queue *q, struct queue_claim *claim,
@@ -202,8 +202,8 @@ int	queue_put_back(struct queue *q, struct queue_claim *claim,
 /* The arguments of one queue_settle_each(), and its outcome. */
 struct queue_settlement {
 	struct queue_claim *claim;
-	struct queue_fate *fates;
-	size_t fates_cnt;
+	struct queue_disposition *dispositions;
+	size_t dispositions_cnt;
 	int errnum;			/* On return: 0, ESTALE, or an error. */
 };
 
@@ -258,24 +258,24 @@ bool	queue_holder_notified(const struct queue_holder *holder);
  * A server gives a message to another consumer when its hold was not renewed
  * for ack-wait.  In a directory a hold is always safe.
  */
-enum queue_grip {
-	QUEUE_GRIP_FIRM,
-	QUEUE_GRIP_SLIPPING,	/* Less than a third of ack-wait is left. */
-	QUEUE_GRIP_LOST,	/* Less than a sixth of ack-wait is left. */
+enum queue_hold_safety {
+	QUEUE_HOLD_SAFE,
+	QUEUE_HOLD_AT_RISK,	/* Less than a third of ack-wait is left. */
+	QUEUE_HOLD_LOST,	/* Less than a sixth of ack-wait is left. */
 };
 
-enum queue_grip queue_grip(struct queue *q, const struct queue_claim *claim,
-	    uint64_t seq);
+enum queue_hold_safety queue_hold_safety(struct queue *q,
+	    const struct queue_claim *claim, uint64_t seq);
 
 /* --- keeping the order --------------------------------------------------- */
 
 /*
  * A take with in_order serves a consumer that keeps the order of the queue.
  * In a directory it ends before the first message whose key the consumer holds.
- * It is paced while the commands of a dead consumer of this kind hold messages.
- * Commands need one holder for all claims, and an attempt counts only when
- * the consumer reports its failure: by settling the message, or by this
- * function.  While that holder has claims, the process must close no other
+ * It is throttled while the commands of a dead consumer of this kind hold
+ * messages.  Commands need one holder for all claims, and an attempt counts
+ * only when the consumer reports its failure: by settling the message, or by
+ * this function.  While that holder has claims, the process must close no other
  * holder or handle of the same queue, or other consumers would take it for
  * dead.
  *
@@ -300,13 +300,13 @@ int	queue_try_again(struct queue *q, const struct queue_claim *claim,
  * the next queue_take() or queue_sync() reports that.  The exception is a take
  * with at_most_once, which waits for its acknowledgement.
  */
-void	queue_want(struct queue *q, uint64_t cnt);
+void	queue_set_demand(struct queue *q, uint64_t cnt);
 
 /*
  * Did the last queue_take() give nothing only because the server has yet to
  * answer?  queue_wait() returns when it has.
  */
-bool	queue_pending(const struct queue *q);
+bool	queue_has_pending_take(const struct queue *q);
 
 /* --- consumers that push ------------------------------------------------- */
 
@@ -314,10 +314,10 @@ bool	queue_pending(const struct queue *q);
  * Announce a chained consumer: this consumer or its jobs push into another
  * queue, so its messages may come back with another ts_ns.  A directory knows
  * this until the queue is closed; a server knows it for ever.  After
- * queue_want() the result may be false: the server has yet to answer, so call
- * again when queue_wait_fd() is readable.
+ * queue_set_demand() the result may be false: the server has yet to answer, so
+ * call again when queue_wait_fd() is readable.
  */
-bool	queue_announce_relay(struct queue *q);
+bool	queue_announce_chained(struct queue *q);
 
 /* --- receipts ------------------------------------------------------------ */
 
@@ -338,7 +338,8 @@ void	queue_receipt(const struct queue *q, const struct queue_claim *claim,
  *	ESTALE             The receipt is no longer valid.
  *	QUEUE_NO_TRY_LEFT  The retry has made a dead letter instead.
  */
-int	queue_receipts(struct queue *q, char *const *receipts, int *errnums,
-	    size_t cnt, const struct queue_fate *fate, int64_t lease_ns);
+int	queue_settle_receipts(struct queue *q, char *const *receipts,
+	    int *errnums, size_t cnt,
+	    const struct queue_disposition *disposition, int64_t lease_ns);
 
 #endif /* LIB_QUEUE_CONSUME_H */

@@ -36,9 +36,9 @@ static const struct meaning {
 	{ ENOMSG, EX_NO, "no such message" },
 };
 
-static _Thread_local char detail[QUEUE_WHY_MAX];
+static _Thread_local char detail[QUEUE_ERROR_MAX];
 static _Thread_local int detail_errnum;
-static queue_slow admin_warner;
+static queue_warn_fn admin_warn_fn;
 
 int
 queue_fail(int errnum, const char *format, ...)
@@ -54,7 +54,7 @@ queue_fail(int errnum, const char *format, ...)
 }
 
 void
-queue_say_nothing(void)
+queue_clear_error(void)
 {
 	detail_errnum = 0;
 }
@@ -69,7 +69,7 @@ find_meaning(int errnum)
 }
 
 const char *
-queue_why(int errnum)
+queue_strerror(int errnum)
 {
 	const struct meaning *meaning = find_meaning(errnum);
 
@@ -87,13 +87,13 @@ queue_status(int errnum)
 }
 
 void
-queue_set_admin_warner(queue_slow warn)
+queue_set_admin_warn_fn(queue_warn_fn warn)
 {
-	admin_warner = warn;
+	admin_warn_fn = warn;
 }
 
-queue_slow
-queue_admin_warner(void)
+queue_warn_fn
+queue_get_admin_warn_fn(void)
 {
-	return admin_warner;
+	return admin_warn_fn;
 }

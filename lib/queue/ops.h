@@ -38,7 +38,7 @@ struct queue_ops {
 	OP(id);
 	OP(warn_if_lossy);
 
-	OP(patience);
+	OP(set_deadline);
 	OP(limits);
 	/* The next three are only called for attributes of this back end. */
 	enum attr_backend backend;
@@ -51,20 +51,22 @@ struct queue_ops {
 	OP(push_commit);
 	OP(push_finish);
 	OP(room);
-	OP(waiting);
+	OP(set_waiting);
 
-	OP(announce_relay);
+	OP(announce_chained);
 	OP(group);
-	OP(want);
-	OP(pending);
-	OP(grip);
-	/* For queue_sync(): end the work that queue_want() has started. */
+	OP(set_demand);
+	OP(has_pending_take);
+	OP(hold_safety);
+	/*
+	 * For queue_sync(): end the work that queue_set_demand() has started.
+	 */
 	int (*finish)(struct queue *q);
 	OP(take);
-	OP(paced);
+	OP(is_throttled);
 	OP(try_again);
 	OP(claim_next);
-	OP(skipped);
+	OP(count_skipped);
 	OP(settle);
 	OP(settle_each);
 	OP(settle_and_take);
@@ -72,7 +74,7 @@ struct queue_ops {
 	void (*holder_release)(struct queue *q, struct queue_holder *holder);
 	OP(sync);
 	OP(receipt);
-	OP(receipts);
+	OP(settle_receipts);
 
 	OP(arm);
 	OP(wait);
@@ -85,12 +87,12 @@ struct queue_ops {
 	OP(count_forgotten);
 	OP(browse);
 	OP(find);
-	OP(expect);
+	OP(next_unacked);
 	OP(hold);
 
 	OP(dead_next);
-	OP(dead_many);
-	OP(renumbered);
+	OP(resolve_dead);
+	OP(find_new_seq);
 
 	OP(group_add);
 	OP(group_reset);
@@ -131,13 +133,13 @@ extern const struct queue_ops queue_jet_ops __attribute__((weak));
 struct queue_limits queue_limits_from_values(
 	    const uint64_t values[ATTR_CACHED]);
 
-/* Set errno and the text that queue_why() returns for it.  Return -1. */
+/* Set errno and the text that queue_strerror() returns for it.  Return -1. */
 int	queue_fail(int errnum, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 /* Discard the text of queue_fail(), so that errno alone describes the error. */
-void	queue_say_nothing(void);
+void	queue_clear_error(void);
 bool	queue_interrupted(void);	/* Was queue_interrupt() called? */
-/* Return the function of queue_set_admin_warner(), or NULL if none was set. */
-queue_slow queue_admin_warner(void);
+/* Return the function of queue_set_admin_warn_fn(), or NULL if none was set. */
+queue_warn_fn queue_get_admin_warn_fn(void);
 
 #endif /* LIB_QUEUE_OPS_H */

@@ -128,7 +128,7 @@ int	queue_push_finish(struct queue *q);
 uint64_t queue_room(struct queue *q);
 
 /* Tell qdepth -a whether this producer is waiting for room. */
-void	queue_waiting(struct queue *q, bool on);
+void	queue_set_waiting(struct queue *q, bool on);
 
 /* --- duplicates ---------------------------------------------------------- */
 
@@ -151,7 +151,7 @@ void	queue_waiting(struct queue *q, bool on);
  *   - A stream consumer holds it in a directory.
  *   - The push has QUEUE_PUSH_CHAINED, and the two may be the same message:
  *     their ts_ns are equal, or cannot be compared because of
- *     QUEUE_PUSH_UNDATED or queue_announce_relay().
+ *     QUEUE_PUSH_UNDATED or queue_announce_chained().
  *
  * A server knows less.  In the second case it also stores the message if the
  * original waits for a retry, or still waits in another group.

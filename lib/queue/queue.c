@@ -65,7 +65,7 @@ queue_create(const char *path, const struct queue_create *how)
 
 static int
 open_with_backend(const struct queue_ops *ops, struct queue **qp,
-    const char *path, enum queue_mode mode, queue_slow slow,
+    const char *path, enum queue_mode mode, queue_warn_fn slow,
     const void *slow_arg)
 {
 	struct queue_limits limits;
@@ -80,14 +80,14 @@ open_with_backend(const struct queue_ops *ops, struct queue **qp,
 
 int
 queue_open(struct queue **qp, const char *path, enum queue_mode mode,
-    queue_slow slow, const void *slow_arg)
+    queue_warn_fn slow, const void *slow_arg)
 {
 	const struct queue_ops *ops;
 	bool make = mode == QUEUE_MAKE, made;
 	int rc;
 
 	/* An earlier error text would be about another queue. */
-	queue_say_nothing();
+	queue_clear_error();
 	ops = choose_backend(path);
 	if (make)
 		mode = QUEUE_USE;
@@ -121,10 +121,10 @@ queue_close(struct queue *q)
 }
 
 void
-queue_patience(struct queue *q, struct mono deadline)
+queue_set_deadline(struct queue *q, struct mono deadline)
 {
-	if (ops_of(q)->patience != NULL)
-		ops_of(q)->patience(q, deadline);
+	if (ops_of(q)->set_deadline != NULL)
+		ops_of(q)->set_deadline(q, deadline);
 }
 
 int
@@ -227,15 +227,15 @@ queue_room(struct queue *q)
 }
 
 void
-queue_waiting(struct queue *q, bool on)
+queue_set_waiting(struct queue *q, bool on)
 {
-	ops_of(q)->waiting(q, on);
+	ops_of(q)->set_waiting(q, on);
 }
 
 bool
-queue_announce_relay(struct queue *q)
+queue_announce_chained(struct queue *q)
 {
-	return ops_of(q)->announce_relay(q);
+	return ops_of(q)->announce_chained(q);
 }
 
 int
@@ -255,24 +255,26 @@ queue_take(struct queue *q, uint32_t group, const struct queue_take *how,
 }
 
 void
-queue_want(struct queue *q, uint64_t cnt)
+queue_set_demand(struct queue *q, uint64_t cnt)
 {
-	if (ops_of(q)->want != NULL)
-		ops_of(q)->want(q, cnt);
+	if (ops_of(q)->set_demand != NULL)
+		ops_of(q)->set_demand(q, cnt);
 }
 
 bool
-queue_pending(const struct queue *q)
+queue_has_pending_take(const struct queue *q)
 {
-	return ops_of(q)->pending != NULL && ops_of(q)->pending(q);
+	return ops_of(q)->has_pending_take != NULL &&
+	    ops_of(q)->has_pending_take(q);
 }
 
-enum queue_grip
-queue_grip(struct queue *q, const struct queue_claim *claim, uint64_t seq)
+enum queue_hold_safety
+queue_hold_safety(struct queue *q, const struct queue_claim *claim,
+    uint64_t seq)
 {
-	if (ops_of(q)->grip == NULL)
-		return QUEUE_GRIP_FIRM;
-	return ops_of(q)->grip(q, claim, seq);
+	if (ops_of(q)->hold_safety == NULL)
+		return QUEUE_HOLD_SAFE;
+	return ops_of(q)->hold_safety(q, claim, seq);
 }
 
 int
@@ -283,9 +285,9 @@ queue_try_again(struct queue *q, const struct queue_claim *claim, uint64_t seq,
 }
 
 bool
-queue_paced(const struct queue *q)
+queue_is_throttled(const struct queue *q)
 {
-	return ops_of(q)->paced != NULL && ops_of(q)->paced(q);
+	return ops_of(q)->is_throttled != NULL && ops_of(q)->is_throttled(q);
 }
 
 int
@@ -296,9 +298,10 @@ queue_claim_next(struct queue *q, struct queue_claim *claim,
 }
 
 uint64_t
-queue_skipped(struct queue *q, uint64_t *first)
+queue_count_skipped(struct queue *q, uint64_t *first)
 {
-	return ops_of(q)->skipped == NULL ? 0 : ops_of(q)->skipped(q, first);
+	return ops_of(q)->count_skipped == NULL ? 0 :
+	    ops_of(q)->count_skipped(q, first);
 }
 
 int
@@ -309,9 +312,9 @@ queue_settle(struct queue *q, struct queue_claim *claim, uint64_t end)
 
 int
 queue_settle_each(struct queue *q, struct queue_claim *claim,
-    struct queue_fate *fates, size_t fates_cnt)
+    struct queue_disposition *dispositions, size_t dispositions_cnt)
 {
-	return ops_of(q)->settle_each(q, claim, fates, fates_cnt);
+	return ops_of(q)->settle_each(q, claim, dispositions, dispositions_cnt);
 }
 
 int
@@ -328,8 +331,9 @@ queue_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 		struct queue_settlement *settlement = &settlements[i];
 
 		settlement->errnum = 0;
-		if (queue_settle_each(q, settlement->claim, settlement->fates,
-		    settlement->fates_cnt) == 0)
+		if (queue_settle_each(q, settlement->claim,
+		    settlement->dispositions,
+		    settlement->dispositions_cnt) == 0)
 			continue;
 		settlement->errnum = errno;
 		if (errno != ESTALE)
@@ -347,13 +351,14 @@ queue_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 int
 queue_put_back(struct queue *q, struct queue_claim *claim, uint64_t from)
 {
-	struct queue_fate *fates;
+	struct queue_disposition *dispositions;
 	size_t cnt = 0;
 	int rc;
 
 	if (from == UINT64_MAX)
 		return 0;
-	if ((fates = calloc(claim->messages + 1, sizeof(*fates))) == NULL)
+	if ((dispositions = calloc(claim->messages + 1,
+	    sizeof(*dispositions))) == NULL)
 		return -1;
 	for (size_t i = 0; i < claim->extents_cnt; i++) {
 		const struct queue_extent *extent = &claim->extents[i];
@@ -361,11 +366,12 @@ queue_put_back(struct queue *q, struct queue_claim *claim, uint64_t from)
 		for (uint64_t seq = extent->seq;
 		    seq < extent->seq + extent->count; seq++)
 			if (seq >= from)
-				fates[cnt++] = (struct queue_fate){ .seq = seq,
+				dispositions[cnt++] =
+				    (struct queue_disposition){ .seq = seq,
 				    .kind = QUEUE_BACK };
 	}
-	rc = queue_settle_each(q, claim, fates, cnt);
-	free(fates);
+	rc = queue_settle_each(q, claim, dispositions, cnt);
+	free(dispositions);
 	return rc;
 }
 
@@ -416,10 +422,11 @@ queue_receipt(const struct queue *q, const struct queue_claim *claim,
 }
 
 int
-queue_receipts(struct queue *q, char *const *receipts, int *errnums,
-    size_t cnt, const struct queue_fate *fate, int64_t lease_ns)
+queue_settle_receipts(struct queue *q, char *const *receipts, int *errnums,
+    size_t cnt, const struct queue_disposition *disposition, int64_t lease_ns)
 {
-	return ops_of(q)->receipts(q, receipts, errnums, cnt, fate, lease_ns);
+	return ops_of(q)->settle_receipts(q, receipts, errnums, cnt,
+	    disposition, lease_ns);
 }
 
 int
@@ -513,11 +520,11 @@ queue_find(struct queue *q, uint32_t group, uint64_t seq,
 }
 
 int
-queue_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
+queue_next_unacked(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
     enum queue_state *state)
 {
-	return ops_of(q)->expect == NULL ? 0 :
-	    ops_of(q)->expect(q, group, seq, end, state);
+	return ops_of(q)->next_unacked == NULL ? 0 :
+	    ops_of(q)->next_unacked(q, group, seq, end, state);
 }
 
 int
@@ -536,18 +543,18 @@ queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
 }
 
 int
-queue_dead_many(struct queue *q, uint32_t group, bool back,
+queue_resolve_dead(struct queue *q, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
-	return ops_of(q)->dead_many(q, group, back, seqs, errnums, cnt);
+	return ops_of(q)->resolve_dead(q, group, back, seqs, errnums, cnt);
 }
 
 int
-queue_renumbered(struct queue *q, uint64_t *seq)
+queue_find_new_seq(struct queue *q, uint64_t *seq)
 {
-	if (ops_of(q)->renumbered == NULL)
+	if (ops_of(q)->find_new_seq == NULL)
 		return 0;
-	return ops_of(q)->renumbered(q, seq);
+	return ops_of(q)->find_new_seq(q, seq);
 }
 
 int

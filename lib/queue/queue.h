@@ -6,7 +6,7 @@
  *	struct queue *q;
  *
  *	if (queue_open(&q, "jobs", QUEUE_MAKE, NULL, NULL) == -1)
- *		errx(queue_status(errno), "jobs: %s", queue_why(errno));
+ *		errx(queue_status(errno), "jobs: %s", queue_strerror(errno));
  *	...
  *	queue_close(q);
  *
@@ -28,12 +28,12 @@
  *          EBADMSG          The queue is damaged beyond use.
  *          EPROTONOSUPPORT  A newer version has made the queue.
  *          ENOTSUP          The back end, the file system or the settings rule
- *                           this out; queue_why() says which.
+ *                           this out; queue_strerror() says which.
  *          EAGAIN           The queue is full.
  *          ESHUTDOWN        The queue is closed for pushes.
  *          EMSGSIZE         The message or batch can never fit.
  *          ESTALE           The claim or receipt is no longer valid.
- *          ETIMEDOUT        The deadline of queue_patience() has passed.
+ *          ETIMEDOUT        The deadline of queue_set_deadline() has passed.
  *          ENOSPC, EDQUOT, EFBIG     The disk is full; nothing was done.
  *          ECONNREFUSED, ECONNRESET  The server is away; nothing was done.
  *          EINPROGRESS      The server may or may not have done it.
@@ -62,8 +62,8 @@
 #define QUEUE_OUTPUT_MAX	4096U	/* Bytes of stderr in a dead letter. */
 /* The size of a default id, with its NUL. */
 #define QUEUE_ID_MAX		64U
-/* The size of a text from queue_why(), with its NUL. */
-#define QUEUE_WHY_MAX		256U
+/* The size of a text from queue_strerror(), with its NUL. */
+#define QUEUE_ERROR_MAX		256U
 
 /* --- opening ------------------------------------------------------------- */
 
@@ -73,7 +73,7 @@ enum queue_mode {
 	QUEUE_READ,	/* Only inspect it; this needs no write access. */
 	QUEUE_USE,	/* Push, take and administer. */
 	QUEUE_MAKE,	/* As QUEUE_USE, but create the queue if need be. */
-	QUEUE_MEND,	/* As QUEUE_USE, but treat unreadable data as lost. */
+	QUEUE_REPAIR,	/* As QUEUE_USE, but treat unreadable data as lost. */
 };
 
 /*
@@ -82,7 +82,7 @@ enum queue_mode {
  * below, what is a warning instead.  No process repeats a QUEUE_WARNING_ONCE,
  * so a program should print it even with -q.
  */
-typedef void (*queue_slow)(const void *arg, const char *what, pid_t pid);
+typedef void (*queue_warn_fn)(const void *arg, const char *what, pid_t pid);
 enum { QUEUE_WARNING = 0, QUEUE_WARNING_ONCE = -1 };
 
 /*
@@ -90,7 +90,7 @@ enum { QUEUE_WARNING = 0, QUEUE_WARNING_ONCE = -1 };
  * a plain name on the server in $DSQUEUE_AT.  slow may be NULL.
  */
 int	queue_open(struct queue **qp, const char *path, enum queue_mode mode,
-	    queue_slow slow, const void *slow_arg);
+	    queue_warn_fn slow, const void *slow_arg);
 void	queue_close(struct queue *q);		/* NULL is allowed. */
 
 /*
@@ -100,7 +100,7 @@ void	queue_close(struct queue *q);		/* NULL is allowed. */
 void	queue_warn_if_lossy(struct queue *q);
 
 /* Describe an errno.  The text lasts until this thread next uses a queue. */
-const char *queue_why(int errnum);
+const char *queue_strerror(int errnum);
 /* Return the exit status for an errno. */
 int	queue_status(int errnum);
 
@@ -114,7 +114,7 @@ const char *queue_id(const struct queue *q);
  * At the deadline, give up on a lock with ETIMEDOUT, and on a server that has
  * been silent for some seconds.  The deadline is MONO_NEVER at first.
  */
-void	queue_patience(struct queue *q, struct mono deadline);
+void	queue_set_deadline(struct queue *q, struct mono deadline);
 
 /*
  * The process was told to stop: from now on all its queues soon give up on a

@@ -53,7 +53,7 @@ close_ready_fd(int fd)
 }
 
 void
-ready_say(bool quiet, int fd)
+ready_announce(bool quiet, int fd)
 {
 	if (!quiet)
 		puts("ready");

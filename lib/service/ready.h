@@ -13,7 +13,7 @@
  * Print "ready" unless quiet is true.  Write a newline to fd and close it,
  * unless it is -1.  Send READY=1 to $NOTIFY_SOCKET.
  */
-void	ready_say(bool quiet, int fd);
+void	ready_announce(bool quiet, int fd);
 /* Send a state such as "READY=1" to $NOTIFY_SOCKET, if that is set. */
 void	ready_notify(const char *state);
 

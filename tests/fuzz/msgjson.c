@@ -37,7 +37,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buf line = { 0 };
 	const char *why = NULL;
 
-	if (msgjson_get(&j, data, size, &m, &why) == -1) {
+	if (msgjson_parse(&j, data, size, &m, &why) == -1) {
 		must(why != NULL);
 		goto out;
 	}
@@ -49,7 +49,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	msgjson_start(&writer, NULL, &m);
 	must(msgjson_finish(&writer, &FRAME_LINES, &line) == 0);
 	must(memchr(line.data, '\n', line.len) == line.data + line.len - 1);
-	must(msgjson_get(&again, line.data, line.len - 1, &n, &why) == 0);
+	must(msgjson_parse(&again, line.data, line.len - 1, &n, &why) == 0);
 	same_message(&m, &n);
 out:
 	json_release(&writer);

@@ -96,11 +96,12 @@ push(struct queue *q, const char *key, const char *id, int64_t due_ns)
 }
 
 static void
-settle_one(struct queue *q, uint32_t group, enum queue_fate_kind kind)
+settle_one(struct queue *q, uint32_t group, enum queue_disposition_kind kind)
 {
 	struct queue_take how = { .max_messages = 1, .max_bytes = 100,
 		.taker = QUEUE_LEASE, .lease_ns = INT64_C(3600000000000) };
-	struct queue_fate fate = { .kind = kind, .reason = "tries",
+	struct queue_disposition disposition =
+	    { .kind = kind, .reason = "tries",
 		.output = "no", .output_len = 2,
 		.due_ns = kind == QUEUE_RETRY ? INT64_C(1) << 62 : 0 };
 	struct queue_claim c;
@@ -110,8 +111,8 @@ settle_one(struct queue *q, uint32_t group, enum queue_fate_kind kind)
 	if (queue_take(q, group, &how, &c, &again_ns) != 1)
 		return;
 	if (queue_claim_next(q, &c, &m) == 1) {
-		fate.seq = m.seq;
-		(void)queue_settle_each(q, &c, &fate, 1);
+		disposition.seq = m.seq;
+		(void)queue_settle_each(q, &c, &disposition, 1);
 	}
 	queue_claim_release(&c);
 }
@@ -130,8 +131,8 @@ make_queue(unsigned int seed)
 	for (unsigned int i = 0; i < 5; i++) {
 		push(q, keys[(seed + i) % 4], i % 3 == 0 ? "id" : NULL,
 		    i == 4 ? INT64_C(1) << 62 : 0);
-		settle_one(q, 1 + (i & 1), (enum queue_fate_kind)((seed >> i) %
-		    5));
+		settle_one(q, 1 + (i & 1),
+		    (enum queue_disposition_kind)((seed >> i) % 5));
 		if ((seed >> 8) % 8 == i)
 			(void)queue_repair(q);	/* makes a checkpoint */
 		if ((seed >> 11) % 8 == i)
@@ -347,7 +348,7 @@ use(struct queue *q, unsigned int how)
 
 	excused(queue_verify(q, ignore, NULL, &findings));
 	excused(queue_dead_next(q, 1, &seq, &d));
-	settle_one(q, 1, (enum queue_fate_kind)(how % 5));
+	settle_one(q, 1, (enum queue_disposition_kind)(how % 5));
 	settle_one(q, 2, QUEUE_ACK);
 	if (how & 8)
 		excused(queue_compact(q, &freed));

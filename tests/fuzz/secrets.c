@@ -23,7 +23,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	must(asprintf(&line, SETTING "%.*s", (int)size,
 	    size > 0 ? (const char *)data : "") != -1);
-	(void)oneline_restore(line + strlen(SETTING));
+	(void)command_unescape(line + strlen(SETTING));
 	masked = secrets_mask(line);
 	must(strncmp(masked, MASKED_SETTING, strlen(MASKED_SETTING)) == 0);
 	rest = masked + strlen(MASKED_SETTING);

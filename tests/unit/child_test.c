@@ -289,23 +289,26 @@ test_below(void)
 	pid_t *pids, stranger = start_said(W("echo; exec sleep 99"), false,
 	    &before);
 
-	is_int(child_below(getpid(), &pids), 1, "one below us");
+	is_int(child_list_descendants(getpid(), &pids), 1, "one below us");
 	is_int(pids[0], stranger, "the command");
 	free(pids);
 	is_int(child_adopt(), 0, "adopt");
-	is_int(child_below(getpid(), &pids), 0, "it was there before: not ours");
+	is_int(child_list_descendants(getpid(), &pids), 0,
+	    "it was there before: not ours");
 	free(pids);
-	ok(child_none(), "nobody is left");
+	ok(child_all_reaped(), "nobody is left");
 	is_int(status_of(start_said(
 	    W("(setsid sh -c 'echo; exec sleep 99' &)"), false, &from)), 0,
 	    "a command leaves something behind");
-	is_int(child_below(getpid(), &pids), 1, "that does not leave us");
-	ok(!child_none(), "somebody is left");
-	ok(!with_one_descriptor(child_none), "also when none can be looked at");
+	is_int(child_list_descendants(getpid(), &pids), 1,
+	    "that does not leave us");
+	ok(!child_all_reaped(), "somebody is left");
+	ok(!with_one_descriptor(child_all_reaped),
+	    "also when none can be looked at");
 	(void)kill(pids[0], SIGKILL);
 	(void)waitpid(pids[0], NULL, 0);
 	free(pids);
-	ok(child_none() && ends(from), "until it was ended");
+	ok(child_all_reaped() && ends(from), "until it was ended");
 	(void)kill(stranger, SIGKILL);
 	(void)status_of(stranger);
 	(void)close(before);

@@ -74,7 +74,7 @@ test_values(void)
 		    "%s: %s", values[i].good ? "taken" : "refused",
 		    values[i].text))
 			printf("# %s\n", why);
-		ok((msgjson_get(&j, text, strlen(text), &m, &why) == 0) ==
+		ok((msgjson_parse(&j, text, strlen(text), &m, &why) == 0) ==
 		    values[i].good, "and so is the message");
 	}
 	msgjson_release(&j);

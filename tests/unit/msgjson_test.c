@@ -39,7 +39,7 @@ round_trip(struct msgjson *j, const struct queue_message *m)
 		return false;
 	good = line.data[line.len - 1] == '\n' &&
 	    memchr(line.data, '\n', line.len) == line.data + line.len - 1 &&
-	    msgjson_get(j, line.data, line.len - 1, &got, &why) == 0 &&
+	    msgjson_parse(j, line.data, line.len - 1, &got, &why) == 0 &&
 	    same(got.payload, got.payload_len, m->payload, m->payload_len) &&
 	    same(got.key, got.key_len, m->key, m->key_len) &&
 	    same(got.id, got.id_len, m->id, m->id_len) &&
@@ -133,11 +133,11 @@ test_default_id(void)
 	char s[128];
 
 	snprintf(s, sizeof(s), text, id);
-	ok(msgjson_get(&j, s, strlen(s), &m, &why) == 0 && m.id == NULL,
+	ok(msgjson_parse(&j, s, strlen(s), &m, &why) == 0 && m.id == NULL,
 	    "default id: none of the user's");
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
 		snprintf(s, sizeof(s), text, others[i]);
-		ok(msgjson_get(&j, s, strlen(s), &m, &why) == 0 &&
+		ok(msgjson_parse(&j, s, strlen(s), &m, &why) == 0 &&
 		    m.id_len == strlen(others[i]), "default id: not %s",
 		    others[i]);
 	}
@@ -193,16 +193,16 @@ test_time(void)
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
 		snprintf(text, sizeof(text), "{\"payload\":\"\",\"ts\":\"%s\"}",
 		    good[i].text);
-		ok(msgjson_get(&j, text, strlen(text), &m, &why) == 0 &&
+		ok(msgjson_parse(&j, text, strlen(text), &m, &why) == 0 &&
 		    m.ts_ns == good[i].ns, "time: %s", good[i].text);
 	}
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		snprintf(text, sizeof(text),
 		    "{\"payload\":\"\",\"due\":\"%s\"}", bad[i]);
-		is_err(msgjson_get(&j, text, strlen(text), &m, &why), EILSEQ,
+		is_err(msgjson_parse(&j, text, strlen(text), &m, &why), EILSEQ,
 		    "time: not '%s'", bad[i]);
 	}
-	is_str(msgjson_time(-1, shown), "1969-12-31T23:59:59.999999999Z",
+	is_str(msgjson_format_time(-1, shown), "1969-12-31T23:59:59.999999999Z",
 	    "time: before the epoch");
 	msgjson_release(&j);
 }
@@ -225,16 +225,18 @@ test_refused(void)
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		why = NULL;
-		is_err(msgjson_get(&j, bad[i], strlen(bad[i]), &m, &why),
+		is_err(msgjson_parse(&j, bad[i], strlen(bad[i]), &m, &why),
 		    EILSEQ, "refused: %s", bad[i]);
 		ok(why != NULL && *why != '\0', "refused: with a reason");
 	}
-	is_err(msgjson_get(&j, "{\"payload\":\"a\"}\0", 16, &m, &why), EILSEQ,
+	is_err(msgjson_parse(&j, "{\"payload\":\"a\"}\0", 16, &m, &why), EILSEQ,
 	    "refused: a NUL behind the object");
-	ok(msgjson_get(&j, " {\"payload\":\"a\",\"x\":{}} \r", 25, &m, &why) ==
-	    0 && m.payload_len == 1, "refused: not blanks, not other members");
-	ok(msgjson_get(&j, "{\"payload\":\"a\",\"key\":null}", 26, &m, &why) ==
-	    0 && m.key == NULL, "refused: not a null, which is no key");
+	ok(msgjson_parse(&j, " {\"payload\":\"a\",\"x\":{}} \r", 25, &m,
+	    &why) == 0 &&
+	    m.payload_len == 1, "refused: not blanks, not other members");
+	ok(msgjson_parse(&j, "{\"payload\":\"a\",\"key\":null}", 26, &m,
+	    &why) == 0 &&
+	    m.key == NULL, "refused: not a null, which is no key");
 	msgjson_release(&j);
 }
 

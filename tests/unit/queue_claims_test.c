@@ -296,8 +296,8 @@ test_settle_and_take(void)
 		.taker = QUEUE_COMMAND };
 	struct queue_claim *first = queue_claim_open();
 	struct queue_claim *second = queue_claim_open();
-	struct queue_fate fate = { .seq = 0, .kind = QUEUE_ACK };
-	struct queue_settlement done = { first, &fate, 1, -1 };
+	struct queue_disposition disposition = { .seq = 0, .kind = QUEUE_ACK };
+	struct queue_settlement done = { first, &disposition, 1, -1 };
 	struct queue *q = fresh("both");
 	uint64_t count;
 	int64_t due;
@@ -311,21 +311,22 @@ test_settle_and_take(void)
 	queue_claim_release(first);
 
 	done.claim = second;
-	fate.seq++;
+	disposition.seq++;
 	is_err(queue_settle_and_take(q, &done, 1, 99, &how, first, &due), ESRCH,
 	    "a take from an unknown group fails");
 	ok(done.errnum == 0 && queue_depth(q, 1, &count) == 0 && count == 1,
 	    "a settlement stands although its take has failed");
 	queue_claim_release(second);
 
-	fate.seq++;
+	disposition.seq++;
 	if (queue_take(q, 1, &how, second, &due) != 1 ||
 	    queue_purge(q, 1, &count) == -1)
 		tap_bail("purge");
 	push(q, "key", 1);
 	is_int(queue_settle_and_take(q, &done, 1, 1, &how, first, &due), 1,
 	    "a stale settlement does not prevent the take");
-	ok(done.errnum == ESTALE && fate.stale, "it is reported as stale");
+	ok(done.errnum == ESTALE && disposition.stale,
+	    "it is reported as stale");
 	ok(queue_verify(q, NULL, NULL, &count) == 0 && count == 0,
 	    "the index agrees with the journal afterwards");
 	queue_claim_close(first);
@@ -351,12 +352,13 @@ lease_message(struct queue *q, char receipt[QUEUE_RECEIPT_MAX])
 
 /* Returns 0, or the errno with which the receipt was refused. */
 static int
-use_receipt(struct queue *q, char *receipt, enum queue_fate_kind kind)
+use_receipt(struct queue *q, char *receipt, enum queue_disposition_kind kind)
 {
-	struct queue_fate fate = { .kind = kind };
+	struct queue_disposition disposition = { .kind = kind };
 	int errnum;
 
-	if (queue_receipts(q, &receipt, &errnum, 1, &fate, 0) == -1)
+	if (queue_settle_receipts(q, &receipt, &errnum, 1, &disposition,
+	    0) == -1)
 		tap_bail("receipt");
 	return errnum;
 }

@@ -67,7 +67,8 @@ next(int64_t again_ns)
 	const struct queue_take how = { .max_messages = 1,
 		.taker = QUEUE_COMMAND,
 		.max_bytes = 1 };
-	struct queue_fate f = { .kind = QUEUE_RETRY, .due_ns = again_ns };
+	struct queue_disposition f =
+	    { .kind = QUEUE_RETRY, .due_ns = again_ns };
 	struct queue_claim c;
 	int64_t again;
 	int got = queue_take(q, group, &how, &c, &again);

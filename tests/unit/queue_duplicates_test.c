@@ -74,7 +74,7 @@ static void
 must(int rc, const char *what)
 {
 	if (rc == -1)
-		tap_bail("%s: %s", what, queue_why(errno));
+		tap_bail("%s: %s", what, queue_strerror(errno));
 }
 
 /* Push the id of a column, and return the letter of the answer. */
@@ -104,7 +104,7 @@ handle_original(struct queue *q, uint32_t group, enum state state,
 {
 	struct queue_take how = { .taker = QUEUE_COMMAND, .max_messages = 1,
 	    .max_bytes = UINT64_MAX };
-	struct queue_fate fate = { .kind = QUEUE_ACK };
+	struct queue_disposition disposition = { .kind = QUEUE_ACK };
 	struct queue_message m;
 	int64_t again_ns;
 
@@ -119,22 +119,22 @@ handle_original(struct queue *q, uint32_t group, enum state state,
 	if (queue_take(q, group, &how, claim, &again_ns) != 1 ||
 	    queue_claim_next(q, claim, &m) != 1)
 		tap_bail("take");
-	fate.seq = m.seq;
+	disposition.seq = m.seq;
 	if (state == RETRYING) {
-		fate.kind = QUEUE_RETRY;
-		fate.due_ns = queue_due(q, HOUR_NS);
+		disposition.kind = QUEUE_RETRY;
+		disposition.due_ns = queue_due(q, HOUR_NS);
 	} else if (state == DEAD || state == REMOVED) {
-		fate.kind = QUEUE_DIE;
+		disposition.kind = QUEUE_DIE;
 	} else if (state != FINISHED) {
 		return;
 	}
-	must(queue_settle_each(q, claim, &fate, 1), "settle");
+	must(queue_settle_each(q, claim, &disposition, 1), "settle");
 	must(queue_sync(q), "sync");
 	if (state == REMOVED) {
 		int errnum;
 
-		must(queue_dead_many(q, group, false, &fate.seq, &errnum, 1),
-		    "remove");
+		must(queue_resolve_dead(q, group, false, &disposition.seq,
+		    &errnum, 1), "remove");
 	}
 }
 
@@ -218,7 +218,7 @@ check_row(const struct row *row, const char *path)
 		if (pushes[i].has_other_time)
 			ts_ns += HOUR_NS;
 		if (pushes[i].has_relay)
-			(void)queue_announce_relay(first.q);
+			(void)queue_announce_chained(first.q);
 		got[i] = '-';
 		if (want[i] != '-')
 			got[i] = push_id(q, i, pushes[i].flags, ts_ns);

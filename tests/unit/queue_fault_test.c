@@ -272,7 +272,7 @@ say_group(struct queue *q, const struct queue_group_stats *g, struct buf *b)
 		(void)buf_printf(b, "%s dead %" PRIu64 " %s %d\n", g->name,
 		    seq, d.reason, d.status);
 	if (rc == -1)
-		(void)buf_printf(b, "%s: %s\n", g->name, queue_why(errno));
+		(void)buf_printf(b, "%s: %s\n", g->name, queue_strerror(errno));
 }
 
 static void
@@ -293,11 +293,11 @@ describe(const char *path, struct buf *b)
 
 	if (queue_open(&q, path, QUEUE_USE, NULL, NULL) == -1) {
 		(void)buf_printf(b, "%s\n", errno == ENOENT ? "none" :
-		    queue_why(errno));
+		    queue_strerror(errno));
 		return;
 	}
 	if (queue_stats(q, &stats) == -1) {
-		(void)buf_printf(b, "stats: %s\n", queue_why(errno));
+		(void)buf_printf(b, "stats: %s\n", queue_strerror(errno));
 		queue_close(q);
 		return;
 	}
@@ -308,7 +308,7 @@ describe(const char *path, struct buf *b)
 	    sizeof(value))) != NULL; i++)
 		(void)buf_printf(b, "%s=%s\n", name, value);
 	if (queue_verify(q, finding, b, &findings) == -1)
-		(void)buf_printf(b, "verify: %s\n", queue_why(errno));
+		(void)buf_printf(b, "verify: %s\n", queue_strerror(errno));
 	queue_close(q);
 }
 

@@ -92,7 +92,7 @@ drain(struct queue *q, uint64_t count, uint64_t spare)
 		.taker = QUEUE_LEASE, .lease_ns = INT64_C(3600000000000) };
 	struct queue_claim c;
 	struct queue_message m;
-	struct queue_fate fate = { .kind = QUEUE_ACK };
+	struct queue_disposition disposition = { .kind = QUEUE_ACK };
 	uint64_t n;
 	int64_t due;
 
@@ -100,9 +100,9 @@ drain(struct queue *q, uint64_t count, uint64_t spare)
 		if (queue_take(q, 1, &how, &c, &due) != 1 ||
 		    queue_claim_next(q, &c, &m) != 1)
 			break;
-		fate.seq = m.seq;
+		disposition.seq = m.seq;
 		if ((spare == 0 || n % spare != 0) &&
-		    queue_settle_each(q, &c, &fate, 1) == -1)
+		    queue_settle_each(q, &c, &disposition, 1) == -1)
 			break;
 		queue_claim_release(&c);
 	}

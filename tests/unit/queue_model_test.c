@@ -160,7 +160,7 @@ op_dead(void)
 	if (again == -1)
 		return;
 	step("dead %s %" PRIu64 " of %d", back ? "requeue" : "rm", i, g);
-	rc = queue_dead_many(any(), tw->group[g].no, back, &i, &errnum, 1);
+	rc = queue_resolve_dead(any(), tw->group[g].no, back, &i, &errnum, 1);
 	rc = of_one(rc, errnum);
 	want_rc("dead", rc, again == 1 ? EEXIST : dead ? 0 : ENOMSG);
 	if (!dead || again == 1)

@@ -518,9 +518,9 @@ take(struct queue_claim *c, uint64_t most, bool run, int64_t lease_ns)
 }
 
 static void
-settle(struct queue_claim *c, uint64_t seq, enum queue_fate_kind kind)
+settle(struct queue_claim *c, uint64_t seq, enum queue_disposition_kind kind)
 {
-	struct queue_fate f = { .seq = seq, .kind = kind, .status = 3,
+	struct queue_disposition f = { .seq = seq, .kind = kind, .status = 3,
 		.reason = "rejected" };
 
 	must(queue_settle_each(q, c, &f, 1), "settle");
@@ -537,12 +537,12 @@ die_and_return(void)
 	settle(&c, 0, QUEUE_DIE);
 	settle(&c, 1, QUEUE_BACK);
 	queue_claim_release(&c);
-	must(queue_dead_many(q, main_group, true, &first, &errnum, 1),
+	must(queue_resolve_dead(q, main_group, true, &first, &errnum, 1),
 	    "requeue");
 	take(&c, 1, true, 0);
 	settle(&c, 0, QUEUE_DIE);
 	queue_claim_release(&c);
-	must(queue_dead_many(q, main_group, false, &first, &errnum, 1),
+	must(queue_resolve_dead(q, main_group, false, &first, &errnum, 1),
 	    "remove");
 }
 
@@ -558,7 +558,7 @@ lease_and_end(void)
 	take(&c, 1, false, INT64_C(60000000000));
 	must(queue_claim_next(q, &c, &m), "read");
 	queue_receipt(q, &c, &m, receipt);
-	must(queue_receipts(q, &receipts, &errnum, 1, NULL,
+	must(queue_settle_receipts(q, &receipts, &errnum, 1, NULL,
 	    INT64_C(60000000000)), "extend");
 	must(queue_nack(q, main_group, false, &second, &errnum, 1), "nack");
 	queue_claim_release(&c);

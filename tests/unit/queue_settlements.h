@@ -38,12 +38,13 @@ settle_stream(int n)
 }
 
 static void
-some_fate(struct queue_fate *f, uint64_t seq)
+draw_disposition(struct queue_disposition *f, uint64_t seq)
 {
-	static const enum queue_fate_kind kinds[] = { QUEUE_ACK, QUEUE_ACK,
+	static const enum queue_disposition_kind kinds[] =
+	    { QUEUE_ACK, QUEUE_ACK,
 		QUEUE_BACK, QUEUE_RETRY, QUEUE_RETRY_UNCOUNTED, QUEUE_DIE };
 
-	*f = (struct queue_fate){ .seq = seq, .kind = kinds[rnd(6)],
+	*f = (struct queue_disposition){ .seq = seq, .kind = kinds[rnd(6)],
 		.status = 1, .reason = "rejected", .output = "words",
 		.output_len = 5 };
 	if (f->kind == QUEUE_RETRY || f->kind == QUEUE_RETRY_UNCOUNTED)
@@ -51,7 +52,7 @@ some_fate(struct queue_fate *f, uint64_t seq)
 }
 
 static void
-suffer(int n, const struct queue_fate *f)
+suffer(int n, const struct queue_disposition *f)
 {
 	struct twin_claim *k = &tw->claim[n];
 	struct cell *c = &tw->m[f->seq].cell[k->group];
@@ -77,12 +78,12 @@ suffer(int n, const struct queue_fate *f)
 /* A settlement that the twin has carried out, and the engine has not yet. */
 struct pending {
 	int claim;
-	struct queue_fate fates[TWIN_CLAIMS];
+	struct queue_disposition dispositions[TWIN_CLAIMS];
 	struct queue_settlement settlement;
 	int want_errnum;
 };
 
-/* Draw fates for the messages of claim n, or acknowledge them all. */
+/* Draw dispositions for the messages of claim n, or acknowledge them all. */
 static void
 begin_settlement(struct pending *pending, int n, bool succeeds)
 {
@@ -92,33 +93,34 @@ begin_settlement(struct pending *pending, int n, bool succeeds)
 
 	*pending = (struct pending){ .claim = n };
 	for (size_t i = 0; i < k->cnt; i++) {
-		struct queue_fate *fate = &pending->fates[cnt];
+		struct queue_disposition *disposition =
+		    &pending->dispositions[cnt];
 
 		if (!succeeds && cnt > 0 && chance(30)) {
 			k->seqs[left++] = k->seqs[i];
 			continue;
 		}
-		some_fate(fate, k->seqs[i]);
+		draw_disposition(disposition, k->seqs[i]);
 		if (succeeds)
-			fate->kind = QUEUE_ACK;
-		if (!twin_holds(tw, n, fate->seq, &fenced)) {
+			disposition->kind = QUEUE_ACK;
+		if (!twin_holds(tw, n, disposition->seq, &fenced)) {
 			pending->want_errnum = ESTALE;
 		} else if (fenced) {
 			pending->want_errnum = ESTALE;
-			twin_back(tw, k->group, fate->seq, false, 0);
+			twin_back(tw, k->group, disposition->seq, false, 0);
 		} else {
-			suffer(n, fate);
+			suffer(n, disposition);
 		}
 		if (!succeeds)
 			step("claim %d: fate %d of %" PRIu64, n,
-			    (int)fate->kind, fate->seq);
+			    (int)disposition->kind, disposition->seq);
 		cnt++;
 	}
 	if (succeeds)
 		step("claim %d succeeds", n);
 	k->cnt = left;
 	pending->settlement = (struct queue_settlement){ .claim = &k->c,
-	    .fates = pending->fates, .fates_cnt = cnt };
+	    .dispositions = pending->dispositions, .dispositions_cnt = cnt };
 }
 
 static void
@@ -141,7 +143,8 @@ settle_each(int n, bool succeeds)
 	if (chance(50))
 		want_rc("settle", queue_settle_and_take(q, s, 1, 0, NULL, NULL,
 		    NULL), 0);
-	else if (queue_settle_each(q, s->claim, s->fates, s->fates_cnt) == -1)
+	else if (queue_settle_each(q, s->claim, s->dispositions,
+	    s->dispositions_cnt) == -1)
 		s->errnum = errno;
 	end_settlement(&pending);
 }
@@ -267,12 +270,13 @@ of_one(int rc, int errnum)
 	return rc;
 }
 
-/* fate NULL: extend. */
+/* disposition NULL: extend. */
 static int
-use_receipt(char *receipt, const struct queue_fate *fate, int64_t ns)
+use_receipt(char *receipt, const struct queue_disposition *disposition,
+    int64_t ns)
 {
-	int errnum = 0, rc = queue_receipts(any(), &receipt, &errnum, 1, fate,
-	    ns);
+	int errnum = 0, rc =
+	    queue_settle_receipts(any(), &receipt, &errnum, 1, disposition, ns);
 
 	if (errnum == QUEUE_NO_TRY_LEFT)
 		errnum = 0;
@@ -286,7 +290,7 @@ op_receipt(void)
 	struct twin_claim *k = &tw->claim[n == -1 ? 0 : n];
 	char receipt[QUEUE_RECEIPT_MAX];
 	struct queue_message m;
-	struct queue_fate f;
+	struct queue_disposition f;
 	bool good, fenced;
 	size_t at;
 
@@ -306,7 +310,7 @@ op_receipt(void)
 			twin_back(tw, k->group, m.seq, true, 0);
 		return;
 	}
-	some_fate(&f, m.seq);
+	draw_disposition(&f, m.seq);
 	step("receipt %s: fate %d", receipt, (int)f.kind);
 	if (good)
 		suffer(n, &f);

@@ -299,7 +299,7 @@ static const char *
 judge_take(const struct twin_claim *k, const struct queue_take *how,
     int64_t now, const uint64_t *seqs, size_t cnt)
 {
-	bool paced = queue_paced(handles[k->handle]);
+	bool paced = queue_is_throttled(handles[k->handle]);
 
 	if (tw->paused)
 		return cnt == 0 ? NULL : "something, though it is paused";
@@ -345,7 +345,7 @@ has_scanned_all(const struct consumer *consumer, const uint64_t *seqs,
 {
 	const struct queue_take *how = &consumer->how;
 
-	if (tw->paused || queue_paced(handles[consumer->handle]) ||
+	if (tw->paused || queue_is_throttled(handles[consumer->handle]) ||
 	    how->in_order || cnt == how->max_messages || how->max_bytes == 1)
 		return false;
 	/* A stream for one part need not look at the keys of the others. */
@@ -411,7 +411,7 @@ take(const struct consumer *consumer, int n, struct queue_settlement *settling)
 		tw->group[k->group].scanned = true;
 	if (got == 0) {
 		k->kind = NO_CLAIM;
-		if (how->parts == 0 && !how->in_order && !queue_paced(q))
+		if (how->parts == 0 && !how->in_order && !queue_is_throttled(q))
 			check_again(k->group, again, now);
 		return false;
 	}

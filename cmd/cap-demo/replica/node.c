@@ -483,7 +483,7 @@ node_main(struct options *options, char *operands[])
 	listeners[0] = open_listener(options, "store", &socket_stats[0]);
 	listeners[1] = open_listener(options, "client", &socket_stats[1]);
 	signals_catch();
-	ready_say(options->quiet, options->ready_fd);
+	ready_announce(options->quiet, options->ready_fd);
 	while (signal_caught == 0) {
 		wake = send_pings_and_digests(&node);
 		commit_and_send(&node);

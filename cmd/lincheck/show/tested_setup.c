@@ -12,7 +12,7 @@ static void
 write_command(const char *label, const char *command, FILE *out)
 {
 	char *restored = need_memory(strdup(command));
-	bool is_cut = oneline_restore(restored);
+	bool is_cut = command_unescape(restored);
 	char *masked = secrets_mask(restored);
 
 	fputs("<tr><th>", out);
@@ -21,7 +21,7 @@ write_command(const char *label, const char *command, FILE *out)
 	xml_write_text(out, masked);
 	fputs("</code>", out);
 	if (is_cut)
-		fputs("<em>" ONELINE_CUT_MARK "</em>", out);
+		fputs("<em>" COMMAND_CUT_MARK "</em>", out);
 	fputs("</td></tr>\n", out);
 	free(masked);
 	free(restored);

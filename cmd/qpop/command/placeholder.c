@@ -143,7 +143,7 @@ keep_field(const struct field *field, struct field_value *record)
 	struct json_value outermost;
 	const char *why;
 
-	start += cell_measure_mark(start, record->len);
+	start += cell_measure_bom(start, record->len);
 	if (end > start && end[-1] == '\r')
 		end--;
 	if (field->kind == FIELD_NUMBER)

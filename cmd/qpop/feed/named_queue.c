@@ -62,22 +62,25 @@ named_add_queue(struct queue *queue, const int64_t *again_ns)
 	queues[queues_cnt++] = (struct watched){ queue, again_ns };
 }
 
-/* Wait while a qpush may be starting, and return what presence_look() sees. */
+/*
+ * Wait while a qpush may be starting, and return what presence_read_state()
+ * sees.
+ */
 static enum presence
 find_qpush(struct mono deadline)
 {
 	struct mono since = mono_now();
 
 	while (!mono_passed(deadline)) {
-		enum presence state = presence_look(NULL);
+		enum presence state = presence_read_state(NULL);
 
 		if (state != PRESENCE_NONE || presence_await_hangup(0))
 			return state;
-		if (!partner_is_starting(STDIN_FILENO, since))
+		if (!peer_process_is_starting(STDIN_FILENO, since))
 			break;
-		partner_pause(since);
+		peer_process_back_off(since);
 	}
-	return presence_look(NULL);
+	return presence_read_state(NULL);
 }
 
 bool
@@ -140,7 +143,7 @@ expects_messages(uint64_t taken, struct mono deadline)
 	bool has_qpush = find_qpush(deadline) != PRESENCE_NONE;
 
 	for (size_t i = 0; has_qpush && i < queues_cnt; i++) {
-		enum presence state = presence_look(queues[i].queue);
+		enum presence state = presence_read_state(queues[i].queue);
 		bool has_delayed = *queues[i].again_ns != 0;
 
 		/* A qpush that has just ended may have a successor. */

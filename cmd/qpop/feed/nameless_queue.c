@@ -19,7 +19,7 @@
 static int qpush_fd = -1;
 static int qpush_status = NO_STATUS;
 static struct resume_words resume;
-static struct meeting_news created;
+static struct handshake_packet created;
 
 /* Could the operand "-" be the name of a queue, if no qpush joins us? */
 static bool
@@ -49,20 +49,20 @@ report_no_qpush(const struct nameless_request *request)
 		if (errno == ESPIPE || request->quiet)
 			return;
 		if (errno == EPROTOTYPE)
-			warnx("standard input " MEETING_SOCKET);
+			warnx("standard input " HANDSHAKE_SOCKET_HINT);
 		warnx("no qpush has joined the pipe on standard input, so "
 		    "\"-\" is taken as the name of a queue");
 		return;
 	}
 	if (errno == EPROTOTYPE)
 		opt_usage_because(request->usage, "no queue is named; standard "
-		    "input " MEETING_SOCKET);
+		    "input " HANDSHAKE_SOCKET_HINT);
 	if (errno == ESPIPE)
 		opt_usage_because(request->usage, "no queue is named, and "
 		    "standard input is not a pipe from qpush");
 	if (errno == ESRCH)
 		opt_usage_because(request->usage, "no queue is named, and no "
-		    "qpush has joined" MEETING_FORMS);
+		    "qpush has joined" HANDSHAKE_USAGE_HINT);
 	err(EX_OSERR, "cannot connect to the qpush in this pipeline");
 }
 
@@ -98,7 +98,7 @@ nameless_join(const struct nameless_request *request)
 	needs_qpush = !may_be_name(request);
 	if (request->queue == NULL)
 		refuse_options(request);
-	qpush_fd = meeting_find_qpush(needs_qpush);
+	qpush_fd = handshake_find_qpush(needs_qpush);
 	if (qpush_fd == -1) {
 		if (needs_qpush)
 			report_no_qpush(request);
@@ -111,8 +111,8 @@ nameless_join(const struct nameless_request *request)
 	    results_check_unused(request->results) == -1)
 		exit(EX_CANTCREAT);
 	note_command_line(request);
-	if (meeting_send(qpush_fd, &resume, sizeof(resume)) == -1 ||
-	    meeting_receive(qpush_fd, &created, sizeof(created)) == -1)
+	if (handshake_send(qpush_fd, &resume, sizeof(resume)) == -1 ||
+	    handshake_receive(qpush_fd, &created, sizeof(created)) == -1)
 		created.status = EX_IOERR;
 	if (created.status != 0)
 		errx(created.status, "qpush exited before it created the "
@@ -126,9 +126,9 @@ nameless_join(const struct nameless_request *request)
 static int
 receive_status(int fallback)
 {
-	struct meeting_news end;
+	struct handshake_packet end;
 
-	if (meeting_receive(qpush_fd, &end, sizeof(end)) == -1)
+	if (handshake_receive(qpush_fd, &end, sizeof(end)) == -1)
 		return fallback;
 	return end.status;
 }

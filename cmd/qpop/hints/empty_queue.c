@@ -60,7 +60,7 @@ put_cause(struct buf *text, uint64_t cnt, const char *what)
 static const char *
 explain_ready(struct queue *queue, const struct options *options)
 {
-	if (queue_paced(queue))
+	if (queue_is_throttled(queue))
 		return "held back by the queue's rate";
 	if (options->parts > 0)
 		return "for another part, or behind one with the same key";

@@ -349,7 +349,7 @@ frame_row(struct table *table, struct span input, bool eof,
 
 	row->data = input.start;
 	row->len = row->used = measure_span(input);
-	input.start += cell_measure_mark(row->data, row->len);
+	input.start += cell_measure_bom(row->data, row->len);
 	if (table->newline != 0 || detect_newline(table, input, eof))
 		end = find_row_end(table, input);
 	if (end == NULL && (eof || row->len > table->row_max))
@@ -386,7 +386,7 @@ table_next(struct table *table, const unsigned char *data, size_t len, bool eof,
 	if (result != TABLE_ROW)
 		return result;
 
-	cells.start = data + cell_measure_mark(data, row->len);
+	cells.start = data + cell_measure_bom(data, row->len);
 	cells.end = data + row->len;
 	while (cells.end > cells.start && cells.end[-1] == '\r')
 		cells.end--;

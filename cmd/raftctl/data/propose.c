@@ -171,7 +171,7 @@ has_input_paused(void)
 void
 ctl_offer_confirms_to_qpop(void)
 {
-	ledger_show_proposer();
+	confirmed_mark_proposer();
 	confirm_start();
 }
 

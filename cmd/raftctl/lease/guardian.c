@@ -180,9 +180,9 @@ have_descendants_ended(struct lease *lease)
 	pid_t command = atomic_load(&lease->command);
 
 	(void)reap_children(lease);
-	/* Ask waitid(2) too, because child_none() may depend on /proc. */
+	/* Ask waitid(2) too, because child_all_reaped() may depend on /proc. */
 	return !has_child(P_PID, command) && !has_child(P_PGID, command) &&
-	    child_none();
+	    child_all_reaped();
 }
 
 /*
@@ -424,13 +424,13 @@ handle_suspend(struct lease *lease)
 	if (lease->foreground) {
 		if (atomic_exchange(&lease->is_stopped, false)) {
 			child_stop_job();
-			signal_command(lease, child_pass_key, SIGCONT);
+			signal_command(lease, child_forward_signal, SIGCONT);
 		} else {
 			/*
 			 * SIGTSTP would not stop a command that has made its
 			 * own process group.
 			 */
-			signal_command(lease, child_pass_key, SIGSTOP);
+			signal_command(lease, child_forward_signal, SIGSTOP);
 		}
 		return;
 	}
@@ -455,7 +455,7 @@ forward_signals(struct lease *lease, int signal_fd)
 		    !child_has_signal(sig, info.ssi_code))
 			signal_command(lease, child_signal, sig);
 		else {
-			signal_command(lease, child_pass_key, sig);
+			signal_command(lease, child_forward_signal, sig);
 			lease->interrupted = lease->interrupted ||
 			    sig == SIGINT;
 		}

@@ -41,7 +41,7 @@ jet_close(struct queue *queue)
 
 static int
 jet_open(struct queue **qp, const char *path, enum queue_mode mode,
-    queue_slow slow, const void *slow_arg)
+    queue_warn_fn slow, const void *slow_arg)
 {
 	struct jet *q = jet_connect(path, slow, slow_arg);
 
@@ -49,7 +49,7 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
 		return -1;
 	q->mode = mode;
 	if ((jet_fetch_state(q) == -1 && (errno != ENOTDIR ||
-	    mode != QUEUE_MEND || jet_repair_description(q) == -1)) ||
+	    mode != QUEUE_REPAIR || jet_repair_description(q) == -1)) ||
 	    (mode != QUEUE_READ && jet_complete_creation(q) == -1)) {
 		jet_disconnect(q);
 		return -1;
@@ -174,7 +174,7 @@ const struct queue_ops queue_jet_ops = {
 	.open = jet_open,
 	.close = jet_close,
 	.remove = jet_remove,
-	.patience = jet_set_patience,
+	.set_deadline = jet_set_patience,
 	.id = jet_get_id,
 	.warn_if_lossy = jet_warn_if_lossy,
 	.warn_about_new = jet_warn_if_lossy,
@@ -186,12 +186,12 @@ const struct queue_ops queue_jet_ops = {
 	.push = jet_push,
 	/* No push_commit is needed: a push waits for the server's answers. */
 	.room = jet_room,
-	.waiting = jet_set_waiting,
-	.announce_relay = jet_announce_relay,
+	.set_waiting = jet_set_waiting,
+	.announce_chained = jet_announce_chained,
 	.group = jet_find_group,
-	.want = jet_set_demand,
-	.pending = jet_has_pending_take,
-	.grip = jet_grip,
+	.set_demand = jet_set_demand,
+	.has_pending_take = jet_has_pending_take,
+	.hold_safety = jet_hold_safety,
 	.try_again = jet_try_again,
 	.finish = jet_finish_work,
 	.take = jet_take,
@@ -200,7 +200,7 @@ const struct queue_ops queue_jet_ops = {
 	.settle_each = jet_settle_each,
 	/* No sync is needed: the server confirms every acknowledgement. */
 	.receipt = jet_receipt,
-	.receipts = jet_receipts,
+	.settle_receipts = jet_settle_receipts,
 	.wait = jet_wait_for_change,
 	.wait_fd = jet_get_wait_fd,
 	.depth = jet_depth,
@@ -210,8 +210,8 @@ const struct queue_ops queue_jet_ops = {
 	.find = jet_find,
 	/* There is no hold: the server does not say who has a message. */
 	.dead_next = jet_dead_next,
-	.dead_many = jet_dead_many,
-	.renumbered = jet_renumbered,
+	.resolve_dead = jet_resolve_dead,
+	.find_new_seq = jet_find_new_seq,
 	.cancel = jet_cancel,
 	.purge = jet_purge,
 	.repair = jet_repair,

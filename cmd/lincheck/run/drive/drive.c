@@ -333,7 +333,7 @@ announce_ready_once(struct drive *drive)
 	if (drive->said_ready || drive->plan->ready_fd == -1 ||
 	    drive->recorder->outcomes[OP_OK] == 0)
 		return;
-	ready_say(true, drive->plan->ready_fd);
+	ready_announce(true, drive->plan->ready_fd);
 	drive->said_ready = true;
 }
 

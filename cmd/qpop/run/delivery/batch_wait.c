@@ -46,7 +46,7 @@ batch_wait_delays_take(struct batch_wait *batch_wait,
 
 	batch_wait->waiting = false;
 	if (!consumer->options->fills_batches || wanted <= 1 ||
-	    presence_look(consumer->queue) != PRESENCE_PUSHING)
+	    presence_read_state(consumer->queue) != PRESENCE_PUSHING)
 		return false;
 	untaken = count_untaken(source);
 	if (untaken == 0 && has_exact_depth(source)) {

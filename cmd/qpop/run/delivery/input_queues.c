@@ -101,7 +101,7 @@ static void
 stop_prefetch_from(struct input_queues *inputs, size_t first_index)
 {
 	for (size_t i = first_index; i < inputs->sources_cnt; i++)
-		queue_want(inputs->sources[i].consumer->queue, 0);
+		queue_set_demand(inputs->sources[i].consumer->queue, 0);
 }
 
 void
@@ -130,7 +130,8 @@ inputs_take(struct input_queues *inputs, const struct demand *demand,
 		if (is_operand &&
 		    batch_wait_delays_take(&inputs->batch_wait, source, wanted))
 			break;
-		queue_want(source->consumer->queue, MIN(total_room, allowed));
+		queue_set_demand(source->consumer->queue,
+		    MIN(total_room, allowed));
 		if (source_take(source, &how, taken)) {
 			size_t cnt = deliveries_count(taken);
 
@@ -141,7 +142,7 @@ inputs_take(struct input_queues *inputs, const struct demand *demand,
 				    source, wanted, cnt);
 			return true;
 		}
-		if (queue_pending(source->consumer->queue))
+		if (queue_has_pending_take(source->consumer->queue))
 			inputs->awaited = source->consumer;
 		if (inputs->awaited != NULL || source->consumer->status != 0)
 			break;
@@ -156,7 +157,7 @@ inputs_take(struct input_queues *inputs, const struct demand *demand,
 static bool
 announce_chained_consumer(struct input_queues *inputs, struct queue *queue)
 {
-	bool is_known = queue_announce_relay(queue);
+	bool is_known = queue_announce_chained(queue);
 
 	if (!is_known)
 		(void)events_watch(queue_wait_fd(queue), EPOLLIN | EPOLLET,

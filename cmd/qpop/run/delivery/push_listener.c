@@ -10,7 +10,7 @@
 #include "cmd/qpop/io/events.h"
 #include "lib/qpipe/parent_qpop.h"
 
-static char name[ENDPOINT_NAME_MAX];
+static char name[PIPE_SOCKET_NAME_MAX];
 static int listener = -1;
 static int caller_fd = -1;	/* Only the first caller is accepted. */
 static int parent_fd = -1;	/* Our own call to an outer qpop. */
@@ -31,11 +31,11 @@ push_listener_open(void)
 static void
 accept_first_caller(void)
 {
-	caller_fd = endpoint_accept(listener);
+	caller_fd = pipe_socket_accept(listener);
 	if (caller_fd == -1)
 		return;
 	events_unwatch(listener);
-	parent_fd = parent_call();
+	parent_fd = parent_connect();
 	if (parent_fd != -1 &&
 	    events_watch(parent_fd, EPOLLIN, &parent_has_hung_up) == -1)
 		close_if_open(&parent_fd);
@@ -63,6 +63,6 @@ push_listener_release_callers(void)
 	close_watched_fd(&parent_fd);
 	do {
 		close_if_open(&caller_fd);
-		caller_fd = endpoint_accept(listener);
+		caller_fd = pipe_socket_accept(listener);
 	} while (caller_fd != -1 || errno == EACCES);
 }

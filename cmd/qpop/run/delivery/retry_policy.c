@@ -123,7 +123,7 @@ report_failure(const struct delivery *delivery)
 {
 	const struct source *source = delivery->source;
 	const struct options *options = source->consumer->options;
-	enum queue_fate_kind disposition = delivery->end.disposition;
+	enum queue_disposition_kind disposition = delivery->end.disposition;
 	uint32_t attempt = delivery->message.attempt;
 	uint64_t seq = delivery->message.seq;
 	char status[STATUS_TEXT_MAX], delay[32];

@@ -38,8 +38,9 @@ struct batch {
 struct settling {
 	struct delivery **deliveries;
 	size_t deliveries_cnt;
-	struct queue_fate *fates;	/* There is one for each message. */
-	size_t fates_cnt;
+	/* There is one for each message. */
+	struct queue_disposition *dispositions;
+	size_t dispositions_cnt;
 	struct queue_settlement *settlements;	/* One for each batch. */
 	size_t settlements_cnt;
 };
@@ -183,7 +184,7 @@ source_release(struct source *source)
 {
 	pending_release(&source->pending);
 	tally_release(&source->tally);
-	buf_release(&source->fates);
+	buf_release(&source->dispositions);
 	json_release(&source->json);
 }
 
@@ -282,11 +283,11 @@ source_any_revoked(const struct deliveries *list)
 }
 
 static void
-report_unsafe_hold(struct delivery *delivery, enum queue_grip safety)
+report_unsafe_hold(struct delivery *delivery, enum queue_hold_safety safety)
 {
 	bool strict = delivery->source->consumer->options->strict_hold;
 
-	if (delivery->warned_of_hold || (!strict && safety != QUEUE_GRIP_LOST))
+	if (delivery->warned_of_hold || (!strict && safety != QUEUE_HOLD_LOST))
 		return;
 	delivery->warned_of_hold = true;
 	source_warn(delivery->source, delivery->message.seq,
@@ -294,16 +295,16 @@ report_unsafe_hold(struct delivery *delivery, enum queue_grip safety)
 	    "stopping its command" : "it may run twice (see --strict-hold)");
 }
 
-enum queue_grip
+enum queue_hold_safety
 source_check_holds(const struct deliveries *list)
 {
-	enum queue_grip weakest = QUEUE_GRIP_FIRM, safety;
+	enum queue_hold_safety weakest = QUEUE_HOLD_SAFE, safety;
 	struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, list, link) {
-		safety = queue_grip(delivery->source->consumer->queue,
+		safety = queue_hold_safety(delivery->source->consumer->queue,
 		    delivery->batch->claim, delivery->message.seq);
-		if (safety != QUEUE_GRIP_FIRM)
+		if (safety != QUEUE_HOLD_SAFE)
 			report_unsafe_hold(delivery, safety);
 		if (safety > weakest)
 			weakest = safety;
@@ -417,7 +418,7 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 static void
 add_dispositions(struct settling *settling, const struct delivery *delivery)
 {
-	struct queue_fate disposition = { .seq = delivery->message.seq,
+	struct queue_disposition disposition = { .seq = delivery->message.seq,
 	    .kind = delivery->end.disposition, .status = delivery->end.status,
 	    .due_ns = delivery->due_ns, .output = delivery->output,
 	    .output_len = delivery->output_len };
@@ -430,7 +431,8 @@ add_dispositions(struct settling *settling, const struct delivery *delivery)
 	if (disposition.kind == QUEUE_DIE)
 		disposition.reason = source_name_failure(delivery);
 	for (size_t i = 0; i < delivery->messages_cnt; i++) {
-		settling->fates[settling->fates_cnt++] = disposition;
+		settling->dispositions[settling->dispositions_cnt++] =
+		    disposition;
 		disposition.seq++;
 	}
 }
@@ -448,10 +450,11 @@ begin_settling(struct source *source, struct settling *settling)
 	if (cnt == 0)
 		return;
 	settling->deliveries = allocate_zeroed(cnt, sizeof(struct delivery *));
-	if (buf_reserve(&source->fates, deliveries_count(&source->decided) *
-	    sizeof(*settling->fates)) == -1)
+	if (buf_reserve(&source->dispositions,
+	    deliveries_count(&source->decided) *
+	    sizeof(*settling->dispositions)) == -1)
 		err(EX_OSERR, NULL);
-	settling->fates = (void *)source->fates.data;
+	settling->dispositions = (void *)source->dispositions.data;
 	settling->settlements = allocate_zeroed(cnt, sizeof(*last));
 	TAILQ_FOREACH(delivery, &source->decided, link)
 		settling->deliveries[settling->deliveries_cnt++] = delivery;
@@ -467,9 +470,10 @@ begin_settling(struct source *source, struct settling *settling)
 
 			last = &settling->settlements[index];
 			last->claim = delivery->batch->claim;
-			last->fates = &settling->fates[settling->fates_cnt];
+			last->dispositions =
+			    &settling->dispositions[settling->dispositions_cnt];
 		}
-		last->fates_cnt += delivery->messages_cnt;
+		last->dispositions_cnt += delivery->messages_cnt;
 		add_dispositions(settling, delivery);
 	}
 }
@@ -508,7 +512,7 @@ tally_disposition(struct tally *tally, const struct delivery *delivery,
  */
 static void
 report_revoked_claim(struct source *source,
-    const struct queue_fate *disposition)
+    const struct queue_disposition *disposition)
 {
 	const struct options *options = source->consumer->options;
 
@@ -527,7 +531,7 @@ report_revoked_claim(struct source *source,
 static void
 end_settling(struct source *source, struct settling *settling)
 {
-	const struct queue_fate *disposition = settling->fates;
+	const struct queue_disposition *disposition = settling->dispositions;
 
 	for (size_t i = 0; i < settling->deliveries_cnt; i++) {
 		struct delivery *delivery = settling->deliveries[i];

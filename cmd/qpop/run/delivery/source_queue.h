@@ -24,7 +24,7 @@ struct source {
 	size_t pending_messages_cnt;
 	size_t pending_takes_cnt;
 	struct deliveries decided;	/* These are ready to be settled. */
-	struct buf fates;	/* Each settling reuses this memory. */
+	struct buf dispositions;	/* Each settling reuses this memory. */
 	struct sync_thread *sync_thread;
 	struct mono sync_at;	/* The time of the next sync. */
 	struct json_writer json;
@@ -80,7 +80,7 @@ bool	source_any_revoked(const struct deliveries *list);
  * Return the safety of the least safe hold on these messages.  Warn once of
  * each lost hold, and with --strict-hold of each unsafe one.
  */
-enum queue_grip source_check_holds(const struct deliveries *list);
+enum queue_hold_safety source_check_holds(const struct deliveries *list);
 
 /* The claim that holds the message. */
 const struct queue_claim *source_claim_of(const struct delivery *delivery);

@@ -21,11 +21,11 @@ static bool is_readable;
 void
 snooze_listener_open(void)
 {
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 
 	last_ticket.endpoint = random64();
-	snooze_name_endpoint(name, last_ticket.endpoint);
-	listener = endpoint_listen(name);
+	snooze_name_socket(name, last_ticket.endpoint);
+	listener = pipe_socket_listen(name);
 	if (listener != -1 &&
 	    events_watch(listener, EPOLLIN, &is_readable) == -1)
 		close_if_open(&listener);
@@ -50,7 +50,7 @@ static void
 accept_callers(void)
 {
 	while (callers_cnt < CALLERS_MAX) {
-		int fd = endpoint_accept(listener);
+		int fd = pipe_socket_accept(listener);
 
 		if (fd == -1)
 			return;

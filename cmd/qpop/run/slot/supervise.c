@@ -176,17 +176,17 @@ static void
 enforce_hold(struct slot *slot)
 {
 	static const struct job_signal kill_now = { .number = SIGKILL };
-	enum queue_grip safety = source_check_holds(&slot->running);
+	enum queue_hold_safety safety = source_check_holds(&slot->running);
 
 	if (slot->worker != NULL)
 		safety = source_check_holds(worker_sent(slot->worker));
-	if (slot->worker != NULL && safety == QUEUE_GRIP_FIRM)
+	if (slot->worker != NULL && safety == QUEUE_HOLD_SAFE)
 		safety = source_check_holds(worker_waiting(slot->worker));
-	if (safety == QUEUE_GRIP_FIRM || !slot->pool->options->strict_hold)
+	if (safety == QUEUE_HOLD_SAFE || !slot->pool->options->strict_hold)
 		return;
 	if (slot->state != SLOT_STOPPING)
 		stop_processes(slot, END_HOLD_LOST);
-	if (safety == QUEUE_GRIP_LOST)
+	if (safety == QUEUE_HOLD_LOST)
 		job_forward(slot->job, &kill_now);
 }
 

@@ -31,15 +31,15 @@
 #define STALL_NS	NUM_NS_PER_S
 #define GRACE_NS	(3 * NUM_NS_PER_S)
 
-static char endpoint[ENDPOINT_NAME_MAX];
+static char endpoint[PIPE_SOCKET_NAME_MAX];
 static bool may_join, is_quiet, warned_of_wait;
 static struct mono retry_at;
 
 static int reader_fd = -1;
 static bool is_proposer;		/* The reader is raftctl propose. */
 /* These zeros are used until the reader sends its offsets. */
-static struct ledger empty_offsets;
-static struct ledger *offsets = &empty_offsets;
+static struct confirmed_offsets empty_offsets;
+static struct confirmed_offsets *offsets = &empty_offsets;
 static bool reader_has_ended;
 static uint64_t last_mark;
 static uint64_t stopped_read_limit;	/* We gave up waiting for this read. */
@@ -110,7 +110,7 @@ measure_end(void)
 		if (stopped_read_limit == offsets->read_limit)
 			break;
 		if (tries >= READ_SPINS)
-			partner_pause(since);
+			peer_process_back_off(since);
 	}
 	return end;
 }
@@ -169,7 +169,7 @@ receive_offsets(void)
 		reader_has_ended = true;
 		return;
 	}
-	offsets = ledger_map(fd);
+	offsets = confirmed_offsets_map(fd);
 	if (offsets == NULL)
 		err(EX_OSERR, "cannot connect to %s", name_reader());
 	(void)close(fd);
@@ -184,14 +184,14 @@ receive_offsets(void)
 static void
 try_to_join(void)
 {
-	bool had_proposer = ledger_has_proposer();
+	bool had_proposer = confirmed_has_proposer();
 
 	retry_at = mono_after(RETRY_NS);
-	reader_fd = endpoint_connect(endpoint);
+	reader_fd = pipe_socket_connect(endpoint);
 	if (reader_fd == -1 && errno != EACCES)
 		return;
 	may_join = false;
-	is_proposer = had_proposer || ledger_has_proposer();
+	is_proposer = had_proposer || confirmed_has_proposer();
 	if (reader_fd != -1)
 		receive_offsets();
 	else if (!is_quiet)
@@ -209,15 +209,16 @@ chain_open(bool quiet)
 	struct mono since = mono_now();
 	bool is_starting = true;
 
-	if (endpoint_name(endpoint, LEDGER_PROTOCOL, STDOUT_FILENO) == -1)
+	if (pipe_socket_make_name(endpoint, CONFIRMED_PROTOCOL,
+	    STDOUT_FILENO) == -1)
 		return;
 	is_quiet = quiet;
 	may_join = true;
 	try_to_join();
 	while (may_join && is_starting) {
-		is_starting = partner_is_starting(STDOUT_FILENO, since);
+		is_starting = peer_process_is_starting(STDOUT_FILENO, since);
 		if (is_starting)
-			partner_pause(since);
+			peer_process_back_off(since);
 		try_to_join();
 	}
 }

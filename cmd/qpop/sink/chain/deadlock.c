@@ -23,11 +23,11 @@ struct search {
 int
 deadlock_announce_wait(uint64_t from, uint64_t to)
 {
-	char name[ENDPOINT_NAME_MAX];
+	char name[PIPE_SOCKET_NAME_MAX];
 
 	(void)snprintf(name, sizeof(name), PREFIX "%016" PRIx64 "/%016" PRIx64
 	    "/%016" PRIx64, from, to, random64());
-	return endpoint_listen(name);
+	return pipe_socket_listen(name);
 }
 
 static bool
@@ -43,7 +43,7 @@ has_found(const struct search *search, uint64_t queue)
 static bool
 is_from_our_user(const char *name)
 {
-	int fd = endpoint_connect(name);
+	int fd = pipe_socket_connect(name);
 
 	if (fd != -1)
 		(void)close(fd);
@@ -54,7 +54,7 @@ static void
 add_awaited_queues(struct search *search, uint64_t from)
 {
 	FILE *sockets = fopen("/proc/net/unix", "re");
-	char line[512], start[ENDPOINT_NAME_MAX];
+	char line[512], start[PIPE_SOCKET_NAME_MAX];
 
 	if (sockets == NULL)
 		return;

@@ -177,8 +177,8 @@ forget_acknowledged(struct into *into)
 	for (size_t i = 0; i < record->ranges_cnt; i++) {
 		struct committed_range range = record->ranges[i];
 		enum queue_state state;
-		int unfinished = queue_expect(origin->queue, origin->group,
-		    &range.first, range.last + 1, &state);
+		int unfinished = queue_next_unacked(origin->queue,
+		    origin->group, &range.first, range.last + 1, &state);
 
 		if (unfinished == -1)
 			return queue_warn(into->origin.path, NULL);

@@ -180,7 +180,7 @@ count_unacknowledged(const struct commit_record *record,
 	for (size_t i = 0; i < record->ranges_cnt; i++) {
 		uint64_t seq = record->ranges[i].first;
 
-		while (queue_expect(origin->queue, origin->group, &seq,
+		while (queue_next_unacked(origin->queue, origin->group, &seq,
 		    record->ranges[i].last + 1, &state) == 1) {
 			cnt++;
 			seq++;

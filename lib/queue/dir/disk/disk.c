@@ -60,7 +60,7 @@ set_up_log(struct disk *disk, struct wal *wal, bool is_log)
 	wal->on_visible_arg = &disk->page;
 	wal->fixup = is_log ? msg_finish_batch : journal_checksum_batch;
 	wal->verify = is_log ? msg_verify_batch : journal_verify_batch;
-	wal->salvage = disk->files.mode == QUEUE_MEND;
+	wal->salvage = disk->files.mode == QUEUE_REPAIR;
 	wal_init(wal);
 }
 

@@ -21,7 +21,7 @@ struct files {
 	/* The caller of files_open() sets these three members. */
 	enum queue_mode mode;
 	/* The callback for warnings, or NULL. */
-	queue_slow slow;
+	queue_warn_fn slow;
 	const void *slow_arg;
 
 	char *path;

@@ -59,7 +59,10 @@ void	msg_extend_run(const struct wal_reader *reader, struct entry *entry,
 
 /* Find the visible end of the log, and the exact number of the next message. */
 int	msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq);
-/* Count messages start to end - 1 as damaged, for queue_skipped() to report. */
+/*
+ * Count messages start to end - 1 as damaged, for queue_count_skipped() to
+ * report.
+ */
 void	msg_note_damaged(struct disk *disk, uint64_t start, uint64_t end);
 
 /* The remaining functions invalidate the message last read through data_rd. */

@@ -183,7 +183,7 @@ belongs_to_other_queue(const struct files *files, int dirfd, const char *name,
 	buf_release(&block);
 	close_fd(fd);
 	/* qctl repair treats an unreadable file like a damaged one. */
-	if (rc == -1 && errno == EIO && files->mode == QUEUE_MEND)
+	if (rc == -1 && errno == EIO && files->mode == QUEUE_REPAIR)
 		return 0;
 	return rc == -1 ? -1 : foreign;
 }

@@ -132,7 +132,7 @@ dir_claim_next(struct queue *q, struct queue_claim *claim,
 }
 
 uint64_t
-dir_skipped(struct queue *q, uint64_t *first)
+dir_count_skipped(struct queue *q, uint64_t *first)
 {
 	uint64_t cnt = q->disk.skipped;
 

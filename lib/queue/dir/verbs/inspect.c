@@ -344,7 +344,7 @@ find_unacked_message(struct txn *tx, void *arg)
 }
 
 int
-dir_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
+dir_next_unacked(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
     enum queue_state *state)
 {
 	uint64_t stored = wal_visible(&q->disk.log).seq;

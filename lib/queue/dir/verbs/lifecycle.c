@@ -130,7 +130,7 @@ static int
 remove_incomplete_queue(struct files *files)
 {
 	struct files leftover = { .dirfd = files->dirfd };
-	char why[QUEUE_WHY_MAX];
+	char why[QUEUE_ERROR_MAX];
 	bool force;
 	int rc;
 
@@ -150,7 +150,8 @@ remove_incomplete_queue(struct files *files)
 	rc = owned_check_no_foreign(&leftover);
 	free(leftover.first_groups);
 	if (rc == -1 && errno == ENOTEMPTY) {
-		(void)snprintf(why, sizeof(why), "%s", queue_why(ENOTEMPTY));
+		(void)snprintf(why, sizeof(why), "%s",
+		    queue_strerror(ENOTEMPTY));
 		return queue_fail(EEXIST,
 		    "the directory holds an incomplete queue, and %s", why);
 	}
@@ -364,7 +365,7 @@ dir_create(const char *path, const struct queue_create *how)
 {
 	static const struct queue_create defaults = { .mode = 0600,
 		.gid = (gid_t)-1 };
-	struct files files = { .dirfd = -1, .slow = queue_admin_warner(),
+	struct files files = { .dirfd = -1, .slow = queue_get_admin_warn_fn(),
 	    .slow_arg = path };
 	int rc;
 

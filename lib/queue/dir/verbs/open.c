@@ -28,14 +28,14 @@ open_layers(struct queue *q, const char *path, const char *settings_name)
 
 int
 dir_open(struct queue **qp, const char *path, enum queue_mode mode,
-    queue_slow slow, const void *slow_arg)
+    queue_warn_fn slow, const void *slow_arg)
 {
 	return dir_open_as(qp, path, "queue", mode, slow, slow_arg);
 }
 
 int
 dir_open_as(struct queue **qp, const char *path, const char *settings_name,
-    enum queue_mode mode, queue_slow slow, const void *slow_arg)
+    enum queue_mode mode, queue_warn_fn slow, const void *slow_arg)
 {
 	struct queue *q;
 
@@ -64,7 +64,7 @@ dir_close(struct queue *q)
 	if (q == NULL)
 		return;
 	dir_push_abandon(q);
-	dir_waiting(q, false);
+	dir_set_waiting(q, false);
 	producer_index_ids(q);
 	engine_close(q->engine);
 	ahead_release(&q->taker.ahead);

@@ -546,7 +546,7 @@ dir_push_finish(struct queue *q)
 }
 
 bool
-dir_announce_relay(struct queue *q)
+dir_announce_chained(struct queue *q)
 {
 	(void)settings_lock_byte(q->disk.files.settings_fd, BYTE_RELAY, true);
 	return true;
@@ -555,7 +555,7 @@ dir_announce_relay(struct queue *q)
 /* --- waiting for room ---------------------------------------------------- */
 
 void
-dir_waiting(struct queue *q, bool on)
+dir_set_waiting(struct queue *q, bool on)
 {
 	if (on && q->producer.waiting_id == 0) {
 		if (holder_make(&q->disk, HOLDER_PRODUCER,

@@ -89,7 +89,7 @@ struct receipt_batch {
 	char *const *texts;
 	int *errnums;
 	size_t cnt;
-	const struct queue_fate *fate;
+	const struct queue_disposition *disposition;
 	int64_t lease_ns;
 };
 
@@ -104,14 +104,15 @@ add_extend_record(struct txn *tx, const struct receipt *receipt,
 }
 
 /*
- * Return the receipt's errnum for queue_receipts(), or -1 if the queue fails.
+ * Return the receipt's errnum for queue_settle_receipts(), or -1 if the queue
+ * fails.
  */
 static int
 apply_receipt(struct txn *tx, const struct receipt_batch *batch,
     const char *text)
 {
-	static const struct queue_fate out_of_tries = { .kind = QUEUE_DIE,
-	    .reason = "tries" };
+	static const struct queue_disposition out_of_tries =
+	    { .kind = QUEUE_DIE, .reason = "tries" };
 	uint64_t tries = attr_cached(tx->disk, ATTR_TRIES);
 	struct claim_row row;
 	struct receipt receipt;
@@ -125,11 +126,12 @@ apply_receipt(struct txn *tx, const struct receipt_batch *batch,
 	if (got != ROW_HELD || (row.flags & CLAIM_LEASE) == 0 ||
 	    row.deadline_ns <= (uint64_t)boot_now_ns())
 		return ESTALE;
-	if (batch->fate == NULL)
+	if (batch->disposition == NULL)
 		return add_extend_record(tx, &receipt, batch->lease_ns);
-	if (batch->fate->kind != QUEUE_RETRY || tries == 0 ||
+	if (batch->disposition->kind != QUEUE_RETRY || tries == 0 ||
 	    row.tries + 1 < tries)
-		return settle_add_record(tx, receipt.group, &row, batch->fate);
+		return settle_add_record(tx, receipt.group, &row,
+		    batch->disposition);
 	if (settle_add_record(tx, receipt.group, &row, &out_of_tries) == -1)
 		return -1;
 	return QUEUE_NO_TRY_LEFT;
@@ -141,7 +143,7 @@ apply_receipt(struct txn *tx, const struct receipt_batch *batch,
 static bool
 is_repeated_receipt(const struct receipt_batch *batch, size_t i)
 {
-	for (size_t j = 0; batch->fate != NULL && j < i; j++)
+	for (size_t j = 0; batch->disposition != NULL && j < i; j++)
 		if (strcmp(batch->texts[j], batch->texts[i]) == 0)
 			return true;
 	return false;
@@ -164,10 +166,11 @@ apply_receipts(struct txn *tx, void *arg)
 }
 
 int
-dir_receipts(struct queue *q, char *const *receipts, int *errnums, size_t cnt,
-    const struct queue_fate *fate, int64_t lease_ns)
+dir_settle_receipts(struct queue *q, char *const *receipts, int *errnums,
+    size_t cnt, const struct queue_disposition *disposition, int64_t lease_ns)
 {
-	struct receipt_batch batch = { .fate = fate, .lease_ns = lease_ns };
+	struct receipt_batch batch =
+	    { .disposition = disposition, .lease_ns = lease_ns };
 
 	for (size_t i = 0; i < cnt; i += batch.cnt) {
 		batch.texts = receipts + i;

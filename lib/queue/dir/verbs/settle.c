@@ -59,7 +59,7 @@ add_ack_record(struct txn *tx, uint32_t group, uint64_t claim_no,
 
 static int
 add_dead_record(struct txn *tx, uint32_t group, const struct claim_row *claim,
-    const struct queue_fate *disposition)
+    const struct queue_disposition *disposition)
 {
 	const char *reason = disposition->reason != NULL ? disposition->reason :
 	    "";
@@ -326,7 +326,7 @@ dir_settle(struct queue *q, struct queue_claim *claim, uint64_t end)
 
 int
 settle_add_record(struct txn *tx, uint32_t group, const struct claim_row *row,
-    const struct queue_fate *disposition)
+    const struct queue_disposition *disposition)
 {
 	struct acked_range all = { row->start, row->count, row->end };
 
@@ -352,19 +352,20 @@ settle_add_record(struct txn *tx, uint32_t group, const struct claim_row *row,
 /* Add the record for one message.  Acknowledgements are collected in acks. */
 static int
 add_disposition(struct txn *tx, const struct queue_claim *claim,
-    struct queue_fate *fate, struct acks *acks)
+    struct queue_disposition *disposition, struct acks *acks)
 {
 	struct claim_row row;
-	int got = settle_find_row(tx, claim->group, claim->no, fate->seq, &row);
+	int got = settle_find_row(tx, claim->group, claim->no, disposition->seq,
+	    &row);
 
-	fate->stale = got != ROW_HELD;
+	disposition->stale = got != ROW_HELD;
 	if (got <= 0)
 		return got;
-	if (fate->stale || (row.flags & CLAIM_ACKED) != 0)
+	if (disposition->stale || (row.flags & CLAIM_ACKED) != 0)
 		return journal_add_back(tx, claim->group, claim->no, true, 0,
-		    fate->seq);
-	if (fate->kind != QUEUE_ACK)
-		return settle_add_record(tx, claim->group, &row, fate);
+		    disposition->seq);
+	if (disposition->kind != QUEUE_ACK)
+		return settle_add_record(tx, claim->group, &row, disposition);
 	return collect_ack(acks, row.start, row.start + row.count, row.end);
 }
 
@@ -375,10 +376,10 @@ add_settlement(struct txn *tx, struct queue_settlement *settlement)
 	int rc = 0;
 
 	settlement->errnum = 0;
-	for (size_t i = 0; i < settlement->fates_cnt && rc == 0; i++) {
+	for (size_t i = 0; i < settlement->dispositions_cnt && rc == 0; i++) {
 		rc = add_disposition(tx, settlement->claim,
-		    &settlement->fates[i], &acks);
-		if (settlement->fates[i].stale)
+		    &settlement->dispositions[i], &acks);
+		if (settlement->dispositions[i].stale)
 			settlement->errnum = ESTALE;
 	}
 	if (rc == 0)
@@ -421,8 +422,9 @@ settlements_finish(struct queue *q, struct settlements *all)
 	for (size_t i = 0; i < all->cnt; i++) {
 		const struct queue_settlement *settlement = &all->list[i];
 
-		if (settlement->fates_cnt < settlement->claim->messages)
-			settlement->claim->messages -= settlement->fates_cnt;
+		if (settlement->dispositions_cnt < settlement->claim->messages)
+			settlement->claim->messages -=
+			    settlement->dispositions_cnt;
 		else
 			detach_from_holder(q, settlement->claim);
 	}
@@ -433,10 +435,10 @@ settlements_finish(struct queue *q, struct settlements *all)
 static bool
 acknowledges_all(const struct queue_settlement *settlement)
 {
-	for (size_t i = 0; i < settlement->fates_cnt; i++)
-		if (settlement->fates[i].kind != QUEUE_ACK)
+	for (size_t i = 0; i < settlement->dispositions_cnt; i++)
+		if (settlement->dispositions[i].kind != QUEUE_ACK)
 			return false;
-	return settlement->fates_cnt == settlement->claim->messages;
+	return settlement->dispositions_cnt == settlement->claim->messages;
 }
 
 static int
@@ -453,8 +455,8 @@ commit_one_settlement(struct txn *tx, void *arg)
 	 * A deferred claim is not fenced: that would have put it in the index.
 	 */
 	settlement->errnum = 0;
-	for (size_t i = 0; i < settlement->fates_cnt; i++)
-		settlement->fates[i].stale = false;
+	for (size_t i = 0; i < settlement->dispositions_cnt; i++)
+		settlement->dispositions[i].stale = false;
 	return ack_deferred_claim(tx, settlement->claim);
 }
 
@@ -477,9 +479,10 @@ settlements_finish_lazily(struct queue *q, struct settlements *all)
 
 int
 dir_settle_each(struct queue *q, struct queue_claim *claim,
-    struct queue_fate *fates, size_t fates_cnt)
+    struct queue_disposition *dispositions, size_t dispositions_cnt)
 {
-	struct queue_settlement one = { claim, fates, fates_cnt, 0 };
+	struct queue_settlement one =
+	    { claim, dispositions, dispositions_cnt, 0 };
 	struct settlements all = { .list = &one, .cnt = 1 };
 
 	if (settlements_finish(q, &all) == 0 && one.errnum == 0)

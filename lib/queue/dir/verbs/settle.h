@@ -18,7 +18,8 @@ int	settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no,
  * dead letter.
  */
 int	settle_add_record(struct txn *tx, uint32_t group,
-	    const struct claim_row *row, const struct queue_fate *disposition);
+	    const struct claim_row *row,
+	    const struct queue_disposition *disposition);
 
 struct settlements {
 	struct queue_settlement *list;

@@ -530,7 +530,7 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 }
 
 bool
-dir_paced(const struct queue *q)
+dir_is_throttled(const struct queue *q)
 {
 	return q->taker.paced;
 }

@@ -76,7 +76,7 @@ struct taker {
 	bool orphans_ended;
 	bool has_taken;
 	bool found_nothing;		/* The last take got no message. */
-	bool paced;			/* The result of queue_paced(). */
+	bool paced;		/* The result of queue_is_throttled(). */
 	/*
 	 * The index was rebuilt once because it seemed to have lost messages.
 	 */
@@ -98,8 +98,8 @@ struct cached_range {
 /* The state that inspect.c keeps while it browses the messages. */
 struct browser {
 	/*
-	 * dir_expect() reports no message from this number on, because it may
-	 * have been pushed after the log was read.
+	 * dir_next_unacked() reports no message from this number on, because it
+	 * may have been pushed after the log was read.
 	 */
 	uint64_t end_seq;
 	struct cached_range cached;
@@ -116,7 +116,7 @@ struct queue {
 
 /* Open a queue whose settings file has this name, as during its creation. */
 int	dir_open_as(struct queue **qp, const char *path,
-	    const char *settings_name, enum queue_mode mode, queue_slow slow,
+	    const char *settings_name, enum queue_mode mode, queue_warn_fn slow,
 	    const void *slow_arg);
 
 /* Enter the pushed ids in the index.  Call this before closing the queue. */
@@ -142,17 +142,17 @@ int	dir_set(struct queue *q, struct attr_setting setting);
 /* Change an attribute without a sync; engine_publish() makes it durable. */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
-OP(push_finish); OP(room); OP(waiting); OP(announce_relay);
-OP(take); OP(settle_and_take); OP(paced);		/* take.c */
+OP(push_finish); OP(room); OP(set_waiting); OP(announce_chained);
+OP(take); OP(settle_and_take); OP(is_throttled);		/* take.c */
 OP(try_again);						/* in_order.c */
-OP(claim_next); OP(skipped);				/* deliver.c */
+OP(claim_next); OP(count_skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
-OP(receipt); OP(receipts);				/* receipt.c */
+OP(receipt); OP(settle_receipts);				/* receipt.c */
 OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
 OP(stats); OP(complete_stats); OP(count_forgotten);	/* stats.c */
 OP(group); OP(depth);					/* inspect.c */
-OP(browse); OP(find); OP(expect); OP(hold);
-OP(dead_next); OP(dead_many);				/* dead.c */
+OP(browse); OP(find); OP(next_unacked); OP(hold);
+OP(dead_next); OP(resolve_dead);				/* dead.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
 OP(cancel); OP(cancelled); OP(nack); OP(purge);		/* cancel.c */
 OP(kick);

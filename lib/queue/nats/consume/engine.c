@@ -27,7 +27,7 @@ report_error(struct jet_engine *engine)
 	mailbox_lock(mailbox);
 	if (mailbox->errnum == 0) {
 		mailbox->errnum = errnum;
-		(void)strlcpy(mailbox->why, queue_why(errnum),
+		(void)strlcpy(mailbox->why, queue_strerror(errnum),
 		    sizeof(mailbox->why));
 	}
 	mailbox_unlock(mailbox);
@@ -61,7 +61,7 @@ static void
 abandon_message(struct jet_engine *engine, struct jet_held *held)
 {
 	if (held->state == HELD_RENEWED &&
-	    holds_get_safety(engine->holds, held) == QUEUE_GRIP_FIRM)
+	    holds_get_safety(engine->holds, held) == QUEUE_HOLD_SAFE)
 		notes_put_back_uncounted(engine->q, held);
 	drop_message(engine, held);
 }
@@ -155,7 +155,7 @@ offer_prepared_messages(struct jet_engine *engine,
 			drop_message(engine, held);
 			search_restart(&engine->search);
 		} else if (engine->how.strict_hold &&
-		    holds_get_safety(engine->holds, held) != QUEUE_GRIP_FIRM) {
+		    holds_get_safety(engine->holds, held) != QUEUE_HOLD_SAFE) {
 			held_list_push(&late, held);
 		} else if (held_has_no_tries_left(&engine->how, held)) {
 			held->disposition = QUEUE_DIE;
@@ -239,7 +239,7 @@ end_settling(struct jet_engine *engine, const struct round_trips *trips)
 		 * The dead letter could not be stored, so put the message back.
 		 */
 		if (rc == -1 && spent &&
-		    holds_get_safety(engine->holds, held) == QUEUE_GRIP_FIRM)
+		    holds_get_safety(engine->holds, held) == QUEUE_HOLD_SAFE)
 			notes_put_back_uncounted(engine->q, held);
 		pull_end_settling(&engine->pull, held);
 		holds_remove(engine->holds, held);

@@ -207,7 +207,7 @@ find_last_renewal(const struct holds *holds, const struct jet_held *held,
 	return last_ns;
 }
 
-enum queue_grip
+enum queue_hold_safety
 holds_get_safety(const struct holds *holds, const struct jet_held *held)
 {
 	int64_t since_ns = find_last_renewal(holds, held, held->delivery.part),
@@ -215,17 +215,17 @@ holds_get_safety(const struct holds *holds, const struct jet_held *held)
 	int64_t majority_ns = find_last_renewal(holds, held, MAJORITY);
 
 	if (held->state == HELD_ACKNOWLEDGED)
-		return QUEUE_GRIP_FIRM;
+		return QUEUE_HOLD_SAFE;
 	if (held->lost)
-		return QUEUE_GRIP_LOST;
+		return QUEUE_HOLD_LOST;
 	if (holds->needs_majority)
 		since_ns = MIN(since_ns, majority_ns);
 	left_ns = holds->ack_wait_ns - (mono_now().ns - since_ns);
 	if (left_ns < holds->ack_wait_ns / 6)
-		return QUEUE_GRIP_LOST;
+		return QUEUE_HOLD_LOST;
 	if (left_ns < holds->ack_wait_ns / 3)
-		return QUEUE_GRIP_SLIPPING;
-	return QUEUE_GRIP_FIRM;
+		return QUEUE_HOLD_AT_RISK;
+	return QUEUE_HOLD_SAFE;
 }
 
 struct holds *

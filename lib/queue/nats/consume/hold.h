@@ -50,14 +50,14 @@ struct jet_held {
 	int64_t leased_ns;	/* The wall time when its lease ends. */
 
 	/* These members are set when the message is settled. */
-	enum queue_fate_kind disposition;
+	enum queue_disposition_kind disposition;
 	int64_t due_ns;		/* When to redeliver it; 0 means now. */
 	bool gets_due_note;	/* See due_notes.h. */
 	/*
 	 * The details for its dead letter, which we own.  They are NULL if the
 	 * message had no try left when it arrived.
 	 */
-	struct queue_fate *death;
+	struct queue_disposition *death;
 
 	STAILQ_ENTRY(jet_held) next;	/* The link in a struct held_list. */
 
@@ -116,7 +116,7 @@ struct jet_held *holds_get_next(struct holds *holds, struct jet_held *held);
  * Return how close the hold is to expiring.  Any thread may call this function
  * and the next, and neither blocks.
  */
-enum queue_grip holds_get_safety(const struct holds *holds,
+enum queue_hold_safety holds_get_safety(const struct holds *holds,
 	    const struct jet_held *held);
 /*
  * Record the answer to a renewal.  word is the "PARTITION.TIME" of its subject.

@@ -45,7 +45,7 @@ struct mailbox {
 	struct buf deaths;	/* An array of struct mailbox_death. */
 	struct buf warnings;	/* Strings, each with its NUL. */
 	int errnum;		/* The first error, or 0. */
-	char why[QUEUE_WHY_MAX];
+	char why[QUEUE_ERROR_MAX];
 };
 
 static inline void

@@ -165,7 +165,7 @@ deserves_due_note(const struct round_trips *trips, const struct jet_held *held)
 {
 	return trips->kind == TRIPS_SETTLE && held->try != TRY_UNSTARTED &&
 	    due_note_is_useful(trips->q, held) &&
-	    holds_get_safety(trips->holds, held) == QUEUE_GRIP_FIRM;
+	    holds_get_safety(trips->holds, held) == QUEUE_HOLD_SAFE;
 }
 
 /*
@@ -246,7 +246,7 @@ may_send_disposition(const struct round_trips *trips,
 	if (held->state == HELD_LEASED)
 		return wall_now_ns() < held->leased_ns;
 	if (trips->kind == TRIPS_SETTLE_EARLY ||
-	    holds_get_safety(trips->holds, held) == QUEUE_GRIP_FIRM)
+	    holds_get_safety(trips->holds, held) == QUEUE_HOLD_SAFE)
 		return true;
 	if (is_finished(held))
 		jet_warn_once(trips->q, JET_WARN_LATE,
@@ -433,7 +433,7 @@ void
 round_trips_run_blocking_step(struct round_trips *trips)
 {
 	/* Nobody saw how the last try ended, so its status stays 0. */
-	static const struct queue_fate spent = { .reason = "tries" };
+	static const struct queue_disposition spent = { .reason = "tries" };
 	const struct jet_held *held = trips->held[0];
 	int rc;
 

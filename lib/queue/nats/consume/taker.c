@@ -18,11 +18,11 @@ struct jet_taker {
 	struct mailbox mailbox;
 	struct jet_engine engine;
 	pthread_t thread;
-	uint64_t wants;			/* The count given to queue_want(). */
-	bool pending;			/* The result of queue_pending(). */
+	uint64_t wants;		/* The count given to queue_set_demand(). */
+	bool pending;		/* The result of queue_has_pending_take(). */
 	struct mono patience;		/* The deadline for the next take. */
 	/* The caller's warning function, saved while the thread runs. */
-	queue_slow warn;
+	queue_warn_fn warn;
 	const void *warn_arg;
 };
 
@@ -457,7 +457,7 @@ taker_announce_chain(struct jet_taker *taker)
 	return is_recorded;
 }
 
-enum queue_grip
+enum queue_hold_safety
 taker_get_hold_safety(struct jet_taker *taker, const struct jet_held *held)
 {
 	return holds_get_safety(taker->engine.holds, held);

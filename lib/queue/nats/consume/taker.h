@@ -38,7 +38,7 @@ int	taker_get_wait_fd(const struct jet_taker *taker);
  * once it has done so.
  */
 bool	taker_announce_chain(struct jet_taker *taker);
-enum queue_grip taker_get_hold_safety(struct jet_taker *taker,
+enum queue_hold_safety taker_get_hold_safety(struct jet_taker *taker,
 	    const struct jet_held *held);
 
 /*

@@ -281,7 +281,7 @@ on_note_stored(struct jet_call *call, struct received *received)
 	if (rc != JET_FAIL || (errno != EAGAIN && errno != ENOSPC))
 		return rc;
 	jet_warn_once(call->q, JET_WARN_TRIES, "tries are not counted: %s",
-	    queue_why(errno));
+	    queue_strerror(errno));
 	return JET_DONE;
 }
 

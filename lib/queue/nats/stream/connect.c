@@ -101,7 +101,7 @@ warn_if_unencrypted(struct jet *q)
 }
 
 struct jet *
-jet_connect(const char *path, queue_slow warn, const void *warn_arg)
+jet_connect(const char *path, queue_warn_fn warn, const void *warn_arg)
 {
 	struct jet *q = malloc(sizeof(*q));
 	const char *name;

@@ -64,7 +64,7 @@ store_if_room(struct jet *q, struct jet_publication *publication)
 
 int
 jet_store_dead_letter(struct jet *q, const struct jet_delivery *delivery,
-    uint32_t tries, const struct queue_fate *disposition)
+    uint32_t tries, const struct queue_disposition *disposition)
 {
 	char subject[JET_SUBJECT_MAX], count[24], status[24];
 	const char *ours[2 * 8 + 1], **headers = ours;
@@ -105,7 +105,7 @@ jet_store_dead_letter(struct jet *q, const struct jet_delivery *delivery,
 	if (len > 0 && jet_encode_word(output, sizeof(output) - 1,
 	    (const char *)disposition->output + disposition->output_len - len,
 	    len) && (size_t)((const char *)raw.data - raw.subject) + raw.len +
-	    strlen(output) + QUEUE_WHY_MAX <
+	    strlen(output) + QUEUE_ERROR_MAX <
 	    connection_get_payload_max(q->connection))
 		(void)jet_add_header(headers, "Dsq-Stderr", output);
 	headers = jet_merge_headers(&raw, ours);

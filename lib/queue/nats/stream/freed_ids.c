@@ -242,7 +242,7 @@ warn_of_taken_ids(struct jet *q)
 {
 	jet_warn_once(q, JET_WARN_IDS,
 	    "%s; until dedup-time is over, the server "
-	    "discards new messages with the same ids", queue_why(errno));
+	    "discards new messages with the same ids", queue_strerror(errno));
 }
 
 static void

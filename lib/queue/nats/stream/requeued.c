@@ -28,7 +28,7 @@ requeued_store_note(struct jet *q, uint64_t old_seq, uint64_t new_seq)
 	if (errno != EAGAIN && errno != ENOSPC)
 		return -1;
 	jet_warn_once(q, JET_WARN_REQUEUED, "%s; qctl wait takes message %"
-	    PRIu64 " for finished", queue_why(errno), old_seq);
+	    PRIu64 " for finished", queue_strerror(errno), old_seq);
 	return 0;
 }
 

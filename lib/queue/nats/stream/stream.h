@@ -235,12 +235,12 @@ int	jet_fetch_delivered_message(struct jet *q,
 /* Copy a message to the dead letters.  Fail with ESTALE if it is gone. */
 int	jet_store_dead_letter(struct jet *q,
 	    const struct jet_delivery *delivery, uint32_t tries,
-	    const struct queue_fate *disposition);
+	    const struct queue_disposition *disposition);
 
 /* --- connect.c ------------------------------------------------------- */
 
 /* Connect, but do not read the stream yet.  warn may be NULL. */
-struct jet *jet_connect(const char *path, queue_slow warn,
+struct jet *jet_connect(const char *path, queue_warn_fn warn,
 	    const void *warn_arg);
 /* Close the connection and free q, without changing errno. */
 void	jet_disconnect(struct jet *q);

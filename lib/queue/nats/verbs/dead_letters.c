@@ -293,7 +293,7 @@ requeue_dead_letter(struct queue *queue, uint32_t group, uint64_t seq)
 }
 
 int
-jet_renumbered(struct queue *queue, uint64_t *seq)
+jet_find_new_seq(struct queue *queue, uint64_t *seq)
 {
 	return requeued_find_new_seq(jet_from_queue(queue), seq);
 }
@@ -312,7 +312,7 @@ keep_id_free(struct jet *q, uint32_t group, uint64_t seq)
 }
 
 int
-jet_dead_many(struct queue *queue, uint32_t group, bool back,
+jet_resolve_dead(struct queue *queue, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
 	struct jet *q = jet_from_queue(queue);

@@ -224,12 +224,12 @@ check_server_supports_groups(struct jet *q)
 static int
 undo_if_refused(struct jet *q)
 {
-	char why[QUEUE_WHY_MAX];
+	char why[QUEUE_ERROR_MAX];
 	int errnum = errno;
 
 	if (errnum != ENOSPC && errnum != ENOTSUP && errnum != JET_EREPLICAS)
 		return -1;
-	(void)strlcpy(why, queue_why(errnum), sizeof(why));
+	(void)strlcpy(why, queue_strerror(errnum), sizeof(why));
 	if (jet_fetch_stream_info(q, q->stream) == -1 ||
 	    is_creation_complete(q->answer))
 		return queue_fail(errnum, "%s", why);
@@ -290,7 +290,7 @@ jet_create(const char *path, const struct queue_create *how)
 	struct jet *q;
 	int rc;
 
-	if ((q = jet_connect(path, queue_admin_warner(), path)) == NULL)
+	if ((q = jet_connect(path, queue_get_admin_warn_fn(), path)) == NULL)
 		return -1;
 	rc = create_queue(q, how != NULL ? how : &(struct queue_create){ 0 });
 	if (rc == 0)
@@ -306,7 +306,7 @@ jet_remove(const char *path)
 	bool gone;
 	int rc;
 
-	if ((q = jet_connect(path, queue_admin_warner(), path)) == NULL)
+	if ((q = jet_connect(path, queue_get_admin_warn_fn(), path)) == NULL)
 		return -1;
 	rc = jet_fetch_state(q);
 	gone = rc == -1 && errno == ENOENT;

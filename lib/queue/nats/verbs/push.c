@@ -533,7 +533,7 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 }
 
 bool
-jet_announce_relay(struct queue *queue)
+jet_announce_chained(struct queue *queue)
 {
 	struct jet *q = jet_from_queue(queue);
 

@@ -104,8 +104,8 @@ send_disposition(struct jet_call *call, const char *reply)
 }
 
 static int
-settle_lease(struct jet *q, struct lease *lease, enum queue_fate_kind kind,
-    int64_t due_ns)
+settle_lease(struct jet *q, struct lease *lease,
+    enum queue_disposition_kind kind, int64_t due_ns)
 {
 	struct jet_call call = { .arg = &lease->held, .cnt = 1,
 	    .send = send_disposition };
@@ -216,9 +216,9 @@ ack_lease(struct jet *q, struct lease *lease)
 /* Settle a leased message, or extend its lease if disposition is NULL. */
 static int
 apply_receipt(struct jet *q, const char *receipt,
-    const struct queue_fate *disposition, int64_t lease_ns)
+    const struct queue_disposition *disposition, int64_t lease_ns)
 {
-	const struct queue_fate *spent = DISPOSITION(QUEUE_DIE, "tries");
+	const struct queue_disposition *spent = DISPOSITION(QUEUE_DIE, "tries");
 	struct lease lease = { .ends_ms = 0 };
 	int64_t ends_ns = wall_now_ns() + MIN(lease_ns, JET_LEASE_MAX_NS);
 
@@ -250,8 +250,8 @@ apply_receipt(struct jet *q, const char *receipt,
 }
 
 int
-jet_receipts(struct queue *queue, char *const *receipts, int *errnums,
-    size_t cnt, const struct queue_fate *disposition, int64_t lease_ns)
+jet_settle_receipts(struct queue *queue, char *const *receipts, int *errnums,
+    size_t cnt, const struct queue_disposition *disposition, int64_t lease_ns)
 {
 	struct jet *q = jet_from_queue(queue);
 	uint32_t group = q->group;

@@ -157,13 +157,14 @@ jet_claim_next(struct queue *queue, struct queue_claim *claim,
 	return 1;
 }
 
-enum queue_grip
-jet_grip(struct queue *queue, const struct queue_claim *claim, uint64_t seq)
+enum queue_hold_safety
+jet_hold_safety(struct queue *queue, const struct queue_claim *claim,
+    uint64_t seq)
 {
 	const struct jet_held *held = jet_find_held(claim, seq);
 
 	if (held == NULL)
-		return QUEUE_GRIP_FIRM;
+		return QUEUE_HOLD_SAFE;
 	return taker_get_hold_safety(jet_from_queue(queue)->taker, held);
 }
 
@@ -188,12 +189,12 @@ jet_try_again(struct queue *queue, const struct queue_claim *claim,
 /* --- settling ------------------------------------------------------------ */
 
 /* Return a copy in one allocation, which includes the output and the reason. */
-static struct queue_fate *
-copy_disposition(const struct queue_fate *disposition)
+static struct queue_disposition *
+copy_disposition(const struct queue_disposition *disposition)
 {
 	size_t reason_len = disposition->reason == NULL ? 0 :
 	    strlen(disposition->reason) + 1;
-	struct queue_fate *copy;
+	struct queue_disposition *copy;
 	char *room;
 
 	copy = malloc(sizeof(*copy) + disposition->output_len + reason_len);
@@ -211,7 +212,7 @@ copy_disposition(const struct queue_fate *disposition)
 
 /* Set a message's disposition, and move it from its claim to the list. */
 static void
-set_disposition(struct queue_extent *extent, enum queue_fate_kind kind,
+set_disposition(struct queue_extent *extent, enum queue_disposition_kind kind,
     int64_t due_ns, struct held_list *settled)
 {
 	struct jet_held *held = get_held_message(extent);
@@ -249,7 +250,7 @@ jet_settle(struct queue *queue, struct queue_claim *claim, uint64_t end)
 
 int
 jet_settle_each(struct queue *queue, struct queue_claim *claim,
-    struct queue_fate *dispositions, size_t cnt)
+    struct queue_disposition *dispositions, size_t cnt)
 {
 	struct held_list settled;
 	size_t i;

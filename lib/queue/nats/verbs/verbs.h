@@ -9,13 +9,13 @@
 #include "lib/queue/nats/stream/stream.h"
 
 JET_OP(create); JET_OP(remove); JET_OP(repair); JET_OP(warn_if_lossy);
-JET_OP(push); JET_OP(room); JET_OP(announce_relay);
-JET_OP(take); JET_OP(claim_next); JET_OP(grip); JET_OP(try_again);
+JET_OP(push); JET_OP(room); JET_OP(announce_chained);
+JET_OP(take); JET_OP(claim_next); JET_OP(hold_safety); JET_OP(try_again);
 JET_OP(settle); JET_OP(settle_each);
-JET_OP(receipt); JET_OP(receipts);
+JET_OP(receipt); JET_OP(settle_receipts);
 JET_OP(depth); JET_OP(stats); JET_OP(complete_stats);
 JET_OP(browse); JET_OP(find);
-JET_OP(dead_next); JET_OP(dead_many); JET_OP(renumbered);
+JET_OP(dead_next); JET_OP(resolve_dead); JET_OP(find_new_seq);
 JET_OP(purge); JET_OP(cancel);
 
 void	jet_producer_close(struct jet *q);
@@ -31,7 +31,7 @@ int	jet_repair_description(struct jet *q);
 /* --- take.c ---------------------------------------------------------- */
 
 #define DISPOSITION(what, why) \
-	(&(const struct queue_fate){ .kind = (what), .reason = (why) })
+	(&(const struct queue_disposition){ .kind = (what), .reason = (why) })
 
 /* A lease lasts at most 100 years, because times overflow in the year 2262. */
 #define JET_LEASE_MAX_NS	(NUM_NS_PER_S * 86400 * 36500)

@@ -85,7 +85,7 @@ classify_api_error(struct json_object *error)
 	    text, code == MAX_BYTES_REQUIRED ?
 	    "; use qctl create with max-bytes=" : "");
 	if (match.hides_text)
-		queue_say_nothing();
+		queue_clear_error();
 	return match.result;
 }
 

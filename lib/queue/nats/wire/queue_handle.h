@@ -99,10 +99,10 @@ struct jet {
 	char api_prefix[80];	/* "$JS.API" or "$JS.DOMAIN.API". */
 	bool has_domain;
 	unsigned int warned;	/* The jet_warning bits already shown. */
-	queue_slow warn;
+	queue_warn_fn warn;
 	const void *warn_arg;
 	int64_t timeout_ns;	/* The value of DSQUEUE_TIMEOUT. */
-	struct mono patience;	/* The deadline of queue_patience(). */
+	struct mono patience;	/* The deadline of queue_set_deadline(). */
 	struct jet_calls calls;
 	/* The listener is NULL until the first take. */
 	const struct jet_listener *_Atomic listener;

@@ -82,7 +82,7 @@ jet_call_record_error(struct jet_call *call)
 	if (call->errnum != 0)
 		return;
 	call->errnum = errno;
-	(void)strlcpy(call->why, queue_why(errno), sizeof(call->why));
+	(void)strlcpy(call->why, queue_strerror(errno), sizeof(call->why));
 }
 
 static void

@@ -1,7 +1,7 @@
 /*
  * wire: encode names and messages, and send requests to the server.
  *
- * Errors are those of queue.h, and queue_why() has the details.
+ * Errors are those of queue.h, and queue_strerror() has the details.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_WIRE_H
 #define LIB_QUEUE_NATS_WIRE_WIRE_H
@@ -179,7 +179,7 @@ struct jet_call {
 	struct call_tracker *tracker;
 	bool was_resent;	/* A request had to be sent again. */
 	int errnum;
-	char why[QUEUE_WHY_MAX];
+	char why[QUEUE_ERROR_MAX];
 };
 
 #define JET_SKIP		1
