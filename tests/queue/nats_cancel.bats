@@ -186,6 +186,15 @@ deny() {
 	refuses 1
 }
 
+@test "nats: -k and leases work for a user who may not read notes" {
+	deny '$JS.API.STREAM.MSG.GET.>'
+	qpush $q one two
+	run -0 qpop -k -n 1 -x $q echo
+	assert_eq "$output$stderr" one
+	run -0 qpop -l 1h $q
+	assert_eq "$(cut -f 2 <<<"$output")$stderr" two
+}
+
 @test "nats: a due note that cannot be stored is no error" {
 	deny 'dsqaside.q.due.>'
 	qpush $q job

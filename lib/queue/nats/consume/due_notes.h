@@ -14,7 +14,7 @@
  *
  *	- Its try note is the message's last.  A worker stores another one
  *	  before it starts a job, even if its release knows no due notes.  The
- *	  exception is qpop -k before 0.8.
+ *	  exception is qpop -k before 0.8, or if it may not read notes.
  *	- The server's consumer has not been created again since.
  *	- If the message has a key, that consumer has delivered nothing since.
  *	  This also reveals the readers that store no try note.

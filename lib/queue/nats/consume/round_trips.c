@@ -412,11 +412,21 @@ prepare_step(struct round_trips *trips)
 	}
 }
 
+/* trips->step is the step after the one whose call has just ended. */
+static bool
+can_ignore_error(const struct round_trips *trips)
+{
+	/* A user who may not read notes can still take first deliveries. */
+	if (trips->step == STEP_DETECT_DUE + 1)
+		return trips->call.errnum == EACCES;
+	return trips->step == STEP_IGNORE_ERROR;
+}
+
 enum trips_progress
 round_trips_advance(struct round_trips *trips)
 {
 	while (trips->call.tracker == NULL) {
-		if (trips->step == STEP_IGNORE_ERROR)
+		if (can_ignore_error(trips))
 			trips->call.errnum = 0;
 		if (trips->call.errnum != 0 || trips->step == STEP_END)
 			return TRIPS_ENDED;
