@@ -251,8 +251,9 @@ send_line(struct session *session, const char *line)
 	else if (reply.status == EX_NOINPUT && session->line_no == 0 &&
 	    strncmp(reply.text, "no node ", 8) == 0)
 		suggest_nodes(session, reply.text);
-	else if (strcmp(reply.text, "stopped=0") == 0 && session->line_no ==
-	    0 && !session->options->quiet && isatty(STDERR_FILENO))
+	else if (strcmp(reply.text, "stopped=0") == 0 &&
+	    session->line_no == 0 && !session->options->quiet &&
+	    isatty(STDERR_FILENO))
 		warnx("nothing was scheduled, and the net is still up; quit "
 		    "takes the net down");
 	return true;

@@ -28,7 +28,7 @@
 
 /* The interval at which pending output is tried again. */
 #define OUTPUT_RETRY_NS	(50 * NUM_NS_PER_MS)
-/* ShiViz cannot draw more events. */
+/* A trace with more events is too large for ShiViz in a browser. */
 #define TRACE_MANY	10000U
 /* The time at shutdown for delivering the bytes in flight. */
 #define DRAIN_NS	(2 * NUM_NS_PER_S)
@@ -447,7 +447,7 @@ partsim_up(const struct options *options)
 
 /* --- around a command -------------------------------------------------- */
 
-/* It is "" if the user named the net's directory. */
+/* The directory of a temporary net, or "" if the user named the net. */
 static char temporary_dir[PATH_MAX];
 
 static void

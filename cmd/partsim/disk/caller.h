@@ -16,7 +16,7 @@
 
 #define CALLER_ARGUMENTS	3
 
-/* This is enough to tell a system call from the next one of its thread. */
+/* These fields tell a system call from the next one of its thread. */
 struct caller_call {
 	pid_t thread;
 	int number;

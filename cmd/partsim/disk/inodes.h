@@ -44,7 +44,7 @@ struct inodes {
 void	inodes_init(struct inodes *inodes, struct undo *undo);
 void	inodes_clear(struct inodes *inodes);
 
-/* The first returns NULL for an unknown inode; the second adds it. */
+/* For an unknown inode, inodes_find() returns NULL; inodes_get() adds it. */
 struct inode *inodes_find(const struct inodes *inodes, const struct stat *st);
 struct inode *inodes_get(struct inodes *inodes, const struct stat *st);
 

@@ -342,7 +342,10 @@ path_calls_note(const struct seccomp_notif *request, struct disk *disk)
 	for (size_t i = 0; i < CALLS_CNT; i++)
 		if (calls[i].number == request->data.nr)
 			held.call = &calls[i];
-	/* Only partsim's own stand-ins have no number on the host. */
+	/*
+	 * The pid 0 means a process outside the host's pid namespace, which can
+	 * only be partsim exec or a supervisor.
+	 */
 	if (held.call == NULL || held.thread == 0)
 		return 0;
 	rc = note_call(&held);

@@ -175,7 +175,7 @@ syncs_note_unseen_write(struct disk *disk, struct undo_file *file,
 {
 	if (disk->stall_syncs)
 		return SYNCS_HANG;
-	/* This comes first, because keeping names may free a deleted file. */
+	/* Exempt the file first: keeping names may free a deleted file. */
 	undo_exempt(file, reason);
 	/* A mapping or O_DIRECT alone does not wait for ext4's journal. */
 	if (is_synchronous)

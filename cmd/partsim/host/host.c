@@ -90,8 +90,9 @@ hosts_open(struct hosts **hp, const char *const *private, int taps[HOST_TAPS],
 		free(hosts);
 		return -1;
 	}
-	if (pass_receive(sock, &report, sizeof(report), hosts->hub, HUB_FDS) ==
-	    -1 || (report.error.status == 0 && dprintf(hosts->hub[HUB_NAMES],
+	if (pass_receive(sock, &report, sizeof(report), hosts->hub,
+	    HUB_FDS) == -1 ||
+	    (report.error.status == 0 && dprintf(hosts->hub[HUB_NAMES],
 	    "127.0.0.1 localhost\n::1 localhost\n") < 0))
 		(void)host_fail(&report.error,
 		    "create the namespace that connects the hosts");

@@ -61,9 +61,10 @@ struct host_cut {
 int	host_fail(struct host_error *error, const char *step);
 
 /*
- * Make the hub.  Each host will have an empty directory at each of the
- * absolute paths in private, which ends with NULL and stays the caller's.
- * taps gets packet sockets that are not bound yet; they become the caller's.
+ * Make the hub.  Each host except the clients' will have an empty directory at
+ * each of the absolute paths in private, which ends with NULL and stays the
+ * caller's.  taps gets packet sockets that are not bound yet; they become the
+ * caller's.
  */
 int	hosts_open(struct hosts **hp, const char *const *private,
 	    int taps[HOST_TAPS], struct host_error *error);
@@ -109,7 +110,7 @@ void	host_stall_syncs(struct hosts *hosts, unsigned int index);
 /*
  * Stop the processes for their SIGKILL, and end the host's TCP sockets so that
  * no peer hears of it.  The host then neither sends nor answers any packet,
- * until the second function is called or a process asks to enter.
+ * until host_end_silence() is called or a process asks to enter.
  */
 int	host_silence(struct hosts *hosts, unsigned int index);
 int	host_end_silence(struct hosts *hosts, unsigned int index);

@@ -87,7 +87,7 @@ signal_all(int sig)
 
 	/* Anywhere else, kill(-1) would reach all processes of the user. */
 	assert(getpid() == 1);
-	/* Even a process that is just forking cannot escape this. */
+	/* Even a process that is just forking cannot escape kill(-1). */
 	(void)kill(-1, sig);
 	if (sig == SIGSTOP)
 		(void)visit_processes(sig);

@@ -230,9 +230,9 @@ timers_fire(struct loop *loop)
 
 /*
  * Poll briefly for the next event before sleeping, because a wake-up is the
- * largest cost of forwarding a message.  Polling in vain costs ten times what
- * it can save, so it backs off exponentially until it has succeeded several
- * times in a row.  Return the result of epoll_wait(2).
+ * largest cost of forwarding a message.  Without traffic or a spare processor,
+ * polling costs ten times what it can save, so it backs off exponentially until
+ * it has succeeded several times in a row.  Return the result of epoll_wait(2).
  */
 static int
 busy_poll(struct loop *loop, int64_t left, struct epoll_event *ev)

@@ -56,6 +56,10 @@ struct loop {
 	/* The next turn must not sleep. */
 	bool skip_sleep;
 	bool had_events;		/* The last turn had events. */
+	/*
+	 * For busy polling: the turns still to skip, the length of the last
+	 * backoff, and the successes in a row.
+	 */
 	int spin_skip, spin_rest, spin_won;
 	struct timer **heap;		/* The earliest timer is heap[1]. */
 	size_t heap_cnt, heap_cap, heap_reserved;

@@ -105,8 +105,9 @@ fault_matches(const struct net *net, const struct fault *fault,
 		return false;
 	return fault->on && fault->mode == command->mode &&
 	    fault->dist == command->dist && fault->p == command->p &&
-	    fault->count == command->count && fault->time_ns ==
-	    command->time_ns && fault->time2_ns == command->time2_ns &&
+	    fault->count == command->count &&
+	    fault->time_ns == command->time_ns &&
+	    fault->time2_ns == command->time2_ns &&
 	    fault->number == command->number &&
 	    (command->p >= 1 || fault->seed == net->seed);
 }

@@ -38,7 +38,7 @@ struct source {
 	uint32_t events;		/* The events that epoll watches for. */
 	/* The command that is waiting, or NULL. */
 	struct netctl *wait;
-	/* It delivers the result of a host name lookup; or -1. */
+	/* The descriptor that delivers a looked-up address, or -1. */
 	int lookup_fd;
 	struct timer timer, within;
 	/* The time of the client's last activity. */

@@ -10,7 +10,7 @@
  *          beyond that senders wait.  Each connection may always hold
  *          4096 bytes, and one whole message where messages are framed, so
  *          that none starves another for ever.
- * Errors:  0, or -1 with errno; never print, never exit.  EBUSY: another net
+ * Errors:  0, or -1 with errno; may warn, but never exit.  EBUSY: another net
  *          is up in DIR.  What a line answers is text, see net_run_command().
  * Signals: SIGPIPE has to be ignored.
  * Threads: one thread a net.

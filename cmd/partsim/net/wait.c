@@ -137,8 +137,9 @@ find_finished_wait(const struct net *net, struct answer *answer)
 	for (struct source *source = net->ctl->sources; source != NULL;
 	    source = source->next)
 		if (source->waiting && source->wait->verb == NETCTL_WAIT &&
-		    source->wait->what != NETCTL_PLAIN && source->wait->what !=
-		    NETCTL_PORT && check_wait_condition(source, answer) != 0)
+		    source->wait->what != NETCTL_PLAIN &&
+		    source->wait->what != NETCTL_PORT &&
+		    check_wait_condition(source, answer) != 0)
 			return source;
 	return NULL;
 }

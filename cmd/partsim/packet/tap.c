@@ -180,8 +180,9 @@ tap_peek(struct tap *tap, struct tap_frame *frame)
 	for (int i = 0, left = HOST_TAPS; left-- > 0; i = (i + 1) % HOST_TAPS) {
 		header = get_slot(&tap->rings[i], 0);
 		if (is_filled(header) && (oldest == NULL ||
-		    (header->tp_sec != oldest->tp_sec ? header->tp_sec <
-		    oldest->tp_sec : header->tp_nsec < oldest->tp_nsec))) {
+		    (header->tp_sec != oldest->tp_sec ?
+		    header->tp_sec < oldest->tp_sec :
+		    header->tp_nsec < oldest->tp_nsec))) {
 			oldest = header;
 			tap->peeked = &tap->rings[i];
 			left = HOST_TAPS - 1;

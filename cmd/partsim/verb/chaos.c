@@ -243,8 +243,9 @@ on_chaos_timer(struct net *net, void *arg)
 	else
 		inject_fault(net);
 	ctl->chaos.faulty = !ctl->chaos.faulty;
-	at = ctl->chaos.timer.at_ns + min + (int64_t)(rand_draw_unit(
-	    make_step_key(net, "time")) * (double)(max - min));
+	at = ctl->chaos.timer.at_ns + min +
+	    (int64_t)(rand_draw_unit(make_step_key(net, "time")) *
+	    (double)(max - min));
 	timer_arm(&net->loop, &ctl->chaos.timer,
 	    min_time(at, ctl->chaos.end_ns));
 }

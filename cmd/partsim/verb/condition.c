@@ -22,7 +22,8 @@ find_newest_fault(struct net *net, struct link *link, void *arg)
 }
 
 /*
- * This examines socket files, which would be too slow for every turn of a wait.
+ * Count blocked and open links.  Only assert does so, because examining the
+ * socket files in every turn of a wait would be too slow.
  */
 static void
 tally_link_state(struct net *net, struct link *link, void *arg)

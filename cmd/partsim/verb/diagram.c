@@ -297,8 +297,9 @@ draw_svg_event(const struct drawing *drawing, const struct trace_event *event,
 	if (drawing->column_of[event->from] == 0 ||
 	    drawing->column_of[event->to] == 0)
 		return;
-	x1 = SVG_LEFT + (int)(drawing->column_of[event->from] -
-	    1) * SVG_COLUMN + SVG_COLUMN / 2;
+	x1 = SVG_LEFT +
+	    (int)(drawing->column_of[event->from] - 1) * SVG_COLUMN +
+	    SVG_COLUMN / 2;
 	x2 = SVG_LEFT + (int)(drawing->column_of[event->to] - 1) * SVG_COLUMN +
 	    SVG_COLUMN / 2;
 	end = is_undelivered(event) ? x1 + (x2 - x1) * 2 / 3 : x2;

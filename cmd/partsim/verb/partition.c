@@ -345,8 +345,9 @@ verb_partition(struct net *net, const struct netctl *command,
 	    buf_put_byte(&line, '\0') == 0) {
 		(void)buf_put_byte(&answer->result, '\0');
 		log_verb(net, "partition", (char *)line.data,
-		    (char *)answer->result.data, command->shape ==
-		    NETCTL_GROUPS ? answer->by : command->rest);
+		    (char *)answer->result.data,
+		    command->shape == NETCTL_GROUPS ?
+		    answer->by : command->rest);
 		answer->result.len--;
 		answer->logged = true;
 	}

@@ -45,7 +45,7 @@ make_majorities_ring(const size_t *order, size_t nodes_cnt, bool *cut)
 	}
 }
 
-/* Split the nodes into two halves, which only order[0] can both reach. */
+/* Split the nodes into two halves, and let only order[0] reach both. */
 static void
 make_bridge(const size_t *order, size_t nodes_cnt, bool *cut)
 {

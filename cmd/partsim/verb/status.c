@@ -70,8 +70,9 @@ add_fault(const struct net *net, struct fields *line, const struct fault *fault,
 		    fault_names[kind], parameter, fault->effects, first);
 	}
 	if (fault->dist != NETCTL_CONSTANT)
-		fields_add_text(line, "jitter", num_format_duration(
-		    fault->time2_ns, parameter, sizeof(parameter)));
+		fields_add_text(line, "jitter",
+		    num_format_duration(fault->time2_ns, parameter,
+		    sizeof(parameter)));
 	if (line->json)
 		json_close_object(&line->writer);
 }

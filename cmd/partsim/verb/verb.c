@@ -20,6 +20,7 @@ verb_seed(struct net *net, const struct netctl *command, struct answer *answer)
 	answer_result(answer, "seed=%" PRIu64, net->seed);
 }
 
+/* lincheck looks for the words "bypassed the cut" in this message. */
 static void
 fail_if_bypassed(struct net *net, struct link *link, void *answer)
 {
@@ -166,8 +167,8 @@ mark_if_bypassed(struct net *net, struct link *link)
 }
 
 /*
- * Mark each cut link that has a direct connection.  Like the count of a cut's
- * effects, the mark stays after healing, until the next cut.
+ * Mark each cut or flapping link that has a direct connection.  Like the count
+ * of a cut's effects, the mark stays after healing, until the next cut.
  */
 static void
 note_bypasses(struct net *net, const struct netctl *command)

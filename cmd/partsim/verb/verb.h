@@ -37,7 +37,7 @@ struct sched {
 	uint64_t id;
 	char *line;
 	int64_t every_ns;
-	/* The remaining runs; 0 means no limit. */
+	/* The remaining runs; 0 means no limit with "every", else one run. */
 	uint64_t left;
 	bool has_run;			/* The line has run at least once. */
 	/* Its line in the scenario, which fails if this line does; or 0. */
@@ -109,7 +109,7 @@ struct answer {
 	/* The cause of the verb, such as "chaos", for the log. */
 	const char *by;
 	uint64_t line_no;		/* The line in the scenario, or 0. */
-	/* The answer is sent when a wait ends. */
+	/* The answer is sent after a wait, or the lookup of a host name. */
 	bool deferred;
 	bool logged;			/* The caller need not log the verb. */
 	/* The verb took effect despite its error. */

@@ -17,7 +17,7 @@
 
 /* The first wait after the target's backlog was full. */
 #define REDIAL_NS	(2 * NUM_NS_PER_MS)
-/* The wait doubles this often. */
+/* The wait before a new attempt doubles at most this many times. */
 #define REDIALS_MAX	5
 /* The interval for checking that a held caller is still there. */
 #define CALLER_POLL_NS	(500 * NUM_NS_PER_MS)

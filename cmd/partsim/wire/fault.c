@@ -119,8 +119,8 @@ apply_fault_to_flow(struct net *net, struct flow *flow, enum fault_kind kind,
 	struct conn *conn = flow->conn;
 
 	/*
-	 * Both flows of a connection can be on this link, and the first may
-	 * have reset it.
+	 * If a node has connected to itself, both flows are on this link, and
+	 * the first may have reset the connection.
 	 */
 	if (conn->gone)
 		return;

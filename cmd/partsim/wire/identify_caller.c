@@ -184,8 +184,9 @@ find_node_of_socket(const struct net *net, uint64_t inode)
 	for (size_t i = 1; i < net->nodes_cnt; i++)
 		for (size_t k = 0; k < net->nodes[i]->proxy->procs_cnt; k++) {
 			process = &net->nodes[i]->proxy->procs[k];
-			if (process_is_alive(process) && process_has_socket(
-			    process->pid, inode, &process->last_fd))
+			if (process_is_alive(process) &&
+			    process_has_socket(process->pid, inode,
+			    &process->last_fd))
 				return (unsigned int)i;
 		}
 	/* No registered process has the socket, so search their descendants. */

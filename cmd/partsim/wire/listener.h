@@ -25,10 +25,10 @@ struct listener {
 	struct node *node;		/* The node that callers reach here. */
 	struct address listen, to;
 	char name[NETCTL_NAME_MAX + 1];	/* It is "" for the default socket. */
-	/* It is an automatic DIR/A/to/B.name, not one of the verb link. */
+	/* partsim made this DIR/A/to/B.name itself, without the verb link. */
 	bool paired;
 	bool refusing;
-	/* It should listen again, but cannot. */
+	/* The socket should listen again, but cannot. */
 	bool cannot_listen;
 	bool polled;
 	/* The connections so far, for each calling node. */

@@ -83,6 +83,7 @@ struct end {
 	bool reset;			/* Its peer has reset it. */
 	/* The last byte that was forwarded is still in the socket's queue. */
 	bool kept;
+	/* The last read had at least BULK_MIN bytes. */
 	bool bulk;
 	/* The last read came with a passed descriptor. */
 	bool passing;
@@ -109,7 +110,7 @@ struct flow {
 	/* Input is dropped, after half-close or limit-bytes. */
 	bool discard;
 	bool end_sent;
-	/* It has been empty at some time during shutdown. */
+	/* The flow has been empty at some time during shutdown. */
 	bool emptied;
 	bool unframed;
 	/* The last message was chosen for reordering. */
@@ -153,6 +154,7 @@ struct conn {
 	bool deferred;
 	/* It has ended, and waits for its peers to close. */
 	bool lingers;
+	/* The connection is closed, and will be freed after this turn. */
 	bool gone;
 	/* The last verb that counted it as hit. */
 	uint64_t counted;
@@ -295,7 +297,10 @@ void	flow_release(struct flow *flow);
  * flow queues for up to `most` bytes, and is run again when it may write them.
  */
 size_t	rate_request_bytes(struct flow *flow, uint64_t most);
-/* Call this before the faults of the link change. */
+/*
+ * Credit the time so far to the waiting flows.  Call this before a rate of the
+ * link, or the faults that hit its flows, change.
+ */
 void	rate_catch_up(struct net *net, struct link *link);
 /* Call this after the flow's faults have changed. */
 void	rate_refresh(struct flow *flow);
@@ -326,7 +331,7 @@ bool	flow_select_fault(struct flow *flow, enum fault_kind kind);
 void	flow_update_blocked(struct flow *flow);
 /*
  * Draw whether a fault selects the current message.  If the message is then
- * really affected, count it with the second function.
+ * really affected, call fault_count_message().
  */
 bool	fault_selects_message(struct net *net, struct flow *flow,
 	    enum fault_kind kind);

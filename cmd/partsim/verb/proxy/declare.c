@@ -321,8 +321,9 @@ verb_node(struct net *net, const struct netctl *command, struct answer *answer)
 	struct node *node = node_find(net, command->a);
 	bool is_new = node == NULL;
 
-	if (node_make(net, command->a, &node) == -1 || (command->what ==
-	    NETCTL_PLAIN && node_retry_sockets(net, node) == -1))
+	if (node_make(net, command->a, &node) == -1 ||
+	    (command->what == NETCTL_PLAIN &&
+	    node_retry_sockets(net, node) == -1))
 		answer_fail(answer, EX_CANTCREAT, "node %s: %s", command->a,
 		    errno == EMLINK ? "a net has at most 64 nodes" :
 		    strerror(errno));
