@@ -99,8 +99,9 @@ parse_option(struct parser *parser, const char *word)
 		    &command->time2_ns);
 	} else if ((parser->opts & OPT_NAME) && strcmp(word, "name") == 0) {
 		return word_parse_name(parser, &command->name);
-	} else if (((parser->opts & OPT_WITHIN) && strcmp(word, "within") ==
-	    0) || ((parser->opts & OPT_MINMAX) && strcmp(word, "max") == 0)) {
+	} else if (((parser->opts & OPT_WITHIN) &&
+	    strcmp(word, "within") == 0) ||
+	    ((parser->opts & OPT_MINMAX) && strcmp(word, "max") == 0)) {
 		return parse_nonzero_time(parser, TIME_MAX_NS,
 		    &command->within_ns);
 	} else if ((parser->opts & OPT_MINMAX) && strcmp(word, "min") == 0) {

@@ -171,7 +171,7 @@ struct netctl {
 	bool shows;			/* Its answer has lines before "ok". */
 
 	/* These come from the prefixes at, every and repeat. */
-	/* "at" was given, and its time began with "+". */
+	/* has_at: "at" was given.  at_now: its time began with "+". */
 	bool has_at, at_now;
 	int64_t at_ns;
 	int64_t every_ns;		/* It is 0 without "every". */
@@ -197,9 +197,9 @@ struct netctl {
 	uint64_t count;			/* The limit on hits; 0 means none. */
 
 	/*
-	 * Each is 0 if not given.  time2_ns is the jitter, the gap, the down
-	 * time of a flap, or the min of chaos; within_ns is also the max of
-	 * chaos.
+	 * Each is 0 if not given, except that "wait port" has a default
+	 * within_ns.  time2_ns is the jitter, the gap, the down time of a flap,
+	 * or the min of chaos; within_ns is also the max of chaos.
 	 */
 	int64_t time_ns, time2_ns, within_ns;
 	uint64_t number;		/* A size, rate, seed, id or port. */
