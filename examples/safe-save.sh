@@ -14,6 +14,7 @@
 # - overwriting the file in place, which a real power cut can leave half done;
 # - moving in a file that was resized or written outside the directory, and syncing it
 #   only afterwards;
+# - not syncing a write to another file that the save depends on, such as a journal;
 # - a brief mistake between two syncs, which a cut hits only by chance.
 #
 # The status is 1 if a finished save was lost, or the file was left empty or missing,
@@ -24,6 +25,9 @@ set -u
 
 # The time of the file tells two saves apart that have the same content.
 describe() { cksum <"$file" && stat -c %y "$file"; } 2>/dev/null
+
+# This also changes if a save preserves both the content and that time.
+describe_inode() { describe && stat -c '%i %z' "$file"; }
 
 # list_files [test of find ...]
 list_files() { (cd -- "${file%/*}" && find . -type f "$@" -printf '%P\n' | sort); }
@@ -39,14 +43,16 @@ conclude() {
 
 # Once the command has returned, a cut must not change the file.
 cut_after_save() {
-	local began cause saved files
+	local before began cause saved files
+	before=$(describe_inode)
 	began=$(now_ms)
 	if ! partsim exec n1 "$@"; then
 		cause=${revived:+ after a power cut brought back $revived}
 		conclude 2 "no verdict: the command failed$cause"
 	fi
 	save_ms=$(($(now_ms) - began))
-	[ -s "$file" ] || conclude 2 'no verdict: the command did not write this file'
+	[[ -s $file && $(describe_inode) != "$before" ]] ||
+	    conclude 2 'no verdict: a run of the command did not write this file'
 	saved=$(describe)
 	files=$(list_files)
 	cut_power

@@ -42,6 +42,14 @@ try() {
 	try 64 file true
 }
 
+@test "safe-save.sh: a command that leaves an existing file alone does not pass" {
+	echo text >original
+	FIRST=original try 2 data/f true
+	assert_match "$output" 'did not write this file$'
+	try 2 data/f sh -c 'cp -u original data/f; sync data/f data'
+	assert_match "$output" 'did not write this file$'
+}
+
 # bats test_tags=slow
 @test "safe-save.sh: a save that only partsim has kept is not called safe" {
 	try 2 data/file sh -c 'date >elsewhere; mv elsewhere data/file; sync data'
