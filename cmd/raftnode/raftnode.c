@@ -258,8 +258,8 @@ parse_command_line(struct options *opts, int argc, char *argv[])
 }
 
 /*
- * Stay silent if a script may have left the pipe open, or it may carry a
- * secret.
+ * Warn a user at a terminal that piped input is not read.  Stay silent if the
+ * pipe may carry a password or a key that an option reads.
  */
 static void
 warn_of_piped_input(const struct options *opts)
@@ -431,9 +431,8 @@ open_sockets(struct node *n)
 	for (struct listener *listener = listeners;
 	    listener < listeners + LISTENERS; listener++) {
 		listener->poll.data = listener;
-		if (listener->fd != -1 &&
-		    (uv_poll_init(n->loop, &listener->poll, listener->fd) !=
-		    0 ||
+		if (listener->fd != -1 && (uv_poll_init(n->loop,
+		    &listener->poll, listener->fd) != 0 ||
 		    uv_poll_start(&listener->poll, UV_READABLE,
 		    on_listener) != 0))
 			errx(EX_OSERR, "cannot start the event loop");
@@ -441,8 +440,8 @@ open_sockets(struct node *n)
 }
 
 /*
- * libuv runs the handle that was started last first, and libraft's must precede
- * ours.
+ * libuv runs handles in the reverse order of their start.  Ours must run after
+ * libraft's, so they are started first.
  */
 static void
 start_loop(uv_loop_t *l)

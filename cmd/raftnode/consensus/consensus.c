@@ -157,8 +157,7 @@ consensus_inspect(struct consensus *c, struct consensus_end *end)
 		die_on_raft_error(c, store_load(c, &loaded, end), "log");
 	}
 	end->lost = end->index < c->end_file.end ?
-	    c->end_file.end - end->index :
-	    0;
+	    c->end_file.end - end->index : 0;
 	end->snapshot = loaded.snapshot != NULL;
 	if (end->snapshot &&
 	    record_decode(loaded.snapshot->bufs, &end->record) == -1)
@@ -289,8 +288,7 @@ consensus_answer_question(struct consensus *c,
 	switch (question->topic) {
 	case ASK_CONFIRM:
 		return raft_current_term(&c->raft) == question->first ?
-		    (int64_t)question->second :
-		    0;
+		    (int64_t)question->second : 0;
 	case ASK_DIGEST:
 		return divergence_answer_query(c, question->first,
 		    question->second);
@@ -339,8 +337,7 @@ consensus_get_status(struct consensus *c, struct consensus_status *status)
 		.applied = snapshot_get_applied_index(c),
 		.last = raft_last_index(raft),
 		.disk_wait_ms = c->store.writing == 0 ?
-		    0 :
-		    (now_ns(c) - c->store.writing_ns) / 1000000,
+		    0 : (now_ns(c) - c->store.writing_ns) / 1000000,
 		.snapshot_fresh = raft_last_applied(raft) ==
 		    c->snapshot.index &&
 		    !raft->legacy.snapshot_taking,

@@ -76,13 +76,13 @@ struct consensus_status {
 	bool voter, candidate;
 	bool pre_vote;		/* The candidate has not raised its term yet. */
 	bool term_is_led;	/* A leader is known for this term. */
-	bool joining;		/* Its member list is still outdated. */
+	bool joining;		/* This node's member list is still outdated. */
 	unsigned int members_cnt, voters_cnt;
 	uint64_t term, voted_for;
 	uint64_t commit, applied, last;
 	int64_t disk_wait_ms;	/* How long the current write has taken. */
 	bool snapshot_fresh;	/* The last snapshot has all applied entries. */
-	bool snapshot_storing;	/* libraft is writing its files */
+	bool snapshot_storing;	/* libraft is writing a snapshot's files. */
 };
 
 /* Entries that a node has dropped because its leader has others. */
@@ -101,8 +101,9 @@ struct consensus_log_tail {
 
 /* The replication progress of a member, as the leader sees it. */
 struct consensus_progress {
-	uint64_t match;		/* it has stored the log up to here */
-	bool stuck;		/* It lags, and has stalled for seconds. */
+	uint64_t match;		/* The member has stored the log up to here. */
+	/* The member lags, and has stalled for seconds. */
+	bool stuck;
 };
 
 /* Return the state machine, which is valid until user.restored is called. */
@@ -139,7 +140,8 @@ struct consensus_end {
 	uint64_t lost;		/* The number of entries that are lost. */
 	struct consensus_members members;
 	bool snapshot;		/* A snapshot exists. */
-	struct state_record record;	/* its len is 0 if it is not readable */
+	/* record.len is 0 if the snapshot is not readable. */
+	struct state_record record;
 };
 
 /*
@@ -188,7 +190,7 @@ struct consensus_change {
 	bool hung;		/* This process was stalled a moment ago. */
 	/* This node has been listening for less than CONSENSUS_NEW_MS. */
 	bool fresh;
-	/* It is passed to user.changed, and must not be NULL. */
+	/* The ticket is passed to user.changed, and must not be NULL. */
 	void *ticket;
 };
 

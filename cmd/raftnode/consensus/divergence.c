@@ -81,8 +81,8 @@ find_digest_at(struct consensus *c, uint64_t index)
 	for (back = 0; back < DIGESTS && back <= c->divergence.newest; back++) {
 		i = (c->divergence.newest - back) % DIGESTS;
 		if (c->divergence.recent[i].index <= index)
-			return (
-			    int64_t)(c->divergence.recent[i].digest >> 1 | 1);
+			return
+			    (int64_t)(c->divergence.recent[i].digest >> 1 | 1);
 	}
 	return 0;
 }

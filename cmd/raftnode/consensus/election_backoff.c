@@ -38,7 +38,10 @@ backoff_observe_message(struct consensus *c, const struct raft_message *message)
 		c->backoff.has_leader = true;
 }
 
-/* The other disks are probably as slow as this one. */
+/*
+ * Extend the timeout by the time that our own vote took to store, because the
+ * other disks are probably as slow.
+ */
 static int64_t
 choose_timeout_ms(const struct consensus *c)
 {

@@ -45,7 +45,7 @@ struct consensus_disk {
 	 * place.
 	 */
 	struct raft_io *io;
-	struct raft_tracer *tracer;	/* It may be NULL. */
+	struct raft_tracer *tracer;	/* The tracer may be NULL. */
 	bool trace_all;		/* Trace routine replication too. */
 
 	/* Return the number of bytes read, or -1 if the note does not exist. */
@@ -125,7 +125,7 @@ void	consensus_receive(struct consensus *c, struct raft_message *message);
 void	consensus_receive_header(struct consensus *c,
 	    const struct raft_message *message);
 
-/* Report that the connection to this node has ended. */
+/* Report that our connection to the node with this id has ended. */
 void	consensus_on_disconnect(struct consensus *c, uint64_t id);
 
 int64_t	consensus_answer_question(struct consensus *c,
@@ -156,9 +156,11 @@ struct consensus_user {
 	void (*lost)(void *arg);
 	void (*confirmed)(void *arg);
 	void (*overdue)(void *arg);
-	bool (*busy)(void *arg); /* would a transfer break off requests? */
+	/* Would a leadership transfer interrupt pending requests now? */
+	bool (*busy)(void *arg);
 	/*
-	 * error is NULL, or begins with a word of raft-commands(7), "Errors".
+	 * Report the result of consensus_request_change().  error is NULL on
+	 * success, or begins with a word of raft-commands(7), "Errors".
 	 */
 	void (*changed)(void *arg, void *ticket, const char *error);
 	void (*stopped)(void *arg);
@@ -167,7 +169,7 @@ struct consensus_user {
 struct consensus_host {
 	int64_t election_ms, heartbeat_ms;
 	unsigned int snapshot_entries;
-	unsigned int seed;	/* It randomizes the election timeouts. */
+	unsigned int seed;	/* The seed of the election timeouts. */
 	/* A bit for each enum workaround to disable; only tests set any. */
 	uint64_t without;
 	struct mono (*now)(void);

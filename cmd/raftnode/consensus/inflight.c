@@ -33,7 +33,10 @@ skip_entries(struct raft_append_entries *message, unsigned int cnt)
 	message->n_entries -= cnt;
 }
 
-/* The follower has the log up to match, perhaps from a snapshot. */
+/*
+ * Remove the entries that were already sent from the message.  The follower has
+ * the log up to match, perhaps from a snapshot.
+ */
 void
 inflight_skip_sent(struct inflight *inflight,
     struct raft_append_entries *message, raft_index match)

@@ -51,20 +51,22 @@ struct peer {
 	uint64_t id;		/* 0 marks an unused element. */
 	unsigned int sending;
 	size_t sending_bytes;	/* The size of its queued entries. */
-	/* Sending entries failed, and no message has come from it since. */
+	/* Sending entries failed, and the peer has been silent since. */
 	bool unreachable;
-	/* It disconnected, and no message has come from it since. */
+	/* The peer disconnected, and has been silent since. */
 	bool hung_up;
 	struct inflight inflight;
 	int64_t received_ns;
 	/* When a part of a long message last arrived. */
 	int64_t arriving_ns;
-	/* When it last made progress while far behind, or 0. */
+	/* When the peer last made progress while far behind, or 0. */
 	int64_t catching_up_ns;
-	bool fetching;		/* It is downloading a snapshot. */
-	bool lost_entries;	/* it lacks entries that it had acknowledged */
-	bool full;		/* its disk has too little room for libraft */
-	bool short_of_log;	/* it has allocated less than CAPACITY_MIN */
+	bool fetching;		/* The peer is downloading a snapshot. */
+	/* The peer lacks entries that it had acknowledged. */
+	bool lost_entries;
+	bool full;		/* The peer's disk is too full for libraft. */
+	/* The peer has preallocated less log than CAPACITY_MIN. */
+	bool short_of_log;
 };
 
 /* A lagging member's match index, and when that index last changed. */
@@ -163,7 +165,7 @@ struct consensus {
 	} snapshot;
 	struct {
 		bool open;
-		uint64_t number;	/* It identifies the open question. */
+		uint64_t number;	/* The number of the open question. */
 		uint64_t agreed[CLUSTER_NODES_MAX];
 		size_t agreed_cnt;
 		int64_t again_ns, late_ns;
@@ -207,14 +209,16 @@ struct consensus {
 	} commit;
 	struct {
 		uint64_t leader;	/* The node to compare with. */
-		/* The indexes being compared and last found equal, or 0. */
+		/*
+		 * asked is the index being compared, and agreed the last one
+		 * found equal.  Each is 0 if there is none.
+		 */
 		uint64_t asked, agreed;
 		unsigned int waited;
 		size_t newest;	/* An index into recent, modulo DIGESTS. */
 		struct {
 			uint64_t index, digest;
-		/* Element 0 starts as the empty state. */
-		} recent[DIGESTS];
+		} recent[DIGESTS];	/* [0] starts as the empty state. */
 	} divergence;
 };
 

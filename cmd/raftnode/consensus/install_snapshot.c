@@ -32,7 +32,7 @@ install_receive_offer(struct consensus *c, struct raft_message *message)
 		drop_message(message);
 	} else if (install->term < raft_current_term(&c->raft) ||
 	    install->last_index <= raft_commit_index(&c->raft)) {
-		/* libraft only replies to an outdated offer. */
+		/* The offer is outdated, so libraft only sends a reply. */
 		receive_message(c, message);
 	} else if (c->fetch.step != FETCH_IDLE ||
 	    now_ns(c) < c->fetch.retry_ns) {

@@ -118,9 +118,9 @@ on_padding_done(struct raft_barrier *req, int status)
 }
 
 /*
- * After recover the log may end before the last entry in the restored state.
- * New commands under those numbers would be skipped, so empty entries take
- * them.
+ * After raftctl recover, the log may end before the last entry in the restored
+ * state.  New commands at those indexes would be skipped, so fill the gap with
+ * empty entries.
  */
 static bool
 pad_log_to_state(struct consensus *c)
@@ -137,8 +137,9 @@ pad_log_to_state(struct consensus *c)
 }
 
 /*
- * libraft has just sent its first heartbeat, and would keep the entry back
- * until that is answered or the next one is due.
+ * Submit an empty entry, and have it sent at once.  libraft has just sent its
+ * first heartbeat, and would otherwise keep the entry back until that is
+ * answered or the next one is due.
  */
 static int
 submit_barrier(struct consensus *c, struct first_entry *first)

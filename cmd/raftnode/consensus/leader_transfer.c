@@ -68,11 +68,10 @@ start_transfer(struct consensus *c, const struct consensus_change *change)
 		    "that it acknowledged";
 	if (members_explain_unfit(c, to) != NULL)
 		return change->hung || change->fresh ?
-		    CONSENSUS_TOO_NEW :
-		    members_explain_unfit(c, to);
+		    CONSENSUS_TOO_NEW : members_explain_unfit(c, to);
 	/*
-	 * A new leader needs room for an entry; this one can at least answer
-	 * reads.
+	 * A new leader needs disk space for its first entry, whereas the
+	 * current leader can at least answer reads.
 	 */
 	if (members_lack_room(c, 0, false))
 		return NO_ROOM;

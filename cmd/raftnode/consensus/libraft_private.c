@@ -44,10 +44,8 @@ libraft_check_layout(struct raft *raft, raft_index loaded)
 	if (trail->front != trail->back) {
 		if (trail->front >= trail->size || trail->back >= trail->size)
 			return false;
-		last =
-		    trail
-		    ->records[(trail->back + trail->size - 1) % trail->size]
-		    .index;
+		last = trail->records[(trail->back + trail->size - 1) %
+		    trail->size].index;
 	}
 	return last == raft_last_index(raft) && last >= loaded;
 }
@@ -437,8 +435,8 @@ campaign_as_non_voter(struct raft *raft)
 
 /*
  * libraft adds a random wait of up to a whole timeout, so that candidates do
- * not meet.  Rivals yield here, so a part of it is enough when the leader is
- * lost.  Later attempts keep the whole range, which ends any tie.
+ * not collide.  Because of must_yield_to(), a part of that wait is enough when
+ * the leader is lost.  Later attempts keep the whole range, which ends any tie.
  */
 static void
 hasten_first_attempt(struct raft *raft)
@@ -465,14 +463,13 @@ libraft_run_tick(struct raft_io *io)
 	struct consensus *c = consensus_of(io);
 	struct raft *raft = &c->raft;
 	struct raft_server *self = raft->state == RAFT_LEADER ?
-	    find_self_if_non_voter(raft) :
-	    NULL;
+	    find_self_if_non_voter(raft) : NULL;
 
 	if (works_around(c, FAULT_FIXED_TIMEOUT))
 		backoff_update_timeout(c,
 		    find_term(&raft->trail, raft_commit_index(raft)));
 	if (works_around(c, FAULT_DEMOTED_LEADER) && self != NULL) {
-		struct raft_server real_io = *self;
+		struct raft_server saved_self = *self;
 
 		/* A spare gets no heartbeats, unless its id is 0. */
 		self->id = UINT64_MAX;
@@ -481,7 +478,7 @@ libraft_run_tick(struct raft_io *io)
 		 * The tick does not move the member list, so self stays valid.
 		 */
 		c->receive.tick(io);
-		*self = real_io;
+		*self = saved_self;
 		return;
 	}
 	if (raft->state == RAFT_FOLLOWER && is_losing_vote(c) &&

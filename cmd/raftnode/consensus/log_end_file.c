@@ -48,8 +48,8 @@ write_end_file(struct consensus *c, uint64_t end, uint64_t committed, bool sync)
 	put_checked_number(raw + 16, committed);
 	put_checked_number(raw + 32, c->end_file.term);
 	put_checked_number(raw + 48, c->end_file.vote);
-	if (disk->note_write(disk->arg, NOTE_LAST, raw, sizeof(raw), sync) ==
-	    -1)
+	if (disk->note_write(disk->arg, NOTE_LAST, raw, sizeof(raw),
+	    sync) == -1)
 		return -1;
 	c->end_file.end = end;
 	c->end_file.committed = committed;
@@ -145,6 +145,5 @@ int
 end_file_record_truncation(struct consensus *c, uint64_t end)
 {
 	return end >= c->end_file.end ?
-	    0 :
-	    write_end_file(c, end, c->end_file.committed, true);
+	    0 : write_end_file(c, end, c->end_file.committed, true);
 }

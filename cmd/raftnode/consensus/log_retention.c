@@ -25,8 +25,8 @@
 unsigned int
 retention_count_trailing(struct consensus *c)
 {
-	uint64_t since = raft_last_applied(&c->raft) -
-	    c->snapshot.index, budget = TRAILING_BYTES, entries = TRAILING;
+	uint64_t since = raft_last_applied(&c->raft) - c->snapshot.index,
+	    budget = TRAILING_BYTES, entries = TRAILING;
 
 	if (entries > c->host.snapshot_entries)
 		entries = c->host.snapshot_entries;

@@ -101,9 +101,8 @@ find_members(const struct loaded *loaded, struct consensus_members *members)
 
 	while (i > 0 && loaded->entries[i - 1].type != RAFT_CHANGE)
 		i--;
-	if (i > 0 &&
-	    raft_configuration_decode(&loaded->entries[i - 1].buf, &conf) ==
-	    0) {
+	if (i > 0 && raft_configuration_decode(&loaded->entries[i - 1].buf,
+	    &conf) == 0) {
 		members_copy(&conf, members);
 		raft_configuration_close(&conf);
 	} else if (loaded->snapshot != NULL) {
@@ -200,8 +199,7 @@ io_truncate(struct raft_io *io, raft_index index)
 		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
 	return store_die_on_error(c,
 	    end_file_record_truncation(c, index - 1) == -1 ?
-	    RAFT_IOERR :
-	    c->real_io.truncate(io, index),
+	    RAFT_IOERR : c->real_io.truncate(io, index),
 	    "truncate");
 }
 

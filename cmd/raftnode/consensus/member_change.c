@@ -59,7 +59,10 @@ would_keep_quorum(struct consensus *c, uint64_t id, bool voter, char *why,
 	return false;
 }
 
-/* The data that a node is fetching can hold up its answers. */
+/*
+ * Return the error for a silent node.  A node that is catching up only counts
+ * as lagging, because its download can hold up its answers.
+ */
 static const char *
 explain_silence(const struct consensus *c, uint64_t id)
 {
@@ -159,10 +162,8 @@ fail_change_if_refused(struct consensus *c, int rv)
 		return;
 	(void)snprintf(text, sizeof(text), "%s %s",
 	    rv == RAFT_CANTCHANGE ? "BUSY" : "ERR", raft_strerror(rv));
-	finish_change(c,
-	    rv == RAFT_NOSPACE	     ? NO_ROOM :
-	    rv == RAFT_NOTLEADER ? CHANGING :
-	    text);
+	finish_change(c, rv == RAFT_NOSPACE ? NO_ROOM :
+	    rv == RAFT_NOTLEADER ? CHANGING : text);
 }
 
 static int

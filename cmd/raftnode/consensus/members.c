@@ -151,8 +151,7 @@ consensus_get_leader(const struct consensus *c)
 	    c->raft.follower_state.current_leader.id : 0;
 
 	return id != 0 && members_seen_within(c, id, 2 * c->host.election_ms) ?
-	    id :
-	    0;
+	    id : 0;
 }
 
 bool
@@ -205,8 +204,7 @@ members_lack_room(const struct consensus *c, uint64_t id, bool voter)
 		up += members_is_alive(c, server->id);
 		with_room += members_is_alive(c, server->id) &&
 		    !(server->id == c->id ?
-		    c->store.full :
-		    members_get_peer(c, server->id)->full);
+		    c->store.full : members_get_peer(c, server->id)->full);
 	}
 	return up > all / 2 && with_room <= all / 2;
 }
@@ -274,7 +272,10 @@ members_update_progress(struct consensus *c)
 	}
 }
 
-/* A node whose disk hangs goes on answering heartbeats. */
+/*
+ * Detect a stuck member by its match index, because a node whose disk hangs
+ * goes on answering heartbeats.
+ */
 bool
 consensus_get_progress(const struct consensus *c, uint64_t id,
     struct consensus_progress *progress)
@@ -286,7 +287,7 @@ consensus_get_progress(const struct consensus *c, uint64_t id,
 	*progress = (struct consensus_progress){ .match = match };
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		if (c->progress[i].id == id && c->progress[i].match == match)
-			progress->stuck = now_ns(c) - c->progress[i].since_ns >
-			    STUCK_NS;
+			progress->stuck =
+			    now_ns(c) - c->progress[i].since_ns > STUCK_NS;
 	return true;
 }

@@ -20,7 +20,7 @@ struct sending {
 	raft_io_send_cb cb;
 	struct peer *peer;
 	bool has_entries;
-	unsigned int parts;	/* These are still being sent. */
+	unsigned int parts;	/* The number of parts still being sent. */
 	STAILQ_ENTRY(sending) entry;
 };
 
@@ -144,8 +144,8 @@ count_part_entries(const struct consensus *c, const struct raft_entry *entries,
 }
 
 /*
- * The change that leaves one voter waits until that voter has stored it.  It is
- * sent again, as after a loss.
+ * Hold back a change of members that leaves one voter, until that voter has
+ * stored it.  libraft sends it again later, as after a lost message.
  */
 static unsigned int
 count_sendable_entries(const struct raft *raft,

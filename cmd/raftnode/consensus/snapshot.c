@@ -222,8 +222,7 @@ io_snapshot_put(struct raft_io *io, unsigned int trail,
 	c->snapshot.step = SNAPSHOT_INSTALLING;
 	(void)store_die_on_error(c,
 	    end_file_record_truncation(c, snapshot->index) == -1 ?
-	    RAFT_IOERR :
-	    store_record(c),
+	    RAFT_IOERR : store_record(c),
 	    "snapshot_put");
 	return 0;
 }
@@ -272,7 +271,9 @@ struct get_request {
 	struct consensus *consensus;
 };
 
-/* After an error libraft would free memory that it never had. */
+/*
+ * A read error is fatal, because libraft would free memory that it never had.
+ */
 static void
 on_snapshot_read(struct raft_io_snapshot_get *inner,
     struct raft_snapshot *snapshot, int status)

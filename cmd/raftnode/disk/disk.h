@@ -29,7 +29,8 @@ struct disk {
 	bool inspects;		/* disk_inspect() follows; no node starts */
 	uv_loop_t *loop;
 	/*
-	 * An attempt to write a snapshot has failed, or none could succeed now.
+	 * Report that an attempt to write a snapshot has failed or, if attempt
+	 * is false, that none could succeed now.
 	 */
 	void (*snapshot_failed)(int errnum, bool attempt);
 
@@ -40,7 +41,10 @@ struct disk {
 	char log_dir[512];
 	/* Unless this is "", libraft reads it instead of log_dir. */
 	char preview_dir[528];
-	/* It stays locked, because two processes would corrupt the log. */
+	/*
+	 * The log directory stays locked, because two processes would corrupt
+	 * the log.
+	 */
 	int log_fd;
 	int last_fd;
 	bool loaded;		/* libraft has read the log, and runs */

@@ -8,7 +8,8 @@
 #include "lib/base/buf.h"
 
 #define FORMAT_LEN	8
-#define CHECKSUMS_LEN	8	/* One covers the headers, one the data. */
+/* A batch has one checksum for its headers, and one for its data. */
+#define CHECKSUMS_LEN	8
 /* A batch starts with the checksums and the number of entries. */
 #define START_LEN	16
 /* An entry's header ends with the length of its data, in 4 bytes. */

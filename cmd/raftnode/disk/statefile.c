@@ -19,7 +19,8 @@
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 
-#define DELETES_MAX	16	/* files after each snapshot */
+/* At most this many old files are deleted after each snapshot. */
+#define DELETES_MAX	16
 #define NAME_LEN	32
 
 static void

@@ -47,7 +47,7 @@ struct stream {
 	bool lost_authority;	/* Its certificate is no longer trusted. */
 	int fd, events;
 	uv_poll_t *poll;
-	/* NULL if it is plain, or that is not known yet. */
+	/* NULL if the stream is plain, or if that is not known yet. */
 	struct tls *tls;
 	struct buf held;	/* Output that waits for the handshake. */
 	struct buf out;		/* Output for the socket, from out_at on. */
@@ -58,8 +58,8 @@ struct stream {
 	struct sock_places places;
 };
 
-static TAILQ_HEAD(stream_list,
-    stream) streams = TAILQ_HEAD_INITIALIZER(streams);
+static TAILQ_HEAD(stream_list, stream) streams =
+    TAILQ_HEAD_INITIALIZER(streams);
 
 static void	on_poll(uv_poll_t *h, int status, int events);
 
@@ -107,7 +107,7 @@ stream_refuse(struct stream *stream, const char *why)
 
 /* --- writing ------------------------------------------------------------- */
 
-/* Call it after read(2) or write(2) has failed. */
+/* Did the last read(2) or write(2) fail because a client has disconnected? */
 static bool
 has_client_left(const struct stream *stream)
 {
@@ -206,8 +206,7 @@ decrypt_and_deliver(struct stream *stream, const unsigned char *data,
 
 	plain.len = 0;
 	rc = stream->tls == NULL ?
-	    -1 :
-	    tls_receive(stream->tls, data, len, &plain, &stream->out);
+	    -1 : tls_receive(stream->tls, data, len, &plain, &stream->out);
 	(void)flush_output(stream);
 	if (rc == -1) {
 		stream_refuse(stream, tls_last_error());
@@ -370,8 +369,7 @@ stream_open(int fd, enum stream_role role, bool tcp, bool needs_auth)
 		sock_tcp_caller(fd, stream->address);
 	attach_fd(stream, fd,
 	    tcp && role == STREAM_CLIENT && !trust_allows_plain_clients() ?
-	    HANDSHAKING :
-	    OPEN);
+	    HANDSHAKING : OPEN);
 	TAILQ_INSERT_TAIL(&streams, stream, entry);
 	return stream;
 }
@@ -485,8 +483,7 @@ get_key_name(const struct stream *stream)
 	    (stream->role == STREAM_CALL ? stream->step == OPEN :
 	    stream->role == STREAM_GUEST &&
 	    stream->received_len > 0) ?
-	    KEYS_PLAIN :
-	    "";
+	    KEYS_PLAIN : "";
 }
 
 bool
@@ -553,8 +550,8 @@ stream_end_withdrawn(void)
 
 	TAILQ_FOREACH(stream, &streams, entry)
 		if (stream->role == STREAM_CLIENT && stream->tls != NULL)
-			stream->lost_authority = !tls_recheck_client(
-			    stream->tls);
+			stream->lost_authority =
+			    !tls_recheck_client(stream->tls);
 	refuse_matching(has_lost_authority, "its authority was withdrawn");
 	refuse_matching(is_withdrawn, "its key was withdrawn");
 }

@@ -87,8 +87,9 @@ bool	stream_input_ended(const struct stream *stream);
 bool	stream_is_abandoned(const struct stream *stream);
 
 /*
- * End the oldest unauthenticated stream, or return false if there is none.  If
- * why is NULL, nothing is logged.
+ * End the oldest unauthenticated stream of this role, preferring one that has
+ * named no key.  Return false if there is none.  If why is NULL, nothing is
+ * logged.
  */
 bool	stream_evict(enum stream_role role, const char *why);
 

@@ -378,8 +378,7 @@ message_attach_payload(struct raft_message *message, unsigned char *payload)
 	for (i = 0; i < append->n_entries; i++) {
 		append->entries[i].batch = payload;
 		append->entries[i].buf.base = append->entries[i].buf.len == 0 ?
-		    NULL :
-		    p;
+		    NULL : p;
 		p += append->entries[i].buf.len;
 	}
 	if (check_entries(append) == 0)

@@ -109,7 +109,10 @@ peer_accept(struct peers *peers, int listener, bool tcp)
 	}
 }
 
-/* A node with a TCP address may be behind partsim in other ways. */
+/*
+ * Warn if partsim runs here, but this node does not use its links.  A node with
+ * a TCP address gets no warning, because partsim may control it in other ways.
+ */
 static void
 warn_if_net_is_bypassed(const struct peers *peers)
 {

@@ -11,7 +11,8 @@
 static const char *const words[ASK_TOPICS] = { "CONFIRM", "LEVEL", "DIGEST" };
 
 static struct query_conn {
-	struct call call;	/* It is first, so that callbacks can cast. */
+	/* Callbacks cast this member to its struct, so it must be first. */
+	struct call call;
 	enum consensus_topic topic;
 	uint64_t last_used;	/* The number of its latest question. */
 } query_conns[ASK_TOPICS][CLUSTER_NODES_MAX];

@@ -96,8 +96,8 @@ deliver_header_as_heartbeat(struct sender *sender)
 static int
 finish_preamble(struct sender *sender)
 {
-	if (message_decode_preamble(sender->preamble, &sender->header_len) ==
-	    -1)
+	if (message_decode_preamble(sender->preamble,
+	    &sender->header_len) == -1)
 		return -1;
 	if ((sender->header = raft_malloc(sender->header_len)) == NULL)
 		node_die(EX_OSERR, "out of memory");

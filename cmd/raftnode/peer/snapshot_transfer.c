@@ -192,8 +192,8 @@ run_in_thread(uv_work_cb fn)
 {
 	fetch.working = true;
 	fetch.error = 0;
-	if (uv_queue_work(fetch.peers->loop, &fetch.work, fn, on_work_done) !=
-	    0)
+	if (uv_queue_work(fetch.peers->loop, &fetch.work, fn,
+	    on_work_done) != 0)
 		node_die(EX_OSERR, "cannot start a background task");
 }
 

@@ -18,7 +18,7 @@ struct standby {
 	LIST_ENTRY(standby) entry;
 	struct route route;
 	struct stream *stream;
-	/* It was added or kept since the last standby_close_unwanted(). */
+	/* The standby was added or kept since standby_close_unwanted(). */
 	bool wanted;
 };
 

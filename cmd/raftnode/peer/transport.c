@@ -35,8 +35,8 @@ struct attempt {
 	LIST_ENTRY(attempt) entry;
 };
 
-static LIST_HEAD(attempt_set,
-    attempt) attempts = LIST_HEAD_INITIALIZER(attempts);
+static LIST_HEAD(attempt_set, attempt) attempts =
+    LIST_HEAD_INITIALIZER(attempts);
 static raft_uv_transport_close_cb close_cb;
 static struct raft_uv_transport transport;
 static struct raft_io real_io;

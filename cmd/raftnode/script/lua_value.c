@@ -98,8 +98,7 @@ value_pop_as_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
 	} else if (type != LUA_TTABLE) {
 		script_check_alloc(
 		    type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
-		    resp_int(out, 1) :
-		    resp_nil(out));
+		    resp_int(out, 1) : resp_nil(out));
 	} else if (lua_gettop(lua) > DEPTH_MAX || !lua_checkstack(lua, 2)) {
 		put_line(out, "-",
 		    "ERR the tables of the result are nested too deeply");

@@ -224,8 +224,8 @@ script_main(void)
 		if ((n = read(STDIN_FILENO, in.data + in.len, CHUNK)) <= 0)
 			_exit(0);
 		in.len += (size_t)n;
-		for (rest = (struct resp_arg){ in.data,
-		    in.len }; resp_take_request(&rest, &request);)
+		for (rest = (struct resp_arg){ in.data, in.len };
+		    resp_take_request(&rest, &request);)
 			handle_node_request(lua, request.argv, request.argc);
 		buf_drop(&in, in.len - rest.len);
 	}

@@ -338,8 +338,8 @@ stop_reading(struct conn *conn)
 }
 
 /*
- * A connection does not count if only its own client holds it up, by reading no
- * answers or by waiting for an event: that may last for ever.
+ * Skip a connection that only its own client holds up, by reading no answers or
+ * by waiting for an event, because that may last for ever.
  */
 int64_t
 conn_unread_since_ms(const struct node *node)

@@ -138,9 +138,7 @@ check_long_mget_reply(struct slot *slot, struct resp_arg *reply)
 		    "have at most 16 MiB\r\n");
 }
 
-/*
- * FWD takes only few arguments, so a long MGET becomes a transaction of GETs.
- */
+/* Run an MGET that has too many arguments for FWD as a transaction of GETs. */
 static void
 read_many_keys(const struct request *request)
 {

@@ -74,8 +74,8 @@ cache_script(struct conn *conn, const struct resp_arg *text)
 }
 
 /*
- * The result comes inside a string, so that no node takes it for an error of
- * the leader.
+ * Unwrap a script's result.  It comes inside a string, so that no node takes it
+ * for an error of the leader.
  */
 static void
 on_result(struct slot *slot, struct resp_arg *reply)

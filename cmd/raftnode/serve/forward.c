@@ -48,7 +48,7 @@ struct forward {
 	STAILQ_ENTRY(forward) entry;
 	struct slot *slot;
 	const struct command *command;
-	uint64_t ticket;	/* It matches a script with its result. */
+	uint64_t ticket;	/* The ticket pairs a script with its result. */
 	int64_t until_ns;	/* The deadline for finding a leader. */
 	int64_t delay_until_ns;	/* The deadline for slow disks. */
 	int64_t sent_ns;
@@ -61,7 +61,8 @@ struct forward_queue {
 };
 
 struct forwarder {
-	struct call uplink;	/* It is first, so that callbacks can cast. */
+	/* Callbacks cast this member to its struct, so it must be first. */
+	struct call uplink;
 	/*
 	 * Requests that the leader has returned undone, that await its reply,
 	 * and that are not sent yet.  Together they are in order of arrival.
@@ -435,7 +436,8 @@ run_as_leader(struct node *node, const struct request *request)
 }
 
 /*
- * Return false if the previous leader still owes replies to earlier requests.
+ * Run the held requests on this node.  Return false if the previous leader
+ * still owes replies to earlier requests.
  */
 static bool
 run_held_as_leader(struct node *node)
@@ -497,8 +499,7 @@ choose_destination(const struct node *node)
 	if (fw->unsettled_ns == 0)
 		fw->unsettled_ns = mono_now().ns;
 	return mono_now().ns - fw->unsettled_ns < compute_hold_ns(node) / 2 ?
-	    0 :
-	    leader;
+	    0 : leader;
 }
 
 bool

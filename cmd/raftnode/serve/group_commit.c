@@ -72,8 +72,8 @@ round_add(struct node *node, const struct request *request, bool write)
 		add_write(node, request);
 	else
 		add_read(node->next, request);
-	node->entry_full = fsm_batch_size(&node->next->batch) >=
-	    NODE_ENTRY_BYTES ||
+	node->entry_full =
+	    fsm_batch_size(&node->next->batch) >= NODE_ENTRY_BYTES ||
 	    node->next->writes_cnt + node->next->reads_cnt >= NODE_ENTRY_CNT;
 }
 
@@ -370,8 +370,7 @@ void
 round_schedule_expiry(struct node *node)
 {
 	int64_t at = consensus_is_serving(node->consensus) ?
-	    fsm_get_next_expiry(node->fsm) :
-	    INT64_MAX,
+	    fsm_get_next_expiry(node->fsm) : INT64_MAX,
 	    left;
 
 	if (node->needs_entry || node->in_flight != NULL)
@@ -394,10 +393,8 @@ round_schedule_expiry(struct node *node)
 bool
 round_has_requests(const struct node *node)
 {
-	return node->in_flight != NULL ||
-	    node->next->writes_cnt + node->next->reads_cnt +
-	    node->script_runs_cnt >
-	    0;
+	return node->in_flight != NULL || node->next->writes_cnt +
+	    node->next->reads_cnt + node->script_runs_cnt > 0;
 }
 
 static bool

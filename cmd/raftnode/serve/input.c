@@ -8,7 +8,7 @@
 
 #define ARG_BYTES_MAX	(FSM_VALUE_MAX + FSM_KEY_MAX)
 #define MANY_ARGS_MAX	(1 + FSM_TXN_CNT)
-/* The longest useful request reads as many of the longest keys as it may. */
+/* The longest useful request has only keys of the maximum length. */
 #define UNFINISHED_MAX	((size_t)RESP_ARGS_MAX * FSM_KEY_MAX)
 
 static void

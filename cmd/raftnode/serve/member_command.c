@@ -1,5 +1,5 @@
 /*
- * member_run_command: the command MEMBER, except for LIST.  The rules are in
+ * member_command: the command MEMBER, except for LIST.  The rules are in
  * consensus/member_change.c.
  *
  * A change may take seconds, so a follower forwards it on a separate
@@ -21,9 +21,10 @@ static const char *const verbs[CONSENSUS_VERBS] = { "ADD", "PROMOTE", "DEMOTE",
     "REMOVE", "TRANSFER" };
 
 static struct remote_change {
-	struct call call;	/* It is first, so that callbacks can cast. */
+	/* Callbacks cast this member to its struct, so it must be first. */
+	struct call call;
 	struct slot *slot;	/* NULL marks an unused element. */
-	struct buf request;	/* It is empty once it has been sent. */
+	struct buf request;	/* The buffer is emptied when it is sent. */
 	struct mono until;
 } remote_changes[REMOTE_CHANGES_MAX];
 
@@ -82,8 +83,7 @@ forward_change(struct node *node, const struct request *request)
 	 * timeout.
 	 */
 	int64_t ms = 2 * node->options.election_ms > PROBE_MS ?
-	    2 * node->options.election_ms :
-	    PROBE_MS;
+	    2 * node->options.election_ms : PROBE_MS;
 	uint64_t leader = consensus_get_leader(node->consensus);
 	struct slot *slot = slot_new(request->conn);
 	struct remote_change *remote = remote_changes;
@@ -201,9 +201,8 @@ member_run_command(const struct request *request)
 {
 	struct node *node = request->conn->node;
 	struct consensus_change change = { .hung = node_was_stalled(node),
-	    .fresh =
-	    mono_now(
-	    ).ns / 1000000 - node->listening_since_ms < CONSENSUS_NEW_MS };
+	    .fresh = mono_now().ns / 1000000 - node->listening_since_ms <
+	    CONSENSUS_NEW_MS };
 
 	/* An earlier change must start first. */
 	start_pending_resignation(node);

@@ -22,7 +22,8 @@ enum topic { LEVEL, ROOM, TOPICS };
 static const char *const words[TOPICS] = { "LEVEL", "ROOM" };
 
 struct member {
-	struct call call;	/* It is first, so that callbacks can cast. */
+	/* Callbacks cast this member to its struct, so it must be first. */
+	struct call call;
 	uint64_t id;		/* 0 marks an unused element. */
 	enum topic asked[TOPICS];
 	size_t pending_cnt;
@@ -57,7 +58,10 @@ raise_level(struct node *node)
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
 	argv[1].data = (const unsigned char *)text;
 	round_propose(node, argv, 2);
-	/* An older node must stop at this entry: there may never be a next. */
+	/*
+	 * Mark this entry with the new level, so that an older node stops even
+	 * if no other entry follows.
+	 */
 	if (node->next->batch.level < level)
 		node->next->batch.level = level;
 }

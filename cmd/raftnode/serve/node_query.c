@@ -9,11 +9,12 @@
 #include "serve.h"
 #include "lib/base/exits.h"
 
-/* Queries are limited too, because each needs a descriptor. */
+/* Each query needs a descriptor, so allow one for this many connections. */
 #define CONNS_PER_QUERY	16
 
 struct node_query {
-	struct call call;	/* It is first, so that callbacks can cast. */
+	/* Callbacks cast this member to its struct, so it must be first. */
+	struct call call;
 	struct slot *slot;
 	uv_timer_t timer;
 };

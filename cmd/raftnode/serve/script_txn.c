@@ -303,8 +303,8 @@ script_txn_advance_all(struct node *node)
 		for (struct script_run *run = TAILQ_FIRST(&scripts->all), *next;
 		    run != NULL; run = next) {
 			next = TAILQ_NEXT(run, entry);
-			node->script_is_starving |= run->conflicts >=
-			    STARVING_CONFLICTS;
+			node->script_is_starving |=
+			    run->conflicts >= STARVING_CONFLICTS;
 			advance_run(node, run, claim_keys(run, pass));
 		}
 	} while (node->script_runs_cnt < before);

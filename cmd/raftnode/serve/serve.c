@@ -104,8 +104,7 @@ on_periodic_timer(uv_timer_t *t)
 	consensus_run_periodic(node->consensus);
 	/* A client is not silent while its requests are not read, or held. */
 	node->read_until_ms = forward_has_held_requests(node) ?
-	    0 :
-	    conn_unread_since_ms(node);
+	    0 : conn_unread_since_ms(node);
 }
 
 void

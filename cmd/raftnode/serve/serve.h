@@ -109,14 +109,14 @@ typedef void slot_fn(struct slot *slot, struct resp_arg *reply);
 struct slot {
 	STAILQ_ENTRY(slot) entry;
 	struct conn *conn;	/* NULL after the connection was closed. */
-	bool is_active;		/* It is neither answered nor blocked. */
+	bool is_active;		/* The slot is neither answered nor blocked. */
 	bool done;
 	bool write;		/* its request may change the state */
 	/* Its request only refreshes a lock waiter; see group_commit.c. */
 	bool is_lock_waiter;
 	bool resp3;		/* Its reply must be converted to RESP3. */
 	struct buf reply;
-	/* It identifies a detached slot; otherwise 0. */
+	/* The ticket of a detached slot, or 0. */
 	uint64_t ticket;
 	slot_fn *answered;	/* An optional hook for the reply. */
 	void (*abandon)(struct slot *slot);	/* see slot_mark_blocked() */
@@ -171,7 +171,7 @@ struct conn {
 	bool resp3;
 	bool discarding;	/* a request that is too large is arriving */
 	struct resp_skip skipped;	/* The progress of discarding it. */
-	bool subscribed;	/* It has subscribed to +switch-master. */
+	bool subscribed;	/* The client subscribes to +switch-master. */
 	/* Its PSUBSCRIBE pattern that matches +switch-master, or "". */
 	char pattern[32];
 	struct multi multi;
@@ -202,7 +202,7 @@ request_writes(const struct request *request)
 	    (request->command->flags & RUNS_SCRIPT) != 0;
 }
 
-/* A read in a round.  It runs after that many of the round's writes. */
+/* A read in a round; "after" counts the round's writes that precede it. */
 struct waiting_read {
 	struct slot *slot;
 	size_t after;
@@ -281,7 +281,7 @@ struct node {
 	 */
 	int64_t read_until_ms;
 	uv_timer_t expiry_timer;
-	uv_timer_t announce_timer;	/* It only wakes the event loop. */
+	uv_timer_t announce_timer;	/* This timer only wakes the loop. */
 	int64_t expiry_at;
 
 	/* The connections and their blocked requests. */
@@ -454,7 +454,7 @@ struct runner {
 	void (*ended)(struct runner *runner, const char *error);
 	struct buf out;		/* Requests for the running process. */
 	struct buf in;
-	size_t sent;		/* So many bytes of out were sent. */
+	size_t sent;		/* The number of bytes of out already sent. */
 	bool blocked;
 	uv_poll_t *poll;	/* NULL if no process is running. */
 	pid_t pid;
@@ -488,7 +488,8 @@ void	script_txn_close(struct node *node);
 void	forward_init(struct node *node);
 serve_fn	forward_request;
 /*
- * A request that this node makes in place of the client's.  A read is linear.
+ * Send this command to the leader in place of the client's request.  If it is a
+ * read, it is linearizable.
  */
 void	forward_substitute(struct conn *conn, const struct resp_arg *argv,
 	    size_t argc, slot_fn *answered);

@@ -7,9 +7,7 @@
 
 #define WAITING_MAX	16
 
-/*
- * Each of these clients waits for a snapshot that includes the index applied.
- */
+/* The clients of SNAPSHOT WAIT, each with the index that its snapshot needs. */
 static struct {
 	struct slot *slot;	/* NULL marks an unused element. */
 	uint64_t applied;
@@ -81,8 +79,8 @@ snapshot_command_run(struct node *node, struct slot *slot, bool wait)
 		slot_reply_error(slot, "BUSY too many wait for a snapshot");
 	} else {
 		waiting[i].slot = slot;
-		waiting[i].applied = consensus_request_snapshot(
-		    node->consensus);
+		waiting[i].applied =
+		    consensus_request_snapshot(node->consensus);
 		/*
 		 * libraft has failed already, and tries again only after
 		 * seconds.

@@ -34,7 +34,8 @@ enum command_flag {
 	IN_FORWARD = 1 << 2,	/* A node may forward it with FWD. */
 	IN_SESSION = 1 << 3,	/* A client may wrap it in REQ. */
 	IN_TXN = 1 << 4,
-	IN_SCRIPT = 1 << 5,	/* It needs only values and TTLs. */
+	/* Scripts may use the command, which needs only values and TTLs. */
+	IN_SCRIPT = 1 << 5,
 
 	/* Without one of the next two flags, the only key is argv[1]. */
 	ALL_KEYS = 1 << 6,	/* every argument is a key */

@@ -17,7 +17,10 @@ arg_parse_int(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
 		if (arg->data[i] < '0' || arg->data[i] > '9' ||
 		    __builtin_mul_overflow(n, 10, &n))
 			return false;
-		/* Accumulate negatively, because -INT64_MIN would overflow. */
+		/*
+		 * Subtract the digits of a negative number, because -INT64_MIN
+		 * would overflow.
+		 */
 		if (minus ? __builtin_sub_overflow(n, arg->data[i] - '0', &n) :
 		    __builtin_add_overflow(n, arg->data[i] - '0', &n))
 			return false;

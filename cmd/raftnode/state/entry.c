@@ -108,8 +108,7 @@ put_arg(struct buf *buf, const void *data, size_t len)
 
 	le_put32(word, (uint32_t)len);
 	return buf_put(buf, word, 4) == -1 || buf_put(buf, data, len) == -1 ?
-	    -1 :
-	    0;
+	    -1 : 0;
 }
 
 static int

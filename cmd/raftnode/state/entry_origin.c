@@ -14,8 +14,7 @@ void
 origin_record_entry(struct fsm *fsm, uint64_t origin)
 {
 	struct origin_run *last = fsm->origin_run_cnt == 0 ?
-	    NULL :
-	    &fsm->origin_runs[fsm->origin_run_cnt - 1];
+	    NULL : &fsm->origin_runs[fsm->origin_run_cnt - 1];
 
 	if (last != NULL &&
 	    origin == last->origin + (fsm->batches - last->first))

@@ -41,7 +41,6 @@ expiry_find_first(struct fsm *fsm)
 int64_t
 expiry_get_ms_left(const struct fsm *fsm, const struct expiry *expiry)
 {
-	return expiry->at == 0	  ? -1 :
-	    expiry->at > fsm->now ? expiry->at - fsm->now :
-	    1;
+	return expiry->at == 0 ? -1 :
+	    expiry->at > fsm->now ? expiry->at - fsm->now : 1;
 }

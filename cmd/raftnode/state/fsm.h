@@ -30,7 +30,7 @@
  * the new level.  Later entries have a new magic number, so a node of an older
  * release stops instead of applying them differently.
  *
- * Level 0 is that of release 0.1.
+ * A new cluster starts at level 0.  Release 0.1 supports levels 0 and 1.
  *
  * At level 1, a client that waits for a lock has no lease, so waiting needs no
  * entries.  The state also records the origin of each entry.
@@ -166,7 +166,7 @@ int64_t	fsm_parse_timeout_ms(const struct resp_arg *argv, size_t argc);
 struct fsm_txn {
 	struct buf body;
 	size_t cnt;
-	uint64_t grows;		/* It adds at most this many bytes. */
+	uint64_t grows;		/* The most bytes that the state can gain. */
 	bool writes;
 };
 

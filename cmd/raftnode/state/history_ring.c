@@ -162,8 +162,7 @@ put_item(struct fsm *fsm, uint64_t num, const struct item *item,
     struct buf *out)
 {
 	const char *kind = item->kind == ITEM_PUT ? "put" :
-	    item->kind == ITEM_DELETE		  ? "del" :
-	    "expire";
+	    item->kind == ITEM_DELETE ? "del" : "expire";
 
 	if (item->kind == ITEM_RECORD) {
 		if (fsm_check_alloc(fsm, resp_array(out, 2)) &&

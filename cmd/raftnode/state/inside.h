@@ -197,7 +197,8 @@ struct entry {
 };
 
 struct entry_command {
-	const unsigned char *client;	/* It is empty outside a session. */
+	/* The client's id, or empty outside a session. */
+	const unsigned char *client;
 	size_t client_len, argc;
 	uint64_t seq;
 	struct resp_arg argv[RESP_ARGS_MAX];

@@ -36,8 +36,7 @@ static struct key **
 find_cache_slot(const struct fsm *fsm, const void *name, size_t len)
 {
 	return fsm->key_cache == NULL ?
-	    NULL :
-	    &fsm->key_cache[hash64(name, len, 0) % CACHE_SLOTS];
+	    NULL : &fsm->key_cache[hash64(name, len, 0) % CACHE_SLOTS];
 }
 
 struct key *
@@ -370,8 +369,8 @@ meets_conditions(const struct write_options *options, const struct key *key)
 }
 
 /*
- * SET key value [NX|XX] [GET] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n] [FENCE
- * l:t]
+ * SET key value [NX|XX] [GET] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n]
+ * [FENCE lock:token]
  */
 void
 key_set(struct fsm *fsm, const struct resp_arg *argv, size_t argc,

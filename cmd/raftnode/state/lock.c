@@ -107,8 +107,8 @@ lock_add_member(struct fsm *fsm, const struct resp_arg *name,
 	if (lock == NULL) {
 		if ((lock = fsm_alloc(fsm, sizeof(*lock))) == NULL)
 			goto fail;
-		if ((lock->name = blob_new(fsm, name->data, name->len)) ==
-		    NULL) {
+		if ((lock->name =
+		    blob_new(fsm, name->data, name->len)) == NULL) {
 			free(lock);
 			goto fail;
 		}
@@ -535,8 +535,7 @@ fsm_find_silent_waiters(struct fsm *fsm, int64_t now_ms, int64_t since_ms,
 			if (member->last_seen_ms == 0) /* This member is new. */
 				member->last_seen_ms = now_ms;
 			seen_ms = member->last_seen_ms > since_ms ?
-			    member->last_seen_ms :
-			    since_ms;
+			    member->last_seen_ms : since_ms;
 			if (member->token != 0 ||
 			    until_ms - seen_ms < member->ttl)
 				continue;

@@ -78,8 +78,7 @@ resp_read_into(const struct resp_arg *input, size_t arg_max,
 	request->too_big = false;
 	if ((rc = read_number(data, len, 0, &n, &pos)) <= 0)
 		return rc == 0 ?
-		    0 :
-		    fail_malformed(request, "invalid multibulk length");
+		    0 : fail_malformed(request, "invalid multibulk length");
 	if (n > (int64_t)argv_max)
 		return fail_too_big(request, "too many arguments");
 	if (n < 0)
@@ -91,8 +90,7 @@ resp_read_into(const struct resp_arg *input, size_t arg_max,
 			return fail_malformed(request, "expected '$'");
 		if ((rc = read_number(data, len, pos, &bytes, &pos)) <= 0)
 			return rc == 0 ?
-			    0 :
-			    fail_malformed(request, "invalid bulk length");
+			    0 : fail_malformed(request, "invalid bulk length");
 		if (bytes < 0)
 			return fail_malformed(request, "invalid bulk length");
 		if ((uint64_t)bytes > arg_max)

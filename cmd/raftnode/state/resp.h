@@ -59,7 +59,7 @@ int	resp_read_into(const struct resp_arg *input, size_t arg_max,
 
 /* How far a request has been skipped.  It begins as zeros. */
 struct resp_skip {
-	uint64_t args_left;	/* These arguments have not begun yet. */
+	uint64_t args_left;	/* The number of arguments not yet begun. */
 	uint64_t bytes_left;	/* The rest of this argument, with CRLF. */
 	uint64_t size;		/* the request has at least so many bytes */
 	uint64_t args_begun;

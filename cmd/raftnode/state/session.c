@@ -37,8 +37,7 @@ fsm_is_request_done(struct fsm *fsm, const void *client, size_t len,
     uint64_t seq)
 {
 	const struct session *session = len == 0 ?
-	    NULL :
-	    session_find(fsm, client, len);
+	    NULL : session_find(fsm, client, len);
 
 	return session != NULL && session->seq >= seq;
 }

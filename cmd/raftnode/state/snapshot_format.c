@@ -55,8 +55,8 @@ flush_block(struct writer *writer)
 {
 	if (writer->failed || writer->used == 0)
 		return;
-	if (fsdur_pwrite_all(writer->fd, block, writer->used, writer->at) ==
-	    -1) {
+	if (fsdur_pwrite_all(writer->fd, block, writer->used,
+	    writer->at) == -1) {
 		writer->failed = true;
 		return;
 	}
@@ -345,8 +345,8 @@ load_locks(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 		    !get_bytes(reader, FSM_NAME_MAX, &owner) ||
 		    !get_bytes(reader, FSM_NAME_MAX, &value) ||
 		    lock_find_member(fsm, &name, &owner) != NULL ||
-		    (member = lock_add_member(fsm, &name, &owner, &value)) ==
-		    NULL) {
+		    (member = lock_add_member(fsm, &name, &owner,
+		    &value)) == NULL) {
 			reader->bad = true;
 			return;
 		}

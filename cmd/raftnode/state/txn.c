@@ -119,9 +119,8 @@ fsm_level_needed(const struct command *command, const struct resp_arg *argv,
 		level = FSM_LEVEL;
 	body = (struct resp_arg){ joined.data, joined.len };
 	while (resp_take_request(&body, &request)) {
-		struct traits inner = command_get_traits(command_find(
-		    request.argv),
-		    request.argv, request.argc);
+		struct traits inner = command_get_traits(
+		    command_find(request.argv), request.argv, request.argc);
 
 		if (inner.level > level)
 			level = inner.level;
@@ -162,9 +161,8 @@ run_txn_command(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 {
 	const struct command *command = command_find(argv);
 
-	if (out->len > FSM_TXN_BYTES &&
-	    (command_get_traits(command, argv, argc).flags & RETURNS_VALUES) !=
-	    0)
+	if (out->len > FSM_TXN_BYTES && (command_get_traits(command, argv,
+	    argc).flags & RETURNS_VALUES) != 0)
 		reply_error(fsm, out, ANSWER_TOOBIG);
 	else if (!is_stateless_command(argv, argc))
 		command->run(fsm, argv, argc, out);
