@@ -192,8 +192,8 @@ draw_queue(struct buf *out, const struct view *view,
 	rc |= draw_chart_line(out, "depth", (double)view->number, "",
 	    history->sample[LINE_DEPTH]);
 	rc |= draw_chart_line(out, "in", in, "/s", history->sample[LINE_IN]);
-	rc |=
-	    draw_chart_line(out, "out", done, "/s", history->sample[LINE_OUT]);
+	rc |= draw_chart_line(out, "out", done, "/s",
+	    history->sample[LINE_OUT]);
 	return rc | draw_group_states(out, view);
 }
 

@@ -81,7 +81,10 @@ int	format_views(struct buf *out, const struct options *options,
 int	format_prometheus(struct buf *out, const struct view *views,
 	    size_t cnt);
 
-/* Call this before a thread is started, which would swallow SIGCONT. */
+/*
+ * Block SIGCONT, so that live_draw() can detect a suspension by ^Z.  Call this
+ * before any thread is started, which would swallow the signal.
+ */
 void	live_watch_for_stops(void);
 
 /*

@@ -84,7 +84,9 @@ locate_next_record(const struct source *source)
 	return source->bytes - (source->to - source->from);
 }
 
-/* ^C ends the producer too, perhaps in the middle of a record. */
+/*
+ * Did the input end early?  ^C ends the producer too, perhaps within a record.
+ */
 static bool
 is_input_cut_short(struct source *source)
 {

@@ -37,7 +37,11 @@ struct options {
 	struct frame how;
 	bool json, atomic, nosync, quiet, verbose, print_seq;
 	bool resume;
-	bool needs_last_delimiter;	/* The producer may have been killed. */
+	/*
+	 * Refuse a last record without a delimiter, because the producer may
+	 * have been killed in the middle of it.
+	 */
+	bool needs_last_delimiter;
 	const char *key;		/* The key of all messages, from -k. */
 	const char *key_delim;	/* The delimiter after a key, from -K. */
 	size_t key_delim_len;
@@ -378,7 +382,10 @@ int	resume_prepare(struct store *store, struct failure *failure);
 
 /* --- usage_warnings.c: warnings -------------------------------------- */
 
-/* The operands are a part of argv, and begin with the queue. */
+/*
+ * Warn of messages that look like options.  The operands are a part of argv,
+ * and begin with the queue.
+ */
 void	usage_check_operands(const struct opt_set *set,
 	    char *const operands[]);
 void	usage_check_ids(const struct store *store);

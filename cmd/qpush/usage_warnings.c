@@ -119,9 +119,8 @@ is_key_the_id(const struct options *options)
 		return false;
 	delimiter = (unsigned char)options->key_delim[0];
 	if (options->id_field.blanks)
-		return isblank(delimiter) || isblank(
-		    (unsigned char)options->key_delim[options->key_delim_len -
-		    1]);
+		return isblank(delimiter) || isblank((unsigned char)
+		    options->key_delim[options->key_delim_len - 1]);
 	return options->id_field.sep == delimiter;
 }
 

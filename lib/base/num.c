@@ -165,8 +165,9 @@ num_delim(const char *text, unsigned char *out)
 		*out = (unsigned char)bytes[p - names];
 		return 0;
 	}
-	if (text[0] == '\\' && (text[1] == 'x' ? parse_byte_code(text + 2, 16,
-	    2, out) : parse_byte_code(text + 1, 8, 3, out)) == 0)
+	if (text[0] == '\\' && (text[1] == 'x' ?
+	    parse_byte_code(text + 2, 16, 2, out) :
+	    parse_byte_code(text + 1, 8, 3, out)) == 0)
 		return 0;
 	errno = EINVAL;
 	return -1;

@@ -30,8 +30,8 @@ int	num_duration(const char *text, int64_t *ns);
 int	num_size(const char *text, uint64_t *bytes);
 
 /*
- * Parse a delimiter: a single byte as it is, or \n \t \r \0 \\ \a \xHH, or
- * three octal digits after a backslash.
+ * Parse a delimiter: a single byte as it is, or \n \t \r \0 \\ \a \xHH, or up
+ * to three octal digits after a backslash.
  */
 int	num_delim(const char *text, unsigned char *out);
 

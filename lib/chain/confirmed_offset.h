@@ -39,7 +39,8 @@ struct confirmed_offsets {
 	/* Each qpop writes these members. */
 	/* The number of qpops that have joined and not left. */
 	_Atomic uint64_t writers;
-	_Atomic uint64_t relied_on;	/* A message's output ends here. */
+	/* The offset at which the output of a message ends. */
+	_Atomic uint64_t relied_on;
 };
 
 /* Create the zeroed shared memory, and return its descriptor. */

@@ -471,7 +471,7 @@ opt_list_verbs(const struct opt_set *set)
 	putc('\n', stderr);
 }
 
-/* A synopsis has mostly letters, which do not tell what the options do. */
+/* Print the long names, because the letters in a synopsis explain nothing. */
 void
 opt_list_options(FILE *to, const struct opt_set *set)
 {
@@ -597,8 +597,9 @@ opt_looks_taken(const struct opt_set *set, const char *word)
 	if (word[0] != '-' || word[1] == '\0')
 		return false;
 	for (opt = set->options; opt->name != NULL; opt++)
-		if (is_accepted(set, opt) && (len > 0 ? strncmp(word + 2,
-		    opt->name, len) == 0 : word[1] == opt->id))
+		if (is_accepted(set, opt) && (len > 0 ?
+		    strncmp(word + 2, opt->name, len) == 0 :
+		    word[1] == opt->id))
 			return true;
 	return false;
 }
@@ -649,9 +650,7 @@ opt_descriptor(void)
 {
 	int fd = (int)opt_number(0, INT_MAX);
 
-	/*
-	 * If it were closed, the next file that we open could get its number.
-	 */
+	/* If fd were closed, the next file opened could get its number. */
 	if (fcntl(fd, F_GETFD) == -1)
 		opt_refuse("this descriptor is not open");
 	return fd;

@@ -1,6 +1,6 @@
 /*
- * durable_file: file operations that are on stable storage when they return.
- * Tests make them fail through fault_injection.h.
+ * durable_file: write and sync files, and rename or unlink them durably.
+ * Tests make these operations fail through fault_injection.h.
  *
  * Source:  fsync(2), rename(2), open(2); the order (file, rename, directory)
  *          after Pillai et al., "All File Systems Are Not Created Equal",

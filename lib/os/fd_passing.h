@@ -1,5 +1,5 @@
 /*
- * fd_passing: send messages with descriptors between processes of one program.
+ * fd_passing: send messages with descriptors over a Unix socket.
  *
  * Source:  unix(7) on SCM_RIGHTS.  The socket must keep messages apart.
  * Errors:  0, or -1 with errno.  EPIPE: the other process has ended.

@@ -59,8 +59,9 @@ sock_tcp_split(const char *address, char host[SOCK_ADDRESS_MAX])
 	int brackets;
 
 	if (strncmp(address, "tcp:", SCHEME_LEN) != 0 ||
-	    strlen(address) >= SOCK_ADDRESS_MAX || colon <= address +
-	    SCHEME_LEN || num_u64(colon + 1, 1, UINT16_MAX, &port) == -1)
+	    strlen(address) >= SOCK_ADDRESS_MAX ||
+	    colon <= address + SCHEME_LEN ||
+	    num_u64(colon + 1, 1, UINT16_MAX, &port) == -1)
 		return NULL;
 	brackets = address[SCHEME_LEN] == '[' && colon[-1] == ']';
 	(void)snprintf(host, SOCK_ADDRESS_MAX, "%.*s", (int)(colon - address) -

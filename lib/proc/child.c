@@ -77,6 +77,7 @@ save_inherited_state(void)
 
 /* --- starting ------------------------------------------------------------ */
 
+/* The parent and the child share this structure until the exec. */
 struct start {
 	const struct child_plan *plan;
 	const char *path;
@@ -157,7 +158,6 @@ set_up_and_exec(void *arg)
 }
 
 /* Execute path in a new process.  The result is that of child_start(). */
-/* The parent and the child share this structure until the exec. */
 static pid_t
 clone_and_exec(const struct child_plan *plan, const char *path,
     char *const *argv)
@@ -297,8 +297,7 @@ child_status_of(int errnum)
 int
 child_shell_status(int status)
 {
-	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 +
-	    WTERMSIG(status);
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
 /* --- at a terminal ------------------------------------------------------- */

@@ -1,4 +1,4 @@
-/* proc: see proc.h. */
+/* proc: read the state, children and descriptors of processes from /proc. */
 
 #include "proc.h"
 
@@ -36,7 +36,9 @@ enum {
 	STAT_FIELDS
 };
 
-/* Return the result for a call that has just failed. */
+/*
+ * After a failed call, return 0 if the process or file is absent, or else -1.
+ */
 static int
 absent_or_error(void)
 {

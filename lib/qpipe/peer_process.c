@@ -245,8 +245,9 @@ has_wait_channel(pid_t pid)
 }
 
 /*
- * A wrapper has state S while it reaps a failed qpush, even if it only waits
- * for a processor.  Our parent shows whether this kernel has wait channels.
+ * Is the process a wrapper that is reaping a failed qpush?  It then has state
+ * S, even if it only waits for a processor.  Our parent shows whether this
+ * kernel has wait channels.
  */
 static bool
 is_reaping(pid_t pid, const struct proc_stat *process)

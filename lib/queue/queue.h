@@ -143,7 +143,8 @@ struct queue_message {
 	/* When browsing, this is due_ns or the time of the next retry. */
 	int64_t ready_ns;
 	uint64_t seq;		/* Its number, in the order of the queue. */
-	uint32_t epoch;		/* This differs if a number is used again. */
+	/* The epoch tells messages apart if their seq is used again. */
+	uint32_t epoch;
 	uint32_t attempt;	/* This is 1 at the first delivery. */
 	/*
 	 * When browsing, this says that a later message has taken over the id.

@@ -10,7 +10,7 @@
  *          ACTION  kill: SIGKILL before the call; killafter: once it has
  *                  succeeded; torn: half of a write, then SIGKILL; short: the
  *                  kernel takes half of a write; EIO, ENOSPC, EDQUOT, EROFS,
- *                  EINTR: the call fails without being made.
+ *                  EINTR, EOPNOTSUPP: the call fails without being made.
  *          Several faults are separated by commas.  A specification that
  *          cannot be read makes every operation fail with EINVAL, so that a
  *          test with a typing error does not pass.  Always compiled in: unset,
