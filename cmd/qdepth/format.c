@@ -17,8 +17,9 @@
 static int
 put_path(struct buf *out, const struct view *view)
 {
-	return column_put(out, view->path, strlen(view->path), true) |
-	    buf_put_byte(out, '\n');
+	if (column_put(out, view->path, strlen(view->path), true) == -1)
+		return -1;
+	return buf_put_byte(out, '\n');
 }
 
 /* --- numbers ------------------------------------------------------------- */
@@ -31,11 +32,12 @@ format_numbers(struct buf *out, const struct view *views, size_t cnt)
 	for (size_t i = 0; i < cnt; i++) {
 		if (views[i].has_failed)
 			continue;
-		if (cnt == 1)
+		if (cnt == 1) {
 			rc |= buf_printf(out, "%" PRIu64 "\n", views[i].number);
-		else
-			rc |= buf_printf(out, "%" PRIu64 "\t",
-			    views[i].number) | put_path(out, &views[i]);
+		} else {
+			rc |= buf_printf(out, "%" PRIu64 "\t", views[i].number);
+			rc |= put_path(out, &views[i]);
+		}
 	}
 	return rc;
 }
@@ -160,9 +162,10 @@ format_table(struct buf *out, const struct view *views, size_t cnt)
 
 		if (views[i].has_failed)
 			continue;
-		if (cnt > 1)
-			rc |= buf_printf(out, "%-9s  ", "queue") |
-			    put_path(out, &views[i]);
+		if (cnt > 1) {
+			rc |= buf_printf(out, "%-9s  ", "queue");
+			rc |= put_path(out, &views[i]);
+		}
 		rc |= put_number_row(out, "depth", view_depth(&views[i]), NULL);
 		rc |= put_rate_row(out, stats, "in", stats->push_rate);
 		rc |= put_rate_row(out, stats, "out", stats->finish_rate);
