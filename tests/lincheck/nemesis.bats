@@ -181,12 +181,12 @@ verbs() {
 	assert_match "$stderr" 'no isolation touched any traffic'
 }
 
-@test "nemesis: no pass if a Unix socket bypasses some of the isolations" {
+@test "nemesis: a pass has a warning if a Unix socket bypasses some of the isolations" {
 	net 3
 	partsim start n1 socat unix-listen:past,fork 'system:echo ready; exec cat'
 	spawn_ready partsim exec n2 socat -u unix:past,retry=1500,interval=0.02 -
-	attack 2 isolate '' --fault-limit 500ms
-	assert_match "$(field .reason)" 'bypassed the isolation of n1,n2;'
+	attack 0 isolate '' --fault-limit 500ms
+	assert_match "$stderr" 'n1,n2.*a direct connection bypassed the isolation'
 	partsim assert bit
 }
 

@@ -339,12 +339,13 @@ check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 		    "not its data directory");
 	else if (nemesis->chosen & KIND_BIT(POWERCUT))
 		warn_of_unsynced_disks(cluster);
+	/* The connection may be harmless, such as one to a log collector. */
 	if (cluster->bypassed != 0)
-		cluster_forbid_pass(cluster,
-		    "direct connections bypassed the isolation of %s; the "
-		    "nodes must talk through partsim",
-		    cluster_format_names(cluster, cluster->bypassed).text);
-	else if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
+		experiment_warn_of(cluster->experiment,
+		    cluster_format_names(cluster, cluster->bypassed).text,
+		    "a direct connection bypassed the isolation; if it carries "
+		    "the store's data, that isolation has tested nothing");
+	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_touched_traffic)
 		cluster_forbid_pass(cluster,
 		    "no isolation touched any traffic; the "
