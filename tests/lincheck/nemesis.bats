@@ -186,7 +186,7 @@ verbs() {
 	partsim start n1 socat unix-listen:past,fork 'system:echo ready; exec cat'
 	spawn_ready partsim exec n2 socat -u unix:past,retry=1500,interval=0.02 -
 	attack 0 isolate '' --fault-limit 500ms
-	assert_match "$stderr" 'n1,n2.*a direct connection bypassed the isolation'
+	assert_match "$stderr" 'bypassed the isolation of n1,n2;'
 	partsim assert bit
 }
 

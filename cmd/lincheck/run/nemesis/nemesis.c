@@ -341,10 +341,10 @@ check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 		warn_of_unsynced_disks(cluster);
 	/* The connection may be harmless, such as one to a log collector. */
 	if (cluster->bypassed != 0)
-		experiment_warn_of(cluster->experiment,
-		    cluster_format_names(cluster, cluster->bypassed).text,
-		    "a direct connection bypassed the isolation; if it carries "
-		    "the store's data, that isolation has tested nothing");
+		experiment_warn(cluster->experiment, "a direct connection "
+		    "bypassed the isolation of %s; if it carries the store's "
+		    "data, that isolation has tested nothing",
+		    cluster_format_names(cluster, cluster->bypassed).text);
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_touched_traffic)
 		cluster_forbid_pass(cluster,
