@@ -113,7 +113,7 @@ test_looked(void)
 	frame_reader_init(&r, &how, MAX);
 	is_int(frame_next(&r, (const unsigned char *)"abc", 3, false, &rec), 0,
 	    "looked: no delimiter yet");
-	is_uint(r.looked, 3, "looked: the three bytes are not searched again");
+	is_uint(r.searched_len, 3, "the three bytes are not searched again");
 	/* A delimiter there now would be a lie, and is not seen. */
 	is_int(frame_next(&r, (const unsigned char *)"\nbc\n", 4, false, &rec),
 	    1, "looked: the rest is searched");
