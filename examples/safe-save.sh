@@ -14,7 +14,8 @@
 # - overwriting the file in place, which a real power cut can leave half done;
 # - moving in a file that was resized or written outside the directory, and syncing it
 #   only afterwards;
-# - not syncing a write to another file that the save depends on, such as a journal;
+# - not syncing another file that the save depends on, such as a journal or the target
+#   of a symbolic link;
 # - a brief mistake between two syncs, which a cut hits only by chance.
 #
 # The status is 1 if a finished save was lost, or the file was left empty or missing,
