@@ -36,8 +36,8 @@ wait_for_command_end(struct queue *q, const char *path, uint32_t group,
 	int rc;
 
 	for (;;) {
-		if (queue_arm(q) == -1 ||
-		    (rc = queue_hold(q, group, seq, &hold)) == -1)
+		if (queue_prepare_wait(q) == -1 ||
+		    (rc = queue_get_hold_info(q, group, seq, &hold)) == -1)
 			exit_with_queue_error(path, NULL);
 		if (rc == 0 || mono_passed(deadline))
 			return rc == 0;

@@ -164,7 +164,7 @@ requeue_or_remove_collected(struct dead_walk *walk, enum action action)
 
 	if (errnums == NULL)
 		err(EX_OSERR, NULL);
-	if (cnt > 0 && queue_resolve_dead(walk->q, walk->group,
+	if (cnt > 0 && queue_requeue_or_rm_dead(walk->q, walk->group,
 	    action == ACTION_REQUEUE, seqs, errnums, cnt) == -1)
 		exit_with_queue_error(walk->path, NULL);
 	/* A dead letter that has vanished meanwhile is silently skipped. */

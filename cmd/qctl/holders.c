@@ -221,7 +221,7 @@ find_hold_info(struct queue *q, const char *path, uint32_t group, uint64_t seq,
 	int rc;
 
 	*held = (struct hold_info){ .cnt = 0 };
-	if ((rc = queue_hold(q, group, seq, &held->hold)) == -1)
+	if ((rc = queue_get_hold_info(q, group, seq, &held->hold)) == -1)
 		exit_with_queue_error(path, NULL);
 	if (rc == 1 && held->hold.holder[0] != '\0')
 		find_holders(held, path);

@@ -112,7 +112,8 @@ parse_fixed_setting(struct queue_create *how, const char *arg)
 /* --- attributes ---------------------------------------------------------- */
 
 /*
- * Pass "name=value" to queue_check() or queue_set().  Return the exit status.
+ * Pass "name=value" to queue_check_attribute() or queue_set_attribute().
+ * Return the exit status.
  */
 static int
 apply_assignment(struct queue *q, const char *path, const char *arg,
@@ -139,9 +140,11 @@ qctl_set(const struct options *options, int argc, char *argv[])
 	q = open_queue(argv[0], QUEUE_USE);
 	/* Check all values first, so that an invalid one changes nothing. */
 	for (int i = 1; i < argc && status == EX_OK; i++)
-		status = apply_assignment(q, argv[0], argv[i], queue_check);
+		status = apply_assignment(q, argv[0], argv[i],
+		    queue_check_attribute);
 	for (int i = 1; i < argc && status == EX_OK; i++)
-		status = apply_assignment(q, argv[0], argv[i], queue_set);
+		status = apply_assignment(q, argv[0], argv[i],
+		    queue_set_attribute);
 	queue_close(q);
 	return status;
 }
@@ -151,7 +154,7 @@ set_closed(const char *path, const char *value)
 {
 	struct queue *q = open_queue(path, QUEUE_USE);
 
-	if (queue_set(q, "closed", value) == -1)
+	if (queue_set_attribute(q, "closed", value) == -1)
 		exit_with_queue_error(path, "closed");
 	queue_close(q);
 	return EX_OK;
@@ -241,7 +244,7 @@ print_info_as_text(struct queue *q, const struct info *info)
 	    stats->finished);
 	printf("live-bytes\t%" PRIu64 "\ndisk-bytes\t%" PRIu64 "\n",
 	    stats->live_bytes, stats->disk_bytes);
-	for (size_t i = 0; (name = queue_attribute(q, i, value,
+	for (size_t i = 0; (name = queue_format_attribute(q, i, value,
 	    sizeof(value))) != NULL; i++)
 		printf("%s\t%s\n", name, value);
 	if (errno != 0)
@@ -278,7 +281,7 @@ print_info_as_json(struct queue *q, const struct info *info)
 	json_add_uint(json, "live_bytes", stats->live_bytes);
 	json_add_uint(json, "disk_bytes", stats->disk_bytes);
 	json_open_object(json, "attributes");
-	for (size_t i = 0; (name = queue_attribute(q, i, value,
+	for (size_t i = 0; (name = queue_format_attribute(q, i, value,
 	    sizeof(value))) != NULL; i++)
 		json_add_text(json, name, value);
 	if (errno != 0)

@@ -237,17 +237,17 @@ send_when_room(struct move *move)
 	    deadline = mono_after(move->options->wait_ns);
 
 	while (should_continue(move)) {
-		if (queue_arm(move->to.q) == 0 &&
+		if (queue_prepare_wait(move->to.q) == 0 &&
 		    move_batch_send(&move->batch) == 0)
 			break;
 		if (errno == EAGAIN) {
-			queue_set_waiting(move->to.q, true);
+			queue_set_awaiting_room(move->to.q, true);
 			wait_for_room(move, since, deadline);
 		} else {
 			fail_move(move, &move->to);
 		}
 	}
-	queue_set_waiting(move->to.q, false);
+	queue_set_awaiting_room(move->to.q, false);
 }
 
 static void

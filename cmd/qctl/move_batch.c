@@ -91,7 +91,7 @@ send_first_messages(struct move_batch *batch, uint32_t cnt)
 	int rc, errnum;
 
 	queue_batch_init(&head);
-	rc = queue_batch_head(&batch->unsent, cnt, &head);
+	rc = queue_batch_copy_first(&batch->unsent, cnt, &head);
 	if (rc == 0)
 		rc = queue_push(batch->to, &head, QUEUE_PUSH_MOVED, &pushed,
 		    seqs);

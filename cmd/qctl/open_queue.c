@@ -31,7 +31,7 @@ require_group(struct queue *q, const char *path, const char *name)
 {
 	uint32_t group;
 
-	if (queue_group(q, name == NULL ? "main" : name, &group) == -1)
+	if (queue_find_group(q, name == NULL ? "main" : name, &group) == -1)
 		exit_with_queue_error(path, NULL);
 	return group;
 }

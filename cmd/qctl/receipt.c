@@ -33,7 +33,7 @@ apply_receipts(const struct options *options, int argc, char *argv[],
 	char **receipts = argv + 1;
 
 	if (disposition != NULL && options->delay_ns >= 0)
-		disposition->due_ns = queue_due(q, options->delay_ns);
+		disposition->due_ns = queue_due_after(q, options->delay_ns);
 	if (queue_settle_receipts(q, receipts, errnums, (size_t)cnt,
 	    disposition, options->lease_ns) == -1) {
 		free(errnums);

@@ -46,9 +46,9 @@ count_unfinished(struct queue *q, uint32_t group, const char *path)
 {
 	uint64_t depth;
 
-	if (queue_arm(q) == -1 ||
+	if (queue_prepare_wait(q) == -1 ||
 	    queue_depth(q, group, &depth) == -1 ||
-	    (depth == 0 && (queue_push_finish(q) == -1 ||
+	    (depth == 0 && (queue_commit_all(q) == -1 ||
 	    queue_depth(q, group, &depth) == -1)))
 		exit_with_queue_error(path, NULL);
 	return depth;
@@ -94,12 +94,12 @@ is_unfinished_or_held(const struct waiter *waiter, uint32_t group, uint64_t seq)
 	struct queue_hold hold;
 	enum queue_state state;
 
-	exit_on_error(waiter, queue_arm(waiter->q));
+	exit_on_error(waiter, queue_prepare_wait(waiter->q));
 	return (exit_on_error(waiter,
 	    queue_find(waiter->q, group, seq, &message, &state)) == 1 &&
 	    (state & UNFINISHED) != 0) ||
 	    exit_on_error(waiter,
-	    queue_hold(waiter->q, group, seq, &hold)) == 1;
+	    queue_get_hold_info(waiter->q, group, seq, &hold)) == 1;
 }
 
 static int

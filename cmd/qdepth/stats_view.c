@@ -155,7 +155,7 @@ read_statistics(struct view *view, const struct options *options)
 	struct queue_limits limits;
 
 	if (options->group != NULL &&
-	    queue_group(view->queue, options->group, &view->group) == -1)
+	    queue_find_group(view->queue, options->group, &view->group) == -1)
 		return -1;
 	if (needs_only_depth)
 		return queue_depth(view->queue, view->group, &view->number);
@@ -165,7 +165,7 @@ read_statistics(struct view *view, const struct options *options)
 	    (options->age_ns >= 0 && check_age_limit(view, options) == -1))
 		return -1;
 	if (options->format != FORMAT_NUMBER &&
-	    queue_complete_stats(view->queue, &view->stats) == -1)
+	    queue_add_slow_stats(view->queue, &view->stats) == -1)
 		return -1;
 	queue_limits(view->queue, &limits);
 	view->paused = limits.paused;

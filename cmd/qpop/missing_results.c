@@ -122,7 +122,7 @@ deduct_withdrawn(const struct consumer *consumer,
 	uint64_t withdrawn, deducted;
 
 	if (findings->missing + findings->unrecorded == 0 ||
-	    queue_count_forgotten(consumer->queue, &withdrawn) == -1)
+	    queue_count_freed_ids(consumer->queue, &withdrawn) == -1)
 		return;
 	deducted = MIN(withdrawn, findings->missing);
 	findings->missing -= deducted;

@@ -112,7 +112,8 @@ struct consumer {
 	struct mono deadline;		/* The wait of -W ends at this time. */
 	/* The time at which the next delayed message is due, or 0. */
 	int64_t again_ns;
-	bool armed;	/* queue_arm() was called before the last take. */
+	/* queue_prepare_wait() was called before the last take. */
+	bool armed;
 	/* Pushes have ended, and the group has finished all messages. */
 	bool drained;
 	/* The next take_await_change() follows this advice. */

@@ -58,7 +58,7 @@ open_queue(struct options *options)
 	    options->path) == -1)
 		return NULL;
 	limit_lock_wait(queue, options, mono_after(options->wait_ns));
-	if (queue_group(queue, options->group_name, &options->group) == 0)
+	if (queue_find_group(queue, options->group_name, &options->group) == 0)
 		return queue;
 	saved = errno;
 	queue_close(queue);
@@ -93,7 +93,7 @@ take_open(struct consumer *consumer, struct options *options)
 	    named_await_queue(mono_after(options->wait_ns)))
 		queue = open_queue(options);
 	if (queue == NULL && (errno == ENOENT || errno == ENOTDIR))
-		usage_check_dash(options, queue_status(errno));
+		usage_check_dash(options, queue_exit_status(errno));
 	if (queue == NULL)
 		fail_opening(options);
 	if (options->follow)
@@ -118,7 +118,7 @@ check_drained(struct queue *queue, const struct options *options)
 	if (!options->kept && !nameless_has_ended() && !limits.closed)
 		return 0;
 	/* A push that began before the end may still wait for the disk. */
-	if (queue_push_finish(queue) == -1 ||
+	if (queue_commit_all(queue) == -1 ||
 	    queue_depth(queue, options->group, &depth) == -1)
 		return -1;
 	return depth == 0;
@@ -268,7 +268,7 @@ take_await_change(struct consumer *consumer, bool idle, int fd,
 		until = consumer->deadline;
 	consumer->armed = !consumer->armed;
 	if (consumer->armed) {
-		if (queue_arm(consumer->queue) == -1)
+		if (queue_prepare_wait(consumer->queue) == -1)
 			take_report_failure(consumer, NULL);
 	} else if (feed_wait(consumer->queue, consumer->again_ns, fd, feed_fd,
 	    until) == -1) {

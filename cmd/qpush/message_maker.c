@@ -190,7 +190,8 @@ parse_plain_record(struct maker *maker, struct queue_message *msg,
 		msg->id_len = strlen(options->id);
 	}
 	if (options->delay_ns > 0)
-		msg->due_ns = queue_due(options->queue, options->delay_ns);
+		msg->due_ns = queue_due_after(options->queue,
+		    options->delay_ns);
 	if (options->due_ns > maker->now_ns)
 		msg->due_ns = options->due_ns;
 	return 0;

@@ -111,7 +111,7 @@ static int
 remove_size_limit(struct store *store)
 {
 	qpush_wake_reader();
-	if (queue_set(store->queue, "max-bytes", "0") == -1)
+	if (queue_set_attribute(store->queue, "max-bytes", "0") == -1)
 		return -1;
 	store->bound_lifted = true;
 	return 1;

@@ -47,7 +47,7 @@ resume_check_options(struct options *options, bool reads_input)
 static int
 fail_with_queue_error(const struct store *store, struct failure *failure)
 {
-	return fail(failure, queue_status(errno), "%s: %s",
+	return fail(failure, queue_exit_status(errno), "%s: %s",
 	    store->options->path, queue_strerror(errno));
 }
 
@@ -70,9 +70,11 @@ widen_dedup_window(struct store *store, bool is_unused, struct failure *failure)
 		    store->options->path, quote_path(store->options->path),
 		    too_few ? " dedup-count=" WINDOW_COUNT_TEXT : "");
 	if (too_few &&
-	    queue_set(store->queue, "dedup-count", WINDOW_COUNT_TEXT) == -1)
+	    queue_set_attribute(store->queue, "dedup-count",
+	    WINDOW_COUNT_TEXT) == -1)
 		return fail_with_queue_error(store, failure);
-	if (queue_set(store->queue, "dedup-time", WINDOW_TIME_TEXT) == -1)
+	if (queue_set_attribute(store->queue, "dedup-time",
+	    WINDOW_TIME_TEXT) == -1)
 		return fail_with_queue_error(store, failure);
 	queue_limits(store->queue, &store->limits);
 	return 0;
@@ -92,7 +94,8 @@ requeue_group(struct queue *queue, uint32_t group, uint64_t *total)
 		while (cnt < REQUEUE_STEP &&
 		    (got = queue_dead_next(queue, group, &seq, &dead)) == 1)
 			seqs[cnt++] = seq++;
-		if (got == -1 || queue_resolve_dead(queue, group, true, seqs,
+		if (got == -1 ||
+		    queue_requeue_or_rm_dead(queue, group, true, seqs,
 		    errnums, cnt) == -1)
 			return -1;
 		for (size_t i = 0; i < cnt; i++)
@@ -124,7 +127,7 @@ resume_prepare(struct store *store, struct failure *failure)
 	struct queue_stats stats;
 	int rc;
 
-	if (queue_push_finish(store->queue) == -1 ||
+	if (queue_commit_all(store->queue) == -1 ||
 	    queue_stats(store->queue, &stats) == -1)
 		return fail_with_queue_error(store, failure);
 	/* Another --resume may have set the window and pushed meanwhile. */

@@ -92,7 +92,8 @@ describe_original(struct queue *queue)
 	uint32_t group;
 	int found;
 
-	if (group_name == NULL || queue_group(queue, group_name, &group) == -1)
+	if (group_name == NULL ||
+	    queue_find_group(queue, group_name, &group) == -1)
 		group = 0;
 	found = queue_find(queue, group, original_seq, &message, &state);
 	if (found == -1)

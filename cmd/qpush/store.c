@@ -37,7 +37,7 @@ fail_with_queue_error(const struct store *store, int errnum,
     struct failure *failure)
 {
 	const char *path = store->options->path, *why = queue_strerror(errnum);
-	int status = queue_status(errnum);
+	int status = queue_exit_status(errnum);
 
 	if (store->beyond > 0 && status != EX_NOINPUT)
 		return fail(failure, EX_UNKNOWN,
@@ -119,7 +119,7 @@ set_waiting(struct store *store, bool is_waiting)
 		return;
 	store->waiting = is_waiting;
 	store->compacted = false;
-	queue_set_waiting(store->queue, is_waiting);
+	queue_set_awaiting_room(store->queue, is_waiting);
 	if (!is_waiting) {
 		publish_state(store, PRESENCE_PUSHING);
 		confirm_show_full(false);
@@ -268,7 +268,7 @@ store_push(struct store *store, struct queue_batch *batch, int flags,
 		 * Arm before the push, so that store_wait_for_room() cannot
 		 * miss room that appears after it.
 		 */
-		if (store->waiting && queue_arm(store->queue) == -1)
+		if (store->waiting && queue_prepare_wait(store->queue) == -1)
 			return fail_with_queue_error(store, errno, failure);
 		if (try_push(store, batch, flags, first, pushed) == 0)
 			return 0;
@@ -428,7 +428,7 @@ store_first_messages(struct store *store, struct queue_batch *batch,
 	struct queue_batch *part = count == batch->count ? batch : head;
 	int rc;
 
-	if (part == head && queue_batch_head(batch, count, head) == -1)
+	if (part == head && queue_batch_copy_first(batch, count, head) == -1)
 		return fail_errno(failure, "cannot buffer the messages", errno);
 	rc = store_push(store, part, 0, true, &pushed, failure);
 	if (rc == 0 || pushed.done > 0 || pushed.beyond > store->beyond)

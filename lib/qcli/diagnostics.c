@@ -24,7 +24,7 @@ queue_warn(const char *path, const char *what)
 		warnx("%s: %s: %s", path, what, queue_strerror(errnum));
 	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
 		warnx("to open it, type: qctl open %s", quote_path(path));
-	return queue_status(errnum);
+	return queue_exit_status(errnum);
 }
 
 void

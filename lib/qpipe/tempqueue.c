@@ -84,7 +84,7 @@ count_messages(const char *path, struct queue_stats *stats)
 
 	if (queue_open(&queue, path, QUEUE_USE, NULL, NULL) == -1)
 		return -1;
-	rc = queue_push_finish(queue);
+	rc = queue_commit_all(queue);
 	if (rc == 0)
 		rc = queue_stats(queue, stats);
 	saved = errno;

@@ -52,16 +52,20 @@ void	queue_set_admin_warn_fn(queue_warn_fn warn);
  * Set one attribute durably, from a name and a value as qctl(1) takes them.
  * Fail with EINVAL if either is invalid.
  */
-int	queue_set(struct queue *q, const char *name, const char *value);
+int	queue_set_attribute(struct queue *q, const char *name,
+	    const char *value);
 
-/* Return 0 if queue_set() would accept this value, but do not set it. */
-int	queue_check(struct queue *q, const char *name, const char *value);
+/*
+ * Return 0 if queue_set_attribute() would accept this value, but do not set it.
+ */
+int	queue_check_attribute(struct queue *q, const char *name,
+	    const char *value);
 
 /*
  * Format the value of attribute number i, and return its name.  Return NULL
  * with errno 0 after the last attribute, and with another errno on error.
  */
-const char *queue_attribute(struct queue *q, size_t i, char *value,
+const char *queue_format_attribute(struct queue *q, size_t i, char *value,
 	    size_t value_len);
 
 /* --- inspecting ---------------------------------------------------------- */
@@ -115,7 +119,7 @@ int	queue_stats_of_group(struct queue *q, uint32_t group,
  * blocked_keys and ready_since_ns.  This may read many messages, but their
  * number is bounded.
  */
-int	queue_complete_stats(struct queue *q, struct queue_stats *st);
+int	queue_add_slow_stats(struct queue *q, struct queue_stats *st);
 
 /*
  * Does the queue remember ids for qpush --resume, so that the same command line
@@ -128,7 +132,7 @@ bool	queue_is_resumable(struct queue *q);
  * were cancelled, purged or removed.  This reads all ids.  On a server the
  * count is 0.
  */
-int	queue_count_forgotten(struct queue *q, uint64_t *cnt);
+int	queue_count_freed_ids(struct queue *q, uint64_t *cnt);
 
 enum queue_state {
 	QUEUE_READY = 1, QUEUE_IN_FLIGHT = 2, QUEUE_DELAYED = 4,
@@ -172,7 +176,7 @@ struct queue_hold {
 	int64_t lease_left_ns;		/* This is -1 unless it is a lease. */
 	bool fenced;		/* An administrator has ended the claim. */
 };
-int	queue_hold(struct queue *q, uint32_t group, uint64_t seq,
+int	queue_get_hold_info(struct queue *q, uint32_t group, uint64_t seq,
 	    struct queue_hold *h);
 
 /* --- dead letters -------------------------------------------------------- */
@@ -203,7 +207,7 @@ int	queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
  * gets a result for each message: 0 for success, ENOMSG if it is not dead, or
  * EEXIST if it stays dead because its id has been pushed again.
  */
-int	queue_resolve_dead(struct queue *q, uint32_t group, bool back,
+int	queue_requeue_or_rm_dead(struct queue *q, uint32_t group, bool back,
 	    const uint64_t *seqs, int *errnums, size_t cnt);
 
 /*
@@ -244,7 +248,7 @@ int	queue_nack(struct queue *q, uint32_t group, bool force,
  * Cancel messages in the group.  errnums gets a result for each message:
  *	0		it waited, or was held by a receipt, which is stale now;
  *	EINPROGRESS	a command works on it, and its consumer was told to end
- *			it: once it has ended, queue_hold() returns 0;
+ *			it: once it has ended, queue_get_hold_info() returns 0;
  *	EBUSY		a stream consumer has it: it is not cancelled;
  *	EREMOTE		a server has delivered it: it is not cancelled;
  *	ENOMSG		it is finished or dead already, or was never there.

@@ -79,7 +79,7 @@ unit_of_rate(uint64_t rate)
 }
 
 int64_t
-attr_rate_ns(uint64_t rate)
+attr_rate_to_interval_ns(uint64_t rate)
 {
 	return unit_of_rate(rate)->ns / (int64_t)(rate / RATE_FACTOR);
 }
@@ -181,7 +181,8 @@ ends_with_size_unit(const char *text)
 
 /* Fail because this back end has no attribute of that name. */
 static int
-refuse_name(enum attr_backend backend, const char *name, const char *text)
+refuse_unknown_attribute(enum attr_backend backend, const char *name,
+    const char *text)
 {
 	char names[QUEUE_ERROR_MAX] = "";
 
@@ -205,7 +206,7 @@ attr_parse(enum attr_backend backend, const char *name, const char *text,
 	enum attr which = attr_find(name);
 
 	if (which == ATTR_ALL || !attr_is_supported(which, backend))
-		return refuse_name(backend, name, text);
+		return refuse_unknown_attribute(backend, name, text);
 	/* retain=1G is short for retain-bytes=1G. */
 	if (which == ATTR_RETAIN_NS && ends_with_size_unit(text))
 		which = ATTR_RETAIN_BYTES;

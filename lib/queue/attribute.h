@@ -100,6 +100,6 @@ int	attr_parse_assignment(enum attr_backend backend, const char *assignment,
 void	attr_format(enum attr which, uint64_t value, char *text, size_t size);
 
 /* Return the time between two messages at a rate, which must not be 0. */
-int64_t	attr_rate_ns(uint64_t rate);
+int64_t	attr_rate_to_interval_ns(uint64_t rate);
 
 #endif /* LIB_QUEUE_ATTRIBUTE_H */

@@ -30,7 +30,7 @@
 /* --- reading -------------------------------------------------------------- */
 
 int
-msg_head(const unsigned char *p, size_t avail, struct msg_head *header)
+msg_parse_head(const unsigned char *p, size_t avail, struct msg_head *header)
 {
 	if (avail < MSG_HEAD_SIZE)
 		goto bad;
@@ -91,7 +91,7 @@ int
 msg_parse(const unsigned char *p, size_t avail, struct msg_head *header,
     struct queue_message *message)
 {
-	if (msg_head(p, avail, header) == -1)
+	if (msg_parse_head(p, avail, header) == -1)
 		return -1;
 	if (header->size > avail) {
 		errno = EBADMSG;
@@ -295,7 +295,7 @@ queue_batch_has_ids(const struct queue_batch *batch)
 }
 
 int
-queue_batch_head(const struct queue_batch *batch, uint32_t count,
+queue_batch_copy_first(const struct queue_batch *batch, uint32_t count,
     struct queue_batch *head)
 {
 	uint64_t payload_bytes;

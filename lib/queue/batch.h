@@ -46,7 +46,7 @@ msg_size(size_t ext_len, size_t payload_len)
 }
 
 /* Decode the fixed header of a record, and check its lengths. */
-int	msg_head(const unsigned char *record, size_t avail,
+int	msg_parse_head(const unsigned char *record, size_t avail,
 	    struct msg_head *header);
 /*
  * Decode a whole record without verifying its checksum.  The message points

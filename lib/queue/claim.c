@@ -69,7 +69,7 @@ queue_holder_fds(const struct queue_holder *holder, int fds[QUEUE_CLAIM_FDS])
 }
 
 bool
-queue_holder_notified(const struct queue_holder *holder)
+queue_holder_poll_cancel(const struct queue_holder *holder)
 {
 	char notices[256];
 

@@ -10,7 +10,7 @@
  *	uint32_t group;
  *	int64_t again_ns;
  *
- *	queue_group(q, "main", &group);
+ *	queue_find_group(q, "main", &group);
  *	while (queue_take(q, group, &how, claim, &again_ns) == 1) {
  *		while (queue_claim_next(q, claim, &m) == 1)
  *			... use m.payload and m.payload_len
@@ -62,7 +62,7 @@ struct queue_take {
 	uint64_t max_messages;		/* This must be at least 1. */
 	uint64_t max_bytes;	/* The first message may exceed this limit. */
 	unsigned int part, parts;	/* As in qpop -p; 0 means all keys. */
-	bool in_order;		/* See queue_try_again() for this mode. */
+	bool in_order;		/* See queue_begin_retry() for this mode. */
 	bool at_most_once;		/* The take acknowledges, durably. */
 
 	/*
@@ -138,7 +138,7 @@ queue_runs_command(const struct queue_take *how)
  * consumer does not, because it never fails a message.
  */
 static inline bool
-queue_takes_turns(const struct queue_take *how)
+queue_interleaves_retries(const struct queue_take *how)
 {
 	return how->taker != QUEUE_STREAM && !how->in_order;
 }
@@ -174,7 +174,7 @@ enum queue_disposition_kind {
 struct queue_disposition {
 	uint64_t seq;
 	enum queue_disposition_kind kind;
-	int64_t due_ns;		/* See queue_due(); 0 means at once. */
+	int64_t due_ns;		/* See queue_due_after(); 0 means at once. */
 
 	/* The next four fields are stored with a dead letter. */
 	int status;		/* The exit status, or minus the signal. */
@@ -236,7 +236,7 @@ size_t	queue_claim_fds(const struct queue_claim *claim,
  * and then while the command runs; it costs a read(2).  If so, end the command
  * and give QUEUE_BACK to all its messages.  The cancelled ones stay finished.
  */
-bool	queue_cancelled(struct queue *q, const struct queue_claim *claim);
+bool	queue_poll_cancel(struct queue *q, const struct queue_claim *claim);
 
 /*
  * A holder keeps the messages of any number of claims in flight, so a process
@@ -250,9 +250,10 @@ size_t	queue_holder_fds(const struct queue_holder *holder,
 
 /*
  * Has one of the holder's messages been cancelled since the last call?
- * queue_hold() tells which.  This replaces queue_cancelled() for its claims.
+ * queue_get_hold_info() tells which.  This replaces queue_poll_cancel() for its
+ * claims.
  */
-bool	queue_holder_notified(const struct queue_holder *holder);
+bool	queue_holder_poll_cancel(const struct queue_holder *holder);
 
 /*
  * A server gives a message to another consumer when its hold was not renewed
@@ -284,7 +285,7 @@ enum queue_hold_safety queue_hold_safety(struct queue *q,
  * again after that time.  ESTALE: an administrator has ended the claim.
  * A server learns of the tries only when the message is settled.
  */
-int	queue_try_again(struct queue *q, const struct queue_claim *claim,
+int	queue_begin_retry(struct queue *q, const struct queue_claim *claim,
 	    uint64_t seq, uint32_t tries, int64_t *wait_ns);
 
 /* --- consumers with an event loop ---------------------------------------- */
@@ -325,7 +326,8 @@ bool	queue_announce_chained(struct queue *q);
 #define QUEUE_NO_TRY_LEFT	(-2)
 
 /* Make the text with which any process can settle a leased message. */
-void	queue_receipt(const struct queue *q, const struct queue_claim *claim,
+void	queue_format_receipt(const struct queue *q,
+	    const struct queue_claim *claim,
 	    const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX]);
 
 /*

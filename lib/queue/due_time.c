@@ -36,7 +36,7 @@ steady_now_ns(const struct queue *q)
 }
 
 int64_t
-queue_due(const struct queue *q, int64_t delay_ns)
+queue_due_after(const struct queue *q, int64_t delay_ns)
 {
 	int64_t due;
 

@@ -60,7 +60,7 @@ queue_clear_error(void)
 }
 
 static const struct meaning *
-find_meaning(int errnum)
+find_errno_entry(int errnum)
 {
 	for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)
 		if (meanings[i].errnum == errnum)
@@ -71,7 +71,7 @@ find_meaning(int errnum)
 const char *
 queue_strerror(int errnum)
 {
-	const struct meaning *meaning = find_meaning(errnum);
+	const struct meaning *meaning = find_errno_entry(errnum);
 
 	if (errnum != 0 && errnum == detail_errnum)
 		return detail;
@@ -79,9 +79,9 @@ queue_strerror(int errnum)
 }
 
 int
-queue_status(int errnum)
+queue_exit_status(int errnum)
 {
-	const struct meaning *meaning = find_meaning(errnum);
+	const struct meaning *meaning = find_errno_entry(errnum);
 
 	return meaning == NULL ? exit_status(errnum) : meaning->status;
 }

@@ -16,8 +16,8 @@
 #include "queue.h"
 
 /*
- * A due time from queue_due() is recognized by its remainder, QUEUE_DUE_MARK,
- * when it is divided by QUEUE_DUE_UNIT; see dsqueue(5).
+ * A due time from queue_due_after() is recognized by its remainder,
+ * QUEUE_DUE_MARK, when it is divided by QUEUE_DUE_UNIT; see dsqueue(5).
  */
 #define QUEUE_DUE_UNIT	INT64_C(1024)
 #define QUEUE_DUE_MARK	INT64_C(677)
@@ -42,19 +42,19 @@ struct queue_ops {
 	OP(limits);
 	/* The next three are only called for attributes of this back end. */
 	enum attr_backend backend;
-	OP(get);
-	int (*set)(struct queue *q, struct attr_setting setting);
-	int (*check)(struct queue *q, struct attr_setting setting);
+	OP(get_attribute);
+	int (*set_attribute)(struct queue *q, struct attr_setting setting);
+	int (*check_attribute)(struct queue *q, struct attr_setting setting);
 
 	OP(push);
 	OP(push_abandon);
 	OP(push_commit);
-	OP(push_finish);
+	OP(commit_all);
 	OP(room);
-	OP(set_waiting);
+	OP(set_awaiting_room);
 
 	OP(announce_chained);
-	OP(group);
+	OP(find_group);
 	OP(set_demand);
 	OP(has_pending_take);
 	OP(hold_safety);
@@ -64,7 +64,7 @@ struct queue_ops {
 	int (*finish)(struct queue *q);
 	OP(take);
 	OP(is_throttled);
-	OP(try_again);
+	OP(begin_retry);
 	OP(claim_next);
 	OP(count_skipped);
 	OP(settle);
@@ -73,25 +73,25 @@ struct queue_ops {
 	int (*holder_init)(struct queue *q, struct queue_holder *holder);
 	void (*holder_release)(struct queue *q, struct queue_holder *holder);
 	OP(sync);
-	OP(receipt);
+	OP(format_receipt);
 	OP(settle_receipts);
 
-	OP(arm);
+	OP(prepare_wait);
 	OP(wait);
 	/* Return the descriptor that queue_wait_fd() describes. */
 	int (*wait_fd)(struct queue *q);
 
 	OP(depth);
 	OP(stats);
-	OP(complete_stats);
-	OP(count_forgotten);
+	OP(add_slow_stats);
+	OP(count_freed_ids);
 	OP(browse);
 	OP(find);
 	OP(next_unacked);
-	OP(hold);
+	OP(get_hold_info);
 
 	OP(dead_next);
-	OP(resolve_dead);
+	OP(requeue_or_rm_dead);
 	OP(find_new_seq);
 
 	OP(group_add);
@@ -99,7 +99,7 @@ struct queue_ops {
 	OP(group_remove);
 	OP(nack);
 	OP(cancel);
-	OP(cancelled);
+	OP(poll_cancel);
 	OP(kick);
 	OP(purge);
 	OP(compact);

@@ -64,7 +64,7 @@ int	queue_batch_next(const struct queue_batch *batch, size_t *pos,
  * These two divide a batch that does not fit as a whole.  The first copies its
  * first count messages to head, and the second removes them from the batch.
  */
-int	queue_batch_head(const struct queue_batch *batch, uint32_t count,
+int	queue_batch_copy_first(const struct queue_batch *batch, uint32_t count,
 	    struct queue_batch *head);
 void	queue_batch_drop(struct queue_batch *batch, uint32_t count);
 
@@ -122,13 +122,13 @@ void	queue_push_abandon(struct queue *q);
  * Commit all that any producer has appended.  If the queue was closed before
  * the call, no message can arrive after it.
  */
-int	queue_push_finish(struct queue *q);
+int	queue_commit_all(struct queue *q);
 
 /* Return how many more messages fit now, or UINT64_MAX without a limit. */
 uint64_t queue_room(struct queue *q);
 
 /* Tell qdepth -a whether this producer is waiting for room. */
-void	queue_set_waiting(struct queue *q, bool on);
+void	queue_set_awaiting_room(struct queue *q, bool on);
 
 /* --- duplicates ---------------------------------------------------------- */
 

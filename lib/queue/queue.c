@@ -73,7 +73,7 @@ open_with_backend(const struct queue_ops *ops, struct queue **qp,
 	if (ops == NULL || ops->open(qp, path, mode, slow, slow_arg) == -1)
 		return -1;
 	((struct queue_kind *)(void *)*qp)->ops = ops;
-	/* This also sets the clock that queue_due() uses. */
+	/* This also sets the clock that queue_due_after() uses. */
 	queue_limits(*qp, &limits);
 	return 0;
 }
@@ -136,34 +136,34 @@ queue_remove(const char *path)
 }
 
 int
-queue_get(struct queue *q, enum attr which, uint64_t *value)
+queue_get_attribute(struct queue *q, enum attr which, uint64_t *value)
 {
 	if (attr_is_supported(which, ops_of(q)->backend))
-		return ops_of(q)->get(q, which, value);
+		return ops_of(q)->get_attribute(q, which, value);
 	*value = attr_table[which].initial;
 	return 0;
 }
 
 int
-queue_set(struct queue *q, const char *name, const char *value)
+queue_set_attribute(struct queue *q, const char *name, const char *value)
 {
 	struct attr_setting setting;
 
 	if (attr_parse(ops_of(q)->backend, name, value, &setting) == -1)
 		return -1;
-	return ops_of(q)->set(q, setting);
+	return ops_of(q)->set_attribute(q, setting);
 }
 
 int
-queue_check(struct queue *q, const char *name, const char *value)
+queue_check_attribute(struct queue *q, const char *name, const char *value)
 {
 	struct attr_setting setting;
 
 	if (attr_parse(ops_of(q)->backend, name, value, &setting) == -1)
 		return -1;
-	if (ops_of(q)->check == NULL)
+	if (ops_of(q)->check_attribute == NULL)
 		return 0;
-	return ops_of(q)->check(q, setting);
+	return ops_of(q)->check_attribute(q, setting);
 }
 
 /* Return supported attribute number n, counted from 0, or ATTR_ALL. */
@@ -181,13 +181,13 @@ nth_supported_attribute(enum attr_backend backend, size_t n)
 }
 
 const char *
-queue_attribute(struct queue *q, size_t i, char *value, size_t value_len)
+queue_format_attribute(struct queue *q, size_t i, char *value, size_t value_len)
 {
 	enum attr which = nth_supported_attribute(ops_of(q)->backend, i);
 	uint64_t number;
 
 	errno = 0;
-	if (which == ATTR_ALL || queue_get(q, which, &number) == -1)
+	if (which == ATTR_ALL || queue_get_attribute(q, which, &number) == -1)
 		return NULL;
 	attr_format(which, number, value, value_len);
 	return attr_table[which].name;
@@ -215,9 +215,9 @@ queue_push_commit(struct queue *q, const struct queue_pushed *pushed)
 }
 
 int
-queue_push_finish(struct queue *q)
+queue_commit_all(struct queue *q)
 {
-	return ops_of(q)->push_finish == NULL ? 0 : ops_of(q)->push_finish(q);
+	return ops_of(q)->commit_all == NULL ? 0 : ops_of(q)->commit_all(q);
 }
 
 uint64_t
@@ -227,9 +227,9 @@ queue_room(struct queue *q)
 }
 
 void
-queue_set_waiting(struct queue *q, bool on)
+queue_set_awaiting_room(struct queue *q, bool on)
 {
-	ops_of(q)->set_waiting(q, on);
+	ops_of(q)->set_awaiting_room(q, on);
 }
 
 bool
@@ -239,9 +239,9 @@ queue_announce_chained(struct queue *q)
 }
 
 int
-queue_group(struct queue *q, const char *name, uint32_t *group)
+queue_find_group(struct queue *q, const char *name, uint32_t *group)
 {
-	int rc = ops_of(q)->group(q, name, group);
+	int rc = ops_of(q)->find_group(q, name, group);
 
 	return rc == -1 && errno == ESRCH ?
 	    queue_fail(ESRCH, "no such group: %s", name) : rc;
@@ -278,10 +278,10 @@ queue_hold_safety(struct queue *q, const struct queue_claim *claim,
 }
 
 int
-queue_try_again(struct queue *q, const struct queue_claim *claim, uint64_t seq,
-    uint32_t tries, int64_t *wait_ns)
+queue_begin_retry(struct queue *q, const struct queue_claim *claim,
+    uint64_t seq, uint32_t tries, int64_t *wait_ns)
 {
-	return ops_of(q)->try_again(q, claim, seq, tries, wait_ns);
+	return ops_of(q)->begin_retry(q, claim, seq, tries, wait_ns);
 }
 
 bool
@@ -415,10 +415,10 @@ queue_needs_sync(const struct queue *q)
 }
 
 void
-queue_receipt(const struct queue *q, const struct queue_claim *claim,
+queue_format_receipt(const struct queue *q, const struct queue_claim *claim,
     const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX])
 {
-	ops_of(q)->receipt(q, claim, m, buf);
+	ops_of(q)->format_receipt(q, claim, m, buf);
 }
 
 int
@@ -430,9 +430,9 @@ queue_settle_receipts(struct queue *q, char *const *receipts, int *errnums,
 }
 
 int
-queue_arm(struct queue *q)
+queue_prepare_wait(struct queue *q)
 {
-	return ops_of(q)->arm == NULL ? 0 : ops_of(q)->arm(q);
+	return ops_of(q)->prepare_wait == NULL ? 0 : ops_of(q)->prepare_wait(q);
 }
 
 int
@@ -480,11 +480,11 @@ queue_stats_of_group(struct queue *q, uint32_t group,
 }
 
 int
-queue_complete_stats(struct queue *q, struct queue_stats *stats)
+queue_add_slow_stats(struct queue *q, struct queue_stats *stats)
 {
-	if (ops_of(q)->complete_stats == NULL)
+	if (ops_of(q)->add_slow_stats == NULL)
 		return 0;
-	return ops_of(q)->complete_stats(q, stats);
+	return ops_of(q)->add_slow_stats(q, stats);
 }
 
 bool
@@ -497,12 +497,12 @@ queue_is_resumable(struct queue *q)
 }
 
 int
-queue_count_forgotten(struct queue *q, uint64_t *cnt)
+queue_count_freed_ids(struct queue *q, uint64_t *cnt)
 {
 	*cnt = 0;
-	if (ops_of(q)->count_forgotten == NULL)
+	if (ops_of(q)->count_freed_ids == NULL)
 		return 0;
-	return ops_of(q)->count_forgotten(q, cnt);
+	return ops_of(q)->count_freed_ids(q, cnt);
 }
 
 int
@@ -528,11 +528,11 @@ queue_next_unacked(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
 }
 
 int
-queue_hold(struct queue *q, uint32_t group, uint64_t seq,
+queue_get_hold_info(struct queue *q, uint32_t group, uint64_t seq,
     struct queue_hold *hold)
 {
-	return ops_of(q)->hold == NULL ? 0 :
-	    ops_of(q)->hold(q, group, seq, hold);
+	return ops_of(q)->get_hold_info == NULL ? 0 :
+	    ops_of(q)->get_hold_info(q, group, seq, hold);
 }
 
 int
@@ -543,10 +543,11 @@ queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
 }
 
 int
-queue_resolve_dead(struct queue *q, uint32_t group, bool back,
+queue_requeue_or_rm_dead(struct queue *q, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
-	return ops_of(q)->resolve_dead(q, group, back, seqs, errnums, cnt);
+	return ops_of(q)->requeue_or_rm_dead(q, group, back, seqs, errnums,
+	    cnt);
 }
 
 int
@@ -604,9 +605,10 @@ queue_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
 }
 
 bool
-queue_cancelled(struct queue *q, const struct queue_claim *claim)
+queue_poll_cancel(struct queue *q, const struct queue_claim *claim)
 {
-	return ops_of(q)->cancelled != NULL && ops_of(q)->cancelled(q, claim);
+	return ops_of(q)->poll_cancel != NULL &&
+	    ops_of(q)->poll_cancel(q, claim);
 }
 
 int

@@ -6,7 +6,8 @@
  *	struct queue *q;
  *
  *	if (queue_open(&q, "jobs", QUEUE_MAKE, NULL, NULL) == -1)
- *		errx(queue_status(errno), "jobs: %s", queue_strerror(errno));
+ *		errx(queue_exit_status(errno), "jobs: %s",
+ *		    queue_strerror(errno));
  *	...
  *	queue_close(q);
  *
@@ -102,7 +103,7 @@ void	queue_warn_if_lossy(struct queue *q);
 /* Describe an errno.  The text lasts until this thread next uses a queue. */
 const char *queue_strerror(int errnum);
 /* Return the exit status for an errno. */
-int	queue_status(int errnum);
+int	queue_exit_status(int errnum);
 
 /* Does this name stand for a directory, and not for a queue on a server? */
 bool	queue_is_directory(const char *path);
@@ -163,7 +164,7 @@ bool	queue_is_default_id(const void *id, size_t len, uint64_t seq);
  * the wall clock is set back meanwhile.  Any other due_ns follows the wall
  * clock.  Any thread may call this function and the next.
  */
-int64_t	queue_due(const struct queue *q, int64_t delay_ns);
+int64_t	queue_due_after(const struct queue *q, int64_t delay_ns);
 /* Return the time until due_ns, which is 0 or less once it has come. */
 int64_t	queue_due_left(const struct queue *q, int64_t due_ns);
 
@@ -173,7 +174,7 @@ int64_t	queue_due_left(const struct queue *q, int64_t due_ns);
  * Look up the number of a group, which is never 0.  Each group gets every
  * message.  A queue that was made with the defaults has the one group "main".
  */
-int	queue_group(struct queue *q, const char *name, uint32_t *group);
+int	queue_find_group(struct queue *q, const char *name, uint32_t *group);
 
 /*
  * Count the messages that the group has not finished.  With group 0, count
@@ -201,13 +202,13 @@ struct queue_limits {
 void	queue_limits(struct queue *q, struct queue_limits *limits);
 
 /* Read any attribute.  If the back end lacks it, *value is its default. */
-int	queue_get(struct queue *q, enum attr which, uint64_t *value);
+int	queue_get_attribute(struct queue *q, enum attr which, uint64_t *value);
 
 /* --- waiting for messages or for room ------------------------------------ */
 
 /*
- * Call queue_arm(), then try to take or push, and then call queue_wait().
- * In this order no change is missed.
+ * Call queue_prepare_wait(), then try to take or push, and then call
+ * queue_wait().  In this order no change is missed.
  *
  * queue_wait() returns 0 when it is worth trying again: after a commit, an
  * acknowledgement, a new attribute or the death of a holder; at due_ns, unless
@@ -219,7 +220,7 @@ int	queue_get(struct queue *q, enum attr which, uint64_t *value);
  *	EINTR      A signal has arrived.
  *	ENOENT     The queue has been removed.
  */
-int	queue_arm(struct queue *q);
+int	queue_prepare_wait(struct queue *q);
 int	queue_wait(struct queue *q, int64_t due_ns, int fd,
 	    struct mono deadline);
 

@@ -28,7 +28,7 @@ main(int argc, char *argv[])
 	if (argc != 3 || num_u64(argv[2], 1, UINT64_MAX, &n) == -1)
 		errx(EX_USAGE, "usage: queue_take queue n");
 	if (queue_open(&q, argv[1], QUEUE_USE, NULL, NULL) == -1 ||
-	    queue_group(q, "main", &group) == -1)
+	    queue_find_group(q, "main", &group) == -1)
 		err(EX_OSERR, "%s", argv[1]);
 	begin = mono_now();
 	for (i = 0; i < n; i++) {

@@ -138,7 +138,7 @@ make_queue(unsigned int seed)
 		if ((seed >> 11) % 8 == i)
 			(void)queue_compact(q, &freed);
 	}
-	(void)queue_set(q, "tries", "3");
+	(void)queue_set_attribute(q, "tries", "3");
 	queue_close(q);
 }
 

@@ -66,7 +66,7 @@ take(struct queue *q, uint64_t most, bool once, struct queue_claim *c)
 	int64_t due;
 	int got;
 
-	if (queue_group(q, "main", &group) == -1 ||
+	if (queue_find_group(q, "main", &group) == -1 ||
 	    (got = queue_take(q, group, &how, c, &due)) == -1)
 		tap_bail("take");
 	return got == 0 ? 0 : c->messages;
@@ -84,7 +84,7 @@ test_reset_within(void)
 
 	push(a, NULL, 10);
 	is_uint(take(a, 8, false, &c), 8, "reset: eight taken");
-	ok(queue_group(b, "main", &group) == 0 &&
+	ok(queue_find_group(b, "main", &group) == 0 &&
 	    queue_group_reset(b, group, QUEUE_SEQ, 5, &first) == 0,
 	    "reset: to the middle of them");
 	is_uint(first, 5, "reset: where it begins");
@@ -141,7 +141,8 @@ test_left_unsynced(void)
 	struct queue_pushed p;
 	struct queue_claim c;
 
-	ok(queue_set(a, "max-messages", "1") == 0, "left: room for one");
+	ok(queue_set_attribute(a, "max-messages", "1") == 0,
+	    "left: room for one");
 	queue_batch_init(&batch);
 	ok(queue_batch_add(&batch, &m) == 0 &&
 	    queue_push(a, &batch, 0, &p, NULL) == 0, "left: appended");
@@ -235,7 +236,7 @@ test_lost(const char *name, unsigned int parts)
 		(void)snprintf(key, sizeof(key), "%d", i);
 		push(q, key, 1);
 	}
-	ok(queue_group(q, "main", &group) == 0 &&
+	ok(queue_find_group(q, "main", &group) == 0 &&
 	    queue_take(q, group, &how, &c, &due) == 1, "%s: a part", name);
 	left = 20 - c.messages;
 	while (queue_claim_next(q, &c, &(struct queue_message){ .seq = 0 }) ==
@@ -346,7 +347,7 @@ lease_message(struct queue *q, char receipt[QUEUE_RECEIPT_MAX])
 	if (queue_take(q, 1, &how, &claim, &due) != 1 ||
 	    queue_claim_next(q, &claim, &message) != 1)
 		tap_bail("lease");
-	queue_receipt(q, &claim, &message, receipt);
+	queue_format_receipt(q, &claim, &message, receipt);
 	queue_claim_release(&claim);
 }
 
@@ -413,7 +414,7 @@ test_ready_age_of_overdue(void)
 	push_at(q, "b", 40, 10);
 	if (queue_take(q, 1, &how, &claim, &due) != 0 ||
 	    queue_stats(q, &stats) == -1 ||
-	    queue_complete_stats(q, &stats) == -1)
+	    queue_add_slow_stats(q, &stats) == -1)
 		tap_bail("stats");
 	is_int(stats.groups[0].ready_since_ns / NUM_NS_PER_S, 30,
 	    "a message that was due before its push is ready since the push");

@@ -123,7 +123,7 @@ main(void)
 	(void)snprintf(path, sizeof(path), "%s/q", tap_tmpdir());
 	held_up = true;
 	if (queue_open(&q, path, QUEUE_MAKE, NULL, NULL) == -1 ||
-	    queue_group(q, "main", &group) == -1)
+	    queue_find_group(q, "main", &group) == -1)
 		tap_bail("open");
 	queue_limits(q, &l);
 	is_int(l.ahead_ns, 0, "a pause is not taken for a clock that was set");
@@ -131,14 +131,14 @@ main(void)
 	queue_limits(q, &l);
 	is_int(l.ahead_ns, 0, "nor is one while the queue was made");
 	now = wall_now_ns();
-	push("in an hour", queue_due(q, HOUR));
+	push("in an hour", queue_due_after(q, HOUR));
 	push("at a time", now + HOUR / 2);
-	push("in two hours", queue_due(q, 2 * HOUR));
+	push("in two hours", queue_due_after(q, 2 * HOUR));
 	is_int(next(0), -1, "nothing is due");
 	set_back(HOUR + HOUR / 120);
 	queue_limits(q, &l);
 	ok(l.ahead_ns > HOUR, "it was set back by an hour");
-	is_int(next(queue_due(q, HOUR)), 0,
+	is_int(next(queue_due_after(q, HOUR)), 0,
 	    "a duration does not grow by that");
 	is_int(next(0), -1, "a time of day does, nor is a retry due at once");
 	set_back(HOUR);

@@ -390,7 +390,7 @@ compare_stats(struct queue *q, int64_t now)
 
 	free(st.groups);
 	want_rc("stats", queue_stats(q, &st), 0);
-	want_rc("count blocked", queue_complete_stats(q, &st), 0);
+	want_rc("count blocked", queue_add_slow_stats(q, &st), 0);
 	for (uint64_t i = 0; i < tw->cnt; i++) {
 		depth += twin_unfinished(tw, i);
 		for (int g = 0; g < TWIN_GROUPS; g++)
@@ -435,8 +435,8 @@ compare_holds(struct queue *q)
 			continue;
 		if (!twin_holds(tw, n, k->seqs[0], &fenced))
 			continue;
-		if (queue_hold(q, tw->group[k->group].no, k->seqs[0], &h) !=
-		    1 || h.claim != k->c.no || h.fenced != fenced ||
+		if (queue_get_hold_info(q, tw->group[k->group].no, k->seqs[0],
+		    &h) != 1 || h.claim != k->c.no || h.fenced != fenced ||
 		    (h.lease_left_ns >= 0) != (k->kind == LEASE))
 			differs("how message %" PRIu64 " is held", k->seqs[0]);
 	}

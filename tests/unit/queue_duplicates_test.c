@@ -122,7 +122,7 @@ handle_original(struct queue *q, uint32_t group, enum state state,
 	disposition.seq = m.seq;
 	if (state == RETRYING) {
 		disposition.kind = QUEUE_RETRY;
-		disposition.due_ns = queue_due(q, HOUR_NS);
+		disposition.due_ns = queue_due_after(q, HOUR_NS);
 	} else if (state == DEAD || state == REMOVED) {
 		disposition.kind = QUEUE_DIE;
 	} else if (state != FINISHED) {
@@ -133,7 +133,7 @@ handle_original(struct queue *q, uint32_t group, enum state state,
 	if (state == REMOVED) {
 		int errnum;
 
-		must(queue_resolve_dead(q, group, false, &disposition.seq,
+		must(queue_requeue_or_rm_dead(q, group, false, &disposition.seq,
 		    &errnum, 1), "remove");
 	}
 }
@@ -154,7 +154,7 @@ start_consumer(struct consumer *consumer, const char *path, const char *name,
 	if (state == NO_GROUP)
 		return;
 	must(queue_open(&consumer->q, path, QUEUE_USE, NULL, NULL), path);
-	must(queue_group(consumer->q, name, &group), name);
+	must(queue_find_group(consumer->q, name, &group), name);
 	if (state == PURGED)
 		must(queue_purge(consumer->q, group, &purged), "purge");
 	if (state == WAITING || state == PURGED)

@@ -304,7 +304,7 @@ describe(const char *path, struct buf *b)
 	for (size_t i = 0; i < stats.groups_cnt; i++)
 		say_group(q, &stats.groups[i], b);
 	free(stats.groups);
-	for (size_t i = 0; (name = queue_attribute(q, i, value,
+	for (size_t i = 0; (name = queue_format_attribute(q, i, value,
 	    sizeof(value))) != NULL; i++)
 		(void)buf_printf(b, "%s=%s\n", name, value);
 	if (queue_verify(q, finding, b, &findings) == -1)

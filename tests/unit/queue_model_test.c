@@ -160,7 +160,8 @@ op_dead(void)
 	if (again == -1)
 		return;
 	step("dead %s %" PRIu64 " of %d", back ? "requeue" : "rm", i, g);
-	rc = queue_resolve_dead(any(), tw->group[g].no, back, &i, &errnum, 1);
+	rc = queue_requeue_or_rm_dead(any(), tw->group[g].no, back, &i, &errnum,
+	    1);
 	rc = of_one(rc, errnum);
 	want_rc("dead", rc, again == 1 ? EEXIST : dead ? 0 : ENOMSG);
 	if (!dead || again == 1)
@@ -207,7 +208,8 @@ op_nack(void)
 
 		if (!twin_holds(tw, n, j, &fenced))
 			continue;
-		held = queue_hold(any(), tw->group[k->group].no, j, &hold);
+		held = queue_get_hold_info(any(), tw->group[k->group].no, j,
+		    &hold);
 		want_rc("hold", held, 0);
 		if (j == i && (free_it ? held != 0 : held != 1 ||
 		    !hold.fenced))
@@ -259,7 +261,7 @@ runs_dropped(int g)
 		if (c->claim == 0 || tw->m[i].key >= 0 ||
 		    tw->claim[c->claim - 1].kind != STREAM)
 			continue;
-		held = queue_hold(any(), tw->group[g].no, i, &hold);
+		held = queue_get_hold_info(any(), tw->group[g].no, i, &hold);
 		want_rc("hold", held, 0);
 		if (held == 1)
 			continue;
@@ -289,7 +291,7 @@ op_group(void)
 		want_rc("group_add", queue_group_add(any(), names[g], from,
 		    value, &got), 0);
 		twin_group_begins(tw, g, first);
-		want_rc("group", queue_group(any(), names[g], &no), 0);
+		want_rc("group", queue_find_group(any(), names[g], &no), 0);
 		tw->group[g].no = no;
 		runs_dropped(g);
 		want_u("its first", got, first);
@@ -393,7 +395,7 @@ op_set(void)
 		(void)snprintf(text, sizeof(text), "%s", (v = chance(25)) ?
 		    "yes" : "no");
 	step("set %s=%s", names[which], text);
-	want_rc("set", queue_set(any(), names[which], text), 0);
+	want_rc("set", queue_set_attribute(any(), names[which], text), 0);
 	switch (which) {
 	case 0: tw->max_messages = v; break;
 	case 1: tw->max_per_key = v; break;
@@ -412,7 +414,7 @@ set_window(void)
 
 	tw->dedup_count = strtoull(size, NULL, 10);
 	step("set dedup-count=%s", size);
-	want_rc("set", queue_set(any(), "dedup-count", size), 0);
+	want_rc("set", queue_set_attribute(any(), "dedup-count", size), 0);
 }
 
 static void
@@ -458,7 +460,7 @@ op_index_gone(void)
 	(void)closedir(dir);
 	replace_process(h, false);
 	/* It finds none; the others still have theirs open, and notice. */
-	want_rc("group", queue_group(handles[h], "nobody", &no), ESRCH);
+	want_rc("group", queue_find_group(handles[h], "nobody", &no), ESRCH);
 	unscanned();
 }
 
@@ -529,7 +531,7 @@ play(unsigned int steps_max)
 	if (result == SAME) {
 		for (int h = 0; h < HANDLES; h++)
 			open_handle(h);
-		want_rc("group", queue_group(handles[0], "main", &no), 0);
+		want_rc("group", queue_find_group(handles[0], "main", &no), 0);
 		tw->group[0].no = no;
 		set_window();
 		while (steps < steps_max)

@@ -469,7 +469,7 @@ start(const char *name)
 	(void)snprintf(root, sizeof(root), "%s/%s", tap_tmpdir(), name);
 	must(queue_create(root, NULL), "create");
 	must(queue_open(&q, root, QUEUE_USE, NULL, NULL), "open");
-	must(queue_group(q, "main", &main_group), "group");
+	must(queue_find_group(q, "main", &main_group), "group");
 	ok(read_queue(), "%s: the file queue", name);
 }
 
@@ -537,12 +537,12 @@ die_and_return(void)
 	settle(&c, 0, QUEUE_DIE);
 	settle(&c, 1, QUEUE_BACK);
 	queue_claim_release(&c);
-	must(queue_resolve_dead(q, main_group, true, &first, &errnum, 1),
+	must(queue_requeue_or_rm_dead(q, main_group, true, &first, &errnum, 1),
 	    "requeue");
 	take(&c, 1, true, 0);
 	settle(&c, 0, QUEUE_DIE);
 	queue_claim_release(&c);
-	must(queue_resolve_dead(q, main_group, false, &first, &errnum, 1),
+	must(queue_requeue_or_rm_dead(q, main_group, false, &first, &errnum, 1),
 	    "remove");
 }
 
@@ -557,7 +557,7 @@ lease_and_end(void)
 
 	take(&c, 1, false, INT64_C(60000000000));
 	must(queue_claim_next(q, &c, &m), "read");
-	queue_receipt(q, &c, &m, receipt);
+	queue_format_receipt(q, &c, &m, receipt);
 	must(queue_settle_receipts(q, &receipts, &errnum, 1, NULL,
 	    INT64_C(60000000000)), "extend");
 	must(queue_nack(q, main_group, false, &second, &errnum, 1), "nack");
@@ -595,12 +595,12 @@ test_records(void)
 	lease_and_end();
 	stream();
 	must(queue_group_add(q, "audit", QUEUE_SEQ, 2, &first), "add");
-	must(queue_group(q, "audit", &group), "audit");
+	must(queue_find_group(q, "audit", &group), "audit");
 	must(queue_group_reset(q, group, QUEUE_OLDEST, 0, &first), "reset");
-	must(queue_set(q, "tries", "6"), "set");
+	must(queue_set_attribute(q, "tries", "6"), "set");
 	is_str(read_checkpoint(), "A1 D1 G2 I2 O2 ", "records: a checkpoint");
 	must(queue_purge(q, group, &count), "purge");
-	must(queue_set(q, "tries", "7"), "set");
+	must(queue_set_attribute(q, "tries", "7"), "set");
 	is_str(read_checkpoint(), "A1 D2 G2 ",
 	    "records: what is purged gives its id back");
 	must(queue_group_remove(q, group), "remove");
@@ -742,7 +742,7 @@ test_forged(void)
 
 	start("forged");
 	push(messages, 2);
-	must(queue_set(q, "tries", "7"), "set");
+	must(queue_set_attribute(q, "tries", "7"), "set");
 	must(queue_repair(q), "a checkpoint");
 	stream();
 	must(queue_repair(q), "another");
@@ -751,10 +751,10 @@ test_forged(void)
 	(void)snprintf(path, sizeof(path), "%s/control", root);
 	must(unlink(path), "control");
 	must(queue_open(&q, root, QUEUE_USE, NULL, NULL), "open");
-	is_str(queue_attribute(q, 11, value, sizeof(value)), "paused",
+	is_str(queue_format_attribute(q, 11, value, sizeof(value)), "paused",
 	    "forged: an attribute");
 	is_str(value, "no", "forged: what only that one says");
-	(void)queue_attribute(q, 8, value, sizeof(value));
+	(void)queue_format_attribute(q, 8, value, sizeof(value));
 	is_str(value, "7", "forged: what the other one says");
 	queue_close(q);
 }

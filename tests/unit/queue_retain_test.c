@@ -69,7 +69,7 @@ main(void)
 	(void)snprintf(path, sizeof(path), "%s/q", tap_tmpdir());
 	if (queue_create(path, &how) == -1 ||
 	    queue_open(&queue, path, 0, NULL, NULL) == -1 ||
-	    queue_group(queue, "main", &group) == -1)
+	    queue_find_group(queue, "main", &group) == -1)
 		tap_bail("open");
 
 	/* The segments have the messages 0 and 1, then 2 and 3, then 4. */

@@ -193,7 +193,7 @@ op_try_again(void)
 		return;
 	good = twin_holds(tw, n, i, &fenced) && !fenced;
 	step("claim %d: try %" PRIu64 " again", n, i);
-	want_rc("try_again", queue_try_again(handles[k->handle], &k->c, i,
+	want_rc("try_again", queue_begin_retry(handles[k->handle], &k->c, i,
 	    c->claim_tries + 1, &wait_ns), good ? 0 : ESTALE);
 	want_u("does it have to wait", wait_ns > 0, tw->paused);
 	if (good && !tw->paused) {
@@ -299,7 +299,7 @@ op_receipt(void)
 	at = rnd(k->cnt);
 	m.seq = k->seqs[at];
 	good = twin_holds(tw, n, m.seq, &fenced) && !fenced;
-	queue_receipt(any(), &k->c, &m, receipt);
+	queue_format_receipt(any(), &k->c, &m, receipt);
 	if (chance(25)) {
 		int64_t ns = chance(30) ? 1 : INT64_C(7200000000000);
 

@@ -219,7 +219,7 @@ format_append_message(const struct format *format, struct buf *out,
 
 	receipt[0] = '\0';
 	if (format->options->lease_ns > 0)
-		queue_receipt(format->queue, claim, message, receipt);
+		queue_format_receipt(format->queue, claim, message, receipt);
 	if (format->options->json)
 		return put_json(format, out, receipt, message);
 	if (receipt[0] != '\0' || (format->options->format != NULL &&

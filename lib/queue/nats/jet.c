@@ -163,7 +163,7 @@ jet_wait_for_change(struct queue *queue, int64_t due_ns, int fd,
 }
 
 static void
-jet_set_waiting(struct queue *queue, bool on)
+jet_set_awaiting_room(struct queue *queue, bool on)
 {
 	if (!on)
 		jet_from_queue(queue)->poll_ns = 0;
@@ -179,38 +179,38 @@ const struct queue_ops queue_jet_ops = {
 	.warn_if_lossy = jet_warn_if_lossy,
 	.warn_about_new = jet_warn_if_lossy,
 	.limits = jet_get_limits,
-	.set = jet_set_attribute,
-	.check = jet_check_attribute,
-	.get = jet_get_attribute,
+	.set_attribute = jet_set_attribute,
+	.check_attribute = jet_check_attribute,
+	.get_attribute = jet_get_attribute,
 	.backend = ATTR_ON_NATS,
 	.push = jet_push,
 	/* No push_commit is needed: a push waits for the server's answers. */
 	.room = jet_room,
-	.set_waiting = jet_set_waiting,
+	.set_awaiting_room = jet_set_awaiting_room,
 	.announce_chained = jet_announce_chained,
-	.group = jet_find_group,
+	.find_group = jet_find_group,
 	.set_demand = jet_set_demand,
 	.has_pending_take = jet_has_pending_take,
 	.hold_safety = jet_hold_safety,
-	.try_again = jet_try_again,
+	.begin_retry = jet_begin_retry,
 	.finish = jet_finish_work,
 	.take = jet_take,
 	.claim_next = jet_claim_next,
 	.settle = jet_settle,
 	.settle_each = jet_settle_each,
 	/* No sync is needed: the server confirms every acknowledgement. */
-	.receipt = jet_receipt,
+	.format_receipt = jet_format_receipt,
 	.settle_receipts = jet_settle_receipts,
 	.wait = jet_wait_for_change,
 	.wait_fd = jet_get_wait_fd,
 	.depth = jet_depth,
 	.stats = jet_stats,
-	.complete_stats = jet_complete_stats,
+	.add_slow_stats = jet_add_slow_stats,
 	.browse = jet_browse,
 	.find = jet_find,
 	/* There is no hold: the server does not say who has a message. */
 	.dead_next = jet_dead_next,
-	.resolve_dead = jet_resolve_dead,
+	.requeue_or_rm_dead = jet_requeue_or_rm_dead,
 	.find_new_seq = jet_find_new_seq,
 	.cancel = jet_cancel,
 	.purge = jet_purge,

@@ -54,7 +54,7 @@ struct delivery {
 	char *long_reason;	/* All of a reason that is longer, or NULL. */
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	size_t output_len;
-	int64_t due_ns;		/* The time of a retry; see queue_due(). */
+	int64_t due_ns;		/* When to retry; see queue_due_after(). */
 	struct sink_output printed;	/* The facts about its stdout. */
 	struct pending_item pending;	/* Its output is not yet safe. */
 

@@ -298,7 +298,7 @@ inputs_wait(struct input_queues *inputs, bool idle, struct mono deadline)
 		fds[i] = -1;
 		if (inputs->operand->armed)
 			fds[i] = watch_queue(inputs, consumer, &deadline);
-		else if (queue_arm(consumer->queue) == -1)
+		else if (queue_prepare_wait(consumer->queue) == -1)
 			take_report_failure(consumer, NULL);
 	}
 	(void)take_await_change(inputs->operand, idle, events_fd(), deadline);

@@ -49,16 +49,17 @@ static int64_t
 choose_due_ns(const struct delivery *delivery)
 {
 	const struct consumer *consumer = delivery->source->consumer;
-	/* This also reads the queue's clock, which queue_due() needs. */
+	/* This also reads the queue's clock, which queue_due_after() needs. */
 	int64_t base_ns = source_read_limits(delivery->source).backoff_ns;
 
 	if (delivery->facts.is_snoozed &&
 	    delivery->snooze.due_ns > wall_now_ns())
 		return delivery->snooze.due_ns;
 	if (delivery->facts.is_snoozed)
-		return queue_due(consumer->queue, delivery->snooze.delay_ns);
+		return queue_due_after(consumer->queue,
+		    delivery->snooze.delay_ns);
 	retry_policy_check_backoff(consumer->options, base_ns);
-	return queue_due(consumer->queue,
+	return queue_due_after(consumer->queue,
 	    choose_backoff_ns(base_ns, delivery->message.attempt));
 }
 

@@ -265,7 +265,8 @@ source_is_revoked(const struct delivery *delivery)
 	struct queue_hold hold;
 
 	for (size_t i = 0; i < delivery->messages_cnt; i++)
-		if (queue_hold(consumer->queue, consumer->options->group,
+		if (queue_get_hold_info(consumer->queue,
+		    consumer->options->group,
 		    delivery->message.seq + i, &hold) == 1 && hold.fenced)
 			return true;
 	return false;

@@ -264,6 +264,6 @@ output_is_job_cancelled(struct output *output,
 	if (output->kind == OUTPUT_ORDERED)
 		return place_was_notified(output->place) &&
 		    source_any_revoked(messages);
-	return queue_cancelled(first->source->consumer->queue,
+	return queue_poll_cancel(first->source->consumer->queue,
 	    source_claim_of(first));
 }

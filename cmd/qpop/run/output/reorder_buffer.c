@@ -186,7 +186,7 @@ return_message(struct place *place, struct delivery *delivery)
 	delivery->facts.is_abandoned = true;
 	source_decide_end(delivery);
 	if (delivery->end.disposition == QUEUE_RETRY)
-		delivery->due_ns = queue_due(place->buffer->queue, 0);
+		delivery->due_ns = queue_due_after(place->buffer->queue, 0);
 	uncount_message(place, delivery);
 	source_collect(delivery, &place->messages);
 }
@@ -371,7 +371,7 @@ request_next_try(struct place *place)
 
 	if (first->end.reason == END_UNSEEN)
 		return true;
-	if (queue_try_again(buffer->queue, source_claim_of(first),
+	if (queue_begin_retry(buffer->queue, source_claim_of(first),
 	    first->message.seq, count_tries(first), &wait_ns) == 0) {
 		buffer->paced_until = mono_after(wait_ns);
 		return wait_ns == 0;
@@ -688,7 +688,7 @@ reorder_halt(struct reorder_buffer *buffer)
 void
 reorder_inspect(struct reorder_buffer *buffer)
 {
-	bool notified = queue_holder_notified(buffer->holder);
+	bool notified = queue_holder_poll_cancel(buffer->holder);
 	struct place *place, *next = NULL;
 
 	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {

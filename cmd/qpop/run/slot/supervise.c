@@ -164,7 +164,7 @@ has_cancelled_message(struct slot *slot)
 	if (slot->worker == NULL)
 		return output_is_job_cancelled(&slot->output, &slot->running);
 	for (size_t i = 0; i < slot->pool->inputs->sources_cnt; i++)
-		if (queue_holder_notified(slot->holders[i]))
+		if (queue_holder_poll_cancel(slot->holders[i]))
 			notified = true;
 	/* The notice may be for a message that has been answered since. */
 	return notified && (source_any_revoked(worker_sent(slot->worker)) ||

@@ -202,7 +202,7 @@ commit_changes(struct into *into)
 	 * Messages of qpush -S are visible before they are durable.  If a power
 	 * cut took one that is in the file, it would be pushed again as new.
 	 */
-	if (queue_push_finish(into->origin.queue) == -1)
+	if (queue_commit_all(into->origin.queue) == -1)
 		return queue_warn(into->origin.path, NULL);
 	if (mono_passed(into->forget_at) ||
 	    into->record.ranges_cnt > RANGES_KEPT_MAX)

@@ -246,7 +246,7 @@ count_earlier_jobs(const struct into_origin *origin, uint64_t jobs)
 	uint64_t withdrawn;
 
 	if (jobs == 0 || !queue_is_resumable(origin->queue) ||
-	    queue_count_forgotten(origin->queue, &withdrawn) == -1)
+	    queue_count_freed_ids(origin->queue, &withdrawn) == -1)
 		return jobs;
 	return jobs - MIN(withdrawn, jobs);
 }

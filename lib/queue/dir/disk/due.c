@@ -3,9 +3,9 @@
  *
  * A delay such as "5m" must not grow when the wall clock is set back.  It is
  * therefore measured on a steady clock, which is the later of the wall clock
- * and boot_wall_ns().  A time of day follows the wall clock.  queue_due() marks
- * a delay in the low bits of due_ns.  Old releases set no mark, so all their
- * times follow the wall clock.
+ * and boot_wall_ns().  A time of day follows the wall clock.  queue_due_after()
+ * marks a delay in the low bits of due_ns.  Old releases set no mark, so all
+ * their times follow the wall clock.
  */
 
 #include "due.h"

@@ -28,7 +28,9 @@ void	holder_name(uint64_t id, char name[24]);
 int	holder_alive(struct disk *disk, uint64_t id, int *fd);
 /* Count the living holders of a kind. */
 int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
-/* Write a byte to the FIFO, if it is still there: queue_cancelled() sees it. */
+/*
+ * Write a byte to the FIFO, if it is still there: queue_poll_cancel() sees it.
+ */
 void	holder_notify_cancel(const struct disk *disk, uint64_t id);
 
 bool	holder_is_for_commands(uint64_t id);

@@ -162,8 +162,9 @@ find_next_intact_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit)
 			continue;
 		}
 		/* Many payloads look like a header, but few have the epoch. */
-		if (msg_head(data, avail, &head) == -1 || head.size > limit -
-		    *pos || (reader->epoch != 0 && head.epoch != reader->epoch))
+		if (msg_parse_head(data, avail, &head) == -1 ||
+		    head.size > limit - *pos ||
+		    (reader->epoch != 0 && head.epoch != reader->epoch))
 			continue;
 		got = wal_read(reader, pos, limit, head.size, &data, &avail);
 		if (got <= 0)
@@ -203,7 +204,7 @@ decode_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 	} else if (decode_message(reader->w, data, avail, at, head,
 	    message) == 0) {
 		return ITEM_MESSAGE;	/* The whole record was buffered. */
-	} else if (msg_head(data, avail, head) == 0 &&
+	} else if (msg_parse_head(data, avail, head) == 0 &&
 	    head->size <= limit - at) {
 		got = wal_read(reader, pos, limit, head->size, &data, &avail);
 		if (got <= 0)

@@ -25,7 +25,7 @@ rate_limit_get(struct txn *tx, uint32_t group_no, struct rate_limit *limit)
 	if (attr_get(tx, ATTR_RATE, &rate) == -1)
 		return -1;
 	*limit = (struct rate_limit){
-	    .interval_ns = rate == 0 ? 0 : attr_rate_ns(rate) };
+	    .interval_ns = rate == 0 ? 0 : attr_rate_to_interval_ns(rate) };
 	if (rate == 0)
 		return 0;
 	make_rate_limit_key(&key, group_no);

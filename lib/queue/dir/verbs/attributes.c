@@ -32,7 +32,7 @@ dir_journal_setting(struct queue *q, struct attr_setting setting)
 }
 
 int
-dir_set(struct queue *q, struct attr_setting setting)
+dir_set_attribute(struct queue *q, struct attr_setting setting)
 {
 	if (dir_journal_setting(q, setting) == -1)
 		return -1;
@@ -48,7 +48,7 @@ load_setting(struct txn *tx, void *arg)
 }
 
 int
-dir_get(struct queue *q, enum attr which, uint64_t *value)
+dir_get_attribute(struct queue *q, enum attr which, uint64_t *value)
 {
 	struct attr_setting setting = { .which = which };
 

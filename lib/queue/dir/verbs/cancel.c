@@ -5,7 +5,7 @@
  * claimed and acknowledged in one batch.  A message with a running command is
  * finished by J_GONE, and its claim is fenced, so that its key stays busy until
  * the command ends.  A byte in the claim's FIFO notifies the consumer; see
- * queue_cancelled().  An old release ignores that byte, and lets the command
+ * queue_poll_cancel().  An old release ignores that byte, and lets the command
  * run to its end.
  */
 
@@ -269,7 +269,7 @@ dir_kick(struct queue *q, uint32_t group, const uint64_t *seqs,
 }
 
 bool
-dir_cancelled(struct queue *q, const struct queue_claim *claim)
+dir_poll_cancel(struct queue *q, const struct queue_claim *claim)
 {
 	char notice;
 

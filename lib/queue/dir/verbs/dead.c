@@ -108,8 +108,8 @@ struct dead_request {
 };
 
 /*
- * Return the message's errnum for queue_resolve_dead(), or -1 if the queue
- * fails.
+ * Return the message's errnum for queue_requeue_or_rm_dead(), or -1 if the
+ * queue fails.
  */
 static int
 requeue_or_remove_message(struct txn *tx, struct dead_request *request,
@@ -175,7 +175,7 @@ kick_requeued_messages(struct queue *q, const struct dead_request *request)
 }
 
 int
-dir_resolve_dead(struct queue *q, uint32_t group, bool requeue,
+dir_requeue_or_rm_dead(struct queue *q, uint32_t group, bool requeue,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
 	struct dead_request request = { .group = group,

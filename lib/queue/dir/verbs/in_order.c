@@ -328,7 +328,7 @@ begin_next_try(struct txn *tx, void *arg)
 }
 
 int
-dir_try_again(struct queue *q, const struct queue_claim *claim, uint64_t seq,
+dir_begin_retry(struct queue *q, const struct queue_claim *claim, uint64_t seq,
     uint32_t tries, int64_t *wait_ns)
 {
 	struct retry_request retry = { claim, seq, tries, wait_ns };

@@ -96,7 +96,7 @@ look_up_group(struct txn *tx, void *arg)
 }
 
 int
-dir_group(struct queue *q, const char *name, uint32_t *group)
+dir_find_group(struct queue *q, const char *name, uint32_t *group)
 {
 	struct group_query query = { .name = name };
 
@@ -399,7 +399,8 @@ describe_hold(struct txn *tx, void *arg)
 }
 
 int
-dir_hold(struct queue *q, uint32_t group, uint64_t seq, struct queue_hold *hold)
+dir_get_hold_info(struct queue *q, uint32_t group, uint64_t seq,
+    struct queue_hold *hold)
 {
 	struct hold_query query = { group, seq, hold };
 

@@ -64,7 +64,7 @@ dir_close(struct queue *q)
 	if (q == NULL)
 		return;
 	dir_push_abandon(q);
-	dir_set_waiting(q, false);
+	dir_set_awaiting_room(q, false);
 	producer_index_ids(q);
 	engine_close(q->engine);
 	ahead_release(&q->taker.ahead);

@@ -534,7 +534,7 @@ wait_for_running_append(struct disk *disk)
 }
 
 int
-dir_push_finish(struct queue *q)
+dir_commit_all(struct queue *q)
 {
 	if (q->disk.page.snapshot || q->disk.page.readonly)
 		return 0;		/* This process cannot write. */
@@ -555,7 +555,7 @@ dir_announce_chained(struct queue *q)
 /* --- waiting for room ---------------------------------------------------- */
 
 void
-dir_set_waiting(struct queue *q, bool on)
+dir_set_awaiting_room(struct queue *q, bool on)
 {
 	if (on && q->producer.waiting_id == 0) {
 		if (holder_make(&q->disk, HOLDER_PRODUCER,

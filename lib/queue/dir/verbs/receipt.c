@@ -21,7 +21,7 @@
 #define STAMP_SHIFT	48	/* The stamp's top 16 bits name the boot. */
 
 void
-dir_receipt(const struct queue *q, const struct queue_claim *claim,
+dir_format_receipt(const struct queue *q, const struct queue_claim *claim,
     const struct queue_message *message, char buf[QUEUE_RECEIPT_MAX])
 {
 	snprintf(buf, QUEUE_RECEIPT_MAX, RECEIPT_FORMAT, q->disk.files.id_hex,
@@ -68,7 +68,10 @@ parse_receipt(const struct disk *disk, const char *text,
 	    !parse_field(&rest, 10, '\0', &receipt->seq))
 		goto bad;
 	receipt->group = (uint32_t)group;
-	/* Accept only the exact text that dir_receipt() would have written. */
+	/*
+	 * Accept only the exact text that dir_format_receipt() would have
+	 * written.
+	 */
 	snprintf(canonical, sizeof(canonical), RECEIPT_FORMAT, text,
 	    (unsigned int)boot, receipt->group, receipt->no, receipt->seq);
 	if (strcmp(text, canonical) != 0)

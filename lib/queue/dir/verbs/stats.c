@@ -321,7 +321,7 @@ complete_group_stats(struct txn *tx, void *arg)
 }
 
 int
-dir_complete_stats(struct queue *q, struct queue_stats *stats)
+dir_add_slow_stats(struct queue *q, struct queue_stats *stats)
 {
 	for (size_t i = 0; i < stats->groups_cnt; i++)
 		if (txn_run(q->engine, complete_group_stats,
@@ -337,7 +337,7 @@ count_forgotten_ids(struct txn *tx, void *cnt)
 }
 
 int
-dir_count_forgotten(struct queue *q, uint64_t *cnt)
+dir_count_freed_ids(struct queue *q, uint64_t *cnt)
 {
 	return txn_run(q->engine, count_forgotten_ids, cnt) == -1 ? -1 : 0;
 }

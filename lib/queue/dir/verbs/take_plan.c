@@ -19,7 +19,7 @@ choose_order(const struct queue_take *how)
 {
 	if (how->in_order)
 		return TAKE_IN_ORDER;
-	return queue_takes_turns(how) ? TAKE_BY_TURNS : TAKE_EARLIEST;
+	return queue_interleaves_retries(how) ? TAKE_BY_TURNS : TAKE_EARLIEST;
 }
 
 struct take_plan

@@ -126,7 +126,7 @@ void	producer_index_ids(struct queue *q);
 void	copies_add(struct copies *copies, const struct scanned *scanned);
 void	copies_clear(struct copies *copies);
 
-/* These two fill in the figures of queue_complete_stats(). */
+/* These two fill in the figures of queue_add_slow_stats(). */
 int	blocked_count_keys(struct txn *tx, const struct group *group,
 	    struct queue_group_stats *stats);
 int	ready_find_oldest(struct txn *tx, const struct group *group,
@@ -137,24 +137,24 @@ int	ready_find_oldest(struct txn *tx, const struct group *group,
 
 OP(create); OP(remove);					/* lifecycle.c */
 OP(open); OP(close);					/* open.c */
-OP(get); OP(limits);					/* attributes.c */
-int	dir_set(struct queue *q, struct attr_setting setting);
+OP(get_attribute); OP(limits);				/* attributes.c */
+int	dir_set_attribute(struct queue *q, struct attr_setting setting);
 /* Change an attribute without a sync; engine_publish() makes it durable. */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
-OP(push_finish); OP(room); OP(set_waiting); OP(announce_chained);
-OP(take); OP(settle_and_take); OP(is_throttled);		/* take.c */
-OP(try_again);						/* in_order.c */
-OP(claim_next); OP(count_skipped);				/* deliver.c */
+OP(commit_all); OP(room); OP(set_awaiting_room); OP(announce_chained);
+OP(take); OP(settle_and_take); OP(is_throttled);	/* take.c */
+OP(begin_retry);					/* in_order.c */
+OP(claim_next); OP(count_skipped);			/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
-OP(receipt); OP(settle_receipts);				/* receipt.c */
-OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
-OP(stats); OP(complete_stats); OP(count_forgotten);	/* stats.c */
-OP(group); OP(depth);					/* inspect.c */
-OP(browse); OP(find); OP(next_unacked); OP(hold);
-OP(dead_next); OP(resolve_dead);				/* dead.c */
+OP(format_receipt); OP(settle_receipts);		/* receipt.c */
+OP(prepare_wait); OP(wait); OP(wait_fd);		/* wait.c */
+OP(stats); OP(add_slow_stats); OP(count_freed_ids);	/* stats.c */
+OP(find_group); OP(depth);				/* inspect.c */
+OP(browse); OP(find); OP(next_unacked); OP(get_hold_info);
+OP(dead_next); OP(requeue_or_rm_dead);			/* dead.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
-OP(cancel); OP(cancelled); OP(nack); OP(purge);		/* cancel.c */
+OP(cancel); OP(poll_cancel); OP(nack); OP(purge);	/* cancel.c */
 OP(kick);
 OP(verify); OP(repair);					/* verify.c */
 OP(compact);						/* compact.c */

@@ -41,7 +41,7 @@ check_queue_exists(const struct disk *disk)
 }
 
 int
-dir_arm(struct queue *q)
+dir_prepare_wait(struct queue *q)
 {
 	struct page *page = &q->disk.page;
 	char events[4096];

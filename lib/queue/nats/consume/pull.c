@@ -515,7 +515,7 @@ pull_begin_settling(struct pull *pull, const struct jet_held *held)
 	if (held->disposition != QUEUE_ACK)
 		pull->returning[held->delivery.part]++;
 	if (failed && held->delivery.deliveries > 1 &&
-	    queue_takes_turns(pull->how))
+	    queue_interleaves_retries(pull->how))
 		fairness_count_failed_retry(&pull->fairness);
 	pull->events++;
 }

@@ -312,7 +312,7 @@ keep_id_free(struct jet *q, uint32_t group, uint64_t seq)
 }
 
 int
-jet_resolve_dead(struct queue *queue, uint32_t group, bool back,
+jet_requeue_or_rm_dead(struct queue *queue, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
 	struct jet *q = jet_from_queue(queue);

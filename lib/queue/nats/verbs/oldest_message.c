@@ -67,7 +67,7 @@ jet_find_oldest(struct jet *q, int64_t *oldest_ns)
 }
 
 int
-jet_complete_stats(struct queue *queue, struct queue_stats *stats)
+jet_add_slow_stats(struct queue *queue, struct queue_stats *stats)
 {
 	struct jet *q = jet_from_queue(queue);
 

@@ -30,7 +30,7 @@
  * words between them come from the delivery's reply subject.
  */
 void
-jet_receipt(const struct queue *queue, const struct queue_claim *claim,
+jet_format_receipt(const struct queue *queue, const struct queue_claim *claim,
     const struct queue_message *message, char buf[QUEUE_RECEIPT_MAX])
 {
 	const struct jet *q = (const struct jet *)(const void *)queue;

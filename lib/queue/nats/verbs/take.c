@@ -169,7 +169,7 @@ jet_hold_safety(struct queue *queue, const struct queue_claim *claim,
 }
 
 int
-jet_try_again(struct queue *queue, const struct queue_claim *claim,
+jet_begin_retry(struct queue *queue, const struct queue_claim *claim,
     uint64_t seq, uint32_t tries, int64_t *wait_ns)
 {
 	struct jet_held *held = jet_find_held(claim, seq);

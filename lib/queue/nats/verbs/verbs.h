@@ -10,12 +10,12 @@
 
 JET_OP(create); JET_OP(remove); JET_OP(repair); JET_OP(warn_if_lossy);
 JET_OP(push); JET_OP(room); JET_OP(announce_chained);
-JET_OP(take); JET_OP(claim_next); JET_OP(hold_safety); JET_OP(try_again);
+JET_OP(take); JET_OP(claim_next); JET_OP(hold_safety); JET_OP(begin_retry);
 JET_OP(settle); JET_OP(settle_each);
-JET_OP(receipt); JET_OP(settle_receipts);
-JET_OP(depth); JET_OP(stats); JET_OP(complete_stats);
+JET_OP(format_receipt); JET_OP(settle_receipts);
+JET_OP(depth); JET_OP(stats); JET_OP(add_slow_stats);
 JET_OP(browse); JET_OP(find);
-JET_OP(dead_next); JET_OP(resolve_dead); JET_OP(find_new_seq);
+JET_OP(dead_next); JET_OP(requeue_or_rm_dead); JET_OP(find_new_seq);
 JET_OP(purge); JET_OP(cancel);
 
 void	jet_producer_close(struct jet *q);
