@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/admin.h"
 
@@ -199,7 +199,7 @@ void	put_json_record(const struct options *options,
 /* Write the buffered output, and exit if that fails. */
 void	flush_output(void);
 
-/* --- holders.c ------------------------------------------------------- */
+/* --- holder_processes.c ---------------------------------------------- */
 
 /* At most this many processes are listed for one message. */
 #define HOLDERS_MAX	32

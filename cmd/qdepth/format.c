@@ -9,7 +9,7 @@
 #include "qdepth.h"
 #include "lib/base/num.h"
 #include "lib/cli/column_escape.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/json/json.h"
 
 #define TEXT_MAX	32

@@ -39,7 +39,7 @@ struct view {
 	bool was_seen;			/* The queue was read at least once. */
 };
 
-/* --- stats_view.c: reading the statistics -------------------------------- */
+/* --- read_stats.c: reading the statistics -------------------------------- */
 
 /*
  * Open the queue, read its statistics, close it, and return an exit status.

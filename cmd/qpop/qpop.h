@@ -43,7 +43,7 @@
 #include "cmd/qpop/feed/feed.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/queue/consume.h"
 
 #define QPOP_JOBS_MAX	1024U

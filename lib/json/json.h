@@ -101,7 +101,7 @@ struct json_cursor json_iterate(const struct json_value *container);
 bool	json_next(struct json_cursor *cursor, struct json_value *name,
 	    struct json_value *value);
 
-/* --- converting values: value.c -------------------------------------- */
+/* --- converting values: convert_value.c ------------------------------ */
 
 /* Is the value present, and not null? */
 static inline bool

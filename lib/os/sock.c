@@ -19,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared_file.h"
+#include "multiuser_file.h"
 
 #define BACKLOG		SOMAXCONN
 

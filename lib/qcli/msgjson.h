@@ -26,7 +26,7 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/json/json.h"
 #include "lib/queue/queue.h"
 

@@ -22,7 +22,9 @@
 
 /* --- batches ------------------------------------------------------------- */
 
-/* Messages on their way into a queue.  batch.h has the layout of data. */
+/*
+ * Messages on their way into a queue.  batch_encoding.h has the layout of data.
+ */
 struct queue_batch {
 	unsigned char *data;
 	size_t len, cap;

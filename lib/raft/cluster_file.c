@@ -18,7 +18,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/os/sock.h"
 
 #define FILE_NAME	"cluster"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 
 /* All records, in steps of `step`, as the framing has them. */
 static int

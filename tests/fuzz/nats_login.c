@@ -2,7 +2,7 @@
  * nats_login: bytes as a server's URL, as a password, and as a file with a seed.
  * Decoding never changes the host, and undoes encoding.  Nothing connects.
  *
- * Words:   lib/queue/nats/wire/login.c
+ * Words:   lib/queue/nats/wire/login_credentials.c
  */
 
 #include <dlfcn.h>

@@ -15,7 +15,7 @@
 
 #include "fuzz.h"
 #include "lib/base/num.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/netctl/netctl.h"
 #include "lib/os/sock.h"
 #include "lib/raft/cluster_file.h"

@@ -6,7 +6,7 @@
 # Other files cross these:
 #	verbs/receipt.c: FEW_LEASES	nats.bats, "the notes of many leases"
 #	consume/pull.c: BYTES_MIN	nats.bats, "more bytes come again"
-#	consume/try_notes.c: TRIM_EVERY	nats_aged.bats, "the notes of a job"
+#	consume/try_count_notes.c: TRIM_EVERY	nats_aged.bats, "the notes of a job"
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
@@ -35,7 +35,7 @@ delivers() {
 # letters COUNT
 letters() { printf "%0$1d" 0 | tr 0 x; }
 
-# wire/request.c: WINDOW_MAX; stream/backlog.c: PULL_MAX
+# wire/request_retry.c: WINDOW_MAX; stream/consumer_backlog.c: PULL_MAX
 @test "thresholds: more messages than may be on their way are stored once" {
 	use_server
 	seq 4097 >in
@@ -80,7 +80,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	wait_until 20 depth_is q 0
 }
 
-# verbs/discard.c: CANCEL_MAX
+# verbs/purge_cancel.c: CANCEL_MAX
 @test "thresholds: cancel reaches each message of several steps, and no other" {
 	newer_server
 	use_server
@@ -108,7 +108,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	assert_eq "$(qctl dead peek -a q)" 20
 }
 
-# consume/try_notes.c: BACK_MAX and TRIM_EVERY
+# consume/try_count_notes.c: BACK_MAX and TRIM_EVERY
 @test "thresholds: tries are still counted after very many deliveries" {
 	use_server
 	qpush q job

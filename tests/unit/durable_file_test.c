@@ -13,7 +13,7 @@
 #include <signal.h>
 
 #include "tap.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 static int dirfd_;
 

@@ -1,6 +1,6 @@
 /* frame: the five framings, in pieces of every size, and what they refuse. */
 
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 
 #include "tap.h"
 

@@ -1,6 +1,6 @@
 /* nats_partition_test: a partition's states after each series of events. */
 
-#include "lib/queue/nats/consume/partition.h"
+#include "lib/queue/nats/consume/partition_state.h"
 
 #include "tap.h"
 #include "lib/base/num.h"

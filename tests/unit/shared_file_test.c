@@ -3,7 +3,7 @@
  * directory of another user, and by users who belong to a group.
  */
 
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

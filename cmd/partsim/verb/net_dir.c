@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "verb.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 char *
 net_build_path(const char *dir, const char *a, const char *b, const char *c,

@@ -18,12 +18,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "results_copier.h"
 #include "events.h"
+#include "results_copier.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 #define OWNER_FILE	"queue"
 #define STATUS_FILE	"status"

@@ -13,7 +13,7 @@
 
 #include "header.h"
 #include "lib/base/buf.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/field/cell.h"
 
 /* The header must be among this many rows at the start. */

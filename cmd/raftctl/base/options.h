@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/raft/tls.h"
 
 #define CTL_TRY_RUN	"for a shell with a trial cluster, type: raftctl run"

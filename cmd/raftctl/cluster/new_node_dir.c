@@ -17,7 +17,7 @@
 #include "cmd/raftctl/client/local_nodes.h"
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 const char *
 new_node_get_parent_dir(const struct options *opt)

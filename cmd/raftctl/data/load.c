@@ -16,7 +16,7 @@
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/buf.h"
 #include "lib/base/exits.h"
-#include "lib/cli/frame.h"
+#include "lib/cli/record_framing.h"
 #include "lib/json/json.h"
 #include "lib/raft/limits.h"
 

@@ -30,7 +30,7 @@
 #include "segment.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/service/log.h"
 
 /* Read the whole file into the empty buffer.  Returns 0 or -1. */

@@ -24,7 +24,7 @@
 #include "lib/base/exits.h"
 #include "lib/cli/quote.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/service/log.h"
 
 void

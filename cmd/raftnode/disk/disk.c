@@ -7,7 +7,7 @@
 
 #include "inside.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 static const char *const notes[NOTES] = { "last", "joining" };
 static struct raft_io io;

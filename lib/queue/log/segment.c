@@ -16,7 +16,7 @@
 #include "inside.h"
 #include "lib/base/clock.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 #define SPARE_MIN	(32U << 10)
 #define COPY_STEP	(UINT64_C(1) << 20)

@@ -113,7 +113,7 @@ typedef int (*wal_verify)(const struct wal *wal, const unsigned char *body,
 struct wal {
 	int dirfd;			/* The caller opens and closes it. */
 	mode_t mode;			/* The permissions of new files. */
-	gid_t gid;			/* Their group; see shared_file.h. */
+	gid_t gid;			/* Their group; see multiuser_file.h. */
 	const char *magic;		/* 8 bytes that name the kind of log. */
 	unsigned char id[16];		/* The queue's id, for every header. */
 	uint64_t seed;			/* The seed for crc_place(). */

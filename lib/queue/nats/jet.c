@@ -3,7 +3,7 @@
  *
  * Calls run from here through verbs/, consume/ and stream/ down to wire/.
  * dsqueue(5) says what is stored where, consume/engine.h draws the states of a
- * message, and wire/server_faults.h lists the faults that this code avoids.
+ * message, and wire/known_server_bugs.h lists the faults that this code avoids.
  *
  * A queue has two streams.  One holds the messages.  The other, the side
  * stream, holds dead letters and notes, which are small records about messages.

@@ -17,7 +17,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/queue/admin.h"
 
 #define TEXT_MAX	512U

@@ -19,7 +19,7 @@
 #include "lib/base/num.h"
 #include "lib/cli/quote.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 #define CHUNK_SIZE	(64U << 10)
 #define PRIVATE_MODE	(S_IRUSR | S_IWUSR)

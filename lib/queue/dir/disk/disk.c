@@ -15,7 +15,7 @@
 
 #include "msg_reader.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/queue/ops.h"
 
 #define LOG_MAGIC	"dqlog001"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/queue/ops.h"
 
 /*

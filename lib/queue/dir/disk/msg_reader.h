@@ -2,8 +2,8 @@
 #ifndef LIB_QUEUE_DIR_DISK_MSG_READER_H
 #define LIB_QUEUE_DIR_DISK_MSG_READER_H
 
-#include "lib/queue/batch.h"
 #include "disk.h"
+#include "lib/queue/batch_encoding.h"
 
 /* The place of one message in the log, or of consecutive ones without keys. */
 struct entry {

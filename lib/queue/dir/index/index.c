@@ -24,7 +24,7 @@
 
 #include "inside.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 /* At first, the memory map has this many spare bytes for new pages. */
 #define HEADROOM	((size_t)16 << 20)

@@ -23,7 +23,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 
 #define CHECKPOINTS_KEPT		2U

@@ -16,7 +16,7 @@
 #include "free_segments.h"
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 #include "lib/queue/dir/disk/msg_reader.h"
 
 /* A row of the table of runs has a log position, a length and a file offset. */

@@ -28,7 +28,7 @@
 
 #include "inside.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 /* The journal and the index keep at least this many bytes after their ends. */
 #define SPARE_MIN	(INT64_C(1) << 20)

@@ -27,7 +27,7 @@
 #include "verbs.h"
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
-#include "lib/os/shared_file.h"
+#include "lib/os/multiuser_file.h"
 
 #define CREATE_TRIES		100
 

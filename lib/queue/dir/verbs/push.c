@@ -14,7 +14,7 @@
 #include "dedup.h"
 #include "verbs.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/batch.h"
+#include "lib/queue/batch_encoding.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/dedup_ids.h"

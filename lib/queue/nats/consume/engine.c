@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "try_notes.h"
+#include "try_count_notes.h"
 #include "lib/base/num.h"
 #include "lib/queue/nats/stream/freed_ids.h"
 #include "lib/queue/nats/wire/failover.h"

@@ -24,11 +24,11 @@
  *                 v
  *             FINISHED: ACK, after storing a dead letter if it died
  *
- * From "arrived" on, hold.c renews our hold.  If the renewals stop, the server
- * redelivers the message after ack-wait.  We rely on that if a NAK is unsafe,
- * or if the message has overtaken another.  retry_fairness.c may defer a retry
- * before it counts as arrived.  A message that the caller puts back takes the
- * path of a retry, but its try does not count.
+ * From "arrived" on, hold_renewal.c renews our hold.  If the renewals stop, the
+ * server redelivers the message after ack-wait.  We rely on that if a NAK is
+ * unsafe, or if the message has overtaken another.  retry_fairness.c may defer
+ * a retry before it counts as arrived.  A message that the caller puts back
+ * takes the path of a retry, but its try does not count.
  *
  * qpop -m sends the ACK before the use, and qpop -l a NAK that is delayed until
  * the lease ends; that is TRIPS_SETTLE_EARLY.
@@ -36,7 +36,7 @@
 #ifndef LIB_QUEUE_NATS_CONSUME_ENGINE_H
 #define LIB_QUEUE_NATS_CONSUME_ENGINE_H
 
-#include "mailbox.h"
+#include "engine_mailbox.h"
 #include "message_search.h"
 #include "round_trips.h"
 

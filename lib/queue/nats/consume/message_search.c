@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "try_notes.h"
+#include "try_count_notes.h"
 #include "lib/base/num.h"
 
 /*

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "try_notes.h"
+#include "try_count_notes.h"
 #include "lib/base/num.h"
 
 #define BYTES_MIN	(512U << 10)	/* A smaller batch wastes a request. */

@@ -8,8 +8,8 @@
 #ifndef LIB_QUEUE_NATS_CONSUME_PULL_H
 #define LIB_QUEUE_NATS_CONSUME_PULL_H
 
-#include "hold.h"
-#include "partition.h"
+#include "hold_renewal.h"
+#include "partition_state.h"
 #include "retry_fairness.h"
 
 struct pull {

@@ -10,7 +10,7 @@
 #ifndef LIB_QUEUE_NATS_CONSUME_RETRY_FAIRNESS_H
 #define LIB_QUEUE_NATS_CONSUME_RETRY_FAIRNESS_H
 
-#include "hold.h"
+#include "hold_renewal.h"
 
 enum turn {
 	TURN_RETRIES,		/* We take what the server delivers. */

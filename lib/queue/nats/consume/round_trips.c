@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "due_notes.h"
-#include "try_notes.h"
+#include "retry_due_notes.h"
+#include "try_count_notes.h"
 
 struct round_trips *
 round_trips_open(enum trips_kind kind, struct held_list *list, size_t cnt)

@@ -6,13 +6,13 @@
  * and note a long wait.
  *
  * A struct round_trips takes some messages through these steps, and any number
- * of them run at once.  Most steps are calls of request.c that do not block.
- * Two rare ones do, and wait for round_trips_run_blocking_step().
+ * of them run at once.  Most steps are calls of request_retry.c that do not
+ * block.  Two rare ones do, and wait for round_trips_run_blocking_step().
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H
 #define LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H
 
-#include "hold.h"
+#include "hold_renewal.h"
 
 enum trips_kind {
 	TRIPS_PREPARE,

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "engine.h"
-#include "lib/queue/nats/wire/thread.h"
+#include "lib/queue/nats/wire/ticker_thread.h"
 
 struct jet_taker {
 	struct jet *q;

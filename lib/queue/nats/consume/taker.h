@@ -8,7 +8,7 @@
 #ifndef LIB_QUEUE_NATS_CONSUME_TAKER_H
 #define LIB_QUEUE_NATS_CONSUME_TAKER_H
 
-#include "hold.h"
+#include "hold_renewal.h"
 
 /* Return q->taker, which is opened on first use, or NULL with errno. */
 struct jet_taker *taker_get_or_open(struct jet *q);

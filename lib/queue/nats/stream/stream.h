@@ -111,7 +111,7 @@ int	jet_fetch_last_side_seq(struct jet *q, uint64_t *seq);
 int	jet_purge_matching(struct jet *q, const char *stream,
 	    const char *filter, uint64_t end, uint64_t *cnt);
 
-/* --- consumer.c ------------------------------------------------------ */
+/* --- consumer_setup.c ------------------------------------------------ */
 
 /* Some partitions of a group, each of which has its own consumer. */
 struct jet_partition_list {
@@ -162,7 +162,7 @@ int	jet_create_consumers(struct jet *q, struct jet_partition_list *parts);
  */
 int	jet_replace_consumer(struct jet *q, unsigned int part, uint64_t unused);
 
-/* --- backlog.c ------------------------------------------------------- */
+/* --- consumer_backlog.c ---------------------------------------------- */
 
 /* The state of one partition's consumer, as the server reports it. */
 struct jet_backlog {
@@ -222,7 +222,7 @@ bool	jet_is_stray_subject(const struct jet *q, const char *subject);
 /* Count the pending and in-flight messages of the last survey. */
 uint64_t jet_sum_backlogs(const struct jet *q);
 
-/* --- dead_letter.c --------------------------------------------------- */
+/* --- dead_letter_store.c --------------------------------------------- */
 
 /* A dead letter's subject.  The arguments are q->name, group and number. */
 #define JET_DEAD_FORMAT	"dsqaside.%s.dead.%" PRIu32 ".%" PRIu64

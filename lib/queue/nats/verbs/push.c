@@ -8,8 +8,8 @@
  * Messages that were stored ahead of a refused one are not sent again, because
  * the wait for room may be longer than the server remembers an id.
  *
- * The server also remembers ids that are free again; see id_rule.h.  A message
- * that it calls a duplicate of such an id is sent again under an alias.
+ * The server also remembers ids that are free again; see duplicate_rule.h.  A
+ * message that it calls a duplicate of such an id is sent again under an alias.
  */
 
 #include "verbs.h"
@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "id_rule.h"
+#include "duplicate_rule.h"
 #include "lib/base/array.h"
 #include "lib/base/crc.h"
 #include "lib/base/num.h"

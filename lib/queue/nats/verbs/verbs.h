@@ -3,9 +3,9 @@
 #define LIB_QUEUE_NATS_VERBS_VERBS_H
 
 #include "lib/queue/nats/consume/taker.h"
-#include "lib/queue/nats/consume/try_notes.h"
+#include "lib/queue/nats/consume/try_count_notes.h"
 #include "lib/queue/nats/stream/freed_ids.h"
-#include "lib/queue/nats/stream/requeued.h"
+#include "lib/queue/nats/stream/requeued_seq_map.h"
 #include "lib/queue/nats/stream/stream.h"
 
 JET_OP(create); JET_OP(remove); JET_OP(repair); JET_OP(warn_if_lossy);
@@ -20,7 +20,7 @@ JET_OP(purge); JET_OP(cancel);
 
 void	jet_producer_close(struct jet *q);
 
-/* --- lifecycle.c, repair.c ------------------------------------------- */
+/* --- create_remove.c, repair.c --------------------------------------- */
 
 /* Complete a half-created queue.  Do nothing if it is complete. */
 int	jet_complete_creation(struct jet *q);
@@ -28,7 +28,7 @@ int	jet_complete_creation(struct jet *q);
 int	jet_create_side_stream(struct jet *q);
 int	jet_repair_description(struct jet *q);
 
-/* --- take.c ---------------------------------------------------------- */
+/* --- take_settle.c --------------------------------------------------- */
 
 #define DISPOSITION(what, why) \
 	(&(const struct queue_disposition){ .kind = (what), .reason = (why) })

@@ -244,7 +244,8 @@ libnats_redial(natsConnection **handle, struct libnats_target *target)
 		(void)nats.natsOptions_SetErrorHandler(opts, target->on_error,
 		    target->arg);
 		/*
-		 * Buffer nothing while reconnecting: request.c sends it again.
+		 * Buffer nothing while reconnecting: request_retry.c sends it
+		 * again.
 		 */
 		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
 		if (target->login == LOGIN_UNKNOWN)

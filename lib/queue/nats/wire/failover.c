@@ -9,7 +9,7 @@
 #include "health_probe.h"
 #include "server_list.h"
 #include "socket_watchdog.h"
-#include "thread.h"
+#include "ticker_thread.h"
 #include "lib/base/num.h"
 
 /*

@@ -16,7 +16,7 @@
 #include <stdatomic.h>
 
 #include "connection.h"
-#include "server_faults.h"
+#include "known_server_bugs.h"
 #include "lib/base/buf.h"
 #include "lib/queue/ops.h"
 
@@ -67,7 +67,7 @@ struct jet_listener {
 	struct mono (*step)(void *arg);
 };
 
-/* The state that request.c shares among all calls. */
+/* The state that request_retry.c shares among all calls. */
 struct jet_calls {
 	TAILQ_HEAD(call_trackers, call_tracker) open;
 	uint32_t last_number;	/* The number of the newest call. */
@@ -121,7 +121,10 @@ struct jet {
 	unsigned int version;	/* The server's enum jet_version. */
 	char storage_name[48];	/* For qctl info, as in "nats-file-3". */
 
-	/* The server's consumers of one group, as backlog.c last saw them. */
+	/*
+	 * The server's consumers of one group, as consumer_backlog.c last saw
+	 * them.
+	 */
 	_Atomic uint32_t group;	/* This is 0 before the first survey. */
 	struct jet_backlog *backlogs;	/* The index is the partition. */
 	unsigned int backlogs_cnt;

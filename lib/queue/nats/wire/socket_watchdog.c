@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "thread.h"
+#include "ticker_thread.h"
 #include "lib/base/array.h"
 #include "lib/base/num.h"
 

@@ -51,7 +51,7 @@ uint64_t json_get_u64(struct json_object *object, const char *name);
 /* Return a member as a string, or "" if it is absent. */
 const char *json_get_text(struct json_object *object, const char *name);
 
-/* --- message.c: messages --------------------------------------------- */
+/* --- message_encoding.c: messages ------------------------------------ */
 
 /* A NATS message that is ready to be sent. */
 struct jet_publication {
@@ -115,7 +115,7 @@ const char *jet_get_original_id(const struct jet_raw_message *raw);
 void	jet_decode_message(struct jet *q, const struct jet_raw_message *raw,
 	    struct queue_message *message);
 
-/* --- errors.c -------------------------------------------------------- */
+/* --- api_errors.c ---------------------------------------------------- */
 
 /* The meaning of an answer for its request. */
 enum jet_result {
@@ -132,7 +132,7 @@ enum jet_result {
 /* Parse an answer of the API into q->answer, and return its enum jet_result. */
 int	jet_parse_answer(struct jet *q, struct received *received);
 
-/* --- request.c: calls ----------------------------------------------------- */
+/* --- request_retry.c: calls ----------------------------------------------- */
 
 /*
  * A call sends cnt requests, many at a time, until all are answered.  A request
@@ -152,8 +152,8 @@ struct jet_call {
 	 */
 	int	(*on_answer)(struct jet_call *call, struct received *received);
 	/*
-	 * request.c sets q and index for both callbacks, and may_have_arrived
-	 * only for send.
+	 * request_retry.c sets q and index for both callbacks, and
+	 * may_have_arrived only for send.
 	 */
 	struct jet *q;
 	size_t index;		/* The number of the request. */
@@ -173,7 +173,7 @@ struct jet_call {
 	const char *unknown_cause;
 	struct mono unknown_at;	/* When on_answer last set the cause. */
 
-	/* Only request.c writes these. */
+	/* Only request_retry.c writes these. */
 
 	/* This is NULL once the call has ended. */
 	struct call_tracker *tracker;
