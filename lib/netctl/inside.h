@@ -4,7 +4,7 @@
  * netctl.c      splits a line, and parses its prefixes and options
  * operands.c    parses the operands of a verb
  * parse_word.c  parses one name, time, size, rate or choice
- * name.c        decides which words are verbs, and which can be names
+ * keywords_and_names.c        decides which words are verbs, and which can be names
  * verb_table.c  has one row for each verb
  */
 #ifndef LIB_NETCTL_INSIDE_H
@@ -45,7 +45,7 @@ struct parser {
 /* operands.c: return 0, or -1 after word_fail(). */
 int	operands_parse(struct parser *parser);
 
-/* name.c */
+/* keywords_and_names.c */
 #define WORD_COUNT(a)	(sizeof(a) / sizeof((a)[0]))
 int	word_find(const char *const *table, size_t n, const char *word);
 /* Return the shape of a partition with this name, or -1. */

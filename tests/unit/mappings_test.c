@@ -1,6 +1,6 @@
 /* mappings_test: the shared files in a range of memory, on old kernels too. */
 
-#include "cmd/partsim/disk/mappings.h"
+#include "cmd/partsim/disk/shared_mappings.h"
 
 #include <sys/mman.h>
 

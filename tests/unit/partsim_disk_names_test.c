@@ -3,7 +3,7 @@
  * failed.
  */
 
-#include "cmd/partsim/disk/names.h"
+#include "cmd/partsim/disk/unsynced_names.h"
 
 #include <sys/mman.h>
 #include <sys/syscall.h>

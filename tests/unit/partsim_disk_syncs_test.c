@@ -3,7 +3,7 @@
  * hang.
  */
 
-#include "cmd/partsim/disk/syncs.h"
+#include "cmd/partsim/disk/apply_syncs.h"
 
 #include <fcntl.h>
 

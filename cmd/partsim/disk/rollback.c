@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tracked.h"
+#include "tracked_files.h"
 #include "lib/base/utf8.h"
 
 void

@@ -14,7 +14,7 @@
 #include <seccomp.h>
 #include <unistd.h>
 
-#include "path_calls.h"
+#include "intercept_path_calls.h"
 
 /* Linux has the first since 5.19, and the other two since 6.6. */
 #define FILTER_WAIT_KILLABLE	(1UL << 5)

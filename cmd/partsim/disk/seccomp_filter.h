@@ -1,6 +1,6 @@
 /*
  * seccomp_filter: the system calls that are held on a host with a disk, and the
- * filter that holds them; see intercept.h.
+ * filter that holds them; see intercept_writes.h.
  *
  * Errors:  -1 with errno; never prints, never exits.
  */
@@ -38,7 +38,7 @@ struct call {
 	int flags;		/* The RWF_* flags of pwritev2(2). */
 };
 
-/* Look up a system call.  Return NULL for one that path_calls.c handles. */
+/* Look up a system call.  Return NULL for one that intercept_path_calls.c handles. */
 const struct call *filter_find_call(int number);
 
 /*

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "undo.h"
+#include "undo_log.h"
 
 #define SPARED_FILES_MAX	65536U
 

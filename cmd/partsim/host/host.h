@@ -23,8 +23,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cmd/partsim/disk/names.h"
-#include "cmd/partsim/disk/undo.h"
+#include "cmd/partsim/disk/undo_log.h"
+#include "cmd/partsim/disk/unsynced_names.h"
 #include "cmd/partsim/model/socket_diag.h"
 
 #define HOST_CLIENT	0U		/* A host has the index of its node. */
@@ -97,7 +97,7 @@ int	host_each_unix_socket(const struct hosts *hosts, unsigned int index,
 
 /*
  * From now on, the init notes what new commands of the host write below the
- * directory; see disk/undo.h, and for a strict disk disk/names.h.  Call this
+ * directory; see disk/undo_log.h, and for a strict disk disk/unsynced_names.h.  Call this
  * once, and before the following.
  */
 int	host_add_disk(struct hosts *hosts, unsigned int index,

@@ -4,9 +4,9 @@
  * The files run in different processes:
  *
  * partsim       host.c starts the helpers, and talks to the inits.
- * a helper      This short-lived fork makes namespaces and mounts in setup.c,
+ * a helper      This short-lived fork makes namespaces and mounts in setup_namespaces.c,
  *               and network interfaces in netlink.c.
- * an init       Process 1 of a host runs init.c, which calls find_listener.c,
+ * an init       Process 1 of a host runs init_process.c, which calls find_listener.c,
  *               abort_sockets.c and netlink.c.
  * partsim exec  enter.c joins a host.
  */
@@ -94,7 +94,7 @@ bool	host_is_privileged(void);
 /* Return the inode of our network namespace, or 0 if it is unknown. */
 uint64_t host_net_inode(void);
 
-/* setup.c: each sends a report to sock, and so does the new init. */
+/* setup_namespaces.c: each sends a report to sock, and so does the new init. */
 _Noreturn void	setup_hub(int sock);
 _Noreturn void	setup_host(int sock, const struct host_plan *plan);
 
@@ -115,7 +115,7 @@ int	abort_tcp_sockets(void);
  */
 int	find_tcp_listener(int port);
 
-/* init.c: serve partsim's requests on sock, and the entry socket. */
+/* init_process.c: serve partsim's requests on sock, and the entry socket. */
 _Noreturn void	init_serve(int sock, int entry_socket, unsigned int index);
 
 #endif /* CMD_PARTSIM_HOST_INSIDE_H */

@@ -131,7 +131,7 @@ struct net {
 	struct hosts *hosts;
 	struct packets *packets;
 
-	struct servers *servers;	/* See verb/servers.h. */
+	struct servers *servers;	/* See verb/supervised_servers.h. */
 	struct control *ctl;		/* See verb/verb.h. */
 	struct log *log;		/* See record/record.h. */
 	struct trace *trace;
@@ -164,7 +164,7 @@ void	owned_file_record(struct owned_file *file, const char *path);
 bool	owned_file_is_at(const struct owned_file *file, const char *path);
 void	owned_file_remove(const struct owned_file *file, const char *path);
 
-/* process.c */
+/* signal_process.c */
 /* This fails with ESRCH if the process has exited. */
 int	process_open(pid_t pid, struct process *process);
 

@@ -8,7 +8,7 @@
  * line_source.c     buffers the lines and answers of both
  * run_line.c        runs one line, and formats its answer
  * wait.c            suspends a source for the verb wait
- * resolve.c         suspends a source to look up a host name
+ * resolve_host_name.c         suspends a source to look up a host name
  *
  * "cut n1 n2" reaches control_socket.c as bytes, and run_line.c as a line.  The
  * table in verb/ leads to verb_fault(), which calls fault_set() for each link.
@@ -73,7 +73,7 @@ void	sources_check_waits(struct net *net);
 /* Send the answer unless it is deferred, and run the source's next lines. */
 void	source_end_wait(struct source *source, const struct answer *answer);
 
-/* resolve.c */
+/* resolve_host_name.c */
 bool	resolve_is_needed(const struct netctl *command);
 void	resolve_begin(struct source *source, const char *line,
 	    struct answer *answer);

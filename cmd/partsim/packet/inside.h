@@ -26,7 +26,7 @@ struct tap_frame {
 	unsigned int from;		/* The index of the sending host. */
 };
 
-/* tap.c */
+/* tap_sockets.c */
 /* This takes over the descriptors, even if it fails. */
 struct tap *tap_open(const int fds[HOST_TAPS]);
 void	tap_close(struct tap *tap);	/* NULL is allowed */

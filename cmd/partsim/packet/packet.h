@@ -2,9 +2,9 @@
  * packet: the switch between hosts, which carries IPv4 packets over the links
  * of the model.
  *
- * tap.c reads a packet from the hub, ip.c reads its headers, and packet.c finds
+ * tap_sockets.c reads a packet from the hub, ip.c reads its headers, and packet.c finds
  * its link.  link_queue.c applies the faults of the link, keeps the packet if
- * it has to wait, and has tap.c write it to the other host.
+ * it has to wait, and has tap_sockets.c write it to the other host.
  *
  * Errors:  0, or -1 with errno.
  */

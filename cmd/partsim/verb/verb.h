@@ -5,8 +5,8 @@
  * set_fault.c      cut, delay, heal and similar verbs
  * partition.c      partition, with partition_shapes.c
  * flap.c, chaos.c  faults that begin and end on timers
- * signal.c         pause, resume, kill and restart
- * servers.c        the commands of "partsim start"
+ * signal_nodes.c         pause, resume, kill and restart
+ * supervised_servers.c        the commands of "partsim start"
  * status.c         status and help, with status_fields.c
  * show_log.c       log; diagram.c has diagram
  * schedule.c       at, every and stop
@@ -178,7 +178,7 @@ verb_handler verb_diagram, verb_log, verb_help, verb_status, verb_restart;
 /* Append the command's mode, p, count and chaos in the syntax of a verb. */
 int	format_modifiers(struct buf *b, const struct netctl *command);
 
-/* signal.c */
+/* signal_nodes.c */
 /*
  * Signal all living processes of a node, and return their number.  An error is
  * reported in the answer.

@@ -4,7 +4,7 @@
 #ifndef CMD_PARTSIM_WIRE_LISTENER_H
 #define CMD_PARTSIM_WIRE_LISTENER_H
 
-#include "state.h"
+#include "proxy_state.h"
 
 #define LISTENERS_MAX	16384U
 

@@ -2,17 +2,17 @@
  * wire: the proxy, which carries streams over the links of the model.
  *
  * listener.c         listens; address.c parses its addresses
- * links.c            keeps the listeners and flows of a link
+ * link_flows.c            keeps the listeners and flows of a link
  * identify_caller.c  finds the node that has connected
  * detect_bypass.c    finds connections that go past the proxy
  * accept.c           sets up a connection; close.c ends it
  * dial.c             connects to the target
- * pump.c             moves bytes, with socket_io.c and queue.c
+ * pump.c             moves bytes, with socket_io.c and flow_queue.c
  * message_faults.c   holds, drops and damages messages; frame.c finds their
  *                    ends
  * rate.c             shares a limited bandwidth among flows
  * select_faults.c    decides which fault hits which connection
- * fault.c            applies a change of faults to open connections
+ * apply_faults.c            applies a change of faults to open connections
  *
  * A byte travels from n1 to n2 as follows.  n1 connects to DIR/n1/to/n2.
  * conn_accept() finds the link and the faults that hit the connection, and
@@ -31,9 +31,9 @@
 #ifndef CMD_PARTSIM_WIRE_WIRE_H
 #define CMD_PARTSIM_WIRE_WIRE_H
 
+#include "find_peer_socket.h"
 #include "frame.h"
 #include "listener.h"
-#include "peer.h"
 #include "cmd/partsim/record/record.h"
 
 /* A flow may always buffer this many bytes. */
@@ -167,7 +167,7 @@ struct conn {
 	struct conn *dead_next;
 };
 
-/* links.c */
+/* link_flows.c */
 struct route flow_route(const struct flow *flow);
 bool	link_is_open_to_all(const struct net *net, const struct link *link);
 /*
@@ -261,7 +261,7 @@ void	flow_pump(struct flow *flow);
 /* This is flow_pump() as a callback for timers and deferred tasks. */
 void	flow_pump_callback(struct net *net, void *flow);
 
-/* queue.c */
+/* flow_queue.c */
 struct chunk *chunk_new(struct flow *flow, const void *data, size_t len,
 	    size_t cap, unsigned int flags);
 /* The flow takes over the chunk. */
@@ -339,7 +339,7 @@ void	fault_count_message(struct flow *flow, enum fault_kind kind);
 struct rand_key flow_make_rand_key(struct net *net, const struct flow *flow,
 	    const char *purpose);
 
-/* fault.c */
+/* apply_faults.c */
 void	wire_set_fault(struct net *net, struct link *link, enum fault_kind kind,
 	    const struct netctl *command, struct fault_hits *hits);
 void	wire_lift_faults(struct net *net, struct link *link, unsigned int kinds,

@@ -10,7 +10,7 @@
 #include "inside.h"
 #include "cmd/partsim/host/supervisor_protocol.h"
 #include "cmd/partsim/packet/packet.h"
-#include "cmd/partsim/verb/servers.h"
+#include "cmd/partsim/verb/supervised_servers.h"
 #include "lib/base/exits.h"
 
 static struct node *

@@ -4,7 +4,7 @@
  * hosts.c    the table of operations; the verbs node and peers
  * unix_bypass.c
  *            Unix connections between hosts, which no fault affects
- * power.c    the directories of "partsim disk"; powercut and sync
+ * powercut.c    the directories of "partsim disk"; powercut and sync
  */
 #ifndef CMD_PARTSIM_VERB_HOSTS_INSIDE_H
 #define CMD_PARTSIM_VERB_HOSTS_INSIDE_H
@@ -18,7 +18,7 @@ verb_handler verb_powercut, verb_sync;
 unsigned int bypass_count_connections(struct net *net);
 void	bypass_report(struct net *net, const struct link *link);
 
-/* power.c */
+/* powercut.c */
 void	power_add_disk(struct net *net, struct node *node,
 	    const char *directory, bool strict, struct answer *answer);
 

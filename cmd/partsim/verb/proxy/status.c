@@ -1,7 +1,7 @@
 /* status: the proxy's part of the verb status, and the verb peers. */
 
-#include "cmd/partsim/verb/servers.h"
 #include "inside.h"
+#include "cmd/partsim/verb/supervised_servers.h"
 
 struct link_health
 proxy_examine_link(const struct net *net, const struct link *link)
