@@ -61,7 +61,7 @@ forward_signals_until_exit(pid_t pid, const sigset_t *signals)
  * in the host's /proc.
  */
 static _Noreturn void
-run_as_stand_in(char *argv[])
+run_child_and_mirror_exit(char *argv[])
 {
 	struct child_plan plan = { .argv = argv, .foreground = true,
 	    .on_death = SIGKILL };
@@ -101,7 +101,7 @@ run_as_stand_in(char *argv[])
  * identifies clients.
  */
 static void
-export_caller(const char *node)
+set_caller_variable(const char *node)
 {
 	char name[NETCTL_NAME_MAX + 16];
 
@@ -111,7 +111,7 @@ export_caller(const char *node)
 }
 
 bool
-partsim_enter(const struct options *options, const char *node)
+partsim_enter_host(const struct options *options, const char *node)
 {
 	struct host_error error;
 	char *entry_socket;
@@ -124,7 +124,7 @@ partsim_enter(const struct options *options, const char *node)
 	if (rc == -1)
 		errx(error.status, "%s: %s", node, error.text);
 	if (rc == 1)
-		export_caller(node);
+		set_caller_variable(node);
 	return rc == 1;
 }
 
@@ -133,12 +133,12 @@ partsim_exec(const struct options *options, const char *node, char *argv[])
 {
 	int rc;
 
-	if (!netctl_name_ok(node) && strcmp(node, "?") != 0)
+	if (!netctl_is_node_name(node) && strcmp(node, "?") != 0)
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	if ((rc = partsim_check_node(options, node)) != EX_OK)
+	if ((rc = partsim_check_node_exists(options, node)) != EX_OK)
 		return rc;
-	if (partsim_enter(options, node))
-		run_as_stand_in(argv);
+	if (partsim_enter_host(options, node))
+		run_child_and_mirror_exit(argv);
 	standard_streams_command();
 	(void)execvp(argv[0], argv);
 	err(child_status_of(errno), "%s", argv[0]);

@@ -144,7 +144,7 @@ print_wrapped(const char *lead, const char *text, int indent)
 }
 
 static void
-add_verb(struct opt_verb *verbs, const char *name)
+add_verb_if_missing(struct opt_verb *verbs, const char *name)
 {
 	size_t i = 0;
 
@@ -159,17 +159,17 @@ help_list_verbs(void)
 	static struct opt_verb verbs[2 + PSEUDO_VERBS_CNT + NETCTL_VERBS + 1];
 
 	memcpy(verbs, common_verbs, sizeof(common_verbs));
-	add_verb(verbs, "up");
-	add_verb(verbs, "run");
+	add_verb_if_missing(verbs, "up");
+	add_verb_if_missing(verbs, "run");
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
-		add_verb(verbs, netctl_table[i].name);
+		add_verb_if_missing(verbs, netctl_table[i].name);
 	for (size_t i = 0; i < PSEUDO_VERBS_CNT; i++)
-		add_verb(verbs, pseudo_verbs[i].name);
+		add_verb_if_missing(verbs, pseudo_verbs[i].name);
 	return verbs;
 }
 
 void
-help_print_more(void)
+help_print_footer(void)
 {
 	puts("\nFor the operands of a verb, as in \"cut A B\" or "
 	    "\"liveness CORE\", type\npartsim VERB -h.  " CONTROL
@@ -217,7 +217,7 @@ is_unknown_verb(const char *word)
 }
 
 void
-help_show_usage(const char *line, const char *reason)
+help_show_usage_if_bad(const char *line, const char *reason)
 {
 	char why[NETCTL_ERR_MAX];
 	struct netctl command;

@@ -117,7 +117,7 @@ static struct opt_set set = {
 	.about = "Stand between the nodes of a distributed system, and break "
 	    "their links.  \"up\" starts such a net; \"run\" keeps one for "
 	    "as long as a command runs.",
-	.more = help_print_more,
+	.more = help_print_footer,
 	.examples = {
 		"partsim run -n 3 sh -c 'partsim isolate n3; partsim status'",
 		"export PARTSIM_NET=net; partsim up --hosts -n 3 &",
@@ -308,7 +308,7 @@ refuse_count_as_command(const struct options *opts, char *words[])
 
 /* The command follows the node, and perhaps a "--". */
 static char **
-find_command(char *operands[])
+command_after_node(char *operands[])
 {
 	if (operands[1] != NULL && strcmp(operands[1], "--") == 0)
 		return operands + 2;
@@ -330,7 +330,7 @@ refuse_missing_command(const struct options *opts, const char *operand)
 }
 
 static void
-check_up(const struct options *opts, char *operands[])
+check_up_operands(const struct options *opts, char *operands[])
 {
 	if (operands[0] != NULL)
 		refuse_nodes_as_operands(opts, operands);
@@ -338,7 +338,7 @@ check_up(const struct options *opts, char *operands[])
 }
 
 static void
-check_run(const struct options *opts, char *operands[])
+check_run_operands(const struct options *opts, char *operands[])
 {
 	if (operands[0] == NULL)
 		opt_usage_because(&set, "name the command to run");
@@ -348,7 +348,7 @@ check_run(const struct options *opts, char *operands[])
 static void
 check_node_and_command(const struct options *opts, char *operands[])
 {
-	if (operands[0] == NULL || find_command(operands)[0] == NULL)
+	if (operands[0] == NULL || command_after_node(operands)[0] == NULL)
 		refuse_missing_command(opts, operands[0]);
 }
 
@@ -365,19 +365,19 @@ is_net_up(const struct options *opts)
 
 /* In a net that is up, "start n1" is meant to run the node's servers again. */
 static void
-check_start(const struct options *opts, char *operands[])
+check_start_operands(const struct options *opts, char *operands[])
 {
 	const char *node = operands[0];
 
-	if (node != NULL && find_command(operands)[0] == NULL &&
-	    netctl_name_ok(node) && is_net_up(opts))
+	if (node != NULL && command_after_node(operands)[0] == NULL &&
+	    netctl_is_node_name(node) && is_net_up(opts))
 		opt_usage_because(&set, "name the command to start; to run the "
 		    "node's servers again, type: partsim restart %s", node);
 	check_node_and_command(opts, operands);
 }
 
 static void
-check_disk(const struct options *opts, char *operands[])
+check_disk_operands(const struct options *opts, char *operands[])
 {
 	(void)opts;
 	opt_check_operands(&set, operands, 2, 2);
@@ -408,7 +408,7 @@ refuse_without_net(const struct options *opts, bool is_subcommand,
 	struct netctl command;
 
 	if (netctl_parse(&command, line, why) == -1) {
-		help_show_usage(line, why);
+		help_show_usage_if_bad(line, why);
 		errx(EX_USAGE, "%s", why);
 	}
 	if (opts->nodes != NULL)
@@ -419,21 +419,21 @@ refuse_without_net(const struct options *opts, bool is_subcommand,
 }
 
 static const char *
-suggest_for_up(const struct options *opts, char *operands[])
+net_options_for_up(const struct options *opts, char *operands[])
 {
 	(void)operands;
 	return opts->hosts ? "--hosts -n 3" : "-n 3";
 }
 
 static const char *
-suggest_for_node(const struct options *opts, char *operands[])
+net_options_for_node(const struct options *opts, char *operands[])
 {
 	(void)opts;
 	return suggest_net_for_node(operands[0]);
 }
 
 static const char *
-suggest_for_verb(const struct options *opts, char *words[])
+net_options_for_verb(const struct options *opts, char *words[])
 {
 	(void)opts;
 	return suggest_net_for_line(join_words(words));
@@ -449,13 +449,13 @@ run_up(const struct options *opts, char *operands[])
 static int
 run_exec(const struct options *opts, char *operands[])
 {
-	return partsim_exec(opts, operands[0], find_command(operands));
+	return partsim_exec(opts, operands[0], command_after_node(operands));
 }
 
 static int
 run_start(const struct options *opts, char *operands[])
 {
-	return partsim_start(opts, operands[0], find_command(operands));
+	return partsim_start(opts, operands[0], command_after_node(operands));
 }
 
 static int
@@ -479,23 +479,23 @@ static const struct subcommand subcommands[] = {
 	{ .name = "up", .page = "partsim(1)",
 	    .about = "Run a net until it is told to quit.",
 	    .makes_net = true, .own_option = READY_FD,
-	    .check = check_up,
-	    .suggest_net = suggest_for_up, .run = run_up },
+	    .check = check_up_operands,
+	    .suggest_net = net_options_for_up, .run = run_up },
 	{ .name = "run", .page = "partsim(1)",
 	    .about = "Run a net for as long as the command runs.",
 	    .makes_net = true, .has_own_net = true,
-	    .check = check_run,
-	    .suggest_net = suggest_for_up, .run = partsim_run },
+	    .check = check_run_operands,
+	    .suggest_net = net_options_for_up, .run = partsim_run },
 	{ .name = "exec", .page = "partsim-exec(1)",
 	    .check = check_node_and_command,
-	    .suggest_net = suggest_for_node, .run = run_exec },
+	    .suggest_net = net_options_for_node, .run = run_exec },
 	{ .name = "start", .page = "partsim-start(1)", .own_option = 'o',
-	    .check = check_start,
-	    .suggest_net = suggest_for_node, .run = run_start },
+	    .check = check_start_operands,
+	    .suggest_net = net_options_for_node, .run = run_start },
 	{ .name = "disk", .page = "partsim-start(1)", .own_option = STRICT,
-	    .check = check_disk,
-	    .suggest_net = suggest_for_node, .run = run_disk },
-	{ .name = NULL, .suggest_net = suggest_for_verb, .run = send_verb },
+	    .check = check_disk_operands,
+	    .suggest_net = net_options_for_node, .run = run_disk },
+	{ .name = NULL, .suggest_net = net_options_for_verb, .run = send_verb },
 };
 
 static const struct subcommand *
@@ -510,7 +510,7 @@ find_subcommand(const char *word)
 
 /* From now on, -h and usage errors show only this subcommand's synopsis. */
 static void
-select_subcommand(const struct subcommand *subcommand)
+limit_help_to_subcommand(const struct subcommand *subcommand)
 {
 	static const char *shown[2];
 
@@ -548,7 +548,7 @@ main(int argc, char *argv[])
 		return EX_OK;
 	subcommand = find_subcommand(word);
 	if (subcommand->name != NULL) {
-		select_subcommand(subcommand);
+		limit_help_to_subcommand(subcommand);
 		/* A subcommand's options follow its name. */
 		optind = 0;
 		/* Error messages use the program's name. */

@@ -51,7 +51,7 @@ bool	outputs_write_pending(void);
  * text.
  */
 const struct opt_verb *help_list_verbs(void);
-void	help_print_more(void);
+void	help_print_footer(void);
 /* Print the help for a verb; return false if there is no such verb. */
 bool	help_print_verb(const char *verb);
 
@@ -62,7 +62,7 @@ bool	help_print_verb(const char *verb);
 void	help_suggest_verb(char *const words[], bool quiet);
 
 /* If a verb's operands are wrong, print its usage unless the reason has it. */
-void	help_show_usage(const char *line, const char *reason);
+void	help_show_usage_if_bad(const char *line, const char *reason);
 
 /*
  * Return options for "up" that suit a command on a node, or a line for the net.
@@ -80,13 +80,14 @@ const char *partsim_make_temporary_net(void);
 /*
  * Wait for the net to come up.  Return 0 if it has the node, or an exit status.
  */
-int	partsim_check_node(const struct options *options, const char *node);
+int	partsim_check_node_exists(const struct options *options,
+	    const char *node);
 
 /*
  * Move into the host of a node, or exit with a message.  True means that only
  * the children of this process will be processes of the host.
  */
-bool	partsim_enter(const struct options *options, const char *node);
+bool	partsim_enter_host(const struct options *options, const char *node);
 
 /* These run the subcommands, and return the exit status. */
 int	partsim_up(const struct options *options);

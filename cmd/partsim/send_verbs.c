@@ -89,7 +89,7 @@ print_reply(struct session *session, const struct netctl_reply *reply)
 
 /* Is the node in a set such as "n1,n2" or "all"? */
 static bool
-is_in_set(const char *set, const char *node)
+is_in_node_set(const char *set, const char *node)
 {
 	if (strcmp(set, "all") == 0)
 		return true;
@@ -105,7 +105,8 @@ is_in_set(const char *set, const char *node)
 
 /* Return a string of a status line, kept in text; NULL if it has none. */
 static const char *
-read_member(const struct json_value *line, const char *name, struct buf *text)
+read_json_string(const struct json_value *line, const char *name,
+    struct buf *text)
 {
 	struct json_value value = json_find_member(line, name);
 
@@ -119,7 +120,7 @@ read_member(const struct json_value *line, const char *name, struct buf *text)
  * answer and its warnings, so the names are in the status instead.
  */
 static void
-name_undone_files(struct session *session, const char *nodes)
+print_rolled_back_files(struct session *session, const char *nodes)
 {
 	struct netctl_reply reply;
 	const char *rest;
@@ -135,9 +136,10 @@ name_undone_files(struct session *session, const char *nodes)
 
 		if (json_parse(rest, len, &line, &why) == -1)
 			return;
-		node = read_member(&line, "node", &node_text);
-		undone = read_member(&line, "undone", &undone_text);
-		if (node != NULL && undone != NULL && is_in_set(nodes, node))
+		node = read_json_string(&line, "node", &node_text);
+		undone = read_json_string(&line, "undone", &undone_text);
+		if (node != NULL && undone != NULL &&
+		    is_in_node_set(nodes, node))
 			warnx("%s: %s", node, undone);
 		buf_release(&node_text);
 		buf_release(&undone_text);
@@ -167,10 +169,10 @@ list_nodes(struct session *session)
 			break;
 		rest += len;
 		text.len = 0;
-		if ((node = read_member(&line, "from", &text)) == NULL)
-			node = read_member(&line, "node", &text);
-		if (node == NULL || !netctl_name_ok(node) ||
-		    is_in_set(seen, node))
+		if ((node = read_json_string(&line, "from", &text)) == NULL)
+			node = read_json_string(&line, "node", &text);
+		if (node == NULL || !netctl_is_node_name(node) ||
+		    is_in_node_set(seen, node))
 			continue;
 		(void)snprintf(seen + used, sizeof(seen) - used, "%s,", node);
 		opt_list_name("Nodes", node, &column);
@@ -194,7 +196,7 @@ suggest_nodes(struct session *session, const char *error)
 }
 
 static bool
-cuts_power_now(const struct netctl *command)
+is_immediate_powercut(const struct netctl *command)
 {
 	return command->verb == NETCTL_POWERCUT && !command->has_at &&
 	    command->every_ns == 0;
@@ -243,11 +245,12 @@ send_line(struct session *session, const char *line)
 		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
 		    "many clients");
 	if (reply.status == EX_USAGE && session->line_no == 0)
-		help_show_usage(line, reply.text);
+		help_show_usage_if_bad(line, reply.text);
 	print_reply(session, &reply);
-	if (is_valid && cuts_power_now(&command) && reply.status == EX_OK &&
+	if (is_valid && is_immediate_powercut(&command) &&
+	    reply.status == EX_OK &&
 	    !session->options->quiet && isatty(STDERR_FILENO))
-		name_undone_files(session, command.a);
+		print_rolled_back_files(session, command.a);
 	else if (reply.status == EX_NOINPUT && session->line_no == 0 &&
 	    strncmp(reply.text, "no node ", 8) == 0)
 		suggest_nodes(session, reply.text);
@@ -261,7 +264,8 @@ send_line(struct session *session, const char *line)
 
 /* Append the lines of an answer to text; return false if the verb fails. */
 static bool
-append_answer(struct session *session, const char *line, struct buf *text)
+ask_and_append_reply(struct session *session, const char *line,
+    struct buf *text)
 {
 	struct netctl_reply reply;
 
@@ -286,12 +290,12 @@ show_status_screen(struct session *session)
 {
 	struct buf status = { 0 };
 
-	if (!append_answer(session, "status json", &status)) {
+	if (!ask_and_append_reply(session, "status json", &status)) {
 		(void)send_line(session, "status");
 		return;
 	}
 	/* The first answer omits unused links of "?", even if they are slow. */
-	(void)append_answer(session, "status ? all json", &status);
+	(void)ask_and_append_reply(session, "status ? all json", &status);
 	if (buf_put_byte(&status, '\0') == -1)
 		err(EX_OSERR, NULL);
 	status_print_screen((const char *)status.data);
@@ -336,7 +340,7 @@ send_stdin_lines(struct session *session)
 }
 
 int
-partsim_check_node(const struct options *options, const char *node)
+partsim_check_node_exists(const struct options *options, const char *node)
 {
 	struct session session = { .options = options, .mute = true };
 	char line[NETCTL_NAME_MAX + 8];

@@ -1,6 +1,6 @@
 /*
- * start_and_disk: "partsim start" and "partsim disk"; host/supervisor_protocol.h has
- * their protocol.
+ * start_and_disk: "partsim start" and "partsim disk";
+ * host/supervisor_protocol.h has their protocol.
  *
  * A process that has entered a host ends with _exit(2), because the /proc of
  * the host does not show it, and a leak checker would look there.
@@ -70,9 +70,9 @@ connect_to_net(const struct options *options, const char *node, bool *has_host)
 {
 	int sock, status;
 
-	if (!netctl_name_ok(node))
+	if (!netctl_is_node_name(node))
 		errx(EX_USAGE, "\"%s\" is not the name of one node", node);
-	status = partsim_check_node(options, node);
+	status = partsim_check_node_exists(options, node);
 	if (status != EX_OK)
 		exit(status);
 	sock = connect_to_socket(options->net, SUPERVISOR_PROXY_SOCKET);
@@ -88,9 +88,9 @@ connect_to_net(const struct options *options, const char *node, bool *has_host)
 }
 
 static void
-enter_from_outside(const struct options *options, const char *node)
+enter_host_or_exit(const struct options *options, const char *node)
 {
-	if (!partsim_enter(options, node))
+	if (!partsim_enter_host(options, node))
 		errx(EX_NOPERM, "%s: this command cannot run on the node "
 		    "itself; run it outside partsim exec", node);
 }
@@ -113,7 +113,7 @@ ask_net(int net, const char *node, struct supervisor_message *message)
 
 /* Start the command, and fill in the report for the net. */
 static void
-run_command(struct supervisor *supervisor, struct supervisor_message *report)
+spawn_server(struct supervisor *supervisor, struct supervisor_message *report)
 {
 	const struct child_fd streams[] = {
 		{ supervisor->null, STDIN_FILENO },
@@ -182,7 +182,7 @@ kill_descendants(struct supervisor *supervisor)
 
 /* Return when the net has closed the connection. */
 static void
-serve_net(struct supervisor *supervisor)
+serve_restart_requests(struct supervisor *supervisor)
 {
 	struct pollfd events[] = {
 		{ .fd = supervisor->exits, .events = POLLIN },
@@ -199,13 +199,13 @@ serve_net(struct supervisor *supervisor)
 		/* The net has killed the previous command. */
 		if (supervisor->command != 0)
 			(void)reap_child(supervisor, supervisor->command, 0);
-		run_command(supervisor, &message);
+		spawn_server(supervisor, &message);
 		(void)supervisor_send(supervisor->net, &message);
 	}
 }
 
 static void
-watch_children(struct supervisor *supervisor)
+open_sigchld_fd(struct supervisor *supervisor)
 {
 	sigset_t signals;
 
@@ -222,7 +222,7 @@ watch_children(struct supervisor *supervisor)
 }
 
 static void
-open_streams(struct supervisor *supervisor, const char *output)
+open_server_stdio(struct supervisor *supervisor, const char *output)
 {
 	supervisor->null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	if (supervisor->null == -1)
@@ -255,23 +255,23 @@ become_supervisor(const struct options *options, const char *node, char *argv[],
 	if (options->output != NULL) {
 		(void)strlcpy(message.output, options->output,
 		    SUPERVISOR_OUTPUT_LEN);
-		open_streams(&supervisor, options->output);
+		open_server_stdio(&supervisor, options->output);
 	} else {
 		(void)snprintf(message.output, SUPERVISOR_OUTPUT_LEN, "%s.log",
 		    node);
-		open_streams(&supervisor, message.output);
+		open_server_stdio(&supervisor, message.output);
 	}
 	close_inherited(&supervisor, ready_fd);
-	watch_children(&supervisor);
+	open_sigchld_fd(&supervisor);
 	if (supervisor.has_host)
-		enter_from_outside(options, node);
+		enter_host_or_exit(options, node);
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
 	if (command_escape(argv, message.text, sizeof(message.text)) == -1)
 		exit_with_error(EX_OSERR, node, strerror(errno));
 	ask_net(supervisor.net, node, &message);
-	run_command(&supervisor, &message);
+	spawn_server(&supervisor, &message);
 	ask_net(supervisor.net, node, &message);
 
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
@@ -279,7 +279,7 @@ become_supervisor(const struct options *options, const char *node, char *argv[],
 	if (write(ready_fd, "", 1) != 1)
 		_exit(EX_OSERR);
 	close(ready_fd);
-	serve_net(&supervisor);
+	serve_restart_requests(&supervisor);
 	if (!supervisor.has_host)
 		kill_descendants(&supervisor);
 	_exit(EX_OK);
@@ -327,7 +327,7 @@ make_directories(char *path)
 }
 
 static void
-require_empty(const char *path)
+require_empty_dir(const char *path)
 {
 	const struct dirent *entry;
 	DIR *directory = opendir(path);
@@ -383,16 +383,16 @@ partsim_disk(const struct options *options, const char *node, char *path)
 	 * Probe before entering: on a host with a disk, this process would
 	 * already have its one seccomp listener.
 	 */
-	if (has_host && filter_probe() == -1)
+	if (has_host && filter_probe_support() == -1)
 		refusal = errno;
 	/* With --private, the path means another directory on each host. */
-	enter_from_outside(options, node);
+	enter_host_or_exit(options, node);
 	if (refusal != 0)
 		exit_without_seccomp(node, refusal);
 	if (make_directories(path) == -1 ||
 	    realpath(path, message.text) == NULL)
 		exit_with_error(exit_status_made(errno), path, strerror(errno));
-	require_empty(path);
+	require_empty_dir(path);
 	ask_net(net, node, &message);
 	_exit(EX_OK);
 }

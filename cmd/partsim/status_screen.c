@@ -100,7 +100,7 @@ member_is_truthy(const struct json_value *object, const char *name)
 
 /* Return the index of the node that a member names; add the node if new. */
 static size_t
-find_node(struct summary *summary, const struct json_value *line,
+find_or_add_node(struct summary *summary, const struct json_value *line,
     const char *member)
 {
 	struct row name = read_member(line, member);
@@ -116,7 +116,7 @@ find_node(struct summary *summary, const struct json_value *line,
 }
 
 static void
-read_net(struct summary *summary, const struct json_value *line)
+build_heading(struct summary *summary, const struct json_value *line)
 {
 	struct row *heading = &summary->heading;
 
@@ -131,9 +131,9 @@ read_net(struct summary *summary, const struct json_value *line)
 }
 
 static void
-read_process(struct summary *summary, const struct json_value *line)
+read_node_state(struct summary *summary, const struct json_value *line)
 {
-	size_t node = find_node(summary, line, "node");
+	size_t node = find_or_add_node(summary, line, "node");
 	enum node_state state = RUNNING;
 
 	if (member_is_truthy(line, "paused"))
@@ -165,7 +165,8 @@ label_fault(const struct json_value *fault)
 }
 
 static void
-add_fault(struct summary *summary, struct row label, size_t from, size_t to)
+group_by_fault(struct summary *summary, struct row label, size_t from,
+    size_t to)
 {
 	size_t group = 0;
 
@@ -182,9 +183,9 @@ add_fault(struct summary *summary, struct row label, size_t from, size_t to)
 }
 
 static void
-read_sender(struct summary *summary, const struct json_value *line)
+add_sender_node(struct summary *summary, const struct json_value *line)
 {
-	(void)find_node(summary, line, "from");
+	(void)find_or_add_node(summary, line, "from");
 }
 
 static void
@@ -192,8 +193,8 @@ read_link(struct summary *summary, const struct json_value *line)
 {
 	struct json_value faults = json_find_member(line, "faults"), fault;
 	struct json_cursor cursor = json_iterate(&faults);
-	size_t from = find_node(summary, line, "from");
-	size_t to = find_node(summary, line, "to");
+	size_t from = find_or_add_node(summary, line, "from");
+	size_t to = find_or_add_node(summary, line, "to");
 
 	if (member_equals(line, "state", "blocked"))
 		summary->blocked.has[from][to] = true;
@@ -205,14 +206,16 @@ read_link(struct summary *summary, const struct json_value *line)
 	}
 	if (member_is_truthy(line, "flapping") &&
 	    member_equals(line, "state", "open"))
-		add_fault(summary, (struct row){ "flap, now up" }, from, to);
+		group_by_fault(summary, (struct row){ "flap, now up" }, from,
+		    to);
 	while (json_next(&cursor, NULL, &fault))
-		add_fault(summary, label_fault(&fault), from, to);
+		group_by_fault(summary, label_fault(&fault), from, to);
 }
 
 /* Call read_line for each line of the status that has this member. */
 static void
-read_lines_with(struct summary *summary, const char *status, const char *member,
+visit_lines_with(struct summary *summary, const char *status,
+    const char *member,
     void (*read_line)(struct summary *, const struct json_value *))
 {
 	while (*status != '\0') {
@@ -279,7 +282,7 @@ remove_links(struct link_set *links, const bool *senders, const bool *receivers)
  * same receivers, and remove its links from the set.
  */
 static void
-append_term(struct row *row, const struct summary *summary,
+append_link_group(struct row *row, const struct summary *summary,
     struct link_set *links, size_t sender)
 {
 	bool left[NODES_MAX], right[NODES_MAX], is_mutual;
@@ -317,14 +320,14 @@ print_links(const struct summary *summary, struct row row,
 		if (memchr(links.has[from], true, NODES_MAX) == NULL)
 			continue;
 		append_text(&row, "%s", separator);
-		append_term(&row, summary, &links, from);
+		append_link_group(&row, summary, &links, from);
 		separator = "; ";
 	}
 	print_row(&row);
 }
 
 static const char *
-label_cell(const struct summary *summary, size_t from, size_t to)
+label_link_state(const struct summary *summary, size_t from, size_t to)
 {
 	if (from == to)
 		return "-";
@@ -377,7 +380,7 @@ print_matrix(const struct summary *summary)
 		    state_names[summary->states[from]]);
 		for (size_t to = CLIENTS + 1; to < summary->nodes_cnt; to++)
 			printf(" %*s", cell_width,
-			    label_cell(summary, from, to));
+			    label_link_state(summary, from, to));
 		putchar('\n');
 	}
 }
@@ -424,11 +427,11 @@ status_print_screen(const char *status)
 	struct summary summary = { .names[CLIENTS] = "?", .nodes_cnt = 1 };
 	size_t named_cnt;
 
-	read_lines_with(&summary, status, "net", read_net);
+	visit_lines_with(&summary, status, "net", build_heading);
 	/* Only the senders appear in the order in which the nodes were made. */
-	read_lines_with(&summary, status, "from", read_sender);
-	read_lines_with(&summary, status, "from", read_link);
-	read_lines_with(&summary, status, "pid", read_process);
+	visit_lines_with(&summary, status, "from", add_sender_node);
+	visit_lines_with(&summary, status, "from", read_link);
+	visit_lines_with(&summary, status, "pid", read_node_state);
 	named_cnt = summary.nodes_cnt - 1;
 
 	print_row(&summary.heading);

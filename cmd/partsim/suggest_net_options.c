@@ -1,4 +1,7 @@
-/* suggest_net_options: the command that starts a net in which a verb would work. */
+/*
+ * suggest_net_options: the command that starts a net in which a verb would
+ * work.
+ */
 
 #include <stdio.h>
 #include <string.h>
@@ -22,13 +25,14 @@ struct wanted {
 };
 
 static void
-want_node(struct wanted *wanted, const char *name)
+add_wanted_node(struct wanted *wanted, const char *name)
 {
 	char framed[NAME_LEN + 2];
 	uint64_t number;
 
 	(void)snprintf(framed, sizeof(framed), ",%s,", name);
-	if (!netctl_name_ok(name) || strstr(wanted->names, framed) != NULL ||
+	if (!netctl_is_node_name(name) ||
+	    strstr(wanted->names, framed) != NULL ||
 	    strlen(wanted->names) + strlen(framed) > sizeof(wanted->names))
 		return;
 	(void)strlcat(wanted->names, framed + 1, sizeof(wanted->names));
@@ -41,7 +45,7 @@ want_node(struct wanted *wanted, const char *name)
 
 /* The set is like "a,b" or "a/b", or NULL. */
 static void
-want_nodes(struct wanted *wanted, const char *set)
+add_wanted_nodes(struct wanted *wanted, const char *set)
 {
 	char name[NAME_LEN];
 
@@ -49,7 +53,7 @@ want_nodes(struct wanted *wanted, const char *set)
 		int len = (int)strcspn(set, ",/");
 
 		(void)snprintf(name, sizeof(name), "%.*s", len, set);
-		want_node(wanted, name);
+		add_wanted_node(wanted, name);
 		set += len + strspn(set + len, ",/");
 	}
 }
@@ -59,7 +63,7 @@ want_nodes(struct wanted *wanted, const char *set)
  * pids of the processes.
  */
 static bool
-suits_hosts(const struct netctl *command)
+is_easier_with_hosts(const struct netctl *command)
 {
 	const struct netctl_row *row = &netctl_table[command->verb];
 
@@ -72,7 +76,7 @@ suits_hosts(const struct netctl *command)
 }
 
 static const char *
-format_options(struct wanted *wanted)
+format_up_options(struct wanted *wanted)
 {
 	static char text[sizeof(wanted->names) + 32];
 	const char *hosts = wanted->hosts ? "--hosts " : "";
@@ -93,8 +97,8 @@ suggest_net_for_node(const char *node)
 	struct wanted wanted = { .hosts = true, .highest = USUAL_NODES,
 	    .names = "," };
 
-	want_nodes(&wanted, node);
-	return format_options(&wanted);
+	add_wanted_nodes(&wanted, node);
+	return format_up_options(&wanted);
 }
 
 const char *
@@ -106,11 +110,11 @@ suggest_net_for_line(const char *line)
 
 	if (netctl_parse(&command, line, why) != 1 ||
 	    command.verb == NETCTL_NODE)
-		return format_options(&wanted);
-	wanted.hosts = suits_hosts(&command);
-	want_nodes(&wanted, command.a);
-	want_nodes(&wanted, command.b);
+		return format_up_options(&wanted);
+	wanted.hosts = is_easier_with_hosts(&command);
+	add_wanted_nodes(&wanted, command.a);
+	add_wanted_nodes(&wanted, command.b);
 	for (size_t i = 0; i < command.list_cnt; i++)
-		want_nodes(&wanted, command.list[i]);
-	return format_options(&wanted);
+		add_wanted_nodes(&wanted, command.list[i]);
+	return format_up_options(&wanted);
 }

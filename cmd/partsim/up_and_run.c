@@ -1,4 +1,7 @@
-/* up_and_run: "partsim up" and "partsim run", which run a net in the foreground. */
+/*
+ * up_and_run: "partsim up" and "partsim run", which run a net in the
+ * foreground.
+ */
 
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -151,7 +154,7 @@ open_outputs(struct net_options *net_options)
 }
 
 static void
-run_verb_unchecked(const char *line)
+run_verb_ignoring_errors(const char *line)
 {
 	struct buf reply = { 0 };
 
@@ -199,7 +202,7 @@ make_nodes(const char *nodes)
 	if ((list = next = strdup(nodes)) == NULL)
 		err(EX_OSERR, NULL);
 	while ((word = strsep(&next, ",")) != NULL) {
-		if (!netctl_name_ok(word)) {
+		if (!netctl_is_node_name(word)) {
 			net_close(net);
 			errx(EX_USAGE, "-n %s: neither a number from 1 to 64 "
 			    "nor names separated by commas", nodes);
@@ -235,7 +238,7 @@ start_scenario(const char *file)
 		net_close(net);
 		errc(exit_status(saved), saved, "%s", file);
 	}
-	if (net_scenario(net, fd, file, why, sizeof(why)) == -1) {
+	if (net_start_scenario(net, fd, file, why, sizeof(why)) == -1) {
 		if (errno == EINTR && caught != 0) {
 			warnx("%s: the net ended before the scenario was read",
 			    file);
@@ -276,7 +279,7 @@ step_net(struct mono deadline)
 	 */
 	if (continued) {
 		continued = 0;
-		net_pause_again(net);
+		net_reapply_pauses(net);
 	}
 	if (outputs_write_pending())
 		deadline = mono_earlier(deadline, mono_after(OUTPUT_RETRY_NS));
@@ -366,7 +369,7 @@ close_output(FILE *f, const char *path, bool gap)
  * Warn if lines of the scenario have not run, since their checks are missing.
  */
 static void
-warn_unfinished(const struct options *options, const char *what)
+warn_unfinished_scenario(const struct options *options, const char *what)
 {
 	uint64_t line = net_find_unfinished_line(net);
 
@@ -382,7 +385,7 @@ report_scenario_failure(void)
 	const char *why;
 	int status;
 
-	why = net_failure(net, &status);
+	why = net_scenario_failure(net, &status);
 	if (status != EX_OK)
 		warnx("%s", why);
 	if (status == EX_NO || status == EX_TEMPFAIL)
@@ -438,7 +441,7 @@ partsim_up(const struct options *options)
 	ready_notify("STOPPING=1");
 	if ((caught == 0 || caught == SIGTERM) &&
 	    net_state(net) != NET_FAILED)
-		warn_unfinished(options, "net");
+		warn_unfinished_scenario(options, "net");
 	status = take_net_down(options, report_scenario_failure());
 	if (caught != 0 && caught != SIGTERM)
 		exit_by_signal((int)caught);
@@ -485,7 +488,7 @@ partsim_make_temporary_net(void)
  * ?".
  */
 static int
-start_as_client(struct job **jobp, struct job_plan plan)
+start_on_client_host(struct job **jobp, struct job_plan plan)
 {
 	static char words[][8] = { "partsim", "exec", "?", "--" };
 	size_t cnt = sizeof(words) / sizeof(words[0]), argc = 0;
@@ -524,10 +527,10 @@ start_command(const struct options *options, char *argv[])
 	(void)child_adopt();
 	fflush(NULL);
 	if (caught != 0 || signals_fd == -1 ||
-	    net_wake_on(net, signals_fd) == -1)
+	    net_wake_on_fd(net, signals_fd) == -1)
 		status = EX_OSERR;
 	else if (options->hosts)
-		status = start_as_client(&job, plan);
+		status = start_on_client_host(&job, plan);
 	else
 		status = job_start(&job, &plan);
 	if (status == EX_OK)
@@ -565,7 +568,7 @@ forward_signals(struct job *job)
  * may still need the net, as lincheck does for its report.
  */
 static void
-serve_survivors(struct job *job, pid_t group)
+run_net_until_group_exits(struct job *job, pid_t group)
 {
 	struct mono give_up_at = mono_after(SURVIVORS_NS);
 
@@ -615,10 +618,10 @@ partsim_run(const struct options *options, char *argv[])
 			/*
 			 * End all faults, or the command might wait for ever.
 			 */
-			run_verb_unchecked("stop");
-			run_verb_unchecked("resume all");
-			run_verb_unchecked("heal");
-			run_verb_unchecked("clear");
+			run_verb_ignoring_errors("stop");
+			run_verb_ignoring_errors("resume all");
+			run_verb_ignoring_errors("heal");
+			run_verb_ignoring_errors("clear");
 		}
 		quit = net_state(net) == NET_QUIT;
 		if (quit || job_step(job) == JOB_ENDED)
@@ -626,16 +629,16 @@ partsim_run(const struct options *options, char *argv[])
 		step_net(MONO_NEVER);
 		/* A forwarded signal has also continued the paused nodes. */
 		if (net_was_woken(net) && forward_signals(job))
-			run_verb_unchecked("resume all");
+			run_verb_ignoring_errors("resume all");
 	}
 	if (caught != 0) {
-		serve_survivors(job, group);
+		run_net_until_group_exits(job, group);
 		quit = net_state(net) == NET_QUIT;
 	}
 	if (failed == EX_OK && caught == 0)
-		warn_unfinished(options, quit ? "net" : "command");
+		warn_unfinished_scenario(options, quit ? "net" : "command");
 	if (failed == EX_OK && !quit)
-		run_verb_unchecked("heal");
+		run_verb_ignoring_errors("heal");
 	caught_before = caught;
 	job_signals_close();	/* Signals must interrupt take_net_down(). */
 	failed = take_net_down(options, failed);

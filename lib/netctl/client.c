@@ -107,7 +107,7 @@ read_more(struct netctl_client *client, struct mono deadline)
 
 /* Return the line that ends the reply, as a string; NULL if it has not come. */
 static char *
-take_last_line(struct netctl_client *client)
+take_status_line(struct netctl_client *client)
 {
 	char *input = (char *)client->input.data;
 
@@ -148,7 +148,7 @@ unindent_body(char *body, const char *end)
 }
 
 static int
-parse_last_line(char *line, struct netctl_reply *reply)
+parse_status_line(char *line, struct netctl_reply *reply)
 {
 	long status = EX_OK;
 	char *text;
@@ -184,11 +184,11 @@ netctl_receive(struct netctl_client *client, struct netctl_reply *reply,
 	if (client->taken > 0)
 		buf_drop(&client->input, client->taken);
 	client->taken = 0;
-	while ((last = take_last_line(client)) == NULL)
+	while ((last = take_status_line(client)) == NULL)
 		if (read_more(client, deadline) == -1)
 			return -1;
 	reply->body = unindent_body((char *)client->input.data, last);
-	return parse_last_line(last, reply);
+	return parse_status_line(last, reply);
 }
 
 int

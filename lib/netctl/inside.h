@@ -1,11 +1,11 @@
 /*
  * inside: the declarations that the files of the parser share.
  *
- * netctl.c      splits a line, and parses its prefixes and options
- * operands.c    parses the operands of a verb
- * parse_word.c  parses one name, time, size, rate or choice
- * keywords_and_names.c        decides which words are verbs, and which can be names
- * verb_table.c  has one row for each verb
+ * netctl.c              splits a line, and parses its prefixes and options
+ * operands.c            parses the operands of a verb
+ * parse_word.c          parses one name, time, size, rate or choice
+ * keywords_and_names.c  decides which words are verbs, and which can be names
+ * verb_table.c          has one row for each verb
  */
 #ifndef LIB_NETCTL_INSIDE_H
 #define LIB_NETCTL_INSIDE_H
@@ -75,7 +75,7 @@ int	word_parse_size(struct parser *parser, uint64_t min, uint64_t *bytes);
 int	word_parse_count(struct parser *parser, uint64_t min, uint64_t *n);
 int	word_parse_choice(struct parser *parser, const char *const *table,
 	    size_t n, const char *what, int *choice);
-int	word_parse_name(struct parser *parser, const char **name);
+int	word_parse_socket_name(struct parser *parser, const char **name);
 int	word_parse_probability(struct parser *parser);
 bool	word_is_node_set(const char *set);
 

@@ -1,4 +1,7 @@
-/* keywords_and_names: which words are verbs, and which can name nodes and sockets. */
+/*
+ * keywords_and_names: which words are verbs, and which can name nodes and
+ * sockets.
+ */
 
 #include <ctype.h>
 #include <string.h>
@@ -47,7 +50,7 @@ netctl_verb_find(const char *word)
 }
 
 bool
-netctl_name_ok(const char *name)
+netctl_is_node_name(const char *name)
 {
 	size_t len = strlen(name);
 
@@ -68,7 +71,7 @@ netctl_name_ok(const char *name)
 }
 
 bool
-netctl_socket_ok(const char *name)
+netctl_is_socket_name(const char *name)
 {
 	size_t len = strlen(name);
 

@@ -98,7 +98,7 @@ parse_option(struct parser *parser, const char *word)
 		return parse_nonzero_time(parser, DELAY_MAX_NS,
 		    &command->time2_ns);
 	} else if ((parser->opts & OPT_NAME) && strcmp(word, "name") == 0) {
-		return word_parse_name(parser, &command->name);
+		return word_parse_socket_name(parser, &command->name);
 	} else if (((parser->opts & OPT_WITHIN) &&
 	    strcmp(word, "within") == 0) ||
 	    ((parser->opts & OPT_MINMAX) && strcmp(word, "max") == 0)) {
@@ -122,7 +122,7 @@ parse_option(struct parser *parser, const char *word)
 
 /* Parse at, every and repeat, which may each come once, in any order. */
 static int
-parse_prefixes(struct parser *parser)
+parse_schedule_prefixes(struct parser *parser)
 {
 	struct netctl *command = parser->command;
 	const char *word;
@@ -240,7 +240,7 @@ netctl_parse(struct netctl *command, const char *line, char err[NETCTL_ERR_MAX])
 		return -1;
 	if (command->words_cnt == 0)
 		return 0;
-	if (parse_prefixes(&parser) == -1)
+	if (parse_schedule_prefixes(&parser) == -1)
 		return -1;
 	if ((word = word_peek(&parser)) == NULL)
 		return word_fail(&parser, "a verb is missing after \"%s\"",

@@ -228,13 +228,13 @@ const char *netctl_frame_name(enum netctl_frame frame);
  * A node's name is a letter followed by letters, digits, _ and -.  It must not
  * be a reserved word.
  */
-bool	netctl_name_ok(const char *name);
+bool	netctl_is_node_name(const char *name);
 
 /*
  * A socket's name is printable, does not begin with a dot, and contains no
  * blank, slash, backslash, comma, ?, # or double quote.
  */
-bool	netctl_socket_ok(const char *name);
+bool	netctl_is_socket_name(const char *name);
 
 /*
  * Parse a rate such as "10kbit" into bytes a second.  Return 0, or -1 with

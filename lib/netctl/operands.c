@@ -13,7 +13,7 @@ static const char *const frames[] = {
 };
 
 static bool
-is_option(const char *word)
+is_partition_option(const char *word)
 {
 	return strcmp(word, "mode") == 0 || strcmp(word, "p") == 0 ||
 	    strcmp(word, "count") == 0 || strcmp(word, "chaos") == 0;
@@ -22,9 +22,9 @@ is_option(const char *word)
 /* --- forms that several verbs can have --------------------------------- */
 
 static int
-parse_socket(struct parser *parser)
+parse_socket_name(struct parser *parser)
 {
-	return word_parse_name(parser, &parser->command->name);
+	return word_parse_socket_name(parser, &parser->command->name);
 }
 
 static int
@@ -42,7 +42,7 @@ parse_optional_nodes(struct parser *parser)
 }
 
 static int
-parse_pair(struct parser *parser)
+parse_two_node_sets(struct parser *parser)
 {
 	if (word_parse_nodes(parser, &parser->command->a) == -1)
 		return -1;
@@ -57,13 +57,13 @@ parse_optional_pair(struct parser *parser)
 	if (word == NULL || strcmp(word, "json") == 0 ||
 	    strcmp(word, "chaos") == 0)
 		return 0;
-	return parse_pair(parser);
+	return parse_two_node_sets(parser);
 }
 
 static int
 parse_pair_and_time(struct parser *parser)
 {
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	return word_parse_time(parser, DELAY_MAX_NS, &parser->command->time_ns);
 }
@@ -71,7 +71,7 @@ parse_pair_and_time(struct parser *parser)
 static int
 parse_pair_and_size(struct parser *parser)
 {
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	return word_parse_size(parser, 1, &parser->command->number);
 }
@@ -79,7 +79,7 @@ parse_pair_and_size(struct parser *parser)
 static int
 parse_pair_and_probability(struct parser *parser)
 {
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	return word_parse_probability(parser);
 }
@@ -89,7 +89,7 @@ parse_pair_and_rate(struct parser *parser)
 {
 	const char *word;
 
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	word = word_next(parser, "a rate");
 	if (word == NULL)
@@ -105,7 +105,7 @@ parse_pair_and_framing(struct parser *parser)
 {
 	int frame;
 
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	if (word_parse_choice(parser, frames, WORD_COUNT(frames), "framing",
 	    &frame) == -1)
@@ -117,14 +117,14 @@ parse_pair_and_framing(struct parser *parser)
 /* --- verbs with a grammar of their own --------------------------------- */
 
 static int
-parse_node(struct parser *parser)
+parse_node_declaration(struct parser *parser)
 {
 	struct netctl *command = parser->command;
 	const char *word;
 
 	if ((command->a = word_next(parser, "a name")) == NULL)
 		return -1;
-	if (!netctl_name_ok(command->a))
+	if (!netctl_is_node_name(command->a))
 		return word_fail(parser, "\"%s\" cannot be the name of a node",
 		    command->a);
 	if ((word = word_peek(parser)) == NULL)
@@ -159,7 +159,7 @@ parse_link(struct parser *parser)
 {
 	struct netctl *command = parser->command;
 
-	if (parse_pair(parser) == -1 ||
+	if (parse_two_node_sets(parser) == -1 ||
 	    word_expect(parser, "listen") == -1 ||
 	    (command->listen = word_next(parser, "an address")) == NULL ||
 	    word_expect(parser, "to") == -1 ||
@@ -181,7 +181,7 @@ check_node_pair(struct parser *parser, const char *pair)
 		    "\"%s\" is not a pair of nodes, such as n1/n2", pair);
 	memcpy(from, pair, len);
 	from[len] = '\0';
-	if (!netctl_name_ok(from) || !netctl_name_ok(slash + 1))
+	if (!netctl_is_node_name(from) || !netctl_is_node_name(slash + 1))
 		return word_fail(parser,
 		    "\"%s\" is not a pair of nodes, such as n1/n2", pair);
 	return 0;
@@ -202,7 +202,8 @@ parse_partition(struct parser *parser)
 	command->shape = shape == -1 ? NETCTL_GROUPS : (enum netctl_shape)shape;
 	if (command->shape == NETCTL_GROUPS || command->shape == NETCTL_PAIRS) {
 		command->list = command->words + parser->at;
-		while ((word = word_peek(parser)) != NULL && !is_option(word)) {
+		while ((word = word_peek(parser)) != NULL &&
+		    !is_partition_option(word)) {
 			if (command->shape == NETCTL_PAIRS) {
 				if (check_node_pair(parser, word) == -1)
 					return -1;
@@ -225,7 +226,7 @@ parse_partition(struct parser *parser)
 		return word_parse_nodes(parser, &command->a);
 	if ((command->shape == NETCTL_BRIDGE || command->shape == NETCTL_ONE ||
 	    command->shape == NETCTL_MAJORITIES_RING) && word != NULL &&
-	    !is_option(word))
+	    !is_partition_option(word))
 		return word_parse_nodes(parser, &command->a);
 	return 0;
 }
@@ -236,7 +237,7 @@ parse_flap(struct parser *parser)
 	struct netctl *command = parser->command;
 	const char *word;
 
-	if (parse_pair(parser) == -1 ||
+	if (parse_two_node_sets(parser) == -1 ||
 	    (word = word_next(parser, "up, down or stop")) == NULL)
 		return -1;
 	if (strcmp(word, "stop") == 0) {
@@ -266,7 +267,7 @@ parse_flap(struct parser *parser)
 }
 
 static int
-parse_port(struct parser *parser)
+parse_port_condition(struct parser *parser)
 {
 	const char *word;
 
@@ -290,19 +291,19 @@ parse_condition(struct parser *parser, const char *word)
 	const char *more;
 
 	if (strcmp(word, "port") == 0)
-		return parse_port(parser);
+		return parse_port_condition(parser);
 	if (strcmp(word, "bit") == 0) {
 		command->what = NETCTL_EFFECT;
 		more = word_peek(parser);
 		if (more == NULL || strcmp(more, "within") == 0)
 			return 0;
-		return parse_pair(parser);
+		return parse_two_node_sets(parser);
 	}
 	if (strcmp(word, "carried") != 0 && strcmp(word, "conns") != 0)
 		return word_fail(parser, "unknown word \"%s\"; usage: %s", word,
 		    netctl_usage(command->verb));
 	command->what = word[1] == 'a' ? NETCTL_CARRIED : NETCTL_CONNS;
-	if (parse_pair(parser) == -1)
+	if (parse_two_node_sets(parser) == -1)
 		return -1;
 	if (command->what == NETCTL_CONNS)
 		return word_parse_count(parser, 0, &command->number);
@@ -343,7 +344,7 @@ parse_assert(struct parser *parser)
 		return -1;
 	if (strcmp(word, "blocked") == 0 || strcmp(word, "open") == 0) {
 		command->what = word[0] == 'b' ? NETCTL_BLOCKED : NETCTL_OPEN;
-		return parse_pair(parser);
+		return parse_two_node_sets(parser);
 	}
 	return parse_condition(parser, word);
 }
@@ -363,7 +364,7 @@ parse_chaos(struct parser *parser)
 }
 
 static int
-parse_number(struct parser *parser)
+parse_optional_number(struct parser *parser)
 {
 	if (word_peek(parser) == NULL)
 		return 0;
@@ -420,17 +421,17 @@ operands_parse(struct parser *parser)
 	case OPERANDS_LOG:
 		return parse_log(parser);
 	case OPERANDS_NODE:
-		return parse_node(parser);
+		return parse_node_declaration(parser);
 	case OPERANDS_NODES:
 		return parse_nodes(parser);
 	case OPERANDS_NUMBER:
-		return parse_number(parser);
+		return parse_optional_number(parser);
 	case OPERANDS_OPTIONAL_NODES:
 		return parse_optional_nodes(parser);
 	case OPERANDS_OPTIONAL_PAIR:
 		return parse_optional_pair(parser);
 	case OPERANDS_PAIR:
-		return parse_pair(parser);
+		return parse_two_node_sets(parser);
 	case OPERANDS_PAIR_AND_FRAMING:
 		return parse_pair_and_framing(parser);
 	case OPERANDS_PAIR_AND_PROBABILITY:
@@ -444,7 +445,7 @@ operands_parse(struct parser *parser)
 	case OPERANDS_PARTITION:
 		return parse_partition(parser);
 	case OPERANDS_SOCKET:
-		return parse_socket(parser);
+		return parse_socket_name(parser);
 	case OPERANDS_WAIT:
 		return parse_wait(parser);
 	}

@@ -44,7 +44,7 @@ word_is_node_set(const char *set)
 			return false;
 		memcpy(name, set, len);
 		name[len] = '\0';
-		if (strcmp(name, "?") != 0 && !netctl_name_ok(name))
+		if (strcmp(name, "?") != 0 && !netctl_is_node_name(name))
 			return false;
 		if (set[len] == '\0')
 			return true;
@@ -159,11 +159,11 @@ word_parse_choice(struct parser *parser, const char *const *table, size_t n,
 }
 
 int
-word_parse_name(struct parser *parser, const char **name)
+word_parse_socket_name(struct parser *parser, const char **name)
 {
 	if ((*name = word_next(parser, "a name")) == NULL)
 		return -1;
-	if (!netctl_socket_ok(*name))
+	if (!netctl_is_socket_name(*name))
 		return word_fail(parser,
 		    "\"%s\" cannot be the name of a socket", *name);
 	return 0;

@@ -53,7 +53,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(text != NULL);
 	net_parse_status(&status, text);
 	for (size_t i = 0; i < status.nodes_cnt; i++)
-		must(netctl_name_ok(status.nodes[i].name));
+		must(netctl_is_node_name(status.nodes[i].name));
 	read_as_log(text);
 	free(text);
 	return 0;

@@ -85,9 +85,9 @@ names(const char *text)
 		must(id > 0 && id <= CLUSTER_ID_MAX &&
 		    (address[0] == '\0' || sock_tcp_valid(address)));
 	must(num_delim(text, &delim) == frame_option(&f, 'd', text));
-	if (netctl_name_ok(text))
+	if (netctl_is_node_name(text))
 		must(strlen(text) <= NETCTL_NAME_MAX &&
-		    netctl_socket_ok(text));
+		    netctl_is_socket_name(text));
 	(void)sock_tcp_valid(text);
 }
 

@@ -19,7 +19,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > 0 && packet_parse(&p, memcpy(copy, data, size), size)) {
 		must(p.len <= size && p.payload < p.len);
 		at = p.len - p.payload;
-		for (size_t i = 0; p.mss > 0 && packet_segment(&p, i, &s, room);
+		for (size_t i = 0;
+		    p.mss > 0 && packet_get_segment(&p, i, &s, room);
 		    i++, at += s.payload)
 			must(s.payload <= p.mss && s.mss == 0 && s.to == p.to &&
 			    memcmp(s.data + s.len - s.payload, data + at,

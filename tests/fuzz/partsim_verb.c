@@ -131,7 +131,7 @@ play(const struct buf *lines)
 	must(write(fds[1], lines->data, lines->len) ==
 	    (ssize_t)lines->len);
 	close(fds[1]);
-	(void)net_scenario(net, fds[0], "fuzz", why, sizeof(why));
+	(void)net_start_scenario(net, fds[0], "fuzz", why, sizeof(why));
 	for (int i = 0; i < 5; i++)
 		turn();
 }

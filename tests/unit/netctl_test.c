@@ -141,13 +141,14 @@ test_names(void)
 	    "a,b", "a?", "a\nb", "a\"b", "a\\b", "\351",
 	    "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" };
 
-	ok(netctl_name_ok("n1") && netctl_name_ok("A-b_9"), "names");
+	ok(netctl_is_node_name("n1") && netctl_is_node_name("A-b_9"), "names");
 	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
-		ok(!netctl_name_ok(no[i]), "'%s' is no name", no[i]);
-	ok(netctl_socket_ok("raft") && netctl_socket_ok("1.api_x-y"),
+		ok(!netctl_is_node_name(no[i]), "'%s' is no name", no[i]);
+	ok(netctl_is_socket_name("raft") && netctl_is_socket_name("1.api_x-y"),
 	    "names of sockets");
 	for (size_t i = 0; i < sizeof(sockets) / sizeof(sockets[0]); i++)
-		ok(!netctl_socket_ok(sockets[i]), "socket %zu is no name", i);
+		ok(!netctl_is_socket_name(sockets[i]),
+		    "socket %zu is no name", i);
 	for (unsigned int i = 0; i < NETCTL_VERBS; i++) {
 		const char *name = netctl_verb_name((enum netctl_verb)i);
 

@@ -68,7 +68,7 @@ main(void)
 	}
 
 	(void)waitpid(call.made.thread, NULL, WUNTRACED);
-	names_note(names, &call);
+	names_begin_change(names, &call);
 	(void)kill(call.made.thread, SIGCONT);
 	/* Until the child runs, /proc may show it in another call, kill(). */
 	while (!*is_awake)

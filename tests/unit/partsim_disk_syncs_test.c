@@ -103,7 +103,7 @@ try_after_mkdir(const char *path, int64_t length, bool is_by_path)
 	    .made.thread = getpid() };
 	struct disk disk = open_disk(true);
 
-	names_note(disk.names, &call);
+	names_begin_change(disk.names, &call);
 	if (mkdir(path, 0700) == -1)
 		tap_bail("mkdir");
 	return resize_and_close(&disk, length, is_by_path);

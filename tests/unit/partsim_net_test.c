@@ -137,7 +137,8 @@ scenario(const char *text, char *why, size_t len, int want)
 	if (pipe(fds) == -1 || write(fds[1], text, strlen(text)) == -1)
 		tap_bail("pipe");
 	close(fds[1]);
-	is_int(net_scenario(net, fds[0], "file", why, len), want, "scenario");
+	is_int(net_start_scenario(net, fds[0], "file", why, len), want,
+	    "scenario");
 }
 
 static void
@@ -158,7 +159,7 @@ test_scenario(void)
 	is_str(say("assert open n1 n2"), "ok\n", "released");
 	scenario("assert blocked n1 n2\ncut n1 n2\n", why, sizeof(why), 0);
 	is_int(net_state(net), NET_FAILED, "a line that fails");
-	is_str(net_failure(net, &status),
+	is_str(net_scenario_failure(net, &status),
 	    "file:1: 1 of 1 links from n1 to n2 are open", "why");
 	is_int(status, 1, "its status");
 }

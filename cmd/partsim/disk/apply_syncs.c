@@ -1,5 +1,6 @@
 /*
- * apply_syncs: apply each kind of sync or resize to the writes and names of a disk.
+ * apply_syncs: apply each kind of sync or resize to the writes and names of a
+ * disk.
  */
 
 #include "apply_syncs.h"
@@ -18,40 +19,40 @@ is_on_disk(const struct disk *disk, const char *link)
 {
 	char path[PATH_MAX];
 
-	return undo_locate(disk->undo, link, path) != NULL;
+	return undo_relative_path(disk->undo, link, path) != NULL;
 }
 
 static void
 count_data_sync(struct disk *disk)
 {
-	disk->spared_marks = undo_count_spared_marks(disk->undo);
+	disk->spared_marks = undo_count_spared_renames(disk->undo);
 	disk->syncs++;
 }
 
 /* Every sync on the disk keeps the changes of names. */
 static void
-begin_sync(struct disk *disk, const struct stat *st)
+commit_names_and_count_sync(struct disk *disk, const struct stat *st)
 {
 	assert(!disk->stall_syncs);
 	names_sync_file(disk->names, st);
 	if (!S_ISDIR(st->st_mode))
 		count_data_sync(disk);
-	else if (disk->spared_marks == undo_count_spared_marks(disk->undo))
+	else if (disk->spared_marks == undo_count_spared_renames(disk->undo))
 		disk->syncs++;
 }
 
 static void
-spare_names(const struct disk *disk)
+let_name_changes_survive(const struct disk *disk)
 {
 	assert(!disk->stall_syncs || !names_are_unsynced(disk->names));
-	names_spare(disk->names);
+	names_keep_without_sync(disk->names);
 }
 
 static void
-spare_everything(const struct disk *disk)
+let_all_changes_survive(const struct disk *disk)
 {
 	assert(!disk->stall_syncs);
-	spare_names(disk);
+	let_name_changes_survive(disk);
 	undo_spare_all(disk->undo);
 }
 
@@ -65,8 +66,8 @@ syncs_note_fsync(struct disk *disk, const char *link)
 	if (stat(link, &st) == -1)
 		return -1;
 	if (is_on_disk(disk, link))
-		begin_sync(disk, &st);
-	undo_sync(disk->undo, &st);
+		commit_names_and_count_sync(disk, &st);
+	undo_mark_synced(disk->undo, &st);
 	return 0;
 }
 
@@ -76,7 +77,7 @@ syncs_note_sync(struct disk *disk)
 	if (disk->stall_syncs)
 		return SYNCS_HANG;
 	names_sync(disk->names);
-	undo_sync_all(disk->undo);
+	undo_mark_all_synced(disk->undo);
 	count_data_sync(disk);
 	return 0;
 }
@@ -93,7 +94,7 @@ syncs_note_syncfs(struct disk *disk, const char *link)
 		return -1;
 	if (undo_shares_device(disk->undo, &st) || is_on_disk(disk, link))
 		return syncs_note_sync(disk);
-	spare_everything(disk);
+	let_all_changes_survive(disk);
 	return 0;
 }
 
@@ -127,10 +128,10 @@ sync_mapping(void *arg, const struct mapping *mapping)
 	const struct stat st = stat_without_times(mapping->path);
 	struct disk *disk = arg;
 
-	if (undo_contains(disk->undo, mapping->path))
-		begin_sync(disk, &st);
+	if (undo_covers_path(disk->undo, mapping->path))
+		commit_names_and_count_sync(disk, &st);
 	if (mapping->offset == 0 && mapping->len >= (uint64_t)st.st_size)
-		undo_sync(disk->undo, &st);
+		undo_mark_synced(disk->undo, &st);
 	else
 		undo_spare(disk->undo, &st, UNDO_FLUSHED);
 }
@@ -149,7 +150,7 @@ syncs_note_msync(struct disk *disk, pid_t thread, uint64_t address,
 		return SYNCS_HANG;
 	if (mappings_visit(thread, address, end, sync_mapping, disk) == -1)
 		return -1;
-	spare_everything(disk);
+	let_all_changes_survive(disk);
 	return 0;
 }
 
@@ -161,16 +162,16 @@ syncs_note_range_flush(struct disk *disk, const char *link)
 
 	if (disk->stall_syncs)
 		return SYNCS_HANG;
-	found = undo_examine(disk->undo, link, &st);
+	found = undo_stat_disk_file(disk->undo, link, &st);
 	if (found != 1)
 		return found;
-	spare_names(disk);
+	let_name_changes_survive(disk);
 	undo_spare(disk->undo, &st, UNDO_FLUSHED);
 	return 0;
 }
 
 int
-syncs_note_unseen_write(struct disk *disk, struct undo_file *file,
+syncs_exempt_file(struct disk *disk, struct undo_file *file,
     const struct stat *st, enum undo_reason reason, bool is_synchronous)
 {
 	if (disk->stall_syncs)
@@ -179,9 +180,9 @@ syncs_note_unseen_write(struct disk *disk, struct undo_file *file,
 	undo_exempt(file, reason);
 	/* A mapping or O_DIRECT alone does not wait for ext4's journal. */
 	if (is_synchronous)
-		begin_sync(disk, st);
+		commit_names_and_count_sync(disk, st);
 	else if (reason == UNDO_AIO)
-		spare_names(disk);
+		let_name_changes_survive(disk);
 	return 0;
 }
 
@@ -190,7 +191,7 @@ syncs_note_resize(struct disk *disk, const char *link, int64_t length,
     bool is_by_path)
 {
 	struct stat st;
-	int found = undo_examine(disk->undo, link, &st);
+	int found = undo_stat_disk_file(disk->undo, link, &st);
 	bool spares_file;
 
 	if (found != 1)
@@ -199,7 +200,7 @@ syncs_note_resize(struct disk *disk, const char *link, int64_t length,
 		return 0;
 	names_await_change(disk->names);
 	spares_file = length != st.st_size;
-	if (is_by_path && undo_copies_fit(disk->undo, &st, length))
+	if (is_by_path && undo_snapshots_fit_size(disk->undo, &st, length))
 		spares_file = false;
 	if (disk->stall_syncs && names_are_unsynced(disk->names))
 		return SYNCS_HANG;
@@ -207,8 +208,8 @@ syncs_note_resize(struct disk *disk, const char *link, int64_t length,
 	    undo_has_writes_below(disk->undo, &st, length))
 		return SYNCS_HANG;
 	/* A truncation survives, so all names before it must survive too. */
-	spare_names(disk);
+	let_name_changes_survive(disk);
 	if (spares_file)
-		undo_resize(disk->undo, link, &st);
+		undo_keep_resize(disk->undo, link, &st);
 	return 0;
 }

@@ -41,7 +41,7 @@ struct disk {
 	struct names *names;	/* NULL unless the disk is strict. */
 	bool stall_syncs;	/* Its power is about to be cut. */
 	uint64_t syncs;	/* The number of syncs of its files and directories. */
-	/* The value of undo_count_spared_marks() at the last sync of data. */
+	/* The value of undo_count_spared_renames() at the last sync of data. */
 	uint64_t spared_marks;
 };
 
@@ -54,7 +54,7 @@ int	syncs_note_msync(struct disk *disk, pid_t thread, uint64_t address,
 int	syncs_note_range_flush(struct disk *disk, const char *link);
 
 /* The file, from undo_track(), reaches the disk at times that we do not see. */
-int	syncs_note_unseen_write(struct disk *disk, struct undo_file *file,
+int	syncs_exempt_file(struct disk *disk, struct undo_file *file,
 	    const struct stat *st, enum undo_reason reason,
 	    bool is_synchronous);
 

@@ -1,4 +1,4 @@
-/* copy_deleted_file: recreate a deleted file from a descriptor that is still open. */
+/* copy_deleted_file: recreate a deleted file from an open descriptor. */
 
 #include "copy_deleted_file.h"
 
@@ -16,7 +16,7 @@
 #define LINK_LEN	32
 
 static void
-format_link(int fd, char link[LINK_LEN])
+format_proc_fd_path(int fd, char link[LINK_LEN])
 {
 	(void)snprintf(link, LINK_LEN, "/proc/self/fd/%d", fd);
 }
@@ -26,7 +26,7 @@ reopen_file(int fd, int flags)
 {
 	char link[LINK_LEN];
 
-	format_link(fd, link);
+	format_proc_fd_path(fd, link);
 	return open(link, flags | O_CLOEXEC);
 }
 
@@ -62,7 +62,7 @@ copy_content(int original, int to, off_t size)
 }
 
 static int
-make_regular_file(int original, const struct stat *st, int directory,
+copy_regular_file(int original, const struct stat *st, int directory,
     const char *name)
 {
 	int to = openat(directory, name,
@@ -94,7 +94,7 @@ make_symlink(int original, int directory, const char *name)
 }
 
 static int
-make_other_file(int original, const struct stat *st, int directory,
+make_non_regular_file(int original, const struct stat *st, int directory,
     const char *name)
 {
 	int rc, copy, errnum;
@@ -141,8 +141,8 @@ copy_attributes(int original, const struct stat *st, int copy)
 	char from[LINK_LEN], to[LINK_LEN];
 
 	/* Each link in /proc leads to its file, even to a symbolic link. */
-	format_link(original, from);
-	format_link(copy, to);
+	format_proc_fd_path(original, from);
+	format_proc_fd_path(copy, to);
 	if (chown(to, st->st_uid, st->st_gid) == -1)
 		mode &= ACCESSPERMS;
 	(void)chmod(to, mode);
@@ -159,9 +159,9 @@ copy_file(int original, int directory, const char *name)
 	if (fstat(original, &st) == -1)
 		return -1;
 	if (S_ISREG(st.st_mode))
-		copy = make_regular_file(original, &st, directory, name);
+		copy = copy_regular_file(original, &st, directory, name);
 	else
-		copy = make_other_file(original, &st, directory, name);
+		copy = make_non_regular_file(original, &st, directory, name);
 	if (copy != -1)
 		copy_attributes(original, &st, copy);
 	return copy;

@@ -1,6 +1,7 @@
 /*
- * copy_deleted_file: recreate a deleted file with its type, content, holes, owner, mode,
- * times and extended attributes.  The copy of a directory is empty.
+ * copy_deleted_file: recreate a deleted file with its type, content, holes,
+ * owner, mode, times and extended attributes.  The copy of a directory is
+ * empty.
  */
 #ifndef CMD_PARTSIM_DISK_COPY_DELETED_FILE_H
 #define CMD_PARTSIM_DISK_COPY_DELETED_FILE_H

@@ -1,5 +1,6 @@
 /*
- * file_snapshot: copy a file's blocks before they are overwritten, and restore them.
+ * file_snapshot: copy a file's blocks before they are overwritten, and restore
+ * them.
  */
 
 #include "file_snapshot.h"
@@ -65,7 +66,8 @@ save_block(struct snapshot *snapshot, int fd, uint64_t offset)
 }
 
 int
-snapshot_save(struct snapshot *snapshot, int fd, uint64_t offset, uint64_t len)
+snapshot_save_range(struct snapshot *snapshot, int fd, uint64_t offset,
+    uint64_t len)
 {
 	uint64_t end = (uint64_t)snapshot->size;
 

@@ -1,6 +1,6 @@
 /*
- * file_snapshot: an earlier state of one file: its size, and copies of the blocks
- * that have been overwritten since.
+ * file_snapshot: an earlier state of one file: its size, and copies of the
+ * blocks that have been overwritten since.
  *
  * Limits:  all snapshots of a disk share one counter of blocks; ENOMEM beyond
  *          SNAPSHOT_BYTES_MAX.
@@ -29,7 +29,7 @@ struct snapshot {
 };
 
 /* Copy from fd the bytes that a write will replace. */
-int	snapshot_save(struct snapshot *snapshot, int fd, uint64_t offset,
+int	snapshot_save_range(struct snapshot *snapshot, int fd, uint64_t offset,
 	    uint64_t len);
 bool	snapshot_has_block_below(const struct snapshot *snapshot, uint64_t end);
 void	snapshot_drop_blocks(struct snapshot *snapshot);

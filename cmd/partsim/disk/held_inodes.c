@@ -1,4 +1,4 @@
-/* held_inodes: hold deleted files open, so that a power cut can restore them. */
+/* held_inodes: hold deleted files open, for a power cut to restore. */
 
 #include "held_inodes.h"
 
@@ -38,7 +38,7 @@ inodes_find(const struct inodes *inodes, const struct stat *st)
 }
 
 static bool
-is_held(const void *inodes, const struct stat *st)
+is_held_open(const void *inodes, const struct stat *st)
 {
 	const struct inode *inode = inodes_find(inodes, st);
 
@@ -53,7 +53,7 @@ inodes_init(struct inodes *inodes, struct undo *undo)
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	*inodes = (struct inodes){ .undo = undo };
 	inodes->fds_max = files.rlim_cur / 4;
-	undo_hold_deleted(undo, is_held, inodes);
+	undo_set_keep_predicate(undo, is_held_open, inodes);
 }
 
 void
@@ -77,7 +77,7 @@ inodes_clear(struct inodes *inodes)
 }
 
 struct inode *
-inodes_get(struct inodes *inodes, const struct stat *st)
+inodes_find_or_add(struct inodes *inodes, const struct stat *st)
 {
 	struct inode *inode = inodes_find(inodes, st);
 
@@ -98,7 +98,7 @@ inodes_get(struct inodes *inodes, const struct stat *st)
 }
 
 struct inode *
-inodes_hold(struct inodes *inodes, int fd)
+inodes_hold_open(struct inodes *inodes, int fd)
 {
 	struct inode *inode = NULL;
 	struct stat st;
@@ -108,7 +108,7 @@ inodes_hold(struct inodes *inodes, int fd)
 	if (inodes->fds_cnt >= inodes->fds_max)
 		errno = EMFILE;
 	else if (fstat(fd, &st) == 0)
-		inode = inodes_get(inodes, &st);
+		inode = inodes_find_or_add(inodes, &st);
 	if (inode == NULL || inode->fd != -1) {
 		close(fd);
 		return inode;
@@ -119,7 +119,7 @@ inodes_hold(struct inodes *inodes, int fd)
 }
 
 void
-inodes_count_space(struct inodes *inodes, struct inode *inode)
+inodes_count_deleted_bytes(struct inodes *inodes, struct inode *inode)
 {
 	struct stat st;
 
@@ -170,18 +170,18 @@ inodes_restore(struct inodes *inodes, struct inode *inode, int directory,
 	if (st.st_nlink == 0 || S_ISDIR(st.st_mode))
 		return restore_as_copy(inodes, inode, directory, name);
 	/* The flag follows the link in /proc, and no further one. */
-	inode_format_link(inode, link);
+	inode_format_fd_path(inode, link);
 	return linkat(AT_FDCWD, link, directory, name, AT_SYMLINK_FOLLOW);
 }
 
 bool
-inode_is(const struct inode *inode, const struct stat *st)
+inode_matches_stat(const struct inode *inode, const struct stat *st)
 {
 	return inode->number == st->st_ino && inode->device == st->st_dev;
 }
 
 void
-inode_format_link(const struct inode *inode, char link[INODE_LINK_LEN])
+inode_format_fd_path(const struct inode *inode, char link[INODE_LINK_LEN])
 {
 	(void)snprintf(link, INODE_LINK_LEN, "/proc/self/fd/%d", inode->fd);
 }

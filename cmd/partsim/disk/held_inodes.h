@@ -44,23 +44,27 @@ struct inodes {
 void	inodes_init(struct inodes *inodes, struct undo *undo);
 void	inodes_clear(struct inodes *inodes);
 
-/* For an unknown inode, inodes_find() returns NULL; inodes_get() adds it. */
+/*
+ * For an unknown inode, inodes_find() returns NULL; inodes_find_or_add() adds
+ * it.
+ */
 struct inode *inodes_find(const struct inodes *inodes, const struct stat *st);
-struct inode *inodes_get(struct inodes *inodes, const struct stat *st);
+struct inode *inodes_find_or_add(struct inodes *inodes, const struct stat *st);
 
 /*
  * Keep the file of fd open, and return its inode.  This takes over fd even on
  * failure.  If fd is -1, return NULL.
  */
-struct inode *inodes_hold(struct inodes *inodes, int fd);
+struct inode *inodes_hold_open(struct inodes *inodes, int fd);
 /* Bring deleted_bytes up to date for a file that is held. */
-void	inodes_count_space(struct inodes *inodes, struct inode *inode);
+void	inodes_count_deleted_bytes(struct inodes *inodes, struct inode *inode);
 
 /* Give a held file a name again.  A failure leaves nothing at that name. */
 int	inodes_restore(struct inodes *inodes, struct inode *inode,
 	    int directory, const char *name);
 
-bool	inode_is(const struct inode *inode, const struct stat *st);
-void	inode_format_link(const struct inode *inode, char link[INODE_LINK_LEN]);
+bool	inode_matches_stat(const struct inode *inode, const struct stat *st);
+void	inode_format_fd_path(const struct inode *inode,
+	    char link[INODE_LINK_LEN]);
 
 #endif /* CMD_PARTSIM_DISK_HELD_INODES_H */

@@ -32,7 +32,7 @@ caller_read_memory(pid_t thread, uint64_t address, void *to, size_t len)
 
 /* The text begins with "pos:\t512\nflags:\t0100001\n". */
 int
-caller_describe_fd(pid_t thread, int fd, uint64_t *position, uint64_t *flags)
+caller_read_fdinfo(pid_t thread, int fd, uint64_t *position, uint64_t *flags)
 {
 	char name[sizeof("fdinfo/-2147483648")], text[PROC_TEXT_LEN];
 	const char *flags_line;
@@ -116,7 +116,7 @@ caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
 }
 
 bool
-caller_has_run_for_long(pid_t thread, uint64_t *first_ticks)
+caller_has_used_much_cpu(pid_t thread, uint64_t *first_ticks)
 {
 	struct proc_stat stat;
 
@@ -134,7 +134,7 @@ caller_has_run_for_long(pid_t thread, uint64_t *first_ticks)
  * answered may wait there too, for a lock, but with the state D.
  */
 static bool
-is_outside_call(pid_t thread)
+is_stopped_or_in_seccomp(pid_t thread)
 {
 	char text[PROC_TEXT_LEN];
 	struct proc_stat stat;
@@ -163,5 +163,5 @@ caller_has_returned(const struct caller_call *call)
 	for (size_t i = 0; i < CALLER_ARGUMENTS; i++)
 		if (strtoull(rest, &rest, 16) != call->arguments[i])
 			return true;
-	return is_outside_call(call->thread);
+	return is_stopped_or_in_seccomp(call->thread);
 }

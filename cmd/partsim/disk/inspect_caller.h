@@ -27,7 +27,7 @@ int	caller_read_memory(pid_t thread, uint64_t address, void *to,
 	    size_t len);
 
 /* Find the position of a descriptor, and its flags as open(2) has them. */
-int	caller_describe_fd(pid_t thread, int fd, uint64_t *position,
+int	caller_read_fdinfo(pid_t thread, int fd, uint64_t *position,
 	    uint64_t *flags);
 
 /*
@@ -50,6 +50,6 @@ bool	caller_has_returned(const struct caller_call *call);
  * *first_ticks begins as CALLER_NO_TICKS, and is kept between the questions.
  */
 #define CALLER_NO_TICKS	UINT64_MAX
-bool	caller_has_run_for_long(pid_t thread, uint64_t *first_ticks);
+bool	caller_has_used_much_cpu(pid_t thread, uint64_t *first_ticks);
 
 #endif /* CMD_PARTSIM_DISK_INSPECT_CALLER_H */

@@ -1,4 +1,7 @@
-/* intercept_path_calls: decode intercepted calls that create, rename or delete a name. */
+/*
+ * intercept_path_calls: decode intercepted calls that create, rename or delete
+ * a name.
+ */
 
 #include "intercept_path_calls.h"
 
@@ -139,7 +142,7 @@ read_path(const struct held_call *held, int at_position, int path_position,
 }
 
 static void
-note_action(const struct held_call *held, enum names_action action,
+record_name_change(const struct held_call *held, enum names_action action,
     const char *old_path)
 {
 	struct names_call call = { .action = action, .path = held->path,
@@ -148,11 +151,11 @@ note_action(const struct held_call *held, enum names_action action,
 
 	memcpy(call.made.arguments, held->data->args,
 	    sizeof(call.made.arguments));
-	names_note(held->disk->names, &call);
+	names_begin_change(held->disk->names, &call);
 }
 
 static int
-note_truncation(const struct held_call *held)
+record_truncation(const struct held_call *held)
 {
 	char link[sizeof("/proc/self/fd/-2147483648")];
 	int64_t length = (int64_t)get_argument(held, held->call->length);
@@ -187,39 +190,39 @@ follow_symlink(struct held_call *held)
 
 /* The open of a FIFO or a device can take for ever, and changes nothing. */
 static int
-note_open_of_existing(const struct held_call *held, const struct stat *st)
+record_open_of_existing(const struct held_call *held, const struct stat *st)
 {
 	int rc = 0;
 
 	if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
 		return 0;
 	if (held->flags & O_TRUNC)
-		rc = note_truncation(held);
+		rc = record_truncation(held);
 	/* A call that hangs is never pending, or others would wait for it. */
 	if (rc == 0 && (held->flags & O_CREAT))
-		note_action(held, NAMES_CREATE, NULL);
+		record_name_change(held, NAMES_CREATE, NULL);
 	return rc;
 }
 
 /* An open through a dangling symbolic link creates the target. */
 static int
-note_open(struct held_call *held)
+record_create_or_truncate(struct held_call *held)
 {
 	bool creates = held->flags & O_CREAT;
 	struct stat st;
 
 	if (creates && (held->flags & O_EXCL)) {
-		note_action(held, NAMES_CREATE, NULL);
+		record_name_change(held, NAMES_CREATE, NULL);
 		return 0;
 	}
 	for (int i = 0; i < SYMLINKS_MAX; i++) {
 		if (lstat(held->path, &st) == -1) {
 			if (creates)
-				note_action(held, NAMES_CREATE, NULL);
+				record_name_change(held, NAMES_CREATE, NULL);
 			return 0;
 		}
 		if (!S_ISLNK(st.st_mode) || stat(held->path, &st) == 0)
-			return note_open_of_existing(held, &st);
+			return record_open_of_existing(held, &st);
 		if (held->flags & O_NOFOLLOW)
 			return 0;
 		if (follow_symlink(held) == -1)
@@ -229,7 +232,7 @@ note_open(struct held_call *held)
 }
 
 static int
-note_bind(struct held_call *held)
+record_unix_bind(struct held_call *held)
 {
 	struct {
 		struct sockaddr_un address;
@@ -249,25 +252,25 @@ note_bind(struct held_call *held)
 	    given.address.sun_path, held->path) == -1)
 		return -1;
 	names_await_pending(held->disk->names);
-	note_action(held, NAMES_CREATE, NULL);
+	record_name_change(held, NAMES_CREATE, NULL);
 	return 0;
 }
 
 /* The first name of a file from O_TMPFILE counts as its creation. */
 static void
-note_link(const struct held_call *held, const char *old_path)
+record_hard_link(const struct held_call *held, const char *old_path)
 {
 	bool follows = held->flags & (AT_SYMLINK_FOLLOW | AT_EMPTY_PATH);
 	struct stat st;
 
 	if (follows && stat(old_path, &st) == 0 && st.st_nlink == 0)
-		note_action(held, NAMES_CREATE, NULL);
+		record_name_change(held, NAMES_CREATE, NULL);
 	else
-		note_action(held, NAMES_LINK, NULL);
+		record_name_change(held, NAMES_LINK, NULL);
 }
 
 static int
-note_two_paths(const struct held_call *held)
+record_link_or_rename(const struct held_call *held)
 {
 	char old_path[PATH_MAX];
 
@@ -275,16 +278,16 @@ note_two_paths(const struct held_call *held)
 	    old_path) == -1)
 		return -1;
 	if (held->call->kind == LINKS)
-		note_link(held, old_path);
+		record_hard_link(held, old_path);
 	else if (held->flags & RENAME_EXCHANGE)
-		note_action(held, NAMES_EXCHANGE, old_path);
+		record_name_change(held, NAMES_EXCHANGE, old_path);
 	else
-		note_action(held, NAMES_RENAME, old_path);
+		record_name_change(held, NAMES_RENAME, old_path);
 	return 0;
 }
 
 static int
-find_flags(struct held_call *held)
+read_call_flags(struct held_call *held)
 {
 	held->flags = get_argument(held, held->call->flags);
 	switch (held->call->kind) {
@@ -303,13 +306,13 @@ find_flags(struct held_call *held)
 }
 
 static int
-note_call(struct held_call *held)
+record_path_call(struct held_call *held)
 {
 	const struct path_call *call = held->call;
 
 	if (call->kind == BINDS)
-		return note_bind(held);
-	if (find_flags(held) == -1)
+		return record_unix_bind(held);
+	if (read_call_flags(held) == -1)
 		return -1;
 	if (call->kind == OPENS_BY_STRUCT &&
 	    !(held->flags & (O_CREAT | O_TRUNC)))
@@ -319,21 +322,21 @@ note_call(struct held_call *held)
 	names_await_pending(held->disk->names);
 	switch (call->kind) {
 	case CREATES:
-		note_action(held, NAMES_CREATE, NULL);
+		record_name_change(held, NAMES_CREATE, NULL);
 		return 0;
 	case DELETES:
-		note_action(held, NAMES_DELETE, NULL);
+		record_name_change(held, NAMES_DELETE, NULL);
 		return 0;
 	case LINKS:
 	case RENAMES:
-		return note_two_paths(held);
+		return record_link_or_rename(held);
 	default:
-		return note_open(held);
+		return record_create_or_truncate(held);
 	}
 }
 
 int
-path_calls_note(const struct seccomp_notif *request, struct disk *disk)
+path_calls_record(const struct seccomp_notif *request, struct disk *disk)
 {
 	struct held_call held = { .data = &request->data, .disk = disk,
 	    .thread = (pid_t)request->pid };
@@ -348,7 +351,7 @@ path_calls_note(const struct seccomp_notif *request, struct disk *disk)
 	 */
 	if (held.call == NULL || held.thread == 0)
 		return 0;
-	rc = note_call(&held);
+	rc = record_path_call(&held);
 	/* With a bad address, the call itself will fail. */
 	return rc == -1 && errno == EFAULT ? 0 : rc;
 }

@@ -1,6 +1,6 @@
 /*
- * intercept_path_calls: the system calls that change names or truncate by a path.  Unless
- * the disk is strict, only truncate(2) is held.
+ * intercept_path_calls: the system calls that change names or truncate by a
+ * path.  Unless the disk is strict, only truncate(2) is held.
  */
 #ifndef CMD_PARTSIM_DISK_INTERCEPT_PATH_CALLS_H
 #define CMD_PARTSIM_DISK_INTERCEPT_PATH_CALLS_H
@@ -14,6 +14,7 @@
 int	path_calls_add_rules(scmp_filter_ctx filter, bool strict);
 
 /* Note the change that a held call will make.  Return 0, -1 or SYNCS_HANG. */
-int	path_calls_note(const struct seccomp_notif *request, struct disk *disk);
+int	path_calls_record(const struct seccomp_notif *request,
+	    struct disk *disk);
 
 #endif /* CMD_PARTSIM_DISK_INTERCEPT_PATH_CALLS_H */

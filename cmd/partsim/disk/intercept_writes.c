@@ -1,4 +1,7 @@
-/* intercept_writes: receive a write or sync from seccomp, note it, and let it run. */
+/*
+ * intercept_writes: receive a write or sync from seccomp, record it, and let it
+ * run.
+ */
 
 #include "intercept_writes.h"
 
@@ -65,12 +68,12 @@ read_memory(const struct held_call *held, uint64_t address, void *to,
 static int
 read_fdinfo(const struct held_call *held, uint64_t *position, uint64_t *flags)
 {
-	return caller_describe_fd(held->thread, held->fd, position, flags);
+	return caller_read_fdinfo(held->thread, held->fd, position, flags);
 }
 
 /* *offset is the position of the descriptor, unless the call names another. */
 static int
-find_offset(const struct held_call *held, uint64_t *offset)
+find_write_offset(const struct held_call *held, uint64_t *offset)
 {
 	uint64_t pointer = get_argument(held, held->call->offset_pointer);
 	uint64_t given = get_argument(held, held->call->offset);
@@ -83,7 +86,7 @@ find_offset(const struct held_call *held, uint64_t *offset)
 }
 
 static int
-find_length(const struct held_call *held, uint64_t *len)
+find_write_length(const struct held_call *held, uint64_t *len)
 {
 	static struct iovec vectors[IOV_MAX];
 	uint64_t address, cnt;
@@ -130,7 +133,7 @@ is_appending(const struct target *target, uint64_t call_flags)
  * if it need not be, and -1 on error.
  */
 static int
-find_target(struct held_call *held, struct target *target)
+track_written_file(struct held_call *held, struct target *target)
 {
 	struct undo *undo = held->disk->undo;
 	int tracked;
@@ -142,7 +145,7 @@ find_target(struct held_call *held, struct target *target)
 	if (tracked == 1) {
 		held->written = target->st;
 		held->has_written = true;
-	} else if (!undo_may_import(undo, &target->st)) {
+	} else if (!undo_may_move_onto_disk(undo, &target->st)) {
 		return 0;
 	}
 	if (read_fdinfo(held, &target->position, &target->open_flags) == -1)
@@ -150,33 +153,36 @@ find_target(struct held_call *held, struct target *target)
 	return is_writable(target->open_flags);
 }
 
-/* The note_*() functions return 0, -1 or SYNCS_HANG, as those of apply_syncs.h do. */
+/*
+ * The record_*(), save_undo_*() and exempt_*() functions return 0, -1 or
+ * SYNCS_HANG, as those of apply_syncs.h do.
+ */
 static int
-note_outside_write(const struct held_call *held, const struct target *target)
+record_off_disk_write(const struct held_call *held, const struct target *target)
 {
 	undo_note_outside_write(held->disk->undo, held->link, &target->st);
 	return 0;
 }
 
 static int
-note_unseen_write(const struct held_call *held, const struct target *target,
+exempt_from_undo(const struct held_call *held, const struct target *target,
     enum undo_reason reason, bool syncs)
 {
 	if (target->file != NULL)
-		return syncs_note_unseen_write(held->disk, target->file,
+		return syncs_exempt_file(held->disk, target->file,
 		    &target->st, reason, syncs);
 	if (syncs)
 		return 0;
-	return note_outside_write(held, target);
+	return record_off_disk_write(held, target);
 }
 
 static int
-note_write(struct held_call *held)
+save_undo_for_write(struct held_call *held)
 {
 	uint64_t call_flags = get_argument(held, held->call->flags);
 	uint64_t offset, len;
 	struct target target;
-	int found = find_target(held, &target);
+	int found = track_written_file(held, &target);
 
 	if (found != 1)
 		return found;
@@ -185,33 +191,34 @@ note_write(struct held_call *held)
 	 * that was copied for another thread's write could undo them.
 	 */
 	if (is_synchronous(&target, call_flags))
-		return note_unseen_write(held, &target, UNDO_SYNCHRONOUS, true);
+		return exempt_from_undo(held, &target, UNDO_SYNCHRONOUS, true);
 	if (target.open_flags & O_DIRECT)
-		return note_unseen_write(held, &target, UNDO_DIRECT, false);
+		return exempt_from_undo(held, &target, UNDO_DIRECT, false);
 	if (target.file == NULL)
-		return note_outside_write(held, &target);
+		return record_off_disk_write(held, &target);
 	if (is_appending(&target, call_flags))
 		return 0;
 	offset = target.position;
-	if (find_offset(held, &offset) == -1 || find_length(held, &len) == -1)
+	if (find_write_offset(held, &offset) == -1 ||
+	    find_write_length(held, &len) == -1)
 		return -1;
 	return undo_save_range(target.file, offset, len);
 }
 
 static int
-note_clone(struct held_call *held)
+save_undo_for_reflink(struct held_call *held)
 {
 	struct file_clone_range range = { 0 };
 	uint64_t address = get_argument(held, 3);
 	struct target target;
-	int found = find_target(held, &target);
+	int found = track_written_file(held, &target);
 
 	if (found != 1)
 		return found;
 	if (is_synchronous(&target, 0))
-		return note_unseen_write(held, &target, UNDO_SYNCHRONOUS, true);
+		return exempt_from_undo(held, &target, UNDO_SYNCHRONOUS, true);
 	if (target.file == NULL)
-		return note_outside_write(held, &target);
+		return record_off_disk_write(held, &target);
 	if ((uint32_t)get_argument(held, 2) == FICLONERANGE &&
 	    read_memory(held, address, &range, sizeof(range)) == -1)
 		return -1;
@@ -248,21 +255,21 @@ is_mapping_refused(const struct held_call *held)
 }
 
 static int
-note_mapping(struct held_call *held)
+exempt_mapped_file(struct held_call *held)
 {
 	struct target target;
-	int found = find_target(held, &target);
+	int found = track_written_file(held, &target);
 
 	if (found != 1)
 		return found;
 	if ((target.open_flags & O_ACCMODE) != O_RDWR ||
 	    is_mapping_refused(held))
 		return 0;
-	return note_unseen_write(held, &target, UNDO_MAPPED, false);
+	return exempt_from_undo(held, &target, UNDO_MAPPED, false);
 }
 
 static int
-note_resize(const struct held_call *held)
+record_resize(const struct held_call *held)
 {
 	uint64_t open_flags, position;
 	int64_t length = SYNCS_ANY_LENGTH;
@@ -277,47 +284,48 @@ note_resize(const struct held_call *held)
 }
 
 static int
-note_aio_write(struct held_call *held, uint64_t call_flags)
+exempt_aio_written_file(struct held_call *held, uint64_t call_flags)
 {
 	struct target target;
-	int found = find_target(held, &target);
+	int found = track_written_file(held, &target);
 
 	if (found != 1)
 		return found;
-	return note_unseen_write(held, &target, UNDO_AIO,
+	return exempt_from_undo(held, &target, UNDO_AIO,
 	    is_synchronous(&target, call_flags));
 }
 
 /* The sync may run late, and so include later writes. */
 static int
-note_aio_sync(struct held_call *held)
+record_aio_sync(struct held_call *held)
 {
 	struct target target;
 
-	if (find_target(held, &target) == -1)
+	if (track_written_file(held, &target) == -1)
 		return -1;
 	if (target.file != NULL)
-		return note_unseen_write(held, &target, UNDO_AIO, true);
+		return exempt_from_undo(held, &target, UNDO_AIO, true);
 	return syncs_note_fsync(held->disk, held->link);
 }
 
 static int
-note_aio_request(struct held_call *held, const struct iocb *request)
+record_aio_request(struct held_call *held, const struct iocb *request)
 {
 	switch (request->aio_lio_opcode) {
 	case IOCB_CMD_PWRITE:
 	case IOCB_CMD_PWRITEV:
-		return note_aio_write(held, (uint64_t)request->aio_rw_flags);
+		return exempt_aio_written_file(held,
+		    (uint64_t)request->aio_rw_flags);
 	case IOCB_CMD_FSYNC:
 	case IOCB_CMD_FDSYNC:
-		return note_aio_sync(held);
+		return record_aio_sync(held);
 	default:
 		return 0;
 	}
 }
 
 static void
-select_descriptor(struct held_call *held, int fd)
+set_call_descriptor(struct held_call *held, int fd)
 {
 	held->fd = fd;
 	(void)snprintf(held->link, sizeof(held->link), "/proc/%d/fd/%d",
@@ -326,7 +334,7 @@ select_descriptor(struct held_call *held, int fd)
 
 /* The writes and syncs of io_submit(2) run at times that we do not see. */
 static int
-note_aio(struct held_call *held)
+record_io_submit(struct held_call *held)
 {
 	long requests_cnt = (long)get_argument(held, 2);
 	uint64_t pointers = get_argument(held, 3);
@@ -339,27 +347,27 @@ note_aio(struct held_call *held)
 		    sizeof(address)) == -1 ||
 		    read_memory(held, address, &request, sizeof(request)) == -1)
 			return -1;
-		select_descriptor(held, (int)request.aio_fildes);
-		rc = note_aio_request(held, &request);
+		set_call_descriptor(held, (int)request.aio_fildes);
+		rc = record_aio_request(held, &request);
 	}
 	return rc;
 }
 
 static int
-note_call(struct held_call *held)
+record_syscall(struct held_call *held)
 {
-	select_descriptor(held, (int)get_argument(held, held->call->fd));
+	set_call_descriptor(held, (int)get_argument(held, held->call->fd));
 	switch (held->call->effect) {
 	case WRITES_FILE:
-		return note_write(held);
+		return save_undo_for_write(held);
 	case CLONES_FILE:
-		return note_clone(held);
+		return save_undo_for_reflink(held);
 	case MAPS_FILE:
-		return note_mapping(held);
+		return exempt_mapped_file(held);
 	case RESIZES_FILE:
-		return note_resize(held);
+		return record_resize(held);
 	case SUBMITS_AIO:
-		return note_aio(held);
+		return record_io_submit(held);
 	case FLUSHES_RANGE:
 		return syncs_note_range_flush(held->disk, held->link);
 	case SYNCS_FILE:
@@ -379,14 +387,14 @@ note_call(struct held_call *held)
 
 /* Does this errno mean that the call has a bad descriptor, or was killed? */
 static bool
-will_call_fail(int listener, uint64_t id, int errnum)
+has_bad_fd_or_was_killed(int listener, uint64_t id, int errnum)
 {
 	return errnum == ENOENT ||
 	    ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &id) == -1;
 }
 
 void
-intercept_serve(int listener, struct disk *disk)
+intercept_serve_one_call(int listener, struct disk *disk)
 {
 	struct seccomp_notif request = { 0 };
 	struct seccomp_notif_resp response = {
@@ -400,17 +408,18 @@ intercept_serve(int listener, struct disk *disk)
 		return;
 	held.call = filter_find_call(request.data.nr);
 	held.thread = (pid_t)request.pid;
-	names_check_pending(disk->names, held.thread);
+	names_poll_pending_call(disk->names, held.thread);
 	if (held.call != NULL)
-		rc = note_call(&held);
+		rc = record_syscall(&held);
 	else
-		rc = path_calls_note(&request, disk);
-	if (rc == -1 && !will_call_fail(listener, request.id, errno)) {
+		rc = path_calls_record(&request, disk);
+	if (rc == -1 &&
+	    !has_bad_fd_or_was_killed(listener, request.id, errno)) {
 		undo_note_missed_call(disk->undo, errno);
 		names_note_missed_call(disk->names);
 	}
 	if (held.has_written)
-		names_note_write(disk->names, &held.written);
+		names_count_deleted_write(disk->names, &held.written);
 	if (rc == SYNCS_HANG)
 		return;
 	response.id = request.id;

@@ -1,7 +1,7 @@
 /*
- * intercept_writes: the kernel holds each write and sync of a command until another
- * process has noted it in a struct undo.  For a strict disk, it holds the calls
- * of intercept_path_calls.h too.
+ * intercept_writes: the kernel holds each write and sync of a command until
+ * another process has noted it in a struct undo.  For a strict disk, it holds
+ * the calls of intercept_path_calls.h too.
  *
  * Source:  seccomp(2), seccomp_unotify(2).
  * Reasons: a preloaded library would miss Go and static programs, and FUSE is
@@ -23,6 +23,6 @@
  * Note one call from a listener that is readable, and let the call go on.  With
  * stall_syncs, a call that would sync or spare data waits until it is killed.
  */
-void	intercept_serve(int listener, struct disk *disk);
+void	intercept_serve_one_call(int listener, struct disk *disk);
 
 #endif /* CMD_PARTSIM_DISK_INTERCEPT_WRITES_H */

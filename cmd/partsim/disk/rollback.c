@@ -29,9 +29,9 @@ undo_abbreviate_path(char *text, const char *path, size_t text_len)
 }
 
 static const char *
-shorten_path(const struct undo *undo, const char *path)
+strip_disk_dir(const struct undo *undo, const char *path)
 {
-	if (!undo_contains(undo, path))
+	if (!undo_covers_path(undo, path))
 		return path;
 	return path + strlen(undo->directory) + 1;
 }
@@ -47,7 +47,7 @@ report_changed(struct undo *undo, const struct undo_file *file,
 		changed = &undo->report.emptied;
 	if (changed->files < UNDO_NAMES_MAX)
 		undo_abbreviate_path(changed->names[changed->files],
-		    shorten_path(undo, path), UNDO_NAME_LEN);
+		    strip_disk_dir(undo, path), UNDO_NAME_LEN);
 	changed->files++;
 	undo->report.files++;
 }
@@ -59,7 +59,7 @@ report_spared(struct undo *undo, enum undo_reason reason, const char *path,
 	struct undo_spared *spared = &undo->report.spared[reason];
 
 	if (spared->files == 0 || size > spared->size) {
-		undo_abbreviate_path(spared->name, shorten_path(undo, path),
+		undo_abbreviate_path(spared->name, strip_disk_dir(undo, path),
 		    sizeof(spared->name));
 		spared->size = size;
 	}
@@ -79,7 +79,7 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 	int fd, errnum = 0;
 
 	assert(!file->exempt);
-	tracked_format_link(file->fd, link);
+	tracked_format_fd_path(file->fd, link);
 	if (size < file->latest.size)
 		return 0;
 	fd = open(link, O_RDWR | O_CLOEXEC);
@@ -101,7 +101,7 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 /*
  * Report a file whose unsynced change survives.  An empty file has no data to
  * lose, but a real cut can undo the resize that emptied it.  An exempt file is
- * reported by visit_hard_link().
+ * reported by restore_at_last_hard_link().
  */
 static void
 report_if_spared(struct undo *undo, const char *path, const struct stat *st)
@@ -123,7 +123,8 @@ report_if_spared(struct undo *undo, const char *path, const struct stat *st)
  * been found on the disk.  Return 0, or an errno.
  */
 static int
-visit_hard_link(struct undo *undo, const char *path, const struct stat *st)
+restore_at_last_hard_link(struct undo *undo, const char *path,
+    const struct stat *st)
 {
 	struct undo_file *file = tracked_find(undo, st);
 	int errnum = 0;
@@ -170,8 +171,8 @@ restore_directory(struct undo *undo)
 		if (entry->fts_info != FTS_F)
 			continue;
 		report_if_spared(undo, entry->fts_path, entry->fts_statp);
-		errnum =
-		    visit_hard_link(undo, entry->fts_path, entry->fts_statp);
+		errnum = restore_at_last_hard_link(undo, entry->fts_path,
+		    entry->fts_statp);
 		if (first_errnum == 0)
 			first_errnum = errnum;
 	}
@@ -185,8 +186,8 @@ spare_outside_file(struct undo *undo, struct undo_file *file)
 	char link[TRACKED_LINK_LEN], path[PATH_MAX] = "?";
 	struct stat st = { 0 };
 
-	tracked_format_link(file->fd, link);
-	(void)tracked_resolve(undo, link, path);
+	tracked_format_fd_path(file->fd, link);
+	(void)tracked_readlink(undo, link, path);
 	(void)fstat(file->fd, &st);
 	report_spared(undo, UNDO_OUTSIDE, path, st.st_size);
 	tracked_drop(undo, file);
@@ -211,7 +212,7 @@ undo_apply(struct undo *undo, struct undo_report *report)
 }
 
 uint64_t
-undo_count_cuts(const struct undo *undo)
+undo_count_power_cuts(const struct undo *undo)
 {
 	return undo->cuts;
 }

@@ -168,7 +168,7 @@ filter_install(bool strict)
 }
 
 int
-filter_probe(void)
+filter_probe_support(void)
 {
 	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
 	const struct sock_fprog program = { .len = 1, .filter = &allow };

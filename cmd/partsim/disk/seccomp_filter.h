@@ -38,7 +38,10 @@ struct call {
 	int flags;		/* The RWF_* flags of pwritev2(2). */
 };
 
-/* Look up a system call.  Return NULL for one that intercept_path_calls.c handles. */
+/*
+ * Look up a system call.  Return NULL for one that intercept_path_calls.c
+ * handles.
+ */
 const struct call *filter_find_call(int number);
 
 /*
@@ -52,6 +55,6 @@ int	filter_install(bool strict);
  * Find out whether the kernel would give a listener, and hold no call.  This
  * needs no capability, but later programs of the process gain no privileges.
  */
-int	filter_probe(void);
+int	filter_probe_support(void);
 
 #endif /* CMD_PARTSIM_DISK_SECCOMP_FILTER_H */

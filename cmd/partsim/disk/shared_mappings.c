@@ -1,4 +1,7 @@
-/* shared_mappings: read a thread's shared file mappings from /proc, for msync(2). */
+/*
+ * shared_mappings: read a thread's shared file mappings from /proc, for
+ * msync(2).
+ */
 
 #include "shared_mappings.h"
 
@@ -39,7 +42,7 @@ struct region {
 
 /* A line is like "7f00-7f80 rw-s 00001000 fe:00 1234    /data/file\n". */
 static struct region
-parse_region(char *line)
+parse_maps_line(char *line)
 {
 	struct region region = { 0 };
 	char *rest = line;
@@ -63,10 +66,11 @@ parse_region(char *line)
  * /proc.  Return 1 if there is one, 0 if not, and -1 on error.
  */
 static int
-read_region(struct reader *reader, uint64_t address, struct region *region)
+scan_maps_for_region(struct reader *reader, uint64_t address,
+    struct region *region)
 {
 	while (getline(&reader->line, &reader->line_cap, reader->maps) != -1) {
-		*region = parse_region(reader->line);
+		*region = parse_maps_line(reader->line);
 		if (region->path != NULL && region->end > address)
 			return 1;
 	}
@@ -74,18 +78,19 @@ read_region(struct reader *reader, uint64_t address, struct region *region)
 }
 
 /*
- * Like read_region(), but try an ioctl first, because reading the text can take
- * as long as a quick msync.
+ * Like scan_maps_for_region(), but try an ioctl first, because reading the text
+ * can take as long as a quick msync.
  */
 static int
-find_region(struct reader *reader, uint64_t address, struct region *region)
+find_next_shared_region(struct reader *reader, uint64_t address,
+    struct region *region)
 {
 	struct query query = { .size = sizeof(query), .address = address,
 	    .flags = QUERY_SHARED | QUERY_FILE | QUERY_OR_NEXT,
 	    .name = (uintptr_t)reader->name, .name_len = sizeof(reader->name) };
 
 	if (ioctl(fileno(reader->maps), IOCTL_QUERY, &query) == -1)
-		return read_region(reader, address, region);
+		return scan_maps_for_region(reader, address, region);
 	*region = (struct region){ .start = query.start, .end = query.end,
 	    .offset = query.offset, .path = reader->name };
 	return 1;
@@ -105,7 +110,7 @@ mappings_visit(pid_t thread, uint64_t start, uint64_t end,
 	if (reader.maps == NULL)
 		return -1;
 	while (start < end) {
-		found = find_region(&reader, start, &region);
+		found = find_next_shared_region(&reader, start, &region);
 		if (found != 1 || region.start >= end)
 			break;
 		start = MAX(start, region.start);

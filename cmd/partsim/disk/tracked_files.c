@@ -52,7 +52,7 @@ tracked_note_spared(struct undo *undo, const struct undo_file *file,
 {
 	char link[TRACKED_LINK_LEN];
 
-	tracked_format_link(file->fd, link);
+	tracked_format_fd_path(file->fd, link);
 	spared_add(&undo->spared_files, file->device, file->inode, link,
 	    reason);
 }
@@ -69,7 +69,7 @@ tracked_drop_oldest_snapshot(struct undo_file *file)
 }
 
 void
-tracked_drop_copies(struct undo_file *file)
+tracked_drop_snapshots(struct undo_file *file)
 {
 	while (!TAILQ_EMPTY(&file->earlier))
 		tracked_drop_oldest_snapshot(file);
@@ -80,7 +80,7 @@ void
 tracked_drop(struct undo *undo, struct undo_file *file)
 {
 	assert(undo->files_cnt > 0);
-	tracked_drop_copies(file);
+	tracked_drop_snapshots(file);
 	LIST_REMOVE(file, entry);
 	undo->files_cnt--;
 	close(file->fd);
@@ -102,7 +102,7 @@ tracked_drop_if_deleted(struct undo *undo, struct undo_file *file)
 }
 
 static void
-drop_if_gone(struct undo *undo, struct undo_file *file)
+drop_if_deleted_for_good(struct undo *undo, struct undo_file *file)
 {
 	const struct stat st = { .st_dev = file->device,
 	    .st_ino = file->inode };
@@ -113,7 +113,7 @@ drop_if_gone(struct undo *undo, struct undo_file *file)
 }
 
 bool
-undo_contains(const struct undo *undo, const char *path)
+undo_covers_path(const struct undo *undo, const char *path)
 {
 	size_t prefix_len = strlen(undo->directory);
 
@@ -122,14 +122,14 @@ undo_contains(const struct undo *undo, const char *path)
 }
 
 int
-tracked_resolve(const struct undo *undo, const char *link, char path[PATH_MAX])
+tracked_readlink(const struct undo *undo, const char *link, char path[PATH_MAX])
 {
 	ssize_t len = readlink(link, path, PATH_MAX - 1);
 
 	if (len == -1)
 		return -1;
 	path[len] = '\0';
-	return undo_contains(undo, path);
+	return undo_covers_path(undo, path);
 }
 
 struct undo_file *
@@ -138,7 +138,7 @@ tracked_add(struct undo *undo, const char *link, const struct stat *st)
 	struct undo_file *file;
 
 	if (undo->files_cnt >= undo->sweep_at) {
-		tracked_visit(undo, drop_if_gone);
+		tracked_visit(undo, drop_if_deleted_for_good);
 		undo->sweep_at = 2 * undo->files_cnt + SWEEP_MIN;
 	}
 	if (undo->files_cnt >= undo->files_max) {
@@ -168,7 +168,7 @@ tracked_add(struct undo *undo, const char *link, const struct stat *st)
 }
 
 void
-tracked_format_link(int fd, char link[TRACKED_LINK_LEN])
+tracked_format_fd_path(int fd, char link[TRACKED_LINK_LEN])
 {
 	(void)snprintf(link, TRACKED_LINK_LEN, "/proc/self/fd/%d", fd);
 }

@@ -1,6 +1,6 @@
 /*
- * tracked_files: the inside of struct undo, which is a table of the files that have
- * unsynced writes.  undo_log.c fills the table, and rollback.c empties it.
+ * tracked_files: the inside of struct undo, which is a table of the files that
+ * have unsynced writes.  undo_log.c fills the table, and rollback.c empties it.
  */
 #ifndef CMD_PARTSIM_DISK_TRACKED_FILES_H
 #define CMD_PARTSIM_DISK_TRACKED_FILES_H
@@ -71,7 +71,7 @@ void	tracked_visit(struct undo *undo, file_visitor *visit);
 void	tracked_note_spared(struct undo *undo, const struct undo_file *file,
 	    enum undo_reason reason);
 void	tracked_drop_oldest_snapshot(struct undo_file *file);
-void	tracked_drop_copies(struct undo_file *file);
+void	tracked_drop_snapshots(struct undo_file *file);
 void	tracked_drop(struct undo *undo, struct undo_file *file);
 void	tracked_drop_if_deleted(struct undo *undo, struct undo_file *file);
 
@@ -79,8 +79,8 @@ void	tracked_drop_if_deleted(struct undo *undo, struct undo_file *file);
  * Read a link into path.  Return 1 if it leads below the directory, 0 if it
  * does not, and -1 on error.
  */
-int	tracked_resolve(const struct undo *undo, const char *link,
+int	tracked_readlink(const struct undo *undo, const char *link,
 	    char path[PATH_MAX]);
-void	tracked_format_link(int fd, char link[TRACKED_LINK_LEN]);
+void	tracked_format_fd_path(int fd, char link[TRACKED_LINK_LEN]);
 
 #endif /* CMD_PARTSIM_DISK_TRACKED_FILES_H */

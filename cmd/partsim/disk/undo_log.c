@@ -48,7 +48,7 @@ undo_close(struct undo *undo)
 /* --- writes -------------------------------------------------------------- */
 
 int
-undo_examine(struct undo *undo, const char *link, struct stat *st)
+undo_stat_disk_file(struct undo *undo, const char *link, struct stat *st)
 {
 	char path[PATH_MAX];
 	struct undo_file *file;
@@ -61,13 +61,13 @@ undo_examine(struct undo *undo, const char *link, struct stat *st)
 		spared_remove(&undo->spared_files, st->st_dev, st->st_ino);
 	file = tracked_find(undo, st);
 	if (file == NULL)
-		return tracked_resolve(undo, link, path);
+		return tracked_readlink(undo, link, path);
 	/*
 	 * A plain disk does not intercept O_TRUNC, so a truncation shows only
 	 * now.  It survives the cut.
 	 */
 	if (st->st_size < file->latest.size) {
-		tracked_drop_copies(file);
+		tracked_drop_snapshots(file);
 		file->latest.size = st->st_size;
 	}
 	return 1;
@@ -78,7 +78,7 @@ undo_track(struct undo *undo, const char *link, struct undo_file **filep,
     struct stat *st)
 {
 	struct undo_file *file;
-	int found = undo_examine(undo, link, st);
+	int found = undo_stat_disk_file(undo, link, st);
 
 	if (found != 1)
 		return found;
@@ -98,13 +98,13 @@ undo_save_range(struct undo_file *file, uint64_t offset, uint64_t len)
 {
 	if (file->exempt)
 		return 0;
-	return snapshot_save(&file->latest, file->fd, offset, len);
+	return snapshot_save_range(&file->latest, file->fd, offset, len);
 }
 
 void
 undo_exempt(struct undo_file *file, enum undo_reason reason)
 {
-	tracked_drop_copies(file);
+	tracked_drop_snapshots(file);
 	file->exempt = true;
 	file->reason = reason;
 }
@@ -122,7 +122,7 @@ undo_shares_device(const struct undo *undo, const struct stat *st)
 }
 
 bool
-undo_may_import(const struct undo *undo, const struct stat *st)
+undo_may_move_onto_disk(const struct undo *undo, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) && undo_shares_device(undo, st) &&
 	    !spared_has(&undo->spared_files, st->st_dev, st->st_ino);
@@ -139,26 +139,26 @@ undo_note_outside_write(struct undo *undo, const char *link,
 /* --- syncing and sparing ------------------------------------------------- */
 
 static void
-note_sync(struct undo *undo, struct undo_file *file)
+untrack_synced_file(struct undo *undo, struct undo_file *file)
 {
 	if (!file->exempt)
 		tracked_drop(undo, file);
 }
 
 void
-undo_sync(struct undo *undo, const struct stat *st)
+undo_mark_synced(struct undo *undo, const struct stat *st)
 {
 	struct undo_file *file = tracked_find(undo, st);
 
 	if (file != NULL)
-		note_sync(undo, file);
+		untrack_synced_file(undo, file);
 	spared_remove(&undo->spared_files, st->st_dev, st->st_ino);
 }
 
 void
-undo_sync_all(struct undo *undo)
+undo_mark_all_synced(struct undo *undo)
 {
-	tracked_visit(undo, note_sync);
+	tracked_visit(undo, untrack_synced_file);
 	/* No copy outlives a sync, and an exempt file has none. */
 	assert(undo->blocks_cnt == 0);
 	spared_clear(&undo->spared_files);
@@ -199,13 +199,13 @@ undo_note_missed_call(struct undo *undo, int errnum)
 {
 	undo->report.missed_errnum = errnum;
 	undo->report.missed++;
-	undo_sync_all(undo);
+	undo_mark_all_synced(undo);
 }
 
 /* --- resizes ------------------------------------------------------------- */
 
 void
-undo_resize(struct undo *undo, const char *link, const struct stat *st)
+undo_keep_resize(struct undo *undo, const char *link, const struct stat *st)
 {
 	spared_add(&undo->spared_files, st->st_dev, st->st_ino, link,
 	    UNDO_RESIZED);
@@ -213,7 +213,8 @@ undo_resize(struct undo *undo, const char *link, const struct stat *st)
 }
 
 bool
-undo_copies_fit(const struct undo *undo, const struct stat *st, int64_t length)
+undo_snapshots_fit_size(const struct undo *undo, const struct stat *st,
+    int64_t length)
 {
 	const struct undo_file *file = tracked_find(undo, st);
 
@@ -236,9 +237,10 @@ undo_has_writes_below(const struct undo *undo, const struct stat *st,
 /* --- for the undoing of names -------------------------------------------- */
 
 const char *
-undo_locate(const struct undo *undo, const char *link, char path[PATH_MAX])
+undo_relative_path(const struct undo *undo, const char *link,
+    char path[PATH_MAX])
 {
-	int inside = tracked_resolve(undo, link, path);
+	int inside = tracked_readlink(undo, link, path);
 
 	if (inside == 1)
 		return path + strlen(undo->directory) + 1;
@@ -280,7 +282,7 @@ undo_mark_rename(struct undo *undo, dev_t device, ino_t inode)
 }
 
 void
-undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
+undo_spare_to_rename(struct undo *undo, dev_t device, ino_t inode)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 
@@ -294,13 +296,13 @@ undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
 }
 
 uint64_t
-undo_count_spared_marks(const struct undo *undo)
+undo_count_spared_renames(const struct undo *undo)
 {
 	return undo->spared_marks;
 }
 
 void
-undo_hold_deleted(struct undo *undo, undo_file_predicate *may_return,
+undo_set_keep_predicate(struct undo *undo, undo_file_predicate *may_return,
     const void *arg)
 {
 	undo->may_return = may_return;
@@ -324,11 +326,11 @@ move_spared_entry(struct spared_files *spared_files, dev_t device, ino_t inode,
 	enum undo_reason reason;
 	struct stat st;
 
-	tracked_format_link(original, link);
+	tracked_format_fd_path(original, link);
 	if (!spared_take(spared_files, device, inode, link, &reason) ||
 	    fstat(copy, &st) == -1)
 		return;
-	tracked_format_link(copy, link);
+	tracked_format_fd_path(copy, link);
 	spared_remove(spared_files, st.st_dev, st.st_ino);
 	spared_add(spared_files, st.st_dev, st.st_ino, link, reason);
 }
@@ -344,7 +346,7 @@ undo_move_to_copy(struct undo *undo, dev_t device, ino_t inode, int original,
 	move_spared_entry(&undo->spared_files, device, inode, original, copy);
 	if (file == NULL)
 		return;
-	tracked_format_link(copy, link);
+	tracked_format_fd_path(copy, link);
 	close(file->fd);
 	file->fd = open(link, O_RDONLY | O_CLOEXEC);
 	if (file->fd == -1 || fstat(file->fd, &st) == -1) {

@@ -1,6 +1,6 @@
 /*
- * undo_log: record enough to restore the files below one directory to the state of
- * their last sync.
+ * undo_log: record enough to restore the files below one directory to the state
+ * of their last sync.
  *
  * Before the first write after a sync, the size of the file is noted.  Before
  * each write, the blocks that it will replace are copied, once.  A sync forgets
@@ -87,10 +87,11 @@ void	undo_close(struct undo *undo);
  * Stat a file.  Return 1 if it is a regular file below the directory, 0 if it
  * is not, and -1 on error.
  */
-int	undo_examine(struct undo *undo, const char *link, struct stat *st);
+int	undo_stat_disk_file(struct undo *undo, const char *link,
+	    struct stat *st);
 /*
- * Like undo_examine(), but also track the file, which is about to be written.
- * *file is valid for one call of undo_save_range() or undo_exempt().
+ * Like undo_stat_disk_file(), but also track the file, which is about to be
+ * written.  *file is valid for one call of undo_save_range() or undo_exempt().
  */
 int	undo_track(struct undo *undo, const char *link,
 	    struct undo_file **file, struct stat *st);
@@ -103,16 +104,16 @@ bool	undo_was_written(const struct undo *undo);
 
 /*
  * A file elsewhere may be moved or linked into the directory later.  If
- * undo_may_import() is true of it, report an unsynced write to it with
+ * undo_may_move_onto_disk() is true of it, report an unsynced write to it with
  * undo_note_outside_write().
  */
-bool	undo_may_import(const struct undo *undo, const struct stat *st);
+bool	undo_may_move_onto_disk(const struct undo *undo, const struct stat *st);
 void	undo_note_outside_write(struct undo *undo, const char *link,
 	    const struct stat *st);
 
 /* Note that the writes so far are synced, for one file or for all files. */
-void	undo_sync(struct undo *undo, const struct stat *st);
-void	undo_sync_all(struct undo *undo);
+void	undo_mark_synced(struct undo *undo, const struct stat *st);
+void	undo_mark_all_synced(struct undo *undo);
 /* Let the writes so far survive, although they are not synced. */
 void	undo_spare(struct undo *undo, const struct stat *st,
 	    enum undo_reason reason);
@@ -121,22 +122,23 @@ void	undo_spare_all(struct undo *undo);	/* With UNDO_OTHER_SYNC. */
 void	undo_note_missed_call(struct undo *undo, int errnum);
 
 /* Note that a file on the disk is resized.  Its new size and writes survive. */
-void	undo_resize(struct undo *undo, const char *link, const struct stat *st);
+void	undo_keep_resize(struct undo *undo, const char *link,
+	    const struct stat *st);
 /* Could the file's writes still be undone after a resize to this length? */
-bool	undo_copies_fit(const struct undo *undo, const struct stat *st,
+bool	undo_snapshots_fit_size(const struct undo *undo, const struct stat *st,
 	    int64_t length);
 /* Does the file have unsynced writes below this length, since its last mark? */
 bool	undo_has_writes_below(const struct undo *undo, const struct stat *st,
 	    int64_t length);
 
 /* Is this absolute path, which has no symbolic links, below the directory? */
-bool	undo_contains(const struct undo *undo, const char *path);
+bool	undo_covers_path(const struct undo *undo, const char *path);
 bool	undo_shares_device(const struct undo *undo, const struct stat *st);
 /*
  * Return where a link leads, relative to the directory, which itself is "".
  * NULL means elsewhere.  The result may point into path.
  */
-const char *undo_locate(const struct undo *undo, const char *link,
+const char *undo_relative_path(const struct undo *undo, const char *link,
 	    char path[PATH_MAX]);
 
 /* Has the file been written since its last sync?  Exempt files do not count. */
@@ -150,8 +152,8 @@ bool	undo_mark_rename(struct undo *undo, dev_t device, ino_t inode);
 /*
  * Let the writes before the file's oldest mark survive, and remove that mark.
  */
-void	undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode);
-uint64_t undo_count_spared_marks(const struct undo *undo);
+void	undo_spare_to_rename(struct undo *undo, dev_t device, ino_t inode);
+uint64_t undo_count_spared_renames(const struct undo *undo);
 
 /*
  * Deleted files are dropped from time to time, except those for which
@@ -160,8 +162,8 @@ uint64_t undo_count_spared_marks(const struct undo *undo);
  * a copy.
  */
 typedef bool undo_file_predicate(const void *arg, const struct stat *st);
-void	undo_hold_deleted(struct undo *undo, undo_file_predicate *may_return,
-	    const void *arg);
+void	undo_set_keep_predicate(struct undo *undo,
+	    undo_file_predicate *may_return, const void *arg);
 void	undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode);
 void	undo_move_to_copy(struct undo *undo, dev_t device, ino_t inode,
 	    int original, int copy);
@@ -172,6 +174,6 @@ void	undo_move_to_copy(struct undo *undo, dev_t device, ino_t inode,
  * are still undone, and *report is still set.
  */
 int	undo_apply(struct undo *undo, struct undo_report *report);
-uint64_t undo_count_cuts(const struct undo *undo);
+uint64_t undo_count_power_cuts(const struct undo *undo);
 
 #endif /* CMD_PARTSIM_DISK_UNDO_LOG_H */

@@ -1,4 +1,6 @@
-/* undo_name_change: undo one creation, link, deletion or rename, and report it. */
+/*
+ * undo_name_change: undo one creation, link, deletion or rename, and report it.
+ */
 
 #include "undo_name_change.h"
 
@@ -16,7 +18,7 @@
 #define BOTH_PATHS_LEN	(UNDO_NAME_LEN - sizeof(BACK_TO))
 
 int
-place_examine(const struct place *place, struct stat *st)
+place_stat(const struct place *place, struct stat *st)
 {
 	if (fstatat(place->directory->fd, place->name, st,
 	    AT_SYMLINK_NOFOLLOW) == 0)
@@ -26,21 +28,21 @@ place_examine(const struct place *place, struct stat *st)
 
 /* Return the path of the place's directory within the disk, or NULL. */
 static const char *
-locate_directory(const struct place *place, const struct undo *undo,
+find_directory_path(const struct place *place, const struct undo *undo,
     char path[PATH_MAX])
 {
 	char link[INODE_LINK_LEN];
 
-	inode_format_link(place->directory, link);
-	return undo_locate(undo, link, path);
+	inode_format_fd_path(place->directory, link);
+	return undo_relative_path(undo, link, path);
 }
 
 void
-place_describe(const struct place *place, const struct undo *undo,
+place_format_path(const struct place *place, const struct undo *undo,
     char *text, size_t text_len)
 {
 	char path[PATH_MAX], whole[PATH_MAX + NAME_MAX + 1] = "";
-	const char *directory = locate_directory(place, undo, path);
+	const char *directory = find_directory_path(place, undo, path);
 
 	if (directory != NULL && directory[0] != '\0') {
 		(void)strlcat(whole, directory, sizeof(whole));
@@ -54,35 +56,35 @@ place_describe(const struct place *place, const struct undo *undo,
  * Is the place on the disk, with this inode in it?  NULL asks if it is vacant.
  */
 static bool
-place_holds(const struct place *place, const struct inode *inode,
+place_has_inode(const struct place *place, const struct inode *inode,
     const struct undo *undo, struct stat *st)
 {
 	char path[PATH_MAX];
 
-	if (locate_directory(place, undo, path) == NULL)
+	if (find_directory_path(place, undo, path) == NULL)
 		return false;
 	if (inode == NULL)
-		return place_examine(place, st) == 0;
-	return place_examine(place, st) == 1 && inode_is(inode, st);
+		return place_stat(place, st) == 0;
+	return place_stat(place, st) == 1 && inode_matches_stat(inode, st);
 }
 
 /* Are the names still as the change left them?  Set *st to its new file. */
 static bool
-is_undisturbed(const struct change *change, const struct undo *undo,
+is_as_change_left_it(const struct change *change, const struct undo *undo,
     struct stat *st)
 {
 	struct stat old;
 
-	if (!place_holds(&change->place, change->after, undo, st))
+	if (!place_has_inode(&change->place, change->after, undo, st))
 		return false;
 	switch (change->action) {
 	case NAMES_LINK:
 		/* Removing the file's last name would destroy it. */
 		return st->st_nlink > 1;
 	case NAMES_RENAME:
-		return place_holds(&change->old_place, NULL, undo, &old);
+		return place_has_inode(&change->old_place, NULL, undo, &old);
 	case NAMES_EXCHANGE:
-		return place_holds(&change->old_place, change->before, undo,
+		return place_has_inode(&change->old_place, change->before, undo,
 		    &old);
 	default:
 		return true;
@@ -99,12 +101,12 @@ is_replaced_by_unsynced(const struct inode *old, const struct place *place,
 	if (old == NULL || !old->had_content ||
 	    undo_is_unsynced(undo, old->device, old->number))
 		return false;
-	return place_examine(place, &now) == 1 &&
+	return place_stat(place, &now) == 1 &&
 	    undo_is_unsynced(undo, now.st_dev, now.st_ino);
 }
 
 void
-change_find_replacement(struct change *change, const struct undo *undo)
+change_find_replaced_file(struct change *change, const struct undo *undo)
 {
 	if (is_replaced_by_unsynced(change->before, &change->place, undo))
 		change->replaced = &change->place;
@@ -150,18 +152,18 @@ describe_rename(const struct change *change, const struct undo *undo,
 {
 	char old_name[UNDO_NAME_LEN];
 
-	place_describe(&change->old_place, undo, old_name,
+	place_format_path(&change->old_place, undo, old_name,
 	    BOTH_PATHS_LEN / 2 + 1);
-	place_describe(&change->place, undo, text,
+	place_format_path(&change->place, undo, text,
 	    BOTH_PATHS_LEN - strlen(old_name) + 1);
-	place_describe(&change->old_place, undo, old_name,
+	place_format_path(&change->old_place, undo, old_name,
 	    BOTH_PATHS_LEN - strlen(text) + 1);
 	(void)strlcat(text, BACK_TO, UNDO_NAME_LEN);
 	(void)strlcat(text, old_name, UNDO_NAME_LEN);
 }
 
 static void
-add_to_list(struct undo_changed *list, const struct change *change,
+report_undone_change(struct undo_changed *list, const struct change *change,
     const struct undo *undo)
 {
 	char *text;
@@ -173,7 +175,7 @@ add_to_list(struct undo_changed *list, const struct change *change,
 	if (change->old_place.name != NULL)
 		describe_rename(change, undo, text);
 	else
-		place_describe(&change->place, undo, text, UNDO_NAME_LEN);
+		place_format_path(&change->place, undo, text, UNDO_NAME_LEN);
 }
 
 static void
@@ -181,7 +183,7 @@ report_replacement(struct undo_changed *list, const struct place *place,
     const struct undo *undo)
 {
 	if (list->files < UNDO_NAMES_MAX)
-		place_describe(place, undo, list->names[list->files],
+		place_format_path(place, undo, list->names[list->files],
 		    UNDO_NAME_LEN);
 	list->files++;
 }
@@ -196,7 +198,7 @@ change_undo(const struct change *change, struct inodes *inodes,
 	int rc;
 
 	assert(change->action != NAMES_CROSS);
-	if (!is_undisturbed(change, inodes->undo, &st))
+	if (!is_as_change_left_it(change, inodes->undo, &st))
 		return NAMES_DISTURBED;
 	switch (change->action) {
 	case NAMES_RENAME:
@@ -216,7 +218,7 @@ change_undo(const struct change *change, struct inodes *inodes,
 	}
 	if (rc == -1)
 		return errno == ENOTEMPTY ? NAMES_DISTURBED : NAMES_FAILED;
-	add_to_list(list, change, inodes->undo);
+	report_undone_change(list, change, inodes->undo);
 	if (change->replaced != NULL)
 		report_replacement(&report->replaced, change->replaced,
 		    inodes->undo);

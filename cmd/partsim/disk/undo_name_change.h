@@ -20,13 +20,13 @@ struct change {
 	struct inode *before, *after;
 	struct place old_place;		/* The source of a rename. */
 	bool has_marked_data;	/* undo_mark_rename() has noted its rename. */
-	const struct place *replaced;	/* See change_find_replacement(). */
+	const struct place *replaced;	/* See change_find_replaced_file(). */
 };
 
 /* Stat the file at a place.  Return 1, 0 if there is none, or -1 with errno. */
-int	place_examine(const struct place *place, struct stat *st);
+int	place_stat(const struct place *place, struct stat *st);
 /* Format a place's path within the disk, or only its name if it is outside. */
-void	place_describe(const struct place *place, const struct undo *undo,
+void	place_format_path(const struct place *place, const struct undo *undo,
 	    char *text, size_t text_len);
 
 /*
@@ -35,7 +35,8 @@ void	place_describe(const struct place *place, const struct undo *undo,
  * neither the old content there nor the new.  Call this before any change is
  * undone, and do not move the struct afterwards.
  */
-void	change_find_replacement(struct change *change, const struct undo *undo);
+void	change_find_replaced_file(struct change *change,
+	    const struct undo *undo);
 
 /*
  * Take the change back, and add it to the report.  If a gap is returned, the

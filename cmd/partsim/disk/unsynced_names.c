@@ -1,4 +1,7 @@
-/* unsynced_names: keep the list of unsynced changes of names, and undo it at a cut. */
+/*
+ * unsynced_names: keep the list of unsynced changes of names, and undo it at a
+ * cut.
+ */
 
 #include "unsynced_names.h"
 
@@ -49,14 +52,14 @@ names_open(struct undo *undo)
 /* --- keeping changes ----------------------------------------------------- */
 
 static void
-drop_pending(struct names *names)
+forget_pending_call(struct names *names)
 {
 	change_release(&names->pending);
 	names->waited_for.thread = 0;
 }
 
 static bool
-may_pending_change(const struct names *names)
+has_pending_change(const struct names *names)
 {
 	return names->pending.place.directory != NULL;
 }
@@ -68,7 +71,7 @@ forget_changes(struct names *names)
 		struct change *change = &names->changes[i];
 
 		if (change->has_marked_data)
-			undo_spare_to_mark(names->undo, change->after->device,
+			undo_spare_to_rename(names->undo, change->after->device,
 			    change->after->number);
 		change_release(change);
 	}
@@ -79,13 +82,14 @@ forget_changes(struct names *names)
 
 /* Let all changes survive.  Report gap as the reason, with place if given. */
 static void
-keep_changes(struct names *names, enum names_gap gap, const struct place *place)
+let_changes_survive(struct names *names, enum names_gap gap,
+    const struct place *place)
 {
 	names->report.gap = gap;
 	names->report.errnum = errno;
 	names->report.gap_name[0] = '\0';
 	if (place != NULL)
-		place_describe(place, names->undo, names->report.gap_name,
+		place_format_path(place, names->undo, names->report.gap_name,
 		    sizeof(names->report.gap_name));
 	forget_changes(names);
 }
@@ -94,8 +98,8 @@ keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 static void
 commit_changes(struct names *names, enum names_gap gap)
 {
-	assert(!may_pending_change(names));
-	keep_changes(names, gap, NULL);
+	assert(!has_pending_change(names));
+	let_changes_survive(names, gap, NULL);
 }
 
 /*
@@ -106,21 +110,21 @@ static void
 keep_all_after_unknown_call(struct names *names)
 {
 	undo_note_missed_call(names->undo, errno);
-	keep_changes(names, NAMES_UNSEEN, NULL);
-	drop_pending(names);
+	let_changes_survive(names, NAMES_UNSEEN, NULL);
+	forget_pending_call(names);
 }
 
 static void
 limit_deleted_bytes(struct names *names)
 {
 	if (names->inodes.deleted_bytes > NAMES_BYTES_MAX)
-		keep_changes(names, NAMES_TOO_LARGE, NULL);
+		let_changes_survive(names, NAMES_TOO_LARGE, NULL);
 }
 
 void
 names_await_change(struct names *names)
 {
-	if (names != NULL && may_pending_change(names))
+	if (names != NULL && has_pending_change(names))
 		names_await_pending(names);
 }
 
@@ -129,7 +133,7 @@ names_are_unsynced(const struct names *names)
 {
 	if (names == NULL)
 		return false;
-	assert(!may_pending_change(names));
+	assert(!has_pending_change(names));
 	return names->changes_cnt > 0;
 }
 
@@ -160,7 +164,7 @@ names_sync_file(struct names *names, const struct stat *st)
 }
 
 void
-names_spare(struct names *names)
+names_keep_without_sync(struct names *names)
 {
 	if (names == NULL)
 		return;
@@ -176,7 +180,7 @@ void
 names_note_missed_call(struct names *names)
 {
 	if (names != NULL)
-		keep_changes(names, NAMES_UNSEEN, NULL);
+		let_changes_survive(names, NAMES_UNSEEN, NULL);
 }
 
 void
@@ -184,8 +188,8 @@ names_close(struct names *names)
 {
 	if (names == NULL)
 		return;
-	keep_changes(names, NAMES_NO_GAP, NULL);
-	undo_hold_deleted(names->undo, NULL, NULL);
+	let_changes_survive(names, NAMES_NO_GAP, NULL);
+	undo_set_keep_predicate(names->undo, NULL, NULL);
 	free(names->changes);
 	free(names);
 }
@@ -200,21 +204,21 @@ replaces_file(const struct change *change)
 
 /* Add the pending change to the list.  "now" describes its new file, if any. */
 static void
-record_pending(struct names *names, const struct stat *now)
+record_pending_change(struct names *names, const struct stat *now)
 {
 	struct change *change = &names->pending;
 
-	assert(may_pending_change(names));
+	assert(has_pending_change(names));
 	assert(names->changes_cnt < NAMES_CHANGES_MAX);
 	names->were_changed = true;
 	names->report.changes++;
 	names->waited_for.thread = 0;
 	if (change->action == NAMES_CROSS) {
-		keep_changes(names, NAMES_CROSSED, &change->place);
+		let_changes_survive(names, NAMES_CROSSED, &change->place);
 		return;
 	}
 	if (change->action == NAMES_CREATE || change->action == NAMES_LINK)
-		change->after = inodes_get(&names->inodes, now);
+		change->after = inodes_find_or_add(&names->inodes, now);
 	if ((change->after == NULL && change->action != NAMES_DELETE) ||
 	    array_room(&names->changes, names->changes_cnt,
 	    &names->changes_cap, sizeof(*change)) == -1) {
@@ -228,7 +232,7 @@ record_pending(struct names *names, const struct stat *now)
 		change->has_marked_data = undo_mark_rename(names->undo,
 		    change->after->device, change->after->number);
 	if (change->before != NULL && change->before->fd != -1)
-		inodes_count_space(&names->inodes, change->before);
+		inodes_count_deleted_bytes(&names->inodes, change->before);
 	names->changes[names->changes_cnt++] = *change;
 	*change = (struct change){ 0 };
 	limit_deleted_bytes(names);
@@ -239,27 +243,29 @@ record_pending(struct names *names, const struct stat *now)
  * call is over, the call has failed.
  */
 static void
-check_pending_effect(struct names *names, bool is_over)
+record_pending_if_done(struct names *names, bool is_over)
 {
 	const struct inode *before = names->pending.before;
 	struct stat now = { 0 };
 	int found = 0;
 
-	if (may_pending_change(names))
-		found = place_examine(&names->pending.place, &now);
+	if (has_pending_change(names))
+		found = place_stat(&names->pending.place, &now);
 	if (found == -1)
 		keep_all_after_unknown_call(names);
-	else if (before != NULL ? !found || !inode_is(before, &now) : found)
-		record_pending(names, &now);
+	else if (before != NULL ?
+	    !found || !inode_matches_stat(before, &now) : found)
+		record_pending_change(names, &now);
 	else if (is_over)
-		drop_pending(names);
+		forget_pending_call(names);
 }
 
 void
-names_check_pending(struct names *names, pid_t thread)
+names_poll_pending_call(struct names *names, pid_t thread)
 {
 	if (names != NULL && names->waited_for.thread != 0)
-		check_pending_effect(names, thread == names->waited_for.thread);
+		record_pending_if_done(names,
+		    thread == names->waited_for.thread);
 }
 
 /*
@@ -268,12 +274,12 @@ names_check_pending(struct names *names, pid_t thread)
  * of a file's data before it renames the file over another.
  */
 static bool
-is_pending_over(const struct names *names, uint64_t *first_ticks)
+is_pending_call_over(const struct names *names, uint64_t *first_ticks)
 {
 	if (caller_has_returned(&names->waited_for))
 		return true;
-	return !may_pending_change(names) &&
-	    caller_has_run_for_long(names->waited_for.thread, first_ticks);
+	return !has_pending_change(names) &&
+	    caller_has_used_much_cpu(names->waited_for.thread, first_ticks);
 }
 
 void
@@ -287,16 +293,16 @@ names_await_pending(struct names *names)
 	deadline = mono_after(SETTLE_NS);
 	/* The thread has usually been woken on this processor. */
 	(void)sched_yield();
-	check_pending_effect(names, false);
+	record_pending_if_done(names, false);
 	while (names->waited_for.thread != 0) {
-		if (is_pending_over(names, &first_ticks)) {
-			check_pending_effect(names, true);
+		if (is_pending_call_over(names, &first_ticks)) {
+			record_pending_if_done(names, true);
 		} else if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;
 			keep_all_after_unknown_call(names);
 		} else {
 			(void)usleep(SETTLE_REST_US);
-			check_pending_effect(names, false);
+			record_pending_if_done(names, false);
 		}
 	}
 }
@@ -305,7 +311,7 @@ names_await_pending(struct names *names)
 
 /* Would the call itself fail with this error? */
 static bool
-is_wrong_path(int errnum)
+is_bad_path_error(int errnum)
 {
 	return errnum == ENOENT || errnum == ENOTDIR || errnum == ELOOP ||
 	    errnum == ENAMETOOLONG;
@@ -327,15 +333,15 @@ find_directory(struct names *names, const char *path, struct place *place)
 	}
 	opened.fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (opened.fd == -1) {
-		place->lacks_directory = is_wrong_path(errno);
+		place->lacks_directory = is_bad_path_error(errno);
 		return place->lacks_directory ? 0 : -1;
 	}
-	inode_format_link(&opened, link);
-	if (undo_locate(names->undo, link, located) == NULL) {
+	inode_format_fd_path(&opened, link);
+	if (undo_relative_path(names->undo, link, located) == NULL) {
 		close(opened.fd);
 		return 0;
 	}
-	place->directory = inodes_hold(&names->inodes, opened.fd);
+	place->directory = inodes_hold_open(&names->inodes, opened.fd);
 	if (place->directory == NULL)
 		return -1;
 	place->directory->is_on_disk = true;
@@ -347,7 +353,7 @@ find_directory(struct names *names, const char *path, struct place *place)
  * directory and its last component.
  */
 static int
-find_place(struct names *names, const char *path, struct place *place)
+resolve_dir_entry(struct names *names, const char *path, struct place *place)
 {
 	char parent[PATH_MAX];
 	size_t len = strlcpy(parent, path, sizeof(parent));
@@ -372,7 +378,7 @@ find_place(struct names *names, const char *path, struct place *place)
  * a second slow lookup through /proc.
  */
 static int
-find_old_place(struct names *names, const struct names_call *call,
+resolve_rename_source(struct names *names, const struct names_call *call,
     struct change *change)
 {
 	const char *name = strrchr(call->old_path, '/') + 1;
@@ -381,7 +387,8 @@ find_old_place(struct names *names, const struct names_call *call,
 	if (change->place.directory == NULL || name[0] == '\0' ||
 	    strncmp(call->path, call->old_path, parent_len) != 0 ||
 	    strcmp(call->path + parent_len, change->place.name) != 0)
-		return find_place(names, call->old_path, &change->old_place);
+		return resolve_dir_entry(names, call->old_path,
+		    &change->old_place);
 	change->old_place.directory = change->place.directory;
 	change->old_place.name = strdup(name);
 	return change->old_place.name != NULL ? 0 : -1;
@@ -392,11 +399,11 @@ static int
 find_inode(struct names *names, const struct place *place, struct inode **inode)
 {
 	struct stat st;
-	int found = place_examine(place, &st);
+	int found = place_stat(place, &st);
 
 	if (found != 1)
 		return found;
-	*inode = inodes_get(&names->inodes, &st);
+	*inode = inodes_find_or_add(&names->inodes, &st);
 	return *inode != NULL ? 0 : -1;
 }
 
@@ -411,7 +418,7 @@ hold_inode(struct names *names, const struct place *place, struct inode **inode)
 
 	if (fd == -1 && (errno == ENOENT || errno == ENAMETOOLONG))
 		return 0;
-	*inode = inodes_hold(&names->inodes, fd);
+	*inode = inodes_hold_open(&names->inodes, fd);
 	return *inode != NULL ? 0 : -1;
 }
 
@@ -422,7 +429,7 @@ prepare_rename(struct names *names, const struct names_call *call,
 {
 	struct place *place = &change->place, *old = &change->old_place;
 
-	if (find_old_place(names, call, change) == -1)
+	if (resolve_rename_source(names, call, change) == -1)
 		return -1;
 	if (place->directory == NULL && old->directory == NULL)
 		return 0;
@@ -449,7 +456,7 @@ prepare_change(struct names *names, const struct names_call *call,
 	int found;
 
 	change->action = call->action;
-	if (find_place(names, call->path, &change->place) == -1)
+	if (resolve_dir_entry(names, call->path, &change->place) == -1)
 		return -1;
 	if (call->old_path != NULL)
 		return prepare_rename(names, call, change);
@@ -460,7 +467,7 @@ prepare_change(struct names *names, const struct names_call *call,
 			return -1;
 		return change->before != NULL;
 	}
-	found = place_examine(&change->place, &st);
+	found = place_stat(&change->place, &st);
 	return found == -1 ? -1 : !found;
 }
 
@@ -478,14 +485,14 @@ is_list_full(const struct names *names)
 }
 
 void
-names_note(struct names *names, const struct names_call *call)
+names_begin_change(struct names *names, const struct names_call *call)
 {
 	int prepared;
 
 	assert(names->waited_for.thread == 0);
-	assert(!may_pending_change(names));
+	assert(!has_pending_change(names));
 	if (is_list_full(names))
-		keep_changes(names, NAMES_TOO_MANY, NULL);
+		let_changes_survive(names, NAMES_TOO_MANY, NULL);
 	prepared = prepare_change(names, call, &names->pending);
 	if (prepared == -1) {
 		keep_all_after_unknown_call(names);
@@ -499,7 +506,7 @@ names_note(struct names *names, const struct names_call *call)
 }
 
 void
-names_note_write(struct names *names, const struct stat *st)
+names_count_deleted_write(struct names *names, const struct stat *st)
 {
 	struct inode *inode;
 
@@ -508,7 +515,7 @@ names_note_write(struct names *names, const struct stat *st)
 	inode = inodes_find(&names->inodes, st);
 	if (inode == NULL || inode->fd == -1)
 		return;
-	inodes_count_space(&names->inodes, inode);
+	inodes_count_deleted_bytes(&names->inodes, inode);
 	if (names->inodes.deleted_bytes > NAMES_BYTES_MAX)
 		names_await_pending(names);
 	limit_deleted_bytes(names);
@@ -531,13 +538,13 @@ names_undo(struct names *names, struct names_report *report)
 	if (names == NULL)
 		return;
 	/* undo_apply() comes second, or it would miss the restored files. */
-	assert(names->cuts == undo_count_cuts(names->undo));
+	assert(names->cuts == undo_count_power_cuts(names->undo));
 	names->cuts++;
 	if (names->waited_for.thread != 0)
-		check_pending_effect(names, true);
-	assert(!may_pending_change(names));
+		record_pending_if_done(names, true);
+	assert(!has_pending_change(names));
 	for (size_t i = 0; i < names->changes_cnt; i++)
-		change_find_replacement(&names->changes[i], names->undo);
+		change_find_replaced_file(&names->changes[i], names->undo);
 	while (names->changes_cnt > 0) {
 		newest = &names->changes[names->changes_cnt - 1];
 		gap = change_undo(newest, &names->inodes, &names->report);
@@ -548,7 +555,7 @@ names_undo(struct names *names, struct names_report *report)
 	}
 	/* A change that stays also keeps all older ones. */
 	if (gap != NAMES_NO_GAP)
-		keep_changes(names, gap, &newest->place);
+		let_changes_survive(names, gap, &newest->place);
 	assert(names->changes_cnt == 0);
 	*report = names->report;
 	names->report = (struct names_report){ 0 };

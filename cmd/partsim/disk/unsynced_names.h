@@ -1,6 +1,6 @@
 /*
- * unsynced_names: record the creations, renames, links and deletions on a strict disk
- * since its last sync, so that a power cut can undo them.
+ * unsynced_names: record the creations, renames, links and deletions on a
+ * strict disk since its last sync, so that a power cut can undo them.
  *
  * The model is ext4 with data=ordered.  Its journal commits changes of names in
  * their order, so a power cut loses only the newest ones.  Here any sync
@@ -94,7 +94,7 @@ void	names_close(struct names *names);
  * Check whether the pending call has taken effect.  Call this first for each
  * system call of the node.
  */
-void	names_check_pending(struct names *names, pid_t thread);
+void	names_poll_pending_call(struct names *names, pid_t thread);
 /*
  * Wait until the pending call is over, so that it cannot alter a path lookup.
  */
@@ -102,18 +102,18 @@ void	names_await_pending(struct names *names);
 /* Wait for the pending call only if it may change a name. */
 void	names_await_change(struct names *names);
 /* Note a call that is about to run.  names_await_pending() must come before. */
-void	names_note(struct names *names, const struct names_call *call);
+void	names_begin_change(struct names *names, const struct names_call *call);
 /*
  * Note a coming write.  In a deleted file, it counts towards NAMES_BYTES_MAX.
  */
-void	names_note_write(struct names *names, const struct stat *st);
+void	names_count_deleted_write(struct names *names, const struct stat *st);
 
 /* Would a cut undo a change?  names_await_change() must come before. */
 bool	names_are_unsynced(const struct names *names);
 /* Let all changes so far survive, because they have been synced. */
 void	names_sync(struct names *names);
 /* Let all changes so far survive, although they have not been synced. */
-void	names_spare(struct names *names);
+void	names_keep_without_sync(struct names *names);
 /* Let all changes so far survive, because a call could not be followed. */
 void	names_note_missed_call(struct names *names);
 /*

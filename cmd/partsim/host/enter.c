@@ -33,7 +33,7 @@ host_is_privileged(void)
 }
 
 uint64_t
-host_net_inode(void)
+host_netns_inode(void)
 {
 	struct stat st;
 
@@ -74,7 +74,7 @@ join_namespaces(int init, int namespaces, struct host_error *error)
 
 /* Let the init of a host with a disk see the writes of our children. */
 static int
-report_writes(int inbox, bool strict, struct host_error *error)
+start_intercepting(int inbox, bool strict, struct host_error *error)
 {
 	int listener = filter_install(strict);
 	char byte = 0;
@@ -110,13 +110,13 @@ host_enter(const char *entry_socket, struct host_error *error)
 	    pass_receive(sock, &key, sizeof(key), fds, KEY_FDS) == -1)
 		rc = set_error(error, EX_UNAVAILABLE,
 		    "the host does not answer");
-	else if (key.net == host_net_inode())
+	else if (key.net == host_netns_inode())
 		rc = 0;
 	else if ((rc = join_namespaces(fds[KEY_INIT], (int)key.namespaces |
 	    (host_is_privileged() ? 0 : CLONE_NEWUSER), error)) == 0)
 		rc = (key.namespaces & CLONE_NEWPID) != 0;
 	if (rc == 1 && fds[KEY_INBOX] != -1 &&
-	    report_writes(fds[KEY_INBOX], key.strict, error) == -1)
+	    start_intercepting(fds[KEY_INBOX], key.strict, error) == -1)
 		rc = -1;
 	for (int i = 0; i < KEY_FDS; i++)
 		if (fds[i] != -1)

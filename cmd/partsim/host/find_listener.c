@@ -16,7 +16,7 @@ struct port_search {
 };
 
 static enum diag_step
-seek_listener(void *arg, const struct inet_diag_msg *socket)
+match_listener(void *arg, const struct inet_diag_msg *socket)
 {
 	struct port_search *search = arg;
 
@@ -29,9 +29,9 @@ int
 find_tcp_listener(int port)
 {
 	struct port_search search = { .port = port };
-	int rc = diag_each_in_table(AF_INET, seek_listener, &search);
+	int rc = diag_each_in_proc(AF_INET, match_listener, &search);
 
 	if (rc == 0 && !search.found)
-		rc = diag_each_in_table(AF_INET6, seek_listener, &search);
+		rc = diag_each_in_proc(AF_INET6, match_listener, &search);
 	return search.found ? 1 : rc;
 }

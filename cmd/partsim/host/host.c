@@ -47,7 +47,7 @@ struct hosts {
  * socket on which its reports arrive, or -1.
  */
 static int
-run_helper(const struct host_plan *plan, struct host_error *error)
+run_setup_process(const struct host_plan *plan, struct host_error *error)
 {
 	sigset_t all, before;
 	int pair[2];
@@ -86,7 +86,7 @@ hosts_open(struct hosts **hp, const char *const *private, int taps[HOST_TAPS],
 	if (hosts == NULL)
 		return host_fail(error,
 		    "create the namespace that connects the hosts");
-	if ((sock = run_helper(NULL, error)) == -1) {
+	if ((sock = run_setup_process(NULL, error)) == -1) {
 		free(hosts);
 		return -1;
 	}
@@ -166,7 +166,7 @@ start_host(struct host *host, const struct host_plan *plan,
 	struct host_report report = { 0 };
 	pid_t init = 0;
 
-	if ((host->sock = run_helper(plan, error)) == -1)
+	if ((host->sock = run_setup_process(plan, error)) == -1)
 		return -1;
 	/* The helper and the init report, in either order. */
 	for (int i = 0; i < 2; i++) {
@@ -237,7 +237,7 @@ ask_init(const struct host *host, struct init_request *request,
 }
 
 static int
-run_task(const struct host *host, enum init_task task, int number)
+run_in_init(const struct host *host, enum init_task task, int number)
 {
 	struct init_request request = { .task = task, .number = number };
 	struct init_reply reply;
@@ -252,7 +252,7 @@ host_signal(struct hosts *hosts, unsigned int index, int sig)
 
 	if (index == HOST_CLIENT)
 		return 0;
-	cnt = run_task(&hosts->all[index], INIT_SIGNAL, sig);
+	cnt = run_in_init(&hosts->all[index], INIT_SIGNAL, sig);
 	/* A host whose init is dead has no processes. */
 	if (cnt == -1)
 		cnt = 0;
@@ -264,13 +264,13 @@ host_signal(struct hosts *hosts, unsigned int index, int sig)
 int
 host_await_kill(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&hosts->all[index], INIT_AWAIT_KILL, 0);
+	return run_in_init(&hosts->all[index], INIT_AWAIT_KILL, 0);
 }
 
 int
 host_find_listener(struct hosts *hosts, unsigned int index, int port)
 {
-	return run_task(&hosts->all[index], INIT_FIND_LISTENER, port);
+	return run_in_init(&hosts->all[index], INIT_FIND_LISTENER, port);
 }
 
 int
@@ -295,19 +295,19 @@ host_add_disk(struct hosts *hosts, unsigned int index, const char *directory,
 int
 host_sync_disk(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&hosts->all[index], INIT_SYNC_DISK, 0);
+	return run_in_init(&hosts->all[index], INIT_SYNC_DISK, 0);
 }
 
 bool
-host_was_written(struct hosts *hosts, unsigned int index)
+host_disk_was_written(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&hosts->all[index], INIT_WAS_WRITTEN, 0) == 1;
+	return run_in_init(&hosts->all[index], INIT_WAS_WRITTEN, 0) == 1;
 }
 
 unsigned int
 host_count_syncs(struct hosts *hosts, unsigned int index)
 {
-	int cnt = run_task(&hosts->all[index], INIT_COUNT_SYNCS, 0);
+	int cnt = run_in_init(&hosts->all[index], INIT_COUNT_SYNCS, 0);
 
 	return cnt == -1 ? 0 : (unsigned int)cnt;
 }
@@ -315,19 +315,19 @@ host_count_syncs(struct hosts *hosts, unsigned int index)
 void
 host_stall_syncs(struct hosts *hosts, unsigned int index)
 {
-	(void)run_task(&hosts->all[index], INIT_STALL_SYNCS, 0);
+	(void)run_in_init(&hosts->all[index], INIT_STALL_SYNCS, 0);
 }
 
 int
-host_silence(struct hosts *hosts, unsigned int index)
+host_go_offline(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&hosts->all[index], INIT_SILENCE, 0);
+	return run_in_init(&hosts->all[index], INIT_SILENCE, 0);
 }
 
 int
-host_end_silence(struct hosts *hosts, unsigned int index)
+host_go_online(struct hosts *hosts, unsigned int index)
 {
-	return run_task(&hosts->all[index], INIT_END_SILENCE, 0);
+	return run_in_init(&hosts->all[index], INIT_END_SILENCE, 0);
 }
 
 int
@@ -349,7 +349,7 @@ host_is_paused(const struct hosts *hosts, unsigned int index)
 }
 
 pid_t
-host_pid(const struct hosts *hosts, unsigned int index)
+host_init_pid(const struct hosts *hosts, unsigned int index)
 {
 	return hosts->all[index].init.pid;
 }

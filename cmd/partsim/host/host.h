@@ -82,7 +82,7 @@ int	host_add(struct hosts *hosts, const char *dir, const char *name,
 int	host_signal(struct hosts *hosts, unsigned int index, int sig);
 bool	host_is_paused(const struct hosts *hosts, unsigned int index);
 /* Return the pid of the host's init. */
-pid_t	host_pid(const struct hosts *hosts, unsigned int index);
+pid_t	host_init_pid(const struct hosts *hosts, unsigned int index);
 /* Return the host's IP address as a text, which the next call overwrites. */
 const char *host_address(unsigned int index);
 
@@ -97,23 +97,23 @@ int	host_each_unix_socket(const struct hosts *hosts, unsigned int index,
 
 /*
  * From now on, the init notes what new commands of the host write below the
- * directory; see disk/undo_log.h, and for a strict disk disk/unsynced_names.h.  Call this
- * once, and before the following.
+ * directory; see disk/undo_log.h, and for a strict disk disk/unsynced_names.h.
+ * Call this once, and before the following.
  */
 int	host_add_disk(struct hosts *hosts, unsigned int index,
 	    const char *directory, bool strict);
 int	host_sync_disk(struct hosts *hosts, unsigned int index);
-bool	host_was_written(struct hosts *hosts, unsigned int index);
+bool	host_disk_was_written(struct hosts *hosts, unsigned int index);
 unsigned int host_count_syncs(struct hosts *hosts, unsigned int index);
 /* Leave new syncs unanswered; host_undo_writes() must follow. */
 void	host_stall_syncs(struct hosts *hosts, unsigned int index);
 /*
  * Stop the processes for their SIGKILL, and end the host's TCP sockets so that
  * no peer hears of it.  The host then neither sends nor answers any packet,
- * until host_end_silence() is called or a process asks to enter.
+ * until host_go_online() is called or a process asks to enter.
  */
-int	host_silence(struct hosts *hosts, unsigned int index);
-int	host_end_silence(struct hosts *hosts, unsigned int index);
+int	host_go_offline(struct hosts *hosts, unsigned int index);
+int	host_go_online(struct hosts *hosts, unsigned int index);
 /* This begins with host_await_kill().  *report is set even on failure. */
 int	host_undo_writes(struct hosts *hosts, unsigned int index,
 	    struct host_cut *report);

@@ -1,6 +1,6 @@
 /*
- * init_process: process 1 of a host, which signals the host's processes, admits new
- * ones, and records their writes to its disk.
+ * init_process: process 1 of a host, which signals the host's processes, admits
+ * new ones, and records their writes to its disk.
  */
 
 #include <sys/prctl.h>
@@ -54,7 +54,7 @@ struct init {
  * SIGKILL, wait for the process to exit.
  */
 static int
-visit_processes(int sig)
+count_and_signal_each(int sig)
 {
 	const struct dirent *entry;
 	struct process process;
@@ -83,20 +83,20 @@ visit_processes(int sig)
 static int
 signal_all(int sig)
 {
-	int cnt = visit_processes(0);
+	int cnt = count_and_signal_each(0);
 
 	/* Anywhere else, kill(-1) would reach all processes of the user. */
 	assert(getpid() == 1);
 	/* Even a process that is just forking cannot escape kill(-1). */
 	(void)kill(-1, sig);
 	if (sig == SIGSTOP)
-		(void)visit_processes(sig);
+		(void)count_and_signal_each(sig);
 	return cnt;
 }
 
 /* A command that came after the first SIGKILL is killed too. */
 static int
-await_kill(void)
+kill_all_and_wait(void)
 {
 	struct mono deadline = mono_after(AWAIT_KILL_NS);
 
@@ -105,7 +105,7 @@ await_kill(void)
 			errno = ETIMEDOUT;
 			return -1;
 		}
-		(void)visit_processes(SIGKILL);
+		(void)count_and_signal_each(SIGKILL);
 	}
 	return 0;
 }
@@ -143,7 +143,7 @@ signal_clients(uint64_t net, int sig)
 }
 
 static void
-end_clients(uint64_t net)
+kill_remaining_clients(uint64_t net)
 {
 	for (int tick = 0; tick < LAST_TICK; tick++) {
 		if (!signal_clients(net, tick >= KILL_TICK ? SIGKILL :
@@ -180,7 +180,7 @@ host_close_other_fds(const int *kept, size_t kept_cnt)
  * answered.
  */
 static void
-add_polled(struct init *init, int fd)
+add_polled_fd(struct init *init, int fd)
 {
 	if (array_room(&init->polled, init->polled_cnt, &init->polled_cap,
 	    sizeof(*init->polled)) == -1)
@@ -213,7 +213,7 @@ add_disk(struct init *init, const char *directory, bool strict)
 
 /* Without an address, the kernel drops what arrives and can send nothing. */
 static int
-silence_host(struct init *init)
+stop_and_go_offline(struct init *init)
 {
 	/* No process may live to see its connections fail. */
 	(void)signal_all(SIGSTOP);
@@ -224,7 +224,7 @@ silence_host(struct init *init)
 }
 
 static int
-end_silence(struct init *init)
+restore_ip_address(struct init *init)
 {
 	if (!init->is_silent)
 		return 0;
@@ -233,7 +233,7 @@ end_silence(struct init *init)
 }
 
 static bool
-was_written(const struct disk *disk)
+was_disk_written(const struct disk *disk)
 {
 	return disk->undo != NULL &&
 	    (undo_was_written(disk->undo) || names_were_changed(disk->names));
@@ -243,31 +243,31 @@ static int
 undo_writes(struct init *init, struct host_cut *report)
 {
 	init->disk.stall_syncs = false;
-	if (await_kill() == -1)
+	if (kill_all_and_wait() == -1)
 		return -1;
 	names_undo(init->disk.names, &report->names);
 	return undo_apply(init->disk.undo, &report->writes);
 }
 
 static int
-do_task(struct init *init, const struct init_request *request,
+run_request(struct init *init, const struct init_request *request,
     struct host_cut *report)
 {
 	switch (request->task) {
 	case INIT_SIGNAL:
 		return signal_all(request->number);
 	case INIT_AWAIT_KILL:
-		return await_kill();
+		return kill_all_and_wait();
 	case INIT_FIND_LISTENER:
 		return find_tcp_listener(request->number);
 	case INIT_ADD_DISK:
 		return add_disk(init, request->directory, request->number);
 	case INIT_SYNC_DISK:
 		names_sync(init->disk.names);
-		undo_sync_all(init->disk.undo);
+		undo_mark_all_synced(init->disk.undo);
 		break;
 	case INIT_WAS_WRITTEN:
-		return was_written(&init->disk);
+		return was_disk_written(&init->disk);
 	case INIT_COUNT_SYNCS:
 		return (int)(init->disk.syncs & INT_MAX);
 	case INIT_STALL_SYNCS:
@@ -276,9 +276,9 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_UNDO_WRITES:
 		return undo_writes(init, report);
 	case INIT_SILENCE:
-		return silence_host(init);
+		return stop_and_go_offline(init);
 	case INIT_END_SILENCE:
-		return end_silence(init);
+		return restore_ip_address(init);
 	}
 	return 0;
 }
@@ -292,7 +292,7 @@ answer_partsim(struct init *init, int sock)
 
 	if (pass_receive(sock, &request, sizeof(request), NULL, 0) == -1)
 		return false;
-	reply.result = do_task(init, &request, &reply.report);
+	reply.result = run_request(init, &request, &reply.report);
 	reply.errnum = errno;
 	(void)pass_send(sock, &reply, sizeof(reply), NULL, 0);
 	/*
@@ -300,43 +300,43 @@ answer_partsim(struct init *init, int sock)
 	 * processes have released their ports and locks.
 	 */
 	if (request.task == INIT_SIGNAL && request.number == SIGKILL)
-		(void)visit_processes(SIGKILL);
+		(void)count_and_signal_each(SIGKILL);
 	return true;
 }
 
 /* Any caller gets the key: setns(2) checks whether it may enter. */
 static void
-answer_entry_socket(struct init *init, int entry_socket)
+send_namespace_access(struct init *init, int entry_socket)
 {
 	size_t fds_cnt = init->disk.undo != NULL ? KEY_FDS : 1;
 	int caller = sock_accept(entry_socket);
 
 	if (caller == -1)
 		return;
-	if (end_silence(init) == 0)
+	if (restore_ip_address(init) == 0)
 		(void)pass_send(caller, &init->key, sizeof(init->key),
 		    init->key_fds, fds_cnt);
 	close(caller);
 }
 
 static void
-receive_listener(struct init *init, int inbox)
+receive_seccomp_listener(struct init *init, int inbox)
 {
 	int listener = -1;
 	char byte;
 
 	if (pass_receive(inbox, &byte, 1, &listener, 1) == 0)
-		add_polled(init, listener);
+		add_polled_fd(init, listener);
 }
 
 static void
-serve_listeners(struct init *init)
+serve_seccomp_listeners(struct init *init)
 {
 	for (size_t i = init->polled_cnt - 1; i >= POLL_LISTENERS; i--) {
 		struct pollfd *listener = &init->polled[i];
 
 		if (listener->revents & POLLIN) {
-			intercept_serve(listener->fd, &init->disk);
+			intercept_serve_one_call(listener->fd, &init->disk);
 		} else if (listener->revents & POLLHUP) {
 			close(listener->fd);
 			init->polled_cnt--;
@@ -351,7 +351,7 @@ init_serve(int sock, int entry_socket, unsigned int index)
 	bool client = index == HOST_CLIENT;
 	struct init init = { .index = index, .key = {
 		.namespaces = CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS,
-		.net = host_net_inode()
+		.net = host_netns_inode()
 	} };
 
 	if (!client)
@@ -365,25 +365,26 @@ init_serve(int sock, int entry_socket, unsigned int index)
 	 */
 	host_close_other_fds((const int[]){ sock, entry_socket }, 2);
 	init.key_fds[KEY_INIT] = sys_pidfd_open(getpid());
-	add_polled(&init, sock);
-	add_polled(&init, entry_socket);
-	add_polled(&init, -1);
+	add_polled_fd(&init, sock);
+	add_polled_fd(&init, entry_socket);
+	add_polled_fd(&init, -1);
 
 	/*
 	 * Unlike epoll, poll(2) wakes us on the processor of the intercepted
 	 * system call.
 	 */
 	while (poll(init.polled, init.polled_cnt, -1) > 0) {
-		serve_listeners(&init);
+		serve_seccomp_listeners(&init);
 		if (init.polled[POLL_PARTSIM].revents != 0 &&
 		    !answer_partsim(&init, sock))
 			break;
 		if (init.polled[POLL_ENTRY].revents != 0)
-			answer_entry_socket(&init, entry_socket);
+			send_namespace_access(&init, entry_socket);
 		if (init.polled[POLL_INBOX].revents != 0)
-			receive_listener(&init, init.polled[POLL_INBOX].fd);
+			receive_seccomp_listener(&init,
+			    init.polled[POLL_INBOX].fd);
 	}
 	if (client)
-		end_clients(init.key.net);
+		kill_remaining_clients(init.key.net);
 	_exit(0);
 }

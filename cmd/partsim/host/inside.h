@@ -4,10 +4,10 @@
  * The files run in different processes:
  *
  * partsim       host.c starts the helpers, and talks to the inits.
- * a helper      This short-lived fork makes namespaces and mounts in setup_namespaces.c,
- *               and network interfaces in netlink.c.
- * an init       Process 1 of a host runs init_process.c, which calls find_listener.c,
- *               abort_sockets.c and netlink.c.
+ * a helper      This short-lived fork makes namespaces and mounts in
+ *               setup_namespaces.c, and network interfaces in netlink.c.
+ * an init       Process 1 of a host runs init_process.c, which calls
+ *               find_listener.c, abort_sockets.c and netlink.c.
  * partsim exec  enter.c joins a host.
  */
 #ifndef CMD_PARTSIM_HOST_INSIDE_H
@@ -53,8 +53,7 @@ enum init_task {
 };
 
 /*
- * partsim sends this to an init.  Each task serves the function of host.h that
- * has its name.
+ * partsim sends this to an init.  Each task serves one function of host.h.
  */
 struct init_request {
 	enum init_task task;
@@ -92,7 +91,7 @@ _Static_assert(HUB_FDS <= PASS_FDS_MAX, "one message must hold the hub");
 /* Can this process make hosts without a user namespace? */
 bool	host_is_privileged(void);
 /* Return the inode of our network namespace, or 0 if it is unknown. */
-uint64_t host_net_inode(void);
+uint64_t host_netns_inode(void);
 
 /* setup_namespaces.c: each sends a report to sock, and so does the new init. */
 _Noreturn void	setup_hub(int sock);

@@ -112,7 +112,7 @@ bring_interface_up(int interface)
 }
 
 static int
-change_address(uint16_t type, uint16_t flags, uint32_t addr)
+edit_ip_address(uint16_t type, uint16_t flags, uint32_t addr)
 {
 	struct ifaddrmsg head = { .ifa_family = AF_INET, .ifa_prefixlen = 24,
 	    .ifa_index = ETH0 };
@@ -180,7 +180,9 @@ out:
 int
 netlink_configure(unsigned int index)
 {
-	/* QUIC sends datagrams in bundles, but a fault must see each of them. */
+	/*
+	 * QUIC sends datagrams in bundles, but a fault must see each of them.
+	 */
 	if (disable_offload("tx-udp-segmentation") == -1 ||
 	    bring_interface_up(LOOPBACK) == -1 ||
 	    bring_interface_up(ETH0) == -1)
@@ -192,13 +194,13 @@ netlink_configure(unsigned int index)
 int
 netlink_remove_address(unsigned int index)
 {
-	return change_address(RTM_DELADDR, 0, HOST_ADDR(index));
+	return edit_ip_address(RTM_DELADDR, 0, HOST_ADDR(index));
 }
 
 int
 netlink_add_address(unsigned int index)
 {
-	if (change_address(RTM_NEWADDR, CREATE, HOST_ADDR(index)) == -1 ||
+	if (edit_ip_address(RTM_NEWADDR, CREATE, HOST_ADDR(index)) == -1 ||
 	    add_route(HOST_SUBNET, 25, GATEWAY) == -1 ||
 	    add_route(INADDR_UNSPEC_GROUP, 4, 0) == -1)
 		return -1;

@@ -1,4 +1,6 @@
-/* setup_error: say which step of making a host has failed, and what may help. */
+/*
+ * setup_error: say which step of making a host has failed, and what may help.
+ */
 
 #include <errno.h>
 #include <stdio.h>

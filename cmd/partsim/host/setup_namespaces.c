@@ -27,7 +27,9 @@
 #define MOUNT_FLAGS	(MS_NOSUID | MS_NODEV | MS_NOEXEC)
 #define SYSCTL	"/proc/sys/net/"
 
-/* A sender's bytes in flight must fit into the rings of packet/tap_sockets.c. */
+/*
+ * A sender's bytes in flight must fit into the rings of packet/tap_sockets.c.
+ */
 #define TCP_WMEM	"4096 16384 1048576"
 
 static int to_partsim;
@@ -42,7 +44,7 @@ send_report(pid_t init, const int *fds, size_t cnt)
 
 /* Return rc.  If it is -1, report the failed step to partsim and exit. */
 static int
-check_step(int rc, const char *step)
+ok_or_exit(int rc, const char *step)
 {
 	struct host_report report = { 0 };
 
@@ -64,7 +66,7 @@ write_setting(const char *path, const char *text)
 static int
 open_namespace(const char *namespace)
 {
-	return check_step(open(namespace, O_RDONLY), "open /proc/self/ns");
+	return ok_or_exit(open(namespace, O_RDONLY), "open /proc/self/ns");
 }
 
 static _Noreturn void
@@ -81,11 +83,11 @@ refuse_chroot(void)
 }
 
 static struct statx
-describe_root(void)
+stat_root(void)
 {
 	struct statx root = { 0 };
 
-	check_step(statx(AT_FDCWD, "/", 0, STATX_MNT_ID, &root), "examine /");
+	ok_or_exit(statx(AT_FDCWD, "/", 0, STATX_MNT_ID, &root), "examine /");
 	return root;
 }
 
@@ -93,7 +95,7 @@ describe_root(void)
 static void
 check_root_is_mount(void)
 {
-	struct statx root = describe_root();
+	struct statx root = stat_root();
 
 	if ((root.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0 &&
 	    (root.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
@@ -102,12 +104,12 @@ check_root_is_mount(void)
 
 /* Entering a mount namespace, even its own, takes a process out of a chroot. */
 static void
-check_root_is_kept(int mounts)
+refuse_chroot_escape(int mounts)
 {
-	struct statx before = describe_root();
+	struct statx before = stat_root();
 
-	check_step(setns(mounts, CLONE_NEWNS), "enter a mount namespace");
-	if (describe_root().stx_mnt_id != before.stx_mnt_id)
+	ok_or_exit(setns(mounts, CLONE_NEWNS), "enter a mount namespace");
+	if (stat_root().stx_mnt_id != before.stx_mnt_id)
 		refuse_chroot();
 }
 
@@ -119,19 +121,19 @@ create_user_namespace(void)
 
 	(void)snprintf(uids, sizeof(uids), "%u %u 1", geteuid(), geteuid());
 	(void)snprintf(gids, sizeof(gids), "%u %u 1", getegid(), getegid());
-	check_step(unshare(CLONE_NEWUSER), "make a user namespace");
-	check_step(write_setting("/proc/self/setgroups", "deny"),
+	ok_or_exit(unshare(CLONE_NEWUSER), "make a user namespace");
+	ok_or_exit(write_setting("/proc/self/setgroups", "deny"),
 	    "write /proc/self/setgroups");
-	check_step(write_setting("/proc/self/uid_map", uids),
+	ok_or_exit(write_setting("/proc/self/uid_map", uids),
 	    "write /proc/self/uid_map");
-	check_step(write_setting("/proc/self/gid_map", gids),
+	ok_or_exit(write_setting("/proc/self/gid_map", gids),
 	    "write /proc/self/gid_map");
 }
 
 static int
 create_network_namespace(void)
 {
-	check_step(unshare(CLONE_NEWNET), "make a network namespace");
+	ok_or_exit(unshare(CLONE_NEWNET), "make a network namespace");
 	/* Loopback keeps ::1.  A kernel without IPv6 has no such file. */
 	(void)write_setting(SYSCTL "ipv6/conf/default/disable_ipv6", "1");
 	return open_namespace("/proc/self/ns/net");
@@ -146,17 +148,17 @@ mount_hosts_file(void)
 {
 	int fd;
 
-	check_step(unshare(CLONE_NEWNS), "make a mount namespace");
-	check_step(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL),
+	ok_or_exit(unshare(CLONE_NEWNS), "make a mount namespace");
+	ok_or_exit(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL),
 	    "keep new mounts from the machine");
-	check_step(mount("partsim", "/dev", "tmpfs", MOUNT_FLAGS, NULL),
+	ok_or_exit(mount("partsim", "/dev", "tmpfs", MOUNT_FLAGS, NULL),
 	    "mount a tmpfs");
 	umask(0);
-	fd = check_step(open("/dev/hosts", O_WRONLY | O_CREAT | O_APPEND, 0644),
+	fd = ok_or_exit(open("/dev/hosts", O_WRONLY | O_CREAT | O_APPEND, 0644),
 	    "make a file of host names");
-	check_step(mount("/dev/hosts", "/etc/hosts", NULL, MS_BIND, NULL),
+	ok_or_exit(mount("/dev/hosts", "/etc/hosts", NULL, MS_BIND, NULL),
 	    "mount /etc/hosts");
-	check_step(umount2("/dev", MNT_DETACH), "unmount a tmpfs");
+	ok_or_exit(umount2("/dev", MNT_DETACH), "unmount a tmpfs");
 	/* Where nscd runs, it would answer from the machine's file. */
 	(void)mount("partsim", "/var/run/nscd", "tmpfs", MOUNT_FLAGS, NULL);
 	return fd;
@@ -175,13 +177,13 @@ setup_hub(int sock)
 	fds[HUB_OUTER] = open_namespace("/proc/self/ns/user");
 	fds[HUB_NAMES] = mount_hosts_file();
 	fds[HUB_MOUNTS] = open_namespace("/proc/self/ns/mnt");
-	check_root_is_kept(fds[HUB_MOUNTS]);
+	refuse_chroot_escape(fds[HUB_MOUNTS]);
 	if (!privileged)
 		create_user_namespace();
 	fds[HUB_INNER] = open_namespace("/proc/self/ns/user");
 	fds[HUB_NET] = create_network_namespace();
 	for (int i = HUB_TAP; i < HUB_FDS; i++)
-		fds[i] = check_step(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK,
+		fds[i] = ok_or_exit(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK,
 		    0), "open a packet socket");
 	send_report(0, fds, HUB_FDS);
 	_exit(0);
@@ -193,21 +195,21 @@ connect_to_hub(const struct host_plan *plan)
 	int net = create_network_namespace();
 	char group[32];
 
-	check_step(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
-	check_step(netlink_create_veth(plan->index, net), "make a veth pair");
-	check_step(setns(net, CLONE_NEWNET), "leave the hub");
-	check_step(netlink_configure(plan->index), "configure eth0");
+	ok_or_exit(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
+	ok_or_exit(netlink_create_veth(plan->index, net), "make a veth pair");
+	ok_or_exit(setns(net, CLONE_NEWNET), "leave the hub");
+	ok_or_exit(netlink_configure(plan->index), "configure eth0");
 	(void)snprintf(group, sizeof(group), "%u %u", getegid(), getegid());
-	check_step(write_setting(SYSCTL "ipv4/ping_group_range", group),
+	ok_or_exit(write_setting(SYSCTL "ipv4/ping_group_range", group),
 	    "allow ping");
-	check_step(write_setting(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
+	ok_or_exit(write_setting(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
 	    "allow low ports");
-	check_step(write_setting(SYSCTL "ipv4/tcp_wmem", TCP_WMEM),
+	ok_or_exit(write_setting(SYSCTL "ipv4/tcp_wmem", TCP_WMEM),
 	    "set tcp_wmem");
-	check_step(write_setting(SYSCTL "ipv4/tcp_ecn", "1"), "set tcp_ecn");
+	ok_or_exit(write_setting(SYSCTL "ipv4/tcp_ecn", "1"), "set tcp_ecn");
 	/* BBR ignores ECN.  Only Reno is allowed on every machine. */
 	if (write_setting(SYSCTL "ipv4/tcp_congestion_control", "cubic") == -1)
-		check_step(write_setting(SYSCTL "ipv4/tcp_congestion_control",
+		ok_or_exit(write_setting(SYSCTL "ipv4/tcp_congestion_control",
 		    "reno"), "set tcp_congestion_control");
 }
 
@@ -227,17 +229,17 @@ mount_sys(void)
 }
 
 static void
-mount_private(const char *path, bool privileged)
+mount_private_tmpfs(const char *path, bool privileged)
 {
 	char options[64], step[96];
 	struct stat st = { 0 };
 
 	(void)snprintf(step, sizeof(step), "make %.64s private", path);
-	check_step(stat(path, &st), step);
+	ok_or_exit(stat(path, &st), step);
 	(void)snprintf(options, sizeof(options), "mode=%o,uid=%u,gid=%u",
 	    (st.st_mode & ALLPERMS) | S_IRWXU, privileged ? st.st_uid :
 	    geteuid(), privileged ? st.st_gid : getegid());
-	check_step(mount("partsim", path, "tmpfs", MS_NOSUID | MS_NODEV,
+	ok_or_exit(mount("partsim", path, "tmpfs", MS_NOSUID | MS_NODEV,
 	    options), step);
 }
 
@@ -250,22 +252,22 @@ setup_host(int sock, const struct host_plan *plan)
 
 	to_partsim = sock;
 	if (!privileged)
-		check_step(setns(plan->hub[HUB_OUTER], 0),
+		ok_or_exit(setns(plan->hub[HUB_OUTER], 0),
 		    "enter a user namespace");
-	check_step(setns(plan->hub[HUB_MOUNTS], 0), "enter a mount namespace");
+	ok_or_exit(setns(plan->hub[HUB_MOUNTS], 0), "enter a mount namespace");
 	if (!privileged && !client)
-		check_step(setns(plan->hub[HUB_INNER], 0),
+		ok_or_exit(setns(plan->hub[HUB_INNER], 0),
 		    "enter a user namespace");
-	check_step(unshare(CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC),
+	ok_or_exit(unshare(CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC),
 	    "make mount, UTS and IPC namespaces");
-	check_step(sethostname(plan->name, strlen(plan->name)),
+	ok_or_exit(sethostname(plan->name, strlen(plan->name)),
 	    "set the host name");
 	connect_to_hub(plan);
 	mount_sys();
 	for (size_t i = 0; !client && plan->private[i] != NULL; i++)
-		mount_private(plan->private[i], privileged);
+		mount_private_tmpfs(plan->private[i], privileged);
 	/* Fork the init as a child of partsim, not of this helper. */
-	init = check_step((int)syscall(SYS_clone, CLONE_PARENT | SIGCHLD |
+	init = ok_or_exit((int)syscall(SYS_clone, CLONE_PARENT | SIGCHLD |
 	    (client ? 0 : CLONE_NEWPID), NULL, NULL, NULL, NULL),
 	    client ? "start a process" : "make a pid namespace");
 	if (init != 0) {
@@ -277,7 +279,7 @@ setup_host(int sock, const struct host_plan *plan)
 	}
 	if (!client) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		check_step(mount("proc", "/proc", "proc", MOUNT_FLAGS, NULL),
+		ok_or_exit(mount("proc", "/proc", "proc", MOUNT_FLAGS, NULL),
 		    "mount /proc");
 	}
 	send_report(0, NULL, 0);

@@ -74,7 +74,7 @@ fires_before(const struct timer *a, const struct timer *b)
 }
 
 static void
-place_in_heap(struct loop *loop, size_t i, struct timer *timer)
+set_heap_slot(struct loop *loop, size_t i, struct timer *timer)
 {
 	loop->heap[i] = timer;
 	timer->index = i;
@@ -87,16 +87,16 @@ restore_heap_order(struct loop *loop, size_t i)
 	size_t child;
 
 	for (; i > 1 && fires_before(timer, loop->heap[i / 2]); i /= 2)
-		place_in_heap(loop, i, loop->heap[i / 2]);
+		set_heap_slot(loop, i, loop->heap[i / 2]);
 	for (; (child = 2 * i) <= loop->heap_cnt; i = child) {
 		if (child < loop->heap_cnt &&
 		    fires_before(loop->heap[child + 1], loop->heap[child]))
 			child++;
 		if (!fires_before(loop->heap[child], timer))
 			break;
-		place_in_heap(loop, i, loop->heap[child]);
+		set_heap_slot(loop, i, loop->heap[child]);
 	}
-	place_in_heap(loop, i, timer);
+	set_heap_slot(loop, i, timer);
 }
 
 int
@@ -119,7 +119,7 @@ timers_reserve(struct loop *loop, size_t cnt)
 }
 
 void
-timers_release(struct loop *loop, size_t cnt)
+timers_unreserve(struct loop *loop, size_t cnt)
 {
 	loop->heap_reserved -= cnt;
 }
@@ -133,7 +133,7 @@ timer_arm(struct loop *loop, struct timer *timer, int64_t at_ns)
 	timer->order = loop->heap_order++;
 	if (timer->index == 0) {
 		assert(loop->heap_cnt < loop->heap_reserved);
-		place_in_heap(loop, ++loop->heap_cnt, timer);
+		set_heap_slot(loop, ++loop->heap_cnt, timer);
 	}
 	restore_heap_order(loop, timer->index);
 }
@@ -159,7 +159,7 @@ timer_disarm(struct loop *loop, struct timer *timer)
 		return;
 	last = loop->heap[loop->heap_cnt--];
 	if (last != timer) {
-		place_in_heap(loop, i, last);
+		set_heap_slot(loop, i, last);
 		restore_heap_order(loop, i);
 	}
 	timer->index = 0;

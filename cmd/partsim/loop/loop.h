@@ -87,7 +87,7 @@ void	loop_unwatch(int epoll, int fd);
  * memory runs out.
  */
 int	timers_reserve(struct loop *loop, size_t cnt);
-void	timers_release(struct loop *loop, size_t cnt);
+void	timers_unreserve(struct loop *loop, size_t cnt);
 void	timer_arm(struct loop *loop, struct timer *timer, int64_t at_ns);
 /*
  * Arm a timer step_ns after its last time, skipping periods that have passed.

@@ -60,7 +60,7 @@ sum_current_effects(const struct net *net, enum fault_kind kind)
 }
 
 void
-fault_recount(struct net *net, enum fault_kind kind)
+fault_recount_effects(struct net *net, enum fault_kind kind)
 {
 	enum fault_kind shown = fault_shown_as(kind);
 
@@ -73,20 +73,20 @@ fault_recount(struct net *net, enum fault_kind kind)
 }
 
 void
-fault_begin(struct net *net, struct link *link, enum fault_kind kind)
+fault_reset_effects(struct net *net, struct link *link, enum fault_kind kind)
 {
 	struct fault *fault = &link->fault[kind];
 
 	fault->effects = 0;
 	fault->first_ns = 0;
 	if (net->fault_effects[fault_counted_as(kind)] > 0)
-		fault_recount(net, kind);
+		fault_recount_effects(net, kind);
 	net->fault_ever[fault_counted_as(kind)] = true;
 	link->faulted = net->verbs;
 }
 
 void
-fault_begin_without_links(struct net *net)
+fault_expire_old_effects(struct net *net)
 {
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		for (size_t j = 0; j < net->nodes_cnt; j++)
@@ -95,7 +95,7 @@ fault_begin_without_links(struct net *net)
 }
 
 bool
-fault_matches(const struct net *net, const struct fault *fault,
+fault_is_same_as(const struct net *net, const struct fault *fault,
     const struct netctl *command)
 {
 	/*
@@ -118,7 +118,7 @@ fault_store(struct net *net, struct link *link, enum fault_kind kind,
 {
 	struct fault *fault = &link->fault[kind];
 
-	if (!fault_matches(net, fault, command))
+	if (!fault_is_same_as(net, fault, command))
 		fault_note_change(net);
 	link->faults |= FAULT_BIT(kind);
 	fault->on = true;
@@ -164,15 +164,16 @@ fault_count_effect(struct net *net, struct link *link, enum fault_kind kind)
 }
 
 void
-fault_record_event(struct net *net, struct link *link, enum fault_kind kind)
+fault_record_one_shot(struct net *net, struct link *link, enum fault_kind kind)
 {
 	link->fault[kind].events++;
 	link->fault[kind].ended = net->verbs;
-	fault_begin(net, link, kind);
+	fault_reset_effects(net, link, kind);
 }
 
 void
-fault_hit_node(struct net *net, enum fault_kind kind, uint64_t effects)
+fault_count_node_effects(struct net *net, enum fault_kind kind,
+    uint64_t effects)
 {
 	net->fault_ever[kind] = true;
 	net->fault_effects[kind] += effects;

@@ -46,14 +46,15 @@ void	fault_note_change(struct net *net);
  * Start counting the effects of a new fault from zero.  A flap calls this only
  * once, although it sets its fault many times.
  */
-void	fault_begin(struct net *net, struct link *link, enum fault_kind kind);
+void	fault_reset_effects(struct net *net, struct link *link,
+	    enum fault_kind kind);
 /*
  * Record a new fault that has selected no link.  Faults that ended earlier then
  * no longer satisfy "assert bit" on any link.
  */
-void	fault_begin_without_links(struct net *net);
+void	fault_expire_old_effects(struct net *net);
 /* Is the fault already active with the same settings as in the command? */
-bool	fault_matches(const struct net *net, const struct fault *fault,
+bool	fault_is_same_as(const struct net *net, const struct fault *fault,
 	    const struct netctl *command);
 /* Set a fault, or lift these kinds, and apply the change to the traffic. */
 void	fault_set(struct net *net, struct link *link, enum fault_kind kind,
@@ -76,11 +77,12 @@ void	fault_count_effect(struct net *net, struct link *link,
  * Count the effects of a fault that has no link, such as a power cut.  If they
  * stay at 0, "assert bit" fails.
  */
-void	fault_hit_node(struct net *net, enum fault_kind kind, uint64_t effects);
+void	fault_count_node_effects(struct net *net, enum fault_kind kind,
+	    uint64_t effects);
 /* Recompute the net's count of effects, leaving out faults that have ended. */
-void	fault_recount(struct net *net, enum fault_kind kind);
+void	fault_recount_effects(struct net *net, enum fault_kind kind);
 /* Record a reset or half-close, which lasts only as long as its verb. */
-void	fault_record_event(struct net *net, struct link *link,
+void	fault_record_one_shot(struct net *net, struct link *link,
 	    enum fault_kind kind);
 /*
  * Return how often the faults of a link have affected traffic.  Faults that had

@@ -15,7 +15,7 @@ node_find(struct net *net, const char *name)
 }
 
 struct link *
-link_get(struct net *net, unsigned int from, unsigned int to)
+link_ensure(struct net *net, unsigned int from, unsigned int to)
 {
 	struct link **slot = &net->links[from][to], *l;
 
@@ -24,14 +24,14 @@ link_get(struct net *net, unsigned int from, unsigned int to)
 	if (timers_reserve(&net->loop, LINK_TIMERS) == -1)
 		return NULL;
 	if ((l = calloc(1, sizeof(*l))) == NULL) {
-		timers_release(&net->loop, LINK_TIMERS);
+		timers_unreserve(&net->loop, LINK_TIMERS);
 		return NULL;
 	}
 	l->from = net->nodes[from];
 	l->to = net->nodes[to];
 	if (net->traffic->open_link != NULL &&
 	    net->traffic->open_link(l) == -1) {
-		timers_release(&net->loop, LINK_TIMERS);
+		timers_unreserve(&net->loop, LINK_TIMERS);
 		free(l);
 		return NULL;
 	}

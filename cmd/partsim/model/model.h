@@ -140,7 +140,7 @@ struct net {
 /* links.c */
 struct node *node_find(struct net *net, const char *name);
 /* Return the link, and create it if needed.  NULL means no memory. */
-struct link *link_get(struct net *net, unsigned int from, unsigned int to);
+struct link *link_ensure(struct net *net, unsigned int from, unsigned int to);
 /*
  * Is the link blocked for all traffic?  A fault that resets the opposite
  * direction blocks this one too.

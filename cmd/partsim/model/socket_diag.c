@@ -61,7 +61,7 @@ read_unix_attribute(const struct nlattr *attr, void *arg)
 }
 
 static int
-on_answer(const struct nlmsghdr *message, void *arg)
+visit_reported_socket(const struct nlmsghdr *message, void *arg)
 {
 	const struct request *request = arg;
 	const void *payload = mnl_nlmsg_get_payload(message);
@@ -97,7 +97,8 @@ send_and_receive(int diag_fd, struct request *request)
 
 		if (len == -1)
 			return -1;
-		rc = mnl_cb_run(buffer, (size_t)len, 0, 0, on_answer, request);
+		rc = mnl_cb_run(buffer, (size_t)len, 0, 0,
+		    visit_reported_socket, request);
 	}
 	return rc == MNL_CB_STOP ? 0 : -1;
 }
@@ -237,7 +238,7 @@ parse_address(const char *digits, __be32 address[4])
  * inode follows after five more columns.
  */
 static bool
-parse_row(const char *row, struct inet_diag_msg *socket)
+parse_proc_tcp_row(const char *row, struct inet_diag_msg *socket)
 {
 	char self[33], self_port[5], peer[33], peer_port[5];
 	char state[3], inode[21];
@@ -255,7 +256,7 @@ parse_row(const char *row, struct inet_diag_msg *socket)
 }
 
 int
-diag_each_in_table(uint8_t family, diag_tcp_visitor *visit, void *arg)
+diag_each_in_proc(uint8_t family, diag_tcp_visitor *visit, void *arg)
 {
 	FILE *table = fopen(family == AF_INET ? "/proc/net/tcp" :
 	    "/proc/net/tcp6", "re");
@@ -269,7 +270,7 @@ diag_each_in_table(uint8_t family, diag_tcp_visitor *visit, void *arg)
 	    fgets(row, sizeof(row), table) != NULL) {
 		struct inet_diag_msg socket = { .idiag_family = family };
 
-		if (parse_row(row, &socket))
+		if (parse_proc_tcp_row(row, &socket))
 			step = visit(arg, &socket);
 	}
 	if (ferror(table))

@@ -42,7 +42,7 @@ int	diag_each_tcp(uint8_t family, uint32_t states, diag_tcp_visitor *visit,
  * Visit the sockets in /proc/net/tcp or tcp6.  This is slower, but needs no
  * sock_diag.  Only the family, addresses, ports, state and inode are set.
  */
-int	diag_each_in_table(uint8_t family, diag_tcp_visitor *visit, void *arg);
+int	diag_each_in_proc(uint8_t family, diag_tcp_visitor *visit, void *arg);
 
 /* Visit the Unix sockets that are connected. */
 int	diag_each_unix(diag_unix_visitor *visit, void *arg);

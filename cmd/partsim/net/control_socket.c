@@ -49,7 +49,7 @@ static void
 on_resume_timer(struct net *net, void *arg)
 {
 	(void)net;
-	source_run(arg);
+	source_run_lines(arg);
 }
 
 static void
@@ -68,7 +68,7 @@ run_client_lines(struct source *source)
 	unsigned int lines = 0;
 	int rc;
 
-	if (!source_flush(source))
+	if (!source_send_answers(source))
 		return false;
 	update_epoll_events(source);
 	while (!source->waiting && source->out.len == 0 && !source->closing) {
@@ -87,7 +87,7 @@ run_client_lines(struct source *source)
 			(void)net_run_line(source->net, line, source,
 			    &source->out);
 		}
-		if (!source_flush(source))
+		if (!source_send_answers(source))
 			return false;
 	}
 	update_epoll_events(source);
@@ -129,7 +129,7 @@ on_client_event(struct net *net, struct watch *watch, uint32_t events)
 		if (rc == 0)
 			source->at_eof = true;
 	}
-	source_run(source);
+	source_run_lines(source);
 }
 
 /* Disconnect the client that has been idle longest, except those in a wait. */

@@ -1,14 +1,14 @@
 /*
  * inside: the declarations that the files of net/ share.
  *
- * net.c             opens, runs and closes a net
- * drain.c           delivers the bytes in flight before it closes
- * control_socket.c  reads lines from clients
- * scenario.c        reads lines from a file
- * line_source.c     buffers the lines and answers of both
- * run_line.c        runs one line, and formats its answer
- * wait.c            suspends a source for the verb wait
- * resolve_host_name.c         suspends a source to look up a host name
+ * net.c                opens, runs and closes a net
+ * drain.c              delivers the bytes in flight before it closes
+ * control_socket.c     reads lines from clients
+ * scenario.c           reads lines from a file
+ * line_source.c        buffers the lines and answers of both
+ * run_line.c           runs one line, and formats its answer
+ * wait.c               suspends a source for the verb wait
+ * resolve_host_name.c  suspends a source to look up a host name
  *
  * "cut n1 n2" reaches control_socket.c as bytes, and run_line.c as a line.  The
  * table in verb/ leads to verb_fault(), which calls fault_set() for each link.
@@ -52,7 +52,7 @@ struct source *source_new(struct net *net, int fd,
 	    bool (*run)(struct source *source));
 void	source_free(struct net *net, struct source *source);
 /* Run the source's lines, and free the source if it is finished. */
-void	source_run(struct source *source);
+void	source_run_lines(struct source *source);
 /*
  * Read the next line.  Return 1, 0 if no complete line has arrived, or -1 if
  * the line is too long.
@@ -61,12 +61,12 @@ int	source_read_line(struct source *source, char line[NETCTL_LINE_MAX]);
 /* Put this line back in place of the one read last.  Return 0, or -1. */
 int	source_unread(struct source *source, const char *line);
 /* Send the pending answers.  Return false if the client has disconnected. */
-bool	source_flush(struct source *source);
+bool	source_send_answers(struct source *source);
 /* Send the last answers, and free all sources. */
 void	source_free_all(struct net *net);
 
 /* wait.c */
-int	source_wait(struct source *source, const char *line,
+int	source_begin_wait(struct source *source, const char *line,
 	    struct answer *answer);
 /* End each wait whose condition now holds. */
 void	sources_check_waits(struct net *net);

@@ -22,7 +22,7 @@ source_new(struct net *net, int fd, bool (*run)(struct source *source))
 	if (timers_reserve(&net->loop, SOURCE_TIMERS) == -1)
 		return NULL;
 	if ((source = calloc(1, sizeof(*source))) == NULL) {
-		timers_release(&net->loop, SOURCE_TIMERS);
+		timers_unreserve(&net->loop, SOURCE_TIMERS);
 		return NULL;
 	}
 	source->net = net;
@@ -41,7 +41,7 @@ source_free(struct net *net, struct source *source)
 {
 	timer_disarm(&net->loop, &source->timer);
 	timer_disarm(&net->loop, &source->within);
-	timers_release(&net->loop, SOURCE_TIMERS);
+	timers_unreserve(&net->loop, SOURCE_TIMERS);
 	if (net->ctl->sources == source)
 		net->ctl->sources = source->next;
 	else
@@ -71,7 +71,7 @@ source_free(struct net *net, struct source *source)
  * directory.  The client can then start another net at once.
  */
 bool
-source_flush(struct source *source)
+source_send_answers(struct source *source)
 {
 	ssize_t sent;
 
@@ -146,7 +146,7 @@ source_unread(struct source *source, const char *line)
 }
 
 void
-source_run(struct source *source)
+source_run_lines(struct source *source)
 {
 	if (!source->run(source))
 		source_free(source->net, source);
@@ -166,7 +166,7 @@ source_free_all(struct net *net)
 			    net->cut_short);
 		}
 		if (source->fd != -1)
-			(void)source_flush(source);
+			(void)source_send_answers(source);
 		source_free(net, source);
 	}
 }

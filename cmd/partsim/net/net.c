@@ -61,7 +61,7 @@ clean_up_after_crash(const char *dir)
 	if ((listing = opendir(dir)) == NULL)
 		return;
 	while ((entry = readdir(listing)) != NULL) {
-		if (!netctl_name_ok(entry->d_name))
+		if (!netctl_is_node_name(entry->d_name))
 			continue;
 		if ((to = net_build_path(dir, entry->d_name, "to", NULL,
 		    NULL)) == NULL)
@@ -171,7 +171,7 @@ fail:
 }
 
 static void
-close_nodes(struct net *net)
+free_nodes_and_links(struct net *net)
 {
 	for (size_t i = 0; i < net->nodes_cnt; i++) {
 		for (size_t j = 0; j < net->nodes_cnt; j++) {
@@ -195,10 +195,10 @@ net_close(struct net *net)
 	if (net->traffic != NULL)
 		net->traffic->close(net);
 	sched_free_all(net);
-	chaos_abandon(net);
+	chaos_stop_without_repair(net);
 	/* The trace's last line needs the nodes' names. */
 	trace_free(net);
-	close_nodes(net);
+	free_nodes_and_links(net);
 	if (net->ctl->listener != -1) {
 		close(net->ctl->listener);
 		control = net_build_path(net->ctl->dir, "control", NULL, NULL,
@@ -282,7 +282,7 @@ net_trace_has_gap(const struct net *net)
 }
 
 const char *
-net_failure(const struct net *net, int *status)
+net_scenario_failure(const struct net *net, int *status)
 {
 	*status = net->ctl->failure_status;
 	return net->ctl->failure;
@@ -304,14 +304,14 @@ net_step(struct net *net, struct mono deadline)
 }
 
 void
-net_pause_again(struct net *net)
+net_reapply_pauses(struct net *net)
 {
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		net->traffic->pause_again(net, net->nodes[i]);
 }
 
 int
-net_wake_on(struct net *net, int fd)
+net_wake_on_fd(struct net *net, int fd)
 {
 	return loop_watch(net->loop.epoll, fd, &net->loop.wake_watch, EPOLLIN);
 }

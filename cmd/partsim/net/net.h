@@ -75,12 +75,12 @@ int	net_step(struct net *net, struct mono deadline);
 /* A signal handler may call this. */
 void	net_wake(struct net *net);
 /* Let net_step() also return when fd is readable: 0, or -1 with errno. */
-int	net_wake_on(struct net *net, int fd);
+int	net_wake_on_fd(struct net *net, int fd);
 /* Has net_wake() or such a descriptor woken the net since the last call? */
 bool	net_was_woken(struct net *net);
 
 /* Stop the paused processes again: somebody else may have continued them. */
-void	net_pause_again(struct net *net);
+void	net_reapply_pauses(struct net *net);
 
 /*
  * Run one line, and append its answer to reply as on the control socket.
@@ -96,7 +96,7 @@ int	net_run_command(struct net *net, const char *line, struct buf *reply);
  * EBADMSG: a line is invalid, and err has a message with its number.
  * EINTR: a signal or net_wake() interrupted the reading; no line has run.
  */
-int	net_scenario(struct net *net, int fd, const char *name,
+int	net_start_scenario(struct net *net, int fd, const char *name,
 	    char *err, size_t err_len);
 
 enum net_state	net_state(const struct net *net);
@@ -110,6 +110,6 @@ uint64_t net_count_trace_events(const struct net *net);
 bool	net_log_has_gap(const struct net *net);
 bool	net_trace_has_gap(const struct net *net);
 /* Return why the scenario failed.  *status is 0 if it has not failed. */
-const char *net_failure(const struct net *net, int *status);
+const char *net_scenario_failure(const struct net *net, int *status);
 
 #endif /* CMD_PARTSIM_NET_NET_H */

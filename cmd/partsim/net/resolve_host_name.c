@@ -1,5 +1,6 @@
 /*
- * resolve_host_name: look up the host name in a line such as "link ... to tcp:db:5432".
+ * resolve_host_name: look up the host name in a line such as "link ... to
+ * tcp:db:5432".
  *
  * The source waits while a thread looks the name up.  Then its line is read
  * again, with the address in place of the name.  So the verbs, the schedule and
@@ -34,7 +35,7 @@ resolve_is_needed(const struct netctl *command)
 
 /* Many servers listen only on IPv4, even if their name also has IPv6. */
 static const struct sockaddr_storage *
-choose_address(const struct sock_places *places)
+prefer_ipv4(const struct sock_places *places)
 {
 	for (size_t i = 0; i < places->cnt; i++)
 		if (places->list[i].ss_family == AF_INET)
@@ -93,7 +94,7 @@ poll_lookup(struct net *net, void *arg)
 	close(source->lookup_fd);
 	source->lookup_fd = -1;
 	if (why == NULL)
-		requeue_line_with_address(source, choose_address(&places),
+		requeue_line_with_address(source, prefer_ipv4(&places),
 		    &answer);
 	else if (places.error == EAI_NONAME || places.error == EAI_NODATA)
 		answer_fail(&answer, EX_NOINPUT, "%s: unknown host name",

@@ -11,8 +11,8 @@
 #define PENDING_MAX	(64U << 20)
 
 static void
-log_answer(struct net *net, const struct netctl *command, struct answer *answer,
-    const char *by)
+log_verb_result(struct net *net, const struct netctl *command,
+    struct answer *answer, const char *by)
 {
 	bool has_result;
 
@@ -38,7 +38,7 @@ count_unsent_bytes(const struct net *net)
 }
 
 static bool
-makes_faults(enum netctl_verb verb)
+verb_injects_faults(enum netctl_verb verb)
 {
 	const struct netctl_row *row = &netctl_table[verb];
 
@@ -72,7 +72,7 @@ run_or_schedule(struct net *net, const struct netctl *command,
 	if (is_due && net->ctl->scheds_cnt > 0 && timers_are_due(&net->loop))
 		is_due = false;
 	if (command->verb == NETCTL_WAIT && source != NULL) {
-		(void)source_wait(source, command->text, answer);
+		(void)source_begin_wait(source, command->text, answer);
 		return;
 	}
 	if (command->every_ns > 0 || (command->has_at && !is_due)) {
@@ -101,14 +101,14 @@ run_or_schedule(struct net *net, const struct netctl *command,
 			(void)strlcpy(answer->err, ignored.err,
 			    sizeof(answer->err));
 		} else {
-			log_answer(net, command, &ignored, answer->by);
+			log_verb_result(net, command, &ignored, answer->by);
 		}
 		ignored.logged = false;
 	}
 	buf_release(&ignored.result);
 	if (answer->status == 0) {
 		(void)verb_run(net, command, answer);
-		log_answer(net, command, answer, answer->by);
+		log_verb_result(net, command, answer, answer->by);
 		if (source != NULL)
 			source->quits = command->verb == NETCTL_QUIT;
 	}
@@ -117,7 +117,7 @@ run_or_schedule(struct net *net, const struct netctl *command,
 	 * injected.
 	 */
 	if (answer->status != 0 && source != NULL && source->fd != -1 &&
-	    makes_faults(command->verb))
+	    verb_injects_faults(command->verb))
 		log_note(net, "failed", "failed: %s: %s", command->rest,
 		    answer->err);
 }
@@ -208,7 +208,7 @@ net_run_background_line(struct net *net, const char *line, const char *by,
 		net_fail_scenario(net, answer.status, line_no, answer.err);
 	} else if (rc == -1) {
 		log_note(net, "failed", "failed: %s: %s", line, answer.err);
-		net_warn_background(net, line, answer.err);
+		net_warn_background_failure(net, line, answer.err);
 	}
 	buf_release(&answer.result);
 	buf_release(&body);

@@ -80,7 +80,7 @@ read_whole_file(const struct net *net, int fd, struct buf *text)
 
 /* Is the line a log's comment on a pause, kill, restart or power cut? */
 static bool
-is_logged_signal(const char *line)
+is_node_fault_comment(const char *line)
 {
 	return strncmp(line, "# at ", strlen("# at ")) == 0 &&
 	    strstr(line, " # processes=") != NULL &&
@@ -126,7 +126,7 @@ check_syntax(const struct net *net, struct buf *text, const char *name,
 			    command->verb == NETCTL_SEED) {
 				text->data[at] = '#';
 			} else if (first_signal == 0 &&
-			    is_logged_signal(line)) {
+			    is_node_fault_comment(line)) {
 				first_signal = line_no;
 			}
 		}
@@ -143,7 +143,7 @@ check_syntax(const struct net *net, struct buf *text, const char *name,
 }
 
 int
-net_scenario(struct net *net, int fd, const char *name, char *err,
+net_start_scenario(struct net *net, int fd, const char *name, char *err,
     size_t err_len)
 {
 	struct buf text = { 0 };
@@ -171,6 +171,6 @@ net_scenario(struct net *net, int fd, const char *name, char *err,
 	source->at_eof = true;
 	net->ctl->scenario = source;
 	net->ctl->state = NET_RUNNING;
-	source_run(source);
+	source_run_lines(source);
 	return 0;
 }

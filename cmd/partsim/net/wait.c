@@ -31,7 +31,7 @@ source_end_wait(struct source *source, const struct answer *answer)
 		    answer->err);
 	else if (source->fd != -1 && !answer->deferred)
 		(void)buf_put_str(&source->out, "ok\n");
-	source_run(source);
+	source_run_lines(source);
 }
 
 static void
@@ -71,7 +71,7 @@ check_wait_condition(struct source *source, struct answer *answer)
  * A new listener causes no event, and a check in every turn would be too slow.
  */
 static void
-poll_port(struct net *net, void *arg)
+poll_awaited_port(struct net *net, void *arg)
 {
 	struct source *source = arg;
 	struct answer answer = { 0 };
@@ -84,7 +84,8 @@ poll_port(struct net *net, void *arg)
 }
 
 int
-source_wait(struct source *source, const char *line, struct answer *answer)
+source_begin_wait(struct source *source, const char *line,
+    struct answer *answer)
 {
 	struct net *net = source->net;
 	int holds = 0;
@@ -110,7 +111,7 @@ source_wait(struct source *source, const char *line, struct answer *answer)
 		timer_arm(&net->loop, &source->timer,
 		    net->loop.now_ns + source->wait->time_ns);
 	if (source->wait->what == NETCTL_PORT) {
-		source->timer.fire = poll_port;
+		source->timer.fire = poll_awaited_port;
 		timer_arm(&net->loop, &source->timer,
 		    net->loop.now_ns + PORT_POLL_NS);
 	}

@@ -35,7 +35,7 @@ bool	tap_peek(struct tap *tap, struct tap_frame *frame);
 
 void	tap_release_frame(struct tap *tap);
 /* Is more than an eighth of some ring waiting to be read? */
-bool	tap_is_crowded(const struct tap *tap);
+bool	tap_has_backlog(const struct tap *tap);
 /* Count the frames that the kernel has dropped since the last call. */
 uint64_t tap_count_dropped(const struct tap *tap);
 

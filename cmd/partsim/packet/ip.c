@@ -91,8 +91,8 @@ packet_mark_congestion(const struct packet *packet)
 }
 
 bool
-packet_segment(const struct packet *packet, size_t i, struct packet *segment,
-    unsigned char data[PACKET_SEGMENT_MAX])
+packet_get_segment(const struct packet *packet, size_t i,
+    struct packet *segment, unsigned char data[PACKET_SEGMENT_MAX])
 {
 	struct virtio_net_hdr offload = { .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
 	    .csum_offset = offsetof(struct tcphdr, check) };

@@ -43,7 +43,7 @@ void	packet_mark_congestion(const struct packet *packet);
  * Build segment i, counted from 0, of a packet whose mss is set.  Return false
  * if there is no such segment.
  */
-bool	packet_segment(const struct packet *packet, size_t i,
+bool	packet_get_segment(const struct packet *packet, size_t i,
 	    struct packet *segment, unsigned char data[PACKET_SEGMENT_MAX]);
 
 #endif /* CMD_PARTSIM_PACKET_IP_H */

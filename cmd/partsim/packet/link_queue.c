@@ -49,14 +49,14 @@ struct link_queue {
 };
 
 static struct route
-make_route(const struct link *link)
+link_route(const struct link *link)
 {
 	return (struct route){ .link = link };
 }
 
 /* Count an effect for each of these faults that is in force. */
 static void
-count_effects(struct net *net, struct link *link, unsigned int kinds)
+count_fault_effects(struct net *net, struct link *link, unsigned int kinds)
 {
 	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++)
 		if (link->faults & kinds & FAULT_BIT(kind))
@@ -79,7 +79,7 @@ deliver_packet(struct net *net, struct link *link, const struct packet *packet,
 	link->carried += packet->payload;
 	if (packet->is_syn_ack)
 		net->links[link->to->index][link->from->index]->opened++;
-	trace_add_event(net, TRACE_BYTES, make_route(link), sent_ns,
+	trace_add_event(net, TRACE_BYTES, link_route(link), sent_ns,
 	    packet->payload);
 	if (packets->pcap != NULL) {
 		pcap_write_frame(packets->pcap, packet->data + PACKET_ETHER_AT,
@@ -92,17 +92,18 @@ static void
 drop_packet(struct net *net, struct link *link, const struct packet *packet)
 {
 	link->dropped += packet->payload;
-	trace_add_event(net, TRACE_DROPPED, make_route(link), net->loop.now_ns,
+	trace_add_event(net, TRACE_DROPPED, link_route(link), net->loop.now_ns,
 	    packet->payload);
 }
 
 /* Apply the link's blocking faults.  Return false if they drop the packet. */
 static bool
-survives_block(struct net *net, struct link *link, const struct packet *packet)
+apply_blocking_faults(struct net *net, struct link *link,
+    const struct packet *packet)
 {
 	if (!(link->faults & FAULT_BLOCKS))
 		return true;
-	count_effects(net, link, FAULT_BLOCKS);
+	count_fault_effects(net, link, FAULT_BLOCKS);
 	if (packet->tcp && !link_has_block(link, NETCTL_MODE_DROP, true))
 		return true;
 	drop_packet(net, link, packet);
@@ -110,13 +111,14 @@ survives_block(struct net *net, struct link *link, const struct packet *packet)
 }
 
 static void
-count_held(struct net *net, struct link *link, struct queued_packet *queued)
+count_as_held_once(struct net *net, struct link *link,
+    struct queued_packet *queued)
 {
 	if (queued->held || !(link->faults & FAULT_BLOCKS))
 		return;
 	queued->held = true;
 	link->held_ever += queued->packet.payload;
-	trace_add_event(net, TRACE_HELD, make_route(link), queued->sent_ns,
+	trace_add_event(net, TRACE_HELD, link_route(link), queued->sent_ns,
 	    queued->packet.payload);
 }
 
@@ -141,12 +143,12 @@ copy_packet(struct net *net, struct link *link, const struct packet *packet,
 	    net->loop.now_ns, .due_ns = net->loop.now_ns + delay_ns };
 	queued->packet.data = memcpy(queued->data, packet->data, packet->len);
 	if (packet->payload > 0)
-		queued->clock = trace_sent(net, make_route(link),
+		queued->clock = trace_sent(net, link_route(link),
 		    packet->payload);
 	link->buffered += size;
 	net->buffered += size;
 	link->link_queue->payload += packet->payload;
-	count_held(net, link, queued);
+	count_as_held_once(net, link, queued);
 	return queued;
 }
 
@@ -201,19 +203,21 @@ deliver_due_packets(struct net *net, void *arg)
 			timer_arm(&net->loop, &queue->timer, at);
 			return;
 		}
-		/* Each packet provokes answers, which need room in the rings. */
+		/*
+		 * Each packet provokes answers, which need room in the rings.
+		 */
 		if (cnt == TURN_PACKETS_MAX ||
-		    (cnt > 0 && tap_is_crowded(net->packets->tap))) {
+		    (cnt > 0 && tap_has_backlog(net->packets->tap))) {
 			loop_defer(&net->loop, &queue->more);
 			return;
 		}
 		if (departure > queued->due_ns)
-			count_effects(net, link, FAULT_RATES);
+			count_fault_effects(net, link, FAULT_RATES);
 		queue->spent_ns = departure;
 		STAILQ_REMOVE_HEAD(&queue->packets, entry);
 		deliver_packet(net, link, &queued->packet, queued->sent_ns);
 		if (queued->packet.payload > 0)
-			trace_delivered(net, make_route(link), queued->clock,
+			trace_delivered(net, link_route(link), queued->clock,
 			    queued->packet.payload);
 		free_packet(net, link, queued);
 	}
@@ -259,11 +263,11 @@ reapply_faults(struct net *net, struct link *link)
 	STAILQ_CONCAT(&old, &queue->packets);
 	while ((queued = STAILQ_FIRST(&old)) != NULL) {
 		STAILQ_REMOVE_HEAD(&old, entry);
-		if (!survives_block(net, link, &queued->packet)) {
+		if (!apply_blocking_faults(net, link, &queued->packet)) {
 			free_packet(net, link, queued);
 			continue;
 		}
-		count_held(net, link, queued);
+		count_as_held_once(net, link, queued);
 		if (queued->due_ns > latest)
 			queued->due_ns = latest;
 		/* A link saves up no bandwidth while it is cut. */
@@ -298,7 +302,7 @@ packets_lift_faults(struct net *net, struct link *link, unsigned int kinds,
 /* --- entering ------------------------------------------------------------ */
 
 static struct rand_key
-make_packet_key(const struct net *net, const struct link *link,
+make_random_key(const struct net *net, const struct link *link,
     enum fault_kind kind)
 {
 	struct rand_key key = rand_from_seed(net->seed);
@@ -311,16 +315,16 @@ make_packet_key(const struct net *net, const struct link *link,
 
 /* Decide whether a loss, dup or reorder hits the newest packet; count a hit. */
 static bool
-draw_fault(struct net *net, struct link *link, enum fault_kind kind)
+roll_for_fault(struct net *net, struct link *link, enum fault_kind kind)
 {
 	struct fault *fault = &link->fault[kind];
 
 	if (!fault->on || (fault->count > 0 && fault->used >= fault->count) ||
-	    rand_draw_unit(make_packet_key(net, link, kind)) >= fault->p)
+	    rand_draw_unit(make_random_key(net, link, kind)) >= fault->p)
 		return false;
 	fault->used++;
 	fault_count_effect(net, link, kind);
-	log_decision(net, &(struct decision){ .kind = (unsigned char)kind,
+	log_fault_decision(net, &(struct decision){ .kind = (unsigned char)kind,
 	    .from = (unsigned char)link->from->index, .socket = "",
 	    .to = (unsigned char)link->to->index,
 	    .frame = link->link_queue->entered });
@@ -337,7 +341,7 @@ draw_delay(struct net *net, struct link *link)
 	    kind++) {
 		fault = &link->fault[kind];
 		if (fault->on &&
-		    (ns = rand_draw_delay(make_packet_key(net, link, kind),
+		    (ns = rand_draw_delay(make_random_key(net, link, kind),
 		    fault->time_ns, fault->time2_ns, fault->dist)) > 0) {
 			sum += ns;
 			fault_count_effect(net, link, kind);
@@ -353,19 +357,19 @@ enqueue_packet(struct net *net, struct link *link, const struct packet *packet)
 	struct queued_packet *queued, *duplicate;
 
 	queue->entered += link->faults != 0;
-	if (draw_fault(net, link, FAULT_LOSS)) {
+	if (roll_for_fault(net, link, FAULT_LOSS)) {
 		drop_packet(net, link, packet);
 		return;
 	}
 	if ((queued = copy_packet(net, link, packet,
 	    draw_delay(net, link))) == NULL)
 		return;
-	if (draw_fault(net, link, FAULT_DUP)) {
+	if (roll_for_fault(net, link, FAULT_DUP)) {
 		if ((duplicate = copy_packet(net, link, packet,
 		    queued->due_ns - queued->sent_ns)) != NULL)
 			STAILQ_INSERT_TAIL(&queue->packets, duplicate, entry);
 	} else if (queue->swap == NULL &&
-	    draw_fault(net, link, FAULT_REORDER)) {
+	    roll_for_fault(net, link, FAULT_REORDER)) {
 		queue->swap = queued;
 		timer_arm(&net->loop, &queue->swap_timer,
 		    net->loop.now_ns + REORDER_WAIT_NS);
@@ -381,7 +385,7 @@ create_queue(struct net *net, struct link *link)
 	if (timers_reserve(&net->loop, QUEUE_TIMERS) == -1)
 		return -1;
 	if ((link->link_queue = malloc(sizeof(*link->link_queue))) == NULL) {
-		timers_release(&net->loop, QUEUE_TIMERS);
+		timers_unreserve(&net->loop, QUEUE_TIMERS);
 		return -1;
 	}
 	*link->link_queue = (struct link_queue){ .timer =
@@ -405,7 +409,7 @@ link_queue_submit(struct net *net, struct link *link,
 		return;
 	}
 	link->deferred += packet->is_syn && (link->faults & FAULT_BLOCKS);
-	if (!survives_block(net, link, packet))
+	if (!apply_blocking_faults(net, link, packet))
 		return;
 	if (link->link_queue == NULL && create_queue(net, link) == -1) {
 		net->packets->overflow++;
@@ -414,8 +418,8 @@ link_queue_submit(struct net *net, struct link *link,
 	if (packet->mss == 0 || !(link->faults & (FAULT_FRAMED | FAULT_RATES)))
 		enqueue_packet(net, link, packet);
 	else
-		for (size_t i = 0; packet_segment(packet, i, &segment, data);
-		    i++)
+		for (size_t i = 0;
+		    packet_get_segment(packet, i, &segment, data); i++)
 			enqueue_packet(net, link, &segment);
 	deliver_due_packets(net, link);
 }
@@ -434,7 +438,7 @@ link_queue_free(struct net *net, struct link *link)
 		free_packet(net, link, queued);
 	}
 	timer_disarm(&net->loop, &queue->timer);
-	timers_release(&net->loop, QUEUE_TIMERS);
+	timers_unreserve(&net->loop, QUEUE_TIMERS);
 	loop_cancel_deferred(&net->loop, &queue->more);
 	free(queue);
 }

@@ -15,7 +15,7 @@
 
 /* After this time, verbs and timers get a turn. */
 #define TURN_NS		NUM_NS_PER_MS
-/* The sleep between two turns of packets_carry_until(). */
+/* The sleep between two turns of packets_forward_until(). */
 #define REST_US		200
 
 /* This prints no warning, because a correct program may probe any address. */
@@ -43,7 +43,7 @@ forward_packet(struct net *net, unsigned int from, const struct packet *packet)
 	bool is_routable = false;
 
 	/* Signal congestion, or TCP would speed up until the rings overflow. */
-	if (tap_is_crowded(net->packets->tap))
+	if (tap_has_backlog(net->packets->tap))
 		packet_mark_congestion(packet);
 	for (unsigned int to = 0; to < net->nodes_cnt; to++) {
 		if (!to_all && packet->to != HOST_ADDR(to))
@@ -75,7 +75,7 @@ receive_frames(struct net *net, struct watch *watch, uint32_t events)
 }
 
 void
-packets_carry_until(struct net *net, struct mono deadline)
+packets_forward_until(struct net *net, struct mono deadline)
 {
 	do {
 		(void)usleep(REST_US);

@@ -2,9 +2,10 @@
  * packet: the switch between hosts, which carries IPv4 packets over the links
  * of the model.
  *
- * tap_sockets.c reads a packet from the hub, ip.c reads its headers, and packet.c finds
- * its link.  link_queue.c applies the faults of the link, keeps the packet if
- * it has to wait, and has tap_sockets.c write it to the other host.
+ * tap_sockets.c reads a packet from the hub, ip.c reads its headers, and
+ * packet.c finds its link.  link_queue.c applies the faults of the link, keeps
+ * the packet if it has to wait, and has tap_sockets.c write it to the other
+ * host.
  *
  * Errors:  0, or -1 with errno.
  */
@@ -27,7 +28,7 @@ void	packets_close(struct net *net);
 /*
  * Forward packets until the deadline, but run no verbs.  A verb may call this.
  */
-void	packets_carry_until(struct net *net, struct mono deadline);
+void	packets_forward_until(struct net *net, struct mono deadline);
 
 /* These are operations of struct traffic. */
 void	packets_set_fault(struct net *net, struct link *link,

@@ -1,5 +1,6 @@
 /*
- * tap_sockets: receive and send Ethernet frames on the packet sockets of the hub.
+ * tap_sockets: receive and send Ethernet frames on the packet sockets of the
+ * hub.
  *
  * Nothing holds a sender back while partsim waits for a processor, and the
  * buffer of a socket is limited by rmem_max, often to six large frames.  A
@@ -161,7 +162,7 @@ get_slot(const struct ring *ring, unsigned int ahead)
 }
 
 static bool
-is_filled(const struct tpacket2_hdr *header)
+slot_has_frame(const struct tpacket2_hdr *header)
 {
 	return __atomic_load_n(&header->tp_status,
 	    __ATOMIC_ACQUIRE) & TP_STATUS_USER;
@@ -179,7 +180,7 @@ tap_peek(struct tap *tap, struct tap_frame *frame)
 	 */
 	for (int i = 0, left = HOST_TAPS; left-- > 0; i = (i + 1) % HOST_TAPS) {
 		header = get_slot(&tap->rings[i], 0);
-		if (is_filled(header) && (oldest == NULL ||
+		if (slot_has_frame(header) && (oldest == NULL ||
 		    (header->tp_sec != oldest->tp_sec ?
 		    header->tp_sec < oldest->tp_sec :
 		    header->tp_nsec < oldest->tp_nsec))) {
@@ -209,10 +210,10 @@ tap_release_frame(struct tap *tap)
 }
 
 bool
-tap_is_crowded(const struct tap *tap)
+tap_has_backlog(const struct tap *tap)
 {
 	for (int i = 0; i < HOST_TAPS; i++)
-		if (is_filled(get_slot(&tap->rings[i],
+		if (slot_has_frame(get_slot(&tap->rings[i],
 		    tap->rings[i].cnt / CROWDED_PART)))
 			return true;
 	return false;

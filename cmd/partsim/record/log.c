@@ -95,7 +95,7 @@ write_line(const struct net *net, const struct log_line *line, FILE *to)
 }
 
 static void
-release_line(struct log_line *line)
+free_line(struct log_line *line)
 {
 	free(line->text);
 	free(line->result);
@@ -135,7 +135,7 @@ add_line(struct net *net, bool comment, const char *ev, const char *text,
 	if (net->log->lines == NULL || line.text == NULL ||
 	    net->log->cnt >= LOG_LINES_MAX / (comment ? 2 : 1) ||
 	    net->log->bytes + size > LOG_BYTES_MAX / (comment ? 2 : 1)) {
-		release_line(&line);
+		free_line(&line);
 		net->log->lost++;
 		return;
 	}
@@ -160,7 +160,7 @@ log_verb_as_comment(struct net *net, const char *ev, const char *text,
 }
 
 void
-log_blank_controls(char *text)
+log_blank_control_chars(char *text)
 {
 	for (; *text != '\0'; text++)
 		if (iscntrl((unsigned char)*text))
@@ -173,7 +173,7 @@ log_node_event(struct net *net, const char *event, const struct node *node,
 {
 	char text[2 * NETCTL_NAME_MAX];
 
-	log_blank_controls(detail);
+	log_blank_control_chars(detail);
 	(void)snprintf(text, sizeof(text), "%s %s", event, node->name);
 	log_verb_as_comment(net, event, text, detail, NULL);
 }
@@ -191,7 +191,7 @@ log_note(struct net *net, const char *ev, const char *fmt, ...)
 }
 
 void
-log_decision(struct net *net, const struct decision *decision)
+log_fault_decision(struct net *net, const struct decision *decision)
 {
 	struct decision *more;
 	size_t cap;
@@ -230,7 +230,7 @@ log_free(struct net *net)
 	if (net->log == NULL)
 		return;
 	for (size_t i = 0; i < net->log->cnt; i++)
-		release_line(&net->log->lines[i]);
+		free_line(&net->log->lines[i]);
 	free(net->log->lines);
 	free(net->log->decisions);
 	free(net->log);

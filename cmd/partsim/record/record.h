@@ -86,7 +86,7 @@ void	log_verb(struct net *net, const char *ev, const char *text,
 void	log_verb_as_comment(struct net *net, const char *ev, const char *text,
 	    const char *result, const char *by);
 /* Replace control characters by spaces, so that text cannot break a line. */
-void	log_blank_controls(char *text);
+void	log_blank_control_chars(char *text);
 /*
  * Log the comment "EVENT NODE # DETAIL".  This blanks the control characters in
  * detail.
@@ -95,7 +95,7 @@ void	log_node_event(struct net *net, const char *event,
 	    const struct node *node, char *detail);
 void	log_note(struct net *net, const char *ev, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
-void	log_decision(struct net *net, const struct decision *decision);
+void	log_fault_decision(struct net *net, const struct decision *decision);
 int	log_format_line(struct buf *b, const struct log_line *line, bool json);
 void	log_free(struct net *net);
 
@@ -105,7 +105,7 @@ void	pcap_write_frame(FILE *to, const void *frame, size_t len);
 
 /* trace.c */
 int	trace_open(struct net *net, FILE *file);
-void	trace_add_node(struct net *net);
+void	trace_init_node_clock(struct net *net);
 void	trace_add_event(struct net *net, enum trace_kind kind,
 	    struct route route, int64_t sent_ns, uint64_t bytes);
 void	trace_verb(struct net *net, const char *text);

@@ -36,7 +36,7 @@ trace_open(struct net *net, FILE *file)
 }
 
 void
-trace_add_node(struct net *net)
+trace_init_node_clock(struct net *net)
 {
 	const struct node *node = net->nodes[net->nodes_cnt - 1];
 
@@ -45,7 +45,7 @@ trace_add_node(struct net *net)
 }
 
 static void
-write_clock(struct net *net, const struct node *at)
+write_vector_clock(struct net *net, const struct node *at)
 {
 	const uint32_t *clock = net->trace->clocks + at->index * CLOCK_LEN;
 	const char *sep = "";
@@ -67,7 +67,7 @@ static void
 write_event(struct net *net, const struct node *at, const char *what,
     uint64_t bytes, const struct node *other, uint64_t conn)
 {
-	write_clock(net, at);
+	write_vector_clock(net, at);
 	fprintf(net->trace->file,
 	    "%s %" PRIu64 " bytes %s %s conn %" PRIu64 "\n", what, bytes,
 	    what[0] == 's' ? "to" : "from", other->name, conn);
@@ -197,7 +197,7 @@ trace_free(struct net *net)
 	if (net->trace->clocks != NULL) {
 		if (net->trace->traced > TRACE_MAX && net->nodes_cnt > 1) {
 			net->trace->clocks[CLOCK_LEN + 1]++;
-			write_clock(net, net->nodes[1]);
+			write_vector_clock(net, net->nodes[1]);
 			fprintf(net->trace->file,
 			    "%" PRIu64 " more events were " "not written\n",
 			    net->trace->traced - TRACE_MAX);

@@ -61,7 +61,7 @@ answer_warn(struct answer *answer, const char *fmt, ...)
 }
 
 void
-answer_add_hits(struct answer *answer, const struct fault_hits *hits)
+answer_add_fault_counts(struct answer *answer, const struct fault_hits *hits)
 {
 	answer_result(answer, "links=%" PRIu64 " conns=%" PRIu64, hits->links,
 	    hits->conns);
@@ -132,7 +132,7 @@ net_fail_scenario(struct net *net, int status, uint64_t line_no,
 }
 
 void
-net_warn_background(struct net *net, const char *line, const char *why)
+net_warn_background_failure(struct net *net, const char *line, const char *why)
 {
 	if (net->ctl->draining || net->ctl->late_failures == LATE_WARNINGS_MAX)
 		return;

@@ -31,7 +31,7 @@ min_time(int64_t a, int64_t b)
 }
 
 static struct rand_key
-make_step_key(const struct net *net, const char *purpose)
+step_rand_key(const struct net *net, const char *purpose)
 {
 	struct rand_key key = rand_from_seed(net->seed);
 
@@ -48,7 +48,7 @@ draw_fault_kind(const struct net *net)
 	for (unsigned int bit = 1; bit <= net->ctl->chaos.faults; bit <<= 1)
 		if (net->ctl->chaos.faults & bit)
 			kinds[cnt++] = bit;
-	return kinds[rand_draw_below(make_step_key(net, "kind"),
+	return kinds[rand_draw_below(step_rand_key(net, "kind"),
 	    cnt > 0 ? cnt : 1)];
 }
 
@@ -63,7 +63,7 @@ run_verb_on_node(struct net *net, const char *verb, const struct node *node)
 
 /* Has the user set the node up for these faults of chaos? */
 static bool
-is_prepared(const struct node *node, unsigned int faults)
+node_supports_faults(const struct node *node, unsigned int faults)
 {
 	if ((faults & NETCTL_CHAOS_POWERCUT) && !node->has_disk)
 		return false;
@@ -71,12 +71,12 @@ is_prepared(const struct node *node, unsigned int faults)
 }
 
 static void
-break_node(struct net *net, struct node *node)
+pause_or_kill_node(struct net *net, struct node *node)
 {
 	struct chaos *chaos = &net->ctl->chaos;
 
 	/* The repair must not end a pause or a kill of the user's. */
-	if (!is_prepared(node, chaos->fault) ||
+	if (!node_supports_faults(node, chaos->fault) ||
 	    net->traffic->count_processes(net, node) == 0 ||
 	    net->traffic->is_paused(net, node)) {
 		log_note(net, "chaos", "%s: left as it is", node->name);
@@ -97,13 +97,13 @@ break_node(struct net *net, struct node *node)
 		run_verb_on_node(net, "powercut", node);
 	node->chaos_killed = true;
 	chaos->idle = false;
-	fault_hit_node(net, FAULT_CHAOS, 1);
+	fault_count_node_effects(net, FAULT_CHAOS, 1);
 }
 
 static const char *
 draw_partition_shape(const struct net *net)
 {
-	uint64_t drawn = rand_draw_below(make_step_key(net, "shape"), 3);
+	uint64_t drawn = rand_draw_below(step_rand_key(net, "shape"), 3);
 
 	/* A bridge needs three nodes. */
 	if (drawn == 0 && net->nodes_cnt - 1 >= 3)
@@ -112,11 +112,11 @@ draw_partition_shape(const struct net *net)
 }
 
 static void
-break_links(struct net *net, const struct node *first)
+inject_link_fault(struct net *net, const struct node *first)
 {
 	struct control *ctl = net->ctl;
 	size_t known_cnt = net->nodes_cnt - 1;
-	size_t distance = rand_draw_below(make_step_key(net, "b"),
+	size_t distance = rand_draw_below(step_rand_key(net, "b"),
 	    known_cnt - 1);
 	const char *a = first->name;
 	const char *b =
@@ -134,12 +134,12 @@ break_links(struct net *net, const struct node *first)
 	case NETCTL_CHAOS_DELAY:
 		(void)snprintf(line, sizeof(line), "delay %s %s %" PRIu64
 		    "ms jitter 5ms chaos", a, b, DELAY_MIN_MS +
-		    rand_draw_below(make_step_key(net, "ms"), DELAY_CHOICES));
+		    rand_draw_below(step_rand_key(net, "ms"), DELAY_CHOICES));
 		break;
 	case NETCTL_CHAOS_RATE:
 		(void)snprintf(line, sizeof(line),
 		    "rate %s %s %" PRIu64 "kbps chaos", a, b, RATE_MIN_KBPS +
-		    rand_draw_below(make_step_key(net, "kb"), RATE_CHOICES));
+		    rand_draw_below(step_rand_key(net, "kb"), RATE_CHOICES));
 		break;
 	case NETCTL_CHAOS_RESET:
 		(void)snprintf(line, sizeof(line), "reset %s %s chaos", a, b);
@@ -156,19 +156,19 @@ static void
 inject_fault(struct net *net)
 {
 	struct chaos *chaos = &net->ctl->chaos;
-	size_t drawn = rand_draw_below(make_step_key(net, "a"),
+	size_t drawn = rand_draw_below(step_rand_key(net, "a"),
 	    net->nodes_cnt - 1);
 
 	chaos->victim = net->nodes[drawn + 1];
 	chaos->fault = draw_fault_kind(net);
 	if (chaos->fault & CHAOS_OF_NODES)
-		break_node(net, chaos->victim);
+		pause_or_kill_node(net, chaos->victim);
 	else
-		break_links(net, chaos->victim);
+		inject_link_fault(net, chaos->victim);
 }
 
 void
-chaos_revive(struct net *net, const struct node *node)
+chaos_restart_if_killed(struct net *net, const struct node *node)
 {
 	if (node->chaos_killed)
 		run_verb_on_node(net, "restart", node);
@@ -183,7 +183,7 @@ repair_fault(struct net *net)
 	if (chaos->fault == 0 || chaos->fault == NETCTL_CHAOS_RESET)
 		return;
 	if (chaos->fault & NETCTL_CHAOS_KILLS)
-		chaos_revive(net, chaos->victim);
+		chaos_restart_if_killed(net, chaos->victim);
 	else if (chaos->fault != NETCTL_CHAOS_PAUSE)
 		(void)net->ctl->run_line(net, "heal chaos", "chaos", 0);
 	else if (chaos->victim->chaos_paused)
@@ -209,7 +209,7 @@ chaos_explain_failure(const struct chaos *chaos)
 }
 
 static void
-report_failure(struct net *net)
+report_nothing_injected(struct net *net)
 {
 	const struct chaos *chaos = &net->ctl->chaos;
 	const char *why = chaos_explain_failure(chaos);
@@ -219,7 +219,7 @@ report_failure(struct net *net)
 		return;
 	}
 	log_note(net, "failed", "failed: %s", why);
-	net_warn_background(net, "chaos", why);
+	net_warn_background_failure(net, "chaos", why);
 }
 
 static void
@@ -234,7 +234,7 @@ on_chaos_timer(struct net *net, void *arg)
 		chaos_stop(net, "chaos ended");
 		ctl->chaos.failed = ctl->chaos.idle;
 		if (ctl->chaos.failed)
-			report_failure(net);
+			report_nothing_injected(net);
 		return;
 	}
 	ctl->chaos_step++;
@@ -244,7 +244,7 @@ on_chaos_timer(struct net *net, void *arg)
 		inject_fault(net);
 	ctl->chaos.faulty = !ctl->chaos.faulty;
 	at = ctl->chaos.timer.at_ns + min +
-	    (int64_t)(rand_draw_unit(make_step_key(net, "time")) *
+	    (int64_t)(rand_draw_unit(step_rand_key(net, "time")) *
 	    (double)(max - min));
 	timer_arm(&net->loop, &ctl->chaos.timer,
 	    min_time(at, ctl->chaos.end_ns));
@@ -277,7 +277,7 @@ start_chaos(struct net *net, const struct netctl *command,
 	 */
 	if (net->fault_ever[FAULT_CHAOS])
 		(void)ctl->run_line(net, "heal chaos", "chaos", 0);
-	fault_begin_without_links(net);
+	fault_expire_old_effects(net);
 	net->fault_ever[FAULT_CHAOS] = true;
 	net->fault_effects[FAULT_CHAOS] = 0;
 	ctl->chaos.faults = command->faults != 0 ? command->faults :
@@ -314,7 +314,7 @@ chaos_stop(struct net *net, const char *why)
 }
 
 void
-chaos_abandon(struct net *net)
+chaos_stop_without_repair(struct net *net)
 {
 	net->ctl->chaos.running = false;
 	timer_disarm(&net->loop, &net->ctl->chaos.timer);
@@ -322,7 +322,7 @@ chaos_abandon(struct net *net)
 
 /* Fail the answer if the net lacks the nodes that the requested faults need. */
 static bool
-check_nodes(const struct net *net, const struct netctl *command,
+require_suitable_nodes(const struct net *net, const struct netctl *command,
     struct answer *answer)
 {
 	bool kills = command->faults & NETCTL_CHAOS_KILLS;
@@ -334,7 +334,7 @@ check_nodes(const struct net *net, const struct netctl *command,
 		return false;
 	}
 	for (size_t i = 1; i < net->nodes_cnt; i++)
-		if (is_prepared(net->nodes[i], command->faults))
+		if (node_supports_faults(net->nodes[i], command->faults))
 			return true;
 	if (command->faults & NETCTL_CHAOS_POWERCUT)
 		answer_fail(answer, EX_CONFIG,
@@ -354,7 +354,7 @@ verb_chaos(struct net *net, const struct netctl *command, struct answer *answer)
 
 	if (command->what == NETCTL_ENDED)
 		chaos_stop(net, "chaos stop");
-	else if (check_nodes(net, command, answer))
+	else if (require_suitable_nodes(net, command, answer))
 		start_chaos(net, command, answer);
 	answer_result(answer, "seed=%" PRIu64, net->seed);
 	if (!(command->faults & NETCTL_CHAOS_PAUSE))

@@ -49,7 +49,7 @@ tally_link_traffic(struct net *net, struct link *link, void *arg)
 }
 
 static int
-check_all_faults_bit(const struct net *net, char *why, size_t why_len)
+check_all_faults_had_effect(const struct net *net, char *why, size_t why_len)
 {
 	bool any = false;
 
@@ -116,7 +116,7 @@ condition_check(struct net *net, const struct netctl *command,
 		return net->ctl->scheds_cnt == 0 && !net->ctl->chaos.running;
 	}
 	if (command->what == NETCTL_EFFECT && command->a == NULL)
-		return check_all_faults_bit(net, why, why_len);
+		return check_all_faults_had_effect(net, why, why_len);
 	if (command->what == NETCTL_EFFECT && for_each_link(net, command->a,
 	    command->b, true, answer, find_newest_fault, &tally) == -1)
 		return -1;

@@ -36,7 +36,8 @@ get_event(const struct drawing *drawing, uint64_t i)
 }
 
 static void
-add_column(struct drawing *drawing, unsigned int node, unsigned int columns_max)
+add_node_column(struct drawing *drawing, unsigned int node,
+    unsigned int columns_max)
 {
 	if (drawing->column_of[node] != 0 || drawing->columns == columns_max)
 		return;
@@ -45,7 +46,7 @@ add_column(struct drawing *drawing, unsigned int node, unsigned int columns_max)
 }
 
 static void
-plan_drawing(struct drawing *drawing, struct net *net, uint64_t rows,
+select_rows_and_columns(struct drawing *drawing, struct net *net, uint64_t rows,
     unsigned int columns_max)
 {
 	bool has_events[NETCTL_NODES_MAX + 1] = { false }, all = true;
@@ -65,9 +66,9 @@ plan_drawing(struct drawing *drawing, struct net *net, uint64_t rows,
 		}
 	for (unsigned int i = 1; i < net->nodes_cnt; i++)
 		if (has_events[i] || all)
-			add_column(drawing, i, columns_max);
+			add_node_column(drawing, i, columns_max);
 	if (has_events[NODE_UNKNOWN])
-		add_column(drawing, NODE_UNKNOWN, columns_max);
+		add_node_column(drawing, NODE_UNKNOWN, columns_max);
 }
 
 static bool
@@ -192,7 +193,7 @@ format_text_row(const struct drawing *drawing, int column_width,
 }
 
 static void
-draw_text(struct net *net, struct answer *answer)
+draw_text_diagram(struct net *net, struct answer *answer)
 {
 	unsigned int columns_max = (TEXT_COLS - TEXT_LEFT) / COLUMN_WIDTH_MIN;
 	struct drawing drawing;
@@ -201,7 +202,7 @@ draw_text(struct net *net, struct answer *answer)
 	int column_width, x;
 	size_t len;
 
-	plan_drawing(&drawing, net, TEXT_ROWS, columns_max);
+	select_rows_and_columns(&drawing, net, TEXT_ROWS, columns_max);
 	if (drawing.columns == 0) {
 		answer_add_line(answer, "nothing was seen yet");
 		return;
@@ -317,7 +318,7 @@ draw_svg(struct net *net, struct answer *answer)
 	struct drawing drawing;
 	int width, height, y = 60;
 
-	plan_drawing(&drawing, net, SVG_ROWS, NETCTL_NODES_MAX);
+	select_rows_and_columns(&drawing, net, SVG_ROWS, NETCTL_NODES_MAX);
 	/* The label of a verb needs the width of two columns. */
 	width = SVG_LEFT +
 	    (int)(drawing.columns > 2 ? drawing.columns : 2) * SVG_COLUMN + 20;
@@ -363,5 +364,5 @@ verb_diagram(struct net *net, const struct netctl *command,
 	if (command->what == NETCTL_SVG)
 		draw_svg(net, answer);
 	else
-		draw_text(net, answer);
+		draw_text_diagram(net, answer);
 }

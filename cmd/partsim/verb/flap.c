@@ -20,7 +20,7 @@ log_flap(struct net *net, const struct link *link, const struct netctl *command,
 	    link->to->name, link->flap.is_down ? "down" : "up");
 	if (rc == 0 && link->flap.is_down)
 		rc = format_modifiers(&text, command);
-	answer_add_hits(&answer, hits);
+	answer_add_fault_counts(&answer, hits);
 	if (rc == 0 && buf_put_byte(&text, '\0') == 0 &&
 	    buf_put_byte(&answer.result, '\0') == 0)
 		log_verb(net, "flap", (char *)text.data,
@@ -33,7 +33,8 @@ static void
 on_flap_timer(struct net *net, void *arg)
 {
 	struct link *link = arg;
-	struct link *back = link_get(net, link->to->index, link->from->index);
+	struct link *back =
+	    link_ensure(net, link->to->index, link->from->index);
 	struct netctl command = { .mode = link->flap.mode, .p = link->flap.p,
 	    .has_mode = link->flap.mode != NETCTL_MODE_HOLD,
 	    .count = link->flap.count };
@@ -112,7 +113,7 @@ start_flapping(struct net *net, struct link *link, void *arg)
 		start_flap_timer(net, link, flapping->command);
 		link->flap.line_no = flapping->line_no;
 	}
-	fault_begin(net, link, FAULT_FLAP);
+	fault_reset_effects(net, link, FAULT_FLAP);
 	flapping->hits.links++;
 }
 
@@ -131,8 +132,8 @@ take_link_down(struct net *net, struct link *link, void *arg)
 	struct flapping *flapping = arg;
 
 	flap_stop(net, link);
-	if (!fault_matches(net, &link->fault[FAULT_FLAP], flapping->command))
-		fault_begin(net, link, FAULT_FLAP);
+	if (!fault_is_same_as(net, &link->fault[FAULT_FLAP], flapping->command))
+		fault_reset_effects(net, link, FAULT_FLAP);
 	link->faulted = net->verbs;
 	fault_set(net, link, FAULT_FLAP, flapping->command, &flapping->hits);
 }
@@ -164,5 +165,5 @@ verb_flap(struct net *net, const struct netctl *command, struct answer *answer)
 		log_note(net, "flap", "%s", command->rest);
 		answer->logged = true;
 	}
-	answer_add_hits(answer, &flapping.hits);
+	answer_add_fault_counts(answer, &flapping.hits);
 }

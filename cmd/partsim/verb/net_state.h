@@ -6,7 +6,8 @@ enum net_state {
 	NET_RUNNING,			/* A scenario is running. */
 	/* There is no scenario, or it succeeded. */
 	NET_IDLE,
-	NET_FAILED,			/* A line failed; see net_failure(). */
+	/* A line failed; see net_scenario_failure(). */
+	NET_FAILED,
 	NET_QUIT			/* The verb quit was received. */
 };
 

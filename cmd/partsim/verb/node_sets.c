@@ -54,7 +54,7 @@ for_each_link(struct net *net, const char *a, const char *b, bool both_ways,
 			if (i == j || !((from[i] && to[j]) ||
 			    (both_ways && from[j] && to[i])))
 				continue;
-			if ((link = link_get(net, i, j)) == NULL) {
+			if ((link = link_ensure(net, i, j)) == NULL) {
 				answer_fail(answer, EX_OSERR, "%s",
 				    strerror(errno));
 				return -1;

@@ -62,7 +62,7 @@ assign_named_groups(struct net *net, const struct netctl *command,
 }
 
 static int
-assign_primaries(struct net *net, const struct netctl *command,
+isolate_each_primary(struct net *net, const struct netctl *command,
     struct answer *answer, unsigned int *group, size_t *groups)
 {
 	bool in[NETCTL_NODES_MAX + 1];
@@ -148,7 +148,8 @@ describe_allowed_nodes(enum netctl_shape shape)
 }
 
 static int
-draw_shape(struct net *net, const struct netctl *command, struct answer *answer,
+pick_partition(struct net *net, const struct netctl *command,
+    struct answer *answer,
     size_t *order, unsigned int *group, size_t *groups, bool *cut)
 {
 	size_t known_cnt = net->nodes_cnt - 1, given;
@@ -254,7 +255,7 @@ differs_from_current(const struct net *net, const struct netctl *command,
 
 	for (size_t i = 0; i < known_cnt * known_cnt; i++) {
 		link = net->links[i / known_cnt + 1][i % known_cnt + 1];
-		if (link != NULL && (cut[i] ? !fault_matches(net,
+		if (link != NULL && (cut[i] ? !fault_is_same_as(net,
 		    &link->fault[kind], command) : link->fault[kind].on))
 			return true;
 	}
@@ -278,9 +279,9 @@ apply_partition(struct net *net, const struct netctl *command, const bool *cut,
 	for (unsigned int i = 0; i < known_cnt; i++)
 		for (unsigned int j = 0; j < known_cnt; j++)
 			if (i != j && cut[i * known_cnt + j] &&
-			    (link = link_get(net, i + 1, j + 1)) != NULL) {
+			    (link = link_ensure(net, i + 1, j + 1)) != NULL) {
 				if (begins)
-					fault_begin(net, link, kind);
+					fault_reset_effects(net, link, kind);
 				link->faulted = net->verbs;
 				fault_set(net, link, kind, command, hits);
 			}
@@ -297,9 +298,9 @@ apply_partition(struct net *net, const struct netctl *command, const bool *cut,
 	if (hits->links == 0 && command->shape == NETCTL_PAIRS)
 		return;
 	if (hits->links == 0)
-		fault_begin_without_links(net);
+		fault_expire_old_effects(net);
 	net->fault_ever[kind] = true;
-	fault_recount(net, kind);
+	fault_recount_effects(net, kind);
 }
 
 void
@@ -322,18 +323,18 @@ verb_partition(struct net *net, const struct netctl *command,
 	if (command->shape == NETCTL_GROUPS)
 		rc = assign_named_groups(net, command, answer, group, &groups);
 	else if (command->shape == NETCTL_PRIMARIES)
-		rc = assign_primaries(net, command, answer, group, &groups);
+		rc = isolate_each_primary(net, command, answer, group, &groups);
 	else if (command->shape == NETCTL_PAIRS)
 		rc = cut_named_pairs(net, command, answer, cut);
 	else
-		rc = draw_shape(net, command, answer, order, group, &groups,
+		rc = pick_partition(net, command, answer, order, group, &groups,
 		    cut);
 	if (rc == -1)
 		return;
 	if (groups > 0)
 		shape_separate_groups(group, known_cnt, cut);
 	apply_partition(net, command, cut, &hits);
-	answer_add_hits(answer, &hits);
+	answer_add_fault_counts(answer, &hits);
 	if (format_groups(net, &shown, group, groups, cut, '/') == 0 &&
 	    groups > 0)
 		answer_result(answer, "groups=%s", (char *)shown.data);

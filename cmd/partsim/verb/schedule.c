@@ -21,7 +21,7 @@ free_scheduled(struct net *net, struct sched *entry)
 	if (entry->next != NULL)
 		entry->next->prev = entry->prev;
 	net->ctl->scheds_cnt--;
-	timers_release(&net->loop, 1);
+	timers_unreserve(&net->loop, 1);
 	free(entry->line);
 	free(entry);
 }

@@ -27,8 +27,9 @@ set_on_link(struct net *net, struct link *link, void *arg)
 	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
 		if (!(change.begins & FAULT_BIT(kind)))
 			continue;
-		if (!fault_matches(net, &link->fault[kind], setting->command))
-			fault_begin(net, link, kind);
+		if (!fault_is_same_as(net, &link->fault[kind],
+		    setting->command))
+			fault_reset_effects(net, link, kind);
 		link->faulted = net->verbs;
 		fault_set(net, link, kind, setting->command, &setting->hits);
 	}
@@ -120,7 +121,7 @@ verb_fault(struct net *net, const struct netctl *command, struct answer *answer)
 	if (for_each_link(net, command->a, b, both_ways, answer, set_on_link,
 	    &setting) == -1)
 		return;
-	answer_add_hits(answer, &setting.hits);
+	answer_add_fault_counts(answer, &setting.hits);
 	if (kinds & FAULT_DELAYS) {
 		(void)for_each_link(net, command->a, b, both_ways, answer,
 		    find_longest_rtt, &setting);
@@ -148,7 +149,7 @@ verb_lift(struct net *net, const struct netctl *command, struct answer *answer)
 	    lift_from_link, &setting) == -1) {
 		return;
 	}
-	answer_add_hits(answer, &setting.hits);
+	answer_add_fault_counts(answer, &setting.hits);
 }
 
 void
@@ -161,7 +162,7 @@ verb_liveness(struct net *net, const struct netctl *command,
 
 	if (node_set_parse(net, command->a, named, answer) == -1)
 		return;
-	chaos_abandon(net);
+	chaos_stop_without_repair(net);
 	for (size_t i = 0; i < net->nodes_cnt; i++) {
 		for (size_t j = 0; j < net->nodes_cnt; j++) {
 			if (net->links[i][j] == NULL)
@@ -173,8 +174,8 @@ verb_liveness(struct net *net, const struct netctl *command,
 		if (named[i]) {
 			(void)node_signal(net, net->nodes[i], SIGCONT,
 			    &ignored);
-			chaos_revive(net, net->nodes[i]);
+			chaos_restart_if_killed(net, net->nodes[i]);
 		}
 	}
-	answer_add_hits(answer, &setting.hits);
+	answer_add_fault_counts(answer, &setting.hits);
 }

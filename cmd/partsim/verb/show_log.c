@@ -13,7 +13,7 @@ compare_numbers(uint64_t a, uint64_t b)
 }
 
 static int
-compare_decisions(const void *pa, const void *pb)
+order_by_link_and_conn(const void *pa, const void *pb)
 {
 	const struct decision *a = pa, *b = pb;
 	int c;
@@ -32,7 +32,7 @@ compare_decisions(const void *pa, const void *pb)
  * Print each decision as "n1 n2 [socket api] [answers] conn 3 [frame 7] loss".
  */
 static void
-show_decisions(struct net *net, struct answer *answer)
+show_fault_decisions(struct net *net, struct answer *answer)
 {
 	const struct decision *decision;
 	char frame[32], name[NETCTL_NAME_MAX + 16];
@@ -40,7 +40,7 @@ show_decisions(struct net *net, struct answer *answer)
 	if (net->log->decisions_cnt > 0)
 		qsort(net->log->decisions, net->log->decisions_cnt,
 		    sizeof(*net->log->decisions),
-		    compare_decisions);
+		    order_by_link_and_conn);
 	for (size_t i = 0; i < net->log->decisions_cnt; i++) {
 		decision = &net->log->decisions[i];
 		frame[0] = name[0] = '\0';
@@ -63,7 +63,7 @@ show_decisions(struct net *net, struct answer *answer)
 }
 
 static void
-show_lost_lines(struct net *net, const struct netctl *command,
+show_lost_line_count(struct net *net, const struct netctl *command,
     struct answer *answer)
 {
 	char text[48];
@@ -102,7 +102,7 @@ verb_log(struct net *net, const struct netctl *command, struct answer *answer)
 		    command->what == NETCTL_JSON), &formatted);
 	}
 	buf_release(&formatted);
-	show_lost_lines(net, command, answer);
+	show_lost_line_count(net, command, answer);
 	if (command->what == NETCTL_DECISIONS)
-		show_decisions(net, answer);
+		show_fault_decisions(net, answer);
 }

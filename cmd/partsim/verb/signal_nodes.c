@@ -19,7 +19,7 @@ node_signal(struct net *net, struct node *node, int sig, struct answer *answer)
 
 /* No node may see the death of another, and take over from it. */
 static void
-prepare_kills(struct net *net, const bool *victims)
+stop_before_killing(struct net *net, const bool *victims)
 {
 	for (size_t i = 1; i < net->nodes_cnt; i++)
 		if (victims[i] && net->traffic->prepare_kill != NULL)
@@ -28,7 +28,7 @@ prepare_kills(struct net *net, const bool *victims)
 
 /* Wait for the killed servers.  Call this after signalling all nodes. */
 static void
-finish_kills(struct net *net, const bool *killed)
+wait_for_killed_servers(struct net *net, const bool *killed)
 {
 	for (size_t i = 1; i < net->nodes_cnt; i++)
 		if (killed[i] && net->traffic->finish_kill != NULL)
@@ -58,7 +58,7 @@ verb_signal(struct net *net, const struct netctl *command,
 	if (node_set_parse(net, command->a, selected, answer) == -1)
 		return;
 	if (sig == SIGKILL)
-		prepare_kills(net, selected);
+		stop_before_killing(net, selected);
 	for (size_t i = 1; i < net->nodes_cnt; i++) {
 		if (!selected[i])
 			continue;
@@ -68,7 +68,7 @@ verb_signal(struct net *net, const struct netctl *command,
 			net->traffic->fail_no_process(net->nodes[i], answer);
 	}
 	if (sig == SIGKILL)
-		finish_kills(net, selected);
+		wait_for_killed_servers(net, selected);
 	if (sent == 0 && answer->status == 0)
 		net->traffic->fail_no_process(NULL, answer);
 	answer_result(answer, "processes=%d", sent);
@@ -78,8 +78,8 @@ verb_signal(struct net *net, const struct netctl *command,
 
 /* Find the nodes to restart.  "all" leaves out those without a server. */
 static int
-select_nodes(struct net *net, const struct netctl *command, bool *named,
-    struct answer *answer)
+select_nodes_to_restart(struct net *net, const struct netctl *command,
+    bool *named, struct answer *answer)
 {
 	const char *lacking = "any node";
 
@@ -111,17 +111,17 @@ verb_restart(struct net *net, const struct netctl *command,
 	bool named[NETCTL_NODES_MAX + 1];
 	int killed = 0, started = 0;
 
-	if (select_nodes(net, command, named, answer) == -1)
+	if (select_nodes_to_restart(net, command, named, answer) == -1)
 		return;
-	prepare_kills(net, named);
+	stop_before_killing(net, named);
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		if (named[i])
 			killed += node_signal(net, net->nodes[i], SIGKILL,
 			    answer);
-	finish_kills(net, named);
+	wait_for_killed_servers(net, named);
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		if (named[i])
-			started += servers_run(net, net->nodes[i], answer);
+			started += servers_restart(net, net->nodes[i], answer);
 	fault_note_change(net);
 	answer_result(answer, "processes=%d servers=%d", killed, started);
 	answer_log_as_comment(net, command, answer);

@@ -48,8 +48,8 @@ format_parameter(const struct fault *fault, enum fault_kind kind,
 
 /* In the text, a fault is one word: "cut:hold(3@1.203)". */
 static void
-add_fault(const struct net *net, struct fields *line, const struct fault *fault,
-    enum fault_kind kind)
+show_fault(const struct net *net, struct fields *line,
+    const struct fault *fault, enum fault_kind kind)
 {
 	double first = fault->effects > 0 ?
 	    seconds_since_start(net, fault->first_ns) : 0;
@@ -63,10 +63,10 @@ add_fault(const struct net *net, struct fields *line, const struct fault *fault,
 		fields_add_number(line, "bites", fault->effects);
 		fields_add_seconds(line, "first", first);
 	} else if (fault->effects == 0) {
-		fields_add_remark(line, "%s:%s(0)", fault_names[kind],
+		fields_add_text_only(line, "%s:%s(0)", fault_names[kind],
 		    parameter);
 	} else {
-		fields_add_remark(line, "%s:%s(%" PRIu64 "@%.3f)",
+		fields_add_text_only(line, "%s:%s(%" PRIu64 "@%.3f)",
 		    fault_names[kind], parameter, fault->effects, first);
 	}
 	if (fault->dist != NETCTL_CONSTANT)
@@ -78,20 +78,21 @@ add_fault(const struct net *net, struct fields *line, const struct fault *fault,
 }
 
 static void
-add_faults(const struct net *net, struct fields *line, const struct link *link)
+show_link_faults(const struct net *net, struct fields *line,
+    const struct link *link)
 {
 	fields_open_list(line, "faults");
 	for (enum fault_kind kind = 0; kind < FAULT_RESET; kind++) {
 		const struct fault *fault = find_strongest_fault(link, kind);
 
 		if (fault != NULL)
-			add_fault(net, line, fault, kind);
+			show_fault(net, line, fault, kind);
 	}
 	fields_close_list(line);
 }
 
 static bool
-was_used(const struct link *link)
+link_was_used(const struct link *link)
 {
 	return link->bitten || link->packets > 0 ||
 	    link->opened + link->carried + link->held_ever + link->dropped > 0;
@@ -107,9 +108,9 @@ show_link(struct net *net, struct link *link, void *fields)
 	if (!link_is_blocked(net, link))
 		state = health.open ? "open" : "partly";
 	fields_begin(line);
-	fields_add_word(line, "from", link->from->name);
-	fields_add_word(line, "to", link->to->name);
-	fields_add_word(line, "state", state);
+	fields_add_positional(line, "from", link->from->name);
+	fields_add_positional(line, "to", link->to->name);
+	fields_add_positional(line, "state", state);
 	fields_add_number(line, "conns", link->conns);
 	fields_add_number(line, "carried", link->carried);
 	fields_add_number(line, "held", health.held);
@@ -120,7 +121,7 @@ show_link(struct net *net, struct link *link, void *fields)
 	fields_add_number(line, "refused", link->refused);
 	fields_add_number(line, "reset", link->resets);
 	fields_add_text(line, "frame", netctl_frame_name(link->frame));
-	add_faults(net, line, link);
+	show_link_faults(net, line, link);
 	net->traffic->describe_link(link, line);
 	if (link->direct > 0)
 		fields_add_number(line, "direct", link->direct);
@@ -130,15 +131,15 @@ show_link(struct net *net, struct link *link, void *fields)
 		fields_add_number(line, "missing", health.missing);
 	if (line->json && flap_is_running(net, link))
 		fields_add_bool(line, "flapping", true);
-	if (link->conns == 0 && !was_used(link))
-		fields_add_remark(line, "never-used");
+	if (link->conns == 0 && !link_was_used(link))
+		fields_add_text_only(line, "never-used");
 	fields_end(line);
 }
 
 static void
-show_net(struct net *net, struct fields *line)
+show_net_summary(struct net *net, struct fields *line)
 {
-	fields_begin_about(line, "net", "up");
+	fields_begin_subject(line, "net", "up");
 	fields_add_seconds(line, "t",
 	    seconds_since_start(net, loop_now(&net->loop)));
 	fields_add_number(line, "seed", net->seed);
@@ -158,10 +159,10 @@ show_net(struct net *net, struct fields *line)
 
 /* A link of the node "?" is listed only if it was used, or is not open. */
 static bool
-is_listed(const struct net *net, const struct link *link)
+should_show_link(const struct net *net, const struct link *link)
 {
 	return (link->from->index != NODE_UNKNOWN &&
-	    link->to->index != NODE_UNKNOWN) || was_used(link) ||
+	    link->to->index != NODE_UNKNOWN) || link_was_used(link) ||
 	    !net->traffic->examine_link(net, link).open;
 }
 
@@ -177,12 +178,12 @@ verb_status(struct net *net, const struct netctl *command,
 		    show_link, &line);
 		return;
 	}
-	show_net(net, &line);
+	show_net_summary(net, &line);
 	net->traffic->describe_nodes(net, &line);
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		for (size_t j = 0; j < net->nodes_cnt; j++)
 			if (net->links[i][j] != NULL &&
-			    is_listed(net, net->links[i][j]))
+			    should_show_link(net, net->links[i][j]))
 				show_link(net, net->links[i][j], &line);
 }
 

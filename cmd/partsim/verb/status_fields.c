@@ -13,7 +13,7 @@
 #define WORD_LEN	32	/* Enough for a field's name, or a number. */
 
 void
-fields_add_remark(struct fields *line, const char *format, ...)
+fields_add_text_only(struct fields *line, const char *format, ...)
 {
 	struct buf *text = &line->writer.text;
 	va_list arguments;
@@ -42,11 +42,11 @@ fields_begin(struct fields *line)
 }
 
 void
-fields_begin_about(struct fields *line, const char *name, const char *value)
+fields_begin_subject(struct fields *line, const char *name, const char *value)
 {
 	fields_begin(line);
-	fields_add_remark(line, "%s", name);
-	fields_add_word(line, name, value);
+	fields_add_text_only(line, "%s", name);
+	fields_add_positional(line, name, value);
 }
 
 void
@@ -72,7 +72,7 @@ fields_add_text(struct fields *line, const char *name, const char *value)
 	(void)strlcpy(hyphenated, name, sizeof(hyphenated));
 	while ((underscore = strchr(hyphenated, '_')) != NULL)
 		*underscore = '-';
-	fields_add_remark(line, "%s=%s", hyphenated, value);
+	fields_add_text_only(line, "%s=%s", hyphenated, value);
 }
 
 void
@@ -118,12 +118,12 @@ fields_add_flag(struct fields *line, const char *name, bool value)
 }
 
 void
-fields_add_word(struct fields *line, const char *name, const char *value)
+fields_add_positional(struct fields *line, const char *name, const char *value)
 {
 	if (line->json)
 		json_add_text(&line->writer, name, value);
 	else
-		fields_add_remark(line, "%s", value);
+		fields_add_text_only(line, "%s", value);
 }
 
 void

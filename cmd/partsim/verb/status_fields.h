@@ -22,7 +22,7 @@ struct fields {
 
 void	fields_begin(struct fields *line);
 /* Begin a line with its subject: "node n1". */
-void	fields_begin_about(struct fields *line, const char *name,
+void	fields_begin_subject(struct fields *line, const char *name,
 	    const char *value);
 /* Add the line to the answer, or fail the answer for lack of memory. */
 void	fields_end(struct fields *line);
@@ -36,10 +36,10 @@ void	fields_add_bool(struct fields *line, const char *name, bool value);
 /* Add a boolean that plain text shows only if it is true. */
 void	fields_add_flag(struct fields *line, const char *name, bool value);
 /* Add a field that plain text shows without its name. */
-void	fields_add_word(struct fields *line, const char *name,
+void	fields_add_positional(struct fields *line, const char *name,
 	    const char *value);
 /* Add a word to plain text only; JSON omits it. */
-void	fields_add_remark(struct fields *line, const char *format, ...)
+void	fields_add_text_only(struct fields *line, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 
 /* A list is an array in JSON; the text repeats its name for each item. */

@@ -1,4 +1,6 @@
-/* supervised_servers: track the commands of "partsim start", and restart them. */
+/*
+ * supervised_servers: track the commands of "partsim start", and restart them.
+ */
 
 #include "supervised_servers.h"
 
@@ -47,7 +49,7 @@ struct servers {
 
 /* If server is NULL, this finds the end of the list. */
 static struct server **
-find_pointer_to(struct servers *servers, const struct server *server)
+find_list_slot(struct servers *servers, const struct server *server)
 {
 	struct server **pointer = &servers->first;
 
@@ -63,7 +65,7 @@ find_pointer_to(struct servers *servers, const struct server *server)
  * so the server is freed only when its connection closes.
  */
 static void
-forget_server(struct server *server)
+dismiss_supervisor(struct server *server)
 {
 	if (server->node != NULL)
 		server->node->servers_cnt--;
@@ -74,15 +76,15 @@ forget_server(struct server *server)
 static void
 free_server(struct net *net, struct server *server)
 {
-	forget_server(server);
+	dismiss_supervisor(server);
 	loop_unwatch(net->loop.epoll, server->sock);
 	close(server->sock);
-	*find_pointer_to(net->servers, server) = server->next;
+	*find_list_slot(net->servers, server) = server->next;
 	free(server);
 }
 
 static void
-note_exit(struct net *net, struct server *server, int status)
+record_server_exit(struct net *net, struct server *server, int status)
 {
 	char detail[32];
 
@@ -113,7 +115,7 @@ request_run(struct net *net, struct server *server,
 	while (supervisor_receive(server->sock, report, ANSWER_MS) == 0) {
 		if (report->kind != SUPERVISOR_EXITED)
 			return 0;
-		note_exit(net, server, report->status);
+		record_server_exit(net, server, report->status);
 	}
 	return -1;
 }
@@ -128,11 +130,11 @@ run_server(struct net *net, struct server *server, struct answer *answer)
 		answer_fail(answer, EX_UNAVAILABLE,
 		    "%s: the process that restarts "
 		    "a server does not answer; start the server again", name);
-		forget_server(server);
+		dismiss_supervisor(server);
 		return false;
 	}
 	if (report.status != EX_OK) {
-		log_blank_controls(report.text);
+		log_blank_control_chars(report.text);
 		answer_fail(answer, report.status, "%s: %s", name, report.text);
 		return false;
 	}
@@ -180,7 +182,7 @@ start_server(struct net *net, struct server *server, struct node *node,
 	for (old = net->servers->first; old != NULL; old = old->next)
 		if (old != server && old->node == node &&
 		    (node_is_idle || !may_be_running(old)))
-			forget_server(old);
+			dismiss_supervisor(old);
 	node->crashed = false;
 	node->chaos_killed = false;
 }
@@ -188,7 +190,7 @@ start_server(struct net *net, struct server *server, struct node *node,
 /* --- connections --------------------------------------------------------- */
 
 static void
-answer_request(struct net *net, struct server *server,
+serve_start_or_disk(struct net *net, struct server *server,
     struct supervisor_message *request)
 {
 	struct supervisor_message reply = { .kind = SUPERVISOR_DONE };
@@ -196,10 +198,10 @@ answer_request(struct net *net, struct server *server,
 	bool is_disk = request->kind == SUPERVISOR_DISK;
 	struct answer answer = { 0 };
 
-	log_blank_controls(request->output);
+	log_blank_control_chars(request->output);
 	(void)strlcpy(server->output, request->output, sizeof(server->output));
 	if (node == NULL || node->index == NODE_UNKNOWN) {
-		forget_server(server);
+		dismiss_supervisor(server);
 		return;
 	}
 	if (is_disk)
@@ -211,7 +213,7 @@ answer_request(struct net *net, struct server *server,
 	(void)strlcpy(reply.text, answer.err, sizeof(reply.text));
 	(void)supervisor_send(server->sock, &reply);
 	if (answer.status != EX_OK) {
-		forget_server(server);
+		dismiss_supervisor(server);
 		return;
 	}
 	log_node_event(net, is_disk ? "disk" : "start", node, request->text);
@@ -220,7 +222,7 @@ answer_request(struct net *net, struct server *server,
 }
 
 static void
-on_message(struct net *net, struct watch *watch, uint32_t events)
+on_supervisor_message(struct net *net, struct watch *watch, uint32_t events)
 {
 	struct server *server = watch->owner;
 	struct supervisor_message message;
@@ -231,14 +233,14 @@ on_message(struct net *net, struct watch *watch, uint32_t events)
 		if (errno != ETIMEDOUT)
 			free_server(net, server);
 	} else if (message.kind == SUPERVISOR_EXITED) {
-		note_exit(net, server, message.status);
+		record_server_exit(net, server, message.status);
 	} else if (server->node == NULL) {
-		answer_request(net, server, &message);
+		serve_start_or_disk(net, server, &message);
 	}
 }
 
 static void
-on_connection(struct net *net, struct watch *watch, uint32_t events)
+accept_supervisor(struct net *net, struct watch *watch, uint32_t events)
 {
 	int sock = sock_accept(net->servers->listener);
 	struct server *server = NULL;
@@ -256,14 +258,15 @@ on_connection(struct net *net, struct watch *watch, uint32_t events)
 	}
 	server->sock = sock;
 	server->supervisor = peer.pid;
-	server->watch = (struct watch){ .event = on_message, .owner = server };
-	*find_pointer_to(net->servers, NULL) = server;
+	server->watch =
+	    (struct watch){ .event = on_supervisor_message, .owner = server };
+	*find_list_slot(net->servers, NULL) = server;
 	if (loop_watch(net->loop.epoll, sock, &server->watch, EPOLLIN) == -1)
 		free_server(net, server);
 }
 
 int
-servers_open(struct net *net, const char *socket_name)
+servers_listen(struct net *net, const char *socket_name)
 {
 	struct servers *servers = calloc(1, sizeof(*servers));
 
@@ -279,7 +282,7 @@ servers_open(struct net *net, const char *socket_name)
 	if (servers->listener == -1)
 		return -1;
 	owned_file_record(&servers->file, servers->path);
-	servers->watch.event = on_connection;
+	servers->watch.event = accept_supervisor;
 	return loop_watch(net->loop.epoll, servers->listener, &servers->watch,
 	    EPOLLIN);
 }
@@ -294,7 +297,7 @@ servers_close(struct net *net)
 	if (servers == NULL)
 		return;
 	for (server = servers->first; server != NULL; server = server->next)
-		forget_server(server);
+		dismiss_supervisor(server);
 	/* Wait for the supervisors, so that no process outlives the net. */
 	for (server = servers->first; server != NULL; server = next) {
 		next = server->next;
@@ -312,7 +315,7 @@ servers_close(struct net *net)
 /* --- verbs --------------------------------------------------------------- */
 
 int
-servers_run(struct net *net, const struct node *node, struct answer *answer)
+servers_restart(struct net *net, const struct node *node, struct answer *answer)
 {
 	struct server *server;
 	int started = 0;
@@ -333,7 +336,7 @@ servers_run(struct net *net, const struct node *node, struct answer *answer)
 }
 
 const char *
-servers_find_exited(const struct net *net, const struct node *node)
+servers_find_exited_log(const struct net *net, const struct node *node)
 {
 	const struct server *server;
 
@@ -359,7 +362,7 @@ shares_earlier_output(const struct net *net, const struct server *server)
 
 /* Add the servers' output files and one exit status, preferably a failure. */
 static void
-describe_commands(const struct net *net, const struct node *node,
+add_outputs_and_exit_status(const struct net *net, const struct node *node,
     struct fields *line)
 {
 	char outputs[4 * SUPERVISOR_OUTPUT_LEN] = "";
@@ -393,8 +396,8 @@ servers_describe(const struct net *net, const struct node *node,
 		fields_add_number(line, "servers", node->servers_cnt);
 	}
 	fields_add_flag(line, "crashed",
-	    node->crashed || servers_find_exited(net, node) != NULL);
+	    node->crashed || servers_find_exited_log(net, node) != NULL);
 	fields_add_flag(line, "disk", node->has_disk);
 	if (line->json && node->servers_cnt > 0)
-		describe_commands(net, node, line);
+		add_outputs_and_exit_status(net, node, line);
 }

@@ -32,7 +32,7 @@ fail_if_bypassed(struct net *net, struct link *link, void *answer)
 }
 
 static bool
-is_refuted_by_bypass(const struct net *net, const struct netctl *command)
+would_bypass_fail_assert(const struct net *net, const struct netctl *command)
 {
 	if (command->what == NETCTL_EFFECT)
 		return net->traffic->bypass_fails_bit;
@@ -48,7 +48,7 @@ verb_assert(struct net *net, const struct netctl *command,
 	if (condition_check(net, command, answer, why, sizeof(why)) == 0)
 		answer_fail(answer, EX_NO, "%s", why);
 	if (answer->status == 0 && net->warned_direct &&
-	    is_refuted_by_bypass(net, command))
+	    would_bypass_fail_assert(net, command))
 		(void)for_each_link(net, command->a != NULL ? command->a :
 		    "all", command->a != NULL ? command->b : "all",
 		    command->what == NETCTL_EFFECT, answer, fail_if_bypassed,
@@ -70,7 +70,8 @@ verb_version(struct net *net, const struct netctl *command,
  * net/wait.c handles the waits of clients and scenarios before they get here.
  */
 static void
-verb_wait(struct net *net, const struct netctl *command, struct answer *answer)
+refuse_misplaced_wait(struct net *net, const struct netctl *command,
+    struct answer *answer)
 {
 	(void)net;
 	(void)command;
@@ -115,7 +116,7 @@ static verb_handler *const handlers[NETCTL_VERBS] = {
 	[NETCTL_CHAOS] = verb_chaos,
 	[NETCTL_LIVENESS] = verb_liveness,
 	[NETCTL_STOP] = verb_stop,
-	[NETCTL_WAIT] = verb_wait,
+	[NETCTL_WAIT] = refuse_misplaced_wait,
 	[NETCTL_ASSERT] = verb_assert,
 	[NETCTL_STATUS] = verb_status,
 	[NETCTL_SEED] = verb_seed,
@@ -128,7 +129,7 @@ static verb_handler *const handlers[NETCTL_VERBS] = {
 };
 
 static bool
-is_cut(const struct netctl *command)
+is_blocking_verb(const struct netctl *command)
 {
 	if (command->verb == NETCTL_FLAP)
 		return command->what == NETCTL_PLAIN ||
@@ -144,7 +145,7 @@ needs_bypass_check(const struct netctl *command)
 {
 	enum netctl_verb verb = command->verb;
 
-	return is_cut(command) || verb == NETCTL_FLAP ||
+	return is_blocking_verb(command) || verb == NETCTL_FLAP ||
 	    verb == NETCTL_HEAL || verb == NETCTL_RELEASE ||
 	    verb == NETCTL_ASSERT || verb == NETCTL_STATUS;
 }
@@ -171,7 +172,7 @@ mark_if_bypassed(struct net *net, struct link *link)
  * of a cut's effects, the mark stays after healing, until the next cut.
  */
 static void
-note_bypasses(struct net *net, const struct netctl *command)
+mark_bypassed_links(struct net *net, const struct netctl *command)
 {
 	struct link *link;
 
@@ -183,7 +184,7 @@ note_bypasses(struct net *net, const struct netctl *command)
 				continue;
 			if (is_cut_or_flapping(net, link))
 				mark_if_bypassed(net, link);
-			else if (is_cut(command))
+			else if (is_blocking_verb(command))
 				link->bypassed = false;
 		}
 }
@@ -201,9 +202,9 @@ verb_run(struct net *net, const struct netctl *command, struct answer *answer)
 	net->verbs++;
 	net->verb = netctl_verb_name(command->verb);
 	answer->logged = netctl_table[command->verb].flags & NETCTL_NO_REPLAY;
-	note_bypasses(net, command);
+	mark_bypassed_links(net, command);
 	handler(net, command, answer);
-	note_bypasses(net, command);
+	mark_bypassed_links(net, command);
 	if (direct > 0 && !command->shows)
 		answer_result(answer, "direct=%u", direct);
 	return answer->status == 0 ? 0 : -1;

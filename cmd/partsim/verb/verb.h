@@ -1,18 +1,18 @@
 /*
  * verb: the handlers of the verbs, and the answers that they build.
  *
- * verb.c           the table of handlers, and the short handlers
- * set_fault.c      cut, delay, heal and similar verbs
- * partition.c      partition, with partition_shapes.c
- * flap.c, chaos.c  faults that begin and end on timers
- * signal_nodes.c         pause, resume, kill and restart
- * supervised_servers.c        the commands of "partsim start"
- * status.c         status and help, with status_fields.c
- * show_log.c       log; diagram.c has diagram
- * schedule.c       at, every and stop
- * condition.c      the conditions of assert and wait
- * answer.c         results, warnings and errors
- * node_sets.c      operands such as "n1,n2" and "all"
+ * verb.c                the table of handlers, and the short handlers
+ * set_fault.c           cut, delay, heal and similar verbs
+ * partition.c           partition, with partition_shapes.c
+ * flap.c, chaos.c       faults that begin and end on timers
+ * signal_nodes.c        pause, resume, kill and restart
+ * supervised_servers.c  the commands of "partsim start"
+ * status.c              status and help, with status_fields.c
+ * show_log.c            log; diagram.c has diagram
+ * schedule.c            at, every and stop
+ * condition.c           the conditions of assert and wait
+ * answer.c              results, warnings and errors
+ * node_sets.c           operands such as "n1,n2" and "all"
  *
  * These files reach connections, packets and processes only through
  * model/traffic.h.  proxy/ and hosts/ implement it, and add their own verbs.
@@ -123,7 +123,8 @@ void	answer_result(struct answer *answer, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 void	answer_warn(struct answer *answer, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	answer_add_hits(struct answer *answer, const struct fault_hits *hits);
+void	answer_add_fault_counts(struct answer *answer,
+	    const struct fault_hits *hits);
 /* Log a verb and its result as a comment, which a replay skips. */
 void	answer_log_as_comment(struct net *net, const struct netctl *command,
 	    const struct answer *answer);
@@ -137,7 +138,8 @@ void	answer_add_buf(struct answer *answer, int rc, const struct buf *b);
 void	net_fail_scenario(struct net *net, int status, uint64_t line_no,
 	    const char *why);
 /* Report on standard error the failure of a line that nobody waits for. */
-void	net_warn_background(struct net *net, const char *line, const char *why);
+void	net_warn_background_failure(struct net *net, const char *line,
+	    const char *why);
 
 /* node_sets.c */
 /*
@@ -202,9 +204,9 @@ void	flap_stop(struct net *net, struct link *link);
 
 void	chaos_stop(struct net *net, const char *why);
 /* Stop chaos without repairing its last fault. */
-void	chaos_abandon(struct net *net);
+void	chaos_stop_without_repair(struct net *net);
 /* Restart the node if chaos has killed it. */
-void	chaos_revive(struct net *net, const struct node *node);
+void	chaos_restart_if_killed(struct net *net, const struct node *node);
 const char *chaos_explain_failure(const struct chaos *chaos);
 int	sched_add(struct net *net, const struct netctl *command,
 	    int64_t base_ns, struct answer *answer);

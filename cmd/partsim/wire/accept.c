@@ -42,7 +42,7 @@ log_unknown_caller(const struct conn *conn, pid_t unreadable)
 {
 	char why[64] = "";
 
-	if (peer_has_vanished(conn->end[0].fd, conn->end[0].local)) {
+	if (peer_sent_and_left(conn->end[0].fd, conn->end[0].local)) {
 		conn->link->vanished++;
 		(void)strlcpy(why, ": gone before it could be looked up",
 		    sizeof(why));
@@ -71,15 +71,15 @@ conn_accept(struct net *net, struct listener *listener, int fd)
 		    &unreadable);
 		if (caller == -1)
 			return -1;
-		link = link_get(net, (unsigned int)caller,
+		link = link_ensure(net, (unsigned int)caller,
 		    listener->node->index);
 	}
 	back = link != NULL ?
-	    link_get(net, link->to->index, link->from->index) : NULL;
+	    link_ensure(net, link->to->index, link->from->index) : NULL;
 	if (back == NULL || timers_reserve(&net->loop, CONN_TIMERS) == -1)
 		return -1;
 	if ((conn = calloc(1, sizeof(*conn))) == NULL) {
-		timers_release(&net->loop, CONN_TIMERS);
+		timers_unreserve(&net->loop, CONN_TIMERS);
 		return -1;
 	}
 	conn->net = net;
@@ -90,8 +90,8 @@ conn_accept(struct net *net, struct listener *listener, int fd)
 		conn->end[side].watch = (struct watch){ .event =
 		    conn_handle_event, .side = side, .owner = conn };
 	}
-	if (end_open(net, conn, 0, fd, !listener->listen.tcp) == -1) {
-		timers_release(&net->loop, CONN_TIMERS);
+	if (end_attach_socket(net, conn, 0, fd, !listener->listen.tcp) == -1) {
+		timers_unreserve(&net->loop, CONN_TIMERS);
 		free(conn);
 		return -1;
 	}
@@ -124,7 +124,7 @@ conn_accept(struct net *net, struct listener *listener, int fd)
 void
 conn_move_to_link(struct conn *conn, struct link *link)
 {
-	struct link *back = link_get(conn->net, link->to->index,
+	struct link *back = link_ensure(conn->net, link->to->index,
 	    link->from->index);
 	enum netctl_frame frame;
 	int64_t memory;
@@ -136,15 +136,15 @@ conn_move_to_link(struct conn *conn, struct link *link)
 	for (unsigned int side = 0; side < 2; side++) {
 		frame = conn->flow[side].link->frame;
 		memory = (int64_t)conn->flow[side].buffered;
-		flow_count_memory(&conn->flow[side], -memory);
+		flow_adjust_memory(&conn->flow[side], -memory);
 		rate_cancel_request(&conn->flow[side]);
 		flow_detach(&conn->flow[side]);
 		flow_attach(&conn->flow[side], side == 0 ? link : back);
-		flow_count_memory(&conn->flow[side], memory);
+		flow_adjust_memory(&conn->flow[side], memory);
 		conn->flow[side].hit = 0;
 		conn->flow[side].held_to = 0;
 		if (conn->flow[side].link->frame != frame)
-			whole &= flow_reframe(&conn->flow[side]) == 0;
+			whole &= flow_reset_framing(&conn->flow[side]) == 0;
 	}
 	conn->link->opened--;
 	conn->link = link;
@@ -153,7 +153,7 @@ conn_move_to_link(struct conn *conn, struct link *link)
 	conn_select_faults(conn);
 	for (unsigned int side = 0; side < 2; side++)
 		if (conn->flow[side].blocked)
-			flow_hold(&conn->flow[side]);
+			flow_count_block_effects(&conn->flow[side]);
 	/* Bytes that a fault of the old link has thrown away stay missing. */
 	if (conn_find_block_mode(conn) >= (int)NETCTL_MODE_RESET)
 		conn_refuse(conn);

@@ -159,7 +159,7 @@ address_release(struct address *address)
 }
 
 void
-address_unmap(struct sockaddr_storage *sa)
+address_unmap_ipv4(struct sockaddr_storage *sa)
 {
 	struct sockaddr_in6 in6 = *(const struct sockaddr_in6 *)sa;
 	struct sockaddr_in *in = (struct sockaddr_in *)sa;

@@ -1,6 +1,6 @@
 /*
- * apply_faults: apply a new or lifted fault to the listeners and open connections of a
- * link.
+ * apply_faults: apply a new or lifted fault to the listeners and open
+ * connections of a link.
  */
 
 #include <errno.h>
@@ -40,7 +40,7 @@ reapply_faults(struct flow *flow, struct fault_hits *hits)
 
 	flow_update_blocked(flow);
 	if (!was_blocked && flow->blocked)
-		flow_hold(flow);
+		flow_count_block_effects(flow);
 	if (flow->lost_bytes && !flow->blocked && !flow_drops_input(flow)) {
 		reset_and_count(flow->conn, hits);
 		return;
@@ -49,7 +49,7 @@ reapply_faults(struct flow *flow, struct fault_hits *hits)
 		cap_queued_delays(flow);
 	if (!(flow->hit & FAULT_BIT(FAULT_SLICE)))
 		flow->not_before_ns = 0;
-	rate_refresh(flow);
+	rate_resize_request(flow);
 	/* The timer was set for the previous faults. */
 	timer_disarm(&flow->conn->net->loop, &flow->timer);
 	flow_run_later(flow);
@@ -61,7 +61,8 @@ reapply_faults(struct flow *flow, struct fault_hits *hits)
  * connections.
  */
 static void
-update_listeners(struct net *net, struct link *link, struct fault_hits *hits)
+set_listeners_refusing(struct net *net, struct link *link,
+    struct fault_hits *hits)
 {
 	const struct fault *fault;
 	bool refuse = false;
@@ -129,7 +130,7 @@ apply_fault_to_flow(struct net *net, struct flow *flow, enum fault_kind kind,
 		hits->unframed += conn->missed != net->verbs;
 		conn->missed = net->verbs;
 	}
-	if (!flow_select_fault(flow, kind)) {
+	if (!flow_roll_for_fault(flow, kind)) {
 		reapply_faults(flow, hits);
 		return;
 	}
@@ -165,12 +166,12 @@ wire_set_fault(struct net *net, struct link *link, enum fault_kind kind,
 {
 	struct flow *flow, *next;
 
-	rate_catch_up(net, link);
+	rate_credit_elapsed_time(net, link);
 	fault_store(net, link, kind, command);
 	if (link->proxy->ended_by == net->verbs)
 		link->fault[kind].used = link->proxy->ended;
 	hits->links++;
-	update_listeners(net, link, hits);
+	set_listeners_refusing(net, link, hits);
 	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
 		next = flow->prev;
 		apply_fault_to_flow(net, flow, kind, hits);
@@ -186,9 +187,9 @@ wire_lift_faults(struct net *net, struct link *link, unsigned int kinds,
 
 	if (removed == 0)
 		return;
-	rate_catch_up(net, link);
+	rate_credit_elapsed_time(net, link);
 	hits->links++;
-	update_listeners(net, link, hits);
+	set_listeners_refusing(net, link, hits);
 	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
 		next = flow->prev;
 		if (!(flow->hit & removed) || flow->conn->gone)

@@ -30,7 +30,7 @@ tear_down_connection(struct conn *conn)
 	if (conn->next != NULL)
 		conn->next->prev = conn->prev;
 	net->conns_cnt--;
-	timers_release(&net->loop, CONN_TIMERS);
+	timers_unreserve(&net->loop, CONN_TIMERS);
 	conn->dead_next = net->proxy->dead;
 	net->proxy->dead = conn;
 }
@@ -95,17 +95,17 @@ conn_linger(struct conn *conn)
 
 /* Has the stream begun, and would its reader still take more of it? */
 static bool
-is_unfinished(const struct flow *flow)
+is_mid_stream(const struct flow *flow)
 {
 	return flow->in > 0 && !flow->end_sent &&
 	    !flow->conn->end[!flow->side].dead;
 }
 
 void
-conn_abandon(struct conn *conn)
+conn_abort(struct conn *conn)
 {
-	conn->net->cut_short += is_unfinished(&conn->flow[0]) +
-	    is_unfinished(&conn->flow[1]);
+	conn->net->cut_short += is_mid_stream(&conn->flow[0]) +
+	    is_mid_stream(&conn->flow[1]);
 	for (unsigned int side = 0; side < 2; side++)
 		if (conn->flow[!side].end_sent)
 			end_discard_input(conn->net, &conn->end[side]);
@@ -129,6 +129,6 @@ void
 conn_free_all(struct net *net)
 {
 	while (net->proxy->conns != NULL)
-		conn_abandon(net->proxy->conns);
+		conn_abort(net->proxy->conns);
 	conn_free_closed(net);
 }

@@ -58,7 +58,7 @@ compare_endpoints(const void *a, const void *b)
 }
 
 static bool
-add_socket(void *arg, int fd, const char *target)
+add_fd_if_socket(void *arg, int fd, const char *target)
 {
 	struct socket_list *list = arg;
 	uint64_t inode;
@@ -87,7 +87,7 @@ collect_sockets(const struct net *net, struct socket_list *list, pid_t pid,
 	if (pid == getpid())
 		return;
 	list->node = node;
-	(void)proc_each_fd(pid, add_socket, list);
+	(void)proc_each_fd(pid, add_fd_if_socket, list);
 	(void)proc_list_children(pid, &children);
 	for (size_t i = 0; i < children.cnt; i++)
 		if (find_registered_node(net, children.pids[i]) == NODE_UNKNOWN)
@@ -117,7 +117,7 @@ make_tcp_endpoint(int family, const uint32_t a[4], uint16_t port)
 }
 
 static enum diag_step
-note_tcp(void *arg, const struct inet_diag_msg *socket)
+store_tcp_endpoints(void *arg, const struct inet_diag_msg *socket)
 {
 	set_endpoints(arg, socket->idiag_inode,
 	    make_tcp_endpoint(socket->idiag_family, socket->id.idiag_src,
@@ -127,7 +127,7 @@ note_tcp(void *arg, const struct inet_diag_msg *socket)
 }
 
 static void
-note_unix(void *arg, const struct diag_unix *socket)
+store_unix_endpoints(void *arg, const struct diag_unix *socket)
 {
 	const struct endpoint self = { .unix_inode = socket->inode };
 	const struct endpoint peer = { .unix_inode = socket->peer_inode };
@@ -155,9 +155,9 @@ list_node_sockets(const struct net *net, struct socket_list *list)
 		return;
 	}
 	qsort(list->all, list->cnt, sizeof(*list->all), compare_inodes);
-	(void)diag_each_unix(note_unix, list);
-	(void)diag_each_tcp(AF_INET, states, note_tcp, list);
-	(void)diag_each_tcp(AF_INET6, states, note_tcp, list);
+	(void)diag_each_unix(store_unix_endpoints, list);
+	(void)diag_each_tcp(AF_INET, states, store_tcp_endpoints, list);
+	(void)diag_each_tcp(AF_INET6, states, store_tcp_endpoints, list);
 	qsort(list->all, list->cnt, sizeof(*list->all), compare_endpoints);
 }
 

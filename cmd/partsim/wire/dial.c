@@ -96,7 +96,7 @@ start_connect(struct conn *conn)
 
 /* Remember for the status whether the target answers, and log each change. */
 static void
-record_target_state(struct net *net, struct listener *listener, int error)
+record_reachability(struct net *net, struct listener *listener, int error)
 {
 	char text[256];
 
@@ -162,7 +162,7 @@ check_connect_result(struct conn *conn)
 		end->reset = error == ECONNRESET;
 		error = 0;
 	}
-	record_target_state(conn->net, conn->listener, error);
+	record_reachability(conn->net, conn->listener, error);
 	if (error != 0)
 		(void)conn_reset(conn);
 	else
@@ -222,7 +222,7 @@ conn_handle_event(struct net *net, struct watch *watch, uint32_t events)
 	if (conn->gone || end->fd == -1)
 		return;
 	if (has_caller_given_up(conn, events)) {
-		conn_abandon(conn);
+		conn_abort(conn);
 		return;
 	}
 	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
@@ -237,7 +237,7 @@ conn_handle_event(struct net *net, struct watch *watch, uint32_t events)
 		end->readable = true;
 		flow_pump(&conn->flow[side]);
 		if (!conn->gone && has_caller_given_up(conn, events))
-			conn_abandon(conn);
+			conn_abort(conn);
 	}
 	if (conn->gone || !(events & EPOLLOUT))
 		return;
@@ -273,7 +273,7 @@ conn_dial(struct conn *conn)
 		conn->deferred = true;
 	}
 	if (has_caller_given_up(conn, 0)) {
-		conn_abandon(conn);
+		conn_abort(conn);
 		return;
 	}
 	if (mode != -1) {
@@ -285,7 +285,8 @@ conn_dial(struct conn *conn)
 	if (end->fd != -1)
 		return;			/* An attempt is in progress. */
 	if ((fd = start_connect(conn)) != -1 &&
-	    end_open(net, conn, 1, fd, !conn->listener->to.tcp) == -1) {
+	    end_attach_socket(net, conn, 1, fd,
+	    !conn->listener->to.tcp) == -1) {
 		int saved = errno;
 
 		close(fd);
@@ -304,7 +305,7 @@ conn_dial(struct conn *conn)
 				conn->redials++;
 			return;
 		}
-		record_target_state(net, conn->listener, errno);
+		record_reachability(net, conn->listener, errno);
 		(void)conn_reset(conn);
 		return;
 	}
@@ -318,7 +319,7 @@ conn_dial(struct conn *conn)
 		check_connect_result(conn);
 		return;
 	}
-	record_target_state(net, conn->listener, 0);
+	record_reachability(net, conn->listener, 0);
 	mark_connected(conn);
 	conn_pump(conn);
 }

@@ -1,4 +1,6 @@
-/* find_peer_socket: look up the socket at the other end of a local connection. */
+/*
+ * find_peer_socket: look up the socket at the other end of a local connection.
+ */
 
 #include "find_peer_socket.h"
 
@@ -31,7 +33,7 @@ split_address(const struct sockaddr_storage *sa, __be32 addr[4], __be16 *port)
 
 /* Unlike getpeername(2), SO_PEERNAME also names a peer after its reset. */
 bool
-peer_get_ends(int fd, struct inet_diag_msg *peer)
+peer_get_addresses(int fd, struct inet_diag_msg *peer)
 {
 	struct sockaddr_storage theirs = { 0 }, ours = { 0 };
 	socklen_t len = sizeof(ours);
@@ -39,8 +41,8 @@ peer_get_ends(int fd, struct inet_diag_msg *peer)
 	if (getsockname(fd, (struct sockaddr *)&ours, &len) == -1 ||
 	    getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &theirs, &len) == -1)
 		return false;
-	address_unmap(&theirs);
-	address_unmap(&ours);
+	address_unmap_ipv4(&theirs);
+	address_unmap_ipv4(&ours);
 	memset(peer, 0, sizeof(*peer));
 	peer->idiag_family = (uint8_t)theirs.ss_family;
 	split_address(&theirs, peer->id.idiag_src, &peer->id.idiag_sport);
@@ -49,7 +51,7 @@ peer_get_ends(int fd, struct inet_diag_msg *peer)
 }
 
 bool
-peer_has_host(const struct inet_diag_msg *peer,
+peer_has_ip(const struct inet_diag_msg *peer,
     const struct sockaddr_storage *host)
 {
 	__be32 address[4] = { 0 };
@@ -75,7 +77,7 @@ can_find_own_socket(const struct inet_diag_msg *peer)
 }
 
 static enum diag_step
-seek_peer(void *arg, const struct inet_diag_msg *socket)
+match_peer(void *arg, const struct inet_diag_msg *socket)
 {
 	struct inet_diag_msg *peer = arg;
 
@@ -94,7 +96,7 @@ peer_find_socket(struct inet_diag_msg *peer)
 		return -1;
 	if (can_find_own_socket(peer))
 		return 0;
-	if (diag_each_in_table(peer->idiag_family, seek_peer, peer) == -1)
+	if (diag_each_in_proc(peer->idiag_family, match_peer, peer) == -1)
 		return -1;
 	return peer->idiag_state != 0;		/* The states begin at 1. */
 }
@@ -102,12 +104,12 @@ peer_find_socket(struct inet_diag_msg *peer)
 static bool
 find_peer(int fd, struct inet_diag_msg *peer)
 {
-	return peer_get_ends(fd, peer) && peer_find_socket(peer) == 1;
+	return peer_get_addresses(fd, peer) && peer_find_socket(peer) == 1;
 }
 
 /* A caller that has only shut its side and awaits an answer is still there. */
 bool
-peer_has_vanished(int fd, bool local)
+peer_sent_and_left(int fd, bool local)
 {
 	struct sockaddr_storage address;
 	socklen_t len = sizeof(address);
@@ -135,11 +137,12 @@ peer_is_still_open(int fd)
 }
 
 bool
-peer_is_ending(int fd, bool local)
+peer_is_closing(int fd, bool local)
 {
 	struct inet_diag_msg peer;
 
-	if (local || !peer_get_ends(fd, &peer) || diag_find_tcp(&peer) == -1)
+	if (local || !peer_get_addresses(fd, &peer) ||
+	    diag_find_tcp(&peer) == -1)
 		return false;
 	return peer.idiag_state == TCP_FIN_WAIT1 ||
 	    peer.idiag_state == TCP_CLOSING || peer.idiag_state == TCP_LAST_ACK;

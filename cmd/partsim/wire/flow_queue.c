@@ -1,7 +1,7 @@
 /*
- * flow_queue: buffer the bytes of a flow in chunks, each with a time of delivery.
- * All memory is counted for the flow, its link and the net, and reading stops
- * at their limits.
+ * flow_queue: buffer the bytes of a flow in chunks, each with a time of
+ * delivery.  All memory is counted for the flow, its link and the net, and
+ * reading stops at their limits.
  */
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #define CHUNK_MIN	2048U
 
 void
-flow_count_memory(struct flow *flow, int64_t memory)
+flow_adjust_memory(struct flow *flow, int64_t memory)
 {
 	int holders = (flow->buffered + memory > FLOW_LITTLE) -
 	    (flow->buffered > FLOW_LITTLE);
@@ -26,7 +26,7 @@ flow_count_memory(struct flow *flow, int64_t memory)
 }
 
 static int64_t
-measure_chunk(const struct chunk *chunk)
+chunk_memory_size(const struct chunk *chunk)
 {
 	return (int64_t)(sizeof(*chunk) + chunk->cap);
 }
@@ -39,7 +39,7 @@ chunk_pop(struct flow *flow)
 	if ((flow->head = chunk->next) == NULL)
 		flow->tail = NULL;
 	flow->queued -= chunk->len;
-	flow_count_memory(flow, -measure_chunk(chunk));
+	flow_adjust_memory(flow, -chunk_memory_size(chunk));
 	free(chunk->clock);
 	free(chunk);
 }
@@ -59,7 +59,7 @@ chunk_new(struct flow *flow, const void *data, size_t len, size_t cap,
 	chunk->sent_ns = flow->conn->net->loop.now_ns;
 	if (len > 0)
 		memcpy(chunk->data, data, len);
-	flow_count_memory(flow, measure_chunk(chunk));
+	flow_adjust_memory(flow, chunk_memory_size(chunk));
 	return chunk;
 }
 
@@ -135,7 +135,7 @@ flow_enqueue(struct flow *flow, const void *data, size_t len,
  * half of a buffer is kept for the flows that hold less than an equal part.
  */
 static bool
-has_fair_share(const struct flow *flow)
+exceeds_fair_share(const struct flow *flow)
 {
 	const struct net *net = flow->conn->net;
 	const struct link *link = flow->link;
@@ -154,7 +154,7 @@ flow_measure_room(const struct flow *flow, size_t most)
 
 	if (flow->link->buffered < net->link_buffer &&
 	    net->buffered < net->net_buffer &&
-	    !((flow->hit & FAULT_RATES) && has_fair_share(flow))) {
+	    !((flow->hit & FAULT_RATES) && exceeds_fair_share(flow))) {
 		left = net->link_buffer - flow->link->buffered;
 		if (left > most)
 			return most;
@@ -178,13 +178,13 @@ flow_discard_queue(struct flow *flow)
 	while (flow->head != NULL)
 		chunk_pop(flow);
 	if (flow->swap != NULL) {
-		flow_count_memory(flow, -measure_chunk(flow->swap));
+		flow_adjust_memory(flow, -chunk_memory_size(flow->swap));
 		free(flow->swap->clock);
 		free(flow->swap);
 		flow->swap = NULL;
 	}
 	timer_disarm(&flow->conn->net->loop, &flow->swap_timer);
-	flow_count_memory(flow, -(int64_t)flow->partial.cap);
+	flow_adjust_memory(flow, -(int64_t)flow->partial.cap);
 	buf_release(&flow->partial);
 }
 
@@ -228,7 +228,7 @@ flow_drops_input(const struct flow *flow)
 }
 
 uint64_t
-flow_len(const struct flow *flow)
+flow_pending_bytes(const struct flow *flow)
 {
 	return flow->queued + flow->partial.len +
 	    (flow->swap != NULL ? flow->swap->len : 0);
@@ -239,14 +239,14 @@ flow_count_held(struct flow *flow)
 {
 	uint64_t from = flow->held_to > flow->out ? flow->held_to : flow->out;
 
-	flow->held_to = flow->out + flow_len(flow);
+	flow->held_to = flow->out + flow_pending_bytes(flow);
 	if (flow->held_to > from)
 		flow->link->held_ever += flow->held_to - from;
 }
 
 /* Bytes that were queued before the link was blocked are held too. */
 void
-flow_hold(struct flow *flow)
+flow_count_block_effects(struct flow *flow)
 {
 	flow_count_held(flow);
 	if (flow->queued == 0)

@@ -22,7 +22,7 @@
 static _Thread_local bool lookup_failed;
 
 static void
-note_lookup_result(bool ok)
+flag_resource_shortage(bool ok)
 {
 	lookup_failed |= !ok && is_resource_shortage(errno);
 }
@@ -39,7 +39,7 @@ find_parent(pid_t pid)
 	struct proc_stat stat;
 	int found = proc_stat(pid, &stat);
 
-	note_lookup_result(found != -1);
+	flag_resource_shortage(found != -1);
 	return found == 1 ? stat.parent : 0;
 }
 
@@ -81,7 +81,7 @@ has_command_line(pid_t pid)
 
 /* Call this after listing the descriptors of a process has failed. */
 static void
-note_if_hidden(pid_t pid)
+remember_unreadable_pid(pid_t pid)
 {
 	/* A zombie also gives EACCES, but it has no descriptors to hide. */
 	if (errno == EACCES && hidden_pid == 0 && has_command_line(pid))
@@ -94,7 +94,7 @@ struct socket_search {
 };
 
 static bool
-seek_socket(void *arg, int fd, const char *target)
+match_socket_fd(void *arg, int fd, const char *target)
 {
 	struct socket_search *search = arg;
 
@@ -118,9 +118,9 @@ process_has_socket(pid_t pid, uint64_t inode, int *last_fd)
 	if (proc_fd_target(pid, *last_fd, target) == 1 &&
 	    strcmp(target, search.target) == 0)
 		return true;
-	if (proc_each_fd(pid, seek_socket, &search) == -1) {
-		note_lookup_result(false);
-		note_if_hidden(pid);
+	if (proc_each_fd(pid, match_socket_fd, &search) == -1) {
+		flag_resource_shortage(false);
+		remember_unreadable_pid(pid);
 	}
 	if (search.fd != -1)
 		*last_fd = search.fd;
@@ -140,7 +140,7 @@ descendant_has_socket(const struct net *net, pid_t pid, uint64_t inode,
 	bool is_complete = proc_list_children(pid, &children) != -1;
 	int rc = 0;
 
-	note_lookup_result(is_complete);
+	flag_resource_shortage(is_complete);
 	for (size_t i = 0; rc == 0 && i < children.cnt; i++) {
 		pid_t child = children.pids[i];
 
@@ -158,13 +158,13 @@ descendant_has_socket(const struct net *net, pid_t pid, uint64_t inode,
 
 /* This slower search scans all of /proc, and follows each process's parents. */
 static unsigned int
-search_all_processes(const struct net *net, uint64_t inode)
+find_owner_in_proc(const struct net *net, uint64_t inode)
 {
 	unsigned int node = NODE_UNKNOWN;
 	struct proc_list all;
 	int last_fd = -1;
 
-	note_lookup_result(proc_list_all(&all) != -1);
+	flag_resource_shortage(proc_list_all(&all) != -1);
 	for (size_t i = 0; node == NODE_UNKNOWN && i < all.cnt; i++) {
 		node = find_node_of_pid(net, all.pids[i]);
 		if (node != NODE_UNKNOWN &&
@@ -202,7 +202,7 @@ find_node_of_socket(const struct net *net, uint64_t inode)
 			if (found == -1)
 				break;
 		}
-	return found == 0 ? NODE_UNKNOWN : search_all_processes(net, inode);
+	return found == 0 ? NODE_UNKNOWN : find_owner_in_proc(net, inode);
 }
 
 static unsigned int
@@ -217,17 +217,17 @@ find_calling_node(struct net *net, int fd, bool local)
 	if (local)
 		return sock_peer(fd, &cred) == 0 ?
 		    find_node_of_pid(net, cred.pid) : NODE_UNKNOWN;
-	if (!peer_get_ends(fd, &peer))
+	if (!peer_get_addresses(fd, &peer))
 		return NODE_UNKNOWN;
 	for (size_t i = 1; i < net->nodes_cnt; i++) {
 		if (net->nodes[i]->proxy->has_addr &&
-		    peer_has_host(&peer, &net->nodes[i]->proxy->addr))
+		    peer_has_ip(&peer, &net->nodes[i]->proxy->addr))
 			return (unsigned int)i;
 		registered |= net->nodes[i]->proxy->procs_cnt > 0;
 	}
 	if (!registered)
 		return NODE_UNKNOWN;
-	note_lookup_result(peer_find_socket(&peer) != -1);
+	flag_resource_shortage(peer_find_socket(&peer) != -1);
 	inode = peer.idiag_inode;
 	if (inode == 0)
 		return NODE_UNKNOWN;

@@ -25,7 +25,7 @@ link_count_missing_sockets(const struct link *link)
 }
 
 bool
-link_is_open_to_all(const struct net *net, const struct link *link)
+link_is_fully_open(const struct net *net, const struct link *link)
 {
 	if (!link_is_unblocked(net, link))
 		return false;

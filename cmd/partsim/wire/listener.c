@@ -240,7 +240,7 @@ listener_create(struct net *net, struct link *link, struct node *shared,
 	if (timers_reserve(&net->loop, 1) == -1)
 		return -1;
 	if ((listener = calloc(1, sizeof(*listener))) == NULL) {
-		timers_release(&net->loop, 1);
+		timers_unreserve(&net->loop, 1);
 		return -1;
 	}
 	listener->ordinals = calloc(shared != NULL ? NETCTL_NODES_MAX + 1 : 1,
@@ -261,7 +261,7 @@ listener_create(struct net *net, struct link *link, struct node *shared,
 			close(listener->fd);
 		free(listener->ordinals);
 		free(listener);
-		timers_release(&net->loop, 1);
+		timers_unreserve(&net->loop, 1);
 		errno = saved;
 		return -1;
 	}
@@ -305,7 +305,7 @@ listener_create(struct net *net, struct link *link, struct node *shared,
  * Reset the caller that was accepted but not set up, like those in the backlog.
  */
 static void
-drop_caller(struct listener *listener)
+reset_pending_caller(struct listener *listener)
 {
 	if (listener->caller == -1)
 		return;
@@ -323,7 +323,7 @@ listener_stop(struct net *net, struct listener *listener)
 	listener->cannot_listen = false;
 	timer_disarm(&net->loop, &listener->again);
 	unwatch_listener(net, listener);
-	drop_caller(listener);
+	reset_pending_caller(listener);
 	if (listener->fd != -1)
 		(void)shutdown(listener->fd, SHUT_RD);
 }
@@ -376,7 +376,7 @@ listener_set_refusing(struct net *net, struct listener *listener, bool refuse)
 }
 
 int
-listener_restore(struct net *net, struct listener *listener)
+listener_recreate_file(struct net *net, struct listener *listener)
 {
 	if (owned_file_is_at(&listener->file, listener->listen.path) ||
 	    is_address_taken(net, &listener->listen) ||
@@ -446,8 +446,8 @@ listener_free(struct net *net, struct listener *listener)
 			break;
 		}
 	timer_disarm(&net->loop, &listener->again);
-	timers_release(&net->loop, 1);
-	drop_caller(listener);
+	timers_unreserve(&net->loop, 1);
+	reset_pending_caller(listener);
 	if (listener->fd != -1) {
 		unwatch_listener(net, listener);
 		close(listener->fd);

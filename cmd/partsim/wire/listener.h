@@ -52,7 +52,7 @@ int	address_format(const struct address *address, char *buf, size_t len);
  */
 bool	address_reaches(const struct address *to, const struct address *listen);
 /* Convert an IPv4-mapped IPv6 address to plain IPv4. */
-void	address_unmap(struct sockaddr_storage *sa);
+void	address_unmap_ipv4(struct sockaddr_storage *sa);
 void	address_release(struct address *address);
 
 /* listener.c */
@@ -76,7 +76,7 @@ void	listener_replace_older(struct net *net,
 int	listener_set_refusing(struct net *net, struct listener *listener,
 	    bool refuse);
 /* Make a Unix socket again, unless it is there or another server answers. */
-int	listener_restore(struct net *net, struct listener *listener);
+int	listener_recreate_file(struct net *net, struct listener *listener);
 /* Accept waiting connections.  Return true if there may be more. */
 bool	listener_accept(struct net *net, struct listener *listener);
 void	listener_free(struct net *net, struct listener *listener);

@@ -120,13 +120,13 @@ flow_flush_partial(struct flow *flow)
 	if (flow->partial.len > 0)
 		rc = flow_enqueue(flow, flow->partial.data, flow->partial.len,
 		    0);
-	flow_count_memory(flow, -(int64_t)flow->partial.cap);
+	flow_adjust_memory(flow, -(int64_t)flow->partial.cap);
 	buf_release(&flow->partial);
 	return rc;
 }
 
 int
-flow_reframe(struct flow *flow)
+flow_reset_framing(struct flow *flow)
 {
 	int rc = flow_flush_partial(flow);
 
@@ -164,7 +164,7 @@ split_into_messages(struct flow *flow, const unsigned char *data, size_t len)
 	    (flow->frame = calloc(1, sizeof(*flow->frame))) == NULL)
 		return -1;
 	rc = buf_put(&flow->partial, data, len);
-	flow_count_memory(flow, (int64_t)(flow->partial.cap - cap));
+	flow_adjust_memory(flow, (int64_t)(flow->partial.cap - cap));
 	if (rc == -1)
 		return -1;
 	while (at < flow->partial.len &&
@@ -179,14 +179,14 @@ split_into_messages(struct flow *flow, const unsigned char *data, size_t len)
 	if (size == -1)
 		return give_up_framing(flow);
 	if (flow->partial.len == 0) {
-		flow_count_memory(flow, -(int64_t)flow->partial.cap);
+		flow_adjust_memory(flow, -(int64_t)flow->partial.cap);
 		buf_release(&flow->partial);
 	}
 	return 0;
 }
 
 int
-flow_ingest(struct flow *flow, const unsigned char *data, size_t len)
+flow_queue_or_drop(struct flow *flow, const unsigned char *data, size_t len)
 {
 	struct net *net = flow->conn->net;
 	struct link *link = flow->link;

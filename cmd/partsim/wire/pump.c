@@ -59,7 +59,7 @@ static void
 drop_queued_bytes(struct flow *flow)
 {
 	struct net *net = flow->conn->net;
-	uint64_t len = flow_len(flow);
+	uint64_t len = flow_pending_bytes(flow);
 
 	flow->link->dropped += len;
 	trace_add_event(net, TRACE_DROPPED, flow_route(flow), net->loop.now_ns,
@@ -149,7 +149,7 @@ account_for_write(struct flow *flow, size_t len)
  * this peer; the bytes that it has sent are still read.
  */
 static void
-handle_short_write(struct flow *flow, int errnum)
+wait_writable_or_mark_dead(struct flow *flow, int errnum)
 {
 	struct conn *conn = flow->conn;
 	struct end *dst = &conn->end[!flow->side];
@@ -173,7 +173,8 @@ write_to_receiver(struct flow *flow, const unsigned char *data, size_t len)
 	ssize_t written = send(dst->fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
 
 	if (written == -1 || (size_t)written < len)
-		handle_short_write(flow, written == -1 ? errno : EAGAIN);
+		wait_writable_or_mark_dead(flow,
+		    written == -1 ? errno : EAGAIN);
 	return written == -1 ? 0 : (size_t)written;
 }
 
@@ -260,7 +261,7 @@ can_forward_directly(const struct flow *flow)
 
 /* Move the bytes that the receiver did not take from the pipe to the queue. */
 static int
-queue_rest(struct flow *flow, size_t len)
+queue_from_pipe(struct flow *flow, size_t len)
 {
 	struct net *net = flow->conn->net;
 	int rc = 0;
@@ -315,14 +316,14 @@ splice_to_receiver(struct flow *flow)
 	if (done == (size_t)got)
 		return got;
 	/*
-	 * A splice that has written some bytes swallows the error that stops it.
-	 * The next one fails as if the peer had finished its stream.
+	 * A splice that has written some bytes swallows the error that stops
+	 * it.  The next one fails as if the peer had finished its stream.
 	 */
 	if (written == -1 && errno == EPIPE && done > 0 && !dst->local &&
 	    !dst->hangup)
 		errno = ECONNRESET;
-	handle_short_write(flow, written == -1 ? errno : EAGAIN);
-	if (queue_rest(flow, (size_t)got - done) == -1)
+	wait_writable_or_mark_dead(flow, written == -1 ? errno : EAGAIN);
+	if (queue_from_pipe(flow, (size_t)got - done) == -1)
 		(void)conn_reset(flow->conn);
 	return got;
 }
@@ -348,7 +349,7 @@ forward_directly(struct flow *flow, const unsigned char *data, size_t len)
  * it could not be queued.
  */
 static int
-handle_read_result(struct flow *flow, const unsigned char *data, ssize_t got,
+forward_data_or_eof(struct flow *flow, const unsigned char *data, ssize_t got,
     bool direct)
 {
 	struct end *src = &flow->conn->end[flow->side];
@@ -358,7 +359,7 @@ handle_read_result(struct flow *flow, const unsigned char *data, ssize_t got,
 		if (direct)
 			return forward_directly(flow, data, (size_t)got);
 		if (!flow->discard)
-			return flow_ingest(flow, data, (size_t)got);
+			return flow_queue_or_drop(flow, data, (size_t)got);
 		flow_count_lost(flow, (size_t)got);
 		return 0;
 	}
@@ -376,7 +377,7 @@ handle_read_result(struct flow *flow, const unsigned char *data, ssize_t got,
  * copies, so it begins only when the receiver has taken nothing for a while.
  */
 static bool
-pause_reading(struct flow *flow)
+pause_for_slow_receiver(struct flow *flow)
 {
 	int64_t now = flow->conn->net->loop.now_ns;
 
@@ -409,7 +410,7 @@ read_from_sender(struct flow *flow, bool *moved, size_t *budget)
 	    !src->connected)
 		return;
 	if (direct && (flow->head != NULL || !dst->writable)) {
-		if (pause_reading(flow))
+		if (pause_for_slow_receiver(flow))
 			return;
 		/* The bytes must follow the queued ones. */
 		direct = false;
@@ -440,7 +441,7 @@ read_from_sender(struct flow *flow, bool *moved, size_t *budget)
 		*budget -= (size_t)got < *budget ? (size_t)got : *budget;
 	if (src->bulk && src->readable && got > 0 && (size_t)got < cap)
 		*budget = 0;
-	if (handle_read_result(flow, data, got, direct) == -1 ||
+	if (forward_data_or_eof(flow, data, got, direct) == -1 ||
 	    (peeked > 0 &&
 	    end_consume_peeked(src, conn->net->proxy->buf, cap, peeked) == -1))
 		(void)conn_reset(conn);

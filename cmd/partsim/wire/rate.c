@@ -163,7 +163,7 @@ rate_request_bytes(struct flow *flow, uint64_t most)
 }
 
 void
-rate_catch_up(struct net *net, struct link *link)
+rate_credit_elapsed_time(struct net *net, struct link *link)
 {
 	struct rate_queue *queue = &link->proxy->rate_queue;
 
@@ -175,7 +175,7 @@ rate_catch_up(struct net *net, struct link *link)
 }
 
 void
-rate_refresh(struct flow *flow)
+rate_resize_request(struct flow *flow)
 {
 	if (flow->hit & FAULT_RATES)
 		flow->piece = choose_piece_size(flow, flow->piece);

@@ -10,7 +10,7 @@
 #include "wire.h"
 
 static struct rand_key
-make_connection_key(struct net *net, const struct conn *conn,
+make_conn_rand_key(struct net *net, const struct conn *conn,
     const char *purpose)
 {
 	struct rand_key key = rand_from_seed(net->seed);
@@ -26,14 +26,14 @@ struct rand_key
 flow_make_rand_key(struct net *net, const struct flow *flow,
     const char *purpose)
 {
-	return rand_mix_number(make_connection_key(net, flow->conn, purpose),
+	return rand_mix_number(make_conn_rand_key(net, flow->conn, purpose),
 	    flow->side + 1);
 }
 
 void
 flow_log_hit(const struct flow *flow, enum fault_kind kind, uint64_t frame)
 {
-	log_decision(flow->conn->net, &(struct decision){
+	log_fault_decision(flow->conn->net, &(struct decision){
 		.from = (unsigned char)flow->link->from->index,
 		.to = (unsigned char)flow->link->to->index,
 		.kind = (unsigned char)kind,
@@ -46,7 +46,7 @@ flow_log_hit(const struct flow *flow, enum fault_kind kind, uint64_t frame)
 
 /* Both flows of a connection use the same random key, so they agree. */
 bool
-flow_select_fault(struct flow *flow, enum fault_kind kind)
+flow_roll_for_fault(struct flow *flow, enum fault_kind kind)
 {
 	struct net *net = flow->conn->net;
 	struct fault *fault = &flow->link->fault[kind];
@@ -59,7 +59,7 @@ flow_select_fault(struct flow *flow, enum fault_kind kind)
 		return !flow->unframed;
 	if (fault->count > 0 && fault->used >= fault->count)
 		return false;
-	if (fault->p < 1 && rand_draw_unit(make_connection_key(net, flow->conn,
+	if (fault->p < 1 && rand_draw_unit(make_conn_rand_key(net, flow->conn,
 	    fault_names[kind])) >= fault->p)
 		return false;
 	fault->used++;
@@ -111,7 +111,7 @@ conn_select_faults(struct conn *conn)
 		struct flow *flow = &conn->flow[side];
 
 		for (int kind = 0; kind < FAULT_RESET; kind++)
-			if (flow_select_fault(flow, (enum fault_kind)kind))
+			if (flow_roll_for_fault(flow, (enum fault_kind)kind))
 				flow->hit |= FAULT_BIT(kind);
 		flow->limit_from = flow->out;
 		flow_update_blocked(flow);

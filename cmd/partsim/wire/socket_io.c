@@ -33,7 +33,7 @@
 #define KEEP_MAX	192
 
 int
-end_open(struct net *net, struct conn *conn, unsigned int side, int fd,
+end_attach_socket(struct net *net, struct conn *conn, unsigned int side, int fd,
     bool local)
 {
 	struct end *end = &conn->end[side];

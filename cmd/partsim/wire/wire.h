@@ -2,7 +2,7 @@
  * wire: the proxy, which carries streams over the links of the model.
  *
  * listener.c         listens; address.c parses its addresses
- * link_flows.c            keeps the listeners and flows of a link
+ * link_flows.c       keeps the listeners and flows of a link
  * identify_caller.c  finds the node that has connected
  * detect_bypass.c    finds connections that go past the proxy
  * accept.c           sets up a connection; close.c ends it
@@ -12,15 +12,15 @@
  *                    ends
  * rate.c             shares a limited bandwidth among flows
  * select_faults.c    decides which fault hits which connection
- * apply_faults.c            applies a change of faults to open connections
+ * apply_faults.c     applies a change of faults to open connections
  *
  * A byte travels from n1 to n2 as follows.  n1 connects to DIR/n1/to/n2.
  * conn_accept() finds the link and the faults that hit the connection, and
  * conn_dial() connects to n2 unless one of them blocks it.  A connection has
  * two flows, one for each direction, which flow_pump() runs.  If no fault hits
  * the flow, read_from_sender() writes the byte straight on.  Otherwise
- * flow_ingest() queues it in a chunk, and deliver_due_chunks() writes it when
- * it is due.
+ * flow_queue_or_drop() queues it in a chunk, and deliver_due_chunks() writes it
+ * when it is due.
  *
  * fault_set() sets a bit in `hit` of each flow that the fault selects.  A
  * blocking fault stops the delivery, while reading goes on until the queue is
@@ -169,7 +169,7 @@ struct conn {
 
 /* link_flows.c */
 struct route flow_route(const struct flow *flow);
-bool	link_is_open_to_all(const struct net *net, const struct link *link);
+bool	link_is_fully_open(const struct net *net, const struct link *link);
 /*
  * Count the link's Unix sockets that were never created, or were removed or
  * replaced.
@@ -205,8 +205,8 @@ void	conn_handle_event(struct net *net, struct watch *watch,
 	    uint32_t events);
 
 /* socket_io.c */
-int	end_open(struct net *net, struct conn *conn, unsigned int side, int fd,
-	    bool local);
+int	end_attach_socket(struct net *net, struct conn *conn, unsigned int side,
+	    int fd, bool local);
 void	end_watch_writable(struct conn *conn, unsigned int side, bool want);
 /*
  * Read as recv(2) does, but only peek at small messages on a Unix socket.
@@ -243,7 +243,7 @@ bool	end_prepare_reset(const struct end *end);
 /* close.c */
 void	conn_close(struct conn *conn);
 /* Close a connection now, and reset each stream that is unfinished. */
-void	conn_abandon(struct conn *conn);
+void	conn_abort(struct conn *conn);
 /* Reset both ends.  Return false if a Unix peer sees only an end of file. */
 bool	conn_reset(struct conn *conn);
 /*
@@ -272,17 +272,17 @@ int	flow_enqueue(struct flow *flow, const void *data, size_t len,
 	    unsigned int flags);
 /* Return how many bytes the flow may read now, up to `most`. */
 size_t	flow_measure_room(const struct flow *flow, size_t most);
-void	flow_count_memory(struct flow *flow, int64_t memory);
+void	flow_adjust_memory(struct flow *flow, int64_t memory);
 /* Does a fault hold the flow's bytes, or its connection attempt? */
 bool	flow_is_held(const struct flow *flow);
 /* Does a fault drop the bytes that arrive now? */
 bool	flow_drops_input(const struct flow *flow);
 /* Count the flow's undelivered bytes, including incomplete messages. */
-uint64_t flow_len(const struct flow *flow);
+uint64_t flow_pending_bytes(const struct flow *flow);
 /* Add the flow's bytes to the link's held_ever, each byte only once. */
 void	flow_count_held(struct flow *flow);
 /* Call this when the flow becomes blocked. */
-void	flow_hold(struct flow *flow);
+void	flow_count_block_effects(struct flow *flow);
 
 void	flow_run_later(struct flow *flow);
 void	flow_wake_at(struct flow *flow, int64_t at_ns);
@@ -301,22 +301,23 @@ size_t	rate_request_bytes(struct flow *flow, uint64_t most);
  * Credit the time so far to the waiting flows.  Call this before a rate of the
  * link, or the faults that hit its flows, change.
  */
-void	rate_catch_up(struct net *net, struct link *link);
+void	rate_credit_elapsed_time(struct net *net, struct link *link);
 /* Call this after the flow's faults have changed. */
-void	rate_refresh(struct flow *flow);
+void	rate_resize_request(struct flow *flow);
 /* Cancel the flow's request for bandwidth. */
 void	rate_cancel_request(struct flow *flow);
 
 /* message_faults.c */
 void	flow_count_lost(struct flow *flow, size_t len);
-int	flow_ingest(struct flow *flow, const unsigned char *data, size_t len);
+int	flow_queue_or_drop(struct flow *flow, const unsigned char *data,
+	    size_t len);
 /* Queue an incomplete message as plain bytes. */
 int	flow_flush_partial(struct flow *flow);
 /*
  * Apply a change of the link's framing.  A stream that has begun becomes
  * unframed, because its message boundaries are unknown.
  */
-int	flow_reframe(struct flow *flow);
+int	flow_reset_framing(struct flow *flow);
 /* Queue CHUNK_END or CHUNK_RESET after all bytes of the flow. */
 int	flow_enqueue_end(struct flow *flow, unsigned int flag);
 
@@ -326,7 +327,7 @@ void	flow_log_hit(const struct flow *flow, enum fault_kind kind,
 /* Decide which faults hit a new connection. */
 void	conn_select_faults(struct conn *conn);
 
-bool	flow_select_fault(struct flow *flow, enum fault_kind kind);
+bool	flow_roll_for_fault(struct flow *flow, enum fault_kind kind);
 /* Recompute blocked and mode after `hit` has changed. */
 void	flow_update_blocked(struct flow *flow);
 /*

@@ -105,7 +105,7 @@ parse_status_line(struct net_status *status, const struct json_value *line)
 	if (!is_node_line && !copy_member(line, "from", name, sizeof(name)))
 		return;
 	index = find_node_index(status, name);
-	if (index == NETCTL_NODES_MAX || !netctl_name_ok(name))
+	if (index == NETCTL_NODES_MAX || !netctl_is_node_name(name))
 		return;
 	node = &status->nodes[index];
 	if (index == status->nodes_cnt) {

@@ -38,8 +38,8 @@ link_to_all(struct net *net, const struct node *node)
 	for (unsigned int other = 0; other < net->nodes_cnt; other++) {
 		if (other == node->index)
 			continue;
-		if (link_get(net, other, node->index) == NULL ||
-		    link_get(net, node->index, other) == NULL)
+		if (link_ensure(net, other, node->index) == NULL ||
+		    link_ensure(net, node->index, other) == NULL)
 			return -1;
 	}
 	return 0;
@@ -87,7 +87,7 @@ list_peers(struct net *net, const struct netctl *command, struct answer *answer)
 
 /* Return a word of the line that only the proxy supports, or NULL. */
 static const char *
-find_proxy_word(const struct netctl *command)
+find_proxy_only_word(const struct netctl *command)
 {
 	const struct netctl_row *row = &netctl_table[command->verb];
 
@@ -121,9 +121,9 @@ find_proxy_word(const struct netctl *command)
 }
 
 static void
-check_line(const struct netctl *command, struct answer *answer)
+refuse_proxy_only_line(const struct netctl *command, struct answer *answer)
 {
-	const char *word = find_proxy_word(command);
+	const char *word = find_proxy_only_word(command);
 
 	if (word != NULL)
 		answer_fail(answer, EX_CONFIG,
@@ -144,7 +144,7 @@ is_paused(const struct net *net, const struct node *node)
 }
 
 static void
-pause_again(struct net *net, const struct node *node)
+reapply_pause(struct net *net, const struct node *node)
 {
 	if (is_paused(net, node))
 		(void)host_signal(net->hosts, node->index, SIGSTOP);
@@ -168,15 +168,15 @@ signal_node(struct net *net, struct node *node, int sig, struct answer *answer)
  * silenced.
  */
 static int
-await_kill(struct net *net, const struct node *node)
+await_kill_and_reconnect(struct net *net, const struct node *node)
 {
 	if (host_await_kill(net->hosts, node->index) == -1)
 		return -1;
-	return host_end_silence(net->hosts, node->index);
+	return host_go_online(net->hosts, node->index);
 }
 
 static int
-find_port(struct net *net, const struct node *node, int port,
+check_port_listening(struct net *net, const struct node *node, int port,
     struct answer *answer)
 {
 	int found = host_find_listener(net->hosts, node->index, port);
@@ -187,7 +187,7 @@ find_port(struct net *net, const struct node *node, int port,
 		    strerror(errno));
 	if (found != 0)
 		return found;
-	output = servers_find_exited(net, node);
+	output = servers_find_exited_log(net, node);
 	if (output == NULL)
 		return 0;
 	answer_fail(answer, EX_UNAVAILABLE,
@@ -204,7 +204,7 @@ fail_no_process(const struct node *node, struct answer *answer)
 }
 
 static struct link_health
-examine_link(const struct net *net, const struct link *link)
+get_link_health(const struct net *net, const struct link *link)
 {
 	struct link_health health = { .open = link_is_unblocked(net, link) };
 
@@ -214,7 +214,7 @@ examine_link(const struct net *net, const struct link *link)
 }
 
 static void
-describe_link(const struct link *link, struct fields *line)
+add_link_status(const struct link *link, struct fields *line)
 {
 	fields_open_list(line, "down");
 	fields_close_list(line);
@@ -222,11 +222,11 @@ describe_link(const struct link *link, struct fields *line)
 }
 
 static void
-describe_nodes(struct net *net, struct fields *line)
+add_nodes_status(struct net *net, struct fields *line)
 {
 	for (unsigned int i = 1; i < net->nodes_cnt; i++) {
-		fields_begin_about(line, "node", net->nodes[i]->name);
-		fields_add_number(line, "pid", host_pid(net->hosts, i));
+		fields_begin_subject(line, "node", net->nodes[i]->name);
+		fields_add_number(line, "pid", host_init_pid(net->hosts, i));
 		fields_add_bool(line, "paused", host_is_paused(net->hosts, i));
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
@@ -259,21 +259,21 @@ static const struct traffic operations = {
 		[NETCTL_SYNC] = verb_sync,
 	},
 	.chaos_left_out = NETCTL_CHAOS_RESET,
-	.check_line = check_line,
+	.check_line = refuse_proxy_only_line,
 	.close = close_hosts,
 	.set_fault = packets_set_fault,
 	.lift_faults = packets_lift_faults,
 	.signal_node = signal_node,
 	.count_processes = count_processes,
 	.is_paused = is_paused,
-	.pause_again = pause_again,
+	.pause_again = reapply_pause,
 	.fail_no_process = fail_no_process,
-	.examine_link = examine_link,
-	.describe_link = describe_link,
-	.describe_nodes = describe_nodes,
+	.examine_link = get_link_health,
+	.describe_link = add_link_status,
+	.describe_nodes = add_nodes_status,
 	.add_disk = power_add_disk,
-	.await_kill = await_kill,
-	.find_port = find_port,
+	.await_kill = await_kill_and_reconnect,
+	.find_port = check_port_listening,
 	.count_direct = bypass_count_connections,
 	.report_bypass = bypass_report,
 	.count_overflow = packets_count_overflow,
@@ -292,7 +292,7 @@ hosts_attach(struct net *net, const char *const *private, FILE *pcap,
 		return host_fail(error, "allocate the packet buffers");
 	if (add_node(net, "?", error) == NULL)
 		return -1;
-	if (servers_open(net, SUPERVISOR_HOSTS_SOCKET) == -1)
+	if (servers_listen(net, SUPERVISOR_HOSTS_SOCKET) == -1)
 		return host_fail(error, "make the socket for partsim start");
 	return 0;
 }

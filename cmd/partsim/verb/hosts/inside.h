@@ -1,10 +1,9 @@
 /*
  * inside: the declarations that the files of hosts/ share.
  *
- * hosts.c    the table of operations; the verbs node and peers
- * unix_bypass.c
- *            Unix connections between hosts, which no fault affects
- * powercut.c    the directories of "partsim disk"; powercut and sync
+ * hosts.c        the table of operations; the verbs node and peers
+ * unix_bypass.c  Unix connections between hosts, which no fault affects
+ * powercut.c     the directories of "partsim disk"; powercut and sync
  */
 #ifndef CMD_PARTSIM_VERB_HOSTS_INSIDE_H
 #define CMD_PARTSIM_VERB_HOSTS_INSIDE_H

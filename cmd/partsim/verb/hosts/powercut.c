@@ -72,8 +72,8 @@ power_add_disk(struct net *net, struct node *node, const char *directory,
 
 /* Find the nodes of the line.  Each of them must have a disk. */
 static int
-select_disks(struct net *net, const struct netctl *command, bool *named,
-    struct answer *answer)
+select_nodes_with_disks(struct net *net, const struct netctl *command,
+    bool *named, struct answer *answer)
 {
 	if (node_set_parse(net, command->a, named, answer) == -1)
 		return -1;
@@ -105,18 +105,19 @@ stall_syncs(struct net *net, const bool *named)
 		processes += net->traffic->count_processes(net, net->nodes[i]);
 	}
 	if (processes > 0)
-		packets_carry_until(net, mono_after(STALL_NS));
+		packets_forward_until(net, mono_after(STALL_NS));
 }
 
 /* A machine that loses its power closes no connection. */
 static void
-silence_strict_nodes(struct net *net, const bool *named, struct answer *answer)
+take_strict_nodes_offline(struct net *net, const bool *named,
+    struct answer *answer)
 {
 	char detail[DETAIL_LEN];
 
 	for (unsigned int i = 0; i < net->nodes_cnt; i++) {
 		if (!named[i] || !net->nodes[i]->is_strict ||
-		    host_silence(net->hosts, i) == 0)
+		    host_go_offline(net->hosts, i) == 0)
 			continue;
 		(void)snprintf(detail, sizeof(detail), "peers may see their "
 		    "connections close: %s", errno == EOPNOTSUPP ?
@@ -127,7 +128,7 @@ silence_strict_nodes(struct net *net, const bool *named, struct answer *answer)
 }
 
 static void
-add_counts(struct totals *sum, const struct host_cut *cut)
+add_to_totals(struct totals *sum, const struct host_cut *cut)
 {
 	sum->writes += cut->writes.writes;
 	sum->missed += cut->writes.missed;
@@ -140,7 +141,7 @@ add_counts(struct totals *sum, const struct host_cut *cut)
 
 /* Append "emptied a, b and 3 more" to the description of a power cut. */
 static void
-describe_changed(char text[MODEL_UNDONE_LEN], const char *verb,
+append_file_list(char text[MODEL_UNDONE_LEN], const char *verb,
     const struct undo_changed *changed)
 {
 	char more[DETAIL_LEN];
@@ -163,22 +164,22 @@ describe_changed(char text[MODEL_UNDONE_LEN], const char *verb,
 
 /* Name the changed files in the log, and keep the names for the status. */
 static void
-record_changed(struct net *net, struct node *node, const struct host_cut *cut)
+log_undone_files(struct net *net, struct node *node, const struct host_cut *cut)
 {
 	const struct undo_report *report = &cut->writes;
 
 	node->undone[0] = '\0';
-	describe_changed(node->undone, "emptied", &report->emptied);
-	describe_changed(node->undone, "rolled back", &report->rolled_back);
-	describe_changed(node->undone, "renamed", &cut->names.renamed);
-	describe_changed(node->undone, "restored", &cut->names.restored);
-	describe_changed(node->undone, "removed", &cut->names.removed);
+	append_file_list(node->undone, "emptied", &report->emptied);
+	append_file_list(node->undone, "rolled back", &report->rolled_back);
+	append_file_list(node->undone, "renamed", &cut->names.renamed);
+	append_file_list(node->undone, "restored", &cut->names.restored);
+	append_file_list(node->undone, "removed", &cut->names.removed);
 	if (node->undone[0] != '\0')
 		log_node_event(net, "undone", node, node->undone);
 }
 
 static const char *
-explain_miss(int errnum)
+explain_missed_call(int errnum)
 {
 	if (errnum == ENOMEM)
 		return "too much was overwritten without a sync";
@@ -200,7 +201,7 @@ describe_spared(char detail[DETAIL_LEN], const struct undo_spared *spared,
 }
 
 static void
-log_kept(struct net *net, const struct node *node,
+log_kept_files(struct net *net, const struct node *node,
     const struct undo_spared *spared, const char *reason)
 {
 	char detail[DETAIL_LEN];
@@ -211,7 +212,7 @@ log_kept(struct net *net, const struct node *node,
 
 /* Correct servers leave these gaps all the time, so they draw no warning. */
 static void
-log_routine_gaps(struct net *net, const struct node *node,
+log_routinely_kept_changes(struct net *net, const struct node *node,
     const struct host_cut *cut)
 {
 	static const struct undo_spared others = { .name = "other files" };
@@ -222,15 +223,16 @@ log_routine_gaps(struct net *net, const struct node *node,
 
 	for (size_t i = UNDO_FIRST_ROUTINE; i < UNDO_REASONS; i++)
 		if (report->spared[i].files > 0)
-			log_kept(net, node, &report->spared[i], reasons[i]);
+			log_kept_files(net, node, &report->spared[i],
+			    reasons[i]);
 	if (report->may_have_spared_more)
-		log_kept(net, node, &others, "too many to remember");
+		log_kept_files(net, node, &others, "too many to remember");
 	if (cut->names.gap == NAMES_SPARED)
-		log_kept(net, node, &names, gaps[NAMES_SPARED]);
+		log_kept_files(net, node, &names, gaps[NAMES_SPARED]);
 }
 
 static void
-warn_spared(struct net *net, const struct node *node,
+warn_not_undone(struct net *net, const struct node *node,
     const struct undo_spared *spared, const char *reason, struct answer *answer)
 {
 	char detail[DETAIL_LEN];
@@ -245,7 +247,7 @@ warn_spared(struct net *net, const struct node *node,
  * ext4 can lose it, and this comment makes lincheck warn beside its verdict.
  */
 static void
-log_renamed(struct net *net, const struct node *node,
+log_data_kept_by_rename(struct net *net, const struct node *node,
     const struct undo_spared *spared)
 {
 	char detail[DETAIL_LEN];
@@ -287,7 +289,7 @@ warn_of_kept_names(struct net *net, const struct node *node,
 
 /* Say where the cut of a node has tested less than the user may think. */
 static void
-warn_of_gaps(struct net *net, const struct node *node,
+warn_of_incomplete_undo(struct net *net, const struct node *node,
     const struct host_cut *cut, struct answer *answer)
 {
 	const struct undo_report *report = &cut->writes;
@@ -298,17 +300,17 @@ warn_of_gaps(struct net *net, const struct node *node,
 		if (report->spared[i].files == 0)
 			continue;
 		if (i == UNDO_RENAMED)
-			log_renamed(net, node, &report->spared[i]);
+			log_data_kept_by_rename(net, node, &report->spared[i]);
 		else
-			warn_spared(net, node, &report->spared[i], reasons[i],
-			    answer);
+			warn_not_undone(net, node, &report->spared[i],
+			    reasons[i], answer);
 	}
 	if (report->missed > 0)
-		warn_spared(net, node, &missed,
-		    explain_miss(report->missed_errnum), answer);
+		warn_not_undone(net, node, &missed,
+		    explain_missed_call(report->missed_errnum), answer);
 	if (cut->names.gap != NAMES_NO_GAP && cut->names.gap != NAMES_SPARED)
 		warn_of_kept_names(net, node, &cut->names, answer);
-	if (!host_was_written(net->hosts, node->index)) {
+	if (!host_disk_was_written(net->hosts, node->index)) {
 		log_node_event(net, "unused", node, unused);
 		answer_warn(answer, "%s: %s", node->name, unused);
 	}
@@ -323,10 +325,10 @@ verb_powercut(struct net *net, const struct netctl *command,
 	bool named[NETCTL_NODES_MAX + 1];
 	int killed = 0;
 
-	if (select_disks(net, command, named, answer) == -1)
+	if (select_nodes_with_disks(net, command, named, answer) == -1)
 		return;
 	stall_syncs(net, named);
-	silence_strict_nodes(net, named, answer);
+	take_strict_nodes_offline(net, named, answer);
 	/* All nodes fail at once, and none syncs while another is undone. */
 	for (size_t i = 0; i < net->nodes_cnt; i++)
 		if (named[i])
@@ -338,12 +340,12 @@ verb_powercut(struct net *net, const struct netctl *command,
 		if (host_undo_writes(net->hosts, i, &reports[i]) == -1)
 			answer_fail(answer, EX_IOERR, "%s: not all writes were "
 			    "undone: %s", net->nodes[i]->name, strerror(errno));
-		add_counts(&sum, &reports[i]);
+		add_to_totals(&sum, &reports[i]);
 		sum.has_strict |= net->nodes[i]->is_strict;
 	}
 
 	/* A careful server leaves nothing to undo, and was still tested. */
-	fault_hit_node(net, FAULT_POWERCUT, sum.writes + sum.changes);
+	fault_count_node_effects(net, FAULT_POWERCUT, sum.writes + sum.changes);
 	answer_result(answer, "processes=%d writes=%" PRIu64 " files=%" PRIu64
 	    " bytes=%" PRIu64, killed, sum.writes, sum.files, sum.bytes);
 	if (sum.has_strict)
@@ -354,11 +356,12 @@ verb_powercut(struct net *net, const struct netctl *command,
 	for (size_t i = 0; i < net->nodes_cnt; i++) {
 		if (!named[i])
 			continue;
-		record_changed(net, net->nodes[i], &reports[i]);
+		log_undone_files(net, net->nodes[i], &reports[i]);
 		log_replaced_files(net, net->nodes[i],
 		    &reports[i].names.replaced);
-		warn_of_gaps(net, net->nodes[i], &reports[i], answer);
-		log_routine_gaps(net, net->nodes[i], &reports[i]);
+		warn_of_incomplete_undo(net, net->nodes[i], &reports[i],
+		    answer);
+		log_routinely_kept_changes(net, net->nodes[i], &reports[i]);
 	}
 }
 
@@ -367,7 +370,7 @@ verb_sync(struct net *net, const struct netctl *command, struct answer *answer)
 {
 	bool named[NETCTL_NODES_MAX + 1];
 
-	if (select_disks(net, command, named, answer) == -1)
+	if (select_nodes_with_disks(net, command, named, answer) == -1)
 		return;
 	for (unsigned int i = 0; i < net->nodes_cnt; i++)
 		if (named[i] && host_sync_disk(net->hosts, i) == -1)

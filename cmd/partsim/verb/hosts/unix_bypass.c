@@ -50,14 +50,14 @@ collect_listener(void *arg, const struct diag_unix *socket)
 }
 
 static void
-add_to_link(struct link *link, const char *path)
+count_bypass(struct link *link, const char *path)
 {
 	if (link == NULL)
 		return;
 	link->direct++;
 	link->direct_advice = "let the nodes talk over IP, not by Unix sockets";
 	(void)strlcpy(link->direct_path, path, sizeof(link->direct_path));
-	log_blank_controls(link->direct_path);
+	log_blank_control_chars(link->direct_path);
 }
 
 static void
@@ -75,8 +75,8 @@ count_if_between_hosts(void *arg, const struct diag_unix *socket)
 		if (search->listeners[i].file_id != socket->file_id ||
 		    server == client)
 			continue;
-		add_to_link(search->net->links[client][server], socket->path);
-		add_to_link(search->net->links[server][client], socket->path);
+		count_bypass(search->net->links[client][server], socket->path);
+		count_bypass(search->net->links[server][client], socket->path);
 		search->connections_cnt++;
 	}
 }

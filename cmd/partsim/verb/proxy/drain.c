@@ -32,7 +32,7 @@ has_more_input(const struct end *src)
 {
 	if (end_has_input(src))		/* This check is much cheaper. */
 		return true;
-	return peer_is_ending(src->fd, src->local) || end_has_input(src);
+	return peer_is_closing(src->fd, src->local) || end_has_input(src);
 }
 
 /* Has everything that the sender has written so far been delivered? */
@@ -85,7 +85,7 @@ close_drained_connections(struct net *net)
 		flush_partial_message(&conn->flow[1]);
 		if (!conn->gone && is_flow_drained(&conn->flow[0]) &&
 		    is_flow_drained(&conn->flow[1]))
-			conn_abandon(conn);
+			conn_abort(conn);
 	}
 }
 
@@ -94,7 +94,7 @@ close_drained_connections(struct net *net)
  * longest turn, or -1 on error.
  */
 static int64_t
-move_bytes(struct net *net, net_stepper *step, int64_t time_ns,
+run_loop_until_idle(struct net *net, net_stepper *step, int64_t time_ns,
     struct mono deadline)
 {
 	struct mono until = mono_after(time_ns), began;
@@ -128,7 +128,7 @@ proxy_drain(struct net *net, net_stepper *step, struct mono deadline)
 		    net->proxy->conns == NULL)
 			break;
 		close_drained_connections(net);
-		callers_ns = move_bytes(net, step, mono_now().ns - began.ns,
-		    deadline);
+		callers_ns = run_loop_until_idle(net, step,
+		    mono_now().ns - began.ns, deadline);
 	}
 }

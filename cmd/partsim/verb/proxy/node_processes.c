@@ -1,6 +1,6 @@
 /*
- * node_processes: the processes of a node in a proxy net.  They are those that the
- * user has registered, and the descendants of the supervisors of "partsim
+ * node_processes: the processes of a node in a proxy net.  They are those that
+ * the user has registered, and the descendants of the supervisors of "partsim
  * start".
  */
 
@@ -47,7 +47,7 @@ signal_descendants(const struct process *supervisor, int sig)
  * number of processes, or -1 on error.
  */
 static int
-signal_entry(const struct process *entry, int sig)
+signal_processes(const struct process *entry, int sig)
 {
 	int sent;
 
@@ -67,7 +67,7 @@ signal_entry(const struct process *entry, int sig)
  * node.  A registered process needs no search, and its parent would see a stop.
  */
 void
-proxy_prepare_kill(const struct node *node)
+proxy_stop_before_kill(const struct node *node)
 {
 	for (size_t i = 0; i < node->proxy->procs_cnt; i++) {
 		const struct process *entry = &node->proxy->procs[i];
@@ -79,14 +79,15 @@ proxy_prepare_kill(const struct node *node)
 
 /* The next server needs the ports and locks of these processes. */
 void
-proxy_finish_kill(const struct node *node)
+proxy_kill_and_wait(const struct node *node)
 {
 	for (size_t i = 0; i < node->proxy->procs_cnt; i++) {
 		const struct process *entry = &node->proxy->procs[i];
 		struct mono deadline = mono_after(DYING_NS);
 
 		while (entry->is_supervisor &&
-		    signal_entry(entry, SIGKILL) > 0 && !mono_passed(deadline))
+		    signal_processes(entry, SIGKILL) > 0 &&
+		    !mono_passed(deadline))
 			(void)poll(NULL, 0, DYING_POLL_MS);
 	}
 }
@@ -150,7 +151,7 @@ proxy_count_living(const struct process *entry)
 	if (count_descendants(entry->pid, GENERATIONS_MAX, &found) == 0 &&
 	    (found.living > 0 || found.listed == 0))
 		return found.living;
-	cnt = signal_entry(entry, 0);
+	cnt = signal_processes(entry, 0);
 	/* A failed search must not be mistaken for the exit of a server. */
 	return cnt == -1 ? 1 : (size_t)cnt;
 }
@@ -179,12 +180,12 @@ proxy_is_paused(const struct net *net, const struct node *node)
 }
 
 void
-proxy_pause_again(struct net *net, const struct node *node)
+proxy_reapply_pause(struct net *net, const struct node *node)
 {
 	(void)net;
 	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
 		if (node->proxy->procs[i].paused)
-			(void)signal_entry(&node->proxy->procs[i], SIGSTOP);
+			(void)signal_processes(&node->proxy->procs[i], SIGSTOP);
 }
 
 int
@@ -195,7 +196,7 @@ proxy_signal_node(struct net *net, struct node *node, int sig,
 
 	for (size_t i = 0; i < node->proxy->procs_cnt; i++) {
 		struct process *entry = &node->proxy->procs[i];
-		int sent = signal_entry(entry, sig);
+		int sent = signal_processes(entry, sig);
 
 		if (sent != -1) {
 			if (sent > 0 && (sig != SIGCONT || entry->paused))
@@ -237,7 +238,8 @@ is_living_supervisor(const struct process *entry)
 }
 
 static void
-keep_entries(struct proxy_node *node, bool (*is_kept)(const struct process *))
+filter_processes(struct proxy_node *node,
+    bool (*is_kept)(const struct process *))
 {
 	size_t kept = 0;
 
@@ -251,10 +253,10 @@ keep_entries(struct proxy_node *node, bool (*is_kept)(const struct process *))
 }
 
 void
-proxy_register(struct proxy_node *node, const struct process *processes,
+proxy_replace_pids(struct proxy_node *node, const struct process *processes,
     size_t cnt)
 {
-	keep_entries(node, is_living_supervisor);
+	filter_processes(node, is_living_supervisor);
 	for (size_t i = 0; i < cnt; i++)
 		node->procs[node->procs_cnt++] = processes[i];
 }
@@ -266,7 +268,7 @@ proxy_add_supervisor(struct node *node, pid_t pid, struct answer *answer)
 	struct process supervisor;
 	size_t supervisors_cnt = 0;
 
-	keep_entries(proxy, process_is_alive);
+	filter_processes(proxy, process_is_alive);
 	for (size_t i = 0; i < proxy->procs_cnt; i++)
 		if (proxy->procs[i].is_supervisor)
 			supervisors_cnt++;

@@ -50,7 +50,7 @@ listens_at(const struct link *link, const char *path)
 
 /* Add a socket's name to a list, or remove it. */
 static void
-set_name_listed(struct buf *list, const char *name, bool listed)
+add_or_remove_name(struct buf *list, const char *name, bool listed)
 {
 	char entry[SOCKET_NAME_LEN] = "";
 	size_t at = find_name_offset(list, name);
@@ -72,15 +72,15 @@ set_name_listed(struct buf *list, const char *name, bool listed)
  * empty name means the default socket.
  */
 static int
-make_pair_socket(struct net *net, struct node *client, struct node *server,
+make_link_listener(struct net *net, struct node *client, struct node *server,
     const char *name)
 {
 	struct address at = { 0 }, to = { 0 };
 	struct link *link;
 	struct listener *listener;
 
-	if ((link = link_get(net, client->index, server->index)) == NULL ||
-	    link_get(net, server->index, client->index) == NULL)
+	if ((link = link_ensure(net, client->index, server->index)) == NULL ||
+	    link_ensure(net, server->index, client->index) == NULL)
 		return -1;
 	if (find_name_offset(&link->proxy->served,
 	    name) < link->proxy->served.len)
@@ -97,13 +97,13 @@ make_pair_socket(struct net *net, struct node *client, struct node *server,
 	    listener_create(net, link, NULL, &at, &to, name, &listener) == -1) {
 		address_release(&at);
 		address_release(&to);
-		set_name_listed(&link->proxy->unmade, name, true);
+		add_or_remove_name(&link->proxy->unmade, name, true);
 		return -1;
 	}
 	listener->paired = true;
 served:
-	set_name_listed(&link->proxy->served, name, true);
-	set_name_listed(&link->proxy->unmade, name, false);
+	add_or_remove_name(&link->proxy->served, name, true);
+	add_or_remove_name(&link->proxy->unmade, name, false);
 	return 0;
 }
 
@@ -118,7 +118,7 @@ expose_socket(struct net *net, struct node *node, const char *name)
 
 	for (size_t i = 1; i < net->nodes_cnt; i++)
 		if (net->nodes[i] != node &&
-		    make_pair_socket(net, net->nodes[i], node, name) == -1)
+		    make_link_listener(net, net->nodes[i], node, name) == -1)
 			error = errno;
 	errno = error;
 	return error == 0 ? 0 : -1;
@@ -134,7 +134,7 @@ expose_if_socket(struct net *net, struct node *node, const char *name)
 	struct stat st;
 	char *path;
 
-	if (!netctl_socket_ok(name) || strcmp(name, DEFAULT_SOCKET) == 0)
+	if (!netctl_is_socket_name(name) || strcmp(name, DEFAULT_SOCKET) == 0)
 		return;
 	if ((path = net_build_path(net->ctl->dir, node->name, name, NULL,
 	    NULL)) == NULL)
@@ -235,7 +235,7 @@ add_node(struct net *net, const char *name)
 		return NULL;
 	}
 	net->nodes[net->nodes_cnt++] = node;
-	trace_add_node(net);
+	trace_init_node_clock(net);
 	return node;
 }
 
@@ -254,7 +254,7 @@ restore_node_files(struct net *net, struct node *node)
 		for (struct listener *listener = link->proxy->listeners;
 		    listener != NULL; listener = listener->link_next)
 			if (listener->paired &&
-			    listener_restore(net, listener) == -1)
+			    listener_recreate_file(net, listener) == -1)
 				error = errno;
 	}
 	errno = error;
@@ -289,7 +289,7 @@ net_declare_socket(struct net *net, const char *name)
 
 /* Try again those sockets of a link that could not be made. */
 static int
-remake_sockets(struct net *net, const struct link *link)
+retry_link_sockets(struct net *net, const struct link *link)
 {
 	char name[SOCKET_NAME_LEN];
 	int error = 0;
@@ -298,7 +298,7 @@ remake_sockets(struct net *net, const struct link *link)
 	for (size_t at = link != NULL ? link->proxy->unmade.len : 0; at > 0;) {
 		at -= SOCKET_NAME_LEN;
 		memcpy(name, link->proxy->unmade.data + at, SOCKET_NAME_LEN);
-		if (make_pair_socket(net, link->from, link->to, name) == -1)
+		if (make_link_listener(net, link->from, link->to, name) == -1)
 			error = errno;
 	}
 	errno = error;
@@ -341,9 +341,9 @@ node_retry_sockets(struct net *net, const struct node *node)
 	int error = 0;
 
 	for (size_t i = 1; i < net->nodes_cnt; i++) {
-		if (remake_sockets(net, net->links[node->index][i]) == -1)
+		if (retry_link_sockets(net, net->links[node->index][i]) == -1)
 			error = errno;
-		if (remake_sockets(net, net->links[i][node->index]) == -1)
+		if (retry_link_sockets(net, net->links[i][node->index]) == -1)
 			error = errno;
 	}
 	errno = error;
@@ -379,7 +379,7 @@ on_inotify_event(struct net *net, struct watch *watch, uint32_t events)
 }
 
 void
-node_remove(struct net *net, struct node *node)
+node_remove_dirs(struct net *net, struct node *node)
 {
 	char *path = net_build_path(net->ctl->dir, node->name, NULL, NULL,
 	    NULL);
@@ -395,7 +395,7 @@ node_remove(struct net *net, struct node *node)
 }
 
 int
-nodes_open(struct net *net)
+nodes_start_watching_dirs(struct net *net)
 {
 	struct node *unknown;
 

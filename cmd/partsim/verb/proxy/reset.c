@@ -19,7 +19,7 @@ struct ending {
  * true.
  */
 static bool
-select_flow(struct net *net, struct ending *ending, struct flow *flow,
+draw_whether_hit(struct net *net, struct ending *ending, struct flow *flow,
     enum fault_kind kind)
 {
 	uint64_t number = flow->link->fault[kind].events;
@@ -48,10 +48,11 @@ reset_link_connections(struct net *net, struct link *link, void *arg)
 	struct flow *flow, *next;
 
 	ending->hits.links++;
-	fault_record_event(net, link, kind);
+	fault_record_one_shot(net, link, kind);
 	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
 		next = flow->prev;
-		if (flow->side != 0 || !select_flow(net, ending, flow, kind))
+		if (flow->side != 0 ||
+		    !draw_whether_hit(net, ending, flow, kind))
 			continue;
 		if (conn_reset(flow->conn))
 			ending->hits.reset++;
@@ -67,11 +68,11 @@ half_close_link_flows(struct net *net, struct link *link, void *arg)
 	struct flow *flow, *next;
 
 	ending->hits.links++;
-	fault_record_event(net, link, FAULT_HALFCLOSE);
+	fault_record_one_shot(net, link, FAULT_HALFCLOSE);
 	for (flow = find_oldest_flow(link); flow != NULL; flow = next) {
 		next = flow->prev;
 		if (flow->closed_in || flow->discard ||
-		    !select_flow(net, ending, flow, FAULT_HALFCLOSE))
+		    !draw_whether_hit(net, ending, flow, FAULT_HALFCLOSE))
 			continue;
 		if (flow_enqueue_end(flow, CHUNK_END) == -1) {
 			(void)conn_reset(flow->conn);

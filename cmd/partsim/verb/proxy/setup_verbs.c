@@ -1,4 +1,6 @@
-/* setup_verbs: the verbs node, link, socket and frame, which set up the proxy. */
+/*
+ * setup_verbs: the verbs node, link, socket and frame, which set up the proxy.
+ */
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -18,7 +20,7 @@ has_any_fault(const struct conn *conn)
 }
 
 static bool
-is_unframed(const struct flow *flow)
+has_lost_framing(const struct flow *flow)
 {
 	return flow->unframed && flow->link->frame != NETCTL_RAW;
 }
@@ -46,7 +48,7 @@ reassign_connections(struct net *net, const struct node *node,
 		caller = identify_caller(net, conn->end[0].fd,
 		    conn->end[0].local, NULL);
 		unexamined += caller == -1;
-		if (caller != (int)node->index || (link = link_get(net,
+		if (caller != (int)node->index || (link = link_ensure(net,
 		    (unsigned int)caller, conn->link->to->index)) == NULL)
 			continue;
 		was_hit = has_any_fault(conn);
@@ -54,8 +56,8 @@ reassign_connections(struct net *net, const struct node *node,
 		if (was_hit || has_any_fault(conn))
 			fault_note_change(net);
 		cnt++;
-		if (!is_unframed(&conn->flow[0]) &&
-		    !is_unframed(&conn->flow[1]))
+		if (!has_lost_framing(&conn->flow[0]) &&
+		    !has_lost_framing(&conn->flow[1]))
 			continue;
 		unframed++;
 		log_note(net, "unframed",
@@ -71,7 +73,7 @@ reassign_connections(struct net *net, const struct node *node,
 
 /* Return another node for which the process is registered, or NULL. */
 static const struct node *
-find_other_owner(const struct net *net, pid_t pid, const struct node *except)
+other_node_with_pid(const struct net *net, pid_t pid, const struct node *except)
 {
 	const struct node *node;
 
@@ -106,7 +108,8 @@ register_pids(struct net *net, struct node *node, const struct netctl *command,
 			    command->list[cnt]);
 			break;
 		}
-		if ((other = find_other_owner(net, (pid_t)pid, node)) != NULL) {
+		if ((other =
+		    other_node_with_pid(net, (pid_t)pid, node)) != NULL) {
 			answer_fail(answer, EX_USAGE,
 			    "process %s is registered for "
 			    "%s, and can be one node only", command->list[cnt],
@@ -132,7 +135,7 @@ register_pids(struct net *net, struct node *node, const struct netctl *command,
 	}
 	if (net->traffic->is_paused(net, node))
 		fault_note_change(net);
-	proxy_register(node->proxy, procs, cnt);
+	proxy_replace_pids(node->proxy, procs, cnt);
 	answer_result(answer, "pids=%zu", cnt);
 	if ((unexamined = reassign_connections(net, node, answer)) > 0)
 		answer_fail(answer, EX_OSERR, "node %s: out of descriptors or "
@@ -144,7 +147,7 @@ register_pids(struct net *net, struct node *node, const struct netctl *command,
 }
 
 static void
-register_address(struct net *net, struct node *node,
+set_node_source_ip(struct net *net, struct node *node,
     const struct netctl *command, struct answer *answer)
 {
 	struct sockaddr_storage addr = { 0 };
@@ -155,7 +158,7 @@ register_address(struct net *net, struct node *node,
 		in->sin_family = AF_INET;
 	} else if (inet_pton(AF_INET6, command->to, &in6->sin6_addr) == 1) {
 		in6->sin6_family = AF_INET6;
-		address_unmap(&addr);
+		address_unmap_ipv4(&addr);
 	} else {
 		answer_fail(answer, EX_USAGE, "\"%s\" is not an IP "
 		    "address", command->to);
@@ -288,7 +291,7 @@ verb_link(struct net *net, const struct netctl *command, struct answer *answer)
 		    command->a, command->b);
 		return;
 	}
-	if ((link = link_get(net, from->index, to->index)) == NULL) {
+	if ((link = link_ensure(net, from->index, to->index)) == NULL) {
 		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		return;
 	}
@@ -336,7 +339,7 @@ verb_node(struct net *net, const struct netctl *command, struct answer *answer)
 	if (command->what == NETCTL_PID)
 		register_pids(net, node, command, answer);
 	else if (command->what == NETCTL_ADDR)
-		register_address(net, node, command, answer);
+		set_node_source_ip(net, node, command, answer);
 	else if (command->what == NETCTL_LISTEN)
 		open_listener(net, NULL, node, command, "listen", answer);
 }
@@ -363,7 +366,7 @@ set_link_framing(struct net *net, struct link *link, void *arg)
 	for (struct flow *flow = link->proxy->flows, *next; flow != NULL;
 	    flow = next) {
 		next = flow->next;
-		if (flow_reframe(flow) == -1) {
+		if (flow_reset_framing(flow) == -1) {
 			/* Some of the stream's bytes were lost. */
 			(void)conn_reset(flow->conn);
 			continue;

@@ -4,15 +4,15 @@
 #include "cmd/partsim/verb/supervised_servers.h"
 
 struct link_health
-proxy_examine_link(const struct net *net, const struct link *link)
+proxy_get_link_health(const struct net *net, const struct link *link)
 {
-	struct link_health health = { .open = link_is_open_to_all(net, link),
+	struct link_health health = { .open = link_is_fully_open(net, link),
 	    .missing = link_count_missing_sockets(link) };
 
 	for (const struct flow *flow = link->proxy->flows; flow != NULL;
 	    flow = flow->next)
 		if (flow_is_held(flow))
-			health.held += flow_len(flow);
+			health.held += flow_pending_bytes(flow);
 	return health;
 }
 
@@ -27,7 +27,7 @@ add_unreachable_target(struct fields *line, const struct listener *listener)
 }
 
 void
-proxy_describe_link(const struct link *link, struct fields *line)
+proxy_list_down_targets(const struct link *link, struct fields *line)
 {
 	const struct listener *listener;
 
@@ -47,7 +47,7 @@ describe_shared_listeners(const struct net *net, struct fields *line)
 	    listener != NULL; listener = listener->next) {
 		if (listener->link != NULL || listener->down == 0)
 			continue;
-		fields_begin_about(line, "node", listener->node->name);
+		fields_begin_subject(line, "node", listener->node->name);
 		fields_open_list(line, "down");
 		add_unreachable_target(line, listener);
 		fields_close_list(line);
@@ -65,7 +65,7 @@ proxy_describe_nodes(struct net *net, struct fields *line)
 			const struct process *process = &node->proxy->procs[k];
 			bool lives = proxy_count_living(process) > 0;
 
-			fields_begin_about(line, "node", node->name);
+			fields_begin_subject(line, "node", node->name);
 			fields_add_number(line, "pid", process->pid);
 			fields_add_bool(line, "paused",
 			    lives && process->paused);
