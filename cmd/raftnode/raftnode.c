@@ -276,7 +276,7 @@ warn_of_piped_input(const struct options *opts)
 
 /* Without a key, the cluster's name opens the peer port, and INFO shows it. */
 static void
-require_key_for_users(const struct node *n)
+require_peer_key_if_users_file(const struct node *n)
 {
 	if (n->options.users_file != NULL && n->disk.cluster.address[0] != '\0')
 		trust_forbid_plain("--users: any user could get all rights at "
@@ -296,24 +296,24 @@ stop_node(uv_timer_t *t)
 }
 
 static void
-on_check(uv_check_t *h)
+run_pending_after_poll(uv_check_t *h)
 {
 	(void)h;
 	serve_run_pending(&node);
 }
 
 static void
-on_prepare(uv_prepare_t *h)
+run_pending_before_poll(uv_prepare_t *h)
 {
 	(void)h;
 	serve_run_pending(&node);
 	if (node.leaving && !node.closing && !serve_is_draining(&node))
 		(void)uv_timer_start(&stop_timer, stop_node, 0, 0);
-	node_before_poll(&node);
+	node_update_stall_detection(&node);
 }
 
 static void
-on_signal(uv_signal_t *h, int sig)
+on_shutdown_signal(uv_signal_t *h, int sig)
 {
 	(void)h;
 	if (node.leaving)
@@ -326,21 +326,21 @@ on_signal(uv_signal_t *h, int sig)
 }
 
 static void
-on_hangup(uv_signal_t *h, int sig)
+reload_credentials(uv_signal_t *h, int sig)
 {
 	bool good = trust_load(node.options.dir, node.options.id,
 	    &node.options.tls);
 
 	(void)h;
 	(void)sig;
-	stream_end_withdrawn();
+	stream_end_all_revoked();
 	if (access_reload(&node) && good)
 		log_info("reloaded peer_keys=%s",
 		    keys_format_names(trust_get_keys()));
 }
 
 static void
-on_listener(uv_poll_t *h, int status, int events)
+accept_connections(uv_poll_t *h, int status, int events)
 {
 	const struct listener *listener = h->data;
 
@@ -352,7 +352,7 @@ on_listener(uv_poll_t *h, int status, int events)
 }
 
 static int
-open_socket(struct node *n, const char *name)
+listen_on_unix(struct node *n, const char *name)
 {
 	char path[PATH_MAX];
 	int fd;
@@ -367,7 +367,7 @@ open_socket(struct node *n, const char *name)
 }
 
 static int
-open_tcp(const char *address)
+listen_on_tcp(const char *address)
 {
 	struct sock_places places;
 	const char *why;
@@ -397,7 +397,7 @@ open_tcp(const char *address)
 }
 
 static void
-warn_of_open_ports(const struct node *n, int clients, int peers)
+warn_of_unprotected_ports(const struct node *n, int clients, int peers)
 {
 	if (clients != -1 && !sock_tcp_loopback(clients) &&
 	    !node_needs_password(n) && n->options.tls.ca == NULL)
@@ -413,28 +413,29 @@ warn_of_open_ports(const struct node *n, int clients, int peers)
 
 /* Always listen on the Unix sockets, and on TCP if an address is configured. */
 static void
-open_sockets(struct node *n)
+start_listeners(struct node *n)
 {
 	const char *own = n->disk.cluster.address;
 
 	if (n->options.bind != NULL && own[0] == '\0')
 		errx(EX_USAGE, "--bind: n%" PRIu64 " has no TCP address",
 		    n->options.id);
-	listeners[0] = (struct listener){ .fd = open_socket(n, "client") };
-	listeners[1] = (struct listener){ .fd = open_socket(n, "raft"),
+	listeners[0] = (struct listener){ .fd = listen_on_unix(n, "client") };
+	listeners[1] = (struct listener){ .fd = listen_on_unix(n, "raft"),
 	    .peers = true };
-	listeners[2] = (struct listener){ .fd = open_tcp(n->options.listen),
-	    .tcp = true };
+	listeners[2] = (struct listener){
+	    .fd = listen_on_tcp(n->options.listen), .tcp = true };
 	listeners[3] = (struct listener){ .peers = true, .tcp = true,
-	    .fd = open_tcp(n->options.bind != NULL ? n->options.bind : own) };
-	warn_of_open_ports(n, listeners[2].fd, listeners[3].fd);
+	    .fd = listen_on_tcp(
+	    n->options.bind != NULL ? n->options.bind : own) };
+	warn_of_unprotected_ports(n, listeners[2].fd, listeners[3].fd);
 	for (struct listener *listener = listeners;
 	    listener < listeners + LISTENERS; listener++) {
 		listener->poll.data = listener;
 		if (listener->fd != -1 && (uv_poll_init(n->loop,
 		    &listener->poll, listener->fd) != 0 ||
 		    uv_poll_start(&listener->poll, UV_READABLE,
-		    on_listener) != 0))
+		    accept_connections) != 0))
 			errx(EX_OSERR, "cannot start the event loop");
 	}
 }
@@ -444,7 +445,7 @@ open_sockets(struct node *n)
  * libraft's, so they are started first.
  */
 static void
-start_loop(uv_loop_t *l)
+install_loop_and_signal_hooks(uv_loop_t *l)
 {
 	static uv_signal_t sighup, sigint, sigterm;
 	static uv_prepare_t prepare;
@@ -456,11 +457,11 @@ start_loop(uv_loop_t *l)
 	(void)uv_signal_init(l, &sighup);
 	(void)uv_signal_init(l, &sigint);
 	(void)uv_signal_init(l, &sigterm);
-	if (uv_check_start(&check, on_check) != 0 ||
-	    uv_prepare_start(&prepare, on_prepare) != 0 ||
-	    uv_signal_start(&sighup, on_hangup, SIGHUP) != 0 ||
-	    uv_signal_start(&sigint, on_signal, SIGINT) != 0 ||
-	    uv_signal_start(&sigterm, on_signal, SIGTERM) != 0)
+	if (uv_check_start(&check, run_pending_after_poll) != 0 ||
+	    uv_prepare_start(&prepare, run_pending_before_poll) != 0 ||
+	    uv_signal_start(&sighup, reload_credentials, SIGHUP) != 0 ||
+	    uv_signal_start(&sigint, on_shutdown_signal, SIGINT) != 0 ||
+	    uv_signal_start(&sigterm, on_shutdown_signal, SIGTERM) != 0)
 		errx(EX_OSERR, "cannot start the event loop");
 }
 
@@ -506,13 +507,13 @@ main(int argc, char *argv[])
 	(void)setenv("UV_THREADPOOL_SIZE", "2", 0);
 
 	serve_open(n);
-	access_load(n);
+	access_load_credentials(n);
 	if (n->options.last)
-		disk_inspect(&n->disk);
-	require_key_for_users(n);
+		disk_print_log_end_and_exit(&n->disk);
+	require_peer_key_if_users_file(n);
 	(void)trust_load(n->options.dir, n->options.id, &n->options.tls);
-	open_sockets(n);
-	start_loop(n->loop);
+	start_listeners(n);
+	install_loop_and_signal_hooks(n->loop);
 	serve_start(n);
 	if (n->options.times)
 		log_info("ready");

@@ -67,7 +67,7 @@ cluster_parse_member(const char *text, uint64_t *id,
 }
 
 int
-cluster_format_owner(const struct cluster *cluster,
+cluster_format_log_owner(const struct cluster *cluster,
     char text[CLUSTER_OWNER_LEN])
 {
 	return snprintf(text, CLUSTER_OWNER_LEN, "%s n%" PRIu64 "\n",
@@ -192,7 +192,7 @@ bad:
 }
 
 int
-cluster_file_read(const char *dir, uint64_t id, const char *name,
+cluster_read_data_file(const char *dir, uint64_t id, const char *name,
     char text[CLUSTER_FILE_MAX])
 {
 	int dirfd = open_data_dir(dir, id), fd, len;
@@ -214,17 +214,17 @@ cluster_read(const char *dir, uint64_t id, struct cluster *cluster)
 {
 	char text[CLUSTER_FILE_MAX];
 
-	return cluster_file_read(dir, id, FILE_NAME, text) == -1 ? -1 :
+	return cluster_read_data_file(dir, id, FILE_NAME, text) == -1 ? -1 :
 	    parse_cluster_file(text, id, cluster);
 }
 
 int
-cluster_term_read(const char *dir, uint64_t id, uint64_t *term)
+cluster_read_join_term(const char *dir, uint64_t id, uint64_t *term)
 {
 	char text[CLUSTER_FILE_MAX], *rest = text;
 
 	*term = 0;
-	if (cluster_file_read(dir, id, TERM_NAME, text) == -1)
+	if (cluster_read_data_file(dir, id, TERM_NAME, text) == -1)
 		return errno == ENOENT ? 0 : -1;
 	if (num_u64(strsep(&rest, "\n"), 0, TERM_MAX, term) == 0 &&
 	    rest != NULL)
@@ -282,7 +282,7 @@ cluster_write(const char *dir, const struct cluster *cluster)
 }
 
 int
-cluster_file_write(const char *dir, uint64_t id, const char *name,
+cluster_write_data_file(const char *dir, uint64_t id, const char *name,
     const char *text)
 {
 	int dirfd = open_data_dir(dir, id);
@@ -292,21 +292,21 @@ cluster_file_write(const char *dir, uint64_t id, const char *name,
 }
 
 int
-cluster_term_write(const char *dir, uint64_t id, uint64_t term)
+cluster_write_join_term(const char *dir, uint64_t id, uint64_t term)
 {
 	char text[24];
 
 	(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", term);
-	return cluster_file_write(dir, id, TERM_NAME, text);
+	return cluster_write_data_file(dir, id, TERM_NAME, text);
 }
 
 static int
 write_keys(const char *dir, uint64_t id, const char *keys)
 {
-	if (cluster_file_write(dir, id, CLUSTER_KEYED, "") == -1)
+	if (cluster_write_data_file(dir, id, CLUSTER_KEYED, "") == -1)
 		return -1;
 	return keys[0] == '\0' ? 0 :
-	    cluster_file_write(dir, id, CLUSTER_KEYS, keys);
+	    cluster_write_data_file(dir, id, CLUSTER_KEYS, keys);
 }
 
 static void
@@ -359,7 +359,8 @@ open_or_create_cluster_dir(const char *dir)
 }
 
 int
-cluster_create(const char *dir, const struct cluster *cluster, const char *keys)
+cluster_create_node_dir(const char *dir, const struct cluster *cluster,
+    const char *keys)
 {
 	char name[32];
 	int cluster_fd, node_fd = -1, data_fd = -1, rc = -1, saved_errno;
@@ -400,7 +401,7 @@ out:
 }
 
 void
-cluster_delete(const char *dir, uint64_t id)
+cluster_delete_node_dir(const char *dir, uint64_t id)
 {
 	char path[PATH_MAX];
 	int dirfd;

@@ -60,7 +60,7 @@ int	cluster_parse_member(const char *text, uint64_t *id,
 #define CLUSTER_OWNER_LEN	64
 
 /* Format the contents of the node's data/log/owner, and return their length. */
-int	cluster_format_owner(const struct cluster *cluster,
+int	cluster_format_log_owner(const struct cluster *cluster,
     char text[CLUSTER_OWNER_LEN]);
 
 /* Generate a random name for a new cluster. */
@@ -74,11 +74,11 @@ int	cluster_read(const char *dir, uint64_t id, struct cluster *cluster);
  * text of the key file, or "" if the user must supply that file, or NULL if the
  * node needs none.
  */
-int	cluster_create(const char *dir, const struct cluster *cluster,
+int	cluster_create_node_dir(const char *dir, const struct cluster *cluster,
     const char *keys);
 
 /* Remove the files, and the directories if nothing else is in them. */
-void	cluster_delete(const char *dir, uint64_t id);
+void	cluster_delete_node_dir(const char *dir, uint64_t id);
 
 /* Replace the cluster file, and sync it to disk. */
 int	cluster_write(const char *dir, const struct cluster *cluster);
@@ -89,15 +89,15 @@ int	cluster_write(const char *dir, const struct cluster *cluster);
  * could follow a deposed leader that mistakes it for a former member with the
  * same id.
  */
-int	cluster_term_read(const char *dir, uint64_t id, uint64_t *term);
-int	cluster_term_write(const char *dir, uint64_t id, uint64_t term);
+int	cluster_read_join_term(const char *dir, uint64_t id, uint64_t *term);
+int	cluster_write_join_term(const char *dir, uint64_t id, uint64_t term);
 
 /*
  * Read or write a small text file in DIR/nK/data.  Reading returns its length.
  */
-int	cluster_file_read(const char *dir, uint64_t id, const char *name,
+int	cluster_read_data_file(const char *dir, uint64_t id, const char *name,
 	    char text[CLUSTER_FILE_MAX]);
-int	cluster_file_write(const char *dir, uint64_t id, const char *name,
+int	cluster_write_data_file(const char *dir, uint64_t id, const char *name,
 	    const char *text);
 
 #endif /* LIB_RAFT_CLUSTER_FILE_H */

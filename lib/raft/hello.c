@@ -36,7 +36,7 @@ pack_cluster_name(const char *name, unsigned char out[CLUSTER_NAME_LEN / 2])
 }
 
 void
-hello_write(const struct hello *hello, unsigned char out[HELLO_LEN])
+hello_encode(const struct hello *hello, unsigned char out[HELLO_LEN])
 {
 	memcpy(out, magic, sizeof(magic));
 	le_put32(out + OFFSET_VERSION, VERSION_1);
@@ -47,7 +47,7 @@ hello_write(const struct hello *hello, unsigned char out[HELLO_LEN])
 }
 
 const char *
-hello_read(const unsigned char in[HELLO_LEN], struct hello *hello)
+hello_decode(const unsigned char in[HELLO_LEN], struct hello *hello)
 {
 	unsigned char cluster[CLUSTER_NAME_LEN / 2];
 	uint32_t kind = le_get32(in + OFFSET_KIND);

@@ -29,14 +29,14 @@ struct hello {
 	enum hello_kind kind;
 };
 
-void	hello_write(const struct hello *hello, unsigned char out[HELLO_LEN]);
+void	hello_encode(const struct hello *hello, unsigned char out[HELLO_LEN]);
 
 /*
  * Check a received message against hello->cluster and hello->to, which the
  * caller has set.  If it is valid, fill in the other members and return NULL.
  * Otherwise return the reason for refusing it, as one word.
  */
-const char	*hello_read(const unsigned char in[HELLO_LEN],
+const char	*hello_decode(const unsigned char in[HELLO_LEN],
 		    struct hello *hello);
 
 #endif /* LIB_RAFT_HELLO_H */

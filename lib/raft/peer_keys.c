@@ -76,11 +76,11 @@ keys_read(const char *dir, uint64_t id, struct keys *keys)
 {
 	struct keys found = { .has_file = true };
 	char text[CLUSTER_FILE_MAX];
-	int len = cluster_file_read(dir, id, CLUSTER_KEYS, text);
+	int len = cluster_read_data_file(dir, id, CLUSTER_KEYS, text);
 
 	if (len == -1) {
 		if (errno == ENOENT && (keys->has_file ||
-		    cluster_file_read(dir, id, CLUSTER_KEYED, text) != -1))
+		    cluster_read_data_file(dir, id, CLUSTER_KEYED, text) != -1))
 			errno = ENOKEY;
 		if (errno != ENOENT)
 			return -1;
@@ -109,8 +109,8 @@ keys_mark_required(const char *dir, uint64_t id)
 {
 	char text[CLUSTER_FILE_MAX];
 
-	return cluster_file_read(dir, id, CLUSTER_KEYED, text) != -1 ? 0 :
-	    cluster_file_write(dir, id, CLUSTER_KEYED, "");
+	return cluster_read_data_file(dir, id, CLUSTER_KEYED, text) != -1 ? 0 :
+	    cluster_write_data_file(dir, id, CLUSTER_KEYED, "");
 }
 
 const char *

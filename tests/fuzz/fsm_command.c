@@ -109,7 +109,7 @@ obey(unsigned char *data, size_t size, uint32_t most, int64_t step_ms)
 	int64_t clock_ms = 1000;
 	uint64_t n = 0;
 
-	while (size > 0 && resp_read(data, size, 4096, &r) == 1) {
+	while (size > 0 && resp_parse_request(data, size, 4096, &r) == 1) {
 		if (r.argc > 0)
 			prepare(&r, &txn);
 		kind = COMMAND_SERVED;

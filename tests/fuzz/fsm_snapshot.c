@@ -27,7 +27,7 @@ obey(struct fsm *f, const char *script, int64_t clock_ms)
 	size_t size = strlen(script), at = 0;
 
 	memcpy(copy, script, size + 1);
-	while (resp_read(copy + at, size - at, 100, &r) == 1) {
+	while (resp_parse_request(copy + at, size - at, 100, &r) == 1) {
 		must(fsm_batch_add(&batch, "c", at % 2, at + 1, r.argv,
 		    r.argc) == 0);
 		at += r.used;

@@ -59,11 +59,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			memcpy(payload, data + len, payload_len);
 			if (message_attach_payload(&m, payload) == 0) {
 				walk(&m);
-				message_drop(&m);
+				message_free_header(&m);
 			}
 			raft_free(payload);
 		} else if (payload_len > 0) {
-			message_drop(&m);
+			message_free_header(&m);
 		}
 	}
 	free(header);

@@ -25,7 +25,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		must(user->role >= ROLE_READ && user->role <= ROLE_ADMIN);
 		must(user->name[0] != '\0' && user->password[0] != '\0');
-		must(users_find(&users, resp_word(user->name)) == user);
+		must(users_find(&users, resp_str_arg(user->name)) == user);
 	}
 	users_release(&users);
 	return 0;

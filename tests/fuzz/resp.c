@@ -22,7 +22,7 @@ read_part(const uint8_t *data, size_t len, struct resp_request *r,
 {
 	must((*copy = malloc(len + (len == 0))) != NULL);
 	memcpy(*copy, data, len);
-	return resp_read(*copy, len, ARG_MAX_LEN, r);
+	return resp_parse_request(*copy, len, ARG_MAX_LEN, r);
 }
 
 static void
@@ -44,7 +44,7 @@ write_again(const struct resp_request *r)
 	must(resp_array(&b, r->argc) == 0);
 	for (size_t i = 0; i < r->argc; i++)
 		must(resp_bulk(&b, r->argv[i].data, r->argv[i].len) == 0);
-	must(resp_read(b.data, b.len, ARG_MAX_LEN, &again) == 1 &&
+	must(resp_parse_request(b.data, b.len, ARG_MAX_LEN, &again) == 1 &&
 	    again.used == b.len);
 	same(r, &again);
 	buf_release(&b);

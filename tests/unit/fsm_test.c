@@ -340,22 +340,22 @@ test_level(void)
 	DO("LOCK l A 1000", ":1\r\n");
 	DO("LOCK l B 1000", ":0\r\n");
 	argc = split("LOCK l B 1000", copy, argv);
-	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	ok(!fsm_touch_lock_waiter(f, argv, argc, 1),
 	    "level 0: waiting needs entries");
 	DO(FSM_RAISE_LEVEL " 3", ":0\r\n");
 	DO(FSM_RAISE_LEVEL " 1", ":1\r\n");
 	fsm_get_info(f, &info);
 	is_uint(info.level, 1, "level 1: as all have agreed");
-	ok(fsm_refresh_waiter(f, argv, argc, 4000),
+	ok(fsm_touch_lock_waiter(f, argv, argc, 4000),
 	    "level 1: B is heard without one");
 	argc = split("LOCK l B 2000", copy, argv);
-	ok(!fsm_refresh_waiter(f, argv, argc, 5000),
+	ok(!fsm_touch_lock_waiter(f, argv, argc, 5000),
 	    "level 1: another TTL is a change");
 	argc = split("LOCK l A 1000", copy, argv);
-	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	ok(!fsm_touch_lock_waiter(f, argv, argc, 1),
 	    "level 1: so is the holder's renewal");
 	argc = split("KEEPALIVE l C", copy, argv);
-	ok(!fsm_refresh_waiter(f, argv, argc, 1),
+	ok(!fsm_touch_lock_waiter(f, argv, argc, 1),
 	    "level 1: and who is not in line");
 	DO("LOCK l C 500", ":0\r\n");
 	now_ms += 900;
@@ -416,7 +416,8 @@ test_origin(void)
 
 	open_new(NULL);
 	made_by(7);
-	ok(!fsm_find_origin(f, 1, &origin), "origin: not known before level 1");
+	ok(!fsm_find_entry_id(f, 1, &origin),
+	    "origin: not known before level 1");
 	DO("LEVEL 1", ":1\r\n");
 	fsm_get_info(f, &info);
 	first = info.batches + 1;
@@ -428,19 +429,19 @@ test_origin(void)
 		tap_bail("snapshot");
 	buf_release(&snap);
 	for (i = 0; i < 10; i++)
-		right = right && fsm_find_origin(f, first + i, &origin) &&
+		right = right && fsm_find_entry_id(f, first + i, &origin) &&
 		    origin == 100 + i;
 	ok(right, "origin: of all that a leader made, through a snapshot");
-	ok(fsm_find_origin(f, first + 10, &origin) && origin == 50 &&
-	    fsm_find_origin(f, first + 11, &origin) && origin == 110,
+	ok(fsm_find_entry_id(f, first + 10, &origin) && origin == 50 &&
+	    fsm_find_entry_id(f, first + 11, &origin) && origin == 110,
 	    "origin: of other leaders");
-	ok(fsm_find_origin(f, first + 12, &origin) && origin == 0,
+	ok(fsm_find_entry_id(f, first + 12, &origin) && origin == 0,
 	    "origin: an entry that is not there has none");
-	ok(!fsm_find_origin(f, 1, &origin), "origin: old ones stay unknown");
+	ok(!fsm_find_entry_id(f, 1, &origin), "origin: old ones stay unknown");
 	for (i = 0; i < 1000; i++)
 		made_by(1000 + 2 * i);
-	ok(!fsm_find_origin(f, first, &origin) &&
-	    fsm_find_origin(f, first + 12 + 999, &origin) &&
+	ok(!fsm_find_entry_id(f, first, &origin) &&
+	    fsm_find_entry_id(f, first + 12 + 999, &origin) &&
 	    origin == 1000 + 1998,
 	    "origin: the last leaders are kept");
 }
@@ -623,7 +624,7 @@ big(const char *command, const char *name)
 static const char *
 transact(const char *stamps, const char *line)
 {
-	struct resp_arg argv[64], watched = resp_word(stamps);
+	struct resp_arg argv[64], watched = resp_str_arg(stamps);
 	struct fsm_txn t = { 0 };
 	struct fsm_txn_request r;
 	char copy[4096];
@@ -818,7 +819,7 @@ test_hostile(void)
 	(void)fsm_batch_add(&b, "", 0, 0, argv, split("SET a 1", copy, argv));
 	(void)fsm_batch_end(&b, 1, 77);
 	is_uint(b.b.len % 8, 0, "entry: padded to 8 bytes");
-	is_uint(fsm_entry_origin(b.b.data, b.b.len), 77, "entry: origin");
+	is_uint(fsm_get_entry_id(b.b.data, b.b.len), 77, "entry: origin");
 	refused = true;
 	for (i = 0; i < b.b.len - 8; i++) {
 		b.b.data[i] ^= 1;

@@ -18,23 +18,23 @@ test_hello(void)
 	    HELLO_ASK };
 	unsigned char raw[HELLO_LEN];
 
-	hello_write(&out, raw);
-	ok(hello_read(raw, &in) == NULL, "understood");
+	hello_encode(&out, raw);
+	ok(hello_decode(raw, &in) == NULL, "understood");
 	is_uint(in.from, 2, "from n2");
 	is_int(in.kind, HELLO_CLIENT, "a client");
-	is_str(hello_read(raw, &other), "other_cluster", "another cluster");
+	is_str(hello_decode(raw, &other), "other_cluster", "another cluster");
 	in.to = 3;
-	is_str(hello_read(raw, &in), "other_node", "n3 is not n1");
+	is_str(hello_decode(raw, &in), "other_node", "n3 is not n1");
 	in.to = 1;
 	raw[12] = 4;
-	is_str(hello_read(raw, &in), "unknown_kind", "a later release");
+	is_str(hello_decode(raw, &in), "unknown_kind", "a later release");
 	raw[12] = HELLO_RAFT;
 	raw[32] = 1;
-	is_str(hello_read(raw, &in), "other_node", "from n1 itself");
+	is_str(hello_decode(raw, &in), "other_node", "from n1 itself");
 	raw[8]++;
-	is_str(hello_read(raw, &in), "other_version", "another version");
+	is_str(hello_decode(raw, &in), "other_version", "another version");
 	raw[0]++;
-	is_str(hello_read(raw, &in), "not_a_node", "something else");
+	is_str(hello_decode(raw, &in), "not_a_node", "something else");
 }
 
 static void

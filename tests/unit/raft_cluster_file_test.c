@@ -47,8 +47,8 @@ file(void)
 		tap_bail("set up");
 	(void)strlcpy(c.address, "tcp:127.0.0.1:5", sizeof(c.address));
 	(void)strlcpy(c.addresses[0], c.address, sizeof(c.address));
-	is_int(cluster_create(dir, &c, NULL), 0, "create");
-	is_err(cluster_create(dir, &c, NULL), EEXIST, "only once");
+	is_int(cluster_create_node_dir(dir, &c, NULL), 0, "create");
+	is_err(cluster_create_node_dir(dir, &c, NULL), EEXIST, "only once");
 	is_int(cluster_read(dir, 2, &d), 0, "read");
 	is_str(d.address, c.address, "address");
 	is_str(d.addresses[0], c.address, "of a voter");

@@ -20,7 +20,7 @@ parse_request(const char *line)
 	static char text[256];
 	int len = snprintf(text, sizeof(text), "%s\n", line);
 
-	if (resp_read((unsigned char *)text, len, len, &request) != 1)
+	if (resp_parse_request((unsigned char *)text, len, len, &request) != 1)
 		tap_bail("parse %s", line);
 	return &request;
 }

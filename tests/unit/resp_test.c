@@ -13,7 +13,7 @@ static int
 feed(const char *text, size_t len)
 {
 	memcpy(in, text, len);
-	return resp_read(in, len, 1024, &r);
+	return resp_parse_request(in, len, 1024, &r);
 }
 
 static bool
@@ -71,9 +71,9 @@ test_broken(void)
 		is_str(r.why, bad[i].why, "broken: and why");
 	}
 	memset(in, 'x', RESP_INLINE_MAX);
-	is_int(resp_read(in, RESP_INLINE_MAX - 1, 1024, &r), 0,
+	is_int(resp_parse_request(in, RESP_INLINE_MAX - 1, 1024, &r), 0,
 	    "inline: a long line may still end");
-	is_err(resp_read(in, RESP_INLINE_MAX, 1024, &r), EBADMSG,
+	is_err(resp_parse_request(in, RESP_INLINE_MAX, 1024, &r), EBADMSG,
 	    "inline: a line that is too long");
 }
 

@@ -149,7 +149,7 @@ send_ping(const struct client *client, struct greeting *greeting)
 	unsigned char hello[HELLO_LEN];
 
 	if (greeting->endpoint.is_peer_port) {
-		hello_write(&fields, hello);
+		hello_encode(&fields, hello);
 		(void)link_write(greeting->link, hello, sizeof(hello));
 	}
 	link_send_command(greeting->link, "PING");

@@ -160,7 +160,7 @@ local_check_log(const char *dir, const struct cluster *cluster)
 	if (fd == -1 || fsdur_pread_all(fd, found, sizeof(found) - 1, 0) == -1)
 		err(exit_status_made(errno), "%s", path);
 	(void)close(fd);
-	(void)cluster_format_owner(cluster, expected);
+	(void)cluster_format_log_owner(cluster, expected);
 	if (strcmp(found, expected) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
 		    "another node or cluster; move it away first", dir,

@@ -103,7 +103,7 @@ create_node_directories(const struct options *opt, struct cluster *cluster)
 		cluster->id = cluster->voters[i];
 		(void)strlcpy(cluster->address, cluster->addresses[i],
 		    sizeof(cluster->address));
-		if (cluster_create(opt->dir, cluster,
+		if (cluster_create_node_dir(opt->dir, cluster,
 		    opt->plain ? NULL : keys_format_file(&keys)) == -1)
 			break;
 	}
@@ -111,7 +111,7 @@ create_node_directories(const struct options *opt, struct cluster *cluster)
 		return;
 	errnum = errno;
 	while (i-- > 0)
-		cluster_delete(opt->dir, cluster->voters[i]);
+		cluster_delete_node_dir(opt->dir, cluster->voters[i]);
 	errc(exit_status_made(errnum), errnum, "%s/n%" PRIu64, opt->dir,
 	    cluster->id);
 }

@@ -118,7 +118,7 @@ void
 new_node_create_dir(const struct options *opt, const struct cluster *cluster,
     const char *key_names)
 {
-	if (cluster_create(new_node_get_parent_dir(opt), cluster,
+	if (cluster_create_node_dir(new_node_get_parent_dir(opt), cluster,
 	    find_current_keys(opt, cluster->id, key_names)) == -1)
 		err(exit_status_made(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
@@ -137,7 +137,8 @@ new_node_remove_dir(void)
 		(void)unlinkat(dir, REPLACES_FILE, 0);
 		(void)close(dir);
 	}
-	cluster_delete(new_node_get_parent_dir(created.opt), created.id);
+	cluster_delete_node_dir(new_node_get_parent_dir(created.opt),
+	    created.id);
 	created.id = 0;
 }
 
@@ -178,7 +179,8 @@ new_node_mark_joining(const struct options *opt, struct cluster *cluster,
 void
 new_node_record_term(const struct options *opt, uint64_t id, uint64_t term)
 {
-	if (cluster_term_write(new_node_get_parent_dir(opt), id, term) == -1) {
+	if (cluster_write_join_term(new_node_get_parent_dir(opt), id,
+	    term) == -1) {
 		int saved_errno = errno;
 
 		new_node_remove_dir();

@@ -18,7 +18,7 @@
 #define HOLD_NS	(CONSENSUS_HOLD_MS * NUM_NS_PER_MS)
 
 static void
-note_commit(struct consensus *c)
+record_new_commit_index(struct consensus *c)
 {
 	c->commit.is_held = c->lead.submitted_ns - c->commit.at_ns < HOLD_NS;
 	c->commit.index = raft_commit_index(&c->raft);
@@ -32,7 +32,7 @@ note_commit(struct consensus *c)
  * are still queued, its link has no room to spare.
  */
 static bool
-can_announce_to(const struct consensus *c, const struct peer *peer)
+can_send_commit_heartbeat(const struct consensus *c, const struct peer *peer)
 {
 	return inflight_includes(&peer->inflight, c->lead.serving,
 	    c->commit.index) &&
@@ -40,14 +40,14 @@ can_announce_to(const struct consensus *c, const struct peer *peer)
 }
 
 static void
-on_announced(struct raft_io_send *req, int status)
+free_sent_heartbeat(struct raft_io_send *req, int status)
 {
 	(void)status;
 	raft_free(req);
 }
 
 static void
-announce_to(struct consensus *c, const struct raft_server *member)
+send_commit_heartbeat(struct consensus *c, const struct raft_server *member)
 {
 	struct raft_io_send *req = raft_calloc(1, sizeof(*req));
 	/* A leader serves only once its commit index is in its own term. */
@@ -64,7 +64,8 @@ announce_to(struct consensus *c, const struct raft_server *member)
 	};
 
 	assert(!c->in_step && !c->stopping);
-	(void)c->raft.io->send(c->raft.io, req, &heartbeat, on_announced);
+	(void)c->raft.io->send(c->raft.io, req, &heartbeat,
+	    free_sent_heartbeat);
 }
 
 bool
@@ -76,7 +77,7 @@ consensus_announce_commit(struct consensus *c)
 	if (!consensus_is_serving(c) || !works_around(c, FAULT_SILENT_COMMIT))
 		return false;
 	if (c->commit.index != raft_commit_index(&c->raft))
-		note_commit(c);
+		record_new_commit_index(c);
 	if (c->commit.is_known)
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++) {
@@ -87,11 +88,11 @@ consensus_announce_commit(struct consensus *c)
 		    peer->inflight.commit >= c->commit.index)
 			continue;
 		is_known = false;
-		if (!can_announce_to(c, peer))
+		if (!can_send_commit_heartbeat(c, peer))
 			continue;
 		if (c->commit.is_held && now_ns(c) - c->commit.at_ns < HOLD_NS)
 			return true;
-		announce_to(c, member);
+		send_commit_heartbeat(c, member);
 	}
 	c->commit.is_known = is_known;
 	return false;

@@ -28,14 +28,14 @@ consensus_open(const struct consensus_host *host)
 {
 	struct consensus *c;
 
-	heap_init();
+	heap_install_allocator();
 	c = raft_calloc(1, sizeof(*c));
 	c->host = *host;
 	c->id = host->disk.cluster->id;
 	if (fsm_open(&c->fsm, NULL) == -1)
 		node_die(EX_OSERR, "out of memory");
 	end_file_read(c);
-	join_load_goal(c);
+	join_load_catch_up_target(c);
 	return c;
 }
 
@@ -67,7 +67,7 @@ init_raft(struct consensus *c)
 	raft_set_max_inflight_entries(&c->raft, INFLIGHT_ENTRIES_MAX);
 	raft_set_install_snapshot_timeout(&c->raft, INSTALL_TIMEOUT_MS);
 	raft_set_max_catch_up_round_duration(&c->raft, CATCH_UP_ROUND_MS);
-	snapshot_schedule(c, 0);
+	snapshot_set_thresholds(c, 0);
 }
 
 /* Store the members from raftctl init as the first entry of the log. */
@@ -128,9 +128,9 @@ consensus_start(struct consensus *c)
 	else if (state != CLUSTER_STARTED)
 		c->host.disk.started(c->host.disk.arg);
 	if (works_around(c, FAULT_FORGOTTEN_COMMIT))
-		libraft_restore_commit(&c->raft);
+		libraft_restore_commit_at_start(&c->raft);
 	die_on_raft_error(c, raft_start(&c->raft), "start");
-	if (!libraft_check_layout(&c->raft, c->store.loaded))
+	if (!libraft_is_abi_compatible(&c->raft, c->store.loaded))
 		node_die(EX_CONFIG, "the installed libraft is not the one that "
 		    "raftnode was built with; install libraft 0.22.1");
 	if (works_around(c, FAULT_OLD_SNAPSHOT_MEMBERS))
@@ -145,7 +145,7 @@ consensus_start(struct consensus *c)
 }
 
 void
-consensus_inspect(struct consensus *c, struct consensus_end *end)
+consensus_load_log_end(struct consensus *c, struct consensus_end *end)
 {
 	const struct cluster *cl = c->host.disk.cluster;
 	struct loaded loaded = { 0 };
@@ -185,7 +185,7 @@ consensus_inspect(struct consensus *c, struct consensus_end *end)
 }
 
 static void
-on_closed(struct raft *raft)
+on_libraft_closed(struct raft *raft)
 {
 	struct consensus *c = raft->data;
 
@@ -198,7 +198,7 @@ consensus_stop(struct consensus *c)
 	assert(c->started && !c->stopping);
 	c->stopping = true;
 	leader_stop_serving(c);
-	raft_close(&c->raft, on_closed);
+	raft_close(&c->raft, on_libraft_closed);
 	snapshot_stop(c);
 }
 
@@ -219,17 +219,17 @@ consensus_run_pending(struct consensus *c)
 	assert(c->started && !c->in_step);
 	send_report_dropped(c);
 	/* Record the commit index before any client gets its reply. */
-	end_file_record_stored(c, c->raft.last_stored);
+	end_file_record_log_end(c, c->raft.last_stored);
 	if (c->stopping)
 		return;
 	store_update_capacity(c);
 	if (c->join.pending)
-		join_check_goal(c, libraft_get_stored_term(&c->raft),
+		join_finish_if_caught_up(c, libraft_last_stored_term(&c->raft),
 		    c->raft.last_stored);
 	install_deliver_when_ready(c);
 	snapshot_retry_failed(c);
 	change_assign_learner(c);
-	leader_track_role(c);
+	leader_react_to_role_change(c);
 	read_index_retry(c);
 	transfer_advance(c);
 }
@@ -245,7 +245,7 @@ consensus_run_periodic(struct consensus *c)
 static void
 mark_peer_seen(struct consensus *c, uint64_t id)
 {
-	struct peer *peer = members_track_peer(c, id);
+	struct peer *peer = members_find_or_add_peer(c, id);
 
 	peer->received_ns = now_ns(c);
 	peer->unreachable = peer->hung_up = false;
@@ -254,7 +254,7 @@ mark_peer_seen(struct consensus *c, uint64_t id)
 void
 consensus_on_disconnect(struct consensus *c, uint64_t id)
 {
-	members_track_peer(c, id)->hung_up = true;
+	members_find_or_add_peer(c, id)->hung_up = true;
 }
 
 void
@@ -277,8 +277,9 @@ consensus_receive_header(struct consensus *c,
     const struct raft_message *message)
 {
 	mark_peer_seen(c, message->server_id);
-	members_track_peer(c, message->server_id)->arriving_ns = now_ns(c);
-	receive_header(c, message);
+	members_find_or_add_peer(c, message->server_id)->arriving_ns =
+	    now_ns(c);
+	receive_as_heartbeat(c, message);
 }
 
 int64_t
@@ -304,9 +305,9 @@ consensus_on_answer(struct consensus *c, uint64_t from,
 	if (topic == ASK_CONFIRM)
 		read_index_on_answer(c, from, answer);
 	else if (topic == ASK_DIGEST)
-		divergence_check_answer(c, answer);
+		divergence_die_on_mismatch(c, answer);
 	else
-		change_on_level_answer(c, answer);
+		change_promote_if_compatible(c, answer);
 }
 
 /* --- status -------------------------------------------------------------- */

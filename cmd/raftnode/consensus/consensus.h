@@ -33,7 +33,7 @@
 struct consensus	*consensus_open(const struct consensus_host *host);
 
 /* Return the last log index according to the file "last". */
-uint64_t	consensus_get_noted_log_end(const struct consensus *c);
+uint64_t	consensus_get_saved_log_end(const struct consensus *c);
 
 void	consensus_start(struct consensus *c);
 
@@ -131,7 +131,7 @@ bool	consensus_get_progress(const struct consensus *c, uint64_t id,
 int64_t	consensus_silence_ms(const struct consensus *c, uint64_t id);
 
 /* Is a long message of that node arriving, part by part? */
-bool	consensus_receives_entries(const struct consensus *c, uint64_t id);
+bool	consensus_is_append_arriving(const struct consensus *c, uint64_t id);
 int64_t	consensus_sync_p99_ns(const struct consensus *c);
 
 /* The end of a stored log, damaged or not. */
@@ -148,7 +148,7 @@ struct consensus_end {
  * Load the log and describe its end.  Call this instead of consensus_start(),
  * and exit afterwards.
  */
-void	consensus_inspect(struct consensus *c, struct consensus_end *end);
+void	consensus_load_log_end(struct consensus *c, struct consensus_end *end);
 
 /* --- requests to a node that serves -------------------------------------- */
 
@@ -164,7 +164,7 @@ int	consensus_submit(struct consensus *c, struct buf *entry);
  * allocate the next log segment?  Entries are still accepted then, but large
  * ones would fill the current segment and stall all requests.
  */
-bool	consensus_disks_lag(const struct consensus *c);
+bool	consensus_are_disks_slow(const struct consensus *c);
 
 /*
  * Ask the voters whether this node still leads; user.confirmed follows, perhaps
@@ -205,7 +205,7 @@ void	consensus_request_change(struct consensus *c,
  * Start a leadership transfer without a callback.  Return false if it is
  * refused.
  */
-bool	consensus_hand_over(struct consensus *c, uint64_t to);
+bool	consensus_transfer_leader(struct consensus *c, uint64_t to);
 bool	consensus_is_transferring(const struct consensus *c);
 
 /* Is a transfer in progress, to a successor that has not disconnected? */

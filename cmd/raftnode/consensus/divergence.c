@@ -53,7 +53,7 @@ divergence_reset_digests(struct consensus *c, uint64_t index)
  * lacks an entry that is committed here.
  */
 void
-divergence_check_fetched(struct consensus *c, const struct fsm *fsm,
+divergence_verify_snapshot(struct consensus *c, const struct fsm *fsm,
     uint64_t applied)
 {
 	struct fsm_info info;
@@ -65,8 +65,8 @@ divergence_check_fetched(struct consensus *c, const struct fsm *fsm,
 		return;
 	/* Compare at the older state, which may be the fetched one. */
 	fsm_get_info(applied < c->snapshot.restored ? fsm : c->fsm, &info);
-	if (fsm_find_origin(c->fsm, info.batches, &ours) &&
-	    fsm_find_origin(fsm, info.batches, &theirs) && theirs != ours)
+	if (fsm_find_entry_id(c->fsm, info.batches, &ours) &&
+	    fsm_find_entry_id(fsm, info.batches, &theirs) && theirs != ours)
 		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
 }
 
@@ -96,14 +96,14 @@ divergence_answer_query(struct consensus *c, uint64_t index, uint64_t committed)
 }
 
 static void
-cancel_query(struct consensus *c)
+cancel_digest_query(struct consensus *c)
 {
 	c->host.net.hang_up(c->host.net.arg, ASK_DIGEST);
 	c->divergence.asked = c->divergence.agreed = 0;
 }
 
 void
-divergence_check_answer(struct consensus *c, int64_t theirs)
+divergence_die_on_mismatch(struct consensus *c, int64_t theirs)
 {
 	int64_t ours = find_digest_at(c, c->divergence.asked);
 	bool known = ours != 0 && theirs > 0;
@@ -118,7 +118,7 @@ divergence_check_answer(struct consensus *c, int64_t theirs)
 		c->divergence.agreed = c->divergence.asked;
 	c->divergence.asked = 0;
 	if (theirs == ANSWER_LOST)
-		cancel_query(c);
+		cancel_digest_query(c);
 }
 
 void
@@ -133,7 +133,7 @@ divergence_query_leader(struct consensus *c)
 	if (id != c->divergence.leader ||
 	    (c->divergence.asked != 0 &&
 	    ++c->divergence.waited == ANSWER_TIMEOUT_SWEEPS))
-		cancel_query(c);
+		cancel_digest_query(c);
 	c->divergence.leader = id;
 	if (id == 0 || c->divergence.asked != 0 ||
 	    question.first == c->divergence.agreed ||

@@ -14,7 +14,7 @@
 #define BACKOFF_MAX_MS	5000
 
 void
-backoff_begin_term(struct consensus *c)
+backoff_double_for_new_term(struct consensus *c)
 {
 	int64_t doubled_ms = MIN(2 * c->backoff.term_ms, BACKOFF_MAX_MS);
 
@@ -24,14 +24,14 @@ backoff_begin_term(struct consensus *c)
 }
 
 void
-backoff_count_write(struct consensus *c, int64_t took_ms)
+backoff_add_write_time(struct consensus *c, int64_t took_ms)
 {
 	c->backoff.writing_ms += took_ms;
 	c->backoff.blocked_ms += took_ms;
 }
 
 void
-backoff_observe_message(struct consensus *c, const struct raft_message *message)
+backoff_detect_leader(struct consensus *c, const struct raft_message *message)
 {
 	if (message->type == RAFT_APPEND_ENTRIES &&
 	    message->append_entries.term == raft_current_term(&c->raft))

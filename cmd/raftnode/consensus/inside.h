@@ -266,7 +266,7 @@ end_step(struct consensus *c)
 }
 
 /* libraft_heap.c: raft_malloc() and its like succeed, or the node ends. */
-void	heap_init(void);
+void	heap_install_allocator(void);
 
 /* snapshot_record.c: record_decode() returns -1 for a malformed record. */
 void	record_encode(const struct state_record *record,
@@ -281,26 +281,27 @@ void	members_copy(const struct raft_configuration *conf,
 	    struct consensus_members *members);
 void	members_format_address(uint64_t id, const char *address,
 	    char out[CLUSTER_ADDRESS_MAX]);
-struct peer	*members_track_peer(struct consensus *c, uint64_t id);
+struct peer	*members_find_or_add_peer(struct consensus *c, uint64_t id);
 const struct peer	*members_get_peer(const struct consensus *c,
 	    uint64_t id);
 bool	members_seen_within(const struct consensus *c, uint64_t id,
 	    int64_t within_ms);
 bool	members_is_alive(const struct consensus *c, uint64_t id);
-const char	*members_explain_unfit(const struct consensus *c, uint64_t id);
-bool	members_lack_room(const struct consensus *c, uint64_t id, bool voter);
+const char	*members_why_ineligible(const struct consensus *c, uint64_t id);
+bool	members_quorum_lacks_disk(const struct consensus *c, uint64_t id,
+	    bool voter);
 void	members_update_progress(struct consensus *c);
 
 /* election_backoff.c */
-void	backoff_begin_term(struct consensus *c);
-void	backoff_count_write(struct consensus *c, int64_t took_ms);
-void	backoff_observe_message(struct consensus *c,
+void	backoff_double_for_new_term(struct consensus *c);
+void	backoff_add_write_time(struct consensus *c, int64_t took_ms);
+void	backoff_detect_leader(struct consensus *c,
 	    const struct raft_message *message);
 void	backoff_update_timeout(struct consensus *c, raft_term committed_term);
 
 /* log_retention.c */
 /* How many entries a snapshot that is taken now leaves in the log. */
-unsigned int	retention_count_trailing(struct consensus *c);
+unsigned int	retention_count_kept_entries(struct consensus *c);
 
 /* Call this before libraft gets the result; match is the old match index. */
 void	retention_track_progress(struct consensus *c, struct peer *peer,
@@ -326,18 +327,19 @@ void	inflight_reset(struct inflight *inflight);
 void	inflight_record_result(struct inflight *inflight, bool rejected);
 
 /* libraft_private.c */
-bool	libraft_check_layout(struct raft *raft, raft_index loaded);
-void	libraft_restore_commit(struct raft *raft);
-raft_term	libraft_get_term(const struct raft *raft, raft_index index);
-raft_term	libraft_get_stored_term(const struct raft *raft);
-bool	libraft_correct_snapshot(const struct consensus *c,
+bool	libraft_is_abi_compatible(struct raft *raft, raft_index loaded);
+void	libraft_restore_commit_at_start(struct raft *raft);
+raft_term	libraft_get_term_at(const struct raft *raft, raft_index index);
+raft_term	libraft_last_stored_term(const struct raft *raft);
+bool	libraft_fix_outgoing_snapshot(const struct consensus *c,
 	    struct raft_message *message);
 bool	libraft_has_commit_conflict(const struct raft *raft,
 	    const struct raft_message *message);
 raft_index	libraft_find_first_replaced(const struct raft *raft,
 		    const struct raft_append_entries *append);
-void	libraft_trim_entries(struct consensus *c, struct raft_message *message);
-bool	libraft_needs_commit_first(struct raft *raft,
+void	libraft_trim_incoming_entries(struct consensus *c,
+	    struct raft_message *message);
+bool	libraft_is_prior_change_unapplied(struct raft *raft,
 	    const struct raft_message *message);
 void	libraft_deliver_message(struct consensus *c,
 	    struct raft_message *message);
@@ -347,24 +349,25 @@ bool	libraft_are_members_current(struct raft *raft);
 int	libraft_repair_loaded_members(struct raft *raft);
 
 /* log_tail.c: call these before and after libraft receives a message. */
-struct consensus_drop	log_tail_predict_drop(struct consensus *c,
+struct consensus_drop	log_tail_predict_truncation(struct consensus *c,
 			    const struct raft_message *message);
-void	log_tail_confirm_drop(struct consensus *c,
+void	log_tail_record_truncation(struct consensus *c,
 	    const struct consensus_drop *drop);
 
 /* log_end_file.c */
 void	end_file_read(struct consensus *c);
-void	end_file_check_loaded_log(struct consensus *c, uint64_t end,
+void	end_file_die_if_data_lost(struct consensus *c, uint64_t end,
 	    uint64_t term, uint64_t vote);
 void	end_file_record_vote(struct consensus *c, uint64_t term, uint64_t vote);
-void	end_file_record_stored(struct consensus *c, uint64_t end);
+void	end_file_record_log_end(struct consensus *c, uint64_t end);
 int	end_file_record_truncation(struct consensus *c, uint64_t end);
 
 /* join.c */
-void	join_load_goal(struct consensus *c);
-void	join_update_goal(struct consensus *c,
+void	join_load_catch_up_target(struct consensus *c);
+void	join_raise_catch_up_target(struct consensus *c,
 	    const struct raft_message *message);
-void	join_check_goal(struct consensus *c, raft_term term, raft_index index);
+void	join_finish_if_caught_up(struct consensus *c, raft_term term,
+	    raft_index index);
 
 /* A log as it was loaded. */
 struct loaded {
@@ -379,11 +382,11 @@ struct loaded {
 /* divergence.c */
 void	divergence_record_digest(struct consensus *c, uint64_t index);
 void	divergence_reset_digests(struct consensus *c, uint64_t index);
-void	divergence_check_fetched(struct consensus *c, const struct fsm *fsm,
+void	divergence_verify_snapshot(struct consensus *c, const struct fsm *fsm,
 	    uint64_t applied);
 int64_t	divergence_answer_query(struct consensus *c, uint64_t index,
 	    uint64_t committed);
-void	divergence_check_answer(struct consensus *c, int64_t theirs);
+void	divergence_die_on_mismatch(struct consensus *c, int64_t theirs);
 void	divergence_query_leader(struct consensus *c);
 
 /* log_store.c */
@@ -391,7 +394,7 @@ void	store_wrap_io(struct raft_io *io);
 int	store_die_on_error(struct consensus *c, int rv, const char *what);
 int	store_load(struct consensus *c, struct loaded *loaded,
 	    struct consensus_end *end);
-bool	store_check_full(struct consensus *c);
+bool	store_detect_full_disk(struct consensus *c);
 void	store_update_capacity(struct consensus *c);
 
 /* send.c */
@@ -401,18 +404,20 @@ void	send_report_dropped(struct consensus *c);
 /* receive.c */
 void	receive_wrap_io(struct raft_io *io);
 void	receive_message(struct consensus *c, struct raft_message *message);
-void	receive_header(struct consensus *c, const struct raft_message *message);
+void	receive_as_heartbeat(struct consensus *c,
+	    const struct raft_message *message);
 
 /* install_snapshot.c */
 void	install_receive_offer(struct consensus *c,
 	    struct raft_message *message);
-struct fsm	*install_take_state(struct consensus *c, uint64_t index);
+struct fsm	*install_take_fetched_state(struct consensus *c,
+	    uint64_t index);
 void	install_deliver_when_ready(struct consensus *c);
 void	install_release(struct consensus *c);
 
 /* snapshot.c */
 void	snapshot_wrap_io(struct consensus *c, struct raft_io *io);
-void	snapshot_schedule(struct consensus *c, uint64_t len);
+void	snapshot_set_thresholds(struct consensus *c, uint64_t len);
 uint64_t	snapshot_get_applied_index(struct consensus *c);
 void	snapshot_retry_failed(struct consensus *c);
 void	snapshot_stop(struct consensus *c);
@@ -431,12 +436,12 @@ void	transfer_request(struct consensus *c,
 void	transfer_advance(struct consensus *c);
 
 /* member_change.c */
-void	change_on_level_answer(struct consensus *c, int64_t level);
+void	change_promote_if_compatible(struct consensus *c, int64_t level);
 void	change_assign_learner(struct consensus *c);
 void	change_fail_if_stuck(struct consensus *c);
 
 /* leader.c */
-void	leader_track_role(struct consensus *c);
+void	leader_react_to_role_change(struct consensus *c);
 void	leader_stop_serving(struct consensus *c);
 
 #endif /* CMD_RAFTNODE_CONSENSUS_INSIDE_H */

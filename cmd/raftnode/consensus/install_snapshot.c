@@ -11,7 +11,7 @@
 #include "inside.h"
 
 static void
-drop_message(struct raft_message *message)
+free_snapshot_offer(struct raft_message *message)
 {
 	raft_configuration_close(&message->install_snapshot.conf);
 	raft_free(message->install_snapshot.data.base);
@@ -29,14 +29,14 @@ install_receive_offer(struct consensus *c, struct raft_message *message)
 
 	if (record_decode(&install->data, &record) == -1) {
 		log_warn("peer_refused why=not_a_snapshot");
-		drop_message(message);
+		free_snapshot_offer(message);
 	} else if (install->term < raft_current_term(&c->raft) ||
 	    install->last_index <= raft_commit_index(&c->raft)) {
 		/* The offer is outdated, so libraft only sends a reply. */
 		receive_message(c, message);
 	} else if (c->fetch.step != FETCH_IDLE ||
 	    now_ns(c) < c->fetch.retry_ns) {
-		drop_message(message);
+		free_snapshot_offer(message);
 	} else {
 		c->fetch.message = *message;
 		c->fetch.record = record;
@@ -53,13 +53,13 @@ consensus_on_state_fetched(struct consensus *c, struct fsm *fsm)
 	c->fetch.step = fsm == NULL ? FETCH_IDLE : FETCH_READY;
 	if (fsm != NULL)
 		return;
-	drop_message(&c->fetch.message);
+	free_snapshot_offer(&c->fetch.message);
 	c->fetch.retry_ns = now_ns(c) + RETRY_NS;
 }
 
 /* Discard a fetched state that the node no longer needs. */
 static void
-drop_state(struct consensus *c)
+discard_fetched_state(struct consensus *c)
 {
 	c->host.disk.discard(c->host.disk.arg, c->fetch.fsm);
 	c->fetch.fsm = NULL;
@@ -82,8 +82,8 @@ install_deliver_when_ready(struct consensus *c)
 	assert(c->fetch.fsm != NULL);
 	message = c->fetch.message;
 	if (consensus_is_leader(c)) {
-		drop_message(&message);
-		drop_state(c);
+		free_snapshot_offer(&message);
+		discard_fetched_state(c);
 		return;
 	}
 	raft_leader(&c->raft, &message.server_id, &message.server_address);
@@ -94,18 +94,18 @@ install_deliver_when_ready(struct consensus *c)
 	(void)strlcpy(address, message.server_address, sizeof(address));
 	message.server_address = address;
 	message.install_snapshot.term = raft_current_term(&c->raft);
-	divergence_check_fetched(c, c->fetch.fsm, c->fetch.record.applied);
+	divergence_verify_snapshot(c, c->fetch.fsm, c->fetch.record.applied);
 	c->fetch.step = FETCH_DELIVERED;
 	receive_message(c, &message);
 	if (c->fetch.step == FETCH_DELIVERED && !c->raft.snapshot.installing)
-		drop_state(c);
+		discard_fetched_state(c);
 }
 
 /*
  * Hand over the fetched state with this index, or return NULL if there is none.
  */
 struct fsm *
-install_take_state(struct consensus *c, uint64_t index)
+install_take_fetched_state(struct consensus *c, uint64_t index)
 {
 	struct fsm *fsm = c->fetch.fsm;
 
@@ -120,6 +120,6 @@ void
 install_release(struct consensus *c)
 {
 	if (c->fetch.step == FETCH_COPYING || c->fetch.step == FETCH_READY)
-		drop_message(&c->fetch.message);
+		free_snapshot_offer(&c->fetch.message);
 	fsm_close(c->fetch.fsm);
 }

@@ -29,7 +29,7 @@
 
 /* Write the goal to the file "joining", or remove the file if not pending. */
 static void
-set_pending(struct consensus *c, bool pending)
+save_joining_state(struct consensus *c, bool pending)
 {
 	const struct consensus_disk *disk = &c->host.disk;
 	unsigned char raw[NOTE_LEN];
@@ -44,7 +44,7 @@ set_pending(struct consensus *c, bool pending)
 }
 
 void
-join_load_goal(struct consensus *c)
+join_load_catch_up_target(struct consensus *c)
 {
 	const struct consensus_disk *disk = &c->host.disk;
 	unsigned char raw[NOTE_LEN];
@@ -63,12 +63,13 @@ join_load_goal(struct consensus *c)
 	c->join.index = le_get64(raw + 8);
 	/* The file predates a recovery, which gave the cluster a new name. */
 	if (memcmp(raw + 16, disk->cluster->name, CLUSTER_NAME_LEN) != 0)
-		set_pending(c, false);
+		save_joining_state(c, false);
 }
 
 /* Return -1, 0 or 1 if the entry is before, at or after the goal. */
 static int
-compare_with_goal(const struct consensus *c, raft_term term, raft_index index)
+compare_entry_to_target(const struct consensus *c, raft_term term,
+    raft_index index)
 {
 	if (term != c->join.term)
 		return term < c->join.term ? -1 : 1;
@@ -76,7 +77,8 @@ compare_with_goal(const struct consensus *c, raft_term term, raft_index index)
 }
 
 void
-join_update_goal(struct consensus *c, const struct raft_message *message)
+join_raise_catch_up_target(struct consensus *c,
+    const struct raft_message *message)
 {
 	const struct raft_append_entries *append = &message->append_entries;
 	raft_term term;
@@ -94,20 +96,20 @@ join_update_goal(struct consensus *c, const struct raft_message *message)
 	}
 	if (append->term > c->join.leader_term)
 		c->join.leader_term = append->term;
-	if (compare_with_goal(c, term, index) <= 0)
+	if (compare_entry_to_target(c, term, index) <= 0)
 		return;
 	c->join.term = term;
 	c->join.index = index;
-	set_pending(c, true);
+	save_joining_state(c, true);
 	c->raft.id = UNLISTED_ID;
 }
 
 /* Finish joining if this entry, the last one on the disk, reaches the goal. */
 void
-join_check_goal(struct consensus *c, raft_term term, raft_index index)
+join_finish_if_caught_up(struct consensus *c, raft_term term, raft_index index)
 {
-	if (c->join.pending && compare_with_goal(c, term, index) >= 0) {
-		set_pending(c, false);
+	if (c->join.pending && compare_entry_to_target(c, term, index) >= 0) {
+		save_joining_state(c, false);
 		log_info("joined index=%llu", index);
 	}
 	c->raft.id = c->join.pending ? UNLISTED_ID : c->id;

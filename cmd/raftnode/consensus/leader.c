@@ -24,13 +24,13 @@ struct first_entry {
  * serve.
  */
 static void
-schedule_retry(struct consensus *c)
+schedule_first_entry_retry(struct consensus *c)
 {
 	c->lead.begin_ns = now_ns(c) + c->host.heartbeat_ms * 1000000;
 }
 
 static void
-serve_or_retry(struct first_entry *first, int status)
+start_serving_or_retry(struct first_entry *first, int status)
 {
 	struct consensus *c = first->consensus;
 
@@ -40,7 +40,7 @@ serve_or_retry(struct first_entry *first, int status)
 		log_info("leader_serves term=%llu", first->term);
 		c->host.user.serves(c->host.user.arg);
 	} else {
-		schedule_retry(c);
+		schedule_first_entry_retry(c);
 	}
 	raft_free(first);
 }
@@ -48,12 +48,12 @@ serve_or_retry(struct first_entry *first, int status)
 static void
 on_barrier_done(struct raft_barrier *req, int status)
 {
-	serve_or_retry(req->data, status);
+	start_serving_or_retry(req->data, status);
 }
 
 /* Once RECOVERED is committed, the cluster leaves the state "recovering". */
 static void
-on_recovered(struct raft_apply *req, int status, void *result)
+on_recovery_entry_done(struct raft_apply *req, int status, void *result)
 {
 	struct first_entry *first = req->data;
 	const struct consensus_disk *disk = &first->consensus->host.disk;
@@ -63,7 +63,7 @@ on_recovered(struct raft_apply *req, int status, void *result)
 		disk->started(disk->arg);
 		log_warn("recovered cluster=%s", disk->cluster->name);
 	}
-	serve_or_retry(first, status);
+	start_serving_or_retry(first, status);
 }
 
 /* Return libraft's error code.  On success, libraft owns the entry's bytes. */
@@ -92,7 +92,7 @@ submit_entry(struct consensus *c, struct raft_apply *req, struct buf *entry,
 
 /* Submit RECOVERED, the first entry after raftctl recover. */
 static int
-submit_recovered(struct consensus *c, struct first_entry *first)
+submit_recovery_entry(struct consensus *c, struct first_entry *first)
 {
 	struct resp_arg argv[1] = { { (const unsigned char *)FSM_RECOVERED,
 	    strlen(FSM_RECOVERED) } };
@@ -105,13 +105,13 @@ submit_recovered(struct consensus *c, struct first_entry *first)
 	if (fsm_batch_add(&batch, "", 0, 0, argv, 1) == -1 ||
 	    fsm_batch_end(&batch, 0, 0) == -1)
 		node_die(EX_OSERR, "out of memory");
-	rv = submit_entry(c, &first->apply, &batch.b, on_recovered);
+	rv = submit_entry(c, &first->apply, &batch.b, on_recovery_entry_done);
 	buf_release(&batch.b);
 	return rv;
 }
 
 static void
-on_padding_done(struct raft_barrier *req, int status)
+free_padding_request(struct raft_barrier *req, int status)
 {
 	(void)status;
 	raft_free(req);
@@ -123,12 +123,12 @@ on_padding_done(struct raft_barrier *req, int status)
  * empty entries.
  */
 static bool
-pad_log_to_state(struct consensus *c)
+pad_log_to_snapshot_index(struct consensus *c)
 {
 	while (raft_last_index(&c->raft) < c->snapshot.restored) {
 		struct raft_barrier *req = raft_calloc(1, sizeof(*req));
 
-		if (raft_barrier(&c->raft, req, on_padding_done) != 0) {
+		if (raft_barrier(&c->raft, req, free_padding_request) != 0) {
 			raft_free(req);
 			return false;
 		}
@@ -160,13 +160,13 @@ submit_first_entry(struct consensus *c)
 
 	*first = (struct first_entry){ { .data = first }, { .data = first }, c,
 	    raft_current_term(&c->raft) };
-	if (pad_log_to_state(c) &&
+	if (pad_log_to_snapshot_index(c) &&
 	    (c->host.disk.cluster->state == CLUSTER_RECOVERING ?
-	    submit_recovered(c, first) :
+	    submit_recovery_entry(c, first) :
 	    submit_barrier(c, first)) == 0)
 		return;
 	raft_free(first);
-	schedule_retry(c);
+	schedule_first_entry_retry(c);
 }
 
 void
@@ -182,7 +182,7 @@ leader_stop_serving(struct consensus *c)
  * steps, because libraft is not reentrant.
  */
 void
-leader_track_role(struct consensus *c)
+leader_react_to_role_change(struct consensus *c)
 {
 	raft_term term = raft_current_term(&c->raft);
 	uint64_t leader = consensus_get_leader(c);
@@ -216,7 +216,7 @@ leader_track_role(struct consensus *c)
 }
 
 static void
-on_submitted(struct raft_apply *req, int status, void *result)
+report_entry_if_lost(struct raft_apply *req, int status, void *result)
 {
 	struct consensus *c = req->data;
 
@@ -234,11 +234,11 @@ consensus_submit(struct consensus *c, struct buf *entry)
 
 	assert(c->lead.serving != 0);
 	*req = (struct raft_apply){ .data = c };
-	if ((rv = submit_entry(c, req, entry, on_submitted)) == 0)
+	if ((rv = submit_entry(c, req, entry, report_entry_if_lost)) == 0)
 		return 0;
 	raft_free(req);
 	errno = EAGAIN;
-	if (rv == RAFT_NOSPACE && members_lack_room(c, 0, false))
+	if (rv == RAFT_NOSPACE && members_quorum_lacks_disk(c, 0, false))
 		errno = ENOSPC;
 	return -1;
 }

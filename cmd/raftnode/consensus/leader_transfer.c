@@ -20,7 +20,7 @@ choose_successor(const struct consensus *c)
 		const struct raft_server *server = &conf->servers[i];
 
 		if (server->role != RAFT_VOTER || server->id == c->id ||
-		    members_explain_unfit(c, server->id) != NULL ||
+		    members_why_ineligible(c, server->id) != NULL ||
 		    members_get_peer(c, server->id)->hung_up ||
 		    raft_match_index(&c->raft, server->id, &match) != 0)
 			continue;
@@ -43,7 +43,7 @@ report_result(struct consensus *c, const char *error)
 }
 
 static void
-on_transfer(struct raft_transfer *req)
+on_transfer_finished(struct raft_transfer *req)
 {
 	struct consensus *c = req->data;
 
@@ -66,14 +66,14 @@ start_transfer(struct consensus *c, const struct consensus_change *change)
 		return change->hung ? CONSENSUS_TOO_NEW :
 		    "ERR no other voter answers and has all "
 		    "that it acknowledged";
-	if (members_explain_unfit(c, to) != NULL)
+	if (members_why_ineligible(c, to) != NULL)
 		return change->hung || change->fresh ?
-		    CONSENSUS_TOO_NEW : members_explain_unfit(c, to);
+		    CONSENSUS_TOO_NEW : members_why_ineligible(c, to);
 	/*
 	 * A new leader needs disk space for its first entry, whereas the
 	 * current leader can at least answer reads.
 	 */
-	if (members_lack_room(c, 0, false))
+	if (members_quorum_lacks_disk(c, 0, false))
 		return NO_ROOM;
 	if (server == NULL || server->role != RAFT_VOTER)
 		return "ERR it is not a voter";
@@ -95,7 +95,7 @@ transfer_request(struct consensus *c, const struct consensus_change *change)
 }
 
 bool
-consensus_hand_over(struct consensus *c, uint64_t to)
+consensus_transfer_leader(struct consensus *c, uint64_t to)
 {
 	return consensus_is_leader(c) &&
 	    start_transfer(c, &(struct consensus_change){ .id = to }) == NULL;
@@ -137,7 +137,7 @@ transfer_advance(struct consensus *c)
 	c->transfer.req = (struct raft_transfer){ .data = c };
 	c->transfer.step = TRANSFER_BEGUN;
 	if (raft_transfer(&c->raft, &c->transfer.req, c->transfer.to,
-	    on_transfer) != 0) {
+	    on_transfer_finished) != 0) {
 		c->transfer.step = TRANSFER_IDLE;
 		report_result(c, CHANGING);
 	}

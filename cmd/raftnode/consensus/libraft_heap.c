@@ -17,28 +17,28 @@ die_if_null(void *p, size_t len)
 }
 
 static void *
-on_malloc(void *data, size_t len)
+malloc_or_die(void *data, size_t len)
 {
 	(void)data;
 	return die_if_null(malloc(len), len);
 }
 
 static void *
-on_calloc(void *data, size_t cnt, size_t len)
+calloc_or_die(void *data, size_t cnt, size_t len)
 {
 	(void)data;
 	return die_if_null(calloc(cnt, len), cnt == 0 ? 0 : len);
 }
 
 static void *
-on_realloc(void *data, void *p, size_t len)
+realloc_or_die(void *data, void *p, size_t len)
 {
 	(void)data;
 	return die_if_null(realloc(p, len), len);
 }
 
 static void *
-on_aligned_alloc(void *data, size_t alignment, size_t len)
+aligned_alloc_or_die(void *data, size_t alignment, size_t len)
 {
 	(void)data;
 	return die_if_null(aligned_alloc(alignment, len), len);
@@ -59,13 +59,13 @@ on_aligned_free(void *data, size_t alignment, void *p)
 }
 
 void
-heap_init(void)
+heap_install_allocator(void)
 {
 	static struct raft_heap heap = {
-		.malloc = on_malloc,
-		.calloc = on_calloc,
-		.realloc = on_realloc,
-		.aligned_alloc = on_aligned_alloc,
+		.malloc = malloc_or_die,
+		.calloc = calloc_or_die,
+		.realloc = realloc_or_die,
+		.aligned_alloc = aligned_alloc_or_die,
 		.free = on_free,
 		.aligned_free = on_aligned_free,
 	};

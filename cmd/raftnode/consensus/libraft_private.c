@@ -8,7 +8,7 @@
 
 #include "inside.h"
 
-#define FIRST_WAIT_DIVISOR	4	/* see hasten_first_attempt() */
+#define FIRST_WAIT_DIVISOR	4	/* see shorten_first_election_wait() */
 
 /* Return the term of an entry, or 0 if it is compacted or unknown. */
 static raft_term
@@ -30,7 +30,7 @@ find_term(const struct raft_trail *trail, raft_index index)
  * its version.  loaded is the last index of the loaded log.
  */
 bool
-libraft_check_layout(struct raft *raft, raft_index loaded)
+libraft_is_abi_compatible(struct raft *raft, raft_index loaded)
 {
 	const struct raft_trail *trail = &raft->trail;
 	raft_index last = trail->snapshot.index;
@@ -55,34 +55,34 @@ libraft_check_layout(struct raft *raft, raft_index loaded)
  * that is committed.
  */
 static void
-restore_commit(struct raft *raft)
+restore_commit_index(struct raft *raft)
 {
 	const struct consensus *c = raft->data;
 	raft_index committed = MIN(c->end_file.committed, raft->last_stored);
 
 	raft->legacy.step_cb = NULL;
-	if (libraft_check_layout(raft, c->store.loaded) &&
+	if (libraft_is_abi_compatible(raft, c->store.loaded) &&
 	    committed > raft->commit_index)
 		raft->commit_index = committed;
 }
 
 /* Make raft_start() apply the log up to the noted commit index. */
 void
-libraft_restore_commit(struct raft *raft)
+libraft_restore_commit_at_start(struct raft *raft)
 {
-	raft->legacy.step_cb = restore_commit;
+	raft->legacy.step_cb = restore_commit_index;
 }
 
 /* Return the term of an entry, or 0 if it is compacted or not in the log. */
 raft_term
-libraft_get_term(const struct raft *raft, raft_index index)
+libraft_get_term_at(const struct raft *raft, raft_index index)
 {
 	return find_term(&raft->trail, index);
 }
 
 /* Return the term of the last entry on the disk, or 0 if there is none. */
 raft_term
-libraft_get_stored_term(const struct raft *raft)
+libraft_last_stored_term(const struct raft *raft)
 {
 	return find_term(&raft->trail, raft->last_stored);
 }
@@ -92,7 +92,7 @@ libraft_get_stored_term(const struct raft *raft)
  * false if the term is unknown.  message is a copy that owns nothing.
  */
 bool
-libraft_correct_snapshot(const struct consensus *c,
+libraft_fix_outgoing_snapshot(const struct consensus *c,
     struct raft_message *message)
 {
 	struct raft_install_snapshot *install = &message->install_snapshot;
@@ -143,7 +143,7 @@ libraft_has_commit_conflict(const struct raft *raft,
 }
 
 static void
-keep_entries(struct raft_append_entries *append, unsigned int first,
+narrow_message_entries(struct raft_append_entries *append, unsigned int first,
     unsigned int cnt)
 {
 	if (cnt > 0) {
@@ -173,7 +173,7 @@ skip_committed(struct raft *raft, struct raft_append_entries *append)
 	append->prev_log_term = term;
 	if (cut > append->n_entries)
 		cut = append->n_entries;
-	keep_entries(append, (unsigned int)cut,
+	narrow_message_entries(append, (unsigned int)cut,
 	    append->n_entries - (unsigned int)cut);
 }
 
@@ -182,7 +182,8 @@ skip_committed(struct raft *raft, struct raft_append_entries *append)
  * The leader sends the rest again, as after a lost message.
  */
 static void
-end_before_change(struct raft *raft, struct raft_append_entries *append)
+cut_message_at_member_change(struct raft *raft,
+    struct raft_append_entries *append)
 {
 	raft_index uncommitted = raft->configuration_uncommitted_index, index;
 	bool first = true;
@@ -202,7 +203,7 @@ end_before_change(struct raft *raft, struct raft_append_entries *append)
 			 */
 			if (first && append->leader_commit < uncommitted)
 				append->leader_commit = uncommitted;
-			keep_entries(append, 0, i);
+			narrow_message_entries(append, 0, i);
 			return;
 		}
 		first = false;
@@ -226,7 +227,7 @@ libraft_find_first_replaced(const struct raft *raft,
 
 /* Remove and free the entries of a message that libraft would mishandle. */
 void
-libraft_trim_entries(struct consensus *c, struct raft_message *message)
+libraft_trim_incoming_entries(struct consensus *c, struct raft_message *message)
 {
 	struct raft_append_entries *append = &message->append_entries;
 	struct raft *raft = &c->raft;
@@ -243,10 +244,10 @@ libraft_trim_entries(struct consensus *c, struct raft_message *message)
 	if (works_around(c, FAULT_COMPACTED))
 		skip_committed(raft, append);
 	if (works_around(c, FAULT_CHANGE_INDEX))
-		end_before_change(raft, append);
+		cut_message_at_member_change(raft, append);
 	if (works_around(c, FAULT_BUSY_CUT) && busy &&
 	    libraft_find_first_replaced(raft, append) != 0)
-		keep_entries(append, 0, 0);
+		narrow_message_entries(append, 0, 0);
 }
 
 /*
@@ -255,7 +256,7 @@ libraft_trim_entries(struct consensus *c, struct raft_message *message)
  * header first.
  */
 bool
-libraft_needs_commit_first(struct raft *raft,
+libraft_is_prior_change_unapplied(struct raft *raft,
     const struct raft_message *message)
 {
 	const struct raft_append_entries *append = &message->append_entries;
@@ -291,7 +292,7 @@ find_self_if_non_voter(const struct raft *raft)
 
 /* Has this node lost its vote by a change that may not be committed? */
 static bool
-is_losing_vote(const struct consensus *c)
+is_own_demotion_uncommitted(const struct consensus *c)
 {
 	const struct raft *raft = &c->raft;
 
@@ -355,26 +356,27 @@ has_lost_leader(const struct raft *raft)
  * second election.  So the node with the higher number gives up this attempt.
  */
 static bool
-must_yield_to(const struct raft *raft, const struct raft_request_vote *rival)
+must_yield_pre_vote(const struct raft *raft,
+    const struct raft_request_vote *rival)
 {
 	return raft->state == RAFT_CANDIDATE &&
 	    raft->candidate_state.in_pre_vote && rival->pre_vote &&
 	    rival->term == raft->current_term + 1 &&
 	    rival->last_log_index == raft->last_stored &&
-	    rival->last_log_term == libraft_get_stored_term(raft) &&
+	    rival->last_log_term == libraft_last_stored_term(raft) &&
 	    rival->candidate_id < raft->id;
 }
 
 /* Returns false if libraft must not see the message. */
 static bool
-hasten_election(struct consensus *c, struct raft_message *message)
+apply_fast_election_rules(struct consensus *c, struct raft_message *message)
 {
 	const struct raft *raft = &c->raft;
 
 	if (message->type == RAFT_REQUEST_VOTE) {
 		if (has_lost_leader(raft))
 			message->request_vote.disrupt_leader = true;
-		if (must_yield_to(raft, &message->request_vote))
+		if (must_yield_pre_vote(raft, &message->request_vote))
 			c->receive.yielded = raft->election_timer_start;
 	}
 	if (message->type == RAFT_REQUEST_VOTE_RESULT &&
@@ -393,11 +395,12 @@ libraft_deliver_message(struct consensus *c, struct raft_message *message)
 	    message->type == RAFT_REQUEST_VOTE_RESULT &&
 	    raft->state != RAFT_CANDIDATE)
 		return;
-	if (!hasten_election(c, message))
+	if (!apply_fast_election_rules(c, message))
 		return;
 	if (works_around(c, FAULT_LEARNER_VOTE) &&
 	    message->type == RAFT_REQUEST_VOTE && raft->state != RAFT_LEADER &&
-	    (find_self_if_non_voter(raft) != NULL || is_losing_vote(c)))
+	    (find_self_if_non_voter(raft) != NULL ||
+	    is_own_demotion_uncommitted(c)))
 		vote_as_learner(c, message);
 	else
 		c->receive.recv(raft->io, message);
@@ -435,11 +438,12 @@ campaign_as_non_voter(struct raft *raft)
 
 /*
  * libraft adds a random wait of up to a whole timeout, so that candidates do
- * not collide.  Because of must_yield_to(), a part of that wait is enough when
- * the leader is lost.  Later attempts keep the whole range, which ends any tie.
+ * not collide.  Because of must_yield_pre_vote(), a part of that wait is enough
+ * when the leader is lost.  Later attempts keep the whole range, which ends any
+ * tie.
  */
 static void
-hasten_first_attempt(struct raft *raft)
+shorten_first_election_wait(struct raft *raft)
 {
 	unsigned int *timeout =
 	    &raft->follower_state.randomized_election_timeout;
@@ -481,7 +485,7 @@ libraft_run_tick(struct raft_io *io)
 		*self = saved_self;
 		return;
 	}
-	if (raft->state == RAFT_FOLLOWER && is_losing_vote(c) &&
+	if (raft->state == RAFT_FOLLOWER && is_own_demotion_uncommitted(c) &&
 	    !campaign_as_non_voter(raft)) {
 		raft_time since = raft->election_timer_start;
 
@@ -499,7 +503,7 @@ libraft_run_tick(struct raft_io *io)
 		raft->candidate_state.in_pre_vote = true;
 		raft->candidate_state.disrupt_leader = false;
 	}
-	hasten_first_attempt(raft);
+	shorten_first_election_wait(raft);
 	c->receive.tick(io);
 }
 

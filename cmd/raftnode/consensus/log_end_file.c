@@ -70,14 +70,14 @@ end_file_read(struct consensus *c)
 }
 
 uint64_t
-consensus_get_noted_log_end(const struct consensus *c)
+consensus_get_saved_log_end(const struct consensus *c)
 {
 	return c->end_file.end;
 }
 
 /* Exit if libraft has lost recorded entries or a vote, except in a recovery. */
 void
-end_file_check_loaded_log(struct consensus *c, uint64_t end, uint64_t term,
+end_file_die_if_data_lost(struct consensus *c, uint64_t end, uint64_t term,
     uint64_t vote)
 {
 	const char *name = c->host.disk.name;
@@ -124,7 +124,7 @@ end_file_record_vote(struct consensus *c, uint64_t term, uint64_t vote)
  * lags.
  */
 void
-end_file_record_stored(struct consensus *c, uint64_t end)
+end_file_record_log_end(struct consensus *c, uint64_t end)
 {
 	uint64_t commit = raft_commit_index(&c->raft);
 

@@ -23,7 +23,7 @@
 #define ENTRY_BYTES		128	/* libraft's overhead for each entry. */
 
 unsigned int
-retention_count_trailing(struct consensus *c)
+retention_count_kept_entries(struct consensus *c)
 {
 	uint64_t since = raft_last_applied(&c->raft) - c->snapshot.index,
 	    budget = TRAILING_BYTES, entries = TRAILING;
@@ -53,7 +53,7 @@ retention_track_progress(struct consensus *c, struct peer *peer,
 	if (peer->fetching) {
 		peer->catching_up_ns = now_ns(c);
 	} else if (result->rejected == 0 && stored > match) {
-		bool is_far_behind = stored + retention_count_trailing(c) <
+		bool is_far_behind = stored + retention_count_kept_entries(c) <
 		    raft_commit_index(&c->raft);
 
 		peer->catching_up_ns = is_far_behind ? now_ns(c) : 0;

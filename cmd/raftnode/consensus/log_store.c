@@ -47,13 +47,14 @@ warn_if_slow(struct consensus *c, int64_t took_ns, const char *what)
 
 /* libraft writes terms and votes on the thread of the loop. */
 static void
-finish_vote(struct consensus *c, raft_term term, raft_id vote, int64_t begin_ns)
+record_vote_and_latency(struct consensus *c, raft_term term, raft_id vote,
+    int64_t begin_ns)
 {
 	int64_t took_ns = now_ns(c) - begin_ns;
 
 	if (term != c->end_file.term)
-		backoff_begin_term(c);
-	backoff_count_write(c, took_ns / 1000000);
+		backoff_double_for_new_term(c);
+	backoff_add_write_time(c, took_ns / 1000000);
 	warn_if_slow(c, took_ns, "vote");
 	end_file_record_vote(c, term, vote);
 }
@@ -69,7 +70,7 @@ io_set_term(struct raft_io *io, raft_term term)
 		return 0;
 	rv = store_die_on_error(c, c->real_io.set_term(io, term), "set_term");
 	if (rv == 0)
-		finish_vote(c, term, 0, begin_ns);
+		record_vote_and_latency(c, term, 0, begin_ns);
 	return rv;
 }
 
@@ -86,7 +87,7 @@ io_set_vote(struct raft_io *io, raft_id id)
 		return 0;
 	rv = store_die_on_error(c, c->real_io.set_vote(io, id), "set_vote");
 	if (rv == 0)
-		finish_vote(c, term, id, begin_ns);
+		record_vote_and_latency(c, term, id, begin_ns);
 	return rv;
 }
 
@@ -94,7 +95,8 @@ io_set_vote(struct raft_io *io, raft_id id)
 
 /* Find the newest member list in the log, committed or not. */
 static void
-find_members(const struct loaded *loaded, struct consensus_members *members)
+find_newest_member_list(const struct loaded *loaded,
+    struct consensus_members *members)
 {
 	struct raft_configuration conf;
 	size_t i = loaded->cnt;
@@ -133,8 +135,8 @@ store_load(struct consensus *c, struct loaded *loaded,
 		end->index = loaded->snapshot->index;
 		end->term = loaded->snapshot->term;
 	}
-	find_members(loaded, &end->members);
-	join_check_goal(c, end->term, end->index);
+	find_newest_member_list(loaded, &end->members);
+	join_finish_if_caught_up(c, end->term, end->index);
 	return 0;
 }
 
@@ -177,7 +179,7 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 
 	if (rv != 0)
 		return rv;
-	end_file_check_loaded_log(c, end.index, loaded.term, loaded.vote);
+	end_file_die_if_data_lost(c, end.index, loaded.term, loaded.vote);
 	c->store.loaded = end.index;
 	*term = choose_start_term(c, loaded.term, &end);
 	*voted_for = *term == loaded.term ? loaded.vote : 0;
@@ -220,7 +222,7 @@ on_appended(struct raft_io_append *inner, int status)
 	append->cb(append->req, status);
 	end_step(c);
 	if (status == 0)
-		end_file_record_stored(c, c->raft.last_stored);
+		end_file_record_log_end(c, c->raft.last_stored);
 	raft_free(append);
 }
 
@@ -263,7 +265,7 @@ store_wrap_io(struct raft_io *io)
  * segment, which it tries every 5 seconds.
  */
 bool
-store_check_full(struct consensus *c)
+store_detect_full_disk(struct consensus *c)
 {
 	const struct consensus_disk *disk = &c->host.disk;
 
@@ -280,13 +282,14 @@ store_update_capacity(struct consensus *c)
 	if (works_around(c, FAULT_STARTED_FULL) && !c->store.appended &&
 	    disk->io->capacity == 0 && disk->has_room(disk->arg))
 		disk->io->capacity = CAPACITY_MIN;
-	(void)store_check_full(c);	/* Update store.full on a leader too. */
+	/* Update store.full on a leader too. */
+	(void)store_detect_full_disk(c);
 	/*
 	 * On merely slow disks, libraft must not refuse entries for lack of
 	 * space.
 	 */
 	raft_set_capacity_threshold(&c->raft,
-	    consensus_disks_lag(c) ? 0 : CAPACITY_MIN);
+	    consensus_are_disks_slow(c) ? 0 : CAPACITY_MIN);
 }
 
 static int

@@ -8,7 +8,8 @@
 #include "inside.h"
 
 struct consensus_drop
-log_tail_predict_drop(struct consensus *c, const struct raft_message *message)
+log_tail_predict_truncation(struct consensus *c,
+    const struct raft_message *message)
 {
 	struct consensus_drop drop = { 0 };
 
@@ -18,17 +19,18 @@ log_tail_predict_drop(struct consensus *c, const struct raft_message *message)
 	if (drop.first == 0)
 		return drop;
 	drop.last = raft_last_index(&c->raft);
-	drop.first_term = libraft_get_term(&c->raft, drop.first);
-	drop.last_term = libraft_get_term(&c->raft, drop.last);
+	drop.first_term = libraft_get_term_at(&c->raft, drop.first);
+	drop.last_term = libraft_get_term_at(&c->raft, drop.last);
 	return drop;
 }
 
 /* libraft may have rejected the message, for a conflict before its entries. */
 void
-log_tail_confirm_drop(struct consensus *c, const struct consensus_drop *drop)
+log_tail_record_truncation(struct consensus *c,
+    const struct consensus_drop *drop)
 {
 	if (drop->first == 0 ||
-	    libraft_get_term(&c->raft, drop->first) == drop->first_term)
+	    libraft_get_term_at(&c->raft, drop->first) == drop->first_term)
 		return;
 	c->log_tail.dropped = *drop;
 	log_info("entries_dropped first=%" PRIu64 " last=%" PRIu64
@@ -43,7 +45,7 @@ consensus_get_log_tail(struct consensus *c, struct consensus_log_tail *end)
 
 	*end = (struct consensus_log_tail){ .dropped = c->log_tail.dropped };
 	for (; index > 0 && end->cnt < LOG_TERMS_MAX; index--) {
-		raft_term term = libraft_get_term(&c->raft, index);
+		raft_term term = libraft_get_term_at(&c->raft, index);
 
 		if (term == 0)
 			break;

@@ -28,7 +28,7 @@ is_keeping_up(struct consensus *c, uint64_t id)
 
 	if (!consensus_get_progress(c, id, &progress) || progress.stuck)
 		return false;
-	return id == c->id || (members_explain_unfit(c, id) == NULL &&
+	return id == c->id || (members_why_ineligible(c, id) == NULL &&
 	    raft_last_index(&c->raft) - progress.match <= LAG_MAX);
 }
 
@@ -64,7 +64,7 @@ would_keep_quorum(struct consensus *c, uint64_t id, bool voter, char *why,
  * as lagging, because its download can hold up its answers.
  */
 static const char *
-explain_silence(const struct consensus *c, uint64_t id)
+choose_silent_node_error(const struct consensus *c, uint64_t id)
 {
 	if (retention_is_catching_up(c, id) &&
 	    !members_get_peer(c, id)->hung_up)
@@ -76,8 +76,8 @@ explain_silence(const struct consensus *c, uint64_t id)
  * Return NULL if the change is allowed, or an error that may be stored in text.
  */
 static const char *
-check_change(struct consensus *c, const struct consensus_change *change,
-    char text[TEXT_MAX])
+find_reason_to_refuse(struct consensus *c,
+    const struct consensus_change *change, char text[TEXT_MAX])
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	const struct raft_server *server = members_find(conf, change->id);
@@ -97,9 +97,9 @@ check_change(struct consensus *c, const struct consensus_change *change,
 		return text;
 	}
 	if (vote && !members_is_alive(c, change->id))
-		return explain_silence(c, change->id);
-	if (vote && members_explain_unfit(c, change->id) != NULL)
-		return members_explain_unfit(c, change->id);
+		return choose_silent_node_error(c, change->id);
+	if (vote && members_why_ineligible(c, change->id) != NULL)
+		return members_why_ineligible(c, change->id);
 	if (add && server == NULL && conf->n >= CLUSTER_NODES_MAX)
 		return "ERR too many members";
 	if (!add && !would_keep_quorum(c, change->id, vote, text, TEXT_MAX))
@@ -108,13 +108,13 @@ check_change(struct consensus *c, const struct consensus_change *change,
 	 * libraft's own check counts the room of voters that are down.  If room
 	 * is lacking already, the change may be a step of the repair.
 	 */
-	if (members_lack_room(c, change->id, vote) &&
-	    !members_lack_room(c, 0, false))
+	if (members_quorum_lacks_disk(c, change->id, vote) &&
+	    !members_quorum_lacks_disk(c, 0, false))
 		return "NOSPACE the disks of a majority would be full";
 	if (works_around(c, FAULT_LONE_HEIR) && change->id == c->id && !vote &&
 	    members_count_voters(conf) == 2) {
-		(void)consensus_hand_over(c, 0);
-		return members_lack_room(c, 0, false) ? NO_ROOM :
+		(void)consensus_transfer_leader(c, 0);
+		return members_quorum_lacks_disk(c, 0, false) ? NO_ROOM :
 		    "BUSY the other voter takes over first";
 	}
 	return consensus_is_transferring(c) ? CHANGING : NULL;
@@ -134,7 +134,7 @@ finish_change(struct consensus *c, const char *error)
 }
 
 static void
-on_change(struct raft_change *req, int status)
+on_libraft_change_done(struct raft_change *req, int status)
 {
 	struct consensus *c = req->data;
 	char text[TEXT_MAX];
@@ -169,7 +169,8 @@ fail_change_if_refused(struct consensus *c, int rv)
 static int
 assign_role(struct consensus *c, uint64_t id, int role)
 {
-	return raft_assign(&c->raft, &c->change.req, id, role, on_change);
+	return raft_assign(&c->raft, &c->change.req, id, role,
+	    on_libraft_change_done);
 }
 
 /* libraft adds a node as a spare, which gets no entries.  Make it a learner. */
@@ -191,7 +192,7 @@ change_assign_learner(struct consensus *c)
  * Continue a promotion once the node has reported the level that it supports.
  */
 void
-change_on_level_answer(struct consensus *c, int64_t level)
+change_promote_if_compatible(struct consensus *c, int64_t level)
 {
 	uint64_t id = c->change.candidate;
 	struct fsm_info info;
@@ -200,7 +201,7 @@ change_on_level_answer(struct consensus *c, int64_t level)
 	c->host.net.hang_up(c->host.net.arg, ASK_LEVEL);
 	fsm_get_info(c->fsm, &info);
 	if (level == ANSWER_LOST)
-		finish_change(c, explain_silence(c, id));
+		finish_change(c, choose_silent_node_error(c, id));
 	else if (info.level > 0 && level < (int64_t)info.level)
 		finish_change(c,
 		    "ERR the node runs an older release, which cannot read the "
@@ -224,7 +225,7 @@ start_promotion(struct consensus *c, uint64_t id)
 	c->change.candidate = id;
 	c->change.asked_ns = now_ns(c);
 	if (!c->host.net.ask(c->host.net.arg, id, &question))
-		change_on_level_answer(c, ANSWER_LOST);
+		change_promote_if_compatible(c, ANSWER_LOST);
 }
 
 void
@@ -232,7 +233,7 @@ change_fail_if_stuck(struct consensus *c)
 {
 	if (c->change.candidate != 0 &&
 	    now_ns(c) - c->change.asked_ns > ANSWER_TIMEOUT_NS)
-		change_on_level_answer(c, ANSWER_LOST);
+		change_promote_if_compatible(c, ANSWER_LOST);
 	if (works_around(c, FAULT_CHANGE_DROPPED) && consensus_is_serving(c) &&
 	    c->change.ticket != NULL && c->change.candidate == 0 &&
 	    libraft_clear_dropped_change(&c->raft))
@@ -253,7 +254,7 @@ start_change(struct consensus *c, const struct consensus_change *change)
 	} else if (change->verb == CONSENSUS_REMOVE) {
 		fail_change_if_refused(c,
 		    raft_remove(&c->raft, &c->change.req, change->id,
-		    on_change));
+		    on_libraft_change_done));
 	} else if (members_find(&c->raft.configuration, change->id) != NULL) {
 		fail_change_if_refused(c,
 		    assign_role(c, change->id, RAFT_STANDBY));
@@ -262,7 +263,7 @@ start_change(struct consensus *c, const struct consensus_change *change)
 		members_format_address(change->id, change->address, address);
 		fail_change_if_refused(c,
 		    raft_add(&c->raft, &c->change.req, change->id, address,
-		    on_change));
+		    on_libraft_change_done));
 	}
 }
 
@@ -276,7 +277,7 @@ consensus_request_change(struct consensus *c,
 	assert(change->ticket != NULL && !c->in_step);
 	if (change->verb == CONSENSUS_TRANSFER)
 		transfer_request(c, change);
-	else if ((error = check_change(c, change, text)) != NULL)
+	else if ((error = find_reason_to_refuse(c, change, text)) != NULL)
 		c->host.user.changed(c->host.user.arg, change->ticket, error);
 	else
 		start_change(c, change);

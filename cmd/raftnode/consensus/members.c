@@ -81,7 +81,7 @@ members_format_address(uint64_t id, const char *address,
  * been silent for longest.
  */
 struct peer *
-members_track_peer(struct consensus *c, uint64_t id)
+members_find_or_add_peer(struct consensus *c, uint64_t id)
 {
 	struct peer *peer = c->peers, *spare = peer;
 
@@ -117,7 +117,7 @@ consensus_silence_ms(const struct consensus *c, uint64_t id)
 }
 
 bool
-consensus_receives_entries(const struct consensus *c, uint64_t id)
+consensus_is_append_arriving(const struct consensus *c, uint64_t id)
 {
 	int64_t since_ns = now_ns(c) - members_get_peer(c, id)->arriving_ns;
 
@@ -174,7 +174,7 @@ members_is_alive(const struct consensus *c, uint64_t id)
 
 /* Return the reason why a node can neither vote nor lead, or NULL. */
 const char *
-members_explain_unfit(const struct consensus *c, uint64_t id)
+members_why_ineligible(const struct consensus *c, uint64_t id)
 {
 	if (!members_is_alive(c, id))
 		return "ERR the node does not answer";
@@ -190,7 +190,7 @@ members_explain_unfit(const struct consensus *c, uint64_t id)
  * is true.
  */
 bool
-members_lack_room(const struct consensus *c, uint64_t id, bool voter)
+members_quorum_lacks_disk(const struct consensus *c, uint64_t id, bool voter)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	unsigned int all = 0, up = 0, with_room = 0;
@@ -210,7 +210,7 @@ members_lack_room(const struct consensus *c, uint64_t id, bool voter)
 }
 
 static bool
-is_short_of_log(const struct consensus *c, uint64_t id)
+lacks_preallocated_log(const struct consensus *c, uint64_t id)
 {
 	if (id == c->id)
 		return c->host.disk.io->capacity < CAPACITY_MIN;
@@ -218,18 +218,18 @@ is_short_of_log(const struct consensus *c, uint64_t id)
 }
 
 static bool
-is_any_short_of_log(const struct consensus *c)
+any_lacks_preallocated_log(const struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 
 	for (unsigned int i = 0; i < conf->n; i++)
-		if (is_short_of_log(c, conf->servers[i].id))
+		if (lacks_preallocated_log(c, conf->servers[i].id))
 			return true;
 	return false;
 }
 
 bool
-consensus_disks_lag(const struct consensus *c)
+consensus_are_disks_slow(const struct consensus *c)
 {
 	const struct raft_configuration *conf = &c->raft.configuration;
 	unsigned int half = members_count_voters(conf) / 2, up = 0, ready = 0;
@@ -238,7 +238,7 @@ consensus_disks_lag(const struct consensus *c)
 	 * This runs for each write, so the common case avoids reading the
 	 * clock.
 	 */
-	if (!consensus_is_leader(c) || !is_any_short_of_log(c))
+	if (!consensus_is_leader(c) || !any_lacks_preallocated_log(c))
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++) {
 		const struct raft_server *server = &conf->servers[i];
@@ -247,9 +247,10 @@ consensus_disks_lag(const struct consensus *c)
 		    !members_is_alive(c, server->id))
 			continue;
 		up++;
-		ready += !is_short_of_log(c, server->id);
+		ready += !lacks_preallocated_log(c, server->id);
 	}
-	return up > half && ready <= half && !members_lack_room(c, 0, false);
+	return up > half && ready <= half &&
+	    !members_quorum_lacks_disk(c, 0, false);
 }
 
 void

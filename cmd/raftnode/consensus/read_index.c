@@ -19,7 +19,7 @@
 #include "inside.h"
 
 static bool
-has_agreed(const struct consensus *c, uint64_t id)
+has_confirmed_leader(const struct consensus *c, uint64_t id)
 {
 	for (size_t i = 0; i < c->read_index.agreed_cnt; i++)
 		if (c->read_index.agreed[i] == id)
@@ -35,7 +35,7 @@ finish_if_majority(struct consensus *c)
 
 	for (unsigned int i = 0; i < conf->n; i++)
 		cnt += conf->servers[i].role == RAFT_VOTER &&
-		    has_agreed(c, conf->servers[i].id);
+		    has_confirmed_leader(c, conf->servers[i].id);
 	if (cnt <= members_count_voters(conf) / 2 || !consensus_is_serving(c))
 		return;
 	c->read_index.open = false;
@@ -47,7 +47,7 @@ void
 read_index_on_answer(struct consensus *c, uint64_t from, int64_t number)
 {
 	if (!c->read_index.open || (uint64_t)number != c->read_index.number ||
-	    has_agreed(c, from) ||
+	    has_confirmed_leader(c, from) ||
 	    c->read_index.agreed_cnt == CLUSTER_NODES_MAX)
 		return;
 	c->read_index.agreed[c->read_index.agreed_cnt++] = from;
@@ -63,7 +63,7 @@ ask_remaining_voters(struct consensus *c)
 
 	for (unsigned int i = 0; i < conf->n; i++)
 		if (conf->servers[i].role == RAFT_VOTER &&
-		    !has_agreed(c, conf->servers[i].id))
+		    !has_confirmed_leader(c, conf->servers[i].id))
 			(void)c->host.net.ask(c->host.net.arg,
 			    conf->servers[i].id, &question);
 	c->read_index.again_ns = now_ns(c) + c->host.heartbeat_ms * 1000000;

@@ -6,7 +6,7 @@ static void
 process_append_result(struct consensus *c, uint64_t id,
     struct raft_append_entries_result *result)
 {
-	struct peer *peer = members_track_peer(c, id);
+	struct peer *peer = members_find_or_add_peer(c, id);
 	raft_index match = 0;
 
 	/*
@@ -69,21 +69,21 @@ correct_and_deliver(struct consensus *c, struct raft_message *message)
 	if (works_around(c, FAULT_CONFLICT) &&
 	    libraft_has_commit_conflict(&c->raft, message))
 		node_die(EX_DATAERR, LEADER_LOST_COMMITS);
-	join_update_goal(c, message);
-	libraft_trim_entries(c, message);
-	drop = log_tail_predict_drop(c, message);
+	join_raise_catch_up_target(c, message);
+	libraft_trim_incoming_entries(c, message);
+	drop = log_tail_predict_truncation(c, message);
 	c->receive.outdated = is_from_old_term(&c->raft, message);
 	begin_step(c, is_routine_replication(&c->raft, message));
 	libraft_deliver_message(c, message);
 	end_step(c);
 	c->receive.outdated = false;
-	log_tail_confirm_drop(c, &drop);
-	backoff_observe_message(c, message);
+	log_tail_record_truncation(c, &drop);
+	backoff_detect_leader(c, message);
 }
 
 /* Deliver an AppendEntries without its entries, which stay the caller's. */
 void
-receive_header(struct consensus *c, const struct raft_message *message)
+receive_as_heartbeat(struct consensus *c, const struct raft_message *message)
 {
 	struct raft_message m = *message;
 
@@ -96,14 +96,14 @@ void
 receive_message(struct consensus *c, struct raft_message *message)
 {
 	if (works_around(c, FAULT_CHANGE_RESENT) &&
-	    libraft_needs_commit_first(&c->raft, message))
-		receive_header(c, message);
+	    libraft_is_prior_change_unapplied(&c->raft, message))
+		receive_as_heartbeat(c, message);
 	correct_and_deliver(c, message);
 }
 
 static int
-io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
-    raft_io_recv_cb recv)
+io_start_with_tick_hook(struct raft_io *io, unsigned int msecs,
+    raft_io_tick_cb tick, raft_io_recv_cb recv)
 {
 	struct consensus *c = consensus_of(io);
 
@@ -119,5 +119,5 @@ io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
 void
 receive_wrap_io(struct raft_io *io)
 {
-	io->start = io_start;
+	io->start = io_start_with_tick_hook;
 }

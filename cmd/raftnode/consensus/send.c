@@ -47,7 +47,7 @@ finish_sending(struct sending *sending, int status)
 }
 
 static void
-on_sent(struct raft_io_send *inner, int status)
+on_part_sent(struct raft_io_send *inner, int status)
 {
 	struct part *part = inner->data;
 	struct sending *sending = part->sending;
@@ -98,7 +98,7 @@ send_part(struct consensus *c, struct sending *sending,
 		append->entries = part->entries;
 	part->inner.data = part;
 	part->sending = sending;
-	rv = c->real_io.send(c->host.disk.io, &part->inner, &m, on_sent);
+	rv = c->real_io.send(c->host.disk.io, &part->inner, &m, on_part_sent);
 	if (rv != 0) {
 		free(part);
 		return rv;
@@ -112,7 +112,7 @@ send_part(struct consensus *c, struct sending *sending,
  * Count the entries that fit the peer's queue; the last may exceed the limit.
  */
 static unsigned int
-count_fitting_entries(const struct peer *peer,
+count_entries_fitting_queue(const struct peer *peer,
     const struct raft_append_entries *append)
 {
 	size_t len = peer->sending_bytes;
@@ -184,7 +184,7 @@ send_parts(struct consensus *c, struct sending *sending,
 		append->n_entries = 0;
 	if (works_around(c, FAULT_SENT_AGAIN))
 		inflight_skip_sent(&sending->peer->inflight, append, match);
-	append->n_entries = count_fitting_entries(sending->peer, append);
+	append->n_entries = count_entries_fitting_queue(sending->peer, append);
 	inflight_record_sent(&sending->peer->inflight, append);
 	left = append->n_entries;
 	sending->has_entries = left > 0;
@@ -203,7 +203,8 @@ send_parts(struct consensus *c, struct sending *sending,
 }
 
 static void
-correct_result(struct consensus *c, struct raft_append_entries_result *result)
+correct_append_result(struct consensus *c,
+    struct raft_append_entries_result *result)
 {
 	/* The reply to an outdated message must carry only the term. */
 	if (works_around(c, FAULT_OUTDATED) && c->receive.outdated)
@@ -215,7 +216,7 @@ correct_result(struct consensus *c, struct raft_append_entries_result *result)
 	if (works_around(c, FAULT_OFFERED_AGAIN) &&
 	    c->fetch.step != FETCH_IDLE && result->rejected > 0)
 		result->rejected++;
-	if (store_check_full(c))
+	if (store_detect_full_disk(c))
 		result->features |= FEATURE_FULL;
 	if (c->fetch.step != FETCH_IDLE)
 		result->features |= FEATURE_FETCHING;
@@ -228,13 +229,13 @@ correct_message(struct consensus *c, struct raft_message *message)
 	struct raft_request_vote_result *v = &message->request_vote_result;
 
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
-		correct_result(c, &message->append_entries_result);
+		correct_append_result(c, &message->append_entries_result);
 	if (works_around(c, FAULT_REFUSAL_TERM) &&
 	    message->type == RAFT_REQUEST_VOTE_RESULT && !v->vote_granted &&
 	    v->term < raft_current_term(&c->raft))
 		v->term = raft_current_term(&c->raft);
 	if (message->type != RAFT_INSTALL_SNAPSHOT ||
-	    libraft_correct_snapshot(c, message))
+	    libraft_fix_outgoing_snapshot(c, message))
 		return true;
 	log_warn("snapshot_not_sent index=%llu why=term_unknown",
 	    message->install_snapshot.last_index);
@@ -250,7 +251,7 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	struct raft_message m = *message;
 
 	*sending = (struct sending){ .req = req, .cb = cb,
-	    .peer = members_track_peer(c, m.server_id) };
+	    .peer = members_find_or_add_peer(c, m.server_id) };
 	if (++sending->peer->sending <= SENDING_MAX && correct_message(c, &m)) {
 		if (m.type == RAFT_APPEND_ENTRIES)
 			send_parts(c, sending, &m);

@@ -26,7 +26,7 @@
  * is fetching it.
  */
 void
-snapshot_schedule(struct consensus *c, uint64_t len)
+snapshot_set_thresholds(struct consensus *c, uint64_t len)
 {
 	uint64_t scale = 1 + len / SNAPSHOT_BYTES;
 
@@ -91,7 +91,7 @@ snapshot_get_applied_index(struct consensus *c)
 }
 
 static int
-on_apply(struct raft_fsm *raft_fsm, const struct raft_buffer *buf,
+apply_committed_entry(struct raft_fsm *raft_fsm, const struct raft_buffer *buf,
     void **result)
 {
 	struct consensus *c = raft_fsm->data;
@@ -110,7 +110,7 @@ on_apply(struct raft_fsm *raft_fsm, const struct raft_buffer *buf,
 
 /* libraft calls this to load a snapshot, at startup or after a fetch. */
 static int
-on_restore(struct raft_fsm *raft_fsm, struct raft_buffer *buf)
+restore_from_snapshot(struct raft_fsm *raft_fsm, struct raft_buffer *buf)
 {
 	struct consensus *c = raft_fsm->data;
 	const struct consensus_disk *disk = &c->host.disk;
@@ -120,7 +120,7 @@ on_restore(struct raft_fsm *raft_fsm, struct raft_buffer *buf)
 	if (record_decode(buf, &record) == -1)
 		node_die(EX_DATAERR, "a snapshot is not readable");
 	raft_free(buf->base);
-	if ((fsm = install_take_state(c, record.index)) == NULL)
+	if ((fsm = install_take_fetched_state(c, record.index)) == NULL)
 		fsm = disk->load(disk->arg, &record);
 	disk->discard(disk->arg, c->fsm);
 	c->fsm = fsm;
@@ -128,7 +128,7 @@ on_restore(struct raft_fsm *raft_fsm, struct raft_buffer *buf)
 	c->snapshot.applied_bytes = 0;
 	c->snapshot.index = record.index;
 	divergence_reset_digests(c, record.applied);
-	snapshot_schedule(c, record.len);
+	snapshot_set_thresholds(c, record.len);
 	c->host.user.restored(c->host.user.arg);
 	report_snapshot_stored(c, record.applied);
 	log_info("snapshot_restored index=%" PRIu64 " bytes=%" PRIu64,
@@ -153,8 +153,8 @@ start_saving_state(struct consensus *c, uint64_t index)
 }
 
 static int
-on_snapshot(struct raft_fsm *raft_fsm, struct raft_buffer *bufs[],
-    unsigned int *cnt)
+begin_snapshot_unless_busy(struct raft_fsm *raft_fsm,
+    struct raft_buffer *bufs[], unsigned int *cnt)
 {
 	struct consensus *c = raft_fsm->data;
 	uint64_t index = raft_last_applied(&c->raft);
@@ -171,7 +171,7 @@ on_snapshot(struct raft_fsm *raft_fsm, struct raft_buffer *bufs[],
 	*bufs = raft_malloc(sizeof(**bufs));
 	**bufs = (struct raft_buffer){ raft_calloc(1, RECORD_LEN), RECORD_LEN };
 	*cnt = 1;
-	raft_set_snapshot_trailing(&c->raft, retention_count_trailing(c));
+	raft_set_snapshot_trailing(&c->raft, retention_count_kept_entries(c));
 	raft_set_snapshot_threshold(&c->raft, c->snapshot.entries);
 	c->snapshot.applied_bytes = 0;
 	c->snapshot.index = index;
@@ -195,7 +195,7 @@ on_stored(struct raft_io_snapshot_put *inner, int status)
 }
 
 static int
-store_record(struct consensus *c)
+store_snapshot_record(struct consensus *c)
 {
 	/* The record cuts the log, so its state must be on the disk first. */
 	assert(c->snapshot.step == SNAPSHOT_STORING ||
@@ -222,7 +222,7 @@ io_snapshot_put(struct raft_io *io, unsigned int trail,
 	c->snapshot.step = SNAPSHOT_INSTALLING;
 	(void)store_die_on_error(c,
 	    end_file_record_truncation(c, snapshot->index) == -1 ?
-	    RAFT_IOERR : store_record(c),
+	    RAFT_IOERR : store_snapshot_record(c),
 	    "snapshot_put");
 	return 0;
 }
@@ -239,8 +239,8 @@ consensus_on_state_saved(struct consensus *c, const struct state_record *record)
 	c->snapshot.step = SNAPSHOT_STORING;
 	c->snapshot.record = *record;
 	record_encode(record, c->snapshot.put->bufs[0].base);
-	snapshot_schedule(c, record->len);
-	(void)store_die_on_error(c, store_record(c), "snapshot_put");
+	snapshot_set_thresholds(c, record->len);
+	(void)store_die_on_error(c, store_snapshot_record(c), "snapshot_put");
 }
 
 void
@@ -302,7 +302,9 @@ void
 snapshot_wrap_io(struct consensus *c, struct raft_io *io)
 {
 	c->raft_fsm = (struct raft_fsm){ .version = 1, .data = c,
-	    .apply = on_apply, .snapshot = on_snapshot, .restore = on_restore };
+	    .apply = apply_committed_entry,
+	    .snapshot = begin_snapshot_unless_busy,
+	    .restore = restore_from_snapshot };
 	io->snapshot_put = io_snapshot_put;
 	io->snapshot_get = io_snapshot_get;
 }

@@ -74,7 +74,7 @@ add_segment(struct files *files, const struct segment *s)
 
 /* Parse exactly cnt numbers separated by hyphens, or return false. */
 static bool
-parse_numbers(const char *text, uint64_t numbers[], int cnt)
+parse_hyphenated_numbers(const char *text, uint64_t numbers[], int cnt)
 {
 	char *end;
 	int i;
@@ -98,14 +98,14 @@ classify_file(const char *name, struct files *files)
 	struct segment s = { 0 };
 	uint64_t numbers[3];
 
-	if (parse_numbers(name, numbers, 2) &&
+	if (parse_hyphenated_numbers(name, numbers, 2) &&
 	    strlcpy(s.name, name, sizeof(s.name)) < sizeof(s.name)) {
 		s.first = numbers[0];
 		s.end = numbers[1];
 		add_segment(files, &s);
 	}
 	if (strncmp(name, "snapshot-", 9) != 0 ||
-	    !parse_numbers(name + 9, numbers, 3))
+	    !parse_hyphenated_numbers(name + 9, numbers, 3))
 		return;
 	if (numbers[0] > files->term ||
 	    (numbers[0] == files->term && numbers[1] > files->index)) {
@@ -196,7 +196,7 @@ cleanup_after_crash(const struct disk *disk)
 	} else {
 		delete_segments_after(disk, &files,
 		    find_interrupted_truncation(&files,
-		    consensus_get_noted_log_end(disk->consensus)),
+		    consensus_get_saved_log_end(disk->consensus)),
 		    "taken_back");
 	}
 	/*

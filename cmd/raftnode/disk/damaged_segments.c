@@ -52,7 +52,7 @@ read_segment(int fd, struct buf *content)
 
 /* Save the content as damaged-TIME-SEGMENT.  Return 0, or -1 with errno. */
 static int
-write_copy(const struct disk *disk, const char *segment,
+write_backup_copy(const struct disk *disk, const char *segment,
     const struct buf *content)
 {
 	char name[NAME_MAX + 1];
@@ -73,7 +73,7 @@ damaged_save_copy(const struct disk *disk, const char *segment)
 	struct buf content = { 0 };
 
 	if (fd == -1 || read_segment(fd, &content) == -1 ||
-	    write_copy(disk, segment, &content) == -1)
+	    write_backup_copy(disk, segment, &content) == -1)
 		log_warn("log_truncated file=%s copy=none error=\"%s\"",
 		    segment, strerror(errno));
 	buf_release(&content);
@@ -84,7 +84,7 @@ damaged_save_copy(const struct disk *disk, const char *segment)
 /* --- truncated segments -------------------------------------------------- */
 
 static _Noreturn void
-refuse_start(const struct disk *disk, const char *segment)
+die_of_truncated_segment(const struct disk *disk, const char *segment)
 {
 	errx(EX_DATAERR, "%s: the log is damaged: %s was truncated inside an "
 	    "entry, and this node must not come back as n%" PRIu64 "; bring in "
@@ -103,7 +103,7 @@ is_open_segment(const struct dirent *file)
 
 /* Read the segment into the empty buffer. */
 static struct segment_end
-inspect_segment(const struct disk *disk, const char *segment,
+read_and_find_end(const struct disk *disk, const char *segment,
     struct buf *content)
 {
 	int fd = openat(disk->log_fd, segment, O_RDONLY | O_CLOEXEC);
@@ -131,7 +131,7 @@ static bool
 pad_segment(const struct disk *disk, const char *segment)
 {
 	struct buf content = { 0 };
-	struct segment_end end = inspect_segment(disk, segment, &content);
+	struct segment_end end = read_and_find_end(disk, segment, &content);
 
 	if (end.loadable_len > content.len)
 		resize_segment(disk, segment, end.loadable_len, false);
@@ -140,12 +140,13 @@ pad_segment(const struct disk *disk, const char *segment)
 }
 
 static void
-add_to_preview(const struct disk *disk, const char *segment)
+copy_to_preview_dir(const struct disk *disk, const char *segment)
 {
 	struct buf content = { 0 };
-	struct segment_end end = inspect_segment(disk, segment, &content);
+	struct segment_end end = read_and_find_end(disk, segment, &content);
 
-	preview_add(disk, segment, content.data, content.len, end.loadable_len);
+	preview_write_segment(disk, segment, content.data, content.len,
+	    end.loadable_len);
 	buf_release(&content);
 }
 
@@ -154,10 +155,10 @@ back_up_and_truncate(const struct disk *disk, const char *segment,
     bool follows_gap)
 {
 	struct buf content = { 0 };
-	struct segment_end end = inspect_segment(disk, segment, &content);
+	struct segment_end end = read_and_find_end(disk, segment, &content);
 
-	if (!segment_is_unused(content.data, content.len) &&
-	    write_copy(disk, segment, &content) == -1)
+	if (!segment_is_all_zeros(content.data, content.len) &&
+	    write_backup_copy(disk, segment, &content) == -1)
 		err(exit_status(errno), "%s/%s: cannot keep a copy",
 		    disk->log_dir, segment);
 	resize_segment(disk, segment, follows_gap ? 0 : end.loadable_len, true);
@@ -166,26 +167,27 @@ back_up_and_truncate(const struct disk *disk, const char *segment,
 
 /* files are the open segments in order, and gap is the first truncated one. */
 static void
-end_log_at(struct disk *disk, struct dirent *files[], int cnt, int gap)
+cut_log_at_damage_or_die(struct disk *disk, struct dirent *files[], int cnt,
+    int gap)
 {
 	if (disk->inspects) {
 		warnx("%s: the log is damaged: %s was truncated inside an "
 		    "entry; a recovery loses that entry and all later ones",
 		    disk->log_dir, files[gap]->d_name);
-		preview_create(disk);
+		preview_create_dir(disk);
 		for (int i = 0; i <= gap; i++)
-			add_to_preview(disk, files[i]->d_name);
+			copy_to_preview_dir(disk, files[i]->d_name);
 	} else if (disk->cluster.state == CLUSTER_RECOVERING) {
 		/* Backwards, so that the gap is found again after a crash. */
 		for (int i = cnt - 1; i >= gap; i--)
 			back_up_and_truncate(disk, files[i]->d_name, i > gap);
 	} else {
-		refuse_start(disk, files[gap]->d_name);
+		die_of_truncated_segment(disk, files[gap]->d_name);
 	}
 }
 
 void
-damaged_prepare_segments(struct disk *disk)
+damaged_make_segments_loadable(struct disk *disk)
 {
 	struct dirent **files;
 	int cnt = scandir(disk->log_dir, &files, is_open_segment, versionsort);
@@ -196,7 +198,7 @@ damaged_prepare_segments(struct disk *disk)
 	while (whole < cnt && pad_segment(disk, files[whole]->d_name))
 		whole++;
 	if (whole < cnt)
-		end_log_at(disk, files, cnt, whole);
+		cut_log_at_damage_or_die(disk, files, cnt, whole);
 	for (int i = 0; i < cnt; i++)
 		free(files[i]);
 	free(files);

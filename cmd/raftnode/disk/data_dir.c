@@ -28,11 +28,11 @@
 #include "lib/service/log.h"
 
 void
-data_dir_write_owner(void *arg)
+data_dir_write_owner_file(void *arg)
 {
 	const struct disk *disk = arg;
 	char text[CLUSTER_OWNER_LEN];
-	int len = cluster_format_owner(&disk->cluster, text);
+	int len = cluster_format_log_owner(&disk->cluster, text);
 
 	if (share_write(disk->log_fd, "owner", text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
@@ -54,7 +54,7 @@ data_dir_mark_started(void *arg)
  * For such a hint the newest list is good enough, committed or not.
  */
 static void
-record_members(struct disk *disk)
+save_members_to_cluster_file(struct disk *disk)
 {
 	struct cluster updated = disk->cluster;
 	struct consensus_members members;
@@ -94,22 +94,22 @@ data_dir_update_cluster_file(struct disk *disk)
 	if (cluster_read(disk->dir, disk->id, &on_disk) == -1 &&
 	    errno == ENOENT && cluster_write(disk->dir, &disk->cluster) == 0)
 		log_warn("cluster_file_restored");
-	record_members(disk);
+	save_members_to_cluster_file(disk);
 }
 
 static void
-check_owner_file(struct disk *disk)
+verify_log_belongs_to_node(struct disk *disk)
 {
 	char want[CLUSTER_OWNER_LEN], have[CLUSTER_OWNER_LEN] = "";
 	size_t from = 0;
-	int fd, len = cluster_format_owner(&disk->cluster, want);
+	int fd, len = cluster_format_log_owner(&disk->cluster, want);
 	ssize_t got;
 
 	fd = openat(disk->log_fd, "owner", O_RDONLY | O_CLOEXEC);
 	if (fd == -1 && errno == ENOENT &&
 	    (disk->cluster.state == CLUSTER_NEW ||
 	    disk->cluster.state == CLUSTER_JOINING)) {
-		data_dir_write_owner(disk);
+		data_dir_write_owner_file(disk);
 		return;
 	}
 	if (fd == -1 && errno == ENOENT)
@@ -164,7 +164,7 @@ read_cluster(struct disk *disk)
  * create files that keep the owner from starting the node again.
  */
 static void
-become_owner(const struct disk *disk)
+drop_root_to_dir_owner(const struct disk *disk)
 {
 	char path[PATH_MAX];
 	struct stat st;
@@ -182,7 +182,7 @@ become_owner(const struct disk *disk)
 void
 data_dir_open(struct disk *disk)
 {
-	become_owner(disk);
+	drop_root_to_dir_owner(disk);
 	read_cluster(disk);
 	if (snprintf(disk->log_dir, sizeof(disk->log_dir),
 	    "%s/n%" PRIu64 "/data/log", disk->dir,
@@ -202,8 +202,9 @@ data_dir_open(struct disk *disk)
 		errx(EX_TEMPFAIL, "n%" PRIu64 " is running already", disk->id);
 	/* The cluster file may have changed before we got the lock. */
 	read_cluster(disk);
-	if (cluster_term_read(disk->dir, disk->id, &disk->added_term) == -1)
+	if (cluster_read_join_term(disk->dir, disk->id,
+	    &disk->added_term) == -1)
 		err(errno == EBADMSG ? EX_CONFIG : exit_status(errno),
 		    "%s/n%" PRIu64 "/data/term", disk->dir, disk->id);
-	check_owner_file(disk);
+	verify_log_belongs_to_node(disk);
 }

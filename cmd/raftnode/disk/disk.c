@@ -14,7 +14,7 @@ static struct raft_io io;
 static struct raft_tracer tracer;
 
 static ssize_t
-read_note(void *arg, enum consensus_note note, void *data, size_t len)
+read_sidecar_file(void *arg, enum consensus_note note, void *data, size_t len)
 {
 	const struct disk *disk = arg;
 	int fd = openat(disk->log_fd, notes[note], O_RDONLY | O_CLOEXEC);
@@ -30,8 +30,8 @@ read_note(void *arg, enum consensus_note note, void *data, size_t len)
 
 /* "last" changes with every entry, so it stays open and is written in place. */
 static int
-write_note(void *arg, enum consensus_note note, const void *data, size_t len,
-    bool sync)
+write_sidecar_file(void *arg, enum consensus_note note, const void *data,
+    size_t len, bool sync)
 {
 	const struct disk *disk = arg;
 
@@ -64,14 +64,14 @@ disk_open(struct disk *disk, struct raft_uv_transport *transport,
 	if (disk->last_fd == -1)
 		err(exit_status(errno), "%s/%s", disk->log_dir,
 		    notes[NOTE_LAST]);
-	preview_remove(disk);
-	damaged_prepare_segments(disk);
+	preview_remove_dir(disk);
+	damaged_make_segments_loadable(disk);
 	libraft_dir = disk->preview_dir[0] != '\0' ? disk->preview_dir :
 	    disk->log_dir;
 	if (raft_uv_init(&io, disk->loop, libraft_dir, transport) != 0)
 		node_die(EX_OSERR, io.errmsg);
 	tracer = (struct raft_tracer){ .impl = disk, .version = 2,
-	    .emit = trace_emit };
+	    .emit = trace_log_and_detect_errors };
 	raft_uv_set_segment_size(&io, CONSENSUS_SEGMENT);
 	raft_uv_set_auto_recovery(&io, false);
 	raft_uv_set_tracer(&io, &tracer);
@@ -83,21 +83,21 @@ disk_open(struct disk *disk, struct raft_uv_transport *transport,
 		.io = &io,
 		.tracer = &tracer,
 		.trace_all = disk->verbose,
-		.note_read = read_note,
-		.note_write = write_note,
+		.note_read = read_sidecar_file,
+		.note_write = write_sidecar_file,
 		.started = data_dir_mark_started,
-		.adopted = data_dir_write_owner,
+		.adopted = data_dir_write_owner_file,
 		.has_room = space_fits_segment,
 		.failed = die_of_disk_error,
 		.save = snapshot_writer_start,
-		.recorded = snapshot_writer_on_recorded,
-		.load = statefile_load_or_die,
+		.recorded = snapshot_writer_log_and_prune,
+		.load = snapshot_file_load_or_die,
 		.discard = state_free_in_background,
 	};
 }
 
 void
-disk_prepare(struct disk *disk, struct consensus *c)
+disk_clean_up_before_load(struct disk *disk, struct consensus *c)
 {
 	disk->consensus = c;
 	/*
@@ -105,12 +105,12 @@ disk_prepare(struct disk *disk, struct consensus *c)
 	 * directory here once more, as it was before the first start.
 	 */
 	if (disk->cluster.state < CLUSTER_STARTED &&
-	    consensus_get_noted_log_end(c) != 0)
+	    consensus_get_saved_log_end(c) != 0)
 		data_dir_mark_started(disk);
 	cleanup_after_crash(disk);
 	if (disk->preview_dir[0] != '\0')
-		preview_link_rest(disk);
-	snapshot_writer_check_support(disk);
+		preview_symlink_other_files(disk);
+	snapshot_writer_probe_tmpfile(disk);
 }
 
 void

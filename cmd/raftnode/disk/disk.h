@@ -26,7 +26,8 @@ struct disk {
 	const char *dir;	/* The cluster's directory. */
 	uint64_t id, reserve;
 	bool verbose;
-	bool inspects;		/* disk_inspect() follows; no node starts */
+	/* disk_print_log_end_and_exit() follows; no node starts. */
+	bool inspects;
 	uv_loop_t *loop;
 	/*
 	 * Report that an attempt to write a snapshot has failed or, if attempt
@@ -58,10 +59,10 @@ void	disk_open(struct disk *disk, struct raft_uv_transport *transport,
 	    struct consensus_disk *host);
 
 /* Clean up after a crash.  Call this before consensus loads the log. */
-void	disk_prepare(struct disk *disk, struct consensus *c);
+void	disk_clean_up_before_load(struct disk *disk, struct consensus *c);
 
 /* Print the end of the log for --last, and exit. */
-_Noreturn void	disk_inspect(struct disk *disk);
+_Noreturn void	disk_print_log_end_and_exit(struct disk *disk);
 
 /* Call this after consensus_start(). */
 void	disk_mark_loaded(struct disk *disk);
@@ -75,12 +76,12 @@ void	disk_stop_snapshot_writer(void);
 void	disk_close(void);
 
 /* Any thread may call the following functions on state files. */
-int	statefile_open(const struct disk *disk, uint64_t index);
+int	snapshot_file_open(const struct disk *disk, uint64_t index);
 
 /* Create an unnamed file, and return its descriptor. */
-int	statefile_new(const struct disk *disk);
+int	snapshot_file_create_temp(const struct disk *disk);
 
-int	statefile_publish(const struct disk *disk, int fd, uint64_t index);
-struct fsm	*statefile_read(int fd, const struct state_record *record);
+int	snapshot_file_publish(const struct disk *disk, int fd, uint64_t index);
+struct fsm	*snapshot_file_load(int fd, const struct state_record *record);
 
 #endif /* CMD_RAFTNODE_DISK_DISK_H */

@@ -16,7 +16,7 @@
 
 /* Allocate in the same way as libraft, so that a quota is detected too. */
 int
-space_try_allocate(const struct disk *disk)
+space_probe_allocation(const struct disk *disk)
 {
 	char path[sizeof(disk->log_dir) + 8];
 	int fd, errnum;
@@ -61,7 +61,7 @@ is_log_gone(const struct disk *disk)
  * open for writing does.
  */
 static void
-check_writable(const struct disk *disk)
+die_if_not_writable(const struct disk *disk)
 {
 	char path[sizeof(disk->log_dir) + 8];
 	int fd;
@@ -85,13 +85,13 @@ space_check_disk(struct disk *disk)
 	if (is_log_gone(disk) || statvfs(disk->log_dir, &fs) == -1)
 		node_die(EX_IOERR, "the log was deleted or moved, or its disk "
 		    "is gone");
-	check_writable(disk);
+	die_if_not_writable(disk);
 	/*
 	 * Only an allocation is reliable: statvfs(2) may not know a quota, and
 	 * some file systems report no free inodes although they have some.
 	 */
 	if (disk->no_room || (fs.f_files > 0 && fs.f_favail == 0))
-		disk->no_room = space_try_allocate(disk) != 0;
+		disk->no_room = space_probe_allocation(disk) != 0;
 	full = disk->no_room ||
 	    (uint64_t)fs.f_bavail * fs.f_frsize < disk->reserve;
 	if (full != disk->full)

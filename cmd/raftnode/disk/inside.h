@@ -9,7 +9,8 @@
 #include "disk.h"
 
 void	data_dir_open(struct disk *disk);
-void	data_dir_write_owner(void *arg); /* mark the log as this cluster's */
+/* Mark the log as this cluster's. */
+void	data_dir_write_owner_file(void *arg);
 void	data_dir_mark_started(void *arg);
 void	data_dir_update_cluster_file(struct disk *disk);
 
@@ -31,35 +32,36 @@ void	damaged_save_copy(const struct disk *disk, const char *segment);
  * Resize the open segments so that libraft can load them.  A truncated segment
  * is fatal, except in a recovery, or with --last, which uses a preview.
  */
-void	damaged_prepare_segments(struct disk *disk);
+void	damaged_make_segments_loadable(struct disk *disk);
 
-void	preview_create(struct disk *disk);	/* sets preview_dir */
+void	preview_create_dir(struct disk *disk);	/* sets preview_dir */
 
 /* Add an open segment with these bytes, cut or padded to file_len. */
-void	preview_add(const struct disk *disk, const char *name,
+void	preview_write_segment(const struct disk *disk, const char *name,
 	    const void *bytes, size_t len, size_t file_len);
-void	preview_link_rest(const struct disk *disk);
-void	preview_remove(const struct disk *disk);
+void	preview_symlink_other_files(const struct disk *disk);
+void	preview_remove_dir(const struct disk *disk);
 
 /* Try to allocate one log segment.  Return 0, or an errno. */
-int	space_try_allocate(const struct disk *disk);
+int	space_probe_allocation(const struct disk *disk);
 
 bool	space_fits_segment(void *arg);
 void	space_check_disk(struct disk *disk);
 
-struct fsm	*statefile_load_or_die(void *arg,
+struct fsm	*snapshot_file_load_or_die(void *arg,
 	    const struct state_record *record);
 void	state_free_in_background(void *arg, struct fsm *fsm);
-void	statefile_delete_old(struct disk *disk, uint64_t newest);
+void	snapshot_file_delete_old(struct disk *disk, uint64_t newest);
 
 /* Set no_snapshots if the file system cannot store snapshots. */
-void	snapshot_writer_check_support(struct disk *disk);
+void	snapshot_writer_probe_tmpfile(struct disk *disk);
 
 bool	snapshot_writer_start(void *arg, struct fsm *fsm, uint64_t index,
 	    uint64_t applied);
-void	snapshot_writer_on_recorded(void *arg,
+void	snapshot_writer_log_and_prune(void *arg,
 	    const struct state_record *record);
 
-void	trace_emit(struct raft_tracer *t, int type, const void *info);
+void	trace_log_and_detect_errors(struct raft_tracer *t, int type,
+	    const void *info);
 
 #endif /* CMD_RAFTNODE_DISK_INSIDE_H */

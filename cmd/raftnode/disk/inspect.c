@@ -26,12 +26,12 @@ print_voters(const struct consensus_members *members)
 }
 
 void
-disk_inspect(struct disk *disk)
+disk_print_log_end_and_exit(struct disk *disk)
 {
 	struct consensus_end end;
 
-	consensus_inspect(disk->consensus, &end);
-	preview_remove(disk);
+	consensus_load_log_end(disk->consensus, &end);
+	preview_remove_dir(disk);
 	if (end.lost > 0)
 		warnx("%s: the log is damaged, %" PRIu64 " entries are lost",
 		    disk->log_dir, end.lost);
@@ -44,6 +44,6 @@ disk_inspect(struct disk *disk)
 	if (end.snapshot && end.record.len == 0)
 		node_die(EX_DATAERR, "a snapshot is not readable");
 	if (end.snapshot)
-		fsm_close(statefile_load_or_die(disk, &end.record));
+		fsm_close(snapshot_file_load_or_die(disk, &end.record));
 	_exit(EX_OK);		/* The loaded log need not be freed. */
 }

@@ -75,7 +75,7 @@ diagnose_disk_retry(struct disk *disk, const char *text)
 	(void)log_quote(text, quoted, sizeof(quoted));
 	if (is_segment_left_over(disk, text)) {
 		errnum = EIO;
-	} else if ((errnum = space_try_allocate(disk)) == 0) {
+	} else if ((errnum = space_probe_allocation(disk)) == 0) {
 		log_info("disk_retry message=%s", quoted);
 		/*
 		 * There is room again, or only for one of a snapshot's files.
@@ -158,7 +158,7 @@ back_up_before_truncation(const struct disk *disk, const char *text)
 }
 
 void
-trace_emit(struct raft_tracer *t, int type, const void *info)
+trace_log_and_detect_errors(struct raft_tracer *t, int type, const void *info)
 {
 	const struct raft_tracer_info *i = info;
 	struct disk *disk = t->impl;

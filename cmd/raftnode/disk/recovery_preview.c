@@ -24,7 +24,7 @@
 #define PREVIEW	"preview"
 
 void
-preview_create(struct disk *disk)
+preview_create_dir(struct disk *disk)
 {
 	(void)snprintf(disk->preview_dir, sizeof(disk->preview_dir),
 	    "%s/" PREVIEW, disk->log_dir);
@@ -33,8 +33,8 @@ preview_create(struct disk *disk)
 }
 
 void
-preview_add(const struct disk *disk, const char *name, const void *bytes,
-    size_t len, size_t file_len)
+preview_write_segment(const struct disk *disk, const char *name,
+    const void *bytes, size_t len, size_t file_len)
 {
 	char path[PATH_MAX];
 	int fd;
@@ -47,7 +47,7 @@ preview_add(const struct disk *disk, const char *name, const void *bytes,
 }
 
 void
-preview_link_rest(const struct disk *disk)
+preview_symlink_other_files(const struct disk *disk)
 {
 	char path[PATH_MAX], target[PATH_MAX];
 	DIR *dir = opendir(disk->log_dir);
@@ -71,9 +71,9 @@ preview_link_rest(const struct disk *disk)
 	(void)closedir(dir);
 }
 
-/* Errors are ignored here; the next preview_create() reports leftovers. */
+/* Errors are ignored here; the next preview_create_dir() reports leftovers. */
 void
-preview_remove(const struct disk *disk)
+preview_remove_dir(const struct disk *disk)
 {
 	int fd = openat(disk->log_fd, PREVIEW, O_DIRECTORY | FSDUR_INSIDE);
 	const struct dirent *file;

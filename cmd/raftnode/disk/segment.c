@@ -19,7 +19,7 @@
 #define BATCH_MAX	(UINT64_C(260) << 20)
 
 bool
-segment_is_unused(const unsigned char *bytes, size_t len)
+segment_is_all_zeros(const unsigned char *bytes, size_t len)
 {
 	for (size_t i = 0; i < len; i++)
 		if (bytes[i] != 0)
@@ -81,7 +81,7 @@ segment_find_end(const unsigned char *bytes, size_t len, size_t allocated_len)
 		return (struct segment_end){ .loadable_len = len };
 	/* A batch that is longer than a segment makes its file grow. */
 	is_torn = len >= allocated_len && batch_len <= BATCH_MAX;
-	if (is_torn || segment_is_unused(bytes + whole_len, len - whole_len))
+	if (is_torn || segment_is_all_zeros(bytes + whole_len, len - whole_len))
 		return (struct segment_end){
 		    .loadable_len = at + (size_t)batch_len };
 	return (struct segment_end){ .is_truncated = true,

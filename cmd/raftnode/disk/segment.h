@@ -30,6 +30,6 @@ struct segment_end	segment_find_end(const unsigned char *bytes, size_t len,
 			    size_t allocated_len);
 
 /* Are these bytes of a segment all zeros? */
-bool	segment_is_unused(const unsigned char *bytes, size_t len);
+bool	segment_is_all_zeros(const unsigned char *bytes, size_t len);
 
 #endif /* CMD_RAFTNODE_DISK_SEGMENT_H */

@@ -47,7 +47,7 @@ write_state_file(const struct disk *disk, struct fsm *fsm,
     struct result *result)
 {
 	unsigned char check[4];
-	int fd = statefile_new(disk);
+	int fd = snapshot_file_create_temp(disk);
 	off_t len;
 
 	if (fd == -1 || fsm_save_file(fsm, fd) == -1 ||
@@ -56,7 +56,7 @@ write_state_file(const struct disk *disk, struct fsm *fsm,
 		return -1;
 	result->record.len = (uint64_t)len;
 	result->record.check = le_get32(check);
-	return statefile_publish(disk, fd, result->record.index);
+	return snapshot_file_publish(disk, fd, result->record.index);
 }
 
 /* Close the inherited descriptors, or peers would not see connections end. */
@@ -90,7 +90,7 @@ reap_writer(void)
 }
 
 static void
-on_result(uv_poll_t *h, int status, int events)
+on_writer_finished(uv_poll_t *h, int status, int events)
 {
 	struct disk *disk = h->data;
 	struct result result;
@@ -132,7 +132,7 @@ fork_writer(struct disk *disk, struct fsm *fsm, struct result *result)
 	saving.fd = fd[0];
 	if ((saving.poll = malloc(sizeof(*saving.poll))) == NULL ||
 	    uv_poll_init(disk->loop, saving.poll, saving.fd) != 0 ||
-	    uv_poll_start(saving.poll, UV_READABLE, on_result) != 0)
+	    uv_poll_start(saving.poll, UV_READABLE, on_writer_finished) != 0)
 		node_die(EX_OSERR,
 		    "cannot watch the process that writes a snapshot");
 	saving.poll->data = disk;
@@ -156,13 +156,13 @@ snapshot_writer_start(void *arg, struct fsm *fsm, uint64_t index,
 }
 
 void
-snapshot_writer_on_recorded(void *arg, const struct state_record *record)
+snapshot_writer_log_and_prune(void *arg, const struct state_record *record)
 {
 	log_info("snapshot_taken index=%" PRIu64 " bytes=%" PRIu64
 	    " ms=%lld pause_us=%lld", record->index, record->len,
 	    (long long)(mono_now().ns - saving.saved_begin_ns) / 1000000,
 	    (long long)saving.saved_pause_ns / 1000);
-	statefile_delete_old(arg, record->index);
+	snapshot_file_delete_old(arg, record->index);
 	/* The log in memory has shrunk, so return memory to the kernel. */
 	if (record->len <= TRIM_MAX)
 		(void)malloc_trim(0);
@@ -170,9 +170,9 @@ snapshot_writer_on_recorded(void *arg, const struct state_record *record)
 
 /* Without O_TMPFILE no snapshot is possible, because libraft needs it too. */
 void
-snapshot_writer_check_support(struct disk *disk)
+snapshot_writer_probe_tmpfile(struct disk *disk)
 {
-	int fd = statefile_new(disk);
+	int fd = snapshot_file_create_temp(disk);
 
 	if (fd != -1) {
 		(void)close(fd);

@@ -30,7 +30,7 @@ format_file_name(uint64_t index, char name[NAME_LEN])
 }
 
 int
-statefile_open(const struct disk *disk, uint64_t index)
+snapshot_file_open(const struct disk *disk, uint64_t index)
 {
 	char path[sizeof(disk->log_dir) + NAME_LEN], name[NAME_LEN];
 
@@ -40,7 +40,7 @@ statefile_open(const struct disk *disk, uint64_t index)
 }
 
 int
-statefile_new(const struct disk *disk)
+snapshot_file_create_temp(const struct disk *disk)
 {
 	if (fsdur_fault_point("tmpfile") == -1)
 		return -1;
@@ -49,7 +49,7 @@ statefile_new(const struct disk *disk)
 
 /* Sync an unnamed file, and link it durably as state-INDEX. */
 int
-statefile_publish(const struct disk *disk, int fd, uint64_t index)
+snapshot_file_publish(const struct disk *disk, int fd, uint64_t index)
 {
 	char name[NAME_LEN], self[32];
 	int dir, rc = -1;
@@ -71,7 +71,7 @@ statefile_publish(const struct disk *disk, int fd, uint64_t index)
  * Load a state file.  Return NULL with EBADMSG if it does not match the record.
  */
 struct fsm *
-statefile_read(int fd, const struct state_record *record)
+snapshot_file_load(int fd, const struct state_record *record)
 {
 	struct fsm *fsm = NULL;
 	struct stat st;
@@ -95,10 +95,10 @@ statefile_read(int fd, const struct state_record *record)
 }
 
 struct fsm *
-statefile_load_or_die(void *arg, const struct state_record *record)
+snapshot_file_load_or_die(void *arg, const struct state_record *record)
 {
-	int fd = statefile_open(arg, record->index);
-	struct fsm *fsm = fd == -1 ? NULL : statefile_read(fd, record);
+	int fd = snapshot_file_open(arg, record->index);
+	struct fsm *fsm = fd == -1 ? NULL : snapshot_file_load(fd, record);
 
 	if (fsm == NULL && (errno == ENOENT || errno == EBADMSG))
 		node_die(EX_DATAERR,
@@ -175,7 +175,7 @@ on_files_deleted(uv_work_t *w, int status)
 }
 
 void
-statefile_delete_old(struct disk *disk, uint64_t newest)
+snapshot_file_delete_old(struct disk *disk, uint64_t newest)
 {
 	struct delete_task *task = calloc(1, sizeof(*task));
 

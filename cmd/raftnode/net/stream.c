@@ -95,7 +95,7 @@ attach_fd(struct stream *stream, int fd, enum step step)
 }
 
 void
-stream_refuse(struct stream *stream, const char *why)
+stream_log_and_end(struct stream *stream, const char *why)
 {
 	static const char *const events[] = { "client_refused", "peer_refused",
 	    "call_failed" };
@@ -173,7 +173,7 @@ stream_count_undelivered(const struct stream *stream)
 }
 
 static void
-mark_open(struct stream *stream)
+mark_open_and_send_queued(struct stream *stream)
 {
 	stream->step = OPEN;
 	stream->sweeps = 0;
@@ -209,14 +209,14 @@ decrypt_and_deliver(struct stream *stream, const unsigned char *data,
 	    -1 : tls_receive(stream->tls, data, len, &plain, &stream->out);
 	(void)flush_output(stream);
 	if (rc == -1) {
-		stream_refuse(stream, tls_last_error());
+		stream_log_and_end(stream, tls_last_error());
 		return;
 	}
 	/* TLS was closed, so make the next read return end of file. */
 	if (rc == 0)
 		(void)shutdown(stream->fd, SHUT_RD);
 	if (stream->step == HANDSHAKING && tls_is_ready(stream->tls))
-		mark_open(stream);
+		mark_open_and_send_queued(stream);
 	stream_deliver(stream, plain.data, plain.len);
 }
 
@@ -234,7 +234,7 @@ detect_tls_and_deliver(struct stream *stream, const unsigned char *data,
 
 		(void)buf_printf(&stream->out, "-DENIED %s\r\n", why);
 		(void)flush_output(stream);
-		stream_refuse(stream, why);
+		stream_log_and_end(stream, why);
 	} else if (!plain) {
 		stream->step = HANDSHAKING;
 		stream->tls = client ? tls_accept_client() :
@@ -243,17 +243,17 @@ detect_tls_and_deliver(struct stream *stream, const unsigned char *data,
 	} else if (client || trust_allows_plain_peers()) {
 		stream_deliver(stream, data, len);
 	} else {
-		stream_refuse(stream,
+		stream_log_and_end(stream,
 		    "the caller is plain, and this node needs a key");
 	}
 }
 
 static void
-handle_end_of_input(struct stream *stream, bool half_closed)
+report_end_of_input(struct stream *stream, bool half_closed)
 {
 	stream_pause(stream, true);
 	if (stream->role == STREAM_CALL && stream->step == HANDSHAKING)
-		stream_refuse(stream,
+		stream_log_and_end(stream,
 		    "closed in the TLS handshake: stopped, or release 0.1");
 	else
 		stream->owner->ended(stream->arg,
@@ -273,7 +273,7 @@ stream_read_now(struct stream *stream)
 
 		if ((n = read(stream->fd, data, sizeof(data))) <= 0) {
 			if (n == 0 || (errno != EAGAIN && errno != EINTR))
-				handle_end_of_input(stream,
+				report_end_of_input(stream,
 				    n == 0 || has_client_left(stream));
 			return;
 		}
@@ -286,7 +286,7 @@ stream_read_now(struct stream *stream)
 			stream_deliver(stream, data, (size_t)n);
 		if (is_unauthenticated(stream) &&
 		    stream->received_len > PRE_AUTH_BYTES_MAX)
-			stream_refuse(stream,
+			stream_log_and_end(stream,
 			    "too many bytes before authentication");
 	}
 }
@@ -313,7 +313,7 @@ continue_connecting(struct stream *stream)
 		stream->places = name.places;
 	}
 	if (name.why != NULL) {
-		stream_refuse(stream, name.why);
+		stream_log_and_end(stream, name.why);
 	} else if (stream->step == RESOLVING ||
 	    !sock_tcp_connected(stream->fd)) {
 		if ((fd = sock_tcp_connect(&stream->places)) != -1)
@@ -321,7 +321,7 @@ continue_connecting(struct stream *stream)
 		else
 			stream->owner->ended(stream->arg, false);
 	} else if (key == NULL) {
-		mark_open(stream);
+		mark_open_and_send_queued(stream);
 	} else {
 		stream->step = HANDSHAKING;
 		stream->tls = tls_connect_peer(key);
@@ -398,7 +398,7 @@ stream_dial(const char *address)
 }
 
 void
-stream_set_owner(struct stream *stream, const struct stream_owner *owner,
+stream_set_callbacks(struct stream *stream, const struct stream_owner *owner,
     void *arg)
 {
 	stream->owner = owner;
@@ -407,7 +407,7 @@ stream_set_owner(struct stream *stream, const struct stream_owner *owner,
 }
 
 static void
-on_closed(uv_handle_t *h)
+free_closed_stream(uv_handle_t *h)
 {
 	struct stream *stream = h->data;
 
@@ -429,7 +429,7 @@ stream_close(struct stream *stream)
 	stream->step = CLOSED;
 	stream->paused = true;
 	TAILQ_REMOVE(&streams, stream, entry);
-	uv_close((uv_handle_t *)stream->poll, on_closed);
+	uv_close((uv_handle_t *)stream->poll, free_closed_stream);
 	(void)close(stream->fd);
 }
 
@@ -448,7 +448,7 @@ stream_input_ended(const struct stream *stream)
 }
 
 bool
-stream_is_abandoned(const struct stream *stream)
+stream_has_remote_closed(const struct stream *stream)
 {
 	struct pollfd p = { .fd = stream->fd, .events = POLLRDHUP };
 
@@ -465,7 +465,7 @@ stream_mark_authenticated(struct stream *stream)
 }
 
 void
-stream_expect_client(struct stream *stream)
+stream_use_client_timeouts(struct stream *stream)
 {
 	if (stream->tcp)
 		(void)sock_tcp_expect_client(stream->fd);
@@ -495,7 +495,7 @@ stream_has_old_key(const struct stream *stream)
 
 /* A stream that has named a key is probably a node, so it is evicted last. */
 bool
-stream_evict(enum stream_role role, const char *why)
+stream_evict_unauthenticated(enum stream_role role, const char *why)
 {
 	struct stream *stream, *victim = NULL;
 
@@ -508,12 +508,12 @@ stream_evict(enum stream_role role, const char *why)
 		    get_key_name(stream)[0] == '\0')))
 			victim = stream;
 	if (victim != NULL)
-		stream_refuse(victim, why);
+		stream_log_and_end(victim, why);
 	return victim != NULL;
 }
 
 static void
-refuse_matching(bool (*must_go)(const struct stream *), const char *why)
+end_matching_streams(bool (*must_go)(const struct stream *), const char *why)
 {
 	struct stream *stream = TAILQ_FIRST(&streams);
 
@@ -522,7 +522,7 @@ refuse_matching(bool (*must_go)(const struct stream *), const char *why)
 			/*
 			 * The owner may close other streams too, so start over.
 			 */
-			stream_refuse(stream, why);
+			stream_log_and_end(stream, why);
 			stream = TAILQ_FIRST(&streams);
 		} else {
 			stream = TAILQ_NEXT(stream, entry);
@@ -531,20 +531,20 @@ refuse_matching(bool (*must_go)(const struct stream *), const char *why)
 }
 
 static bool
-is_withdrawn(const struct stream *stream)
+is_key_revoked(const struct stream *stream)
 {
 	return get_key_name(stream)[0] != '\0' &&
 	    keys_find(trust_get_keys(), get_key_name(stream)) == NULL;
 }
 
 static bool
-has_lost_authority(const struct stream *stream)
+is_certificate_untrusted(const struct stream *stream)
 {
 	return stream->lost_authority;
 }
 
 void
-stream_end_withdrawn(void)
+stream_end_all_revoked(void)
 {
 	struct stream *stream;
 
@@ -552,8 +552,9 @@ stream_end_withdrawn(void)
 		if (stream->role == STREAM_CLIENT && stream->tls != NULL)
 			stream->lost_authority =
 			    !tls_recheck_client(stream->tls);
-	refuse_matching(has_lost_authority, "its authority was withdrawn");
-	refuse_matching(is_withdrawn, "its key was withdrawn");
+	end_matching_streams(is_certificate_untrusted,
+	    "its authority was withdrawn");
+	end_matching_streams(is_key_revoked, "its key was withdrawn");
 }
 
 static bool
@@ -568,7 +569,7 @@ has_auth_timed_out(const struct stream *stream)
  * run out only when a crowd of others has not authenticated either.
  */
 static bool
-has_time_limit(const struct stream *stream, bool crowded)
+has_auth_time_limit(const struct stream *stream, bool crowded)
 {
 	if (stream->role != STREAM_CLIENT || stream->step == HANDSHAKING)
 		return true;
@@ -589,7 +590,7 @@ stream_check_auth_timeouts(void)
 		unauthenticated_cnt += is_unauthenticated(stream);
 	TAILQ_FOREACH(stream, &streams, entry)
 		if (is_unauthenticated(stream) &&
-		    has_time_limit(stream, unauthenticated_cnt > CROWD))
+		    has_auth_time_limit(stream, unauthenticated_cnt > CROWD))
 			stream->sweeps++;
-	refuse_matching(has_auth_timed_out, "silent");
+	end_matching_streams(has_auth_timed_out, "silent");
 }

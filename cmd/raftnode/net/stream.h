@@ -43,16 +43,16 @@ struct stream	*stream_open(int fd, enum stream_role role, bool tcp,
 struct stream	*stream_dial(const char *address);
 
 /* Set or replace the callbacks.  Every new stream needs this call. */
-void	stream_set_owner(struct stream *stream,
+void	stream_set_callbacks(struct stream *stream,
 	    const struct stream_owner *owner, void *arg);
 void	stream_mark_authenticated(struct stream *stream);
 
 /* Give a client at the port for nodes the TCP timeouts of a client. */
-void	stream_expect_client(struct stream *stream);
+void	stream_use_client_timeouts(struct stream *stream);
 void	stream_close(struct stream *stream);	/* unsent bytes are lost */
 
 /* Log the reason, and make the owner close the stream. */
-void	stream_refuse(struct stream *stream, const char *why);
+void	stream_log_and_end(struct stream *stream, const char *why);
 
 /*
  * Queue data, without calling the owner.  Return false if the stream is broken;
@@ -84,17 +84,17 @@ bool	stream_has_old_key(const struct stream *stream);
 bool	stream_input_ended(const struct stream *stream);
 
 /* Has the other side closed?  Over TCP, a half-close looks the same. */
-bool	stream_is_abandoned(const struct stream *stream);
+bool	stream_has_remote_closed(const struct stream *stream);
 
 /*
  * End the oldest unauthenticated stream of this role, preferring one that has
  * named no key.  Return false if there is none.  If why is NULL, nothing is
  * logged.
  */
-bool	stream_evict(enum stream_role role, const char *why);
+bool	stream_evict_unauthenticated(enum stream_role role, const char *why);
 
 /* End the streams whose key or authority is no longer accepted. */
-void	stream_end_withdrawn(void);
+void	stream_end_all_revoked(void);
 
 /* Call this once a second. */
 void	stream_check_auth_timeouts(void);

@@ -19,7 +19,7 @@
 static struct call calls[CLUSTER_NODES_MAX];
 
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+close_answered_call(struct call *call, const unsigned char *data, size_t len)
 {
 	(void)data;	/* Ignore the answer; an older node sends an error. */
 	(void)len;
@@ -27,7 +27,7 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 }
 
 static void
-on_ended(struct call *call, const char *why)
+ignore_failed_call(struct call *call, const char *why)
 {
 	(void)call;		/* the next sweep tries again */
 	(void)why;
@@ -39,8 +39,8 @@ send_address(struct peers *peers, struct call *call, uint64_t to)
 	char text[CLUSTER_ADDRESS_MAX + 32];
 	struct buf buf = { 0 };
 
-	call->answer = on_answer;
-	call->ended = on_ended;
+	call->answer = close_answered_call;
+	call->ended = ignore_failed_call;
 	if (!call_open(call, peers, to))
 		return;
 	(void)snprintf(text, sizeof(text), "n%" PRIu64 "=%s", peers->disk->id,

@@ -113,7 +113,7 @@ make_hello(const struct peers *peers, const struct route *route,
 	/* A hello from a node to itself is invalid, so use another id. */
 	if (hello.from == hello.to)
 		hello.from = hello.to % CLUSTER_ID_MAX + 1;
-	hello_write(&hello, bytes);
+	hello_encode(&hello, bytes);
 }
 
 /* Returns NULL if the call has failed at once. */
@@ -131,7 +131,7 @@ connect_by_tcp(const struct peers *peers, const struct route *route)
 
 /* Returns a socket, or -1. */
 static int
-connect_by_path(const struct peers *peers, const struct route *route)
+connect_by_unix_socket(const struct peers *peers, const struct route *route)
 {
 	unsigned char hello[HELLO_LEN];
 	char path[PATH_MAX];
@@ -155,11 +155,11 @@ connect_by_path(const struct peers *peers, const struct route *route)
 }
 
 static void
-prepare_standby(const struct peers *peers, const struct route *route)
+ensure_standby_connection(const struct peers *peers, const struct route *route)
 {
 	struct stream *stream;
 
-	if (standby_keep(route))
+	if (standby_mark_wanted(route))
 		return;
 	stream = connect_by_tcp(peers, route);
 	if (stream != NULL)
@@ -167,7 +167,7 @@ prepare_standby(const struct peers *peers, const struct route *route)
 }
 
 void
-call_prepare_connections(const struct peers *peers)
+call_preconnect_to_voters(const struct peers *peers)
 {
 	struct consensus_members members;
 	struct route route;
@@ -182,10 +182,10 @@ call_prepare_connections(const struct peers *peers)
 		if (route.to == peers->disk->id ||
 		    member->role != CONSENSUS_VOTER)
 			continue;
-		prepare_standby(peers, &route);
+		ensure_standby_connection(peers, &route);
 		route.kind = HELLO_RAFT;
 		if (!bridge_exists(route.to))
-			prepare_standby(peers, &route);
+			ensure_standby_connection(peers, &route);
 	}
 	standby_close_unwanted();
 }
@@ -197,7 +197,7 @@ call_open_raft_socket(const struct peers *peers, uint64_t to)
 	struct route route;
 
 	if (!find_route(peers, to, HELLO_RAFT, &route))
-		return connect_by_path(peers, &route);
+		return connect_by_unix_socket(peers, &route);
 	stream = standby_take(&route);
 	if (stream == NULL)
 		stream = connect_by_tcp(peers, &route);
@@ -207,13 +207,13 @@ call_open_raft_socket(const struct peers *peers, uint64_t to)
 }
 
 static struct stream *
-connect_for_questions(const struct peers *peers, uint64_t to, bool urgent)
+open_rpc_stream(const struct peers *peers, uint64_t to, bool urgent)
 {
 	struct stream *stream = NULL;
 	struct route route;
 
 	if (!find_route(peers, to, HELLO_ASK, &route)) {
-		int fd = connect_by_path(peers, &route);
+		int fd = connect_by_unix_socket(peers, &route);
 
 		if (fd == -1)
 			return NULL;
@@ -223,7 +223,7 @@ connect_for_questions(const struct peers *peers, uint64_t to, bool urgent)
 		stream = standby_take(&route);
 	if (stream == NULL)
 		return connect_by_tcp(peers, &route);
-	prepare_standby(peers, &route);
+	ensure_standby_connection(peers, &route);
 	return stream;
 }
 
@@ -237,14 +237,14 @@ fail_call(struct call *call, const char *why)
 }
 
 static void
-on_ended(void *arg, bool half_closed)
+on_connection_lost(void *arg, bool half_closed)
 {
 	(void)half_closed;
 	fail_call(arg, "the connection is lost");
 }
 
 static void
-on_read(void *arg, const unsigned char *data, size_t len)
+deliver_complete_answers(void *arg, const unsigned char *data, size_t len)
 {
 	struct call *call = arg;
 	const struct stream *stream = call->stream;
@@ -271,14 +271,15 @@ on_read(void *arg, const unsigned char *data, size_t len)
 bool
 call_open(struct call *call, struct peers *peers, uint64_t to)
 {
-	static const struct stream_owner owner = { on_read, on_ended, NULL };
+	static const struct stream_owner owner = { deliver_complete_answers,
+	    on_connection_lost, NULL };
 
-	call->stream = connect_for_questions(peers, to, call->urgent);
+	call->stream = open_rpc_stream(peers, to, call->urgent);
 	if (call->stream == NULL)
 		return false;
 	call->peers = peers;
 	call->to = to;
-	stream_set_owner(call->stream, &owner, call);
+	stream_set_callbacks(call->stream, &owner, call);
 	return true;
 }
 
@@ -301,7 +302,8 @@ call_send(struct call *call, const struct buf *questions)
 }
 
 void
-call_ask(struct call *call, const char *word, uint64_t first, uint64_t second)
+call_send_query(struct call *call, const char *word, uint64_t first,
+    uint64_t second)
 {
 	struct buf buf = { 0 };
 	char text[2][24];

@@ -28,7 +28,7 @@ struct route {
 void	standby_add(const struct route *route, struct stream *stream);
 
 /* Mark the connection of this route as wanted; false if there is none. */
-bool	standby_keep(const struct route *route);
+bool	standby_mark_wanted(const struct route *route);
 
 /* Hand a ready connection over to the caller, or return NULL. */
 struct stream	*standby_take(const struct route *route);
@@ -40,7 +40,7 @@ void	standby_close_unwanted(void);
 void	standby_close_all(void);
 
 /* Keep the addresses of members and the connections to voters ready. */
-void	call_prepare_connections(const struct peers *peers);
+void	call_preconnect_to_voters(const struct peers *peers);
 
 /* Return a socket for libraft's messages, or -1 if the node is unreachable. */
 int	call_open_raft_socket(const struct peers *peers, uint64_t to);
@@ -65,7 +65,7 @@ void	snapshot_transfer_fetch(void *arg, uint64_t from,
 	    const struct state_record *record);
 
 /* Append one slice of a state file as a reply.  Return 0, or -1 with ENOMEM. */
-int	snapshot_transfer_serve(struct peers *peers, uint64_t index,
+int	snapshot_transfer_serve_slice(struct peers *peers, uint64_t index,
 	    uint64_t at, struct buf *out);
 void	snapshot_transfer_check_timeouts(void);
 
@@ -73,7 +73,7 @@ bool	peer_query_send(void *arg, uint64_t to,
 	    const struct consensus_question *question);
 void	peer_query_cancel(void *arg, enum consensus_topic topic);
 
-void	receive_add_sender(struct peers *peers, uint64_t id,
+void	receive_adopt_connection(struct peers *peers, uint64_t id,
 	    struct stream *stream);
 void	receive_stop(void);
 

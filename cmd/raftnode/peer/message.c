@@ -44,7 +44,7 @@ get64(struct reader *reader)
 
 /* Read a term or an index, and check its range. */
 static uint64_t
-get_index(struct reader *reader)
+read_term_or_index(struct reader *reader)
 {
 	uint64_t v = get64(reader);
 
@@ -124,10 +124,10 @@ decode_request_vote(struct reader *reader, int version, uint64_t from,
 	uint64_t flags;
 
 	m->version = (unsigned char)version;
-	m->term = get_index(reader);
+	m->term = read_term_or_index(reader);
 	m->candidate_id = get64(reader);
-	m->last_log_index = get_index(reader);
-	m->last_log_term = get_index(reader);
+	m->last_log_index = read_term_or_index(reader);
+	m->last_log_term = read_term_or_index(reader);
 	flags = get64(reader);
 	m->disrupt_leader = flags & 1;
 	m->pre_vote = flags & 2;
@@ -144,7 +144,7 @@ decode_vote_result(struct reader *reader, int version,
 	int flags;
 
 	m->version = (unsigned char)version;
-	m->term = get_index(reader);
+	m->term = read_term_or_index(reader);
 	granted = get64(reader);
 	m->vote_granted = granted != 0;
 	flags = *take_bytes(reader, 1);
@@ -161,7 +161,7 @@ static void
 decode_entry_header(struct reader *reader, struct raft_append_entries *append,
     struct raft_entry *e, raft_term previous_term)
 {
-	e->term = get_index(reader);
+	e->term = read_term_or_index(reader);
 	e->type = *take_bytes(reader, 1);
 	(void)take_bytes(reader, 3);
 	e->buf.len = le_get32(take_bytes(reader, 4));
@@ -181,10 +181,10 @@ decode_append_entries(struct reader *reader, int version,
 	size_t i;
 
 	append->version = (unsigned char)version;
-	append->term = get_index(reader);
-	append->prev_log_index = get_index(reader);
-	append->prev_log_term = get_index(reader);
-	append->leader_commit = get_index(reader);
+	append->term = read_term_or_index(reader);
+	append->prev_log_index = read_term_or_index(reader);
+	append->prev_log_term = read_term_or_index(reader);
+	append->leader_commit = read_term_or_index(reader);
 	n = get64(reader);
 	if (append->term == 0 || append->prev_log_term > append->term ||
 	    (append->prev_log_index == 0) != (append->prev_log_term == 0) ||
@@ -223,9 +223,9 @@ decode_append_result(struct reader *reader, int version,
     struct raft_append_entries_result *result)
 {
 	result->version = (unsigned char)version;
-	result->term = get_index(reader);
-	result->rejected = get_index(reader);
-	result->last_log_index = get_index(reader);
+	result->term = read_term_or_index(reader);
+	result->rejected = read_term_or_index(reader);
+	result->last_log_index = read_term_or_index(reader);
 	result->features = get16(reader);
 	result->capacity = get16(reader);
 	(void)take_bytes(reader, 4);
@@ -239,10 +239,10 @@ decode_install_snapshot(struct reader *reader, int version,
 	uint64_t len;
 
 	install->version = (unsigned char)version;
-	install->term = get_index(reader);
-	install->last_index = get_index(reader);
-	install->last_term = get_index(reader);
-	install->conf_index = get_index(reader);
+	install->term = read_term_or_index(reader);
+	install->last_index = read_term_or_index(reader);
+	install->last_term = read_term_or_index(reader);
+	install->conf_index = read_term_or_index(reader);
 	len = get64(reader);
 	if (reader->bad || install->term == 0 || install->last_index == 0 ||
 	    install->last_term == 0 || install->last_term > install->term ||
@@ -267,9 +267,9 @@ decode_timeout_now(struct reader *reader, int version,
     struct raft_timeout_now *m)
 {
 	m->version = (unsigned char)version;
-	m->term = get_index(reader);
-	m->last_log_index = get_index(reader);
-	m->last_log_term = get_index(reader);
+	m->term = read_term_or_index(reader);
+	m->last_log_index = read_term_or_index(reader);
+	m->last_log_term = read_term_or_index(reader);
 }
 
 int
@@ -347,7 +347,7 @@ message_decode_header(const unsigned char p[MESSAGE_PREAMBLE],
 
 /* Validate configuration entries, because libraft decodes them on arrival. */
 static int
-check_entries(const struct raft_append_entries *append)
+validate_config_entries(const struct raft_append_entries *append)
 {
 	struct raft_configuration conf;
 	unsigned int i;
@@ -381,14 +381,14 @@ message_attach_payload(struct raft_message *message, unsigned char *payload)
 		    NULL : p;
 		p += append->entries[i].buf.len;
 	}
-	if (check_entries(append) == 0)
+	if (validate_config_entries(append) == 0)
 		return 0;
-	message_drop(message);
+	message_free_header(message);
 	return -1;
 }
 
 void
-message_drop(struct raft_message *message)
+message_free_header(struct raft_message *message)
 {
 	if (message->type == RAFT_APPEND_ENTRIES)
 		raft_free(message->append_entries.entries);

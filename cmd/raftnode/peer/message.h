@@ -36,6 +36,6 @@ int	message_attach_payload(struct raft_message *message,
 	    unsigned char *payload);
 
 /* Free a decoded header whose payload was never attached. */
-void	message_drop(struct raft_message *message);
+void	message_free_header(struct raft_message *message);
 
 #endif /* CMD_RAFTNODE_PEER_MESSAGE_H */

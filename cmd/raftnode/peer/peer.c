@@ -28,7 +28,7 @@ struct guest {
 static size_t guests_cnt;
 
 static void
-on_ended(void *arg, bool half_closed)
+close_before_hello(void *arg, bool half_closed)
 {
 	struct guest *guest = arg;
 
@@ -53,17 +53,17 @@ on_hello_bytes(void *arg, const unsigned char *data, size_t len)
 	memcpy(guest->hello + guest->have, data, used);
 	if ((guest->have += used) < HELLO_LEN)
 		return;
-	if ((why = hello_read(guest->hello, &hello)) != NULL) {
-		stream_refuse(stream, why);
+	if ((why = hello_decode(guest->hello, &hello)) != NULL) {
+		stream_log_and_end(stream, why);
 		return;
 	}
 	guests_cnt--;
 	free(guest);
 	stream_mark_authenticated(stream);
 	if (hello.kind == HELLO_CLIENT)
-		stream_expect_client(stream);
+		stream_use_client_timeouts(stream);
 	if (hello.kind == HELLO_RAFT)
-		receive_add_sender(peers, hello.from, stream);
+		receive_adopt_connection(peers, hello.from, stream);
 	else
 		peers->guest(peers->arg, stream, hello.kind);
 	stream_deliver(stream, data + used, len - used);
@@ -88,8 +88,8 @@ admit_socket(int fd, bool tcp)
 void
 peer_accept(struct peers *peers, int listener, bool tcp)
 {
-	static const struct stream_owner owner = { on_hello_bytes, on_ended,
-	    NULL };
+	static const struct stream_owner owner = { on_hello_bytes,
+	    close_before_hello, NULL };
 	struct guest *guest;
 	int fd, i;
 
@@ -99,13 +99,14 @@ peer_accept(struct peers *peers, int listener, bool tcp)
 			continue;
 		}
 		if (guests_cnt >= GUESTS_MAX)
-			(void)stream_evict(STREAM_GUEST, "too_many");
+			(void)stream_evict_unauthenticated(STREAM_GUEST,
+			    "too_many");
 		if ((guest = calloc(1, sizeof(*guest))) == NULL)
 			node_die(EX_OSERR, "out of memory");
 		guests_cnt++;
 		guest->peers = peers;
 		guest->stream = stream_open(fd, STREAM_GUEST, tcp, true);
-		stream_set_owner(guest->stream, &owner, guest);
+		stream_set_callbacks(guest->stream, &owner, guest);
 	}
 }
 
@@ -114,7 +115,7 @@ peer_accept(struct peers *peers, int listener, bool tcp)
  * a TCP address gets no warning, because partsim may control it in other ways.
  */
 static void
-warn_if_net_is_bypassed(const struct peers *peers)
+warn_if_partsim_is_bypassed(const struct peers *peers)
 {
 	static bool warned;
 	char control[PATH_MAX];
@@ -133,16 +134,16 @@ warn_if_net_is_bypassed(const struct peers *peers)
 void
 peer_run_periodic(struct peers *peers)
 {
-	warn_if_net_is_bypassed(peers);
+	warn_if_partsim_is_bypassed(peers);
 	snapshot_transfer_check_timeouts();
 	announce_to_silent_members(peers);
-	call_prepare_connections(peers);
+	call_preconnect_to_voters(peers);
 }
 
 void
 peer_stop(struct peers *peers)
 {
-	while (stream_evict(STREAM_GUEST, NULL))
+	while (stream_evict_unauthenticated(STREAM_GUEST, NULL))
 		;
 	receive_stop();
 	standby_close_all();

@@ -70,7 +70,7 @@ void	call_close(struct call *call);
 
 /* Queue a copy of the questions.  If sending fails, ended is called later. */
 void	call_send(struct call *call, const struct buf *questions);
-void	call_ask(struct call *call, const char *word, uint64_t first,
+void	call_send_query(struct call *call, const char *word, uint64_t first,
 	    uint64_t second);
 
 /* Return the integer in an answer, or ANSWER_UNKNOWN for any other answer. */

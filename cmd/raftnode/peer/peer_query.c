@@ -25,7 +25,7 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 }
 
 static void
-on_ended(struct call *call, const char *why)
+report_answer_lost(struct call *call, const char *why)
 {
 	(void)why;
 	consensus_on_answer(call->peers->consensus, call->to,
@@ -46,7 +46,8 @@ find_query_conn(enum consensus_topic topic, uint64_t to)
 	}
 	call_close(&spare->call);
 	*spare = (struct query_conn){ .topic = topic,
-	    .call = { .to = to, .answer = on_answer, .ended = on_ended } };
+	    .call = { .to = to, .answer = on_answer,
+	    .ended = report_answer_lost } };
 	spare->call.urgent = topic == ASK_CONFIRM;
 	return spare;
 }
@@ -62,8 +63,8 @@ peer_query_send(void *arg, uint64_t to,
 	if (conn->call.stream == NULL && !call_open(&conn->call, arg, to))
 		return false;
 	if (stream_count_unsent(conn->call.stream) <= UNSENT_MAX) {
-		call_ask(&conn->call, words[question->topic], question->first,
-		    question->second);
+		call_send_query(&conn->call, words[question->topic],
+		    question->first, question->second);
 		return true;
 	}
 	/* The node is not reading, so reconnect for the next question. */
@@ -96,7 +97,7 @@ peer_answer_question(struct peers *peers, const struct resp_arg *argv,
 		rc = resp_int(out,
 		    consensus_answer_question(peers->consensus, &question));
 	else if (numbers && resp_is(argv, "STATE"))
-		rc = snapshot_transfer_serve(peers, question.first,
+		rc = snapshot_transfer_serve_slice(peers, question.first,
 		    question.second, out);
 	else if (numbers && resp_is(argv, "ROOM"))
 		rc = resp_int(out, !peers->disk->full);

@@ -50,10 +50,10 @@ expect_next_message(struct sender *sender)
 }
 
 static void
-close_sender(struct sender *sender)
+close_incoming_connection(struct sender *sender)
 {
 	if (sender->part == PAYLOAD) {
-		message_drop(&sender->message);
+		message_free_header(&sender->message);
 		raft_free(sender->payload);
 	}
 	raft_free(sender->header);
@@ -140,7 +140,7 @@ finish_payload(struct sender *sender)
 }
 
 static int
-finish_part(struct sender *sender)
+decode_completed_part(struct sender *sender)
 {
 	switch (sender->part) {
 	case PREAMBLE:
@@ -161,10 +161,10 @@ on_read(void *arg, const unsigned char *data, size_t len)
 		n = len - at < sender->left ? len - at : sender->left;
 		sender->at = mempcpy(sender->at, data + at, n);
 		sender->left -= n;
-		if (sender->left == 0 && finish_part(sender) == -1) {
+		if (sender->left == 0 && decode_completed_part(sender) == -1) {
 			log_warn("peer_refused why=not_a_message id=%s",
 			    sender->address);
-			close_sender(sender);
+			close_incoming_connection(sender);
 			return;
 		}
 	}
@@ -175,13 +175,14 @@ static void
 on_ended(void *arg, bool half_closed)
 {
 	(void)half_closed;
-	close_sender(arg);
+	close_incoming_connection(arg);
 }
 
 /* --- opening and closing ------------------------------------------------- */
 
 void
-receive_add_sender(struct peers *peers, uint64_t id, struct stream *stream)
+receive_adopt_connection(struct peers *peers, uint64_t id,
+    struct stream *stream)
 {
 	static const struct stream_owner owner = { on_read, on_ended, NULL };
 	struct sender *sender;
@@ -201,7 +202,7 @@ receive_add_sender(struct peers *peers, uint64_t id, struct stream *stream)
 	LIST_INSERT_HEAD(&senders, sender, entry);
 	senders_cnt++;
 	expect_next_message(sender);
-	stream_set_owner(stream, &owner, sender);
+	stream_set_callbacks(stream, &owner, sender);
 }
 
 void
@@ -210,6 +211,6 @@ receive_stop(void)
 	for (struct sender *sender = LIST_FIRST(&senders), *next;
 	    sender != NULL; sender = next) {
 		next = LIST_NEXT(sender, entry);
-		close_sender(sender);
+		close_incoming_connection(sender);
 	}
 }

@@ -68,7 +68,7 @@ static int
 open_served_file(const struct peers *peers, uint64_t index)
 {
 	if (served.index != index) {
-		int fd = statefile_open(peers->disk, index);
+		int fd = snapshot_file_open(peers->disk, index);
 
 		if (fd == -1)
 			return -1;
@@ -81,7 +81,7 @@ open_served_file(const struct peers *peers, uint64_t index)
 }
 
 int
-snapshot_transfer_serve(struct peers *peers, uint64_t index, uint64_t at,
+snapshot_transfer_serve_slice(struct peers *peers, uint64_t index, uint64_t at,
     struct buf *out)
 {
 	size_t before = out->len;
@@ -135,7 +135,7 @@ static void	advance_fetch(void);
 static void
 request_next_slice(void)
 {
-	call_ask(&fetch.call, "STATE", fetch.record.index, fetch.got);
+	call_send_query(&fetch.call, "STATE", fetch.record.index, fetch.got);
 }
 
 static void
@@ -156,9 +156,9 @@ static void
 publish_and_load_state(uv_work_t *w)
 {
 	(void)w;
-	if (statefile_publish(fetch.peers->disk, fetch.fd,
+	if (snapshot_file_publish(fetch.peers->disk, fetch.fd,
 	    fetch.record.index) == -1 ||
-	    (fetch.fsm = statefile_read(fetch.fd, &fetch.record)) == NULL)
+	    (fetch.fsm = snapshot_file_load(fetch.fd, &fetch.record)) == NULL)
 		fetch.error = errno;
 }
 
@@ -199,7 +199,7 @@ run_in_thread(uv_work_cb fn)
 
 /* Write the received slice, and request the next one meanwhile. */
 static void
-take_slice(void)
+store_slice_and_request_next(void)
 {
 	uint64_t want = fetch.record.len - fetch.got;
 	const unsigned char *nl;
@@ -231,7 +231,7 @@ advance_fetch(void)
 		return;
 	if (fetch.got < fetch.record.len) {
 		if (fetch.in.len > 0)
-			take_slice();
+			store_slice_and_request_next();
 		return;
 	}
 	call_close(&fetch.call);
@@ -243,7 +243,7 @@ advance_fetch(void)
 
 /* Only one slice is requested at a time, so fetch.in is empty. */
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+on_slice_received(struct call *call, const unsigned char *data, size_t len)
 {
 	(void)call;
 	if (buf_put(&fetch.in, data, len) == -1)
@@ -253,7 +253,7 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 }
 
 static void
-on_ended(struct call *call, const char *why)
+on_connection_lost(struct call *call, const char *why)
 {
 	(void)call;
 	abort_fetch(why);
@@ -273,13 +273,14 @@ snapshot_transfer_fetch(void *arg, uint64_t from,
 		close_download();
 	fetch.peers = peers;
 	fetch.record = *record;
-	if (fetch.fd == 0 && (fetch.fd = statefile_new(peers->disk)) == -1) {
+	if (fetch.fd == 0 &&
+	    (fetch.fd = snapshot_file_create_temp(peers->disk)) == -1) {
 		fetch.fd = 0;
 		abort_fetch(strerror(errno));
 		return;
 	}
-	fetch.call.answer = on_answer;
-	fetch.call.ended = on_ended;
+	fetch.call.answer = on_slice_received;
+	fetch.call.ended = on_connection_lost;
 	fetch.begin_ns = fetch.progress_ns = mono_now().ns;
 	fetch.step = ASKING;
 	log_info("snapshot_offered index=%" PRIu64 " bytes=%" PRIu64

@@ -36,20 +36,20 @@ remove_standby(struct standby *standby)
 }
 
 static void
-on_ended(void *arg, bool half_closed)
+close_ended_standby(void *arg, bool half_closed)
 {
 	(void)half_closed;
 	stream_close(remove_standby(arg));
 }
 
 static void
-on_read(void *arg, const unsigned char *data, size_t len)
+refuse_unexpected_data(void *arg, const unsigned char *data, size_t len)
 {
 	struct standby *standby = arg;
 
 	(void)data;
 	(void)len;
-	stream_refuse(standby->stream, "not a port for nodes");
+	stream_log_and_end(standby->stream, "not a port for nodes");
 }
 
 static struct standby *
@@ -69,7 +69,8 @@ find_standby(const struct route *route)
 void
 standby_add(const struct route *route, struct stream *stream)
 {
-	static const struct stream_owner owner = { on_read, on_ended, NULL };
+	static const struct stream_owner owner = { refuse_unexpected_data,
+	    close_ended_standby, NULL };
 	struct standby *standby = calloc(1, sizeof(*standby));
 
 	if (standby == NULL)
@@ -78,11 +79,11 @@ standby_add(const struct route *route, struct stream *stream)
 	standby->stream = stream;
 	standby->wanted = true;
 	LIST_INSERT_HEAD(&standbys, standby, entry);
-	stream_set_owner(stream, &owner, standby);
+	stream_set_callbacks(stream, &owner, standby);
 }
 
 bool
-standby_keep(const struct route *route)
+standby_mark_wanted(const struct route *route)
 {
 	struct standby *standby = find_standby(route);
 

@@ -20,7 +20,7 @@ struct bridge {
 static LIST_HEAD(bridge_set, bridge) bridges = LIST_HEAD_INITIALIZER(bridges);
 
 static void
-on_message(void *arg, const unsigned char *data, size_t len)
+forward_libraft_output(void *arg, const unsigned char *data, size_t len)
 {
 	struct bridge *bridge = arg;
 
@@ -29,13 +29,13 @@ on_message(void *arg, const unsigned char *data, size_t len)
 }
 
 static void
-on_drained(void *arg)
+resume_reading_libraft(void *arg)
 {
 	stream_pause(((struct bridge *)arg)->near, false);
 }
 
 static void
-on_ended(void *arg, bool half_closed)
+close_both_sides(void *arg, bool half_closed)
 {
 	struct bridge *bridge = arg;
 
@@ -51,14 +51,17 @@ on_unexpected_data(void *arg, const unsigned char *data, size_t len)
 {
 	(void)data;
 	(void)len;
-	stream_refuse(((struct bridge *)arg)->far, "not a port for nodes");
+	stream_log_and_end(((struct bridge *)arg)->far, "not a port for nodes");
 }
 
 int
 bridge_open(struct stream *far, uint64_t to)
 {
-	static const struct stream_owner near_owner = { on_message, on_ended,
-	    NULL }, far_owner = { on_unexpected_data, on_ended, on_drained };
+	static const struct stream_owner near_owner = {
+		forward_libraft_output, close_both_sides, NULL
+	}, far_owner = {
+		on_unexpected_data, close_both_sides, resume_reading_libraft
+	};
 	struct bridge *bridge = malloc(sizeof(*bridge));
 	int pair[2];
 
@@ -71,8 +74,8 @@ bridge_open(struct stream *far, uint64_t to)
 	}
 	*bridge = (struct bridge){ .near = stream_open(pair[0], STREAM_CALL,
 	    false, false), .far = far, .to = to };
-	stream_set_owner(bridge->near, &near_owner, bridge);
-	stream_set_owner(far, &far_owner, bridge);
+	stream_set_callbacks(bridge->near, &near_owner, bridge);
+	stream_set_callbacks(far, &far_owner, bridge);
 	LIST_INSERT_HEAD(&bridges, bridge, entry);
 	return pair[1];
 }

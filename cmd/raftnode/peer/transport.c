@@ -43,7 +43,7 @@ static struct raft_io real_io;
 static unsigned int disconnects[DISCONNECT_COUNTERS];
 
 static void
-on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
+provide_discard_buffer(uv_handle_t *h, size_t suggested, uv_buf_t *b)
 {
 	static char nothing[64];
 
@@ -53,7 +53,7 @@ on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
 }
 
 static void
-on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
+detect_disconnect(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
 {
 	const struct peers *peers = transport.impl;
 	uint64_t to = ((struct connection *)stream)->to;
@@ -102,7 +102,7 @@ free_attempt(uv_handle_t *h)
 }
 
 static void
-finish_attempt(struct attempt *attempt, int status)
+report_connect_result(struct attempt *attempt, int status)
 {
 	uv_pipe_t *pipe = attempt->pipe;
 
@@ -112,17 +112,19 @@ finish_attempt(struct attempt *attempt, int status)
 		pipe = NULL;
 	}
 	if (pipe != NULL)
-		(void)uv_read_start((uv_stream_t *)pipe, on_alloc, on_read);
+		(void)uv_read_start((uv_stream_t *)pipe, provide_discard_buffer,
+		    detect_disconnect);
 	attempt->cb(attempt->req, (struct uv_stream_s *)pipe, status);
 	uv_close((uv_handle_t *)&attempt->timer, free_attempt);
 }
 
 static void
-on_attempt(uv_timer_t *t)
+on_connect_result_due(uv_timer_t *t)
 {
 	struct attempt *attempt = t->data;
 
-	finish_attempt(attempt, attempt->pipe == NULL ? RAFT_NOCONNECTION : 0);
+	report_connect_result(attempt,
+	    attempt->pipe == NULL ? RAFT_NOCONNECTION : 0);
 }
 
 static uv_pipe_t *
@@ -157,12 +159,13 @@ transport_connect(struct raft_uv_transport *t, struct raft_uv_connect *req,
 	LIST_INSERT_HEAD(&attempts, attempt, entry);
 	(void)uv_timer_init(peers->loop, &attempt->timer);
 	attempt->timer.data = attempt;
-	(void)uv_timer_start(&attempt->timer, on_attempt, 0, 0);
+	(void)uv_timer_start(&attempt->timer, on_connect_result_due, 0, 0);
 	return 0;
 }
 
 static int
-transport_init(struct raft_uv_transport *t, raft_id id, const char *address)
+transport_init_noop(struct raft_uv_transport *t, raft_id id,
+    const char *address)
 {
 	(void)t;
 	(void)id;
@@ -172,7 +175,7 @@ transport_init(struct raft_uv_transport *t, raft_id id, const char *address)
 
 /* libraft accepts no connections; peer.c and receive.c handle them. */
 static int
-transport_listen(struct raft_uv_transport *t, raft_uv_accept_cb cb)
+transport_listen_noop(struct raft_uv_transport *t, raft_uv_accept_cb cb)
 {
 	(void)t;
 	(void)cb;
@@ -194,7 +197,7 @@ transport_close(struct raft_uv_transport *t, raft_uv_transport_close_cb cb)
 	struct attempt *attempt;
 
 	while ((attempt = LIST_FIRST(&attempts)) != NULL)
-		finish_attempt(attempt, RAFT_CANCELED);
+		report_connect_result(attempt, RAFT_CANCELED);
 	if (timer == NULL)
 		node_die(EX_OSERR, "out of memory");
 	close_cb = cb;
@@ -208,8 +211,8 @@ peer_init_transport(struct peers *peers)
 	transport = (struct raft_uv_transport){
 		.version = 1,
 		.impl = peers,
-		.init = transport_init,
-		.listen = transport_listen,
+		.init = transport_init_noop,
+		.listen = transport_listen_noop,
 		.connect = transport_connect,
 		.close = transport_close,
 	};

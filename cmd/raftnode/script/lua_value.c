@@ -40,7 +40,7 @@ value_push_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
 }
 
 static void
-put_line(struct buf *out, const char *head, const char *text)
+put_line_reply(struct buf *out, const char *head, const char *text)
 {
 	script_check_alloc(buf_put_str(out, head));
 	for (; *text != '\0'; text++)
@@ -51,7 +51,8 @@ put_line(struct buf *out, const char *head, const char *text)
 
 /* Append a string field of the top table, or return false if it has none. */
 static bool
-put_field(lua_State *lua, const char *field, const char *head, struct buf *out)
+put_field_as_reply(lua_State *lua, const char *field, const char *head,
+    struct buf *out)
 {
 	bool found;
 
@@ -59,7 +60,7 @@ put_field(lua_State *lua, const char *field, const char *head, struct buf *out)
 	lua_rawget(lua, -2);
 	found = lua_type(lua, -1) == LUA_TSTRING;
 	if (found)
-		put_line(out, head, lua_tostring(lua, -1));
+		put_line_reply(out, head, lua_tostring(lua, -1));
 	lua_pop(lua, 1);
 	return found;
 }
@@ -100,10 +101,10 @@ value_pop_as_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
 		    type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
 		    resp_int(out, 1) : resp_nil(out));
 	} else if (lua_gettop(lua) > DEPTH_MAX || !lua_checkstack(lua, 2)) {
-		put_line(out, "-",
+		put_line_reply(out, "-",
 		    "ERR the tables of the result are nested too deeply");
-	} else if (!put_field(lua, "err", "-", out) &&
-	    !put_field(lua, "ok", "+", out)) {
+	} else if (!put_field_as_reply(lua, "err", "-", out) &&
+	    !put_field_as_reply(lua, "ok", "+", out)) {
 		int cnt = count_array_elements(lua);
 
 		script_check_alloc(resp_array(out, (size_t)cnt));
@@ -120,8 +121,8 @@ value_pop_as_reply(lua_State *lua,	/* NOLINT(misc-no-recursion) */
 void
 value_pop_as_error(lua_State *lua, struct buf *out)
 {
-	if (!lua_istable(lua, -1) || !put_field(lua, "err", "-", out))
-		put_line(out, "-ERR ",
+	if (!lua_istable(lua, -1) || !put_field_as_reply(lua, "err", "-", out))
+		put_line_reply(out, "-ERR ",
 		    lua_isstring(lua, -1) ? lua_tostring(lua, -1) :
 		    "the script failed");
 	lua_pop(lua, 1);

@@ -40,7 +40,7 @@ flush_to_node(void)
 static void
 send_to_node(const struct resp_arg *argv, size_t argc)
 {
-	script_check_alloc(resp_command(&to_node, argv, argc));
+	script_check_alloc(resp_put_argv(&to_node, argv, argc));
 	if (to_node.len > CHUNK)
 		flush_to_node();
 }
@@ -77,7 +77,7 @@ mark_key_known(lua_State *lua, const struct resp_arg *key)
 }
 
 static size_t
-distance_between_keys(unsigned int flags, size_t argc)
+get_key_argument_step(unsigned int flags, size_t argc)
 {
 	if ((flags & ALL_KEYS) != 0)
 		return 1;
@@ -90,18 +90,18 @@ distance_between_keys(unsigned int flags, size_t argc)
  * A key without a copy seems absent.  The run goes on, to find more such keys.
  */
 static const char *
-try_command(lua_State *lua, const struct command *command,
+run_on_key_copies(lua_State *lua, const struct command *command,
     const struct resp_arg *argv, size_t argc)
 {
 	unsigned int flags = command_get_traits(command, argv, argc).flags;
-	size_t step = distance_between_keys(flags, argc);
+	size_t step = get_key_argument_step(flags, argc);
 	char seconds[24], rest[24];
 
 	answer.len = 0;
 	if (argc == 1 && resp_is(argv, "TIME")) {
-		script_check_alloc(resp_command(&answer, (struct resp_arg[]){
-		    resp_decimal(seconds, (int64_t)unix_us / 1000000),
-		    resp_decimal(rest, (int64_t)unix_us % 1000000) }, 2));
+		script_check_alloc(resp_put_argv(&answer, (struct resp_arg[]){
+		    resp_int_arg(seconds, (int64_t)unix_us / 1000000),
+		    resp_int_arg(rest, (int64_t)unix_us % 1000000) }, 2));
 		return NULL;
 	}
 	if (command != NULL && !command_accepts_argc(command, argc))
@@ -114,9 +114,9 @@ try_command(lua_State *lua, const struct command *command,
 		return FSM_REPEATED_OPTION;
 	for (size_t i = 1; i < argc; i += step)
 		if (argv[i].len <= FSM_KEY_MAX && mark_key_known(lua, &argv[i]))
-			send_to_node((struct resp_arg[]){ resp_word("NEED"),
+			send_to_node((struct resp_arg[]){ resp_str_arg("NEED"),
 			    argv[i] }, 2);
-	script_check_alloc(fsm_run_on_draft(draft, argv, argc, &answer));
+	script_check_alloc(fsm_run_unlogged(draft, argv, argc, &answer));
 	if (command->kind == COMMAND_WRITE && answer.data[0] != '-')
 		send_write_to_node(argv, argc);
 	return NULL;
@@ -159,14 +159,14 @@ run_redis_pcall(lua_State *lua)
 	}
 	rewritten.unix_ms = (int64_t)unix_us / 1000;
 	command = command_rewrite(command_find(argv), &argv, &argc, &rewritten);
-	if ((error = try_command(lua, command, argv, argc)) != NULL)
+	if ((error = run_on_key_copies(lua, command, argv, argc)) != NULL)
 		return push_error(lua, error);
 	value_push_reply(lua, &(struct resp_arg){ answer.data, answer.len });
 	return 1;
 }
 
 static void
-reset_draft(lua_State *lua)
+reset_for_next_script(lua_State *lua)
 {
 	txn_answer_len = 0;
 	fsm_close(draft);
@@ -185,7 +185,8 @@ reset_draft(lua_State *lua)
  * was running if this process dies.
  */
 static void
-handle_node_request(lua_State *lua, const struct resp_arg *argv, size_t argc)
+run_script_or_store_key(lua_State *lua, const struct resp_arg *argv,
+    size_t argc)
 {
 	struct buf reply = { 0 };
 
@@ -194,13 +195,13 @@ handle_node_request(lua_State *lua, const struct resp_arg *argv, size_t argc)
 		/* Every attempt of a request gets the same random numbers. */
 		srand((unsigned int)unix_us);
 		sandbox_run(lua, argv + 2, argc - 2, &reply);
-		send_to_node((struct resp_arg[]){ resp_word("DONE"),
+		send_to_node((struct resp_arg[]){ resp_str_arg("DONE"),
 		    { reply.data, reply.len } }, 2);
 		flush_to_node();
-		reset_draft(lua);
+		reset_for_next_script(lua);
 	} else {
 		(void)mark_key_known(lua, &argv[1]);
-		script_check_alloc(fsm_run_on_draft(draft, argv, argc, &reply));
+		script_check_alloc(fsm_run_unlogged(draft, argv, argc, &reply));
 	}
 	buf_release(&reply);
 }
@@ -215,7 +216,7 @@ script_main(void)
 	if (!confine_process())
 		_exit(SCRIPT_UNCONFINED);
 	lua = sandbox_open(run_redis_pcall);
-	reset_draft(lua);
+	reset_for_next_script(lua);
 	for (;;) {
 		struct resp_arg rest;
 		ssize_t n;
@@ -226,7 +227,8 @@ script_main(void)
 		in.len += (size_t)n;
 		for (rest = (struct resp_arg){ in.data, in.len };
 		    resp_take_request(&rest, &request);)
-			handle_node_request(lua, request.argv, request.argc);
+			run_script_or_store_key(lua, request.argv,
+			    request.argc);
 		buf_drop(&in, in.len - rest.len);
 	}
 }

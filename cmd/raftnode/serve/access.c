@@ -34,7 +34,7 @@ read_users(const char *path, struct users *users, char why[WHY_SIZE])
 }
 
 void
-access_load(struct node *node)
+access_load_credentials(struct node *node)
 {
 	char why[WHY_SIZE];
 	int status;
@@ -59,7 +59,7 @@ static void
 recheck_client_access(struct conn *conn, const struct users *users)
 {
 	const struct user *current = users_find(users,
-	    resp_word(conn->user->name));
+	    resp_str_arg(conn->user->name));
 
 	if (current == NULL || current->role < conn->role ||
 	    strcmp(current->password, conn->user->password) != 0) {
@@ -98,7 +98,7 @@ access_reload(struct node *node)
 
 /* Compare in constant time, so that timing does not reveal a partial match. */
 static bool
-is_password(const char *password, const struct resp_arg *guess)
+password_matches(const char *password, const struct resp_arg *guess)
 {
 	size_t len = strlen(password);
 	int differs = len == 0 || guess->len != len;
@@ -125,7 +125,7 @@ access_log_in(struct conn *conn, const struct resp_arg *argv, size_t argc)
 		user = users_find(&conn->node->users, argv[0]);
 	if (user != NULL)
 		password = user->password;
-	if (!is_password(password, &argv[argc - 1])) {
+	if (!password_matches(password, &argv[argc - 1])) {
 		trust_log_refusal("client_refused", "password", "");
 		conn_reply_error(conn,
 		    "WRONGPASS invalid username-password pair or user is "

@@ -10,7 +10,7 @@ _Static_assert(sizeof(releases) / sizeof(releases[0]) == FSM_LEVEL + 1,
 
 /* Returns NULL, or an error that is valid until the next call. */
 static const char *
-check_level(struct node *node, const struct request *request)
+require_feature_level(struct node *node, const struct request *request)
 {
 	static char text[160];
 	struct fsm_info info;
@@ -31,9 +31,9 @@ check_level(struct node *node, const struct request *request)
 }
 
 static const char *
-check_write(struct node *node, const struct request *request)
+why_write_is_refused(struct node *node, const struct request *request)
 {
-	const char *error = check_level(node, request);
+	const char *error = require_feature_level(node, request);
 
 	if (error != NULL)
 		return error;
@@ -41,7 +41,7 @@ check_write(struct node *node, const struct request *request)
 	    fsm_may_grow(node->fsm, request->command, request->argv) &&
 	    !fsm_is_request_done(node->fsm, request->client,
 	    request->client_len, request->seq))
-		return survey_is_seeking_successor(node) ?
+		return poll_is_seeking_successor(node) ?
 		    "BUSY the leader's disk is full; looking for another" :
 		    "NOSPACE the leader's disk is full";
 	return NULL;
@@ -52,10 +52,10 @@ check_write(struct node *node, const struct request *request)
  * script is checked later, when it has become a transaction.
  */
 bool
-admit_must_delay(struct node *node, const struct request *request)
+admit_must_wait_for_disks(struct node *node, const struct request *request)
 {
 	return request_writes(request) &&
-	    consensus_disks_lag(node->consensus) &&
+	    consensus_are_disks_slow(node->consensus) &&
 	    fsm_may_grow(node->fsm, request->command, request->argv);
 }
 
@@ -63,10 +63,10 @@ void
 admit_request(struct node *node, const struct request *request)
 {
 	bool write = request_writes(request);
-	const char *error = write ? check_write(node, request) : NULL;
+	const char *error = write ? why_write_is_refused(node, request) : NULL;
 
 	if (error != NULL)
 		slot_reply_error(request->slot, error);
 	else
-		round_add(node, request, write);
+		round_add_request(node, request, write);
 }

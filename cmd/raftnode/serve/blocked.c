@@ -20,7 +20,7 @@ struct blocked_request {
 };
 
 static void
-on_closed(uv_handle_t *h)
+free_blocked_request(uv_handle_t *h)
 {
 	struct blocked_request *blocked = h->data;
 
@@ -34,7 +34,7 @@ remove_blocked(struct blocked_request *blocked)
 {
 	LIST_REMOVE(blocked, entry);
 	blocked->node->blocked_cnt--;
-	uv_close((uv_handle_t *)&blocked->timer, on_closed);
+	uv_close((uv_handle_t *)&blocked->timer, free_blocked_request);
 }
 
 /* Return true if the request was answered, as it always is with timed_out. */
@@ -57,7 +57,7 @@ try_to_answer(struct blocked_request *blocked, bool timed_out)
 }
 
 static void
-on_timer(uv_timer_t *t)
+answer_on_timeout(uv_timer_t *t)
 {
 	(void)try_to_answer(t->data, true);
 }
@@ -110,8 +110,8 @@ blocked_add_request(struct node *node, const struct request *request)
 	(void)uv_timer_init(node->loop, &blocked->timer);
 	blocked->timer.data = blocked;
 	if (!try_to_answer(blocked, ms == 0))
-		(void)uv_timer_start(&blocked->timer, on_timer, (uint64_t)ms,
-		    0);
+		(void)uv_timer_start(&blocked->timer, answer_on_timeout,
+		    (uint64_t)ms, 0);
 }
 
 void

@@ -31,7 +31,7 @@ node_was_stalled(const struct node *node)
  * watcher.
  */
 void
-node_before_poll(struct node *node)
+node_update_stall_detection(struct node *node)
 {
 	int64_t now = boot_now_ns();
 	int64_t ms = (int64_t)uv_timer_get_due_in(&node->sweep_timer);
@@ -53,7 +53,7 @@ node_before_poll(struct node *node)
  * including a stalled leader that has just been deposed.
  */
 void
-node_sync_clock(struct node *node)
+node_set_clock_from_log(struct node *node)
 {
 	struct fsm_info info;
 

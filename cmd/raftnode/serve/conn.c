@@ -45,7 +45,7 @@ slot_new(struct conn *conn)
 }
 
 static void
-deactivate_slot(struct slot *slot)
+uncount_active_request(struct slot *slot)
 {
 	slot->conn->active_cnt -= slot->is_active;
 	slot->is_active = false;
@@ -57,11 +57,11 @@ slot_mark_blocked(struct slot *slot, void (*abandon)(struct slot *),
 {
 	slot->abandon = abandon;
 	slot->context = context;
-	deactivate_slot(slot);
+	uncount_active_request(slot);
 }
 
 static void
-mark_dirty(struct conn *conn)
+schedule_flush(struct conn *conn)
 {
 	if (!conn->dirty && !conn->closing) {
 		conn->dirty = true;
@@ -77,7 +77,7 @@ append_bytes(struct buf *buf, const void *data, size_t len)
 
 /* Append a reply, or an error instead if too many replies are unsent. */
 static void
-put_answer(const struct slot *slot, struct buf *buf, const void *data,
+append_reply_or_busy(const struct slot *slot, struct buf *buf, const void *data,
     size_t len)
 {
 	struct conn *conn = slot->conn;
@@ -112,19 +112,19 @@ queue_ready_replies(struct conn *conn)
 		buf_release(&slot->reply);
 		free(slot);
 	}
-	mark_dirty(conn);
+	schedule_flush(conn);
 }
 
 /* Queue a detached slot again, after a line that announces its ticket. */
 static void
-attach_slot(struct slot *s)
+requeue_deferred_reply(struct slot *s)
 {
 	struct conn *conn = s->conn;
 	struct slot *label = slot_new(conn);
 
 	node_check_alloc(buf_printf(&label->reply,
 	    SLOT_RESULT "%" PRIu64 "\r\n", s->ticket));
-	deactivate_slot(label);
+	uncount_active_request(label);
 	label->done = true;
 	conn->held += label->reply.len;
 	conn->node->out_bytes += label->reply.len;
@@ -147,26 +147,26 @@ slot_reply(struct slot *slot, const void *data, size_t len)
 		free(slot);
 		return;
 	}
-	deactivate_slot(slot);
+	uncount_active_request(slot);
 	if (conn->delayed == slot)
 		conn->delayed = NULL;
 	if (slot->ticket != 0)
-		attach_slot(slot);
+		requeue_deferred_reply(slot);
 	if (slot == STAILQ_FIRST(&conn->slots)) {
 		STAILQ_REMOVE_HEAD(&conn->slots, entry);
 		conn->slots_cnt--;
-		put_answer(slot, &conn->out, reply.data, reply.len);
+		append_reply_or_busy(slot, &conn->out, reply.data, reply.len);
 		free(slot);
 		queue_ready_replies(conn);
 		return;
 	}
 	slot->done = true;
-	put_answer(slot, &slot->reply, reply.data, reply.len);
+	append_reply_or_busy(slot, &slot->reply, reply.data, reply.len);
 	conn->held += slot->reply.len;
 }
 
 struct slot *
-slot_detach(struct slot *slot, uint64_t ticket)
+slot_defer_reply(struct slot *slot, uint64_t ticket)
 {
 	struct slot *later = node_alloc(sizeof(*later));
 
@@ -203,7 +203,7 @@ conn_reply_buf(struct conn *conn, struct buf *reply)
 }
 
 void
-conn_reply_text(struct conn *conn, const char *text)
+conn_reply_raw(struct conn *conn, const char *text)
 {
 	conn_reply(conn, text, strlen(text));
 }
@@ -233,7 +233,7 @@ on_drained(void *arg)
 
 	conn->node->out_bytes -= conn->writing;
 	conn->writing = 0;
-	mark_dirty(conn);
+	schedule_flush(conn);
 }
 
 static void
@@ -407,7 +407,7 @@ on_ended(void *arg, bool half_closed)
 	}
 	conn->ending = true;
 	abandon_blocked_requests(conn);
-	mark_dirty(conn);
+	schedule_flush(conn);
 }
 
 static void
@@ -419,7 +419,8 @@ on_read(void *arg, const unsigned char *data, size_t len)
 	 * After a stall, drop the requests of a client that has left.  It may
 	 * have sent newer writes to another node meanwhile.
 	 */
-	if (node_was_stalled(conn->node) && stream_is_abandoned(conn->stream)) {
+	if (node_was_stalled(conn->node) &&
+	    stream_has_remote_closed(conn->stream)) {
 		log_warn("client_closed id=%llu why=too_late",
 		    (unsigned long long)conn->id);
 		conn_close(conn);
@@ -469,7 +470,7 @@ conn_new(struct node *node, struct stream *stream, bool peer)
 	STAILQ_INIT(&conn->detached);
 	LIST_INSERT_HEAD(&node->conns, conn, entry);
 	node->conns_cnt++;
-	stream_set_owner(stream, &owner, conn);
+	stream_set_callbacks(stream, &owner, conn);
 	return conn;
 }
 
@@ -486,10 +487,10 @@ refuse_connection(struct stream *stream, const char *text)
 
 /* Refusals are not logged, because clients retry many times a second. */
 bool
-conn_admit(const struct node *node, struct stream *stream)
+conn_admit_within_limit(const struct node *node, struct stream *stream)
 {
 	if (node->conns_cnt < node->conns_max ||
-	    stream_evict(STREAM_CLIENT, "too_many"))
+	    stream_evict_unauthenticated(STREAM_CLIENT, "too_many"))
 		return true;
 	refuse_connection(stream, "-BUSY too many connections\r\n");
 	return false;
@@ -513,7 +514,7 @@ conn_accept(struct node *node, int listener, bool tcp)
 			    (uintmax_t)who.uid);
 			refuse_connection(stream,
 			    "-NOPERM this node serves its own user\r\n");
-		} else if (conn_admit(node, stream)) {
+		} else if (conn_admit_within_limit(node, stream)) {
 			struct conn *conn = conn_new(node, stream, false);
 			socklen_t len = sizeof(conn->local_address);
 

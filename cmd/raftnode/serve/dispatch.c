@@ -89,7 +89,8 @@ convert_setnx_reply(struct slot *slot, struct resp_arg *reply)
 {
 	(void)slot;
 	if (reply->data[0] != '-')
-		*reply = resp_word(reply->data[0] == '+' ? ":1\r\n" : ":0\r\n");
+		*reply = resp_str_arg(
+		    reply->data[0] == '+' ? ":1\r\n" : ":0\r\n");
 }
 
 /*
@@ -109,9 +110,9 @@ route_write(const struct request *request)
 		conn_reply_error(request->conn,
 		    "ERR REQ takes no write that answers with a value");
 	else if (request->client_len == 0 && resp_is(request->argv, "SETNX"))
-		forward_substitute(request->conn,
-		    (struct resp_arg[]){ resp_word("SET"), request->argv[1],
-		    request->argv[2], resp_word("NX") }, 4,
+		forward_other_command(request->conn,
+		    (struct resp_arg[]){ resp_str_arg("SET"), request->argv[1],
+		    request->argv[2], resp_str_arg("NX") }, 4,
 		    convert_setnx_reply);
 	else
 		forward_request(request);
@@ -121,28 +122,29 @@ route_write(const struct request *request)
  * Fail the whole MGET, because a library would take a nested error for a value.
  */
 static void
-check_long_mget_reply(struct slot *slot, struct resp_arg *reply)
+fail_mget_on_nested_error(struct slot *slot, struct resp_arg *reply)
 {
 	struct resp_arg rest = *reply, text;
 	int64_t number;
 	int type;
 
-	forward_explain_old_leader(slot, reply);
+	forward_advise_upgrade(slot, reply);
 	if (reply->data[0] == '-')
 		return;
 	do
 		type = resp_take_element(&rest, &number, &text);
 	while (type != 0 && type != '-');
 	if (type == '-')
-		*reply = resp_word("-TOOBIG the values of more than 1015 keys "
+		*reply = resp_str_arg(
+		    "-TOOBIG the values of more than 1015 keys "
 		    "have at most 16 MiB\r\n");
 }
 
 /* Run an MGET that has too many arguments for FWD as a transaction of GETs. */
 static void
-read_many_keys(const struct request *request)
+run_mget_as_transaction(const struct request *request)
 {
-	struct resp_arg get[2] = { resp_word("GET") };
+	struct resp_arg get[2] = { resp_str_arg("GET") };
 	struct fsm_txn_request packed;
 	struct fsm_txn txn = { 0 };
 	struct request whole = *request;
@@ -163,16 +165,16 @@ read_many_keys(const struct request *request)
 	whole.argv = packed.argv;
 	whole.argc = packed.argc;
 	whole.slot = slot_new(request->conn);
-	whole.slot->answered = check_long_mget_reply;
+	whole.slot->answered = fail_mget_on_nested_error;
 	route_read(&whole);
 	buf_release(&txn.body);
 }
 
 static void
-route_long_request(const struct request *request)
+run_long_mget_or_refuse(const struct request *request)
 {
 	if (resp_is(request->argv, "MGET") && !request->conn->multi.open) {
-		read_many_keys(request);
+		run_mget_as_transaction(request);
 		return;
 	}
 	if (resp_is(request->argv, "WATCH"))
@@ -238,7 +240,7 @@ dispatch_request(struct request *request, unsigned int origin)
 	if (!access_allows(conn, row))
 		return;
 	if (!conn->peer && request->argc > NODE_ARGS_MAX)
-		route_long_request(request);
+		run_long_mget_or_refuse(request);
 	else if (conn->multi.open &&
 	    (row == NULL || (row->flags & NOT_QUEUED) == 0))
 		multi_queue(request);
@@ -288,7 +290,7 @@ static void
 set_consistency(const struct request *request)
 {
 	if (parse_consistency(&request->argv[1], &request->conn->consistency))
-		conn_reply_text(request->conn, "+OK\r\n");
+		conn_reply_raw(request->conn, "+OK\r\n");
 	else
 		conn_reply_error(request->conn, "ERR linear, leader or stale");
 }
@@ -305,7 +307,7 @@ take_snapshot(const struct request *request)
 
 /* Run "NODE n ms command...".  The other node does not check the role again. */
 static void
-ask_other_node(const struct request *request)
+relay_command_to_node(const struct request *request)
 {
 	const struct command *inner = command_search(node_commands,
 	    request->argv + 3, request->argc - 3, FROM_CLIENT | FROM_PEER);
@@ -324,7 +326,7 @@ ask_other_node(const struct request *request)
 	if (!access_allows(request->conn, inner))
 		return;
 	node_check_alloc(
-	    resp_command(&buf, request->argv + 3, request->argc - 3));
+	    resp_put_argv(&buf, request->argv + 3, request->argc - 3));
 	node_query_start(request->conn->node, request->conn, id, ms, &buf);
 	buf_release(&buf);
 }
@@ -334,7 +336,7 @@ ask_other_node(const struct request *request)
  * command.  Return false if they are invalid.
  */
 static bool
-unwrap_request(struct request *request, size_t at)
+take_session_prefix(struct request *request, size_t at)
 {
 	const struct resp_arg *client = &request->argv[at],
 	    *seq = &request->argv[at + 1];
@@ -353,7 +355,7 @@ run_in_session(const struct request *request)
 {
 	struct request inner = *request;
 
-	if (unwrap_request(&inner, 1) && inner.client_len > 0)
+	if (take_session_prefix(&inner, 1) && inner.client_len > 0)
 		dispatch_request(&inner, IN_SESSION);
 	else
 		conn_reply_error(request->conn,
@@ -367,7 +369,7 @@ run_forwarded(const struct request *request)
 	struct request inner = *request;
 
 	if (!parse_consistency(&request->argv[1], &inner.consistency) ||
-	    !unwrap_request(&inner, 2)) {
+	    !take_session_prefix(&inner, 2)) {
 		conn_reply_error(request->conn, NOT_FOR_PEERS);
 		return;
 	}
@@ -420,7 +422,8 @@ const struct command node_commands[] = {
 	{ "PING", 1, 2, ROLE_READ, FROM_CLIENT, .serve = redis_ping },
 	{ "ECHO", 2, 2, ROLE_READ, FROM_CLIENT, .serve = redis_echo },
 	{ "SELECT", 2, 2, ROLE_READ, FROM_CLIENT, .serve = redis_select },
-	{ "COMMAND", 1, ANY, ROLE_READ, FROM_CLIENT, .serve = redis_command },
+	{ "COMMAND", 1, ANY, ROLE_READ, FROM_CLIENT,
+	    .serve = redis_reply_no_command_docs },
 	{ "CLIENT", 2, ANY, ROLE_READ, FROM_CLIENT, .serve = redis_client },
 	{ "CONFIG", 2, ANY, ROLE_READ, FROM_CLIENT, .serve = redis_config },
 	{ "TIME", 1, 1, ROLE_READ, FROM_CLIENT, .serve = redis_time },
@@ -430,7 +433,8 @@ const struct command node_commands[] = {
 	    .serve = answer_info },
 	{ "SNAPSHOT", 1, 2, ROLE_ADMIN, FROM_CLIENT | FROM_PEER,
 	    .serve = take_snapshot },
-	{ "NODE", 4, 5, ROLE_READ, FROM_CLIENT, .serve = ask_other_node },
+	{ "NODE", 4, 5, ROLE_READ, FROM_CLIENT,
+	    .serve = relay_command_to_node },
 	{ "MEMBER", 2, 2, ROLE_READ, FROM_CLIENT | IN_SESSION | IN_FORWARD,
 	    .subcommand = "LIST", .serve = route_read },
 	{ "MEMBER", 1, ANY, ROLE_ADMIN, FROM_CLIENT | IN_SESSION | IN_FORWARD,

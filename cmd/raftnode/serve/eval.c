@@ -61,7 +61,7 @@ cache_script(struct conn *conn, const struct resp_arg *text)
 		return NULL;
 	}
 	if ((script = find_script(
-	    resp_word(SHA1Data(text->data, text->len, sha)))) != NULL)
+	    resp_str_arg(SHA1Data(text->data, text->len, sha)))) != NULL)
 		return script;
 	trim_cache(SCRIPTS_MAX - 1);
 	script = node_alloc(sizeof(*script) + text->len);
@@ -78,7 +78,7 @@ cache_script(struct conn *conn, const struct resp_arg *text)
  * for an error of the leader.
  */
 static void
-on_result(struct slot *slot, struct resp_arg *reply)
+unwrap_script_result(struct slot *slot, struct resp_arg *reply)
 {
 	struct resp_arg rest = *reply, result;
 	int64_t len;
@@ -88,7 +88,7 @@ on_result(struct slot *slot, struct resp_arg *reply)
 	if (resp_take_element(&rest, &len, &result) == '$')
 		*reply = result;
 	else
-		forward_explain_old_leader(slot, reply);
+		forward_advise_upgrade(slot, reply);
 }
 
 static void
@@ -99,12 +99,12 @@ forward_script(const struct request *request, const struct script *script)
 	struct request eval = *request;
 
 	memcpy(words, request->argv, request->argc * sizeof(words[0]));
-	words[0] = resp_word("EVAL");
+	words[0] = resp_str_arg("EVAL");
 	words[1] = (struct resp_arg){ script->text, script->len };
 	eval.argv = words;
 	eval.seq = ++last_ticket;
 	eval.slot = slot_new(request->conn);
-	eval.slot->answered = on_result;
+	eval.slot->answered = unwrap_script_result;
 	/*
 	 * Pause the client, because its next request could overtake the script.
 	 */
@@ -152,7 +152,7 @@ eval_manage_scripts(const struct request *request)
 		conn_reply_buf(conn, &buf);
 	} else if (request->argc <= 3 && resp_is(&request->argv[1], "FLUSH")) {
 		trim_cache(0);
-		conn_reply_text(conn, "+OK\r\n");
+		conn_reply_raw(conn, "+OK\r\n");
 	} else {
 		conn_reply_error(conn,
 		    "ERR SCRIPT LOAD text, EXISTS sha ... or FLUSH");

@@ -3,7 +3,7 @@
  * connection to the leader, the uplink, each as "FWD CONSISTENCY CLIENT SEQ
  * COMMAND..."; answers come back in order, and the receiver never passes them
  * on again.  Only a script, which may wait for many commits, gets its answer
- * out of order; see slot_detach().
+ * out of order; see slot_defer_reply().
  *
  * While leadership moves, requests are held.  So are those that the last leader
  * returns undone.  They keep their order: none leaves for the next leader until
@@ -134,7 +134,7 @@ refuse_all(struct forward_queue *queue, const char *error)
  * is not read meanwhile, and the write is refused if one has been read already.
  */
 static bool
-can_delay(const struct forwarder *fw, const struct forward *pending,
+can_wait_for_disks(const struct forwarder *fw, const struct forward *pending,
     int64_t now)
 {
 	const struct slot *slot = pending->slot;
@@ -149,7 +149,7 @@ delay_or_refuse(struct forwarder *fw, struct forward *pending)
 {
 	int64_t now = mono_now().ns;
 
-	if (!can_delay(fw, pending, now)) {
+	if (!can_wait_for_disks(fw, pending, now)) {
 		finish_request(pending, ADMIT_LATER);
 		return;
 	}
@@ -165,7 +165,7 @@ delay_or_refuse(struct forwarder *fw, struct forward *pending)
  * client that has only half-closed looks the same, and still reads the refusal.
  */
 static void
-offer_or_refuse(struct forwarder *fw, struct forward *pending)
+requeue_unless_client_left(struct forwarder *fw, struct forward *pending)
 {
 	struct conn *conn = pending->slot->conn;
 
@@ -180,7 +180,7 @@ offer_or_refuse(struct forwarder *fw, struct forward *pending)
 
 /* Only the leader knows when the disks are ready; other nodes have to try. */
 static void
-offer_delayed(const struct node *node)
+retry_delayed_writes(const struct node *node)
 {
 	struct forwarder *fw = node->forwarder;
 
@@ -188,17 +188,17 @@ offer_delayed(const struct node *node)
 		return;
 	if (mono_now().ns < fw->offer_ns &&
 	    (!consensus_is_leader(node->consensus) ||
-	    consensus_disks_lag(node->consensus)))
+	    consensus_are_disks_slow(node->consensus)))
 		return;
 	while (fw->delayed.cnt > 0)
-		offer_or_refuse(fw, pop_request(&fw->delayed));
+		requeue_unless_client_left(fw, pop_request(&fw->delayed));
 }
 
 /* --- the uplink ---------------------------------------------------------- */
 
 /* The returned requests go before those that have not been sent yet. */
 static void
-hold_returned(struct forwarder *fw)
+requeue_returned_requests(struct forwarder *fw)
 {
 	move_requests(&fw->returned, &fw->held);
 	move_requests(&fw->held, &fw->returned);
@@ -230,7 +230,7 @@ on_uplink_ended(struct call *call, const char *why)
 			push_request(&fw->returned, pending);
 		}
 	}
-	hold_returned(fw);
+	requeue_returned_requests(fw);
 }
 
 static void
@@ -248,7 +248,8 @@ forward_is_notleader_reply(const unsigned char *answer, size_t len)
 
 /* Is this the line that precedes the result of a script? */
 static bool
-read_due_ticket(struct forwarder *fw, const unsigned char *data, size_t len)
+parse_script_result_header(struct forwarder *fw, const unsigned char *data,
+    size_t len)
 {
 	size_t head = strlen(SLOT_RESULT);
 
@@ -259,7 +260,8 @@ read_due_ticket(struct forwarder *fw, const unsigned char *data, size_t len)
 }
 
 static void
-finish_script(struct forwarder *fw, const unsigned char *result, size_t len)
+deliver_script_result(struct forwarder *fw, const unsigned char *result,
+    size_t len)
 {
 	struct forward *pending = STAILQ_FIRST(&fw->running.list);
 
@@ -277,16 +279,16 @@ finish_script(struct forwarder *fw, const unsigned char *result, size_t len)
 }
 
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+on_leader_reply(struct call *call, const unsigned char *data, size_t len)
 {
 	struct forwarder *fw = (struct forwarder *)call;
 	struct forward *pending;
 
 	if (fw->due_ticket != 0) {
-		finish_script(fw, data, len);
+		deliver_script_result(fw, data, len);
 		return;
 	}
-	if (read_due_ticket(fw, data, len))
+	if (parse_script_result_header(fw, data, len))
 		return;
 	if (fw->sent.cnt == 0) {
 		close_uplink(fw, "protocol");
@@ -319,12 +321,12 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
  * interrupts no write.
  */
 static void
-check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
+maintain_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
 {
 	if (fw->uplink.to != leader)
 		close_uplink(fw, "leader_changed");
 	else if (fw->returned.cnt > 0)
-		hold_returned(fw);
+		requeue_returned_requests(fw);
 	else if (!stream_is_connected(fw->uplink.stream) &&
 	    fw->opened_ns < now - FORWARD_TIMEOUT_NS)
 		close_uplink(fw, "timeout");
@@ -337,7 +339,8 @@ check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
  * come back as an entry.  The delivery of later requests is no progress.
  */
 static bool
-makes_progress(const struct node *node, const struct forward *oldest)
+is_request_still_in_transit(const struct node *node,
+    const struct forward *oldest)
 {
 	struct forwarder *fw = node->forwarder;
 	size_t later_bytes = fw->sent.bytes - oldest->request.len;
@@ -346,7 +349,7 @@ makes_progress(const struct node *node, const struct forward *oldest)
 	fw->undelivered = stream_count_undelivered(fw->uplink.stream);
 	if (fw->undelivered < before && fw->undelivered > later_bytes)
 		return true;
-	return consensus_receives_entries(node->consensus, fw->uplink.to);
+	return consensus_is_append_arriving(node->consensus, fw->uplink.to);
 }
 
 static bool
@@ -356,7 +359,8 @@ is_overdue(const struct node *node, const struct forward *oldest, int64_t now)
 	int64_t silent_ns = now - MAX(oldest->sent_ns, fw->uplink.received_ns);
 
 	/* A quick answer costs no system call. */
-	if (silent_ns > SLOW_ANSWER_NS && makes_progress(node, oldest))
+	if (silent_ns > SLOW_ANSWER_NS &&
+	    is_request_still_in_transit(node, oldest))
 		fw->progress_ns = now;
 	return MIN(silent_ns, now - fw->progress_ns) > FORWARD_TIMEOUT_NS;
 }
@@ -365,7 +369,7 @@ is_overdue(const struct node *node, const struct forward *oldest, int64_t now)
  * A leader that has stepped down still answers; one that has failed is silent.
  */
 static void
-check_uplink(const struct node *node, uint64_t leader, int64_t now)
+close_uplink_if_stale(const struct node *node, uint64_t leader, int64_t now)
 {
 	struct forwarder *fw = node->forwarder;
 	const struct forward *oldest = STAILQ_FIRST(&fw->running.list);
@@ -373,7 +377,7 @@ check_uplink(const struct node *node, uint64_t leader, int64_t now)
 	if (oldest == NULL)
 		oldest = STAILQ_FIRST(&fw->sent.list);
 	if (oldest == NULL)
-		check_idle_uplink(fw, leader, now);
+		maintain_idle_uplink(fw, leader, now);
 	else if (fw->uplink.to != leader &&
 	    now - fw->uplink.received_ns >=
 	    node->options.election_ms * 1000000 &&
@@ -451,7 +455,8 @@ run_held_as_leader(struct node *node)
 		struct request q = { .slot = pending->slot,
 		    .argv = request.argv + 4 };
 
-		if (resp_read(pending->request.data, pending->request.len,
+		if (resp_parse_request(pending->request.data,
+		    pending->request.len,
 		    pending->request.len, &request) != 1 ||
 		    !resp_parse_number(&request.argv[3], UINT64_MAX, &q.seq))
 			node_die(EX_SOFTWARE, "internal error: cannot parse a "
@@ -460,7 +465,7 @@ run_held_as_leader(struct node *node)
 		q.client = request.argv[2].data;
 		q.client_len = request.argv[2].len;
 		q.command = pending->command;
-		if (admit_must_delay(node, &q)) {
+		if (admit_must_wait_for_disks(node, &q)) {
 			delay_or_refuse(fw, pending);
 			continue;
 		}
@@ -473,7 +478,7 @@ run_held_as_leader(struct node *node)
 /* --- holding ------------------------------------------------------------- */
 
 static int64_t
-compute_hold_ns(const struct node *node)
+get_leader_wait_ns(const struct node *node)
 {
 	int64_t ns = HOLD_ELECTIONS * node->options.election_ms * 1000000;
 
@@ -498,12 +503,12 @@ choose_destination(const struct node *node)
 	}
 	if (fw->unsettled_ns == 0)
 		fw->unsettled_ns = mono_now().ns;
-	return mono_now().ns - fw->unsettled_ns < compute_hold_ns(node) / 2 ?
+	return mono_now().ns - fw->unsettled_ns < get_leader_wait_ns(node) / 2 ?
 	    0 : leader;
 }
 
 bool
-forward_refuse_if_forbidden(const struct node *node, struct slot *slot)
+forward_redirect_if_disabled(const struct node *node, struct slot *slot)
 {
 	uint64_t leader;
 	char path[600], text[640];
@@ -539,7 +544,7 @@ refuse_unroutable_requests(const struct node *node, uint64_t leader,
 	for (size_t cnt = fw->held.cnt; cnt > 0; cnt--) {
 		struct forward *pending = pop_request(&fw->held);
 
-		if (forward_refuse_if_forbidden(node, pending->slot))
+		if (forward_redirect_if_disabled(node, pending->slot))
 			finish_request(pending, NULL);
 		else if (fw->stalled &&
 		    (now >= pending->until_ns || pending->slot->conn == NULL))
@@ -552,7 +557,7 @@ refuse_unroutable_requests(const struct node *node, uint64_t leader,
 }
 
 static void
-on_timer(uv_timer_t *t)
+wake_event_loop(uv_timer_t *t)
 {
 	(void)t;		/* The timer only wakes the event loop. */
 }
@@ -564,12 +569,12 @@ forward_advance(struct node *node)
 	uint64_t leader = choose_destination(node);
 	int64_t now;
 
-	offer_delayed(node);
+	retry_delayed_writes(node);
 	if (fw->uplink.stream == NULL && fw->held.cnt + fw->delayed.cnt == 0)
 		return;
 	now = mono_now().ns;
 	if (fw->uplink.stream != NULL)
-		check_uplink(node, leader, now);
+		close_uplink_if_stale(node, leader, now);
 	fw->stalled = fw->stalled || leader == 0;
 	refuse_unroutable_requests(node, leader, now);
 	fw->stalled = fw->held.cnt > 0 &&
@@ -577,7 +582,7 @@ forward_advance(struct node *node)
 	    !(leader == node->options.id ? run_held_as_leader(node) :
 	    send_held(node, leader, now)));
 	if (fw->held.cnt + fw->delayed.cnt > 0)
-		(void)uv_timer_start(&fw->timer, on_timer, RETRY_MS, 0);
+		(void)uv_timer_start(&fw->timer, wake_event_loop, RETRY_MS, 0);
 }
 
 void
@@ -612,7 +617,7 @@ copy_request(const struct node *node, const struct request *request)
 	pending->command = request->command;
 	pending->ticket = request->seq;
 	pending->until_ns = (fw->unsettled_ns != 0 ? fw->unsettled_ns : now) +
-	    compute_hold_ns(node);
+	    get_leader_wait_ns(node);
 	if (request->client_len > 0 && pending->until_ns > now + HOLD_REQ_NS)
 		pending->until_ns = now + HOLD_REQ_NS;
 	pending->delay_until_ns = now +
@@ -659,7 +664,7 @@ forward_request(const struct request *request)
 		    "TOOBIG a request has at most 32 MiB");
 	else if (write && request->conn->gave_up)
 		slot_reply_error(copy.slot, ADMIT_LATER);
-	else if (waiting == 0 && admit_must_delay(node, request))
+	else if (waiting == 0 && admit_must_wait_for_disks(node, request))
 		delay_or_refuse(fw, copy_request(node, &copy));
 	else if (choose_destination(node) == node->options.id && waiting == 0)
 		run_as_leader(node, &copy);
@@ -671,8 +676,8 @@ forward_request(const struct request *request)
 }
 
 void
-forward_substitute(struct conn *conn, const struct resp_arg *argv, size_t argc,
-    slot_fn *answered)
+forward_other_command(struct conn *conn, const struct resp_arg *argv,
+    size_t argc, slot_fn *answered)
 {
 	struct request request = { .conn = conn, .slot = slot_new(conn),
 	    .argv = argv, .argc = argc, .client = (const unsigned char *)"" };
@@ -683,14 +688,14 @@ forward_substitute(struct conn *conn, const struct resp_arg *argv, size_t argc,
 }
 
 void
-forward_explain_old_leader(struct slot *slot, struct resp_arg *reply)
+forward_advise_upgrade(struct slot *slot, struct resp_arg *reply)
 {
 	static const char unknown[] = "-ERR unknown command";
 
 	(void)slot;
 	if (reply->len > strlen(unknown) &&
 	    memcmp(reply->data, unknown, strlen(unknown)) == 0)
-		*reply = resp_word("-" ADMIT_TOO_OLD("2", "0.2.0") "\r\n");
+		*reply = resp_str_arg("-" ADMIT_TOO_OLD("2", "0.2.0") "\r\n");
 }
 
 bool
@@ -710,7 +715,7 @@ forward_init(struct node *node)
 	STAILQ_INIT(&fw->running.list);
 	STAILQ_INIT(&fw->delayed.list);
 	fw->uplink.urgent = true;
-	fw->uplink.answer = on_answer;
+	fw->uplink.answer = on_leader_reply;
 	fw->uplink.ended = on_uplink_ended;
 	(void)uv_timer_init(node->loop, &fw->timer);
 	node->forwarder = fw;

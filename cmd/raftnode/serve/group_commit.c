@@ -59,14 +59,14 @@ add_write(struct node *node, const struct request *request)
 	    request->seq, request->argv, request->argc) == -1)
 		die_out_of_memory();
 	if (slot != NULL)
-		slot->is_lock_waiter = fsm_refresh_waiter(node->fsm,
+		slot->is_lock_waiter = fsm_touch_lock_waiter(node->fsm,
 		    request->argv, request->argc, mono_now().ns / 1000000);
 	round->writes[round->writes_cnt++] = slot;
 }
 
 /* Only the leader may call this. */
 void
-round_add(struct node *node, const struct request *request, bool write)
+round_add_request(struct node *node, const struct request *request, bool write)
 {
 	if (write)
 		add_write(node, request);
@@ -78,12 +78,13 @@ round_add(struct node *node, const struct request *request, bool write)
 }
 
 void
-round_propose(struct node *node, const struct resp_arg *argv, size_t argc)
+round_add_internal_write(struct node *node, const struct resp_arg *argv,
+    size_t argc)
 {
 	struct request request = { .argv = argv, .argc = argc,
 	    .client = (const unsigned char *)"" };
 
-	round_add(node, &request, true);
+	round_add_request(node, &request, true);
 }
 
 /* --- the end of a round -------------------------------------------------- */
@@ -220,7 +221,7 @@ apply_entry(void *arg, const void *entry, size_t len)
 {
 	struct node *node = arg;
 	struct replies to = { node, NULL };
-	uint64_t origin = fsm_entry_origin(entry, len);
+	uint64_t origin = fsm_get_entry_id(entry, len);
 
 	if (node->in_flight != NULL && node->in_flight->origin != 0 &&
 	    node->in_flight->origin == origin) {
@@ -231,7 +232,7 @@ apply_entry(void *arg, const void *entry, size_t len)
 	}
 	if (fsm_apply(node->fsm, entry, len, on_write_reply, &to) == -1)
 		node_die(EX_SOFTWARE, "a committed entry is not readable");
-	node_sync_clock(node);
+	node_set_clock_from_log(node);
 	node->applied_something = true;
 	if (to.round != NULL) {
 		node->in_flight = NULL;
@@ -282,7 +283,7 @@ propose_waiter_removal(void *arg, const struct resp_arg *argv, size_t argc)
 	struct removals *removals = arg;
 	struct node *node = removals->node;
 
-	round_propose(node, argv, argc);
+	round_add_internal_write(node, argv, argc);
 	node->needs_entry = true;
 	return fsm_batch_size(&node->next->batch) < removals->size_max &&
 	    ++removals->cnt < NODE_ENTRY_CNT;
@@ -293,7 +294,7 @@ propose_waiter_removal(void *arg, const struct resp_arg *argv, size_t argc)
  * If the budget runs out, the next round continues.
  */
 static void
-remove_silent_waiters(struct node *node, int64_t now_ms)
+remove_silent_lock_waiters(struct node *node, int64_t now_ms)
 {
 	struct removals removals = { node,
 	    fsm_batch_size(&node->next->batch) + NODE_ENTRY_BYTES, 0 };
@@ -313,10 +314,10 @@ round_submit(struct node *node)
 
 	if (node->in_flight != NULL || !consensus_is_serving(node->consensus))
 		return;
-	needs_no_entry = fsm_batch_refresh_waiters(node->fsm, &round->batch,
+	needs_no_entry = fsm_batch_touch_lock_waiters(node->fsm, &round->batch,
 	    now_ms);
 	if (node->read_until_ms != 0)
-		remove_silent_waiters(node, now_ms);
+		remove_silent_lock_waiters(node, now_ms);
 	if (round->writes_cnt == 0 && round->reads_cnt == 0 &&
 	    !node->needs_entry)
 		return;
@@ -367,7 +368,7 @@ on_expiry_timer(uv_timer_t *t)
  * keeps running while the machine is suspended, and timers do not.
  */
 void
-round_schedule_expiry(struct node *node)
+round_set_ttl_timer(struct node *node)
 {
 	int64_t at = consensus_is_serving(node->consensus) ?
 	    fsm_get_next_expiry(node->fsm) : INT64_MAX,
@@ -398,7 +399,7 @@ round_has_requests(const struct node *node)
 }
 
 static bool
-is_busy(void *arg)
+has_pending_requests(void *arg)
 {
 	return round_has_requests(arg);
 }
@@ -416,5 +417,5 @@ round_init(struct node *node, struct consensus_user *user)
 	user->lost = on_entry_lost;
 	user->confirmed = on_leadership_confirmed;
 	user->overdue = submit_round_as_entry;
-	user->busy = is_busy;
+	user->busy = has_pending_requests;
 }

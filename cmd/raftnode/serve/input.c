@@ -22,7 +22,7 @@ end_with_error(struct conn *conn, const char *why)
 }
 
 static size_t
-discard_request(struct conn *conn, const unsigned char *data, size_t len)
+skip_oversized_request(struct conn *conn, const unsigned char *data, size_t len)
 {
 	size_t used;
 	int rc = resp_skip(&conn->skipped, data, len, &used);
@@ -46,7 +46,7 @@ discard_request(struct conn *conn, const unsigned char *data, size_t len)
 }
 
 size_t
-input_take_request(struct conn *conn, unsigned char *data, size_t len)
+input_run_next_request(struct conn *conn, unsigned char *data, size_t len)
 {
 	static struct resp_arg many[MANY_ARGS_MAX];
 	static struct resp_request request;
@@ -55,16 +55,16 @@ input_take_request(struct conn *conn, unsigned char *data, size_t len)
 	int rc;
 
 	if (conn->discarding)
-		return discard_request(conn, data, len);
-	rc = resp_read(data, len, ARG_BYTES_MAX, &request);
+		return skip_oversized_request(conn, data, len);
+	rc = resp_parse_request(data, len, ARG_BYTES_MAX, &request);
 	if (known_client && request.too_big) {
 		argv = many;
-		rc = resp_read_into(&(struct resp_arg){ data, len },
+		rc = resp_parse_array(&(struct resp_arg){ data, len },
 		    ARG_BYTES_MAX, many, MANY_ARGS_MAX, &request);
 	}
 	if (known_client &&
 	    (request.too_big || (rc == 0 && len > UNFINISHED_MAX)))
-		return discard_request(conn, data, len);
+		return skip_oversized_request(conn, data, len);
 	if (rc == -1)
 		end_with_error(conn, request.why);
 	if (rc != 1)

@@ -38,7 +38,7 @@ static struct mono resign_by;
 
 /* If error is NULL, the caller has already replied. */
 static void
-finish_remote_change(struct remote_change *remote, const char *error)
+end_forwarded_change(struct remote_change *remote, const char *error)
 {
 	if (error != NULL)
 		slot_reply_error(remote->slot, error);
@@ -48,18 +48,19 @@ finish_remote_change(struct remote_change *remote, const char *error)
 }
 
 static void
-on_ended(struct call *call, const char *why)
+fail_forwarded_change(struct call *call, const char *why)
 {
 	struct remote_change *remote = (struct remote_change *)call;
 
 	(void)why;
-	finish_remote_change(remote,
+	end_forwarded_change(remote,
 	    remote->request.len > 0 ? FORWARD_UNREACHABLE : FORWARD_UNKNOWN);
 }
 
 /* Any answer to the probe will do, even an older node's error. */
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+send_change_or_relay_reply(struct call *call, const unsigned char *data,
+    size_t len)
 {
 	struct remote_change *remote = (struct remote_change *)call;
 
@@ -68,10 +69,10 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 		remote->request.len = 0;
 		remote->until = mono_after(FORWARD_TIMEOUT_NS);
 	} else if (forward_is_notleader_reply(data, len)) {
-		finish_remote_change(remote, FORWARD_CHANGED);
+		end_forwarded_change(remote, FORWARD_CHANGED);
 	} else {
 		slot_reply(remote->slot, data, len);
-		finish_remote_change(remote, NULL);
+		end_forwarded_change(remote, NULL);
 	}
 }
 
@@ -88,7 +89,7 @@ forward_change(struct node *node, const struct request *request)
 	struct slot *slot = slot_new(request->conn);
 	struct remote_change *remote = remote_changes;
 
-	if (forward_refuse_if_forbidden(node, slot))
+	if (forward_redirect_if_disabled(node, slot))
 		return;
 	while (remote < remote_changes + REMOTE_CHANGES_MAX &&
 	    remote->slot != NULL)
@@ -98,14 +99,15 @@ forward_change(struct node *node, const struct request *request)
 		    "BUSY too many requests are waiting");
 		return;
 	}
-	*remote = (struct remote_change){ .call = { .answer = on_answer,
-	    .ended = on_ended }, .slot = slot,
+	*remote = (struct remote_change){
+	    .call = { .answer = send_change_or_relay_reply,
+	    .ended = fail_forwarded_change }, .slot = slot,
 	    .until = mono_after(ms * 1000000) };
 	forward_encode(request, &remote->request);
 	if (call_open(&remote->call, &node->peers, leader))
-		call_ask(&remote->call, "LEVEL", FSM_LEVEL, 0);
+		call_send_query(&remote->call, "LEVEL", FSM_LEVEL, 0);
 	else
-		finish_remote_change(remote, FORWARD_UNREACHABLE);
+		end_forwarded_change(remote, FORWARD_UNREACHABLE);
 }
 
 static void
@@ -139,7 +141,7 @@ member_advance_changes(struct node *node)
 		    remote->call.to == consensus_get_leader(node->consensus))
 			remote->until = mono_after(FORWARD_TIMEOUT_NS);
 		if (node->closing || mono_passed(remote->until))
-			on_ended(&remote->call, "timeout");
+			fail_forwarded_change(&remote->call, "timeout");
 	}
 }
 

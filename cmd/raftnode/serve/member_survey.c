@@ -38,7 +38,7 @@ static unsigned int failed_searches;
  * Raise the cluster level to the highest that all members have just reported.
  */
 static void
-raise_level(struct node *node)
+propose_feature_level(struct node *node)
 {
 	struct resp_arg argv[2] = {
 	    { (const unsigned char *)FSM_RAISE_LEVEL,
@@ -57,7 +57,7 @@ raise_level(struct node *node)
 		return;
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
 	argv[1].data = (const unsigned char *)text;
-	round_propose(node, argv, 2);
+	round_add_internal_write(node, argv, 2);
 	/*
 	 * Mark this entry with the new level, so that an older node stops even
 	 * if no other entry follows.
@@ -67,7 +67,7 @@ raise_level(struct node *node)
 }
 
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+record_member_answer(struct call *call, const unsigned char *data, size_t len)
 {
 	struct member *member = (struct member *)call;
 	int64_t number = call_parse_number(data, len);
@@ -79,13 +79,13 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 	member->asked[0] = member->asked[1];
 	member->pending_cnt--;
 	if (topic == LEVEL)
-		raise_level(call->peers->arg);
+		propose_feature_level(call->peers->arg);
 }
 
 static void
-on_ended(struct call *call, const char *why)
+forget_pending_queries(struct call *call, const char *why)
 {
-	(void)why;		/* The next survey reconnects. */
+	(void)why;		/* The next poll reconnects. */
 	((struct member *)call)->pending_cnt = 0;
 }
 
@@ -94,8 +94,8 @@ reset_member(struct member *member)
 {
 	call_close(&member->call);
 	memset(member, 0, sizeof(*member));
-	member->call.answer = on_answer;
-	member->call.ended = on_ended;
+	member->call.answer = record_member_answer;
+	member->call.ended = forget_pending_queries;
 }
 
 static void
@@ -106,7 +106,7 @@ ask_member(struct node *node, struct member *member, enum topic topic)
 	    (member->call.stream == NULL &&
 	    !call_open(&member->call, &node->peers, member->id)))
 		return;
-	call_ask(&member->call, words[topic], FSM_LEVEL, 0);
+	call_send_query(&member->call, words[topic], FSM_LEVEL, 0);
 	member->asked[member->pending_cnt++] = topic;
 }
 
@@ -145,14 +145,14 @@ reset_all_members(void)
 /* ------------------------------------------------------------------------- */
 
 static void
-ask_levels(struct node *node)
+query_feature_levels(struct node *node)
 {
 	size_t i;
 
 	for (i = 0; i < members_cnt; i++)
 		ask_member(node, &members[i], LEVEL);
 	if (members_cnt == 0)
-		raise_level(node);
+		propose_feature_level(node);
 }
 
 /* A handover may fail, so each positive answer is used only once. */
@@ -165,7 +165,7 @@ seek_successor_with_space(struct node *node)
 		return;
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[ROOM] != 0 &&
-		    consensus_hand_over(node->consensus, members[i].id)) {
+		    consensus_transfer_leader(node->consensus, members[i].id)) {
 			members[i].answer[ROOM] = 0;
 			failed_searches = 0;
 			log_warn("handing_over to=n%llu why=disk_full",
@@ -178,7 +178,7 @@ seek_successor_with_space(struct node *node)
 }
 
 void
-survey_query_members(struct node *node)
+poll_member_levels_and_space(struct node *node)
 {
 	struct fsm_info info;
 
@@ -189,7 +189,7 @@ survey_query_members(struct node *node)
 	} else {
 		update_member_list(node);
 		if (info.level < FSM_LEVEL)
-			ask_levels(node);
+			query_feature_levels(node);
 		if (node->disk.full)
 			seek_successor_with_space(node);
 	}
@@ -198,7 +198,7 @@ survey_query_members(struct node *node)
 }
 
 bool
-survey_is_seeking_successor(const struct node *node)
+poll_is_seeking_successor(const struct node *node)
 {
 	struct consensus_status status;
 

@@ -28,9 +28,9 @@ on_watch_reply(struct slot *slot, struct resp_arg *reply)
 	error = fsm_txn_watch(&conn->multi.txn, reply, conn->multi.asked_cnt);
 	conn->multi.watch_failed |= error != NULL;
 	if (reply->data[0] != '-')
-		*reply = resp_word(
+		*reply = resp_str_arg(
 		    error == NULL ? "+OK\r\n" : "-" FSM_TXN_TOOBIG "\r\n");
-	forward_explain_old_leader(slot, reply);
+	forward_advise_upgrade(slot, reply);
 }
 
 void
@@ -40,15 +40,15 @@ multi_watch(const struct request *request)
 	static struct resp_arg words[RESP_ARGS_MAX];
 
 	if (conn->multi.open) {
-		conn_reply_text(conn,
+		conn_reply_raw(conn,
 		    "-ERR WATCH inside MULTI is not allowed\r\n");
 		return;
 	}
 	memcpy(words, request->argv, request->argc * sizeof(*request->argv));
-	words[0] = resp_word(FSM_STAMP);
+	words[0] = resp_str_arg(FSM_STAMP);
 	conn->multi.asked_cnt = request->argc - 1;
 	conn->multi.watching = conn->paused = true;
-	forward_substitute(conn, words, request->argc, on_watch_reply);
+	forward_other_command(conn, words, request->argc, on_watch_reply);
 }
 
 void
@@ -56,7 +56,7 @@ multi_begin(const struct request *request)
 {
 	struct conn *conn = request->conn;
 
-	conn_reply_text(conn,
+	conn_reply_raw(conn,
 	    conn->multi.open ? "-ERR MULTI calls can not be nested\r\n" :
 	    "+OK\r\n");
 	conn->multi.open = true;
@@ -77,11 +77,11 @@ multi_exec(const struct request *request)
 		    "EXECABORT Transaction discarded because of previous "
 		    "errors.");
 	} else if (conn->multi.watch_failed) {
-		conn_reply_text(conn, FSM_TXN_CHANGED);
+		conn_reply_raw(conn, FSM_TXN_CHANGED);
 	} else {
 		fsm_txn_build_request(&conn->multi.txn, &packed);
-		forward_substitute(conn, packed.argv, packed.argc,
-		    forward_explain_old_leader);
+		forward_other_command(conn, packed.argv, packed.argc,
+		    forward_advise_upgrade);
 	}
 	reset_transaction(conn);
 }
@@ -97,7 +97,7 @@ multi_discard(const struct request *request)
 		return;
 	}
 	reset_transaction(conn);
-	conn_reply_text(conn, "+OK\r\n");
+	conn_reply_raw(conn, "+OK\r\n");
 }
 
 void
@@ -115,5 +115,5 @@ multi_queue(const struct request *request)
 	if (error != NULL)
 		conn_reply_error(request->conn, error);
 	else
-		conn_reply_text(request->conn, "+QUEUED\r\n");
+		conn_reply_raw(request->conn, "+QUEUED\r\n");
 }

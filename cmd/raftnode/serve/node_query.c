@@ -22,7 +22,7 @@ struct node_query {
 static size_t queries_cnt;
 
 static void
-on_closed(uv_handle_t *h)
+free_query(uv_handle_t *h)
 {
 	free(h->data);
 }
@@ -32,11 +32,11 @@ finish_query(struct node_query *query)
 {
 	queries_cnt--;
 	call_close(&query->call);
-	uv_close((uv_handle_t *)&query->timer, on_closed);
+	uv_close((uv_handle_t *)&query->timer, free_query);
 }
 
 static void
-on_answer(struct call *call, const unsigned char *data, size_t len)
+relay_answer_to_client(struct call *call, const unsigned char *data, size_t len)
 {
 	struct node_query *query = (struct node_query *)call;
 
@@ -45,7 +45,7 @@ on_answer(struct call *call, const unsigned char *data, size_t len)
 }
 
 static void
-on_ended(struct call *call, const char *why)
+reply_no_answer(struct call *call, const char *why)
 {
 	struct node_query *query = (struct node_query *)call;
 	char text[64];
@@ -58,9 +58,9 @@ on_ended(struct call *call, const char *why)
 }
 
 static void
-on_timer(uv_timer_t *t)
+on_query_timeout(uv_timer_t *t)
 {
-	on_ended(t->data, "timeout");
+	reply_no_answer(t->data, "timeout");
 }
 
 void
@@ -79,14 +79,14 @@ node_query_start(struct node *node, struct conn *conn, uint64_t to, uint64_t ms,
 	slot_mark_blocked(query->slot, NULL, NULL);
 	query->call.to = to;
 	query->call.urgent = true;
-	query->call.answer = on_answer;
-	query->call.ended = on_ended;
+	query->call.answer = relay_answer_to_client;
+	query->call.ended = reply_no_answer;
 	(void)uv_timer_init(node->loop, &query->timer);
 	query->timer.data = query;
 	if (!call_open(&query->call, &node->peers, to)) {
-		on_ended(&query->call, "no connection");
+		reply_no_answer(&query->call, "no connection");
 		return;
 	}
 	call_send(&query->call, command);
-	(void)uv_timer_start(&query->timer, on_timer, ms, 0);
+	(void)uv_timer_start(&query->timer, on_query_timeout, ms, 0);
 }

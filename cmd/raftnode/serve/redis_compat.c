@@ -13,7 +13,7 @@ redis_ping(const struct request *request)
 		conn_reply_bulk(request->conn, request->argv[1].data,
 		    request->argv[1].len);
 	else
-		conn_reply_text(request->conn, "+PONG\r\n");
+		conn_reply_raw(request->conn, "+PONG\r\n");
 }
 
 void
@@ -27,12 +27,12 @@ void
 redis_auth(const struct request *request)
 {
 	if (access_log_in(request->conn, request->argv + 1, request->argc - 1))
-		conn_reply_text(request->conn, "+OK\r\n");
+		conn_reply_raw(request->conn, "+OK\r\n");
 }
 
 /* Return false, and keep the old name, if the new one is too long. */
 static bool
-set_name(struct conn *conn, const struct resp_arg *name)
+set_client_name(struct conn *conn, const struct resp_arg *name)
 {
 	if (name->len >= sizeof(conn->name))
 		return false;
@@ -80,7 +80,7 @@ redis_hello(const struct request *request)
 		return;
 	}
 	if (name != NULL)
-		(void)set_name(conn, name);
+		(void)set_client_name(conn, name);
 	if (request->argc > 1)
 		conn->resp3 = resp_is(&request->argv[1], "3");
 	redis_begin_map(conn, &buf, 7);
@@ -104,7 +104,7 @@ redis_hello(const struct request *request)
 void
 redis_quit(const struct request *request)
 {
-	conn_reply_text(request->conn, "+OK\r\n");
+	conn_reply_raw(request->conn, "+OK\r\n");
 	request->conn->ending = true;
 }
 
@@ -112,18 +112,18 @@ void
 redis_select(const struct request *request)
 {
 	if (resp_is(&request->argv[1], "0"))
-		conn_reply_text(request->conn, "+OK\r\n");
+		conn_reply_raw(request->conn, "+OK\r\n");
 	else
 		conn_reply_error(request->conn, "ERR DB index is out of range");
 }
 
 void
-redis_command(const struct request *request)
+redis_reply_no_command_docs(const struct request *request)
 {
 	if (request->argc > 1 && resp_is(&request->argv[1], "COUNT"))
-		conn_reply_text(request->conn, ":0\r\n");
+		conn_reply_raw(request->conn, ":0\r\n");
 	else
-		conn_reply_text(request->conn, "*0\r\n");
+		conn_reply_raw(request->conn, "*0\r\n");
 }
 
 void
@@ -137,21 +137,21 @@ redis_client(const struct request *request)
 		conn_reply_buf(conn, &buf);
 	} else if (resp_is(&request->argv[1], "GETNAME")) {
 		if (conn->name[0] == '\0')
-			conn_reply_text(conn, "$-1\r\n");
+			conn_reply_raw(conn, "$-1\r\n");
 		else
 			conn_reply_bulk(conn, conn->name, strlen(conn->name));
 	} else if (resp_is(&request->argv[1], "SETNAME") &&
 	    request->argc == 3) {
-		if (set_name(conn, &request->argv[2]))
-			conn_reply_text(conn, "+OK\r\n");
+		if (set_client_name(conn, &request->argv[2]))
+			conn_reply_raw(conn, "+OK\r\n");
 		else
 			conn_reply_error(conn,
 			    "TOOBIG a name has at most 63 bytes");
 	} else if (resp_is(&request->argv[1], "SETINFO")) {
-		conn_reply_text(conn, "+OK\r\n");
+		conn_reply_raw(conn, "+OK\r\n");
 	} else if (resp_is(&request->argv[1], "NOFORWARD")) {
 		conn->no_forward = true;
-		conn_reply_text(conn, "+OK\r\n");
+		conn_reply_raw(conn, "+OK\r\n");
 	} else {
 		conn_reply_error(conn, "ERR unknown subcommand of CLIENT");
 	}
@@ -196,8 +196,8 @@ redis_time(const struct request *request)
 	char seconds[24], rest[24];
 	struct buf buf = { 0 };
 
-	node_check_alloc(resp_command(&buf,
-	    (struct resp_arg[]){ resp_decimal(seconds, us / 1000000),
-	    resp_decimal(rest, us % 1000000) }, 2));
+	node_check_alloc(resp_put_argv(&buf,
+	    (struct resp_arg[]){ resp_int_arg(seconds, us / 1000000),
+	    resp_int_arg(rest, us % 1000000) }, 2));
 	conn_reply_buf(request->conn, &buf);
 }

@@ -51,7 +51,7 @@ runner_stop(struct runner *runner)
 }
 
 static void
-on_ready(uv_poll_t *h, int status, int events)
+read_runner_messages(uv_poll_t *h, int status, int events)
 {
 	static struct resp_request message;
 	struct runner *runner = h->data;
@@ -93,7 +93,8 @@ runner_flush(struct runner *runner)
 	}
 	if (blocked != runner->blocked)
 		(void)uv_poll_start(runner->poll,
-		    UV_READABLE | (blocked ? UV_WRITABLE : 0), on_ready);
+		    UV_READABLE | (blocked ? UV_WRITABLE : 0),
+		    read_runner_messages);
 	runner->blocked = blocked;
 }
 
@@ -141,6 +142,7 @@ runner_start(struct runner *runner)
 	node_check_alloc(
 	    uv_poll_init(runner->node->loop, runner->poll, runner->fd));
 	runner->poll->data = runner;
-	node_check_alloc(uv_poll_start(runner->poll, UV_READABLE, on_ready));
+	node_check_alloc(
+	    uv_poll_start(runner->poll, UV_READABLE, read_runner_messages));
 	return 0;
 }

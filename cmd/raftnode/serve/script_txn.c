@@ -61,7 +61,7 @@ struct scripts {
 
 /* If error is NULL, the caller has already replied. */
 static void
-finish_run(struct script_run *run, const char *error)
+finish_script(struct script_run *run, const char *error)
 {
 	if (error != NULL)
 		slot_reply_error(run->slot, error);
@@ -91,7 +91,7 @@ add_key(struct script_run *run, const struct resp_arg *key)
 
 /* Watch the keys and send their copies, both as of the same moment. */
 static const char *
-copy_keys(struct node *node, struct script_run *run)
+watch_and_send_keys(struct node *node, struct script_run *run)
 {
 	struct scripts *scripts = node->scripts;
 	size_t before = scripts->runner.out.len;
@@ -102,7 +102,7 @@ copy_keys(struct node *node, struct script_run *run)
 	for (run->copied = 0; run->copied < run->keys_cnt && error == NULL;
 	    run->copied++) {
 		const struct script_key *k = &run->keys[run->copied];
-		struct resp_arg argv[] = { resp_word(FSM_STAMP),
+		struct resp_arg argv[] = { resp_str_arg(FSM_STAMP),
 		    { run->names.data + k->at, k->len } };
 
 		stamp.len = 0;
@@ -131,16 +131,16 @@ start_attempt(struct node *node, struct script_run *run)
 	run->txn = (struct fsm_txn){ 0 };
 	run->result.len = 0;
 	if (run->attempts == ATTEMPTS_MAX) {
-		finish_run(run,
+		finish_script(run,
 		    "BUSY in 100 runs of the script, its keys changed or were "
 		    "not in KEYS; nothing was written");
 	} else if (runner_start(&scripts->runner) == -1) {
 		(void)snprintf(text, sizeof(text),
 		    "ERR the leader cannot start the process for scripts: %s",
 		    strerror(errno));
-		finish_run(run, text);
-	} else if ((run->error = copy_keys(node, run)) != NULL) {
-		finish_run(run, run->error);
+		finish_script(run, text);
+	} else if ((run->error = watch_and_send_keys(node, run)) != NULL) {
+		finish_script(run, run->error);
 	} else {
 		node_check_alloc(buf_put(&scripts->runner.out,
 		    run->request.data, run->request.len));
@@ -199,7 +199,7 @@ on_runner_ended(struct runner *runner, const char *error)
 	scripts->silent_sweeps = 0;
 	if (first != NULL) {
 		log_warn("script_stopped why=\"%s\"", error);
-		finish_run(first, error);
+		finish_script(first, error);
 	}
 }
 
@@ -220,7 +220,7 @@ on_txn_reply(struct slot *slot, struct resp_arg *reply)
 		slot_reply(run->slot, reply->data, reply->len);
 	else
 		slot_reply(run->slot, run->result.data, run->result.len);
-	finish_run(run, NULL);
+	finish_script(run, NULL);
 }
 
 /*
@@ -236,8 +236,8 @@ propose_txn(struct node *node, struct script_run *run)
 	request.argv = packed.argv;
 	request.argc = packed.argc;
 	request.command = command_find(packed.argv);
-	if (admit_must_delay(node, &request)) {
-		finish_run(run, ADMIT_LATER);
+	if (admit_must_wait_for_disks(node, &request)) {
+		finish_script(run, ADMIT_LATER);
 		return;
 	}
 	request.slot = node_alloc(sizeof(*request.slot));
@@ -264,7 +264,7 @@ claim_keys(const struct script_run *run, uint32_t pass)
 }
 
 static void
-advance_run(struct node *node, struct script_run *run, bool has_keys)
+advance_script(struct node *node, struct script_run *run, bool has_keys)
 {
 	struct scripts *scripts = node->scripts;
 
@@ -277,9 +277,9 @@ advance_run(struct node *node, struct script_run *run, bool has_keys)
 	}
 	if (node->closing || !consensus_is_leader(node->consensus) ||
 	    run->slot->conn == NULL)
-		finish_run(run, FORWARD_CHANGED);
+		finish_script(run, FORWARD_CHANGED);
 	else if (run->state == RAN && run->error != NULL)
-		finish_run(run, run->error);
+		finish_script(run, run->error);
 	else if (run->state == RAN)
 		propose_txn(node, run);
 	else if (has_keys && scripts->active_cnt < ACTIVE_MAX &&
@@ -305,7 +305,7 @@ script_txn_advance_all(struct node *node)
 			next = TAILQ_NEXT(run, entry);
 			node->script_is_starving |=
 			    run->conflicts >= STARVING_CONFLICTS;
-			advance_run(node, run, claim_keys(run, pass));
+			advance_script(node, run, claim_keys(run, pass));
 		}
 	} while (node->script_runs_cnt < before);
 	runner_flush(&scripts->runner);
@@ -335,8 +335,8 @@ script_txn_add(struct node *node, const struct request *request)
 	run->slot = request->slot;
 	if (request->seq != 0 && request->slot->conn != NULL &&
 	    request->slot->conn->peer)
-		run->slot = slot_detach(request->slot, request->seq);
-	now = resp_decimal(text, wall_now_ns() / 1000);
+		run->slot = slot_defer_reply(request->slot, request->seq);
+	now = resp_int_arg(text, wall_now_ns() / 1000);
 	node_check_alloc(resp_array(&run->request, request->argc + 1));
 	node_check_alloc(resp_bulk(&run->request, "RUN", 3));
 	node_check_alloc(resp_bulk(&run->request, now.data, now.len));

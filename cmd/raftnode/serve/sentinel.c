@@ -26,7 +26,7 @@ struct address {
 };
 
 static bool
-is_master(const struct node *node)
+knows_a_leader(const struct node *node)
 {
 	return consensus_get_leader(node->consensus) != 0;
 }
@@ -64,7 +64,7 @@ append_master_info(const struct conn *conn, const struct address *address,
 	struct consensus_status status;
 
 	consensus_get_status(conn->node->consensus, &status);
-	(void)resp_decimal(others, (int64_t)status.members_cnt - 1);
+	(void)resp_int_arg(others, (int64_t)status.members_cnt - 1);
 	redis_begin_map(conn, buf, cnt / 2);
 	for (size_t i = 0; i < cnt; i++)
 		node_check_alloc(resp_bulk(buf, words[i], strlen(words[i])));
@@ -76,7 +76,7 @@ sentinel_command(const struct request *request)
 	struct conn *conn = request->conn;
 	bool known = request->argc == 3 &&
 	    resp_is(&request->argv[2], conn->node->options.master_name);
-	bool master = is_master(conn->node);
+	bool master = knows_a_leader(conn->node);
 	const char *text = "";
 	struct buf buf = { 0 };
 	struct address address = { 0 };
@@ -88,9 +88,9 @@ sentinel_command(const struct request *request)
 			append_master_info(conn, &address, &buf);
 	} else if (resp_is(&request->argv[1], "GET-MASTER-ADDR-BY-NAME")) {
 		if (known && master)
-			node_check_alloc(resp_command(&buf,
-			    (struct resp_arg[]){ resp_word(address.host),
-			    resp_word(address.port) }, 2));
+			node_check_alloc(resp_put_argv(&buf,
+			    (struct resp_arg[]){ resp_str_arg(address.host),
+			    resp_str_arg(address.port) }, 2));
 		else
 			text = "*-1\r\n";
 	} else if (request->argc == 3 && !known) {
@@ -114,13 +114,13 @@ sentinel_command(const struct request *request)
 void
 sentinel_role(const struct request *request)
 {
-	conn_reply_text(request->conn, is_master(request->conn->node) ?
+	conn_reply_raw(request->conn, knows_a_leader(request->conn->node) ?
 	    "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n" :
 	    "*5\r\n$5\r\nslave\r\n$1\r\n?\r\n:0\r\n$7\r\nconnect\r\n:-1\r\n");
 }
 
 static void
-note_pattern(struct conn *conn, const struct resp_arg *pattern)
+subscribe_if_pattern_matches(struct conn *conn, const struct resp_arg *pattern)
 {
 	char text[sizeof(conn->pattern)] = "";
 
@@ -132,7 +132,7 @@ note_pattern(struct conn *conn, const struct resp_arg *pattern)
 }
 
 static void
-begin_message(const struct conn *conn, struct buf *buf, const char *kind,
+begin_pubsub_message(const struct conn *conn, struct buf *buf, const char *kind,
     int parts)
 {
 	node_check_alloc(
@@ -153,9 +153,9 @@ sentinel_subscribe(const struct request *request)
 			conn->subscribed |= resp_is(&request->argv[i],
 			    SWITCH_CHANNEL);
 		else
-			note_pattern(conn, &request->argv[i]);
-		begin_message(conn, &buf, by_name ? "subscribe" : "psubscribe",
-		    3);
+			subscribe_if_pattern_matches(conn, &request->argv[i]);
+		begin_pubsub_message(conn, &buf,
+		    by_name ? "subscribe" : "psubscribe", 3);
 		reply_bytes(&buf, request->argv[i].data, request->argv[i].len);
 		reply_number(&buf, (int64_t)i);
 	}
@@ -164,7 +164,7 @@ sentinel_subscribe(const struct request *request)
 
 /* The address of the old master is not known here, and clients ignore it. */
 static void
-publish_switch(struct conn *conn, bool by_name)
+publish_switch_master(struct conn *conn, bool by_name)
 {
 	struct buf buf = { 0 }, text = { 0 };
 	struct address own = { 0 };
@@ -173,9 +173,9 @@ publish_switch(struct conn *conn, bool by_name)
 	node_check_alloc(buf_printf(&text, "%s 0.0.0.0 0 %s %s",
 	    conn->node->options.master_name, own.host, own.port));
 	if (by_name) {
-		begin_message(conn, &buf, "message", 3);
+		begin_pubsub_message(conn, &buf, "message", 3);
 	} else {
-		begin_message(conn, &buf, "pmessage", 4);
+		begin_pubsub_message(conn, &buf, "pmessage", 4);
 		reply_text(&buf, conn->pattern);
 	}
 	reply_text(&buf, SWITCH_CHANNEL);
@@ -186,7 +186,7 @@ publish_switch(struct conn *conn, bool by_name)
 
 /* Return a bit for each member from which this leader receives nothing. */
 static uint64_t
-find_lost_members(const struct node *node,
+find_silent_members(const struct node *node,
     const struct consensus_members *members)
 {
 	int64_t limit_ms = LOST_ELECTIONS * node->options.election_ms;
@@ -206,7 +206,7 @@ find_lost_members(const struct node *node,
 
 /* Has a member fallen silent, or been removed, since the last call? */
 static bool
-has_lost_member(const struct node *node)
+detect_newly_lost_member(const struct node *node)
 {
 	static uint64_t known_lost;
 	static size_t known_cnt;
@@ -226,7 +226,7 @@ has_lost_member(const struct node *node)
 	    mono_now().ns / 1000000 - node->listening_since_ms <
 	    node->options.election_ms)
 		return false;
-	lost = find_lost_members(node, &members);
+	lost = find_silent_members(node, &members);
 	has_changed = (lost & ~known_lost) != 0 || members.cnt < known_cnt;
 	known_lost = lost;
 	known_cnt = members.cnt;
@@ -243,14 +243,15 @@ sentinel_publish_if_member_lost(struct node *node)
 {
 	struct conn *conn;
 
-	if (node->options.master_name == NULL || !has_lost_member(node))
+	if (node->options.master_name == NULL ||
+	    !detect_newly_lost_member(node))
 		return;
 	for (conn = LIST_FIRST(&node->conns); conn != NULL;
 	    conn = LIST_NEXT(conn, entry)) {
 		if (conn->subscribed)
-			publish_switch(conn, true);
+			publish_switch_master(conn, true);
 		if (conn->pattern[0] != '\0')
-			publish_switch(conn, false);
+			publish_switch_master(conn, false);
 	}
 }
 
@@ -264,7 +265,7 @@ sentinel_append_info(const struct node *node, struct buf *out)
 	if (node->options.master_name != NULL)
 		node_check_alloc(
 		    buf_printf(out, "\r\n# Replication\r\nrole:%s\r\n",
-		    is_master(node) ? "master" : "slave"));
+		    knows_a_leader(node) ? "master" : "slave"));
 }
 
 /*
@@ -278,7 +279,7 @@ sentinel_disconnect_if_leaderless(struct node *node)
 	static uint64_t last_id;
 	static bool is_leaderless;
 
-	if (node->options.master_name == NULL || is_master(node)) {
+	if (node->options.master_name == NULL || knows_a_leader(node)) {
 		is_leaderless = false;
 	} else if (!is_leaderless) {
 		is_leaderless = true;

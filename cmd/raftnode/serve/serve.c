@@ -7,12 +7,12 @@
 #include "lib/base/random.h"
 
 static void
-on_restored(void *arg)
+adopt_restored_state(void *arg)
 {
 	struct node *node = arg;
 
 	node->fsm = consensus_get_fsm(node->consensus);
-	node_sync_clock(node);
+	node_set_clock_from_log(node);
 	node->applied_something = true;
 }
 
@@ -22,11 +22,11 @@ on_serving_started(void *arg)
 	struct node *node = arg;
 
 	node->listening_since_ms = mono_now().ns / 1000000;
-	survey_query_members(node);
+	poll_member_levels_and_space(node);
 }
 
 static void
-on_stopped(void *arg)
+close_disk_and_stop_loop(void *arg)
 {
 	const struct node *node = arg;
 
@@ -37,20 +37,21 @@ on_stopped(void *arg)
 static void
 on_peer_port_client(void *arg, struct stream *stream, enum hello_kind kind)
 {
-	if (kind == HELLO_ASK || conn_admit(arg, stream))
+	if (kind == HELLO_ASK || conn_admit_within_limit(arg, stream))
 		(void)conn_new(arg, stream, kind == HELLO_ASK);
 }
 
 void
 serve_init(struct node *node, struct consensus_user *user)
 {
-	*user = (struct consensus_user){ .arg = node, .restored = on_restored,
-	    .serves = on_serving_started,
+	*user = (struct consensus_user){ .arg = node,
+	    .restored = adopt_restored_state, .serves = on_serving_started,
 	    .snapshot = snapshot_command_on_stored,
-	    .changed = member_report_result, .stopped = on_stopped };
+	    .changed = member_report_result,
+	    .stopped = close_disk_and_stop_loop };
 	if ((node->loop = uv_default_loop()) == NULL)
 		node_die(EX_OSERR, "cannot start the event loop");
-	node->take_request = input_take_request;
+	node->take_request = input_run_next_request;
 	node->read = dispatch_local_read;
 	TAILQ_INIT(&node->dirty);
 	TAILQ_INIT(&node->stopped);
@@ -85,8 +86,8 @@ serve_open(struct node *node)
 	disk_open(&node->disk, peer_init_transport(&node->peers), &host.disk);
 	peer_init_callbacks(&node->peers, &host);
 	node->consensus = node->peers.consensus = consensus_open(&host);
-	on_restored(node);
-	disk_prepare(&node->disk, node->consensus);
+	adopt_restored_state(node);
+	disk_clean_up_before_load(&node->disk, node->consensus);
 }
 
 static void
@@ -98,7 +99,7 @@ on_periodic_timer(uv_timer_t *t)
 	stream_check_auth_timeouts();
 	peer_run_periodic(&node->peers);
 	conn_close_stalled(node);
-	survey_query_members(node);
+	poll_member_levels_and_space(node);
 	script_txn_stop_hung_runner(node);
 	sentinel_publish_if_member_lost(node);
 	consensus_run_periodic(node->consensus);
@@ -119,7 +120,7 @@ serve_start(struct node *node)
 }
 
 static void
-on_announce_due(uv_timer_t *timer)
+wake_event_loop(uv_timer_t *timer)
 {
 	(void)timer;	/* The turn that follows does the work. */
 }
@@ -128,7 +129,7 @@ static void
 announce_commit(struct node *node)
 {
 	if (consensus_announce_commit(node->consensus))
-		(void)uv_timer_start(&node->announce_timer, on_announce_due,
+		(void)uv_timer_start(&node->announce_timer, wake_event_loop,
 		    CONSENSUS_HOLD_MS, 0);
 	else
 		(void)uv_timer_stop(&node->announce_timer);
@@ -143,7 +144,7 @@ serve_run_pending(struct node *node)
 		blocked_poll_all(node);
 	}
 	member_advance_changes(node);
-	round_schedule_expiry(node);
+	round_set_ttl_timer(node);
 	do {
 		forward_advance(node);
 		script_txn_advance_all(node);
@@ -164,7 +165,8 @@ serve_begin_shutdown(struct node *node)
 
 	node->leaving = true;
 	consensus_get_status(node->consensus, &status);
-	if (status.voters_cnt > 2 && consensus_hand_over(node->consensus, 0))
+	if (status.voters_cnt > 2 &&
+	    consensus_transfer_leader(node->consensus, 0))
 		log_info("handing_over why=stopping");
 }
 

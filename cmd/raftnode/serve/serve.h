@@ -142,7 +142,7 @@ struct conn {
 	struct buf in, out;
 	size_t writing;		/* Bytes that the stream had to buffer. */
 	struct slot_list slots;
-	struct slot_list detached;	/* see slot_detach() */
+	struct slot_list detached;	/* see slot_defer_reply() */
 	size_t slots_cnt, active_cnt;	/* All slots, and the active ones. */
 	size_t held;	/* Bytes of replies that wait for an earlier one. */
 	size_t answer_len;	/* The estimated size of a reply. */
@@ -286,8 +286,8 @@ struct node {
 
 	/* The connections and their blocked requests. */
 	/*
-	 * These point to input_take_request() and dispatch_local_read(), which
-	 * the lower layers may not call directly.
+	 * These point to input_run_next_request() and dispatch_local_read(),
+	 * which the lower layers may not call directly.
 	 */
 	size_t (*take_request)(struct conn *conn, unsigned char *data,
 	    size_t len);
@@ -321,7 +321,7 @@ bool	node_was_stalled(const struct node *node);
  * Record the times for node_was_stalled(), just before the loop waits for
  * events.
  */
-void	node_before_poll(struct node *node);
+void	node_update_stall_detection(struct node *node);
 
 /*
  * Estimate the cluster clock: the time of the last applied entry, plus the time
@@ -330,7 +330,7 @@ void	node_before_poll(struct node *node);
 int64_t	node_read_clock(const struct node *node);
 
 /* Restart that estimate from the state's clock, unless this node serves. */
-void	node_sync_clock(struct node *node);
+void	node_set_clock_from_log(struct node *node);
 
 /* --- conn.c: clients, and other nodes that ask --------------------------- */
 
@@ -338,7 +338,7 @@ struct conn	*conn_new(struct node *node, struct stream *stream, bool peer);
 void	conn_accept(struct node *node, int listener, bool tcp);
 
 /* Return true if another connection is allowed; otherwise close the stream. */
-bool	conn_admit(const struct node *node, struct stream *stream);
+bool	conn_admit_within_limit(const struct node *node, struct stream *stream);
 
 void	conn_close(struct conn *conn);
 void	conn_flush_all(struct node *node);
@@ -368,7 +368,7 @@ void	slot_mark_blocked(struct slot *s, void (*abandon)(struct slot *),
  */
 #define SLOT_LATER	"+LATER\r\n"
 #define SLOT_RESULT	"+RESULT "
-struct slot	*slot_detach(struct slot *slot, uint64_t ticket);
+struct slot	*slot_defer_reply(struct slot *slot, uint64_t ticket);
 
 /* Store the reply and give up the slot.  A NULL slot is ignored. */
 void	slot_reply(struct slot *slot, const void *data, size_t len);
@@ -379,7 +379,7 @@ void	conn_reply(struct conn *conn, const void *data, size_t len);
 void	conn_reply_buf(struct conn *conn, struct buf *reply);
 
 /* Reply with text that is already encoded as RESP. */
-void	conn_reply_text(struct conn *conn, const char *text);
+void	conn_reply_raw(struct conn *conn, const char *text);
 
 void	conn_reply_bulk(struct conn *conn, const void *data, size_t len);
 void	conn_reply_error(struct conn *conn, const char *text);
@@ -387,7 +387,7 @@ void	conn_reply_error(struct conn *conn, const char *text);
 /* --- access.c: who a client is, and what it may do ----------------------- */
 
 /* Read the password and the users, or end the process. */
-void	access_load(struct node *node);
+void	access_load_credentials(struct node *node);
 
 /*
  * Reload the users.  On failure, log it, keep the old ones, and return false.
@@ -405,14 +405,15 @@ bool	access_allows(struct conn *conn, const struct command *command);
 /* --- group_commit.c ------------------------------------------------------ */
 
 void	round_init(struct node *node, struct consensus_user *user);
-void	round_add(struct node *node, const struct request *request, bool write);
+void	round_add_request(struct node *node, const struct request *request,
+	    bool write);
 
 /* Add a write of the leader's own, for which no client waits. */
-void	round_propose(struct node *node, const struct resp_arg *argv,
+void	round_add_internal_write(struct node *node, const struct resp_arg *argv,
 	    size_t argc);
 bool	round_has_requests(const struct node *node);
 void	round_submit(struct node *node);
-void	round_schedule_expiry(struct node *node);
+void	round_set_ttl_timer(struct node *node);
 
 /* --- blocked.c ----------------------------------------------------------- */
 
@@ -428,10 +429,10 @@ void	node_query_start(struct node *node, struct conn *conn, uint64_t to,
 
 /* --- member_survey.c: the levels and disk space of members --------------- */
 
-void	survey_query_members(struct node *node);
+void	poll_member_levels_and_space(struct node *node);
 
 /* Is this leader, whose disk is full, still trying to hand over? */
-bool	survey_is_seeking_successor(const struct node *node);
+bool	poll_is_seeking_successor(const struct node *node);
 
 /* --- admit.c ------------------------------------------------------------- */
 
@@ -442,7 +443,8 @@ bool	survey_is_seeking_successor(const struct node *node);
 #define ADMIT_LATER	"BUSY the disks of a majority are slow"
 
 /* Must the request wait until the disks have allocated more of the log? */
-bool	admit_must_delay(struct node *node, const struct request *request);
+bool	admit_must_wait_for_disks(struct node *node,
+	    const struct request *request);
 void	admit_request(struct node *node, const struct request *request);
 
 /* --- script_runner.c: the process for scripts ---------------------------- */
@@ -491,11 +493,11 @@ serve_fn	forward_request;
  * Send this command to the leader in place of the client's request.  If it is a
  * read, it is linearizable.
  */
-void	forward_substitute(struct conn *conn, const struct resp_arg *argv,
+void	forward_other_command(struct conn *conn, const struct resp_arg *argv,
 	    size_t argc, slot_fn *answered);
 
 /* Replace an older leader's "unknown command" with advice to upgrade. */
-slot_fn	forward_explain_old_leader;
+slot_fn	forward_advise_upgrade;
 void	forward_advance(struct node *node);
 bool	forward_has_held_requests(const struct node *node);
 void	forward_close(struct node *node);
@@ -505,7 +507,8 @@ void	forward_encode(const struct request *request, struct buf *buf);
  * If the request must not be passed on to another node, answer it and return
  * true.
  */
-bool	forward_refuse_if_forbidden(const struct node *node, struct slot *slot);
+bool	forward_redirect_if_disabled(const struct node *node,
+	    struct slot *slot);
 bool	forward_is_notleader_reply(const unsigned char *answer, size_t len);
 
 /* --- member_command.c ---------------------------------------------------- */
@@ -531,8 +534,8 @@ void	info_format_members(struct node *node, struct buf *out);
 /* --- redis_compat.c: commands about the connection, as Redis has them ---- */
 
 serve_fn	redis_ping, redis_echo, redis_hello, redis_auth, redis_quit,
-		redis_select, redis_command, redis_client, redis_config,
-		redis_time, redis_refuse_http;
+		redis_select, redis_reply_no_command_docs, redis_client,
+		    redis_config, redis_time, redis_refuse_http;
 /* Append the header of a map, which in RESP2 is a flat array. */
 void	redis_begin_map(const struct conn *conn, struct buf *buf, size_t pairs);
 
@@ -561,7 +564,8 @@ void	dispatch_local_read(struct node *node, const struct resp_arg *argv,
  * Run or discard the first request in data.  Return the number of bytes used,
  * or 0 if the request is incomplete or invalid.
  */
-size_t	input_take_request(struct conn *conn, unsigned char *data, size_t len);
+size_t	input_run_next_request(struct conn *conn, unsigned char *data,
+	    size_t len);
 
 /* --- serve.c ------------------------------------------------------------- */
 

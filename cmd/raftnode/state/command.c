@@ -13,7 +13,7 @@
 
 /* "LEVEL n" raises the cluster level to n.  It never lowers the level. */
 static void
-raise_level(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+raise_feature_level(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	int64_t n;
@@ -28,7 +28,7 @@ raise_level(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 }
 
 static void
-read_set_options(const struct resp_arg *argv, size_t argc,
+adjust_traits_for_set(const struct resp_arg *argv, size_t argc,
     struct traits *traits)
 {
 	if (argc <= 3)
@@ -43,7 +43,7 @@ read_set_options(const struct resp_arg *argv, size_t argc,
 }
 
 static void
-read_expire_options(const struct resp_arg *argv, size_t argc,
+adjust_traits_for_expire(const struct resp_arg *argv, size_t argc,
     struct traits *traits)
 {
 	(void)argv;
@@ -57,7 +57,7 @@ const struct command state_commands[] = {
 	    .run = read_get },
 	{ "SET", 3, 16, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_set, .rewrite = rewrite_date_option,
-	    .read_options = read_set_options },
+	    .read_options = adjust_traits_for_set },
 	{ "INCR", 2, 2, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_incr },
 	{ "DEL", 2, ANY, ROLE_WRITE, KEYS, COMMAND_WRITE, .level = 0,
@@ -70,7 +70,7 @@ const struct command state_commands[] = {
 	    .run = NULL },
 	{ TXN_READ, 2, ANY, ROLE_READ, IN_FORWARD, COMMAND_READ, .run = NULL },
 	{ FSM_STAMP, 2, ANY, ROLE_READ, IN_FORWARD, COMMAND_READ,
-	    .run = watch_stamp_keys },
+	    .run = watch_reply_key_versions },
 	{ "KEEPALIVE", 3, 3, ROLE_WRITE, PUBLIC, COMMAND_WRITE, .level = 0,
 	    .run = lock_keepalive },
 	{ "LOCK", 4, 7, ROLE_WRITE, PUBLIC | GROWS, COMMAND_WRITE, .level = 0,
@@ -85,14 +85,16 @@ const struct command state_commands[] = {
 	{ "HOLDER", 2, 2, ROLE_READ, PUBLIC, COMMAND_READ,
 	    .run = lock_get_holder },
 	{ "HOLDERWAIT", 4, 4, ROLE_READ, LOCAL, COMMAND_WAIT,
-	    .wait = lock_holder_wait },
+	    .wait = lock_wait_for_holder_change },
 	{ "LOCKS", 1, 1, ROLE_READ, PUBLIC, COMMAND_READ, .run = lock_list },
 	{ "PROPOSE", 2, ANY, ROLE_WRITE, PUBLIC | IN_TXN | GROWS, COMMAND_WRITE,
-	    .level = 0, .run = ring_propose },
-	{ "RWATCH", 4, 5, ROLE_READ, LOCAL, COMMAND_WAIT, .wait = ring_watch },
-	{ "TAIL", 3, 4, ROLE_READ, LOCAL, COMMAND_WAIT, .wait = ring_tail },
+	    .level = 0, .run = ring_append_records },
+	{ "RWATCH", 4, 5, ROLE_READ, LOCAL, COMMAND_WAIT,
+	    .wait = ring_watch_key_changes },
+	{ "TAIL", 3, 4, ROLE_READ, LOCAL, COMMAND_WAIT,
+	    .wait = ring_tail_records },
 	{ "DELIF", 2, 8, ROLE_WRITE, KEY, COMMAND_WRITE, .level = 0,
-	    .run = key_delif, .read_options = read_set_options },
+	    .run = key_delif, .read_options = adjust_traits_for_set },
 	{ "INCRBY", 3, 3, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_incr },
 	{ "DECR", 2, 2, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
@@ -100,9 +102,9 @@ const struct command state_commands[] = {
 	{ "DECRBY", 3, 3, ROLE_WRITE, KEY | GROWS, COMMAND_WRITE, .level = 0,
 	    .run = key_incr },
 	{ "EXPIRE", 3, 5, ROLE_WRITE, KEY, COMMAND_WRITE, .level = 0,
-	    .run = expire_set, .read_options = read_expire_options },
+	    .run = expire_set, .read_options = adjust_traits_for_expire },
 	{ "PEXPIRE", 3, 5, ROLE_WRITE, KEY, COMMAND_WRITE, .level = 0,
-	    .run = expire_set, .read_options = read_expire_options },
+	    .run = expire_set, .read_options = adjust_traits_for_expire },
 	{ "PERSIST", 2, 2, ROLE_WRITE, KEY, COMMAND_WRITE, .level = 0,
 	    .run = expire_persist },
 	{ "GETDEL", 2, 2, ROLE_WRITE, KEY | RETURNS_VALUES, COMMAND_WRITE,
@@ -120,7 +122,7 @@ const struct command state_commands[] = {
 	{ "MSETNX", 3, ANY, ROLE_WRITE, PAIRS | GROWS, COMMAND_WRITE,
 	    .level = 2, .run = string_msetnx },
 	{ "GETREV", 2, 2, ROLE_READ, PUBLIC | IN_TXN | RETURNS_VALUES,
-	    COMMAND_READ, .run = read_getrev },
+	    COMMAND_READ, .run = read_value_and_revisions },
 	{ "EXISTS", 2, ANY, ROLE_READ, KEYS, COMMAND_READ, .run = read_exists },
 	{ "STRLEN", 2, 2, ROLE_READ, KEY, COMMAND_READ, .run = read_strlen },
 	{ "TYPE", 2, 2, ROLE_READ, KEY, COMMAND_READ, .run = read_type },
@@ -128,15 +130,16 @@ const struct command state_commands[] = {
 	{ "PTTL", 2, 2, ROLE_READ, KEY, COMMAND_READ, .run = read_ttl },
 	{ "KEYS", 2, 2, ROLE_READ, PUBLIC, COMMAND_READ, .run = read_keys },
 	{ "SCAN", 2, 8, ROLE_READ, PUBLIC, COMMAND_READ, .run = read_scan },
-	{ "LIST", 2, 5, ROLE_READ, PUBLIC, COMMAND_READ, .run = read_list },
+	{ "LIST", 2, 5, ROLE_READ, PUBLIC, COMMAND_READ,
+	    .run = read_list_by_prefix },
 	{ "DBSIZE", 1, 1, ROLE_READ, PUBLIC | IN_TXN, COMMAND_READ,
 	    .run = read_dbsize },
 	{ "REVISION", 1, 1, ROLE_READ, PUBLIC | IN_TXN, COMMAND_READ,
 	    .run = read_revision },
 	{ "RECORDS", 1, 1, ROLE_READ, PUBLIC, COMMAND_READ,
-	    .run = read_records },
+	    .run = read_record_number_range },
 	{ FSM_RECOVERED, 1, 1, ROLE_ADMIN, PUBLIC, COMMAND_WRITE, .level = 0,
-	    .run = ring_skip_lost_numbers },
+	    .run = ring_bump_ids_after_recovery },
 	{ "SETEX", 4, 4, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
 	    .rewrite = rewrite_setex },
 	{ "PSETEX", 4, 4, ROLE_WRITE, LOCAL, COMMAND_ALIAS,
@@ -153,7 +156,7 @@ const struct command state_commands[] = {
 	{ "GONE", 3, 3, ROLE_ADMIN, 0, COMMAND_WRITE, .level = 0,
 	    .run = lock_remove_waiter },
 	{ FSM_RAISE_LEVEL, 2, 2, ROLE_ADMIN, 0, COMMAND_WRITE, .level = 0,
-	    .run = raise_level },
+	    .run = raise_feature_level },
 	{ .name = NULL }
 };
 
@@ -217,7 +220,7 @@ fsm_may_grow(struct fsm *fsm, const struct command *command,
     const struct resp_arg *argv)
 {
 	if (command->run == lock_acquire || command->run == lock_elect)
-		return lock_find_member(fsm, &argv[1], &argv[2]) == NULL;
+		return lock_find_contender(fsm, &argv[1], &argv[2]) == NULL;
 	if (resp_is(argv, TXN_WRITE))
 		return !resp_is(&argv[1], "0");
 	return (command->flags & GROWS) != 0;

@@ -176,7 +176,7 @@ fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms, uint64_t origin)
 }
 
 bool
-fsm_batch_refresh_waiters(struct fsm *fsm, const struct fsm_batch *batch,
+fsm_batch_touch_lock_waiters(struct fsm *fsm, const struct fsm_batch *batch,
     int64_t now_ms)
 {
 	static _Thread_local struct entry_command command;
@@ -188,7 +188,7 @@ fsm_batch_refresh_waiters(struct fsm *fsm, const struct fsm_batch *batch,
 	entry = (struct entry){ batch->b.data + ENTRY_HEADER_LEN,
 	    batch->b.len - ENTRY_HEADER_LEN, batch->count, 0 };
 	while (entry_next(&entry, &command))
-		all &= fsm_refresh_waiter(fsm, command.argv, command.argc,
+		all &= fsm_touch_lock_waiter(fsm, command.argv, command.argc,
 		    now_ms);
 	return all;
 }
@@ -200,7 +200,7 @@ fsm_batch_size(const struct fsm_batch *batch)
 }
 
 uint64_t
-fsm_entry_origin(const void *entry, size_t len)
+fsm_get_entry_id(const void *entry, size_t len)
 {
 	const unsigned char *p = entry;
 

@@ -11,7 +11,7 @@
 
 /* Record the origin of the entry that was just applied. */
 void
-origin_record_entry(struct fsm *fsm, uint64_t origin)
+entry_id_record_applied(struct fsm *fsm, uint64_t origin)
 {
 	struct origin_run *last = fsm->origin_run_cnt == 0 ?
 	    NULL : &fsm->origin_runs[fsm->origin_run_cnt - 1];
@@ -27,7 +27,7 @@ origin_record_entry(struct fsm *fsm, uint64_t origin)
 }
 
 bool
-fsm_find_origin(const struct fsm *fsm, uint64_t number, uint64_t *origin)
+fsm_find_entry_id(const struct fsm *fsm, uint64_t number, uint64_t *origin)
 {
 	size_t i = fsm->origin_run_cnt;
 

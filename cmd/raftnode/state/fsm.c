@@ -73,7 +73,7 @@ fsm_close(struct fsm *fsm)
 {
 	if (fsm == NULL)
 		return;
-	read_forget_cursors(fsm);
+	read_free_scan_cursors(fsm);
 	key_free_all(fsm);
 	lock_free_all(fsm);
 	session_free_all(fsm);
@@ -129,7 +129,7 @@ fsm_read(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 }
 
 int
-fsm_run_on_draft(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+fsm_run_unlogged(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	fsm->level = FSM_LEVEL;
@@ -182,7 +182,7 @@ run_write(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 
 /* Run one command of an entry.  A retry in a session gets the stored reply. */
 static void
-run_write_once(struct fsm *fsm, const struct entry_command *command)
+run_write_unless_duplicate(struct fsm *fsm, const struct entry_command *command)
 {
 	struct session *session = NULL;
 
@@ -237,13 +237,13 @@ fsm_apply(struct fsm *fsm, const void *entry, size_t len, fsm_reply_fn *reply,
 	}
 	fsm_expire(fsm, e.clock);
 	while (entry_next(&e, &command)) {
-		run_write_once(fsm, &command);
+		run_write_unless_duplicate(fsm, &command);
 		if (reply != NULL)
 			reply(arg, fsm->reply.data, fsm->reply.len);
 	}
 	fsm->batches++;
 	update_digest(fsm, entry, len);
 	if (fsm->level > 0)
-		origin_record_entry(fsm, fsm_entry_origin(entry, len));
+		entry_id_record_applied(fsm, fsm_get_entry_id(entry, len));
 	return check_out_of_memory(fsm);
 }

@@ -113,7 +113,7 @@ bool	fsm_may_grow(struct fsm *fsm, const struct command *command,
  * seen at now_ms, a time of this machine.  Return true if the request changes
  * nothing else: it then needs no log entry, and its reply is 0.
  */
-bool	fsm_refresh_waiter(struct fsm *fsm, const struct resp_arg *argv,
+bool	fsm_touch_lock_waiter(struct fsm *fsm, const struct resp_arg *argv,
 	    size_t argc, int64_t now_ms);
 
 /*
@@ -192,12 +192,12 @@ void	fsm_txn_build_request(const struct fsm_txn *txn,
 /*
  * A script works on a draft: a state of its own with copies of some keys.
  * fsm_encode_key_copy() appends the request that makes the copy, a SET or a
- * DEL; clock_ms is as for fsm_read().  fsm_run_on_draft() runs a command with
+ * DEL; clock_ms is as for fsm_read().  fsm_run_unlogged() runs a command with
  * IN_SCRIPT on a draft, without an entry.
  */
 int	fsm_encode_key_copy(struct fsm *fsm, const struct resp_arg *key,
 	    int64_t clock_ms, struct buf *out);
-int	fsm_run_on_draft(struct fsm *fsm, const struct resp_arg *argv,
+int	fsm_run_unlogged(struct fsm *fsm, const struct resp_arg *argv,
 	    size_t argc, struct buf *out);
 
 /* --- log entries --------------------------------------------------------- */
@@ -222,14 +222,14 @@ int	fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms,
 size_t	fsm_batch_size(const struct fsm_batch *batch);
 
 /*
- * Call fsm_refresh_waiter() for each command of an unfinished batch.  Return
+ * Call fsm_touch_lock_waiter() for each command of an unfinished batch.  Return
  * true if none of them needs a log entry.
  */
-bool	fsm_batch_refresh_waiters(struct fsm *fsm,
+bool	fsm_batch_touch_lock_waiters(struct fsm *fsm,
 	    const struct fsm_batch *batch, int64_t now_ms);
 
 /* Return the id that the leader gave this entry, or 0 if it has none. */
-uint64_t	fsm_entry_origin(const void *entry, size_t len);
+uint64_t	fsm_get_entry_id(const void *entry, size_t len);
 
 /*
  * Find the origin of an applied entry, even after it has left the log.  number
@@ -237,7 +237,7 @@ uint64_t	fsm_entry_origin(const void *entry, size_t len);
  * yet.  Return false if the entry predates level 1, or is hundreds of leaders
  * old.
  */
-bool	fsm_find_origin(const struct fsm *fsm, uint64_t number,
+bool	fsm_find_entry_id(const struct fsm *fsm, uint64_t number,
 	    uint64_t *origin);
 
 /* This receives each command's reply, which is valid only during the call. */

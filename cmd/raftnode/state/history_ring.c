@@ -97,7 +97,7 @@ ring_free(struct ring *ring)
  * "PROPOSE record ..." appends the records, and replies with the last number.
  */
 void
-ring_propose(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+ring_append_records(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	struct blob *blob;
@@ -126,7 +126,7 @@ ring_propose(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
  * reuse revisions, tokens or record numbers that the lost nodes issued.
  */
 void
-ring_skip_lost_numbers(struct fsm *fsm, const struct resp_arg *argv,
+ring_bump_ids_after_recovery(struct fsm *fsm, const struct resp_arg *argv,
     size_t argc, struct buf *out)
 {
 	(void)argv;
@@ -158,7 +158,7 @@ matches_prefix(const struct ring_query *query, const struct item *item)
 }
 
 static void
-put_item(struct fsm *fsm, uint64_t num, const struct item *item,
+append_item_to_reply(struct fsm *fsm, uint64_t num, const struct item *item,
     struct buf *out)
 {
 	const char *kind = item->kind == ITEM_PUT ? "put" :
@@ -211,7 +211,7 @@ answer_query(struct fsm *fsm, const struct ring_query *query, uint64_t *cursor,
 
 		if (!matches_prefix(query, item))
 			continue;
-		put_item(fsm, *cursor, item, &found);
+		append_item_to_reply(fsm, *cursor, item, &found);
 		n++;
 	}
 	if (n == 0 && !query->timed_out)
@@ -250,8 +250,8 @@ parse_and_answer_query(struct fsm *fsm, struct ring_query *query,
  * from is 0, it starts with the next change.
  */
 int
-ring_watch(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool timed_out, struct buf *out)
+ring_watch_key_changes(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, uint64_t *cursor, bool timed_out, struct buf *out)
 {
 	struct ring_query query = { &fsm->history, fsm->rev + 1, &argv[1], 0,
 	    timed_out };
@@ -265,7 +265,7 @@ ring_watch(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
  * it starts with the oldest record that is kept.
  */
 int
-ring_tail(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+ring_tail_records(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     uint64_t *cursor, bool timed_out, struct buf *out)
 {
 	struct ring_query query = { &fsm->records, fsm->next_record, NULL, 0,

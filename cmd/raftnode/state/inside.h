@@ -97,7 +97,7 @@ struct member {
 	uint64_t token;		/* The fencing token, or 0 while waiting. */
 	int64_t ttl;
 	struct expiry expiry;
-	/* This is not replicated; see fsm_refresh_waiter(). */
+	/* This is not replicated; see fsm_touch_lock_waiter(). */
 	int64_t last_seen_ms;
 };
 
@@ -213,7 +213,7 @@ bool	entry_open(const void *entry, size_t len, struct entry *e,
 bool	entry_next(struct entry *entry, struct entry_command *command);
 
 /* entry_origin.c */
-void	origin_record_entry(struct fsm *fsm, uint64_t origin);
+void	entry_id_record_applied(struct fsm *fsm, uint64_t origin);
 
 /* key.c */
 fsm_fn	key_set, key_mset, key_del, key_delif, key_incr;
@@ -242,10 +242,11 @@ struct key	*key_find_at_or_after(struct fsm *fsm,
 struct key	*key_next(struct key *key);
 
 /* read.c */
-fsm_fn	read_get, read_getrev, read_mget, read_exists, read_ttl, read_keys,
-	read_scan, read_list, read_dbsize, read_type, read_strlen,
-	    read_revision, read_records;
-void	read_forget_cursors(struct fsm *fsm);
+fsm_fn	read_get, read_value_and_revisions, read_mget, read_exists, read_ttl,
+	    read_keys,
+	read_scan, read_list_by_prefix, read_dbsize, read_type, read_strlen,
+	    read_revision, read_record_number_range;
+void	read_free_scan_cursors(struct fsm *fsm);
 
 /* string.c, expire.c */
 fsm_fn	string_getdel, string_append, string_setrange, string_getrange,
@@ -253,7 +254,7 @@ fsm_fn	string_getdel, string_append, string_setrange, string_getrange,
 fsm_fn	expire_set, expire_persist, expire_getex;
 
 /* txn_watch.c */
-fsm_fn	watch_stamp_keys;
+fsm_fn	watch_reply_key_versions;
 /* Consume the conditions at the start of body.  Return true if all hold. */
 bool	watch_check_conditions(struct fsm *fsm, struct resp_arg *body,
 	    struct resp_request *scratch);
@@ -261,11 +262,11 @@ bool	watch_check_conditions(struct fsm *fsm, struct resp_arg *body,
 /* lock.c */
 fsm_fn	lock_acquire, lock_release, lock_keepalive, lock_elect, lock_get_holder,
 	lock_list, lock_remove_waiter;
-fsm_wait_fn	lock_wait, lock_holder_wait;
-struct member	*lock_add_member(struct fsm *fsm, const struct resp_arg *name,
+fsm_wait_fn	lock_wait, lock_wait_for_holder_change;
+struct member	*lock_add_waiter(struct fsm *fsm, const struct resp_arg *name,
 		    const struct resp_arg *owner, const struct resp_arg *value);
-struct member	*lock_find_member(struct fsm *fsm, const struct resp_arg *name,
-		    const struct resp_arg *owner);
+struct member	*lock_find_contender(struct fsm *fsm,
+	    const struct resp_arg *name, const struct resp_arg *owner);
 struct lock	*lock_first(struct fsm *fsm);
 struct lock	*lock_next(struct lock *lock);
 bool	lock_check_fence(struct fsm *fsm, const struct resp_arg *fence,
@@ -277,8 +278,8 @@ void	lock_free_all(struct fsm *fsm);
 void	lock_clear_waiter_leases(struct fsm *fsm);
 
 /* history_ring.c */
-fsm_fn	ring_propose, ring_skip_lost_numbers;
-fsm_wait_fn	ring_watch, ring_tail;
+fsm_fn	ring_append_records, ring_bump_ids_after_recovery;
+fsm_wait_fn	ring_watch_key_changes, ring_tail_records;
 /* Append an item, which takes over the references to key and value. */
 void	ring_add(struct fsm *fsm, struct ring *ring, char kind,
 	    struct blob *key, struct blob *value);

@@ -45,7 +45,7 @@ find_lock(struct fsm *fsm, const struct resp_arg *name)
 }
 
 static struct member *
-find_member(struct lock *lock, const struct resp_arg *owner)
+find_holder_or_waiter(struct lock *lock, const struct resp_arg *owner)
 {
 	struct member *member;
 
@@ -56,12 +56,12 @@ find_member(struct lock *lock, const struct resp_arg *owner)
 }
 
 struct member *
-lock_find_member(struct fsm *fsm, const struct resp_arg *name,
+lock_find_contender(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *owner)
 {
 	struct lock *lock = find_lock(fsm, name);
 
-	return lock == NULL ? NULL : find_member(lock, owner);
+	return lock == NULL ? NULL : find_holder_or_waiter(lock, owner);
 }
 
 struct lock *
@@ -83,7 +83,7 @@ count_quota_bytes(const struct member *member)
 }
 
 static void
-member_free(struct member *member)
+free_contender(struct member *member)
 {
 	blob_unref(member->owner);
 	blob_unref(member->value);
@@ -92,7 +92,7 @@ member_free(struct member *member)
 
 /* Append a waiter without a lease, and create the lock if it is new. */
 struct member *
-lock_add_member(struct fsm *fsm, const struct resp_arg *name,
+lock_add_waiter(struct fsm *fsm, const struct resp_arg *name,
     const struct resp_arg *owner, const struct resp_arg *value)
 {
 	struct lock *lock = find_lock(fsm, name);
@@ -124,7 +124,7 @@ lock_add_member(struct fsm *fsm, const struct resp_arg *name,
 	fsm->bytes += count_quota_bytes(member);
 	return member;
 fail:
-	member_free(member);
+	free_contender(member);
 	return NULL;
 }
 
@@ -171,14 +171,14 @@ grant_or_free_lock(struct fsm *fsm, struct lock *lock)
 }
 
 static void
-remove_member(struct fsm *fsm, struct member *member)
+remove_and_grant_next(struct fsm *fsm, struct member *member)
 {
 	struct lock *lock = member->lock;
 
 	expiry_set_time(fsm, &member->expiry, 0);
 	TAILQ_REMOVE(&lock->members, member, entry);
 	fsm->bytes -= count_quota_bytes(member);
-	member_free(member);
+	free_contender(member);
 	/* Remove expired waiters too, so that none of them gets the lock. */
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it was unlinked */
 	while ((member = TAILQ_FIRST(&lock->members)) != NULL &&
@@ -186,7 +186,7 @@ remove_member(struct fsm *fsm, struct member *member)
 		expiry_set_time(fsm, &member->expiry, 0);
 		TAILQ_REMOVE(&lock->members, member, entry);
 		fsm->bytes -= count_quota_bytes(member);
-		member_free(member);
+		free_contender(member);
 	}
 	grant_or_free_lock(fsm, lock);
 }
@@ -194,7 +194,7 @@ remove_member(struct fsm *fsm, struct member *member)
 void
 lock_expire_lease(struct fsm *fsm, struct expiry *d)
 {
-	remove_member(fsm, (struct member *)(void *)((char *)d -
+	remove_and_grant_next(fsm, (struct member *)(void *)((char *)d -
 	    offsetof(struct member, expiry)));
 }
 
@@ -210,7 +210,7 @@ lock_free_all(struct fsm *fsm)
 			if (member->expiry.at != 0)
 				expiry_set_time(fsm, &member->expiry, 0);
 			TAILQ_REMOVE(&lock->members, member, entry);
-			member_free(member);
+			free_contender(member);
 		}
 		(void)RB_REMOVE(lock_tree, &fsm->locks, lock);
 		blob_unref(lock->name);
@@ -267,7 +267,7 @@ acquire_or_enqueue(struct fsm *fsm, const struct resp_arg *argv,
 		return;
 	}
 	if ((lock = find_lock(fsm, &argv[1])) != NULL)
-		member = find_member(lock, &argv[2]);
+		member = find_holder_or_waiter(lock, &argv[2]);
 	if (member == NULL) {
 		if (lock != NULL && !wait) {
 			(void)fsm_check_alloc(fsm, resp_nil(out));
@@ -275,7 +275,7 @@ acquire_or_enqueue(struct fsm *fsm, const struct resp_arg *argv,
 		}
 		if (refuse_over_quota(fsm,
 		    MEMBER_COST + argv[2].len + value->len, out) ||
-		    (member = lock_add_member(fsm, &argv[1], &argv[2],
+		    (member = lock_add_waiter(fsm, &argv[1], &argv[2],
 		    value)) == NULL)
 			return;
 	}
@@ -330,11 +330,11 @@ void
 lock_release(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
+	struct member *member = lock_find_contender(fsm, &argv[1], &argv[2]);
 
 	(void)argc;
 	if (member != NULL)
-		remove_member(fsm, member);
+		remove_and_grant_next(fsm, member);
 	(void)fsm_check_alloc(fsm, resp_int(out, member != NULL));
 }
 
@@ -343,12 +343,12 @@ void
 lock_remove_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
+	struct member *member = lock_find_contender(fsm, &argv[1], &argv[2]);
 	bool waits = member != NULL && member->token == 0;
 
 	(void)argc;
 	if (waits)
-		remove_member(fsm, member);
+		remove_and_grant_next(fsm, member);
 	(void)fsm_check_alloc(fsm, resp_int(out, waits));
 }
 
@@ -370,7 +370,7 @@ void
 lock_keepalive(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
+	struct member *member = lock_find_contender(fsm, &argv[1], &argv[2]);
 
 	(void)argc;
 	if (member != NULL)
@@ -386,7 +386,7 @@ int
 lock_wait(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     uint64_t *cursor, bool timed_out, struct buf *out)
 {
-	struct member *member = lock_find_member(fsm, &argv[1], &argv[2]);
+	struct member *member = lock_find_contender(fsm, &argv[1], &argv[2]);
 	int64_t ms;
 
 	(void)argc;
@@ -460,8 +460,8 @@ lock_get_holder(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
  * given one.  It replies with the new token, or 0 if the lock is free.
  */
 int
-lock_holder_wait(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
-    uint64_t *cursor, bool timed_out, struct buf *out)
+lock_wait_for_holder_change(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, uint64_t *cursor, bool timed_out, struct buf *out)
 {
 	const struct lock *lock = find_lock(fsm, &argv[1]);
 	int64_t known, ms, token = 0;
@@ -499,7 +499,7 @@ lock_list(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 /* --- detecting dead waiters ---------------------------------------------- */
 
 bool
-fsm_refresh_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+fsm_touch_lock_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     int64_t now_ms)
 {
 	bool is_acquire = argc > 3 && (resp_is(&argv[0], "LOCK") ||
@@ -510,7 +510,7 @@ fsm_refresh_waiter(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 	if (fsm->level == 0 ||
 	    (!is_acquire && (argc != 3 || !resp_is(&argv[0], "KEEPALIVE"))))
 		return false;
-	member = lock_find_member(fsm, &argv[1], &argv[2]);
+	member = lock_find_contender(fsm, &argv[1], &argv[2]);
 	if (member == NULL || member->token != 0)
 		return false;
 	member->last_seen_ms = now_ms;

@@ -34,8 +34,8 @@ read_get(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
  * nil if the key does not exist.
  */
 void
-read_getrev(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
+read_value_and_revisions(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, struct buf *out)
 {
 	struct key *key = key_find(fsm, &argv[1]);
 
@@ -133,8 +133,8 @@ read_revision(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 
 /* RECORDS replies with the numbers of the oldest record and of the next one. */
 void
-read_records(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
+read_record_number_range(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, struct buf *out)
 {
 	(void)argv;
 	(void)argc;
@@ -270,7 +270,7 @@ issue_cursor(struct fsm *fsm, const struct key *key)
 
 /* Return the key at which a SCAN resumes.  An unknown cursor starts over. */
 static struct key *
-follow_cursor(struct fsm *fsm, int64_t cursor)
+find_key_at_cursor(struct fsm *fsm, int64_t cursor)
 {
 	const struct blob *name = fsm->cursors == NULL ? NULL :
 	    fsm->cursors[cursor / CURSOR_STEP % CURSORS];
@@ -286,7 +286,7 @@ follow_cursor(struct fsm *fsm, int64_t cursor)
 }
 
 void
-read_forget_cursors(struct fsm *fsm)
+read_free_scan_cursors(struct fsm *fsm)
 {
 	for (size_t i = 0; fsm->cursors != NULL && i < CURSORS; i++)
 		blob_unref(fsm->cursors[i]);
@@ -323,7 +323,7 @@ read_scan(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 		reply_error(fsm, out, "ERR syntax error");
 		return;
 	}
-	for (key = follow_cursor(fsm, cursor); key != NULL && count-- > 0;
+	for (key = find_key_at_cursor(fsm, cursor); key != NULL && count-- > 0;
 	    key = key_next(key)) {
 		if (!strings ||
 		    (match != NULL && !matches_glob(match, key->name)))
@@ -348,7 +348,7 @@ read_scan(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
  * key.  TTL adds each key's remaining milliseconds, or -1.
  */
 void
-read_list(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
+read_list_by_prefix(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	const struct resp_arg *prefix = &argv[1];

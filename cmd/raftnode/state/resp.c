@@ -66,7 +66,7 @@ fail_too_big(struct resp_request *request, const char *why)
 }
 
 int
-resp_read_into(const struct resp_arg *input, size_t arg_max,
+resp_parse_array(const struct resp_arg *input, size_t arg_max,
     struct resp_arg *argv, size_t argv_max, struct resp_request *request)
 {
 	const unsigned char *data = input->data;
@@ -139,7 +139,8 @@ skip_header(struct resp_skip *skip, const unsigned char *data, size_t len,
 }
 
 static void
-append_to_name(struct resp_skip *skip, const unsigned char *data, size_t len)
+save_skipped_command_name(struct resp_skip *skip, const unsigned char *data,
+    size_t len)
 {
 	for (size_t i = 0; i < len && skip->name_len < sizeof(skip->name); i++)
 		skip->name[skip->name_len++] = data[i];
@@ -159,7 +160,7 @@ skip_bytes(struct resp_skip *skip, const unsigned char *data, size_t len,
 	if (step > len - *pos)
 		step = len - *pos;
 	if (skip->args_begun == 1 && skip->bytes_left > 2)
-		append_to_name(skip, data + *pos, step);
+		save_skipped_command_name(skip, data + *pos, step);
 	*pos += step;
 	skip->bytes_left -= step;
 	return 1;
@@ -230,7 +231,8 @@ decode_escape(const unsigned char *p, size_t left, size_t *consumed)
  * not closed, or is followed by something other than a blank.
  */
 static bool
-read_word(unsigned char *line, size_t end, size_t *from, struct resp_arg *arg)
+parse_inline_word(unsigned char *line, size_t end, size_t *from,
+    struct resp_arg *arg)
 {
 	size_t in = *from, out = in, consumed;
 	unsigned char quote = 0;
@@ -289,7 +291,8 @@ read_inline(unsigned char *data, size_t len, size_t arg_max,
 			return 1;
 		if (request->argc == RESP_ARGS_MAX)
 			return fail_malformed(request, "too many arguments");
-		if (!read_word(data, end, &pos, &request->argv[request->argc]))
+		if (!parse_inline_word(data, end, &pos,
+		    &request->argv[request->argc]))
 			return fail_malformed(request,
 			    "unbalanced quotes in request");
 		if (request->argv[request->argc].len > arg_max)
@@ -299,7 +302,7 @@ read_inline(unsigned char *data, size_t len, size_t arg_max,
 }
 
 int
-resp_read(unsigned char *data, size_t len, size_t arg_max,
+resp_parse_request(unsigned char *data, size_t len, size_t arg_max,
     struct resp_request *request)
 {
 	request->used = request->argc = 0;
@@ -308,8 +311,8 @@ resp_read(unsigned char *data, size_t len, size_t arg_max,
 	if (len == 0)
 		return 0;
 	if (data[0] == '*')
-		return resp_read_into(&(struct resp_arg){ data, len }, arg_max,
-		    request->argv, RESP_ARGS_MAX, request);
+		return resp_parse_array(&(struct resp_arg){ data, len },
+		    arg_max, request->argv, RESP_ARGS_MAX, request);
 	return read_inline(data, len, arg_max, request);
 }
 
@@ -317,7 +320,7 @@ bool
 resp_take_request(struct resp_arg *rest, struct resp_request *request)
 {
 	if (rest->len == 0 || rest->data[0] != '*' ||
-	    resp_read_into(rest, RESP_REPLY_MAX, request->argv, RESP_ARGS_MAX,
+	    resp_parse_array(rest, RESP_REPLY_MAX, request->argv, RESP_ARGS_MAX,
 	    request) != 1 || request->argc == 0)
 		return false;
 	rest->data += request->used;
@@ -362,7 +365,7 @@ resp_convert_to_v3(unsigned char *data, size_t len)
 	    part = rest) {
 		part.len -= rest.len;
 		if (type != ':' && number < 0)
-			part = resp_word("_\r\n");
+			part = resp_str_arg("_\r\n");
 		memmove(data + done, part.data, part.len);
 		done += part.len;
 	}
@@ -479,7 +482,7 @@ resp_nil(struct buf *buf)
 }
 
 int
-resp_command(struct buf *buf, const struct resp_arg *argv, size_t argc)
+resp_put_argv(struct buf *buf, const struct resp_arg *argv, size_t argc)
 {
 	int rc = resp_array(buf, argc);
 
@@ -489,16 +492,16 @@ resp_command(struct buf *buf, const struct resp_arg *argv, size_t argc)
 }
 
 struct resp_arg
-resp_word(const char *text)
+resp_str_arg(const char *text)
 {
 	return (struct resp_arg){ (const unsigned char *)text, strlen(text) };
 }
 
 struct resp_arg
-resp_decimal(char storage[24], int64_t v)
+resp_int_arg(char storage[24], int64_t v)
 {
 	(void)snprintf(storage, 24, "%lld", (long long)v);
-	return resp_word(storage);
+	return resp_str_arg(storage);
 }
 
 bool

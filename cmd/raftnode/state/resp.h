@@ -46,14 +46,14 @@ struct resp_request {
  * bytes.  Quoted words of an inline request are unescaped in place, unless the
  * result is 0.
  */
-int	resp_read(unsigned char *data, size_t len, size_t arg_max,
+int	resp_parse_request(unsigned char *data, size_t len, size_t arg_max,
 	    struct resp_request *request);
 
 /*
  * Parse a request in array form into the caller's argv, which has space for
  * argv_max arguments.  request->argv is not used.
  */
-int	resp_read_into(const struct resp_arg *input, size_t arg_max,
+int	resp_parse_array(const struct resp_arg *input, size_t arg_max,
 	    struct resp_arg *argv, size_t argv_max,
 	    struct resp_request *request);
 
@@ -111,10 +111,11 @@ int	resp_int(struct buf *buf, int64_t v);
 int	resp_bulk(struct buf *buf, const void *data, size_t len);
 int	resp_array(struct buf *buf, size_t count);
 int	resp_nil(struct buf *buf);
-int	resp_command(struct buf *buf, const struct resp_arg *argv, size_t argc);
+int	resp_put_argv(struct buf *buf, const struct resp_arg *argv,
+	    size_t argc);
 
 /* Make an argument from a string, or from a number formatted into storage. */
-struct resp_arg	resp_word(const char *text);
-struct resp_arg	resp_decimal(char storage[24], int64_t v);
+struct resp_arg	resp_str_arg(const char *text);
+struct resp_arg	resp_int_arg(char storage[24], int64_t v);
 
 #endif /* CMD_RAFTNODE_STATE_RESP_H */

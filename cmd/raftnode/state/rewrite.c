@@ -10,11 +10,11 @@
 #include "lib/base/clock.h"
 
 static void
-copy_with_name(const char *name, const struct resp_arg *argv, size_t argc,
+copy_as_command(const char *name, const struct resp_arg *argv, size_t argc,
     struct rewritten_request *rewritten)
 {
 	memcpy(rewritten->argv, argv, argc * sizeof(*argv));
-	rewritten->argv[0] = resp_word(name);
+	rewritten->argv[0] = resp_str_arg(name);
 	rewritten->argc = argc;
 }
 
@@ -34,7 +34,7 @@ convert_date_to_ttl(struct rewritten_request *rewritten, size_t at,
 	ttl_ms = date * unit - now_ms;
 	if (ttl_ms < least_ms)
 		ttl_ms = least_ms;
-	rewritten->argv[at] = resp_decimal(rewritten->number, ttl_ms);
+	rewritten->argv[at] = resp_int_arg(rewritten->number, ttl_ms);
 }
 
 /* EXAT or PXAT, in SET or GETEX, becomes PX. */
@@ -51,9 +51,9 @@ rewrite_date_option(const struct resp_arg *argv, size_t argc,
 		at = key_find_option(argv, argc - 1, "PXAT");
 	if (at == 0)
 		return false;
-	copy_with_name(resp_is(argv, "SET") ? "SET" : "GETEX", argv, argc,
+	copy_as_command(resp_is(argv, "SET") ? "SET" : "GETEX", argv, argc,
 	    rewritten);
-	rewritten->argv[at] = resp_word("PX");
+	rewritten->argv[at] = resp_str_arg("PX");
 	convert_date_to_ttl(rewritten, at + 1, resp_is(&argv[at], "EXAT"), 1);
 	return true;
 }
@@ -62,9 +62,9 @@ bool
 rewrite_setex(const struct resp_arg *argv, size_t argc,
     struct rewritten_request *rewritten)
 {
-	copy_with_name("SET", argv, argc, rewritten);
+	copy_as_command("SET", argv, argc, rewritten);
 	rewritten->argv[2] = argv[3];
-	rewritten->argv[3] = resp_word(resp_is(argv, "SETEX") ? "EX" : "PX");
+	rewritten->argv[3] = resp_str_arg(resp_is(argv, "SETEX") ? "EX" : "PX");
 	rewritten->argv[rewritten->argc++] = argv[2];
 	return true;
 }
@@ -73,8 +73,8 @@ bool
 rewrite_getset(const struct resp_arg *argv, size_t argc,
     struct rewritten_request *rewritten)
 {
-	copy_with_name("SET", argv, argc, rewritten);
-	rewritten->argv[rewritten->argc++] = resp_word("GET");
+	copy_as_command("SET", argv, argc, rewritten);
+	rewritten->argv[rewritten->argc++] = resp_str_arg("GET");
 	return true;
 }
 
@@ -82,7 +82,7 @@ bool
 rewrite_expireat(const struct resp_arg *argv, size_t argc,
     struct rewritten_request *rewritten)
 {
-	copy_with_name("PEXPIRE", argv, argc, rewritten);
+	copy_as_command("PEXPIRE", argv, argc, rewritten);
 	convert_date_to_ttl(rewritten, 2, resp_is(argv, "EXPIREAT"), 0);
 	return true;
 }
@@ -91,6 +91,6 @@ bool
 rewrite_unlink(const struct resp_arg *argv, size_t argc,
     struct rewritten_request *rewritten)
 {
-	copy_with_name("DEL", argv, argc, rewritten);
+	copy_as_command("DEL", argv, argc, rewritten);
 	return true;
 }

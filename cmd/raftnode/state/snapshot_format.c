@@ -181,7 +181,7 @@ save_sessions(const struct fsm *fsm, struct writer *writer)
 }
 
 static void
-save_origin_runs(const struct fsm *fsm, struct writer *writer)
+save_entry_id_ranges(const struct fsm *fsm, struct writer *writer)
 {
 	size_t i;
 
@@ -205,7 +205,7 @@ save_state(struct fsm *fsm, struct writer *writer,
 	save_ring(&fsm->history, writer);
 	save_ring(&fsm->records, writer);
 	save_sessions(fsm, writer);
-	save_origin_runs(fsm, writer);
+	save_entry_id_ranges(fsm, writer);
 	le_put32(head, SNAP_MAGIC);
 	le_put64(head + AT_CLOCK, (uint64_t)fsm->clock);
 	le_put64(head + AT_REVISION, fsm->rev);
@@ -304,7 +304,7 @@ get_bytes(struct reader *reader, size_t max, struct resp_arg *a)
 
 /* Read a time, and refuse it if adding a TTL could overflow. */
 static int64_t
-get_time(struct reader *reader)
+read_timestamp(struct reader *reader)
 {
 	uint64_t v = get64(reader);
 
@@ -328,7 +328,7 @@ load_keys(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 		}
 		key->create_rev = get64(reader);
 		key->mod_rev = get64(reader);
-		expiry_set_time(fsm, &key->expiry, get_time(reader));
+		expiry_set_time(fsm, &key->expiry, read_timestamp(reader));
 		if (last != NULL && blob_cmp(last->name, key->name) >= 0)
 			reader->bad = true;
 	}
@@ -344,15 +344,15 @@ load_locks(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 		if (!get_bytes(reader, FSM_NAME_MAX, &name) ||
 		    !get_bytes(reader, FSM_NAME_MAX, &owner) ||
 		    !get_bytes(reader, FSM_NAME_MAX, &value) ||
-		    lock_find_member(fsm, &name, &owner) != NULL ||
-		    (member = lock_add_member(fsm, &name, &owner,
+		    lock_find_contender(fsm, &name, &owner) != NULL ||
+		    (member = lock_add_waiter(fsm, &name, &owner,
 		    &value)) == NULL) {
 			reader->bad = true;
 			return;
 		}
 		member->token = get64(reader);
-		member->ttl = get_time(reader);
-		expiry_set_time(fsm, &member->expiry, get_time(reader));
+		member->ttl = read_timestamp(reader);
+		expiry_set_time(fsm, &member->expiry, read_timestamp(reader));
 		if (member->ttl < 1 || member->ttl > FSM_TTL_MAX ||
 		    (member->expiry.at == 0 &&
 		    (member->token != 0 || fsm->level == 0)) ||
@@ -423,7 +423,7 @@ load_sessions(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 		/* Drop the const; session_store_reply() only reads the data. */
 		memcpy(&buf.data, &reply.data, sizeof(buf.data));
 		session_store_reply(fsm, session, get64(reader), &buf);
-		session->used_ms = get_time(reader);
+		session->used_ms = read_timestamp(reader);
 		if (session->used_ms > clock)
 			reader->bad = true;
 	}
@@ -431,7 +431,7 @@ load_sessions(struct fsm *fsm, struct reader *reader, uint64_t cnt)
 
 /* The origin runs fill the rest of the snapshot.  Level 0 has none. */
 static void
-load_origin_runs(struct fsm *fsm, struct reader *reader)
+load_entry_id_ranges(struct fsm *fsm, struct reader *reader)
 {
 	struct origin_run *run;
 	uint64_t before = 0;
@@ -480,7 +480,7 @@ load_state(struct fsm *fsm, const unsigned char *p, size_t len)
 	load_ring(fsm, &fsm->records, &reader, le_get64(p + AT_RECORDS_FIRST),
 	    records, false);
 	load_sessions(fsm, &reader, le_get64(p + AT_SESSION_CNT));
-	load_origin_runs(fsm, &reader);
+	load_entry_id_ranges(fsm, &reader);
 	return !reader.bad && reader.left == 0;
 }
 

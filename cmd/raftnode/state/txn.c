@@ -65,7 +65,7 @@ fsm_txn_add(struct fsm_txn *txn, const struct resp_arg *argv, size_t argc)
 
 	if (is_stateless_command(argv, argc))
 		return check_txn_limits(txn,
-		    resp_command(&txn->body, argv, argc), 1);
+		    resp_put_argv(&txn->body, argv, argc), 1);
 	if (command != NULL && !command_accepts_argc(command, argc))
 		return "ERR wrong number of arguments";
 	if (command == NULL || (command->flags & IN_TXN) == 0)
@@ -76,14 +76,14 @@ fsm_txn_add(struct fsm_txn *txn, const struct resp_arg *argv, size_t argc)
 	txn->writes |= command->kind == COMMAND_WRITE;
 	if ((command->flags & GROWS) != 0)
 		txn->grows += estimate_growth(argv, argc);
-	return check_txn_limits(txn, resp_command(&txn->body, argv, argc), 1);
+	return check_txn_limits(txn, resp_put_argv(&txn->body, argv, argc), 1);
 }
 
 void
 fsm_txn_build_request(const struct fsm_txn *txn, struct fsm_txn_request *packed)
 {
-	packed->argv[0] = resp_word(txn->writes ? TXN_WRITE : TXN_READ);
-	packed->argv[1] = resp_decimal(packed->number, (int64_t)txn->grows);
+	packed->argv[0] = resp_str_arg(txn->writes ? TXN_WRITE : TXN_READ);
+	packed->argv[1] = resp_int_arg(packed->number, (int64_t)txn->grows);
 	packed->argc = 2;
 	for (size_t at = 0; at < txn->body.len; at += FSM_VALUE_MAX)
 		packed->argv[packed->argc++] =
@@ -96,7 +96,7 @@ fsm_txn_build_request(const struct fsm_txn *txn, struct fsm_txn_request *packed)
 
 /* Returns 0, or -1 with ENOMEM. */
 static int
-join_pieces(const struct resp_arg *argv, size_t argc, struct buf *joined)
+join_body_chunks(const struct resp_arg *argv, size_t argc, struct buf *joined)
 {
 	for (size_t i = 2; i < argc; i++)
 		if (buf_put(joined, argv[i].data, argv[i].len) == -1)
@@ -115,7 +115,7 @@ fsm_level_needed(const struct command *command, const struct resp_arg *argv,
 
 	if (!resp_is(argv, TXN_WRITE))
 		return level;
-	if (join_pieces(argv, argc, &joined) == -1)
+	if (join_body_chunks(argv, argc, &joined) == -1)
 		level = FSM_LEVEL;
 	body = (struct resp_arg){ joined.data, joined.len };
 	while (resp_take_request(&body, &request)) {
@@ -135,8 +135,8 @@ fsm_level_needed(const struct command *command, const struct resp_arg *argv,
  * are above the cluster level, so every node refuses them here.
  */
 static int64_t
-count_commands(const struct fsm *fsm, struct resp_arg body, bool writes,
-    struct resp_request *request)
+validate_and_count_commands(const struct fsm *fsm, struct resp_arg body,
+    bool writes, struct resp_request *request)
 {
 	int64_t cnt = 0;
 
@@ -184,11 +184,12 @@ txn_run(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
 	bool writes = resp_is(argv, TXN_WRITE);
 	int64_t bytes, cnt;
 
-	(void)fsm_check_alloc(fsm, join_pieces(argv, argc, &joined));
+	(void)fsm_check_alloc(fsm, join_body_chunks(argv, argc, &joined));
 	body = (struct resp_arg){ joined.data, joined.len };
 	if (!watch_check_conditions(fsm, &body, &request)) {
 		(void)fsm_check_alloc(fsm, buf_put_str(out, FSM_TXN_CHANGED));
-	} else if ((cnt = count_commands(fsm, body, writes, &request)) == -1 ||
+	} else if ((cnt = validate_and_count_commands(fsm, body, writes,
+	    &request)) == -1 ||
 	    !arg_parse_int(&argv[1], 0, INT64_MAX, &bytes)) {
 		reply_error(fsm, out, "ERR not a transaction");
 	} else if (bytes == 0 ||

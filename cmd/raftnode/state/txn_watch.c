@@ -18,21 +18,21 @@ struct absence {
 
 /* "STAMP key ..." replies with the keys' current conditions, as one string. */
 void
-watch_stamp_keys(struct fsm *fsm, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
+watch_reply_key_versions(struct fsm *fsm, const struct resp_arg *argv,
+    size_t argc, struct buf *out)
 {
 	struct buf all = { 0 };
 	char rev[24], expiry[24];
 
 	for (size_t i = 1; i < argc; i++) {
 		const struct key *key = key_find(fsm, &argv[i]);
-		struct resp_arg words[] = { resp_word("IF"), argv[i],
-		    resp_decimal(rev,
+		struct resp_arg words[] = { resp_str_arg("IF"), argv[i],
+		    resp_int_arg(rev,
 		    (int64_t)(key == NULL ? fsm->rev : key->mod_rev)),
-		    resp_decimal(expiry, key == NULL ? 0 : key->expiry.at) };
+		    resp_int_arg(expiry, key == NULL ? 0 : key->expiry.at) };
 
 		(void)fsm_check_alloc(fsm,
-		    resp_command(&all, words, key == NULL ? 3 : 4));
+		    resp_put_argv(&all, words, key == NULL ? 3 : 4));
 	}
 	(void)fsm_check_alloc(fsm, resp_bulk(out, all.data, all.len));
 	buf_release(&all);
@@ -119,15 +119,15 @@ fsm_encode_key_copy(struct fsm *fsm, const struct resp_arg *key,
     int64_t clock_ms, struct buf *out)
 {
 	const struct key *k = key_find(fsm, key);
-	struct resp_arg words[5] = { resp_word(k == NULL ? "DEL" : "SET"),
+	struct resp_arg words[5] = { resp_str_arg(k == NULL ? "DEL" : "SET"),
 	    *key };
 	char ttl[24];
 
 	if (k == NULL)
-		return resp_command(out, words, 2);
+		return resp_put_argv(out, words, 2);
 	fsm->now = clock_ms > fsm->clock ? clock_ms : fsm->clock;
 	words[2] = (struct resp_arg){ k->value->data, k->value->len };
-	words[3] = resp_word("PX");
-	words[4] = resp_decimal(ttl, expiry_get_ms_left(fsm, &k->expiry));
-	return resp_command(out, words, k->expiry.at == 0 ? 3 : 5);
+	words[3] = resp_str_arg("PX");
+	words[4] = resp_int_arg(ttl, expiry_get_ms_left(fsm, &k->expiry));
+	return resp_put_argv(out, words, k->expiry.at == 0 ? 3 : 5);
 }

@@ -85,7 +85,7 @@ parse_role(const char *word)
 
 /* Returns NULL, or why the user cannot be added. */
 static const char *
-check_user(const struct users *users, const struct user *user)
+why_user_is_invalid(const struct users *users, const struct user *user)
 {
 	if (user->password[0] == '\0')
 		return "expected a name, a role and a password";
@@ -97,7 +97,7 @@ check_user(const struct users *users, const struct user *user)
 		return "a password has at most 510 bytes";
 	if (strcasecmp(user->name, USERS_DEFAULT) == 0)
 		return "the name default is reserved for --password-file";
-	if (users_find(users, resp_word(user->name)) != NULL)
+	if (users_find(users, resp_str_arg(user->name)) != NULL)
 		return "an earlier line has the same name";
 	if (users->cnt == USERS_MAX)
 		return "there are more than 1000 users";
@@ -116,7 +116,7 @@ parse_line(struct users *users, char *line, struct users_error *error)
 	user.name = take_word(&rest);
 	user.role = parse_role(take_word(&rest));
 	user.password = rest;
-	why = check_user(users, &user);
+	why = why_user_is_invalid(users, &user);
 	if (why != NULL)
 		return report_invalid_file(error, why);
 	if (array_room(&users->list, users->cnt, &users->cap,

@@ -87,7 +87,7 @@ connect_client(struct node *n, uint64_t number)
 	if (client->stream == NULL) {
 		client->node = n;
 		client->stream = streams_connect(NULL, n);
-		stream_set_owner(client->stream, &owner, client);
+		stream_set_callbacks(client->stream, &owner, client);
 	}
 	return client;
 }
@@ -254,9 +254,9 @@ send_some_requests(struct node *n)
 static void
 propose_old_watch(struct node *n, void *arg)
 {
-	struct resp_arg argv[] = { resp_word("TXN"), resp_word("0"),
-	    resp_word("*3\r\n$2\r\nIF\r\n$1\r\nx\r\n$1\r\n0\r\n"),
-	    resp_word("*2\r\n$4\r\nINCR\r\n$1\r\nt\r\n") };
+	struct resp_arg argv[] = { resp_str_arg("TXN"), resp_str_arg("0"),
+	    resp_str_arg("*3\r\n$2\r\nIF\r\n$1\r\nx\r\n$1\r\n0\r\n"),
+	    resp_str_arg("*2\r\n$4\r\nINCR\r\n$1\r\nt\r\n") };
 
 	(void)arg;
 	server_propose(n->p.server, argv, 4);

@@ -73,7 +73,7 @@ static void
 on_command_applied(void *arg, const void *reply, size_t len)
 {
 	static struct buf out;
-	struct resp_arg get[] = { resp_word("GET"), resp_word("n") };
+	struct resp_arg get[] = { resp_str_arg("GET"), resp_str_arg("n") };
 	struct operation *op;
 	int64_t value;
 
@@ -117,7 +117,7 @@ history_apply(const void *entry, size_t len)
 	fsm_get_info(consensus_get_fsm(sim.current->p.c), &theirs);
 	if (theirs.batches != ours.batches)
 		return;
-	check_origin(ours.batches, fsm_entry_origin(entry, len));
+	check_origin(ours.batches, fsm_get_entry_id(entry, len));
 	if (fsm_apply(reference, entry, len, on_command_applied, NULL) == -1)
 		fail("a committed entry is not readable");
 }

@@ -39,13 +39,13 @@ raise_level(void *arg)
 {
 	struct node *n = arg;
 	char text[24];
-	struct resp_arg argv[] = { resp_word(FSM_RAISE_LEVEL),
-	    resp_decimal(text, FSM_LEVEL) };
+	struct resp_arg argv[] = { resp_str_arg(FSM_RAISE_LEVEL),
+	    resp_int_arg(text, FSM_LEVEL) };
 	struct fsm_info info;
 
 	fsm_get_info(n->fsm, &info);
 	if (info.level < FSM_LEVEL)
-		round_propose(n, argv, 2);
+		round_add_internal_write(n, argv, 2);
 }
 
 struct server *
@@ -84,7 +84,7 @@ bool
 server_turn(struct server *server)
 {
 	serve_run_pending(&server->node);
-	node_before_poll(&server->node);
+	node_update_stall_detection(&server->node);
 	return uv_is_active((uv_handle_t *)&server->node.announce_timer);
 }
 
@@ -98,7 +98,7 @@ void
 server_propose(struct server *server, const struct resp_arg *argv, size_t argc)
 {
 	if (consensus_is_serving(server->node.consensus))
-		round_propose(&server->node, argv, argc);
+		round_add_internal_write(&server->node, argv, argc);
 }
 
 /* --- in place of serve/script_runner.c ----------------------------------- */
@@ -137,10 +137,10 @@ run_script(struct runner *r, const struct resp_request *run, uint64_t value)
 
 	(void)resp_parse_number(last, INT64_MAX, &amount);
 	if (resp_is(&run->argv[3], "1"))
-		r->on_message(r, (struct resp_arg[]){ resp_word("INCRBY"),
+		r->on_message(r, (struct resp_arg[]){ resp_str_arg("INCRBY"),
 		    run->argv[4], *last }, 3);
 	reply_number(&result, (int64_t)(value + amount));
-	r->on_message(r, (struct resp_arg[]){ resp_word("DONE"),
+	r->on_message(r, (struct resp_arg[]){ resp_str_arg("DONE"),
 	    { result.data, result.len } }, 2);
 	buf_release(&result);
 }

@@ -121,9 +121,9 @@ deliver_bytes(struct node *n, void *arg)
 			len = limit_to_link(len);
 		s->owner->read(s->arg, s->coming.data, len);
 		buf_drop(&s->coming, len);
-		if (s->coming.len > 0 || stream_is_abandoned(s))
+		if (s->coming.len > 0 || stream_has_remote_closed(s))
 			schedule_delivery(s);
-	} else if (stream_is_abandoned(s)) {
+	} else if (stream_has_remote_closed(s)) {
 		s->ended = true;
 		s->owner->ended(s->arg, !s->broken);
 	}
@@ -169,7 +169,7 @@ stream_dial(const char *address)
 }
 
 void
-stream_set_owner(struct stream *s, const struct stream_owner *owner, void *arg)
+stream_set_callbacks(struct stream *s, const struct stream_owner *owner, void *arg)
 {
 	s->owner = owner;
 	s->arg = arg;
@@ -215,7 +215,7 @@ stream_input_ended(const struct stream *s)
 
 /* No simulated client half-closes. */
 bool
-stream_is_abandoned(const struct stream *s)
+stream_has_remote_closed(const struct stream *s)
 {
 	return stream_input_ended(s);
 }
@@ -254,9 +254,10 @@ struct stream *stream_open(int fd, enum stream_role role, bool tcp,
     bool stranger) NOT_SIMULATED
 void stream_deliver(struct stream *s, const unsigned char *data,
     size_t len) NOT_SIMULATED
-bool stream_evict(enum stream_role role, const char *why) NOT_SIMULATED
-void stream_expect_client(struct stream *s) NOT_SIMULATED
+bool stream_evict_unauthenticated(enum stream_role role, const char *why)
+    NOT_SIMULATED
+void stream_use_client_timeouts(struct stream *s) NOT_SIMULATED
 void stream_read_now(struct stream *s) NOT_SIMULATED
-void stream_refuse(struct stream *s, const char *why) NOT_SIMULATED
+void stream_log_and_end(struct stream *s, const char *why) NOT_SIMULATED
 void stream_check_auth_timeouts(void) NOT_SIMULATED
 /* NOLINTEND(misc-unused-parameters) */
