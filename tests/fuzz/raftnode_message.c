@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/raftnode/peer/message.h"
 #include "fuzz.h"
+#include "cmd/raftnode/peer/message_decode.h"
 
 static volatile unsigned int sum;
 

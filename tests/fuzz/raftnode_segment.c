@@ -3,8 +3,8 @@
  * is shortened, and the part that stays is whole.
  */
 
-#include "cmd/raftnode/disk/segment.h"
 #include "fuzz.h"
+#include "cmd/raftnode/disk/segment_end.h"
 
 #define ALLOCATED_LEN	512
 

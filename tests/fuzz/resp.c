@@ -4,7 +4,7 @@
  * request never passes for another one; a request written again as an array
  * is the same request; a reply ends where it ends, whatever follows.
  *
- * Words:   cmd/raftnode/state/command.c cmd/raftnode/state/read.c
+ * Words:  cmd/raftnode/state/command_table.c cmd/raftnode/state/read_commands.c
  */
 
 #include <stdlib.h>

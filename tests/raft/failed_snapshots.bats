@@ -27,7 +27,7 @@ restart_node() {
 	assert_eq "$(ctl get a) $(ctl get b)" '1 2'
 }
 
-# disk/statefile.c: a sweep sees 16 files.
+# disk/snapshot_file.c: a sweep sees 16 files.
 @test "snapshots: old states go, but not that of the snapshot before the last" {
 	local log=raft/n1/data/log
 	cluster 1

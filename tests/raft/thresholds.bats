@@ -49,14 +49,14 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# state/read.c: LIST_MAX; data/dump.c: PAGE; client/arguments.h: CTL_ARGS_MAX
+# state/read_commands.c: LIST_MAX; data/dump.c: PAGE; client/arguments.h: CTL_ARGS_MAX
 # bats test_tags=quick
 @test "thresholds: list, dump and load have every key of more than a page" {
 	fill 1001 4
 	survives_backup 1001 4
 }
 
-# state/read.c: LIST_BYTES; data/load.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
+# state/read_commands.c: LIST_BYTES; data/load.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
 @test "thresholds: dump and load have every value of more bytes than a page" {
 	fill 22 200000
 	survives_backup 22 200000
@@ -110,7 +110,7 @@ survives_backup() {
 	cat answers? | tr -d ':\r' | sort -n | cmp - <(seq 9225)
 }
 
-# serve/script_txn.c: ACTIVE_MAX and UNSENT_MAX; serve/script_runner.c, script/script.c: CHUNK
+# serve/script_txn.c: ACTIVE_MAX and UNSENT_MAX; serve/script_runner_process.c, script/script_process_main.c: CHUNK
 @test "thresholds: more scripts than run at once each write their long value" {
 	perl -MIO::Socket::UNIX -e '
 	    my @clients = map { IO::Socket::UNIX->new(Peer => $ARGV[0]) } 1 .. 65;
@@ -137,7 +137,7 @@ survives_backup() {
 	assert_match "$(<answers)" $'^:4194305\n:4194305\n-ERR.*too deeply\n:7$'
 }
 
-# state/read.c: CURSORS.  Each scan is held up after another key.
+# state/read_commands.c: CURSORS.  Each scan is held up after another key.
 @test "thresholds: more scans than a node remembers all go on where they were" {
 	fill 1026 4
 	seq -f 'SCAN 0 COUNT %g MATCH none' 1025 | talk 1 >answers

@@ -1,8 +1,8 @@
 /*
  * consensus: one node's part in Raft: libraft, the rules that it lacks, and the
- * workarounds for its faults (workaround.h).  It has no clock, file or socket
- * of its own; host.h says what it is given.  So tests/unit/raft_sim runs this
- * code as raftnode does.
+ * workarounds for its faults (libraft_bugs.h).  It has no clock, file or socket
+ * of its own; host_callbacks.h says what it is given.  So tests/unit/raft_sim
+ * runs this code as raftnode does.
  *
  * Source:  Ongaro, "Consensus: Bridging Theory and Practice", 2014.
  * Units:   an index counts log entries from 1; node id 0 means no node.
@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "host.h"
+#include "host_callbacks.h"
 #include "lib/base/buf.h"
 #include "lib/raft/cluster_file.h"
 #include "lib/raft/limits.h"

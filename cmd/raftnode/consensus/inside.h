@@ -11,10 +11,10 @@
 #include <assert.h>
 #include <raft.h>
 
-#include "cmd/raftnode/state/fsm.h"
 #include "consensus.h"
 #include "die.h"
-#include "workaround.h"
+#include "libraft_bugs.h"
+#include "cmd/raftnode/state/fsm.h"
 
 #ifndef ANY_LIBRAFT
 _Static_assert(RAFT_VERSION_NUMBER == 2201,
@@ -273,7 +273,7 @@ void	record_encode(const struct state_record *record,
 	    unsigned char p[RECORD_LEN]);
 int	record_decode(const struct raft_buffer *b, struct state_record *record);
 
-/* members.c */
+/* member_status.c */
 unsigned int	members_count_voters(const struct raft_configuration *conf);
 const struct raft_server	*members_find(
 	    const struct raft_configuration *conf, uint64_t id);
@@ -312,8 +312,8 @@ bool	retention_is_catching_up(const struct consensus *c, uint64_t id);
 bool	retention_delays_snapshot(struct consensus *c);
 
 /*
- * inflight.c: inflight_skip_sent() takes out the entries that were already
- * sent.
+ * inflight_entries.c: inflight_skip_sent() takes out the entries that were
+ * already sent.
  */
 void	inflight_skip_sent(struct inflight *inflight,
 	    struct raft_append_entries *message, raft_index match);
@@ -348,7 +348,7 @@ bool	libraft_clear_dropped_change(struct raft *raft);
 bool	libraft_are_members_current(struct raft *raft);
 int	libraft_repair_loaded_members(struct raft *raft);
 
-/* log_tail.c: call these before and after libraft receives a message. */
+/* log_tail_report.c: call these before and after libraft receives a message. */
 struct consensus_drop	log_tail_predict_truncation(struct consensus *c,
 			    const struct raft_message *message);
 void	log_tail_record_truncation(struct consensus *c,
@@ -362,7 +362,7 @@ void	end_file_record_vote(struct consensus *c, uint64_t term, uint64_t vote);
 void	end_file_record_log_end(struct consensus *c, uint64_t end);
 int	end_file_record_truncation(struct consensus *c, uint64_t end);
 
-/* join.c */
+/* join_catch_up.c */
 void	join_load_catch_up_target(struct consensus *c);
 void	join_raise_catch_up_target(struct consensus *c,
 	    const struct raft_message *message);
@@ -389,7 +389,7 @@ int64_t	divergence_answer_query(struct consensus *c, uint64_t index,
 void	divergence_die_on_mismatch(struct consensus *c, int64_t theirs);
 void	divergence_query_leader(struct consensus *c);
 
-/* log_store.c */
+/* log_store_hooks.c */
 void	store_wrap_io(struct raft_io *io);
 int	store_die_on_error(struct consensus *c, int rv, const char *what);
 int	store_load(struct consensus *c, struct loaded *loaded,

@@ -27,7 +27,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "segment.h"
+#include "segment_end.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/multiuser_file.h"

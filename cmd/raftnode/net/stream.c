@@ -18,7 +18,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "trust.h"
+#include "trust_store.h"
 #include "cmd/raftnode/consensus/die.h"
 #include "lib/os/sock.h"
 #include "lib/raft/dns_cache.h"

@@ -1,6 +1,6 @@
 /*
  * peer: connections between nodes, as the network of a struct consensus.  Each
- * begins in call.c or peer_accept().
+ * begins in rpc_call.c or peer_accept().
  *
  * Layout:  raft-wire(5).
  * Threads: one struct peers in a process, on the thread of its loop.

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "inside.h"
-#include "message.h"
+#include "message_decode.h"
 #include "lib/base/exits.h"
 #include "lib/service/log.h"
 

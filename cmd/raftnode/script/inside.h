@@ -17,8 +17,8 @@ script_check_alloc(int rc)
 }
 
 /*
- * confine.c: allow only computing, and I/O on descriptor 0.  False means
- * failure.
+ * confine_process.c: allow only computing, and I/O on descriptor 0.  False
+ * means failure.
  */
 bool	confine_process(void);
 

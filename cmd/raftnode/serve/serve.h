@@ -27,7 +27,7 @@
 #include <uv.h>
 
 #include "cmd/raftnode/consensus/die.h"
-#include "cmd/raftnode/net/trust.h"
+#include "cmd/raftnode/net/trust_store.h"
 #include "cmd/raftnode/peer/peer.h"
 #include "cmd/raftnode/state/fsm.h"
 #include "cmd/raftnode/users/users.h"
@@ -422,19 +422,19 @@ void	blocked_add_request(struct node *node, const struct request *request);
 /* Retry all blocked requests, after the state has changed. */
 void	blocked_poll_all(struct node *node);
 
-/* --- node_query.c: asking another node for a client ---------------------- */
+/* --- node_query_relay.c: asking another node for a client ----------------- */
 
 void	node_query_start(struct node *node, struct conn *conn, uint64_t to,
 	    uint64_t ms, const struct buf *command);
 
-/* --- member_survey.c: the levels and disk space of members --------------- */
+/* --- poll_level_and_space.c: the levels and disk space of members --------- */
 
 void	poll_member_levels_and_space(struct node *node);
 
 /* Is this leader, whose disk is full, still trying to hand over? */
 bool	poll_is_seeking_successor(const struct node *node);
 
-/* --- admit.c ------------------------------------------------------------- */
+/* --- admit_request.c ------------------------------------------------------ */
 
 #define ADMIT_TOO_OLD(level, release) \
 	"ERR this command needs level " level ": every member must have been " \
@@ -447,7 +447,7 @@ bool	admit_must_wait_for_disks(struct node *node,
 	    const struct request *request);
 void	admit_request(struct node *node, const struct request *request);
 
-/* --- script_runner.c: the process for scripts ---------------------------- */
+/* --- script_runner_process.c: the process for scripts --------------------- */
 
 struct runner {
 	struct node *node;
@@ -535,7 +535,7 @@ void	info_format_members(struct node *node, struct buf *out);
 
 serve_fn	redis_ping, redis_echo, redis_hello, redis_auth, redis_quit,
 		redis_select, redis_reply_no_command_docs, redis_client,
-		    redis_config, redis_time, redis_refuse_http;
+		redis_config, redis_time, redis_refuse_http;
 /* Append the header of a map, which in RESP2 is a flat array. */
 void	redis_begin_map(const struct conn *conn, struct buf *buf, size_t pairs);
 
@@ -558,7 +558,7 @@ void	dispatch_command(struct conn *conn, const struct resp_arg *argv,
 void	dispatch_local_read(struct node *node, const struct resp_arg *argv,
 	    size_t argc, struct buf *out);
 
-/* --- input.c ------------------------------------------------------------- */
+/* --- split_input.c -------------------------------------------------------- */
 
 /*
  * Run or discard the first request in data.  Return the number of bytes used,
@@ -567,7 +567,7 @@ void	dispatch_local_read(struct node *node, const struct resp_arg *argv,
 size_t	input_run_next_request(struct conn *conn, unsigned char *data,
 	    size_t len);
 
-/* --- serve.c ------------------------------------------------------------- */
+/* --- node_lifecycle.c ----------------------------------------------------- */
 
 /* The part of serve_open() that needs no disk and no peers; it fills user. */
 void	serve_init(struct node *node, struct consensus_user *user);

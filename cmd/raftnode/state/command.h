@@ -1,7 +1,7 @@
 /*
  * command: the table row that describes a command.  The commands that use the
- * state are listed in command.c, and those about a connection or a node in
- * serve/dispatch.c.  CONTRIBUTING.md has the steps for adding one.
+ * state are listed in command_table.c, and those about a connection or a node
+ * in serve/dispatch.c.  CONTRIBUTING.md has the steps for adding one.
  */
 #ifndef CMD_RAFTNODE_STATE_COMMAND_H
 #define CMD_RAFTNODE_STATE_COMMAND_H

@@ -59,7 +59,7 @@ struct expiry	*expiry_find_first(struct fsm *fsm);
 /* Return the remaining milliseconds, or -1 if no expiry is set. */
 int64_t	expiry_get_ms_left(const struct fsm *fsm, const struct expiry *expiry);
 
-/* --- command_io.c -------------------------------------------------------- */
+/* --- args_and_replies.c --------------------------------------------------- */
 
 bool	arg_parse_int(const struct resp_arg *arg, int64_t min, int64_t max,
 	    int64_t *v);
@@ -188,7 +188,7 @@ struct fsm {
 #define CLOCK_MAX	((uint64_t)INT64_MAX / 2)
 #define MEMBER_COST	160
 
-/* entry.c */
+/* entry_format.c */
 struct entry {
 	const unsigned char *p;
 	size_t left;
@@ -212,10 +212,10 @@ bool	entry_open(const void *entry, size_t len, struct entry *e,
 	    struct entry_command *command);
 bool	entry_next(struct entry *entry, struct entry_command *command);
 
-/* entry_origin.c */
+/* applied_entry_ids.c */
 void	entry_id_record_applied(struct fsm *fsm, uint64_t origin);
 
-/* key.c */
+/* key_store.c */
 fsm_fn	key_set, key_mset, key_del, key_delif, key_incr;
 /* Set the value and keep the TTL.  On failure, out has the error reply. */
 bool	key_store(struct fsm *fsm, const struct resp_arg *name,
@@ -241,14 +241,13 @@ struct key	*key_find_at_or_after(struct fsm *fsm,
 	    const struct resp_arg *name);
 struct key	*key_next(struct key *key);
 
-/* read.c */
+/* read_commands.c */
 fsm_fn	read_get, read_value_and_revisions, read_mget, read_exists, read_ttl,
-	    read_keys,
-	read_scan, read_list_by_prefix, read_dbsize, read_type, read_strlen,
-	    read_revision, read_record_number_range;
+	read_keys, read_scan, read_list_by_prefix, read_dbsize, read_type,
+	read_strlen, read_revision, read_record_number_range;
 void	read_free_scan_cursors(struct fsm *fsm);
 
-/* string.c, expire.c */
+/* string_commands.c, expire_commands.c */
 fsm_fn	string_getdel, string_append, string_setrange, string_getrange,
 	    string_msetnx;
 fsm_fn	expire_set, expire_persist, expire_getex;
@@ -300,12 +299,12 @@ void	session_free_all(struct fsm *fsm);
 /* Repair the list of sessions after the struct fsm was copied. */
 void	session_relink_list(struct fsm *fsm);
 
-/* rewrite.c */
+/* rewrite_aliases.c */
 rewrite_fn	rewrite_date_option, rewrite_setex, rewrite_getset,
 	    rewrite_expireat,
 		rewrite_unlink;
 
-/* command.c */
+/* command_table.c */
 #define TXN_WRITE	"TXN"
 #define TXN_READ	"TXNREAD"
 

@@ -15,10 +15,10 @@
 
 #include <raft.h>
 
-#include "cmd/raftnode/consensus/consensus.h"
-#include "cmd/raftnode/consensus/workaround.h"
-#include "cmd/raftnode/state/fsm.h"
 #include "sim_serve.h"
+#include "cmd/raftnode/consensus/consensus.h"
+#include "cmd/raftnode/consensus/libraft_bugs.h"
+#include "cmd/raftnode/state/fsm.h"
 
 #define NODES		5
 #define INDEX_MAX	16384		/* of entries, and of terms, in a run */

@@ -101,7 +101,7 @@ server_propose(struct server *server, const struct resp_arg *argv, size_t argc)
 		round_add_internal_write(&server->node, argv, argc);
 }
 
-/* --- in place of serve/script_runner.c ----------------------------------- */
+/* --- in place of serve/script_runner_process.c ---------------------------- */
 
 int
 runner_start(struct runner *r)

@@ -169,7 +169,8 @@ stream_dial(const char *address)
 }
 
 void
-stream_set_callbacks(struct stream *s, const struct stream_owner *owner, void *arg)
+stream_set_callbacks(struct stream *s, const struct stream_owner *owner,
+    void *arg)
 {
 	s->owner = owner;
 	s->arg = arg;
