@@ -126,7 +126,7 @@ ops_of(const struct queue *q)
 	return ((const struct queue_kind *)(const void *)q)->ops;
 }
 
-extern const struct queue_ops queue_dir_ops;	/* See dir/dir.c. */
+extern const struct queue_ops queue_dir_ops;	/* See dir/ops_table.c. */
 /* nats/jet.c defines this.  In a build without libnats, its address is NULL. */
 extern const struct queue_ops queue_jet_ops __attribute__((weak));
 

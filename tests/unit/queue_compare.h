@@ -16,7 +16,7 @@
 #include "tap.h"
 #include "lib/base/clock.h"
 #include "lib/queue/admin.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 #include "lib/queue/ops.h"
 
 #define HANDLES		3

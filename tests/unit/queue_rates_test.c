@@ -4,7 +4,7 @@
 
 #include "tap.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/disk/rates.h"
+#include "lib/queue/dir/disk/message_rates.h"
 
 static struct control page;
 static struct mono now;

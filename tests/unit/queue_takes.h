@@ -7,7 +7,7 @@
 #define TESTS_QUEUE_TAKES_H
 
 #include "queue_work.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/verbs/verbs.h"
 
 /* What a process has besides its handle. */

@@ -34,7 +34,7 @@
 #include <sys/types.h>
 
 #include "lock.h"
-#include "table_cache.h"
+#include "run_table_cache.h"
 #include "lib/base/clock.h"
 
 #define WAL_HEAD_SIZE	64U		/* segment header, bytes */

@@ -2,7 +2,7 @@
  * control_page: update, check and watch the page that all processes share.
  *
  * Each word is written atomically.  A word on which other processes act is
- * stored with its complement, so that damage is noticed.  txn/engine.c opens
+ * stored with its complement, so that damage is noticed.  txn/engine_open.c opens
  * the page.
  */
 

@@ -21,7 +21,7 @@ enum { LOCK_INDEX, LOCK_APPEND, LOCK_LOG_COMMIT, LOCK_JOURNAL_COMMIT };
 #define CONTROL_SIZE	8192U
 #define CONTROL_MAGIC	UINT64_C(0x34306c7274637164)	/* "dqctrl04" */
 #define RATE_SLOTS	64
-/* A value of index_bad: the disk has no room for the index; see rebuild.c. */
+/* A value of index_bad: the disk has no room for the index; see rebuild_index.c. */
 #define INDEX_EVICTED	2U
 
 /* A copy of the index's totals and attributes, which needs no lock to read. */
@@ -69,7 +69,7 @@ struct control {
 	_Atomic uint64_t reserve_ns;
 	/*
 	 * Each slot has the number of a second in its top 24 bits, and below
-	 * that the message count at the start of that second; see rates.h.
+	 * that the message count at the start of that second; see message_rates.h.
 	 */
 	_Atomic uint64_t pushed_rate[RATE_SLOTS], finished_rate[RATE_SLOTS];
 	/* This counter grows whenever finished messages become needed again. */

@@ -9,7 +9,7 @@
 #define LIB_QUEUE_DIR_DISK_DISK_H
 
 #include "control_page.h"
-#include "files.h"
+#include "open_files.h"
 
 /* This file in state/ reserves disk space; see txn/reserve_space.c. */
 #define RESERVE_FILE		".room"

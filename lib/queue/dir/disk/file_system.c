@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "files.h"
+#include "open_files.h"
 #include "lib/queue/ops.h"
 #include "lib/testhook/fault_injection.h"
 

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "files.h"
+#include "open_files.h"
 #include "lib/base/buf.h"
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"

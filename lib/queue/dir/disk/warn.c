@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "files.h"
+#include "open_files.h"
 
 void
 files_warn(struct files *files, pid_t kind, const char *format, ...)

@@ -17,7 +17,7 @@
  * id_bulk_load.h enters them.
  *
  * The id of a message that was purged or removed is deleted from the table.
- * verbs/id_rule.c decides whether any other message still holds its id.
+ * verbs/duplicate_rule.c decides whether any other message still holds its id.
  */
 
 #include "dedup_ids.h"
@@ -26,12 +26,12 @@
 
 #include <string.h>
 
-#include "lib/queue/dir/disk/due.h"
-#include "lib/queue/dir/disk/msg_reader.h"
 #include "attributes.h"
 #include "id_rows.h"
-#include "recent_ids.h"
 #include "message_state.h"
+#include "recent_ids.h"
+#include "lib/queue/dir/disk/due_clock.h"
+#include "lib/queue/dir/disk/msg_reader.h"
 
 /* One call expires at most this many ids. */
 #define EXPIRE_STEP	64

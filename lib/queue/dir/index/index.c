@@ -4,7 +4,7 @@
  * LMDB runs without its own locks, because readers and writers all hold
  * LOCK_INDEX.  It never syncs, because the file is discarded after a reboot.
  * Within one boot its pages can still be damaged, by a flipped bit or a copy.
- * entry.c and crash_guard.c detect that, and the index is then rebuilt.
+ * entry_access.c and lmdb_crash_guard.c detect that, and the index is then rebuilt.
  */
 
 #include "index.h"

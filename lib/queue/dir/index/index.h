@@ -35,7 +35,7 @@
 #define T_ATTR		'A'	/* attribute -> value */
 /*
  * A group's "view" lists the waiting messages that the group's cursor has
- * passed; see waiting.h.  Its keys begin with a view number, so a group can
+ * passed; see waiting_messages.h.  Its keys begin with a view number, so a group can
  * drop all entries at once by taking a new number.
  */
 #define T_READY		'r'	/* view, lane, seq -> struct entry */
@@ -46,7 +46,7 @@
 #define T_RATE_LIMIT	'q'	/* group -> earliest time of the next take */
 /* Older releases may ignore these tables, so their entries can be stale. */
 #define T_DEFERRED	'f'	/* See journal/deferred_claims.c. */
-#define T_AHEAD		's'	/* See lookahead/ahead.h. */
+#define T_AHEAD		's'	/* See lookahead/ahead_cursor.h. */
 #define T_COPIED	'c'	/* segment -> messages in its compact copy */
 
 /*

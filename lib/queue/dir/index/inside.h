@@ -1,6 +1,6 @@
 /*
  * inside: the private declarations of the three files that call LMDB: index.c,
- * entry.c and crash_guard.c.
+ * entry_access.c and lmdb_crash_guard.c.
  */
 #ifndef LIB_QUEUE_DIR_INDEX_INSIDE_H
 #define LIB_QUEUE_DIR_INDEX_INSIDE_H

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 
 void
 row_make_key(struct ikey *key, unsigned char table, uint32_t group_no,

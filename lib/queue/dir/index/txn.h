@@ -78,7 +78,7 @@ struct txn {
 	size_t load_step;
 	uint64_t reopen_cnt;		/* Counts calls of txn_drop_caches(). */
 	/*
-	 * txn/rebuild.c uses the next two members while the index is kept in
+	 * txn/rebuild_index.c uses the next two members while the index is kept in
 	 * memory.
 	 */
 	uint64_t files_seen;
@@ -105,7 +105,7 @@ void	txn_drop_caches(struct txn *tx);
 /* Copy totals and changed attributes to the control page. */
 int	txn_update_mirror(struct txn *tx);
 
-/* --- group.c ------------------------------------------------------------- */
+/* --- consumer_groups.c ------------------------------------------------------------- */
 
 int	groups_load(struct txn *tx);
 int	groups_save(struct txn *tx);

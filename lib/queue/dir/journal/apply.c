@@ -14,7 +14,7 @@
 #include "journal.h"
 #include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/index/dedup_ids.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 
 /*
  * Signal that finished messages may be needed again.  The signal invalidates

@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #include "journal.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 
 /* One J_BACK record lists at most this many claim rows. */
 #define BACK_ROWS	256U

@@ -2,7 +2,7 @@
 #ifndef LIB_QUEUE_DIR_LOOKAHEAD_INSIDE_H
 #define LIB_QUEUE_DIR_LOOKAHEAD_INSIDE_H
 
-#include "ahead.h"
+#include "ahead_cursor.h"
 
 /*
  * Choose where to continue reading: at our own mark if it is still valid, else

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
+#include "checkpoint_format.h"
 #include "inside.h"
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"

@@ -43,7 +43,7 @@ bool	engine_reopen_for_retry(struct engine *engine);
 /* Make our journal records durable.  The caller must hold no lock. */
 int	engine_sync(struct engine *engine);
 
-/* --- retry_when_full.c, change.c ----------------------------------------- */
+/* --- retry_when_full.c, run_change.c ----------------------------------------- */
 
 typedef int (*txn_fn)(struct txn *tx, void *arg);
 
@@ -75,7 +75,7 @@ int	engine_catch_up(struct engine *engine);
  */
 int	txn_check_no_loss(const struct txn *tx, uint64_t lost_gen);
 
-/* --- load_ids.c, checkpoint_policy.c, reclaim.c, bad_blocks.c ------------ */
+/* --- load_ids.c, checkpoint_policy.c, reclaim_policy.c, bad_blocks.c ------------ */
 
 /* The caller of these functions must hold no lock. */
 

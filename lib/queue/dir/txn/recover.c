@@ -24,8 +24,8 @@
 #include "inside.h"
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
-#include "lib/queue/dir/disk/boot_check.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/detect_reboot.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 
 #define EPOCH_TOP_BIT	0x80000000U
 

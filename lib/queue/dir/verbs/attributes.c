@@ -1,9 +1,9 @@
 /* attributes: change and read the queue's attributes. */
 
-#include "lib/queue/dir/disk/due.h"
+#include "verbs.h"
+#include "lib/queue/dir/disk/due_clock.h"
 #include "lib/queue/dir/index/attributes.h"
 #include "lib/queue/dir/journal/journal.h"
-#include "verbs.h"
 
 static int
 add_attribute_record(struct txn *tx, enum attr which, uint64_t value)

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "lib/base/array.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/journal/journal.h"
 

@@ -10,7 +10,7 @@
 #ifndef LIB_QUEUE_DIR_VERBS_BULK_TAKE_H
 #define LIB_QUEUE_DIR_VERBS_BULK_TAKE_H
 
-#include "choose.h"
+#include "choose_messages.h"
 
 /*
  * Choose messages without changing the index's view of waiting messages.

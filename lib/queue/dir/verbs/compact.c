@@ -1,7 +1,7 @@
 /* compact: return all unneeded space of the log and the index to the disk. */
 
 #include "verbs.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 #include "lib/queue/dir/journal/removed_ranges.h"
 
 /* The index is rebuilt only if that frees at least this many bytes. */

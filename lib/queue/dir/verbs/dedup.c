@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "duplicate_rule.h"
+#include "max_per_key.h"
+#include "seen_in_batch.h"
 #include "lib/queue/dir/disk/msg_reader.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
-#include "id_rule.h"
-#include "key_limit.h"
-#include "seen_table.h"
 
 /*
  * The outcome of message i decides what seqs[i] holds before the final numbers.

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "verbs.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 

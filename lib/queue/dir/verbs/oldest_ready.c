@@ -9,7 +9,7 @@
 #include <sys/param.h>
 
 #include "verbs.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 
 /* The whole search examines at most this many messages. */
 #define STEPS_MAX	200000U

@@ -4,8 +4,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "lib/queue/dir/disk/holder.h"
 #include "verbs.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 
 static int
 open_layers(struct queue *q, const char *path, const char *settings_name)

@@ -15,8 +15,8 @@
 #include "verbs.h"
 #include "lib/os/durable_file.h"
 #include "lib/queue/batch_encoding.h"
-#include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/disk/rates.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
+#include "lib/queue/dir/disk/message_rates.h"
 #include "lib/queue/dir/index/dedup_ids.h"
 
 #define RESERVE_CHECK_NS	UINT64_C(1000000000)

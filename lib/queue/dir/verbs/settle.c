@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/array.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/scan_log.h"
 

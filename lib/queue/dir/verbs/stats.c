@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "verbs.h"
-#include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/disk/rates.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
+#include "lib/queue/dir/disk/message_rates.h"
 #include "lib/queue/dir/index/dedup_ids.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 
 /* Beyond a group's cursor, a count examines at most this many items. */

@@ -1,4 +1,4 @@
-/* take: claim the messages that choose.c picks, in one transaction. */
+/* take: claim the messages that choose_messages.c picks, in one transaction. */
 
 #include <sys/stat.h>
 
@@ -8,12 +8,12 @@
 #include <string.h>
 
 #include "bulk_take.h"
-#include "choose.h"
+#include "choose_messages.h"
 #include "settle.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/index/attributes.h"
-#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/index/waiting_messages.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 #include "lib/queue/dir/journal/journal.h"
 

@@ -56,7 +56,7 @@ extern const struct tuning default_tuning;
 enum take_order {
 	TAKE_EARLIEST,		/* Take the earliest messages that are ready. */
 	TAKE_BY_TURNS,		/* Alternate retries and untried messages. */
-	TAKE_IN_ORDER,		/* Keep the queue's order; see in_order.h. */
+	TAKE_IN_ORDER,		/* Keep the queue's order; see take_in_order.h. */
 };
 
 struct take_plan {

@@ -2,11 +2,11 @@
 #ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
-#include "idle.h"
+#include "idle_take_cache.h"
 #include "take_plan.h"
 #include "lib/base/buf.h"
 #include "lib/queue/dir/index/message_state.h"
-#include "lib/queue/dir/lookahead/ahead.h"
+#include "lib/queue/dir/lookahead/ahead_cursor.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 
@@ -22,7 +22,7 @@ struct producer {
 	uint64_t indexed_cnt;
 };
 
-/* choose.c uses this to alternate between retries and untried messages. */
+/* choose_messages.c uses this to alternate between retries and untried messages. */
 struct turn {
 	/*
 	 * The search for the next retry begins at this number, unless it is 0.
@@ -31,7 +31,7 @@ struct turn {
 	bool untried_first;		/* The last take included a retry. */
 };
 
-/* The records that the last take has read and checked; see deliver.c. */
+/* The records that the last take has read and checked; see read_claimed.c. */
 struct copies {
 	struct buf bytes;
 	uint64_t cnt;
@@ -135,7 +135,7 @@ int	ready_find_oldest(struct txn *tx, const struct group *group,
 /* dir_NAME does what is documented for queue_NAME. */
 #define OP(name)	__typeof__(queue_##name) dir_##name
 
-OP(create); OP(remove);					/* lifecycle.c */
+OP(create); OP(remove);					/* create_remove.c */
 OP(open); OP(close);					/* open.c */
 OP(get_attribute); OP(limits);				/* attributes.c */
 int	dir_set_attribute(struct queue *q, struct attr_setting setting);
@@ -144,17 +144,17 @@ int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(commit_all); OP(room); OP(set_awaiting_room); OP(announce_chained);
 OP(take); OP(settle_and_take); OP(is_throttled);	/* take.c */
-OP(begin_retry);					/* in_order.c */
-OP(claim_next); OP(count_skipped);			/* deliver.c */
+OP(begin_retry);					/* take_in_order.c */
+OP(claim_next); OP(count_skipped);			/* read_claimed.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(format_receipt); OP(settle_receipts);		/* receipt.c */
 OP(prepare_wait); OP(wait); OP(wait_fd);		/* wait.c */
 OP(stats); OP(add_slow_stats); OP(count_freed_ids);	/* stats.c */
 OP(find_group); OP(depth);				/* inspect.c */
 OP(browse); OP(find); OP(next_unacked); OP(get_hold_info);
-OP(dead_next); OP(requeue_or_rm_dead);			/* dead.c */
+OP(dead_next); OP(requeue_or_rm_dead);			/* dead_letters.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
-OP(cancel); OP(poll_cancel); OP(nack); OP(purge);	/* cancel.c */
+OP(cancel); OP(poll_cancel); OP(nack); OP(purge);	/* cancel_kick_nack_purge.c */
 OP(kick);
 OP(verify); OP(repair);					/* verify.c */
 OP(compact);						/* compact.c */

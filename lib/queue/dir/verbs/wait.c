@@ -20,7 +20,7 @@
 
 #include "verbs.h"
 #include "lib/base/num.h"
-#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/holder_liveness.h"
 #include "lib/queue/dir/journal/expire_claims.h"
 
 #define LONGEST_NS	NUM_NS_PER_S
