@@ -64,9 +64,9 @@ count_shortcuts_of_take(const struct queue *q, const struct queue_take *how,
 		shortcut_counts[how->in_order ? BULK_IN_ORDER : BULK]++;
 	else if (deferred)
 		shortcut_counts[how->in_order ? DEFERRED_IN_ORDER : DEFERRED]++;
-	if (index_is_suspended(tx->index) && how->in_order)
+	if (index_txn_is_suspended(tx->index) && how->in_order)
 		shortcut_counts[SUSPENDED_IN_ORDER]++;
-	else if (index_is_suspended(tx->index))
+	else if (index_txn_is_suspended(tx->index))
 		shortcut_counts[SUSPENDED]++;
 	for (size_t i = 0; i < passed->cnt; i++)
 		if (passed->keys[i].claim_no == claim->no) {
@@ -80,7 +80,7 @@ count_shortcuts_of_duplicate(const struct queue *q)
 {
 	const struct txn *tx = &q->engine->txn;
 
-	if (tx->recent != NULL && ids_may_lack_before(tx, UINT64_MAX))
+	if (tx->recent != NULL && ids_may_be_unindexed_before(tx, UINT64_MAX))
 		shortcut_counts[LAGGING_IDS]++;
 }
 
@@ -89,7 +89,7 @@ static int
 count_shortcuts_of_push(struct txn *tx, void *arg)
 {
 	(void)arg;
-	shortcut_counts[LOADED_IDS] += ids_should_load(tx);
+	shortcut_counts[LOADED_IDS] += ids_should_bulk_load(tx);
 	return 0;
 }
 

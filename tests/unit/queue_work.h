@@ -247,8 +247,8 @@ op_push(void)
 	    want == 0 ? "done" : strerror(want));
 	if (want == 0 && (b.flags & MSG_IDS) != 0 &&
 	    q->producer.indexed_cnt == 0)
-		want_rc("look", txn_run_lazy(q->engine, count_shortcuts_of_push,
-		    NULL), 0);
+		want_rc("look", txn_run_keep_deferred(q->engine,
+		    count_shortcuts_of_push, NULL), 0);
 	want_rc("push", queue_push(q, &b, flags, &p, got), want);
 	if (want == 0) {
 		want_u("stored", p.stored, kept);

@@ -89,7 +89,7 @@ set_up(const char *words, int dirfd, uint64_t limit)
 static void
 shut(void)
 {
-	wal_release(&w);
+	wal_close_segment(&w);
 	(void)close(w.dirfd);
 	(void)munmap(shared, sizeof(*shared));
 	(void)close(lock.fd);
@@ -127,7 +127,7 @@ fresh(uint64_t limit)
 	memset(&shared->offsets, 0, sizeof(shared->offsets));
 	memset(&shared->complements, 0xff, sizeof(shared->complements));
 	lock_log();
-	if (wal_begin(&w, 0, 0, 1) == -1)
+	if (wal_begin_segment_at(&w, 0, 0, 1) == -1)
 		tap_bail("wal_begin");
 	unlock_log();
 }
@@ -167,7 +167,7 @@ segments(void)
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
 
-	if (wal_list(w.dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
 		tap_bail("wal_list");
 	free(bases);
 	return cnt;
@@ -210,7 +210,7 @@ flip(uint64_t base, off_t off, unsigned char bits)
 	char name[17];
 	int fd;
 
-	wal_name(base, name);
+	wal_format_name(base, name);
 	fd = openat(w.dirfd, name, O_RDWR | O_CLOEXEC);
 	if (fd == -1 || pread(fd, &byte, 1, off) != 1)
 		tap_bail("flip %s at %ld", name, (long)off);
@@ -249,10 +249,10 @@ forget_files(void)
 	size_t cnt = 0;
 	char name[17];
 
-	if (wal_list(w.dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
 		tap_bail("wal_list");
 	for (size_t i = 0; i < cnt; i++) {
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		(void)unlinkat(w.dirfd, name, 0);
 	}
 	free(bases);
@@ -264,7 +264,7 @@ recover(uint64_t floor, uint64_t *end_seq)
 {
 	int rc;
 
-	wal_release(&w);
+	wal_close_segment(&w);
 	memset(&shared->offsets, 0, sizeof(shared->offsets));
 	memset(&shared->complements, 0xff, sizeof(shared->complements));
 	lock_log();
@@ -293,13 +293,13 @@ test_roll(void)
 		tap_bail("append");
 	is_uint(at.seq, 61 * 3, "roll: numbers follow each other");
 	ok(segments() > 4, "roll: several segments (%zu)", segments());
-	if (wal_list(w.dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
 		tap_bail("wal_list");
 	for (size_t i = 0; i < cnt; i++) {
 		struct stat st;
 		char name[17];
 
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		if (wal_head_read(&w, bases[i], &h) == -1 ||
 		    fstatat(w.dirfd, name, &st, 0) == -1)
 			tap_bail("%s", name);
@@ -351,12 +351,12 @@ test_read(void)
 		char name[17];
 		size_t cnt;
 
-		if (wal_list(w.dirfd, &bases, &cnt) == -1 || cnt < 4)
+		if (wal_list_files(w.dirfd, &bases, &cnt) == -1 || cnt < 4)
 			tap_bail("wal_list");
 		second = bases[1];
 		third = bases[2];
 		free(bases);
-		wal_name(second, name);
+		wal_format_name(second, name);
 		(void)unlinkat(w.dirfd, name, 0);
 		lock_log();
 		wal_bump_generation(&w);
@@ -380,7 +380,7 @@ test_more(void)
 	is_uint(word(&w.offsets->tail_seq), 6, "more: it is not published");
 	is_int(append(3, WAL_MORE, &b), 0, "more: the second");
 	is_uint(b.pos, a.end, "more: they follow each other");
-	wal_abandon(&w);
+	wal_discard_unpublished(&w);
 	is_int(append(5, 0, &b), 0, "more: after abandon");
 	is_uint(b.pos, a.pos, "more: the next takes their place");
 	is_uint(b.seq, 6, "more: and their number");
@@ -520,7 +520,8 @@ test_half_published(void)
 	atomic_store(&shared->complements.tail, ~tail);
 	is_uint(word(&w.offsets->tail_seq), 17, "half: the number has moved");
 	lock_log();
-	ok(wal_end(&w, &tail, &seq) == 0 && seq == 12, "half: it is put right");
+	ok(wal_get_exact_tail(&w, &tail, &seq) == 0 && seq == 12,
+	    "half: it is put right");
 	unlock_log();
 	atomic_store(&shared->offsets.tail_seq, 17);
 	atomic_store(&shared->complements.tail_seq, ~UINT64_C(17));
@@ -827,7 +828,7 @@ head_seq(uint64_t base, uint64_t add)
 	char name[17];
 	int fd;
 
-	wal_name(base, name);
+	wal_format_name(base, name);
 	fd = openat(w.dirfd, name, O_RDWR | O_CLOEXEC);
 	if (fd == -1 || pread(fd, raw, sizeof(raw), 0) != sizeof(raw) ||
 	    wal_head_decode(&w, raw, &h) == -1)
@@ -975,7 +976,7 @@ test_format(void)
 	}
 	is_int(blind, 0, "format: any flipped bit of it is seen");
 
-	wal_name(UINT64_C(0xfedcba987654321), name);
+	wal_format_name(UINT64_C(0xfedcba987654321), name);
 	is_str(name, "0fedcba987654321", "format: name");
 	ok(wal_name_parse(name, &base) == 0 &&
 	    base == UINT64_C(0xfedcba987654321), "format: and back");

@@ -20,7 +20,7 @@ get_queue_id(const struct queue *q)
 }
 
 static void
-warn_about_new_queue(struct queue *q)
+warn_if_no_fifos(struct queue *q)
 {
 	fs_warn_if_no_fifos(&q->disk.files);
 }
@@ -28,7 +28,7 @@ warn_about_new_queue(struct queue *q)
 const struct queue_ops queue_dir_ops = {
 	.create = dir_create,
 	.open = dir_open,
-	.warn_about_new = warn_about_new_queue,
+	.warn_about_new = warn_if_no_fifos,
 	.close = dir_close,
 	.remove = dir_remove,
 	.id = get_queue_id,

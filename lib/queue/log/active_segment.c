@@ -1,6 +1,6 @@
 /*
- * active_segment: open, create and end the segment that is being written, and rewrite
- * its tail after a failed sync.
+ * active_segment: open, create and end the segment that is being written, and
+ * rewrite its tail after a failed sync.
  */
 
 #include <sys/param.h>
@@ -22,7 +22,7 @@
 #define COPY_STEP	(UINT64_C(1) << 20)
 
 void
-wal_release(struct wal *wal)
+wal_close_segment(struct wal *wal)
 {
 	if (wal->fd != -1)
 		close(wal->fd);
@@ -33,7 +33,7 @@ void
 wal_close_stale(struct wal *wal)
 {
 	if (wal->pending == 0 && wal->fd_gen != shared_load(&wal->offsets->gen))
-		wal_release(wal);
+		wal_close_segment(wal);
 }
 
 /*
@@ -49,7 +49,7 @@ undo_interrupted_roll(struct wal *wal)
 	char name[WAL_NAME_SIZE];
 
 	if (base != shared_load(&wal->offsets->base)) {
-		wal_name(base, name);
+		wal_format_name(base, name);
 		if (fsdur_unlink(wal->dirfd, name) == -1 && errno != ENOENT)
 			return -1;
 	}
@@ -71,8 +71,8 @@ wal_open_current(struct wal *wal)
 	if (wal->fd != -1 && wal->fd_base == base &&
 	    wal->fd_gen == shared_load(&wal->offsets->gen))
 		return 0;
-	wal_release(wal);
-	wal_name(base, name);
+	wal_close_segment(wal);
+	wal_format_name(base, name);
 	wal->fd = openat(wal->dirfd, name, O_RDWR | FSDUR_INSIDE);
 	if (wal->fd == -1)
 		return -1;
@@ -87,7 +87,7 @@ wal_open_current(struct wal *wal)
  * too high.  Its batch is still at the tail, and has the correct number.
  */
 int
-wal_end(struct wal *wal, uint64_t *tail, uint64_t *seq)
+wal_get_exact_tail(struct wal *wal, uint64_t *tail, uint64_t *seq)
 {
 	struct wal_offsets *offsets = wal->offsets;
 	unsigned char head[WAL_BATCH_SIZE];
@@ -139,7 +139,7 @@ preallocate_segment(const struct wal *wal, int fd)
 }
 
 uint64_t
-wal_limit(const struct wal *wal, uint64_t base)
+wal_segment_limit(const struct wal *wal, uint64_t base)
 {
 	if (base == wal->long_base)
 		return MAX(wal->limit, wal->long_limit);
@@ -147,12 +147,12 @@ wal_limit(const struct wal *wal, uint64_t base)
 }
 
 void
-wal_lengthen(struct wal *wal, uint64_t limit)
+wal_raise_segment_limit(struct wal *wal, uint64_t limit)
 {
 	off_t reserved = (off_t)(limit + wal->spare);
 
 	assert(wal_is_locked(wal));
-	if (limit <= wal_limit(wal, wal->fd_base))
+	if (limit <= wal_segment_limit(wal, wal->fd_base))
 		return;
 	if (fallocate(wal->fd, FALLOC_FL_KEEP_SIZE, 0, reserved) == -1)
 		return;
@@ -162,7 +162,7 @@ wal_lengthen(struct wal *wal, uint64_t limit)
 
 /* Truncating a file to its own size frees the blocks after its end. */
 void
-wal_trim(int fd)
+wal_free_preallocated(int fd)
 {
 	struct stat st;
 
@@ -230,7 +230,7 @@ create_segment(struct wal *wal, uint64_t base, uint64_t seq, uint32_t epoch,
 	char name[WAL_NAME_SIZE], tmp[32];
 	int fd, saved_errno;
 
-	wal_name(base, name);
+	wal_format_name(base, name);
 	snprintf(tmp, sizeof(tmp), ".%s", name);
 	wal->has_synced = false;
 	wal_head_encode(wal, &head, raw);
@@ -250,8 +250,8 @@ create_segment(struct wal *wal, uint64_t base, uint64_t seq, uint32_t epoch,
 	if (fsdur_rename(wal->dirfd, tmp, name) == -1)
 		goto fail;
 	if (wal->spare != 0 && wal->fd != -1)
-		wal_trim(wal->fd);
-	wal_release(wal);
+		wal_free_preallocated(wal->fd);
+	wal_close_segment(wal);
 	wal->fd = fd;
 	wal->fd_base = base;
 	wal->fd_sees_errors = true;
@@ -275,7 +275,8 @@ publish_segment(struct wal *wal, uint64_t base, uint32_t epoch)
 }
 
 int
-wal_begin(struct wal *wal, uint64_t base, uint64_t seq, uint32_t epoch)
+wal_begin_segment_at(struct wal *wal, uint64_t base, uint64_t seq,
+    uint32_t epoch)
 {
 	assert(wal_is_locked(wal));
 	if (!wal->snapshot && create_segment(wal, base, seq, epoch, 0) == -1)
@@ -303,7 +304,7 @@ rewrite_tail_in_place(struct wal *wal, uint64_t from, uint64_t to, uint64_t seq)
 	if (copy_range(wal, from, to - from, wal->fd, wal->fd_base) == -1 ||
 	    wal_sync_segment(wal, wal->fd) == -1)
 		return -1;
-	wal_forget_pages(wal->fd);
+	wal_drop_page_cache(wal->fd);
 	if (wal_find_valid_end(wal, wal->fd, wal->fd_base, from, to, seq, &end,
 	    &end_seq) == -1)
 		return -1;
@@ -398,7 +399,7 @@ wal_roll(struct wal *wal)
 
 	/* The batches of an atomic push must stay in one segment. */
 	assert(wal->pending == 0);
-	if (wal_end(wal, &tail, &seq) == -1)
+	if (wal_get_exact_tail(wal, &tail, &seq) == -1)
 		return -1;
 	if (tail == wal->fd_base)
 		return 0;

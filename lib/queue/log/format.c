@@ -22,7 +22,7 @@
 #define NAME_DIGITS	(WAL_NAME_SIZE - 1)
 
 void
-wal_name(uint64_t base, char name[WAL_NAME_SIZE])
+wal_format_name(uint64_t base, char name[WAL_NAME_SIZE])
 {
 	snprintf(name, WAL_NAME_SIZE, "%016" PRIx64, base);
 }
@@ -189,7 +189,7 @@ wal_head_read(const struct wal *wal, uint64_t base, struct wal_head *head)
 	char name[WAL_NAME_SIZE];
 	int fd, rc = -1, saved_errno;
 
-	wal_name(base, name);
+	wal_format_name(base, name);
 	if ((fd = openat(wal->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
 		return -1;
 	/* A bad header may be wrong only in memory, so read it once more. */
@@ -198,7 +198,7 @@ wal_head_read(const struct wal *wal, uint64_t base, struct wal_head *head)
 		if (rc == -1 && errno != EBADMSG)
 			break;
 		if (rc == -1)
-			wal_forget_pages(fd);
+			wal_drop_page_cache(fd);
 	}
 	saved_errno = errno;
 	close(fd);

@@ -37,7 +37,7 @@ int	wal_sync_segment(struct wal *wal, int fd);
  */
 void	wal_publish_durable(struct wal *wal, uint64_t end, uint64_t end_seq);
 
-/* --- active_segment.c; the caller holds the append lock ------------------------ */
+/* --- active_segment.c; the caller holds the append lock ------------------ */
 
 /* Make sure that wal->fd refers to the segment that is being written. */
 int	wal_open_current(struct wal *wal);

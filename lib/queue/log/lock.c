@@ -43,7 +43,7 @@ set_byte_lock(struct lock *lock, unsigned int which, short type)
  * store raises SIGBUS if there is none.  So ask the kernel for the block first.
  */
 int
-lock_may_store(const struct lock *lock)
+lock_prefault_page(const struct lock *lock)
 {
 	/* An old kernel lacks this advice, and fails with EINVAL. */
 	if (lock->page == NULL || madvise(lock->page, lock->page_len,
@@ -59,7 +59,7 @@ lock_may_store(const struct lock *lock)
  * the lock and fail if the page cannot be written or the file was unlinked.
  */
 static int
-finish_locking(struct lock *lock, unsigned int which)
+block_signals_and_set_owner(struct lock *lock, unsigned int which)
 {
 	static const int blocked[] = {
 		SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU
@@ -76,7 +76,7 @@ finish_locking(struct lock *lock, unsigned int which)
 	}
 	lock->held_cnt++;
 	lock->depth[which] = 1;
-	if (lock_may_store(lock) == -1) {
+	if (lock_prefault_page(lock) == -1) {
 		lock_drop(lock, which);
 		return -1;
 	}
@@ -105,7 +105,7 @@ lock_try(struct lock *lock, unsigned int which)
 			errno = EBUSY;
 		return -1;
 	}
-	return finish_locking(lock, which);
+	return block_signals_and_set_owner(lock, which);
 }
 
 int

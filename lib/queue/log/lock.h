@@ -54,7 +54,7 @@ int	lock_try(struct lock *lock, unsigned int which);
 /* Release the lock, and preserve errno. */
 void	lock_drop(struct lock *lock, unsigned int which);
 /* Return 0 if lock->page can be written to.  Taking a lock checks this too. */
-int	lock_may_store(const struct lock *lock);
+int	lock_prefault_page(const struct lock *lock);
 
 static inline bool
 lock_is_held(const struct lock *lock, unsigned int which)

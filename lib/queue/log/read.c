@@ -62,7 +62,7 @@ collect_segment_bases(DIR *dir, uint64_t **list, size_t *cnt, size_t *cap)
  * replaces meanwhile.  This does happen on btrfs.
  */
 int
-wal_list(int dirfd, uint64_t **bases, size_t *cnt)
+wal_list_files(int dirfd, uint64_t **bases, size_t *cnt)
 {
 	uint64_t *list = NULL;
 	size_t n = 0, cap = 0;
@@ -124,7 +124,7 @@ close_segment(struct wal_reader *reader)
 }
 
 void
-wal_reader_refresh(struct wal_reader *reader)
+wal_reader_drop_caches(struct wal_reader *reader)
 {
 	close_segment(reader);
 	table_cache_clear(&reader->table_cache);
@@ -137,13 +137,13 @@ void
 wal_reader_close_stale(struct wal_reader *reader)
 {
 	if (reader->gen != atomic_load(&reader->w->offsets->gen))
-		wal_reader_refresh(reader);
+		wal_reader_drop_caches(reader);
 }
 
 void
 wal_reader_release(struct wal_reader *reader)
 {
-	wal_reader_refresh(reader);
+	wal_reader_drop_caches(reader);
 	free(reader->win);
 	reader->win = NULL;
 	reader->win_cap = 0;
@@ -312,7 +312,7 @@ open_segment(struct wal_reader *reader, uint64_t pos)
 			hi = mid;
 	}
 	reader->current = lo == 0 ? 0 : lo - 1;
-	wal_name(reader->bases[reader->current], name);
+	wal_format_name(reader->bases[reader->current], name);
 	close_segment(reader);
 	if ((reader->fd = openat(reader->w->dirfd, name,
 	    O_RDONLY | FSDUR_INSIDE)) == -1)
@@ -322,7 +322,7 @@ open_segment(struct wal_reader *reader, uint64_t pos)
 	    UINT64_MAX;
 	rc = read_segment_layout(reader, false);
 	if (rc == -1 && errno == EBADMSG) {
-		wal_forget_pages(reader->fd);
+		wal_drop_page_cache(reader->fd);
 		rc = read_segment_layout(reader, true);
 	}
 	if (rc == -1) {
@@ -334,13 +334,13 @@ open_segment(struct wal_reader *reader, uint64_t pos)
 }
 
 bool
-wal_prepare_reread(struct wal_reader *reader)
+wal_drop_cache_to_reread(struct wal_reader *reader)
 {
 	if (reader->fd == -1 ||
 	    reader->reread_base == reader->bases[reader->current] + 1)
 		return false;
 	reader->reread_base = reader->bases[reader->current] + 1;
-	wal_forget_pages(reader->fd);
+	wal_drop_page_cache(reader->fd);
 	close_segment(reader);
 	return true;
 }
@@ -389,7 +389,7 @@ find_file_offset(struct wal_reader *reader, uint64_t *pos, uint64_t *off,
  * Neighbouring runs of a compact segment share one system call.
  */
 static ssize_t
-read_short_run(struct wal_reader *reader, uint64_t off, size_t len,
+read_through_block_cache(struct wal_reader *reader, uint64_t off, size_t len,
     size_t min_len)
 {
 	if (off < reader->block_off ||
@@ -411,7 +411,7 @@ read_short_run(struct wal_reader *reader, uint64_t off, size_t len,
 
 /* Sequential reads get a growing window, and random reads a small one. */
 static size_t
-choose_window_size(const struct wal_reader *reader, uint64_t pos)
+choose_read_size(const struct wal_reader *reader, uint64_t pos)
 {
 	if (pos < reader->win_pos ||
 	    pos - reader->win_pos > reader->win_len + WINDOW_MIN)
@@ -422,10 +422,10 @@ choose_window_size(const struct wal_reader *reader, uint64_t pos)
 }
 
 static int
-fill_window(struct wal_reader *reader, uint64_t pos, uint64_t off, uint64_t len,
-    uint64_t limit, size_t min_len)
+fill_read_buffer(struct wal_reader *reader, uint64_t pos, uint64_t off,
+    uint64_t len, uint64_t limit, size_t min_len)
 {
-	size_t size = choose_window_size(reader, pos);
+	size_t size = choose_read_size(reader, pos);
 	ssize_t n;
 
 	if (size < min_len)
@@ -445,7 +445,7 @@ fill_window(struct wal_reader *reader, uint64_t pos, uint64_t off, uint64_t len,
 	reader->win_len = 0;
 	min_len = MIN(min_len, len);
 	if (reader->runs != NULL && len < sizeof(reader->block))
-		n = read_short_run(reader, off, (size_t)len, min_len);
+		n = read_through_block_cache(reader, off, (size_t)len, min_len);
 	else
 		n = wal_pread(reader->w, reader->fd, reader->win, (size_t)len,
 		    min_len, (off_t)off);
@@ -464,7 +464,7 @@ wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 
 	/* After a loss, new batches reuse the positions of the lost ones. */
 	if (gen != reader->lost_gen)
-		wal_reader_refresh(reader);
+		wal_reader_drop_caches(reader);
 	reader->lost_gen = gen;
 	if (*pos >= reader->win_pos &&
 	    *pos - reader->win_pos + min_len <= reader->win_len) {
@@ -478,7 +478,7 @@ wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 	while (*pos < limit) {
 		if (reader->bases == NULL) {
 			reader->gen = atomic_load(&reader->w->offsets->gen);
-			if (wal_list(reader->w->dirfd, &reader->bases,
+			if (wal_list_files(reader->w->dirfd, &reader->bases,
 			    &reader->bases_cnt) == -1)
 				return -1;
 			/* Every segment file may have been lost. */
@@ -493,7 +493,7 @@ wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 		    open_segment(reader, *pos) == -1) {
 			if (errno == ENOENT) {
 				/* The segment was removed after the listing. */
-				wal_reader_refresh(reader);
+				wal_reader_drop_caches(reader);
 				continue;
 			}
 			return -1;
@@ -502,7 +502,8 @@ wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 			continue;
 		if (*pos >= limit)
 			return 0;
-		if (fill_window(reader, *pos, off, len, limit, min_len) == -1)
+		if (fill_read_buffer(reader, *pos, off, len, limit,
+		    min_len) == -1)
 			return -1;
 		/* Skip the missing end of a truncated file. */
 		if (reader->win_len == 0) {

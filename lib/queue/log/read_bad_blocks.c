@@ -20,7 +20,7 @@
 #define BLOCK_LEN	4096U
 
 void
-wal_forget_pages(int fd)
+wal_drop_page_cache(int fd)
 {
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 }
@@ -54,7 +54,7 @@ read_block_or_zeros(int fd, unsigned char *bytes, size_t len, off_t off,
 	if (step > len)
 		step = len;
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
-	wal_forget_pages(fd);
+	wal_drop_page_cache(fd);
 	n = pread(fd, bytes, step, off);
 	if (n >= 0 || errno != EIO)
 		return n;

@@ -63,8 +63,8 @@ find_next_batch(const struct wal *wal, int fd, uint64_t base, uint64_t pos,
  * segment records, but not beyond the end of the file.
  */
 static int
-raise_floor(const struct wal *wal, int fd, uint64_t base, uint64_t to,
-    uint64_t *floor)
+raise_known_durable_pos(const struct wal *wal, int fd, uint64_t base,
+    uint64_t to, uint64_t *floor)
 {
 	uint64_t pos = base, next;
 	struct wal_batch batch;
@@ -122,7 +122,7 @@ static int
 find_segment_end(const struct wal *wal, int fd, const struct wal_head *head,
     uint64_t to, uint64_t floor, uint64_t *end, uint64_t *end_seq)
 {
-	if (raise_floor(wal, fd, head->base, to, &floor) == -1)
+	if (raise_known_durable_pos(wal, fd, head->base, to, &floor) == -1)
 		return -1;
 	*end = head->base;
 	*end_seq = head->seq;
@@ -145,7 +145,8 @@ find_segment_end(const struct wal *wal, int fd, const struct wal_head *head,
  * cache.
  */
 static int
-find_confirmed_end(const struct wal *wal, int fd, const struct wal_head *head,
+find_end_with_disk_reread(const struct wal *wal, int fd,
+    const struct wal_head *head,
     uint64_t to, uint64_t floor, uint64_t *end, uint64_t *end_seq)
 {
 	off_t bad_blocks_end = 0;
@@ -159,7 +160,7 @@ find_confirmed_end(const struct wal *wal, int fd, const struct wal_head *head,
 		return -1;
 	if (*end == to)
 		return 0;
-	wal_forget_pages(fd);
+	wal_drop_page_cache(fd);
 	return find_segment_end(wal, fd, head, to, floor, end, end_seq);
 }
 
@@ -168,8 +169,8 @@ find_confirmed_end(const struct wal *wal, int fd, const struct wal_head *head,
  * The newest segment can be compact in a copy that was made of a busy queue.
  */
 static int
-find_compact_end(struct wal *wal, const struct wal_head *head, uint64_t *end,
-    uint64_t *end_seq)
+find_compacted_segment_end(struct wal *wal, const struct wal_head *head,
+    uint64_t *end, uint64_t *end_seq)
 {
 	const unsigned char *bytes;
 	struct wal_reader reader;
@@ -210,7 +211,7 @@ find_seq_after_segment(const struct wal *wal, uint64_t base, uint64_t *seq)
 	if (wal_head_read(wal, base, &head) == -1 && errno != EBADMSG)
 		return -1;
 	*seq = head.seq;
-	wal_name(base, name);
+	wal_format_name(base, name);
 	if ((fd = openat(wal->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
 		return -1;
 	rc = fstat(fd, &st);
@@ -257,7 +258,7 @@ wal_recover(struct wal *wal, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 	int fd, rc, saved_errno;
 
 	assert(wal_is_locked(wal) && lock_is_held(wal->lock, wal->lock_commit));
-	if (wal_list(wal->dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(wal->dirfd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0) {
 		head.base = bases[cnt - 1];
@@ -267,7 +268,7 @@ wal_recover(struct wal *wal, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 			head.base = bases[cnt - 1];
 			head.seq = 0;
 		}
-		wal_name(head.base, name);
+		wal_format_name(head.base, name);
 		if ((fd = openat(wal->dirfd, name,
 		    O_RDONLY | FSDUR_INSIDE)) == -1)
 			goto fail;
@@ -276,13 +277,13 @@ wal_recover(struct wal *wal, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 			rc = infer_first_seq(wal, fd, bases, cnt, st.st_size,
 			    &head.seq);
 		if (rc == 0 && (head.flags & WAL_COMPACT)) {
-			rc = find_compact_end(wal, &head, &end, &seq);
+			rc = find_compacted_segment_end(wal, &head, &end, &seq);
 		} else if (rc == 0) {
 			uint64_t to = head.base + (st.st_size >
 			    (off_t)WAL_HEAD_SIZE ? (uint64_t)st.st_size -
 			    WAL_HEAD_SIZE : 0);
 
-			rc = find_confirmed_end(wal, fd, &head,
+			rc = find_end_with_disk_reread(wal, fd, &head,
 			    to & ~(uint64_t)(WAL_ALIGN - 1), floor, &end, &seq);
 		}
 		saved_errno = errno;
@@ -293,7 +294,7 @@ wal_recover(struct wal *wal, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 	}
 	*end_seq = seq;
 	/* If the newest segment had no valid batch, the new one replaces it. */
-	rc = wal_begin(wal, end, seq, epoch);
+	rc = wal_begin_segment_at(wal, end, seq, epoch);
 	free(bases);
 	return rc;
 fail:
@@ -304,7 +305,7 @@ fail:
 }
 
 enum wal_ending
-wal_check_end(const struct wal *wal, int *error)
+wal_compare_end_to_tail(const struct wal *wal, int *error)
 {
 	const struct wal_offsets *offsets = wal->offsets;
 	uint64_t base = shared_load(&offsets->base);
@@ -319,14 +320,14 @@ wal_check_end(const struct wal *wal, int *error)
 
 	if (shared_load(&offsets->rolling) != 0)
 		return WAL_END_LATE;
-	wal_name(tail, name);
+	wal_format_name(tail, name);
 	if (tail != base) {
 		if (faccessat(wal->dirfd, name, F_OK, 0) == 0)
 			return WAL_END_LATE;
 		if (errno != ENOENT)
 			*error = errno;
 	}
-	wal_name(base, name);
+	wal_format_name(base, name);
 	/* If the segment is missing, the next append begins a new one. */
 	if (fstatat(wal->dirfd, name, &st, 0) == -1) {
 		if (errno != ENOENT)

@@ -123,7 +123,7 @@ wal_make_visible(struct wal *wal, const struct wal_place *at)
 }
 
 void
-wal_attach(struct wal *wal, struct wal_shared *shared, bool snapshot)
+wal_attach_offsets(struct wal *wal, struct wal_shared *shared, bool snapshot)
 {
 	wal->offsets = &shared->offsets;
 	wal->snapshot = snapshot;
@@ -149,7 +149,7 @@ wal_durable(const struct wal *wal)
 }
 
 uint64_t
-wal_floor(const struct wal_shared *shared)
+wal_durable_pos_if_intact(const struct wal_shared *shared)
 {
 	uint64_t pos = shared_load(&shared->offsets.durable);
 
@@ -169,19 +169,19 @@ wal_tail_seq(const struct wal *wal)
 }
 
 uint64_t
-wal_base(const struct wal *wal)
+wal_newest_base(const struct wal *wal)
 {
 	return shared_load(&wal->offsets->base);
 }
 
 uint64_t
-wal_losses(const struct wal *wal)
+wal_loss_count(const struct wal *wal)
 {
 	return shared_load(&wal->offsets->lost_gen);
 }
 
 struct wal_mark
-wal_next(const struct wal *wal)
+wal_next_append(const struct wal *wal)
 {
 	if (wal->pending != 0)
 		return (struct wal_mark){ wal->pending, wal->pending_seq };

@@ -38,7 +38,7 @@ wal_init(struct wal *wal)
 }
 
 void
-wal_abandon(struct wal *wal)
+wal_discard_unpublished(struct wal *wal)
 {
 	/* The next append truncates the batches. */
 	wal->pending = 0;
@@ -53,7 +53,7 @@ static bool
 needs_new_segment(const struct wal *wal, size_t len)
 {
 	uint64_t used = shared_load(&wal->offsets->tail) - wal->fd_base;
-	uint64_t limit = wal_limit(wal, wal->fd_base);
+	uint64_t limit = wal_segment_limit(wal, wal->fd_base);
 
 	return used + len > limit && (wal->spare == 0 || used <= limit);
 }
@@ -102,7 +102,8 @@ wal_append(struct wal *wal, unsigned char *batch, size_t body_len,
 		    wal->fd_base);
 		/* Truncate any unpublished bytes after the tail. */
 		if (st.st_size > off &&
-		    (wal_end(wal, &wal->pending, &wal->pending_seq) == -1 ||
+		    (wal_get_exact_tail(wal, &wal->pending,
+		    &wal->pending_seq) == -1 ||
 		    fsdur_truncate(wal->fd, off) == -1))
 			goto fail;
 		wal->pending = shared_load(&offsets->tail);
@@ -156,7 +157,7 @@ sync_to_tail(struct wal *wal)
 		lock_drop(wal->lock, wal->lock_append);
 		return rc;
 	}
-	if (wal_end(wal, &tail, &seq) == -1) {
+	if (wal_get_exact_tail(wal, &tail, &seq) == -1) {
 		lock_drop(wal->lock, wal->lock_append);
 		return -1;
 	}
@@ -191,7 +192,7 @@ sync_without_commit_lock(struct wal *wal)
 
 	if (lock_try(wal->lock, wal->lock_append) == -1)
 		return errno == EBUSY ? 0 : -1;
-	rc = wal_end(wal, &tail, &seq);
+	rc = wal_get_exact_tail(wal, &tail, &seq);
 	sees_errors = wal->fd_sees_errors;
 	if (rc == 0 && !sees_errors)
 		rc = wal_rewrite_tail(wal);

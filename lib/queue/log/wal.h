@@ -124,7 +124,10 @@ struct wal {
 	 */
 	uint64_t spare;
 	bool skip_reserve;		/* Preallocate nothing for now. */
-	/* wal_lengthen() gave the segment at long_base this higher limit. */
+	/*
+	 * wal_raise_segment_limit() gave the segment at long_base this higher
+	 * limit.
+	 */
 	uint64_t long_base, long_limit;
 	struct wal_offsets *offsets;
 	/* The offsets are a private copy, and no file is written. */
@@ -155,7 +158,7 @@ struct wal {
 /* Initialize the private members, after the caller has filled in the rest. */
 void	wal_init(struct wal *wal);
 /* Close the segment that is open for appending. */
-void	wal_release(struct wal *wal);
+void	wal_close_segment(struct wal *wal);
 /*
  * Close the open segment if segments were added or removed since its opening.
  */
@@ -168,17 +171,18 @@ void	wal_close_stale(struct wal *wal);
 bool	wal_offsets_intact(const struct wal_shared *shared);
 
 /* Create an empty segment at base, and make it the end of the log. */
-int	wal_begin(struct wal *wal, uint64_t base, uint64_t seq, uint32_t epoch);
+int	wal_begin_segment_at(struct wal *wal, uint64_t base, uint64_t seq,
+	    uint32_t epoch);
 
 /*
  * Append one batch.  The buffer has WAL_BATCH_SIZE bytes of room for the
  * header, then body_len bytes of records.  The caller holds the append lock.
  * Batches with WAL_MORE stay unpublished until one without the flag follows;
- * wal_abandon() discards them.
+ * wal_discard_unpublished() discards them.
  */
 int	wal_append(struct wal *wal, unsigned char *batch, size_t body_len,
 	    uint32_t count, uint32_t flags, struct wal_place *at);
-void	wal_abandon(struct wal *wal);
+void	wal_discard_unpublished(struct wal *wal);
 
 /*
  * Return 0 once the log is on stable storage up to at->end.  One process syncs
@@ -216,7 +220,7 @@ int	wal_commit_all(struct wal *wal);
 void	wal_make_visible(struct wal *wal, const struct wal_place *at);
 
 /* Get the tail and the next record's number.  This needs the append lock. */
-int	wal_end(struct wal *wal, uint64_t *tail, uint64_t *seq);
+int	wal_get_exact_tail(struct wal *wal, uint64_t *tail, uint64_t *seq);
 
 /* End the current segment and begin the next.  This needs the append lock. */
 int	wal_roll(struct wal *wal);
@@ -225,10 +229,10 @@ int	wal_roll(struct wal *wal);
  * Raise the size limit of the current segment for this process, if the disk can
  * reserve the blocks.  Call this after an append, still under its lock.
  */
-void	wal_lengthen(struct wal *wal, uint64_t limit);
+void	wal_raise_segment_limit(struct wal *wal, uint64_t limit);
 
 /* Return the size limit of the segment that begins at base. */
-uint64_t wal_limit(const struct wal *wal, uint64_t base);
+uint64_t wal_segment_limit(const struct wal *wal, uint64_t base);
 
 /*
  * Make readers list the segments again, after some were removed or replaced.
@@ -257,7 +261,8 @@ struct wal_mark {
  * Make the log use these offsets.  With snapshot, they are a private copy and
  * no file is written.
  */
-void	wal_attach(struct wal *wal, struct wal_shared *shared, bool snapshot);
+void	wal_attach_offsets(struct wal *wal, struct wal_shared *shared,
+	    bool snapshot);
 
 /*
  * Return the end of the batches that readers may see, or that are on stable
@@ -271,27 +276,27 @@ struct wal_mark wal_durable(const struct wal *wal);
 uint64_t wal_tail(const struct wal *wal);
 /*
  * Return the next record's number.  A killed writer can leave it too high,
- * which wal_end() corrects.
+ * which wal_get_exact_tail() corrects.
  */
 uint64_t wal_tail_seq(const struct wal *wal);
 /* Return the position at which the newest segment begins. */
-uint64_t wal_base(const struct wal *wal);
+uint64_t wal_newest_base(const struct wal *wal);
 /* Return the tail, including this process's unpublished WAL_MORE batches. */
-struct wal_mark wal_next(const struct wal *wal);
+struct wal_mark wal_next_append(const struct wal *wal);
 
 /* Return how often appended bytes have been lost since the last reset. */
-uint64_t wal_losses(const struct wal *wal);
+uint64_t wal_loss_count(const struct wal *wal);
 void	wal_reset_losses(struct wal *wal);	/* This needs all locks. */
 
 /* Return the durable position for wal_recover(), or 0 if it is damaged. */
-uint64_t wal_floor(const struct wal_shared *shared);
+uint64_t wal_durable_pos_if_intact(const struct wal_shared *shared);
 
 /*
  * Do the files end at the tail, before it or after it?  The answer is certain
  * only with all locks held.  If a call fails, *error is set to its errno.
  */
 enum wal_ending { WAL_END_RIGHT, WAL_END_EARLY, WAL_END_LATE };
-enum wal_ending wal_check_end(const struct wal *wal, int *error);
+enum wal_ending wal_compare_end_to_tail(const struct wal *wal, int *error);
 
 /* --- the parts of the format ----------------------------------------- */
 
@@ -322,7 +327,7 @@ void	wal_run_encode(const struct wal *wal, uint64_t pos, uint64_t len,
 int	wal_run_decode(const struct wal *wal, const unsigned char *in,
 	    uint64_t *pos, uint64_t *len);
 /* Format the file name of the segment that begins at base. */
-void	wal_name(uint64_t base, char name[WAL_NAME_SIZE]);
+void	wal_format_name(uint64_t base, char name[WAL_NAME_SIZE]);
 /* Get the base from a segment's file name.  Other names fail with EINVAL. */
 int	wal_name_parse(const char *name, uint64_t *base);
 
@@ -339,7 +344,7 @@ ssize_t	wal_pread(const struct wal *wal, int fd, void *buf, size_t len,
 int	wal_pread_all(const struct wal *wal, int fd, void *buf, size_t len,
 	    off_t off);
 /* Drop the file's clean pages from the cache, so that reads go to the disk. */
-void	wal_forget_pages(int fd);
+void	wal_drop_page_cache(int fd);
 /* Set *end to the end of the file's last unreadable block, or to 0. */
 int	wal_find_bad_blocks(int fd, off_t *end);
 
@@ -377,8 +382,8 @@ void	wal_reader_init(struct wal_reader *reader, struct wal *wal);
 void	wal_reader_release(struct wal_reader *reader);
 
 /* Forget the list of segments, after one was removed or replaced. */
-void	wal_reader_refresh(struct wal_reader *reader);
-/* Call wal_reader_refresh() if the list of segments is out of date. */
+void	wal_reader_drop_caches(struct wal_reader *reader);
+/* Call wal_reader_drop_caches() if the list of segments is out of date. */
 void	wal_reader_close_stale(struct wal_reader *reader);
 
 /*
@@ -395,7 +400,7 @@ int	wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
  * in memory.  Drop the cached bytes and return true: the caller should read
  * again.  Return false if this segment was just read again, and so is damaged.
  */
-bool	wal_prepare_reread(struct wal_reader *reader);
+bool	wal_drop_cache_to_reread(struct wal_reader *reader);
 
 /*
  * Turn off copy-on-write (btrfs) for a new, empty file, so that overwriting it
@@ -404,10 +409,10 @@ bool	wal_prepare_reread(struct wal_reader *reader);
 void	wal_disable_cow(int fd);
 
 /* Free the preallocated blocks after the end of a segment's file. */
-void	wal_trim(int fd);
+void	wal_free_preallocated(int fd);
 
 /* List the bases of all segments in ascending order.  The caller frees them. */
-int	wal_list(int dirfd, uint64_t **bases, size_t *cnt);
+int	wal_list_files(int dirfd, uint64_t **bases, size_t *cnt);
 
 /* Read the header of the segment that begins at base. */
 int	wal_head_read(const struct wal *wal, uint64_t base,

@@ -2,8 +2,8 @@
  * control_page: update, check and watch the page that all processes share.
  *
  * Each word is written atomically.  A word on which other processes act is
- * stored with its complement, so that damage is noticed.  txn/engine_open.c opens
- * the page.
+ * stored with its complement, so that damage is noticed.  txn/engine_open.c
+ * opens the page.
  */
 
 #include "control_page.h"
@@ -30,7 +30,7 @@ store_with_complement(_Atomic uint64_t *word, uint64_t value)
 }
 
 void
-page_update_mirror(struct page *page, const struct totals *totals,
+page_publish_totals(struct page *page, const struct totals *totals,
     const uint64_t *values)
 {
 	struct mirror *now = &page->ctl->now;
@@ -68,7 +68,7 @@ page_wake_waiters(struct page *page)
 }
 
 void
-page_watch_bell(struct page *page)
+page_start_inotify(struct page *page)
 {
 	char path[64];
 
@@ -93,7 +93,7 @@ page_watch_bell(struct page *page)
  * takes its place, or the process exits.
  */
 void
-page_unwatch_bell(struct page *page)
+page_stop_inotify(struct page *page)
 {
 	static _Atomic int retired_fd = -1;
 	int older_fd;

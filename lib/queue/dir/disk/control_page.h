@@ -21,7 +21,10 @@ enum { LOCK_INDEX, LOCK_APPEND, LOCK_LOG_COMMIT, LOCK_JOURNAL_COMMIT };
 #define CONTROL_SIZE	8192U
 #define CONTROL_MAGIC	UINT64_C(0x34306c7274637164)	/* "dqctrl04" */
 #define RATE_SLOTS	64
-/* A value of index_bad: the disk has no room for the index; see rebuild_index.c. */
+/*
+ * A value of index_bad: the disk has no room for the index; see
+ * rebuild_index.c.
+ */
 #define INDEX_EVICTED	2U
 
 /* A copy of the index's totals and attributes, which needs no lock to read. */
@@ -69,7 +72,8 @@ struct control {
 	_Atomic uint64_t reserve_ns;
 	/*
 	 * Each slot has the number of a second in its top 24 bits, and below
-	 * that the message count at the start of that second; see message_rates.h.
+	 * that the message count at the start of that second; see
+	 * message_rates.h.
 	 */
 	_Atomic uint64_t pushed_rate[RATE_SLOTS], finished_rate[RATE_SLOTS];
 	/* This counter grows whenever finished messages become needed again. */
@@ -134,14 +138,14 @@ bool	page_is_removed(const struct page *page);
 bool	page_is_consistent(const struct page *page);
 void	page_wake_waiters(struct page *page);
 /* Open inotify_fd if needed.  It stays -1 if the user's limit is reached. */
-void	page_watch_bell(struct page *page);
+void	page_start_inotify(struct page *page);
 /* Stop using inotify_fd.  Calling this early lets the process exit sooner. */
-void	page_unwatch_bell(struct page *page);
+void	page_stop_inotify(struct page *page);
 /*
  * Copy the totals to the page, and also the ATTR_CACHED attribute values unless
  * values is NULL.  The caller holds the index lock.
  */
-void	page_update_mirror(struct page *page, const struct totals *totals,
+void	page_publish_totals(struct page *page, const struct totals *totals,
 	    const uint64_t *values);
 
 #endif /* LIB_QUEUE_DIR_DISK_CONTROL_PAGE_H */

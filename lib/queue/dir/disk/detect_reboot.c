@@ -62,7 +62,7 @@ read_boot_id(char id[BOOT_ID_SIZE])
  * The result is never 0, and must equal the one that older releases compute.
  */
 static uint64_t
-compute_stamp(const struct disk *disk, const char *boot_id, int *errnum)
+compute_boot_stamp(const struct disk *disk, const char *boot_id, int *errnum)
 {
 	uint64_t words[8] = { 0 }, hash;
 	struct statx st;
@@ -89,7 +89,7 @@ compute_stamp(const struct disk *disk, const char *boot_id, int *errnum)
 	return hash == 0 ? 1 : hash;
 }
 
-/* --- the witness --------------------------------------------------------- */
+/* --- the boot record (struct witness) ------------------------------------ */
 
 /*
  * Hash the creation times of log/ and journal/, which change when a backup is
@@ -118,7 +118,7 @@ hash_log_dir_times(const struct disk *disk, int *errnum)
 }
 
 static struct witness
-make_witness(const struct disk *disk, const char *boot_id, int *errnum)
+make_boot_record(const struct disk *disk, const char *boot_id, int *errnum)
 {
 	struct witness witness = { .stamp = disk->page.stamp,
 	    .boot = *boot_id == '\0' ? 0 : hash64(boot_id, strlen(boot_id), 0),
@@ -126,7 +126,7 @@ make_witness(const struct disk *disk, const char *boot_id, int *errnum)
 
 	/*
 	 * The wall clock is read first, so that a pause between the two reads
-	 * cannot make boot_wall_ns() run ahead.
+	 * cannot make boot_steady_wall_ns() run ahead.
 	 */
 	witness.wall_ns = (uint64_t)wall_now_ns();
 	witness.up_ns = (uint64_t)boot_now_ns();
@@ -134,39 +134,39 @@ make_witness(const struct disk *disk, const char *boot_id, int *errnum)
 }
 
 static uint64_t
-checksum_witness(const struct witness *witness)
+checksum_boot_record(const struct witness *witness)
 {
 	return hash64(witness, offsetof(struct witness, sum), 0);
 }
 
 /* Return false if the page has no valid witness; old releases write none. */
 static bool
-read_witness(const struct disk *disk, struct witness *witness)
+read_boot_record(const struct disk *disk, struct witness *witness)
 {
 	memcpy(witness, disk->page.witness, sizeof(*witness));
-	return witness->sum == checksum_witness(witness) &&
+	return witness->sum == checksum_boot_record(witness) &&
 	    witness->stamp == word_get(&disk->page.ctl->stamp);
 }
 
 uint64_t
-boot_wall_ns(const struct disk *disk)
+boot_steady_wall_ns(const struct disk *disk)
 {
 	struct witness witness;
 
-	return disk->page.readonly || !read_witness(disk, &witness) ? 0 :
+	return disk->page.readonly || !read_boot_record(disk, &witness) ? 0 :
 	    witness.wall_ns + (uint64_t)boot_now_ns() - witness.up_ns;
 }
 
 void
-boot_write_witness(struct disk *disk)
+boot_write_record(struct disk *disk)
 {
 	struct witness witness;
 	char id[BOOT_ID_SIZE];
 	int errnum = 0;
 
 	read_boot_id(id);
-	witness = make_witness(disk, id, &errnum);
-	witness.sum = checksum_witness(&witness);
+	witness = make_boot_record(disk, id, &errnum);
+	witness.sum = checksum_boot_record(&witness);
 	/* After an error no witness is written, as with an old release. */
 	if (errnum == 0)
 		memcpy(disk->page.witness, &witness, sizeof(witness));
@@ -228,10 +228,11 @@ boot_may_have_other_users(const struct disk *disk)
 /* --- checking the page --------------------------------------------------- */
 
 static enum page_validity
-compare_with_logs(const struct disk *disk, bool has_new_dirs, int *errnum)
+check_page_against_logs(const struct disk *disk, bool has_new_dirs, int *errnum)
 {
-	enum wal_ending log_end = wal_check_end(&disk->log, errnum);
-	enum wal_ending journal_end = wal_check_end(&disk->journal, errnum);
+	enum wal_ending log_end = wal_compare_end_to_tail(&disk->log, errnum);
+	enum wal_ending journal_end = wal_compare_end_to_tail(&disk->journal,
+	    errnum);
 
 	if (!has_new_dirs && log_end == WAL_END_RIGHT &&
 	    journal_end == WAL_END_RIGHT)
@@ -247,7 +248,7 @@ compare_with_logs(const struct disk *disk, bool has_new_dirs, int *errnum)
 }
 
 static enum page_validity
-classify_page(struct disk *disk, int *errnum)
+decide_page_validity(struct disk *disk, int *errnum)
 {
 	struct page *page = &disk->page;
 	bool is_initialized = word_get(&page->ctl->magic) == CONTROL_MAGIC;
@@ -257,9 +258,9 @@ classify_page(struct disk *disk, int *errnum)
 	char id[BOOT_ID_SIZE];
 
 	read_boot_id(id);
-	stamp = compute_stamp(disk, id, errnum);
-	now = make_witness(disk, id, errnum);
-	has_witness = is_initialized && read_witness(disk, &then);
+	stamp = compute_boot_stamp(disk, id, errnum);
+	now = make_boot_record(disk, id, errnum);
+	has_witness = is_initialized && read_boot_record(disk, &then);
 	if (is_initialized && now.boot != 0 &&
 	    word_get(&page->ctl->stamp) == stamp)
 		same_boot = true;
@@ -273,15 +274,15 @@ classify_page(struct disk *disk, int *errnum)
 	page->stamp = word_get(&page->ctl->stamp);
 	if (!page_is_consistent(page))
 		return PAGE_INCONSISTENT;
-	return compare_with_logs(disk, has_witness && then.dirs != now.dirs,
-	    errnum);
+	return check_page_against_logs(disk,
+	    has_witness && then.dirs != now.dirs, errnum);
 }
 
 enum page_validity
 boot_check_page(struct disk *disk)
 {
 	int errnum = 0;
-	enum page_validity validity = classify_page(disk, &errnum);
+	enum page_validity validity = decide_page_validity(disk, &errnum);
 
 	if (errnum == 0)
 		return validity;

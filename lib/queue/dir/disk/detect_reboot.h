@@ -22,13 +22,13 @@ enum page_validity {
 /* Decide whether the control page is still valid, and set page.stamp. */
 enum page_validity boot_check_page(struct disk *disk);
 /* Record the present boot in the control page.  The caller holds all locks. */
-void	boot_write_witness(struct disk *disk);
+void	boot_write_record(struct disk *disk);
 /* Might another process have the queue open? */
 bool	boot_may_have_other_users(const struct disk *disk);
 /*
  * Return the time that the wall clock would show if it had not been set since
  * the witness was written.  Return 0 if that is unknown.
  */
-uint64_t boot_wall_ns(const struct disk *disk);
+uint64_t boot_steady_wall_ns(const struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_DISK_DETECT_REBOOT_H */

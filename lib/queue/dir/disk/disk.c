@@ -58,7 +58,7 @@ set_up_log(struct disk *disk, struct wal *wal, bool is_log)
 	wal->lock_commit = is_log ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
 	wal->on_visible = is_log ? wake_waiters_on_commit : NULL;
 	wal->on_visible_arg = &disk->page;
-	wal->fixup = is_log ? msg_finish_batch : journal_checksum_batch;
+	wal->fixup = is_log ? msg_number_and_checksum : journal_checksum_batch;
 	wal->verify = is_log ? msg_verify_batch : journal_verify_batch;
 	wal->salvage = disk->files.mode == QUEUE_REPAIR;
 	wal_init(wal);
@@ -85,13 +85,13 @@ disk_open(struct disk *disk, const char *path, const char *settings_name)
 void
 disk_close(struct disk *disk)
 {
-	page_unwatch_bell(&disk->page);
+	page_stop_inotify(&disk->page);
 	close_fd(disk->holder_fd);
 	wal_reader_release(&disk->log_rd);
 	wal_reader_release(&disk->data_rd);
 	wal_reader_release(&disk->jrn_rd);
-	wal_release(&disk->log);
-	wal_release(&disk->journal);
+	wal_close_segment(&disk->log);
+	wal_close_segment(&disk->journal);
 	page_close(&disk->page);
 	files_close(&disk->files);
 }
@@ -138,7 +138,7 @@ disk_open_page(struct disk *disk)
 }
 
 int
-disk_map(struct disk *disk, int prot, bool snapshot)
+disk_map_page(struct disk *disk, int prot, bool snapshot)
 {
 	struct page *page = &disk->page;
 	void *mapping = mmap(NULL, CONTROL_SIZE, prot, MAP_SHARED, page->fd, 0);
@@ -154,22 +154,22 @@ disk_map(struct disk *disk, int prot, bool snapshot)
 	page->lock.fd = page->fd;
 	page->lock.owner = (prot & PROT_WRITE) == 0 ? NULL : page->ctl->owner;
 	page->snapshot = page->lock.nameless = snapshot;
-	wal_attach(&disk->log, &page->ctl->log, snapshot);
-	wal_attach(&disk->journal, &page->ctl->journal, snapshot);
+	wal_attach_offsets(&disk->log, &page->ctl->log, snapshot);
+	wal_attach_offsets(&disk->journal, &page->ctl->journal, snapshot);
 	return 0;
 }
 
 void
-disk_unmap(struct disk *disk)
+disk_unmap_page(struct disk *disk)
 {
 	struct page *page = &disk->page;
 
 	assert(disk_is_unlocked(disk));
-	wal_release(&disk->log);
-	wal_release(&disk->journal);
-	wal_reader_refresh(&disk->log_rd);
-	wal_reader_refresh(&disk->data_rd);
-	wal_reader_refresh(&disk->jrn_rd);
+	wal_close_segment(&disk->log);
+	wal_close_segment(&disk->journal);
+	wal_reader_drop_caches(&disk->log_rd);
+	wal_reader_drop_caches(&disk->data_rd);
+	wal_reader_drop_caches(&disk->jrn_rd);
 	page_close(page);
 	close_fd(page->inotify_fd);
 	page->inotify_fd = -1;
@@ -177,7 +177,7 @@ disk_unmap(struct disk *disk)
 }
 
 void
-disk_close_stale(struct disk *disk)
+disk_close_stale_segments(struct disk *disk)
 {
 	wal_close_stale(&disk->log);
 	wal_close_stale(&disk->journal);
@@ -190,8 +190,9 @@ int
 disk_lock(struct disk *disk, unsigned int which)
 {
 	/* The commit locks come first, then LOCK_INDEX, then LOCK_APPEND. */
-	assert(disk_holds(disk, which) || !disk_holds(disk, LOCK_APPEND));
-	assert(which <= LOCK_APPEND || !disk_holds(disk, LOCK_INDEX));
+	assert(disk_holds_lock(disk, which) ||
+	    !disk_holds_lock(disk, LOCK_APPEND));
+	assert(which <= LOCK_APPEND || !disk_holds_lock(disk, LOCK_INDEX));
 	return lock_take(&disk->page.lock, which, disk->patience);
 }
 
@@ -216,17 +217,17 @@ disk_flock_journal(const struct disk *disk, int op)
 }
 
 int
-disk_count_freed(struct disk *disk)
+disk_recount_freed_bytes(struct disk *disk)
 {
 	uint64_t end = wal_tail(&disk->log), *bases = NULL, stored = 0;
 	struct stat st;
 	size_t cnt = 0;
 	char name[17];
 
-	if (wal_list(disk->files.log_fd, &bases, &cnt) == -1)
+	if (wal_list_files(disk->files.log_fd, &bases, &cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt; i++) {
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		if (fstatat(disk->files.log_fd, name, &st, 0) == -1) {
 			if (errno == ENOENT)
 				continue;
@@ -254,7 +255,7 @@ disk_roll_log(struct disk *disk)
 }
 
 void
-disk_announce_segments(struct disk *disk)
+disk_invalidate_readers(struct disk *disk)
 {
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return;

@@ -53,16 +53,16 @@ void	disk_close(struct disk *disk);
 /* Open the page's file for writing, and create it if it is missing. */
 int	disk_open_page(struct disk *disk);
 /* Map page.fd, and attach the locks and the logs to it. */
-int	disk_map(struct disk *disk, int prot, bool snapshot);
+int	disk_map_page(struct disk *disk, int prot, bool snapshot);
 /* Close the page, and forget all that was read through it. */
-void	disk_unmap(struct disk *disk);
+void	disk_unmap_page(struct disk *disk);
 
 /* End the newest segment of the log, and begin another. */
 int	disk_roll_log(struct disk *disk);
 /* Tell all readers of the log that segments were removed or replaced. */
-void	disk_announce_segments(struct disk *disk);
+void	disk_invalidate_readers(struct disk *disk);
 /* Close segments that may be deleted, so that the kernel frees their blocks. */
-void	disk_close_stale(struct disk *disk);
+void	disk_close_stale_segments(struct disk *disk);
 
 /*
  * Take a lock of the control page.  This fails with ENOENT if the page was
@@ -72,7 +72,7 @@ int	disk_lock(struct disk *disk, unsigned int which);
 void	disk_unlock(struct disk *disk, unsigned int which);
 
 static inline bool
-disk_holds(const struct disk *disk, unsigned int which)
+disk_holds_lock(const struct disk *disk, unsigned int which)
 {
 	return lock_is_held(&disk->page.lock, which);
 }
@@ -93,7 +93,7 @@ int	disk_flock_journal(const struct disk *disk, int op);
 /* Read an attribute below ATTR_CACHED from the control page, without a lock. */
 uint64_t attr_cached(const struct disk *disk, enum attr which);
 /* Recompute ctl->freed_bytes from the sizes of the log's files. */
-int	disk_count_freed(struct disk *disk);
+int	disk_recount_freed_bytes(struct disk *disk);
 /*
  * Return -1 after a failed call.  For the queue's callers, ENOENT means "no
  * such queue" and ESTALE "the claim has ended", so replace such an errno if it

@@ -3,9 +3,9 @@
  *
  * A delay such as "5m" must not grow when the wall clock is set back.  It is
  * therefore measured on a steady clock, which is the later of the wall clock
- * and boot_wall_ns().  A time of day follows the wall clock.  queue_due_after()
- * marks a delay in the low bits of due_ns.  Old releases set no mark, so all
- * their times follow the wall clock.
+ * and boot_steady_wall_ns().  A time of day follows the wall clock.
+ * queue_due_after() marks a delay in the low bits of due_ns.  Old releases set
+ * no mark, so all their times follow the wall clock.
  */
 
 #include "due_clock.h"
@@ -15,9 +15,9 @@
 #include "lib/queue/ops.h"
 
 struct now
-due_now(const struct disk *disk)
+due_read_clocks(const struct disk *disk)
 {
-	uint64_t steady = boot_wall_ns(disk);
+	uint64_t steady = boot_steady_wall_ns(disk);
 	struct now now = { .wall = (uint64_t)wall_now_ns() };
 
 	/*
@@ -37,7 +37,7 @@ due_passed(const struct now *now, uint64_t due_ns)
 }
 
 int64_t
-due_as_past(const struct now *now, int64_t time_ns)
+due_undo_clock_setback(const struct now *now, int64_t time_ns)
 {
 	if (time_ns <= (int64_t)now->wall)
 		return time_ns;
@@ -51,6 +51,6 @@ due_limit_to_now(const struct disk *disk, int64_t due_ns)
 
 	if (due_ns == 0)
 		return 0;
-	now = due_now(disk);
+	now = due_read_clocks(disk);
 	return due_passed(&now, (uint64_t)due_ns) ? due_ns : (int64_t)now.wall;
 }

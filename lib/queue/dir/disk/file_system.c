@@ -142,7 +142,7 @@ fs_nearly_full(const struct files *files)
 }
 
 bool
-fs_refused_space(int errnum)
+fs_is_full_errno(int errnum)
 {
 	return errnum == ENOSPC || errnum == EDQUOT;
 }

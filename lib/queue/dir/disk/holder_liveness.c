@@ -45,13 +45,13 @@ get_boot_bits(const struct disk *disk)
 }
 
 void
-holder_name(uint64_t id, char name[24])
+holder_fifo_name(uint64_t id, char name[24])
 {
 	snprintf(name, 24, "%016" PRIx64, id);
 }
 
 static uint64_t
-compute_lock_mark(uint64_t id)
+compute_uses_lock_tag(uint64_t id)
 {
 	uint64_t high_bits = id >> 16;
 
@@ -60,7 +60,7 @@ compute_lock_mark(uint64_t id)
 
 /* Return the offset of the byte that this holder locks in the file `queue`. */
 static off_t
-locate_holder_lock(uint64_t id)
+holder_lock_offset(uint64_t id)
 {
 	return (off_t)(UINT64_C(1) << 62 | id >> 2);
 }
@@ -68,7 +68,7 @@ locate_holder_lock(uint64_t id)
 bool
 holder_uses_lock(uint64_t id)
 {
-	return (id & MARK_MASK) == compute_lock_mark(id);
+	return (id & MARK_MASK) == compute_uses_lock_tag(id);
 }
 
 /* A holder that takes no lock counts as alive until the next reboot. */
@@ -76,7 +76,7 @@ static int
 is_alive_without_fifo(const struct disk *disk, uint64_t id)
 {
 	return holder_uses_lock(id) ?
-	    settings_byte_is_locked(&disk->files, locate_holder_lock(id)) :
+	    settings_byte_is_locked(&disk->files, holder_lock_offset(id)) :
 	    id >> BOOT_SHIFT << BOOT_SHIFT == get_boot_bits(disk);
 }
 
@@ -89,10 +89,10 @@ take_holder_lock(struct disk *disk, uint64_t id, int *lock_fd)
 {
 	if (lock_fd == NULL)
 		return settings_lock_byte(disk->files.settings_fd,
-		    locate_holder_lock(id), true);
+		    holder_lock_offset(id), true);
 	*lock_fd = openat(disk->files.dirfd, "queue", O_RDONLY | FSDUR_INSIDE);
 	return *lock_fd == -1 ? -1 :
-	    settings_lock_byte(*lock_fd, locate_holder_lock(id), true);
+	    settings_lock_byte(*lock_fd, holder_lock_offset(id), true);
 }
 
 /* Return -1 with the same errno, and explain it if FIFOs are impossible. */
@@ -118,8 +118,8 @@ holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
 
 	for (int i = 0; i < MAKE_TRIES; i++) {
 		*id = (random64() & RANDOM_MASK) | get_boot_bits(disk);
-		*id |= compute_lock_mark(*id) | kind;
-		holder_name(*id, name);
+		*id |= compute_uses_lock_tag(*id) | kind;
+		holder_fifo_name(*id, name);
 		*fd = share_fifo(disk->files.holders_fd, name,
 		    disk->files.file_mode, disk->files.gid);
 		/*
@@ -146,11 +146,11 @@ holder_remove(struct disk *disk, uint64_t id, int fd)
 
 	if (id == 0)
 		return;
-	holder_name(id, name);
+	holder_fifo_name(id, name);
 	(void)unlinkat(disk->files.holders_fd, name, 0);
 	if (KIND(id) == HOLDER_PRODUCER)
 		(void)settings_lock_byte(disk->files.settings_fd,
-		    locate_holder_lock(id), false);
+		    holder_lock_offset(id), false);
 	if (fd != -1)
 		close(fd);
 }
@@ -163,7 +163,7 @@ holder_alive(struct disk *disk, uint64_t id, int *fd)
 
 	if (fd != NULL)
 		*fd = -1;
-	holder_name(id, name);
+	holder_fifo_name(id, name);
 	write_fd = openat(disk->files.holders_fd, name,
 	    O_WRONLY | O_NONBLOCK | FSDUR_INSIDE);
 	if (write_fd == -1) {
@@ -191,7 +191,7 @@ holder_is_for_commands(uint64_t id)
  * Return the offset of the byte that only the consumer locks, not its commands.
  */
 static off_t
-locate_consumer_lock(uint64_t id)
+consumer_lock_offset(uint64_t id)
 {
 	return (off_t)(UINT64_C(1) << 61 | id >> 3);
 }
@@ -205,7 +205,7 @@ int
 holder_mark_consumer_alive(const struct disk *disk, uint64_t id, bool on)
 {
 	struct flock lock = { .l_type = on ? F_RDLCK : F_UNLCK,
-	    .l_whence = SEEK_SET, .l_start = locate_consumer_lock(id),
+	    .l_whence = SEEK_SET, .l_start = consumer_lock_offset(id),
 	    .l_len = 1 };
 
 	return fcntl(disk->files.settings_fd, F_SETLK, &lock);
@@ -214,7 +214,7 @@ holder_mark_consumer_alive(const struct disk *disk, uint64_t id, bool on)
 int
 holder_consumer_is_alive(const struct disk *disk, uint64_t id)
 {
-	return settings_byte_is_locked(&disk->files, locate_consumer_lock(id));
+	return settings_byte_is_locked(&disk->files, consumer_lock_offset(id));
 }
 
 /* --- the directory ------------------------------------------------------- */
@@ -224,7 +224,7 @@ holder_fifo_gone(const struct disk *disk, uint64_t id)
 {
 	char name[24];
 
-	holder_name(id, name);
+	holder_fifo_name(id, name);
 	return faccessat(disk->files.holders_fd, name, F_OK, 0) == -1 &&
 	    errno == ENOENT;
 }
@@ -233,7 +233,7 @@ int
 holder_is_locked(const struct disk *disk, uint64_t id)
 {
 	return holder_uses_lock(id) ?
-	    settings_byte_is_locked(&disk->files, locate_holder_lock(id)) : 0;
+	    settings_byte_is_locked(&disk->files, holder_lock_offset(id)) : 0;
 }
 
 void
@@ -242,7 +242,7 @@ holder_notify_cancel(const struct disk *disk, uint64_t id)
 	char name[24];
 	int fd;
 
-	holder_name(id, name);
+	holder_fifo_name(id, name);
 	fd = openat(disk->files.holders_fd, name,
 	    O_WRONLY | O_NONBLOCK | FSDUR_INSIDE);
 	if (fd == -1)
@@ -272,7 +272,7 @@ count_if_alive(void *arg, int dirfd, const char *name)
 }
 
 int
-holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt)
+holder_count_alive(struct disk *disk, unsigned int kind, unsigned int *cnt)
 {
 	struct holder_tally tally = { .disk = disk, .kind = kind };
 	int fd = disk->files.holders_fd;

@@ -1,4 +1,7 @@
-/* holder_liveness: FIFOs by which the kernel tells whether a process is still alive. */
+/*
+ * holder_liveness: FIFOs by which the kernel tells whether a process is still
+ * alive.
+ */
 #ifndef LIB_QUEUE_DIR_DISK_HOLDER_LIVENESS_H
 #define LIB_QUEUE_DIR_DISK_HOLDER_LIVENESS_H
 
@@ -20,14 +23,15 @@ int	holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
 /* Remove the FIFO, and close fd unless it is -1. */
 void	holder_remove(struct disk *disk, uint64_t id, int fd);
 int	holder_remove_all(const struct disk *disk);
-void	holder_name(uint64_t id, char name[24]);
+void	holder_fifo_name(uint64_t id, char name[24]);
 /*
  * Return 1 if the holder is alive, and 0 if it is dead.  Unless fd is NULL, set
  * *fd to a descriptor on which poll(2) reports its death, or to -1.
  */
 int	holder_alive(struct disk *disk, uint64_t id, int *fd);
 /* Count the living holders of a kind. */
-int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
+int	holder_count_alive(struct disk *disk, unsigned int kind,
+	    unsigned int *cnt);
 /*
  * Write a byte to the FIFO, if it is still there: queue_poll_cancel() sees it.
  */

@@ -1,6 +1,6 @@
 /*
- * message_rates: compute the rates of pushing, finishing and draining from the samples.
- * Arrays are indexed by age in seconds, so 0 is the current second.
+ * message_rates: compute the rates of pushing, finishing and draining from the
+ * samples.  Arrays are indexed by age in seconds, so 0 is the current second.
  */
 
 #include "message_rates.h"
@@ -40,8 +40,8 @@ rates_sample(_Atomic uint64_t *slots, struct mono now, uint64_t count)
  * Returns the number of seconds since its oldest sample.
  */
 static int
-read_changes(const _Atomic uint64_t *slots, struct mono now, uint64_t count,
-    double changes[SECONDS])
+read_per_second_changes(const _Atomic uint64_t *slots, struct mono now,
+    uint64_t count, double changes[SECONDS])
 {
 	int span = 1;
 
@@ -67,7 +67,7 @@ read_changes(const _Atomic uint64_t *slots, struct mono now, uint64_t count,
  * the depth does not fall, or if bursts keep raising the peak.
  */
 static double
-measure_fall(const double growth[SECONDS], int span, double depth)
+measure_drain_rate(const double growth[SECONDS], int span, double depth)
 {
 	int peak_age = span, period = 0, falls = 0;
 	double below_peak = 0, rate;
@@ -98,8 +98,10 @@ rates_measure(const struct control *ctl, struct mono now, uint64_t pushed,
     uint64_t finished)
 {
 	double in[SECONDS], out[SECONDS], growth[SECONDS], total = 0;
-	int in_span = read_changes(ctl->pushed_rate, now, pushed, in);
-	int out_span = read_changes(ctl->finished_rate, now, finished, out);
+	int in_span = read_per_second_changes(ctl->pushed_rate, now, pushed,
+	    in);
+	int out_span = read_per_second_changes(ctl->finished_rate, now,
+	    finished, out);
 	int span = MAX(in_span, out_span);
 	struct rates rates = { 0, 0, 0 };
 
@@ -111,7 +113,8 @@ rates_measure(const struct control *ctl, struct mono now, uint64_t pushed,
 	}
 	rates.pushed /= span;
 	rates.finished /= span;
-	rates.drained = measure_fall(growth, span, (double)(pushed - finished));
+	rates.drained = measure_drain_rate(growth, span,
+	    (double)(pushed - finished));
 	if (rates.drained == 0 && total < 0)
 		rates.drained = -total / span;
 	return rates;

@@ -32,8 +32,8 @@ add_to_batch_checksum(uint32_t sum, uint32_t crc)
 }
 
 uint32_t
-msg_finish_batch(const struct wal *wal, unsigned char *body, size_t body_len,
-    const struct wal_place *at)
+msg_number_and_checksum(const struct wal *wal, unsigned char *body,
+    size_t body_len, const struct wal_place *at)
 {
 	uint64_t pos = at->pos + WAL_BATCH_SIZE, seq = at->seq;
 	uint64_t seed = wal->seed ^ at->epoch;
@@ -224,7 +224,7 @@ msg_read_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 {
 	int got = decode_item(reader, pos, limit, batch, head, message);
 
-	if (got == ITEM_DAMAGE && wal_prepare_reread(reader))
+	if (got == ITEM_DAMAGE && wal_drop_cache_to_reread(reader))
 		got = decode_item(reader, pos, limit, batch, head, message);
 	if (got == ITEM_DAMAGE &&
 	    find_next_intact_item(reader, pos, limit) == -1)
@@ -234,7 +234,7 @@ msg_read_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
 
 /* A run never crosses into the next batch, which may not be committed yet. */
 void
-msg_extend_run(const struct wal_reader *reader, struct entry *entry,
+msg_extend_plain_range(const struct wal_reader *reader, struct entry *entry,
     uint64_t max_count, uint64_t max_bytes)
 {
 	uint64_t limit = reader->win_pos + reader->win_len;
@@ -392,7 +392,7 @@ bisect_log(struct disk *disk, uint64_t seq, uint64_t *pos)
  * search is slow when it lands within large messages.
  */
 static int
-follows_last_found(struct disk *disk, uint64_t seq)
+is_just_after_last_found(struct disk *disk, uint64_t seq)
 {
 	struct wal_mark last = disk->last_found;
 	uint64_t limit = wal_visible(&disk->log).pos;
@@ -417,7 +417,7 @@ int
 msg_find(struct disk *disk, uint64_t seq, uint64_t *found, uint64_t *pos)
 {
 	uint64_t from = disk->last_found.pos;
-	int got = follows_last_found(disk, seq);
+	int got = is_just_after_last_found(disk, seq);
 
 	if (got == 0)
 		got = bisect_log(disk, seq, &from);
@@ -455,7 +455,7 @@ msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 	struct wal_head head;
 	size_t cnt = 0;
 
-	if (wal_list(disk->files.log_fd, &bases, &cnt) == -1)
+	if (wal_list_files(disk->files.log_fd, &bases, &cnt) == -1)
 		return -1;
 	/* Find the last segment that was begun in an earlier millisecond. */
 	for (size_t i = 0; i < cnt; i++) {
@@ -473,7 +473,7 @@ msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 }
 
 void
-msg_note_damaged(struct disk *disk, uint64_t start, uint64_t end)
+msg_count_as_damaged(struct disk *disk, uint64_t start, uint64_t end)
 {
 	if (disk->skipped == 0)
 		disk->skipped_first = start;

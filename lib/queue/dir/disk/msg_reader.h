@@ -17,7 +17,7 @@ struct entry {
 /*
  * The two logs call these to checksum a new batch and to verify a stored one.
  */
-uint32_t msg_finish_batch(const struct wal *wal, unsigned char *body,
+uint32_t msg_number_and_checksum(const struct wal *wal, unsigned char *body,
 	    size_t body_len, const struct wal_place *at);
 int	msg_verify_batch(const struct wal *wal, const unsigned char *body,
 	    const struct wal_batch *batch, uint64_t pos);
@@ -54,8 +54,8 @@ int	msg_read_item(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
  * as long as they are in the reader's buffer and have no key, id or delay.  The
  * entry grows to at most max_count messages and max_bytes.
  */
-void	msg_extend_run(const struct wal_reader *reader, struct entry *entry,
-	    uint64_t max_count, uint64_t max_bytes);
+void	msg_extend_plain_range(const struct wal_reader *reader,
+	    struct entry *entry, uint64_t max_count, uint64_t max_bytes);
 
 /* Find the visible end of the log, and the exact number of the next message. */
 int	msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq);
@@ -63,7 +63,7 @@ int	msg_find_log_end(struct disk *disk, uint64_t *pos, uint64_t *seq);
  * Count messages start to end - 1 as damaged, for queue_count_skipped() to
  * report.
  */
-void	msg_note_damaged(struct disk *disk, uint64_t start, uint64_t end);
+void	msg_count_as_damaged(struct disk *disk, uint64_t start, uint64_t end);
 
 /* The remaining functions invalidate the message last read through data_rd. */
 

@@ -108,7 +108,7 @@ files_close(struct files *files)
 }
 
 void
-files_discard(int dirfd, const char *name)
+files_unlink_and_truncate(int dirfd, const char *name)
 {
 	int fd = openat(dirfd, name, O_RDWR | FSDUR_INSIDE);
 	struct stat st;

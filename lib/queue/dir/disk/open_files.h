@@ -105,7 +105,7 @@ bool	fs_full(const struct files *files);
 /* Could a few large claims use up the free space? */
 bool	fs_nearly_full(const struct files *files);
 /* Does the errno mean a full disk or quota? */
-bool	fs_refused_space(int errnum);
+bool	fs_is_full_errno(int errnum);
 
 /* --- owned_files.c: which files belong to the queue ------------------ */
 
@@ -119,7 +119,7 @@ extern const char *const owned_subdirs[QUEUE_SUBDIRS];
 /* Close fd unless it is -1, and keep errno. */
 void	close_fd(int fd);
 /* Unlink a file, and free its blocks even if other processes have it open. */
-void	files_discard(int dirfd, const char *name);
+void	files_unlink_and_truncate(int dirfd, const char *name);
 /*
  * Call fn for each entry of the directory `name`, until it returns nonzero, and
  * return that.  A missing directory counts as empty.
@@ -152,7 +152,7 @@ int	owned_remove_files(int dirfd);
  * Remove temporary files, including the reserve file .room.  The caller ensures
  * that nobody is writing one.
  */
-void	owned_remove_incomplete(int dirfd);
+void	owned_remove_temp_files(int dirfd);
 /* Rename segments and checkpoints of other queues, with a warning. */
 int	owned_rename_foreign(struct files *files);
 
@@ -161,6 +161,6 @@ mode_t	owned_dir_mode(mode_t mode);
 /* Return the Unix group for new files if the queue's settings name none. */
 gid_t	owned_default_gid(const struct stat *dir);
 /* Make the directory's name in its parent durable. */
-int	owned_sync_dir_name(int dirfd);
+int	owned_sync_parent_dir(int dirfd);
 
 #endif /* LIB_QUEUE_DIR_DISK_OPEN_FILES_H */

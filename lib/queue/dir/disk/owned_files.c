@@ -118,7 +118,7 @@ is_queue_file_name(int subdir, const char *name)
  * Return the queue id in a segment's header, or NULL if it is no valid header.
  */
 static const unsigned char *
-find_id_in_segment(unsigned char raw[WAL_HEAD_SIZE])
+get_segment_queue_id(unsigned char raw[WAL_HEAD_SIZE])
 {
 	uint32_t crc = le_get32(raw + SEGMENT_CRC_AT);
 
@@ -136,7 +136,7 @@ find_id_in_segment(unsigned char raw[WAL_HEAD_SIZE])
  * 0.
  */
 static int
-find_id_in_checkpoint(int fd, const unsigned char *raw, struct buf *block,
+read_checkpoint_queue_id(int fd, const unsigned char *raw, struct buf *block,
     const unsigned char **id)
 {
 	size_t len = le_get32(raw);
@@ -173,9 +173,9 @@ belongs_to_other_queue(const struct files *files, int dirfd, const char *name,
 	if (fd == -1)
 		return errno == ENOENT ? 0 : -1;
 	rc = fsdur_pread_all(fd, raw, sizeof(raw), 0) == -1 ? -1 :
-	    find_id_in_checkpoint(fd, raw, &block, &stored_id);
+	    read_checkpoint_queue_id(fd, raw, &block, &stored_id);
 	if (rc == 0 && stored_id == NULL)
-		stored_id = find_id_in_segment(raw);
+		stored_id = get_segment_queue_id(raw);
 	foreign = stored_id != NULL && files->id_hex[0] != '\0' &&
 	    memcmp(stored_id, files->id, sizeof(files->id)) != 0;
 	for (size_t i = 0; foreign && i < sizeof(files->id); i++)
@@ -367,7 +367,7 @@ remove_if_temporary(void *arg, int fd, const char *name)
 }
 
 void
-owned_remove_incomplete(int dirfd)
+owned_remove_temp_files(int dirfd)
 {
 	(void)for_each_dir_entry(dirfd, ".", remove_if_temporary, NULL);
 }
@@ -402,7 +402,7 @@ owned_default_gid(const struct stat *dir)
 }
 
 int
-owned_sync_dir_name(int dirfd)
+owned_sync_parent_dir(int dirfd)
 {
 	int fd = openat(dirfd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 

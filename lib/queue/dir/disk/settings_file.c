@@ -206,7 +206,7 @@ settings_open(struct files *files, const char *name, bool *force)
 		    parse_settings(files, text, (size_t)len, force);
 		if (rc == 0 || errno != EBADMSG)
 			break;
-		wal_forget_pages(fd);
+		wal_drop_page_cache(fd);
 	}
 	if (rc == 0)
 		return fd;

@@ -3,9 +3,9 @@
  * page.
  *
  * With copy on write, the first store after each writeback needs a free block,
- * and raises SIGBUS if there is none.  lock_may_store() asks beforehand, but a
- * writeback can follow at any moment.  A store cannot return an error, so the
- * process has to end there.  To the queue, that is the same as a kill.
+ * and raises SIGBUS if there is none.  lock_prefault_page() asks beforehand,
+ * but a writeback can follow at any moment.  A store cannot return an error, so
+ * the process has to end there.  To the queue, that is the same as a kill.
  *
  * Threads: safe.
  */

@@ -36,7 +36,7 @@ attrs_load(struct txn *tx, uint64_t values[ATTR_CACHED])
 		if (ikey_get16(&key, TABLE_PREFIX) < ATTR_CACHED)
 			values[ikey_get16(&key, TABLE_PREFIX)] =
 			    stored.words[0];
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	return got;
 }

@@ -1,4 +1,7 @@
-/* consumer_groups: load, find, add and remove the consumer groups of a transaction. */
+/*
+ * consumer_groups: load, find, add and remove the consumer groups of a
+ * transaction.
+ */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -90,7 +93,7 @@ groups_load(struct txn *tx)
 			return -1;
 		}
 		memcpy(group->name, value.tail, value.tail_len);
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	return got;
 }
@@ -130,13 +133,13 @@ groups_save(struct txn *tx)
 }
 
 bool
-group_is_leaving(const struct txn *tx, const struct group *group)
+group_is_removed(const struct txn *tx, const struct group *group)
 {
 	return group >= tx->groups + tx->groups_cnt;
 }
 
 struct group *
-group_find_any(struct txn *tx, uint32_t group_no)
+group_find_even_removed(struct txn *tx, uint32_t group_no)
 {
 	for (size_t i = 0; i < count_all_groups(tx); i++)
 		if (tx->groups[i].no == group_no)
@@ -147,9 +150,9 @@ group_find_any(struct txn *tx, uint32_t group_no)
 struct group *
 group_find(struct txn *tx, uint32_t group_no)
 {
-	struct group *group = group_find_any(tx, group_no);
+	struct group *group = group_find_even_removed(tx, group_no);
 
-	if (group != NULL && !group_is_leaving(tx, group))
+	if (group != NULL && !group_is_removed(tx, group))
 		return group;
 	errno = ESRCH;
 	return NULL;
@@ -179,7 +182,7 @@ group_make(struct txn *tx, uint32_t group_no, const char *name)
 }
 
 struct group *
-group_find_leaving(struct txn *tx, const char *name)
+group_find_removed(struct txn *tx, const char *name)
 {
 	for (size_t i = tx->groups_cnt; i < count_all_groups(tx); i++)
 		if (strcmp(tx->groups[i].name, name) == 0)
@@ -188,7 +191,7 @@ group_find_leaving(struct txn *tx, const char *name)
 }
 
 int
-group_leave(struct txn *tx, struct group *group)
+group_mark_removed(struct txn *tx, struct group *group)
 {
 	struct group copy;
 
@@ -222,7 +225,7 @@ group_revive(struct txn *tx, struct group *group)
 }
 
 int
-groups_prune_leaving(struct txn *tx)
+groups_prune_removed(struct txn *tx)
 {
 	struct claim_row claim;
 	struct group *group;
@@ -230,7 +233,7 @@ groups_prune_leaving(struct txn *tx)
 
 	for (size_t i = count_all_groups(tx); i > tx->groups_cnt; i--) {
 		group = &tx->groups[i - 1];
-		if ((got = claim_next(tx, group->no, 0, &claim)) == -1)
+		if ((got = claim_find_next(tx, group->no, 0, &claim)) == -1)
 			return -1;
 		if (got == 1)
 			continue;

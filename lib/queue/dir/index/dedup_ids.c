@@ -71,7 +71,7 @@ is_latest_push_of_id(struct txn *tx, uint64_t number,
  * Delete a push from T_ID_ORDER, and its id too unless that was pushed again.
  */
 static int
-forget_push(struct txn *tx, uint64_t number)
+delete_id_of_push(struct txn *tx, uint64_t number)
 {
 	struct id_digest digest;
 	struct id_row row;
@@ -91,7 +91,7 @@ forget_push(struct txn *tx, uint64_t number)
 }
 
 static int
-enter_message_id(struct txn *tx, const struct queue_message *message,
+index_message_id(struct txn *tx, const struct queue_message *message,
     uint64_t batch_end)
 {
 	struct id_digest digest = id_compute_digest(message->id,
@@ -122,7 +122,7 @@ enter_message_id(struct txn *tx, const struct queue_message *message,
 static bool
 is_id_expired(const struct txn *tx, uint64_t stored_ns)
 {
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	uint64_t now_ns = stored_ns > now.wall ? now.steady : now.wall;
 
 	return (now_ns > stored_ns ? now_ns - stored_ns : stored_ns - now_ns) >
@@ -158,7 +158,7 @@ expire_old_ids(struct txn *tx, uint64_t keep_cnt)
 			if (got == 1 && !is_id_expired(tx, row.stored_ns))
 				break;
 		}
-		if (forget_push(tx, root->ids_first) == -1)
+		if (delete_id_of_push(tx, root->ids_first) == -1)
 			return -1;
 		root->ids_first++;
 	}
@@ -169,7 +169,7 @@ expire_old_ids(struct txn *tx, uint64_t keep_cnt)
 
 /* Return the size of the part of the log whose ids are not in the table yet. */
 static uint64_t
-count_lagging_bytes(const struct txn *tx)
+count_unindexed_bytes(const struct txn *tx)
 {
 	uint64_t end = word_get(&tx->disk->page.ctl->ids_end);
 
@@ -230,7 +230,7 @@ static int
 skip_ids_outside_window(struct txn *tx, uint64_t keep_cnt, struct id_place *at)
 {
 	if (keep_cnt >= RECENT_MAX ||
-	    count_lagging_bytes(tx) / MSG_HEAD_SIZE <= keep_cnt)
+	    count_unindexed_bytes(tx) / MSG_HEAD_SIZE <= keep_cnt)
 		return 0;
 	if (update_recent_ids(tx) == -1)
 		return -1;
@@ -263,7 +263,7 @@ read_next_id(struct txn *tx, struct id_walk *walk,
 
 /* Enter the ids up to the end of the log.  The caller holds LOCK_APPEND. */
 static int
-enter_lagging_ids(struct txn *tx)
+index_ids_from_log(struct txn *tx)
 {
 	struct id_walk walk = { .at.pos = tx->root->ids_pos };
 	struct queue_message message;
@@ -271,14 +271,14 @@ enter_lagging_ids(struct txn *tx)
 	size_t size;
 	int got;
 
-	if (count_lagging_bytes(tx) == 0)
+	if (count_unindexed_bytes(tx) == 0)
 		return 0;
 	if (count_ids_to_keep(tx, &keep_cnt) == -1 ||
 	    skip_ids_outside_window(tx, keep_cnt, &walk.at) == -1)
 		return -1;
 	for (; (got = read_next_id(tx, &walk, &message, &size)) == 1;
 	    walk.at.pos += size) {
-		if (enter_message_id(tx, &message, walk.at.batch_end) == -1)
+		if (index_message_id(tx, &message, walk.at.batch_end) == -1)
 			return -1;
 		/*
 		 * Drop up to two ids for each new one, so that an oversized
@@ -287,7 +287,7 @@ enter_lagging_ids(struct txn *tx)
 		for (int i = 0; i < 2; i++)
 			if (tx->root->ids_next - tx->root->ids_first >
 			    keep_cnt &&
-			    forget_push(tx, tx->root->ids_first++) == -1)
+			    delete_id_of_push(tx, tx->root->ids_first++) == -1)
 				return -1;
 	}
 	tx->root->ids_pos = tail;
@@ -295,27 +295,27 @@ enter_lagging_ids(struct txn *tx)
 }
 
 int
-ids_enter_all(struct txn *tx)
+ids_index_all(struct txn *tx)
 {
 	int rc;
 
-	if (count_lagging_bytes(tx) == 0)
+	if (count_unindexed_bytes(tx) == 0)
 		return 0;
 	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
 		return -1;
-	rc = enter_lagging_ids(tx);
+	rc = index_ids_from_log(tx);
 	disk_unlock(tx->disk, LOCK_APPEND);
 	return rc;
 }
 
 bool
-ids_may_lack_before(const struct txn *tx, uint64_t pos)
+ids_may_be_unindexed_before(const struct txn *tx, uint64_t pos)
 {
-	return tx->root->ids_pos < pos && count_lagging_bytes(tx) > 0;
+	return tx->root->ids_pos < pos && count_unindexed_bytes(tx) > 0;
 }
 
 uint64_t
-ids_max_lagging(const struct txn *tx)
+ids_max_unindexed(const struct txn *tx)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
 	uint64_t entered = tx->root->ids_next - tx->root->ids_first;
@@ -326,28 +326,28 @@ ids_max_lagging(const struct txn *tx)
 }
 
 bool
-ids_should_load(const struct txn *tx)
+ids_should_bulk_load(const struct txn *tx)
 {
 	return attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= LARGE_WINDOW &&
-	    count_lagging_bytes(tx) / MSG_HEAD_SIZE > tx->load_step &&
-	    ids_max_lagging(tx) > 0 && !index_is_in_memory(tx->index) &&
+	    count_unindexed_bytes(tx) / MSG_HEAD_SIZE > tx->load_step &&
+	    ids_max_unindexed(tx) > 0 && !index_is_in_memory(tx->index) &&
 	    !fs_has_less_free(&tx->disk->files, LAG_ROOM);
 }
 
 int
-ids_may_lag(struct txn *tx, uint64_t new_cnt)
+ids_may_defer_indexing(struct txn *tx, uint64_t new_cnt)
 {
 	bool large = attr_cached(tx->disk, ATTR_DEDUP_COUNT) >= LARGE_WINDOW;
 
-	if (count_lagging_bytes(tx) == 0 ||
-	    count_lagging_bytes(tx) >= LAG_MAX ||
-	    (large && new_cnt > ids_max_lagging(tx)) ||
+	if (count_unindexed_bytes(tx) == 0 ||
+	    count_unindexed_bytes(tx) >= LAG_MAX ||
+	    (large && new_cnt > ids_max_unindexed(tx)) ||
 	    fs_has_less_free(&tx->disk->files, LAG_ROOM))
 		return 0;
 	if (update_recent_ids(tx) == -1)
 		return -1;
 	return !large ||
-	    recent_ids_count(tx->recent) + new_cnt <= ids_max_lagging(tx);
+	    recent_ids_count(tx->recent) + new_cnt <= ids_max_unindexed(tx);
 }
 
 int
@@ -355,7 +355,7 @@ ids_catch_up(struct txn *tx)
 {
 	uint64_t keep_cnt;
 
-	if (enter_lagging_ids(tx) == -1 ||
+	if (index_ids_from_log(tx) == -1 ||
 	    count_ids_to_keep(tx, &keep_cnt) == -1)
 		return -1;
 	return expire_old_ids(tx, keep_cnt);
@@ -366,7 +366,7 @@ ids_count(const struct txn *tx)
 {
 	uint64_t cnt = tx->root->ids_next - tx->root->ids_first;
 
-	return count_lagging_bytes(tx) > 0 ?
+	return count_unindexed_bytes(tx) > 0 ?
 	    cnt + recent_ids_count(tx->recent) : cnt;
 }
 
@@ -393,7 +393,7 @@ ids_count_to_reserve(const struct txn *tx, uint64_t new_cnt)
  * load, whose messages may be lost.
  */
 static int
-find_entered_id(struct txn *tx, const void *id, size_t len, struct id_row *row)
+find_indexed_id(struct txn *tx, const void *id, size_t len, struct id_row *row)
 {
 	struct id_digest digest = id_compute_digest(id, len);
 	int got = id_row_get(tx, &digest, row);
@@ -410,7 +410,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t newer_cnt,
 	struct id_row row;
 	int got;
 
-	if (newer_cnt < window && count_lagging_bytes(tx) > 0) {
+	if (newer_cnt < window && count_unindexed_bytes(tx) > 0) {
 		got = recent_ids_find(tx->recent, id, len, window - newer_cnt,
 		    &message, &original->end);
 		if (got == -1)
@@ -423,7 +423,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t newer_cnt,
 	}
 	if (newer_cnt >= window)
 		return 0;
-	if ((got = find_entered_id(tx, id, len, &row)) != 1)
+	if ((got = find_indexed_id(tx, id, len, &row)) != 1)
 		return got;
 	/* Old ids are deleted in steps, so the table may have expired ones. */
 	if (tx->root->ids_next + newer_cnt - row.number > window ||
@@ -440,9 +440,9 @@ ids_is_reused_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 	struct id_row row;
 	int got;
 
-	if (ids_enter_all(tx) == -1)
+	if (ids_index_all(tx) == -1)
 		return -1;
-	got = find_entered_id(tx, id, len, &row);
+	got = find_indexed_id(tx, id, len, &row);
 	return got == 1 ? row.seq > seq : got;
 }
 
@@ -453,7 +453,7 @@ ids_is_reused_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
  * to its message.  Return 1, or 0 if there is none, or -1 on error.
  */
 static int
-find_next_latest_push(struct txn *tx, uint64_t *number, uint64_t *seq)
+find_next_remembered_id(struct txn *tx, uint64_t *number, uint64_t *seq)
 {
 	struct id_digest digest;
 	struct id_row row;
@@ -467,7 +467,7 @@ find_next_latest_push(struct txn *tx, uint64_t *number, uint64_t *seq)
 		if ((got = is_latest_push_of_id(tx, *number, &value, &digest,
 		    &row)) != 0)
 			break;
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	if (got == 1)
 		*seq = row.seq;
@@ -484,15 +484,16 @@ ids_forget(struct txn *tx, uint64_t start, uint64_t end)
 	/* Pushes are numbered in the order of their messages, so bisect. */
 	while (low < high) {
 		number = middle = low + (high - low) / 2;
-		if ((got = find_next_latest_push(tx, &number, &seq)) == -1)
+		if ((got = find_next_remembered_id(tx, &number, &seq)) == -1)
 			return -1;
 		if (got == 1 && seq < start)
 			low = number + 1;
 		else
 			high = middle;
 	}
-	while ((got = find_next_latest_push(tx, &low, &seq)) == 1 && seq < end)
-		if (forget_push(tx, low++) == -1)
+	while ((got = find_next_remembered_id(tx, &low, &seq)) == 1 &&
+	    seq < end)
+		if (delete_id_of_push(tx, low++) == -1)
 			return -1;
 	return got == -1 ? -1 : 0;
 }
@@ -505,7 +506,7 @@ ids_forget_unfinished(struct txn *tx, const struct group *group, uint64_t end)
 	int got;
 
 	/* Enter lagging ids first, or they would come back afterwards. */
-	if (ids_enter_all(tx) == -1)
+	if (ids_index_all(tx) == -1)
 		return -1;
 	for (; seq < end; seq = next) {
 		if ((got = done_find(tx, group->no, seq, &range)) == 1) {
@@ -532,7 +533,7 @@ ids_count_forgotten(struct txn *tx, uint64_t *cnt)
 	id_order_make_key(&key, 0);
 	while ((got = index_seek(tx->index, &key, TABLE_PREFIX, NULL)) == 1) {
 		(*cnt)--;
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	return got;
 }
@@ -559,7 +560,7 @@ ids_truncate(struct txn *tx, uint64_t seq, uint64_t pos)
 			return -1;
 		if (got == 1 && row.seq < seq)
 			break;
-		if (forget_push(tx, number) == -1)
+		if (delete_id_of_push(tx, number) == -1)
 			return -1;
 		root->ids_next = number;
 	}

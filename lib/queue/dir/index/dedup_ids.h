@@ -11,25 +11,25 @@
 #include "txn.h"
 
 /* Copy the ids that the index lacks from the log.  This takes LOCK_APPEND. */
-int	ids_enter_all(struct txn *tx);
+int	ids_index_all(struct txn *tx);
 /* Might the log have ids before this position that the index lacks? */
-bool	ids_may_lack_before(const struct txn *tx, uint64_t pos);
+bool	ids_may_be_unindexed_before(const struct txn *tx, uint64_t pos);
 /* Does the index lack enough ids to justify a bulk load (id_bulk_load.h)? */
-bool	ids_should_load(const struct txn *tx);
+bool	ids_should_bulk_load(const struct txn *tx);
 /*
  * Return how many ids may be missing from the index if the dedup window is
  * large.  One bulk load can enter that many.
  */
-uint64_t ids_max_lagging(const struct txn *tx);
+uint64_t ids_max_unindexed(const struct txn *tx);
 
 /*
- * A push calls ids_may_lag() or ids_catch_up() before it counts or finds ids,
- * and holds LOCK_APPEND throughout.
+ * A push calls ids_may_defer_indexing() or ids_catch_up() before it counts or
+ * finds ids, and holds LOCK_APPEND throughout.
  *
- * ids_may_lag() returns 1 if new_cnt more ids may be pushed without updating
- * the index, 0 if ids_catch_up() is needed, and -1 on error.
+ * ids_may_defer_indexing() returns 1 if new_cnt more ids may be pushed without
+ * updating the index, 0 if ids_catch_up() is needed, and -1 on error.
  */
-int	ids_may_lag(struct txn *tx, uint64_t new_cnt);
+int	ids_may_defer_indexing(struct txn *tx, uint64_t new_cnt);
 /* Copy the missing ids from the log to the index, and expire some old ones. */
 int	ids_catch_up(struct txn *tx);
 /*

@@ -170,7 +170,7 @@ update_queue_totals(struct txn *tx, const struct group *group, uint64_t start,
 
 /* Count [start, end), which may be empty, as newly finished. */
 static int
-count_newly_finished(struct txn *tx, struct group *group, uint64_t start,
+add_to_finished_totals(struct txn *tx, struct group *group, uint64_t start,
     uint64_t end, uint64_t bytes)
 {
 	if (start >= end)
@@ -202,7 +202,7 @@ done_add(struct txn *tx, struct group *group, uint64_t start, uint64_t end,
 		return 0;
 	if (tx->root->touched_end < end)
 		tx->root->touched_end = end;
-	group_limit_plain_run(group, start);
+	group_require_lookup_at(group, start);
 	group->dirty = true;
 	if ((got = find_range_at_or_before(tx, group->no, start,
 	    &existing)) == -1)
@@ -214,15 +214,15 @@ done_add(struct txn *tx, struct group *group, uint64_t start, uint64_t end,
 	}
 	while (counted_end <= end && (got = done_find_next(tx, group->no,
 	    counted_end, &existing)) == 1 && existing.start <= end) {
-		if (count_newly_finished(tx, group, counted_end, existing.start,
-		    bytes) == -1 ||
+		if (add_to_finished_totals(tx, group, counted_end,
+		    existing.start, bytes) == -1 ||
 		    delete_range(tx, group->no, existing.start) == -1)
 			return -1;
 		extend_range(&merged, &existing);
 		counted_end = existing.end;
 	}
 	if (got == -1 ||
-	    count_newly_finished(tx, group, counted_end, end, bytes) == -1)
+	    add_to_finished_totals(tx, group, counted_end, end, bytes) == -1)
 		return -1;
 	return store_range(tx, group->no, &merged);
 }
@@ -246,7 +246,7 @@ done_remove(struct txn *tx, struct group *group, const struct range *unfinished,
 		return -1;
 	if (right.start < right.end && store_range(tx, group->no, &right) == -1)
 		return -1;
-	group_limit_plain_run(group, unfinished->start);
+	group_require_lookup_at(group, unfinished->start);
 	group->dirty = true;
 	group->finished -= unfinished->end - unfinished->start;
 	return update_queue_totals(tx, group, unfinished->start,
@@ -346,7 +346,8 @@ done_is_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
 			needed_end = claim.start + claim.count < end ?
 			    claim.start + claim.count : end;
 		else if (got == 0 &&
-		    (got = claim_next(tx, group->no, start, &claim)) == 1 &&
+		    (got = claim_find_next(tx, group->no, start,
+		    &claim)) == 1 &&
 		    claim.start < *up_to)
 			*up_to = claim.start;
 		if (got == -1)

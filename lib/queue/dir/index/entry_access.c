@@ -32,7 +32,7 @@ compute_checksum(const void *raw_key, size_t key_len, const void *raw_value,
 
 /* Does this entry belong in a checkpoint?  Such tables have capital letters. */
 static bool
-is_state_entry(const void *raw_key)
+belongs_in_checkpoint(const void *raw_key)
 {
 	const unsigned char *bytes = raw_key;
 
@@ -138,7 +138,7 @@ select_table_cursor(struct index *ix, unsigned char table)
 	MDB_cursor **cursor = &ix->cursors[table % CURSORS];
 	int rc = 0;
 
-	assert(disk_holds(ix->disk, LOCK_INDEX) && !ix->suspended);
+	assert(disk_holds_lock(ix->disk, LOCK_INDEX) && !ix->suspended);
 	if (ix->txn == NULL)
 		return EINVAL;
 	if (*cursor == NULL)
@@ -175,7 +175,7 @@ index_get(struct index *ix, const struct ikey *key, struct ival *value)
 	int rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET);
 
 	if (rc != 0)
-		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
+		return rc == MDB_NOTFOUND ? 0 : index_fail_lmdb(ix, rc);
 	return decode_value(ix, &raw_key, &raw_value, value);
 }
 
@@ -217,22 +217,22 @@ store_entry(struct index *ix, MDB_val *raw_key, MDB_val *raw_value)
 	int rc = select_table_cursor(ix, *(unsigned char *)raw_key->mv_data);
 
 	if (rc != 0)
-		return index_fail(ix, rc);
-	if (is_state_entry(raw_key->mv_data)) {
+		return index_fail_lmdb(ix, rc);
+	if (belongs_in_checkpoint(raw_key->mv_data)) {
 		ix->root.sum += read_stored_checksum(raw_value);
 		/* If the entry exists, LMDB returns its value in `old`. */
 		if ((rc = put_at_cursor(ix, raw_key, &old,
 		    MDB_NOOVERWRITE)) != MDB_KEYEXIST)
-			return rc == 0 ? 0 : index_fail(ix, rc);
+			return rc == 0 ? 0 : index_fail_lmdb(ix, rc);
 		if (subtract_checksum(ix, raw_key, &old) == -1)
 			return -1;
 	}
 	return (rc = put_at_cursor(ix, raw_key, raw_value, 0)) == 0 ? 0 :
-	    index_fail(ix, rc);
+	    index_fail_lmdb(ix, rc);
 }
 
 int
-index_load_entry(struct index *ix, unsigned char *key, size_t key_len,
+index_restore_entry(struct index *ix, unsigned char *key, size_t key_len,
     unsigned char *val, size_t val_len)
 {
 	static const unsigned char key_sizes['Z' + 1] = {
@@ -281,13 +281,13 @@ index_del(struct index *ix, const struct ikey *key)
 	int rc = look_up_key(ix, &raw_key, &raw_value, MDB_SET);
 
 	if (rc != 0)
-		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
-	if (is_state_entry(key->bytes) &&
+		return rc == MDB_NOTFOUND ? 0 : index_fail_lmdb(ix, rc);
+	if (belongs_in_checkpoint(key->bytes) &&
 	    subtract_checksum(ix, &raw_key, &raw_value) == -1)
 		return -1;
 	ix->written = true;
 	GUARDED(rc, mdb_cursor_del(ix->cursor, 0));
-	return rc == 0 ? 1 : index_fail(ix, rc);
+	return rc == 0 ? 1 : index_fail_lmdb(ix, rc);
 }
 
 /*
@@ -321,7 +321,7 @@ index_seek(struct index *ix, struct ikey *key, size_t prefix_len,
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (rc != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	return decode_if_prefix_matches(ix, key, prefix_len, &raw_key,
 	    &raw_value, value);
 }
@@ -346,7 +346,7 @@ index_seek_back(struct index *ix, struct ikey *key, size_t prefix_len,
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (rc != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	return decode_if_prefix_matches(ix, key, prefix_len, &raw_key,
 	    &raw_value, value);
 }
@@ -354,7 +354,7 @@ index_seek_back(struct index *ix, struct ikey *key, size_t prefix_len,
 /* --- reading the whole index --------------------------------------------- */
 
 int
-index_dump_state(struct index *ix, int (*put)(void *arg, const void *key,
+index_verify_and_dump(struct index *ix, int (*put)(void *arg, const void *key,
     size_t key_len, const void *val, size_t val_len), void *arg)
 {
 	MDB_val raw_key, raw_value;
@@ -370,7 +370,7 @@ index_dump_state(struct index *ix, int (*put)(void *arg, const void *key,
 			index_mark_broken(ix);
 			return -1;
 		}
-		if (is_state_entry(raw_key.mv_data)) {
+		if (belongs_in_checkpoint(raw_key.mv_data)) {
 			sum += read_stored_checksum(&raw_value);
 			if (put != NULL &&
 			    put(arg, raw_key.mv_data, raw_key.mv_size,
@@ -383,7 +383,7 @@ index_dump_state(struct index *ix, int (*put)(void *arg, const void *key,
 		rc = move_cursor(ix, &raw_key, &raw_value, MDB_NEXT);
 	}
 	if (rc != 0 && rc != MDB_NOTFOUND)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	if (sum != ix->root.sum) {
 		index_mark_broken(ix);
 		return -1;

@@ -79,7 +79,7 @@ ikey_get16(const struct ikey *key, size_t offset)
 }
 
 void
-ikey_advance(struct ikey *key)
+ikey_make_successor(struct ikey *key)
 {
 	key->bytes[key->len++] = 0;
 }

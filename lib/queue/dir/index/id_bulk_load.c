@@ -26,17 +26,17 @@ struct load_rank {
 int
 id_load_begin(struct txn *tx, struct id_load *load)
 {
-	if (!ids_should_load(tx))
+	if (!ids_should_bulk_load(tx))
 		return 0;
 	load->reopen_cnt = tx->reopen_cnt;
 	load->from_pos = tx->root->ids_pos;
 	load->first_number = tx->root->ids_next;
-	load->room = ids_max_lagging(tx);
+	load->room = ids_max_unindexed(tx);
 	return 1;
 }
 
 static int
-compare_ranks(const void *left, const void *right)
+compare_digest_prefixes(const void *left, const void *right)
 {
 	const struct load_rank *x = left, *y = right;
 
@@ -56,7 +56,8 @@ sort_ids(struct id_load *load)
 		memcpy(&prefix, load->ids[i].digest.bytes, sizeof(prefix));
 		load->ranks[i] = (struct load_rank){ be32toh(prefix), i };
 	}
-	qsort(load->ranks, load->cnt, sizeof(*load->ranks), compare_ranks);
+	qsort(load->ranks, load->cnt, sizeof(*load->ranks),
+	    compare_digest_prefixes);
 	return 0;
 }
 
@@ -95,7 +96,7 @@ id_load_read_log(struct disk *disk, struct id_load *load)
  * push then appears only in T_ID_ORDER.
  */
 static int
-enter_id(struct txn *tx, const struct id_load *load, size_t index)
+index_loaded_id(struct txn *tx, const struct id_load *load, size_t index)
 {
 	const struct loaded_id *id = &load->ids[index];
 	struct id_row row;
@@ -111,7 +112,7 @@ enter_id(struct txn *tx, const struct id_load *load, size_t index)
 }
 
 static int
-complete_load(struct txn *tx, const struct id_load *load)
+store_id_order_and_position(struct txn *tx, const struct id_load *load)
 {
 	for (size_t i = 0; i < load->cnt; i++)
 		if (id_order_append(tx, &load->ids[i].digest) == -1)
@@ -121,7 +122,7 @@ complete_load(struct txn *tx, const struct id_load *load)
 }
 
 int
-id_load_enter_next(struct txn *tx, const struct id_load *load)
+id_load_index_next_chunk(struct txn *tx, const struct id_load *load)
 {
 	size_t cnt = MIN(load->cnt - load->entered_cnt, tx->load_step);
 
@@ -131,9 +132,9 @@ id_load_enter_next(struct txn *tx, const struct id_load *load)
 	    tx->root->ids_next != load->first_number)
 		return 0;
 	if (cnt == 0)
-		return complete_load(tx, load);
+		return store_id_order_and_position(tx, load);
 	for (size_t i = load->entered_cnt; i < load->entered_cnt + cnt; i++)
-		if (enter_id(tx, load, load->ranks[i].index) == -1)
+		if (index_loaded_id(tx, load, load->ranks[i].index) == -1)
 			return -1;
 	return (int)cnt;
 }

@@ -44,7 +44,7 @@ int	id_load_read_log(struct disk *disk, struct id_load *load);
  * Enter the next ids in the index, and return how many, or -1 on error.  Return
  * 0 if the load is complete, or if another process has changed the table.
  */
-int	id_load_enter_next(struct txn *tx, const struct id_load *load);
+int	id_load_index_next_chunk(struct txn *tx, const struct id_load *load);
 void	id_load_release(struct id_load *load);
 
 #endif /* LIB_QUEUE_DIR_INDEX_ID_BULK_LOAD_H */

@@ -80,7 +80,7 @@ id_rows_del_from(struct txn *tx, uint64_t number)
 		if (value.words[WORD_NUMBER] >= number &&
 		    index_del(tx->index, &key) == -1)
 			return -1;
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	return got;
 }

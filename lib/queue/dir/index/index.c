@@ -4,7 +4,8 @@
  * LMDB runs without its own locks, because readers and writers all hold
  * LOCK_INDEX.  It never syncs, because the file is discarded after a reboot.
  * Within one boot its pages can still be damaged, by a flipped bit or a copy.
- * entry_access.c and lmdb_crash_guard.c detect that, and the index is then rebuilt.
+ * entry_access.c and lmdb_crash_guard.c detect that, and the index is then
+ * rebuilt.
  */
 
 #include "index.h"
@@ -87,7 +88,7 @@ index_clear(struct index *ix)
 
 	GUARDED(rc, mdb_drop(ix->txn, ix->dbi, 0));
 	if (rc != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	memset(root, 0, sizeof(*root));
 	root->stamp = ix->disk->page.stamp;
 	root->next_claim = root->next_group = root->next_view = 1;
@@ -155,7 +156,7 @@ open_lmdb_env(struct index *ix, uint64_t gen, int file_fd)
 		return -1;
 	}
 	if ((rc = mdb_env_create(&ix->env)) != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	/* LMDB enlarges the map if the file is larger. */
 	mdb_env_set_mapsize(ix->env, 2 * ix->headroom);
 	index_install_guard(ix->env);
@@ -174,7 +175,7 @@ open_lmdb_env(struct index *ix, uint64_t gen, int file_fd)
 	else if (txn != NULL && rc != MDB_PANIC)
 		mdb_txn_abort(txn);
 	if (rc != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	ix->gen = gen;
 	ix->broken = false;
 	return 0;
@@ -188,7 +189,7 @@ index_open(struct index *ix)
 	char name[24];
 	int fd, rc = -1, saved_errno;
 
-	assert(disk_holds(ix->disk, LOCK_INDEX));
+	assert(disk_holds_lock(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
 	fd = openat(ix->disk->files.index_fd, name, O_RDWR | FSDUR_INSIDE);
 	if (fd == -1 && errno != ENOENT)
@@ -210,7 +211,7 @@ index_open(struct index *ix)
 	if ((uint64_t)file.st_size <= VERIFY_BYTES_MAX) {
 		if (index_begin(ix) == -1)
 			return -1;
-		if (index_dump_state(ix, NULL, NULL) == -1)
+		if (index_verify_and_dump(ix, NULL, NULL) == -1)
 			return -1;
 		index_abort(ix);
 	}
@@ -260,7 +261,7 @@ begin_lmdb_txn(struct index *ix)
 	if (rc == 0)
 		return 0;
 	ix->txn = NULL;
-	return index_fail(ix, rc);
+	return index_fail_lmdb(ix, rc);
 }
 
 int
@@ -269,7 +270,7 @@ index_create(struct index *ix, uint64_t gen)
 	char name[24];
 	int fd, rc;
 
-	assert(disk_holds(ix->disk, LOCK_INDEX));
+	assert(disk_holds_lock(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
 	if (ix->disk->page.snapshot || gen == INDEX_IN_MEMORY)
 		fd = memfd_create("index", MFD_CLOEXEC);
@@ -277,24 +278,24 @@ index_create(struct index *ix, uint64_t gen)
 		fd = share_new(ix->disk->files.index_fd, name,
 		    ix->disk->files.file_mode, ix->disk->files.gid);
 	if (fd == -1)
-		return index_fail(ix, errno);
+		return index_fail_lmdb(ix, errno);
 	wal_disable_cow(fd);
 	rc = open_lmdb_env(ix, gen, fd);
 	close(fd);
 	return rc == -1 ? -1 : begin_lmdb_txn(ix);
 }
 
-/* Has the journal gained or lost records since index_suspend()? */
+/* Has the journal gained or lost records since index_suspend_txn()? */
 static bool
-journal_has_moved(const struct index *ix)
+has_journal_changed(const struct index *ix)
 {
 	return wal_tail(&ix->disk->journal) != ix->root.applied ||
-	    wal_losses(&ix->disk->journal) != ix->journal_losses;
+	    wal_loss_count(&ix->disk->journal) != ix->journal_losses;
 }
 
 /* Drop a suspended transaction if another process has changed the queue. */
 static int
-notice_other_writers(struct index *ix)
+abort_txn_if_others_wrote(struct index *ix)
 {
 	MDB_envinfo info;
 	int rc;
@@ -302,11 +303,11 @@ notice_other_writers(struct index *ix)
 	GUARDED(rc, mdb_env_info(ix->env, &info));
 	if (rc != 0) {
 		index_abort(ix);
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	}
 	ix->alone_cnt++;
 	if (info.me_last_txnid != ix->last_commit ||
-	    (ix->suspended && journal_has_moved(ix))) {
+	    (ix->suspended && has_journal_changed(ix))) {
 		ix->last_commit = info.me_last_txnid;
 		ix->alone_cnt = 0;
 		index_abort(ix);
@@ -317,15 +318,15 @@ notice_other_writers(struct index *ix)
 int
 index_begin(struct index *ix)
 {
-	assert(disk_holds(ix->disk, LOCK_INDEX));
-	if (notice_other_writers(ix) == -1)
+	assert(disk_holds_lock(ix->disk, LOCK_INDEX));
+	if (abort_txn_if_others_wrote(ix) == -1)
 		return -1;
 	if (ix->suspended) {
 		ix->suspended = false;
 		return 0;
 	}
 	ix->lookups_at_begin = ix->lookups;
-	ix->journal_losses = wal_losses(&ix->disk->journal);
+	ix->journal_losses = wal_loss_count(&ix->disk->journal);
 	if (begin_lmdb_txn(ix) == -1 || load_root(ix) == -1)
 		return -1;
 	ix->root_at_begin = ix->root;
@@ -345,13 +346,13 @@ index_commit(struct index *ix)
 {
 	int rc;
 
-	assert(disk_holds(ix->disk, LOCK_INDEX));
+	assert(disk_holds_lock(ix->disk, LOCK_INDEX));
 	if (save_root(ix) == -1)
 		return -1;
 	GUARDED(rc, mdb_txn_commit(ix->txn));
 	ix->txn = NULL;
 	if (rc != 0)
-		return index_fail(ix, rc);
+		return index_fail_lmdb(ix, rc);
 	ix->last_commit++;
 	return 0;
 }
@@ -362,7 +363,7 @@ index_commit(struct index *ix)
  * SUSPEND_LOOKUPS lookups can reach.
  */
 bool
-index_suspend(struct index *ix, unsigned int alone_min)
+index_suspend_txn(struct index *ix, unsigned int alone_min)
 {
 	ix->suspended = ix->alone_cnt >= alone_min &&
 	    ix->lookups - ix->lookups_at_begin < SUSPEND_LOOKUPS;
@@ -370,7 +371,7 @@ index_suspend(struct index *ix, unsigned int alone_min)
 }
 
 bool
-index_is_suspended(const struct index *ix)
+index_txn_is_suspended(const struct index *ix)
 {
 	return ix->suspended;
 }
@@ -425,7 +426,7 @@ index_is_broken(const struct index *ix)
 }
 
 bool
-index_lacks_room(const struct index *ix)
+index_hit_full_disk(const struct index *ix)
 {
 	return ix->lacks_room && ix->gen != INDEX_IN_MEMORY &&
 	    !ix->disk->page.snapshot;
@@ -460,7 +461,7 @@ index_count_entries(const struct index *ix)
 }
 
 bool
-index_is_current(const struct index *ix)
+index_file_is_current(const struct index *ix)
 {
 	return ix->env != NULL &&
 	    ix->gen == word_get(&ix->disk->page.ctl->index_gen);
@@ -469,7 +470,7 @@ index_is_current(const struct index *ix)
 /* --- removing files ------------------------------------------------------ */
 
 void
-index_remove(const struct disk *disk, uint64_t gen)
+index_remove_file(const struct disk *disk, uint64_t gen)
 {
 	char name[24];
 
@@ -484,14 +485,14 @@ remove_if_index_file(void *arg, int dirfd, const char *name)
 {
 	(void)arg;
 	if (name[strspn(name, "0123456789")] == '\0')
-		files_discard(dirfd, name);
+		files_unlink_and_truncate(dirfd, name);
 	return 0;
 }
 
 void
-index_remove_all(const struct disk *disk)
+index_remove_all_files(const struct disk *disk)
 {
-	assert(disk_holds(disk, LOCK_INDEX));
+	assert(disk_holds_lock(disk, LOCK_INDEX));
 	(void)for_each_dir_entry(disk->files.index_fd, ".",
 	    remove_if_index_file, NULL);
 }

@@ -35,8 +35,8 @@
 #define T_ATTR		'A'	/* attribute -> value */
 /*
  * A group's "view" lists the waiting messages that the group's cursor has
- * passed; see waiting_messages.h.  Its keys begin with a view number, so a group can
- * drop all entries at once by taking a new number.
+ * passed; see waiting_messages.h.  Its keys begin with a view number, so a
+ * group can drop all entries at once by taking a new number.
  */
 #define T_READY		'r'	/* view, lane, seq -> struct entry */
 #define T_PARKED	'p'	/* view, key hash, seq -> struct entry */
@@ -73,7 +73,7 @@ uint64_t ikey_get64(const struct ikey *key, size_t offset);
 uint32_t ikey_get32(const struct ikey *key, size_t offset);
 unsigned int ikey_get16(const struct ikey *key, size_t offset);
 /* Change the key to the smallest greater one, to seek the next entry. */
-void	ikey_advance(struct ikey *key);
+void	ikey_make_successor(struct ikey *key);
 
 #define IVAL_WORDS	24
 #define IVAL_TAIL	5120
@@ -106,7 +106,7 @@ struct root {
 	uint64_t ids_pos;
 	/* The keys of T_ID_ORDER lie in [ids_first, ids_next). */
 	uint64_t ids_first, ids_next;
-	/* The journal has recorded this many losses; see wal_losses(). */
+	/* The journal has recorded this many losses; see wal_loss_count(). */
 	uint64_t lost_gen;
 };
 #define ROOT_WORDS	(sizeof(struct root) / sizeof(uint64_t))
@@ -127,7 +127,7 @@ struct root *index_root(struct index *ix);
 /* Open the index file whose number is in the control page. */
 int	index_open(struct index *ix);
 /* Is our open index file still the one that the control page names? */
-bool	index_is_current(const struct index *ix);
+bool	index_file_is_current(const struct index *ix);
 /*
  * Create index file number gen, and begin a transaction.  The caller must call
  * index_clear() next.
@@ -140,9 +140,9 @@ bool	index_is_in_memory(const struct index *ix);
 int	index_clear(struct index *ix);
 void	index_close(struct index *ix);
 /* Unlink index file number gen.  In a read-only snapshot, do nothing. */
-void	index_remove(const struct disk *disk, uint64_t gen);
+void	index_remove_file(const struct disk *disk, uint64_t gen);
 /* Unlink all index files, and free their blocks even if they are still open. */
-void	index_remove_all(const struct disk *disk);
+void	index_remove_all_files(const struct disk *disk);
 
 int	index_begin(struct index *ix);
 bool	index_has_changed(const struct index *ix);
@@ -157,13 +157,13 @@ void	index_abort(struct index *ix);
  * Return false if another process has committed during our last alone_min
  * transactions, or if this transaction has become too long for others to redo.
  */
-bool	index_suspend(struct index *ix, unsigned int alone_min);
-bool	index_is_suspended(const struct index *ix);
+bool	index_suspend_txn(struct index *ix, unsigned int alone_min);
+bool	index_txn_is_suspended(const struct index *ix);
 /* Mark the index as damaged until index_close(), and set errno to EBADMSG. */
 void	index_mark_broken(struct index *ix);
 bool	index_is_broken(const struct index *ix);
 /* Has a full disk refused a write since the file was opened? */
-bool	index_lacks_room(const struct index *ix);
+bool	index_hit_full_disk(const struct index *ix);
 /*
  * Was LMDB's memory map too small for the last transaction?  If so, the next
  * transaction gets a larger map.
@@ -195,11 +195,11 @@ int	index_seek_back(struct index *ix, struct ikey *key, size_t prefix_len,
  * Call put() for each entry that belongs in a checkpoint, and verify the
  * checksums.  If put is NULL, only verify, but do so for all entries.
  */
-int	index_dump_state(struct index *ix, int (*put)(void *arg,
+int	index_verify_and_dump(struct index *ix, int (*put)(void *arg,
 	    const void *key, size_t key_len, const void *val, size_t val_len),
 	    void *arg);
 /* Store an entry from a checkpoint.  Fail with EBADMSG if it is invalid. */
-int	index_load_entry(struct index *ix, unsigned char *key, size_t key_len,
-	    unsigned char *val, size_t val_len);
+int	index_restore_entry(struct index *ix, unsigned char *key,
+	    size_t key_len, unsigned char *val, size_t val_len);
 
 #endif /* LIB_QUEUE_DIR_INDEX_INDEX_H */

@@ -36,7 +36,7 @@ struct index {
 	/* The transaction is kept open while the index is unlocked. */
 	bool suspended;
 	uint64_t lookups, lookups_at_begin;
-	/* The journal's wal_losses() when the transaction began. */
+	/* The journal's wal_loss_count() when the transaction began. */
 	uint64_t journal_losses;
 	size_t last_commit;	/* The id of the newest commit that we know. */
 	/* We have begun this many transactions since another process wrote. */
@@ -61,7 +61,7 @@ extern _Thread_local volatile sig_atomic_t index_guard_armed;
 /* Install the handlers that GUARDED needs. */
 void	index_install_guard(MDB_env *env);
 /* Set errno for an LMDB code, and return -1. */
-int	index_fail(struct index *ix, int rc);
+int	index_fail_lmdb(struct index *ix, int rc);
 int	index_compare_keys(const MDB_val *a, const MDB_val *b);
 
 #endif /* LIB_QUEUE_DIR_INDEX_INSIDE_H */

@@ -89,7 +89,8 @@ key_cache_get_row(struct key_cache *cache, uint32_t view, uint64_t key_hash)
 }
 
 int
-key_cache_mark(struct key_cache *cache, uint32_t view, uint64_t key_hash)
+key_cache_mark_in_claim(struct key_cache *cache, uint32_t view,
+    uint64_t key_hash)
 {
 	struct key_row *row = key_cache_get_row(cache, view, key_hash);
 

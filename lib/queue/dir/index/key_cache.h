@@ -24,7 +24,7 @@ struct key_row {
 	uint64_t leader_due;
 	/* This many messages are blocked by another one with this key. */
 	uint64_t parked;
-	/* key_cache_mark() sets this flag, which is not stored. */
+	/* key_cache_mark_in_claim() sets this flag, which is not stored. */
 	bool marked;
 };
 
@@ -45,7 +45,7 @@ struct key_cache {
 struct key_row *key_cache_get_row(struct key_cache *cache, uint32_t view,
 	    uint64_t key_hash);
 /* Note that the claim being built has this key.  A flush clears the mark. */
-int	key_cache_mark(struct key_cache *cache, uint32_t view,
+int	key_cache_mark_in_claim(struct key_cache *cache, uint32_t view,
 	    uint64_t key_hash);
 bool	key_is_in_use(const struct key_row *row);
 /* Write the changed rows to the index, and empty the cache. */

@@ -87,10 +87,10 @@ index_mark_broken(struct index *ix)
 
 /* Any error of LMDB's own, except a full map or transaction, means damage. */
 int
-index_fail(struct index *ix, int rc)
+index_fail_lmdb(struct index *ix, int rc)
 {
 	ix->faulted |= rc == MDB_PANIC;
-	if (fs_refused_space(rc) ||
+	if (fs_is_full_errno(rc) ||
 	    (rc == EIO && fs_nearly_full(&ix->disk->files)))
 		ix->lacks_room = true;
 	if (rc == MDB_MAP_FULL && ix->headroom < MAP_MAX) {

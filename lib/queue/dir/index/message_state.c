@@ -52,7 +52,7 @@ decode_claim(struct txn *tx, const struct ikey *key, const struct ival *value,
 }
 
 int
-claim_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+claim_find_next(struct txn *tx, uint32_t group_no, uint64_t seq,
     struct claim_row *claim)
 {
 	struct ikey key;
@@ -138,7 +138,7 @@ claim_del(struct txn *tx, uint32_t group_no, const struct claim_row *claim)
 /* --- notes --------------------------------------------------------------- */
 
 int
-note_get(struct txn *tx, const struct group *group, uint64_t seq,
+retry_note_get(struct txn *tx, const struct group *group, uint64_t seq,
     uint64_t *tries, uint64_t *due_ns)
 {
 	struct ikey key;
@@ -158,8 +158,8 @@ note_get(struct txn *tx, const struct group *group, uint64_t seq,
 }
 
 int
-note_put(struct txn *tx, struct group *group, uint64_t seq, uint64_t tries,
-    uint64_t due_ns)
+retry_note_put(struct txn *tx, struct group *group, uint64_t seq,
+    uint64_t tries, uint64_t due_ns)
 {
 	struct ikey key;
 	struct ival value;
@@ -179,7 +179,7 @@ note_put(struct txn *tx, struct group *group, uint64_t seq, uint64_t tries,
 		return -1;
 	group->notes += got == 0;
 	group->dirty = true;
-	group_limit_plain_run(group, seq);
+	group_require_lookup_at(group, seq);
 	value.words_cnt = 2;
 	value.words[0] = tries;
 	value.words[1] = due_ns;
@@ -188,7 +188,8 @@ note_put(struct txn *tx, struct group *group, uint64_t seq, uint64_t tries,
 }
 
 int
-notes_del(struct txn *tx, struct group *group, uint64_t start, uint64_t end)
+retry_notes_del(struct txn *tx, struct group *group, uint64_t start,
+    uint64_t end)
 {
 	struct ikey key;
 	int got = 0;
@@ -266,7 +267,7 @@ dead_del(struct txn *tx, struct group *group, uint64_t seq)
 }
 
 void
-group_limit_plain_run(struct group *group, uint64_t seq)
+group_require_lookup_at(struct group *group, uint64_t seq)
 {
 	if (group->plain_end > seq)
 		group->plain_end = seq;

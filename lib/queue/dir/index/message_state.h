@@ -21,7 +21,7 @@ int	rows_del_group(struct txn *tx, unsigned char table, uint32_t group_no);
  * Message seq may have a claim, a note or a finished range.  Make the group's
  * cursor consult the index before it passes that message.
  */
-void	group_limit_plain_run(struct group *group, uint64_t seq);
+void	group_require_lookup_at(struct group *group, uint64_t seq);
 
 /* --- claims -------------------------------------------------------------- */
 
@@ -55,7 +55,7 @@ bool	claim_has_command(const struct claim_row *claim);
 int	claim_find_covering(struct txn *tx, uint32_t group_no, uint64_t seq,
 	    struct claim_row *claim);
 /* Find the first claim row that begins at or after message seq. */
-int	claim_next(struct txn *tx, uint32_t group_no, uint64_t seq,
+int	claim_find_next(struct txn *tx, uint32_t group_no, uint64_t seq,
 	    struct claim_row *claim);
 int	claim_put(struct txn *tx, uint32_t group_no,
 	    const struct claim_row *claim);
@@ -64,12 +64,12 @@ int	claim_del(struct txn *tx, uint32_t group_no,
 
 /* --- notes: a message's tries so far, and the time of its next try ------- */
 
-int	note_get(struct txn *tx, const struct group *group, uint64_t seq,
+int	retry_note_get(struct txn *tx, const struct group *group, uint64_t seq,
 	    uint64_t *tries, uint64_t *due_ns);
 /* Store the message's note, or delete it if tries and due_ns are both 0. */
-int	note_put(struct txn *tx, struct group *group, uint64_t seq,
+int	retry_note_put(struct txn *tx, struct group *group, uint64_t seq,
 	    uint64_t tries, uint64_t due_ns);
-int	notes_del(struct txn *tx, struct group *group, uint64_t start,
+int	retry_notes_del(struct txn *tx, struct group *group, uint64_t start,
 	    uint64_t end);
 
 /* --- dead letters -------------------------------------------------------- */

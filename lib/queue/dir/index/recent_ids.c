@@ -28,7 +28,7 @@ struct recent_ids {
 	uint64_t seed;
 	/* The log has been read between these two positions. */
 	uint64_t from, to;
-	/* The log's wal_losses() when the ids were read. */
+	/* The log's wal_loss_count() when the ids were read. */
 	uint64_t losses;
 	uint64_t last_number, count;
 	uint64_t chains[RECENT_MAX];
@@ -110,9 +110,9 @@ recent_ids_follow_log(struct recent_ids *recent, uint64_t from)
 	int got;
 
 	if (recent->from != from ||
-	    recent->losses != wal_losses(&recent->disk->log)) {
+	    recent->losses != wal_loss_count(&recent->disk->log)) {
 		recent->from = from;
-		recent->losses = wal_losses(&recent->disk->log);
+		recent->losses = wal_loss_count(&recent->disk->log);
 		forget_all_ids(recent);
 	}
 	for (walk.at.pos = recent->to; (got = id_walk_next(recent->disk, &walk,

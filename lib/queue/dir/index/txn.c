@@ -56,17 +56,17 @@ txn_commit(struct txn *tx)
 }
 
 int
-txn_update_mirror(struct txn *tx)
+txn_publish_totals(struct txn *tx)
 {
 	struct totals totals = { .finished = tx->root->finished,
 		.finished_bytes = tx->root->finished_bytes,
 		.dead = tx->root->dead, .applied = tx->root->applied };
 	uint64_t attrs[ATTR_CACHED];
 
-	assert(disk_holds(tx->disk, LOCK_INDEX));
+	assert(disk_holds_lock(tx->disk, LOCK_INDEX));
 	if (tx->attrs_changed && attrs_load(tx, attrs) == -1)
 		return -1;
-	page_update_mirror(&tx->disk->page, &totals,
+	page_publish_totals(&tx->disk->page, &totals,
 	    tx->attrs_changed ? attrs : NULL);
 	return 0;
 }

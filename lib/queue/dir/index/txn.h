@@ -64,7 +64,10 @@ struct txn {
 	/* Adding or removing a group invalidates pointers to the others. */
 	struct group *groups;
 	size_t groups_cnt;
-	/* This many removed groups follow in the array; see group_leave(). */
+	/*
+	 * This many removed groups follow in the array; see
+	 * group_mark_removed().
+	 */
 	size_t leaving_cnt;
 	struct key_cache keys;
 	/* journal/deferred_claims.c maintains this list. */
@@ -78,8 +81,8 @@ struct txn {
 	size_t load_step;
 	uint64_t reopen_cnt;		/* Counts calls of txn_drop_caches(). */
 	/*
-	 * txn/rebuild_index.c uses the next two members while the index is kept in
-	 * memory.
+	 * txn/rebuild_index.c uses the next two members while the index is kept
+	 * in memory.
 	 */
 	uint64_t files_seen;
 	struct mono stay_in_memory;
@@ -87,7 +90,7 @@ struct txn {
 	bool attrs_changed;
 	/*
 	 * A callback sets this member to let the commit be put off.  The value
-	 * is alone_min for index_suspend(); 0 means commit at once.
+	 * is alone_min for index_suspend_txn(); 0 means commit at once.
 	 */
 	unsigned int suspend_after;
 	/* The records to be written, or NULL if we only replay the journal. */
@@ -103,9 +106,9 @@ int	txn_commit(struct txn *tx);
 /* Drop all cached data, because the index file has been replaced. */
 void	txn_drop_caches(struct txn *tx);
 /* Copy totals and changed attributes to the control page. */
-int	txn_update_mirror(struct txn *tx);
+int	txn_publish_totals(struct txn *tx);
 
-/* --- consumer_groups.c ------------------------------------------------------------- */
+/* --- consumer_groups.c --------------------------------------------------- */
 
 int	groups_load(struct txn *tx);
 int	groups_save(struct txn *tx);
@@ -114,18 +117,18 @@ struct group *group_find(struct txn *tx, uint32_t group_no);
 /* Return the group with this name, or NULL.  errno is not set. */
 struct group *group_find_by_name(struct txn *tx, const char *name);
 /* Return the group with this number, even if it is being removed, or NULL. */
-struct group *group_find_any(struct txn *tx, uint32_t group_no);
+struct group *group_find_even_removed(struct txn *tx, uint32_t group_no);
 struct group *group_make(struct txn *tx, uint32_t group_no, const char *name);
 
 /*
  * Remove a group.  It remains as a "leaving" group while it has claims.  A new
  * group of the same name revives it, so that the claimed keys stay busy.
  */
-int	group_leave(struct txn *tx, struct group *group);
-bool	group_is_leaving(const struct txn *tx, const struct group *group);
-struct group *group_find_leaving(struct txn *tx, const char *name);
+int	group_mark_removed(struct txn *tx, struct group *group);
+bool	group_is_removed(const struct txn *tx, const struct group *group);
+struct group *group_find_removed(struct txn *tx, const char *name);
 struct group *group_revive(struct txn *tx, struct group *group);
 /* Delete the removed groups whose last claim has ended. */
-int	groups_prune_leaving(struct txn *tx);
+int	groups_prune_removed(struct txn *tx);
 
 #endif /* LIB_QUEUE_DIR_INDEX_TXN_H */

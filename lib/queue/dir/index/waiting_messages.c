@@ -1,5 +1,6 @@
 /*
- * waiting_messages: sort a group's waiting messages into ready, delayed and parked ones.
+ * waiting_messages: sort a group's waiting messages into ready, delayed and
+ * parked ones.
  *
  * A message without a key is in T_READY, or in T_WAIT until it is due.  Of the
  * messages with one key, only the earliest is in these tables: the key's
@@ -82,7 +83,8 @@ make_parked_key(struct ikey *key, const struct group *group, uint64_t key_hash,
 
 /* Store messages that no key blocks, as ready or as delayed. */
 static int
-add_unblocked(struct txn *tx, struct group *group, const struct entry *entry)
+add_ready_or_delayed(struct txn *tx, struct group *group,
+    const struct entry *entry)
 {
 	struct ikey key;
 
@@ -102,7 +104,7 @@ add_unblocked(struct txn *tx, struct group *group, const struct entry *entry)
  * there is no such entry, or -1 on error.
  */
 static int
-remove_unblocked(struct txn *tx, struct group *group, uint64_t key_hash,
+remove_ready_or_delayed(struct txn *tx, struct group *group, uint64_t key_hash,
     uint64_t due, uint64_t seq, struct entry *entry)
 {
 	struct ikey key;
@@ -185,7 +187,7 @@ unblock_earliest_of_key(struct txn *tx, struct group *group, uint64_t key_hash,
 	row->parked--;
 	/* The old leader is a later message, so park it. */
 	if (row->leader != 0) {
-		if ((got = remove_unblocked(tx, group, key_hash,
+		if ((got = remove_ready_or_delayed(tx, group, key_hash,
 		    row->leader_due, row->leader - 1, &old_leader)) != 1) {
 			if (got == 0)
 				index_mark_broken(tx->index);
@@ -198,7 +200,7 @@ unblock_earliest_of_key(struct txn *tx, struct group *group, uint64_t key_hash,
 	}
 	row->leader = earliest.seq + 1;
 	row->leader_due = earliest.due_ns;
-	return add_unblocked(tx, group, &earliest);
+	return add_ready_or_delayed(tx, group, &earliest);
 }
 
 /* --- finding entries ----------------------------------------------------- */
@@ -237,8 +239,8 @@ view_find_delayed(struct txn *tx, const struct group *group, uint64_t due,
 }
 
 int
-view_find_parked(struct txn *tx, const struct group *group, uint64_t key_hash,
-    uint64_t seq, struct entry *entry)
+view_find_key_blocked(struct txn *tx, const struct group *group,
+    uint64_t key_hash, uint64_t seq, struct entry *entry)
 {
 	struct ikey key;
 	struct ival value;
@@ -251,7 +253,8 @@ view_find_parked(struct txn *tx, const struct group *group, uint64_t key_hash,
 }
 
 int
-view_next_parked(struct txn *tx, const struct group *group, struct entry *entry)
+view_next_key_blocked(struct txn *tx, const struct group *group,
+    struct entry *entry)
 {
 	struct ikey key;
 	struct ival value;
@@ -288,8 +291,8 @@ view_promote_due(struct txn *tx, struct group *group, const struct now *now,
 			*has_more = true;
 			return 0;
 		}
-		if (remove_unblocked(tx, group, entry.key_hash, entry.due_ns,
-		    entry.seq, &entry) == -1)
+		if (remove_ready_or_delayed(tx, group, entry.key_hash,
+		    entry.due_ns, entry.seq, &entry) == -1)
 			return -1;
 		make_ready_key(&key, group, entry.key_hash, entry.seq);
 		group->ready += entry.count;
@@ -315,13 +318,13 @@ view_add(struct txn *tx, struct group *group, const struct entry *entry)
 	struct ikey key;
 
 	if (entry->key_hash == 0)
-		return add_unblocked(tx, group, entry);
+		return add_ready_or_delayed(tx, group, entry);
 	if (view_get_key_row(tx, group, entry->key_hash, &row) == -1)
 		return -1;
 	if (!key_is_in_use(&row)) {
 		row.leader = entry->seq + 1;
 		row.leader_due = entry->due_ns;
-		if (add_unblocked(tx, group, entry) == -1)
+		if (add_ready_or_delayed(tx, group, entry) == -1)
 			return -1;
 	} else {
 		make_parked_key(&key, group, entry->key_hash, entry->seq);
@@ -341,7 +344,7 @@ view_add(struct txn *tx, struct group *group, const struct entry *entry)
  * overlaps it only in part keeps its other messages.
  */
 static int
-remove_keyless_run(struct txn *tx, struct group *group,
+remove_keyless_range(struct txn *tx, struct group *group,
     const struct entry *entry)
 {
 	uint64_t start = entry->seq, end = entry->seq + entry->count;
@@ -351,8 +354,8 @@ remove_keyless_run(struct txn *tx, struct group *group,
 	int got;
 
 	if (entry->due_ns != 0) {
-		got = remove_unblocked(tx, group, 0, entry->due_ns, entry->seq,
-		    &old);
+		got = remove_ready_or_delayed(tx, group, 0, entry->due_ns,
+		    entry->seq, &old);
 		if (got != 0)
 			return got == -1 ? -1 : 0;
 	}
@@ -381,7 +384,7 @@ remove_keyless_run(struct txn *tx, struct group *group,
 			part = old;
 			part.count = start - old.seq;
 			part.end = entry->pos;
-			if (add_unblocked(tx, group, &part) == -1)
+			if (add_ready_or_delayed(tx, group, &part) == -1)
 				return -1;
 		}
 		if (old.seq + old.count > end) {
@@ -389,7 +392,7 @@ remove_keyless_run(struct txn *tx, struct group *group,
 			part.seq = end;
 			part.count = old.seq + old.count - end;
 			part.pos = entry->end;
-			if (add_unblocked(tx, group, &part) == -1)
+			if (add_ready_or_delayed(tx, group, &part) == -1)
 				return -1;
 			break;
 		}
@@ -408,12 +411,12 @@ remove_entry(struct txn *tx, struct group *group, const struct entry *entry)
 	int got;
 
 	if (entry->key_hash == 0)
-		return remove_keyless_run(tx, group, entry);
+		return remove_keyless_range(tx, group, entry);
 	if ((got = view_get_key_row(tx, group, entry->key_hash, &row)) != 1)
 		return got;
 	if (row.leader == entry->seq + 1) {
-		if (remove_unblocked(tx, group, entry->key_hash, row.leader_due,
-		    entry->seq, &old) == -1)
+		if (remove_ready_or_delayed(tx, group, entry->key_hash,
+		    row.leader_due, entry->seq, &old) == -1)
 			return -1;
 		row.leader = row.leader_due = 0;
 	} else {
@@ -426,7 +429,8 @@ remove_entry(struct txn *tx, struct group *group, const struct entry *entry)
 }
 
 int
-view_take(struct txn *tx, struct group *group, const struct entry *entry)
+view_remove_claimed(struct txn *tx, struct group *group,
+    const struct entry *entry)
 {
 	if (entry->seq < group->cursor_seq &&
 	    remove_entry(tx, group, entry) == -1)
@@ -476,7 +480,7 @@ view_reset(struct txn *tx, struct group *group)
 	group->plain_end = 0;
 	group->dirty = true;
 	/* The keys of claimed messages stay busy in the new view. */
-	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+	while ((got = claim_find_next(tx, group->no, seq, &claim)) == 1) {
 		if (view_adjust_claimed(tx, group, claim.key_hash,
 		    (int)claim.count) == -1)
 			return -1;
@@ -486,7 +490,7 @@ view_reset(struct txn *tx, struct group *group)
 }
 
 int
-view_empty_trash(struct txn *tx)
+view_prune_old_views(struct txn *tx)
 {
 	static const unsigned char tables[] = { T_READY, T_PARKED, T_WAIT,
 		T_KEY };

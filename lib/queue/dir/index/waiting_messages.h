@@ -1,6 +1,6 @@
 /*
- * waiting_messages: keep a group's "view", the list of waiting messages that its cursor
- * has passed.
+ * waiting_messages: keep a group's "view", the list of waiting messages that
+ * its cursor has passed.
  *
  * Each such message is ready, delayed until a due time, or "parked", which
  * means blocked by another message with the same key.
@@ -21,7 +21,7 @@
 int	view_add(struct txn *tx, struct group *group,
 	    const struct entry *entry);
 /* Remove newly claimed messages from the view, and mark their key as busy. */
-int	view_take(struct txn *tx, struct group *group,
+int	view_remove_claimed(struct txn *tx, struct group *group,
 	    const struct entry *entry);
 /* Add `change` to the number of the key's messages that are in claims. */
 int	view_adjust_claimed(struct txn *tx, struct group *group,
@@ -37,7 +37,7 @@ int	view_promote_due(struct txn *tx, struct group *group,
  */
 int	view_reset(struct txn *tx, struct group *group);
 /* Delete a limited number of the entries that view_reset() has abandoned. */
-int	view_empty_trash(struct txn *tx);
+int	view_prune_old_views(struct txn *tx);
 
 /*
  * Copy the state of a message key to *row.  Return 1 if a message with this key
@@ -55,13 +55,13 @@ int	view_find_ready(struct txn *tx, const struct group *group,
 int	view_find_delayed(struct txn *tx, const struct group *group,
 	    uint64_t due, uint64_t seq, struct entry *entry);
 /* Find the first blocked message with this key, from number seq on. */
-int	view_find_parked(struct txn *tx, const struct group *group,
+int	view_find_key_blocked(struct txn *tx, const struct group *group,
 	    uint64_t key_hash, uint64_t seq, struct entry *entry);
 /*
  * Find the first blocked message from (entry->key_hash, entry->seq) on.  It may
  * belong to a later key.
  */
-int	view_next_parked(struct txn *tx, const struct group *group,
+int	view_next_key_blocked(struct txn *tx, const struct group *group,
 	    struct entry *entry);
 
 #endif /* LIB_QUEUE_DIR_INDEX_WAITING_MESSAGES_H */

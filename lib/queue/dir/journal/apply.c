@@ -21,7 +21,7 @@
  * running compactions, and the lookahead of consumers.
  */
 static void
-announce_wanted_again(struct disk *disk)
+signal_messages_needed_again(struct disk *disk)
 {
 	word_put(&disk->page.ctl->wanted_again,
 	    word_get(&disk->page.ctl->wanted_again) + 1);
@@ -35,8 +35,8 @@ announce_wanted_again(struct disk *disk)
  * the part that has ended.
  */
 static int
-end_claim_before(struct txn *tx, struct group *group, struct claim_row *claim,
-    uint64_t end, uint64_t end_pos)
+end_claim_up_to_seq(struct txn *tx, struct group *group,
+    struct claim_row *claim, uint64_t end, uint64_t end_pos)
 {
 	struct claim_row rest = *claim;
 
@@ -76,12 +76,12 @@ end_overlapping_claims(struct txn *tx, struct group *group,
 		if ((got = claim_find_covering(tx, group->no, seq, &old)) == -1)
 			return -1;
 		if (got == 0 &&
-		    ((got = claim_next(tx, group->no, seq, &old)) == -1))
+		    ((got = claim_find_next(tx, group->no, seq, &old)) == -1))
 			return -1;
 		if (got == 0 || old.start >= end)
 			return 0;
 		seq = old.start + old.count;
-		if (end_claim_before(tx, group, &old, seq, old.end) == -1 ||
+		if (end_claim_up_to_seq(tx, group, &old, seq, old.end) == -1 ||
 		    view_adjust_claimed(tx, group, old.key_hash,
 		    -(int)old.count) == -1)
 			return -1;
@@ -115,7 +115,7 @@ apply_claim(struct txn *tx, struct group *group, const struct record *record,
 		    claim.end, claim.key_hash, row.due_ns };
 		if ((!view_is_updated &&
 		    (end_overlapping_claims(tx, group, &claim) == -1 ||
-		    view_take(tx, group, &entry) == -1)) ||
+		    view_remove_claimed(tx, group, &entry) == -1)) ||
 		    claim_put(tx, group->no, &claim) == -1)
 			return -1;
 		if (!(claim.flags & CLAIM_ACKED))
@@ -123,7 +123,7 @@ apply_claim(struct txn *tx, struct group *group, const struct record *record,
 		else if (done_add(tx, group, claim.start,
 		    claim.start + claim.count,
 		    claim.end, claim.end - claim.pos) == -1 ||
-		    notes_del(tx, group, claim.start,
+		    retry_notes_del(tx, group, claim.start,
 		    claim.start + claim.count) == -1)
 			return -1;
 		group->dirty = true;
@@ -140,7 +140,7 @@ apply_finished(struct txn *tx, struct group *group, const struct range *range,
 	if (done_add(tx, group, range->start, range->end, range->end_pos,
 	    bytes) == -1)
 		return -1;
-	return notes_del(tx, group, range->start, range->end);
+	return retry_notes_del(tx, group, range->start, range->end);
 }
 
 /* Mark the messages [start, end) as finished, and end the claims on them. */
@@ -157,7 +157,8 @@ finish_messages(struct txn *tx, struct group *group, uint64_t start,
 	while (start < end &&
 	    (got = claim_find_covering(tx, group->no, start, &claim)) == 1 &&
 	    claim.start == start) {
-		if (end_claim_before(tx, group, &claim, end, end_pos) == -1 ||
+		if (end_claim_up_to_seq(tx, group, &claim,
+		    end, end_pos) == -1 ||
 		    view_adjust_claimed(tx, group, claim.key_hash,
 		    -(int)claim.count) == -1)
 			return -1;
@@ -208,12 +209,13 @@ give_back_claim(struct txn *tx, struct group *group, struct claim_row *claim,
 	uint64_t tries = claim->tries + (counted &&
 	    (due_ns != 0 || (claim->flags & CLAIM_RUN) != 0));
 
-	if (end_claim_before(tx, group, claim, claim->start + claim->count,
+	if (end_claim_up_to_seq(tx, group, claim, claim->start + claim->count,
 	    claim->end) == -1)
 		return -1;
 	if (!(claim->flags & CLAIM_ACKED)) {
 		if (claim->count == 1 &&
-		    note_put(tx, group, claim->start, tries, due_ns) == -1)
+		    retry_note_put(tx, group, claim->start,
+		    tries, due_ns) == -1)
 			return -1;
 		if (claim->start < group->cursor_seq &&
 		    view_add(tx, group, &entry) == -1)
@@ -256,7 +258,7 @@ apply_unack(struct txn *tx, struct group *group, const struct record *record)
 	struct range unfinished;
 	int got = 0;
 
-	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+	while ((got = claim_find_next(tx, group->no, seq, &claim)) == 1) {
 		seq = claim.start + 1;
 		if (claim.no != claim_no || (claim.flags & CLAIM_ACKED) == 0)
 			continue;
@@ -300,10 +302,10 @@ apply_requeue(struct txn *tx, struct group *group, const struct record *record)
 		return got == -1 ? -1 : 0;
 	entry = (struct entry){ seq, 1, dead.pos, dead.end, dead.key_hash, 0 };
 	unfinished.end_pos = dead.end;
-	announce_wanted_again(tx->disk);
+	signal_messages_needed_again(tx->disk);
 	if (dead_del(tx, group, seq) == -1 ||
 	    done_remove(tx, group, &unfinished, dead.pos) == -1 ||
-	    note_put(tx, group, seq, 0, 0) == -1)
+	    retry_note_put(tx, group, seq, 0, 0) == -1)
 		return -1;
 	return seq < group->cursor_seq ? view_add(tx, group, &entry) : 0;
 }
@@ -314,7 +316,7 @@ apply_discard_message(struct txn *tx, struct group *group,
 {
 	uint64_t seq = record->seq;
 
-	if (ids_enter_all(tx) == -1 || ids_forget(tx, seq, seq + 1) == -1)
+	if (ids_index_all(tx) == -1 || ids_forget(tx, seq, seq + 1) == -1)
 		return -1;
 	return dead_del(tx, group, seq) == -1 ? -1 : 0;
 }
@@ -341,7 +343,8 @@ apply_extend_lease(struct txn *tx, struct group *group,
  * again only when their holder has settled them or exited.
  */
 static int
-apply_fence(struct txn *tx, struct group *group, const struct record *record)
+apply_revoke_claim(struct txn *tx, struct group *group,
+    const struct record *record)
 {
 	uint64_t start = record->fence.start, force = record->fence.force;
 	struct claim_row claim;
@@ -385,7 +388,7 @@ split_claim(struct txn *tx, struct group *group, struct claim_row *claim,
  * wait again.
  */
 static int
-fence_all_claims(struct txn *tx, struct group *group, uint64_t from,
+revoke_all_claims(struct txn *tx, struct group *group, uint64_t from,
     uint64_t from_pos)
 {
 	struct claim_row claim;
@@ -394,7 +397,7 @@ fence_all_claims(struct txn *tx, struct group *group, uint64_t from,
 
 	group->in_flight = 0;
 	group->dirty = true;
-	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+	while ((got = claim_find_next(tx, group->no, seq, &claim)) == 1) {
 		seq = claim.start + 1;
 		if (split_claim(tx, group, &claim, from, from_pos) == -1)
 			return -1;
@@ -440,8 +443,8 @@ apply_purge(struct txn *tx, struct group *group, const struct record *record)
 	uint64_t end = record->from.seq, end_pos = record->from.pos;
 
 	if (ids_forget_unfinished(tx, group, end) == -1 ||
-	    fence_all_claims(tx, group, end, end_pos) == -1 ||
-	    notes_del(tx, group, 0, end) == -1 ||
+	    revoke_all_claims(tx, group, end, end_pos) == -1 ||
+	    retry_notes_del(tx, group, 0, end) == -1 ||
 	    done_add(tx, group, 0, end, end_pos, 0) == -1)
 		return -1;
 	if (tx->groups_cnt == 1)
@@ -454,10 +457,10 @@ static int
 restart_group_at(struct txn *tx, struct group *group, uint64_t from,
     uint64_t from_pos)
 {
-	announce_wanted_again(tx->disk);
-	if (fence_all_claims(tx, group, from, from_pos) == -1 ||
+	signal_messages_needed_again(tx->disk);
+	if (revoke_all_claims(tx, group, from, from_pos) == -1 ||
 	    delete_dead_letters_from(tx, group, from) == -1 ||
-	    notes_del(tx, group, 0, UINT64_MAX) == -1 ||
+	    retry_notes_del(tx, group, 0, UINT64_MAX) == -1 ||
 	    done_replace_all(tx, group, from, from_pos) == -1)
 		return -1;
 	return view_reset(tx, group);
@@ -479,10 +482,10 @@ apply_create_group(struct txn *tx, const struct record *record)
 	uint32_t group_no = record->group;
 	uint64_t from = record->from.seq, from_pos = record->from.pos;
 	char name[QUEUE_NAME_MAX + 1];
-	struct group *group = group_find_any(tx, group_no);
+	struct group *group = group_find_even_removed(tx, group_no);
 
 	if (record->text_len == 0 || record->text_len > QUEUE_NAME_MAX ||
-	    (group != NULL && !group_is_leaving(tx, group)))
+	    (group != NULL && !group_is_removed(tx, group)))
 		return 0;
 	memcpy(name, record->text, record->text_len);
 	name[record->text_len] = '\0';
@@ -509,7 +512,7 @@ apply_removed_ranges(struct txn *tx, struct group *group,
 	for (size_t i = 0; record_get_row(record, i, &gone, sizeof(gone));
 	    i++) {
 		for (seq = gone.start;
-		    (got = claim_next(tx, group->no, seq, &claim)) == 1 &&
+		    (got = claim_find_next(tx, group->no, seq, &claim)) == 1 &&
 		    claim.start < gone.end; seq = claim.start + 1) {
 			if (claim.flags & CLAIM_ACKED)
 				continue;
@@ -528,10 +531,10 @@ apply_removed_ranges(struct txn *tx, struct group *group,
 static int
 apply_remove_group(struct txn *tx, struct group *group)
 {
-	if (group_is_leaving(tx, group))
+	if (group_is_removed(tx, group))
 		return 0;
-	if (fence_all_claims(tx, group, 0, 0) == -1 ||
-	    group_leave(tx, group) == -1)
+	if (revoke_all_claims(tx, group, 0, 0) == -1 ||
+	    group_mark_removed(tx, group) == -1)
 		return -1;
 	return done_recount(tx);
 }
@@ -572,19 +575,20 @@ truncate_group(struct txn *tx, struct group *group, uint64_t end,
 	    (got == 1 && (split_claim(tx, group, &claim, end, end_pos) == -1 ||
 	    claim_put(tx, group->no, &claim) == -1)))
 		return -1;
-	while ((got = claim_next(tx, group->no, seq, &claim)) == 1) {
+	while ((got = claim_find_next(tx, group->no, seq, &claim)) == 1) {
 		seq = claim.start + 1;
-		if (end_claim_before(tx, group, &claim,
+		if (end_claim_up_to_seq(tx, group, &claim,
 		    claim.start + claim.count, claim.end) == -1)
 			return -1;
 		/* A command that the reboot interrupted counts as a try. */
 		if (claim.start < end && (claim.flags & CLAIM_RUN) != 0 &&
 		    (claim.flags & CLAIM_ACKED) == 0 &&
-		    note_put(tx, group, claim.start, claim.tries + 1, 0) == -1)
+		    retry_note_put(tx, group, claim.start, claim.tries + 1,
+		    0) == -1)
 			return -1;
 	}
 	if (got == -1 || done_truncate(tx, group, end, end_pos) == -1 ||
-	    notes_del(tx, group, end, UINT64_MAX) == -1 ||
+	    retry_notes_del(tx, group, end, UINT64_MAX) == -1 ||
 	    delete_dead_letters_from(tx, group, end) == -1)
 		return -1;
 	return view_reset(tx, group);
@@ -623,7 +627,7 @@ static int
 apply_to_group(struct txn *tx, const struct record *record,
     bool view_is_updated)
 {
-	struct group *group = group_find_any(tx, record->group);
+	struct group *group = group_find_even_removed(tx, record->group);
 
 	if (group == NULL)
 		return 0;
@@ -637,7 +641,7 @@ apply_to_group(struct txn *tx, const struct record *record,
 	case J_PURGE:	return apply_purge(tx, group, record);
 	case J_RESET:	return apply_reset_group(tx, group, record);
 	case J_EXTEND:	return apply_extend_lease(tx, group, record);
-	case J_FENCE:	return apply_fence(tx, group, record);
+	case J_FENCE:	return apply_revoke_claim(tx, group, record);
 	case J_UNACK:	return apply_unack(tx, group, record);
 	case J_GONE:	return apply_removed_ranges(tx, group, record);
 	case J_UNGROUP:	return apply_remove_group(tx, group);
@@ -667,5 +671,5 @@ apply_record(struct txn *tx, const struct record *record, bool view_is_updated)
 	if (!record->incomplete &&
 	    apply_by_type(tx, record, view_is_updated) == -1)
 		return -1;
-	return tx->leaving_cnt == 0 ? 0 : groups_prune_leaving(tx);
+	return tx->leaving_cnt == 0 ? 0 : groups_prune_removed(tx);
 }

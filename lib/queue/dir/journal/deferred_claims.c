@@ -99,7 +99,7 @@ defer_claim(struct txn *tx, const struct record *claim, struct mono expected_by)
 	const struct claimed_range *rows = claim->rows;
 
 	assert(tx->journal->batch_cnt == 1);
-	if (journal_append(tx) == -1)
+	if (journal_write_unapplied(tx) == -1)
 		return -1;
 	entry.pos = tx->journal->unsynced.pos;
 	for (size_t i = 0; i < claim->rows_cnt; i++)

@@ -36,12 +36,12 @@ give_back_row(struct txn *tx, const struct ikey *key, uint64_t claim_no)
 	 */
 	if (got == 0 || claim.no != claim_no)
 		return index_del(tx->index, key) == -1 ? -1 : 0;
-	return journal_add_back(tx, group_no, claim_no, false, 0, start);
+	return journal_add_give_back(tx, group_no, claim_no, false, 0, start);
 }
 
 /* Add the J_BACK record to the journal's batch if it has rows, and empty it. */
 static int
-flush_back_record(struct txn *tx, struct record *back)
+flush_give_back_record(struct txn *tx, struct record *back)
 {
 	int rc = back->rows_cnt == 0 ? 0 : journal_add(tx, back);
 
@@ -54,10 +54,10 @@ flush_back_record(struct txn *tx, struct record *back)
  * not, and -1 on error.  A row with a note may need a due time of its own.
  */
 static int
-can_share_record(struct txn *tx, uint32_t group_no, uint64_t start,
+can_batch_give_back(struct txn *tx, uint32_t group_no, uint64_t start,
     uint64_t claim_no)
 {
-	const struct group *group = group_find_any(tx, group_no);
+	const struct group *group = group_find_even_removed(tx, group_no);
 	uint64_t tries, due_ns;
 	struct claim_row claim;
 	int got = claim_find_covering(tx, group_no, start, &claim);
@@ -66,7 +66,7 @@ can_share_record(struct txn *tx, uint32_t group_no, uint64_t start,
 		return got;
 	if (group == NULL || claim.no != claim_no)
 		return 0;
-	got = note_get(tx, group, start, &tries, &due_ns);
+	got = retry_note_get(tx, group, start, &tries, &due_ns);
 	return got == -1 ? -1 : !got;
 }
 
@@ -87,24 +87,24 @@ give_back_holder_claims(struct txn *tx, uint64_t holder)
 	ikey_init(&key, T_HELD);
 	ikey_append_u64(&key, holder);
 	for (; (got = index_seek(tx->index, &key, GROUP_OFFSET, &value)) == 1;
-	    ikey_advance(&key)) {
+	    ikey_make_successor(&key)) {
 		uint32_t group_no = ikey_get32(&key, GROUP_OFFSET);
 		uint64_t start = ikey_get64(&key, START_OFFSET),
 		    claim_no = value.words[0];
 
 		if ((claim_no != back.back.claim_no ||
 		    back.rows_cnt == BACK_ROWS) &&
-		    flush_back_record(tx, &back) == -1)
+		    flush_give_back_record(tx, &back) == -1)
 			return -1;
 		back.group = group_no;
 		back.back.claim_no = claim_no;
-		if ((got = can_share_record(tx, group_no, start,
+		if ((got = can_batch_give_back(tx, group_no, start,
 		    claim_no)) == 1)
 			starts[back.rows_cnt++] = start;
 		else if (got == -1 || give_back_row(tx, &key, claim_no) == -1)
 			return -1;
 	}
-	return got == -1 ? -1 : flush_back_record(tx, &back);
+	return got == -1 ? -1 : flush_give_back_record(tx, &back);
 }
 
 static int
@@ -120,7 +120,7 @@ expire_leases(struct txn *tx)
 	    ikey_get64(&key, TABLE_PREFIX) <= now) {
 		if (give_back_row(tx, &key, value.words[0]) == -1)
 			return -1;
-		ikey_advance(&key);
+		ikey_make_successor(&key);
 	}
 	return got;
 }
@@ -148,7 +148,7 @@ find_next_holder(struct txn *tx, uint64_t id, uint64_t *found)
  * page, so that other consumers skip their checks.
  */
 static bool
-begin_probe_if_due(struct disk *disk, bool probe_all)
+begin_holder_check_if_due(struct disk *disk, bool probe_all)
 {
 	uint64_t now = (uint64_t)mono_now().ns;
 
@@ -161,7 +161,7 @@ begin_probe_if_due(struct disk *disk, bool probe_all)
 
 /* A deferred claim must be in the index before it can be given back. */
 static int
-apply_abandoned_claims(struct txn *tx)
+apply_deferred_if_holder_dead(struct txn *tx)
 {
 	for (size_t i = 0; i < tx->deferred_cnt; i++)
 		if (holder_alive(tx->disk, tx->deferred[i].holder, NULL) != 1)
@@ -183,8 +183,8 @@ expire_some_claims(struct txn *tx, bool probe_all, bool *any_expired)
 	*any_expired = false;
 	if (expire_leases(tx) == -1)
 		return -1;
-	if (begin_probe_if_due(disk, probe_all)) {
-		if (apply_abandoned_claims(tx) == -1)
+	if (begin_holder_check_if_due(disk, probe_all)) {
+		if (apply_deferred_if_holder_dead(tx) == -1)
 			return -1;
 		for (int i = 0;
 		    (probe_all || i < PROBE_MAX) && dead_cnt < PROBE_MAX; i++) {
@@ -232,7 +232,7 @@ expire_claims(struct txn *tx, bool probe_all, bool *any_expired)
 }
 
 int
-expire_all_claims(struct txn *tx, void *any_expired)
+expire_all_stale_claims(struct txn *tx, void *any_expired)
 {
 	return expire_claims(tx, true, any_expired);
 }

@@ -15,7 +15,7 @@
  */
 int	expire_claims(struct txn *tx, bool probe_all, bool *any_expired);
 /* This callback for txn_run() calls expire_claims() for all holders. */
-int	expire_all_claims(struct txn *tx, void *any_expired);
+int	expire_all_stale_claims(struct txn *tx, void *any_expired);
 /* Give back the messages of the holders that have neither a FIFO nor a lock. */
 int	expire_missing_holders(struct txn *tx);
 /*

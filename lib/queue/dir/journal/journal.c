@@ -22,7 +22,7 @@ journal_add(struct txn *tx, const struct record *record)
 	static const unsigned char header[WAL_BATCH_SIZE];
 	struct buf *batch = &tx->journal->batch;
 
-	assert(disk_holds(tx->disk, LOCK_INDEX));
+	assert(disk_holds_lock(tx->disk, LOCK_INDEX));
 	if ((batch->len == 0 && buf_put(batch, header, sizeof(header)) == -1) ||
 	    record_encode(batch, record) == -1)
 		return -1;
@@ -32,7 +32,7 @@ journal_add(struct txn *tx, const struct record *record)
 }
 
 int
-journal_add_back(struct txn *tx, uint32_t group_no, uint64_t claim_no,
+journal_add_give_back(struct txn *tx, uint32_t group_no, uint64_t claim_no,
     bool uncounted, uint64_t due_ns, uint64_t start)
 {
 	const struct group *group = group_find(tx, group_no);
@@ -49,7 +49,7 @@ journal_add_back(struct txn *tx, uint32_t group_no, uint64_t claim_no,
 	 */
 	if (got == 1 && claim.count == 1 && claim.tries == 0 &&
 	    (uncounted || (claim.flags & CLAIM_RUN) == 0)) {
-		if (note_get(tx, group, start, &tries, &due_ns) == -1)
+		if (retry_note_get(tx, group, start, &tries, &due_ns) == -1)
 			return -1;
 		uncounted = true;
 	}
@@ -90,13 +90,13 @@ apply_batch(struct txn *tx, const unsigned char *bytes, size_t len,
 }
 
 int
-journal_append(struct txn *tx)
+journal_write_unapplied(struct txn *tx)
 {
 	struct buf *batch = &tx->journal->batch;
 	struct wal_place place;
 	int rc;
 
-	assert(disk_holds(tx->disk, LOCK_INDEX));
+	assert(disk_holds_lock(tx->disk, LOCK_INDEX));
 	rc = wal_append(&tx->disk->journal, batch->data,
 	    batch->len - WAL_BATCH_SIZE, tx->journal->batch_cnt, 0, &place);
 	if (rc == 0 && tx->journal->staged_written != NULL)
@@ -114,7 +114,7 @@ journal_append(struct txn *tx)
 }
 
 int
-journal_stage(struct txn *tx, bool *written)
+journal_apply_unwritten(struct txn *tx, bool *written)
 {
 	struct journal *journal = tx->journal;
 
@@ -144,7 +144,7 @@ append_and_apply(struct txn *tx, bool view_is_updated)
 	if (tx->journal->acks_cnt < tx->journal->batch_cnt &&
 	    journal_apply_deferred(tx) == -1)
 		return -1;
-	if (journal_append(tx) == -1)
+	if (journal_write_unapplied(tx) == -1)
 		return -1;
 	/* The journal has the change, so only the index can still fail. */
 	if (apply_batch(tx, batch.data + skip, batch.len - skip,
@@ -160,13 +160,13 @@ journal_commit(struct txn *tx)
 }
 
 int
-journal_commit_taken(struct txn *tx)
+journal_commit_claim(struct txn *tx)
 {
 	return append_and_apply(tx, true);
 }
 
 int
-journal_write(struct txn *tx, const struct record *record)
+journal_add_and_commit(struct txn *tx, const struct record *record)
 {
 	return journal_add(tx, record) == -1 ? -1 : journal_commit(tx);
 }
@@ -217,7 +217,8 @@ journal_read_batch(struct disk *disk, uint64_t *pos, uint64_t tail,
 	uint64_t start = *pos;
 	int got = try_read_batch(disk, pos, tail, body, batch);
 
-	if (got == 0 && *pos == start && wal_prepare_reread(&disk->jrn_rd))
+	if (got == 0 && *pos == start &&
+	    wal_drop_cache_to_reread(&disk->jrn_rd))
 		got = try_read_batch(disk, pos, tail, body, batch);
 	if (got == 0 && *pos == start)
 		*pos += BATCH_ALIGNMENT;

@@ -15,7 +15,10 @@ struct journal {
 	struct buf batch;
 	/* The batch has batch_cnt records, of which acks_cnt are J_ACK. */
 	uint32_t batch_cnt, acks_cnt;
-	/* journal_stage() has already applied this many bytes of records. */
+	/*
+	 * journal_apply_unwritten() has already applied this many bytes of
+	 * records.
+	 */
 	size_t staged_len;
 	/*
 	 * Writing the batch sets *staged_written, unless the pointer is NULL.
@@ -32,8 +35,8 @@ int	journal_add(struct txn *tx, const struct record *record);
  * Add a J_BACK record that gives back the claim row beginning at message
  * `start`.  If `uncounted` is set, the delivery does not count as a try.
  */
-int	journal_add_back(struct txn *tx, uint32_t group_no, uint64_t claim_no,
-	    bool uncounted, uint64_t due_ns, uint64_t start);
+int	journal_add_give_back(struct txn *tx, uint32_t group_no,
+	    uint64_t claim_no, bool uncounted, uint64_t due_ns, uint64_t start);
 bool	journal_has_pending(const struct txn *tx);
 void	journal_discard(struct txn *tx);
 
@@ -44,22 +47,23 @@ void	journal_discard(struct txn *tx);
  */
 int	journal_commit(struct txn *tx);
 /*
- * Commit a claim whose messages view_take() has already removed from the view.
+ * Commit a claim whose messages view_remove_claimed() has already removed from
+ * the view.
  */
-int	journal_commit_taken(struct txn *tx);
+int	journal_commit_claim(struct txn *tx);
 /*
  * Write the pending records, and count them as applied without applying them.
  * The caller must account for their effect.
  */
-int	journal_append(struct txn *tx);
+int	journal_write_unapplied(struct txn *tx);
 /*
  * Apply the records that were added, but leave them in the batch, so that they
  * share one write with later ones.  That write sets *written.  The transaction
  * must either commit the batch or fail.
  */
-int	journal_stage(struct txn *tx, bool *written);
+int	journal_apply_unwritten(struct txn *tx, bool *written);
 /* Add one record and commit. */
-int	journal_write(struct txn *tx, const struct record *record);
+int	journal_add_and_commit(struct txn *tx, const struct record *record);
 
 /* Apply the journal records that the index has not seen yet. */
 int	journal_redo(struct txn *tx);
@@ -104,7 +108,7 @@ uint64_t defer_count_messages(const struct txn *tx, uint32_t group_no);
 
 /*
  * Apply one journal record to the index.  For a claim, view_is_updated means
- * that the caller has already called view_take().
+ * that the caller has already called view_remove_claimed().
  */
 int	apply_record(struct txn *tx, const struct record *record,
 	    bool view_is_updated);

@@ -72,7 +72,7 @@ removed_find_missing(struct disk *disk, uint64_t seq, uint64_t pos,
 	 */
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
-	got = wal_end(&disk->log, &end_pos, &end_seq);
+	got = wal_get_exact_tail(&disk->log, &end_pos, &end_seq);
 	disk_unlock(disk, LOCK_APPEND);
 	if (got == -1)
 		return -1;

@@ -19,13 +19,13 @@ record_damaged_range(struct txn *tx, uint64_t start, uint64_t end,
 	struct record record = { .type = J_GAP,
 	    .gap = { start, end, end_pos } };
 
-	if (journal_write(tx, &record) == -1)
+	if (journal_add_and_commit(tx, &record) == -1)
 		return -1;
 	if (index_is_broken(tx->index)) {
 		errno = EBADMSG;
 		return -1;
 	}
-	msg_note_damaged(tx->disk, start, end);
+	msg_count_as_damaged(tx->disk, start, end);
 	return 0;
 }
 
@@ -83,18 +83,20 @@ skip_finished_and_claimed(struct txn *tx, struct group *group, bool *has_note)
 	    &range)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(group, range.start);
-	if ((got = claim_next(tx, group->no, group->cursor_seq, &claim)) == -1)
+		group_require_lookup_at(group, range.start);
+	if ((got = claim_find_next(tx, group->no, group->cursor_seq,
+	    &claim)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(group, claim.start);
+		group_require_lookup_at(group, claim.start);
 	if (group->notes == 0)
 		return 0;
-	if ((got = note_get(tx, group, group->cursor_seq, &tries, &due)) == -1)
+	if ((got = retry_note_get(tx, group, group->cursor_seq,
+	    &tries, &due)) == -1)
 		return -1;
 	if (got == 1) {
 		*has_note = true;
-		group_limit_plain_run(group, group->cursor_seq + 1);
+		group_require_lookup_at(group, group->cursor_seq + 1);
 		return 0;
 	}
 	ikey_init(&key, T_NOTE);
@@ -103,7 +105,7 @@ skip_finished_and_claimed(struct txn *tx, struct group *group, bool *has_note)
 	if ((got = index_seek(tx->index, &key, GROUP_PREFIX, NULL)) == -1)
 		return -1;
 	if (got == 1)
-		group_limit_plain_run(group, ikey_get64(&key, GROUP_PREFIX));
+		group_require_lookup_at(group, ikey_get64(&key, GROUP_PREFIX));
 	return 0;
 }
 
@@ -122,7 +124,7 @@ record_damage_at_end(struct txn *tx, struct group *group)
 		return 0;
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return -1;
-	rc = wal_end(&disk->log, &tail, &tail_seq);
+	rc = wal_get_exact_tail(&disk->log, &tail, &tail_seq);
 	if (rc == -1 && errno == ENOENT)
 		/* The segment is lost, with its messages. */
 		rc = 0;
@@ -181,15 +183,16 @@ scan_next(struct txn *tx, struct group *group, struct scanned *scanned)
 	}
 	*scanned = (struct scanned){ .e = msg_as_entry(pos, &head, &message),
 	    .record = head.record };
-	return has_note ? scan_apply_note(tx, group, scanned) : 1;
+	return has_note ? scan_load_retry_state(tx, group, scanned) : 1;
 }
 
 int
-scan_apply_note(struct txn *tx, const struct group *group,
+scan_load_retry_state(struct txn *tx, const struct group *group,
     struct scanned *scanned)
 {
 	uint64_t due;
-	int got = note_get(tx, group, scanned->e.seq, &scanned->tries, &due);
+	int got = retry_note_get(tx, group, scanned->e.seq,
+	    &scanned->tries, &due);
 
 	scanned->tried = got == 1;
 	/* After a try or a kick, the delay of the push no longer applies. */
@@ -199,7 +202,7 @@ scan_apply_note(struct txn *tx, const struct group *group,
 }
 
 void
-scan_extend_run(const struct txn *tx, const struct group *group,
+scan_extend_plain_range(const struct txn *tx, const struct group *group,
     struct scanned *scanned, uint64_t max_count, uint64_t max_bytes)
 {
 	if (scanned->e.key_hash != 0 || scanned->e.due_ns != 0 ||
@@ -207,11 +210,12 @@ scan_extend_run(const struct txn *tx, const struct group *group,
 		return;
 	if (max_count > group->plain_end - scanned->e.seq)
 		max_count = group->plain_end - scanned->e.seq;
-	msg_extend_run(&tx->disk->log_rd, &scanned->e, max_count, max_bytes);
+	msg_extend_plain_range(&tx->disk->log_rd, &scanned->e,
+	    max_count, max_bytes);
 }
 
 void
-scan_pass(struct group *group, const struct scanned *scanned)
+scan_move_cursor_past(struct group *group, const struct scanned *scanned)
 {
 	group->cursor_seq = scanned->e.seq + scanned->e.count;
 	group->cursor_pos = scanned->e.end;
@@ -248,7 +252,7 @@ scan_read(struct disk *disk, struct wal_mark from, struct scanned *scanned)
 }
 
 int
-scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
+scan_find_range_end(struct disk *disk, uint64_t seq, uint64_t pos,
     uint64_t *count, uint64_t max_bytes, uint64_t *end)
 {
 	uint64_t limit = wal_visible(&disk->log).pos, start_pos = pos;

@@ -23,17 +23,19 @@ struct scanned {
 /*
  * Read the next visible message that is neither finished nor claimed.  Return
  * 1, or 0 if there is none, or -1 on error.  The cursor stays before the
- * message until scan_pass().  Damaged messages are journaled as a J_GAP.
+ * message until scan_move_cursor_past().  Damaged messages are journaled as a
+ * J_GAP.
  */
 int	scan_next(struct txn *tx, struct group *group, struct scanned *scanned);
 /*
  * If the scanned message has no key, delay or note, extend it to a run with
  * similar messages that follow, within the limits.
  */
-void	scan_extend_run(const struct txn *tx, const struct group *group,
+void	scan_extend_plain_range(const struct txn *tx, const struct group *group,
 	    struct scanned *scanned, uint64_t max_count, uint64_t max_bytes);
 /* Move the group's cursor past the scanned messages. */
-void	scan_pass(struct group *group, const struct scanned *scanned);
+void	scan_move_cursor_past(struct group *group,
+	    const struct scanned *scanned);
 /*
  * If the cursor is in a range of finished messages, move it past them and
  * return 1.  Return 0 if it is not, and -1 on error.
@@ -43,7 +45,7 @@ int	scan_skip_finished(struct txn *tx, struct group *group);
  * Copy the tries and the due time from the message's note, if it has one.
  * Return 1 in either case, and -1 on error.
  */
-int	scan_apply_note(struct txn *tx, const struct group *group,
+int	scan_load_retry_state(struct txn *tx, const struct group *group,
 	    struct scanned *scanned);
 /*
  * Read the first message at or after `from`, without consulting the index.
@@ -55,7 +57,7 @@ int	scan_read(struct disk *disk, struct wal_mark from,
  * Set *end to the log position after *count messages, starting with message seq
  * at pos.  If they exceed max_bytes, reduce *count, but not below 1.
  */
-int	scan_find_run_end(struct disk *disk, uint64_t seq, uint64_t pos,
+int	scan_find_range_end(struct disk *disk, uint64_t seq, uint64_t pos,
 	    uint64_t *count, uint64_t max_bytes, uint64_t *end);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_LOG_H */

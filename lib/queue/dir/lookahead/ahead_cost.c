@@ -30,20 +30,20 @@
 enum { WORD_VIEW, WORD_SEQ, WORD_CHECKS, REACH_WORDS };
 
 static void
-make_reach_key(struct ikey *key, const struct group *group)
+make_cost_key(struct ikey *key, const struct group *group)
 {
 	ikey_init(key, T_AHEAD);
 	ikey_append_u32(key, group->no);
 }
 
 int
-reach_load(struct txn *tx, const struct group *group, struct reach *reach)
+ahead_cost_load(struct txn *tx, const struct group *group, struct reach *reach)
 {
 	struct ikey key;
 	struct ival value;
 	int got;
 
-	make_reach_key(&key, group);
+	make_cost_key(&key, group);
 	got = index_get(tx->index, &key, &value);
 	if (got == -1)
 		return -1;
@@ -82,7 +82,7 @@ estimate_view_entries(const struct txn *tx, const struct group *group,
 }
 
 int
-reach_add_take(struct txn *tx, const struct group *group,
+ahead_cost_add_take(struct txn *tx, const struct group *group,
     const struct reach *stored, const struct ahead *ahead, uint64_t taken)
 {
 	struct reach reach = *stored;
@@ -99,7 +99,7 @@ reach_add_take(struct txn *tx, const struct group *group,
 		reach.checks = ENTRY_CHECKS * entries;
 	if (reach.seq == stored->seq && reach.checks == stored->checks)
 		return 0;
-	make_reach_key(&key, group);
+	make_cost_key(&key, group);
 	value.words_cnt = REACH_WORDS;
 	value.words[WORD_VIEW] = group->view;
 	value.words[WORD_SEQ] = reach.seq;
@@ -109,7 +109,7 @@ reach_add_take(struct txn *tx, const struct group *group,
 }
 
 bool
-reach_is_too_costly(const struct txn *tx, const struct group *group,
+ahead_is_too_costly(const struct txn *tx, const struct group *group,
     const struct reach *reach)
 {
 	uint64_t entries = estimate_view_entries(tx, group, reach->seq);

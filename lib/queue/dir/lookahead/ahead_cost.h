@@ -28,14 +28,14 @@ struct reach {
  * Read how far the group's consumers have read ahead.  If none is ahead of the
  * group's cursor, reach->seq is that cursor.
  */
-int	reach_load(struct txn *tx, const struct group *group,
+int	ahead_cost_load(struct txn *tx, const struct group *group,
 	    struct reach *reach);
 /* Update the stored reach and its cost after a take of `taken` messages. */
-int	reach_add_take(struct txn *tx, const struct group *group,
+int	ahead_cost_add_take(struct txn *tx, const struct group *group,
 	    const struct reach *stored, const struct ahead *ahead,
 	    uint64_t taken);
 /* Has reading ahead cost so much that the passed messages should be indexed? */
-bool	reach_is_too_costly(const struct txn *tx, const struct group *group,
+bool	ahead_is_too_costly(const struct txn *tx, const struct group *group,
 	    const struct reach *reach);
 
 #endif /* LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_COST_H */

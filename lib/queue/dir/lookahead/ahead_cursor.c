@@ -15,9 +15,12 @@
 
 /* One transaction reads about this many bytes of the log at most. */
 #define STEP_BYTES	(UINT64_C(2) << 20)
-/* ahead_skim() reads up to this many bytes between two transactions. */
+/*
+ * ahead_skip_blocked_unlocked() reads up to this many bytes between two
+ * transactions.
+ */
 #define SKIM_BYTES	(UINT64_C(64) << 20)
-/* ahead_survey() reads up to this many bytes. */
+/* ahead_collect_passed_keys() reads up to this many bytes. */
 #define SURVEY_BYTES	(UINT64_C(32) << 20)
 /* The cursor gives up at this many passed keys, which take 8 MiB. */
 #define KEYS_MAX	131072U
@@ -30,7 +33,7 @@ ahead_release(struct ahead *ahead)
 }
 
 void
-ahead_forget_claim(struct ahead *ahead, uint64_t claim_no)
+ahead_mark_claim_acked(struct ahead *ahead, uint64_t claim_no)
 {
 	ahead->acked_claim = claim_no;
 }
@@ -113,7 +116,7 @@ skip_already_read(struct ahead *ahead)
 
 /* Update the cached claim row and finished range if the cursor is past them. */
 static int
-look_up_next_ranges(struct txn *tx, const struct group *group,
+cache_next_claim_and_done(struct txn *tx, const struct group *group,
     struct ahead *ahead)
 {
 	struct claim_row *claim = &ahead->next_claim;
@@ -123,7 +126,7 @@ look_up_next_ranges(struct txn *tx, const struct group *group,
 
 	if (claim->start + claim->count <= seq &&
 	    (got = claim_find_covering(tx, group->no, seq, claim)) == 0 &&
-	    (got = claim_next(tx, group->no, seq, claim)) == 0)
+	    (got = claim_find_next(tx, group->no, seq, claim)) == 0)
 		*claim = (struct claim_row){ .start = UINT64_MAX };
 	if (got != -1 && done->end <= seq &&
 	    (got = done_find(tx, group->no, seq, done)) == 0 &&
@@ -140,7 +143,7 @@ look_up_next_ranges(struct txn *tx, const struct group *group,
 static int
 skip_finished(struct txn *tx, const struct group *group, struct ahead *ahead)
 {
-	if (look_up_next_ranges(tx, group, ahead) == -1)
+	if (cache_next_claim_and_done(tx, group, ahead) == -1)
 		return -1;
 	if (ahead->next_done.start > ahead->at.seq ||
 	    ahead->next_claim.start <= ahead->at.seq)
@@ -187,7 +190,8 @@ read_next_unfinished(struct txn *tx, const struct group *group,
 		ahead->bytes_left -= MIN(ahead->bytes_left,
 		    entry->end - entry->pos);
 		if (entry->seq == ahead->at.seq &&
-		    !part_has_key(ahead->part, ahead->parts, entry->key_hash)) {
+		    !partition_has_key(ahead->part, ahead->parts,
+		    entry->key_hash)) {
 			move_cursor_to(ahead, entry->seq + 1, entry->end);
 			continue;
 		}
@@ -216,16 +220,17 @@ ahead_next(struct txn *tx, const struct group *group, struct ahead *ahead,
 
 		if (ahead->next_claim.start > scanned->e.seq &&
 		    (earlier == NULL || earlier->claim_no != 0))
-			return scan_apply_note(tx, group, scanned);
+			return scan_load_retry_state(tx, group, scanned);
 		scanned->e.due_ns = 0;
-		if (ahead_pass(ahead, &scanned->e, 0) == -1)
+		if (ahead_move_past(ahead, &scanned->e, 0) == -1)
 			return -1;
 	}
 	return got;
 }
 
 int
-ahead_pass(struct ahead *ahead, const struct entry *entry, uint64_t claim_no)
+ahead_move_past(struct ahead *ahead, const struct entry *entry,
+    uint64_t claim_no)
 {
 	struct passed_key key = { entry->key_hash, entry->seq, entry->pos,
 	    entry->seq, entry->due_ns, claim_no };
@@ -248,14 +253,15 @@ ahead_end(struct txn *tx, const struct group *group, struct ahead *ahead)
 }
 
 int
-ahead_survey(struct txn *tx, const struct group *group, struct ahead *ahead)
+ahead_collect_passed_keys(struct txn *tx, const struct group *group,
+    struct ahead *ahead)
 {
 	const struct queue_take how = { .taker = QUEUE_COMMAND };
 	struct scanned scanned;
 	struct reach reach;
 	int got;
 
-	if (reach_load(tx, group, &reach) == -1)
+	if (ahead_cost_load(tx, group, &reach) == -1)
 		return -1;
 	if (reach.seq == group->cursor_seq)
 		return 0;
@@ -263,7 +269,7 @@ ahead_survey(struct txn *tx, const struct group *group, struct ahead *ahead)
 		return -1;
 	ahead->bytes_left = SURVEY_BYTES;
 	while ((got = ahead_next(tx, group, ahead, &scanned)) == 1)
-		if (ahead_pass(ahead, &scanned.e, 0) == -1)
+		if (ahead_move_past(ahead, &scanned.e, 0) == -1)
 			return -1;
 	if (got == -1)
 		return -1;
@@ -271,7 +277,7 @@ ahead_survey(struct txn *tx, const struct group *group, struct ahead *ahead)
 }
 
 int
-ahead_skim(struct disk *disk, struct ahead *ahead)
+ahead_skip_blocked_unlocked(struct disk *disk, struct ahead *ahead)
 {
 	uint64_t from = ahead->mark.end.pos;
 	struct scanned scanned;
@@ -284,13 +290,13 @@ ahead_skim(struct disk *disk, struct ahead *ahead)
 	    (got = scan_read(disk, ahead->at, &scanned)) == ITEM_MESSAGE &&
 	    scanned.e.seq == ahead->at.seq) {
 		scanned.e.due_ns = 0;
-		if (!part_has_key(ahead->part, ahead->parts,
+		if (!partition_has_key(ahead->part, ahead->parts,
 		    scanned.e.key_hash))
 			move_cursor_to(ahead, scanned.e.seq + 1, scanned.e.end);
 		else if (passed_find(&ahead->passed, scanned.e.key_hash,
 		    scanned.e.seq) == NULL)
 			break;
-		else if (ahead_pass(ahead, &scanned.e, 0) == -1)
+		else if (ahead_move_past(ahead, &scanned.e, 0) == -1)
 			return -1;
 	}
 	ahead->unsaved_bytes += ahead->at.pos - from;

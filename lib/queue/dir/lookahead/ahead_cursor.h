@@ -1,5 +1,6 @@
 /*
- * ahead_cursor: a consumer's own cursor, which reads past messages that have to wait.
+ * ahead_cursor: a consumer's own cursor, which reads past messages that have to
+ * wait.
  *
  * The group's cursor writes an index entry for each message that it passes.
  * This cursor runs ahead of it, and only remembers for each key where its
@@ -11,8 +12,8 @@
  * make a remembered range wider than needed, but never wrong.  When finished
  * messages are requeued or reset, this cursor restarts at the group's.
  *
- * A take calls ahead_begin(), then ahead_next() and ahead_pass() in turn, and
- * finally ahead_end().  If the transaction fails, it calls ahead_reset().
+ * A take calls ahead_begin(), then ahead_next() and ahead_move_past() in turn,
+ * and finally ahead_end().  If the transaction fails, it calls ahead_reset().
  */
 #ifndef LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_CURSOR_H
 #define LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_CURSOR_H
@@ -95,7 +96,7 @@ struct ahead {
  * all keys if parts is 0.
  */
 static inline bool
-part_has_key(unsigned int part, unsigned int parts, uint64_t key_hash)
+partition_has_key(unsigned int part, unsigned int parts, uint64_t key_hash)
 {
 	return parts == 0 || key_hash == 0 ||
 	    (unsigned int)(key_hash % LANES) % parts == part - 1;
@@ -127,7 +128,7 @@ int	ahead_next(struct txn *tx, const struct group *group,
  * left waiting.  entry->due_ns must be 0 unless the message waits only for that
  * time.
  */
-int	ahead_pass(struct ahead *ahead, const struct entry *entry,
+int	ahead_move_past(struct ahead *ahead, const struct entry *entry,
 	    uint64_t claim_no);
 int	ahead_end(struct txn *tx, const struct group *group,
 	    struct ahead *ahead);
@@ -137,7 +138,7 @@ int	ahead_end(struct txn *tx, const struct group *group,
  * for statistics.  Some may be missed if the consumers have read very far and
  * saved no cursor.
  */
-int	ahead_survey(struct txn *tx, const struct group *group,
+int	ahead_collect_passed_keys(struct txn *tx, const struct group *group,
 	    struct ahead *ahead);
 
 /*
@@ -150,8 +151,8 @@ int	ahead_is_blocked_by(struct txn *tx, const struct deferred_claim *claim,
  * Between two transactions, move past further messages of the keys that were
  * already passed.  The caller holds no lock.
  */
-int	ahead_skim(struct disk *disk, struct ahead *ahead);
+int	ahead_skip_blocked_unlocked(struct disk *disk, struct ahead *ahead);
 /* Note that a whole claim is acknowledged, so its messages are not reread. */
-void	ahead_forget_claim(struct ahead *ahead, uint64_t claim_no);
+void	ahead_mark_claim_acked(struct ahead *ahead, uint64_t claim_no);
 
 #endif /* LIB_QUEUE_DIR_LOOKAHEAD_AHEAD_CURSOR_H */

@@ -1,6 +1,6 @@
 /*
- * guess_key_conflict: guess from a few messages whether another consumer's claim has
- * the keys that we would need next.
+ * guess_key_conflict: guess from a few messages whether another consumer's
+ * claim has the keys that we would need next.
  */
 
 #include "ahead_cursor.h"
@@ -23,7 +23,8 @@ sample_keys(struct disk *disk, struct wal_mark at, const struct queue_take *how,
 	for (unsigned int i = 0; i < SAMPLE_SIZE &&
 	    (got = scan_read(disk, at, &scanned)) == ITEM_MESSAGE; i++) {
 		if (scanned.e.key_hash != 0 &&
-		    part_has_key(how->part, how->parts, scanned.e.key_hash))
+		    partition_has_key(how->part, how->parts,
+		    scanned.e.key_hash))
 			hashes[cnt++] = scanned.e.key_hash;
 		at = (struct wal_mark){ scanned.e.end, scanned.e.seq + 1 };
 	}
@@ -42,7 +43,7 @@ ahead_is_blocked_by(struct txn *tx, const struct deferred_claim *claim,
 	if (journal_read_deferred(tx, claim, &record) == -1)
 		return -1;
 	if (!record_get_row(&record, record.rows_cnt - 1, &row, sizeof(row)) ||
-	    !part_has_key(how->part, how->parts, row.key_hash))
+	    !partition_has_key(how->part, how->parts, row.key_hash))
 		return 0;
 	cnt = sample_keys(tx->disk, (struct wal_mark){ row.end, row.start },
 	    how, hashes);

@@ -84,7 +84,7 @@ grow_slots(struct passed_keys *set)
 }
 
 static void
-widen_entry(struct passed_key *entry, const struct passed_key *key)
+widen_key_seq_range(struct passed_key *entry, const struct passed_key *key)
 {
 	if (key->seq < entry->seq) {
 		entry->seq = key->seq;
@@ -105,7 +105,7 @@ passed_add(struct passed_keys *set, const struct passed_key *key)
 		return -1;
 	slot = find_slot(set, key->key_hash, key->seq);
 	if (*slot != 0) {
-		widen_entry(&set->keys[*slot - 1], key);
+		widen_key_seq_range(&set->keys[*slot - 1], key);
 		return 0;
 	}
 	if (array_room(&set->keys, set->cnt, &set->cap, sizeof(*key)) == -1)

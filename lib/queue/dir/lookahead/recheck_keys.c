@@ -53,7 +53,7 @@ trim_key_range(struct passed_key *key, struct wal_mark from)
  * show them as busy.
  */
 static int
-block_deferred_keys(struct txn *tx, struct ahead *ahead,
+block_keys_of_deferred_claim(struct txn *tx, struct ahead *ahead,
     const struct deferred_claim *claim)
 {
 	struct claimed_range row;
@@ -65,7 +65,7 @@ block_deferred_keys(struct txn *tx, struct ahead *ahead,
 		struct passed_key key = { .key_hash = row.key_hash,
 		    .pos = row.pos };
 
-		if (!part_has_key(ahead->part, ahead->parts, row.key_hash))
+		if (!partition_has_key(ahead->part, ahead->parts, row.key_hash))
 			continue;
 		for (uint64_t n = 0; n < row.count; n++) {
 			key.seq = key.last_seq = row.start + n;
@@ -86,12 +86,12 @@ is_still_delayed(struct txn *tx, const struct group *group,
 {
 	struct scanned scanned = {
 	    .e = { .seq = key->seq, .due_ns = key->due_ns } };
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	struct range done;
 	int got;
 
 	key->due_ns = 0;
-	if (scan_apply_note(tx, group, &scanned) == -1 ||
+	if (scan_load_retry_state(tx, group, &scanned) == -1 ||
 	    (got = done_find(tx, group->no, key->seq, &done)) == -1)
 		return -1;
 	if (got == 1 || due_passed(&now, scanned.e.due_ns))
@@ -132,7 +132,7 @@ compare_first_seqs(const void *left, const void *right)
  * ahead->passed, and sort the others by their first message.
  */
 static int
-separate_waiting_keys(struct txn *tx, const struct group *group,
+split_blocked_from_free_keys(struct txn *tx, const struct group *group,
     struct ahead *ahead, const struct queue_take *how)
 {
 	struct passed_key *keys = ahead->unblocked.keys;
@@ -174,9 +174,10 @@ recheck_keys(struct txn *tx, const struct group *group, struct ahead *ahead,
 	ahead->passed = empty;
 	for (size_t i = 0; i < tx->deferred_cnt; i++)
 		if (tx->deferred[i].group == group->no &&
-		    block_deferred_keys(tx, ahead, &tx->deferred[i]) == -1)
+		    block_keys_of_deferred_claim(tx, ahead,
+		    &tx->deferred[i]) == -1)
 			return -1;
-	return separate_waiting_keys(tx, group, ahead, how);
+	return split_blocked_from_free_keys(tx, group, ahead, how);
 }
 
 int

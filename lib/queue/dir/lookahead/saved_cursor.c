@@ -38,14 +38,15 @@ hash_queue_state(const struct txn *tx, const struct group *group,
 {
 	uint64_t words[] = { group->view, ahead->part, ahead->parts,
 	    word_get(&tx->disk->page.ctl->wanted_again),
-	    wal_losses(&tx->disk->journal), wal_losses(&tx->disk->log) };
+	    wal_loss_count(&tx->disk->journal),
+	    wal_loss_count(&tx->disk->log) };
 
 	return hash64(words, sizeof(words), 0) | 1;
 }
 
 static bool
-mark_is_useful(const struct ahead_mark *mark, const struct group *group,
-    uint64_t state_hash)
+is_cursor_valid_and_ahead(const struct ahead_mark *mark,
+    const struct group *group, uint64_t state_hash)
 {
 	return mark->state_hash == state_hash &&
 	    mark->from_seq <= group->cursor_seq &&
@@ -67,7 +68,7 @@ make_saved_cursor_key(struct ikey *key, const struct group *group,
  * Only the first take after loading the cursor can measure that.
  */
 static uint64_t
-count_stale_items(const struct ahead *ahead)
+count_finished_since_save(const struct ahead *ahead)
 {
 	size_t gone_cnt = ahead->loaded_cnt - MIN(ahead->loaded_cnt,
 	    ahead->passed.cnt);
@@ -80,7 +81,7 @@ saved_cursor_update(struct txn *tx, const struct group *group,
     struct ahead *ahead)
 {
 	uint64_t spared = ahead->unsaved_bytes +
-	    STALE_BYTES * count_stale_items(ahead);
+	    STALE_BYTES * count_finished_since_save(ahead);
 	struct ikey key;
 	struct ival value;
 
@@ -108,7 +109,7 @@ saved_cursor_restore(struct txn *tx, const struct group *group,
 	int got;
 
 	ahead->is_first_take = ahead->reopen_cnt != tx->reopen_cnt ||
-	    !mark_is_useful(&ahead->mark, group, state_hash);
+	    !is_cursor_valid_and_ahead(&ahead->mark, group, state_hash);
 	if (!ahead->is_first_take)
 		return 0;
 	ahead_reset(ahead);
@@ -119,7 +120,8 @@ saved_cursor_restore(struct txn *tx, const struct group *group,
 		return -1;
 	if (got == 1 && value.tail_len == sizeof(ahead->mark))
 		memcpy(&ahead->mark, value.tail, sizeof(ahead->mark));
-	if (got == 1 && mark_is_useful(&ahead->mark, group, state_hash)) {
+	if (got == 1 &&
+	    is_cursor_valid_and_ahead(&ahead->mark, group, state_hash)) {
 		ahead->loaded_cnt = value.words[0];
 		return passed_load(&ahead->passed, tx->index, &key,
 		    ahead->loaded_cnt);

@@ -47,7 +47,7 @@ replace_if_unreadable(struct engine *engine, const uint64_t *bases, size_t i)
 	off_t lost;
 	int fd, rc;
 
-	wal_name(segment.base, name);
+	wal_format_name(segment.base, name);
 	if ((fd = openat(engine->disk->files.log_fd, name,
 	    O_RDONLY | FSDUR_INSIDE)) == -1)
 		return errno == ENOENT ? 0 : -1;
@@ -68,7 +68,7 @@ replace_if_unreadable(struct engine *engine, const uint64_t *bases, size_t i)
 }
 
 int
-reclaim_bad_blocks(struct engine *engine)
+replace_unreadable_segments(struct engine *engine)
 {
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
@@ -78,14 +78,14 @@ reclaim_bad_blocks(struct engine *engine)
 	if (reclaim_lock(engine->disk) == -1)
 		return -1;
 	if (disk_roll_log(engine->disk) == 0)
-		rc = wal_list(engine->disk->files.log_fd, &bases, &cnt);
+		rc = wal_list_files(engine->disk->files.log_fd, &bases, &cnt);
 	for (size_t i = 0; rc == 0 && i + 1 < cnt; i++)
 		rc = replace_if_unreadable(engine, bases, i);
 	saved_errno = errno;
 	free(bases);
 	reclaim_unlock(engine->disk);
-	disk_announce_segments(engine->disk);
-	(void)disk_count_freed(engine->disk);
+	disk_invalidate_readers(engine->disk);
+	(void)disk_recount_freed_bytes(engine->disk);
 	errno = saved_errno;
 	return rc;
 }

@@ -1,5 +1,6 @@
 /*
- * checkpoint_format: the format of the files that save the index's state entries.
+ * checkpoint_format: the format of the files that save the index's state
+ * entries.
  *
  * Layout:  A checkpoint is a file in state/, named after its journal position.
  *          It consists of blocks, and ends with an empty one.  A block has a

@@ -29,7 +29,7 @@ checkpoint_make(struct engine *engine)
 }
 
 uint64_t
-checkpoint_cost_of_ids(const struct engine *engine)
+checkpoint_bytes_for_ids(const struct engine *engine)
 {
 	const struct root *root = engine->txn.root;
 	const struct disk *disk = engine->disk;
@@ -51,13 +51,13 @@ checkpoint_if_due(struct engine *engine)
 	    word_get(&ctl->checkpointed);
 
 	if (journal_bytes < MAX(DUE_BYTES, DUE_CHECKPOINTS * last_bytes) ||
-	    journal_bytes < DUE_CHECKPOINTS * checkpoint_cost_of_ids(engine))
+	    journal_bytes < DUE_CHECKPOINTS * checkpoint_bytes_for_ids(engine))
 		return 0;
 	return checkpoint_make(engine);
 }
 
 int
-engine_publish(struct engine *engine, bool with_checkpoint)
+engine_sync_and_wake(struct engine *engine, bool with_checkpoint)
 {
 	if (engine_sync(engine) == -1)
 		return -1;

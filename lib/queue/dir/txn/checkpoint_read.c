@@ -44,7 +44,7 @@ fail_as_damaged(void)
  * Return 1, or 0 if the checkpoint ends first, or -1 on error.
  */
 static int
-buffer_bytes(struct reader *reader, size_t wanted_len)
+read_verified_blocks(struct reader *reader, size_t wanted_len)
 {
 	unsigned char head[BLOCK_HEAD_SIZE];
 	uint32_t len;
@@ -102,12 +102,12 @@ verify_all_blocks(struct reader *reader)
 
 	for (int tries = 0; got == -1 && tries < READ_TRIES; tries++) {
 		rewind_reader(reader);
-		while ((got = buffer_bytes(reader, 1)) == 1)
+		while ((got = read_verified_blocks(reader, 1)) == 1)
 			reader->consumed = reader->buf.len;
 		if (got == -1 && errno != EBADMSG)
 			return -1;
 		if (got == -1)
-			wal_forget_pages(reader->fd);
+			wal_drop_page_cache(reader->fd);
 	}
 	rewind_reader(reader);
 	return got;
@@ -121,7 +121,7 @@ read_header(const struct disk *disk, struct reader *reader, uint64_t applied,
 	const unsigned char *header;
 	int got;
 
-	if ((got = buffer_bytes(reader, HEAD_SIZE)) != 1)
+	if ((got = read_verified_blocks(reader, HEAD_SIZE)) != 1)
 		return got == -1 ? -1 : fail_as_damaged();
 	header = reader->buf.data;
 	if (memcmp(header, CHECKPOINT_MAGIC, HEAD_MAGIC_SIZE) != 0 ||
@@ -148,17 +148,17 @@ load_entries(struct txn *tx, struct reader *reader)
 	unsigned char *key;
 	int got, loaded_cnt = 0;
 
-	while ((got = buffer_bytes(reader, ENTRY_HEAD_SIZE)) == 1) {
+	while ((got = read_verified_blocks(reader, ENTRY_HEAD_SIZE)) == 1) {
 		key_len = le_get16(reader->buf.data + reader->consumed);
 		val_len = le_get32(reader->buf.data + reader->consumed +
 		    ENTRY_VALUE_LEN_OFFSET);
 		if (key_len + val_len > BLOCK_DATA_SIZE)
 			return fail_as_damaged();
-		if ((got = buffer_bytes(reader,
+		if ((got = read_verified_blocks(reader,
 		    ENTRY_HEAD_SIZE + key_len + val_len)) != 1)
 			return got == -1 ? -1 : fail_as_damaged();
 		key = reader->buf.data + reader->consumed + ENTRY_HEAD_SIZE;
-		if (index_load_entry(tx->index, key, key_len, key + key_len,
+		if (index_restore_entry(tx->index, key, key_len, key + key_len,
 		    val_len) == -1)
 			return -1;
 		reader->consumed += ENTRY_HEAD_SIZE + key_len + val_len;
@@ -176,7 +176,7 @@ open_checkpoint(struct reader *reader, const struct disk *disk,
 {
 	char name[WAL_NAME_SIZE];
 
-	wal_name(applied, name);
+	wal_format_name(applied, name);
 	*reader = (struct reader){ .journal = &disk->journal,
 	    .fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE) };
 	return reader->fd == -1 ? -1 : 0;
@@ -240,7 +240,7 @@ checkpoint_load(struct txn *tx, uint64_t *applied)
 	size_t cnt = 0;
 	int rc;
 
-	if (wal_list(tx->disk->files.state_fd, &checkpoints, &cnt) == -1)
+	if (wal_list_files(tx->disk->files.state_fd, &checkpoints, &cnt) == -1)
 		return -1;
 	/* Each try clears the index, to drop a partly loaded checkpoint. */
 	while ((rc = index_clear(tx->index)) == 0 && cnt-- > 0) {

@@ -104,12 +104,12 @@ open_temp_file(struct disk *disk, struct writer *writer)
 {
 	snprintf(writer->tmp_name, sizeof(writer->tmp_name),
 	    FSDUR_TMP_PREFIX "%016" PRIx64, random64());
-	reserve_free_abandoned(disk);
+	reserve_remove_temp_files(disk);
 	/*
 	 * The reserve file may belong to another user.  If we cannot open it,
 	 * free its blocks for a new file.
 	 */
-	if (reserve_take(disk, writer->tmp_name) == 0 &&
+	if (reserve_rename_file(disk, writer->tmp_name) == 0 &&
 	    (writer->fd = openat(disk->files.state_fd, writer->tmp_name,
 	    O_RDWR | FSDUR_INSIDE)) == -1)
 		(void)unlinkat(disk->files.state_fd, writer->tmp_name, 0);
@@ -134,9 +134,9 @@ write_index_state(struct txn *tx, void *arg)
 	writer->chained_hash = 0;
 	writer->buf.len = 0;
 	writer->journal_end.end = tx->root->applied;
-	writer->journal_end.lost_gen = wal_losses(&disk->journal);
+	writer->journal_end.lost_gen = wal_loss_count(&disk->journal);
 	/* The checkpoint needs all ids: their segments may be deleted next. */
-	if (ids_enter_all(tx) == -1)
+	if (ids_index_all(tx) == -1)
 		return -1;
 	/* The rest of the log has no ids, so it need not be read for them. */
 	if (tx->root->ids_pos >= word_get(&disk->page.ctl->ids_end) &&
@@ -144,7 +144,7 @@ write_index_state(struct txn *tx, void *arg)
 		tx->root->ids_pos = wal_durable(&disk->log).pos;
 	/* The last write_block() adds the empty block that ends the file. */
 	if (write_header(tx, writer) == -1 ||
-	    index_dump_state(tx->index, write_entry, writer) == -1 ||
+	    index_verify_and_dump(tx->index, write_entry, writer) == -1 ||
 	    (writer->buf.len > 0 && write_block(writer) == -1) ||
 	    write_block(writer) == -1)
 		return -1;
@@ -163,23 +163,23 @@ delete_old_files(struct disk *disk, size_t keep_cnt)
 	size_t checkpoints_cnt = 0, bases_cnt = 0;
 	char name[WAL_NAME_SIZE];
 
-	assert(disk_holds(disk, LOCK_INDEX));
-	if (wal_list(disk->files.state_fd, &checkpoints,
+	assert(disk_holds_lock(disk, LOCK_INDEX));
+	if (wal_list_files(disk->files.state_fd, &checkpoints,
 	    &checkpoints_cnt) == -1)
 		return -1;
 	oldest = checkpoints_cnt < keep_cnt ? 0 :
 	    checkpoints[checkpoints_cnt - keep_cnt];
 	for (size_t i = 0; i + keep_cnt < checkpoints_cnt; i++) {
-		wal_name(checkpoints[i], name);
+		wal_format_name(checkpoints[i], name);
 		(void)unlinkat(disk->files.state_fd, name, 0);
 	}
 	free(checkpoints);
-	if (wal_list(disk->files.journal_fd, &bases, &bases_cnt) == -1)
+	if (wal_list_files(disk->files.journal_fd, &bases, &bases_cnt) == -1)
 		return -1;
 	for (size_t i = 0; i + 1 < bases_cnt && bases[i + 1] <= oldest; i++) {
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		if (disk_is_full)
-			files_discard(disk->files.journal_fd, name);
+			files_unlink_and_truncate(disk->files.journal_fd, name);
 		else
 			(void)unlinkat(disk->files.journal_fd, name, 0);
 	}
@@ -199,7 +199,7 @@ checkpoint_drop_older(struct disk *disk)
 {
 	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
-	int rc = wal_list(disk->files.state_fd, &checkpoints, &cnt);
+	int rc = wal_list_files(disk->files.state_fd, &checkpoints, &cnt);
 
 	/*
 	 * The writer of the newest checkpoint may not yet have updated the
@@ -231,7 +231,7 @@ checkpoint_write(struct engine *engine)
 	    fsdur_sync(writer.fd) == -1 ||
 	    wal_commit(&disk->journal, &writer.journal_end) == -1)
 		goto out;
-	wal_name(writer.journal_end.end, name);
+	wal_format_name(writer.journal_end.end, name);
 	if (fsdur_rename(disk->files.state_fd, writer.tmp_name, name) == -1)
 		goto out;
 	word_put(&disk->page.ctl->checkpointed, writer.journal_end.end);

@@ -83,7 +83,7 @@ append_bytes(struct copy *copy, const void *bytes, size_t len)
 
 /* Fill in the header of the run, and add the run to the table. */
 static int
-end_run(struct copy *copy)
+finish_copied_range(struct copy *copy)
 {
 	unsigned char header[WAL_RUN_SIZE], row[RUN_ROW_SIZE];
 	off_t header_off = copy->run_off - (off_t)sizeof(header);
@@ -108,13 +108,14 @@ end_run(struct copy *copy)
 
 /* Copy bytes of log position pos.  After a gap, begin a new run for them. */
 static int
-append_to_run(struct copy *copy, uint64_t pos, const unsigned char *bytes,
-    size_t len)
+append_to_copied_range(struct copy *copy, uint64_t pos,
+    const unsigned char *bytes, size_t len)
 {
 	static const unsigned char blank_header[WAL_RUN_SIZE];
 
 	if (copy->run_len == 0 || copy->run_pos + copy->run_len != pos) {
-		if (end_run(copy) == -1 || append_bytes(copy, blank_header,
+		if (finish_copied_range(copy) == -1 ||
+		    append_bytes(copy, blank_header,
 		    sizeof(blank_header)) == -1)
 			return -1;
 		copy->run_pos = pos;
@@ -139,7 +140,7 @@ copy_from_log(struct copy *copy, uint64_t pos, size_t len)
 		errno = EBADMSG;
 		return -1;
 	}
-	return append_to_run(copy, pos, bytes, len);
+	return append_to_copied_range(copy, pos, bytes, len);
 }
 
 /*
@@ -172,7 +173,8 @@ load_removable_ranges(struct txn *tx, void *arg)
 
 /* Set cache->is_removable and cache->up_to for message seq. */
 static int
-look_up_message(struct copy *copy, struct removable_cache *cache, uint64_t seq)
+look_up_removability(struct copy *copy, struct removable_cache *cache,
+    uint64_t seq)
 {
 	while (cache->current < cache->cnt &&
 	    (seq < cache->seq || seq >= cache->answers[cache->current].up_to))
@@ -196,7 +198,7 @@ check_missing_are_removable(struct copy *copy, struct removable_cache *cache,
     uint64_t seq, uint64_t end)
 {
 	for (; seq < end && !copy->reader.w->salvage; seq = cache->up_to) {
-		if (look_up_message(copy, cache, seq) == -1)
+		if (look_up_removability(copy, cache, seq) == -1)
 			return -1;
 		if (!cache->is_removable) {
 			errno = EBADMSG;
@@ -236,7 +238,7 @@ copy_wanted_messages(struct copy *copy)
 		}
 		if (check_missing_are_removable(copy, &cache, expected_seq,
 		    head.seq) == -1 ||
-		    look_up_message(copy, &cache, head.seq) == -1)
+		    look_up_removability(copy, &cache, head.seq) == -1)
 			return -1;
 		expected_seq = head.seq + 1;
 		if (!cache.is_removable) {
@@ -252,12 +254,12 @@ copy_wanted_messages(struct copy *copy)
 	if (check_missing_are_removable(copy, &cache, expected_seq,
 	    copy->segment->end_seq) == -1)
 		return -1;
-	return end_run(copy);
+	return finish_copied_range(copy);
 }
 
 /* Write the segment header, the table of runs and the trailer. */
 static int
-finish_copy(struct copy *copy)
+write_header_and_trailer(struct copy *copy)
 {
 	struct wal_head head = { .base = copy->segment->base,
 	    .seq = copy->segment->seq, .flags = WAL_COMPACT };
@@ -291,7 +293,7 @@ rename_copy_over_segment(struct txn *tx, void *arg)
 	/* A group may now want a message that the copy has left out. */
 	if (word_get(&tx->disk->page.ctl->wanted_again) != copy->wanted_again)
 		return 1;
-	wal_name(copy->segment->base, name);
+	wal_format_name(copy->segment->base, name);
 	return renameat(tx->disk->files.log_fd, copy->tmp_name,
 	    tx->disk->files.log_fd, name);
 }
@@ -303,7 +305,8 @@ write_and_install_copy(struct copy *copy, uint64_t *freed)
 	struct disk *disk = copy->engine->disk;
 	int rc;
 
-	if (copy_wanted_messages(copy) == -1 || finish_copy(copy) == -1)
+	if (copy_wanted_messages(copy) == -1 ||
+	    write_header_and_trailer(copy) == -1)
 		return -1;
 	if (!disk->log.salvage && copy->off + GAIN_MIN >= copy->segment->size)
 		return 0;

@@ -34,7 +34,7 @@ void	engine_close(struct engine *engine);
  * Reopen the control page if it was removed or replaced.  Fail with ENOENT if
  * the whole queue is gone.
  */
-int	engine_refresh_page(struct engine *engine);
+int	engine_reopen_if_stale(struct engine *engine);
 /*
  * If the last call failed only because the control page was removed, reopen the
  * page and return true.  The caller can then repeat the call.
@@ -43,7 +43,7 @@ bool	engine_reopen_for_retry(struct engine *engine);
 /* Make our journal records durable.  The caller must hold no lock. */
 int	engine_sync(struct engine *engine);
 
-/* --- retry_when_full.c, run_change.c ----------------------------------------- */
+/* --- retry_when_full.c, run_change.c ------------------------------------- */
 
 typedef int (*txn_fn)(struct txn *tx, void *arg);
 
@@ -60,12 +60,12 @@ int	txn_run(struct engine *engine, txn_fn fn, void *arg);
  * Work like txn_run(), but leave deferred claims out of the index; see
  * journal/deferred_claims.c.
  */
-int	txn_run_lazy(struct engine *engine, txn_fn fn, void *arg);
+int	txn_run_keep_deferred(struct engine *engine, txn_fn fn, void *arg);
 /*
  * Return the errno of the last commit of the index, or 0 if it succeeded.
  * After a failed commit, only the changes that are in the journal survive.
  */
-int	txn_commit_error(const struct engine *engine);
+int	txn_last_commit_errno(const struct engine *engine);
 /* Apply the journal records that killed processes wrote but did not apply. */
 int	engine_catch_up(struct engine *engine);
 /*
@@ -75,7 +75,7 @@ int	engine_catch_up(struct engine *engine);
  */
 int	txn_check_no_loss(const struct txn *tx, uint64_t lost_gen);
 
-/* --- load_ids.c, checkpoint_policy.c, reclaim_policy.c, bad_blocks.c ------------ */
+/* --- load_ids.c, checkpoint_policy.c, reclaim_policy.c, bad_blocks.c ----- */
 
 /* The caller of these functions must hold no lock. */
 
@@ -91,7 +91,7 @@ int	checkpoint_make(struct engine *engine);
  * Sync our journal records, and wake all waiting processes.  A checkpoint
  * stores the change in a second file, so that one damaged block cannot undo it.
  */
-int	engine_publish(struct engine *engine, bool with_checkpoint);
+int	engine_sync_and_wake(struct engine *engine, bool with_checkpoint);
 
 /* reclaim_while_waiting() keeps this state from one call to the next. */
 struct reclaim_seen {
@@ -106,7 +106,7 @@ int	reclaim_all(struct engine *engine, uint64_t *freed_bytes);
 /* Free space while a producer waits for room.  Call it about once a second. */
 void	reclaim_while_waiting(struct engine *engine, struct reclaim_seen *seen);
 /* Replace segments with unreadable blocks, once their loss is journaled. */
-int	reclaim_bad_blocks(struct engine *engine);
+int	replace_unreadable_segments(struct engine *engine);
 
 /* --- reserve_space.c: blocks set aside for a full disk ------------------- */
 

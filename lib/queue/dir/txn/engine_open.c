@@ -1,5 +1,6 @@
 /*
- * engine_open: open the control page, and open it again when it has been replaced.
+ * engine_open: open the control page, and open it again when it has been
+ * replaced.
  *
  * The page is a cache.  It is filled again after a reboot, and in a copy of the
  * queue.
@@ -45,7 +46,7 @@ map_page_readonly(struct disk *disk)
 		return -1;
 	if (st.st_size < (off_t)CONTROL_SIZE)
 		return 0;
-	if (disk_map(disk, PROT_READ, false) == -1 ||
+	if (disk_map_page(disk, PROT_READ, false) == -1 ||
 	    (validity = boot_check_page(disk)) == PAGE_CHECK_FAILED)
 		return -1;
 	/* The page also looks inconsistent while another process updates it. */
@@ -61,7 +62,7 @@ map_page_readonly(struct disk *disk)
  * memory.
  */
 static int
-open_snapshot(struct engine *engine, bool depth_only)
+open_without_write_access(struct engine *engine, bool depth_only)
 {
 	struct page *page = &engine->disk->page;
 	int got = map_page_readonly(engine->disk);
@@ -72,12 +73,12 @@ open_snapshot(struct engine *engine, bool depth_only)
 	page_close(page);
 	page->fd = memfd_create("control", MFD_CLOEXEC);
 	if (page->fd == -1 || ftruncate(page->fd, CONTROL_SIZE) == -1 ||
-	    disk_map(engine->disk, PROT_READ | PROT_WRITE, true) == -1)
+	    disk_map_page(engine->disk, PROT_READ | PROT_WRITE, true) == -1)
 		return -1;
 	page->snapshot_until = mono_after(SNAPSHOT_NS);
 	/* A valid shared page shows that no reboot has ended the claims. */
 	page->trusted = got == 1;
-	return snapshot_build(&engine->txn);
+	return recover_in_memory(&engine->txn);
 }
 
 static int
@@ -89,11 +90,11 @@ open_page(struct engine *engine)
 		if (disk->files.mode != QUEUE_READ ||
 		    (errno != EACCES && errno != EROFS))
 			return -1;
-		return open_snapshot(engine, errno == EACCES);
+		return open_without_write_access(engine, errno == EACCES);
 	}
-	if (disk_map(disk, PROT_READ | PROT_WRITE, false) == -1 ||
+	if (disk_map_page(disk, PROT_READ | PROT_WRITE, false) == -1 ||
 	    (disk->files.mode != QUEUE_READ &&
-	    lock_may_store(&disk->page.lock) == -1) ||
+	    lock_prefault_page(&disk->page.lock) == -1) ||
 	    recover_shared_page(&engine->txn) == -1)
 		return -1;
 	/*
@@ -117,7 +118,7 @@ static void
 close_page_and_index(struct engine *engine)
 {
 	index_close(engine->txn.index);
-	disk_unmap(engine->disk);
+	disk_unmap_page(engine->disk);
 }
 
 /* Did a call fail because the control page was removed, but not the queue? */
@@ -158,7 +159,7 @@ reopen_page(struct engine *engine)
 }
 
 int
-engine_refresh_page(struct engine *engine)
+engine_reopen_if_stale(struct engine *engine)
 {
 	const struct page *page = &engine->disk->page;
 
@@ -183,7 +184,7 @@ engine_reopen_for_retry(struct engine *engine)
 {
 	return engine->disk->page.lock.held_cnt == 0 &&
 	    only_page_was_removed(engine->disk) &&
-	    engine_refresh_page(engine) == 0;
+	    engine_reopen_if_stale(engine) == 0;
 }
 
 int
@@ -221,7 +222,7 @@ engine_sync(struct engine *engine)
 	if (engine->journal.unsynced.end != 0 &&
 	    wal_commit(&engine->disk->journal,
 	    &engine->journal.unsynced) == -1 &&
-	    (errno != ENOENT || engine_refresh_page(engine) == -1))
+	    (errno != ENOENT || engine_reopen_if_stale(engine) == -1))
 		return -1;
 	engine->journal.unsynced.end = 0;
 	return 0;

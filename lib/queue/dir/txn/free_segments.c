@@ -25,7 +25,7 @@
 /* --- listing ------------------------------------------------------------- */
 
 static int
-read_touched_end(struct txn *tx, void *touched_end)
+read_first_untaken_seq(struct txn *tx, void *touched_end)
 {
 	*(uint64_t *)touched_end = tx->root->touched_end;
 	return 0;
@@ -40,7 +40,7 @@ static int
 list_segments(struct disk *disk, uint64_t touched_end, struct segment **list,
     size_t *cnt)
 {
-	uint64_t newest_base = wal_base(&disk->log), *bases = NULL;
+	uint64_t newest_base = wal_newest_base(&disk->log), *bases = NULL;
 	struct segment *segments = NULL;
 	struct wal_head head;
 	struct stat st;
@@ -48,11 +48,11 @@ list_segments(struct disk *disk, uint64_t touched_end, struct segment **list,
 	char name[WAL_NAME_SIZE];
 	int rc = -1;
 
-	if (wal_list(disk->files.log_fd, &bases, &bases_cnt) == -1 ||
+	if (wal_list_files(disk->files.log_fd, &bases, &bases_cnt) == -1 ||
 	    (segments = calloc(bases_cnt + 1, sizeof(*segments))) == NULL)
 		goto out;
 	for (size_t i = 0; i < bases_cnt && bases[i] <= newest_base; i++) {
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		if (wal_head_read(&disk->log, bases[i], &head) == -1 ||
 		    fstatat(disk->files.log_fd, name, &st, 0) == -1) {
 			if (errno == EBADMSG || errno == ENOENT)
@@ -99,7 +99,7 @@ is_retained(const struct disk *disk, const struct segment *segment)
 /* --- counting the wanted messages ---------------------------------------- */
 
 static void
-make_copied_key(struct ikey *key, const struct segment *segment)
+make_compaction_count_key(struct ikey *key, const struct segment *segment)
 {
 	ikey_init(key, T_COPIED);
 	ikey_append_u64(key, segment->base);
@@ -126,7 +126,7 @@ count_wanted_messages(struct txn *tx, void *arg)
 		if (got == 0)
 			segment->wanted_cnt += up_to - seq;
 	}
-	make_copied_key(&key, segment);
+	make_compaction_count_key(&key, segment);
 	got = index_get(tx->index, &key, &value);
 	segment->copied_cnt = got == 1 ? value.words[0] :
 	    segment->end_seq - segment->seq;
@@ -141,7 +141,7 @@ record_compaction(struct txn *tx, void *arg)
 	    .words = { segment->wanted_cnt } };
 	struct ikey key;
 
-	make_copied_key(&key, segment);
+	make_compaction_count_key(&key, segment);
 	return index_put(tx->index, &key, &value);
 }
 
@@ -192,11 +192,11 @@ find_segments_to_free(struct engine *engine, struct segment *list, size_t cnt,
  * 0 if it has them all, and -1 on error.
  */
 static int
-enter_missing_ids(struct txn *tx, void *pos)
+index_missing_ids(struct txn *tx, void *pos)
 {
-	if (!ids_may_lack_before(tx, *(uint64_t *)pos))
+	if (!ids_may_be_unindexed_before(tx, *(uint64_t *)pos))
 		return 0;
-	return ids_enter_all(tx) == -1 ? -1 : 1;
+	return ids_index_all(tx) == -1 ? -1 : 1;
 }
 
 /*
@@ -205,11 +205,11 @@ enter_missing_ids(struct txn *tx, void *pos)
  * so a second transaction checks the result.
  */
 static int
-save_ids(struct engine *engine, uint64_t end)
+ensure_ids_indexed(struct engine *engine, uint64_t end)
 {
-	int got = txn_run(engine, enter_missing_ids, &end);
+	int got = txn_run(engine, index_missing_ids, &end);
 
-	if (got == 1 && (got = txn_run(engine, enter_missing_ids, &end)) == 1)
+	if (got == 1 && (got = txn_run(engine, index_missing_ids, &end)) == 1)
 		errno = ENOSPC;
 	return got == 0 ? 0 : -1;
 }
@@ -228,7 +228,7 @@ truncate_to_valid_end(const struct disk *disk, const struct segment *segment)
 
 	if (segment->compact || segment->end == 0 || segment->size <= size)
 		return 0;
-	wal_name(segment->base, name);
+	wal_format_name(segment->base, name);
 	if ((fd = openat(disk->files.log_fd, name,
 	    O_RDWR | FSDUR_INSIDE)) == -1)
 		return errno == ENOENT ? 0 : -1;
@@ -253,10 +253,10 @@ unlink_if_unwanted(struct txn *tx, void *arg)
 		return -1;
 	if (segment->wanted_cnt > 0)
 		return 0;
-	wal_name(segment->base, name);
+	wal_format_name(segment->base, name);
 	if (unlinkat(tx->disk->files.log_fd, name, 0) == -1 && errno != ENOENT)
 		return -1;
-	make_copied_key(&key, segment);
+	make_compaction_count_key(&key, segment);
 	return index_del(tx->index, &key);
 }
 
@@ -266,7 +266,7 @@ unlink_segment(struct engine *engine, struct segment *list, size_t i,
 {
 	struct segment *segment = &list[i];
 
-	if (save_ids(engine, segment->end) == -1 ||
+	if (ensure_ids_indexed(engine, segment->end) == -1 ||
 	    wal_commit_all(&engine->disk->journal) == -1)
 		return -1;
 	if (i > 0 && truncate_to_valid_end(engine->disk, &list[i - 1]) == -1)
@@ -287,7 +287,7 @@ shrink_segment(struct engine *engine, struct segment *segment, uint64_t *freed)
 {
 	int rc;
 
-	if (save_ids(engine, segment->end) == -1)
+	if (ensure_ids_indexed(engine, segment->end) == -1)
 		return -1;
 	rc = compact_segment(engine, segment, freed);
 	if (rc != 0)
@@ -317,7 +317,7 @@ unlink_and_compact(struct engine *engine, struct segment *list, size_t cnt,
 		if (!should_shrink(segment, force) ||
 		    shrink_segment(engine, segment, &result->freed_bytes) != -1)
 			continue;
-		if (fs_refused_space(errno))
+		if (fs_is_full_errno(errno))
 			full = true;
 		else if (errno != EBADMSG)
 			return -1;
@@ -341,7 +341,7 @@ segments_free(struct engine *engine, bool force, struct reclaim_result *result)
 	*result = (struct reclaim_result){ .freed_bytes = 0 };
 	compact_remove_abandoned(engine->disk);
 	/* The checkpoint comes later, so it has all ids of these segments. */
-	if (txn_run(engine, read_touched_end, &touched_end) == -1 ||
+	if (txn_run(engine, read_first_untaken_seq, &touched_end) == -1 ||
 	    list_segments(engine->disk, touched_end, &list, &cnt) == -1)
 		return -1;
 	result->kept_cnt = cnt;

@@ -34,14 +34,14 @@ space_ran_out(const struct disk *disk)
 
 /* Begin a segment of the journal, without reserving blocks for it. */
 static int
-begin_bare_segment(struct disk *disk)
+roll_journal_without_reserve(struct disk *disk)
 {
 	int rc;
 
 	disk->journal.skip_reserve = true;
 	reserve_release(disk, false);
 	rc = wal_roll(&disk->journal);
-	if (rc == -1 && fs_refused_space(errno)) {
+	if (rc == -1 && fs_is_full_errno(errno)) {
 		reserve_release(disk, true);
 		rc = wal_roll(&disk->journal);
 	}
@@ -55,19 +55,20 @@ begin_bare_segment(struct disk *disk)
  * the checkpoint has no journal records left to sync.
  */
 static int
-replace_journal(struct engine *engine, enum sacrifice sacrifice)
+replace_journal_by_checkpoint(struct engine *engine, enum sacrifice sacrifice)
 {
 	struct disk *disk = engine->disk;
 
 	if (sacrifice == GIVE_UP_INDEX)
-		evict_index(&engine->txn);
+		evict_index_from_disk(&engine->txn);
 	if (sacrifice == GIVE_UP_OLDER_CHECKPOINT &&
 	    checkpoint_drop_older(disk) == -1)
 		return -1;
-	if (begin_bare_segment(disk) == -1 || checkpoint_write(engine) == -1)
+	if (roll_journal_without_reserve(disk) == -1 ||
+	    checkpoint_write(engine) == -1)
 		return -1;
 	(void)reserve_fill(disk);
-	if (reserve_has_journal(disk))
+	if (reserve_try_for_journal(disk))
 		return 0;
 	if (sacrifice == GIVE_UP_OLDER_CHECKPOINT)
 		return checkpoint_drop_older(disk);
@@ -83,8 +84,8 @@ try_to_make_room(struct engine *engine)
 
 	if (disk_lock(engine->disk, LOCK_INDEX) == -1)
 		return -1;
-	while ((rc = replace_journal(engine, sacrifice)) == -1 &&
-	    fs_refused_space(errno) && sacrifice != GIVE_UP_OLDER_CHECKPOINT)
+	while ((rc = replace_journal_by_checkpoint(engine, sacrifice)) == -1 &&
+	    fs_is_full_errno(errno) && sacrifice != GIVE_UP_OLDER_CHECKPOINT)
 		sacrifice++;
 	saved_errno = errno;
 	(void)reserve_fill(engine->disk);
@@ -103,7 +104,7 @@ space_recover(struct engine *engine)
 	 * that it is still writing.
 	 */
 	for (int tries = 1; try_to_make_room(engine) == -1; tries++) {
-		if (!fs_refused_space(errno) || tries == RECOVER_TRIES)
+		if (!fs_is_full_errno(errno) || tries == RECOVER_TRIES)
 			return -1;
 		(void)nanosleep(&pause, NULL);
 	}
@@ -115,9 +116,9 @@ static bool
 is_journal_roll_overdue(const struct disk *disk)
 {
 	const struct wal *journal = &disk->journal;
-	uint64_t base = wal_base(journal);
+	uint64_t base = wal_newest_base(journal);
 
-	return wal_tail(journal) - base > wal_limit(journal, base);
+	return wal_tail(journal) - base > wal_segment_limit(journal, base);
 }
 
 int

@@ -33,12 +33,12 @@ int	change_run(struct engine *engine, struct change *change);
 /* Recover the queue from its files, unless the control page is valid. */
 int	recover_shared_page(struct txn *tx);
 /* Build a private control page and index in memory, without writing a file. */
-int	snapshot_build(struct txn *tx);
+int	recover_in_memory(struct txn *tx);
 
 /* Rebuild the index: in a new shared file, or in memory if the disk is full. */
 int	rebuild_index(struct txn *tx);
 /* Delete the index file to free its blocks.  The caller holds LOCK_INDEX. */
-void	evict_index(struct txn *tx);
+void	evict_index_from_disk(struct txn *tx);
 
 /* Write a checkpoint, but do not try to make room if the disk is full. */
 int	checkpoint_write(struct engine *engine);
@@ -58,14 +58,14 @@ int	checkpoint_read_root(const struct disk *disk, uint64_t applied,
 /*
  * Rename the file of reserved blocks to state/name, to write into its blocks.
  */
-int	reserve_take(struct disk *disk, const char *name);
+int	reserve_rename_file(struct disk *disk, const char *name);
 /* Try to reserve the minimum of blocks for the journal; return true if done. */
-bool	reserve_has_journal(const struct disk *disk);
+bool	reserve_try_for_journal(const struct disk *disk);
 /*
  * Remove the incomplete checkpoints and journal segments of killed processes.
  * The caller holds LOCK_INDEX.
  */
-void	reserve_free_abandoned(struct disk *disk);
+void	reserve_remove_temp_files(struct disk *disk);
 /*
  * Free the blocks that are reserved for the journal.  If `all` is set, delete
  * state/.room too.  The caller holds LOCK_INDEX.
@@ -83,7 +83,7 @@ int	journal_roll_if_overdue(struct engine *engine);
  * Estimate the bytes that ids will take in the next checkpoint, as of our last
  * transaction.  Return 0 if space is too scarce to postpone a checkpoint.
  */
-uint64_t checkpoint_cost_of_ids(const struct engine *engine);
+uint64_t checkpoint_bytes_for_ids(const struct engine *engine);
 int	checkpoint_if_due(struct engine *engine);
 
 #endif /* LIB_QUEUE_DIR_TXN_INSIDE_H */

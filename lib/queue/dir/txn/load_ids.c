@@ -19,7 +19,7 @@
  * miss the instant between two of our transactions.
  */
 static void
-pause_if_turn_is_over(struct mono *turn_ends)
+pause_after_time_slice(struct mono *turn_ends)
 {
 	static const struct timespec pause = { 0, PAUSE_NS };
 
@@ -36,9 +36,9 @@ begin_load_in_txn(struct txn *tx, void *load)
 }
 
 static int
-enter_ids_in_txn(struct txn *tx, void *load)
+index_ids_in_txn(struct txn *tx, void *load)
 {
-	return id_load_enter_next(tx, load);
+	return id_load_index_next_chunk(tx, load);
 }
 
 /* Return 1 if more ids may remain to be loaded, 0 if not, and -1 on error. */
@@ -47,7 +47,7 @@ run_bulk_load(struct engine *engine, struct id_load *load, int64_t lock_wait_ns)
 {
 	struct disk *disk = engine->disk;
 	struct mono turn_ends = mono_after(TURN_NS);
-	int got = txn_run_lazy(engine, begin_load_in_txn, load);
+	int got = txn_run_keep_deferred(engine, begin_load_in_txn, load);
 
 	if (got != 1)
 		return got;
@@ -55,11 +55,11 @@ run_bulk_load(struct engine *engine, struct id_load *load, int64_t lock_wait_ns)
 	    id_load_read_log(disk, load) == -1)
 		return -1;
 	do {
-		pause_if_turn_is_over(&turn_ends);
+		pause_after_time_slice(&turn_ends);
 		/* Our own work must not count towards the lock's timeout. */
 		disk->patience = mono_after(lock_wait_ns);
-		got = txn_run_lazy(engine, enter_ids_in_txn, load);
-		if (got == -1 || txn_commit_error(engine) != 0)
+		got = txn_run_keep_deferred(engine, index_ids_in_txn, load);
+		if (got == -1 || txn_last_commit_errno(engine) != 0)
 			return -1;
 		load->entered_cnt += (size_t)got;
 	} while (got > 0);

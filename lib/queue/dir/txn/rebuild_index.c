@@ -60,7 +60,7 @@ load_starting_state(struct txn *tx)
 	 * written since it found the end of the journal.
 	 */
 	if (tx->disk->page.snapshot && wal_tail(&tx->disk->journal) < applied &&
-	    wal_begin(&tx->disk->journal, applied, 0, 0) == -1)
+	    wal_begin_segment_at(&tx->disk->journal, applied, 0, 0) == -1)
 		return -1;
 	root->applied = applied;
 	root->next_view += 1;
@@ -111,14 +111,14 @@ rebuild_shared_index(struct txn *tx)
 	 */
 	word_put(&page->ctl->reserve_ns, 0);
 	for (uint64_t old = gen; old-- > 0 && gen - old < OLD_FILES; )
-		index_remove(tx->disk, old);
+		index_remove_file(tx->disk, old);
 	return 0;
 }
 
 /* --- an index in memory -------------------------------------------------- */
 
 void
-evict_index(struct txn *tx)
+evict_index_from_disk(struct txn *tx)
 {
 	struct control *ctl = tx->disk->page.ctl;
 
@@ -129,7 +129,7 @@ evict_index(struct txn *tx)
 	/* Keep producers from using the blocks that we are about to free. */
 	word_put(&ctl->no_space, 1);
 	word_put(&ctl->index_bad, INDEX_EVICTED);
-	index_remove_all(tx->disk);
+	index_remove_all_files(tx->disk);
 	/*
 	 * The index file counted as reserved space for checkpointing its ids.
 	 */
@@ -143,12 +143,12 @@ evict_index(struct txn *tx)
  * be rebuilt from the checkpoint.
  */
 static uint64_t
-hash_file_state(const struct disk *disk)
+hash_deletion_counters(const struct disk *disk)
 {
 	const struct control *ctl = disk->page.ctl;
 	uint64_t words[] = { word_get(&ctl->checkpointed),
 		word_get(&ctl->checkpoint_bytes), word_get(&ctl->freed_bytes),
-		wal_losses(&disk->journal) };
+		wal_loss_count(&disk->journal) };
 
 	return hash64(words, sizeof(words), 0);
 }
@@ -156,7 +156,7 @@ hash_file_state(const struct disk *disk)
 static int
 use_index_in_memory(struct txn *tx)
 {
-	uint64_t files = hash_file_state(tx->disk);
+	uint64_t files = hash_deletion_counters(tx->disk);
 
 	if (index_is_in_memory(tx->index) && tx->files_seen == files)
 		return 0;
@@ -185,7 +185,7 @@ estimate_index_space(const struct txn *tx)
 }
 
 static bool
-may_return_to_disk(const struct txn *tx)
+may_move_index_to_disk(const struct txn *tx)
 {
 	/*
 	 * A caller that holds LOCK_INDEX around the transaction needs the free
@@ -201,12 +201,12 @@ int
 rebuild_index(struct txn *tx)
 {
 	if (word_get(&tx->disk->page.ctl->index_bad) == INDEX_EVICTED &&
-	    !may_return_to_disk(tx))
+	    !may_move_index_to_disk(tx))
 		return use_index_in_memory(tx);
 	if (rebuild_shared_index(tx) == 0)
 		return 0;
-	if (!index_lacks_room(tx->index))
+	if (!index_hit_full_disk(tx->index))
 		return -1;
-	evict_index(tx);
+	evict_index_from_disk(tx);
 	return use_index_in_memory(tx);
 }

@@ -28,7 +28,7 @@
 #define FREE_STEPS_MIN	4
 
 static uint64_t
-get_shortest_step(const struct disk *disk)
+min_bytes_between_passes(const struct disk *disk)
 {
 	if (word_get(&disk->page.ctl->no_space) != 0)
 		return STEP_FULL;
@@ -37,24 +37,24 @@ get_shortest_step(const struct disk *disk)
 
 /* If the disk is full or max-bytes is set, freeing space is not postponed. */
 static uint64_t
-get_longest_step(const struct disk *disk)
+max_bytes_between_passes(const struct disk *disk)
 {
 	if (word_get(&disk->page.ctl->no_space) != 0 ||
 	    attr_cached(disk, ATTR_MAX_BYTES) != 0)
-		return get_shortest_step(disk);
+		return min_bytes_between_passes(disk);
 	return MAX(disk->log.limit, STEP_MAX);
 }
 
 static uint64_t
-choose_step(const struct disk *disk, uint64_t kept_cnt)
+choose_bytes_to_next_pass(const struct disk *disk, uint64_t kept_cnt)
 {
 	uint64_t checkpoint = word_get(&disk->page.ctl->checkpoint_bytes);
 	uint64_t step = STEP_CHECKPOINTS * checkpoint + STEP_SEGMENT * kept_cnt;
 
-	if (step < get_shortest_step(disk) ||
+	if (step < min_bytes_between_passes(disk) ||
 	    fs_has_less_free(&disk->files, FREE_STEPS_MIN * step))
-		return get_shortest_step(disk);
-	return MIN(step, get_longest_step(disk));
+		return min_bytes_between_passes(disk);
+	return MIN(step, max_bytes_between_passes(disk));
 }
 
 static int
@@ -74,15 +74,16 @@ run_reclaim_pass(struct engine *engine, bool force, uint64_t *freed)
 	flock(disk->files.state_fd, LOCK_UN);
 	*freed = result.freed_bytes;
 	if (*freed > 0) {
-		(void)disk_count_freed(disk);
-		disk_announce_segments(disk);
-		disk_close_stale(disk);
+		(void)disk_recount_freed_bytes(disk);
+		disk_invalidate_readers(disk);
+		disk_close_stale_segments(disk);
 		page_wake_waiters(&disk->page);
 	}
 	(void)reserve_fill(disk);
 	if (rc == 0)
 		word_put(&disk->page.ctl->reclaim_at,
-		    finished + choose_step(disk, result.kept_cnt));
+		    finished +
+		    choose_bytes_to_next_pass(disk, result.kept_cnt));
 	errno = saved_errno;
 	return rc;
 }
@@ -96,7 +97,7 @@ is_reclaim_worthwhile(const struct engine *engine)
 {
 	const struct disk *disk = engine->disk;
 	uint64_t freed = word_get(&disk->page.ctl->freed_bytes);
-	uint64_t cost = checkpoint_cost_of_ids(engine);
+	uint64_t cost = checkpoint_bytes_for_ids(engine);
 
 	return cost == 0 || wal_tail(&disk->log) >= freed + cost;
 }
@@ -116,8 +117,10 @@ reclaim_if_due(struct engine *engine)
 	finished = word_get(&ctl->now.finished_bytes);
 	due_at = word_get(&ctl->reclaim_at);
 	due = due_at != 0 && due_at <= finished;
-	if (due_at <= finished || due_at > finished + get_longest_step(disk))
-		word_put(&ctl->reclaim_at, finished + get_shortest_step(disk));
+	if (due_at <= finished ||
+	    due_at > finished + max_bytes_between_passes(disk))
+		word_put(&ctl->reclaim_at,
+		    finished + min_bytes_between_passes(disk));
 	if (due && is_reclaim_worthwhile(engine) &&
 	    run_reclaim_pass(engine, false, &freed) == -1)
 		return -1;
@@ -132,13 +135,13 @@ roll_and_reclaim(struct engine *engine, bool force, uint64_t *freed_bytes)
 
 	assert(disk_is_unlocked(engine->disk));
 	/* The new segment needs one block, which the reserve can spare. */
-	if (rc == -1 && fs_refused_space(errno) &&
+	if (rc == -1 && fs_is_full_errno(errno) &&
 	    disk_lock(engine->disk, LOCK_INDEX) == 0) {
 		reserve_release(engine->disk, true);
 		rc = disk_roll_log(engine->disk);
 		disk_unlock(engine->disk, LOCK_INDEX);
 	}
-	if (rc == -1 && !fs_refused_space(errno))
+	if (rc == -1 && !fs_is_full_errno(errno))
 		return -1;
 	return run_reclaim_pass(engine, force, freed_bytes);
 }

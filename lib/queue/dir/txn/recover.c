@@ -38,7 +38,7 @@ find_newest_checkpoint(struct disk *disk, uint64_t *newest)
 	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
 
-	if (wal_list(disk->files.state_fd, &checkpoints, &cnt) == -1)
+	if (wal_list_files(disk->files.state_fd, &checkpoints, &cnt) == -1)
 		return -1;
 	*newest = cnt > 0 ? checkpoints[cnt - 1] : 0;
 	free(checkpoints);
@@ -50,7 +50,7 @@ find_newest_checkpoint(struct disk *disk, uint64_t *newest)
  * of a batch, which is how readers distinguish a message from a batch header.
  */
 static uint32_t
-draw_epoch(void)
+make_random_epoch(void)
 {
 	return (uint32_t)random64() | EPOCH_TOP_BIT;
 }
@@ -70,7 +70,8 @@ record_log_end(struct txn *tx, bool is_reboot, uint64_t end_seq,
 	if (!is_reboot && tx->root->touched_end <= end_seq &&
 	    tx->root->ids_pos <= end_pos)
 		return 0;
-	if (journal_write(tx, &cut) == -1 || index_is_broken(tx->index)) {
+	if (journal_add_and_commit(tx, &cut) == -1 ||
+	    index_is_broken(tx->index)) {
 		errno = index_is_broken(tx->index) ? EIO : errno;
 		return -1;
 	}
@@ -81,12 +82,13 @@ record_log_end(struct txn *tx, bool is_reboot, uint64_t end_seq,
 static int
 find_log_end(struct disk *disk, struct wal_mark floor, struct wal_mark *end)
 {
-	if (wal_recover(&disk->log, floor.pos, draw_epoch(), &end->seq) == -1)
+	if (wal_recover(&disk->log, floor.pos, make_random_epoch(),
+	    &end->seq) == -1)
 		return -1;
 	/* If durable messages are missing, do not reuse their numbers. */
 	if (wal_tail(&disk->log) <= floor.pos && end->seq < floor.seq) {
-		if (wal_begin(&disk->log, floor.pos, floor.seq,
-		    draw_epoch()) == -1)
+		if (wal_begin_segment_at(&disk->log, floor.pos, floor.seq,
+		    make_random_epoch()) == -1)
 			return -1;
 		end->seq = floor.seq;
 	}
@@ -108,7 +110,8 @@ skip_lost_journal(struct disk *disk, uint64_t floor, uint64_t seq)
 	if (newest < floor)
 		newest = floor;
 	if (wal_tail(&disk->journal) < newest)
-		return wal_begin(&disk->journal, newest, seq, draw_epoch());
+		return wal_begin_segment_at(&disk->journal, newest, seq,
+		    make_random_epoch());
 	return 0;
 }
 
@@ -133,7 +136,7 @@ reset_control_fields(struct disk *disk, bool reset_all)
 	wal_reset_losses(&disk->journal);
 	word_put(&ctl->ids_end, wal_tail(&disk->log));
 	if (find_newest_checkpoint(disk, &newest) == -1 ||
-	    (reset_all && disk_count_freed(disk) == -1))
+	    (reset_all && disk_recount_freed_bytes(disk) == -1))
 		return -1;
 	word_put(&ctl->checkpointed, newest);
 	return 0;
@@ -161,7 +164,7 @@ commit_recovery(struct txn *tx, bool is_reboot, struct wal_mark end)
 	tx->attrs_changed = true;
 	if (record_log_end(tx, is_reboot, end.seq, end.pos) == -1 ||
 	    wal_commit_all(&tx->disk->journal) == -1 ||
-	    txn_update_mirror(tx) == -1 || txn_commit(tx) == -1)
+	    txn_publish_totals(tx) == -1 || txn_commit(tx) == -1)
 		return -1;
 	tx->attrs_changed = false;
 	return 0;
@@ -174,7 +177,7 @@ mark_page_valid(struct disk *disk)
 	assert(disk->page.lock.held_cnt == LOCK_MAX);
 	word_put(&disk->page.ctl->magic, CONTROL_MAGIC);
 	word_put(&disk->page.ctl->stamp, disk->page.stamp);
-	boot_write_witness(disk);
+	boot_write_record(disk);
 }
 
 /* Commit locks come first, because their holders may wait for the others. */
@@ -226,14 +229,14 @@ sync_newest_segment(int dirfd)
 	char name[WAL_NAME_SIZE];
 	int fd = -1, rc = 0, saved_errno;
 
-	if (wal_list(dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(dirfd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0) {
-		wal_name(bases[cnt - 1], name);
+		wal_format_name(bases[cnt - 1], name);
 		fd = openat(dirfd, name, O_RDWR | FSDUR_INSIDE);
 		rc = fd == -1 ? -1 : fsdur_sync(fd);
 		if (rc == 0)
-			wal_trim(fd);
+			wal_free_preallocated(fd);
 	}
 	saved_errno = errno;
 	free(bases);
@@ -253,10 +256,10 @@ set_aside_later_checkpoints(struct disk *disk, uint64_t journal_end)
 	uint64_t *checkpoints = NULL;
 	size_t cnt = 0;
 	char name[WAL_NAME_SIZE], new_name[32];
-	int rc = wal_list(disk->files.state_fd, &checkpoints, &cnt);
+	int rc = wal_list_files(disk->files.state_fd, &checkpoints, &cnt);
 
 	while (rc == 0 && cnt-- > 0 && checkpoints[cnt] > journal_end) {
-		wal_name(checkpoints[cnt], name);
+		wal_format_name(checkpoints[cnt], name);
 		(void)snprintf(new_name, sizeof(new_name), "%s.later", name);
 		rc = renameat(disk->files.state_fd, name, disk->files.state_fd,
 		    new_name);
@@ -273,10 +276,10 @@ set_aside_later_checkpoints(struct disk *disk, uint64_t journal_end)
 static int
 clear_leftovers(struct disk *disk)
 {
-	owned_remove_incomplete(disk->files.log_fd);
-	owned_remove_incomplete(disk->files.journal_fd);
-	owned_remove_incomplete(disk->files.state_fd);
-	index_remove_all(disk);
+	owned_remove_temp_files(disk->files.log_fd);
+	owned_remove_temp_files(disk->files.journal_fd);
+	owned_remove_temp_files(disk->files.state_fd);
+	index_remove_all_files(disk);
 	return owned_rename_foreign(&disk->files);
 }
 
@@ -297,14 +300,14 @@ recover_logs(struct disk *disk, enum page_validity validity,
 	    validity != PAGE_OF_OTHER_FILES) {
 		if (wal_offsets_intact(&ctl->log))
 			log_floor = wal_durable(&disk->log);
-		journal_floor = wal_floor(&ctl->journal);
+		journal_floor = wal_durable_pos_if_intact(&ctl->journal);
 	}
-	wal_release(&disk->log);
-	wal_release(&disk->journal);
+	wal_close_segment(&disk->log);
+	wal_close_segment(&disk->journal);
 	if (sync_newest_segment(disk->files.log_fd) == -1 ||
 	    sync_newest_segment(disk->files.journal_fd) == -1 ||
 	    find_log_end(disk, log_floor, end) == -1 ||
-	    wal_recover(&disk->journal, journal_floor, draw_epoch(),
+	    wal_recover(&disk->journal, journal_floor, make_random_epoch(),
 	    &seq) == -1)
 		return -1;
 	if (validity == PAGE_OF_OTHER_FILES &&
@@ -318,21 +321,21 @@ recover_logs(struct disk *disk, enum page_validity validity,
  * index, and try again.
  */
 static int
-recover_logs_with_room(struct disk *disk, enum page_validity validity,
+recover_logs_retry_if_full(struct disk *disk, enum page_validity validity,
     struct wal_mark *end)
 {
 	if (recover_logs(disk, validity, end) == 0)
 		return 0;
-	if (!fs_refused_space(errno))
+	if (!fs_is_full_errno(errno))
 		return -1;
 	reserve_release(disk, true);
 	word_put(&disk->page.ctl->index_bad, 1);
-	index_remove_all(disk);
+	index_remove_all_files(disk);
 	return recover_logs(disk, validity, end);
 }
 
 static int
-fill_shared_page(struct txn *tx, enum page_validity validity)
+rebuild_shared_page(struct txn *tx, enum page_validity validity)
 {
 	struct control *ctl = tx->disk->page.ctl;
 	bool is_reboot = validity == PAGE_OF_OTHER_BOOT ||
@@ -350,13 +353,13 @@ fill_shared_page(struct txn *tx, enum page_validity validity)
 		word_put(&ctl->index_bad, 1);
 		word_put(&ctl->now_not.finished, word_get(&ctl->now.finished));
 	}
-	if (recover_logs_with_room(tx->disk, validity, &end) == -1 ||
+	if (recover_logs_retry_if_full(tx->disk, validity, &end) == -1 ||
 	    reset_control_fields(tx->disk, validity != PAGE_INCONSISTENT) == -1)
 		return -1;
 	while (open_and_update_index(tx) == -1 ||
 	    commit_recovery(tx, is_reboot, end) == -1) {
-		if (index_lacks_room(tx->index))
-			evict_index(tx);
+		if (index_hit_full_disk(tx->index))
+			evict_index_from_disk(tx);
 		else if (!index_outgrew_map(tx->index))
 			return -1;
 	}
@@ -375,7 +378,7 @@ recover_shared_page(struct txn *tx)
 	if (validity == PAGE_VALID)
 		return 0;
 	if (validity == PAGE_CHECK_FAILED ||
-	    (recovered = recover_with_all_locks(tx, fill_shared_page)) == -1)
+	    (recovered = recover_with_all_locks(tx, rebuild_shared_page)) == -1)
 		return -1;
 	page_wake_waiters(&tx->disk->page);
 	/* Reserve the freed blocks before another program takes them. */
@@ -387,14 +390,15 @@ recover_shared_page(struct txn *tx)
 /* --- a private snapshot -------------------------------------------------- */
 
 static int
-fill_snapshot(struct txn *tx, enum page_validity validity)
+rebuild_private_page(struct txn *tx, enum page_validity validity)
 {
 	static const struct wal_mark no_floor;
 	struct wal_mark end;
 	uint64_t seq;
 
 	if (find_log_end(tx->disk, no_floor, &end) == -1 ||
-	    wal_recover(&tx->disk->journal, 0, draw_epoch(), &seq) == -1 ||
+	    wal_recover(&tx->disk->journal, 0, make_random_epoch(),
+	    &seq) == -1 ||
 	    skip_lost_journal(tx->disk, 0, seq) == -1 ||
 	    reset_control_fields(tx->disk, true) == -1 ||
 	    open_and_update_index(tx) == -1)
@@ -413,7 +417,7 @@ fill_snapshot(struct txn *tx, enum page_validity validity)
 }
 
 int
-snapshot_build(struct txn *tx)
+recover_in_memory(struct txn *tx)
 {
-	return recover_with_all_locks(tx, fill_snapshot) == -1 ? -1 : 0;
+	return recover_with_all_locks(tx, rebuild_private_page) == -1 ? -1 : 0;
 }

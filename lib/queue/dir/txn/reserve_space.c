@@ -64,7 +64,7 @@ allocate_blocks(int fd, int64_t from, int64_t len)
  * error.
  */
 static int
-top_up_and_close(int fd, int64_t min_bytes, int64_t refill_bytes)
+preallocate_and_close(int fd, int64_t min_bytes, int64_t refill_bytes)
 {
 	struct stat st;
 	int rc, saved_errno;
@@ -95,7 +95,7 @@ measure_checkpoint(const struct disk *disk, uint64_t checkpoint)
 	struct stat st;
 	char name[WAL_NAME_SIZE];
 
-	wal_name(checkpoint, name);
+	wal_format_name(checkpoint, name);
 	if (fstatat(disk->files.state_fd, name, &st, 0) == -1)
 		return size;
 	/* If the header is unreadable, assume no ids, which reserves more. */
@@ -122,7 +122,7 @@ open_newest_journal_segment(const struct disk *disk)
 {
 	char name[WAL_NAME_SIZE];
 
-	wal_name(wal_base(&disk->journal), name);
+	wal_format_name(wal_newest_base(&disk->journal), name);
 	return openat(disk->files.journal_fd, name, O_RDWR | FSDUR_INSIDE);
 }
 
@@ -156,7 +156,7 @@ compute_reserve_size(const struct disk *disk, uint64_t ids_cnt)
 	int64_t room = (int64_t)(JOURNAL_SEGMENT + JOURNAL_SPARE) + (64 << 10);
 	int64_t ids, saved_ids, ample;
 
-	if (wal_list(disk->files.state_fd, &checkpoints, &cnt) == 0) {
+	if (wal_list_files(disk->files.state_fd, &checkpoints, &cnt) == 0) {
 		for (size_t i = 0; i < 2 && i < cnt; i++)
 			kept[i] = measure_checkpoint(disk,
 			    checkpoints[cnt - 1 - i]);
@@ -176,24 +176,24 @@ compute_reserve_size(const struct disk *disk, uint64_t ids_cnt)
 }
 
 bool
-reserve_has_journal(const struct disk *disk)
+reserve_try_for_journal(const struct disk *disk)
 {
-	return top_up_and_close(open_newest_journal_segment(disk), SPARE_MIN,
-	    SPARE_MIN) == 0;
+	return preallocate_and_close(open_newest_journal_segment(disk),
+	    SPARE_MIN, SPARE_MIN) == 0;
 }
 
 int
 reserve_for_ids(struct disk *disk, uint64_t ids_cnt)
 {
 	int64_t room = compute_reserve_size(disk, ids_cnt);
-	int rc = top_up_and_close(open_newest_journal_segment(disk), SPARE_MIN,
-	    2 * SPARE_MIN);
+	int rc = preallocate_and_close(open_newest_journal_segment(disk),
+	    SPARE_MIN, 2 * SPARE_MIN);
 
 	if (rc == 0)
-		rc = top_up_and_close(open_index_file(disk), SPARE_MIN,
+		rc = preallocate_and_close(open_index_file(disk), SPARE_MIN,
 		    2 * SPARE_MIN);
 	if (rc == 0)
-		rc = top_up_and_close(share_open(disk->files.state_fd,
+		rc = preallocate_and_close(share_open(disk->files.state_fd,
 		    RESERVE_FILE, disk->files.file_mode, disk->files.gid),
 		    room, room);
 	word_put(&disk->page.ctl->no_space, rc == -1);
@@ -233,12 +233,12 @@ remove_abandoned_checkpoint(void *arg, int dirfd, const char *name)
 }
 
 void
-reserve_free_abandoned(struct disk *disk)
+reserve_remove_temp_files(struct disk *disk)
 {
-	assert(disk_holds(disk, LOCK_INDEX));
+	assert(disk_holds_lock(disk, LOCK_INDEX));
 	(void)for_each_dir_entry(disk->files.state_fd, ".",
 	    remove_abandoned_checkpoint, NULL);
-	owned_remove_incomplete(disk->files.journal_fd);
+	owned_remove_temp_files(disk->files.journal_fd);
 }
 
 void
@@ -248,15 +248,15 @@ reserve_release(struct disk *disk, bool all)
 
 	word_put(&disk->page.ctl->no_space, 1);
 	if (fd != -1)
-		wal_trim(fd);
+		wal_free_preallocated(fd);
 	close_fd(fd);
-	reserve_free_abandoned(disk);
+	reserve_remove_temp_files(disk);
 	if (all)
 		(void)unlinkat(disk->files.state_fd, RESERVE_FILE, 0);
 }
 
 int
-reserve_take(struct disk *disk, const char *name)
+reserve_rename_file(struct disk *disk, const char *name)
 {
 	/* Have the reserve checked, and so refilled, soon. */
 	word_put(&disk->page.ctl->reserve_ns, 0);

@@ -34,7 +34,7 @@ txn_run(struct engine *engine, txn_fn fn, void *arg)
 }
 
 int
-txn_run_lazy(struct engine *engine, txn_fn fn, void *arg)
+txn_run_keep_deferred(struct engine *engine, txn_fn fn, void *arg)
 {
 	struct change change = { .fn = fn, .arg = arg, .lazy = true };
 
@@ -42,7 +42,7 @@ txn_run_lazy(struct engine *engine, txn_fn fn, void *arg)
 }
 
 int
-txn_commit_error(const struct engine *engine)
+txn_last_commit_errno(const struct engine *engine)
 {
 	return engine->commit_error;
 }

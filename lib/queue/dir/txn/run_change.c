@@ -30,18 +30,18 @@
 static int
 record_log_loss(struct txn *tx)
 {
-	uint64_t lost_gen = wal_losses(&tx->disk->log), end, end_pos;
+	uint64_t lost_gen = wal_loss_count(&tx->disk->log), end, end_pos;
 	int rc;
 
 	if (lost_gen == tx->root->lost_gen)
 		return 0;
 	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
 		return -1;
-	rc = wal_end(&tx->disk->log, &end_pos, &end);
+	rc = wal_get_exact_tail(&tx->disk->log, &end_pos, &end);
 	disk_unlock(tx->disk, LOCK_APPEND);
 	if (rc == -1)
 		return -1;
-	return journal_write(tx, &(struct record){ .type = J_CUT,
+	return journal_add_and_commit(tx, &(struct record){ .type = J_CUT,
 		.cut = { .seq = end, .pos = end_pos, .lost_gen = lost_gen } });
 }
 
@@ -51,9 +51,9 @@ record_log_loss(struct txn *tx)
  * of the holders that have no FIFO.
  */
 static int
-handle_journal_loss(struct txn *tx)
+expire_claims_after_loss(struct txn *tx)
 {
-	uint64_t lost_gen = wal_losses(&tx->disk->journal);
+	uint64_t lost_gen = wal_loss_count(&tx->disk->journal);
 
 	if (lost_gen == word_get(&tx->disk->page.ctl->lost_seen))
 		return 0;
@@ -65,13 +65,13 @@ handle_journal_loss(struct txn *tx)
 
 /* Open the current index, begin a transaction, and bring it up to date. */
 static int
-prepare_index(struct txn *tx, const struct change *change)
+begin_up_to_date_txn(struct txn *tx, const struct change *change)
 {
 	journal_discard(tx);	/* A failed attempt may have left records. */
 	if (word_get(&tx->disk->page.ctl->index_bad) != 0) {
 		if (rebuild_index(tx) == -1)
 			return -1;
-	} else if (!index_is_current(tx->index)) {
+	} else if (!index_file_is_current(tx->index)) {
 		index_close(tx->index);
 		txn_drop_caches(tx);
 		if (index_open(tx->index) == -1)
@@ -84,7 +84,7 @@ prepare_index(struct txn *tx, const struct change *change)
 		return -1;
 	rates_sample(tx->disk->page.ctl->finished_rate, mono_now(),
 	    tx->root->finished);
-	return record_log_loss(tx) == -1 ? -1 : handle_journal_loss(tx);
+	return record_log_loss(tx) == -1 ? -1 : expire_claims_after_loss(tx);
 }
 
 /* Make the next transaction, in whichever process, rebuild the index. */
@@ -104,10 +104,11 @@ commit_change(struct txn *tx)
 {
 	/* The index must never be ahead of the journal. */
 	assert(!journal_has_pending(tx));
-	if (key_cache_flush(&tx->keys) == -1 || view_empty_trash(tx) == -1 ||
+	if (key_cache_flush(&tx->keys) == -1 ||
+	    view_prune_old_views(tx) == -1 ||
 	    groups_save(tx) == -1)
 		return -1;
-	if (fsdur_fault_point("mirror") == -1 || txn_update_mirror(tx) == -1)
+	if (fsdur_fault_point("mirror") == -1 || txn_publish_totals(tx) == -1)
 		return -1;
 	if (defer_save(tx) == -1)
 		return -1;
@@ -117,7 +118,7 @@ commit_change(struct txn *tx)
 		return 0;
 	}
 	if (tx->suspend_after > 0 &&
-	    index_suspend(tx->index, tx->suspend_after))
+	    index_suspend_txn(tx->index, tx->suspend_after))
 		return 0;
 	if (fsdur_fault_point("index") == -1 || index_commit(tx->index) == -1)
 		return -1;
@@ -136,13 +137,13 @@ enum outcome {
 static enum outcome
 try_change_locked(struct txn *tx, struct change *change)
 {
-	int rc = prepare_index(tx, change), saved_errno;
+	int rc = begin_up_to_date_txn(tx, change), saved_errno;
 	uint64_t tail;
 	bool journaled;
 
 	if (rc == -1 && index_is_broken(tx->index)) {
 		request_rebuild(tx);
-		rc = prepare_index(tx, change);
+		rc = begin_up_to_date_txn(tx, change);
 	}
 	tail = wal_tail(&tx->disk->journal);
 	if (rc != -1)
@@ -154,10 +155,10 @@ try_change_locked(struct txn *tx, struct change *change)
 	change->commit_error = 0;
 	if (rc != -1 && !index_is_broken(tx->index) && commit_change(tx) == -1)
 		change->commit_error = errno;
-	if (!index_is_suspended(tx->index))
+	if (!index_txn_is_suspended(tx->index))
 		index_abort(tx->index);
-	if (index_lacks_room(tx->index)) {
-		evict_index(tx);
+	if (index_hit_full_disk(tx->index)) {
+		evict_index_from_disk(tx);
 		return rc == -1 ? INDEX_TOO_SMALL : DONE;
 	}
 	if (index_is_broken(tx->index)) {
@@ -181,7 +182,7 @@ try_change(struct engine *engine, struct change *change)
 	enum outcome outcome = PAGE_GONE;
 	int saved_errno;
 
-	disk_close_stale(tx->disk);
+	disk_close_stale_segments(tx->disk);
 	if (disk_lock(tx->disk, LOCK_INDEX) == -1)
 		return errno == ENOENT ? PAGE_GONE : FAILED;
 	assert(!engine->is_in_txn);
@@ -189,7 +190,7 @@ try_change(struct engine *engine, struct change *change)
 	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
 	    disk_flock_journal(tx->disk, LOCK_SH) == 0)
 		outcome = try_change_locked(tx, change);
-	assert(!disk_holds(tx->disk, LOCK_APPEND));
+	assert(!disk_holds_lock(tx->disk, LOCK_APPEND));
 	engine->is_in_txn = false;
 	saved_errno = errno;
 	(void)disk_flock_journal(tx->disk, LOCK_UN);
@@ -209,7 +210,7 @@ change_run(struct engine *engine, struct change *change)
 		return -1;
 	}
 	while (tries < RUN_TRIES) {
-		if (!page->snapshot && engine_refresh_page(engine) == -1)
+		if (!page->snapshot && engine_reopen_if_stale(engine) == -1)
 			return disk_translate_errno(engine->disk);
 		switch (try_change(engine, change)) {
 		case DONE:

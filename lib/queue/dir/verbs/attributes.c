@@ -36,7 +36,7 @@ dir_set_attribute(struct queue *q, struct attr_setting setting)
 {
 	if (dir_journal_setting(q, setting) == -1)
 		return -1;
-	return engine_publish(q->engine, true);
+	return engine_sync_and_wake(q->engine, true);
 }
 
 static int
@@ -63,7 +63,7 @@ dir_get_attribute(struct queue *q, enum attr which, uint64_t *value)
 void
 dir_limits(struct queue *q, struct queue_limits *limits)
 {
-	struct now now = due_now(&q->disk);
+	struct now now = due_read_clocks(&q->disk);
 	uint64_t values[ATTR_CACHED];
 
 	for (enum attr which = 0; which < ATTR_CACHED; which++)

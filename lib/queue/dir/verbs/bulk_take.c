@@ -101,7 +101,7 @@ find_first_waiting(struct txn *tx, const struct group *group,
 		if (skip_finished_and_taken(tx, group->no, at) == -1)
 			return -1;
 	}
-	got = claim_next(tx, group->no, at->seq, &claim);
+	got = claim_find_next(tx, group->no, at->seq, &claim);
 	if (got == 0)
 		got = done_find_next(tx, group->no, at->seq, &done);
 	return got == -1 ? -1 : !got;
@@ -109,7 +109,7 @@ find_first_waiting(struct txn *tx, const struct group *group,
 
 /* Give each message of the run a row of its own. */
 static int
-add_rows(struct taking *take, const struct scanned *run)
+add_claim_row_per_message(struct taking *take, const struct scanned *run)
 {
 	uint64_t pos = run->e.pos;
 
@@ -163,11 +163,11 @@ read_plain_messages(struct txn *tx, struct taking *take, struct wal_mark at)
 		run = (struct scanned){ .record = head.record, .e = {
 		    .seq = at.seq, .count = 1, .pos = at.pos,
 		    .end = at.pos + head.size } };
-		msg_extend_run(&tx->disk->log_rd, &run.e,
+		msg_extend_plain_range(&tx->disk->log_rd, &run.e,
 		    max_rows - take->rows_cnt, take->bytes_left - bytes);
-		if (add_rows(take, &run) == -1)
+		if (add_claim_row_per_message(take, &run) == -1)
 			return -1;
-		copies_add(&take->taker->copies, &run);
+		copies_add_messages(&take->taker->copies, &run);
 		bytes += run.e.end - run.e.pos;
 		at.seq += run.e.count;
 		at.pos = run.e.end;
@@ -207,9 +207,9 @@ bulk_choose(struct txn *tx, struct taking *take)
 }
 
 void
-bulk_lengthen_journal(struct disk *disk, const struct taking *take)
+bulk_grow_journal_segment(struct disk *disk, const struct taking *take)
 {
 	if (take->claim->messages >= take->taker->tuning.lengthen_min &&
 	    !fs_has_less_free(&disk->files, AMPLE_SPACE))
-		wal_lengthen(&disk->journal, LONG_SEGMENT);
+		wal_raise_segment_limit(&disk->journal, LONG_SEGMENT);
 }

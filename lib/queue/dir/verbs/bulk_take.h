@@ -23,6 +23,6 @@ int	bulk_choose(struct txn *tx, struct taking *take);
  * Call this after the claim is in the journal.  A large claim nearly fills a
  * segment, and each new segment costs three syncs, so the segment may grow.
  */
-void	bulk_lengthen_journal(struct disk *disk, const struct taking *take);
+void	bulk_grow_journal_segment(struct disk *disk, const struct taking *take);
 
 #endif /* LIB_QUEUE_DIR_VERBS_BULK_TAKE_H */

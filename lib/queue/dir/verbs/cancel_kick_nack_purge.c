@@ -1,5 +1,5 @@
 /*
- * cancel_kick_nack_purge: end messages, delays or claims early: cancel, kick, nack and purge.
+ * cancel_kick_nack_purge: end messages, delays or claims early.
  *
  * A cancel uses only records that every release knows.  A waiting message is
  * claimed and acknowledged in one batch.  A message with a running command is
@@ -50,7 +50,7 @@ find_waiting_entry(struct txn *tx, const struct group *group, uint64_t seq,
 	if ((got = msg_find_entry(tx->disk, seq, entry)) != 1)
 		return got;
 	due[0] = entry->due_ns;
-	if (note_get(tx, group, seq, &tries, &due[1]) == -1)
+	if (retry_note_get(tx, group, seq, &tries, &due[1]) == -1)
 		return -1;
 	entry->due_ns = 0;
 	for (size_t i = 0; i < 2; i++) {
@@ -170,10 +170,10 @@ cancel_message(struct txn *tx, struct cancel_or_kick *request,
  * queue_kick(), or -1 if the queue fails.
  */
 static int
-kick_message(struct txn *tx, struct cancel_or_kick *request,
+make_delayed_message_due(struct txn *tx, struct cancel_or_kick *request,
     const struct group *group, uint64_t seq)
 {
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	uint64_t claim_no, tries, due;
 	struct entry pushed, entry;
 	struct claim_row claim;
@@ -185,7 +185,7 @@ kick_message(struct txn *tx, struct cancel_or_kick *request,
 	    (got = msg_find_entry(tx->disk, seq, &pushed)) != 1 ||
 	    (got = find_waiting_entry(tx, group, seq, &entry)) != 1)
 		return got == -1 ? -1 : ENOMSG;
-	if ((got = note_get(tx, group, seq, &tries, &due)) == -1)
+	if ((got = retry_note_get(tx, group, seq, &tries, &due)) == -1)
 		return -1;
 	if (due_passed(&now, got == 1 ? due : pushed.due_ns) &&
 	    due_passed(&now, entry.due_ns))
@@ -193,7 +193,8 @@ kick_message(struct txn *tx, struct cancel_or_kick *request,
 	claim_no = tx->root->next_claim + request->claims_made++;
 	return claim_waiting_message(tx, request, claim_no, &entry,
 	    tries) == -1 ? -1 :
-	    journal_add_back(tx, request->group, claim_no, true, now.wall, seq);
+	    journal_add_give_back(tx, request->group, claim_no, true,
+	    now.wall, seq);
 }
 
 static int
@@ -264,8 +265,8 @@ dir_kick(struct queue *q, uint32_t group, const uint64_t *seqs,
     int *errnums, size_t cnt)
 {
 	return cancel_or_kick_all(q, (struct cancel_or_kick){
-	    .handle_message = kick_message, .group = group }, seqs, errnums,
-	    cnt);
+	    .handle_message = make_delayed_message_due, .group = group },
+	    seqs, errnums, cnt);
 }
 
 bool
@@ -335,7 +336,7 @@ dir_nack(struct queue *q, uint32_t group, bool force, const uint64_t *seqs,
 	struct nack_request request = { group, force, seqs, errnums, cnt };
 
 	return txn_run(q->engine, nack_messages, &request) == -1 ? -1 :
-	    engine_publish(q->engine, false);
+	    engine_sync_and_wake(q->engine, false);
 }
 
 /* --- purge --------------------------------------------------------------- */
@@ -356,7 +357,7 @@ purge_group(struct txn *tx, void *arg)
 		return -1;
 	*request->count = end.seq > group->finished ?
 	    end.seq - group->finished : 0;
-	return journal_write(tx,
+	return journal_add_and_commit(tx,
 	    &(struct record){ .type = J_PURGE, .group = request->group,
 	    .from = { .seq = end.seq, .pos = end.pos } });
 }
@@ -369,7 +370,7 @@ dir_purge(struct queue *q, uint32_t group, uint64_t *count)
 	/* Commit pending pushes first, so that they are purged too. */
 	if (wal_commit_all(&q->disk.log) == -1 ||
 	    txn_run(q->engine, purge_group, &request) == -1 ||
-	    engine_publish(q->engine, false) == -1)
+	    engine_sync_and_wake(q->engine, false) == -1)
 		return -1;
 	(void)reclaim_if_due(q->engine);
 	return 0;

@@ -47,7 +47,7 @@
  * Lane 0 has the messages without a key, which every part of qpop -p may take.
  */
 static bool
-is_lane_of_our_part(const struct queue_take *how, unsigned int lane)
+is_lane_in_our_partition(const struct queue_take *how, unsigned int lane)
 {
 	return how->parts == 0 || lane == 0 ||
 	    (lane - 1) % how->parts == how->part - 1;
@@ -79,13 +79,13 @@ add_extent(struct queue_claim *claim, const struct queue_extent *extent)
 
 /* Messages with no key, delay or earlier try can share a row. */
 static bool
-can_share_row(const struct claimed_range *row)
+can_merge_claim_row(const struct claimed_range *row)
 {
 	return row->key_hash == 0 && row->due_ns == 0 && row->tries == 0;
 }
 
 static int
-add_row(struct taking *take, const struct entry *entry, uint64_t tries)
+add_claim_row(struct taking *take, const struct entry *entry, uint64_t tries)
 {
 	struct claimed_range row = { .start = entry->seq, .count = entry->count,
 	    .pos = entry->pos, .end = entry->end, .key_hash = entry->key_hash,
@@ -94,9 +94,9 @@ add_row(struct taking *take, const struct entry *entry, uint64_t tries)
 
 	/* The group's cursor may stay in place, so no row may span it. */
 	if (!take->plan.one_by_one && take->rows_cnt > 0 &&
-	    can_share_row(&row) && row.start != take->cursor.seq) {
+	    can_merge_claim_row(&row) && row.start != take->cursor.seq) {
 		last = &take->rows[take->rows_cnt - 1];
-		if (can_share_row(last) && last->start +
+		if (can_merge_claim_row(last) && last->start +
 		    last->count == row.start && last->end <= row.pos) {
 			last->count += row.count;
 			last->end = row.end;
@@ -124,9 +124,9 @@ add_to_claim(struct txn *tx, struct taking *take, const struct entry *entry,
 	    tries >= take->plan.tries;
 
 	take->view_changed |= entry->seq < take->group->cursor_seq;
-	if (view_take(tx, take->group, entry) == -1 ||
-	    add_row(take, entry, tries) == -1 ||
-	    (entry->key_hash != 0 && key_cache_mark(&tx->keys,
+	if (view_remove_claimed(tx, take->group, entry) == -1 ||
+	    add_claim_row(take, entry, tries) == -1 ||
+	    (entry->key_hash != 0 && key_cache_mark_in_claim(&tx->keys,
 	    take->group->view, entry->key_hash) == -1))
 		return -1;
 	if (take->plan.order == TAKE_IN_ORDER && take->plan.one_by_one &&
@@ -148,7 +148,7 @@ add_to_claim(struct txn *tx, struct taking *take, const struct entry *entry,
  * Shorten a run of messages to the count and bytes that the claim has room for.
  */
 static int
-trim_run_to_limits(struct disk *disk, const struct taking *take,
+trim_range_to_claim_limits(struct disk *disk, const struct taking *take,
     struct entry *entry)
 {
 	uint64_t count = entry->count;
@@ -161,7 +161,7 @@ trim_run_to_limits(struct disk *disk, const struct taking *take,
 	    entry->end - entry->pos <= take->bytes_left)
 		return 0;
 	entry->count = count;
-	return scan_find_run_end(disk, entry->seq, entry->pos, &entry->count,
+	return scan_find_range_end(disk, entry->seq, entry->pos, &entry->count,
 	    take->bytes_left, &entry->end);
 }
 
@@ -207,7 +207,7 @@ load_lane_heads(struct txn *tx, struct taking *take, uint64_t from)
 			return -1;
 		if (entry.seq < from)
 			continue;	/* Seek again in this later lane. */
-		if (is_lane_of_our_part(take->how, lane)) {
+		if (is_lane_in_our_partition(take->how, lane)) {
 			head->e = entry;
 			head->lane = lane;
 			head++;
@@ -252,11 +252,12 @@ take_rest_of_key(struct txn *tx, struct taking *take, uint64_t key_hash,
 	int got = 0;
 
 	while (!take->plan.one_by_one &&
-	    (got = view_find_parked(tx, take->group, key_hash, seq,
+	    (got = view_find_key_blocked(tx, take->group, key_hash, seq,
 	    &entry)) == 1 &&
 	    due_passed(&take->now, entry.due_ns) &&
 	    !is_claim_full(take, &entry)) {
-		if (note_get(tx, take->group, entry.seq, &tries, &due) == -1 ||
+		if (retry_note_get(tx, take->group, entry.seq,
+		    &tries, &due) == -1 ||
 		    add_to_claim(tx, take, &entry, tries) == -1)
 			return -1;
 		seq = entry.seq + 1;
@@ -265,7 +266,7 @@ take_rest_of_key(struct txn *tx, struct taking *take, uint64_t key_hash,
 }
 
 static int
-take_from_view(struct txn *tx, struct taking *take, uint64_t from,
+take_ready_from_index(struct txn *tx, struct taking *take, uint64_t from,
     bool untried_only)
 {
 	uint64_t tries, due;
@@ -280,15 +281,15 @@ take_from_view(struct txn *tx, struct taking *take, uint64_t from,
 	    (head = find_earliest_head(take)) != NULL) {
 		entry = head->e;
 		if (entry.count > 1 &&
-		    trim_run_to_limits(tx->disk, take, &entry) == -1)
+		    trim_range_to_claim_limits(tx->disk, take, &entry) == -1)
 			return -1;
 		if (is_claim_full(take, &entry))
 			break;
 		tries = 0;
 		tried = 0;
 		if (entry.count == 1)
-			tried = note_get(tx, take->group, entry.seq, &tries,
-			    &due);
+			tried = retry_note_get(tx, take->group, entry.seq,
+			    &tries, &due);
 		if (tried == -1)
 			return -1;
 		if (tried == 1 && untried_only) {
@@ -313,23 +314,25 @@ take_from_view(struct txn *tx, struct taking *take, uint64_t from,
  * Return 1 if the message belongs to our part, and its key does not block it.
  */
 static int
-is_next_in_line(struct txn *tx, struct taking *take, const struct entry *entry)
+is_ours_and_unblocked(struct txn *tx, struct taking *take,
+    const struct entry *entry)
 {
 	int is_free;
 
 	if (entry->key_hash == 0)
 		return 1;
-	if (!part_has_key(take->how->part, take->how->parts, entry->key_hash))
+	if (!partition_has_key(take->how->part, take->how->parts,
+	    entry->key_hash))
 		return 0;
 	is_free = key_is_free(tx, take->group, take->how, entry->key_hash);
 	if (is_free != 0)
 		return is_free;
-	return own_keys_let_pass(tx, &take->own_keys, entry->key_hash);
+	return own_keys_is_processed(tx, &take->own_keys, entry->key_hash);
 }
 
 /* Return how many blocked messages this take may enter in the view. */
 static uint64_t
-measure_view_room(const struct txn *tx, const struct taking *take)
+max_blocked_to_index(const struct txn *tx, const struct taking *take)
 {
 	const struct group *group = take->group;
 	struct wal_mark end = wal_visible(&tx->disk->log);
@@ -359,7 +362,7 @@ measure_view_room(const struct txn *tx, const struct taking *take)
  * later backlog into the index.
  */
 static void
-update_earned_room(struct taker *taker, bool is_blocked)
+update_blocked_index_quota(struct taker *taker, bool is_blocked)
 {
 	if (!is_blocked)
 		taker->earned_room = MIN(taker->tuning.window,
@@ -369,7 +372,7 @@ update_earned_room(struct taker *taker, bool is_blocked)
 }
 
 static bool
-may_enter_blocked(const struct taking *take, const struct entry *entry)
+may_index_blocked_message(const struct taking *take, const struct entry *entry)
 {
 	return take->entered < take->view_room ||
 	    entry->seq < take->taker->enter_until;
@@ -389,9 +392,9 @@ is_cursor_still_blocked(struct txn *tx, struct taking *take)
 	if (taker->stopped_view != take->group->view ||
 	    taker->stopped_at.seq != take->group->cursor_seq ||
 	    take->messages_left == 0 ||
-	    may_enter_blocked(take, &taker->stopped_at))
+	    may_index_blocked_message(take, &taker->stopped_at))
 		return 0;
-	in_line = is_next_in_line(tx, take, &taker->stopped_at);
+	in_line = is_ours_and_unblocked(tx, take, &taker->stopped_at);
 	return in_line == -1 ? -1 : !in_line;
 }
 
@@ -410,7 +413,8 @@ take_at_cursor(struct txn *tx, struct taking *take)
 	while (take->messages_left > 0 &&
 	    (got = scan_next(tx, take->group, &scanned)) != 0) {
 		if (got == -1 ||
-		    (in_line = is_next_in_line(tx, take, &scanned.e)) == -1)
+		    (in_line = is_ours_and_unblocked(tx, take,
+		    &scanned.e)) == -1)
 			return -1;
 		if (!in_line && take->plan.order == TAKE_IN_ORDER &&
 		    (got = own_keys_has(tx, &take->own_keys,
@@ -420,11 +424,13 @@ take_at_cursor(struct txn *tx, struct taking *take)
 			if (is_claim_full(take, &scanned.e))
 				return 0;
 			if (!take->plan.one_by_one)
-				scan_extend_run(tx, take->group, &scanned,
+				scan_extend_plain_range(tx, take->group,
+				    &scanned,
 				    take->messages_left, take->bytes_left);
-			copies_add(&take->taker->copies, &scanned);
+			copies_add_messages(&take->taker->copies, &scanned);
 			got = add_to_claim(tx, take, &scanned.e, scanned.tries);
-		} else if (!in_line && !may_enter_blocked(take, &scanned.e)) {
+		} else if (!in_line &&
+		    !may_index_blocked_message(take, &scanned.e)) {
 			take->taker->stopped_at = scanned.e;
 			take->taker->stopped_view = take->group->view;
 			return 1;
@@ -433,12 +439,12 @@ take_at_cursor(struct txn *tx, struct taking *take)
 			return 0;
 		} else {
 			take->view_changed = true;
-			update_earned_room(take->taker, !in_line);
+			update_blocked_index_quota(take->taker, !in_line);
 			got = view_add(tx, take->group, &scanned.e);
 		}
 		if (got == -1)
 			return -1;
-		scan_pass(take->group, &scanned);
+		scan_move_cursor_past(take->group, &scanned);
 	}
 	return 0;
 }
@@ -464,11 +470,11 @@ find_lookahead_limit(const struct txn *tx, const struct group *group)
  * has room for more, and 0 if it is full.
  */
 static int
-take_or_pass_ahead(struct txn *tx, struct taking *take, struct scanned *scanned,
-    bool untried_only)
+take_or_skip_ahead_message(struct txn *tx, struct taking *take,
+    struct scanned *scanned, bool untried_only)
 {
 	bool is_due = due_passed(&take->now, scanned->e.due_ns);
-	int in_line = is_next_in_line(tx, take, &scanned->e);
+	int in_line = is_ours_and_unblocked(tx, take, &scanned->e);
 	uint64_t claim_no = 0;
 
 	if (in_line == -1)
@@ -476,7 +482,7 @@ take_or_pass_ahead(struct txn *tx, struct taking *take, struct scanned *scanned,
 	if (in_line && is_due && !(untried_only && scanned->tried)) {
 		if (is_claim_full(take, &scanned->e))
 			return 0;
-		copies_add(&take->taker->copies, scanned);
+		copies_add_messages(&take->taker->copies, scanned);
 		if (add_to_claim(tx, take, &scanned->e, scanned->tries) == -1)
 			return -1;
 		claim_no = tx->root->next_claim;
@@ -485,7 +491,7 @@ take_or_pass_ahead(struct txn *tx, struct taking *take, struct scanned *scanned,
 	}
 	if (is_due || !in_line)
 		scanned->e.due_ns = 0;
-	if (ahead_pass(&take->taker->ahead, &scanned->e, claim_no) == -1)
+	if (ahead_move_past(&take->taker->ahead, &scanned->e, claim_no) == -1)
 		return -1;
 	return take->messages_left > 0;
 }
@@ -498,9 +504,9 @@ take_beyond_cursor(struct txn *tx, struct taking *take, bool untried_only)
 	struct reach reach;
 	int got;
 
-	if (reach_load(tx, take->group, &reach) == -1)
+	if (ahead_cost_load(tx, take->group, &reach) == -1)
 		return -1;
-	if (reach_is_too_costly(tx, take->group, &reach)) {
+	if (ahead_is_too_costly(tx, take->group, &reach)) {
 		take->taker->enter_until = reach.seq;
 		if (take->rows_cnt == 0) {
 			take->may_find_more = true;
@@ -512,12 +518,12 @@ take_beyond_cursor(struct txn *tx, struct taking *take, bool untried_only)
 		return -1;
 	do {
 		if ((got = ahead_next(tx, take->group, ahead, &scanned)) == 1)
-			got = take_or_pass_ahead(tx, take, &scanned,
+			got = take_or_skip_ahead_message(tx, take, &scanned,
 			    untried_only);
 	} while (got == 1);
 	if (got == -1 || ahead_end(tx, take->group, ahead) == -1)
 		return -1;
-	if (reach_add_take(tx, take->group, &reach, ahead,
+	if (ahead_cost_add_take(tx, take->group, &reach, ahead,
 	    take->claim->messages) == -1)
 		return -1;
 	take->looked_ahead = true;
@@ -554,7 +560,7 @@ take_from_log(struct txn *tx, struct taking *take, bool untried_only)
  * messages meanwhile would cost more than it gains.
  */
 static int
-decide_to_give_way(struct txn *tx, struct taking *take)
+decide_yield_to_fast_stream(struct txn *tx, struct taking *take)
 {
 	struct mono *until = &take->taker->give_way_until;
 
@@ -576,7 +582,7 @@ decide_to_give_way(struct txn *tx, struct taking *take)
 }
 
 static int
-may_change_view(struct txn *tx, struct taking *take)
+may_change_waiting_list(struct txn *tx, struct taking *take)
 {
 	if (take->view_room > 0 ||
 	    take->group->cursor_seq < take->taker->enter_until)
@@ -593,9 +599,9 @@ begin_choosing(struct txn *tx, struct taking *take)
 
 	if (scan_skip_finished(tx, take->group) == -1)
 		return -1;
-	take->view_room = measure_view_room(tx, take);
+	take->view_room = max_blocked_to_index(tx, take);
 	if (defer_count_messages(tx, take->group_no) > 0)
-		got = may_change_view(tx, take);
+		got = may_change_waiting_list(tx, take);
 	if (got == 1)
 		got = journal_apply_deferred(tx);
 	/*
@@ -645,14 +651,14 @@ add_to_claim_in_order(struct txn *tx, struct taking *take,
 	int got;
 
 	if (entry->count == 1 &&
-	    note_get(tx, take->group, entry->seq, &tries, &due) == -1)
+	    retry_note_get(tx, take->group, entry->seq, &tries, &due) == -1)
 		return -1;
 	if (add_to_claim(tx, take, entry, tries) == -1)
 		return -1;
 	if (entry->key_hash == 0 || take->plan.one_by_one)
 		return 0;
-	got = view_find_parked(tx, take->group, entry->key_hash, entry->seq + 1,
-	    &next);
+	got = view_find_key_blocked(tx, take->group, entry->key_hash,
+	    entry->seq + 1, &next);
 	if (got == 1 && due_passed(&take->now, next.due_ns))
 		return successors_add(&take->successors, &next);
 	return got == -1 ? -1 : 0;
@@ -660,7 +666,7 @@ add_to_claim_in_order(struct txn *tx, struct taking *take,
 
 /* Take from the view.  Return 1 if the take may continue in the log, else 0. */
 static int
-take_view_in_order(struct txn *tx, struct taking *take)
+take_indexed_in_order(struct txn *tx, struct taking *take)
 {
 	if (load_lane_heads(tx, take, 0) == -1)
 		return -1;
@@ -677,7 +683,7 @@ take_view_in_order(struct txn *tx, struct taking *take)
 		if (entry.seq == UINT64_MAX)
 			return 1;
 		if (entry.count > 1 &&
-		    trim_run_to_limits(tx->disk, take, &entry) == -1)
+		    trim_range_to_claim_limits(tx->disk, take, &entry) == -1)
 			return -1;
 		if (is_claim_full(take, &entry))
 			return 0;
@@ -692,7 +698,7 @@ take_view_in_order(struct txn *tx, struct taking *take)
 static int
 take_in_order(struct txn *tx, struct taking *take)
 {
-	int got = in_order_awaits_orphans(tx, take->taker, take->group_no,
+	int got = in_order_has_orphan_commands(tx, take->taker, take->group_no,
 	    take->claim->holder);
 
 	take->awaits_orphans = got == 1;
@@ -701,10 +707,10 @@ take_in_order(struct txn *tx, struct taking *take)
 	successors_release(&take->successors);
 	if (own_keys_begin(tx, &take->own_keys, take->group,
 	    take->claim->holder, take->how->done_below) == -1 ||
-	    successors_add_after_done(tx, &take->successors, &take->own_keys,
+	    successors_add_unblocked(tx, &take->successors, &take->own_keys,
 	    &take->now) == -1)
 		return -1;
-	got = take_view_in_order(tx, take);
+	got = take_indexed_in_order(tx, take);
 	if (got == 1)
 		got = take_at_cursor(tx, take);
 	return got == -1 ? -1 : 0;
@@ -720,21 +726,22 @@ take_in_order(struct txn *tx, struct taking *take)
  * key.
  */
 static int
-take_by_turns(struct txn *tx, struct taking *take)
+take_alternating_retries(struct txn *tx, struct taking *take)
 {
 	struct turn turn = take->taker->turn;
 	bool turns = take->plan.order == TAKE_BY_TURNS && turn.retry_from != 0;
 
 	if (turns && turn.untried_first &&
-	    (take_from_view(tx, take, 0, true) == -1 ||
+	    (take_ready_from_index(tx, take, 0, true) == -1 ||
 	    take_from_log(tx, take, true) == -1))
 		return -1;
 	if (take->rows_cnt == 0) {
 		if (turns &&
-		    take_from_view(tx, take, turn.retry_from, false) == -1)
+		    take_ready_from_index(tx, take, turn.retry_from,
+		    false) == -1)
 			return -1;
 		if (take->rows_cnt == 0 &&
-		    (take_from_view(tx, take, 0, false) == -1 ||
+		    (take_ready_from_index(tx, take, 0, false) == -1 ||
 		    take_from_log(tx, take, false) == -1))
 			return -1;
 		turn.retry_from = take->retry_end;
@@ -750,7 +757,8 @@ choose_messages(struct txn *tx, struct taking *take)
 {
 	int rc;
 
-	if (take->how->may_give_way && decide_to_give_way(tx, take) == -1)
+	if (take->how->may_give_way &&
+	    decide_yield_to_fast_stream(tx, take) == -1)
 		return -1;
 	if (take->gave_way)
 		return 0;
@@ -759,7 +767,7 @@ choose_messages(struct txn *tx, struct taking *take)
 	if (take->plan.order == TAKE_IN_ORDER)
 		rc = take_in_order(tx, take);
 	else
-		rc = take_by_turns(tx, take);
+		rc = take_alternating_retries(tx, take);
 	if (rc == -1 || take->claim->messages == 0 ||
 	    take->pace.interval_ns == 0)
 		return rc;

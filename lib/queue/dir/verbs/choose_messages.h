@@ -63,8 +63,8 @@ struct taking {
 	bool looked_ahead;
 
 	/*
-	 * Only choose_messages.c uses the remaining members.  It saves the next three
-	 * before the choice, for choose_undo().
+	 * Only choose_messages.c uses the remaining members.  It saves the next
+	 * three before the choice, for choose_undo().
 	 */
 	struct wal_mark cursor;
 	uint64_t keys_saves, applied;

@@ -1,5 +1,6 @@
 /*
- * count_blocked_keys: count the keys whose messages wait for an earlier message.
+ * count_blocked_keys: count the keys whose messages wait for an earlier
+ * message.
  *
  * The index counts such keys only below the group's cursor.  Beyond it, only
  * the consumers' private look-ahead knows them, so this file searches again.
@@ -25,7 +26,7 @@ is_waiting(struct txn *tx, const struct group *group, uint64_t seq)
 
 /* Return 1 if the key is blocked, although the index does not count it yet. */
 static int
-is_blocked_ahead(struct txn *tx, const struct group *group,
+is_blocked_beyond_cursor(struct txn *tx, const struct group *group,
     const struct passed_key *key)
 {
 	struct key_row row;
@@ -49,9 +50,10 @@ blocked_count_keys(struct txn *tx, const struct group *group,
 	int got;
 
 	stats->blocked_keys = group->blocked;
-	got = ahead_survey(tx, group, &ahead);
+	got = ahead_collect_passed_keys(tx, group, &ahead);
 	for (size_t i = 0; got != -1 && i < ahead.passed.cnt; i++) {
-		got = is_blocked_ahead(tx, group, &ahead.passed.keys[i]);
+		got = is_blocked_beyond_cursor(tx, group,
+		    &ahead.passed.keys[i]);
 		if (got == 1)
 			stats->blocked_keys++;
 	}

@@ -71,7 +71,7 @@ open_parent(struct split_path *place, const char *path)
 
 /* Does the mode give the Unix group the same permissions as all other users? */
 static bool
-is_group_irrelevant(mode_t mode)
+group_perms_equal_others(mode_t mode)
 {
 	return (mode >> 3 & 7) == (mode & 7);
 }
@@ -193,7 +193,7 @@ adopt_existing_dir(struct files *files, struct stat *original)
 	if (files->gid == (gid_t)-1)
 		files->gid = owned_default_gid(&st);
 	if ((st.st_mode & 0777) == mode &&
-	    (st.st_gid == files->gid || is_group_irrelevant(mode)))
+	    (st.st_gid == files->gid || group_perms_equal_others(mode)))
 		return 0;
 	return share_set(files->dirfd, files->dirfd, mode, files->gid);
 }
@@ -253,7 +253,7 @@ set_initial_attributes(const char *path, const struct queue_create *how)
 			rc = dir_journal_setting(q, setting);
 	}
 	if (rc == 0 && how->attributes[0] != NULL)
-		rc = engine_publish(q->engine, !how->temporary);
+		rc = engine_sync_and_wake(q->engine, !how->temporary);
 	saved_errno = errno;
 	dir_close(q);
 	errno = saved_errno;
@@ -270,9 +270,9 @@ populate_dir(struct files *files, const char *path,
 	 * Store no Unix group unless it matters.  Old releases try to set a
 	 * stored group even if their user is not a member.
 	 */
-	if (how->gid == (gid_t)-1 && is_group_irrelevant(files->file_mode))
+	if (how->gid == (gid_t)-1 && group_perms_equal_others(files->file_mode))
 		files->gid = (gid_t)-1;
-	owned_remove_incomplete(files->dirfd);
+	owned_remove_temp_files(files->dirfd);
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
 	if (settings_write(files, SETTINGS_WHILE_CREATING,
@@ -281,7 +281,7 @@ populate_dir(struct files *files, const char *path,
 	    set_initial_attributes(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
 	    fsdur_rename(files->dirfd, SETTINGS_WHILE_CREATING, "queue") == 0)
-		return owned_sync_dir_name(files->dirfd);
+		return owned_sync_parent_dir(files->dirfd);
 	saved_errno = errno;
 	if (faccessat(files->dirfd, "queue", F_OK, 0) == -1 &&
 	    owned_remove_files(files->dirfd) == 0)
@@ -476,9 +476,9 @@ remove_queue(const struct split_path *place, int dirfd)
 	if (owned_remove_files(dirfd) == -1 ||
 	    fsdur_fault_point("unlink") == -1 ||
 	    (unlinkat(dirfd, SETTINGS_WHILE_REMOVING, 0) == -1 &&
-	    errno != ENOENT) || owned_sync_dir_name(dirfd) == -1)
+	    errno != ENOENT) || owned_sync_parent_dir(dirfd) == -1)
 		return -1;
-	owned_remove_incomplete(dirfd);
+	owned_remove_temp_files(dirfd);
 	return unlinkat(place->parent, place->base, AT_REMOVEDIR);
 }
 

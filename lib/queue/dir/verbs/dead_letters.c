@@ -83,7 +83,7 @@ static int
 was_id_pushed_again(struct txn *tx, uint64_t seq, uint64_t pos,
     bool *needs_kick)
 {
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	struct queue_message message;
 	int got = msg_read_from(tx->disk, pos, seq, &message);
 
@@ -190,5 +190,5 @@ dir_requeue_or_rm_dead(struct queue *q, uint32_t group, bool requeue,
 		    kick_requeued_messages(q, &request) == -1))
 			return -1;
 	}
-	return engine_publish(q->engine, false);
+	return engine_sync_and_wake(q->engine, false);
 }

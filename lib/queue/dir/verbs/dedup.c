@@ -62,7 +62,8 @@ find_original_in_queue(struct txn *tx, struct dedup *dedup,
 
 	if (got != 1)
 		return got;
-	status = id_rule_classify(tx, original.seq, message, dedup->flags);
+	status = duplicate_rule_classify(tx, original.seq, message,
+	    dedup->flags);
 	if (status == ID_ERROR)
 		return -1;
 	if (status == ID_FREE)
@@ -79,7 +80,7 @@ find_original_in_queue(struct txn *tx, struct dedup *dedup,
  * Set the outcome of message i of the batch, and seqs[i] if it is a duplicate.
  */
 static int
-classify_message(struct txn *tx, struct dedup *dedup,
+mark_if_duplicate(struct txn *tx, struct dedup *dedup,
     const struct queue_message *message, uint32_t i)
 {
 	uint64_t window = attr_cached(tx->disk, ATTR_DEDUP_COUNT);
@@ -114,7 +115,8 @@ classify_message(struct txn *tx, struct dedup *dedup,
 }
 
 static int
-classify_batch(struct txn *tx, struct dedup *dedup, struct key_limit *limit)
+mark_duplicates_in_batch(struct txn *tx, struct dedup *dedup,
+    struct key_limit *limit)
 {
 	struct queue_message message;
 	struct msg_head head;
@@ -125,13 +127,13 @@ classify_batch(struct txn *tx, struct dedup *dedup, struct key_limit *limit)
 		    &head, &message) == -1)
 			return -1;
 		off += head.size;
-		if (classify_message(tx, dedup, &message, i) == -1)
+		if (mark_if_duplicate(tx, dedup, &message, i) == -1)
 			return -1;
 		if (dedup->outcomes[i] != KEPT)
 			continue;
 		dedup->seqs[i] = dedup->kept++;
 		if (message.key != NULL &&
-		    key_limit_count(limit, tx, &message) == -1)
+		    key_limit_count_message(limit, tx, &message) == -1)
 			return -1;
 		/* Read an atomic batch to its end: it may never fit at all. */
 		if (limit->is_exceeded &&
@@ -162,7 +164,7 @@ dedup_find_duplicates(struct txn *tx, struct dedup *dedup, uint32_t *kept,
 	dedup->has_running_original = false;
 	if (key_limit_init(&limit, tx, dedup->cnt) == -1)
 		return -1;
-	rc = classify_batch(tx, dedup, &limit);
+	rc = mark_duplicates_in_batch(tx, dedup, &limit);
 	key_limit_release(&limit);
 	if (rc == -1)
 		return -1;

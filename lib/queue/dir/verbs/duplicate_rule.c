@@ -1,5 +1,6 @@
 /*
- * duplicate_rule: decide from the state of the original whether a push is a duplicate.
+ * duplicate_rule: decide from the state of the original whether a push is a
+ * duplicate.
  */
 
 #include "duplicate_rule.h"
@@ -38,7 +39,8 @@ is_dead_in_some_group(struct txn *tx, uint64_t seq)
  * out, and may be the very message that is pushed.
  */
 static int
-find_unfinished(struct txn *tx, uint64_t seq, struct unfinished *unfinished)
+find_if_waiting_or_running(struct txn *tx, uint64_t seq,
+    struct unfinished *unfinished)
 {
 	*unfinished = (struct unfinished){ 0 };
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
@@ -68,7 +70,7 @@ find_unfinished(struct txn *tx, uint64_t seq, struct unfinished *unfinished)
  * Return 1 if the push may be message seq itself, back from a ring of queues.
  */
 static int
-may_have_come_back(struct txn *tx, uint64_t seq,
+may_be_original_looped_back(struct txn *tx, uint64_t seq,
     const struct queue_message *pushed, int flags)
 {
 	struct queue_message original;
@@ -89,7 +91,7 @@ may_have_come_back(struct txn *tx, uint64_t seq,
 }
 
 enum id_status
-id_rule_classify(struct txn *tx, uint64_t original,
+duplicate_rule_classify(struct txn *tx, uint64_t original,
     const struct queue_message *pushed, int flags)
 {
 	struct unfinished unfinished;
@@ -108,13 +110,14 @@ id_rule_classify(struct txn *tx, uint64_t original,
 		return ID_TAKEN;
 
 	/* A moved message may return to a queue that has finished it. */
-	if (find_unfinished(tx, original, &unfinished) == -1)
+	if (find_if_waiting_or_running(tx, original, &unfinished) == -1)
 		return ID_ERROR;
 	if (unfinished.is_running) {
 		if ((flags & QUEUE_PUSH_CHAINED) == 0)
 			return ID_TAKEN;
 		/* In a ring of queues, this push finishes the running job. */
-		has_come_back = may_have_come_back(tx, original, pushed, flags);
+		has_come_back = may_be_original_looped_back(tx, original,
+		    pushed, flags);
 		if (has_come_back == -1)
 			return ID_ERROR;
 		if (!has_come_back)

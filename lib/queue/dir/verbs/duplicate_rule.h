@@ -22,7 +22,7 @@ enum id_status {
  * `original` is the number of the latest message with that id, and flags are
  * those of queue_push().
  */
-enum id_status id_rule_classify(struct txn *tx, uint64_t original,
+enum id_status duplicate_rule_classify(struct txn *tx, uint64_t original,
 	    const struct queue_message *pushed, int flags);
 
 #endif /* LIB_QUEUE_DIR_VERBS_DUPLICATE_RULE_H */

@@ -80,8 +80,8 @@ change_group_start(struct queue *q, struct group_change *change, txn_fn commit)
 	if (reclaim_lock(&q->disk) == -1)
 		return -1;
 	/* The readers may have buffered messages that are reclaimed by now. */
-	wal_reader_refresh(&q->disk.log_rd);
-	wal_reader_refresh(&q->disk.data_rd);
+	wal_reader_drop_caches(&q->disk.log_rd);
+	wal_reader_drop_caches(&q->disk.data_rd);
 	if (txn_run(q->engine, find_group_start, change) != -1 &&
 	    (change->from == QUEUE_NEW || removed_find_missing(&q->disk,
 	    change->first.seq, change->first.pos, &change->gone) == 0))
@@ -107,7 +107,7 @@ static int
 add_group(struct txn *tx, void *arg)
 {
 	struct group_change *change = arg;
-	const struct group *removed = group_find_leaving(tx, change->name);
+	const struct group *removed = group_find_removed(tx, change->name);
 	uint32_t group_no = removed != NULL ? removed->no :
 	    (uint32_t)tx->root->next_group;
 
@@ -134,7 +134,7 @@ dir_group_add(struct queue *q, const char *name, enum queue_from from,
 	if (change_group_start(q, &change, add_group) == -1)
 		return -1;
 	*first = change.first.seq;
-	return engine_publish(q->engine, true);
+	return engine_sync_and_wake(q->engine, true);
 }
 
 static int
@@ -158,7 +158,7 @@ dir_group_reset(struct queue *q, uint32_t group, enum queue_from from,
 	if (change_group_start(q, &change, reset_group) == -1)
 		return -1;
 	*first = change.first.seq;
-	return engine_publish(q->engine, false);
+	return engine_sync_and_wake(q->engine, false);
 }
 
 static int
@@ -172,7 +172,7 @@ remove_group(struct txn *tx, void *arg)
 		errno = EBUSY;
 		return -1;
 	}
-	return journal_write(tx,
+	return journal_add_and_commit(tx,
 	    &(struct record){ .type = J_UNGROUP, .group = change->group });
 }
 
@@ -182,5 +182,5 @@ dir_group_remove(struct queue *q, uint32_t group)
 	struct group_change change = { .group = group };
 
 	return txn_run(q->engine, remove_group, &change) == -1 ? -1 :
-	    engine_publish(q->engine, true);
+	    engine_sync_and_wake(q->engine, true);
 }

@@ -1,4 +1,6 @@
-/* idle_take_cache: decide without a lock that a take would find nothing again. */
+/*
+ * idle_take_cache: decide without a lock that a take would find nothing again.
+ */
 
 #include "idle_take_cache.h"
 
@@ -10,7 +12,7 @@
 #include "lib/queue/dir/journal/journal.h"
 
 static struct change_marks
-read_change_marks(const struct disk *disk)
+read_change_counters(const struct disk *disk)
 {
 	const struct control *ctl = disk->page.ctl;
 
@@ -20,9 +22,9 @@ read_change_marks(const struct disk *disk)
 		.index_gen = word_get(&ctl->index_gen),
 		.index_bad = word_get(&ctl->index_bad),
 		.log_end = wal_visible(&disk->log).pos,
-		.log_losses = wal_losses(&disk->log),
+		.log_losses = wal_loss_count(&disk->log),
 		.journal_end = wal_tail(&disk->journal),
-		.journal_losses = wal_losses(&disk->journal),
+		.journal_losses = wal_loss_count(&disk->journal),
 	};
 }
 
@@ -30,17 +32,17 @@ void
 idle_begin_take(struct idle *idle, const struct disk *disk, uint32_t group,
     const struct queue_take *how)
 {
-	*idle = (struct idle){ .marks = read_change_marks(disk),
+	*idle = (struct idle){ .marks = read_change_counters(disk),
 	    .group = group, .part = how->part, .parts = how->parts };
 }
 
 int
-idle_confirm(struct idle *idle, struct txn *tx, const struct group *group,
-    uint64_t due_ns)
+idle_remember_empty_take(struct idle *idle, struct txn *tx,
+    const struct group *group, uint64_t due_ns)
 {
 	uint64_t pushed = wal_visible(&tx->disk->log).seq;
 	struct claim_row claim;
-	int has_claim = claim_next(tx, group->no, 0, &claim);
+	int has_claim = claim_find_next(tx, group->no, 0, &claim);
 
 	if (has_claim == -1)
 		return -1;
@@ -53,13 +55,13 @@ idle_confirm(struct idle *idle, struct txn *tx, const struct group *group,
 }
 
 bool
-idle_is_current(const struct idle *idle, const struct disk *disk)
+idle_is_queue_unchanged(const struct idle *idle, const struct disk *disk)
 {
 	struct change_marks marks;
 
 	if (!idle->is_confirmed)
 		return false;
-	marks = read_change_marks(disk);
+	marks = read_change_counters(disk);
 	return memcmp(&marks, &idle->marks, sizeof(marks)) == 0 &&
 	    !page_is_removed(&disk->page);
 }
@@ -71,12 +73,12 @@ idle_can_skip_take(const struct idle *idle, const struct disk *disk,
 	struct now now;
 
 	if (group != idle->group || how->part != idle->part ||
-	    how->parts != idle->parts || !idle_is_current(idle, disk))
+	    how->parts != idle->parts || !idle_is_queue_unchanged(idle, disk))
 		return false;
 	*again_ns = 0;
 	if (idle->due_ns == 0)
 		return true;
-	now = due_now(disk);
+	now = due_read_clocks(disk);
 	if (now.steady >= idle->due_ns)
 		return false;
 	*again_ns = (int64_t)(now.wall + (idle->due_ns - now.steady));

@@ -37,11 +37,12 @@ void	idle_begin_take(struct idle *idle, const struct disk *disk,
  * Remember that the take found nothing, unless the group has claims.  due_ns is
  * the earliest due time of its delayed messages, or 0.
  */
-int	idle_confirm(struct idle *idle, struct txn *tx,
+int	idle_remember_empty_take(struct idle *idle, struct txn *tx,
 	    const struct group *group, uint64_t due_ns);
 
 /* Was a take confirmed as idle, and has the queue not changed since? */
-bool	idle_is_current(const struct idle *idle, const struct disk *disk);
+bool	idle_is_queue_unchanged(const struct idle *idle,
+	    const struct disk *disk);
 /* Would this take find nothing again?  If so, set *again_ns as it would. */
 bool	idle_can_skip_take(const struct idle *idle, const struct disk *disk,
 	    uint32_t group, const struct queue_take *how, int64_t *again_ns);

@@ -55,17 +55,18 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 	uint64_t finished, seq;
 
 	if (group == q->taker.idle.group &&
-	    idle_is_current(&q->taker.idle, &q->disk)) {
+	    idle_is_queue_unchanged(&q->taker.idle, &q->disk)) {
 		*depth = q->taker.idle.depth;
 		return 0;
 	}
 	if (group != 0) {
-		if (txn_run_lazy(q->engine, count_group_depth, &query) == -1)
+		if (txn_run_keep_deferred(q->engine, count_group_depth,
+		    &query) == -1)
 			return -1;
 		*depth = query.depth;
 		return 0;
 	}
-	if (engine_refresh_page(q->engine) == -1 ||
+	if (engine_reopen_if_stale(q->engine) == -1 ||
 	    wait_for_current_totals(q) == -1)
 		return -1;
 	finished = word_get(&q->disk.page.ctl->now.finished);
@@ -100,7 +101,7 @@ dir_find_group(struct queue *q, const char *name, uint32_t *group)
 {
 	struct group_query query = { .name = name };
 
-	if (txn_run_lazy(q->engine, look_up_group, &query) == -1)
+	if (txn_run_keep_deferred(q->engine, look_up_group, &query) == -1)
 		return -1;
 	*group = query.no;
 	return 0;
@@ -126,7 +127,7 @@ struct state_query {
 
 /* Set same_end to the next message that has been claimed, finished or tried. */
 static int
-find_end_of_untouched(struct txn *tx, const struct group *group,
+find_end_of_never_taken(struct txn *tx, const struct group *group,
     struct state_query *query)
 {
 	struct claim_row claim;
@@ -135,7 +136,7 @@ find_end_of_untouched(struct txn *tx, const struct group *group,
 	int got;
 
 	query->same_end = UINT64_MAX;
-	if ((got = claim_next(tx, group->no, query->seq, &claim)) == -1)
+	if ((got = claim_find_next(tx, group->no, query->seq, &claim)) == -1)
 		return -1;
 	if (got == 1)
 		query->same_end = claim.start;
@@ -154,9 +155,9 @@ find_end_of_untouched(struct txn *tx, const struct group *group,
 }
 
 static enum queue_state
-classify_waiting(const struct disk *disk, int64_t due_ns)
+classify_ready_or_delayed(const struct disk *disk, int64_t due_ns)
 {
-	struct now now = due_now(disk);
+	struct now now = due_read_clocks(disk);
 
 	return due_passed(&now, (uint64_t)due_ns) ? QUEUE_READY : QUEUE_DELAYED;
 }
@@ -208,13 +209,13 @@ read_message_state(struct txn *tx, void *arg)
 		    seq < range.end ? seq : range.end;
 		return 0;
 	}
-	if ((got = note_get(tx, group, query->seq, &tries, &due)) == -1 ||
-	    (got == 0 && find_end_of_untouched(tx, group, query) == -1))
+	if ((got = retry_note_get(tx, group, query->seq, &tries, &due)) == -1 ||
+	    (got == 0 && find_end_of_never_taken(tx, group, query) == -1))
 		return -1;
 	query->tries = (uint32_t)tries;
 	if (got == 1)
 		query->due_ns = (int64_t)due;
-	query->state = classify_waiting(tx->disk, query->due_ns);
+	query->state = classify_ready_or_delayed(tx->disk, query->due_ns);
 	return 0;
 }
 
@@ -229,7 +230,7 @@ look_up_state(struct queue *q, struct state_query *query)
 	    cached->journal_end == tail && query->seq >= cached->start &&
 	    query->seq < cached->end) {
 		query->state = cached->finished ? QUEUE_FINISHED :
-		    classify_waiting(&q->disk, query->due_ns);
+		    classify_ready_or_delayed(&q->disk, query->due_ns);
 		return 0;
 	}
 	if (txn_run(q->engine, read_message_state, query) == -1)
@@ -256,7 +257,7 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 		return -1;
 	/* The messages of dead consumers must not be shown as in flight. */
 	if (*pos == 0 && limit > 0 &&
-	    txn_run(q->engine, expire_all_claims, &any_expired) == -1)
+	    txn_run(q->engine, expire_all_stale_claims, &any_expired) == -1)
 		return -1;
 	for (;;) {
 		if (*pos >= limit)
@@ -296,8 +297,8 @@ dir_find(struct queue *q, uint32_t group, uint64_t seq,
 	uint64_t found, pos;
 	bool any_expired;
 
-	if (engine_refresh_page(q->engine) == -1 ||
-	    txn_run(q->engine, expire_all_claims, &any_expired) == -1)
+	if (engine_reopen_if_stale(q->engine) == -1 ||
+	    txn_run(q->engine, expire_all_stale_claims, &any_expired) == -1)
 		return -1;
 	if (msg_find_log_end(&q->disk, &pos, &q->browser.end_seq) == -1 ||
 	    msg_find(&q->disk, seq, &found, &pos) == -1)
@@ -391,7 +392,7 @@ describe_hold(struct txn *tx, void *arg)
 		if (hold->lease_left_ns < 0)
 			hold->lease_left_ns = 0;
 	} else {
-		holder_name(claim.holder, name);
+		holder_fifo_name(claim.holder, name);
 		strlcpy(hold->holder, "holders/", sizeof(hold->holder));
 		strlcat(hold->holder, name, sizeof(hold->holder));
 	}

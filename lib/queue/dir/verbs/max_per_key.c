@@ -19,7 +19,7 @@ index_all_messages(struct txn *tx)
 		while ((got = scan_next(tx, &tx->groups[i], &scanned)) == 1) {
 			if (view_add(tx, &tx->groups[i], &scanned.e) == -1)
 				return -1;
-			scan_pass(&tx->groups[i], &scanned);
+			scan_move_cursor_past(&tx->groups[i], &scanned);
 		}
 		if (got == -1)
 			return -1;
@@ -71,7 +71,7 @@ key_limit_release(struct key_limit *limit)
 }
 
 int
-key_limit_count(struct key_limit *limit, struct txn *tx,
+key_limit_count_message(struct key_limit *limit, struct txn *tx,
     const struct queue_message *message)
 {
 	struct seen_entry *entry;

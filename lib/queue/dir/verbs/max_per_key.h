@@ -23,7 +23,7 @@ void	key_limit_release(struct key_limit *limit);
  * valid until the release.  This fails with EMSGSIZE if the batch alone exceeds
  * the limit.
  */
-int	key_limit_count(struct key_limit *limit, struct txn *tx,
+int	key_limit_count_message(struct key_limit *limit, struct txn *tx,
 	    const struct queue_message *message);
 
 #endif /* LIB_QUEUE_DIR_VERBS_MAX_PER_KEY_H */

@@ -42,7 +42,7 @@ keep_if_ready_longer(struct search *search, const struct entry *entry)
 
 	if (got != 1)
 		return got;
-	since_ns = due_as_past(&search->now,
+	since_ns = due_undo_clock_setback(&search->now,
 	    MAX(message.ts_ns, (int64_t)entry->due_ns));
 	if (search->since_ns == 0 || since_ns < search->since_ns)
 		search->since_ns = since_ns;
@@ -51,7 +51,7 @@ keep_if_ready_longer(struct search *search, const struct entry *entry)
 
 /* Examine a waiting message.  Return 1 if its list must be searched further. */
 static int
-consider_entry(struct search *search, const struct entry *entry)
+consider_as_oldest(struct search *search, const struct entry *entry)
 {
 	struct entry *first = &search->first_plain;
 
@@ -89,7 +89,7 @@ search_delayed(struct search *search)
 		    (search->since_ns != 0 &&
 		    (int64_t)entry.due_ns >= search->since_ns))
 			return 0;
-		if ((got = consider_entry(search, &entry)) != 1)
+		if ((got = consider_as_oldest(search, &entry)) != 1)
 			return got;
 		entry.seq++;
 	}
@@ -97,7 +97,7 @@ search_delayed(struct search *search)
 }
 
 static int
-search_lanes(struct search *search)
+search_ready_messages(struct search *search)
 {
 	unsigned int lane = 0;
 	uint64_t seq = 0;
@@ -107,7 +107,7 @@ search_lanes(struct search *search)
 	search->due_cnt = 0;
 	while ((got = view_find_ready(search->tx, search->group, &lane, seq,
 	    &entry)) == 1) {
-		got = consider_entry(search, &entry);
+		got = consider_as_oldest(search, &entry);
 		if (got == -1)
 			return -1;
 		seq = entry.seq + 1;
@@ -120,15 +120,16 @@ search_lanes(struct search *search)
 }
 
 static int
-search_parked(struct search *search)
+search_key_blocked(struct search *search)
 {
 	struct entry entry = { .key_hash = 0 };
 	int got = 0;
 
 	search->due_cnt = 0;
 	while (search->steps < STEPS_MAX &&
-	    (got = view_next_parked(search->tx, search->group, &entry)) == 1) {
-		got = consider_entry(search, &entry);
+	    (got = view_next_key_blocked(search->tx,
+	    search->group, &entry)) == 1) {
+		got = consider_as_oldest(search, &entry);
 		if (got == -1)
 			return -1;
 		entry.seq++;
@@ -142,7 +143,8 @@ search_parked(struct search *search)
 
 /* If message seq is finished or taken, move *at past its range and return 1. */
 static int
-skip_unavailable(struct search *search, uint64_t seq, struct wal_mark *at)
+skip_finished_or_claimed(struct search *search, uint64_t seq,
+    struct wal_mark *at)
 {
 	struct claim_row claim;
 	struct range done;
@@ -172,14 +174,14 @@ search_log(struct search *search)
 		if (got != ITEM_MESSAGE)
 			return got;
 		at = (struct wal_mark){ scanned.e.end, scanned.e.seq + 1 };
-		got = skip_unavailable(search, scanned.e.seq, &at);
+		got = skip_finished_or_claimed(search, scanned.e.seq, &at);
 		if (got != 0)
 			search->steps++;
-		else if (scan_apply_note(search->tx, search->group,
+		else if (scan_load_retry_state(search->tx, search->group,
 		    &scanned) == -1)
 			return -1;
 		else
-			got = consider_entry(search, &scanned.e);
+			got = consider_as_oldest(search, &scanned.e);
 	} while (got == 1 && search->steps < STEPS_MAX);
 	return got;
 }
@@ -189,13 +191,14 @@ ready_find_oldest(struct txn *tx, const struct group *group,
     struct queue_group_stats *stats)
 {
 	struct search search = { .tx = tx, .group = group,
-	    .now = due_now(tx->disk) };
+	    .now = due_read_clocks(tx->disk) };
 
 	stats->ready_since_known = true;
 	if (stats->ready == 0)
 		return 0;
-	if (search_delayed(&search) == -1 || search_lanes(&search) == -1 ||
-	    search_log(&search) == -1 || search_parked(&search) == -1)
+	if (search_delayed(&search) == -1 ||
+	    search_ready_messages(&search) == -1 ||
+	    search_log(&search) == -1 || search_key_blocked(&search) == -1)
 		return -1;
 	if (search.first_plain.count > 0 &&
 	    keep_if_ready_longer(&search, &search.first_plain) == -1)

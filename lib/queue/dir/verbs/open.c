@@ -8,7 +8,8 @@
 #include "lib/queue/dir/disk/holder_liveness.h"
 
 static int
-open_layers(struct queue *q, const char *path, const char *settings_name)
+open_disk_and_engine(struct queue *q, const char *path,
+    const char *settings_name)
 {
 	uint64_t segment_max;
 
@@ -47,7 +48,7 @@ dir_open_as(struct queue **qp, const char *path, const char *settings_name,
 	q->browser.end_seq = UINT64_MAX;
 	q->disk.files.slow = slow;
 	q->disk.files.slow_arg = slow_arg;
-	if (open_layers(q, path, settings_name) == -1) {
+	if (open_disk_and_engine(q, path, settings_name) == -1) {
 		int saved_errno = errno;
 
 		dir_close(q);

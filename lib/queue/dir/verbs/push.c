@@ -37,14 +37,14 @@ count_used_messages(const struct disk *disk)
 	uint64_t dead = word_get(&disk->page.ctl->now.dead);
 
 	/* This includes the invisible batches of our unfinished atomic push. */
-	return wal_next(&disk->log).seq - finished + dead;
+	return wal_next_append(&disk->log).seq - finished + dead;
 }
 
 static uint64_t
 count_used_bytes(const struct disk *disk)
 {
 	uint64_t freed = word_get(&disk->page.ctl->freed_bytes);
-	uint64_t tail = wal_next(&disk->log).pos;
+	uint64_t tail = wal_next_append(&disk->log).pos;
 
 	return tail > freed ? tail - freed : 0;
 }
@@ -63,7 +63,10 @@ dir_room(struct queue *q)
 	return used < max ? max - used : 0;
 }
 
-/* A killed producer may have left the count too high; wal_end() corrects it. */
+/*
+ * A killed producer may have left the count too high; wal_get_exact_tail()
+ * corrects it.
+ */
 static int
 exceeds_max_messages(struct disk *disk, uint64_t count)
 {
@@ -71,7 +74,7 @@ exceeds_max_messages(struct disk *disk, uint64_t count)
 
 	if (max == 0 || count_used_messages(disk) + count <= max)
 		return 0;
-	return wal_end(&disk->log, &tail, &seq) == -1 ? -1 :
+	return wal_get_exact_tail(&disk->log, &tail, &seq) == -1 ? -1 :
 	    count_used_messages(disk) + count > max;
 }
 
@@ -83,7 +86,7 @@ exceeds_max_bytes(struct disk *disk, size_t len)
 
 	if (max == 0 || count_used_bytes(disk) + len <= max)
 		return 0;
-	return disk_count_freed(disk) == -1 ? -1 :
+	return disk_recount_freed_bytes(disk) == -1 ? -1 :
 	    count_used_bytes(disk) + len > max;
 }
 
@@ -178,7 +181,7 @@ static int
 append_batch(struct disk *disk, struct queue_batch *batch, int flags,
     struct queue_pushed *out)
 {
-	uint64_t at = wal_next(&disk->log).pos;
+	uint64_t at = wal_next_append(&disk->log).pos;
 	struct wal_place place;
 
 	rates_sample(disk->page.ctl->pushed_rate, mono_now(),
@@ -208,7 +211,7 @@ dir_push_abandon(struct queue *q)
 {
 	if (!q->producer.append_held)
 		return;
-	wal_abandon(&q->disk.log);
+	wal_discard_unpublished(&q->disk.log);
 	q->producer.append_held = false;
 	disk_unlock(&q->disk, LOCK_APPEND);
 }
@@ -221,7 +224,7 @@ dir_push_abandon(struct queue *q)
 static bool
 has_unrecorded_loss(const struct disk *disk)
 {
-	return wal_losses(&disk->log) != disk->page.loss_noted;
+	return wal_loss_count(&disk->log) != disk->page.loss_noted;
 }
 
 static int
@@ -262,7 +265,7 @@ lock_for_append(struct queue *q)
 }
 
 static int
-push_plain(struct queue *q, struct queue_batch *batch, int flags,
+push_without_index(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out)
 {
 	bool is_first_batch = !q->producer.append_held;
@@ -276,7 +279,7 @@ push_plain(struct queue *q, struct queue_batch *batch, int flags,
 	saved_errno = errno;
 	q->producer.append_held = rc == 0 && (flags & QUEUE_PUSH_MORE) != 0;
 	if (rc == -1 && !is_first_batch)
-		wal_abandon(&q->disk.log);
+		wal_discard_unpublished(&q->disk.log);
 	if (!q->producer.append_held)
 		disk_unlock(&q->disk, LOCK_APPEND);
 	errno = saved_errno;
@@ -303,11 +306,12 @@ struct indexed_push {
 static int
 prepare_id_lookups(struct txn *tx, struct indexed_push *push)
 {
-	int lags = push->expects_more ? ids_may_lag(tx, push->batch->count) : 0;
+	int lags = push->expects_more ?
+	    ids_may_defer_indexing(tx, push->batch->count) : 0;
 
 	if (lags != 0)
 		return lags == -1 ? -1 : 0;
-	push->needs_load = !push->has_loaded && ids_should_load(tx);
+	push->needs_load = !push->has_loaded && ids_should_bulk_load(tx);
 	return push->needs_load ? 0 : ids_catch_up(tx);
 }
 
@@ -362,7 +366,7 @@ try_indexed_push(struct txn *tx, void *arg)
 	    (attr_cached(disk, ATTR_MAX_PER_KEY) != 0 &&
 	    wal_visible(&disk->log).pos < wal_tail(&disk->log));
 	push->out->end = 0;
-	push->out->lost_gen = wal_losses(&disk->log);
+	push->out->lost_gen = wal_loss_count(&disk->log);
 	push->needs_load = false;
 	rc = push->needs_sync ? 0 : append_without_duplicates(tx, push);
 	push->is_appended = rc == 0 && !push->needs_sync && !push->needs_load;
@@ -372,7 +376,7 @@ try_indexed_push(struct txn *tx, void *arg)
 
 /* Load ids or sync, as try_indexed_push() has requested.  No lock is held. */
 static int
-prepare_next_attempt(struct queue *q, struct indexed_push *push)
+load_ids_or_sync_for_retry(struct queue *q, struct indexed_push *push)
 {
 	if (push->needs_load) {
 		engine_load_ids(q->engine);
@@ -384,7 +388,7 @@ prepare_next_attempt(struct queue *q, struct indexed_push *push)
 }
 
 static int
-push_indexed(struct queue *q, struct queue_batch *batch, int flags,
+push_with_index_checks(struct queue *q, struct queue_batch *batch, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
 	struct indexed_push push = { .batch = batch, .flags = flags, .out = out,
@@ -400,7 +404,7 @@ push_indexed(struct queue *q, struct queue_batch *batch, int flags,
 		do {
 			rc = txn_run(q->engine, try_indexed_push, &push);
 			if (rc == 0 && !push.is_appended)
-				rc = prepare_next_attempt(q, &push);
+				rc = load_ids_or_sync_for_retry(q, &push);
 		} while (rc == 0 && !push.is_appended);
 	}
 	dedup_close(push.dedup);
@@ -412,7 +416,7 @@ static int
 index_all_ids(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return ids_enter_all(tx);
+	return ids_index_all(tx);
 }
 
 /* Errors are ignored, since the next producer indexes any ids that are left. */
@@ -462,7 +466,7 @@ dir_push(struct queue *q, struct queue_batch *batch, int flags,
 	/* An atomic push may end with an empty batch. */
 	if (batch->len == 0)
 		batch->len = WAL_BATCH_SIZE;
-	if (engine_refresh_page(q->engine) == -1)
+	if (engine_reopen_if_stale(q->engine) == -1)
 		return -1;
 	if (should_reclaim_early(&q->disk))
 		(void)reclaim_if_all_finished(q);
@@ -476,10 +480,10 @@ dir_push(struct queue *q, struct queue_batch *batch, int flags,
 			return queue_fail(ENOTSUP, "max-per-key was set "
 			    "while an atomic push was being read; push again");
 		}
-		rc = push_indexed(q, batch, flags, out, seqs);
+		rc = push_with_index_checks(q, batch, flags, out, seqs);
 		return rc == -1 ? make_room_after_failure(q) : rc;
 	}
-	rc = push_plain(q, batch, flags, out);
+	rc = push_without_index(q, batch, flags, out);
 	if (rc == -1)
 		return make_room_after_failure(q);
 	for (uint32_t i = 0; rc == 0 && seqs != NULL && i < cnt; i++)
@@ -498,7 +502,7 @@ sync_queue_name(struct disk *disk)
 	if (word_get(&disk->page.ctl->linked) != 0)
 		return 0;
 	rc = fsdur_sync_dir(disk->files.dirfd) == -1 ? -1 :
-	    owned_sync_dir_name(disk->files.dirfd);
+	    owned_sync_parent_dir(disk->files.dirfd);
 	if (rc == 0)
 		word_put(&disk->page.ctl->linked, 1);
 	return rc;

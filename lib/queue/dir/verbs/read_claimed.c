@@ -15,7 +15,7 @@
 #define COPIES_MAX	(6U << 20)
 
 void
-copies_add(struct copies *copies, const struct scanned *scanned)
+copies_add_messages(struct copies *copies, const struct scanned *scanned)
 {
 	size_t len = scanned->e.end - scanned->e.pos;
 
@@ -35,7 +35,7 @@ copies_clear(struct copies *copies)
  * Deliver the next copied message.  The copies are in the order of the extents.
  */
 static int
-read_next_copy(struct queue *q, struct queue_claim *claim,
+read_next_cached_message(struct queue *q, struct queue_claim *claim,
     struct queue_message *message)
 {
 	struct copies *copies = &q->taker.copies;
@@ -62,7 +62,7 @@ read_next_copy(struct queue *q, struct queue_claim *claim,
  * Return the end of the next extents that are close enough to be read at once.
  */
 static uint64_t
-find_read_limit(struct queue_claim *claim)
+find_end_of_nearby_extents(struct queue_claim *claim)
 {
 	const struct queue_extent *extents = claim->extents;
 
@@ -74,7 +74,10 @@ find_read_limit(struct queue_claim *claim)
 	return extents[claim->near].end;
 }
 
-/* If this were inlined, read_next_copy() would pay for its stack frame. */
+/*
+ * If this were inlined, read_next_cached_message() would pay for its stack
+ * frame.
+ */
 static __attribute__((noinline)) int
 read_next_from_log(struct queue *q, struct queue_claim *claim,
     struct queue_message *message)
@@ -94,12 +97,13 @@ read_next_from_log(struct queue *q, struct queue_claim *claim,
 			got = ITEM_NONE;
 		else
 			got = msg_read_item(&q->disk.data_rd, &claim->at_pos,
-			    find_read_limit(claim), &batch, &head, message);
+			    find_end_of_nearby_extents(claim),
+			    &batch, &head, message);
 		if (got == -1)
 			return -1;
 		if (got == ITEM_NONE || (got == ITEM_MESSAGE &&
 		    head.seq >= extent->seq + extent->count)) {
-			msg_note_damaged(&q->disk, claim->at_seq,
+			msg_count_as_damaged(&q->disk, claim->at_seq,
 			    extent->seq + extent->count);
 			claim->at_seq = extent->seq + extent->count;
 			claim->at_pos = extent->end;
@@ -110,7 +114,7 @@ read_next_from_log(struct queue *q, struct queue_claim *claim,
 			claim->at_pos += head.size;
 			if (head.seq < claim->at_seq)
 				continue;
-			msg_note_damaged(&q->disk, claim->at_seq, head.seq);
+			msg_count_as_damaged(&q->disk, claim->at_seq, head.seq);
 			claim->at_seq = head.seq + 1;
 			message->attempt = extent->attempt;
 			message->due_ns = due_limit_to_now(&q->disk,
@@ -127,7 +131,7 @@ dir_claim_next(struct queue *q, struct queue_claim *claim,
 {
 	if (claim->at < claim->extents_cnt &&
 	    claim->extents == q->taker.copies.extents)
-		return read_next_copy(q, claim, message);
+		return read_next_cached_message(q, claim, message);
 	return read_next_from_log(q, claim, message);
 }
 

@@ -111,7 +111,7 @@ add_extend_record(struct txn *tx, const struct receipt *receipt,
  * fails.
  */
 static int
-apply_receipt(struct txn *tx, const struct receipt_batch *batch,
+settle_or_extend_lease(struct txn *tx, const struct receipt_batch *batch,
     const char *text)
 {
 	static const struct queue_disposition out_of_tries =
@@ -123,8 +123,8 @@ apply_receipt(struct txn *tx, const struct receipt_batch *batch,
 
 	if (parse_receipt(tx->disk, text, &receipt) == -1)
 		return errno;
-	if ((got = settle_find_row(tx, receipt.group, receipt.no, receipt.seq,
-	    &row)) == -1)
+	if ((got = settle_find_claim_row(tx, receipt.group, receipt.no,
+	    receipt.seq, &row)) == -1)
 		return -1;
 	if (got != ROW_HELD || (row.flags & CLAIM_LEASE) == 0 ||
 	    row.deadline_ns <= (uint64_t)boot_now_ns())
@@ -153,12 +153,13 @@ is_repeated_receipt(const struct receipt_batch *batch, size_t i)
 }
 
 static int
-apply_receipts(struct txn *tx, void *arg)
+settle_or_extend_leases(struct txn *tx, void *arg)
 {
 	const struct receipt_batch *batch = arg;
 
 	for (size_t i = 0; i < batch->cnt; i++) {
-		batch->errnums[i] = apply_receipt(tx, batch, batch->texts[i]);
+		batch->errnums[i] = settle_or_extend_lease(tx, batch,
+		    batch->texts[i]);
 		if (batch->errnums[i] == -1)
 			return -1;
 		if (batch->errnums[i] != EINVAL &&
@@ -179,7 +180,7 @@ dir_settle_receipts(struct queue *q, char *const *receipts, int *errnums,
 		batch.texts = receipts + i;
 		batch.errnums = errnums + i;
 		batch.cnt = cnt - i < RECEIPTS_STEP ? cnt - i : RECEIPTS_STEP;
-		if (txn_run(q->engine, apply_receipts, &batch) == -1)
+		if (txn_run(q->engine, settle_or_extend_leases, &batch) == -1)
 			return -1;
 	}
 	settle_wake_and_reclaim(q);

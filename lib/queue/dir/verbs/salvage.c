@@ -51,7 +51,7 @@ is_waiting_in_some_group(struct txn *tx, uint64_t seq)
 }
 
 static int
-add_gap(struct txn *tx, uint64_t start, uint64_t end, uint64_t pos)
+add_gap_record(struct txn *tx, uint64_t start, uint64_t end, uint64_t pos)
 {
 	return journal_add(tx, &(struct record){ .type = J_GAP,
 		.gap = { start, end, pos } });
@@ -76,7 +76,8 @@ record_lost_range(struct txn *tx, void *arg)
 			    " is lost", at);
 			salvage->report(salvage->arg, text);
 			if ((got = is_waiting_in_some_group(tx, at)) == 1)
-				got = add_gap(tx, at, at + 1, salvage->pos);
+				got = add_gap_record(tx, at, at + 1,
+				    salvage->pos);
 			if (got == -1)
 				return -1;
 		}
@@ -99,7 +100,7 @@ record_lost_messages(struct queue *q, struct salvage *salvage)
 	while (disk_lock(&q->disk, LOCK_APPEND) == -1)
 		if (!engine_reopen_for_retry(q->engine))
 			return -1;
-	salvage->lost_gen = wal_losses(&q->disk.log);
+	salvage->lost_gen = wal_loss_count(&q->disk.log);
 	disk_unlock(&q->disk, LOCK_APPEND);
 	if (msg_find_log_end(&q->disk, &limit, &end_seq) == -1)
 		return -1;
@@ -146,10 +147,10 @@ has_unreadable_file(int dirfd)
 	char name[17];
 	int fd, rc, saved_errno;
 
-	if ((rc = wal_list(dirfd, &bases, &cnt)) == -1)
+	if ((rc = wal_list_files(dirfd, &bases, &cnt)) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt && rc == 0 && unreadable_end == 0; i++) {
-		wal_name(bases[i], name);
+		wal_format_name(bases[i], name);
 		fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
 		if (fd == -1) {
 			rc = errno == ENOENT ? 0 : -1;
@@ -172,7 +173,7 @@ static int
 append_empty_record(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return add_gap(tx, 0, 0, 0) == -1 ? -1 : journal_commit(tx);
+	return add_gap_record(tx, 0, 0, 0) == -1 ? -1 : journal_commit(tx);
 }
 
 static int
@@ -205,7 +206,7 @@ dir_salvage(struct queue *q, queue_report report, void *arg)
 
 	if (record_lost_messages(q, &salvage) == -1 ||
 	    (lost = has_unreadable_file(q->disk.files.log_fd)) == -1 ||
-	    (lost == 1 && reclaim_bad_blocks(q->engine) == -1))
+	    (lost == 1 && replace_unreadable_segments(q->engine) == -1))
 		return -1;
 	if ((lost = has_unreadable_file(q->disk.files.journal_fd)) == 0)
 		lost = has_unreadable_file(q->disk.files.state_fd);

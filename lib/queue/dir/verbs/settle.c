@@ -90,8 +90,8 @@ add_dead_record(struct txn *tx, uint32_t group, const struct claim_row *claim,
 }
 
 int
-settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no, uint64_t seq,
-    struct claim_row *claim)
+settle_find_claim_row(struct txn *tx, uint32_t group, uint64_t claim_no,
+    uint64_t seq, struct claim_row *claim)
 {
 	int got = claim_find_covering(tx, group, seq, claim);
 
@@ -135,7 +135,7 @@ put_row_back(struct txn *tx, struct stream_settlement *settlement,
 		settlement->needs_unack = true;
 		return 0;
 	}
-	return journal_add_back(tx, settlement->claim->group,
+	return journal_add_give_back(tx, settlement->claim->group,
 	    settlement->claim->no, true, 0, start);
 }
 
@@ -155,8 +155,8 @@ settle_extent(struct txn *tx, struct stream_settlement *settlement,
 
 	/* One extent may span several rows of the index. */
 	while (seq < end) {
-		if ((got = settle_find_row(tx, claim->group, claim->no, seq,
-		    &row)) == -1)
+		if ((got = settle_find_claim_row(tx, claim->group, claim->no,
+		    seq, &row)) == -1)
 			return -1;
 		if (got != ROW_HELD)
 			settlement->stale = true;
@@ -214,7 +214,7 @@ ack_deferred_claim(struct txn *tx, const struct queue_claim *claim)
 	if (rc == 0)
 		rc = add_ack_record(tx, claim->group, claim->no, &acks);
 	free(acks.rows);
-	return rc == -1 ? -1 : journal_append(tx);
+	return rc == -1 ? -1 : journal_write_unapplied(tx);
 }
 
 static int
@@ -239,8 +239,8 @@ settle_stream_claim(struct txn *tx, void *arg)
 		done = count_delivered(claim, i, settlement->end);
 		pos = extent->end;
 		if (done > 0 && done < extent->count &&
-		    scan_find_run_end(tx->disk, extent->seq, extent->pos, &done,
-		    UINT64_MAX, &pos) == -1)
+		    scan_find_range_end(tx->disk, extent->seq, extent->pos,
+		    &done, UINT64_MAX, &pos) == -1)
 			goto out;
 		if (settle_extent(tx, settlement, &acks, extent, done,
 		    pos) == -1)
@@ -307,11 +307,12 @@ dir_settle(struct queue *q, struct queue_claim *claim, uint64_t end)
 
 	settlement.acks_all = end == UINT64_MAX &&
 	    claim->at == claim->extents_cnt;
-	if (txn_run_lazy(q->engine, settle_stream_claim, &settlement) == -1)
+	if (txn_run_keep_deferred(q->engine, settle_stream_claim,
+	    &settlement) == -1)
 		return -1;
 	if (settlement.acks_all && !settlement.stale &&
 	    (claim->flags & CLAIM_RUN) == 0)
-		ahead_forget_claim(&q->taker.ahead, claim->no);
+		ahead_mark_claim_acked(&q->taker.ahead, claim->no);
 	claim->extents_cnt = 0;
 	detach_from_holder(q, claim);
 	settle_wake_and_reclaim(q);
@@ -338,46 +339,46 @@ settle_add_record(struct txn *tx, uint32_t group, const struct claim_row *row,
 	case QUEUE_DIE:
 		return add_dead_record(tx, group, row, disposition);
 	case QUEUE_RETRY:
-		return journal_add_back(tx, group, row->no, false,
+		return journal_add_give_back(tx, group, row->no, false,
 		    (uint64_t)disposition->due_ns, row->start);
 	case QUEUE_RETRY_UNCOUNTED:
-		return journal_add_back(tx, group, row->no, true,
+		return journal_add_give_back(tx, group, row->no, true,
 		    (uint64_t)disposition->due_ns, row->start);
 	default:
-		return journal_add_back(tx, group, row->no, true, 0,
+		return journal_add_give_back(tx, group, row->no, true, 0,
 		    row->start);
 	}
 }
 
 /* Add the record for one message.  Acknowledgements are collected in acks. */
 static int
-add_disposition(struct txn *tx, const struct queue_claim *claim,
+add_disposition_record(struct txn *tx, const struct queue_claim *claim,
     struct queue_disposition *disposition, struct acks *acks)
 {
 	struct claim_row row;
-	int got = settle_find_row(tx, claim->group, claim->no, disposition->seq,
-	    &row);
+	int got = settle_find_claim_row(tx, claim->group, claim->no,
+	    disposition->seq, &row);
 
 	disposition->stale = got != ROW_HELD;
 	if (got <= 0)
 		return got;
 	if (disposition->stale || (row.flags & CLAIM_ACKED) != 0)
-		return journal_add_back(tx, claim->group, claim->no, true, 0,
-		    disposition->seq);
+		return journal_add_give_back(tx, claim->group, claim->no, true,
+		    0, disposition->seq);
 	if (disposition->kind != QUEUE_ACK)
 		return settle_add_record(tx, claim->group, &row, disposition);
 	return collect_ack(acks, row.start, row.start + row.count, row.end);
 }
 
 static int
-add_settlement(struct txn *tx, struct queue_settlement *settlement)
+add_settlement_records(struct txn *tx, struct queue_settlement *settlement)
 {
 	struct acks acks = { .cnt = 0 };
 	int rc = 0;
 
 	settlement->errnum = 0;
 	for (size_t i = 0; i < settlement->dispositions_cnt && rc == 0; i++) {
-		rc = add_disposition(tx, settlement->claim,
+		rc = add_disposition_record(tx, settlement->claim,
 		    &settlement->dispositions[i], &acks);
 		if (settlement->dispositions[i].stale)
 			settlement->errnum = ESTALE;
@@ -395,9 +396,9 @@ settlements_stage(struct txn *tx, struct settlements *all)
 	if (all->written)
 		return 0;
 	for (size_t i = 0; i < all->cnt; i++)
-		if (add_settlement(tx, &all->list[i]) == -1)
+		if (add_settlement_records(tx, &all->list[i]) == -1)
 			return -1;
-	return journal_stage(tx, &all->written);
+	return journal_apply_unwritten(tx, &all->written);
 }
 
 static int
@@ -449,7 +450,7 @@ commit_one_settlement(struct txn *tx, void *arg)
 	if (!acknowledges_all(settlement) && journal_apply_deferred(tx) == -1)
 		return -1;
 	if (!defer_forget(tx, settlement->claim->no))
-		return add_settlement(tx, settlement) == -1 ? -1 :
+		return add_settlement_records(tx, settlement) == -1 ? -1 :
 		    journal_commit(tx);
 	/*
 	 * A deferred claim is not fenced: that would have put it in the index.
@@ -461,11 +462,11 @@ commit_one_settlement(struct txn *tx, void *arg)
 }
 
 int
-settlements_finish_lazily(struct queue *q, struct settlements *all)
+settlements_finish_one_by_one(struct queue *q, struct settlements *all)
 {
 	struct settlements done = { .list = all->list, .written = true };
 
-	while (done.cnt < all->cnt && txn_run_lazy(q->engine,
+	while (done.cnt < all->cnt && txn_run_keep_deferred(q->engine,
 	    commit_one_settlement, &all->list[done.cnt]) == 0)
 		done.cnt++;
 	for (size_t i = done.cnt; i < all->cnt; i++)

@@ -11,7 +11,7 @@ enum {
 };
 
 /* Find the claim's row that begins at seq.  Return a ROW_ constant, or -1. */
-int	settle_find_row(struct txn *tx, uint32_t group, uint64_t claim_no,
+int	settle_find_claim_row(struct txn *tx, uint32_t group, uint64_t claim_no,
 	    uint64_t seq, struct claim_row *claim);
 /*
  * Add the journal record that acknowledges a row, puts it back or makes it a
@@ -41,7 +41,7 @@ int	settlements_finish(struct queue *q, struct settlements *all);
  * Finish unwritten settlements in one transaction each, so that deferred claims
  * can stay out of the index.
  */
-int	settlements_finish_lazily(struct queue *q, struct settlements *all);
+int	settlements_finish_one_by_one(struct queue *q, struct settlements *all);
 
 /*
  * After settling, wake waiters and reclaim disk space.  This preserves errno.

@@ -36,8 +36,8 @@ find_oldest_push_time(struct txn *tx, const struct group *group, int64_t *ts_ns)
 	if ((got = msg_read_from(tx->disk, range.end_pos, range.end,
 	    &message)) != 1)
 		return got;
-	now = due_now(tx->disk);
-	*ts_ns = due_as_past(&now, message.ts_ns);
+	now = due_read_clocks(tx->disk);
+	*ts_ns = due_undo_clock_setback(&now, message.ts_ns);
 	return 1;
 }
 
@@ -51,7 +51,7 @@ count_delayed_beyond_cursor(struct txn *tx, const struct group *group,
 {
 	uint64_t limit = wal_visible(&tx->disk->log).pos;
 	uint64_t pos = group->cursor_pos;
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	struct queue_message message;
 	struct wal_batch batch;
 	struct msg_head head;
@@ -85,7 +85,7 @@ count_delayed_beyond_cursor(struct txn *tx, const struct group *group,
 			if ((done = done_find(tx, group->no, head.seq,
 			    &range)) == -1)
 				return -1;
-			if ((got = note_get(tx, group, head.seq, &tries,
+			if ((got = retry_note_get(tx, group, head.seq, &tries,
 			    &due)) == -1)
 				return -1;
 			*cnt += done == 0 && got == 0;
@@ -96,10 +96,10 @@ count_delayed_beyond_cursor(struct txn *tx, const struct group *group,
 
 /* Add the messages beyond the cursor that wait for a retry to *cnt. */
 static int
-add_retries_ahead(struct txn *tx, const struct group *group, uint64_t *cnt,
-    bool *partly)
+count_retries_beyond_cursor(struct txn *tx, const struct group *group,
+    uint64_t *cnt, bool *partly)
 {
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	uint64_t seq = group->cursor_seq, tries, due;
 	struct claim_row claim;
 	struct ikey key;
@@ -111,7 +111,7 @@ add_retries_ahead(struct txn *tx, const struct group *group, uint64_t *cnt,
 		    NULL)) != 1)
 			return got;
 		seq = ikey_get64(&key, GROUP_PREFIX);
-		if (note_get(tx, group, seq, &tries, &due) == -1)
+		if (retry_note_get(tx, group, seq, &tries, &due) == -1)
 			return -1;
 		if (due_passed(&now, due))
 			continue;
@@ -130,7 +130,7 @@ count_delayed_below_cursor(struct txn *tx, const struct group *group,
     uint64_t *cnt)
 {
 	uint64_t due = 0, seq = 0;
-	struct now now = due_now(tx->disk);
+	struct now now = due_read_clocks(tx->disk);
 	struct entry entry;
 	int got = 0;
 
@@ -164,7 +164,8 @@ fill_group_stats(struct txn *tx, const struct group *group,
 	    &stats->partly) == -1 ||
 	    find_oldest_push_time(tx, group, &stats->oldest_ns) == -1)
 		return -1;
-	if (add_retries_ahead(tx, group, &ahead, &stats->partly) == -1)
+	if (count_retries_beyond_cursor(tx, group, &ahead,
+	    &stats->partly) == -1)
 		return -1;
 	stats->delayed = below + ahead;
 	stats->ready = stats->depth > stats->in_flight + stats->delayed ?
@@ -257,7 +258,7 @@ measure_disk_bytes(const struct disk *disk, struct queue_stats *stats)
 
 	stats->disk_bytes = tail - MIN(freed, tail);
 	stats->live_bytes = MIN(stats->live_bytes, stats->disk_bytes);
-	if (wal_list(disk->files.journal_fd, &bases, &cnt) == -1)
+	if (wal_list_files(disk->files.journal_fd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0)
 		stats->disk_bytes += wal_tail(&disk->journal) - bases[0];
@@ -275,7 +276,7 @@ gather_stats(struct queue *q, struct queue_stats *stats)
 	struct disk *disk = &q->disk;
 	struct rates rates;
 
-	if (engine_refresh_page(q->engine) == -1 ||
+	if (engine_reopen_if_stale(q->engine) == -1 ||
 	    txn_run(q->engine, read_stats_from_index, stats) == -1)
 		return -1;
 	stats->pushed = wal_visible(&disk->log).seq;
@@ -288,8 +289,8 @@ gather_stats(struct queue *q, struct queue_stats *stats)
 		stats->drain_rate = rates.drained;
 	stats->durable = disk->files.fs_durable;
 	stats->fs = disk->files.fs;
-	if (holder_count(disk, HOLDER_PROCESS, &stats->consumers) == -1 ||
-	    holder_count(disk, HOLDER_PRODUCER,
+	if (holder_count_alive(disk, HOLDER_PROCESS, &stats->consumers) == -1 ||
+	    holder_count_alive(disk, HOLDER_PRODUCER,
 	    &stats->producers_waiting) == -1)
 		return -1;
 	return measure_disk_bytes(disk, stats);
@@ -307,7 +308,7 @@ dir_stats(struct queue *q, struct queue_stats *stats)
 }
 
 static int
-complete_group_stats(struct txn *tx, void *arg)
+add_blocked_and_oldest_stats(struct txn *tx, void *arg)
 {
 	struct queue_group_stats *stats = arg;
 	const struct group *group = group_find(tx, stats->group);
@@ -324,7 +325,7 @@ int
 dir_add_slow_stats(struct queue *q, struct queue_stats *stats)
 {
 	for (size_t i = 0; i < stats->groups_cnt; i++)
-		if (txn_run(q->engine, complete_group_stats,
+		if (txn_run(q->engine, add_blocked_and_oldest_stats,
 		    &stats->groups[i]) == -1)
 			return -1;
 	return 0;

@@ -76,7 +76,7 @@ commit_claim(struct txn *tx, struct taking *take)
 	if (take->plan.may_defer && defer_is_possible(tx, &record) &&
 	    choose_undo(tx, take))
 		return defer_claim(tx, &record, expected_by);
-	return journal_commit_taken(tx);
+	return journal_commit_claim(tx);
 }
 
 /*
@@ -85,7 +85,7 @@ commit_claim(struct txn *tx, struct taking *take)
  * once.
  */
 static int
-check_for_lost_entries(struct txn *tx, struct taking *take)
+fail_if_index_lost_entries(struct txn *tx, struct taking *take)
 {
 	const struct group *group = take->group;
 	unsigned int lane = 0;
@@ -97,7 +97,7 @@ check_for_lost_entries(struct txn *tx, struct taking *take)
 	    (group->finished >= group->cursor_seq &&
 	    group->ready + group->parked + group->waiting == 0))
 		return 0;
-	if ((got = claim_next(tx, group->no, 0, &claim)) != 0 ||
+	if ((got = claim_find_next(tx, group->no, 0, &claim)) != 0 ||
 	    (got = view_find_ready(tx, group, &lane, 0, &entry)) != 0 ||
 	    (got = view_find_delayed(tx, group, 0, 0, &entry)) != 0)
 		return got == -1 ? -1 : 0;
@@ -132,7 +132,7 @@ sort_extents(struct queue_claim *claim)
  * the older messages, and fail if nobody does.
  */
 static int
-wait_for_other_consumers(struct txn *tx, struct taking *take)
+retry_or_fail_on_full_disk(struct txn *tx, struct taking *take)
 {
 	struct taker *taker = take->taker;
 	const struct group *group = take->group;
@@ -172,7 +172,7 @@ schedule_next_take(struct txn *tx, struct taking *take)
 		return 0;
 	}
 	if (take->looked_ahead && ahead->stop == AHEAD_AT_LIMIT)
-		return wait_for_other_consumers(tx, take);
+		return retry_or_fail_on_full_disk(tx, take);
 	if (take->group->waiting > 0 &&
 	    (got = view_find_delayed(tx, take->group, 0, 0, &entry)) == -1)
 		return -1;
@@ -181,7 +181,7 @@ schedule_next_take(struct txn *tx, struct taking *take)
 	if (due_ns != 0)
 		*take->again_ns =
 		    (int64_t)(due_ns - (take->now.steady - take->now.wall));
-	if (check_for_lost_entries(tx, take) == -1)
+	if (fail_if_index_lost_entries(tx, take) == -1)
 		return -1;
 	/*
 	 * Due times beyond the cursor may be unknown, so a take that has looked
@@ -189,7 +189,8 @@ schedule_next_take(struct txn *tx, struct taking *take)
 	 */
 	if (take->looked_ahead)
 		return 0;
-	return idle_confirm(&take->taker->idle, tx, take->group, due_ns);
+	return idle_remember_empty_take(&take->taker->idle, tx, take->group,
+	    due_ns);
 }
 
 static int
@@ -214,7 +215,7 @@ choose_for_claim(struct txn *tx, struct taking *take)
  * short of messages, and under a rate limit, whose state is not in the journal.
  */
 static void
-allow_index_to_lag(struct txn *tx, const struct taking *take)
+allow_late_index_commit(struct txn *tx, const struct taking *take)
 {
 	if (take->plan.may_suspend && take->messages_left == 0 &&
 	    take->pace.interval_ns == 0 && tx->deferred_cnt == 0)
@@ -255,7 +256,7 @@ take_in_transaction(struct txn *tx, void *arg)
 	take->out_of_tries.len = 0;
 	take->rows_cnt = 0;
 	take->may_find_more = take->looked_ahead = take->gave_way = false;
-	take->now = due_now(tx->disk);
+	take->now = due_read_clocks(tx->disk);
 	take->messages_left = take->how->max_messages;
 	take->bytes_left = take->how->max_bytes;
 	if (expire_claims(tx, take->is_first_take, &any_expired) == -1)
@@ -267,7 +268,8 @@ take_in_transaction(struct txn *tx, void *arg)
 		return -1;
 	take->taker->paced = take->held_back_by_rate = false;
 	if (attr_cached(tx->disk, ATTR_PAUSED) != 0) {
-		if (idle_confirm(&take->taker->idle, tx, take->group, 0) == -1)
+		if (idle_remember_empty_take(&take->taker->idle, tx,
+		    take->group, 0) == -1)
 			return -1;
 		return journal_commit(tx);
 	}
@@ -288,11 +290,11 @@ take_in_transaction(struct txn *tx, void *arg)
 		    commit_claim(tx, take) == -1)
 			return -1;
 		if (take->claim->bulk)
-			bulk_lengthen_journal(tx->disk, take);
+			bulk_grow_journal_segment(tx->disk, take);
 		if (copies->cnt == take->claim->messages &&
 		    take->out_of_tries.len == 0)
 			copies->extents = take->claim->extents;
-		allow_index_to_lag(tx, take);
+		allow_late_index_commit(tx, take);
 		return take->claim->extents_cnt > 0 ? TOOK_MESSAGES :
 		    NEEDS_ANOTHER_TXN;
 	}
@@ -357,11 +359,11 @@ add_claim_to_holder(struct queue_holder *holder)
  * Put back the messages of qpop -m if their acknowledgement cannot be synced.
  */
 static int
-undo_early_ack(struct txn *tx, void *arg)
+undo_at_most_once_ack(struct txn *tx, void *arg)
 {
 	const struct queue_claim *claim = arg;
 
-	return journal_write(tx, &(struct record){ .type = J_UNACK,
+	return journal_add_and_commit(tx, &(struct record){ .type = J_UNACK,
 	    .group = claim->group, .claim_no = claim->no });
 }
 
@@ -389,8 +391,8 @@ run_take_transactions(struct queue *q, struct taking *take)
 
 	while (refusals < REFUSALS_MAX) {
 		if (lazy)
-			result = txn_run_lazy(q->engine, take_in_transaction,
-			    take);
+			result = txn_run_keep_deferred(q->engine,
+			    take_in_transaction, take);
 		else
 			result = txn_run(q->engine, take_in_transaction, take);
 		if (result == -1)
@@ -400,10 +402,10 @@ run_take_transactions(struct queue *q, struct taking *take)
 		if (result != NEEDS_ANOTHER_TXN)
 			return result;
 		if (take->looked_ahead && ahead->stop == AHEAD_PAUSED &&
-		    ahead_skim(&q->disk, ahead) == -1)
+		    ahead_skip_blocked_unlocked(&q->disk, ahead) == -1)
 			break;
 		/* A transaction whose commit failed has made no progress. */
-		errno = txn_commit_error(q->engine);
+		errno = txn_last_commit_errno(q->engine);
 		refusals = errno == 0 ? 0 : refusals + 1;
 	}
 	ahead_reset(ahead);
@@ -423,7 +425,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	*again_ns = 0;
 	if (settlements->cnt == 0 && idle_can_skip_take(&q->taker.idle,
 	    &q->disk, group, how, again_ns)) {
-		disk_close_stale(&q->disk);
+		disk_close_stale_segments(&q->disk);
 		return 0;
 	}
 	if ((take = calloc(1, sizeof(*take))) == NULL)
@@ -448,7 +450,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	claimed = rc == TOOK_MESSAGES;
 	if (claimed && how->at_most_once && engine_sync(q->engine) == -1) {
 		saved_errno = errno;
-		if (txn_run(q->engine, undo_early_ack, claim) == 0)
+		if (txn_run(q->engine, undo_at_most_once_ack, claim) == 0)
 			claimed = false;
 		errno = saved_errno;
 		rc = -1;
@@ -481,8 +483,8 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 }
 
 static bool
-involves_bulk(const struct taker *taker, const struct settlements *all,
-    const struct queue_take *how)
+settles_or_takes_in_bulk(const struct taker *taker,
+    const struct settlements *all, const struct queue_take *how)
 {
 	for (size_t i = 0; i < all->cnt; i++)
 		if (all->list[i].claim->bulk)
@@ -503,9 +505,9 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 	 * Settle bulk claims separately.  A transaction that both settles and
 	 * takes would enter all deferred claims in the index.
 	 */
-	if (involves_bulk(&q->taker, &all, how)) {
+	if (settles_or_takes_in_bulk(&q->taker, &all, how)) {
 		q->disk.patience = MONO_NEVER;
-		taken = settlements_finish_lazily(q, &all);
+		taken = settlements_finish_one_by_one(q, &all);
 		q->disk.patience = patience;
 		all.cnt = 0;
 	}

@@ -1,5 +1,6 @@
 /*
- * take_in_order: track the keys, orphaned commands and retries of a take in order.
+ * take_in_order: track the keys, orphaned commands and retries of a take in
+ * order.
  */
 
 #include "take_in_order.h"
@@ -62,14 +63,15 @@ own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 		return -1;
 	if (keys->group->parked == 0)
 		return 0;
-	got = view_find_parked(tx, keys->group, key_hash, 0, &parked);
+	got = view_find_key_blocked(tx, keys->group, key_hash, 0, &parked);
 	if (got == 1 && parked.seq < keys->first_blocked)
 		keys->first_blocked = parked.seq;
 	return got == -1 ? -1 : 0;
 }
 
 static int
-add_own_row(struct txn *tx, struct own_keys *keys, const struct claim_row *row)
+add_key_of_own_claim(struct txn *tx, struct own_keys *keys,
+    const struct claim_row *row)
 {
 	if (row->start < keys->done_below && (row->flags & CLAIM_FENCED) == 0)
 		return append_key(&keys->done, row->key_hash);
@@ -78,7 +80,7 @@ add_own_row(struct txn *tx, struct own_keys *keys, const struct claim_row *row)
 
 /* This reads all claims of the group, so it is put off until a key blocks. */
 static int
-add_earlier_claims(struct txn *tx, struct own_keys *keys)
+add_keys_of_earlier_claims(struct txn *tx, struct own_keys *keys)
 {
 	struct claim_row row;
 	uint64_t seq = 0;
@@ -87,9 +89,9 @@ add_earlier_claims(struct txn *tx, struct own_keys *keys)
 	if (keys->has_earlier_claims)
 		return 0;
 	keys->has_earlier_claims = true;
-	while ((got = claim_next(tx, keys->group->no, seq, &row)) == 1) {
+	while ((got = claim_find_next(tx, keys->group->no, seq, &row)) == 1) {
 		if (row.holder == keys->holder && row.key_hash != 0 &&
-		    add_own_row(tx, keys, &row) == -1)
+		    add_key_of_own_claim(tx, keys, &row) == -1)
 			return -1;
 		seq = row.start + 1;
 	}
@@ -110,13 +112,13 @@ own_keys_begin(struct txn *tx, struct own_keys *keys,
 	keys->first_blocked = UINT64_MAX;
 	if (group->parked == 0)
 		return 0;
-	return add_earlier_claims(tx, keys);
+	return add_keys_of_earlier_claims(tx, keys);
 }
 
 int
 own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 {
-	if (add_earlier_claims(tx, keys) == -1)
+	if (add_keys_of_earlier_claims(tx, keys) == -1)
 		return -1;
 	for (size_t i = 0; i < keys->busy.cnt; i++)
 		if (keys->busy.hashes[i] == key_hash)
@@ -125,7 +127,7 @@ own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 }
 
 int
-own_keys_let_pass(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
+own_keys_is_processed(struct txn *tx, struct own_keys *keys, uint64_t key_hash)
 {
 	struct key_row row;
 	int is_busy;
@@ -168,14 +170,14 @@ successors_add(struct successors *list, const struct entry *entry)
 }
 
 int
-successors_add_after_done(struct txn *tx, struct successors *list,
+successors_add_unblocked(struct txn *tx, struct successors *list,
     struct own_keys *keys, const struct now *now)
 {
 	for (size_t i = 0; i < keys->done.cnt; i++) {
 		uint64_t key_hash = keys->done.hashes[i];
 		struct entry next;
-		int is_parked = view_find_parked(tx, keys->group, key_hash, 0,
-		    &next);
+		int is_parked = view_find_key_blocked(tx, keys->group, key_hash,
+		    0, &next);
 		int is_busy = own_keys_has(tx, keys, key_hash);
 
 		if (is_parked == -1 || is_busy == -1)
@@ -207,7 +209,7 @@ successors_release(struct successors *list)
 /* --- the commands of a dead consumer ------------------------------------- */
 
 static void
-report_long_wait(struct txn *tx, struct taker *taker, uint64_t seq)
+warn_if_orphan_wait_is_long(struct txn *tx, struct taker *taker, uint64_t seq)
 {
 	if (taker->report_orphans_at.ns == 0)
 		taker->report_orphans_at = mono_after(NUM_NS_PER_S);
@@ -220,8 +222,8 @@ report_long_wait(struct txn *tx, struct taker *taker, uint64_t seq)
 }
 
 int
-in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
-    uint64_t own_holder)
+in_order_has_orphan_commands(struct txn *tx, struct taker *taker,
+    uint32_t group, uint64_t own_holder)
 {
 	uint64_t seq = 0, last_checked = own_holder;
 	struct claim_row row;
@@ -229,7 +231,7 @@ in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
 
 	if (taker->orphans_ended)
 		return 0;
-	while ((got = claim_next(tx, group, seq, &row)) == 1) {
+	while ((got = claim_find_next(tx, group, seq, &row)) == 1) {
 		seq = row.start + 1;
 		if (row.holder == last_checked || !claim_has_command(&row) ||
 		    (row.flags & (CLAIM_RUN | CLAIM_ACKED)) != 0)
@@ -239,7 +241,7 @@ in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
 		if (got == -1)
 			return -1;
 		if (got == 0) {
-			report_long_wait(tx, taker, row.start);
+			warn_if_orphan_wait_is_long(tx, taker, row.start);
 			return 1;
 		}
 	}
@@ -266,26 +268,26 @@ record_tries(struct txn *tx, const struct group *group,
 {
 	struct claimed_range again = { .start = row->start, .count = 1,
 	    .pos = row->pos, .end = row->end, .key_hash = row->key_hash,
-	    .due_ns = due_now(tx->disk).wall, .tries = tries };
+	    .due_ns = due_read_clocks(tx->disk).wall, .tries = tries };
 	struct record claim = { .type = J_CLAIM, .group = group->no,
 	    .claim = { .no = row->no, .holder = row->holder },
 	    .rows = &again, .rows_cnt = 1 };
 	struct entry parked;
-	int got = view_find_parked(tx, group, row->key_hash, 0, &parked);
+	int got = view_find_key_blocked(tx, group, row->key_hash, 0, &parked);
 
 	if (got == -1)
 		return -1;
 	/* An earlier dead letter, now requeued, would get the key meanwhile. */
 	if (got == 1 && parked.seq < row->start)
 		return 0;
-	if (journal_add_back(tx, group->no, row->no, false, again.due_ns,
+	if (journal_add_give_back(tx, group->no, row->no, false, again.due_ns,
 	    row->start) == -1)
 		return -1;
-	return journal_write(tx, &claim);
+	return journal_add_and_commit(tx, &claim);
 }
 
 static int
-obey_pause_and_rate(struct txn *tx, uint32_t group, int64_t *wait_ns)
+apply_pause_and_rate_limit(struct txn *tx, uint32_t group, int64_t *wait_ns)
 {
 	int64_t now_ns = boot_now_ns();
 	struct rate_limit pace;
@@ -313,9 +315,9 @@ begin_next_try(struct txn *tx, void *arg)
 	int got;
 
 	if (group == NULL ||
-	    obey_pause_and_rate(tx, group->no, retry->wait_ns) == -1)
+	    apply_pause_and_rate_limit(tx, group->no, retry->wait_ns) == -1)
 		return -1;
-	got = settle_find_row(tx, group->no, retry->claim->no, retry->seq,
+	got = settle_find_claim_row(tx, group->no, retry->claim->no, retry->seq,
 	    &row);
 	if (got == -1)
 		return -1;

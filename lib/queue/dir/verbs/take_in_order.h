@@ -42,7 +42,7 @@ int	own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t key_hash);
 /*
  * Return 1 if the key is held only by messages that we have processed already.
  */
-int	own_keys_let_pass(struct txn *tx, struct own_keys *keys,
+int	own_keys_is_processed(struct txn *tx, struct own_keys *keys,
 	    uint64_t key_hash);
 void	own_keys_release(struct own_keys *keys);
 
@@ -61,7 +61,7 @@ int	successors_add(struct successors *list, const struct entry *entry);
 bool	successors_pop(struct successors *list, uint64_t end,
 	    struct entry *entry);
 /* Add the messages that wait only for processed but unsettled messages. */
-int	successors_add_after_done(struct txn *tx, struct successors *list,
+int	successors_add_unblocked(struct txn *tx, struct successors *list,
 	    struct own_keys *keys, const struct now *now);
 void	successors_release(struct successors *list);
 
@@ -69,7 +69,7 @@ void	successors_release(struct successors *list);
  * Return 1 if commands still hold messages that a dead consumer took in order.
  * Once the answer has been 0, it stays 0 without another check.
  */
-int	in_order_awaits_orphans(struct txn *tx, struct taker *taker,
+int	in_order_has_orphan_commands(struct txn *tx, struct taker *taker,
 	    uint32_t group, uint64_t own_holder);
 
 #endif /* LIB_QUEUE_DIR_VERBS_TAKE_IN_ORDER_H */

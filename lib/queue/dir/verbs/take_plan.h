@@ -6,7 +6,8 @@
  *   defer    defer_claim()     The rows of a stream's keys, which would be
  *                              deleted a few milliseconds later.
  *   bulk     bulk_take.h       The row of each message in a large batch.
- *   suspend  index_suspend()   A commit for each job of a lone consumer.
+ *   suspend  index_suspend_txn()
+ *                              A commit for each job of a lone consumer.
  *   ahead    lookahead/        An entry in the view for each blocked message.
  *
  * A fifth shortcut is for producers: index/dedup_ids.c lets the table of ids
@@ -56,7 +57,7 @@ extern const struct tuning default_tuning;
 enum take_order {
 	TAKE_EARLIEST,		/* Take the earliest messages that are ready. */
 	TAKE_BY_TURNS,		/* Alternate retries and untried messages. */
-	TAKE_IN_ORDER,		/* Keep the queue's order; see take_in_order.h. */
+	TAKE_IN_ORDER,		/* Keep queue order; see take_in_order.h. */
 };
 
 struct take_plan {

@@ -22,7 +22,10 @@ struct producer {
 	uint64_t indexed_cnt;
 };
 
-/* choose_messages.c uses this to alternate between retries and untried messages. */
+/*
+ * choose_messages.c uses this to alternate between retries and untried
+ * messages.
+ */
 struct turn {
 	/*
 	 * The search for the next retry begins at this number, unless it is 0.
@@ -123,7 +126,8 @@ int	dir_open_as(struct queue **qp, const char *path,
 void	producer_index_ids(struct queue *q);
 
 /* Copy the records of messages that are being taken, if there is room. */
-void	copies_add(struct copies *copies, const struct scanned *scanned);
+void	copies_add_messages(struct copies *copies,
+	    const struct scanned *scanned);
 void	copies_clear(struct copies *copies);
 
 /* These two fill in the figures of queue_add_slow_stats(). */
@@ -139,7 +143,9 @@ OP(create); OP(remove);					/* create_remove.c */
 OP(open); OP(close);					/* open.c */
 OP(get_attribute); OP(limits);				/* attributes.c */
 int	dir_set_attribute(struct queue *q, struct attr_setting setting);
-/* Change an attribute without a sync; engine_publish() makes it durable. */
+/*
+ * Change an attribute without a sync; engine_sync_and_wake() makes it durable.
+ */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(commit_all); OP(room); OP(set_awaiting_room); OP(announce_chained);
@@ -154,8 +160,8 @@ OP(find_group); OP(depth);				/* inspect.c */
 OP(browse); OP(find); OP(next_unacked); OP(get_hold_info);
 OP(dead_next); OP(requeue_or_rm_dead);			/* dead_letters.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
-OP(cancel); OP(poll_cancel); OP(nack); OP(purge);	/* cancel_kick_nack_purge.c */
-OP(kick);
+OP(cancel); OP(poll_cancel);			/* cancel_kick_nack_purge.c */
+OP(nack); OP(purge); OP(kick);
 OP(verify); OP(repair);					/* verify.c */
 OP(compact);						/* compact.c */
 OP(salvage);						/* salvage.c */

@@ -103,7 +103,7 @@ verify_segment_headers(const struct wal *wal, int dirfd, const char *log_name,
 	size_t cnt = 0;
 	int rc = 0;
 
-	if (wal_list(dirfd, &bases, &cnt) == -1)
+	if (wal_list_files(dirfd, &bases, &cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt && rc == 0; i++) {
 		if (wal_head_read(wal, bases[i], &head) == 0 || errno == ENOENT)
@@ -168,7 +168,7 @@ find_journal_start(const struct disk *disk, uint64_t tail, uint64_t *start)
 	uint64_t *bases = NULL;
 	size_t cnt = 0;
 
-	if (wal_list(disk->files.journal_fd, &bases, &cnt) == -1)
+	if (wal_list_files(disk->files.journal_fd, &bases, &cnt) == -1)
 		return -1;
 	*start = cnt > 0 ? bases[0] : tail;
 	free(bases);
@@ -208,7 +208,7 @@ verify_checkpoints(struct disk *disk, struct verifier *verifier)
 	size_t cnt = 0;
 	int rc = 0;
 
-	if (wal_list(disk->files.state_fd, &positions, &cnt) == -1)
+	if (wal_list_files(disk->files.state_fd, &positions, &cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt && rc == 0; i++) {
 		if (checkpoint_verify(disk, positions[i]) == 0 ||
@@ -248,7 +248,8 @@ static int
 checksum_index(struct txn *tx, struct verifier *verifier)
 {
 	verifier->sum = verifier->entries = 0;
-	if (index_dump_state(tx->index, add_entry_to_checksum, verifier) == -1)
+	if (index_verify_and_dump(tx->index, add_entry_to_checksum,
+	    verifier) == -1)
 		return -1;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
 		const struct group *group = &tx->groups[i];
@@ -284,7 +285,7 @@ verify_group_counts(struct txn *tx, const struct group *group,
 	if (got == -1)
 		return -1;
 	seq = 0;
-	while ((got = claim_next(tx, group->no, seq, &claim)) == 1 &&
+	while ((got = claim_find_next(tx, group->no, seq, &claim)) == 1 &&
 	    claim.start < group->cursor_seq) {
 		if ((claim.flags & CLAIM_ACKED) == 0)
 			accounted += claim.count;
@@ -309,7 +310,7 @@ checksum_replayed_index(struct disk *disk, struct verifier *verifier)
 	if (txn_init(&replay, disk, NULL) == -1)
 		return -1;
 	rc = rebuild_index_file(&replay, REPLAY_GEN);
-	if (rc == -1 && index_lacks_room(replay.index))
+	if (rc == -1 && index_hit_full_disk(replay.index))
 		rc = rebuild_index_file(&replay, INDEX_IN_MEMORY);
 	if (rc == 0)
 		rc = txn_begin(&replay);
@@ -317,7 +318,7 @@ checksum_replayed_index(struct disk *disk, struct verifier *verifier)
 		rc = checksum_index(&replay, verifier);
 	saved_errno = errno;
 	txn_release(&replay);
-	index_remove(disk, REPLAY_GEN);
+	index_remove_file(disk, REPLAY_GEN);
 	errno = saved_errno;
 	return rc;
 }

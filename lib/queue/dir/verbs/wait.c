@@ -46,9 +46,9 @@ dir_prepare_wait(struct queue *q)
 	struct page *page = &q->disk.page;
 	char events[4096];
 
-	if (engine_refresh_page(q->engine) == -1)
+	if (engine_reopen_if_stale(q->engine) == -1)
 		return -1;
-	page_watch_bell(page);
+	page_start_inotify(page);
 	while (page->inotify_fd != -1 &&
 	    read(page->inotify_fd, events, sizeof(events)) > 0)
 		;
@@ -83,14 +83,14 @@ watch_holders(struct queue *q, struct pollfd *fds, size_t *cnt)
 	bool any_expired;
 	int fd;
 
-	if (txn_run_lazy(q->engine, list_holders, &holders) == -1)
+	if (txn_run_keep_deferred(q->engine, list_holders, &holders) == -1)
 		return -1;
 	for (int i = 0; i < holders.cnt; i++) {
 		/*
 		 * An error is ignored here, because the next take reports it.
 		 */
 		if (holder_alive(&q->disk, holders.ids[i], &fd) == 0)
-			return txn_run(q->engine, expire_all_claims,
+			return txn_run(q->engine, expire_all_stale_claims,
 			    &any_expired) == -1 ? -1 : 1;
 		if (fd != -1)
 			fds[(*cnt)++] = (struct pollfd){ .fd = fd };
@@ -123,7 +123,7 @@ open_due_timer(int64_t due_ns)
 }
 
 static int
-sleep_on_bell(const struct disk *disk, int64_t left_ns)
+sleep_on_wakeup_futex(const struct disk *disk, int64_t left_ns)
 {
 	struct timespec timeout = { 0, choose_shorter_wait(left_ns, STEP_NS) };
 	union { _Atomic uint64_t *whole; uint32_t *halves; } bell = { .whole =
@@ -169,7 +169,7 @@ poll_until_event(struct queue *q, struct pollfd *fds, size_t cnt,
 			if (word_get(&q->disk.page.ctl->bell) !=
 			    q->disk.page.bell_seen)
 				return 0;
-			if (sleep_on_bell(&q->disk, left_ns) == -1 &&
+			if (sleep_on_wakeup_futex(&q->disk, left_ns) == -1 &&
 			    errno == EINTR)
 				return -1;
 			timeout = (struct timespec){ 0, 0 };
@@ -208,7 +208,7 @@ dir_wait(struct queue *q, int64_t due_ns, int fd, struct mono deadline)
 		open_due_timer(due_ns), .events = POLLIN };
 	fds[FD_CALLER] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	/* The group of an idle consumer has no holders to watch. */
-	if (!idle_is_current(&q->taker.idle, &q->disk))
+	if (!idle_is_queue_unchanged(&q->taker.idle, &q->disk))
 		rc = watch_holders(q, fds, &cnt);
 	if (rc == 0)
 		rc = poll_until_event(q, fds, cnt, deadline);
