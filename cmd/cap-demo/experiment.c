@@ -1,7 +1,7 @@
 /*
  * experiment: run a load, cut the network in the middle of it, heal it, and
- * report what that cost.  The steps are the same for our own replicas (run.c)
- * and for the user's store (probe.c).
+ * report what that cost.  The steps are the same for our own replicas (run_verb.c)
+ * and for the user's store (probe_user_store.c).
  */
 
 #include "experiment.h"
@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lincheck.h"
+#include "run_lincheck.h"
 #include "cmd/cap-demo/base/signals.h"
-#include "cmd/cap-demo/record/history.h"
+#include "cmd/cap-demo/record/write_history.h"
 #include "cmd/cap-demo/show/show.h"
 #include "lib/base/exits.h"
 

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "cap-demo.h"
-#include "cmd/cap-demo/store/abd.h"
-#include "cmd/cap-demo/store/conn.h"
+#include "cmd/cap-demo/store/abd_quorum.h"
+#include "cmd/cap-demo/store/buffered_conn.h"
 #include "lib/base/clock.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

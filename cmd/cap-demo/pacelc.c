@@ -13,7 +13,7 @@
 
 #include "cap-demo.h"
 #include "cmd/cap-demo/load/load.h"
-#include "cmd/cap-demo/record/history.h"
+#include "cmd/cap-demo/record/write_history.h"
 #include "cmd/cap-demo/show/show.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -8,7 +8,7 @@
 
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/cluster/verbs.h"
 #include "cmd/raftctl/data/data.h"

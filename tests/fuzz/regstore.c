@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-#include "cmd/cap-demo/store/regstore.h"
 #include "fuzz.h"
+#include "cmd/cap-demo/store/register_store.h"
 
 static int
 open_here(struct regstore **s)

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cap-demo/store/regwire.h"
 #include "fuzz.h"
+#include "cmd/cap-demo/store/register_wire_format.h"
 
 static void
 merge_both_ways(const struct dvv *entry)

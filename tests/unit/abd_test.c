@@ -4,14 +4,14 @@
  * each kind.  Variants that break one assumption must be found out.
  */
 
-#include "cmd/cap-demo/store/abd.h"
+#include "cmd/cap-demo/store/abd_quorum.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tap.h"
 #include "cmd/cap-demo/store/hlc.h"
 #include "cmd/lincheck/judge/order/linz.h"
-#include "tap.h"
 
 #define NODES_MAX	5
 #define OPS_MAX		16

@@ -1,6 +1,6 @@
 /* cap_demo_outage: known values, and how often it errs on simulated stores. */
 
-#include "cmd/cap-demo/judge/outage.h"
+#include "cmd/cap-demo/judge/outage_significance.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "cmd/cap-demo/judge/judge.h"
 
 #include "tap.h"
-#include "cmd/cap-demo/record/history.h"
+#include "cmd/cap-demo/record/write_history.h"
 #include "lib/base/num.h"
 
 #define MS		NUM_NS_PER_MS

@@ -1,6 +1,6 @@
 /* cap_demo_window: against a loop over all writes, for random ones. */
 
-#include "cmd/cap-demo/judge/window_query.h"
+#include "cmd/cap-demo/judge/writes_in_time_window.h"
 
 #include <stdlib.h>
 

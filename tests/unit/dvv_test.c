@@ -1,6 +1,6 @@
 /* dvv_test: merging is a join, and siblings are what nobody had seen. */
 
-#include "cmd/cap-demo/store/dvv.h"
+#include "cmd/cap-demo/store/dotted_version_vector.h"
 
 #include "tap.h"
 

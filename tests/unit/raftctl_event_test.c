@@ -1,8 +1,8 @@
 /* raftctl_event_test: what status -f makes of the samples that it gets. */
 
 #include "tap.h"
-#include "cmd/raftctl/monitor/event.h"
 #include "cmd/raftctl/monitor/log_grid.h"
+#include "cmd/raftctl/monitor/report_events.h"
 #include "lib/base/num.h"
 
 #define VOTERS		5

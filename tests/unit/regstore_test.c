@@ -1,7 +1,7 @@
 /* regstore_test: what was committed is there again, whatever the end of the
  * log looks like. */
 
-#include "cmd/cap-demo/store/regstore.h"
+#include "cmd/cap-demo/store/register_store.h"
 
 #include <fcntl.h>
 

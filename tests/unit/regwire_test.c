@@ -1,9 +1,9 @@
 /* regwire_test: frames there and back, and every byte of them damaged. */
 
-#include "cmd/cap-demo/store/regwire.h"
+#include "cmd/cap-demo/store/register_wire_format.h"
 
 #include "tap.h"
-#include "cmd/cap-demo/store/abd.h"
+#include "cmd/cap-demo/store/abd_quorum.h"
 #include "lib/base/crc.h"
 
 static struct dvv entry;

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/cap-demo/store/dvv.h"
+#include "cmd/cap-demo/store/dotted_version_vector.h"
 
 #define PROBE_NODES_MAX	DVV_NODES_MAX
 #define STATUS_LIST_MAX	32

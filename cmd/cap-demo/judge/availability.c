@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "judge.h"
-#include "outage.h"
+#include "outage_significance.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
@@ -24,7 +24,7 @@
  * the partition, but not for one that only clears a backlog now and then.
  */
 #define EXCUSES		3
-#define LAST_QUARTER	2	/* An index into the tails of outage.h. */
+#define LAST_QUARTER	2	/* An index into the tails of outage_significance.h. */
 
 /* The counts of one node, or of all nodes together. */
 struct tally {

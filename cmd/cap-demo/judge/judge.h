@@ -127,7 +127,7 @@ void	judge_recording(struct recording *recording, struct results *results);
 int64_t	judge_percentile(const int64_t *times, size_t cnt,
 	    unsigned int percent);
 
-/* --- anomalies.c ---------------------------------------------------------- */
+/* --- stale_and_lost.c ----------------------------------------------------- */
 
 /* Sort times in ascending order. */
 void	judge_sort_times(int64_t *times, size_t cnt);
@@ -166,7 +166,7 @@ judge_has_baseline(const struct availability *availability)
 	return availability->base_puts > 0 && availability->no_values == 0;
 }
 
-/* --- verdict.c ------------------------------------------------------------ */
+/* --- cp_ap_verdict.c ------------------------------------------------------ */
 
 enum verdict	judge_choose_verdict(const struct recording *recording,
     const struct results *results, unsigned int level);

@@ -1,5 +1,5 @@
 /*
- * inside: the private functions of the load on our own replicas.  clients.c
+ * inside: the private functions of the load on our own replicas.  replica_clients.c
  * drives these files, and each file calls only those that are listed after it.
  */
 #ifndef CMD_CAP_DEMO_LOAD_INSIDE_H
@@ -14,7 +14,7 @@
 void	choose_operation(struct run *run, struct op *op);
 
 /*
- * connections.c: wait for replies until the deadline at most, and
+ * poll_connections.c: wait for replies until the deadline at most, and
  * handle them.
  */
 void	connections_wait(struct run *run, int64_t until_ns);
@@ -33,7 +33,7 @@ void	rmw_send_write(struct run *run, const struct op *get,
 /* Store the union of a set's sibling versions in out, as in "3,15,40". */
 void	rmw_merge_set(struct buf *out, const struct dvv *entry);
 
-/* --- operation.c ---------------------------------------------------------- */
+/* --- client_operation.c --------------------------------------------------- */
 
 /* Assign the operation to an idle client, and send its request. */
 void	operation_begin(struct run *run, struct op *op);

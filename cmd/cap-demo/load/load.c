@@ -2,7 +2,7 @@
  * load: start operations when they are due, even when earlier ones are slow.
  * Their latency counts from the time when they were due.
  *
- * A driver chooses the operations and carries them out: clients.c for our own
+ * A driver chooses the operations and carries them out: replica_clients.c for our own
  * replicas, probe_commands.c for the user's store.
  */
 

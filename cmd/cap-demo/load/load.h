@@ -23,7 +23,7 @@ struct driver {
 };
 
 struct clients {
-	struct session *sessions;	/* This is private to operation.c. */
+	struct session *sessions;	/* This is private to client_operation.c. */
 	size_t sessions_cap;
 	/* The next unused process number for lincheck's history. */
 	uint32_t next_process;
@@ -132,7 +132,7 @@ void	commands_begin(struct run *run);
 /* End all commands.  Until then, we must start no other child. */
 void	commands_end(void);
 
-/* --- timeline_chart.c ----------------------------------------------------- */
+/* --- live_availability_chart.c -------------------------------------------- */
 
 void	timeline_draw(const struct run *run, int64_t now);
 

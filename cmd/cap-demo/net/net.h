@@ -2,10 +2,10 @@
 #ifndef CMD_CAP_DEMO_NET_NET_H
 #define CMD_CAP_DEMO_NET_NET_H
 
-#include "process.h"
+#include "child_process.h"
 #include "cmd/cap-demo/base/options.h"
 #include "cmd/cap-demo/record/partition_facts.h"
-#include "cmd/cap-demo/store/conn.h"
+#include "cmd/cap-demo/store/buffered_conn.h"
 #include "lib/netctl/client.h"
 
 struct net {

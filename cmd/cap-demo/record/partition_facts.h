@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/cap-demo/store/dvv.h"
+#include "cmd/cap-demo/store/dotted_version_vector.h"
 
 #define NET_NODES_MAX	64		/* This is partsim's own limit. */
 

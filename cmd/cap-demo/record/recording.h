@@ -11,8 +11,8 @@
 
 #include "partition_facts.h"
 #include "cmd/cap-demo/base/options.h"
-#include "cmd/cap-demo/store/abd.h"
-#include "cmd/cap-demo/store/regwire.h"
+#include "cmd/cap-demo/store/abd_quorum.h"
+#include "cmd/cap-demo/store/register_wire_format.h"
 
 /*
  * The phases are relative to the partition.  MOVED is the second partition of
@@ -55,7 +55,7 @@ struct op {
 	struct stamp stamp;
 	/*
 	 * For an eventual operation, the number of writes of each replica that
-	 * it has seen; see dvv.h.
+	 * it has seen; see dotted_version_vector.h.
 	 */
 	uint32_t context[DVV_NODES_MAX + 1];
 	/*

@@ -3,10 +3,10 @@
 #define CMD_CAP_DEMO_REPLICA_NODE_H
 
 #include "cmd/cap-demo/cap-demo.h"
-#include "cmd/cap-demo/store/abd.h"
-#include "cmd/cap-demo/store/conn.h"
+#include "cmd/cap-demo/store/abd_quorum.h"
+#include "cmd/cap-demo/store/buffered_conn.h"
 #include "cmd/cap-demo/store/hlc.h"
-#include "cmd/cap-demo/store/regstore.h"
+#include "cmd/cap-demo/store/register_store.h"
 #include "lib/base/clock.h"
 
 #define OPS_MAX		1024		/* concurrent strong operations */

@@ -18,7 +18,7 @@
 #include "result_fields.h"
 #include "show.h"
 #include "cmd/cap-demo/base/signals.h"
-#include "cmd/cap-demo/record/history.h"
+#include "cmd/cap-demo/record/write_history.h"
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 

@@ -56,7 +56,7 @@ void	costs_print(const struct recording *recording,
 void	plots_write(FILE *out, const struct recording *recording,
     const struct results *results);
 
-/* --- pacelc.c ------------------------------------------------------------- */
+/* --- pacelc_results.c ----------------------------------------------------- */
 
 void	pacelc_print_text(const struct options *options,
 	    const struct sweep *sweep);

@@ -7,9 +7,9 @@
 #ifndef CMD_RAFTCTL_CLIENT_CLIENT_H
 #define CMD_RAFTCTL_CLIENT_CLIENT_H
 
-#include "arguments.h"
-#include "info.h"
-#include "reply.h"
+#include "check_reply.h"
+#include "parse_info_reply.h"
+#include "request_arguments.h"
 #include "cmd/raftctl/base/options.h"
 #include "lib/base/clock.h"
 #include "lib/raft/cluster_file.h"

@@ -3,8 +3,8 @@
 #define CMD_RAFTCTL_CLIENT_INSIDE_H
 
 #include "client.h"
-#include "link.h"
 #include "local_nodes.h"
+#include "resp_link.h"
 
 /*
  * An endpoint is a Unix socket or TCP address at which a node can be reached.
@@ -77,7 +77,7 @@ struct client {
 	size_t leaderless_checks;
 };
 
-/* --- endpoint.c ---------------------------------------------------------- */
+/* --- endpoint_list.c ----------------------------------------------------- */
 
 /* Build the list of endpoints from -C, and start at a random one. */
 void	endpoint_find_all(struct client *client);
@@ -123,7 +123,7 @@ void	refusal_record_wrong_owner(struct client *client);
 redisReply	*refusal_check(struct client *client, struct link *link,
 		    const char *node, redisReply *reply);
 
-/* --- choose_node.c ------------------------------------------------------- */
+/* --- connect_to_node.c --------------------------------------------------- */
 
 /* Keep the connection, or make one to the first node that answers. */
 bool	client_connect_any(struct client *client, int64_t timeout_ns);

@@ -13,7 +13,7 @@
 
 #include "verbs.h"
 #include "cmd/raftctl/base/signals.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/local_nodes.h"
 #include "lib/base/clock.h"
 #include "lib/base/exits.h"

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "metrics.h"
+#include "prometheus_metrics.h"
 #include "verbs.h"
 #include "cmd/raftctl/base/output.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/cluster_view.h"
 #include "cmd/raftctl/monitor/monitor.h"

@@ -13,7 +13,7 @@
 #include "backup_entries.h"
 #include "data.h"
 #include "cmd/raftctl/base/output.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/exits.h"
 #include "lib/json/json.h"

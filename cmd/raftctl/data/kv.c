@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "data.h"
-#include "shared_stdin.h"
+#include "detect_shared_stdin.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/buf.h"
 #include "lib/base/exits.h"

@@ -9,7 +9,7 @@
 
 #include "data.h"
 #include "cmd/raftctl/base/output.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/buf.h"
 #include "lib/base/exits.h"

@@ -18,7 +18,7 @@
 #include "guardian.h"
 #include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
-#include "cmd/raftctl/base/usage.h"
+#include "cmd/raftctl/base/usage_error.h"
 #include "cmd/raftctl/client/retry.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

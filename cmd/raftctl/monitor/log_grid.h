@@ -6,7 +6,7 @@
 #ifndef CMD_RAFTCTL_MONITOR_LOG_GRID_H
 #define CMD_RAFTCTL_MONITOR_LOG_GRID_H
 
-#include "samples.h"
+#include "node_state_samples.h"
 
 #define LOG_GRID_ROW_MAX	512
 

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "screen.h"
+#include "draw_screen.h"
 #include "cmd/raftctl/base/output.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -27,7 +27,7 @@ void	work_dir_open(struct work_dir *work_dir, const char *dir);
 /* Wait until partsim has ended, and remove the directory.  Errors only warn. */
 void	work_dir_remove(const struct work_dir *work_dir);
 
-/* --- nodes.c ------------------------------------------------------------- */
+/* --- start_stop_nodes.c -------------------------------------------------- */
 
 /*
  * Create the cluster if it is new, start it, and wait for a leader.  RAFT_DIR

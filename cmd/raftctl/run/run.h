@@ -4,7 +4,7 @@
  *
  * run.c      the steps in their order, and the command
  * work_dir.c the cluster's directory
- * nodes.c    the net and the nodes, by way of partsim and raftnode
+ * start_stop_nodes.c    the net and the nodes, by way of partsim and raftnode
  * cleaner.c  a process that cleans up, even after kill -9
  *
  * Errors:  all functions of this folder end the program with a message.
