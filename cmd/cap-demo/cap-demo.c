@@ -208,7 +208,7 @@ parse_node_number(const char *text)
 }
 
 static void
-set_skew(struct options *options, const char *text)
+parse_skew_option(struct options *options, const char *text)
 {
 	const char *equals = strchr(text, '=');
 	char name[8] = "";
@@ -235,7 +235,7 @@ is_cp_or_ap(const char *word)
 }
 
 static void
-set_level(struct options *options)
+parse_level_option(struct options *options)
 {
 	bool run = strcmp(options->verb, "run") == 0;
 
@@ -290,7 +290,7 @@ add_fail_status(struct options *options, const char *word)
 }
 
 static void
-add_node(struct options *options)
+parse_node_option(struct options *options)
 {
 	char *equals = strchr(optarg, '=');
 
@@ -304,7 +304,7 @@ add_node(struct options *options)
 }
 
 static void
-set_rate(struct options *options)
+parse_rate_option(struct options *options)
 {
 	char *end;
 
@@ -346,7 +346,7 @@ parse_long_option(struct options *options, int id)
 		    SKEW_MAX_NS) / NUM_NS_PER_MS;
 		options->has_max_skew = true;
 		break;
-	case NODE: add_node(options); break;
+	case NODE: parse_node_option(options); break;
 	case NO_WRITE_BACK: options->no_write_back = true; break;
 	case PUT: options->put = optarg; break;
 	case READY_FD:
@@ -354,7 +354,7 @@ parse_long_option(struct options *options, int id)
 		break;
 	case REPORT: options->report = opt_output_path(); break;
 	case SIBLINGS: options->siblings = true; break;
-	case SKEW: set_skew(options, optarg); break;
+	case SKEW: parse_skew_option(options, optarg); break;
 	case TIMEOUT:
 		options->timeout_ns = parse_duration(optarg, 10 * NUM_NS_PER_MS,
 		    60 * NUM_NS_PER_S);
@@ -369,7 +369,7 @@ parse_option(struct options *options, int id)
 {
 	switch (id) {
 	case 'C': options->dir = optarg; break;
-	case 'c': set_level(options); break;
+	case 'c': parse_level_option(options); break;
 	case 'i': options->id = parse_node_number(optarg); break;
 	case 'J': options->json = true; break;
 	case 'l': options->details = true; break;
@@ -378,7 +378,7 @@ parse_option(struct options *options, int id)
 		break;
 	case 'p': options->shape = optarg; break;
 	case 'q': options->quiet = true; break;
-	case 'r': set_rate(options); break;
+	case 'r': parse_rate_option(options); break;
 	case 's': options->seed = opt_number(0, UINT64_MAX); break;
 	case 'v': options->verbose = true; break;
 	case 'W':
@@ -389,7 +389,7 @@ parse_option(struct options *options, int id)
 }
 
 static _Noreturn void
-refuse_verb(const char *word)
+exit_unknown_verb(const char *word)
 {
 	warnx("%s: neither a verb nor an option; for the experiment, type: "
 	    "cap-demo run", word);
@@ -439,7 +439,7 @@ main(int argc, char *argv[])
 	if (argc > 0 && verb->args_max == 0 && is_cp_or_ap(argv[0]))
 		errx(EX_USAGE, "%s: not a verb; " LEVEL_ADVICE, argv[0]);
 	if (argc > 0 && verb->args_max == 0)
-		refuse_verb(argv[0]);
+		exit_unknown_verb(argv[0]);
 	opt_check_operands(&set, argv, verb->args_min, verb->args_max);
 	opt_hint(&set, argv);
 	return verb->run(&options, argv);

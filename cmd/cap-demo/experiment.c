@@ -1,7 +1,7 @@
 /*
  * experiment: run a load, cut the network in the middle of it, heal it, and
- * report what that cost.  The steps are the same for our own replicas (run_verb.c)
- * and for the user's store (probe_user_store.c).
+ * report what that cost.  The steps are the same for our own replicas
+ * (run_verb.c) and for the user's store (probe_user_store.c).
  */
 
 #include "experiment.h"
@@ -25,9 +25,9 @@
 #define EXTRA_QUARTERS	4
 
 void
-experiment_begin(struct run *run, const struct options *options)
+experiment_init(struct run *run, const struct options *options)
 {
-	report_check_outputs(options);
+	report_validate_output_paths(options);
 	net_install_cleanup();
 	load_init(run, options);
 	run->recording.cut_ns = options->wait_ns / 4;
@@ -52,7 +52,7 @@ shift_later_phases(struct run *run, enum phase ended)
 }
 
 static bool
-is_any_node_down(struct run *run)
+has_unrecovered_node(struct run *run)
 {
 	struct availability availability;
 
@@ -66,14 +66,14 @@ is_any_node_down(struct run *run)
 }
 
 void
-experiment_run(struct run *run, const char *partition,
+experiment_run_phases(struct run *run, const char *partition,
     void (*before_heal)(struct run *run))
 {
 	load_run_until(run, run->recording.cut_ns, BEFORE);
 	net_partition(&run->net, partition);
 	shift_later_phases(run, BEFORE);
 	load_run_until(run, run->recording.heal_ns, DURING);
-	net_read_links(&run->net, false);
+	net_refresh_links(&run->net, false);
 	if (before_heal != NULL)
 		before_heal(run);
 	net_heal(&run->net);
@@ -84,9 +84,9 @@ experiment_run(struct run *run, const char *partition,
 	 * Keep up the load while waiting for nodes to recover.  Without load, a
 	 * store that is merely overloaded would recover too.
 	 */
-	for (int i = 0; i < EXTRA_QUARTERS && is_any_node_down(run); i++) {
+	for (int i = 0; i < EXTRA_QUARTERS && has_unrecovered_node(run); i++) {
 		run->recording.end_ns = MAX(run->recording.end_ns,
-		    load_last_resume_ns(run)) +
+		    load_last_sigcont_ns(run)) +
 		    run->options->wait_ns / 4;
 		load_run_until(run, run->recording.end_ns, AFTER);
 	}
@@ -109,7 +109,7 @@ save_histories(const struct run *run)
 }
 
 int
-experiment_end(struct run *run)
+experiment_judge_and_report(struct run *run)
 {
 	static struct results results;
 	int save_status;

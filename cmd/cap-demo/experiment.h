@@ -4,14 +4,14 @@
 
 #include "cmd/cap-demo/load/load.h"
 
-void	experiment_begin(struct run *run, const struct options *options);
+void	experiment_init(struct run *run, const struct options *options);
 /*
  * Run the load before, during and after a partition, which is given as for
  * net_partition().  Call before_heal, unless it is NULL, just before healing.
  */
-void	experiment_run(struct run *run, const char *partition,
+void	experiment_run_phases(struct run *run, const char *partition,
 	    void (*before_heal)(struct run *run));
 /* Judge the run, print its results, clean up, and return the exit status. */
-int	experiment_end(struct run *run);
+int	experiment_judge_and_report(struct run *run);
 
 #endif /* CMD_CAP_DEMO_EXPERIMENT_H */

@@ -43,7 +43,7 @@ wait_for_socket(struct conn *conn, short events, struct mono deadline)
  * replica may have received the request, or NOT_SENT if it definitely has not.
  */
 static int
-exchange_request(struct conn *conn, const struct regwire_msg *request,
+send_and_await_reply(struct conn *conn, const struct regwire_msg *request,
     struct regwire_msg *reply, struct mono deadline)
 {
 	size_t used;
@@ -115,7 +115,7 @@ print_versions(const struct options *options, const struct regwire_msg *reply)
 }
 
 static int
-report_outcome(const struct options *options, bool is_put, int rc,
+print_result_or_exit(const struct options *options, bool is_put, int rc,
     const struct regwire_msg *reply)
 {
 	if (rc == NOT_SENT)
@@ -169,7 +169,7 @@ connect_to_replica(const struct options *options, const char *path,
  * have reached its peers yet, so a refusal is worth a retry.
  */
 static bool
-has_just_started(const char *path)
+has_replica_just_started(const char *path)
 {
 	struct stat st;
 	int64_t age;
@@ -182,7 +182,7 @@ has_just_started(const char *path)
 }
 
 static bool
-lacks_majority(const struct regwire_msg *reply)
+is_no_majority_refusal(const struct regwire_msg *reply)
 {
 	return reply->type == REGWIRE_RESULT && reply->outcome == ABD_REFUSED &&
 	    reply->reason == REGWIRE_NO_MAJORITY;
@@ -232,11 +232,12 @@ run_get_or_put(struct options *options, bool is_put, char *operands[])
 		conn_close(&conn);
 		conn.fd = connect_to_replica(options, path, deadline);
 		request.wait_ms = (uint32_t)mono_left_ms(deadline);
-		rc = exchange_request(&conn, &request, &reply, reply_deadline);
-	} while (rc == GOT_REPLY && lacks_majority(&reply) &&
-	    has_just_started(path) && !mono_passed(deadline) &&
+		rc = send_and_await_reply(&conn, &request, &reply,
+		    reply_deadline);
+	} while (rc == GOT_REPLY && is_no_majority_refusal(&reply) &&
+	    has_replica_just_started(path) && !mono_passed(deadline) &&
 	    usleep(PAUSE_US) == 0);
-	status = report_outcome(options, is_put, rc, &reply);
+	status = print_result_or_exit(options, is_put, rc, &reply);
 	regwire_release(&reply);
 	conn_close(&conn);
 	buf_release(&value);

@@ -23,7 +23,7 @@
 #define PER_DELAY_NS	(3 * NUM_NS_PER_S)
 
 static void
-set_defaults(struct options *options)
+default_and_validate_options(struct options *options)
 {
 	static const int64_t delays_ms[] = { 0, 5, 10, 20, 50 };
 
@@ -59,7 +59,7 @@ measure_each_delay(struct run *run, struct sweep *sweep)
 		    buf, delay + 1, options->delays_cnt);
 		net_set_fault(&run->net, "delay all all %jdus",
 		    (intmax_t)(options->delays_ns[delay] / NUM_NS_PER_US));
-		clients_wait_settled(run,
+		clients_wait_two_round_trips(run,
 		    2 * MAX(previous_ns, options->delays_ns[delay]));
 		previous_ns = options->delays_ns[delay];
 		sweep->first_op[delay] = run->recording.ops_cnt;
@@ -120,13 +120,13 @@ pacelc_main(struct options *options, char *operands[])
 	int status = EX_OK;
 
 	(void)operands;
-	set_defaults(options);
-	report_check_outputs(options);
+	default_and_validate_options(options);
+	report_validate_output_paths(options);
 	net_install_cleanup();
 	load_init(&run, options);
-	clients_add_keys(&run);
+	clients_define_keys(&run);
 	net_start(&run.net, options);
-	clients_wait_connected(&run);
+	clients_wait_replicas_linked(&run);
 	measure_each_delay(&run, &sweep);
 	clients_wait_converged(&run);
 	if (!run.recording.nodes_agree)

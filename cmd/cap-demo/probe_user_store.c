@@ -1,6 +1,6 @@
 /*
- * probe_user_store: run the experiment on the user's own store, whose nodes already
- * communicate through a running partsim.
+ * probe_user_store: run the experiment on the user's own store, whose nodes
+ * already communicate through a running partsim.
  */
 
 #include <err.h>
@@ -60,7 +60,8 @@ warm_up_store(struct run *run)
 			judge_availability(&run->recording, &availability,
 			    run->recording.keys[key].level);
 			has_written &= availability.base_puts > 0;
-			works_everywhere &= judge_has_baseline(&availability);
+			works_everywhere &=
+			    judge_worked_before_cut(&availability);
 		}
 	} while (!works_everywhere &&
 	    pause_before_retry(run, mono_passed(deadline)));
@@ -122,7 +123,7 @@ wait_until_converged(struct run *run)
 }
 
 static void
-add_keys(struct run *run)
+define_probe_keys(struct run *run)
 {
 	const struct options *options = run->options;
 	char name[16];
@@ -173,7 +174,7 @@ shuffle_nodes(const struct run *run, size_t *cnt)
  * partition of this shape, or 0 if the shape involves no random choice.
  */
 static size_t
-count_nodes_to_name(const char *shape, size_t cnt)
+count_nodes_picked_for_shape(const char *shape, size_t cnt)
 {
 	if (strcmp(shape, "majority") == 0)
 		return cnt > 2 ? (cnt - 1) / 2 : 1;
@@ -191,7 +192,7 @@ count_nodes_to_name(const char *shape, size_t cnt)
  * caller frees the text.
  */
 static char *
-choose_partition(const struct run *run)
+build_partition_operands(const struct run *run)
 {
 	char shape[32] = "", node[40] = "", *operands;
 	size_t cnt, named, len, at = 0, size;
@@ -204,7 +205,7 @@ choose_partition(const struct run *run)
 	(void)sscanf(run->options->shape, "%31s %n%39s %n", shape, &rest, node,
 	    &end);
 	modifiers = run->options->shape + rest;
-	named = count_nodes_to_name(shape, cnt);
+	named = count_nodes_picked_for_shape(shape, cnt);
 	/* Did the user name a node after the shape?  Then at is its index. */
 	len = strcspn(node, ",");
 	while (at < cnt &&
@@ -239,7 +240,7 @@ choose_partition(const struct run *run)
  * use one key.  Without {value}, a read could not be matched to its write.
  */
 static void
-check_command(const char *option, const char *command, bool is_put)
+require_placeholders(const char *option, const char *command, bool is_put)
 {
 	const char *missing = command == NULL ? NULL :
 	    strstr(command, "{key}") == NULL ? "{key}" :
@@ -279,7 +280,7 @@ warn_same_addr(const struct options *options)
 }
 
 static void
-set_defaults(struct options *options)
+default_and_validate_options(struct options *options)
 {
 	if (options->rate == 0)
 		options->rate = DEFAULT_RATE;
@@ -307,10 +308,10 @@ set_defaults(struct options *options)
 	if (options->eventual_get == NULL && options->eventual_put != NULL)
 		errx(EX_USAGE, "--eventual-put needs --eventual-get, to read "
 		    "back what was written");
-	check_command("get", options->get, false);
-	check_command("put", options->put, true);
-	check_command("eventual-get", options->eventual_get, false);
-	check_command("eventual-put", options->eventual_put, true);
+	require_placeholders("get", options->get, false);
+	require_placeholders("put", options->put, true);
+	require_placeholders("eventual-get", options->eventual_get, false);
+	require_placeholders("eventual-put", options->eventual_put, true);
 	warn_same_addr(options);
 	options->level = options->get == NULL ? LEVEL_EVENTUAL :
 	    options->eventual_get == NULL ? LEVEL_STRONG : LEVEL_MIX;
@@ -323,22 +324,22 @@ probe_main(struct options *options, char *operands[])
 	char *partition;
 
 	(void)operands;
-	set_defaults(options);
-	experiment_begin(&run, options);
-	add_keys(&run);
+	default_and_validate_options(options);
+	experiment_init(&run, options);
+	define_probe_keys(&run);
 	net_attach(&run.net, options);
-	net_read_links(&run.net, false);
-	net_check_names(&run.net);
-	partition = choose_partition(&run);
+	net_refresh_links(&run.net, false);
+	net_validate_node_names(&run.net);
+	partition = build_partition_operands(&run);
 	/* End any existing partition, which would spoil the baseline. */
 	net_heal(&run.net);
-	net_read_links(&run.net, true);
-	commands_begin(&run);
+	net_refresh_links(&run.net, true);
+	commands_init_driver(&run);
 	if (warm_up_store(&run)) {
 		/* A scenario may have made a partition during the warm-up. */
 		net_heal(&run.net);
-		net_watch_faults(&run.net);
-		experiment_run(&run, partition, NULL);
+		net_track_foreign_faults(&run.net);
+		experiment_run_phases(&run, partition, NULL);
 		load_drain(&run, FOREVER_NS);
 		wait_until_converged(&run);
 		net_find_other_faults(&run.net);
@@ -346,7 +347,7 @@ probe_main(struct options *options, char *operands[])
 		run.recording.cut_ns = run.recording.heal_ns =
 		    run.recording.end_ns = load_now_ns(&run);
 	}
-	commands_end();
+	commands_kill_all();
 	free(partition);
-	return experiment_end(&run);
+	return experiment_judge_and_report(&run);
 }

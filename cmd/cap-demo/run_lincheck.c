@@ -28,13 +28,14 @@
 /* --- reading the verdict -------------------------------------------------- */
 
 static double
-get_seconds(const struct json_value *op, const char *name, uint64_t origin_ns)
+get_relative_seconds(const struct json_value *op, const char *name,
+    uint64_t origin_ns)
 {
 	return ((double)member_to_number(op, name) - (double)origin_ns) / 1e9;
 }
 
 static void
-print_call(FILE *out, const struct json_value *op)
+print_read_or_write(FILE *out, const struct json_value *op)
 {
 	char key[32], value[32] = "nil";
 
@@ -53,15 +54,16 @@ static void
 print_cited_operation(FILE *out, const struct json_value *op,
     uint64_t origin_ns)
 {
-	struct json_cursor lines = member_iterate(op, "lines");
+	struct json_cursor lines = member_iterate_array(op, "lines");
 	struct json_value line;
 
 	if (json_next(&lines, NULL, &line))
 		fprintf(out, "  line %.*s: ", (int)line.len, line.text);
-	print_call(out, op);
-	fprintf(out, " [%.6f, ", get_seconds(op, "start", origin_ns));
+	print_read_or_write(out, op);
+	fprintf(out, " [%.6f, ", get_relative_seconds(op, "start", origin_ns));
 	if (member_is_set(op, "end")) {
-		fprintf(out, "%.6f]", get_seconds(op, "end", origin_ns));
+		fprintf(out, "%.6f]",
+		    get_relative_seconds(op, "end", origin_ns));
 		if (!member_is_true(op, "needed"))
 			fputs(" (may be left out)", out);
 	} else {
@@ -75,7 +77,7 @@ print_cited_operation(FILE *out, const struct json_value *op,
 static void
 print_counterexample(FILE *out, const struct json_value *result)
 {
-	struct json_cursor window = member_iterate(result, "window");
+	struct json_cursor window = member_iterate_array(result, "window");
 	struct json_cursor counter = window;
 	struct json_value op;
 	uint64_t origin_ns;
@@ -94,7 +96,7 @@ print_counterexample(FILE *out, const struct json_value *result)
 static void
 print_explanation(FILE *out, const struct json_value *result)
 {
-	struct json_cursor words = member_iterate(result, "words");
+	struct json_cursor words = member_iterate_array(result, "words");
 	struct json_value line;
 	struct buf scratch = { 0 };
 
@@ -109,7 +111,8 @@ print_explanation(FILE *out, const struct json_value *result)
 }
 
 static void
-explain_violation(struct check_result *check, const struct json_value *result)
+store_violation_text(struct check_result *check,
+    const struct json_value *result)
 {
 	char key[32], anomaly[96];
 	size_t len;
@@ -132,7 +135,7 @@ explain_violation(struct check_result *check, const struct json_value *result)
 }
 
 static void
-read_verdict(struct check_result *check, const struct buf *output)
+parse_verdict(struct check_result *check, const struct buf *output)
 {
 	struct json_value result;
 	const char *text = (const char *)output->data, *why;
@@ -142,7 +145,7 @@ read_verdict(struct check_result *check, const struct buf *output)
 	member_copy_text(&result, "verdict", check->verdict,
 	    sizeof(check->verdict));
 	if (check->status == CHECK_FAILED)
-		explain_violation(check, &result);
+		store_violation_text(check, &result);
 }
 
 /* --- running lincheck ----------------------------------------------------- */
@@ -214,7 +217,7 @@ check_history(const struct recording *recording, enum history which,
 	if (check->status > CHECK_UNDECIDED)
 		errx(EX_SOFTWARE, "lincheck failed with status %d",
 		    check->status);
-	read_verdict(check, &output);
+	parse_verdict(check, &output);
 	buf_release(&output);
 }
 

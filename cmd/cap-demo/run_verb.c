@@ -1,4 +1,7 @@
-/* run_verb: run the experiment on replicas of our own, behind their own partsim. */
+/*
+ * run_verb: run the experiment on replicas of our own, behind their own
+ * partsim.
+ */
 
 #include <sys/param.h>
 
@@ -17,7 +20,7 @@
 #define SLOW_WRITE_MS	300	/* The longest delay of --no-write-back. */
 
 static void
-set_defaults(struct options *options)
+default_and_validate_options(struct options *options)
 {
 	if (options->rate == 0)
 		options->rate =
@@ -28,7 +31,10 @@ set_defaults(struct options *options)
 		errx(EX_USAGE, "-W must be at least 400ms");
 	if (options->shape == NULL)
 		options->shape = "majority";
-	/* Three replicas are too few to show the anomaly; see set_delays(). */
+	/*
+	 * Three replicas are too few to show the anomaly; see
+	 * set_link_delays().
+	 */
 	if (options->no_write_back && options->replicas < 5)
 		options->replicas = 5;
 	if (options->replicas < 2)
@@ -62,7 +68,7 @@ erase_and_repartition(struct run *run)
 			net_kill_node(&run->net, id);
 			net_erase_node_data(&run->net, id);
 			net_start_node(&run->net, run->options, id);
-			net_wait_node(&run->net, id);
+			net_wait_node_ready(&run->net, id);
 			run->recording.erased = true;
 			new_side_cnt++;
 		}
@@ -92,7 +98,7 @@ erase_and_repartition(struct run *run)
 }
 
 static void
-prepare_healing(struct run *run)
+apply_amnesia_and_count_sync(struct run *run)
 {
 	if (run->options->amnesia)
 		erase_and_repartition(run);
@@ -100,7 +106,7 @@ prepare_healing(struct run *run)
 }
 
 static void
-set_delays(struct run *run)
+set_link_delays(struct run *run)
 {
 	const struct options *options = run->options;
 	int64_t round_trip_ns = 2 * options->delay_ns;
@@ -126,7 +132,7 @@ set_delays(struct run *run)
 	 * anyway, and its verdict asks for a longer one.
 	 */
 	if (run->recording.cut_ns >= options->delay_ns)
-		clients_wait_settled(run, round_trip_ns);
+		clients_wait_two_round_trips(run, round_trip_ns);
 }
 
 int
@@ -136,7 +142,7 @@ run_main(struct options *options, char *operands[])
 	char *partition;
 
 	(void)operands;
-	set_defaults(options);
+	default_and_validate_options(options);
 	/*
 	 * With --amnesia, the partition drops messages rather than holding
 	 * them, or they would later restore the erased writes.
@@ -144,13 +150,13 @@ run_main(struct options *options, char *operands[])
 	if (asprintf(&partition, "%s%s", options->shape, options->amnesia &&
 	    strstr(options->shape, "mode") == NULL ? " mode drop" : "") == -1)
 		err(EX_OSERR, NULL);
-	experiment_begin(&run, options);
-	clients_add_keys(&run);
+	experiment_init(&run, options);
+	clients_define_keys(&run);
 	net_start(&run.net, options);
-	clients_wait_connected(&run);
-	set_delays(&run);
+	clients_wait_replicas_linked(&run);
+	set_link_delays(&run);
 	clients_begin(&run);
-	experiment_run(&run, partition, prepare_healing);
+	experiment_run_phases(&run, partition, apply_amnesia_and_count_sync);
 	free(partition);
 	load_drain(&run, options->timeout_ns + GRACE_NS);
 	clients_wait_converged(&run);
@@ -158,5 +164,5 @@ run_main(struct options *options, char *operands[])
 	    options->timeout_ns + GRACE_NS);
 	clients_end(&run);
 	net_detect_fault_changes(&run.net);
-	return experiment_end(&run);
+	return experiment_judge_and_report(&run);
 }

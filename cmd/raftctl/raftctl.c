@@ -201,7 +201,7 @@ static const struct verb {
 	    ctl_wait, true, "raftctl(1)",
 	    { "wait [--all]" } },
 	{ "leader", "Print the leader that a majority confirms.",
-	    ctl_leader, true, "raftctl(1)",
+	    ctl_print_leader, true, "raftctl(1)",
 	    { "leader" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
 	    "raftctl-member(1)", { "init [--plain] -n voters",
@@ -227,7 +227,7 @@ static const struct verb {
 static struct opt_verb listed_verbs[VERBS_CNT + 1];
 
 static void
-fill_listed_verbs(void)
+fill_help_verb_list(void)
 {
 	for (size_t i = 0; i < VERBS_CNT; i++) {
 		listed_verbs[i].name = verbs[i].name;
@@ -519,7 +519,7 @@ is_unknown_long_option(const char *word)
  * parsed, so assume that any of them could be -C.
  */
 static bool
-may_name_cluster(char *const argv[])
+may_have_cluster_argument(char *const argv[])
 {
 	const char *dir = getenv("RAFT_DIR");
 
@@ -531,7 +531,7 @@ may_name_cluster(char *const argv[])
 
 /* Exit with a message, because argv[at] is not a verb. */
 static _Noreturn void
-refuse_verb(int argc, char *argv[], int at)
+exit_unknown_verb(int argc, char *argv[], int at)
 {
 	const char *advice = opt_find_advice(verb_guesses, argv[at]);
 
@@ -541,7 +541,7 @@ refuse_verb(int argc, char *argv[], int at)
 		(void)opt_next(&set, argc, argv);
 	}
 	opt_list_verbs(&set);
-	if (!may_name_cluster(argv))
+	if (!may_have_cluster_argument(argv))
 		warnx("no cluster is given; " CTL_TRY_RUN);
 	errx(EX_USAGE, "%s: no such verb; %s", argv[at],
 	    advice != NULL ? advice : "raftctl -h describes the verbs");
@@ -577,7 +577,7 @@ extract_verb(int *argc, char *argv[])
 	    index < VERBS_CNT && strcmp(verbs[index].name, name) != 0; index++)
 		;
 	if (index == VERBS_CNT)
-		refuse_verb(*argc, argv, i);
+		exit_unknown_verb(*argc, argv, i);
 	memmove(&argv[i + 1 - skip], &argv[i + 1],
 	    (size_t)(*argc - i) * sizeof(argv[0]));
 	*argc -= skip;
@@ -601,7 +601,7 @@ refuse_options_among_operands(char *const operands[])
 
 /* In "member add -h", the options have ended before -h.  Obey it anyway. */
 static void
-handle_help_after_action(int argc, char *argv[])
+obey_help_after_subcommand(int argc, char *argv[])
 {
 	const char *word = optind + 1 < argc ? argv[optind + 1] : "";
 
@@ -651,7 +651,7 @@ main(int argc, char *argv[])
 		err(EX_OSERR, "cannot set up signal handling");
 	ctl_allow_signals_as_pid1();
 	ctl_option_set = &set;
-	fill_listed_verbs();
+	fill_help_verb_list();
 	if ((verb = extract_verb(&argc, argv)) != NULL)
 		select_verb_options(verb);
 	while ((ch = opt_next(&set, argc, argv)) != -1) {
@@ -661,7 +661,7 @@ main(int argc, char *argv[])
 	if (verb == NULL)
 		ctl_usage_error("name a verb, as in: raftctl run");
 	if (verb->fn == ctl_member)
-		handle_help_after_action(argc, argv);
+		obey_help_after_subcommand(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
 		if (!opt.quiet && verb->fn != ctl_run)
 			opt_hint(&set, argv + optind);

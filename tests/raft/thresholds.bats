@@ -49,14 +49,14 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# state/read_commands.c: LIST_MAX; data/dump.c: PAGE; client/arguments.h: CTL_ARGS_MAX
+# state/read_commands.c: LIST_MAX; data/dump.c: PAGE; client/request_arguments.h: CTL_ARGS_MAX
 # bats test_tags=quick
 @test "thresholds: list, dump and load have every key of more than a page" {
 	fill 1001 4
 	survives_backup 1001 4
 }
 
-# state/read_commands.c: LIST_BYTES; data/load.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
+# state/read_commands.c: LIST_BYTES; data/load_dump.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
 @test "thresholds: dump and load have every value of more bytes than a page" {
 	fill 22 200000
 	survives_backup 22 200000
@@ -70,7 +70,7 @@ survives_backup() {
 	assert_eq "$(ctl list)" k0502
 }
 
-# data/propose.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/history_ring.c: REPLY_CNT and
+# data/propose_records.c: BATCH_CNT, BATCH_BYTES and READ_SIZE; state/history_ring.c: REPLY_CNT and
 # REPLY_BYTES
 # bats test_tags=quick
 @test "thresholds: propose and tail have every record of several batches" {
@@ -79,7 +79,7 @@ survives_backup() {
 	ctl tail -r 1 | cmp - in
 }
 
-# data/watch_command.c: PAGE
+# data/run_on_change.c: PAGE
 # bats test_tags=quick
 @test "thresholds: watch prints every change of more than a page" {
 	fill 1001 4

@@ -164,7 +164,7 @@ step(struct sim *s, size_t i, int what)
 		    abd_merge_local(&o->abd, &s->store[o->node]) == -1)
 			tap_bail("abd_join");
 		v = version(s, o, dvv_newest_stamp(&o->abd.entry));
-		if ((what = abd_choose_version(&o->abd, &v)) == -1)
+		if ((what = abd_set_write_version(&o->abd, &v)) == -1)
 			tap_bail("abd_choose");
 		merge(s, o->node, &o->abd.entry);
 	}
@@ -230,7 +230,7 @@ happen(struct sim *s, struct event *e)
 	case GIVE_UP:
 		if (o->outcome == -1)
 			end(o, s->v->timeout_fails ? ABD_REFUSED :
-			    (int)abd_give_up(&o->abd), s->now);
+			    (int)abd_outcome_if_aborted(&o->abd), s->now);
 		break;
 	case FORGET:
 		dvv_release(&s->store[e->to]);
@@ -464,7 +464,8 @@ test_steps(void)
 	(void)abd_on_query_reply(&a, 1, &old);
 	is_int(abd_on_query_reply(&a, 3, &new), ABD_STORE,
 	    "two that differ: write back");
-	is_int(abd_give_up(&a), ABD_REFUSED, "a read is never indeterminate");
+	is_int(abd_outcome_if_aborted(&a), ABD_REFUSED,
+	    "a read is never indeterminate");
 	is_uint(a.entry.versions[0].stamp.hlc, 20, "the newer one");
 	is_int(abd_on_store_reply(&a, 1, true), ABD_WAIT, "one has it");
 	is_int(abd_on_store_reply(&a, 1, true), ABD_WAIT, "one says it twice");
@@ -472,13 +473,15 @@ test_steps(void)
 	abd_release(&a);
 
 	abd_init(&a, 3, true, 1);
-	is_int(abd_give_up(&a), ABD_REFUSED, "a write that only asked");
+	is_int(abd_outcome_if_aborted(&a), ABD_REFUSED,
+	    "a write that only asked");
 	(void)abd_on_query_reply(&a, 1, &old);
 	is_int(abd_on_query_reply(&a, 2, &old), ABD_CHOOSE,
 	    "now it may choose");
 	v.stamp.hlc = 30;
-	is_int(abd_choose_version(&a, &v), ABD_STORE, "and store");
-	is_int(abd_give_up(&a), ABD_UNKNOWN, "a write that may be out there");
+	is_int(abd_set_write_version(&a, &v), ABD_STORE, "and store");
+	is_int(abd_outcome_if_aborted(&a), ABD_UNKNOWN,
+	    "a write that may be out there");
 	is_int(abd_on_store_reply(&a, 3, false), ABD_WAIT, "one declines");
 	is_int(abd_on_store_reply(&a, 2, false), ABD_FAILED, "two decline");
 	abd_release(&a);

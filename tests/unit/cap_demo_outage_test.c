@@ -83,13 +83,15 @@ writes_end(void)
 	struct outage_counts all = { .before = { 27, 9 },
 	    .after = { { 12, 0 }, { 6, 0 } } };
 
-	ok(outage_follows_healing(&leader, &all),
+	ok(outage_began_after_healing(&leader, &all),
 	    "the only writer stops at healing");
-	ok(!outage_follows_healing(&follower, &all),
+	ok(!outage_began_after_healing(&follower, &all),
 	    "a follower has not stopped");
 	all.after[0].ok = all.after[1].ok = 1;
-	ok(!outage_follows_healing(&leader, &all), "another node takes over");
-	ok(!outage_follows_healing(&unasked, &unasked), "no write was tried");
+	ok(!outage_began_after_healing(&leader, &all),
+	    "another node takes over");
+	ok(!outage_began_after_healing(&unasked, &unasked),
+	    "no write was tried");
 }
 
 static void

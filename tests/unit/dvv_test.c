@@ -74,7 +74,7 @@ test_siblings(void)
 	join(&b, &a, 60);
 	put(&b, nothing, 2, 40, "five", 60);
 	is_uint(b.cnt, 2, "a write that saw nothing is a sibling");
-	ok(dvv_covers(&b, 2, 2) && !dvv_covers(&b, 2, 3), "covered or not");
+	ok(dvv_has_seen(&b, 2, 2) && !dvv_has_seen(&b, 2, 3), "covered or not");
 	dvv_release(&a);
 	dvv_release(&b);
 }
@@ -93,7 +93,7 @@ test_last_writer(void)
 	is_uint(discarded, 1, "the other was thrown away, and counted");
 	is_int(dvv_merge(&a, &b, 1, &discarded), 0, "again");
 	is_uint(discarded, 1, "nothing more was");
-	ok(dvv_covers(&a, 1, 1), "it is still known to have been");
+	ok(dvv_has_seen(&a, 1, 1), "it is still known to have been");
 	dvv_release(&a);
 	dvv_release(&b);
 }

@@ -62,7 +62,7 @@ member_copy_text(const struct json_value *object, const char *name, char *to,
 }
 
 struct json_cursor
-member_iterate(const struct json_value *object, const char *name)
+member_iterate_array(const struct json_value *object, const char *name)
 {
 	struct json_value value = json_find_member(object, name);
 

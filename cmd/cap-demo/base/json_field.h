@@ -15,7 +15,7 @@ uint64_t member_to_number(const struct json_value *object, const char *name);
 /* Copy the member's text into a buffer, and truncate it if it does not fit. */
 void	member_copy_text(const struct json_value *object, const char *name,
 	    char *to, size_t size);
-struct json_cursor member_iterate(const struct json_value *object,
+struct json_cursor member_iterate_array(const struct json_value *object,
 	    const char *name);
 
 #endif /* CMD_CAP_DEMO_BASE_JSON_FIELD_H */

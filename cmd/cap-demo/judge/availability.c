@@ -24,7 +24,8 @@
  * the partition, but not for one that only clears a backlog now and then.
  */
 #define EXCUSES		3
-#define LAST_QUARTER	2	/* An index into the tails of outage_significance.h. */
+/* An index into the tails of outage_significance.h. */
+#define LAST_QUARTER	2
 
 /* The counts of one node, or of all nodes together. */
 struct tally {
@@ -56,7 +57,7 @@ is_warm_up(const struct recording *recording, const struct op *op)
  * partition may have held them up.
  */
 static int64_t
-find_usual_max_latency(const struct recording *recording, unsigned int level,
+find_baseline_max_latency(const struct recording *recording, unsigned int level,
     bool is_put)
 {
 	bool answered_under_load[DVV_NODES_MAX + 1] = { false };
@@ -85,10 +86,10 @@ find_usual_max_latency(const struct recording *recording, unsigned int level,
  * recent operations.  latencies is scratch space for all operations.
  */
 static void
-mark_late_answers(struct recording *recording, unsigned int node,
+mark_answers_held_by_cut(struct recording *recording, unsigned int node,
     unsigned int level, bool is_put, int64_t *latencies)
 {
-	int64_t usual = find_usual_max_latency(recording, level, is_put);
+	int64_t usual = find_baseline_max_latency(recording, level, is_put);
 	size_t cnt = 0, excused = 0;
 
 	for (size_t i = 0; i < recording->ops_cnt; i++) {
@@ -123,9 +124,10 @@ judge_mark_late_answers(struct recording *recording)
 		err(EX_OSERR, NULL);
 	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
 		for (unsigned int level = 0; level < LEVELS; level++) {
-			mark_late_answers(recording, i, level, false,
+			mark_answers_held_by_cut(recording, i, level, false,
 			    latencies);
-			mark_late_answers(recording, i, level, true, latencies);
+			mark_answers_held_by_cut(recording, i, level, true,
+			    latencies);
 		}
 	free(latencies);
 }
@@ -152,7 +154,7 @@ tally_operation(const struct recording *recording, const struct op *op,
 	bool ok = op_succeeded_in_time(op);
 
 	tally->found_value |= op->phase == BEFORE &&
-	    op_found_value(recording, op);
+	    op_read_known_value(recording, op);
 	if (op->phase == FINAL) {
 		tally->final_asked |= 1U << op->key;
 		tally->final_read |= (uint32_t)ok << op->key;
@@ -189,7 +191,8 @@ tally_operation(const struct recording *recording, const struct op *op,
  * of operation that it answered before?
  */
 static bool
-kept_answering(const struct recording *recording, const struct tally *tally)
+kept_answering_during_cut(const struct recording *recording,
+    const struct tally *tally)
 {
 	/*
 	 * Hanging commands, or ^Z, can hold back the load until healing.  So
@@ -209,7 +212,8 @@ kept_answering(const struct recording *recording, const struct tally *tally)
 }
 
 static void
-classify_node(const struct recording *recording, const struct tally *tally,
+classify_node_availability(const struct recording *recording,
+    const struct tally *tally,
     struct availability *availability, uint32_t node_bit)
 {
 	enum outage outage = outage_classify(tally->counts,
@@ -224,7 +228,7 @@ classify_node(const struct recording *recording, const struct tally *tally,
 		availability->no_values |= node_bit;
 	if (tally->final_read != tally->final_asked)
 		availability->unreadable |= node_bit;
-	if (!kept_answering(recording, tally))
+	if (!kept_answering_during_cut(recording, tally))
 		availability->unproven |= node_bit;
 	if (outage == OUTAGE_ENDED)
 		availability->stopped |= node_bit;
@@ -238,7 +242,7 @@ classify_node(const struct recording *recording, const struct tally *tally,
  * Only that one counts, or a store that starts late would get a low baseline.
  */
 static void
-choose_best_warm_ups(const struct recording *recording,
+choose_best_warm_up_attempts(const struct recording *recording,
     const struct op *best[][KEYS_MAX][2])
 {
 	for (size_t i = 0;
@@ -249,7 +253,7 @@ choose_best_warm_ups(const struct recording *recording,
 		    &best[op->node][op->key][op->is_put];
 
 		if (*best_so_far == NULL || !op_succeeded(*best_so_far) ||
-		    op_found_value(recording, op))
+		    op_read_known_value(recording, op))
 			*best_so_far = op;
 	}
 }
@@ -263,7 +267,7 @@ judge_availability(const struct recording *recording,
 	const struct op *best[DVV_NODES_MAX + 1][KEYS_MAX][2] = { 0 };
 
 	memset(availability, 0, sizeof(*availability));
-	choose_best_warm_ups(recording, best);
+	choose_best_warm_up_attempts(recording, best);
 	for (size_t i = 0; i < recording->ops_cnt; i++) {
 		const struct op *op = &recording->ops[i];
 
@@ -286,7 +290,8 @@ judge_availability(const struct recording *recording,
 	availability->rate_dropped =
 	    outage_classify(all.counts, 1) != OUTAGE_NONE;
 	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++) {
-		classify_node(recording, &nodes[i], availability, 1U << i);
+		classify_node_availability(recording, &nodes[i], availability,
+		    1U << i);
 		availability->rate_dropped |=
 		    outage_is_suspected(nodes[i].counts, all.counts);
 	}
@@ -297,7 +302,7 @@ judge_availability(const struct recording *recording,
 	if (availability->down != 0)
 		return;
 	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
-		if (outage_follows_healing(&nodes[i].counts[OUTAGE_PUTS],
+		if (outage_began_after_healing(&nodes[i].counts[OUTAGE_PUTS],
 		    &all.counts[OUTAGE_PUTS]))
 			availability->down |= 1U << i;
 }

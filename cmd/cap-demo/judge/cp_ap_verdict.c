@@ -27,7 +27,7 @@ has_crashed_node(const struct recording *recording,
  * partition?  Such a run says nothing about the partition.
  */
 static bool
-was_overloaded(const struct recording *recording,
+was_overloaded_before_cut(const struct recording *recording,
     const struct availability *availability)
 {
 	return !is_probe(recording) &&
@@ -39,7 +39,8 @@ was_overloaded(const struct recording *recording,
  * cannot be expected to agree then.
  */
 static bool
-other_fault_kept_apart(const struct recording *recording, unsigned int level)
+diverged_under_other_fault(const struct recording *recording,
+    unsigned int level)
 {
 	return recording->nodes_differ[level] &&
 	    recording->facts.other_fault[0] != '\0';
@@ -50,7 +51,8 @@ static bool
 partition_may_have_leaked(const struct facts *facts)
 {
 	return facts->is_partial || facts->bypassed ||
-	    facts_cut_was_lifted(facts) || facts_have_vanished_callers(facts) ||
+	    facts_cut_was_lifted(facts) ||
+	    facts_exited_callers_crossed(facts) ||
 	    facts_find_leaking_node(facts) != NULL;
 }
 
@@ -68,14 +70,14 @@ is_conclusive(const struct recording *recording, const struct results *results,
 	/* The partition must have held, and no other fault have interfered. */
 	if (!results->cut_blocked_traffic || partition_may_have_leaked(facts) ||
 	    facts->foreign_verb[0] != '\0' ||
-	    other_fault_kept_apart(recording, level))
+	    diverged_under_other_fault(recording, level))
 		return false;
 	/* The load must have reached every side, and got clear answers. */
 	if (availability->asked == 0 || facts->left_out[0] != '\0' ||
 	    recording->unexpected_puts[level].cnt > 0)
 		return false;
 	/* The store must have worked before and after the partition. */
-	if (was_overloaded(recording, availability) ||
+	if (was_overloaded_before_cut(recording, availability) ||
 	    has_crashed_node(recording, availability) ||
 	    availability->down != 0)
 		return false;
@@ -111,7 +113,7 @@ judge_nodes_diverged(const struct recording *recording,
 
 	for (unsigned int level = 0; level < LEVELS; level++)
 		excused |= results->availability[level].unreadable != 0 ||
-		    other_fault_kept_apart(recording, level);
+		    diverged_under_other_fault(recording, level);
 	return is_probe(recording) && recording->healed_ns != -1 &&
 	    !results->converged && !excused;
 }
@@ -130,12 +132,12 @@ judge_keys_vanished(const struct recording *recording)
 		if (op->is_put)
 			written[op->key] = true;
 		else if (op->phase == FINAL)
-			empty[op->key] = !op_found_value(recording, op) &&
+			empty[op->key] = !op_read_known_value(recording, op) &&
 			    !op->torn;
 	}
 	for (size_t key = 0; key < KEYS_MAX; key++)
 		any |= written[key] && empty[key];
-	return any && !other_fault_kept_apart(recording, REGWIRE_EVENTUAL);
+	return any && !diverged_under_other_fault(recording, REGWIRE_EVENTUAL);
 }
 
 unsigned int
@@ -235,7 +237,7 @@ explain_failed_warm_up(struct buf *out, const struct recording *recording,
 	const struct availability *availability = &results->availability[level];
 
 	append_text(out, "no ");
-	if (judge_has_baseline(availability)) {
+	if (judge_worked_before_cut(availability)) {
 		availability = &results->availability[LEVELS - 1 - level];
 		append_text(out, level_names[LEVELS - 1 - level]);
 		append_text(out, " ");
@@ -257,7 +259,7 @@ explain_failed_warm_up(struct buf *out, const struct recording *recording,
  * else the fallback.
  */
 static const char *
-choose_advice(const struct recording *recording, int level,
+choose_option_advice(const struct recording *recording, int level,
     const char *fallback)
 {
 	if (level != REGWIRE_STRONG)
@@ -280,7 +282,7 @@ explain_overload(struct buf *out, const struct recording *recording,
 
 	if (buf_printf(out, "%u of %u that began before the partition went "
 	    "unanswered; %s", availability->base_unanswered,
-	    availability->base_asked, choose_advice(recording, level,
+	    availability->base_asked, choose_option_advice(recording, level,
 	    failed_early > availability->base_asked / 4 ?
 	    "try a lower rate (-r)" : "try a longer run (-W)")) == -1)
 		err(EX_OSERR, NULL);
@@ -313,7 +315,7 @@ explain_inconclusive(struct buf *out, const struct recording *recording,
 		    "another status",
 		    output->cnt, output->text) == -1)
 			err(EX_OSERR, NULL);
-	} else if (was_overloaded(recording, availability)) {
+	} else if (was_overloaded_before_cut(recording, availability)) {
 		explain_overload(out, recording, availability, level);
 	} else if (availability->asked == 0) {
 		append_text(out, "nothing was asked during the partition");
@@ -332,7 +334,7 @@ explain_inconclusive(struct buf *out, const struct recording *recording,
 	} else if (facts_cut_was_lifted(&recording->facts)) {
 		append_text(out,
 		    "another user of the net ended or changed the partition");
-	} else if (facts_have_vanished_callers(&recording->facts)) {
+	} else if (facts_exited_callers_crossed(&recording->facts)) {
 		append_text(out,
 		    "callers that were gone too soon to be recognised may "
 		    "have talked past the partition; give the nodes links or "
@@ -345,7 +347,7 @@ explain_inconclusive(struct buf *out, const struct recording *recording,
 	} else if (!results->cut_blocked_traffic) {
 		append_text(out, "the partition held up no traffic");
 		append_other_fault(out, recording);
-	} else if (other_fault_kept_apart(recording, (unsigned int)level)) {
+	} else if (diverged_under_other_fault(recording, (unsigned int)level)) {
 		append_text(out, "the nodes differ in the end");
 		append_other_fault(out, recording);
 	} else if (recording->facts.foreign_verb[0] != '\0') {
@@ -363,7 +365,7 @@ explain_inconclusive(struct buf *out, const struct recording *recording,
 		append_text(out, " stopped answering and did not recover after "
 		    "healing; ");
 		append_text(out,
-		    choose_advice(recording, level,
+		    choose_option_advice(recording, level,
 		    "check the store, or try a lower rate "
 		    "(-r) or a longer run (-W)"));
 	} else if (results->checks[level].status == CHECK_UNDECIDED) {
@@ -441,7 +443,7 @@ append_verdict(struct buf *out, const struct recording *recording,
 }
 
 static void
-explain_weak_writer(struct buf *out, const struct recording *recording,
+explain_weak_writer_damage(struct buf *out, const struct recording *recording,
     const struct results *results)
 {
 	unsigned int undone = judge_count_weak_writer_losses(recording,
@@ -472,7 +474,7 @@ judge_explain_verdict(const struct recording *recording,
 
 	append_verdict(&out, recording, results, level);
 	if (was_hurt_by_weak_writer(recording, results, level))
-		explain_weak_writer(&out, recording, results);
+		explain_weak_writer_damage(&out, recording, results);
 	if (results->corrupt_reads[level] > 0 &&
 	    buf_printf(&out,
 	    " %u gets returned a "

@@ -20,7 +20,7 @@
 const int64_t pbs_steps_ms[PBS_STEPS] = { 1, 2, 5, 10, 20, 50, 100 };
 
 static int
-classify_operation(const struct op *op)
+get_operation_kind(const struct op *op)
 {
 	if (op->level == REGWIRE_EVENTUAL)
 		return op->is_put ? WRITE_EVENTUAL : READ_EVENTUAL;
@@ -31,8 +31,8 @@ classify_operation(const struct op *op)
 /* --- one delay ------------------------------------------------------------ */
 
 static void
-measure_latencies(const struct recording *recording, struct sweep *sweep,
-    size_t delay)
+compute_latency_percentiles(const struct recording *recording,
+    struct sweep *sweep, size_t delay)
 {
 	size_t cnt = sweep->first_op[delay + 1] - sweep->first_op[delay],
 	    samples;
@@ -47,7 +47,7 @@ measure_latencies(const struct recording *recording, struct sweep *sweep,
 			const struct op *op = &recording->ops[i];
 
 			if (op_succeeded(op) && !op->suspended &&
-			    classify_operation(op) == row)
+			    get_operation_kind(op) == row)
 				latencies[samples++] = op->end - op->due;
 		}
 		judge_sort_times(latencies, samples);
@@ -165,7 +165,7 @@ void
 sweep_compute_figures(const struct recording *recording, struct sweep *sweep)
 {
 	for (size_t delay = 0; delay < recording->options->delays_cnt; delay++)
-		measure_latencies(recording, sweep, delay);
+		compute_latency_percentiles(recording, sweep, delay);
 	count_stale_reads(recording, sweep, recording->options->delays_cnt);
 	for (int row = 0; row < ROWS; row++)
 		fit_latency_line(recording->options, sweep, row);

@@ -96,7 +96,7 @@ compute_all_op_stats(const struct recording *recording, struct results *results)
 		if (op->siblings > results->siblings_max)
 			results->siblings_max = op->siblings;
 		results->corrupt_reads[op->level] +=
-		    op_found_misplaced_value(recording, op) || op->torn;
+		    op_read_value_of_other_key(recording, op) || op->torn;
 		if (op->phase == FINAL && op_is_valid_read(recording, op))
 			results->ended_stale[op->key] = op->value != 0 &&
 			    age[i] > 0;
@@ -196,7 +196,7 @@ count_write_outcomes(struct recording *recording, struct results *results)
  * element as present.  Return the highest element.
  */
 static unsigned int
-mark_present_elements(const struct recording *recording, const char *list,
+mark_adds_in_final_set(const struct recording *recording, const char *list,
     bool *present)
 {
 	unsigned long element, highest = 0;
@@ -231,7 +231,7 @@ count_lost_updates(const struct recording *recording, struct results *results)
 		if (recording->keys[key].class < REGISTERS)
 			continue;
 		memset(present, 0, recording->ops_cnt * sizeof(*present));
-		highest = mark_present_elements(recording,
+		highest = mark_adds_in_final_set(recording,
 		    recording->final_values[key] != NULL ?
 		    recording->final_values[key] : "", present);
 		for (size_t i = 0; i < recording->ops_cnt; i++) {
@@ -274,8 +274,8 @@ struct session_past {
  * write.
  */
 static bool
-misses_past_version(const struct recording *recording, const struct op *op,
-    const struct past *past)
+misses_version_session_saw(const struct recording *recording,
+    const struct op *op, const struct past *past)
 {
 	for (unsigned int i = 1;
 	    recording->options->siblings && i <= recording->facts.nodes_cnt;
@@ -287,12 +287,15 @@ misses_past_version(const struct recording *recording, const struct op *op,
 
 /* Count the guarantees that an operation violates, then add it to the past. */
 static void
-check_session_guarantees(const struct recording *recording, const struct op *op,
+count_op_session_violations(const struct recording *recording,
+    const struct op *op,
     struct session_past *pasts, unsigned int violations[GUARANTEES][2])
 {
 	struct past *past = op->is_put ? &pasts->written : &pasts->read;
-	bool misses_write = misses_past_version(recording, op, &pasts->written);
-	bool misses_read = misses_past_version(recording, op, &pasts->read);
+	bool misses_write =
+	    misses_version_session_saw(recording, op, &pasts->written);
+	bool misses_read =
+	    misses_version_session_saw(recording, op, &pasts->read);
 
 	if (op->is_put) {
 		violations[MONOTONIC_WRITES][op->roaming] += misses_write;
@@ -324,7 +327,7 @@ count_session_violations(const struct recording *recording,
 
 		if (op_succeeded(op) && op->phase != FINAL &&
 		    recording->keys[op->key].class == EVENTUAL_KEYS)
-			check_session_guarantees(recording, op,
+			count_op_session_violations(recording, op,
 			    &pasts[op->session * KEYS_MAX + op->key],
 			    results->session_violations);
 	}

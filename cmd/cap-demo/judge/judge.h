@@ -161,7 +161,7 @@ void	judge_availability(const struct recording *recording,
 
 /* Did a probed store work before the partition? */
 static inline bool
-judge_has_baseline(const struct availability *availability)
+judge_worked_before_cut(const struct availability *availability)
 {
 	return availability->base_puts > 0 && availability->no_values == 0;
 }

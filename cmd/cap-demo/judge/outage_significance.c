@@ -1,4 +1,7 @@
-/* outage_significance: test whether a drop in a node's success rate is significant. */
+/*
+ * outage_significance: test whether a drop in a node's success rate is
+ * significant.
+ */
 
 #include "outage_significance.h"
 
@@ -64,7 +67,7 @@ has_recovered(const struct outage_counts *counts, struct success_rate stop)
  * threshold, whereas OUTAGE_UNCLEAR needs only one below SIGNIFICANCE.
  */
 static enum outage
-classify_one_kind(const struct outage_counts *counts, double threshold)
+classify_outage_of_op_kind(const struct outage_counts *counts, double threshold)
 {
 	enum outage found = OUTAGE_NONE;
 	int clearest = -1;
@@ -97,7 +100,8 @@ outage_classify(const struct outage_counts counts[OUTAGE_KINDS],
 	bool stayed_silent = false;
 
 	for (int kind = 0; kind < OUTAGE_KINDS; kind++) {
-		enum outage found = classify_one_kind(&counts[kind], threshold);
+		enum outage found =
+		    classify_outage_of_op_kind(&counts[kind], threshold);
 
 		worst = found > worst ? found : worst;
 		/* Gets that recover must not hide puts that do not. */
@@ -146,7 +150,7 @@ rate_fell_after_healing(const struct outage_counts *counts)
  * the evidence in the total.
  */
 bool
-outage_follows_healing(const struct outage_counts *node,
+outage_began_after_healing(const struct outage_counts *node,
     const struct outage_counts *all)
 {
 	return node->before.ok > 0 && all->after[1].ok == 0 &&

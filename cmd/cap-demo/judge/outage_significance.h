@@ -1,6 +1,6 @@
 /*
- * outage_significance: decide from counts of successes whether a node stopped answering
- * during the partition, and whether it recovered afterwards.
+ * outage_significance: decide from counts of successes whether a node stopped
+ * answering during the partition, and whether it recovered afterwards.
  *
  * Source:  Fisher's exact test, one-sided, with Bonferroni's correction.
  */
@@ -70,7 +70,7 @@ bool	outage_is_suspected(const struct outage_counts node[OUTAGE_KINDS],
  * before the partition, no node may have answered in the second half of the
  * phase AFTER, and the drop must be significant.
  */
-bool	outage_follows_healing(const struct outage_counts *node,
+bool	outage_began_after_healing(const struct outage_counts *node,
 	    const struct outage_counts *all);
 
 #endif /* CMD_CAP_DEMO_JUDGE_OUTAGE_SIGNIFICANCE_H */

@@ -1,6 +1,6 @@
 /*
- * stale_and_lost: find stale reads, and writes that lost to others, by the times and
- * stamps of the operations.
+ * stale_and_lost: find stale reads, and writes that lost to others, by the
+ * times and stamps of the operations.
  *
  * Each written value is unique, so a read names the write that it saw.
  */
@@ -50,14 +50,14 @@ reset_query(struct query *query, size_t key, bool only_strong)
 }
 
 static bool
-is_relevant_write(const struct query *query, const struct op *op)
+is_write_matching_query(const struct query *query, const struct op *op)
 {
 	return op->is_put && op->key == query->key &&
 	    (!query->only_strong || op->level == REGWIRE_STRONG);
 }
 
 static void
-add_write(struct query *query, const struct op *op, int64_t first_ns,
+add_write_to_query(struct query *query, const struct op *op, int64_t first_ns,
     int64_t second_ns)
 {
 	query->writes[query->writes_cnt++] = (struct window_write){ first_ns,
@@ -65,14 +65,14 @@ add_write(struct query *query, const struct op *op, int64_t first_ns,
 }
 
 static void
-add_window(struct query *query, size_t id, int64_t above, int64_t below)
+add_time_range(struct query *query, size_t id, int64_t above, int64_t below)
 {
 	query->windows[query->windows_cnt++] = (struct window){ .above = above,
 	    .below = below, .id = id };
 }
 
 static void
-run_query(struct query *query)
+summarize_writes_in_ranges(struct query *query)
 {
 	if (window_summarize_writes(query->writes, query->writes_cnt,
 	    query->windows, query->windows_cnt) == -1)
@@ -88,11 +88,11 @@ run_query(struct query *query)
  * in the order of their start.
  */
 static void
-add_read_window(struct query *query, size_t i, int64_t *known)
+add_missed_writes_range(struct query *query, size_t i, int64_t *known)
 {
 	const struct op *op = &query->recording->ops[i];
 
-	add_window(query, i, known[op->value], op->start);
+	add_time_range(query, i, known[op->value], op->start);
 	if (op->end < known[op->value])
 		known[op->value] = op->end;
 }
@@ -123,8 +123,10 @@ judge_measure_staleness(const struct recording *recording, int64_t *age,
 			const struct op *op = &recording->ops[i];
 
 			known[i + 1] = NEVER;
-			if (is_relevant_write(&query, op) && op_succeeded(op)) {
-				add_write(&query, op, op->start, op->end);
+			if (is_write_matching_query(&query, op) &&
+			    op_succeeded(op)) {
+				add_write_to_query(&query, op, op->start,
+				    op->end);
 				known[i + 1] = op->end;
 			}
 		}
@@ -134,9 +136,9 @@ judge_measure_staleness(const struct recording *recording, int64_t *age,
 			if (op->key == query.key &&
 			    op_is_valid_read(recording, op) &&
 			    (op->level == REGWIRE_STRONG) == query.only_strong)
-				add_read_window(&query, i, known);
+				add_missed_writes_range(&query, i, known);
 		}
-		run_query(&query);
+		summarize_writes_in_ranges(&query);
 		for (size_t i = 0; i < query.windows_cnt; i++) {
 			const struct window *window = &query.windows[i];
 
@@ -157,7 +159,7 @@ judge_measure_staleness(const struct recording *recording, int64_t *age,
 static void
 mark_losing_writes(struct query *query, bool *marks)
 {
-	run_query(query);
+	summarize_writes_in_ranges(query);
 	for (size_t i = 0; i < query->windows_cnt; i++) {
 		const struct window *window = &query->windows[i];
 
@@ -182,13 +184,13 @@ judge_find_losing_writes(const struct recording *recording, bool *overlapped,
 		for (size_t i = 0; i < recording->ops_cnt; i++) {
 			const struct op *op = &recording->ops[i];
 
-			if (is_relevant_write(&query, op) && op->done &&
+			if (is_write_matching_query(&query, op) && op->done &&
 			    op->outcome != ABD_REFUSED)
-				add_write(&query, op,
+				add_write_to_query(&query, op,
 				    op->outcome == ABD_UNKNOWN ?
 				    NEVER : op->end, op->start);
 			if (op->is_put && op->key == key && op_succeeded(op))
-				add_window(&query, i, op->start, op->end);
+				add_time_range(&query, i, op->start, op->end);
 		}
 		mark_losing_writes(&query, overlapped);
 		/*
@@ -199,10 +201,11 @@ judge_find_losing_writes(const struct recording *recording, bool *overlapped,
 		for (size_t i = 0; i < recording->ops_cnt; i++) {
 			const struct op *op = &recording->ops[i];
 
-			if (!is_relevant_write(&query, op) || !op_succeeded(op))
+			if (!is_write_matching_query(&query, op) ||
+			    !op_succeeded(op))
 				continue;
-			add_write(&query, op, 0, op->end);
-			add_window(&query, i, INT64_MIN, op->start);
+			add_write_to_query(&query, op, 0, op->end);
+			add_time_range(&query, i, INT64_MIN, op->start);
 		}
 		mark_losing_writes(&query, overtaken);
 	}

@@ -1,6 +1,6 @@
 /*
- * writes_in_time_window: summarize the writes that fall into each of many windows of
- * time.
+ * writes_in_time_window: summarize the writes that fall into each of many
+ * windows of time.
  *
  * Writes are added in the order of second_ns, and a window is evaluated as soon
  * as all writes below its upper bound are in.  A Fenwick tree, indexed by
@@ -20,7 +20,7 @@ compare_descending(const void *x, const void *y)
 }
 
 static int
-compare_second_times(const void *x, const void *y)
+compare_writes_by_second_ns(const void *x, const void *y)
 {
 	const struct window_write *a = x, *b = y;
 
@@ -53,7 +53,7 @@ count_times_above(const int64_t *times, size_t cnt, int64_t bound)
 }
 
 static void
-add_to_summary(struct window *sum, const struct window *part)
+merge_write_summaries(struct window *sum, const struct window *part)
 {
 	sum->cnt += part->cnt;
 	if (part->earliest_ns < sum->earliest_ns)
@@ -80,7 +80,7 @@ window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 		tree[i + 1].earliest_ns = INT64_MAX;
 	}
 	qsort(times, writes_cnt, sizeof(*times), compare_descending);
-	qsort(writes, writes_cnt, sizeof(*writes), compare_second_times);
+	qsort(writes, writes_cnt, sizeof(*writes), compare_writes_by_second_ns);
 	qsort(windows, windows_cnt, sizeof(*windows), compare_upper_bounds);
 	for (size_t i = 0; i < windows_cnt; i++) {
 		struct window *window = &windows[i];
@@ -95,7 +95,7 @@ window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 			for (size_t at = count_times_above(times, writes_cnt,
 			    writes[added_cnt].first_ns) + 1;
 			    at <= writes_cnt; at += at & -at)
-				add_to_summary(&tree[at], &one);
+				merge_write_summaries(&tree[at], &one);
 		}
 		window->cnt = 0;
 		window->earliest_ns = INT64_MAX;
@@ -103,7 +103,7 @@ window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 		for (size_t at =
 		    count_times_above(times, writes_cnt, window->above);
 		    at > 0; at &= at - 1)
-			add_to_summary(window, &tree[at]);
+			merge_write_summaries(window, &tree[at]);
 	}
 	free(times);
 	free(tree);

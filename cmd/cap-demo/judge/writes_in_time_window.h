@@ -1,6 +1,6 @@
 /*
- * writes_in_time_window: summarize the writes that fall into each of many windows of
- * time.
+ * writes_in_time_window: summarize the writes that fall into each of many
+ * windows of time.
  *
  * Each write has two times, usually its start and its end.  It falls into a
  * window if its first time is later than window.above, and its second time is

@@ -24,7 +24,7 @@
 #define WEAK_PERCENT	30
 
 void
-clients_add_keys(struct run *run)
+clients_define_keys(struct run *run)
 {
 	bool strong = run->options->level != LEVEL_EVENTUAL;
 	bool eventual = run->options->level != LEVEL_STRONG;
@@ -68,12 +68,13 @@ pick_key(struct run *run, bool modify)
 void
 choose_operation(struct run *run, struct op *op)
 {
-	bool reads_only = digests_are_watched(run) &&
+	bool reads_only = is_timing_convergence(run) &&
 	    op->due < run->recording.healed_ns + QUIET_NS;
 	bool is_rmw = draw_below(&run->random, 100) < RMW_PERCENT;
 	const struct key *key;
 
-	run->digests.writes_resumed |= digests_are_watched(run) && !reads_only;
+	run->digests.writes_resumed |= is_timing_convergence(run) &&
+	    !reads_only;
 	op->key = pick_key(run, is_rmw);
 	key = &run->recording.keys[op->key];
 	op->node = (uint8_t)(1 +

@@ -32,7 +32,7 @@ struct session {
  * a client if none is idle.
  */
 static uint32_t
-find_idle_session(struct run *run, unsigned int node)
+find_or_add_idle_session(struct run *run, unsigned int node)
 {
 	struct clients *clients = &run->clients;
 
@@ -55,8 +55,8 @@ operation_end(struct run *run, struct op *op, enum abd_outcome outcome,
 	struct session *session = &run->clients.sessions[op->session];
 	int64_t resumed_ns;
 
-	load_mark_done(run, op);
-	resumed_ns = load_last_resume_ns(run);
+	load_mark_op_done(run, op);
+	resumed_ns = load_last_sigcont_ns(run);
 	/*
 	 * A success after the timeout counts as a timeout.  We wait longer only
 	 * to learn why an operation failed.
@@ -122,12 +122,12 @@ operation_send(struct run *run, struct op *op, const struct buf *value,
 void
 operation_begin(struct run *run, struct op *op)
 {
-	op->session = find_idle_session(run, op->roaming ? 0 : op->node);
+	op->session = find_or_add_idle_session(run, op->roaming ? 0 : op->node);
 	operation_send(run, op, NULL, NULL);
 }
 
 void
-operation_abandon(struct run *run, unsigned int node)
+operation_fail_all_on_node(struct run *run, unsigned int node)
 {
 	for (size_t i = run->clients.first_open; i < run->recording.ops_cnt;
 	    i++) {
@@ -142,9 +142,9 @@ operation_abandon(struct run *run, unsigned int node)
 }
 
 void
-operation_expire(struct run *run, int64_t now)
+operation_expire_overdue(struct run *run, int64_t now)
 {
-	int64_t resumed_ns = load_last_resume_ns(run);
+	int64_t resumed_ns = load_last_sigcont_ns(run);
 	bool all_done = true;
 
 	for (size_t i = run->clients.first_open; i < run->recording.ops_cnt;

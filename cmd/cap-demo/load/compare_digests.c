@@ -9,13 +9,13 @@
 #define STATUS_ID	(UINT64_C(1) << 63)
 
 bool
-digests_are_watched(const struct run *run)
+is_timing_convergence(const struct run *run)
 {
 	return run->recording.healed_ns != -1 && !run->digests.watch_ended;
 }
 
 bool
-digests_are_complete(const struct run *run)
+digests_all_received(const struct run *run)
 {
 	return (unsigned int)__builtin_popcount(run->digests.answered) >=
 	    run->recording.facts.nodes_cnt;
@@ -58,14 +58,14 @@ digests_on_reply(struct run *run, const struct regwire_msg *msg)
 	if (msg->id != (STATUS_ID | (uint64_t)run->digests.asked_at))
 		return;
 	run->digests.answered |= 1U << msg->from;
-	if (!digests_are_complete(run))
+	if (!digests_all_received(run))
 		return;
 	for (unsigned int i = 2; i <= run->recording.facts.nodes_cnt; i++)
 		if (run->digests.infos[i].digest !=
 		    run->digests.infos[1].digest)
 			equal = false;
 	run->recording.nodes_agree = equal;
-	if (!digests_are_watched(run))
+	if (!is_timing_convergence(run))
 		return;
 	run->recording.sync_bytes = digests_sum_sync_bytes(run) -
 	    run->digests.synced_before;

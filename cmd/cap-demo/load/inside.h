@@ -1,6 +1,7 @@
 /*
- * inside: the private functions of the load on our own replicas.  replica_clients.c
- * drives these files, and each file calls only those that are listed after it.
+ * inside: the private functions of the load on our own replicas.
+ * replica_clients.c drives these files, and each file calls only those that are
+ * listed after it.
  */
 #ifndef CMD_CAP_DEMO_LOAD_INSIDE_H
 #define CMD_CAP_DEMO_LOAD_INSIDE_H
@@ -17,7 +18,7 @@ void	choose_operation(struct run *run, struct op *op);
  * poll_connections.c: wait for replies until the deadline at most, and
  * handle them.
  */
-void	connections_wait(struct run *run, int64_t until_ns);
+void	connections_poll(struct run *run, int64_t until_ns);
 
 /* record_answer.c: record a REGWIRE_RESULT in the operation that it answers. */
 void	record_answer(struct run *run, const struct regwire_msg *msg);
@@ -31,7 +32,7 @@ void	record_answer(struct run *run, const struct regwire_msg *msg);
 void	rmw_send_write(struct run *run, const struct op *get,
 	    const struct dvv *entry);
 /* Store the union of a set's sibling versions in out, as in "3,15,40". */
-void	rmw_merge_set(struct buf *out, const struct dvv *entry);
+void	rmw_union_siblings(struct buf *out, const struct dvv *entry);
 
 /* --- client_operation.c --------------------------------------------------- */
 
@@ -46,12 +47,12 @@ void	operation_send(struct run *run, struct op *op, const struct buf *value,
 void	operation_end(struct run *run, struct op *op, enum abd_outcome outcome,
 	    uint8_t reason);
 /* End all open operations of a replica whose connection is lost. */
-void	operation_abandon(struct run *run, unsigned int node);
+void	operation_fail_all_on_node(struct run *run, unsigned int node);
 /*
  * End the overdue operations for which no replica has even reported a
  * timeout.
  */
-void	operation_expire(struct run *run, int64_t now);
+void	operation_expire_overdue(struct run *run, int64_t now);
 
 /* --- compare_digests.c ---------------------------------------------------- */
 
@@ -59,9 +60,9 @@ void	digests_request(struct run *run, int64_t now);
 /* Record a replica's REGWIRE_INFO, and compare the digests once all are in. */
 void	digests_on_reply(struct run *run, const struct regwire_msg *msg);
 /* Have all replicas answered the latest request for their digests? */
-bool	digests_are_complete(const struct run *run);
+bool	digests_all_received(const struct run *run);
 /* Are we measuring the time from the healing until the replicas are equal? */
-bool	digests_are_watched(const struct run *run);
+bool	is_timing_convergence(const struct run *run);
 uint64_t digests_sum_sync_bytes(const struct run *run);
 
 #endif /* CMD_CAP_DEMO_LOAD_INSIDE_H */

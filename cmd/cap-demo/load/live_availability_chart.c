@@ -1,4 +1,6 @@
-/* live_availability_chart: the chart that a terminal shows while the load runs. */
+/*
+ * live_availability_chart: the chart that a terminal shows while the load runs.
+ */
 
 #include <sys/param.h>
 
@@ -19,7 +21,7 @@
  * if there were no operations.
  */
 static char
-choose_slot_mark(const struct run *run, size_t *at, enum side side,
+choose_time_slot_symbol(const struct run *run, size_t *at, enum side side,
     unsigned int level, int64_t to)
 {
 	unsigned int asked = 0, ok = 0;
@@ -53,7 +55,7 @@ append_row(char chart[CHART_MAX], const struct run *run, enum side side,
 	char marks[SLOTS_MAX + 1] = "", row[PROGRESS_TEXT_MAX];
 
 	for (int64_t from = 0; from < now && len < slots; from += slot_ns)
-		marks[len++] = choose_slot_mark(run, &at, side, level,
+		marks[len++] = choose_time_slot_symbol(run, &at, side, level,
 		    from + slot_ns);
 	if (strspn(marks, " ") == len)
 		return;

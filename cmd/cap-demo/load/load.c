@@ -2,8 +2,8 @@
  * load: start operations when they are due, even when earlier ones are slow.
  * Their latency counts from the time when they were due.
  *
- * A driver chooses the operations and carries them out: replica_clients.c for our own
- * replicas, probe_commands.c for the user's store.
+ * A driver chooses the operations and carries them out: replica_clients.c for
+ * our own replicas, probe_commands.c for the user's store.
  */
 
 #include "load.h"
@@ -79,7 +79,7 @@ load_add_key(struct run *run, const char *name, enum key_class class,
 }
 
 uint32_t
-load_parse_value(const struct run *run, const unsigned char *text)
+load_parse_write_id(const struct run *run, const unsigned char *text)
 {
 	unsigned long value;
 	char *end;
@@ -101,7 +101,7 @@ load_now_ns(const struct run *run)
 }
 
 void
-load_begin(struct run *run, const struct driver *driver)
+load_start_clock(struct run *run, const struct driver *driver)
 {
 	(void)sigemptyset(&sigcont);
 	(void)sigaddset(&sigcont, SIGCONT);
@@ -114,7 +114,7 @@ load_begin(struct run *run, const struct driver *driver)
 }
 
 int64_t
-load_last_resume_ns(const struct run *run)
+load_last_sigcont_ns(const struct run *run)
 {
 	static int64_t resumed_ns;
 
@@ -126,11 +126,11 @@ load_last_resume_ns(const struct run *run)
 }
 
 void
-load_mark_done(const struct run *run, struct op *op)
+load_mark_op_done(const struct run *run, struct op *op)
 {
 	op->done = true;
 	op->end = load_now_ns(run);
-	op->suspended = load_last_resume_ns(run) > op->due;
+	op->suspended = load_last_sigcont_ns(run) > op->due;
 }
 
 static void
@@ -139,7 +139,7 @@ show_progress_and_wait(struct run *run, int64_t until_ns)
 	int64_t now = load_now_ns(run);
 
 	if (now >= run->next_progress) {
-		(void)load_last_resume_ns(run);
+		(void)load_last_sigcont_ns(run);
 		timeline_draw(run, now);
 		run->next_progress = now + PROGRESS_NS;
 	}
@@ -148,7 +148,7 @@ show_progress_and_wait(struct run *run, int64_t until_ns)
 	 * Check for SIGCONT now.  Otherwise the next operations would be marked
 	 * as suspended by an earlier stop.
 	 */
-	(void)load_last_resume_ns(run);
+	(void)load_last_sigcont_ns(run);
 }
 
 /* Start or skip the operation that is due, and schedule the next one. */

@@ -23,7 +23,8 @@ struct driver {
 };
 
 struct clients {
-	struct session *sessions;	/* This is private to client_operation.c. */
+	/* This is private to client_operation.c. */
+	struct session *sessions;
 	size_t sessions_cap;
 	/* The next unused process number for lincheck's history. */
 	uint32_t next_process;
@@ -71,15 +72,15 @@ void	load_add_key(struct run *run, const char *name, enum key_class class,
  * Parse a register's value, such as "v17", and return its number.  Return
  * FOREIGN_VALUE if the text does not name an operation of this run.
  */
-uint32_t	load_parse_value(const struct run *run,
+uint32_t	load_parse_write_id(const struct run *run,
 	    const unsigned char *text);
 /* Return the nanoseconds since the load began. */
 int64_t	load_now_ns(const struct run *run);
-void	load_begin(struct run *run, const struct driver *driver);
+void	load_start_clock(struct run *run, const struct driver *driver);
 /* Return the time when we last continued after a stop, such as ^Z, or 0. */
-int64_t	load_last_resume_ns(const struct run *run);
+int64_t	load_last_sigcont_ns(const struct run *run);
 /* Mark the operation as done at the current time. */
-void	load_mark_done(const struct run *run, struct op *op);
+void	load_mark_op_done(const struct run *run, struct op *op);
 /* Start operations as they fall due, and return at until_ns. */
 void	load_run_until(struct run *run, int64_t until_ns, enum phase phase);
 /*
@@ -98,19 +99,19 @@ size_t	load_access_all_keys(struct run *run, enum phase phase, bool is_put,
 
 /* --- operations on our own replicas; see inside.h ------------------------- */
 
-void	clients_add_keys(struct run *run);
+void	clients_define_keys(struct run *run);
 /*
  * Wait until all replicas reach each other.  Before that, they may refuse
  * strong operations.
  */
-void	clients_wait_connected(struct run *run);
+void	clients_wait_replicas_linked(struct run *run);
 /*
  * Call this after a change of the delay, with the longer of the old and the new
  * round trip.  A longer delay leaves a gap between the answers to pings, which
  * a replica can take for a partition.  With a shorter one, new messages wait
  * behind the old ones.  Both effects are over when this function returns.
  */
-void	clients_wait_settled(struct run *run, int64_t round_trip_ns);
+void	clients_wait_two_round_trips(struct run *run, int64_t round_trip_ns);
 /* Prepare the load on our replicas, and start the run's clock. */
 void	clients_begin(struct run *run);
 /*
@@ -128,9 +129,9 @@ void	clients_end(struct run *run);
 /* --- probe_commands.c: operations on the user's store --------------------- */
 
 /* Prepare to run the user's commands, and start the run's clock. */
-void	commands_begin(struct run *run);
+void	commands_init_driver(struct run *run);
 /* End all commands.  Until then, we must start no other child. */
-void	commands_end(void);
+void	commands_kill_all(void);
 
 /* --- live_availability_chart.c -------------------------------------------- */
 

@@ -1,4 +1,6 @@
-/* poll_connections: poll the connections to the replicas, and dispatch replies. */
+/*
+ * poll_connections: poll the connections to the replicas, and dispatch replies.
+ */
 
 #include <err.h>
 #include <errno.h>
@@ -13,7 +15,7 @@ static void
 drop_connection(struct run *run, unsigned int node)
 {
 	conn_close(&run->net.conns[node]);
-	operation_abandon(run, node);
+	operation_fail_all_on_node(run, node);
 }
 
 static void
@@ -43,7 +45,7 @@ read_replies(struct run *run, unsigned int node)
 }
 
 void
-connections_wait(struct run *run, int64_t until_ns)
+connections_poll(struct run *run, int64_t until_ns)
 {
 	struct pollfd watches[DVV_NODES_MAX];
 	struct timespec timeout;

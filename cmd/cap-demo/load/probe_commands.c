@@ -163,7 +163,7 @@ kill_job(struct job *job)
 
 /* Free the killed jobs that have ended.  Return when to call this again. */
 static struct mono
-step_killed_jobs(void)
+free_ended_killed_jobs(void)
 {
 	struct mono next = MONO_NEVER;
 
@@ -179,7 +179,7 @@ step_killed_jobs(void)
 }
 
 static void
-reap_commands(void)
+reap_and_record_signals(void)
 {
 	struct job_signal received;
 
@@ -198,13 +198,13 @@ await_and_close_job(struct job *job, struct mono deadline)
 
 	while (job_step(job) != JOB_ENDED && !mono_passed(deadline)) {
 		(void)poll(&children, 1, mono_left_ms(job_deadline(job)));
-		reap_commands();
+		reap_and_record_signals();
 	}
 	job_close(job);
 }
 
 void
-commands_end(void)
+commands_kill_all(void)
 {
 	struct mono deadline = mono_after(DYING_NS);
 
@@ -226,7 +226,7 @@ commands_end(void)
 /* --- one operation -------------------------------------------------------- */
 
 static const char *
-choose_template(const struct options *options, const struct op *op)
+choose_command_template(const struct options *options, const struct op *op)
 {
 	if (op->level == REGWIRE_STRONG)
 		return op->is_put ? options->put : options->get;
@@ -240,7 +240,8 @@ choose_template(const struct options *options, const struct op *op)
 static void
 make_args(const struct run *run, const struct op *op, char *args[ARGS_MAX])
 {
-	char *text = strdup(choose_template(run->options, op)), value[24];
+	char *text = strdup(choose_command_template(run->options, op)),
+	    value[24];
 	size_t cnt;
 
 	if (text == NULL)
@@ -336,7 +337,7 @@ parse_get_output(const struct run *run, struct command *command,
 	stamp->hlc = hash64(text, strlen(text), 0);
 	if (is_empty || (text[0] == '\0' && !run->options->keep_empty))
 		return 0;
-	return load_parse_value(run, command->output.data);
+	return load_parse_write_id(run, command->output.data);
 }
 
 static void
@@ -369,7 +370,7 @@ is_torn_value(const char *text)
  * exits with 0 anyway.  The latter counts as a refusal.
  */
 static void
-handle_foreign_value(struct run *run, struct op *op, const char *text)
+classify_unexpected_value(struct run *run, struct op *op, const char *text)
 {
 	op->torn = is_torn_value(text);
 	if (!op->torn)
@@ -384,7 +385,7 @@ handle_foreign_value(struct run *run, struct op *op, const char *text)
  * prints another line as having an unknown outcome.
  */
 static void
-check_put_output(struct run *run, struct op *op, const char *text)
+detect_unusual_put_output(struct run *run, struct op *op, const char *text)
 {
 	struct ack *usual = &acks[op->level][op->node];
 	uint64_t hash = hash64(text, strlen(text), 0);
@@ -402,7 +403,7 @@ check_put_output(struct run *run, struct op *op, const char *text)
 }
 
 static bool
-is_fail_status(const struct options *options, int status)
+is_definite_failure_status(const struct options *options, int status)
 {
 	for (size_t i = 0; i < options->fail_statuses_cnt; i++)
 		if (options->fail_statuses[i] == status)
@@ -411,12 +412,12 @@ is_fail_status(const struct options *options, int status)
 }
 
 static void
-finish_command(struct run *run, struct command *command, bool timed_out)
+record_command_outcome(struct run *run, struct command *command, bool timed_out)
 {
 	struct op *op = &run->recording.ops[command->op_index];
 	int rc = -1;
 
-	load_mark_done(run, op);
+	load_mark_op_done(run, op);
 	if (timed_out) {
 		kill_job(command->job);
 		op->reason = REGWIRE_TIMEOUT;
@@ -430,22 +431,23 @@ finish_command(struct run *run, struct command *command, bool timed_out)
 	command->job = NULL;
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
 		errx(rc, "%s: the command, or a program that it runs, %s",
-		    choose_template(run->options, op),
+		    choose_command_template(run->options, op),
 		    rc == EX_NOTFOUND ? "was not found" : "cannot be executed");
 	read_output(command);
 	if (rc == 0)
 		op->outcome = ABD_OK;
 	else
-		op->outcome = op->is_put && !is_fail_status(run->options, rc) ?
+		op->outcome = op->is_put &&
+		    !is_definite_failure_status(run->options, rc) ?
 		    ABD_UNKNOWN : ABD_REFUSED;
 	if (rc == 0 && op->is_put)
-		check_put_output(run, op, get_first_line(command));
+		detect_unusual_put_output(run, op, get_first_line(command));
 	if (rc == 0 && !op->is_put) {
 		op->value = parse_get_output(run, command, &op->stamp);
 		op->siblings = 1;
 		if (op->value == FOREIGN_VALUE &&
 		    command->output.data[0] != '\0')
-			handle_foreign_value(run, op,
+			classify_unexpected_value(run, op,
 			    (const char *)command->output.data);
 		else if (op->phase == FINAL && op->value != 0 &&
 		    op_is_valid_read(&run->recording, op))
@@ -462,7 +464,7 @@ static void
 await_commands(struct run *run, int64_t until_ns)
 {
 	struct pollfd watches[RUNNING_MAX + 1];
-	struct mono next = step_killed_jobs();
+	struct mono next = free_ended_killed_jobs();
 	int64_t left_ns = until_ns - load_now_ns(run);
 	size_t cnt = commands_cnt;
 
@@ -475,13 +477,13 @@ await_commands(struct run *run, int64_t until_ns)
 	watches[cnt] = (struct pollfd){ .fd = children_fd, .events = POLLIN };
 	if (poll(watches, cnt + 1, mono_left_ms(next)) == -1 && errno != EINTR)
 		err(EX_OSERR, "cannot wait for events");
-	reap_commands();
+	reap_and_record_signals();
 	signals_exit_if_caught();
 	for (size_t i = cnt; i-- > 0;) {
 		if (watches[i].revents != 0)
 			read_output(&commands[i]);
 		if (job_step(commands[i].job) == JOB_ENDED)
-			finish_command(run, &commands[i], false);
+			record_command_outcome(run, &commands[i], false);
 	}
 	/*
 	 * A kill has to search /proc, so kill only one command in each call,
@@ -489,7 +491,7 @@ await_commands(struct run *run, int64_t until_ns)
 	 */
 	for (size_t i = 0; i < commands_cnt; i++) {
 		if (mono_passed(commands[i].deadline)) {
-			finish_command(run, &commands[i], true);
+			record_command_outcome(run, &commands[i], true);
 			break;
 		}
 	}
@@ -516,12 +518,12 @@ choose_probe_operation(struct run *run, struct op *op)
 }
 
 void
-commands_begin(struct run *run)
+commands_init_driver(struct run *run)
 {
 	static const struct driver driver = { RUNNING_MAX,
 	    choose_probe_operation, start_command, await_commands };
 
-	load_begin(run, &driver);
+	load_start_clock(run, &driver);
 	children_fd = job_signals_open(NULL);
 	if (children_fd == -1)
 		err(EX_OSERR, "cannot set up signal handling");
@@ -530,6 +532,6 @@ commands_begin(struct run *run)
 	 * Without this handler, the children of the commands would
 	 * outlive us.
 	 */
-	if (atexit(commands_end) != 0)
+	if (atexit(commands_kill_all) != 0)
 		errx(EX_OSERR, "cannot register the exit handler");
 }

@@ -35,7 +35,7 @@ add_element(struct buf *set, const char *element, size_t len)
 }
 
 void
-rmw_merge_set(struct buf *out, const struct dvv *entry)
+rmw_union_siblings(struct buf *out, const struct dvv *entry)
 {
 	for (size_t i = 0; i < entry->cnt; i++) {
 		const char *p = (const char *)entry->versions[i].value;
@@ -73,7 +73,7 @@ rmw_send_write(struct run *run, const struct op *get, const struct dvv *entry)
 	char next[24];
 
 	if (is_set)
-		rmw_merge_set(&value, entry);
+		rmw_union_siblings(&value, entry);
 	for (size_t i = 0; !is_set && i < entry->cnt; i++) {
 		count = strtoul((char *)entry->versions[i].value, NULL, 10);
 		highest = count > highest ? count : highest;

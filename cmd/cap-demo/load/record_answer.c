@@ -11,7 +11,7 @@
  * the first eventual read of it, whichever was earlier.
  */
 static int64_t
-find_known_since(struct op *write, const struct op *read)
+update_write_visible_time(struct op *write, const struct op *read)
 {
 	if (write->first_read == NEVER)
 		write->first_read = read->end;
@@ -26,18 +26,20 @@ find_known_since(struct op *write, const struct op *read)
  * after it.
  */
 static uint32_t
-choose_value_read(struct run *run, const struct op *op, const struct dvv *entry)
+choose_sibling_as_result(struct run *run, const struct op *op,
+    const struct dvv *entry)
 {
 	int64_t latest = -1, known;
 	uint32_t last = 0;
 
 	for (size_t i = 0; i < entry->cnt; i++) {
-		uint32_t value = load_parse_value(run,
+		uint32_t value = load_parse_write_id(run,
 		    entry->versions[i].value);
 
 		if (op->level == REGWIRE_STRONG || value == FOREIGN_VALUE)
 			return value;
-		if ((known = find_known_since(&run->recording.ops[value - 1],
+		if ((known =
+		    update_write_visible_time(&run->recording.ops[value - 1],
 		    op)) > latest) {
 			latest = known;
 			last = value;
@@ -51,11 +53,11 @@ choose_value_read(struct run *run, const struct op *op, const struct dvv *entry)
  * write, and as final if it answers a final read.
  */
 static void
-mark_returned_writes(struct run *run, const struct op *op,
+mark_writes_replaced_or_final(struct run *run, const struct op *op,
     const struct dvv *entry)
 {
 	for (size_t i = 0; i < entry->cnt; i++) {
-		uint32_t value = load_parse_value(run,
+		uint32_t value = load_parse_write_id(run,
 		    entry->versions[i].value);
 
 		if (value != FOREIGN_VALUE && op->is_put)
@@ -78,7 +80,7 @@ record_answer(struct run *run, const struct regwire_msg *msg)
 		return;
 	op->stamp = msg->stamp;
 	if (op->is_put && msg->outcome != ABD_REFUSED)
-		mark_returned_writes(run, op, &msg->entry);
+		mark_writes_replaced_or_final(run, op, &msg->entry);
 	if (op->done)
 		return;
 	operation_end(run, op, msg->outcome, msg->reason);
@@ -91,9 +93,9 @@ record_answer(struct run *run, const struct regwire_msg *msg)
 		op->context[op->node] += op->is_put;
 	}
 	if (!op->is_put && op->outcome == ABD_OK) {
-		mark_returned_writes(run, op, &msg->entry);
+		mark_writes_replaced_or_final(run, op, &msg->entry);
 		op->siblings = (uint8_t)msg->entry.cnt;
-		op->value = choose_value_read(run, op, &msg->entry);
+		op->value = choose_sibling_as_result(run, op, &msg->entry);
 		/*
 		 * Skip the write half if the read's phase has ended
 		 * meanwhile.
@@ -104,7 +106,7 @@ record_answer(struct run *run, const struct regwire_msg *msg)
 		    run->recording.keys[op->key].class >= REGISTERS) {
 			struct buf all = { 0 };
 
-			rmw_merge_set(&all, &msg->entry);
+			rmw_union_siblings(&all, &msg->entry);
 			if (buf_put_byte(&all, '\0') == -1)
 				err(EX_OSERR, NULL);
 			free(run->recording.final_values[op->key]);

@@ -1,6 +1,6 @@
 /*
- * replica_clients: start and drive the load on our own replicas, and wait for them to
- * converge.
+ * replica_clients: start and drive the load on our own replicas, and wait for
+ * them to converge.
  */
 
 #include <err.h>
@@ -17,17 +17,17 @@
 #define CONVERGE_NS	(10 * NUM_NS_PER_S)
 
 static bool
-are_all_connected(struct run *run)
+do_replicas_reach_each_other(struct run *run)
 {
 	/* Replicas are numbered from 1, so bit 0 stays clear. */
 	uint32_t all = (1U << (run->recording.facts.nodes_cnt + 1)) - 2;
 	int64_t now = load_now_ns(run);
 
 	digests_request(run, now);
-	while (!digests_are_complete(run) &&
+	while (!digests_all_received(run) &&
 	    load_now_ns(run) < now + NUM_NS_PER_S)
-		connections_wait(run, now + NUM_NS_PER_S);
-	connections_wait(run, load_now_ns(run) + WATCH_NS);
+		connections_poll(run, now + NUM_NS_PER_S);
+	connections_poll(run, load_now_ns(run) + WATCH_NS);
 	for (unsigned int i = 1; i <= run->recording.facts.nodes_cnt; i++)
 		if (run->digests.infos[i].reachable != all)
 			return false;
@@ -35,12 +35,12 @@ are_all_connected(struct run *run)
 }
 
 void
-clients_wait_connected(struct run *run)
+clients_wait_replicas_linked(struct run *run)
 {
 	struct mono deadline = mono_after(CONNECT_NS);
 
 	run->start = mono_now();
-	while (!are_all_connected(run))
+	while (!do_replicas_reach_each_other(run))
 		if (mono_passed(deadline))
 			errx(EX_UNAVAILABLE, "the replicas did not reach each "
 			    "other within %d s; -v shows why",
@@ -48,13 +48,13 @@ clients_wait_connected(struct run *run)
 }
 
 void
-clients_wait_settled(struct run *run, int64_t round_trip_ns)
+clients_wait_two_round_trips(struct run *run, int64_t round_trip_ns)
 {
 	/* The second round trip allows for a ping that is sent late. */
 	int64_t until_ns = load_now_ns(run) + 2 * round_trip_ns;
 
 	while (load_now_ns(run) < until_ns)
-		connections_wait(run, until_ns);
+		connections_poll(run, until_ns);
 }
 
 static void
@@ -63,18 +63,19 @@ await_answers(struct run *run, int64_t until_ns)
 	int64_t now = load_now_ns(run);
 
 	if (now >= run->clients.next_expiry_ns) {
-		operation_expire(run, now);
+		operation_expire_overdue(run, now);
 		run->clients.next_expiry_ns = now + EXPIRY_NS;
 	}
-	if (digests_are_watched(run) && now >= run->clients.next_digests_ns) {
+	if (is_timing_convergence(run) && now >= run->clients.next_digests_ns) {
 		digests_request(run, now);
 		run->clients.next_digests_ns = now + WATCH_NS;
 	}
 	if (run->clients.next_expiry_ns < until_ns)
 		until_ns = run->clients.next_expiry_ns;
-	if (digests_are_watched(run) && run->clients.next_digests_ns < until_ns)
+	if (is_timing_convergence(run) &&
+	    run->clients.next_digests_ns < until_ns)
 		until_ns = run->clients.next_digests_ns;
-	connections_wait(run, until_ns);
+	connections_poll(run, until_ns);
 }
 
 void
@@ -83,7 +84,7 @@ clients_begin(struct run *run)
 	static const struct driver driver = { OPEN_MAX, choose_operation,
 	    operation_begin, await_answers };
 
-	load_begin(run, &driver);
+	load_start_clock(run, &driver);
 	run->clients.next_expiry_ns = run->clients.next_digests_ns = 0;
 }
 
@@ -93,7 +94,7 @@ clients_record_sync_bytes(struct run *run, enum phase phase)
 	int64_t now = load_now_ns(run);
 
 	digests_request(run, now);
-	while (!digests_are_complete(run) &&
+	while (!digests_all_received(run) &&
 	    load_now_ns(run) < now + NUM_NS_PER_S)
 		load_run_until(run, load_now_ns(run) + NUM_NS_PER_MS, phase);
 	run->digests.synced_before = digests_sum_sync_bytes(run);
@@ -116,11 +117,11 @@ clients_wait_converged(struct run *run)
 				errx(EX_UNAVAILABLE, "replica n%u ended during "
 				    "the run, so there is no result", i);
 		while (!run->recording.nodes_agree &&
-		    !digests_are_complete(run) &&
+		    !digests_all_received(run) &&
 		    load_now_ns(run) < now + NUM_NS_PER_S)
-			connections_wait(run, now + NUM_NS_PER_S);
+			connections_poll(run, now + NUM_NS_PER_S);
 		if (!run->recording.nodes_agree)
-			connections_wait(run, load_now_ns(run) + WATCH_NS);
+			connections_poll(run, load_now_ns(run) + WATCH_NS);
 		replied |= run->digests.answered;
 	} while (!run->recording.nodes_agree && now < limit);
 	run->digests.watch_ended = true;

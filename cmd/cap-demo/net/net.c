@@ -126,7 +126,7 @@ net_start_node(struct net *net, const struct options *options, unsigned int id)
 }
 
 void
-net_wait_node(struct net *net, unsigned int id)
+net_wait_node_ready(struct net *net, unsigned int id)
 {
 	process_await_ready(&net->nodes[id], "a replica");
 }
@@ -185,7 +185,7 @@ net_start(struct net *net, const struct options *options)
 	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++)
 		net_start_node(net, options, i);
 	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++) {
-		net_wait_node(net, i);
+		net_wait_node_ready(net, i);
 		net_connect_node(net, i);
 	}
 }

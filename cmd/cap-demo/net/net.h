@@ -41,7 +41,7 @@ void	net_heal(struct net *net);
 void	net_kill_node(struct net *net, unsigned int id);
 void	net_start_node(struct net *net, const struct options *options,
 	    unsigned int id);
-void	net_wait_node(struct net *net, unsigned int id);
+void	net_wait_node_ready(struct net *net, unsigned int id);
 /* Delete a replica's log, for --amnesia. */
 void	net_erase_node_data(struct net *net, unsigned int id);
 void	net_connect_node(struct net *net, unsigned int id);
@@ -51,9 +51,9 @@ void	net_install_cleanup(void);
 /* --- partition.c ---------------------------------------------------------- */
 
 /* Refresh net->facts from partsim's status, and optionally the nodes' sides. */
-void	net_read_links(struct net *net, bool find_sides);
+void	net_refresh_links(struct net *net, bool find_sides);
 /* From now on, record any change of a fault by another user of the net. */
-void	net_watch_faults(struct net *net);
+void	net_track_foreign_faults(struct net *net);
 /* Send a verb that changes a fault, and count the change as our own. */
 void	net_set_fault(struct net *net, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
@@ -65,10 +65,10 @@ void	net_detect_fault_changes(struct net *net);
  */
 void	net_find_other_faults(struct net *net);
 /*
- * Exit if a --node is repeated or is not in the net.  Call net_read_links()
+ * Exit if a --node is repeated or is not in the net.  Call net_refresh_links()
  * first.
  */
-void	net_check_names(const struct net *net);
+void	net_validate_node_names(const struct net *net);
 /* Partition the net, with these operands for partsim's verb "partition". */
 void	net_partition(struct net *net, const char *operands);
 

@@ -30,7 +30,7 @@ find_node_id(const struct net *net, const char *name)
  * counts from its own start, which may include earlier partitions.
  */
 static void
-count_since_cut(struct net *net, struct link_facts *link)
+subtract_counters_before_cut(struct net *net, struct link_facts *link)
 {
 	for (size_t i = 0; i < net->facts->links_before_cnt; i++) {
 		struct link_facts *before = &net->facts->links_before[i];
@@ -74,11 +74,11 @@ record_link(struct net *net, const struct link_status *link)
 		net->facts->is_partial = true;
 	if (net->is_cut && added->blocked && link->bypassed)
 		net->facts->bypassed = true;
-	count_since_cut(net, added);
+	subtract_counters_before_cut(net, added);
 }
 
 static void
-record_node(struct facts *facts, const struct node_status *node)
+record_node_registration(struct facts *facts, const struct node_status *node)
 {
 	if (node->is_host)
 		facts->has_hosts = true;
@@ -92,7 +92,7 @@ record_node(struct facts *facts, const struct node_status *node)
  * there are more than we sent, record that another user has interfered.
  */
 static struct net_status
-read_status(struct net *net)
+fetch_partsim_status(struct net *net)
 {
 	struct netctl_reply reply = net_send_verb(net, "status json");
 	struct net_status status = net_status_decode(reply.body);
@@ -106,9 +106,9 @@ read_status(struct net *net)
 }
 
 void
-net_read_links(struct net *net, bool find_sides)
+net_refresh_links(struct net *net, bool find_sides)
 {
-	struct net_status status = read_status(net);
+	struct net_status status = fetch_partsim_status(net);
 	struct facts *facts = net->facts;
 
 	free(facts->links);
@@ -120,7 +120,7 @@ net_read_links(struct net *net, bool find_sides)
 	for (size_t i = 0; i < status.links_cnt; i++)
 		record_link(net, &status.links[i]);
 	for (size_t i = 0; i < status.nodes_cnt; i++)
-		record_node(facts, &status.nodes[i]);
+		record_node_registration(facts, &status.nodes[i]);
 	net_status_release(&status);
 	if (find_sides)
 		facts_find_sides(facts);
@@ -133,7 +133,7 @@ net_partition(struct net *net, const char *operands)
 	struct netctl_reply reply;
 	const char *groups;
 
-	net_read_links(net, false);
+	net_refresh_links(net, false);
 	net->facts->links_before = net->facts->links;
 	net->facts->links_before_cnt = net->facts->links_cnt;
 	net->facts->links = NULL;
@@ -150,12 +150,12 @@ net_partition(struct net *net, const char *operands)
 		(void)snprintf(net->facts->groups, sizeof(net->facts->groups),
 		    "%s", operands);
 	}
-	net_read_links(net, true);
+	net_refresh_links(net, true);
 }
 
 /* A name that the net does not know would be on no side of its partition. */
 void
-net_check_names(const struct net *net)
+net_validate_node_names(const struct net *net)
 {
 	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++) {
 		bool known = false;
@@ -174,9 +174,9 @@ net_check_names(const struct net *net)
 /* --- faults that are not ours --------------------------------------------- */
 
 void
-net_watch_faults(struct net *net)
+net_track_foreign_faults(struct net *net)
 {
-	net_read_links(net, false);
+	net_refresh_links(net, false);
 	net->watches_faults = true;
 }
 
@@ -206,7 +206,7 @@ describe_other_fault(struct facts *facts, const struct net_status *status)
 void
 net_detect_fault_changes(struct net *net)
 {
-	struct net_status status = read_status(net);
+	struct net_status status = fetch_partsim_status(net);
 
 	net_status_release(&status);
 }
@@ -235,7 +235,7 @@ net_set_fault(struct net *net, const char *format, ...)
 void
 net_find_other_faults(struct net *net)
 {
-	struct net_status status = read_status(net);
+	struct net_status status = fetch_partsim_status(net);
 
 	describe_other_fault(net->facts, &status);
 	net_status_release(&status);

@@ -87,7 +87,7 @@ net_heal(struct net *net)
  * after we have read any earlier reply, so read until it closes the connection.
  */
 static bool
-send_last_verb(struct netctl_client *control, const char *line)
+send_verb_and_await_close(struct netctl_client *control, const char *line)
 {
 	struct mono deadline = mono_after(HEAL_NS);
 	struct netctl_reply reply;
@@ -110,7 +110,7 @@ control_lift_partition(struct net *net)
 		return;
 	(void)snprintf(line, sizeof(line), LIFT, net->facts->names[1],
 	    net->facts->names[1]);
-	if (!send_last_verb(&net->control, line))
+	if (!send_verb_and_await_close(&net->control, line))
 		warnx("%s: the net does not answer, so the partition may "
 		    "remain; end it with partsim heal", net->dir);
 	net->is_cut = false;

@@ -39,7 +39,7 @@ is_short_delay(const struct json_value *fault)
 }
 
 static bool
-hinders_link(const struct json_value *fault)
+does_fault_impair_link(const struct json_value *fault)
 {
 	/*
 	 * partsim cannot count the callers that this fault refuses, so assume
@@ -54,11 +54,11 @@ hinders_link(const struct json_value *fault)
 static void
 decode_faults(struct link_status *link, const struct json_value *line)
 {
-	struct json_cursor faults = member_iterate(line, "faults");
+	struct json_cursor faults = member_iterate_array(line, "faults");
 	struct json_value fault;
 
 	while (json_next(&faults, NULL, &fault)) {
-		if (hinders_link(&fault))
+		if (does_fault_impair_link(&fault))
 			link->hindered = true;
 		if (member_equals(&fault, "fault", "partition"))
 			link->partly_cut = member_equals(line, "state",
@@ -67,7 +67,7 @@ decode_faults(struct link_status *link, const struct json_value *line)
 }
 
 static void
-add_link(struct net_status *status, const struct json_value *line)
+decode_link_status(struct net_status *status, const struct json_value *line)
 {
 	struct link_status link = {
 		.blocked = member_equals(line, "state", "blocked"),
@@ -92,7 +92,7 @@ add_link(struct net_status *status, const struct json_value *line)
 }
 
 static void
-add_node(struct net_status *status, const struct json_value *line)
+decode_node_status(struct net_status *status, const struct json_value *line)
 {
 	struct node_status node = {
 		.is_host = member_is_true(line, "addr"),
@@ -117,9 +117,9 @@ decode_line(struct net_status *status, const char *text, size_t len)
 	if (json_parse(text, len, &line, &why) == -1)
 		errx(EX_SOFTWARE, "the net's status cannot be read: %s", why);
 	if (member_is_set(&line, "from")) {
-		add_link(status, &line);
+		decode_link_status(status, &line);
 	} else if (member_is_set(&line, "node")) {
-		add_node(status, &line);
+		decode_node_status(status, &line);
 	} else if (member_is_set(&line, "net")) {
 		status->changes = member_to_number(&line, "changes");
 		member_copy_text(&line, "changed_by", status->changed_by,

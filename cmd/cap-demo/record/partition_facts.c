@@ -23,7 +23,7 @@ facts_cut_blocked_traffic(const struct facts *facts)
 }
 
 uint64_t
-facts_count_unknown_bytes(const struct facts *facts)
+facts_count_anonymous_bytes(const struct facts *facts)
 {
 	uint64_t sum = 0;
 
@@ -38,7 +38,7 @@ facts_count_unknown_bytes(const struct facts *facts)
 }
 
 static const char *
-find_unregistered_node(const struct link_facts *links, size_t cnt)
+find_node_without_known_pid(const struct link_facts *links, size_t cnt)
 {
 	while (cnt-- > 0)
 		if (!links[cnt].registered &&
@@ -51,18 +51,18 @@ find_unregistered_node(const struct link_facts *links, size_t cnt)
 const char *
 facts_find_leaking_node(const struct facts *facts)
 {
-	const char *suspect = find_unregistered_node(facts->links,
+	const char *suspect = find_node_without_known_pid(facts->links,
 	    facts->links_cnt);
 
-	if (facts_count_unknown_bytes(facts) == 0)
+	if (facts_count_anonymous_bytes(facts) == 0)
 		return NULL;
 	return suspect != NULL ?
-	    suspect : find_unregistered_node(facts->links_before,
+	    suspect : find_node_without_known_pid(facts->links_before,
 	    facts->links_before_cnt);
 }
 
 bool
-facts_have_vanished_callers(const struct facts *facts)
+facts_exited_callers_crossed(const struct facts *facts)
 {
 	for (size_t i = 0; facts->links_before != NULL && i < facts->links_cnt;
 	    i++)

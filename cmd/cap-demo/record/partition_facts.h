@@ -72,7 +72,7 @@ struct facts {
 /* Did our partition hold up or drop traffic on any link? */
 bool	facts_cut_blocked_traffic(const struct facts *facts);
 /* Count the bytes to and from unidentified callers since the cut. */
-uint64_t	facts_count_unknown_bytes(const struct facts *facts);
+uint64_t	facts_count_anonymous_bytes(const struct facts *facts);
 /*
  * Return the name of a node that may have crossed the partition as an
  * unidentified caller, or NULL.
@@ -82,7 +82,7 @@ const char	*facts_find_leaking_node(const struct facts *facts);
  * Did traffic cross the partition from callers that exited before partsim could
  * identify them?
  */
-bool	facts_have_vanished_callers(const struct facts *facts);
+bool	facts_exited_callers_crossed(const struct facts *facts);
 /* Did another user of the net open a link that we had cut? */
 bool	facts_cut_was_lifted(const struct facts *facts);
 

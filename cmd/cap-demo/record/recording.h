@@ -170,7 +170,7 @@ op_is_on_register(const struct recording *recording, const struct op *op)
 
 /* Did a read of a register return one of the values of this run? */
 static inline bool
-op_found_value(const struct recording *recording, const struct op *op)
+op_read_known_value(const struct recording *recording, const struct op *op)
 {
 	return !op->is_put && op_succeeded(op) &&
 	    op_is_on_register(recording, op) && op->value != 0 &&
@@ -179,9 +179,10 @@ op_found_value(const struct recording *recording, const struct op *op)
 
 /* Did a read return a value of this run that was never written to its key? */
 static inline bool
-op_found_misplaced_value(const struct recording *recording, const struct op *op)
+op_read_value_of_other_key(const struct recording *recording,
+    const struct op *op)
 {
-	return op_found_value(recording, op) &&
+	return op_read_known_value(recording, op) &&
 	    (!recording->ops[op->value - 1].is_put ||
 	    recording->ops[op->value - 1].key != op->key);
 }
@@ -195,7 +196,7 @@ op_is_valid_read(const struct recording *recording, const struct op *op)
 {
 	return !op->is_put && op_succeeded(op) &&
 	    op_is_on_register(recording, op) && op->value != FOREIGN_VALUE &&
-	    !op_found_misplaced_value(recording, op);
+	    !op_read_value_of_other_key(recording, op);
 }
 
 #endif /* CMD_CAP_DEMO_RECORD_RECORDING_H */

@@ -15,7 +15,7 @@
 
 /* fclose(3) does not report an earlier write error, so check ferror(3) too. */
 int
-history_close(FILE *out, const char *path)
+close_output_or_warn(FILE *out, const char *path)
 {
 	bool is_complete = fflush(out) == 0 && !ferror(out);
 
@@ -166,7 +166,7 @@ history_save(const struct recording *recording, enum history which)
 			print_operations_table(recording, out);
 		else
 			(void)history_print(recording, out, which);
-		status = history_close(out, path);
+		status = close_output_or_warn(out, path);
 	}
 	free(path);
 	return status;

@@ -25,12 +25,13 @@ enum history {
 char	*history_path(const struct options *options, enum history which);
 
 /*
- * history_save() writes a history file, and history_close() closes any output
- * file.  On failure they warn and return an exit status other than EX_OK.  They
- * do not exit, because the result of the run is still worth printing.
+ * history_save() writes a history file, and close_output_or_warn() closes any
+ * output file.  On failure they warn and return an exit status other than
+ * EX_OK.  They do not exit, because the result of the run is still worth
+ * printing.
  */
 int	history_save(const struct recording *recording, enum history which);
-int	history_close(FILE *out, const char *path);
+int	close_output_or_warn(FILE *out, const char *path);
 
 /*
  * For "--history -": print the strong history, or with -c eventual the eventual

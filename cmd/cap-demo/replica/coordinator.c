@@ -46,7 +46,7 @@ static struct stamp
 make_newer_stamp(struct node *node, struct stamp above)
 {
 	struct stamp stamp = { .hlc = hlc_tick(&node->clock,
-	    node_wall_ms(node)),
+	    node_skewed_wall_ms(node)),
 	    .seq = ++node->seq,
 	    .node = (uint16_t)node->id };
 
@@ -72,7 +72,7 @@ copy_replaced_versions(struct dvv *out, const struct dvv *old,
 	for (size_t i = 0; i < out->cnt; i++) {
 		struct dvv_version *version = &out->versions[i];
 
-		if (dvv_covers(&seen, version->node, version->counter))
+		if (dvv_has_seen(&seen, version->node, version->counter))
 			out->versions[kept++] = *version;
 		else
 			free(version->value);
@@ -211,14 +211,14 @@ choose_write_version(struct node *node, struct strong_op **slot)
 	 * while it has definitely not been stored anywhere.
 	 */
 	if (hlc_to_ms(dvv_newest_stamp(&op->abd.entry).hlc) -
-	    node_wall_ms(node) >= node->options->max_skew_ms) {
+	    node_skewed_wall_ms(node) >= node->options->max_skew_ms) {
 		finish_operation(node, slot, ABD_REFUSED, REGWIRE_SKEW);
 		return;
 	}
 	version.stamp = make_newer_stamp(node,
 	    dvv_newest_stamp(&op->abd.entry));
 	copy_replaced_versions(&op->replaced, &op->abd.entry, NULL);
-	if ((step = abd_choose_version(&op->abd, &version)) == -1)
+	if ((step = abd_set_write_version(&op->abd, &version)) == -1)
 		err(EX_OSERR, NULL);
 	advance_operation(node, slot, step);
 }
@@ -239,8 +239,8 @@ advance_operation(struct node *node, struct strong_op **slot, int step)
 		finish_operation(node, slot, ABD_OK, REGWIRE_NO_REASON);
 		break;
 	case ABD_FAILED:
-		finish_operation(node, slot, abd_give_up(&(*slot)->abd),
-		    REGWIRE_SKEW);
+		finish_operation(node, slot,
+		    abd_outcome_if_aborted(&(*slot)->abd), REGWIRE_SKEW);
 		break;
 	default:
 		err(EX_OSERR, NULL);
@@ -249,7 +249,7 @@ advance_operation(struct node *node, struct strong_op **slot, int step)
 
 /* Advance to the next operation id whose slot is free, and return the slot. */
 static struct strong_op **
-allocate_slot(struct node *node)
+allocate_operation_slot(struct node *node)
 {
 	do
 		node->last_op_id++;
@@ -261,7 +261,7 @@ allocate_slot(struct node *node)
 static bool
 is_majority_reachable(const struct node *node)
 {
-	return (unsigned int)__builtin_popcount(node_find_reachable(node)) >=
+	return (unsigned int)__builtin_popcount(node_get_reachable_set(node)) >=
 	    abd_majority(node->replicas_cnt);
 }
 
@@ -282,7 +282,7 @@ begin_strong_operation(struct node *node, const struct conn *conn,
 		refuse_request(node, conn, msg, REGWIRE_BUSY);
 		return;
 	}
-	slot = allocate_slot(node);
+	slot = allocate_operation_slot(node);
 	if ((*slot = op = calloc(1, sizeof(*op))) == NULL ||
 	    (op->value = malloc(msg->value_len + 1)) == NULL)
 		err(EX_OSERR, NULL);
@@ -372,7 +372,7 @@ coordinator_expire_ops(struct node *node)
 			    REGWIRE_NO_MAJORITY);
 		else if (mono_passed(op->deadline))
 			finish_operation(node, &node->ops[i],
-			    abd_give_up(&op->abd), REGWIRE_TIMEOUT);
+			    abd_outcome_if_aborted(&op->abd), REGWIRE_TIMEOUT);
 	}
 }
 

@@ -84,7 +84,7 @@ send_status(const struct node *node, struct conn *conn, uint64_t id)
 	reply.info.discarded = regstore_count_discarded(node->store);
 	reply.info.sync_bytes = node->sync_bytes;
 	reply.info.declined = node->declined;
-	reply.info.reachable = node_find_reachable(node);
+	reply.info.reachable = node_get_reachable_set(node);
 	conn_queue_message(conn, &reply);
 }
 
@@ -275,7 +275,7 @@ send_pings_and_digests(struct node *node)
 
 /* Commit the store before sending, so that no reply precedes its sync. */
 static void
-commit_and_send(struct node *node)
+commit_store_and_flush_conns(struct node *node)
 {
 	if (regstore_commit(node->store) == -1)
 		err(errno == ENOENT ? EX_IOERR : exit_status(errno),
@@ -486,12 +486,12 @@ node_main(struct options *options, char *operands[])
 	ready_announce(options->quiet, options->ready_fd);
 	while (signal_caught == 0) {
 		wake = send_pings_and_digests(&node);
-		commit_and_send(&node);
+		commit_store_and_flush_conns(&node);
 		poll_and_dispatch(&node, listeners, wake);
 		coordinator_expire_ops(&node);
 	}
 	ready_notify("STOPPING=1");
-	commit_and_send(&node);
+	commit_store_and_flush_conns(&node);
 	shut_down_replica(&node, listeners, socket_stats);
 	if (signal_caught != SIGTERM)
 		exit_by_signal((int)signal_caught);

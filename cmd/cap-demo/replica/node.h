@@ -80,7 +80,7 @@ void	coordinator_release_ops(struct node *node);
 /* --- peers.c -------------------------------------------------------------- */
 
 /* Return the wall-clock time, shifted by --skew. */
-int64_t		node_wall_ms(const struct node *node);
+int64_t		node_skewed_wall_ms(const struct node *node);
 /* Is the peer connected, with room for a message in its output buffer? */
 bool		node_can_send(const struct peer *peer);
 /*
@@ -94,7 +94,7 @@ void		node_broadcast(struct node *node,
 /* Return the accepted connection with this serial, or NULL if it has closed. */
 struct conn	*node_find_conn(const struct node *node, uint64_t serial);
 /* Return the bit set of this replica and the peers that replied recently. */
-uint32_t	node_find_reachable(const struct node *node);
+uint32_t	node_get_reachable_set(const struct node *node);
 /*
  * Merge an entry into the store.  Return false, and do not merge it, if its
  * clock is further ahead than --max-skew allows.

@@ -16,7 +16,7 @@
 #define REACHABLE_NS	(500 * NUM_NS_PER_MS)
 
 int64_t
-node_wall_ms(const struct node *node)
+node_skewed_wall_ms(const struct node *node)
 {
 	return wall_now_ns() / NUM_NS_PER_MS + node->options->skew_ms;
 }
@@ -31,7 +31,7 @@ node_find_conn(const struct node *node, uint64_t serial)
 }
 
 uint32_t
-node_find_reachable(const struct node *node)
+node_get_reachable_set(const struct node *node)
 {
 	int64_t now = mono_now().ns;
 	uint32_t set = 1U << node->id;
@@ -81,11 +81,11 @@ node_merge_entry(struct node *node, const unsigned char *key, size_t len,
     const struct dvv *entry)
 {
 	if (hlc_receive(&node->clock, dvv_newest_stamp(entry).hlc,
-	    node_wall_ms(node), node->options->max_skew_ms) == -1) {
+	    node_skewed_wall_ms(node), node->options->max_skew_ms) == -1) {
 		if (node->declined++ == 0)
 			log_warn("clock-ahead ms=%jd",
 			    (intmax_t)(hlc_to_ms(dvv_newest_stamp(entry).hlc) -
-			    node_wall_ms(node)));
+			    node_skewed_wall_ms(node)));
 		return false;
 	}
 	if (regstore_merge(node->store, key, len, entry) == -1)

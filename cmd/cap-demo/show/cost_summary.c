@@ -31,44 +31,44 @@ struct share {
 };
 
 static void
-add_to_share(struct share *share, unsigned int part, unsigned int whole)
+add_to_fraction(struct share *share, unsigned int part, unsigned int whole)
 {
 	share->part += part;
 	share->whole += whole;
 }
 
 static void
-count_operations(struct share costs[COSTS], const struct results *results,
-    int level)
+count_failed_and_stale_ops(struct share costs[COSTS],
+    const struct results *results, int level)
 {
 	for (int phase = BEFORE; phase < FINAL; phase++) {
 		for (int side = 0; side < SIDES; side++) {
 			const struct op_stats *stats =
 			    &results->op_stats[phase][side][level];
 
-			add_to_share(&costs[COST_REFUSED], stats->refused,
+			add_to_fraction(&costs[COST_REFUSED], stats->refused,
 			    stats->tried);
-			add_to_share(&costs[COST_UNKNOWN], stats->unknown,
+			add_to_fraction(&costs[COST_UNKNOWN], stats->unknown,
 			    stats->tried);
-			add_to_share(&costs[COST_STALE], stats->stale,
+			add_to_fraction(&costs[COST_STALE], stats->stale,
 			    stats->reads);
 		}
 	}
 }
 
 static void
-count_writes(struct share costs[COSTS], const struct results *results,
+count_write_anomalies(struct share costs[COSTS], const struct results *results,
     int level)
 {
 	for (int keys = 0; keys < REGISTERS; keys++) {
 		const struct write_stats *stats =
 		    &results->write_stats[keys][level];
 
-		add_to_share(&costs[COST_REFUSED_READ], stats->refused_but_read,
-		    stats->refused);
+		add_to_fraction(&costs[COST_REFUSED_READ],
+		    stats->refused_but_read, stats->refused);
 		/* On a mixed key, the other level may have caused the loss. */
 		if (keys != MIXED_KEYS)
-			add_to_share(&costs[COST_LOST],
+			add_to_fraction(&costs[COST_LOST],
 			    stats->lost_read + stats->lost_unread,
 			    stats->acked - stats->unmeasured);
 	}
@@ -114,8 +114,8 @@ costs_print(const struct recording *recording, const struct results *results)
 	struct share costs[LEVELS][COSTS] = { 0 };
 
 	for (int level = 0; level < LEVELS; level++) {
-		count_operations(costs[level], results, level);
-		count_writes(costs[level], results, level);
+		count_failed_and_stale_ops(costs[level], results, level);
+		count_write_anomalies(costs[level], results, level);
 	}
 	print_row(results, "", "strong", "eventual");
 	for (enum cost cost = 0; cost < COSTS; cost++) {

@@ -173,7 +173,7 @@ draw_svg(struct plot *plot, struct buf *out)
 }
 
 void
-plot_end(struct plot *plot, FILE *file, const char *caption)
+plot_write_html(struct plot *plot, FILE *file, const char *caption)
 {
 	struct buf out = { 0 };
 

@@ -45,7 +45,7 @@ void	plot_add_series(struct plot *plot, enum plot_mark mark,
 	    __attribute__((format(printf, 5, 6)));
 
 /* Write the plot as an HTML figure, unless it has no series, and empty it. */
-void	plot_end(struct plot *plot, FILE *file, const char *caption);
+void	plot_write_html(struct plot *plot, FILE *file, const char *caption);
 
 /* Was a plot left out because gnuplot failed? */
 bool	plot_any_failed(void);

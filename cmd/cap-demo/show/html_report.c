@@ -73,7 +73,7 @@ is_same_file(const char *path, const struct stat *other)
  * is not truncated, so it keeps its contents until there are new ones.
  */
 static void
-check_output_file(const struct options *options, const char *path)
+require_writable_output(const struct options *options, const char *path)
 {
 	struct stat st;
 	int fd;
@@ -91,11 +91,11 @@ check_output_file(const struct options *options, const char *path)
 }
 
 void
-report_check_outputs(const struct options *options)
+report_validate_output_paths(const struct options *options)
 {
 	if (options->report != NULL)
 		plot_require_gnuplot();
-	check_output_file(options, options->report);
+	require_writable_output(options, options->report);
 	if (options->history == NULL)
 		return;
 	/* pacelc writes only the table of operations. */
@@ -104,7 +104,7 @@ report_check_outputs(const struct options *options)
 		char *path = history_path(options, (enum history)i);
 		struct stat st;
 
-		check_output_file(options, path);
+		require_writable_output(options, path);
 		if (options->report != NULL &&
 		    stat(options->report, &st) == 0 && is_same_file(path, &st))
 			errx(EX_USAGE, "%s: the report would overwrite the "
@@ -213,7 +213,7 @@ print_findings(FILE *out, const struct recording *recording,
 	show_late_and_skipped(memory, recording, results);
 	show_findings(memory, recording, results);
 	if (is_probe(recording))
-		show_commands(memory, recording->options);
+		show_probe_commands(memory, recording->options);
 	if (fclose(memory) == EOF)
 		err(EX_OSERR, NULL);
 	fputs("<h2>Verdicts</h2>\n<pre>", out);
@@ -248,7 +248,7 @@ report_end(const struct options *options, FILE *out, int *status)
 		warnx("%s: gnuplot could not draw every plot", options->report);
 		*status = EX_SOFTWARE;
 	}
-	if (history_close(out, options->report) != EX_OK)
+	if (close_output_or_warn(out, options->report) != EX_OK)
 		*status = EX_IOERR;
 }
 

@@ -18,7 +18,7 @@ print_run_settings(const struct recording *recording)
 	json_add_uint(json, "seed", recording->options->seed);
 	add_json_decimal(json, "rate", recording->options->rate);
 	json_add_uint(json, "unknown_bytes",
-	    facts_count_unknown_bytes(&recording->facts));
+	    facts_count_anonymous_bytes(&recording->facts));
 	add_json_ms(json, "load_ms", recording->load_ns);
 	add_json_ms(json, "cut_ms", recording->cut_ns);
 	if (recording->erased)

@@ -31,7 +31,7 @@ struct chart {
  * longest, and evenly spaced ones between them.
  */
 static void
-choose_delays(struct chart *chart)
+choose_delays_to_show(struct chart *chart)
 {
 	const int64_t *delays_ns = chart->options->delays_ns;
 	size_t cnt = chart->options->delays_cnt, *shown = chart->shown;
@@ -66,7 +66,7 @@ find_longest_latency(const struct chart *chart)
 
 /* A latency that was not measured is negative, and has no bar. */
 static size_t
-measure_bar(const struct chart *chart, int64_t latency_ns)
+compute_bar_length(const struct chart *chart, int64_t latency_ns)
 {
 	if (latency_ns < 0)
 		return 0;
@@ -84,8 +84,8 @@ print_row(const struct chart *chart, int level, size_t place)
 	char bar[BAR_WIDTH + 1] = "", stale[24] = "-";
 	char delay[24], read_text[24], write_text[24];
 
-	memset(bar, '=', measure_bar(chart, write_ns));
-	memset(bar, '#', measure_bar(chart, read_ns));
+	memset(bar, '=', compute_bar_length(chart, write_ns));
+	memset(bar, '#', compute_bar_length(chart, read_ns));
 	if (reads > 0)
 		(void)snprintf(stale, sizeof(stale), "%.1f%%",
 		    100.0 * sweep->stale[index][level] / reads);
@@ -101,7 +101,7 @@ bars_print(const struct options *options, const struct sweep *sweep)
 {
 	struct chart chart = { .options = options, .sweep = sweep };
 
-	choose_delays(&chart);
+	choose_delays_to_show(&chart);
 	chart.longest_ns = find_longest_latency(&chart);
 	printf(ROW_FORMAT, "", "one-way", ' ', BAR_WIDTH, "", "", "", "stale");
 	printf(ROW_FORMAT, "level", "delay", ' ', BAR_WIDTH,

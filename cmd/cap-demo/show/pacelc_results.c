@@ -1,4 +1,7 @@
-/* pacelc_results: print the measurements of the verb pacelc as text, JSON or HTML. */
+/*
+ * pacelc_results: print the measurements of the verb pacelc as text, JSON or
+ * HTML.
+ */
 
 #include <inttypes.h>
 #include <math.h>
@@ -33,7 +36,7 @@ to_percent(unsigned int part, unsigned int all)
 
 /* Format the range of a PBS step in milliseconds, such as "5-10". */
 static const char *
-format_step_range(int step, char buf[24])
+format_age_bucket_range(int step, char buf[24])
 {
 	(void)snprintf(buf, 24, "%d-%d",
 	    step == 0 ? 0 : (int)pbs_steps_ms[step - 1],
@@ -42,7 +45,7 @@ format_step_range(int step, char buf[24])
 }
 
 static bool
-has_one_delay(const struct options *options)
+are_all_delays_equal(const struct options *options)
 {
 	for (size_t delay = 1; delay < options->delays_cnt; delay++)
 		if (options->delays_ns[delay] != options->delays_ns[0])
@@ -71,7 +74,7 @@ print_conclusion(FILE *out, const struct options *options,
 			stale += sweep->stale[delay][level];
 		}
 		fputs(prefix, out);
-		if (has_one_delay(options))
+		if (are_all_delays_equal(options))
 			fprintf(out, "One delay cannot show what %s operations "
 			    "wait for; add one to --delays.%s",
 			    level_names[level], suffix);
@@ -145,7 +148,7 @@ print_fit_table(FILE *out, const struct options *options,
 
 		if (isnan(fit->slope))
 			fprintf(out, "%-26s   %s\n", pacelc_rows[row].name,
-			    has_one_delay(options) ?
+			    are_all_delays_equal(options) ?
 			    "too few different delays" : fit->points < 2 ?
 			    "too few of them" : "too noisy for these delays");
 		else
@@ -166,7 +169,7 @@ print_freshness_table(FILE *out, const struct options *options,
 	    "its answer\n", out);
 	fprintf(out, "%-20s", "ms");
 	for (int step = 0; step < PBS_STEPS; step++)
-		fprintf(out, " %7s", format_step_range(step, buf));
+		fprintf(out, " %7s", format_age_bucket_range(step, buf));
 	putc('\n', out);
 	for (size_t delay = 0; delay < options->delays_cnt; delay++) {
 		fprintf(out, "delay %-14s",
@@ -287,7 +290,7 @@ plot_latency(FILE *out, const struct options *options,
 		    isnan(fit->slope) ? pacelc_rows[row].name : NULL,
 		    "$d%d using 1:2", row);
 	}
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    "Latency = a + b x delay. Strong operations wait for "
 	    "answers from other replicas, eventual ones for nobody. Circles: "
 	    "measured; lines: fitted.");
@@ -330,7 +333,7 @@ plot_stale_reads(FILE *out, const struct options *options,
 	for (int level = 0; level < LEVELS; level++)
 		plot_add_series(&plot, PLOT_LINKED, lines[rows[level]].colour,
 		    level_names[level], "$d using 1:%d", level + 2);
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    "What the latency buys: the share of reads that missed "
 	    "a write that was acknowledged before they began.");
 }
@@ -366,7 +369,7 @@ plot_freshness(FILE *out, const struct options *options,
 		    sizeof(title)),
 		    "$d%zu", delay);
 	}
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    "How long eventual reads stay stale: the share that "
 	    "returned the last write, by the time since its acknowledgement, "
 	    "with each one-way delay. A point stands for the reads between the "

@@ -59,7 +59,7 @@ begin_time_plot(struct plot *plot, const struct recording *recording,
 }
 
 static const char *
-format_title(int level, const char *subject, char buf[40])
+format_series_title(int level, const char *subject, char buf[40])
 {
 	(void)snprintf(buf, 40, "%s, %s", level_names[level], subject);
 	return buf;
@@ -121,10 +121,11 @@ plot_availability(FILE *out, const struct recording *recording,
 			    asked[side][level], slot_ns);
 			plot_append_script(&plot, "EOD\n");
 			plot_add_series(&plot, marks[side], colours[level],
-			    format_title(level, side_names[side], title),
+			    format_series_title(level, side_names[side], title),
 			    "$d%d%d", side, level);
 		}
-	plot_end(&plot, out, "Availability: the share of operations that were "
+	plot_write_html(&plot, out,
+	    "Availability: the share of operations that were "
 	    "answered, by the time when they were started. A line has a gap "
 	    "where no operation was started. A CP store stops on the side "
 	    "without a majority; an AP store goes on everywhere.");
@@ -167,10 +168,10 @@ plot_latency(FILE *out, const struct recording *recording)
 			plot_add_series(&plot,
 			    phase == BEFORE ? PLOT_LINE : PLOT_DASHED,
 			    colours[level],
-			    format_title(level, phase_names[phase], title),
-			    "$d%d%d", phase, level);
+			    format_series_title(level, phase_names[phase],
+			    title), "$d%d%d", phase, level);
 		}
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    is_probe(recording) ? "Latency: how many of the answered "
 	    "operations took at most this long, before and during the "
 	    "partition. Each operation includes the start of a process." :
@@ -246,11 +247,12 @@ plot_staleness(FILE *out, const struct recording *recording)
 		if (plot.script.len > before)
 			plot_add_series(&plot,
 			    level == REGWIRE_STRONG ? PLOT_CIRCLE : PLOT_CROSS,
-			    colours[level], format_title(level, "reads", title),
+			    colours[level],
+			    format_series_title(level, "reads", title),
 			    "$d%d", level);
 		plot_append_script(&plot, "EOD\n");
 	}
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    "Staleness: each mark is a read, and how long before "
 	    "it the oldest write was acknowledged that it missed. At 0 a read "
 	    "was fresh; for a strong read only strong writes count. Of reads "
@@ -314,7 +316,7 @@ plot_write_outcomes(FILE *out, const struct recording *recording,
 			    i == 0 && is_probe(recording) ? "acknowledged" :
 			    parts[i].name,
 			    "$d using %zu%s", i + 2, i == 0 ? ":xtic(1)" : "");
-	plot_end(&plot, out,
+	plot_write_html(&plot, out,
 	    is_probe(recording) ? "Writes, by the keys they went to: how "
 	    "many were acknowledged, refused, or are unknown, which means that "
 	    "they may have happened." :

@@ -24,10 +24,10 @@ void	show_late_and_skipped(FILE *out, const struct recording *recording,
 void	show_findings(FILE *out, const struct recording *recording,
     const struct results *results);
 /* Print the get and put commands that the user gave to probe. */
-void	show_commands(FILE *out, const struct options *options);
+void	show_probe_commands(FILE *out, const struct options *options);
 
 /* Before the run, exit if the report or a history could not be written. */
-void	report_check_outputs(const struct options *options);
+void	report_validate_output_paths(const struct options *options);
 /* Write the HTML report.  On failure, warn and set results->status. */
 void	report_write(const struct recording *recording,
 	    struct results *results);

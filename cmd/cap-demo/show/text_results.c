@@ -41,7 +41,7 @@ print_wrapped(FILE *out, const char *indent, const char *line, size_t len)
 /* --- the verdicts --------------------------------------------------------- */
 
 static void
-print_conclusions(const struct recording *recording,
+print_verdict_sentences(const struct recording *recording,
     const struct results *results)
 {
 	for (int level = 0; level < LEVELS; level++) {
@@ -102,7 +102,7 @@ print_verdicts(FILE *out, const struct options *options,
 
 /* A verdict applies only to the commands that were tested, so print them. */
 void
-show_commands(FILE *out, const struct options *options)
+show_probe_commands(FILE *out, const struct options *options)
 {
 	const struct { const char *name, *command; } commands[] = {
 		{ "get", options->get }, { "put", options->put },
@@ -128,7 +128,7 @@ format_whole_ms(int64_t ns, char buf[24])
 
 /* Print a clause, on a new line if it does not fit.  Return the new column. */
 static int
-print_clause(int column, const char *clause)
+print_clause_or_wrap(int column, const char *clause)
 {
 	if ((size_t)column + 1 + strlen(clause) <= WIDTH)
 		return column + printf(" %s", clause);
@@ -151,7 +151,7 @@ print_title(const struct recording *recording)
 	column = printf("cap-demo: %u %s,", recording->facts.nodes_cnt,
 	    is_probe(recording) ? "nodes" : options->siblings ?
 	    "replicas, siblings" : "replicas, last writer wins");
-	(void)print_clause(print_clause(column, cut), seed);
+	(void)print_clause_or_wrap(print_clause_or_wrap(column, cut), seed);
 	putchar('\n');
 	free(cut);
 }
@@ -164,7 +164,7 @@ print_run_settings(const struct recording *recording)
 
 	print_title(recording);
 	if (is_probe(recording))
-		show_commands(stdout, options);
+		show_probe_commands(stdout, options);
 	printf("%g operations/s; before %s, during %s, ", options->rate,
 	    format_whole_ms(recording->cut_ns, first),
 	    format_whole_ms(partition_end_ns(recording) - recording->cut_ns,
@@ -280,7 +280,7 @@ print_refusal_latency(const struct results *results)
 /* --- writes --------------------------------------------------------------- */
 
 static void
-print_write_notes(const struct recording *recording,
+print_unusual_write_counts(const struct recording *recording,
     const struct write_stats *stats)
 {
 	const struct { unsigned int cnt; const char *what; } notes[] = {
@@ -323,7 +323,7 @@ print_writes_table(const struct recording *recording,
 			fields_print_row(stdout, write_fields, verbs, false,
 			    stats);
 			putchar('\n');
-			print_write_notes(recording, stats);
+			print_unusual_write_counts(recording, stats);
 		}
 }
 
@@ -383,7 +383,7 @@ static void
 print_cut_links(FILE *out, const struct recording *recording,
     const struct results *results)
 {
-	uint64_t unknown = facts_count_unknown_bytes(&recording->facts);
+	uint64_t unknown = facts_count_anonymous_bytes(&recording->facts);
 	char buf[24];
 	unsigned int cut_cnt = 0;
 
@@ -447,7 +447,7 @@ print_convergence(FILE *out, const struct recording *recording,
 /* --- the options that break an assumption --------------------------------- */
 
 static const char *
-describe_check(const struct check_result *check)
+describe_lincheck_result(const struct check_result *check)
 {
 	/* The text "no known anomaly" would read as if all were well. */
 	if (check->unnamed)
@@ -476,7 +476,8 @@ explain_broken_assumptions(FILE *out, const struct recording *recording,
     const struct results *results, bool with_proof)
 {
 	const struct options *options = recording->options;
-	const char *found = describe_check(&results->checks[REGWIRE_STRONG]);
+	const char *found =
+	    describe_lincheck_result(&results->checks[REGWIRE_STRONG]);
 	bool broken = results->checks[REGWIRE_STRONG].status == CHECK_FAILED;
 
 	if (options->amnesia && !recording->erased)
@@ -505,7 +506,7 @@ explain_broken_assumptions(FILE *out, const struct recording *recording,
 		    "writer: %s\n",
 		    results->weak_writer_check.status == CHECK_PASSED ?
 		    "no violation this time" :
-		    describe_check(&results->weak_writer_check));
+		    describe_lincheck_result(&results->weak_writer_check));
 		if (with_proof)
 			print_counterexample(out, options,
 			    &results->weak_writer_check);
@@ -557,7 +558,7 @@ print_summary(const struct recording *recording, const struct results *results)
 		print_lost_updates(results);
 	puts("Run with -l for latencies, each phase and side, and the proofs.");
 	putchar('\n');
-	print_conclusions(recording, results);
+	print_verdict_sentences(recording, results);
 }
 
 /*
@@ -574,7 +575,7 @@ show_text(const struct recording *recording, const struct results *results)
 		return;
 	}
 	if (!terminal)
-		print_conclusions(recording, results);
+		print_verdict_sentences(recording, results);
 	putchar('\n');
 	print_run_settings(recording);
 	print_operations_table(results);
@@ -590,6 +591,6 @@ show_text(const struct recording *recording, const struct results *results)
 	show_findings(stdout, recording, results);
 	if (terminal) {
 		putchar('\n');
-		print_conclusions(recording, results);
+		print_verdict_sentences(recording, results);
 	}
 }

@@ -1,6 +1,7 @@
 /*
- * abd_quorum: the state machine of one quorum read or write.  Replies are counted in
- * bit sets, so a message that the network repeats cannot make a majority.
+ * abd_quorum: the state machine of one quorum read or write.  Replies are
+ * counted in bit sets, so a message that the network repeats cannot make a
+ * majority.
  */
 
 #include "abd_quorum.h"
@@ -8,7 +9,7 @@
 #include <string.h>
 
 static unsigned int
-count_nodes(uint32_t set)
+count_nodes_in_set(uint32_t set)
 {
 	return (unsigned int)__builtin_popcount(set);
 }
@@ -65,7 +66,7 @@ abd_on_query_reply(struct abd *abd, unsigned int from, const struct dvv *state)
 	if (abd->replied != 0 && stamp_cmp(&have, &got) != 0)
 		abd->replies_differ = true;
 	abd->replied |= 1U << from;
-	return count_nodes(abd->replied) < abd_majority(abd->nodes_cnt) ?
+	return count_nodes_in_set(abd->replied) < abd_majority(abd->nodes_cnt) ?
 	    ABD_WAIT : finish_query_round(abd);
 }
 
@@ -78,7 +79,7 @@ abd_merge_local(struct abd *abd, const struct dvv *own)
 }
 
 int
-abd_choose_version(struct abd *abd, const struct dvv_version *version)
+abd_set_write_version(struct abd *abd, const struct dvv_version *version)
 {
 	uint64_t discarded = 0;
 
@@ -98,19 +99,19 @@ abd_on_store_reply(struct abd *abd, unsigned int from, bool accepted)
 		abd->stored |= 1U << from;
 	else
 		abd->declined |= 1U << from;
-	if (count_nodes(abd->stored) >= abd_majority(abd->nodes_cnt)) {
+	if (count_nodes_in_set(abd->stored) >= abd_majority(abd->nodes_cnt)) {
 		abd->phase = ABD_ENDED;
 		return ABD_DONE;
 	}
 	/* Fail once the remaining replicas are too few for a majority. */
-	if (count_nodes(abd->declined & ~abd->stored) > abd->nodes_cnt -
+	if (count_nodes_in_set(abd->declined & ~abd->stored) > abd->nodes_cnt -
 	    abd_majority(abd->nodes_cnt))
 		return ABD_FAILED;
 	return ABD_WAIT;
 }
 
 enum abd_outcome
-abd_give_up(const struct abd *abd)
+abd_outcome_if_aborted(const struct abd *abd)
 {
 	return abd->is_write && abd->phase == ABD_STORING ? ABD_UNKNOWN :
 	    ABD_REFUSED;

@@ -1,5 +1,6 @@
 /*
- * abd_quorum: the state machine of one quorum read or write, at its coordinator.
+ * abd_quorum: the state machine of one quorum read or write, at its
+ * coordinator.
  *
  * In the first round, the coordinator queries all replicas, and waits for a
  * majority of the configured ones.  In the second, it asks them to store the
@@ -32,10 +33,10 @@ enum abd_outcome { ABD_OK, ABD_REFUSED, ABD_UNKNOWN };
 
 enum abd_step {
 	ABD_WAIT,			/* Wait for more replies. */
-	ABD_CHOOSE,			/* Call abd_choose_version(). */
+	ABD_CHOOSE,			/* Call abd_set_write_version(). */
 	ABD_STORE,			/* Send the entry to all replicas. */
 	ABD_DONE,			/* The entry holds the result. */
-	ABD_FAILED,			/* Call abd_give_up(). */
+	ABD_FAILED,			/* Call abd_outcome_if_aborted(). */
 };
 
 enum abd_phase { ABD_ASKING, ABD_CHOOSING, ABD_STORING, ABD_ENDED };
@@ -81,12 +82,13 @@ int	abd_merge_local(struct abd *abd, const struct dvv *own);
  * Set the version to be written, whose stamp must be newer than that of
  * abd->entry.  Return ABD_STORE, or -1.
  */
-int	abd_choose_version(struct abd *abd, const struct dvv_version *version);
+int	abd_set_write_version(struct abd *abd,
+	    const struct dvv_version *version);
 
 /* Count a replica's reply to STORE, and return the next enum abd_step. */
 int	abd_on_store_reply(struct abd *abd, unsigned int from, bool accepted);
 
 /* Return the outcome to report if the coordinator stops waiting now. */
-enum abd_outcome	abd_give_up(const struct abd *abd);
+enum abd_outcome	abd_outcome_if_aborted(const struct abd *abd);
 
 #endif /* CMD_CAP_DEMO_STORE_ABD_QUORUM_H */

@@ -1,5 +1,6 @@
 /*
- * buffered_conn: a non-blocking connection that carries the frames of register_wire_format.h.
+ * buffered_conn: a non-blocking connection that carries the frames of
+ * register_wire_format.h.
  *
  * Errors:  Functions return -1 if the connection has ended or is unusable.  The
  *          program exits if a buffer cannot grow.

@@ -60,7 +60,7 @@ dvv_copy(struct dvv *to, const struct dvv *from)
 }
 
 bool
-dvv_covers(const struct dvv *set, uint16_t node, uint64_t counter)
+dvv_has_seen(const struct dvv *set, uint16_t node, uint64_t counter)
 {
 	return node <= DVV_NODES_MAX && counter <= set->context[node];
 }
@@ -107,7 +107,7 @@ dvv_merge(struct dvv *set, const struct dvv *from, size_t limit,
 		k += order == 0;
 		/* A set that knows a version but lacks it has replaced it. */
 		if (order != 0 &&
-		    dvv_covers(order > 0 ? from : set, version->node,
+		    dvv_has_seen(order > 0 ? from : set, version->node,
 		    version->counter))
 			continue;
 		if (append_version(&out, version, limit, &dropped_cnt) == -1) {
@@ -141,7 +141,7 @@ dvv_write(struct dvv *set, const uint64_t *context, uint16_t node,
 	if (append_version(&out, &new, limit, &dropped_cnt) == -1)
 		goto fail;
 	for (size_t i = 0; i < set->cnt; i++)
-		if (!dvv_covers(&seen, set->versions[i].node,
+		if (!dvv_has_seen(&seen, set->versions[i].node,
 		    set->versions[i].counter) &&
 		    append_version(&out, &set->versions[i], limit,
 		    &dropped_cnt) == -1)

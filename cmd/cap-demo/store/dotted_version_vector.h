@@ -1,5 +1,6 @@
 /*
- * dotted_version_vector: the versions of one key at a replica, as a dotted version vector set.
+ * dotted_version_vector: the versions of one key at a replica, as a dotted
+ * version vector set.
  *
  * Each write is identified by its dot: the node that coordinated it, and that
  * node's count of writes to the key.  The context records, for each node, how
@@ -70,7 +71,7 @@ int	dvv_write(struct dvv *set, const uint64_t *context, uint16_t node,
 	    uint64_t *discarded);
 
 /* Does the set know the write with this dot, as current or as replaced? */
-bool	dvv_covers(const struct dvv *set, uint16_t node, uint64_t counter);
+bool	dvv_has_seen(const struct dvv *set, uint16_t node, uint64_t counter);
 
 /* Return the newest stamp, which is zero if the key was never written. */
 struct stamp	dvv_newest_stamp(const struct dvv *set);

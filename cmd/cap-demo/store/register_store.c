@@ -168,7 +168,7 @@ encode_record(struct buf *out, uint64_t pos, const struct regstore_key *item)
 
 /* Update the digests and the clock for a changed key, and queue its record. */
 static int
-queue_changed_key(struct regstore *store, struct regstore_key *item)
+update_digest_and_queue_key(struct regstore *store, struct regstore_key *item)
 {
 	uint64_t clock = dvv_newest_stamp(&item->entry).hlc, *digest;
 
@@ -192,7 +192,7 @@ regstore_merge(struct regstore *store, const void *key, size_t len,
 		return -1;
 	if (dvv_digest(&item->entry, item->key, item->len) == item->digest)
 		return 0;
-	return queue_changed_key(store, item) == -1 ? -1 : 1;
+	return update_digest_and_queue_key(store, item) == -1 ? -1 : 1;
 }
 
 int
@@ -205,7 +205,7 @@ regstore_write(struct regstore *store, const void *key, size_t len,
 	    dvv_write(&item->entry, context, node, version, store->versions_max,
 	    &store->discarded) == -1)
 		return -1;
-	return queue_changed_key(store, item);
+	return update_digest_and_queue_key(store, item);
 }
 
 /* --- the log -------------------------------------------------------------- */
@@ -253,7 +253,7 @@ is_same_file(const struct stat *a, const struct stat *b)
  * longer ours either: a restart would then not find a new log.
  */
 static int
-check_log_in_place(const struct regstore *store)
+is_log_file_unchanged(const struct regstore *store)
 {
 	struct stat ours, named;
 
@@ -277,7 +277,7 @@ regstore_commit(struct regstore *store)
 
 	if (store->queued.len == 0)
 		return 0;
-	if ((in_place = check_log_in_place(store)) == -1)
+	if ((in_place = is_log_file_unchanged(store)) == -1)
 		return -1;
 	if (!in_place || (store->log_len > REWRITE_MIN &&
 	    store->log_len > REWRITE_TIMES * store->live_len))

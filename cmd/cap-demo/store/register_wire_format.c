@@ -1,5 +1,6 @@
 /*
- * register_wire_format: encode and decode the messages of replicas and their clients.
+ * register_wire_format: encode and decode the messages of replicas and their
+ * clients.
  *
  * A cursor reads the body.  The first invalid field marks the cursor as bad,
  * and every later field reads as zero, so one check at the end is enough.
@@ -60,7 +61,7 @@ encode_stamp(struct buf *out, const struct stamp *stamp)
 }
 
 static int
-encode_context(struct buf *out, const uint64_t *context)
+encode_version_vector(struct buf *out, const uint64_t *context)
 {
 	uint16_t cnt = 0;
 
@@ -80,7 +81,7 @@ encode_context(struct buf *out, const uint64_t *context)
 int
 regwire_encode_entry(struct buf *out, const struct dvv *entry)
 {
-	if (encode_context(out, entry->context) == -1 ||
+	if (encode_version_vector(out, entry->context) == -1 ||
 	    encode_u16(out, (uint16_t)entry->cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < entry->cnt; i++) {
@@ -124,7 +125,7 @@ encode_request(struct buf *out, const struct regwire_msg *msg)
 	    buf_put(out, msg->value, msg->value_len) == -1 ||
 	    buf_put_byte(out, msg->has_context) == -1)
 		return -1;
-	return msg->has_context ? encode_context(out, msg->context) : 0;
+	return msg->has_context ? encode_version_vector(out, msg->context) : 0;
 }
 
 static int
@@ -253,7 +254,7 @@ decode_u64(struct cursor *cursor)
 }
 
 static uint16_t
-decode_node(struct cursor *cursor)
+decode_node_id(struct cursor *cursor)
 {
 	uint16_t node = decode_u16(cursor);
 
@@ -274,14 +275,14 @@ decode_stamp(struct cursor *cursor)
 }
 
 static void
-decode_context(struct cursor *cursor, uint64_t *context)
+decode_version_vector(struct cursor *cursor, uint64_t *context)
 {
 	uint16_t cnt = decode_u16(cursor), node;
 
 	if (cnt > DVV_NODES_MAX)
 		cursor->bad = true;
 	for (uint16_t i = 0; i < cnt && !cursor->bad; i++) {
-		node = decode_node(cursor);
+		node = decode_node_id(cursor);
 		if (!cursor->bad && context[node] != 0)
 			cursor->bad = true;
 		context[node] = decode_u64(cursor);
@@ -302,13 +303,13 @@ decode_version(struct cursor *cursor, struct dvv *entry)
 	const unsigned char *bytes;
 	uint32_t len;
 
-	version->node = decode_node(cursor);
+	version->node = decode_node_id(cursor);
 	version->counter = decode_u64(cursor);
 	version->stamp = decode_stamp(cursor);
 	version->level = decode_u8(cursor);
 	len = decode_u32(cursor);
 	if (len > DVV_VALUE_MAX || version->counter == 0 ||
-	    !dvv_covers(entry, version->node, version->counter) ||
+	    !dvv_has_seen(entry, version->node, version->counter) ||
 	    (entry->cnt > 0 &&
 	    stamp_cmp(&version[-1].stamp, &version->stamp) <= 0))
 		cursor->bad = true;
@@ -329,7 +330,7 @@ decode_entry(struct cursor *cursor, struct dvv *entry)
 	uint16_t cnt;
 
 	memset(entry, 0, sizeof(*entry));
-	decode_context(cursor, entry->context);
+	decode_version_vector(cursor, entry->context);
 	cnt = decode_u16(cursor);
 	if (cnt > DVV_VERSIONS_MAX)
 		cursor->bad = true;
@@ -385,7 +386,7 @@ decode_request(struct cursor *cursor, struct regwire_msg *msg)
 	msg->value = take_bytes(cursor, msg->value_len);
 	msg->has_context = decode_u8(cursor) != 0;
 	if (msg->has_context)
-		decode_context(cursor, msg->context);
+		decode_version_vector(cursor, msg->context);
 }
 
 static void

@@ -1,5 +1,6 @@
 /*
- * register_wire_format: the wire format between cap-demo's replicas and their clients.
+ * register_wire_format: the wire format between cap-demo's replicas and their
+ * clients.
  *
  * Source:  cap-demo-wire(5) defines the format.
  * Layout:  A frame has a length, CRC-32C, version, type, sender, id and body,

@@ -77,7 +77,7 @@ ctl_print_record(const struct options *opt, const struct buf *record)
 }
 
 void
-ctl_add_column(const struct options *opt, struct buf *line,
+ctl_append_field(const struct options *opt, struct buf *line,
     const redisReply *reply, bool last)
 {
 	bool lines = opt->framing.kind == FRAME_DELIM &&
@@ -95,7 +95,7 @@ ctl_flush_stdout(void)
 }
 
 void
-ctl_flush_and_check_reader(void)
+ctl_flush_or_die_if_no_reader(void)
 {
 	struct pollfd out = { .fd = STDOUT_FILENO };
 
@@ -116,7 +116,7 @@ ctl_json_begin(void)
 }
 
 void
-ctl_json_add_reply(struct json_writer *json, const char *name,
+ctl_json_add_reply_text(struct json_writer *json, const char *name,
     const redisReply *reply)
 {
 	json_add_bytes(json, name, reply->str, reply->len);

@@ -21,17 +21,17 @@ void	ctl_print_record(const struct options *opt, const struct buf *record);
  * Append the text of a reply to a record.  If records are lines, escape the
  * text so that it cannot forge a line or a column.
  */
-void	ctl_add_column(const struct options *opt, struct buf *line,
+void	ctl_append_field(const struct options *opt, struct buf *line,
     const redisReply *reply, bool last);
 
 void	ctl_flush_stdout(void);
 
 /* Flush stdout, and die if its reader has gone, even if nothing was printed. */
-void	ctl_flush_and_check_reader(void);
+void	ctl_flush_or_die_if_no_reader(void);
 
 /* Start a JSON object.  It must be printed before the next one is started. */
 struct json_writer	*ctl_json_begin(void);
-void	ctl_json_add_reply(struct json_writer *json, const char *name,
+void	ctl_json_add_reply_text(struct json_writer *json, const char *name,
 	    const redisReply *reply);
 void	ctl_json_add_text(struct json_writer *json, const char *name,
 	    const char *text);

@@ -80,7 +80,7 @@ die_of_caught_signal(void)
 }
 
 void
-ctl_report_at_exit(void (*report)(void))
+ctl_register_exit_report(void (*report)(void))
 {
 	/* Exit handlers run in reverse order, so the report comes first. */
 	if (atexit(die_of_caught_signal) != 0 || atexit(report) != 0)

@@ -13,7 +13,7 @@
  * Catch the signals, and call report whenever the program exits.  If a signal
  * was caught, the program then dies of it.
  */
-void	ctl_report_at_exit(void (*report)(void));
+void	ctl_register_exit_report(void (*report)(void));
 void	ctl_exit_if_signalled(void);
 
 /* Wait until fd is readable, but exit if a signal is caught. */

@@ -11,7 +11,7 @@ ctl_usage_error(const char *why)
 }
 
 void
-ctl_check_operands(int argc, char *const argv[], int min, int max)
+ctl_require_operand_count(int argc, char *const argv[], int min, int max)
 {
 	if (argc < min || argc > max)
 		opt_check_operands(ctl_option_set, argv, min, max);

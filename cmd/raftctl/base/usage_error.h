@@ -11,6 +11,7 @@ extern const struct opt_set	*ctl_option_set;
 _Noreturn void	ctl_usage_error(const char *why);
 
 /* End with a usage error unless there are min to max operands. */
-void	ctl_check_operands(int argc, char *const argv[], int min, int max);
+void	ctl_require_operand_count(int argc, char *const argv[], int min,
+	    int max);
 
 #endif /* CMD_RAFTCTL_BASE_USAGE_ERROR_H */

@@ -34,11 +34,11 @@ client_exit_if_refused(const struct client *client)
 }
 
 redisReply *
-refusal_check(struct client *client, struct link *link, const char *node,
-    redisReply *reply)
+refusal_record_from_reply(struct client *client, struct link *link,
+    const char *node, redisReply *reply)
 {
 	redisReply *answer = reply != NULL ? reply :
-	    link_read_final_reply(link);
+	    link_read_reply_after_close(link);
 
 	if (answer == NULL)
 		return NULL;

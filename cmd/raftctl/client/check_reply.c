@@ -1,4 +1,6 @@
-/* check_reply: turn a node's errors and unexpected replies into exit statuses. */
+/*
+ * check_reply: turn a node's errors and unexpected replies into exit statuses.
+ */
 
 #include "check_reply.h"
 

@@ -25,7 +25,7 @@ client_open(const struct options *opt)
 }
 
 void
-client_set_linear(struct client *client)
+client_use_linearizable_reads(struct client *client)
 {
 	client->consistency = NULL;
 }
@@ -44,7 +44,7 @@ client_extend_try_timeout(struct client *client)
 }
 
 void
-client_set_undo(struct client *client, void (*undo)(void))
+client_set_failure_cleanup(struct client *client, void (*undo)(void))
 {
 	client->undo = undo;
 }
@@ -86,7 +86,7 @@ client_get_node_name(const struct client *client)
 }
 
 size_t
-client_get_endpoint(const struct client *client)
+client_get_endpoint_index(const struct client *client)
 {
 	return client->current;
 }

@@ -39,13 +39,13 @@ redisReply	*client_change_members(struct client *client,
     const struct arguments *request);
 
 /* Does a majority confirm a read within -W?  "No" does not end the program. */
-bool	client_finds_majority(struct client *client);
+bool	client_can_reach_majority(struct client *client);
 
 /* Return the newest fencing token that the answering node knows. */
-int64_t	client_read_last_token(struct client *client);
+int64_t	client_read_fencing_token(struct client *client);
 
 /* Make reads linearizable from the next connection on, whatever -c says. */
-void	client_set_linear(struct client *client);
+void	client_use_linearizable_reads(struct client *client);
 
 /* Do not warn when a request is delayed. */
 void	client_set_quiet(struct client *client);
@@ -56,7 +56,7 @@ void	client_extend_try_timeout(struct client *client);
 /*
  * Set a function to call before exiting over a request that definitely failed.
  */
-void	client_set_undo(struct client *client, void (*undo)(void));
+void	client_set_failure_cleanup(struct client *client, void (*undo)(void));
 
 /* Has the verb already changed something?  A failure then exits with 79. */
 bool	client_is_partly_done(const struct client *client);
@@ -73,7 +73,7 @@ void	client_set_error(struct client *client, const char *text);
 const char	*client_get_node_name(const struct client *client);
 
 /* Return the current endpoint's index, which shows a switch of nodes. */
-size_t	client_get_endpoint(const struct client *client);
+size_t	client_get_endpoint_index(const struct client *client);
 
 /* Has the connected node not yet said which cluster it belongs to? */
 bool	client_is_cluster_unverified(const struct client *client);
@@ -94,7 +94,7 @@ void	client_exit_if_refused(const struct client *client);
 const char	*client_describe_no_answer(const struct client *client);
 
 /* Forget the errors of the previous request. */
-void	client_begin_request(struct client *client);
+void	client_clear_errors(struct client *client);
 
 /* Return why the request has failed.  The text is valid until the next call. */
 const char	*client_describe_failure(const struct client *client);
@@ -143,7 +143,7 @@ void	client_await_dns(struct client *client);
  * Rebuild the endpoints from the last member list, which a lock's guardian
  * process may have fetched.
  */
-void	client_use_learned_members(struct client *client);
+void	client_rebuild_endpoints(struct client *client);
 
 /* --- streams --------------------------------------------------------- */
 
@@ -161,18 +161,18 @@ redisReply	*client_read_stream(struct client *client,
  * Switch nodes if the current one is cut off from the leader or lags behind,
  * because it could hide new data.  command reads the leader's position.
  */
-void	client_check_idle_stream(struct client *client, const char *command,
+void	client_fail_over_if_lagging(struct client *client, const char *command,
     int64_t from);
 
 /* Run a command, and return its integer reply, or that element of its array. */
-int64_t	client_read_number(struct client *client, const char *command,
+int64_t	client_query_integer(struct client *client, const char *command,
     size_t element);
 
 /*
  * Return false if a new connection leads to another cluster than before.  If
  * the node does not answer, return true, and leave the connection unverified.
  */
-bool	client_verify_cluster(struct client *client);
+bool	client_verify_same_cluster(struct client *client);
 
 /* --- single nodes ---------------------------------------------------- */
 

@@ -116,7 +116,7 @@ query_through_other_nodes(struct client *client, struct view *view)
 }
 
 const char *
-view_get_peer_field(const struct view *view, uint64_t id, const char *field,
+view_get_follower_text(const struct view *view, uint64_t id, const char *field,
     char buffer[128])
 {
 	char name[32];
@@ -130,10 +130,10 @@ view_get_peer_field(const struct view *view, uint64_t id, const char *field,
 }
 
 int64_t
-view_get_peer_number(const struct view *view, uint64_t id, const char *field)
+view_get_follower_int(const struct view *view, uint64_t id, const char *field)
 {
 	char buffer[128];
-	const char *text = view_get_peer_field(view, id, field, buffer);
+	const char *text = view_get_follower_text(view, id, field, buffer);
 
 	return text == NULL ? -1 : strtoll(text, NULL, 10);
 }
@@ -144,8 +144,8 @@ view_get_lag(const struct view *view, size_t i)
 	uint64_t leader_last, own_commit;
 
 	/* The match index stays 0 until the node has answered this leader. */
-	if (view_get_peer_number(view, view->ids[i], "match=") != 0)
-		return view_get_peer_number(view, view->ids[i], "lag=");
+	if (view_get_follower_int(view, view->ids[i], "match=") != 0)
+		return view_get_follower_int(view, view->ids[i], "lag=");
 	if (view->info[i] == NULL)
 		return -1;
 	/* The node's uncommitted entries may differ from the leader's. */
@@ -200,7 +200,8 @@ query_all_nodes(struct client *client, struct view *view)
 		identify_leader(view);
 		query_through_other_nodes(client, view);
 		if (view->best_info != NULL)
-			view->cnt = info_add_members(view->best_info, view->ids,
+			view->cnt =
+			    info_collect_member_ids(view->best_info, view->ids,
 			    view->cnt, VIEW_NODES_MAX);
 		else
 			view->cnt = client_find_members(client, view->ids,
@@ -244,7 +245,7 @@ client_list_nodes(struct client *client, const uint64_t **ids)
 }
 
 void
-view_refresh_leader(struct client *client, struct view *view)
+view_requery_leader_if_needed(struct client *client, struct view *view)
 {
 	struct mono later = mono_after(NUM_NS_PER_MS * RECENT_CONTACT_MS * 2);
 	size_t i, leader = view->cnt;
@@ -270,8 +271,8 @@ view_refresh_leader(struct client *client, struct view *view)
  * the node does not answer, the id is 0 and the name is empty.
  */
 static uint64_t
-identify_node(struct client *client, const struct endpoint *endpoint,
-    char *cluster_name, size_t name_size)
+fetch_node_id_and_cluster(struct client *client,
+    const struct endpoint *endpoint, char *cluster_name, size_t name_size)
 {
 	redisReply *reply = client_connect(client, endpoint, QUERY_TIMEOUT_NS) ?
 	    link_run_command(client->link, "INFO") : NULL;
@@ -295,7 +296,7 @@ identify_node(struct client *client, const struct endpoint *endpoint,
  * request.
  */
 void
-view_check_addresses(struct client *client, const struct view *view)
+view_verify_given_addresses(struct client *client, const struct view *view)
 {
 	char known_cluster[sizeof(client->local_file.name)] = "",
 	    name[sizeof(known_cluster)];
@@ -304,8 +305,8 @@ view_check_addresses(struct client *client, const struct view *view)
 	static struct buf silent;
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
-		uint64_t id = identify_node(client, &client->endpoints[i], name,
-		    sizeof(name));
+		uint64_t id = fetch_node_id_and_cluster(client,
+		    &client->endpoints[i], name, sizeof(name));
 
 		if (name[0] == '\0' && client->endpoints[i].ip_index > 0)
 			continue;

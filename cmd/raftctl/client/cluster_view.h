@@ -39,7 +39,7 @@ void	view_release(struct view *view);
  * If a node was silent, pause and query the leader again.  The leader may have
  * heard from that node just before it stopped.
  */
-void	view_refresh_leader(struct client *client, struct view *view);
+void	view_requery_leader_if_needed(struct client *client, struct view *view);
 
 /* Query the i-th node.  The caller must have freed its previous reply. */
 void	view_query_node(struct client *client, struct view *view, size_t i);
@@ -48,11 +48,11 @@ void	view_query_node(struct client *client, struct view *view, size_t i);
  * Return the text after a field, such as "lag=", in the leader's report on a
  * follower.  Return NULL if there is no leader or no such report.
  */
-const char	*view_get_peer_field(const struct view *view, uint64_t id,
+const char	*view_get_follower_text(const struct view *view, uint64_t id,
     const char *field, char buffer[128]);
 
 /* Return a number from the leader's report on a follower, or -1 if none. */
-int64_t	view_get_peer_number(const struct view *view, uint64_t id,
+int64_t	view_get_follower_int(const struct view *view, uint64_t id,
     const char *field);
 
 /* Return how many entries the i-th node is behind, or -1 if that is unknown. */
@@ -62,6 +62,7 @@ int64_t	view_get_lag(const struct view *view, size_t i);
 bool	view_is_non_member(const struct view *view, uint64_t id);
 
 /* Warn of useless addresses in -C, and exit if they lead to two clusters. */
-void	view_check_addresses(struct client *client, const struct view *view);
+void	view_verify_given_addresses(struct client *client,
+	    const struct view *view);
 
 #endif /* CMD_RAFTCTL_CLIENT_CLUSTER_VIEW_H */

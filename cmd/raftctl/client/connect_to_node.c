@@ -69,9 +69,10 @@ client_switch_node(struct client *client)
 }
 
 redisReply *
-client_check_refusal(struct client *client, redisReply *reply)
+client_record_refusal(struct client *client, redisReply *reply)
 {
-	return refusal_check(client, client->link, client->node_name, reply);
+	return refusal_record_from_reply(client, client->link,
+	    client->node_name, reply);
 }
 
 static void
@@ -148,7 +149,7 @@ find_attempt(const struct client *client, size_t endpoint)
  * node must not send the read to another.
  */
 static int64_t
-choose_head_start_ns(const struct client *client)
+choose_stagger_delay_ns(const struct client *client)
 {
 	if (client->consistency != NULL &&
 	    strcmp(client->consistency, "stale") == 0)
@@ -157,7 +158,7 @@ choose_head_start_ns(const struct client *client)
 }
 
 static void
-begin_attempt(struct client *client, int64_t timeout_ns)
+begin_connect_attempt(struct client *client, int64_t timeout_ns)
 {
 	struct attempt *attempt = calloc(1, sizeof(*attempt)),
 	    **end = &client->attempts;
@@ -172,7 +173,7 @@ begin_attempt(struct client *client, int64_t timeout_ns)
 	}
 	set_node_name(client, &attempt->greeting);
 	attempt->endpoint = client->current;
-	attempt->head_start = mono_after(choose_head_start_ns(client));
+	attempt->head_start = mono_after(choose_stagger_delay_ns(client));
 	while (*end != NULL)
 		end = &(*end)->next;
 	*end = attempt;
@@ -223,7 +224,7 @@ poll_attempts(const struct client *client, struct mono deadline)
  * is none, so wait as long as any attempt is still open.
  */
 static struct mono
-get_turn_deadline(const struct client *client, bool is_last)
+get_next_endpoint_deadline(const struct client *client, bool is_last)
 {
 	const struct attempt *attempt = find_attempt(client, client->current);
 
@@ -236,11 +237,12 @@ static void
 try_current_endpoint(struct client *client, int64_t timeout_ns, bool is_last)
 {
 	if (find_attempt(client, client->current) == NULL)
-		begin_attempt(client, timeout_ns);
+		begin_connect_attempt(client, timeout_ns);
 	advance_attempts(client, timeout_ns);
 	while (client->link == NULL &&
-	    !mono_passed(get_turn_deadline(client, is_last))) {
-		poll_attempts(client, get_turn_deadline(client, is_last));
+	    !mono_passed(get_next_endpoint_deadline(client, is_last))) {
+		poll_attempts(client,
+		    get_next_endpoint_deadline(client, is_last));
 		advance_attempts(client, timeout_ns);
 	}
 }

@@ -1,4 +1,6 @@
-/* connection_greeting: the state machine that connects to a node and logs in. */
+/*
+ * connection_greeting: the state machine that connects to a node and logs in.
+ */
 
 #include "connection_greeting.h"
 
@@ -87,7 +89,7 @@ load_certificates(struct client *client)
 static bool
 load_peer_keys(struct client *client)
 {
-	if (endpoint_read_keys(client))
+	if (endpoint_read_peer_keys(client))
 		return true;
 	refusal_record(client, errno == EACCES ? EX_NOPERM : EX_CONFIG,
 	    "%s/n%" PRIu64 "/data/" CLUSTER_KEYS ": %s", client->dir,
@@ -205,7 +207,7 @@ begin_tls(const struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX], host[SOCK_ADDRESS_MAX];
 
-	if (endpoint_strip_tls(greeting->endpoint.address, address)) {
+	if (endpoint_tls_to_tcp(greeting->endpoint.address, address)) {
 		(void)sock_tcp_split(address, host);
 		link_start_tls(greeting->link, tls_connect_host(host));
 	} else if (greeting->endpoint.is_peer_port &&
@@ -252,7 +254,7 @@ is_requested_node(const struct client *client, const redisReply *info)
 
 /* Return true if the reply lets the greeting go on to its next step. */
 static bool
-check_step_reply(struct client *client, const struct greeting *greeting,
+is_step_reply_accepted(struct client *client, const struct greeting *greeting,
     const redisReply *reply)
 {
 	if (reply_is_error(reply, "WRONGPASS")) {
@@ -284,9 +286,10 @@ read_step_reply(struct client *client, struct greeting *greeting)
 	redisReply *reply = link_poll_reply(greeting->link);
 	bool is_good = greeting->link->state == LINK_GOOD;
 
-	reply = refusal_check(client, greeting->link, greeting->name, reply);
+	reply = refusal_record_from_reply(client, greeting->link,
+	    greeting->name, reply);
 	if (reply != NULL && greeting->step != GREETING_TLS) {
-		if (check_step_reply(client, greeting, reply))
+		if (is_step_reply_accepted(client, greeting, reply))
 			begin_next_step(client, greeting);
 		else
 			greeting->step = GREETING_FAILED;
@@ -320,7 +323,8 @@ static bool
 begin_tcp_greeting(struct client *client, struct greeting *greeting)
 {
 	char address[CLUSTER_ADDRESS_MAX];
-	bool uses_tls = endpoint_strip_tls(greeting->endpoint.address, address);
+	bool uses_tls =
+	    endpoint_tls_to_tcp(greeting->endpoint.address, address);
 
 	(void)strlcpy(greeting->name, greeting->endpoint.address,
 	    sizeof(greeting->name));

@@ -1,7 +1,7 @@
 /*
- * connection_greeting: prepare a connection for its first request: connect, start TLS, log
- * in, and check that the node responds.  No function waits for the node, so
- * several nodes can be greeted at the same time.
+ * connection_greeting: prepare a connection for its first request: connect,
+ * start TLS, log in, and check that the node responds.  No function waits for
+ * the node, so several nodes can be greeted at the same time.
  *
  * Errors:  A failure stores its reason in the client's refusal, error or hint.
  */

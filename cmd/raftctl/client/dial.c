@@ -33,7 +33,7 @@ has_lookup_ended(struct dial *dial)
 }
 
 void
-dial_await_name(const char *address, int64_t timeout_ns)
+dial_await_dns(const char *address, int64_t timeout_ns)
 {
 	struct dial dial;
 
@@ -79,7 +79,7 @@ connect_to_next_ip(struct dial *dial)
 }
 
 static void
-check_connection(struct dial *dial)
+finish_connect_or_try_next_ip(struct dial *dial)
 {
 	bool is_late = mono_passed(dial->due);
 	bool has_ended = poll(&dial->event, 1, 0) == 1;
@@ -100,7 +100,7 @@ dial_advance(struct dial *dial)
 		connect_to_next_ip(dial);
 	}
 	if (dial->state == DIAL_CONNECTING)
-		check_connection(dial);
+		finish_connect_or_try_next_ip(dial);
 	return dial->state;
 }
 

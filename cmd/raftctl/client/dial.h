@@ -37,6 +37,6 @@ enum dial_state	dial_advance(struct dial *dial);
 void	dial_cancel(struct dial *dial);
 
 /* Wait for a DNS lookup, but only briefly if an earlier result is cached. */
-void	dial_await_name(const char *address, int64_t timeout_ns);
+void	dial_await_dns(const char *address, int64_t timeout_ns);
 
 #endif /* CMD_RAFTCTL_CLIENT_DIAL_H */

@@ -55,7 +55,7 @@ add_endpoint(struct client *client, uint64_t id, const char *address,
 }
 
 bool
-endpoint_strip_tls(const char *address, char tcp[CLUSTER_ADDRESS_MAX])
+endpoint_tls_to_tcp(const char *address, char tcp[CLUSTER_ADDRESS_MAX])
 {
 	bool tls = strncmp(address, "tls:", 4) == 0;
 
@@ -67,7 +67,7 @@ endpoint_strip_tls(const char *address, char tcp[CLUSTER_ADDRESS_MAX])
 
 /* The node whose keys we read before may have been deleted; then try others. */
 bool
-endpoint_read_keys(struct client *client)
+endpoint_read_peer_keys(struct client *client)
 {
 	int rc = keys_read(client->dir, client->local_file.id, &client->keys);
 
@@ -89,7 +89,7 @@ add_listed_endpoints(struct client *client)
 	if (list == NULL)
 		err(EX_OSERR, NULL);
 	while ((address = strsep(&rest, ",")) != NULL) {
-		bool tls = endpoint_strip_tls(address, tcp);
+		bool tls = endpoint_tls_to_tcp(address, tcp);
 
 		if (!sock_tcp_valid(tcp))
 			errx(EX_USAGE, "-C %s: "
@@ -136,7 +136,7 @@ add_remote_endpoints(struct client *client)
 
 /* Do not treat a node as local if its directory was only left behind here. */
 static void
-drop_leftover_copies(struct client *client)
+ignore_nodes_moved_elsewhere(struct client *client)
 {
 	struct cluster cluster;
 	size_t i, kept = 0;
@@ -144,7 +144,7 @@ drop_leftover_copies(struct client *client)
 	for (i = 0; i < client->local.cnt; i++)
 		if (cluster_read(client->dir, client->local.ids[i],
 		    &cluster) == -1 ||
-		    !local_is_leftover_copy(client->dir, &cluster))
+		    !local_has_node_moved_away(client->dir, &cluster))
 			client->local.ids[kept++] = client->local.ids[i];
 	/*
 	 * If no node would remain, this is a new cluster that has not run yet.
@@ -163,13 +163,13 @@ endpoint_find_all(struct client *client)
 		add_listed_endpoints(client);
 		preferred_cnt = client->endpoints_cnt;
 	} else {
-		local_find_active(&client->local, client->dir);
-		drop_leftover_copies(client);
+		local_find_unretired(&client->local, client->dir);
+		ignore_nodes_moved_elsewhere(client);
 		for (i = 0; i < client->local.cnt; i++)
 			add_endpoint(client, client->local.ids[i], "", false);
 		preferred_cnt = client->endpoints_cnt;
 		add_remote_endpoints(client);
-		(void)endpoint_read_keys(client);
+		(void)endpoint_read_peer_keys(client);
 	}
 	if (client->endpoints_cnt == 0)
 		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, "
@@ -188,7 +188,7 @@ endpoint_find_all(struct client *client)
 
 /* Has this local node ever started, and does it belong to our cluster? */
 static bool
-is_started_local_node(const struct client *client, uint64_t id,
+has_local_node_ever_run(const struct client *client, uint64_t id,
     struct cluster *cluster)
 {
 	return cluster_read(client->dir, id, cluster) == 0 &&
@@ -208,7 +208,7 @@ add_endpoint_for_next_ip(struct client *client)
 	for (size_t i = 0; i < client->endpoints_cnt; i++)
 		next.ip_index +=
 		    strcmp(client->endpoints[i].address, next.address) == 0;
-	(void)endpoint_strip_tls(next.address, address);
+	(void)endpoint_tls_to_tcp(next.address, address);
 	dns_cache_find(address, &name);
 	if (next.ip_index >= name.places.cnt)
 		return;
@@ -222,7 +222,8 @@ client_refresh_dns(const struct client *client)
 	char address[CLUSTER_ADDRESS_MAX];
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
-		(void)endpoint_strip_tls(client->endpoints[i].address, address);
+		(void)endpoint_tls_to_tcp(client->endpoints[i].address,
+		    address);
 		if (address[0] != '\0')
 			dns_cache_keep_fresh(address);
 	}
@@ -241,9 +242,10 @@ client_await_dns(struct client *client)
 	char address[CLUSTER_ADDRESS_MAX];
 
 	for (size_t i = 0; i < client->endpoints_cnt; i++) {
-		(void)endpoint_strip_tls(client->endpoints[i].address, address);
+		(void)endpoint_tls_to_tcp(client->endpoints[i].address,
+		    address);
 		if (address[0] != '\0')
-			dial_await_name(address, mono_left_ns(deadline));
+			dial_await_dns(address, mono_left_ns(deadline));
 	}
 	client->has_dns_timeout = false;
 }
@@ -286,7 +288,7 @@ endpoint_rescan(struct client *client)
 	if (local_scan(&found, client->dir) == 0)
 		adopt_new_cluster_name(client, &found);
 	for (size_t i = 0; i < found.cnt; i++) {
-		if (!is_started_local_node(client, found.ids[i], &cluster))
+		if (!has_local_node_ever_run(client, found.ids[i], &cluster))
 			continue;
 		add_endpoint(client, cluster.id, "", false);
 		client->has_remote_nodes |= cluster.address[0] != '\0';
@@ -294,7 +296,7 @@ endpoint_rescan(struct client *client)
 }
 
 void
-client_use_learned_members(struct client *client)
+client_rebuild_endpoints(struct client *client)
 {
 	size_t i, kept = 0, in_use = client->current;
 	struct cluster cluster;
@@ -309,7 +311,7 @@ client_use_learned_members(struct client *client)
 		if (i == in_use)
 			client->current = kept;
 		else if (client->endpoints[i].is_peer_port ||
-		    !is_started_local_node(client, client->endpoints[i].id,
+		    !has_local_node_ever_run(client, client->endpoints[i].id,
 		    &cluster))
 			continue;
 		client->endpoints[kept++] = client->endpoints[i];
@@ -341,5 +343,5 @@ endpoint_set_members(struct client *client, const redisReply *members)
 			    fields[MEMBER_ADDRESS]->str, CLUSTER_ADDRESS_MAX);
 	}
 	cluster->voters_cnt = cnt;
-	client_use_learned_members(client);
+	client_rebuild_endpoints(client);
 }

@@ -85,12 +85,12 @@ void	endpoint_find_all(struct client *client);
 /*
  * Reread the peer keys if possible.  Return false with errno if we have none.
  */
-bool	endpoint_read_keys(struct client *client);
+bool	endpoint_read_peer_keys(struct client *client);
 
 /*
  * Copy the address with "tls:" changed to "tcp:".  Return true if it was TLS.
  */
-bool	endpoint_strip_tls(const char *address, char tcp[CLUSTER_ADDRESS_MAX]);
+bool	endpoint_tls_to_tcp(const char *address, char tcp[CLUSTER_ADDRESS_MAX]);
 
 /*
  * Add endpoints for nodes that are new in the directory, or for one more IP
@@ -120,8 +120,8 @@ void	refusal_record_wrong_owner(struct client *client);
  * look for an error that the node sent before it closed the connection; return
  * that error only if it reports too many connections.
  */
-redisReply	*refusal_check(struct client *client, struct link *link,
-		    const char *node, redisReply *reply);
+redisReply	*refusal_record_from_reply(struct client *client,
+	    struct link *link, const char *node, redisReply *reply);
 
 /* --- connect_to_node.c --------------------------------------------------- */
 
@@ -142,8 +142,9 @@ bool	client_connect(struct client *client, const struct endpoint *endpoint,
 bool	client_connect_local(struct client *client, uint64_t id,
     int64_t timeout_ns);
 
-/* Apply refusal_check() to a reply from the current connection. */
-redisReply	*client_check_refusal(struct client *client, redisReply *reply);
+/* Apply refusal_record_from_reply() to a reply from the current connection. */
+redisReply	*client_record_refusal(struct client *client,
+	    redisReply *reply);
 
 /* Does the node in use answer on a second connection? */
 bool	client_node_is_alive(const struct client *client, int64_t timeout_ns);

@@ -65,7 +65,7 @@ local_scan(struct local_nodes *nodes, const char *dir)
 }
 
 void
-local_find_all(struct local_nodes *nodes, const char *dir)
+local_scan_or_exit(struct local_nodes *nodes, const char *dir)
 {
 	if (local_scan(nodes, dir) == 0)
 		return;
@@ -77,11 +77,11 @@ local_find_all(struct local_nodes *nodes, const char *dir)
 
 /* List the nodes that are not retired, in the order of their ids. */
 static void
-list_active_nodes(struct local_nodes *nodes, const char *dir)
+list_unretired_nodes(struct local_nodes *nodes, const char *dir)
 {
 	size_t i, kept = 0;
 
-	local_find_all(nodes, dir);
+	local_scan_or_exit(nodes, dir);
 	for (i = 0; i < nodes->cnt; i++)
 		if (!is_retired(dir, nodes->ids[i]))
 			nodes->ids[kept++] = nodes->ids[i];
@@ -90,7 +90,7 @@ list_active_nodes(struct local_nodes *nodes, const char *dir)
 }
 
 static void
-warn_if_address(const char *dir)
+warn_if_dir_looks_like_address(const char *dir)
 {
 	if (strchr(dir, ':') != NULL)
 		warnx("if %s is an address, write -C tcp:%s", dir, dir);
@@ -104,27 +104,27 @@ exit_without_nodes(const char *dir)
 }
 
 void
-local_find_active(struct local_nodes *nodes, const char *dir)
+local_find_unretired(struct local_nodes *nodes, const char *dir)
 {
-	list_active_nodes(nodes, dir);
+	list_unretired_nodes(nodes, dir);
 	if (nodes->cnt > 0)
 		return;
-	warn_if_address(dir);
+	warn_if_dir_looks_like_address(dir);
 	exit_without_nodes(dir);
 }
 
 void
-local_await_node(const char *dir, uint64_t id, struct mono deadline)
+local_await_node_dir(const char *dir, uint64_t id, struct mono deadline)
 {
 	struct local_nodes nodes;
 
-	list_active_nodes(&nodes, dir);
+	list_unretired_nodes(&nodes, dir);
 	if (nodes.cnt > 0)
 		return;
-	warn_if_address(dir);
+	warn_if_dir_looks_like_address(dir);
 	while (!mono_passed(deadline)) {
 		ctl_sleep_briefly();
-		list_active_nodes(&nodes, dir);
+		list_unretired_nodes(&nodes, dir);
 		if (id == 0 ? nodes.cnt > 0 : local_has_node(&nodes, id))
 			return;
 	}
@@ -140,7 +140,7 @@ local_has_node(const struct local_nodes *nodes, uint64_t id)
 }
 
 void
-local_check_log(const char *dir, const struct cluster *cluster)
+local_verify_log_owner(const char *dir, const struct cluster *cluster)
 {
 	char path[PATH_MAX], expected[CLUSTER_OWNER_LEN],
 	    found[sizeof(expected)] = "";
@@ -173,7 +173,7 @@ local_check_log(const char *dir, const struct cluster *cluster)
  * leaves the socket behind.
  */
 bool
-local_is_leftover_copy(const char *dir, const struct cluster *cluster)
+local_has_node_moved_away(const char *dir, const struct cluster *cluster)
 {
 	char path[PATH_MAX];
 

@@ -43,7 +43,7 @@ struct observer {
 };
 
 static enum node_role
-read_role(const char *info)
+parse_role(const char *info)
 {
 	if (info_field_equals(info, "role", "leader"))
 		return ROLE_LEADER;
@@ -57,7 +57,7 @@ read_role(const char *info)
 }
 
 static void
-read_log_end(const char *info, struct sample *sample)
+parse_last_terms_and_drops(const char *info, struct sample *sample)
 {
 	char text[LOG_TERMS_MAX * 24], *rest = text;
 
@@ -78,7 +78,7 @@ read_log_end(const char *info, struct sample *sample)
 
 /* Has this leader not heard from the member for a whole election timeout? */
 static bool
-has_lost_contact(const char *info, uint64_t id)
+has_leader_lost_contact(const char *info, uint64_t id)
 {
 	uint64_t limit_ms = info_get_number(info, "election_ms");
 	char name[32], text[128];
@@ -97,16 +97,16 @@ has_lost_contact(const char *info, uint64_t id)
 }
 
 static void
-read_info(const char *info, struct sample *sample)
+parse_info_into_sample(const char *info, struct sample *sample)
 {
 	char text[1024], voter[32];
 
-	sample->role = read_role(info);
+	sample->role = parse_role(info);
 	sample->term = info_get_number(info, "term");
 	sample->vote = info_get_number(info, "voted_for");
 	sample->commit = info_get_number(info, "commit");
 	sample->last = info_get_number(info, "last");
-	read_log_end(info, sample);
+	parse_last_terms_and_drops(info, sample);
 	(void)info_get_field(info, "leader", text, sizeof(text));
 	/*
 	 * After voting, a node names its old leader until it hears from the new
@@ -115,15 +115,15 @@ read_info(const char *info, struct sample *sample)
 	if (cluster_parse_id(text, &sample->leader) == -1 ||
 	    info_field_equals(info, "term_is_led", "0"))
 		sample->leader = 0;
-	sample->members_cnt =
-	    info_add_members(info, sample->members, 0, CLUSTER_NODES_MAX);
+	sample->members_cnt = info_collect_member_ids(info, sample->members, 0,
+	    CLUSTER_NODES_MAX);
 	(void)info_get_field(info, "members", text, sizeof(text));
 	for (size_t i = 0; i < sample->members_cnt; i++) {
 		(void)snprintf(voter, sizeof(voter), "n%" PRIu64 "=voter",
 		    sample->members[i]);
 		sample->is_voter[i] = strstr(text, voter) != NULL;
 		sample->is_unheard[i] =
-		    has_lost_contact(info, sample->members[i]);
+		    has_leader_lost_contact(info, sample->members[i]);
 	}
 }
 
@@ -164,7 +164,7 @@ query_directly(struct client *direct, redisReply **reply)
 
 	if (direct->link == NULL)
 		return false;
-	*reply = client_check_refusal(direct,
+	*reply = client_record_refusal(direct,
 	    link_run_command(direct->link, "INFO"));
 	closed = *reply == NULL && direct->link->state == LINK_CLOSED;
 	if (*reply == NULL || (*reply)->type != REDIS_REPLY_STRING)
@@ -207,7 +207,7 @@ take_sample(struct observer *observer, struct sample *sample)
 	sample->id = direct->id;
 	sample->wall_ns = wall_now_ns();
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
-		read_info(reply->str, sample);
+		parse_info_into_sample(reply->str, sample);
 	} else {
 		sample->role = observer->is_down ? ROLE_DOWN : ROLE_SILENT;
 		sample->refusal_status = direct->refusal_status;

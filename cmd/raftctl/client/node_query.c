@@ -70,7 +70,7 @@ client_query_node(struct client *client, uint64_t id, int64_t timeout_ns,
 	if (local_has_node(&client->local, id) &&
 	    (client->id == 0 || client->id == id)) {
 		if (client_connect_local(client, id, timeout_ns)) {
-			reply = client_check_refusal(client,
+			reply = client_record_refusal(client,
 			    link_run_command(client->link, command));
 			client_exit_if_refused(client);
 		} else if (errno == ECONNREFUSED || errno == ENOENT ||
@@ -132,7 +132,7 @@ client_find_members(struct client *client, uint64_t ids[], size_t cnt,
 	size_t i, j;
 
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING)
-		cnt = info_add_members(reply->str, ids, cnt, max);
+		cnt = info_collect_member_ids(reply->str, ids, cnt, max);
 	/* If no node has answered, use the members in the cluster file. */
 	for (i = 0; reply == NULL && client->id == 0 &&
 	    i < client->local_file.voters_cnt && cnt < max; i++) {
@@ -154,7 +154,7 @@ fetch_endpoint_info(struct client *client, const struct endpoint *endpoint)
 
 	if (!client_connect(client, endpoint, CLIENT_TRY_NS))
 		return NULL;
-	reply = client_check_refusal(client,
+	reply = client_record_refusal(client,
 	    link_run_command(client->link, "INFO"));
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING)
 		return reply;

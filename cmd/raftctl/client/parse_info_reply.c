@@ -52,7 +52,8 @@ info_field_equals(const char *info, const char *name, const char *value)
 }
 
 size_t
-info_add_members(const char *info, uint64_t ids[], size_t cnt, size_t max)
+info_collect_member_ids(const char *info, uint64_t ids[], size_t cnt,
+    size_t max)
 {
 	char list[1024], *rest = list, *member;
 	uint64_t id;

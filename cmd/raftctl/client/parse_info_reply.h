@@ -17,7 +17,7 @@ bool	info_field_equals(const char *info, const char *name,
     const char *value);
 
 /* Add the members that are not yet among the cnt ids.  Return the new count. */
-size_t	info_add_members(const char *info, uint64_t ids[], size_t cnt,
+size_t	info_collect_member_ids(const char *info, uint64_t ids[], size_t cnt,
     size_t max);
 
 #endif /* CMD_RAFTCTL_CLIENT_PARSE_INFO_REPLY_H */

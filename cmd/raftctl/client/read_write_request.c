@@ -1,7 +1,7 @@
 /*
- * read_write_request: retry reads and writes until -W is over.  A write carries a session
- * name and a sequence number, so a retry is safe.  If the outcome stays
- * unknown, the exit status says so.
+ * read_write_request: retry reads and writes until -W is over.  A write carries
+ * a session name and a sequence number, so a retry is safe.  If the outcome
+ * stays unknown, the exit status says so.
  */
 
 #include <sys/random.h>
@@ -41,11 +41,11 @@ try_request_once(struct retry *retry, const struct arguments *request)
 {
 	redisReply *reply;
 
-	if (retry_send(retry, request, &reply) != RETRY_ANSWERED)
+	if (retry_send_once(retry, request, &reply) != RETRY_ANSWERED)
 		return NULL;
 	/* NOSPACE does not show that an earlier try of the write has failed. */
 	if (retry->may_have_arrived && reply_is_error(reply, "NOSPACE")) {
-		retry_reject(retry, reply);
+		retry_discard_and_switch_node(retry, reply);
 		return NULL;
 	}
 	return reply;
@@ -124,7 +124,7 @@ client_write(struct client *client, const struct arguments *request)
 }
 
 bool
-client_finds_majority(struct client *client)
+client_can_reach_majority(struct client *client)
 {
 	bool is_single_try = client->wait_ns == 0;
 	struct retry retry = retry_begin(client,
@@ -133,7 +133,7 @@ client_finds_majority(struct client *client)
 	redisReply *reply;
 
 	arguments_add(&request, "REVISION");
-	while (retry_send(&retry, &request, &reply) != RETRY_ANSWERED)
+	while (retry_send_once(&retry, &request, &reply) != RETRY_ANSWERED)
 		if (is_single_try || !retry_pause(&retry))
 			return false;
 	reply_exit_on_error(reply);
@@ -142,7 +142,7 @@ client_finds_majority(struct client *client)
 }
 
 int64_t
-client_read_last_token(struct client *client)
+client_read_fencing_token(struct client *client)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;

@@ -50,7 +50,7 @@ send_keepalive(struct renewal *renewal, int64_t within_ns)
 
 /* Remove the i-th pending request from the list, and read its answer. */
 static enum renew_result
-read_answer(struct renewal *renewal, size_t i)
+read_keepalive_reply(struct renewal *renewal, size_t i)
 {
 	struct request pending = renewal->pending[i];
 	enum renew_result result = RENEW_PENDING;
@@ -77,7 +77,7 @@ read_answer(struct renewal *renewal, size_t i)
 }
 
 static enum renew_result
-await_answers(struct renewal *renewal, int64_t within_ns)
+await_keepalive_replies(struct renewal *renewal, int64_t within_ns)
 {
 	struct pollfd events[RENEW_PENDING_MAX];
 	enum renew_result result = RENEW_PENDING;
@@ -91,7 +91,7 @@ await_answers(struct renewal *renewal, int64_t within_ns)
 		return result;
 	while (result == RENEW_PENDING && cnt-- > 0)
 		if (events[cnt].revents != 0)
-			result = read_answer(renewal, cnt);
+			result = read_keepalive_reply(renewal, cnt);
 	return result;
 }
 
@@ -99,12 +99,12 @@ enum renew_result
 renew_lease(struct renewal *renewal, int64_t within_ns)
 {
 	int64_t half_ns = renewal->sent_ns + renewal->ttl_ns / 2;
-	enum renew_result result = await_answers(renewal, 0);
+	enum renew_result result = await_keepalive_replies(renewal, 0);
 
 	if (result != RENEW_PENDING)
 		return result;
 	send_keepalive(renewal, within_ns);
-	result = await_answers(renewal, within_ns);
+	result = await_keepalive_replies(renewal, within_ns);
 	/*
 	 * The caller enforces the old expiry until we return, so fetch the
 	 * members only if half of the old lease is left.

@@ -157,7 +157,7 @@ link_send(struct link *link, const struct arguments *request)
 }
 
 size_t
-link_count_undelivered(const struct link *link)
+link_send_queue_bytes(const struct link *link)
 {
 	int queued = 0;
 
@@ -240,7 +240,7 @@ link_run_command(struct link *link, const char *format, ...)
 }
 
 redisReply *
-link_read_final_reply(struct link *link)
+link_read_reply_after_close(struct link *link)
 {
 	void *reply = NULL;
 

@@ -46,7 +46,7 @@ bool	link_write(struct link *link, const void *data, size_t len);
 bool	link_send(struct link *link, const struct arguments *request);
 
 /* Return how many sent bytes are still in the kernel's send queue. */
-size_t	link_count_undelivered(const struct link *link);
+size_t	link_send_queue_bytes(const struct link *link);
 
 /* Return true if the socket becomes readable within this time. */
 bool	link_await_input(const struct link *link, int64_t ns);
@@ -64,6 +64,6 @@ void	link_send_command(struct link *link, const char *format, ...);
 redisReply	*link_run_command(struct link *link, const char *format, ...);
 
 /* Return the reply that the node sent before closing the link, or NULL. */
-redisReply	*link_read_final_reply(struct link *link);
+redisReply	*link_read_reply_after_close(struct link *link);
 
 #endif /* CMD_RAFTCTL_CLIENT_RESP_LINK_H */

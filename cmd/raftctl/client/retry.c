@@ -34,7 +34,7 @@ client_describe_no_answer(const struct client *client)
 }
 
 void
-client_begin_request(struct client *client)
+client_clear_errors(struct client *client)
 {
 	client->endpoints_tried = 0;
 	client->error[0] = client->hint[0] = '\0';
@@ -110,10 +110,11 @@ send_request(struct client *client, const struct arguments *request,
  * access was refused, switch to the next node and return NULL.
  */
 static redisReply *
-finish_try(struct client *client, redisReply *reply, bool *may_have_arrived)
+record_try_outcome(struct client *client, redisReply *reply,
+    bool *may_have_arrived)
 {
 	if (client->link != NULL)
-		reply = client_check_refusal(client, reply);
+		reply = client_record_refusal(client, reply);
 	if (!*may_have_arrived && !client->is_partly_done)
 		client_exit_if_refused(client);
 	if (reply != NULL && reply->type == REDIS_REPLY_ERROR &&
@@ -139,7 +140,7 @@ client_try_request(struct client *client, const struct arguments *request,
 	if (send_request(client, request, choose_try_timeout(client, deadline,
 	    timeout_ns, *may_have_arrived)))
 		reply = link_read_reply(client->link);
-	return finish_try(client, reply, may_have_arrived);
+	return record_try_outcome(client, reply, may_have_arrived);
 }
 
 /* --- the policy ---------------------------------------------------------- */
@@ -147,7 +148,7 @@ client_try_request(struct client *client, const struct arguments *request,
 struct retry
 retry_begin(struct client *client, int64_t wait_ns)
 {
-	client_begin_request(client);
+	client_clear_errors(client);
 	return (struct retry){
 		.deadline = mono_after(wait_ns),
 		.try_ns = client->try_ns,
@@ -170,7 +171,8 @@ has_time_left(struct retry *retry, bool may_have_arrived)
 
 /* Is the request large, or has there been a timeout for every node? */
 static bool
-is_resending_useless(const struct retry *retry, const struct arguments *request)
+should_wait_not_resend(const struct retry *retry,
+    const struct arguments *request)
 {
 	size_t len = 0;
 
@@ -189,7 +191,7 @@ static bool
 await_reply_while_alive(struct retry *retry, int64_t timeout_ns)
 {
 	struct client *client = retry->client;
-	size_t undelivered = link_count_undelivered(client->link);
+	size_t undelivered = link_send_queue_bytes(client->link);
 	int64_t half_ns = retry->try_ns / 2;
 	int64_t step_ns = MIN(timeout_ns, half_ns);
 
@@ -202,7 +204,7 @@ await_reply_while_alive(struct retry *retry, int64_t timeout_ns)
 		    choose_try_timeout(client, retry->deadline, half_ns, true);
 		if (ctl_get_caught_signal() != 0)
 			return link_await_input(client->link, step_ns);
-		undelivered = link_count_undelivered(client->link);
+		undelivered = link_send_queue_bytes(client->link);
 		if (undelivered == before &&
 		    !client_node_is_alive(client, step_ns))
 			return link_await_input(client->link, 0);
@@ -224,7 +226,7 @@ send_and_receive(struct retry *retry, const struct arguments *request)
 	    retry->may_have_arrived);
 	if (!send_request(client, request, timeout_ns))
 		return NULL;
-	if (is_resending_useless(retry, request) &&
+	if (should_wait_not_resend(retry, request) &&
 	    !await_reply_while_alive(retry, timeout_ns))
 		return NULL;
 	reply = link_read_reply(client->link);
@@ -234,20 +236,20 @@ send_and_receive(struct retry *retry, const struct arguments *request)
 }
 
 static bool
-is_declined(const redisReply *reply)
+is_retryable_error(const redisReply *reply)
 {
 	return reply_is_error(reply, "CLUSTERDOWN") ||
 	    reply_is_error(reply, "BUSY") || reply_is_error(reply, "UNKNOWN");
 }
 
 enum retry_outcome
-retry_send(struct retry *retry, const struct arguments *request,
+retry_send_once(struct retry *retry, const struct arguments *request,
     redisReply **answer)
 {
 	struct client *client = retry->client;
 	bool arrived = retry->may_have_arrived;
-	redisReply *reply =
-	    finish_try(client, send_and_receive(retry, request), &arrived);
+	redisReply *reply = record_try_outcome(client,
+	    send_and_receive(retry, request), &arrived);
 
 	*answer = NULL;
 	if (reply != NULL && reply_is_error(reply, "UNKNOWN"))
@@ -255,8 +257,8 @@ retry_send(struct retry *retry, const struct arguments *request,
 	retry->may_have_arrived = retry->is_write && arrived;
 	if (reply == NULL)
 		return RETRY_SILENT;
-	if (is_declined(reply)) {
-		retry_reject(retry, reply);
+	if (is_retryable_error(reply)) {
+		retry_discard_and_switch_node(retry, reply);
 		return RETRY_DECLINED;
 	}
 	retry->silent_cnt = 0;
@@ -265,7 +267,7 @@ retry_send(struct retry *retry, const struct arguments *request,
 }
 
 void
-retry_reject(struct retry *retry, redisReply *reply)
+retry_discard_and_switch_node(struct retry *retry, redisReply *reply)
 {
 	struct client *client = retry->client;
 

@@ -45,11 +45,11 @@ struct retry	retry_begin(struct client *client, int64_t wait_ns);
  * Send the request once.  With RETRY_ANSWERED, the caller must free *answer.
  * Otherwise *answer is NULL, and the next try goes to another node.
  */
-enum retry_outcome	retry_send(struct retry *retry,
+enum retry_outcome	retry_send_once(struct retry *retry,
     const struct arguments *request, redisReply **answer);
 
 /* Free an answer that is of no use, and go on to another node. */
-void	retry_reject(struct retry *retry, redisReply *reply);
+void	retry_discard_and_switch_node(struct retry *retry, redisReply *reply);
 
 /* Pause before the next try.  Return false if the deadline has passed. */
 bool	retry_pause(struct retry *retry);

@@ -20,7 +20,7 @@
  * can lead to such a cluster.
  */
 bool
-client_verify_cluster(struct client *client)
+client_verify_same_cluster(struct client *client)
 {
 	char name[sizeof(client->cluster_name)];
 	bool same = true;
@@ -28,7 +28,7 @@ client_verify_cluster(struct client *client)
 
 	if (!client->is_unverified)
 		return true;
-	reply = client_check_refusal(client,
+	reply = client_record_refusal(client,
 	    link_run_command(client->link, "INFO"));
 	if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
 		client->is_unverified = false;
@@ -61,7 +61,7 @@ client_read_stream(struct client *client, const struct arguments *request)
 
 		reply = client_try_request(client, request, MONO_NEVER,
 		    STREAM_TIMEOUT_NS, &may_have_arrived);
-		if (reply != NULL && !client_verify_cluster(client)) {
+		if (reply != NULL && !client_verify_same_cluster(client)) {
 			freeReplyObject(reply);
 			return NULL;
 		}
@@ -76,7 +76,7 @@ client_read_stream(struct client *client, const struct arguments *request)
 		    !reply_is_error(reply, "BUSY"))
 			return reply;
 		if (reply != NULL)
-			retry_reject(&retry, reply);
+			retry_discard_and_switch_node(&retry, reply);
 		/*
 		 * Restart -W after the first failure, since noticing a dead
 		 * node takes time.
@@ -101,7 +101,7 @@ static int64_t
 read_leader_position(struct client *client, const char *command)
 {
 	redisReply *reply = client->link == NULL ? NULL :
-	    client_check_refusal(client,
+	    client_record_refusal(client,
 	    link_run_command(client->link, command));
 	int64_t next = 0;
 
@@ -115,11 +115,11 @@ read_leader_position(struct client *client, const char *command)
 }
 
 void
-client_check_idle_stream(struct client *client, const char *command,
+client_fail_over_if_lagging(struct client *client, const char *command,
     int64_t from)
 {
 	redisReply *reply = client->link == NULL ? NULL :
-	    client_check_refusal(client,
+	    client_record_refusal(client,
 	    link_run_command(client->link, "INFO"));
 	int64_t next = 0;
 
@@ -141,7 +141,7 @@ client_check_idle_stream(struct client *client, const char *command,
 }
 
 static int64_t
-read_number(struct client *client, const char *command, size_t element)
+request_integer(struct client *client, const char *command, size_t element)
 {
 	struct arguments request = { 0 };
 	redisReply *reply;
@@ -162,16 +162,16 @@ read_number(struct client *client, const char *command, size_t element)
  * cluster, ask the node that gave the number.
  */
 int64_t
-client_read_number(struct client *client, const char *command, size_t element)
+client_query_integer(struct client *client, const char *command, size_t element)
 {
 	struct mono deadline = mono_after(client->wait_ns);
 
 	for (;;) {
-		int64_t number = read_number(client, command, element);
+		int64_t number = request_integer(client, command, element);
 
 		if (client->cluster_name[0] != '\0')
 			return number;
-		(void)client_verify_cluster(client);
+		(void)client_verify_same_cluster(client);
 		if (!client->is_unverified)
 			return number;
 		if (mono_passed(deadline))

@@ -1,7 +1,7 @@
 /*
- * change_members: the verb that lists, adds, promotes, demotes, removes and replaces
- * members.  A refused change leaves no files behind.  An interrupted change
- * continues when the user runs the same command again.
+ * change_members: the verb that lists, adds, promotes, demotes, removes and
+ * replaces members.  A refused change leaves no files behind.  An interrupted
+ * change continues when the user runs the same command again.
  */
 
 #include <err.h>
@@ -139,7 +139,7 @@ connect_to_live_node(struct client *client)
  * Return the role that a node has after this change, or "" after its removal.
  */
 static const char *
-get_role_after(const char *change)
+get_role_after_change(const char *change)
 {
 	if (strcmp(change, "REMOVE") == 0)
 		return "";
@@ -148,12 +148,13 @@ get_role_after(const char *change)
 
 /* Does the member list show that a refused change is already in effect? */
 static bool
-is_change_made(const struct client *client, const redisReply *members,
+is_change_already_applied(const struct client *client,
+    const redisReply *members,
     const char *change, uint64_t id, const char *address)
 {
 	const char *listed_address = get_tcp_address(find_member(members, id));
 
-	if (strcmp(get_role(members, id), get_role_after(change)) != 0)
+	if (strcmp(get_role(members, id), get_role_after_change(change)) != 0)
 		return false;
 	if (strcmp(change, "ADD") == 0)
 		return strcmp(listed_address, address) == 0;
@@ -198,7 +199,7 @@ request_change(struct client *client, const char *change, uint64_t id,
 	client_set_partly_done(client, was_partly_done || was_resent);
 	members = fetch_members(client);
 	client_set_partly_done(client, was_partly_done);
-	if (!is_change_made(client, members, change, id, address)) {
+	if (!is_change_already_applied(client, members, change, id, address)) {
 		/* A request without an answer may still be on its way. */
 		client_set_partly_done(client, was_partly_done || was_resent);
 		freeReplyObject(members);
@@ -221,7 +222,7 @@ exit_if_change_refused(const struct client *client, const redisReply *reply)
 }
 
 static void
-advise_new_key(const struct client *client, const struct options *opt,
+advise_key_rotation(const struct client *client, const struct options *opt,
     uint64_t removed)
 {
 	if (client_has_remote_nodes(client) && !opt->quiet)
@@ -235,7 +236,7 @@ change_member_or_exit(struct client *client, const struct options *opt,
     const char *change, uint64_t id)
 {
 	redisReply *reply = request_change(client, change, id, "");
-	const char *role = get_role_after(change);
+	const char *role = get_role_after_change(change);
 
 	exit_if_change_refused(client, reply);
 	if (reply->type == REDIS_REPLY_ARRAY &&
@@ -243,7 +244,7 @@ change_member_or_exit(struct client *client, const struct options *opt,
 		warnx("nothing to do: n%" PRIu64 " is %s%s", id,
 		    role[0] == '\0' ? "not a member" : "a ", role);
 	else if (role[0] == '\0')
-		advise_new_key(client, opt, id);
+		advise_key_rotation(client, opt, id);
 	freeReplyObject(reply);
 	return EX_OK;
 }
@@ -259,10 +260,10 @@ fetch_current_info(struct client *client)
 
 	arguments_add(&request, "INFO");
 	for (;;) {
-		size_t endpoint = client_get_endpoint(client);
+		size_t endpoint = client_get_endpoint_index(client);
 		redisReply *reply = client_read(client, &request);
 
-		if (client_get_endpoint(client) == endpoint)
+		if (client_get_endpoint_index(client) == endpoint)
 			return reply;
 		freeReplyObject(reply);
 		freeReplyObject(fetch_members(client));
@@ -274,7 +275,7 @@ fetch_current_info(struct client *client)
  * Return the current leader's term.
  */
 static uint64_t
-build_cluster_file(struct client *client, const redisReply *members,
+build_new_node_config(struct client *client, const redisReply *members,
     uint64_t id, const char *address, struct cluster *cluster,
     char keys[KEYS_NAMES_SIZE])
 {
@@ -335,8 +336,8 @@ warn_of_missing_addresses(const struct cluster *cluster)
  * remove the new node's directory.
  */
 static void
-run_addition_step(struct client *client, const char *change, uint64_t id,
-    const char *address)
+request_change_or_remove_dir(struct client *client, const char *change,
+    uint64_t id, const char *address)
 {
 	redisReply *reply = request_change(client, change, id, address);
 
@@ -365,7 +366,7 @@ add_learner(struct client *client, const struct options *opt, uint64_t id,
 	struct cluster cluster, existing;
 	char keys[KEYS_NAMES_SIZE];
 	uint64_t term =
-	    build_cluster_file(client, members, id, address, &cluster, keys);
+	    build_new_node_config(client, members, id, address, &cluster, keys);
 
 	has_dir = new_node_has_dir(opt, &cluster, &existing);
 	is_added = has_dir && strcmp(role, "learner") == 0;
@@ -375,13 +376,13 @@ add_learner(struct client *client, const struct options *opt, uint64_t id,
 		    "number: raftctl member replace", id);
 	refuse_changed_address(members, id, address);
 	freeReplyObject(members);
-	local_check_log(new_node_get_parent_dir(opt),
+	local_verify_log_owner(new_node_get_parent_dir(opt),
 	    has_dir ? &existing : &cluster);
 	if (!is_added && !opt->quiet)
 		warn_of_missing_addresses(&cluster);
 	if (!has_dir) {
 		new_node_create_dir(opt, &cluster, keys);
-		client_set_undo(client, new_node_remove_dir);
+		client_set_failure_cleanup(client, new_node_remove_dir);
 	} else if (existing.state == CLUSTER_NEW) {
 		new_node_mark_joining(opt, &cluster, existing.address);
 	}
@@ -390,12 +391,12 @@ add_learner(struct client *client, const struct options *opt, uint64_t id,
 	if (old_id != 0)
 		new_node_record_replaced(opt, id, old_id);
 	if (shares_address) {
-		run_addition_step(client, "REMOVE", old_id, "");
-		advise_new_key(client, opt, old_id);
+		request_change_or_remove_dir(client, "REMOVE", old_id, "");
+		advise_key_rotation(client, opt, old_id);
 	}
 	if (!is_added)
-		run_addition_step(client, "ADD", id, address);
-	client_set_undo(client, NULL);
+		request_change_or_remove_dir(client, "ADD", id, address);
+	client_set_failure_cleanup(client, NULL);
 	return shares_address;
 }
 
@@ -534,7 +535,7 @@ ctl_member(struct client *client, const struct options *opt, int argc,
 	if (argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0))
 		return print_members(client);
 	/* With a stale member list, necessary steps could be skipped. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	if (argc != (strcmp(argv[0], "replace") == 0 ? 3 : 2))
 		ctl_usage_error("add, promote, "
 		    "demote and remove take one node, and replace takes two");

@@ -53,7 +53,7 @@ refuse_existing_cluster(const struct options *opt)
 	struct cluster cluster;
 	size_t i;
 
-	local_find_all(&nodes, opt->dir);
+	local_scan_or_exit(&nodes, opt->dir);
 	for (i = 0; i < nodes.cnt; i++) {
 		if (cluster_read(opt->dir, nodes.ids[i], &cluster) == 0 ||
 		    errno == EBADMSG)
@@ -142,7 +142,7 @@ ctl_init(struct client *client, const struct options *opt, int argc,
 	refuse_existing_cluster(opt);
 	for (i = 0; i < cnt; i++) {
 		cluster.id = cluster.voters[i];
-		local_check_log(opt->dir, &cluster);
+		local_verify_log_owner(opt->dir, &cluster);
 	}
 	create_node_directories(opt, &cluster);
 	if (cnt % 2 == 0 && !opt->quiet)

@@ -93,7 +93,8 @@ static struct {
  * file, or "" if it is not found, or NULL if the cluster uses no keys.
  */
 static const char *
-find_current_keys(const struct options *opt, uint64_t id, const char *key_names)
+find_current_peer_keys(const struct options *opt, uint64_t id,
+    const char *key_names)
 {
 	const char *parent = new_node_get_parent_dir(opt);
 	struct local_nodes nodes;
@@ -119,7 +120,7 @@ new_node_create_dir(const struct options *opt, const struct cluster *cluster,
     const char *key_names)
 {
 	if (cluster_create_node_dir(new_node_get_parent_dir(opt), cluster,
-	    find_current_keys(opt, cluster->id, key_names)) == -1)
+	    find_current_peer_keys(opt, cluster->id, key_names)) == -1)
 		err(exit_status_made(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
 	created.opt = opt;

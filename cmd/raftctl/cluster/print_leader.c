@@ -39,7 +39,7 @@ ask_who_leads(struct client *client)
 	arguments_add(&request, "INFO");
 	info = client_read(client, &request);
 	reply_expect(info, REDIS_REPLY_STRING, 0);
-	opinion.endpoint = client_get_endpoint(client);
+	opinion.endpoint = client_get_endpoint_index(client);
 	opinion.term = info_get_number(info->str, "term");
 	(void)info_get_field(info->str, "leader", opinion.leader, NAME_LEN);
 	freeReplyObject(info);
@@ -47,7 +47,7 @@ ask_who_leads(struct client *client)
 }
 
 static bool
-is_same_opinion(const struct opinion *before, const struct opinion *after)
+is_same_leader_report(const struct opinion *before, const struct opinion *after)
 {
 	return before->endpoint == after->endpoint &&
 	    before->term == after->term &&
@@ -55,22 +55,22 @@ is_same_opinion(const struct opinion *before, const struct opinion *after)
 }
 
 int
-ctl_leader(struct client *client, const struct options *opt, int argc,
+ctl_print_leader(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
 	struct mono deadline = mono_after(opt->wait_ns);
 	struct opinion before, after;
 
-	ctl_check_operands(argc, argv, 0, 0);
-	client_set_linear(client);
+	ctl_require_operand_count(argc, argv, 0, 0);
+	client_use_linearizable_reads(client);
 	after = ask_who_leads(client);
 	for (int tries = 0; tries < TRIES_MIN || !mono_passed(deadline);
 	    tries++) {
 		before = after;
-		(void)client_read_number(client, "REVISION", 0);
+		(void)client_query_integer(client, "REVISION", 0);
 		after = ask_who_leads(client);
 		if (after.leader[0] != '\0' &&
-		    is_same_opinion(&before, &after)) {
+		    is_same_leader_report(&before, &after)) {
 			puts(after.leader);
 			ctl_flush_stdout();
 			return EX_OK;

@@ -1,5 +1,6 @@
 /*
- * prometheus_metrics: print the gauges of status --metrics.  Unknown values are left out.
+ * prometheus_metrics: print the gauges of status --metrics.  Unknown values are
+ * left out.
  */
 
 #include "prometheus_metrics.h"
@@ -55,7 +56,7 @@ print_node_metric(const char *name, uint64_t id, const char *number,
 }
 
 void
-metrics_print_known(bool known)
+metrics_print_status_known(bool known)
 {
 	print_cluster_metric("status_known", "Whether the nodes could be asked",
 	    known);

@@ -1,4 +1,6 @@
-/* prometheus_metrics: a view of the cluster, in the text format of Prometheus. */
+/*
+ * prometheus_metrics: a view of the cluster, in the text format of Prometheus.
+ */
 #ifndef CMD_RAFTCTL_CLUSTER_PROMETHEUS_METRICS_H
 #define CMD_RAFTCTL_CLUSTER_PROMETHEUS_METRICS_H
 
@@ -12,6 +14,6 @@ void	metrics_print(const struct view *view, unsigned int voters,
  * Print whether the cluster's state is known.  If it is not, the caller prints
  * no other metric.
  */
-void	metrics_print_known(bool known);
+void	metrics_print_status_known(bool known);
 
 #endif /* CMD_RAFTCTL_CLUSTER_PROMETHEUS_METRICS_H */

@@ -1,6 +1,6 @@
 /*
- * recover_lost_quorum: build a new cluster from one node's log, after a majority has been
- * lost for ever.
+ * recover_lost_quorum: build a new cluster from one node's log, after a
+ * majority has been lost for ever.
  *
  * This verb chooses the node with the newest log, marks all others as retired,
  * and gives the cluster a new name, so that it rejects nodes of the old one.
@@ -57,7 +57,8 @@ static struct local_nodes local_nodes;
 
 /* Run raftnode --last, store its output in out, and return its exit status. */
 static int
-run_raftnode(const struct options *opt, uint64_t id, char *out, size_t out_len)
+query_raftnode_log_end(const struct options *opt, uint64_t id, char *out,
+    size_t out_len)
 {
 	char name[24], dir_opt[] = "-C", id_opt[] = "-i", last[] = "--last";
 	char prog[] = "raftnode", *dir = strdup(opt->dir), verbose[] = "-v";
@@ -113,7 +114,8 @@ is_node_running(const struct options *opt, uint64_t id)
 
 /* Find a node's condition, the end of its log, and the voters in that log. */
 static void
-inspect_node(const struct options *opt, uint64_t id, struct survivor *survivor)
+inspect_node_log(const struct options *opt, uint64_t id,
+    struct survivor *survivor)
 {
 	char text[VOTERS_LEN + 64], *index, *voters;
 	int status;
@@ -131,7 +133,7 @@ inspect_node(const struct options *opt, uint64_t id, struct survivor *survivor)
 		survivor->condition = RETIRED;
 		return;
 	}
-	switch (status = run_raftnode(opt, id, text, sizeof(text))) {
+	switch (status = query_raftnode_log_end(opt, id, text, sizeof(text))) {
 	case EX_TEMPFAIL:
 		survivor->condition = is_node_running(opt, id) ? RUNNING :
 		    UNKNOWN;
@@ -219,7 +221,7 @@ choose_newest_survivor(const struct options *opt,
 
 /* Is the node in this comma-separated list, which may be NULL? */
 static bool
-is_listed(const char *list, uint64_t id)
+is_node_in_list(const char *list, uint64_t id)
 {
 	char copy[512], *rest = copy, *name;
 	uint64_t listed_id;
@@ -238,7 +240,7 @@ is_listed(const char *list, uint64_t id)
 
 /* Is the end of this node's log known, and is a usable log at least as new? */
 static bool
-is_log_covered(const struct survivor *survivors,
+is_any_usable_log_as_new(const struct survivor *survivors,
     const struct survivor *survivor)
 {
 	for (size_t i = 0; survivor->index > 0 && i < local_nodes.cnt; i++)
@@ -254,14 +256,15 @@ is_log_covered(const struct survivor *survivors,
  * Exit if a node may have a newer log that we cannot read, unless it is --lost.
  */
 static void
-refuse_unknown_logs(const struct options *opt, const struct survivor *survivors)
+exit_if_unread_log_may_be_newer(const struct options *opt,
+    const struct survivor *survivors)
 {
 	size_t i;
 
 	for (i = 0; i < local_nodes.cnt; i++)
 		if (survivors[i].condition == UNKNOWN &&
-		    !is_log_covered(survivors, &survivors[i]) &&
-		    !is_listed(opt->lost, local_nodes.ids[i]))
+		    !is_any_usable_log_as_new(survivors, &survivors[i]) &&
+		    !is_node_in_list(opt->lost, local_nodes.ids[i]))
 			errx(EX_NO, "nothing done: n%" PRIu64
 			    " cannot be read, and it may have a newer log than "
 			    "the others.  Repair that; or, if the node is lost "
@@ -269,7 +272,7 @@ refuse_unknown_logs(const struct options *opt, const struct survivor *survivors)
 }
 
 static bool
-is_condition_unknown(const struct survivor *survivors, uint64_t id)
+has_inspection_failed(const struct survivor *survivors, uint64_t id)
 {
 	size_t i;
 
@@ -287,8 +290,8 @@ is_condition_unknown(const struct survivor *survivors, uint64_t id)
  * it.
  */
 static bool
-is_file_of_voter(const struct survivor *survivor, const struct cluster *cluster,
-    const char *address)
+cluster_file_matches_voter(const struct survivor *survivor,
+    const struct cluster *cluster, const char *address)
 {
 	if (cluster->id != survivor->cluster.id && address != NULL &&
 	    strcmp(cluster->address, address) != 0)
@@ -305,7 +308,7 @@ is_file_of_voter(const struct survivor *survivor, const struct cluster *cluster,
  * voters that may still run elsewhere.
  */
 static bool
-are_all_voters_accounted_for(const struct options *opt,
+are_all_voters_local_or_lost(const struct options *opt,
     const struct survivor *survivors, const struct survivor *survivor)
 {
 	char copy[sizeof(survivor->voters)], *rest = copy, *address;
@@ -323,18 +326,18 @@ are_all_voters_accounted_for(const struct options *opt,
 		if (cluster_parse_id(strsep(&address, "="), &id) == -1)
 			continue;
 		has_local_file = cluster_read(opt->dir, id, &cluster) == 0 &&
-		    is_file_of_voter(survivor, &cluster, address);
+		    cluster_file_matches_voter(survivor, &cluster, address);
 		/* Unknown and retired nodes have been checked before. */
-		if (has_local_file && (is_condition_unknown(survivors, id) ||
+		if (has_local_file && (has_inspection_failed(survivors, id) ||
 		    cluster.state == CLUSTER_RETIRED))
 			continue;
 		if (has_local_file &&
-		    !local_is_leftover_copy(opt->dir, &cluster)) {
-			if (is_listed(opt->lost, id))
+		    !local_has_node_moved_away(opt->dir, &cluster)) {
+			if (is_node_in_list(opt->lost, id))
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is not "
 				    "lost; its directory is here", opt->lost,
 				    id);
-		} else if (!is_listed(opt->lost, id) &&
+		} else if (!is_node_in_list(opt->lost, id) &&
 		    buf_printf(&missing, "%sn%" PRIu64,
 		    missing.len == 0 ? "" : ",", id) == -1) {
 			err(EX_OSERR, NULL);
@@ -397,7 +400,7 @@ ctl_recover(struct client *client, const struct options *opt, int argc,
 	bool is_safe;
 
 	(void)client;
-	ctl_check_operands(argc, argv, 0, 1);
+	ctl_require_operand_count(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &wanted_id) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
 	if (wanted_id != 0 && opt->id != 0 && wanted_id != opt->id)
@@ -405,9 +408,9 @@ ctl_recover(struct client *client, const struct options *opt, int argc,
 		    " name different nodes; give only one", opt->id, wanted_id);
 	if (wanted_id == 0)
 		wanted_id = opt->id;
-	local_find_active(&local_nodes, opt->dir);
+	local_find_unretired(&local_nodes, opt->dir);
 	for (i = 0; i < local_nodes.cnt; i++)
-		inspect_node(opt, local_nodes.ids[i], &survivors[i]);
+		inspect_node_log(opt, local_nodes.ids[i], &survivors[i]);
 	print_survivors(survivors);
 	if (fflush(stdout) == EOF)
 		ctl_exit_on_stdout_error();
@@ -415,13 +418,13 @@ ctl_recover(struct client *client, const struct options *opt, int argc,
 		if (survivors[i].condition == RUNNING)
 			errx(EX_TEMPFAIL, "n%" PRIu64 " is running: "
 			    "stop all nodes first", local_nodes.ids[i]);
-	refuse_unknown_logs(opt, survivors);
+	exit_if_unread_log_may_be_newer(opt, survivors);
 	best = choose_newest_survivor(opt, survivors, wanted_id);
 	if (wanted_id != 0 && wanted_id != local_nodes.ids[best])
 		errx(EX_DATAERR, "n%" PRIu64 " does not have the newest log; "
 		    "n%" PRIu64 " has", wanted_id, local_nodes.ids[best]);
 	is_safe =
-	    are_all_voters_accounted_for(opt, survivors, &survivors[best]);
+	    are_all_voters_local_or_lost(opt, survivors, &survivors[best]);
 	if (opt->yes && !is_safe)
 		errx(EX_NO, "nothing done");
 	if (!opt->yes) {

@@ -66,7 +66,7 @@ build_node_json(const struct view *view, size_t i)
 			json_add_int(json, numbers[j], (int64_t)value);
 	if (lag >= 0)
 		json_add_int(json, "lag", lag);
-	heard = view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
+	heard = view_get_follower_text(view, view->ids[i], "heard_ms=", buffer);
 	if (heard != NULL && *heard == '-')
 		json_add_null(json, "heard_ms");
 	else if (heard != NULL)
@@ -98,7 +98,8 @@ print_node_row(const struct view *view, size_t i)
 	}
 	if (lag_entries >= 0)
 		(void)snprintf(lag, sizeof(lag), "%" PRId64, lag_entries);
-	heard_ms = view_get_peer_field(view, view->ids[i], "heard_ms=", buffer);
+	heard_ms =
+	    view_get_follower_text(view, view->ids[i], "heard_ms=", buffer);
 	if (heard_ms != NULL && *heard_ms == '-')
 		(void)strlcpy(heard, "never", sizeof(heard));
 	else if (heard_ms != NULL)
@@ -132,7 +133,7 @@ static bool
 has_lost_entries(const struct view *view, size_t i)
 {
 	const char *info = view->info[i]->str;
-	int64_t match = view_get_peer_number(view, view->ids[i], "match=");
+	int64_t match = view_get_follower_int(view, view->ids[i], "match=");
 	int64_t last = get_optional_number(info, "last");
 	int64_t term = get_optional_number(info, "term");
 
@@ -191,7 +192,7 @@ recheck_differing_nodes(struct client *client, struct view *view)
  * small lag, the leader may no longer have the missing entries.
  */
 static bool
-is_stuck(const struct view *view, size_t i)
+is_replication_stuck(const struct view *view, size_t i)
 {
 	char name[32];
 
@@ -213,7 +214,7 @@ describe_lagging_node(const struct view *view, size_t i)
 static bool
 has_leader_lost_contact(const struct view *view, uint64_t id)
 {
-	int64_t silence_ms = view_get_peer_number(view, id, "heard_ms=");
+	int64_t silence_ms = view_get_follower_int(view, id, "heard_ms=");
 	int64_t election_ms = get_optional_number(view->leader, "election_ms");
 
 	/* A negative time means that the leader has never heard the node. */
@@ -236,28 +237,28 @@ find_replication_problem(const struct view *view, size_t i)
 	char buffer[128];
 	int64_t commit, last;
 
-	if (view_get_peer_field(view, id, "heard_ms=", buffer) == NULL)
+	if (view_get_follower_text(view, id, "heard_ms=", buffer) == NULL)
 		return NULL;
 	if (has_leader_lost_contact(view, id))
 		return "the leader does not hear it";
 	commit = get_optional_number(view->leader, "commit");
 	if (view->info[i] == NULL) {
-		int64_t match = view_get_peer_number(view, id, "match=");
+		int64_t match = view_get_follower_int(view, id, "match=");
 		bool lags = match >= 0 && match + LAG_MAX < commit;
 
-		if (lags || is_stuck(view, i))
+		if (lags || is_replication_stuck(view, i))
 			return describe_lagging_node(view, i);
 		return NULL;
 	}
 	/* A new leader overestimates the lag, so check the node's log too. */
 	last = get_optional_number(view->info[i]->str, "last");
-	if (view_get_peer_number(view, id, "lag=") > LAG_MAX && last >= 0 &&
+	if (view_get_follower_int(view, id, "lag=") > LAG_MAX && last >= 0 &&
 	    last + LAG_MAX < commit)
 		return describe_lagging_node(view, i);
 	if (has_lost_entries(view, i))
 		return "it has lost entries that it had acknowledged: "
 		    "replace it";
-	if (is_stuck(view, i))
+	if (is_replication_stuck(view, i))
 		return describe_lagging_node(view, i);
 	if (last >= commit && has_different_members(view, i))
 		return "its list of members differs; if that lasts, see "
@@ -277,7 +278,7 @@ certificate_expires_within(const char *info, int64_t seconds)
 }
 
 static void
-warn_of_certificate(uint64_t id, const char *info)
+warn_of_certificate_expiry(uint64_t id, const char *info)
 {
 	time_t expiry = get_optional_number(info, "certificate_expiry");
 	char date[64];
@@ -327,7 +328,7 @@ static const char *
 diagnose_silent_node(const struct view *view, size_t i, bool *is_healthy)
 {
 	int64_t silence_ms =
-	    view_get_peer_number(view, view->ids[i], "heard_ms=");
+	    view_get_follower_int(view, view->ids[i], "heard_ms=");
 	bool has_contact = silence_ms >= 0 && silence_ms <= RECENT_CONTACT_MS;
 	bool is_too_old = view->why[i] == node_too_old;
 	const char *problem;
@@ -377,7 +378,7 @@ struct votes {
 };
 
 static struct votes
-count_votes(const struct view *view)
+count_voters_by_health(const struct view *view)
 {
 	struct votes votes = { 0 };
 	char members[1024], *rest = members, *member;
@@ -430,7 +431,7 @@ explain_unknown_state(const struct view *view, const struct votes *votes)
  * Is any node missing or unhealthy, or would one more failure lose the quorum?
  */
 static bool
-needs_attention(const struct view *view, const struct votes *votes)
+is_cluster_degraded(const struct view *view, const struct votes *votes)
 {
 	bool is_healthy;
 
@@ -471,7 +472,8 @@ print_remarks_and_quorum(const struct view *view, const struct votes *votes)
 			    "n%" PRIu64 " accepts plain TCP from other nodes; "
 			    "see raft-machines(7)\n", view->ids[i]);
 		if (view->info[i] != NULL)
-			warn_of_certificate(view->ids[i], view->info[i]->str);
+			warn_of_certificate_expiry(view->ids[i],
+			    view->info[i]->str);
 	}
 	if ((why = explain_unknown_state(view, votes)) != NULL) {
 		printf(NOT_KNOWN, why);
@@ -499,8 +501,8 @@ print_remarks_and_quorum(const struct view *view, const struct votes *votes)
 
 /* Explain why no node has sent its INFO; one may have sent an error instead. */
 static void
-print_why_no_info(const struct client *client, const struct options *opt,
-    const struct view *view)
+print_why_no_node_reported(const struct client *client,
+    const struct options *opt, const struct view *view)
 {
 	const char *why = view->cnt > 0 && view->why[0] == node_unasked ?
 	    NOT_ASKED : client_get_error(client);
@@ -556,7 +558,7 @@ print_nodes(const struct options *opt, const struct view *view)
 
 /* Was the raftnode with this INFO, on this machine, started with --links? */
 static bool
-has_links_option(const char *info)
+was_node_started_with_links(const char *info)
 {
 	char path[64], *arg = NULL;
 	bool links = false;
@@ -588,7 +590,7 @@ warn_if_partsim_is_missing(const struct client *client, const char *dir,
 	for (size_t i = 0; i < view->cnt; i++)
 		if (view->info[i] != NULL &&
 		    client_is_local_node(client, view->ids[i]) &&
-		    has_links_option(view->info[i]->str) &&
+		    was_node_started_with_links(view->info[i]->str) &&
 		    sock_probe(control) == 0) {
 			warnx("n%" PRIu64 " was started with --links, "
 			    "but no partsim runs in %s; see partsim up",
@@ -606,7 +608,7 @@ ctl_status(struct client *client, const struct options *opt, int argc,
 	int rc;
 	size_t i;
 
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	if (opt->json && opt->metrics)
 		ctl_usage_error("-J and --metrics exclude each other");
 	if (opt->follow && (opt->metrics || opt->check))
@@ -614,27 +616,27 @@ ctl_status(struct client *client, const struct options *opt, int argc,
 	if (opt->follow)
 		monitor_run(client, opt);
 	view_collect(client, &view);
-	view_refresh_leader(client, &view);
+	view_requery_leader_if_needed(client, &view);
 	recheck_differing_nodes(client, &view);
 	if (view.best_info == NULL)
 		client_exit_if_refused(client);
 	if (opt->by_address)
-		view_check_addresses(client, &view);
+		view_verify_given_addresses(client, &view);
 	if (view.best_info != NULL)
-		votes = count_votes(&view);
+		votes = count_voters_by_health(&view);
 	rc = view.has_leader && votes.healthy >= votes.majority ? EX_OK :
 	    EX_UNAVAILABLE;
 	if (opt->metrics) {
 		bool known = view.best_info != NULL ||
 		    !client_has_dns_timeout(client);
 
-		metrics_print_known(known);
+		metrics_print_status_known(known);
 		if (known)
 			metrics_print(&view, votes.voters, votes.healthy);
 	} else {
 		print_nodes(opt, &view);
 		if (view.best_info == NULL)
-			print_why_no_info(client, opt, &view);
+			print_why_no_node_reported(client, opt, &view);
 		else if (opt->json)
 			print_quorum_json(&view, &votes);
 		else
@@ -643,7 +645,7 @@ ctl_status(struct client *client, const struct options *opt, int argc,
 	ctl_flush_stdout();
 	if (rc != EX_OK && !opt->quiet)
 		warn_if_partsim_is_missing(client, opt->dir, &view);
-	if (rc == EX_OK && opt->check && needs_attention(&view, &votes))
+	if (rc == EX_OK && opt->check && is_cluster_degraded(&view, &votes))
 		rc = EX_NO;
 	for (i = 0; i < view.cnt; i++)
 		freeReplyObject(view.info[i]);

@@ -1,4 +1,7 @@
-/* transfer_leadership: hand leadership to another node, and see that it has moved. */
+/*
+ * transfer_leadership: hand leadership to another node, and see that it has
+ * moved.
+ */
 
 #include <err.h>
 #include <inttypes.h>
@@ -74,7 +77,7 @@ find_leader(struct client *client, struct search *search, uint64_t known_term,
 	if (id == 0)
 		return 0;
 	reply = client_query_node(client, id, QUERY_TIMEOUT_NS, "INFO", &why);
-	endpoint = client_get_endpoint(client);
+	endpoint = client_get_endpoint_index(client);
 	*search = (struct search){ .has_answer = true, .leader_id = id,
 	    .is_leader_silent = reply == NULL };
 	leads = reply == NULL && (why == node_too_old || why == node_unasked);
@@ -90,7 +93,7 @@ find_leader(struct client *client, struct search *search, uint64_t known_term,
 	search->is_leader_silent = search->is_leader_silent && !leads;
 	freeReplyObject(reply);
 	/* Another node may be able to reach the leader. */
-	if (!leads && client_get_endpoint(client) == endpoint)
+	if (!leads && client_get_endpoint_index(client) == endpoint)
 		client_switch_node(client);
 	return leads ? id : 0;
 }
@@ -173,11 +176,11 @@ ctl_transfer(struct client *client, const struct options *opt, int argc,
 	uint64_t first_leader = 0, old_leader, new_leader, term, target_id = 0;
 	struct search search = { 0 };
 
-	ctl_check_operands(argc, argv, 0, 1);
+	ctl_require_operand_count(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &target_id) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
 	/* A stale read would not prove that there is a leader. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	do {
 		while ((old_leader = find_leader(client, &search, 0,
 		    deadline)) == 0 && !mono_passed(deadline))

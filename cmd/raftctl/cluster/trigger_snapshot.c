@@ -42,7 +42,7 @@ snapshot_node(struct client *client, const struct options *opt, uint64_t id)
 	redisReply *reply;
 	int rc = EX_OK;
 
-	client_begin_request(client);
+	client_clear_errors(client);
 	reply = request_snapshot(client, opt, id, &why);
 	if (strncmp(client_get_error(client), "BUSY ", 5) == 0)
 		why = client_get_error(client);
@@ -64,7 +64,7 @@ ctl_snapshot(struct client *client, const struct options *opt, int argc,
 	size_t cnt;
 	int rc = EX_OK;
 
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	if (opt->id != 0)
 		return snapshot_node(client, opt, opt->id);
 	if ((cnt = client_list_nodes(client, &ids)) == 0)

@@ -5,7 +5,7 @@
 #include "cmd/raftctl/base/options.h"
 
 verb_fn	ctl_status, ctl_wait, ctl_member, ctl_transfer, ctl_snapshot;
-verb_fn	ctl_leader;
+verb_fn	ctl_print_leader;
 
 /* These verbs work only on directories, and get no client. */
 verb_fn	ctl_init, ctl_recover;

@@ -1,6 +1,6 @@
 /*
- * wait_until_ready: the verb that waits until the cluster answers a linearizable read, or
- * with --all until every member has caught up.
+ * wait_until_ready: the verb that waits until the cluster answers a
+ * linearizable read, or with --all until every member has caught up.
  *
  * --all polls INFO, so it needs nothing that released nodes lack.  Its target
  * is the leader's commit index when that leader is first seen.  Later writes do
@@ -27,11 +27,12 @@ struct target {
 
 /* Return why we must still wait for the i-th node, or NULL if we need not. */
 static const char *
-explain_delay(const struct view *view, size_t i, const struct target *target)
+explain_why_not_ready(const struct view *view, size_t i,
+    const struct target *target)
 {
 	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str;
 	uint64_t id = view->ids[i];
-	int64_t heard_ms = view_get_peer_number(view, id, "heard_ms=");
+	int64_t heard_ms = view_get_follower_int(view, id, "heard_ms=");
 	uint64_t reached;
 
 	if (view_is_non_member(view, id))
@@ -48,7 +49,7 @@ explain_delay(const struct view *view, size_t i, const struct target *target)
 		return "it is not in the leader's term";
 	/* For a remote node of release 0.1, we know only what it has stored. */
 	if (info == NULL)
-		reached = (uint64_t)view_get_peer_number(view, id, "match=");
+		reached = (uint64_t)view_get_follower_int(view, id, "match=");
 	else
 		reached = info_get_number(info, "applied");
 	return reached < target->commit_index ? "it has not caught up" : NULL;
@@ -58,7 +59,7 @@ static bool
 have_all_caught_up(const struct view *view, const struct target *target)
 {
 	for (size_t i = 0; i < view->cnt; i++)
-		if (explain_delay(view, i, target) != NULL)
+		if (explain_why_not_ready(view, i, target) != NULL)
 			return false;
 	return view->leader != NULL;
 }
@@ -70,7 +71,7 @@ exit_naming_late_members(const struct client *client, const struct view *view,
 	if (view->cnt == 0)
 		errx(EX_UNAVAILABLE, "%s", client_describe_failure(client));
 	for (size_t i = 0; i < view->cnt; i++) {
-		const char *reason = explain_delay(view, i, target);
+		const char *reason = explain_why_not_ready(view, i, target);
 
 		if (reason != NULL)
 			warnx("n%" PRIu64 ": %s", view->ids[i], reason);
@@ -80,7 +81,7 @@ exit_naming_late_members(const struct client *client, const struct view *view,
 
 /* A deposed leader may lack commits, so each new term sets the target again. */
 static void
-update_target(struct target *target, const char *leader_info)
+update_target_commit_index(struct target *target, const char *leader_info)
 {
 	uint64_t term = info_get_number(leader_info, "term");
 
@@ -102,7 +103,7 @@ wait_for_all_members(struct client *client, int64_t wait_ns)
 		    (mono_now().ns - start.ns) / NUM_NS_PER_MS;
 		view_collect(client, &view);
 		if (view.leader != NULL)
-			update_target(&target, view.leader);
+			update_target_commit_index(&target, view.leader);
 		else if (view.has_leader)
 			errx(EX_CONFIG, "the leader's release is too old for "
 			    "--all from here; run raftctl on its machine");
@@ -126,7 +127,7 @@ ctl_wait_for_directory(struct options *opt)
 
 	if (!has_wait_option || opt->by_address)
 		return;
-	local_await_node(opt->dir, opt->id, deadline);
+	local_await_node_dir(opt->dir, opt->id, deadline);
 	opt->wait_ns = mono_left_ns(deadline);
 }
 
@@ -134,14 +135,14 @@ int
 ctl_wait(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	/* A node would answer a weaker read without a majority. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	client_set_quiet(client);
 	/* Even with -W 0, the members need time to answer a heartbeat. */
 	if (opt->all)
 		wait_for_all_members(client,
 		    opt->wait_ns > 0 ? opt->wait_ns : CLIENT_TRY_NS);
-	(void)client_read_number(client, "REVISION", 0);
+	(void)client_query_integer(client, "REVISION", 0);
 	return EX_OK;
 }

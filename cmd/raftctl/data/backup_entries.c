@@ -68,7 +68,7 @@ compare_entries(const void *a, const void *b)
 }
 
 void
-backup_keep_newest(struct entries *entries)
+backup_keep_newest_per_key(struct entries *entries)
 {
 	size_t i, kept = 0;
 

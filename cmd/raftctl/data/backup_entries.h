@@ -32,7 +32,7 @@ struct entry	*backup_add_entry(struct entries *entries);
 char	*backup_copy_bytes(const void *data, size_t len);
 
 /* Sort by key, and keep each key's newest entry, unless that is a deletion. */
-void	backup_keep_newest(struct entries *entries);
+void	backup_keep_newest_per_key(struct entries *entries);
 void	backup_release(struct entries *entries);
 
 #endif /* CMD_RAFTCTL_DATA_BACKUP_ENTRIES_H */

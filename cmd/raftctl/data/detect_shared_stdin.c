@@ -1,4 +1,7 @@
-/* detect_shared_stdin: compare our standard input with the caller's, through /proc. */
+/*
+ * detect_shared_stdin: compare our standard input with the caller's, through
+ * /proc.
+ */
 
 #include "detect_shared_stdin.h"
 
@@ -28,7 +31,7 @@ read_command_line(pid_t pid, char words[COMMAND_LINE_MAX])
 
 /* A wrapper, such as timeout(1), has a command line that ends with ours. */
 static bool
-is_wrapper(pid_t pid)
+is_wrapper_process(pid_t pid)
 {
 	char ours[COMMAND_LINE_MAX], theirs[COMMAND_LINE_MAX];
 	size_t our_len = read_command_line(getpid(), ours);
@@ -39,12 +42,12 @@ is_wrapper(pid_t pid)
 }
 
 static pid_t
-find_caller(void)
+find_non_wrapper_ancestor(void)
 {
 	struct proc_stat wrapper;
 	pid_t pid = getppid();
 
-	while (is_wrapper(pid) && proc_stat(pid, &wrapper) == 1)
+	while (is_wrapper_process(pid) && proc_stat(pid, &wrapper) == 1)
 		pid = wrapper.parent;
 	return pid;
 }
@@ -62,7 +65,8 @@ is_stdin_shared_with_caller(void)
 	 */
 	if (lseek(STDIN_FILENO, 0, SEEK_CUR) == 0)
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/0", (int)find_caller());
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/0",
+	    (int)find_non_wrapper_ancestor());
 	return stat(path, &theirs) == 0 && ours.st_dev == theirs.st_dev &&
 	    ours.st_ino == theirs.st_ino;
 }

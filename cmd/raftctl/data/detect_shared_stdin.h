@@ -1,4 +1,7 @@
-/* detect_shared_stdin: detect that raftctl would consume the input of a shell loop. */
+/*
+ * detect_shared_stdin: detect that raftctl would consume the input of a shell
+ * loop.
+ */
 #ifndef CMD_RAFTCTL_DATA_DETECT_SHARED_STDIN_H
 #define CMD_RAFTCTL_DATA_DETECT_SHARED_STDIN_H
 

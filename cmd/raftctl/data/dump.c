@@ -24,7 +24,7 @@
 
 /* Read the next page of keys.  Return true if more pages follow. */
 static bool
-read_page(struct client *client, struct entries *entries)
+fetch_page_of_keys(struct client *client, struct entries *entries)
 {
 	const struct entry *last = entries->cnt == 0 ? NULL :
 	    &entries->list[entries->cnt - 1];
@@ -189,16 +189,16 @@ print_entry(const struct entry *entry)
 
 /* With -c stale, dump one node's own copy if no majority answers. */
 static void
-choose_source(struct client *client, const struct options *opt)
+choose_quorum_or_stale_replica(struct client *client, const struct options *opt)
 {
 	const char *why;
 	uint64_t id;
 
 	/* Stale pages from different nodes would not be consistent. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	if (opt->consistency == NULL ||
 	    strcmp(opt->consistency, "stale") != 0 ||
-	    client_finds_majority(client))
+	    client_can_reach_majority(client))
 		return;
 	why = client_describe_failure(client);
 	if ((id = client_choose_newest_replica(client)) == 0)
@@ -221,21 +221,21 @@ ctl_dump(struct client *client, const struct options *opt, int argc,
 	int64_t from, to, token;
 	size_t i, tries = 0;
 
-	ctl_check_operands(argc, argv, 0, 0);
-	choose_source(client, opt);
-	token = client_read_last_token(client);
-	from = client_read_number(client, "REVISION", 0);
-	while (read_page(client, &entries))
+	ctl_require_operand_count(argc, argv, 0, 0);
+	choose_quorum_or_stale_replica(client, opt);
+	token = client_read_fencing_token(client);
+	from = client_query_integer(client, "REVISION", 0);
+	while (fetch_page_of_keys(client, &entries))
 		;
 	do {
 		if (tries++ == CATCH_UP_ROUNDS_MAX)
 			exit_too_many_changes();
-		to = client_read_number(client, "REVISION", 0);
+		to = client_query_integer(client, "REVISION", 0);
 		read_changes(client, opt, &entries, from, to);
-		backup_keep_newest(&entries);
+		backup_keep_newest_per_key(&entries);
 		from = to;
 	} while (!fetch_missing_ttls(client, &entries));
-	if (!client_verify_cluster(client))
+	if (!client_verify_same_cluster(client))
 		errx(EX_TEMPFAIL, "these nodes now belong to another cluster; "
 		    "no dump was written");
 	if (client_is_cluster_unverified(client))

@@ -36,7 +36,7 @@ print_value(const struct options *opt, const char *key, const redisReply *reply)
 	if (opt->json) {
 		json = ctl_json_begin();
 		ctl_json_add_text(json, "key", key);
-		ctl_json_add_reply(json, "value", value);
+		ctl_json_add_reply_text(json, "value", value);
 		json_add_int(json, "rev",
 		    reply->element[GETREV_REVISION]->integer);
 		json_add_int(json, "created",
@@ -63,7 +63,7 @@ ctl_get(struct client *client, const struct options *opt, int argc,
 	redisReply *reply;
 	bool exists;
 
-	ctl_check_operands(argc, argv, 1, 1);
+	ctl_require_operand_count(argc, argv, 1, 1);
 	arguments_add(&request, "GETREV");
 	arguments_add(&request, argv[0]);
 	reply = client_read(client, &request);
@@ -90,7 +90,7 @@ warn_if_stdin_is_shared(const char *key)
 }
 
 static void
-read_value(struct buf *value)
+read_value_from_stdin(struct buf *value)
 {
 	ssize_t len;
 
@@ -181,14 +181,14 @@ set_key(struct client *client, const struct options *opt, int argc,
 	size_t len;
 	int rc;
 
-	ctl_check_operands(argc, argv, 1, 2);
+	ctl_require_operand_count(argc, argv, 1, 2);
 	if (argc == 2) {
 		text = argv[1];
 		len = strlen(text);
 	} else {
 		if (!opt->quiet)
 			warn_if_stdin_is_shared(argv[0]);
-		read_value(&value);
+		read_value_from_stdin(&value);
 		text = value.data == NULL ? "" : (const char *)value.data;
 		len = value.len;
 	}
@@ -273,7 +273,7 @@ ctl_del(struct client *client, const struct options *opt, int argc,
 	if (is_conditional && argc != 1)
 		ctl_usage_error("-o, -r and -F apply to one key only");
 	if (argc > DEL_MAX)
-		ctl_report_at_exit(report_partial_deletion);
+		ctl_register_exit_report(report_partial_deletion);
 	for (i = 0; i < argc; i += batch_cnt) {
 		batch_cnt = argc - i < DEL_MAX ? argc - i : DEL_MAX;
 		cnt += delete_batch(client, opt, batch_cnt, argv + i,
@@ -289,27 +289,29 @@ ctl_del(struct client *client, const struct options *opt, int argc,
 
 /* Print one item of a reply to LIST. */
 static void
-print_key(const struct options *opt, const redisReply *item)
+print_list_entry(const struct options *opt, const redisReply *item)
 {
 	static struct buf record;
 	struct json_writer *json;
 
 	if (opt->json) {
 		json = ctl_json_begin();
-		ctl_json_add_reply(json, "key", item->element[LISTED_KEY]);
-		ctl_json_add_reply(json, "value", item->element[LISTED_VALUE]);
+		ctl_json_add_reply_text(json, "key", item->element[LISTED_KEY]);
+		ctl_json_add_reply_text(json, "value",
+		    item->element[LISTED_VALUE]);
 		json_add_int(json, "rev",
 		    item->element[LISTED_REVISION]->integer);
 		ctl_json_print_record(opt, json);
 		return;
 	}
 	record.len = 0;
-	ctl_add_column(opt, &record, item->element[LISTED_KEY],
+	ctl_append_field(opt, &record, item->element[LISTED_KEY],
 	    !opt->long_format);
 	if (opt->long_format) {
 		ctl_check_alloc(buf_printf(&record, "\t%lld\t",
 		    item->element[LISTED_REVISION]->integer));
-		ctl_add_column(opt, &record, item->element[LISTED_VALUE], true);
+		ctl_append_field(opt, &record, item->element[LISTED_VALUE],
+		    true);
 	}
 	ctl_print_record(opt, &record);
 }
@@ -338,7 +340,7 @@ print_next_page(struct client *client, const struct options *opt,
 		item = reply->element[i];
 		reply_expect(item, REDIS_REPLY_ARRAY, 3);
 		*has_printed = true;
-		print_key(opt, item);
+		print_list_entry(opt, item);
 		*last_key_len = item->element[LISTED_KEY]->len;
 		free(*last_key);
 		if ((*last_key = malloc(*last_key_len + 1)) == NULL)
@@ -359,7 +361,7 @@ ctl_list(struct client *client, const struct options *opt, int argc,
 	size_t after_len = 0;
 	bool any = false, more;
 
-	ctl_check_operands(argc, argv, 0, 1);
+	ctl_require_operand_count(argc, argv, 0, 1);
 	do
 		more = print_next_page(client, opt, argc == 1 ? argv[0] : "",
 		    &after, &after_len, &any);

@@ -28,7 +28,7 @@
 #define JUMPS_MAX	10000
 
 static _Noreturn void
-refuse_line(size_t line, const char *why)
+exit_bad_line(size_t line, const char *why)
 {
 	errx(EX_DATAERR, "line %zu: %s; nothing was loaded", line, why);
 }
@@ -54,7 +54,7 @@ read_integer(const struct json_value *member, int64_t *number)
 }
 
 static bool
-has_key(const struct json_value members[])
+has_key_member(const struct json_value members[])
 {
 	return json_is_set(&members[M_KEY]) || json_is_set(&members[M_KEY_B64]);
 }
@@ -71,10 +71,10 @@ copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
 	if (json_pair_to_bytes(pair, &decoded, &data, len, &why) == -1) {
 		if (errno != EILSEQ)
 			err(EX_OSERR, NULL);
-		refuse_line(line, why);
+		exit_bad_line(line, why);
 	}
 	if (data == NULL)
-		refuse_line(line, "there is no key or no value");
+		exit_bad_line(line, "there is no key or no value");
 	else
 		bytes = backup_copy_bytes(data, *len);
 	buf_release(&decoded);
@@ -92,13 +92,13 @@ parse_key_line(const struct json_value members[], size_t line,
 	entry->value =
 	    copy_bytes_member(&members[M_VALUE], line, &entry->value_len);
 	if (entry->key_len > FSM_KEY_MAX || entry->value_len > FSM_VALUE_MAX)
-		refuse_line(line, "the key or the value is too long");
+		exit_bad_line(line, "the key or the value is too long");
 	if (read_integer(&members[M_TTL], &ttl)) {
 		if (ttl < 0 || ttl > FSM_TTL_MAX)
-			refuse_line(line, "ttl_ms is out of range");
+			exit_bad_line(line, "ttl_ms is out of range");
 		entry->ttl_ms = ttl > 0 ? ttl : 1;
 	} else if (json_is_set(&members[M_TTL])) {
-		refuse_line(line, "ttl_ms is not a whole number");
+		exit_bad_line(line, "ttl_ms is not a whole number");
 	}
 }
 
@@ -121,7 +121,7 @@ parse_header_line(const struct json_value members[], struct dump *dump)
 	int64_t version;
 
 	if (!read_integer(&members[M_VERSION], &version) || version != 1)
-		refuse_line(1, "this is not a dump of raftctl");
+		exit_bad_line(1, "this is not a dump of raftctl");
 	(void)read_integer(&members[M_REV], &dump->rev);
 	(void)read_integer(&members[M_TOKEN], &dump->token);
 }
@@ -146,14 +146,15 @@ parse_line(struct dump *dump, const char *text, size_t len)
 	if (line > 1 && is_blank(text, len))
 		return;
 	if (dump->is_complete)
-		refuse_line(line,
+		exit_bad_line(line,
 		    "unexpected data after the last line of the dump");
 	if (json_parse_object(text, len, member_names, members, M_CNT,
 	    &why) == -1)
-		refuse_line(line, why);
+		exit_bad_line(line, why);
 	if (line == 1)
 		parse_header_line(members, dump);
-	else if (has_key(members) || !read_integer(&members[M_KEYS], &keys_cnt))
+	else if (has_key_member(members) ||
+	    !read_integer(&members[M_KEYS], &keys_cnt))
 		parse_key_line(members, line, &dump->keys);
 	else if ((uint64_t)keys_cnt == dump->keys.cnt)
 		dump->is_complete = true;
@@ -203,11 +204,12 @@ read_dump(struct dump *dump)
 			used += line.used;
 		}
 		if (rc == -1)
-			refuse_line(dump->line + 1, "it is longer than 16 MiB");
+			exit_bad_line(dump->line + 1,
+			    "it is longer than 16 MiB");
 		buf_drop(&in, used);
 	}
 	if (!dump->is_complete)
-		refuse_line(dump->line, "the last line is missing");
+		exit_bad_line(dump->line, "the last line is missing");
 	buf_release(&in);
 }
 
@@ -218,10 +220,10 @@ read_dump(struct dump *dump)
  * false.
  */
 static bool
-raise_counters_above(struct client *client, int64_t highest, int64_t *rev)
+raise_rev_and_token_above(struct client *client, int64_t highest, int64_t *rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
-	int64_t token = client_read_last_token(client);
+	int64_t token = client_read_fencing_token(client);
 	int64_t short_by = highest - MIN(*rev, token);
 	const char *why = NULL;
 	struct arguments request = { 0 };
@@ -249,7 +251,7 @@ raise_counters_above(struct client *client, int64_t highest, int64_t *rev)
 
 /* Warn of the locks that were granted before the tokens were raised. */
 static void
-warn_of_low_tokens(struct client *client, const struct options *opt,
+warn_of_locks_with_old_tokens(struct client *client, const struct options *opt,
     int64_t highest)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
@@ -267,7 +269,7 @@ warn_of_low_tokens(struct client *client, const struct options *opt,
 		if (lock->element[HOLDER_TOKEN]->integer > highest + jump)
 			continue;
 		name.len = 0;
-		ctl_add_column(opt, &name, lock->element[HOLDER_NAME], true);
+		ctl_append_field(opt, &name, lock->element[HOLDER_NAME], true);
 		ctl_check_alloc(buf_put_byte(&name, '\0'));
 		warnx("the lock %s is held with token %lld, "
 		    "which the dumped cluster may have used or passed; "
@@ -294,7 +296,7 @@ static size_t loaded_cnt, unconfirmed_cnt;
  * sum means that there were other writes.
  */
 static void
-check_no_other_writers(struct client *client, int64_t cnt, int64_t start_rev)
+exit_if_others_wrote(struct client *client, int64_t cnt, int64_t start_rev)
 {
 	int64_t rev, keys_cnt;
 
@@ -303,11 +305,11 @@ check_no_other_writers(struct client *client, int64_t cnt, int64_t start_rev)
 	 * revisions alone prove that others have written.
 	 */
 	do {
-		rev = client_read_number(client, "REVISION", 0);
-		keys_cnt = client_read_number(client, "DBSIZE", 0);
+		rev = client_query_integer(client, "REVISION", 0);
+		keys_cnt = client_query_integer(client, "DBSIZE", 0);
 	} while (rev - start_rev <= 2 * cnt &&
-	    client_read_number(client, "REVISION", 0) != rev);
-	if (rev - start_rev < cnt || !client_verify_cluster(client))
+	    client_query_integer(client, "REVISION", 0) != rev);
+	if (rev - start_rev < cnt || !client_verify_same_cluster(client))
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, "
 		    "so keys may be missing; delete all keys and try again");
 	if (client_is_cluster_unverified(client))
@@ -386,15 +388,15 @@ ctl_load(struct client *client, const struct options *opt, int argc,
 	struct entries *entries = &dump.keys;
 	int64_t from, highest;
 
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	read_dump(&dump);
-	backup_keep_newest(entries);
+	backup_keep_newest_per_key(entries);
 	/* A stale read could make the cluster seem empty. */
-	client_set_linear(client);
-	from = client_read_number(client, "REVISION", 0);
+	client_use_linearizable_reads(client);
+	from = client_query_integer(client, "REVISION", 0);
 	/* Only a later connection can lead to another cluster. */
 	client_set_cluster_verified(client);
-	if (client_read_number(client, "DBSIZE", 0) != 0)
+	if (client_query_integer(client, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
 	/*
@@ -403,13 +405,13 @@ ctl_load(struct client *client, const struct options *opt, int argc,
 	 */
 	highest = MAX(dump.rev, dump.token);
 	if (highest >= 0) {
-		bool raised = raise_counters_above(client, highest, &from);
+		bool raised = raise_rev_and_token_above(client, highest, &from);
 
 		if (raised && !opt->quiet)
-			warn_of_low_tokens(client, opt, highest);
+			warn_of_locks_with_old_tokens(client, opt, highest);
 	}
-	client_set_undo(client, clear_unconfirmed_count);
-	ctl_report_at_exit(report_partial_load);
+	client_set_failure_cleanup(client, clear_unconfirmed_count);
+	ctl_register_exit_report(report_partial_load);
 	while (loaded_cnt < entries->cnt) {
 		loaded_cnt += write_batch(client, &entries->list[loaded_cnt],
 		    entries->cnt - loaded_cnt);
@@ -417,7 +419,7 @@ ctl_load(struct client *client, const struct options *opt, int argc,
 	}
 	ctl_exit_if_signalled();
 	loaded_cnt = SIZE_MAX;
-	check_no_other_writers(client, (int64_t)entries->cnt, from);
+	exit_if_others_wrote(client, (int64_t)entries->cnt, from);
 	backup_release(entries);
 	return EX_OK;
 }

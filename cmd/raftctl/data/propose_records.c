@@ -45,7 +45,7 @@ static uint64_t proposed_cnt;
 static bool is_proposing;
 
 static void
-report_failure(void)
+rescue_input_and_print_count(void)
 {
 	const struct buf no_titles = { 0 };
 
@@ -60,7 +60,7 @@ report_failure(void)
  * Confirm to qpop all whole records so far, and unfinished_len further bytes.
  */
 static void
-confirm_input(const struct proposal *proposal, size_t unfinished_len)
+confirm_input_to_qpop(const struct proposal *proposal, size_t unfinished_len)
 {
 	assert(proposal->request.cnt == 1);
 	ctl_check_alloc(confirm_add_fragment(0,
@@ -85,11 +85,11 @@ send_batch(struct client *client, struct proposal *proposal)
 		free(proposal->records[i - 1]);
 	proposal->request.cnt = 1;
 	proposal->bytes = 0;
-	confirm_input(proposal, 0);
+	confirm_input_to_qpop(proposal, 0);
 }
 
 static void
-add_record(struct client *client, struct proposal *proposal,
+add_record_to_batch(struct client *client, struct proposal *proposal,
     const struct frame_record *record)
 {
 	unsigned char *copy;
@@ -133,7 +133,7 @@ add_complete_records(struct client *client, struct proposal *proposal,
 
 	while ((rc = frame_next(reader, in->data + used, in->len - used, eof,
 	    &record)) == 1) {
-		add_record(client, proposal, &record);
+		add_record_to_batch(client, proposal, &record);
 		used += record.used;
 	}
 	if (rc == -1 && errno == EMSGSIZE)
@@ -182,9 +182,9 @@ ctl_propose(struct client *client, const struct options *opt, int argc,
 	static struct proposal proposal;
 	struct frame_reader reader;
 
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	is_proposing = true;
-	ctl_report_at_exit(report_failure);
+	ctl_register_exit_report(rescue_input_and_print_count);
 	arguments_add(&proposal.request, "PROPOSE");
 	frame_reader_init(&reader, &opt->framing, FSM_VALUE_MAX);
 	while (read_input(&proposal.input)) {
@@ -194,7 +194,7 @@ ctl_propose(struct client *client, const struct options *opt, int argc,
 		/* The input has paused, so do not wait for a full batch. */
 		send_batch(client, &proposal);
 		if (proposal.input.len > 0 && has_input_paused())
-			confirm_input(&proposal, proposal.input.len);
+			confirm_input_to_qpop(&proposal, proposal.input.len);
 	}
 	if (proposal.input.len > 0 && confirm_is_torn(proposal.position))
 		warnx("qpop ended in the middle of a record, which is not "

@@ -71,7 +71,7 @@ wait_for_command(struct job *job, int signals_fd, const char *name)
 
 /* As process 1 we inherit orphans, which must not stay as zombies. */
 static void
-discard_orphans_until_next_run(void)
+reap_and_ignore_children(void)
 {
 	(void)signal(SIGCHLD, SIG_IGN);
 	while (waitpid(-1, NULL, WNOHANG) > 0)
@@ -120,7 +120,7 @@ run_command(const struct options *opt, char *argv[], int64_t rev,
 	(void)close(in.ours);
 	rc = wait_for_command(job, signals_fd, opt->quiet ? NULL : argv[0]);
 	job_close(job);
-	discard_orphans_until_next_run();
+	reap_and_ignore_children();
 	runs_cnt++;
 	if (rc != 0 && !opt->quiet)
 		warnx("%s: exit status %d at revision %" PRId64 "%s", argv[0],
@@ -188,7 +188,7 @@ await_key_change(struct client *client, const char *key, int64_t from,
 			*last_rev = -1;
 		if (reply == NULL || reply_is_error(reply, "COMPACTED")) {
 			freeReplyObject(reply);
-			return client_read_number(client, "REVISION", 0) + 1;
+			return client_query_integer(client, "REVISION", 0) + 1;
 		}
 		reply_expect(reply, REDIS_REPLY_ARRAY, 1);
 		from = reply->element[0]->integer;
@@ -199,8 +199,8 @@ await_key_change(struct client *client, const char *key, int64_t from,
 }
 
 static int
-watch_key(struct client *client, const struct options *opt, const char *key,
-    char *command[])
+run_on_each_key_change(struct client *client, const struct options *opt,
+    const char *key, char *command[])
 {
 	size_t len = strlen(key);
 	int64_t from, last_rev = -1;
@@ -209,7 +209,7 @@ watch_key(struct client *client, const struct options *opt, const char *key,
 	if (len > 0 && key[len - 1] == '/' && !opt->quiet)
 		warnx("%s: watching only this one key; for the keys below it, "
 		    "use watch --prefix %s", key, quote_word(key));
-	from = client_read_number(client, "REVISION", 0) + 1;
+	from = client_query_integer(client, "REVISION", 0) + 1;
 	for (;;) {
 		last_rev = run_if_key_changed(client, opt, key, command,
 		    last_rev, &rc);
@@ -239,11 +239,11 @@ await_prefix_change(struct client *client, const char *prefix, int64_t from)
 }
 
 static int
-watch_prefix(struct client *client, const struct options *opt,
+run_on_each_prefix_change(struct client *client, const struct options *opt,
     const char *prefix, char *command[])
 {
 	for (;;) {
-		int64_t rev = client_read_number(client, "REVISION", 0);
+		int64_t rev = client_query_integer(client, "REVISION", 0);
 		int rc = run_command(opt, command, rev, NULL);
 
 		if (runs_cnt == opt->count)
@@ -268,8 +268,8 @@ ctl_watch(struct client *client, const struct options *opt, int argc,
 	if (command[0] == NULL)
 		ctl_usage_error("a command is missing after --");
 	/* After a stale read, the last run could have used an old value. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	if (opt->prefix)
-		return watch_prefix(client, opt, argv[0], command);
-	return watch_key(client, opt, argv[0], command);
+		return run_on_each_prefix_change(client, opt, argv[0], command);
+	return run_on_each_key_change(client, opt, argv[0], command);
 }

@@ -51,9 +51,10 @@ print_change(const struct options *opt, const redisReply *change)
 		    change->element[CHANGE_REVISION]->integer);
 		ctl_json_add_text(json, "op",
 		    change->element[CHANGE_KIND]->str);
-		ctl_json_add_reply(json, "key", change->element[CHANGE_KEY]);
+		ctl_json_add_reply_text(json, "key",
+		    change->element[CHANGE_KEY]);
 		if (change->element[CHANGE_VALUE]->type == REDIS_REPLY_STRING)
-			ctl_json_add_reply(json, "value",
+			ctl_json_add_reply_text(json, "value",
 			    change->element[CHANGE_VALUE]);
 		ctl_json_print_record(opt, json);
 		return;
@@ -62,11 +63,12 @@ print_change(const struct options *opt, const redisReply *change)
 	ctl_check_alloc(buf_printf(&line, "%lld\t%s\t",
 	    change->element[CHANGE_REVISION]->integer,
 	    change->element[CHANGE_KIND]->str));
-	ctl_add_column(opt, &line, change->element[CHANGE_KEY],
+	ctl_append_field(opt, &line, change->element[CHANGE_KEY],
 	    change->element[CHANGE_VALUE]->type != REDIS_REPLY_STRING);
 	if (change->element[CHANGE_VALUE]->type == REDIS_REPLY_STRING) {
 		ctl_check_alloc(buf_put(&line, "\t", 1));
-		ctl_add_column(opt, &line, change->element[CHANGE_VALUE], true);
+		ctl_append_field(opt, &line, change->element[CHANGE_VALUE],
+		    true);
 	}
 	ctl_print_record(opt, &line);
 }
@@ -96,7 +98,7 @@ ctl_read_changes(struct client *client, const char *prefix, int64_t from,
 	reply = client_read_stream(client, &request);
 	if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
 	    reply->elements == 1)
-		client_check_idle_stream(client, "REVISION",
+		client_fail_over_if_lagging(client, "REVISION",
 		    reply->element[0]->integer);
 	return reply;
 }
@@ -110,11 +112,11 @@ ctl_print_changes(struct client *client, const struct options *opt, int argc,
 	redisReply *reply;
 	size_t i;
 
-	ctl_check_operands(argc, argv, 0, 1);
+	ctl_require_operand_count(argc, argv, 0, 1);
 	/*
 	 * By default, start after the last revision that a majority confirms.
 	 */
-	next = client_read_number(client, "REVISION", 0) + 1;
+	next = client_query_integer(client, "REVISION", 0) + 1;
 	if (from > next)
 		errx(EX_NO, "revision %" PRId64 " does not exist yet; the last "
 		    "one is %" PRId64, from, next - 1);
@@ -128,7 +130,7 @@ ctl_print_changes(struct client *client, const struct options *opt, int argc,
 			print_change(opt, reply->element[i]);
 		from = reply->element[0]->integer;
 		freeReplyObject(reply);
-		ctl_flush_and_check_reader();
+		ctl_flush_or_die_if_no_reader();
 	}
 	return EX_OK;
 }
@@ -145,14 +147,14 @@ ctl_tail(struct client *client, const struct options *opt, int argc,
 	redisReply *reply;
 	size_t i;
 
-	ctl_check_operands(argc, argv, 0, 0);
+	ctl_require_operand_count(argc, argv, 0, 0);
 	if (from == 0) {
-		from = client_read_number(client, "RECORDS", RECORDS_OLDEST);
+		from = client_query_integer(client, "RECORDS", RECORDS_OLDEST);
 		if (from > 1 && !opt->quiet)
 			warnx("records before %" PRId64 " are no longer kept",
 			    from);
 	}
-	end = client_read_number(client, "RECORDS", RECORDS_NEXT);
+	end = client_query_integer(client, "RECORDS", RECORDS_NEXT);
 	if (from > end)
 		errx(EX_NO, "record %" PRId64 " does not exist yet; "
 		    "the last one is %" PRId64, from, end - 1);
@@ -191,9 +193,9 @@ ctl_tail(struct client *client, const struct options *opt, int argc,
 			errx(EX_UNAVAILABLE, "no node that answers has record %"
 			    PRId64, from);
 		else
-			client_check_idle_stream(client, "RECORDS", from);
+			client_fail_over_if_lagging(client, "RECORDS", from);
 		freeReplyObject(reply);
-		ctl_flush_and_check_reader();
+		ctl_flush_or_die_if_no_reader();
 	}
 	return EX_OK;
 }

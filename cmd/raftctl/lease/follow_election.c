@@ -39,7 +39,7 @@ struct election {
  * lock has no value, and counts as no winner.
  */
 static void
-print_if_changed(struct election *election, redisReply *holder)
+print_winner_if_changed(struct election *election, redisReply *holder)
 {
 	struct buf line = { 0 };
 	int64_t elected = 0;
@@ -47,7 +47,7 @@ print_if_changed(struct election *election, redisReply *holder)
 	election->token = 0;
 	if (reply_expect_or_nil(holder, REDIS_REPLY_ARRAY, HOLDER_FIELDS)) {
 		election->token = holder->element[HOLDER_TOKEN]->integer;
-		ctl_add_column(election->opt, &line,
+		ctl_append_field(election->opt, &line,
 		    holder->element[HOLDER_VALUE], true);
 	}
 	if (line.len > 0)
@@ -55,7 +55,7 @@ print_if_changed(struct election *election, redisReply *holder)
 	if (elected != election->printed_token)
 		ctl_print_record(election->opt, &line);
 	election->printed_token = elected;
-	ctl_flush_and_check_reader();
+	ctl_flush_or_die_if_no_reader();
 	buf_release(&line);
 	freeReplyObject(holder);
 }
@@ -72,7 +72,7 @@ pause_until_next_poll(struct election *election)
  * tokens are unrelated to the old ones, so the winner is then printed again.
  */
 static redisReply *
-read_from_any_cluster(struct election *election,
+read_across_cluster_reset(struct election *election,
     const struct arguments *request)
 {
 	redisReply *reply;
@@ -96,7 +96,7 @@ await_holder_change(struct election *election)
 	arguments_add(&request, election->name);
 	arguments_add_int(&request, token, sizeof(token), election->token);
 	arguments_add(&request, BLOCK_MS);
-	reply = read_from_any_cluster(election, &request);
+	reply = read_across_cluster_reset(election, &request);
 	if (reply_is_error(reply, "ERR unknown command")) {
 		election->poll_until = mono_after(UPGRADE_NS);
 	} else {
@@ -116,7 +116,8 @@ read_holder(struct election *election, const struct arguments *request)
 	struct mono warn_at = mono_after(CTL_WARN_MARGIN_NS);
 	redisReply *reply;
 
-	while (reply_is_error(reply = read_from_any_cluster(election, request),
+	while (reply_is_error(
+	    reply = read_across_cluster_reset(election, request),
 	    "CLUSTERDOWN")) {
 		if (!election->opt->quiet && mono_passed(warn_at)) {
 			warnx("%s: %s; the last line may be out of date",
@@ -125,7 +126,7 @@ read_holder(struct election *election, const struct arguments *request)
 		}
 		freeReplyObject(reply);
 		client_switch_node(election->client);
-		ctl_flush_and_check_reader();
+		ctl_flush_or_die_if_no_reader();
 		pause_until_next_poll(election);
 	}
 	return reply;
@@ -142,8 +143,8 @@ follow_election(struct client *client, const struct options *opt,
 	arguments_add(&holder, "HOLDER");
 	arguments_add(&holder, name);
 	/* A stale read could print a former holder. */
-	client_set_linear(client);
-	print_if_changed(&election, client_read(client, &holder));
+	client_use_linearizable_reads(client);
+	print_winner_if_changed(&election, client_read(client, &holder));
 	for (;;) {
 		int64_t before = election.token;
 		bool woken = false;
@@ -152,7 +153,8 @@ follow_election(struct client *client, const struct options *opt,
 			woken = await_holder_change(&election);
 		else
 			pause_until_next_poll(&election);
-		print_if_changed(&election, read_holder(&election, &holder));
+		print_winner_if_changed(&election,
+		    read_holder(&election, &holder));
 		/* A node that lags behind would end each wait at once. */
 		if (woken && election.token == before)
 			pause_until_next_poll(&election);

@@ -70,7 +70,7 @@ struct lease {
 };
 
 struct lease *
-lease_create(void)
+lease_alloc_shared_state(void)
 {
 	struct lease *lease = mmap(NULL, sizeof(*lease), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -99,14 +99,14 @@ lease_have_processes_ended(const struct lease *lease)
 }
 
 bool
-lease_had_leftovers(const struct lease *lease)
+lease_had_stray_processes(const struct lease *lease)
 {
 	return atomic_load(&lease->had_leftovers);
 }
 
 /* Return how long before the lease's expiry the command gets SIGTERM. */
 static int64_t
-get_grace_ns(const struct lease *lease)
+get_term_lead_ns(const struct lease *lease)
 {
 	int64_t quarter_ns = lease->ttl_ns / 4;
 
@@ -115,7 +115,7 @@ get_grace_ns(const struct lease *lease)
 
 /* Return how long before the lease's expiry the command gets SIGKILL. */
 static int64_t
-get_margin_ns(const struct lease *lease)
+get_kill_lead_ns(const struct lease *lease)
 {
 	int64_t tenth_ns = lease->ttl_ns / 10;
 
@@ -191,14 +191,15 @@ have_descendants_ended(struct lease *lease)
  * and the lease is not renewed meanwhile.
  */
 static bool
-kill_leftovers(struct lease *lease)
+kill_stray_processes(struct lease *lease)
 {
 	int64_t kill_ns = boot_now_ns() + LEFTOVER_GRACE_NS;
 
 	if (have_descendants_ended(lease))
 		return true;
-	if (kill_ns > atomic_load(&lease->expiry_ns) - get_margin_ns(lease))
-		kill_ns = atomic_load(&lease->expiry_ns) - get_margin_ns(lease);
+	if (kill_ns > atomic_load(&lease->expiry_ns) - get_kill_lead_ns(lease))
+		kill_ns =
+		    atomic_load(&lease->expiry_ns) - get_kill_lead_ns(lease);
 	atomic_store(&lease->had_leftovers, true);
 	signal_descendants(lease, SIGTERM, 0);
 	while (!have_descendants_ended(lease) && boot_now_ns() < kill_ns)
@@ -215,27 +216,27 @@ kill_leftovers(struct lease *lease)
  * Send SIGTERM or SIGKILL if it is due.  Return the time until the next is due.
  */
 static int64_t
-enforce_expiry(struct lease *lease, pid_t guardian)
+signal_if_lease_expiring(struct lease *lease, pid_t guardian)
 {
 	int64_t now = boot_now_ns(), expiry = atomic_load(&lease->expiry_ns);
 
 	/* If the command has ended in time, the lock does not count as lost. */
-	if (now >= expiry - get_grace_ns(lease) &&
+	if (now >= expiry - get_term_lead_ns(lease) &&
 	    !atomic_load(&lease->has_ended))
 		atomic_store(&lease->is_lost, true);
-	if (now >= expiry - get_margin_ns(lease)) {
+	if (now >= expiry - get_kill_lead_ns(lease)) {
 		signal_descendants(lease, SIGKILL, guardian);
 		/* The guardian must reap them, but may have been stopped. */
 		if (guardian != 0)
 			(void)kill(guardian, SIGCONT);
 		return NUM_NS_PER_S / 20;
 	}
-	if (now >= expiry - get_grace_ns(lease)) {
+	if (now >= expiry - get_term_lead_ns(lease)) {
 		if (!atomic_exchange(&lease->has_sent_term, true))
 			signal_descendants(lease, SIGTERM, guardian);
-		return expiry - get_margin_ns(lease) - now;
+		return expiry - get_kill_lead_ns(lease) - now;
 	}
-	return expiry - get_grace_ns(lease) - now;
+	return expiry - get_term_lead_ns(lease) - now;
 }
 
 /* Round a time up to milliseconds, and limit it to one second. */
@@ -276,8 +277,8 @@ close_other_descriptors(int parent_pipe, int guardian_pipe, int signal_fd)
 static int64_t
 try_renewal(struct lease *lease, struct renewal *renewal)
 {
-	int64_t left_ns = atomic_load(&lease->expiry_ns) - get_grace_ns(lease) -
-	    boot_now_ns();
+	int64_t left_ns = atomic_load(&lease->expiry_ns) -
+	    get_term_lead_ns(lease) - boot_now_ns();
 	enum renew_result result = RENEW_PENDING;
 
 	if (left_ns > 0 && !atomic_load(&lease->is_lost))
@@ -290,7 +291,7 @@ try_renewal(struct lease *lease, struct renewal *renewal)
 	}
 	if (result == RENEW_LOST)
 		atomic_store(&lease->expiry_ns,
-		    boot_now_ns() + get_grace_ns(lease));
+		    boot_now_ns() + get_term_lead_ns(lease));
 	return boot_now_ns() + lease->ttl_ns / 20;
 }
 
@@ -311,7 +312,7 @@ supervise_command(struct lease *lease, struct renewal *renewal,
 	while (!reap_children(lease)) {
 		if (events[0].fd != -1 && boot_now_ns() >= renew_at_ns)
 			renew_at_ns = try_renewal(lease, renewal);
-		sleep_ns = enforce_expiry(lease, 0);
+		sleep_ns = signal_if_lease_expiring(lease, 0);
 		/*
 		 * Give up if SIGKILL has failed, as for another user's process.
 		 */
@@ -335,10 +336,10 @@ supervise_command(struct lease *lease, struct renewal *renewal,
 		/* raftctl has died, so stop renewing, and end the command. */
 		events[0].fd = -1;
 		events[0].revents = 0;
-		if (boot_now_ns() + get_grace_ns(lease) <
+		if (boot_now_ns() + get_term_lead_ns(lease) <
 		    atomic_load(&lease->expiry_ns))
 			atomic_store(&lease->expiry_ns,
-			    boot_now_ns() + get_grace_ns(lease));
+			    boot_now_ns() + get_term_lead_ns(lease));
 	}
 }
 
@@ -392,7 +393,7 @@ run_guardian(struct lease *lease, struct renewal *renewal, char *argv[],
 	 * descriptors.
 	 */
 	close_other_descriptors(-1, guardian_pipe, -1);
-	atomic_store(&lease->have_all_ended, kill_leftovers(lease));
+	atomic_store(&lease->have_all_ended, kill_stray_processes(lease));
 	/*
 	 * If the machine has slept, another client may have had the lock
 	 * meanwhile.
@@ -419,7 +420,7 @@ signal_command(const struct lease *lease, void (*send_signal)(pid_t, int),
  * key's signal, so we pass it on.
  */
 static void
-handle_suspend(struct lease *lease)
+suspend_with_command(struct lease *lease)
 {
 	if (lease->foreground) {
 		if (atomic_exchange(&lease->is_stopped, false)) {
@@ -450,7 +451,7 @@ forward_signals(struct lease *lease, int signal_fd)
 		if (atomic_load(&lease->command) == 0)
 			continue;	/* The command did not start. */
 		if (sig == SIGTSTP)
-			handle_suspend(lease);
+			suspend_with_command(lease);
 		else if (!lease->foreground ||
 		    !child_has_signal(sig, info.ssi_code))
 			signal_command(lease, child_signal, sig);
@@ -474,7 +475,7 @@ wait_for_guardian(struct lease *lease, int signal_fd, int guardian_pipe,
 	    { .fd = guardian_pipe, .events = POLLIN } };
 
 	while (events[1].revents == 0) {
-		int64_t left_ns = enforce_expiry(lease, guardian);
+		int64_t left_ns = signal_if_lease_expiring(lease, guardian);
 
 		(void)poll(events, 2, atomic_load(&lease->is_lost) ? 20 :
 		    to_poll_timeout_ms(left_ns));
@@ -568,7 +569,8 @@ lease_run_command(struct lease *lease, char *argv[], struct renewal *renewal,
 	(void)waitpid(guardian, NULL, 0);
 	if (!atomic_load(&lease->have_all_ended)) {
 		atomic_store(&lease->is_lost, true);
-		atomic_store(&lease->have_all_ended, kill_leftovers(lease));
+		atomic_store(&lease->have_all_ended,
+		    kill_stray_processes(lease));
 	}
 	(void)close(signal_fd);
 	(void)close(guardian_pipe);

@@ -8,7 +8,7 @@
 
 struct lease;
 
-struct lease	*lease_create(void);
+struct lease	*lease_alloc_shared_state(void);
 
 /* Might the lease have run out while the command ran? */
 bool	lease_was_lost(const struct lease *lease);
@@ -20,7 +20,7 @@ bool	lease_was_interrupted(const struct lease *lease);
 bool	lease_have_processes_ended(const struct lease *lease);
 
 /* Did the command leave processes running, which then had to be signalled? */
-bool	lease_had_leftovers(const struct lease *lease);
+bool	lease_had_stray_processes(const struct lease *lease);
 
 /*
  * Run the command, while a child process renews the lease with its own copy of

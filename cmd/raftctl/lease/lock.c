@@ -87,7 +87,7 @@ generate_owner_name(struct claim *claim)
 /* --- acquiring and releasing --------------------------------------------- */
 
 static void
-build_claim_request(const struct claim *claim, struct arguments *request,
+build_lock_request(const struct claim *claim, struct arguments *request,
     char buffer[INT_TEXT_SIZE])
 {
 	arguments_add(request, claim->value != NULL ? "ELECT" : "LOCK");
@@ -119,7 +119,7 @@ begin_silent_retry(const struct claim *claim, int64_t wait_ns)
  * After the ttl, the lock expires anyway.
  */
 static bool
-withdraw_claim(struct claim *claim)
+unlock_or_leave_queue(struct claim *claim)
 {
 	int64_t limit_ns = MIN(claim->opt->wait_ns, claim->ttl_ns);
 	struct retry retry =
@@ -134,14 +134,14 @@ withdraw_claim(struct claim *claim)
 	client_make_idempotent(claim->client, &request, &wrapped, seq);
 	retry.try_ns = NUM_NS_PER_S;
 	do {
-		if (retry_send(&retry, &wrapped, &reply) != RETRY_ANSWERED)
+		if (retry_send_once(&retry, &wrapped, &reply) != RETRY_ANSWERED)
 			continue;
 		if (reply->type == REDIS_REPLY_INTEGER) {
 			claim->was_not_held = reply->integer == 0;
 			freeReplyObject(reply);
 			return true;
 		}
-		retry_reject(&retry, reply);
+		retry_discard_and_switch_node(&retry, reply);
 	} while (retry_pause(&retry));
 	return false;
 }
@@ -158,13 +158,13 @@ warn_not_released(const struct claim *claim)
 
 /* If a signal was caught, withdraw the claim, and die of the signal. */
 static void
-withdraw_if_signalled(struct claim *claim)
+unlock_and_die_if_signalled(struct claim *claim)
 {
 	int sig = ctl_get_caught_signal();
 
 	if (sig == 0)
 		return;
-	if (claim->may_have_arrived && !withdraw_claim(claim))
+	if (claim->may_have_arrived && !unlock_or_leave_queue(claim))
 		warn_not_released(claim);
 	exit_by_signal(sig);
 }
@@ -173,9 +173,9 @@ withdraw_if_signalled(struct claim *claim)
  * Make sure that we neither hold nor wait for the lock, or else exit with 79.
  */
 static void
-withdraw_or_exit(struct claim *claim)
+unlock_or_exit(struct claim *claim)
 {
-	if (!claim->may_have_arrived || withdraw_claim(claim))
+	if (!claim->may_have_arrived || unlock_or_leave_queue(claim))
 		return;
 	warn_not_released(claim);
 	exit(EX_UNKNOWN);
@@ -183,10 +183,10 @@ withdraw_or_exit(struct claim *claim)
 
 /* Classify the reply to LOCK or ELECT.  An error reply ends the program. */
 static enum claim_outcome
-interpret_claim_reply(struct claim *claim, const redisReply *reply)
+classify_lock_reply(struct claim *claim, const redisReply *reply)
 {
 	if (reply->type == REDIS_REPLY_ERROR)
-		withdraw_or_exit(claim);
+		unlock_or_exit(claim);
 	claim->may_have_arrived = true;
 	if (!reply_expect_or_nil(reply, REDIS_REPLY_INTEGER, 0))
 		return CLAIM_NOT_FREE;
@@ -205,7 +205,7 @@ interpret_claim_reply(struct claim *claim, const redisReply *reply)
  * sequence number.
  */
 static enum claim_outcome
-send_claim(struct claim *claim, struct retry *retry)
+request_lock_once(struct claim *claim, struct retry *retry)
 {
 	struct arguments request = { 0 }, wrapped = { 0 };
 	enum claim_outcome outcome;
@@ -214,7 +214,7 @@ send_claim(struct claim *claim, struct retry *retry)
 	struct mono busy_until;
 	redisReply *reply;
 
-	build_claim_request(claim, &request, buffer);
+	build_lock_request(claim, &request, buffer);
 	client_make_idempotent(claim->client, &request, &wrapped, seq);
 	claim->sent_ns = boot_now_ns();
 	/*
@@ -222,11 +222,11 @@ send_claim(struct claim *claim, struct retry *retry)
 	 */
 	busy_until = mono_after(BUSY_VALID_NS);
 	retry->may_have_arrived = claim->may_have_arrived;
-	tried = retry_send(retry, &wrapped, &reply);
+	tried = retry_send_once(retry, &wrapped, &reply);
 	claim->may_have_arrived = retry->may_have_arrived;
 	if (tried != RETRY_ANSWERED)
 		return CLAIM_UNANSWERED;
-	outcome = interpret_claim_reply(claim, reply);
+	outcome = classify_lock_reply(claim, reply);
 	freeReplyObject(reply);
 	claim->is_busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
 	claim->busy_until = busy_until;
@@ -250,7 +250,7 @@ report_holder(const struct claim *claim)
 	if (reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
 	    reply->elements == HOLDER_FIELDS) {
 		elected = reply->element[HOLDER_VALUE]->len > 0;
-		ctl_add_column(claim->opt, &holder,
+		ctl_append_field(claim->opt, &holder,
 		    reply->element[elected ? HOLDER_VALUE : HOLDER_OWNER],
 		    false);
 		end = elected ? NULL : memrchr(holder.data, ':', holder.len);
@@ -272,8 +272,8 @@ struct delay {
  * after it has lasted for a second.
  */
 static void
-report_delay(const struct claim *claim, struct delay *delay, enum cause cause,
-    struct mono deadline)
+warn_why_waiting(const struct claim *claim, struct delay *delay,
+    enum cause cause, struct mono deadline)
 {
 	if (cause != delay->cause)
 		delay->due = mono_after(NUM_NS_PER_S);
@@ -291,7 +291,7 @@ report_delay(const struct claim *claim, struct delay *delay, enum cause cause,
 
 /* Wait briefly for our node to see that the lock has passed to us. */
 static void
-wait_in_line(struct claim *claim, struct mono deadline)
+wait_in_lock_queue(struct claim *claim, struct mono deadline)
 {
 	int64_t wait_ms = claim->ttl_ns / NUM_NS_PER_MS / 3;
 	struct arguments request = { 0 };
@@ -335,7 +335,7 @@ exit_out_of_time(struct claim *claim, enum claim_outcome last)
 
 	if (last == CLAIM_IN_LINE)
 		why = "raftctl was stopped or held up until -W was over";
-	withdraw_or_exit(claim);
+	unlock_or_exit(claim);
 	if (is_busy)
 		exit_busy(claim);
 	errx(EX_UNAVAILABLE, "%s: %s", claim->name, why);
@@ -352,28 +352,29 @@ retry_until_granted(struct claim *claim)
 	retry =
 	    begin_silent_retry(claim, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
 	do {
-		withdraw_if_signalled(claim);
-		outcome = send_claim(claim, &retry);
-		withdraw_if_signalled(claim);
+		unlock_and_die_if_signalled(claim);
+		outcome = request_lock_once(claim, &retry);
+		unlock_and_die_if_signalled(claim);
 		switch (outcome) {
 		case CLAIM_GRANTED:
 			return;
 		case CLAIM_NOT_FREE:
 			exit_busy(claim);
 		case CLAIM_IN_LINE:
-			report_delay(claim, &delay, CAUSE_LINE, retry.deadline);
+			warn_why_waiting(claim, &delay, CAUSE_LINE,
+			    retry.deadline);
 			/* The cluster answers, so forget earlier errors. */
-			client_begin_request(claim->client);
-			wait_in_line(claim, retry.deadline);
+			client_clear_errors(claim->client);
+			wait_in_lock_queue(claim, retry.deadline);
 			break;
 		case CLAIM_LATE:
 			client_set_error(claim->client, "the lock was granted, "
 			    "but the answer took half of its ttl (see -t)");
-			report_delay(claim, &delay, CAUSE_CLUSTER,
+			warn_why_waiting(claim, &delay, CAUSE_CLUSTER,
 			    retry.deadline);
 			break;
 		case CLAIM_UNANSWERED:
-			report_delay(claim, &delay, CAUSE_CLUSTER,
+			warn_why_waiting(claim, &delay, CAUSE_CLUSTER,
 			    retry.deadline);
 			(void)retry_pause(&retry);
 			break;
@@ -394,11 +395,11 @@ acquire_lock(struct claim *claim)
 	retry_until_granted(claim);
 	/* From here on, signals are meant for the command. */
 	ctl_block_signals(NULL);
-	withdraw_if_signalled(claim);
+	unlock_and_die_if_signalled(claim);
 }
 
 static void
-warn_of_killed_leftovers(const struct claim *claim)
+warn_of_killed_processes(const struct claim *claim)
 {
 	if (claim->opt->quiet ||
 	    !(claim->opt->verbose || isatty(STDERR_FILENO)))
@@ -413,7 +414,7 @@ run_under_lock(struct client *client, const struct options *opt,
 {
 	struct claim claim = { .client = client, .opt = opt, .name = name,
 	    .value = value, .has_command = true };
-	struct lease *lease = lease_create();
+	struct lease *lease = lease_alloc_shared_state();
 	struct renewal renewal;
 	char token[INT_TEXT_SIZE];
 	bool is_released, was_lost;
@@ -435,16 +436,16 @@ run_under_lock(struct client *client, const struct options *opt,
 		    "the lock is held until it expires", name);
 		return EX_UNKNOWN;
 	}
-	client_use_learned_members(client);
-	is_released = withdraw_claim(&claim);
+	client_rebuild_endpoints(client);
+	is_released = unlock_or_leave_queue(&claim);
 	was_lost = lease_was_lost(lease) || claim.was_not_held;
 	if (was_lost)
 		warnx("%s: lost while the command ran", name);
 	/*
 	 * If a signal ended the command, its children were about to end anyway.
 	 */
-	if (lease_had_leftovers(lease) && !was_lost && rc < 128)
-		warn_of_killed_leftovers(&claim);
+	if (lease_had_stray_processes(lease) && !was_lost && rc < 128)
+		warn_of_killed_processes(&claim);
 	if (!is_released)
 		warn_not_released(&claim);
 	/* Die of ^C as the command did, so that a shell loop stops too. */
@@ -460,7 +461,8 @@ run_under_lock(struct client *client, const struct options *opt,
  * because nobody else could without the token.
  */
 static int
-hold_lock(struct client *client, const struct options *opt, const char *name)
+acquire_lock_and_print_token(struct client *client, const struct options *opt,
+    const char *name)
 {
 	struct claim claim = { .client = client, .opt = opt, .name = name };
 
@@ -470,7 +472,7 @@ hold_lock(struct client *client, const struct options *opt, const char *name)
 	acquire_lock(&claim);
 	if (printf("%" PRId64 "\n", claim.token) < 0 || fflush(stdout) == EOF) {
 		warn("stdout");
-		if (!withdraw_claim(&claim))
+		if (!unlock_or_leave_queue(&claim))
 			warn_not_released(&claim);
 		return EX_IOERR;
 	}
@@ -517,12 +519,12 @@ ctl_unlock(struct client *client, const struct options *opt, int argc,
 	uint64_t token;
 	int rc = EX_NO;
 
-	ctl_check_operands(argc, argv, 2, 2);
+	ctl_require_operand_count(argc, argv, 2, 2);
 	if (num_u64(argv[1], 1, INT64_MAX, &token) == -1)
 		errx(EX_USAGE, "%s: not a token; give the number that lock "
 		    "--hold printed", argv[1]);
 	/* A stale read could return a former holder. */
-	client_set_linear(client);
+	client_use_linearizable_reads(client);
 	reply = fetch_holder(client, argv[0]);
 	if (reply != NULL &&
 	    reply->element[HOLDER_TOKEN]->integer == (int64_t)token) {
@@ -555,12 +557,12 @@ print_lock(const struct options *opt, const redisReply *lock)
 
 	reply_expect(lock, REDIS_REPLY_ARRAY, HOLDER_FIELDS);
 	line.len = 0;
-	ctl_add_column(opt, &line, lock->element[HOLDER_NAME], false);
+	ctl_append_field(opt, &line, lock->element[HOLDER_NAME], false);
 	ctl_check_alloc(buf_put_byte(&line, '\t'));
-	ctl_add_column(opt, &line, lock->element[HOLDER_OWNER], false);
+	ctl_append_field(opt, &line, lock->element[HOLDER_OWNER], false);
 	ctl_check_alloc(buf_printf(&line, "\t%lld\t",
 	    lock->element[HOLDER_TOKEN]->integer));
-	ctl_add_column(opt, &line, lock->element[HOLDER_VALUE], false);
+	ctl_append_field(opt, &line, lock->element[HOLDER_VALUE], false);
 	ctl_check_alloc(buf_printf(&line, "\t%lld",
 	    lock->element[HOLDER_WAITERS]->integer));
 	ctl_print_record(opt, &line);
@@ -619,7 +621,7 @@ find_command(char *argv[])
  * are then missing, a shell variable was probably empty.
  */
 static bool
-has_command_options(const struct options *opt)
+has_acquire_options(const struct options *opt)
 {
 	return opt->ttl_ns != 0 || opt->value != NULL ||
 	    opt->busy_status != EX_TEMPFAIL;
@@ -629,7 +631,7 @@ int
 ctl_lock(struct client *client, const struct options *opt, int argc,
     char *argv[])
 {
-	if (argc == 0 && (opt->hold || has_command_options(opt)))
+	if (argc == 0 && (opt->hold || has_acquire_options(opt)))
 		ctl_usage_error("name the lock");
 	if (argc == 1 && !opt->hold)
 		ctl_usage_error("name the command to run, or use --hold");
@@ -637,7 +639,7 @@ ctl_lock(struct client *client, const struct options *opt, int argc,
 		ctl_usage_error("--hold takes no command");
 	if (argc == 0)
 		return list_locks(client, opt);
-	return opt->hold ? hold_lock(client, opt, argv[0]) :
+	return opt->hold ? acquire_lock_and_print_token(client, opt, argv[0]) :
 	    run_under_lock(client, opt, argv[0], NULL, find_command(argv + 1));
 }
 
@@ -648,12 +650,12 @@ ctl_elect(struct client *client, const struct options *opt, int argc,
 	char self[320], host[256] = "";
 
 	if (opt->follow) {
-		if (argc != 1 || has_command_options(opt))
+		if (argc != 1 || has_acquire_options(opt))
 			ctl_usage_error("-f takes only the name of the "
 			    "election");
 		follow_election(client, opt, argv[0]);
 	}
-	if (argc == 0 || (argc == 1 && has_command_options(opt)))
+	if (argc == 0 || (argc == 1 && has_acquire_options(opt)))
 		ctl_usage_error("name the election and the command to run");
 	if (argc == 1)
 		return print_elected_value(client, argv[0]);

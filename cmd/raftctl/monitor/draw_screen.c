@@ -1,5 +1,6 @@
 /*
- * draw_screen: redraw the display of status -f, cut to the terminal's current size.
+ * draw_screen: redraw the display of status -f, cut to the terminal's current
+ * size.
  */
 
 #include "draw_screen.h"
@@ -40,7 +41,7 @@ struct node_text {
 
 /* The last row and column stay free, so the terminal never scrolls. */
 static struct page
-measure_page(void)
+get_terminal_size(void)
 {
 	struct winsize size = { 0 };
 
@@ -158,16 +159,16 @@ draw_logs(struct page *page, const struct samples *samples)
 }
 
 void
-screen_make_room(void)
+screen_scroll_old_output_away(void)
 {
-	for (int rows = measure_page().rows_left; rows > 0; rows--)
+	for (int rows = get_terminal_size().rows_left; rows > 0; rows--)
 		printf("\n");
 }
 
 void
 screen_draw(const struct samples *samples, const struct events *events)
 {
-	struct page page = measure_page();
+	struct page page = get_terminal_size();
 	size_t rows = (size_t)MAX(page.rows_left - OTHER_ROWS, 1);
 	size_t shown = samples->cnt <= rows ? samples->cnt : rows - 1;
 

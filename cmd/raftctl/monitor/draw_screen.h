@@ -1,7 +1,7 @@
 /*
- * draw_screen: draw the timelines, the logs, the quorum and the last events on the
- * terminal.  No terminal mode is changed, so any signal may end the program,
- * and the last picture stays.
+ * draw_screen: draw the timelines, the logs, the quorum and the last events on
+ * the terminal.  No terminal mode is changed, so any signal may end the
+ * program, and the last picture stays.
  */
 #ifndef CMD_RAFTCTL_MONITOR_DRAW_SCREEN_H
 #define CMD_RAFTCTL_MONITOR_DRAW_SCREEN_H
@@ -9,7 +9,7 @@
 #include "report_events.h"
 
 /* Scroll earlier output out of the way. */
-void	screen_make_room(void);
+void	screen_scroll_old_output_away(void);
 void	screen_draw(const struct samples *samples, const struct events *events);
 
 #endif /* CMD_RAFTCTL_MONITOR_DRAW_SCREEN_H */

@@ -86,7 +86,7 @@ log_grid_format_heading(const struct log_grid *grid, char row[LOG_GRID_ROW_MAX])
 }
 
 static void
-add_cells(const struct log_grid *grid, const struct sample *node,
+append_entry_terms(const struct log_grid *grid, const struct sample *node,
     uint64_t first, char row[LOG_GRID_ROW_MAX])
 {
 	for (uint64_t index = first; index <= node->last; index++) {
@@ -119,5 +119,5 @@ log_grid_format_row(const struct log_grid *grid, const struct sample *node,
 		add_text(row, " behind; entries %" PRIu64 " to %" PRIu64 ":",
 		    first, node->last);
 	}
-	add_cells(grid, node, first, row);
+	append_entry_terms(grid, node, first, row);
 }

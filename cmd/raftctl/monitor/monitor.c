@@ -77,7 +77,7 @@ exit_if_refused(const struct samples *samples, const struct sample *sample)
 }
 
 static void
-read_sample(struct monitor *monitor)
+read_and_apply_sample(struct monitor *monitor)
 {
 	struct samples *samples = &monitor->samples;
 	struct sample sample;
@@ -100,7 +100,7 @@ read_sample(struct monitor *monitor)
  * away.
  */
 static void
-read_samples(struct monitor *monitor, struct mono until)
+apply_samples_until(struct monitor *monitor, struct mono until)
 {
 	struct pollfd fds[] = { { .fd = monitor->sample_pipe[0],
 	    .events = POLLIN }, { .fd = STDOUT_FILENO } };
@@ -111,7 +111,7 @@ read_samples(struct monitor *monitor, struct mono until)
 			ctl_exit_on_stdout_error();
 		}
 		samples_advance_time(&monitor->samples);
-		read_sample(monitor);
+		read_and_apply_sample(monitor);
 		ctl_flush_stdout();
 	}
 	samples_advance_time(&monitor->samples);
@@ -122,7 +122,7 @@ read_samples(struct monitor *monitor, struct mono until)
  * again.
  */
 static void
-check_observers(const struct samples *samples)
+exit_if_observer_died(const struct samples *samples)
 {
 	for (size_t i = 0; i < samples->cnt; i++)
 		if (waitpid(samples->timelines[i].observer, NULL, WNOHANG) != 0)
@@ -142,7 +142,7 @@ draw_if_in_foreground(struct monitor *monitor)
 		return;
 	}
 	if (events->output != EVENTS_DRAWN)
-		screen_make_room();
+		screen_scroll_old_output_away();
 	events->output = EVENTS_DRAWN;
 	screen_draw(&monitor->samples, events);
 	ctl_flush_stdout();
@@ -165,7 +165,7 @@ monitor_run(struct client *client, const struct options *opt)
 	for (;;) {
 		if (!opt->json)
 			draw_if_in_foreground(&monitor);
-		read_samples(&monitor, mono_after(FRAME_NS));
-		check_observers(&monitor.samples);
+		apply_samples_until(&monitor, mono_after(FRAME_NS));
+		exit_if_observer_died(&monitor.samples);
 	}
 }

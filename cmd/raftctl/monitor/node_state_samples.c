@@ -1,5 +1,6 @@
 /*
- * node_state_samples: update the timelines of the nodes, and count the quorum from them.
+ * node_state_samples: update the timelines of the nodes, and count the quorum
+ * from them.
  */
 
 #include "node_state_samples.h"
@@ -72,7 +73,7 @@ samples_remove_timeline(struct samples *samples, struct timeline *timeline)
 }
 
 static bool
-knows_members_better(const struct sample *a, const struct sample *b)
+has_fresher_member_list(const struct sample *a, const struct sample *b)
 {
 	if ((a->role == ROLE_LEADER) != (b->role == ROLE_LEADER))
 		return a->role == ROLE_LEADER;
@@ -94,7 +95,7 @@ choose_member_list(struct samples *samples)
 
 		if (node->members_cnt == 0)
 			continue;
-		if (best == NULL || knows_members_better(node, best))
+		if (best == NULL || has_fresher_member_list(node, best))
 			best = node;
 	}
 	if (best != NULL)
@@ -132,7 +133,7 @@ update_leader_contacts(struct samples *samples, bool is_new_leader,
 }
 
 bool
-timeline_is_cut_off(const struct timeline *timeline)
+is_cut_off_from_leader(const struct timeline *timeline)
 {
 	return timeline->contact_lost_ns != 0 &&
 	    timeline->now.wall_ns - timeline->contact_lost_ns >= CUT_OFF_NS;

@@ -1,5 +1,6 @@
 /*
- * node_state_samples: keep each node's latest state and its recent roles, for status -f.
+ * node_state_samples: keep each node's latest state and its recent roles, for
+ * status -f.
  */
 #ifndef CMD_RAFTCTL_MONITOR_NODE_STATE_SAMPLES_H
 #define CMD_RAFTCTL_MONITOR_NODE_STATE_SAMPLES_H
@@ -24,7 +25,8 @@ struct timeline {
 	 */
 	int64_t contact_lost_ns;
 	/*
-	 * report_events.c records here what it has last reported about the node's log.
+	 * report_events.c records here what it has last reported about the
+	 * node's log.
 	 */
 	struct {
 		uint64_t commit, last;
@@ -75,7 +77,7 @@ void	samples_advance_time(struct samples *samples);
  * Does the node answer us, although for a second it has not followed the
  * leader, or the leader has not heard from it?
  */
-bool	timeline_is_cut_off(const struct timeline *timeline);
+bool	is_cut_off_from_leader(const struct timeline *timeline);
 
 /* Has every node been sampled at least once? */
 bool	samples_cover_all_nodes(const struct samples *samples);

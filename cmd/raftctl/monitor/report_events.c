@@ -1,7 +1,7 @@
 /*
- * report_events: derive events, such as votes and elections, from successive samples.
- * A role that begins and ends between two samples is missed, but a vote stays
- * visible for its whole term.
+ * report_events: derive events, such as votes and elections, from successive
+ * samples.  A role that begins and ends between two samples is missed, but a
+ * vote stays visible for its whole term.
  */
 
 #include "report_events.h"
@@ -51,7 +51,7 @@ append_text(struct event *event, const char *format, ...)
 /* --- output -------------------------------------------------------------- */
 
 static void
-add_node_name(struct json_writer *object, const char *member, uint64_t id)
+add_json_node_name(struct json_writer *object, const char *member, uint64_t id)
 {
 	char name[32];
 
@@ -60,12 +60,12 @@ add_node_name(struct json_writer *object, const char *member, uint64_t id)
 }
 
 static void
-add_node_state(struct json_writer *object, const struct sample *node)
+add_json_node_state(struct json_writer *object, const struct sample *node)
 {
 	static const char *const state[] = { "term", "voted_for", "leader",
 	    "commit", "last" };
 
-	add_node_name(object, "node", node->id);
+	add_json_node_name(object, "node", node->id);
 	json_add_text(object, "role", sample_get_role_name(node));
 	if (!sample_has_answer(node)) {
 		for (size_t i = 0; i < sizeof(state) / sizeof(state[0]); i++)
@@ -74,13 +74,13 @@ add_node_state(struct json_writer *object, const struct sample *node)
 	}
 	json_add_uint(object, "term", node->term);
 	json_add_uint(object, "voted_for", node->vote);
-	add_node_name(object, "leader", node->leader);
+	add_json_node_name(object, "leader", node->leader);
 	json_add_uint(object, "commit", node->commit);
 	json_add_uint(object, "last", node->last);
 }
 
 static void
-add_dropped_entries(struct json_writer *object, const struct drop *drop)
+add_json_dropped_entries(struct json_writer *object, const struct drop *drop)
 {
 	json_open_object(object, "dropped");
 	json_add_uint(object, "first", drop->first);
@@ -91,13 +91,15 @@ add_dropped_entries(struct json_writer *object, const struct drop *drop)
 }
 
 static void
-add_cut_off_nodes(struct json_writer *object, const struct samples *samples)
+add_json_cut_off_nodes(struct json_writer *object,
+    const struct samples *samples)
 {
-	add_node_name(object, "leader", samples_count_quorum(samples).leader);
+	add_json_node_name(object, "leader",
+	    samples_count_quorum(samples).leader);
 	json_open_array(object, "cut_off");
 	for (size_t i = 0; i < samples->cnt; i++)
-		if (timeline_is_cut_off(&samples->timelines[i]))
-			add_node_name(object, NULL,
+		if (is_cut_off_from_leader(&samples->timelines[i]))
+			add_json_node_name(object, NULL,
 			    samples->timelines[i].now.id);
 	json_close_array(object);
 }
@@ -112,18 +114,18 @@ print_json(const struct event *event)
 	json_add_int(object, "time_ms", event->wall_ns / NUM_NS_PER_MS);
 	json_add_text(object, "event", kinds[event->kind]);
 	if (event->node != NULL)
-		add_node_state(object, event->node);
+		add_json_node_state(object, event->node);
 	if (event->node != NULL && event->kind == EVENT_DROP)
-		add_dropped_entries(object, &event->node->dropped);
+		add_json_dropped_entries(object, &event->node->dropped);
 	if (event->samples != NULL)
-		add_cut_off_nodes(object, event->samples);
+		add_json_cut_off_nodes(object, event->samples);
 	if (event->split_term != 0)
 		json_add_uint(object, "term", event->split_term);
 	if (event->quorum != NULL) {
 		json_add_uint(object, "voters", event->quorum->voters);
 		json_add_uint(object, "majority", event->quorum->majority);
 		json_add_uint(object, "answer", event->quorum->answering);
-		add_node_name(object, "leader", event->quorum->leader);
+		add_json_node_name(object, "leader", event->quorum->leader);
 	}
 	json_add_text(object, "text", event->text);
 	ctl_json_print_line(object);
@@ -243,7 +245,7 @@ describe_cut_off_nodes(struct event *event, const struct samples *samples,
     uint64_t leader)
 {
 	for (size_t i = 0; i < samples->cnt; i++)
-		if (timeline_is_cut_off(&samples->timelines[i]))
+		if (is_cut_off_from_leader(&samples->timelines[i]))
 			append_text(event, "%sn%" PRIu64,
 			    event->text[0] != '\0' ? ", " : "",
 			    samples->timelines[i].now.id);
@@ -297,7 +299,7 @@ events_report_cluster(struct events *events, const struct samples *samples,
 /* --- one node ------------------------------------------------------------ */
 
 static struct event
-begin_event(enum event_kind kind, const struct sample *node)
+make_node_event(enum event_kind kind, const struct sample *node)
 {
 	struct event event = { .kind = kind, .wall_ns = node->wall_ns,
 	    .node = node };
@@ -310,7 +312,7 @@ static void
 report_role(struct events *events, const struct sample *before,
     const struct sample *now)
 {
-	struct event event = begin_event(EVENT_ROLE, now);
+	struct event event = make_node_event(EVENT_ROLE, now);
 
 	if (now->role == ROLE_DOWN)
 		append_text(&event, "is down");
@@ -360,7 +362,7 @@ report_commit(struct events *events, struct timeline *timeline,
 	timeline->reported.commit = now->commit;
 	timeline->reported.last = now->last;
 	timeline->reported.quiet_until = mono_after(COMMIT_GAP_NS);
-	event = begin_event(EVENT_COMMIT, now);
+	event = make_node_event(EVENT_COMMIT, now);
 	append_text(&event, "has committed %" PRIu64 " of %" PRIu64 " entries",
 	    now->commit, now->last);
 	report_event(events, &event);
@@ -398,7 +400,7 @@ report_dropped_entries(struct events *events, struct timeline *timeline,
 	timeline->reported.knows_drops = true;
 	timeline->reported.dropped = *drop;
 	if (is_new) {
-		struct event event = begin_event(EVENT_DROP, now);
+		struct event event = make_node_event(EVENT_DROP, now);
 
 		describe_dropped_entries(&event, drop);
 		report_event(events, &event);
@@ -417,7 +419,7 @@ events_report_node(struct events *events, const struct samples *samples,
 		report_split_vote(events, samples, old->term, sample->wall_ns,
 		    true);
 	if (has_just_voted(old, sample)) {
-		struct event event = begin_event(EVENT_VOTE, sample);
+		struct event event = make_node_event(EVENT_VOTE, sample);
 
 		append_text(&event, "votes for n%" PRIu64 " in term %" PRIu64,
 		    sample->vote, sample->term);

@@ -1,4 +1,7 @@
-/* report_events: report changes in the state of the cluster, as text or as JSON. */
+/*
+ * report_events: report changes in the state of the cluster, as text or as
+ * JSON.
+ */
 #ifndef CMD_RAFTCTL_MONITOR_REPORT_EVENTS_H
 #define CMD_RAFTCTL_MONITOR_REPORT_EVENTS_H
 

@@ -92,13 +92,13 @@ cleaner_start(const struct work_dir *work_dir)
 }
 
 void
-cleaner_mark_children(void)
+cleaner_make_marker_inheritable(void)
 {
 	(void)fcntl(marker_fd, F_SETFD, 0);
 }
 
 void
-cleaner_watch_command(pid_t command)
+cleaner_send_command_pid(pid_t command)
 {
 	(void)send(cleaner_socket, &command, sizeof(command), MSG_NOSIGNAL);
 }
@@ -106,6 +106,6 @@ cleaner_watch_command(pid_t command)
 void
 cleaner_finish(void)
 {
-	cleaner_watch_command(COMMAND_ENDED);
+	cleaner_send_command_pid(COMMAND_ENDED);
 	(void)waitpid(cleaner_pid, NULL, 0);
 }

@@ -44,10 +44,10 @@ void	nodes_stop(void);
 void	cleaner_start(const struct work_dir *work_dir);
 
 /* Children that start from now on belong to the command. */
-void	cleaner_mark_children(void);
+void	cleaner_make_marker_inheritable(void);
 
 /* Tell the cleaner the command's pid, or 0 once that process has exited. */
-void	cleaner_watch_command(pid_t command);
+void	cleaner_send_command_pid(pid_t command);
 
 /* The command has ended.  Let the cleaner do the rest, and wait for it. */
 void	cleaner_finish(void);

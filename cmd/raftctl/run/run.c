@@ -58,18 +58,18 @@ run_command(char *const argv[], int *caught)
 
 	if (signals_fd == -1)
 		err(EX_OSERR, "cannot set up signal handling");
-	cleaner_mark_children();
+	cleaner_make_marker_inheritable();
 	status = job_start(&job, &plan);
 	if (status != EX_OK)
 		err(status, "%s", argv[0]);
-	cleaner_watch_command(job_pid(job));
+	cleaner_send_command_pid(job_pid(job));
 	*caught = wait_for_job(job, signals_fd);
 
 	/*
 	 * End background processes now, while they can still release their
 	 * locks.
 	 */
-	cleaner_watch_command(0);
+	cleaner_send_command_pid(0);
 	job_stop(job, NULL);
 	(void)wait_for_job(job, signals_fd);
 	status = job_wait_status(job);

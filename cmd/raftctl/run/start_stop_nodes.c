@@ -1,5 +1,6 @@
 /*
- * start_stop_nodes: start and stop the trial cluster.  The start runs these commands:
+ * start_stop_nodes: start and stop the trial cluster.  The start runs these
+ * commands:
  *
  *	raftctl init -n 3
  *	partsim up -n n1,n2,n3 &
@@ -84,7 +85,7 @@ start_program(const char *const args[ARGS_MAX])
  * itself.
  */
 static void
-require_success(pid_t pid)
+wait_for_child_or_exit(pid_t pid)
 {
 	int status;
 
@@ -114,16 +115,16 @@ create_cluster(const struct options *opt)
 
 	(void)snprintf(count, sizeof(count), "%" PRIu64,
 	    opt->count > 0 ? opt->count : NODES_DEFAULT);
-	require_success(start_program(args));
+	wait_for_child_or_exit(start_program(args));
 }
 
 static void
 find_or_create_nodes(struct local_nodes *nodes, const struct options *opt)
 {
-	local_find_all(nodes, opt->dir);
+	local_scan_or_exit(nodes, opt->dir);
 	if (nodes->cnt == 0)
 		create_cluster(opt);
-	local_find_active(nodes, opt->dir);
+	local_find_unretired(nodes, opt->dir);
 	if (opt->count > 0 && opt->count != nodes->cnt)
 		errx(EX_USAGE, "-n %" PRIu64 ": the cluster in %s has %zu; "
 		    "leave -n out, or name a new directory", opt->count,
@@ -135,7 +136,7 @@ find_or_create_nodes(struct local_nodes *nodes, const struct options *opt)
 }
 
 static void
-start_net(const struct local_nodes *nodes, const char *dir)
+start_partsim(const struct local_nodes *nodes, const char *dir)
 {
 	char ready_fd[WORD_LEN], byte;
 	struct buf names = { 0 };
@@ -154,7 +155,7 @@ start_net(const struct local_nodes *nodes, const char *dir)
 	buf_release(&names);
 	(void)close(ready[1]);
 	if (read(ready[0], &byte, 1) != 1)
-		require_success(pid);
+		wait_for_child_or_exit(pid);
 	(void)close(ready[0]);
 	if (netctl_connect(&net, dir) == -1)
 		err(EX_UNAVAILABLE,
@@ -180,7 +181,7 @@ start_node(uint64_t id, int64_t election_ns)
 	    election_ms / HEARTBEATS_PER_TIMEOUT);
 	pid = start_program(args);
 	free(raftnode);
-	require_success(pid);
+	wait_for_child_or_exit(pid);
 }
 
 /* Look for the node's exit event in partsim's log; see partsim-log(5). */
@@ -248,7 +249,7 @@ nodes_start(const struct work_dir *work_dir, const struct options *given)
 	(void)snprintf(log_path, sizeof(log_path), "%s/nodes.log", opt.dir);
 
 	find_or_create_nodes(&nodes, &opt);
-	start_net(&nodes, opt.dir);
+	start_partsim(&nodes, opt.dir);
 	log_explains_exit = work_dir->is_temporary;
 	for (size_t i = 0; i < nodes.cnt; i++)
 		start_node(nodes.ids[i], opt.election_ns);

@@ -39,7 +39,7 @@ is_directory_empty(DIR *directory, const char *path)
  * nodes of a real cluster must not be started and killed for a test.
  */
 static void
-claim_directory(const char *path)
+create_or_reuse_marked_dir(const char *path)
 {
 	DIR *directory;
 
@@ -66,7 +66,7 @@ work_dir_open(struct work_dir *work_dir, const char *dir)
 
 	work_dir->is_temporary = dir == NULL;
 	if (dir != NULL) {
-		claim_directory(dir);
+		create_or_reuse_marked_dir(dir);
 		if (realpath(dir, work_dir->dir) == NULL)
 			err(exit_status_made(errno), "%s", dir);
 		return;
