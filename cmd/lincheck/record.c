@@ -32,7 +32,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 #include "cmd/lincheck/history/hist.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"

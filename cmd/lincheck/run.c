@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cmd/lincheck/run/orchestrate.h"
-#include "cmd/lincheck/run/workload/table.h"
+#include "cmd/lincheck/run/workload/workload_table.h"
 #include "lib/base/num.h"
 #include "lib/base/random.h"
 #include "lib/cli/opt.h"

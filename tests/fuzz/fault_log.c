@@ -3,7 +3,7 @@
  * status.  No span ends before it begins, and exactly the open spans own a link
  * or a node.
  *
- * Words:   cmd/lincheck/history/faults/faults.c cmd/lincheck/run/drive/net.c
+ * Words:   cmd/lincheck/history/faults/faults.c cmd/lincheck/run/drive/net_status.c
  */
 
 #include <sys/mman.h>
@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lincheck/history/faults/faults.h"
-#include "cmd/lincheck/run/drive/net.h"
 #include "fuzz.h"
+#include "cmd/lincheck/history/faults/faults.h"
+#include "cmd/lincheck/run/drive/net_status.h"
 
 static void
 read_as_log(char *events)

@@ -4,7 +4,7 @@
  * each process and, of a register, gives each read what was written last; what
  * is linearizable is sequential and regular too; a failure has a window.
  *
- * Words:   cmd/lincheck/history cmd/lincheck/judge/order/model/bind.c
+ * Words:   cmd/lincheck/history cmd/lincheck/judge/order/model/bind_ops_to_model.c
  */
 
 #include <sys/mman.h>

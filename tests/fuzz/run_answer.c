@@ -3,13 +3,13 @@
  * chooses the request.  A refused answer is unchanged, and the result of a
  * transaction has a line for each read.
  *
- * Words:   cmd/lincheck/run/drive/answer.c cmd/lincheck/history/op.c
+ * Words:   cmd/lincheck/run/drive/parse_answer.c cmd/lincheck/history/op_and_values.c
  */
 
 #include <string.h>
 
-#include "cmd/lincheck/run/drive/answer.h"
 #include "fuzz.h"
+#include "cmd/lincheck/run/drive/parse_answer.h"
 
 static size_t
 count_lines(const char *text)

@@ -2,14 +2,14 @@
  * secrets: bytes as a command line in a report.  A password before them is
  * always masked, and a line without a mask is unchanged.
  *
- * Words:   cmd/lincheck/show/secrets.c lib/cli/command_escape.c
+ * Words:   cmd/lincheck/show/mask_secrets.c lib/cli/command_escape.c
  */
 
 #include <stdio.h>
 #include <string.h>
 
 #include "fuzz.h"
-#include "cmd/lincheck/show/secrets.h"
+#include "cmd/lincheck/show/mask_secrets.h"
 #include "lib/cli/command_escape.h"
 
 #define SETTING		"PASSWORD=pw "

@@ -1,6 +1,6 @@
 /* lincheck_secrets: what the report of lincheck hides of a command line. */
 
-#include "cmd/lincheck/show/secrets.h"
+#include "cmd/lincheck/show/mask_secrets.h"
 
 #include "tap.h"
 

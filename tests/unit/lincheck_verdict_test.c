@@ -3,10 +3,10 @@
  * verdicts it withdraws for that.
  */
 
-#include "cmd/lincheck/history/faults/experiment.h"
+#include "cmd/lincheck/history/faults/experiment_record.h"
 #include "cmd/lincheck/judge/order/linz.h"
 #include "cmd/lincheck/judge/verdict.h"
-#include "cmd/lincheck/run/drive/tally.h"
+#include "cmd/lincheck/run/drive/node_tally.h"
 
 #include "tap.h"
 

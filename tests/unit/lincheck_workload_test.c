@@ -4,8 +4,8 @@
  * verdict.
  */
 
-#include "cmd/lincheck/run/workload/table.h"
 #include "cmd/lincheck/run/workload/workload.h"
+#include "cmd/lincheck/run/workload/workload_table.h"
 
 #include "tap.h"
 

@@ -9,11 +9,11 @@
 
 #include <limits.h>
 
+#include "tap.h"
 #include "cmd/lincheck/judge/order/fast/fast.h"
 #include "cmd/lincheck/judge/order/linz.h"
-#include "cmd/lincheck/judge/order/model/bind.h"
+#include "cmd/lincheck/judge/order/model/bind_ops_to_model.h"
 #include "cmd/lincheck/judge/order/search/search.h"
-#include "tap.h"
 
 #define BRUTE_MAX	8		/* operations the oracle can bear */
 #define OPS_MAX		28		/* the judges among themselves */

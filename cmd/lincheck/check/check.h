@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "cmd/lincheck/common/need.h"
-#include "cmd/lincheck/history/faults/experiment.h"
-#include "cmd/lincheck/judge/dispatch.h"
+#include "cmd/lincheck/common/out_of_memory.h"
+#include "cmd/lincheck/history/faults/experiment_record.h"
+#include "cmd/lincheck/judge/choose_judge.h"
 
 struct options {
 	struct hist_conf hist;

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "op.h"
+#include "op_and_values.h"
 
 #define HIST_RECORD_MAX	(64U << 20)	/* The longest record, in bytes. */
 /* Messages name at most this many unknown functions. */

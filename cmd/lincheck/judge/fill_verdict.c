@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 
 _Static_assert(TXN_LEVELS <= VERDICT_LEVELS_MAX, "a verdict has every level");
 

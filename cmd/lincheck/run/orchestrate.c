@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "live_report.h"
-#include "cmd/lincheck/run/drive/net.h"
+#include "cmd/lincheck/run/drive/net_status.h"
 #include "cmd/lincheck/show/show.h"
 #include "lib/cli/quote.h"
 #include "lib/os/durable_file.h"

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "overview.h"
+#include "overview_plot.h"
 #include "lib/netctl/fault_change.h"
 
 /* After this many bands, those that cover nothing new are left out. */

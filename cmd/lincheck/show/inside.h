@@ -2,8 +2,8 @@
 #ifndef CMD_LINCHECK_SHOW_INSIDE_H
 #define CMD_LINCHECK_SHOW_INSIDE_H
 
-#include "cmd/lincheck/common/need.h"
 #include "show.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 
 /* Write a string as the text of an element. */
 void	xml_write_text(FILE *f, const char *s);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "cmd/lincheck/history/faults/experiment.h"
+#include "cmd/lincheck/history/faults/experiment_record.h"
 #include "cmd/lincheck/judge/verdict.h"
 
 struct report {

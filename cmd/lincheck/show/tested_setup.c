@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "inside.h"
-#include "secrets.h"
-#include "cmd/lincheck/common/need.h"
+#include "mask_secrets.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 #include "lib/cli/command_escape.h"
 
 static void

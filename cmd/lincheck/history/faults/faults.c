@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 #include "lib/base/array.h"
 #include "lib/json/json.h"
 #include "lib/netctl/client.h"

@@ -2,8 +2,8 @@
 #ifndef CMD_LINCHECK_HISTORY_FAULTS_FAULTS_H
 #define CMD_LINCHECK_HISTORY_FAULTS_FAULTS_H
 
+#include "time_spans.h"
 #include "cmd/lincheck/history/hist.h"
-#include "spans.h"
 
 struct fault_event {
 	int64_t at;			/* A time on the history's clock. */

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/lincheck/history/op.h"
+#include "cmd/lincheck/history/op_and_values.h"
 #include "lib/base/buf.h"
 
 /* A line of this many bytes has room for four values. */

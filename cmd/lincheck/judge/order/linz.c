@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "cmd/lincheck/judge/order/explain/explain.h"
-#include "cmd/lincheck/judge/order/model/bind.h"
+#include "cmd/lincheck/judge/order/model/bind_ops_to_model.h"
 #include "cmd/lincheck/judge/order/search/search.h"
 
 /* Each key may examine this many states before any key gets more. */

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "cmd/lincheck/judge/order/model/bind.h"
 #include "rules.h"
+#include "cmd/lincheck/judge/order/model/bind_ops_to_model.h"
 
 /* An audit sums up the balances that one read returned. */
 struct audit {

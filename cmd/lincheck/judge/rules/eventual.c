@@ -10,10 +10,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "cmd/lincheck/judge/order/model/bind.h"
-#include "cmd/lincheck/judge/order/model/proof_focus.h"
-#include "delivery.h"
+#include "queue_delivery.h"
 #include "rules.h"
+#include "cmd/lincheck/judge/order/model/bind_ops_to_model.h"
+#include "cmd/lincheck/judge/order/model/locate_item_in_read.h"
 
 /* A counter's possible sums are tracked as at most this many ranges. */
 #define RANGES_MAX	4096

@@ -14,7 +14,7 @@
 #ifndef CMD_LINCHECK_JUDGE_TXN_GRAPH_H
 #define CMD_LINCHECK_JUDGE_TXN_GRAPH_H
 
-#include "lists.h"
+#include "list_order.h"
 
 enum edge_kind { EDGE_WW, EDGE_WR, EDGE_RW, EDGE_PROCESS, EDGE_TIME,
 	EDGE_KINDS };

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "lists.h"
+#include "list_order.h"
 
 static bool
 is_acknowledged_append(const struct lists *lists, const struct step *step)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lists.h"
+#include "list_order.h"
 #include "lib/base/array.h"
 
 #define BLANKS		" \t\r\n"

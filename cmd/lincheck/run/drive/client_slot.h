@@ -6,10 +6,10 @@
 #ifndef CMD_LINCHECK_RUN_DRIVE_CLIENT_SLOT_H
 #define CMD_LINCHECK_RUN_DRIVE_CLIENT_SLOT_H
 
-#include "client.h"
-#include "cmd/lincheck/run/workload/workload.h"
+#include "client_process.h"
+#include "node_tally.h"
 #include "recorder.h"
-#include "tally.h"
+#include "cmd/lincheck/run/workload/workload.h"
 
 #define SLOT_NODE_MAX	255	/* The longest name of a node, in bytes. */
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "cmd/lincheck/common/wait.h"
+#include "cmd/lincheck/common/long_wait_threshold.h"
 #include "lib/base/exits.h"
 #include "lib/cli/progress.h"
 #include "lib/service/ready.h"

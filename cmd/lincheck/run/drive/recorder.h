@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "answer.h"
+#include "parse_answer.h"
 #include "lib/base/clock.h"
 
 struct recorder {

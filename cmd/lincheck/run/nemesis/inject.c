@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "diagnose.h"
-#include "cmd/lincheck/common/need.h"
+#include "diagnose_servers.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 #include "lib/base/array.h"
 
 /* A fault that leaves no majority lasts this long. */

@@ -2,7 +2,7 @@
 #ifndef CMD_LINCHECK_RUN_NEMESIS_INJECT_H
 #define CMD_LINCHECK_RUN_NEMESIS_INJECT_H
 
-#include "watch.h"
+#include "watch_availability.h"
 
 enum kind { ISOLATE, PAUSE, KILL, POWERCUT, STALE, KINDS };
 

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "diagnose.h"
+#include "diagnose_servers.h"
 #include "inject.h"
-#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 
 #define ROUNDS_MAX	3
 /* A store with a single node gets this many power cuts. */

@@ -9,8 +9,8 @@
 #ifndef CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 #define CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 
-#include "diagnose.h"
-#include "cmd/lincheck/history/faults/experiment.h"
+#include "diagnose_servers.h"
+#include "cmd/lincheck/history/faults/experiment_record.h"
 #include "cmd/lincheck/run/drive/final_reads.h"
 
 #define NEMESIS_NAMES	"isolate, pause, kill, powercut, stale or all"

@@ -7,8 +7,8 @@
 #ifndef CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H
 #define CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H
 
-#include "table.h"
 #include "workload.h"
+#include "workload_table.h"
 
 /* With few keys, concurrent operations often use the same one. */
 #define ACTIVE_KEYS	3

@@ -6,8 +6,8 @@
 
 #include <stdlib.h>
 
-#include "bits.h"
 #include "inside.h"
+#include "item_bitset.h"
 
 #define ENQUEUE_SHARE	0.6	/* A backlog gives faults something to lose. */
 

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "bits.h"
-#include "cmd/lincheck/common/need.h"
 #include "inside.h"
+#include "item_bitset.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 
 /*
  * The reads of the load may fill this much of the history.  The manual promises

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "inside.h"
-#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/common/out_of_memory.h"
 #include "lib/base/random.h"
 
 struct workload *

@@ -12,8 +12,8 @@
 #ifndef CMD_LINCHECK_RUN_WORKLOAD_WORKLOAD_H
 #define CMD_LINCHECK_RUN_WORKLOAD_WORKLOAD_H
 
-#include "coverage.h"
-#include "type.h"
+#include "final_read_coverage.h"
+#include "workload_type.h"
 #include "writable_keys.h"
 
 struct workload_plan {

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "coverage.h"
+#include "final_read_coverage.h"
 
 struct key_writes {
 	bool is_written;		/* A write has succeeded. */

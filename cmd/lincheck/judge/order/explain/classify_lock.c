@@ -1,6 +1,6 @@
 /* classify_lock: name the anomalies of locks, such as two holders at once. */
 
-#include "classify.h"
+#include "classify_anomaly.h"
 
 /* At most this many acquires are tried as the other holder of a lock. */
 #define HOLDERS_MAX	64

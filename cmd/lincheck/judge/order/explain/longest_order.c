@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lincheck/judge/order/model/machine.h"
-#include "cmd/lincheck/judge/order/search/search.h"
 #include "explain.h"
+#include "cmd/lincheck/judge/order/model/state_machine.h"
+#include "cmd/lincheck/judge/order/search/search.h"
 
 #define SEARCH_STATES	20000U
 #define SEARCH_NS	INT64_C(1000000000)

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "bind.h"
+#include "bind_ops_to_model.h"
 
 static int
 compare_times(const void *a, const void *b)

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bind.h"
+#include "bind_ops_to_model.h"
 
 #define BIT(n)		(1U << (n))
 #define READS		(BIT(OP_READ) | BIT(OP_GET))

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/lincheck/history/op.h"
+#include "cmd/lincheck/history/op_and_values.h"
 #include "lib/base/clock.h"
 
 /*

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/lincheck/judge/order/model/machine.h"
 #include "search.h"
+#include "cmd/lincheck/judge/order/model/state_machine.h"
 
 #define NONE	UINT32_MAX
 /*

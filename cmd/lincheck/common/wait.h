@@ -1,9 +1,0 @@
-/* wait: the time after which -v reports what lincheck is waiting for. */
-#ifndef CMD_LINCHECK_COMMON_WAIT_H
-#define CMD_LINCHECK_COMMON_WAIT_H
-
-#include "lib/base/num.h"
-
-#define LONG_WAIT_NS	(10 * NUM_NS_PER_S)
-
-#endif /* CMD_LINCHECK_COMMON_WAIT_H */

@@ -1,0 +1,10 @@
+/* workload_table: the array of all workloads, built from the list in table.h. */
+
+#include "workload_table.h"
+
+#define ADDRESS_OF(name)	&(name),
+
+const struct workload_type *const workload_types[] = {
+	WORKLOAD_TABLE(ADDRESS_OF)
+	NULL
+};
