@@ -249,7 +249,7 @@ is_meant_as_verb(const char *word, const char *verb)
 }
 
 static void
-suggest_no_verb(char *const *words)
+suggest_omitting_verb(char *const *words)
 {
 	char *command = options_quote_command("lincheck", words);
 
@@ -259,7 +259,7 @@ suggest_no_verb(char *const *words)
 }
 
 static void
-translate_help(int *argc, char *argv[])
+turn_help_verb_into_option(int *argc, char *argv[])
 {
 	if (*argc < 2 || !is_meant_as_verb(argv[1], "help"))
 		return;
@@ -277,7 +277,7 @@ main(int argc, char *argv[])
 	int status = EX_OK;
 
 	standard_streams();
-	translate_help(&argc, argv);
+	turn_help_verb_into_option(&argc, argv);
 	if (argc > 1 && strcmp(argv[1], "record") == 0) {
 		/* Errors must name the program, and not the verb. */
 		argv[1] = argv[0];
@@ -299,22 +299,23 @@ main(int argc, char *argv[])
 		errx(EX_USAGE,
 		    "--report works with only one history at a time");
 	if (settings.report != NULL)
-		options_check_report(&settings,
+		options_refuse_history_as_report(&settings,
 		    argc == 0 ? "/dev/stdin" : argv[0]);
 	if (settings.init != NULL && settings.question.linz.init_unknown)
 		errx(EX_USAGE, "--init and --init-unknown exclude each other");
 	if (argc == 0)
-		status = check_file(&settings, "-");
+		status = judge_and_report_file(&settings, "-");
 	for (int i = 0; i < argc; i++) {
 		status =
-		    choose_worse_status(status, check_file(&settings, argv[i]));
+		    choose_worse_status(status,
+		    judge_and_report_file(&settings, argv[i]));
 		if (fflush(stdout) == EOF)
 			break;
 	}
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
 	if (optind == 1 && is_meant_as_verb(argv[0], "check"))
-		suggest_no_verb(argv + 1);
+		suggest_omitting_verb(argv + 1);
 	free(settings.command);
 	return status;
 }

@@ -202,7 +202,7 @@ start_command(struct record *record)
  * false at the end of the output or on a read error.
  */
 static bool
-forward_output(struct record *record)
+capture_and_forward_output(struct record *record)
 {
 	char data[65536];
 	ssize_t n = read(record->out, data, sizeof(data)), done = 0, written;
@@ -256,11 +256,12 @@ wait_for_command(struct record *record)
 			record->status = job_wait_status(record->job);
 			/* Other processes may keep the pipe open for ever. */
 			while (!record->is_abandoned && fds[1].fd != -1 &&
-			    poll(fds + 1, 1, 0) == 1 && forward_output(record))
+			    poll(fds + 1, 1, 0) == 1 &&
+			    capture_and_forward_output(record))
 				;
 			return;
 		}
-		if (fds[1].revents != 0 && !forward_output(record))
+		if (fds[1].revents != 0 && !capture_and_forward_output(record))
 			fds[1].fd = -1;
 	}
 	record->is_abandoned = true;
@@ -322,7 +323,7 @@ find_last_time(const char *text, size_t len)
 
 /* Refuse a history that ends in the future, since it is from another clock. */
 static void
-check_clock(const struct record *record, off_t size)
+refuse_history_from_future(const struct record *record, off_t size)
 {
 	int64_t last = 0;
 	size_t want = TAIL_MIN;
@@ -357,7 +358,7 @@ check_clock(const struct record *record, off_t size)
 
 /* Refuse a history from another boot, and mark the file with this boot's id. */
 static void
-check_history(struct record *record)
+check_and_store_boot_id(struct record *record)
 {
 	char current_boot[64] = "", recorded_boot[64] = "";
 	struct stat st;
@@ -381,7 +382,7 @@ check_history(struct record *record)
 			errx(EX_DATAERR, "%s: recorded before a restart, or on "
 			    "another machine; the clocks differ, record to a "
 			    "new file", record->history);
-		check_clock(record, st.st_size);
+		refuse_history_from_future(record, st.st_size);
 	}
 	if (S_ISREG(st.st_mode) && len > 0)
 		(void)fsetxattr(record->fd, BOOT_ATTR, current_boot,
@@ -400,7 +401,7 @@ put_value(struct buf *line, const char *text, size_t len)
 	if (len == 1 && *text == '-')
 		need(buf_put_byte(line, '-'));
 	else
-		need(hist_escape(line, text + dash, len - dash));
+		need(hist_escape_tsv(line, text + dash, len - dash));
 }
 
 /*
@@ -415,7 +416,7 @@ put_field(struct buf *line, const char *text, bool cas)
 		sep = strchr(text, *by);
 	if (sep != NULL) {
 		put_value(line, text, (size_t)(sep - text));
-		need(hist_escape(line, sep, 1));
+		need(hist_escape_tsv(line, sep, 1));
 		text = sep + 1;
 	}
 	put_value(line, text, strlen(text));
@@ -430,7 +431,7 @@ put_time(struct buf *line, int64_t ns)
 }
 
 static bool
-has_nil_status(const struct record *record)
+exit_status_means_nil(const struct record *record)
 {
 	return WIFEXITED(record->status) &&
 	    record->nils[WEXITSTATUS(record->status)];
@@ -439,14 +440,14 @@ has_nil_status(const struct record *record)
 static void
 put_result(struct record *record, struct buf *line)
 {
-	size_t len = has_nil_status(record) ? 0 : record->result.len;
+	size_t len = exit_status_means_nil(record) ? 0 : record->result.len;
 
 	if (len > 0 && record->result.data[len - 1] == '\n')
 		len--;
-	if (len == 0 && (!record->keep_empty || has_nil_status(record)))
+	if (len == 0 && (!record->keep_empty || exit_status_means_nil(record)))
 		need(buf_put_str(line, "-"));
 	else
-		need(hist_escape(line, record->result.data == NULL ? "" :
+		need(hist_escape_tsv(line, record->result.data == NULL ? "" :
 		    (const char *)record->result.data, len));
 	need(buf_put_byte(line, '\t'));
 }
@@ -456,7 +457,7 @@ classify_outcome(const struct record *record)
 {
 	if (record->is_abandoned || !WIFEXITED(record->status))
 		return OP_INFO;
-	if (WEXITSTATUS(record->status) == 0 || has_nil_status(record))
+	if (WEXITSTATUS(record->status) == 0 || exit_status_means_nil(record))
 		return OP_OK;
 	return record->fails[WEXITSTATUS(record->status)] ? OP_FAIL : OP_INFO;
 }
@@ -473,7 +474,7 @@ format_line(struct record *record, char *const *operand, enum op_class class,
 		put_time(line, record->end_ns);
 	need(buf_put_byte(line, '\t'));
 	/* A process "-" is a name and not nil, so that it can hold a lock. */
-	need(hist_escape(line, record->process, strlen(record->process)));
+	need(hist_escape_tsv(line, record->process, strlen(record->process)));
 	need(buf_put_byte(line, '\t'));
 	for (int i = 0; i < 3; i++)
 		put_field(line, operand[i], i == 2 &&
@@ -482,7 +483,7 @@ format_line(struct record *record, char *const *operand, enum op_class class,
 		put_result(record, line);
 	else
 		need(buf_put_str(line, "-\t"));
-	need(buf_put_str(line, op_class_name(class)));
+	need(buf_put_str(line, op_outcome_name(class)));
 	need(buf_put_byte(line, '\n'));
 }
 
@@ -538,7 +539,7 @@ fail:
  * gets a prefix, because hosts reuse pids, and a parent outside a host is 0.
  */
 static const char *
-name_parent_process(void)
+format_default_process_name(void)
 {
 	static char name[96];
 	const char *caller = getenv("PARTSIM_CALLER");
@@ -564,12 +565,12 @@ record_main(int argc, char *argv[])
 	if (record.command[0] == NULL)
 		opt_usage_because(&set, "a command is missing after --");
 	if (record.process == NULL)
-		record.process = name_parent_process();
+		record.process = format_default_process_name();
 	record.fd =
 	    open(record.history, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	if (record.fd == -1)
 		err(exit_status_made(errno), "%s", record.history);
-	check_history(&record);
+	check_and_store_boot_id(&record);
 	errnum = start_command(&record);
 	if (errnum == 0)
 		wait_for_command(&record);

@@ -88,7 +88,7 @@ static const char *const synopses[] = {
 };
 
 static void
-print_protocol(void)
+print_client_protocol_help(void)
 {
 	puts("\nA client reads lines of \"function key argument\", and answers "
 	    "each on\ndescriptor 3 with \"ok [result]\", or with \"fail\" if "
@@ -103,7 +103,7 @@ static const struct opt_set set = {
 	.synopses = synopses,
 	.about = "Send operations to a store through clients, and judge the "
 	    "answers.",
-	.more = print_protocol,
+	.more = print_client_protocol_help,
 	.verb = "run",
 	.examples = {
 		"lincheck run register ./client",
@@ -231,7 +231,7 @@ parse_options(struct run *run, int argc, char *argv[])
 
 /* Return "a, b or c", in a static buffer. */
 static const char *
-list_workloads(void)
+join_workload_names(void)
 {
 	static char names[256];
 
@@ -253,7 +253,8 @@ parse_workload(const char *name)
 	for (size_t i = 0; workload_types[i] != NULL; i++)
 		if (strcmp(name, workload_types[i]->name) == 0)
 			return workload_types[i];
-	errx(EX_USAGE, "%s: not a workload; choose %s", name, list_workloads());
+	errx(EX_USAGE, "%s: not a workload; choose %s", name,
+	    join_workload_names());
 }
 
 /* Options may come before and after the workload. */
@@ -263,7 +264,7 @@ parse_command_line(struct run *run, int argc, char *argv[])
 	parse_options(run, argc, argv);
 	if (optind == argc)
 		opt_usage_because(&set, "name a workload: %s",
-		    list_workloads());
+		    join_workload_names());
 	run->workload = argv[optind];
 	run->plan.workload.type = parse_workload(run->workload);
 	argv[optind] = argv[0];
@@ -278,7 +279,7 @@ parse_command_line(struct run *run, int argc, char *argv[])
 }
 
 static void
-check_keys(struct workload_plan *workload)
+validate_keys_option(struct workload_plan *workload)
 {
 	if (workload->keys_cnt == 0)
 		workload->keys_cnt = 1;
@@ -288,7 +289,7 @@ check_keys(struct workload_plan *workload)
 }
 
 static void
-check_nemesis(struct run *run)
+validate_nemesis_options(struct run *run)
 {
 	if (!run->has_nemesis && run->nemesis.has_limit)
 		errx(EX_USAGE, "--fault-limit needs --nemesis");
@@ -301,7 +302,7 @@ check_nemesis(struct run *run)
 }
 
 static void
-choose_clients(struct drive_plan *plan)
+choose_client_count(struct drive_plan *plan)
 {
 	if (plan->nodes_cnt == 0) {
 		for (char *const *word = plan->command; *word != NULL; word++)
@@ -324,7 +325,7 @@ choose_clients(struct drive_plan *plan)
 }
 
 static bool
-is_level_defined(const struct question *question,
+workload_allows_level(const struct question *question,
     const struct workload_type *type)
 {
 	if (type->allows_isolation_levels)
@@ -338,7 +339,7 @@ is_level_defined(const struct question *question,
 
 /* The models of queues have the same functions, so each can replace another. */
 static bool
-is_model_defined(const struct run *run, const struct workload_type *type)
+workload_allows_model(const struct run *run, const struct workload_type *type)
 {
 	enum linz_model usual;
 
@@ -351,7 +352,7 @@ is_model_defined(const struct run *run, const struct workload_type *type)
 
 /* A wrong level or model is refused now, and not after a long run. */
 static void
-choose_judge(struct run *run)
+choose_model_and_level(struct run *run)
 {
 	const struct workload_type *type = run->plan.workload.type;
 	struct options *judging = &run->judging;
@@ -362,10 +363,10 @@ choose_judge(struct run *run)
 		run->level = type->level;
 	options_set_model(judging, run->model);
 	options_set_level(judging, run->level);
-	if (!is_model_defined(run, type))
+	if (!workload_allows_model(run, type))
 		errx(EX_USAGE, "-m %s: this model cannot check the workload %s",
 		    run->model, type->name);
-	if (!is_level_defined(&judging->question, type))
+	if (!workload_allows_level(&judging->question, type))
 		errx(EX_USAGE, "-c %s: this consistency level does not "
 		    "apply to the workload %s",
 		    run->level, type->name);
@@ -400,10 +401,10 @@ run_main(int argc, char *argv[])
 
 	options_init(&run.judging);
 	parse_command_line(&run, argc, argv);
-	check_keys(&run.plan.workload);
-	check_nemesis(&run);
-	choose_clients(&run.plan);
-	choose_judge(&run);
+	validate_keys_option(&run.plan.workload);
+	validate_nemesis_options(&run);
+	choose_client_count(&run.plan);
+	choose_model_and_level(&run);
 	run.experiment.seed = run.plan.seed;
 	quote_commands(&run, argv + 1);
 	status = orchestrate_run(&run);

@@ -3,7 +3,8 @@
  * status.  No span ends before it begins, and exactly the open spans own a link
  * or a node.
  *
- * Words:   cmd/lincheck/history/faults/faults.c cmd/lincheck/run/drive/net_status.c
+ * Words:   cmd/lincheck/history/faults/faults.c
+ * Words:   cmd/lincheck/run/drive/net_status.c
  */
 
 #include <sys/mman.h>
@@ -30,7 +31,7 @@ read_as_log(char *events)
 	fputs("at 0 partsim 0 clock=1\n", log);
 	must(fflush(log) == 0);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fileno(log));
-	faults_read(path, &h, &faults);
+	faults_read_log(path, &h, &faults);
 	for (size_t i = 0; i < faults.spans.cnt; i++) {
 		const struct span *span = &faults.spans.list[i];
 

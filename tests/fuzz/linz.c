@@ -4,7 +4,8 @@
  * each process and, of a register, gives each read what was written last; what
  * is linearizable is sequential and regular too; a failure has a window.
  *
- * Words:   cmd/lincheck/history cmd/lincheck/judge/order/model/bind_ops_to_model.c
+ * Words:   cmd/lincheck/history
+ * Words:   cmd/lincheck/judge/order/model/bind_ops_to_model.c
  */
 
 #include <sys/mman.h>
@@ -21,8 +22,8 @@
 static bool
 reads(const struct op_history *h, const struct op *o)
 {
-	return op_has_text(h->values, o->f, "read") ||
-	    op_has_text(h->values, o->f, "get");
+	return op_text_is(h->values, o->f, "read") ||
+	    op_text_is(h->values, o->f, "get");
 }
 
 static void
@@ -92,7 +93,7 @@ judge(struct op_history *h, struct linz_conf *conf,
 		must(verdict != LINZ_NO || !conf->want_window ||
 		    r.window_cnt > 0);
 	}
-	linz_release(&r);
+	linz_release_result(&r);
 	return verdict;
 }
 

@@ -3,7 +3,8 @@
  * chooses the request.  A refused answer is unchanged, and the result of a
  * transaction has a line for each read.
  *
- * Words:   cmd/lincheck/run/drive/parse_answer.c cmd/lincheck/history/op_and_values.c
+ * Words:   cmd/lincheck/run/drive/parse_answer.c
+ * Words:   cmd/lincheck/history/op_and_values.c
  */
 
 #include <string.h>

@@ -12,7 +12,7 @@ history() { tr ' ' '\t' >h; }
 # judged STATUS [OPTION ...]
 judged() { run "-$1" lincheck "${@:2}" h; }
 
-# history/input.c: CHUNK
+# history/input_buffer.c: CHUNK
 # bats test_tags=quick
 @test "thresholds: the end of a long history counts, from a file or a pipe" {
 	for last in 9000:0 8999:1; do
@@ -29,7 +29,7 @@ judged() { run "-$1" lincheck "${@:2}" h; }
 	done
 }
 
-# history/input.c: a record of more than the first buffer, twice CHUNK
+# history/input_buffer.c: a record of more than the first buffer, twice CHUNK
 # bats test_tags=quick
 @test "thresholds: long values that differ only in their last byte differ" {
 	for last in x:0 y:1; do
@@ -61,7 +61,7 @@ open_writes() {
 	judged 1
 }
 
-# search/candidates.c: EQUAL_LOOKBACK_MAX; explain/classify.c: WINDOW_MAX
+# search/candidates.c: EQUAL_LOOKBACK_MAX; explain/classify_anomaly.c: WINDOW_MAX
 # bats test_tags=quick
 @test "thresholds: many operations that are alike and concurrent are all counted" {
 	for total in 66:0 65:1 67:1; do
@@ -107,7 +107,7 @@ open_writes() {
 	judged 0 -m counter -c eventual
 }
 
-# explain/classify_items.c: LOST_MAX
+# explain/classify_collections.c: LOST_MAX
 # bats test_tags=quick
 @test "thresholds: more items are lost than a proof names, and all are counted" {
 	{
@@ -118,7 +118,7 @@ open_writes() {
 	assert_match "$output" '21 of 22 acknowledged are lost, 0 repeated, 0 invented'
 }
 
-# run/client.c: READ_LEN and KEEP_MAX; run/recorder.c: PIECE_LEN
+# drive/client_process.c: READ_LEN and KEEP_MAX; drive/recorder.c: PIECE_LEN
 # bats test_tags=quick
 @test "thresholds: a long answer of a client is recorded whole" {
 	cat >client <<-'END'
@@ -141,7 +141,7 @@ open_writes() {
 	    65540
 }
 
-# judge/explain/classify_items.c: LOST_MAX; a search for each item takes minutes
+# explain/classify_collections.c: LOST_MAX; a search for each item takes minutes
 @test "thresholds: many lost items are counted, and the first ones named" {
 	{
 		seq 150000 | awk '{ print 2 * $1, 2 * $1 + 1, "a add k", $1, "- ok" }'

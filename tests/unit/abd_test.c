@@ -348,7 +348,7 @@ judge(const struct sim *s)
 	if (linz_judge(&h, &conf, &r) == -1)
 		tap_bail("linz_judge");
 	verdict = r.verdict;
-	linz_release(&r);
+	linz_release_result(&r);
 	op_values_close(h.values);
 	return verdict;
 }

@@ -452,8 +452,8 @@ values(void)
 	is_int(op_intern_scalar(v, OP_ATOM, "v777", 4, &s), 0, "found again");
 	is_uint(op_values_count(v), 100006, "as the same");
 	b.len = 0;
-	(void)hist_escape(&b, "-", 1);
-	(void)hist_escape(&b, "a\tb\n\\\r\0", 7);
+	(void)hist_escape_tsv(&b, "-", 1);
+	(void)hist_escape_tsv(&b, "a\tb\n\\\r\0", 7);
 	is_mem(b.data, b.len, "\\-a\\tb\\n\\\\\\r\\0", 14, "escapes");
 	buf_release(&b);
 	op_values_close(v);

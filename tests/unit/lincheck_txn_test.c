@@ -393,7 +393,7 @@ print_history(const struct op_history *h, int level, unsigned int want)
 	for (uint32_t t = 0; t < h->cnt; t++) {
 		struct buf b = { 0 };
 
-		if (op_cite(h, t, &b) == 0)
+		if (op_describe_with_line(h, t, &b) == 0)
 			printf("# %.*s, %d to %d, class %d\n", (int)b.len,
 			    b.data, txns[t].call, txns[t].ret, txns[t].class);
 		buf_release(&b);

@@ -23,8 +23,8 @@ static const struct verdict_doubts interrupted = { .was_interrupted = true };
 static int
 status_after(struct verdict verdict, const struct verdict_doubts *doubts)
 {
-	verdict_demand_evidence(&verdict, doubts);
-	return verdict_status(&verdict);
+	verdict_withdraw_if_doubtful(&verdict, doubts);
+	return verdict_exit_status(&verdict);
 }
 
 /* Compare the exit statuses under the five doubts above, in their order. */
@@ -69,7 +69,7 @@ test_verdicts(void)
 	has_statuses(blame_items(&invented), "1 1 1 1 2",
 	    "no final read excuses an invented item");
 	verdict = blame_items(&invented);
-	verdict_demand_evidence(&verdict, &unread);
+	verdict_withdraw_if_doubtful(&verdict, &unread);
 	ok(verdict.items == NULL, "verdict: but the lost ones are not counted");
 }
 
@@ -85,7 +85,7 @@ keeps_apart(int64_t from, int64_t until, double lag_ns)
 	return experiment_ended_under_fault(&experiment, &faults);
 }
 
-/* faults/experiment.c: CATCH_UP_TRIPS */
+/* faults/experiment_record.c: CATCH_UP_TRIPS */
 static void
 test_apart(void)
 {
@@ -96,7 +96,7 @@ test_apart(void)
 	ok(!keeps_apart(2000, 3000, 51), "apart: not if it begins after them");
 }
 
-/* faults/experiment.h: WARNING_SUBJECTS_MAX and EXPERIMENT_WARNINGS_MAX */
+/* experiment_record.h: WARNING_SUBJECTS_MAX and EXPERIMENT_WARNINGS_MAX */
 static void
 test_warnings(void)
 {
@@ -134,7 +134,7 @@ test_tally(void)
 	struct tally tally = { .answering = 0 };
 	struct mono early, late;
 
-	tally_restart(&tally);
+	tally_reset(&tally);
 	early.ns = tally.since.ns - 1;
 	late.ns = tally.since.ns + 1;
 	tally_add(&tally, 0, early, OP_OK, true);
@@ -160,7 +160,7 @@ test_tally(void)
 	ok(tally_count_writes(&tally, NODE_BIT(last)) == 1 &&
 	    tally_count_writes(&tally, ~NODE_BIT(last)) == 0,
 	    "tally: the writes of some nodes");
-	tally_restart(&tally);
+	tally_reset(&tally);
 	ok(tally.writing == 0 && tally.last_write.ns == late.ns,
 	    "tally: a restart keeps only the times");
 }

@@ -35,7 +35,8 @@ answer(size_t node, const struct request *request, const char *result)
 	if (result == NULL)
 		workload_observe_failure(workload, &clients[node], request);
 	else
-		workload_observe(workload, &clients[node], request, result);
+		workload_observe_success(workload, &clients[node], request,
+		    result);
 }
 
 static struct request
@@ -43,7 +44,7 @@ make_load(size_t node, const char *result)
 {
 	struct request request;
 
-	if (!workload_choose(workload, &clients[node], &request))
+	if (!workload_choose_op(workload, &clients[node], &request))
 		tap_bail("the client has no operation");
 	answer(node, &request, result);
 	return request;
@@ -54,7 +55,7 @@ read_finally(size_t node, const char *result)
 {
 	struct request request;
 
-	workload_choose_final(workload, &clients[node], &request);
+	workload_choose_final_read(workload, &clients[node], &request);
 	answer(node, &request, result);
 	return request;
 }
@@ -76,7 +77,7 @@ read_both(size_t node, const char *first, const char *second)
 static bool
 has_final(size_t node)
 {
-	return workload_has_final(workload, &clients[node]);
+	return workload_has_final_read_left(workload, &clients[node]);
 }
 
 static enum coverage_state
@@ -111,14 +112,16 @@ test_settling(void)
 	begin_round();
 	(void)read_finally(0, "2 3 4 5 6 7 8 10 word");
 	ok(!workload_has_settled(workload), "set: the ninth item is missing");
-	progress = workload_progress(workload);
+	progress = workload_final_read_progress(workload);
 	begin_round();
 	ok(has_final(0), "set: each round reads again");
 	(void)read_finally(0, "2 2 3 4 5 6 7 8");
-	is_uint(workload_progress(workload), progress, "set: no new item");
+	is_uint(workload_final_read_progress(workload), progress,
+	    "set: no new item");
 	begin_round();
 	(void)read_finally(0, "9 8 7 6 5 4 3 2");
-	ok(workload_progress(workload) > progress, "set: a new item");
+	ok(workload_final_read_progress(workload) > progress,
+	    "set: a new item");
 	ok(workload_has_settled(workload), "set: no item is missing");
 	(void)read_finally(1, "1 2 3 4 5 6 7 8 9");
 	ok(!workload_has_settled(workload), "set: a node has more items");
@@ -143,7 +146,7 @@ test_shards(void)
 	is_int(judge(2), COVERAGE_IDLE, "shards: a replica may be loading");
 	ok(workload_has_settled(workload), "shards: all items are there");
 	ok(workload_warning(workload) == NULL, "shards: each in its own set");
-	is_uint(workload_involved_nodes(workload), 3, "shards: two took part");
+	is_uint(workload_nodes_with_data(workload), 3, "shards: two took part");
 
 	begin_round();
 	read_both(0, NULL, NULL);
@@ -192,7 +195,7 @@ test_refusals(void)
 	is_int(judge(3), COVERAGE_UNREAD, "a replica has no excuse");
 }
 
-/* common/nodes.h: NODE_SET_MAX; workload/coverage.h: COVERAGE_KEYS_MAX */
+/* common/node_set.h: NODE_SET_MAX; final_read_coverage.h: COVERAGE_KEYS_MAX */
 static void
 test_last_key_and_node(void)
 {
@@ -203,7 +206,7 @@ test_last_key_and_node(void)
 	for (size_t key = 0; key < LAST_KEY; key++)
 		(void)make_load(LAST_NODE, NULL);
 	(void)strlcpy(item, make_load(LAST_NODE, "").argument, sizeof(item));
-	is_uint(workload_involved_nodes(workload), UINT64_C(1) << 63,
+	is_uint(workload_nodes_with_data(workload), UINT64_C(1) << 63,
 	    "last: the node has a bit of its own");
 	begin_round();
 	for (size_t key = 0; key < LAST_KEY; key++)
@@ -215,7 +218,7 @@ test_last_key_and_node(void)
 	    workload_has_settled(workload), "last: then all is done");
 
 	writable = workload_writable_keys(workload);
-	writable_await_writes(writable);
+	writable_mark_keys_awaited(writable);
 	writable->is_urgent = true;
 	is_uint(make_load(0, NULL).key_index, LAST_KEY, "last: it is awaited");
 	is_uint(writable->awaited_cnt, 1, "last: a refusal is no recovery");
@@ -256,9 +259,10 @@ test_queue(void)
 	begin_round();
 	(void)read_finally(0, "1");
 	ok(has_final(0), "queue: a drain goes on while it gets items");
-	progress = workload_progress(workload);
+	progress = workload_final_read_progress(workload);
 	(void)read_finally(0, "1 3");
-	is_uint(workload_progress(workload), progress, "queue: no new item");
+	is_uint(workload_final_read_progress(workload), progress,
+	    "queue: no new item");
 	(void)read_finally(0, "");
 	ok(!has_final(0), "queue: a drain ends when it gets none");
 	ok(!workload_has_settled(workload), "queue: an item is missing");
@@ -292,7 +296,7 @@ test_lock(void)
 	is_int(judge(2), COVERAGE_DONE, "lock: then it is done");
 }
 
-/* workload/lists.c: TXNS_PER_LIST and STEPS_MAX */
+/* workload/list_append.c: TXNS_PER_LIST and STEPS_MAX */
 static void
 test_lists(void)
 {
@@ -328,7 +332,7 @@ test_set_reader(void)
 	workload = workload_open(&plan);
 	for (int i = 0; i < 1000; i++) {
 		(void)make_load(0, "");
-		if (!workload_choose(workload, &reader, &request))
+		if (!workload_choose_op(workload, &reader, &request))
 			passes_cnt++;
 		else if (request.is_write)
 			adds_cnt++;

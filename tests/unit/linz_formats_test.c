@@ -360,7 +360,7 @@ judge(const struct buf *b, enum format f, const struct history *h)
 			printf("# %.*s\n", (int)r.words.len, r.words.data);
 		else
 			verdict = (int)r.verdict;
-		linz_release(&r);
+		linz_release_result(&r);
 		op_history_release(&ops);
 	}
 	(void)close(fd);

@@ -870,7 +870,7 @@ one(enum linz_level level, int *yes)
 		good = culprit_good(ops, cnt, &r) && words_good(ops, cnt, &r);
 	if (!good)
 		show(ops, cnt);
-	linz_release(&r);
+	linz_release_result(&r);
 	op_history_release(&h);
 	return good;
 }
@@ -1003,7 +1003,7 @@ agree(int *yes)
 	linz_outcome_release(&fast);
 	linz_outcome_release(&slow);
 	linz_bound_release(&b);
-	linz_release(&r);
+	linz_release_result(&r);
 	op_history_release(&h);
 	return rc;
 }
@@ -1109,7 +1109,7 @@ drains(int *yes)
 		printf("# verdict %d, the oracle says %d\n", r.verdict, want);
 		show(ops, full);
 	}
-	linz_release(&r);
+	linz_release_result(&r);
 	op_history_release(&h);
 	return good;
 }
@@ -1171,7 +1171,7 @@ window_of_long(int *no, int *cropped)
 		printf("\n");
 		show(ops, cnt);
 	}
-	linz_release(&r);
+	linz_release_result(&r);
 	op_history_release(&h);
 	return good;
 }
@@ -1210,7 +1210,7 @@ find_verdict(struct op_history *history, const struct linz_conf *conf)
 	if (linz_judge(history, conf, &result) == -1)
 		tap_bail("linz_judge");
 	verdict = result.verdict;
-	linz_release(&result);
+	linz_release_result(&result);
 	return verdict;
 }
 

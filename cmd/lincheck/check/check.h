@@ -36,11 +36,11 @@ void	options_set_model(struct options *options, const char *text);
 char	*options_quote_command(const char *prefix, char *const *words);
 
 /* End the program if --report names the history itself. */
-void	options_check_report(const struct options *options,
+void	options_refuse_history_as_report(const struct options *options,
 	    const char *history);
 
 /* Read, judge and report one file; returns the exit status. */
-int	check_file(const struct options *options, const char *name);
+int	judge_and_report_file(const struct options *options, const char *name);
 
 /*
  * Judge the history of a run from fd, and print nothing.  Returns a malloc'd

@@ -91,7 +91,8 @@ options_quote_command(const char *prefix, char *const *words)
 }
 
 void
-options_check_report(const struct options *options, const char *history)
+options_refuse_history_as_report(const struct options *options,
+    const char *history)
 {
 	struct stat report, input;
 

@@ -1,4 +1,4 @@
-/* long_wait_threshold: the time after which -v reports what lincheck is waiting for. */
+/* long_wait_threshold: the delay before -v reports what lincheck waits for. */
 #ifndef CMD_LINCHECK_COMMON_LONG_WAIT_THRESHOLD_H
 #define CMD_LINCHECK_COMMON_LONG_WAIT_THRESHOLD_H
 

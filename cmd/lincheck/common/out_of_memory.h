@@ -1,4 +1,7 @@
-/* out_of_memory: end the program when memory runs out.  The judges return -1 instead. */
+/*
+ * out_of_memory: end the program when memory runs out.  The judges return -1
+ * instead.
+ */
 #ifndef CMD_LINCHECK_COMMON_OUT_OF_MEMORY_H
 #define CMD_LINCHECK_COMMON_OUT_OF_MEMORY_H
 

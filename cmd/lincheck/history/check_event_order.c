@@ -1,5 +1,5 @@
 /*
- * check_event_order: decide whether a file lists its events in their true order.
+ * check_event_order: decide whether a file has its events in their true order.
  *
  * Threads read the clock before they append an event, so times step back a
  * little in ordinary histories.  They also step back where the files of several
@@ -21,7 +21,7 @@
 #include "lib/base/array.h"
 
 int
-hist_note_timestamp(struct hist_reader *reader, const struct hist_event *event,
+hist_track_timestamp(struct hist_reader *reader, const struct hist_event *event,
     struct hist_process *process)
 {
 	struct hist_clock *clock = &reader->timestamps;
@@ -65,7 +65,7 @@ hist_note_timestamp(struct hist_reader *reader, const struct hist_event *event,
 }
 
 int
-hist_check_event_order(struct hist_reader *reader)
+hist_refuse_concatenated_files(struct hist_reader *reader)
 {
 	struct hist_step_back junction = reader->timestamps.step_in_process;
 	/* The last event of any process that the loop has passed. */
@@ -102,7 +102,8 @@ compare_times(const void *a, const void *b)
 
 /* Return the rank of an event's timestamp.  Equal timestamps share a rank. */
 static int64_t
-rank_event(const struct hist_clock *clock, const double *sorted, int64_t event)
+rank_event_by_time(const struct hist_clock *clock, const double *sorted,
+    int64_t event)
 {
 	const double *found = event == OP_NEVER ? NULL :
 	    bsearch(&clock->times[event - 1], sorted, clock->cnt,
@@ -112,7 +113,7 @@ rank_event(const struct hist_clock *clock, const double *sorted, int64_t event)
 }
 
 int
-hist_order_by_time(struct hist_reader *reader)
+hist_copy_ops_with_time_ranks(struct hist_reader *reader)
 {
 	const struct hist_clock *clock = &reader->timestamps;
 	struct op_history *history = reader->history;
@@ -130,9 +131,9 @@ hist_order_by_time(struct hist_reader *reader)
 	for (size_t i = 0; i < history->cnt; i++) {
 		history->by_time[i] = history->ops[i];
 		history->by_time[i].call =
-		    rank_event(clock, sorted, history->ops[i].call);
+		    rank_event_by_time(clock, sorted, history->ops[i].call);
 		history->by_time[i].ret =
-		    rank_event(clock, sorted, history->ops[i].ret);
+		    rank_event_by_time(clock, sorted, history->ops[i].ret);
 	}
 	free(sorted);
 	return 0;

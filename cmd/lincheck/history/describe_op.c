@@ -1,4 +1,4 @@
-/* describe_op: describe one operation in words. */
+/* explain_op: describe one operation in words. */
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 /* Return the first item to quote, so that the focus is in the middle. */
 static size_t
-find_first_quoted(const struct op_values *values, const struct op_focus *focus,
+find_excerpt_start(const struct op_values *values, const struct op_focus *focus,
     size_t max)
 {
 	size_t cnt, first = focus->at, width = 0;
@@ -35,12 +35,12 @@ find_first_quoted(const struct op_values *values, const struct op_focus *focus,
  * least one item on each side.
  */
 static int
-quote_items(const struct op_values *values, const struct op_focus *focus,
+print_list_excerpt(const struct op_values *values, const struct op_focus *focus,
     size_t max, struct buf *out)
 {
 	size_t cnt, end = out->len + max;
 	const uint32_t *items = op_items(values, focus->list, &cnt);
-	size_t first = find_first_quoted(values, focus, max);
+	size_t first = find_excerpt_start(values, focus, max);
 
 	if (first > 0 && buf_put_str(out, "...") == -1)
 		return -1;
@@ -68,7 +68,7 @@ print_result(const struct op_history *history, uint32_t index,
 	    focus->at == 0)
 		return 0;
 	out->len = start;
-	return quote_items(history->values, focus, max, out);
+	return print_list_excerpt(history->values, focus, max, out);
 }
 
 int
@@ -103,12 +103,12 @@ op_describe(const struct op_history *history, uint32_t index,
 }
 
 int
-op_cite_focused(const struct op_history *history, uint32_t index,
+op_describe_with_focus(const struct op_history *history, uint32_t index,
     const struct op_focus *focus, struct buf *out)
 {
 	const struct op *op = &history->ops[index];
 
-	if (op_print_place(history, index, " and ", out) == -1 ||
+	if (op_print_line_numbers(history, index, " and ", out) == -1 ||
 	    buf_put_str(out, ": ") == -1 ||
 	    op_describe(history, index, focus, CITED_VALUE_MAX, out) == -1)
 		return -1;
@@ -120,7 +120,8 @@ op_cite_focused(const struct op_history *history, uint32_t index,
 }
 
 int
-op_cite(const struct op_history *history, uint32_t index, struct buf *out)
+op_describe_with_line(const struct op_history *history, uint32_t index,
+    struct buf *out)
 {
-	return op_cite_focused(history, index, NULL, out);
+	return op_describe_with_focus(history, index, NULL, out);
 }

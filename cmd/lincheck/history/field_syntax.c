@@ -9,7 +9,7 @@
 #define FRACTION_DIGITS	9	/* A nanosecond is the ninth decimal. */
 
 int
-hist_type_parse(const char *text, size_t len, enum hist_type *type)
+hist_parse_event_type(const char *text, size_t len, enum hist_type *type)
 {
 	static const char *const types[] = { "invoke", "ok", "fail", "info" };
 
@@ -65,7 +65,7 @@ hist_parse_time(const char *text, size_t len, int64_t *ns)
 }
 
 int
-hist_escape(struct buf *out, const char *text, size_t len)
+hist_escape_tsv(struct buf *out, const char *text, size_t len)
 {
 	static const char from[] = "\t\n\r\\", to[] = "tnr\\";
 

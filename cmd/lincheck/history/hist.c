@@ -134,7 +134,7 @@ detect_format(const char *p, const char *end)
 /* --- reading ------------------------------------------------------------- */
 
 static int
-read_records(struct hist_reader *reader)
+detect_format_and_read(struct hist_reader *reader)
 {
 	struct hist_src *src = &reader->src;
 	enum hist_format format = reader->conf->format;
@@ -179,9 +179,9 @@ read_records(struct hist_reader *reader)
 	case HIST_EDN:
 		return hist_edn_read(reader);
 	case HIST_LOG:
-		return hist_text_read(reader, false);
+		return hist_read_jepsen_text(reader, false);
 	case HIST_TXT:
-		return hist_text_read(reader, true);
+		return hist_read_jepsen_text(reader, true);
 	case HIST_JSON:
 		return hist_json_read(reader);
 	case HIST_TSV:
@@ -205,7 +205,7 @@ hist_read(int fd, const struct hist_conf *conf, struct op_history *history,
 	reader.values = history->values = op_values_open();
 	if (history->values == NULL)
 		return -1;
-	rc = read_records(&reader);
+	rc = detect_format_and_read(&reader);
 	if (rc == 0)
 		rc = hist_finish_history(&reader);
 	saved_errno = errno;

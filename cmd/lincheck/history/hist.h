@@ -101,6 +101,6 @@ int	hist_parse_time(const char *text, size_t len, int64_t *ns);
  * Append text as a TSV field, with the escapes \t, \n, \r, \0 and \\.  A lone
  * dash becomes \-, because a bare "-" means nil.
  */
-int	hist_escape(struct buf *out, const char *text, size_t len);
+int	hist_escape_tsv(struct buf *out, const char *text, size_t len);
 
 #endif /* CMD_LINCHECK_HISTORY_HIST_H */

@@ -1,4 +1,7 @@
-/* input_buffer: read the input in lines and bytes, and report errors with a line. */
+/*
+ * input_buffer: read the input in lines and bytes, and report errors with a
+ * line.
+ */
 
 #include <errno.h>
 #include <stdarg.h>

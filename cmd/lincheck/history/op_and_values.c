@@ -1,4 +1,7 @@
-/* op_and_values: intern the values of a history in a hash table, and print them. */
+/*
+ * op_and_values: intern the values of a history in a hash table, and print
+ * them.
+ */
 
 #include "op_and_values.h"
 
@@ -77,7 +80,7 @@ op_values_close(struct op_values *values)
  * hash.  They spare most probes a cache miss on the node.
  */
 static uint32_t
-keep_upper_bits(uint32_t bits, size_t slots_cnt)
+get_upper_hash_bits(uint32_t bits, size_t slots_cnt)
 {
 	return bits & ~(uint32_t)(slots_cnt - 1);
 }
@@ -116,7 +119,8 @@ make_room_for_value(struct op_values *values)
 		while (slots[slot] != 0)
 			slot = (slot + 1) & (cnt - 1);
 		slots[slot] =
-		    keep_upper_bits(values->nodes[id].hash, cnt) + (uint32_t)id;
+		    get_upper_hash_bits(values->nodes[id].hash, cnt) +
+		    (uint32_t)id;
 	}
 	free(values->slots);
 	values->slots = slots;
@@ -143,7 +147,7 @@ find_slot(const struct op_values *values, enum op_kind kind, const void *data,
 
 	for (; values->slots[slot] != 0;
 	    slot = (slot + 1) & (values->slots_cnt - 1)) {
-		if (keep_upper_bits(values->slots[slot] ^ hash,
+		if (get_upper_hash_bits(values->slots[slot] ^ hash,
 		    values->slots_cnt) != 0)
 			continue;
 		node = &values->nodes[get_id_in_slot(values, slot)];
@@ -162,7 +166,8 @@ insert_value(struct op_values *values, size_t slot, size_t off, size_t len,
 	*id = (uint32_t)values->cnt;
 	values->nodes[values->cnt++] = (struct node){ .off = off & OFF_MAX,
 	    .kind = kind, .fn = OP_FN_CNT, .len = (uint32_t)len, .hash = hash };
-	values->slots[slot] = keep_upper_bits(hash, values->slots_cnt) + *id;
+	values->slots[slot] =
+	    get_upper_hash_bits(hash, values->slots_cnt) + *id;
 }
 
 int
@@ -242,7 +247,7 @@ op_compare_ids(const void *a, const void *b)
 }
 
 int
-op_assign_number(struct op_numbers *numbers, uint32_t id, uint32_t *number)
+op_assign_dense_index(struct op_numbers *numbers, uint32_t id, uint32_t *number)
 {
 	size_t cnt = (size_t)id * 2 + 64;
 	uint32_t *grown;
@@ -314,7 +319,7 @@ op_items(const struct op_values *values, uint32_t id, size_t *cnt)
 }
 
 bool
-op_has_text(const struct op_values *values, uint32_t id, const char *text)
+op_text_is(const struct op_values *values, uint32_t id, const char *text)
 {
 	size_t len;
 	const char *p = op_text(values, id, &len);
@@ -345,13 +350,13 @@ find_function_by_name(const struct op_values *values, uint32_t id)
 	};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (op_has_text(values, id, names[i].text))
+		if (op_text_is(values, id, names[i].text))
 			return names[i].fn;
 	return OP_FN_OTHER;
 }
 
 const char *
-op_class_name(enum op_class class)
+op_outcome_name(enum op_class class)
 {
 	static const char *const names[] = { [OP_OK] = "ok",
 	    [OP_INFO] = "info", [OP_FAIL] = "fail" };
@@ -395,7 +400,8 @@ measure_printable_char(const char *p, size_t len)
 
 /* Append escaped text, and cut it short once out has "end" bytes. */
 static int
-print_text(const char *p, size_t len, bool quoted, size_t end, struct buf *out)
+append_escaped_text(const char *p, size_t len, bool quoted, size_t end,
+    struct buf *out)
 {
 	if (quoted && buf_put_byte(out, '"') == -1)
 		return -1;
@@ -441,7 +447,8 @@ print_value(const struct op_values *values, uint32_t id, size_t end, int depth,
 		__attribute__((fallthrough));
 	case OP_ATOM:
 	case OP_STRING:
-		return print_text((const char *)values->text.data + node->off,
+		return append_escaped_text(
+		    (const char *)values->text.data + node->off,
 		    node->len, node->kind == OP_STRING, end, out);
 	case OP_SET:
 		if (buf_put_byte(out, '#') == -1)
@@ -472,7 +479,7 @@ int
 op_print_text(const char *text, size_t len, bool quoted, size_t max,
     struct buf *out)
 {
-	return print_text(text, len, quoted, out->len + max, out);
+	return append_escaped_text(text, len, quoted, out->len + max, out);
 }
 
 int
@@ -483,7 +490,7 @@ op_print(const struct op_values *values, uint32_t id, size_t max,
 }
 
 int
-op_print_place(const struct op_history *history, uint32_t index,
+op_print_line_numbers(const struct op_history *history, uint32_t index,
     const char *between, struct buf *out)
 {
 	const struct op *op = &history->ops[index];

@@ -131,16 +131,16 @@ struct op_numbers {
 };
 
 /* Set *number to the number of the id.  A new id gets the next free one. */
-int	op_assign_number(struct op_numbers *numbers, uint32_t id,
+int	op_assign_dense_index(struct op_numbers *numbers, uint32_t id,
 	    uint32_t *number);
 void	op_numbers_release(struct op_numbers *numbers);
 
 /* Does the value have this text, whether it is an atom, string or keyword? */
-bool	op_has_text(const struct op_values *values, uint32_t id,
+bool	op_text_is(const struct op_values *values, uint32_t id,
 	    const char *text);
 
 /* Return "ok", "info" or "fail". */
-const char *op_class_name(enum op_class class);
+const char *op_outcome_name(enum op_class class);
 
 /* Return the function that this value names.  The result is cached. */
 enum op_fn op_fn(struct op_values *values, uint32_t id);
@@ -161,7 +161,7 @@ int	op_print(const struct op_values *values, uint32_t id, size_t max,
  * Append the position of an operation in the input, such as "line 3" or "lines
  * 3 and 4".  The text "between" separates the two numbers.
  */
-int	op_print_place(const struct op_history *history, uint32_t op,
+int	op_print_line_numbers(const struct op_history *history, uint32_t op,
 	    const char *between, struct buf *out);
 
 /*
@@ -183,8 +183,9 @@ int	op_describe(const struct op_history *history, uint32_t op,
 	    const struct op_focus *focus, size_t max, struct buf *out);
 
 /* Append an operation as "lines 3 and 4: read x -> 1 by process 2". */
-int	op_cite(const struct op_history *history, uint32_t op, struct buf *out);
-int	op_cite_focused(const struct op_history *history, uint32_t op,
+int	op_describe_with_line(const struct op_history *history, uint32_t op,
+	    struct buf *out);
+int	op_describe_with_focus(const struct op_history *history, uint32_t op,
 	    const struct op_focus *focus, struct buf *out);
 
 /* Free the operations and the table of values. */

@@ -19,7 +19,7 @@
 #define COARSE_NS	1000000
 
 int
-hist_push_item(struct hist_reader *reader, uint32_t id)
+hist_push_list_item(struct hist_reader *reader, uint32_t id)
 {
 	if (array_room(&reader->stack, reader->stack_cnt, &reader->stack_cap,
 	    sizeof(*reader->stack)) == -1)
@@ -50,7 +50,7 @@ get_process_state(struct hist_reader *reader, uint32_t proc)
 {
 	uint32_t index;
 
-	if (op_assign_number(&reader->procs, proc, &index) == -1 ||
+	if (op_assign_dense_index(&reader->procs, proc, &index) == -1 ||
 	    array_room(&reader->processes, index, &reader->processes_cap,
 	    sizeof(*reader->processes)) == -1)
 		return NULL;
@@ -61,9 +61,10 @@ get_process_state(struct hist_reader *reader, uint32_t proc)
 }
 
 int
-hist_add_interval(struct hist_reader *reader, const struct op *op)
+hist_add_op_unless_skipped(struct hist_reader *reader, const struct op *op)
 {
-	if (hist_skip_record(reader, op->proc, op->f, op->class != OP_FAIL &&
+	if (hist_skip_nemesis_or_unknown(reader, op->proc, op->f,
+	    op->class != OP_FAIL &&
 	    (op->arg != OP_NIL || op->result != OP_NIL)))
 		return 0;
 	return hist_add_op(reader, op);
@@ -79,7 +80,7 @@ begin_operation(struct hist_reader *reader, const struct hist_event *event,
 		.call = reader->events_cnt, .ret = OP_NEVER,
 		    .proc = event->proc, .f = event->f,
 		.key = event->key, .arg = event->value,
-		.call_line = hist_cite_record(reader, event->line),
+		.call_line = hist_line_or_record_number(reader, event->line),
 		    .class = OP_INFO,
 		.lacks = event->has_value ? 0 : OP_NO_ARG,
 		    .final = event->final,
@@ -128,7 +129,7 @@ must_echo_argument(const struct hist_reader *reader, enum op_fn fn)
 
 /* Can the event be the completion of this operation? */
 static bool
-can_complete(struct hist_reader *reader, const struct op *op,
+completion_matches_op(struct hist_reader *reader, const struct op *op,
     const struct hist_event *event)
 {
 	enum op_kind kind = op_kind(reader->values, event->value);
@@ -145,9 +146,9 @@ can_complete(struct hist_reader *reader, const struct op *op,
 	    (event->type == HIST_FAIL || kind == OP_KEYWORD ||
 	    op_kind(reader->values, op->arg) == OP_LIST))
 		return true;
-	return op_has_text(reader->values, event->value, "OK") ||
-	    op_has_text(reader->values, event->value, "ok") ||
-	    op_has_text(reader->values, event->value, "true");
+	return op_text_is(reader->values, event->value, "OK") ||
+	    op_text_is(reader->values, event->value, "ok") ||
+	    op_text_is(reader->values, event->value, "true");
 }
 
 /*
@@ -164,7 +165,7 @@ find_abandoned_operation(struct hist_reader *reader,
 		struct op *op = &reader->history->ops[--i];
 
 		if (op->proc == event->proc && op->ret_line == 0 &&
-		    can_complete(reader, op, event))
+		    completion_matches_op(reader, op, event))
 			return op;
 	}
 	return NULL;
@@ -195,8 +196,8 @@ allow_for_swapped_completions(struct hist_reader *reader, struct op *late,
 		    .f = op->f, .key = op->key, .value = op->result };
 
 		if (op->proc != late->proc || op->class == OP_INFO ||
-		    !can_complete(reader, op, event) ||
-		    !can_complete(reader, late, &its_completion))
+		    !completion_matches_op(reader, op, event) ||
+		    !completion_matches_op(reader, late, &its_completion))
 			continue;
 		if (op->arg == late->arg && op->key == late->key) {
 			op->call = late->call;
@@ -276,7 +277,7 @@ hist_add_event(struct hist_reader *reader, const struct hist_event *event)
 	if (event->line > UINT32_MAX)
 		return hist_refuse(reader, event->line,
 		    "the history has too many lines");
-	if (hist_skip_record(reader, event->proc, event->f,
+	if (hist_skip_nemesis_or_unknown(reader, event->proc, event->f,
 	    (event->type == HIST_INVOKE || event->type == HIST_OK) &&
 	    event->value != OP_NIL))
 		return 0;
@@ -288,15 +289,15 @@ hist_add_event(struct hist_reader *reader, const struct hist_event *event)
 	if (process == NULL)
 		return -1;
 	reader->events_cnt++;
-	if (hist_note_timestamp(reader, event, process) == -1)
+	if (hist_track_timestamp(reader, event, process) == -1)
 		return -1;
 	if (event->type == HIST_INVOKE)
 		return begin_operation(reader, event, process);
 	op = process->open_op == 0 ? NULL :
 	    &reader->history->ops[process->open_op - 1];
-	if (op == NULL || !can_complete(reader, op, event)) {
+	if (op == NULL || !completion_matches_op(reader, op, event)) {
 		late = find_abandoned_operation(reader, event);
-		if (late == NULL && hist_skip_unpaired(reader, event))
+		if (late == NULL && hist_skip_unpaired_info(reader, event))
 			return 0;
 		if (late == NULL && op != NULL)
 			return report_mismatch(reader, event, op);
@@ -309,7 +310,7 @@ hist_add_event(struct hist_reader *reader, const struct hist_event *event)
 	} else {
 		process->open_op = 0;
 	}
-	op->ret_line = hist_cite_record(reader, event->line);
+	op->ret_line = hist_line_or_record_number(reader, event->line);
 	op->result = event->value;
 	op->final |= event->final;
 	if (!event->has_value)
@@ -479,7 +480,7 @@ sort_ops(struct op *ops, size_t cnt)
 
 /* Is this a drain or an empty dequeue, whose repetition shows nothing new? */
 static bool
-is_redundant_if_repeated(struct hist_reader *reader, const struct op *op)
+is_drain_or_empty_dequeue(struct hist_reader *reader, const struct op *op)
 {
 	enum op_fn fn = op_fn(reader->values, op->f);
 
@@ -534,7 +535,7 @@ drop_duplicates(struct hist_reader *reader)
 
 		if (is_duplicate(op, history->ops, kept_cnt)) {
 			if (op->call != op->ret || op->class != OP_OK ||
-			    is_redundant_if_repeated(reader, op)) {
+			    is_drain_or_empty_dequeue(reader, op)) {
 				count_duplicate(reader->note, op->call_line);
 				continue;
 			}
@@ -556,8 +557,9 @@ hist_finish_history(struct hist_reader *reader)
 	struct op_history *history = reader->history;
 
 	hist_skip_ambiguous_functions(reader);
-	if (hist_check_event_order(reader) == -1 ||
-	    split_off_keys(reader) == -1 || hist_order_by_time(reader) == -1 ||
+	if (hist_refuse_concatenated_files(reader) == -1 ||
+	    split_off_keys(reader) == -1 ||
+	    hist_copy_ops_with_time_ranks(reader) == -1 ||
 	    (history->by_time != NULL &&
 	    sort_ops(history->by_time, history->cnt) == -1))
 		return -1;

@@ -226,7 +226,7 @@ parse_collection(struct edn *edn, enum op_kind kind, char close, int depth,
 			break;
 		if (parse_value(edn, depth - 1, &item) == -1)
 			return -1;
-		if (!edn->discards && hist_push_item(reader, item) == -1)
+		if (!edn->discards && hist_push_list_item(reader, item) == -1)
 			return -1;
 	}
 	edn->p++;
@@ -302,7 +302,7 @@ static const char *const field_names[] = {
 };
 
 static enum field
-find_field(const char *p, size_t len)
+look_up_field_name(const char *p, size_t len)
 {
 	for (int i = 0; i < F_OTHER; i++)
 		if (strlen(field_names[i]) == len &&
@@ -317,7 +317,7 @@ parse_event_type(struct edn *edn, uint32_t id, enum hist_type *type)
 	size_t len;
 	const char *text = op_text(edn->reader->values, id, &len);
 
-	if (hist_type_parse(text, len, type) == -1)
+	if (hist_parse_event_type(text, len, type) == -1)
 		return hist_refuse(edn->reader, edn->line,
 		    "type is \"%.40s\", not invoke, ok, fail or info", text);
 	return 0;
@@ -345,7 +345,8 @@ parse_event_map(struct edn *edn, struct hist_event *event, unsigned int *seen)
 		if (parse_value(edn, DEPTH_MAX, &id) == -1)
 			return -1;
 		field = *from == ':' ?
-		    find_field(from + 1, (size_t)(edn->p - from) - 1) : F_OTHER;
+		    look_up_field_name(from + 1,
+		    (size_t)(edn->p - from) - 1) : F_OTHER;
 		if (skip_blanks(edn, DEPTH_MAX) == -1)
 			return -1;
 		if (edn->p < edn->end && *edn->p == '}')
@@ -375,7 +376,7 @@ parse_event_map(struct edn *edn, struct hist_event *event, unsigned int *seen)
 			event->value = id;
 		else if (field == F_FINAL)
 			event->final =
-			    op_has_text(edn->reader->values, id, "true");
+			    op_text_is(edn->reader->values, id, "true");
 	}
 }
 

@@ -1,9 +1,10 @@
 /*
- * parse_json: read operations that are written as JSON objects.  Objects with "type"
- * and "value" are events, those with "start" are intervals; a history has only
- * one kind.
+ * parse_json: read operations that are written as JSON objects.  Objects with
+ * "type" and "value" are events, those with "start" are intervals; a history
+ * has only one kind.
  *
- * To intern a value is to get its id from the table of values; see op.h.
+ * To intern a value is to get its id from the table of values; see
+ * op_and_values.h.
  */
 
 #include <stdlib.h>
@@ -86,7 +87,7 @@ compare_name_then_position(const void *left, const void *right)
  * the last member of each name.  Return the number of words that remain.
  */
 static size_t
-reduce_to_pairs(uint32_t *words, size_t cnt)
+drop_duplicate_members(uint32_t *words, size_t cnt)
 {
 	size_t kept = 0;
 
@@ -112,7 +113,7 @@ intern_and_push(const struct record *record, const struct json_value *value,
 
 	if (intern_value(record, value, depth, &id) == -1)
 		return -1;
-	return hist_push_item(record->reader, id);
+	return hist_push_list_item(record->reader, id);
 }
 
 static int
@@ -131,7 +132,7 @@ intern_container(const struct record *record,
 	for (; json_next(&cursor, &name, &item); cnt++) {
 		if (kind == OP_MAP &&
 		    (intern_and_push(record, &name, depth + 1) == -1 ||
-		    hist_push_item(reader, (uint32_t)cnt) == -1))
+		    hist_push_list_item(reader, (uint32_t)cnt) == -1))
 			return -1;
 		if (intern_and_push(record, &item, depth + 1) == -1)
 			return -1;
@@ -140,7 +141,7 @@ intern_container(const struct record *record,
 	if (cnt == 0)
 		return op_intern_compound(reader->values, kind, NULL, 0, id);
 	if (kind == OP_MAP)
-		cnt = reduce_to_pairs(reader->stack + base, cnt);
+		cnt = drop_duplicate_members(reader->stack + base, cnt);
 	return op_intern_compound(reader->values, kind, reader->stack + base,
 	    cnt, id);
 }
@@ -245,7 +246,7 @@ read_interval_time(const struct record *record, enum member member, int64_t *ns)
  * if the type repeats the function, or is the same in all operations.
  */
 static int
-note_other_type(const struct record *record, const struct op *op)
+track_unknown_type(const struct record *record, const struct op *op)
 {
 	struct hist_reader *reader = record->reader;
 	uint32_t type;
@@ -265,7 +266,7 @@ note_other_type(const struct record *record, const struct op *op)
 
 /* Set op->class from "class", or else from "type".  The default is ok. */
 static int
-read_interval_class(const struct record *record, struct op *op)
+read_interval_outcome(const struct record *record, struct op *op)
 {
 	enum member member = has_member(record, M_CLASS) ? M_CLASS : M_TYPE;
 	enum hist_type type;
@@ -278,9 +279,10 @@ read_interval_class(const struct record *record, struct op *op)
 	text = decode_member(record, member, &len);
 	if (text == NULL)
 		return -1;
-	if (hist_type_parse(text, len, &type) == -1 || type == HIST_INVOKE) {
+	if (hist_parse_event_type(text, len, &type) == -1 ||
+	    type == HIST_INVOKE) {
 		if (member == M_TYPE)
-			return note_other_type(record, op);
+			return track_unknown_type(record, op);
 		return refuse_record(record,
 		    "the \"class\" member must be ok, fail or info");
 	}
@@ -297,7 +299,7 @@ static int
 read_interval(const struct record *record)
 {
 	struct hist_reader *reader = record->reader;
-	uint32_t place = hist_cite_record(reader, record->line);
+	uint32_t place = hist_line_or_record_number(reader, record->line);
 	struct op op = { .call_line = place, .ret_line = place };
 
 	if (record->line > UINT32_MAX)
@@ -309,7 +311,7 @@ read_interval(const struct record *record)
 	    intern_member(record, M_KEY, &op.key) == -1 ||
 	    intern_member(record, M_ARGUMENT, &op.arg) == -1 ||
 	    intern_member(record, M_RESULT, &op.result) == -1 ||
-	    read_interval_class(record, &op) == -1)
+	    read_interval_outcome(record, &op) == -1)
 		return -1;
 	if (op.call == OP_NEVER)
 		return refuse_record(record, "the operation has no start time");
@@ -330,7 +332,7 @@ read_interval(const struct record *record)
 		op.lacks |= OP_NO_RESULT;
 	op.final = json_is_truthy(&record->members[M_FINAL]);
 	reader->history->timed = true;
-	return hist_add_interval(reader, &op);
+	return hist_add_op_unless_skipped(reader, &op);
 }
 
 /* --- events ------------------------------------------------------------ */
@@ -340,7 +342,7 @@ read_interval(const struct record *record)
  * that a later time gives a larger number.  Other formats give 0.
  */
 static double
-date_to_number(const char *p, size_t len)
+date_to_sort_key(const char *p, size_t len)
 {
 	double number = 0, unit = 1;
 	bool has_colon = false, has_dot = false;
@@ -363,7 +365,7 @@ date_to_number(const char *p, size_t len)
 
 /* Read "index" and "time", which show whether the events are in order. */
 static int
-read_event_position(const struct record *record, struct hist_event *event)
+read_event_index_and_time(const struct record *record, struct hist_event *event)
 {
 	const struct json_value *index = &record->members[M_INDEX];
 	const struct json_value *time = &record->members[M_TIME];
@@ -383,7 +385,7 @@ read_event_position(const struct record *record, struct hist_event *event)
 		text = decode_member(record, M_TIME, &len);
 		if (text == NULL)
 			return -1;
-		event->time = date_to_number(text, len);
+		event->time = date_to_sort_key(text, len);
 	}
 	return 0;
 }
@@ -396,7 +398,7 @@ read_event_type(const struct record *record, enum hist_type *type)
 
 	if (text == NULL)
 		return -1;
-	if (hist_type_parse(text, len, type) == 0)
+	if (hist_parse_event_type(text, len, type) == 0)
 		return 0;
 	return hist_refuse(record->reader, record->line,
 	    "type is \"%.*s\", not invoke, ok, fail or info",
@@ -414,7 +416,7 @@ read_event(const struct record *record)
 	if (!has_member(record, M_TYPE))
 		return refuse_record(record, "the event has no \"type\"");
 	if (intern_member(record, M_PROCESS, &event.proc) == -1 ||
-	    read_event_position(record, &event) == -1 ||
+	    read_event_index_and_time(record, &event) == -1 ||
 	    read_event_type(record, &event.type) == -1 ||
 	    intern_keyword(record, M_F, &event.f) == -1 ||
 	    intern_member(record, M_KEY, &event.key) == -1 ||

@@ -62,7 +62,7 @@ find_process_and_type(const char **p, const char *end, struct token *process,
 
 	for (; (word = read_word(p, end)).len > 0; before = word)
 		if (word.p[0] == ':' && before.len > 0 &&
-		    hist_type_parse(word.p, word.len, type) == 0) {
+		    hist_parse_event_type(word.p, word.len, type) == 0) {
 			*process = before;
 			return true;
 		}
@@ -126,7 +126,7 @@ is_at_another_event(const char *p, const char *end)
 	struct token word = read_word(&p, end);
 	enum hist_type type;
 
-	return word.len > 0 && word.p[0] == ':' && hist_type_parse(word.p,
+	return word.len > 0 && word.p[0] == ':' && hist_parse_event_type(word.p,
 	    word.len, &type) == 0 && read_word(&p, end).len > 0;
 }
 
@@ -232,7 +232,7 @@ parse_event_line(struct hist_reader *reader, const char *p, const char *end,
 }
 
 int
-hist_text_read(struct hist_reader *reader, bool is_history_txt)
+hist_read_jepsen_text(struct hist_reader *reader, bool is_history_txt)
 {
 	uint64_t line;
 	char *text;
@@ -352,7 +352,7 @@ parse_cas_argument(struct hist_reader *reader, uint64_t line, char *p,
 
 /* Return how many bytes of a field an error message quotes. */
 static int
-cap_quote_len(size_t len)
+limit_excerpt_len(size_t len)
 {
 	return len > HIST_QUOTE_MAX ? HIST_QUOTE_MAX : (int)len;
 }
@@ -363,10 +363,10 @@ parse_tsv_outcome(struct hist_reader *reader, uint64_t line, const char *p,
 {
 	enum hist_type type;
 
-	if (hist_type_parse(p, len, &type) == -1 || type == HIST_INVOKE)
+	if (hist_parse_event_type(p, len, &type) == -1 || type == HIST_INVOKE)
 		return hist_refuse(reader, line,
 		    "class is \"%.*s\", not ok, fail or info",
-		    cap_quote_len(len), p);
+		    limit_excerpt_len(len), p);
 	if (type == HIST_OK)
 		*class = OP_OK;
 	else if (type == HIST_FAIL)
@@ -385,13 +385,13 @@ parse_tsv_times(struct hist_reader *reader, uint64_t line, char *const *field,
 	if (hist_parse_time(field[TSV_START], len[TSV_START], &op->call) == -1)
 		return hist_refuse(reader, line,
 		    "start is \"%.*s\", not a decimal number of seconds",
-		    cap_quote_len(len[TSV_START]), field[TSV_START]);
+		    limit_excerpt_len(len[TSV_START]), field[TSV_START]);
 	op->ret = OP_NEVER;
 	if (!has_no_end &&
 	    hist_parse_time(field[TSV_END], len[TSV_END], &op->ret) == -1)
 		return hist_refuse(reader, line,
 		    "end is \"%.*s\", neither a decimal "
-		    "number of seconds nor -", cap_quote_len(len[TSV_END]),
+		    "number of seconds nor -", limit_excerpt_len(len[TSV_END]),
 		    field[TSV_END]);
 	if (op->ret < op->call)
 		return hist_refuse(reader, line, "it ends before it starts");
@@ -413,7 +413,7 @@ is_complete_tsv_line(const char *text, size_t len)
 
 	for (size_t i = 0; i < len; i++)
 		tabs += text[i] == '\t';
-	return tabs == TSV_FIELDS - 1 && hist_type_parse(class + 1,
+	return tabs == TSV_FIELDS - 1 && hist_parse_event_type(class + 1,
 	    len - (size_t)(class + 1 - text), &type) == 0;
 }
 
@@ -464,7 +464,7 @@ parse_tsv_line(struct hist_reader *reader, char *text, size_t len,
 	    hist_parse_tsv_value(reader, line, field[TSV_RESULT],
 	    lens[TSV_RESULT], &op.result) == -1)
 		return -1;
-	return hist_add_interval(reader, &op);
+	return hist_add_op_unless_skipped(reader, &op);
 }
 
 bool

@@ -29,12 +29,12 @@ is_ambiguous_function(struct op_values *values, uint32_t f)
 	enum op_fn fn = op_fn(values, f);
 
 	return fn == OP_GENERATE || fn == OP_TRANSFER ||
-	    (fn == OP_ADD && op_has_text(values, f, "broadcast"));
+	    (fn == OP_ADD && op_text_is(values, f, "broadcast"));
 }
 
 bool
-hist_skip_record(struct hist_reader *reader, uint32_t proc, uint32_t f,
-    bool has_value)
+hist_skip_nemesis_or_unknown(struct hist_reader *reader, uint32_t proc,
+    uint32_t f, bool has_value)
 {
 	enum op_fn fn = op_fn(reader->values, f);
 
@@ -48,7 +48,8 @@ hist_skip_record(struct hist_reader *reader, uint32_t proc, uint32_t f,
 }
 
 bool
-hist_skip_unpaired(struct hist_reader *reader, const struct hist_event *event)
+hist_skip_unpaired_info(struct hist_reader *reader,
+    const struct hist_event *event)
 {
 	if (event->type != HIST_INFO ||
 	    !is_ambiguous_function(reader->values, event->f))

@@ -1,4 +1,4 @@
-/* choose_judge: choose the judge for a history, and withdraw doubtful verdicts. */
+/* choose_judge: pass a history to its judge, and withdraw doubtful verdicts. */
 
 #include "choose_judge.h"
 
@@ -25,7 +25,7 @@ struct trial {
 };
 
 void
-question_list_skipped(const struct op_history *history,
+format_skipped_functions(const struct op_history *history,
     const struct hist_note *note, struct buf *out)
 {
 	for (size_t i = 0; i < note->unknown_cnt; i++) {
@@ -60,7 +60,7 @@ find_doubt_about_history(const struct trial *trial)
 /* --- objects: is there an order of the operations? ----------------------- */
 
 static bool
-applies_to_all_levels(enum linz_reason reason)
+reason_applies_to_all_levels(enum linz_reason reason)
 {
 	return reason == LINZ_EMPTY || reason == LINZ_AMBIGUOUS ||
 	    reason == LINZ_CUT || reason == LINZ_SKIPPED ||
@@ -78,7 +78,8 @@ judge_weaker_levels(const struct trial *trial, enum linz_reason reason)
 	for (enum linz_level i = 0; i <= LINZ_REGULAR; i++)
 		levels->list[levels->cnt++] = (struct verdict_level){
 		    .name = linz_level_name(i), .answer = verdict->answer };
-	if (verdict->answer == VERDICT_YES || applies_to_all_levels(reason))
+	if (verdict->answer == VERDICT_YES ||
+	    reason_applies_to_all_levels(reason))
 		return 0;
 	conf.want_order = conf.want_window = false;
 	for (enum linz_level i = LINZ_SEQUENTIAL; i <= LINZ_REGULAR; i++) {
@@ -91,7 +92,7 @@ judge_weaker_levels(const struct trial *trial, enum linz_reason reason)
 		level->answer = convert_search_answer(weaker.verdict);
 		level->is_undefined = weaker.reason == LINZ_NO_MEANING;
 		verdict->states += weaker.states;
-		linz_release(&weaker);
+		linz_release_result(&weaker);
 	}
 	return 0;
 }
@@ -129,7 +130,7 @@ add_convergence_advice(struct verdict *verdict)
 
 /* Add hints about convergence, lost items and other initial values. */
 static void
-add_advice(const struct trial *trial)
+add_advice_to_verdict(const struct trial *trial)
 {
 	struct verdict *verdict = trial->verdict;
 	const struct linz_conf *conf = &trial->question->linz;
@@ -187,7 +188,7 @@ writes_look_like_inserts(const struct op_history *history)
 
 /* Judge the level eventual, too, if its counts or its verdict will be shown. */
 static void
-count_items(const struct trial *trial)
+judge_eventual_for_counts(const struct trial *trial)
 {
 	struct verdict *verdict = trial->verdict;
 	struct linz_conf conf = trial->question->linz;
@@ -195,7 +196,7 @@ count_items(const struct trial *trial)
 	conf.model = verdict->results->search.model;
 	if (!conf.want_window)
 		return;
-	if (!rules_counts_items(conf.model) && conf.model != LINZ_COUNTER)
+	if (!rules_is_set_or_queue(conf.model) && conf.model != LINZ_COUNTER)
 		return;
 	/* Only at-least-once can lose items and still be linearizable. */
 	if (verdict->answer == VERDICT_YES && !trial->question->wants_items &&
@@ -225,7 +226,7 @@ find_doubt_about_search(const struct trial *trial)
 }
 
 static int
-judge_order(const struct trial *trial)
+judge_by_order_search(const struct trial *trial)
 {
 	const struct linz_conf *conf = &trial->question->linz;
 	struct verdict *verdict = trial->verdict;
@@ -240,29 +241,29 @@ judge_order(const struct trial *trial)
 	if (reason == LINZ_DECIDED || search->reason == LINZ_EMPTY)
 		reason = search->reason;
 	else
-		verdict_withdraw(verdict, describe_unknown_reason(reason));
+		verdict_set_unknown(verdict, describe_unknown_reason(reason));
 	if (verdict->levels.asked && judge_weaker_levels(trial, reason) == -1)
 		return -1;
 	find_strongest_level(&verdict->levels);
 	if (verdict->answer == VERDICT_UNKNOWN && !verdict->window.hit_limit)
 		return 0;
-	count_items(trial);
+	judge_eventual_for_counts(trial);
 	if (conf->want_window && verdict->answer != VERDICT_YES)
-		add_advice(trial);
+		add_advice_to_verdict(trial);
 	return 0;
 }
 
 /* --- the judges that answer with a finding ------------------------------- */
 
 static void
-accept_finding(const struct trial *trial)
+set_verdict_unless_doubtful(const struct trial *trial)
 {
 	enum linz_reason doubt;
 
 	fill_verdict_from_finding(trial->verdict);
 	doubt = find_doubt_about_history(trial);
 	if (doubt != LINZ_DECIDED)
-		verdict_withdraw(trial->verdict,
+		verdict_set_unknown(trial->verdict,
 		    describe_unknown_reason(doubt));
 }
 
@@ -272,7 +273,7 @@ judge_eventual(const struct trial *trial)
 	if (rules_check_eventual(trial->history, &trial->question->linz,
 	    &trial->verdict->results->finding) == -1)
 		return -1;
-	accept_finding(trial);
+	set_verdict_unless_doubtful(trial);
 	return 0;
 }
 
@@ -297,9 +298,9 @@ judge_lists(const struct trial *trial)
 	    &verdict->results->finding) == -1)
 		return -1;
 	fill_verdict_levels(verdict, &all);
-	accept_finding(trial);
+	set_verdict_unless_doubtful(trial);
 	if (!is_defined)
-		verdict_withdraw(verdict, "the level is not defined for "
+		verdict_set_unknown(verdict, "the level is not defined for "
 		    "transactions");
 	return 0;
 }
@@ -320,9 +321,9 @@ judge_ids_or_bank(const struct trial *trial, enum question_model model)
 		    finding);
 	if (rc == -1)
 		return -1;
-	accept_finding(trial);
+	set_verdict_unless_doubtful(trial);
 	if (trial->question->level != NULL)
-		verdict_withdraw(verdict, "the model has no levels: leave "
+		verdict_set_unknown(verdict, "the model has no levels: leave "
 		    "out -c");
 	return 0;
 }
@@ -357,7 +358,7 @@ call_judge(const struct trial *trial, enum question_model model)
 		return judge_ids_or_bank(trial, model);
 	if (trial->question->ask == ASK_EVENTUAL)
 		return judge_eventual(trial);
-	return judge_order(trial);
+	return judge_by_order_search(trial);
 }
 
 static void
@@ -416,7 +417,8 @@ judge_history_once(const struct trial *trial)
 	if (verdict->answer == VERDICT_UNKNOWN && trial->note->unknown > 0) {
 		need(buf_put_str(&verdict->advice, "no model for this history "
 		    "has these functions: "));
-		question_list_skipped(history, trial->note, &verdict->advice);
+		format_skipped_functions(history, trial->note,
+		    &verdict->advice);
 	}
 	return 0;
 }
@@ -426,7 +428,7 @@ judge_history_once(const struct trial *trial)
  * violation counts only if it shows in both orders.
  */
 int
-question_answer(const struct question *question, struct op_history *history,
+judge_history(const struct question *question, struct op_history *history,
     const struct hist_note *note, struct verdict *verdict)
 {
 	struct trial trial = { .question = question, .history = history,

@@ -36,12 +36,12 @@ struct question {
  * Judge the history.  Return 0, or -1 with errno.  After EBADMSG, only misfit
  * and reason of the verdict are set.  Call verdict_release() in any case.
  */
-int	question_answer(const struct question *question,
+int	judge_history(const struct question *question,
 	    struct op_history *history, const struct hist_note *note,
 	    struct verdict *verdict);
 
 /* Append the names of the unknown functions whose operations were skipped. */
-void	question_list_skipped(const struct op_history *history,
+void	format_skipped_functions(const struct op_history *history,
 	    const struct hist_note *note, struct buf *out);
 
 #endif /* CMD_LINCHECK_JUDGE_CHOOSE_JUDGE_H */

@@ -59,7 +59,7 @@ convert_finding_answer(enum finding_verdict answer)
 }
 
 static void
-fill_window(struct window *window, const struct linz_result *search)
+copy_search_proof(struct window *window, const struct linz_result *search)
 {
 	*window = (struct window){
 		.keyed = search->keyed,
@@ -104,7 +104,7 @@ fill_verdict_from_search(struct verdict *verdict, enum linz_level level)
 	verdict->keys = search->keys;
 	verdict->states = search->states;
 	verdict->proof = PROOF_WINDOW;
-	fill_window(&verdict->window, search);
+	copy_search_proof(&verdict->window, search);
 	verdict->window.needs_one_order = level != LINZ_REGULAR;
 	if (verdict->answer != VERDICT_YES)
 		return;

@@ -12,7 +12,7 @@
 #include "lib/base/exits.h"
 
 int
-verdict_status(const struct verdict *verdict)
+verdict_exit_status(const struct verdict *verdict)
 {
 	static const int statuses[] = { [VERDICT_UNKNOWN] = EX_NOVERDICT,
 	    [VERDICT_YES] = EX_OK, [VERDICT_NO] = EX_NO };
@@ -37,7 +37,7 @@ verdict_word(const struct verdict *verdict)
 }
 
 size_t
-verdict_proof_cnt(const struct verdict *verdict)
+verdict_proof_ops_cnt(const struct verdict *verdict)
 {
 	if (verdict->answer != VERDICT_NO)
 		return 0;
@@ -55,7 +55,7 @@ verdict_proof_op(const struct verdict *verdict, size_t i)
 }
 
 void
-verdict_withdraw(struct verdict *verdict, const char *reason)
+verdict_set_unknown(struct verdict *verdict, const char *reason)
 {
 	verdict->answer = VERDICT_UNKNOWN;
 	verdict->reason = reason;
@@ -70,7 +70,7 @@ verdict_withdraw(struct verdict *verdict, const char *reason)
 
 /* Return true if missing items are the only violation of the level eventual. */
 static bool
-is_blamed_only_for_loss(const struct verdict *verdict)
+is_loss_the_only_violation(const struct verdict *verdict)
 {
 	if (verdict->proof != PROOF_CYCLE || verdict->items == NULL ||
 	    verdict->items->invented > 0)
@@ -80,7 +80,7 @@ is_blamed_only_for_loss(const struct verdict *verdict)
 
 /* Return true if the violation would remain even if missing items turned up. */
 static bool
-is_proof_complete(const struct verdict *verdict)
+violation_survives_late_items(const struct verdict *verdict)
 {
 	if (verdict->answer != VERDICT_NO ||
 	    strcmp(verdict->level, "eventual") == 0)
@@ -91,12 +91,13 @@ is_proof_complete(const struct verdict *verdict)
 
 /* Return the reason for withdrawing the verdict, or NULL if it holds. */
 static const char *
-choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
+find_reason_to_withdraw(const struct verdict *verdict,
+    const struct verdict_doubts *doubts)
 {
-	if (doubts->was_interrupted && !is_proof_complete(verdict))
+	if (doubts->was_interrupted && !violation_survives_late_items(verdict))
 		return "the run was interrupted";
 	if (verdict->answer == VERDICT_NO) {
-		if (!is_blamed_only_for_loss(verdict))
+		if (!is_loss_the_only_violation(verdict))
 			return NULL;
 		/* If no item is lost everywhere, a replica may just be late. */
 		if (doubts->unread == NULL && verdict->items->lost == 0)
@@ -111,12 +112,12 @@ choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
 }
 
 void
-verdict_demand_evidence(struct verdict *verdict,
+verdict_withdraw_if_doubtful(struct verdict *verdict,
     const struct verdict_doubts *doubts)
 {
-	verdict->no_evidence = choose_doubt(verdict, doubts);
+	verdict->no_evidence = find_reason_to_withdraw(verdict, doubts);
 	if (verdict->no_evidence != NULL)
-		verdict_withdraw(verdict, verdict->no_evidence);
+		verdict_set_unknown(verdict, verdict->no_evidence);
 	/*
 	 * Even if the violation remains, the count of lost items is unreliable.
 	 */
@@ -133,7 +134,7 @@ verdict_release(struct verdict *verdict)
 		free(verdict->window.steps);
 	free(verdict->order);
 	buf_release(&verdict->advice);
-	linz_release(&verdict->results->search);
+	linz_release_result(&verdict->results->search);
 	finding_release(&verdict->results->finding);
 	free(verdict->results);
 }

@@ -1,10 +1,10 @@
 /*
  * verdict: the answer to a question about a history, whichever judge gave it.
  *
- * Layout:  dispatch.c chooses the judge, fill_verdict.c translates its result,
- *          and verdict.c has what follows from the answer.  No file outside
- *          this folder writes a verdict.  The judges are order/ for objects,
- *          txn/ for transactions, and rules/ for what needs no order.
+ * Layout:  choose_judge.c chooses the judge, fill_verdict.c translates its
+ *          result, and verdict.c has what follows from the answer.  No file
+ *          outside this folder writes a verdict.  The judges are order/ for
+ *          objects, txn/ for transactions, and rules/ for what needs no order.
  */
 #ifndef CMD_LINCHECK_JUDGE_VERDICT_H
 #define CMD_LINCHECK_JUDGE_VERDICT_H
@@ -133,15 +133,15 @@ struct verdict_word {
 };
 
 /* Return lincheck's exit status, or the first word of its output. */
-int	verdict_status(const struct verdict *verdict);
+int	verdict_exit_status(const struct verdict *verdict);
 struct verdict_word verdict_word(const struct verdict *verdict);
 
 /* Count or fetch the operations of the proof; the decisive ones come first. */
-size_t	verdict_proof_cnt(const struct verdict *verdict);
+size_t	verdict_proof_ops_cnt(const struct verdict *verdict);
 uint32_t verdict_proof_op(const struct verdict *verdict, size_t i);
 
 /* Make the answer unknown.  The reason must last as long as the verdict. */
-void	verdict_withdraw(struct verdict *verdict, const char *reason);
+void	verdict_set_unknown(struct verdict *verdict, const char *reason);
 
 /*
  * Reasons to doubt a verdict that only `lincheck run` knows, and the history
@@ -156,7 +156,7 @@ struct verdict_doubts {
 };
 
 /* Withdraw a yes that proves nothing, and a no that a doubt may explain. */
-void	verdict_demand_evidence(struct verdict *verdict,
+void	verdict_withdraw_if_doubtful(struct verdict *verdict,
 	    const struct verdict_doubts *doubts);
 
 void	verdict_release(struct verdict *verdict);

@@ -23,7 +23,7 @@
  * has room for all nodes.
  */
 static size_t
-measure_victims(const struct drive_plan *plan)
+measure_victims_column(const struct drive_plan *plan)
 {
 	size_t len = plan->nodes_cnt - 1;
 
@@ -33,18 +33,18 @@ measure_victims(const struct drive_plan *plan)
 }
 
 static void
-print_newest_row(const struct live_report *live, FILE *out)
+print_latest_fault_row(const struct live_report *live, FILE *out)
 {
 	const struct experiment *experiment = live->judging->experiment;
 	const struct report report = { .experiment = experiment };
-	size_t victims_len = measure_victims(live->drive->plan);
+	size_t victims_len = measure_victims_column(live->drive->plan);
 	size_t newest = experiment->injections_cnt - 1;
 
 	if (newest == 0)
 		fault_table_print_heading(victims_len, out);
 	fault_table_print_row(&report, &experiment->injections[newest],
 	    victims_len, out);
-	fault_table_print_undone(&experiment->injections[newest], out);
+	fault_table_print_damaged_files(&experiment->injections[newest], out);
 	(void)fflush(out);
 }
 
@@ -88,9 +88,9 @@ live_report_fault(void *arg)
 	struct live_report *live = arg;
 	const struct drive *drive = live->drive;
 
-	print_newest_row(live, live->recorder->log);
+	print_latest_fault_row(live, live->recorder->log);
 	if (live->shows_rows)
-		print_newest_row(live, stderr);
+		print_latest_fault_row(live, stderr);
 	if (drive->plan->workload.type->is_judged_after_faults &&
 	    !live->has_announced && !drive_is_aborted(drive) &&
 	    mono_passed(live->next_judging))

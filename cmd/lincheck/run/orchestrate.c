@@ -26,7 +26,7 @@
  * run's report is not mistaken for this one's.
  */
 static void
-create_files(const struct run *run, struct recorder *recorder)
+create_output_files(const struct run *run, struct recorder *recorder)
 {
 	const char *report_path = run->judging.report;
 
@@ -34,7 +34,8 @@ create_files(const struct run *run, struct recorder *recorder)
 	if (report_path != NULL) {
 		FILE *report;
 
-		options_check_report(&run->judging, recorder->history_path);
+		options_refuse_history_as_report(&run->judging,
+		    recorder->history_path);
 		report = fsdur_output(report_path);
 		if (report == NULL)
 			err(exit_status_made(errno), "%s", report_path);
@@ -46,7 +47,7 @@ create_files(const struct run *run, struct recorder *recorder)
 
 /* Warn of nodes that held no data, because their faults have tested nothing. */
 static void
-warn_of_idle_nodes(struct run *run, uint64_t involved)
+warn_of_nodes_without_data(struct run *run, uint64_t involved)
 {
 	struct buf text = { 0 };
 
@@ -61,7 +62,7 @@ warn_of_idle_nodes(struct run *run, uint64_t involved)
 		need(buf_put_str(&text, "; if the store has shards, raise "
 		    "--keys"));
 	need(buf_put_byte(&text, '\0'));
-	experiment_warn_of_pass(&run->experiment, (const char *)text.data);
+	experiment_warn_if_passing(&run->experiment, (const char *)text.data);
 	buf_release(&text);
 }
 
@@ -80,7 +81,7 @@ warn_of_refusing_nodes(struct run *run, uint64_t refusing_nodes)
 
 /* Warn of keys that take no writes; the other keys may hide a dead shard. */
 static void
-warn_of_idle_keys(struct run *run, struct workload *workload)
+warn_of_unwritable_keys(struct run *run, struct workload *workload)
 {
 	const struct writable_keys *writable = workload_writable_keys(workload);
 	size_t asked_cnt = run->plan.workload.keys_cnt;
@@ -106,8 +107,9 @@ add_workload_warnings(struct run *run, struct workload *workload)
 	const char *warning = workload_warning(workload);
 
 	if (workload_missing_evidence(workload) == NULL) {
-		warn_of_idle_nodes(run, workload_involved_nodes(workload));
-		warn_of_idle_keys(run, workload);
+		warn_of_nodes_without_data(run,
+		    workload_nodes_with_data(workload));
+		warn_of_unwritable_keys(run, workload);
 	}
 	if (warning != NULL)
 		experiment_warn(&run->experiment, "%s", warning);
@@ -129,11 +131,11 @@ run_load_and_final_reads(struct run *run, struct nemesis *nemesis,
 	experiment->from = mono_now().ns;
 	experiment->to_wall_ns = wall_now_ns() - experiment->from;
 	if (nemesis != NULL)
-		final_plan = nemesis_attack(nemesis, drive, live_report_fault,
-		    &live);
+		final_plan = nemesis_run_faults(nemesis, drive,
+		    live_report_fault, &live);
 	drive_finish_load(drive);
-	if (workload_needs_end_mark(drive->workload))
-		recorder_end_load(recorder);
+	if (workload_needs_end_of_load_mark(drive->workload))
+		recorder_mark_end_of_load(recorder);
 	if (!drive_is_aborted(drive))
 		final_read_all(drive, &final_plan, reads);
 	experiment->until = mono_now().ns;
@@ -162,9 +164,9 @@ warn_of_dead_servers(const struct net_status *status,
  * the malloc'd path, or NULL if there is no net or the copy fails.
  */
 static char *
-save_faults(const char *history, struct net_status *status)
+save_fault_log_and_get_status(const char *history, struct net_status *status)
 {
-	const char *directory = net_directory();
+	const char *directory = net_directory_from_env();
 	struct netctl_client net;
 	char *path;
 
@@ -201,7 +203,7 @@ explain_incomplete_reads(const struct run *run, const struct nemesis *nemesis,
 	if (reads->suspects != 0 && nemesis != NULL)
 		servers = nemesis_describe_servers(nemesis, reads->suspects);
 	else if (reads->suspects != 0)
-		servers = diagnose_net(status, &run->plan,
+		servers = diagnose_servers_in_net(status, &run->plan,
 		    reads->suspects);
 	need(asprintf(&doubt, "%s%s", servers.text, reads->doubt));
 	return doubt;
@@ -251,7 +253,7 @@ write_interim_report(const struct run *run, const struct drive *drive)
 	judging.quiet = true;
 	judging.doubts.was_interrupted = true;
 	judging.wait_ns = MIN(judging.wait_ns, INTERIM_SEARCH_NS);
-	(void)check_file(&judging, history);
+	(void)judge_and_report_file(&judging, history);
 	(void)fclose(judging.copy);
 }
 
@@ -274,10 +276,10 @@ needs_interim_report(const struct run *run, struct drive_result result)
 }
 
 static void
-print_file_line(const char *label, const char *path)
+print_labelled_path(const char *label, const char *path)
 {
 	printf("%s: ", label);
-	report_file_name(path, stdout);
+	print_safe_file_name(path, stdout);
 	putchar('\n');
 }
 
@@ -293,17 +295,18 @@ judge_run(struct run *run, const struct recorder *recorder,
 	/* A terminal on standard error has got each row as its fault ended. */
 	judging.omits_fault_table = isatty(STDOUT_FILENO) &&
 	    isatty(STDERR_FILENO);
-	status = check_file(&judging, recorder->history_path);
+	status = judge_and_report_file(&judging, recorder->history_path);
 	if (judging.quiet || judging.json)
 		return status;
 	if (status == EX_NO) {
 		fputs("proof: ", stdout);
 		print_judge_command(stdout, run, recorder->history_path);
 	} else {
-		print_file_line("history", recorder->history_path);
+		print_labelled_path("history", recorder->history_path);
 	}
 	if (status == EX_NOVERDICT)
-		print_file_line("output of the clients", recorder->log_path);
+		print_labelled_path("output of the clients",
+		    recorder->log_path);
 	return status;
 }
 
@@ -333,11 +336,11 @@ orchestrate_run(struct run *run)
 	if (run->has_nemesis)
 		nemesis = nemesis_open(&run->nemesis, &run->plan,
 		    &run->experiment);
-	create_files(run, &recorder);
+	create_output_files(run, &recorder);
 	drive = drive_open(&run->plan, &recorder);
 	run_load_and_final_reads(run, nemesis, drive, &reads);
 	warn_of_unjudged_order(run);
-	faults = save_faults(recorder.history_path, &status);
+	faults = save_fault_log_and_get_status(recorder.history_path, &status);
 	warn_of_dead_servers(&status, &run->experiment);
 	run->judging.faults = faults;
 	/* After a signal, the report must not wait for the clients to end. */
@@ -349,7 +352,7 @@ orchestrate_run(struct run *run)
 	unread = explain_incomplete_reads(run, nemesis, &status, &reads);
 	doubts.unread = unread;
 	if (nemesis != NULL)
-		doubts.untested = nemesis_doubt(nemesis);
+		doubts.untested = nemesis_inconclusive_reason(nemesis);
 	if (result.status == EX_OK)
 		result.status = judge_run(run, &recorder, &doubts);
 	free(unread);

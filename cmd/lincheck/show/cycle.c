@@ -36,12 +36,12 @@ put_heading(const struct report *report, FILE *out)
 
 /* Return a title such as "A lines 3, 4, process 1", which is stored in buf. */
 static const char *
-format_title(const struct op_history *history, const struct finding_op *shown,
-    struct buf *buf)
+format_op_title(const struct op_history *history,
+    const struct finding_op *shown, struct buf *buf)
 {
 	buf->len = 0;
 	need(buf_printf(buf, "%s  ", shown->name));
-	need(op_print_place(history, shown->op, ", ", buf));
+	need(op_print_line_numbers(history, shown->op, ", ", buf));
 	if (history->ops[shown->op].proc != OP_NIL) {
 		need(buf_put_str(buf, ", process "));
 		need(op_print(history->values, history->ops[shown->op].proc, 20,
@@ -62,7 +62,7 @@ cycle_print_text(const struct report *report, FILE *out)
 	fprintf(out, "\n");
 	for (size_t i = 0; i < cycle->shown_cnt; i++)
 		fprintf(out, "  %s: %.*s\n",
-		    format_title(report->history, &cycle->shown[i], &buf),
+		    format_op_title(report->history, &cycle->shown[i], &buf),
 		    (int)cycle->shown[i].text.len, cycle->shown[i].text.data);
 	for (size_t i = 0; i < cycle->shown_cnt && cycle->shown[i].edge != NULL;
 	    i++)
@@ -79,7 +79,8 @@ cycle_print_text(const struct report *report, FILE *out)
 /* --- SVG: a column of boxes; the last arrow returns on the left ---------- */
 
 static void
-put_text(FILE *out, size_t x, size_t y, const char *style, const char *text)
+draw_svg_text(FILE *out, size_t x, size_t y, const char *style,
+    const char *text)
 {
 	fprintf(out, "<text x=\"%zu\" y=\"%zu\"%s>", x, y, style);
 	xml_write_text(out, text);
@@ -138,8 +139,8 @@ cycle_draw_svg(const struct report *report, FILE *out)
 		const struct finding_op *shown = &cycle->shown[i];
 
 		box = max_size(box,
-		    max_size(strlen(format_title(report->history, shown, &buf)),
-		    shown->text.len));
+		    max_size(strlen(format_op_title(report->history,
+		    shown, &buf)), shown->text.len));
 		columns =
 		    max_size(columns, max_size(box, strlen(shown->why) + 10));
 	}
@@ -153,7 +154,7 @@ cycle_draw_svg(const struct report *report, FILE *out)
 	    "font-family=\"monospace\" font-size=\"12\">\n"
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n",
 	    width, height, width, height);
-	put_text(out, 14, 26, " font-weight=\"bold\"",
+	draw_svg_text(out, 14, 26, " font-weight=\"bold\"",
 	    verdict_word(report->verdict).text);
 	fputs("<text x=\"14\" y=\"46\">", out);
 	put_heading(report, out);
@@ -162,10 +163,10 @@ cycle_draw_svg(const struct report *report, FILE *out)
 		fprintf(out, "<rect x=\"%d\" y=\"%zu\" width=\"%zu\" "
 		    "height=\"%d\" rx=\"3\" fill=\"#cfe3f5\" stroke=\"#333\"/>\n",
 		    LEFT, y, (box + 2) * LETTER_WIDTH, BOX_HEIGHT);
-		put_text(out, LEFT + LETTER_WIDTH, y + 17,
+		draw_svg_text(out, LEFT + LETTER_WIDTH, y + 17,
 		    " font-weight=\"bold\"",
-		    format_title(report->history, &cycle->shown[i], &buf));
-		put_text(out, LEFT + LETTER_WIDTH, y + 35, "",
+		    format_op_title(report->history, &cycle->shown[i], &buf));
+		draw_svg_text(out, LEFT + LETTER_WIDTH, y + 35, "",
 		    copy_as_string(&cycle->shown[i].text, &buf));
 		if (cycle->shown[i].edge != NULL)
 			draw_edge(cycle, i, out);
@@ -173,7 +174,7 @@ cycle_draw_svg(const struct report *report, FILE *out)
 	rest = copy_as_string(report->verdict->words, &buf);
 	for (; (line = strsep(&rest, "\n")) != NULL && *line != '\0';
 	    y += LINE_HEIGHT)
-		put_text(out, 14, y + 12, "", line);
+		draw_svg_text(out, 14, y + 12, "", line);
 	fputs("</svg>\n", out);
 	buf_release(&buf);
 }

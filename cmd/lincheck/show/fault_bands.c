@@ -46,7 +46,7 @@ count_names(const char *set)
  * are named after addresses or processes, return all lanes.
  */
 static unsigned int
-find_lanes(const struct overview *view, const struct span *span)
+find_lanes_of_victims(const struct overview *view, const struct span *span)
 {
 	unsigned int all = LANE_BIT(view->lanes_cnt) - 1, lanes = 0;
 	const struct lane *last = &view->lanes[LANES_MAX - 1];
@@ -110,7 +110,7 @@ place_fault_bands(struct band_pass *pass, const struct span *span,
     const char *label)
 {
 	const struct overview *view = pass->view;
-	unsigned int lanes = find_lanes(view, span);
+	unsigned int lanes = find_lanes_of_victims(view, span);
 	struct band band = { .label = label,
 	    .from = x_of_column(column_of_time(view, span->from)),
 	    .to = x_of_column(column_of_time(view, span->until) + 1) };
@@ -166,7 +166,7 @@ place_all_bands(struct band_pass *pass)
 		const struct span *span = &spans->list[i];
 		const char *compound;
 
-		if (!summary_overlaps_span(&view->summary, span))
+		if (!summary_overlaps_fault(&view->summary, span))
 			continue;
 		label.len = 0;
 		compound = find_compound_fault(view->report->experiment, span);
@@ -181,7 +181,7 @@ place_all_bands(struct band_pass *pass)
 }
 
 void
-fault_bands_make_room(struct overview *view)
+fault_bands_reserve_label_rows(struct overview *view)
 {
 	struct band_pass pass = { .view = view };
 

@@ -74,7 +74,7 @@ fault_table_print_row(const struct report *report,
 }
 
 void
-fault_table_print_undone(const struct injection *injection, FILE *out)
+fault_table_print_damaged_files(const struct injection *injection, FILE *out)
 {
 	const char *line = injection->undone;
 
@@ -101,7 +101,7 @@ print_table(const struct report *report, bool with_files, FILE *out)
 	for (size_t i = 0; i < cnt; i++) {
 		fault_table_print_row(report, &injections[i], victims_len, out);
 		if (with_files)
-			fault_table_print_undone(&injections[i], out);
+			fault_table_print_damaged_files(&injections[i], out);
 	}
 }
 

@@ -22,9 +22,9 @@ struct time_text format_time_of_day(const struct report *report, int64_t at,
 	    bool with_date);
 
 /* Estimate when the store went wrong.  The verdict must be VERDICT_NO. */
-int64_t	timeline_find_violation(const struct report *report);
+int64_t	estimate_violation_time(const struct report *report);
 
-void	report_items(const struct finding_items *items, FILE *out);
+void	report_item_counts(const struct finding_items *items, FILE *out);
 
 /* Draw the proof as a space-time diagram, in 80 columns of text or as SVG. */
 void	timeline_draw_text(const struct report *report, FILE *out);
@@ -40,7 +40,7 @@ struct summary {
 };
 
 struct summary summarize_history(const struct op_history *history);
-bool	summary_overlaps_span(const struct summary *summary,
+bool	summary_overlaps_fault(const struct summary *summary,
 	    const struct span *span);
 
 /* Print the verdict as a sentence.  It has no text from the history. */

@@ -40,7 +40,7 @@ enum expected {
 };
 
 static struct piece
-allocate_piece(size_t max_len, bool *is_secret)
+allocate_substring(size_t max_len, bool *is_secret)
 {
 	return (struct piece){
 		.text = need_memory(calloc(max_len + 1, sizeof(char))),
@@ -50,7 +50,7 @@ allocate_piece(size_t max_len, bool *is_secret)
 }
 
 static void
-release_piece(struct piece *piece)
+release_substring(struct piece *piece)
 {
 	free(piece->text);
 	free(piece->places);
@@ -118,7 +118,7 @@ is_secret_name(const char *name, size_t len)
  * the offset of the host.
  */
 static size_t
-mask_login(const struct piece *word, size_t from)
+mask_url_credentials(const struct piece *word, size_t from)
 {
 	const char *url = word->text + from;
 	size_t user_len = strcspn(url, ":/@");
@@ -154,7 +154,7 @@ mask_within_word(const struct piece *word)
 		size_t end = at + name_len;
 
 		if (strncmp(word->text + end, "://", strlen("://")) == 0) {
-			at = mask_login(word, end + strlen("://"));
+			at = mask_url_credentials(word, end + strlen("://"));
 			at += measure_name(word->text + at);
 			continue;
 		}
@@ -174,7 +174,7 @@ mask_within_word(const struct piece *word)
  * mask all of its value and return true.
  */
 static bool
-mask_if_one_setting(const struct piece *word)
+mask_if_secret_setting(const struct piece *word)
 {
 	size_t name_len = measure_name(word->text);
 	size_t gap_len = strspn(word->text + name_len, "=:" BLANKS);
@@ -187,7 +187,7 @@ mask_if_one_setting(const struct piece *word)
 
 /* Is the word only "=" or ":", as in the middle of "password = a"? */
 static bool
-is_lone_sign(const struct piece *word)
+is_assignment_sign(const struct piece *word)
 {
 	return word->len > 0 && strspn(word->text, "=:") == word->len;
 }
@@ -210,14 +210,14 @@ ends_in_secret_option(const char *text)
  * "password" is an operand, such as a file, and no secret follows it.
  */
 static enum expected
-predict_next_word(const struct piece *word, enum expected previous,
+predict_next_word_kind(const struct piece *word, enum expected previous,
     bool is_in_script)
 {
 	const char *text = word->text + strspn(word->text, "{");
 	size_t len = measure_name(text);
 	const char *rest = text + len;
 
-	if (previous == EXPECT_SETTING && is_lone_sign(word))
+	if (previous == EXPECT_SETTING && is_assignment_sign(word))
 		return EXPECT_SECRET;
 	if (ends_in_secret_option(text))
 		return EXPECT_SECRET;
@@ -281,7 +281,7 @@ struct command {
  * option.
  */
 static const char *
-skip_option(const char *text, const struct client_option *option)
+match_option_prefix(const char *text, const struct client_option *option)
 {
 	const char *name = option->name;
 
@@ -323,7 +323,7 @@ mask_client_options(const struct piece *word, struct command *command)
 		base--;
 	for (size_t i = 0; i < CLIENT_OPTIONS; i++) {
 		const struct client_option *option = &client_options[i];
-		const char *value = skip_option(word->text, option);
+		const char *value = match_option_prefix(word->text, option);
 
 		if (has_text_at(base, strlen(base), 0, option->program))
 			command->has_program[i] = true;
@@ -402,7 +402,7 @@ read_word(const struct piece *line, size_t at, size_t limit, struct piece *word)
 
 /* Returns where the next word begins.  A setting ends with its command. */
 static size_t
-skip_gap(const struct piece *line, size_t at, enum expected *expected,
+skip_to_next_word(const struct piece *line, size_t at, enum expected *expected,
     struct command *command)
 {
 	for (;;) {
@@ -425,7 +425,7 @@ skip_gap(const struct piece *line, size_t at, enum expected *expected,
 static bool
 is_secret_value(const struct piece *word, enum expected expected)
 {
-	if (expected == EXPECT_SETTING && is_lone_sign(word))
+	if (expected == EXPECT_SETTING && is_assignment_sign(word))
 		return false;
 	return (expected == EXPECT_SECRET || expected == EXPECT_SETTING) &&
 	    strncmp(word->text, "--", 2) != 0;
@@ -434,10 +434,10 @@ is_secret_value(const struct piece *word, enum expected expected)
 static void
 mask_words(const struct piece *line, int depth)
 {
-	struct piece word = allocate_piece(line->len, line->is_secret);
+	struct piece word = allocate_substring(line->len, line->is_secret);
 	enum expected expected = EXPECT_NONE;
 	struct command command = { 0 };
-	size_t at = skip_gap(line, 0, &expected, &command);
+	size_t at = skip_to_next_word(line, 0, &expected, &command);
 	size_t comment_end = 0;
 
 	while (at < line->len) {
@@ -458,12 +458,12 @@ mask_words(const struct piece *line, int depth)
 		else if (!has_blanks || depth == DEPTH_MAX)
 			mask_within_word(&word);
 		else if (expected == EXPECT_SCRIPT ||
-		    !mask_if_one_setting(&word))
+		    !mask_if_secret_setting(&word))
 			mask_words(&word, depth + 1);
-		expected = predict_next_word(&word, expected, depth > 0);
-		at = skip_gap(line, at, &expected, &command);
+		expected = predict_next_word_kind(&word, expected, depth > 0);
+		at = skip_to_next_word(line, at, &expected, &command);
 	}
-	release_piece(&word);
+	release_substring(&word);
 }
 
 char *
@@ -471,7 +471,7 @@ secrets_mask(const char *line)
 {
 	size_t len = strlen(line);
 	bool *is_secret = need_memory(calloc(len + 1, sizeof(bool)));
-	struct piece whole = allocate_piece(len, is_secret);
+	struct piece whole = allocate_substring(len, is_secret);
 	struct buf masked = { 0 };
 
 	whole.len = len;
@@ -487,7 +487,7 @@ secrets_mask(const char *line)
 			need(buf_put_str(&masked, SECRETS_MASK));
 	}
 	need(buf_put_byte(&masked, '\0'));
-	release_piece(&whole);
+	release_substring(&whole);
 	free(is_secret);
 	return (char *)masked.data;
 }

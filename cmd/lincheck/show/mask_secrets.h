@@ -1,7 +1,7 @@
 /*
- * mask_secrets: hide the passwords in a command line, so that a report can be passed
- * on.  This goes by names, and by the options of a few well-known clients, and
- * so misses other secrets.
+ * mask_secrets: hide the passwords in a command line, so that a report can be
+ * passed on.  This goes by names, and by the options of a few well-known
+ * clients, and so misses other secrets.
  */
 #ifndef CMD_LINCHECK_SHOW_MASK_SECRETS_H
 #define CMD_LINCHECK_SHOW_MASK_SECRETS_H

@@ -1,6 +1,6 @@
 /*
- * overview_plot: draw a whole history, with a lane for each node.  An operation is a
- * dot: to the right by its start, and upwards by its latency.
+ * overview_plot: draw a whole history, with a lane for each node.  An operation
+ * is a dot: to the right by its start, and upwards by its latency.
  *
  * Dots fall into the cells of a grid, and each cell is drawn once, so the size
  * of the picture does not grow with the number of operations.
@@ -41,7 +41,7 @@ static const struct {
 
 /* Return the length of the name without a last ".NUMBER", or 0. */
 static size_t
-strip_number(const char *name, size_t len)
+len_without_number(const char *name, size_t len)
 {
 	size_t end = len;
 
@@ -61,7 +61,8 @@ name_lane(const struct op_history *history, uint32_t process, struct buf *name)
 {
 	size_t len;
 	const char *text = op_text(history->values, process, &len);
-	size_t node_len = strip_number(text, strip_number(text, len));
+	size_t node_len =
+	    len_without_number(text, len_without_number(text, len));
 
 	if (node_len > 0) {
 		need(op_print_text(text, node_len, false, NAME_MAX_LEN, name));
@@ -74,7 +75,7 @@ name_lane(const struct op_history *history, uint32_t process, struct buf *name)
 }
 
 static int
-find_lane(struct overview *view, const char *name)
+find_or_add_lane(struct overview *view, const char *name)
 {
 	int lane = 0;
 
@@ -100,7 +101,8 @@ lane_of_op(struct overview *view, const struct op *op)
 
 	if (*known == 0) {
 		name_lane(view->report->history, op->proc, &name);
-		*known = (uint8_t)(find_lane(view, (char *)name.data) + 1);
+		*known =
+		    (uint8_t)(find_or_add_lane(view, (char *)name.data) + 1);
 		buf_release(&name);
 	}
 	return *known - 1;
@@ -173,8 +175,8 @@ row_of_op(const struct overview *view, const struct op *op)
 static int
 y_of_row(const struct overview *view, int lane, int row)
 {
-	return top_of_lane(view, lane) + height_of_head(&view->lanes[lane]) +
-	    row * CELL;
+	return top_of_lane(view, lane) +
+	    lane_header_height(&view->lanes[lane]) + row * CELL;
 }
 
 /* A transaction is a list of steps, or a text such as "r x;append y 1". */
@@ -210,7 +212,7 @@ is_read(const struct op_history *history, const struct op *op)
 }
 
 static enum mark
-mark_of_op(const struct report *report, size_t index)
+choose_dot_style(const struct report *report, size_t index)
 {
 	const struct finding_items *items = report->verdict->items;
 	const struct op *op = &report->history->ops[index];
@@ -225,7 +227,7 @@ mark_of_op(const struct report *report, size_t index)
 }
 
 static void
-fill_cells(struct overview *view)
+plot_ops_on_grid(struct overview *view)
 {
 	const struct op_history *history = view->report->history;
 
@@ -234,7 +236,7 @@ fill_cells(struct overview *view)
 		struct lane *lane = &view->lanes[lane_of_op(view, op)];
 		int column = column_of_time(view, op->call);
 		uint8_t *cell = &lane->cells[row_of_op(view, op)][column];
-		enum mark mark = mark_of_op(view->report, i);
+		enum mark mark = choose_dot_style(view->report, i);
 
 		if (mark > *cell)
 			*cell = (uint8_t)mark;
@@ -292,7 +294,7 @@ draw_faults(const struct overview *view, int bottom)
 
 /* A history without times counts events instead of nanoseconds. */
 static void
-format_length(const struct overview *view, double length, char *text,
+format_duration(const struct overview *view, double length, char *text,
     size_t size)
 {
 	static const char *const units[] = { "ns", "us", "ms", "s" };
@@ -357,7 +359,7 @@ draw_lane(const struct overview *view, int lane)
 	    "font-weight=\"bold\"", view->lanes[lane].name);
 	draw_grid_line(view->out, y_of_row(view, lane, 0), "no answer");
 	for (int decade = view->low; decade <= view->high; decade += step) {
-		format_length(view, pow(10, decade), label, sizeof(label));
+		format_duration(view, pow(10, decade), label, sizeof(label));
 		draw_grid_line(view->out,
 		    y_of_row(view, lane, row_of_latency(view, decade)), label);
 	}
@@ -367,7 +369,7 @@ draw_lane(const struct overview *view, int lane)
 
 /* Return 1, 2 or 5 times a power of ten, for at most ten ticks. */
 static double
-choose_tick(double length)
+choose_tick_interval(double length)
 {
 	double power = pow(10, floor(log10(fmax(length / 10, 1))));
 
@@ -383,7 +385,7 @@ choose_tick(double length)
 static void
 draw_time_axis(const struct overview *view)
 {
-	double length = run_length(view), tick = choose_tick(length);
+	double length = run_duration(view), tick = choose_tick_interval(length);
 	int y = top_of_lane(view, view->lanes_cnt);
 	const char *caption = "Each dot is an operation: its start runs to "
 	    "the right, and its latency upwards.";
@@ -396,7 +398,7 @@ draw_time_axis(const struct overview *view)
 
 		fprintf(view->out, "<path d=\"M%d %dv4\" stroke=\"#999\"/>", x,
 		    y);
-		format_length(view, i * tick, label, sizeof(label));
+		format_duration(view, i * tick, label, sizeof(label));
 		xml_draw_text(view->out, x, y + 17, "text-anchor=\"middle\"",
 		    label);
 	}
@@ -407,7 +409,7 @@ draw_time_axis(const struct overview *view)
 }
 
 static void
-draw_ring(struct overview *view, uint32_t index)
+circle_op(struct overview *view, uint32_t index)
 {
 	const struct op *op = &view->report->history->ops[index];
 
@@ -417,12 +419,13 @@ draw_ring(struct overview *view, uint32_t index)
 }
 
 static void
-draw_proof_rings(struct overview *view)
+circle_proof_ops(struct overview *view)
 {
 	const struct verdict *verdict = view->report->verdict;
 
-	for (size_t i = 0; i < MIN(verdict_proof_cnt(verdict), RINGS_MAX); i++)
-		draw_ring(view, verdict_proof_op(verdict, i));
+	for (size_t i = 0; i < MIN(verdict_proof_ops_cnt(verdict), RINGS_MAX);
+	    i++)
+		circle_op(view, verdict_proof_op(verdict, i));
 }
 
 void
@@ -441,8 +444,8 @@ overview_draw_svg(const struct report *report, FILE *out)
 	view->summary = summarize_history(report->history);
 	choose_lanes(view);
 	choose_latency_range(view);
-	fill_cells(view);
-	fault_bands_make_room(view);
+	plot_ops_on_grid(view);
+	fault_bands_reserve_label_rows(view);
 	height = top_of_lane(view, view->lanes_cnt) + AXIS;
 	fprintf(out, "<svg id=\"run\" xmlns=\"http://www.w3.org/2000/svg\" "
 	    "width=\"%d\" height=\"%d\" viewBox=\"0 0 %d %d\" "
@@ -454,7 +457,7 @@ overview_draw_svg(const struct report *report, FILE *out)
 	for (int lane = 0; lane < view->lanes_cnt; lane++)
 		draw_lane(view, lane);
 	draw_time_axis(view);
-	draw_proof_rings(view);
+	circle_proof_ops(view);
 	fputs("</svg>\n", out);
 	free(lanes);
 	free(view);

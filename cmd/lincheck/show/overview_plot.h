@@ -46,7 +46,7 @@ struct overview {
 };
 
 static inline double
-run_length(const struct overview *view)
+run_duration(const struct overview *view)
 {
 	const struct summary *run = &view->summary;
 
@@ -57,7 +57,7 @@ static inline int
 column_of_time(const struct overview *view, int64_t time)
 {
 	double share = ((double)time - (double)view->summary.from) /
-	    run_length(view);
+	    run_duration(view);
 
 	return (int)(fmin(fmax(share, 0), 1) * (COLUMNS - 1));
 }
@@ -69,7 +69,7 @@ x_of_column(int column)
 }
 
 static inline int
-height_of_head(const struct lane *lane)
+lane_header_height(const struct lane *lane)
 {
 	return lane->head_rows * LINE + 8;
 }
@@ -80,13 +80,13 @@ top_of_lane(const struct overview *view, int lane)
 	int y = TOP;
 
 	for (int i = 0; i < lane; i++)
-		y += height_of_head(&view->lanes[i]) + LANE_ROWS * CELL +
+		y += lane_header_height(&view->lanes[i]) + LANE_ROWS * CELL +
 		    LINE / 2;
 	return y;
 }
 
 /* Give each lane the rows that the labels of its faults need. */
-void	fault_bands_make_room(struct overview *view);
+void	fault_bands_reserve_label_rows(struct overview *view);
 
 /*
  * Draw each fault as a band over the lanes of its victims.  Return the number

@@ -28,7 +28,7 @@ typedef void report_writer(const struct report *report, FILE *out);
 /* Print the explanation that follows the verdict's first line. */
 void	report_text(const struct report *report, FILE *out);
 /* Print the order of operations that the judge found, for -v. */
-void	report_order(const struct report *report, FILE *out);
+void	report_valid_order(const struct report *report, FILE *out);
 /* Print the whole report as one line of JSON. */
 void	report_json(const struct report *report, FILE *out);
 
@@ -45,13 +45,14 @@ void	fault_table_print_with_files(const struct report *report, FILE *out);
 void	fault_table_print_heading(size_t victims_len, FILE *out);
 void	fault_table_print_row(const struct report *report,
 	    const struct injection *injection, size_t victims_len, FILE *out);
-void	fault_table_print_undone(const struct injection *injection, FILE *out);
+void	fault_table_print_damaged_files(const struct injection *injection,
+	    FILE *out);
 
 /* Print a violation in one line, with its anomaly and its time of day. */
 void	summary_print_violation(const struct report *report, FILE *out);
 
 /* Print the name of a file; a terminal does not get control characters. */
-void	report_file_name(const char *name, FILE *out);
+void	print_safe_file_name(const char *name, FILE *out);
 
 /* Call a function with the text of each warning about the verdict. */
 typedef void warning_handler(const char *text, void *arg);

@@ -23,13 +23,13 @@ summarize_history(const struct op_history *history)
 }
 
 bool
-summary_overlaps_span(const struct summary *summary, const struct span *span)
+summary_overlaps_fault(const struct summary *summary, const struct span *span)
 {
 	return span->from <= summary->until && span->until >= summary->from;
 }
 
 static void
-print_operations(const struct op_history *history,
+print_operation_counts(const struct op_history *history,
     const struct summary *summary, FILE *out)
 {
 	fprintf(out, "operations: %zu", history->cnt);
@@ -52,7 +52,7 @@ print_seeds(const struct report *report, FILE *out)
 
 /* Print a line such as "faults: 2 partition, 1 kill". */
 static void
-print_faults(const struct faults *faults,
+print_fault_counts(const struct faults *faults,
     const struct summary *summary, FILE *out)
 {
 	/* The verbs, in the order of their first appearance. */
@@ -63,7 +63,7 @@ print_faults(const struct faults *faults,
 	for (size_t i = 0; i < faults->spans.cnt; i++) {
 		const struct span *span = &faults->spans.list[i];
 
-		if (!summary_overlaps_span(summary, span))
+		if (!summary_overlaps_fault(summary, span))
 			continue;
 		if (counts[span->verb] == 0)
 			verbs[verbs_cnt++] = span->verb;
@@ -103,7 +103,7 @@ summary_print_violation(const struct report *report, FILE *out)
 {
 	fprintf(out, "%s (%s) at %s", verdict_word(report->verdict).text,
 	    report->verdict->anomaly, format_time_of_day(report,
-	    timeline_find_violation(report), false).text);
+	    estimate_violation_time(report), false).text);
 }
 
 void
@@ -111,12 +111,12 @@ summary_print(const struct report *report, FILE *out)
 {
 	struct summary summary = summarize_history(report->history);
 
-	print_operations(report->history, &summary, out);
+	print_operation_counts(report->history, &summary, out);
 	if (report->experiment != NULL)
 		print_seeds(report, out);
 	fputc('\n', out);
-	print_faults(report->faults, &summary, out);
+	print_fault_counts(report->faults, &summary, out);
 	print_verdict(report, out);
 	if (report->verdict->items != NULL)
-		report_items(report->verdict->items, out);
+		report_item_counts(report->verdict->items, out);
 }

@@ -71,7 +71,7 @@ explain_unknown_verdict(const struct report *report, FILE *out)
 }
 
 static void
-print_level(const struct verdict_level *level, bool is_last, FILE *out)
+print_level_verdict(const struct verdict_level *level, bool is_last, FILE *out)
 {
 	static const char *const words[] = { [VERDICT_YES] = "yes",
 	    [VERDICT_NO] = "no", [VERDICT_UNKNOWN] = "unknown" };
@@ -83,7 +83,7 @@ print_level(const struct verdict_level *level, bool is_last, FILE *out)
 
 /* Print the operation that is assumed to precede a cropped window. */
 static void
-print_assumed_start(const struct report *report, FILE *out)
+print_assumed_initial_op(const struct report *report, FILE *out)
 {
 	const struct window *window = &report->verdict->window;
 	struct buf text = { 0 };
@@ -111,7 +111,7 @@ print_longest_order(const struct report *report, FILE *out)
 	    window->longest_cnt);
 	if (window->cropped) {
 		fprintf(out, ", after ");
-		print_assumed_start(report, out);
+		print_assumed_initial_op(report, out);
 	}
 	if (window->longest_cnt > 0)
 		fprintf(out, ": ");
@@ -127,7 +127,7 @@ print_longest_order(const struct report *report, FILE *out)
 }
 
 static void
-print_window_proof(const struct report *report, FILE *out)
+print_order_search_result(const struct report *report, FILE *out)
 {
 	const struct window *window = &report->verdict->window;
 	const struct verdict_levels *levels = &report->verdict->levels;
@@ -135,7 +135,8 @@ print_window_proof(const struct report *report, FILE *out)
 	if (report->verdict->answer == VERDICT_YES)
 		return;
 	for (size_t i = 0; i < levels->cnt; i++)
-		print_level(&levels->list[i], i + 1 == levels->cnt, out);
+		print_level_verdict(&levels->list[i], i + 1 == levels->cnt,
+		    out);
 	if (report->verdict->answer == VERDICT_UNKNOWN)
 		explain_unknown_verdict(report, out);
 	if (report->verdict->answer != VERDICT_NO)
@@ -165,12 +166,12 @@ print_cycle_proof(const struct report *report, FILE *out)
 	if (report->verdict->answer != VERDICT_NO)
 		return;
 	for (size_t i = levels->cnt; levels->asked && i > 0; i--)
-		print_level(&levels->list[i - 1], i == 1, out);
+		print_level_verdict(&levels->list[i - 1], i == 1, out);
 	cycle_print_text(report, out);
 }
 
 void
-report_items(const struct finding_items *items, FILE *out)
+report_item_counts(const struct finding_items *items, FILE *out)
 {
 	fprintf(out, "items: %" PRIu64 " of %" PRIu64 " acknowledged %s lost, "
 	    "%" PRIu64 " repeated, %" PRIu64 " invented", items->lost,
@@ -186,12 +187,12 @@ report_items(const struct finding_items *items, FILE *out)
 }
 
 static void
-print_items(const struct report *report, FILE *out)
+print_counts_and_lost_items(const struct report *report, FILE *out)
 {
 	struct buf line = { 0 };
 	uint64_t named = 0;
 
-	report_items(report->verdict->items, out);
+	report_item_counts(report->verdict->items, out);
 	for (size_t i = 0; i < report->history->cnt && named <= LOST_NAMED;
 	    i++) {
 		if (!report->verdict->items->is_lost[i])
@@ -209,7 +210,7 @@ print_items(const struct report *report, FILE *out)
 }
 
 void
-report_file_name(const char *name, FILE *out)
+print_safe_file_name(const char *name, FILE *out)
 {
 	struct buf escaped = { 0 };
 
@@ -228,15 +229,15 @@ report_text(const struct report *report, FILE *out)
 	if (report->verdict->proof == PROOF_CYCLE)
 		print_cycle_proof(report, out);
 	else
-		print_window_proof(report, out);
+		print_order_search_result(report, out);
 	if (report->verdict->items != NULL &&
 	    report->verdict->answer != VERDICT_YES)
-		print_items(report, out);
+		print_counts_and_lost_items(report, out);
 	print_indented("", &report->verdict->advice, out);
 }
 
 void
-report_order(const struct report *report, FILE *out)
+report_valid_order(const struct report *report, FILE *out)
 {
 	struct buf text = { 0 };
 

@@ -140,7 +140,7 @@ set_label(struct diagram *diagram, struct bar *bar)
 
 /* Choose the bars of a window.  A long one keeps its end and its culprit. */
 static void
-choose_window_bars(struct diagram *diagram)
+make_bars_for_order_proof(struct diagram *diagram)
 {
 	const struct window *window = &diagram->report->verdict->window;
 	size_t from = window->cnt > OPS_MAX ? window->cnt - OPS_MAX : 0;
@@ -165,7 +165,7 @@ choose_window_bars(struct diagram *diagram)
 
 /* Make a bar for each operation of a finding, labelled with its name. */
 static void
-choose_finding_bars(struct diagram *diagram)
+make_bars_for_finding(struct diagram *diagram)
 {
 	const struct cycle *cycle = &diagram->report->verdict->cycle;
 
@@ -184,7 +184,8 @@ choose_finding_bars(struct diagram *diagram)
 
 /* Return when the last item of the first series of lost items was added. */
 static int64_t
-find_end_of_loss(const struct op_history *history, const bool *is_lost)
+find_end_time_of_first_loss(const struct op_history *history,
+    const bool *is_lost)
 {
 	const struct op *last = NULL;
 
@@ -204,12 +205,12 @@ find_end_of_loss(const struct op_history *history, const bool *is_lost)
  * missing item shows only in a final read, which may come many faults later.
  */
 int64_t
-timeline_find_violation(const struct report *report)
+estimate_violation_time(const struct report *report)
 {
 	const struct finding_items *items = report->verdict->items;
 	int64_t first = INT64_MAX, last = INT64_MIN;
 
-	for (size_t i = 0; i < verdict_proof_cnt(report->verdict); i++) {
+	for (size_t i = 0; i < verdict_proof_ops_cnt(report->verdict); i++) {
 		int64_t call =
 		    report->history->ops[verdict_proof_op(report->verdict,
 		    i)].call;
@@ -219,7 +220,8 @@ timeline_find_violation(const struct report *report)
 	}
 	if (items != NULL && items->lost > 0)
 		return MIN(last,
-		    find_end_of_loss(report->history, items->is_lost));
+		    find_end_time_of_first_loss(report->history,
+		    items->is_lost));
 	if (items != NULL && items->diverged > 0)
 		return first;
 	return last;
@@ -245,7 +247,7 @@ choose_faults(struct diagram *diagram)
 		cnt++;
 	if (cnt == 0)
 		return;
-	violation = timeline_find_violation(diagram->report);
+	violation = estimate_violation_time(diagram->report);
 	while (cnt > FAULTS_MAX &&
 	    verbs->list[cnt - 1 - FAULTS_MAX / 2].at > violation)
 		cnt--;
@@ -387,7 +389,7 @@ draw_text_bar(const struct diagram *diagram, const struct bar *bar, char *line)
 
 /* Print the row of letters that mark the faults above the operations. */
 static void
-print_faults(const struct diagram *diagram, int name_cols, FILE *out)
+print_fault_marker_row(const struct diagram *diagram, int name_cols, FILE *out)
 {
 	int at = 0;
 
@@ -412,7 +414,7 @@ get_time_unit(const struct report *report)
 
 /* List each fault with its letter, and its time in seconds since "first". */
 static void
-list_faults(const struct diagram *diagram, int64_t first, FILE *out)
+print_fault_legend(const struct diagram *diagram, int64_t first, FILE *out)
 {
 	struct buf text = { 0 };
 
@@ -453,7 +455,7 @@ list_operations(const struct diagram *diagram, FILE *out)
 	int64_t first = report->history->ops[window->steps[from].op].call;
 	struct buf text = { 0 };
 
-	list_faults(diagram, first, out);
+	print_fault_legend(diagram, first, out);
 	if (from > 0)
 		fprintf(out, "  (%zu before these)\n", from);
 	for (size_t i = from; i < window->cnt; i++) {
@@ -461,7 +463,8 @@ list_operations(const struct diagram *diagram, FILE *out)
 		const struct op *op = &report->history->ops[index];
 
 		text.len = 0;
-		if (op_print_place(report->history, index, ", ", &text) == -1 ||
+		if (op_print_line_numbers(report->history, index, ", ",
+		    &text) == -1 ||
 		    buf_put_str(&text, ": ") == -1 ||
 		    op_describe(report->history, index, focus, VALUE_MAX,
 		    &text) == -1)
@@ -483,9 +486,9 @@ lay_out_diagram(struct diagram *diagram, const struct report *report,
 {
 	*diagram = (struct diagram){ .report = report };
 	if (report->verdict->proof == PROOF_CYCLE)
-		choose_finding_bars(diagram);
+		make_bars_for_finding(diagram);
 	else
-		choose_window_bars(diagram);
+		make_bars_for_order_proof(diagram);
 	choose_faults(diagram);
 	assign_rows(diagram);
 	order_points(diagram);
@@ -504,7 +507,7 @@ timeline_draw_text(const struct report *report, FILE *out)
 	int name_cols, end;
 
 	lay_out_diagram(&diagram, report, COLUMNS, &name_cols);
-	print_faults(&diagram, name_cols, out);
+	print_fault_marker_row(&diagram, name_cols, out);
 	for (int row = 0; row < diagram.rows; row++) {
 		memset(line, ' ', sizeof(line));
 		for (int i = 0; i < diagram.bars_cnt; i++)
@@ -520,7 +523,7 @@ timeline_draw_text(const struct report *report, FILE *out)
 		fprintf(out, "  (the diagram leaves out %zu of them)\n",
 		    diagram.left_out);
 	if (report->verdict->proof == PROOF_CYCLE)
-		list_faults(&diagram, diagram.bars[0].call, out);
+		print_fault_legend(&diagram, diagram.bars[0].call, out);
 	else
 		list_operations(&diagram, out);
 	if (report->names_units && report->history->timed &&

@@ -36,7 +36,7 @@ static const char head[] =
 
 /* Write the output of print() as an escaped <pre> block. */
 static void
-write_block(const struct report *report, report_writer *print, FILE *out)
+write_pre_block(const struct report *report, report_writer *print, FILE *out)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -77,10 +77,10 @@ write_warning(const char *text, void *out)
 }
 
 static void
-write_proof_time(const struct report *report, FILE *out)
+write_violation_time(const struct report *report, FILE *out)
 {
 	struct time_text time =
-	    format_time_of_day(report, timeline_find_violation(report), true);
+	    format_time_of_day(report, estimate_violation_time(report), true);
 
 	if (time.text[0] != '\0')
 		fprintf(out, "<p>In the logs of the servers, look around "
@@ -114,7 +114,8 @@ compare_calls(const void *a, const void *b, void *arg)
  * is already sorted, and a cycle must stay in the order of its edges.
  */
 static void
-sort_proof(const struct report *report, struct sorted_proof *sorted)
+copy_proof_in_time_order(const struct report *report,
+    struct sorted_proof *sorted)
 {
 	const struct cycle *cycle = &report->verdict->cycle;
 	struct op_history history = *report->history;
@@ -138,7 +139,7 @@ page_write_proof_svg(const struct report *report, FILE *out)
 {
 	struct sorted_proof sorted;
 
-	sort_proof(report, &sorted);
+	copy_proof_in_time_order(report, &sorted);
 	if (report->verdict->proof == PROOF_CYCLE)
 		cycle_draw_svg(&sorted.report, out);
 	else
@@ -152,14 +153,14 @@ write_proof(const struct report *report, FILE *out)
 	struct sorted_proof sorted;
 
 	fputs("<h2>The proof</h2>\n", out);
-	write_proof_time(report, out);
+	write_violation_time(report, out);
 	fputs("<figure>\n", out);
 	if (report->verdict->proof == PROOF_WINDOW ||
 	    report->verdict->cycle.shown_cnt <= BOXES_MAX)
 		page_write_proof_svg(report, out);
 	fputs("</figure>\n", out);
-	sort_proof(report, &sorted);
-	write_block(&sorted.report, report_text, out);
+	copy_proof_in_time_order(report, &sorted);
+	write_pre_block(&sorted.report, report_text, out);
 	free(sorted.shown);
 }
 
@@ -174,7 +175,7 @@ page_write_html(const struct report *report, FILE *out)
 	headline_print(report, out);
 	fputs("</h1>\n", out);
 	write_title(report, "p", out);
-	write_block(report, summary_print, out);
+	write_pre_block(report, summary_print, out);
 	warnings_for_each(report, write_warning, out);
 	tested_setup_write_html(report, out);
 	if (report->history->cnt > 0) {
@@ -187,7 +188,7 @@ page_write_html(const struct report *report, FILE *out)
 	if (report->experiment != NULL &&
 	    report->experiment->injections_cnt > 0) {
 		fputs("<h2>The faults</h2>\n", out);
-		write_block(report, fault_table_print_with_files, out);
+		write_pre_block(report, fault_table_print_with_files, out);
 	}
 	fputs("</html>\n", out);
 }

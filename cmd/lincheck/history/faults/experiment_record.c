@@ -25,7 +25,7 @@ is_same_warning(const struct warning *warning, const char *kind,
 }
 
 static void
-add_subject(struct warning *warning, const char *subject)
+add_warning_subject(struct warning *warning, const char *subject)
 {
 	for (size_t i = 0; i < warning->subjects_cnt; i++)
 		if (strcmp(warning->subjects[i], subject) == 0)
@@ -42,7 +42,7 @@ add_subject(struct warning *warning, const char *subject)
  * are both NULL, or neither is.
  */
 static struct warning *
-count_warning(struct experiment *experiment, const char *kind,
+add_or_count_warning(struct experiment *experiment, const char *kind,
     const char *subject, const char *text)
 {
 	struct warning *warnings = experiment->warnings;
@@ -62,7 +62,7 @@ count_warning(struct experiment *experiment, const char *kind,
 		experiment->warnings_cnt++;
 	}
 	if (kind != NULL)
-		add_subject(&warnings[i], subject);
+		add_warning_subject(&warnings[i], subject);
 	warnings[i].times++;
 	return &warnings[i];
 }
@@ -76,7 +76,7 @@ experiment_warn(struct experiment *experiment, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	(void)count_warning(experiment, NULL, NULL, text);
+	(void)add_or_count_warning(experiment, NULL, NULL, text);
 }
 
 void
@@ -89,13 +89,14 @@ experiment_warn_of(struct experiment *experiment, const char *subject,
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	(void)count_warning(experiment, format, subject, text);
+	(void)add_or_count_warning(experiment, format, subject, text);
 }
 
 void
-experiment_warn_of_pass(struct experiment *experiment, const char *text)
+experiment_warn_if_passing(struct experiment *experiment, const char *text)
 {
-	count_warning(experiment, NULL, NULL, text)->concerns_pass = true;
+	add_or_count_warning(experiment, NULL, NULL, text)->concerns_pass =
+	    true;
 }
 
 static void
@@ -130,7 +131,7 @@ experiment_add_log_warnings(struct experiment *experiment,
 
 		if (problem->at < experiment->from)
 			continue;
-		warning = count_warning(experiment, problem->kind,
+		warning = add_or_count_warning(experiment, problem->kind,
 		    problem->subject, problem->text);
 		warning->concerns_pass = problem->concerns_pass;
 	}

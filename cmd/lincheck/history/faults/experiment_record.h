@@ -1,6 +1,6 @@
 /*
- * experiment_record: the facts about a run that are not in its history, such as its
- * seed, the injected faults and the warnings.
+ * experiment_record: the facts about a run that are not in its history, such as
+ * its seed, the injected faults and the warnings.
  *
  * Units:   times are nanoseconds of the monotonic clock, as in the history.
  * Errors:  the program ends if memory runs out.
@@ -76,7 +76,7 @@ void	experiment_warn_of(struct experiment *experiment, const char *subject,
 	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* Add a warning that is shown only if the run finds no violation. */
-void	experiment_warn_of_pass(struct experiment *experiment,
+void	experiment_warn_if_passing(struct experiment *experiment,
 	    const char *text);
 
 /* Add the warnings that follow from partsim's log.  Later calls do nothing. */

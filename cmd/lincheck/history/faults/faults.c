@@ -37,7 +37,7 @@ parse_time(const char *text, size_t len, int64_t *ns)
 
 /* Return the time that follows this word in the text, or -1. */
 static int64_t
-parse_time_after(const char *text, const char *word)
+parse_time_after_word(const char *text, const char *word)
 {
 	const char *p = strstr(text, word);
 	int64_t ns;
@@ -57,7 +57,7 @@ add_event(struct fault_events *events, struct fault_event event)
 }
 
 static void
-add_verb(struct faults *faults, int64_t at, const char *text)
+add_fault_event(struct faults *faults, int64_t at, const char *text)
 {
 	add_event(&faults->verbs, (struct fault_event){ .at = at,
 	    .text = need_memory(strdup(text)) });
@@ -78,7 +78,7 @@ add_problem(struct faults *faults, int64_t at, const char *subject,
 }
 
 static void
-add_server(struct faults *faults, const char *node, const char *command)
+add_server_command(struct faults *faults, const char *node, const char *command)
 {
 	struct fault_events *servers = &faults->servers;
 
@@ -96,7 +96,7 @@ add_server(struct faults *faults, const char *node, const char *command)
 }
 
 static void
-add_strict_node(struct faults *faults, const char *node)
+add_strict_disk_node(struct faults *faults, const char *node)
 {
 	struct buf *names = &faults->strict_nodes;
 
@@ -110,8 +110,8 @@ begins_with(const char *text, const char *prefix)
 }
 
 static void
-record_verb(struct faults *faults, int64_t at, const struct netctl *verb,
-    const char *result)
+record_partsim_command(struct faults *faults, int64_t at,
+    const struct netctl *verb, const char *result)
 {
 	uint64_t missed;
 
@@ -122,15 +122,15 @@ record_verb(struct faults *faults, int64_t at, const struct netctl *verb,
 		faults->has_seed = verb->has_number;
 		faults->seed = verb->number;
 	}
-	if (spans_add_verb(&faults->spans, at, verb))
-		add_verb(faults, at, verb->text);
+	if (spans_apply_command(&faults->spans, at, verb))
+		add_fault_event(faults, at, verb->text);
 	if (netctl_find_number(result, "missed", &missed))
 		add_problem(faults, at, verb->text, "%s: partsim could not "
 		    "undo all writes; see partsim-start(1)", verb->text);
 }
 
 static void
-add_skipped_fault(struct faults *faults, int64_t at, const char *text)
+add_skipped_fault_warning(struct faults *faults, int64_t at, const char *text)
 {
 	char *victim = need_memory(strndup(text, strcspn(text, ":")));
 
@@ -139,7 +139,7 @@ add_skipped_fault(struct faults *faults, int64_t at, const char *text)
 }
 
 static void
-add_replaced_file(struct faults *faults, int64_t at, const char *node,
+add_replaced_file_warning(struct faults *faults, int64_t at, const char *node,
     const char *file)
 {
 	add_problem(faults, at, file,
@@ -154,7 +154,7 @@ add_replaced_file(struct faults *faults, int64_t at, const char *node,
  * not, because the parent of a daemon exits so at each start.
  */
 static void
-record_problem(struct faults *faults, int64_t at, const char *text,
+record_entry_if_problem(struct faults *faults, int64_t at, const char *text,
     const char *result)
 {
 	const char *rest = strchr(text, ' ');
@@ -177,9 +177,9 @@ record_problem(struct faults *faults, int64_t at, const char *text,
 		add_problem(faults, at, result, "the power cut of %s could not "
 		    "undo %s", rest, result);
 	else if (begins_with(text, "replaced "))
-		add_replaced_file(faults, at, rest, result);
+		add_replaced_file_warning(faults, at, rest, result);
 	else if (strcmp(rest, "left as it is") == 0)
-		add_skipped_fault(faults, at, text);
+		add_skipped_fault_warning(faults, at, text);
 }
 
 static void
@@ -191,20 +191,20 @@ record_log_entry(struct log *log, int64_t at, const char *text,
 	struct netctl verb;
 
 	if (begins_with(text, "partsim ")) {
-		log->clock = parse_time_after(text, "clock=");
-		log->wall = parse_time_after(text, "wall=");
+		log->clock = parse_time_after_word(text, "clock=");
+		log->wall = parse_time_after_word(text, "wall=");
 	} else if (begins_with(text, "start ")) {
 		const char *node = text + strlen("start ");
 
-		add_server(faults, node, result);
-		if (spans_add_start(&faults->spans, at, node))
-			add_verb(faults, at, text);
+		add_server_command(faults, node, result);
+		if (spans_record_server_start(&faults->spans, at, node))
+			add_fault_event(faults, at, text);
 	} else if (begins_with(text, "strict ")) {
-		add_strict_node(faults, text + strlen("strict "));
+		add_strict_disk_node(faults, text + strlen("strict "));
 	} else if (netctl_parse(&verb, text, error) == 1) {
-		record_verb(faults, at, &verb, result);
+		record_partsim_command(faults, at, &verb, result);
 	} else {
-		record_problem(faults, at, text, result);
+		record_entry_if_problem(faults, at, text, result);
 	}
 }
 
@@ -247,7 +247,7 @@ read_json_line(struct log *log, const char *line)
  * comment or JSON.  Return false if it is malformed.
  */
 static bool
-read_line(struct log *log, char *line)
+parse_log_line(struct log *log, char *line)
 {
 	int64_t at;
 	size_t len;
@@ -277,13 +277,13 @@ read_line(struct log *log, char *line)
 
 /* Return the distance between two times, or INT64_MAX if a is unknown. */
 static int64_t
-measure_distance(int64_t a, int64_t b)
+measure_time_difference(int64_t a, int64_t b)
 {
 	return a < 0 ? INT64_MAX : a < b ? b - a : a - b;
 }
 
 void
-faults_read(const char *path, const struct op_history *history,
+faults_read_log(const char *path, const struct op_history *history,
     struct faults *faults)
 {
 	struct log log = { .faults = faults, .clock = -1,
@@ -306,7 +306,7 @@ faults_read(const char *path, const struct op_history *history,
 		number++;
 		if (len > 0 && line[len - 1] == '\n')
 			line[len - 1] = '\0';
-		if (!read_line(&log, line))
+		if (!parse_log_line(&log, line))
 			errx(EX_DATAERR, "%s: line %zu: not a line of "
 			    "partsim's log", path, number);
 	}
@@ -314,9 +314,9 @@ faults_read(const char *path, const struct op_history *history,
 		err(EX_IOERR, "%s", path);
 	free(line);
 	(void)fclose(file);
-	start = measure_distance(log.clock, history->ops[0].call) <
-	    measure_distance(log.wall, history->ops[0].call) ? log.clock :
-	    log.wall;
+	start = measure_time_difference(log.clock, history->ops[0].call) <
+	    measure_time_difference(log.wall, history->ops[0].call) ?
+	    log.clock : log.wall;
 	if (start < 0)
 		errx(EX_DATAERR, "%s: this log does not say when the net "
 		    "began: there is no \"clock=\" in its first line", path);

@@ -44,7 +44,7 @@ struct faults {
  * Read partsim's log at path.  End the program if the log cannot be read, or if
  * its times cannot be related to those of the history.
  */
-void	faults_read(const char *path, const struct op_history *history,
+void	faults_read_log(const char *path, const struct op_history *history,
 	    struct faults *faults);
 void	faults_release(struct faults *faults);
 

@@ -1,4 +1,4 @@
-/* time_spans: replay the verbs of partsim's log to find when each fault ended. */
+/* time_spans: replay partsim's log to find when each fault began and ended. */
 
 #include "time_spans.h"
 
@@ -39,7 +39,7 @@ struct owners {
 };
 
 static struct owners *
-get_owners(struct spans *spans)
+get_active_fault_table(struct spans *spans)
 {
 	if (spans->owners == NULL)
 		spans->owners = need_memory(calloc(1, sizeof(*spans->owners)));
@@ -107,7 +107,7 @@ end_faults(struct spans *spans, struct target *target, unsigned int kinds,
  * Return true if an earlier fault has ended.
  */
 static bool
-apply_to_target(struct spans *spans, struct target *target,
+update_faults_of_target(struct spans *spans, struct target *target,
     struct netctl_change change, int64_t at)
 {
 	bool ended = end_faults(spans, target, change.begins | change.ends, at);
@@ -124,7 +124,7 @@ apply_to_target(struct spans *spans, struct target *target,
 
 /* Apply a verb to all links and nodes.  Return true if a node's fault ended. */
 static bool
-apply_to_all_targets(struct spans *spans, int64_t at,
+apply_to_links_and_nodes(struct spans *spans, int64_t at,
     const struct netctl *command)
 {
 	struct owners *owners = spans->owners;
@@ -137,12 +137,12 @@ apply_to_all_targets(struct spans *spans, int64_t at,
 		if (command->b != NULL && !netctl_set_has(command->a,
 		    from->name) && !netctl_set_has(command->b, from->name))
 			continue;
-		ended |= apply_to_target(spans, &from->itself,
+		ended |= update_faults_of_target(spans, &from->itself,
 		    netctl_node_change(command, from->name), at);
 		for (size_t j = 0; j < owners->nodes_cnt; j++) {
 			const char *to = owners->nodes[j].name;
 
-			(void)apply_to_target(spans, &from->link_to[j],
+			(void)update_faults_of_target(spans, &from->link_to[j],
 			    netctl_link_change(command, from->name, to), at);
 		}
 	}
@@ -154,7 +154,7 @@ apply_to_all_targets(struct spans *spans, int64_t at,
  * let no message through.
  */
 static double
-estimate_lag_ns(const struct netctl *command)
+estimate_message_delay_ns(const struct netctl *command)
 {
 	if ((netctl_change(command).begins & FAULT_BLOCKS) != 0 ||
 	    netctl_table[command->verb].nodes.begins != 0)
@@ -184,7 +184,7 @@ estimate_lag_ns(const struct netctl *command)
  * fault between one node and "all" affects only that node.
  */
 static char *
-name_victims(const struct netctl *command)
+format_affected_nodes(const struct netctl *command)
 {
 	bool names_a = command->a != NULL && strcmp(command->a, "all") != 0;
 	bool names_b = command->b != NULL && strcmp(command->b, "all") != 0;
@@ -207,9 +207,9 @@ begin_span(struct spans *spans, int64_t at, const struct netctl *command)
 	struct span span = { .from = at, .until = at, .verb = command->verb };
 	char *last_word;
 
-	span.lag_ns = estimate_lag_ns(command);
+	span.lag_ns = estimate_message_delay_ns(command);
 	span.text = need_memory(strdup(command->text));
-	span.victims = name_victims(command);
+	span.victims = format_affected_nodes(command);
 	last_word = strrchr(span.text, ' ');
 	if (last_word != NULL && strcmp(last_word, CHAOS_SUFFIX) == 0)
 		*last_word = '\0';
@@ -218,9 +218,10 @@ begin_span(struct spans *spans, int64_t at, const struct netctl *command)
 }
 
 bool
-spans_add_verb(struct spans *spans, int64_t at, const struct netctl *command)
+spans_apply_command(struct spans *spans, int64_t at,
+    const struct netctl *command)
 {
-	struct owners *owners = get_owners(spans);
+	struct owners *owners = get_active_fault_table(spans);
 	struct netctl_change links = netctl_change(command);
 	struct netctl_change nodes = netctl_table[command->verb].nodes;
 	bool begins = links.begins != 0 || nodes.begins != 0;
@@ -234,7 +235,7 @@ spans_add_verb(struct spans *spans, int64_t at, const struct netctl *command)
 		add_named_nodes(owners, command->list[i]);
 	if (begins)
 		begin_span(spans, at, command);
-	revived = apply_to_all_targets(spans, at, command);
+	revived = apply_to_links_and_nodes(spans, at, command);
 	/* A restart is a fault of its own only if the node was running. */
 	if (command->verb == NETCTL_RESTART && !revived)
 		begin_span(spans, at, command);
@@ -242,10 +243,10 @@ spans_add_verb(struct spans *spans, int64_t at, const struct netctl *command)
 }
 
 bool
-spans_add_start(struct spans *spans, int64_t at, const char *name)
+spans_record_server_start(struct spans *spans, int64_t at, const char *name)
 {
-	struct known_node *node = find_or_add_node(get_owners(spans), name,
-	    strlen(name));
+	struct known_node *node =
+	    find_or_add_node(get_active_fault_table(spans), name, strlen(name));
 
 	if (node == NULL)
 		return false;
@@ -256,7 +257,7 @@ spans_add_start(struct spans *spans, int64_t at, const char *name)
 void
 spans_finish(struct spans *spans, int64_t offset)
 {
-	struct owners *owners = get_owners(spans);
+	struct owners *owners = get_active_fault_table(spans);
 
 	/*
 	 * The log does not show a restart by "partsim exec".  So the kill of a

@@ -38,11 +38,12 @@ struct spans {
 /*
  * Apply the next verb of the log.  Return true if it can begin or end a fault.
  */
-bool	spans_add_verb(struct spans *spans, int64_t at,
+bool	spans_apply_command(struct spans *spans, int64_t at,
 	    const struct netctl *command);
 
 /* Record the start of a server.  Return true if its node had been killed. */
-bool	spans_add_start(struct spans *spans, int64_t at, const char *node);
+bool	spans_record_server_start(struct spans *spans, int64_t at,
+	    const char *node);
 
 /* Finish the spans after the last verb, and add the offset to all times. */
 void	spans_finish(struct spans *spans, int64_t offset);

@@ -39,12 +39,12 @@ finding_format_value(struct finding *finding, uint32_t id)
 }
 
 struct finding_text
-finding_format_lines(struct finding *finding, uint32_t op)
+finding_format_op_lines(struct finding *finding, uint32_t op)
 {
 	struct buf buf = { 0 };
 
 	return convert_buf_to_text(finding,
-	    op_print_place(finding->history, op, ", ", &buf), &buf);
+	    op_print_line_numbers(finding->history, op, ", ", &buf), &buf);
 }
 
 struct finding_text
@@ -79,7 +79,7 @@ finding_add_op(struct finding *finding, uint32_t op)
 }
 
 void
-finding_show_op(struct finding *finding, uint32_t op)
+finding_add_described_op(struct finding *finding, uint32_t op)
 {
 	struct finding_op *shown = finding_add_op(finding, op);
 
@@ -110,7 +110,7 @@ finding_refuse_op(struct finding *finding, uint32_t op, const char *reason)
 }
 
 int
-finding_check_memory(const struct finding *finding)
+finding_fail_if_out_of_memory(const struct finding *finding)
 {
 	if (!finding->out_of_memory)
 		return 0;

@@ -3,7 +3,8 @@
  * txn/ and rules/ answer in this form.
  *
  * Errors:  when memory runs out, the functions that add to a finding set its
- *          flag and do nothing.  finding_check_memory() reports it at the end.
+ *          flag and do nothing.  finding_fail_if_out_of_memory() reports it at
+ *          the end.
  */
 #ifndef CMD_LINCHECK_JUDGE_FINDING_FINDING_H
 #define CMD_LINCHECK_JUDGE_FINDING_FINDING_H
@@ -71,7 +72,7 @@ struct finding {
 	char term[32];		/* Its name in Adya's or Elle's terms, or "". */
 	struct finding_op *shown;
 	size_t shown_cnt, shown_cap;
-	/* finding_show_op() quotes a long read at this position. */
+	/* finding_add_described_op() quotes a long read at this position. */
 	struct op_focus focus;
 	/* The description, with one sentence on each line. */
 	struct buf words;
@@ -88,7 +89,8 @@ struct finding_text {
 struct finding_text finding_format_value(struct finding *finding, uint32_t id);
 
 /* Format an operation's place in the input, such as "lines 3, 4". */
-struct finding_text finding_format_lines(struct finding *finding, uint32_t op);
+struct finding_text finding_format_op_lines(struct finding *finding,
+	    uint32_t op);
 
 /*
  * Return the label of the nth operation of the proof: A, B, and so on.  If the
@@ -103,7 +105,7 @@ struct finding_text finding_op_label(const struct finding *finding, size_t n);
 struct finding_op *finding_add_op(struct finding *finding, uint32_t op);
 
 /* Add an operation to the proof, with its full description as the text. */
-void	finding_show_op(struct finding *finding, uint32_t op);
+void	finding_add_described_op(struct finding *finding, uint32_t op);
 
 /* Append formatted text to one of the finding's buffers. */
 void	finding_printf(struct finding *finding, struct buf *to,
@@ -114,7 +116,7 @@ int	finding_refuse_op(struct finding *finding, uint32_t op,
 	    const char *reason);
 
 /* Return 0, or -1 with ENOMEM if an earlier call ran out of memory. */
-int	finding_check_memory(const struct finding *finding);
+int	finding_fail_if_out_of_memory(const struct finding *finding);
 void	finding_release(struct finding *finding);
 
 #endif /* CMD_LINCHECK_JUDGE_FINDING_FINDING_H */

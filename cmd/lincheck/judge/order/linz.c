@@ -21,8 +21,8 @@
 #define FIRST_ROUND_STATES	UINT64_C(20000)
 
 /*
- * judge_sequential() first tries linearizability.  Without --states, that
- * attempt may examine this many times FIRST_ROUND_STATES.
+ * judge_sequential_consistency() first tries linearizability.  Without
+ * --states, that attempt may examine this many times FIRST_ROUND_STATES.
  */
 #define SHORTCUT_ROUNDS	50
 
@@ -340,7 +340,7 @@ check_process_overlap(const struct linz_bound *bound, bool *lacks_process)
 }
 
 static int
-judge_sequential(struct judging *judging)
+judge_sequential_consistency(struct judging *judging)
 {
 	struct linz_conf conf = *judging->conf;
 	bool lacks_process;
@@ -410,7 +410,8 @@ judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
 	}
 	if (split_into_problems(&judging, false) == -1)
 		goto out;
-	rc = conf->level == LINZ_SEQUENTIAL ? judge_sequential(&judging) :
+	rc = conf->level == LINZ_SEQUENTIAL ?
+	    judge_sequential_consistency(&judging) :
 	    judge_all_problems(&judging, conf, conf->level);
 	result->states = judging.limit.states;
 out:
@@ -420,7 +421,7 @@ out:
 	free(judging.outcomes);
 	linz_bound_release(&judging.bound);
 	if (rc == -1 && saved != EBADMSG)
-		linz_release(result);
+		linz_release_result(result);
 	errno = saved;
 	return rc;
 }
@@ -450,12 +451,12 @@ linz_judge(struct op_history *history, const struct linz_conf *conf,
 	}
 	if (rc == -1 && errno == EBADMSG)
 		rc = 0;		/* The second model does not fit after all. */
-	linz_release(&second);
+	linz_release_result(&second);
 	return rc;
 }
 
 void
-linz_release(struct linz_result *result)
+linz_release_result(struct linz_result *result)
 {
 	free(result->order);
 	free(result->window);

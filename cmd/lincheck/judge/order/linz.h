@@ -25,7 +25,7 @@
 
 /*
  * Judge the history, and fill *result, which the caller must pass to
- * linz_release() even after an error.
+ * linz_release_result() even after an error.
  *
  * The history changes a little.  It gains the items of texts as values, and
  * operations that the store denied become OP_FAIL.  With init_unknown, it gains
@@ -33,7 +33,7 @@
  */
 int	linz_judge(struct op_history *history, const struct linz_conf *conf,
 	    struct linz_result *result);
-void	linz_release(struct linz_result *result);
+void	linz_release_result(struct linz_result *result);
 
 /*
  * After a violation, try a few other initial values for up to two seconds.

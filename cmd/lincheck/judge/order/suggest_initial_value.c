@@ -1,4 +1,7 @@
-/* suggest_initial_value: check whether another initial value explains a violation. */
+/*
+ * suggest_initial_value: check whether another initial value explains a
+ * violation.
+ */
 
 #include <stdio.h>
 
@@ -26,10 +29,10 @@ guess_initial_count(struct op_values *values, const struct linz_op *ops,
 		read++;
 	if (read == cnt)
 		return 0;
-	n = linz_get_number(&ops[read]);
+	n = linz_counter_operand(&ops[read]);
 	for (size_t i = 0; i < read; i++)
 		if (ops[i].ret < ops[read].call)
-			n -= linz_get_number(&ops[i]);
+			n -= linz_counter_operand(&ops[i]);
 	/* A lost add is far more likely than a negative initial value. */
 	if ((int64_t)n <= 0)
 		return 0;
@@ -63,7 +66,7 @@ list_candidate_values(struct op_history *history, const struct linz_conf *conf,
 		rc = linz_list_initial_values(history->values, bound.ops + from,
 		    to - from, conf->level, value, VALUES_MAX, &n);
 	linz_bound_release(&bound);
-	linz_release(&misfit);
+	linz_release_result(&misfit);
 	return rc == -1 ? -1 : 0;
 }
 
@@ -91,7 +94,7 @@ linz_find_initial_value(struct op_history *history,
 		*init = trial_conf.init = value[i];
 		rc = linz_judge(history, &trial_conf, &again) == -1 ?
 		    -1 : again.verdict == LINZ_YES;
-		linz_release(&again);
+		linz_release_result(&again);
 		if (mono_passed(trial_conf.deadline))
 			break;
 	}

@@ -66,7 +66,7 @@ sum_balances(struct bank *bank, struct audit *audit)
 	if ((op->lacks & OP_NO_RESULT) != 0)
 		return finding_refuse_op(bank->finding, audit->op,
 		    "no result was recorded");
-	if (linz_split_list(bank->history, &bank->bound, op->result,
+	if (linz_parse_list(bank->history, &bank->bound, op->result,
 	    false) == -1)
 		return -1;
 	if (op->key != OP_NIL && bank->bound.list_cnt == 1 &&
@@ -105,7 +105,7 @@ check_balances(struct bank *bank, const struct audit *audit,
 	if ((!audit->lacks_balance && audit->sum == total &&
 	    (audit->lowest >= 0 || bank->conf->overdraft)) || bank->wrong++ > 0)
 		return;
-	finding_show_op(finding, audit->op);
+	finding_add_described_op(finding, audit->op);
 	if (audit->lacks_balance) {
 		finding->anomaly = "missing balance";
 		finding_printf(finding, &finding->words,
@@ -119,7 +119,7 @@ check_balances(struct bank *bank, const struct audit *audit,
 		if (bank->conf->has_total) {
 			finding_printf(finding, &finding->words, "not");
 		} else {
-			finding_show_op(finding, first->op);
+			finding_add_described_op(finding, first->op);
 			finding_printf(finding, &finding->words, "%s's",
 			    finding_op_label(finding, 1).text);
 		}
@@ -149,7 +149,7 @@ check_bank_op(struct bank *bank, uint32_t op_index)
 	    (op->result == OP_NIL && bank->conf->nil_any))
 		return 0;
 	if (sum_balances(bank, &audit) == -1 ||
-	    op_assign_number(&bank->bound.keys, op->key, &key) == -1)
+	    op_assign_dense_index(&bank->bound.keys, op->key, &key) == -1)
 		return -1;
 	if (key == bank->finding->keys)
 		bank->first[bank->finding->keys++] = audit;
@@ -179,5 +179,5 @@ rules_check_bank(struct op_history *history, const struct rules_bank *conf,
 		    "wrong reads: %zu of %zu\n", bank.wrong, bank.reads);
 	free(bank.first);
 	linz_bound_release(&bank.bound);
-	return rc == -1 ? -1 : finding_check_memory(finding);
+	return rc == -1 ? -1 : finding_fail_if_out_of_memory(finding);
 }

@@ -1,5 +1,6 @@
 /*
- * eventual: check that a set or a counter converged.  delivery.c judges queues.
+ * eventual: check that a set or a counter converged.  queue_delivery.c judges
+ * queues.
  *
  * Only final reads count.  An update that ended before such a read began must
  * show in it; an indeterminate or concurrent one may.  Replicated sets differ
@@ -57,7 +58,8 @@ is_read(const struct linz_op *op)
 }
 
 static bool
-is_read_under_load(const struct op_history *history, const struct linz_op *read)
+began_before_final_reads(const struct op_history *history,
+    const struct linz_op *read)
 {
 	return history->final_from != 0 &&
 	    history->ops[read->history_op].call < history->final_from;
@@ -79,7 +81,8 @@ mark_final_reads(struct eventual *check, bool marked)
 		    (op->optional ? op->call : op->ret) > last_update)
 			last_update = op->optional ? op->call : op->ret;
 	while (op > check->from) {
-		if (!is_read(--op) || is_read_under_load(check->history, op))
+		if (!is_read(--op) ||
+		    began_before_final_reads(check->history, op))
 			continue;
 		check->final[op->history_op] = marked ?
 		    check->history->ops[op->history_op].final :
@@ -94,15 +97,16 @@ mark_final_reads(struct eventual *check, bool marked)
 
 /* Add an operation to the proof.  Quote a set's read near the item at issue. */
 static void
-show_proof_op(struct eventual *check, const struct linz_op *op, uint32_t item)
+add_op_to_proof(struct eventual *check, const struct linz_op *op, uint32_t item)
 {
 	const struct linz_problem of_key = { .values = check->history->values,
 	    .ops = check->from, .cnt = (size_t)(check->to - check->from) };
 
 	if (op->f == LINZ_SET_READ &&
-	    linz_focus_on_item(&of_key, op, item, &check->finding->focus) == -1)
+	    linz_locate_item_in_read(&of_key, op, item,
+	    &check->finding->focus) == -1)
 		check->finding->out_of_memory = true;
-	finding_show_op(check->finding, op->history_op);
+	finding_add_described_op(check->finding, op->history_op);
 }
 
 static void
@@ -111,9 +115,9 @@ report_violation(struct eventual *check, const char *anomaly,
 {
 	check->finding->verdict = FINDING_NO;
 	check->finding->anomaly = anomaly;
-	show_proof_op(check, read, item);
+	add_op_to_proof(check, read, item);
 	if (other != NULL)
-		show_proof_op(check, other, item);
+		add_op_to_proof(check, other, item);
 }
 
 /* Note the elements that a final read has. */
@@ -226,7 +230,7 @@ forget_elements(struct eventual *check)
 }
 
 static void
-check_set(struct eventual *check, const struct linz_op *first)
+check_final_set_reads(struct eventual *check, const struct linz_op *first)
 {
 	const struct linz_op *op;
 
@@ -269,7 +273,8 @@ compare_range_starts(const void *a, const void *b)
  * are too many ranges.
  */
 static size_t
-add_to_sums(struct range *ranges, size_t cnt, int64_t amount, bool is_definite)
+add_to_possible_sums(struct range *ranges, size_t cnt, int64_t amount,
+    bool is_definite)
 {
 	struct range *moved = is_definite ? ranges : ranges + cnt;
 	size_t last = 0;
@@ -294,7 +299,7 @@ add_to_sums(struct range *ranges, size_t cnt, int64_t amount, bool is_definite)
 static void
 check_counter_read(struct eventual *check, const struct linz_op *read)
 {
-	int64_t definite_sum = 0, got = (int64_t)linz_get_number(read);
+	int64_t definite_sum = 0, got = (int64_t)linz_counter_operand(read);
 	size_t cnt = 1, uncertain_cnt = 0;
 
 	(void)linz_parse_integer(check->history->values, check->conf->init,
@@ -302,12 +307,13 @@ check_counter_read(struct eventual *check, const struct linz_op *read)
 	check->sums[0] = (struct range){ definite_sum, definite_sum };
 	for (const struct linz_op *op = check->from; op < check->to && cnt > 0;
 	    op++) {
-		int64_t amount = (int64_t)linz_get_number(op);
+		int64_t amount = (int64_t)linz_counter_operand(op);
 
 		if (is_read(op) || op->call > read->ret)
 			continue;
 		cnt =
-		    add_to_sums(check->sums, cnt, amount, op->ret < read->call);
+		    add_to_possible_sums(check->sums, cnt, amount,
+		    op->ret < read->call);
 		if (op->ret >= read->call)
 			uncertain_cnt++;
 		else if (cnt > 0)
@@ -332,7 +338,8 @@ check_counter_read(struct eventual *check, const struct linz_op *read)
 }
 
 static void
-check_keys(struct eventual *check, const struct linz_bound *bound)
+check_final_reads_of_keys(struct eventual *check,
+    const struct linz_bound *bound)
 {
 	const struct linz_op *end = bound->ops + bound->cnt, *o;
 	struct finding *finding = check->finding;
@@ -352,7 +359,7 @@ check_keys(struct eventual *check, const struct linz_bound *bound)
 			    "no final read: read every key once more "
 			    "after all adds have ended";
 		else if (bound->model == LINZ_SET)
-			check_set(check, o);
+			check_final_set_reads(check, o);
 		else
 			for (; o < check->to && finding->verdict != FINDING_NO;
 			    o++)
@@ -362,7 +369,7 @@ check_keys(struct eventual *check, const struct linz_bound *bound)
 }
 
 bool
-rules_counts_items(enum linz_model model)
+rules_is_set_or_queue(enum linz_model model)
 {
 	return model == LINZ_SET || linz_is_queue(model);
 }
@@ -386,7 +393,7 @@ judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
 	    buf_put_byte(&finding->words, 0) == 0)
 		rc = finding_refuse_op(finding, result.bad_op,
 		    (const char *)finding->words.data);
-	if (rc == 0 && rules_counts_items(bound.model)) {
+	if (rc == 0 && rules_is_set_or_queue(bound.model)) {
 		finding->items.is_lost = calloc(history->cnt + 1, sizeof(bool));
 		if (finding->items.is_lost == NULL)
 			rc = -1;
@@ -407,7 +414,7 @@ judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
 		    check.elements == NULL || check.sums == NULL)
 			rc = -1;
 		else
-			check_keys(&check, &bound);
+			check_final_reads_of_keys(&check, &bound);
 	}
 	if (finding->verdict != FINDING_NO && finding->reason == NULL)
 		finding->verdict = FINDING_YES;
@@ -416,7 +423,7 @@ judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
 	free(check.elements);
 	free(check.sums);
 	linz_bound_release(&bound);
-	return rc == -1 ? -1 : finding_check_memory(finding);
+	return rc == -1 ? -1 : finding_fail_if_out_of_memory(finding);
 }
 
 /* As in linz_judge(), a no counts only if every model that fits agrees. */

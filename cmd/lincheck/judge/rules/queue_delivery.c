@@ -43,7 +43,7 @@ is_completed_dequeue(const struct linz_op *op)
  * after all enqueues, and no later dequeue found an item.
  */
 static const struct linz_op *
-find_drain(const struct queue_ops *queue)
+find_final_empty_dequeue(const struct queue_ops *queue)
 {
 	const struct linz_op *drain = NULL;
 	int64_t last_enqueue = INT64_MIN;
@@ -66,8 +66,8 @@ find_drain(const struct queue_ops *queue)
 }
 
 static void
-count_deliveries(const struct queue_ops *queue, struct finding_items *counts,
-    struct witnesses *first)
+count_repeated_and_invented(const struct queue_ops *queue,
+    struct finding_items *counts, struct witnesses *first)
 {
 	const struct linz_op *op;
 
@@ -137,7 +137,7 @@ static void
 count_losses(const struct queue_ops *queue, struct finding *finding,
     struct witnesses *first)
 {
-	const struct linz_op *drain = find_drain(queue);
+	const struct linz_op *drain = find_final_empty_dequeue(queue);
 	uint64_t undelivered = mark_undelivered(queue, &finding->items);
 	uint64_t excuses = count_optional_dequeues(queue);
 	bool any_lost = drain != NULL && undelivered > excuses;
@@ -166,12 +166,12 @@ count_losses(const struct queue_ops *queue, struct finding *finding,
 
 /* Of several anomalies, a loss matters most. */
 static void
-show_worst_anomaly(const struct witnesses *first, struct finding *finding)
+record_worst_anomaly(const struct witnesses *first, struct finding *finding)
 {
 	if (first->lost != NULL) {
 		finding->anomaly = linz_anomaly_name(LINZ_LOST_ITEM);
-		finding_show_op(finding, first->lost->history_op);
-		finding_show_op(finding, first->drain->history_op);
+		finding_add_described_op(finding, first->lost->history_op);
+		finding_add_described_op(finding, first->drain->history_op);
 		finding_printf(finding, &finding->words,
 		    "%s found the queue empty at the "
 		    "end, but nobody received %s's %s\n",
@@ -180,7 +180,7 @@ show_worst_anomaly(const struct witnesses *first, struct finding *finding)
 		    finding_format_value(finding, first->lost->item).text);
 	} else if (first->invented != NULL) {
 		finding->anomaly = linz_anomaly_name(LINZ_NOWHERE);
-		finding_show_op(finding, first->invented->history_op);
+		finding_add_described_op(finding, first->invented->history_op);
 		finding_printf(finding, &finding->words,
 		    "%s received %s, which nobody "
 		    "enqueued, or only in a failed enqueue\n",
@@ -188,8 +188,8 @@ show_worst_anomaly(const struct witnesses *first, struct finding *finding)
 		    finding_format_value(finding, first->invented->item).text);
 	} else if (first->repeated != NULL) {
 		finding->anomaly = linz_anomaly_name(LINZ_DUPLICATE);
-		finding_show_op(finding, first->delivered->history_op);
-		finding_show_op(finding, first->repeated->history_op);
+		finding_add_described_op(finding, first->delivered->history_op);
+		finding_add_described_op(finding, first->repeated->history_op);
 		finding_printf(finding, &finding->words,
 		    "%s was delivered more often than it "
 		    "was enqueued; -m at-least-once allows that\n",
@@ -217,7 +217,7 @@ delivery_check(const struct linz_bound *bound, struct finding *finding)
 		queue.from = queue.to;
 		while (queue.to < end && queue.to->key == queue.from->key)
 			queue.to++;
-		count_deliveries(&queue, &finding->items, &first);
+		count_repeated_and_invented(&queue, &finding->items, &first);
 		count_losses(&queue, finding, &first);
 		for (const struct linz_op *op = queue.from; op < queue.to;
 		    op++) {
@@ -227,7 +227,7 @@ delivery_check(const struct linz_bound *bound, struct finding *finding)
 	}
 	if (!any_answer)
 		finding->reason = "no completed operation: nothing to check";
-	show_worst_anomaly(&first, finding);
+	record_worst_anomaly(&first, finding);
 	free(queue.items);
 	return 0;
 }

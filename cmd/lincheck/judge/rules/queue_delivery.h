@@ -1,4 +1,7 @@
-/* queue_delivery: check that a queue eventually delivers every acknowledged item. */
+/*
+ * queue_delivery: check that a queue eventually delivers every acknowledged
+ * item.
+ */
 #ifndef CMD_LINCHECK_JUDGE_RULES_QUEUE_DELIVERY_H
 #define CMD_LINCHECK_JUDGE_RULES_QUEUE_DELIVERY_H
 

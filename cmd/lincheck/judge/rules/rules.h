@@ -40,7 +40,7 @@ bool	rules_looks_like_bank(const struct op_history *history);
  */
 int	rules_check_eventual(struct op_history *history,
 	    const struct linz_conf *conf, struct finding *finding);
-bool	rules_counts_items(enum linz_model model);
+bool	rules_is_set_or_queue(enum linz_model model);
 
 /*
  * Return why even a store that keeps nothing would pass with this history, or

@@ -48,8 +48,8 @@ rules_check_unique_ids(const struct op_history *history,
 			finding->keys++;
 		} else if (writer[-1].key_and_value == writer->key_and_value &&
 		    repeats++ == 0) {
-			finding_show_op(finding, writer[-1].op);
-			finding_show_op(finding, writer->op);
+			finding_add_described_op(finding, writer[-1].op);
+			finding_add_described_op(finding, writer->op);
 		}
 	}
 	if (repeats > 0) {
@@ -62,5 +62,5 @@ rules_check_unique_ids(const struct op_history *history,
 		    finding_op_label(finding, 1).text, repeats, ids.cnt);
 	}
 	linz_writers_release(&ids);
-	return rc == -1 ? -1 : finding_check_memory(finding);
+	return rc == -1 ? -1 : finding_fail_if_out_of_memory(finding);
 }

@@ -61,7 +61,7 @@ format_step(const struct lists *lists, const struct step *step, uint32_t at,
 
 /* Add a transaction to the proof, with "..." in place of unwanted steps. */
 static void
-show_transaction(const struct lists *lists, uint32_t txn,
+add_txn_to_proof(const struct lists *lists, uint32_t txn,
     const uint32_t wanted_steps[2], uint32_t at, struct finding *finding)
 {
 	struct finding_op *shown = finding_add_op(finding, txn);
@@ -96,7 +96,7 @@ format_flaw_reason(struct finding *finding, const char *why)
 }
 
 void
-txn_explain_flaw(const struct lists *lists, enum flaw_kind kind,
+txn_explain_bad_read(const struct lists *lists, enum flaw_kind kind,
     struct finding *finding)
 {
 	const struct flaw *flaw = &lists->flaws[kind];
@@ -109,9 +109,9 @@ txn_explain_flaw(const struct lists *lists, enum flaw_kind kind,
 	finding->anomaly = flaws[kind].anomaly;
 	(void)snprintf(finding->term, sizeof(finding->term), "%s",
 	    flaws[kind].term);
-	show_transaction(lists, read->txn, wanted_steps, flaw->at, finding);
+	add_txn_to_proof(lists, read->txn, wanted_steps, flaw->at, finding);
 	if (flaw->other != NONE && lists->steps[flaw->other].txn != read->txn)
-		show_transaction(lists, lists->steps[flaw->other].txn,
+		add_txn_to_proof(lists, lists->steps[flaw->other].txn,
 		    wanted_steps, flaw->at, finding);
 	finding_printf(finding, &finding->words, "%s read %s in %s, ",
 	    finding_op_label(finding, 0).text, finding_format_value(finding,
@@ -165,14 +165,14 @@ describe_edge(const struct lists *lists, const struct edge *edge,
 		(void)snprintf(shown->why, max,
 		    "the read at %s has %s's %s in %s, "
 		    "but lacks %s's %s: that was lost, or came later",
-		    finding_format_lines(finding,
+		    finding_format_op_lines(finding,
 		    find_longest_reader(lists, from)).text, from_name,
 		    from_item.text, key.text, to_name, to_item.text);
 	else
 		(void)snprintf(shown->why, max,
 		    "%s's %s came into %s after %s's %s (read at %s)", to_name,
 		    to_item.text, key.text, from_name, from_item.text,
-		    finding_format_lines(finding,
+		    finding_format_op_lines(finding,
 		    find_longest_reader(lists, from)).text);
 }
 
@@ -236,7 +236,7 @@ txn_explain_cycle(const struct lists *lists, const struct path *path,
 		const uint32_t wanted_steps[2] =
 		    { path->edges[(first + i + n - 1) % n].to, edge->from };
 
-		show_transaction(lists, edge->txn, wanted_steps, NONE, finding);
+		add_txn_to_proof(lists, edge->txn, wanted_steps, NONE, finding);
 	}
 	for (size_t i = 0; i < n && !finding->out_of_memory; i++) {
 		const struct edge *edge = &path->edges[(first + i) % n];

@@ -4,7 +4,7 @@
 
 #include "graph.h"
 
-void	txn_explain_flaw(const struct lists *lists, enum flaw_kind kind,
+void	txn_explain_bad_read(const struct lists *lists, enum flaw_kind kind,
 	    struct finding *finding);
 void	txn_explain_cycle(const struct lists *lists, const struct path *path,
 	    struct finding *finding);

@@ -210,21 +210,21 @@ get_next_link(const struct graph *graph, struct vertex vertex)
  * and exit 1 for the process.  Then each step has two: ww, and wr or rw.
  */
 static inline uint32_t
-count_exits(const struct graph *graph, uint32_t txn)
+count_out_edges(const struct graph *graph, uint32_t txn)
 {
 	return 2 + 2 *
 	    (graph->lists->first_step[txn + 1] - graph->lists->first_step[txn]);
 }
 
 static inline uint32_t
-get_exit_step(const struct graph *graph, uint32_t txn, uint32_t i)
+get_out_edge_step(const struct graph *graph, uint32_t txn, uint32_t i)
 {
 	return i < 2 ? NONE : graph->lists->first_step[txn] + i / 2 - 1;
 }
 
 /* Return the link at which exit i of a transaction enters a chain. */
 static inline struct vertex
-get_exit_link(const struct graph *graph, uint32_t txn, uint32_t i)
+get_out_edge_target(const struct graph *graph, uint32_t txn, uint32_t i)
 {
 	const struct timing *timing = &graph->timing[txn];
 	const struct step *step;
@@ -234,7 +234,7 @@ get_exit_link(const struct graph *graph, uint32_t txn, uint32_t i)
 	if (i == 1)
 		return (struct vertex){ timing->own_later, EDGE_PROCESS,
 		    false };
-	step = &graph->lists->steps[get_exit_step(graph, txn, i)];
+	step = &graph->lists->steps[get_out_edge_step(graph, txn, i)];
 	if (i % 2 == 1 && step->append)
 		return (struct vertex){ step->readers, EDGE_WR, false };
 	if (i % 2 == 1)
@@ -250,7 +250,7 @@ get_exit_link(const struct graph *graph, uint32_t txn, uint32_t i)
  * forbids the edge, return a vertex at NONE.
  */
 static inline struct vertex
-apply_walk_rules(const struct walk *walk, struct vertex from,
+filter_edge_for_walk(const struct walk *walk, struct vertex from,
     struct vertex link)
 {
 	bool rw = link.kind == EDGE_RW;
@@ -298,7 +298,7 @@ push_vertex(struct tarjan *tarjan, struct vertex vertex)
 	tarjan->stack[tarjan->stack_cnt++] = index;
 	tarjan->entry[index] = (uint32_t)tarjan->stack_cnt;
 	tarjan->frames[tarjan->frames_cnt++] = (struct frame){ vertex,
-	    vertex.kind == TXN ? count_exits(tarjan->graph, vertex.at) : 2,
+	    vertex.kind == TXN ? count_out_edges(tarjan->graph, vertex.at) : 2,
 	    tarjan->entry[index] };
 	return 0;
 }
@@ -341,9 +341,9 @@ find_components_from(struct tarjan *tarjan, const struct walk *walk,
 			continue;
 		}
 		if (vertex.kind == TXN)
-			vertex =
-			    apply_walk_rules(walk, vertex, get_exit_link(graph,
-			    vertex.at, frame->successors_left));
+			vertex = filter_edge_for_walk(walk, vertex,
+			    get_out_edge_target(graph, vertex.at,
+			    frame->successors_left));
 		else
 			vertex = frame->successors_left == 1 ?
 			    get_next_link(graph, vertex) :
@@ -452,9 +452,10 @@ enqueue_successors(const struct path_search *search)
 	struct vertex vertex = graph->queue[search->head].vertex, link;
 	int rc = 0;
 
-	for (uint32_t i = count_exits(graph, vertex.at); rc == 0 && i-- > 0;) {
-		link = apply_walk_rules(search->walk, vertex,
-		    get_exit_link(graph, vertex.at, i));
+	for (uint32_t i = count_out_edges(graph, vertex.at);
+	    rc == 0 && i-- > 0;) {
+		link = filter_edge_for_walk(search->walk, vertex,
+		    get_out_edge_target(graph, vertex.at, i));
 		if (search->walk->rw == RW_FIRST &&
 		    (link.kind == EDGE_RW) != (search->head == 0))
 			continue;
@@ -468,7 +469,7 @@ enqueue_successors(const struct path_search *search)
 				graph->seen[get_vertex_index(graph, link)] =
 				    graph->round;
 			rc = enqueue_txn(search,
-			    get_exit_step(graph, vertex.at, i), link);
+			    get_out_edge_step(graph, vertex.at, i), link);
 		}
 	}
 	for (uint32_t i = graph->assumed_of[vertex.at]; rc == 0 && i != 0;
@@ -476,7 +477,7 @@ enqueue_successors(const struct path_search *search)
 		link =
 		    (struct vertex){ graph->assumed[i - 1].to, EDGE_WW, false };
 		rc = enqueue_txn(search, graph->assumed[i - 1].from,
-		    apply_walk_rules(search->walk, vertex, link));
+		    filter_edge_for_walk(search->walk, vertex, link));
 	}
 	return rc;
 }
@@ -539,7 +540,7 @@ graph_assume_edge(struct graph *graph, uint32_t from, uint32_t to)
 }
 
 void
-graph_retract_edges(struct graph *graph, size_t cnt)
+graph_drop_assumed_edges(struct graph *graph, size_t cnt)
 {
 	while (graph->assumed_cnt > cnt) {
 		const struct assumption *assumption =

@@ -94,12 +94,13 @@ uint64_t graph_count_tried_edges(const struct graph *graph);
 int	graph_assume_edge(struct graph *graph, uint32_t from, uint32_t to);
 
 /* Remove all assumed edges except the first cnt. */
-void	graph_retract_edges(struct graph *graph, size_t cnt);
+void	graph_drop_assumed_edges(struct graph *graph, size_t cnt);
 
 /*
  * Return 1 if every order of the appends that nobody read closes a cycle, and
  * store one such cycle.  Return 0 if some order does not, and -1 on error;
- * E2BIG means that there are too many to try.  This is in unread_appends.c.
+ * E2BIG means that there are too many to try.  This is in
+ * order_unread_appends.c.
  */
 int	txn_find_unread_conflict(struct graph *graph, const struct lists *lists,
 	    const struct walk *walk, struct path *path);

@@ -21,7 +21,7 @@ struct ordering {
 };
 
 static void
-record_flaw(struct ordering *ordering, enum flaw_kind kind, uint32_t read,
+record_anomaly(struct ordering *ordering, enum flaw_kind kind, uint32_t read,
     uint32_t other, uint32_t at)
 {
 	struct flaw *flaw = &ordering->lists->flaws[kind];
@@ -96,16 +96,18 @@ assign_item_positions(struct ordering *ordering, uint32_t read)
 			if (lists->conf->init_unknown && at == initial_cnt)
 				initial_cnt++;
 			else
-				record_flaw(ordering, FLAW_GARBAGE, read, NONE,
-				    at);
+				record_anomaly(ordering, FLAW_GARBAGE, read,
+				    NONE, at);
 			continue;
 		}
 		step = &lists->steps[append];
 		if (step->at < at && items[step->at] == items[at])
-			record_flaw(ordering, FLAW_DUPLICATE, read, append, at);
+			record_anomaly(ordering, FLAW_DUPLICATE, read, append,
+			    at);
 		step->at = at & UNREAD;
 		if (is_in_failed_txn(lists, append))
-			record_flaw(ordering, FLAW_ABORTED, read, append, at);
+			record_anomaly(ordering, FLAW_ABORTED, read, append,
+			    at);
 		else
 			lists->committed[step->txn] = true;
 	}
@@ -114,7 +116,7 @@ assign_item_positions(struct ordering *ordering, uint32_t read)
 
 /* Check that every read is a prefix of the longest one. */
 static void
-compare_reads(struct ordering *ordering)
+check_reads_are_prefixes(struct ordering *ordering)
 {
 	const uint32_t *longest =
 	    get_items_read(ordering->lists, ordering->key->longest), *items;
@@ -130,7 +132,7 @@ compare_reads(struct ordering *ordering)
 		while (at < len && items[at] == longest[at])
 			at++;
 		if (at < len || len < initial_cnt) {
-			record_flaw(ordering, FLAW_DIVERGED, *i,
+			record_anomaly(ordering, FLAW_DIVERGED, *i,
 			    ordering->key->longest, at);
 			/* This read may have a worse flaw, too. */
 			(void)assign_item_positions(ordering, *i);
@@ -153,12 +155,12 @@ check_internal_consistency(struct ordering *ordering, const uint32_t *from,
 		if (!steps[*i].append) {
 			if (appends > 0 && (steps[last].at + 1U != at ||
 			    steps[first].at + appends != at))
-				record_flaw(ordering, FLAW_INTERNAL, *i, last,
-				    at);
+				record_anomaly(ordering, FLAW_INTERNAL, *i,
+				    last, at);
 			else if (read != NONE &&
 			    steps[read].at + since_read != at)
-				record_flaw(ordering, FLAW_INTERNAL, *i, read,
-				    at);
+				record_anomaly(ordering, FLAW_INTERNAL, *i,
+				    read, at);
 			if (widest == NONE || at > steps[widest].at)
 				widest = *i;
 			read = *i;
@@ -166,9 +168,9 @@ check_internal_consistency(struct ordering *ordering, const uint32_t *from,
 			continue;
 		}
 		if (widest != NONE && at < steps[widest].at)
-			record_flaw(ordering, FLAW_FUTURE, widest, *i, at);
+			record_anomaly(ordering, FLAW_FUTURE, widest, *i, at);
 		if (appends > 0 && at < steps[last].at)
-			record_flaw(ordering, FLAW_SWAPPED,
+			record_anomaly(ordering, FLAW_SWAPPED,
 			    ordering->key->longest, last, at);
 		if (appends++ > 0)
 			steps[last].appends_again = true;
@@ -180,7 +182,7 @@ check_internal_consistency(struct ordering *ordering, const uint32_t *from,
 }
 
 static int
-place_appends_of_key(struct ordering *ordering, struct finding *finding)
+order_appends_of_key(struct ordering *ordering, struct finding *finding)
 {
 	const struct step *steps = ordering->lists->steps;
 	const uint32_t *i, *end;
@@ -188,7 +190,7 @@ place_appends_of_key(struct ordering *ordering, struct finding *finding)
 	if (index_appends(ordering, finding) == -1)
 		return -1;
 	if (ordering->key->longest != NONE)
-		compare_reads(ordering);
+		check_reads_are_prefixes(ordering);
 	for (i = ordering->from; i < ordering->to && !ordering->key->broken;
 	    i = end) {
 		for (end = i;
@@ -260,7 +262,7 @@ link_steps_of_key(struct ordering *ordering)
 		if (last == NONE || steps[last].txn == step->txn)
 			continue;
 		if (steps[last].appends_again)
-			record_flaw(ordering, FLAW_INTERMEDIATE, *i, last,
+			record_anomaly(ordering, FLAW_INTERMEDIATE, *i, last,
 			    step->at - 1U);
 		step->next = steps[last].readers;
 		steps[last].readers = *i;
@@ -304,7 +306,7 @@ lists_order_appends(struct lists *lists, struct finding *finding)
 			ordering.from = sorted + start[k];
 			ordering.to = sorted + start[k + 1];
 			if (pass == 0 &&
-			    place_appends_of_key(&ordering, finding) == -1)
+			    order_appends_of_key(&ordering, finding) == -1)
 				goto out;
 			if (pass == 1 && !ordering.key->broken)
 				link_steps_of_key(&ordering);

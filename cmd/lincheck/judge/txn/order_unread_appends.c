@@ -85,7 +85,7 @@ assume_forced_orders(struct solver *solver)
  * Return 1 if every order of the pairs closes a cycle, 0 if not, -1 on error.
  */
 static int
-order_pairs(struct solver *solver)
+search_acyclic_pair_order(struct solver *solver)
 {
 	size_t i;
 	int rc;
@@ -104,7 +104,7 @@ order_pairs(struct solver *solver)
 			if (i == solver->forced)
 				return 1;
 			pair->tried = 0;
-			graph_retract_edges(solver->graph, --i);
+			graph_drop_assumed_edges(solver->graph, --i);
 		} else if ((rc = would_close_cycle(solver, pair, first)) == 0) {
 			rc = graph_assume_edge(solver->graph, pair->step[first],
 			    pair->step[1 - first]);
@@ -132,7 +132,7 @@ order_component_appends(struct solver *solver, const struct writer *writers,
 			solver->pairs[solver->cnt++] = (struct pair){
 			    { writers[j].step, writers[i].step }, 0 };
 		}
-	return order_pairs(solver);
+	return search_acyclic_pair_order(solver);
 }
 
 static int
@@ -172,7 +172,7 @@ txn_find_unread_conflict(struct graph *graph, const struct lists *lists,
 			to++;
 		rc =
 		    order_component_appends(&solver, writers + from, to - from);
-		graph_retract_edges(graph, 0);
+		graph_drop_assumed_edges(graph, 0);
 	}
 	free(solver.pairs);
 	free(writers);

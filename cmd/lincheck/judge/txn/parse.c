@@ -113,7 +113,7 @@ add_step(struct parser *parser, bool append, uint32_t key, uint32_t value)
 		errno = EOVERFLOW;
 		return -1;
 	}
-	if (op_assign_number(&parser->keys, key, &key_index) == -1 ||
+	if (op_assign_dense_index(&parser->keys, key, &key_index) == -1 ||
 	    array_room(&lists->keys, key_index, &lists->keys_cap,
 	    sizeof(*lists->keys)) == -1 || array_room(&lists->steps,
 	    lists->steps_cnt, &lists->steps_cap, sizeof(*lists->steps)) == -1)

@@ -105,7 +105,7 @@ level_implies(int strong, int weak)
 
 /* Return the worst flaw found that the level forbids, or FLAWS if none. */
 static enum flaw_kind
-find_forbidden_flaw(const struct judging *judging, int level)
+find_forbidden_read_anomaly(const struct judging *judging, int level)
 {
 	for (enum flaw_kind i = 0; i < levels[level].allows; i++)
 		if (judging->lists.flaws[i].found)
@@ -238,9 +238,9 @@ explain_missing_edges(const struct judging *judging, int level)
 
 /* Judge one level, and pass the verdict on to those that follow from it. */
 static int
-decide_level(struct judging *judging, int level)
+judge_isolation_level(struct judging *judging, int level)
 {
-	int rc = find_forbidden_flaw(judging, level) != FLAWS ?
+	int rc = find_forbidden_read_anomaly(judging, level) != FLAWS ?
 	    1 : find_forbidden_cycle(judging, level, false);
 
 	if (rc == -1) {
@@ -269,12 +269,12 @@ prove_violation(struct judging *judging, struct txn_conf *conf,
 
 	for (int i = TXN_LEVELS; i-- > 0;)
 		if (judging->verdicts[i] == FINDING_UNKNOWN &&
-		    decide_level(judging, i) == -1)
+		    judge_isolation_level(judging, i) == -1)
 			return -1;
 	while (judging->verdicts[level] != FINDING_NO ||
 	    !level_implies((int)conf->level, level))
 		level++;
-	flaw = find_forbidden_flaw(judging, level);
+	flaw = find_forbidden_read_anomaly(judging, level);
 	/* Lift the deadline: this search has already found a cycle once. */
 	if (flaw == FLAWS)
 		conf->deadline.ns = INT64_MAX;
@@ -286,10 +286,10 @@ prove_violation(struct judging *judging, struct txn_conf *conf,
 	if (rc == 1)
 		txn_explain_cycle(&judging->lists, &judging->cycle, finding);
 	else if (flaw != FLAWS)
-		txn_explain_flaw(&judging->lists, flaw, finding);
+		txn_explain_bad_read(&judging->lists, flaw, finding);
 	else
 		return -1;
-	return finding_check_memory(finding);
+	return finding_fail_if_out_of_memory(finding);
 }
 
 static int
@@ -318,8 +318,8 @@ build_serial_order(struct judging *judging, struct finding *finding)
 
 /* A level without real time holds even if the store drops whole commits. */
 static int
-note_weak_evidence(const struct judging *judging, const struct txn_conf *conf,
-    struct finding *finding)
+record_caveats_of_pass(const struct judging *judging,
+    const struct txn_conf *conf, struct finding *finding)
 {
 	if (!lists_were_written(&judging->lists))
 		finding->no_evidence = "no append was acknowledged or seen";
@@ -341,12 +341,12 @@ judge_transactions(struct judging *judging, struct txn_conf *conf,
 	}
 	judging->graph = graph_open(&judging->lists);
 	if (judging->graph == NULL ||
-	    decide_level(judging, (int)conf->level) == -1)
+	    judge_isolation_level(judging, (int)conf->level) == -1)
 		return -1;
 	finding->verdict = judging->verdicts[conf->level];
 	finding->reason = judging->reason;
 	if (finding->verdict == FINDING_YES &&
-	    note_weak_evidence(judging, conf, finding) == -1)
+	    record_caveats_of_pass(judging, conf, finding) == -1)
 		return -1;
 	if (finding->verdict == FINDING_YES && conf->want_order &&
 	    levels[conf->level].rw == RW_ALWAYS)

@@ -6,9 +6,9 @@
  * Method:  a list shows the order of its appends, so the dependencies between
  *          transactions are known.  Each level forbids some flaws of single
  *          reads, and some kinds of cycle.
- * Layout:  parse.c and lists.c fill struct lists; graph.c finds cycles in it;
- *          unread_appends.c orders appends that nobody read; txn.c has the
- *          levels; explain.c describes the anomaly.
+ * Layout:  parse.c and list_order.c fill struct lists; graph.c finds cycles in
+ *          it; order_unread_appends.c orders appends that nobody read; txn.c
+ *          has the levels; explain.c describes the anomaly.
  * Cost:    finding out whether there is a cycle takes linear time.  The levels
  *          that forbid only some cycles search within those found, until the
  *          deadline.

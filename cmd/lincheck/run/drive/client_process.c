@@ -1,4 +1,7 @@
-/* client_process: start a client's command, send it requests, and read its answers. */
+/*
+ * client_process: start a client's command, send it requests, and read its
+ * answers.
+ */
 
 #include "client_process.h"
 

@@ -1,7 +1,7 @@
 /*
- * client_process: the processes of one client, and the pipes to them.  Nothing here
- * blocks.  The caller has opened the signals of lib/proc/job.h, and ignores
- * SIGPIPE.
+ * client_process: the processes of one client, and the pipes to them.  Nothing
+ * here blocks.  The caller has opened the signals of lib/proc/job.h, and
+ * ignores SIGPIPE.
  */
 #ifndef CMD_LINCHECK_RUN_DRIVE_CLIENT_PROCESS_H
 #define CMD_LINCHECK_RUN_DRIVE_CLIENT_PROCESS_H

@@ -39,7 +39,7 @@ start_client(struct client_slot *slot)
 }
 
 static void
-restart_timeout(struct client_slot *slot)
+reset_answer_deadline(struct client_slot *slot)
 {
 	if (slot->request.is_probe)
 		slot->deadline = mono_after(slot->probe_timeout_ns);
@@ -60,7 +60,7 @@ slot_send(struct client_slot *slot, const struct request *request)
 	slot->request = *request;
 	slot->unrecorded = true;
 	slot->sent = mono_now();
-	restart_timeout(slot);
+	reset_answer_deadline(slot);
 	client_send(&slot->client, request);
 	return EX_OK;
 }
@@ -79,7 +79,7 @@ record_outcome(struct client_slot *slot, const struct answer *answer)
 		    slot->request.is_write);
 	}
 	if (answer->outcome == OP_OK)
-		workload_observe(slot->workload, &slot->client_state,
+		workload_observe_success(slot->workload, &slot->client_state,
 		    &slot->request, answer->result);
 	else if (answer->outcome == OP_FAIL)
 		workload_observe_failure(slot->workload, &slot->client_state,
@@ -110,7 +110,7 @@ stop_client(struct client_slot *slot)
 
 /* The delay grows, so that clients of a dead node do not use up the machine. */
 static void
-replace_client(struct client_slot *slot, const char *reason)
+stop_client_for_restart(struct client_slot *slot, const char *reason)
 {
 	recorder_log_restart(slot->recorder, slot->name, reason,
 	    &slot->client.received);
@@ -126,7 +126,7 @@ replace_client(struct client_slot *slot, const char *reason)
  * stopped.  That item never comes again, so the late answer has to count.
  */
 static bool
-take_late_delivery(struct client_slot *slot, struct answer *answer)
+read_late_dequeue_answer(struct client_slot *slot, struct answer *answer)
 {
 	if (!slot->request.consumes ||
 	    client_receive(&slot->client) != CLIENT_WROTE ||
@@ -136,19 +136,19 @@ take_late_delivery(struct client_slot *slot, struct answer *answer)
 }
 
 static void
-finish_stopping(struct client_slot *slot)
+clean_up_stopped_client(struct client_slot *slot)
 {
 	struct answer answer;
 
 	/* The client's exit may have released the lock that it held. */
 	if (slot->client_state.owed_function != NULL && !slot->unrecorded) {
-		(void)workload_choose(slot->workload, &slot->client_state,
+		(void)workload_choose_op(slot->workload, &slot->client_state,
 		    &slot->request);
 		slot->unrecorded = true;
 		slot->sent = slot->last_answer;
 	}
 	if (slot->unrecorded) {
-		if (!take_late_delivery(slot, &answer))
+		if (!read_late_dequeue_answer(slot, &answer))
 			answer = (struct answer){ OP_INFO, "" };
 		record_outcome(slot, &answer);
 	}
@@ -160,21 +160,22 @@ finish_stopping(struct client_slot *slot)
 /* --- what a running client does ------------------------------------------ */
 
 static void
-handle_answer(struct client_slot *slot)
+record_answer_or_restart(struct client_slot *slot)
 {
 	struct answer answer;
 	const char *problem;
 
 	if (slot->state != SLOT_WAITING ||
 	    !client_has_read_request(&slot->client)) {
-		replace_client(slot, "it answered before reading a request");
+		stop_client_for_restart(slot,
+		    "it answered before reading a request");
 		return;
 	}
 	problem = parse_received(slot, &answer);
 	if (problem == NULL && answer.outcome == OP_INFO)
 		problem = "it does not know the outcome";
 	if (problem != NULL) {
-		replace_client(slot, problem);
+		stop_client_for_restart(slot, problem);
 		return;
 	}
 	record_outcome(slot, &answer);
@@ -190,36 +191,37 @@ handle_answer(struct client_slot *slot)
  * its request is unread, so that time counts neither as latency nor for -T.
  */
 static void
-check_start(struct client_slot *slot, struct mono now)
+poll_client_startup(struct client_slot *slot, struct mono now)
 {
-	restart_timeout(slot);
+	reset_answer_deadline(slot);
 	if (client_has_read_request(&slot->client)) {
 		slot->starting = false;
 	} else if (now.ns >= slot->start_deadline.ns) {
 		slot->start_has_failed = true;
-		replace_client(slot, "it did not read its request");
+		stop_client_for_restart(slot, "it did not read its request");
 	} else {
 		slot->sent = now;
 	}
 }
 
 static void
-check_timeout(struct client_slot *slot, struct mono now)
+restart_client_if_timed_out(struct client_slot *slot, struct mono now)
 {
 	if (slot->starting) {
-		check_start(slot, now);
+		poll_client_startup(slot, now);
 	} else if (now.ns >= slot->deadline.ns) {
 		/* Reading a large set may simply take longer. */
 		if (slot->request.is_final)
 			slot->timeout_ns *= 2;
 		else if (slot->request.is_probe)
 			slot->probe_timeout_ns *= 2;
-		replace_client(slot, "no answer on descriptor 3 within -T");
+		stop_client_for_restart(slot,
+		    "no answer on descriptor 3 within -T");
 	}
 }
 
 static void
-watch_client(struct client_slot *slot, bool readable, struct mono now)
+poll_client(struct client_slot *slot, bool readable, struct mono now)
 {
 	enum client_event event = CLIENT_SILENT;
 	bool exited = client_has_ended(&slot->client);
@@ -227,16 +229,17 @@ watch_client(struct client_slot *slot, bool readable, struct mono now)
 	if (readable || exited)
 		event = client_receive(&slot->client);
 	if (event == CLIENT_WROTE) {
-		handle_answer(slot);
+		record_answer_or_restart(slot);
 	} else if (event == CLIENT_GONE || exited) {
 		/*
 		 * The exit may have released a lock before we asked for that.
 		 */
 		if (slot->client_state.owed_function != NULL)
 			slot->sent = slot->last_answer;
-		replace_client(slot, "it has ended, or closed descriptor 3");
+		stop_client_for_restart(slot,
+		    "it has ended, or closed descriptor 3");
 	} else if (slot->state == SLOT_WAITING) {
-		check_timeout(slot, now);
+		restart_client_if_timed_out(slot, now);
 	}
 }
 
@@ -246,12 +249,12 @@ slot_step(struct client_slot *slot, bool readable, struct mono now)
 	if (slot->client.job == NULL)
 		return;
 	if (slot->state == SLOT_IDLE || slot->state == SLOT_WAITING)
-		watch_client(slot, readable, now);
+		poll_client(slot, readable, now);
 	if (slot->state == SLOT_LEAVING &&
 	    (client_has_ended(&slot->client) || now.ns >= slot->deadline.ns))
 		stop_client(slot);
 	if (slot->state == SLOT_STOPPING && client_has_ended(&slot->client))
-		finish_stopping(slot);
+		clean_up_stopped_client(slot);
 }
 
 int
@@ -308,7 +311,7 @@ slot_copy_pending_op(const struct client_slot *slot, FILE *copy)
 }
 
 void
-slot_dismiss(struct client_slot *slot, int64_t leave_ns)
+slot_begin_shutdown(struct client_slot *slot, int64_t leave_ns)
 {
 	if (slot->state == SLOT_WAITING) {
 		stop_client(slot);

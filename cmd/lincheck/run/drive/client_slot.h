@@ -81,6 +81,6 @@ void	slot_copy_pending_op(const struct client_slot *slot, FILE *copy);
  * Begin to end the client; an open operation becomes indeterminate.  An idle
  * client has leave_ns to exit by itself.
  */
-void	slot_dismiss(struct client_slot *slot, int64_t leave_ns);
+void	slot_begin_shutdown(struct client_slot *slot, int64_t leave_ns);
 
 #endif /* CMD_LINCHECK_RUN_DRIVE_CLIENT_SLOT_H */

@@ -65,7 +65,8 @@ send_request(struct drive *drive, struct client_slot *slot,
 
 /* Random pauses keep the clients from falling into step. */
 static int64_t
-draw_gap_ns(const struct drive_plan *plan, struct client_state *client)
+choose_random_pause_ns(const struct drive_plan *plan,
+    struct client_state *client)
 {
 	double mean_ns;
 
@@ -77,7 +78,7 @@ draw_gap_ns(const struct drive_plan *plan, struct client_state *client)
 
 /* The pause is random, so that no node's reader always asks first. */
 static void
-skip_turn(struct client_slot *slot, struct turn *turn)
+postpone_next_request(struct client_slot *slot, struct turn *turn)
 {
 	double share = erand48(slot->client_state.random);
 	int64_t extra_ns = (int64_t)(SKIP_NS * share);
@@ -87,7 +88,8 @@ skip_turn(struct client_slot *slot, struct turn *turn)
 }
 
 static void
-take_load_turn(struct drive *drive, struct client_slot *slot, struct turn *turn)
+send_next_load_request(struct drive *drive, struct client_slot *slot,
+    struct turn *turn)
 {
 	struct client_state *client = &slot->client_state;
 	struct request request;
@@ -100,22 +102,22 @@ take_load_turn(struct drive *drive, struct client_slot *slot, struct turn *turn)
 	}
 	if (turn->finished)
 		return;
-	has_request = workload_choose(drive->workload, client, &request);
-	turn->gap_ns = draw_gap_ns(drive->plan, client);
+	has_request = workload_choose_op(drive->workload, client, &request);
+	turn->gap_ns = choose_random_pause_ns(drive->plan, client);
 	turn->due = mono_after(turn->gap_ns);
 	if (has_request)
 		send_request(drive, slot, &request);
 	else
-		skip_turn(slot, turn);
+		postpone_next_request(slot, turn);
 }
 
 /* The final reads get more time for as long as they find new items. */
 static void
-extend_on_progress(struct drive *drive)
+extend_deadline_on_progress(struct drive *drive)
 {
-	if (drive->progress == workload_progress(drive->workload))
+	if (drive->progress == workload_final_read_progress(drive->workload))
 		return;
-	drive->progress = workload_progress(drive->workload);
+	drive->progress = workload_final_read_progress(drive->workload);
 	drive->end = mono_after(drive->plan->settle_ns);
 }
 
@@ -125,13 +127,13 @@ extend_on_progress(struct drive *drive)
  * stop at the deadline.
  */
 static void
-take_final_turn(struct drive *drive, struct client_slot *slot,
+send_next_final_read(struct drive *drive, struct client_slot *slot,
     struct turn *turn)
 {
 	struct request request;
 
-	extend_on_progress(drive);
-	if (!workload_has_final(drive->workload, &slot->client_state))
+	extend_deadline_on_progress(drive);
+	if (!workload_has_final_read_left(drive->workload, &slot->client_state))
 		turn->finished = true;
 	else if (turn->has_acted)
 		turn->finished = slot->last_outcome == OP_INFO ||
@@ -139,13 +141,14 @@ take_final_turn(struct drive *drive, struct client_slot *slot,
 	if (turn->finished)
 		return;
 	turn->has_acted = true;
-	workload_choose_final(drive->workload, &slot->client_state, &request);
+	workload_choose_final_read(drive->workload, &slot->client_state,
+	    &request);
 	send_request(drive, slot, &request);
 }
 
 static struct mono
-find_next_turn_time(const struct drive *drive, const struct client_slot *slot,
-    const struct turn *turn)
+find_next_request_time(const struct drive *drive,
+    const struct client_slot *slot, const struct turn *turn)
 {
 	int64_t due_ns = MAX(turn->due.ns, slot->restart_at.ns);
 
@@ -219,7 +222,8 @@ send_probe(struct drive *drive, struct client_slot *slot)
 
 /* Let a slot act if it is due.  Returns when it next needs attention. */
 static struct mono
-serve_slot(struct drive *drive, struct client_slot *slot, struct turn *turn)
+send_request_if_due(struct drive *drive, struct client_slot *slot,
+    struct turn *turn)
 {
 	struct mono due;
 
@@ -232,15 +236,15 @@ serve_slot(struct drive *drive, struct client_slot *slot, struct turn *turn)
 		send_probe(drive, slot);
 		return slot_deadline(slot);
 	}
-	due = find_next_turn_time(drive, slot, turn);
+	due = find_next_request_time(drive, slot, turn);
 	if (!mono_passed(due))
 		return due;
 	if (drive->phase == PHASE_LOAD)
-		take_load_turn(drive, slot, turn);
+		send_next_load_request(drive, slot, turn);
 	else
-		take_final_turn(drive, slot, turn);
+		send_next_final_read(drive, slot, turn);
 	if (slot->state == SLOT_IDLE && !turn->finished)
-		return find_next_turn_time(drive, slot, turn);
+		return find_next_request_time(drive, slot, turn);
 	return slot_deadline(slot);
 }
 
@@ -266,7 +270,7 @@ show_progress(const struct drive *drive)
 }
 
 void
-drive_begin_wait(struct drive *drive, const char *format, ...)
+drive_set_wait_reason(struct drive *drive, const char *format, ...)
 {
 	va_list args;
 
@@ -349,7 +353,8 @@ drive_step(struct drive *drive, int fd)
 		struct client_slot *slot = &drive->slots[i];
 		struct turn *turn = &drive->turns[i];
 
-		wake = mono_earlier(wake, serve_slot(drive, slot, turn));
+		wake = mono_earlier(wake,
+		    send_request_if_due(drive, slot, turn));
 		busy |= !turn->finished || slot->state != SLOT_IDLE;
 	}
 	if (!busy)
@@ -410,7 +415,7 @@ begin_phase(struct drive *drive, enum drive_phase phase, size_t active_cnt,
 }
 
 static void
-finish_phase(struct drive *drive)
+run_until_phase_ends(struct drive *drive)
 {
 	while (drive_step(drive, -1))
 		;
@@ -421,16 +426,17 @@ drive_finish_load(struct drive *drive)
 {
 	while (!mono_passed(drive->end) && drive_step(drive, -1))
 		;
-	drive_begin_wait(drive, "the answers to the last operations; see -T");
-	finish_phase(drive);
+	drive_set_wait_reason(drive,
+	    "the answers to the last operations; see -T");
+	run_until_phase_ends(drive);
 }
 
 void
-drive_read_round(struct drive *drive, struct mono start)
+drive_run_final_read_round(struct drive *drive, struct mono start)
 {
 	workload_begin_round(drive->workload);
 	begin_phase(drive, PHASE_FINAL, drive->plan->nodes_cnt, start);
-	finish_phase(drive);
+	run_until_phase_ends(drive);
 }
 
 void
@@ -439,9 +445,9 @@ drive_end_clients(struct drive *drive, size_t kept_cnt)
 	if (drive_is_aborted(drive))
 		return;
 	for (size_t i = kept_cnt; i < drive->slots_cnt; i++)
-		slot_dismiss(&drive->slots[i], LEAVE_NS);
+		slot_begin_shutdown(&drive->slots[i], LEAVE_NS);
 	begin_phase(drive, PHASE_DISMISS, 0, mono_now());
-	finish_phase(drive);
+	run_until_phase_ends(drive);
 }
 
 static void
@@ -507,9 +513,9 @@ drive_close(struct drive *drive)
 	struct drive_result result;
 
 	for (size_t i = 0; i < drive->slots_cnt; i++)
-		slot_dismiss(&drive->slots[i], ABORT_LEAVE_NS);
+		slot_begin_shutdown(&drive->slots[i], ABORT_LEAVE_NS);
 	begin_phase(drive, PHASE_CLOSE, 0, mono_now());
-	finish_phase(drive);
+	run_until_phase_ends(drive);
 	if (recorder_flush(recorder) == -1)
 		abort_run(drive, EX_IOERR, recorder->history_path);
 	progress_erase();

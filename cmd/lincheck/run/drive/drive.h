@@ -5,9 +5,9 @@
  * next operation, until no slot has any left.
  *
  * Layout:  drive.c schedules the slots, and workload/ chooses the requests.
- *          client_slot.c follows one operation, by way of client.c and
- *          answer.c, and gives its outcome to recorder.c and tally.c.
- *          final_reads.c repeats the final reads.
+ *          client_slot.c follows one operation, by way of client_process.c and
+ *          parse_answer.c, and gives its outcome to recorder.c and
+ *          node_tally.c.  final_reads.c repeats the final reads.
  * Errors:  are printed, and end the run after all clients have been ended.
  */
 #ifndef CMD_LINCHECK_RUN_DRIVE_DRIVE_H
@@ -82,7 +82,8 @@ struct drive {
 	char awaited[DRIVE_AWAITED_MAX];
 	struct mono long_wait_at;	/* At this time, -v prints "awaited". */
 	struct mono next_probe[DRIVE_NODES_MAX];
-	uint64_t progress;	/* The last result of workload_progress(). */
+	/* The last result of workload_final_read_progress(). */
+	uint64_t progress;
 	int signal_fd;
 	bool said_ready;
 };
@@ -110,7 +111,7 @@ void	drive_finish_load(struct drive *drive);
  * Name what the run waits for from now on.  With -v, this is printed if the
  * next call takes LONG_WAIT_NS to come.
  */
-void	drive_begin_wait(struct drive *drive, const char *format, ...)
+void	drive_set_wait_reason(struct drive *drive, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 
 /* Return the nodes whose clients are all slow to start. */
@@ -123,7 +124,7 @@ uint64_t drive_find_slow_starters(const struct drive *drive);
 FILE	*drive_copy_history(const struct drive *drive, off_t skipped_len);
 
 /* Let the first slot of each node make its final reads, from start on. */
-void	drive_read_round(struct drive *drive, struct mono start);
+void	drive_run_final_read_round(struct drive *drive, struct mono start);
 
 /*
  * End the clients of all slots after the first kept_cnt.  Once the run is

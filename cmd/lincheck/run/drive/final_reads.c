@@ -27,7 +27,7 @@ struct rounds {
  * idle node may be a replica that is still loading, so it is asked again.
  */
 static bool
-finish_round(struct rounds *rounds, struct mono start)
+mark_fully_read_nodes(struct rounds *rounds, struct mono start)
 {
 	const struct drive *drive = rounds->drive;
 	const struct coverage *coverage = workload_coverage(drive->workload);
@@ -51,19 +51,20 @@ finish_round(struct rounds *rounds, struct mono start)
  * recovered since.
  */
 static bool
-repeat_rounds(struct rounds *rounds)
+read_until_settled(struct rounds *rounds)
 {
 	struct drive *drive = rounds->drive;
 	int64_t pause_ns = 0;
 	struct mono start;
 
 	drive->end = mono_after(drive->plan->settle_ns);
-	drive_begin_wait(drive, "final reads that all nodes answer, and that "
+	drive_set_wait_reason(drive,
+	    "final reads that all nodes answer, and that "
 	    "lack nothing; see --settle");
 	do {
 		start = mono_after(pause_ns);
-		drive_read_round(drive, start);
-		if (finish_round(rounds, start) &&
+		drive_run_final_read_round(drive, start);
+		if (mark_fully_read_nodes(rounds, start) &&
 		    workload_has_settled(drive->workload))
 			return true;
 		if (rounds->plan->between_rounds != NULL)
@@ -150,7 +151,7 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 	drive_end_clients(drive, drive->plan->nodes_cnt);
 	if (plan->needs_new_clients)
 		drive_end_clients(drive, 0);
-	if (repeat_rounds(&rounds))
+	if (read_until_settled(&rounds))
 		return;
 	result->settled_from.ns = drive->end.ns - drive->plan->settle_ns / 2;
 	report_unread_node(&rounds, result);

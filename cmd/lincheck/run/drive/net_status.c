@@ -14,7 +14,7 @@
 #define QUERY_NS	(10 * NUM_NS_PER_S)
 
 const char *
-net_directory(void)
+net_directory_from_env(void)
 {
 	const char *directory = getenv("PARTSIM_NET");
 
@@ -46,7 +46,7 @@ net_find_node(const struct net_status *status, const char *word)
 
 /* Returns false if the line has no such string. */
 static bool
-copy_member(const struct json_value *line, const char *name, char *to,
+copy_json_string(const struct json_value *line, const char *name, char *to,
     size_t size)
 {
 	struct json_value value = json_find_member(line, name);
@@ -62,7 +62,7 @@ copy_member(const struct json_value *line, const char *name, char *to,
 }
 
 static bool
-is_member_true(const struct json_value *line, const char *name)
+is_json_field_true(const struct json_value *line, const char *name)
 {
 	struct json_value value = json_find_member(line, name);
 
@@ -74,7 +74,7 @@ static bool
 shows_live_process(const struct json_value *line)
 {
 	if (json_find_member(line, "processes").kind != JSON_ABSENT)
-		return is_member_true(line, "processes");
+		return is_json_field_true(line, "processes");
 	return json_find_member(line, "ended").kind == JSON_FALSE;
 }
 
@@ -97,12 +97,13 @@ static void
 parse_status_line(struct net_status *status, const struct json_value *line)
 {
 	char name[NETCTL_NAME_MAX + 1];
-	bool is_node_line = copy_member(line, "node", name, sizeof(name));
+	bool is_node_line = copy_json_string(line, "node", name, sizeof(name));
 	struct json_value syncs = json_find_member(line, "syncs");
 	struct net_node *node;
 	size_t index;
 
-	if (!is_node_line && !copy_member(line, "from", name, sizeof(name)))
+	if (!is_node_line &&
+	    !copy_json_string(line, "from", name, sizeof(name)))
 		return;
 	index = find_node_index(status, name);
 	if (index == NETCTL_NODES_MAX || !netctl_is_node_name(name))
@@ -115,16 +116,18 @@ parse_status_line(struct net_status *status, const struct json_value *line)
 	}
 	if (!is_node_line)
 		return;
-	(void)copy_member(line, "addr", node->address, sizeof(node->address));
+	(void)copy_json_string(line, "addr", node->address,
+	    sizeof(node->address));
 	node->has_processes |= shows_live_process(line);
-	node->has_servers = is_member_true(line, "servers");
-	node->has_disk = is_member_true(line, "disk");
+	node->has_servers = is_json_field_true(line, "servers");
+	node->has_disk = is_json_field_true(line, "disk");
 	(void)json_to_uint64(&syncs, &node->syncs);
-	node->has_crashed = is_member_true(line, "crashed");
+	node->has_crashed = is_json_field_true(line, "crashed");
 	node->exit_status = find_exit_status(line);
-	(void)copy_member(line, "outputs", node->outputs,
+	(void)copy_json_string(line, "outputs", node->outputs,
 	    sizeof(node->outputs));
-	if (!copy_member(line, "undone", node->undone, sizeof(node->undone)))
+	if (!copy_json_string(line, "undone", node->undone,
+	    sizeof(node->undone)))
 		node->undone[0] = '\0';
 }
 
@@ -147,7 +150,7 @@ net_parse_status(struct net_status *status, const char *body)
 
 /* Returns the lines of the reply, or NULL with errno. */
 static const char *
-ask_for_lines(struct netctl_client *net, const char *verb)
+query_partsim(struct netctl_client *net, const char *verb)
 {
 	struct netctl_reply reply;
 
@@ -163,7 +166,7 @@ ask_for_lines(struct netctl_client *net, const char *verb)
 int
 net_read_status(struct netctl_client *net, struct net_status *status)
 {
-	const char *lines = ask_for_lines(net, NET_STATUS_VERB);
+	const char *lines = query_partsim(net, NET_STATUS_VERB);
 
 	if (lines == NULL)
 		return -1;
@@ -174,7 +177,7 @@ net_read_status(struct netctl_client *net, struct net_status *status)
 int
 net_save_log(struct netctl_client *net, const char *path)
 {
-	const char *lines = ask_for_lines(net, "log");
+	const char *lines = query_partsim(net, "log");
 	bool failed;
 	FILE *out;
 

@@ -1,4 +1,6 @@
-/* net_status: read the status and the log of the partsim net that a run uses. */
+/*
+ * net_status: read the status and the log of the partsim net that a run uses.
+ */
 #ifndef CMD_LINCHECK_RUN_DRIVE_NET_STATUS_H
 #define CMD_LINCHECK_RUN_DRIVE_NET_STATUS_H
 
@@ -35,7 +37,7 @@ struct net_status {
 };
 
 /* Return the directory of the net, or NULL if the run has none. */
-const char *net_directory(void);
+const char *net_directory_from_env(void);
 
 /*
  * Update a status, initially zeroed, from a reply.  Nodes keep their indexes.

@@ -1,5 +1,6 @@
 /*
- * node_tally: count the answers of each node, from which the nemesis sees recovery.
+ * node_tally: count the answers of each node, from which the nemesis sees
+ * recovery.
  */
 
 #include "node_tally.h"
@@ -7,7 +8,7 @@
 #include <sys/param.h>
 
 void
-tally_restart(struct tally *tally)
+tally_reset(struct tally *tally)
 {
 	*tally = (struct tally){
 		.since = mono_now(),
@@ -29,7 +30,7 @@ add_node_to_set(struct tally *tally, uint64_t *set, size_t node)
  * a failed probe, because otherwise the node may have been ready long before.
  */
 static void
-add_reader(struct tally *tally, size_t node)
+mark_node_as_serving_reads(struct tally *tally, size_t node)
 {
 	if (tally->unread & NODE_BIT(node))
 		add_node_to_set(tally, &tally->reading, node);
@@ -58,7 +59,7 @@ tally_add(struct tally *tally, size_t node, struct mono sent,
 	} else if (is_write) {
 		tally->unacked_writes[node]++;
 	} else if (outcome == OP_OK) {
-		add_reader(tally, node);
+		mark_node_as_serving_reads(tally, node);
 	}
 }
 
@@ -69,7 +70,7 @@ tally_add_probe(struct tally *tally, size_t node, struct mono sent,
 	if (sent.ns < tally->since.ns)
 		return;
 	if (outcome == OP_OK)
-		add_reader(tally, node);
+		mark_node_as_serving_reads(tally, node);
 	else
 		tally->unread |= NODE_BIT(node);
 }

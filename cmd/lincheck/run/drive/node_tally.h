@@ -21,13 +21,13 @@ struct tally {
 
 	/*
 	 * The start times of the last write, and of the last successful one.
-	 * tally_restart() keeps them.
+	 * tally_reset() keeps them.
 	 */
 	struct mono last_attempt, last_write;
 };
 
 /* Forget the counts, and ignore the operations that have already begun. */
-void	tally_restart(struct tally *tally);
+void	tally_reset(struct tally *tally);
 void	tally_add(struct tally *tally, size_t node, struct mono sent,
 	    enum op_class outcome, bool is_write);
 void	tally_add_probe(struct tally *tally, size_t node, struct mono sent,

@@ -14,7 +14,7 @@ static bool
 parse_outcome(const char *word, size_t len, enum op_class *outcome)
 {
 	for (*outcome = OP_OK; *outcome <= OP_FAIL; (*outcome)++) {
-		const char *name = op_class_name(*outcome);
+		const char *name = op_outcome_name(*outcome);
 
 		if (strlen(name) == len && memcmp(word, name, len) == 0)
 			return true;
@@ -27,7 +27,7 @@ parse_outcome(const char *word, size_t len, enum op_class *outcome)
  * history requires.  Return false unless there are wanted_cnt lists.
  */
 static bool
-split_lists(char *result, const char *end, size_t wanted_cnt)
+split_txn_result_into_lines(char *result, const char *end, size_t wanted_cnt)
 {
 	size_t lists_cnt = 1;
 
@@ -64,7 +64,7 @@ answer_parse(char *text, size_t len, const struct request *request,
 	while (result < end && is_blank(end[-1]))
 		end--;
 	if (request->is_transaction &&
-	    !split_lists(result, end, request->reads_cnt))
+	    !split_txn_result_into_lines(result, end, request->reads_cnt))
 		return "the answer does not have one list for each read";
 	*end = '\0';
 	/* A history splits a list at tabs or at blanks, but not at both. */

@@ -26,7 +26,7 @@
 
 /* Creating the file keeps a concurrent run from choosing the same name. */
 static char *
-claim_free_name(const char *stem)
+create_numbered_history_file(const char *stem)
 {
 	for (unsigned int number = 1;; number++) {
 		char *path;
@@ -62,7 +62,7 @@ recorder_init(struct recorder *recorder, const char *path, const char *stem)
 
 	*recorder = (struct recorder){ 0 };
 	if (path == NULL)
-		recorder->history_path = claim_free_name(stem);
+		recorder->history_path = create_numbered_history_file(stem);
 	else if (strcmp(path, "-") == 0 ||
 	    (stat(path, &st) == 0 && !S_ISREG(st.st_mode)))
 		errx(EX_USAGE, "-o %s: the history must be a regular file, "
@@ -104,7 +104,7 @@ write_escaped(struct recorder *recorder, FILE *history, const char *text)
 		size_t len = strnlen(text, PIECE_LEN);
 
 		escaped->len = 0;
-		if (hist_escape(escaped, text, len) == -1)
+		if (hist_escape_tsv(escaped, text, len) == -1)
 			err(EX_OSERR, NULL);
 		fwrite(escaped->data, 1, escaped->len, history);
 		text += len;
@@ -132,7 +132,7 @@ write_operation(struct recorder *recorder, FILE *history, const char *process,
 	fprintf(history, "\t%s\t%s\t%s\t", request->function, request->key,
 	    request->argument);
 	write_escaped(recorder, history, answer->result);
-	fprintf(history, "\t%s\n", op_class_name(answer->outcome));
+	fprintf(history, "\t%s\n", op_outcome_name(answer->outcome));
 }
 
 void
@@ -146,7 +146,7 @@ recorder_add(struct recorder *recorder, const char *process, struct mono start,
 }
 
 void
-recorder_end_load(struct recorder *recorder)
+recorder_mark_end_of_load(struct recorder *recorder)
 {
 	fputs(HIST_FINAL_COMMENT, recorder->history);
 	write_time(recorder->history, mono_now(), '\n');

@@ -35,7 +35,7 @@ void	recorder_add(struct recorder *recorder, const char *process,
 	    const struct answer *answer);
 
 /* Mark the end of the load in the history; only later reads are final. */
-void	recorder_end_load(struct recorder *recorder);
+void	recorder_mark_end_of_load(struct recorder *recorder);
 
 /*
  * Return a copy of the history so far in memory, or NULL with errno.  It lacks

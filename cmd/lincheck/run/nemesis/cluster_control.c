@@ -1,4 +1,7 @@
-/* cluster_control: send the verbs of faults to partsim, and restart crashed servers. */
+/*
+ * cluster_control: send the verbs of faults to partsim, and restart crashed
+ * servers.
+ */
 
 #include "cluster_control.h"
 
@@ -15,7 +18,7 @@
 void
 cluster_connect(struct cluster *cluster, const struct drive_plan *load)
 {
-	const char *net = net_directory();
+	const char *net = net_directory_from_env();
 
 	if (net == NULL)
 		errx(EX_USAGE, "--nemesis needs a net: start the experiment "
@@ -97,7 +100,8 @@ await_reply(struct cluster *cluster, struct netctl_reply *reply,
 
 /* Send a line to partsim, and await the reply.  Return false if none comes. */
 static bool
-ask_net(struct cluster *cluster, const char *line, struct netctl_reply *reply)
+query_partsim(struct cluster *cluster, const char *line,
+    struct netctl_reply *reply)
 {
 	struct mono deadline = mono_after(NET_REPLY_NS);
 
@@ -114,7 +118,8 @@ ask_net(struct cluster *cluster, const char *line, struct netctl_reply *reply)
 }
 
 static void
-send_verb(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
+send_fault_command(struct cluster *cluster, enum netctl_verb verb,
+    uint64_t nodes)
 {
 	char line[NETCTL_LINE_MAX];
 	struct netctl_reply reply;
@@ -124,21 +129,21 @@ send_verb(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 	(void)snprintf(line, sizeof(line), "%s %s%s", netctl_verb_name(verb),
 	    cluster_format_names(cluster, nodes).text,
 	    verb == NETCTL_HEAL ? " all" : "");
-	if (!ask_net(cluster, line, &reply) || reply.status == 0)
+	if (!query_partsim(cluster, line, &reply) || reply.status == 0)
 		return;
 	cluster_forbid_pass(cluster, "\"%s\" failed: %s", line, reply.text);
 	cluster->is_halted = true;
 }
 
 static bool
-has_touched_traffic(struct cluster *cluster, uint64_t isolated)
+did_isolation_block_traffic(struct cluster *cluster, uint64_t isolated)
 {
 	char line[NETCTL_LINE_MAX];
 	struct netctl_reply reply;
 
 	(void)snprintf(line, sizeof(line), "assert bit %s all",
 	    cluster_format_names(cluster, isolated).text);
-	return ask_net(cluster, line, &reply) && reply.status == 0;
+	return query_partsim(cluster, line, &reply) && reply.status == 0;
 }
 
 /* With hosts, "assert bit" holds even if a Unix socket bypasses the cut. */
@@ -155,14 +160,15 @@ has_isolation_leaked(struct cluster *cluster, uint64_t isolated)
 	    cluster_format_names(cluster, isolated).text,
 	    cluster_format_names(cluster, others).text);
 	/* The assertion also fails if the user's script has healed a link. */
-	return ask_net(cluster, line, &reply) && reply.status != 0 &&
+	return query_partsim(cluster, line, &reply) && reply.status != 0 &&
 	    strstr(reply.text, "bypassed the cut") != NULL;
 }
 
 /* --- faults -------------------------------------------------------------- */
 
 void
-cluster_note_exit(struct server_exit *last, const struct net_node *node)
+cluster_record_server_exit(struct server_exit *last,
+    const struct net_node *node)
 {
 	if (!node->has_crashed && node->exit_status == -1)
 		return;
@@ -180,12 +186,12 @@ cluster_note_exit(struct server_exit *last, const struct net_node *node)
 }
 
 void
-cluster_check_servers(struct cluster *cluster)
+cluster_poll_and_restart_crashed(struct cluster *cluster)
 {
 	uint64_t stopped = cluster->paused | cluster->down;
 	struct netctl_reply reply;
 
-	if (!ask_net(cluster, NET_STATUS_VERB, &reply))
+	if (!query_partsim(cluster, NET_STATUS_VERB, &reply))
 		return;
 	net_parse_status(&cluster->status, reply.body);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -193,24 +199,25 @@ cluster_check_servers(struct cluster *cluster)
 
 		if (stopped & NODE_BIT(i))
 			continue;
-		cluster_note_exit(&cluster->exits[i], cluster->nodes[i]);
+		cluster_record_server_exit(&cluster->exits[i],
+		    cluster->nodes[i]);
 		if (!cluster->nodes[i]->has_crashed)
 			continue;
 		experiment_warn_of(cluster->experiment, name, "%s was "
 		    "restarted because its server had exited", name);
 		cluster->crashed |= NODE_BIT(i);
-		send_verb(cluster, NETCTL_RESTART, NODE_BIT(i));
+		send_fault_command(cluster, NETCTL_RESTART, NODE_BIT(i));
 	}
 	cluster->next_check = mono_after(CHECK_NS);
 }
 
 bool
-cluster_step(struct cluster *cluster, struct mono deadline)
+cluster_step_load(struct cluster *cluster, struct mono deadline)
 {
 	if (cluster_is_halted(cluster) || mono_passed(deadline))
 		return false;
 	if (mono_passed(cluster->next_check))
-		cluster_check_servers(cluster);
+		cluster_poll_and_restart_crashed(cluster);
 	else
 		(void)drive_step(cluster->drive, -1);
 	return true;
@@ -237,12 +244,12 @@ list_emptied_files(const char *undone, struct buf *list)
 }
 
 static void
-note_undone_files(struct cluster *cluster, uint64_t nodes)
+record_power_cut_damage(struct cluster *cluster, uint64_t nodes)
 {
 	struct buf *undone = &cluster->undone;
 	struct buf *emptied = &cluster->first_emptied;
 
-	cluster_check_servers(cluster);
+	cluster_poll_and_restart_crashed(cluster);
 	if (cluster_is_halted(cluster))
 		return;
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -279,11 +286,11 @@ cluster_begin_fault(struct cluster *cluster, enum netctl_verb verb,
 	 * acknowledged before its sync.
 	 */
 	if (verb == NETCTL_POWERCUT)
-		workload_only_write(cluster->drive->workload);
-	send_verb(cluster, verb, nodes);
+		workload_switch_to_writes_only(cluster->drive->workload);
+	send_fault_command(cluster, verb, nodes);
 	workload_observe_fault(cluster->drive->workload);
 	if (verb == NETCTL_POWERCUT)
-		note_undone_files(cluster, nodes);
+		record_power_cut_damage(cluster, nodes);
 }
 
 void
@@ -291,13 +298,13 @@ cluster_repair(struct cluster *cluster, uint64_t nodes)
 {
 	uint64_t isolated = cluster->isolated & nodes;
 
-	if (isolated != 0 && has_touched_traffic(cluster, isolated))
+	if (isolated != 0 && did_isolation_block_traffic(cluster, isolated))
 		cluster->isolation_touched_traffic = true;
 	if (isolated != 0 && has_isolation_leaked(cluster, isolated))
 		cluster->bypassed |= isolated;
-	send_verb(cluster, NETCTL_HEAL, isolated);
-	send_verb(cluster, NETCTL_RESUME, cluster->paused & nodes);
-	send_verb(cluster, NETCTL_RESTART, cluster->down & nodes);
+	send_fault_command(cluster, NETCTL_HEAL, isolated);
+	send_fault_command(cluster, NETCTL_RESUME, cluster->paused & nodes);
+	send_fault_command(cluster, NETCTL_RESTART, cluster->down & nodes);
 	cluster->isolated &= ~nodes;
 	cluster->paused &= ~nodes;
 	cluster->down &= ~nodes;

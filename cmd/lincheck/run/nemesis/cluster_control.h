@@ -1,5 +1,6 @@
 /*
- * cluster_control: inject and repair faults through partsim, and track the nodes.
+ * cluster_control: inject and repair faults through partsim, and track the
+ * nodes.
  *
  * Errors:  the first verb that fails halts the cluster.  After that, as after a
  *          signal, no fault begins and no wait lasts, but faults are still
@@ -70,14 +71,14 @@ bool	cluster_is_halted(const struct cluster *cluster);
  * Run the load for one step.  Return false if the deadline has passed or the
  * cluster is halted.
  */
-bool	cluster_step(struct cluster *cluster, struct mono deadline);
+bool	cluster_step_load(struct cluster *cluster, struct mono deadline);
 
 /* Update *last if the node's status shows that a server has ended. */
-void	cluster_note_exit(struct server_exit *last,
+void	cluster_record_server_exit(struct server_exit *last,
 	    const struct net_node *node);
 
 /* Update the status, and restart the servers that have exited by themselves. */
-void	cluster_check_servers(struct cluster *cluster);
+void	cluster_poll_and_restart_crashed(struct cluster *cluster);
 
 /* Isolate, pause or kill the nodes, or cut their power. */
 void	cluster_begin_fault(struct cluster *cluster, enum netctl_verb verb,

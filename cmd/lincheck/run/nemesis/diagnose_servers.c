@@ -1,4 +1,7 @@
-/* diagnose_servers: describe which servers have exited, and where their logs are. */
+/*
+ * diagnose_servers: describe which servers have exited, and where their logs
+ * are.
+ */
 
 #include "diagnose_servers.h"
 
@@ -62,7 +65,7 @@ append_name(char list[LEFT_OUT_MAX], const char *name)
 }
 
 static enum rank
-rank_node(const struct node_state *state)
+rank_node_by_suspicion(const struct node_state *state)
 {
 	if (state->last.has_happened && !state->last.left_processes)
 		return RANK_EXITED;
@@ -81,7 +84,7 @@ describe_nodes(const struct node_state *state, size_t cnt)
 
 	for (enum rank rank = 0; rank < RANK_NONE; rank++) {
 		for (size_t i = 0; i < cnt; i++) {
-			if (rank_node(&state[i]) != rank)
+			if (rank_node_by_suspicion(&state[i]) != rank)
 				continue;
 			if (described_cnt++ < DESCRIBED_MAX)
 				describe_node(&text, &state[i]);
@@ -127,7 +130,7 @@ may_be_suspect(const struct net_status *status, const struct net_node *node,
 }
 
 struct diagnosis
-diagnose_net(const struct net_status *status,
+diagnose_servers_in_net(const struct net_status *status,
     const struct drive_plan *load, uint64_t suspects)
 {
 	struct node_state state[NETCTL_NODES_MAX] = { 0 };
@@ -138,7 +141,7 @@ diagnose_net(const struct net_status *status,
 		state[i].node = node;
 		state[i].is_suspect = may_be_suspect(status, node, load,
 		    suspects);
-		cluster_note_exit(&state[i].last, node);
+		cluster_record_server_exit(&state[i].last, node);
 	}
 	return describe_nodes(state, status->nodes_cnt);
 }

@@ -1,4 +1,7 @@
-/* diagnose_servers: report the state of the servers of a store that does not work. */
+/*
+ * diagnose_servers: report the state of the servers of a store that does not
+ * work.
+ */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_DIAGNOSE_SERVERS_H
 #define CMD_LINCHECK_RUN_NEMESIS_DIAGNOSE_SERVERS_H
 
@@ -20,7 +23,7 @@ struct diagnosis diagnose_cluster(const struct cluster *cluster,
  * Describe the servers of a run that has no nemesis, from the status of its
  * net.  If a suspect's name is not that of a node, all nodes are suspects.
  */
-struct diagnosis diagnose_net(const struct net_status *status,
+struct diagnosis diagnose_servers_in_net(const struct net_status *status,
 	    const struct drive_plan *load, uint64_t suspects);
 
 #endif /* CMD_LINCHECK_RUN_NEMESIS_DIAGNOSE_SERVERS_H */

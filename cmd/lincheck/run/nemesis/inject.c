@@ -49,7 +49,7 @@ run_load_for(struct injector *injector, int64_t duration_ns)
 {
 	struct mono end = mono_after(MIN(duration_ns, injector->limit_ns));
 
-	while (cluster_step(injector->cluster, end))
+	while (cluster_step_load(injector->cluster, end))
 		;
 }
 
@@ -62,14 +62,15 @@ inject_must_stop(const struct injector *injector)
 
 /* Returns false, after a warning, if too few nodes serve reads in time. */
 static bool
-await_readers(struct injector *injector, struct mono deadline)
+await_nodes_serving_reads(struct injector *injector, struct mono deadline)
 {
 	struct cluster *cluster = injector->cluster;
 	uint64_t lapsed;
 
-	drive_begin_wait(cluster->drive, "the nodes to serve reads again after "
+	drive_set_wait_reason(cluster->drive,
+	    "the nodes to serve reads again after "
 	    "%s", injector->last_fault);
-	lapsed = watch_readers(injector->watch, deadline);
+	lapsed = watch_await_readable_nodes(injector->watch, deadline);
 	if (cluster_is_halted(cluster))
 		return false;
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -97,20 +98,20 @@ begin_injection(struct injector *injector, enum kind kind, uint64_t victims)
 		return NULL;
 	/* A node may have stopped serving reads since the last recovery. */
 	if (experiment->injections_cnt > 0) {
-		tally_restart(&drive->tally);
-		(void)await_readers(injector,
+		tally_reset(&drive->tally);
+		(void)await_nodes_serving_reads(injector,
 		    mono_after(injector->recovery_ns));
 	}
 	(void)snprintf(injector->last_fault, sizeof(injector->last_fault),
 	    "%s %.100s", injection_kinds[kind].name, names.text);
 	(void)snprintf(drive->activity, sizeof(drive->activity), "%.29s",
 	    injector->last_fault);
-	drive_begin_wait(drive, "a failover during %s; see --fault-limit",
+	drive_set_wait_reason(drive, "a failover during %s; see --fault-limit",
 	    injector->last_fault);
 	cluster_begin_fault(cluster, injection_kinds[kind].verb, victims);
 	if (cluster_is_halted(cluster))
 		return NULL;
-	tally_restart(&drive->tally);
+	tally_reset(&drive->tally);
 	need(array_room(&experiment->injections, experiment->injections_cnt,
 	    &experiment->injections_cap, sizeof(*injection)));
 	injection = &experiment->injections[experiment->injections_cnt++];
@@ -134,8 +135,8 @@ warn_of_no_failover(const struct injector *injector)
 }
 
 static void
-count_writes(const struct injector *injector, struct injection *injection,
-    uint64_t victims)
+record_writes_during_fault(const struct injector *injector,
+    struct injection *injection, uint64_t victims)
 {
 	const struct cluster *cluster = injector->cluster;
 	const struct tally *tally = &cluster->drive->tally;
@@ -149,7 +150,7 @@ count_writes(const struct injector *injector, struct injection *injection,
 
 /* The history names the wrong node if a client fails over by itself. */
 static void
-warn_of_roaming_clients(struct cluster *cluster)
+warn_of_writes_on_stopped_nodes(struct cluster *cluster)
 {
 	uint64_t stopped = cluster->down | cluster->paused;
 	uint64_t writing = stopped & cluster->drive->tally.writing;
@@ -199,12 +200,12 @@ await_recovery(struct injector *injector, struct injection *injection)
 	struct cluster *cluster = injector->cluster;
 	struct mono deadline = mono_after(injector->recovery_ns), recovered;
 
-	if (!watch_recovery(injector->watch, deadline)) {
+	if (!watch_await_recovery(injector->watch, deadline)) {
 		if (!cluster_is_halted(cluster))
 			report_failed_recovery(injector);
 		return;
 	}
-	if (!await_readers(injector, deadline))
+	if (!await_nodes_serving_reads(injector, deadline))
 		return;
 	recovered = cluster->drive->tally.last_joined;
 	injection->recovery_ns =
@@ -216,7 +217,7 @@ await_recovery(struct injector *injector, struct injection *injection)
 
 /* Save the list of files that power cuts changed; it often explains a loss. */
 static void
-keep_undone_files(struct injector *injector, struct injection *injection)
+save_power_cut_damage(struct injector *injector, struct injection *injection)
 {
 	struct buf *undone = &injector->cluster->undone;
 	char *rest, *line;
@@ -242,7 +243,8 @@ keep_undone_files(struct injector *injector, struct injection *injection)
  * can leave it without the final reads that would show the loss.
  */
 static void
-await_merge(struct injector *injector, const struct injection *injection)
+await_split_brain_merge(struct injector *injector,
+    const struct injection *injection)
 {
 	int64_t timeout_ns = injector->cluster->drive->plan->timeout_ns;
 	struct mono merged = { injection->at + injection->lasted_ns };
@@ -254,14 +256,15 @@ await_merge(struct injector *injector, const struct injection *injection)
 }
 
 static void
-end_injection(struct injector *injector, struct injection *injection)
+repair_and_await_recovery(struct injector *injector,
+    struct injection *injection)
 {
 	struct cluster *cluster = injector->cluster;
 	struct drive *drive = cluster->drive;
 
 	injection->lasted_ns = mono_now().ns - injection->at;
-	keep_undone_files(injector, injection);
-	drive_begin_wait(drive, "the store to recover from %s",
+	save_power_cut_damage(injector, injection);
+	drive_set_wait_reason(drive, "the store to recover from %s",
 	    injector->last_fault);
 	cluster_repair(cluster, cluster->all);
 	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
@@ -279,7 +282,7 @@ end_injection(struct injector *injector, struct injection *injection)
  * Otherwise wait for -T, the longest timeout that a client could observe.
  */
 static void
-outlast_timeouts(struct injector *injector, size_t node)
+hold_isolation_past_timeouts(struct injector *injector, size_t node)
 {
 	struct cluster *cluster = injector->cluster;
 	const struct tally *tally = &cluster->drive->tally;
@@ -287,10 +290,10 @@ outlast_timeouts(struct injector *injector, size_t node)
 	int64_t wait_ns = MIN(cluster->drive->plan->timeout_ns, limit_ns);
 	int64_t spent_ns = mono_now().ns - tally->since.ns;
 
-	drive_begin_wait(cluster->drive, "the node's timeouts during %s; "
+	drive_set_wait_reason(cluster->drive, "the node's timeouts during %s; "
 	    "see -T", injector->last_fault);
 	if (tally->writes[node] == 0 && spent_ns < wait_ns)
-		(void)watch_one_write(injector->watch, NODE_BIT(node),
+		(void)watch_await_write(injector->watch, NODE_BIT(node),
 		    mono_after(wait_ns - spent_ns));
 	if (tally->writes[node] > 0)
 		wait_ns = MIN(wait_ns,
@@ -306,7 +309,7 @@ prolong_first_isolation(struct injector *injector, uint64_t victims)
 {
 	for (size_t i = 0; i < injector->cluster->nodes_cnt; i++)
 		if (victims & ~injector->ever_isolated & NODE_BIT(i))
-			outlast_timeouts(injector, i);
+			hold_isolation_past_timeouts(injector, i);
 	injector->ever_isolated |= victims;
 }
 
@@ -322,18 +325,18 @@ inject_fault(struct injector *injector, enum kind kind, uint64_t victims,
 	if (injection == NULL)
 		return failover;
 	if (is_majority(cluster, cluster->all & ~victims))
-		failover = watch_failover(injector->watch, victims,
+		failover = watch_await_failover(injector->watch, victims,
 		    mono_after(injector->limit_ns));
 	else
 		run_load_for(injector, OUTAGE_NS);
 	run_load_for(injector, mono_left_ns(hold_until));
 	if (kind == ISOLATE)
 		prolong_first_isolation(injector, victims);
-	count_writes(injector, injection, victims);
-	warn_of_roaming_clients(cluster);
-	end_injection(injector, injection);
+	record_writes_during_fault(injector, injection, victims);
+	warn_of_writes_on_stopped_nodes(cluster);
+	repair_and_await_recovery(injector, injection);
 	if (kind == ISOLATE)
-		await_merge(injector, injection);
+		await_split_brain_merge(injector, injection);
 	return failover;
 }
 
@@ -359,17 +362,17 @@ inject_stale_node(struct injector *injector, size_t node, enum netctl_verb verb)
 	drive->patience_ns = DRIVE_PATIENCE_NS;
 
 	drive->resting = 0;
-	(void)watch_one_write(injector->watch, others, mono_after(limit_ns));
+	(void)watch_await_write(injector->watch, others, mono_after(limit_ns));
 	drive->resting = others;
 	cluster_begin_fault(cluster, verb, others);
-	count_writes(injector, injection, victim);
+	record_writes_during_fault(injector, injection, victim);
 
 	cluster_repair(cluster, inject_choose_majority(cluster, node));
 	drive->resting = cluster->down;
-	tally_restart(&drive->tally);
-	if (!watch_one_write(injector->watch, cluster->all,
+	tally_reset(&drive->tally);
+	if (!watch_await_write(injector->watch, cluster->all,
 	    mono_after(limit_ns)))
 		warn_of_no_failover(injector);
 	drive->resting = 0;
-	end_injection(injector, injection);
+	repair_and_await_recovery(injector, injection);
 }

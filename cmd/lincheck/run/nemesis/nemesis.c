@@ -37,7 +37,7 @@ struct nemesis {
 };
 
 static bool
-is_word(const char *text, size_t len, const char *word)
+equals_word(const char *text, size_t len, const char *word)
 {
 	return strlen(word) == len && memcmp(text, word, len) == 0;
 }
@@ -50,11 +50,11 @@ nemesis_parse(struct nemesis_plan *plan, const char *list)
 		enum kind kind = 0;
 
 		while (kind < KINDS &&
-		    !is_word(list, len, injection_kinds[kind].name))
+		    !equals_word(list, len, injection_kinds[kind].name))
 			kind++;
 		if (kind < KINDS)
 			plan->named |= KIND_BIT(kind);
-		else if (is_word(list, len, "all"))
+		else if (equals_word(list, len, "all"))
 			plan->wants_all = true;
 		else
 			return false;
@@ -97,7 +97,7 @@ nemesis_close(struct nemesis *nemesis)
 }
 
 const char *
-nemesis_doubt(const struct nemesis *nemesis)
+nemesis_inconclusive_reason(const struct nemesis *nemesis)
 {
 	const char *doubt = nemesis->cluster.doubt;
 
@@ -121,7 +121,7 @@ find_missing_requirement(const struct net_node *node, enum kind kind)
 
 /* Add a kind of fault to the plan if it was requested and is possible. */
 static void
-choose_if_possible(struct nemesis *nemesis, enum kind kind)
+enable_fault_if_possible(struct nemesis *nemesis, enum kind kind)
 {
 	struct cluster *cluster = &nemesis->cluster;
 	bool is_named = (nemesis->plan->named & KIND_BIT(kind)) != 0;
@@ -183,7 +183,7 @@ warn_of_unlisted_nodes(const struct cluster *cluster)
 
 /* Inject the fault on each node in turn, and return the combined effect. */
 static struct failover
-inject_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
+inject_on_each_node(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
 {
 	struct failover round = { 0 };
 
@@ -210,7 +210,7 @@ inject_until_stall(struct nemesis *nemesis, enum kind kind)
 	bool stalled_nobody = false;
 
 	for (int i = 0; i < ROUNDS_MAX; i++) {
-		struct failover round = inject_round(nemesis, kind, 0);
+		struct failover round = inject_on_each_node(nemesis, kind, 0);
 
 		if (kind != ISOLATE)
 			nemesis->failover_ns = MAX(nemesis->failover_ns,
@@ -235,13 +235,13 @@ inject_long_isolations(struct nemesis *nemesis)
 
 	nemesis->leader_is_hidden = true;
 	if (nemesis->failover_ns > 0)
-		(void)inject_round(nemesis, ISOLATE,
+		(void)inject_on_each_node(nemesis, ISOLATE,
 		    HOLD_FACTOR * nemesis->failover_ns);
 	else if (plan->has_limit)
-		(void)inject_round(nemesis, ISOLATE, plan->limit_ns);
+		(void)inject_on_each_node(nemesis, ISOLATE, plan->limit_ns);
 	else if (!cluster_is_halted(&nemesis->cluster) &&
 	    nemesis->cluster.bypassed == 0)
-		experiment_warn_of_pass(nemesis->cluster.experiment, "no "
+		experiment_warn_if_passing(nemesis->cluster.experiment, "no "
 		    "isolation stalled any writes, so none may have lasted "
 		    "until a failover; give a --fault-limit that is longer "
 		    "than the store's failover");
@@ -249,7 +249,7 @@ inject_long_isolations(struct nemesis *nemesis)
 
 /* Inject the fault on a majority at once, and then on all nodes. */
 static void
-inject_on_groups(struct nemesis *nemesis, enum kind kind)
+inject_on_majority_then_all(struct nemesis *nemesis, enum kind kind)
 {
 	const struct cluster *cluster = &nemesis->cluster;
 	uint64_t majority = inject_choose_majority(cluster,
@@ -267,7 +267,7 @@ inject_on_groups(struct nemesis *nemesis, enum kind kind)
  * later write may hide the loss.
  */
 static void
-repeat_single_node_cut(struct nemesis *nemesis)
+repeat_single_node_power_cut(struct nemesis *nemesis)
 {
 	for (int made = 1; made < LONE_CUTS; made++)
 		(void)inject_fault(&nemesis->injector, POWERCUT,
@@ -299,9 +299,9 @@ inject_all_kinds(struct nemesis *nemesis)
 			continue;
 		needs_longer_isolations |= inject_until_stall(nemesis, kind);
 		if (injection_kinds[kind].applies_to_groups)
-			inject_on_groups(nemesis, kind);
+			inject_on_majority_then_all(nemesis, kind);
 		if (kind == POWERCUT && nemesis->cluster.nodes_cnt == 1)
-			repeat_single_node_cut(nemesis);
+			repeat_single_node_power_cut(nemesis);
 	}
 	if (needs_longer_isolations)
 		inject_long_isolations(nemesis);
@@ -353,13 +353,15 @@ check_faults_had_effect(struct nemesis *nemesis, bool bypasses_disks)
 }
 
 static bool
-await_start(struct nemesis *nemesis)
+await_store_ready(struct nemesis *nemesis)
 {
 	struct watch *watch = &nemesis->watch;
 
-	drive_begin_wait(nemesis->cluster.drive, "all nodes to answer, before "
+	drive_set_wait_reason(nemesis->cluster.drive,
+	    "all nodes to answer, before "
 	    "the first fault");
-	if (watch_start(watch, mono_after(nemesis->injector.recovery_ns)))
+	if (watch_learn_healthy_baseline(watch,
+	    mono_after(nemesis->injector.recovery_ns)))
 		return true;
 	if (drive_is_aborted(nemesis->cluster.drive))
 		return false;
@@ -377,20 +379,21 @@ carry_out_plan(struct nemesis *nemesis)
 	struct mono repeat_until = mono_after(nemesis->plan->repeat_ns);
 	bool bypasses_disks = false;
 
-	if (!await_start(nemesis))
+	if (!await_store_ready(nemesis))
 		return;
 	for (enum kind kind = 0; kind < KINDS; kind++)
-		choose_if_possible(nemesis, kind);
+		enable_fault_if_possible(nemesis, kind);
 	warn_of_unlisted_nodes(cluster);
 	if (nemesis->chosen == 0) {
-		if (nemesis_doubt(nemesis) == NULL)
+		if (nemesis_inconclusive_reason(nemesis) == NULL)
 			cluster_forbid_pass(cluster, "no fault could be made");
 		return;
 	}
 	if (nemesis->chosen & KIND_BIT(POWERCUT)) {
-		drive_begin_wait(cluster->drive, "writes that show whether the "
+		drive_set_wait_reason(cluster->drive,
+		    "writes that show whether the "
 		    "store syncs");
-		bypasses_disks = !watch_syncs(&nemesis->watch,
+		bypasses_disks = !watch_are_writes_synced(&nemesis->watch,
 		    nemesis->injector.recovery_ns);
 	}
 	/* The first pass is completed even if --time is too short for it. */
@@ -409,13 +412,13 @@ nemesis_describe_servers(const struct nemesis *nemesis, uint64_t suspects)
 }
 
 static void
-check_servers(void *cluster)
+restart_crashed_servers(void *cluster)
 {
-	cluster_check_servers(cluster);
+	cluster_poll_and_restart_crashed(cluster);
 }
 
 struct final_plan
-nemesis_attack(struct nemesis *nemesis, struct drive *drive,
+nemesis_run_faults(struct nemesis *nemesis, struct drive *drive,
     void (*after_injection)(void *arg), void *arg)
 {
 	struct cluster *cluster = &nemesis->cluster;
@@ -432,7 +435,7 @@ nemesis_attack(struct nemesis *nemesis, struct drive *drive,
 	return (struct final_plan){
 		.accepts_refusals = nemesis->watch.usual_writers_cnt == 1,
 		.needs_new_clients = nemesis->leader_is_hidden,
-		.between_rounds = check_servers,
+		.between_rounds = restart_crashed_servers,
 		.arg = cluster,
 	};
 }

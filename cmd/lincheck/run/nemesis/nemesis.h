@@ -1,10 +1,11 @@
 /*
  * nemesis: inject the faults of a run in order; see lincheck-nemesis(7).
  *
- * Layout:  nemesis.c has the plan, inject.c makes one fault, watch.c waits for
- *          what the store does, and cluster.c talks to partsim.  All are
- *          plain sequences: whenever they wait, they keep the load going.
- *          diagnose.c explains a store that does not recover.
+ * Layout:  nemesis.c has the plan, inject.c makes one fault,
+ *          watch_availability.c waits for what the store does, and
+ *          cluster_control.c talks to partsim.  All are plain sequences:
+ *          whenever they wait, they keep the load going.  diagnose_servers.c
+ *          explains a store that does not recover.
  */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 #define CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
@@ -40,14 +41,16 @@ void	nemesis_close(struct nemesis *nemesis);	/* NULL is allowed. */
  * of the experiment, and after_injection is called when a row is complete.
  * Returns how the final reads are to be made.
  */
-struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive,
-	    void (*after_injection)(void *arg), void *arg);
+struct final_plan nemesis_run_faults(struct nemesis *nemesis,
+	    struct drive *drive, void (*after_injection)(void *arg), void *arg);
 
-/* Describe the exits of servers since the last fault; see diagnose.h. */
+/*
+ * Describe the exits of servers since the last fault; see diagnose_servers.h.
+ */
 struct diagnosis nemesis_describe_servers(const struct nemesis *nemesis,
 	    uint64_t suspects);
 
 /* Return why the run must not pass, or NULL. */
-const char *nemesis_doubt(const struct nemesis *nemesis);
+const char *nemesis_inconclusive_reason(const struct nemesis *nemesis);
 
 #endif /* CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H */

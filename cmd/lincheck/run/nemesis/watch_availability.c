@@ -1,5 +1,6 @@
 /*
- * watch_availability: detect stalls, failovers and recoveries from the clients' answers.
+ * watch_availability: detect stalls, failovers and recoveries from the clients'
+ * answers.
  *
  * One refused write says little about a node, because transactions abort and
  * locks are taken.  So the nodes are judged in surveys: a survey lasts until
@@ -55,7 +56,7 @@ begin_measuring_pauses(uint64_t nodes)
 
 /* Take note of new writes.  Returns true if they end the longest pause yet. */
 static bool
-update_pauses(struct write_pauses *pauses, const struct tally *tally)
+track_write_pauses(struct write_pauses *pauses, const struct tally *tally)
 {
 	uint64_t writes = tally_count_writes(tally, pauses->nodes);
 	struct mono now = mono_now();
@@ -75,12 +76,12 @@ update_pauses(struct write_pauses *pauses, const struct tally *tally)
 }
 
 bool
-watch_one_write(struct watch *watch, uint64_t nodes, struct mono deadline)
+watch_await_write(struct watch *watch, uint64_t nodes, struct mono deadline)
 {
 	const struct tally *tally = &watch->cluster->drive->tally;
 	uint64_t before = tally_count_writes(tally, nodes);
 
-	while (cluster_step(watch->cluster, deadline))
+	while (cluster_step_load(watch->cluster, deadline))
 		if (tally_count_writes(tally, nodes) > before)
 			return true;
 	return false;
@@ -98,10 +99,10 @@ await_steady_writes(struct watch *watch, struct write_pauses *pauses,
 	const struct tally *tally = &watch->cluster->drive->tally;
 	struct mono resumed = MONO_NEVER;
 
-	while (cluster_step(watch->cluster, deadline)) {
+	while (cluster_step_load(watch->cluster, deadline)) {
 		bool is_first = pauses->writes == 0;
 
-		if (update_pauses(pauses, tally) &&
+		if (track_write_pauses(pauses, tally) &&
 		    (is_first || pauses->longest_pause_ns > watch->stall_ns))
 			resumed = pauses->last_write;
 		if (pauses->last_write.ns - STEADY_NS >= resumed.ns)
@@ -115,7 +116,8 @@ await_steady_writes(struct watch *watch, struct write_pauses *pauses,
  * failover takes, and while the victims write too, it does not count at all.
  */
 struct failover
-watch_failover(struct watch *watch, uint64_t victims, struct mono deadline)
+watch_await_failover(struct watch *watch, uint64_t victims,
+    struct mono deadline)
 {
 	const struct tally *tally = &watch->cluster->drive->tally;
 	struct mono begun = mono_now();
@@ -139,7 +141,7 @@ watch_failover(struct watch *watch, uint64_t victims, struct mono deadline)
 
 /* Probe each node once, to learn which nodes serve reads. */
 static void
-find_usual_readers(struct watch *watch, struct mono deadline)
+find_nodes_serving_reads(struct watch *watch, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	struct drive *drive = cluster->drive;
@@ -148,9 +150,9 @@ find_usual_readers(struct watch *watch, struct mono deadline)
 	if (!workload_can_probe(drive->workload))
 		return;
 	deadline.ns = MAX(deadline.ns, mono_after(GRACE_NS).ns);
-	tally_restart(tally);
+	tally_reset(tally);
 	drive->probed = cluster->all;
-	while (drive->probed != 0 && cluster_step(cluster, deadline))
+	while (drive->probed != 0 && cluster_step_load(cluster, deadline))
 		drive->probed &= ~(tally->reading | tally->unread);
 	drive->probed = 0;
 	watch->usual_readers = tally->reading;
@@ -161,7 +163,7 @@ find_usual_readers(struct watch *watch, struct mono deadline)
  * reads instead of the old one.
  */
 uint64_t
-watch_readers(struct watch *watch, struct mono deadline)
+watch_await_readable_nodes(struct watch *watch, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	const struct tally *tally = &cluster->drive->tally;
@@ -171,7 +173,7 @@ watch_readers(struct watch *watch, struct mono deadline)
 	deadline.ns = MAX(deadline.ns, mono_after(GRACE_NS).ns);
 	cluster->drive->probed = cluster->all;
 	while (count_nodes(tally->reading) < count_nodes(expected) &&
-	    cluster_step(cluster, deadline))
+	    cluster_step_load(cluster, deadline))
 		;
 	cluster->drive->probed = 0;
 	if (count_nodes(tally->reading) < count_nodes(expected))
@@ -185,7 +187,7 @@ watch_readers(struct watch *watch, struct mono deadline)
 
 /* Return the nodes that have not yet shown whether they take writes. */
 static uint64_t
-find_undecided_nodes(const struct cluster *cluster)
+find_nodes_of_unknown_health(const struct cluster *cluster)
 {
 	const struct tally *tally = &cluster->drive->tally;
 	uint64_t undecided = cluster->all & ~tally->answering;
@@ -205,7 +207,7 @@ find_undecided_nodes(const struct cluster *cluster)
  * or -1 after setting watch->complaint.
  */
 static int64_t
-survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
+find_writable_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	struct tally *tally = &cluster->drive->tally;
@@ -215,14 +217,15 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	const char *problem;
 
 	deadline.ns = MAX(deadline.ns, earliest_end.ns + GRACE_NS);
-	tally_restart(tally);
+	tally_reset(tally);
 	cluster->crashed = 0;
-	while (cluster_step(cluster, culprits == 0 ? earliest_end : deadline)) {
-		(void)update_pauses(&pauses, tally);
-		culprits = find_undecided_nodes(cluster);
+	while (cluster_step_load(cluster,
+	    culprits == 0 ? earliest_end : deadline)) {
+		(void)track_write_pauses(&pauses, tally);
+		culprits = find_nodes_of_unknown_health(cluster);
 	}
 	/* The client of a dead server may answer, too: with a refusal. */
-	cluster_check_servers(cluster);
+	cluster_poll_and_restart_crashed(cluster);
 	watch->writers = tally->writing;
 	slow = drive_find_slow_starters(cluster->drive);
 	watch->suspects = cluster->all;
@@ -248,26 +251,27 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 
 /* A node that refuses writes may still be starting, so it is asked again. */
 bool
-watch_start(struct watch *watch, struct mono deadline)
+watch_learn_healthy_baseline(struct watch *watch, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	int64_t pause_ns;
 	bool is_steady;
 
-	(void)watch_one_write(watch, cluster->all, deadline);
+	(void)watch_await_write(watch, cluster->all, deadline);
 	do {
 		uint64_t before = watch->writers;
 
-		pause_ns = survey_nodes(watch, FIRST_SURVEY_NS, deadline);
+		pause_ns =
+		    find_writable_nodes(watch, FIRST_SURVEY_NS, deadline);
 		is_steady = watch->writers == cluster->all ||
 		    watch->writers == before;
 	} while ((pause_ns == -1 || !is_steady) &&
-	    cluster_step(cluster, deadline));
+	    cluster_step_load(cluster, deadline));
 	watch->usual_writers_cnt = count_nodes(watch->writers);
 	watch->stall_ns = MAX(STALL_MIN_NS, STALL_FACTOR * pause_ns);
 	if (pause_ns == -1)
 		return false;
-	find_usual_readers(watch, deadline);
+	find_nodes_serving_reads(watch, deadline);
 	return true;
 }
 
@@ -277,7 +281,7 @@ watch_start(struct watch *watch, struct mono deadline)
  * one merely missed the first survey.
  */
 static bool
-has_usual_writers(const struct watch *watch)
+has_usual_writable_node_count(const struct watch *watch)
 {
 	if (watch->usual_writers_cnt == 1)
 		return count_nodes(watch->writers) == 1;
@@ -289,7 +293,7 @@ has_usual_writers(const struct watch *watch)
  * need time, so the timeout begins again with each one that takes a write.
  */
 static bool
-await_keys(struct watch *watch, int64_t patience_ns)
+await_writable_keys(struct watch *watch, int64_t patience_ns)
 {
 	struct drive *drive = watch->cluster->drive;
 	struct writable_keys *writable =
@@ -299,7 +303,7 @@ await_keys(struct watch *watch, int64_t patience_ns)
 	char name[WORKLOAD_KEY_MAX];
 
 	writable->is_urgent = true;
-	while (left_cnt > 0 && cluster_step(watch->cluster, deadline)) {
+	while (left_cnt > 0 && cluster_step_load(watch->cluster, deadline)) {
 		if (writable->awaited_cnt == left_cnt)
 			continue;
 		left_cnt = writable->awaited_cnt;
@@ -318,7 +322,7 @@ await_keys(struct watch *watch, int64_t patience_ns)
 }
 
 bool
-watch_recovery(struct watch *watch, struct mono deadline)
+watch_await_recovery(struct watch *watch, struct mono deadline)
 {
 	struct drive *drive = watch->cluster->drive;
 	int64_t patience_ns = MAX(mono_left_ns(deadline), GRACE_NS);
@@ -326,16 +330,16 @@ watch_recovery(struct watch *watch, struct mono deadline)
 	do {
 		/* A register is written too rarely to wait for each key. */
 		if (drive->plan->workload.keys_cnt > 1)
-			writable_await_writes(
+			writable_mark_keys_awaited(
 			    workload_writable_keys(drive->workload));
-		if (survey_nodes(watch, SURVEY_NS, deadline) == -1)
+		if (find_writable_nodes(watch, SURVEY_NS, deadline) == -1)
 			continue;
-		if (has_usual_writers(watch))
-			return await_keys(watch, patience_ns);
+		if (has_usual_writable_node_count(watch))
+			return await_writable_keys(watch, patience_ns);
 		(void)snprintf(watch->complaint, sizeof(watch->complaint),
 		    "writes succeed on %zu of the nodes, instead of %zu",
 		    count_nodes(watch->writers), watch->usual_writers_cnt);
-	} while (cluster_step(watch->cluster, deadline));
+	} while (cluster_step_load(watch->cluster, deadline));
 	return false;
 }
 
@@ -347,7 +351,7 @@ count_syncs_of_writers(const struct watch *watch)
 	struct cluster *cluster = watch->cluster;
 	uint64_t sum = 0;
 
-	cluster_check_servers(cluster);
+	cluster_poll_and_restart_crashed(cluster);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
 		if (watch->writers & NODE_BIT(i))
 			sum += cluster->nodes[i]->syncs;
@@ -360,7 +364,7 @@ count_syncs_of_writers(const struct watch *watch)
  * sync, so the majority of the writes decides.
  */
 bool
-watch_syncs(struct watch *watch, int64_t patience_ns)
+watch_are_writes_synced(struct watch *watch, int64_t patience_ns)
 {
 	struct cluster *cluster = watch->cluster;
 	int synced = 0, unsynced = 0;
@@ -368,8 +372,8 @@ watch_syncs(struct watch *watch, int64_t patience_ns)
 	while (MAX(synced, unsynced) < SYNC_VOTES) {
 		uint64_t before = count_syncs_of_writers(watch);
 
-		tally_restart(&cluster->drive->tally);
-		if (!watch_one_write(watch, cluster->all,
+		tally_reset(&cluster->drive->tally);
+		if (!watch_await_write(watch, cluster->all,
 		    mono_after(patience_ns)))
 			break;
 		if (count_syncs_of_writers(watch) != before)

@@ -1,4 +1,7 @@
-/* watch_availability: wait until the clients see the store start, fail over or recover. */
+/*
+ * watch_availability: wait until the clients see the store start, fail over or
+ * recover.
+ */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_WATCH_AVAILABILITY_H
 #define CMD_LINCHECK_RUN_NEMESIS_WATCH_AVAILABILITY_H
 
@@ -16,7 +19,10 @@ struct watch {
 	uint64_t usual_readers;
 	/* These nodes stopped serving reads, and are no longer waited for. */
 	uint64_t lapsed_readers;
-	/* The reason why watch_start() or watch_recovery() has failed. */
+	/*
+	 * The reason why watch_learn_healthy_baseline() or
+	 * watch_await_recovery() has failed.
+	 */
 	char complaint[CLUSTER_DOUBT_MAX / 4];
 	uint64_t suspects;	/* The complaint is about these nodes. */
 };
@@ -30,29 +36,29 @@ struct failover {
 };
 
 /* Learn how the healthy store behaves.  Returns false if it is not healthy. */
-bool	watch_start(struct watch *watch, struct mono deadline);
+bool	watch_learn_healthy_baseline(struct watch *watch, struct mono deadline);
 
 /*
  * Wait until the store takes writes as it did at the start, or return false.
  * The tally's last_joined then has the time of the recovery.
  */
-bool	watch_recovery(struct watch *watch, struct mono deadline);
+bool	watch_await_recovery(struct watch *watch, struct mono deadline);
 
 /*
  * Probe the nodes until the tally has as many readers as at the start.  Returns
  * 0, or the nodes that are missing.  Later calls do not wait for these again.
  */
-uint64_t watch_readers(struct watch *watch, struct mono deadline);
+uint64_t watch_await_readable_nodes(struct watch *watch, struct mono deadline);
 
 /* Wait until one of the nodes acknowledges a new write, or return false. */
-bool	watch_one_write(struct watch *watch, uint64_t nodes,
+bool	watch_await_write(struct watch *watch, uint64_t nodes,
 	    struct mono deadline);
 
 /* Wait until the other nodes have acknowledged writes for a second. */
-struct failover watch_failover(struct watch *watch, uint64_t victims,
+struct failover watch_await_failover(struct watch *watch, uint64_t victims,
 	    struct mono deadline);
 
 /* Do the nodes that take writes sync their disks for them? */
-bool	watch_syncs(struct watch *watch, int64_t patience_ns);
+bool	watch_are_writes_synced(struct watch *watch, int64_t patience_ns);
 
 #endif /* CMD_LINCHECK_RUN_NEMESIS_WATCH_AVAILABILITY_H */

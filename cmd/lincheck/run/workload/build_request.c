@@ -7,7 +7,7 @@
 #include "inside.h"
 
 unsigned int
-draw_below(struct client_state *client, unsigned int limit)
+draw_random_below(struct client_state *client, unsigned int limit)
 {
 	return (unsigned int)(erand48(client->random) * limit);
 }
@@ -21,51 +21,53 @@ workload_name_key(const struct workload *workload, uint64_t key,
 }
 
 void
-use_key(struct workload *workload, uint64_t key, char name[WORKLOAD_KEY_MAX])
+track_and_name_key(struct workload *workload, uint64_t key,
+    char name[WORKLOAD_KEY_MAX])
 {
 	if (key >= workload->keys_cnt)
 		workload->keys_cnt = key + 1;
 	if (workload->plan.type->has_separate_keys)
-		coverage_use_key(&workload->coverage, key);
+		coverage_add_key(&workload->coverage, key);
 	workload_name_key(workload, key, name);
 }
 
 void
-ask_to_read(struct workload *workload, const char *function, uint64_t key,
+build_read(struct workload *workload, const char *function, uint64_t key,
     struct request *request)
 {
 	*request = (struct request){ .function = function, .argument = "-",
 	    .key_index = key, .reads_cnt = 1 };
-	use_key(workload, key, request->key);
+	track_and_name_key(workload, key, request->key);
 }
 
 void
-ask_to_write(struct workload *workload, const char *function, uint64_t key,
+build_write(struct workload *workload, const char *function, uint64_t key,
     uint64_t item, struct request *request)
 {
 	*request = (struct request){ .function = function, .key_index = key,
 	    .item = item, .is_write = true };
-	use_key(workload, key, request->key);
+	track_and_name_key(workload, key, request->key);
 	(void)snprintf(request->argument, sizeof(request->argument),
 	    "%" PRIu64, item);
 }
 
 void
-ask_for_unread_key(struct workload *workload, const struct client_state *client,
+build_final_read(struct workload *workload, const struct client_state *client,
     struct request *request)
 {
-	size_t key = coverage_next_key(&workload->coverage, client->node);
+	size_t key =
+	    coverage_next_unread_key(&workload->coverage, client->node);
 
-	ask_to_read(workload, "read", key, request);
+	build_read(workload, "read", key, request);
 }
 
 /* Unless the probe succeeds, the next one tries another key. */
 void
-ask_for_probe_key(struct workload *workload, const struct client_state *client,
+build_probe_read(struct workload *workload, const struct client_state *client,
     struct request *request)
 {
 	size_t *key = &workload->probe_key[client->node];
 
-	ask_to_read(workload, "read", *key, request);
+	build_read(workload, "read", *key, request);
 	*key = (*key + 1) % workload->keys_cnt;
 }

@@ -1,16 +1,19 @@
-/* final_read_coverage: decide whether each node has answered enough of the final reads. */
+/*
+ * final_read_coverage: decide whether each node has answered enough of the
+ * final reads.
+ */
 
 #include "final_read_coverage.h"
 
 void
-coverage_use_key(struct coverage *coverage, size_t key)
+coverage_add_key(struct coverage *coverage, size_t key)
 {
 	if (key >= coverage->keys_cnt)
 		coverage->keys_cnt = key + 1;
 }
 
 void
-coverage_note_served(struct coverage *coverage, size_t key, size_t node,
+coverage_mark_served(struct coverage *coverage, size_t key, size_t node,
     bool is_write)
 {
 	coverage->keys[key].served |= NODE_BIT(node);
@@ -29,20 +32,20 @@ coverage_begin_round(struct coverage *coverage, bool reads_again)
 }
 
 void
-coverage_note_read(struct coverage *coverage, size_t key, size_t node)
+coverage_mark_read(struct coverage *coverage, size_t key, size_t node)
 {
 	coverage->keys[key].read |= NODE_BIT(node);
 	coverage->keys[key].ever_read |= NODE_BIT(node);
 }
 
 void
-coverage_note_refusal(struct coverage *coverage, size_t key, size_t node)
+coverage_mark_refused(struct coverage *coverage, size_t key, size_t node)
 {
 	coverage->keys[key].refused |= NODE_BIT(node);
 }
 
 size_t
-coverage_next_key(const struct coverage *coverage, size_t node)
+coverage_next_unread_key(const struct coverage *coverage, size_t node)
 {
 	const struct key_coverage *keys = coverage->keys;
 	size_t key = 0;
@@ -58,7 +61,7 @@ coverage_next_key(const struct coverage *coverage, size_t node)
  * has never served.
  */
 static bool
-has_shards(const struct coverage *coverage)
+store_seems_sharded(const struct coverage *coverage)
 {
 	uint64_t readers = 0, non_owners = 0;
 
@@ -95,7 +98,7 @@ coverage_find_refusing_nodes(const struct coverage *coverage)
 
 /* Has the node read the key, or refused a key that another node has read? */
 static bool
-is_answered(const struct key_coverage *key, uint64_t node)
+has_node_answered_for_key(const struct key_coverage *key, uint64_t node)
 {
 	if (key->read & node)
 		return true;
@@ -113,13 +116,13 @@ coverage_judge_node(const struct coverage *coverage, size_t node,
 	bool has_refused = false;
 
 	for (size_t key = 0; key < coverage->keys_cnt; key++) {
-		if (!is_answered(&coverage->keys[key], bit))
+		if (!has_node_answered_for_key(&coverage->keys[key], bit))
 			return COVERAGE_UNREAD;
 		has_refused |= !(coverage->keys[key].read & bit);
 	}
 	if (!has_refused || has_leader)
 		return COVERAGE_DONE;
-	if (!has_shards(coverage))
+	if (!store_seems_sharded(coverage))
 		return COVERAGE_UNREAD;
 	if (coverage_find_refusing_nodes(coverage) & bit) {
 		/* Only a node that took writes can be a deposed primary. */

@@ -1,6 +1,6 @@
 /*
- * final_read_coverage: track which node has served which key, to decide whether a node may
- * refuse a final read.
+ * final_read_coverage: track which node has served which key, to decide whether
+ * a node may refuse a final read.
  *
  * A node may refuse a key because the key belongs to another shard, or because
  * only the leader reads.  But it may also be a replica that is still loading,
@@ -41,18 +41,18 @@ enum coverage_state {
 	COVERAGE_DONE,
 };
 
-void	coverage_use_key(struct coverage *coverage, size_t key);
-void	coverage_note_served(struct coverage *coverage, size_t key,
+void	coverage_add_key(struct coverage *coverage, size_t key);
+void	coverage_mark_served(struct coverage *coverage, size_t key,
 	    size_t node, bool is_write);
 
 /* With reads_again, the reads of earlier rounds no longer count. */
 void	coverage_begin_round(struct coverage *coverage, bool reads_again);
-void	coverage_note_read(struct coverage *coverage, size_t key, size_t node);
-void	coverage_note_refusal(struct coverage *coverage, size_t key,
+void	coverage_mark_read(struct coverage *coverage, size_t key, size_t node);
+void	coverage_mark_refused(struct coverage *coverage, size_t key,
 	    size_t node);
 
 /* Return the first key that the node has yet to answer, or keys_cnt. */
-size_t	coverage_next_key(const struct coverage *coverage, size_t node);
+size_t	coverage_next_unread_key(const struct coverage *coverage, size_t node);
 
 /* With has_leader, the nodes that do not lead may refuse every key. */
 enum coverage_state coverage_judge_node(const struct coverage *coverage,

@@ -15,10 +15,10 @@
 
 struct workload {
 	struct workload_plan plan;
-	void *state;			/* See state_size in type.h. */
+	void *state;			/* See state_size in workload_type.h. */
 	/* The newest value; a workload increments it to get a unique one. */
 	uint64_t last_item;
-	uint64_t progress;		/* See observe_final() in type.h. */
+	uint64_t progress;	/* See observe_final() in workload_type.h. */
 
 	/* A workload must not change the following members. */
 	uint64_t keys_cnt;		/* The number of keys used so far. */
@@ -39,22 +39,22 @@ struct workload {
  * Return a random number below limit, from the client's seeded sequence.  A
  * workload must use no other source of randomness.
  */
-unsigned int draw_below(struct client_state *client, unsigned int limit);
+unsigned int draw_random_below(struct client_state *client, unsigned int limit);
 
 /* Name a key, and have the final reads cover it.  Keys count from 0. */
-void	use_key(struct workload *workload, uint64_t key,
+void	track_and_name_key(struct workload *workload, uint64_t key,
 	    char name[WORKLOAD_KEY_MAX]);
 
 /* Fill a request with "function key -", or with "function key item". */
-void	ask_to_read(struct workload *workload, const char *function,
+void	build_read(struct workload *workload, const char *function,
 	    uint64_t key, struct request *request);
-void	ask_to_write(struct workload *workload, const char *function,
+void	build_write(struct workload *workload, const char *function,
 	    uint64_t key, uint64_t item, struct request *request);
 
 /* These implement choose_final() and choose_probe() with "read key -". */
-void	ask_for_unread_key(struct workload *workload,
+void	build_final_read(struct workload *workload,
 	    const struct client_state *client, struct request *request);
-void	ask_for_probe_key(struct workload *workload,
+void	build_probe_read(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H */

@@ -36,7 +36,7 @@ bits_are_subset(const struct buf *part, const struct buf *whole)
 }
 
 uint64_t
-bits_parse_item(const char **result)
+parse_next_item_number(const char **result)
 {
 	uint64_t item = strtoull(*result, NULL, 10);
 

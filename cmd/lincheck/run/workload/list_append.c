@@ -31,7 +31,7 @@ add_step(struct workload *workload, bool appends, uint64_t key,
 	const char *separator = len > 0 ? ";" : "";
 	char name[WORKLOAD_KEY_MAX];
 
-	use_key(workload, key, name);
+	track_and_name_key(workload, key, name);
 	if (appends) {
 		workload->last_item++;
 		request->item = workload->last_item;
@@ -50,12 +50,13 @@ choose_txn(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	uint64_t oldest_key = workload->writes_done / TXNS_PER_LIST;
-	unsigned int steps_cnt = 1 + draw_below(client, STEPS_MAX);
+	unsigned int steps_cnt = 1 + draw_random_below(client, STEPS_MAX);
 
 	begin_txn(request);
 	for (unsigned int i = 0; i < steps_cnt; i++) {
-		bool appends = draw_below(client, 2) == 0;
-		uint64_t key = oldest_key + draw_below(client, ACTIVE_KEYS);
+		bool appends = draw_random_below(client, 2) == 0;
+		uint64_t key = oldest_key +
+		    draw_random_below(client, ACTIVE_KEYS);
 
 		add_step(workload, appends, key, request);
 	}

@@ -26,13 +26,13 @@ holds_lock(const struct client_state *client)
 }
 
 static void
-choose_next_call(struct workload *workload, const struct client_state *client,
-    struct request *request)
+choose_acquire_or_release(struct workload *workload,
+    const struct client_state *client, struct request *request)
 {
 	struct lock_use *lock = workload->state;
 
 	*request = (struct request){ .argument = "-", .is_write = true };
-	use_key(workload, 0, request->key);
+	track_and_name_key(workload, 0, request->key);
 	if (holds_lock(client)) {
 		request->function = client->owed_function;
 		lock->is_held = false;
@@ -46,12 +46,12 @@ static bool
 choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
-	choose_next_call(workload, client, request);
+	choose_acquire_or_release(workload, client, request);
 	return true;
 }
 
 static void
-observe_success(struct workload *workload, struct client_state *client,
+update_lock_holder(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct lock_use *lock = workload->state;
@@ -73,7 +73,7 @@ static bool
 observe_final_step(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
-	observe_success(workload, client, request, result);
+	update_lock_holder(workload, client, request, result);
 	workload->progress++;
 	return !holds_lock(client);
 }
@@ -88,7 +88,7 @@ was_acquiring(const struct client_state *client)
 }
 
 static void
-observe_refusal(struct workload *workload, const struct client_state *client,
+record_contention(struct workload *workload, const struct client_state *client,
     const struct request *request)
 {
 	struct lock_use *lock = workload->state;
@@ -117,11 +117,11 @@ const struct workload_type lock_workload = {
 	.level = "linearizable",
 	.no_write_reason = NEVER_RELEASED,
 	.choose = choose_operation,
-	.choose_final = choose_next_call,
+	.choose_final = choose_acquire_or_release,
 	.needs_two_clients = true,
 	.state_size = sizeof(struct lock_use),
-	.observe = observe_success,
-	.observe_failure = observe_refusal,
+	.observe = update_lock_holder,
+	.observe_failure = record_contention,
 	.observe_final = observe_final_step,
 	.accepts_refusal = was_acquiring,
 	.find_missing_evidence = find_missing_evidence,

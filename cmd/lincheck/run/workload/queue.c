@@ -25,11 +25,11 @@ release_items(struct workload *workload)
 }
 
 static void
-choose_dequeue(struct workload *workload, const struct client_state *client,
+build_dequeue(struct workload *workload, const struct client_state *client,
     struct request *request)
 {
 	(void)client;
-	ask_to_read(workload, "dequeue", 0, request);
+	build_read(workload, "dequeue", 0, request);
 	request->consumes = true;
 }
 
@@ -39,17 +39,18 @@ choose_operation(struct workload *workload, struct client_state *client,
 {
 	if (erand48(client->random) < ENQUEUE_SHARE) {
 		workload->last_item++;
-		ask_to_write(workload, "enqueue", 0, workload->last_item,
+		build_write(workload, "enqueue", 0, workload->last_item,
 		    request);
 	} else {
-		choose_dequeue(workload, client, request);
+		build_dequeue(workload, client, request);
 	}
 	return true;
 }
 
 /* Note the enqueued or dequeued items.  Unknown words are left to the judge. */
 static void
-observe_success(struct workload *workload, struct client_state *client,
+record_queued_or_taken_items(struct workload *workload,
+    struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct queue_items *items = workload->state;
@@ -60,7 +61,7 @@ observe_success(struct workload *workload, struct client_state *client,
 		return;
 	}
 	while (*result != '\0') {
-		uint64_t item = bits_parse_item(&result);
+		uint64_t item = parse_next_item_number(&result);
 
 		if (item >= 1 && item <= workload->last_item &&
 		    bits_set(&items->dequeued, item))
@@ -70,10 +71,10 @@ observe_success(struct workload *workload, struct client_state *client,
 
 /* A node is drained when a dequeue finds nothing. */
 static bool
-observe_drain(struct workload *workload, struct client_state *client,
+record_final_dequeue(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
-	observe_success(workload, client, request, result);
+	record_queued_or_taken_items(workload, client, request, result);
 	return *result == '\0';
 }
 
@@ -92,10 +93,10 @@ const struct workload_type queue_workload = {
 	.level = "eventual",
 	.no_write_reason = "no enqueue succeeded",
 	.choose = choose_operation,
-	.choose_final = choose_dequeue,
+	.choose_final = build_dequeue,
 	.state_size = sizeof(struct queue_items),
 	.release_state = release_items,
-	.observe = observe_success,
-	.observe_final = observe_drain,
+	.observe = record_queued_or_taken_items,
+	.observe_final = record_final_dequeue,
 	.has_settled = has_delivered_all,
 };

@@ -19,23 +19,24 @@ choose_operation(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	const struct registers *registers = workload->state;
-	uint64_t key = draw_below(client, ACTIVE_KEYS);
+	uint64_t key = draw_random_below(client, ACTIVE_KEYS);
 	bool is_unread = registers->is_unread[key];
 	unsigned int odds = is_unread ? UNREAD_ODDS : WRITE_ODDS;
-	bool reads = client->prefers_reads || draw_below(client, odds) != 1;
+	bool reads = client->prefers_reads ||
+	    draw_random_below(client, odds) != 1;
 
 	if (reads && !workload->only_writes) {
-		ask_to_read(workload, "read", key, request);
+		build_read(workload, "read", key, request);
 	} else {
 		workload->last_item++;
-		ask_to_write(workload, "write", key, workload->last_item,
+		build_write(workload, "write", key, workload->last_item,
 		    request);
 	}
 	return true;
 }
 
 static void
-observe_success(struct workload *workload, struct client_state *client,
+mark_key_if_read(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct registers *registers = workload->state;
@@ -63,13 +64,13 @@ const struct workload_type register_workload = {
 	.level = "linearizable",
 	.no_write_reason = "no write succeeded",
 	.choose = choose_operation,
-	.choose_final = ask_for_unread_key,
-	.choose_probe = ask_for_probe_key,
+	.choose_final = build_final_read,
+	.choose_probe = build_probe_read,
 	.allows_regular = true,
 	.has_separate_keys = true,
 	.has_readers = true,
 	.is_judged_after_faults = true,
 	.state_size = sizeof(struct registers),
-	.observe = observe_success,
+	.observe = mark_key_if_read,
 	.observe_fault = mark_keys_unread,
 };

@@ -87,7 +87,7 @@ index_of_item(const struct workload *workload, uint64_t item)
  * maximum.
  */
 static uint64_t
-reserve_read(struct workload *workload, size_t key)
+reserve_history_for_read(struct workload *workload, size_t key)
 {
 	struct sets *sets = workload->state;
 	const struct set *set = &sets->keys[key];
@@ -104,7 +104,7 @@ reserve_read(struct workload *workload, size_t key)
 }
 
 static void
-correct_reservation(struct sets *sets, const struct request *request,
+charge_actual_read_size(struct sets *sets, const struct request *request,
     const char *result)
 {
 	if (request->note == 0)
@@ -121,11 +121,12 @@ static bool
 choose_read(struct workload *workload, struct request *request)
 {
 	const struct sets *sets = workload->state;
-	uint64_t reserved_len = reserve_read(workload, sets->freshest_key);
+	uint64_t reserved_len =
+	    reserve_history_for_read(workload, sets->freshest_key);
 
 	if (reserved_len == 0)
 		return false;
-	ask_to_read(workload, "read", sets->freshest_key, request);
+	build_read(workload, "read", sets->freshest_key, request);
 	request->note = reserved_len;
 	return true;
 }
@@ -143,7 +144,7 @@ choose_add(struct workload *workload, size_t node, struct request *request)
 	if (writable->is_urgent)
 		key = writable_next_awaited(writable, key);
 	index = sets->keys[key].items_cnt++;
-	ask_to_write(workload, "add", key, index * keys_cnt + key + 1, request);
+	build_write(workload, "add", key, index * keys_cnt + key + 1, request);
 	sets->nodes[node].next_key = (key + 1) % keys_cnt;
 }
 
@@ -159,7 +160,7 @@ choose_operation(struct workload *workload, struct client_state *client,
 
 	if (may_read && client->prefers_reads)
 		return choose_read(workload, request);
-	if (may_read && draw_below(client, READ_ODDS) == 0 &&
+	if (may_read && draw_random_below(client, READ_ODDS) == 0 &&
 	    choose_read(workload, request))
 		return true;
 	choose_add(workload, client->node, request);
@@ -167,7 +168,7 @@ choose_operation(struct workload *workload, struct client_state *client,
 }
 
 static void
-observe_success(struct workload *workload, struct client_state *client,
+record_successful_op(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	struct sets *sets = workload->state;
@@ -175,7 +176,7 @@ observe_success(struct workload *workload, struct client_state *client,
 
 	(void)client;
 	if (!request->is_write) {
-		correct_reservation(sets, request, result);
+		charge_actual_read_size(sets, request, result);
 		return;
 	}
 	(void)bits_set(&set->acknowledged,
@@ -185,17 +186,17 @@ observe_success(struct workload *workload, struct client_state *client,
 }
 
 static void
-observe_refusal(struct workload *workload, const struct client_state *client,
-    const struct request *request)
+refund_failed_read_size(struct workload *workload,
+    const struct client_state *client, const struct request *request)
 {
 	(void)client;
-	correct_reservation(workload->state, request, "");
+	charge_actual_read_size(workload->state, request, "");
 }
 
 /* --- final reads --------------------------------------------------------- */
 
 static void
-begin_round(struct workload *workload)
+begin_final_read_round(struct workload *workload)
 {
 	struct sets *sets = workload->state;
 
@@ -227,7 +228,7 @@ parse_read(struct workload *workload, size_t key, const char *result)
 
 	sets->last_read.len = 0;
 	while (*result != '\0') {
-		uint64_t item = bits_parse_item(&result);
+		uint64_t item = parse_next_item_number(&result);
 
 		if (!is_known_item(workload, item))
 			continue;
@@ -289,7 +290,7 @@ have_converged(const struct workload *workload)
 }
 
 static const char *
-find_warning(const struct workload *workload)
+get_mixed_keys_warning(const struct workload *workload)
 {
 	const struct sets *sets = workload->state;
 
@@ -306,17 +307,17 @@ const struct workload_type set_workload = {
 	.level = "eventual",
 	.no_write_reason = "no add succeeded",
 	.choose = choose_operation,
-	.choose_final = ask_for_unread_key,
-	.choose_probe = ask_for_probe_key,
+	.choose_final = build_final_read,
+	.choose_probe = build_probe_read,
 	.has_separate_keys = true,
 	.takes_keys_option = true,
 	.has_readers = true,
 	.state_size = sizeof(struct sets),
 	.release_state = release_sets,
-	.observe = observe_success,
-	.observe_failure = observe_refusal,
+	.observe = record_successful_op,
+	.observe_failure = refund_failed_read_size,
 	.observe_final = observe_final_read,
-	.begin_round = begin_round,
+	.begin_round = begin_final_read_round,
 	.has_settled = have_converged,
-	.find_warning = find_warning,
+	.find_warning = get_mixed_keys_warning,
 };

@@ -26,7 +26,7 @@ workload_open(const struct workload_plan *plan)
 	workload->run_id = random64() & 0xffffff;
 	if (type->state_size > 0)
 		workload->state = need_memory(calloc(1, type->state_size));
-	coverage_use_key(&workload->coverage, 0);
+	coverage_add_key(&workload->coverage, 0);
 	/* Without separate keys, every node is expected to serve the data. */
 	if (!type->has_separate_keys)
 		workload->coverage.keys[0].served = UINT64_MAX;
@@ -58,13 +58,13 @@ get_coverage_key(const struct workload *workload, const struct request *request)
 /* --- choosing operations ------------------------------------------------- */
 
 bool
-workload_choose(struct workload *workload, struct client_state *client,
+workload_choose_op(struct workload *workload, struct client_state *client,
     struct request *request)
 {
 	if (!workload->plan.type->choose(workload, client, request))
 		return false;
 	if (request->is_write)
-		writable_note_attempt(&workload->writable,
+		writable_record_attempt(&workload->writable,
 		    get_coverage_key(workload, request), client->node);
 	else if (!request->consumes)
 		workload->has_read_under_load = true;
@@ -86,7 +86,7 @@ workload_choose_probe(struct workload *workload,
 }
 
 void
-workload_only_write(struct workload *workload)
+workload_switch_to_writes_only(struct workload *workload)
 {
 	workload->only_writes = true;
 }
@@ -114,7 +114,7 @@ observe_final(struct workload *workload, struct client_state *client,
 	else if (!rereads_each_round(workload))
 		workload->progress++;
 	if (is_complete)
-		coverage_note_read(&workload->coverage,
+		coverage_mark_read(&workload->coverage,
 		    get_coverage_key(workload, request), client->node);
 	/*
 	 * The last read of each process counts as final.  Only a later read
@@ -125,7 +125,7 @@ observe_final(struct workload *workload, struct client_state *client,
 }
 
 void
-workload_observe(struct workload *workload, struct client_state *client,
+workload_observe_success(struct workload *workload, struct client_state *client,
     const struct request *request, const char *result)
 {
 	const struct workload_type *type = workload->plan.type;
@@ -135,12 +135,12 @@ workload_observe(struct workload *workload, struct client_state *client,
 
 	if (request->is_write) {
 		workload->writes_done++;
-		writable_note_write(&workload->writable, key);
+		writable_record_success(&workload->writable, key);
 	}
 	if (has_value || request->is_write)
 		workload->involved_nodes |= NODE_BIT(client->node);
 	workload->probe_key[client->node] = key;
-	coverage_note_served(&workload->coverage, key, client->node,
+	coverage_mark_served(&workload->coverage, key, client->node,
 	    request->is_write);
 	if (request->is_final)
 		observe_final(workload, client, request, result);
@@ -160,9 +160,9 @@ workload_observe_failure(struct workload *workload,
 			type->observe_failure(workload, client, request);
 	} else if (type->accepts_refusal != NULL &&
 	    type->accepts_refusal(client)) {
-		coverage_note_read(&workload->coverage, key, client->node);
+		coverage_mark_read(&workload->coverage, key, client->node);
 	} else {
-		coverage_note_refusal(&workload->coverage, key, client->node);
+		coverage_mark_refused(&workload->coverage, key, client->node);
 	}
 }
 
@@ -187,7 +187,7 @@ workload_warning(const struct workload *workload)
 }
 
 uint64_t
-workload_involved_nodes(const struct workload *workload)
+workload_nodes_with_data(const struct workload *workload)
 {
 	return workload->involved_nodes;
 }
@@ -201,7 +201,7 @@ workload_writable_keys(struct workload *workload)
 /* --- final reads --------------------------------------------------------- */
 
 bool
-workload_needs_end_mark(const struct workload *workload)
+workload_needs_end_of_load_mark(const struct workload *workload)
 {
 	return rereads_each_round(workload) &&
 	    (workload->plan.has_readers || workload->has_read_under_load);
@@ -216,15 +216,15 @@ workload_begin_round(struct workload *workload)
 }
 
 bool
-workload_has_final(const struct workload *workload,
+workload_has_final_read_left(const struct workload *workload,
     const struct client_state *client)
 {
-	return coverage_next_key(&workload->coverage, client->node) <
+	return coverage_next_unread_key(&workload->coverage, client->node) <
 	    workload->coverage.keys_cnt;
 }
 
 void
-workload_choose_final(struct workload *workload,
+workload_choose_final_read(struct workload *workload,
     const struct client_state *client, struct request *request)
 {
 	workload->plan.type->choose_final(workload, client, request);
@@ -245,7 +245,7 @@ workload_has_settled(const struct workload *workload)
 }
 
 uint64_t
-workload_progress(const struct workload *workload)
+workload_final_read_progress(const struct workload *workload)
 {
 	return workload->progress;
 }

@@ -1,4 +1,4 @@
-/* workload_table: the array of all workloads, built from the list in table.h. */
+/* workload_table: the array of all workloads, built from WORKLOAD_TABLE. */
 
 #include "workload_table.h"
 

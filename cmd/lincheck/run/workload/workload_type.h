@@ -1,6 +1,6 @@
 /*
- * workload_type: the interface of a workload.  Each workload is a file that defines a
- * struct workload_type, and a row in table.h.
+ * workload_type: the interface of a workload.  Each workload is a file that
+ * defines a struct workload_type, and a row in workload_table.h.
  *
  * The members up to choose_final() are required.  The others may be zero.
  */
@@ -21,11 +21,11 @@ struct workload_type {
 	/* Choose a client's next operation, or return false to skip a turn. */
 	bool (*choose)(struct workload *workload, struct client_state *client,
 	    struct request *request);
-	/* Choose a client's next final read; see ask_for_unread_key(). */
+	/* Choose a client's next final read; see build_final_read(). */
 	void (*choose_final)(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 
-	/* Choose a read that changes nothing, such as ask_for_probe_key(). */
+	/* Choose a read that changes nothing, such as build_probe_read(). */
 	void (*choose_probe)(struct workload *workload,
 	    const struct client_state *client, struct request *request);
 

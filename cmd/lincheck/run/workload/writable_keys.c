@@ -9,14 +9,14 @@
 #define UNACKED_WRITES_PER_NODE	6
 
 void
-writable_note_attempt(struct writable_keys *writable, size_t key, size_t node)
+writable_record_attempt(struct writable_keys *writable, size_t key, size_t node)
 {
 	writable->keys[key].unacked_writes++;
 	writable->keys[key].unacked_nodes |= NODE_BIT(node);
 }
 
 void
-writable_note_write(struct writable_keys *writable, size_t key)
+writable_record_success(struct writable_keys *writable, size_t key)
 {
 	if (writable->keys[key].is_awaited)
 		writable->awaited_cnt--;
@@ -24,7 +24,7 @@ writable_note_write(struct writable_keys *writable, size_t key)
 }
 
 void
-writable_await_writes(struct writable_keys *writable)
+writable_mark_keys_awaited(struct writable_keys *writable)
 {
 	writable->awaited_cnt = 0;
 	for (size_t i = 0; i < COVERAGE_KEYS_MAX; i++) {

@@ -11,7 +11,7 @@
 
 struct key_writes {
 	bool is_written;		/* A write has succeeded. */
-	bool is_awaited;		/* See writable_await_writes(). */
+	bool is_awaited;		/* See writable_mark_keys_awaited(). */
 	/* The writes since the last one that succeeded, and their nodes. */
 	uint64_t unacked_writes, unacked_nodes;
 };
@@ -24,12 +24,12 @@ struct writable_keys {
 	bool is_urgent;
 };
 
-void	writable_note_attempt(struct writable_keys *writable, size_t key,
+void	writable_record_attempt(struct writable_keys *writable, size_t key,
 	    size_t node);
-void	writable_note_write(struct writable_keys *writable, size_t key);
+void	writable_record_success(struct writable_keys *writable, size_t key);
 
 /* Await one more write of each key that has ever taken one. */
-void	writable_await_writes(struct writable_keys *writable);
+void	writable_mark_keys_awaited(struct writable_keys *writable);
 
 /*
  * Return the first awaited key from "key" on, wrapping around at the end.  If

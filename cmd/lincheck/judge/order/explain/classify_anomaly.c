@@ -57,12 +57,12 @@ find_stale_read(struct classify *classifier)
 				continue;
 			classifier->result->anomaly = op->f == LINZ_CAS ?
 			    LINZ_LOST_UPDATE : LINZ_STALE_READ;
-			if (source != NULL && describe_op(classifier, source,
+			if (source != NULL && explain_op(classifier, source,
 			    " ended before the next began") == -1)
 				return -1;
-			if (describe_op(classifier, write, " overwrote it and "
+			if (explain_op(classifier, write, " overwrote it and "
 			    "ended before the next began") == -1 ||
-			    describe_op(classifier, op,
+			    explain_op(classifier, op,
 			    " still saw the old value") == -1)
 				return -1;
 			return 1;
@@ -93,9 +93,9 @@ find_lost_update(struct classify *classifier)
 			if (writers != 1)
 				continue;
 			classifier->result->anomaly = LINZ_LOST_UPDATE;
-			if (describe_op(classifier, first,
+			if (explain_op(classifier, first,
 			    " replaced a value written only once") == -1 ||
-			    describe_op(classifier, second,
+			    explain_op(classifier, second,
 			    " replaced the same value") == -1)
 				return -1;
 			return 1;
@@ -125,9 +125,9 @@ find_read_inversion(struct classify *classifier)
 	    !ended_before(first, second))
 		return 0;
 	classifier->result->anomaly = LINZ_INVERSION;
-	if (describe_op(classifier, first,
+	if (explain_op(classifier, first,
 	    " saw one value and ended before the next began") == -1 ||
-	    describe_op(classifier, second,
+	    explain_op(classifier, second,
 	    " saw another, which cannot be newer") == -1)
 		return -1;
 	return 1;
@@ -172,11 +172,11 @@ find_reappearing_value(struct classify *classifier)
 			    !is_written_at_most_once(classifier, first))
 				continue;
 			classifier->result->anomaly = LINZ_INVERSION;
-			if (describe_op(classifier, first,
+			if (explain_op(classifier, first,
 			    " saw a value written only once") == -1 ||
-			    describe_op(classifier, second,
+			    explain_op(classifier, second,
 			    " saw another after that") == -1 ||
-			    describe_op(classifier, op,
+			    explain_op(classifier, op,
 			    " saw the first one again") == -1)
 				return -1;
 			return 1;
@@ -230,9 +230,9 @@ find_disagreeing_reads(struct classify *classifier)
 			    !classifier->result->cropped))
 				continue;
 			classifier->result->anomaly = LINZ_STALE_READ;
-			if (describe_op(classifier, first,
+			if (explain_op(classifier, first,
 			    " saw one value") == -1 ||
-			    describe_op(classifier, second,
+			    explain_op(classifier, second,
 			    " saw another, but while they ran nobody wrote "
 			    "either: one is stale") == -1)
 				return -1;
@@ -292,7 +292,7 @@ classify_by_model(struct classify *classifier)
 	}
 	for (size_t i = 0; i < classifier->problem->cnt; i++)
 		if (classifier->problem->ops[i].f == LINZ_APPEND)
-			return classify_text(classifier);
+			return classify_string_appends(classifier);
 	return classify_register(classifier);
 }
 

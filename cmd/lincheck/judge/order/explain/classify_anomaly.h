@@ -47,12 +47,12 @@ observes_one_value(const struct linz_op *op)
 
 /* Add a line to the description: the operation, followed by the remark. */
 static inline int
-describe_op(struct classify *classifier, const struct linz_op *op,
+explain_op(struct classify *classifier, const struct linz_op *op,
     const char *remark)
 {
 	struct buf *out = &classifier->result->words;
 
-	return op_cite_focused(classifier->history, op->history_op,
+	return op_describe_with_focus(classifier->history, op->history_op,
 	    &classifier->result->focus, out) == -1 ||
 	    buf_put_str(out, remark) == -1 ? -1 : buf_put_byte(out, '\n');
 }
@@ -62,7 +62,7 @@ describe_op(struct classify *classifier, const struct linz_op *op,
  * described one, 0 if they have not, and -1 on error.
  */
 
-/* --- unwritten_value.c --------------------------------------------------- */
+/* --- classify_unwritten_value.c ------------------------------------------ */
 
 #define FAILED_WRITE_FORMAT \
 	", written only by an operation recorded as failed (line %u)\n" \
@@ -72,11 +72,11 @@ describe_op(struct classify *classifier, const struct linz_op *op,
 int	classify_unwritten_value(struct classify *classifier,
 	    const struct linz_op *op, uint32_t value);
 
-/* --- classify_lock.c, classify_items.c and classify_text.c --------------- */
+/* --- classify_lock.c, classify_collections.c and classify_string_appends.c  */
 
 int	classify_lock(struct classify *classifier);
 int	classify_queue(struct classify *classifier);
 int	classify_set_or_log(struct classify *classifier);
-int	classify_text(struct classify *classifier);
+int	classify_string_appends(struct classify *classifier);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_EXPLAIN_CLASSIFY_ANOMALY_H */

@@ -39,9 +39,9 @@ find_undelivered_item(struct classify *classifier, const struct linz_op *empty)
 		if (taken)
 			continue;
 		classifier->result->anomaly = LINZ_LOST_ITEM;
-		if (describe_op(classifier, add,
+		if (explain_op(classifier, add,
 		    " ended before the next began") == -1 ||
-		    describe_op(classifier, empty,
+		    explain_op(classifier, empty,
 		    " took all there was, but nobody ever got this item") == -1)
 			return -1;
 		return 1;
@@ -76,9 +76,9 @@ classify_queue(struct classify *classifier)
 			if (writers != 1)
 				continue;
 			classifier->result->anomaly = LINZ_DUPLICATE;
-			rc = describe_op(classifier, &classifier->window[j],
+			rc = explain_op(classifier, &classifier->window[j],
 			    " took an item enqueued only once") == -1 ||
-			    describe_op(classifier, &classifier->window[i],
+			    explain_op(classifier, &classifier->window[i],
 			    " took it, too") == -1 ? -1 : 1;
 		}
 	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
@@ -88,7 +88,7 @@ classify_queue(struct classify *classifier)
 	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
 		if (is_empty_dequeue(&classifier->window[i])) {
 			classifier->result->anomaly = LINZ_WRONG_EMPTY;
-			rc = describe_op(classifier, &classifier->window[i],
+			rc = explain_op(classifier, &classifier->window[i],
 			    " found nothing, but at no time while it ran can "
 			    "the queue have been empty") == -1 ? -1 : 1;
 		}
@@ -97,7 +97,7 @@ classify_queue(struct classify *classifier)
 		return rc;
 	classifier->result->anomaly = LINZ_ORDER;
 	for (size_t i = 0; i < classifier->cnt; i++)
-		if (describe_op(classifier, &classifier->window[i], "") == -1)
+		if (explain_op(classifier, &classifier->window[i], "") == -1)
 			return -1;
 	if (buf_put_str(&classifier->result->words,
 	    classifier->problem->model == LINZ_FIFO ?
@@ -164,7 +164,8 @@ struct item_use {
 
 /* Return a malloc'd array of flags, indexed by value id; or NULL on error. */
 static struct item_use *
-find_item_uses(const struct linz_problem *problem, const struct linz_op *read)
+flag_read_and_removed_items(const struct linz_problem *problem,
+    const struct linz_op *read)
 {
 	struct item_use *uses =
 	    calloc(op_values_count(problem->values), sizeof(*uses));
@@ -200,7 +201,7 @@ describe_lost_items(struct classify *classifier, const struct linz_op *read)
 	(void)op_items(problem->values, read->list, &len);
 	if (problem->cnt * (len + 1) > LOST_WORK)
 		return 0;
-	uses = find_item_uses(problem, read);
+	uses = flag_read_and_removed_items(problem, read);
 	if (uses == NULL)
 		return -1;
 	for (size_t i = 0; i < problem->cnt && rc == 0; i++) {
@@ -254,14 +255,14 @@ find_missing_item(struct classify *classifier, const struct linz_op *read)
 			    list_contains(classifier->problem->values, op->list,
 			    add->item);
 		}
-		if (linz_focus_on_item(classifier->problem, read, add->item,
-		    &classifier->result->focus) == -1)
+		if (linz_locate_item_in_read(classifier->problem, read,
+		    add->item, &classifier->result->focus) == -1)
 			return -1;
 		classifier->result->anomaly = is_ever_read ?
 		    LINZ_STALE_READ : LINZ_LOST_ITEM;
-		if (describe_op(classifier, add,
+		if (explain_op(classifier, add,
 		    " ended before the next began") == -1 ||
-		    describe_op(classifier, read,
+		    explain_op(classifier, read,
 		    is_ever_read ? " does not show it" :
 		    " does not show it, and no other read does") == -1 ||
 		    (!is_ever_read &&
@@ -319,8 +320,8 @@ classify_set_or_log(struct classify *classifier)
 			    &classifier->window[i]);
 	if (rc == 0 && reads[1] != NULL) {
 		classifier->result->anomaly = LINZ_DIVERGED;
-		if (describe_op(classifier, reads[0], "") == -1 ||
-		    describe_op(classifier, reads[1],
+		if (explain_op(classifier, reads[0], "") == -1 ||
+		    explain_op(classifier, reads[1],
 		    " cannot both have been seen, in either order") == -1)
 			return -1;
 		return 1;

@@ -7,8 +7,8 @@
 
 /* Return true if the lock can have been released between the two acquires. */
 static bool
-can_pass_lock(const struct linz_problem *problem, const struct linz_op *first,
-    const struct linz_op *second)
+may_be_released_between(const struct linz_problem *problem,
+    const struct linz_op *first, const struct linz_op *second)
 {
 	if (ended_before(second, first))
 		return false;
@@ -35,8 +35,8 @@ linz_find_other_holder(const struct linz_problem *problem,
 		    op->call > given->ret)
 			continue;
 		tries++;
-		if (!can_pass_lock(problem, op, given) &&
-		    !can_pass_lock(problem, given, op))
+		if (!may_be_released_between(problem, op, given) &&
+		    !may_be_released_between(problem, given, op))
 			return op;
 	}
 	return NULL;
@@ -78,23 +78,23 @@ classify_lock(struct classify *classifier)
 	classifier->result->anomaly = culprit->expected == LINZ_UNLOCKED ?
 	    LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
 	if (culprit->expected != LINZ_UNLOCKED)
-		return describe_op(classifier, culprit,
+		return explain_op(classifier, culprit,
 		    " released it, but cannot have held it then") == -1 ?
 		    -1 : 1;
 	other = linz_find_other_holder(classifier->problem, culprit);
 	if (other == NULL && linz_find_surplus_acquire(classifier->problem,
 	    culprit, &acquires, &releases) != NULL)
-		return describe_op(classifier, culprit,
+		return explain_op(classifier, culprit,
 		    " was given it") == -1 ||
 		    buf_printf(&classifier->result->words,
 		    "by then %zu acquires had ended, "
 		    "but only %zu releases had begun: the last two acquires "
 		    "are left over\n", acquires, releases) == -1 ? -1 : 1;
 	if (other == NULL)
-		return describe_op(classifier, culprit, " was given it, but "
+		return explain_op(classifier, culprit, " was given it, but "
 		    "there are too few releases before") == -1 ? -1 : 1;
-	if (describe_op(classifier, other, " had the lock") == -1 ||
-	    describe_op(classifier, culprit, " was given "
+	if (explain_op(classifier, other, " had the lock") == -1 ||
+	    explain_op(classifier, culprit, " was given "
 	    "it, but nobody can have released it before") == -1)
 		return -1;
 	return 1;

@@ -1,4 +1,4 @@
-/* classify_string_appends: name the anomalies of strings that are appended to. */
+/* classify_string_appends: name the anomalies of strings that grow. */
 
 #include <string.h>
 
@@ -37,7 +37,8 @@ find_unwritten_prefix(struct classify *classifier, const struct linz_op *op)
 	if (has_writer || len == 0)
 		return 0;
 	classifier->result->anomaly = LINZ_NOWHERE;
-	if (op_cite(classifier->history, op->history_op, out) == -1 ||
+	if (op_describe_with_line(classifier->history, op->history_op,
+	    out) == -1 ||
 	    buf_put_str(out, " saw ") == -1 ||
 	    op_print(classifier->history->values, op->value, EXPLAIN_VALUE_MAX,
 	    out) == -1 ||
@@ -79,7 +80,8 @@ find_text_of_failed_write(struct classify *classifier, const struct linz_op *op)
 		if (is_ruled_out)
 			continue;
 		classifier->result->anomaly = LINZ_FAILED_READ;
-		if (op_cite(classifier->history, op->history_op, out) == -1 ||
+		if (op_describe_with_line(classifier->history, op->history_op,
+		    out) == -1 ||
 		    buf_put_str(out, " saw ") == -1 || op_print(values,
 		    failed->arg, EXPLAIN_VALUE_MAX, out) == -1 ||
 		    buf_printf(out, FAILED_WRITE_FORMAT,
@@ -91,7 +93,7 @@ find_text_of_failed_write(struct classify *classifier, const struct linz_op *op)
 }
 
 int
-classify_text(struct classify *classifier)
+classify_string_appends(struct classify *classifier)
 {
 	int rc = 0;
 
@@ -128,9 +130,9 @@ classify_text(struct classify *classifier)
 				continue;
 			classifier->result->anomaly = shorter ?
 			    LINZ_STALE_READ : LINZ_DIVERGED;
-			if (describe_op(classifier, first, shorter ?
+			if (explain_op(classifier, first, shorter ?
 			    " ended before the next began" : "") == -1 ||
-			    describe_op(classifier, second, shorter ?
+			    explain_op(classifier, second, shorter ?
 			    " saw less of the text" : " cannot both have been "
 			    "seen, in either order") == -1)
 				return -1;

@@ -1,4 +1,4 @@
-/* classify_unwritten_value: explain a read of a value that nobody can have written. */
+/* classify_unwritten_value: explain a read of a value that nobody wrote. */
 
 #include <string.h>
 
@@ -50,9 +50,9 @@ classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
 		return 0;
 	if (first != NULL) {
 		classifier->result->anomaly = LINZ_FUTURE;
-		if (describe_op(classifier, op,
+		if (explain_op(classifier, op,
 		    " ended before the value was written") == -1 ||
-		    describe_op(classifier,
+		    explain_op(classifier,
 		    &classifier->problem->ops[first->op],
 		    " began after that") == -1)
 			return -1;
@@ -62,7 +62,7 @@ classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
 	    classifier->history->ops[op->history_op].key, value);
 	classifier->result->anomaly = failed == NULL ?
 	    LINZ_NOWHERE : LINZ_FAILED_READ;
-	if (op_cite_focused(classifier->history, op->history_op,
+	if (op_describe_with_focus(classifier->history, op->history_op,
 	    &classifier->result->focus, out) == -1 ||
 	    buf_put_str(out, " saw ") == -1 ||
 	    op_print(classifier->history->values, value, EXPLAIN_VALUE_MAX,

@@ -25,7 +25,7 @@ int	linz_list_initial_values(struct op_values *values,
 	    const struct linz_op *ops, size_t cnt, enum linz_level level,
 	    uint32_t *value, size_t max, size_t *starts);
 
-/* --- explain.c ----------------------------------------------------------- */
+/* --- shrink_violation.c -------------------------------------------------- */
 
 /* Store in result the proof and description of a problem's violation. */
 int	linz_explain_violation(const struct linz_problem *problem,
@@ -33,7 +33,7 @@ int	linz_explain_violation(const struct linz_problem *problem,
 	    enum linz_level level, const struct linz_outcome *outcome,
 	    struct linz_result *result);
 
-/* --- classify.c ---------------------------------------------------------- */
+/* --- classify_anomaly.c -------------------------------------------------- */
 
 /* Name the anomaly that ops, in call order, show; describe it in result. */
 int	linz_classify_anomaly(const struct linz_problem *problem,

@@ -67,7 +67,7 @@ format_items(struct order_report *report, struct buf *out,
 		if (elements) {
 			/*
 			 * The shift drops the top bit of a bag's count; see
-			 * EVER_ADDED in machine.c.
+			 * EVER_ADDED in state_machine.c.
 			 */
 			if (machine->elements[i].key != key ||
 			    (machine->kind == KIND_SET ?
@@ -109,7 +109,7 @@ format_text_end(struct buf *out, const struct buf *text)
 
 /* The machine has only a digest of a text, so replay the writes to get it. */
 static int
-format_text(struct buf *out, const struct linz_problem *problem,
+replay_and_format_text(struct buf *out, const struct linz_problem *problem,
     const struct linz_outcome *outcome, uint32_t key)
 {
 	struct buf text = { 0 };
@@ -146,7 +146,7 @@ format_text(struct buf *out, const struct linz_problem *problem,
  * Return the value that part n of a transaction sees after its earlier parts.
  */
 static uint32_t
-find_value_before_part(const struct linz_machine *machine,
+find_value_before_txn_step(const struct linz_machine *machine,
     const struct linz_part *parts, uint32_t n)
 {
 	uint32_t value = machine->cells[parts[n].key].value;
@@ -164,7 +164,7 @@ format_txn_mismatch(struct order_report *report, struct buf *out,
 	for (uint32_t i = 0; i < op->parts_cnt; i++) {
 		const struct linz_part *part =
 		    &report->problem->parts[op->first_part + i];
-		uint32_t value = find_value_before_part(machine,
+		uint32_t value = find_value_before_txn_step(machine,
 		    &report->problem->parts[op->first_part], i);
 
 		if (part->write || value == part->value)
@@ -207,7 +207,8 @@ format_state(struct order_report *report, struct buf *out,
 	case KIND_STR:
 		if (buf_put_str(out, "the value is ") == -1)
 			return -1;
-		return format_text(out, machine->problem, outcome, key);
+		return replay_and_format_text(out, machine->problem, outcome,
+		    key);
 	case KIND_COUNTER:
 		return buf_printf(out, "the count is %" PRId64,
 		    (int64_t)machine->cells[key].digest.hash[0]);
@@ -270,7 +271,7 @@ describe_blocked_ops(struct order_report *report,
 		    !may_come_next(report, done, i))
 			continue;
 		described++;
-		rc = op_cite_focused(report->history,
+		rc = op_describe_with_focus(report->history,
 		    report->window[i].history_op, &report->result->focus, out);
 		if (rc == 0)
 			rc = buf_put_str(out, linz_can_apply_op(&machine, i) ?

@@ -1,6 +1,6 @@
 /*
- * shrink_violation: shrink a violation to a window, which is a small set of operations
- * that still has no valid order.
+ * shrink_violation: shrink a violation to a window, which is a small set of
+ * operations that still has no valid order.
  *
  * If the window has no order, then the history has none, because each step of
  * shrinking would keep a valid order valid.  The steps are: cutting off the end
@@ -56,7 +56,7 @@ struct shrinker {
  * may have one, and -1 on error.
  */
 static int
-refute_from_value(struct shrinker *shrinker, const struct linz_op *ops,
+has_no_order_from_value(struct shrinker *shrinker, const struct linz_op *ops,
     size_t cnt, uint32_t init)
 {
 	struct linz_problem problem = *shrinker->problem;
@@ -80,24 +80,24 @@ refute_from_value(struct shrinker *shrinker, const struct linz_op *ops,
 
 /* Return 1 if ops definitely have no order, 0 if they may, and -1 on error. */
 static int
-refute_ops(struct shrinker *shrinker, const struct linz_op *ops, size_t cnt)
+has_no_order(struct shrinker *shrinker, const struct linz_op *ops, size_t cnt)
 {
 	uint32_t value[WINDOW_VALUES_MAX];
 	size_t n;
 	int rc;
 
 	if (!shrinker->cropped)
-		return refute_from_value(shrinker, ops, cnt,
+		return has_no_order_from_value(shrinker, ops, cnt,
 		    shrinker->problem->init);
 	rc = linz_list_initial_values(shrinker->history->values, ops, cnt,
 	    shrinker->level, value, WINDOW_VALUES_MAX, &n);
 	for (size_t i = 0; i < n && rc == 1; i++)
-		rc = refute_from_value(shrinker, ops, cnt, value[i]);
+		rc = has_no_order_from_value(shrinker, ops, cnt, value[i]);
 	return rc;
 }
 
 static void
-accept_trial(struct shrinker *shrinker)
+keep_shrunk_proof(struct shrinker *shrinker)
 {
 	struct linz_op *window = shrinker->window;
 
@@ -126,7 +126,7 @@ make_optional(const struct shrinker *shrinker, struct linz_op *op)
 
 /* Copy the window into the trial as if recording had stopped at this time. */
 static void
-cut_trial_at(struct shrinker *shrinker, int64_t when)
+copy_ops_until(struct shrinker *shrinker, int64_t when)
 {
 	shrinker->trial_cnt = 0;
 	for (size_t i = 0; i < shrinker->cnt; i++) {
@@ -153,11 +153,11 @@ compare_times(const void *a, const void *b)
  * Cut the window off at this time, and blame the operation that returns then.
  */
 static int
-end_window_at(struct shrinker *shrinker, int64_t ret)
+truncate_proof_at(struct shrinker *shrinker, int64_t ret)
 {
 	int rc;
 
-	cut_trial_at(shrinker, ret);
+	copy_ops_until(shrinker, ret);
 	for (size_t i = 0; i < shrinker->trial_cnt; i++)
 		if (!shrinker->trial[i].optional &&
 		    shrinker->trial[i].ret == ret)
@@ -166,13 +166,13 @@ end_window_at(struct shrinker *shrinker, int64_t ret)
 	rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
 	    &shrinker->trial_cnt);
 	if (rc == 0)
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 	return rc;
 }
 
 /* Cut the window off after the first return that leaves no order. */
 static int
-bisect_window_end(struct shrinker *shrinker)
+bisect_proof_end(struct shrinker *shrinker)
 {
 	int64_t *rets = calloc(shrinker->cnt + 1, sizeof(*rets));
 	size_t lo = 0, hi, cnt = 0;
@@ -189,8 +189,9 @@ bisect_window_end(struct shrinker *shrinker)
 	while (lo < hi && !mono_passed(shrinker->deadline)) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		cut_trial_at(shrinker, rets[mid]);
-		rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
+		copy_ops_until(shrinker, rets[mid]);
+		rc = has_no_order(shrinker, shrinker->trial,
+		    shrinker->trial_cnt);
 		if (rc == -1)
 			break;
 		if (rc == 1)
@@ -200,7 +201,7 @@ bisect_window_end(struct shrinker *shrinker)
 	}
 	shrinker->complete = shrinker->complete && lo >= hi;
 	if (rc != -1)
-		rc = end_window_at(shrinker, rets[hi]);
+		rc = truncate_proof_at(shrinker, rets[hi]);
 	if (!shrinker->complete)
 		/* A trial gave up, so the violation may have come earlier. */
 		shrinker->result->culprit = UINT32_MAX;
@@ -213,7 +214,7 @@ bisect_window_end(struct shrinker *shrinker)
  * no order.  Return 1 if it was kept, 0 if not, and -1 on error.
  */
 static int
-try_relaxing_range(struct shrinker *shrinker, size_t from, size_t to)
+try_making_ops_optional(struct shrinker *shrinker, size_t from, size_t to)
 {
 	bool any = false;
 	int rc;
@@ -236,9 +237,9 @@ try_relaxing_range(struct shrinker *shrinker, size_t from, size_t to)
 	if (linz_drop_unobserved(shrinker->problem, shrinker->trial,
 	    &shrinker->trial_cnt) == -1)
 		return -1;
-	rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
+	rc = has_no_order(shrinker, shrinker->trial, shrinker->trial_cnt);
 	if (rc == 1)
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 	return rc;
 }
 
@@ -260,7 +261,8 @@ shrink_by_chunks(struct shrinker *shrinker)
 				shrinker->complete = false;
 				return 0;
 			}
-			rc = try_relaxing_range(shrinker, from, from + chunk);
+			rc = try_making_ops_optional(shrinker, from,
+			    from + chunk);
 			if (rc == -1)
 				return -1;
 			if (rc == 0)
@@ -277,7 +279,7 @@ shrink_by_chunks(struct shrinker *shrinker)
  * so the operations that completed before it can go.
  */
 static int
-start_window_at_write(struct shrinker *shrinker)
+start_proof_at_write(struct shrinker *shrinker)
 {
 	int64_t *latest = calloc(shrinker->cnt + 1, sizeof(*latest));
 	int64_t after = INT64_MAX, max = INT64_MIN;
@@ -316,11 +318,11 @@ start_window_at_write(struct shrinker *shrinker)
 		rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
 		    &shrinker->trial_cnt);
 		if (rc == 0)
-			rc = refute_ops(shrinker, shrinker->trial,
+			rc = has_no_order(shrinker, shrinker->trial,
 			    shrinker->trial_cnt);
 		if (rc == 1) {
 			shrinker->pinned = write->history_op;
-			accept_trial(shrinker);
+			keep_shrunk_proof(shrinker);
 		}
 	}
 	free(latest);
@@ -332,7 +334,7 @@ start_window_at_write(struct shrinker *shrinker)
  * any initial value.  Return 1 if they were dropped, 0 if not, and -1 on error.
  */
 static int
-try_cropping_at(struct shrinker *shrinker, int64_t after)
+try_dropping_ops_before(struct shrinker *shrinker, int64_t after)
 {
 	int rc;
 
@@ -349,9 +351,10 @@ try_cropping_at(struct shrinker *shrinker, int64_t after)
 	rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
 	    &shrinker->trial_cnt);
 	if (rc == 0)
-		rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
+		rc = has_no_order(shrinker, shrinker->trial,
+		    shrinker->trial_cnt);
 	if (rc == 1)
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 	else
 		shrinker->cropped = false;
 	return rc;
@@ -362,7 +365,7 @@ try_cropping_at(struct shrinker *shrinker, int64_t after)
  * that still proves the violation.
  */
 static int
-crop_window_start(struct shrinker *shrinker)
+trim_proof_start(struct shrinker *shrinker)
 {
 	int64_t *rets;
 	size_t n = 0;
@@ -383,7 +386,7 @@ crop_window_start(struct shrinker *shrinker)
 	for (size_t k = 2; rc == 0 && k < n; k *= 2) {
 		if (mono_passed(shrinker->deadline))
 			break;
-		rc = try_cropping_at(shrinker, rets[n - k - 1]);
+		rc = try_dropping_ops_before(shrinker, rets[n - k - 1]);
 	}
 	free(rets);
 	return rc == -1 ? -1 : 0;
@@ -444,12 +447,12 @@ drop_acquire_release_pairs(struct shrinker *shrinker)
 				if (i != acquire && i != release)
 					shrinker->trial[shrinker->trial_cnt++] =
 					    shrinker->window[i];
-			rc = refute_ops(shrinker, shrinker->trial,
+			rc = has_no_order(shrinker, shrinker->trial,
 			    shrinker->trial_cnt);
 			if (rc == 0)
 				break;
 			if (rc == 1)
-				accept_trial(shrinker);
+				keep_shrunk_proof(shrinker);
 		}
 		if (rc == 1)
 			acquire--;
@@ -475,9 +478,9 @@ try_fast_method_proof(struct shrinker *shrinker,
 			if (outcome->proof[j] == i)
 				shrinker->trial[cnt++] = shrinker->window[i];
 	shrinker->trial_cnt = cnt;
-	rc = refute_ops(shrinker, shrinker->trial, cnt);
+	rc = has_no_order(shrinker, shrinker->trial, cnt);
 	if (rc == 1)
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 	return rc;
 }
 
@@ -509,7 +512,8 @@ copy_history_before(struct shrinker *shrinker, int64_t when)
  * round would take as long as the verdict did.
  */
 static int
-find_window_end(struct shrinker *shrinker, const struct linz_outcome *first)
+end_proof_at_first_violation(struct shrinker *shrinker,
+    const struct linz_outcome *first)
 {
 	struct linz_outcome next = { .farthest = UINT32_MAX };
 	const struct linz_outcome *outcome = first;
@@ -526,10 +530,10 @@ find_window_end(struct shrinker *shrinker, const struct linz_outcome *first)
 		if (has_proof == -1)
 			rc = -1;
 		else if (has_proof == 0 && outcome->farthest != UINT32_MAX)
-			rc = end_window_at(shrinker,
+			rc = truncate_proof_at(shrinker,
 			    shrinker->window[outcome->farthest].ret);
 		else
-			rc = bisect_window_end(shrinker);
+			rc = bisect_proof_end(shrinker);
 		for (size_t i = 0; rc == 0 && i < shrinker->cnt; i++)
 			if (shrinker->window[i].history_op ==
 			    shrinker->result->culprit)
@@ -548,7 +552,7 @@ find_window_end(struct shrinker *shrinker, const struct linz_outcome *first)
 				shrinker->result->culprit = UINT32_MAX;
 			break;
 		}
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 		outcome = &next;
 	}
 	linz_outcome_release(&next);
@@ -569,7 +573,7 @@ compare_by_call(const void *a, const void *b)
 }
 
 static int
-store_window_in_result(struct shrinker *shrinker)
+store_proof_in_result(struct shrinker *shrinker)
 {
 	struct linz_result *result = shrinker->result;
 
@@ -626,9 +630,9 @@ narrow_to_two_holders(struct shrinker *shrinker)
 	shrinker->trial[1] = *given;
 	shrinker->trial_cnt = 2;
 	shrinker->cropped = true;
-	rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
+	rc = has_no_order(shrinker, shrinker->trial, shrinker->trial_cnt);
 	if (rc == 1)
-		accept_trial(shrinker);
+		keep_shrunk_proof(shrinker);
 	else
 		shrinker->cropped = cropped;
 	return rc;
@@ -696,13 +700,13 @@ narrow_to_missed_add(struct shrinker *shrinker)
 	shrinker->trial[1] = *read;
 	shrinker->trial_cnt = 2;
 	shrinker->result->culprit = read->history_op;
-	accept_trial(shrinker);
+	keep_shrunk_proof(shrinker);
 	return 1;
 }
 
 /* Apply each shrinking step that suits the level and the model. */
 static int
-shrink_window(struct shrinker *shrinker, const struct linz_outcome *outcome)
+shrink_proof(struct shrinker *shrinker, const struct linz_outcome *outcome)
 {
 	const struct linz_problem *problem = shrinker->problem;
 	int rc;
@@ -711,7 +715,7 @@ shrink_window(struct shrinker *shrinker, const struct linz_outcome *outcome)
 	    try_fast_method_proof(shrinker, outcome) == -1)
 		return -1;
 	if (shrinker->level == LINZ_LINEARIZABLE) {
-		if (find_window_end(shrinker, outcome) == -1)
+		if (end_proof_at_first_violation(shrinker, outcome) == -1)
 			return -1;
 		if (problem->model == LINZ_SET || problem->model == LINZ_LOG)
 			rc = narrow_to_missed_add(shrinker);
@@ -723,11 +727,11 @@ shrink_window(struct shrinker *shrinker, const struct linz_outcome *outcome)
 			shrinker->complete = true;
 			qsort(shrinker->window, shrinker->cnt,
 			    sizeof(*shrinker->window), compare_by_call);
-			return store_window_in_result(shrinker);
+			return store_proof_in_result(shrinker);
 		}
 		if (problem->keys == 1 &&
-		    (start_window_at_write(shrinker) == -1 ||
-		    crop_window_start(shrinker) == -1))
+		    (start_proof_at_write(shrinker) == -1 ||
+		    trim_proof_start(shrinker) == -1))
 			return -1;
 		if (problem->model == LINZ_LOCK &&
 		    drop_acquire_release_pairs(shrinker) == -1)
@@ -737,7 +741,7 @@ shrink_window(struct shrinker *shrinker, const struct linz_outcome *outcome)
 		return -1;
 	qsort(shrinker->window, shrinker->cnt, sizeof(*shrinker->window),
 	    compare_by_call);
-	return store_window_in_result(shrinker);
+	return store_proof_in_result(shrinker);
 }
 
 int
@@ -763,7 +767,7 @@ linz_explain_violation(const struct linz_problem *problem,
 		shrinker.deadline = conf->deadline;
 	memcpy(shrinker.window, problem->ops,
 	    problem->cnt * sizeof(*shrinker.window));
-	rc = shrink_window(&shrinker, outcome);
+	rc = shrink_proof(&shrinker, outcome);
 	if (rc == 0)
 		rc = linz_classify_anomaly(problem, history, shrinker.window,
 		    shrinker.cnt, level, result);

@@ -315,7 +315,7 @@ find_nonempty_spans(const struct fifo *fifo, struct span *spans)
 
 /* Return the number of optional dequeues that were called by this time. */
 static size_t
-count_dequeues_begun(const struct fifo *fifo, int64_t when)
+count_optional_dequeues_by(const struct fifo *fifo, int64_t when)
 {
 	size_t lo = 0, hi = fifo->optional_cnt;
 
@@ -348,7 +348,7 @@ has_enough_optional_dequeues(const struct fifo *fifo, int64_t at)
 		else
 			hi = mid;
 	}
-	return lo <= count_dequeues_begun(fifo, at);
+	return lo <= count_optional_dequeues_by(fifo, at);
 }
 
 /*
@@ -356,8 +356,8 @@ has_enough_optional_dequeues(const struct fifo *fifo, int64_t at)
  * empty, or OP_NEVER.
  */
 static int64_t
-find_empty_point(const struct fifo *fifo, const struct span *spans, size_t cnt,
-    int64_t at, int64_t ret)
+find_earliest_empty_time(const struct fifo *fifo, const struct span *spans,
+    size_t cnt, int64_t at, int64_t ret)
 {
 	while (at <= ret) {
 		size_t lo = 0, hi = cnt, i;
@@ -379,7 +379,7 @@ find_empty_point(const struct fifo *fifo, const struct span *spans, size_t cnt,
 		    has_enough_optional_dequeues(fifo, at))
 			return at;
 		/* A later time helps only once another dequeue has begun. */
-		i = count_dequeues_begun(fifo, at);
+		i = count_optional_dequeues_by(fifo, at);
 		if (i == fifo->optional_cnt)
 			break;
 		at = fifo->problem->ops[fifo->optional_deqs[i]].call;
@@ -409,7 +409,8 @@ place_empty_dequeues(struct fifo *fifo)
 		    problem->ops[i].optional || problem->ops[i].item != OP_NIL)
 			continue;
 		at =
-		    find_empty_point(fifo, spans, cnt, at, problem->ops[i].ret);
+		    find_earliest_empty_time(fifo, spans, cnt, at,
+		    problem->ops[i].ret);
 		if (at == OP_NEVER) {
 			rc = report_violation(fifo, i, NONE, NONE, NONE);
 			/* The dequeue proves nothing without the enqueues. */
@@ -430,7 +431,7 @@ place_empty_dequeues(struct fifo *fifo)
  * queue is empty, and clip the intervals of its operations to that segment.
  */
 static void
-fit_item_into_segment(struct fifo *fifo, struct item *item)
+clip_item_between_empty_times(struct fifo *fifo, struct item *item)
 {
 	int64_t first_ret = item->enq_ret;
 	size_t lo = 0, hi = fifo->empty_cnt;
@@ -701,7 +702,7 @@ linz_check_fifo(const struct linz_problem *problem,
 		rc = assign_optional_dequeues(&fifo);
 	if (rc == 1 && outcome->verdict != LINZ_NO) {
 		for (size_t i = 0; i < fifo.cnt; i++)
-			fit_item_into_segment(&fifo, &fifo.items[i]);
+			clip_item_between_empty_times(&fifo, &fifo.items[i]);
 		rc = order_items(&fifo);
 	}
 	if (rc == 1 && outcome->verdict == LINZ_YES && outcome->want_order)

@@ -50,7 +50,7 @@ struct growing {
  * false if the read repeats an item, or has one that nobody added.
  */
 static bool
-assign_read_stage(struct growing *set, const struct linz_writers *adds,
+rank_read_and_its_adds(struct growing *set, const struct linz_writers *adds,
     struct step *read)
 {
 	size_t cnt;
@@ -78,7 +78,7 @@ assign_read_stage(struct growing *set, const struct linz_writers *adds,
  * Give each operation its stage.  Return false if this method does not apply.
  */
 static bool
-find_stages(struct growing *set, const struct linz_writers *adds)
+rank_ops_by_set_size(struct growing *set, const struct linz_writers *adds)
 {
 	const struct linz_problem *problem = set->problem;
 
@@ -93,7 +93,7 @@ find_stages(struct growing *set, const struct linz_writers *adds)
 			    op->item)->op != i)
 				return false;
 		} else if (op->f != LINZ_SET_READ || op->optional ||
-		    !assign_read_stage(set, adds, &set->steps[i])) {
+		    !rank_read_and_its_adds(set, adds, &set->steps[i])) {
 			return false;
 		}
 	}
@@ -117,7 +117,7 @@ compare_by_key(const void *a, const void *b)
 
 /* An indeterminate add that no read has may as well not have happened. */
 static void
-list_by_key(struct growing *set)
+sort_steps_by_key(struct growing *set)
 {
 	for (size_t i = 0; i < set->problem->cnt; i++)
 		if (!set->steps[i].op->optional ||
@@ -146,7 +146,7 @@ reads_are_nested(const struct growing *set)
 }
 
 static void
-place_step(struct growing *set, const struct step *step)
+append_to_order(struct growing *set, const struct step *step)
 {
 	set->order[set->order_cnt++] = (uint32_t)(step - set->steps);
 }
@@ -154,7 +154,7 @@ place_step(struct growing *set, const struct step *step)
 /* --- linearizable: one key, in real time --------------------------------- */
 
 static bool
-order_by_time(struct growing *set)
+try_real_time_order(struct growing *set)
 {
 	int64_t last_call = INT64_MIN;
 
@@ -164,7 +164,7 @@ order_by_time(struct growing *set)
 		if (op->ret < last_call)
 			return false;
 		last_call = MAX(last_call, op->call);
-		place_step(set, set->by_key[i]);
+		append_to_order(set, set->by_key[i]);
 	}
 	return true;
 }
@@ -186,7 +186,7 @@ compare_by_process(const void *a, const void *b)
 
 /* Sort the steps by process.  Return false if a process has no clear order. */
 static bool
-list_by_process(struct growing *set)
+sort_steps_by_process(struct growing *set)
 {
 	/* The previous completed operation. */
 	const struct linz_op *last = NULL;
@@ -215,12 +215,12 @@ satisfy_dependency(struct growing *set, struct step *step)
 {
 	step->waits_cnt--;
 	if (step->waits_cnt == 0)
-		place_step(set, step);
+		append_to_order(set, step);
 }
 
 /* An indeterminate add does not hold up the rest of its process. */
 static void
-continue_process(struct growing *set, size_t from, uint32_t process)
+unblock_next_of_process(struct growing *set, size_t from, uint32_t process)
 {
 	for (size_t i = from; i < set->cnt; i++) {
 		struct step *step = set->by_process[i];
@@ -234,7 +234,7 @@ continue_process(struct growing *set, size_t from, uint32_t process)
 }
 
 static void
-begin_stage(struct growing *set, size_t from, uint32_t key)
+unblock_steps_of_stage(struct growing *set, size_t from, uint32_t key)
 {
 	size_t end = from;
 
@@ -253,27 +253,28 @@ begin_stage(struct growing *set, size_t from, uint32_t key)
  * order doubles as the work queue of steps whose successors still wait.
  */
 static bool
-order_by_process(struct growing *set)
+sort_topologically(struct growing *set)
 {
 	for (size_t i = 0; i < set->cnt; i++) {
 		uint32_t process = set->by_process[i]->op->proc;
 		uint32_t key = set->by_key[i]->op->key;
 
 		if (i == 0 || process != set->by_process[i - 1]->op->proc)
-			continue_process(set, i, process);
+			unblock_next_of_process(set, i, process);
 		if (i == 0 || key != set->by_key[i - 1]->op->key)
-			begin_stage(set, i, key);
+			unblock_steps_of_stage(set, i, key);
 	}
 	for (size_t i = 0; i < set->order_cnt; i++) {
 		const struct step *step = &set->steps[set->order[i]];
 		struct step *last = set->by_key[step->stage_end - 1];
 
 		if (!step->op->optional)
-			continue_process(set, step->in_process + 1,
+			unblock_next_of_process(set, step->in_process + 1,
 			    step->op->proc);
 		last->open_cnt--;
 		if (last->open_cnt == 0)
-			begin_stage(set, step->stage_end, step->op->key);
+			unblock_steps_of_stage(set, step->stage_end,
+			    step->op->key);
 	}
 	return set->order_cnt == set->cnt;
 }
@@ -287,16 +288,16 @@ order_by_process(struct growing *set)
 static enum linz_verdict
 decide_by_stages(struct growing *set, enum linz_level level)
 {
-	list_by_key(set);
+	sort_steps_by_key(set);
 	if (level == LINZ_LINEARIZABLE) {
 		if (set->problem->keys == 1 && reads_are_nested(set) &&
-		    order_by_time(set))
+		    try_real_time_order(set))
 			return LINZ_YES;
 		return LINZ_UNKNOWN;
 	}
-	if (!list_by_process(set))
+	if (!sort_steps_by_process(set))
 		return LINZ_UNKNOWN;
-	return reads_are_nested(set) && order_by_process(set) ?
+	return reads_are_nested(set) && sort_topologically(set) ?
 	    LINZ_YES : LINZ_NO;
 }
 
@@ -318,7 +319,7 @@ linz_check_grow_only_set(const struct linz_problem *problem,
 	if (set.steps != NULL && set.by_key != NULL && set.by_process != NULL &&
 	    set.order != NULL)
 		rc = linz_writers_collect(&adds, problem);
-	if (rc == 0 && find_stages(&set, &adds))
+	if (rc == 0 && rank_ops_by_set_size(&set, &adds))
 		verdict = decide_by_stages(&set, level);
 	if (verdict != LINZ_UNKNOWN) {
 		outcome->verdict = verdict;

@@ -55,7 +55,7 @@ is_result_possible(struct read_check *check, const struct linz_op *op)
 		return true;
 	case LINZ_TXN:
 		for (uint32_t i = 0; i < op->parts_cnt; i++) {
-			part = linz_get_part(check->problem, op, i);
+			part = linz_get_txn_part(check->problem, op, i);
 			if (!part->write &&
 			    part->value != check->problem->init &&
 			    !was_written_in_time(check, op, part->key,

@@ -143,7 +143,7 @@ compare_length_and_index(const void *a, const void *b)
 }
 
 static int
-sort_reads(struct slots *slots)
+sort_reads_by_length(struct slots *slots)
 {
 	uint64_t (*pairs)[2] = calloc(slots->reads_cnt + 1, sizeof(*pairs));
 
@@ -317,7 +317,7 @@ place_repeated_adds(struct slots *slots, const int64_t *latest_calls)
 }
 
 static int
-judge_by_slots(struct slots *slots)
+judge_by_version_order(struct slots *slots)
 {
 	size_t before = 0;
 	int64_t *latest_calls;
@@ -325,7 +325,7 @@ judge_by_slots(struct slots *slots)
 
 	if (rc != 1)
 		return rc;
-	if (sort_reads(slots) == -1)
+	if (sort_reads_by_length(slots) == -1)
 		return -1;
 	for (size_t i = 0; i < slots->reads_cnt; i++) {
 		rc = assign_read_version(slots, i, &before);
@@ -368,7 +368,7 @@ linz_check_log_or_set(const struct linz_problem *problem,
 	if (slots.table != NULL && slots.elements != NULL &&
 	    slots.reads != NULL && slots.read_versions != NULL &&
 	    slots.placed != NULL)
-		rc = judge_by_slots(&slots);
+		rc = judge_by_version_order(&slots);
 	if (rc == 1 && outcome->verdict != LINZ_NO)
 		outcome->verdict = LINZ_YES;
 	if (rc == 1 && outcome->verdict == LINZ_YES && outcome->want_order) {

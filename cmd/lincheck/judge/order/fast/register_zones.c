@@ -126,7 +126,7 @@ find_hash_slot(const struct zones *zones, const uint32_t *table, size_t mask,
 
 /* Add a read to its zone, or report that it ended before its write began. */
 static int
-add_read(struct zones *zones, uint32_t op_index, uint32_t zone_index)
+add_read_to_zone(struct zones *zones, uint32_t op_index, uint32_t zone_index)
 {
 	const struct linz_op *op = &zones->problem->ops[op_index];
 	struct zone *zone = &zones->list[zone_index];
@@ -179,7 +179,7 @@ build_zones(struct zones *zones, uint32_t *table, size_t mask)
 			continue;
 		at = find_hash_slot(zones, table, mask, problem->ops[i].value);
 		rc = table[at] == 0 ? report_violation(zones, &i, 1) :
-		    add_read(zones, i, table[at] - 1);
+		    add_read_to_zone(zones, i, table[at] - 1);
 		if (zones->outcome->proof != NULL)
 			break;
 	}

@@ -1,5 +1,5 @@
 /*
- * regular_register: check that a register is regular, by judging each read alone.
+ * regular_register: check that a register is regular, one read at a time.
  *
  * Source:  Lamport, 1986; for many writers the weak form of Shao, Welch,
  *          Pierce and Lee, "Multiwriter consistency conditions for shared
@@ -84,7 +84,8 @@ report_violation(struct linz_outcome *outcome, uint32_t read, uint32_t between,
 
 /* Return 0 if the read is allowed, 1 if it is a violation, and -1 on error. */
 static int
-check_read(const struct linz_problem *problem, const struct write *by_return,
+check_read_is_regular(const struct linz_problem *problem,
+    const struct write *by_return,
     const struct write *by_value, size_t cnt, uint32_t read,
     struct linz_outcome *outcome)
 {
@@ -153,8 +154,8 @@ linz_check_regular(const struct linz_problem *problem,
 			by_return[i].latest = by_return[i - 1].latest;
 	for (uint32_t i = 0; rc == 0 && i < problem->cnt; i++)
 		if (problem->ops[i].f == LINZ_READ)
-			rc = check_read(problem, by_return, by_value, cnt, i,
-			    outcome);
+			rc = check_read_is_regular(problem, by_return, by_value,
+			    cnt, i, outcome);
 	free(by_return);
 	free(by_value);
 	if (rc == 0) {

@@ -1,5 +1,6 @@
 /*
- * bind_ops_to_model: translate the operations of a history into operations of a model.
+ * bind_ops_to_model: translate the operations of a history into operations of a
+ * model.
  *
  * Operations that cannot change any verdict are left out: failed ones, and
  * reads that did not end.  An operation without a value that its function needs
@@ -80,7 +81,7 @@ bind_register(struct binding *binding, struct linz_op *op)
 			    "(lists of items are the model log)");
 		return 1;
 	case OP_CAS:
-		if (linz_split_list(binding->history, binding->bound,
+		if (linz_parse_list(binding->history, binding->bound,
 		    binding->recorded->arg, true) == -1)
 			return -1;
 		if (binding->bound->list_cnt != 2)
@@ -125,7 +126,7 @@ bind_drain(struct binding *binding, struct linz_op *op)
 		return refuse_op(binding->result, binding->op_index,
 		    "a drain that did not complete took "
 		    "an unknown number of items: record dequeues instead");
-	if (linz_split_list(binding->history, binding->bound,
+	if (linz_parse_list(binding->history, binding->bound,
 	    binding->recorded->result, false) == -1)
 		return -1;
 	for (size_t i = 0; i < binding->bound->list_cnt; i++) {
@@ -159,12 +160,12 @@ bind_queue(struct binding *binding, struct linz_op *op)
 
 /* Translate a read of a set or a log, or drop it if its result is unknown. */
 static int
-bind_list_read(struct binding *binding, struct linz_op *op)
+bind_set_or_log_read(struct binding *binding, struct linz_op *op)
 {
 	if (op->optional ||
 	    (binding->recorded->result == OP_NIL && binding->conf->nil_any))
 		return 0;
-	if (linz_split_list(binding->history, binding->bound,
+	if (linz_parse_list(binding->history, binding->bound,
 	    binding->recorded->result, false) == -1 ||
 	    op_intern_compound(binding->history->values, OP_LIST,
 	    binding->bound->list, binding->bound->list_cnt, &op->list) == -1)
@@ -177,7 +178,7 @@ bind_set(struct binding *binding, struct linz_op *op)
 {
 	op->f = LINZ_SET_READ;
 	if (binding->fn == OP_READ)
-		return bind_list_read(binding, op);
+		return bind_set_or_log_read(binding, op);
 	op->f = binding->fn == OP_ADD ? LINZ_ADD : LINZ_REMOVE;
 	op->item = binding->recorded->arg;
 	return 1;
@@ -235,7 +236,7 @@ bind_log(struct binding *binding, struct linz_op *op)
 		    &op->start_offset) == -1)
 			return -1;
 	}
-	return bind_list_read(binding, op);
+	return bind_set_or_log_read(binding, op);
 }
 
 static int
@@ -268,7 +269,7 @@ add_txn_part(struct binding *binding, struct linz_op *op, uint32_t key,
 	if (!write &&
 	    (op->optional || (value == OP_NIL && binding->conf->nil_any)))
 		return 0;
-	if (op_assign_number(&bound->keys, key, &key_number) == -1 ||
+	if (op_assign_dense_index(&bound->keys, key, &key_number) == -1 ||
 	    array_room(&bound->parts, bound->parts_cnt, &bound->parts_cap,
 	    sizeof(*bound->parts)) == -1)
 		return -1;
@@ -295,8 +296,8 @@ is_answer_to_txn(const struct op_values *values, uint32_t asked,
 		answer = op_items(values, answers[i], &answer_len);
 		if (request_len != 3 || answer_len != 3 ||
 		    request[0] != answer[0] || request[1] != answer[1] ||
-		    (request[2] != answer[2] && !op_has_text(values, request[0],
-		    "r") && !op_has_text(values, request[0], "read")))
+		    (request[2] != answer[2] && !op_text_is(values, request[0],
+		    "r") && !op_text_is(values, request[0], "read")))
 			return false;
 	}
 	return true;
@@ -323,14 +324,14 @@ bind_txn(struct binding *binding, struct linz_op *op)
 			return refuse_op(binding->result, binding->op_index,
 			    "a part of a transaction is "
 			    "not [function key value]");
-		if (!op_has_text(values, part[0], "r") && !op_has_text(values,
-		    part[0], "read") && !op_has_text(values, part[0], "w") &&
-		    !op_has_text(values, part[0], "write"))
+		if (!op_text_is(values, part[0], "r") && !op_text_is(values,
+		    part[0], "read") && !op_text_is(values, part[0], "w") &&
+		    !op_text_is(values, part[0], "write"))
 			return refuse_op(binding->result, binding->op_index,
 			    "a part of a transaction is "
 			    "neither a read (r) nor a write (w)");
-		write = op_has_text(values, part[0], "w") ||
-		    op_has_text(values, part[0], "write");
+		write = op_text_is(values, part[0], "w") ||
+		    op_text_is(values, part[0], "write");
 		if (!write && !op->optional && part[2] == OP_NIL &&
 		    op_kind(values, binding->recorded->result) != OP_LIST &&
 		    !binding->conf->nil_any)
@@ -395,7 +396,7 @@ was_denied_by_store(const struct binding *binding)
 	if (id == OP_NIL)
 		return binding->fn == OP_ACQUIRE &&
 		    binding->bound->acquires_have_results;
-	return linz_is_negative_answer(binding->history->values, id);
+	return linz_is_false_or_zero(binding->history->values, id);
 }
 
 /* Return a message if the operation lacks a field that it needs, or NULL. */
@@ -548,7 +549,7 @@ linz_bind_history(struct op_history *history, const struct linz_conf *conf,
 		if ((missing = describe_missing_field(&binding)) != NULL)
 			return refuse_op(result, i, missing);
 		if (bound->model != LINZ_MULTI_REGISTER)
-			rc = op_assign_number(&bound->keys, recorded->key,
+			rc = op_assign_dense_index(&bound->keys, recorded->key,
 			    &op.key);
 		if (rc == 0)
 			rc = bind_op(&binding, &op);

@@ -1,4 +1,7 @@
-/* bind_ops_to_model: choose the model of a history, and translate its operations. */
+/*
+ * bind_ops_to_model: choose the model of a history, and translate its
+ * operations.
+ */
 #ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_BIND_OPS_TO_MODEL_H
 #define CMD_LINCHECK_JUDGE_ORDER_MODEL_BIND_OPS_TO_MODEL_H
 
@@ -15,7 +18,7 @@ struct linz_bound {
 	struct linz_part *parts;
 	size_t parts_cnt, parts_cap;
 	struct op_numbers keys;		/* Maps each key to a number from 0. */
-	uint32_t *list;		/* linz_split_list() leaves its items here. */
+	uint32_t *list;		/* linz_parse_list() leaves its items here. */
 	size_t list_cnt, list_cap;
 	/* A character that occurs inside an item cannot separate items. */
 	bool items_have_space, items_have_tab;
@@ -48,23 +51,23 @@ void	linz_guess_model(struct op_history *history,
 	    const struct linz_conf *conf, struct linz_bound *bound);
 
 /* Return true if the value is "false" or "0", which mean "not done". */
-bool	linz_is_negative_answer(const struct op_values *values, uint32_t id);
+bool	linz_is_false_or_zero(const struct op_values *values, uint32_t id);
 
 /* Parse an integer, quoted or not.  Return 0, or -1 for any other value. */
 int	linz_parse_integer(const struct op_values *values, uint32_t id,
 	    int64_t *n);
 
-/* --- split_list.c -------------------------------------------------------- */
+/* --- parse_item_list.c --------------------------------------------------- */
 
 /*
  * Store the items of a list or a text in bound->list, until the next call.
  * With is_cas, the items are the two values of a cas, and a dash means nil.
  */
-int	linz_split_list(struct op_history *history, struct linz_bound *bound,
+int	linz_parse_list(struct op_history *history, struct linz_bound *bound,
 	    uint32_t id, bool is_cas);
 int	linz_append_to_list(struct linz_bound *bound, uint32_t id);
 
-/* --- initial_items.c ----------------------------------------------------- */
+/* --- infer_initial_items.c ----------------------------------------------- */
 
 /*
  * For --init-unknown: if an item was read before anybody added it, insert an
@@ -77,7 +80,7 @@ int	linz_add_initial_items(struct op_history *history,
 
 int	linz_assign_drain_times(struct linz_bound *bound);
 
-/* --- bind.c -------------------------------------------------------------- */
+/* --- bind_ops_to_model.c ------------------------------------------------- */
 
 /*
  * Translate the history into *bound.  Return 0, or -1 with errno.  After

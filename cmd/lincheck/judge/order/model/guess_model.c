@@ -43,10 +43,10 @@ linz_model_has_function(enum linz_model model, enum op_fn fn)
 }
 
 bool
-linz_is_negative_answer(const struct op_values *values, uint32_t id)
+linz_is_false_or_zero(const struct op_values *values, uint32_t id)
 {
-	return op_has_text(values, id, "false") ||
-	    op_has_text(values, id, "False") || op_has_text(values, id, "0");
+	return op_text_is(values, id, "false") ||
+	    op_text_is(values, id, "False") || op_text_is(values, id, "0");
 }
 
 int
@@ -227,7 +227,7 @@ linz_guess_model(struct op_history *history, const struct linz_conf *conf,
 		bound->acquires_have_results |= fn == OP_ACQUIRE &&
 		    op->class == OP_OK && op->result != OP_NIL &&
 		    op->result != op->arg &&
-		    !linz_is_negative_answer(values, op->result);
+		    !linz_is_false_or_zero(values, op->result);
 	}
 	if (bound->model == LINZ_AUTO)
 		choose_model(history, bound, functions, conf->init != OP_NIL);

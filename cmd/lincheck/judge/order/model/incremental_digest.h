@@ -1,6 +1,6 @@
 /*
- * incremental_digest: hashes of texts, lists and sets that can be updated without reading
- * the contents again.
+ * incremental_digest: hashes of texts, lists and sets that can be updated
+ * without reading the contents again.
  *
  * Equal contents have equal digests.  Different contents collide only by
  * chance: one in 2^80 for lists of a million items.

@@ -1,4 +1,4 @@
-/* infer_initial_items: infer what a queue, set or log held before the history. */
+/* infer_initial_items: infer what a queue, set or log held at the start. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -101,7 +101,7 @@ find_initial_items(struct initial_items *initial)
 			continue;
 		initial->bound->list_cnt = 0;
 		if ((taken ? linz_append_to_list(initial->bound, op->result) :
-		    linz_split_list(initial->history, initial->bound,
+		    linz_parse_list(initial->history, initial->bound,
 		    op->result, false)) == -1)
 			return -1;
 		for (size_t j = 0; j < initial->bound->list_cnt; j++)

@@ -1,11 +1,11 @@
-/* locate_item_in_read: find where a read of a set or log has or lacks an item. */
+/* locate_item_in_read: find an item's position in a read of a set or log. */
 
 #include "locate_item_in_read.h"
 
 #include <stdlib.h>
 
 int
-linz_focus_on_item(const struct linz_problem *problem,
+linz_locate_item_in_read(const struct linz_problem *problem,
     const struct linz_op *read, uint32_t item, struct op_focus *focus)
 {
 	size_t cnt;

@@ -10,7 +10,7 @@
  * Only values, ops and cnt of the problem are used.  Return 0, or -1 with
  * ENOMEM.
  */
-int	linz_focus_on_item(const struct linz_problem *problem,
+int	linz_locate_item_in_read(const struct linz_problem *problem,
 	    const struct linz_op *read, uint32_t item, struct op_focus *focus);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_LOCATE_ITEM_IN_READ_H */

@@ -23,7 +23,7 @@ linz_append_to_list(struct linz_bound *bound, uint32_t id)
  * added.
  */
 int
-linz_split_list(struct op_history *history, struct linz_bound *bound,
+linz_parse_list(struct op_history *history, struct linz_bound *bound,
     uint32_t id, bool is_cas)
 {
 	const uint32_t *list;

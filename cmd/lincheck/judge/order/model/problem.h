@@ -93,7 +93,7 @@ struct linz_op {
 
 /* Return the number that an operation added to a counter, or read from it. */
 static inline uint64_t
-linz_get_number(const struct linz_op *op)
+linz_counter_operand(const struct linz_op *op)
 {
 	return (uint64_t)op->number_high << 32 | op->number_low;
 }
@@ -119,7 +119,7 @@ struct linz_problem {
 
 /* Return part i of a transaction. */
 static inline const struct linz_part *
-linz_get_part(const struct linz_problem *problem, const struct linz_op *op,
+linz_get_txn_part(const struct linz_problem *problem, const struct linz_op *op,
     uint32_t i)
 {
 	return &problem->parts[op->first_part + i];
@@ -182,7 +182,7 @@ struct linz_outcome {
 	uint32_t farthest;
 };
 
-/* --- writers.c ----------------------------------------------------------- */
+/* --- writer_index.c ------------------------------------------------------ */
 
 /* If the operation stores one value or item, set *value and return true. */
 static inline bool

@@ -119,7 +119,7 @@ set_text(const struct op_values *values, struct linz_cell *cell, uint32_t id,
 
 /* Precompute the digests of the texts and lists that the operations carry. */
 static int
-init_digests(struct linz_machine *machine)
+precompute_op_digests(struct linz_machine *machine)
 {
 	const struct linz_problem *problem = machine->problem;
 	const uint32_t *list;
@@ -155,7 +155,7 @@ init_digests(struct linz_machine *machine)
 
 /* Give each queue, stack or log a range of items that it cannot outgrow. */
 static int
-init_items(struct linz_machine *machine)
+allocate_item_ranges(struct linz_machine *machine)
 {
 	const struct linz_problem *problem = machine->problem;
 	uint32_t at = 0;
@@ -187,7 +187,7 @@ compare_elements(const void *a, const void *b)
 
 /* List every element that a set or an unordered queue can ever hold. */
 static int
-init_elements(struct linz_machine *machine)
+list_possible_elements(struct linz_machine *machine)
 {
 	const struct linz_problem *problem = machine->problem;
 	size_t cnt = 0;
@@ -234,7 +234,7 @@ find_element(const struct linz_machine *machine, uint32_t key, uint32_t value)
 }
 
 uint8_t *
-linz_find_set_flag(const struct linz_machine *machine, uint32_t key,
+linz_find_membership_flag(const struct linz_machine *machine, uint32_t key,
     uint32_t value)
 {
 	size_t at = find_element(machine, key, value);
@@ -256,14 +256,14 @@ linz_machine_init(struct linz_machine *machine,
 	machine->size = problem->keys * sizeof(*machine->cells);
 	if (machine->kind == KIND_STR || machine->kind == KIND_SET ||
 	    machine->kind == KIND_LOG)
-		if (init_digests(machine) == -1)
+		if (precompute_op_digests(machine) == -1)
 			goto fail;
 	if (machine->kind == KIND_FIFO || machine->kind == KIND_LOG ||
 	    machine->kind == KIND_STACK)
-		if (init_items(machine) == -1)
+		if (allocate_item_ranges(machine) == -1)
 			goto fail;
 	if ((machine->kind == KIND_SET || machine->kind == KIND_BAG) &&
-	    init_elements(machine) == -1)
+	    list_possible_elements(machine) == -1)
 		goto fail;
 	for (uint32_t k = 0; k < problem->keys; k++) {
 		machine->cells[k].value = problem->init;
@@ -320,14 +320,14 @@ can_apply_txn(const struct linz_machine *machine, const struct linz_op *op)
 {
 	for (uint32_t i = 0; i < op->parts_cnt; i++) {
 		const struct linz_part *part =
-		    linz_get_part(machine->problem, op, i);
+		    linz_get_txn_part(machine->problem, op, i);
 		uint32_t value = machine->cells[part->key].value;
 
 		if (part->write)
 			continue;
 		for (uint32_t j = 0; j < i; j++) {
 			const struct linz_part *own =
-			    linz_get_part(machine->problem, op, j);
+			    linz_get_txn_part(machine->problem, op, j);
 
 			if (own->write && own->key == part->key)
 				value = own->value;
@@ -413,7 +413,7 @@ linz_can_apply_op(const struct linz_machine *machine, uint32_t op_index)
 	case LINZ_DEQUEUE:
 		return can_dequeue(machine, cell, op);
 	case LINZ_COUNT_READ:
-		return cell->digest.hash[0] == linz_get_number(op);
+		return cell->digest.hash[0] == linz_counter_operand(op);
 	case LINZ_SET_READ:
 		return digest_equals(cell->digest,
 		    machine->digests[2 * (size_t)op_index]);
@@ -437,7 +437,7 @@ apply_txn(struct linz_machine *machine, const struct linz_op *op)
 
 	for (uint32_t i = 0; i < op->parts_cnt; i++) {
 		const struct linz_part *part =
-		    linz_get_part(machine->problem, op, i);
+		    linz_get_txn_part(machine->problem, op, i);
 
 		if (!part->write)
 			continue;
@@ -493,7 +493,7 @@ take_from_bag(struct linz_machine *machine, struct linz_cell *cell, size_t at,
 }
 
 static void
-update_cell(struct linz_machine *machine, const struct linz_op *op,
+apply_op_to_key_state(struct linz_machine *machine, const struct linz_op *op,
     const struct digest *digest, struct linz_cell *cell, struct linz_undo *undo)
 {
 	uint32_t key = op->key - machine->problem->first_key;
@@ -543,12 +543,12 @@ update_cell(struct linz_machine *machine, const struct linz_op *op,
 		}
 		break;
 	case LINZ_COUNT:
-		cell->digest.hash[0] += linz_get_number(op);
+		cell->digest.hash[0] += linz_counter_operand(op);
 		break;
 	case LINZ_ADD:
 	case LINZ_REMOVE:
-		in_set = linz_find_set_flag(machine, key, op->item);
-		/* init_elements() has listed every item. */
+		in_set = linz_find_membership_flag(machine, key, op->item);
+		/* list_possible_elements() has listed every item. */
 		assert(in_set != NULL);
 		if (*in_set == (op->f == LINZ_ADD))
 			break;
@@ -578,7 +578,7 @@ linz_apply_op(struct linz_machine *machine, uint32_t op_index,
 	if (linz_is_read_only(machine->problem, op))
 		return 0;
 	remove_from_fingerprint(machine, key);
-	update_cell(machine, op, machine->digests == NULL ?
+	apply_op_to_key_state(machine, op, machine->digests == NULL ?
 	    none : &machine->digests[2 * (size_t)op_index],
 	    &machine->cells[key], undo);
 	add_to_fingerprint(machine, key);
@@ -590,7 +590,7 @@ undo_txn(struct linz_machine *machine, const struct linz_op *op)
 {
 	for (uint32_t i = op->parts_cnt; i > 0; i--) {
 		const struct linz_part *part =
-		    linz_get_part(machine->problem, op, i - 1);
+		    linz_get_txn_part(machine->problem, op, i - 1);
 
 		if (part->write)
 			machine->cells[part->key].value =
@@ -613,7 +613,8 @@ linz_undo_op(struct linz_machine *machine, uint32_t op_index,
 	}
 	if ((op->f == LINZ_ADD || op->f == LINZ_REMOVE) &&
 	    machine->cells[key].digest.len != undo->cell.digest.len) {
-		uint8_t *in_set = linz_find_set_flag(machine, key, op->item);
+		uint8_t *in_set =
+		    linz_find_membership_flag(machine, key, op->item);
 
 		assert(in_set != NULL);
 		*in_set = op->f == LINZ_REMOVE;

@@ -95,8 +95,8 @@ void	linz_undo_op(struct linz_machine *machine, uint32_t op,
  * Return the element's flag in in_set, or NULL if no operation adds or removes
  * the element.
  */
-uint8_t	*linz_find_set_flag(const struct linz_machine *machine, uint32_t key,
-	    uint32_t value);
+uint8_t	*linz_find_membership_flag(const struct linz_machine *machine,
+	    uint32_t key, uint32_t value);
 
 /* Return true if the operation never changes the state. */
 bool	linz_is_read_only(const struct linz_problem *problem,

@@ -51,7 +51,7 @@ linz_writers_collect(struct linz_writers *writers,
 		for (uint32_t j = 0; op->f == LINZ_TXN && j < op->parts_cnt;
 		    j++) {
 			const struct linz_part *part =
-			    linz_get_part(problem, op, j);
+			    linz_get_txn_part(problem, op, j);
 
 			if (part->write && linz_writers_add(writers, part->key,
 			    part->value, op->call, i) == -1)

@@ -22,7 +22,7 @@
  * effect and no deadline, so those that may be placed are interchangeable.
  */
 static uint32_t
-pick_class_member(const struct search *search, uint32_t class_index,
+pick_unused_optional_op(const struct search *search, uint32_t class_index,
     uint32_t nth)
 {
 	const struct search_optional *optional = &search->optional;
@@ -76,7 +76,7 @@ add_alternative(struct search *search, size_t chain_len, enum chain_order order,
 }
 
 static int
-offer_op_alone(struct search *search, uint32_t op)
+add_single_op_choice(struct search *search, uint32_t op)
 {
 	return add_alternative(search, 0, CHAIN_FORWARD, op);
 }
@@ -105,7 +105,7 @@ class_has_effect(const struct search *search, uint32_t index, uint32_t key,
 
 /* Return the first class with this effect, or the index where it would be. */
 static uint32_t
-find_class(const struct search *search, uint32_t key, uint32_t f,
+find_class_by_effect(const struct search *search, uint32_t key, uint32_t f,
     uint32_t effect)
 {
 	uint32_t lo = 0, hi = search->optional.classes_cnt;
@@ -128,15 +128,15 @@ find_class(const struct search *search, uint32_t key, uint32_t f,
  * Return false if there is none, or if the chain is full.
  */
 static bool
-extend_chain(struct search *search, uint32_t key, enum linz_f f,
+chain_optional_op(struct search *search, uint32_t key, enum linz_f f,
     uint32_t effect, uint32_t nth, uint32_t *chain_len)
 {
-	uint32_t class = find_class(search, key, f, effect);
+	uint32_t class = find_class_by_effect(search, key, f, effect);
 	uint32_t member;
 
 	if (!class_has_effect(search, class, key, f, effect))
 		return false;
-	member = pick_class_member(search, class, nth);
+	member = pick_unused_optional_op(search, class, nth);
 	if (member == NONE)
 		return false;
 	if (*chain_len == SEARCH_CHAIN_MAX) {
@@ -151,7 +151,7 @@ extend_chain(struct search *search, uint32_t key, enum linz_f f,
 static bool
 add_dequeue_to_chain(struct search *search, uint32_t key, uint32_t *chain_len)
 {
-	return extend_chain(search, key, LINZ_DEQUEUE, 0, *chain_len,
+	return chain_optional_op(search, key, LINZ_DEQUEUE, 0, *chain_len,
 	    chain_len);
 }
 
@@ -175,10 +175,11 @@ chain_has_value(const struct search *search, size_t chain_len, uint32_t value)
  * The chains are built backwards, and depth operations are chosen already.
  */
 static int
-offer_write_chains(struct search *search, uint32_t key, uint32_t state,
+add_write_chain_choices(struct search *search, uint32_t key, uint32_t state,
     uint32_t want, size_t depth, uint32_t op_index)
 {
-	uint32_t class = find_class(search, key, SEARCH_ANY_WRITE, want);
+	uint32_t class =
+	    find_class_by_effect(search, key, SEARCH_ANY_WRITE, want);
 
 	if (depth == SEARCH_CHAIN_MAX) {
 		search->budget.stop = LINZ_STATES;
@@ -187,7 +188,7 @@ offer_write_chains(struct search *search, uint32_t key, uint32_t state,
 	for (; class_has_effect(search, class, key, SEARCH_ANY_WRITE, want) &&
 	    !search_must_stop(search); class++) {
 		const struct linz_op *op;
-		uint32_t member = pick_class_member(search, class, 0);
+		uint32_t member = pick_unused_optional_op(search, class, 0);
 
 		if (member == NONE)
 			continue;
@@ -208,7 +209,7 @@ offer_write_chains(struct search *search, uint32_t key, uint32_t state,
 		 */
 		if (chain_has_value(search, depth, op->expected))
 			continue;
-		if (offer_write_chains(search, key, state, op->expected,
+		if (add_write_chain_choices(search, key, state, op->expected,
 		    depth + 1, op_index) == -1)
 			return -1;
 	}
@@ -216,7 +217,7 @@ offer_write_chains(struct search *search, uint32_t key, uint32_t state,
 }
 
 static int
-offer_register_op(struct search *search, uint32_t op_index)
+add_register_choices(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
 	uint32_t key = op->key - search->problem->first_key;
@@ -227,11 +228,11 @@ offer_register_op(struct search *search, uint32_t op_index)
 	 * needs the value that is there already.
 	 */
 	if (linz_can_apply_op(&search->machine, op_index))
-		return offer_op_alone(search, op_index);
+		return add_single_op_choice(search, op_index);
 	if (search->optional.classes_cnt == 0)
 		return 0;
-	return offer_write_chains(search, key, search->machine.cells[key].value,
-	    op->expected, 0, op_index);
+	return add_write_chain_choices(search, key,
+	    search->machine.cells[key].value, op->expected, 0, op_index);
 }
 
 /*
@@ -239,7 +240,7 @@ offer_register_op(struct search *search, uint32_t op_index)
  * dequeues that remove the items in its way.
  */
 static int
-offer_dequeue(struct search *search, uint32_t op_index)
+add_dequeue_choice(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
 	const struct linz_machine *machine = &search->machine;
@@ -274,12 +275,12 @@ chain_set_updates(struct search *search, uint32_t key, const uint32_t *want,
 
 	for (size_t i = 0; i < want_cnt; i++) {
 		const uint8_t *in_set =
-		    linz_find_set_flag(machine, key, want[i]);
+		    linz_find_membership_flag(machine, key, want[i]);
 
 		if (in_set == NULL)
 			return false;
 		if (*in_set == 0 &&
-		    !extend_chain(search, key, LINZ_ADD, want[i], 0, len))
+		    !chain_optional_op(search, key, LINZ_ADD, want[i], 0, len))
 			return false;
 	}
 	for (size_t i = 0; i < machine->elements_cnt; i++) {
@@ -290,7 +291,7 @@ chain_set_updates(struct search *search, uint32_t key, const uint32_t *want,
 		if (bsearch(&item, want, want_cnt, sizeof(*want),
 		    op_compare_ids) != NULL)
 			continue;
-		if (!extend_chain(search, key, LINZ_REMOVE, item, 0, len))
+		if (!chain_optional_op(search, key, LINZ_REMOVE, item, 0, len))
 			return false;
 	}
 	return true;
@@ -301,7 +302,7 @@ chain_set_updates(struct search *search, uint32_t key, const uint32_t *want,
  * removes that make the set equal to the read's result.
  */
 static int
-offer_set_read(struct search *search, uint32_t op_index)
+add_set_read_choice(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
 	const struct linz_machine *machine = &search->machine;
@@ -340,7 +341,7 @@ offer_set_read(struct search *search, uint32_t op_index)
  * optional dequeue for each item that is there.
  */
 static int
-offer_unordered_dequeue(struct search *search, uint32_t op_index)
+add_unordered_dequeue_choice(struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
 	const struct linz_machine *machine = &search->machine;
@@ -349,9 +350,10 @@ offer_unordered_dequeue(struct search *search, uint32_t op_index)
 
 	/* Pruning: optional operations can wait until a dequeue needs them. */
 	if (linz_can_apply_op(machine, op_index))
-		return offer_op_alone(search, op_index);
+		return add_single_op_choice(search, op_index);
 	if (op->item != OP_NIL) {
-		if (!extend_chain(search, key, LINZ_ENQUEUE, op->item, 0, &len))
+		if (!chain_optional_op(search, key, LINZ_ENQUEUE, op->item, 0,
+		    &len))
 			return 0;
 	} else {
 		while (len < machine->cells[key].digest.len)
@@ -403,25 +405,25 @@ contradicts_longest_read(const struct search *search, uint32_t op_index)
 
 /* Add the alternatives that end with this completed operation. */
 static int
-offer_completed_op(struct search *search, uint32_t op)
+add_choices_for_op(struct search *search, uint32_t op)
 {
-	if (search_waits_for_drain(search, op))
+	if (search_awaits_prior_dequeue(search, op))
 		return 0;
 	switch (search->machine.kind) {
 	case KIND_REG:
-		return offer_register_op(search, op);
+		return add_register_choices(search, op);
 	case KIND_FIFO:
 	case KIND_STACK:
 		if (search->problem->ops[op].f == LINZ_DEQUEUE)
-			return offer_dequeue(search, op);
+			return add_dequeue_choice(search, op);
 		break;
 	case KIND_BAG:
 		if (search->problem->ops[op].f == LINZ_DEQUEUE)
-			return offer_unordered_dequeue(search, op);
+			return add_unordered_dequeue_choice(search, op);
 		break;
 	case KIND_SET:
 		if (search->problem->ops[op].f == LINZ_SET_READ)
-			return offer_set_read(search, op);
+			return add_set_read_choice(search, op);
 		break;
 	case KIND_STR:
 	case KIND_LOG:
@@ -432,7 +434,7 @@ offer_completed_op(struct search *search, uint32_t op)
 	if (!linz_can_apply_op(&search->machine, op) ||
 	    contradicts_longest_read(search, op))
 		return 0;
-	return offer_op_alone(search, op);
+	return add_single_op_choice(search, op);
 }
 
 static void
@@ -515,7 +517,7 @@ has_earlier_equal_candidate(const struct search *search, size_t i)
  * itself.  Otherwise it is placed only for a completed operation that needs it.
  */
 static bool
-is_class_tried_alone(const struct search *search,
+is_optional_op_tried_alone(const struct search *search,
     const struct search_class *class)
 {
 	switch (search->machine.kind) {
@@ -573,7 +575,7 @@ sort_alternatives(struct search *search, size_t from)
 }
 
 int
-search_push_frame(struct search *search)
+search_push_choice_point(struct search *search)
 {
 	struct search_stack *stack = &search->stack;
 	struct search_frame *frame;
@@ -594,7 +596,7 @@ search_push_frame(struct search *search)
 		 */
 		if (has_earlier_equal_candidate(search, i))
 			continue;
-		if (offer_completed_op(search,
+		if (add_choices_for_op(search,
 		    get_candidate_op(search, i)) == -1)
 			return -1;
 	}
@@ -602,13 +604,13 @@ search_push_frame(struct search *search)
 	    class++) {
 		uint32_t op;
 
-		if (!is_class_tried_alone(search,
+		if (!is_optional_op_tried_alone(search,
 		    &search->optional.classes[class]))
 			continue;
-		op = pick_class_member(search, class, 0);
+		op = pick_unused_optional_op(search, class, 0);
 		if (op != NONE && linz_can_apply_op(&search->machine, op) &&
 		    !contradicts_longest_read(search, op) &&
-		    offer_op_alone(search, op) == -1)
+		    add_single_op_choice(search, op) == -1)
 			return -1;
 	}
 	if (sort_alternatives(search, frame->start) == -1)

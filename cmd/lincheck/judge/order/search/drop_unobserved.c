@@ -86,7 +86,7 @@ collect_observations(const struct linz_problem *problem,
 		    0 : add_observation(observed, op->key, ANY_VALUE);
 	case LINZ_TXN:
 		for (uint32_t i = 0; i < op->parts_cnt; i++) {
-			part = linz_get_part(problem, op, i);
+			part = linz_get_txn_part(problem, op, i);
 			if (!part->write && add_observation(observed, part->key,
 			    part->value) == -1)
 				return -1;
@@ -116,7 +116,7 @@ may_have_been_observed(const struct linz_problem *problem,
 		    was_observed(observed, op->key, op->item);
 	case LINZ_TXN:
 		for (uint32_t i = 0; i < op->parts_cnt; i++) {
-			part = linz_get_part(problem, op, i);
+			part = linz_get_txn_part(problem, op, i);
 			if (part->write &&
 			    was_observed(observed, part->key, part->value))
 				return true;

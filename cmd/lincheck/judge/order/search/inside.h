@@ -54,7 +54,10 @@ struct search_class {
 	uint32_t used;			/* The number of members now placed. */
 };
 
-/* setup.c groups the optional operations, and place.c tracks their use. */
+/*
+ * setup.c groups the optional operations, and place_and_undo.c tracks their
+ * use.
+ */
 struct search_optional {
 	struct search_class *classes;
 	uint32_t classes_cnt;
@@ -73,7 +76,7 @@ struct search_placement {
 	uint32_t old_first_rank;
 };
 
-/* place.c keeps the partial order that the search is extending. */
+/* place_and_undo.c keeps the partial order that the search is extending. */
 struct search_order {
 	struct search_placement *steps;
 	size_t cnt, cap;
@@ -83,9 +86,10 @@ struct search_order {
 };
 
 /*
- * place.c keeps the completed operations that are not yet placed in circular,
- * doubly linked lists, in call order.  Linearizability has a single list, and
- * sequential consistency one for each process.  next and prev have this layout:
+ * place_and_undo.c keeps the completed operations that are not yet placed in
+ * circular, doubly linked lists, in call order.  Linearizability has a single
+ * list, and sequential consistency one for each process.  next and prev have
+ * this layout:
  *
  *	0 to problem->cnt - 1			one node for each operation
  *	problem->cnt to lists_end - 1		the head node of each list
@@ -204,7 +208,7 @@ search_latest_allowed_call(const struct search *search, uint32_t list)
 
 /* Return true if an earlier dequeue of the same drain is not placed yet. */
 static inline bool
-search_waits_for_drain(const struct search *search, uint32_t op)
+search_awaits_prior_dequeue(const struct search *search, uint32_t op)
 {
 	uint32_t before = search->completed.has_drains ?
 	    linz_find_drain_predecessor(search->problem, op) : NONE;
@@ -236,7 +240,7 @@ search_push_word(struct search *search, struct search_words *array,
 /* Return true if the search has hit a limit, which budget.stop then names. */
 bool	search_must_stop(struct search *search);
 
-/* --- place.c ------------------------------------------------------------- */
+/* --- place_and_undo.c ---------------------------------------------------- */
 
 /* Append an operation to the order, and apply it to the model. */
 int	search_place_op(struct search *search, uint32_t op_index);
@@ -261,7 +265,7 @@ int	search_mark_visited(struct search *search);
 /* --- candidates.c -------------------------------------------------------- */
 
 /* Push a frame that lists all the ways to extend the current order. */
-int	search_push_frame(struct search *search);
+int	search_push_choice_point(struct search *search);
 
 /* --- setup.c ------------------------------------------------------------- */
 

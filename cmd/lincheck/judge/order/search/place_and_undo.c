@@ -32,7 +32,7 @@ search_update_first_return(struct search *search)
 }
 
 static int
-take_optional_op(struct search *search, uint32_t op)
+mark_optional_op_used(struct search *search, uint32_t op)
 {
 	struct search_optional *optional = &search->optional;
 	uint32_t class = optional->class_of[op];
@@ -46,7 +46,7 @@ take_optional_op(struct search *search, uint32_t op)
 }
 
 static void
-put_back_optional_op(struct search_optional *optional, uint32_t op)
+mark_optional_op_unused(struct search_optional *optional, uint32_t op)
 {
 	uint32_t class = optional->class_of[op];
 
@@ -94,7 +94,7 @@ search_place_op(struct search *search, uint32_t op_index)
 	if (search->longest != NULL && search_overwrites_value(op))
 		search->longest[key].overwrites_left--;
 	if (op->optional)
-		return take_optional_op(search, op_index);
+		return mark_optional_op_used(search, op_index);
 	update_fingerprint(order->fingerprint, op_index, 0, true);
 	unlink_op(&search->unplaced, op_index);
 	search_update_first_return(search);
@@ -115,7 +115,7 @@ undo_last_placement(struct search *search)
 	if (search->longest != NULL && search_overwrites_value(op))
 		search->longest[key].overwrites_left++;
 	if (op->optional) {
-		put_back_optional_op(&search->optional, step->op);
+		mark_optional_op_unused(&search->optional, step->op);
 		return;
 	}
 	update_fingerprint(order->fingerprint, step->op, 0, false);
@@ -133,7 +133,7 @@ search_undo_placements(struct search *search, size_t keep_cnt)
 
 /* Place the list's read-only operations that fit now; set *any if one does. */
 static int
-place_reads_of_list(struct search *search, uint32_t list, bool *any)
+place_fitting_reads_once(struct search *search, uint32_t list, bool *any)
 {
 	const struct linz_op *ops = search->problem->ops;
 
@@ -143,7 +143,7 @@ place_reads_of_list(struct search *search, uint32_t list, bool *any)
 		after = search->unplaced.next[op];
 		if (!linz_is_read_only(search->problem, &ops[op]) ||
 		    !linz_can_apply_op(&search->machine, op) ||
-		    search_waits_for_drain(search, op))
+		    search_awaits_prior_dequeue(search, op))
 			continue;
 		/*
 		 * Pruning: no alternative is kept.  The operation changes
@@ -165,7 +165,8 @@ search_place_fitting_reads(struct search *search)
 		again = false;
 		for (uint32_t list = (uint32_t)search->problem->cnt;
 		    list < search->unplaced.lists_end; list++)
-			if (place_reads_of_list(search, list, &again) == -1)
+			if (place_fitting_reads_once(search, list,
+			    &again) == -1)
 				return -1;
 	}
 	return 0;

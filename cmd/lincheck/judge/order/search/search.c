@@ -9,7 +9,7 @@
  * An operation may come next unless an unplaced one returned before its call.
  * For sequential consistency, only operations of its own process count.  Each
  * rule that skips some of these choices has its reason in a comment that begins
- * with "Pruning", in candidates.c, place.c and visited.c.
+ * with "Pruning", in candidates.c, place_and_undo.c and visited.c.
  */
 
 #include "inside.h"
@@ -53,7 +53,7 @@ record_longest_order(struct search *search)
  * Return 1 if the order is complete, 0 if it is not, and -1 on error.
  */
 static int
-enter_configuration(struct search *search)
+expand_search_state(struct search *search)
 {
 	int rc;
 
@@ -65,7 +65,7 @@ enter_configuration(struct search *search)
 	if (search->unplaced.cnt == 0)
 		return 1;
 	rc = search_mark_visited(search);
-	return rc != 1 ? rc : search_push_frame(search);
+	return rc != 1 ? rc : search_push_choice_point(search);
 }
 
 /*
@@ -96,7 +96,7 @@ try_alternatives(struct search *search)
 			if (search_place_op(search,
 			    stack->alternatives.words[i]) == -1)
 				return -1;
-		rc = enter_configuration(search);
+		rc = expand_search_state(search);
 		if (rc != 0)
 			return rc;
 	}
@@ -117,7 +117,7 @@ linz_search_order(const struct linz_problem *problem, enum linz_level level,
 	outcome->to_place = search.completed.cnt;
 	if (rc == 0 && search.budget.stop == LINZ_DECIDED) {
 		search_update_first_return(&search);
-		rc = enter_configuration(&search);
+		rc = expand_search_state(&search);
 	}
 	if (rc == 0 && search.budget.stop == LINZ_DECIDED)
 		rc = try_alternatives(&search);

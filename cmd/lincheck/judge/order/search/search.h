@@ -16,7 +16,7 @@ int	linz_search_order(const struct linz_problem *problem,
 	    enum linz_level level, struct linz_limit *limit,
 	    struct linz_outcome *outcome);
 
-/* --- decide.c ------------------------------------------------------------ */
+/* --- choose_algorithm.c -------------------------------------------------- */
 
 /* Judge a problem by a fast method if one applies, and otherwise by search. */
 int	linz_decide_problem(const struct linz_problem *problem,

@@ -34,11 +34,11 @@ compare_classes(const void *a, const void *b)
 }
 
 /*
- * Return the class of an operation.  Until init_classes() merges equal classes,
- * first_member holds the index of the operation itself.
+ * Return the class of an operation.  Until group_optional_ops_by_effect()
+ * merges equal classes, first_member holds the index of the operation itself.
  */
 static struct search_class
-make_class_for_op(const struct search *search, uint32_t op_index)
+make_equivalence_class(const struct search *search, uint32_t op_index)
 {
 	const struct linz_op *op = &search->problem->ops[op_index];
 	struct search_class class =
@@ -71,7 +71,7 @@ make_class_for_op(const struct search *search, uint32_t op_index)
 
 /* Group the optional operations by effect.  Members stay in call order. */
 static int
-init_classes(struct search *search)
+group_optional_ops_by_effect(struct search *search)
 {
 	struct search_optional *optional = &search->optional;
 	uint32_t cnt = 0, out = 0;
@@ -88,7 +88,8 @@ init_classes(struct search *search)
 		return -1;
 	for (uint32_t i = 0; i < problem->cnt; i++)
 		if (problem->ops[i].optional)
-			optional->classes[cnt++] = make_class_for_op(search, i);
+			optional->classes[cnt++] =
+			    make_equivalence_class(search, i);
 	qsort(optional->classes, cnt, sizeof(*optional->classes),
 	    compare_classes);
 	for (uint32_t i = 0; i < cnt; i++) {
@@ -159,7 +160,7 @@ sort_by_return(struct search *search)
 }
 
 static void
-begin_list(struct search *search)
+add_empty_unplaced_list(struct search *search)
 {
 	struct search_unplaced *unplaced = &search->unplaced;
 
@@ -196,13 +197,13 @@ init_unplaced_lists(struct search *search)
 	if (search->level == LINZ_SEQUENTIAL)
 		qsort(pairs, problem->cnt, sizeof(*pairs), compare_pairs);
 	unplaced->lists_end = (uint32_t)problem->cnt;
-	begin_list(search);
+	add_empty_unplaced_list(search);
 	for (size_t j = 0; j < problem->cnt; j++) {
 		uint32_t i = (uint32_t)pairs[j][1], list;
 
 		if (search->level == LINZ_SEQUENTIAL && j > 0 &&
 		    problem->ops[i].proc != problem->ops[pairs[j - 1][1]].proc)
-			begin_list(search);
+			add_empty_unplaced_list(search);
 		list = unplaced->list_of[i] = unplaced->lists_end - 1;
 		if (problem->ops[i].optional)
 			continue;
@@ -293,7 +294,7 @@ search_init(struct search *search)
 	if (search->order.is_placed == NULL ||
 	    search->stack.candidates == NULL || search->stack.chain == NULL ||
 	    sort_by_return(search) == -1 || init_unplaced_lists(search) == -1 ||
-	    init_classes(search) == -1)
+	    group_optional_ops_by_effect(search) == -1)
 		return -1;
 	if ((search->machine.kind == KIND_STR ||
 	    search->machine.kind == KIND_LOG) &&

@@ -81,7 +81,7 @@ grow_table_if_half_full(struct search *search)
 
 /* Return true if each class is now used at least as often as in the record. */
 static bool
-is_covered_by_record(const struct search_optional *optional,
+is_covered_by_earlier_visit(const struct search_optional *optional,
     const uint32_t *record)
 {
 	for (uint32_t i = 0; i < record[RECORD_PAIRS_CNT]; i++) {
@@ -109,7 +109,7 @@ can_skip_visit(struct search *search, const struct search_visit *entry)
 		 * Pruning: an earlier visit that had at least the same optional
 		 * operations left can do everything that this one can.
 		 */
-		if (is_covered_by_record(&search->optional, &words[at]))
+		if (is_covered_by_earlier_visit(&search->optional, &words[at]))
 			return true;
 		if (search_must_stop(search))
 			return true;
