@@ -13,7 +13,7 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/qcli/due_parse.h"
-#include "lib/qpipe/snooze.h"
+#include "lib/qpipe/snooze_ticket.h"
 
 /* A NATS server adds the delay to its own clock, which must not overflow. */
 #define DELAY_MAX_DAYS	3650

@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/qpop/sink/into/memo.h"
+#include "cmd/qpop/sink/into/result_count_memo.h"
 #include "cmd/qpop/sink/sink.h"
 #include "lib/base/exits.h"
 #include "lib/cli/quote.h"

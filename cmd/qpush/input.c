@@ -20,8 +20,8 @@
 #include "qpush.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/chain/confirm.h"
-#include "lib/chain/rescue_input.h"
+#include "lib/chain/confirm_stored_input.h"
+#include "lib/chain/save_unstored_input.h"
 #include "lib/os/thread.h"
 
 #define PIPE_BYTES	(1 << 20)

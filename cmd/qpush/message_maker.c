@@ -11,7 +11,7 @@
 
 #include "qpush.h"
 #include "lib/base/num.h"
-#include "lib/chain/confirm.h"
+#include "lib/chain/confirm_stored_input.h"
 
 /*
  * JSON may need six bytes for each byte of a payload.  JSON_REST allows for the

@@ -11,7 +11,7 @@
 
 #include "qpush.h"
 #include "lib/base/num.h"
-#include "lib/chain/confirm.h"
+#include "lib/chain/confirm_stored_input.h"
 #include "lib/cli/progress.h"
 
 #define DRAW_GAP_NS	(200 * NUM_NS_PER_MS)

@@ -12,7 +12,7 @@
 #include "qpush.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/chain/confirm.h"
+#include "lib/chain/confirm_stored_input.h"
 #include "lib/cli/opt.h"
 #include "lib/cli/progress.h"
 #include "lib/cli/std_streams.h"

@@ -17,12 +17,12 @@
 #include "self_push_warning.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
-#include "lib/chain/confirm.h"
+#include "lib/chain/confirm_stored_input.h"
 #include "lib/cli/progress.h"
 #include "lib/cli/quote.h"
 #include "lib/qcli/diagnostics.h"
-#include "lib/qpipe/fingerprint.h"
 #include "lib/qpipe/qpush_presence.h"
+#include "lib/qpipe/queue_fingerprint.h"
 #include "lib/queue/admin.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */

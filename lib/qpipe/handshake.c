@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-#include "peer_process.h"
+#include "pipe_peer_startup.h"
 #include "qpush_presence.h"
 #include "lib/base/clock.h"
 #include "lib/base/num.h"

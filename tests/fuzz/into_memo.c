@@ -2,13 +2,13 @@
  * into_memo: bytes as the memo of qpop --into, after a valid beginning.  Only a
  * text with all its lines is accepted, and only for its own queue.
  *
- * Words:   cmd/qpop/sink/into/memo.c
+ * Words:   cmd/qpop/sink/into/result_count_memo.c
  */
 
 #include <string.h>
 
-#include "cmd/qpop/sink/into/memo.h"
 #include "fuzz.h"
+#include "cmd/qpop/sink/into/result_count_memo.h"
 
 static bool
 is_accepted(const uint8_t *data, size_t size, const char *queue_id)

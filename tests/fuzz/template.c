@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "cmd/qpop/command/template.h"
+#include "cmd/qpop/command/argv_template.h"
 
 #define ROOM		4096U
 #define BATCH_MAX	200U

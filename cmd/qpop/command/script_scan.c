@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shell.h"
+#include "find_shell_script.h"
 #include "shell_token.h"
 #include "lib/base/exits.h"
 

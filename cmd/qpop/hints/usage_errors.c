@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/command/argv_template.h"
+#include "cmd/qpop/command/find_shell_script.h"
 #include "cmd/qpop/command/script_scan.h"
-#include "cmd/qpop/command/shell.h"
-#include "cmd/qpop/command/template.h"
 #include "cmd/qpop/qpop.h"
 #include "lib/base/exits.h"
 #include "lib/cli/quote.h"

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/qpop/command/find_shell_script.h"
 #include "cmd/qpop/command/script_scan.h"
-#include "cmd/qpop/command/shell.h"
 #include "cmd/qpop/qpop.h"
 
 #define ANY(...)	((const char *const []){ __VA_ARGS__, NULL })

@@ -23,7 +23,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "events.h"
+#include "epoll_events.h"
 #include "lib/base/exits.h"
 #include "lib/os/fd_passing.h"
 

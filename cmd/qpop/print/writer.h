@@ -14,7 +14,7 @@
 #define CMD_QPOP_PRINT_WRITER_H
 
 #include "format.h"
-#include "claim_window.h"
+#include "unacked_claims.h"
 
 struct writer {
 	struct consumer *consumer;

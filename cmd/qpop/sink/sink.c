@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "partial_write.h"
+#include "undo_partial_write.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 

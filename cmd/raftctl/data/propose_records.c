@@ -24,9 +24,9 @@
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/buf.h"
 #include "lib/base/exits.h"
-#include "lib/chain/confirm.h"
+#include "lib/chain/confirm_stored_input.h"
 #include "lib/chain/confirmed_offset.h"
-#include "lib/chain/rescue_input.h"
+#include "lib/chain/save_unstored_input.h"
 #include "lib/raft/limits.h"
 
 #define BATCH_CNT	500

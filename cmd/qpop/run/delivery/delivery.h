@@ -18,7 +18,7 @@
 #include "cmd/qpop/job_end.h"
 #include "cmd/qpop/pending_acks.h"
 #include "lib/base/buf.h"
-#include "lib/qpipe/snooze.h"
+#include "lib/qpipe/snooze_ticket.h"
 #include "lib/queue/queue.h"
 
 #define DELIVERY_SMALL_MAX	128U

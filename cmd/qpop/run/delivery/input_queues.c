@@ -9,8 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "push_listener.h"
-#include "cmd/qpop/io/events.h"
+#include "nested_qpush_listener.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 

@@ -5,9 +5,9 @@
 #ifndef CMD_QPOP_RUN_DELIVERY_RETRY_POLICY_H
 #define CMD_QPOP_RUN_DELIVERY_RETRY_POLICY_H
 
-#include "cmd/qpop/io/errlog.h"
-#include "cmd/qpop/qpop.h"
 #include "delivery.h"
+#include "cmd/qpop/io/stderr_log.h"
+#include "cmd/qpop/qpop.h"
 
 /*
  * At a terminal or with -v, warn once if base_ns exceeds the longest backoff.

@@ -11,8 +11,8 @@
 #define CMD_QPOP_RUN_DELIVERY_SOURCE_QUEUE_H
 
 #include "delivery.h"
+#include "outcome_tally.h"
 #include "sync_thread.h"
-#include "tally.h"
 #include "cmd/qpop/qpop.h"
 #include "lib/json/json.h"
 

@@ -6,8 +6,8 @@
 #ifndef CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H
 #define CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H
 
-#include "cmd/qpop/io/mux.h"
-#include "cmd/qpop/io/spool.h"
+#include "cmd/qpop/io/output_spool.h"
+#include "cmd/qpop/io/stdout_mux.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
 struct ordered_writer {

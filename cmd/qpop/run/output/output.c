@@ -6,7 +6,7 @@
 #include <err.h>
 #include <stdio.h>
 
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/io/memory_file.h"
 #include "lib/base/exits.h"
 #include "lib/proc/child.h"

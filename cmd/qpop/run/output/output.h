@@ -16,9 +16,9 @@
 
 #include "reorder_buffer.h"
 #include "results_sync.h"
-#include "cmd/qpop/io/errlog.h"
-#include "cmd/qpop/io/mux.h"
-#include "cmd/qpop/io/results.h"
+#include "cmd/qpop/io/results_directory.h"
+#include "cmd/qpop/io/stderr_log.h"
+#include "cmd/qpop/io/stdout_mux.h"
 
 /* All slots share these. */
 struct destinations {

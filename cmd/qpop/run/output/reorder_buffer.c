@@ -12,7 +12,7 @@
 
 #include "ordered_writer.h"
 #include "stall_warning.h"
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 #include "lib/qcli/diagnostics.h"

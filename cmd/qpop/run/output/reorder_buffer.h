@@ -17,7 +17,7 @@
 #define CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
 
 #include "cmd/qpop/io/progress_meter.h"
-#include "cmd/qpop/io/mux.h"
+#include "cmd/qpop/io/stdout_mux.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
 /* With fewer descriptors than this, the buffer may hold fewer jobs. */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/run/delivery/retry_policy.h"
 #include "lib/base/exits.h"
 #include "lib/os/thread.h"

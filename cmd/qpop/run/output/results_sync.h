@@ -7,7 +7,7 @@
 #ifndef CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H
 #define CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H
 
-#include "cmd/qpop/io/results.h"
+#include "cmd/qpop/io/results_directory.h"
 #include "cmd/qpop/run/delivery/source_queue.h"
 
 #define RESULTS_SYNC_MAX	8U

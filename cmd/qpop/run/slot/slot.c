@@ -7,7 +7,7 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/run/delivery/retry_policy.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

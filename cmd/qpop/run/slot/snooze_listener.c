@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "lib/base/random.h"
 
 /* At most this many callers are connected at once.  Others wait. */

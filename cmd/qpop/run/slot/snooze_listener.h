@@ -1,13 +1,13 @@
 /*
  * snooze_listener: the calls of "qctl snooze" from our jobs; see
- * lib/qpipe/snooze.h.
+ * lib/qpipe/snooze_ticket.h.
  *
  * The state is static, and needs events.h to be open.  Nothing here blocks.
  */
 #ifndef CMD_QPOP_RUN_SLOT_SNOOZE_LISTENER_H
 #define CMD_QPOP_RUN_SLOT_SNOOZE_LISTENER_H
 
-#include "lib/qpipe/snooze.h"
+#include "lib/qpipe/snooze_ticket.h"
 
 /* If no socket can be made, jobs still run, and their calls fail. */
 void	snooze_listener_open(void);

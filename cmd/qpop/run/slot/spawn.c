@@ -18,16 +18,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/command/template.h"
+#include "cmd/qpop/command/argv_template.h"
 #include "cmd/qpop/hints/unread_input.h"
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/io/memory_file.h"
-#include "cmd/qpop/run/delivery/push_listener.h"
+#include "cmd/qpop/run/delivery/nested_qpush_listener.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 #include "lib/qcli/diagnostics.h"
-#include "lib/qpipe/parent_qpop.h"
+#include "lib/qpipe/parent_qpop_socket.h"
 
 #define ANSWER_FILENO	3
 #define WRITE_BYTES	60000U	/* Such a buffer stays in the cache. */

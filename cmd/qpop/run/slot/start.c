@@ -3,7 +3,7 @@
 #include "inside.h"
 
 #include "snooze_listener.h"
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/io/memory_file.h"
 #include "lib/base/exits.h"
 

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/epoll_events.h"
 #include "cmd/qpop/worker_answer.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -20,8 +20,8 @@
 #include "lib/chain/pipe_socket.h"
 #include "lib/cli/quote.h"
 #include "lib/os/fd_passing.h"
-#include "lib/qpipe/fingerprint.h"
-#include "lib/qpipe/peer_process.h"
+#include "lib/qpipe/pipe_peer_startup.h"
+#include "lib/qpipe/queue_fingerprint.h"
 
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
 /* If one read takes longer, the reader counts as suspended. */

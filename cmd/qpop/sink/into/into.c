@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "memo.h"
+#include "result_count_memo.h"
 #include "target_file.h"
 #include "lib/base/crc.h"
 #include "lib/base/exits.h"

@@ -1,0 +1,326 @@
+/*
+ * pipe_peer_startup: examine in /proc the processes at the other end of a pipe.
+ *
+ * The peers are children of the shell that made the pipe.  That shell is our
+ * parent, unless wrappers such as timeout(1) are in between, which hold our end
+ * of the pipe, too.
+ */
+
+#include "pipe_peer_startup.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/num.h"
+#include "lib/proc/proc.h"
+
+#define WRAPPERS_MAX	16
+#define PROCESSES_MAX	1024
+/* Even an interpreter needs less processor time than this to start. */
+#define START_CPU_MS	500
+/* The wait has this limit because a disk may never answer. */
+#define START_MAX_NS	(60 * NUM_NS_PER_S)
+/* A shell forks the next command of a pipeline within this time. */
+#define FORK_MAX_NS	(2 * NUM_NS_PER_S)
+/* A shell needs at most this much processor time for that fork. */
+#define FORK_CPU_TICKS	2
+#define PAUSE_MAX_NS	(100 * NUM_NS_PER_MS)
+/* A shell has fewer open descriptors than this. */
+#define DESCRIPTORS_MAX	64
+
+/* One end of a pipe, as /proc/PID/fd shows it. */
+struct end {
+	int fd;			/* The descriptor that this end usually has. */
+	mode_t mode;		/* The mode of the link has this bit. */
+};
+
+static const struct end reading_end = { STDIN_FILENO, S_IRUSR };
+static const struct end writing_end = { STDOUT_FILENO, S_IWUSR };
+
+/* A snapshot of the peers and their descendants. */
+struct survey {
+	/* The pipe's name in /proc, such as "pipe:[123]". */
+	char pipe[PROC_TARGET_MAX];
+	struct end ours, theirs;
+	pid_t pids[PROCESSES_MAX];
+	size_t count;
+	/*
+	 * The wait has just begun, so our reader may still be forked, or be
+	 * exiting.
+	 */
+	bool is_early;
+	/* A process that may be starting is not asleep. */
+	bool runnable;
+	/* This sum of pids and page faults changes while processes start. */
+	uint64_t progress;
+};
+
+typedef bool process_test(const struct survey *survey, pid_t pid);
+
+/* Return false if the process cannot be examined; it then is not a peer. */
+static bool
+read_process(pid_t pid, struct proc_stat *process)
+{
+	return proc_stat(pid, process) == 1;
+}
+
+/* A zombie does not wake its parent until its other threads have exited. */
+static bool
+is_runnable(const struct survey *survey, const struct proc_stat *process)
+{
+	if (process->state == 'Z')
+		return survey->is_early && process->threads_cnt > 1;
+	return process->state == 'R' || process->state == 'D';
+}
+
+/* A process that exits hides its descriptors before it closes them. */
+static bool
+is_exiting(const struct survey *survey, pid_t pid)
+{
+	struct proc_stat process;
+
+	return read_process(pid, &process) && is_runnable(survey, &process) &&
+	    process.is_exiting;
+}
+
+static bool
+fd_has_mode(pid_t pid, int fd, mode_t mode)
+{
+	char path[sizeof("/proc/-2147483648/fd/-2147483648")];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
+	return lstat(path, &st) == 0 && (st.st_mode & mode) != 0;
+}
+
+static bool
+is_pipe_end(const struct survey *survey, pid_t pid, struct end end)
+{
+	char target[PROC_TARGET_MAX];
+
+	return proc_fd_target(pid, end.fd, target) == 1 &&
+	    strcmp(target, survey->pipe) == 0 &&
+	    fd_has_mode(pid, end.fd, end.mode);
+}
+
+struct end_search {
+	const struct survey *survey;
+	pid_t pid;
+	int visited_cnt;
+	bool found;
+};
+
+static bool
+check_fd_for_peer_end(void *arg, int fd, const char *target)
+{
+	struct end_search *search = arg;
+
+	search->found = strcmp(target, search->survey->pipe) == 0 &&
+	    fd_has_mode(search->pid, fd, search->survey->theirs.mode);
+	search->visited_cnt++;
+	return !search->found && search->visited_cnt < DESCRIPTORS_MAX;
+}
+
+static bool
+holds_peer_end(const struct survey *survey, pid_t pid)
+{
+	struct end_search search = { .survey = survey, .pid = pid };
+
+	(void)proc_each_fd(pid, check_fd_for_peer_end, &search);
+	return search.found;
+}
+
+/*
+ * A shell keeps the pipe under another number just after its fork, and while it
+ * redirects a command.  The usual descriptor is tested again after the others,
+ * because the pipe may move in between.
+ */
+static bool
+is_peer(const struct survey *survey, pid_t pid)
+{
+	return is_pipe_end(survey, pid, survey->theirs) ||
+	    holds_peer_end(survey, pid) ||
+	    is_pipe_end(survey, pid, survey->theirs);
+}
+
+static bool
+may_be_peer(const struct survey *survey, pid_t pid)
+{
+	return is_peer(survey, pid) || is_exiting(survey, pid);
+}
+
+/*
+ * The reader of a FIFO waits in open(2) for a writer.  Once woken, it has no
+ * descriptor until it gets a processor.
+ */
+static bool
+may_be_opening_fifo(const struct survey *survey, pid_t pid)
+{
+	struct proc_stat process;
+
+	return read_process(pid, &process) && is_runnable(survey, &process) &&
+	    !is_pipe_end(survey, pid, survey->ours);
+}
+
+/* Add the children of a process to the survey: all, if is_wanted is NULL. */
+static void
+add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
+{
+	struct proc_list children;
+
+	(void)proc_list_children(parent, &children);
+	for (size_t i = 0; i < children.cnt; i++) {
+		pid_t child = children.pids[i];
+
+		if (child == getpid() || survey->count == PROCESSES_MAX)
+			continue;
+		if (is_wanted == NULL || is_wanted(survey, child))
+			survey->pids[survey->count++] = child;
+	}
+	free(children.pids);
+}
+
+/*
+ * A shell holds the other end until it has forked the peer.  A program that
+ * reads our output itself holds it too, but sleeps or goes on computing.
+ */
+static bool
+is_about_to_fork(const struct survey *survey, pid_t pid,
+    const struct proc_stat *process)
+{
+	static long long first_ticks = -1;
+	long long ticks = (long long)process->cpu_ticks;
+
+	if (!survey->is_early || !is_runnable(survey, process) ||
+	    !is_peer(survey, pid))
+		return false;
+	if (first_ticks == -1)
+		first_ticks = ticks;
+	return ticks - first_ticks <= FORK_CPU_TICKS;
+}
+
+static void
+find_peers(struct survey *survey, process_test *is_wanted)
+{
+	struct proc_stat process;
+	pid_t pid = getppid();
+
+	add_children(survey, getpid(), is_wanted);
+	for (int i = 0; i < WRAPPERS_MAX && read_process(pid, &process); i++) {
+		if (is_about_to_fork(survey, pid, &process))
+			survey->runnable = true;
+		add_children(survey, pid, is_wanted);
+		if (!is_pipe_end(survey, pid, survey->ours))
+			return;
+		pid = process.parent;
+	}
+}
+
+/*
+ * Has the process used no more processor time than a start takes?  The time of
+ * its ended children counts, too.
+ */
+static bool
+has_used_little_cpu(const struct proc_stat *process)
+{
+	uint64_t ticks = process->cpu_ticks + process->children_cpu_ticks;
+
+	return ticks * 1000 <= START_CPU_MS * (uint64_t)sysconf(_SC_CLK_TCK);
+}
+
+/* Does the kernel name a function in which the process sleeps? */
+static bool
+has_wait_channel(pid_t pid)
+{
+	char name[sizeof("0")];
+
+	return proc_read(pid, "wchan", name, sizeof(name)) == 1 &&
+	    name[0] != '0' && name[0] != '\0';
+}
+
+/*
+ * Is the process a wrapper that is reaping a failed qpush?  It then has state
+ * S, even if it only waits for a processor.  Our parent shows whether this
+ * kernel has wait channels.
+ */
+static bool
+is_reaping(pid_t pid, const struct proc_stat *process)
+{
+	if (process->state != 'S' || process->children_minor_faults == 0 ||
+	    !process->shows_wait_channel)
+		return false;
+	return !has_wait_channel(pid) && has_wait_channel(getppid());
+}
+
+static void
+examine_process(struct survey *survey, pid_t pid)
+{
+	struct proc_stat process;
+
+	survey->progress += pid;
+	if (!read_process(pid, &process) || !has_used_little_cpu(&process))
+		return;
+	if (is_runnable(survey, &process) ||
+	    (survey->is_early && is_reaping(pid, &process)))
+		survey->runnable = true;
+	survey->progress += process.minor_faults;
+	survey->progress += process.children_minor_faults;
+	add_children(survey, pid, NULL);
+}
+
+static void
+survey_peers(struct survey *survey, int fd, int64_t waited_ns)
+{
+	char path[sizeof("/proc/self/fd/-2147483648")];
+	bool is_fifo;
+
+	*survey = (struct survey){ .ours = reading_end, .theirs = writing_end };
+	if (fd == STDOUT_FILENO) {
+		survey->ours = writing_end;
+		survey->theirs = reading_end;
+		survey->is_early = waited_ns < FORK_MAX_NS;
+	}
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	if (readlink(path, survey->pipe, sizeof(survey->pipe) - 1) == -1)
+		return;
+	find_peers(survey, may_be_peer);
+	is_fifo = survey->pipe[0] == '/';
+	if (is_fifo && survey->is_early && survey->count == 0)
+		find_peers(survey, may_be_opening_fifo);
+	for (size_t i = 0; i < survey->count && !survey->runnable; i++)
+		examine_process(survey, survey->pids[i]);
+}
+
+/*
+ * Processes wake each other while we look, so each may be seen asleep although
+ * one of them runs at all times.  A second survey then shows their progress.
+ */
+bool
+peer_process_is_starting(int fd, struct mono since)
+{
+	int64_t waited_ns = mono_now().ns - since.ns;
+	struct survey first, second;
+
+	if (waited_ns > START_MAX_NS)
+		return false;
+	survey_peers(&first, fd, waited_ns);
+	if (first.runnable)
+		return true;
+	survey_peers(&second, fd, waited_ns);
+	return second.runnable || second.progress != first.progress;
+}
+
+void
+peer_process_back_off(struct mono since)
+{
+	int64_t pause_ns = (mono_now().ns - since.ns) / 4;
+	struct timespec pause = { .tv_nsec = MIN(pause_ns, PAUSE_MAX_NS) };
+
+	(void)nanosleep(&pause, NULL);
+}
