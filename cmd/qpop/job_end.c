@@ -18,7 +18,7 @@ job_end_is_blameless(enum end_reason reason)
 }
 
 static bool
-has_own_status(const struct job_end *end, int status)
+ended_itself_with(const struct job_end *end, int status)
 {
 	return end->reason == END_BY_ITSELF && end->status == status;
 }
@@ -26,7 +26,7 @@ has_own_status(const struct job_end *end, int status)
 /* --- the reason and the status -------------------------------------------- */
 
 static int
-apply_ok_list(int status, const struct job_policy *policy)
+map_ok_status_to_zero(int status, const struct job_policy *policy)
 {
 	return policy->is_ok[status] ? 0 : status;
 }
@@ -39,12 +39,12 @@ read_process_status(const struct process_facts *process,
 		return EX_DATAERR;
 	if (WIFSIGNALED(process->wait_status))
 		return -WTERMSIG(process->wait_status);
-	return apply_ok_list(WEXITSTATUS(process->wait_status), policy);
+	return map_ok_status_to_zero(WEXITSTATUS(process->wait_status), policy);
 }
 
 /* Many programs tidy up at ^C, and exit with 0 although work is left. */
 static bool
-is_success_doubtful(const struct process_facts *process,
+exited_zero_after_interrupt(const struct process_facts *process,
     const struct job_policy *policy)
 {
 	return process->wait_status == 0 && process->got_terminal_signal &&
@@ -55,7 +55,7 @@ static void
 apply_terminal_signal(struct job_end *end, const struct process_facts *process,
     const struct job_policy *policy)
 {
-	bool is_doubtful = is_success_doubtful(process, policy);
+	bool is_doubtful = exited_zero_after_interrupt(process, policy);
 
 	if (process->wait_status == 0 && !is_doubtful)
 		return;
@@ -66,10 +66,10 @@ apply_terminal_signal(struct job_end *end, const struct process_facts *process,
 }
 
 static void
-apply_answer(struct job_end *end, const struct job_facts *facts,
+apply_answered_status(struct job_end *end, const struct job_facts *facts,
     const struct job_policy *policy)
 {
-	end->status = apply_ok_list(facts->answer, policy);
+	end->status = map_ok_status_to_zero(facts->answer, policy);
 	/* An interruption may be the cause of an answered failure. */
 	if (end->status == 0 || !job_end_is_blameless(end->reason))
 		end->reason = END_BY_ITSELF;
@@ -84,7 +84,7 @@ has_sink_lost_output(const struct job_end *end, const struct job_facts *facts)
 	if (facts->write_failed || facts->output_is_unsafe)
 		return true;
 	/* A command may have failed only because nobody reads our output. */
-	if (facts->sink_is_broken && !has_own_status(end, 0))
+	if (facts->sink_is_broken && !ended_itself_with(end, 0))
 		return true;
 	/* Many programs ignore a failed write, so no status can be trusted. */
 	return facts->disk_was_full && end->reason == END_BY_ITSELF;
@@ -93,10 +93,11 @@ has_sink_lost_output(const struct job_end *end, const struct job_facts *facts)
 /* --- the disposition ------------------------------------------------------ */
 
 static bool
-is_rejected(const struct job_end *end)
+is_permanent_failure(const struct job_end *end)
 {
-	return end->reason == END_REFUSED || has_own_status(end, EX_DATAERR) ||
-	    has_own_status(end, QMAIL_NEVER);
+	return end->reason == END_REFUSED ||
+	    ended_itself_with(end, EX_DATAERR) ||
+	    ended_itself_with(end, QMAIL_NEVER);
 }
 
 static enum queue_disposition_kind
@@ -115,10 +116,10 @@ choose_disposition(const struct job_end *end, const struct job_facts *facts,
 		return QUEUE_RETRY_UNCOUNTED;
 	if (job_end_is_blameless(end->reason))
 		return QUEUE_BACK;
-	if (has_own_status(end, EX_TEMPFAIL) ||
-	    has_own_status(end, QMAIL_LATER))
+	if (ended_itself_with(end, EX_TEMPFAIL) ||
+	    ended_itself_with(end, QMAIL_LATER))
 		return QUEUE_RETRY_UNCOUNTED;
-	if (is_rejected(end) || facts->was_last_try)
+	if (is_permanent_failure(end) || facts->was_last_try)
 		return QUEUE_DIE;
 	return QUEUE_RETRY;
 }
@@ -137,12 +138,12 @@ job_end_decide(const struct job_facts *facts, const struct job_policy *policy)
 	if (facts->store_failed)
 		end.reason = END_OUTPUT_LOST;
 	if (facts->has_answer)
-		apply_answer(&end, facts, policy);
+		apply_answered_status(&end, facts, policy);
 	if (has_sink_lost_output(&end, facts))
 		end.reason = END_OUTPUT_LOST;
 
-	end.succeeded = has_own_status(&end, 0);
-	end.may_be_unfinished = is_success_doubtful(process, policy) &&
+	end.succeeded = ended_itself_with(&end, 0);
+	end.may_be_unfinished = exited_zero_after_interrupt(process, policy) &&
 	    (end.reason != END_BY_ITSELF || end.status == EX_TEMPFAIL);
 	end.disposition = choose_disposition(&end, facts, policy);
 	if (facts->is_abandoned && end.disposition != QUEUE_RETRY)
@@ -157,16 +158,16 @@ job_end_name_failure(const struct job_end *end)
 		return "time limit";
 	if (end->reason == END_NO_ANSWER)
 		return "no answer";
-	return is_rejected(end) ? "rejected" : "tries";
+	return is_permanent_failure(end) ? "rejected" : "tries";
 }
 
 int
 job_end_find_stop_status(const struct job_end *end)
 {
-	if (has_own_status(end, XARGS_STOP))
+	if (ended_itself_with(end, XARGS_STOP))
 		return EX_STOPPED;
-	if (has_own_status(end, EX_CANNOTRUN) ||
-	    has_own_status(end, EX_NOTFOUND))
+	if (ended_itself_with(end, EX_CANNOTRUN) ||
+	    ended_itself_with(end, EX_NOTFOUND))
 		return end->status;
 	return 0;
 }

@@ -48,7 +48,7 @@ are_warnings_enabled(const struct options *options)
  * file, dated arguments and old dead letters.
  */
 static bool
-is_user_watching(const struct options *options)
+is_verbose_or_terminal(const struct options *options)
 {
 	return options->verbose || isatty(STDERR_FILENO);
 }
@@ -84,7 +84,7 @@ warn_of_missing(const char *name, uint64_t cnt, const char *format, ...)
 
 /* Return the words for qctl that name the group, if any, and the queue. */
 static const char *
-quote_source(const struct options *options)
+quote_group_and_queue(const struct options *options)
 {
 	static char text[PATH_MAX];
 
@@ -116,7 +116,7 @@ missing_advise_appending(const struct options *options)
  * and qpush --resume stores them again.  Take them out of both figures.
  */
 static void
-deduct_withdrawn(const struct consumer *consumer,
+deduct_cancelled_jobs(const struct consumer *consumer,
     struct memo_findings *findings)
 {
 	uint64_t withdrawn, deducted;
@@ -131,7 +131,7 @@ deduct_withdrawn(const struct consumer *consumer,
 
 /* Keep only the findings that would be unusual in a nightly cron job. */
 static void
-drop_routine_findings(struct memo_findings *findings)
+drop_findings_usual_in_cron(struct memo_findings *findings)
 {
 	uint64_t deducted = MIN(findings->earlier, findings->unrecorded);
 
@@ -148,7 +148,7 @@ drop_routine_findings(struct memo_findings *findings)
  * any, still need the queue.
  */
 static bool
-can_run_again(const struct consumer *consumer)
+is_safe_to_start_over(const struct consumer *consumer)
 {
 	struct queue_stats stats;
 
@@ -167,8 +167,9 @@ advise_starting_over(const struct consumer *consumer,
 	const char *queue = quote_path(consumer->options->path);
 
 	/* After a rotation, starting over would repeat every old job. */
-	if (!can_run_again(consumer) ||
-	    (findings->earlier > 0 && !is_user_watching(consumer->options)))
+	if (!is_safe_to_start_over(consumer) ||
+	    (findings->earlier > 0 &&
+	    !is_verbose_or_terminal(consumer->options)))
 		warnx("see \"Missing results\" in qpop-output(7)");
 	else if (findings->path == NULL)
 		warnx(START_OVER "qctl rm %s", queue);
@@ -207,7 +208,7 @@ expects_all_results(const struct consumer *consumer)
 }
 
 void
-missing_report_stdout(const struct consumer *consumer)
+missing_warn_of_new_stdout(const struct consumer *consumer)
 {
 	struct memo_findings findings = { .path = NULL };
 	struct queue_group_stats group;
@@ -217,11 +218,11 @@ missing_report_stdout(const struct consumer *consumer)
 	group = read_group_stats(consumer);
 	earlier_jobs = group.done;
 	earlier_dead = group.dead;
-	if (!is_user_watching(consumer->options) ||
+	if (!is_verbose_or_terminal(consumer->options) ||
 	    !expects_all_results(consumer) || !is_stdout_new_file())
 		return;
 	findings.missing = earlier_jobs;
-	deduct_withdrawn(consumer, &findings);
+	deduct_cancelled_jobs(consumer, &findings);
 	warn_of_missing("stdout", findings.missing,
 	    "jobs were finished before this file was created");
 	if (findings.missing > 0)
@@ -229,7 +230,8 @@ missing_report_stdout(const struct consumer *consumer)
 }
 
 void
-missing_report_file(const void *arg, const struct memo_findings *from_memo)
+missing_warn_of_into_file(const void *arg,
+    const struct memo_findings *from_memo)
 {
 	const struct consumer *consumer = arg;
 	struct memo_findings findings = *from_memo;
@@ -237,9 +239,9 @@ missing_report_file(const void *arg, const struct memo_findings *from_memo)
 	if (!are_warnings_enabled(consumer->options))
 		return;
 	if (expects_all_results(consumer))
-		deduct_withdrawn(consumer, &findings);
-	if (!is_user_watching(consumer->options))
-		drop_routine_findings(&findings);
+		deduct_cancelled_jobs(consumer, &findings);
+	if (!is_verbose_or_terminal(consumer->options))
+		drop_findings_usual_in_cron(&findings);
 	if (findings.by_other_command > 0)
 		warnx("%s: the command has changed; %" PRIu64 " %s from an "
 		    "earlier one", findings.path, findings.by_other_command,
@@ -281,9 +283,9 @@ missing_report_stall(const struct consumer *consumer, uint64_t seq,
 	    "message %" PRIu64, seq);
 	if (queue_is_directory(options->path))
 		warnx("to go on without it: qctl cancel %s %" PRIu64,
-		    quote_source(options), seq);
+		    quote_group_and_queue(options), seq);
 	else
-		warnx("to see it: qctl ls %s", quote_source(options));
+		warnx("to see it: qctl ls %s", quote_group_and_queue(options));
 }
 
 static void
@@ -316,7 +318,7 @@ report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
 }
 
 void
-missing_add_dead_letters(uint64_t cnt)
+missing_count_dead_letters(uint64_t cnt)
 {
 	new_dead += cnt;
 }
@@ -329,11 +331,11 @@ missing_add_dead_letters(uint64_t cnt)
 static void
 report_dead_letters(const struct options *options, uint64_t cnt)
 {
-	if (options->into == NULL && !is_user_watching(options))
+	if (options->into == NULL && !is_verbose_or_terminal(options))
 		cnt = MAX(MIN(new_dead, cnt), cnt - MIN(earlier_dead, cnt));
 	warn_of_missing(options->path, cnt, "of %" PRIu64 " dead letter%s; see "
 	    "\"qctl dead ls %s\"", cnt, cnt == 1 ? "" : "s",
-	    quote_source(options));
+	    quote_group_and_queue(options));
 }
 
 /* Did qpop end because it found nothing more to take? */
@@ -349,7 +351,7 @@ has_run_out_of_messages(const struct consumer *consumer, int status)
 }
 
 const char *
-missing_suggest_following(const struct options *options)
+missing_follow_option_hint(const struct options *options)
 {
 	return options->follow ? "" : ", or with -f to wait";
 }
@@ -362,7 +364,7 @@ report_held_by_server(const struct consumer *consumer, uint64_t cnt)
 	    "the server holds messages for a "
 	    "retry or for another consumer, which may have died; run qpop "
 	    "again after ack-wait%s",
-	    missing_suggest_following(consumer->options));
+	    missing_follow_option_hint(consumer->options));
 }
 
 /* Explain messages that are neither delayed nor held. */
@@ -388,7 +390,7 @@ report_untaken(const struct consumer *consumer, uint64_t cnt)
 }
 
 static void
-report_to_terminal(const struct consumer *consumer,
+report_jobs_left_by_state(const struct consumer *consumer,
     const struct queue_group_stats *group)
 {
 	const struct options *options = consumer->options;
@@ -400,9 +402,9 @@ report_to_terminal(const struct consumer *consumer,
 	}
 	warn_of_missing(options->path, group->delayed,
 	    "jobs are not yet due; run qpop again later%s",
-	    missing_suggest_following(options));
+	    missing_follow_option_hint(options));
 	warn_of_missing(options->path, group->in_flight, "other consumers have "
-	    "messages; see \"qctl ls %s\"", quote_source(options));
+	    "messages; see \"qctl ls %s\"", quote_group_and_queue(options));
 	report_untaken(consumer, group->ready);
 }
 
@@ -427,7 +429,7 @@ report_jobs_left(const struct consumer *consumer, int status)
 	    has_run_out_of_messages(consumer, status))
 		report_held_by_server(consumer, group.depth);
 	else if (isatty(STDERR_FILENO) && status != EX_NO) /* empty_queue.c */
-		report_to_terminal(consumer, &group);
+		report_jobs_left_by_state(consumer, &group);
 	else
 		return;
 	if (group.depth > 0)
@@ -435,7 +437,7 @@ report_jobs_left(const struct consumer *consumer, int status)
 }
 
 static bool
-would_allow_into(const struct options *options)
+options_allow_into(const struct options *options)
 {
 	return queue_is_directory(options->path) && !options->nameless &&
 	    !options->once && !options->worker && options->first_cnt == 0;
@@ -458,7 +460,7 @@ report_interrupted_reader(const struct consumer *consumer)
 		return;
 	warnx("if the reader of the pipe was interrupted too, it may have lost "
 	    "results, and the next run will not repeat them");
-	if (would_allow_into(options))
+	if (options_allow_into(options))
 		warnx("to lose none, use --into file, and give the finished "
 		    "file to the reader");
 }
@@ -467,6 +469,6 @@ void
 missing_report_end(const struct consumer *consumer, int status)
 {
 	report_jobs_left(consumer, status);
-	if (is_user_watching(consumer->options))
+	if (is_verbose_or_terminal(consumer->options))
 		report_interrupted_reader(consumer);
 }

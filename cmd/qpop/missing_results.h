@@ -17,10 +17,10 @@
 struct memo_findings;
 
 /* Before any output, warn if stdout lacks the results of earlier runs. */
-void	missing_report_stdout(const struct consumer *consumer);
+void	missing_warn_of_new_stdout(const struct consumer *consumer);
 
 /* Warn if the file of --into lacks results.  arg is the struct consumer. */
-void	missing_report_file(const void *arg,
+void	missing_warn_of_into_file(const void *arg,
 	    const struct memo_findings *findings);
 
 /* qpop warns when a retry has stopped all new jobs for this long. */
@@ -35,10 +35,10 @@ void	missing_report_stall(const struct consumer *consumer, uint64_t seq,
 	    uint64_t in_hand, bool is_endless);
 
 /* Count dead letters that this run has made. */
-void	missing_add_dead_letters(uint64_t cnt);
+void	missing_count_dead_letters(uint64_t cnt);
 
 /* Return the end of the advice to run qpop again: -f, unless it was given. */
-const char *missing_suggest_following(const struct options *options);
+const char *missing_follow_option_hint(const struct options *options);
 
 /* After advice to run qpop again: warn, once, that ">" would empty the file. */
 void	missing_advise_appending(const struct options *options);

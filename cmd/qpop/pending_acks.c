@@ -11,11 +11,11 @@ pending_init(struct pending *pending, pending_settler settle, void *arg)
 }
 
 void
-pending_name_queue(struct pending *pending, struct queue *queue,
+pending_set_queue(struct pending *pending, struct queue *queue,
     const char *path)
 {
 	pending->queue = queue;
-	pending->has_announced = chain_feeds_queue();
+	pending->has_announced = chain_is_reader_qpush();
 	if (pending->has_announced)
 		queue_announce_chained(queue);
 	chain_link_init(&pending->link, queue, path);
@@ -23,7 +23,7 @@ pending_name_queue(struct pending *pending, struct queue *queue,
 
 /* By now a thread may talk to the server, which needs a second connection. */
 static void
-announce_late_qpush(struct pending *pending)
+mark_queue_as_feeding_qpush(struct pending *pending)
 {
 	const char *path = pending->link.path;
 	struct queue *other;
@@ -63,7 +63,8 @@ pending_find_newest(const struct pending *pending)
 
 /* Parallel jobs do not arrive in the order of their output. */
 uint64_t
-pending_apply(struct pending *pending, const struct sink_progress *progress)
+pending_settle_up_to(struct pending *pending,
+    const struct sink_progress *progress)
 {
 	uint64_t first_returned = PENDING_NO_RETURN, its_mark = 0;
 	struct pending_item *item, *next = NULL;
@@ -90,17 +91,17 @@ pending_apply(struct pending *pending, const struct sink_progress *progress)
 }
 
 void
-pending_settle(struct pending *pending)
+pending_poll_and_settle(struct pending *pending)
 {
 	struct sink_progress progress;
 	uint64_t returned;
 
-	if (chain_feeds_queue() && !pending->has_announced)
-		announce_late_qpush(pending);
+	if (chain_is_reader_qpush() && !pending->has_announced)
+		mark_queue_as_feeding_qpush(pending);
 	if (pending->cnt == 0)
 		return;
-	sink_poll(&pending->link, &progress);
-	returned = pending_apply(pending, &progress);
+	sink_poll_safe_mark(&pending->link, &progress);
+	returned = pending_settle_up_to(pending, &progress);
 	if (returned != PENDING_NO_RETURN && progress.is_final)
-		sink_report_return(&pending->link, returned);
+		sink_report_unconfirmed(&pending->link, returned);
 }

@@ -43,7 +43,7 @@ void	pending_init(struct pending *pending, pending_settler settle,
 	    void *arg);
 
 /* Name the queue of the work, before its first message is taken. */
-void	pending_name_queue(struct pending *pending, struct queue *queue,
+void	pending_set_queue(struct pending *pending, struct queue *queue,
 	    const char *path);
 void	pending_release(struct pending *pending);
 
@@ -59,10 +59,13 @@ void	*pending_find_newest(const struct pending *pending);
  * that go back to the queue, return the number of the one whose output came
  * first, or PENDING_NO_RETURN.
  */
-uint64_t pending_apply(struct pending *pending,
+uint64_t pending_settle_up_to(struct pending *pending,
 	    const struct sink_progress *progress);
 
-/* Poll the sink, call pending_apply(), and report a message that goes back. */
-void	pending_settle(struct pending *pending);
+/*
+ * Poll the sink, call pending_settle_up_to(), and report a message that goes
+ * back.
+ */
+void	pending_poll_and_settle(struct pending *pending);
 
 #endif /* CMD_QPOP_PENDING_ACKS_H */

@@ -1,10 +1,11 @@
 /*
- * predict_more_output: will more output come before the written output is acknowledged?
+ * predict_more_output: will more output come before the written output is
+ * acknowledged?
  *
- * print/stream.c and run/run.c ask this when they have nothing to write, and
- * tell the sink.  After SINK_NO_MORE, -u acknowledges the last message without
- * proof that the reader has finished it.  So that answer is given only if qpop
- * would otherwise wait for ever, or end.
+ * print/print_loop.c and run/command_loop.c ask this when they have nothing to
+ * write, and tell the sink.  After SINK_NO_MORE, -u acknowledges the last
+ * message without proof that the reader has finished it.  So that answer is
+ * given only if qpop would otherwise wait for ever, or end.
  */
 #ifndef CMD_QPOP_PREDICT_MORE_OUTPUT_H
 #define CMD_QPOP_PREDICT_MORE_OUTPUT_H

@@ -160,7 +160,7 @@ struct given {
 
 /* Read the argument of -p, such as "2/4". */
 static void
-read_part_option(struct options *options)
+parse_partition_option(struct options *options)
 {
 	char *text = strdup(optarg), *slash;
 	uint64_t i = 0, n = 0;
@@ -273,7 +273,7 @@ read_option(struct options *options, struct given *given, int ch)
 		given->stream = ch;
 		break;
 	case 'p':
-		read_part_option(options);
+		parse_partition_option(options);
 		given->needs_name = "-p";
 		break;
 	case 'q':
@@ -341,7 +341,7 @@ expects_command(const struct options *options, const struct given *given)
 
 /* Return the option that cannot keep the order, with the reason; or NULL. */
 static const char *
-find_obstacle_to_order(const struct options *options)
+find_keep_order_conflict(const struct options *options)
 {
 	if (options->worker)
 		return "--worker, because a worker's output has no end for "
@@ -358,9 +358,9 @@ find_obstacle_to_order(const struct options *options)
 }
 
 static void
-check_keep_order(const struct options *options)
+refuse_keep_order_conflicts(const struct options *options)
 {
-	const char *obstacle = find_obstacle_to_order(options);
+	const char *obstacle = find_keep_order_conflict(options);
 
 	if (obstacle != NULL)
 		errx(EX_USAGE, "%s excludes %s",
@@ -378,7 +378,7 @@ check_keep_order(const struct options *options)
 
 /* Return the reason why -u cannot be used here, or NULL. */
 static const char *
-find_obstacle_to_unbuffered(const struct options *options)
+find_unbuffered_conflict(const struct options *options)
 {
 	struct stat st;
 
@@ -398,9 +398,9 @@ find_obstacle_to_unbuffered(const struct options *options)
 }
 
 static void
-check_unbuffered(const struct options *options)
+refuse_unbuffered_conflicts(const struct options *options)
 {
-	const char *obstacle = find_obstacle_to_unbuffered(options);
+	const char *obstacle = find_unbuffered_conflict(options);
 
 	if (obstacle != NULL)
 		errx(EX_USAGE, "-u %s", obstacle);
@@ -408,7 +408,7 @@ check_unbuffered(const struct options *options)
 
 /* --lines is allowed with batches, workers and -J, which have lines anyway. */
 static void
-check_lines(const struct options *options)
+refuse_lines_conflicts(const struct options *options)
 {
 	if (options->command == NULL)
 		errx(EX_USAGE, "--lines needs a command; to limit the number "
@@ -426,7 +426,7 @@ check_options(const struct options *options, const struct given *given)
 	int passing = options->expand ? 'e' : 'x';
 
 	if (options->command == NULL && expects_command(options, given))
-		usage_check_dash(options, EX_USAGE);
+		usage_exit_if_dash_missing(options, EX_USAGE);
 	if (options->command != NULL && given->stream != 0)
 		errx(EX_USAGE, "-%c cannot be used with a command",
 		    given->stream);
@@ -500,7 +500,8 @@ parse_command_line(struct options *options, struct given *given, int argc,
 	options->operands = argv;
 	options->path = argv[0];
 	if (argc > 1 && argv[1][0] == '-' &&
-	    !(expects_command(options, given) && usage_lacks_dash(options)))
+	    !(expects_command(options, given) &&
+	    usage_lacks_dash_operand(options)))
 		explain_late_option(argv[0], argv[1]);
 	if (argc > 1) {
 		options->command = argv + 1;
@@ -515,19 +516,20 @@ parse_command_line(struct options *options, struct given *given, int argc,
 	options->tagged = options->worker && given->batch;
 	options->fills_batches = options->argument || options->keep_order;
 	if (options->keep_order)
-		check_keep_order(options);
+		refuse_keep_order_conflicts(options);
 	check_options(options, given);
 	if (options->lines)
-		check_lines(options);
+		refuse_lines_conflicts(options);
 	if (options->unbuffered)
-		check_unbuffered(options);
+		refuse_unbuffered_conflicts(options);
 	if (options->keep_order && !options->follow && !given->count)
 		options->all = true;
 }
 
 /* In "qpush | qpop", take all messages from the queue that qpush makes. */
 static void
-choose_queue(struct options *options, const struct given *given, char *argv[])
+choose_queue_and_count(struct options *options, const struct given *given,
+    char *argv[])
 {
 	struct nameless_request request = { .usage = &usage,
 	    .options = argv + 1, .options_cnt = (size_t)optind - 1,
@@ -588,7 +590,7 @@ open_sink(const struct consumer *consumer)
 		.awaits_qpush = !options->once && options->lease_ns == 0 &&
 		    options->results == NULL,
 		.follows_reader = options->unbuffered,
-		.could_follow = find_obstacle_to_unbuffered(options) == NULL,
+		.could_follow = find_unbuffered_conflict(options) == NULL,
 		.quiet = options->quiet,
 	};
 
@@ -597,13 +599,13 @@ open_sink(const struct consumer *consumer)
 
 /* Open the file of --into, and return an exit status. */
 static int
-open_into(struct consumer *consumer)
+open_into_file(struct consumer *consumer)
 {
 	const struct options *options = consumer->options;
 	struct into_origin origin = { .queue = consumer->queue,
 	    .path = options->path, .group_name = options->group_name,
 	    .group = options->group, .command = options->command,
-	    .report_findings = missing_report_file, .arg = consumer };
+	    .report_findings = missing_warn_of_into_file, .arg = consumer };
 
 	if (options->argument)
 		origin.passing = options->expand ? 'e' : 'x';
@@ -612,7 +614,7 @@ open_into(struct consumer *consumer)
 
 /* In "qpush q | qpop q", the user probably expects all messages. */
 static void
-explain_single_message(const struct consumer *consumer)
+hint_that_more_are_ready(const struct consumer *consumer)
 {
 	const struct options *options = consumer->options;
 	struct queue_group_stats group = { .ready = 0 };
@@ -634,21 +636,21 @@ consume_messages(struct consumer *consumer)
 	int status = EX_OK, into_status;
 
 	if (options->into != NULL)
-		status = open_into(consumer);
+		status = open_into_file(consumer);
 	else
-		missing_report_stdout(consumer);
+		missing_warn_of_new_stdout(consumer);
 	if (status != EX_OK)
 		return status;
 	open_sink(consumer);
 	if (options->command == NULL)
-		status = stream_main(consumer);
+		status = print_loop_main(consumer);
 	else
-		status = run_main(consumer);
+		status = command_loop_main(consumer);
 	sink_close();
 	into_status = into_close(consumer->into, consumer->status != 0);
 	missing_report_end(consumer, status);
 	if (options->command == NULL && status == EX_OK)
-		explain_single_message(consumer);
+		hint_that_more_are_ready(consumer);
 	return into_status != EX_OK ? into_status : status;
 }
 
@@ -675,14 +677,14 @@ main(int argc, char *argv[])
 	/* A limit on the size of files is an error like a full disk. */
 	(void)signal(SIGXFSZ, SIG_IGN);
 	if (options.results != NULL && !options.direct &&
-	    copier_start_factory() == -1)
+	    copier_start_fork_server() == -1)
 		err(EX_OSERR, NULL);
-	choose_queue(&options, &given, argv);
-	take_open(&consumer, &options);
+	choose_queue_and_count(&options, &given, argv);
+	take_open_queue(&consumer, &options);
 	rc = consume_messages(&consumer);
-	take_report_skipped(&consumer);
+	take_report_damaged_messages(&consumer);
 	queue_close(consumer.queue);
-	copier_stop_factory();
+	copier_stop_fork_server();
 	input_status = nameless_leave();
 	if (options.partial) {
 		warnx("the input was cut short: the pipe ended before qpush "

@@ -3,11 +3,11 @@
  *
  * One rule: a message stays in the queue until its output is safe.
  *
- *	            print/
- *	take.c  ->    or    ->  sink/  ->  pending_acks.c  ->  acknowledged
- *	            run/
+ *	                     print/
+ *	take_messages.c ->     or   -> sink/ -> pending_acks.c -> acknowledged
+ *	                     run/
  *
- * 1. take.c claims messages.  They stay in the queue, in flight, for as long as
+ * 1. take_messages.c claims messages.  They stay in the queue, in flight, while
  *    we live; if qpop is killed at any later step, they are delivered again.
  * 2. print/ formats them.  Or run/ gives them to commands, whose output passes
  *    through io/, and under -k waits there for its turn.  If a command fails,
@@ -20,7 +20,8 @@
  *    with its try uncounted.  Its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
  *
- * In step 4, more_output.c tells the sink whether further output can come.
+ * In step 4, predict_more_output.c tells the sink whether further output can
+ * come.
  *
  * The options -m and -l give up this rule: the message is acknowledged in step
  * 1, or by its reader.  With --results, run/output/results_sync.c replaces
@@ -100,7 +101,7 @@ struct options {
 	int64_t limit_ns;		/* The time limit of -T, or -1. */
 };
 
-/* --- take.c: the queue, and what -a, -f, -n and -W mean ------------------- */
+/* --- take_messages.c: the queue, and what -a, -f, -n and -W mean ---------- */
 
 struct consumer {
 	struct queue *queue;
@@ -124,7 +125,7 @@ struct consumer {
 };
 
 /* Open the queue and find options->group, or end the program. */
-void	take_open(struct consumer *consumer, struct options *options);
+void	take_open_queue(struct consumer *consumer, struct options *options);
 
 /*
  * Take up to how->max_messages, as -m, -n and -p allow; the caller adds them to
@@ -160,10 +161,10 @@ bool	take_await_change(struct consumer *consumer, bool idle, int fd,
  * An administrator has ended our claim on the message.  Is it now waiting, in
  * flight or dead?  The answer is false if its group was removed.
  */
-bool	take_is_unfinished(const struct consumer *consumer, uint64_t seq);
+bool	take_is_message_unacked(const struct consumer *consumer, uint64_t seq);
 
 /* Report the damaged messages that were skipped since the last call. */
-void	take_report_skipped(const struct consumer *consumer);
+void	take_report_damaged_messages(const struct consumer *consumer);
 
 /*
  * A function of queue.h has failed: print errno and what the failure means (or
@@ -172,23 +173,23 @@ void	take_report_skipped(const struct consumer *consumer);
 void	take_report_failure(struct consumer *consumer, const char *what);
 
 /* Let main() die of the signal after its last steps; returns an exit status. */
-int	take_end_by_signal(struct consumer *consumer, int sig);
+int	take_defer_exit_by_signal(struct consumer *consumer, int sig);
 
 /* Return the exit status for a run in which nothing has failed. */
-int	take_choose_status(const struct consumer *consumer);
+int	take_exit_status(const struct consumer *consumer);
 
 /* --- print/ and run/: the exit status ------------------------------------- */
 
-int	stream_main(struct consumer *consumer);
-int	run_main(struct consumer *consumer);
+int	print_loop_main(struct consumer *consumer);
+int	command_loop_main(struct consumer *consumer);
 
 /* --- usage_errors.c ------------------------------------------------------- */
 
 /* Is the queue's name probably the command of "qpush | qpop - command"? */
-bool	usage_lacks_dash(const struct options *options);
+bool	usage_lacks_dash_operand(const struct options *options);
 
 /* If the "-" is missing, show the corrected line, and exit with status. */
-void	usage_check_dash(const struct options *options, int status);
+void	usage_exit_if_dash_missing(const struct options *options, int status);
 
 /* End the program if -x or -e cannot pass messages safely to the command. */
 void	usage_check_placeholders(const struct options *options);
@@ -205,7 +206,7 @@ bool	usage_warn_of_command(const struct options *options, const char *path);
  * Is the hint about unread input needless?  It is if a usage warning already
  * names -x, or if the command need not read its input.
  */
-bool	usage_explains_unread_input(const struct options *options);
+bool	usage_is_stdin_hint_needless(const struct options *options);
 
 /* --- empty_queue.c -------------------------------------------------------- */
 

@@ -1,4 +1,7 @@
-/* take_messages: open the queue and take messages, to print them or for commands. */
+/*
+ * take_messages: open the queue and take messages, to print them or for
+ * commands.
+ */
 
 #include <err.h>
 #include <errno.h>
@@ -34,12 +37,12 @@ limit_lock_wait(struct queue *queue, const struct options *options,
 
 /* "qpush | qpop -f wc -l" must not create the queue wc. */
 static void
-check_dash_before_creating(const struct options *options)
+refuse_command_as_queue_name(const struct options *options)
 {
 	char *program = child_find(options->command[0]);
 
 	if (program == NULL)
-		usage_check_dash(options, child_status_of(errno));
+		usage_exit_if_dash_missing(options, child_status_of(errno));
 	free(program);
 }
 
@@ -52,7 +55,7 @@ open_queue(struct options *options)
 	int saved;
 
 	if (make && options->command != NULL)
-		check_dash_before_creating(options);
+		refuse_command_as_queue_name(options);
 	if (queue_open(&queue, options->path, make ? QUEUE_MAKE : QUEUE_USE,
 	    options->quiet ? queue_warn_once : queue_warn_slow,
 	    options->path) == -1)
@@ -81,19 +84,19 @@ fail_opening(const struct options *options)
 }
 
 void
-take_open(struct consumer *consumer, struct options *options)
+take_open_queue(struct consumer *consumer, struct options *options)
 {
 	struct queue *queue;
 
 	if (!options->nameless && !options->urgent)
-		named_init();
+		named_detect_stdin_writer();
 	queue = open_queue(options);
 	if (queue == NULL &&
 	    (errno == ENOENT || errno == ESRCH || errno == ENOTDIR) &&
 	    named_await_queue(mono_after(options->wait_ns)))
 		queue = open_queue(options);
 	if (queue == NULL && (errno == ENOENT || errno == ENOTDIR))
-		usage_check_dash(options, queue_exit_status(errno));
+		usage_exit_if_dash_missing(options, queue_exit_status(errno));
 	if (queue == NULL)
 		fail_opening(options);
 	if (options->follow)
@@ -109,13 +112,13 @@ take_open(struct consumer *consumer, struct options *options)
  * not, and -1 on error.
  */
 static int
-check_drained(struct queue *queue, const struct options *options)
+is_closed_and_drained(struct queue *queue, const struct options *options)
 {
 	struct queue_limits limits;
 	uint64_t depth;
 
 	queue_limits(queue, &limits);
-	if (!options->kept && !nameless_has_ended() && !limits.closed)
+	if (!options->kept && !nameless_has_qpush_ended() && !limits.closed)
 		return 0;
 	/* A push that began before the end may still wait for the disk. */
 	if (queue_commit_all(queue) == -1 ||
@@ -125,7 +128,7 @@ check_drained(struct queue *queue, const struct options *options)
 }
 
 bool
-take_is_unfinished(const struct consumer *consumer, uint64_t seq)
+take_is_message_unacked(const struct consumer *consumer, uint64_t seq)
 {
 	enum queue_state state;
 	int got = queue_next_unacked(consumer->queue, consumer->options->group,
@@ -135,7 +138,7 @@ take_is_unfinished(const struct consumer *consumer, uint64_t seq)
 }
 
 void
-take_report_skipped(const struct consumer *consumer)
+take_report_damaged_messages(const struct consumer *consumer)
 {
 	uint64_t first, cnt = queue_count_skipped(consumer->queue, &first);
 
@@ -178,7 +181,7 @@ take_after_settling(struct consumer *consumer,
 		consumer->armed = false;
 	if (options->wait_ns >= 0)
 		queue_set_deadline(consumer->queue, MONO_NEVER);
-	take_report_skipped(consumer);
+	take_report_damaged_messages(consumer);
 	return rc == 1;
 }
 
@@ -197,7 +200,7 @@ take_restart_timeout(struct consumer *consumer)
 
 /* Without -f, -W is for the first message only. */
 static bool
-waits_for_first(const struct consumer *consumer)
+waits_for_first_message(const struct consumer *consumer)
 {
 	return consumer->options->wait_ns >= 0 && consumer->taken == 0;
 }
@@ -206,14 +209,14 @@ waits_for_first(const struct consumer *consumer)
 static bool
 has_deadline(const struct consumer *consumer)
 {
-	return consumer->options->follow || waits_for_first(consumer);
+	return consumer->options->follow || waits_for_first_message(consumer);
 }
 
 /* Without -f, wait only for -W, for the queue's rate, or for qpush. */
 static bool
 expects_message(struct consumer *consumer)
 {
-	if (waits_for_first(consumer))
+	if (waits_for_first_message(consumer))
 		return !mono_passed(consumer->deadline);
 	if ((consumer->options->all || consumer->options->keep_order) &&
 	    queue_is_throttled(consumer->queue))
@@ -221,7 +224,8 @@ expects_message(struct consumer *consumer)
 	/* With --first, the operand's consumer asks for all queues. */
 	if (consumer->options->urgent)
 		return false;
-	consumer->advice = named_advise(consumer->taken, consumer->deadline);
+	consumer->advice = named_decide_whether_to_wait(consumer->taken,
+	    consumer->deadline);
 	return consumer->advice != NAMED_GIVE_UP;
 }
 
@@ -237,7 +241,8 @@ take_should_wait(struct consumer *consumer)
 		return expects_message(consumer);
 	if (has_deadline(consumer) && mono_passed(consumer->deadline))
 		return false;
-	if ((rc = check_drained(consumer->queue, consumer->options)) == -1)
+	if ((rc = is_closed_and_drained(consumer->queue,
+	    consumer->options)) == -1)
 		take_report_failure(consumer, NULL);
 	consumer->drained = rc == 1;
 	return rc == 0;
@@ -262,7 +267,7 @@ take_await_change(struct consumer *consumer, bool idle, int fd,
 		if (mono_left_ns(until) > NAMED_ASK_NS)
 			until = mono_after(NAMED_ASK_NS);
 	} else if (idle) {
-		feed_fd = nameless_fd();
+		feed_fd = nameless_qpush_fd();
 	}
 	if (idle && has_deadline(consumer) && consumer->deadline.ns < until.ns)
 		until = consumer->deadline;
@@ -270,8 +275,8 @@ take_await_change(struct consumer *consumer, bool idle, int fd,
 	if (consumer->armed) {
 		if (queue_prepare_wait(consumer->queue) == -1)
 			take_report_failure(consumer, NULL);
-	} else if (feed_wait(consumer->queue, consumer->again_ns, fd, feed_fd,
-	    until) == -1) {
+	} else if (feed_await_queue_or_hangup(consumer->queue,
+	    consumer->again_ns, fd, feed_fd, until) == -1) {
 		if (errno == EPIPE)
 			return true;
 		if (errno != EINTR && errno != ETIMEDOUT)
@@ -288,14 +293,14 @@ take_report_failure(struct consumer *consumer, const char *what)
 }
 
 int
-take_end_by_signal(struct consumer *consumer, int sig)
+take_defer_exit_by_signal(struct consumer *consumer, int sig)
 {
 	consumer->fatal_signal = sig;
 	return SIGNAL_STATUS_BASE + sig;
 }
 
 int
-take_choose_status(const struct consumer *consumer)
+take_exit_status(const struct consumer *consumer)
 {
 	if (consumer->taken > 0 || consumer->drained || consumer->into != NULL)
 		return EX_OK;

@@ -116,7 +116,7 @@ spool_input(struct spool *spool, const struct store *store,
 	int rc;
 
 	do {
-		if (source_fill(source, failure) == -1)
+		if (source_fill_buffer(source, failure) == -1)
 			return -1;
 		maker->now_ns = wall_now_ns();
 		while ((rc = source_next_record(source, maker, &record,

@@ -23,7 +23,7 @@ fail(struct failure *failure, int status, const char *format, ...)
 }
 
 int
-fail_record(struct failure *failure, const struct maker *maker,
+fail_bad_record(struct failure *failure, const struct maker *maker,
     const char *format, ...)
 {
 	char cause[2 * SELECTOR_MAX];
@@ -37,8 +37,8 @@ fail_record(struct failure *failure, const struct maker *maker,
 	 * skipped.  A record number would then mislead, so print the line
 	 * number.
 	 */
-	if (maker->lines && (selects_by(maker->options, FIELD_COLUMN) ||
-	    selects_by(maker->options, FIELD_MEMBER)))
+	if (maker->lines && (has_selector_kind(maker->options, FIELD_COLUMN) ||
+	    has_selector_kind(maker->options, FIELD_MEMBER)))
 		return fail(failure, EX_DATAERR, "line %" PRIu64 ": %s",
 		    maker->line, cause);
 	return fail(failure, EX_DATAERR, "record %" PRIu64 ": %s",

@@ -79,7 +79,7 @@ make_buffer_room(struct source *source, struct failure *failure)
 
 /* Return the offset in the input at which the next record begins. */
 static uint64_t
-locate_next_record(const struct source *source)
+next_record_offset(const struct source *source)
 {
 	return source->bytes - (source->to - source->from);
 }
@@ -93,7 +93,7 @@ is_input_cut_short(struct source *source)
 	if (qpush_was_signalled())
 		return true;
 	if (source->from == source->to ||
-	    !confirm_is_torn(locate_next_record(source)))
+	    !confirm_is_last_record_torn(next_record_offset(source)))
 		return false;
 	warnx("qpop ended in the middle of a record, which is not stored");
 	source->from = source->to;
@@ -101,7 +101,7 @@ is_input_cut_short(struct source *source)
 }
 
 int
-source_fill(struct source *source, struct failure *failure)
+source_fill_buffer(struct source *source, struct failure *failure)
 {
 	struct pollfd fds[3] = {
 		{ .fd = source->fd, .events = POLLIN },
@@ -126,7 +126,7 @@ source_fill(struct source *source, struct failure *failure)
 		source->eof = source->interrupted = true;
 		return 0;
 	}
-	n = confirm_read(source->fd, source->data + source->to,
+	n = confirm_read_and_count_input(source->fd, source->data + source->to,
 	    source->cap - source->to);
 	if (n == -1) {
 		if (errno == EINTR || errno == EAGAIN)
@@ -168,7 +168,8 @@ report_skipped_rows(struct maker *maker, enum table_result result)
  * that row may be the rest of an earlier table, and must not be lost.
  */
 static int
-remember_title(struct source *source, const struct table *table, size_t len)
+save_row_above_header(struct source *source, const struct table *table,
+    size_t len)
 {
 	if (table->titles == source->titles_cnt || !confirm_is_wanted())
 		return 0;
@@ -185,16 +186,17 @@ read_table_row(struct source *source, struct maker *maker,
 
 	maker->table.row_max = source->frames.max;
 	do {
-		result = table_next(&maker->table, source->data + source->from,
-		    source->to - source->from, source->eof &&
-		    !source->interrupted, record);
+		result = table_next_row(&maker->table,
+		    source->data + source->from, source->to - source->from,
+		    source->eof && !source->interrupted, record);
 		if (result == TABLE_MORE)
 			return 0;
 		if (result == TABLE_BAD)
 			return fail(failure, EX_DATAERR, "%s",
 			    maker->table.why);
 		if (result == TABLE_NO_MEMORY ||
-		    remember_title(source, &maker->table, record->used) == -1)
+		    save_row_above_header(source, &maker->table,
+		    record->used) == -1)
 			return fail_errno(failure, "cannot read the table",
 			    ENOMEM);
 		report_skipped_rows(maker, result);
@@ -211,7 +213,7 @@ source_next_record(struct source *source, struct maker *maker,
 	char size[24];
 	int rc;
 
-	if (selects_by(maker->options, FIELD_COLUMN))
+	if (has_selector_kind(maker->options, FIELD_COLUMN))
 		return read_table_row(source, maker, record, failure);
 	rc = frame_next(&source->frames, source->data + source->from,
 	    source->to - source->from, source->eof &&
@@ -224,10 +226,10 @@ source_next_record(struct source *source, struct maker *maker,
 		return 1;
 	}
 	if (errno == EMSGSIZE)
-		return fail_record(failure, maker,
+		return fail_bad_record(failure, maker,
 		    "longer than max-message (%s)",
 		    num_format_size(maker->max_message, size, sizeof(size)));
-	return fail_record(failure, maker,
+	return fail_bad_record(failure, maker,
 	    "the input ends in the middle of this record");
 }
 
@@ -239,7 +241,7 @@ source_next_record(struct source *source, struct maker *maker,
  * thread has to stop.
  */
 static bool
-offer_batch(struct input *input, bool full)
+offer_batch_to_storing_thread(struct input *input, bool full)
 {
 	bool stop;
 
@@ -271,7 +273,7 @@ resume_filling(struct input *input)
 }
 
 static int
-add_milestone(struct input *input, uint64_t position)
+add_confirmation_point(struct input *input, uint64_t position)
 {
 	if (confirm_add_milestone(input->maker.records, position) == -1)
 		return fail_errno(&input->failure, "cannot read the input",
@@ -307,7 +309,8 @@ add_plain_records(struct input *input, bool confirms_each)
 		maker->line++;
 		maker->records++;
 		if (confirms_each &&
-		    add_milestone(input, locate_next_record(source)) == -1)
+		    add_confirmation_point(input,
+		    next_record_offset(source)) == -1)
 			return -1;
 	}
 	return 0;
@@ -322,7 +325,7 @@ add_records(struct input *input)
 {
 	struct source *source = &input->source;
 	bool confirms_each = confirm_is_wanted();
-	bool is_plain = maker_is_plain(&input->maker);
+	bool is_plain = maker_is_payload_only(&input->maker);
 	struct frame_record record;
 	int rc;
 
@@ -334,13 +337,14 @@ add_records(struct input *input)
 		    &input->failure) == -1)
 			return -1;
 		if (confirms_each &&
-		    add_milestone(input, locate_next_record(source)) == -1)
+		    add_confirmation_point(input,
+		    next_record_offset(source)) == -1)
 			return -1;
 		if (is_plain && add_plain_records(input, confirms_each) == -1)
 			return -1;
 		if (input->batches[input->filling].len < BATCH_BYTES)
 			continue;
-		if (!offer_batch(input, true))
+		if (!offer_batch_to_storing_thread(input, true))
 			return 1;
 		resume_filling(input);
 	}
@@ -350,7 +354,7 @@ add_records(struct input *input)
 	 * Confirm an incomplete last record too, or the qpop that wrote it
 	 * would keep waiting.
 	 */
-	if (confirm_add_fragment(input->maker.records, source->bytes,
+	if (confirm_add_partial_record(input->maker.records, source->bytes,
 	    source->data + source->from, source->to - source->from) == -1)
 		return fail_errno(&input->failure, "cannot read the input",
 		    errno);
@@ -364,9 +368,9 @@ run_reader_thread(void *arg)
 	int rc;
 
 	do {
-		if (!offer_batch(input, false))
+		if (!offer_batch_to_storing_thread(input, false))
 			break;
-		rc = source_fill(&input->source, &input->failure);
+		rc = source_fill_buffer(&input->source, &input->failure);
 		resume_filling(input);
 		if (rc == 0)
 			rc = add_records(input);
@@ -445,7 +449,7 @@ input_stop(struct input *input)
 	pthread_mutex_unlock(&input->lock);
 	qpush_wake_reader();
 	pthread_join(input->thread, NULL);
-	rescue_confirmed_input("qpush", &input->source.titles);
+	save_unstored_input("qpush", &input->source.titles);
 	source_release(&input->source);
 	for (size_t i = 0; i < BATCHES_MAX; i++)
 		queue_batch_release(&input->batches[i]);

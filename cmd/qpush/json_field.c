@@ -17,7 +17,7 @@ extract_nested_member(const struct maker *maker, const struct field *field,
 {
 	const char *problem;
 
-	switch (field_pick_member(field, value, part)) {
+	switch (field_pick_json_member(field, value, part)) {
 	case FIELD_FOUND:
 		return 0;
 	case FIELD_NO_MEMORY:
@@ -32,7 +32,7 @@ extract_nested_member(const struct maker *maker, const struct field *field,
 	default:
 		problem = "is neither a string nor a number";
 	}
-	return fail_record(failure, maker, "the member %s %s", field->typed,
+	return fail_bad_record(failure, maker, "the member %s %s", field->typed,
 	    problem);
 }
 
@@ -70,7 +70,7 @@ json_field_extract(struct maker *maker, const char *text, size_t len,
 	text += bom_len;
 	len -= bom_len;
 	if (json_parse_record(text, len, names, values, count, &why) == -1)
-		return fail_record(failure, maker, "bad JSON: %s%s", why,
+		return fail_bad_record(failure, maker, "bad JSON: %s%s", why,
 		    suggest_conversion(text, len));
 	if (id->kind == FIELD_MEMBER && extract_nested_member(maker, id,
 	    &values[count - 1], &maker->id, failure) == -1)

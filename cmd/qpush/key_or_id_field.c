@@ -1,5 +1,6 @@
 /*
- * key_or_id_field: extract a key or an id from a record, by field number or delimiter.
+ * key_or_id_field: extract a key or an id from a record, by field number or
+ * delimiter.
  *
  * Tables come as spreadsheets and other systems save them: with a byte order
  * mark at their start, with a carriage return before each newline, and with
@@ -47,8 +48,8 @@ static int
 check_table_encoding(const struct maker *maker, unsigned char sep,
     const unsigned char *start, size_t len, struct failure *failure)
 {
-	if (maker->records > 0 || !maker->lines || !field_is_quotable(sep) ||
-	    len < 2)
+	if (maker->records > 0 || !maker->lines ||
+	    !field_sep_allows_quotes(sep) || len < 2)
 		return 0;
 	if ((start[0] == 0xff && start[1] == 0xfe) ||
 	    (start[0] == 0xfe && start[1] == 0xff))
@@ -66,14 +67,14 @@ check_table_encoding(const struct maker *maker, unsigned char sep,
  * caller handles FIELD_MISSING.
  */
 static int
-check_pick_result(const struct maker *maker, enum field_result result,
+fail_on_extraction_error(const struct maker *maker, enum field_result result,
     const struct field_value *value, struct failure *failure)
 {
 	if (result == FIELD_NO_MEMORY)
 		return fail_errno(failure, "cannot extract the field", ENOMEM);
 	if (result != FIELD_OPEN_QUOTE)
 		return 0;
-	return fail_record(failure, maker,
+	return fail_bad_record(failure, maker,
 	    "a field begins with a quote that is not closed: %.*s",
 	    (int)MIN(value->len, SAMPLE_MAX), (const char *)value->at);
 }
@@ -89,11 +90,11 @@ field_extract(const struct maker *maker, const struct field *field,
 	strip_bom_and_cr(maker, &start, &end);
 	if (check_table_encoding(maker, field->sep, data, len, failure) == -1)
 		return -1;
-	result = field_pick_number(field, start, end, value);
+	result = field_pick_by_number(field, start, end, value);
 	if (result == FIELD_MISSING)
-		return fail_record(failure, maker, "there is no field %" PRIu64,
-		    field->number);
-	return check_pick_result(maker, result, value, failure);
+		return fail_bad_record(failure, maker,
+		    "there is no field %" PRIu64, field->number);
+	return fail_on_extraction_error(maker, result, value, failure);
 }
 
 int
@@ -117,7 +118,8 @@ field_split_key(const struct maker *maker, const void *data, size_t len,
 		    field_pick_first((unsigned char)*options->key_delim, start,
 		    end, &stop, value);
 
-		if (check_pick_result(maker, result, value, failure) == -1)
+		if (fail_on_extraction_error(maker, result, value,
+		    failure) == -1)
 			return -1;
 	} else {
 		stop = memmem(start, (size_t)(end - start), options->key_delim,

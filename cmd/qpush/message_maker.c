@@ -24,7 +24,7 @@
 static atomic_bool has_undated_ids;
 
 bool
-maker_has_undated_ids(void)
+maker_saw_id_without_time(void)
 {
 	return has_undated_ids;
 }
@@ -50,7 +50,7 @@ maker_init(struct maker *maker, const struct options *options,
 }
 
 bool
-maker_is_plain(const struct maker *maker)
+maker_is_payload_only(const struct maker *maker)
 {
 	const struct options *options = maker->options;
 	bool has_keys = options->key != NULL || options->key_delim != NULL ||
@@ -77,17 +77,17 @@ maker_record_max(const struct maker *maker)
 }
 
 static int
-check_name(const struct maker *maker, const char *what, const void *name,
-    size_t len, struct failure *failure)
+validate_key_or_id(const struct maker *maker, const char *what,
+    const void *name, size_t len, struct failure *failure)
 {
 	if (name == NULL)
 		return 0;
 	if (len > QUEUE_KEY_MAX)
-		return fail_record(failure, maker, "the %s is longer than 64k",
-		    what);
+		return fail_bad_record(failure, maker,
+		    "the %s is longer than 64k", what);
 	if (len > 0 && memchr(name, '\0', len) != NULL)
-		return fail_record(failure, maker, "there is a NUL in the %s",
-		    what);
+		return fail_bad_record(failure, maker,
+		    "there is a NUL in the %s", what);
 	return 0;
 }
 
@@ -97,7 +97,8 @@ check_name(const struct maker *maker, const char *what, const void *name,
  * so it keeps its time even if its producer's clock is ahead of ours.
  */
 static int64_t
-latest_push_time(const struct maker *maker, const struct queue_message *msg)
+latest_allowed_timestamp(const struct maker *maker,
+    const struct queue_message *msg)
 {
 	if (msg->id != NULL && confirm_is_wanted())
 		return maker->now_ns + CLOCK_SKEW_NS;
@@ -112,14 +113,14 @@ parse_json_message(struct maker *maker, struct queue_message *msg,
 
 	if (msgjson_parse(&maker->json, data, len, msg, &why) == -1) {
 		if (errno == EILSEQ)
-			return fail_record(failure, maker,
+			return fail_bad_record(failure, maker,
 			    "not a message in JSON: %s", why);
 		return fail_errno(failure, "cannot read the JSON input", errno);
 	}
 	if (msg->id != NULL && msg->ts_ns == 0)
 		has_undated_ids = true;
 	/* Replace a timestamp that is negative or in the future. */
-	if (msg->ts_ns < 0 || msg->ts_ns > latest_push_time(maker, msg))
+	if (msg->ts_ns < 0 || msg->ts_ns > latest_allowed_timestamp(maker, msg))
 		msg->ts_ns = maker->now_ns;
 	if (msg->due_ns <= maker->now_ns)
 		msg->due_ns = 0;
@@ -167,8 +168,9 @@ parse_plain_record(struct maker *maker, struct queue_message *msg,
 		return -1;
 	msg->payload = (const unsigned char *)data + payload_at;
 	msg->payload_len = len - payload_at;
-	if (selects_by(options, FIELD_MEMBER) && json_field_extract(maker,
-	    msg->payload, msg->payload_len, failure) == -1)
+	if (has_selector_kind(options, FIELD_MEMBER) &&
+	    json_field_extract(maker, msg->payload, msg->payload_len,
+	    failure) == -1)
 		return -1;
 	if (has_key_field || got == 1) {
 		msg->key = maker->key.at;
@@ -184,7 +186,7 @@ parse_plain_record(struct maker *maker, struct queue_message *msg,
 	}
 	if (options->id != NULL) {
 		if (maker->records > 0)
-			return fail_record(failure, maker,
+			return fail_bad_record(failure, maker,
 			    "-i is for one message only");
 		msg->id = options->id;
 		msg->id_len = strlen(options->id);
@@ -213,11 +215,12 @@ add_message(struct maker *maker, struct queue_batch *batch, const void *data,
 	}
 	if (msg.id_len == 0)
 		msg.id = NULL;		/* An empty id counts as no id. */
-	if (check_name(maker, "key", msg.key, msg.key_len, failure) == -1 ||
-	    check_name(maker, "id", msg.id, msg.id_len, failure) == -1)
+	if (validate_key_or_id(maker, "key", msg.key, msg.key_len,
+	    failure) == -1 ||
+	    validate_key_or_id(maker, "id", msg.id, msg.id_len, failure) == -1)
 		return -1;
 	if (msg.payload_len > maker->max_message)
-		return fail_record(failure, maker,
+		return fail_bad_record(failure, maker,
 		    "longer than max-message (%s)",
 		    num_format_size(maker->max_message, size, sizeof(size)));
 	/*
@@ -225,7 +228,7 @@ add_message(struct maker *maker, struct queue_batch *batch, const void *data,
 	 * repeated line would be mistaken for its first occurrence.
 	 */
 	if (maker->options->resume && msg.id == NULL && confirm_is_wanted())
-		return fail_record(failure, maker,
+		return fail_bad_record(failure, maker,
 		    "--resume needs the whole input each time, but qpop sends "
 		    "only the messages that are still in its queue; omit "
 		    "--resume, or give ids with -I");
@@ -259,16 +262,16 @@ maker_add_record(struct maker *maker, struct queue_batch *batch,
 	bool empty = len == 0 || (len == 1 && *(const char *)data == '\r');
 
 	if (maker->lacks_delimiter && maker->options->needs_last_delimiter)
-		return fail_record(failure, maker,
+		return fail_bad_record(failure, maker,
 		    "no delimiter ends it, so it may have been cut short; "
 		    "--resume accepts that only from a file");
 	if (empty && maker->lines && maker->options->json)
 		return 0;
-	if (selects_by(maker->options, FIELD_MEMBER) && maker->lines &&
+	if (has_selector_kind(maker->options, FIELD_MEMBER) && maker->lines &&
 	    is_blank_line(data, len))
 		return 0;
 	empty = empty && maker->lines &&
-	    selects_by(maker->options, FIELD_NUMBER);
+	    has_selector_kind(maker->options, FIELD_NUMBER);
 	if (!empty || len != maker->deferred_len)
 		for (; maker->deferred_cnt > 0; maker->deferred_cnt--)
 			if (add_message(maker, batch, "\r", maker->deferred_len,

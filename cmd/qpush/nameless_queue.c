@@ -62,8 +62,8 @@ nameless_create_queue(struct options *options, struct failure *failure)
 	}
 	options->path = created.path;
 	/*
-	 * EPIPE means that qpop has ended; source_fill() notices that before it
-	 * reads any input.
+	 * EPIPE means that qpop has ended; source_fill_buffer() notices that
+	 * before it reads any input.
 	 */
 	if (handshake_send(qpop_fd, &created, sizeof(created)) == -1 &&
 	    errno != EPIPE)
@@ -93,7 +93,7 @@ has_qpop_ended(void)
 
 /* Return the number of dead letters, or 0 if other messages are left, too. */
 static uint64_t
-count_lone_dead_letters(struct queue *queue)
+count_dead_if_only_dead_left(struct queue *queue)
 {
 	struct queue_stats stats;
 	uint64_t depth;
@@ -108,7 +108,7 @@ count_lone_dead_letters(struct queue *queue)
 
 /* Read no more input, and let the queue take all that has been read. */
 static int
-remove_size_limit(struct store *store)
+stop_input_and_lift_limit(struct store *store)
 {
 	qpush_wake_reader();
 	if (queue_set_attribute(store->queue, "max-bytes", "0") == -1)
@@ -132,8 +132,8 @@ nameless_make_room(struct store *store)
 		return -1;
 	}
 	if (qpush_caught_signal() != 0 || has_qpop_ended())
-		return remove_size_limit(store);
-	if (count_lone_dead_letters(store->queue) == 0)
+		return stop_input_and_lift_limit(store);
+	if (count_dead_if_only_dead_left(store->queue) == 0)
 		return 0;
 	/* Finished messages between the dead ones may still take up space. */
 	if (!store->compacted) {
@@ -145,7 +145,7 @@ nameless_make_room(struct store *store)
 	(void)fail(&dead_letter_failure, EX_TEMPFAIL, "%s: dead letters fill "
 	    "the queue (%s); reading no more input", created.path,
 	    num_format_size(store->limits.max_bytes, bound, sizeof(bound)));
-	return remove_size_limit(store);
+	return stop_input_and_lift_limit(store);
 }
 
 bool
@@ -161,7 +161,7 @@ nameless_finish(struct failure *failure)
 	if (handshake_send(qpop_fd, &end, sizeof(end)) == 0)
 		return false;
 	if (created.path[0] != '\0')
-		tempqueue_finish(created.path, &resume,
+		tempqueue_remove_or_report(created.path, &resume,
 		    has_read_all && end.status == 0);
 	return true;
 }

@@ -1,6 +1,6 @@
 /*
- * notify_parent_qpop: if qpush runs in a job of qpop, notify that qpop before ids
- * are stored.  lib/qpipe/parent_qpop_socket.h explains why.
+ * notify_parent_qpop: if qpush runs in a job of qpop, notify that qpop before
+ * ids are stored.  lib/qpipe/parent_qpop_socket.h explains why.
  */
 
 #include <err.h>

@@ -1,5 +1,6 @@
 /*
- * prepare_resume: prepare the queue and check the input for --resume; see qpush(1).
+ * prepare_resume: prepare the queue and check the input for --resume; see
+ * qpush(1).
  *
  * The queue's window of ids is the only memory of what was stored.  The window
  * therefore must not end with time, and QUEUE_PUSH_RESUME keeps it from
@@ -82,7 +83,7 @@ widen_dedup_window(struct store *store, bool is_unused, struct failure *failure)
 
 /* Requeue the group's dead letters, and add their number to *total. */
 static int
-requeue_group(struct queue *queue, uint32_t group, uint64_t *total)
+requeue_group_dead_letters(struct queue *queue, uint32_t group, uint64_t *total)
 {
 	uint64_t seqs[REQUEUE_STEP], seq = 0;
 	int errnums[REQUEUE_STEP], got = 1;
@@ -112,10 +113,11 @@ requeue_dead_letters(struct store *store, const struct queue_stats *stats,
 	uint64_t total = 0;
 
 	for (size_t i = 0; i < stats->groups_cnt; i++)
-		if (stats->groups[i].dead > 0 && requeue_group(store->queue,
+		if (stats->groups[i].dead > 0 &&
+		    requeue_group_dead_letters(store->queue,
 		    stats->groups[i].group, &total) == -1)
 			return fail_with_queue_error(store, failure);
-	if (total > 0 && reports_counts(store->options))
+	if (total > 0 && should_report_counts(store->options))
 		warnx("%s: requeued %" PRIu64 " dead letter%s",
 		    store->options->path, total, total == 1 ? "" : "s");
 	return 0;

@@ -233,7 +233,7 @@ check_column_options(const struct options *opts, int messages)
 		    "works only for a table on standard input, without message "
 		    "operands, -0, -d, -L or -w",
 		    key->kind == FIELD_COLUMN ? key->typed : id->typed);
-	if (selects_by(opts, FIELD_MEMBER))
+	if (has_selector_kind(opts, FIELD_MEMBER))
 		errx(EX_USAGE, "-F and -I: the input is either a table or "
 		    "JSON; for JSON, begin both names with a dot");
 	if (key->sep != '\0' && id->sep != '\0' && key->sep != id->sep)
@@ -262,7 +262,7 @@ check_options(const struct options *opts, int messages)
 		    "delays: do not use options for them, except -I .id");
 	if (opts->id != NULL && messages > 1)
 		errx(EX_USAGE, "-i is for one message only");
-	if (selects_by(opts, FIELD_COLUMN))
+	if (has_selector_kind(opts, FIELD_COLUMN))
 		check_column_options(opts, messages);
 }
 
@@ -322,7 +322,7 @@ push_input(struct store *store, struct failure *failure)
 	input_stop(&input);
 	if (rc == 0 && input.failure.status != 0) {
 		if (input.failure.status == EX_DATAERR)
-			confirm_show_refusal();
+			confirm_publish_bad_record();
 		*failure = input.failure;
 		rc = -1;
 	}
@@ -334,7 +334,7 @@ static void
 report_duplicates(const struct options *opts, uint64_t duplicates,
     uint64_t stored)
 {
-	if (duplicates == 0 || !reports_counts(opts))
+	if (duplicates == 0 || !should_report_counts(opts))
 		return;
 	if (opts->resume)
 		warnx("%s: skipped %" PRIu64 " of %" PRIu64 " messages, which "
@@ -381,7 +381,7 @@ static void
 publish_exit_status(int status, void *unused)
 {
 	(void)unused;
-	presence_show_end(status == EX_OK);
+	presence_publish_exit(status == EX_OK);
 }
 
 int
@@ -402,7 +402,7 @@ main(int argc, char *argv[])
 	opts.nameless = argc == 0;
 	if (!opts.nameless) {
 		if (!opts.quiet)
-			usage_check_operands(&set, argv);
+			usage_warn_of_late_options(&set, argv);
 		opts.path = argv[0];
 		argc--;
 		argv++;
@@ -415,7 +415,7 @@ main(int argc, char *argv[])
 	 * writes the input must not wait for confirmations.
 	 */
 	if (argc == 0 && !opts.atomic && opts.how.kind != FRAME_WHOLE)
-		confirm_start();
+		confirm_start_listening();
 	if (opts.nameless)
 		nameless_await_qpop(&set);
 

@@ -2,11 +2,11 @@
  * qpush: the types and functions that the files of qpush(1) share.
  *
  * qpush.c reads the options and pushes operands.  Records of standard input are
- * read by a thread, input.c, made into messages by message_maker.c, and
- * stored batch by batch by store.c, which waits for room; with -A
- * atomic.c stores them all at once.  nameless_queue.c provides the queue of
- * "qpush | qpop".  Keys and ids come from field.c (by number), table/ (by
- * column) and json_field.c (from JSON).
+ * read by a thread, input.c, made into messages by message_maker.c, and stored
+ * batch by batch by store.c, which waits for room; with -A atomic.c stores them
+ * all at once.  nameless_queue.c provides the queue of "qpush | qpop".  Keys
+ * and ids come from key_or_id_field.c (by number), table/ (by column) and
+ * json_field.c (from JSON).
  */
 #ifndef CMD_QPUSH_QPUSH_H
 #define CMD_QPUSH_QPUSH_H
@@ -67,14 +67,14 @@ may_have_ids(const struct options *options)
 
 /* Is the user told how many messages were skipped or requeued? */
 static inline bool
-reports_counts(const struct options *options)
+should_report_counts(const struct options *options)
 {
 	return options->verbose || (!options->quiet && isatty(STDERR_FILENO));
 }
 
 /* Is the argument of -F or -I of this kind? */
 static inline bool
-selects_by(const struct options *options, enum field_kind kind)
+has_selector_kind(const struct options *options, enum field_kind kind)
 {
 	return options->key_field.kind == kind ||
 	    options->id_field.kind == kind;
@@ -102,7 +102,7 @@ int	fail_errno(struct failure *failure, const char *what, int errnum);
 
 /* Fail with status 65, and name the current record as the cause. */
 struct maker;
-int	fail_record(struct failure *failure, const struct maker *maker,
+int	fail_bad_record(struct failure *failure, const struct maker *maker,
 	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* --- signal.c: SIGINT and SIGTERM ---------------------------------------- */
@@ -161,10 +161,10 @@ void	maker_init(struct maker *maker, const struct options *options,
 	    uint64_t max_message);
 
 /* Has any record of -J had an id but no time?  Any thread may call this. */
-bool	maker_has_undated_ids(void);
+bool	maker_saw_id_without_time(void);
 
 /* Are the records delimited, and stored without any key, id or delay? */
-bool	maker_is_plain(const struct maker *maker);
+bool	maker_is_payload_only(const struct maker *maker);
 
 /* Return the length of the longest record that can become a message. */
 size_t	maker_record_max(const struct maker *maker);
@@ -178,7 +178,7 @@ int	maker_add_record(struct maker *maker, struct queue_batch *batch,
 
 void	maker_release(struct maker *maker);
 
-/* --- field.c: keys and ids in a record ------------------------------- */
+/* --- key_or_id_field.c: keys and ids in a record -------------------------- */
 
 /*
  * Extract a numbered field from a record.  Return -1 if the field is missing or
@@ -231,7 +231,7 @@ int	source_init(struct source *source, int fd, const struct frame *how,
 	    size_t record_max, struct failure *failure);
 void	source_release(struct source *source);
 /* Wait for input, and read once.  Return 0, or -1 on error. */
-int	source_fill(struct source *source, struct failure *failure);
+int	source_fill_buffer(struct source *source, struct failure *failure);
 /*
  * Get the next record from the buffer, and return 1.  Return 0 if the buffer
  * has no complete record, and -1 on error.
@@ -334,7 +334,7 @@ int	store_wait_for_room(struct store *store, struct failure *failure);
 int	store_commit(struct store *store, const struct queue_pushed *pushed,
 	    uint64_t count, struct failure *failure);
 
-/* --- notify_parent.c: qpush inside a job of qpop ------------------------- */
+/* --- notify_parent_qpop.c: qpush inside a job of qpop --------------------- */
 
 /*
  * Call this before ids are stored.  If qpush runs in a job of qpop, the first
@@ -369,7 +369,7 @@ int	nameless_make_room(struct store *store);
  */
 bool	nameless_finish(struct failure *failure);
 
-/* --- resume.c: --resume ---------------------------------------------- */
+/* --- prepare_resume.c: --resume ------------------------------------------- */
 
 /*
  * Set options->needs_last_delimiter, or end the program if --resume cannot
@@ -386,10 +386,10 @@ int	resume_prepare(struct store *store, struct failure *failure);
  * Warn of messages that look like options.  The operands are a part of argv,
  * and begin with the queue.
  */
-void	usage_check_operands(const struct opt_set *set,
+void	usage_warn_of_late_options(const struct opt_set *set,
 	    char *const operands[]);
-void	usage_check_ids(const struct store *store);
-void	usage_check_discards(const struct store *store,
+void	usage_warn_of_dedup_mistakes(const struct store *store);
+void	usage_warn_of_dropped_duplicate(const struct store *store,
 	    const struct queue_pushed *pushed);
 
 /* --- atomic.c: -A ---------------------------------------------------- */

@@ -53,7 +53,7 @@ self_push_find_own_id(const struct store *store,
 }
 
 void
-self_push_note_duplicate(const struct store *store,
+self_push_record_duplicate(const struct store *store,
     const struct queue_pushed *pushed)
 {
 	if (index_in_batch == NONE)
@@ -67,7 +67,7 @@ self_push_note_duplicate(const struct store *store,
  * The path in Q_QUEUE cannot, because the job may have changed its directory.
  */
 static bool
-is_this_job(const struct queue_message *message)
+is_message_of_our_job(const struct queue_message *message)
 {
 	char text[48];
 	size_t len = num_format_u64(message->seq, text);
@@ -84,7 +84,7 @@ is_this_job(const struct queue_message *message)
  * that message may still run, or cannot be read.
  */
 static const char *
-describe_original(struct queue *queue)
+describe_duplicated_message(struct queue *queue)
 {
 	const char *group_name = getenv("Q_GROUP");
 	struct queue_message message;
@@ -100,7 +100,7 @@ describe_original(struct queue *queue)
 		return NULL;
 	if (found == 0 || state == QUEUE_FINISHED)
 		return "a finished message";
-	if (state == QUEUE_IN_FLIGHT && is_this_job(&message))
+	if (state == QUEUE_IN_FLIGHT && is_message_of_our_job(&message))
 		return "this job";
 	return NULL;
 }
@@ -112,7 +112,7 @@ self_push_warn(const struct store *store)
 
 	if (original_seq == NONE || has_warned)
 		return;
-	original = describe_original(store->queue);
+	original = describe_duplicated_message(store->queue);
 	original_seq = NONE;
 	if (original == NULL)
 		return;

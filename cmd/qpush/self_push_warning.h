@@ -19,7 +19,7 @@ bool	self_push_is_possible(const struct options *options);
 /* Call these before a push, after its success, and after its commit. */
 void	self_push_find_own_id(const struct store *store,
 	    const struct queue_batch *batch);
-void	self_push_note_duplicate(const struct store *store,
+void	self_push_record_duplicate(const struct store *store,
 	    const struct queue_pushed *pushed);
 void	self_push_warn(const struct store *store);
 

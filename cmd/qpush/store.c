@@ -52,23 +52,23 @@ fail_with_queue_error(const struct store *store, int errnum,
 
 /* Let a qpop that reads standard output know whether to wait for us. */
 static void
-publish_state(const struct store *store, enum presence state)
+publish_state_to_qpop(const struct store *store, enum presence state)
 {
 	if (store->options->print_seq)
 		state = PRESENCE_UNRELATED;
-	presence_show(state, store->queue);
+	presence_publish_state(state, store->queue);
 }
 
 /* Let qpop see that one more try has found no room. */
 static void
 publish_queue_full(struct store *store)
 {
-	confirm_show_full(true);
+	confirm_publish_queue_full(true);
 	store->refusals++;
 	if (store->refusals % 2 == 0)
-		publish_state(store, PRESENCE_FULL);
+		publish_state_to_qpop(store, PRESENCE_FULL);
 	else
-		publish_state(store, PRESENCE_STILL_FULL);
+		publish_state_to_qpop(store, PRESENCE_STILL_FULL);
 }
 
 int
@@ -76,13 +76,14 @@ store_open(struct store *store, const struct options *options,
     struct failure *failure)
 {
 	*store = (struct store){ .options = options };
-	publish_state(store, PRESENCE_OPENING);
+	publish_state_to_qpop(store, PRESENCE_OPENING);
 	if (queue_open(&store->queue, options->path, QUEUE_MAKE,
 	    options->quiet ? queue_warn_once : queue_warn_slow,
 	    options->path) == -1)
 		return fail_with_queue_error(store, errno, failure);
-	publish_state(store, PRESENCE_PUSHING);
-	confirm_show_queue(fingerprint_queue(store->queue, options->path));
+	publish_state_to_qpop(store, PRESENCE_PUSHING);
+	confirm_publish_queue_id(fingerprint_queue(store->queue,
+	    options->path));
 	queue_limits(store->queue, &store->limits);
 	return 0;
 }
@@ -96,7 +97,7 @@ store_close(struct store *store)
 }
 
 static int
-reserve_seqs(struct store *store, size_t cnt, struct failure *failure)
+grow_seq_array(struct store *store, size_t cnt, struct failure *failure)
 {
 	bool is_needed = store->options->print_seq ||
 	    self_push_is_possible(store->options);
@@ -113,7 +114,7 @@ reserve_seqs(struct store *store, size_t cnt, struct failure *failure)
 }
 
 static void
-set_waiting(struct store *store, bool is_waiting)
+set_waiting_for_room(struct store *store, bool is_waiting)
 {
 	if (store->waiting == is_waiting)
 		return;
@@ -121,8 +122,8 @@ set_waiting(struct store *store, bool is_waiting)
 	store->compacted = false;
 	queue_set_awaiting_room(store->queue, is_waiting);
 	if (!is_waiting) {
-		publish_state(store, PRESENCE_PUSHING);
-		confirm_show_full(false);
+		publish_state_to_qpop(store, PRESENCE_PUSHING);
+		confirm_publish_queue_full(false);
 	}
 	store->deadline = is_waiting ?
 	    mono_after(store->options->wait_ns) : MONO_NEVER;
@@ -212,8 +213,8 @@ try_push(struct store *store, struct queue_batch *batch, int flags, bool first,
 	rc = queue_push(store->queue, batch, flags, pushed, store->seqs);
 	errnum = errno;
 	if (rc == 0)
-		self_push_note_duplicate(store, pushed);
-	usage_check_discards(store, pushed);
+		self_push_record_duplicate(store, pushed);
+	usage_warn_of_dropped_duplicate(store, pushed);
 	errno = errnum;
 	return rc;
 }
@@ -257,7 +258,7 @@ store_push(struct store *store, struct queue_batch *batch, int flags,
 		flags |= QUEUE_PUSH_MOVED;
 	if ((flags & QUEUE_PUSH_MOVED) != 0 && confirm_is_wanted())
 		flags |= QUEUE_PUSH_CHAINED;
-	if (maker_has_undated_ids())
+	if (maker_saw_id_without_time())
 		flags |= QUEUE_PUSH_UNDATED;
 	if (queue_batch_has_ids(batch) &&
 	    notify_parent_of_ids(store->options, deadline, failure) == -1)
@@ -279,10 +280,10 @@ store_push(struct store *store, struct queue_batch *batch, int flags,
 		}
 		/* Progress restarts the time limit. */
 		if (pushed->done > 0)
-			set_waiting(store, false);
+			set_waiting_for_room(store, false);
 		if (store->waiting)
 			return 1;
-		set_waiting(store, true);
+		set_waiting_for_room(store, true);
 		if (pushed->done > 0)
 			return 1;
 	}
@@ -314,18 +315,18 @@ store_wait_for_room(struct store *store, struct failure *failure)
 
 /* Count newly stored messages, confirm them to qpop, and obey --print-seq. */
 static int
-record_stored(struct store *store, const struct queue_pushed *pushed,
+count_and_confirm_stored(struct store *store, const struct queue_pushed *pushed,
     uint64_t count, struct failure *failure)
 {
 	store->stored += count;
-	confirm_show_stored(store->stored);
+	confirm_publish_stored(store->stored);
 	/*
 	 * After an atomic push of several batches, pushed->stored covers only
 	 * the last batch.
 	 */
 	if (store->atomic_cnt == 0)
 		store->duplicates += count - pushed->stored;
-	usage_check_ids(store);
+	usage_warn_of_dedup_mistakes(store);
 	self_push_warn(store);
 	if (!store->options->print_seq)
 		return 0;
@@ -340,21 +341,21 @@ record_stored(struct store *store, const struct queue_pushed *pushed,
 }
 
 static int
-sync_and_record(struct store *store, const struct queue_pushed *pushed,
+sync_and_confirm(struct store *store, const struct queue_pushed *pushed,
     uint64_t count, struct failure *failure)
 {
 	if (!store->options->nosync &&
 	    queue_push_commit(store->queue, pushed) == -1)
 		return fail_with_queue_error(store, errno, failure);
-	return record_stored(store, pushed, count, failure);
+	return count_and_confirm_stored(store, pushed, count, failure);
 }
 
 int
 store_commit(struct store *store, const struct queue_pushed *pushed,
     uint64_t count, struct failure *failure)
 {
-	set_waiting(store, false);
-	return sync_and_record(store, pushed, count, failure);
+	set_waiting_for_room(store, false);
+	return sync_and_confirm(store, pushed, count, failure);
 }
 
 /*
@@ -369,7 +370,7 @@ commit_unsynced(struct store *store, struct failure *failure)
 
 	store->unsynced_cnt = 0;
 	store->unsynced_batches = 0;
-	return cnt == 0 ? 0 : sync_and_record(store, &unsynced, cnt, failure);
+	return cnt == 0 ? 0 : sync_and_confirm(store, &unsynced, cnt, failure);
 }
 
 /*
@@ -382,7 +383,7 @@ commit_or_defer(struct store *store, const struct queue_pushed *pushed,
 {
 	struct queue_pushed *unsynced = &store->unsynced;
 
-	set_waiting(store, false);
+	set_waiting_for_room(store, false);
 	if (store->unsynced_cnt == 0) {
 		*unsynced = *pushed;
 	} else {
@@ -443,7 +444,8 @@ store_first_messages(struct store *store, struct queue_batch *batch,
 	if (rc == 0)
 		rc = commit_or_defer(store, &pushed, count, more, failure);
 	else if (pushed.done > 0) {
-		if (record_stored(store, &pushed, pushed.done, failure) == -1)
+		if (count_and_confirm_stored(store, &pushed, pushed.done,
+		    failure) == -1)
 			return -1;
 		queue_batch_drop(batch, (uint32_t)pushed.done);
 	}
@@ -461,7 +463,7 @@ store_batch(struct store *store, struct queue_batch *batch, bool more,
 	int rc = 0;
 
 	queue_batch_init(&head);
-	if (reserve_seqs(store, batch->count, failure) == -1)
+	if (grow_seq_array(store, batch->count, failure) == -1)
 		return -1;
 	while (batch->count > 0) {
 		rc = store_first_messages(store, batch, fits, more, &head,
@@ -477,7 +479,7 @@ store_batch(struct store *store, struct queue_batch *batch, bool more,
 			break;
 		fits = batch->count;
 	}
-	set_waiting(store, false);
+	set_waiting_for_room(store, false);
 	queue_batch_release(&head);
 	queue_limits(store->queue, &store->limits);
 	return rc;
@@ -491,7 +493,7 @@ store_batch_atomically(struct store *store, struct queue_batch *batch,
 	uint32_t count = batch->count;
 	int rc;
 
-	if (reserve_seqs(store, count, failure) == -1)
+	if (grow_seq_array(store, count, failure) == -1)
 		return -1;
 	do {
 		rc = store_push(store, batch, QUEUE_PUSH_WHOLE, true, &pushed,
@@ -501,6 +503,6 @@ store_batch_atomically(struct store *store, struct queue_batch *batch,
 	} while (rc == 1);
 	if (rc == 0)
 		rc = store_commit(store, &pushed, count, failure);
-	set_waiting(store, false);
+	set_waiting_for_room(store, false);
 	return rc;
 }

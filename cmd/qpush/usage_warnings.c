@@ -55,7 +55,7 @@ find_option(const struct opt_set *set, char *const words[])
 }
 
 static void
-check_ignored_input(const struct opt_set *set, char *const messages[])
+warn_of_ignored_stdin(const struct opt_set *set, char *const messages[])
 {
 	bool begins_with_dash = strcmp(messages[0], "-") == 0;
 	const char *option = find_option(set, messages);
@@ -70,7 +70,7 @@ check_ignored_input(const struct opt_set *set, char *const messages[])
 
 /* Warn of the first message that looks like another tool's long option. */
 static void
-check_unknown_options(const struct opt_set *set, char *const messages[])
+warn_of_unknown_option(const struct opt_set *set, char *const messages[])
 {
 	for (; *messages != NULL && strcmp(*messages, "--") != 0; messages++) {
 		const char *word = *messages;
@@ -86,7 +86,7 @@ check_unknown_options(const struct opt_set *set, char *const messages[])
 }
 
 void
-usage_check_operands(const struct opt_set *set, char *const operands[])
+usage_warn_of_late_options(const struct opt_set *set, char *const operands[])
 {
 	char *const *before = operands - 1, *const *messages = operands + 1;
 	const char *option;
@@ -94,9 +94,9 @@ usage_check_operands(const struct opt_set *set, char *const operands[])
 	if (messages[0] == NULL || strcmp(*before, "--") == 0)
 		return;
 	if (isatty(STDERR_FILENO))
-		check_unknown_options(set, messages);
+		warn_of_unknown_option(set, messages);
 	if (is_input_redirected()) {
-		check_ignored_input(set, messages);
+		warn_of_ignored_stdin(set, messages);
 		return;
 	}
 	/*
@@ -125,7 +125,7 @@ is_key_the_id(const struct options *options)
 }
 
 void
-usage_check_ids(const struct store *store)
+usage_warn_of_dedup_mistakes(const struct store *store)
 {
 	static bool warned_of_key, warned_of_window;
 	const struct options *options = store->options;
@@ -154,7 +154,7 @@ usage_check_ids(const struct store *store)
  * its own message back in a way that qpop could not detect.
  */
 void
-usage_check_discards(const struct store *store,
+usage_warn_of_dropped_duplicate(const struct store *store,
     const struct queue_pushed *pushed)
 {
 	static bool warned;

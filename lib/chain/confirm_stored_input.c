@@ -1,4 +1,7 @@
-/* confirm_stored_input: track how much input is stored, and publish that offset to qpop. */
+/*
+ * confirm_stored_input: track how much input is stored, and publish that offset
+ * to qpop.
+ */
 
 #include "confirm_stored_input.h"
 
@@ -93,7 +96,7 @@ wake_qpops(void)
 }
 
 static int
-share_offsets(void)
+move_offsets_to_shared_memory(void)
 {
 	struct confirmed_offsets *shared;
 	int fd;
@@ -105,7 +108,7 @@ share_offsets(void)
 		return -1;
 	shared = confirmed_offsets_map(fd);
 	if (shared == NULL)
-		return pipe_socket_abandon(fd, errno);
+		return pipe_socket_close_and_fail(fd, errno);
 	memcpy(shared, offsets, sizeof(*shared));
 	offsets = shared;
 	offsets_fd = fd;
@@ -118,13 +121,13 @@ share_offsets(void)
  * keeps its messages.
  */
 static void
-admit_qpop(int fd)
+send_offsets_to_new_qpop(int fd)
 {
 	char greeting = '\0';
 
 	pthread_mutex_lock(&lock);
 	wake_qpops();
-	if (share_offsets() == 0 &&
+	if (move_offsets_to_shared_memory() == 0 &&
 	    array_room(&qpop_fds, qpops_cnt, &qpops_cap, sizeof(fd)) == 0 &&
 	    pass_send(fd, &greeting, 1, &offsets_fd, 1) == 0)
 		qpop_fds[qpops_cnt++] = fd;
@@ -146,7 +149,7 @@ accept_qpops(void *unused)
 		int fd = pipe_socket_accept(listener);
 
 		if (fd != -1)
-			admit_qpop(fd);
+			send_offsets_to_new_qpop(fd);
 		else if (errno != EACCES)
 			(void)poll(NULL, 0, RETRY_MS);
 	}
@@ -154,7 +157,7 @@ accept_qpops(void *unused)
 }
 
 static bool
-start_thread(void)
+start_accept_thread(void)
 {
 	const struct thread_options options = { .stack_size = STACK_BYTES };
 	pthread_t thread;
@@ -174,7 +177,7 @@ has_input_hung_up(void)
 }
 
 void
-confirm_start(void)
+confirm_start_listening(void)
 {
 	char name[PIPE_SOCKET_NAME_MAX];
 
@@ -182,7 +185,7 @@ confirm_start(void)
 	    STDIN_FILENO) == -1 || has_input_hung_up())
 		return;
 	listener = pipe_socket_listen(name);
-	if (listener != -1 && !start_thread()) {
+	if (listener != -1 && !start_accept_thread()) {
 		(void)close(listener);
 		listener = -1;
 	}
@@ -214,7 +217,7 @@ confirm_add_milestone(uint64_t messages, uint64_t position)
 }
 
 int
-confirm_add_fragment(uint64_t messages, uint64_t position,
+confirm_add_partial_record(uint64_t messages, uint64_t position,
     const unsigned char *data, size_t len)
 {
 	size_t new_len = MIN(len, position - copied_to);
@@ -229,7 +232,7 @@ confirm_add_fragment(uint64_t messages, uint64_t position,
 }
 
 static void
-keep_confirmed_fragment(struct fragment *tail)
+keep_confirmed_partial_record(struct fragment *tail)
 {
 	if (tail->begin != fragment.begin)
 		fragment.bytes.len = 0;
@@ -269,7 +272,7 @@ publish_progress(void)
 		if (!pass_stored_milestones(first, &position))
 			break;
 		STAILQ_REMOVE_HEAD(&submissions, link);
-		keep_confirmed_fragment(&first->tail);
+		keep_confirmed_partial_record(&first->tail);
 		free(first->milestones);
 		free(first);
 	}
@@ -294,7 +297,7 @@ confirm_submit_milestones(void)
 /* --- the shared offsets -------------------------------------------------- */
 
 ssize_t
-confirm_read(int fd, void *data, size_t len)
+confirm_read_and_count_input(int fd, void *data, size_t len)
 {
 	ssize_t got;
 
@@ -311,7 +314,7 @@ confirm_read(int fd, void *data, size_t len)
 }
 
 bool
-confirm_is_torn(uint64_t position)
+confirm_is_last_record_torn(uint64_t position)
 {
 	bool is_torn;
 
@@ -322,7 +325,7 @@ confirm_is_torn(uint64_t position)
 }
 
 void
-confirm_show_queue(uint64_t fingerprint)
+confirm_publish_queue_id(uint64_t fingerprint)
 {
 	if (listener == -1)
 		return;
@@ -333,7 +336,7 @@ confirm_show_queue(uint64_t fingerprint)
 }
 
 void
-confirm_show_stored(uint64_t messages)
+confirm_publish_stored(uint64_t messages)
 {
 	pthread_mutex_lock(&lock);
 	stored_messages = messages;
@@ -342,7 +345,7 @@ confirm_show_stored(uint64_t messages)
 }
 
 void
-confirm_show_full(bool is_full)
+confirm_publish_queue_full(bool is_full)
 {
 	pthread_mutex_lock(&lock);
 	offsets->is_full = is_full;
@@ -352,7 +355,7 @@ confirm_show_full(bool is_full)
 }
 
 const struct buf *
-confirm_get_fragment(void)
+confirm_get_partial_record(void)
 {
 	pthread_mutex_lock(&lock);
 	if (offsets->stored > fragment.begin + fragment.bytes.len)
@@ -362,7 +365,7 @@ confirm_get_fragment(void)
 }
 
 void
-confirm_show_refusal(void)
+confirm_publish_bad_record(void)
 {
 	pthread_mutex_lock(&lock);
 	offsets->has_refused = true;

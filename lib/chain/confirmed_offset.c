@@ -22,7 +22,7 @@ confirmed_offsets_create(void)
 	int fd = memfd_create("ledger", MFD_CLOEXEC);
 
 	if (fd != -1 && ftruncate(fd, sizeof(struct confirmed_offsets)) == -1)
-		return pipe_socket_abandon(fd, errno);
+		return pipe_socket_close_and_fail(fd, errno);
 	return fd;
 }
 
@@ -36,7 +36,7 @@ confirmed_offsets_map(int fd)
 }
 
 void
-confirmed_mark_proposer(void)
+mark_stdin_reader_as_raftctl(void)
 {
 	struct flock first_byte = { .l_type = F_RDLCK, .l_len = 1 };
 	struct stat st;
@@ -46,7 +46,7 @@ confirmed_mark_proposer(void)
 }
 
 bool
-confirmed_has_proposer(void)
+is_stdout_reader_raftctl(void)
 {
 	struct flock first_byte = { .l_type = F_WRLCK, .l_len = 1 };
 

@@ -52,7 +52,7 @@ struct confirmed_offsets *confirmed_offsets_map(int fd);
  * qpop tests its standard output.  So qpop can name even a reader that shares
  * no memory, because it fails at once or runs as another user.
  */
-void	confirmed_mark_proposer(void);
-bool	confirmed_has_proposer(void);
+void	mark_stdin_reader_as_raftctl(void);
+bool	is_stdout_reader_raftctl(void);
 
 #endif /* LIB_CHAIN_CONFIRMED_OFFSET_H */

@@ -15,7 +15,7 @@
 #define SOCKET_FLAGS	(SOCK_CLOEXEC | SOCK_NONBLOCK)
 
 int
-pipe_socket_abandon(int fd, int errnum)
+pipe_socket_close_and_fail(int fd, int errnum)
 {
 	(void)close(fd);
 	errno = errnum;
@@ -60,7 +60,7 @@ require_same_user(int fd)
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == -1 ||
 	    peer.uid != geteuid())
-		return pipe_socket_abandon(fd, EACCES);
+		return pipe_socket_close_and_fail(fd, EACCES);
 	return fd;
 }
 
@@ -74,7 +74,7 @@ pipe_socket_listen(const char *name)
 		return -1;
 	if (bind(fd, (struct sockaddr *)&address, sizeof(address)) == -1 ||
 	    listen(fd, SOMAXCONN) == -1)
-		return pipe_socket_abandon(fd, errno);
+		return pipe_socket_close_and_fail(fd, errno);
 	return fd;
 }
 
@@ -97,6 +97,6 @@ pipe_socket_connect(const char *name)
 	if (fd == -1)
 		return -1;
 	if (connect(fd, (struct sockaddr *)&address, sizeof(address)) == -1)
-		return pipe_socket_abandon(fd, errno);
+		return pipe_socket_close_and_fail(fd, errno);
 	return require_same_user(fd);
 }

@@ -27,6 +27,6 @@ int	pipe_socket_accept(int listener);
 int	pipe_socket_connect(const char *name);
 
 /* Close fd after a failure, and return -1 with this errno. */
-int	pipe_socket_abandon(int fd, int errnum);
+int	pipe_socket_close_and_fail(int fd, int errnum);
 
 #endif /* LIB_CHAIN_PIPE_SOCKET_H */

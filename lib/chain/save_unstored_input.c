@@ -1,4 +1,6 @@
-/* save_unstored_input: save confirmed but unstored input to a temporary file. */
+/*
+ * save_unstored_input: save confirmed but unstored input to a temporary file.
+ */
 
 #include "save_unstored_input.h"
 
@@ -23,9 +25,9 @@ write_and_sync(int fd, const struct buf *titles, const struct buf *fragment)
 }
 
 void
-rescue_confirmed_input(const char *program, const struct buf *titles)
+save_unstored_input(const char *program, const struct buf *titles)
 {
-	const struct buf *fragment = confirm_get_fragment();
+	const struct buf *fragment = confirm_get_partial_record();
 	size_t len = titles->len + fragment->len;
 	char path[PATH_MAX];
 	int fd;

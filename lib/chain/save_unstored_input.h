@@ -17,6 +17,6 @@
  * After the last read, write the rows above the header and the unfinished
  * record to $TMPDIR/PROGRAM-saved.XXXXXX, unless both are empty.
  */
-void	rescue_confirmed_input(const char *program, const struct buf *titles);
+void	save_unstored_input(const char *program, const struct buf *titles);
 
 #endif /* LIB_CHAIN_SAVE_UNSTORED_INPUT_H */

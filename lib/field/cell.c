@@ -16,7 +16,7 @@ cell_measure_bom(const void *data, size_t len)
 }
 
 const unsigned char *
-cell_find_closing(const unsigned char *open, const unsigned char *end)
+cell_find_closing_quote(const unsigned char *open, const unsigned char *end)
 {
 	const unsigned char *at = open + 1;
 
@@ -35,7 +35,7 @@ cell_read(struct cell *cell, const unsigned char *start,
 	const unsigned char *plain = start, *stop;
 
 	if (start < end && *start == '"') {
-		plain = cell_find_closing(start, end);
+		plain = cell_find_closing_quote(start, end);
 		if (plain == NULL)
 			return false;
 		plain++;

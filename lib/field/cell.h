@@ -26,7 +26,7 @@ struct cell {
 size_t	cell_measure_bom(const void *data, size_t len);
 
 /* Return the quote that closes the one at open, or NULL. */
-const unsigned char	*cell_find_closing(const unsigned char *open,
+const unsigned char	*cell_find_closing_quote(const unsigned char *open,
 			    const unsigned char *end);
 
 /*

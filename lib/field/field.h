@@ -3,8 +3,8 @@
  * "qpop -e ... {.user.id}".
  *
  * Source:  qpush(1), -F and "Tables"; awk(1) for fields between blanks.
- * Layout:  selector.c reads what the user typed, pick.c finds that field in a
- *          record, and cell.c knows the quotes of tables.
+ * Layout:  parse_selector.c reads what the user typed, pick.c finds that field
+ *          in a record, and cell.c knows the quotes of tables.
  * Memory:  A picked field points into the record, or into its own buffer.
  */
 #ifndef LIB_FIELD_FIELD_H
@@ -60,7 +60,7 @@ enum field_result {
 
 /* May a field be quoted?  Spreadsheets do it with these separators. */
 static inline bool
-field_is_quotable(unsigned char separator)
+field_sep_allows_quotes(unsigned char separator)
 {
 	return separator == ',' || separator == ';' || separator == '\t';
 }
@@ -73,13 +73,13 @@ enum field_result	field_pick_first(unsigned char separator,
 			    struct field_value *value);
 
 /* Pick a FIELD_NUMBER from a record without byte order mark and line end. */
-enum field_result	field_pick_number(const struct field *field,
+enum field_result	field_pick_by_number(const struct field *field,
 			    const unsigned char *start,
 			    const unsigned char *end,
 			    struct field_value *value);
 
 /* Pick a FIELD_MEMBER.  outermost is the record's member field->path[0]. */
-enum field_result	field_pick_member(const struct field *field,
+enum field_result	field_pick_json_member(const struct field *field,
 			    const struct json_value *outermost,
 			    struct field_value *value);
 

@@ -1,4 +1,6 @@
-/* parse_selector: parse how a user names a field: by number, column or member. */
+/*
+ * parse_selector: parse how a user names a field: by number, column or member.
+ */
 
 #include <ctype.h>
 #include <string.h>
@@ -10,7 +12,7 @@
 
 /* Split a path such as .event."trace.id" into its names. */
 static const char *
-parse_member(struct field *field)
+parse_json_path(struct field *field)
 {
 	char *at = field->name;
 
@@ -38,7 +40,7 @@ parse_member(struct field *field)
 }
 
 static const char *
-parse_number(struct field *field)
+parse_field_number(struct field *field)
 {
 	char *separator = field->name;
 	const char *number = strsep(&separator, ":");
@@ -54,7 +56,7 @@ parse_number(struct field *field)
 
 /* A colon is part of the name, as in "dc:title", unless a separator follows. */
 static const char *
-parse_column(struct field *field)
+parse_column_name(struct field *field)
 {
 	field->kind = FIELD_COLUMN;
 	for (char *at = field->name; (at = strchr(at, ':')) != NULL; at++) {
@@ -78,8 +80,8 @@ field_parse(struct field *field, const char *text)
 	if (strlcpy(field->name, text, SELECTOR_MAX) >= SELECTOR_MAX)
 		return "longer than 1023 bytes";
 	if (text[0] == '.')
-		return parse_member(field);
+		return parse_json_path(field);
 	if (text[0] == '-' || strspn(text, "0123456789") == strcspn(text, ":"))
-		return parse_number(field);
-	return parse_column(field);
+		return parse_field_number(field);
+	return parse_column_name(field);
 }

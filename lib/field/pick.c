@@ -20,7 +20,8 @@ field_pick_first(unsigned char separator, const unsigned char *start,
 {
 	struct cell cell;
 
-	if (start == end || *start != '"' || !field_is_quotable(separator)) {
+	if (start == end || *start != '"' ||
+	    !field_sep_allows_quotes(separator)) {
 		*stop = memchr(start, separator, (size_t)(end - start));
 		if (*stop == NULL)
 			*stop = end;
@@ -43,12 +44,12 @@ field_pick_first(unsigned char separator, const unsigned char *start,
  * continues in the next record, which would be mistaken for a row.
  */
 static enum field_result
-check_later_quotes(unsigned char separator, const unsigned char *at,
+check_later_quotes_closed(unsigned char separator, const unsigned char *at,
     const unsigned char *end, struct field_value *value)
 {
 	struct cell cell;
 
-	if (!field_is_quotable(separator))
+	if (!field_sep_allows_quotes(separator))
 		return FIELD_FOUND;
 	while (at < end && memchr(at, '"', (size_t)(end - at)) != NULL) {
 		if (!cell_read(&cell, at + 1, end, separator)) {
@@ -80,7 +81,7 @@ pick_between_blanks(uint64_t number, const unsigned char *at,
 }
 
 enum field_result
-field_pick_number(const struct field *field, const unsigned char *start,
+field_pick_by_number(const struct field *field, const unsigned char *start,
     const unsigned char *end, struct field_value *value)
 {
 	if (field->blanks)
@@ -93,7 +94,8 @@ field_pick_number(const struct field *field, const unsigned char *start,
 		if (result != FIELD_FOUND)
 			return result;
 		if (number == field->number)
-			return check_later_quotes(field->sep, stop, end, value);
+			return check_later_quotes_closed(field->sep, stop, end,
+			    value);
 		if (stop == end)
 			return FIELD_MISSING;
 		start = stop + 1;
@@ -101,8 +103,8 @@ field_pick_number(const struct field *field, const unsigned char *start,
 }
 
 enum field_result
-field_pick_member(const struct field *field, const struct json_value *outermost,
-    struct field_value *value)
+field_pick_json_member(const struct field *field,
+    const struct json_value *outermost, struct field_value *value)
 {
 	struct json_value member = *outermost;
 

@@ -55,7 +55,7 @@ is_last_attempt(int pipe_fd, struct mono since, bool is_patient)
 {
 	if (is_patient && mono_now().ns - since.ns < WAIT_MIN_NS)
 		return false;
-	return !peer_process_is_starting(pipe_fd, since);
+	return !pipe_peer_is_starting(pipe_fd, since);
 }
 
 /*
@@ -107,17 +107,17 @@ handshake_await_qpop(struct resume_words *resume)
 		return -1;
 	fd = accept_same_user(listener);
 	if (fd == -1)
-		return pipe_socket_abandon(listener, errno);
+		return pipe_socket_close_and_fail(listener, errno);
 	(void)close(listener);
 	if (handshake_receive(fd, resume, sizeof(*resume)) == -1)
-		return pipe_socket_abandon(fd, errno);
+		return pipe_socket_close_and_fail(fd, errno);
 	resume->options[sizeof(resume->options) - 1] = '\0';
 	resume->command[sizeof(resume->command) - 1] = '\0';
 	return fd;
 }
 
 int
-handshake_find_qpush(bool is_patient)
+handshake_connect_to_qpush(bool is_patient)
 {
 	struct mono since = mono_now();
 	char name[PIPE_SOCKET_NAME_MAX];
@@ -133,7 +133,7 @@ handshake_find_qpush(bool is_patient)
 		if (last || presence_read_state(NULL) != PRESENCE_NONE ||
 		    presence_await_hangup(0))
 			break;
-		peer_process_back_off(since);
+		pipe_peer_sleep_before_retry(since);
 		last = is_last_attempt(STDIN_FILENO, since, is_patient);
 	}
 	errno = ESRCH;

@@ -12,9 +12,10 @@
  *
  *          Every packet consists of bytes alone.  Another layout needs another
  *          version in the name of the socket.
- * Ending:  The program that ends last calls tempqueue_finish().  qpop shuts the
- *          socket down before it reads for the last time, so either qpop gets
- *          the exit status and is last, or qpush fails to send it and is last.
+ * Ending:  The program that ends last calls tempqueue_remove_or_report().  qpop
+ *          shuts the socket down before it reads for the last time, so either
+ *          qpop gets the exit status and is last, or qpush fails to send it and
+ *          is last.
  * Errors:  Those of pipe_socket.h.  ESRCH: the other program did not come;
  *          EPIPE: it has ended.
  */
@@ -56,7 +57,7 @@ int	handshake_await_qpop(struct resume_words *resume);
  * Keep trying while that qpush may be starting; with is_patient, try for a few
  * seconds in any case.
  */
-int	handshake_find_qpush(bool is_patient);
+int	handshake_connect_to_qpush(bool is_patient);
 
 /* These two fail with EPIPE if the other program has ended. */
 int	handshake_send(int fd, const void *packet, size_t len);

@@ -1,4 +1,6 @@
-/* parent_qpop_socket: connect a job's qpush to the qpop that started the job. */
+/*
+ * parent_qpop_socket: connect a job's qpush to the qpop that started the job.
+ */
 
 #include "parent_qpop_socket.h"
 

@@ -1,6 +1,6 @@
 /*
- * parent_qpop_socket: how a job's qpush tells the qpop that started the job that it is
- * about to store ids.
+ * parent_qpop_socket: how a job's qpush tells the qpop that started the job
+ * that it is about to store ids.
  *
  * Such a job may send its own message round a ring of queues, so its queue must
  * learn of that first; see queue_announce_chained().  qpop listens at a socket

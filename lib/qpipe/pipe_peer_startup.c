@@ -44,7 +44,7 @@ static const struct end reading_end = { STDIN_FILENO, S_IRUSR };
 static const struct end writing_end = { STDOUT_FILENO, S_IWUSR };
 
 /* A snapshot of the peers and their descendants. */
-struct survey {
+struct snapshot {
 	/* The pipe's name in /proc, such as "pipe:[123]". */
 	char pipe[PROC_TARGET_MAX];
 	struct end ours, theirs;
@@ -61,7 +61,7 @@ struct survey {
 	uint64_t progress;
 };
 
-typedef bool process_test(const struct survey *survey, pid_t pid);
+typedef bool process_test(const struct snapshot *snapshot, pid_t pid);
 
 /* Return false if the process cannot be examined; it then is not a peer. */
 static bool
@@ -72,20 +72,20 @@ read_process(pid_t pid, struct proc_stat *process)
 
 /* A zombie does not wake its parent until its other threads have exited. */
 static bool
-is_runnable(const struct survey *survey, const struct proc_stat *process)
+is_runnable(const struct snapshot *snapshot, const struct proc_stat *process)
 {
 	if (process->state == 'Z')
-		return survey->is_early && process->threads_cnt > 1;
+		return snapshot->is_early && process->threads_cnt > 1;
 	return process->state == 'R' || process->state == 'D';
 }
 
 /* A process that exits hides its descriptors before it closes them. */
 static bool
-is_exiting(const struct survey *survey, pid_t pid)
+is_exiting(const struct snapshot *snapshot, pid_t pid)
 {
 	struct proc_stat process;
 
-	return read_process(pid, &process) && is_runnable(survey, &process) &&
+	return read_process(pid, &process) && is_runnable(snapshot, &process) &&
 	    process.is_exiting;
 }
 
@@ -100,39 +100,39 @@ fd_has_mode(pid_t pid, int fd, mode_t mode)
 }
 
 static bool
-is_pipe_end(const struct survey *survey, pid_t pid, struct end end)
+is_pipe_end(const struct snapshot *snapshot, pid_t pid, struct end end)
 {
 	char target[PROC_TARGET_MAX];
 
 	return proc_fd_target(pid, end.fd, target) == 1 &&
-	    strcmp(target, survey->pipe) == 0 &&
+	    strcmp(target, snapshot->pipe) == 0 &&
 	    fd_has_mode(pid, end.fd, end.mode);
 }
 
 struct end_search {
-	const struct survey *survey;
+	const struct snapshot *snapshot;
 	pid_t pid;
 	int visited_cnt;
 	bool found;
 };
 
 static bool
-check_fd_for_peer_end(void *arg, int fd, const char *target)
+test_fd_for_other_end(void *arg, int fd, const char *target)
 {
 	struct end_search *search = arg;
 
-	search->found = strcmp(target, search->survey->pipe) == 0 &&
-	    fd_has_mode(search->pid, fd, search->survey->theirs.mode);
+	search->found = strcmp(target, search->snapshot->pipe) == 0 &&
+	    fd_has_mode(search->pid, fd, search->snapshot->theirs.mode);
 	search->visited_cnt++;
 	return !search->found && search->visited_cnt < DESCRIPTORS_MAX;
 }
 
 static bool
-holds_peer_end(const struct survey *survey, pid_t pid)
+holds_other_end(const struct snapshot *snapshot, pid_t pid)
 {
-	struct end_search search = { .survey = survey, .pid = pid };
+	struct end_search search = { .snapshot = snapshot, .pid = pid };
 
-	(void)proc_each_fd(pid, check_fd_for_peer_end, &search);
+	(void)proc_each_fd(pid, test_fd_for_other_end, &search);
 	return search.found;
 }
 
@@ -142,17 +142,18 @@ holds_peer_end(const struct survey *survey, pid_t pid)
  * because the pipe may move in between.
  */
 static bool
-is_peer(const struct survey *survey, pid_t pid)
+holds_other_end_rechecked(const struct snapshot *snapshot, pid_t pid)
 {
-	return is_pipe_end(survey, pid, survey->theirs) ||
-	    holds_peer_end(survey, pid) ||
-	    is_pipe_end(survey, pid, survey->theirs);
+	return is_pipe_end(snapshot, pid, snapshot->theirs) ||
+	    holds_other_end(snapshot, pid) ||
+	    is_pipe_end(snapshot, pid, snapshot->theirs);
 }
 
 static bool
-may_be_peer(const struct survey *survey, pid_t pid)
+may_hold_other_end(const struct snapshot *snapshot, pid_t pid)
 {
-	return is_peer(survey, pid) || is_exiting(survey, pid);
+	return holds_other_end_rechecked(snapshot, pid) ||
+	    is_exiting(snapshot, pid);
 }
 
 /*
@@ -160,17 +161,17 @@ may_be_peer(const struct survey *survey, pid_t pid)
  * descriptor until it gets a processor.
  */
 static bool
-may_be_opening_fifo(const struct survey *survey, pid_t pid)
+may_be_opening_fifo(const struct snapshot *snapshot, pid_t pid)
 {
 	struct proc_stat process;
 
-	return read_process(pid, &process) && is_runnable(survey, &process) &&
-	    !is_pipe_end(survey, pid, survey->ours);
+	return read_process(pid, &process) && is_runnable(snapshot, &process) &&
+	    !is_pipe_end(snapshot, pid, snapshot->ours);
 }
 
-/* Add the children of a process to the survey: all, if is_wanted is NULL. */
+/* Add the children of a process to the snapshot: all, if is_wanted is NULL. */
 static void
-add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
+add_children(struct snapshot *snapshot, pid_t parent, process_test *is_wanted)
 {
 	struct proc_list children;
 
@@ -178,10 +179,10 @@ add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
 	for (size_t i = 0; i < children.cnt; i++) {
 		pid_t child = children.pids[i];
 
-		if (child == getpid() || survey->count == PROCESSES_MAX)
+		if (child == getpid() || snapshot->count == PROCESSES_MAX)
 			continue;
-		if (is_wanted == NULL || is_wanted(survey, child))
-			survey->pids[survey->count++] = child;
+		if (is_wanted == NULL || is_wanted(snapshot, child))
+			snapshot->pids[snapshot->count++] = child;
 	}
 	free(children.pids);
 }
@@ -191,14 +192,14 @@ add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
  * reads our output itself holds it too, but sleeps or goes on computing.
  */
 static bool
-is_about_to_fork(const struct survey *survey, pid_t pid,
+is_about_to_fork(const struct snapshot *snapshot, pid_t pid,
     const struct proc_stat *process)
 {
 	static long long first_ticks = -1;
 	long long ticks = (long long)process->cpu_ticks;
 
-	if (!survey->is_early || !is_runnable(survey, process) ||
-	    !is_peer(survey, pid))
+	if (!snapshot->is_early || !is_runnable(snapshot, process) ||
+	    !holds_other_end_rechecked(snapshot, pid))
 		return false;
 	if (first_ticks == -1)
 		first_ticks = ticks;
@@ -206,17 +207,17 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 }
 
 static void
-find_peers(struct survey *survey, process_test *is_wanted)
+find_processes_at_other_end(struct snapshot *snapshot, process_test *is_wanted)
 {
 	struct proc_stat process;
 	pid_t pid = getppid();
 
-	add_children(survey, getpid(), is_wanted);
+	add_children(snapshot, getpid(), is_wanted);
 	for (int i = 0; i < WRAPPERS_MAX && read_process(pid, &process); i++) {
-		if (is_about_to_fork(survey, pid, &process))
-			survey->runnable = true;
-		add_children(survey, pid, is_wanted);
-		if (!is_pipe_end(survey, pid, survey->ours))
+		if (is_about_to_fork(snapshot, pid, &process))
+			snapshot->runnable = true;
+		add_children(snapshot, pid, is_wanted);
+		if (!is_pipe_end(snapshot, pid, snapshot->ours))
 			return;
 		pid = process.parent;
 	}
@@ -250,7 +251,7 @@ has_wait_channel(pid_t pid)
  * kernel has wait channels.
  */
 static bool
-is_reaping(pid_t pid, const struct proc_stat *process)
+is_reaping_child(pid_t pid, const struct proc_stat *process)
 {
 	if (process->state != 'S' || process->children_minor_faults == 0 ||
 	    !process->shows_wait_channel)
@@ -259,65 +260,66 @@ is_reaping(pid_t pid, const struct proc_stat *process)
 }
 
 static void
-examine_process(struct survey *survey, pid_t pid)
+add_activity_to_snapshot(struct snapshot *snapshot, pid_t pid)
 {
 	struct proc_stat process;
 
-	survey->progress += pid;
+	snapshot->progress += pid;
 	if (!read_process(pid, &process) || !has_used_little_cpu(&process))
 		return;
-	if (is_runnable(survey, &process) ||
-	    (survey->is_early && is_reaping(pid, &process)))
-		survey->runnable = true;
-	survey->progress += process.minor_faults;
-	survey->progress += process.children_minor_faults;
-	add_children(survey, pid, NULL);
+	if (is_runnable(snapshot, &process) ||
+	    (snapshot->is_early && is_reaping_child(pid, &process)))
+		snapshot->runnable = true;
+	snapshot->progress += process.minor_faults;
+	snapshot->progress += process.children_minor_faults;
+	add_children(snapshot, pid, NULL);
 }
 
 static void
-survey_peers(struct survey *survey, int fd, int64_t waited_ns)
+snapshot_peer_activity(struct snapshot *snapshot, int fd, int64_t waited_ns)
 {
 	char path[sizeof("/proc/self/fd/-2147483648")];
 	bool is_fifo;
 
-	*survey = (struct survey){ .ours = reading_end, .theirs = writing_end };
+	*snapshot = (struct snapshot){ .ours = reading_end,
+	    .theirs = writing_end };
 	if (fd == STDOUT_FILENO) {
-		survey->ours = writing_end;
-		survey->theirs = reading_end;
-		survey->is_early = waited_ns < FORK_MAX_NS;
+		snapshot->ours = writing_end;
+		snapshot->theirs = reading_end;
+		snapshot->is_early = waited_ns < FORK_MAX_NS;
 	}
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	if (readlink(path, survey->pipe, sizeof(survey->pipe) - 1) == -1)
+	if (readlink(path, snapshot->pipe, sizeof(snapshot->pipe) - 1) == -1)
 		return;
-	find_peers(survey, may_be_peer);
-	is_fifo = survey->pipe[0] == '/';
-	if (is_fifo && survey->is_early && survey->count == 0)
-		find_peers(survey, may_be_opening_fifo);
-	for (size_t i = 0; i < survey->count && !survey->runnable; i++)
-		examine_process(survey, survey->pids[i]);
+	find_processes_at_other_end(snapshot, may_hold_other_end);
+	is_fifo = snapshot->pipe[0] == '/';
+	if (is_fifo && snapshot->is_early && snapshot->count == 0)
+		find_processes_at_other_end(snapshot, may_be_opening_fifo);
+	for (size_t i = 0; i < snapshot->count && !snapshot->runnable; i++)
+		add_activity_to_snapshot(snapshot, snapshot->pids[i]);
 }
 
 /*
  * Processes wake each other while we look, so each may be seen asleep although
- * one of them runs at all times.  A second survey then shows their progress.
+ * one of them runs at all times.  A second snapshot then shows their progress.
  */
 bool
-peer_process_is_starting(int fd, struct mono since)
+pipe_peer_is_starting(int fd, struct mono since)
 {
 	int64_t waited_ns = mono_now().ns - since.ns;
-	struct survey first, second;
+	struct snapshot first, second;
 
 	if (waited_ns > START_MAX_NS)
 		return false;
-	survey_peers(&first, fd, waited_ns);
+	snapshot_peer_activity(&first, fd, waited_ns);
 	if (first.runnable)
 		return true;
-	survey_peers(&second, fd, waited_ns);
+	snapshot_peer_activity(&second, fd, waited_ns);
 	return second.runnable || second.progress != first.progress;
 }
 
 void
-peer_process_back_off(struct mono since)
+pipe_peer_sleep_before_retry(struct mono since)
 {
 	int64_t pause_ns = (mono_now().ns - since.ns) / 4;
 	struct timespec pause = { .tv_nsec = MIN(pause_ns, PAUSE_MAX_NS) };

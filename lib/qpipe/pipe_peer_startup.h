@@ -1,6 +1,6 @@
 /*
- * pipe_peer_startup: find out whether the peer, the process at the other end of a
- * pipe, is still starting.
+ * pipe_peer_startup: find out whether the peer, the process at the other end of
+ * a pipe, is still starting.
  *
  * A shell starts qpush and qpop at once, but on a busy machine one of them may
  * wait seconds for a processor or the disk.  The clock cannot tell such a
@@ -22,9 +22,9 @@
  * false once all peers and their descendants sleep, or have used more
  * processor time than a start takes, and in any case after a minute.
  */
-bool	peer_process_is_starting(int fd, struct mono since);
+bool	pipe_peer_is_starting(int fd, struct mono since);
 
 /* Sleep before the next check, for at most a quarter of the wait so far. */
-void	peer_process_back_off(struct mono since);
+void	pipe_peer_sleep_before_retry(struct mono since);
 
 #endif /* LIB_QPIPE_PIPE_PEER_STARTUP_H */

@@ -51,7 +51,7 @@ read_pipe_mode(int fd, mode_t *mode)
 }
 
 static void
-mark_unfinished(void)
+mark_pipe_unfinished(void)
 {
 	mode_t mode;
 
@@ -61,12 +61,12 @@ mark_unfinished(void)
 }
 
 void
-presence_show_end(bool succeeded)
+presence_publish_exit(bool succeeded)
 {
 	mode_t mode;
 
 	if (!succeeded)
-		mark_unfinished();
+		mark_pipe_unfinished();
 	else if (has_set_mark && read_pipe_mode(STDOUT_FILENO, &mode))
 		(void)fchmod(STDOUT_FILENO, mode & ~S_ISVTX);
 }
@@ -76,7 +76,7 @@ presence_show_end(bool succeeded)
  * used, because a queue can have many names.
  */
 static int64_t
-compute_region(enum presence state, const struct queue *queue)
+region_for_state(enum presence state, const struct queue *queue)
 {
 	const char *id;
 	int64_t hash;
@@ -101,7 +101,7 @@ set_lock(int64_t region, short type)
 }
 
 void
-presence_show(enum presence state, const struct queue *queue)
+presence_publish_state(enum presence state, const struct queue *queue)
 {
 	static int64_t shown = NO_REGION;
 	struct stat st;
@@ -110,10 +110,10 @@ presence_show(enum presence state, const struct queue *queue)
 	if (fstat(STDOUT_FILENO, &st) == -1 || !S_ISFIFO(st.st_mode))
 		return;
 	/* The new lock comes first, so that qpush is never invisible. */
-	region = compute_region(state, queue);
+	region = region_for_state(state, queue);
 	set_lock(region, F_WRLCK);
 	if (shown == NO_REGION)
-		mark_unfinished();
+		mark_pipe_unfinished();
 	else if (shown != region)
 		set_lock(shown, F_UNLCK);
 	shown = region;
@@ -124,7 +124,7 @@ presence_show(enum presence state, const struct queue *queue)
  * locked region, or NO_REGION.
  */
 static int64_t
-find_lock(int64_t first, int64_t count)
+find_locked_region(int64_t first, int64_t count)
 {
 	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET,
 	    .l_start = first * REGION_LEN, .l_len = count * REGION_LEN };
@@ -137,17 +137,18 @@ find_lock(int64_t first, int64_t count)
 enum presence
 presence_read_state(const struct queue *queue)
 {
-	int64_t region = find_lock(REGION_OPENING, 1);
+	int64_t region = find_locked_region(REGION_OPENING, 1);
 
 	/*
 	 * If the pipe has several writers, prefer one that may push to this
 	 * queue.
 	 */
 	if (region == NO_REGION && queue != NULL)
-		region = find_lock(compute_region(PRESENCE_PUSHING, queue),
-		    QUEUE_REGIONS);
+		region =
+		    find_locked_region(region_for_state(PRESENCE_PUSHING,
+		    queue), QUEUE_REGIONS);
 	if (region == NO_REGION)
-		region = find_lock(0, 0);
+		region = find_locked_region(0, 0);
 
 	if (region == NO_REGION)
 		return PRESENCE_NONE;
@@ -155,7 +156,7 @@ presence_read_state(const struct queue *queue)
 		return PRESENCE_OPENING;
 	if (queue == NULL)
 		return PRESENCE_UNRELATED;
-	region -= compute_region(PRESENCE_PUSHING, queue);
+	region -= region_for_state(PRESENCE_PUSHING, queue);
 	if (region >= 0 && region < QUEUE_REGIONS)
 		return (enum presence)(PRESENCE_PUSHING + region);
 	return PRESENCE_UNRELATED;

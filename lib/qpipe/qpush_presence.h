@@ -28,12 +28,12 @@ enum presence {
 };
 
 /* Publish the new state of this qpush.  The last three states need a queue. */
-void	presence_show(enum presence state, const struct queue *queue);
+void	presence_publish_state(enum presence state, const struct queue *queue);
 
 /*
  * Publish whether this qpush has succeeded.  A killed qpush counts as failed.
  */
-void	presence_show_end(bool succeeded);
+void	presence_publish_exit(bool succeeded);
 
 /* Is there a qpush at standard input, or has there been one? */
 bool	presence_has_begun(void);

@@ -1,5 +1,6 @@
 /*
- * queue_fingerprint: the number by which qpop and qpush name a queue to each other.
+ * queue_fingerprint: the number by which qpop and qpush name a queue to each
+ * other.
  *
  * Source:  dsqueue-handshake(5).
  */

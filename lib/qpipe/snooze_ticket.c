@@ -1,4 +1,7 @@
-/* snooze_ticket: format and check the ticket with which a job can postpone itself. */
+/*
+ * snooze_ticket: format and check the ticket with which a job can postpone
+ * itself.
+ */
 
 #include "snooze_ticket.h"
 

@@ -21,7 +21,7 @@
 
 /* A file system that reports no free space may just not count its blocks. */
 uint64_t
-tempqueue_choose_bound(void)
+tempqueue_choose_size_limit(void)
 {
 	struct statvfs fs;
 	uint64_t half;
@@ -52,7 +52,7 @@ tempqueue_create(char path[PATH_MAX], bool will_sync)
 	if (mkdtemp(path) == NULL)
 		return -1;
 	(void)snprintf(bound, sizeof(bound), "max-bytes=%" PRIu64,
-	    tempqueue_choose_bound());
+	    tempqueue_choose_size_limit());
 	if (queue_create(path, &how) == 0)
 		return 0;
 	saved = errno;
@@ -63,8 +63,8 @@ tempqueue_create(char path[PATH_MAX], bool will_sync)
 }
 
 void
-tempqueue_quote(char text[RESUME_TEXT_MAX], const char *const *words,
-    size_t count)
+tempqueue_shell_quote_words(char text[RESUME_TEXT_MAX],
+    const char *const *words, size_t count)
 {
 	text[0] = '\0';
 	for (size_t i = 0; i < count; i++) {
@@ -101,7 +101,7 @@ report_kept_queue(const char *path, const struct queue_stats *stats,
 {
 	char name[RESUME_TEXT_MAX], size[24];
 
-	tempqueue_quote(name, &path, 1);
+	tempqueue_shell_quote_words(name, &path, 1);
 	warnx("%s is kept: %" PRIu64 " waiting, %" PRIu64 " dead, %s bytes",
 	    path, stats->depth, stats->dead,
 	    num_format_size(stats->disk_bytes, size, sizeof(size)));
@@ -117,7 +117,7 @@ report_kept_queue(const char *path, const struct queue_stats *stats,
 }
 
 void
-tempqueue_finish(const char *path, const struct resume_words *resume,
+tempqueue_remove_or_report(const char *path, const struct resume_words *resume,
     bool is_whole)
 {
 	struct queue_stats stats;

@@ -3,7 +3,7 @@
  * dsqueue-pipe(7).
  *
  * Layout:  An ordinary queue in $TMPDIR/qpipe.XXXXXX.
- * Errors:  As in queue.h, except that tempqueue_finish() prints.
+ * Errors:  As in queue.h, except that tempqueue_remove_or_report() prints.
  */
 #ifndef LIB_QPIPE_TEMPQUEUE_H
 #define LIB_QPIPE_TEMPQUEUE_H
@@ -27,7 +27,7 @@ struct resume_words {
 };
 
 /* Return the limit for data in TMPDIR: half the free space, at most 1G. */
-uint64_t	tempqueue_choose_bound(void);
+uint64_t	tempqueue_choose_size_limit(void);
 
 /*
  * Create a queue, and store its absolute path.  If the caller will sync its
@@ -40,14 +40,14 @@ int	tempqueue_create(char path[PATH_MAX], bool will_sync);
  * holds, and how to resume or remove it.  is_whole says that qpush has stored
  * all of its input.
  */
-void	tempqueue_finish(const char *path, const struct resume_words *resume,
-	    bool is_whole);
+void	tempqueue_remove_or_report(const char *path,
+	    const struct resume_words *resume, bool is_whole);
 
 /*
  * Quote count words for a shell, each after a blank.  If they do not fit, the
  * text is " ...".
  */
-void	tempqueue_quote(char text[RESUME_TEXT_MAX], const char *const *words,
-	    size_t count);
+void	tempqueue_shell_quote_words(char text[RESUME_TEXT_MAX],
+	    const char *const *words, size_t count);
 
 #endif /* LIB_QPIPE_TEMPQUEUE_H */

@@ -25,9 +25,9 @@ check_round_trip(const struct commit_record *record)
 	for (size_t i = 0; i < record->ranges_cnt; i++) {
 		const struct committed_range *range = &record->ranges[i];
 
-		must(commit_record_has(&copy, (uint32_t)range->epoch,
+		must(commit_record_has_message(&copy, (uint32_t)range->epoch,
 		    range->first));
-		must(commit_record_has(&copy, (uint32_t)range->epoch,
+		must(commit_record_has_message(&copy, (uint32_t)range->epoch,
 		    range->last));
 	}
 	commit_record_release(&copy);
@@ -42,7 +42,8 @@ decode_and_extend(const uint8_t *text, size_t len)
 	if (commit_record_decode(&record, text, len) == 0) {
 		for (size_t i = 0; i < len; i++) {
 			must(commit_record_add(&record, i % 2, text[i]) == 0);
-			must(commit_record_has(&record, i % 2, text[i]));
+			must(commit_record_has_message(&record, i % 2,
+			    text[i]));
 		}
 		check_round_trip(&record);
 	} else {

@@ -21,7 +21,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(buf_put_str(&text, redirection) == 0 &&
 	    buf_put(&text, data, size) == 0 && buf_put_byte(&text, '\0') == 0);
 	script.text = (const char *)text.data;
-	script_read(&script);
+	script_analyze(&script);
 	must(!script.skips_last_line);
 	must((script.expands & ~script.mentions & ~SCRIPT_INDIRECT) == 0);
 	buf_release(&text);

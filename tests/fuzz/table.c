@@ -35,7 +35,7 @@ read_in_pieces(const uint8_t *data, size_t size, size_t piece, struct buf *log)
 		table.names[1] = "i";
 	for (;;) {
 		struct frame_record row;
-		enum table_result result = table_next(&table, data + from,
+		enum table_result result = table_next_row(&table, data + from,
 		    to - from, to == size, &row);
 
 		if (result == TABLE_BAD || (result == TABLE_MORE && to == size))

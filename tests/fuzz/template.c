@@ -22,7 +22,7 @@ check_one_message(struct template *template, const char *word,
 
 	template_begin_job(template, 1, 1);
 	problem = template_add_message(template, message, len);
-	argv = template_finish_job(template);
+	argv = template_build_argv(template);
 	if (problem != NULL) {
 		must(argv[0] == NULL && problem[0] != '\0');
 		return;
@@ -47,7 +47,7 @@ check_batch(struct template *template, const uint8_t *message, size_t len)
 	template_begin_job(template, UINT64_MAX, 1024);
 	for (; messages > 0 && len <= bytes; messages--, bytes -= len)
 		(void)template_add_message(template, message, len);
-	for (char **argv = template_finish_job(template); argv[cnt] != NULL;
+	for (char **argv = template_build_argv(template); argv[cnt] != NULL;
 	    cnt++)
 		size += strlen(argv[cnt]) + 1 + sizeof(char *);
 	/* A single message is tried whatever its size. */

@@ -56,7 +56,7 @@ bring_news(struct scene *scene, uint64_t safe, bool is_final)
 	const struct sink_progress progress = { .safe = safe,
 	    .is_final = is_final };
 
-	return pending_apply(&scene->pending, &progress);
+	return pending_settle_up_to(&scene->pending, &progress);
 }
 
 /* Each job is settled once, in order, and knows how much of it is not safe. */

@@ -97,12 +97,13 @@ check_row(const struct row *row)
 	struct script script = { row->text, .loop_must_be_first = true };
 	int answers = 0;
 
-	script_read(&script);
+	script_analyze(&script);
 	if ((script.expands & (SCRIPT_FIRST | SCRIPT_LIST)) != 0)
 		answers |= FIRST;
 	if (script.skips_last_line)
 		answers |= SKIPS;
-	is_int(script_guess_reach(&script), row->reach, "reach: %s", row->text);
+	is_int(script_guess_argument_use(&script), row->reach, "reach: %s",
+	    row->text);
 	is_int(answers, row->answers, "answers: %s", row->text);
 }
 

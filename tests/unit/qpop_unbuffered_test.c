@@ -1,6 +1,6 @@
 /*
- * sink/unbuffered.c: under -u, output is safe only once its reader has finished
- * it.
+ * sink/ack_after_read.c: under -u, output is safe only once its reader has
+ * finished it.
  *
  * Standard output is a real pipe, and the test is its reader.
  */
@@ -66,8 +66,8 @@ offer(const char *text, size_t messages_cnt, enum sink_forecast forecast)
 	uint64_t admitted_len;
 	enum sink_turn turn;
 
-	sink_expect(forecast);
-	turn = sink_admit(&piece, &admitted_len);
+	sink_set_output_forecast(forecast);
+	turn = sink_ask_to_write(&piece, &admitted_len);
 	if (turn == SINK_GO)
 		(void)sink_write(text, admitted_len);
 	return turn;
@@ -78,8 +78,8 @@ take_mark(void)
 {
 	const struct sink_output output = { .len = 0 };
 
-	sink_end(1);
-	return sink_mark(&output);
+	sink_end_messages(1);
+	return sink_mark_output_end(&output);
 }
 
 /* Write one message into the empty pipe, and return its mark. */
@@ -97,10 +97,10 @@ wait_with(enum sink_forecast forecast)
 {
 	struct sink_progress progress;
 
-	sink_expect(forecast);
-	sink_flush();
+	sink_set_output_forecast(forecast);
+	sink_request_commit();
 	sink_step();
-	sink_poll(NULL, &progress);
+	sink_poll_safe_mark(NULL, &progress);
 	return progress;
 }
 
@@ -137,10 +137,10 @@ test_early_outlook(void)
 
 	begin_scene();
 	(void)print_message("1\n", SINK_MORE_LATER);
-	sink_expect(SINK_NO_MORE);
+	sink_set_output_forecast(SINK_NO_MORE);
 	(void)read_all();
 	sink_step();
-	sink_poll(NULL, &progress);
+	sink_poll_safe_mark(NULL, &progress);
 	is_uint(progress.safe, 0, "SINK_NO_MORE counts only for an empty pipe");
 }
 
@@ -176,10 +176,11 @@ test_silent_jobs(void)
 
 	begin_scene();
 	mark = print_message("1\n", SINK_MORE_LATER);
-	is_uint(sink_mark(&silence), SINK_SAFE_MARK,
+	is_uint(sink_mark_output_end(&silence), SINK_SAFE_MARK,
 	    "a silent job passes unfinished output");
 	silence.has_keys = true;
-	is_uint(sink_mark(&silence), mark, "with a key, it stays behind");
+	is_uint(sink_mark_output_end(&silence), mark,
+	    "with a key, it stays behind");
 }
 
 static void
@@ -191,7 +192,7 @@ test_reader_that_leaves(void)
 	(void)print_message("1\n", SINK_MORE_LATER);
 	(void)read_all();
 	end_reader();
-	sink_probe_reader();
+	sink_detect_closed_reader();
 	progress = wait_with(SINK_NO_MORE);
 	ok(progress.safe == 0 && progress.is_final && sink_is_broken(),
 	    "after a job has failed for want of a reader, nothing is safe");
@@ -207,7 +208,7 @@ test_reader_that_leaves(void)
 
 	begin_scene();
 	(void)print_message("1\n", SINK_MORE_READY);
-	ok(sink_needs_last_message(), "SINK_MORE_READY is a promise");
+	ok(sink_needs_one_more_message(), "SINK_MORE_READY is a promise");
 	(void)read_all();
 	end_reader();
 	progress = wait_with(SINK_NO_MORE);
@@ -248,13 +249,13 @@ test_signal(void)
 	mark = interrupt_after_read();
 	for (progress.safe = 0; progress.safe == 0;
 	    progress = wait_with(SINK_NO_MORE)) {
-		sink_expect(SINK_NO_MORE);
+		sink_set_output_forecast(SINK_NO_MORE);
 		sink_wait();
 	}
 	is_uint(progress.safe, mark, "a reader that survives it has finished");
 
 	(void)interrupt_after_read();
-	sink_give_up();
+	sink_stop_awaiting_reader();
 	progress = wait_with(SINK_NO_MORE);
 	ok(progress.safe == 0 &&
 	    progress.is_final, "a second signal ends all proof");

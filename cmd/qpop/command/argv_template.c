@@ -65,7 +65,7 @@ append_bytes(struct buf *buf, const void *data, size_t len)
  * odd, which makes the braces literal.
  */
 static bool
-read_backslashes(struct word *word, const char *text, size_t offset)
+unescape_backslashes(struct word *word, const char *text, size_t offset)
 {
 	size_t cnt = 0;
 
@@ -89,7 +89,7 @@ parse_word(struct word *word, const char *text, bool is_script)
 		if (is_script && len > strlen("{}") && offset > 0 &&
 		    text[offset - 1] == '$')
 			len = 0;
-		if (len == 0 || read_backslashes(word, text, offset)) {
+		if (len == 0 || unescape_backslashes(word, text, offset)) {
 			append_bytes(&word->literal, &text[offset++], 1);
 			continue;
 		}
@@ -117,7 +117,7 @@ struct template *
 template_open(char *const *command, bool expand)
 {
 	struct template *template = allocate_zeroed(1, sizeof(*template));
-	char *const *script = shell_find_script(command);
+	char *const *script = shell_find_inline_script(command);
 	bool has_placeholder = false;
 	size_t cnt = 0;
 
@@ -172,7 +172,7 @@ template_first_placeholder(const struct template *template, size_t word_index)
 }
 
 bool
-template_moves_words(const struct template *template, size_t word_index)
+template_batch_shifts_args(const struct template *template, size_t word_index)
 {
 	for (size_t i = word_index + 1; i + 1 < template->words_cnt; i++)
 		if (template->words[i].uses_message)
@@ -188,7 +188,7 @@ struct cost {
 };
 
 static void
-add_cost(struct cost *cost, const struct word *word)
+add_word_size_bounds(struct cost *cost, const struct word *word)
 {
 	size_t fixed = word->literal.len + sizeof(char *);
 	const struct insertion *insertion;
@@ -212,7 +212,7 @@ template_limit_batch(const struct template *template, size_t room,
 	struct cost cost = { 0 };
 
 	for (size_t i = 0; i < template->words_cnt; i++)
-		add_cost(&cost, &template->words[i]);
+		add_word_size_bounds(&cost, &template->words[i]);
 	if (cost.per_message == 0 || cost.per_message_byte == 0)
 		return;
 	room -= MIN(room, cost.per_job);
@@ -291,7 +291,7 @@ template_add_message(struct template *template, const void *message, size_t len)
 }
 
 char **
-template_finish_job(struct template *template)
+template_build_argv(struct template *template)
 {
 	size_t most = template->words_cnt, cnt = 0;
 

@@ -1,5 +1,6 @@
 /*
- * argv_template: the command of -x or -e, from which each job gets its arguments.
+ * argv_template: the command of -x or -e, from which each job gets its
+ * arguments.
  *
  * A word that uses the message is repeated for each message of a batch.  If no
  * word has a placeholder, the messages follow the last word.
@@ -31,7 +32,7 @@ const char	*template_first_placeholder(const struct template *template,
  * Would a batch shift the positions of arguments after word_index?  It does if
  * one of them, other than the last, is repeated for each message.
  */
-bool	template_moves_words(const struct template *template,
+bool	template_batch_shifts_args(const struct template *template,
 	    size_t word_index);
 
 /*
@@ -50,6 +51,6 @@ const char	*template_add_message(struct template *template,
 		    const void *message, size_t len);
 
 /* The job's argv is valid until the next job begins. */
-char	**template_finish_job(struct template *template);
+char	**template_build_argv(struct template *template);
 
 #endif /* CMD_QPOP_COMMAND_ARGV_TEMPLATE_H */

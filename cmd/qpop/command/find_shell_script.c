@@ -51,7 +51,7 @@ find_operand(char *const *word, bool wants_c)
 }
 
 char *const *
-shell_find_script(char *const *command)
+shell_find_inline_script(char *const *command)
 {
 	char *const *script = NULL;
 
@@ -65,7 +65,7 @@ shell_find_script(char *const *command)
 
 /* A text without "#!" is run by sh, too.  A binary has a NUL near its start. */
 static bool
-is_run_by_shell(const char *text, size_t len)
+is_shell_script_text(const char *text, size_t len)
 {
 	char head[HEAD_SIZE], *rest = head + strlen("#!");
 
@@ -82,7 +82,7 @@ is_run_by_shell(const char *text, size_t len)
 
 /* The wrapped command is the first word that names a program. */
 static char *
-read_wrapped_script(char *const *wrapper, char *const **arguments)
+read_script_after_wrapper(char *const *wrapper, char *const **arguments)
 {
 	bool needs_lock_file = matches(*wrapper, "*flock");
 
@@ -95,7 +95,7 @@ read_wrapped_script(char *const *wrapper, char *const **arguments)
 		needs_lock_file = false;
 		if (path == NULL)
 			continue;
-		text = shell_read_script(word, path, arguments);
+		text = shell_read_script_file(word, path, arguments);
 		free(path);
 		return text;
 	}
@@ -103,7 +103,7 @@ read_wrapped_script(char *const *wrapper, char *const **arguments)
 }
 
 char *
-shell_read_script(char *const *command, const char *path,
+shell_read_script_file(char *const *command, const char *path,
     char *const **arguments)
 {
 	char *const *operand = NULL;
@@ -113,7 +113,7 @@ shell_read_script(char *const *command, const char *path,
 	int fd;
 
 	if (matches(command[0], SHELL_WRAPPER))
-		return read_wrapped_script(command, arguments);
+		return read_script_after_wrapper(command, arguments);
 	if (is_shell(command[0]))
 		operand = find_operand(command + 1, false);
 	if (operand != NULL) {
@@ -132,7 +132,7 @@ shell_read_script(char *const *command, const char *path,
 		return NULL;
 	text[len] = '\0';
 	*arguments = command + 1;
-	if (operand == NULL && !is_run_by_shell(text, (size_t)len))
+	if (operand == NULL && !is_shell_script_text(text, (size_t)len))
 		return NULL;
 	return text;
 }
@@ -140,7 +140,7 @@ shell_read_script(char *const *command, const char *path,
 /* --- other languages ------------------------------------------------------ */
 
 bool
-shell_is_foreign_code(char *const *command, char *const *word)
+is_inline_interpreter_code(char *const *command, char *const *word)
 {
 	if (word == command ||
 	    !matches(word[-1], "@(-*([[:alnum:]])[ceEp]|--eval|--print)"))

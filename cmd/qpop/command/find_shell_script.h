@@ -1,6 +1,6 @@
 /*
- * find_shell_script: find the code in a command: the script of "sh -c", also after env or
- * timeout; a script in a file; or a program in another language.
+ * find_shell_script: find the code in a command: the script of "sh -c", also
+ * after env or timeout; a script in a file; or a program in another language.
  *
  * Source:  sh(1p) and bash(1), "Options"; execve(2), "Interpreter scripts".
  */
@@ -30,7 +30,7 @@ matches(const char *word, const char *pattern)
 }
 
 /* Return the place of the first "sh -c" script in the command, or NULL. */
-char *const	*shell_find_script(char *const *command);
+char *const	*shell_find_inline_script(char *const *command);
 
 /*
  * If the command, which is found at this path, is a shell script or "sh file",
@@ -38,10 +38,10 @@ char *const	*shell_find_script(char *const *command);
  * set *arguments to the words after it.  The text lasts until the next call.
  * Otherwise, and after any failure, return NULL.
  */
-char	*shell_read_script(char *const *command, const char *path,
+char	*shell_read_script_file(char *const *command, const char *path,
 	    char *const **arguments);
 
 /* Is this word of the command the code of "python3 -c", "node -e" and so on? */
-bool	shell_is_foreign_code(char *const *command, char *const *word);
+bool	is_inline_interpreter_code(char *const *command, char *const *word);
 
 #endif /* CMD_QPOP_COMMAND_FIND_SHELL_SCRIPT_H */

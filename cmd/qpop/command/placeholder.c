@@ -29,7 +29,7 @@ static const char *const fixed_names[PLACEHOLDER_FIELD] = {
  * "{.c,.h}" and "{.items[0]}" are meant for other programs.
  */
 static bool
-has_plain_names(const char *path)
+is_plain_json_path(const char *path)
 {
 	bool quoted = false;
 
@@ -73,7 +73,7 @@ placeholder_parse(struct placeholder *placeholder, const char *word,
 	/* "{{.Id}}" is a template of Go, as docker and kubectl take it. */
 	if (offset > 0 && word[offset - 1] == '{' && name[len + 1] == '}')
 		return 0;
-	return has_plain_names(placeholder->name) ? len + 2 : 0;
+	return is_plain_json_path(placeholder->name) ? len + 2 : 0;
 }
 
 bool
@@ -87,7 +87,7 @@ placeholder_uses_message(const struct placeholder *placeholder)
 
 /* Return the length of the path up to and including its last slash. */
 static size_t
-measure_directory(const struct field_value *path)
+measure_directory_prefix(const struct field_value *path)
 {
 	const unsigned char *slash = memrchr(path->at, '/', path->len);
 
@@ -95,9 +95,9 @@ measure_directory(const struct field_value *path)
 }
 
 static void
-remove_directory(struct field_value *path)
+reduce_to_basename(struct field_value *path)
 {
-	size_t len = measure_directory(path);
+	size_t len = measure_directory_prefix(path);
 
 	path->at += len;
 	path->len -= len;
@@ -108,7 +108,7 @@ remove_extension(struct field_value *path)
 {
 	const unsigned char *dot = memrchr(path->at, '.', path->len);
 
-	if (dot != NULL && dot >= path->at + measure_directory(path))
+	if (dot != NULL && dot >= path->at + measure_directory_prefix(path))
 		path->len = (size_t)(dot - path->at);
 }
 
@@ -121,10 +121,10 @@ remove_final_slashes(struct field_value *path)
 
 /* Shorten the path to its directory, as dirname(1) does. */
 static void
-keep_directory(struct field_value *path)
+reduce_to_dirname(struct field_value *path)
 {
 	remove_final_slashes(path);
-	path->len = measure_directory(path);
+	path->len = measure_directory_prefix(path);
 	remove_final_slashes(path);
 	if (path->len == 0) {
 		path->at = (const unsigned char *)".";
@@ -136,7 +136,7 @@ keep_directory(struct field_value *path)
 
 /* Replace the record by its field.  Returns NULL, or why that fails. */
 static const char *
-keep_field(const struct field *field, struct field_value *record)
+reduce_record_to_field(const struct field *field, struct field_value *record)
 {
 	const unsigned char *start = record->at, *end = start + record->len;
 	enum field_result result;
@@ -147,10 +147,10 @@ keep_field(const struct field *field, struct field_value *record)
 	if (end > start && end[-1] == '\r')
 		end--;
 	if (field->kind == FIELD_NUMBER)
-		result = field_pick_number(field, start, end, record);
+		result = field_pick_by_number(field, start, end, record);
 	else if (json_parse_record((const char *)start, (size_t)(end - start),
 	    field->path, &outermost, 1, &why) == 0)
-		result = field_pick_member(field, &outermost, record);
+		result = field_pick_json_member(field, &outermost, record);
 	else
 		return "bad JSON for";
 	switch (result) {
@@ -179,7 +179,7 @@ format_number(struct field_value *value, uint64_t number)
 
 /* If the name is too long, it is cut between two characters of UTF-8. */
 static void
-write_reason(char reason[PLACEHOLDER_REASON_MAX], const char *problem,
+format_failure_reason(char reason[PLACEHOLDER_REASON_MAX], const char *problem,
     const char *name)
 {
 	size_t room = PLACEHOLDER_REASON_MAX - strlen(problem) - sizeof(" ");
@@ -207,13 +207,13 @@ placeholder_evaluate(const struct placeholder *placeholder,
 		remove_extension(value);
 		break;
 	case PLACEHOLDER_BASENAME:
-		remove_directory(value);
+		reduce_to_basename(value);
 		break;
 	case PLACEHOLDER_DIRECTORY:
-		keep_directory(value);
+		reduce_to_dirname(value);
 		break;
 	case PLACEHOLDER_STEM:
-		remove_directory(value);
+		reduce_to_basename(value);
 		remove_extension(value);
 		break;
 	case PLACEHOLDER_JOB:
@@ -223,11 +223,11 @@ placeholder_evaluate(const struct placeholder *placeholder,
 		format_number(value, input->slot);
 		break;
 	case PLACEHOLDER_FIELD:
-		problem = keep_field(&placeholder->field, value);
+		problem = reduce_record_to_field(&placeholder->field, value);
 		break;
 	}
 	if (problem == NULL)
 		return 0;
-	write_reason(reason, problem, placeholder->name);
+	format_failure_reason(reason, problem, placeholder->name);
 	return -1;
 }

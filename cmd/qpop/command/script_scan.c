@@ -67,7 +67,7 @@ start_matches(const char *text, const char *pattern)
 }
 
 static enum reader
-keep_first(enum reader first, enum reader later)
+choose_first_stdin_reader(enum reader first, enum reader later)
 {
 	return first != READER_NONE ? first : later;
 }
@@ -76,7 +76,7 @@ keep_first(enum reader first, enum reader later)
 
 /* Return the parameter with which the text after a "$" begins, or 0. */
 static unsigned int
-find_parameter(const char *text)
+classify_parameter(const char *text)
 {
 	static const struct {
 		const char *pattern;
@@ -95,20 +95,21 @@ find_parameter(const char *text)
 }
 
 static void
-on_parameter(void *arg, const char *text)
+record_expanded_parameter(void *arg, const char *text)
 {
 	struct scanner *scanner = arg;
 
-	scanner->script->expands |= find_parameter(text);
+	scanner->script->expands |= classify_parameter(text);
 }
 
 static void
-on_substitution(void *arg)
+scan_command_substitution(void *arg)
 {
 	struct scanner *scanner = arg;
 	enum reader earlier = scanner->word_reader;
 
-	scanner->word_reader = keep_first(earlier, scan_list(scanner));
+	scanner->word_reader = choose_first_stdin_reader(earlier,
+	    scan_list(scanner));
 }
 
 static void
@@ -119,7 +120,7 @@ next_token(struct scanner *scanner)
 }
 
 static bool
-is_word(const struct scanner *scanner, const char *pattern)
+word_matches(const struct scanner *scanner, const char *pattern)
 {
 	return matches(scanner->token.word, pattern);
 }
@@ -129,7 +130,7 @@ ends_list(const struct scanner *scanner)
 {
 	return scanner->token.kind == TOKEN_END ||
 	    scanner->token.kind == TOKEN_CLOSE ||
-	    is_word(scanner, "@(}|done|esac|fi)");
+	    word_matches(scanner, "@(}|done|esac|fi)");
 }
 
 /* --- simple commands ------------------------------------------------------ */
@@ -137,28 +138,29 @@ ends_list(const struct scanner *scanner)
 static bool
 names_standard_input(const struct scanner *scanner)
 {
-	return is_word(scanner, "@(/dev/stdin|0)") ||
+	return word_matches(scanner, "@(/dev/stdin|0)") ||
 	    (!scanner->script->has_arguments &&
-	    is_word(scanner, "${1?(:)-/dev/stdin}"));
+	    word_matches(scanner, "${1?(:)-/dev/stdin}"));
 }
 
 /* The current word is the name of a command, or opens a compound command. */
 static void
-note_command(const struct scanner *scanner)
+set_flags_for_command_name(const struct scanner *scanner)
 {
 	struct script *script = scanner->script;
 
-	script->shifts |= is_word(scanner, "shift?(?(&)>*)");
-	script->loops |= is_word(scanner, "@(for|select|until|while)");
-	script->reads_file |= is_word(scanner, "@(.|source)");
-	script->is_unclear |= is_word(scanner, "@(" UNCLEAR ")");
-	if (is_word(scanner, "for") && !start_matches(scanner->token.rest,
+	script->shifts |= word_matches(scanner, "shift?(?(&)>*)");
+	script->loops |= word_matches(scanner, "@(for|select|until|while)");
+	script->reads_file |= word_matches(scanner, "@(.|source)");
+	script->is_unclear |= word_matches(scanner, "@(" UNCLEAR ")");
+	if (word_matches(scanner, "for") && !start_matches(scanner->token.rest,
 	    "*([ \t])@([(]|+([! \t\n;])+([ \t])in)*"))
 		script->expands |= SCRIPT_INDIRECT;
 }
 
 static void
-add_word(const struct scanner *scanner, struct simple_command *command)
+scan_word_of_command(const struct scanner *scanner,
+    struct simple_command *command)
 {
 	const char *word = scanner->token.word;
 
@@ -166,7 +168,7 @@ add_word(const struct scanner *scanner, struct simple_command *command)
 	    matches(word, "@(--|set*|*[$`]*)"))
 		scanner->script->sets_arguments = true;
 	if (command->name[0] == '\0')
-		note_command(scanner);
+		set_flags_for_command_name(scanner);
 	if (strchr(word, '>') != NULL)
 		return;
 	if (command->name[0] == '\0') {
@@ -194,11 +196,12 @@ read_simple_command(struct scanner *scanner)
 		if (is_input && !names_standard_input(scanner))
 			command.is_redirected = true;
 		if (!is_input && !is_output)
-			add_word(scanner, &command);
-		command.substituted = keep_first(command.substituted,
+			scan_word_of_command(scanner, &command);
+		command.substituted =
+		    choose_first_stdin_reader(command.substituted,
 		    scanner->word_reader);
 		is_input = scanner->token.kind == TOKEN_INPUT;
-		is_output = is_word(scanner, "*>");
+		is_output = word_matches(scanner, "*>");
 		next_token(scanner);
 	}
 	if (is_input)		/* The "<" begins a "<(command)" of bash. */
@@ -211,7 +214,7 @@ read_simple_command(struct scanner *scanner)
  * reading, as most at the start of a script do not.
  */
 static bool
-is_filter(const struct simple_command *command)
+is_known_to_read_stdin(const struct simple_command *command)
 {
 	const char *name = command->name;
 
@@ -223,7 +226,8 @@ is_filter(const struct simple_command *command)
 }
 
 static enum reader
-find_reader(const struct scanner *scanner, const struct simple_command *command)
+classify_stdin_use(const struct scanner *scanner,
+    const struct simple_command *command)
 {
 	if (command->substituted != READER_NONE)
 		return command->substituted;
@@ -237,7 +241,8 @@ find_reader(const struct scanner *scanner, const struct simple_command *command)
 	if (matches(command->name, "cat") && command->operands_cnt == 0 &&
 	    scanner->token.kind == TOKEN_PIPE)
 		return READER_CAT;
-	if (scanner->script->loop_must_be_first && is_filter(command))
+	if (scanner->script->loop_must_be_first &&
+	    is_known_to_read_stdin(command))
 		return READER_OTHER;
 	return READER_NONE;
 }
@@ -257,7 +262,7 @@ scan_function(struct scanner *scanner)
 	while (scanner->token.kind == TOKEN_SEPARATOR ||
 	    scanner->token.kind == TOKEN_CLOSE ||
 	    (scanner->token.kind == TOKEN_OPEN && *scanner->token.rest == ')'));
-	if (scanner->token.kind != TOKEN_OPEN && !is_word(scanner, "{"))
+	if (scanner->token.kind != TOKEN_OPEN && !word_matches(scanner, "{"))
 		return;
 	function.reader = scan_command(scanner);
 	if (function.reader != READER_NONE &&
@@ -270,15 +275,16 @@ scan_function(struct scanner *scanner)
  * in: while read line || [ -n "$line" ]
  */
 static enum reader
-scan_condition(struct scanner *scanner)
+scan_while_condition(struct scanner *scanner)
 {
 	struct simple_command command;
 	bool is_unusual;
 
 	next_token(scanner);
-	is_unusual = is_word(scanner, "!");
+	is_unusual = word_matches(scanner, "!");
 	command = read_simple_command(scanner);
-	while (scanner->token.kind != TOKEN_END && !is_word(scanner, "do")) {
+	while (scanner->token.kind != TOKEN_END &&
+	    !word_matches(scanner, "do")) {
 		if (scanner->token.kind == TOKEN_OR)
 			is_unusual = true;
 		if (scanner->token.kind == TOKEN_WORD)
@@ -289,21 +295,21 @@ scan_condition(struct scanner *scanner)
 	if (matches(command.name, "read") && !command.is_redirected &&
 	    !command.has_unusual_option && !is_unusual)
 		return READER_LOOP;
-	return find_reader(scanner, &command);
+	return classify_stdin_use(scanner, &command);
 }
 
 static enum reader
 scan_compound_command(struct scanner *scanner)
 {
-	bool is_case = is_word(scanner, "case");
+	bool is_case = word_matches(scanner, "case");
 	enum reader reader = READER_NONE;
 
-	note_command(scanner);
-	if (is_word(scanner, "while"))
-		reader = scan_condition(scanner);
+	set_flags_for_command_name(scanner);
+	if (word_matches(scanner, "while"))
+		reader = scan_while_condition(scanner);
 	/* Each pattern of a case ends with a parenthesis. */
 	do
-		reader = keep_first(reader, scan_list(scanner));
+		reader = choose_first_stdin_reader(reader, scan_list(scanner));
 	while (is_case && scanner->token.kind == TOKEN_CLOSE);
 	if (scanner->token.kind == TOKEN_END)
 		return READER_NONE;
@@ -320,14 +326,14 @@ scan_command(struct scanner *scanner)
 	struct simple_command command;
 
 	if (scanner->token.kind == TOKEN_OPEN ||
-	    is_word(scanner, "@({|case|for|if|select|until|while)"))
+	    word_matches(scanner, "@({|case|for|if|select|until|while)"))
 		return scan_compound_command(scanner);
-	if (is_word(scanner, "function")) {
+	if (word_matches(scanner, "function")) {
 		next_token(scanner);
 	} else if (strncmp(rest + strspn(rest, " \t"), "()", 2) != 0 ||
-	    !is_word(scanner, "+([-[:alnum:]_:.])")) {
+	    !word_matches(scanner, "+([-[:alnum:]_:.])")) {
 		command = read_simple_command(scanner);
-		return find_reader(scanner, &command);
+		return classify_stdin_use(scanner, &command);
 	}
 	scan_function(scanner);
 	return READER_NONE;
@@ -353,7 +359,7 @@ scan_list(struct scanner *scanner)
 			is_piped = true;
 		if (token == TOKEN_PIPE || token == TOKEN_OR ||
 		    token == TOKEN_SEPARATOR ||
-		    is_word(scanner, "@(!|do|elif|else|then|time)")) {
+		    word_matches(scanner, "@(!|do|elif|else|then|time)")) {
 			next_token(scanner);
 			continue;
 		}
@@ -361,7 +367,7 @@ scan_list(struct scanner *scanner)
 		if (!is_piped && reader == READER_CAT)
 			next_token(scanner);
 		else if (!is_piped)
-			first = keep_first(first, reader);
+			first = choose_first_stdin_reader(first, reader);
 		is_piped = false;
 	}
 	scanner->depth--;
@@ -376,7 +382,7 @@ find_parameters(const char *text)
 	unsigned int parameters = 0;
 
 	while ((text = strchr(text, '$')) != NULL)
-		parameters |= find_parameter(++text);
+		parameters |= classify_parameter(++text);
 	return parameters;
 }
 
@@ -425,12 +431,12 @@ uses_only_fixed_arguments(const struct token *token)
 }
 
 void
-script_read(struct script *script)
+script_analyze(struct script *script)
 {
 	struct scanner scanner = { .script = script };
 
-	scanner.token = (struct token){ script->text, on_parameter,
-	    on_substitution, .arg = &scanner, .text = script->text,
+	scanner.token = (struct token){ script->text, record_expanded_parameter,
+	    scan_command_substitution, .arg = &scanner, .text = script->text,
 	    .code = strdup(script->text) };
 	if (scanner.token.code == NULL)
 		err(EX_OSERR, NULL);
@@ -445,7 +451,7 @@ script_read(struct script *script)
 }
 
 enum script_reach
-script_guess_reach(const struct script *script)
+script_guess_argument_use(const struct script *script)
 {
 	bool reaches_all = (script->expands & SCRIPT_ALL) != 0 ||
 	    (script->shifts && script->loops);

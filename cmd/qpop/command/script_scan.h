@@ -42,7 +42,7 @@ struct script {
 	bool skips_last_line;	/* "while read" reads its standard input. */
 };
 
-void	script_read(struct script *script);
+void	script_analyze(struct script *script);
 
 enum script_reach {
 	SCRIPT_FIXED,		/* The script uses only $1, $2 and so on. */
@@ -50,6 +50,6 @@ enum script_reach {
 	SCRIPT_NOT_FIXED,	/* The script uses all arguments, or none. */
 };
 
-enum script_reach script_guess_reach(const struct script *script);
+enum script_reach script_guess_argument_use(const struct script *script);
 
 #endif /* CMD_QPOP_COMMAND_SCRIPT_SCAN_H */

@@ -1,8 +1,8 @@
 /*
  * feed: the qpush that writes to qpop's standard input; see dsqueue-pipe(7).
  *
- * Layout:  nameless_queue.c serves "qpush | qpop", and named_queue.c serves
- *          "qpush jobs | qpop jobs".  Neither reads from standard input.
+ * Layout:  join_nameless_queue.c serves "qpush | qpop", and watch_named_qpush.c
+ *          serves "qpush jobs | qpop jobs".  Neither reads standard input.
  * Threads: A process has one standard input, so the state is static.
  */
 #ifndef CMD_QPOP_FEED_FEED_H
@@ -14,7 +14,7 @@
 #include "lib/cli/opt.h"
 #include "lib/queue/queue.h"
 
-/* --- nameless_queue.c ----------------------------------------------------- */
+/* --- join_nameless_queue.c ------------------------------------------------ */
 
 struct nameless_request {
 	const struct opt_set *usage;
@@ -34,10 +34,10 @@ struct nameless_request {
 const char	*nameless_join(const struct nameless_request *request);
 
 /* Has a qpush been joined, and ended?  This does not wait. */
-bool	nameless_has_ended(void);
+bool	nameless_has_qpush_ended(void);
 
 /* Return a descriptor that hangs up when qpush ends, or -1 if none runs. */
-int	nameless_fd(void);
+int	nameless_qpush_fd(void);
 
 /*
  * Let qpush know that qpop ends; the later of the two removes or reports the
@@ -45,7 +45,7 @@ int	nameless_fd(void);
  */
 int	nameless_leave(void);
 
-/* --- named_queue.c -------------------------------------------------------- */
+/* --- watch_named_qpush.c -------------------------------------------------- */
 
 enum named_advice {
 	NAMED_GIVE_UP,		/* No more messages are expected. */
@@ -56,7 +56,7 @@ enum named_advice {
 #define NAMED_ASK_NS	INT64_C(100000000)
 
 /* Note whether standard input has a writer, before the queue is opened. */
-void	named_init(void);
+void	named_detect_stdin_writer(void);
 
 /*
  * The queue is missing: wait for a qpush that may be creating it.  Returns true
@@ -76,12 +76,13 @@ void	named_add_queue(struct queue *queue, const int64_t *again_ns);
  * Advise a consumer that holds no message and found nothing to take.  taken
  * counts its messages so far.
  */
-enum named_advice	named_advise(uint64_t taken, struct mono deadline);
+enum named_advice	named_decide_whether_to_wait(uint64_t taken,
+	    struct mono deadline);
 
-/* --- wait_for_qpush.c ----------------------------------------------------- */
+/* --- wait_for_queue_or_qpush.c -------------------------------------------- */
 
 /* Like queue_wait(), but also return 0 when feed_fd (-1: none) hangs up. */
-int	feed_wait(struct queue *queue, int64_t due_ns, int fd, int feed_fd,
-	    struct mono deadline);
+int	feed_await_queue_or_hangup(struct queue *queue, int64_t due_ns, int fd,
+	    int feed_fd, struct mono deadline);
 
 #endif /* CMD_QPOP_FEED_FEED_H */

@@ -1,4 +1,7 @@
-/* join_nameless_queue: qpop's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
+/*
+ * join_nameless_queue: qpop's side of "qpush | qpop"; see
+ * lib/qpipe/handshake.h.
+ */
 
 #include <sys/socket.h>
 
@@ -23,7 +26,7 @@ static struct handshake_packet created;
 
 /* Could the operand "-" be the name of a queue, if no qpush joins us? */
 static bool
-may_be_name(const struct nameless_request *request)
+may_dash_be_queue_name(const struct nameless_request *request)
 {
 	if (request->queue == NULL)
 		return false;
@@ -31,7 +34,7 @@ may_be_name(const struct nameless_request *request)
 }
 
 static void
-refuse_options(const struct nameless_request *request)
+refuse_options_needing_name(const struct nameless_request *request)
 {
 	if (request->needs_name != NULL)
 		opt_usage_because(request->usage,
@@ -67,16 +70,16 @@ report_no_qpush(const struct nameless_request *request)
 }
 
 static void
-note_command_line(const struct nameless_request *request)
+save_resume_command(const struct nameless_request *request)
 {
 	size_t count = 0;
 
 	while (request->command != NULL && request->command[count] != NULL)
 		count++;
-	tempqueue_quote(resume.options, (const char *const *)request->options,
-	    request->options_cnt);
-	tempqueue_quote(resume.command, (const char *const *)request->command,
-	    count);
+	tempqueue_shell_quote_words(resume.options,
+	    (const char *const *)request->options, request->options_cnt);
+	tempqueue_shell_quote_words(resume.command,
+	    (const char *const *)request->command, count);
 	resume.is_redirected = request->results == NULL &&
 	    !isatty(STDOUT_FILENO);
 }
@@ -95,22 +98,22 @@ nameless_join(const struct nameless_request *request)
 
 	if (request->queue != NULL && strcmp(request->queue, "-") != 0)
 		return NULL;
-	needs_qpush = !may_be_name(request);
+	needs_qpush = !may_dash_be_queue_name(request);
 	if (request->queue == NULL)
-		refuse_options(request);
-	qpush_fd = handshake_find_qpush(needs_qpush);
+		refuse_options_needing_name(request);
+	qpush_fd = handshake_connect_to_qpush(needs_qpush);
 	if (qpush_fd == -1) {
 		if (needs_qpush)
 			report_no_qpush(request);
 		return NULL;
 	}
 	/* Only now is it certain that "-" is not a name. */
-	refuse_options(request);
+	refuse_options_needing_name(request);
 	/* Until our first packet, qpush reads nothing and makes no queue. */
 	if (request->results != NULL &&
 	    results_check_unused(request->results) == -1)
 		exit(EX_CANTCREAT);
-	note_command_line(request);
+	save_resume_command(request);
 	if (handshake_send(qpush_fd, &resume, sizeof(resume)) == -1 ||
 	    handshake_receive(qpush_fd, &created, sizeof(created)) == -1)
 		created.status = EX_IOERR;
@@ -124,7 +127,7 @@ nameless_join(const struct nameless_request *request)
 
 /* Return the exit status that qpush has sent, or the fallback. */
 static int
-receive_status(int fallback)
+receive_qpush_exit_status(int fallback)
 {
 	struct handshake_packet end;
 
@@ -134,17 +137,17 @@ receive_status(int fallback)
 }
 
 bool
-nameless_has_ended(void)
+nameless_has_qpush_ended(void)
 {
 	struct pollfd news = { .fd = qpush_fd, .events = POLLIN };
 
 	if (qpush_status == NO_STATUS && poll(&news, 1, 0) == 1)
-		qpush_status = receive_status(EX_IOERR);
+		qpush_status = receive_qpush_exit_status(EX_IOERR);
 	return qpush_status != NO_STATUS;
 }
 
 int
-nameless_fd(void)
+nameless_qpush_fd(void)
 {
 	if (qpush_status != NO_STATUS)
 		return -1;
@@ -156,9 +159,9 @@ nameless_leave(void)
 {
 	if (qpush_fd == -1)
 		return EX_OK;
-	if (!nameless_has_ended()) {
+	if (!nameless_has_qpush_ended()) {
 		(void)shutdown(qpush_fd, SHUT_RDWR);
-		qpush_status = receive_status(NO_STATUS);
+		qpush_status = receive_qpush_exit_status(NO_STATUS);
 	}
 	(void)close(qpush_fd);
 	qpush_fd = -1;
@@ -166,6 +169,7 @@ nameless_leave(void)
 		return EX_OK;
 	if (qpush_status != EX_OK)
 		warnx("the input was cut short: qpush failed or was killed");
-	tempqueue_finish(created.path, &resume, qpush_status == EX_OK);
+	tempqueue_remove_or_report(created.path, &resume,
+	    qpush_status == EX_OK);
 	return qpush_status;
 }

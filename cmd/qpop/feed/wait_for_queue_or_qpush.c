@@ -1,4 +1,6 @@
-/* wait_for_queue_or_qpush: wait for the queue and for the end of qpush at once. */
+/*
+ * wait_for_queue_or_qpush: wait for the queue and for the end of qpush at once.
+ */
 
 #include <sys/epoll.h>
 
@@ -9,8 +11,8 @@
 #include "feed.h"
 
 int
-feed_wait(struct queue *queue, int64_t due_ns, int fd, int feed_fd,
-    struct mono deadline)
+feed_await_queue_or_hangup(struct queue *queue, int64_t due_ns, int fd,
+    int feed_fd, struct mono deadline)
 {
 	struct epoll_event hangup = { 0 }, readable = { .events = EPOLLIN };
 	struct pollfd callers = { .fd = fd, .events = POLLIN };

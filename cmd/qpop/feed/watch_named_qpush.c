@@ -48,7 +48,7 @@ static struct {
 } stall;
 
 void
-named_init(void)
+named_detect_stdin_writer(void)
 {
 	struct stat st;
 
@@ -67,7 +67,7 @@ named_add_queue(struct queue *queue, const int64_t *again_ns)
  * sees.
  */
 static enum presence
-find_qpush(struct mono deadline)
+await_starting_qpush(struct mono deadline)
 {
 	struct mono since = mono_now();
 
@@ -76,9 +76,9 @@ find_qpush(struct mono deadline)
 
 		if (state != PRESENCE_NONE || presence_await_hangup(0))
 			return state;
-		if (!peer_process_is_starting(STDIN_FILENO, since))
+		if (!pipe_peer_is_starting(STDIN_FILENO, since))
 			break;
-		peer_process_back_off(since);
+		pipe_peer_sleep_before_retry(since);
 	}
 	return presence_read_state(NULL);
 }
@@ -88,7 +88,7 @@ named_await_queue(struct mono deadline)
 {
 	if (!may_have_qpush)
 		return false;
-	while (find_qpush(deadline) == PRESENCE_OPENING &&
+	while (await_starting_qpush(deadline) == PRESENCE_OPENING &&
 	    !mono_passed(deadline))
 		(void)presence_await_hangup(PAUSE_MS);
 	return true;
@@ -111,7 +111,8 @@ is_queue_empty(struct queue *queue)
  * letters, leases, retained messages or those of other consumers.
  */
 static bool
-is_stalled(struct queue *queue, uint64_t taken, enum presence state)
+is_qpush_stuck_on_full_queue(struct queue *queue, uint64_t taken,
+    enum presence state)
 {
 	struct queue_limits limits;
 
@@ -140,7 +141,7 @@ is_stalled(struct queue *queue, uint64_t taken, enum presence state)
 static bool
 expects_messages(uint64_t taken, struct mono deadline)
 {
-	bool has_qpush = find_qpush(deadline) != PRESENCE_NONE;
+	bool has_qpush = await_starting_qpush(deadline) != PRESENCE_NONE;
 
 	for (size_t i = 0; has_qpush && i < queues_cnt; i++) {
 		enum presence state = presence_read_state(queues[i].queue);
@@ -151,7 +152,8 @@ expects_messages(uint64_t taken, struct mono deadline)
 			continue;
 		if ((state == PRESENCE_FULL || state == PRESENCE_STILL_FULL) &&
 		    !has_delayed)
-			return !is_stalled(queues[i].queue, taken, state);
+			return !is_qpush_stuck_on_full_queue(queues[i].queue,
+			    taken, state);
 		stall.begun = false;
 		return true;
 	}
@@ -160,7 +162,7 @@ expects_messages(uint64_t taken, struct mono deadline)
 }
 
 enum named_advice
-named_advise(uint64_t taken, struct mono deadline)
+named_decide_whether_to_wait(uint64_t taken, struct mono deadline)
 {
 	static bool advised_last_take;
 	static uint64_t taken_before_advice;

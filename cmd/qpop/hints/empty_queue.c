@@ -15,7 +15,7 @@
 #include "lib/cli/quote.h"
 #include "lib/queue/admin.h"
 
-/* count_retries() inspects at most this many messages. */
+/* count_awaiting_retry() inspects at most this many messages. */
 #define BROWSED_MAX	1000U
 #define DAY_S		86400
 
@@ -34,7 +34,7 @@ format_clock_time(int64_t ns, char *text, size_t len)
 
 /* Count the delayed messages that wait for a retry, not for their first try. */
 static uint64_t
-count_retries(struct queue *queue, const struct options *options)
+count_awaiting_retry(struct queue *queue, const struct options *options)
 {
 	struct queue_message message;
 	enum queue_state state;
@@ -48,7 +48,7 @@ count_retries(struct queue *queue, const struct options *options)
 
 /* Append a text such as ", 3 in flight", unless cnt is 0. */
 static int
-put_cause(struct buf *text, uint64_t cnt, const char *what)
+append_count(struct buf *text, uint64_t cnt, const char *what)
 {
 	if (cnt == 0)
 		return 0;
@@ -58,7 +58,7 @@ put_cause(struct buf *text, uint64_t cnt, const char *what)
 
 /* Return the reason why messages that count as ready cannot be taken. */
 static const char *
-explain_ready(struct queue *queue, const struct options *options)
+explain_blocked_messages(struct queue *queue, const struct options *options)
 {
 	if (queue_is_throttled(queue))
 		return "held back by the queue's rate";
@@ -68,20 +68,22 @@ explain_ready(struct queue *queue, const struct options *options)
 }
 
 static int
-put_causes(struct buf *text, struct queue *queue, const struct options *options,
-    const struct queue_group_stats *group, int64_t again_ns)
+append_reasons(struct buf *text, struct queue *queue,
+    const struct options *options, const struct queue_group_stats *group,
+    int64_t again_ns)
 {
 	uint64_t retries = 0;
 	char when[32];
 
 	if (group->delayed > 0)
-		retries = count_retries(queue, options);
+		retries = count_awaiting_retry(queue, options);
 	if (retries > group->delayed)	/* The queue has changed meanwhile. */
 		retries = group->delayed;
-	if (put_cause(text, group->in_flight, "in flight") == -1 ||
-	    put_cause(text, group->delayed - retries, "delayed") == -1 ||
-	    put_cause(text, retries, "waiting for a retry") == -1 ||
-	    put_cause(text, group->ready, explain_ready(queue, options)) == -1)
+	if (append_count(text, group->in_flight, "in flight") == -1 ||
+	    append_count(text, group->delayed - retries, "delayed") == -1 ||
+	    append_count(text, retries, "waiting for a retry") == -1 ||
+	    append_count(text, group->ready,
+	    explain_blocked_messages(queue, options)) == -1)
 		return -1;
 	if (text->len == 0)
 		return buf_put_str(text, "it is empty");
@@ -113,8 +115,8 @@ empty_queue_explain(struct queue *queue, const struct options *options,
 		return;
 	for (size_t i = 0; i < stats.groups_cnt; i++)
 		if (stats.groups[i].group == options->group)
-			rc = put_causes(&text, queue, options, &stats.groups[i],
-			    again_ns);
+			rc = append_reasons(&text, queue, options,
+			    &stats.groups[i], again_ns);
 	if (rc == 0)
 		warnx("%s: nothing to take: %.*s%s", options->path,
 		    (int)text.len, (const char *)text.data,

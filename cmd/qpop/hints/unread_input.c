@@ -22,7 +22,7 @@ void
 unread_input_init(const struct options *options)
 {
 	is_hint_due = !options->argument && !options->quiet &&
-	    isatty(STDERR_FILENO) && !usage_explains_unread_input(options);
+	    isatty(STDERR_FILENO) && !usage_is_stdin_hint_needless(options);
 }
 
 bool
@@ -39,7 +39,7 @@ unread_input_watch(int input_fd)
  * its time may need the message only as a signal to start.
  */
 static bool
-has_worked_long(const struct stat *input)
+has_job_run_for_a_second(const struct stat *input)
 {
 	int64_t began_ns = input->st_mtim.tv_sec * NUM_NS_PER_S +
 	    input->st_mtim.tv_nsec;
@@ -48,7 +48,7 @@ has_worked_long(const struct stat *input)
 }
 
 void
-unread_input_check(int input_fd)
+unread_input_hint_if_unread(int input_fd)
 {
 	struct stat st;
 
@@ -57,7 +57,7 @@ unread_input_check(int input_fd)
 	if (st.st_size == 0 || st.st_atime != 0 ||
 	    lseek(input_fd, 0, SEEK_CUR) != 0)
 		return;
-	if (!has_excused_job && has_worked_long(&st)) {
+	if (!has_excused_job && has_job_run_for_a_second(&st)) {
 		has_excused_job = true;
 		return;
 	}

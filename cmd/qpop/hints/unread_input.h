@@ -13,13 +13,13 @@ void	unread_input_init(const struct options *options);
 
 /*
  * A command is about to get this file as its stdin.  Returns true if the caller
- * should keep it open for unread_input_check().
+ * should keep it open for unread_input_hint_if_unread().
  */
 bool	unread_input_watch(int input_fd);
 
 /*
  * After the command has succeeded, print the hint if it left the file unread.
  */
-void	unread_input_check(int input_fd);
+void	unread_input_hint_if_unread(int input_fd);
 
 #endif /* CMD_QPOP_HINTS_UNREAD_INPUT_H */

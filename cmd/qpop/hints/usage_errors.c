@@ -22,7 +22,7 @@
 /* --- "qpush | qpop command", without the "-" ------------------------------ */
 
 bool
-usage_lacks_dash(const struct options *options)
+usage_lacks_dash_operand(const struct options *options)
 {
 	int saved_errno = errno;
 	char *program = NULL;
@@ -40,11 +40,11 @@ usage_lacks_dash(const struct options *options)
 }
 
 void
-usage_check_dash(const struct options *options, int status)
+usage_exit_if_dash_missing(const struct options *options, int status)
 {
 	static struct buf line;
 
-	if (!usage_lacks_dash(options))
+	if (!usage_lacks_dash_operand(options))
 		return;
 	for (char *const *word = options->arguments; *word != NULL; word++) {
 		const char *gap = word == options->operands ? " - " : " ";
@@ -62,22 +62,22 @@ usage_check_dash(const struct options *options, int status)
 
 /* Code that reads argv gets the message there, so its braces are its own. */
 static bool
-is_code_with_arguments(char *const *command, char *const *word)
+is_inline_code_using_argv(char *const *command, char *const *word)
 {
-	return shell_is_foreign_code(command, word) &&
+	return is_inline_interpreter_code(command, word) &&
 	    (strcasestr(*word, "argv") != NULL ||
 	    strstr(*word, "shift") != NULL);
 }
 
 /* -x replaces {} only as a whole word, so refuse it inside a longer one. */
 static void
-check_whole_words(const struct options *options)
+refuse_braces_inside_words(const struct options *options)
 {
-	char *const *script = shell_find_script(options->command);
+	char *const *script = shell_find_inline_script(options->command);
 
 	for (char *const *word = options->command; *word != NULL; word++) {
 		if (strstr(*word, "{}") == NULL ||
-		    is_code_with_arguments(options->command, word))
+		    is_inline_code_using_argv(options->command, word))
 			continue;
 		if (strcmp(*word, "{}") != 0)
 			errx(EX_USAGE, "-x: %s: {} must be a word of its own; "
@@ -90,7 +90,7 @@ check_whole_words(const struct options *options)
 }
 
 static _Noreturn void
-refuse_script(const char *script, const char *name)
+refuse_placeholder_in_script(const char *script, const char *name)
 {
 	if (strcmp(script, "{}") == 0)
 		errx(EX_USAGE, "-e does not insert a message into a shell "
@@ -101,13 +101,13 @@ refuse_script(const char *script, const char *name)
 }
 
 static void
-check_expanded_words(const struct options *options)
+refuse_unsafe_placeholders(const struct options *options)
 {
 	struct template *template = template_open(options->command, true);
 	char *const *script = options->command;
 
 	if (template_first_placeholder(template, 0) != NULL) {
-		usage_check_dash(options, EX_USAGE);
+		usage_exit_if_dash_missing(options, EX_USAGE);
 		if (strchr(options->command[0], ' ') != NULL)
 			errx(EX_USAGE, "-e: %s: no shell reads the command; "
 			    "write sh -c '... \"$1\" ...' sh {}",
@@ -115,21 +115,21 @@ check_expanded_words(const struct options *options)
 		errx(EX_USAGE, "-e: %s: the name of the command cannot have a "
 		    "placeholder; put env before it", options->command[0]);
 	}
-	while ((script = shell_find_script(script)) != NULL) {
+	while ((script = shell_find_inline_script(script)) != NULL) {
 		const char *name = template_first_placeholder(template,
 		    (size_t)(script - options->command));
 
 		if (name != NULL)
-			refuse_script(*script, name);
+			refuse_placeholder_in_script(*script, name);
 	}
 	template_close(template);
 }
 
 /* In a batch, sh -c 'zcat "$1" >"$2"' sh {} {.} would overwrite an input. */
 static void
-check_script_of_batch(const struct options *options)
+check_batch_shifts_no_args(const struct options *options)
 {
-	char *const *script = shell_find_script(options->command);
+	char *const *script = shell_find_inline_script(options->command);
 	struct script facts = { 0 };
 	struct template *template;
 	enum script_reach reach;
@@ -138,12 +138,12 @@ check_script_of_batch(const struct options *options)
 	if (script == NULL)
 		return;
 	template = template_open(options->command, options->expand);
-	moves_words = template_moves_words(template,
+	moves_words = template_batch_shifts_args(template,
 	    (size_t)(script - options->command));
 	template_close(template);
 	facts.text = *script;
-	script_read(&facts);
-	reach = script_guess_reach(&facts);
+	script_analyze(&facts);
+	reach = script_guess_argument_use(&facts);
 	if (!moves_words || reach == SCRIPT_NOT_FIXED)
 		return;
 	warnx("-b repeats each word that has the message, so the script %s get "
@@ -157,9 +157,9 @@ void
 usage_check_placeholders(const struct options *options)
 {
 	if (options->expand)
-		check_expanded_words(options);
+		refuse_unsafe_placeholders(options);
 	else if (options->argument)
-		check_whole_words(options);
+		refuse_braces_inside_words(options);
 	if (options->argument && options->batch > 1)
-		check_script_of_batch(options);
+		check_batch_shifts_no_args(options);
 }

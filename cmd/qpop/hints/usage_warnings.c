@@ -30,11 +30,11 @@ find_word(char *const *words, const char *const *patterns)
  * because its braces are not placeholders.
  */
 static char *const *
-find_braces(char *const *command, const char *const *patterns)
+find_word_outside_code(char *const *command, const char *const *patterns)
 {
 	char *const *word = find_word(command, patterns);
 
-	while (word != NULL && (shell_is_foreign_code(command, word) ||
+	while (word != NULL && (is_inline_interpreter_code(command, word) ||
 	    matches(*word, "*" SHELL_INTERPRETER " -*")))
 		word = find_word(word + 1, patterns);
 	return word;
@@ -45,7 +45,7 @@ find_braces(char *const *command, const char *const *patterns)
  * be inside a word, such as the command of ssh or su -c.
  */
 static bool
-names_program(char *const *words, const char *pattern)
+mentions_program(char *const *words, const char *pattern)
 {
 	for (; *words != NULL; words++) {
 		for (const char *at = *words; *at != '\0';) {
@@ -63,22 +63,22 @@ names_program(char *const *words, const char *pattern)
 
 /* Scan the script of "sh -c".  Return its place in the command, or NULL. */
 static char *const *
-read_inline_script(char *const *command, struct script *script)
+analyze_inline_script(char *const *command, struct script *script)
 {
-	char *const *word = shell_find_script(command);
+	char *const *word = shell_find_inline_script(command);
 
 	*script = (struct script){ 0 };
 	if (word == NULL || strcmp(*word, "{}") == 0)
 		return NULL;
 	script->text = *word;
 	script->has_arguments = word[1] != NULL && word[2] != NULL;
-	script_read(script);
+	script_analyze(script);
 	return word;
 }
 
 /* Does the word after a script, which becomes its $0, hold the message? */
 static bool
-passes_message_as_name(const struct options *options, char *const *script)
+passes_message_as_arg0(const struct options *options, char *const *script)
 {
 	if (script[1] == NULL)
 		return true;
@@ -88,7 +88,7 @@ passes_message_as_name(const struct options *options, char *const *script)
 }
 
 static void
-check_argument(const struct options *options, char *const *word,
+warn_if_argument_unused(const struct options *options, char *const *word,
     const struct script *script)
 {
 	/* The script's commands inherit the variables. */
@@ -97,7 +97,7 @@ check_argument(const struct options *options, char *const *word,
 
 	if (script->is_unclear)
 		used |= script->mentions;
-	if (passes_message_as_name(options, word)) {
+	if (passes_message_as_arg0(options, word)) {
 		if ((used & SCRIPT_NAME) == 0)
 			warnx("the message becomes $0 of the script, not $1; "
 			    "put the word sh after the script");
@@ -109,9 +109,11 @@ check_argument(const struct options *options, char *const *word,
 
 /* A script may name each message of a small batch, as in: diff "$1" "$2". */
 static void
-check_batch(const struct options *options, const struct script *script)
+warn_if_batch_partly_used(const struct options *options,
+    const struct script *script)
 {
-	if (options->batch == 1 || script_guess_reach(script) != SCRIPT_FIXED)
+	if (options->batch == 1 ||
+	    script_guess_argument_use(script) != SCRIPT_FIXED)
 		return;
 	if (options->batch > 9 || (script->mentions & SCRIPT_LATER) == 0)
 		warnx("the script uses only the first messages of a batch; all "
@@ -120,10 +122,10 @@ check_batch(const struct options *options, const struct script *script)
 
 /* Warn of placeholders of GNU parallel and fd, which need -e in qpop. */
 static void
-check_unexpanded_placeholders(char *const *command)
+warn_of_unexpanded_placeholder(char *const *command)
 {
 	/* ${#} belongs to the shell. */
-	char *const *word = find_braces(command,
+	char *const *word = find_word_outside_code(command,
 	    ANY("?(*[!$]){@(.|/|//|/.|#|%)}*", "{[1-9]?(.|/|//|/.|:?)}",
 	    "{.+([a-zA-Z_.])}"));
 
@@ -134,17 +136,18 @@ check_unexpanded_placeholders(char *const *command)
 
 /* Warn of words that resemble placeholders, but that -e does not know. */
 static void
-check_unknown_placeholders(char *const *command)
+warn_of_unknown_placeholder(char *const *command)
 {
 	/* Do not warn of ${HOME}, %{http_code}, @{u} or awk's {print}. */
-	char *const *word = find_braces(command,
+	char *const *word = find_word_outside_code(command,
 	    ANY("?(*[!$%@^{\\\\]){[a-zA-Z_]*([-a-zA-Z0-9_])}*"));
 
-	if (word != NULL && !names_program(command, "@(*awk|*jq)"))
+	if (word != NULL && !mentions_program(command, "@(*awk|*jq)"))
 		warnx("%s is passed on as it is; write {.name} for a member of "
 		    "JSON, and see qpop-xargs(7) for the columns of a table",
 		    *word);
-	word = find_braces(command, ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
+	word = find_word_outside_code(command,
+	    ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
 	    "*{@(-[1-9]|..|/..|+.|+/|=*=)}*", "*{.[a-zA-Z_]*\\[*\\]*}*"));
 	if (word != NULL)
 		warnx("%s is passed on as it is; qpop-xargs(7) lists the "
@@ -152,26 +155,26 @@ check_unknown_placeholders(char *const *command)
 }
 
 static void
-check_foreign_placeholders(const struct options *options)
+warn_of_gnu_parallel_syntax(const struct options *options)
 {
-	if (names_program(options->command, "@(parallel|fd|fdfind)"))
+	if (mentions_program(options->command, "@(parallel|fd|fdfind)"))
 		return;
 	if (find_word(options->command, ANY(":::?(:)?(+)")) != NULL)
 		warnx("::: is passed on as it is; put the arguments into the "
 		    "queue with qpush");
 	if (options->expand)
-		check_unknown_placeholders(options->command);
+		warn_of_unknown_placeholder(options->command);
 	else
-		check_unexpanded_placeholders(options->command);
+		warn_of_unexpanded_placeholder(options->command);
 }
 
 /* Does the command have a {}, and no program that gives it a meaning itself? */
 static bool
-has_bare_braces(char *const *command)
+has_stray_placeholder(char *const *command)
 {
 	return find_word(command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
 	    "*[ \"']{}[ \"';]*")) != NULL &&
-	    !names_program(command, "@(*xargs|*find|*parallel|*jq|"
+	    !mentions_program(command, "@(*xargs|*find|*parallel|*jq|"
 	    "*awk|*sql*|*" SHELL_INTERPRETER ")");
 }
 
@@ -184,22 +187,22 @@ uses_absent_argument(const struct script *script)
 
 /* The input is a file, so wc or fstat(2) can get its size without a read. */
 static bool
-may_need_only_size(char *const *command)
+may_need_only_stdin_size(char *const *command)
 {
-	return names_program(command, "wc") ||
+	return mentions_program(command, "wc") ||
 	    find_word(command, ANY("*@(fstat|stdin|STDIN|/fd/0)*")) != NULL;
 }
 
 bool
-usage_explains_unread_input(const struct options *options)
+usage_is_stdin_hint_needless(const struct options *options)
 {
 	struct script script;
 
-	(void)read_inline_script(options->command, &script);
-	return has_bare_braces(options->command) ||
+	(void)analyze_inline_script(options->command, &script);
+	return has_stray_placeholder(options->command) ||
 	    uses_absent_argument(&script) ||
 	    find_word(options->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL ||
-	    may_need_only_size(options->command);
+	    may_need_only_stdin_size(options->command);
 }
 
 /*
@@ -207,15 +210,15 @@ usage_explains_unread_input(const struct options *options)
  * have several uses, so its loop counts only if it is the first reader.
  */
 static bool
-file_skips_last_line(char *const *command, const char *path)
+script_file_skips_last_line(char *const *command, const char *path)
 {
 	char *const *arguments = NULL;
-	char *text = shell_read_script(command, path, &arguments);
+	char *text = shell_read_script_file(command, path, &arguments);
 	struct script script = { .text = text, .loop_must_be_first = true };
 
 	if (text != NULL && strstr(text, "while") != NULL) {
 		script.has_arguments = *arguments != NULL;
-		script_read(&script);
+		script_analyze(&script);
 	}
 	return script.skips_last_line;
 }
@@ -228,15 +231,15 @@ usage_warn_of_command(const struct options *options, const char *path)
 
 	if (options->quiet)
 		return false;
-	word = read_inline_script(options->command, &script);
-	check_foreign_placeholders(options);
+	word = analyze_inline_script(options->command, &script);
+	warn_of_gnu_parallel_syntax(options);
 	if (options->argument && word != NULL) {
-		check_argument(options, word, &script);
-		check_batch(options, &script);
+		warn_if_argument_unused(options, word, &script);
+		warn_if_batch_partly_used(options, &script);
 	}
 	if (options->argument || options->worker)
 		return false;
-	if (has_bare_braces(options->command))
+	if (has_stray_placeholder(options->command))
 		warnx("{} stands for the message only with -x or -e");
 	if (uses_absent_argument(&script))
 		warnx("the script uses $1, which is the message only with -x "
@@ -245,5 +248,5 @@ usage_warn_of_command(const struct options *options, const char *path)
 		return false;
 	if (word != NULL)
 		return script.skips_last_line;
-	return file_skips_last_line(options->command, path);
+	return script_file_skips_last_line(options->command, path);
 }

@@ -27,7 +27,7 @@ memory_file_make(const char *name)
 }
 
 int
-memory_file_make_log(const char *name)
+memory_file_make_appending(const char *name)
 {
 	int fd = memory_file_make(name);
 

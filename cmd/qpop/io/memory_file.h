@@ -10,6 +10,6 @@
 int	memory_file_make(const char *name);
 
 /* Make a file that several processes can append to. */
-int	memory_file_make_log(const char *name);
+int	memory_file_make_appending(const char *name);
 
 #endif /* CMD_QPOP_IO_MEMORY_FILE_H */

@@ -18,7 +18,7 @@
 static unsigned char chunk[CHUNK_SIZE];
 
 int
-spool_connect(struct spool *spool)
+spool_open_job_pipe(struct spool *spool)
 {
 	int fd;
 
@@ -93,7 +93,7 @@ read_chunk(struct spool *spool)
 }
 
 int
-spool_fill(struct spool *spool)
+spool_read_from_pipe(struct spool *spool)
 {
 	for (int i = 0; i < CHUNKS_PER_FILL && spool->readable; i++)
 		if (read_chunk(spool) == -1)

@@ -1,5 +1,6 @@
 /*
- * output_spool: the standard output of one try of a job, until it is written out.
+ * output_spool: the standard output of one try of a job, until it is written
+ * out.
  *
  * The command prints into a pipe of its own.  With a file, it would lose its
  * output by opening /dev/stdout, and a full disk could go unnoticed.  A short
@@ -28,10 +29,10 @@ struct spool {
 #define SPOOL_EMPTY	((struct spool){ .pipe_fd = -1, .file_fd = -1 })
 
 /* Returns the command's stdout, which becomes the caller's. */
-int	spool_connect(struct spool *spool);
+int	spool_open_job_pipe(struct spool *spool);
 
 /* Store some of what the command has printed.  A failure closes the pipe. */
-int	spool_fill(struct spool *spool);
+int	spool_read_from_pipe(struct spool *spool);
 
 /*
  * Store the rest, once the command has exited, and close the pipe.  Returns 1

@@ -1,7 +1,7 @@
 /*
  * results_copier: copy the output of commands into the files of --results.
  *
- * qpop sends the factory a socket for each new copier.  On that socket, a
+ * qpop sends the fork server a socket for each new copier.  On that socket, a
  * request with descriptors begins a command.  A request without any asks for a
  * flush, and is answered with an errno.
  *
@@ -50,8 +50,8 @@ struct copying {
 
 static int idle_sockets[IDLE_MAX];
 static size_t idle_cnt;
-static int factory_socket = -1;
-static pid_t factory_pid;
+static int fork_server_socket = -1;
+static pid_t fork_server_pid;
 
 /* --- in a copier ---------------------------------------------------------- */
 
@@ -168,7 +168,7 @@ run_copier(int sock)
 	_exit(EX_OK);
 }
 
-/* --- in the factory ------------------------------------------------------- */
+/* --- in the fork server --------------------------------------------------- */
 
 /* Ignore the signals that are meant for qpop, and keep only sock, as stdin. */
 static void
@@ -186,7 +186,7 @@ detach_from_qpop(int sock)
 }
 
 static _Noreturn void
-run_factory(int sock)
+run_copier_fork_server(int sock)
 {
 	int copier_socket;
 	char request;
@@ -211,28 +211,28 @@ run_factory(int sock)
 /* --- in qpop -------------------------------------------------------------- */
 
 int
-copier_start_factory(void)
+copier_start_fork_server(void)
 {
 	int ends[2];
 
 	if (socketpair(AF_UNIX, SOCKET_TYPE, 0, ends) == -1)
 		return -1;
-	factory_pid = fork();
-	if (factory_pid == 0)
-		run_factory(ends[1]);
+	fork_server_pid = fork();
+	if (fork_server_pid == 0)
+		run_copier_fork_server(ends[1]);
 	(void)close(ends[1]);
-	factory_socket = ends[0];
-	return factory_pid == -1 ? -1 : 0;
+	fork_server_socket = ends[0];
+	return fork_server_pid == -1 ? -1 : 0;
 }
 
 void
-copier_stop_factory(void)
+copier_stop_fork_server(void)
 {
 	while (idle_cnt > 0)
 		close_if_open(&idle_sockets[--idle_cnt]);
-	close_if_open(&factory_socket);
-	if (factory_pid > 0)
-		(void)waitpid(factory_pid, NULL, 0);
+	close_if_open(&fork_server_socket);
+	if (fork_server_pid > 0)
+		(void)waitpid(fork_server_pid, NULL, 0);
 }
 
 static int
@@ -244,7 +244,7 @@ request_new_copier(struct copier *copier)
 	if (socketpair(AF_UNIX, SOCKET_TYPE, 0, ends) == -1)
 		return -1;
 	copier->socket = ends[1];
-	rc = pass_send(factory_socket, &request, 1, &ends[0], 1);
+	rc = pass_send(fork_server_socket, &request, 1, &ends[0], 1);
 	(void)close(ends[0]);
 	if (rc == -1)
 		return -1;

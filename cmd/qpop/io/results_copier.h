@@ -23,10 +23,10 @@ struct copier {
  * Start the process that forks all copiers.  Call this before a queue is
  * opened: a process that inherits a queue's mappings keeps its locks alive.
  */
-int	copier_start_factory(void);
+int	copier_start_fork_server(void);
 
 /* End the process that forks copiers, if it runs.  The copiers go on. */
-void	copier_stop_factory(void);
+void	copier_stop_fork_server(void);
 
 /* The files stay the caller's.  Call copier_release() even after a failure. */
 int	copier_start(struct copier *copier, const int file_fds[COPIER_STREAMS]);

@@ -63,7 +63,7 @@ struct result {
 
 /* Does the test accept each entry of this directory, temporary files aside? */
 static bool
-has_only_entries(int parent_fd, const char *name,
+all_entries_pass(int parent_fd, const char *name,
     bool (*test)(int, const char *))
 {
 	int fd = openat(parent_fd, name, OPEN_DIRECTORY | O_NOFOLLOW);
@@ -101,16 +101,16 @@ is_file_of_result(int directory_fd, const char *name)
 }
 
 static bool
-is_result(int directory_fd, const char *name)
+is_result_directory(int directory_fd, const char *name)
 {
 	uint64_t seq;
 
 	return num_u64(name, 0, UINT64_MAX, &seq) == 0 &&
-	    has_only_entries(directory_fd, name, is_file_of_result);
+	    all_entries_pass(directory_fd, name, is_file_of_result);
 }
 
 static int
-write_owner(const struct results *results)
+write_owner_queue_file(const struct results *results)
 {
 	int parent_fd = openat(results->fd, "..", OPEN_DIRECTORY);
 	int rc;
@@ -135,10 +135,11 @@ check_or_write_owner(const struct results *results, bool used_before)
 
 	if (fd == -1 && errno == ENOENT) {
 		if (!used_before &&
-		    !has_only_entries(results->fd, ".", is_result))
+		    !all_entries_pass(results->fd, ".", is_result_directory))
 			return "holds other files than results; name a new or "
 			    "empty directory";
-		return write_owner(results) == -1 ? strerror(errno) : NULL;
+		return write_owner_queue_file(results) == -1 ?
+		    strerror(errno) : NULL;
 	}
 	if (fd == -1 || read(fd, found, sizeof(found) - 1) == -1)
 		problem = strerror(errno);
@@ -224,7 +225,7 @@ results_check_unused(const char *path)
 
 	if (rc == -1) {
 		warn("%s", path);
-	} else if (!has_only_entries(results.fd, ".", is_result)) {
+	} else if (!all_entries_pass(results.fd, ".", is_result_directory)) {
 		warnx("%s: holds the results of another queue, or other files; "
 		    "name a new or empty directory", path);
 		rc = -1;
@@ -245,7 +246,7 @@ results_close(struct results *results)
 
 /* Create one file of the result again, and copy its old content, if any. */
 static int
-replace_file(struct result *result, int directory_fd, int index)
+recreate_file(struct result *result, int directory_fd, int index)
 {
 	int old_fd = result->fds[index];
 	off_t copied = 0;
@@ -278,21 +279,21 @@ create_files(struct result *result, int directory_fd)
 	if (fsdur_unlink(directory_fd, STATUS_FILE) == -1 && errno != ENOENT)
 		return -1;
 	for (int i = 0; i < FILES_CNT; i++)
-		if (replace_file(result, directory_fd, i) == -1)
+		if (recreate_file(result, directory_fd, i) == -1)
 			return -1;
 	return 0;
 }
 
 /* Put back the files that a clean-up has removed since. */
 static int
-restore_files(struct result *result, int directory_fd)
+restore_removed_files(struct result *result, int directory_fd)
 {
 	/* After qctl nack --force, a later try may have replaced our files. */
 	result->superseded = was_removed(result->fds[FILE_STDOUT]) &&
 	    faccessat(directory_fd, file_names[FILE_STDOUT], F_OK, 0) == 0;
 	for (int i = 0; i < FILES_CNT && !result->superseded; i++)
 		if (was_removed(result->fds[i]) &&
-		    replace_file(result, directory_fd, i) == -1)
+		    recreate_file(result, directory_fd, i) == -1)
 			return -1;
 	close_if_open(&result->parent_fd);
 	result->parent_fd = fcntl(result->results->fd, F_DUPFD_CLOEXEC, 0);
@@ -312,7 +313,8 @@ report_failure(const struct result *result, int errnum)
  * a clean-up removes the directory in the middle of that.
  */
 static int
-store_files(struct result *result, int (*store)(struct result *, int))
+store_in_result_directory(struct result *result,
+    int (*store)(struct result *, int))
 {
 	struct results *results = result->results;
 	int errnum = ENOENT;
@@ -369,7 +371,7 @@ result_open(struct results *results, const struct queue_message *message)
 	result->copier = COPIER_NONE;
 	result->directory_fd = -1;
 	result->parent_fd = -1;
-	if (store_files(result, create_files) == -1) {
+	if (store_in_result_directory(result, create_files) == -1) {
 		result_close(result);
 		return NULL;
 	}
@@ -415,7 +417,7 @@ result_end_output(struct result *result)
 	if (!result->results->direct && copier_flush(&result->copier) == -1)
 		return report_failure(result, errno);
 	copier_release(&result->copier);
-	return store_files(result, restore_files);
+	return store_in_result_directory(result, restore_removed_files);
 }
 
 /* All writes begin first, so that one sync does most of the others' work. */
@@ -456,10 +458,12 @@ result_sync(const struct result *result, const char *status)
 }
 
 int
-result_finish(struct result *result, const char *status, int errnum)
+result_retry_sync_or_report(struct result *result, const char *status,
+    int errnum)
 {
 	for (int i = 0; i < STORE_TRIES && errnum == ENOENT; i++) {
-		if (store_files(result, restore_files) == -1)
+		if (store_in_result_directory(result,
+		    restore_removed_files) == -1)
 			return -1;
 		errnum = result_sync(result, status);
 	}

@@ -1,5 +1,6 @@
 /*
- * results_directory: keep each message with the output and the status of its last try.
+ * results_directory: keep each message with the output and the status of its
+ * last try.
  *
  * Layout:  DIR/queue names the queue and group that DIR serves.  DIR/SEQ/ holds
  *          id, message, stdout, stderr and status.  A try removes status first
@@ -18,7 +19,7 @@
 struct results;		/* The directory of --results. */
 struct result;		/* The files of one try of one message. */
 
-/* Unless direct, copier_start_factory() must have been called. */
+/* Unless direct, copier_start_fork_server() must have been called. */
 struct results *results_open(const char *path, const struct queue *queue,
 	    const char *group_name, bool direct);
 void	results_close(struct results *results);	/* NULL is allowed. */
@@ -45,6 +46,7 @@ int	result_stderr_file(const struct result *result);
  */
 int	result_end_output(struct result *result);
 int	result_sync(const struct result *result, const char *status);
-int	result_finish(struct result *result, const char *status, int errnum);
+int	result_retry_sync_or_report(struct result *result, const char *status,
+	    int errnum);
 
 #endif /* CMD_QPOP_IO_RESULTS_DIRECTORY_H */

@@ -39,7 +39,7 @@ write_to_stderr(const char *data, size_t len)
 }
 
 static void
-copy_up_to(struct errlog *log, off_t end)
+forward_up_to_offset(struct stderr_log *log, off_t end)
 {
 	char chunk[CHUNK_SIZE];
 
@@ -56,7 +56,7 @@ copy_up_to(struct errlog *log, off_t end)
 
 /* Returns the offset after the last newline before end, or log->copied. */
 static off_t
-find_end_of_lines(const struct errlog *log, off_t end)
+find_end_of_lines(const struct stderr_log *log, off_t end)
 {
 	char chunk[CHUNK_SIZE];
 
@@ -76,7 +76,7 @@ find_end_of_lines(const struct errlog *log, off_t end)
 }
 
 static void
-free_copied_space(struct errlog *log)
+free_copied_space(struct stderr_log *log)
 {
 	const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
 	off_t len = log->copied - KEPT_SIZE - log->freed;
@@ -86,7 +86,7 @@ free_copied_space(struct errlog *log)
 }
 
 void
-errlog_copy(struct errlog *log, bool whole_lines)
+stderr_log_forward(struct stderr_log *log, bool whole_lines)
 {
 	struct stat st;
 
@@ -98,15 +98,16 @@ errlog_copy(struct errlog *log, bool whole_lines)
 		log->freed = 0;
 	}
 	if (whole_lines)
-		copy_up_to(log, find_end_of_lines(log, st.st_size));
+		forward_up_to_offset(log, find_end_of_lines(log, st.st_size));
 	else
-		copy_up_to(log, st.st_size);
+		forward_up_to_offset(log, st.st_size);
 	if (log->temporary)
 		free_copied_space(log);
 }
 
 size_t
-errlog_read_tail(const struct errlog *log, off_t from, void *tail, size_t max)
+stderr_log_read_tail(const struct stderr_log *log, off_t from, void *tail,
+    size_t max)
 {
 	struct stat st;
 	ssize_t n;

@@ -1,5 +1,6 @@
 /*
- * stderr_log: a command's standard error, which is a file that we copy to our own.
+ * stderr_log: a command's standard error, which is a file that we copy to our
+ * own.
  *
  * Unlike a pipe, a file cannot block or break when qpop is slow, suspended or
  * dead.  Its end also goes into dead letters.
@@ -11,7 +12,7 @@
 
 #include <stdbool.h>
 
-struct errlog {
+struct stderr_log {
 	int fd;			/* The file, or -1.  Its creator closes it. */
 	bool temporary;		/* The space of copied bytes may be freed. */
 	off_t copied;		/* The bytes before this offset are copied. */
@@ -19,10 +20,10 @@ struct errlog {
 };
 
 /* Copy the new bytes; with whole_lines, only up to the last newline. */
-void	errlog_copy(struct errlog *log, bool whole_lines);
+void	stderr_log_forward(struct stderr_log *log, bool whole_lines);
 
 /* Read at most max of the last bytes after offset from; returns how many. */
-size_t	errlog_read_tail(const struct errlog *log, off_t from, void *tail,
-	    size_t max);
+size_t	stderr_log_read_tail(const struct stderr_log *log, off_t from,
+	    void *tail, size_t max);
 
 #endif /* CMD_QPOP_IO_STDERR_LOG_H */

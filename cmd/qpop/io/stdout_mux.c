@@ -86,7 +86,7 @@ mux_open(bool is_serial)
 
 /* Does a process that outlived its command still use the pipe? */
 static bool
-has_other_writer(const struct mux_channel *channel)
+has_background_writer(const struct mux_channel *channel)
 {
 	struct pollfd pipe_end = { .fd = channel->read_fd, .events = POLLIN };
 
@@ -99,7 +99,7 @@ has_other_writer(const struct mux_channel *channel)
 }
 
 static void
-free_orphan(struct mux_channel *channel)
+free_orphaned_channel(struct mux_channel *channel)
 {
 	assert(channel->is_orphan);
 	channel->mux->orphans_cnt--;
@@ -117,8 +117,8 @@ mux_close(struct mux *mux, bool quiet)
 
 	TAILQ_FOREACH_SAFE(channel, &mux->channels, link, next) {
 		if (!left_behind)
-			left_behind = has_other_writer(channel);
-		free_orphan(channel);
+			left_behind = has_background_writer(channel);
+		free_orphaned_channel(channel);
 	}
 	if (left_behind && !quiet)
 		warnx(MUX_LEFT_BEHIND);
@@ -152,7 +152,7 @@ mux_close_channel(struct mux_channel *channel)
 }
 
 int
-mux_connect(struct mux_channel *channel)
+mux_open_job_pipe(struct mux_channel *channel)
 {
 	if (channel->write_fd != -1)
 		return channel->write_fd;
@@ -181,7 +181,7 @@ count_unread_bytes(const struct mux_channel *channel)
 }
 
 void
-mux_hand_over(struct mux_channel *channel)
+mux_close_write_end(struct mux_channel *channel)
 {
 	if (channel->mux->orphans_cnt < channel->mux->orphans_max)
 		close_if_open(&channel->write_fd);
@@ -200,7 +200,7 @@ mux_is_backed_up(const struct mux_channel *channel)
 }
 
 uint64_t
-mux_count_read(const struct mux_channel *channel)
+mux_count_bytes_read(const struct mux_channel *channel)
 {
 	return channel->read_len;
 }
@@ -286,7 +286,7 @@ mux_write(struct mux *mux, const void *data, size_t len)
 
 /* Output that was flushed is a whole record, even without a newline. */
 static void
-note_completed_flush(const struct mux_channel *channel)
+end_record_at_completed_flush(const struct mux_channel *channel)
 {
 	struct mux *mux = channel->mux;
 
@@ -295,13 +295,13 @@ note_completed_flush(const struct mux_channel *channel)
 }
 
 static void
-abandon_record(struct mux *mux)
+undo_half_written_record(struct mux *mux)
 {
 	const struct mux_channel *channel;
 
 	TAILQ_FOREACH(channel, &mux->channels, link)
-		note_completed_flush(channel);
-	sink_abandon_record(mux->written - mux->record_end);
+		end_record_at_completed_flush(channel);
+	sink_undo_partial_record(mux->written - mux->record_end);
 }
 
 /* Returns whether anything was written. */
@@ -321,7 +321,7 @@ write_some_outgoing(struct mux *mux)
 		mux->record_end = start + (newline - outgoing->data) + 1;
 	buf_drop(outgoing, done);
 	if (sink_is_broken()) {
-		abandon_record(mux);
+		undo_half_written_record(mux);
 		give_up_output(mux);
 	}
 	return done > 0;
@@ -385,7 +385,7 @@ move_to_outgoing(struct mux_channel *channel, size_t len)
 }
 
 static void
-move_lines(struct mux_channel *channel)
+move_lines_to_outgoing(struct mux_channel *channel)
 {
 	struct mux *mux = channel->mux;
 	const struct buf *incoming = &channel->incoming;
@@ -439,18 +439,18 @@ advance_flush(struct mux_channel *channel)
  * unfinished.  The other channels must not wait for the end of that line.
  */
 static void
-advance_orphan(struct mux_channel *channel)
+finish_orphan_if_closed(struct mux_channel *channel)
 {
 	channel->mux->in_mid_line = NULL;
 	if (channel->read_fd != -1)
 		return;
 	move_to_outgoing(channel, channel->incoming.len);
-	note_completed_flush(channel);
-	free_orphan(channel);
+	end_record_at_completed_flush(channel);
+	free_orphaned_channel(channel);
 }
 
 bool
-mux_copy(struct mux *mux)
+mux_forward_output(struct mux *mux)
 {
 	const struct mux_channel *in_mid_line = mux->in_mid_line;
 	bool has_room = mux->outgoing.len < OUTGOING_MAX;
@@ -466,10 +466,10 @@ mux_copy(struct mux *mux)
 			advanced = true;
 		if (mux->in_mid_line != NULL && mux->in_mid_line != channel)
 			continue;
-		move_lines(channel);
+		move_lines_to_outgoing(channel);
 		advance_flush(channel);
 		if (channel->is_orphan)
-			advance_orphan(channel);
+			finish_orphan_if_closed(channel);
 	}
 	if (write_some_outgoing(mux))
 		advanced = true;
@@ -479,7 +479,7 @@ mux_copy(struct mux *mux)
 void
 mux_request_flush(struct mux_channel *channel, bool last_line)
 {
-	note_completed_flush(channel);
+	end_record_at_completed_flush(channel);
 	channel->flush_requested = true;
 	channel->flush_last_line = last_line;
 	channel->flush_unread = count_unread_bytes(channel);
@@ -501,7 +501,7 @@ mux_is_flushed(const struct mux_channel *channel)
 }
 
 uint64_t
-mux_count_since_flush(const struct mux_channel *channel)
+mux_count_bytes_since_flush(const struct mux_channel *channel)
 {
 	uint64_t written = channel->mux->written;
 
@@ -519,7 +519,7 @@ mux_count_since_flush(const struct mux_channel *channel)
  * leaves no trace, and the command may ignore its failure.
  */
 bool
-mux_lost_output(const struct mux_channel *channel)
+mux_has_lost_output(const struct mux_channel *channel)
 {
 	return sink_is_broken() && channel->was_connected &&
 	    !is_flush_complete(channel);

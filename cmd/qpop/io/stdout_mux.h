@@ -6,8 +6,9 @@
  * copied until the pipe closes.
  *
  * Nothing here blocks: while our own reader is slow, the pipes fill up and the
- * commands wait.  A channel on which mux_connect() was never called is always
- * flushed.  Once the sink is broken, mux_copy() closes all pipes.
+ * commands wait.  A channel on which mux_open_job_pipe() was never called is
+ * always flushed.  Once the sink is broken, mux_forward_output() closes all
+ * pipes.
  */
 #ifndef CMD_QPOP_IO_STDOUT_MUX_H
 #define CMD_QPOP_IO_STDOUT_MUX_H
@@ -39,12 +40,12 @@ void	mux_close_channel(struct mux_channel *channel);
 struct mux_channel *mux_renew_channel(struct mux_channel *channel);
 
 /* Return the stdout for a command, or -1.  The channel owns the descriptor. */
-int	mux_connect(struct mux_channel *channel);
+int	mux_open_job_pipe(struct mux_channel *channel);
 
 /*
  * Call this once the command has inherited its stdout, or has failed to start.
  */
-void	mux_hand_over(struct mux_channel *channel);
+void	mux_close_write_end(struct mux_channel *channel);
 
 /* Can a process of this job still print?  With a shared pipe, this is false. */
 bool	mux_has_writer(const struct mux_channel *channel);
@@ -53,10 +54,10 @@ bool	mux_has_writer(const struct mux_channel *channel);
 bool	mux_is_backed_up(const struct mux_channel *channel);
 
 /* Count all bytes that were ever read from the channel's pipes. */
-uint64_t mux_count_read(const struct mux_channel *channel);
+uint64_t mux_count_bytes_read(const struct mux_channel *channel);
 
 /* Copy some output.  Returns true if more can be copied without waiting. */
-bool	mux_copy(struct mux *mux);
+bool	mux_forward_output(struct mux *mux);
 
 /*
  * For a caller that uses no channel: write as much as the sink takes now, and
@@ -72,9 +73,9 @@ void	mux_request_flush(struct mux_channel *channel, bool last_line);
 bool	mux_is_flushed(const struct mux_channel *channel);
 
 /* The bytes that were written after those of the completed flush. */
-uint64_t mux_count_since_flush(const struct mux_channel *channel);
+uint64_t mux_count_bytes_since_flush(const struct mux_channel *channel);
 
 /* Did our stdout break before the latest flush of this channel was complete? */
-bool	mux_lost_output(const struct mux_channel *channel);
+bool	mux_has_lost_output(const struct mux_channel *channel);
 
 #endif /* CMD_QPOP_IO_STDOUT_MUX_H */

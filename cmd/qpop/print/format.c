@@ -103,7 +103,7 @@ put_id(const struct format *format, struct buf *out,
 }
 
 static int
-put_length(struct buf *out, size_t len)
+put_binary_length(struct buf *out, size_t len)
 {
 	uint32_t head;
 
@@ -116,7 +116,7 @@ put_length(struct buf *out, size_t len)
 }
 
 static int
-put_token(const struct format *format, struct buf *out,
+expand_percent_code(const struct format *format, struct buf *out,
     const struct queue_message *message, unsigned char token)
 {
 	switch (token) {
@@ -125,7 +125,7 @@ put_token(const struct format *format, struct buf *out,
 	case 'S':
 		return buf_printf(out, "%zu", message->payload_len);
 	case 'R':
-		return put_length(out, message->payload_len);
+		return put_binary_length(out, message->payload_len);
 	case 'k':
 		if (message->key == NULL)
 			return 0;
@@ -155,14 +155,14 @@ put_token(const struct format *format, struct buf *out,
 }
 
 static int
-put_format(const struct format *format, struct buf *out,
+expand_format(const struct format *format, struct buf *out,
     const struct queue_message *message)
 {
 	int rc = 0;
 
 	for (size_t i = 0; i < format->code.len && rc == 0; i++) {
 		if (format->code.data[i] != '\0')
-			rc = put_token(format, out, message,
+			rc = expand_percent_code(format, out, message,
 			    format->code.data[i]);
 		else
 			rc = buf_put_byte(out, format->code.data[++i]);
@@ -202,7 +202,7 @@ put_record(const struct format *format, struct buf *out, const char *receipt,
 	if (receipt[0] != '\0')
 		rc = buf_printf(&record, "%s\t", receipt);
 	if (rc == 0 && format->options->format != NULL)
-		rc = put_format(format, &record, message);
+		rc = expand_format(format, &record, message);
 	else if (rc == 0)
 		rc = buf_put(&record, message->payload, message->payload_len);
 	if (rc == 0)
@@ -226,7 +226,7 @@ format_append_message(const struct format *format, struct buf *out,
 	    format->options->frame.kind == FRAME_LENGTH))
 		return put_record(format, out, receipt, message);
 	if (format->options->format != NULL)
-		return put_format(format, out, message);
+		return expand_format(format, out, message);
 	return frame_put(&format->options->frame, out, message->payload,
 	    message->payload_len);
 }

@@ -2,7 +2,7 @@
  * print_loop: the loop that prints messages.
  *
  * The loop takes a claim, lets writer.c print it, and hands it to
- * claim_window.c, which settles it.  A claim holds only as much as the reader
+ * unacked_claims.c, which settles it.  A claim holds only as much as the reader
  * reads in a few hundredths of a second, so that a slow reader leaves the other
  * messages to other consumers.
  */
@@ -33,7 +33,7 @@ struct stream {
 	struct consumer *consumer;
 	const struct options *options;
 	struct writer writer;
-	struct window window;
+	struct unacked_claims unacked;
 	uint32_t claim_bytes;	/* The size of the next claim. */
 	int hangup_fd;		/* It is readable once the reader is gone. */
 	bool sigpipe_was_ignored;
@@ -45,7 +45,7 @@ struct stream {
  * if stdout is a file or /dev/null.
  */
 static int
-watch_reader(void)
+open_stdout_hangup_fd(void)
 {
 	/* epoll always reports hangups and errors. */
 	struct epoll_event ev = { 0 };
@@ -62,10 +62,10 @@ watch_reader(void)
 /* --- one claim ------------------------------------------------------------ */
 
 static struct queue_take
-plan_take(const struct stream *stream)
+choose_take_limits(const struct stream *stream)
 {
 	const struct sink_limits *limits = sink_limits();
-	uint64_t credit = sink_credit();
+	uint64_t credit = sink_count_wanted_messages();
 	struct queue_take how = {
 		.max_messages = MIN(limits->claim_messages, credit),
 		.max_bytes = stream->claim_bytes,
@@ -76,7 +76,8 @@ plan_take(const struct stream *stream)
 
 	how.may_give_way = limits->may_give_way && (stream->options->all ||
 	    stream->options->follow) && stream->options->wait_ns < 0;
-	if (limits->needs_next_output && window_has_keys(&stream->window))
+	if (limits->needs_next_output &&
+	    unacked_has_keyed_messages(&stream->unacked))
 		how.done_below = UINT64_MAX;
 	if (stream->options->once)
 		how.max_bytes = MIN(how.max_bytes, CLAIM_MAX_ONCE);
@@ -104,8 +105,8 @@ adapt_claim_size(struct stream *stream, const struct printout *printout,
 static bool
 print_next_claim(struct stream *stream)
 {
-	struct printout *printout = window_prepare(&stream->window);
-	struct queue_take how = plan_take(stream);
+	struct printout *printout = unacked_get_free_printout(&stream->unacked);
+	struct queue_take how = choose_take_limits(stream);
 	struct mono began;
 
 	if (printout == NULL || how.max_messages == 0 ||
@@ -113,9 +114,9 @@ print_next_claim(struct stream *stream)
 		return false;
 	began = mono_now();
 	sink_step();
-	writer_print(&stream->writer, printout);
+	writer_print_claim(&stream->writer, printout);
 	adapt_claim_size(stream, printout, mono_now().ns - began.ns);
-	window_add(&stream->window, printout);
+	unacked_add_printout(&stream->unacked, printout);
 	return true;
 }
 
@@ -127,11 +128,12 @@ await_safe_output(struct stream *stream, size_t claims_left)
 {
 	const struct more_output_facts facts = { .may_take = false };
 
-	while (stream->window.pending.cnt > claims_left) {
+	while (stream->unacked.pending.cnt > claims_left) {
 		signals_forward_to_sink();
-		sink_expect(more_output_predict(stream->consumer, &facts));
-		sink_flush();
-		window_wait(&stream->window);
+		sink_set_output_forecast(more_output_predict(stream->consumer,
+		    &facts));
+		sink_request_commit();
+		unacked_wait_and_settle(&stream->unacked);
 	}
 }
 
@@ -148,9 +150,9 @@ wait_for_queue(struct stream *stream)
 {
 	stream->reader_has_left = take_await_change(stream->consumer, true,
 	    stream->hangup_fd,
-	    mono_earlier(stream->window.sync_at, sink_deadline(false)));
+	    mono_earlier(stream->unacked.sync_at, sink_deadline(false)));
 	if (stream->reader_has_left)
-		sink_give_up();
+		sink_stop_awaiting_reader();
 }
 
 /*
@@ -161,14 +163,14 @@ wait_for_queue(struct stream *stream)
 static bool
 await_messages(struct stream *stream)
 {
-	struct window *window = &stream->window;
-	size_t pending_cnt = window->pending.cnt;
+	struct unacked_claims *unacked = &stream->unacked;
+	size_t pending_cnt = unacked->pending.cnt;
 	struct more_output_facts facts =
-	    { .may_take = window_has_room(window) };
+	    { .may_take = unacked_has_room(unacked) };
 
-	if (sink_is_behind()) {
-		while (sink_is_behind() && may_take_more(stream))
-			window_wait(window);
+	if (sink_has_unread_output()) {
+		while (sink_has_unread_output() && may_take_more(stream))
+			unacked_wait_and_settle(unacked);
 		return true;
 	}
 	/* The next message is about to prove that the reader has come back. */
@@ -178,7 +180,7 @@ await_messages(struct stream *stream)
 		return true;
 	}
 	if (pending_cnt > 0 &&
-	    (stream->options->follow || !window_holds_all(window))) {
+	    (stream->options->follow || !unacked_holds_whole_queue(unacked))) {
 		await_safe_output(stream, pending_cnt - 1);
 		return true;
 	}
@@ -199,22 +201,23 @@ choose_exit_status(struct stream *stream)
 	if (sink_error() != 0)
 		return sink_error();
 	if (caught != 0 && !(caught == SIGTERM && stream->options->follow))
-		return take_end_by_signal(stream->consumer, caught);
+		return take_defer_exit_by_signal(stream->consumer, caught);
 	if (sink_has_lost_qpush() && caught == 0)
 		return EX_IOERR;
 	if (stream->reader_has_left || sink_has_lost_reader()) {
 		if (!stream->sigpipe_was_ignored)
-			return take_end_by_signal(stream->consumer, SIGPIPE);
+			return take_defer_exit_by_signal(stream->consumer,
+			    SIGPIPE);
 		warnx("stdout: the reader is gone");
 		return EX_IOERR;
 	}
-	if (stream->window.was_revoked && caught == 0)
+	if (stream->unacked.was_revoked && caught == 0)
 		return EX_SOMEFAILED;
-	return caught != 0 ? EX_OK : take_choose_status(stream->consumer);
+	return caught != 0 ? EX_OK : take_exit_status(stream->consumer);
 }
 
 int
-stream_main(struct consumer *consumer)
+print_loop_main(struct consumer *consumer)
 {
 	struct stream stream = { .consumer = consumer,
 	    .options = consumer->options, .hangup_fd = -1,
@@ -223,15 +226,15 @@ stream_main(struct consumer *consumer)
 	writer_init(&stream.writer, consumer);
 	stream.sigpipe_was_ignored = signals_catch();
 	if (consumer->into == NULL)
-		stream.hangup_fd = watch_reader();
-	window_init(&stream.window, consumer);
+		stream.hangup_fd = open_stdout_hangup_fd();
+	unacked_init(&stream.unacked, consumer);
 	while (may_take_more(&stream)) {
 		if (!print_next_claim(&stream) && !await_messages(&stream))
 			break;
-		window_settle(&stream.window);
+		unacked_settle_safe_claims(&stream.unacked);
 	}
 	await_safe_output(&stream, 0);
-	window_finish(&stream.window);
+	unacked_sync_and_release(&stream.unacked);
 	if (stream.hangup_fd != -1)
 		(void)close(stream.hangup_fd);
 	writer_release(&stream.writer);

@@ -56,7 +56,7 @@ signals_latest(void)
 
 /* alarm(2) shares this timer, so the alarm after a signal is set again. */
 void
-signals_set_ticking(bool on)
+signals_set_periodic_alarm(bool on)
 {
 	const struct timeval gap = { .tv_usec = on ? TICK_US : 0 };
 	const struct itimerval timer = { .it_interval = gap, .it_value = gap };
@@ -72,5 +72,5 @@ signals_forward_to_sink(void)
 	if (caught_cnt > 0)
 		sink_interrupt();
 	if (caught_cnt > 1)
-		sink_give_up();
+		sink_stop_awaiting_reader();
 }

@@ -20,7 +20,7 @@ int	signals_count(void);
 int	signals_latest(void);	/* Returns 0 if no signal has come. */
 
 /* While this is on, a call that blocks is interrupted five times a second. */
-void	signals_set_ticking(bool on);
+void	signals_set_periodic_alarm(bool on);
 
 /* Let the sink know of the signals so far. */
 void	signals_forward_to_sink(void);

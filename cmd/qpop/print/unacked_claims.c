@@ -16,7 +16,7 @@
 #define SYNC_NS		NUM_NS_PER_S
 
 size_t
-printout_count_complete(const struct printout *printout)
+printout_count_written(const struct printout *printout)
 {
 	size_t low = 0, high = printout->cnt;
 
@@ -32,29 +32,30 @@ printout_count_complete(const struct printout *printout)
 }
 
 uint64_t
-printout_measure(const struct printout *printout, size_t cnt)
+printout_bytes_of_first(const struct printout *printout, size_t cnt)
 {
 	return cnt == 0 ? 0 : printout->messages[cnt - 1].end;
 }
 
 static uint64_t
-measure_complete(const struct printout *printout)
+count_whole_message_bytes(const struct printout *printout)
 {
-	return printout_measure(printout, printout_count_complete(printout));
+	return printout_bytes_of_first(printout,
+	    printout_count_written(printout));
 }
 
 uint64_t
-printout_measure_incomplete(const struct printout *printout)
+printout_half_written_bytes(const struct printout *printout)
 {
-	return printout->written - measure_complete(printout);
+	return printout->written - count_whole_message_bytes(printout);
 }
 
 static void
-sync_acknowledgements(struct window *window)
+sync_acknowledgements(struct unacked_claims *unacked)
 {
-	window->sync_at = MONO_NEVER;
-	if (queue_sync(window->consumer->queue) == -1)
-		take_report_failure(window->consumer,
+	unacked->sync_at = MONO_NEVER;
+	if (queue_sync(unacked->consumer->queue) == -1)
+		take_report_failure(unacked->consumer,
 		    "cannot sync the queue, so the printed messages may "
 		    "come again after a crash");
 }
@@ -68,24 +69,24 @@ sync_acknowledgements(struct window *window)
  * block for ever.
  */
 bool
-window_has_room(const struct window *window)
+unacked_has_room(const struct unacked_claims *unacked)
 {
-	const struct printout *newest = pending_find_newest(&window->pending);
+	const struct printout *newest = pending_find_newest(&unacked->pending);
 
 	if (newest == NULL)
 		return true;
-	if (window->pending.cnt == WINDOW_CLAIMS ||
-	    window->pending.link.is_in_ring)
+	if (unacked->pending.cnt == UNACKED_CLAIMS_MAX ||
+	    unacked->pending.link.is_in_ring)
 		return false;
 	return sink_limits()->needs_next_output || !newest->has_keys;
 }
 
 struct printout *
-window_prepare(struct window *window)
+unacked_get_free_printout(struct unacked_claims *unacked)
 {
-	struct printout *printout = window->printouts;
+	struct printout *printout = unacked->printouts;
 
-	if (!window_has_room(window))
+	if (!unacked_has_room(unacked))
 		return NULL;
 	/* A stream that never waits needs the memory of one printout only. */
 	while (printout->is_pending)
@@ -103,27 +104,29 @@ window_prepare(struct window *window)
 
 /* Under -m, a message that is partly written is not repeated. */
 static size_t
-count_delivered(const struct window *window, const struct printout *printout)
+count_delivered(const struct unacked_claims *unacked,
+    const struct printout *printout)
 {
-	size_t cnt = printout_count_complete(printout);
+	size_t cnt = printout_count_written(printout);
 
-	if (window->consumer->options->once && cnt < printout->cnt &&
-	    printout->written > printout_measure(printout, cnt))
+	if (unacked->consumer->options->once && cnt < printout->cnt &&
+	    printout->written > printout_bytes_of_first(printout, cnt))
 		cnt++;
 	return cnt;
 }
 
 void
-window_add(struct window *window, struct printout *printout)
+unacked_add_printout(struct unacked_claims *unacked, struct printout *printout)
 {
-	size_t delivered_cnt = count_delivered(window, printout);
-	const struct sink_output output = { .len = measure_complete(printout),
-	    .printed_since = printout_measure_incomplete(printout) };
-	struct consumer *consumer = window->consumer;
+	size_t delivered_cnt = count_delivered(unacked, printout);
+	const struct sink_output output = {
+	    .len = count_whole_message_bytes(printout),
+	    .printed_since = printout_half_written_bytes(printout) };
+	struct consumer *consumer = unacked->consumer;
 
 	printout->is_pending = true;
-	pending_add(&window->pending, &printout->item, printout,
-	    sink_mark(&output));
+	pending_add(&unacked->pending, &printout->item, printout,
+	    sink_mark_output_end(&output));
 	if (delivered_cnt > printout->skipped_cnt)
 		consumer->taken += delivered_cnt - printout->skipped_cnt;
 }
@@ -135,28 +138,28 @@ window_add(struct window *window, struct printout *printout)
  * ones are done, and all others come again.  The record of --into knows them.
  */
 static void
-report_taken_away(struct window *window, const struct printout *printout,
-    size_t done)
+warn_of_revoked_claim(struct unacked_claims *unacked,
+    const struct printout *printout, size_t done)
 {
-	const struct options *options = window->consumer->options;
+	const struct options *options = unacked->consumer->options;
 
 	for (size_t i = 0; i < done; i++) {
 		uint64_t seq = printout->messages[i].seq;
 
-		if (!take_is_unfinished(window->consumer, seq))
+		if (!take_is_message_unacked(unacked->consumer, seq))
 			continue;
 		if (!options->quiet)
 			warnx("%s: messages from %" PRIu64 " on were taken "
 			    "away while they were printed, and come again",
 			    options->path, seq);
-		window->was_revoked = true;
+		unacked->was_revoked = true;
 		return;
 	}
 }
 
 /* Return the seq from which the claim's messages go back to the queue. */
 static uint64_t
-find_first_undone(const struct printout *printout, size_t done)
+find_first_seq_to_return(const struct printout *printout, size_t done)
 {
 	if (done < printout->cnt)
 		return printout->messages[done].seq;
@@ -166,11 +169,11 @@ find_first_undone(const struct printout *printout, size_t done)
 }
 
 static void
-settle_printout(struct window *window, struct printout *printout)
+settle_printout(struct unacked_claims *unacked, struct printout *printout)
 {
-	struct consumer *consumer = window->consumer;
-	size_t done = count_delivered(window, printout);
-	uint64_t end = find_first_undone(printout, done);
+	struct consumer *consumer = unacked->consumer;
+	size_t done = count_delivered(unacked, printout);
+	uint64_t end = find_first_seq_to_return(printout, done);
 	bool is_leased = consumer->options->lease_ns > 0;
 	int rc;
 
@@ -183,17 +186,17 @@ settle_printout(struct window *window, struct printout *printout)
 		take_report_failure(consumer, "cannot update the queue, so the "
 		    "printed messages may come again");
 	else if (rc == -1 && !is_leased && consumer->into == NULL)
-		report_taken_away(window, printout, done);
+		warn_of_revoked_claim(unacked, printout, done);
 	queue_claim_release(printout->claim);
-	window->sync_at = mono_earlier(window->sync_at, mono_after(SYNC_NS));
+	unacked->sync_at = mono_earlier(unacked->sync_at, mono_after(SYNC_NS));
 	take_restart_timeout(consumer);
 }
 
 /* Are the first cnt messages safe?  The claim's mark is at offset len. */
 static bool
-are_safe(const struct printout *printout, size_t cnt, uint64_t len)
+is_output_safe_to_ack(const struct printout *printout, size_t cnt, uint64_t len)
 {
-	uint64_t end = printout_measure(printout, cnt);
+	uint64_t end = printout_bytes_of_first(printout, cnt);
 	uint64_t mark = printout->item.mark;
 
 	return end == 0 || sink_is_safe(mark - MIN(mark, len - end));
@@ -204,83 +207,84 @@ static uint64_t
 settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
 {
 	struct printout *printout = work;
-	struct window *window = arg;
-	uint64_t len = measure_complete(printout), returned = PENDING_NO_RETURN;
+	struct unacked_claims *unacked = arg;
+	uint64_t len = count_whole_message_bytes(printout),
+	    returned = PENDING_NO_RETURN;
 	bool has_output = printout->written > 0;
 	size_t done;
 
 	/* Under -m, nothing that may have arrived is repeated. */
-	if (unsafe_len > 0 && !window->consumer->options->once)
+	if (unsafe_len > 0 && !unacked->consumer->options->once)
 		printout->written = len - MIN(len, unsafe_len);
-	done = printout_count_complete(printout);
-	assert(window->consumer->options->once ||
-	    are_safe(printout, done, len));
+	done = printout_count_written(printout);
+	assert(unacked->consumer->options->once ||
+	    is_output_safe_to_ack(printout, done, len));
 	/* Without any output to confirm, qpush is just a reader that left. */
 	if (has_output && done < printout->cnt)
 		returned = printout->messages[done].seq;
-	settle_printout(window, printout);
+	settle_printout(unacked, printout);
 	printout->is_pending = false;
 	return returned;
 }
 
 void
-window_settle(struct window *window)
+unacked_settle_safe_claims(struct unacked_claims *unacked)
 {
 	sink_step();
-	pending_settle(&window->pending);
-	if (mono_passed(window->sync_at))
-		sync_acknowledgements(window);
+	pending_poll_and_settle(&unacked->pending);
+	if (mono_passed(unacked->sync_at))
+		sync_acknowledgements(unacked);
 }
 
 void
-window_wait(struct window *window)
+unacked_wait_and_settle(struct unacked_claims *unacked)
 {
 	sink_wait();
-	window_settle(window);
+	unacked_settle_safe_claims(unacked);
 }
 
 bool
-window_has_keys(const struct window *window)
+unacked_has_keyed_messages(const struct unacked_claims *unacked)
 {
-	for (size_t i = 0; i < WINDOW_CLAIMS; i++)
-		if (window->printouts[i].is_pending &&
-		    window->printouts[i].has_keys)
+	for (size_t i = 0; i < UNACKED_CLAIMS_MAX; i++)
+		if (unacked->printouts[i].is_pending &&
+		    unacked->printouts[i].has_keys)
 			return true;
 	return false;
 }
 
 bool
-window_holds_all(const struct window *window)
+unacked_holds_whole_queue(const struct unacked_claims *unacked)
 {
-	const struct consumer *consumer = window->consumer;
+	const struct consumer *consumer = unacked->consumer;
 	uint64_t depth, held = 0;
 
-	for (size_t i = 0; i < WINDOW_CLAIMS; i++)
-		if (window->printouts[i].is_pending)
-			held += window->printouts[i].cnt;
+	for (size_t i = 0; i < UNACKED_CLAIMS_MAX; i++)
+		if (unacked->printouts[i].is_pending)
+			held += unacked->printouts[i].cnt;
 	return queue_depth(consumer->queue, 0, &depth) == 0 && depth <= held;
 }
 
-/* --- the window's life ---------------------------------------------------- */
+/* --- setting up and finishing --------------------------------------------- */
 
 void
-window_init(struct window *window, struct consumer *consumer)
+unacked_init(struct unacked_claims *unacked, struct consumer *consumer)
 {
-	*window = (struct window){ .consumer = consumer,
+	*unacked = (struct unacked_claims){ .consumer = consumer,
 	    .sync_at = MONO_NEVER };
-	pending_init(&window->pending, settle_safe_part, window);
-	pending_name_queue(&window->pending, consumer->queue,
+	pending_init(&unacked->pending, settle_safe_part, unacked);
+	pending_set_queue(&unacked->pending, consumer->queue,
 	    consumer->options->path);
 }
 
 void
-window_finish(struct window *window)
+unacked_sync_and_release(struct unacked_claims *unacked)
 {
-	if (window->sync_at.ns != MONO_NEVER.ns)
-		sync_acknowledgements(window);
-	for (size_t i = 0; i < WINDOW_CLAIMS; i++) {
-		queue_claim_close(window->printouts[i].claim);
-		free(window->printouts[i].messages);
+	if (unacked->sync_at.ns != MONO_NEVER.ns)
+		sync_acknowledgements(unacked);
+	for (size_t i = 0; i < UNACKED_CLAIMS_MAX; i++) {
+		queue_claim_close(unacked->printouts[i].claim);
+		free(unacked->printouts[i].messages);
 	}
-	pending_release(&window->pending);
+	pending_release(&unacked->pending);
 }

@@ -17,7 +17,7 @@
  * The most claims that can be pending.  qpush reads further ahead than that, so
  * its full queue never blocks our write.
  */
-#define WINDOW_CLAIMS	6U
+#define UNACKED_CLAIMS_MAX	6U
 
 struct printed {
 	uint64_t seq;
@@ -37,45 +37,51 @@ struct printout {
 	struct pending_item item;
 };
 
-struct window {
+struct unacked_claims {
 	struct consumer *consumer;
-	struct printout printouts[WINDOW_CLAIMS];
+	struct printout printouts[UNACKED_CLAIMS_MAX];
 	struct pending pending;
 	struct mono sync_at;	/* When acknowledgements must become durable. */
 	bool was_revoked;	/* Printed messages were taken away from us. */
 };
 
 /* The number of messages that have been written completely. */
-size_t	printout_count_complete(const struct printout *printout);
+size_t	printout_count_written(const struct printout *printout);
 
 /* The bytes of the first cnt messages. */
-uint64_t printout_measure(const struct printout *printout, size_t cnt);
+uint64_t printout_bytes_of_first(const struct printout *printout, size_t cnt);
 
 /* The written bytes of a message that is not complete. */
-uint64_t printout_measure_incomplete(const struct printout *printout);
+uint64_t printout_half_written_bytes(const struct printout *printout);
 
-void	window_init(struct window *window, struct consumer *consumer);
-/* The window must be empty.  This makes the acknowledgements durable. */
-void	window_finish(struct window *window);
+void	unacked_init(struct unacked_claims *unacked, struct consumer *consumer);
+/* No claim may be left.  This makes the acknowledgements durable. */
+void	unacked_sync_and_release(struct unacked_claims *unacked);
 
 /* Can another claim be printed before one is settled? */
-bool	window_has_room(const struct window *window);
+bool	unacked_has_room(const struct unacked_claims *unacked);
 
 /* Return an empty printout, or NULL if there is no room. */
-struct printout *window_prepare(struct window *window);
+struct printout *unacked_get_free_printout(struct unacked_claims *unacked);
 
-/* Add the printout of window_prepare(), once its writing has ended. */
-void	window_add(struct window *window, struct printout *printout);
+/*
+ * Add the printout of unacked_get_free_printout(), once its writing has ended.
+ */
+void	unacked_add_printout(struct unacked_claims *unacked,
+	    struct printout *printout);
 
 /* Settle the claims whose output is safe or has failed, and sync if due. */
-void	window_settle(struct window *window);
+void	unacked_settle_safe_claims(struct unacked_claims *unacked);
 
-/* Wait a moment for the sink or a signal, and then window_settle(). */
-void	window_wait(struct window *window);
+/*
+ * Wait a moment for the sink or a signal, and then
+ * unacked_settle_safe_claims().
+ */
+void	unacked_wait_and_settle(struct unacked_claims *unacked);
 
-bool	window_has_keys(const struct window *window);
+bool	unacked_has_keyed_messages(const struct unacked_claims *unacked);
 
-/* Does the queue have no other messages than those in the window? */
-bool	window_holds_all(const struct window *window);
+/* Does the queue have no other messages than those of these claims? */
+bool	unacked_holds_whole_queue(const struct unacked_claims *unacked);
 
 #endif /* CMD_QPOP_PRINT_UNACKED_CLAIMS_H */

@@ -41,13 +41,14 @@ writer_release(struct writer *writer)
 
 /* Return the index of the last message so far that has any output. */
 static size_t
-find_last_message(const struct printout *printout)
+find_last_nonempty_message(const struct printout *printout)
 {
 	size_t last = printout->cnt - 1;
 
 	if (printout->messages[last].end == UINT64_MAX)
 		last--;
-	while (printout->messages[last].end == printout_measure(printout, last))
+	while (printout->messages[last].end ==
+	    printout_bytes_of_first(printout, last))
 		last--;
 	return last;
 }
@@ -58,22 +59,22 @@ may_begin_message(void)
 {
 	signals_forward_to_sink();
 	return signals_count() == 0 ||
-	    (signals_count() == 1 && sink_needs_last_message());
+	    (signals_count() == 1 && sink_needs_one_more_message());
 }
 
 /* Wait until the sink admits the next piece.  Returns false to stop. */
 static bool
-admit_piece(struct writer *writer)
+await_permission_to_write(struct writer *writer)
 {
 	const struct printout *printout = writer->printout;
-	size_t first = printout_count_complete(printout);
-	size_t last = find_last_message(printout);
+	size_t first = printout_count_written(printout);
+	size_t last = find_last_nonempty_message(printout);
 
 	while (may_begin_message()) {
 		bool is_last = first == last || signals_count() > 0;
 		size_t end = is_last ? first + 1 : last;
 		const struct sink_piece piece = {
-			.len = printout_measure(printout, end) -
+			.len = printout_bytes_of_first(printout, end) -
 			    printout->written,
 			.messages_cnt = end - first,
 			.records_cnt = end - first,
@@ -81,8 +82,9 @@ admit_piece(struct writer *writer)
 		uint64_t admitted_len;
 		enum sink_turn turn;
 
-		sink_expect(is_last ? SINK_MORE_LATER : SINK_MORE_READY);
-		turn = sink_admit(&piece, &admitted_len);
+		sink_set_output_forecast(is_last ? SINK_MORE_LATER :
+		    SINK_MORE_READY);
+		turn = sink_ask_to_write(&piece, &admitted_len);
 		if (turn == SINK_GO)
 			writer->admitted = printout->written + admitted_len;
 		if (turn != SINK_WAIT)
@@ -97,10 +99,10 @@ admit_piece(struct writer *writer)
 static uint64_t
 count_bytes_to_finish(const struct printout *printout)
 {
-	size_t done = printout_count_complete(printout);
+	size_t done = printout_count_written(printout);
 
 	if (done == printout->cnt ||
-	    printout->written == printout_measure(printout, done))
+	    printout->written == printout_bytes_of_first(printout, done))
 		return 0;
 	return printout->messages[done].end - printout->written;
 }
@@ -124,7 +126,8 @@ count_allowed_bytes(struct writer *writer, size_t len)
 	} else if (!sink_limits()->needs_next_output) {
 		return len;
 	}
-	if (printout->written >= writer->admitted && !admit_piece(writer))
+	if (printout->written >= writer->admitted &&
+	    !await_permission_to_write(writer))
 		return 0;
 	return MIN(len, writer->admitted - printout->written);
 }
@@ -139,14 +142,14 @@ write_interruptibly(const void *data, size_t len)
 	int errnum;
 
 	if (ticks)
-		signals_set_ticking(true);
+		signals_set_periodic_alarm(true);
 	n = sink_write(data, len);
 	errnum = errno;
 	/* Another process may have made the shared descriptor non-blocking. */
 	if (n == -1 && errnum == EAGAIN)
 		(void)poll(&out, 1, -1);
 	if (ticks) {
-		signals_set_ticking(false);
+		signals_set_periodic_alarm(false);
 		sink_step();
 	}
 	errno = errnum;
@@ -191,7 +194,7 @@ flush_buffer(struct writer *writer)
 
 /* Make room to note the next message before it is written. */
 static int
-make_room_for_message(struct printout *printout)
+grow_message_list(struct printout *printout)
 {
 	if (printout->cnt < printout->cap)
 		return 0;
@@ -200,7 +203,8 @@ make_room_for_message(struct printout *printout)
 }
 
 static void
-record_message(struct printout *printout, const struct queue_message *message)
+add_to_message_list(struct printout *printout,
+    const struct queue_message *message)
 {
 	/* The end of the message is not known yet. */
 	printout->messages[printout->cnt++] = (struct printed){ message->seq,
@@ -221,7 +225,8 @@ record_message_end(struct writer *writer, uint64_t unbuffered_len)
 
 /* Write a large payload without copying it. */
 static int
-put_directly(struct writer *writer, const struct queue_message *message)
+write_payload_unbuffered(struct writer *writer,
+    const struct queue_message *message)
 {
 	const struct frame *frame = &writer->consumer->options->frame;
 	uint32_t head;
@@ -251,7 +256,7 @@ put_message(struct writer *writer, const struct queue_message *message)
 	int rc;
 
 	if (writer->is_bare && message->payload_len >= DIRECT_MIN)
-		return put_directly(writer, message);
+		return write_payload_unbuffered(writer, message);
 	if (writer->is_bare)
 		rc = frame_put(&writer->consumer->options->frame, &writer->out,
 		    message->payload, message->payload_len);
@@ -293,13 +298,13 @@ put_messages(struct writer *writer)
 	struct queue *queue = writer->consumer->queue;
 	struct queue_message message;
 
-	while (make_room_for_message(printout) == 0) {
+	while (grow_message_list(printout) == 0) {
 		int got = queue_claim_next(queue, printout->claim, &message);
 
 		if (got != 1)
 			return got;
-		record_message(printout, &message);
-		if (into != NULL && into_has(into, &message)) {
+		add_to_message_list(printout, &message);
+		if (into != NULL && into_has_message(into, &message)) {
 			record_message_end(writer, 0);
 			printout->skipped_cnt++;
 			continue;
@@ -307,13 +312,13 @@ put_messages(struct writer *writer)
 		if (put_message(writer, &message) == -1)
 			return 1;
 		if (into != NULL)
-			into_add(into, &message);
+			into_record_message(into, &message);
 	}
 	return -1;
 }
 
 void
-writer_print(struct writer *writer, struct printout *printout)
+writer_print_claim(struct writer *writer, struct printout *printout)
 {
 	int rc;
 
@@ -330,7 +335,7 @@ writer_print(struct writer *writer, struct printout *printout)
 		report_format_failure(writer->consumer);
 	/* Write what came before the message that failed. */
 	(void)flush_buffer(writer);
-	if (printout_measure_incomplete(printout) > 0)
-		sink_abandon_record(printout_measure_incomplete(printout));
-	sink_end(printout->cnt);
+	if (printout_half_written_bytes(printout) > 0)
+		sink_undo_partial_record(printout_half_written_bytes(printout));
+	sink_end_messages(printout->cnt);
 }

@@ -32,6 +32,6 @@ void	writer_init(struct writer *writer, struct consumer *consumer);
 void	writer_release(struct writer *writer);
 
 /* Write the printout's claim, and note in the printout how far that went. */
-void	writer_print(struct writer *writer, struct printout *printout);
+void	writer_print_claim(struct writer *writer, struct printout *printout);
 
 #endif /* CMD_QPOP_PRINT_WRITER_H */

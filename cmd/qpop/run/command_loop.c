@@ -54,7 +54,7 @@ enum fill_result {
 
 /* A suspended qpop must hold no lock of a queue. */
 static void
-before_suspend(void *arg)
+pause_syncs_for_suspend(void *arg)
 {
 	const struct input_queues *inputs = arg;
 
@@ -64,7 +64,7 @@ before_suspend(void *arg)
 }
 
 static void
-after_suspend(void *arg)
+resume_syncs_after_suspend(void *arg)
 {
 	const struct input_queues *inputs = arg;
 
@@ -77,8 +77,8 @@ watch_signals(struct run *run)
 {
 	const struct job_signal_options options = {
 		.report_ignored = spawn_shares_terminal(run->pool.options),
-		.before_suspend = before_suspend,
-		.after_suspend = after_suspend,
+		.before_suspend = pause_syncs_for_suspend,
+		.after_suspend = resume_syncs_after_suspend,
 		.arg = &run->inputs,
 	};
 	int fd = job_signals_open(&options);
@@ -109,7 +109,7 @@ handle_signals(void *arg)
 	run->signals_readable = false;
 	while (job_signals_next(&received)) {
 		for (size_t i = 0; i < run->slots_cnt; i++)
-			slot_note_signal(run->slots[i], &received);
+			slot_record_terminal_signal(run->slots[i], &received);
 		if (received.is_ignored)
 			continue;
 		if (run->pool.signal.number == 0) {
@@ -123,8 +123,8 @@ handle_signals(void *arg)
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_interrupt(run->slots[i], &received);
 		if (run->pool.out.reorder != NULL)
-			reorder_interrupt(run->pool.out.reorder);
-		sink_give_up();
+			reorder_stop_awaiting_reader(run->pool.out.reorder);
+		sink_stop_awaiting_reader();
 	}
 }
 
@@ -144,14 +144,14 @@ is_idle(const struct run *run)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
 	if (results_sync_count_busy(run->pool.out.syncs) > 0 ||
-	    inputs_have_pending(&run->inputs))
+	    inputs_have_pending_acks(&run->inputs))
 		return false;
 	return run->pool.out.reorder == NULL ||
 	    reorder_is_empty(run->pool.out.reorder);
 }
 
 static struct mono
-next_inspection(const struct run *run)
+next_periodic_check_time(const struct run *run)
 {
 	struct mono at = run->inspected_at;
 
@@ -206,28 +206,28 @@ snooze_job(void *arg, const struct snooze_request *request)
 
 /* Returns true if more output can be passed on without waiting. */
 static bool
-serve_slots(struct run *run)
+step_slots_and_forward_output(struct run *run)
 {
 	bool more_output;
 
-	if (results_sync_step(run->pool.out.syncs) == -1)
+	if (results_sync_reap_finished(run->pool.out.syncs) == -1)
 		run->pool.error_status = EX_IOERR;
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_step(run->slots[i]);
-	if (mono_passed(next_inspection(run))) {
+	if (mono_passed(next_periodic_check_time(run))) {
 		if (run->pool.out.reorder != NULL)
-			reorder_inspect(run->pool.out.reorder);
+			reorder_check_cancellations(run->pool.out.reorder);
 		for (size_t i = 0; i < run->slots_cnt; i++)
-			slot_inspect(run->slots[i]);
+			slot_run_periodic_checks(run->slots[i]);
 		run->inspected_at = mono_now();
 	}
-	more_output = mux_copy(run->pool.out.mux);
+	more_output = mux_forward_output(run->pool.out.mux);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_settle(run->slots[i]);
 	close_replaced_slots(run);
 	replace_lingering_slots(run);
 	if (run->pool.out.reorder != NULL)
-		more_output = reorder_step(run->pool.out.reorder);
+		more_output = reorder_spool_and_write(run->pool.out.reorder);
 	return more_output;
 }
 
@@ -240,7 +240,7 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
 
 	*total = 0;
 	for (size_t i = 0; i < run->pool.options->jobs; i++) {
-		uint64_t room = slot_room(run->slots[i]);
+		uint64_t room = slot_count_message_room(run->slots[i]);
 
 		*total += room;
 		if (room > most) {
@@ -256,7 +256,7 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
  * cost more messages a try than there are slots.
  */
 static bool
-must_await_results(const struct run *run)
+must_await_result_syncs(const struct run *run)
 {
 	size_t syncing_cnt = results_sync_count_busy(run->pool.out.syncs);
 
@@ -278,11 +278,11 @@ fill_slots(struct run *run)
 		uint64_t total_room;
 		struct slot *slot = find_roomiest_slot(run, &total_room);
 
-		if (slot == NULL || must_await_results(run))
+		if (slot == NULL || must_await_result_syncs(run))
 			break;
 		if (takes_left == 0)
 			return FILL_UNFINISHED;
-		if (!slot_fill(slot, total_room))
+		if (!slot_take_and_start_messages(slot, total_room))
 			return FILL_NO_MESSAGE;
 		takes_left--;
 	}
@@ -295,7 +295,7 @@ fill_slots(struct run *run)
  * because pending output may hold the key or the room that it needs.
  */
 static void
-send_forecast_to_sink(struct run *run, enum fill_result filled)
+tell_sink_if_more_will_come(struct run *run, enum fill_result filled)
 {
 	const struct input_queues *inputs = &run->inputs;
 	const struct more_output_facts facts = {
@@ -306,10 +306,10 @@ send_forecast_to_sink(struct run *run, enum fill_result filled)
 	};
 	bool awaits_server = facts.may_take && inputs->awaited != NULL;
 
-	sink_expect(more_output_predict(inputs->operand, &facts));
+	sink_set_output_forecast(more_output_predict(inputs->operand, &facts));
 	if (run->starved && !awaits_server &&
 	    !reorder_has_output(run->pool.out.reorder))
-		sink_flush();
+		sink_request_commit();
 }
 
 /*
@@ -334,7 +334,7 @@ fill_slots_in_order(struct run *run)
 		reorder_halt(reorder);
 	run->starved = filled != FILL_UNFINISHED &&
 	    find_roomiest_slot(run, &total_room) != NULL;
-	send_forecast_to_sink(run, filled);
+	tell_sink_if_more_will_come(run, filled);
 	return filled;
 }
 
@@ -343,10 +343,11 @@ fill_slots_in_order(struct run *run)
 static struct mono
 next_deadline(const struct run *run)
 {
-	struct mono at = mono_earlier(next_inspection(run),
+	struct mono at = mono_earlier(next_periodic_check_time(run),
 	    progress_deadline());
 
-	at = mono_earlier(at, sink_deadline(inputs_have_pending(&run->inputs)));
+	at = mono_earlier(at,
+	    sink_deadline(inputs_have_pending_acks(&run->inputs)));
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		at = mono_earlier(at, slot_deadline(run->slots[i]));
 	if (run->pool.out.reorder != NULL)
@@ -366,13 +367,13 @@ run_one_turn(struct run *run)
 	if (run->signals_readable)
 		handle_signals(run);
 	snooze_listener_serve(snooze_job, run);
-	more_output = serve_slots(run);
+	more_output = step_slots_and_forward_output(run);
 	inputs_settle_pending(&run->inputs);
 	if (run->pool.out.reorder != NULL)
 		filled = fill_slots_in_order(run);
 	else
 		filled = fill_slots(run);
-	deadline = inputs_flush(&run->inputs);
+	deadline = inputs_flush_dispositions(&run->inputs);
 	if (filled == FILL_NO_MESSAGE && is_idle(run))
 		run->exhausted = !inputs_expect_more(&run->inputs);
 	if (!may_take_more(run)) {
@@ -380,7 +381,7 @@ run_one_turn(struct run *run)
 		if (filled == FILL_NO_MESSAGE)
 			filled = FILL_NO_ROOM;
 		for (size_t i = 0; i < run->slots_cnt; i++)
-			slot_dismiss_worker(run->slots[i]);
+			slot_ask_idle_worker_to_exit(run->slots[i]);
 		if (is_idle(run))
 			return false;
 	}
@@ -440,16 +441,16 @@ choose_exit_status(struct run *run)
 	if (pool->signal.number == SIGTERM && pool->options->follow)
 		return EX_OK;
 	if (pool->signal.number != 0)
-		return take_end_by_signal(consumer, pool->signal.number);
+		return take_defer_exit_by_signal(consumer, pool->signal.number);
 	if (sink_has_lost_qpush())
 		return EX_IOERR;
 	if (lost_reader && !run->sigpipe_was_ignored)
-		return take_end_by_signal(consumer, SIGPIPE);
+		return take_defer_exit_by_signal(consumer, SIGPIPE);
 	if (lost_reader)
 		return EX_IOERR;
 	if (pool->stop_status != 0)
 		return pool->stop_status;
-	return inputs_choose_status(&run->inputs);
+	return inputs_choose_exit_status(&run->inputs);
 }
 
 static int
@@ -478,9 +479,9 @@ run_commands(struct run *run, struct consumer *consumer)
 	watch_signals(run);
 	snooze_listener_open();
 	for (size_t i = 0; i < run->inputs.sources_cnt; i++)
-		retry_policy_check_backoff(options,
+		retry_warn_if_backoff_capped(options,
 		    source_read_limits(&run->inputs.sources[i]).backoff_ns);
-	report_begin(options);
+	report_start_progress_meter(options);
 	run->inspected_at = mono_now();
 
 	while (run_one_turn(run))
@@ -488,7 +489,7 @@ run_commands(struct run *run, struct consumer *consumer)
 
 	snooze_listener_close();
 	for (size_t i = 0; i < run->inputs.sources_cnt; i++)
-		source_finish(&run->inputs.sources[i]);
+		source_sync_at_exit(&run->inputs.sources[i]);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_close(run->slots[i]);
 	report_summary(&run->inputs, pool_is_halting(pool));
@@ -503,7 +504,7 @@ run_commands(struct run *run, struct consumer *consumer)
 }
 
 int
-run_main(struct consumer *consumer)
+command_loop_main(struct consumer *consumer)
 {
 	const struct options *options = consumer->options;
 	struct run run = { .pool.options = options };

@@ -18,7 +18,7 @@
 
 /* Can the jobs' output reach the terminal without passing through qpop? */
 static bool
-output_may_bypass_us(const struct options *options)
+may_jobs_write_to_terminal(const struct options *options)
 {
 	if (spawn_shares_terminal(options))
 		return true;
@@ -29,9 +29,9 @@ output_may_bypass_us(const struct options *options)
 }
 
 void
-report_begin(const struct options *options)
+report_start_progress_meter(const struct options *options)
 {
-	if (!options->quiet && !output_may_bypass_us(options))
+	if (!options->quiet && !may_jobs_write_to_terminal(options))
 		meter_start();
 }
 
@@ -67,7 +67,7 @@ report_progress(const struct input_queues *inputs,
 		counts.left = MIN(counts.left,
 		    operand->options->count - operand->taken);
 		if (reorder != NULL)
-			reorder_count(reorder, &counts);
+			reorder_adjust_progress_counts(reorder, &counts);
 		meter_show(&counts);
 	}
 	progress_restore();
@@ -102,18 +102,18 @@ read_group_stats(const struct consumer *consumer)
 
 /* Print "QUEUE: 3 jobs TEXT", unless cnt is 0. */
 static void
-report_jobs(const struct options *options, uint64_t cnt, const char *text)
+report_job_count(const struct options *options, uint64_t cnt, const char *text)
 {
 	if (cnt > 0)
 		warnx("%s: %" PRIu64 " %s %s", options->path, cnt,
 		    cnt == 1 ? "job" : "jobs", text);
 }
 
-/* Call report_jobs() with a text that advises to run qpop again. */
+/* Call report_job_count() with a text that advises to run qpop again. */
 static void
 report_jobs_left(const struct options *options, uint64_t cnt, const char *text)
 {
-	report_jobs(options, cnt, text);
+	report_job_count(options, cnt, text);
 	if (cnt > 0)
 		missing_advise_appending(options);
 }
@@ -125,7 +125,7 @@ report_jobs_for_later(const struct options *options, uint64_t cnt,
 	char text[128];
 
 	(void)snprintf(text, sizeof(text), "%s; run qpop again later%s", state,
-	    missing_suggest_following(options));
+	    missing_follow_option_hint(options));
 	report_jobs_left(options, cnt, text);
 }
 
@@ -149,7 +149,7 @@ report_waiting_jobs(const struct source *source)
 
 /* Users of xargs take -n for the size of a batch. */
 static void
-explain_count(const struct consumer *consumer)
+hint_count_is_not_batch_size(const struct consumer *consumer)
 {
 	const struct options *options = consumer->options;
 
@@ -164,7 +164,7 @@ report_summary(const struct input_queues *inputs, bool halted)
 {
 	progress_erase();
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
-		missing_add_dead_letters(inputs->sources[i].tally.dead);
+		missing_count_dead_letters(inputs->sources[i].tally.dead);
 	if (inputs->operand->options->quiet || inputs->operand->taken == 0 ||
 	    inputs_error(inputs) != 0 || !isatty(STDERR_FILENO))
 		return;
@@ -175,14 +175,14 @@ report_summary(const struct input_queues *inputs, bool halted)
 
 		/* feed/ reports on the queue of "qpush | qpop". */
 		if (options->nameless && !options->urgent) {
-			explain_count(source->consumer);
+			hint_count_is_not_batch_size(source->consumer);
 			continue;
 		}
 		if (options->keep_order)	/* missing_results.h reports. */
 			continue;
 		queue_warn_dead(options->path, options->group_name,
 		    source->tally.dead);
-		report_jobs(options, source->tally.lost, "failed, and -m "
+		report_job_count(options, source->tally.lost, "failed, and -m "
 		    "allows no retry");
 		if (!halted)
 			report_waiting_jobs(source);

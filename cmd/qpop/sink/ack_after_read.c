@@ -1,6 +1,6 @@
 /*
- * ack_after_read: a pipe under -u, in which output is safe once its reader has come
- * back for more.
+ * ack_after_read: a pipe under -u, in which output is safe once its reader has
+ * come back for more.
  *
  * Only further output can show that.  So the last message before a pause goes
  * into the pipe alone: reading it proves that all earlier ones are finished.
@@ -52,7 +52,7 @@ struct reader {
 static struct reader reader;
 
 static void
-begin_following(struct sink *sink)
+init_reader_tracking(struct sink *sink)
 {
 	(void)sink;
 	reader = (struct reader){ .chunk_size = CHUNK_SIZE_START,
@@ -60,13 +60,13 @@ begin_following(struct sink *sink)
 }
 
 static bool
-is_behind(const struct sink *sink)
+has_unread_output(const struct sink *sink)
 {
 	return reader.position.read < sink->written;
 }
 
 static void
-end_chunk(void)
+end_chunk_and_adapt_size(void)
 {
 	if (reader.chunk_cnt == 0)
 		return;
@@ -77,36 +77,38 @@ end_chunk(void)
 }
 
 static void
-measure_reader(struct sink *sink)
+update_reader_progress(struct sink *sink)
 {
 	struct mono now = mono_now();
 
-	if (is_behind(sink))
+	if (has_unread_output(sink))
 		reader.chunk_ns += now.ns - reader.measured_at.ns;
 	reader.measured_at = now;
 	read_position_measure(&reader.position, sink->written);
 	reader.progress.safe = MAX(reader.progress.safe,
 	    reader.position.finished);
-	if (reader.position.is_closed && is_behind(sink))
+	if (reader.position.is_closed && has_unread_output(sink))
 		sink->has_lost_reader = true;
 	if (sink->has_lost_reader || sink->is_broken || sink->has_given_up)
 		reader.progress.is_final = true;
 	assert(reader.progress.safe <= sink->written);
-	if (!is_behind(sink) && reader.chunk_cnt >= reader.chunk_size.credit)
-		end_chunk();
+	if (!has_unread_output(sink) &&
+	    reader.chunk_cnt >= reader.chunk_size.credit)
+		end_chunk_and_adapt_size();
 }
 
 /* --- writing -------------------------------------------------------------- */
 
 /* A reader that was idle has not shown how quick it is. */
 static uint64_t
-find_credit(struct sink *sink)
+count_wanted_messages(struct sink *sink)
 {
-	measure_reader(sink);
+	update_reader_progress(sink);
 	if (reader.progress.safe == sink->written &&
 	    mono_now().ns - reader.idle_since.ns > CHUNK_TARGET_NS)
 		reader.chunk_size = CHUNK_SIZE_START;
-	if (is_behind(sink) && reader.chunk_cnt >= reader.chunk_size.credit)
+	if (has_unread_output(sink) &&
+	    reader.chunk_cnt >= reader.chunk_size.credit)
 		return 0;
 	return reader.chunk_size.credit;
 }
@@ -119,16 +121,17 @@ static void
 record_forecast(struct sink *sink, enum sink_forecast forecast)
 {
 	reader.forecast = forecast;
-	reader.has_read_last = forecast == SINK_NO_MORE && !is_behind(sink) &&
-	    reader.progress.safe < sink->written;
+	reader.has_read_last = forecast == SINK_NO_MORE &&
+	    !has_unread_output(sink) && reader.progress.safe < sink->written;
 }
 
 static enum sink_turn
-choose_turn(const struct sink *sink, size_t records_cnt, bool is_last)
+choose_write_wait_or_stop(const struct sink *sink, size_t records_cnt,
+    bool is_last)
 {
 	if (reader.progress.is_final)
 		return SINK_STOP;
-	if (!is_behind(sink))
+	if (!has_unread_output(sink))
 		return SINK_GO;
 	if (sink->is_interrupted && reader.last_went_alone && records_cnt > 0)
 		return SINK_STOP;
@@ -139,7 +142,7 @@ choose_turn(const struct sink *sink, size_t records_cnt, bool is_last)
 }
 
 static enum sink_turn
-admit_piece(struct sink *sink, const struct sink_piece *piece,
+grant_write_if_reader_ready(struct sink *sink, const struct sink_piece *piece,
     uint64_t *admitted_len)
 {
 	bool is_held_byte = reader.holds_last_byte && piece->len == 1;
@@ -149,12 +152,12 @@ admit_piece(struct sink *sink, const struct sink_piece *piece,
 	enum sink_turn turn;
 
 	assert(!is_last || piece->records_cnt == 1);
-	measure_reader(sink);
-	turn = choose_turn(sink, records_cnt, is_last);
+	update_reader_progress(sink);
+	turn = choose_write_wait_or_stop(sink, records_cnt, is_last);
 	if (turn != SINK_GO)
 		return turn;
 	if (is_last)
-		end_chunk();
+		end_chunk_and_adapt_size();
 	reader.chunk_cnt += records_cnt;
 	reader.last_went_alone = is_last;
 	reader.has_read_last = false;
@@ -166,7 +169,7 @@ admit_piece(struct sink *sink, const struct sink_piece *piece,
 }
 
 static bool
-needs_last_message(void)
+needs_one_more_message(void)
 {
 	return !reader.last_went_alone && !reader.progress.is_final;
 }
@@ -177,7 +180,7 @@ needs_last_message(void)
  * them to stay in order.
  */
 static uint64_t
-mark_output(struct sink *sink, const struct sink_output *output)
+get_output_end_mark(struct sink *sink, const struct sink_output *output)
 {
 	if (output->is_lost || (output->is_empty && !output->has_keys))
 		return SINK_SAFE_MARK;
@@ -188,7 +191,7 @@ mark_output(struct sink *sink, const struct sink_output *output)
 
 /* The reader has read all output, and no more will follow for now. */
 static void
-decide_on_last_message(struct sink *sink)
+decide_if_last_message_is_safe(struct sink *sink)
 {
 	bool is_doubtful = sink->is_interrupted || !reader.last_went_alone;
 
@@ -207,18 +210,18 @@ decide_on_last_message(struct sink *sink)
 }
 
 static void
-follow_reader(struct sink *sink)
+poll_reader_progress(struct sink *sink)
 {
-	bool was_behind = is_behind(sink);
+	bool was_behind = has_unread_output(sink);
 
-	measure_reader(sink);
-	reader.has_emptied = was_behind && !is_behind(sink);
+	update_reader_progress(sink);
+	reader.has_emptied = was_behind && !has_unread_output(sink);
 	if (reader.has_read_last && !reader.progress.is_final)
-		decide_on_last_message(sink);
+		decide_if_last_message_is_safe(sink);
 }
 
 static void
-report_finished(struct sink *sink, struct chain_link *link,
+get_reader_progress(struct sink *sink, struct chain_link *link,
     struct sink_progress *progress)
 {
 	(void)sink;
@@ -238,29 +241,29 @@ find_next_poll(const struct sink *sink, bool marks_wait)
 		return mono_now();
 	if (reader.has_read_last)
 		return sink->is_interrupted ? reader.survived_at : mono_now();
-	if (!is_behind(sink))
+	if (!has_unread_output(sink))
 		return MONO_NEVER;
 	gap_ns = MAX(gap_ns / POLLS_PER_CHUNK, POLL_GAP_MIN_NS);
 	return mono_after(MIN(gap_ns, POLL_GAP_MAX_NS));
 }
 
 static void
-start_survival_timer(struct sink *sink)
+start_signal_grace_period(struct sink *sink)
 {
 	(void)sink;
 	reader.survived_at = mono_after(SURVIVAL_NS);
 }
 
 const struct sink_operations unbuffered_operations = {
-	.open = begin_following,
-	.credit = find_credit,
-	.expect = record_forecast,
-	.admit = admit_piece,
-	.needs_last_message = needs_last_message,
-	.mark = mark_output,
-	.step = follow_reader,
-	.poll = report_finished,
-	.is_behind = is_behind,
+	.open = init_reader_tracking,
+	.count_wanted_messages = count_wanted_messages,
+	.set_output_forecast = record_forecast,
+	.ask_to_write = grant_write_if_reader_ready,
+	.needs_one_more_message = needs_one_more_message,
+	.mark_output_end = get_output_end_mark,
+	.step = poll_reader_progress,
+	.poll_safe_mark = get_reader_progress,
+	.has_unread_output = has_unread_output,
 	.deadline = find_next_poll,
-	.interrupt = start_survival_timer,
+	.interrupt = start_signal_grace_period,
 };

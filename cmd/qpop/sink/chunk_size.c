@@ -33,7 +33,7 @@ choose_target_ns(const struct chunk_size *chunk_size)
 }
 
 static void
-shrink_credit(struct chunk_size *chunk_size, uint64_t fitting_cnt)
+shrink_next_chunk(struct chunk_size *chunk_size, uint64_t fitting_cnt)
 {
 	chunk_size->credit = MAX(fitting_cnt, 1);
 	if (chunk_size->credit == 1)
@@ -45,7 +45,8 @@ shrink_credit(struct chunk_size *chunk_size, uint64_t fitting_cnt)
  * is a trial, which must wait for chunks_until_trial.
  */
 static void
-grow_credit(struct chunk_size *chunk_size, uint64_t cnt, uint64_t fitting_cnt)
+grow_next_chunk(struct chunk_size *chunk_size, uint64_t cnt,
+    uint64_t fitting_cnt)
 {
 	uint64_t wanted_cnt = MIN(fitting_cnt, GROWTH_MAX * cnt);
 
@@ -75,7 +76,7 @@ chunk_size_adapt(struct chunk_size *chunk_size, uint64_t cnt, int64_t took_ns)
 	fitting_cnt = (uint64_t)((double)cnt * (double)target_ns /
 	    (double)took_ns);
 	if (took_ns > target_ns)
-		shrink_credit(chunk_size, fitting_cnt);
+		shrink_next_chunk(chunk_size, fitting_cnt);
 	else if (took_ns < target_ns / 5 * 4)
-		grow_credit(chunk_size, cnt, fitting_cnt);
+		grow_next_chunk(chunk_size, cnt, fitting_cnt);
 }

@@ -1,4 +1,7 @@
-/* claim_size_limits: how messages are best taken and written for each kind of sink. */
+/*
+ * claim_size_limits: how messages are best taken and written for each kind of
+ * sink.
+ */
 
 #include "inside.h"
 
@@ -16,7 +19,9 @@ const struct sink_limits limits_of_kinds[] = {
 		.pending_commands = UINT32_MAX,
 		.may_give_way = true,
 	},
-	/* sink_credit() keeps the claims of a slow reader small. */
+	/*
+	 * sink_count_wanted_messages() keeps the claims of a slow reader small.
+	 */
 	[SINK_UNBUFFERED] = {
 		.claim_messages = CLAIM_MESSAGES,
 		.first_claim_bytes = MIB,

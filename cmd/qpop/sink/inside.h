@@ -13,7 +13,7 @@ struct sink {
 	enum sink_kind kind;
 	mode_t stdout_type;	/* S_IFREG, S_IFIFO, ...; 0 with --into. */
 	uint64_t written;	/* Bytes that the output has taken. */
-	bool is_in_message;	/* Bytes were written since sink_end(). */
+	bool is_in_message;	/* A message's output is partly written. */
 	bool has_abandoned_record;
 	bool is_broken;
 	uint64_t highest_mark, highest_safe_mark;
@@ -27,23 +27,25 @@ struct sink {
 
 /*
  * Each member implements the function of sink.h with the same name.  All except
- * poll may be NULL.
+ * poll_safe_mark may be NULL.
  */
 struct sink_operations {
 	void (*open)(struct sink *sink);
 	void (*close)(struct sink *sink);
-	uint64_t (*credit)(struct sink *sink);
-	void (*expect)(struct sink *sink, enum sink_forecast forecast);
-	enum sink_turn (*admit)(struct sink *sink,
+	uint64_t (*count_wanted_messages)(struct sink *sink);
+	void (*set_output_forecast)(struct sink *sink,
+	    enum sink_forecast forecast);
+	enum sink_turn (*ask_to_write)(struct sink *sink,
 	    const struct sink_piece *piece, uint64_t *admitted_len);
-	bool (*needs_last_message)(void);
-	void (*end)(struct sink *sink, size_t messages_cnt);
-	uint64_t (*mark)(struct sink *sink, const struct sink_output *output);
+	bool (*needs_one_more_message)(void);
+	void (*end_messages)(struct sink *sink, size_t messages_cnt);
+	uint64_t (*mark_output_end)(struct sink *sink,
+	    const struct sink_output *output);
 	void (*step)(struct sink *sink);
-	void (*poll)(struct sink *sink, struct chain_link *link,
+	void (*poll_safe_mark)(struct sink *sink, struct chain_link *link,
 	    struct sink_progress *progress);
-	bool (*is_behind)(const struct sink *sink);
-	void (*flush)(struct sink *sink);
+	bool (*has_unread_output)(const struct sink *sink);
+	void (*request_commit)(struct sink *sink);
 	struct mono (*deadline)(const struct sink *sink, bool marks_wait);
 	void (*interrupt)(struct sink *sink);
 };

@@ -1,6 +1,6 @@
 /*
- * pipe_to_qpush: a pipe to a qpush, in which output is safe once qpush has stored it.
- * raftctl propose confirms in the same way.
+ * pipe_to_qpush: a pipe to a qpush, in which output is safe once qpush has
+ * stored it.  raftctl propose confirms in the same way.
  *
  * chain/ has the protocol.  The protocol's positions begin where qpush began to
  * read, so they are shifted past all marks that were given out before it
@@ -12,7 +12,7 @@
 static uint64_t joined_at;
 
 static uint64_t
-shift_position(uint64_t position)
+pipe_offset_to_mark(uint64_t position)
 {
 	if (position > UINT64_MAX - joined_at)
 		return UINT64_MAX;
@@ -20,34 +20,35 @@ shift_position(uint64_t position)
 }
 
 static void
-begin_chain(struct sink *sink)
+init_qpush_sink(struct sink *sink)
 {
 	joined_at = sink->written;
 	if (sink->is_interrupted)
-		chain_interrupt();
+		chain_limit_wait_after_signal();
 }
 
 /* Lost output waits too, because qpush may have refused just that output. */
 static uint64_t
-mark_output(struct sink *sink, const struct sink_output *output)
+get_output_end_mark(struct sink *sink, const struct sink_output *output)
 {
-	uint64_t position = chain_mark(output->len, output->printed_since);
+	uint64_t position = chain_mark_output_end(output->len,
+	    output->printed_since);
 
 	(void)sink;
 	if (output->is_unchecked && !output->is_lost)
 		position = chain_void_mark_if_ended(position);
-	return shift_position(position);
+	return pipe_offset_to_mark(position);
 }
 
 static void
-report_stored(struct sink *sink, struct chain_link *link,
+get_confirmed_progress(struct sink *sink, struct chain_link *link,
     struct sink_progress *progress)
 {
 	struct chain_progress chain_progress;
 
 	(void)sink;
-	chain_poll(link, &chain_progress);
-	progress->safe = shift_position(chain_progress.safe);
+	chain_poll_confirmations(link, &chain_progress);
+	progress->safe = pipe_offset_to_mark(chain_progress.safe);
 	progress->is_final = chain_progress.is_final;
 }
 
@@ -59,16 +60,16 @@ find_next_poll(const struct sink *sink, bool marks_wait)
 }
 
 static void
-limit_wait(struct sink *sink)
+limit_wait_after_signal(struct sink *sink)
 {
 	(void)sink;
-	chain_interrupt();
+	chain_limit_wait_after_signal();
 }
 
 const struct sink_operations qpush_operations = {
-	.open = begin_chain,
-	.mark = mark_output,
-	.poll = report_stored,
+	.open = init_qpush_sink,
+	.mark_output_end = get_output_end_mark,
+	.poll_safe_mark = get_confirmed_progress,
 	.deadline = find_next_poll,
-	.interrupt = limit_wait,
+	.interrupt = limit_wait_after_signal,
 };

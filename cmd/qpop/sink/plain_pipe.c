@@ -31,7 +31,7 @@ report_all_safe(struct sink *sink, struct chain_link *link,
 }
 
 static void
-check_for_slow_reader(struct sink *sink)
+warn_if_reader_is_slow(struct sink *sink)
 {
 	if (!sink->watches_reader)
 		return;
@@ -58,25 +58,25 @@ find_next_check(const struct sink *sink, bool marks_wait)
 
 /* A quick reader delays our exit only until it has emptied the pipe. */
 static void
-check_last_output(struct sink *sink)
+warn_of_slow_reader_at_close(struct sink *sink)
 {
 	struct timespec gap = { .tv_nsec = POLL_GAP_FIRST_NS };
 	struct mono give_up_at = mono_after(SLOW_NS);
 
-	check_for_slow_reader(sink);
+	warn_if_reader_is_slow(sink);
 	while (sink->watches_reader && position.read < sink->written &&
 	    !position.is_closed) {
 		(void)nanosleep(&gap, NULL);
 		if (gap.tv_nsec < POLL_GAP_MAX_NS)
 			gap.tv_nsec *= 2;
 		overdue_at = mono_earlier(overdue_at, give_up_at);
-		check_for_slow_reader(sink);
+		warn_if_reader_is_slow(sink);
 	}
 }
 
 const struct sink_operations plain_operations = {
-	.close = check_last_output,
-	.step = check_for_slow_reader,
-	.poll = report_all_safe,
+	.close = warn_of_slow_reader_at_close,
+	.step = warn_if_reader_is_slow,
+	.poll_safe_mark = report_all_safe,
 	.deadline = find_next_check,
 };

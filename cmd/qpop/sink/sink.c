@@ -44,7 +44,7 @@ find_type_of_stdout(void)
 
 /* Should a person be told about -u if the reader is slow? */
 static bool
-may_hint(const struct sink_options *options)
+may_warn_of_slow_reader(const struct sink_options *options)
 {
 	return options->could_follow && !options->quiet &&
 	    sink.stdout_type == S_IFIFO && isatty(STDERR_FILENO);
@@ -55,7 +55,7 @@ switch_to_kind(enum sink_kind kind)
 {
 	sink.kind = kind;
 	sink.watches_reader = kind == SINK_UNBUFFERED ||
-	    (kind == SINK_PLAIN && may_hint(&sink.options));
+	    (kind == SINK_PLAIN && may_warn_of_slow_reader(&sink.options));
 	operations = kinds[kind];
 	if (operations->open != NULL)
 		operations->open(&sink);
@@ -68,7 +68,7 @@ choose_kind(const struct sink_options *options)
 
 	if (options->into != NULL)
 		return SINK_INTO;
-	if (chain_is_joined())
+	if (chain_is_connected())
 		return SINK_QPUSH;
 	if (options->syncs_file && type == S_IFREG)
 		return SINK_FILE;
@@ -105,35 +105,35 @@ sink_limits(void)
 /* --- writing -------------------------------------------------------------- */
 
 uint64_t
-sink_credit(void)
+sink_count_wanted_messages(void)
 {
-	if (operations->credit == NULL)
+	if (operations->count_wanted_messages == NULL)
 		return UINT64_MAX;
-	return operations->credit(&sink);
+	return operations->count_wanted_messages(&sink);
 }
 
 void
-sink_expect(enum sink_forecast forecast)
+sink_set_output_forecast(enum sink_forecast forecast)
 {
-	if (operations->expect != NULL)
-		operations->expect(&sink, forecast);
+	if (operations->set_output_forecast != NULL)
+		operations->set_output_forecast(&sink, forecast);
 }
 
 enum sink_turn
-sink_admit(const struct sink_piece *piece, uint64_t *admitted_len)
+sink_ask_to_write(const struct sink_piece *piece, uint64_t *admitted_len)
 {
 	assert(piece->len > 0);
 	*admitted_len = piece->len;
-	if (operations->admit == NULL)
+	if (operations->ask_to_write == NULL)
 		return SINK_GO;
-	return operations->admit(&sink, piece, admitted_len);
+	return operations->ask_to_write(&sink, piece, admitted_len);
 }
 
 bool
-sink_needs_last_message(void)
+sink_needs_one_more_message(void)
 {
-	return operations->needs_last_message != NULL &&
-	    operations->needs_last_message();
+	return operations->needs_one_more_message != NULL &&
+	    operations->needs_one_more_message();
 }
 
 bool
@@ -143,7 +143,7 @@ sink_may_block(void)
 }
 
 static ssize_t
-write_to_into(const void *data, size_t len)
+write_to_into_file(const void *data, size_t len)
 {
 	if (into_write(sink.options.into, data, len) == 0)
 		return (ssize_t)len;
@@ -159,7 +159,7 @@ write_to_stdout(const void *data, size_t len)
 	int errnum;
 
 	if (sink.stdout_type == S_IFREG)
-		done = partial_write_track(data, len);
+		done = write_stdout_undoably(data, len);
 	else
 		done = write(STDOUT_FILENO, data, len);
 	errnum = errno;
@@ -181,7 +181,7 @@ sink_write(const void *data, size_t len)
 	ssize_t done;
 
 	if (sink.kind == SINK_INTO)
-		done = write_to_into(data, len);
+		done = write_to_into_file(data, len);
 	else
 		done = write_to_stdout(data, len);
 	if (done > 0) {
@@ -194,12 +194,12 @@ sink_write(const void *data, size_t len)
 }
 
 void
-sink_end(size_t messages_cnt)
+sink_end_messages(size_t messages_cnt)
 {
 	sink.is_in_message = false;
 	sink.messages_cnt += messages_cnt;
-	if (operations->end != NULL)
-		operations->end(&sink, messages_cnt);
+	if (operations->end_messages != NULL)
+		operations->end_messages(&sink, messages_cnt);
 }
 
 uint64_t
@@ -209,7 +209,7 @@ sink_count_messages(void)
 }
 
 void
-sink_abandon_record(uint64_t len)
+sink_undo_partial_record(uint64_t len)
 {
 	assert(len <= sink.written);
 	sink.has_abandoned_record = true;
@@ -221,12 +221,12 @@ sink_abandon_record(uint64_t len)
 }
 
 uint64_t
-sink_mark(const struct sink_output *output)
+sink_mark_output_end(const struct sink_output *output)
 {
 	uint64_t mark = SINK_SAFE_MARK;
 
-	if (operations->mark != NULL)
-		mark = operations->mark(&sink, output);
+	if (operations->mark_output_end != NULL)
+		mark = operations->mark_output_end(&sink, output);
 	sink.highest_mark = MAX(sink.highest_mark, mark);
 	return mark;
 }
@@ -236,17 +236,17 @@ sink_mark(const struct sink_output *output)
 void
 sink_step(void)
 {
-	chain_retry();
-	if (chain_is_joined() && sink.kind != SINK_QPUSH)
+	chain_retry_connect();
+	if (chain_is_connected() && sink.kind != SINK_QPUSH)
 		switch_to_kind(SINK_QPUSH);
 	if (operations->step != NULL)
 		operations->step(&sink);
 }
 
 void
-sink_poll(struct chain_link *link, struct sink_progress *progress)
+sink_poll_safe_mark(struct chain_link *link, struct sink_progress *progress)
 {
-	operations->poll(&sink, link, progress);
+	operations->poll_safe_mark(&sink, link, progress);
 	sink.highest_safe_mark = MAX(sink.highest_safe_mark,
 	    MIN(progress->safe, sink.highest_mark));
 }
@@ -264,20 +264,21 @@ sink_watches_reader(void)
 }
 
 bool
-sink_is_behind(void)
+sink_has_unread_output(void)
 {
-	return operations->is_behind != NULL && operations->is_behind(&sink);
+	return operations->has_unread_output != NULL &&
+	    operations->has_unread_output(&sink);
 }
 
 void
-sink_flush(void)
+sink_request_commit(void)
 {
-	if (operations->flush != NULL)
-		operations->flush(&sink);
+	if (operations->request_commit != NULL)
+		operations->request_commit(&sink);
 }
 
 int
-sink_fd(void)
+sink_confirmation_fd(void)
 {
 	return chain_fd();
 }
@@ -293,7 +294,8 @@ sink_deadline(bool marks_wait)
 void
 sink_wait(void)
 {
-	struct pollfd progress = { .fd = sink_fd(), .events = POLLIN };
+	struct pollfd progress = { .fd = sink_confirmation_fd(),
+	    .events = POLLIN };
 	int64_t left_ns = mono_left_ns(sink_deadline(true));
 	struct timespec left = { .tv_sec = left_ns / NUM_NS_PER_S,
 	    .tv_nsec = left_ns % NUM_NS_PER_S };
@@ -312,7 +314,7 @@ sink_interrupt(void)
 }
 
 void
-sink_give_up(void)
+sink_stop_awaiting_reader(void)
 {
 	sink.has_given_up = true;
 }
@@ -344,7 +346,7 @@ has_disk_less_than(unsigned int room)
 }
 
 bool
-sink_is_at_risk(void)
+sink_is_write_likely_to_fail(void)
 {
 	if (sink.stdout_type == S_IFREG)
 		return has_disk_less_than(SINK_ROOM_MIN);
@@ -369,7 +371,7 @@ sink_has_unconfirming_reader(void)
 }
 
 void
-sink_probe_reader(void)
+sink_detect_closed_reader(void)
 {
 	if (sink.is_broken || !sink_may_block() || !has_reader_left())
 		return;
@@ -385,10 +387,10 @@ sink_is_broken(void)
 
 /* Sinks other than qpush have already reported their failure. */
 void
-sink_report_return(const struct chain_link *link, uint64_t seq)
+sink_report_unconfirmed(const struct chain_link *link, uint64_t seq)
 {
 	if (sink.kind == SINK_QPUSH)
-		chain_report_return(link, sink.options.group_name, seq);
+		chain_report_unconfirmed(link, sink.options.group_name, seq);
 }
 
 int

@@ -1,17 +1,18 @@
 /*
  * sink: where the output goes, and up to which mark it is safe.
  *
- * A caller writes the output of some messages, calls sink_end(), and takes a
- * mark.  The messages may be acknowledged once sink_poll() calls that mark
- * safe; pending_acks.h does the waiting.  Callers only state facts: what they
- * have written, and whether more will come.  The sink alone concludes from
- * these that output is safe, or that it is broken.  Output is safe
+ * A caller writes the output of some messages, calls sink_end_messages(), and
+ * takes a mark.  The messages may be acknowledged once sink_poll_safe_mark()
+ * calls that mark safe; pending_acks.h does the waiting.  Callers only state
+ * facts: what they have written, and whether more will come.  The sink alone
+ * concludes from these that output is safe, or that it is broken.  Output is
+ * safe:
  *
- *	in a pipe or terminal	once it is written		plain_pipe.c
- *	in a pipe, with -u	once the reader reads on	unbuffered.c
- *	in a regular file	after a sync			file.c
- *	in the file of --into	after a commit			file.c, into/
- *	in a pipe to qpush	once qpush has stored it	qpush.c, chain/
+ *   in a pipe or terminal  once it is written        plain_pipe.c
+ *   in a pipe, with -u     once the reader reads on  ack_after_read.c
+ *   in a regular file      after a sync              synced_file.c
+ *   in the file of --into  after a commit            synced_file.c, into/
+ *   in a pipe to qpush     once qpush has stored it  pipe_to_qpush.c, chain/
  *
  * Units:   Later output has a higher mark, or the same.  Where a sink can make
  *          a part of some output safe, an earlier byte has the mark less the
@@ -115,21 +116,24 @@ const struct sink_limits *sink_limits(void);
 /* --- writing -------------------------------------------------------------- */
 
 /* Return how many messages are worth taking now: 0 if the reader lags. */
-uint64_t sink_credit(void);
+uint64_t sink_count_wanted_messages(void);
 
-/* State the forecast before sink_admit().  SINK_NO_MORE lasts for one step. */
-void	sink_expect(enum sink_forecast forecast);
+/*
+ * State the forecast before sink_ask_to_write().  SINK_NO_MORE lasts for one
+ * step.
+ */
+void	sink_set_output_forecast(enum sink_forecast forecast);
 
 /*
  * May the piece be written?  After SINK_GO, *admitted_len says how much of it.
  * If some is left, ask again for that rest.  Without SINK_MORE_READY, the piece
  * must be a single record.
  */
-enum sink_turn sink_admit(const struct sink_piece *piece,
+enum sink_turn sink_ask_to_write(const struct sink_piece *piece,
 	    uint64_t *admitted_len);
 
 /* Was SINK_MORE_READY promised?  Then even a signal allows one more message. */
-bool	sink_needs_last_message(void);
+bool	sink_needs_one_more_message(void);
 
 /* Can a write wait for a reader?  It cannot if the output is a file. */
 bool	sink_may_block(void);
@@ -140,19 +144,19 @@ bool	sink_may_block(void);
 ssize_t	sink_write(const void *data, size_t len);
 
 /* Record that the output of messages_cnt further messages is complete. */
-void	sink_end(size_t messages_cnt);
+void	sink_end_messages(size_t messages_cnt);
 
-/* Return the total of the messages that sink_end() has counted. */
+/* Return the total of the messages that sink_end_messages() has counted. */
 uint64_t sink_count_messages(void);
 
 /*
  * The last len bytes that were written begin a record that will never be
  * complete.  Remove them from a regular file, or warn if that fails.
  */
-void	sink_abandon_record(uint64_t len);
+void	sink_undo_partial_record(uint64_t len);
 
 /* Return the mark for which the messages of this output must wait. */
-uint64_t sink_mark(const struct sink_output *output);
+uint64_t sink_mark_output_end(const struct sink_output *output);
 
 /* --- waiting -------------------------------------------------------------- */
 
@@ -160,22 +164,23 @@ uint64_t sink_mark(const struct sink_output *output);
 void	sink_step(void);
 
 /* Report how far the output of one queue's messages is safe. */
-void	sink_poll(struct chain_link *link, struct sink_progress *progress);
+void	sink_poll_safe_mark(struct chain_link *link,
+	    struct sink_progress *progress);
 
-/* Has sink_poll() called this mark safe?  This is for assertions. */
+/* Has sink_poll_safe_mark() called this mark safe?  This is for assertions. */
 bool	sink_is_safe(uint64_t mark);
 
 /* Must a write that blocks be interrupted now and then, for sink_step()? */
 bool	sink_watches_reader(void);
 
 /* Under -u, was some of our output unread at the last measurement? */
-bool	sink_is_behind(void);
+bool	sink_has_unread_output(void);
 
 /* Sync or commit in the next step, instead of waiting for more output. */
-void	sink_flush(void);
+void	sink_request_commit(void);
 
 /* Return a descriptor that is readable when qpush makes progress, or -1. */
-int	sink_fd(void);
+int	sink_confirmation_fd(void);
 
 /* The time by which sink_step() must be called again, or MONO_NEVER. */
 struct mono sink_deadline(bool marks_wait);
@@ -187,7 +192,7 @@ void	sink_wait(void);
 void	sink_interrupt(void);
 
 /* Wait no longer for a reader, and count no more output as safe for it. */
-void	sink_give_up(void);
+void	sink_stop_awaiting_reader(void);
 
 /* --- failures ------------------------------------------------------------- */
 
@@ -195,7 +200,7 @@ void	sink_give_up(void);
  * Is a write likely to fail, because the reader has left or the disk is almost
  * full?  Many programs ignore such a failure, so they must not write there.
  */
-bool	sink_is_at_risk(void);
+bool	sink_is_write_likely_to_fail(void);
 
 /* Is the output a file on a disk so full that a write may have failed? */
 bool	sink_is_disk_full(void);
@@ -204,13 +209,16 @@ bool	sink_is_disk_full(void);
 bool	sink_has_unconfirming_reader(void);
 
 /* Find out, without writing, whether the reader has left. */
-void	sink_probe_reader(void);
+void	sink_detect_closed_reader(void);
 
-/* Has a write or sink_probe_reader() failed?  Then no more can be written. */
+/*
+ * Has a write or sink_detect_closed_reader() failed?  Then no more can be
+ * written.
+ */
 bool	sink_is_broken(void);
 
 /* Report the first message that returns to its queue because of the sink. */
-void	sink_report_return(const struct chain_link *link, uint64_t seq);
+void	sink_report_unconfirmed(const struct chain_link *link, uint64_t seq);
 
 /* The exit status for a failed write or sync, or 0. */
 int	sink_error(void);

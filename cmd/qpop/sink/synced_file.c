@@ -23,7 +23,10 @@
 #define COMMIT_GAP_MAX_NS	(500 * NUM_NS_PER_MS)
 
 static struct {
-	/* Each sink_end() raises this mark, even if there was no output. */
+	/*
+	 * Each sink_end_messages() raises this mark, even if there was no
+	 * output.
+	 */
 	uint64_t ended;
 	uint64_t ends_cnt;
 	uint64_t safe;
@@ -60,7 +63,7 @@ commit_file(struct sink *sink)
 }
 
 static bool
-must_await_end(const struct sink *sink)
+must_await_message_end(const struct sink *sink)
 {
 	return sink->kind == SINK_INTO && sink->is_in_message;
 }
@@ -70,7 +73,7 @@ static bool
 can_never_commit(const struct sink *sink)
 {
 	return file.has_failed ||
-	    (must_await_end(sink) && sink->has_abandoned_record);
+	    (must_await_message_end(sink) && sink->has_abandoned_record);
 }
 
 static struct mono
@@ -79,7 +82,7 @@ find_commit_time(const struct sink *sink, bool marks_wait)
 	/* No commit is to come, so waiting marks can be settled at once. */
 	if (can_never_commit(sink) || file.safe == file.ended)
 		return marks_wait ? mono_now() : MONO_NEVER;
-	if (must_await_end(sink))
+	if (must_await_message_end(sink))
 		return MONO_NEVER;
 	return file.commit_at;
 }
@@ -133,14 +136,14 @@ count_ended_output(struct sink *sink, size_t messages_cnt)
 }
 
 static uint64_t
-mark_output(struct sink *sink, const struct sink_output *output)
+get_output_end_mark(struct sink *sink, const struct sink_output *output)
 {
 	(void)sink;
 	return output->is_lost ? SINK_SAFE_MARK : file.ended;
 }
 
 static void
-report_committed(struct sink *sink, struct chain_link *link,
+get_committed_progress(struct sink *sink, struct chain_link *link,
     struct sink_progress *progress)
 {
 	(void)link;
@@ -149,11 +152,11 @@ report_committed(struct sink *sink, struct chain_link *link,
 }
 
 const struct sink_operations file_operations = {
-	.admit = commit_before_output,
-	.end = count_ended_output,
-	.mark = mark_output,
+	.ask_to_write = commit_before_output,
+	.end_messages = count_ended_output,
+	.mark_output_end = get_output_end_mark,
 	.step = commit_if_due,
-	.poll = report_committed,
-	.flush = make_commit_due,
+	.poll_safe_mark = get_committed_progress,
+	.request_commit = make_commit_due,
 	.deadline = find_commit_time,
 };

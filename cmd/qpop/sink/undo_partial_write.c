@@ -12,7 +12,7 @@ static uint64_t own_len;
 
 /* Returns -1 if the size is unknown. */
 static off_t
-measure_file(void)
+get_stdout_size(void)
 {
 	struct stat st;
 
@@ -22,9 +22,9 @@ measure_file(void)
 }
 
 ssize_t
-partial_write_track(const void *data, size_t len)
+write_stdout_undoably(const void *data, size_t len)
 {
-	off_t size = measure_file();
+	off_t size = get_stdout_size();
 	ssize_t done;
 
 	if (size != own_end) {
@@ -44,7 +44,7 @@ partial_write_undo(uint64_t len)
 {
 	if (len > own_len || lseek(STDOUT_FILENO, 0, SEEK_CUR) != own_end)
 		return -1;
-	if (measure_file() != own_end)
+	if (get_stdout_size() != own_end)
 		return -1;
 	if (ftruncate(STDOUT_FILENO, own_end - (off_t)len) == -1)
 		return -1;

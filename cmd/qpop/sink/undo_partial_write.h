@@ -1,6 +1,6 @@
 /*
- * undo_partial_write: which bytes at the end of a regular file at standard output
- * are ours.
+ * undo_partial_write: which bytes at the end of a regular file at standard
+ * output are ours.
  *
  * A write that fails leaves half a record, to which the next run would append.
  * That half may be removed only if no other process has written since it began.
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 /* Write to the file as write(2) does, and note where the bytes have gone. */
-ssize_t	partial_write_track(const void *data, size_t len);
+ssize_t	write_stdout_undoably(const void *data, size_t len);
 
 /*
  * Remove the last len bytes of our writes, and seek back to the new end.

@@ -77,7 +77,7 @@ compare_name(struct cell cell, const char *name)
 }
 
 static void
-add_column(struct header *header, struct cell cell,
+match_cell_against_names(struct header *header, struct cell cell,
     const char *const names[HEADER_NAMES], struct match matches[HEADER_NAMES])
 {
 	header->width++;
@@ -101,7 +101,7 @@ add_column(struct header *header, struct cell cell,
 }
 
 int
-header_read(struct header *header, const unsigned char *row, size_t len,
+header_find_columns(struct header *header, const unsigned char *row, size_t len,
     unsigned char separator, const char *const names[HEADER_NAMES])
 {
 	struct match matches[HEADER_NAMES] = { 0 };
@@ -115,7 +115,7 @@ header_read(struct header *header, const unsigned char *row, size_t len,
 			buf_release(&scratch);
 			return -1;
 		}
-		add_column(header, cell, names, matches);
+		match_cell_against_names(header, cell, names, matches);
 		if (cell.stop == end)
 			break;
 		row = cell.stop + 1;

@@ -26,7 +26,8 @@ struct header {
  * Find the named columns in a row that is given without its line end.  A name
  * may be NULL.  Return 0, or -1 with ENOMEM.
  */
-int	header_read(struct header *header, const unsigned char *row, size_t len,
+int	header_find_columns(struct header *header, const unsigned char *row,
+	    size_t len,
 	    unsigned char separator, const char *const names[HEADER_NAMES]);
 
 #endif /* CMD_QPUSH_TABLE_HEADER_H */

@@ -61,7 +61,7 @@ find_byte(const unsigned char *at, const unsigned char *end, int byte)
 
 /* Copy the start of a row, for an error message of one line. */
 static const char *
-copy_sample(char sample[TABLE_SAMPLE_MAX], const unsigned char *text,
+copy_printable_excerpt(char sample[TABLE_SAMPLE_MAX], const unsigned char *text,
     size_t len)
 {
 	if (len >= TABLE_SAMPLE_MAX)
@@ -93,7 +93,7 @@ detect_newline(struct table *table, struct span input, bool eof)
 }
 
 static const char *
-list_separators(const struct table *table)
+candidate_separators(const struct table *table)
 {
 	if (table->separator[0] == '\0')
 		return USUAL_SEPARATORS;
@@ -107,7 +107,7 @@ list_separators(const struct table *table)
 static const unsigned char *
 find_row_end(const struct table *table, struct span input)
 {
-	const char *separators = list_separators(table);
+	const char *separators = candidate_separators(table);
 	const unsigned char *at = input.start;
 	const unsigned char *end = find_byte(at, input.end, table->newline);
 
@@ -115,7 +115,7 @@ find_row_end(const struct table *table, struct span input)
 		if (at > input.start &&
 		    (at[-1] == '\0' || strchr(separators, at[-1]) == NULL))
 			continue;
-		at = cell_find_closing(at, input.end);
+		at = cell_find_closing_quote(at, input.end);
 		if (at == NULL)
 			return NULL;
 		if (at > end)
@@ -139,7 +139,7 @@ count_lines(const struct table *table, struct span row)
 
 /* Excel names the separator in a line such as "sep=;". */
 static bool
-read_separator_line(struct table *table, struct span row)
+parse_excel_sep_line(struct table *table, struct span row)
 {
 	size_t prefix = strlen("sep=");
 
@@ -173,12 +173,13 @@ refuse_missing_header(struct table *table)
 }
 
 static enum table_result
-accept_header(struct table *table, struct span row, unsigned int readings)
+validate_and_save_header(struct table *table, struct span row,
+    unsigned int readings)
 {
 	const struct header *header = &table->header;
 	char sample[TABLE_SAMPLE_MAX];
 
-	(void)copy_sample(sample, row.start, measure_span(row));
+	(void)copy_printable_excerpt(sample, row.start, measure_span(row));
 	if (readings > 1 && header->width > 1)
 		return refuse_row(table, "several separators fit the header; "
 		    NAME_SEPARATOR ": %s", sample);
@@ -194,15 +195,16 @@ accept_header(struct table *table, struct span row, unsigned int readings)
 }
 
 static enum table_result
-read_leading_row(struct table *table, struct span row)
+try_row_as_header(struct table *table, struct span row)
 {
 	unsigned int readings = 0;
 	struct header header, fullest = { 0 };
 
-	if (read_separator_line(table, row))
+	if (parse_excel_sep_line(table, row))
 		return TABLE_SKIPPED;
-	for (const char *sep = list_separators(table); *sep != '\0'; sep++) {
-		if (header_read(&header, row.start, measure_span(row),
+	for (const char *sep = candidate_separators(table);
+	    *sep != '\0'; sep++) {
+		if (header_find_columns(&header, row.start, measure_span(row),
 		    (unsigned char)*sep, table->names) == -1)
 			return TABLE_NO_MEMORY;
 		if (header.filled == 0)
@@ -215,10 +217,10 @@ read_leading_row(struct table *table, struct span row)
 		}
 	}
 	if (readings > 0)
-		return accept_header(table, row, readings);
+		return validate_and_save_header(table, row, readings);
 	if (fullest.filled > table->likeliest.filled) {
 		table->likeliest = fullest;
-		(void)copy_sample(table->likeliest_text, row.start,
+		(void)copy_printable_excerpt(table->likeliest_text, row.start,
 		    measure_span(row));
 	}
 	table->titles++;
@@ -235,7 +237,7 @@ refuse_mismatched_row(struct table *table, const char *cause)
 	char sample[TABLE_SAMPLE_MAX];
 
 	return refuse_row(table, "%s; the header is: %s", cause,
-	    copy_sample(sample, table->header_text.data,
+	    copy_printable_excerpt(sample, table->header_text.data,
 	    table->header_text.len));
 }
 
@@ -245,7 +247,7 @@ refuse_mismatched_row(struct table *table, const char *cause)
  * recognized by the text that follows that quote.
  */
 static bool
-has_swallowed_rows(const struct table *table, struct cell cell)
+has_runaway_quote(const struct table *table, struct cell cell)
 {
 	const unsigned char *end;
 
@@ -254,12 +256,13 @@ has_swallowed_rows(const struct table *table, struct cell cell)
 	cell_trim(&cell);
 	end = cell.text + cell.len;
 	return find_byte(cell.text, end, table->newline) < end &&
-	    cell_find_closing(cell.text, end) != end - 1;
+	    cell_find_closing_quote(cell.text, end) != end - 1;
 }
 
 /* Fill table->cells, and check that the row fits the header. */
 static enum table_result
-pick_cells(struct table *table, struct span row, unsigned char separator)
+extract_selected_cells(struct table *table, struct span row,
+    unsigned char separator)
 {
 	const struct header *header = &table->header;
 	size_t width = 0, last_filled = 0;
@@ -267,7 +270,7 @@ pick_cells(struct table *table, struct span row, unsigned char separator)
 
 	for (;; row.start = cell.stop + 1) {
 		if (!cell_read(&cell, row.start, row.end, separator) ||
-		    has_swallowed_rows(table, cell))
+		    has_runaway_quote(table, cell))
 			return refuse_row(table, "a quote is not closed");
 		width++;
 		if (!cell.quoted)
@@ -297,11 +300,11 @@ pick_cells(struct table *table, struct span row, unsigned char separator)
 
 /* A title such as "Customer,," may have been taken for the header. */
 static enum table_result
-check_for_better_header(struct table *table, struct span row)
+refuse_if_likelier_header(struct table *table, struct span row)
 {
 	struct header other;
 
-	if (header_read(&other, row.start, measure_span(row),
+	if (header_find_columns(&other, row.start, measure_span(row),
 	    table->header.separator, table->names) == -1)
 		return TABLE_NO_MEMORY;
 	if (other.missing == NULL && other.filled > table->header.filled)
@@ -319,14 +322,16 @@ read_data_row(struct table *table, struct span row)
 	    measure_span(row) == table->header_text.len &&
 	    memcmp(row.start, table->header_text.data, measure_span(row)) == 0)
 		return TABLE_HEADER_AGAIN;
-	for (const char *sep = list_separators(table); *sep != '\0'; sep++) {
-		result = pick_cells(table, row, (unsigned char)*sep);
+	for (const char *sep = candidate_separators(table);
+	    *sep != '\0'; sep++) {
+		result = extract_selected_cells(table, row,
+		    (unsigned char)*sep);
 		if (result != TABLE_ROW)
 			return result;
 	}
 	table->rows_read++;
 	if (table->rows_read < TABLE_LEADING_MAX)
-		return check_for_better_header(table, row);
+		return refuse_if_likelier_header(table, row);
 	return result;
 }
 
@@ -341,7 +346,7 @@ begins_as_utf16(const unsigned char *data, size_t len)
 
 /* Set *row to the first row of the input, with all its bytes. */
 static enum table_result
-frame_row(struct table *table, struct span input, bool eof,
+delimit_next_row(struct table *table, struct span input, bool eof,
     struct frame_record *row)
 {
 	const unsigned char *end = input.end;
@@ -367,8 +372,8 @@ frame_row(struct table *table, struct span input, bool eof,
 }
 
 enum table_result
-table_next(struct table *table, const unsigned char *data, size_t len, bool eof,
-    struct frame_record *row)
+table_next_row(struct table *table, const unsigned char *data, size_t len,
+    bool eof, struct frame_record *row)
 {
 	bool has_header = table->header_text.len > 0;
 	enum table_result result;
@@ -382,7 +387,8 @@ table_next(struct table *table, const unsigned char *data, size_t len, bool eof,
 	if (table->line == 1 && begins_as_utf16(data, len))
 		return refuse_row(table, "the table is in UTF-16; convert it "
 		    "with iconv -f UTF-16 -t UTF-8");
-	result = frame_row(table, (struct span){ data, data + len }, eof, row);
+	result = delimit_next_row(table, (struct span){ data, data + len }, eof,
+	    row);
 	if (result != TABLE_ROW)
 		return result;
 
@@ -393,7 +399,7 @@ table_next(struct table *table, const unsigned char *data, size_t len, bool eof,
 	table->lines_read += count_lines(table, cells);
 	if (has_header)
 		return read_data_row(table, cells);
-	return read_leading_row(table, cells);
+	return try_row_as_header(table, cells);
 }
 
 void

@@ -37,7 +37,7 @@ struct table {
 	char separator[2];	/* If this is "", the separator is detected. */
 	size_t row_max;		/* The longest allowed row, in bytes. */
 
-	/* These members describe the last result of table_next(). */
+	/* These members describe the last result of table_next_row(). */
 	uint64_t line;		/* The row begins in this line. */
 	struct cell cells[HEADER_NAMES];
 	/* The number of rows above the header that are not empty. */
@@ -59,7 +59,7 @@ struct table {
  * Read the first row of data, which begins where the last row ended; eof says
  * that nothing follows.  After a row of any kind, go on row->used bytes later.
  */
-enum table_result	table_next(struct table *table,
+enum table_result	table_next_row(struct table *table,
 			    const unsigned char *data, size_t len, bool eof,
 			    struct frame_record *row);
 

@@ -51,7 +51,7 @@ rescue_input_and_print_count(void)
 
 	if (!is_proposing)
 		return;
-	rescue_confirmed_input("raftctl", &no_titles);
+	save_unstored_input("raftctl", &no_titles);
 	fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(),
 	    proposed_cnt);
 }
@@ -63,7 +63,7 @@ static void
 confirm_input_to_qpop(const struct proposal *proposal, size_t unfinished_len)
 {
 	assert(proposal->request.cnt == 1);
-	ctl_check_alloc(confirm_add_fragment(0,
+	ctl_check_alloc(confirm_add_partial_record(0,
 	    proposal->position + unfinished_len, proposal->input.data,
 	    unfinished_len));
 	confirm_submit_milestones();
@@ -115,7 +115,7 @@ refuse_large_record(struct client *client, struct proposal *proposal)
 {
 	if (confirm_is_wanted()) {
 		send_batch(client, proposal);
-		confirm_show_refusal();
+		confirm_publish_bad_record();
 	}
 	errx(EX_DATAERR,
 	    "the record is too long (limit: %d bytes)", FSM_VALUE_MAX);
@@ -152,7 +152,8 @@ read_input(struct buf *in)
 	ctl_check_alloc(buf_reserve(in, READ_SIZE));
 	do {
 		ctl_await_input(STDIN_FILENO);
-		got = confirm_read(STDIN_FILENO, in->data + in->len, READ_SIZE);
+		got = confirm_read_and_count_input(STDIN_FILENO,
+		    in->data + in->len, READ_SIZE);
 	} while (got == -1 && errno == EINTR);
 	if (got == -1)
 		err(EX_IOERR, "stdin");
@@ -171,8 +172,8 @@ has_input_paused(void)
 void
 ctl_offer_confirms_to_qpop(void)
 {
-	confirmed_mark_proposer();
-	confirm_start();
+	mark_stdin_reader_as_raftctl();
+	confirm_start_listening();
 }
 
 int
@@ -196,7 +197,8 @@ ctl_propose(struct client *client, const struct options *opt, int argc,
 		if (proposal.input.len > 0 && has_input_paused())
 			confirm_input_to_qpop(&proposal, proposal.input.len);
 	}
-	if (proposal.input.len > 0 && confirm_is_torn(proposal.position))
+	if (proposal.input.len > 0 &&
+	    confirm_is_last_record_torn(proposal.position))
 		warnx("qpop ended in the middle of a record, which is not "
 		    "proposed");
 	else

@@ -123,7 +123,7 @@ would_repeat_for_ever(const struct deliveries *batch, const int *statuses,
 void
 batch_answers_read(struct deliveries *batch, int fd, bool quiet)
 {
-	size_t cnt = deliveries_count(batch), index = 0;
+	size_t cnt = deliveries_count_messages(batch), index = 0;
 	int *statuses = collect_statuses(fd, cnt, quiet);
 	struct delivery *delivery;
 
@@ -131,7 +131,7 @@ batch_answers_read(struct deliveries *batch, int fd, bool quiet)
 		free(statuses);
 		return;
 	}
-	deliveries_split(batch);
+	deliveries_unbundle(batch);
 	TAILQ_FOREACH(delivery, batch, link) {
 		int status = statuses[index++];
 
@@ -155,16 +155,18 @@ warn_of_failures(const struct delivery *delivery, const int *statuses)
 		if (!is_answered_failure(source->consumer->options,
 		    statuses[i]))
 			continue;
-		source_warn(source, delivery->message.seq + i, "status %d on "
-		    "descriptor 3, but acknowledged%s", statuses[i],
-		    delivery_show_payload(delivery, cursor.data, cursor.len));
+		source_warn_of_message(source, delivery->message.seq + i,
+		    "status %d on " "descriptor 3, but acknowledged%s",
+		    statuses[i],
+		    delivery_preview_payload(delivery, cursor.data,
+		    cursor.len));
 		has_warned = true;
 	}
 	return has_warned;
 }
 
 void
-batch_answers_warn(const struct deliveries *batch, int fd)
+batch_answers_warn_if_ignored(const struct deliveries *batch, int fd)
 {
 	static bool has_explained;
 	const struct delivery *delivery;
@@ -174,7 +176,7 @@ batch_answers_warn(const struct deliveries *batch, int fd)
 
 	if (lseek(fd, 0, SEEK_END) == 0)
 		return;
-	statuses = collect_statuses(fd, deliveries_count(batch), true);
+	statuses = collect_statuses(fd, deliveries_count_messages(batch), true);
 	TAILQ_FOREACH(delivery, batch, link) {
 		if (warn_of_failures(delivery, statuses + index))
 			has_warned = true;

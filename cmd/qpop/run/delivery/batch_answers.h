@@ -13,6 +13,6 @@
 void	batch_answers_read(struct deliveries *batch, int fd, bool quiet);
 
 /* The command has succeeded.  Warn of each failure that is thus ignored. */
-void	batch_answers_warn(const struct deliveries *batch, int fd);
+void	batch_answers_warn_if_ignored(const struct deliveries *batch, int fd);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_BATCH_ANSWERS_H */

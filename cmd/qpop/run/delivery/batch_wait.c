@@ -32,7 +32,8 @@ count_untaken(const struct source *source)
 		return UINT64_MAX;
 	/* Under -m, a taken message has already left the queue. */
 	if (!consumer->options->once)
-		ours = source->in_hand + deliveries_count(&source->decided);
+		ours = source->in_hand +
+		    deliveries_count_messages(&source->decided);
 	return depth - MIN(depth, ours);
 }
 
@@ -68,7 +69,7 @@ batch_wait_delays_take(struct batch_wait *batch_wait,
 }
 
 void
-batch_wait_count_take(struct batch_wait *batch_wait,
+batch_wait_record_take(struct batch_wait *batch_wait,
     const struct source *source, uint64_t wanted, uint64_t taken)
 {
 	batch_wait->overdue_cnt -= MIN(batch_wait->overdue_cnt, taken);

@@ -25,7 +25,7 @@ struct batch_wait {
 bool	batch_wait_delays_take(struct batch_wait *batch_wait,
 	    const struct source *source, uint64_t wanted);
 
-void	batch_wait_count_take(struct batch_wait *batch_wait,
+void	batch_wait_record_take(struct batch_wait *batch_wait,
 	    const struct source *source, uint64_t wanted, uint64_t taken);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_BATCH_WAIT_H */

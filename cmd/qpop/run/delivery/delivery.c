@@ -49,7 +49,7 @@ delivery_make(void)
 
 /* Copy a part of a message to room, and return the end of the copy. */
 static void *
-relocate_part(const void **part, size_t len, void *room)
+copy_message_part(const void **part, size_t len, void *room)
 {
 	const void *original = *part;
 
@@ -60,7 +60,7 @@ relocate_part(const void **part, size_t len, void *room)
 }
 
 void
-delivery_keep_bytes(struct delivery *delivery)
+delivery_copy_message_bytes(struct delivery *delivery)
 {
 	struct queue_message *message = &delivery->message;
 	size_t len = message->payload_len + message->key_len + message->id_len;
@@ -72,9 +72,9 @@ delivery_keep_bytes(struct delivery *delivery)
 			err(EX_OSERR, NULL);
 		delivery->bytes = room;
 	}
-	room = relocate_part(&message->payload, message->payload_len, room);
-	room = relocate_part(&message->key, message->key_len, room);
-	(void)relocate_part(&message->id, message->id_len, room);
+	room = copy_message_part(&message->payload, message->payload_len, room);
+	room = copy_message_part(&message->key, message->key_len, room);
+	(void)copy_message_part(&message->id, message->id_len, room);
 }
 
 void
@@ -93,7 +93,7 @@ delivery_drop_bytes(struct delivery *delivery)
 }
 
 const char *
-delivery_show_payload(const struct delivery *delivery, const char *start,
+delivery_preview_payload(const struct delivery *delivery, const char *start,
     size_t whole)
 {
 	static char text[SHOWN_MAX + sizeof(": ...")];
@@ -116,14 +116,14 @@ delivery_show_payload(const struct delivery *delivery, const char *start,
 }
 
 void
-delivery_refuse(struct delivery *delivery, const char *reason)
+delivery_mark_refused(struct delivery *delivery, const char *reason)
 {
 	delivery->facts.process.cause = END_REFUSED;
 	(void)strlcpy(delivery->reason, reason, sizeof(delivery->reason));
 }
 
 void
-delivery_move(struct delivery *delivery, struct deliveries *from,
+delivery_move_to_list(struct delivery *delivery, struct deliveries *from,
     struct deliveries *to)
 {
 	TAILQ_REMOVE(from, delivery, link);
@@ -144,7 +144,7 @@ delivery_free(struct delivery *delivery)
 }
 
 size_t
-deliveries_count(const struct deliveries *list)
+deliveries_count_messages(const struct deliveries *list)
 {
 	const struct delivery *delivery;
 	size_t cnt = 0;
@@ -157,7 +157,8 @@ deliveries_count(const struct deliveries *list)
 /* --- bundles -------------------------------------------------------------- */
 
 bool
-delivery_bundle(struct delivery *delivery, const struct queue_message *message)
+delivery_try_add_message(struct delivery *delivery,
+    const struct queue_message *message)
 {
 	const struct queue_message *first = &delivery->message;
 	struct buf *bundled = &delivery->bundled;
@@ -213,7 +214,7 @@ delivery_measure_payloads(const struct delivery *delivery)
 }
 
 static struct delivery *
-make_next_delivery(const struct delivery *previous,
+unbundle_next_message(const struct delivery *previous,
     const struct payload_cursor *payload)
 {
 	struct delivery *delivery = delivery_make();
@@ -232,18 +233,18 @@ make_next_delivery(const struct delivery *previous,
 	delivery->end = previous->end;
 	delivery->due_ns = previous->due_ns;
 	delivery->printed = previous->printed;
-	delivery_keep_bytes(delivery);
+	delivery_copy_message_bytes(delivery);
 	return delivery;
 }
 
 void
-delivery_split(struct delivery *delivery, struct deliveries *list)
+delivery_unbundle(struct delivery *delivery, struct deliveries *list)
 {
 	struct payload_cursor payload = { .read_cnt = 1 };
 	struct delivery *last = delivery;
 
 	while (delivery_next_payload(delivery, &payload)) {
-		struct delivery *next = make_next_delivery(last, &payload);
+		struct delivery *next = unbundle_next_message(last, &payload);
 
 		TAILQ_INSERT_AFTER(list, last, next, link);
 		last = next;
@@ -253,10 +254,10 @@ delivery_split(struct delivery *delivery, struct deliveries *list)
 }
 
 void
-deliveries_split(struct deliveries *list)
+deliveries_unbundle(struct deliveries *list)
 {
 	struct delivery *delivery, *next = NULL;
 
 	TAILQ_FOREACH_SAFE(delivery, list, link, next)
-		delivery_split(delivery, list);
+		delivery_unbundle(delivery, list);
 }

@@ -49,7 +49,7 @@ struct delivery {
 
 	/* These describe how the work on the message has ended. */
 	struct job_facts facts;
-	struct job_end end;	/* Only source_decide_end() sets this. */
+	struct job_end end;	/* Set by source_decide_disposition() only. */
 	char reason[32];	/* The reason for a dead letter, or "". */
 	char *long_reason;	/* All of a reason that is longer, or NULL. */
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
@@ -76,26 +76,26 @@ struct payload_cursor {
 struct delivery *delivery_make(void);
 
 /* Copy the message's bytes, which belong to the queue until then. */
-void	delivery_keep_bytes(struct delivery *delivery);
+void	delivery_copy_message_bytes(struct delivery *delivery);
 void	delivery_drop_bytes(struct delivery *delivery);
 
 /*
  * Return ": " and the start of a payload, or "" if stderr is not a terminal.
  * whole is the payload's length.  start is NULL if the payload was dropped.
  */
-const char *delivery_show_payload(const struct delivery *delivery,
+const char *delivery_preview_payload(const struct delivery *delivery,
 	    const char *start, size_t whole);
 
 /* End a delivery whose message cannot be passed to the command. */
-void	delivery_refuse(struct delivery *delivery, const char *reason);
+void	delivery_mark_refused(struct delivery *delivery, const char *reason);
 
 /* Move the delivery from one list to the end of another. */
-void	delivery_move(struct delivery *delivery, struct deliveries *from,
-	    struct deliveries *to);
+void	delivery_move_to_list(struct delivery *delivery,
+	    struct deliveries *from, struct deliveries *to);
 void	delivery_free(struct delivery *delivery);
 
 /* Count the messages, including those in bundles. */
-size_t	deliveries_count(const struct deliveries *list);
+size_t	deliveries_count_messages(const struct deliveries *list);
 
 /* --- bundles -------------------------------------------------------------- */
 
@@ -103,7 +103,7 @@ size_t	deliveries_count(const struct deliveries *list);
  * Add a message to the delivery, without its key, id and times.  Returns false
  * if the message needs a delivery of its own.
  */
-bool	delivery_bundle(struct delivery *delivery,
+bool	delivery_try_add_message(struct delivery *delivery,
 	    const struct queue_message *message);
 
 /* Move the cursor to the next payload.  Returns false after the last one. */
@@ -112,7 +112,7 @@ bool	delivery_next_payload(const struct delivery *delivery,
 size_t	delivery_measure_payloads(const struct delivery *delivery);
 
 /* Give each message its own delivery, at the same place in the list. */
-void	delivery_split(struct delivery *delivery, struct deliveries *list);
-void	deliveries_split(struct deliveries *list);
+void	delivery_unbundle(struct delivery *delivery, struct deliveries *list);
+void	deliveries_unbundle(struct deliveries *list);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_DELIVERY_H */

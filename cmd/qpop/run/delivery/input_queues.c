@@ -46,7 +46,7 @@ add_source(struct input_queues *inputs, struct consumer *consumer)
 
 /* Count taken messages for -n, and let -W count from now, in all queues. */
 static void
-record_work(struct input_queues *inputs, size_t taken_cnt)
+count_taken_and_reset_timeout(struct input_queues *inputs, size_t taken_cnt)
 {
 	take_restart_timeout(inputs->operand);
 	for (size_t i = 0; i < inputs->sources_cnt; i++) {
@@ -67,11 +67,11 @@ inputs_init(struct input_queues *inputs, struct consumer *operand)
 		*options = *operand->options;
 		options->path = options->first[i];
 		options->urgent = true;
-		take_open(&inputs->first[i].consumer, options);
+		take_open_queue(&inputs->first[i].consumer, options);
 		add_source(inputs, &inputs->first[i].consumer);
 	}
 	add_source(inputs, operand);
-	record_work(inputs, 0);
+	count_taken_and_reset_timeout(inputs, 0);
 }
 
 void
@@ -81,7 +81,7 @@ inputs_release(struct input_queues *inputs)
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
 		source_release(&inputs->sources[i]);
 	for (size_t i = 0; i < inputs->operand->options->first_cnt; i++) {
-		take_report_skipped(&inputs->first[i].consumer);
+		take_report_damaged_messages(&inputs->first[i].consumer);
 		queue_close(inputs->first[i].consumer.queue);
 	}
 }
@@ -93,7 +93,7 @@ restart_wait_if_settling(struct input_queues *inputs)
 {
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
 		if (!TAILQ_EMPTY(&inputs->sources[i].decided))
-			record_work(inputs, 0);
+			count_taken_and_reset_timeout(inputs, 0);
 }
 
 /* A server must not reserve messages for us that other consumers could do. */
@@ -133,12 +133,12 @@ inputs_take(struct input_queues *inputs, const struct demand *demand,
 		queue_set_demand(source->consumer->queue,
 		    MIN(total_room, allowed));
 		if (source_take(source, &how, taken)) {
-			size_t cnt = deliveries_count(taken);
+			size_t cnt = deliveries_count_messages(taken);
 
 			stop_prefetch_from(inputs, i + 1);
-			record_work(inputs, cnt);
+			count_taken_and_reset_timeout(inputs, cnt);
 			if (is_operand)
-				batch_wait_count_take(&inputs->batch_wait,
+				batch_wait_record_take(&inputs->batch_wait,
 				    source, wanted, cnt);
 			return true;
 		}
@@ -172,7 +172,7 @@ announce_chained_consumer(struct input_queues *inputs, struct queue *queue)
  * our queues as feeding a qpush before it goes on.
  */
 static void
-answer_waiting_qpushes(struct input_queues *inputs)
+unblock_nested_qpushes(struct input_queues *inputs)
 {
 	bool all_know = true;
 
@@ -187,14 +187,14 @@ answer_waiting_qpushes(struct input_queues *inputs)
 }
 
 struct mono
-inputs_flush(struct input_queues *inputs)
+inputs_flush_dispositions(struct input_queues *inputs)
 {
 	struct mono again = MONO_NEVER;
 
-	answer_waiting_qpushes(inputs);
+	unblock_nested_qpushes(inputs);
 	restart_wait_if_settling(inputs);
 	for (size_t i = 0; i < inputs->sources_cnt; i++) {
-		source_flush(&inputs->sources[i]);
+		source_flush_dispositions(&inputs->sources[i]);
 		again = mono_earlier(again, inputs->sources[i].sync_at);
 	}
 	return again;
@@ -206,18 +206,18 @@ void
 inputs_settle_pending(struct input_queues *inputs)
 {
 	sink_step();
-	if (!inputs->watches_sink && sink_fd() != -1) {
-		if (events_watch(sink_fd(), EPOLLIN | EPOLLET,
+	if (!inputs->watches_sink && sink_confirmation_fd() != -1) {
+		if (events_watch(sink_confirmation_fd(), EPOLLIN | EPOLLET,
 		    &inputs->woken) == -1)
 			err(EX_OSERR, NULL);
 		inputs->watches_sink = true;
 	}
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
-		pending_settle(&inputs->sources[i].pending);
+		pending_poll_and_settle(&inputs->sources[i].pending);
 }
 
 bool
-inputs_have_pending(const struct input_queues *inputs)
+inputs_have_pending_acks(const struct input_queues *inputs)
 {
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
 		if (inputs->sources[i].pending.cnt > 0)
@@ -250,7 +250,7 @@ inputs_expect_more(struct input_queues *inputs)
 }
 
 /*
- * Let a queue of --first wake us through events.h, and bring the deadline
+ * Let a queue of --first wake us through epoll_events.h, and bring the deadline
  * forward to its next delayed message.  Returns the watched descriptor, or -1.
  */
 static int
@@ -319,7 +319,7 @@ inputs_error(const struct input_queues *inputs)
 }
 
 int
-inputs_choose_status(struct input_queues *inputs)
+inputs_choose_exit_status(struct input_queues *inputs)
 {
 	int status = EX_OK;
 
@@ -327,7 +327,7 @@ inputs_choose_status(struct input_queues *inputs)
 		if (source_has_failures(&inputs->sources[i]))
 			return EX_SOMEFAILED;
 	for (size_t i = 0; i < inputs->sources_cnt; i++)
-		if (take_choose_status(inputs->sources[i].consumer) != EX_OK)
+		if (take_exit_status(inputs->sources[i].consumer) != EX_OK)
 			status = EX_NO;
 	return status;
 }

@@ -52,21 +52,23 @@ void	inputs_stop_prefetch(struct input_queues *inputs);
 
 /* Collect the deliveries whose wait for safe output has ended. */
 void	inputs_settle_pending(struct input_queues *inputs);
-bool	inputs_have_pending(const struct input_queues *inputs);
+bool	inputs_have_pending_acks(const struct input_queues *inputs);
 bool	inputs_have_too_many_pending(const struct input_queues *inputs);
 
 /*
- * Serve push_listener.h, and call source_flush() for each source.  This is due
- * in each turn of the loop, and again at the returned time.
+ * Serve nested_qpush_listener.h, and call source_flush_dispositions() for each
+ * source.  This is due in each turn of the loop, and again at the returned
+ * time.
  */
-struct mono inputs_flush(struct input_queues *inputs);
+struct mono inputs_flush_dispositions(struct input_queues *inputs);
 
 /* qpop is idle and has found no message.  Should it wait for one? */
 bool	inputs_expect_more(struct input_queues *inputs);
 
 /*
  * After a take that gave nothing, sleep until another is worth trying, until
- * events.h has an event, or until the deadline.  -W applies only when idle.
+ * epoll_events.h has an event, or until the deadline.  -W applies only when
+ * idle.
  */
 void	inputs_wait(struct input_queues *inputs, bool idle,
 	    struct mono deadline);
@@ -75,6 +77,6 @@ void	inputs_wait(struct input_queues *inputs, bool idle,
 int	inputs_error(const struct input_queues *inputs);
 
 /* Return the exit status for a run in which only jobs can have failed. */
-int	inputs_choose_status(struct input_queues *inputs);
+int	inputs_choose_exit_status(struct input_queues *inputs);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H */

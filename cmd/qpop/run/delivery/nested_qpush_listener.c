@@ -1,4 +1,6 @@
-/* nested_qpush_listener: accept the calls of qpushes that run inside our jobs. */
+/*
+ * nested_qpush_listener: accept the calls of qpushes that run inside our jobs.
+ */
 
 #include "nested_qpush_listener.h"
 

@@ -1,10 +1,10 @@
 /*
- * nested_qpush_listener: the qpushes in our jobs that wait before they store ids; see
- * lib/qpipe/parent_qpop_socket.h.
+ * nested_qpush_listener: the qpushes in our jobs that wait before they store
+ * ids; see lib/qpipe/parent_qpop_socket.h.
  *
  * The first call marks our queues for the whole run, so later callers are
- * refused, and do not wait.  The state is static, and needs events.h to be
- * open.
+ * refused, and do not wait.  The state is static, and needs epoll_events.h to
+ * be open.
  */
 #ifndef CMD_QPOP_RUN_DELIVERY_NESTED_QPUSH_LISTENER_H
 #define CMD_QPOP_RUN_DELIVERY_NESTED_QPUSH_LISTENER_H

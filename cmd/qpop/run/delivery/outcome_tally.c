@@ -21,7 +21,7 @@ compare_by_seq(const void *a, const void *b)
 }
 
 static struct returned *
-find_returned(const struct tally *tally, uint64_t seq)
+find_requeued(const struct tally *tally, uint64_t seq)
 {
 	const struct returned key = { .seq = seq };
 	struct returned **node;
@@ -40,9 +40,9 @@ tally_release(struct tally *tally)
 }
 
 void
-tally_forget_return(struct tally *tally, uint64_t seq)
+tally_forget_requeued(struct tally *tally, uint64_t seq)
 {
-	struct returned *entry = find_returned(tally, seq);
+	struct returned *entry = find_requeued(tally, seq);
 
 	if (entry == NULL)
 		return;
@@ -54,11 +54,11 @@ tally_forget_return(struct tally *tally, uint64_t seq)
 }
 
 void
-tally_add_return(struct tally *tally, uint64_t seq, enum tally_return how)
+tally_add_requeued(struct tally *tally, uint64_t seq, enum tally_return how)
 {
 	struct returned *entry = NULL;
 
-	tally_forget_return(tally, seq);
+	tally_forget_requeued(tally, seq);
 	if (tally->returned_cnt < RETURNED_MAX)
 		entry = malloc(sizeof(*entry));
 	if (entry != NULL)
@@ -75,15 +75,15 @@ tally_add_return(struct tally *tally, uint64_t seq, enum tally_return how)
 }
 
 bool
-tally_ended_worker(const struct tally *tally, uint64_t seq)
+tally_did_message_end_worker(const struct tally *tally, uint64_t seq)
 {
-	const struct returned *entry = find_returned(tally, seq);
+	const struct returned *entry = find_requeued(tally, seq);
 
 	return entry != NULL && entry->how == RETURN_ENDED_WORKER;
 }
 
 bool
-tally_pop_return(struct tally *tally, uint64_t *seq)
+tally_pop_requeued(struct tally *tally, uint64_t *seq)
 {
 	/* Each node, the root included, begins with a pointer to its entry. */
 	struct returned *const *root = tally->returned;
@@ -91,6 +91,6 @@ tally_pop_return(struct tally *tally, uint64_t *seq)
 	if (root == NULL)
 		return false;
 	*seq = (*root)->seq;
-	tally_forget_return(tally, *seq);
+	tally_forget_requeued(tally, *seq);
 	return true;
 }

@@ -1,7 +1,7 @@
 /*
- * outcome_tally: what has become of the messages that this qpop took from one queue.
- * The exit status, the progress line and the summary come from it.
- * A zeroed struct is empty.
+ * outcome_tally: what has become of the messages that this qpop took from one
+ * queue.  The exit status, the progress line and the summary come from it.  A
+ * zeroed struct is empty.
  */
 #ifndef CMD_QPOP_RUN_DELIVERY_OUTCOME_TALLY_H
 #define CMD_QPOP_RUN_DELIVERY_OUTCOME_TALLY_H
@@ -29,14 +29,14 @@ struct tally {
 
 void	tally_release(struct tally *tally);
 
-void	tally_add_return(struct tally *tally, uint64_t seq,
+void	tally_add_requeued(struct tally *tally, uint64_t seq,
 	    enum tally_return how);
-void	tally_forget_return(struct tally *tally, uint64_t seq);
+void	tally_forget_requeued(struct tally *tally, uint64_t seq);
 
 /* Did the last try of this message crash or hang a worker? */
-bool	tally_ended_worker(const struct tally *tally, uint64_t seq);
+bool	tally_did_message_end_worker(const struct tally *tally, uint64_t seq);
 
 /* Remove any returned message and give its number; false if none is left. */
-bool	tally_pop_return(struct tally *tally, uint64_t *seq);
+bool	tally_pop_requeued(struct tally *tally, uint64_t *seq);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_OUTCOME_TALLY_H */

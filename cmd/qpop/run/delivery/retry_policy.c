@@ -31,7 +31,7 @@ choose_backoff_ns(int64_t base_ns, uint32_t attempt)
 }
 
 void
-retry_policy_check_backoff(const struct options *options, int64_t base_ns)
+retry_warn_if_backoff_capped(const struct options *options, int64_t base_ns)
 {
 	static bool has_warned;
 
@@ -58,14 +58,15 @@ choose_due_ns(const struct delivery *delivery)
 	if (delivery->facts.is_snoozed)
 		return queue_due_after(consumer->queue,
 		    delivery->snooze.delay_ns);
-	retry_policy_check_backoff(consumer->options, base_ns);
+	retry_warn_if_backoff_capped(consumer->options, base_ns);
 	return queue_due_after(consumer->queue,
 	    choose_backoff_ns(base_ns, delivery->message.attempt));
 }
 
 /* A dead letter keeps the end of stderr, followed by a worker's long reason. */
 static void
-attach_last_output(struct delivery *delivery, const struct errlog *errlog)
+attach_stderr_tail(struct delivery *delivery,
+    const struct stderr_log *stderr_log)
 {
 	unsigned char output[QUEUE_OUTPUT_MAX];
 	const char *reason = "";
@@ -74,7 +75,7 @@ attach_last_output(struct delivery *delivery, const struct errlog *errlog)
 	if (delivery->long_reason != NULL)
 		reason = delivery->long_reason;
 	reason_len = strnlen(reason, sizeof(output) / 2);
-	len = errlog_read_tail(errlog, delivery->stderr_from, output,
+	len = stderr_log_read_tail(stderr_log, delivery->stderr_from, output,
 	    sizeof(output) - reason_len);
 	delivery->output = malloc(len + reason_len + 1);
 	if (delivery->output == NULL)
@@ -100,9 +101,9 @@ describe_status(int status, char text[STATUS_TEXT_MAX])
 }
 
 static const char *
-show_message(const struct delivery *delivery)
+preview_message(const struct delivery *delivery)
 {
-	return delivery_show_payload(delivery, delivery->message.payload,
+	return delivery_preview_payload(delivery, delivery->message.payload,
 	    delivery->message.payload_len);
 }
 
@@ -114,9 +115,9 @@ report_unusable_message(const struct delivery *delivery)
 	const char *disposition = options->once ? "lost" : "dead";
 
 	if (!options->quiet)
-		source_warn(delivery->source, delivery->message.seq,
+		source_warn_of_message(delivery->source, delivery->message.seq,
 		    "cannot be %s: %s (%s)%s", form, disposition,
-		    delivery->reason, show_message(delivery));
+		    delivery->reason, preview_message(delivery));
 }
 
 static void
@@ -132,16 +133,17 @@ report_failure(const struct delivery *delivery)
 	describe_status(delivery->end.status, status);
 	if (disposition == QUEUE_DIE) {
 		if (!options->quiet)
-			source_warn(source, seq, "%s in try %" PRIu32
+			source_warn_of_message(source, seq, "%s in try %" PRIu32
 			    ": dead (%s)%s", status, attempt,
 			    source_name_failure(delivery),
-			    show_message(delivery));
+			    preview_message(delivery));
 	} else if (options->verbose && disposition == QUEUE_BACK) {
-		source_warn(source, seq, "%s: put back", status);
+		source_warn_of_message(source, seq, "%s: put back", status);
 	} else if (options->verbose) {
 		(void)num_format_duration(delivery->due_ns - wall_now_ns(),
 		    delay, sizeof(delay));
-		source_warn(source, seq, "%s in try %" PRIu32 ": again in %s",
+		source_warn_of_message(source, seq,
+		    "%s in try %" PRIu32 ": again in %s",
 		    status, attempt, delay);
 	}
 }
@@ -155,20 +157,21 @@ is_last_try(const struct delivery *delivery)
 }
 
 void
-retry_policy_apply(struct delivery *delivery, const struct errlog *errlog)
+retry_policy_apply(struct delivery *delivery,
+    const struct stderr_log *stderr_log)
 {
 	const struct job_end *end = &delivery->end;
 
 	/* Only a failed try is worth asking the queue for its limit. */
 	if (end->disposition == QUEUE_RETRY && is_last_try(delivery)) {
 		delivery->facts.was_last_try = true;
-		source_decide_end(delivery);
+		source_decide_disposition(delivery);
 	}
 	if (end->disposition == QUEUE_RETRY ||
 	    end->disposition == QUEUE_RETRY_UNCOUNTED)
 		delivery->due_ns = choose_due_ns(delivery);
 	if (end->disposition == QUEUE_DIE && end->reason != END_REFUSED)
-		attach_last_output(delivery, errlog);
+		attach_stderr_tail(delivery, stderr_log);
 	if (end->reason == END_REFUSED)
 		report_unusable_message(delivery);
 	else if (end->disposition != QUEUE_ACK)
@@ -176,12 +179,12 @@ retry_policy_apply(struct delivery *delivery, const struct errlog *errlog)
 }
 
 int
-retry_policy_check_stop(const struct delivery *delivery)
+report_job_stop_request(const struct delivery *delivery)
 {
 	int stop_status = job_end_find_stop_status(&delivery->end);
 
 	if (stop_status != 0)
-		source_warn(delivery->source, delivery->message.seq,
+		source_warn_of_message(delivery->source, delivery->message.seq,
 		    "exit status %d: taking no more messages",
 		    delivery->end.status);
 	return stop_status;

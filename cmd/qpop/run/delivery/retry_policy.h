@@ -12,17 +12,20 @@
 /*
  * At a terminal or with -v, warn once if base_ns exceeds the longest backoff.
  */
-void	retry_policy_check_backoff(const struct options *options,
+void	retry_warn_if_backoff_capped(const struct options *options,
 	    int64_t base_ns);
 
-/* After source_decide_end(), prepare and report a retry or a dead letter. */
+/*
+ * After source_decide_disposition(), prepare and report a retry or a dead
+ * letter.
+ */
 void	retry_policy_apply(struct delivery *delivery,
-	    const struct errlog *errlog);
+	    const struct stderr_log *stderr_log);
 
 /*
  * If the delivery's status asks qpop to take no more messages, say so and
  * return qpop's exit status.  Otherwise return 0.
  */
-int	retry_policy_check_stop(const struct delivery *delivery);
+int	report_job_stop_request(const struct delivery *delivery);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_RETRY_POLICY_H */

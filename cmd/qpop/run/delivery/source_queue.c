@@ -58,7 +58,7 @@ allocate_zeroed(size_t cnt, size_t size)
 /* --- the end of a try ----------------------------------------------------- */
 
 void
-source_decide_end(struct delivery *delivery)
+source_decide_disposition(struct delivery *delivery)
 {
 	delivery->end = job_end_decide(&delivery->facts,
 	    &delivery->source->consumer->options->policy);
@@ -69,7 +69,7 @@ source_reset_try(struct delivery *delivery)
 {
 	delivery->facts = (struct job_facts){ .process.cause = END_UNSEEN };
 	delivery->due_ns = 0;
-	source_decide_end(delivery);
+	source_decide_disposition(delivery);
 }
 
 const char *
@@ -83,7 +83,7 @@ source_name_failure(const struct delivery *delivery)
 /* --- waiting for safe output ---------------------------------------------- */
 
 static uint64_t
-mark_output(struct delivery *delivery)
+get_sink_mark(struct delivery *delivery)
 {
 	struct sink_output *printed = &delivery->printed;
 
@@ -92,11 +92,12 @@ mark_output(struct delivery *delivery)
 		return SINK_SAFE_MARK;
 	printed->is_unchecked =
 	    !delivery->source->consumer->options->keep_order;
-	return sink_mark(printed);
+	return sink_mark_output_end(printed);
 }
 
 static void
-await_output(struct delivery *delivery, struct deliveries *list, uint64_t mark)
+defer_ack_until_output_safe(struct delivery *delivery, struct deliveries *list,
+    uint64_t mark)
 {
 	struct source *source = delivery->source;
 
@@ -110,7 +111,7 @@ await_output(struct delivery *delivery, struct deliveries *list, uint64_t mark)
 
 /* Collect a job, whose output is safe only as a whole; see pending_settler. */
 static uint64_t
-end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
+release_deferred_ack(void *arg, void *work, uint64_t unsafe_len)
 {
 	struct delivery *delivery = work;
 	struct source *source = arg;
@@ -122,7 +123,7 @@ end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
 	if (unsafe_len == 0)
 		return PENDING_NO_RETURN;
 	delivery->facts.output_is_unsafe = true;
-	source_decide_end(delivery);
+	source_decide_disposition(delivery);
 	return delivery->message.seq;
 }
 
@@ -148,8 +149,8 @@ source_init(struct source *source, struct consumer *consumer)
 	*source = (struct source){ .consumer = consumer,
 	    .sync_at = MONO_NEVER };
 	TAILQ_INIT(&source->decided);
-	pending_init(&source->pending, end_wait_for_output, source);
-	pending_name_queue(&source->pending, consumer->queue,
+	pending_init(&source->pending, release_deferred_ack, source);
+	pending_set_queue(&source->pending, consumer->queue,
 	    consumer->options->path);
 	source->pending.link.has_batches = consumer->options->batch > 1;
 	if (queue_needs_sync(consumer->queue))
@@ -162,7 +163,7 @@ source_init(struct source *source, struct consumer *consumer)
 }
 
 void
-source_finish(struct source *source)
+source_sync_at_exit(struct source *source)
 {
 	struct consumer *consumer = source->consumer;
 
@@ -203,7 +204,8 @@ source_read_limits(const struct source *source)
 }
 
 void
-source_warn(const struct source *source, uint64_t seq, const char *format, ...)
+source_warn_of_message(const struct source *source, uint64_t seq,
+    const char *format, ...)
 {
 	const struct options *options = source->consumer->options;
 	char text[160];
@@ -291,13 +293,13 @@ report_unsafe_hold(struct delivery *delivery, enum queue_hold_safety safety)
 	if (delivery->warned_of_hold || (!strict && safety != QUEUE_HOLD_LOST))
 		return;
 	delivery->warned_of_hold = true;
-	source_warn(delivery->source, delivery->message.seq,
+	source_warn_of_message(delivery->source, delivery->message.seq,
 	    "the hold on the server could not be renewed; %s", strict ?
 	    "stopping its command" : "it may run twice (see --strict-hold)");
 }
 
 enum queue_hold_safety
-source_check_holds(const struct deliveries *list)
+source_find_weakest_hold(const struct deliveries *list)
 {
 	enum queue_hold_safety weakest = QUEUE_HOLD_SAFE, safety;
 	struct delivery *delivery;
@@ -363,27 +365,28 @@ return_whole_batch(struct source *source, struct batch *batch,
 /* --- settling ------------------------------------------------------------- */
 
 void
-source_collect(struct delivery *delivery, struct deliveries *list)
+source_submit_disposition(struct delivery *delivery, struct deliveries *list)
 {
-	uint64_t mark = mark_output(delivery);
+	uint64_t mark = get_sink_mark(delivery);
 
 	delivery->source->in_hand -= delivery->messages_cnt;
 	buf_release(&delivery->bundled);
 	if (mark != SINK_SAFE_MARK)
-		await_output(delivery, list, mark);
+		defer_ack_until_output_safe(delivery, list, mark);
 	else
-		delivery_move(delivery, list, &delivery->source->decided);
+		delivery_move_to_list(delivery, list,
+		    &delivery->source->decided);
 }
 
 static void
-return_unseen(struct delivery *delivery, struct deliveries *list)
+put_back_unstarted(struct delivery *delivery, struct deliveries *list)
 {
 	source_reset_try(delivery);
-	source_collect(delivery, list);
+	source_submit_disposition(delivery, list);
 }
 
 void
-source_return_unseen(struct deliveries *list)
+source_put_back_unstarted(struct deliveries *list)
 {
 	const struct delivery *first = TAILQ_FIRST(list);
 
@@ -391,7 +394,7 @@ source_return_unseen(struct deliveries *list)
 	if (first != NULL && first->source->consumer->options->once)
 		return_whole_batch(first->source, first->batch, list);
 	while (!TAILQ_EMPTY(list))
-		return_unseen(TAILQ_FIRST(list), list);
+		put_back_unstarted(TAILQ_FIRST(list), list);
 }
 
 static int
@@ -439,7 +442,7 @@ add_dispositions(struct settling *settling, const struct delivery *delivery)
 }
 
 static void
-begin_settling(struct source *source, struct settling *settling)
+build_settlements(struct source *source, struct settling *settling)
 {
 	struct queue_settlement *last = NULL;
 	struct delivery *delivery;
@@ -452,7 +455,7 @@ begin_settling(struct source *source, struct settling *settling)
 		return;
 	settling->deliveries = allocate_zeroed(cnt, sizeof(struct delivery *));
 	if (buf_reserve(&source->dispositions,
-	    deliveries_count(&source->decided) *
+	    deliveries_count_messages(&source->decided) *
 	    sizeof(*settling->dispositions)) == -1)
 		err(EX_OSERR, NULL);
 	settling->dispositions = (void *)source->dispositions.data;
@@ -485,7 +488,7 @@ tally_disposition(struct tally *tally, const struct delivery *delivery,
 {
 	enum end_reason end = delivery->end.reason;
 
-	tally_forget_return(tally, seq);
+	tally_forget_requeued(tally, seq);
 	switch (delivery->end.disposition) {
 	case QUEUE_ACK:		/* -m acknowledges failures, too. */
 		if (delivery->end.succeeded)
@@ -497,13 +500,13 @@ tally_disposition(struct tally *tally, const struct delivery *delivery,
 		tally->dead++;
 		break;
 	case QUEUE_BACK:
-		tally_add_return(tally, seq, RETURN_BLAMELESS);
+		tally_add_requeued(tally, seq, RETURN_BLAMELESS);
 		break;
 	default:
 		if (end == END_BY_ITSELF)
-			tally_add_return(tally, seq, RETURN_FAILED);
+			tally_add_requeued(tally, seq, RETURN_FAILED);
 		else
-			tally_add_return(tally, seq, RETURN_ENDED_WORKER);
+			tally_add_requeued(tally, seq, RETURN_ENDED_WORKER);
 	}
 }
 
@@ -520,8 +523,8 @@ report_revoked_claim(struct source *source,
 	if (!options->quiet)
 		warnx("%s: message %" PRIu64 " was taken away from its command",
 		    options->path, disposition->seq);
-	if (!take_is_unfinished(source->consumer, disposition->seq)) {
-		tally_forget_return(&source->tally, disposition->seq);
+	if (!take_is_message_unacked(source->consumer, disposition->seq)) {
+		tally_forget_requeued(&source->tally, disposition->seq);
 		if (disposition->kind != QUEUE_ACK)
 			source->consumer->cancelled++;
 	} else if (disposition->kind == QUEUE_ACK) {
@@ -530,7 +533,7 @@ report_revoked_claim(struct source *source,
 }
 
 static void
-end_settling(struct source *source, struct settling *settling)
+tally_and_free_settled(struct source *source, struct settling *settling)
 {
 	const struct queue_disposition *disposition = settling->dispositions;
 
@@ -562,17 +565,17 @@ start_sync(struct source *source)
 }
 
 void
-source_flush(struct source *source)
+source_flush_dispositions(struct source *source)
 {
 	struct settling settling;
 
 	if (!TAILQ_EMPTY(&source->decided)) {
-		begin_settling(source, &settling);
+		build_settlements(source, &settling);
 		if (queue_settle_and_take(source->consumer->queue,
 		    settling.settlements, settling.settlements_cnt, 0, NULL,
 		    NULL, NULL) == -1)
 			take_report_failure(source->consumer, TAKE_UNSETTLED);
-		end_settling(source, &settling);
+		tally_and_free_settled(source, &settling);
 	}
 	if (mono_passed(source->sync_at))
 		start_sync(source);
@@ -590,9 +593,9 @@ source_has_failures(struct source *source)
 	if (tally->dead > 0 || tally->lost > 0 || tally->untracked > 0)
 		return true;
 	/* If the queue is drained, another consumer has finished them. */
-	while (tally_pop_return(tally, &seq))
+	while (tally_pop_requeued(tally, &seq))
 		if (!source->consumer->drained ||
-		    take_is_unfinished(source->consumer, seq))
+		    take_is_message_unacked(source->consumer, seq))
 			return true;
 	return false;
 }
@@ -604,15 +607,15 @@ source_has_failures(struct source *source)
  * last try.
  */
 static void
-on_dead_letter(void *arg, uint64_t seq, uint32_t tries)
+count_and_report_dead_letter(void *arg, uint64_t seq, uint32_t tries)
 {
 	struct source *source = arg;
 
 	source->tally.dead++;
-	tally_forget_return(&source->tally, seq);
+	tally_forget_requeued(&source->tally, seq);
 	if (!source->consumer->options->quiet)
-		source_warn(source, seq, "not done after try %" PRIu32
-		    ": dead (tries)", tries);
+		source_warn_of_message(source, seq,
+		    "not done after try %" PRIu32 ": dead (tries)", tries);
 }
 
 /*
@@ -628,7 +631,8 @@ allows_bundles(const struct consumer *consumer)
 
 /* Make deliveries of the messages that can be read.  Returns 0, or -1. */
 static int
-read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
+read_claimed_messages(struct source *source, struct batch *batch,
+    struct deliveries *taken)
 {
 	const struct options *options = source->consumer->options;
 	bool bundles = allows_bundles(source->consumer);
@@ -644,19 +648,19 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 		batch->messages_cnt++;
 		source->in_hand++;
 		if (bundles && delivery != NULL &&
-		    delivery_bundle(delivery, &message))
+		    delivery_try_add_message(delivery, &message))
 			continue;
 		delivery = delivery_make();
 		delivery->source = source;
 		delivery->batch = batch;
 		delivery->message = message;
-		delivery->suspect = tally_ended_worker(&source->tally,
+		delivery->suspect = tally_did_message_end_worker(&source->tally,
 		    message.seq);
 		TAILQ_INSERT_TAIL(taken, delivery, link);
 		if (options->batch == 1 && !options->worker &&
 		    !options->keep_order)
 			return 0;
-		delivery_keep_bytes(delivery);
+		delivery_copy_message_bytes(delivery);
 	}
 }
 
@@ -665,7 +669,7 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
  * before runs alone, or it would use up the tries of the others.
  */
 static void
-separate_retries(struct deliveries *taken)
+put_back_to_run_retry_alone(struct deliveries *taken)
 {
 	const struct delivery *first = TAILQ_FIRST(taken);
 	struct delivery *delivery, *next = NULL;
@@ -674,7 +678,7 @@ separate_retries(struct deliveries *taken)
 		if (delivery == first)
 			continue;
 		if (first->message.attempt > 1 || delivery->message.attempt > 1)
-			return_unseen(delivery, taken);
+			put_back_unstarted(delivery, taken);
 	}
 }
 
@@ -695,12 +699,12 @@ source_take(struct source *source, struct queue_take *how,
 	    !consumer->options->once && !consumer->options->keep_order;
 	how->strict_hold = consumer->options->strict_hold;
 	how->tries = source_read_limits(source).tries;
-	how->died = on_dead_letter;
+	how->died = count_and_report_dead_letter;
 	how->arg = source;
-	begin_settling(source, &settling);
+	build_settlements(source, &settling);
 	took = take_after_settling(consumer, settling.settlements,
 	    settling.settlements_cnt, how, batch->claim);
-	end_settling(source, &settling);
+	tally_and_free_settled(source, &settling);
 	if (!took) {
 		close_batch(source, batch);
 		return false;
@@ -711,7 +715,7 @@ source_take(struct source *source, struct queue_take *how,
 	 */
 	if (!consumer->options->keep_order)
 		start_sync(source);
-	if (read_batch(source, batch, taken) == -1) {
+	if (read_claimed_messages(source, batch, taken) == -1) {
 		take_report_failure(consumer, NULL);
 		return_whole_batch(source, batch, taken);
 		return false;
@@ -721,6 +725,6 @@ source_take(struct source *source, struct queue_take *how,
 	if (batch->messages_cnt == 0)
 		close_batch(source, batch);
 	else if (how->retry_alone)
-		separate_retries(taken);
+		put_back_to_run_retry_alone(taken);
 	return true;
 }

@@ -36,7 +36,7 @@ void	source_init(struct source *source, struct consumer *consumer);
  * Wait until all dispositions are durable.  Only the tally is of use
  * afterwards.
  */
-void	source_finish(struct source *source);
+void	source_sync_at_exit(struct source *source);
 void	source_release(struct source *source);
 
 /*
@@ -50,7 +50,7 @@ bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
 
 /* Set delivery->end from delivery->facts.  Call this after adding a fact. */
-void	source_decide_end(struct delivery *delivery);
+void	source_decide_disposition(struct delivery *delivery);
 
 /* Forget the delivery's last try, as if no command had seen the message. */
 void	source_reset_try(struct delivery *delivery);
@@ -61,16 +61,17 @@ void	source_reset_try(struct delivery *delivery);
  * safe; the slot is free meanwhile, but the key is not.  If the sink fails, the
  * message returns to the queue without a counted try.
  */
-void	source_collect(struct delivery *delivery, struct deliveries *list);
+void	source_submit_disposition(struct delivery *delivery,
+	    struct deliveries *list);
 
 /* Should qpop take no message until more output is safe? */
 bool	source_has_too_many_pending(const struct source *source);
 
 /* Put back, even with -m, all these messages, which no command has seen. */
-void	source_return_unseen(struct deliveries *list);
+void	source_put_back_unstarted(struct deliveries *list);
 
 /* Write the collected dispositions, and start a sync if one is due. */
-void	source_flush(struct source *source);
+void	source_flush_dispositions(struct source *source);
 
 /* Has an administrator ended our claim on any of these messages? */
 bool	source_is_revoked(const struct delivery *delivery);
@@ -80,7 +81,7 @@ bool	source_any_revoked(const struct deliveries *list);
  * Return the safety of the least safe hold on these messages.  Warn once of
  * each lost hold, and with --strict-hold of each unsafe one.
  */
-enum queue_hold_safety source_check_holds(const struct deliveries *list);
+enum queue_hold_safety source_find_weakest_hold(const struct deliveries *list);
 
 /* The claim that holds the message. */
 const struct queue_claim *source_claim_of(const struct delivery *delivery);
@@ -95,7 +96,7 @@ int	source_format_record(const struct delivery *delivery, struct buf *out);
 const char *source_name_failure(const struct delivery *delivery);
 
 /* Print "message SEQ: ...", and with --first the name of the queue before. */
-void	source_warn(const struct source *source, uint64_t seq,
+void	source_warn_of_message(const struct source *source, uint64_t seq,
 	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* Has a message failed here that no consumer has finished since? */

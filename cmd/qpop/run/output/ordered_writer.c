@@ -7,16 +7,18 @@
 #define BYTES_PER_TURN	(1U << 20)
 
 static enum ordered_progress
-request_admission(struct ordered_writer *writer, const struct spool *output,
+ask_permission_to_write(struct ordered_writer *writer,
+    const struct spool *output,
     const struct deliveries *messages, enum sink_forecast forecast)
 {
 	const struct sink_piece piece = { .len = output->len - writer->written,
-	    .messages_cnt = deliveries_count(messages), .records_cnt = 1 };
+	    .messages_cnt = deliveries_count_messages(messages),
+	    .records_cnt = 1 };
 	uint64_t admitted_len;
 	enum sink_turn turn;
 
-	sink_expect(forecast);
-	turn = sink_admit(&piece, &admitted_len);
+	sink_set_output_forecast(forecast);
+	turn = sink_ask_to_write(&piece, &admitted_len);
 	if (turn == SINK_STOP)
 		return ORDERED_BROKEN;
 	if (turn == SINK_WAIT)
@@ -33,7 +35,7 @@ write_chunk(struct ordered_writer *writer, const struct spool *output)
 	size_t accepted;
 
 	if (len == -1) {
-		sink_abandon_record(writer->written);
+		sink_undo_partial_record(writer->written);
 		return ORDERED_UNREADABLE;
 	}
 	len = (ssize_t)MIN((uint64_t)len, writer->admitted - writer->written);
@@ -45,7 +47,7 @@ write_chunk(struct ordered_writer *writer, const struct spool *output)
 }
 
 static void
-add_to_record(struct into *into, const struct deliveries *messages)
+add_to_commit_record(struct into *into, const struct deliveries *messages)
 {
 	const struct delivery *delivery;
 
@@ -53,33 +55,34 @@ add_to_record(struct into *into, const struct deliveries *messages)
 		struct queue_message message = delivery->message;
 
 		for (size_t i = 0; i < delivery->messages_cnt; i++) {
-			into_add(into, &message);
+			into_record_message(into, &message);
 			message.seq++;
 		}
 	}
 }
 
 static void
-collect_written(struct ordered_writer *writer, struct deliveries *messages)
+submit_written_for_ack(struct ordered_writer *writer,
+    struct deliveries *messages)
 {
 	if (writer->into != NULL)
-		add_to_record(writer->into, messages);
-	sink_end(deliveries_count(messages));
+		add_to_commit_record(writer->into, messages);
+	sink_end_messages(deliveries_count_messages(messages));
 	while (!TAILQ_EMPTY(messages))
-		source_collect(TAILQ_FIRST(messages), messages);
+		source_submit_disposition(TAILQ_FIRST(messages), messages);
 }
 
 static void
-collect_unwritten(const struct ordered_writer *writer,
+put_back_unwritten_messages(const struct ordered_writer *writer,
     struct deliveries *messages)
 {
-	sink_abandon_record(writer->written);
+	sink_undo_partial_record(writer->written);
 	while (!TAILQ_EMPTY(messages)) {
 		struct delivery *delivery = TAILQ_FIRST(messages);
 
 		delivery->facts.write_failed = true;
-		source_decide_end(delivery);
-		source_collect(delivery, messages);
+		source_decide_disposition(delivery);
+		source_submit_disposition(delivery, messages);
 	}
 }
 
@@ -93,18 +96,18 @@ ordered_writer_write(struct ordered_writer *writer, const struct spool *output,
 		enum ordered_progress progress = ORDERED_UNFINISHED;
 
 		if (writer->written == writer->admitted)
-			progress = request_admission(writer, output, messages,
-			    forecast);
+			progress = ask_permission_to_write(writer, output,
+			    messages, forecast);
 		if (writer->written < writer->admitted)
 			progress = write_chunk(writer, output);
 		if (progress == ORDERED_BROKEN)
-			collect_unwritten(writer, messages);
+			put_back_unwritten_messages(writer, messages);
 		if (progress != ORDERED_UNFINISHED ||
 		    writer->written >= pause_at)
 			return progress;
 	}
 	writer->written = 0;
 	writer->admitted = 0;
-	collect_written(writer, messages);
+	submit_written_for_ack(writer, messages);
 	return ORDERED_WRITTEN;
 }

@@ -26,9 +26,9 @@ enum ordered_progress {
 };
 
 /*
- * Write more of one job's output.  Its messages go to source_collect() once the
- * output is written, or when the sink has broken.  The forecast says what
- * follows this output.
+ * Write more of one job's output.  Its messages go to
+ * source_submit_disposition() once the output is written, or when the sink has
+ * broken.  The forecast says what follows this output.
  */
 enum ordered_progress ordered_writer_write(struct ordered_writer *writer,
 	    const struct spool *output, struct deliveries *messages,

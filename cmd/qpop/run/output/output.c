@@ -30,7 +30,7 @@ output_init(struct output *output, struct destinations *destinations,
 		.options = options,
 		.destinations = destinations,
 		.kind = choose_kind(destinations),
-		.errlog.fd = -1,
+		.stderr_log.fd = -1,
 		.channel = mux_open_channel(destinations->mux),
 	};
 }
@@ -49,7 +49,7 @@ open_result(struct output *output, const struct queue_message *message)
 	output->result = result_open(output->destinations->results, message);
 	if (output->result == NULL)
 		return EX_IOERR;
-	output->errlog.fd = result_stderr_file(output->result);
+	output->stderr_log.fd = result_stderr_file(output->result);
 	output->stdout_fd = result_stdout(output->result);
 	output->stderr_fd = result_stderr(output->result);
 	return EX_OK;
@@ -61,15 +61,16 @@ output_open(struct output *output, const struct deliveries *messages)
 	output->stdout_fd = -1;
 	if (output->kind == OUTPUT_RESULTS)
 		return open_result(output, &TAILQ_FIRST(messages)->message);
-	output->stderr_fd = memory_file_make_log("stderr");
+	output->stderr_fd = memory_file_make_appending("stderr");
 	if (output->stderr_fd == -1)
 		return EX_OSERR;
-	output->errlog.fd = output->stderr_fd;
-	output->errlog.temporary = true;
+	output->stderr_log.fd = output->stderr_fd;
+	output->stderr_log.temporary = true;
 	if (output->kind == OUTPUT_ORDERED) {
-		output->stdout_fd = place_connect(output->place);
-	} else if (output->options->jobs > 1 || sink_is_at_risk()) {
-		output->stdout_fd = mux_connect(output->channel);
+		output->stdout_fd = entry_open_job_pipe(output->entry);
+	} else if (output->options->jobs > 1 ||
+	    sink_is_write_likely_to_fail()) {
+		output->stdout_fd = mux_open_job_pipe(output->channel);
 	} else {
 		output->kind = OUTPUT_DIRECT;
 		return EX_OK;
@@ -78,25 +79,25 @@ output_open(struct output *output, const struct deliveries *messages)
 }
 
 void
-output_hand_over(struct output *output)
+output_close_write_end(struct output *output)
 {
 	if (output->kind == OUTPUT_ORDERED)
 		close_if_open(&output->stdout_fd);
 	else
-		mux_hand_over(output->channel);
+		mux_close_write_end(output->channel);
 }
 
 bool
-output_is_at_risk(const struct output *output)
+output_may_direct_write_fail(const struct output *output)
 {
-	return output->kind == OUTPUT_DIRECT && sink_is_at_risk();
+	return output->kind == OUTPUT_DIRECT && sink_is_write_likely_to_fail();
 }
 
 bool
 output_has_writer(const struct output *output)
 {
 	if (output->kind == OUTPUT_ORDERED)
-		return place_has_writer(output->place);
+		return entry_pipe_has_writer(output->entry);
 	return mux_has_writer(output->channel);
 }
 
@@ -130,14 +131,16 @@ finish_result(struct output *output, const struct job_end *end,
 	format_result_status(status, end, facts->process.wait_status);
 	if (result_end_output(result) == -1)
 		return OUTPUT_RESULT_FAILED;
-	errlog_copy(&output->errlog, false);
-	if (end->succeeded && results_sync_accept(output->destinations->syncs,
+	stderr_log_forward(&output->stderr_log, false);
+	if (end->succeeded &&
+	    results_sync_try_start(output->destinations->syncs,
 	    result, status, messages)) {
 		output->result = NULL;
-		output->errlog.fd = -1;
+		output->stderr_log.fd = -1;
 		return OUTPUT_SYNCING;
 	}
-	if (result_finish(result, status, result_sync(result, status)) == -1)
+	if (result_retry_sync_or_report(result, status,
+	    result_sync(result, status)) == -1)
 		return OUTPUT_RESULT_FAILED;
 	return OUTPUT_FINISHED;
 }
@@ -154,7 +157,8 @@ output_finish(struct output *output, const struct job_end *end,
 		state = finish_result(output, end, messages);
 		failed = state == OUTPUT_RESULT_FAILED;
 	} else if (output->kind == OUTPUT_ORDERED) {
-		failed = place_end_output(output->place, end->succeeded) == -1;
+		failed =
+		    entry_finish_spooling(output->entry, end->succeeded) == -1;
 	}
 	TAILQ_FOREACH(delivery, messages, link)
 		delivery->facts.store_failed = failed;
@@ -170,7 +174,7 @@ output_is_flushed(const struct output *output)
 
 /* The next try prints through the mux, and so shows whether a write fails. */
 static void
-check_for_full_disk(struct output *output, struct deliveries *messages)
+flag_messages_if_disk_full(struct output *output, struct deliveries *messages)
 {
 	struct delivery *delivery;
 
@@ -185,23 +189,23 @@ check_for_full_disk(struct output *output, struct deliveries *messages)
 }
 
 void
-output_check_arrival(struct output *output, struct deliveries *messages)
+output_record_write_failures(struct output *output, struct deliveries *messages)
 {
 	const struct mux_channel *channel = output->channel;
 	struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, messages, link) {
 		delivery->printed.printed_since =
-		    mux_count_since_flush(channel);
+		    mux_count_bytes_since_flush(channel);
 		/* A job may have failed only because our reader has left. */
-		source_decide_end(delivery);
+		source_decide_disposition(delivery);
 		if (!delivery->end.succeeded)
-			sink_probe_reader();
+			sink_detect_closed_reader();
 		delivery->facts.sink_is_broken = sink_is_broken();
-		delivery->facts.write_failed = mux_lost_output(channel);
+		delivery->facts.write_failed = mux_has_lost_output(channel);
 	}
 	if (output->kind == OUTPUT_DIRECT)
-		check_for_full_disk(output, messages);
+		flag_messages_if_disk_full(output, messages);
 }
 
 void
@@ -209,9 +213,9 @@ output_close(struct output *output)
 {
 	result_close(output->result);
 	output->result = NULL;
-	if (output->errlog.temporary)
-		close_if_open(&output->errlog.fd);
-	output->errlog = (struct errlog){ .fd = -1 };
+	if (output->stderr_log.temporary)
+		close_if_open(&output->stderr_log.fd);
+	output->stderr_log = (struct stderr_log){ .fd = -1 };
 	output->channel = mux_renew_channel(output->channel);
 	output->kind = choose_kind(output->destinations);
 }
@@ -219,39 +223,39 @@ output_close(struct output *output)
 /* --- the messages --------------------------------------------------------- */
 
 bool
-output_take_place(struct output *output, struct deliveries *messages)
+output_take_next_ordered_job(struct output *output, struct deliveries *messages)
 {
-	assert(output->kind == OUTPUT_ORDERED && output->place == NULL);
-	output->place = reorder_start_job(output->destinations->reorder,
+	assert(output->kind == OUTPUT_ORDERED && output->entry == NULL);
+	output->entry = reorder_start_job(output->destinations->reorder,
 	    messages);
-	return output->place != NULL;
+	return output->entry != NULL;
 }
 
 void
-output_leave_place(struct output *output)
+output_release_ordered_job(struct output *output)
 {
-	if (output->place != NULL)
-		place_leave(output->place);
-	output->place = NULL;
+	if (output->entry != NULL)
+		entry_end_job(output->entry);
+	output->entry = NULL;
 }
 
 void
-output_collect(struct output *output, struct delivery *delivery,
+output_submit_disposition(struct output *output, struct delivery *delivery,
     struct deliveries *list)
 {
 	if (output->kind == OUTPUT_ORDERED)
-		place_collect(output->place, delivery, list);
+		entry_keep_or_submit_message(output->entry, delivery, list);
 	else
-		source_collect(delivery, list);
+		source_submit_disposition(delivery, list);
 }
 
 void
-output_return_unseen(struct output *output, struct deliveries *unseen)
+output_put_back_unstarted(struct output *output, struct deliveries *unseen)
 {
 	if (output->kind == OUTPUT_ORDERED)
-		place_postpone(output->place, unseen);
+		entry_postpone_unstarted(output->entry, unseen);
 	else
-		source_return_unseen(unseen);
+		source_put_back_unstarted(unseen);
 }
 
 /* The jobs of -k share one holder, whose notice may be for another job. */
@@ -262,7 +266,7 @@ output_is_job_cancelled(struct output *output,
 	const struct delivery *first = TAILQ_FIRST(messages);
 
 	if (output->kind == OUTPUT_ORDERED)
-		return place_was_notified(output->place) &&
+		return entry_take_cancel_notice(output->entry) &&
 		    source_any_revoked(messages);
 	return queue_poll_cancel(first->source->consumer->queue,
 	    source_claim_of(first));

@@ -4,12 +4,12 @@
  * Standard output has one of four destinations:
  *
  *	direct		qpop's own stdout, while a write is unlikely to fail
- *	multiplexed	a pipe to io/mux.h, with -P or if a write may fail
- *	ordered		a place in reorder_buffer.h, with -k
- *	results		a file of io/results.h, with --results
+ *	multiplexed	io/stdout_mux.h, with -P or if a write may fail
+ *	ordered		an entry in reorder_buffer.h, with -k
+ *	results		a file of io/results_directory.h, with --results
  *
- * For each process, the slot calls output_open() and output_hand_over(), after
- * its exit output_finish(), and once output_is_flushed(), output_close().
+ * For each process, the slot calls output_open() and output_close_write_end(),
+ * after its exit output_finish(), and once output_is_flushed(), output_close().
  */
 #ifndef CMD_QPOP_RUN_OUTPUT_OUTPUT_H
 #define CMD_QPOP_RUN_OUTPUT_OUTPUT_H
@@ -40,10 +40,10 @@ struct output {
 	const struct options *options;
 	struct destinations *destinations;
 	enum output_kind kind;
-	struct errlog errlog;
+	struct stderr_log stderr_log;
 	/* Every kind has a channel.  An unused one counts as flushed. */
 	struct mux_channel *channel;
-	struct place *place;	/* Only OUTPUT_ORDERED has one. */
+	struct entry *entry;	/* Only OUTPUT_ORDERED has one. */
 	struct result *result;	/* Only OUTPUT_RESULTS has one. */
 	/* A new process gets these.  With -1, it inherits qpop's stdout. */
 	int stdout_fd, stderr_fd;
@@ -62,10 +62,10 @@ void	output_release(struct output *output);
 int	output_open(struct output *output, const struct deliveries *messages);
 
 /* Call this once the process has started, or has failed to start. */
-void	output_hand_over(struct output *output);
+void	output_close_write_end(struct output *output);
 
 /* Does the process print directly, although a write is now likely to fail? */
-bool	output_is_at_risk(const struct output *output);
+bool	output_may_direct_write_fail(const struct output *output);
 
 /* Can a process of the job still print into a pipe that we must wait for? */
 bool	output_has_writer(const struct output *output);
@@ -85,7 +85,7 @@ enum output_state output_finish(struct output *output,
 bool	output_is_flushed(const struct output *output);
 
 /* After the flush, add to the messages' facts whether their output arrived. */
-void	output_check_arrival(struct output *output,
+void	output_record_write_failures(struct output *output,
 	    struct deliveries *messages);
 
 /* Free all that belongs to one process.  This is allowed without an open. */
@@ -95,17 +95,20 @@ void	output_close(struct output *output);
 
 /*
  * Under -k, move the earliest job that may start into the empty list, and keep
- * its place until output_leave_place().  Returns false if there is no such job.
+ * its entry until output_release_ordered_job().  Returns false if there is no
+ * such job.
  */
-bool	output_take_place(struct output *output, struct deliveries *messages);
-void	output_leave_place(struct output *output);
+bool	output_take_next_ordered_job(struct output *output,
+	    struct deliveries *messages);
+void	output_release_ordered_job(struct output *output);
 
 /* Take over a delivery whose end is decided, and remove it from its list. */
-void	output_collect(struct output *output, struct delivery *delivery,
-	    struct deliveries *list);
+void	output_submit_disposition(struct output *output,
+	    struct delivery *delivery, struct deliveries *list);
 
 /* Take over the messages for which no process will be started. */
-void	output_return_unseen(struct output *output, struct deliveries *unseen);
+void	output_put_back_unstarted(struct output *output,
+	    struct deliveries *unseen);
 
 /* Has qctl cancelled one of these messages of a running command? */
 bool	output_is_job_cancelled(struct output *output,

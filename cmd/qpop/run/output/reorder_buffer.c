@@ -19,17 +19,17 @@
 #include "lib/qpipe/tempqueue.h"
 
 /* These limit the backlog; qpop-output(7) states them. */
-#define BACKLOG_PLACES_MAX	UINT64_C(1000)
+#define BACKLOG_ENTRIES_MAX	UINT64_C(1000)
 #define BACKLOG_MEMORY_MAX	(UINT64_C(8) << 20)
 /* A failed batch is split into single jobs, even if the buffer is full. */
-#define SPLIT_PLACES_MAX	(2 * BACKLOG_PLACES_MAX)
+#define SPLIT_ENTRIES_MAX	(2 * BACKLOG_ENTRIES_MAX)
 
-enum place_state { PLACE_WAITING, PLACE_RUNNING, PLACE_DONE };
+enum entry_state { ENTRY_WAITING, ENTRY_RUNNING, ENTRY_DONE };
 
-struct place {
-	TAILQ_ENTRY(place) link;
+struct entry {
+	TAILQ_ENTRY(entry) link;
 	struct reorder_buffer *buffer;
-	enum place_state state;
+	enum entry_state state;
 	/* While the job runs, its slot has the messages. */
 	struct deliveries messages;
 	uint64_t least_seq;	/* No message here has a lower seq. */
@@ -38,14 +38,14 @@ struct place {
 	bool succeeded;		/* The output is that of a successful try. */
 	bool lost_output;
 	bool notified;		/* A message was cancelled while the job ran. */
-	bool slot_knows;	/* place_was_notified() has reported that. */
+	bool slot_knows;	/* The slot has been told of that. */
 };
 
-TAILQ_HEAD(places, place);
+TAILQ_HEAD(entries, entry);
 
-/* The totals of all places whose jobs are not running. */
+/* The totals of all entries whose jobs are not running. */
 struct backlog {
-	uint64_t places;
+	uint64_t entries;
 	uint64_t memory;	/* Bytes of their messages. */
 	uint64_t output;	/* Bytes of their output. */
 	uint64_t files;
@@ -55,7 +55,7 @@ struct reorder_buffer {
 	struct source *source;
 	struct queue *queue;
 	struct queue_holder *holder;
-	struct places places;
+	struct entries entries;
 	struct backlog backlog;
 	uint64_t files_max, output_max;
 	struct stall stall;
@@ -65,7 +65,7 @@ struct reorder_buffer {
 	bool has_seen_keys;
 	bool halted;
 	bool interrupted;
-	bool blocked;		/* The first place waits for our reader. */
+	bool blocked;		/* The first entry waits for our reader. */
 	bool has_gap;		/* A job is missing, so nothing may follow. */
 	bool warned_left_behind;
 	int error_status;
@@ -81,9 +81,10 @@ reorder_open(struct source *source, struct mux *mux)
 		err(EX_OSERR, NULL);
 	*buffer = (struct reorder_buffer){ .source = source,
 	    .queue = consumer->queue, .writer = { .mux = mux,
-	    .into = consumer->into }, .output_max = tempqueue_choose_bound(),
+	    .into = consumer->into },
+	    .output_max = tempqueue_choose_size_limit(),
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
-	TAILQ_INIT(&buffer->places);
+	TAILQ_INIT(&buffer->entries);
 	if (queue_holder_open(buffer->queue, &buffer->holder) == -1)
 		exit(queue_warn(consumer->options->path, NULL));
 	return buffer;
@@ -98,7 +99,7 @@ reorder_close(struct reorder_buffer *buffer)
 }
 
 struct queue_holder *
-reorder_holder(const struct reorder_buffer *buffer)
+reorder_claim_holder(const struct reorder_buffer *buffer)
 {
 	return buffer->holder;
 }
@@ -109,52 +110,52 @@ reorder_error(const struct reorder_buffer *buffer)
 	return buffer->error_status;
 }
 
-/* --- places --------------------------------------------------------------- */
+/* --- entries -------------------------------------------------------------- */
 
-static struct place *
-make_place(struct reorder_buffer *buffer, enum place_state state,
+static struct entry *
+allocate_entry(struct reorder_buffer *buffer, enum entry_state state,
     uint64_t least_seq)
 {
-	struct place *place = malloc(sizeof(*place));
+	struct entry *entry = malloc(sizeof(*entry));
 
-	if (place == NULL)
+	if (entry == NULL)
 		err(EX_OSERR, NULL);
-	*place = (struct place){ .buffer = buffer, .state = state,
+	*entry = (struct entry){ .buffer = buffer, .state = state,
 	    .least_seq = least_seq, .output = SPOOL_EMPTY };
-	TAILQ_INIT(&place->messages);
-	if (state != PLACE_RUNNING)
-		buffer->backlog.places++;
-	return place;
+	TAILQ_INIT(&entry->messages);
+	if (state != ENTRY_RUNNING)
+		buffer->backlog.entries++;
+	return entry;
 }
 
 static void
-discard_output(struct place *place)
+discard_output(struct entry *entry)
 {
-	struct backlog *backlog = &place->buffer->backlog;
+	struct backlog *backlog = &entry->buffer->backlog;
 
-	if (place->state == PLACE_DONE) {
-		backlog->output -= place->output.len;
-		backlog->files -= place->output.file_fd != -1;
+	if (entry->state == ENTRY_DONE) {
+		backlog->output -= entry->output.len;
+		backlog->files -= entry->output.file_fd != -1;
 	}
-	spool_release(&place->output);
-	place->state = PLACE_WAITING;
+	spool_release(&entry->output);
+	entry->state = ENTRY_WAITING;
 }
 
 static void
-remove_if_empty(struct place *place)
+remove_if_empty(struct entry *entry)
 {
-	if (!TAILQ_EMPTY(&place->messages))
+	if (!TAILQ_EMPTY(&entry->messages))
 		return;
-	discard_output(place);
-	place->buffer->backlog.places--;
-	place->buffer->backlog.memory -= place->memory;
-	TAILQ_REMOVE(&place->buffer->places, place, link);
-	free(place);
+	discard_output(entry);
+	entry->buffer->backlog.entries--;
+	entry->buffer->backlog.memory -= entry->memory;
+	TAILQ_REMOVE(&entry->buffer->entries, entry, link);
+	free(entry);
 }
 
 /* Return the memory that a delivery needs, once its bundle is split. */
 static uint64_t
-measure_message(const struct delivery *delivery)
+measure_message_memory(const struct delivery *delivery)
 {
 	const struct queue_message *message = &delivery->message;
 
@@ -164,31 +165,31 @@ measure_message(const struct delivery *delivery)
 }
 
 static void
-keep_message(struct place *place, struct delivery *delivery,
+move_message_to_entry(struct entry *entry, struct delivery *delivery,
     struct deliveries *from)
 {
-	place->memory += measure_message(delivery);
-	place->buffer->backlog.memory += measure_message(delivery);
-	delivery_move(delivery, from, &place->messages);
+	entry->memory += measure_message_memory(delivery);
+	entry->buffer->backlog.memory += measure_message_memory(delivery);
+	delivery_move_to_list(delivery, from, &entry->messages);
 }
 
 static void
-uncount_message(struct place *place, const struct delivery *delivery)
+subtract_message_memory(struct entry *entry, const struct delivery *delivery)
 {
-	place->memory -= measure_message(delivery);
-	place->buffer->backlog.memory -= measure_message(delivery);
+	entry->memory -= measure_message_memory(delivery);
+	entry->buffer->backlog.memory -= measure_message_memory(delivery);
 }
 
 /* Give the message back without a delay, or the next qpop would skip it. */
 static void
-return_message(struct place *place, struct delivery *delivery)
+return_message_to_queue(struct entry *entry, struct delivery *delivery)
 {
 	delivery->facts.is_abandoned = true;
-	source_decide_end(delivery);
+	source_decide_disposition(delivery);
 	if (delivery->end.disposition == QUEUE_RETRY)
-		delivery->due_ns = queue_due_after(place->buffer->queue, 0);
-	uncount_message(place, delivery);
-	source_collect(delivery, &place->messages);
+		delivery->due_ns = queue_due_after(entry->buffer->queue, 0);
+	subtract_message_memory(entry, delivery);
+	source_submit_disposition(delivery, &entry->messages);
 }
 
 /*
@@ -196,21 +197,22 @@ return_message(struct place *place, struct delivery *delivery)
  * the output was that of the whole batch.
  */
 static void
-drop_cancelled(struct place *place)
+drop_cancelled(struct entry *entry)
 {
 	struct delivery *delivery, *next = NULL;
 
-	deliveries_split(&place->messages);
-	TAILQ_FOREACH_SAFE(delivery, &place->messages, link, next) {
+	deliveries_unbundle(&entry->messages);
+	TAILQ_FOREACH_SAFE(delivery, &entry->messages, link, next) {
 		if (!source_is_revoked(delivery))
 			continue;
-		discard_output(place);
-		return_message(place, delivery);
+		discard_output(entry);
+		return_message_to_queue(entry, delivery);
 	}
 }
 
 static bool
-has_any_appended(const struct into *into, const struct deliveries *messages)
+is_any_already_in_file(const struct into *into,
+    const struct deliveries *messages)
 {
 	const struct delivery *delivery;
 
@@ -218,7 +220,7 @@ has_any_appended(const struct into *into, const struct deliveries *messages)
 		struct queue_message message = delivery->message;
 
 		for (size_t i = 0; i < delivery->messages_cnt; i++) {
-			if (into_has(into, &message))
+			if (into_has_message(into, &message))
 				return true;
 			message.seq++;
 		}
@@ -228,68 +230,68 @@ has_any_appended(const struct into *into, const struct deliveries *messages)
 
 /* Acknowledge the messages that are in the file of --into; returns how many. */
 static size_t
-acknowledge_appended(struct place *place)
+ack_those_already_in_file(struct entry *entry)
 {
-	const struct into *into = place->buffer->writer.into;
+	const struct into *into = entry->buffer->writer.into;
 	struct delivery *delivery, *next = NULL;
 	size_t cnt = 0;
 
-	if (into == NULL || !has_any_appended(into, &place->messages))
+	if (into == NULL || !is_any_already_in_file(into, &entry->messages))
 		return 0;
-	deliveries_split(&place->messages);
-	TAILQ_FOREACH_SAFE(delivery, &place->messages, link, next) {
-		if (!into_has(into, &delivery->message))
+	deliveries_unbundle(&entry->messages);
+	TAILQ_FOREACH_SAFE(delivery, &entry->messages, link, next) {
+		if (!into_has_message(into, &delivery->message))
 			continue;
-		uncount_message(place, delivery);
+		subtract_message_memory(entry, delivery);
 		delivery->facts.is_appended = true;
-		source_decide_end(delivery);
-		source_collect(delivery, &place->messages);
+		source_decide_disposition(delivery);
+		source_submit_disposition(delivery, &entry->messages);
 		cnt++;
 	}
 	return cnt;
 }
 
 static void
-keep_unseen_messages(struct place *place, struct deliveries *unseen)
+keep_unstarted_messages(struct entry *entry, struct deliveries *unseen)
 {
 	while (!TAILQ_EMPTY(unseen)) {
 		struct delivery *delivery = TAILQ_FIRST(unseen);
 
 		source_reset_try(delivery);
-		keep_message(place, delivery, unseen);
+		move_message_to_entry(entry, delivery, unseen);
 	}
 }
 
 /* Under -u, only the next output of a key can prove that the last was read. */
 uint64_t
-reorder_find_done_below(const struct reorder_buffer *buffer)
+reorder_lowest_buffered_seq(const struct reorder_buffer *buffer)
 {
 	uint64_t least_seq = UINT64_MAX;
-	const struct place *place;
+	const struct entry *entry;
 
 	if (!sink_limits()->needs_next_output || !buffer->has_seen_keys)
 		return 0;
-	TAILQ_FOREACH(place, &buffer->places, link)
-		least_seq = MIN(least_seq, place->least_seq);
+	TAILQ_FOREACH(entry, &buffer->entries, link)
+		least_seq = MIN(least_seq, entry->least_seq);
 	return least_seq;
 }
 
 void
 reorder_add(struct reorder_buffer *buffer, struct deliveries *taken)
 {
-	struct place *place = make_place(buffer, PLACE_WAITING, UINT64_MAX);
+	struct entry *entry = allocate_entry(buffer, ENTRY_WAITING, UINT64_MAX);
 	const struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, taken, link) {
-		place->least_seq = MIN(place->least_seq, delivery->message.seq);
+		entry->least_seq = MIN(entry->least_seq, delivery->message.seq);
 		buffer->has_seen_keys |= delivery->message.key != NULL;
 	}
-	TAILQ_INSERT_TAIL(&buffer->places, place, link);
-	keep_unseen_messages(place, taken);
-	stall_end(&buffer->stall);
+	TAILQ_INSERT_TAIL(&buffer->entries, entry, link);
+	keep_unstarted_messages(entry, taken);
+	stall_reset_timer(&buffer->stall);
 	/* The work of an earlier qpop does not count for -n. */
-	buffer->source->consumer->taken -= acknowledge_appended(place);
-	remove_if_empty(place);
+	buffer->source->consumer->taken -= ack_those_already_in_file(entry);
+	remove_if_empty(entry);
 }
 
 /* --- starting a job ------------------------------------------------------- */
@@ -309,37 +311,37 @@ reorder_has_room(const struct reorder_buffer *buffer)
 	if (!has_room_for_output(buffer))
 		return false;
 	/* However large the batches are, each slot may be one job ahead. */
-	if (backlog->places < buffer->source->consumer->options->jobs)
+	if (backlog->entries < buffer->source->consumer->options->jobs)
 		return true;
-	return backlog->places < BACKLOG_PLACES_MAX &&
+	return backlog->entries < BACKLOG_ENTRIES_MAX &&
 	    backlog->memory < BACKLOG_MEMORY_MAX;
 }
 
-/* No limit applies to the first place, because all others wait for it. */
+/* No limit applies to the first entry, because all others wait for it. */
 static bool
-limits_allow_start(const struct place *place)
+limits_allow_start(const struct entry *entry)
 {
-	const struct reorder_buffer *buffer = place->buffer;
-	const struct delivery *first = TAILQ_FIRST(&place->messages);
+	const struct reorder_buffer *buffer = entry->buffer;
+	const struct delivery *first = TAILQ_FIRST(&entry->messages);
 
-	if (place == TAILQ_FIRST(&buffer->places))
+	if (entry == TAILQ_FIRST(&buffer->entries))
 		return true;
 	if (!has_room_for_output(buffer))
 		return false;
 	if (TAILQ_NEXT(first, link) == NULL && first->messages_cnt == 1)
 		return true;
-	return buffer->backlog.places < SPLIT_PLACES_MAX;
+	return buffer->backlog.entries < SPLIT_ENTRIES_MAX;
 }
 
-/* When may the place's next job start?  The answer may be MONO_NEVER. */
+/* When may the entry's next job start?  The answer may be MONO_NEVER. */
 static struct mono
-find_start_time(const struct place *place)
+find_start_time(const struct entry *entry)
 {
-	const struct delivery *first = TAILQ_FIRST(&place->messages);
-	const struct reorder_buffer *buffer = place->buffer;
+	const struct delivery *first = TAILQ_FIRST(&entry->messages);
+	const struct reorder_buffer *buffer = entry->buffer;
 	int64_t left_ns = 0;
 
-	if (place->state != PLACE_WAITING || !limits_allow_start(place))
+	if (entry->state != ENTRY_WAITING || !limits_allow_start(entry))
 		return MONO_NEVER;
 	if (first->end.reason == END_UNSEEN)
 		return mono_now();
@@ -359,14 +361,14 @@ count_tries(const struct delivery *delivery)
 }
 
 /*
- * Ask the queue whether the place's first message may run now.  After a result
- * of false, the place may have been freed.
+ * Ask the queue whether the entry's first message may run now.  After a result
+ * of false, the entry may have been freed.
  */
 static bool
-request_next_try(struct place *place)
+request_next_try(struct entry *entry)
 {
-	struct delivery *first = TAILQ_FIRST(&place->messages);
-	struct reorder_buffer *buffer = place->buffer;
+	struct delivery *first = TAILQ_FIRST(&entry->messages);
+	struct reorder_buffer *buffer = entry->buffer;
 	int64_t wait_ns;
 
 	if (first->end.reason == END_UNSEEN)
@@ -377,8 +379,8 @@ request_next_try(struct place *place)
 		return wait_ns == 0;
 	}
 	if (errno == ESTALE) {
-		return_message(place, first);
-		remove_if_empty(place);
+		return_message_to_queue(entry, first);
+		remove_if_empty(entry);
 	} else {
 		take_report_failure(buffer->source->consumer, NULL);
 	}
@@ -387,7 +389,7 @@ request_next_try(struct place *place)
 
 /* A message that has failed runs alone, or it would use up others' tries. */
 static bool
-shares_job_with_next(const struct delivery *delivery)
+can_batch_with_next(const struct delivery *delivery)
 {
 	const struct delivery *next = TAILQ_NEXT(delivery, link);
 
@@ -396,11 +398,11 @@ shares_job_with_next(const struct delivery *delivery)
 	    count_tries(delivery) == 0 && count_tries(next) == 0;
 }
 
-/* The job gets a new place, before the messages that go on waiting. */
-static struct place *
-split_off_job(struct place *waiting, struct deliveries *messages)
+/* The job gets a new entry, before the messages that go on waiting. */
+static struct entry *
+split_off_job(struct entry *waiting, struct deliveries *messages)
 {
-	struct place *job = make_place(waiting->buffer, PLACE_RUNNING,
+	struct entry *job = allocate_entry(waiting->buffer, ENTRY_RUNNING,
 	    waiting->least_seq);
 	bool more = true;
 
@@ -408,60 +410,61 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 	while (more) {
 		struct delivery *delivery = TAILQ_FIRST(&waiting->messages);
 
-		more = shares_job_with_next(delivery);
+		more = can_batch_with_next(delivery);
 		delivery->message.attempt = count_tries(delivery) + 1;
 		source_reset_try(delivery);
-		uncount_message(waiting, delivery);
-		delivery_move(delivery, &waiting->messages, messages);
+		subtract_message_memory(waiting, delivery);
+		delivery_move_to_list(delivery, &waiting->messages, messages);
 	}
 	remove_if_empty(waiting);
 	return job;
 }
 
-struct place *
+struct entry *
 reorder_start_job(struct reorder_buffer *buffer, struct deliveries *messages)
 {
-	struct place *place = TAILQ_FIRST(&buffer->places), *next = NULL;
+	struct entry *entry = TAILQ_FIRST(&buffer->entries), *next = NULL;
 
-	if (place != NULL && place->state == PLACE_WAITING)
-		stall_watch(&buffer->stall, TAILQ_FIRST(&place->messages));
-	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next)
-		if (place->state == PLACE_WAITING &&
-		    mono_passed(find_start_time(place)) &&
-		    request_next_try(place))
-			return split_off_job(place, messages);
+	if (entry != NULL && entry->state == ENTRY_WAITING)
+		stall_warn_if_overdue(&buffer->stall,
+		    TAILQ_FIRST(&entry->messages));
+	TAILQ_FOREACH_SAFE(entry, &buffer->entries, link, next)
+		if (entry->state == ENTRY_WAITING &&
+		    mono_passed(find_start_time(entry)) &&
+		    request_next_try(entry))
+			return split_off_job(entry, messages);
 	return NULL;
 }
 
 /* --- a running job -------------------------------------------------------- */
 
 int
-place_connect(struct place *place)
+entry_open_job_pipe(struct entry *entry)
 {
-	return spool_connect(&place->output);
+	return spool_open_job_pipe(&entry->output);
 }
 
 bool
-place_has_writer(const struct place *place)
+entry_pipe_has_writer(const struct entry *entry)
 {
-	return pipe_has_writer(place->output.pipe_fd);
+	return pipe_has_writer(entry->output.pipe_fd);
 }
 
 bool
-place_was_notified(struct place *place)
+entry_take_cancel_notice(struct entry *entry)
 {
-	bool is_new = place->notified && !place->slot_knows;
+	bool is_new = entry->notified && !entry->slot_knows;
 
-	place->slot_knows = true;
+	entry->slot_knows = true;
 	return is_new;
 }
 
 static void
-report_lost_output(struct place *place)
+report_lost_output(struct entry *entry)
 {
-	struct reorder_buffer *buffer = place->buffer;
+	struct reorder_buffer *buffer = entry->buffer;
 
-	place->lost_output = true;
+	entry->lost_output = true;
 	if (buffer->error_status != 0)
 		return;
 	buffer->error_status = exit_status_made(errno);
@@ -470,16 +473,16 @@ report_lost_output(struct place *place)
 }
 
 int
-place_end_output(struct place *place, bool succeeded)
+entry_finish_spooling(struct entry *entry, bool succeeded)
 {
-	struct reorder_buffer *buffer = place->buffer;
-	int has_writer = spool_finish(&place->output);
+	struct reorder_buffer *buffer = entry->buffer;
+	int has_writer = spool_finish(&entry->output);
 
 	if (has_writer == -1)
-		report_lost_output(place);
-	if (place->lost_output)
+		report_lost_output(entry);
+	if (entry->lost_output)
 		return -1;
-	place->succeeded = succeeded;
+	entry->succeeded = succeeded;
 	if (succeeded && has_writer == 1 && !buffer->warned_left_behind &&
 	    !buffer->source->consumer->options->quiet) {
 		warnx(MUX_LEFT_BEHIND);
@@ -489,54 +492,54 @@ place_end_output(struct place *place, bool succeeded)
 }
 
 void
-place_collect(struct place *place, struct delivery *delivery,
+entry_keep_or_submit_message(struct entry *entry, struct delivery *delivery,
     struct deliveries *list)
 {
 	if (delivery->end.disposition == QUEUE_DIE ||
 	    delivery->end.reason == END_HOLD_LOST)
-		source_collect(delivery, list);
+		source_submit_disposition(delivery, list);
 	else
-		keep_message(place, delivery, list);
+		move_message_to_entry(entry, delivery, list);
 }
 
 void
-place_postpone(struct place *place, struct deliveries *unseen)
+entry_postpone_unstarted(struct entry *entry, struct deliveries *unseen)
 {
-	struct place *next = make_place(place->buffer, PLACE_WAITING,
-	    place->least_seq);
+	struct entry *next = allocate_entry(entry->buffer, ENTRY_WAITING,
+	    entry->least_seq);
 
-	TAILQ_INSERT_AFTER(&place->buffer->places, place, next, link);
-	keep_unseen_messages(next, unseen);
+	TAILQ_INSERT_AFTER(&entry->buffer->entries, entry, next, link);
+	keep_unstarted_messages(next, unseen);
 	remove_if_empty(next);
 }
 
 void
-place_leave(struct place *place)
+entry_end_job(struct entry *entry)
 {
-	struct backlog *backlog = &place->buffer->backlog;
+	struct backlog *backlog = &entry->buffer->backlog;
 
-	backlog->places++;
-	if (place->succeeded) {
-		place->state = PLACE_DONE;
-		backlog->output += place->output.len;
-		backlog->files += place->output.file_fd != -1;
+	backlog->entries++;
+	if (entry->succeeded) {
+		entry->state = ENTRY_DONE;
+		backlog->output += entry->output.len;
+		backlog->files += entry->output.file_fd != -1;
 	} else {
-		discard_output(place);
+		discard_output(entry);
 	}
-	if (place->notified)
-		drop_cancelled(place);
-	remove_if_empty(place);
+	if (entry->notified)
+		drop_cancelled(entry);
+	remove_if_empty(entry);
 }
 
 /* --- writing -------------------------------------------------------------- */
 
-/* Could further output be written right after that of this place? */
+/* Could further output be written right after that of this entry? */
 static enum sink_forecast
-predict_output_after(const struct place *place)
+predict_output_after(const struct entry *entry)
 {
-	const struct place *next = TAILQ_NEXT(place, link);
+	const struct entry *next = TAILQ_NEXT(entry, link);
 
-	while (next != NULL && next->state == PLACE_DONE) {
+	while (next != NULL && next->state == ENTRY_DONE) {
 		if (next->output.len > 0)
 			return SINK_MORE_READY;
 		next = TAILQ_NEXT(next, link);
@@ -545,48 +548,48 @@ predict_output_after(const struct place *place)
 }
 
 static void
-describe_output(struct place *place)
+record_output_facts(struct entry *entry)
 {
 	struct delivery *delivery;
 
-	TAILQ_FOREACH(delivery, &place->messages, link) {
-		delivery->printed.is_empty = place->output.len == 0;
-		delivery->printed.has_keys = place->buffer->has_seen_keys;
+	TAILQ_FOREACH(delivery, &entry->messages, link) {
+		delivery->printed.is_empty = entry->output.len == 0;
+		delivery->printed.has_keys = entry->buffer->has_seen_keys;
 	}
 }
 
 static enum ordered_progress
-write_place(struct place *place)
+write_entry_output(struct entry *entry)
 {
-	struct ordered_writer *writer = &place->buffer->writer;
+	struct ordered_writer *writer = &entry->buffer->writer;
 	enum ordered_progress progress = ORDERED_WRITTEN;
 
-	describe_output(place);
+	record_output_facts(entry);
 	/* After qctl nack --force, a message can be in the buffer twice. */
-	if (writer->written == 0 && acknowledge_appended(place) > 0)
-		discard_output(place);
+	if (writer->written == 0 && ack_those_already_in_file(entry) > 0)
+		discard_output(entry);
 	else
-		progress = ordered_writer_write(writer, &place->output,
-		    &place->messages, predict_output_after(place));
+		progress = ordered_writer_write(writer, &entry->output,
+		    &entry->messages, predict_output_after(entry));
 	if (progress == ORDERED_UNREADABLE)
-		report_lost_output(place);
-	remove_if_empty(place);
+		report_lost_output(entry);
+	remove_if_empty(entry);
 	return progress;
 }
 
 /* Returns true if more can be written without waiting. */
 static bool
-write_done_places(struct reorder_buffer *buffer)
+write_finished_entries(struct reorder_buffer *buffer)
 {
-	struct place *place, *next = NULL;
+	struct entry *entry, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
+	TAILQ_FOREACH_SAFE(entry, &buffer->entries, link, next) {
 		enum ordered_progress progress;
 
-		if (buffer->has_gap || place->state != PLACE_DONE ||
-		    place != TAILQ_FIRST(&buffer->places))
+		if (buffer->has_gap || entry->state != ENTRY_DONE ||
+		    entry != TAILQ_FIRST(&buffer->entries))
 			break;
-		progress = write_place(place);
+		progress = write_entry_output(entry);
 		buffer->blocked = progress == ORDERED_BLOCKED;
 		if (progress == ORDERED_UNFINISHED)
 			return true;
@@ -599,18 +602,19 @@ write_done_places(struct reorder_buffer *buffer)
 }
 
 bool
-reorder_step(struct reorder_buffer *buffer)
+reorder_spool_and_write(struct reorder_buffer *buffer)
 {
-	struct place *place;
+	struct entry *entry;
 	bool more = false;
 
-	TAILQ_FOREACH(place, &buffer->places, link) {
-		if (place->output.readable && spool_fill(&place->output) == -1)
-			report_lost_output(place);
-		if (place->output.readable)
+	TAILQ_FOREACH(entry, &buffer->entries, link) {
+		if (entry->output.readable &&
+		    spool_read_from_pipe(&entry->output) == -1)
+			report_lost_output(entry);
+		if (entry->output.readable)
 			more = true;
 	}
-	if (write_done_places(buffer))
+	if (write_finished_entries(buffer))
 		more = true;
 	return more;
 }
@@ -618,40 +622,41 @@ reorder_step(struct reorder_buffer *buffer)
 struct mono
 reorder_deadline(const struct reorder_buffer *buffer, bool starved)
 {
-	const struct place *first = TAILQ_FIRST(&buffer->places);
+	const struct entry *first = TAILQ_FIRST(&buffer->entries);
 	struct mono at = MONO_NEVER;
-	const struct place *place;
+	const struct entry *entry;
 
 	/* A finished job has become the first since the last step. */
-	if (first != NULL && first->state == PLACE_DONE && !buffer->blocked)
+	if (first != NULL && first->state == ENTRY_DONE && !buffer->blocked)
 		return mono_now();
 	if (starved && !buffer->halted)
-		TAILQ_FOREACH(place, &buffer->places, link)
-			at = mono_earlier(at, find_start_time(place));
+		TAILQ_FOREACH(entry, &buffer->entries, link)
+			at = mono_earlier(at, find_start_time(entry));
 	return at;
 }
 
 bool
 reorder_is_empty(const struct reorder_buffer *buffer)
 {
-	return TAILQ_EMPTY(&buffer->places);
+	return TAILQ_EMPTY(&buffer->entries);
 }
 
 bool
 reorder_has_output(const struct reorder_buffer *buffer)
 {
-	const struct place *first = TAILQ_FIRST(&buffer->places);
+	const struct entry *first = TAILQ_FIRST(&buffer->entries);
 
-	return first != NULL && first->state == PLACE_DONE && !buffer->has_gap;
+	return first != NULL && first->state == ENTRY_DONE && !buffer->has_gap;
 }
 
 void
-reorder_count(const struct reorder_buffer *buffer, struct meter_counts *counts)
+reorder_adjust_progress_counts(const struct reorder_buffer *buffer,
+    struct meter_counts *counts)
 {
-	const struct place *place;
+	const struct entry *entry;
 
-	TAILQ_FOREACH(place, &buffer->places, link) {
-		size_t cnt = deliveries_count(&place->messages);
+	TAILQ_FOREACH(entry, &buffer->entries, link) {
+		size_t cnt = deliveries_count_messages(&entry->messages);
 
 		counts->running -= cnt;
 		counts->left += cnt;
@@ -661,7 +666,7 @@ reorder_count(const struct reorder_buffer *buffer, struct meter_counts *counts)
 /* --- giving messages up --------------------------------------------------- */
 
 void
-reorder_interrupt(struct reorder_buffer *buffer)
+reorder_stop_awaiting_reader(struct reorder_buffer *buffer)
 {
 	buffer->interrupted = true;
 }
@@ -669,39 +674,40 @@ reorder_interrupt(struct reorder_buffer *buffer)
 void
 reorder_halt(struct reorder_buffer *buffer)
 {
-	struct place *place = TAILQ_FIRST(&buffer->places), *next = NULL;
+	struct entry *entry = TAILQ_FIRST(&buffer->entries), *next = NULL;
 
 	buffer->halted = true;
-	if (place != NULL && place->state == PLACE_WAITING)
+	if (entry != NULL && entry->state == ENTRY_WAITING)
 		buffer->has_gap = true;
 	if (!buffer->has_gap)
 		return;
-	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
-		if (place->state == PLACE_RUNNING)
+	TAILQ_FOREACH_SAFE(entry, &buffer->entries, link, next) {
+		if (entry->state == ENTRY_RUNNING)
 			continue;
-		while (!TAILQ_EMPTY(&place->messages))
-			return_message(place, TAILQ_FIRST(&place->messages));
-		remove_if_empty(place);
+		while (!TAILQ_EMPTY(&entry->messages))
+			return_message_to_queue(entry,
+			    TAILQ_FIRST(&entry->messages));
+		remove_if_empty(entry);
 	}
 }
 
 void
-reorder_inspect(struct reorder_buffer *buffer)
+reorder_check_cancellations(struct reorder_buffer *buffer)
 {
 	bool notified = queue_holder_poll_cancel(buffer->holder);
-	struct place *place, *next = NULL;
+	struct entry *entry, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(place, &buffer->places, link, next) {
-		bool half_written = place == TAILQ_FIRST(&buffer->places) &&
+	TAILQ_FOREACH_SAFE(entry, &buffer->entries, link, next) {
+		bool half_written = entry == TAILQ_FIRST(&buffer->entries) &&
 		    buffer->writer.written > 0;
 
-		(void)source_check_holds(&place->messages);
-		if (notified && place->state == PLACE_RUNNING) {
-			place->notified = true;
-			place->slot_knows = false;
+		(void)source_find_weakest_hold(&entry->messages);
+		if (notified && entry->state == ENTRY_RUNNING) {
+			entry->notified = true;
+			entry->slot_knows = false;
 		} else if (notified && !half_written) {
-			drop_cancelled(place);
-			remove_if_empty(place);
+			drop_cancelled(entry);
+			remove_if_empty(entry);
 		}
 	}
 }

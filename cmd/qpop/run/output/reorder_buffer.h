@@ -2,11 +2,11 @@
  * reorder_buffer: the jobs of -k and their output, from the take until it is
  * written.
  *
- * Each job has a place in one list, in the order of the takes:
+ * Each job has an entry in one list, in the order of the takes:
  *
  *	WAITING <-> RUNNING -> DONE -> (ordered_writer.h)
  *
- * Only the first place is written.  A message that has failed keeps its place
+ * Only the first entry is written.  A message that has failed keeps its entry
  * and its claim while it waits for a retry.  So no other consumer can take it,
  * and the buffer never waits for a message that is elsewhere.
  *
@@ -24,54 +24,55 @@
 #define REORDER_FILES_WANTED	4000U
 
 struct reorder_buffer;
-struct place;
+struct entry;
 
 /* Failures end the program. */
 struct reorder_buffer *reorder_open(struct source *source, struct mux *mux);
 void	reorder_close(struct reorder_buffer *buffer);	/* NULL is allowed. */
 
 /* All takes use this holder, and all commands inherit it. */
-struct queue_holder *reorder_holder(const struct reorder_buffer *buffer);
+struct queue_holder *reorder_claim_holder(const struct reorder_buffer *buffer);
 
 /* --- for a slot ----------------------------------------------------------- */
 
 /* Return done_below for the next take; see struct queue_take. */
-uint64_t reorder_find_done_below(const struct reorder_buffer *buffer);
+uint64_t reorder_lowest_buffered_seq(const struct reorder_buffer *buffer);
 
 /* Put the messages of one take at the end of the buffer. */
 void	reorder_add(struct reorder_buffer *buffer, struct deliveries *taken);
 
 /*
  * Move the messages of the earliest job that may start now into the empty list.
- * Returns the job's place, or NULL.
+ * Returns the job's entry, or NULL.
  */
-struct place *reorder_start_job(struct reorder_buffer *buffer,
+struct entry *reorder_start_job(struct reorder_buffer *buffer,
 	    struct deliveries *messages);
 
 /* Returns the stdout for the job's command, which the caller closes; or -1. */
-int	place_connect(struct place *place);
+int	entry_open_job_pipe(struct entry *entry);
 
 /* Has qctl cancelled any message of the buffer since the last call? */
-bool	place_was_notified(struct place *place);
+bool	entry_take_cancel_notice(struct entry *entry);
 
 /* Can a process of the job still print? */
-bool	place_has_writer(const struct place *place);
+bool	entry_pipe_has_writer(const struct entry *entry);
 
 /* The command has ended.  Returns -1 if some of its output was lost. */
-int	place_end_output(struct place *place, bool succeeded);
+int	entry_finish_spooling(struct entry *entry, bool succeeded);
 
 /*
  * Take over a delivery whose disposition is set, in the order of the job's
  * list.
  */
-void	place_collect(struct place *place, struct delivery *delivery,
-	    struct deliveries *list);
+void	entry_keep_or_submit_message(struct entry *entry,
+	    struct delivery *delivery, struct deliveries *list);
 
-/* Let messages that the command will not get wait right after its place. */
-void	place_postpone(struct place *place, struct deliveries *unseen);
+/* Let messages that the command will not get wait right after its entry. */
+void	entry_postpone_unstarted(struct entry *entry,
+	    struct deliveries *unseen);
 
-/* The slot has handed over all messages, and uses the place no longer. */
-void	place_leave(struct place *place);
+/* The slot has handed over all messages, and uses the entry no longer. */
+void	entry_end_job(struct entry *entry);
 
 /* --- for the loop --------------------------------------------------------- */
 
@@ -83,16 +84,16 @@ bool	reorder_is_empty(const struct reorder_buffer *buffer);
 bool	reorder_has_output(const struct reorder_buffer *buffer);
 
 /* Store and write output.  Returns true if more can be done without waiting. */
-bool	reorder_step(struct reorder_buffer *buffer);
+bool	reorder_spool_and_write(struct reorder_buffer *buffer);
 
 /* No job will start any more.  Call this in each turn from then on. */
 void	reorder_halt(struct reorder_buffer *buffer);
 
 /* Stop waiting for the reader of standard output. */
-void	reorder_interrupt(struct reorder_buffer *buffer);
+void	reorder_stop_awaiting_reader(struct reorder_buffer *buffer);
 
 /* Check for cancelled messages, and for holds that a server has ended. */
-void	reorder_inspect(struct reorder_buffer *buffer);
+void	reorder_check_cancellations(struct reorder_buffer *buffer);
 
 /*
  * The time by which the loop must run again, or MONO_NEVER.  starved means that
@@ -101,7 +102,7 @@ void	reorder_inspect(struct reorder_buffer *buffer);
 struct mono reorder_deadline(const struct reorder_buffer *buffer, bool starved);
 
 /* Move the messages that wait here from counts->running to counts->left. */
-void	reorder_count(const struct reorder_buffer *buffer,
+void	reorder_adjust_progress_counts(const struct reorder_buffer *buffer,
 	    struct meter_counts *counts);
 
 /* The exit status for output that could not be stored, or 0. */

@@ -63,7 +63,7 @@ results_sync_count_busy(const struct results_sync *syncs)
 }
 
 static void *
-run_task(void *arg)
+run_sync_task(void *arg)
 {
 	struct task *task = arg;
 
@@ -78,11 +78,11 @@ start_thread(struct task *task)
 {
 	const struct thread_options options = { .stack_size = STACK_SIZE };
 
-	return thread_start(&task->thread, run_task, task, &options) == 0;
+	return thread_start(&task->thread, run_sync_task, task, &options) == 0;
 }
 
 bool
-results_sync_accept(struct results_sync *syncs, struct result *result,
+results_sync_try_start(struct results_sync *syncs, struct result *result,
     const char *status, struct deliveries *message)
 {
 	struct task *task;
@@ -107,24 +107,25 @@ results_sync_accept(struct results_sync *syncs, struct result *result,
 }
 
 static int
-end_task(struct task *task)
+join_thread_and_submit_message(struct task *task)
 {
 	struct delivery *delivery = TAILQ_FIRST(&task->message);
 	int rc;
 
 	(void)pthread_join(task->thread, NULL);
-	rc = result_finish(task->result, task->status, task->errnum);
+	rc = result_retry_sync_or_report(task->result, task->status,
+	    task->errnum);
 	delivery->facts.store_failed = rc == -1;
-	source_decide_end(delivery);
-	retry_policy_apply(delivery, &(struct errlog){ .fd = -1 });
-	source_collect(delivery, &task->message);
+	source_decide_disposition(delivery);
+	retry_policy_apply(delivery, &(struct stderr_log){ .fd = -1 });
+	source_submit_disposition(delivery, &task->message);
 	result_close(task->result);
 	task->result = NULL;
 	return rc;
 }
 
 int
-results_sync_step(struct results_sync *syncs)
+results_sync_reap_finished(struct results_sync *syncs)
 {
 	eventfd_t count;
 	int rc = 0;
@@ -138,7 +139,7 @@ results_sync_step(struct results_sync *syncs)
 
 		if (task->result == NULL || !atomic_load(&task->ended))
 			continue;
-		if (end_task(task) == -1)
+		if (join_thread_and_submit_message(task) == -1)
 			rc = -1;
 		syncs->busy_cnt--;
 	}

@@ -25,16 +25,19 @@ void	results_sync_close(struct results_sync *syncs);
  * list of its one message.
  * Returns false if the caller must complete the result itself.
  */
-bool	results_sync_accept(struct results_sync *syncs, struct result *result,
+bool	results_sync_try_start(struct results_sync *syncs,
+	    struct result *result,
 	    const char *status, struct deliveries *message);
 
 /*
  * Acknowledge the messages whose results are durable by now.  Returns -1 if a
  * result has failed; its message returns to the queue.
  */
-int	results_sync_step(struct results_sync *syncs);
+int	results_sync_reap_finished(struct results_sync *syncs);
 
-/* The number of results that results_sync_step() has yet to complete. */
+/*
+ * The number of results that results_sync_reap_finished() has yet to complete.
+ */
 size_t	results_sync_count_busy(const struct results_sync *syncs);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H */

@@ -12,7 +12,7 @@ may_be_retried_for_ever(const struct delivery *failed)
 }
 
 void
-stall_watch(struct stall *stall, const struct delivery *waiting)
+stall_warn_if_overdue(struct stall *stall, const struct delivery *waiting)
 {
 	const struct source *source = waiting->source;
 
@@ -30,7 +30,7 @@ stall_watch(struct stall *stall, const struct delivery *waiting)
 }
 
 void
-stall_end(struct stall *stall)
+stall_reset_timer(struct stall *stall)
 {
 	stall->has_begun = false;
 }

@@ -19,9 +19,10 @@ struct stall {
  * Call this when a slot is free, but the first job of -k waits with this
  * message.
  */
-void	stall_watch(struct stall *stall, const struct delivery *waiting);
+void	stall_warn_if_overdue(struct stall *stall,
+	    const struct delivery *waiting);
 
 /* Reset the stall, because a new message was taken. */
-void	stall_end(struct stall *stall);
+void	stall_reset_timer(struct stall *stall);
 
 #endif /* CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H */

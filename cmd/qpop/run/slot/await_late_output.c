@@ -1,4 +1,7 @@
-/* await_late_output: after a command has exited, wait for late output or a hangup. */
+/*
+ * await_late_output: after a command has exited, wait for late output or a
+ * hangup.
+ */
 
 #include "inside.h"
 
@@ -12,7 +15,7 @@
 
 /* A command that reads the terminal ends before the shell sends SIGHUP. */
 static bool
-expects_hangup(const struct slot *slot)
+expects_sighup(const struct slot *slot)
 {
 	return slot->terminal_signal == 0 && job_has_lost_terminal(slot->job) &&
 	    !job_ignored_signal(slot->job, SIGHUP);
@@ -23,23 +26,23 @@ expects_output_or_hangup(const struct slot *slot)
 {
 	if (slot->cause != END_BY_ITSELF)
 		return false;
-	if (expects_hangup(slot))
+	if (expects_sighup(slot))
 		return true;
 	return output_has_writer(&slot->output);
 }
 
 /* A filter such as tee(1) cannot finish while our reader holds it up. */
 static bool
-deserves_more_time(const struct slot *slot)
+is_late_output_backed_up(const struct slot *slot)
 {
 	const struct mux_channel *channel = slot->output.channel;
-	uint64_t len = mux_count_read(channel) - slot->read_at_exit;
+	uint64_t len = mux_count_bytes_read(channel) - slot->read_at_exit;
 
 	return len < LATE_BYTES_MAX && mux_is_backed_up(channel);
 }
 
 bool
-slot_linger(struct slot *slot)
+slot_awaits_late_output(struct slot *slot)
 {
 	/* The successor of a worker that has retired must start at once. */
 	if (slot->worker != NULL && slot->state == SLOT_RUNNING)
@@ -49,16 +52,16 @@ slot_linger(struct slot *slot)
 	if (slot->state != SLOT_LINGERING) {
 		slot->state = SLOT_LINGERING;
 		slot->time_limit = mono_after(LINGER_NS);
-		slot->read_at_exit = mux_count_read(slot->output.channel);
+		slot->read_at_exit = mux_count_bytes_read(slot->output.channel);
 	}
-	if (deserves_more_time(slot))
+	if (is_late_output_backed_up(slot))
 		slot->time_limit = mono_after(LINGER_NS);
 	return !mono_passed(slot->time_limit);
 }
 
 /* Reading the end of the pipe may have removed the event for it. */
 struct mono
-slot_linger_deadline(const struct slot *slot)
+slot_late_output_deadline(const struct slot *slot)
 {
 	return expects_output_or_hangup(slot) ? slot->time_limit : mono_now();
 }
@@ -71,5 +74,5 @@ slot_can_be_replaced(const struct slot *slot)
 	if (slot->state != SLOT_LINGERING || slot->worker != NULL)
 		return false;
 	end = slot_decide_process_end(slot);
-	return job_end_find_stop_status(&end) == 0 && !expects_hangup(slot);
+	return job_end_find_stop_status(&end) == 0 && !expects_sighup(slot);
 }

@@ -21,12 +21,12 @@ report_idle_worker_exit(const struct slot *slot, int status)
 }
 
 static void
-find_cause_of_worker_end(struct slot *slot)
+assign_blame_for_worker_exit(struct slot *slot)
 {
-	sink_probe_reader();
+	sink_detect_closed_reader();
 	slot->pool->health.output_broke = sink_is_broken();
-	worker_find_culprit(slot->worker, slot->cause == END_TIME_LIMIT,
-	    &slot->running);
+	worker_blame_message_for_exit(slot->worker,
+	    slot->cause == END_TIME_LIMIT, &slot->running);
 }
 
 /* Move the messages that end with the worker's process to slot->running. */
@@ -40,11 +40,11 @@ take_back_worker_messages(struct slot *slot)
 	if (slot->held_cnt == 0)
 		report_idle_worker_exit(slot, status);
 	if (slot_is_working(slot) && !job_end_is_blameless(slot->cause))
-		find_cause_of_worker_end(slot);
-	worker_disconnect(slot->worker);
+		assign_blame_for_worker_exit(slot);
+	worker_reset_after_exit(slot->worker);
 	if (job_end_is_blameless(slot->cause))
-		worker_withdraw(slot->worker, &slot->running);
-	symptom = health_diagnose(&pool->health);
+		worker_take_back_unsent(slot->worker, &slot->running);
+	symptom = health_explain_if_broken(&pool->health);
 	if (symptom != NULL && pool->stop_status == 0) {
 		pool->stop_status = EX_STOPPED;
 		warnx("%s: %s, last with status %d: taking no more messages",
@@ -77,10 +77,11 @@ warn_of_unfinished_job(const struct slot *slot)
 	if (slot->pool->options->quiet)
 		return;
 	TAILQ_FOREACH(delivery, &slot->running, link) {
-		source_decide_end(delivery);
+		source_decide_disposition(delivery);
 		if (!delivery->end.may_be_unfinished)
 			continue;
-		source_warn(delivery->source, delivery->message.seq, "the job "
+		source_warn_of_message(delivery->source, delivery->message.seq,
+		    "the job "
 		    "may not have finished, so it returns to the queue "
 		    "although it exited with 0");
 		return;
@@ -90,21 +91,21 @@ warn_of_unfinished_job(const struct slot *slot)
 void
 slot_end_job(struct slot *slot)
 {
-	const struct process_facts process = slot_describe_process(slot);
+	const struct process_facts process = slot_get_exit_facts(slot);
 	const struct job_end end = slot_decide_process_end(slot);
 	struct delivery *delivery;
 
 	/* The command's last errors must appear before our own report. */
-	errlog_copy(&slot->output.errlog, false);
+	stderr_log_forward(&slot->output.stderr_log, false);
 	if (end.succeeded && slot->input_fd != -1)
-		unread_input_check(slot->input_fd);
+		unread_input_hint_if_unread(slot->input_fd);
 	if (slot->worker != NULL)
 		take_back_worker_messages(slot);
 	TAILQ_FOREACH(delivery, &slot->running, link)
 		delivery->facts.process = process;
 	finish_output(slot, &end);
 	if (slot->answer_fd != -1 && end.succeeded)
-		batch_answers_warn(&slot->running, slot->answer_fd);
+		batch_answers_warn_if_ignored(&slot->running, slot->answer_fd);
 	else if (slot->answer_fd != -1)
 		batch_answers_read(&slot->running, slot->answer_fd,
 		    slot->pool->options->quiet);
@@ -118,7 +119,7 @@ slot_end_job(struct slot *slot)
 void
 slot_copy_stderr(struct slot *slot)
 {
-	errlog_copy(&slot->output.errlog,
+	stderr_log_forward(&slot->output.stderr_log,
 	    slot->pool->options->jobs > 1 && slot_is_working(slot));
 }
 
@@ -129,12 +130,12 @@ slot_settle(struct slot *slot)
 
 	if (flushed && !TAILQ_EMPTY(&slot->ended)) {
 		slot_copy_stderr(slot);
-		output_check_arrival(&slot->output, &slot->ended);
-		slot_dispose_of_messages(slot, &slot->ended);
+		output_record_write_failures(&slot->output, &slot->ended);
+		slot_submit_dispositions(slot, &slot->ended);
 	}
 	if (flushed && slot->state == SLOT_ENDED) {
 		slot_release_process(slot);
-		output_leave_place(&slot->output);
+		output_release_ordered_job(&slot->output);
 	}
 	if (slot->worker != NULL)
 		slot_feed_worker(slot);

@@ -7,7 +7,7 @@
  * RUNNING while its messages come and go.
  *
  * start.c leads to RUNNING, slot.c to DISMISSED, supervise.c to STOPPING,
- * linger.c to LINGERING, and finish.c to the last two.
+ * await_late_output.c to LINGERING, and finish.c to the last two.
  */
 #ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
 #define CMD_QPOP_RUN_SLOT_INSIDE_H
@@ -36,7 +36,7 @@ struct slot {
 	 * The deadline of a command, a dismissed worker, or a lingering slot.
 	 */
 	struct mono time_limit;
-	uint64_t read_at_exit;	/* mux_count_read() when lingering began. */
+	uint64_t read_at_exit;	/* The bytes read when lingering began. */
 
 	struct deliveries running;	/* A command works on these. */
 	struct deliveries ended;	/* These wait for their output. */
@@ -60,7 +60,7 @@ struct slot {
 bool	slot_is_working(const struct slot *slot);
 
 /* Return the facts about the slot's process, which must have exited. */
-struct process_facts slot_describe_process(const struct slot *slot);
+struct process_facts slot_get_exit_facts(const struct slot *slot);
 
 /* Decide how that process has ended, apart from its answers and its output. */
 struct job_end slot_decide_process_end(const struct slot *slot);
@@ -68,10 +68,11 @@ struct job_end slot_decide_process_end(const struct slot *slot);
 /* Free all that belongs to one process. */
 void	slot_release_process(struct slot *slot);
 
-void	slot_add_to_held(struct slot *slot, const struct deliveries *list);
+void	slot_add_to_held_totals(struct slot *slot,
+	    const struct deliveries *list);
 
 /* Give up the messages of the list, whose facts are recorded. */
-void	slot_dispose_of_messages(struct slot *slot, struct deliveries *list);
+void	slot_submit_dispositions(struct slot *slot, struct deliveries *list);
 
 /* Put back the messages for which no process will be started. */
 void	slot_return_unstarted(struct slot *slot);
@@ -81,13 +82,13 @@ void	slot_return_unstarted(struct slot *slot);
 /* Send the worker its waiting messages, and start it if need be. */
 void	slot_feed_worker(struct slot *slot);
 
-/* --- linger.c ------------------------------------------------------------- */
+/* --- await_late_output.c -------------------------------------------------- */
 
 /* The command has ended.  Returns true as long as slot_end_job() must wait. */
-bool	slot_linger(struct slot *slot);
+bool	slot_awaits_late_output(struct slot *slot);
 
-/* The time by which slot_linger() must be called again. */
-struct mono slot_linger_deadline(const struct slot *slot);
+/* The time by which slot_awaits_late_output() must be called again. */
+struct mono slot_late_output_deadline(const struct slot *slot);
 
 /* --- finish.c ------------------------------------------------------------- */
 

@@ -66,12 +66,12 @@ bool
 slot_is_working(const struct slot *slot)
 {
 	if (slot->worker != NULL)
-		return !TAILQ_EMPTY(worker_sent(slot->worker));
+		return !TAILQ_EMPTY(worker_sent_list(slot->worker));
 	return !TAILQ_EMPTY(&slot->running);
 }
 
 struct process_facts
-slot_describe_process(const struct slot *slot)
+slot_get_exit_facts(const struct slot *slot)
 {
 	int sig = slot->terminal_signal;
 
@@ -91,7 +91,7 @@ slot_decide_process_end(const struct slot *slot)
 	const struct delivery *first = TAILQ_FIRST(&slot->running);
 	/* A snooze applies to all messages of a command. */
 	const struct job_facts facts = {
-		.process = slot_describe_process(slot),
+		.process = slot_get_exit_facts(slot),
 		.is_snoozed = first != NULL && first->facts.is_snoozed,
 	};
 
@@ -99,7 +99,7 @@ slot_decide_process_end(const struct slot *slot)
 }
 
 void
-slot_dismiss_worker(struct slot *slot)
+slot_ask_idle_worker_to_exit(struct slot *slot)
 {
 	int64_t limit_ns = slot->pool->options->limit_ns;
 
@@ -127,7 +127,7 @@ slot_release_process(struct slot *slot)
 /* --- giving messages up --------------------------------------------------- */
 
 void
-slot_add_to_held(struct slot *slot, const struct deliveries *list)
+slot_add_to_held_totals(struct slot *slot, const struct deliveries *list)
 {
 	const struct delivery *delivery;
 
@@ -138,7 +138,7 @@ slot_add_to_held(struct slot *slot, const struct deliveries *list)
 }
 
 static void
-subtract_from_held(struct slot *slot, const struct deliveries *list)
+subtract_from_held_totals(struct slot *slot, const struct deliveries *list)
 {
 	const struct delivery *delivery;
 
@@ -149,20 +149,20 @@ subtract_from_held(struct slot *slot, const struct deliveries *list)
 }
 
 void
-slot_dispose_of_messages(struct slot *slot, struct deliveries *list)
+slot_submit_dispositions(struct slot *slot, struct deliveries *list)
 {
-	subtract_from_held(slot, list);
+	subtract_from_held_totals(slot, list);
 	while (!TAILQ_EMPTY(list)) {
 		struct delivery *delivery = TAILQ_FIRST(list);
 
-		source_decide_end(delivery);
+		source_decide_disposition(delivery);
 		if (!delivery->end.succeeded)
-			delivery_split(delivery, list);
+			delivery_unbundle(delivery, list);
 		if (slot->pool->stop_status == 0)
 			slot->pool->stop_status =
-			    retry_policy_check_stop(delivery);
-		retry_policy_apply(delivery, &slot->output.errlog);
-		output_collect(&slot->output, delivery, list);
+			    report_job_stop_request(delivery);
+		retry_policy_apply(delivery, &slot->output.stderr_log);
+		output_submit_disposition(&slot->output, delivery, list);
 	}
 }
 
@@ -170,7 +170,7 @@ void
 slot_return_unstarted(struct slot *slot)
 {
 	if (slot->worker != NULL)
-		worker_withdraw(slot->worker, &slot->running);
-	subtract_from_held(slot, &slot->running);
-	output_return_unseen(&slot->output, &slot->running);
+		worker_take_back_unsent(slot->worker, &slot->running);
+	subtract_from_held_totals(slot, &slot->running);
+	output_put_back_unstarted(&slot->output, &slot->running);
 }

@@ -53,10 +53,10 @@ void	slot_close(struct slot *slot);
 bool	slot_can_be_replaced(const struct slot *slot);
 
 /* The number of messages that the slot could start now. */
-uint64_t slot_room(const struct slot *slot);
+uint64_t slot_count_message_room(const struct slot *slot);
 
 /* Take messages and start them.  See inputs_take() for total_room. */
-bool	slot_fill(struct slot *slot, uint64_t total_room);
+bool	slot_take_and_start_messages(struct slot *slot, uint64_t total_room);
 
 /*
  * Under -k, start a job that waits in the reorder buffer.  Returns false if
@@ -71,13 +71,14 @@ void	slot_step(struct slot *slot);
 void	slot_settle(struct slot *slot);
 
 /* Check for stderr output and cancelled messages, which cause no event. */
-void	slot_inspect(struct slot *slot);
+void	slot_run_periodic_checks(struct slot *slot);
 
 /* The time by which slot_step() must be called again, or MONO_NEVER. */
 struct mono slot_deadline(const struct slot *slot);
 
 /* qpop has received a signal, which the terminal may have sent to the job. */
-void	slot_note_signal(struct slot *slot, const struct job_signal *received);
+void	slot_record_terminal_signal(struct slot *slot,
+	    const struct job_signal *received);
 
 /* Pass a signal on to a busy command.  Its try will not count. */
 void	slot_interrupt(struct slot *slot, const struct job_signal *received);
@@ -87,7 +88,7 @@ enum snooze_answer slot_snooze(struct slot *slot,
 	    const struct snooze_request *request);
 
 /* If the slot has an idle worker, ask it to exit. */
-void	slot_dismiss_worker(struct slot *slot);
+void	slot_ask_idle_worker_to_exit(struct slot *slot);
 
 /* A slot is idle if it is empty, or if its worker waits for a message. */
 bool	slot_is_idle(const struct slot *slot);

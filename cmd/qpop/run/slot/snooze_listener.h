@@ -2,7 +2,8 @@
  * snooze_listener: the calls of "qctl snooze" from our jobs; see
  * lib/qpipe/snooze_ticket.h.
  *
- * The state is static, and needs events.h to be open.  Nothing here blocks.
+ * The state is static, and needs epoll_events.h to be open.  Nothing here
+ * blocks.
  */
 #ifndef CMD_QPOP_RUN_SLOT_SNOOZE_LISTENER_H
 #define CMD_QPOP_RUN_SLOT_SNOOZE_LISTENER_H

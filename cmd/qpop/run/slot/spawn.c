@@ -57,7 +57,7 @@ struct spawner {
 };
 
 static bool
-is_own_variable(const char *assignment)
+is_variable_set_by_qpop(const char *assignment)
 {
 	size_t len = strcspn(assignment, "=");
 
@@ -123,7 +123,7 @@ spawner_open(struct spawner **spawnerp, const struct options *options)
 	if (spawner->envp == NULL)
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < environ_cnt; i++)
-		if (!is_own_variable(environ[i]))
+		if (!is_variable_set_by_qpop(environ[i]))
 			spawner->envp[spawner->inherited_cnt++] = environ[i];
 	if (options->argument)
 		spawner->template = template_open(options->command,
@@ -146,7 +146,8 @@ spawner_close(struct spawner *spawner)
 }
 
 void
-spawn_limit_demand(const struct spawner *spawner, struct demand *demand)
+spawn_limit_batch_to_arg_max(const struct spawner *spawner,
+    struct demand *demand)
 {
 	if (spawner->template != NULL && demand->messages > 1)
 		template_limit_batch(spawner->template, spawner->argv_room,
@@ -196,7 +197,8 @@ begin_environment(struct spawner *spawner, const char *queue_path,
 }
 
 static void
-export_message(struct spawner *spawner, const struct delivery *delivery)
+export_message_metadata(struct spawner *spawner,
+    const struct delivery *delivery)
 {
 	const struct queue_message *message = &delivery->message;
 	char id[QUEUE_ID_MAX], timestamp[48];
@@ -284,7 +286,7 @@ write_records(int fd, const struct deliveries *messages)
 
 /* Returns a descriptor for the command's stdin, or -1. */
 static int
-make_input(struct spawner *spawner, const struct deliveries *messages)
+open_command_stdin(struct spawner *spawner, const struct deliveries *messages)
 {
 	const struct queue_message *first = &TAILQ_FIRST(messages)->message;
 	const struct options *options = spawner->options;
@@ -347,7 +349,7 @@ fill_template(struct template *template, struct deliveries *messages,
 		if (problem == NULL)
 			*passed_cnt += delivery->messages_cnt;
 		else if (delivery->messages_cnt == 1)
-			delivery_refuse(delivery, problem);
+			delivery_mark_refused(delivery, problem);
 		else
 			return false;
 	}
@@ -363,8 +365,8 @@ make_arguments(struct spawner *spawner, struct deliveries *messages,
 	size_t passed_cnt;
 
 	while (!fill_template(template, messages, slot_number, &passed_cnt))
-		deliveries_split(messages);
-	spawner->argv = template_finish_job(template);
+		deliveries_unbundle(messages);
+	spawner->argv = template_build_argv(template);
 	return passed_cnt;
 }
 
@@ -385,7 +387,7 @@ spawn_report_errno(const struct spawner *spawner)
 
 /* Fill fds with the descriptors that the command gets; returns their number. */
 static size_t
-list_descriptors(const struct spawn_plan *plan, bool foreground,
+list_child_descriptors(const struct spawn_plan *plan, bool foreground,
     struct child_fd *fds)
 {
 	size_t cnt = 0;
@@ -423,7 +425,8 @@ start_job(struct spawner *spawner, const struct spawn_plan *plan,
 	};
 	int status;
 
-	job_plan.command.fds_cnt = list_descriptors(plan, foreground, fds);
+	job_plan.command.fds_cnt = list_child_descriptors(plan, foreground,
+	    fds);
 	finish_environment(spawner, &plan->ticket);
 	status = job_start(jobp, &job_plan);
 	if (status == EX_OK)
@@ -448,7 +451,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	int status;
 
 	if (spawner->template == NULL)
-		passed_cnt = deliveries_count(messages);
+		passed_cnt = deliveries_count_messages(messages);
 	else
 		passed_cnt = make_arguments(spawner, messages,
 		    plan->slot_number);
@@ -456,20 +459,20 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 		return EX_DATAERR;
 	begin_environment(spawner, queue_path, plan->slot_number);
 	if (spawner->options->batch == 1)
-		export_message(spawner, first);
+		export_message_metadata(spawner, first);
 	else
 		export_number(spawner, "Q_COUNT", passed_cnt);
-	plan->stdin_fd = make_input(spawner, messages);
+	plan->stdin_fd = open_command_stdin(spawner, messages);
 	if (plan->stdin_fd == -1)
 		return queue_warn(queue_path, NULL);
 	is_watched = unread_input_watch(plan->stdin_fd);
 	status = start_job(spawner, plan, jobp);
 	if (!is_watched)
 		close_if_open(&plan->stdin_fd);
-	if (status == EX_DATAERR && deliveries_count(messages) > 1)
+	if (status == EX_DATAERR && deliveries_count_messages(messages) > 1)
 		return spawn_report_errno(spawner);
 	if (status == EX_DATAERR)
-		delivery_refuse(first, "too long");
+		delivery_mark_refused(first, "too long");
 	return status;
 }
 

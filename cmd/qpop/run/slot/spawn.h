@@ -31,13 +31,13 @@ int	spawner_open(struct spawner **spawnerp, const struct options *options);
 void	spawner_close(struct spawner *spawner);
 
 /* Lower the demand to a batch that fits into the arguments of one command. */
-void	spawn_limit_demand(const struct spawner *spawner,
+void	spawn_limit_batch_to_arg_max(const struct spawner *spawner,
 	    struct demand *demand);
 
 /*
  * Start a command for these messages, which are from one take.
- * delivery_refuse() is called for each message that -x or -e cannot pass, and
- * the command gets the others.  EX_DATAERR: all of them were refused.
+ * delivery_mark_refused() is called for each message that -x or -e cannot pass,
+ * and the command gets the others.  EX_DATAERR: all of them were refused.
  */
 int	spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	    struct deliveries *messages, struct job **jobp);

@@ -31,14 +31,14 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 	int status;
 
 	if (pool->options->batch > 1) {
-		slot->answer_fd = memory_file_make_log("fates");
+		slot->answer_fd = memory_file_make_appending("fates");
 		if (slot->answer_fd == -1)
 			return spawn_report_errno(pool->spawner);
 	}
 	plan->answer_fd = slot->answer_fd;
 	if (pool->out.reorder != NULL)
 		plan->held_fds_cnt =
-		    queue_holder_fds(reorder_holder(pool->out.reorder),
+		    queue_holder_fds(reorder_claim_holder(pool->out.reorder),
 		    plan->held_fds);
 	else
 		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
@@ -63,7 +63,7 @@ launch_worker(struct slot *slot, struct spawn_plan *plan)
 	for (size_t i = 0; i < pool->inputs->sources_cnt; i++)
 		plan->held_fds_cnt += queue_holder_fds(slot->holders[i],
 		    plan->held_fds + plan->held_fds_cnt);
-	if (worker_connect(worker, &plan->stdin_fd, &plan->answer_fd) == -1)
+	if (worker_open_pipes(worker, &plan->stdin_fd, &plan->answer_fd) == -1)
 		status = spawn_report_errno(pool->spawner);
 	else
 		status = spawn_worker(pool->spawner, plan,
@@ -74,18 +74,18 @@ launch_worker(struct slot *slot, struct spawn_plan *plan)
 }
 
 static void
-on_failed_start(struct slot *slot, int status)
+clean_up_failed_start(struct slot *slot, int status)
 {
 	const struct delivery *first = TAILQ_FIRST(&slot->running);
 
 	slot_release_process(slot);
 	if (status == EX_DATAERR && first != NULL &&
 	    first->facts.process.cause == END_REFUSED) {
-		slot_dispose_of_messages(slot, &slot->running);
+		slot_submit_dispositions(slot, &slot->running);
 		return;
 	}
 	if (slot->worker != NULL)
-		worker_disconnect(slot->worker);
+		worker_reset_after_exit(slot->worker);
 	slot_return_unstarted(slot);
 	if (status == EX_NOTFOUND || status == EX_CANNOTRUN)
 		slot->pool->stop_status = status;
@@ -102,8 +102,9 @@ dispose_of_refused(struct slot *slot)
 
 	TAILQ_FOREACH_SAFE(delivery, &slot->running, link, next)
 		if (delivery->facts.process.cause == END_REFUSED)
-			delivery_move(delivery, &slot->running, &refused);
-	slot_dispose_of_messages(slot, &refused);
+			delivery_move_to_list(delivery, &slot->running,
+			    &refused);
+	slot_submit_dispositions(slot, &refused);
 }
 
 /*
@@ -137,9 +138,9 @@ start_process(struct slot *slot)
 		status = launch_worker(slot, &plan);
 	else if (status == EX_OK)
 		status = launch_command(slot, &plan);
-	output_hand_over(&slot->output);
+	output_close_write_end(&slot->output);
 	if (status != EX_OK) {
-		on_failed_start(slot, status);
+		clean_up_failed_start(slot, status);
 		return;
 	}
 	slot->state = SLOT_RUNNING;
@@ -156,17 +157,18 @@ slot_feed_worker(struct slot *slot)
 		return;
 	if (pool_is_halting(slot->pool))
 		slot_return_unstarted(slot);
-	worker_send_waiting(slot->worker, slot->output.errlog.copied, &refused);
-	slot_dispose_of_messages(slot, &refused);
+	worker_buffer_unsent_messages(slot->worker,
+	    slot->output.stderr_log.copied, &refused);
+	slot_submit_dispositions(slot, &refused);
 	if (slot->state == SLOT_EMPTY && slot_is_working(slot))
 		start_process(slot);
 	worker_write_input(slot->worker);
 	if (slot->must_restart)
-		slot_dismiss_worker(slot);
+		slot_ask_idle_worker_to_exit(slot);
 }
 
 uint64_t
-slot_room(const struct slot *slot)
+slot_count_message_room(const struct slot *slot)
 {
 	uint64_t room = slot->pool->options->batch - slot->held_cnt;
 
@@ -183,7 +185,7 @@ slot_room(const struct slot *slot)
 
 /* Make the holders that are missing.  Returns 0, or -1 if a queue fails. */
 static int
-open_holders(struct slot *slot)
+open_claim_holders(struct slot *slot)
 {
 	const struct input_queues *inputs = slot->pool->inputs;
 
@@ -203,39 +205,39 @@ open_holders(struct slot *slot)
 bool
 slot_start_waiting_job(struct slot *slot)
 {
-	if (!output_take_place(&slot->output, &slot->running))
+	if (!output_take_next_ordered_job(&slot->output, &slot->running))
 		return false;
-	slot_add_to_held(slot, &slot->running);
+	slot_add_to_held_totals(slot, &slot->running);
 	start_process(slot);
 	if (slot->state == SLOT_EMPTY)
-		output_leave_place(&slot->output);
+		output_release_ordered_job(&slot->output);
 	return true;
 }
 
 bool
-slot_fill(struct slot *slot, uint64_t total_room)
+slot_take_and_start_messages(struct slot *slot, uint64_t total_room)
 {
 	struct deliveries taken = TAILQ_HEAD_INITIALIZER(taken);
-	struct demand demand = { .messages = slot_room(slot),
+	struct demand demand = { .messages = slot_count_message_room(slot),
 	    .bytes = HELD_BYTES_MAX - slot->held_bytes,
 	    .holders = slot->holders };
 	struct reorder_buffer *reorder = slot->pool->out.reorder;
 	struct queue_holder *shared_holder;
 
 	/* Only a new process can print through the mux. */
-	if (output_is_at_risk(&slot->output)) {
+	if (output_may_direct_write_fail(&slot->output)) {
 		slot->must_restart = true;
-		slot_dismiss_worker(slot);
+		slot_ask_idle_worker_to_exit(slot);
 		return true;
 	}
 	if (reorder != NULL) {
-		shared_holder = reorder_holder(reorder);
+		shared_holder = reorder_claim_holder(reorder);
 		demand.holders = &shared_holder;
-		demand.done_below = reorder_find_done_below(reorder);
+		demand.done_below = reorder_lowest_buffered_seq(reorder);
 	}
-	if (slot->worker != NULL && open_holders(slot) == -1)
+	if (slot->worker != NULL && open_claim_holders(slot) == -1)
 		return false;
-	spawn_limit_demand(slot->pool->spawner, &demand);
+	spawn_limit_batch_to_arg_max(slot->pool->spawner, &demand);
 	if (!inputs_take(slot->pool->inputs, &demand, total_room, &taken))
 		return false;
 	if (reorder != NULL) {
@@ -243,9 +245,9 @@ slot_fill(struct slot *slot, uint64_t total_room)
 		(void)slot_start_waiting_job(slot);
 		return true;
 	}
-	slot_add_to_held(slot, &taken);
+	slot_add_to_held_totals(slot, &taken);
 	if (slot->worker != NULL) {
-		worker_add(slot->worker, &taken);
+		worker_add_messages(slot->worker, &taken);
 		slot_feed_worker(slot);
 	} else if (!TAILQ_EMPTY(&taken)) {
 		TAILQ_CONCAT(&slot->running, &taken, link);

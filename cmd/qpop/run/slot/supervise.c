@@ -24,7 +24,8 @@ stop_processes(struct slot *slot, enum end_reason reason)
 
 /* The kernel tells only the shell of a hangup, and the shell tells its jobs. */
 void
-slot_note_signal(struct slot *slot, const struct job_signal *received)
+slot_record_terminal_signal(struct slot *slot,
+    const struct job_signal *received)
 {
 	if (!has_processes(slot) || !job_in_foreground(slot->job))
 		return;
@@ -75,7 +76,7 @@ slot_deadline(const struct slot *slot)
 	if (slot->state == SLOT_STOPPING)
 		return job_deadline(slot->job);
 	if (slot->state == SLOT_LINGERING)
-		return slot_linger_deadline(slot);
+		return slot_late_output_deadline(slot);
 	if (slot->state == SLOT_RUNNING && slot->worker != NULL)
 		return worker_deadline(slot->worker);
 	return slot->time_limit;
@@ -121,7 +122,7 @@ slot_step(struct slot *slot)
 	}
 	if (slot->state == SLOT_RUNNING || slot->state == SLOT_DISMISSED)
 		supervise_command(slot);
-	if (job_step(slot->job) == JOB_ENDED && !slot_linger(slot))
+	if (job_step(slot->job) == JOB_ENDED && !slot_awaits_late_output(slot))
 		slot_end_job(slot);
 }
 
@@ -145,7 +146,7 @@ slot_snooze(struct slot *slot, const struct snooze_request *request)
 		read_answers(slot, true);
 		if (!worker_has_begun_message(slot->worker))
 			return SNOOZE_NOT_RUNNING;
-		messages = worker_sent(slot->worker);
+		messages = worker_sent_list(slot->worker);
 	}
 	TAILQ_FOREACH(delivery, messages, link) {
 		delivery->facts.is_snoozed = true;
@@ -167,21 +168,25 @@ has_cancelled_message(struct slot *slot)
 		if (queue_holder_poll_cancel(slot->holders[i]))
 			notified = true;
 	/* The notice may be for a message that has been answered since. */
-	return notified && (source_any_revoked(worker_sent(slot->worker)) ||
-	    source_any_revoked(worker_waiting(slot->worker)));
+	return notified &&
+	    (source_any_revoked(worker_sent_list(slot->worker)) ||
+	    source_any_revoked(worker_unsent_list(slot->worker)));
 }
 
 /* With --strict-hold, no process outlives the server's hold on its message. */
 static void
-enforce_hold(struct slot *slot)
+stop_job_if_hold_unsafe(struct slot *slot)
 {
 	static const struct job_signal kill_now = { .number = SIGKILL };
-	enum queue_hold_safety safety = source_check_holds(&slot->running);
+	enum queue_hold_safety safety =
+	    source_find_weakest_hold(&slot->running);
 
 	if (slot->worker != NULL)
-		safety = source_check_holds(worker_sent(slot->worker));
+		safety =
+		    source_find_weakest_hold(worker_sent_list(slot->worker));
 	if (slot->worker != NULL && safety == QUEUE_HOLD_SAFE)
-		safety = source_check_holds(worker_waiting(slot->worker));
+		safety =
+		    source_find_weakest_hold(worker_unsent_list(slot->worker));
 	if (safety == QUEUE_HOLD_SAFE || !slot->pool->options->strict_hold)
 		return;
 	if (slot->state != SLOT_STOPPING)
@@ -191,7 +196,7 @@ enforce_hold(struct slot *slot)
 }
 
 void
-slot_inspect(struct slot *slot)
+slot_run_periodic_checks(struct slot *slot)
 {
 	slot_copy_stderr(slot);
 	if (!slot_is_working(slot) || slot->state == SLOT_LINGERING)
@@ -205,5 +210,5 @@ slot_inspect(struct slot *slot)
 		job_sample_signals(slot->job);
 	if (has_cancelled_message(slot))
 		stop_processes(slot, END_CANCELLED);
-	enforce_hold(slot);
+	stop_job_if_hold_unsafe(slot);
 }

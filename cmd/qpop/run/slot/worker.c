@@ -101,19 +101,19 @@ worker_close(struct worker *worker)
 /* --- messages ------------------------------------------------------------- */
 
 const struct deliveries *
-worker_sent(const struct worker *worker)
+worker_sent_list(const struct worker *worker)
 {
 	return &worker->sent;
 }
 
 const struct deliveries *
-worker_waiting(const struct worker *worker)
+worker_unsent_list(const struct worker *worker)
 {
 	return &worker->waiting;
 }
 
 static bool
-runs_suspect(const struct worker *worker)
+is_running_crash_suspect(const struct worker *worker)
 {
 	const struct delivery *oldest = TAILQ_FIRST(&worker->sent);
 
@@ -123,17 +123,18 @@ runs_suspect(const struct worker *worker)
 bool
 worker_accepts_more(const struct worker *worker)
 {
-	return TAILQ_EMPTY(&worker->waiting) && !runs_suspect(worker);
+	return TAILQ_EMPTY(&worker->waiting) &&
+	    !is_running_crash_suspect(worker);
 }
 
 void
-worker_add(struct worker *worker, struct deliveries *messages)
+worker_add_messages(struct worker *worker, struct deliveries *messages)
 {
 	TAILQ_CONCAT(&worker->waiting, messages, link);
 }
 
 void
-worker_withdraw(struct worker *worker, struct deliveries *withdrawn)
+worker_take_back_unsent(struct worker *worker, struct deliveries *withdrawn)
 {
 	TAILQ_CONCAT(withdrawn, &worker->waiting, link);
 }
@@ -149,7 +150,7 @@ remove_from_sent(struct worker *worker, struct delivery *delivery,
     struct deliveries *destination)
 {
 	LIST_REMOVE(delivery, sent.same_hash);
-	delivery_move(delivery, &worker->sent, destination);
+	delivery_move_to_list(delivery, &worker->sent, destination);
 }
 
 /* Returns false, and appends nothing, if the record holds its own delimiter. */
@@ -177,10 +178,11 @@ append_record(struct worker *worker, struct delivery *delivery)
 }
 
 void
-worker_send_waiting(struct worker *worker, off_t stderr_size,
+worker_buffer_unsent_messages(struct worker *worker, off_t stderr_size,
     struct deliveries *refused)
 {
-	while (!TAILQ_EMPTY(&worker->waiting) && !runs_suspect(worker)) {
+	while (!TAILQ_EMPTY(&worker->waiting) &&
+	    !is_running_crash_suspect(worker)) {
 		struct delivery *delivery = TAILQ_FIRST(&worker->waiting);
 		bool busy = !TAILQ_EMPTY(&worker->sent);
 		struct tag_bucket *bucket;
@@ -189,15 +191,18 @@ worker_send_waiting(struct worker *worker, off_t stderr_size,
 			return;
 		delivery->stderr_from = stderr_size;
 		if (!append_record(worker, delivery)) {
-			delivery_refuse(delivery, "contains the delimiter");
-			delivery_move(delivery, &worker->waiting, refused);
+			delivery_mark_refused(delivery,
+			    "contains the delimiter");
+			delivery_move_to_list(delivery, &worker->waiting,
+			    refused);
 			continue;
 		}
 		delivery->sent.at = mono_now();
 		delivery->sent.waited_for_others = busy;
 		bucket = find_bucket(worker, delivery->sent.tag);
 		LIST_INSERT_HEAD(bucket, delivery, sent.same_hash);
-		delivery_move(delivery, &worker->waiting, &worker->sent);
+		delivery_move_to_list(delivery, &worker->waiting,
+		    &worker->sent);
 	}
 }
 
@@ -288,7 +293,7 @@ describe_malformed_answer(const struct options *options)
 
 /* Returns the sent message that the answer is for, or NULL. */
 static struct delivery *
-match_answer(const struct worker *worker, const struct answer *answer)
+find_answered_message(const struct worker *worker, const struct answer *answer)
 {
 	struct delivery *delivery = TAILQ_FIRST(&worker->sent);
 
@@ -308,14 +313,14 @@ match_answer(const struct worker *worker, const struct answer *answer)
 
 /* Take one line as an answer.  Returns NULL, or what is wrong with the line. */
 static const char *
-accept_answer(struct worker *worker, char *line, size_t len,
+apply_answer_line(struct worker *worker, char *line, size_t len,
     struct deliveries *answered)
 {
 	struct delivery *delivery = NULL;
 	struct answer answer;
 
 	if (answer_decode(&answer, line, len, worker->options->json) == 0)
-		delivery = match_answer(worker, &answer);
+		delivery = find_answered_message(worker, &answer);
 	if (delivery == NULL)
 		return describe_malformed_answer(worker->options);
 	if (!has_read_up_to(&worker->process, delivery->sent.end))
@@ -333,7 +338,7 @@ accept_answer(struct worker *worker, char *line, size_t len,
 
 /* Accept all complete lines.  Returns NULL, or what is wrong with one. */
 static const char *
-accept_answers(struct worker *worker, struct deliveries *answered)
+apply_answer_lines(struct worker *worker, struct deliveries *answered)
 {
 	struct buf *answers = &worker->process.answers;
 	const char *fault = NULL;
@@ -353,7 +358,7 @@ accept_answers(struct worker *worker, struct deliveries *answered)
 		len = (size_t)(newline - line) + 1;
 		if (len < left && !worker->options->tagged)
 			return "answered with more than one line";
-		fault = accept_answer(worker, line, len, answered);
+		fault = apply_answer_line(worker, line, len, answered);
 		done += len;
 	}
 	buf_drop(answers, done);
@@ -378,7 +383,7 @@ worker_read_answers(struct worker *worker, bool force,
 			break;
 		if (buf_put(&process->answers, data, (size_t)n) == -1)
 			err(EX_OSERR, NULL);
-		fault = accept_answers(worker, answered);
+		fault = apply_answer_lines(worker, answered);
 		if (fault != NULL) {
 			warnx("worker %u %s; stopping it", worker->number,
 			    fault);
@@ -435,7 +440,7 @@ replace_answer_pipe(struct worker *worker, int *write_fd)
 }
 
 int
-worker_connect(struct worker *worker, int *stdin_fd, int *answer_fd)
+worker_open_pipes(struct worker *worker, int *stdin_fd, int *answer_fd)
 {
 	int ends[2];
 
@@ -504,7 +509,7 @@ hint_that_launcher_closes_fd(struct worker *worker)
 }
 
 void
-worker_find_culprit(struct worker *worker, bool timed_out,
+worker_blame_message_for_exit(struct worker *worker, bool timed_out,
     struct deliveries *culprits)
 {
 	struct connection *process = &worker->process;
@@ -523,7 +528,7 @@ worker_find_culprit(struct worker *worker, bool timed_out,
 	if (timed_out && oldest->sent.waited_for_others)
 		was_alone = false;
 	if (was_alone) {
-		health_record_culprit(worker->health, oldest, timed_out);
+		health_record_fatal_message(worker->health, oldest, timed_out);
 		remove_from_sent(worker, oldest, culprits);
 		return;
 	}
@@ -534,19 +539,19 @@ worker_find_culprit(struct worker *worker, bool timed_out,
 		warnx("worker %u %s; its unanswered messages (%zu) now run one "
 		    "at a time", worker->number,
 		    timed_out ? "exceeded the time limit" : "ended",
-		    deliveries_count(&worker->sent));
+		    deliveries_count_messages(&worker->sent));
 }
 
 void
-worker_disconnect(struct worker *worker)
+worker_reset_after_exit(struct worker *worker)
 {
 	struct deliveries later = TAILQ_HEAD_INITIALIZER(later);
 
-	worker_withdraw(worker, &later);
+	worker_take_back_unsent(worker, &later);
 	while (!TAILQ_EMPTY(&worker->sent))
 		remove_from_sent(worker, TAILQ_FIRST(&worker->sent),
 		    &worker->waiting);
-	worker_add(worker, &later);
+	worker_add_messages(worker, &later);
 	events_unwatch(worker->answers_fd);
 	reset_connection(&worker->process);
 }

@@ -29,14 +29,14 @@ void	worker_close(struct worker *worker);	/* NULL is allowed. */
 bool	worker_accepts_more(const struct worker *worker);
 
 /* Append all these messages to the waiting ones. */
-void	worker_add(struct worker *worker, struct deliveries *messages);
+void	worker_add_messages(struct worker *worker, struct deliveries *messages);
 
 /*
  * Turn the waiting messages that may run now into input.  stderr_size is how
  * much the process has printed so far.  A message that contains the delimiter
  * is moved to refused.
  */
-void	worker_send_waiting(struct worker *worker, off_t stderr_size,
+void	worker_buffer_unsent_messages(struct worker *worker, off_t stderr_size,
 	    struct deliveries *refused);
 
 /* Write as much of the input as the pipe takes. */
@@ -49,14 +49,15 @@ void	worker_write_input(struct worker *worker);
 int	worker_read_answers(struct worker *worker, bool force,
 	    struct deliveries *answered);
 
-const struct deliveries *worker_sent(const struct worker *worker);
-const struct deliveries *worker_waiting(const struct worker *worker);
+const struct deliveries *worker_sent_list(const struct worker *worker);
+const struct deliveries *worker_unsent_list(const struct worker *worker);
 
 /* Has the process read any part of a message that it has not answered? */
 bool	worker_has_begun_message(struct worker *worker);
 
 /* Give up the waiting messages. */
-void	worker_withdraw(struct worker *worker, struct deliveries *withdrawn);
+void	worker_take_back_unsent(struct worker *worker,
+	    struct deliveries *withdrawn);
 
 /* The time at which the oldest sent message exceeds -T, or MONO_NEVER. */
 struct mono worker_deadline(const struct worker *worker);
@@ -67,7 +68,7 @@ struct mono worker_deadline(const struct worker *worker);
  * Make the pipes for a new process.  The caller closes the two returned ends.
  * Returns 0, or -1 with errno.
  */
-int	worker_connect(struct worker *worker, int *stdin_fd, int *answer_fd);
+int	worker_open_pipes(struct worker *worker, int *stdin_fd, int *answer_fd);
 
 /* A path by which the process can open the pipe for its answers. */
 const char *worker_answer_path(const struct worker *worker);
@@ -82,10 +83,10 @@ void	worker_close_input(struct worker *worker);
  * The process has ended with unanswered messages.  If one of them is certainly
  * to blame, move it to the list.  If not, mark those that it read as suspects.
  */
-void	worker_find_culprit(struct worker *worker, bool timed_out,
+void	worker_blame_message_for_exit(struct worker *worker, bool timed_out,
 	    struct deliveries *culprits);
 
 /* Forget the process.  The messages that were sent to it are waiting again. */
-void	worker_disconnect(struct worker *worker);
+void	worker_reset_after_exit(struct worker *worker);
 
 #endif /* CMD_QPOP_RUN_SLOT_WORKER_H */

@@ -17,8 +17,8 @@ health_record_failed_start(struct health *health)
 }
 
 void
-health_record_culprit(struct health *health, const struct delivery *culprit,
-    bool timed_out)
+health_record_fatal_message(struct health *health,
+    const struct delivery *culprit, bool timed_out)
 {
 	size_t cnt = health->culprits_cnt;
 
@@ -42,7 +42,7 @@ health_record_culprit(struct health *health, const struct delivery *culprit,
 }
 
 const char *
-health_diagnose(const struct health *health)
+health_explain_if_broken(const struct health *health)
 {
 	if (health->output_broke)
 		return NULL;

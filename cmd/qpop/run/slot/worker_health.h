@@ -31,10 +31,10 @@ void	health_record_answer(struct health *health);
 void	health_record_failed_start(struct health *health);
 
 /* A worker has ended while it had only this message. */
-void	health_record_culprit(struct health *health,
+void	health_record_fatal_message(struct health *health,
 	    const struct delivery *culprit, bool timed_out);
 
 /* Returns the symptom if the worker must be considered broken, or NULL. */
-const char *health_diagnose(const struct health *health);
+const char *health_explain_if_broken(const struct health *health);
 
 #endif /* CMD_QPOP_RUN_SLOT_WORKER_HEALTH_H */

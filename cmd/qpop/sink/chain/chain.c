@@ -82,7 +82,7 @@ has_hung_up(void)
  * in the pipe nor counted; then *end is too high, and the result is false.
  */
 static bool
-estimate_end(uint64_t *end)
+estimate_pipe_end_offset(uint64_t *end)
 {
 	uint64_t read_before = offsets->read, read_limit;
 	int unread;
@@ -99,30 +99,30 @@ estimate_end(uint64_t *end)
  * high only delays an acknowledgement.
  */
 static uint64_t
-measure_end(void)
+measure_pipe_end_offset(void)
 {
 	struct mono since = mono_now();
 	uint64_t end;
 
-	for (int tries = 0; !estimate_end(&end); tries++) {
+	for (int tries = 0; !estimate_pipe_end_offset(&end); tries++) {
 		if (mono_now().ns - since.ns > READ_NS || has_hung_up())
 			stopped_read_limit = offsets->read_limit;
 		if (stopped_read_limit == offsets->read_limit)
 			break;
 		if (tries >= READ_SPINS)
-			peer_process_back_off(since);
+			pipe_peer_sleep_before_retry(since);
 	}
 	return end;
 }
 
 uint64_t
-chain_mark(uint64_t len, uint64_t printed_since)
+chain_mark_output_end(uint64_t len, uint64_t printed_since)
 {
 	uint64_t mark, relied_on;
 
-	if (!chain_is_joined())
+	if (!chain_is_connected())
 		return 0;
-	mark = measure_end();
+	mark = measure_pipe_end_offset();
 	mark -= MIN(mark, printed_since);
 	/* After our reader, another one may have emptied the pipe. */
 	if (len > 0 && mark < last_mark + len && has_hung_up())
@@ -149,13 +149,13 @@ chain_void_mark_if_ended(uint64_t mark)
 /* --- joining -------------------------------------------------------------- */
 
 static const char *
-name_reader(void)
+reader_program_name(void)
 {
 	return is_proposer ? "raftctl propose" : "qpush";
 }
 
 static void
-receive_offsets(void)
+receive_shared_offsets(void)
 {
 	struct pollfd greeted = { .fd = reader_fd, .events = POLLIN };
 	char greeting;
@@ -165,16 +165,17 @@ receive_offsets(void)
 		;
 	if (pass_receive(reader_fd, &greeting, 1, &fd, 1) == -1) {
 		if (errno != EPIPE && errno != ECONNRESET)
-			err(EX_OSERR, "cannot connect to %s", name_reader());
+			err(EX_OSERR, "cannot connect to %s",
+			    reader_program_name());
 		reader_has_ended = true;
 		return;
 	}
 	offsets = confirmed_offsets_map(fd);
 	if (offsets == NULL)
-		err(EX_OSERR, "cannot connect to %s", name_reader());
+		err(EX_OSERR, "cannot connect to %s", reader_program_name());
 	(void)close(fd);
 	offsets->writers++;
-	last_mark = measure_end();
+	last_mark = measure_pipe_end_offset();
 }
 
 /*
@@ -182,21 +183,21 @@ receive_offsets(void)
  * start or end in between.
  */
 static void
-try_to_join(void)
+try_connect_to_reader(void)
 {
-	bool had_proposer = confirmed_has_proposer();
+	bool had_proposer = is_stdout_reader_raftctl();
 
 	retry_at = mono_after(RETRY_NS);
 	reader_fd = pipe_socket_connect(endpoint);
 	if (reader_fd == -1 && errno != EACCES)
 		return;
 	may_join = false;
-	is_proposer = had_proposer || confirmed_has_proposer();
+	is_proposer = had_proposer || is_stdout_reader_raftctl();
 	if (reader_fd != -1)
-		receive_offsets();
+		receive_shared_offsets();
 	else if (!is_quiet)
 		warnx("%s runs as another user and cannot confirm; messages "
-		    "are lost if it fails", name_reader());
+		    "are lost if it fails", reader_program_name());
 }
 
 /*
@@ -214,40 +215,40 @@ chain_open(bool quiet)
 		return;
 	is_quiet = quiet;
 	may_join = true;
-	try_to_join();
+	try_connect_to_reader();
 	while (may_join && is_starting) {
-		is_starting = peer_process_is_starting(STDOUT_FILENO, since);
+		is_starting = pipe_peer_is_starting(STDOUT_FILENO, since);
 		if (is_starting)
-			peer_process_back_off(since);
-		try_to_join();
+			pipe_peer_sleep_before_retry(since);
+		try_connect_to_reader();
 	}
 }
 
 void
-chain_retry(void)
+chain_retry_connect(void)
 {
 	if (may_join && mono_passed(retry_at))
-		try_to_join();
+		try_connect_to_reader();
 }
 
 /* After a failure, the last record in the pipe may be incomplete. */
 void
 chain_close(void)
 {
-	if (chain_is_joined() && !has_failed)
+	if (chain_is_connected() && !has_failed)
 		offsets->writers--;
 }
 
 bool
-chain_is_joined(void)
+chain_is_connected(void)
 {
 	return reader_fd != -1;
 }
 
 bool
-chain_feeds_queue(void)
+chain_is_reader_qpush(void)
 {
-	return chain_is_joined() && !is_proposer;
+	return chain_is_connected() && !is_proposer;
 }
 
 int
@@ -277,7 +278,7 @@ chain_link_release(struct chain_link *link)
 }
 
 static void
-explain_wait(const struct chain_link *link)
+warn_of_full_downstream_queue(const struct chain_link *link)
 {
 	if (is_quiet || warned_of_wait)
 		return;
@@ -304,7 +305,7 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 	link->waiting_fd = deadlock_announce_wait(link->fingerprint,
 	    offsets->queue);
 	if (!deadlock_has_wait_path(offsets->queue, link->fingerprint)) {
-		explain_wait(link);
+		warn_of_full_downstream_queue(link);
 		return false;
 	}
 	warnx("%s: full queues wait for each other; acknowledging messages "
@@ -315,16 +316,17 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 }
 
 void
-chain_poll(struct chain_link *link, struct chain_progress *progress)
+chain_poll_confirmations(struct chain_link *link,
+    struct chain_progress *progress)
 {
 	uint64_t end, stored;
 	bool is_exact;
 
 	*progress = (struct chain_progress){ .safe = UINT64_MAX };
-	if (!chain_is_joined())
+	if (!chain_is_connected())
 		return;
 	/* Estimate first: an empty pipe counts only if the reader lives on. */
-	is_exact = estimate_end(&end);
+	is_exact = estimate_pipe_end_offset(&end);
 	drain_socket();
 	stored = offsets->stored;
 	if (offsets->queue == link->fingerprint)
@@ -339,7 +341,7 @@ chain_poll(struct chain_link *link, struct chain_progress *progress)
 }
 
 void
-chain_interrupt(void)
+chain_limit_wait_after_signal(void)
 {
 	if (!is_interrupted)
 		give_up_at = mono_after(GRACE_NS);
@@ -351,7 +353,8 @@ chain_interrupt(void)
  * before it.  So a job postpones those, saves this one, and then stops qpop.
  */
 static void
-advise_removal(const struct chain_link *link, const char *group, uint64_t seq)
+advise_removing_message(const struct chain_link *link, const char *group,
+    uint64_t seq)
 {
 	const char *path = quote_path(link->path);
 	const char *option = "", *argument = "";
@@ -376,7 +379,7 @@ advise_removal(const struct chain_link *link, const char *group, uint64_t seq)
 }
 
 void
-chain_report_return(const struct chain_link *link, const char *group,
+chain_report_unconfirmed(const struct chain_link *link, const char *group,
     uint64_t seq)
 {
 	if (has_failed)
@@ -385,18 +388,19 @@ chain_report_return(const struct chain_link *link, const char *group,
 	if (offsets->has_refused && link->has_batches)
 		warnx("%s: %s stopped at message %" PRIu64 " or a later one "
 		    "of its batch, which stays in the queue; look for the bad "
-		    "one with qctl peek", link->path, name_reader(), seq);
+		    "one with qctl peek", link->path, reader_program_name(),
+		    seq);
 	else if (offsets->has_refused)
 		warnx("%s: %s stopped at message %" PRIu64 ", which stays in "
 		    "the queue with the later ones; see qctl peek%s",
-		    link->path, name_reader(), seq,
+		    link->path, reader_program_name(), seq,
 		    is_proposer ? "" : " and qctl cancel");
 	else
 		warnx("%s: %s has not confirmed message %" PRIu64 ", which "
 		    "stays in the queue with the later ones", link->path,
-		    name_reader(), seq);
+		    reader_program_name(), seq);
 	if (offsets->has_refused && is_proposer)
-		advise_removal(link, group, seq);
+		advise_removing_message(link, group, seq);
 }
 
 bool

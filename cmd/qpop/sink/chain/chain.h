@@ -3,8 +3,8 @@
  * It is qpush or raftctl propose; see dsqueue-pipe(7).
  *
  * After the output of a message is written, its caller takes a mark.  The
- * message may be acknowledged once chain_poll() calls that mark safe.  Without
- * such a reader, every mark is safe at once.
+ * message may be acknowledged once chain_poll_confirmations() calls that mark
+ * safe.  Without such a reader, every mark is safe at once.
  *
  * Source:  lib/chain/confirmed_offset.h.
  * Threads: A process has one standard output, so the state is static.
@@ -18,7 +18,10 @@
 #include "lib/base/clock.h"
 #include "lib/queue/queue.h"
 
-/* While a mark is not safe, call chain_poll() at least this often. */
+/*
+ * While a mark is not safe, call chain_poll_confirmations() at least this
+ * often.
+ */
 #define CHAIN_POLL_NS	INT64_C(250000000)
 
 /* One queue from which this qpop feeds the chain. */
@@ -42,15 +45,15 @@ struct chain_progress {
 void	chain_open(bool quiet);
 
 /* Look for a reader that has started late, if that is due. */
-void	chain_retry(void);
+void	chain_retry_connect(void);
 
 /* Tell the reader that our output is complete. */
 void	chain_close(void);
 
-bool	chain_is_joined(void);
+bool	chain_is_connected(void);
 
 /* Is the reader a qpush, through which our messages may come back? */
-bool	chain_feeds_queue(void);
+bool	chain_is_reader_qpush(void);
 
 /*
  * Return a descriptor that is readable when the reader makes progress, or -1 if
@@ -67,7 +70,7 @@ void	chain_link_release(struct chain_link *link);
  * bytes; printed_since counts those that have been written after it.  The mark
  * of an earlier byte is lower by its distance from the end.
  */
-uint64_t chain_mark(uint64_t len, uint64_t printed_since);
+uint64_t chain_mark_output_end(uint64_t len, uint64_t printed_since);
 
 /*
  * A command may ignore a broken pipe, and still succeed.  Return its mark, or
@@ -76,14 +79,15 @@ uint64_t chain_mark(uint64_t len, uint64_t printed_since);
 uint64_t chain_void_mark_if_ended(uint64_t mark);
 
 /* Find out how far the reader has come.  This does not wait. */
-void	chain_poll(struct chain_link *link, struct chain_progress *progress);
+void	chain_poll_confirmations(struct chain_link *link,
+	    struct chain_progress *progress);
 
 /* After a signal, limit the wait for a reader that does not confirm. */
-void	chain_interrupt(void);
+void	chain_limit_wait_after_signal(void);
 
 /* Report that the message returns unconfirmed.  Only the first call prints. */
-void	chain_report_return(const struct chain_link *link, const char *group,
-	    uint64_t seq);
+void	chain_report_unconfirmed(const struct chain_link *link,
+	    const char *group, uint64_t seq);
 bool	chain_has_failed(void);
 
 #endif /* CMD_QPOP_SINK_CHAIN_CHAIN_H */

@@ -31,7 +31,7 @@ deadlock_announce_wait(uint64_t from, uint64_t to)
 }
 
 static bool
-has_found(const struct search *search, uint64_t queue)
+has_visited_queue(const struct search *search, uint64_t queue)
 {
 	for (size_t i = 0; i < search->cnt; i++)
 		if (search->queues[i] == queue)
@@ -69,7 +69,7 @@ add_awaited_queues(struct search *search, uint64_t from)
 		/* The kernel shows each NUL as an at sign. */
 		name[strcspn(name, "@\n")] = '\0';
 		to = strtoull(name + strlen(start), NULL, 16);
-		if (!has_found(search, to) && is_from_our_user(name))
+		if (!has_visited_queue(search, to) && is_from_our_user(name))
 			search->queues[search->cnt++] = to;
 	}
 	(void)fclose(sockets);
@@ -80,7 +80,8 @@ deadlock_has_wait_path(uint64_t from, uint64_t to)
 {
 	struct search search = { .queues = { from }, .cnt = 1 };
 
-	for (size_t i = 0; i < search.cnt && !has_found(&search, to); i++)
+	for (size_t i = 0;
+	    i < search.cnt && !has_visited_queue(&search, to); i++)
 		add_awaited_queues(&search, search.queues[i]);
-	return has_found(&search, to);
+	return has_visited_queue(&search, to);
 }

@@ -60,7 +60,7 @@ is_in_range(const struct commit_record *record, size_t at, uint32_t epoch,
 }
 
 bool
-commit_record_has(const struct commit_record *record, uint32_t epoch,
+commit_record_has_message(const struct commit_record *record, uint32_t epoch,
     uint64_t seq)
 {
 	size_t at = count_ranges_before(record, epoch, seq);
@@ -175,7 +175,7 @@ read_range(struct commit_record *record, char **rest)
 }
 
 static int
-read_lines(struct commit_record *record, char *rest)
+parse_record_lines(struct commit_record *record, char *rest)
 {
 	uint64_t version, closed, content_crc;
 
@@ -213,7 +213,7 @@ commit_record_decode(struct commit_record *record, const void *text, size_t len)
 	lines = strndup(text, len);
 	if (lines == NULL)
 		return -1;
-	rc = read_lines(record, lines);
+	rc = parse_record_lines(record, lines);
 	free(lines);
 	return rc;
 }

@@ -41,8 +41,8 @@ struct commit_record {
 
 void	commit_record_release(struct commit_record *record);
 
-bool	commit_record_has(const struct commit_record *record, uint32_t epoch,
-	    uint64_t seq);
+bool	commit_record_has_message(const struct commit_record *record,
+	    uint32_t epoch, uint64_t seq);
 int	commit_record_add(struct commit_record *record, uint32_t epoch,
 	    uint64_t seq);
 

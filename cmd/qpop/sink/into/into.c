@@ -50,18 +50,18 @@ free_into(struct into *into)
 
 /* Returns an exit status. */
 static int
-replace_record(struct into *into)
+replace_commit_record(struct into *into)
 {
 	struct commit_record *record = &into->record;
 	int status;
 
-	status = target_check(&into->target, record->length,
+	status = target_verify_unchanged(&into->target, record->length,
 	    &record->modified_ns);
 	if (status != EX_OK) {
 		into->keeps_tail = true;
 		return status;
 	}
-	status = target_draft_record(&into->target, record);
+	status = target_write_draft_record(&into->target, record);
 	if (status != EX_OK)
 		return status;
 	memo_save(&into->memo, &into->target, record, &into->origin);
@@ -94,9 +94,10 @@ into_open(struct into **intop, const char *path,
 	(void)strlcpy(record->group, origin->group_name, sizeof(record->group));
 	status = target_open(&into->target, path, record);
 	if (status == EX_OK) {
-		memo_open(&into->memo, &into->target, record, origin);
+		memo_load_and_report(&into->memo, &into->target, record,
+		    origin);
 		record->closed = false;
-		status = replace_record(into);
+		status = replace_commit_record(into);
 	}
 	if (status == EX_OK)
 		*intop = into;
@@ -106,18 +107,19 @@ into_open(struct into **intop, const char *path,
 }
 
 bool
-into_has(const struct into *into, const struct queue_message *message)
+into_has_message(const struct into *into, const struct queue_message *message)
 {
-	return commit_record_has(&into->record, message->epoch, message->seq);
+	return commit_record_has_message(&into->record, message->epoch,
+	    message->seq);
 }
 
 void
-into_add(struct into *into, const struct queue_message *message)
+into_record_message(struct into *into, const struct queue_message *message)
 {
 	if (commit_record_add(&into->record, message->epoch,
 	    message->seq) == -1)
 		err(EX_OSERR, NULL);
-	memo_add(&into->memo, &into->target, &into->origin);
+	memo_count_result(&into->memo, &into->target, &into->origin);
 	into->has_changes = true;
 }
 
@@ -208,7 +210,7 @@ commit_changes(struct into *into)
 	    into->record.ranges_cnt > RANGES_KEPT_MAX)
 		status = forget_acknowledged(into);
 	if (status == EX_OK)
-		status = replace_record(into);
+		status = replace_commit_record(into);
 	return status;
 }
 
@@ -244,7 +246,7 @@ into_close(struct into *into, bool queue_failed)
 		into->record.closed = true;
 		status = forget_acknowledged(into);
 		if (status == EX_OK)
-			status = replace_record(into);
+			status = replace_commit_record(into);
 	}
 	free_into(into);
 	return status;

@@ -4,7 +4,7 @@
  * The caller writes output, names its messages, commits, and only then
  * acknowledges them.  A commit syncs the file and replaces the record beside
  * it.  After a crash before that, the next qpop cuts the output off.  After a
- * crash later on, into_has() tells it to acknowledge without writing.
+ * crash later on, into_has_message() tells it to acknowledge without writing.
  *
  * Layout:  qpop-into(5).
  * Errors:  0, or -1 after a message to the user.  Once a write or a commit has
@@ -25,7 +25,10 @@ struct into_origin {
 	uint32_t group;
 	char *const *command;	/* NULL if messages are printed. */
 	char passing;		/* The option 'x' or 'e', or 0. */
-	/* into_open() calls this with what memo.h knows of earlier runs. */
+	/*
+	 * into_open() calls this with what result_count_memo.h knows of earlier
+	 * runs.
+	 */
 	void (*report_findings)(const void *arg,
 	    const struct memo_findings *findings);
 	const void *arg;
@@ -42,12 +45,14 @@ int	into_open(struct into **intop, const char *path,
 int	into_close(struct into *into, bool queue_failed);
 
 /* Is the message's output in the file, at the latest after the next commit? */
-bool	into_has(const struct into *into, const struct queue_message *message);
+bool	into_has_message(const struct into *into,
+	    const struct queue_message *message);
 
 int	into_write(struct into *into, const void *data, size_t len);
 
 /* Add a message whose output will be complete by the next commit. */
-void	into_add(struct into *into, const struct queue_message *message);
+void	into_record_message(struct into *into,
+	    const struct queue_message *message);
 
 int	into_commit(struct into *into);
 int	into_error(const struct into *into);

@@ -1,5 +1,6 @@
 /*
- * result_count_memo: compare the results in the file of --into with the queue's done jobs.
+ * result_count_memo: compare the results in the file of --into with the queue's
+ * done jobs.
  */
 
 #include "result_count_memo.h"
@@ -158,7 +159,7 @@ write_memo(const struct memo *memo, const struct target *target,
 
 /* Each new record has a new stamp, which survives a rename or "cp -p". */
 static uint64_t
-compute_stamp(const struct target *target, const char *path,
+hash_record_mtime_and_length(const struct target *target, const char *path,
     const struct commit_record *record)
 {
 	struct stat st = { .st_ino = 0 };
@@ -201,8 +202,8 @@ sum_jobs(const struct memo *memo)
  * the latest jobs that the memo counts.
  */
 static bool
-is_file_set_back(const struct memo *memo, const struct commit_record *record,
-    uint64_t jobs)
+was_older_file_restored(const struct memo *memo,
+    const struct commit_record *record, uint64_t jobs)
 {
 	return record->length < memo->length &&
 	    (record->closed || jobs >= sum_jobs(memo));
@@ -218,8 +219,8 @@ is_count_current(const struct memo *memo, const struct target *target,
 {
 	if (target->is_copy)
 		return memo->length == record->length;
-	return memo->stamp == compute_stamp(target, target->record_path,
-	    record);
+	return memo->stamp == hash_record_mtime_and_length(target,
+	    target->record_path, record);
 }
 
 /*
@@ -269,7 +270,7 @@ compare_commands(struct memo *memo, const struct into_origin *origin,
 }
 
 void
-memo_open(struct memo *memo, const struct target *target,
+memo_load_and_report(struct memo *memo, const struct target *target,
     const struct commit_record *record, const struct into_origin *origin)
 {
 	struct memo_findings findings = { .path = target->path,
@@ -285,7 +286,7 @@ memo_open(struct memo *memo, const struct target *target,
 		jobs = group.done + count_unacknowledged(record, origin);
 	has_memo = read_memo(memo, target, record->queue_id);
 	is_adopted = target->is_adopted ||
-	    (has_memo && is_file_set_back(memo, record, jobs));
+	    (has_memo && was_older_file_restored(memo, record, jobs));
 	is_new = is_adopted || !has_memo;
 	if (is_new)
 		*memo = (struct memo){ .command = command, .tried = command };
@@ -310,7 +311,7 @@ memo_open(struct memo *memo, const struct target *target,
 }
 
 void
-memo_add(struct memo *memo, const struct target *target,
+memo_count_result(struct memo *memo, const struct target *target,
     const struct into_origin *origin)
 {
 	if (memo->command != memo->tried) {
@@ -327,6 +328,7 @@ memo_save(struct memo *memo, const struct target *target,
     const struct commit_record *record, const struct into_origin *origin)
 {
 	memo->length = record->length;
-	memo->stamp = compute_stamp(target, target->draft_path, record);
+	memo->stamp = hash_record_mtime_and_length(target, target->draft_path,
+	    record);
 	write_memo(memo, target, origin, false);
 }

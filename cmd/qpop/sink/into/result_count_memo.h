@@ -1,6 +1,7 @@
 /*
- * result_count_memo: count the results in the file of --into, and remember their command.
- * Jobs that the queue counts as done beyond that number are missing.
+ * result_count_memo: count the results in the file of --into, and remember
+ * their command.  Jobs that the queue counts as done beyond that number are
+ * missing.
  *
  * The count is saved with each record, but not synced.  If it belongs to
  * another record, as after a power cut or a qpop that keeps no memo, all jobs
@@ -50,12 +51,12 @@ struct memo_findings {
  * Read the memo, bring it up to date, and report the findings to the origin.
  * Call this before the first record is written.
  */
-void	memo_open(struct memo *memo, const struct target *target,
+void	memo_load_and_report(struct memo *memo, const struct target *target,
 	    const struct commit_record *record,
 	    const struct into_origin *origin);
 
 /* Count a result that this run has added to the file. */
-void	memo_add(struct memo *memo, const struct target *target,
+void	memo_count_result(struct memo *memo, const struct target *target,
 	    const struct into_origin *origin);
 
 /* Save the count for the draft of a record, just before it is published. */

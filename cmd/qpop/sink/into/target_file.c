@@ -67,7 +67,7 @@ add_suffix(const char *path, const char *suffix)
 
 /* A file has one record, through whichever link it is reached. */
 static int
-open_directory(struct target *target, const char *path)
+set_paths_and_open_directory(struct target *target, const char *path)
 {
 	struct stat st;
 	char *directory;
@@ -165,7 +165,7 @@ lock_file(const struct target *target)
 
 /* Returns 0, or -1 with errno as for commit_record_decode(). */
 static int
-read_record(const struct target *target, struct commit_record *record)
+read_commit_record(const struct target *target, struct commit_record *record)
 {
 	int fd = openat(target->directory_fd, basename(target->record_path),
 	    O_RDONLY | O_NONBLOCK | FSDUR_INSIDE);
@@ -251,7 +251,8 @@ compare_with_record(struct target *target, const struct commit_record *record,
 
 /* Append a part of the file to another, durably.  Returns 0, or -1. */
 static int
-copy_part(const struct target *target, uint64_t at, uint64_t end, int to_fd)
+append_range_to_file(const struct target *target, uint64_t at, uint64_t end,
+    int to_fd)
 {
 	off_t old_size = lseek(to_fd, 0, SEEK_END), size = old_size;
 	char chunk[CHUNK_SIZE];
@@ -288,7 +289,7 @@ move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 
 	if (fd == -1)
 		return target_report_error(target->cut_path);
-	if (copy_part(target, length, size, fd) == -1)
+	if (append_range_to_file(target, length, size, fd) == -1)
 		status = target_report_error(target->cut_path);
 	else if (fsdur_truncate(target->fd, (off_t)length) == -1)
 		status = target_report_error(target->path);
@@ -301,7 +302,7 @@ move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 }
 
 static int
-adopt_file(const struct target *target, struct commit_record *record,
+init_record_from_file(const struct target *target, struct commit_record *record,
     uint64_t size)
 {
 	/* No power cut may leave the record without the file. */
@@ -312,7 +313,7 @@ adopt_file(const struct target *target, struct commit_record *record,
 }
 
 static int
-refuse_record(const struct target *target)
+report_unreadable_record(const struct target *target)
 {
 	if (errno == EBADMSG)
 		return refuse_file(target, "its record is damaged, so its last "
@@ -337,11 +338,11 @@ recover_file(struct target *target, struct commit_record *record)
 	target->gid = st.st_gid;
 	if ((st.st_mode & S_IWGRP) != 0)
 		target->mode = st.st_mode & DEFFILEMODE;
-	if (read_record(target, record) == -1) {
+	if (read_commit_record(target, record) == -1) {
 		target->is_adopted = errno == ENOENT;
 		if (target->is_adopted)
-			return adopt_file(target, record, size);
-		return refuse_record(target);
+			return init_record_from_file(target, record, size);
+		return report_unreadable_record(target);
 	}
 	if (strcmp(record->queue_id, wanted.queue_id) != 0)
 		return refuse_file(target, "holds the output of another queue",
@@ -363,7 +364,7 @@ target_open(struct target *target, const char *path,
 
 	*target = (struct target){ .fd = -1, .directory_fd = -1,
 	    .mode = PRIVATE_MODE };
-	status = open_directory(target, path);
+	status = set_paths_and_open_directory(target, path);
 	if (status == EX_OK)
 		status = open_file(target);
 	if (status == EX_OK)
@@ -392,7 +393,7 @@ target_release(struct target *target)
 /* --- committing ----------------------------------------------------------- */
 
 int
-target_check(const struct target *target, uint64_t length,
+target_verify_unchanged(const struct target *target, uint64_t length,
     uint64_t *modified_ns)
 {
 	struct stat ours, named = { .st_ino = 0 };
@@ -411,7 +412,7 @@ target_check(const struct target *target, uint64_t length,
 }
 
 int
-target_draft_record(const struct target *target,
+target_write_draft_record(const struct target *target,
     const struct commit_record *record)
 {
 	const char *name = basename(target->draft_path);

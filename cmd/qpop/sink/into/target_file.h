@@ -33,11 +33,11 @@ void	target_release(struct target *target);
  * Check that the file still has its name and this length, and read its time.
  * A failure means that another program has interfered.
  */
-int	target_check(const struct target *target, uint64_t length,
+int	target_verify_unchanged(const struct target *target, uint64_t length,
 	    uint64_t *modified_ns);
 
 /* Sync the file, and write the next record under another name. */
-int	target_draft_record(const struct target *target,
+int	target_write_draft_record(const struct target *target,
 	    const struct commit_record *record);
 
 /*
