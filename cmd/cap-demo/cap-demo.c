@@ -410,7 +410,7 @@ main(int argc, char *argv[])
 
 	standard_streams();
 	fill_program_help();
-	opt_translate_help(argv + 1);
+	opt_rewrite_help_verb(argv + 1);
 	for (size_t i = 0; i < VERBS_CNT; i++)
 		if (argc > 1 && strcmp(argv[1], verbs[i].name) == 0)
 			verb = &verbs[i];
@@ -441,6 +441,6 @@ main(int argc, char *argv[])
 	if (argc > 0 && verb->args_max == 0)
 		exit_unknown_verb(argv[0]);
 	opt_check_operands(&set, argv, verb->args_min, verb->args_max);
-	opt_hint(&set, argv);
+	opt_warn_misplaced_option(&set, argv);
 	return verb->run(&options, argv);
 }

@@ -169,7 +169,7 @@ read_to_end(int fd, struct buf *output)
 static int
 run_lincheck(int history_fd, struct buf *output)
 {
-	char *path = child_find_sibling("lincheck"), option[] = "-J";
+	char *path = child_find_sibling_program("lincheck"), option[] = "-J";
 	char *argv[] = { path, option, NULL };
 	struct child_fd streams[2] = { { history_fd, STDIN_FILENO } };
 	struct child_plan plan = { .argv = argv, .fds = streams, .fds_cnt = 2,

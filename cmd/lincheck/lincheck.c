@@ -267,7 +267,7 @@ turn_help_verb_into_option(int *argc, char *argv[])
 		argv[2] = NULL;
 		*argc = 2;
 	}
-	opt_translate_help(argv + 1);
+	opt_rewrite_help_verb(argv + 1);
 }
 
 int

@@ -173,7 +173,7 @@ start_command(struct record *record)
 	struct child_fd output = { .its = STDOUT_FILENO };
 	struct job_plan plan = {
 		.command = { .argv = record->command, .fds = &output,
-		    .fds_cnt = 1, .foreground = child_foreground() },
+		    .fds_cnt = 1, .foreground = child_we_own_terminal() },
 		.scope = JOB_ADOPTED_TREE,
 		.grace_ns = KILL_NS,
 	};
@@ -233,7 +233,7 @@ read_signals(struct record *record)
 	while (job_signals_next(&received))
 		if (record->caught.number == 0)
 			record->caught = received;
-	if (job_wants_terminal(record->job))
+	if (job_was_stopped_for_tty(record->job))
 		warnx("%s: " CHILD_NO_TERMINAL, record->command[0]);
 }
 
@@ -569,7 +569,7 @@ record_main(int argc, char *argv[])
 	record.fd =
 	    open(record.history, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	if (record.fd == -1)
-		err(exit_status_made(errno), "%s", record.history);
+		err(exit_status_for_create(errno), "%s", record.history);
 	check_and_store_boot_id(&record);
 	errnum = start_command(&record);
 	if (errnum == 0)
@@ -587,7 +587,8 @@ record_main(int argc, char *argv[])
 	if (record.caught.number != 0)
 		exit_by_signal(record.caught.number);
 	if (errnum != 0)
-		errc(child_status_of(errnum), errnum, "%s", record.command[0]);
+		errc(child_exec_error_status(errnum), errnum, "%s",
+		    record.command[0]);
 	if (record.is_abandoned)
 		return EX_UNKNOWN;
 	/* A reader that closes the pipe early, as head(1) does, is no error. */

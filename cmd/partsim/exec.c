@@ -39,8 +39,8 @@ forward_signals_until_exit(pid_t pid, const sigset_t *signals)
 		if (sig == SIGTSTP || sig == SIGCONT)
 			suspending = sig == SIGTSTP;
 		if (sig != SIGCHLD) {
-			if (child_has_signal(sig, info.si_code))
-				child_forward_signal(pid, sig);
+			if (child_is_signal_from_tty(sig, info.si_code))
+				child_signal_if_own_group(pid, sig);
 			else
 				(void)kill(pid, sig);
 		} else if (waitpid(pid, &status, WNOHANG | WUNTRACED) == pid) {
@@ -65,7 +65,7 @@ run_child_and_mirror_exit(char *argv[])
 {
 	struct child_plan plan = { .argv = argv, .foreground = true,
 	    .on_death = SIGKILL };
-	bool had_terminal = child_foreground();
+	bool had_terminal = child_we_own_terminal();
 	sigset_t all;
 	pid_t pid;
 	int status, tty;
@@ -73,7 +73,7 @@ run_child_and_mirror_exit(char *argv[])
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
 	if ((pid = child_start(&plan)) <= 0) {
-		status = pid == -1 ? EX_OSERR : child_status_of(errno);
+		status = pid == -1 ? EX_OSERR : child_exec_error_status(errno);
 		warn("%s", argv[0]);
 		_exit(status);
 	}
@@ -139,7 +139,7 @@ partsim_exec(const struct options *options, const char *node, char *argv[])
 		return rc;
 	if (partsim_enter_host(options, node))
 		run_child_and_mirror_exit(argv);
-	standard_streams_command();
+	closed_streams_to_dev_null();
 	(void)execvp(argv[0], argv);
-	err(child_status_of(errno), "%s", argv[0]);
+	err(child_exec_error_status(errno), "%s", argv[0]);
 }

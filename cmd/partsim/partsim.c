@@ -291,7 +291,7 @@ refuse_count_as_command(const struct options *opts, char *words[])
 	if (opts->nodes != NULL ||
 	    num_u64(words[0], 1, NETCTL_NODES_MAX, &count) == -1)
 		return;
-	program = child_find(words[0]);
+	program = child_find_in_path(words[0]);
 	if (program != NULL || errno != ENOENT) {
 		free(program);
 		return;
@@ -536,7 +536,7 @@ main(int argc, char *argv[])
 	argv += optind;
 	/* "help" alone is also a verb of the net, if one is named. */
 	if (argc > 1 || !is_net_named(&opts))
-		opt_translate_help(argv);
+		opt_rewrite_help_verb(argv);
 	word = argc > 0 ? argv[0] : "";
 	if (strcmp(word, "-h") == 0) {
 		optind = 0;

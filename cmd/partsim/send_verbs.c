@@ -175,7 +175,7 @@ list_nodes(struct session *session)
 		    is_in_node_set(seen, node))
 			continue;
 		(void)snprintf(seen + used, sizeof(seen) - used, "%s,", node);
-		opt_list_name("Nodes", node, &column);
+		opt_print_list_item("Nodes", node, &column);
 	}
 	if (column > 0)
 		putc('\n', stderr);

@@ -129,7 +129,7 @@ spawn_server(struct supervisor *supervisor, struct supervisor_message *report)
 		supervisor->command = pid;
 		return;
 	}
-	report->status = pid == 0 ? child_status_of(errno) : EX_OSERR;
+	report->status = pid == 0 ? child_exec_error_status(errno) : EX_OSERR;
 	(void)snprintf(report->text, sizeof(report->text), "%s: %s",
 	    supervisor->argv[0], strerror(errno));
 }
@@ -216,7 +216,7 @@ open_sigchld_fd(struct supervisor *supervisor)
 	supervisor->exits = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (supervisor->exits == -1)
 		err(EX_OSERR, "cannot set up signal handling");
-	if (!supervisor->has_host && child_adopt() == -1)
+	if (!supervisor->has_host && child_become_subreaper() == -1)
 		err(EX_OSERR,
 		    "cannot become the subreaper of the server's processes");
 }
@@ -230,7 +230,7 @@ open_server_stdio(struct supervisor *supervisor, const char *output)
 	supervisor->output = open(output,
 	    O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOCTTY, 0600);
 	if (supervisor->output == -1)
-		err(exit_status_made(errno), "%s", output);
+		err(exit_status_for_create(errno), "%s", output);
 }
 
 /* A pipe or a lock of the caller must not stay open as long as the net. */
@@ -333,7 +333,8 @@ require_empty_dir(const char *path)
 	DIR *directory = opendir(path);
 
 	if (directory == NULL)
-		exit_with_error(exit_status_made(errno), path, strerror(errno));
+		exit_with_error(exit_status_for_create(errno), path,
+		    strerror(errno));
 	errno = 0;
 	while ((entry = readdir(directory)) != NULL)
 		if (strcmp(entry->d_name, ".") != 0 &&
@@ -391,7 +392,8 @@ partsim_disk(const struct options *options, const char *node, char *path)
 		exit_without_seccomp(node, refusal);
 	if (make_directories(path) == -1 ||
 	    realpath(path, message.text) == NULL)
-		exit_with_error(exit_status_made(errno), path, strerror(errno));
+		exit_with_error(exit_status_for_create(errno), path,
+		    strerror(errno));
 	require_empty_dir(path);
 	ask_net(net, node, &message);
 	_exit(EX_OK);

@@ -113,7 +113,7 @@ open_output(const char *path, FILE **fp)
 	} else if (would_overwrite(path, "-", STDERR_FILENO)) {
 		fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
 	} else {
-		if ((f = fsdur_output(path)) == NULL)
+		if ((f = fsdur_fopen_private_output(path)) == NULL)
 			return -1;
 		fd = fcntl(fileno(f), F_DUPFD_CLOEXEC, 3);
 		fclose(f);
@@ -320,13 +320,13 @@ bring_net_up(const struct options *options)
 	(void)signal(SIGXFSZ, SIG_IGN);
 	if (net_open(&net, options->net, &net_options) == -1) {
 		if (failed_output != NULL)
-			err(exit_status_made(errno), "%s", failed_output);
+			err(exit_status_for_create(errno), "%s", failed_output);
 		if (errno == EBUSY)
 			errx(EX_TEMPFAIL, "%s: a net is up there already; "
 			    "name another with -C, or end it with: "
 			    "partsim -C %s quit", options->net,
 			    quote_word(options->net));
-		err(exit_status_made(errno), "%s", options->net);
+		err(exit_status_for_create(errno), "%s", options->net);
 	}
 	/* Only now do both files exist. */
 	if (would_overwrite(options->log, options->trace, STDOUT_FILENO)) {
@@ -438,7 +438,7 @@ partsim_up(const struct options *options)
 	while (caught == 0 && net_state(net) != NET_QUIT &&
 	    net_state(net) != NET_FAILED)
 		step_net(MONO_NEVER);
-	ready_notify("STOPPING=1");
+	ready_notify_systemd("STOPPING=1");
 	if ((caught == 0 || caught == SIGTERM) &&
 	    net_state(net) != NET_FAILED)
 		warn_unfinished_scenario(options, "net");
@@ -513,7 +513,8 @@ static struct job *
 start_command(const struct options *options, char *argv[])
 {
 	struct job_plan plan = {
-		.command = { .argv = argv, .foreground = child_foreground() },
+		.command = { .argv = argv,
+		    .foreground = child_we_own_terminal() },
 		.scope = JOB_PROCESS_GROUP,
 	};
 	int signals_fd = job_signals_open(NULL);
@@ -524,7 +525,7 @@ start_command(const struct options *options, char *argv[])
 	 * Adopt orphans: the kernel sends SIGHUP to a process group that
 	 * becomes orphaned while it has a paused process.
 	 */
-	(void)child_adopt();
+	(void)child_become_subreaper();
 	fflush(NULL);
 	if (caught != 0 || signals_fd == -1 ||
 	    net_wake_on_fd(net, signals_fd) == -1)
@@ -555,10 +556,10 @@ forward_signals(struct job *job)
 		if (received.from_terminal && job_in_foreground(job))
 			continue;
 		caught = received.number;
-		job_forward(job, &received);
+		job_forward_signal(job, &received);
 		forwarded = true;
 	}
-	if (job_wants_terminal(job))
+	if (job_was_stopped_for_tty(job))
 		warnx("the command has " CHILD_NO_TERMINAL);
 	return forwarded;
 }
@@ -592,7 +593,8 @@ wait_for_command(struct job *job, int caught_before)
 	if (signals.fd == -1)
 		err(EX_OSERR, "cannot set up signal handling");
 	if (caught != caught_before)
-		job_forward(job, &(struct job_signal){ .number = caught });
+		job_forward_signal(job,
+		    &(struct job_signal){ .number = caught });
 	while (job_step(job) != JOB_ENDED) {
 		(void)poll(&signals, 1, -1);
 		(void)forward_signals(job);

@@ -28,7 +28,7 @@ allocate_errnums(int cnt)
  * Settle the leases of the receipts, or extend them.  Return the exit status.
  */
 static int
-apply_receipts(const struct options *options, int argc, char *argv[],
+settle_or_extend_leases(const struct options *options, int argc, char *argv[],
     struct queue_disposition *disposition)
 {
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
@@ -67,7 +67,7 @@ qctl_ack(const struct options *options, int argc, char *argv[])
 {
 	struct queue_disposition disposition = { .kind = QUEUE_ACK };
 
-	return apply_receipts(options, argc, argv, &disposition);
+	return settle_or_extend_leases(options, argc, argv, &disposition);
 }
 
 /* Take messages away from the consumers that hold them. */
@@ -81,7 +81,7 @@ nack_by_number(const struct options *options, int argc, char *argv[])
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	errnums = allocate_errnums(argc);
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_nack(q, require_group(q, argv[0], options->group),
+	if (queue_nack(q, find_group_or_exit(q, argv[0], options->group),
 	    options->force, seqs.seq, errnums, seqs.cnt) == -1) {
 		free(errnums);
 		exit_with_queue_error(argv[0], NULL);
@@ -125,7 +125,7 @@ qctl_nack(const struct options *options, int argc, char *argv[])
 		disposition.kind = QUEUE_RETRY;
 		disposition.due_ns = options->due_ns;
 	}
-	return apply_receipts(options, argc, argv, &disposition);
+	return settle_or_extend_leases(options, argc, argv, &disposition);
 }
 
 int
@@ -133,5 +133,5 @@ qctl_extend(const struct options *options, int argc, char *argv[])
 {
 	if (options->lease_ns < 0)
 		errx(EX_USAGE, "extend needs the option -l lease");
-	return apply_receipts(options, argc, argv, NULL);
+	return settle_or_extend_leases(options, argc, argv, NULL);
 }

@@ -61,7 +61,7 @@ qctl_cancel(const struct options *options, int argc, char *argv[])
 	if ((errnums = calloc(seqs.cnt, sizeof(*errnums))) == NULL)
 		err(EX_OSERR, NULL);
 	q = open_queue(argv[0], QUEUE_USE);
-	group = require_group(q, argv[0], options->group);
+	group = find_group_or_exit(q, argv[0], options->group);
 	if (queue_cancel(q, group, seqs.seq, errnums, seqs.cnt) == -1)
 		exit_with_queue_error(argv[0], NULL);
 	deadline = mono_after(options->wait_ns == -1 ? WAIT_NS :

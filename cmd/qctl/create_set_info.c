@@ -94,7 +94,7 @@ static const struct {
  * Parse "name=value" into *how.  Return false if it is an ordinary attribute.
  */
 static bool
-parse_fixed_setting(struct queue_create *how, const char *arg)
+parse_create_only_setting(struct queue_create *how, const char *arg)
 {
 	size_t len;
 	const char *value = split_assignment(arg, &len);
@@ -124,7 +124,8 @@ apply_assignment(struct queue *q, const char *path, const char *arg,
 	char name[64];
 
 	(void)snprintf(name, sizeof(name), "%.*s", (int)len, arg);
-	return set(q, name, value) == 0 ? EX_OK : queue_warn(path, NULL);
+	return set(q, name, value) == 0 ? EX_OK :
+	    queue_report_error(path, NULL);
 }
 
 int
@@ -187,12 +188,12 @@ qctl_create(const struct options *options, int argc, char *argv[])
 	int kept = 1;
 
 	for (int i = 1; i < argc; i++)
-		if (!parse_fixed_setting(&how, argv[i]))
+		if (!parse_create_only_setting(&how, argv[i]))
 			argv[kept++] = argv[i];
 	argv[kept] = NULL;
 	if (kept > 1)
 		how.attributes = (const char *const *)argv + 1;
-	queue_set_admin_warn_fn(queue_warn_slow);
+	queue_set_admin_warn_fn(queue_print_warning);
 	if (queue_create(argv[0], &how) == -1)
 		exit_with_queue_error(argv[0], NULL);
 	return EX_OK;
@@ -203,7 +204,7 @@ qctl_rm(const struct options *options, int argc, char *argv[])
 {
 	(void)options;
 	(void)argc;
-	queue_set_admin_warn_fn(queue_warn_slow);
+	queue_set_admin_warn_fn(queue_print_warning);
 	if (queue_remove(argv[0]) == -1)
 		exit_with_queue_error(argv[0], NULL);
 	return EX_OK;
@@ -227,7 +228,7 @@ print_info_as_text(struct queue *q, const struct info *info)
 	const char *name;
 
 	printf("path\t");
-	put_column(info->path, strlen(info->path), true);
+	print_escaped_cell(info->path, strlen(info->path), true);
 	printf("\nid\t%s\n", queue_id(q));
 	printf("file-system\t%s\ndurable\t%s\n", stats->fs,
 	    stats->durable ? "yes" : "no");

@@ -89,12 +89,12 @@ print_payload_start(const struct queue_message *message)
 			len--;
 	}
 	putchar('\t');
-	put_column(payload, len, false);
+	print_escaped_cell(payload, len, false);
 	puts(len < message->payload_len ? "..." : "");
 }
 
 static void
-list_dead_letter(struct dead_walk *walk)
+print_dead_letter_row(struct dead_walk *walk)
 {
 	const struct queue_dead *dead = &walk->letter;
 	char time[MSGJSON_TIME_MAX];
@@ -113,11 +113,11 @@ list_dead_letter(struct dead_walk *walk)
 	if (dead->m.key == NULL)
 		putchar('-');
 	else
-		put_column(dead->m.key, dead->m.key_len, false);
+		print_escaped_cell(dead->m.key, dead->m.key_len, false);
 	putchar('\t');
 	line = find_last_stderr_line(dead, &len);
 	/* Even this last column escapes tabs, as it has in every release. */
-	put_column(line, len, false);
+	print_escaped_cell(line, len, false);
 	putchar('\n');
 	if (!dead->damaged && isatty(STDOUT_FILENO))
 		print_payload_start(&dead->m);
@@ -190,7 +190,7 @@ print_or_collect_letter(struct dead_walk *walk, enum action action,
 			return;
 	}
 	if (action == ACTION_LS)
-		list_dead_letter(walk);
+		print_dead_letter_row(walk);
 	else if (action == ACTION_PEEK)
 		print_dead_letter(walk);
 	else if (buf_put(&walk->seqs, &seq, sizeof(seq)) == -1)
@@ -249,7 +249,7 @@ run_dead_verb(const struct options *options, int argc, char *argv[],
 	walk->options = options;
 	walk->path = argv[0];
 	walk->q = open_queue(argv[0], is_read_only ? QUEUE_READ : QUEUE_USE);
-	walk->group = require_group(walk->q, argv[0], options->group);
+	walk->group = find_group_or_exit(walk->q, argv[0], options->group);
 	limit = choose_output_limit(options, &seqs,
 	    action == ACTION_PEEK ? 1 : UINT64_MAX);
 	count = visit_dead_letters(walk, action, &seqs, limit);

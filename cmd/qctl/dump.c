@@ -133,7 +133,7 @@ create_cursors(struct dump *dump, const char *group)
 	for (size_t i = 0; group == NULL && i < dump->cursors_cnt; i++)
 		dump->cursors[i].group = stats.groups[i].group;
 	if (group != NULL)
-		dump->cursors[0].group = require_group(dump->q, dump->path,
+		dump->cursors[0].group = find_group_or_exit(dump->q, dump->path,
 		    group);
 	free(stats.groups);
 	for (size_t i = 0; i < dump->cursors_cnt; i++)
@@ -156,12 +156,12 @@ dump_by_number(const struct options *options, struct queue *q, int argc,
 
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	walk_init(&walk, options, q, argv[0],
-	    require_group(q, argv[0], options->group), &seqs, UNFINISHED);
+	    find_group_or_exit(q, argv[0], options->group), &seqs, UNFINISHED);
 	walk.damage.where = "in the dump";
 	while (walk_next(&walk, &message, &state))
 		put_json(start_message_json(q, &message));
 	flush_output();
-	status = walk_status(&walk);
+	status = walk_exit_status(&walk);
 	walk_release(&walk);
 	seqs_release(&seqs);
 	queue_close(q);

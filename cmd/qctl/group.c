@@ -40,7 +40,7 @@ parse_time(const char *text, uint64_t *wall_ns)
 }
 
 static struct start
-parse_start(const char *arg)
+parse_start_position(const char *arg)
 {
 	struct start start = { QUEUE_OLDEST, 0 };
 	const char *value = arg + 5;
@@ -79,7 +79,7 @@ qctl_group_add(const struct options *options, int argc, char *argv[])
 	uint64_t first;
 
 	if (argc == 3)
-		start = parse_start(argv[2]);
+		start = parse_start_position(argv[2]);
 	q = open_queue(argv[0], QUEUE_USE);
 	if (queue_group_add(q, argv[1], start.from, start.value,
 	    &first) == -1) {
@@ -96,14 +96,14 @@ qctl_group_add(const struct options *options, int argc, char *argv[])
 int
 qctl_group_reset(const struct options *options, int argc, char *argv[])
 {
-	struct start start = parse_start(argv[2]);
+	struct start start = parse_start_position(argv[2]);
 	struct queue *q;
 	uint64_t first;
 
 	(void)argc;
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_group_reset(q, require_group(q, argv[0], argv[1]), start.from,
-	    start.value, &first) == -1)
+	if (queue_group_reset(q, find_group_or_exit(q, argv[0], argv[1]),
+	    start.from, start.value, &first) == -1)
 		exit_with_queue_error(argv[0], argv[1]);
 	queue_close(q);
 	print_first_seq(options, first);
@@ -117,7 +117,8 @@ qctl_group_rm(const struct options *options, int argc, char *argv[])
 
 	(void)options;
 	(void)argc;
-	if (queue_group_remove(q, require_group(q, argv[0], argv[1])) == -1) {
+	if (queue_group_remove(q,
+	    find_group_or_exit(q, argv[0], argv[1])) == -1) {
 		if (errno == EBUSY)
 			errx(EX_NO, "%s: %s is the only group, and cannot be "
 			    "removed", argv[0], argv[1]);
@@ -156,7 +157,7 @@ qctl_group_ls(const struct options *options, int argc, char *argv[])
 		if (options->json) {
 			print_group_as_json(&stats.groups[i]);
 			if (stats.groups[i].partly)
-				queue_warn_inexact(argv[0]);
+				queue_warn_inexact_counts(argv[0]);
 		} else {
 			printf("%s\t%" PRIu64 "\t%" PRIu64 "\n",
 			    stats.groups[i].name, stats.groups[i].depth,

@@ -22,8 +22,8 @@ qctl_kick(const struct options *options, int argc, char *argv[])
 	if ((errnums = calloc(seqs.cnt, sizeof(*errnums))) == NULL)
 		err(EX_OSERR, NULL);
 	q = open_queue(argv[0], QUEUE_USE);
-	if (queue_kick(q, require_group(q, argv[0], options->group), seqs.seq,
-	    errnums, seqs.cnt) == -1) {
+	if (queue_kick(q, find_group_or_exit(q, argv[0], options->group),
+	    seqs.seq, errnums, seqs.cnt) == -1) {
 		free(errnums);
 		exit_with_queue_error(argv[0], NULL);
 	}

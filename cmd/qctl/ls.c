@@ -60,13 +60,13 @@ exit_if_out_of_memory(int rc)
 
 /* Return the screen width of the next character, and set *len to its bytes. */
 static size_t
-measure_character(const unsigned char *text, size_t left, size_t *len)
+measure_character_width(const unsigned char *text, size_t left, size_t *len)
 {
 	mbstate_t state = { 0 };
 	wchar_t c;
 	int width = 1;
 
-	*len = utf8_next(text, left);
+	*len = utf8_char_len(text, left);
 	if (*len > 1 && mbrtowc(&c, (const char *)text, *len, &state) == *len)
 		width = wcwidth(c);
 	if (*len == 0)
@@ -80,7 +80,7 @@ print_line(struct listing *listing)
 	size_t end = 0, used = 0, len;
 
 	while (end < listing->line.len) {
-		used += measure_character(listing->line.data + end,
+		used += measure_character_width(listing->line.data + end,
 		    listing->line.len - end, &len);
 		if (listing->width != 0 && used > listing->width)
 			break;
@@ -92,7 +92,7 @@ print_line(struct listing *listing)
 }
 
 static void
-add_column(struct listing *listing, const void *data, size_t len)
+append_cell(struct listing *listing, const void *data, size_t len)
 {
 	size_t from = listing->line.len;
 	int width = columns[listing->column].width;
@@ -100,7 +100,7 @@ add_column(struct listing *listing, const void *data, size_t len)
 	/*
 	 * On a terminal even the last column escapes tabs, to keep its width.
 	 */
-	exit_if_out_of_memory(column_put(&listing->line, data, len,
+	exit_if_out_of_memory(column_put_escaped(&listing->line, data, len,
 	    listing->column == LAST_COLUMN && listing->width == 0));
 	if (listing->column++ == LAST_COLUMN)
 		return;
@@ -114,18 +114,18 @@ add_column(struct listing *listing, const void *data, size_t len)
 }
 
 static void
-add_text_column(struct listing *listing, const char *text)
+append_text_cell(struct listing *listing, const char *text)
 {
-	add_column(listing, text, strlen(text));
+	append_cell(listing, text, strlen(text));
 }
 
 static void
-add_age_column(struct listing *listing, int64_t since_ns)
+append_age_cell(struct listing *listing, int64_t since_ns)
 {
 	int64_t ns = listing->now_ns - since_ns;
 	char text[24];
 
-	add_text_column(listing, since_ns == 0 ? "-" : num_format_duration(ns <
+	append_text_cell(listing, since_ns == 0 ? "-" : num_format_duration(ns <
 	    0 ? 0 : ns / NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text)));
 }
 
@@ -143,7 +143,7 @@ choose_process_to_show(const struct hold_info *held)
 
 /* Show the process or lease that holds the message, or else when it is due. */
 static void
-add_consumer_column(struct listing *listing,
+append_holder_or_due_cell(struct listing *listing,
     const struct queue_message *message, enum queue_state state,
     const struct hold_info *held)
 {
@@ -167,12 +167,12 @@ add_consumer_column(struct listing *listing,
 	if (column.len == 0)
 		exit_if_out_of_memory(buf_put_byte(&column,
 		    state == QUEUE_IN_FLIGHT ? '?' : '-'));
-	add_column(listing, column.data, column.len);
+	append_cell(listing, column.data, column.len);
 	buf_release(&column);
 }
 
 static void
-list_message(struct listing *listing, const struct queue_message *message,
+print_message_row(struct listing *listing, const struct queue_message *message,
     enum queue_state state)
 {
 	size_t limit = listing->width > PREVIEW_BYTES ? listing->width :
@@ -184,17 +184,17 @@ list_message(struct listing *listing, const struct queue_message *message,
 	    listing->path, listing->group, message->seq, &found))
 		held = &found;
 	(void)snprintf(text, sizeof(text), "%" PRIu64, message->seq);
-	add_text_column(listing, text);
-	add_text_column(listing, state_name(state));
-	add_age_column(listing, message->ts_ns);
+	append_text_cell(listing, text);
+	append_text_cell(listing, state_name(state));
+	append_age_cell(listing, message->ts_ns);
 	(void)snprintf(text, sizeof(text), "%" PRIu32,
 	    message->attempt - (state != QUEUE_IN_FLIGHT));
-	add_text_column(listing, text);
-	add_column(listing, message->key == NULL ? "-" : message->key,
+	append_text_cell(listing, text);
+	append_cell(listing, message->key == NULL ? "-" : message->key,
 	    message->key == NULL ? 1 : message->key_len);
-	add_consumer_column(listing, message, state, held);
-	add_age_column(listing, held == NULL ? 0 : held->since_ns);
-	add_column(listing, message->payload,
+	append_holder_or_due_cell(listing, message, state, held);
+	append_age_cell(listing, held == NULL ? 0 : held->since_ns);
+	append_cell(listing, message->payload,
 	    message->payload_len < limit ? message->payload_len : limit);
 	print_line(listing);
 }
@@ -226,7 +226,7 @@ print_heading_on_terminal(struct listing *listing)
 	listing->width = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == -1 ||
 	    size.ws_col == 0 ? DEFAULT_WIDTH : size.ws_col;
 	for (size_t i = 0; i <= LAST_COLUMN; i++)
-		add_text_column(listing, columns[i].name);
+		append_text_cell(listing, columns[i].name);
 	print_line(listing);
 }
 
@@ -245,14 +245,14 @@ qctl_ls(const struct options *options, int argc, char *argv[])
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	limit = choose_output_limit(options, &seqs, UINT64_MAX);
 	listing.q = open_queue(argv[0], QUEUE_READ);
-	listing.group = require_group(listing.q, argv[0], options->group);
+	listing.group = find_group_or_exit(listing.q, argv[0], options->group);
 	walk_init(&walk, options, listing.q, argv[0], listing.group, &seqs,
 	    DEFAULT_STATES);
 	for (; shown < limit && walk_next(&walk, &message, &state); shown++) {
 		if (shown == 0 && !options->json)
 			print_heading_on_terminal(&listing);
-		(options->json ? list_message_as_json : list_message)(&listing,
-		    &message, state);
+		(options->json ? list_message_as_json :
+		    print_message_row)(&listing, &message, state);
 	}
 	flush_output();
 	queue_limits(listing.q, &limits);
@@ -260,7 +260,7 @@ qctl_ls(const struct options *options, int argc, char *argv[])
 		warnx("%s: the queue is paused; \"qctl set %s paused=no\" "
 		    "resumes it", listing.path, quote_path(listing.path));
 	buf_release(&listing.line);
-	status = walk_status(&walk);
+	status = walk_exit_status(&walk);
 	walk_release(&walk);
 	seqs_release(&seqs);
 	queue_close(listing.q);

@@ -55,7 +55,7 @@ qctl_purge(const struct options *options, int argc, char *argv[])
 		purge_all_groups(options, q, argv[0]);
 	} else {
 		count = purge_group(q,
-		    require_group(q, argv[0], options->group), argv[0]);
+		    find_group_or_exit(q, argv[0], options->group), argv[0]);
 		if (!options->quiet)
 			printf("%" PRIu64 "\n", count);
 	}

@@ -100,7 +100,7 @@ static void
 fail_move(struct move *move, const struct move_end *end)
 {
 	if (move->status == 0)
-		move->status = queue_warn(end->path, NULL);
+		move->status = queue_report_error(end->path, NULL);
 }
 
 /* --- messages that stay -------------------------------------------------- */
@@ -135,7 +135,7 @@ add_key(void **set, uint64_t key_hash)
 }
 
 static void
-leave_message(struct move *move, uint64_t seq, uint64_t key_hash,
+skip_message_and_block_key(struct move *move, uint64_t seq, uint64_t key_hash,
     const char *why)
 {
 	warnx("%s: message %" PRIu64 " stays: %s", move->from.path, seq, why);
@@ -144,8 +144,8 @@ leave_message(struct move *move, uint64_t seq, uint64_t key_hash,
 
 /* Returns why the message cannot move, or NULL. */
 static const char *
-find_obstacle(const struct move *move, const struct queue_message *message,
-    enum queue_state state)
+explain_why_unmovable(const struct move *move,
+    const struct queue_message *message, enum queue_state state)
 {
 	if (state == QUEUE_IN_FLIGHT)
 		return "it is in flight";
@@ -161,7 +161,7 @@ find_obstacle(const struct move *move, const struct queue_message *message,
 /* --- moving one batch ---------------------------------------------------- */
 
 static int
-finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
+remove_from_source_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 {
 	static struct queue_disposition dispositions[MOVE_BATCH_MAX];
 	static int errnums[MOVE_BATCH_MAX];
@@ -191,7 +191,7 @@ finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
  * report those that the new queue has refused.
  */
 static void
-finish_sent_items(struct move *move, size_t first)
+remove_stored_report_refused(struct move *move, size_t first)
 {
 	uint64_t seqs[MOVE_BATCH_MAX];
 	size_t cnt = 0;
@@ -202,10 +202,11 @@ finish_sent_items(struct move *move, size_t first)
 		if (item->stored)
 			seqs[cnt++] = item->seq;
 		else
-			leave_message(move, item->seq, item->key_hash,
+			skip_message_and_block_key(move, item->seq,
+			    item->key_hash,
 			    "another message has its id in the new queue");
 	}
-	if (cnt > 0 && finish_in_old_queue(move, seqs, cnt) == -1)
+	if (cnt > 0 && remove_from_source_queue(move, seqs, cnt) == -1)
 		fail_move(move, &move->from);
 	else
 		move->moved += cnt;
@@ -259,7 +260,7 @@ flush_batch(struct move *move)
 		size_t first = batch->sent;
 
 		send_when_room(move);
-		finish_sent_items(move, first);
+		remove_stored_report_refused(move, first);
 	}
 	batch->cnt = batch->sent = 0;
 	queue_batch_clear(&batch->unsent);
@@ -269,7 +270,7 @@ flush_batch(struct move *move)
 
 /* Turn the rest of a snooze or backoff into a delay in the new queue. */
 static void
-carry_remaining_wait(struct move *move, struct queue_message *message)
+carry_over_retry_delay(struct move *move, struct queue_message *message)
 {
 	if (queue_due_left(move->from.q, message->ready_ns) <= 0)
 		return;
@@ -284,7 +285,7 @@ carry_remaining_wait(struct move *move, struct queue_message *message)
 }
 
 static void
-add_or_leave_message(struct move *move, struct queue_message message,
+batch_or_skip_message(struct move *move, struct queue_message message,
     enum queue_state state)
 {
 	char id[QUEUE_ID_MAX];
@@ -293,14 +294,14 @@ add_or_leave_message(struct move *move, struct queue_message message,
 	if (message.due_ns != 0 &&
 	    queue_due_left(move->from.q, message.due_ns) <= 0)
 		message.due_ns = 0;
-	obstacle = find_obstacle(move, &message, state);
+	obstacle = explain_why_unmovable(move, &message, state);
 	if (obstacle != NULL) {
-		leave_message(move, message.seq, move_hash_key(&message),
-		    obstacle);
+		skip_message_and_block_key(move, message.seq,
+		    move_hash_key(&message), obstacle);
 		return;
 	}
 	if (state == QUEUE_DELAYED)
-		carry_remaining_wait(move, &message);
+		carry_over_retry_delay(move, &message);
 	if (message.id == NULL || message.id_passed_on) {
 		queue_default_id(move->from.q, &message, id);
 		message.id = id;
@@ -338,7 +339,7 @@ move_from_directory(struct move *move)
 			/* The flush has invalidated the message; reread it. */
 			pos = before;
 		} else {
-			add_or_leave_message(move, message, state);
+			batch_or_skip_message(move, message, state);
 		}
 	}
 	flush_batch(move);
@@ -363,7 +364,7 @@ move_from_server(struct move *move)
 	while (should_continue(move) && (rc = queue_take(q, move->group, &how,
 	    move->claim, &again_ns)) == 1) {
 		while (queue_claim_next(q, move->claim, &message) == 1)
-			add_or_leave_message(move, message, QUEUE_READY);
+			batch_or_skip_message(move, message, QUEUE_READY);
 		flush_batch(move);
 		queue_claim_release(move->claim);
 	}
@@ -381,7 +382,7 @@ report_messages_left(const struct move_end *from)
 	int status = EX_OK;
 
 	if (queue_stats(from->q, &stats) == -1)
-		return queue_warn(from->path, NULL);
+		return queue_report_error(from->path, NULL);
 	for (size_t i = 0; i < stats.groups_cnt; i++) {
 		const struct queue_group_stats *group = &stats.groups[i];
 
@@ -407,7 +408,8 @@ report_messages_left(const struct move_end *from)
 }
 
 static void
-open_end(struct move_end *end, const char *path, enum queue_mode mode)
+open_queue_with_stats(struct move_end *end, const char *path,
+    enum queue_mode mode)
 {
 	end->path = path;
 	end->q = open_queue(path, mode);
@@ -416,7 +418,7 @@ open_end(struct move_end *end, const char *path, enum queue_mode mode)
 }
 
 static void
-close_end(struct move_end *end)
+close_queue_with_stats(struct move_end *end)
 {
 	free(end->stats.groups);
 	queue_close(end->q);
@@ -440,9 +442,10 @@ begin_move(struct move *move, const char *from, const char *to)
 {
 	struct queue_limits limits;
 
-	open_end(&move->from, from, QUEUE_USE);
-	move->group = require_group(move->from.q, from, move->options->group);
-	open_end(&move->to, to, QUEUE_MAKE);
+	open_queue_with_stats(&move->from, from, QUEUE_USE);
+	move->group = find_group_or_exit(move->from.q, from,
+	    move->options->group);
+	open_queue_with_stats(&move->to, to, QUEUE_MAKE);
 	if (is_same_queue(&move->from, &move->to))
 		errx(EX_USAGE, "%s and %s are the same queue", from, to);
 	if (queue_depth(move->from.q, move->group, &move->total) == -1)
@@ -476,8 +479,8 @@ qctl_move(const struct options *options, int argc, char *argv[])
 		move.status = report_messages_left(&move.from);
 	queue_batch_release(&move.batch.unsent);
 	tdestroy(move.blocked_keys, free);
-	close_end(&move.from);
-	close_end(&move.to);
+	close_queue_with_stats(&move.from);
+	close_queue_with_stats(&move.to);
 	if (!options->quiet)
 		printf("%" PRIu64 "\n", move.moved);
 	flush_output();

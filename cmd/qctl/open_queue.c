@@ -9,7 +9,7 @@
 void
 exit_with_queue_error(const char *path, const char *what)
 {
-	exit(queue_warn(path, what));
+	exit(queue_report_error(path, what));
 }
 
 struct queue *
@@ -21,13 +21,13 @@ open_queue(const char *path, enum queue_mode mode)
 	 */
 	static struct queue *opened;
 
-	if (queue_open(&opened, path, mode, queue_warn_slow, path) == -1)
+	if (queue_open(&opened, path, mode, queue_print_warning, path) == -1)
 		exit_with_queue_error(path, NULL);
 	return opened;
 }
 
 uint32_t
-require_group(struct queue *q, const char *path, const char *name)
+find_group_or_exit(struct queue *q, const char *path, const char *name)
 {
 	uint32_t group;
 

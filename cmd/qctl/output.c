@@ -21,7 +21,7 @@ static struct json_writer shared_writer;
 
 /* Exit if appending to the output has failed, and flush a full buffer. */
 static void
-finish_append(int rc)
+check_append_and_flush_if_full(int rc)
 {
 	if (rc == -1)
 		err(EX_OSERR, NULL);
@@ -45,12 +45,12 @@ flush_output(void)
 }
 
 void
-put_column(const void *data, size_t len, bool last)
+print_escaped_cell(const void *data, size_t len, bool last)
 {
 	static struct buf escaped;
 
 	escaped.len = 0;
-	if (column_put(&escaped, data, len, last) == -1)
+	if (column_put_escaped(&escaped, data, len, last) == -1)
 		err(EX_OSERR, NULL);
 	if (escaped.len > 0)
 		(void)fwrite(escaped.data, 1, escaped.len, stdout);
@@ -59,8 +59,8 @@ put_column(const void *data, size_t len, bool last)
 void
 put_record(const struct options *options, const struct queue_message *message)
 {
-	finish_append(frame_put(&options->frame, &out, message->payload,
-	    message->payload_len));
+	check_append_and_flush_if_full(frame_put(&options->frame, &out,
+	    message->payload, message->payload_len));
 }
 
 /* --- JSON ---------------------------------------------------------------- */
@@ -82,11 +82,13 @@ start_message_json(const struct queue *q, const struct queue_message *message)
 void
 put_json(struct json_writer *writer)
 {
-	finish_append(msgjson_finish(writer, &FRAME_LINES, &out));
+	check_append_and_flush_if_full(msgjson_finish(writer, &FRAME_LINES,
+	    &out));
 }
 
 void
 put_json_record(const struct options *options, struct json_writer *writer)
 {
-	finish_append(msgjson_finish(writer, &options->frame, &out));
+	check_append_and_flush_if_full(msgjson_finish(writer, &options->frame,
+	    &out));
 }

@@ -101,13 +101,13 @@ qctl_peek(const struct options *options, int argc, char *argv[])
 	seqs_parse(&seqs, argc - 1, argv + 1);
 	limit = choose_output_limit(options, &seqs, 1);
 	peek.q = open_queue(argv[0], QUEUE_READ);
-	peek.group = require_group(peek.q, argv[0], options->group);
+	peek.group = find_group_or_exit(peek.q, argv[0], options->group);
 	walk_init(&walk, options, peek.q, argv[0], peek.group, &seqs,
 	    UNFINISHED);
 	for (; shown < limit && walk_next(&walk, &message, &state); shown++)
 		print_message(&peek, &message, state);
 	flush_output();
-	status = walk_status(&walk);
+	status = walk_exit_status(&walk);
 	walk_release(&walk);
 	seqs_release(&seqs);
 	queue_close(peek.q);

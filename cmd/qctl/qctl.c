@@ -259,7 +259,7 @@ fill_listed_verbs(void)
 }
 
 static _Noreturn void
-refuse_verb(const char *word)
+exit_with_unknown_verb(const char *word)
 {
 	const char *advice = opt_find_advice(verb_guesses, word);
 
@@ -295,13 +295,13 @@ print_attributes(bool creating)
 }
 
 static void
-list_attributes_of_set(void)
+print_settable_attributes(void)
 {
 	print_attributes(false);
 }
 
 static void
-list_attributes_of_create(void)
+print_creation_attributes(void)
 {
 	print_attributes(true);
 	puts("  groups=name,...\n"
@@ -312,17 +312,17 @@ list_attributes_of_create(void)
 
 /* Fill in what -h and usage errors say about one verb. */
 static void
-describe_verb(struct opt_set *set, const struct verb *verb, const char *name)
+fill_verb_help(struct opt_set *set, const struct verb *verb, const char *name)
 {
 	set->synopses = verb->synopses;
 	set->about = verb->about;
 	set->verb = name;
 	set->page = verb->page;
 	if (verb->run == qctl_create) {
-		set->more = list_attributes_of_create;
+		set->more = print_creation_attributes;
 		set->guesses = attribute_guesses;
 	} else if (verb->run == qctl_set) {
-		set->more = list_attributes_of_set;
+		set->more = print_settable_attributes;
 		set->guesses = attribute_guesses;
 	}
 }
@@ -343,7 +343,7 @@ parse_option(struct options *parsed, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&parsed->frame, ch, optarg) == -1)
+		if (frame_set_from_option(&parsed->frame, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		break;
@@ -422,7 +422,7 @@ match_verb(const struct verb *verb, char *words[])
 
 /* "qctl dead -h" and "qctl group -h" show the verbs that begin that way. */
 static void
-answer_family_help(int argc, char *argv[])
+print_subverb_help_if_asked(int argc, char *argv[])
 {
 	const char *synopses[VERBS_CNT + 1] = { NULL };
 	struct opt_set set = { .options = options, .synopses = synopses };
@@ -459,7 +459,7 @@ find_verb(char *words[], int *words_cnt)
 		errx(EX_USAGE, "no such verb: group %s; use group ls, group "
 		    "add, group reset or group rm", words[1] == NULL ? "" :
 		    words[1]);
-	refuse_verb(words[0]);
+	exit_with_unknown_verb(words[0]);
 }
 
 int
@@ -474,21 +474,21 @@ main(int argc, char *argv[])
 
 	standard_streams();
 	fill_listed_verbs();
-	opt_translate_help(argv + 1);
+	opt_rewrite_help_verb(argv + 1);
 	(void)opt_next(&program, argc, argv);
 	argc -= optind;
 	argv += optind;
 	if (argc == 0)
 		opt_usage_because(&program, "name a verb, as in: qctl create "
 		    "jobs");
-	answer_family_help(argc, argv);
+	print_subverb_help_if_asked(argc, argv);
 	verb = find_verb(argv, &verb_words);
 	parsed.verb = listed_verbs[verb - verbs].name;
 	argc -= verb_words - 1;
 	argv += verb_words - 1;
 	/* Error messages about options begin with argv[0]. */
 	argv[0] = program_name;
-	describe_verb(&set, verb, parsed.verb);
+	fill_verb_help(&set, verb, parsed.verb);
 	optind = 0;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		parse_option(&parsed, ch);
@@ -498,6 +498,6 @@ main(int argc, char *argv[])
 		opt_usage_because(&set, "an operand is missing: name a queue; "
 		    ABOUT_QUEUES);
 	opt_check_operands(&set, argv, verb->args_min, verb->args_max);
-	opt_hint(&set, argv);
+	opt_warn_misplaced_option(&set, argv);
 	return verb->run(&parsed, argc, argv);
 }

@@ -71,7 +71,8 @@ int	qctl_wait(const struct options *options, int argc, char *argv[]);
 struct queue *open_queue(const char *path, enum queue_mode mode);
 
 /* Look up a group, or "main" if name is NULL.  Exit if it does not exist. */
-uint32_t require_group(struct queue *q, const char *path, const char *name);
+uint32_t find_group_or_exit(struct queue *q, const char *path,
+	    const char *name);
 
 /*
  * Report the errno of a failed queue operation, and exit.  `what` may be NULL.
@@ -170,12 +171,12 @@ void	walk_release(struct walk *walk);
 /*
  * Return the exit status: 1 if no message was found or one was damaged, else 0.
  */
-int	walk_status(const struct walk *walk);
+int	walk_exit_status(const struct walk *walk);
 
 /* --- output.c -------------------------------------------------------- */
 
 /* Print one column of a listing, escaped as column_escape.h describes. */
-void	put_column(const void *data, size_t len, bool last);
+void	print_escaped_cell(const void *data, size_t len, bool last);
 
 /*
  * Output the payload in the chosen framing.  All these functions exit on error.

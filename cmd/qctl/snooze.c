@@ -36,7 +36,7 @@ parse_wait(const char *text)
 }
 
 static struct snooze_ticket
-require_ticket(void)
+read_job_ticket_or_exit(void)
 {
 	struct snooze_ticket ticket;
 
@@ -84,7 +84,7 @@ await_answer(int fd)
 static unsigned char
 send_snooze_request(struct snooze_wait wait)
 {
-	const struct snooze_ticket ticket = require_ticket();
+	const struct snooze_ticket ticket = read_job_ticket_or_exit();
 	const struct snooze_request request = { ticket.job, wait };
 	char name[PIPE_SOCKET_NAME_MAX];
 	unsigned char answer;

@@ -103,7 +103,7 @@ is_unfinished_or_held(const struct waiter *waiter, uint32_t group, uint64_t seq)
 }
 
 static int
-wait_for_number(const struct waiter *waiter,
+wait_until_seq_finished(const struct waiter *waiter,
     const struct queue_group_stats *group, uint64_t seq)
 {
 	struct queue_dead dead;
@@ -127,13 +127,13 @@ wait_for_number(const struct waiter *waiter,
 
 /* On a server, a requeued message gets a new number, which is followed. */
 static int
-wait_for_message(const struct waiter *waiter,
+wait_following_requeues(const struct waiter *waiter,
     const struct queue_group_stats *group, uint64_t seq)
 {
 	int status;
 
 	do {
-		status = wait_for_number(waiter, group, seq);
+		status = wait_until_seq_finished(waiter, group, seq);
 	} while (status == EX_OK &&
 	    exit_on_error(waiter, queue_find_new_seq(waiter->q, &seq)));
 	return status;
@@ -161,8 +161,8 @@ wait_for_messages(const struct waiter *waiter, const struct seqs *seqs)
 		    waiter->group != stats.groups[g].group)
 			continue;
 		for (size_t i = 0; i < seqs->cnt && status <= EX_NO; i++)
-			if ((rc = wait_for_message(waiter, &stats.groups[g],
-			    seqs->seq[i])) != EX_OK)
+			if ((rc = wait_following_requeues(waiter,
+			    &stats.groups[g], seqs->seq[i])) != EX_OK)
 				status = rc;
 	}
 	free(stats.groups);
@@ -184,7 +184,7 @@ qctl_wait(const struct options *options, int argc, char *argv[])
 	    mono_left_ns(waiter.deadline) < NUM_NS_PER_S ?
 	    mono_after(NUM_NS_PER_S) : waiter.deadline);
 	if (options->group != NULL)
-		waiter.group = require_group(waiter.q, waiter.path,
+		waiter.group = find_group_or_exit(waiter.q, waiter.path,
 		    options->group);
 	status = seqs.cnt == 0 ? wait_until_empty(&waiter) :
 	    wait_for_messages(&waiter, &seqs);

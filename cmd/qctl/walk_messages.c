@@ -99,7 +99,7 @@ walk_release(struct walk *walk)
 }
 
 int
-walk_status(const struct walk *walk)
+walk_exit_status(const struct walk *walk)
 {
 	return walk->found_any && !walk->damage.found_any ? EX_OK : EX_NO;
 }

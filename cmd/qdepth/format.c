@@ -17,7 +17,7 @@
 static int
 put_path(struct buf *out, const struct view *view)
 {
-	if (column_put(out, view->path, strlen(view->path), true) == -1)
+	if (column_put_escaped(out, view->path, strlen(view->path), true) == -1)
 		return -1;
 	return buf_put_byte(out, '\n');
 }
@@ -25,7 +25,7 @@ put_path(struct buf *out, const struct view *view)
 /* --- numbers ------------------------------------------------------------- */
 
 static int
-format_numbers(struct buf *out, const struct view *views, size_t cnt)
+format_plain_counts(struct buf *out, const struct view *views, size_t cnt)
 {
 	int rc = 0;
 
@@ -85,7 +85,7 @@ put_number_row(struct buf *out, const char *label, uint64_t n,
  * Append a number, or "-" if the queue is on a server, which cannot report it.
  */
 static int
-put_directory_only_row(struct buf *out, const struct queue_stats *stats,
+put_number_row_or_dash(struct buf *out, const struct queue_stats *stats,
     const char *label, uint64_t n, const char *group)
 {
 	return stats->remote ? put_row(out, label, "-", group) :
@@ -123,7 +123,7 @@ put_size_row(struct buf *out, const char *label, uint64_t bytes)
 }
 
 static int
-put_drain_row(struct buf *out, const struct queue_stats *stats)
+put_drain_time_row(struct buf *out, const struct queue_stats *stats)
 {
 	double secs = view_drain_seconds(stats);
 	char text[TEXT_MAX] = "never";
@@ -143,10 +143,10 @@ put_group_rows(struct buf *out, const struct queue_stats *stats,
 
 	rc |= put_number_row(out, "ready", group->ready, group->name);
 	rc |= put_number_row(out, "in-flight", group->in_flight, group->name);
-	rc |= put_directory_only_row(out, stats, "delayed", group->delayed,
+	rc |= put_number_row_or_dash(out, stats, "delayed", group->delayed,
 	    group->name);
 	rc |= put_number_row(out, "dead", group->dead, group->name);
-	rc |= put_directory_only_row(out, stats, "blocked", group->blocked_keys,
+	rc |= put_number_row_or_dash(out, stats, "blocked", group->blocked_keys,
 	    group->name);
 	rc |= put_age_row(out, "oldest", group->oldest_ns, group->name);
 	return rc;
@@ -169,10 +169,10 @@ format_table(struct buf *out, const struct view *views, size_t cnt)
 		rc |= put_number_row(out, "depth", view_depth(&views[i]), NULL);
 		rc |= put_rate_row(out, stats, "in", stats->push_rate);
 		rc |= put_rate_row(out, stats, "out", stats->finish_rate);
-		rc |= put_drain_row(out, stats);
-		rc |= put_directory_only_row(out, stats, "consumers",
+		rc |= put_drain_time_row(out, stats);
+		rc |= put_number_row_or_dash(out, stats, "consumers",
 		    stats->consumers, NULL);
-		rc |= put_directory_only_row(out, stats, "waiting",
+		rc |= put_number_row_or_dash(out, stats, "waiting",
 		    stats->producers_waiting, NULL);
 		if (views[i].paused)
 			rc |= put_row(out, "paused", "yes", NULL);
@@ -193,7 +193,7 @@ format_table(struct buf *out, const struct view *views, size_t cnt)
 
 /* Add a time or rate with three decimals, or null if it is negative. */
 static void
-add_measure(struct json_writer *writer, const char *name, double value)
+add_real_or_null(struct json_writer *writer, const char *name, double value)
 {
 	if (value < 0)
 		json_add_null(writer, name);
@@ -208,7 +208,8 @@ compute_age_seconds(int64_t ts_ns)
 }
 
 static void
-add_group(struct json_writer *writer, const struct queue_group_stats *group)
+add_group_json(struct json_writer *writer,
+    const struct queue_group_stats *group)
 {
 	json_open_object(writer, NULL);
 	json_add_text(writer, "group", group->name);
@@ -218,9 +219,9 @@ add_group(struct json_writer *writer, const struct queue_group_stats *group)
 	json_add_uint(writer, "delayed", group->delayed);
 	json_add_uint(writer, "dead", group->dead);
 	json_add_uint(writer, "blocked_keys", group->blocked_keys);
-	add_measure(writer, "oldest_seconds",
+	add_real_or_null(writer, "oldest_seconds",
 	    compute_age_seconds(group->oldest_ns));
-	add_measure(writer, "oldest_ready_seconds",
+	add_real_or_null(writer, "oldest_ready_seconds",
 	    compute_age_seconds(group->ready_since_ns));
 	json_close_object(writer);
 }
@@ -242,7 +243,7 @@ find_oldest_ready(const struct view *view)
 }
 
 static void
-add_queue_members(struct json_writer *writer, const struct view *view)
+add_queue_json_fields(struct json_writer *writer, const struct view *view)
 {
 	const struct queue_stats *stats = &view->stats;
 
@@ -252,22 +253,23 @@ add_queue_members(struct json_writer *writer, const struct view *view)
 	json_add_uint(writer, "damaged", stats->damaged);
 	json_add_uint(writer, "pushed", stats->pushed);
 	json_add_uint(writer, "finished", stats->finished);
-	add_measure(writer, "oldest_seconds",
+	add_real_or_null(writer, "oldest_seconds",
 	    compute_age_seconds(stats->oldest_ns));
-	add_measure(writer, "in_rate", stats->push_rate);
-	add_measure(writer, "out_rate", stats->finish_rate);
-	add_measure(writer, "drain_seconds", view_drain_seconds(stats));
+	add_real_or_null(writer, "in_rate", stats->push_rate);
+	add_real_or_null(writer, "out_rate", stats->finish_rate);
+	add_real_or_null(writer, "drain_seconds", view_drain_seconds(stats));
 	json_add_uint(writer, "consumers", stats->consumers);
 	json_add_uint(writer, "producers_waiting", stats->producers_waiting);
 	json_add_uint(writer, "live_bytes", stats->live_bytes);
 	json_add_uint(writer, "disk_bytes", stats->disk_bytes);
 	json_add_bool(writer, "durable", stats->durable);
 	json_add_bool(writer, "paused", view->paused);
-	add_measure(writer, "oldest_ready_seconds", find_oldest_ready(view));
+	add_real_or_null(writer, "oldest_ready_seconds",
+	    find_oldest_ready(view));
 	json_open_array(writer, "groups");
 	for (size_t i = 0; i < stats->groups_cnt; i++)
 		if (view_includes_group(view, &stats->groups[i]))
-			add_group(writer, &stats->groups[i]);
+			add_group_json(writer, &stats->groups[i]);
 	json_close_array(writer);
 }
 
@@ -281,7 +283,7 @@ format_json(struct buf *out, const struct view *views, size_t cnt)
 		if (views[i].has_failed)
 			continue;
 		json_start(&writer);
-		add_queue_members(&writer, &views[i]);
+		add_queue_json_fields(&writer, &views[i]);
 		rc = json_finish(&writer);
 		if (rc == 0)
 			rc = frame_put(&FRAME_LINES, out, writer.text.data,
@@ -301,7 +303,7 @@ format_views(struct buf *out, const struct options *options,
 
 	switch (options->format) {
 	case FORMAT_NUMBER:
-		rc = format_numbers(out, views, cnt);
+		rc = format_plain_counts(out, views, cnt);
 		break;
 	case FORMAT_TABLE:
 		rc = format_table(out, views, cnt);

@@ -115,10 +115,10 @@ end_line(struct buf *out)
 
 /* Begin a line with the text, cut to the width of the terminal. */
 static int
-begin_line(struct buf *out, const char *text)
+put_truncated_text(struct buf *out, const char *text)
 {
 	size_t len_max = out->len + get_terminal_width() - 1;
-	int rc = column_put(out, text, strlen(text), false);
+	int rc = column_put_escaped(out, text, strlen(text), false);
 
 	out->len = MIN(out->len, len_max);
 	return rc;
@@ -127,7 +127,7 @@ begin_line(struct buf *out, const char *text)
 static int
 draw_text_line(struct buf *out, const char *text)
 {
-	int rc = begin_line(out, text);
+	int rc = put_truncated_text(out, text);
 
 	return rc | end_line(out);
 }
@@ -141,7 +141,7 @@ draw_chart_line(struct buf *out, const char *what, double now, const char *unit,
 
 	snprintf(number, sizeof(number), "%.0f%s", now, unit);
 	snprintf(label, sizeof(label), "  %-6s%14s  ", what, number);
-	rc = begin_line(out, label);
+	rc = put_truncated_text(out, label);
 	rc |= draw_sparkline(out, sample,
 	    MAX(get_terminal_width() - 1, LABEL_COLUMNS) - LABEL_COLUMNS);
 	return rc | end_line(out);
@@ -198,7 +198,7 @@ draw_queue(struct buf *out, const struct view *view,
 }
 
 void
-live_watch_for_stops(void)
+live_watch_for_suspension(void)
 {
 	(void)sigemptyset(&live.sigcont);
 	(void)sigaddset(&live.sigcont, SIGCONT);
@@ -206,7 +206,7 @@ live_watch_for_stops(void)
 }
 
 static bool
-was_stopped(void)
+was_suspended(void)
 {
 	static const struct timespec no_wait;
 
@@ -230,7 +230,7 @@ live_draw(struct buf *out, const struct view *views, size_t cnt)
 	 * Move up to overwrite the last drawing, unless the shell has written
 	 * below it after ^Z.
 	 */
-	if (!was_stopped() && live.lines > 0)
+	if (!was_suspended() && live.lines > 0)
 		rc |= buf_printf(out, "\033[%zuA", live.lines);
 	live.lines = 0;
 	for (size_t i = 0; i < cnt; i++) {

@@ -99,7 +99,7 @@ put_label(struct buf *out, const char *name, const char *value)
 	int rc = buf_printf(out, "%s=\"", name);
 
 	for (; left > 0; value += len, left -= len) {
-		if ((len = utf8_next(value, left)) == 0) {
+		if ((len = utf8_char_len(value, left)) == 0) {
 			len = 1;
 			rc |= buf_printf(out, "\\\\x%02x",
 			    (unsigned char)*value);

@@ -172,7 +172,7 @@ main(int argc, char *argv[])
 	standard_streams();
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		apply_option(&opts, ch);
-	opt_hint(&set, argv + optind);
+	opt_warn_misplaced_option(&set, argv + optind);
 	argc -= optind;
 	argv += optind;
 	if (argc < 1)
@@ -183,7 +183,7 @@ main(int argc, char *argv[])
 	for (size_t i = 0; i < cnt; i++)
 		views[i].path = argv[i];
 	if (opts.follow)
-		live_watch_for_stops();
+		live_watch_for_suspension();
 	/* With -f, repeat until an error occurs or a limit is exceeded. */
 	for (;;) {
 		status = report_queues(views, cnt, &opts);

@@ -85,7 +85,7 @@ int	format_prometheus(struct buf *out, const struct view *views,
  * Block SIGCONT, so that live_draw() can detect a suspension by ^Z.  Call this
  * before any thread is started, which would swallow the signal.
  */
-void	live_watch_for_stops(void);
+void	live_watch_for_suspension(void);
 
 /*
  * Add a sample of each view, and append a chart that overwrites the last one.

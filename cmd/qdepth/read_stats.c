@@ -101,7 +101,7 @@ warn_if_inexact(struct view *view, const struct options *options)
 		view->warned_inexact = view_includes_group(view,
 		    &view->stats.groups[i]) && view->stats.groups[i].partly;
 	if (view->warned_inexact)
-		queue_warn_inexact(view->path);
+		queue_warn_inexact_counts(view->path);
 }
 
 /*
@@ -179,14 +179,14 @@ int
 view_refresh(struct view *view, const struct options *options)
 {
 	queue_warn_fn warn_slow = options->quiet ?
-	    queue_warn_once : queue_warn_slow;
+	    queue_print_one_time_warning : queue_print_warning;
 	int status = EX_OK;
 
 	if (queue_open(&view->queue, view->path, QUEUE_READ, warn_slow,
 	    view->path) == -1 || read_statistics(view, options) == -1) {
 		bool is_missing = view->queue == NULL && errno == ENOENT;
 
-		status = queue_warn(view->path, NULL);
+		status = queue_report_error(view->path, NULL);
 		/* A user may expect -f to wait for the queue, as qpop does. */
 		if (is_missing && options->follow && !view->was_seen)
 			warnx("to watch a new queue, create it first: "

@@ -234,7 +234,7 @@ read_option(struct options *options, struct given *given, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&options->frame, ch, optarg) == -1)
+		if (frame_set_from_option(&options->frame, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		if (ch == 'w')
@@ -479,7 +479,7 @@ explain_late_option(const char *queue, const char *word)
 {
 	const char *advice = opt_find_advice(guesses, word);
 
-	if (opt_looks_taken(&usage, word))
+	if (opt_is_known_option(&usage, word))
 		warnx("%s is not read as an option, because it comes after %s; "
 		    "options go first", word, queue);
 	else if (advice != NULL)
@@ -551,10 +551,10 @@ choose_queue_and_count(struct options *options, const struct given *given,
 static void
 prepare_streams_for_commands(const struct options *options)
 {
-	standard_stream_command(STDIN_FILENO);
-	standard_stream_command(STDERR_FILENO);
+	closed_stream_to_dev_null(STDIN_FILENO);
+	closed_stream_to_dev_null(STDERR_FILENO);
 	if (!options->keep_order)
-		standard_stream_command(STDOUT_FILENO);
+		closed_stream_to_dev_null(STDOUT_FILENO);
 }
 
 /*

@@ -39,10 +39,11 @@ limit_lock_wait(struct queue *queue, const struct options *options,
 static void
 refuse_command_as_queue_name(const struct options *options)
 {
-	char *program = child_find(options->command[0]);
+	char *program = child_find_in_path(options->command[0]);
 
 	if (program == NULL)
-		usage_exit_if_dash_missing(options, child_status_of(errno));
+		usage_exit_if_dash_missing(options,
+		    child_exec_error_status(errno));
 	free(program);
 }
 
@@ -57,7 +58,7 @@ open_queue(struct options *options)
 	if (make && options->command != NULL)
 		refuse_command_as_queue_name(options);
 	if (queue_open(&queue, options->path, make ? QUEUE_MAKE : QUEUE_USE,
-	    options->quiet ? queue_warn_once : queue_warn_slow,
+	    options->quiet ? queue_print_one_time_warning : queue_print_warning,
 	    options->path) == -1)
 		return NULL;
 	limit_lock_wait(queue, options, mono_after(options->wait_ns));
@@ -75,7 +76,7 @@ fail_opening(const struct options *options)
 {
 	bool is_missing = errno == ENOENT && !options->follow &&
 	    options->wait_ns < 0;
-	int status = queue_warn(options->path, NULL);
+	int status = queue_report_error(options->path, NULL);
 
 	if (is_missing && !options->quiet && isatty(STDERR_FILENO))
 		warnx("the first push creates a queue, as in: qpush %s hello",
@@ -289,7 +290,8 @@ void
 take_report_failure(struct consumer *consumer, const char *what)
 {
 	if (consumer->status == 0)
-		consumer->status = queue_warn(consumer->options->path, what);
+		consumer->status = queue_report_error(consumer->options->path,
+		    what);
 }
 
 int

@@ -22,7 +22,7 @@ answer_decode(struct answer *answer, char *line, size_t len, bool numbered)
 	line[--len] = '\0';
 	/* The reason becomes a column of listings, and a string in JSON. */
 	for (size_t i = 0; i < len; i += step == 0 ? 1 : step) {
-		step = utf8_next(line + i, len - i);
+		step = utf8_char_len(line + i, len - i);
 		if (line[i] == '\t' || line[i] == '\r')
 			line[i] = ' ';
 		else if (step == 0 || (unsigned char)line[i] < ' ')

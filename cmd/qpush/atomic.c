@@ -40,12 +40,12 @@ spool_open(struct spool *spool, struct failure *failure)
 	char path[4096];
 
 	if (snprintf(path, sizeof(path), "%s/qpush.XXXXXX",
-	    fsdur_temp_dir()) >= (int)sizeof(path))
+	    fsdur_get_temp_dir()) >= (int)sizeof(path))
 		return fail_errno(failure,
 		    "cannot create a temporary file in TMPDIR", ENAMETOOLONG);
 	if ((spool->fd = mkostemp(path, O_CLOEXEC)) == -1)
-		return fail(failure, exit_status_made(errno), "%s: %s", path,
-		    strerror(errno));
+		return fail(failure, exit_status_for_create(errno), "%s: %s",
+		    path, strerror(errno));
 	(void)unlink(path);
 	return 0;
 }

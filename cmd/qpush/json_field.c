@@ -69,7 +69,8 @@ json_field_extract(struct maker *maker, const char *text, size_t len,
 		names[count++] = id->path[0];
 	text += bom_len;
 	len -= bom_len;
-	if (json_parse_record(text, len, names, values, count, &why) == -1)
+	if (json_parse_object_lenient(text, len, names, values, count,
+	    &why) == -1)
 		return fail_bad_record(failure, maker, "bad JSON: %s%s", why,
 		    suggest_conversion(text, len));
 	if (id->kind == FIELD_MEMBER && extract_nested_member(maker, id,

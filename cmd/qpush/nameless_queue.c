@@ -56,9 +56,10 @@ nameless_create_queue(struct options *options, struct failure *failure)
 {
 	if (tempqueue_create(created.path, !options->nosync) == -1) {
 		created.path[0] = '\0';
-		return fail(failure, exit_status_made(errno), "cannot create a "
+		return fail(failure, exit_status_for_create(errno),
+		    "cannot create a "
 		    "queue in %s: %s; set TMPDIR to another directory",
-		    fsdur_temp_dir(), strerror(errno));
+		    fsdur_get_temp_dir(), strerror(errno));
 	}
 	options->path = created.path;
 	/*

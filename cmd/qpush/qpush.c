@@ -130,7 +130,7 @@ parse_key_delimiter(struct options *opts)
 {
 	size_t len = strlen(optarg);
 
-	if (num_delim(optarg, &opts->key_delim_byte) == 0) {
+	if (num_parse_delimiter(optarg, &opts->key_delim_byte) == 0) {
 		opts->key_delim = (const char *)&opts->key_delim_byte;
 		opts->key_delim_len = 1;
 	} else if (len >= 1 && len <= DELIM_MAX) {
@@ -174,7 +174,7 @@ apply_option(struct options *opts, int ch)
 {
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
-		if (frame_option(&opts->how, ch, optarg) == -1)
+		if (frame_set_from_option(&opts->how, ch, optarg) == -1)
 			opt_refuse("not one byte; give a delimiter such as "
 			    ": or '\\t'");
 		break;

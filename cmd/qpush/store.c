@@ -78,7 +78,7 @@ store_open(struct store *store, const struct options *options,
 	*store = (struct store){ .options = options };
 	publish_state_to_qpop(store, PRESENCE_OPENING);
 	if (queue_open(&store->queue, options->path, QUEUE_MAKE,
-	    options->quiet ? queue_warn_once : queue_warn_slow,
+	    options->quiet ? queue_print_one_time_warning : queue_print_warning,
 	    options->path) == -1)
 		return fail_with_queue_error(store, errno, failure);
 	publish_state_to_qpop(store, PRESENCE_PUSHING);

@@ -27,7 +27,7 @@ is_input_redirected(void)
 static bool
 is_option(const struct opt_set *set, const char *word)
 {
-	if (!opt_looks_taken(set, word))
+	if (!opt_is_known_option(set, word))
 		return false;
 	if (word[1] == '-')
 		return true;
@@ -80,7 +80,7 @@ warn_of_unknown_option(const struct opt_set *set, char *const messages[])
 			continue;
 		warnx("%s is not an option of qpush, and is stored as a "
 		    "message", word);
-		(void)opt_advise(set, word);
+		(void)opt_suggest_alternative(set, word);
 		return;
 	}
 }
@@ -100,10 +100,10 @@ usage_warn_of_late_options(const struct opt_set *set, char *const operands[])
 		return;
 	}
 	/*
-	 * A script's "$message" may look like an option, so opt_hint() warns
-	 * only at a terminal.
+	 * A script's "$message" may look like an option, so
+	 * opt_warn_misplaced_option() warns only at a terminal.
 	 */
-	opt_hint(set, operands);
+	opt_warn_misplaced_option(set, operands);
 	option = find_option(set, messages + 1);
 	if (option != NULL && strcmp(messages[0], "--") != 0)
 		warnx("%s is not read as an option but stored as a message; "

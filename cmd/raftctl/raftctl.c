@@ -322,7 +322,7 @@ select_verb_options(const struct verb *verb)
 static void
 parse_framing_option(struct options *opt, int ch)
 {
-	if (frame_option(&opt->framing, ch, optarg) == -1)
+	if (frame_set_from_option(&opt->framing, ch, optarg) == -1)
 		opt_refuse("not one byte; give a delimiter such as : or '\\t'");
 }
 
@@ -569,7 +569,7 @@ extract_verb(int *argc, char *argv[])
 	if (i >= *argc)
 		return NULL;
 	name = argv[i];
-	opt_translate_help(&argv[i]);
+	opt_rewrite_help_verb(&argv[i]);
 	if (argv[i] != name && argv[i][0] == '-')
 		return NULL;
 	name = argv[i];
@@ -592,7 +592,7 @@ static void
 refuse_options_among_operands(char *const operands[])
 {
 	for (; *operands != NULL; operands++)
-		if (opt_looks_taken(&set, *operands) ||
+		if (opt_is_known_option(&set, *operands) ||
 		    strcmp(*operands, "--help") == 0)
 			errx(EX_USAGE, "%s: options go before the first "
 			    "operand; if this is a key or a value, put -- "
@@ -664,7 +664,7 @@ main(int argc, char *argv[])
 		obey_help_after_subcommand(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
 		if (!opt.quiet && verb->fn != ctl_run)
-			opt_hint(&set, argv + optind);
+			opt_warn_misplaced_option(&set, argv + optind);
 	} else if (argv[optind - 1] == last_arg ||
 	    strcmp(argv[optind - 1], "--") != 0) {
 		refuse_options_among_operands(argv + optind);

@@ -142,10 +142,10 @@ check_address(const char *option)
 {
 	char with_prefix[128];
 
-	if (sock_tcp_valid(optarg))
+	if (sock_tcp_is_valid_address(optarg))
 		return;
 	(void)snprintf(with_prefix, sizeof(with_prefix), "tcp:%s", optarg);
-	if (sock_tcp_valid(with_prefix))
+	if (sock_tcp_is_valid_address(with_prefix))
 		errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM "; write %s", option,
 		    optarg, with_prefix);
 	errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM, option, optarg);
@@ -319,7 +319,7 @@ on_shutdown_signal(uv_signal_t *h, int sig)
 	if (node.leaving)
 		_exit(128 + sig);
 	log_info("closing signal=%d", sig);
-	ready_notify("STOPPING=1");
+	ready_notify_systemd("STOPPING=1");
 	caught_signal = sig;
 	serve_begin_shutdown(&node);
 	(void)uv_timer_start(&stop_timer, stop_node, LEAVE_MS, 0);
@@ -375,9 +375,9 @@ listen_on_tcp(const char *address)
 
 	if (address == NULL || address[0] == '\0')
 		return -1;
-	if ((fd = sock_tcp_lookup(address)) == -1)
+	if ((fd = sock_tcp_start_lookup(address)) == -1)
 		err(EX_OSERR, "%s", address);
-	if ((why = sock_tcp_found(fd, &places)) != NULL)
+	if ((why = sock_tcp_await_lookup(fd, &places)) != NULL)
 		errx(EX_TEMPFAIL, "%s: %s", address, why);
 	(void)close(fd);
 	if ((fd = sock_tcp_listen(&places)) == -1)
@@ -387,7 +387,7 @@ listen_on_tcp(const char *address)
 	 * Debian's /etc/hosts gives the machine's own name the address
 	 * 127.0.1.1.
 	 */
-	if (sock_tcp_named(address) && sock_tcp_loopback(fd) &&
+	if (sock_tcp_has_host_name(address) && sock_tcp_is_loopback(fd) &&
 	    strstr(address, "localhost") == NULL)
 		log_warn(
 		    "loopback_name address=%s advice=\"other machines cannot "
@@ -399,12 +399,12 @@ listen_on_tcp(const char *address)
 static void
 warn_of_unprotected_ports(const struct node *n, int clients, int peers)
 {
-	if (clients != -1 && !sock_tcp_loopback(clients) &&
+	if (clients != -1 && !sock_tcp_is_loopback(clients) &&
 	    !node_needs_password(n) && n->options.tls.ca == NULL)
 		log_warn("no_password address=%s advice=\"anybody who reaches "
 		    "it may do everything; see --password-file\"",
 		    n->options.listen);
-	if (peers != -1 && !sock_tcp_loopback(peers) &&
+	if (peers != -1 && !sock_tcp_is_loopback(peers) &&
 	    trust_allows_plain_peers())
 		log_warn("plain_peers address=%s advice=\"callers need no key; "
 		    "see raft-machines(7)\"",

@@ -42,7 +42,7 @@ crc32c_extend(uint32_t before, const void *data, size_t len)
 }
 
 __attribute__((flatten)) uint32_t
-crc_place(uint64_t seed, uint64_t pos, uint64_t seq)
+crc_position_hash(uint64_t seed, uint64_t pos, uint64_t seq)
 {
 	uint64_t place[2] = { pos, seq };
 	uint64_t h = XXH3_64bits_withSeed(place, sizeof(place), seed);

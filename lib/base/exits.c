@@ -38,7 +38,7 @@ exit_status(int errnum)
 }
 
 int
-exit_status_made(int errnum)
+exit_status_for_create(int errnum)
 {
 	int status = exit_status(errnum);
 

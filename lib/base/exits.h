@@ -31,7 +31,7 @@ int	exit_status(int errnum);
  * exit_status(), but a missing directory or an unspecific error gives
  * EX_CANTCREAT.
  */
-int	exit_status_made(int errnum);
+int	exit_status_for_create(int errnum);
 
 /*
  * Die of the signal, as if it had not been caught, so that a loop of the shell

@@ -151,7 +151,7 @@ parse_byte_code(const char *digits, int base, size_t digits_max,
 }
 
 int
-num_delim(const char *text, unsigned char *out)
+num_parse_delimiter(const char *text, unsigned char *out)
 {
 	static const char names[] = "ntr0\\a", bytes[] = "\n\t\r\0\\\a";
 	const char *p;

@@ -33,7 +33,7 @@ int	num_size(const char *text, uint64_t *bytes);
  * Parse a delimiter: a single byte as it is, or \n \t \r \0 \\ \a \xHH, or up
  * to three octal digits after a backslash.
  */
-int	num_delim(const char *text, unsigned char *out);
+int	num_parse_delimiter(const char *text, unsigned char *out);
 
 /*
  * Format n in decimal, faster than printf(3), and return the length.  buf must

@@ -6,7 +6,7 @@
 #include "utf8.h"
 
 size_t
-utf8_next(const void *data, size_t len)
+utf8_char_len(const void *data, size_t len)
 {
 	const unsigned char *p = data;
 	unsigned char first = p[0], low = 0x80, high = 0xbf;

@@ -13,6 +13,6 @@
  * Return the length of the character at data, or 0 if it is not valid UTF-8.
  * len must be at least 1.
  */
-size_t	utf8_next(const void *data, size_t len);
+size_t	utf8_char_len(const void *data, size_t len);
 
 #endif /* LIB_BASE_UTF8_H */

@@ -35,7 +35,7 @@ save_unstored_input(const char *program, const struct buf *titles)
 	if (len == 0)
 		return;
 	(void)snprintf(path, sizeof(path), "%s/%s-saved.XXXXXX",
-	    fsdur_temp_dir(), program);
+	    fsdur_get_temp_dir(), program);
 	fd = mkostemp(path, O_CLOEXEC);
 	if (fd == -1 || write_and_sync(fd, titles, fragment) == -1)
 		warn("lost %zu bytes that may have left qpop's queue: %s", len,

@@ -19,7 +19,7 @@ put_control_byte(struct buf *out, unsigned char c, bool last, bool terminal)
 }
 
 int
-column_put(struct buf *out, const void *data, size_t len, bool last)
+column_put_escaped(struct buf *out, const void *data, size_t len, bool last)
 {
 	const unsigned char *text = data;
 	/* This caches the result of isatty(). */
@@ -28,7 +28,7 @@ column_put(struct buf *out, const void *data, size_t len, bool last)
 	if (terminal == -1)
 		terminal = isatty(STDOUT_FILENO);
 	for (size_t at = 0; at < len; at++) {
-		size_t cnt = quote_count_harmless(text + at, len - at);
+		size_t cnt = quote_len_before_control(text + at, len - at);
 
 		if (buf_put(out, text + at, cnt) == -1)
 			return -1;

@@ -19,6 +19,7 @@
  * Append the escaped data; last is true for the last column.  Return 0, or -1
  * with ENOMEM.
  */
-int	column_put(struct buf *out, const void *data, size_t len, bool last);
+int	column_put_escaped(struct buf *out, const void *data, size_t len,
+	    bool last);
 
 #endif /* LIB_CLI_COLUMN_ESCAPE_H */

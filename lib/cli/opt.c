@@ -227,7 +227,7 @@ count_options(const struct opt_set *set)
 
 /* Print a heading, unless it is the one that was printed last. */
 static void
-print_new_heading(const char *heading, const char **last)
+print_heading_if_changed(const char *heading, const char **last)
 {
 	if (strcmp(heading, *last) != 0)
 		printf("\n%s:\n", heading);
@@ -249,18 +249,18 @@ print_options(const struct opt_set *set)
 		if (grouped && is_heading(opt))
 			heading = opt->help;
 		if (is_listed_in_help(set, opt)) {
-			print_new_heading(heading, &last);
+			print_heading_if_changed(heading, &last);
 			print_option_help(set, opt, column);
 		}
 	}
-	print_new_heading(grouped ? others.help : heading, &last);
+	print_heading_if_changed(grouped ? others.help : heading, &last);
 	for (const struct opt *opt = standard_options; opt->name != NULL; opt++)
 		print_option_help(set, opt, column);
 }
 
-/* Print the next name of a list; see opt_list_name(). */
+/* Print the next name of a list; see opt_print_list_item(). */
 static void
-print_list_name(FILE *to, const char *heading, const char *name, int *column)
+print_list_item(FILE *to, const char *heading, const char *name, int *column)
 {
 	if (*column == 0)
 		*column = fprintf(to, "%s:", heading);
@@ -291,13 +291,13 @@ print_described_verbs(const struct opt_verb *verbs)
 }
 
 static void
-print_other_verbs(const struct opt_verb *verbs)
+print_undescribed_verbs(const struct opt_verb *verbs)
 {
 	int column = 0;
 
 	for (const struct opt_verb *verb = verbs; verb->name != NULL; verb++)
 		if (verb->about == NULL)
-			print_list_name(stdout, "Other verbs", verb->name,
+			print_list_item(stdout, "Other verbs", verb->name,
 			    &column);
 	if (column > 0)
 		putchar('\n');
@@ -315,7 +315,7 @@ print_help_and_exit(const struct opt_set *set)
 		printf("  $ %s\n", set->examples[1]);
 	if (set->verbs != NULL) {
 		print_described_verbs(set->verbs);
-		print_other_verbs(set->verbs);
+		print_undescribed_verbs(set->verbs);
 	}
 	print_options(set);
 	if (set->more != NULL)
@@ -363,7 +363,7 @@ opt_check_operands(const struct opt_set *set, char *const operands[], int min,
 	if (max == -1 || cnt <= max)
 		return;
 	for (int i = 1; i < cnt; i++)
-		if (opt_looks_taken(set, operands[i]))
+		if (opt_is_known_option(set, operands[i]))
 			opt_usage_because(set, "%s: options go before the "
 			    "first operand", operands[i]);
 	opt_usage_because(set, "%s: unexpected operand", operands[max]);
@@ -431,7 +431,7 @@ opt_find_advice(const struct opt_guess *guesses, const char *word)
 }
 
 bool
-opt_advise(const struct opt_set *set, const char *word)
+opt_suggest_alternative(const struct opt_set *set, const char *word)
 {
 	const char *advice, *similar;
 	char name[WIDTH];
@@ -456,9 +456,9 @@ opt_advise(const struct opt_set *set, const char *word)
 }
 
 void
-opt_list_name(const char *heading, const char *name, int *column)
+opt_print_list_item(const char *heading, const char *name, int *column)
 {
-	print_list_name(stderr, heading, name, column);
+	print_list_item(stderr, heading, name, column);
 }
 
 void
@@ -467,7 +467,7 @@ opt_list_verbs(const struct opt_set *set)
 	int column = 0;
 
 	for (size_t i = 0; set->verbs[i].name != NULL; i++)
-		opt_list_name("Verbs", set->verbs[i].name, &column);
+		opt_print_list_item("Verbs", set->verbs[i].name, &column);
 	putc('\n', stderr);
 }
 
@@ -486,7 +486,7 @@ opt_list_options(FILE *to, const struct opt_set *set)
 			    opt->name);
 		else
 			(void)snprintf(name, sizeof(name), "--%s", opt->name);
-		print_list_name(to, "Options", name, &column);
+		print_list_item(to, "Options", name, &column);
 	}
 	if (column > 0)
 		putc('\n', to);
@@ -500,7 +500,7 @@ advise_on_refused_option(const struct opt_set *set, const char *word)
 {
 	const char letter[] = { '-', (char)optopt, '\0' };
 
-	if (!opt_advise(set, optopt == 0 ? word : letter))
+	if (!opt_suggest_alternative(set, optopt == 0 ? word : letter))
 		opt_list_options(stderr, set);
 }
 
@@ -571,7 +571,7 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 }
 
 void
-opt_translate_help(char *words[])
+opt_rewrite_help_verb(char *words[])
 {
 	static char option[] = "-h";
 
@@ -588,7 +588,7 @@ opt_translate_help(char *words[])
 }
 
 bool
-opt_looks_taken(const struct opt_set *set, const char *word)
+opt_is_known_option(const struct opt_set *set, const char *word)
 {
 	const struct opt *opt;
 	/* This is the length of a long name, which may be abbreviated, or 0. */
@@ -605,13 +605,13 @@ opt_looks_taken(const struct opt_set *set, const char *word)
 }
 
 void
-opt_hint(const struct opt_set *set, char *const operands[])
+opt_warn_misplaced_option(const struct opt_set *set, char *const operands[])
 {
 	char *const *before = operands - 1;
 
 	if (isatty(STDERR_FILENO) && operands[0] != NULL &&
 	    operands[1] != NULL && strcmp(*before, "--") != 0 &&
-	    opt_looks_taken(set, operands[1]))
+	    opt_is_known_option(set, operands[1]))
 		warnx("%s is not read as an option, because it comes after "
 		    "%s; options go first", operands[1], operands[0]);
 }

@@ -97,14 +97,15 @@ int	opt_next(const struct opt_set *set, int argc, char *argv[]);
  * Call this with the words that begin where a verb is expected.  It changes
  * "help" to "-h", and "help VERB ..." to "VERB -h ...".
  */
-void	opt_translate_help(char *words[]);
+void	opt_rewrite_help_verb(char *words[]);
 
 /*
  * At a terminal, warn if the word after the first operand is an option of the
  * set, because options end at the first operand.  Call this after the last
  * option, with argv + optind.
  */
-void	opt_hint(const struct opt_set *set, char *const operands[]);
+void	opt_warn_misplaced_option(const struct opt_set *set,
+	    char *const operands[]);
 
 /* Return the advice of the first row that matches the word, or NULL. */
 const char	*opt_find_advice(const struct opt_guess *guesses,
@@ -115,13 +116,13 @@ const char	*opt_find_advice(const struct opt_guess *guesses,
  * advice, or else its options of a similar meaning.  Return false if there is
  * no suggestion.
  */
-bool	opt_advise(const struct opt_set *set, const char *word);
+bool	opt_suggest_alternative(const struct opt_set *set, const char *word);
 
 /*
  * Print a list such as "Verbs: get, put" to standard error, one name a call.
  * *column is 0 before the first name.  The caller ends the last line.
  */
-void	opt_list_name(const char *heading, const char *name, int *column);
+void	opt_print_list_item(const char *heading, const char *name, int *column);
 
 /* Print the names of the set's verbs to standard error, after "Verbs:". */
 void	opt_list_verbs(const struct opt_set *set);
@@ -130,7 +131,7 @@ void	opt_list_verbs(const struct opt_set *set);
 void	opt_list_options(FILE *to, const struct opt_set *set);
 
 /* Does this word of a command line begin like an option of the set? */
-bool	opt_looks_taken(const struct opt_set *set, const char *word);
+bool	opt_is_known_option(const struct opt_set *set, const char *word);
 
 /* Print the SYNOPSIS, how to get help, and the reason; then exit with 64. */
 _Noreturn void	opt_usage_because(const struct opt_set *set,

@@ -171,7 +171,7 @@ progress_erase(void)
 }
 
 void
-progress_make_way(const void *data, size_t len)
+progress_erase_before_output(const void *data, size_t len)
 {
 	if (len == 0)
 		return;

@@ -40,7 +40,7 @@ void	progress_show(const char *format, ...)
 void	progress_erase(void);
 
 /* Call this before writing these bytes to the terminal with write(2). */
-void	progress_make_way(const void *data, size_t len);
+void	progress_erase_before_output(const void *data, size_t len);
 
 /* Draw the line again if other output has erased it. */
 void	progress_restore(void);

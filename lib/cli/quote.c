@@ -20,13 +20,13 @@ is_control_code(unsigned char code)
 }
 
 size_t
-quote_count_harmless(const void *data, size_t len)
+quote_len_before_control(const void *data, size_t len)
 {
 	const unsigned char *text = data;
 	size_t at = 0;
 
 	while (at < len && !is_control_code(text[at])) {
-		size_t size = utf8_next(text + at, len - at);
+		size_t size = utf8_char_len(text + at, len - at);
 
 		if (size == 2 && text[at] == UTF8_LEAD_OF_C1 &&
 		    is_control_code(text[at + 1]))
@@ -50,7 +50,7 @@ is_plain_word(const char *word)
  * printf is used because dash lacks $'\e'.
  */
 static int
-put_outside_quotes(struct buf *out, unsigned char byte)
+put_escaped_quote_or_control(struct buf *out, unsigned char byte)
 {
 	if (byte == '\'')
 		return buf_put_str(out, "'\\''");
@@ -66,14 +66,15 @@ quote_shell(struct buf *out, const char *word)
 		return buf_put_str(out, word);
 	rc = buf_put_byte(out, '\'');
 	while (rc == 0 && *word != '\0') {
-		size_t len = quote_count_harmless(word, strcspn(word, "'"));
+		size_t len = quote_len_before_control(word, strcspn(word, "'"));
 
 		len += strspn(word + len, "\n");
 		if (len > 0) {
 			rc = buf_put(out, word, len);
 			word += len;
 		} else {
-			rc = put_outside_quotes(out, (unsigned char)*word);
+			rc = put_escaped_quote_or_control(out,
+			    (unsigned char)*word);
 			word++;
 		}
 	}

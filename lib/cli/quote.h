@@ -16,7 +16,7 @@
  * Newline and tab are control characters, too.  Text that is not UTF-8 is read
  * as Latin-1.
  */
-size_t	quote_count_harmless(const void *data, size_t len);
+size_t	quote_len_before_control(const void *data, size_t len);
 
 /*
  * Append the word so that a shell reads it back as that one word.  The result

@@ -14,7 +14,7 @@
 #include "lib/base/num.h"
 
 int
-frame_option(struct frame *frame, int letter, const char *arg)
+frame_set_from_option(struct frame *frame, int letter, const char *arg)
 {
 	unsigned char delim = '\0';
 
@@ -23,7 +23,7 @@ frame_option(struct frame *frame, int letter, const char *arg)
 		*frame = (struct frame){ FRAME_DELIM, '\0' };
 		return 0;
 	case 'd':
-		if (num_delim(arg, &delim) == -1)
+		if (num_parse_delimiter(arg, &delim) == -1)
 			return -1;
 		*frame = (struct frame){ FRAME_DELIM, delim };
 		return 0;
@@ -40,8 +40,8 @@ frame_option(struct frame *frame, int letter, const char *arg)
 }
 
 int
-frame_put_any(const struct frame *frame, struct buf *out, const void *data,
-    size_t len)
+frame_put_slow_path(const struct frame *frame, struct buf *out,
+    const void *data, size_t len)
 {
 	uint32_t head;
 

@@ -37,17 +37,19 @@ struct frame {
  * Set the framing from one of the options -0, -d, -L and -w; arg is the
  * argument of -d.  Fail with EINVAL for a bad delimiter or another letter.
  */
-int	frame_option(struct frame *frame, int letter, const char *arg);
+int	frame_set_from_option(struct frame *frame, int letter, const char *arg);
 
 /*
  * Append a record with its delimiter or length; FRAME_WHOLE adds neither.  Fail
  * with ENOMEM, or with EMSGSIZE if the length does not fit the 32 bits of
  * FRAME_LENGTH.
  */
-int	frame_put_any(const struct frame *frame, struct buf *out,
+int	frame_put_slow_path(const struct frame *frame, struct buf *out,
 	    const void *data, size_t len);
 
-/* This is frame_put_any() with an inline fast path for delimited records. */
+/*
+ * This is frame_put_slow_path() with an inline fast path for delimited records.
+ */
 static inline int
 frame_put(const struct frame *frame, struct buf *out, const void *data,
     size_t len)
@@ -56,7 +58,7 @@ frame_put(const struct frame *frame, struct buf *out, const void *data,
 
 	if (frame->kind != FRAME_DELIM || len == 0 ||
 	    len >= out->cap - out->len)
-		return frame_put_any(frame, out, data, len);
+		return frame_put_slow_path(frame, out, data, len);
 	place = out->data + out->len;
 	out->len += len + 1;
 	place[len] = frame->delim;

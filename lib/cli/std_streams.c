@@ -41,22 +41,22 @@ check_stdout_at_exit(int status, void *arg)
 static size_t
 count_printable_bytes(const char *text, size_t len)
 {
-	size_t cnt = quote_count_harmless(text, len);
+	size_t cnt = quote_len_before_control(text, len);
 
 	while (cnt < len && (text[cnt] == '\n' || text[cnt] == '\t')) {
 		cnt++;
-		cnt += quote_count_harmless(text + cnt, len - cnt);
+		cnt += quote_len_before_control(text + cnt, len - cnt);
 	}
 	return cnt;
 }
 
 static ssize_t
-write_diagnostic(void *cookie, const char *text, size_t len)
+write_escaped_to_stderr(void *cookie, const char *text, size_t len)
 {
 	int errnum = errno;
 
 	(void)cookie;
-	progress_make_way(text, len);
+	progress_erase_before_output(text, len);
 	for (size_t at = 0; at < len; at++) {
 		size_t cnt = count_printable_bytes(text + at, len - at);
 
@@ -71,9 +71,10 @@ write_diagnostic(void *cookie, const char *text, size_t len)
 }
 
 static void
-filter_diagnostics(void)
+install_escaping_stderr(void)
 {
-	const cookie_io_functions_t functions = { .write = write_diagnostic };
+	const cookie_io_functions_t functions =
+	    { .write = write_escaped_to_stderr };
 	FILE *stream = fopencookie(NULL, "w", functions);
 
 	if (stream == NULL)
@@ -89,13 +90,13 @@ standard_streams(void)
 		if (fcntl(fd, F_GETFD) == -1 && open("/", O_PATH) != fd)
 			err(EX_OSERR, "cannot set up the standard streams");
 	if (isatty(STDERR_FILENO))
-		filter_diagnostics();
+		install_escaping_stderr();
 	(void)on_exit(check_stdout_at_exit, NULL);
 	crash_log_init();
 }
 
 void
-standard_stream_command(int fd)
+closed_stream_to_dev_null(int fd)
 {
 	int flags = fcntl(fd, F_GETFL), null;
 
@@ -109,8 +110,8 @@ standard_stream_command(int fd)
 }
 
 void
-standard_streams_command(void)
+closed_streams_to_dev_null(void)
 {
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-		standard_stream_command(fd);
+		closed_stream_to_dev_null(fd);
 }

@@ -30,11 +30,11 @@ void	standard_streams(void);
  * streams by /dev/null, if that can be opened.  This makes only system calls,
  * so a child may call it between fork() and exec.
  */
-void	standard_streams_command(void);
+void	closed_streams_to_dev_null(void);
 
 /*
  * Replace the placeholder of one stream, if the command does not get all three.
  */
-void	standard_stream_command(int fd);
+void	closed_stream_to_dev_null(int fd);
 
 #endif /* LIB_CLI_STD_STREAMS_H */

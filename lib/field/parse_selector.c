@@ -48,7 +48,8 @@ parse_field_number(struct field *field)
 	field->kind = FIELD_NUMBER;
 	field->blanks = separator == NULL;
 	if (num_u64(number, 1, FIELD_MAX, &field->number) == -1 ||
-	    (separator != NULL && num_delim(separator, &field->sep) == -1))
+	    (separator != NULL &&
+	    num_parse_delimiter(separator, &field->sep) == -1))
 		return "not a field's number from 1, perhaps with "
 		    ":separator";
 	return NULL;
@@ -62,7 +63,7 @@ parse_column_name(struct field *field)
 	for (char *at = field->name; (at = strchr(at, ':')) != NULL; at++) {
 		unsigned char byte;
 
-		if (num_delim(at + 1, &byte) == -1 || isalnum(byte))
+		if (num_parse_delimiter(at + 1, &byte) == -1 || isalnum(byte))
 			continue;
 		if (byte == '\0' || strchr("\"\r\n", byte) != NULL)
 			return "this byte cannot separate columns";

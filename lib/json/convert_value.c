@@ -150,7 +150,7 @@ decode_base64(const struct json_value *string, struct buf *scratch,
 }
 
 int
-json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
+json_read_text_or_base64(const struct json_value pair[2], struct buf *scratch,
     const void **data, size_t *len, const char **why)
 {
 	const struct json_value *plain = &pair[0], *base64 = &pair[1];

@@ -42,7 +42,7 @@ json_skip_plain(const char *p, const char *end)
 {
 	p = json_skip_plain_ascii(p, end);
 	while (p < end && (unsigned char)*p >= 0x80) {
-		size_t size = utf8_next(p, (size_t)(end - p));
+		size_t size = utf8_char_len(p, (size_t)(end - p));
 
 		if (size == 0)
 			break;

@@ -71,7 +71,7 @@ int	json_parse_object(const char *text, size_t len,
  * It may have half a surrogate pair, as JavaScript writes for a cut emoji.
  * The half decodes to three bytes that equal no character of UTF-8.
  */
-int	json_parse_record(const char *text, size_t len,
+int	json_parse_object_lenient(const char *text, size_t len,
 	    const char *const names[], struct json_value values[], size_t cnt,
 	    const char **why);
 
@@ -140,7 +140,8 @@ int	json_to_uint64(const struct json_value *value, uint64_t *number);
  * *data is NULL if neither is set; otherwise it is as with json_to_bytes().
  * The errors are EILSEQ and ENOMEM.
  */
-int	json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
+int	json_read_text_or_base64(const struct json_value pair[2],
+	    struct buf *scratch,
 	    const void **data, size_t *len, const char **why);
 
 /* --- writing: write.c ------------------------------------------------ */

@@ -33,7 +33,7 @@ static const char *scan_value(struct scanner *scanner, const char *p,
     struct json_value *value);
 
 static const char *
-refuse_text(struct scanner *scanner, const char *p, const char *why)
+record_syntax_error(struct scanner *scanner, const char *p, const char *why)
 {
 	scanner->why = p == scanner->end ? "it ends in the middle" : why;
 	return NULL;
@@ -67,7 +67,8 @@ scan_digits(struct scanner *scanner, const char *p)
 	while (p != scanner->end && *p >= '0' && *p <= '9')
 		p++;
 	if (p == start)
-		return refuse_text(scanner, p, "a number lacks a digit");
+		return record_syntax_error(scanner, p,
+		    "a number lacks a digit");
 	return p;
 }
 
@@ -81,7 +82,8 @@ scan_number(struct scanner *scanner, const char *p, enum json_kind *kind)
 	if (p == NULL)
 		return NULL;
 	if (*digits == '0' && p - digits > 1)
-		return refuse_text(scanner, digits, "a number has a leading 0");
+		return record_syntax_error(scanner, digits,
+		    "a number has a leading 0");
 	if (peek_byte(scanner, p) == '.') {
 		*kind = JSON_REAL;
 		p = scan_digits(scanner, p + 1);
@@ -118,11 +120,11 @@ scan_rest_of_string(struct scanner *scanner, const char *p, bool *has_escapes)
 		p = json_read_escape(p, end, &character);
 		if (p == NULL ||
 		    (is_surrogate(character) && !scanner->allows_half_pairs))
-			return refuse_text(scanner, NULL,
+			return record_syntax_error(scanner, NULL,
 			    "a string has an invalid escape");
 	}
 	if (peek_byte(scanner, p) != '"')
-		return refuse_text(scanner, p,
+		return record_syntax_error(scanner, p,
 		    "a string has a control character or invalid UTF-8");
 	return p;
 }
@@ -144,12 +146,13 @@ scan_string(struct scanner *scanner, const char *p, struct json_value *value)
 }
 
 static inline const char *
-scan_word(struct scanner *scanner, const char *p, const char *word)
+scan_keyword(struct scanner *scanner, const char *p, const char *word)
 {
 	size_t len = strlen(word);
 
 	if ((size_t)(scanner->end - p) < len || memcmp(p, word, len) != 0)
-		return refuse_text(scanner, p, "a value is missing or invalid");
+		return record_syntax_error(scanner, p,
+		    "a value is missing or invalid");
 	return p + len;
 }
 
@@ -160,14 +163,14 @@ scan_member(struct scanner *scanner, const char *p, struct json_value *name,
     struct json_value *value)
 {
 	if (peek_byte(scanner, p) != '"')
-		return refuse_text(scanner, p,
+		return record_syntax_error(scanner, p,
 		    "a name in double quotes is missing");
 	p = scan_string(scanner, p, name);
 	if (p == NULL)
 		return NULL;
 	p = skip_space(scanner, p);
 	if (peek_byte(scanner, p) != ':')
-		return refuse_text(scanner, p, "a colon is missing");
+		return record_syntax_error(scanner, p, "a colon is missing");
 	return scan_value(scanner, skip_space(scanner, p + 1), value);
 }
 
@@ -219,7 +222,7 @@ scan_container(struct scanner *scanner, const char *p,
 	struct json_value item;
 
 	if (scanner->depth == JSON_DEPTH_MAX)
-		return refuse_text(scanner, p, "it is nested too deep");
+		return record_syntax_error(scanner, p, "it is nested too deep");
 	p = skip_space(scanner, p + 1);
 	if (peek_byte(scanner, p) == closing)
 		return p + 1;
@@ -238,7 +241,7 @@ scan_container(struct scanner *scanner, const char *p,
 	}
 	scanner->depth--;
 	if (peek_byte(scanner, p) != closing)
-		return refuse_text(scanner, p,
+		return record_syntax_error(scanner, p,
 		    "a comma or a closing bracket is missing");
 	return p + 1;
 }
@@ -259,13 +262,13 @@ scan_value(struct scanner *scanner, const char *p, struct json_value *value)
 		p = scan_container(scanner, p, &nothing_wanted);
 	} else if (first == 't') {
 		value->kind = JSON_TRUE;
-		p = scan_word(scanner, p, "true");
+		p = scan_keyword(scanner, p, "true");
 	} else if (first == 'f') {
 		value->kind = JSON_FALSE;
-		p = scan_word(scanner, p, "false");
+		p = scan_keyword(scanner, p, "false");
 	} else {
 		value->kind = JSON_NULL;
-		p = scan_word(scanner, p, "null");
+		p = scan_keyword(scanner, p, "null");
 	}
 	if (p != NULL)
 		value->len = (size_t)(p - value->text);
@@ -311,7 +314,7 @@ scan_whole_object(struct scanner *scanner, const char *text,
 	if (peek_byte(scanner, p) == '{')
 		p = scan_container(scanner, p, wanted);
 	else
-		p = refuse_text(scanner, p, "it is not an object");
+		p = record_syntax_error(scanner, p, "it is not an object");
 	return finish_scan(scanner, p, why);
 }
 
@@ -326,7 +329,8 @@ json_parse_object(const char *text, size_t len, const char *const names[],
 }
 
 int
-json_parse_record(const char *text, size_t len, const char *const names[],
+json_parse_object_lenient(const char *text, size_t len,
+    const char *const names[],
     struct json_value values[], size_t cnt, const char **why)
 {
 	struct wanted wanted = { .names = names, .values = values, .cnt = cnt };
@@ -345,8 +349,8 @@ json_find_member(const struct json_value *object, const char *name)
 	const char *why;
 
 	if (object->kind == JSON_OBJECT)
-		(void)json_parse_record(object->text, object->len, &name,
-		    &member, 1, &why);
+		(void)json_parse_object_lenient(object->text, object->len,
+		    &name, &member, 1, &why);
 	return member;
 }
 

@@ -196,7 +196,7 @@ put_escape(struct json_writer *writer, unsigned char byte)
  * the number of bytes taken from text.
  */
 static size_t
-put_valid_prefix(struct json_writer *writer, const char *text, size_t len)
+put_valid_utf8_prefix(struct json_writer *writer, const char *text, size_t len)
 {
 	size_t done = 0;
 
@@ -222,11 +222,11 @@ json_add_text_len(struct json_writer *writer, const char *name,
 
 	begin_member(writer, name);
 	put_text(writer, "\"");
-	done = put_valid_prefix(writer, text, len);
+	done = put_valid_utf8_prefix(writer, text, len);
 	while (done < len) {
 		put_escape(writer, (unsigned char)text[done]);
 		done++;
-		done += put_valid_prefix(writer, text + done, len - done);
+		done += put_valid_utf8_prefix(writer, text + done, len - done);
 	}
 	put_text(writer, "\"");
 }
@@ -265,7 +265,7 @@ json_add_bytes(struct json_writer *writer, const char *name, const void *data,
 	name_end = writer->text.len;
 	put_text(writer, "\":\"");
 	/* Most data is UTF-8, so write it as text and undo that if need be. */
-	if (put_valid_prefix(writer, data, len) < len) {
+	if (put_valid_utf8_prefix(writer, data, len) < len) {
 		writer->text.len = name_end;
 		put_text(writer, "_b64\":\"");
 		put_base64(writer, data, len);

@@ -26,7 +26,7 @@ fsdur_fault_point(const char *op)
 {
 	enum inject fault = fault_before(op);
 
-	return fault == INJECT_ERROR ? -1 : fault_after(fault, 0);
+	return fault == INJECT_ERROR ? -1 : fault_maybe_kill_after(fault, 0);
 }
 
 ssize_t
@@ -57,7 +57,7 @@ fsdur_pwrite_all(int fd, const void *buf, size_t len, off_t off)
 			return -1;
 		}
 		done += (size_t)n;
-		(void)fault_after(fault, 0);
+		(void)fault_maybe_kill_after(fault, 0);
 	}
 	return (ssize_t)done;
 }
@@ -96,7 +96,7 @@ map_sync_error(int rc)
 }
 
 int
-fsdur_stat(int fd, struct stat *st)
+fsdur_stat_size_and_links(int fd, struct stat *st)
 {
 	struct statx x;
 
@@ -125,7 +125,7 @@ fsdur_sync(int fd)
 		fault = fault_before("sync");
 		rc = fault == INJECT_ERROR ? -1 : map_sync_error(fdatasync(fd));
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(fault, rc);
+	return fault_maybe_kill_after(fault, rc);
 }
 
 int
@@ -140,7 +140,7 @@ fsdur_sync_dir(int dirfd)
 		fault = fault_before("sync");
 		rc = fault == INJECT_ERROR ? -1 : map_sync_error(fsync(dirfd));
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(fault, rc);
+	return fault_maybe_kill_after(fault, rc);
 }
 
 int
@@ -153,7 +153,7 @@ fsdur_truncate(int fd, off_t len)
 		fault = fault_before("truncate");
 		rc = fault == INJECT_ERROR ? -1 : ftruncate(fd, len);
 	} while (rc == -1 && errno == EINTR);
-	return fault_after(fault, rc);
+	return fault_maybe_kill_after(fault, rc);
 }
 
 int
@@ -167,7 +167,7 @@ fsdur_rename(int dirfd, const char *from, const char *to)
 		rc = fault == INJECT_ERROR ? -1 :
 		    renameat(dirfd, from, dirfd, to);
 	} while (rc == -1 && errno == EINTR);
-	if (fault_after(fault, rc) == -1)
+	if (fault_maybe_kill_after(fault, rc) == -1)
 		return -1;
 	return fsdur_sync_dir(dirfd);
 }
@@ -182,13 +182,13 @@ fsdur_unlink(int dirfd, const char *name)
 		fault = fault_before("unlink");
 		rc = fault == INJECT_ERROR ? -1 : unlinkat(dirfd, name, 0);
 	} while (rc == -1 && errno == EINTR);
-	if (fault_after(fault, rc) == -1)
+	if (fault_maybe_kill_after(fault, rc) == -1)
 		return -1;
 	return fsdur_sync_dir(dirfd);
 }
 
 FILE *
-fsdur_output(const char *path)
+fsdur_fopen_private_output(const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	FILE *f = fd == -1 ? NULL : fdopen(fd, "w");
@@ -199,7 +199,7 @@ fsdur_output(const char *path)
 }
 
 const char *
-fsdur_temp_dir(void)
+fsdur_get_temp_dir(void)
 {
 	const char *dir = getenv("TMPDIR");
 

@@ -44,7 +44,7 @@ ssize_t	fsdur_pread_all(int fd, void *buf, size_t len, off_t off);
  * file.
  */
 struct stat;
-int	fsdur_stat(int fd, struct stat *st);
+int	fsdur_stat_size_and_links(int fd, struct stat *st);
 
 int	fsdur_sync(int fd);		/* Sync the data and size of a file. */
 int	fsdur_sync_dir(int dirfd);	/* Sync the entries of a directory. */
@@ -65,7 +65,7 @@ int	fsdur_unlink(int dirfd, const char *name);
  * and a new one gets mode 0600.  Return a stream that the caller closes, or
  * NULL with errno.
  */
-FILE	*fsdur_output(const char *path);
+FILE	*fsdur_fopen_private_output(const char *path);
 
 /*
  * Let a test inject a fault before a system call that the caller makes itself.
@@ -81,6 +81,6 @@ int	fsdur_fault_point(const char *op);
 void	fsdur_omit_syncs(bool omit);
 
 /* Return where temporary data can outlast a reboot: TMPDIR, or /var/tmp. */
-const char *fsdur_temp_dir(void);
+const char *fsdur_get_temp_dir(void);
 
 #endif /* LIB_OS_DURABLE_FILE_H */

@@ -76,7 +76,7 @@ drop_acl(int fd, const char *path, const char *which)
 }
 
 int
-share_set(int fd, int dirfd, mode_t mode, gid_t gid)
+share_set_owner_and_mode(int fd, int dirfd, mode_t mode, gid_t gid)
 {
 	mode_t owner = mode >> 6 & 7, group = mode >> 3 & 7, other = mode & 7;
 	char path[32];
@@ -116,13 +116,13 @@ create_by_name(int dirfd, const char *name, mode_t mode, gid_t gid)
 
 	fd = openat(dirfd, name, O_RDWR | O_CREAT | O_EXCL | FSDUR_INSIDE,
 	    0600);
-	if (fd != -1 && share_set(fd, dirfd, mode, gid) == -1)
+	if (fd != -1 && share_set_owner_and_mode(fd, dirfd, mode, gid) == -1)
 		return unlink_and_fail(fd, dirfd, name, 0);
 	return fd;
 }
 
 int
-share_new(int dirfd, const char *name, mode_t mode, gid_t gid)
+share_recreate_file(int dirfd, const char *name, mode_t mode, gid_t gid)
 {
 	if (unlinkat(dirfd, name, 0) == -1 && errno != ENOENT)
 		return -1;
@@ -130,14 +130,15 @@ share_new(int dirfd, const char *name, mode_t mode, gid_t gid)
 }
 
 int
-share_create(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
+share_create_temp_file(int dirfd, mode_t mode, gid_t gid,
+    char tmp[SHARE_TMP_SIZE])
 {
 	make_random_name(tmp);
-	return share_new(dirfd, tmp, mode, gid);
+	return share_recreate_file(dirfd, tmp, mode, gid);
 }
 
 int
-share_name(int dirfd, const char *tmp, const char *name)
+share_rename_noreplace(int dirfd, const char *tmp, const char *name)
 {
 	struct stat st;
 
@@ -171,7 +172,7 @@ share_name(int dirfd, const char *tmp, const char *name)
 }
 
 int
-share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
+share_open_or_create(int dirfd, const char *name, mode_t mode, gid_t gid)
 {
 	char tmp[SHARE_TMP_SIZE];
 	int fd;
@@ -180,14 +181,15 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 		fd = openat(dirfd, name, O_RDWR | FSDUR_INSIDE);
 		if (fd != -1 || errno != ENOENT)
 			return fd;
-		if ((fd = share_create(dirfd, mode, gid, tmp)) == -1)
+		if ((fd = share_create_temp_file(dirfd, mode, gid, tmp)) == -1)
 			return -1;
 		/*
 		 * The file is opened again by its name.  On FUSE, each link has
-		 * its own cached size, and share_name() may have to make one.
+		 * its own cached size, and share_rename_noreplace() may have to
+		 * make one.
 		 */
 		(void)close(fd);
-		if (share_name(dirfd, tmp, name) == 0)
+		if (share_rename_noreplace(dirfd, tmp, name) == 0)
 			continue;
 		(void)unlink_and_fail(-1, dirfd, tmp, 0);
 		/* exFAT has no links, and no owners that must be set first. */
@@ -209,13 +211,13 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 /* --- whole files --------------------------------------------------------- */
 
 int
-share_write(int dirfd, const char *name, const void *data, size_t len,
-    mode_t mode, gid_t gid)
+share_write_atomically(int dirfd, const char *name, const void *data,
+    size_t len, mode_t mode, gid_t gid)
 {
 	char tmp[SHARE_TMP_SIZE];
 	int fd, rc, saved;
 
-	fd = share_create(dirfd, mode, gid, tmp);
+	fd = share_create_temp_file(dirfd, mode, gid, tmp);
 	if (fd == -1)
 		return -1;
 	if (fsdur_pwrite_all(fd, data, len, 0) == -1 || fsdur_sync(fd) == -1)
@@ -247,7 +249,8 @@ open_dir(int dirfd, const char *name)
 }
 
 int
-share_create_dir(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
+share_create_temp_dir(int dirfd, mode_t mode, gid_t gid,
+    char tmp[SHARE_TMP_SIZE])
 {
 	int fd;
 
@@ -255,42 +258,42 @@ share_create_dir(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
 	if (mkdirat(dirfd, tmp, 0700) == -1)
 		return -1;
 	if ((fd = open_dir(dirfd, tmp)) == -1 ||
-	    share_set(fd, dirfd, mode, gid) == -1)
+	    share_set_owner_and_mode(fd, dirfd, mode, gid) == -1)
 		return unlink_and_fail(fd, dirfd, tmp, AT_REMOVEDIR);
 	return fd;
 }
 
 int
-share_dir(int dirfd, const char *name, mode_t mode, gid_t gid)
+share_open_or_create_dir(int dirfd, const char *name, mode_t mode, gid_t gid)
 {
 	char tmp[SHARE_TMP_SIZE];
 	int fd = open_dir(dirfd, name);
 
 	if (fd != -1 || errno != ENOENT)
 		return fd;
-	if ((fd = share_create_dir(dirfd, mode, gid, tmp)) == -1)
+	if ((fd = share_create_temp_dir(dirfd, mode, gid, tmp)) == -1)
 		return -1;
-	if (share_name(dirfd, tmp, name) == 0)
+	if (share_rename_noreplace(dirfd, tmp, name) == 0)
 		return fd;
 	(void)unlink_and_fail(fd, dirfd, tmp, AT_REMOVEDIR);
 	return errno == EEXIST ? open_dir(dirfd, name) : -1;
 }
 
 int
-share_fifo(int dirfd, const char *name, mode_t mode, gid_t gid)
+share_create_fifo(int dirfd, const char *name, mode_t mode, gid_t gid)
 {
 	int fd;
 
 	if (mkfifoat(dirfd, name, 0600) == -1)
 		return -1;
 	fd = openat(dirfd, name, O_RDONLY | O_NONBLOCK | FSDUR_INSIDE);
-	if (fd == -1 || share_set(fd, dirfd, mode, gid) == -1)
+	if (fd == -1 || share_set_owner_and_mode(fd, dirfd, mode, gid) == -1)
 		return unlink_and_fail(fd, dirfd, name, 0);
 	return fd;
 }
 
 int
-share_socket(const char *path, mode_t mode, gid_t gid)
+share_set_socket_access(const char *path, mode_t mode, gid_t gid)
 {
 	char *copy = strdup(path);
 	int fd = -1, dirfd = -1, rc = -1;
@@ -304,7 +307,7 @@ share_socket(const char *path, mode_t mode, gid_t gid)
 	if (fd != -1 && fstat(fd, &st) == 0) {
 		/* The owner of the directory may have replaced our socket. */
 		if (S_ISSOCK(st.st_mode) && st.st_uid == geteuid())
-			rc = share_set(fd, dirfd, mode, gid);
+			rc = share_set_owner_and_mode(fd, dirfd, mode, gid);
 		else
 			errno = EADDRINUSE;
 	}

@@ -189,7 +189,8 @@ sock_bind(const char *path, mode_t mode)
 	    sizeof(address.sun)) == -1)
 		goto fail;
 	bound = true;
-	if (share_socket(address.sun.sun_path, mode, (gid_t)-1) == -1)
+	if (share_set_socket_access(address.sun.sun_path, mode,
+	    (gid_t)-1) == -1)
 		goto fail;
 	address_release(&address);
 	return fd;
@@ -231,7 +232,7 @@ sock_accept(int fd)
 }
 
 int
-sock_peer(int fd, struct sock_peer *peer)
+sock_get_peer_credentials(int fd, struct sock_peer *peer)
 {
 	struct ucred cred;
 	socklen_t len = sizeof(cred);
@@ -249,13 +250,13 @@ sock_peer(int fd, struct sock_peer *peer)
 }
 
 int
-sock_check(int fd, bool widened, struct sock_peer *peer)
+sock_check_peer_user(int fd, bool widened, struct sock_peer *peer)
 {
 	struct sock_peer own;
 
 	if (peer == NULL)
 		peer = &own;
-	if (sock_peer(fd, peer) == -1)
+	if (sock_get_peer_credentials(fd, peer) == -1)
 		return -1;
 	if (widened || peer->uid == 0 || peer->uid == geteuid())
 		return 0;

@@ -63,14 +63,14 @@ struct sock_peer {
 };
 
 /* Get the credentials of the peer from SO_PEERCRED. */
-int	sock_peer(int fd, struct sock_peer *peer);
+int	sock_get_peer_credentials(int fd, struct sock_peer *peer);
 
 /*
  * Return 0 if the peer runs as our effective user or as root, and otherwise
  * fail with EACCES.  If widened is true, accept any user: the socket's mode
  * admits others on purpose, and the kernel has checked it.  peer may be NULL.
  */
-int	sock_check(int fd, bool widened, struct sock_peer *peer);
+int	sock_check_peer_user(int fd, bool widened, struct sock_peer *peer);
 
 /* --- TCP ------------------------------------------------------------- */
 
@@ -81,9 +81,9 @@ int	sock_check(int fd, bool widened, struct sock_peer *peer);
 /*
  * Is the address "tcp:HOST:PORT"?  HOST is a name, or like 127.0.0.1 or [::1].
  */
-bool	sock_tcp_valid(const char *address);
+bool	sock_tcp_is_valid_address(const char *address);
 /* Is the address valid, with a host name instead of an IP address? */
-bool	sock_tcp_named(const char *address);
+bool	sock_tcp_has_host_name(const char *address);
 /* Copy HOST without its brackets.  Return PORT, or NULL for a bad address. */
 const char	*sock_tcp_split(const char *address,
 	    char host[SOCK_ADDRESS_MAX]);
@@ -99,18 +99,18 @@ struct sock_places {
  * Start to resolve an address.  Return a descriptor that becomes readable when
  * the lookup ends, and that may be closed at any time.
  */
-int	sock_tcp_lookup(const char *address);
+int	sock_tcp_start_lookup(const char *address);
 /*
  * Wait for the result of a lookup.  Return NULL on success, or an error text.
  */
-const char	*sock_tcp_found(int fd, struct sock_places *resolved);
+const char	*sock_tcp_await_lookup(int fd, struct sock_places *resolved);
 
 /* Listen at the first usable IP address.  The errors are those of bind(2). */
 int	sock_tcp_listen(struct sock_places *resolved);
 /*
  * Is the socket bound to a loopback address, which only this machine reaches?
  */
-bool	sock_tcp_loopback(int fd);
+bool	sock_tcp_is_loopback(int fd);
 
 /*
  * Start to connect to the next IP address, and return the socket, or -1 if no
@@ -126,9 +126,9 @@ bool	sock_tcp_connected(int fd);
  * sock_tcp_connect().  A client may pause for any time; its idle connection
  * ends when its machine has been silent for a minute.
  */
-int	sock_tcp_expect_node(int fd);
-int	sock_tcp_expect_client(int fd);
+int	sock_tcp_set_node_timeouts(int fd);
+int	sock_tcp_set_client_timeouts(int fd);
 /* Format the IP address of the peer, or "" if the peer has gone. */
-void	sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX]);
+void	sock_tcp_format_peer_ip(int fd, char ip[SOCK_ADDRESS_MAX]);
 
 #endif /* LIB_OS_SOCK_H */

@@ -73,7 +73,7 @@ sock_tcp_split(const char *address, char host[SOCK_ADDRESS_MAX])
 }
 
 bool
-sock_tcp_valid(const char *address)
+sock_tcp_is_valid_address(const char *address)
 {
 	char host[SOCK_ADDRESS_MAX];
 
@@ -81,7 +81,7 @@ sock_tcp_valid(const char *address)
 }
 
 bool
-sock_tcp_named(const char *address)
+sock_tcp_has_host_name(const char *address)
 {
 	char host[SOCK_ADDRESS_MAX];
 
@@ -130,7 +130,7 @@ start_lookup_thread(struct lookup *lookup)
 }
 
 int
-sock_tcp_lookup(const char *address)
+sock_tcp_start_lookup(const char *address)
 {
 	struct lookup *lookup = malloc(sizeof(*lookup));
 	int pair[2];
@@ -143,7 +143,7 @@ sock_tcp_lookup(const char *address)
 	(void)strlcpy(lookup->address, address, sizeof(lookup->address));
 	lookup->fd = pair[1];
 	lookups_cnt++;
-	if (!sock_tcp_named(address))
+	if (!sock_tcp_has_host_name(address))
 		(void)resolve_address(lookup);
 	else if (lookups_cnt > LOOKUPS_MAX || !start_lookup_thread(lookup))
 		finish_lookup(lookup,
@@ -152,7 +152,7 @@ sock_tcp_lookup(const char *address)
 }
 
 const char *
-sock_tcp_found(int fd, struct sock_places *resolved)
+sock_tcp_await_lookup(int fd, struct sock_places *resolved)
 {
 	if (read(fd, resolved, sizeof(*resolved)) != sizeof(*resolved))
 		*resolved = (struct sock_places){ .error = EAI_AGAIN };
@@ -186,7 +186,7 @@ set_timeouts(int fd, int unacknowledged_ms, int idle_s, int interval_s)
 }
 
 int
-sock_tcp_expect_node(int fd)
+sock_tcp_set_node_timeouts(int fd)
 {
 	return set_timeouts(fd, SILENT_MS, SILENT_MS / 1000 - KEEPALIVE_PROBES,
 	    1);
@@ -194,7 +194,7 @@ sock_tcp_expect_node(int fd)
 
 /* TCP_USER_TIMEOUT would also end a client that only pauses in its reading. */
 int
-sock_tcp_expect_client(int fd)
+sock_tcp_set_client_timeouts(int fd)
 {
 	return set_timeouts(fd, 0, CLIENT_IDLE_S,
 	    CLIENT_IDLE_S / KEEPALIVE_PROBES);
@@ -217,7 +217,7 @@ start_connecting(int fd, const struct sockaddr_storage *at)
 {
 	int tries = 1;
 
-	if (sock_tcp_expect_node(fd) == -1 || setsockopt(fd, IPPROTO_TCP,
+	if (sock_tcp_set_node_timeouts(fd) == -1 || setsockopt(fd, IPPROTO_TCP,
 	    TCP_SYNCNT, &tries, sizeof(tries)) == -1)
 		return -1;
 	if (connect(fd, (const struct sockaddr *)at, sizeof(*at)) == -1 &&
@@ -289,13 +289,13 @@ format_ip(int fd, bool own, char ip[SOCK_ADDRESS_MAX])
 }
 
 void
-sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX])
+sock_tcp_format_peer_ip(int fd, char ip[SOCK_ADDRESS_MAX])
 {
 	format_ip(fd, false, ip);
 }
 
 bool
-sock_tcp_loopback(int fd)
+sock_tcp_is_loopback(int fd)
 {
 	char ip[SOCK_ADDRESS_MAX];
 

@@ -147,7 +147,7 @@ set_up_and_exec(void *arg)
 		    dup2(fd->ours, fd->its)) == -1)
 			exit_child(start);
 	}
-	standard_streams_command();
+	closed_streams_to_dev_null();
 	(void)setrlimit(RLIMIT_NOFILE, &inherited.files);
 	restore_signal_actions();
 	start->reached_exec = true;
@@ -187,7 +187,7 @@ clone_and_exec(const struct child_plan *plan, const char *path,
 
 /* Run a script that lacks "#!" with /bin/sh, as execvp(3) does. */
 static pid_t
-start_script(const struct child_plan *plan, const char *path)
+start_script_with_sh(const struct child_plan *plan, const char *path)
 {
 	static char shell[] = "/bin/sh";
 	size_t argc = 0;
@@ -215,11 +215,12 @@ child_start(const struct child_plan *plan)
 	const char *path = plan->path;
 	pid_t pid;
 
-	if (path == NULL && (path = found = child_find(plan->argv[0])) == NULL)
+	if (path == NULL &&
+	    (path = found = child_find_in_path(plan->argv[0])) == NULL)
 		return errno == ENOMEM ? -1 : 0;
 	pid = clone_and_exec(plan, path, plan->argv);
 	if (pid == 0 && errno == ENOEXEC)
-		pid = start_script(plan, path);
+		pid = start_script_with_sh(plan, path);
 	free(found);
 	return pid;
 }
@@ -240,7 +241,7 @@ check_executable(const char *path)
 }
 
 char *
-child_find(const char *name)
+child_find_in_path(const char *name)
 {
 	const char *dirs = getenv("PATH");
 	char *copy, *rest, *dir, *path = NULL;
@@ -274,7 +275,7 @@ child_find(const char *name)
 }
 
 char *
-child_find_sibling(const char *name)
+child_find_sibling_program(const char *name)
 {
 	char path[PATH_MAX];
 
@@ -284,11 +285,11 @@ child_find_sibling(const char *name)
 		    check_executable(path) == 0)
 			return strdup(path);
 	}
-	return child_find(name);
+	return child_find_in_path(name);
 }
 
 int
-child_status_of(int errnum)
+child_exec_error_status(int errnum)
 {
 	return errnum == ENOENT || errnum == ENOTDIR ? EX_NOTFOUND :
 	    EX_CANNOTRUN;
@@ -303,7 +304,7 @@ child_shell_status(int status)
 /* --- at a terminal ------------------------------------------------------- */
 
 bool
-child_foreground(void)
+child_we_own_terminal(void)
 {
 	int fd = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
 	bool ours;
@@ -316,13 +317,13 @@ child_foreground(void)
 }
 
 bool
-child_has_signal(int sig, int code)
+child_is_signal_from_tty(int sig, int code)
 {
 	return code == SI_KERNEL && (sig != SIGHUP || getsid(0) != getpid());
 }
 
 void
-child_forward_signal(pid_t pid, int sig)
+child_signal_if_own_group(pid_t pid, int sig)
 {
 	int errnum = errno;
 
@@ -358,7 +359,7 @@ child_signal(pid_t pid, int sig)
 }
 
 bool
-child_wants_terminal(pid_t pid)
+child_is_stopped_for_tty(pid_t pid)
 {
 	siginfo_t si = { .si_pid = 0 };
 
@@ -381,7 +382,7 @@ child_stopped(pid_t pid)
  * SIGSTOP, which cannot be ignored.
  */
 void
-child_stop_job(void)
+child_suspend_our_group(void)
 {
 	(void)kill(0, SIGTSTP);
 	(void)kill(getpid(), SIGSTOP);

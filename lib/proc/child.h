@@ -31,7 +31,7 @@ struct child_fd {
 
 struct child_plan {
 	char *const *argv;
-	/* The result of child_find(), or NULL to search for argv[0]. */
+	/* The result of child_find_in_path(), or NULL to search for argv[0]. */
 	const char *path;
 	char *const *env;	/* The environment, or NULL for our own. */
 	/*
@@ -42,8 +42,8 @@ struct child_plan {
 	size_t fds_cnt;
 	/*
 	 * Keep the command in our process group, so that it can use the
-	 * terminal; see child_foreground().  Otherwise it gets a group of its
-	 * own.
+	 * terminal; see child_we_own_terminal().  Otherwise it gets a group of
+	 * its own.
 	 */
 	bool foreground;
 	/* The signal that the command gets when our thread dies, or 0. */
@@ -54,8 +54,8 @@ struct child_plan {
  * Start a command, and return its pid once the exec has succeeded.
  *
  * Return 0 with errno if the command is missing or cannot be executed;
- * child_status_of() gives the exit status for that.  Return -1 if the system is
- * at fault, as with EAGAIN, EMFILE or ENOMEM.
+ * child_exec_error_status() gives the exit status for that.  Return -1 if the
+ * system is at fault, as with EAGAIN, EMFILE or ENOMEM.
  *
  * The command inherits all descriptors that are not close-on-exec.  It gets
  * /dev/null for a standard stream that was closed when our program began.
@@ -66,13 +66,16 @@ pid_t	child_start(const struct child_plan *plan);
  * Search PATH for a command as execvp(3) does.  Return its path, which the
  * caller frees, or NULL with errno.
  */
-char	*child_find(const char *name);
+char	*child_find_in_path(const char *name);
 
-/* Like child_find(), but first search the directory of our own executable. */
-char	*child_find_sibling(const char *name);
+/*
+ * Like child_find_in_path(), but first search the directory of our own
+ * executable.
+ */
+char	*child_find_sibling_program(const char *name);
 
 /* Return EX_NOTFOUND or EX_CANNOTRUN for the errno of a failed start. */
-int	child_status_of(int errnum);
+int	child_exec_error_status(int errnum);
 
 /* Convert a status of wait(2) to the number that a shell has in $?. */
 int	child_shell_status(int status);
@@ -80,21 +83,21 @@ int	child_shell_status(int status);
 /* --- at a terminal ------------------------------------------------------- */
 
 /* Does the terminal belong to our process group now? */
-bool	child_foreground(void);
+bool	child_we_own_terminal(void);
 
 /*
  * Did the terminal send this signal to all of our process group, so that a
  * command in the foreground has it already?  code is its si_code.  A hangup
  * goes to the leader of the session alone.  Safe in a signal handler.
  */
-bool	child_has_signal(int sig, int code);
+bool	child_is_signal_from_tty(int sig, int code);
 
 /*
  * Forward a signal from the terminal to a command that has missed it because it
  * made its own process group, as timeout(1) does.  A signal handler may call
  * this.
  */
-void	child_forward_signal(pid_t pid, int sig);
+void	child_signal_if_own_group(pid_t pid, int sig);
 
 /*
  * Signal the process group of a command that has not been reaped.  If the
@@ -109,7 +112,7 @@ void	child_signal(pid_t pid, int sig);
  * background?  A pid of 0 means any command.  No shell can see that, so the
  * caller should warn the user.
  */
-bool	child_wants_terminal(pid_t pid);
+bool	child_is_stopped_for_tty(pid_t pid);
 
 #define CHILD_NO_TERMINAL	"stopped, because it wants the terminal and " \
 	"is not in the foreground"
@@ -118,15 +121,16 @@ bool	child_wants_terminal(pid_t pid);
  * Has the command stopped since the last call?  Call this after each SIGCHLD.
  *
  * The program of a command in the foreground ignores SIGTSTP while that runs,
- * and calls child_stop_job() when the command has stopped.  So a command has
- * time to tidy up the screen, or may stop by itself, as ssh(1) does for "~^Z".
+ * and calls child_suspend_our_group() when the command has stopped.  So a
+ * command has time to tidy up the screen, or may stop by itself, as ssh(1) does
+ * for "~^Z".
  */
 bool	child_stopped(pid_t pid);
 
 /*
  * Stop our process group, so that the shell gives its prompt, until fg or bg.
  */
-void	child_stop_job(void);
+void	child_suspend_our_group(void);
 
 /* --- our descendants ----------------------------------------------------- */
 
@@ -135,7 +139,7 @@ void	child_stop_job(void);
  * so it cannot escape child_list_descendants().  The children that we already
  * have are never counted.
  */
-int	child_adopt(void);
+int	child_become_subreaper(void);
 
 /*
  * List the living descendants of root in *pids, which the caller frees.  Return
@@ -144,7 +148,10 @@ int	child_adopt(void);
  */
 ssize_t	child_list_descendants(pid_t root, pid_t **pids);
 
-/* After child_adopt(), have all our descendants ended and been reaped? */
+/*
+ * After child_become_subreaper(), have all our descendants ended and been
+ * reaped?
+ */
 bool	child_all_reaped(void);
 
 /* --- ending a command with all that it started --------------------------- */
@@ -152,9 +159,9 @@ bool	child_all_reaped(void);
 /*
  * The processes of a command: itself, its group, their descendants in any
  * group, and those that have lost their parents.  A program with one command
- * keeps such orphans by child_adopt().  A program with several knows them by a
- * file that the command inherited, as mark or as standard error, and from
- * earlier searches.
+ * keeps such orphans by child_become_subreaper().  A program with several knows
+ * them by a file that the command inherited, as mark or as standard error, and
+ * from earlier searches.
  */
 struct child_tree {
 	pid_t command;		/* The command's pid, or 0 once it is reaped. */

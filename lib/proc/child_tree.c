@@ -21,7 +21,10 @@ struct process {
 	bool in_tree;
 };
 
-/* The children that we had before child_adopt() belong to no command. */
+/*
+ * The children that we had before child_become_subreaper() belong to no
+ * command.
+ */
 static pid_t *prior_children;
 static size_t prior_children_cnt;
 
@@ -146,7 +149,7 @@ has_children(void)
 }
 
 int
-child_adopt(void)
+child_become_subreaper(void)
 {
 	struct process *all = NULL;
 	size_t cnt = 0;
@@ -169,7 +172,7 @@ child_adopt(void)
 
 /*
  * waitid(2) sees all children, even those of other users.  /proc is needed only
- * to leave out the children that we had before child_adopt().
+ * to leave out the children that we had before child_become_subreaper().
  */
 bool
 child_all_reaped(void)

@@ -65,7 +65,10 @@ static struct {
 	/* SIGTSTP has arrived, and we are not suspended yet. */
 	bool suspend_asked;
 	bool suspend_typed;	/* That SIGTSTP came from the keyboard. */
-	/* The signal that has suspended the job of find_companion(), or 0. */
+	/*
+	 * The signal that has suspended the job of
+	 * find_job_suspended_with_us(), or 0.
+	 */
 	int companion_signal;
 } signals;
 
@@ -90,7 +93,7 @@ open_marker_file(void)
 
 /* Like child_start(), but the command also inherits the job's marker file. */
 static pid_t
-start_with_mark(struct job *job, const struct job_plan *plan)
+start_with_marker_fd(struct job *job, const struct job_plan *plan)
 {
 	struct child_plan command = plan->command;
 	struct child_fd *fds;
@@ -136,13 +139,14 @@ job_start(struct job **jobp, const struct job_plan *plan)
 	};
 	LIST_INSERT_HEAD(&jobs, job, link);
 	if (plan->scope == JOB_ADOPTED_TREE)
-		job->tree.adopted = child_adopt() == 0;
+		job->tree.adopted = child_become_subreaper() == 0;
 	if (plan->scope == JOB_MARKED_TREE)
-		job->pid = start_with_mark(job, plan);
+		job->pid = start_with_marker_fd(job, plan);
 	else
 		job->pid = child_start(&plan->command);
 	if (job->pid <= 0) {
-		int status = job->pid == 0 ? child_status_of(errno) : EX_OSERR;
+		int status = job->pid == 0 ?
+		    child_exec_error_status(errno) : EX_OSERR;
 
 		job_close(job);
 		return status;
@@ -183,7 +187,7 @@ signal_processes(struct job *job, int sig)
 
 /* Most descendants end right after their command, so look often at first. */
 static void
-schedule_first_search(struct job *job)
+schedule_survivor_scan(struct job *job)
 {
 	job->search_at = mono_now();
 	job->search_gap_ns = SEARCH_GAP_MIN_NS;
@@ -198,11 +202,11 @@ record_exit(struct job *job, int wait_status)
 	if (job->state == JOB_RUNNING)
 		job->state = JOB_ENDED;
 	else
-		schedule_first_search(job);
+		schedule_survivor_scan(job);
 }
 
 void
-job_forward(struct job *job, const struct job_signal *received)
+job_forward_signal(struct job *job, const struct job_signal *received)
 {
 	if (!job->foreground || !received->from_terminal)
 		(void)signal_processes(job, received->number);
@@ -218,9 +222,9 @@ job_stop(struct job *job, const struct job_signal *received)
 	job->search_gap_ns = SEARCH_GAP_MAX_NS;
 	job->search_at = mono_after(SEARCH_GAP_MAX_NS);
 	if (job->pid == 0)
-		schedule_first_search(job);
+		schedule_survivor_scan(job);
 	if (received != NULL)
-		job_forward(job, received);
+		job_forward_signal(job, received);
 	else
 		(void)signal_processes(job, SIGTERM);
 }
@@ -277,7 +281,7 @@ job_in_foreground(const struct job *job)
 
 /* The first samples are not used: a script needs time to set its traps. */
 void
-job_sample_signals(struct job *job)
+job_sample_ignored_signals(struct job *job)
 {
 	struct proc_stat sample;
 	sigset_t pending;
@@ -322,7 +326,7 @@ job_has_lost_terminal(const struct job *job)
 }
 
 bool
-job_wants_terminal(struct job *job)
+job_was_stopped_for_tty(struct job *job)
 {
 	bool wants = job->wants_terminal;
 
@@ -332,7 +336,7 @@ job_wants_terminal(struct job *job)
 
 /* Return the companion, the job that is suspended together with us, or NULL. */
 static struct job *
-find_companion(void)
+find_job_suspended_with_us(void)
 {
 	struct job *job;
 
@@ -374,7 +378,7 @@ suspend_program(const struct job *companion)
 	else
 		(void)kill(getpid(), SIGSTOP);
 	if (companion != NULL)
-		child_forward_signal(companion->pid, SIGCONT);
+		child_signal_if_own_group(companion->pid, SIGCONT);
 	if (options->after_suspend != NULL)
 		options->after_suspend(options->arg);
 	signals.suspend_asked = false;
@@ -417,7 +421,7 @@ static pid_t
 collect_state_change(int *wait_status)
 {
 	const int changes = WNOHANG | WUNTRACED | WCONTINUED;
-	struct job *companion = find_companion();
+	struct job *companion = find_job_suspended_with_us();
 	siginfo_t info = { .si_pid = 0 };
 
 	if (companion == NULL || !companion->foreground)
@@ -512,28 +516,29 @@ job_signals_next(struct job_signal *received)
 
 	while (read(signals.fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
 		int sig = (int)info.ssi_signo;
-		bool typed = child_has_signal(sig, info.ssi_code);
+		bool typed = child_is_signal_from_tty(sig, info.ssi_code);
 
 		if (sig == SIGCHLD) {
 			reap_children();
 			continue;
 		}
-		companion = find_companion();
+		companion = find_job_suspended_with_us();
 		if (sig == SIGTSTP) {
 			signals.suspend_asked = true;
 			signals.suspend_typed = typed;
 			if (companion != NULL)
-				child_forward_signal(companion->pid, SIGSTOP);
+				child_signal_if_own_group(companion->pid,
+				    SIGSTOP);
 			continue;
 		}
 		*received =
 		    (struct job_signal){ sig, typed, !is_signal_obeyed(sig) };
 		if (typed && !received->is_ignored && companion != NULL &&
 		    companion->foreground)
-			child_forward_signal(companion->pid, sig);
+			child_signal_if_own_group(companion->pid, sig);
 		return true;
 	}
-	companion = find_companion();
+	companion = find_job_suspended_with_us();
 	if (suspension_is_due(companion))
 		suspend_program(companion);
 	return false;

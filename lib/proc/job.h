@@ -8,7 +8,7 @@
  *	while (job_step(job) != JOB_ENDED) {
  *		poll fd and the job's pipes, until job_deadline(job);
  *		while (job_signals_next(&received))
- *			job_forward(job, &received);
+ *			job_forward_signal(job, &received);
  *		if (the time limit has passed)
  *			job_stop(job, NULL);
  *	}
@@ -135,7 +135,7 @@ struct mono job_deadline(const struct job *job);
 void	job_stop(struct job *job, const struct job_signal *received);
 
 /* Pass a signal on to the job, unless the terminal has sent it there, too. */
-void	job_forward(struct job *job, const struct job_signal *received);
+void	job_forward_signal(struct job *job, const struct job_signal *received);
 
 /* Ask the kernel whether the command itself has exited by now. */
 bool	job_has_exited(const struct job *job);
@@ -153,9 +153,10 @@ bool	job_in_foreground(const struct job *job);
  * The answer is false if /proc does not tell.
  *
  * A handler may ignore the signal while it tidies up.  To tell that apart, call
- * job_sample_signals() about ten times a second until the signal arrives.
+ * job_sample_ignored_signals() about ten times a second until the signal
+ * arrives.
  */
-void	job_sample_signals(struct job *job);
+void	job_sample_ignored_signals(struct job *job);
 bool	job_ignored_signal(const struct job *job, int sig);
 
 /* Was the job started in the foreground of a terminal that has since gone? */
@@ -165,6 +166,6 @@ bool	job_has_lost_terminal(const struct job *job);
  * Returns true once each time that a job in the background is suspended for
  * using the terminal.  No shell sees that, so print CHILD_NO_TERMINAL.
  */
-bool	job_wants_terminal(struct job *job);
+bool	job_was_stopped_for_tty(struct job *job);
 
 #endif /* LIB_PROC_JOB_H */

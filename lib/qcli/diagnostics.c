@@ -13,7 +13,7 @@
 #include "lib/queue/queue.h"
 
 int
-queue_warn(const char *path, const char *what)
+queue_report_error(const char *path, const char *what)
 {
 	int errnum = errno;
 
@@ -28,7 +28,7 @@ queue_warn(const char *path, const char *what)
 }
 
 void
-queue_warn_slow(const void *path, const char *what, pid_t pid)
+queue_print_warning(const void *path, const char *what, pid_t pid)
 {
 	if (pid <= 0) {
 		warnx("%s: %s", (const char *)path, what);
@@ -39,14 +39,14 @@ queue_warn_slow(const void *path, const char *what, pid_t pid)
 }
 
 void
-queue_warn_once(const void *path, const char *what, pid_t pid)
+queue_print_one_time_warning(const void *path, const char *what, pid_t pid)
 {
 	if (pid == QUEUE_WARNING_ONCE)
-		queue_warn_slow(path, what, pid);
+		queue_print_warning(path, what, pid);
 }
 
 void
-queue_warn_inexact(const char *path)
+queue_warn_inexact_counts(const char *path)
 {
 	warnx("%s: too many messages ahead of the consumers; some delayed ones "
 	    "are counted as ready", path);

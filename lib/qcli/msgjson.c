@@ -112,7 +112,7 @@ msgjson_finish(struct json_writer *writer, const struct frame *how,
 
 /* --- reading ------------------------------------------------------------- */
 
-/* Each NAME_b64 follows its NAME, as json_pair_to_bytes() requires. */
+/* Each NAME_b64 follows its NAME, as json_read_text_or_base64() requires. */
 enum member {
 	M_PAYLOAD, M_PAYLOAD_B64, M_SEQ, M_TS, M_KEY, M_KEY_B64, M_ID, M_ID_B64,
 	M_ID_GIVEN, M_DUE, M_CNT
@@ -172,7 +172,7 @@ read_time(struct msgjson *scratch, const struct json_value *member, int64_t *ns,
  * duplicates.
  */
 static bool
-has_users_id(const struct queue_message *message,
+has_user_given_id(const struct queue_message *message,
     const struct json_value members[])
 {
 	const struct json_value *seq = &members[M_SEQ];
@@ -199,18 +199,18 @@ msgjson_parse(struct msgjson *scratch, const void *text, size_t len,
 	if (json_parse_object(text, len, member_names, members, M_CNT,
 	    why) == -1)
 		return -1;
-	if (json_pair_to_bytes(&members[M_PAYLOAD], &scratch->payload,
+	if (json_read_text_or_base64(&members[M_PAYLOAD], &scratch->payload,
 	    &message->payload, &message->payload_len, why) == -1)
 		return -1;
 	if (message->payload == NULL)
 		return refuse_message(why, "it has no payload");
-	if (json_pair_to_bytes(&members[M_KEY], &scratch->key, &message->key,
-	    &message->key_len, why) == -1)
+	if (json_read_text_or_base64(&members[M_KEY], &scratch->key,
+	    &message->key, &message->key_len, why) == -1)
 		return -1;
-	if (json_pair_to_bytes(&members[M_ID], &scratch->id, &message->id,
+	if (json_read_text_or_base64(&members[M_ID], &scratch->id, &message->id,
 	    &message->id_len, why) == -1)
 		return -1;
-	if (message->id != NULL && !has_users_id(message, members)) {
+	if (message->id != NULL && !has_user_given_id(message, members)) {
 		message->id = NULL;
 		message->id_len = 0;
 	}

@@ -26,7 +26,7 @@ tempqueue_choose_size_limit(void)
 	struct statvfs fs;
 	uint64_t half;
 
-	if (statvfs(fsdur_temp_dir(), &fs) == -1)
+	if (statvfs(fsdur_get_temp_dir(), &fs) == -1)
 		return BOUND_MAX;
 	half = (uint64_t)fs.f_bavail * fs.f_frsize / 2;
 	if (half == 0 || half > BOUND_MAX)
@@ -43,7 +43,7 @@ tempqueue_create(char path[PATH_MAX], bool will_sync)
 	    .temporary = will_sync };
 	int saved;
 
-	if (realpath(fsdur_temp_dir(), path) == NULL)
+	if (realpath(fsdur_get_temp_dir(), path) == NULL)
 		return -1;
 	if (strlcat(path, "/qpipe.XXXXXX", PATH_MAX) >= PATH_MAX) {
 		errno = ENAMETOOLONG;

@@ -57,7 +57,7 @@ cluster_parse_member(const char *text, uint64_t *id,
 	if ((size_t)(equals - text) >= sizeof(name) ||
 	    strlcpy(address, equals + 1, CLUSTER_ADDRESS_MAX) >=
 	    CLUSTER_ADDRESS_MAX ||
-	    !sock_tcp_valid(address)) {
+	    !sock_tcp_is_valid_address(address)) {
 		errno = EINVAL;
 		return -1;
 	}
@@ -267,7 +267,8 @@ write_cluster_file(int dirfd, const struct cluster *cluster)
 	int rc;
 
 	rc = format_cluster_file(cluster, &out) == -1 ? -1 :
-	    share_write(dirfd, FILE_NAME, out.data, out.len, 0600, (gid_t)-1);
+	    share_write_atomically(dirfd, FILE_NAME, out.data, out.len, 0600,
+	    (gid_t)-1);
 	buf_release(&out);
 	return rc;
 }
@@ -288,7 +289,8 @@ cluster_write_data_file(const char *dir, uint64_t id, const char *name,
 	int dirfd = open_data_dir(dir, id);
 
 	return dirfd == -1 ? -1 : close_and_return(dirfd,
-	    share_write(dirfd, name, text, strlen(text), 0600, (gid_t)-1));
+	    share_write_atomically(dirfd, name, text, strlen(text), 0600,
+	    (gid_t)-1));
 }
 
 int
@@ -326,7 +328,7 @@ open_or_create_dir(int dirfd, const char *name)
 	    saved_errno;
 
 	if (fd == -1 && errno == ENOENT)
-		fd = share_dir(dirfd, name, 0700, (gid_t)-1);
+		fd = share_open_or_create_dir(dirfd, name, 0700, (gid_t)-1);
 	if (fd == -1 || fsdur_sync_dir(dirfd) == 0)
 		return fd;
 	saved_errno = errno;

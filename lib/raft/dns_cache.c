@@ -75,7 +75,7 @@ collect_lookup_result(struct cache_entry *entry)
 		entry->lookup_fd = -1;
 	if (entry->lookup_fd == -1 || poll(&lookup, 1, 0) != 1)
 		return;
-	if (sock_tcp_found(entry->lookup_fd, &found) != NULL)
+	if (sock_tcp_await_lookup(entry->lookup_fd, &found) != NULL)
 		entry->places.error = found.error;
 	else if (!have_same_ip_addresses(&entry->places, &found))
 		entry->places = found;
@@ -93,7 +93,7 @@ refresh_entry(struct cache_entry *entry, int64_t pause_ns)
 	if (entry->answered_ns != 0 &&
 	    mono_now().ns - entry->answered_ns < pause_ns)
 		return;
-	entry->lookup_fd = sock_tcp_lookup(entry->address);
+	entry->lookup_fd = sock_tcp_start_lookup(entry->address);
 	entry->lookup_owner = getpid();
 	/* An IP address has its result at once. */
 	collect_lookup_result(entry);

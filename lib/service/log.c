@@ -79,7 +79,7 @@ log_event(enum log_level level, const char *format, ...)
 	if (len > sizeof(line) - 1)
 		len = sizeof(line) - 1;
 	for (size_t at = 0; at < len; at++) {
-		at += quote_count_harmless(line + at, len - at);
+		at += quote_len_before_control(line + at, len - at);
 		if (at < len)
 			line[at] = '?';
 	}

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 void
-ready_notify(const char *state)
+ready_notify_systemd(const char *state)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un sun = { .sun_family = AF_UNIX };
@@ -67,5 +67,5 @@ ready_announce(bool quiet, int fd)
 			warn("--ready-fd %d", fd);
 		close_ready_fd(fd);
 	}
-	ready_notify("READY=1");
+	ready_notify_systemd("READY=1");
 }

@@ -15,6 +15,6 @@
  */
 void	ready_announce(bool quiet, int fd);
 /* Send a state such as "READY=1" to $NOTIFY_SOCKET, if that is set. */
-void	ready_notify(const char *state);
+void	ready_notify_systemd(const char *state);
 
 #endif /* LIB_SERVICE_READY_H */

@@ -155,7 +155,7 @@ fault_before(const char *op)
 }
 
 int
-fault_after(enum inject action, int rc)
+fault_maybe_kill_after(enum inject action, int rc)
 {
 	if (__builtin_expect(action == INJECT_KILLAFTER ||
 	    action == INJECT_TORN, 0) && rc != -1)
@@ -164,13 +164,13 @@ fault_after(enum inject action, int rc)
 }
 
 const char *
-fault_boot_id(void)
+fault_get_fake_boot_id(void)
 {
 	return getenv("DSUTILS_BOOT_ID");
 }
 
 const char *
-fault_fs_name(void)
+fault_get_fake_fs_type(void)
 {
 	return getenv("DSUTILS_FS");
 }

@@ -28,10 +28,10 @@ enum inject {
 /* Count a call of op, and return the fault to inject.  This may kill us. */
 enum inject fault_before(const char *op);
 /* Return rc, the call's result, unless the action kills the process now. */
-int	fault_after(enum inject action, int rc);
+int	fault_maybe_kill_after(enum inject action, int rc);
 
 /* Return the fake boot id or file system type that a test has set, or NULL. */
-const char *fault_boot_id(void);	/* This reads DSUTILS_BOOT_ID. */
-const char *fault_fs_name(void);	/* This reads DSUTILS_FS. */
+const char *fault_get_fake_boot_id(void);	/* From DSUTILS_BOOT_ID. */
+const char *fault_get_fake_fs_type(void);	/* From DSUTILS_FS. */
 
 #endif /* LIB_TESTHOOK_FAULT_INJECTION_H */

@@ -24,7 +24,7 @@ decode(const char *prefix, const uint8_t *data, size_t size, bool numbered)
 		must(a.status >= 0 && a.status <= 255);
 		must(strncmp(a.text, a.reason, strlen(a.reason)) == 0);
 		for (const char *p = a.reason; *p != '\0'; p += step) {
-			step = utf8_next(p, strlen(p));
+			step = utf8_char_len(p, strlen(p));
 			must(step > 0 && (unsigned char)*p >= ' ');
 		}
 	} else {

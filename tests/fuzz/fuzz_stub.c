@@ -26,7 +26,7 @@ crc32c_extend(uint32_t before, const void *data, size_t len)
 }
 
 uint32_t
-crc_place(uint64_t seed, uint64_t pos, uint64_t seq)
+crc_position_hash(uint64_t seed, uint64_t pos, uint64_t seq)
 {
 	(void)seed;
 	(void)pos;

@@ -23,7 +23,7 @@ is_utf8(const void *data, size_t len)
 	size_t size = 1;
 
 	for (size_t at = 0; at < len && size > 0; at += size)
-		size = utf8_next((const char *)data + at, len - at);
+		size = utf8_char_len((const char *)data + at, len - at);
 	return size > 0;
 }
 
@@ -197,7 +197,8 @@ compare_writers(const char *data, size_t len)
 	must(json_finish(&writer) == 0);
 	must(json_parse_object((const char *)writer.text.data, writer.text.len,
 	    names, pair, 2, &why) == 0);
-	must(json_pair_to_bytes(pair, &scratch, &back, &back_len, &why) == 0);
+	must(json_read_text_or_base64(pair, &scratch, &back, &back_len,
+	    &why) == 0);
 	compare_bytes(back, back_len, data, len);
 	if (is_utf8(data, len))
 		compare_bytes(pair[0].text, pair[0].len, quoted + 1,

@@ -83,12 +83,13 @@ names(const char *text)
 		must(id > 0 && id <= CLUSTER_ID_MAX);
 	if (cluster_parse_member(text, &id, address) == 0)
 		must(id > 0 && id <= CLUSTER_ID_MAX &&
-		    (address[0] == '\0' || sock_tcp_valid(address)));
-	must(num_delim(text, &delim) == frame_option(&f, 'd', text));
+		    (address[0] == '\0' || sock_tcp_is_valid_address(address)));
+	must(num_parse_delimiter(text, &delim) ==
+	    frame_set_from_option(&f, 'd', text));
 	if (netctl_is_node_name(text))
 		must(strlen(text) <= NETCTL_NAME_MAX &&
 		    netctl_is_socket_name(text));
-	(void)sock_tcp_valid(text);
+	(void)sock_tcp_is_valid_address(text);
 }
 
 int

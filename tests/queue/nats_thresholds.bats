@@ -4,8 +4,8 @@
 # Each test names such thresholds, and takes the smallest input beyond them.
 #
 # Other files cross these:
-#	verbs/receipt.c: FEW_LEASES	nats.bats, "the notes of many leases"
-#	consume/pull.c: BYTES_MIN	nats.bats, "more bytes come again"
+#	verbs/receipt.c: FEW_LEASES		nats.bats, "the notes of many leases"
+#	consume/pull.c: BYTES_MIN		nats.bats, "more bytes come again"
 #	consume/try_count_notes.c: TRIM_EVERY	nats_aged.bats, "the notes of a job"
 
 bats_require_minimum_version 1.8.0

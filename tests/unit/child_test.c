@@ -102,16 +102,16 @@ test_not_started(void)
 	write_script("old", "exit ${#1}\n", 0700);
 	is_int(child_start(&(struct child_plan){ .argv = none }), 0,
 	    "not in PATH");
-	is_int(child_status_of(errno), EX_NOTFOUND, "is 127");
+	is_int(child_exec_error_status(errno), EX_NOTFOUND, "is 127");
 	is_int(child_start(&(struct child_plan){ .argv = dir }), 0,
 	    "a directory");
-	is_int(child_status_of(errno), EX_CANNOTRUN, "is 126");
+	is_int(child_exec_error_status(errno), EX_CANNOTRUN, "is 126");
 	is_int(child_start(&(struct child_plan){ .argv = plain }), 0,
 	    "not executable");
-	is_int(child_status_of(errno), EX_CANNOTRUN, "is 126, too");
+	is_int(child_exec_error_status(errno), EX_CANNOTRUN, "is 126, too");
 	is_int(child_start(&(struct child_plan){ .argv = lost }), 0,
 	    "its interpreter is missing");
-	is_int(child_status_of(errno), EX_NOTFOUND, "is 127, too");
+	is_int(child_exec_error_status(errno), EX_NOTFOUND, "is 127, too");
 	is_int(run(SH("exit 127")), 127, "a command's own 127 is its status");
 	is_int(run(old), 3, "a script that names no interpreter is run by the shell");
 	is_err(child_start(&(struct child_plan){ .argv = SH("exit 0"),
@@ -292,7 +292,7 @@ test_below(void)
 	is_int(child_list_descendants(getpid(), &pids), 1, "one below us");
 	is_int(pids[0], stranger, "the command");
 	free(pids);
-	is_int(child_adopt(), 0, "adopt");
+	is_int(child_become_subreaper(), 0, "adopt");
 	is_int(child_list_descendants(getpid(), &pids), 0,
 	    "it was there before: not ours");
 	free(pids);
@@ -323,11 +323,11 @@ at_terminal(void)
 	pid_t pid;
 	int status;
 
-	if (!child_foreground())
+	if (!child_we_own_terminal())
 		return 1;
 	if ((pid = fork()) == 0) {
 		(void)setpgid(0, 0);
-		_exit(child_foreground());
+		_exit(child_we_own_terminal());
 	}
 	(void)waitpid(pid, &status, 0);
 	if (status != 0)

@@ -11,7 +11,8 @@ shown(const char *data, size_t len, bool last, const char *want)
 {
 	struct buf b = { 0 };
 
-	ok(column_put(&b, data, len, last) == 0 && b.len == strlen(want) &&
+	ok(column_put_escaped(&b, data, len, last) == 0 &&
+	    b.len == strlen(want) &&
 	    memcmp(b.data, want, b.len) == 0, "%s%s", want,
 	    last ? ", last" : "");
 	buf_release(&b);

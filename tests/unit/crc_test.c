@@ -75,11 +75,12 @@ test_place(void)
 
 	for (uint64_t pos = 0; pos < 64; pos++)
 		for (uint64_t seq = 0; seq < 64; seq++)
-			same += crc_place(1, 8 * pos, seq) == crc_place(1, 80,
-			    7);
+			same += crc_position_hash(1, 8 * pos, seq) ==
+			    crc_position_hash(1, 80, 7);
 	is_int(same, 1, "place: only the same place and number is the same");
-	ok(crc_place(1, 80, 7) != crc_place(2, 80, 7), "place: seeds differ");
-	ok(crc_place(1, 7, 80) != crc_place(1, 80, 7),
+	ok(crc_position_hash(1, 80, 7) != crc_position_hash(2, 80, 7),
+	    "place: seeds differ");
+	ok(crc_position_hash(1, 7, 80) != crc_position_hash(1, 80, 7),
 	    "place: position and number are not exchanged");
 }
 

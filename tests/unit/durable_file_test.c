@@ -145,8 +145,8 @@ do_truncate(void)
 static int
 do_replace(void)
 {
-	return share_write(dirfd_, "g", "new", 3, 0640, (gid_t)-1) == 0 ? 0 :
-	    errno;
+	return share_write_atomically(dirfd_, "g", "new", 3, 0640,
+	    (gid_t)-1) == 0 ? 0 : errno;
 }
 
 static int
@@ -187,17 +187,17 @@ test_plain(void)
 	is_err(fsdur_unlink(dirfd_, "g"), ENOENT, "unlink: nothing there");
 
 	(void)umask(077);
-	is_int(share_write(dirfd_, "g", "old", 3, 0640, (gid_t)-1), 0,
-	    "file: new");
+	is_int(share_write_atomically(dirfd_, "g", "old", 3, 0640, (gid_t)-1),
+	    0, "file: new");
 	is_str(text("g"), "old", "file: its bytes");
 	ok(fstatat(dirfd_, "g", &st, 0) == 0 && (st.st_mode & 07777) == 0640,
 	    "file: its mode, whatever the umask");
-	is_int(share_write(dirfd_, "g", "older", 5, 0600, (gid_t)-1), 0,
-	    "file: replaced");
+	is_int(share_write_atomically(dirfd_, "g", "older", 5, 0600, (gid_t)-1),
+	    0, "file: replaced");
 	is_str(text("g"), "older", "file: its new bytes");
 	memset(name, 'n', NAME_MAX);
 	name[NAME_MAX] = '\0';
-	is_int(share_write(dirfd_, name, "x", 1, 0600, (gid_t)-1), 0,
+	is_int(share_write_atomically(dirfd_, name, "x", 1, 0600, (gid_t)-1), 0,
 	    "file: the longest name");
 	is_int(sweep(), 0, "file: no temporary names are left");
 }

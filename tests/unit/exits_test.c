@@ -27,10 +27,10 @@ main(void)
 	for (size_t i = 0; i < sizeof(map) / sizeof(map[0]); i++)
 		is_int(exit_status(map[i].errnum), map[i].status,
 		    "errno %d", map[i].errnum);
-	is_int(exit_status_made(ENOENT), 73, "no place to make it");
-	is_int(exit_status_made(EISDIR), 73, "something else is there");
-	is_int(exit_status_made(EACCES), 77, "not allowed to make it");
-	is_int(exit_status_made(ENOSPC), 75, "no room to make it");
+	is_int(exit_status_for_create(ENOENT), 73, "no place to make it");
+	is_int(exit_status_for_create(EISDIR), 73, "something else is there");
+	is_int(exit_status_for_create(EACCES), 77, "not allowed to make it");
+	is_int(exit_status_for_create(ENOSPC), 75, "no room to make it");
 	is_int(EX_NO, 1, "an honest no");
 	is_int(EX_NOVERDICT, 2, "no verdict");
 	is_int(EX_UNKNOWN, 79, "outcome unknown");

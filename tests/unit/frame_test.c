@@ -126,16 +126,19 @@ test_options(void)
 {
 	struct frame f = FRAME_LINES;
 
-	ok(frame_option(&f, '0', NULL) == 0 && f.kind == FRAME_DELIM &&
+	ok(frame_set_from_option(&f, '0', NULL) == 0 && f.kind == FRAME_DELIM &&
 	    f.delim == '\0', "options: -0");
-	ok(frame_option(&f, 'd', "\\t") == 0 && f.kind == FRAME_DELIM &&
+	ok(frame_set_from_option(&f, 'd', "\\t") == 0 &&
+	    f.kind == FRAME_DELIM &&
 	    f.delim == '\t', "options: -d");
-	ok(frame_option(&f, 'L', NULL) == 0 && f.kind == FRAME_LENGTH,
+	ok(frame_set_from_option(&f, 'L', NULL) == 0 && f.kind == FRAME_LENGTH,
 	    "options: -L");
-	ok(frame_option(&f, 'w', NULL) == 0 && f.kind == FRAME_WHOLE,
+	ok(frame_set_from_option(&f, 'w', NULL) == 0 && f.kind == FRAME_WHOLE,
 	    "options: -w");
-	is_err(frame_option(&f, 'd', "ab"), EINVAL, "options: two bytes");
-	is_err(frame_option(&f, 'x', NULL), EINVAL, "options: another letter");
+	is_err(frame_set_from_option(&f, 'd', "ab"), EINVAL,
+	    "options: two bytes");
+	is_err(frame_set_from_option(&f, 'x', NULL), EINVAL,
+	    "options: another letter");
 	ok(f.kind == FRAME_WHOLE, "options: nothing changes on failure");
 }
 

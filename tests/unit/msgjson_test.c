@@ -159,11 +159,12 @@ test_utf8(void)
 	    "\xf5\x80\x80\x80", "\xff" };
 
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
-		ok(utf8_next(good[i], strlen(good[i])) == strlen(good[i]),
+		ok(utf8_char_len(good[i], strlen(good[i])) == strlen(good[i]),
 		    "utf8: good %zu", i);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		ok(utf8_next(bad[i], strlen(bad[i])) == 0, "utf8: bad %zu", i);
-	ok(utf8_next("\0", 1) == 1, "utf8: a NUL is text");
+		ok(utf8_char_len(bad[i], strlen(bad[i])) == 0, "utf8: bad %zu",
+		    i);
+	ok(utf8_char_len("\0", 1) == 1, "utf8: a NUL is text");
 }
 
 static void

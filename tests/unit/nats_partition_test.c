@@ -177,7 +177,7 @@ apply_event(struct partition *p, enum event event)
 		    event == FAIL ? OUTCOME_FAILED : OUTCOME_BACK);
 		break;
 	default:
-		partition_on_survey(p, &looks[event], now);
+		partition_on_backlog_report(p, &looks[event], now);
 	}
 }
 
@@ -218,12 +218,12 @@ test_strikes(void)
 {
 	struct partition p = { .keyed = true };
 
-	(void)partition_count_stuck(&p);
+	(void)partition_increment_stuck(&p);
 	apply_event(&p, SEE_TEN);
-	is_uint(partition_count_stuck(&p), 2,
+	is_uint(partition_increment_stuck(&p), 2,
 	    "strikes add up while nothing moves");
 	apply_event(&p, SEE_BUSY);
-	is_uint(partition_count_stuck(&p), 1,
+	is_uint(partition_increment_stuck(&p), 1,
 	    "a delivery to another clears them");
 }
 

@@ -101,12 +101,13 @@ test_delim(void)
 	unsigned char c = 'c';
 
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
-		ok(num_delim(good[i].text, &c) == 0 && c == good[i].byte,
+		ok(num_parse_delimiter(good[i].text, &c) == 0 &&
+		    c == good[i].byte,
 		    "delim: %s is byte %d", good[i].text[0] == '\n' ? "NL" :
 		    good[i].text, good[i].byte);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		is_err(num_delim(bad[i], &c), EINVAL, "delim: '%s' is none",
-		    bad[i]);
+		is_err(num_parse_delimiter(bad[i], &c), EINVAL,
+		    "delim: '%s' is none", bad[i]);
 }
 
 static void

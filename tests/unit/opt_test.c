@@ -67,7 +67,7 @@ reads(const char *words)
 		(void)close(fds[0]);
 		(void)close(fds[1]);
 		setprogname("prog");
-		opt_translate_help(argv + 1);
+		opt_rewrite_help_verb(argv + 1);
 		while ((id = opt_next(&set, argc, argv)) != -1) {
 			if (id == 'n')
 				printf("n=%ju ", (uintmax_t)opt_number(1, 9));

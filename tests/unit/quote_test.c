@@ -59,12 +59,12 @@ test_controls(void)
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 		const char *quoted = quote_word(words[i]);
 
-		is_uint(quote_count_harmless(words[i], strlen(words[i])), 1,
+		is_uint(quote_len_before_control(words[i], strlen(words[i])), 1,
 		    "control character %zu is found", i);
-		is_uint(quote_count_harmless(quoted, strlen(quoted)),
+		is_uint(quote_len_before_control(quoted, strlen(quoted)),
 		    strlen(quoted), "and does not reach the terminal");
 	}
-	is_uint(quote_count_harmless("\xc2\xa0\xc3\x84", 4), 4,
+	is_uint(quote_len_before_control("\xc2\xa0\xc3\x84", 4), 4,
 	    "letters are no control characters");
 }
 

@@ -79,7 +79,7 @@ listen_at(const char *name, mode_t mode, gid_t gid)
 	    dirfd_, name);
 	if (fd == -1 || bind(fd, (struct sockaddr *)&sun, sizeof(sun)) == -1)
 		tap_bail("bind");
-	r = share_socket(sun.sun_path, mode, gid);
+	r = share_set_socket_access(sun.sun_path, mode, gid);
 	(void)close(fd);
 	return r;
 }
@@ -91,13 +91,15 @@ make_all(mode_t mode, gid_t gid)
 	mode_t dir = 0700 | mode | (mode & 0444) >> 2;
 	char tmp[SHARE_TMP_SIZE];
 
-	ok(share_write(dirfd_, "whole", "x", 1, mode, gid) == 0,
+	ok(share_write_atomically(dirfd_, "whole", "x", 1, mode, gid) == 0,
 	    "a whole file");
-	ok(share_create(dirfd_, mode, gid, tmp) != -1 &&
-	    share_name(dirfd_, tmp, "filled") == 0, "one to be filled");
-	ok(share_open(dirfd_, "open", mode, gid) != -1, "one in use");
-	ok(share_dir(dirfd_, "dir", dir, gid) != -1, "a directory");
-	ok(share_fifo(dirfd_, "fifo", mode, gid) != -1, "a FIFO");
+	ok(share_create_temp_file(dirfd_, mode, gid, tmp) != -1 &&
+	    share_rename_noreplace(dirfd_, tmp, "filled") == 0,
+	    "one to be filled");
+	ok(share_open_or_create(dirfd_, "open", mode, gid) != -1, "one in use");
+	ok(share_open_or_create_dir(dirfd_, "dir", dir, gid) != -1,
+	    "a directory");
+	ok(share_create_fifo(dirfd_, "fifo", mode, gid) != -1, "a FIFO");
 	ok(listen_at("socket", mode, gid) == 0, "a socket");
 }
 
@@ -135,34 +137,35 @@ static void
 test_names(void)
 {
 	char tmp[SHARE_TMP_SIZE];
-	int fd = share_create(dirfd_, 0600, (gid_t)-1, tmp), other;
+	int fd = share_create_temp_file(dirfd_, 0600, (gid_t)-1, tmp), other;
 
 	ok(fd != -1 && write(fd, "x", 1) == 1, "a file to be filled");
-	is_int(share_name(dirfd_, tmp, "f"), 0, "it gets its name");
+	is_int(share_rename_noreplace(dirfd_, tmp, "f"), 0, "it gets its name");
 	(void)close(fd);
-	if ((fd = share_create(dirfd_, 0600, (gid_t)-1, tmp)) == -1)
+	if ((fd = share_create_temp_file(dirfd_, 0600, (gid_t)-1, tmp)) == -1)
 		tap_bail("share_create");
-	is_err(share_name(dirfd_, tmp, "f"), EEXIST, "a name that is taken");
+	is_err(share_rename_noreplace(dirfd_, tmp, "f"), EEXIST,
+	    "a name that is taken");
 	ok(unlinkat(dirfd_, tmp, 0) == 0, "the file still has its first name");
 	(void)close(fd);
 
-	fd = share_open(dirfd_, "f", 0666, (gid_t)-1);
+	fd = share_open_or_create(dirfd_, "f", 0666, (gid_t)-1);
 	ok(fd != -1 && lseek(fd, 0, SEEK_END) == 1, "what exists is opened");
 	ok(fstatat(dirfd_, "f", &(struct stat){ 0 }, 0) == 0 &&
 	    strstr(whose("f"), "0600") != NULL, "and not changed");
 	(void)close(fd);
 	ok(symlinkat("f", dirfd_, "link") == 0, "a symbolic link");
-	is_err(share_open(dirfd_, "link", 0600, (gid_t)-1), ELOOP,
+	is_err(share_open_or_create(dirfd_, "link", 0600, (gid_t)-1), ELOOP,
 	    "is not followed");
-	is_err(share_dir(dirfd_, "f", 0700, (gid_t)-1), ENOTDIR,
+	is_err(share_open_or_create_dir(dirfd_, "f", 0700, (gid_t)-1), ENOTDIR,
 	    "a file is no directory");
-	fd = share_dir(dirfd_, "d", 0700, (gid_t)-1);
-	other = share_dir(dirfd_, "d", 0777, (gid_t)-1);
+	fd = share_open_or_create_dir(dirfd_, "d", 0700, (gid_t)-1);
+	other = share_open_or_create_dir(dirfd_, "d", 0777, (gid_t)-1);
 	ok(fd != -1 && other != -1 && strstr(whose("d"), "0700") != NULL,
 	    "a directory that exists is opened, not changed");
 	(void)close(fd);
 	(void)close(other);
-	is_err(share_fifo(dirfd_, "f", 0600, (gid_t)-1), EEXIST,
+	is_err(share_create_fifo(dirfd_, "f", 0600, (gid_t)-1), EEXIST,
 	    "a FIFO replaces nothing");
 	is_int(sweep(), 3, "nothing else is there");
 }
@@ -187,13 +190,15 @@ as(uid_t uid, gid_t more, bool (*fn)(void))
 static bool
 make_for_team(void)
 {
-	return share_write(dirfd_, "f", "x", 1, 0660, (gid_t)-1) == 0;
+	return share_write_atomically(dirfd_, "f", "x", 1, 0660,
+	    (gid_t)-1) == 0;
 }
 
 static bool
 make_for_all(void)
 {
-	return share_write(dirfd_, "f", "x", 1, 0666, (gid_t)-1) == 0;
+	return share_write_atomically(dirfd_, "f", "x", 1, 0666,
+	    (gid_t)-1) == 0;
 }
 
 static void

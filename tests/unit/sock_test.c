@@ -113,23 +113,27 @@ test_peer(void)
 
 	if (socketpair(AF_UNIX, SOCK_STREAM, 0, sv) == -1)
 		tap_bail("socketpair");
-	ok(sock_peer(sv[0], &peer) == 0 && peer.pid == getpid() &&
+	ok(sock_get_peer_credentials(sv[0], &peer) == 0 &&
+	    peer.pid == getpid() &&
 	    peer.uid == geteuid() && peer.gid == getegid(), "peer: ourselves");
-	is_int(sock_check(sv[0], false, NULL), 0, "check: we may");
-	is_int(sock_check(sv[0], true, &peer), 0, "check: anybody may");
-	is_err(sock_check(null, true, NULL), ENOTSOCK, "check: not a socket");
+	is_int(sock_check_peer_user(sv[0], false, NULL), 0, "check: we may");
+	is_int(sock_check_peer_user(sv[0], true, &peer), 0,
+	    "check: anybody may");
+	is_err(sock_check_peer_user(null, true, NULL), ENOTSOCK,
+	    "check: not a socket");
 	/* The pair remembers who made it: change who we are. */
 	if (geteuid() != 0 || seteuid(65534) == -1) {
 		tap_skip("check: root may", "not root");
 	} else {
-		is_int(sock_check(sv[0], false, NULL), 0, "check: root may");
+		is_int(sock_check_peer_user(sv[0], false, NULL), 0,
+		    "check: root may");
 		if (socketpair(AF_UNIX, SOCK_STREAM, 0, sv) == -1 ||
 		    seteuid(0) == -1)
 			tap_bail("seteuid");
-		is_err(sock_check(sv[0], false, &peer), EACCES,
+		is_err(sock_check_peer_user(sv[0], false, &peer), EACCES,
 		    "check: another user may not");
 		is_uint(peer.uid, 65534, "check: says who it was");
-		is_int(sock_check(sv[0], true, NULL), 0,
+		is_int(sock_check_peer_user(sv[0], true, NULL), 0,
 		    "check: unless the mode was widened");
 	}
 }

@@ -37,15 +37,15 @@ fixup(const struct wal *l, unsigned char *body, size_t len,
 {
 	for (size_t i = 0; i < len / 8; i++)
 		le_put64(body + 8 * i, at->seq + i);
-	return crc32c(body, len) ^ crc_place(l->seed, at->pos, at->seq);
+	return crc32c(body, len) ^ crc_position_hash(l->seed, at->pos, at->seq);
 }
 
 static int
 verify(const struct wal *l, const unsigned char *body,
     const struct wal_batch *b, uint64_t pos)
 {
-	if ((crc32c(body, b->body_len) ^ crc_place(l->seed, pos, b->seq)) ==
-	    b->body_crc)
+	if ((crc32c(body, b->body_len) ^
+	    crc_position_hash(l->seed, pos, b->seq)) == b->body_crc)
 		return 0;
 	errno = EBADMSG;
 	return -1;

@@ -28,7 +28,7 @@ void
 process_start(struct process *process, const char *program, char *args[],
     size_t cnt)
 {
-	char number[16], *path = child_find_sibling(program);
+	char number[16], *path = child_find_sibling_program(program);
 	int ends[2];
 	struct child_fd fd;
 	struct child_plan plan = { .argv = args, .fds = &fd, .fds_cnt = 1,

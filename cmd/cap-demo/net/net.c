@@ -74,14 +74,14 @@ make_work_dir(const struct options *options, bool *is_temporary)
 	*is_temporary = options->dir == NULL;
 	if (options->dir != NULL) {
 		if (mkdir(options->dir, 0700) == -1 && errno != EEXIST)
-			err(exit_status_made(errno), "%s", options->dir);
+			err(exit_status_for_create(errno), "%s", options->dir);
 		return copy_string(options->dir);
 	}
 	if (asprintf(&dir, "%s/cap-demo.XXXXXX",
 	    tmpdir == NULL || *tmpdir == '\0' ? "/tmp" : tmpdir) == -1)
 		err(EX_OSERR, NULL);
 	if (mkdtemp(dir) == NULL)
-		err(exit_status_made(errno), "%s", dir);
+		err(exit_status_for_create(errno), "%s", dir);
 	return dir;
 }
 

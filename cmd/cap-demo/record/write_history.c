@@ -155,11 +155,11 @@ int
 history_save(const struct recording *recording, enum history which)
 {
 	char *path = history_path(recording->options, which);
-	FILE *out = fsdur_output(path);
+	FILE *out = fsdur_fopen_private_output(path);
 	int status;
 
 	if (out == NULL) {
-		status = exit_status_made(errno);
+		status = exit_status_for_create(errno);
 		warn("%s", path);
 	} else {
 		if (which == HISTORY_ALL)

@@ -196,7 +196,7 @@ accept_connections(struct node *node, int listener)
 
 	while (node->conns_cnt < CONNS_MAX &&
 	    (fd = sock_accept(listener)) != -1) {
-		if (sock_check(fd, false, NULL) == -1) {
+		if (sock_check_peer_user(fd, false, NULL) == -1) {
 			log_warn("refused-peer error=\"%s\"", strerror(errno));
 			(void)close(fd);
 			continue;
@@ -352,7 +352,7 @@ make_durable_dir(const char *path)
 
 	if (mkdir(path, 0700) == -1) {
 		if (errno != EEXIST)
-			err(exit_status_made(errno), "%s", path);
+			err(exit_status_for_create(errno), "%s", path);
 		return;
 	}
 	if (asprintf(&parent, "%s/..", path) == -1)
@@ -490,7 +490,7 @@ node_main(struct options *options, char *operands[])
 		poll_and_dispatch(&node, listeners, wake);
 		coordinator_expire_ops(&node);
 	}
-	ready_notify("STOPPING=1");
+	ready_notify_systemd("STOPPING=1");
 	commit_store_and_flush_conns(&node);
 	shut_down_replica(&node, listeners, socket_stats);
 	if (signal_caught != SIGTERM)

@@ -49,7 +49,7 @@ run_gnuplot(const struct buf *script, struct buf *out)
 	struct child_fd fds[] = { { script_fd, STDIN_FILENO },
 	    { svg_fd, STDOUT_FILENO } };
 	struct child_plan plan = { .argv = argv, .fds = fds, .fds_cnt = 2,
-	    .foreground = child_foreground() };
+	    .foreground = child_we_own_terminal() };
 	ssize_t got;
 	pid_t pid;
 
@@ -60,7 +60,7 @@ run_gnuplot(const struct buf *script, struct buf *out)
 	    (pid = child_start(&plan)) == -1)
 		err(EX_OSERR, "cannot start gnuplot");
 	if (pid == 0)
-		return child_status_of(errno);
+		return child_exec_error_status(errno);
 	do {
 		if (signal_caught != 0)
 			child_signal(pid, SIGKILL);

@@ -83,7 +83,7 @@ require_writable_output(const struct options *options, const char *path)
 		return;
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd == -1 || close(fd) == -1)
-		err(exit_status_made(errno), "%s", path);
+		err(exit_status_for_create(errno), "%s", path);
 	if ((options->json || !options->quiet) &&
 	    fstat(STDOUT_FILENO, &st) == 0 && is_same_file(path, &st))
 		errx(EX_USAGE, "%s: standard output goes there, too; use two "
@@ -225,10 +225,10 @@ print_findings(FILE *out, const struct recording *recording,
 FILE *
 report_begin(const struct options *options, const char *title, int *status)
 {
-	FILE *out = fsdur_output(options->report);
+	FILE *out = fsdur_fopen_private_output(options->report);
 
 	if (out == NULL) {
-		*status = exit_status_made(errno);
+		*status = exit_status_for_create(errno);
 		warn("%s", options->report);
 		return NULL;
 	}

@@ -140,7 +140,7 @@ regstore_bucket_of(const struct regstore_key *item)
 static uint32_t
 checksum_record(const unsigned char *data, size_t len, uint64_t pos)
 {
-	return crc32c(data, len) ^ crc_place(0, pos, len);
+	return crc32c(data, len) ^ crc_position_hash(0, pos, len);
 }
 
 /* Append a key's record to a buffer that will be written at file offset pos. */
@@ -224,8 +224,8 @@ rewrite_log(struct regstore *store)
 	    item = regstore_next(store, item))
 		if (encode_record(&out, 0, item) == -1)
 			goto out;
-	if (share_write(store->dirfd, LOG_NAME, out.data, out.len, 0600,
-	    (gid_t)-1) == -1)
+	if (share_write_atomically(store->dirfd, LOG_NAME, out.data, out.len,
+	    0600, (gid_t)-1) == -1)
 		goto out;
 	fd = openat(store->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
 	if (fd == -1)

@@ -10,10 +10,10 @@
  * Source:  durable_file.h defines durability.
  * Layout:  DIR/log has the 8 bytes "capdemo1", then records.  A record has the
  *          u32 length of the bytes after its checksum, the u32 checksum
- *          crc_place(0, offset, length) ^ CRC-32C, a u8 key length, the key,
- *          and an entry as in cap-demo-wire(5).  The last record of a key has
- *          its current entry.  An incomplete record ends the log: a crash
- *          interrupted its write, so it was never acknowledged.
+ *          crc_position_hash(0, offset, length) ^ CRC-32C, a u8 key length,
+ *          the key, and an entry as in cap-demo-wire(5).  The last record of a
+ *          key has its current entry.  An incomplete record ends the log: a
+ *          crash interrupted its write, so it was never acknowledged.
  * Errors:  Functions return -1 with errno.  EBADMSG means that the file is not
  *          such a log, and ENOENT that DIR was removed, moved or replaced.
  *          After a failed commit the process must end: the state of the disk is

@@ -379,7 +379,7 @@ static size_t
 measure_printable_char(const char *p, size_t len)
 {
 	unsigned char c = (unsigned char)*p;
-	size_t size = utf8_next(p, len);
+	size_t size = utf8_char_len(p, len);
 	uint32_t code = c & (0x7fU >> size);
 
 	if (size <= 1)

@@ -36,9 +36,9 @@ create_output_files(const struct run *run, struct recorder *recorder)
 
 		options_refuse_history_as_report(&run->judging,
 		    recorder->history_path);
-		report = fsdur_output(report_path);
+		report = fsdur_fopen_private_output(report_path);
 		if (report == NULL)
-			err(exit_status_made(errno), "%s", report_path);
+			err(exit_status_for_create(errno), "%s", report_path);
 		(void)fclose(report);
 	}
 	fprintf(recorder->history, "# lincheck run %s -s %" PRIu64 "\n",

@@ -218,7 +218,7 @@ print_safe_file_name(const char *name, FILE *out)
 		fputs(name, out);
 		return;
 	}
-	need(column_put(&escaped, name, strlen(name), true));
+	need(column_put_escaped(&escaped, name, strlen(name), true));
 	fprintf(out, "%.*s", (int)escaped.len, escaped.data);
 	buf_release(&escaped);
 }

@@ -21,7 +21,7 @@ xml_write_text(FILE *out, const char *text)
 	const char *end = text + strlen(text);
 
 	while (text < end) {
-		size_t len = utf8_next(text, (size_t)(end - text));
+		size_t len = utf8_char_len(text, (size_t)(end - text));
 
 		switch (*text) {
 		case '<':

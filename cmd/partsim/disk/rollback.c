@@ -17,7 +17,7 @@ undo_abbreviate_path(char *text, const char *path, size_t text_len)
 	size_t len = strlen(path);
 
 	while (len > 0 && strlen(mark) + len >= text_len) {
-		size_t character_len = utf8_next(path, len);
+		size_t character_len = utf8_char_len(path, len);
 
 		if (character_len == 0)
 			character_len = 1;

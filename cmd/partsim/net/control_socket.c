@@ -159,7 +159,7 @@ control_accept_clients(struct net *net, struct watch *watch, uint32_t events)
 	(void)events;
 	while ((fd = sock_accept(net->ctl->listener)) != -1) {
 		accepted = true;
-		if (sock_check(fd, false, NULL) == -1) {
+		if (sock_check_peer_user(fd, false, NULL) == -1) {
 			(void)send(fd, denied, sizeof(denied) - 1,
 			    MSG_NOSIGNAL | MSG_DONTWAIT);
 			close(fd);

@@ -29,7 +29,7 @@
 bool
 resolve_is_needed(const struct netctl *command)
 {
-	return command->listen != NULL && sock_tcp_named(command->to) &&
+	return command->listen != NULL && sock_tcp_has_host_name(command->to) &&
 	    strncmp(command->to, LOCALHOST, strlen(LOCALHOST)) != 0;
 }
 
@@ -90,7 +90,7 @@ poll_lookup(struct net *net, void *arg)
 		    loop_now(&net->loop) + POLL_NS);
 		return;
 	}
-	why = sock_tcp_found(source->lookup_fd, &places);
+	why = sock_tcp_await_lookup(source->lookup_fd, &places);
 	close(source->lookup_fd);
 	source->lookup_fd = -1;
 	if (why == NULL)
@@ -115,7 +115,7 @@ resolve_begin(struct source *source, const char *line, struct answer *answer)
 	source->wait = malloc(sizeof(*source->wait));
 	if (source->wait != NULL &&
 	    netctl_parse(source->wait, line, answer->err) == 1)
-		source->lookup_fd = sock_tcp_lookup(source->wait->to);
+		source->lookup_fd = sock_tcp_start_lookup(source->wait->to);
 	if (source->lookup_fd == -1) {
 		answer_fail(answer, EX_OSERR, "%s", strerror(errno));
 		free(source->wait);

@@ -263,7 +263,7 @@ draw_svg_text(struct answer *answer, int x, int y, const char *anchor,
 		 * Skip invalid UTF-8, which would make the whole file invalid
 		 * XML.
 		 */
-		len = utf8_next(text, strlen(text));
+		len = utf8_char_len(text, strlen(text));
 		if (*text == '<' || *text == '>' || *text == '&')
 			rc = buf_printf(&b, "&#%d;", *text);
 		else

@@ -52,7 +52,8 @@ open_or_make_dir(const char *path, struct owned_file *file)
 	if ((copy = strdup(path)) != NULL && (name = strdup(path)) != NULL)
 		dirfd = open(dirname(copy), O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dirfd != -1)
-		fd = share_dir(dirfd, basename(name), 0700, (gid_t)-1);
+		fd = share_open_or_create_dir(dirfd, basename(name), 0700,
+		    (gid_t)-1);
 	saved = errno;
 	if (fd != -1)
 		owned_file_record(file, path);

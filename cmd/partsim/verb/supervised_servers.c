@@ -250,7 +250,7 @@ accept_supervisor(struct net *net, struct watch *watch, uint32_t events)
 	(void)events;
 	if (sock == -1)
 		return;
-	if (sock_check(sock, false, &peer) == 0)
+	if (sock_check_peer_user(sock, false, &peer) == 0)
 		server = calloc(1, sizeof(*server));
 	if (server == NULL) {
 		close(sock);

@@ -120,7 +120,8 @@ peer_sent_and_left(int fd, bool local)
 	if (ioctl(fd, FIONREAD, &unread) == -1 || unread == 0)
 		return false;
 	if (local)
-		return sock_peer(fd, &cred) == 0 && kill(cred.pid, 0) == -1 &&
+		return sock_get_peer_credentials(fd, &cred) == 0 &&
+		    kill(cred.pid, 0) == -1 &&
 		    errno == ESRCH;
 	if (find_peer(fd, &peer) && peer.idiag_inode == 0)
 		return true;

@@ -215,7 +215,7 @@ find_calling_node(struct net *net, int fd, bool local)
 	uint64_t inode;
 
 	if (local)
-		return sock_peer(fd, &cred) == 0 ?
+		return sock_get_peer_credentials(fd, &cred) == 0 ?
 		    find_node_of_pid(net, cred.pid) : NODE_UNKNOWN;
 	if (!peer_get_addresses(fd, &peer))
 		return NODE_UNKNOWN;

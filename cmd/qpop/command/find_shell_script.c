@@ -91,7 +91,7 @@ read_script_after_wrapper(char *const *wrapper, char *const **arguments)
 
 		if (matches(*word, SHELL_WRAPPER_OPTION))
 			continue;
-		path = needs_lock_file ? NULL : child_find(*word);
+		path = needs_lock_file ? NULL : child_find_in_path(*word);
 		needs_lock_file = false;
 		if (path == NULL)
 			continue;

@@ -148,8 +148,8 @@ reduce_record_to_field(const struct field *field, struct field_value *record)
 		end--;
 	if (field->kind == FIELD_NUMBER)
 		result = field_pick_by_number(field, start, end, record);
-	else if (json_parse_record((const char *)start, (size_t)(end - start),
-	    field->path, &outermost, 1, &why) == 0)
+	else if (json_parse_object_lenient((const char *)start,
+	    (size_t)(end - start), field->path, &outermost, 1, &why) == 0)
 		result = field_pick_json_member(field, &outermost, record);
 	else
 		return "bad JSON for";

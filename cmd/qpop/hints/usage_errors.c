@@ -32,7 +32,7 @@ usage_lacks_dash_operand(const struct options *options)
 	if (options->path != NULL && options->path == options->operands[0] &&
 	    fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode) &&
 	    (stat(options->path, &st) == -1 || !S_ISDIR(st.st_mode)))
-		program = child_find(options->path);
+		program = child_find_in_path(options->path);
 	found = program != NULL;
 	free(program);
 	errno = saved_errno;

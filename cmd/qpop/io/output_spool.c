@@ -30,12 +30,13 @@ spool_open_job_pipe(struct spool *spool)
 static int
 open_nameless_file(void)
 {
-	int fd = open(fsdur_temp_dir(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	int fd = open(fsdur_get_temp_dir(), O_TMPFILE | O_RDWR | O_CLOEXEC,
+	    0600);
 	char *path;
 
 	if (fd != -1 || errno != EOPNOTSUPP)
 		return fd;
-	if (asprintf(&path, "%s/qpop.XXXXXX", fsdur_temp_dir()) == -1)
+	if (asprintf(&path, "%s/qpop.XXXXXX", fsdur_get_temp_dir()) == -1)
 		return -1;
 	fd = mkostemp(path, O_CLOEXEC);
 	if (fd != -1)

@@ -121,7 +121,7 @@ write_owner_queue_file(const struct results *results)
 	(void)close(parent_fd);
 	if (rc == -1)
 		return -1;
-	return share_write(results->fd, OWNER_FILE, results->owner,
+	return share_write_atomically(results->fd, OWNER_FILE, results->owner,
 	    strlen(results->owner), results->file_mode, SAME_GROUP);
 }
 
@@ -253,7 +253,7 @@ recreate_file(struct result *result, int directory_fd, int index)
 	struct stat st;
 	int fd, rc;
 
-	fd = share_new(directory_fd, file_names[index],
+	fd = share_recreate_file(directory_fd, file_names[index],
 	    result->results->file_mode, SAME_GROUP);
 	if (fd == -1)
 		return -1;
@@ -323,8 +323,8 @@ store_in_result_directory(struct result *result,
 		if (claim_directory(results) == -1)
 			return -1;
 		close_if_open(&result->directory_fd);
-		result->directory_fd = share_dir(results->fd, result->name,
-		    results->directory_mode, SAME_GROUP);
+		result->directory_fd = share_open_or_create_dir(results->fd,
+		    result->name, results->directory_mode, SAME_GROUP);
 		if (result->directory_fd != -1 &&
 		    store(result, result->directory_fd) == 0)
 			return 0;
@@ -442,8 +442,8 @@ result_sync(const struct result *result, const char *status)
 
 	if (result->superseded)
 		return 0;
-	fd = share_create(result->directory_fd, result->file_mode, SAME_GROUP,
-	    draft);
+	fd = share_create_temp_file(result->directory_fd, result->file_mode,
+	    SAME_GROUP, draft);
 	if (fd == -1)
 		return errno;
 	if (fsdur_pwrite_all(fd, status, strlen(status), 0) == -1 ||

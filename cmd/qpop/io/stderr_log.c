@@ -22,7 +22,7 @@ write_to_stderr(const char *data, size_t len)
 {
 	struct pollfd out = { .fd = STDERR_FILENO, .events = POLLOUT };
 
-	progress_make_way(data, len);
+	progress_erase_before_output(data, len);
 	while (len > 0) {
 		ssize_t n = write(STDERR_FILENO, data, len);
 

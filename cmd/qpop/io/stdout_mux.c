@@ -273,7 +273,7 @@ mux_write(struct mux *mux, const void *data, size_t len)
 		if (piece_len == 0)
 			break;
 		if (mux->to_terminal)
-			progress_make_way(piece, piece_len);
+			progress_erase_before_output(piece, piece_len);
 		n = sink_write(piece, piece_len);
 		if (n == -1)
 			break;

@@ -36,7 +36,7 @@ parse_escape(const char *rest, unsigned char *byte)
 		return 0;
 	memcpy(text + 1, rest, len);
 	text[1 + len] = '\0';
-	return num_delim(text, byte) == -1 ? 0 : len;
+	return num_parse_delimiter(text, byte) == -1 ? 0 : len;
 }
 
 static int

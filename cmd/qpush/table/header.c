@@ -39,7 +39,7 @@ fold_case(wint_t character)
 static wint_t
 take_character(struct cell *cell)
 {
-	size_t size = utf8_next(cell->text, cell->len);
+	size_t size = utf8_char_len(cell->text, cell->len);
 	wint_t character = cell->text[0];
 
 	if (size > 1)

@@ -83,7 +83,8 @@ ctl_append_field(const struct options *opt, struct buf *line,
 	bool lines = opt->framing.kind == FRAME_DELIM &&
 	    opt->framing.delim == '\n';
 
-	ctl_check_alloc(lines ? column_put(line, reply->str, reply->len, last) :
+	ctl_check_alloc(lines ?
+	    column_put_escaped(line, reply->str, reply->len, last) :
 	    buf_put(line, reply->str, reply->len));
 }
 

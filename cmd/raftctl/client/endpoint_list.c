@@ -91,7 +91,7 @@ add_listed_endpoints(struct client *client)
 	while ((address = strsep(&rest, ",")) != NULL) {
 		bool tls = endpoint_tls_to_tcp(address, tcp);
 
-		if (!sock_tcp_valid(tcp))
+		if (!sock_tcp_is_valid_address(tcp))
 			errx(EX_USAGE, "-C %s: "
 			    "not tls:HOST:PORT or " SOCK_TCP_FORM, address);
 		if (!tls &&

@@ -158,7 +158,7 @@ local_verify_log_owner(const char *dir, const struct cluster *cluster)
 		return;
 	}
 	if (fd == -1 || fsdur_pread_all(fd, found, sizeof(found) - 1, 0) == -1)
-		err(exit_status_made(errno), "%s", path);
+		err(exit_status_for_create(errno), "%s", path);
 	(void)close(fd);
 	(void)cluster_format_log_owner(cluster, expected);
 	if (strcmp(found, expected) != 0)

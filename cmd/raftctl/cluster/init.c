@@ -62,8 +62,8 @@ refuse_existing_cluster(const struct options *opt)
 			    "to add or replace one of its nodes, "
 			    "use raftctl member", opt->dir, nodes.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
-			err(exit_status_made(errno), "cannot use %s/n%" PRIu64,
-			    opt->dir, nodes.ids[i]);
+			err(exit_status_for_create(errno),
+			    "cannot use %s/n%" PRIu64, opt->dir, nodes.ids[i]);
 	}
 }
 
@@ -112,7 +112,7 @@ create_node_directories(const struct options *opt, struct cluster *cluster)
 	errnum = errno;
 	while (i-- > 0)
 		cluster_delete_node_dir(opt->dir, cluster->voters[i]);
-	errc(exit_status_made(errnum), errnum, "%s/n%" PRIu64, opt->dir,
+	errc(exit_status_for_create(errnum), errnum, "%s/n%" PRIu64, opt->dir,
 	    cluster->id);
 }
 

@@ -72,9 +72,11 @@ new_node_record_replaced(const struct options *opt, uint64_t id,
 		return;
 	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old_id);
 	dir = open_node_dir(opt, id);
-	if (dir == -1 || share_write(dir, REPLACES_FILE, text, (size_t)len,
+	if (dir == -1 ||
+	    share_write_atomically(dir, REPLACES_FILE, text, (size_t)len,
 	    0600, (gid_t)-1) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES_FILE,
+		err(exit_status_for_create(errno),
+		    "%s/n%" PRIu64 "/" REPLACES_FILE,
 		    new_node_get_parent_dir(opt), id);
 	(void)close(dir);
 }
@@ -121,7 +123,7 @@ new_node_create_dir(const struct options *opt, const struct cluster *cluster,
 {
 	if (cluster_create_node_dir(new_node_get_parent_dir(opt), cluster,
 	    find_current_peer_keys(opt, cluster->id, key_names)) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64,
+		err(exit_status_for_create(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
 	created.opt = opt;
 	created.id = cluster->id;
@@ -173,7 +175,7 @@ new_node_mark_joining(const struct options *opt, struct cluster *cluster,
 {
 	(void)strlcpy(cluster->address, address, sizeof(cluster->address));
 	if (cluster_write(new_node_get_parent_dir(opt), cluster) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64,
+		err(exit_status_for_create(errno), "%s/n%" PRIu64,
 		    new_node_get_parent_dir(opt), cluster->id);
 }
 
@@ -185,7 +187,7 @@ new_node_record_term(const struct options *opt, uint64_t id, uint64_t term)
 		int saved_errno = errno;
 
 		new_node_remove_dir();
-		errc(exit_status_made(saved_errno), saved_errno, "%s/n%" PRIu64,
-		    new_node_get_parent_dir(opt), id);
+		errc(exit_status_for_create(saved_errno), saved_errno,
+		    "%s/n%" PRIu64, new_node_get_parent_dir(opt), id);
 	}
 }

@@ -66,7 +66,7 @@ query_raftnode_log_end(const struct options *opt, uint64_t id, char *out,
 	    { prog, dir_opt, dir, id_opt, name, last, verbose, NULL };
 	struct child_fd fd = { .its = STDOUT_FILENO };
 	struct child_plan plan = { .argv = argv, .fds = &fd, .fds_cnt = 1,
-	    .foreground = child_foreground() };
+	    .foreground = child_we_own_terminal() };
 	int fds[2], status;
 	ssize_t len;
 	pid_t pid;

@@ -33,7 +33,7 @@ exit_bad_line(size_t line, const char *why)
 	errx(EX_DATAERR, "line %zu: %s; nothing was loaded", line, why);
 }
 
-/* Each NAME_b64 follows its NAME, as json_pair_to_bytes() requires. */
+/* Each NAME_b64 follows its NAME, as json_read_text_or_base64() requires. */
 enum member {
 	M_KEY, M_KEY_B64, M_VALUE, M_VALUE_B64, M_TTL, M_VERSION, M_REV,
 	M_TOKEN, M_KEYS, M_CNT
@@ -68,7 +68,7 @@ copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
 	const void *data;
 	void *bytes = NULL;
 
-	if (json_pair_to_bytes(pair, &decoded, &data, len, &why) == -1) {
+	if (json_read_text_or_base64(pair, &decoded, &data, len, &why) == -1) {
 		if (errno != EILSEQ)
 			err(EX_OSERR, NULL);
 		exit_bad_line(line, why);

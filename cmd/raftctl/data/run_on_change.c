@@ -58,10 +58,10 @@ wait_for_command(struct job *job, int signals_fd, const char *name)
 		(void)poll(&signals, 1, -1);
 		while (job_signals_next(&received)) {
 			if (last_signal != 0)
-				job_forward(job, &received);
+				job_forward_signal(job, &received);
 			last_signal = received.number;
 		}
-		if (name != NULL && job_wants_terminal(job))
+		if (name != NULL && job_was_stopped_for_tty(job))
 			warnx("%s: " CHILD_NO_TERMINAL, name);
 	}
 	if (last_signal != 0)
@@ -102,7 +102,8 @@ run_command(const struct options *opt, char *argv[], int64_t rev,
 	 */
 	struct job_plan plan = {
 		.command = { .argv = argv, .fds = &in, .fds_cnt = 1,
-		    .foreground = child_foreground(), .on_death = SIGTERM },
+		    .foreground = child_we_own_terminal(),
+		    .on_death = SIGTERM },
 		.suspends_alone = true,
 		.scope = JOB_PROCESS_GROUP,
 		.suspend_with_us = true,

@@ -329,7 +329,7 @@ supervise_command(struct lease *lease, struct renewal *renewal,
 			atomic_store(&lease->is_stopped, true);
 			(void)kill(raftctl_pid, SIGTSTP);
 		}
-		if (!lease->foreground && child_wants_terminal(command))
+		if (!lease->foreground && child_is_stopped_for_tty(command))
 			atomic_store(&lease->needs_terminal, true);
 		if (events[0].revents == 0)
 			continue;
@@ -350,7 +350,7 @@ exit_start_failed(struct lease *lease, pid_t pid, const char *name)
 
 	warnc(errnum, "%s", name);
 	atomic_store(&lease->status,
-	    pid == 0 ? child_status_of(errnum) : EX_OSERR);
+	    pid == 0 ? child_exec_error_status(errnum) : EX_OSERR);
 	atomic_store(&lease->have_all_ended, true);
 	_exit(0);
 }
@@ -377,7 +377,7 @@ run_guardian(struct lease *lease, struct renewal *renewal, char *argv[],
 	(void)sigemptyset(&chld);
 	(void)sigaddset(&chld, SIGCHLD);
 	signal_fd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (signal_fd == -1 || child_adopt() == -1)
+	if (signal_fd == -1 || child_become_subreaper() == -1)
 		exit_start_failed(lease, -1, argv[0]);
 	if ((pid = child_start(&plan)) <= 0)
 		exit_start_failed(lease, pid, argv[0]);
@@ -424,14 +424,16 @@ suspend_with_command(struct lease *lease)
 {
 	if (lease->foreground) {
 		if (atomic_exchange(&lease->is_stopped, false)) {
-			child_stop_job();
-			signal_command(lease, child_forward_signal, SIGCONT);
+			child_suspend_our_group();
+			signal_command(lease, child_signal_if_own_group,
+			    SIGCONT);
 		} else {
 			/*
 			 * SIGTSTP would not stop a command that has made its
 			 * own process group.
 			 */
-			signal_command(lease, child_forward_signal, SIGSTOP);
+			signal_command(lease, child_signal_if_own_group,
+			    SIGSTOP);
 		}
 		return;
 	}
@@ -453,10 +455,10 @@ forward_signals(struct lease *lease, int signal_fd)
 		if (sig == SIGTSTP)
 			suspend_with_command(lease);
 		else if (!lease->foreground ||
-		    !child_has_signal(sig, info.ssi_code))
+		    !child_is_signal_from_tty(sig, info.ssi_code))
 			signal_command(lease, child_signal, sig);
 		else {
-			signal_command(lease, child_forward_signal, sig);
+			signal_command(lease, child_signal_if_own_group, sig);
 			lease->interrupted = lease->interrupted ||
 			    sig == SIGINT;
 		}
@@ -552,8 +554,8 @@ lease_run_command(struct lease *lease, char *argv[], struct renewal *renewal,
 
 	lease->ttl_ns = renewal->ttl_ns;
 	atomic_store(&lease->expiry_ns, renewal->sent_ns + renewal->ttl_ns);
-	lease->foreground = child_foreground();
-	if (signal_fd == -1 || child_adopt() == -1 ||
+	lease->foreground = child_we_own_terminal();
+	if (signal_fd == -1 || child_become_subreaper() == -1 ||
 	    (guardian = start_guardian(lease, renewal, argv, &parent_pipe,
 	    &guardian_pipe)) == -1) {
 		warn("%s", argv[0]);

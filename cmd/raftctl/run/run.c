@@ -37,7 +37,7 @@ wait_for_job(struct job *job, int signals_fd)
 			caught = received.number;
 			job_stop(job, &received);
 		}
-		if (job_wants_terminal(job))
+		if (job_was_stopped_for_tty(job))
 			warnx("the command has " CHILD_NO_TERMINAL);
 	}
 	return caught;
@@ -48,7 +48,8 @@ static int
 run_command(char *const argv[], int *caught)
 {
 	struct job_plan plan = {
-		.command = { .argv = argv, .foreground = child_foreground() },
+		.command = { .argv = argv,
+		    .foreground = child_we_own_terminal() },
 		.scope = JOB_ADOPTED_TREE,
 		.grace_ns = GRACE_NS,
 	};

@@ -56,10 +56,10 @@ static bool log_explains_exit;
 static char *
 find_program(const char *name)
 {
-	char *path = child_find_sibling(name);
+	char *path = child_find_sibling_program(name);
 
 	if (path == NULL)
-		err(child_status_of(errno), "run needs %s", name);
+		err(child_exec_error_status(errno), "run needs %s", name);
 	return path;
 }
 
@@ -75,7 +75,8 @@ start_program(const char *const args[ARGS_MAX])
 	memcpy(argv, args, sizeof(argv));
 	pid = child_start(&plan);
 	if (pid <= 0)
-		err(pid == 0 ? child_status_of(errno) : EX_OSERR, "%s", path);
+		err(pid == 0 ?
+		    child_exec_error_status(errno) : EX_OSERR, "%s", path);
 	free(path);
 	return pid;
 }

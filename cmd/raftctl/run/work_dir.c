@@ -44,17 +44,17 @@ create_or_reuse_marked_dir(const char *path)
 	DIR *directory;
 
 	if (mkdir(path, 0700) == -1 && errno != EEXIST)
-		err(exit_status_made(errno), "%s", path);
+		err(exit_status_for_create(errno), "%s", path);
 	directory = opendir(path);
 	if (directory == NULL)
-		err(exit_status_made(errno), "%s", path);
+		err(exit_status_for_create(errno), "%s", path);
 	if (faccessat(dirfd(directory), MARK_NAME, F_OK, 0) == -1) {
 		if (!is_directory_empty(directory, path))
 			errx(EX_CANTCREAT, "%s: not empty, and not made by "
 			    "raftctl run; name a new directory", path);
 		if (mknodat(dirfd(directory), MARK_NAME,
 		    S_IFREG | 0600, 0) == -1)
-			err(exit_status_made(errno), "%s", path);
+			err(exit_status_for_create(errno), "%s", path);
 	}
 	(void)closedir(directory);
 }
@@ -68,7 +68,7 @@ work_dir_open(struct work_dir *work_dir, const char *dir)
 	if (dir != NULL) {
 		create_or_reuse_marked_dir(dir);
 		if (realpath(dir, work_dir->dir) == NULL)
-			err(exit_status_made(errno), "%s", dir);
+			err(exit_status_for_create(errno), "%s", dir);
 		return;
 	}
 	if (tmp_dir == NULL || tmp_dir[0] != '/')

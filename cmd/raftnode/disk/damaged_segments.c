@@ -59,8 +59,8 @@ write_backup_copy(const struct disk *disk, const char *segment,
 
 	(void)snprintf(name, sizeof(name), "damaged-%lld-%s",
 	    (long long)time(NULL), segment);
-	if (share_write(disk->log_fd, name, content->data, content->len, 0600,
-	    (gid_t)-1) == -1)
+	if (share_write_atomically(disk->log_fd, name, content->data,
+	    content->len, 0600, (gid_t)-1) == -1)
 		return -1;
 	log_warn("log_truncated file=%s copy=%s", segment, name);
 	return 0;

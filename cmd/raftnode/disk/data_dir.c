@@ -34,8 +34,8 @@ data_dir_write_owner_file(void *arg)
 	char text[CLUSTER_OWNER_LEN];
 	int len = cluster_format_log_owner(&disk->cluster, text);
 
-	if (share_write(disk->log_fd, "owner", text, (size_t)len, 0600,
-	    (gid_t)-1) == -1)
+	if (share_write_atomically(disk->log_fd, "owner", text, (size_t)len,
+	    0600, (gid_t)-1) == -1)
 		err(exit_status(errno), "%s/owner", disk->log_dir);
 }
 

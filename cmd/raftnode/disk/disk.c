@@ -38,8 +38,8 @@ write_sidecar_file(void *arg, enum consensus_note note, const void *data,
 	if (len == 0)
 		return fsdur_unlink(disk->log_fd, notes[note]);
 	if (note != NOTE_LAST)
-		return share_write(disk->log_fd, notes[note], data, len, 0600,
-		    (gid_t)-1);
+		return share_write_atomically(disk->log_fd, notes[note], data,
+		    len, 0600, (gid_t)-1);
 	if (fsdur_pwrite_all(disk->last_fd, data, len, 0) == -1)
 		return -1;
 	return sync ? fsdur_sync(disk->last_fd) : 0;

@@ -366,7 +366,7 @@ stream_open(int fd, enum stream_role role, bool tcp, bool needs_auth)
 	*stream = (struct stream){ .role = role, .tcp = tcp,
 	    .needs_auth = needs_auth };
 	if (tcp && role != STREAM_CALL)
-		sock_tcp_caller(fd, stream->address);
+		sock_tcp_format_peer_ip(fd, stream->address);
 	attach_fd(stream, fd,
 	    tcp && role == STREAM_CLIENT && !trust_allows_plain_clients() ?
 	    HANDSHAKING : OPEN);
@@ -468,7 +468,7 @@ void
 stream_use_client_timeouts(struct stream *stream)
 {
 	if (stream->tcp)
-		(void)sock_tcp_expect_client(stream->fd);
+		(void)sock_tcp_set_client_timeouts(stream->fd);
 }
 
 /*

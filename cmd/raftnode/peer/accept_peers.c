@@ -78,8 +78,8 @@ admit_socket(int fd, bool tcp)
 	struct sock_peer who;
 
 	if (tcp)
-		return sock_tcp_expect_node(fd) == 0;
-	if (sock_check(fd, false, &who) == 0)
+		return sock_tcp_set_node_timeouts(fd) == 0;
+	if (sock_check_peer_user(fd, false, &who) == 0)
 		return true;
 	log_warn("peer_refused uid=%ju", (uintmax_t)who.uid);
 	return false;

@@ -508,8 +508,8 @@ conn_accept(struct node *node, int listener, bool tcp)
 		struct stream *stream = stream_open(fd, STREAM_CLIENT, tcp,
 		    needs_password);
 
-		if (tcp ? sock_tcp_expect_client(fd) == -1 :
-		    sock_check(fd, false, &who) == -1) {
+		if (tcp ? sock_tcp_set_client_timeouts(fd) == -1 :
+		    sock_check_peer_user(fd, false, &who) == -1) {
 			log_warn("client_refused uid=%ju",
 			    (uintmax_t)who.uid);
 			refuse_connection(stream,

@@ -192,7 +192,7 @@ supports_host_names(const struct node *node)
 
 	consensus_get_members(node->consensus, false, &members);
 	for (size_t i = 0; i < members.cnt; i++)
-		if (sock_tcp_named(members.list[i].address))
+		if (sock_tcp_has_host_name(members.list[i].address))
 			return true;
 	fsm_get_info(node->fsm, &info);
 	return info.level >= HOST_NAMES_LEVEL;
@@ -219,7 +219,7 @@ member_run_command(const struct request *request)
 		forward_change(node, request);
 	} else if (!consensus_is_serving(node->consensus)) {
 		conn_reply_error(request->conn, CONSENSUS_TOO_NEW);
-	} else if (sock_tcp_named(change.address) &&
+	} else if (sock_tcp_has_host_name(change.address) &&
 	    !supports_host_names(node)) {
 		conn_reply_error(request->conn,
 		    "ERR host names wait until every member has run release "

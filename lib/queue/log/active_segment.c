@@ -234,7 +234,8 @@ create_segment(struct wal *wal, uint64_t base, uint64_t seq, uint32_t epoch,
 	snprintf(tmp, sizeof(tmp), ".%s", name);
 	wal->has_synced = false;
 	wal_head_encode(wal, &head, raw);
-	if ((fd = share_new(wal->dirfd, tmp, wal->mode, wal->gid)) == -1)
+	if ((fd = share_recreate_file(wal->dirfd, tmp, wal->mode,
+	    wal->gid)) == -1)
 		return -1;
 	if (preallocate_segment(wal, fd) == -1 ||
 	    fsdur_pwrite_all(fd, raw, sizeof(raw), 0) == -1)
@@ -439,7 +440,7 @@ wal_ensure_current(struct wal *wal, struct stat *st)
 	uint64_t tail = shared_load(&offsets->tail);
 
 	if (wal_open_current(wal) == 0) {
-		if (fsdur_stat(wal->fd, st) == -1)
+		if (fsdur_stat_size_and_links(wal->fd, st) == -1)
 			return -1;
 		if (st->st_size >= (off_t)(WAL_HEAD_SIZE + tail - wal->fd_base))
 			return 0;
@@ -455,5 +456,5 @@ wal_ensure_current(struct wal *wal, struct stat *st)
 		    shared_load(&offsets->lost_gen) + 1);
 	publish_segment(wal, tail, (uint32_t)shared_load(&offsets->epoch));
 	wal_publish_durable(wal, tail, shared_load(&offsets->tail_seq));
-	return fsdur_stat(wal->fd, st);
+	return fsdur_stat_size_and_links(wal->fd, st);
 }

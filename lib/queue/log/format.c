@@ -108,7 +108,7 @@ wal_batch_encode(const struct wal *wal, uint64_t pos,
 	le_put32(out + 28, batch->body_crc);
 	le_put64(out + 32, batch->floor);
 	le_put32(out, crc32c(out + 4, WAL_BATCH_SIZE - 4) ^
-	    crc_place(wal->seed, pos, batch->seq));
+	    crc_position_hash(wal->seed, pos, batch->seq));
 }
 
 int
@@ -118,7 +118,7 @@ wal_batch_decode(const struct wal *wal, uint64_t pos, const unsigned char *in,
 	batch->seq = le_get64(in + 16);
 	if (le_get32(in + 4) != WAL_BATCH_MAGIC ||
 	    le_get32(in) != (crc32c(in + 4, WAL_BATCH_SIZE - 4) ^
-	    crc_place(wal->seed, pos, batch->seq)))
+	    crc_position_hash(wal->seed, pos, batch->seq)))
 		goto bad;
 	batch->body_len = le_get32(in + 8);
 	batch->count = le_get32(in + 12);
@@ -142,7 +142,8 @@ wal_run_encode(const struct wal *wal, uint64_t pos, uint64_t len,
 	le_put32(out, RUN_MAGIC);
 	le_put64(out + 8, pos);
 	le_put64(out + 16, len);
-	le_put32(out + 4, crc32c(out + 8, 16) ^ crc_place(wal->seed, pos, len));
+	le_put32(out + 4,
+	    crc32c(out + 8, 16) ^ crc_position_hash(wal->seed, pos, len));
 }
 
 int
@@ -152,7 +153,7 @@ wal_run_decode(const struct wal *wal, const unsigned char *in, uint64_t *pos,
 	*pos = le_get64(in + 8);
 	*len = le_get64(in + 16);
 	if (le_get32(in) == RUN_MAGIC && le_get32(in + 4) ==
-	    (crc32c(in + 8, 16) ^ crc_place(wal->seed, *pos, *len)))
+	    (crc32c(in + 8, 16) ^ crc_position_hash(wal->seed, *pos, *len)))
 		return 0;
 	errno = EBADMSG;
 	return -1;

@@ -83,7 +83,7 @@ block_signals_and_set_owner(struct lock *lock, unsigned int which)
 	if (lock->owner != NULL)
 		atomic_store_explicit(&lock->owner[which], (uint64_t)getpid(),
 		    memory_order_relaxed);
-	if (fsdur_stat(lock->fd, &st) == 0) {
+	if (fsdur_stat_size_and_links(lock->fd, &st) == 0) {
 		if (st.st_nlink > 0 || lock->nameless)
 			return 0;
 		errno = ENOENT;

@@ -116,7 +116,7 @@ struct wal {
 	gid_t gid;			/* Their group; see multiuser_file.h. */
 	const char *magic;		/* 8 bytes that name the kind of log. */
 	unsigned char id[16];		/* The queue's id, for every header. */
-	uint64_t seed;			/* The seed for crc_place(). */
+	uint64_t seed;			/* The seed for crc_position_hash(). */
 	uint64_t limit;			/* A segment is full at this size. */
 	/*
 	 * This many bytes are preallocated beyond the limit, so that appending

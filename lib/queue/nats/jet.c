@@ -62,12 +62,12 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
 }
 
 static void
-jet_set_patience(struct queue *queue, struct mono deadline)
+jet_set_deadline(struct queue *queue, struct mono deadline)
 {
 	struct jet *q = jet_from_queue(queue);
 
 	if (taker_has_thread(q->taker))
-		taker_set_patience(q->taker, deadline);
+		taker_set_deadline(q->taker, deadline);
 	else
 		q->patience = deadline;
 }
@@ -102,7 +102,7 @@ jet_get_limits(struct queue *queue, struct queue_limits *limits)
 	}
 	/* Do not wait a second time for a server that has just been silent. */
 	if (!q->calls.gave_up)
-		(void)jet_refresh_state(q);
+		(void)jet_fetch_state_if_stale(q);
 	jet_get_cached_limits(q, limits);
 }
 
@@ -127,11 +127,11 @@ jet_has_pending_take(const struct queue *queue)
 }
 
 static int
-jet_finish_work(struct queue *queue)
+jet_finish_background_work(struct queue *queue)
 {
 	struct jet_taker *taker = jet_from_queue(queue)->taker;
 
-	return taker == NULL ? 0 : taker_finish_work(taker);
+	return taker == NULL ? 0 : taker_stop_thread_and_drain(taker);
 }
 
 static int
@@ -174,7 +174,7 @@ const struct queue_ops queue_jet_ops = {
 	.open = jet_open,
 	.close = jet_close,
 	.remove = jet_remove,
-	.set_deadline = jet_set_patience,
+	.set_deadline = jet_set_deadline,
 	.id = jet_get_id,
 	.warn_if_lossy = jet_warn_if_lossy,
 	.warn_about_new = jet_warn_if_lossy,
@@ -193,7 +193,7 @@ const struct queue_ops queue_jet_ops = {
 	.has_pending_take = jet_has_pending_take,
 	.hold_safety = jet_hold_safety,
 	.begin_retry = jet_begin_retry,
-	.finish = jet_finish_work,
+	.finish = jet_finish_background_work,
 	.take = jet_take,
 	.claim_next = jet_claim_next,
 	.settle = jet_settle,
@@ -208,7 +208,7 @@ const struct queue_ops queue_jet_ops = {
 	.add_slow_stats = jet_add_slow_stats,
 	.browse = jet_browse,
 	.find = jet_find,
-	/* There is no hold: the server does not say who has a message. */
+	/* get_hold_info is missing: the server does not name holders. */
 	.dead_next = jet_dead_next,
 	.requeue_or_rm_dead = jet_requeue_or_rm_dead,
 	.find_new_seq = jet_find_new_seq,

@@ -183,7 +183,7 @@ net_save_log(struct netctl_client *net, const char *path)
 
 	if (lines == NULL)
 		return -1;
-	out = fsdur_output(path);
+	out = fsdur_fopen_private_output(path);
 	if (out == NULL)
 		return -1;
 	failed = fputs(lines, out) == EOF;

@@ -40,7 +40,7 @@ create_numbered_history_file(const char *stem)
 			return path;
 		}
 		if (errno != EEXIST)
-			err(exit_status_made(errno), "%s", path);
+			err(exit_status_for_create(errno), "%s", path);
 		free(path);
 	}
 }
@@ -48,10 +48,10 @@ create_numbered_history_file(const char *stem)
 static FILE *
 create_file(const char *path)
 {
-	FILE *file = fsdur_output(path);
+	FILE *file = fsdur_fopen_private_output(path);
 
 	if (file == NULL || fcntl(fileno(file), F_SETFL, O_APPEND) == -1)
-		err(exit_status_made(errno), "%s", path);
+		err(exit_status_for_create(errno), "%s", path);
 	return file;
 }
 

@@ -193,7 +193,7 @@ parse_address_or_fail(const char *text, struct address *address,
 
 	if (address_parse(text, address) == 0)
 		return true;
-	if (sock_tcp_named(text))
+	if (sock_tcp_has_host_name(text))
 		hint = "; only the target may have a host name";
 	else if (strlen(text) >= SOCK_ADDRESS_MAX)
 		hint = "; use " SOCK_TCP_FORM;

@@ -104,7 +104,7 @@ delivery_preview_payload(const struct delivery *delivery, const char *start,
 	if (start == NULL)
 		start = delivery->small;
 	while (len < most && start[len] != '\n' && start[len] != '\0') {
-		size_t size = utf8_next(start + len, most - len);
+		size_t size = utf8_char_len(start + len, most - len);
 
 		if (size == 0)
 			break;

@@ -86,7 +86,7 @@ reorder_open(struct source *source, struct mux *mux)
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
 	TAILQ_INIT(&buffer->entries);
 	if (queue_holder_open(buffer->queue, &buffer->holder) == -1)
-		exit(queue_warn(consumer->options->path, NULL));
+		exit(queue_report_error(consumer->options->path, NULL));
 	return buffer;
 }
 
@@ -467,9 +467,9 @@ report_lost_output(struct entry *entry)
 	entry->lost_output = true;
 	if (buffer->error_status != 0)
 		return;
-	buffer->error_status = exit_status_made(errno);
+	buffer->error_status = exit_status_for_create(errno);
 	warnx("%s: cannot keep the output of a job: %s; set TMPDIR to another "
-	    "directory", fsdur_temp_dir(), strerror(errno));
+	    "directory", fsdur_get_temp_dir(), strerror(errno));
 }
 
 int

@@ -103,11 +103,11 @@ int
 spawner_open(struct spawner **spawnerp, const struct options *options)
 {
 	size_t environ_cnt = count_words(environ);
-	char *path = child_find(options->command[0]);
+	char *path = child_find_in_path(options->command[0]);
 	struct spawner *spawner;
 
 	if (path == NULL) {
-		int status = child_status_of(errno);
+		int status = child_exec_error_status(errno);
 
 		warn("%s", options->command[0]);
 		return status;
@@ -294,7 +294,7 @@ open_command_stdin(struct spawner *spawner, const struct deliveries *messages)
 
 	/* After "qpush |", our own standard input is not the terminal. */
 	if (options->expand && spawn_shares_terminal(options) &&
-	    child_foreground())
+	    child_we_own_terminal())
 		return open("/dev/tty", O_RDWR | O_CLOEXEC);
 	if (options->argument)
 		return open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -414,7 +414,8 @@ start_job(struct spawner *spawner, const struct spawn_plan *plan,
 {
 	struct child_fd fds[4 + INPUT_QUEUES_MAX * QUEUE_CLAIM_FDS];
 	const struct options *options = spawner->options;
-	bool foreground = spawn_shares_terminal(options) && child_foreground();
+	bool foreground = spawn_shares_terminal(options) &&
+	    child_we_own_terminal();
 	struct job_plan job_plan = {
 		.command = { .argv = spawner->argv, .path = spawner->path,
 		    .env = spawner->envp, .fds = fds, .foreground = foreground,
@@ -464,7 +465,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 		export_number(spawner, "Q_COUNT", passed_cnt);
 	plan->stdin_fd = open_command_stdin(spawner, messages);
 	if (plan->stdin_fd == -1)
-		return queue_warn(queue_path, NULL);
+		return queue_report_error(queue_path, NULL);
 	is_watched = unread_input_watch(plan->stdin_fd);
 	status = start_job(spawner, plan, jobp);
 	if (!is_watched)

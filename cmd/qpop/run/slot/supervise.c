@@ -47,7 +47,7 @@ slot_interrupt(struct slot *slot, const struct job_signal *received)
 	    job_has_exited(slot->job))
 		return;
 	slot->cause = END_INTERRUPTED;
-	job_forward(slot->job, received);
+	job_forward_signal(slot->job, received);
 }
 
 /* Answers count only until we have decided to end the worker. */
@@ -116,7 +116,7 @@ slot_step(struct slot *slot)
 
 	if (!has_processes(slot))
 		return;
-	if (job_wants_terminal(slot->job) && !pool->warned_no_terminal) {
+	if (job_was_stopped_for_tty(slot->job) && !pool->warned_no_terminal) {
 		warnx("%s: " CHILD_NO_TERMINAL, pool->options->command[0]);
 		pool->warned_no_terminal = true;
 	}
@@ -192,7 +192,7 @@ stop_job_if_hold_unsafe(struct slot *slot)
 	if (slot->state != SLOT_STOPPING)
 		stop_processes(slot, END_HOLD_LOST);
 	if (safety == QUEUE_HOLD_LOST)
-		job_forward(slot->job, &kill_now);
+		job_forward_signal(slot->job, &kill_now);
 }
 
 void
@@ -207,7 +207,7 @@ slot_run_periodic_checks(struct slot *slot)
 	if (slot->state == SLOT_RUNNING && job_has_exited(slot->job))
 		return;
 	if (slot->terminal_signal == 0)
-		job_sample_signals(slot->job);
+		job_sample_ignored_signals(slot->job);
 	if (has_cancelled_message(slot))
 		stop_processes(slot, END_CANCELLED);
 	stop_job_if_hold_unsafe(slot);

@@ -183,14 +183,14 @@ forget_acknowledged(struct into *into)
 		    origin->group, &range.first, range.last + 1, &state);
 
 		if (unfinished == -1)
-			return queue_warn(into->origin.path, NULL);
+			return queue_report_error(into->origin.path, NULL);
 		if (unfinished == 1)
 			record->ranges[kept++] = range;
 	}
 	record->ranges_cnt = kept;
 	into->forget_at = mono_after(FORGET_GAP_NS);
 	if (queue_sync(origin->queue) == -1)
-		return queue_warn(into->origin.path, NULL);
+		return queue_report_error(into->origin.path, NULL);
 	return EX_OK;
 }
 
@@ -205,7 +205,7 @@ commit_changes(struct into *into)
 	 * cut took one that is in the file, it would be pushed again as new.
 	 */
 	if (queue_commit_all(into->origin.queue) == -1)
-		return queue_warn(into->origin.path, NULL);
+		return queue_report_error(into->origin.path, NULL);
 	if (mono_passed(into->forget_at) ||
 	    into->record.ranges_cnt > RANGES_KEPT_MAX)
 		status = forget_acknowledged(into);

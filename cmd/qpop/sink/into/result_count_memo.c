@@ -139,7 +139,8 @@ write_memo(const struct memo *memo, const struct target *target,
 		(void)unlinkat(target->directory_fd, name, 0);
 		return;
 	}
-	fd = share_open(target->directory_fd, name, target->mode, target->gid);
+	fd = share_open_or_create(target->directory_fd, name, target->mode,
+	    target->gid);
 	if (fd == -1)
 		return;
 	len = snprintf(text, sizeof(text), HEAD_FORMAT "command" NUMBER_FORMAT

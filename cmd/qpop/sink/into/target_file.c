@@ -30,7 +30,7 @@
 int
 target_report_error(const char *path)
 {
-	int status = exit_status_made(errno);
+	int status = exit_status_for_create(errno);
 
 	warn("%s", path);
 	return status;
@@ -112,8 +112,8 @@ open_file(struct target *target)
 		    quote_path(target->record_path));
 		return EX_CANTCREAT;
 	}
-	target->fd = share_open(target->directory_fd, name, PRIVATE_MODE,
-	    (gid_t)-1);
+	target->fd = share_open_or_create(target->directory_fd, name,
+	    PRIVATE_MODE, (gid_t)-1);
 	if (target->fd == -1 || fcntl(target->fd, F_SETFL, O_APPEND) == -1)
 		return target_report_error(target->path);
 	return EX_OK;
@@ -283,8 +283,8 @@ append_range_to_file(const struct target *target, uint64_t at, uint64_t end,
 static int
 move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 {
-	int fd = share_open(target->directory_fd, basename(target->cut_path),
-	    target->mode, target->gid);
+	int fd = share_open_or_create(target->directory_fd,
+	    basename(target->cut_path), target->mode, target->gid);
 	int status = EX_OK;
 
 	if (fd == -1)
@@ -421,7 +421,8 @@ target_write_draft_record(const struct target *target,
 
 	if (fsdur_sync(target->fd) == -1)
 		return target_report_error(target->path);
-	fd = share_new(target->directory_fd, name, target->mode, target->gid);
+	fd = share_recreate_file(target->directory_fd, name, target->mode,
+	    target->gid);
 	if (fd == -1)
 		return target_report_error(target->record_path);
 	if (commit_record_encode(record, &text) == -1 ||

@@ -112,7 +112,8 @@ page_is_removed(const struct page *page)
 {
 	struct stat st;
 
-	return !page->snapshot && fsdur_stat(page->fd, &st) == 0 &&
+	return !page->snapshot &&
+	    fsdur_stat_size_and_links(page->fd, &st) == 0 &&
 	    st.st_nlink == 0;
 }
 

@@ -40,7 +40,7 @@
 static void
 read_boot_id(char id[BOOT_ID_SIZE])
 {
-	const char *test_id = fault_boot_id();
+	const char *test_id = fault_get_fake_boot_id();
 	ssize_t len;
 	int fd;
 

@@ -123,7 +123,7 @@ disk_open_page(struct disk *disk)
 	 */
 	if (page->fd == -1 && errno == ENOENT &&
 	    fsdur_sync_dir(disk->files.dirfd) == 0)
-		page->fd = share_open(disk->files.dirfd, "control",
+		page->fd = share_open_or_create(disk->files.dirfd, "control",
 		    disk->files.file_mode, disk->files.gid);
 	if (page->fd == -1 || fstat(page->fd, &st) == -1)
 		return -1;

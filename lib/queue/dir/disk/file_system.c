@@ -63,7 +63,7 @@ static const struct {
 int
 fs_check_type(struct files *files, int fd, bool is_creating, bool force)
 {
-	const char *test_name = fault_fs_name();
+	const char *test_name = fault_get_fake_fs_type();
 	enum fs_class class = LOCAL;
 	struct statfs fs;
 

@@ -120,7 +120,7 @@ holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
 		*id = (random64() & RANDOM_MASK) | get_boot_bits(disk);
 		*id |= compute_uses_lock_tag(*id) | kind;
 		holder_fifo_name(*id, name);
-		*fd = share_fifo(disk->files.holders_fd, name,
+		*fd = share_create_fifo(disk->files.holders_fd, name,
 		    disk->files.file_mode, disk->files.gid);
 		/*
 		 * ENOENT means that another process has deleted the new FIFO.

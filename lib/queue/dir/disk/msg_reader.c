@@ -48,7 +48,7 @@ msg_number_and_checksum(const struct wal *wal, unsigned char *body,
 		msg_prefetch(rec, body_len - off);
 		le_put32(rec + MSG_EPOCH, at->epoch);
 		le_put64(rec + MSG_SEQ, seq);
-		crc = le_get32(rec) ^ crc_place(seed, pos + off, seq);
+		crc = le_get32(rec) ^ crc_position_hash(seed, pos + off, seq);
 		le_put32(rec, crc);
 		sum = add_to_batch_checksum(sum, crc);
 		off += size;
@@ -63,7 +63,8 @@ checksum_matches(const struct wal *wal, const unsigned char *data, uint64_t pos)
 {
 	size_t len = MSG_HEAD_SIZE + (size_t)le_get32(data + MSG_EXT) +
 	    le_get32(data + MSG_PAYLOAD);
-	uint32_t place = crc_place(wal->seed ^ le_get32(data + MSG_EPOCH), pos,
+	uint32_t place = crc_position_hash(
+	    wal->seed ^ le_get32(data + MSG_EPOCH), pos,
 	    le_get64(data + MSG_SEQ));
 
 	return (le_get32(data) ^ place) == crc32c(data + MSG_PAYLOAD,
@@ -116,7 +117,8 @@ uint32_t
 journal_checksum_batch(const struct wal *wal, unsigned char *body,
     size_t body_len, const struct wal_place *at)
 {
-	return crc32c(body, body_len) ^ crc_place(wal->seed, at->pos, at->seq);
+	return crc32c(body, body_len) ^
+	    crc_position_hash(wal->seed, at->pos, at->seq);
 }
 
 int
@@ -124,7 +126,7 @@ journal_verify_batch(const struct wal *wal, const unsigned char *body,
     const struct wal_batch *batch, uint64_t pos)
 {
 	if (batch->body_crc != (crc32c(body, batch->body_len) ^
-	    crc_place(wal->seed, pos, batch->seq))) {
+	    crc_position_hash(wal->seed, pos, batch->seq))) {
 		errno = EBADMSG;
 		return -1;
 	}

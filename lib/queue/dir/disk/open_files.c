@@ -60,7 +60,8 @@ open_subdirs(struct files *files)
 		    O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
 		/* index/ and holders/ can be recreated without a loss. */
 		if (*fds[i] == -1 && errno == ENOENT && is_derived)
-			*fds[i] = share_dir(files->dirfd, owned_subdirs[i],
+			*fds[i] = share_open_or_create_dir(files->dirfd,
+			    owned_subdirs[i],
 			    owned_dir_mode(files->file_mode), files->gid);
 		if (*fds[i] != -1 || (is_derived && files->mode == QUEUE_READ &&
 		    (errno == EACCES || errno == EROFS)))

@@ -74,8 +74,8 @@ settings_write(const struct files *files, const char *name, bool force)
 	    files->gid == (gid_t)-1 ? (int64_t)-1 : (int64_t)files->gid,
 	    files->segment, force, files->first_groups) == 0 &&
 	    buf_printf(&text, "crc %08x\n", crc32c(text.data, text.len)) == 0)
-		rc = share_write(files->dirfd, name, text.data, text.len,
-		    files->file_mode, files->gid);
+		rc = share_write_atomically(files->dirfd, name, text.data,
+		    text.len, files->file_mode, files->gid);
 	buf_release(&text);
 	return rc;
 }

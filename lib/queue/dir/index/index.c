@@ -275,7 +275,7 @@ index_create(struct index *ix, uint64_t gen)
 	if (ix->disk->page.snapshot || gen == INDEX_IN_MEMORY)
 		fd = memfd_create("index", MFD_CLOEXEC);
 	else
-		fd = share_new(ix->disk->files.index_fd, name,
+		fd = share_recreate_file(ix->disk->files.index_fd, name,
 		    ix->disk->files.file_mode, ix->disk->files.gid);
 	if (fd == -1)
 		return index_fail_lmdb(ix, errno);

@@ -113,7 +113,8 @@ open_temp_file(struct disk *disk, struct writer *writer)
 	    (writer->fd = openat(disk->files.state_fd, writer->tmp_name,
 	    O_RDWR | FSDUR_INSIDE)) == -1)
 		(void)unlinkat(disk->files.state_fd, writer->tmp_name, 0);
-	if (writer->fd == -1 && (writer->fd = share_new(disk->files.state_fd,
+	if (writer->fd == -1 &&
+	    (writer->fd = share_recreate_file(disk->files.state_fd,
 	    writer->tmp_name, disk->files.file_mode, disk->files.gid)) == -1)
 		return -1;
 	return flock(writer->fd, LOCK_EX | LOCK_NB);

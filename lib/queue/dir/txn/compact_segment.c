@@ -338,7 +338,7 @@ compact_segment(struct engine *engine, const struct segment *segment,
 
 	snprintf(copy.tmp_name, sizeof(copy.tmp_name), ".c%016" PRIx64,
 	    segment->base);
-	copy.fd = share_new(disk->files.log_fd, copy.tmp_name,
+	copy.fd = share_recreate_file(disk->files.log_fd, copy.tmp_name,
 	    disk->files.file_mode, disk->files.gid);
 	if (copy.fd == -1)
 		return -1;

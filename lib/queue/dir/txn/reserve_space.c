@@ -193,9 +193,9 @@ reserve_for_ids(struct disk *disk, uint64_t ids_cnt)
 		rc = preallocate_and_close(open_index_file(disk), SPARE_MIN,
 		    2 * SPARE_MIN);
 	if (rc == 0)
-		rc = preallocate_and_close(share_open(disk->files.state_fd,
-		    RESERVE_FILE, disk->files.file_mode, disk->files.gid),
-		    room, room);
+		rc = preallocate_and_close(
+		    share_open_or_create(disk->files.state_fd, RESERVE_FILE,
+		    disk->files.file_mode, disk->files.gid), room, room);
 	word_put(&disk->page.ctl->no_space, rc == -1);
 	return rc;
 }

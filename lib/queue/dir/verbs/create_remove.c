@@ -80,7 +80,8 @@ static int
 create_subdirs(const struct files *files)
 {
 	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
-		int fd = share_dir(files->dirfd, owned_subdirs[i],
+		int fd = share_open_or_create_dir(files->dirfd,
+		    owned_subdirs[i],
 		    owned_dir_mode(files->file_mode), files->gid);
 
 		if (fd == -1)
@@ -110,12 +111,12 @@ create_locked_dir(struct files *files, const struct split_path *place)
 	if (files->gid == (gid_t)-1)
 		files->gid = (st.st_mode & S_ISGID) != 0 ||
 		    (geteuid() == 0 && st.st_uid != 0) ? st.st_gid : getegid();
-	files->dirfd = share_create_dir(place->parent,
+	files->dirfd = share_create_temp_dir(place->parent,
 	    owned_dir_mode(files->file_mode), files->gid, tmp);
 	if (files->dirfd == -1)
 		return -1;
 	if (flock(files->dirfd, LOCK_EX) == 0 &&
-	    share_name(place->parent, tmp, place->base) == 0)
+	    share_rename_noreplace(place->parent, tmp, place->base) == 0)
 		return 0;
 	saved_errno = errno;
 	(void)unlinkat(place->parent, tmp, AT_REMOVEDIR);
@@ -195,7 +196,8 @@ adopt_existing_dir(struct files *files, struct stat *original)
 	if ((st.st_mode & 0777) == mode &&
 	    (st.st_gid == files->gid || group_perms_equal_others(mode)))
 		return 0;
-	return share_set(files->dirfd, files->dirfd, mode, files->gid);
+	return share_set_owner_and_mode(files->dirfd, files->dirfd, mode,
+	    files->gid);
 }
 
 static int

@@ -19,7 +19,7 @@
 /* --- errors -------------------------------------------------------------- */
 
 static void
-report_error(struct jet_engine *engine)
+post_error_to_mailbox(struct jet_engine *engine)
 {
 	struct mailbox *mailbox = engine->mailbox;
 	int errnum = errno;
@@ -40,30 +40,30 @@ static void
 report_failed_take(struct jet_engine *engine)
 {
 	if (errno != ECONNRESET || (engine->wanted > 0 && !queue_interrupted()))
-		report_error(engine);
+		post_error_to_mailbox(engine);
 }
 
 /* --- round trips ---------------------------------------------------------- */
 
 /* Forget a message without notifying the server. */
 static void
-drop_message(struct jet_engine *engine, struct jet_held *held)
+forget_held_message(struct jet_engine *engine, struct jet_held *held)
 {
 	if (held->state != HELD_LEASED)
 		held->disposition = QUEUE_BACK;
-	pull_begin_settling(&engine->pull, held);
-	pull_end_settling(&engine->pull, held);
+	pull_on_settle_begun(&engine->pull, held);
+	pull_on_settle_ended(&engine->pull, held);
 	holds_remove(engine->holds, held);
 }
 
 /* Forget a message, and put it back without waiting if our hold is safe. */
 static void
-abandon_message(struct jet_engine *engine, struct jet_held *held)
+put_back_if_safe_and_forget(struct jet_engine *engine, struct jet_held *held)
 {
 	if (held->state == HELD_RENEWED &&
 	    holds_get_safety(engine->holds, held) == QUEUE_HOLD_SAFE)
 		notes_put_back_uncounted(engine->q, held);
-	drop_message(engine, held);
+	forget_held_message(engine, held);
 }
 
 /* Without memory the messages stay held until the queue is closed. */
@@ -77,7 +77,7 @@ begin_round_trips(struct jet_engine *engine, enum trips_kind kind,
 		return;
 	trips = round_trips_open(kind, list, cnt);
 	if (trips == NULL) {
-		report_error(engine);
+		post_error_to_mailbox(engine);
 		held_list_init(list);
 		return;
 	}
@@ -89,7 +89,7 @@ begin_round_trips(struct jet_engine *engine, enum trips_kind kind,
 		engine->preparing += cnt;
 	if (kind == TRIPS_SETTLE || kind == TRIPS_PUT_BACK)
 		for (size_t i = 0; i < cnt; i++)
-			pull_begin_settling(&engine->pull, trips->held[i]);
+			pull_on_settle_begun(&engine->pull, trips->held[i]);
 }
 
 /* Messages that go back share their round trips, to keep their order. */
@@ -125,7 +125,7 @@ put_back_messages(struct jet_engine *engine, struct held_list *list)
 
 /* Move all but the first cnt messages of the list to surplus. */
 static void
-cut_surplus(struct held_list *list, size_t cnt, struct held_list *surplus)
+move_list_tail(struct held_list *list, size_t cnt, struct held_list *surplus)
 {
 	struct held_list kept;
 
@@ -152,7 +152,7 @@ offer_prepared_messages(struct jet_engine *engine,
 		struct jet_held *held = trips->held[i];
 
 		if (held->may_be_out_of_order) {
-			drop_message(engine, held);
+			forget_held_message(engine, held);
 			search_restart(&engine->search);
 		} else if (engine->how.strict_hold &&
 		    holds_get_safety(engine->holds, held) != QUEUE_HOLD_SAFE) {
@@ -175,7 +175,8 @@ offer_prepared_messages(struct jet_engine *engine,
 }
 
 static void
-end_preparing(struct jet_engine *engine, const struct round_trips *trips)
+offer_or_abandon_prepared(struct jet_engine *engine,
+    const struct round_trips *trips)
 {
 	engine->preparing -= trips->cnt;
 	if (jet_call_get_result(&trips->call) == 0) {
@@ -184,14 +185,15 @@ end_preparing(struct jet_engine *engine, const struct round_trips *trips)
 	}
 	report_failed_take(engine);
 	for (size_t i = 0; i < trips->cnt; i++)
-		abandon_message(engine, trips->held[i]);
+		put_back_if_safe_and_forget(engine, trips->held[i]);
 }
 
 static void
-end_early_settling(struct jet_engine *engine, const struct round_trips *trips)
+report_early_settle_done(struct jet_engine *engine,
+    const struct round_trips *trips)
 {
 	if (jet_call_get_result(&trips->call) == -1)
-		report_error(engine);
+		post_error_to_mailbox(engine);
 	mailbox_lock(engine->mailbox);
 	engine->mailbox->is_early_done = true;
 	mailbox_unlock(engine->mailbox);
@@ -208,12 +210,13 @@ report_dead_letter(struct jet_engine *engine, const struct jet_held *held)
 	rc = buf_put(&engine->mailbox->deaths, &death, sizeof(death));
 	mailbox_unlock(engine->mailbox);
 	if (rc == -1)
-		report_error(engine);
+		post_error_to_mailbox(engine);
 	engine->has_news = true;
 }
 
 static void
-end_settling(struct jet_engine *engine, const struct round_trips *trips)
+clean_up_settled_messages(struct jet_engine *engine,
+    const struct round_trips *trips)
 {
 	int rc = jet_call_get_result(&trips->call);
 
@@ -224,7 +227,7 @@ end_settling(struct jet_engine *engine, const struct round_trips *trips)
 	if (rc == -1 && trips->kind == TRIPS_PUT_BACK)
 		report_failed_take(engine);
 	else if (rc == -1 && errno != ESTALE)
-		report_error(engine);
+		post_error_to_mailbox(engine);
 	for (size_t i = 0; i < trips->cnt; i++) {
 		struct jet_held *held = trips->held[i];
 		bool spent = held->disposition == QUEUE_DIE &&
@@ -241,7 +244,7 @@ end_settling(struct jet_engine *engine, const struct round_trips *trips)
 		if (rc == -1 && spent &&
 		    holds_get_safety(engine->holds, held) == QUEUE_HOLD_SAFE)
 			notes_put_back_uncounted(engine->q, held);
-		pull_end_settling(&engine->pull, held);
+		pull_on_settle_ended(&engine->pull, held);
 		holds_remove(engine->holds, held);
 	}
 }
@@ -272,11 +275,11 @@ advance_round_trips(struct jet_engine *engine)
 		    must_await_earlier_messages(engine, trips))
 			continue;
 		if (trips->kind == TRIPS_PREPARE)
-			end_preparing(engine, trips);
+			offer_or_abandon_prepared(engine, trips);
 		else if (trips->kind == TRIPS_SETTLE_EARLY)
-			end_early_settling(engine, trips);
+			report_early_settle_done(engine, trips);
 		else
-			end_settling(engine, trips);
+			clean_up_settled_messages(engine, trips);
 		TAILQ_REMOVE(&engine->open_trips, trips, link);
 		free(trips);
 		ended = true;
@@ -311,7 +314,7 @@ count_messages_to_request(const struct jet_engine *engine)
 
 /* qpop -W limits only taking, so it does not apply while we hold a message. */
 static struct mono
-choose_patience(const struct jet_engine *engine)
+choose_give_up_deadline(const struct jet_engine *engine)
 {
 	if (holds_get_next(engine->holds, NULL) != NULL)
 		return MONO_NEVER;
@@ -319,7 +322,7 @@ choose_patience(const struct jet_engine *engine)
 }
 
 static void
-read_mailbox(struct jet_engine *engine)
+apply_mailbox_requests(struct jet_engine *engine)
 {
 	struct mailbox *mailbox = engine->mailbox;
 	struct held_list settled, early, surplus;
@@ -332,13 +335,14 @@ read_mailbox(struct jet_engine *engine)
 	engine->how = mailbox->how;
 	engine->search.group = mailbox->group;
 	if (engine->mode == ENGINE_BACKGROUND)
-		engine->q->patience = choose_patience(engine);
+		engine->q->patience = choose_give_up_deadline(engine);
 	engine->wanted = mailbox->wanted;
 	if (mailbox->group == 0 || mailbox->errnum != 0)
 		engine->wanted = 0;
 	held_list_move(&settled, &mailbox->settled, SIZE_MAX);
 	held_list_move(&early, &mailbox->early, SIZE_MAX);
-	cut_surplus(&mailbox->ready, count_wanted_messages(engine), &surplus);
+	move_list_tail(&mailbox->ready, count_wanted_messages(engine),
+	    &surplus);
 	engine->ready = mailbox->ready.cnt;
 	mailbox_unlock(mailbox);
 	/*
@@ -346,7 +350,7 @@ read_mailbox(struct jet_engine *engine)
 	 * keeps an earlier one from arriving after the hold has expired.
 	 */
 	if (engine->how.strict_hold && !was_strict)
-		connection_limit_delay(engine->q->connection,
+		connection_set_tcp_timeout(engine->q->connection,
 		    (int64_t)engine->q->settings.ack_wait_ns / 3);
 	if (engine->how.strict_hold && engine->q->replicas > 1)
 		holds_require_majority(engine->holds);
@@ -370,13 +374,13 @@ request_messages(struct jet_engine *engine)
 	if (rc == -1 && errno == ENOTCONN)
 		return false;
 	if (rc == -1)
-		report_error(engine);
+		post_error_to_mailbox(engine);
 	return true;
 }
 
 /* Begin to prepare the arrived messages that are wanted; put back the rest. */
 static void
-accept_arrivals(struct jet_engine *engine)
+prepare_or_put_back_arrivals(struct jet_engine *engine)
 {
 	struct held_list *arrived = &engine->pull.arrived, surplus;
 	uint64_t room = subtract_or_zero(count_wanted_messages(engine),
@@ -388,12 +392,12 @@ accept_arrivals(struct jet_engine *engine)
 	 * retries in time.
 	 */
 	if (room == 0 && engine->mode != ENGINE_BACKGROUND)
-		fairness_end_turn(&engine->pull.fairness, arrived);
-	fairness_end_turn_if_due(&engine->pull.fairness, room > 0, arrived);
+		fairness_end_untried_turn(&engine->pull.fairness, arrived);
+	fairness_end_untried_if_due(&engine->pull.fairness, room > 0, arrived);
 	if (engine->mode == ENGINE_BETWEEN_TAKES && engine->wanted == 0)
 		return;
 	held_list_init(&surplus);
-	cut_surplus(arrived, room, &surplus);
+	move_list_tail(arrived, room, &surplus);
 	put_back_messages(engine, &surplus);
 	cnt = arrived->cnt;
 	if (cnt == 0 || !search_has_fresh_state(&engine->search))
@@ -405,7 +409,7 @@ accept_arrivals(struct jet_engine *engine)
 }
 
 static void
-write_mailbox(struct jet_engine *engine)
+post_status_to_mailbox(struct jet_engine *engine)
 {
 	struct mailbox *mailbox = engine->mailbox;
 	struct jet *q = engine->q;
@@ -442,11 +446,11 @@ jet_engine_step(struct jet_engine *engine)
 
 	pull_run_timers(&engine->pull);
 	do {
-		read_mailbox(engine);
+		apply_mailbox_requests(engine);
 		connected = request_messages(engine);
-		accept_arrivals(engine);
+		prepare_or_put_back_arrivals(engine);
 	} while (advance_round_trips(engine));
-	write_mailbox(engine);
+	post_status_to_mailbox(engine);
 	next = pull_find_next_timer(&engine->pull);
 	return connected ? next : pick_earlier(next, mono_after(RECONNECT_NS));
 }
@@ -462,7 +466,7 @@ jet_engine_is_busy(const struct jet_engine *engine)
 
 /* Is there nothing in progress or available that could bring a message? */
 static bool
-is_stalled(const struct jet_engine *engine)
+is_out_of_messages(const struct jet_engine *engine)
 {
 	if (jet_engine_is_busy(engine) ||
 	    engine->ready + engine->pull.arrived.cnt > 0)
@@ -486,7 +490,7 @@ run_blocking_step(struct jet_engine *engine)
 
 /* Record once that the caller feeds another queue.  Return true if we did. */
 static bool
-record_chain_if_due(struct jet_engine *engine)
+record_chained_consumer_once(struct jet_engine *engine)
 {
 	struct mailbox *mailbox = engine->mailbox;
 	bool is_due;
@@ -511,11 +515,12 @@ jet_engine_wait(struct jet_engine *engine, struct mono until)
 	    MIN(pull_count_expected(&engine->pull), engine->how.max_messages);
 	int rc = 0;
 
-	if (run_blocking_step(engine) || record_chain_if_due(engine) ||
+	if (run_blocking_step(engine) || record_chained_consumer_once(engine) ||
 	    jet_diagnose_no_responders(engine->q))
 		return;
 	if (engine->wanted > 0)
-		rc = search_advance(&engine->search, is_stalled(engine));
+		rc = search_advance(&engine->search,
+		    is_out_of_messages(engine));
 	if (rc == -1)
 		report_failed_take(engine);
 	if (rc != 0)
@@ -535,7 +540,7 @@ jet_engine_drop_leased(struct jet_engine *engine)
 	    held = next) {
 		next = holds_get_next(engine->holds, held);
 		if (held->state == HELD_LEASED)
-			drop_message(engine, held);
+			forget_held_message(engine, held);
 	}
 }
 
@@ -546,7 +551,7 @@ jet_engine_drop_leased(struct jet_engine *engine)
  * puts deliveries back while nobody runs the engine.
  */
 static bool
-filter_arrival(void *arg, struct received *received)
+intercept_renewal_or_delivery(void *arg, struct received *received)
 {
 	struct jet_engine *engine = arg;
 	const char *word = jet_get_inbox_suffix(engine->q, received);
@@ -582,7 +587,8 @@ jet_engine_init(struct jet_engine *engine, struct jet *q,
     struct mailbox *mailbox)
 {
 	*engine = (struct jet_engine){ .q = q, .mailbox = mailbox,
-	    .holds = holds_open(q), .listener = { engine, filter_arrival,
+	    .holds = holds_open(q),
+	    .listener = { engine, intercept_renewal_or_delivery,
 	    on_message, step_during_blocking_call },
 	    .search.pull = &engine->pull };
 	if (engine->holds == NULL)
@@ -598,9 +604,9 @@ jet_engine_release(struct jet_engine *engine)
 {
 	struct jet_held *held;
 
-	holds_stop(engine->holds);
+	holds_stop_renewal_thread(engine->holds);
 	while ((held = holds_get_next(engine->holds, NULL)) != NULL)
-		abandon_message(engine, held);
+		put_back_if_safe_and_forget(engine, held);
 	failover_stop(engine->q);
 	pull_cancel_requests(&engine->pull);
 	connection_close(engine->q->connection);

@@ -90,7 +90,7 @@ is_too_new_to_renew(const struct holds *holds, const struct jet_held *held,
 
 /* Store a note, which needs a majority, and remove the previous one. */
 static void
-test_majority(struct jet *q, int64_t now_ns)
+send_majority_probe(struct jet *q, int64_t now_ns)
 {
 	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 16], reply[96];
 
@@ -151,12 +151,12 @@ renew_holds(void *arg)
 			break;
 	}
 	if (holds->needs_majority && !TAILQ_EMPTY(&holds->all))
-		test_majority(holds->q, now_ns);
+		send_majority_probe(holds->q, now_ns);
 	(void)pthread_mutex_unlock(&holds->lock);
 }
 
 void
-holds_send_first_renewal(struct holds *holds, struct jet_held *held,
+holds_guard_and_renew_if_old(struct holds *holds, struct jet_held *held,
     bool strict)
 {
 	/* A time in the future shows that the clocks disagree. */
@@ -249,7 +249,7 @@ holds_open(struct jet *q)
 }
 
 void
-holds_stop(struct holds *holds)
+holds_stop_renewal_thread(struct holds *holds)
 {
 	jet_ticker_stop(&holds->ticker);
 }

@@ -87,7 +87,7 @@ struct holds;
 /* Start the thread that renews holds.  Return NULL without memory. */
 struct holds *holds_open(struct jet *q);
 /* Stop that thread.  Call this before the connection is closed. */
-void	holds_stop(struct holds *holds);
+void	holds_stop_renewal_thread(struct holds *holds);
 void	holds_close(struct holds *holds);
 /* From now on a renewal counts only if we reach a majority of servers. */
 void	holds_require_majority(struct holds *holds);
@@ -102,7 +102,7 @@ struct jet_held *holds_add(struct holds *holds, struct received *received,
  * Mark a strict hold as guarded.  If the message is old, renew the hold at
  * once, since it would not survive a restart of the server.
  */
-void	holds_send_first_renewal(struct holds *holds, struct jet_held *held,
+void	holds_guard_and_renew_if_old(struct holds *holds, struct jet_held *held,
 	    bool strict);
 /* Call this before a NAK, because a renewal would undo its delay. */
 void	holds_stop_renewing(struct holds *holds, struct jet_held *held);

@@ -91,7 +91,8 @@ search_watch_for_changes(struct search *search)
 		search->restart_at =
 		    pick_earlier(search->restart_at, mono_after(CURRENT_NS));
 	}
-	return q->settings.paused ? 0 : pull_request_everywhere(search->pull);
+	return q->settings.paused ? 0 :
+	    pull_long_poll_all_partitions(search->pull);
 }
 
 /* A caller that takes single messages wants the oldest one first. */
@@ -118,7 +119,7 @@ prefer_oldest_partition(struct pull *pull)
  * partial survey brought nothing, we wait, so that the timeout applies.
  */
 static bool
-has_other_work(void *arg)
+has_work_despite_leaderless(void *arg)
 {
 	const struct search *search = arg;
 	const struct pull *pull = search->pull;
@@ -141,26 +142,26 @@ has_other_work(void *arg)
 }
 
 static int
-survey_consumers(struct search *search)
+refresh_partition_states(struct search *search)
 {
 	struct pull *pull = search->pull;
 	struct jet *q = pull->q;
 	struct mono requested_at = mono_now();
-	struct jet_work_test work = { has_other_work, search };
+	struct jet_work_test work = { has_work_despite_leaderless, search };
 	int rc;
 
 	search->stage = SEARCH_BEGUN;
 	search->events = pull->events;
 	search->awaiting = AWAITING_SURVEY;
-	rc = jet_survey_until_work(q, search->group, &work);
+	rc = jet_fetch_backlogs_until_work(q, search->group, &work);
 	search->awaiting = AWAITING_OTHER;
 	if (rc == -1 || (search->surveyed_at.ns == 0 &&
 	    prefer_oldest_partition(pull) == -1))
 		return -1;
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		if (!q->backlogs[i].is_outdated)
-			partition_on_survey(&pull->parts[i], &q->backlogs[i],
-			    requested_at);
+			partition_on_backlog_report(&pull->parts[i],
+			    &q->backlogs[i], requested_at);
 	search->was_partial = rc == 1;
 	if (!search->was_partial)
 		search->stage = SEARCH_SURVEYED;
@@ -171,7 +172,7 @@ survey_consumers(struct search *search)
 }
 
 static int
-read_settings(struct search *search)
+refetch_queue_settings(struct search *search)
 {
 	struct jet *q = search->pull->q;
 	uint64_t closed = q->settings.closed, paused = q->settings.paused;
@@ -211,7 +212,7 @@ static int
 revive_stuck_consumer(struct pull *pull, unsigned int part)
 {
 	struct jet *q = pull->q;
-	unsigned int stuck_cnt = partition_count_stuck(&pull->parts[part]);
+	unsigned int stuck_cnt = partition_increment_stuck(&pull->parts[part]);
 	char path[JET_SUBJECT_MAX];
 
 	if (stuck_cnt == 1)
@@ -223,7 +224,7 @@ revive_stuck_consumer(struct pull *pull, unsigned int part)
 		    "delivers nothing, with %" PRIu64 " in flight",
 		    jet_format_consumer_name(q, q->group, part, path),
 		    q->backlogs[part].in_flight);
-	if (pull_request_next(pull, part, STUCK_WAIT_NS) == -1 &&
+	if (pull_send_long_poll(pull, part, STUCK_WAIT_NS) == -1 &&
 	    errno != ENOTCONN)
 		return -1;
 	return 0;
@@ -234,7 +235,7 @@ revive_stuck_consumer(struct pull *pull, unsigned int part)
  * they do, 1 if the search must start again, and -1 on error.
  */
 static int
-check_consumers(struct search *search)
+check_for_stuck_consumers(struct search *search)
 {
 	struct pull *pull = search->pull;
 	struct jet *q = pull->q;
@@ -255,7 +256,7 @@ check_consumers(struct search *search)
 	/* Older workers and qpop without a command leave our due notes. */
 	if (q->has_due_notes && jet_sum_backlogs(q) == 0) {
 		q->has_due_notes = false;
-		(void)notes_sweep_if_empty(q);
+		(void)notes_purge_if_queue_empty(q);
 		return 1;	/* The sweep may have read new settings. */
 	}
 	if (!mono_passed(search->correct_at))
@@ -265,7 +266,7 @@ check_consumers(struct search *search)
 }
 
 static int
-conclude_search(struct search *search)
+confirm_nothing_available(struct search *search)
 {
 	struct jet *q = search->pull->q;
 	int rc;
@@ -273,11 +274,11 @@ conclude_search(struct search *search)
 	/*
 	 * This round trip lets deliveries arrive that are still on their way.
 	 */
-	if (jet_sum_backlogs(q) > 0 && read_settings(search) == -1)
+	if (jet_sum_backlogs(q) > 0 && refetch_queue_settings(search) == -1)
 		return -1;
 	if (get_stage(search) != SEARCH_SURVEYED)
 		return 1;
-	rc = check_consumers(search);
+	rc = check_for_stuck_consumers(search);
 	search->stage = rc == 0 ? SEARCH_EXHAUSTED : SEARCH_BEGUN;
 	search->restart_at =
 	    mono_after(q->settings.closed ? SURVEY_CLOSED_NS : SURVEY_NS);
@@ -286,7 +287,7 @@ conclude_search(struct search *search)
 
 /* A busy worker must notice messages in partitions that were empty. */
 static bool
-is_survey_due(const struct search *search)
+is_backlog_refresh_due(const struct search *search)
 {
 	if (search->surveyed_at.ns == 0 ||
 	    is_older_than(search->surveyed_at, SURVEY_NS))
@@ -305,16 +306,16 @@ search_advance(struct search *search, bool stalled)
 	if (search->stage == SEARCH_EXHAUSTED)
 		search_restart(search);
 	if (q->is_stale || is_older_than(q->read_at, REFRESH_NS)) {
-		if (read_settings(search) == -1)
+		if (refetch_queue_settings(search) == -1)
 			return -1;
-		if (!is_survey_due(search) ||
+		if (!is_backlog_refresh_due(search) ||
 		    get_stage(search) == SEARCH_SURVEYED)
 			return 1;
-		return survey_consumers(search);
+		return refresh_partition_states(search);
 	}
 	if (get_stage(search) == SEARCH_SURVEYED)
-		return stalled ? conclude_search(search) : 0;
-	if (stalled || is_survey_due(search))
-		return survey_consumers(search);
+		return stalled ? confirm_nothing_available(search) : 0;
+	if (stalled || is_backlog_refresh_due(search))
+		return refresh_partition_states(search);
 	return 0;
 }

@@ -17,7 +17,7 @@ has_waiting_request(const struct partition *partition)
 }
 
 static void
-set_request(struct partition *partition, enum partition_request request)
+set_request_state(struct partition *partition, enum partition_request request)
 {
 	partition->request = request;
 	partition->expected = 0;
@@ -41,11 +41,12 @@ expect_fewer_messages(struct partition *partition, uint64_t cnt)
 	if (partition->expected > cnt)
 		partition->expected -= cnt;
 	else
-		set_request(partition, REQUEST_NONE);
+		set_request_state(partition, REQUEST_NONE);
 }
 
 static enum partition_supply
-infer_supply(const struct partition *partition, const struct jet_backlog *seen)
+infer_message_availability(const struct partition *partition,
+    const struct jet_backlog *seen)
 {
 	if (seen->paused)
 		return SUPPLY_PAUSED;
@@ -62,13 +63,13 @@ infer_supply(const struct partition *partition, const struct jet_backlog *seen)
 }
 
 void
-partition_on_survey(struct partition *partition, const struct jet_backlog *seen,
-    struct mono requested_at)
+partition_on_backlog_report(struct partition *partition,
+    const struct jet_backlog *seen, struct mono requested_at)
 {
 	if (seen->last_delivered > partition->last_delivered ||
 	    seen->pending + seen->in_flight == 0)
 		partition->stuck_cnt = 0;
-	partition->supply = infer_supply(partition, seen);
+	partition->supply = infer_message_availability(partition, seen);
 	partition->pending = seen->pending;
 	partition->last_delivered = seen->last_delivered;
 	if (seen->in_flight == 0) {
@@ -80,7 +81,7 @@ partition_on_survey(struct partition *partition, const struct jet_backlog *seen,
 	}
 	if (partition->request == REQUEST_WAITING && seen->waiting == 0 &&
 	    partition->requested_at.ns < requested_at.ns)
-		set_request(partition, REQUEST_LOST);
+		set_request_state(partition, REQUEST_LOST);
 }
 
 void
@@ -98,7 +99,7 @@ partition_on_waiting_request(struct partition *partition, struct mono now,
     struct mono lost_at)
 {
 	record_request_time(partition, now);
-	set_request(partition, REQUEST_WAITING);
+	set_request_state(partition, REQUEST_WAITING);
 	partition->lost_at = lost_at;
 }
 
@@ -163,11 +164,11 @@ partition_on_wait_end(struct partition *partition, enum partition_end end,
 	if (!has_waiting_request(partition))
 		return;
 	if (end == END_EMPTY) {
-		set_request(partition, REQUEST_NONE);
+		set_request_state(partition, REQUEST_NONE);
 		return;
 	}
 	/* Treat the refused request as waiting, to delay the next one. */
-	set_request(partition, REQUEST_WAITING);
+	set_request_state(partition, REQUEST_WAITING);
 	partition->lost_at.ns = now.ns + CROWDED_NS;
 	partition->requested_at = partition->lost_at;
 	partition->earliest_send = now;
@@ -178,14 +179,14 @@ partition_check_timeouts(struct partition *partition, struct mono now)
 {
 	if (partition->request == REQUEST_WAITING &&
 	    now.ns >= partition->lost_at.ns)
-		set_request(partition, REQUEST_LOST);
+		set_request_state(partition, REQUEST_LOST);
 	if (partition->expected == 0 || now.ns < partition->due_at.ns)
 		return false;
 	if (partition->request == REQUEST_BATCH) {
-		set_request(partition, REQUEST_LOST);
+		set_request_state(partition, REQUEST_LOST);
 		partition->supply = SUPPLY_SILENT;
 	} else {
-		set_request(partition, REQUEST_WAITING);
+		set_request_state(partition, REQUEST_WAITING);
 		partition->supply = SUPPLY_NONE;
 	}
 	return true;
@@ -215,12 +216,12 @@ partition_on_settle(struct partition *partition, uint64_t seq,
 void
 partition_on_reconnect(struct partition *partition)
 {
-	set_request(partition, REQUEST_NONE);
+	set_request_state(partition, REQUEST_NONE);
 	partition->stuck_cnt = 0;
 }
 
 unsigned int
-partition_count_stuck(struct partition *partition)
+partition_increment_stuck(struct partition *partition)
 {
 	return ++partition->stuck_cnt;
 }

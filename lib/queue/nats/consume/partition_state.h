@@ -81,7 +81,7 @@ struct partition {
 /* --- events ---------------------------------------------------------- */
 
 /* A survey that began at requested_at has described the consumer. */
-void	partition_on_survey(struct partition *partition,
+void	partition_on_backlog_report(struct partition *partition,
 	    const struct jet_backlog *seen, struct mono requested_at);
 /* We have sent a request for cnt messages at once. */
 void	partition_on_batch_request(struct partition *partition, uint64_t cnt,
@@ -110,7 +110,7 @@ void	partition_on_settle(struct partition *partition, uint64_t seq,
 	    enum partition_outcome outcome);
 void	partition_on_reconnect(struct partition *partition);
 /* The consumer has failed to deliver.  Return how often in a row it has. */
-unsigned int partition_count_stuck(struct partition *partition);
+unsigned int partition_increment_stuck(struct partition *partition);
 
 /* --- queries -------------------------------------------------------------- */
 

@@ -37,7 +37,7 @@ pull_init(struct pull *pull, struct jet *q, struct holds *holds,
 {
 	*pull = (struct pull){ .q = q, .how = how, .holds = holds,
 	    .parts_cnt = (unsigned int)q->settings.partitions + 1,
-	    .seen_losses = connection_count_losses(q->connection) };
+	    .seen_losses = connection_count_disruptions(q->connection) };
 	held_list_init(&pull->arrived);
 	fairness_init(&pull->fairness);
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
@@ -107,7 +107,7 @@ pull_count_expected(const struct pull *pull)
 }
 
 static bool
-is_staying_at_partition(const struct pull *pull, unsigned int part)
+is_partition_sticky(const struct pull *pull, unsigned int part)
 {
 	return pull->has_rivals && !mono_passed(pull->stay_until[part]);
 }
@@ -129,7 +129,7 @@ choose_partition(const struct pull *pull, unsigned int lowest)
 
 		if (count_available(pull, i) == 0)
 			continue;
-		if (is_staying_at_partition(pull, i))
+		if (is_partition_sticky(pull, i))
 			return (int)i;
 		if (last < least || (last == least && i == pull->preferred)) {
 			least = last;
@@ -157,7 +157,7 @@ send_pull_request(struct jet *q, unsigned int part, const char *reply,
  * from the time of the request, which must therefore be recent.
  */
 int
-pull_request_next(struct pull *pull, unsigned int part, int64_t expect_ns)
+pull_send_long_poll(struct pull *pull, unsigned int part, int64_t expect_ns)
 {
 	struct jet *q = pull->q;
 	int64_t wait_ns = q->backlogs[part].wait_ns;
@@ -181,12 +181,12 @@ pull_request_next(struct pull *pull, unsigned int part, int64_t expect_ns)
 }
 
 int
-pull_request_everywhere(struct pull *pull)
+pull_long_poll_all_partitions(struct pull *pull)
 {
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		if (pull_covers_partition(pull, i) &&
 		    partition_may_request(&pull->parts[i]) &&
-		    pull_request_next(pull, i, 0) == -1)
+		    pull_send_long_poll(pull, i, 0) == -1)
 			return -1;
 	return 0;
 }
@@ -258,13 +258,13 @@ request_keyed_message(struct pull *pull, unsigned int part)
 	int64_t expect_ns = POSSIBLE_NS + 2 * trip_ns;
 
 	if (pull->parts[part].supply == SUPPLY_READY &&
-	    (!pull->has_rivals || is_staying_at_partition(pull, part)))
+	    (!pull->has_rivals || is_partition_sticky(pull, part)))
 		expect_ns = READY_NS + 4 * trip_ns;
-	return pull_request_next(pull, part, expect_ns) == -1 ? -1 : 1;
+	return pull_send_long_poll(pull, part, expect_ns) == -1 ? -1 : 1;
 }
 
 static bool
-has_unconfirmed_returns(const struct pull *pull)
+has_unconfirmed_put_backs(const struct pull *pull)
 {
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		if (pull->returning[i] > 0)
@@ -279,12 +279,12 @@ pull_request_messages(struct pull *pull, uint64_t cnt)
 	unsigned int lowest = 0;
 	int part;
 
-	fairness_begin_turn_if_due(&pull->fairness);
+	fairness_begin_untried_if_due(&pull->fairness);
 	if (fairness_prefers_untried(&pull->fairness) &&
 	    choose_partition(pull, 0) == -1 && pull_count_expected(pull) == 0 &&
-	    !has_unconfirmed_returns(pull)) {
+	    !has_unconfirmed_put_backs(pull)) {
 		cnt -= MIN(cnt, pull->fairness.deferred.cnt);
-		fairness_end_turn(&pull->fairness, &pull->arrived);
+		fairness_end_untried_turn(&pull->fairness, &pull->arrived);
 	}
 	while (cnt > 0 && (part = choose_partition(pull, lowest)) != -1) {
 		if (part == 0) {
@@ -296,7 +296,7 @@ pull_request_messages(struct pull *pull, uint64_t cnt)
 		}
 		if (requested == -1)
 			return -1;
-		if (!is_staying_at_partition(pull, (unsigned int)part))
+		if (!is_partition_sticky(pull, (unsigned int)part))
 			pull->stay_until[part] = mono_after(turn_ns);
 		cnt -= (uint64_t)requested;
 	}
@@ -307,7 +307,7 @@ pull_request_messages(struct pull *pull, uint64_t cnt)
 
 /* Is this delivery a retry that may keep untried messages waiting? */
 static bool
-delays_untried_messages(const struct partition *partition,
+is_retry_ahead_of_untried(const struct partition *partition,
     const struct jet_delivery *delivery)
 {
 	if (delivery->deliveries == 1)
@@ -356,13 +356,13 @@ receive_delivery(struct pull *pull, struct received *received,
 		return;
 	}
 	if (queue_runs_command(pull->how) && !pull->how->at_most_once)
-		holds_send_first_renewal(pull->holds, held,
+		holds_guard_and_renew_if_old(pull->holds, held,
 		    pull->how->strict_hold);
 	(void)received_get_data(received, &len);
 	partition_on_delivery(partition, delivery, len);
 	held->previous_seq = partition->last_finished;
 	fairness_accept_or_defer(&pull->fairness, held,
-	    delays_untried_messages(partition, delivery), &pull->arrived);
+	    is_retry_ahead_of_untried(partition, delivery), &pull->arrived);
 }
 
 static enum partition_end
@@ -384,7 +384,8 @@ classify_request_end(struct received *received, const char *status)
  * of a request may then overtake them, so we rely on the count in its header.
  */
 static uint64_t
-count_missing(const struct jet *q, struct received *end, uint64_t requested)
+count_unfilled_in_batch(const struct jet *q, struct received *end,
+    uint64_t requested)
 {
 	const char *text = received_get_header(end, "Nats-Pending-Messages");
 	uint64_t missing = text == NULL ? requested : strtoull(text, NULL, 10);
@@ -407,14 +408,14 @@ receive_request_end(struct pull *pull, const char *word,
 		partition_on_wait_end(&pull->parts[number], end, mono_now());
 	else if (*word == INBOX_BATCH_PULL)
 		partition_on_batch_end(&pull->parts[0], end, number,
-		    count_missing(pull->q, received, number));
+		    count_unfilled_in_batch(pull->q, received, number));
 	/* The queue may have been removed. */
 	if (end == END_BROKEN)
 		pull->q->is_stale = true;
 }
 
 static bool
-is_delivery(const struct pull *pull, struct received *received,
+parse_if_delivery(const struct pull *pull, struct received *received,
     struct jet_delivery *delivery)
 {
 	return jet_parse_delivery(received_get_reply(received),
@@ -427,7 +428,7 @@ pull_receive_message(struct pull *pull, struct received *received)
 	struct jet_delivery delivery;
 	const char *word;
 
-	if (is_delivery(pull, received, &delivery)) {
+	if (parse_if_delivery(pull, received, &delivery)) {
 		receive_delivery(pull, received, &delivery);
 		return;
 	}
@@ -445,7 +446,7 @@ pull_put_back_delivery(struct pull *pull, struct received *received)
 {
 	struct jet_held held = { .received = received };
 
-	if (!is_delivery(pull, received, &held.delivery))
+	if (!parse_if_delivery(pull, received, &held.delivery))
 		return false;
 	notes_put_back_uncounted(pull->q, &held);
 	pull->was_put_back[held.delivery.part] = true;
@@ -455,7 +456,7 @@ pull_put_back_delivery(struct pull *pull, struct received *received)
 void
 pull_run_timers(struct pull *pull)
 {
-	unsigned int losses = connection_count_losses(pull->q->connection);
+	unsigned int losses = connection_count_disruptions(pull->q->connection);
 	struct mono now = mono_now();
 
 	for (unsigned int i = 0; i < pull->parts_cnt; i++) {
@@ -505,7 +506,7 @@ classify_outcome(const struct jet_held *held)
 }
 
 void
-pull_begin_settling(struct pull *pull, const struct jet_held *held)
+pull_on_settle_begun(struct pull *pull, const struct jet_held *held)
 {
 	enum partition_outcome outcome = classify_outcome(held);
 	bool failed = outcome == OUTCOME_RETRY_NOW || outcome == OUTCOME_FAILED;
@@ -521,7 +522,7 @@ pull_begin_settling(struct pull *pull, const struct jet_held *held)
 }
 
 void
-pull_end_settling(struct pull *pull, const struct jet_held *held)
+pull_on_settle_ended(struct pull *pull, const struct jet_held *held)
 {
 	if (held->disposition != QUEUE_ACK)
 		pull->returning[held->delivery.part]--;

@@ -25,7 +25,7 @@ struct pull {
 
 	/* The rest is private to pull.c. */
 
-	/* The last connection_count_losses(). */
+	/* The last connection_count_disruptions(). */
 	unsigned int seen_losses;
 	bool has_waited;	/* A request may wait on the server. */
 	/* Another worker seems to have taken a message that we expected. */
@@ -55,10 +55,10 @@ uint64_t pull_count_expected(const struct pull *pull);
 /* Request up to cnt more messages from the partitions that may have some. */
 int	pull_request_messages(struct pull *pull, uint64_t cnt);
 /* Send a request that waits.  If expect_ns > 0, expect its message by then. */
-int	pull_request_next(struct pull *pull, unsigned int part,
+int	pull_send_long_poll(struct pull *pull, unsigned int part,
 	    int64_t expect_ns);
 /* Have a request wait at every partition. */
-int	pull_request_everywhere(struct pull *pull);
+int	pull_long_poll_all_partitions(struct pull *pull);
 
 /* Handle a delivery or the end of a request.  Take ownership of the message. */
 void	pull_receive_message(struct pull *pull, struct received *received);
@@ -76,7 +76,7 @@ struct mono pull_find_next_timer(const struct pull *pull);
  * pull from its partition again at once.  Otherwise we wait for the server's
  * confirmation, so that the message keeps its place.
  */
-void	pull_begin_settling(struct pull *pull, const struct jet_held *held);
-void	pull_end_settling(struct pull *pull, const struct jet_held *held);
+void	pull_on_settle_begun(struct pull *pull, const struct jet_held *held);
+void	pull_on_settle_ended(struct pull *pull, const struct jet_held *held);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_PULL_H */

@@ -22,15 +22,15 @@ struct due_note {
 };
 
 static bool
-can_queue_cancel(const struct jet *q)
+queue_supports_cancel(const struct jet *q)
 {
 	return q->version != SERVER_2_9 && q->settings.groups_cnt <= 1;
 }
 
 bool
-due_note_is_useful(const struct jet *q, const struct jet_held *held)
+is_long_cancellable_retry(const struct jet *q, const struct jet_held *held)
 {
-	if (!can_queue_cancel(q))
+	if (!queue_supports_cancel(q))
 		return false;
 	if (held->disposition != QUEUE_RETRY &&
 	    held->disposition != QUEUE_RETRY_UNCOUNTED)
@@ -57,7 +57,7 @@ send_due_note(struct jet_call *call, const char *reply)
 }
 
 struct jet_call
-due_notes_write(struct jet_held **messages, size_t cnt)
+due_notes_build_write_call(struct jet_held **messages, size_t cnt)
 {
 	/* Usually no message gets one, and then no call is needed. */
 	while (cnt > 0 && !messages[cnt - 1]->gets_due_note)
@@ -78,7 +78,7 @@ request_any_due_note(struct jet_call *call, const char *reply)
 }
 
 static int
-on_any_due_note(struct jet_call *call, struct received *received)
+record_if_due_notes_exist(struct jet_call *call, struct received *received)
 {
 	struct jet *q = call->q;
 	int result = jet_parse_answer(q, received);
@@ -94,12 +94,12 @@ on_any_due_note(struct jet_call *call, struct received *received)
 }
 
 struct jet_call
-due_notes_detect(const struct jet *q)
+due_notes_build_exists_call(const struct jet *q)
 {
-	if (!can_queue_cancel(q) || !mono_passed(q->detect_due_notes_at))
+	if (!queue_supports_cancel(q) || !mono_passed(q->detect_due_notes_at))
 		return (struct jet_call){ .cnt = 0 };
 	return (struct jet_call){ .cnt = 1, .send = request_any_due_note,
-	    .on_answer = on_any_due_note };
+	    .on_answer = record_if_due_notes_exist };
 }
 
 /*
@@ -120,7 +120,7 @@ read_due_note(struct jet *q, struct jet_held *held, struct due_note *note)
 	note->since_ns = stored.ts_ns;
 	snprintf(subject, sizeof(subject), JET_DUE_FORMAT, q->name, q->group,
 	    held->delivery.seq, held->note_seq);
-	found = jet_fetch_side_record(q, subject, &stored);
+	found = jet_fetch_from_side_stream(q, subject, &stored);
 	if (found != 1)
 		return found;
 	body = json_tokener_parse(stored.data);
@@ -149,7 +149,7 @@ may_have_redelivered(const struct jet *q, struct json_object *info,
 }
 
 int
-due_note_proves_wait(struct jet *q, struct jet_held *held,
+check_retry_still_waiting(struct jet *q, struct jet_held *held,
     struct mono *safe_until)
 {
 	char path[JET_SUBJECT_MAX];

@@ -25,7 +25,7 @@
  * only makes the wait look shorter.
  *
  * The next worker that reads the announcement removes the due note.
- * notes_sweep_if_empty() removes those that other readers have left.
+ * notes_purge_if_queue_empty() removes those that other readers have left.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_RETRY_DUE_NOTES_H
 #define LIB_QUEUE_NATS_CONSUME_RETRY_DUE_NOTES_H
@@ -33,17 +33,19 @@
 #include "hold_renewal.h"
 
 /* Will this settled message wait long, in a queue that can cancel it? */
-bool	due_note_is_useful(const struct jet *q, const struct jet_held *held);
+bool	is_long_cancellable_retry(const struct jet *q,
+	    const struct jet_held *held);
 
 /* Prepare a call that stores a note for each message with gets_due_note. */
-struct jet_call due_notes_write(struct jet_held **messages, size_t cnt);
+struct jet_call due_notes_build_write_call(struct jet_held **messages,
+	    size_t cnt);
 
 /*
  * A server that has crashed may present a waiting message as a first delivery,
  * whose notes we would not read.  Prepare a call that sets
  * q->doubts_first_deliveries if the queue has any due note.
  */
-struct jet_call due_notes_detect(const struct jet *q);
+struct jet_call due_notes_build_exists_call(const struct jet *q);
 
 /*
  * Does a valid note say that the message waits for more than ack-wait from now?
@@ -51,7 +53,7 @@ struct jet_call due_notes_detect(const struct jet *q);
  * removed until *safe_until.  The caller sets the partition, number and time in
  * held->delivery, and this function sets held->note_seq.
  */
-int	due_note_proves_wait(struct jet *q, struct jet_held *held,
+int	check_retry_still_waiting(struct jet *q, struct jet_held *held,
 	    struct mono *safe_until);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_RETRY_DUE_NOTES_H */

@@ -33,7 +33,7 @@ fairness_count_failed_retry(struct retry_fairness *fairness)
 }
 
 void
-fairness_begin_turn_if_due(struct retry_fairness *fairness)
+fairness_begin_untried_if_due(struct retry_fairness *fairness)
 {
 	if (fairness->turn == TURN_RETRIES && fairness->owed > 0 &&
 	    mono_passed(fairness->ends_at))
@@ -47,7 +47,8 @@ fairness_prefers_untried(const struct retry_fairness *fairness)
 }
 
 void
-fairness_end_turn(struct retry_fairness *fairness, struct held_list *arrived)
+fairness_end_untried_turn(struct retry_fairness *fairness,
+    struct held_list *arrived)
 {
 	if (fairness->turn == TURN_RETRIES)
 		return;
@@ -76,7 +77,7 @@ defer_retry(struct retry_fairness *fairness, struct jet_held *held,
 	fairness->deferred_bytes += OVERHEAD_BYTES + len;
 	held_list_push(&fairness->deferred, held);
 	if (!may_defer_more(fairness))
-		fairness_end_turn(fairness, arrived);
+		fairness_end_untried_turn(fairness, arrived);
 }
 
 void
@@ -94,18 +95,18 @@ fairness_accept_or_defer(struct retry_fairness *fairness, struct jet_held *held,
 		begin_turn(fairness, TURN_UNTRIED);
 	fairness->owed--;
 	if (fairness->owed == 0)
-		fairness_end_turn(fairness, arrived);
+		fairness_end_untried_turn(fairness, arrived);
 }
 
 /* Other workers may be idle, so a long job must not keep retries from them. */
 void
-fairness_end_turn_if_due(struct retry_fairness *fairness, bool wanted,
+fairness_end_untried_if_due(struct retry_fairness *fairness, bool wanted,
     struct held_list *arrived)
 {
 	if (fairness->turn == TURN_SEEKING && !wanted)
-		fairness_end_turn(fairness, arrived);
+		fairness_end_untried_turn(fairness, arrived);
 	if (fairness->turn == TURN_UNTRIED && mono_passed(fairness->ends_at))
-		fairness_end_turn(fairness, arrived);
+		fairness_end_untried_turn(fairness, arrived);
 }
 
 struct mono

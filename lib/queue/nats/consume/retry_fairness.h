@@ -31,7 +31,7 @@ void	fairness_count_failed_retry(struct retry_fairness *fairness);
 /*
  * Begin the turn of untried messages if it is due.  Call this before pulling.
  */
-void	fairness_begin_turn_if_due(struct retry_fairness *fairness);
+void	fairness_begin_untried_if_due(struct retry_fairness *fairness);
 bool	fairness_prefers_untried(const struct retry_fairness *fairness);
 
 /*
@@ -47,9 +47,9 @@ void	fairness_accept_or_defer(struct retry_fairness *fairness,
  * Call this by the time of fairness_find_next_timer().  wanted says whether we
  * have room for a message.
  */
-void	fairness_end_turn_if_due(struct retry_fairness *fairness, bool wanted,
-	    struct held_list *arrived);
-void	fairness_end_turn(struct retry_fairness *fairness,
+void	fairness_end_untried_if_due(struct retry_fairness *fairness,
+	    bool wanted, struct held_list *arrived);
+void	fairness_end_untried_turn(struct retry_fairness *fairness,
 	    struct held_list *arrived);
 
 struct mono fairness_find_next_timer(const struct retry_fairness *fairness);

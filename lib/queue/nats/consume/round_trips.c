@@ -29,19 +29,19 @@ round_trips_open(enum trips_kind kind, struct held_list *list, size_t cnt)
 
 /* Ask for the first message of the partition, which should be this one. */
 static int
-send_order_check(struct jet_call *call, const char *reply)
+request_first_in_partition(struct jet_call *call, const char *reply)
 {
 	const struct round_trips *trips = call->arg;
 	const struct jet_held *held = trips->held[call->index];
 
-	if (!jet_may_skip_messages(call->q, held->delivery.part))
+	if (!jet_server_may_skip_messages(call->q, held->delivery.part))
 		return JET_SKIP;
 	return jet_request_first_message(call->q, held->delivery.part,
 	    held->previous_seq + 1, reply);
 }
 
 static int
-on_order_answer(struct jet_call *call, struct received *received)
+flag_if_earlier_message_exists(struct jet_call *call, struct received *received)
 {
 	const struct round_trips *trips = call->arg;
 	struct jet_held *held = trips->held[call->index];
@@ -54,13 +54,15 @@ on_order_answer(struct jet_call *call, struct received *received)
 }
 
 static struct jet_call
-prepare_order_check(struct round_trips *trips)
+build_order_check_call(struct round_trips *trips)
 {
-	if (trips->how->at_most_once || !jet_may_skip_messages(trips->q, 1))
+	if (trips->how->at_most_once ||
+	    !jet_server_may_skip_messages(trips->q, 1))
 		return (struct jet_call){ .cnt = 0 };
 	return (struct jet_call){ .arg = trips, .cnt = trips->cnt,
-	    .is_api = true, .send = send_order_check,
-	    .on_answer = on_order_answer, .harmless_errno = ENOMSG };
+	    .is_api = true, .send = request_first_in_partition,
+	    .on_answer = flag_if_earlier_message_exists,
+	    .harmless_errno = ENOMSG };
 }
 
 static bool
@@ -98,22 +100,22 @@ verify_order(struct round_trips *trips)
  * a due note in order to make it stale.
  */
 static struct jet_call
-prepare_detecting_due_notes(struct round_trips *trips)
+build_due_notes_exist_call(struct round_trips *trips)
 {
 	const struct queue_take *how = trips->how;
 
 	if (how->taker == QUEUE_LEASE ||
 	    (how->in_order && queue_runs_command(how)))
-		return due_notes_detect(trips->q);
+		return due_notes_build_exists_call(trips->q);
 	return (struct jet_call){ .cnt = 0 };
 }
 
 static struct jet_call
-prepare_reading_tries(struct round_trips *trips)
+build_read_tries_call(struct round_trips *trips)
 {
 	if (trips->how->taker == QUEUE_STREAM)
 		return (struct jet_call){ .cnt = 0 };
-	return notes_read_tries(trips->held, trips->cnt);
+	return notes_build_read_tries_call(trips->held, trips->cnt);
 }
 
 bool
@@ -129,11 +131,11 @@ remove_due_notes(const struct round_trips *trips)
 {
 	for (size_t i = 0; i < trips->cnt; i++)
 		if (trips->held[i]->had_due_note)
-			notes_remove_due(trips->q, trips->held[i]);
+			notes_remove_due_time_note(trips->q, trips->held[i]);
 }
 
 static struct jet_call
-prepare_counting_tries(struct round_trips *trips)
+build_increment_tries_call(struct round_trips *trips)
 {
 	const struct queue_take *how = trips->how;
 
@@ -154,17 +156,18 @@ prepare_counting_tries(struct round_trips *trips)
 		else if (held->guarded || held->had_due_note)
 			held->try = TRY_RESERVED;
 	}
-	return notes_write_tries(trips->held, trips->cnt);
+	return notes_build_write_tries_call(trips->held, trips->cnt);
 }
 
 /* --- after it was used --------------------------------------------------- */
 
 /* A lease gets no due note, nor does a message that another worker may have. */
 static bool
-deserves_due_note(const struct round_trips *trips, const struct jet_held *held)
+should_store_due_time(const struct round_trips *trips,
+    const struct jet_held *held)
 {
 	return trips->kind == TRIPS_SETTLE && held->try != TRY_UNSTARTED &&
-	    due_note_is_useful(trips->q, held) &&
+	    is_long_cancellable_retry(trips->q, held) &&
 	    holds_get_safety(trips->holds, held) == QUEUE_HOLD_SAFE;
 }
 
@@ -173,47 +176,48 @@ deserves_due_note(const struct round_trips *trips, const struct jet_held *held)
  * announce a due note.
  */
 static bool
-must_note_failure(const struct round_trips *trips, const struct jet_held *held)
+must_store_failed_try(const struct round_trips *trips,
+    const struct jet_held *held)
 {
 	return held->disposition == QUEUE_RETRY &&
 	    (trips->how->in_order || held->guarded || held->gets_due_note);
 }
 
 static struct jet_call
-prepare_correcting_tries(struct round_trips *trips)
+build_correct_tries_call(struct round_trips *trips)
 {
 	size_t cnt = 0;
 
 	for (size_t i = 0; i < trips->cnt; i++) {
 		struct jet_held *held = trips->held[i];
 
-		held->gets_due_note = deserves_due_note(trips, held);
+		held->gets_due_note = should_store_due_time(trips, held);
 		if (held->disposition == QUEUE_BACK ||
 		    held->disposition == QUEUE_RETRY_UNCOUNTED) {
-			notes_withdraw_try(trips->q, held);
+			notes_uncount_try(trips->q, held);
 			cnt = i + 1;
-		} else if (must_note_failure(trips, held)) {
+		} else if (must_store_failed_try(trips, held)) {
 			held->try = TRY_FAILED;
 			cnt = i + 1;
 		}
 	}
-	return notes_write_tries(trips->held, cnt);
+	return notes_build_write_tries_call(trips->held, cnt);
 }
 
 static bool
-is_finished(const struct jet_held *held)
+is_acked_or_dead(const struct jet_held *held)
 {
 	return held->disposition == QUEUE_ACK || held->disposition == QUEUE_DIE;
 }
 
 int
-held_send_disposition(struct jet *q, const struct jet_held *held,
+held_send_ack_or_nak(struct jet *q, const struct jet_held *held,
     const char *reply)
 {
 	char verb[64];
 	int64_t delay_ns;
 
-	if (is_finished(held))
+	if (is_acked_or_dead(held))
 		return connection_send_text(q->connection,
 		    held->delivery.ack_subject, reply, "+ACK");
 	delay_ns = held->due_ns - wall_now_ns();
@@ -232,15 +236,15 @@ held_send_disposition(struct jet *q, const struct jet_held *held,
  * is redelivered after ack-wait.
  */
 static bool
-may_send_disposition(const struct round_trips *trips,
+is_ack_or_nak_safe(const struct round_trips *trips,
     const struct jet_held *held)
 {
 	if (held->state == HELD_ACKNOWLEDGED)
 		return false;
-	if (is_finished(held) &&
+	if (is_acked_or_dead(held) &&
 	    (!trips->how->strict_hold || held->delivery.part == 0))
 		return true;
-	if (!is_finished(held) && trips->call.may_have_arrived &&
+	if (!is_acked_or_dead(held) && trips->call.may_have_arrived &&
 	    held->due_ns <= wall_now_ns())
 		return false;
 	if (held->state == HELD_LEASED)
@@ -248,7 +252,7 @@ may_send_disposition(const struct round_trips *trips,
 	if (trips->kind == TRIPS_SETTLE_EARLY ||
 	    holds_get_safety(trips->holds, held) == QUEUE_HOLD_SAFE)
 		return true;
-	if (is_finished(held))
+	if (is_acked_or_dead(held))
 		jet_warn_once(trips->q, JET_WARN_LATE,
 		    "message %" PRIu64 " could "
 		    "not be acknowledged in time, and may run again",
@@ -282,8 +286,8 @@ request_consumer_position(struct jet_call *call, const struct jet_held *held,
  * Only an answer from its leader counts.
  */
 static bool
-has_forgotten_delivery(const struct round_trips *trips, unsigned int part,
-    struct json_object *info)
+has_server_forgotten_delivery(const struct round_trips *trips,
+    unsigned int part, struct json_object *info)
 {
 	struct json_object *delivered = json_get_member(info, "delivered");
 	const char *leader =
@@ -305,7 +309,7 @@ has_forgotten_delivery(const struct round_trips *trips, unsigned int part,
  * A confirmation is empty; anything else answers request_consumer_position().
  */
 static int
-on_confirmation(struct jet_call *call, struct received *received)
+on_ack_or_nak_answer(struct jet_call *call, struct received *received)
 {
 	const struct round_trips *trips = call->arg;
 	size_t len;
@@ -317,7 +321,8 @@ on_confirmation(struct jet_call *call, struct received *received)
 		return JET_DONE;
 	info = json_tokener_parse(text);
 	is_forgotten =
-	    has_forgotten_delivery(trips, trips->parts[call->index], info);
+	    has_server_forgotten_delivery(trips, trips->parts[call->index],
+	    info);
 	json_object_put(info);
 	return is_forgotten ? JET_DONE : JET_UNKNOWN;
 }
@@ -328,7 +333,7 @@ on_confirmation(struct jet_call *call, struct received *received)
  * again.
  */
 static int
-send_dispositions(struct jet_call *call, const char *reply)
+send_partition_acks_or_naks(struct jet_call *call, const char *reply)
 {
 	const struct round_trips *trips = call->arg;
 	const struct jet_held *last = NULL;
@@ -338,18 +343,18 @@ send_dispositions(struct jet_call *call, const char *reply)
 
 		if (held->delivery.part != trips->parts[call->index])
 			continue;
-		if (!may_send_disposition(trips, held)) {
+		if (!is_ack_or_nak_safe(trips, held)) {
 			held->gets_due_note = false;
 			continue;
 		}
 		if (last != NULL &&
-		    held_send_disposition(call->q, last, NULL) == -1)
+		    held_send_ack_or_nak(call->q, last, NULL) == -1)
 			return -1;
 		last = held;
 	}
 	if (last == NULL)
 		return JET_SKIP;
-	if (held_send_disposition(call->q, last, reply) == -1)
+	if (held_send_ack_or_nak(call->q, last, reply) == -1)
 		return -1;
 	if (call->may_have_arrived)
 		request_consumer_position(call, last, reply);
@@ -357,16 +362,18 @@ send_dispositions(struct jet_call *call, const char *reply)
 }
 
 static struct jet_call
-prepare_dispositions(struct round_trips *trips)
+build_ack_or_nak_call(struct round_trips *trips)
 {
-	struct jet_call call = { .arg = trips, .send = send_dispositions,
-	    .on_answer = on_confirmation };
+	struct jet_call call = { .arg = trips,
+	    .send = send_partition_acks_or_naks,
+	    .on_answer = on_ack_or_nak_answer };
 	bool seen[JET_PARTS_MAX + 1] = { false };
 
 	for (size_t i = 0; i < trips->cnt; i++) {
 		struct jet_held *held = trips->held[i];
 
-		if (!is_finished(held) || trips->kind == TRIPS_SETTLE_EARLY)
+		if (!is_acked_or_dead(held) ||
+		    trips->kind == TRIPS_SETTLE_EARLY)
 			holds_stop_renewing(trips->holds, held);
 		if (!seen[held->delivery.part])
 			trips->parts[call.cnt++] =
@@ -388,25 +395,25 @@ must_step_block(const struct round_trips *trips)
 }
 
 static struct jet_call
-prepare_step(struct round_trips *trips)
+build_next_step_call(struct round_trips *trips)
 {
 	switch (trips->step++) {
 	case STEP_CHECK_ORDER:
-		return prepare_order_check(trips);
+		return build_order_check_call(trips);
 	case STEP_DETECT_DUE:
-		return prepare_detecting_due_notes(trips);
+		return build_due_notes_exist_call(trips);
 	case STEP_READ_TRIES:
-		return prepare_reading_tries(trips);
+		return build_read_tries_call(trips);
 	case STEP_COUNT_TRIES:
 		trips->step = STEP_END;
 		remove_due_notes(trips);
-		return prepare_counting_tries(trips);
+		return build_increment_tries_call(trips);
 	case STEP_CORRECT_TRIES:
-		return prepare_correcting_tries(trips);
+		return build_correct_tries_call(trips);
 	case STEP_ACK_OR_NAK:
-		return prepare_dispositions(trips);
+		return build_ack_or_nak_call(trips);
 	case STEP_NOTE_DUE:
-		return due_notes_write(trips->held, trips->cnt);
+		return due_notes_build_write_call(trips->held, trips->cnt);
 	default:
 		return (struct jet_call){ .cnt = 0 };
 	}
@@ -432,7 +439,7 @@ round_trips_advance(struct round_trips *trips)
 			return TRIPS_ENDED;
 		if (must_step_block(trips))
 			return TRIPS_MUST_BLOCK;
-		trips->call = prepare_step(trips);
+		trips->call = build_next_step_call(trips);
 		trips->call.reports_work = trips->kind == TRIPS_SETTLE;
 		jet_call_begin(trips->q, &trips->call);
 	}

@@ -66,7 +66,7 @@ bool	held_has_no_tries_left(const struct queue_take *how,
 	    const struct jet_held *held);
 
 /* Send the ACK or NAK for one message.  reply may be NULL. */
-int	held_send_disposition(struct jet *q, const struct jet_held *held,
+int	held_send_ack_or_nak(struct jet *q, const struct jet_held *held,
 	    const char *reply);
 
 #endif /* LIB_QUEUE_NATS_CONSUME_ROUND_TRIPS_H */

@@ -165,7 +165,7 @@ post_warning(const void *arg, const char *text, pid_t pid)
 }
 
 static void
-return_queue_to_caller(struct jet_taker *taker)
+leave_background_mode(struct jet_taker *taker)
 {
 	taker->engine.mode = ENGINE_UNATTENDED;
 	taker->q->patience = taker->patience;
@@ -189,7 +189,7 @@ start_thread(struct jet_taker *taker)
 	taker->mailbox.errnum = errno;
 	(void)strlcpy(taker->mailbox.why, strerror(errno),
 	    sizeof(taker->mailbox.why));
-	return_queue_to_caller(taker);
+	leave_background_mode(taker);
 }
 
 static void
@@ -201,11 +201,11 @@ stop_thread(struct jet_taker *taker)
 	mailbox_unlock(&taker->mailbox);
 	connection_wake_reader(taker->q->connection);
 	(void)pthread_join(taker->thread, NULL);
-	return_queue_to_caller(taker);
+	leave_background_mode(taker);
 }
 
 int
-taker_finish_work(struct jet_taker *taker)
+taker_stop_thread_and_drain(struct jet_taker *taker)
 {
 	if (!taker_has_thread(taker))
 		return 0;
@@ -252,7 +252,7 @@ taker_set_demand(struct jet_taker *taker, uint64_t cnt)
 }
 
 void
-taker_set_patience(struct jet_taker *taker, struct mono deadline)
+taker_set_deadline(struct jet_taker *taker, struct mono deadline)
 {
 	taker->patience = deadline;
 }
@@ -399,7 +399,7 @@ taker_get_wait_fd(const struct jet_taker *taker)
 /* --- settling ------------------------------------------------------------- */
 
 static bool
-has_settled_early(struct jet_taker *taker)
+is_settle_before_use_done(struct jet_taker *taker)
 {
 	bool is_done;
 
@@ -410,7 +410,7 @@ has_settled_early(struct jet_taker *taker)
 }
 
 int
-taker_settle_early(struct jet_taker *taker, struct held_list *messages)
+taker_settle_before_use(struct jet_taker *taker, struct held_list *messages)
 {
 	mailbox_lock(&taker->mailbox);
 	taker->mailbox.is_early_done = false;
@@ -418,7 +418,7 @@ taker_settle_early(struct jet_taker *taker, struct held_list *messages)
 	mailbox_unlock(&taker->mailbox);
 	if (taker_has_thread(taker)) {
 		connection_wake_reader(taker->q->connection);
-		while (!has_settled_early(taker))
+		while (!is_settle_before_use_done(taker))
 			(void)wait_for_engine(taker, -1, MONO_NEVER);
 	} else {
 		run_engine_until(taker, is_engine_idle);
@@ -443,7 +443,7 @@ taker_settle_messages(struct jet_taker *taker, struct held_list *messages)
 }
 
 bool
-taker_announce_chain(struct jet_taker *taker)
+taker_mark_chained_consumer(struct jet_taker *taker)
 {
 	bool is_news, is_recorded;
 

@@ -48,7 +48,7 @@ format_try_subject(const struct jet *q, const struct jet_delivery *delivery,
 }
 
 static const char *
-format_back_subject(const struct jet *q, uint64_t seq,
+format_put_back_subject(const struct jet *q, uint64_t seq,
     char subject[JET_SUBJECT_MAX])
 {
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.back.%" PRIu32 ".%"
@@ -62,12 +62,12 @@ notes_fetch_last_try(struct jet *q, const struct jet_delivery *delivery,
 {
 	char subject[JET_SUBJECT_MAX];
 
-	return jet_fetch_side_record(q,
+	return jet_fetch_from_side_stream(q,
 	    format_try_subject(q, delivery, subject), note);
 }
 
 void
-notes_remove_due(struct jet *q, const struct jet_held *held)
+notes_remove_due_time_note(struct jet *q, const struct jet_held *held)
 {
 	char subject[JET_SUBJECT_MAX];
 
@@ -103,7 +103,7 @@ request_try_note(struct jet_call *call, const char *reply)
  * A guard lasts until its worker must have renewed its hold or killed its job.
  */
 static bool
-is_guard_recent(const struct jet *q, struct json_object *note)
+is_exclusive_note_recent(const struct jet *q, struct json_object *note)
 {
 	int64_t stored_ns = jet_parse_time(json_get_text(note, "time"));
 	int64_t guard_ns = (int64_t)q->settings.ack_wait_ns / 6 * 5;
@@ -112,7 +112,7 @@ is_guard_recent(const struct jet *q, struct json_object *note)
 }
 
 static int
-on_try_note(struct jet_call *call, struct received *received)
+parse_fetched_try_note(struct jet_call *call, struct received *received)
 {
 	struct jet *q = call->q;
 	struct jet_held *held = get_message_of_request(call);
@@ -132,7 +132,7 @@ on_try_note(struct jet_call *call, struct received *received)
 	held->attempt = 1 + (uint32_t)strtoul((char *)text, &rest, 10);
 	held->note_seq = json_get_u64(note, "seq");
 	if (held->guarded && strcmp(rest, GUARD_MARK) == 0 &&
-	    is_guard_recent(q, note))
+	    is_exclusive_note_recent(q, note))
 		held->lost = true;
 	held->had_due_note = strcmp(rest, DUE_MARK) == 0;
 	held->has_try_note = true;
@@ -140,10 +140,10 @@ on_try_note(struct jet_call *call, struct received *received)
 }
 
 struct jet_call
-notes_read_tries(struct jet_held **messages, size_t cnt)
+notes_build_read_tries_call(struct jet_held **messages, size_t cnt)
 {
 	return (struct jet_call){ .arg = messages, .cnt = cnt,
-	    .send = request_try_note, .on_answer = on_try_note };
+	    .send = request_try_note, .on_answer = parse_fetched_try_note };
 }
 
 /* Remove older notes now and then, since a job may be retried for ever. */
@@ -169,14 +169,15 @@ get_counted_tries(const struct jet_held *held)
 }
 
 static bool
-needs_guard(const struct jet_held *held)
+needs_exclusive_try_note(const struct jet_held *held)
 {
 	return held->guarded &&
 	    (held->try == TRY_RESERVED || held->try == TRY_COUNTED);
 }
 
 static int
-send_guard(struct jet *q, const struct jet_held *held, const char *reply)
+send_exclusive_try_note(struct jet *q, const struct jet_held *held,
+    const char *reply)
 {
 	char subject[JET_SUBJECT_MAX], text[16], expected[24];
 	const char *headers[] = { "Nats-Expected-Last-Subject-Sequence",
@@ -199,8 +200,8 @@ send_try_note(struct jet *q, struct jet_held *held, const char *reply)
 		return JET_SKIP;
 	trim_old_notes(q, held);
 	held->has_try_note = true;
-	if (needs_guard(held))
-		return send_guard(q, held, reply);
+	if (needs_exclusive_try_note(held))
+		return send_exclusive_try_note(q, held, reply);
 	snprintf(text, sizeof(text), "%" PRIu32 "%s", get_counted_tries(held),
 	    held->gets_due_note ? DUE_MARK : "");
 	return connection_send_text(q->connection,
@@ -218,7 +219,7 @@ send_note_of_request(struct jet_call *call, const char *reply)
  * It counts these notes, so they cannot be merged, only limited.
  */
 void
-notes_withdraw_try(struct jet *q, struct jet_held *held)
+notes_uncount_try(struct jet *q, struct jet_held *held)
 {
 	char subject[JET_SUBJECT_MAX], id[64];
 	const char *headers[] = { "Nats-Msg-Id", id, NULL };
@@ -230,21 +231,21 @@ notes_withdraw_try(struct jet *q, struct jet_held *held)
 	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, q->group,
 	    held->delivery.seq, held->delivery.deliveries);
 	(void)connection_send(q->connection,
-	    format_back_subject(q, held->delivery.seq, subject), NULL, headers,
-	    "", 0);
+	    format_put_back_subject(q, held->delivery.seq, subject), NULL,
+	    headers, "", 0);
 }
 
 void
 notes_put_back_uncounted(struct jet *q, struct jet_held *held)
 {
-	notes_withdraw_try(q, held);
+	notes_uncount_try(q, held);
 	(void)send_try_note(q, held, NULL);
 	(void)connection_send_text(q->connection, held->delivery.ack_subject,
 	    NULL, "-NAK");
 }
 
 static bool
-is_conflict(struct received *answer)
+is_wrong_sequence_error(struct received *answer)
 {
 	size_t len;
 
@@ -263,11 +264,12 @@ on_note_stored(struct jet_call *call, struct received *received)
 	 * A guard that was sent again proves nothing.  It may conflict with its
 	 * own copy, or come after another worker has finished the whole job.
 	 */
-	if (needs_guard(held) && call->was_resent) {
+	if (needs_exclusive_try_note(held) && call->was_resent) {
 		held->lost = true;
 		return JET_DONE;
 	}
-	if (needs_guard(held) && is_conflict(received)) {
+	if (needs_exclusive_try_note(held) &&
+	    is_wrong_sequence_error(received)) {
 		held->lost = true;
 		held->try = TRY_UNSTARTED;
 		return JET_DONE;
@@ -287,7 +289,7 @@ on_note_stored(struct jet_call *call, struct received *received)
 }
 
 struct jet_call
-notes_write_tries(struct jet_held **messages, size_t cnt)
+notes_build_write_tries_call(struct jet_held **messages, size_t cnt)
 {
 	return (struct jet_call){ .arg = messages, .cnt = cnt,
 	    .send = send_note_of_request, .on_answer = on_note_stored };
@@ -336,7 +338,7 @@ notes_remove_tries(struct jet *q, const struct jet_held *held)
 	}
 	if (held->delivery.deliveries > held->attempt)
 		notes_remove_subject(q,
-		    format_back_subject(q, held->delivery.seq, subject));
+		    format_put_back_subject(q, held->delivery.seq, subject));
 }
 
 void
@@ -344,16 +346,16 @@ notes_remove_for_cancelled(struct jet *q, const struct jet_held *held)
 {
 	char subject[JET_SUBJECT_MAX];
 
-	notes_remove_due(q, held);
+	notes_remove_due_time_note(q, held);
 	notes_remove_subject(q,
 	    format_try_subject(q, &held->delivery, subject));
 	notes_remove_subject(q,
-	    format_back_subject(q, held->delivery.seq, subject));
+	    format_put_back_subject(q, held->delivery.seq, subject));
 }
 
 /* A note from before the queue was seen empty belongs to a finished message. */
 int
-notes_sweep_if_empty(struct jet *q)
+notes_purge_if_queue_empty(struct jet *q)
 {
 	static const char *const kinds[] = { "try", "back", "lease", "due" };
 	char filter[JET_SUBJECT_MAX];

@@ -99,7 +99,7 @@ set_config_field(struct json_object *config, const char *field, uint64_t value)
  * Change our copy of the settings; jet_save_settings() sends it to the server.
  */
 static int
-change_local_copy(struct jet *q, struct attr_setting setting)
+set_cached_attribute(struct jet *q, struct attr_setting setting)
 {
 	const char *field = attr_table[setting.which].nats_field;
 
@@ -190,7 +190,8 @@ parse_setting(struct jet_settings *settings, char *word)
 
 /* Another thread may be reading the fixed members, so do not rewrite them. */
 static void
-update_settings(struct jet_settings *set, const struct jet_settings *new)
+copy_settings_sparing_fixed(struct jet_settings *set,
+    const struct jet_settings *new)
 {
 	size_t fixed = offsetof(struct jet_settings, tries);
 
@@ -230,7 +231,7 @@ jet_parse_description(struct jet *q, struct json_object *config)
 	    (settings.partitions + 1 != q->backlogs_cnt ||
 	    strcmp(settings.id, q->settings.id) != 0))
 		return fail_with_errno(ENOENT);
-	update_settings(&q->settings, &settings);
+	copy_settings_sparing_fixed(&q->settings, &settings);
 	return 0;
 }
 
@@ -300,7 +301,7 @@ jet_fetch_state(struct jet *q)
 
 /* Any other value of these settings drops messages, or hides them from us. */
 int
-jet_check_settings(struct jet *q, bool repair)
+jet_check_or_fix_stream_config(struct jet *q, bool repair)
 {
 	char subjects[JET_SUBJECT_MAX];
 	const char *const required[][2] = { { "subjects", subjects },
@@ -336,7 +337,7 @@ jet_check_settings(struct jet *q, bool repair)
 }
 
 int
-jet_refresh_state(struct jet *q)
+jet_fetch_state_if_stale(struct jet *q)
 {
 	if (!q->is_stale && mono_now().ns - q->read_at.ns < FRESH_NS)
 		return 0;
@@ -366,7 +367,7 @@ jet_get_stored_size(const struct jet_publication *publication)
 }
 
 int
-jet_subtract_room(const struct jet *q,
+jet_deduct_message_size(const struct jet *q,
     const struct jet_publication *publication, uint64_t *room)
 {
 	uint64_t size = jet_get_stored_size(publication);
@@ -409,7 +410,7 @@ jet_apply_attributes(struct jet *q, const char *const *given)
 	for (; given != NULL && *given != NULL; given++) {
 		if (attr_parse_assignment(ATTR_ON_NATS, *given, &setting) == -1)
 			return -1;
-		if (change_local_copy(q, setting) == -1)
+		if (set_cached_attribute(q, setting) == -1)
 			return -1;
 	}
 	return 0;
@@ -421,7 +422,7 @@ jet_apply_attributes(struct jet *q, const char *const *given)
  * total also stands in for the unknown number of messages of one key.
  */
 static int
-check_message_limit(struct jet *q, struct attr_setting setting)
+refuse_limit_below_depth(struct jet *q, struct attr_setting setting)
 {
 	const struct attr_row *row = &attr_table[setting.which];
 	uint64_t limit = setting.value, expected, pushed = q->last_seq;
@@ -446,7 +447,7 @@ check_message_limit(struct jet *q, struct attr_setting setting)
  * drops old messages at its own limit.
  */
 int
-jet_reserve_storage(struct jet *q)
+jet_set_max_bytes_if_required(struct jet *q)
 {
 	const char *text;
 
@@ -500,9 +501,10 @@ jet_check_attribute(struct queue *queue, struct attr_setting setting)
 	if (attr_table[setting.which].only_at_creation)
 		return queue_fail(ENOTSUP, "%s= is fixed when a queue is made",
 		    attr_table[setting.which].name);
-	if (jet_fetch_state(q) == -1 || check_message_limit(q, setting) == -1)
+	if (jet_fetch_state(q) == -1 ||
+	    refuse_limit_below_depth(q, setting) == -1)
 		return -1;
-	return change_local_copy(q, setting);
+	return set_cached_attribute(q, setting);
 }
 
 int
@@ -512,7 +514,8 @@ jet_set_attribute(struct queue *queue, struct attr_setting setting)
 
 	if (jet_check_attribute(queue, setting) == -1)
 		return -1;
-	if (setting.which == ATTR_MAX_BYTES && jet_reserve_storage(q) == -1)
+	if (setting.which == ATTR_MAX_BYTES &&
+	    jet_set_max_bytes_if_required(q) == -1)
 		return -1;
 	return jet_save_settings(q, setting.which == ATTR_REPLICAS);
 }

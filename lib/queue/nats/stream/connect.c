@@ -29,7 +29,7 @@ set_stream_and_api_names(struct jet *q, const char *name)
 {
 	const char *domain = getenv("NATS_JS_DOMAIN");
 
-	if (!jet_encode_word(q->name, sizeof(q->name) - 1, name, strlen(name)))
+	if (!jet_escape_token(q->name, sizeof(q->name) - 1, name, strlen(name)))
 		return fail_with_errno(ENAMETOOLONG);
 	snprintf(q->stream, sizeof(q->stream), "dsqueue-%s", q->name);
 	snprintf(q->side_stream, sizeof(q->side_stream), "dsqaside-%s",
@@ -46,7 +46,7 @@ set_stream_and_api_names(struct jet *q, const char *name)
 }
 
 static bool
-filter_arrival(void *arg, struct received *received)
+should_queue_arrival(void *arg, struct received *received)
 {
 	struct jet *q = arg;
 	const struct jet_listener *listener = q->listener;
@@ -66,7 +66,7 @@ is_first_warning(const struct jet *q, enum jet_warning kind)
 }
 
 static void
-read_timeout(struct jet *q)
+read_timeout_from_env(struct jet *q)
 {
 	const char *text = getenv_nonempty("DSQUEUE_TIMEOUT");
 
@@ -115,7 +115,7 @@ jet_connect(const char *path, queue_warn_fn warn, const void *warn_arg)
 	*q = (struct jet){ .nonce = make_random_token(), .patience = MONO_NEVER,
 	    .warn = warn, .warn_arg = warn_arg };
 	TAILQ_INIT(&q->calls.open);
-	read_timeout(q);
+	read_timeout_from_env(q);
 	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".",
 	    make_random_token());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
@@ -123,7 +123,7 @@ jet_connect(const char *path, queue_warn_fn warn, const void *warn_arg)
 	    jet_split_address((char *)address.data, &servers, &name) == -1 ||
 	    set_stream_and_api_names(q, name) == -1 ||
 	    connection_open(&q->connection, (char *)servers.data, q->timeout_ns,
-	    filter_arrival, q) == -1 ||
+	    should_queue_arrival, q) == -1 ||
 	    connection_subscribe(q->connection, subject) == -1 ||
 	    failover_start(q, (char *)servers.data) == -1) {
 		jet_disconnect(q);

@@ -33,7 +33,8 @@ struct survey {
 
 /* Return the consumer's partition, or -1 if it is not one of the group's. */
 static int
-parse_consumer_name(const struct jet *q, const char *prefix, const char *name)
+partition_of_consumer_name(const struct jet *q, const char *prefix,
+    const char *name)
 {
 	size_t len = strlen(prefix);
 	unsigned long part;
@@ -47,7 +48,7 @@ parse_consumer_name(const struct jet *q, const char *prefix, const char *name)
 
 /* Return our limit for pull requests, or the consumer's if that is lower. */
 static uint64_t
-apply_operator_limit(struct json_object *config, const char *name,
+cap_by_consumer_config(struct json_object *config, const char *name,
     uint64_t ours)
 {
 	uint64_t limit = json_get_u64(config, name);
@@ -59,7 +60,8 @@ static void
 record_backlog(struct jet *q, struct survey *survey, struct json_object *info)
 {
 	int part =
-	    parse_consumer_name(q, survey->prefix, json_get_text(info, "name"));
+	    partition_of_consumer_name(q, survey->prefix,
+	    json_get_text(info, "name"));
 	struct json_object *config = json_get_member(info, "config");
 	struct jet_backlog *backlog;
 
@@ -68,7 +70,8 @@ record_backlog(struct jet *q, struct survey *survey, struct json_object *info)
 	backlog = &q->backlogs[part];
 	backlog->is_misconfigured =
 	    !jet_is_consumer_config_safe(q, (unsigned int)part, config);
-	backlog->halt_reason = jet_find_halt_reason((unsigned int)part, info);
+	backlog->halt_reason = jet_explain_halted_consumer((unsigned int)part,
+	    info);
 	backlog->paused = json_get_u64(info, "paused") != 0;
 	backlog->is_outdated = backlog->is_misconfigured;
 	survey->seen[part] = true;
@@ -80,11 +83,12 @@ record_backlog(struct jet *q, struct survey *survey, struct json_object *info)
 	    json_get_u64(json_get_member(info, "ack_floor"), "stream_seq");
 	backlog->waiting = json_get_u64(info, "num_waiting");
 	backlog->batch_max =
-	    apply_operator_limit(config, "max_batch", PULL_MAX);
+	    cap_by_consumer_config(config, "max_batch", PULL_MAX);
 	backlog->bytes_max =
-	    apply_operator_limit(config, "max_bytes", UINT64_MAX);
+	    cap_by_consumer_config(config, "max_bytes", UINT64_MAX);
 	backlog->wait_ns =
-	    (int64_t)apply_operator_limit(config, "max_expires", PULL_WAIT_NS);
+	    (int64_t)cap_by_consumer_config(config, "max_expires",
+	    PULL_WAIT_NS);
 }
 
 static int
@@ -116,7 +120,7 @@ on_consumer_info(struct jet_call *call, struct received *received)
 		record_backlog(q, survey, json_object_array_get_idx(list, i));
 	list = json_get_member(q->answer, "missing");
 	for (size_t i = 0; i < json_get_length(list); i++) {
-		int part = parse_consumer_name(q, survey->prefix,
+		int part = partition_of_consumer_name(q, survey->prefix,
 		    json_object_get_string(json_object_array_get_idx(list, i)));
 
 		if (part == -1 || survey->seen[part])
@@ -143,8 +147,8 @@ list_unseen_consumers(const struct jet *q, struct survey *survey)
  * the others one by one.
  */
 static int
-survey_once(struct jet *q, uint32_t group, const struct jet_work_test *work,
-    struct survey *survey)
+fetch_backlogs_once(struct jet *q, uint32_t group,
+    const struct jet_work_test *work, struct survey *survey)
 {
 	char subject[JET_SUBJECT_MAX];
 	struct jet_publication publication = { .subject = subject, .data = "" };
@@ -216,7 +220,7 @@ jet_sum_backlogs(const struct jet *q)
 }
 
 bool
-jet_is_stray_subject(const struct jet *q, const char *subject)
+jet_subject_has_no_consumer(const struct jet *q, const char *subject)
 {
 	char unkeyed_prefix[JET_SUBJECT_MAX];
 	int len = snprintf(unkeyed_prefix, sizeof(unkeyed_prefix),
@@ -232,7 +236,7 @@ jet_is_stray_subject(const struct jet *q, const char *subject)
  * lag may last for a moment, or for ever after servers were paused.
  */
 static int
-find_lagging_consumer(struct jet *q, unsigned int *part)
+find_consumer_missing_last_msg(struct jet *q, unsigned int *part)
 {
 	const struct jet_backlog *backlog;
 	struct jet_raw_message raw;
@@ -246,7 +250,7 @@ find_lagging_consumer(struct jet *q, unsigned int *part)
 	backlog = &q->backlogs[*part];
 	return backlog->pending + backlog->in_flight == 0 &&
 	    backlog->last_delivered < raw.seq &&
-	    !jet_is_stray_subject(q, raw.subject);
+	    !jet_subject_has_no_consumer(q, raw.subject);
 }
 
 static int
@@ -262,7 +266,7 @@ report_faulty_consumer(struct jet *q, bool may_repair)
 
 /* A faulty consumer counts too few messages, so repeat until all are sound. */
 int
-jet_survey_until_work(struct jet *q, uint32_t group,
+jet_fetch_backlogs_until_work(struct jet *q, uint32_t group,
     const struct jet_work_test *work)
 {
 	bool may_repair = q->mode != QUEUE_READ;
@@ -270,7 +274,7 @@ jet_survey_until_work(struct jet *q, uint32_t group,
 	unsigned int part = 0;
 	int wrong, rc;
 
-	for (int surveys = 1; survey_once(q, group, work, &survey) == 0;
+	for (int surveys = 1; fetch_backlogs_once(q, group, work, &survey) == 0;
 	    surveys++) {
 		if (survey.is_partial)
 			return 1;
@@ -280,7 +284,8 @@ jet_survey_until_work(struct jet *q, uint32_t group,
 			return -1;
 		if (wrong > 0 && (!may_repair || surveys == SURVEYS_MAX))
 			return report_faulty_consumer(q, may_repair);
-		if (wrong == 0 && (rc = find_lagging_consumer(q, &part)) != 1)
+		if (wrong == 0 &&
+		    (rc = find_consumer_missing_last_msg(q, &part)) != 1)
 			return rc;
 		if (surveys == SURVEYS_MAX)
 			return queue_fail(ECONNRESET, "a server has not caught "
@@ -294,19 +299,19 @@ jet_survey_until_work(struct jet *q, uint32_t group,
 }
 
 int
-jet_survey_consumers(struct jet *q, uint32_t group)
+jet_fetch_backlogs(struct jet *q, uint32_t group)
 {
-	return jet_survey_until_work(q, group, NULL);
+	return jet_fetch_backlogs_until_work(q, group, NULL);
 }
 
 /* --- where the stream and its consumers disagree -------------------------- */
 
 static int
-warn_if_stray_subject(void *arg, const char *subject)
+warn_if_subject_lacks_consumer(void *arg, const char *subject)
 {
 	struct jet *q = arg;
 
-	if (jet_is_stray_subject(q, subject))
+	if (jet_subject_has_no_consumer(q, subject))
 		jet_warn_once(q, JET_WARN_STRAY,
 		    "no consumer reads the messages on subject "
 		    "%s; qctl repair makes them dead letters", subject);
@@ -315,7 +320,7 @@ warn_if_stray_subject(void *arg, const char *subject)
 
 /* Warn if the stream holds messages on a subject that no consumer reads. */
 static int
-warn_of_stray_messages(struct jet *q)
+warn_of_undeliverable_messages(struct jet *q)
 {
 	uint64_t last_seq = q->last_seq;
 
@@ -327,7 +332,8 @@ warn_of_stray_messages(struct jet *q)
 		return -1;
 	if (jet_sum_backlogs(q) + (q->last_seq - last_seq) >= q->messages)
 		return 0;
-	return jet_visit_subjects(q, q->stream, ">", warn_if_stray_subject, q);
+	return jet_visit_subjects(q, q->stream, ">",
+	    warn_if_subject_lacks_consumer, q);
 }
 
 int
@@ -335,13 +341,13 @@ jet_correct_in_flight_counts(struct jet *q)
 {
 	int replaced = 0, rc;
 
-	if (warn_of_stray_messages(q) == -1)
+	if (warn_of_undeliverable_messages(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
 		struct jet_backlog *backlog = &q->backlogs[i];
 
 		rc = backlog->in_flight == 0 ? 1 :
-		    jet_has_delivered_message(q, i);
+		    jet_still_stores_delivered(q, i);
 		if (rc == 1)
 			continue;
 		if (rc == -1 || (q->mode != QUEUE_READ &&
@@ -350,13 +356,13 @@ jet_correct_in_flight_counts(struct jet *q)
 		replaced |= rc;
 		backlog->in_flight = 0;
 	}
-	if (replaced && jet_survey_consumers(q, q->group) == -1)
+	if (replaced && jet_fetch_backlogs(q, q->group) == -1)
 		return -1;
 	return replaced;
 }
 
 bool
-jet_may_skip_messages(const struct jet *q, unsigned int part)
+jet_server_may_skip_messages(const struct jet *q, unsigned int part)
 {
 	return q->version <= SERVER_2_10 && q->replicas > 1 &&
 	    q->settings.groups_cnt == 1 && part > 0;
@@ -380,7 +386,7 @@ jet_check_for_skipped_message(struct jet *q,
 	}
 	if (rc != 1)
 		return rc;
-	if (jet_survey_consumers(q, q->group) == -1)
+	if (jet_fetch_backlogs(q, q->group) == -1)
 		return -1;
 	/* Another worker may have replaced it already. */
 	if (q->backlogs[delivery->part].last_delivered >= delivery->seq)

@@ -96,7 +96,7 @@ has_reached_limit(struct json_object *info, const char *count_name,
 }
 
 const char *
-jet_find_halt_reason(unsigned int part, struct json_object *info)
+jet_explain_halted_consumer(unsigned int part, struct json_object *info)
 {
 	if (json_get_u64(info, "paused") != 0)
 		return "is paused";
@@ -146,7 +146,7 @@ count_unkeyed_messages(struct jet *q, uint64_t *cnt)
  * can miss the one that is left.  Its counts stay right, so we check them too.
  */
 int
-jet_has_delivered_message(struct jet *q, unsigned int part)
+jet_still_stores_delivered(struct jet *q, unsigned int part)
 {
 	int found = jet_has_message_in_range(q, part, 1,
 	    q->backlogs[part].last_delivered);
@@ -214,13 +214,13 @@ must_keep_consumer(struct jet *q, unsigned int part, struct json_object *info,
 	const struct jet_backlog *backlog = &q->backlogs[part];
 
 	if (q->settings.groups_cnt > 1 ||
-	    jet_find_halt_reason(part, info) != NULL ||
+	    jet_explain_halted_consumer(part, info) != NULL ||
 	    json_get_u64(json_get_member(info, "delivered"),
 	    "stream_seq") != backlog->last_delivered ||
 	    json_get_u64(info, "num_ack_pending") != backlog->in_flight)
 		return 1;
 	return backlog->in_flight <= unused ? 0 :
-	    jet_has_delivered_message(q, part);
+	    jet_still_stores_delivered(q, part);
 }
 
 /*

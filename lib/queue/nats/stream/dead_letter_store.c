@@ -26,7 +26,7 @@ jet_fetch_dead_letter(struct jet *q, uint32_t group, uint64_t seq,
 
 	snprintf(subject, sizeof(subject), JET_DEAD_FORMAT, q->name,
 	    group, seq);
-	return jet_fetch_side_record(q, subject, raw);
+	return jet_fetch_from_side_stream(q, subject, raw);
 }
 
 /*
@@ -102,7 +102,7 @@ jet_store_dead_letter(struct jet *q, const struct jet_delivery *delivery,
 	 * Add the job's stderr only if the message still fits.  Its subject and
 	 * headers lie before raw.data, which gives their size.
 	 */
-	if (len > 0 && jet_encode_word(output, sizeof(output) - 1,
+	if (len > 0 && jet_escape_token(output, sizeof(output) - 1,
 	    (const char *)disposition->output + disposition->output_len - len,
 	    len) && (size_t)((const char *)raw.data - raw.subject) + raw.len +
 	    strlen(output) + QUEUE_ERROR_MAX <

@@ -117,7 +117,7 @@ static int
 add_in_flight_ranges(struct jet *q, struct jet_seq_set *set)
 {
 	for (uint32_t group = 1; group <= q->settings.groups_cnt; group++) {
-		if (jet_survey_consumers(q, group) == -1)
+		if (jet_fetch_backlogs(q, group) == -1)
 			return -1;
 		for (unsigned int i = 0; i < q->backlogs_cnt; i++) {
 			const struct jet_backlog *backlog = &q->backlogs[i];
@@ -238,7 +238,7 @@ check_note_stored(struct jet_call *call, struct received *received)
 }
 
 static void
-warn_of_taken_ids(struct jet *q)
+warn_ids_not_freed(struct jet *q)
 {
 	jet_warn_once(q, JET_WARN_IDS,
 	    "%s; until dedup-time is over, the server "
@@ -252,19 +252,19 @@ store_freed_notes(struct jet *q, struct range *ranges, size_t cnt)
 	    .send = send_freed_note, .on_answer = check_note_stored };
 
 	if (jet_call_run(q, &call) == -1)
-		warn_of_taken_ids(q);
+		warn_ids_not_freed(q);
 	else
 		remove_expired_notes(q);
 }
 
 void
-jet_free_ids(struct jet *q, uint64_t first, uint64_t last)
+jet_mark_id_range_reusable(struct jet *q, uint64_t first, uint64_t last)
 {
 	store_freed_notes(q, &(struct range){ first, last }, 1);
 }
 
 void
-jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt)
+jet_mark_ids_reusable(struct jet *q, const uint64_t *seqs, size_t cnt)
 {
 	struct jet_seq_set set = { .cnt = cnt };
 
@@ -272,7 +272,7 @@ jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt)
 		return;
 	set.ranges = calloc(cnt, sizeof(*set.ranges));
 	if (set.ranges == NULL) {
-		warn_of_taken_ids(q);
+		warn_ids_not_freed(q);
 		return;
 	}
 	for (size_t i = 0; i < cnt; i++)
@@ -289,7 +289,7 @@ jet_has_chained_consumer(struct jet *q)
 	struct jet_raw_message note;
 
 	snprintf(subject, sizeof(subject), CHAINED_FORMAT, q->name);
-	return jet_fetch_side_record(q, subject, &note);
+	return jet_fetch_from_side_stream(q, subject, &note);
 }
 
 void

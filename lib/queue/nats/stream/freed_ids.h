@@ -36,8 +36,9 @@ int	jet_has_chained_consumer(struct jet *q);
 void	jet_record_chained_consumer(struct jet *q);
 
 /* Record that the ids of this range of messages are free.  Warn on failure. */
-void	jet_free_ids(struct jet *q, uint64_t first, uint64_t last);
-/* Like jet_free_ids(), for a list of messages in any order. */
-void	jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt);
+void	jet_mark_id_range_reusable(struct jet *q, uint64_t first,
+	    uint64_t last);
+/* Like jet_mark_id_range_reusable(), for a list of messages in any order. */
+void	jet_mark_ids_reusable(struct jet *q, const uint64_t *seqs, size_t cnt);
 
 #endif /* LIB_QUEUE_NATS_STREAM_FREED_IDS_H */

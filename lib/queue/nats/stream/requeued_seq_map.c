@@ -15,7 +15,7 @@
 #define NOTES_FORMAT	"dsqaside.%s.requeued."
 
 int
-requeued_store_note(struct jet *q, uint64_t old_seq, uint64_t new_seq)
+requeued_store_mapping(struct jet *q, uint64_t old_seq, uint64_t new_seq)
 {
 	char subject[JET_SUBJECT_MAX];
 	struct jet_publication note = { .stream = q->side_stream,
@@ -44,7 +44,7 @@ parse_new_number(const char *subject)
  * 1, 0 if there is none, or -1 on error.
  */
 static int
-fetch_next_note(struct jet *q, uint64_t position, const char *words,
+fetch_next_mapping(struct jet *q, uint64_t position, const char *words,
     struct jet_raw_message *note)
 {
 	if (jet_call_api(q, "STREAM.MSG.GET", q->side_stream,
@@ -63,7 +63,7 @@ requeued_find_new_seq(struct jet *q, uint64_t *seq)
 	int found;
 
 	snprintf(words, sizeof(words), "%" PRIu64 ".*", *seq);
-	found = fetch_next_note(q, 1, words, &note);
+	found = fetch_next_mapping(q, 1, words, &note);
 	if (found != 1)
 		return found;
 	/* Numbers that the server reused after a crash could form a cycle. */
@@ -79,7 +79,7 @@ requeued_find_new_seq(struct jet *q, uint64_t *seq)
  * a message moves, so that we cannot miss it.
  */
 static int
-does_message_remain(struct jet *q, uint64_t seq)
+is_still_queued_or_dead(struct jet *q, uint64_t seq)
 {
 	struct jet_raw_message raw;
 	int found;
@@ -96,20 +96,20 @@ does_message_remain(struct jet *q, uint64_t seq)
 }
 
 int
-requeued_sweep_notes(struct jet *q, size_t limit)
+requeued_prune_mappings(struct jet *q, size_t limit)
 {
 	char subject[JET_SUBJECT_MAX];
 	struct jet_raw_message note;
 	uint64_t position = 1, removed;
 
 	for (size_t i = 0; i < limit; i++) {
-		int found = fetch_next_note(q, position, "*.*", &note);
+		int found = fetch_next_mapping(q, position, "*.*", &note);
 
 		if (found != 1)
 			return found;
 		position = note.seq + 1;
 		(void)strlcpy(subject, note.subject, sizeof(subject));
-		found = does_message_remain(q, parse_new_number(subject));
+		found = is_still_queued_or_dead(q, parse_new_number(subject));
 		if (found == 0)
 			found = jet_purge_matching(q, q->side_stream, subject,
 			    0, &removed);

@@ -163,7 +163,7 @@ jet_request_message(struct jet *q, uint64_t seq, const char *reply)
 }
 
 int
-jet_fetch_side_record(struct jet *q, const char *subject,
+jet_fetch_from_side_stream(struct jet *q, const char *subject,
     struct jet_raw_message *raw)
 {
 	return unpack_fetched_message(q, raw, jet_call_api(q, "STREAM.MSG.GET",

@@ -20,12 +20,12 @@ int	jet_format_description(struct jet *q);
 /* Send q->settings and q->config to the server. */
 int	jet_save_settings(struct jet *q, bool sets_replicas);
 /* Set max_bytes in q->config for max-bytes, if the account demands it. */
-int	jet_reserve_storage(struct jet *q);
+int	jet_set_max_bytes_if_required(struct jet *q);
 /* Fetch the stream's state and settings into q. */
 int	jet_fetch_state(struct jet *q);
 void	jet_get_cached_limits(struct jet *q, struct queue_limits *limits);
 /* Call jet_fetch_state() if the state is stale, or a second old. */
-int	jet_refresh_state(struct jet *q);
+int	jet_fetch_state_if_stale(struct jet *q);
 /*
  * Subtract the message's size from *room, which starts as jet_get_bytes_left().
  * Fail with EAGAIN if it does not fit now, and with EMSGSIZE if it never will.
@@ -33,7 +33,7 @@ int	jet_refresh_state(struct jet *q);
  * Producers enforce max-bytes themselves, because NATS 2.9 accepts a message
  * that almost fits, and drops older ones for it.
  */
-int	jet_subtract_room(const struct jet *q,
+int	jet_deduct_message_size(const struct jet *q,
 	    const struct jet_publication *publication, uint64_t *room);
 /* Return the bytes that the server counts for this message. */
 uint64_t jet_get_stored_size(const struct jet_publication *publication);
@@ -43,7 +43,7 @@ uint64_t jet_get_bytes_left(const struct jet *q);
  * Check whether somebody has configured the stream so that it loses messages.
  * If so, repair it, or without repair fail with ENOTSUP.
  */
-int	jet_check_settings(struct jet *q, bool repair);
+int	jet_check_or_fix_stream_config(struct jet *q, bool repair);
 /* Convert a server's timestamp to nanoseconds.  Return 0 if it is invalid. */
 int64_t	jet_parse_time(const char *text);
 
@@ -81,7 +81,7 @@ int	jet_store_message(struct jet *q, struct jet_publication *publication,
 int	jet_fetch_message(struct jet *q, uint64_t seq, const char *filter,
 	    struct jet_raw_message *raw);
 /* Like jet_fetch_message(), for a subject's last record in the side stream. */
-int	jet_fetch_side_record(struct jet *q, const char *subject,
+int	jet_fetch_from_side_stream(struct jet *q, const char *subject,
 	    struct jet_raw_message *raw);
 /* Unpack the message in q->answer, as jet_fetch_message() does. */
 int	jet_unpack_message(struct jet *q, struct jet_raw_message *raw);
@@ -133,7 +133,8 @@ bool	jet_is_consumer_config_safe(const struct jet *q, unsigned int part,
  * If an operator's setting keeps the consumer from delivering, return a phrase
  * such as "is paused".  Otherwise return NULL.
  */
-const char *jet_find_halt_reason(unsigned int part, struct json_object *info);
+const char *jet_explain_halted_consumer(unsigned int part,
+	    struct json_object *info);
 /*
  * Return 1 if the partition has a message with a number from first to last, 0
  * if it has none, and -1 on error.
@@ -144,7 +145,7 @@ int	jet_has_message_in_range(struct jet *q, unsigned int part,
  * Return 1 if the stream still has a message that the partition's consumer has
  * delivered, 0 if it has none, and -1 on error.
  */
-int	jet_has_delivered_message(struct jet *q, unsigned int part);
+int	jet_still_stores_delivered(struct jet *q, unsigned int part);
 /*
  * Request the partition's first message from this number on, without waiting.
  */
@@ -174,17 +175,17 @@ struct jet_backlog {
 	uint64_t waiting;	/* Pull requests that wait for a message. */
 	bool is_misconfigured;	/* Its settings hide messages. */
 	bool paused;		/* An operator has paused the consumer. */
-	const char *halt_reason;	/* See jet_find_halt_reason(). */
+	const char *halt_reason;	/* See jet_explain_halted_consumer(). */
 	uint64_t batch_max, bytes_max;	/* The limits of one pull request. */
 	int64_t wait_ns;	/* The longest wait of a pull request. */
-	bool is_outdated;	/* See jet_survey_until_work(). */
+	bool is_outdated;	/* See jet_fetch_backlogs_until_work(). */
 };
 
 /*
  * Fetch the state of all the group's consumers into q->backlogs.  Repair
  * missing and misconfigured ones, unless the queue is open only for reading.
  */
-int	jet_survey_consumers(struct jet *q, uint32_t group);
+int	jet_fetch_backlogs(struct jet *q, uint32_t group);
 
 /* A test of whether the caller has work to do. */
 struct jet_work_test {
@@ -193,11 +194,11 @@ struct jet_work_test {
 	void *arg;
 };
 /*
- * Like jet_survey_consumers(), but stop waiting for consumers without a leader
+ * Like jet_fetch_backlogs(), but stop waiting for consumers without a leader
  * as soon as other work exists.  Return 1 then, and mark their backlogs as
  * outdated.
  */
-int	jet_survey_until_work(struct jet *q, uint32_t group,
+int	jet_fetch_backlogs_until_work(struct jet *q, uint32_t group,
 	    const struct jet_work_test *work);
 
 /*
@@ -216,9 +217,9 @@ int	jet_correct_in_flight_counts(struct jet *q);
  */
 int	jet_check_for_skipped_message(struct jet *q,
 	    const struct jet_delivery *delivery, uint64_t finished);
-bool	jet_may_skip_messages(const struct jet *q, unsigned int part);
+bool	jet_server_may_skip_messages(const struct jet *q, unsigned int part);
 /* Is this a subject that none of our consumers reads? */
-bool	jet_is_stray_subject(const struct jet *q, const char *subject);
+bool	jet_subject_has_no_consumer(const struct jet *q, const char *subject);
 /* Count the pending and in-flight messages of the last survey. */
 uint64_t jet_sum_backlogs(const struct jet *q);
 

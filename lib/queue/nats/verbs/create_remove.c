@@ -53,7 +53,7 @@ is_creation_complete(struct json_object *info)
  * belong to an earlier queue, whose removal was interrupted.
  */
 static int
-discard_leftovers(struct jet *q)
+purge_stale_side_stream(struct jet *q)
 {
 	uint64_t last, cnt;
 
@@ -74,7 +74,7 @@ try_to_complete_creation(struct jet *q)
 
 	if (q->settings.is_created != 0)
 		return 0;
-	if (jet_create_side_stream(q) == -1 || discard_leftovers(q) == -1)
+	if (jet_create_side_stream(q) == -1 || purge_stale_side_stream(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->settings.partitions; i++)
 		all.part[all.cnt++] = i;
@@ -95,7 +95,7 @@ try_to_complete_creation(struct jet *q)
  * errno may be due to that and time is left, pause and return true.
  */
 static bool
-wait_for_cluster(struct jet *q, struct mono end)
+pause_if_error_transient(struct jet *q, struct mono end)
 {
 	if ((errno != ENOENT && errno != EBADMSG && errno != EPROTO) ||
 	    mono_passed(end))
@@ -110,7 +110,7 @@ read_new_stream(struct jet *q)
 	struct mono end = mono_after(CREATION_NS);
 
 	while (jet_fetch_state(q) == -1)
-		if (!wait_for_cluster(q, end))
+		if (!pause_if_error_transient(q, end))
 			return -1;
 	return 0;
 }
@@ -122,7 +122,8 @@ jet_complete_creation(struct jet *q)
 
 	while (try_to_complete_creation(q) == -1) {
 		end = pick_earlier(end, mono_after(CREATION_NS));
-		if (!wait_for_cluster(q, end) || read_new_stream(q) == -1)
+		if (!pause_if_error_transient(q, end) ||
+		    read_new_stream(q) == -1)
 			return -1;
 	}
 	return 0;
@@ -222,7 +223,7 @@ check_server_supports_groups(struct jet *q)
  * holds no message.  Return -1, with the errno of the refusal.
  */
 static int
-undo_if_refused(struct jet *q)
+delete_streams_if_refused(struct jet *q)
 {
 	char why[QUEUE_ERROR_MAX];
 	int errnum = errno;
@@ -258,7 +259,7 @@ create_queue(struct jet *q, const struct queue_create *how)
 	if (jet_apply_attributes(q, how->attributes) == -1 ||
 	    jet_format_description(q) == -1)
 		return -1;
-	if (settings->max_bytes != 0 && jet_reserve_storage(q) == -1)
+	if (settings->max_bytes != 0 && jet_set_max_bytes_if_required(q) == -1)
 		return -1;
 	if (settings->groups_cnt > 1 && check_server_supports_groups(q) == -1)
 		return -1;
@@ -267,7 +268,8 @@ create_queue(struct jet *q, const struct queue_create *how)
 		    jet_complete_creation(q) : -1;
 	if (read_new_stream(q) == -1)
 		return -1;
-	return jet_complete_creation(q) == -1 ? undo_if_refused(q) : 0;
+	return jet_complete_creation(q) == -1 ?
+	    delete_streams_if_refused(q) : 0;
 }
 
 /* --- the operations of ops.h ---------------------------------------------- */

@@ -141,7 +141,7 @@ jet_read_dead_letter(struct jet *q, uint32_t group, uint64_t seq,
 	    (int)strtol(jet_get_header(raw, "Dsq-Status", ""), NULL, 10);
 	(void)strlcpy(dead->reason, jet_get_header(raw, "Dsq-Reason", ""),
 	    sizeof(dead->reason));
-	if (jet_decode_word((char *)dead->output, sizeof(dead->output),
+	if (jet_unescape_token((char *)dead->output, sizeof(dead->output),
 	    jet_get_header(raw, "Dsq-Stderr", ""),
 	    &dead->output_len) != (char *)dead->output)
 		dead->output_len = 0;
@@ -196,7 +196,7 @@ publish_requeued_message(struct jet *q, struct jet_raw_message *letter,
 	if (headers == NULL)
 		return -1;
 	out->publication.headers = headers;
-	rc = jet_subtract_room(q, &out->publication, &room);
+	rc = jet_deduct_message_size(q, &out->publication, &room);
 	if (rc == 0)
 		rc = jet_call_run(q, &call);
 	free(headers);
@@ -209,7 +209,8 @@ publish_requeued_message(struct jet *q, struct jet_raw_message *letter,
  * fail with EEXIST.
  */
 static int
-classify_id_owner(struct jet *q, uint64_t seq, const struct queue_message *dead)
+check_requeue_id_conflict(struct jet *q, uint64_t seq,
+    const struct queue_message *dead)
 {
 	uint64_t hash = hash64(dead->payload, dead->payload_len, 0);
 	struct queue_message message;
@@ -238,7 +239,7 @@ classify_id_owner(struct jet *q, uint64_t seq, const struct queue_message *dead)
  * with the new *alias, and -1 on error.
  */
 static int
-requeue_under_alias(struct queue *queue, uint32_t group, uint64_t seq,
+republish_with_alias_id(struct queue *queue, uint32_t group, uint64_t seq,
     uint64_t *alias)
 {
 	struct jet *q = jet_from_queue(queue);
@@ -268,13 +269,13 @@ requeue_under_alias(struct queue *queue, uint32_t group, uint64_t seq,
 	if (publish_requeued_message(q, &raw, &out, &ack) == -1)
 		return -1;
 	if (dead.m.id == old_id)
-		return requeued_store_note(q, seq, ack.seq);
+		return requeued_store_mapping(q, seq, ack.seq);
 	*alias = ack.seq;
-	rc = ack.duplicate ? classify_id_owner(q, ack.seq, &dead.m) : 0;
+	rc = ack.duplicate ? check_requeue_id_conflict(q, ack.seq, &dead.m) : 0;
 	if (rc != 0)
 		return rc;
-	jet_free_ids(q, seq, seq);
-	return requeued_store_note(q, seq, ack.seq);
+	jet_mark_id_range_reusable(q, seq, seq);
+	return requeued_store_mapping(q, seq, ack.seq);
 }
 
 static int
@@ -287,7 +288,7 @@ requeue_dead_letter(struct queue *queue, uint32_t group, uint64_t seq)
 		return queue_fail(ENOTSUP, "cannot requeue a dead letter for "
 		    "one group: NATS would deliver it to all groups");
 	do {
-		rc = requeue_under_alias(queue, group, seq, &alias);
+		rc = republish_with_alias_id(queue, group, seq, &alias);
 	} while (rc == 1 && alias > seq);
 	return rc == 1 ? fail_with_errno(EEXIST) : rc;
 }
@@ -300,14 +301,14 @@ jet_find_new_seq(struct queue *queue, uint64_t *seq)
 
 /* The id of a dead letter is free, and stays free when it is removed. */
 static int
-keep_id_free(struct jet *q, uint32_t group, uint64_t seq)
+mark_dead_letter_id_reusable(struct jet *q, uint32_t group, uint64_t seq)
 {
 	struct queue_dead letter;
 	struct jet_raw_message raw;
 	int rc = jet_read_dead_letter(q, group, seq, &raw, &letter);
 
 	if (rc == 1 && letter.m.id != NULL)
-		jet_free_ids(q, seq, seq);
+		jet_mark_id_range_reusable(q, seq, seq);
 	return rc;
 }
 
@@ -319,7 +320,7 @@ jet_requeue_or_rm_dead(struct queue *queue, uint32_t group, bool back,
 	char subject[JET_SUBJECT_MAX];
 
 	/* Check more old notes than we add, so that they do not pile up. */
-	if (back && requeued_sweep_notes(q, cnt + SWEEP_EXTRA) == -1)
+	if (back && requeued_prune_mappings(q, cnt + SWEEP_EXTRA) == -1)
 		return -1;
 	for (size_t i = 0; i < cnt; i++) {
 		uint64_t removed = 1;
@@ -328,7 +329,7 @@ jet_requeue_or_rm_dead(struct queue *queue, uint32_t group, bool back,
 		if (back)
 			rc = requeue_dead_letter(queue, group, seqs[i]);
 		else
-			rc = keep_id_free(q, group, seqs[i]);
+			rc = mark_dead_letter_id_reusable(q, group, seqs[i]);
 		errnums[i] = 0;
 		snprintf(subject, sizeof(subject), JET_DEAD_FORMAT, q->name,
 		    group, seqs[i]);

@@ -32,7 +32,7 @@ jet_id_facts_release(struct jet_id_facts *facts)
 
 /* Could this be the original itself, returning through a cycle of queues? */
 static bool
-may_have_come_back(const struct jet_id_facts *facts,
+may_be_original_in_cycle(const struct jet_id_facts *facts,
     const struct jet_original *original)
 {
 	return (facts->flags & QUEUE_PUSH_UNDATED) != 0 ||
@@ -67,7 +67,7 @@ jet_decide_duplicate(const struct jet_id_facts *facts,
 	 */
 	if (!jet_is_in_flight(facts->in_flight, original->part, original->seq))
 		return JET_ID_TAKEN;
-	if (may_have_come_back(facts, original))
+	if (may_be_original_in_cycle(facts, original))
 		return JET_ID_PASSES_ON;
 	return JET_ID_TAKEN_BY_JOB;
 }

@@ -17,7 +17,7 @@ count_group_messages(struct jet *q, uint32_t group,
     struct queue_group_stats *stats)
 {
 	*stats = (struct queue_group_stats){ .group = group };
-	if (jet_survey_consumers(q, group) == -1)
+	if (jet_fetch_backlogs(q, group) == -1)
 		return -1;
 	if (jet_sum_backlogs(q) != q->messages &&
 	    jet_correct_in_flight_counts(q) == -1)
@@ -123,13 +123,13 @@ struct jet_browser {
 
 /* Record the positions of the group's consumers, and list its dead letters. */
 static int
-begin_listing(struct jet *q, uint32_t group)
+snapshot_consumer_positions(struct jet *q, uint32_t group)
 {
 	uint64_t first = 0;
 
 	if (q->browser == NULL)
 		q->browser = calloc(1, sizeof(*q->browser));
-	if (q->browser == NULL || jet_survey_consumers(q, group) == -1)
+	if (q->browser == NULL || jet_fetch_backlogs(q, group) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
 		q->browser->parts[group - 1][i].last =
@@ -190,7 +190,7 @@ jet_browse(struct queue *queue, uint32_t group, uint64_t *pos,
 	uint64_t seq;
 	int stored, dead;
 
-	if (*pos == 0 && begin_listing(q, group) == -1)
+	if (*pos == 0 && snapshot_consumer_positions(q, group) == -1)
 		return -1;
 	for (;;) {
 		stored = jet_fetch_message(q, *pos + 1, ">", &raw);
@@ -228,7 +228,8 @@ jet_find(struct queue *queue, uint32_t group, uint64_t seq,
 
 	if (seq == 0)			/* Message numbers begin with 1. */
 		return 0;
-	if (pos > 0 && begin_listing(jet_from_queue(queue), group) == -1)
+	if (pos > 0 &&
+	    snapshot_consumer_positions(jet_from_queue(queue), group) == -1)
 		return -1;
 	rc = jet_browse(queue, group, &pos, message, state);
 	return rc == 1 && message->seq != seq ? 0 : rc;

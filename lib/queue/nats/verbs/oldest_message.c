@@ -43,7 +43,7 @@ keep_oldest_time(struct jet_call *call, struct received *answer)
 }
 
 static int
-search_partitions(struct jet *q, bool only_ready, int64_t *oldest_ns)
+find_oldest_in_partitions(struct jet *q, bool only_ready, int64_t *oldest_ns)
 {
 	struct age_search search = { .only_ready = only_ready };
 	struct jet_call call = { .arg = &search, .cnt = q->backlogs_cnt,
@@ -61,7 +61,7 @@ jet_find_oldest(struct jet *q, int64_t *oldest_ns)
 {
 	/* A stream keeps a message until its slowest group has finished it. */
 	if (q->settings.groups_cnt > 1)
-		return search_partitions(q, false, oldest_ns);
+		return find_oldest_in_partitions(q, false, oldest_ns);
 	*oldest_ns = jet_sum_backlogs(q) == 0 ? 0 : q->first_ns;
 	return 0;
 }
@@ -78,9 +78,10 @@ jet_add_slow_stats(struct queue *queue, struct queue_stats *stats)
 		 * The backlogs of the group that was surveyed last are cached.
 		 */
 		if (q->group != group->group &&
-		    jet_survey_consumers(q, group->group) == -1)
+		    jet_fetch_backlogs(q, group->group) == -1)
 			return -1;
-		if (search_partitions(q, true, &group->ready_since_ns) == -1)
+		if (find_oldest_in_partitions(q, true,
+		    &group->ready_since_ns) == -1)
 			return -1;
 		group->ready_since_known = true;
 	}

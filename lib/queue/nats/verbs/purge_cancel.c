@@ -32,8 +32,8 @@ jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 	if (jet_purge_matching(q, q->stream, "", q->last_seq + 1, count) == -1)
 		return -1;
 	if (*count > 0)
-		jet_free_ids(q, q->first_seq, q->last_seq);
-	(void)notes_sweep_if_empty(q);
+		jet_mark_id_range_reusable(q, q->first_seq, q->last_seq);
+	(void)notes_purge_if_queue_empty(q);
 	return 0;
 }
 
@@ -43,7 +43,7 @@ struct cancel_target {
 	bool has_id;
 	bool was_delivered;		/* It waits for a retry, or runs. */
 	struct jet_held held;
-	struct mono safe_until;		/* See due_note_proves_wait(). */
+	struct mono safe_until;		/* See check_retry_still_waiting(). */
 };
 
 struct cancel_batch {
@@ -54,7 +54,7 @@ struct cancel_batch {
 };
 
 static int
-send_lookup(struct jet_call *call, const char *reply)
+request_message_to_cancel(struct jet_call *call, const char *reply)
 {
 	struct cancel_batch *batch = call->arg;
 
@@ -65,7 +65,7 @@ send_lookup(struct jet_call *call, const char *reply)
 }
 
 static int
-on_message_found(struct jet_call *call, struct received *answer)
+record_cancel_target(struct jet_call *call, struct received *answer)
 {
 	struct cancel_batch *batch = call->arg;
 	struct cancel_target *target = &batch->targets[call->index];
@@ -97,7 +97,7 @@ refuse_running_jobs(struct jet *q, struct cancel_batch *batch, size_t cnt)
 
 		if (!target->was_delivered)
 			continue;
-		waits = due_note_proves_wait(q, &target->held,
+		waits = check_retry_still_waiting(q, &target->held,
 		    &target->safe_until);
 		if (waits == -1)
 			return -1;
@@ -155,7 +155,7 @@ remove_messages(struct jet *q, struct cancel_batch *batch, size_t cnt,
 		if (target->has_id)
 			seqs[seqs_cnt++] = batch->seqs[i];
 	}
-	jet_free_each_id(q, seqs, seqs_cnt);
+	jet_mark_ids_reusable(q, seqs, seqs_cnt);
 	return 0;
 }
 
@@ -163,10 +163,11 @@ static int
 cancel_messages(struct jet *q, struct cancel_batch *batch, size_t cnt)
 {
 	struct jet_call lookup = { .arg = batch, .cnt = cnt,
-	    .send = send_lookup, .on_answer = on_message_found,
+	    .send = request_message_to_cancel,
+	    .on_answer = record_cancel_target,
 	    .harmless_errno = ENOMSG, .is_api = true };
 
-	if (jet_survey_consumers(q, 1) == -1 || jet_call_run(q, &lookup) == -1)
+	if (jet_fetch_backlogs(q, 1) == -1 || jet_call_run(q, &lookup) == -1)
 		return -1;
 	/*
 	 * Delivered messages go last.  Removing one unblocks its partition, and

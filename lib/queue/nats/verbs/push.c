@@ -328,7 +328,7 @@ check_message_supported(const struct jet *q,
  * many producers together do not reach it.
  */
 static int
-limit_to_free_room(struct jet *q, struct push_batch *batch, size_t *cnt)
+limit_batch_to_free_room(struct jet *q, struct push_batch *batch, size_t *cnt)
 {
 	uint64_t limit = json_get_u64(q->config, "max_msgs"), room, half, share;
 	size_t fitting = 0;
@@ -349,7 +349,8 @@ limit_to_free_room(struct jet *q, struct push_batch *batch, size_t *cnt)
 	half = share != 0 && share < room / 2 ? room - share : room / 2;
 	for (; fitting < *cnt && room >= half; fitting++)
 		if (encode_request(q, batch, fitting) == -1 ||
-		    jet_subtract_room(q, &batch->out.publication, &room) == -1)
+		    jet_deduct_message_size(q, &batch->out.publication,
+		    &room) == -1)
 			break;
 	*cnt = fitting;
 	return fitting > 0 ? 0 : -1;
@@ -374,7 +375,7 @@ publish_unstored_messages(struct jet *q, struct push_batch *batch, size_t cnt)
 	for (size_t at = 0; rc == 0 && at < left; at += call.cnt) {
 		batch->indexes = todo + at;
 		call.cnt = left - at;
-		if ((rc = limit_to_free_room(q, batch, &call.cnt)) == -1)
+		if ((rc = limit_batch_to_free_room(q, batch, &call.cnt)) == -1)
 			break;
 		link_messages_by_key(batch, call.cnt, todo + cnt);
 		rc = jet_call_run(q, &call);
@@ -438,7 +439,7 @@ report_stored_messages(struct jet_producer *producer,
 
 /* Make room to track the progress of cnt messages. */
 static int
-prepare_producer(struct jet *q, size_t cnt)
+grow_producer_state(struct jet *q, size_t cnt)
 {
 	struct jet_producer *producer;
 
@@ -484,11 +485,11 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 	*out = (struct queue_pushed){ 0 };
 	if (input->count == 0)
 		return 0;
-	if (jet_refresh_state(q) == -1)
+	if (jet_fetch_state_if_stale(q) == -1)
 		return -1;
 	if (q->settings.closed)
 		return fail_with_errno(ESHUTDOWN);
-	if (jet_check_settings(q, false) == -1)
+	if (jet_check_or_fix_stream_config(q, false) == -1)
 		return -1;
 	/*
 	 * With several groups, the server keeps a message only while a consumer
@@ -500,7 +501,7 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 		return queue_fail(EBADMSG,
 		    "consumers of stream %s are missing; run qctl repair",
 		    q->stream);
-	if (prepare_producer(q, input->count) == -1 ||
+	if (grow_producer_state(q, input->count) == -1 ||
 	    (batch.messages = calloc(input->count,
 	    sizeof(*batch.messages))) == NULL)
 		return -1;
@@ -518,7 +519,7 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 	 * pushes must pass over the originals.
 	 */
 	if (!q->calls.gave_up)
-		jet_free_each_id(q, batch.replaced, batch.replaced_cnt);
+		jet_mark_ids_reusable(q, batch.replaced, batch.replaced_cnt);
 	free(batch.replaced);
 	out->has_running_original = batch.has_running_original;
 	report_stored_messages(q->producer, &batch, cnt, out, seqs);
@@ -526,7 +527,8 @@ jet_push(struct queue *queue, struct queue_batch *input, int flags,
 	if (out->done == input->count)
 		return 0;
 	/* EMSGSIZE may only mean that the queue has been closed. */
-	if (errnum == EMSGSIZE && q->is_stale && jet_refresh_state(q) == 0 &&
+	if (errnum == EMSGSIZE && q->is_stale &&
+	    jet_fetch_state_if_stale(q) == 0 &&
 	    q->settings.closed)
 		errnum = ESHUTDOWN;
 	return fail_with_errno(errnum);
@@ -538,7 +540,7 @@ jet_announce_chained(struct queue *queue)
 	struct jet *q = jet_from_queue(queue);
 
 	if (taker_has_thread(q->taker))
-		return taker_announce_chain(q->taker);
+		return taker_mark_chained_consumer(q->taker);
 	jet_record_chained_consumer(q);
 	return true;
 }

@@ -79,28 +79,28 @@ format_lease_subject(const struct jet *q, const struct lease *lease,
 static int
 read_tries(struct jet *q, struct jet_held *held)
 {
-	struct jet_call call = notes_read_tries(&held, 1);
+	struct jet_call call = notes_build_read_tries_call(&held, 1);
 
 	return jet_call_run(q, &call);
 }
 
 /* A lease is a try only if its holder reports a failure. */
 static int
-count_try(struct jet *q, struct jet_held *held, bool failed)
+count_try_if_failed(struct jet *q, struct jet_held *held, bool failed)
 {
-	struct jet_call call = notes_write_tries(&held, 1);
+	struct jet_call call = notes_build_write_tries_call(&held, 1);
 
 	if (failed)
 		held->try = TRY_COUNTED;
 	else
-		notes_withdraw_try(q, held);
+		notes_uncount_try(q, held);
 	return jet_call_run(q, &call);
 }
 
 static int
-send_disposition(struct jet_call *call, const char *reply)
+send_ack_or_nak(struct jet_call *call, const char *reply)
 {
-	return held_send_disposition(call->q, call->arg, reply);
+	return held_send_ack_or_nak(call->q, call->arg, reply);
 }
 
 static int
@@ -108,7 +108,7 @@ settle_lease(struct jet *q, struct lease *lease,
     enum queue_disposition_kind kind, int64_t due_ns)
 {
 	struct jet_call call = { .arg = &lease->held, .cnt = 1,
-	    .send = send_disposition };
+	    .send = send_ack_or_nak };
 
 	lease->held.disposition = kind;
 	lease->held.due_ns = due_ns;
@@ -121,7 +121,8 @@ settle_lease(struct jet *q, struct lease *lease,
  * because the server confirms any acknowledgement.
  */
 static int
-resolve_receipt(struct jet *q, const char *receipt, struct lease *lease)
+parse_and_verify_receipt(struct jet *q, const char *receipt,
+    struct lease *lease)
 {
 	const char *end = strrchr(receipt, '.');
 	char path[JET_SUBJECT_MAX];
@@ -171,7 +172,7 @@ check_lease_not_expired(struct jet *q, const struct lease *lease)
 {
 	struct jet_raw_message raw;
 	char *name = NULL;
-	int rc = jet_fetch_side_record(q, lease->note_subject, &raw);
+	int rc = jet_fetch_from_side_stream(q, lease->note_subject, &raw);
 	int64_t ends_ms = rc == 1 ? strtoll(raw.data, &name, 10) : 0;
 
 	if (rc == -1)
@@ -215,14 +216,14 @@ ack_lease(struct jet *q, struct lease *lease)
 
 /* Settle a leased message, or extend its lease if disposition is NULL. */
 static int
-apply_receipt(struct jet *q, const char *receipt,
+settle_or_extend_lease(struct jet *q, const char *receipt,
     const struct queue_disposition *disposition, int64_t lease_ns)
 {
 	const struct queue_disposition *spent = DISPOSITION(QUEUE_DIE, "tries");
 	struct lease lease = { .ends_ms = 0 };
 	int64_t ends_ns = wall_now_ns() + MIN(lease_ns, JET_LEASE_MAX_NS);
 
-	if (resolve_receipt(q, receipt, &lease) == -1)
+	if (parse_and_verify_receipt(q, receipt, &lease) == -1)
 		return -1;
 	if (disposition != NULL && disposition->kind == QUEUE_ACK)
 		return ack_lease(q, &lease);
@@ -241,7 +242,8 @@ apply_receipt(struct jet *q, const char *receipt,
 			return -1;
 		return disposition == spent ? QUEUE_NO_TRY_LEFT : 0;
 	}
-	if (count_try(q, &lease.held, disposition->kind == QUEUE_RETRY) == -1 ||
+	if (count_try_if_failed(q, &lease.held,
+	    disposition->kind == QUEUE_RETRY) == -1 ||
 	    settle_lease(q, &lease, QUEUE_RETRY, disposition->due_ns) == -1)
 		return -1;
 	/* The message is back in the queue even if this note fails. */
@@ -257,7 +259,8 @@ jet_settle_receipts(struct queue *queue, char *const *receipts, int *errnums,
 	uint32_t group = q->group;
 
 	for (size_t i = 0; i < cnt; i++) {
-		int rc = apply_receipt(q, receipts[i], disposition, lease_ns);
+		int rc = settle_or_extend_lease(q, receipts[i], disposition,
+		    lease_ns);
 
 		q->group = group;
 		if (rc == -1 && errno != EINVAL && errno != ESTALE)

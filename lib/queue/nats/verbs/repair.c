@@ -34,7 +34,8 @@ infer_settings_from_consumers(struct jet *q)
 			settings->partitions = strtoul(dash + 1, NULL, 10);
 		if (strcmp(dash, "-0") != 0 ||
 		    settings->groups_cnt == JET_GROUPS_MAX ||
-		    jet_decode_word(q->key, sizeof(q->key), name, &len) == name)
+		    jet_unescape_token(q->key, sizeof(q->key), name,
+		    &len) == name)
 			continue;
 		snprintf(settings->groups[settings->groups_cnt++],
 		    sizeof(settings->groups[0]), "%.*s", (int)len - 2, q->key);
@@ -74,12 +75,12 @@ jet_repair_description(struct jet *q)
  * and requeued.
  */
 static int
-move_strays_to_dead_letters(void *arg, const char *subject)
+dead_letter_if_no_consumer(void *arg, const char *subject)
 {
 	struct jet *q = arg;
 	struct jet_delivery delivery = { .seq = 0 };
 	struct jet_raw_message raw;
-	int rc = jet_is_stray_subject(q, subject);
+	int rc = jet_subject_has_no_consumer(q, subject);
 
 	while (rc == 1 &&
 	    (rc = jet_fetch_message(q, delivery.seq + 1, subject, &raw)) == 1) {
@@ -106,13 +107,15 @@ jet_repair(struct queue *queue)
 
 	q->warned |= JET_WARN_STRAY;
 	/* jet_depth() also creates the consumers that are missing. */
-	if (jet_fetch_state(q) == -1 || jet_check_settings(q, true) == -1 ||
-	    jet_create_side_stream(q) == -1 || notes_sweep_if_empty(q) == -1 ||
-	    requeued_sweep_notes(q, SIZE_MAX) == -1 ||
+	if (jet_fetch_state(q) == -1 ||
+	    jet_check_or_fix_stream_config(q, true) == -1 ||
+	    jet_create_side_stream(q) == -1 ||
+	    notes_purge_if_queue_empty(q) == -1 ||
+	    requeued_prune_mappings(q, SIZE_MAX) == -1 ||
 	    jet_depth(queue, 0, &depth) == -1)
 		return -1;
 	if (depth < q->messages &&
-	    (jet_visit_subjects(q, q->stream, ">", move_strays_to_dead_letters,
+	    (jet_visit_subjects(q, q->stream, ">", dead_letter_if_no_consumer,
 	    q) == -1 || jet_depth(queue, 0, &depth) == -1))
 		return -1;
 	if (depth >= q->messages)
@@ -123,5 +126,5 @@ jet_repair(struct queue *queue)
 	for (unsigned int i = 0; i <= q->settings.partitions; i++)
 		if (jet_replace_consumer(q, i, 0) == -1)
 			return -1;
-	return jet_survey_consumers(q, 1);
+	return jet_fetch_backlogs(q, 1);
 }

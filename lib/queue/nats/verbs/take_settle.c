@@ -99,7 +99,7 @@ settle_before_use(struct jet_taker *taker, const struct queue_take *how,
 		held->disposition = how->at_most_once ? QUEUE_ACK : QUEUE_RETRY;
 		held->due_ns = held->leased_ns = due_ns;
 	}
-	if (taker_settle_early(taker, taken) == -1)
+	if (taker_settle_before_use(taker, taken) == -1)
 		return -1;
 	for (size_t i = 0; i < claim->extents_cnt; i++)
 		get_held_message(&claim->extents[i])->state =

@@ -77,17 +77,18 @@ struct connection {
 };
 
 /*
- * Keep the handle from being replaced until leave_library().  Calls may nest.
+ * Keep the handle from being replaced until end_libnats_call().  Calls may
+ * nest.
  */
 static void
-enter_library(struct connection *conn)
+begin_libnats_call(struct connection *conn)
 {
 	sockets_begin_call(conn->sockets);
 	(void)pthread_rwlock_rdlock(&conn->handle_lock);
 }
 
 static void
-leave_library(struct connection *conn)
+end_libnats_call(struct connection *conn)
 {
 	(void)pthread_rwlock_unlock(&conn->handle_lock);
 	sockets_end_call(conn->sockets);
@@ -98,17 +99,17 @@ flush_connection(struct connection *conn, int timeout_ms)
 {
 	natsStatus status;
 
-	enter_library(conn);
+	begin_libnats_call(conn);
 	status = nats.natsConnection_FlushTimeout(conn->handle, timeout_ms);
-	leave_library(conn);
+	end_libnats_call(conn);
 	return status;
 }
 
 /* --- receiving ----------------------------------------------------------- */
 
 static void
-on_message(natsConnection *handle, natsSubscription *sub, natsMsg *message,
-    void *arg)
+queue_incoming_message(natsConnection *handle, natsSubscription *sub,
+    natsMsg *message, void *arg)
 {
 	struct connection *conn = arg;
 	bool wake = false, kept;
@@ -142,8 +143,8 @@ on_message(natsConnection *handle, natsSubscription *sub, natsMsg *message,
  */
 static void
 /* cppcheck-suppress constParameter */
-on_error(natsConnection *handle, natsSubscription *sub, natsStatus status,
-    void *arg)
+record_permission_error(natsConnection *handle, natsSubscription *sub,
+    natsStatus status, void *arg)
 {
 	struct connection *conn = arg;
 	const char *text = nats.nats_GetLastError(NULL);
@@ -293,7 +294,8 @@ connection_open(struct connection **result, const char *servers,
     int64_t timeout_ns, connection_filter filter, void *arg)
 {
 	struct libnats_target target = { .servers = servers,
-	    .on_reconnect = on_reconnect, .on_error = on_error };
+	    .on_reconnect = on_reconnect,
+	    .on_error = record_permission_error };
 	natsConnection *handle = NULL;
 	struct connection *conn;
 	int rc;
@@ -306,11 +308,11 @@ connection_open(struct connection **result, const char *servers,
 	    .lock = PTHREAD_MUTEX_INITIALIZER };
 	target.arg = conn;
 	if ((conn->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
-	    (conn->sockets = sockets_open(timeout_ns)) == NULL)
+	    (conn->sockets = sockets_start_watchdog(timeout_ns)) == NULL)
 		return -1;
-	enter_library(conn);
+	begin_libnats_call(conn);
 	rc = libnats_dial(&handle, &target);
-	leave_library(conn);
+	end_libnats_call(conn);
 	if (rc == -1)
 		return -1;
 	conn->handle = handle;
@@ -328,7 +330,7 @@ subscribe_to_subject(struct connection *conn, size_t i)
 
 	conn->subs[i] = NULL;
 	status = nats.natsConnection_Subscribe(&conn->subs[i], conn->handle,
-	    conn->subjects[i], on_message, conn);
+	    conn->subjects[i], queue_incoming_message, conn);
 	/*
 	 * If libnats 3.14 gets no thread or no memory for a subscription, it
 	 * releases the connection twice.
@@ -355,13 +357,13 @@ connection_subscribe(struct connection *conn, const char *subject)
 		return -1;
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	enter_library(conn);
+	begin_libnats_call(conn);
 	status = subscribe_to_subject(conn, conn->subs_cnt);
 	if (status == NATS_OK)
 		conn->subs_cnt++;
 	else
 		free(conn->subjects[conn->subs_cnt]);
-	leave_library(conn);
+	end_libnats_call(conn);
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
 	return status == NATS_OK ? 0 :
 	    fail_with_errno(libnats_status_to_errno(status));
@@ -398,10 +400,10 @@ connection_dial_spare(struct connection *conn, struct libnats_target target,
 	target.login = conn->login;
 	target.needs_tls = conn->is_encrypted;
 	target.on_reconnect = on_reconnect;
-	target.on_error = on_error;
+	target.on_error = record_permission_error;
 	target.arg = conn;
 	sockets_begin_call(conn->sockets);
-	rc = libnats_redial(handle, &target);
+	rc = libnats_configure_and_connect(handle, &target);
 	sockets_end_call(conn->sockets);
 	sockets_on_connect(conn->sockets);
 	return rc;
@@ -427,10 +429,10 @@ void
 connection_drain(struct connection *conn)
 {
 	conn->is_draining = true;
-	enter_library(conn);
+	begin_libnats_call(conn);
 	for (size_t i = 0; i < conn->subs_cnt; i++)
 		(void)nats.natsSubscription_Drain(conn->subs[i]);
-	leave_library(conn);
+	end_libnats_call(conn);
 }
 
 void
@@ -439,14 +441,14 @@ connection_close(struct connection *conn)
 	struct received *received;
 
 	if (conn->handle != NULL) {
-		enter_library(conn);
+		begin_libnats_call(conn);
 		for (size_t i = 0; conn->is_draining && i < conn->subs_cnt; i++)
 			(void)nats.natsSubscription_WaitForDrainCompletion(
 			    conn->subs[i], FLUSH_MS);
 		if (!nats.natsConnection_IsReconnecting(conn->handle))
 			(void)flush_connection(conn, FLUSH_MS);
 		close_handle(conn);
-		leave_library(conn);
+		end_libnats_call(conn);
 		while ((received = connection_next_message(conn)) != NULL)
 			received_free(received);
 	}
@@ -454,7 +456,7 @@ connection_close(struct connection *conn)
 		(void)close(conn->event_fd);
 	(void)pthread_mutex_destroy(&conn->lock);
 	(void)pthread_rwlock_destroy(&conn->handle_lock);
-	sockets_close(conn->sockets);
+	sockets_stop_watchdog(conn->sockets);
 	for (size_t i = 0; i < conn->subs_cnt; i++)
 		free(conn->subjects[i]);
 	free(conn->incoming.messages);
@@ -470,14 +472,14 @@ report_send_error(struct connection *conn, natsStatus status)
 {
 	const char *text = "";
 
-	enter_library(conn);
+	begin_libnats_call(conn);
 	if (status == NATS_CONNECTION_CLOSED &&
 	    nats.natsConnection_GetLastError(conn->handle,
 	    &text) == NATS_CONNECTION_AUTH_FAILED)
 		(void)queue_fail(EACCES, "the server: %s", text);
 	else
 		errno = libnats_status_to_errno(status);
-	leave_library(conn);
+	end_libnats_call(conn);
 	return -1;
 }
 
@@ -500,12 +502,12 @@ connection_send(struct connection *conn, const char *subject, const char *reply,
 	    headers += 2)
 		status =
 		    nats.natsMsgHeader_Add(message, headers[0], headers[1]);
-	enter_library(conn);
+	begin_libnats_call(conn);
 	if (conn->lost_subscription)
 		status = NATS_NO_MEMORY;
 	if (status == NATS_OK)
 		status = nats.natsConnection_PublishMsg(conn->handle, message);
-	leave_library(conn);
+	end_libnats_call(conn);
 	nats.natsMsg_Destroy(message);
 	/* Ping between large sends, or libnats takes a slow link for dead. */
 	if (atomic_fetch_add(&conn->bytes_since_ping, len) + len > PING_BYTES &&
@@ -539,7 +541,7 @@ connection_count_reconnects(struct connection *conn)
 }
 
 unsigned int
-connection_count_losses(struct connection *conn)
+connection_count_disruptions(struct connection *conn)
 {
 	return connection_count_reconnects(conn) +
 	    atomic_load(&conn->denials_cnt);
@@ -550,9 +552,9 @@ connection_get_payload_max(struct connection *conn)
 {
 	int64_t max;
 
-	enter_library(conn);
+	begin_libnats_call(conn);
 	max = nats.natsConnection_GetMaxPayload(conn->handle);
-	leave_library(conn);
+	end_libnats_call(conn);
 	return max <= 0 ? PAYLOAD_DEFAULT : (size_t)max;
 }
 
@@ -569,7 +571,7 @@ connection_wake_reader(struct connection *conn)
 }
 
 void
-connection_limit_delay(struct connection *conn, int64_t delay_ns)
+connection_set_tcp_timeout(struct connection *conn, int64_t delay_ns)
 {
-	sockets_limit_delay(conn->sockets, delay_ns);
+	sockets_set_tcp_timeout(conn->sockets, delay_ns);
 }

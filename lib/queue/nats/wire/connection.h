@@ -69,14 +69,14 @@ int	connection_wait(struct connection *conn, size_t expected, int fd,
 /* Make connection_wait() return.  Any thread may call this. */
 void	connection_wake_reader(struct connection *conn);
 /* Have TCP break the connection if sent data is not acknowledged in time. */
-void	connection_limit_delay(struct connection *conn, int64_t delay_ns);
+void	connection_set_tcp_timeout(struct connection *conn, int64_t delay_ns);
 
 unsigned int connection_count_reconnects(struct connection *conn);
 /*
  * Count the reconnections and permission errors.  When this number changes,
  * messages that we sent may have been lost.
  */
-unsigned int connection_count_losses(struct connection *conn);
+unsigned int connection_count_disruptions(struct connection *conn);
 size_t	connection_get_payload_max(struct connection *conn);
 bool	connection_is_encrypted(const struct connection *conn);
 

@@ -55,7 +55,7 @@ set_login(natsOptions *opts, const char *nkey)
 
 /* Give a server's URL the scheme and login of the first, if it has none. */
 static int
-complete_url(const char *first, const char *server, char **url)
+inherit_scheme_and_login(const char *first, const char *server, char **url)
 {
 	const char *host = strstr(first, "://") + strlen("://");
 	const char *at = strrchr(host, '@');
@@ -91,7 +91,7 @@ escape_percent_signs(char **url)
  * server refuses one correct login in 256.  Each try signs another nonce.
  */
 static natsStatus
-log_in(natsConnection **handle, natsOptions *opts)
+connect_with_auth_retries(natsConnection **handle, natsOptions *opts)
 {
 	bool signs = getenv_nonempty("NATS_CREDS") != NULL ||
 	    getenv_nonempty("NATS_NKEY") != NULL;
@@ -108,7 +108,7 @@ log_in(natsConnection **handle, natsOptions *opts)
 static natsStatus
 make_url(const char *first, const char *server, bool decode, char **url)
 {
-	if (complete_url(first, server, url) == -1) {
+	if (inherit_scheme_and_login(first, server, url) == -1) {
 		*url = NULL;
 		return NATS_NO_MEMORY;
 	}
@@ -163,12 +163,13 @@ connect_to_any_server(natsConnection **handle, natsOptions *opts,
 	while (cnt > 0)
 		free(urls[--cnt]);
 	free(copy);
-	return status == NATS_OK ? log_in(handle, opts) : status;
+	return status == NATS_OK ?
+	    connect_with_auth_retries(handle, opts) : status;
 }
 
 /* A password is tried as it is written, then with %XX decoded. */
 static natsStatus
-connect_and_detect_escapes(natsConnection **handle, natsOptions *opts,
+connect_literal_then_unescaped(natsConnection **handle, natsOptions *opts,
     struct libnats_target *target)
 {
 	natsStatus status;
@@ -212,7 +213,8 @@ report_connect_error(natsStatus status)
 }
 
 int
-libnats_redial(natsConnection **handle, struct libnats_target *target)
+libnats_configure_and_connect(natsConnection **handle,
+    struct libnats_target *target)
 {
 	const char *seed = getenv_nonempty("NATS_NKEY");
 	char nkey[LOGIN_NKEY_LEN + 1] = "";
@@ -250,7 +252,8 @@ libnats_redial(natsConnection **handle, struct libnats_target *target)
 		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
 		if (target->login == LOGIN_UNKNOWN)
 			status =
-			    connect_and_detect_escapes(handle, opts, target);
+			    connect_literal_then_unescaped(handle, opts,
+			    target);
 		else
 			status = connect_to_any_server(handle, opts, target);
 	}
@@ -275,7 +278,7 @@ libnats_dial(natsConnection **handle, struct libnats_target *target)
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
 	(void)sigaction(SIGPIPE, NULL, &pipe_action);
-	rc = libnats_redial(handle, target);
+	rc = libnats_configure_and_connect(handle, target);
 	/*
 	 * libnats sets SIGPIPE to SIG_IGN, which commands would inherit.  It
 	 * needs that only to write through TLS, where an empty handler works

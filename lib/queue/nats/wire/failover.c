@@ -91,7 +91,8 @@ is_our_server_in_trouble(struct failover *failover)
  * have just left, and would reach us there.  So it is the last choice.
  */
 static bool
-is_worth_probing(const struct failover *failover, const struct probe *other)
+is_failover_candidate(const struct failover *failover,
+    const struct probe *other)
 {
 	char our_id[PROBE_ID_MAX], other_id[PROBE_ID_MAX];
 
@@ -125,7 +126,7 @@ find_healthy_server(struct failover *failover, struct probe *other)
 			continue;
 		contact_ns =
 		    MIN(PROBE_CONTACT_NS, get_age_ns(failover->troubled_since));
-		if (is_worth_probing(failover, other) &&
+		if (is_failover_candidate(failover, other) &&
 		    probe_other_server(other, contact_ns) == PROBE_PASSED)
 			return true;
 		nats.natsConnection_Destroy(other->handle);
@@ -150,7 +151,7 @@ postpone_next_probe(struct failover *failover)
 }
 
 static void
-check_server(void *arg)
+probe_and_fail_over(void *arg)
 {
 	struct failover *failover = arg;
 	struct probe other;
@@ -188,7 +189,7 @@ failover_start(struct jet *q, const char *servers)
 	step_ns = MAX(step_ns, STEP_MIN_NS);
 	*failover = (struct failover){
 		.q = q,
-		.ticker = { .tick = check_server, .arg = failover,
+		.ticker = { .tick = probe_and_fail_over, .arg = failover,
 		    .every_ns = step_ns / 2 },
 		.plan = { .q = q, .wait_ns = step_ns },
 		.ours = { .plan = &failover->plan,

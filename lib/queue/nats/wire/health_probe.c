@@ -29,7 +29,7 @@ had_recent_contact(struct json_object *replica, int64_t contact_ns)
 }
 
 static bool
-shows_majority(struct json_object *info, int64_t contact_ns)
+leader_reaches_majority(struct json_object *info, int64_t contact_ns)
 {
 	struct json_object *cluster = json_get_member(info, "cluster");
 	struct json_object *replicas = json_get_member(cluster, "replicas");
@@ -57,7 +57,7 @@ answer_shows_majority(struct received *received, int64_t contact_ns)
 	size_t len;
 	struct json_object *info =
 	    json_tokener_parse(received_get_data(received, &len));
-	bool is_good = shows_majority(info, contact_ns);
+	bool is_good = leader_reaches_majority(info, contact_ns);
 
 	json_object_put(info);
 	return is_good;

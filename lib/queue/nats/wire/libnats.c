@@ -28,8 +28,8 @@ struct libnats nats;
 _Thread_local bool libnats_began_tls;
 
 static void
-on_new_ssl(void *ssl, void *data, void *all_data, int index, long number,
-    void *arg)
+record_tls_started(void *ssl, void *data, void *all_data, int index,
+    long number, void *arg)
 {
 	(void)ssl;
 	(void)data;
@@ -42,15 +42,16 @@ on_new_ssl(void *ssl, void *data, void *all_data, int index, long number,
 
 /* Have each SSL_new() call us; see CRYPTO_get_ex_new_index(3ssl). */
 static int
-watch_for_tls(void *lib)
+install_tls_start_hook(void *lib)
 {
 	int (*new_index)(int class, long number, void *arg,
-	    __typeof__(on_new_ssl) *on_new, void *on_copy, void *on_free);
+	    __typeof__(record_tls_started) *on_new, void *on_copy,
+	    void *on_free);
 
 	*(void **)&new_index = dlsym(lib, "CRYPTO_get_ex_new_index");
 	if (new_index == NULL)		/* The library was built without TLS. */
 		return 0;
-	if (new_index(CLASS_SSL, 0, NULL, on_new_ssl, NULL, NULL) == -1)
+	if (new_index(CLASS_SSL, 0, NULL, record_tls_started, NULL, NULL) == -1)
 		return fail_with_errno(ENOMEM);
 	return 0;
 }
@@ -83,7 +84,7 @@ libnats_load(void)
 	if ((*(void **)&init_crypto =
 	    dlsym(library, "OPENSSL_init_crypto")) != NULL)
 		(void)init_crypto(NO_ATEXIT, NULL);
-	if (watch_for_tls(library) == -1)
+	if (install_tls_start_hook(library) == -1)
 		return -1;
 	nats.handle = library;
 	return 0;

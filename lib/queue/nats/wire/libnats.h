@@ -98,7 +98,8 @@ struct libnats_target {
 /* Make the first connection.  The errors are those of connection_open(). */
 int	libnats_dial(natsConnection **handle, struct libnats_target *target);
 /* Make a further connection, from a thread whose signals are blocked. */
-int	libnats_redial(natsConnection **handle, struct libnats_target *target);
+int	libnats_configure_and_connect(natsConnection **handle,
+	    struct libnats_target *target);
 
 /* --- connection.c, for failover.c ----------------------------------------- */
 

@@ -45,7 +45,7 @@ encode_id(const struct jet *q, const struct queue_message *message,
 	char *p = stpcpy(out->id, message->id != NULL ? "i" : "n");
 
 	if (message->id != NULL)
-		return jet_encode_word(p, JET_WORD_MAX, message->id,
+		return jet_escape_token(p, JET_WORD_MAX, message->id,
 		    message->id_len) ? 0 : message->id_len;
 	p = stpcpy(jet_format_hex(p, q->nonce), "-");
 	p = stpcpy(jet_format_hex(p, number), "-");
@@ -68,7 +68,7 @@ encode_subject(const struct jet *q, const struct queue_message *message,
 	}
 	p += snprintf(p, 32, ".key.%" PRIu64 ".", 1 + hash64(message->key,
 	    message->key_len, PART_SEED) % q->settings.partitions);
-	if (jet_encode_word(p, JET_WORD_MAX, message->key, message->key_len))
+	if (jet_escape_token(p, JET_WORD_MAX, message->key, message->key_len))
 		return 0;
 	return message->key_len;
 }
@@ -261,7 +261,7 @@ jet_decode_message(struct jet *q, const struct jet_raw_message *raw,
 	    .attempt = raw->attempt };
 	(void)jet_parse_partition(q, raw->subject, &key);
 	if (key != NULL)
-		message->key = jet_decode_word(q->key, sizeof(q->key), key,
+		message->key = jet_unescape_token(q->key, sizeof(q->key), key,
 		    &message->key_len);
 	if ((id = jet_get_original_id(raw)) == NULL)
 		return;
@@ -272,7 +272,7 @@ jet_decode_message(struct jet *q, const struct jet_raw_message *raw,
 		message->id = id;
 		message->id_len = strlen(id);
 	} else if (*id == 'i') {
-		message->id = jet_decode_word(q->id, sizeof(q->id), id + 1,
+		message->id = jet_unescape_token(q->id, sizeof(q->id), id + 1,
 		    &message->id_len);
 	}
 	if ((key != NULL && strncmp(key, "==", 2) == 0) ||

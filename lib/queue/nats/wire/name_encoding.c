@@ -18,7 +18,7 @@ is_plain_byte(unsigned char c)
 }
 
 bool
-jet_encode_word(char *out, size_t max, const void *data, size_t len)
+jet_escape_token(char *out, size_t max, const void *data, size_t len)
 {
 	const unsigned char *bytes = data;
 	size_t out_len = 0, i = 0;
@@ -39,7 +39,7 @@ jet_encode_word(char *out, size_t max, const void *data, size_t len)
 }
 
 const char *
-jet_decode_word(char *out, size_t max, const char *word, size_t *len)
+jet_unescape_token(char *out, size_t max, const char *word, size_t *len)
 {
 	const char *p = strcmp(word, "=") == 0 ? "" : word;
 	size_t out_len = 0;

@@ -34,10 +34,10 @@ struct jet_settings {
 	char id[33];
 	uint64_t partitions;		/* Partitions for messages with keys. */
 	uint64_t ack_wait_ns;
-	/* The members above never change; see update_settings(). */
+	/* The members above never change; see copy_settings_sparing_fixed(). */
 
 	uint64_t tries;
-	uint64_t max_bytes;		/* See jet_subtract_room(). */
+	uint64_t max_bytes;		/* See jet_deduct_message_size(). */
 	uint64_t closed, paused;
 	uint64_t others[ATTR_ALL];	/* Attributes without a field above. */
 	uint64_t is_created;		/* The queue's creation is complete. */
@@ -130,7 +130,10 @@ struct jet {
 	unsigned int backlogs_cnt;
 	/* We have stored due notes since we last swept the side stream. */
 	bool has_due_notes;
-	/* The last result of due_notes_detect(), and when it expires. */
+	/*
+	 * The last result of due_notes_build_exists_call(), and when it
+	 * expires.
+	 */
 	bool doubts_first_deliveries;
 	struct mono detect_due_notes_at;
 

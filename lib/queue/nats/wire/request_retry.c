@@ -71,7 +71,7 @@ struct call_tracker {
 	bool overdue;		/* The last check found it timed out. */
 	struct mono retry_at;	/* When to resend the refused requests. */
 	int64_t backoff_ns;	/* The pause after the next refusal. */
-	unsigned int losses;	/* The last connection_count_losses(). */
+	unsigned int losses;	/* The last connection_count_disruptions(). */
 	/* When to find out why nobody listens. */
 	struct mono diagnose_at;
 };
@@ -128,7 +128,7 @@ jet_call_begin(struct jet *q, struct jet_call *call)
 	}
 	*tracker = (struct call_tracker){ .call = call,
 	    .number = ++q->calls.last_number,
-	    .losses = connection_count_losses(q->connection),
+	    .losses = connection_count_disruptions(q->connection),
 	    .began_at = mono_now(), .resend_at = mono_after(RESEND_NS),
 	    .backoff_ns = BACKOFF_NS, .retry_at = MONO_NEVER,
 	    .diagnose_at = MONO_NEVER };
@@ -168,7 +168,7 @@ fail_call(struct jet *q, struct call_tracker *tracker)
 
 /* Does unknown_cause still apply?  It is renewed while the server answers. */
 static bool
-has_recent_cause(const struct jet_call *call)
+has_recent_unknown_cause(const struct jet_call *call)
 {
 	return call->unknown_cause != NULL &&
 	    mono_now().ns - call->unknown_at.ns < 3 * BACKOFF_MAX_NS;
@@ -190,7 +190,7 @@ give_up_call(struct jet *q, struct call_tracker *tracker)
 		refused |= tracker->state[i] == REFUSED;
 	}
 	q->calls.gave_up = true;
-	if (unsure && has_recent_cause(call))
+	if (unsure && has_recent_unknown_cause(call))
 		(void)queue_fail(EINPROGRESS, "%s%s", call->unknown_cause,
 		    limit);
 	else if ((unsure && call->changes_data) || call->errnum == EINPROGRESS)
@@ -209,7 +209,7 @@ give_up_call(struct jet *q, struct call_tracker *tracker)
 
 /* Only a call that needed no resending shows how fast the server is. */
 static void
-update_trip_time_and_window(struct jet_calls *calls,
+update_rtt_and_send_window(struct jet_calls *calls,
     const struct call_tracker *tracker)
 {
 	int64_t took_ns = mono_now().ns - tracker->began_at.ns;
@@ -229,7 +229,7 @@ end_call_if_complete(struct jet *q, struct call_tracker *tracker)
 	if (tracker->in_flight > 0 || tracker->ready_cnt > 0)
 		return false;
 	if (!tracker->call->was_resent && tracker->copies[0] > 0)
-		update_trip_time_and_window(&q->calls, tracker);
+		update_rtt_and_send_window(&q->calls, tracker);
 	if (tracker->call->errnum == EINPROGRESS)
 		give_up_call(q, tracker);
 	else
@@ -352,7 +352,7 @@ classify_answer(struct jet *q, struct call_tracker *tracker,
 }
 
 static void
-handle_answer(struct jet *q, struct call_tracker *tracker, size_t i,
+complete_or_retry_request(struct jet *q, struct call_tracker *tracker, size_t i,
     struct received *received)
 {
 	struct jet_call *call = tracker->call;
@@ -407,7 +407,7 @@ route_answer(struct jet *q, const char *word, struct received *received)
 	if (number / tracker->call->cnt != tracker->step[i] ||
 	    (tracker->state[i] != SENT && tracker->state[i] != REFUSED))
 		return;
-	handle_answer(q, tracker, i, received);
+	complete_or_retry_request(q, tracker, i, received);
 	(void)end_call_if_complete(q, tracker);
 }
 
@@ -457,7 +457,8 @@ dispatch_messages(struct jet *q, const struct jet_call *awaited)
  * answer pings.  A server that answers them may be electing a leader.
  */
 static int64_t
-get_patience_left_ns(const struct jet *q, const struct call_tracker *tracker)
+get_caller_deadline_left_ns(const struct jet *q,
+    const struct call_tracker *tracker)
 {
 	int64_t alive_ns = MAX(tracker->progress_at.ns, q->calls.alive_at.ns);
 	int64_t end_ns = MAX(q->patience.ns, alive_ns + PATIENCE_MIN_NS);
@@ -470,7 +471,7 @@ static int64_t
 get_time_left_ns(const struct jet *q, const struct call_tracker *tracker)
 {
 	int64_t limit_ns = q->timeout_ns, left_ns;
-	int64_t patience_ns = get_patience_left_ns(q, tracker);
+	int64_t patience_ns = get_caller_deadline_left_ns(q, tracker);
 
 	if (queue_interrupted() &&
 	    (tracker->call->changes_data || tracker->call->reports_work))
@@ -551,10 +552,11 @@ run_timers(struct jet *q)
 			tracker->retry_at = MONO_NEVER;
 			queue_for_resending(tracker, REFUSED);
 		}
-		if (connection_count_losses(q->connection) != tracker->losses ||
+		if (connection_count_disruptions(q->connection) !=
+		    tracker->losses ||
 		    (tracker->is_flushed && mono_passed(tracker->resend_at))) {
 			tracker->losses =
-			    connection_count_losses(q->connection);
+			    connection_count_disruptions(q->connection);
 			tracker->resend_at = mono_after(RESEND_NS);
 			queue_for_resending(tracker, SENT);
 		}
@@ -698,7 +700,7 @@ jet_diagnose_no_responders(struct jet *q)
  * domain we report an outage.
  */
 static void
-fail_without_api(struct jet *q, struct call_tracker *tracker)
+fail_jetstream_unavailable(struct jet *q, struct call_tracker *tracker)
 {
 	if (q->has_domain)
 		(void)queue_fail(ECONNRESET, NO_DOMAIN);
@@ -719,7 +721,7 @@ jet_call_run(struct jet *q, struct jet_call *call)
 			(void)jet_diagnose_no_responders(q);
 		} else if (q->answer == NULL &&
 		    mono_passed(tracker->diagnose_at)) {
-			fail_without_api(q, tracker);
+			fail_jetstream_unavailable(q, tracker);
 			break;
 		} else {
 			advance_calls_and_listener(q, call, MONO_NEVER);

@@ -104,7 +104,7 @@ set_socket_options(struct sockets *sockets, int fd)
 }
 
 static void
-break_socket_if_silent(struct sockets *sockets, int fd)
+shut_down_socket_if_silent(struct sockets *sockets, int fd)
 {
 	struct tcp_info info;
 
@@ -124,14 +124,14 @@ is_stop_signal_pending(const struct sockets *sockets)
 }
 
 static void
-break_socket(struct sockets *sockets, int fd)
+shut_down_socket(struct sockets *sockets, int fd)
 {
 	(void)sockets;
 	(void)shutdown(fd, SHUT_RDWR);
 }
 
 static void
-break_stuck_calls(void *arg)
+shut_down_sockets_if_stuck(void *arg)
 {
 	struct sockets *sockets = arg;
 	unsigned int ended = sockets->ended;
@@ -142,13 +142,13 @@ break_stuck_calls(void *arg)
 		sockets->stuck_ms = 0;
 	sockets->ended_before = ended;
 	if (is_stop_signal_pending(sockets))
-		visit_sockets(sockets, break_socket);
+		visit_sockets(sockets, shut_down_socket);
 	else if (sockets->stuck_ms >= sockets->limit_ms)
-		visit_sockets(sockets, break_socket_if_silent);
+		visit_sockets(sockets, shut_down_socket_if_silent);
 }
 
 struct sockets *
-sockets_open(int64_t timeout_ns)
+sockets_start_watchdog(int64_t timeout_ns)
 {
 	struct sockets *sockets = calloc(1, sizeof(*sockets));
 
@@ -157,7 +157,8 @@ sockets_open(int64_t timeout_ns)
 	sockets->limit_ms = MIN(timeout_ns / NUM_NS_PER_MS, STUCK_MAX_MS);
 	sockets->limit_ms = MAX(sockets->limit_ms, STUCK_MIN_MS);
 	visit_sockets(sockets, record_if_inherited);
-	sockets->ticker = (struct jet_ticker){ .tick = break_stuck_calls,
+	sockets->ticker = (struct jet_ticker){
+	    .tick = shut_down_sockets_if_stuck,
 	    .arg = sockets, .every_ns = TICK_MS * NUM_NS_PER_MS };
 	if (jet_ticker_start(&sockets->ticker) == 0)
 		return sockets;
@@ -167,7 +168,7 @@ sockets_open(int64_t timeout_ns)
 }
 
 void
-sockets_close(struct sockets *sockets)
+sockets_stop_watchdog(struct sockets *sockets)
 {
 	if (sockets == NULL)
 		return;
@@ -184,7 +185,7 @@ sockets_on_connect(struct sockets *sockets)
 }
 
 void
-sockets_limit_delay(struct sockets *sockets, int64_t delay_ns)
+sockets_set_tcp_timeout(struct sockets *sockets, int64_t delay_ns)
 {
 	sockets->delay_ms = (int)MIN(delay_ns / NUM_NS_PER_MS, INT_MAX);
 	visit_sockets(sockets, set_socket_options);

@@ -16,12 +16,12 @@
 struct sockets;
 
 /* Start the watchdog before connecting.  Return NULL without memory. */
-struct sockets *sockets_open(int64_t timeout_ns);
+struct sockets *sockets_start_watchdog(int64_t timeout_ns);
 /* Stop the watchdog.  NULL is allowed. */
-void	sockets_close(struct sockets *sockets);
+void	sockets_stop_watchdog(struct sockets *sockets);
 /* Set the socket options.  Call this after each new connection. */
 void	sockets_on_connect(struct sockets *sockets);
-void	sockets_limit_delay(struct sockets *sockets, int64_t delay_ns);
+void	sockets_set_tcp_timeout(struct sockets *sockets, int64_t delay_ns);
 
 /* Any thread puts these two around a call of libnats that may block. */
 void	sockets_begin_call(struct sockets *sockets);

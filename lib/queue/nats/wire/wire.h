@@ -18,12 +18,12 @@
  * becomes "=".  If the result would be longer than max, write "==" and a hash
  * instead, and return false.
  */
-bool	jet_encode_word(char *out, size_t max, const void *data, size_t len);
+bool	jet_escape_token(char *out, size_t max, const void *data, size_t len);
 /*
  * Decode the word into out, and return out.  Return the word itself if it is a
  * hash, is too long, or is not in our encoding.
  */
-const char *jet_decode_word(char *out, size_t max, const char *word,
+const char *jet_unescape_token(char *out, size_t max, const char *word,
 	    size_t *len);
 
 /* Write a number in hexadecimal into 17 bytes.  Return a pointer to its NUL. */
