@@ -268,6 +268,15 @@ has_all_links(const struct link_set *links, const bool *senders,
 	return true;
 }
 
+static bool
+has_link_from(const struct link_set *links, size_t from)
+{
+	for (size_t to = 0; to < NODES_MAX; to++)
+		if (links->has[from][to])
+			return true;
+	return false;
+}
+
 static void
 remove_links(struct link_set *links, const bool *senders, const bool *receivers)
 {
@@ -317,7 +326,7 @@ print_links(const struct summary *summary, struct row row,
 		separator = "; ";
 	}
 	for (size_t from = 0; from < summary->nodes_cnt; from++) {
-		if (memchr(links.has[from], true, NODES_MAX) == NULL)
+		if (!has_link_from(&links, from))
 			continue;
 		append_text(&row, "%s", separator);
 		append_link_group(&row, summary, &links, from);

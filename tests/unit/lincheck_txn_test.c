@@ -322,7 +322,7 @@ invent(void)
 }
 
 static uint32_t
-value(struct op_history *h, const char *text)
+intern(struct op_history *h, const char *text)
 {
 	uint32_t id;
 
@@ -352,8 +352,9 @@ write_down(struct op_history *h, int t)
 	}
 	return (struct op){ .call = x->call, .class = x->class,
 	    .ret = x->class == OP_INFO ? OP_NEVER : x->ret,
-	    .proc = value(h, proc), .f = value(h, "txn"), .arg = value(h, arg),
-	    .result = value(h, result + 1), .call_line = (uint32_t)t + 1 };
+	    .proc = intern(h, proc), .f = intern(h, "txn"),
+	    .arg = intern(h, arg),
+	    .result = intern(h, result + 1), .call_line = (uint32_t)t + 1 };
 }
 
 /* Reads that diverge leave read-uncommitted open. */

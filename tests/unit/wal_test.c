@@ -128,7 +128,7 @@ fresh(uint64_t limit)
 	memset(&shared->complements, 0xff, sizeof(shared->complements));
 	lock_log();
 	if (wal_begin_segment_at(&w, 0, 0, 1) == -1)
-		tap_bail("wal_begin");
+		tap_bail("wal_begin_segment_at");
 	unlock_log();
 }
 
@@ -168,7 +168,7 @@ segments(void)
 	size_t cnt = 0;
 
 	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
-		tap_bail("wal_list");
+		tap_bail("wal_list_files");
 	free(bases);
 	return cnt;
 }
@@ -250,7 +250,7 @@ forget_files(void)
 	char name[17];
 
 	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
-		tap_bail("wal_list");
+		tap_bail("wal_list_files");
 	for (size_t i = 0; i < cnt; i++) {
 		wal_format_name(bases[i], name);
 		(void)unlinkat(w.dirfd, name, 0);
@@ -294,7 +294,7 @@ test_roll(void)
 	is_uint(at.seq, 61 * 3, "roll: numbers follow each other");
 	ok(segments() > 4, "roll: several segments (%zu)", segments());
 	if (wal_list_files(w.dirfd, &bases, &cnt) == -1)
-		tap_bail("wal_list");
+		tap_bail("wal_list_files");
 	for (size_t i = 0; i < cnt; i++) {
 		struct stat st;
 		char name[17];
@@ -352,7 +352,7 @@ test_read(void)
 		size_t cnt;
 
 		if (wal_list_files(w.dirfd, &bases, &cnt) == -1 || cnt < 4)
-			tap_bail("wal_list");
+			tap_bail("wal_list_files");
 		second = bases[1];
 		third = bases[2];
 		free(bases);

@@ -180,8 +180,8 @@ remove_and_grant_next(struct fsm *fsm, struct member *member)
 	fsm->bytes -= count_quota_bytes(member);
 	free_contender(member);
 	/* Remove expired waiters too, so that none of them gets the lock. */
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it was unlinked */
 	while ((member = TAILQ_FIRST(&lock->members)) != NULL &&
+	    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it was unlinked */
 	    member->expiry.at != 0 && member->expiry.at <= fsm->clock) {
 		expiry_set_time(fsm, &member->expiry, 0);
 		TAILQ_REMOVE(&lock->members, member, entry);

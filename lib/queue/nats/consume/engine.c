@@ -249,30 +249,22 @@ clean_up_settled_messages(struct jet_engine *engine,
 	}
 }
 
-/* qpop -k gets its messages as they arrived, whichever is prepared first. */
-static bool
-must_await_earlier_messages(const struct jet_engine *engine,
-    const struct round_trips *trips)
-{
-	const struct round_trips *oldest = TAILQ_FIRST(&engine->open_trips);
-
-	if (!engine->how.in_order || trips->kind != TRIPS_PREPARE)
-		return false;
-	while (oldest->kind != TRIPS_PREPARE)
-		oldest = TAILQ_NEXT(oldest, link);
-	return oldest != trips;
-}
-
 /* Return true if any of the round trips have ended. */
 static bool
 advance_round_trips(struct jet_engine *engine)
 {
 	struct round_trips *trips, *next;
-	bool ended = false;
+	bool ended = false, is_earlier_preparing = false;
 
 	TAILQ_FOREACH_SAFE(trips, &engine->open_trips, link, next) {
-		if (round_trips_advance(trips) != TRIPS_ENDED ||
-		    must_await_earlier_messages(engine, trips))
+		if (round_trips_advance(trips) != TRIPS_ENDED) {
+			if (trips->kind == TRIPS_PREPARE)
+				is_earlier_preparing = true;
+			continue;
+		}
+		/* qpop -k gets its messages in the order of their arrival. */
+		if (engine->how.in_order && trips->kind == TRIPS_PREPARE &&
+		    is_earlier_preparing)
 			continue;
 		if (trips->kind == TRIPS_PREPARE)
 			offer_or_abandon_prepared(engine, trips);

@@ -45,7 +45,7 @@ linz_parse_list(struct op_history *history, struct linz_bound *bound,
 	if (id == OP_NIL || (len == 0 && !bound->has_empty_item))
 		return 0;
 	/* op_intern_scalar() may move the text, so work on a copy. */
-	copy = malloc(len + 1);
+	copy = calloc(len + 1, 1);
 	if (copy == NULL)
 		return -1;
 	memcpy(copy, text, len);

@@ -156,7 +156,7 @@ search_mark_visited(struct search *search)
 	struct search_visited *visited = &search->visited;
 	bool is_usage_in_key = search->optional.used.cnt > USED_MAX;
 	struct search_visit *entry;
-	uint64_t key[2];
+	uint64_t key[2] = { 0 };
 
 	if (grow_table_if_half_full(search) == -1)
 		return -1;
