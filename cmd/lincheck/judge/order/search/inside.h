@@ -46,7 +46,7 @@ struct search_completed {
  */
 struct search_class {
 	uint32_t key, f;
-	/* The value or item stored; make_class_for_op() has the exceptions. */
+	/* The value or item stored; but see make_equivalence_class(). */
 	uint32_t effect;
 	/* The value that a cas expects, or the upper half of a number. */
 	uint32_t detail;
