@@ -232,6 +232,7 @@ notices_rename() {
 @test "lint: a layer of the queue may use only lower layers" {
 	choose_gate queue_layers
 	refuses_line lib/queue/dir/disk '#include "lib/queue/dir/txn/any.h"'
+	refuses_line lib/queue/dir/journal '#include "lib/queue/dir/lookahead/any.h"'
 	refuses_line lib/queue/dir/txn 'struct queue *queue;'
 	notices_rename lib/queue/dir 'struct queue'
 	notices_move lib/queue/dir/journal
@@ -253,4 +254,17 @@ notices_rename() {
 	notices_move lib/os/sock.h
 	notices_move cmd/raftnode/serve
 	notices_move cmd/raftnode/consensus
+}
+
+@test "lint: the guides may name only files and functions that exist" {
+	mkdir examples man
+	printf 'int\nreal_name(void)\n' >lib/real.c
+	echo 'real_name() is in lib/real.c.' | tee ARCHITECTURE.md >CONTRIBUTING.md
+	run -0 tools/lint.sh guides
+	echo 'See old.c.' >ARCHITECTURE.md
+	run -1 tools/lint.sh guides
+	assert_match "$output" 'no file old.c'
+	echo 'See old_name().' >ARCHITECTURE.md
+	run -1 tools/lint.sh guides
+	assert_match "$output" 'no function old_name'
 }
