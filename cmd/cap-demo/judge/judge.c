@@ -18,7 +18,7 @@ judge_percentile(const int64_t *times, size_t cnt, unsigned int percent)
 {
 	if (cnt == 0)
 		return -1;
-	/* Use the nearest rank: with under 100 times, p99 is the slowest. */
+	/* Use the nearest rank: below 100 samples, p99 is the maximum. */
 	return times[percent == 0 ? 0 : (cnt * percent + 99) / 100 - 1];
 }
 

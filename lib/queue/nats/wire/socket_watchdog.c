@@ -34,7 +34,7 @@ struct sockets {
 	size_t inherited_cnt, inherited_cap;
 	atomic_bool connected;	/* The first connection has been made. */
 	atomic_int delay_ms;	/* TCP_USER_TIMEOUT, or 0 */
-	/* These count the calls into libnats. */
+	/* The numbers of calls into libnats that have begun and ended. */
 	atomic_uint begun, ended;
 
 	/* Only the watchdog's thread changes the members below. */
