@@ -165,6 +165,43 @@ forget_deliveries() {
 	run -0 qctl cancel $q 1
 }
 
+# Some messages wait for the question whether due notes exist, and others do not.
+@test "nats: -k keeps its order when messages trickle over a distant link" {
+	local number
+	export PARTSIM_NET=$PWD/net
+	spawn_ready partsim up -n c,n1
+	partsim -q link c n1 listen tcp:127.0.0.1:$((base + 20)) \
+	    to tcp:127.0.0.1:$((base + 1))
+	partsim -q delay c n1 40ms
+	spawn qpop -k -P 16 -f -n 60 -x nats://127.0.0.1:$((base + 20))/q echo
+	qpush $q 1
+	wait_until 20 lines_in 1 "$spawn_out"
+	for number in {2..60}; do
+		echo "$number"
+		nap
+	done | qpush $q
+	wait_status 0
+	assert_file "$spawn_out" "$(seq 60)"
+}
+
+seconds_exceed() { ((SECONDS > $1)); }
+
+# bats test_tags=slow
+@test "nats: cancel does not resend a removal when the wait is almost over" {
+	local relay_pid cancel_pid safe_until
+	relay stream_msg_delete_response gone
+	relay_pid=$spawned
+	qpush $q job
+	snooze 125s			# This is 5 s more than ack-wait.
+	safe_until=$((SECONDS + 5))
+	DSQUEUE_TIMEOUT=10m spawn qctl cancel $relayed/q 1
+	cancel_pid=$spawned
+	wait_until 20 dead "$relay_pid"
+	wait_until 20 seconds_exceed "$safe_until"
+	relay ''
+	wait_status 79 "$cancel_pid"
+}
+
 # deny SUBJECT: $q now logs in as a user who may not publish there.
 deny() {
 	[ -z "${NATS_CLUSTER-}" ] || skip 'this test has one server'
