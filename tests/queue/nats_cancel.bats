@@ -83,6 +83,24 @@ old_release() {
 	wait_until 20 depth_is $q 0
 }
 
+# bats test_tags=slow
+@test "nats: three servers, cancel works through one that has just restarted" {
+	local number
+	stop "${server_pids[@]}"
+	rm -r store?
+	NATS_CLUSTER=1 start_server
+	q=$url/q
+	qctl create $q partitions=1
+	qpush $q {1..3}
+	run -123 qpop -a -B 1h $q false
+	for number in {1..3}; do
+		stop "${server_pids[1]}"
+		restart 1
+		wait_until 30 depth_is $q $((4 - number))
+		run -0 qctl cancel $q "$number"
+	done
+}
+
 @test "nats: cancel refuses a lease, and a wait that ends within ack-wait" {
 	qpush $q leased short soon
 	qpop -l 30d $q

@@ -130,19 +130,40 @@ read_due_note(struct jet *q, struct jet_held *held, struct due_note *note)
 	return 1;
 }
 
+static int
+request_consumer_state(struct jet_call *call, const char *reply)
+{
+	const struct jet_held *held = call->arg;
+	struct jet *q = call->q;
+	char path[JET_SUBJECT_MAX];
+
+	(void)jet_format_consumer_name(q, q->group, held->delivery.part, path);
+	return jet_send_api(q, "CONSUMER.INFO", path, "", reply);
+}
+
+/*
+ * Only the leader knows the latest deliveries.  But a server that knows no
+ * leader may answer too, for example just after its restart.
+ */
+static int
+retry_unless_leader_answered(struct jet_call *call, struct received *received)
+{
+	const struct jet *q = call->q;
+	const char *leader =
+	    json_get_text(json_get_member(q->answer, "cluster"), "leader");
+
+	(void)received;
+	return q->replicas > 1 && *leader == '\0' ? JET_RETRY : JET_DONE;
+}
+
 /* info is the server's description of the message's consumer. */
 static bool
-may_have_redelivered(const struct jet *q, struct json_object *info,
-    const struct due_note *note, bool has_key)
+may_have_redelivered(struct json_object *info, const struct due_note *note,
+    bool has_key)
 {
-	const char *leader =
-	    json_get_text(json_get_member(info, "cluster"), "leader");
 	uint64_t last =
 	    json_get_u64(json_get_member(info, "delivered"), "consumer_seq");
 
-	/* Only the leader knows the latest deliveries. */
-	if (q->replicas > 1 && *leader == '\0')
-		return true;
 	if (jet_parse_time(json_get_text(info, "created")) > note->since_ns)
 		return true;
 	return has_key && last != note->consumer_seq;
@@ -152,7 +173,9 @@ int
 check_retry_still_waiting(struct jet *q, struct jet_held *held,
     struct mono *safe_until)
 {
-	char path[JET_SUBJECT_MAX];
+	struct jet_call consumer_state = { .arg = held, .cnt = 1,
+	    .send = request_consumer_state,
+	    .on_answer = retry_unless_leader_answered, .is_api = true };
 	struct due_note note;
 	struct mono began_at = mono_now();
 	int64_t server_now_ns, left_ns;
@@ -163,12 +186,11 @@ check_retry_still_waiting(struct jet *q, struct jet_held *held,
 		return 0;
 	if (found != 1)
 		return found;
-	(void)jet_format_consumer_name(q, q->group, held->delivery.part, path);
-	if (jet_call_api(q, "CONSUMER.INFO", path, "{}") == -1)
+	if (jet_call_run(q, &consumer_state) == -1)
 		return errno == ENOENT ? 0 : -1;
 	server_now_ns = jet_parse_time(json_get_text(q->answer, "ts"));
 	if (server_now_ns == 0 ||
-	    may_have_redelivered(q, q->answer, &note, held->delivery.part > 0))
+	    may_have_redelivered(q->answer, &note, held->delivery.part > 0))
 		return 0;
 	left_ns = note.wait_ns - (mono_now().ns - began_at.ns);
 	if (server_now_ns > note.since_ns)
