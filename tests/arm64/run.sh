@@ -90,6 +90,7 @@ make_images() {
 }
 
 # qemu opens /dev/stdout again.  Without the pipe, a file would get two offsets.
+# With norandmaps, emulated programs start more than twice as fast.
 run_guest() {
 	qemu-system-aarch64 -M virt -cpu cortex-a76 -m 4G -icount shift=0 \
 	    -nic none -display none -no-reboot -serial file:console \
@@ -99,7 +100,8 @@ run_guest() {
 	    -drive file=src.img,if=virtio,format=raw,cache=unsafe \
 	    -virtfs local,path=results,mount_tag=results,security_model=none \
 	    -kernel "guest/boot/vmlinuz-$kernel" -initrd initrd.img \
-	    -append 'panic=-1 cryptomgr.notests mitigations=off' </dev/null | cat
+	    -append 'panic=-1 cryptomgr.notests mitigations=off norandmaps' \
+	    </dev/null | cat
 }
 
 [ $# -le 1 ] || { echo 'usage: run.sh [command]' >&2; exit 64; }
