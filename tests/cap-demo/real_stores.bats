@@ -34,9 +34,8 @@ recipe() {
 	    @found == 1 or die @found . " probes of the page contain $mark\n";
 	    my $r = $found[0];
 	    $r =~ s/\\e/\\/g;
-	    $r =~ s/127\.0\.0\.1:237(\d)/"127.0.0.1:" . ($base + $1)/ge;
-	    $r =~ s/6382/$base + 1/ge;
-	    $r =~ s/6380/$base + 2/ge;
+	    my %offset = (2371 => 1, 2372 => 2, 2373 => 3, 6382 => 1, 6380 => 2);
+	    $r =~ s/(\d+)/exists $offset{$1} ? $base + $offset{$1} : $1/ge;
 	    print $r' "$mark" "$base" "$REPO/man/cap-demo-probe.1" >recipe || return
 	printf ' "$@"\n' >>recipe
 	cat recipe
