@@ -35,12 +35,20 @@ setup() { setup_raft; }
 
 count_in_log() { grep -c "$2" "${node_err[$1]}" || :; }
 
+# Until an election timeout has passed, libraft queues offers of snapshots for a
+# dead node.  If the node returns at once, such an offer can cost it a second fetch.
+n3_counts_as_offline() {
+	[[ $(info 1 peer_n3) =~ heard_ms=([0-9]+) ]] && ((BASH_REMATCH[1] > 2000))
+}
+
 # n3 has begun to fetch a snapshot of n1 that takes over a minute.
 begin_slow_fetch() {
 	cluster_links 3 -e 2s --snapshot-entries 20
 	wait_until 30 raftctl -q transfer n1
+	wait_until 30 agreed
 	node_kill KILL 3
 	head -c 900000 /dev/urandom | raftctl -i 1 -W 30 put big
+	wait_until 30 n3_counts_as_offline
 	add_entries 60
 	raftctl -i 1 -W 30 snapshot
 	partsim rate n3 n1,n2 100kbit
@@ -64,9 +72,7 @@ has_carried_bytes() {
 	assert_eq "$(count_in_log 1 snapshot_taken)" "$taken"
 	partsim rate n3 n1,n2 1gbit
 	wait_until 30 agreed
-	# An offer can be outdated by the time that n3 begins to fetch it.
-	assert_eq "$(count_in_log 3 snapshot_fetched)" 1 ||
-	    blame_timing 'a wait ran out: an offer came late'
+	assert_eq "$(count_in_log 3 snapshot_fetched)" 1
 	has_taken_another() { (($(count_in_log 1 snapshot_taken) > taken)); }
 	wait_until 30 has_taken_another
 }
