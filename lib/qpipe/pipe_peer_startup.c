@@ -47,15 +47,17 @@ static const struct end writing_end = { STDOUT_FILENO, S_IWUSR };
 struct snapshot {
 	/* The pipe's name in /proc, such as "pipe:[123]". */
 	char pipe[PROC_TARGET_MAX];
+	bool is_fifo;
 	struct end ours, theirs;
 	pid_t pids[PROCESSES_MAX];
 	size_t count;
+	int64_t waited_ns;
 	/*
 	 * The wait has just begun, so our reader may still be forked, or be
 	 * exiting.
 	 */
 	bool is_early;
-	/* A process that may be starting is not asleep. */
+	/* A process that may be starting is awake, or about to be woken. */
 	bool runnable;
 	/* This sum of pids and page faults changes while processes start. */
 	uint64_t progress;
@@ -112,27 +114,30 @@ is_pipe_end(const struct snapshot *snapshot, pid_t pid, struct end end)
 struct end_search {
 	const struct snapshot *snapshot;
 	pid_t pid;
+	mode_t mode;
 	int visited_cnt;
 	bool found;
 };
 
 static bool
-test_fd_for_other_end(void *arg, int fd, const char *target)
+test_fd_for_end(void *arg, int fd, const char *target)
 {
 	struct end_search *search = arg;
 
 	search->found = strcmp(target, search->snapshot->pipe) == 0 &&
-	    fd_has_mode(search->pid, fd, search->snapshot->theirs.mode);
+	    fd_has_mode(search->pid, fd, search->mode);
 	search->visited_cnt++;
 	return !search->found && search->visited_cnt < DESCRIPTORS_MAX;
 }
 
+/* Does the process hold this end of the pipe, under any number? */
 static bool
-holds_other_end(const struct snapshot *snapshot, pid_t pid)
+holds_end(const struct snapshot *snapshot, pid_t pid, struct end end)
 {
-	struct end_search search = { .snapshot = snapshot, .pid = pid };
+	struct end_search search = { .snapshot = snapshot, .pid = pid,
+	    .mode = end.mode };
 
-	(void)proc_each_fd(pid, test_fd_for_other_end, &search);
+	(void)proc_each_fd(pid, test_fd_for_end, &search);
 	return search.found;
 }
 
@@ -145,7 +150,7 @@ static bool
 holds_other_end_rechecked(const struct snapshot *snapshot, pid_t pid)
 {
 	return is_pipe_end(snapshot, pid, snapshot->theirs) ||
-	    holds_other_end(snapshot, pid) ||
+	    holds_end(snapshot, pid, snapshot->theirs) ||
 	    is_pipe_end(snapshot, pid, snapshot->theirs);
 }
 
@@ -259,6 +264,21 @@ is_reaping_child(pid_t pid, const struct proc_stat *process)
 	return !has_wait_channel(pid) && has_wait_channel(getppid());
 }
 
+/*
+ * With job control, bash keeps the first process of a pipeline asleep until it
+ * has forked the last one.  That process leads its group, and has not yet
+ * closed our end of the pipe.
+ */
+static bool
+awaits_rest_of_pipeline(const struct snapshot *snapshot, pid_t pid,
+    const struct proc_stat *process)
+{
+	if (snapshot->is_fifo || snapshot->waited_ns >= FORK_MAX_NS)
+		return false;
+	return process->group == pid &&
+	    holds_end(snapshot, pid, snapshot->ours);
+}
+
 static void
 add_activity_to_snapshot(struct snapshot *snapshot, pid_t pid)
 {
@@ -268,6 +288,7 @@ add_activity_to_snapshot(struct snapshot *snapshot, pid_t pid)
 	if (!read_process(pid, &process) || !has_used_little_cpu(&process))
 		return;
 	if (is_runnable(snapshot, &process) ||
+	    awaits_rest_of_pipeline(snapshot, pid, &process) ||
 	    (snapshot->is_early && is_reaping_child(pid, &process)))
 		snapshot->runnable = true;
 	snapshot->progress += process.minor_faults;
@@ -279,10 +300,9 @@ static void
 snapshot_peer_activity(struct snapshot *snapshot, int fd, int64_t waited_ns)
 {
 	char path[sizeof("/proc/self/fd/-2147483648")];
-	bool is_fifo;
 
 	*snapshot = (struct snapshot){ .ours = reading_end,
-	    .theirs = writing_end };
+	    .theirs = writing_end, .waited_ns = waited_ns };
 	if (fd == STDOUT_FILENO) {
 		snapshot->ours = writing_end;
 		snapshot->theirs = reading_end;
@@ -291,9 +311,9 @@ snapshot_peer_activity(struct snapshot *snapshot, int fd, int64_t waited_ns)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (readlink(path, snapshot->pipe, sizeof(snapshot->pipe) - 1) == -1)
 		return;
+	snapshot->is_fifo = snapshot->pipe[0] == '/';
 	find_processes_at_other_end(snapshot, may_hold_other_end);
-	is_fifo = snapshot->pipe[0] == '/';
-	if (is_fifo && snapshot->is_early && snapshot->count == 0)
+	if (snapshot->is_fifo && snapshot->is_early && snapshot->count == 0)
 		find_processes_at_other_end(snapshot, may_be_opening_fifo);
 	for (size_t i = 0; i < snapshot->count && !snapshot->runnable; i++)
 		add_activity_to_snapshot(snapshot, snapshot->pids[i]);

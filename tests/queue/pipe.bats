@@ -222,6 +222,23 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	done
 }
 
+# bats test_tags=timed
+@test "pipe: qpop awaits a qpush that job control holds back" {
+	local form
+	# bash releases the first command only after it has forked the last one.
+	# This trap delays that fork, as a busy machine can.
+	local slow_shell='set -m
+	    delay() { [ "$BASH_COMMAND" != cat ] || read -t 0.3 <>silent; }
+	    trap delay DEBUG'
+	mkfifo silent
+	seq 3 >input
+	for form in 'qpush <input | qpop -a -' 'qpush q <input | qpop -a q'; do
+		run -0 pipeline "$slow_shell; $form | cat"
+		assert_eq "$output" "$(seq 3)"
+		assert_file statuses '0 0 0'
+	done
+}
+
 @test "pipe: a name on one side only gets a message with both forms" {
 	run -0 pipeline 'qpush q a | qpop'
 	assert_file statuses '0 64'
