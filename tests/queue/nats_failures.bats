@@ -725,6 +725,13 @@ disturb() {
 	done
 }
 
+# Print the stream, and each consumer that still has messages.
+show_backlog() {
+	api STREAM.INFO.dsqueue-q '{"subjects_filter":">"}' | jq -c .state
+	api CONSUMER.LIST.dsqueue-q | jq -c '.consumers[] |
+	    select(.num_pending + .num_ack_pending > 0) | del(.config)'
+}
+
 at_random() {
 	local count=${COUNT:-100000} followers=() i rc=0
 	RANDOM=${SEED:-$$}
@@ -746,7 +753,7 @@ at_random() {
 	for i in "${followers[@]}"; do
 		! dead "$i" || { tail -n 3 "${spawn_out%.*.out}".*.err; false; }
 	done
-	wait_until 300 depth_is $urls/q 0
+	wait_until 300 depth_is $urls/q 0 || { show_backlog; false; }
 	kill -TERM "${followers[@]}"
 	for i in "${followers[@]}"; do
 		wait_until 100 dead "$i"
