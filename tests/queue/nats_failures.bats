@@ -178,6 +178,39 @@ crash() {
 	assert_eq "$(consumer main-1 .config.description)" '"kept"'
 }
 
+@test "nats: a finished message that a crash brought back blocks no key" {
+	local stream=store1/jetstream/\$G/streams/dsqueue-q
+	! server_from 10 || skip 'only NATS 2.9 keeps such a message'
+	start_single
+	qctl create $url/q partitions=1
+	qpush -k k $url/q 1 2 3
+	end_server
+	cp -a "$stream/msgs" all-three
+	again
+	assert_eq "$(qpop $url/q)" 1
+	# The server may stop before it has saved a lease.
+	while qpop -l 1h $url/q >receipt; do
+		end_server
+		again
+	done
+	end_server
+	cp "$stream/obs/main-1/o.dat" second-in-flight
+	rm -r "$stream/msgs"
+	mv all-three "$stream/msgs"
+	again
+	# As long as the second message exists, the third must wait.
+	run -1 qpop $url/q
+	assert_eq "$(qdepth $url/q)" 2
+
+	api STREAM.MSG.DELETE.dsqueue-q '{"seq":2}'
+	end_server
+	cp second-in-flight "$stream/obs/main-1/o.dat"
+	again
+	assert_eq "$(consumer main-1 .num_ack_pending)" 1
+	assert_eq "$(qpop -a $url/q)" 3
+	assert_eq "$(qdepth $url/q)" 0
+}
+
 @test "nats: a consumer does not take a new queue for the one that was removed" {
 	start_single
 	qctl create $url/q partitions=1

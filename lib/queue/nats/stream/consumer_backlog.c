@@ -336,29 +336,87 @@ warn_of_undeliverable_messages(struct jet *q)
 	    warn_if_subject_lacks_consumer, q);
 }
 
+/*
+ * A crash of NATS 2.9 can bring acknowledged messages back into the stream.
+ * Return 1 if a partition of keys has such a message, while its one message in
+ * flight is gone.  Return 0 if that is not so, and -1 on error.  We leave
+ * replicas alone, because one that lags may deny a message that exists.
+ */
+static int
+stores_only_earlier_deliveries(struct jet *q, unsigned int part)
+{
+	uint64_t seq = q->backlogs[part].last_delivered;
+	struct jet_raw_message raw;
+	int found;
+
+	if (q->version != SERVER_2_9 || q->replicas > 1 || part == 0)
+		return 0;
+	if (seq > q->last_seq)
+		return 0;	/* A new message may get this number. */
+	found = jet_has_message_in_range(q, part, 1, seq - 1);
+	if (found != 1)
+		return found;
+	found = jet_fetch_message(q, seq, "", &raw);
+	return found == -1 ? -1 : found == 0;
+}
+
+/* The server needs only the message's number; see jet_parse_delivery(). */
+static int
+ack_last_delivery(struct jet *q, unsigned int part)
+{
+	char path[JET_SUBJECT_MAX], subject[JET_SUBJECT_MAX + 64];
+	struct jet_publication ack = { .subject = subject, .data = "" };
+	struct jet_call call = { .cnt = 1, .request = &ack };
+
+	(void)jet_format_consumer_name(q, q->group, part, path);
+	snprintf(subject, sizeof(subject), "$JS.ACK.%s.1.%" PRIu64 ".0.0.0",
+	    path, q->backlogs[part].last_delivered);
+	return jet_call_run(q, &call);
+}
+
+/* Return 1 if the consumer was repaired, 0 if it was not, and -1 on error. */
+static int
+correct_in_flight_count(struct jet *q, unsigned int part)
+{
+	bool may_repair = q->mode != QUEUE_READ;
+	int rc = jet_still_stores_delivered(q, part);
+
+	if (rc == -1)
+		return -1;
+	if (rc == 0) {
+		if (may_repair)
+			rc = jet_replace_consumer(q, part, 0);
+		q->backlogs[part].in_flight = 0;
+		return rc;
+	}
+	rc = stores_only_earlier_deliveries(q, part);
+	if (rc != 1)
+		return rc;
+	q->backlogs[part].in_flight = 0;
+	if (!may_repair)
+		return 0;
+	/* A new consumer would repeat the earlier messages, out of order. */
+	return ack_last_delivery(q, part) == -1 ? -1 : 1;
+}
+
 int
 jet_correct_in_flight_counts(struct jet *q)
 {
-	int replaced = 0, rc;
+	int repaired = 0, rc;
 
 	if (warn_of_undeliverable_messages(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->settings.partitions; i++) {
-		struct jet_backlog *backlog = &q->backlogs[i];
-
-		rc = backlog->in_flight == 0 ? 1 :
-		    jet_still_stores_delivered(q, i);
-		if (rc == 1)
+		if (q->backlogs[i].in_flight == 0)
 			continue;
-		if (rc == -1 || (q->mode != QUEUE_READ &&
-		    (rc = jet_replace_consumer(q, i, 0)) == -1))
+		rc = correct_in_flight_count(q, i);
+		if (rc == -1)
 			return -1;
-		replaced |= rc;
-		backlog->in_flight = 0;
+		repaired |= rc;
 	}
-	if (replaced && jet_fetch_backlogs(q, q->group) == -1)
+	if (repaired && jet_fetch_backlogs(q, q->group) == -1)
 		return -1;
-	return replaced;
+	return repaired;
 }
 
 bool

@@ -204,8 +204,8 @@ int	jet_fetch_backlogs_until_work(struct jet *q, uint32_t group,
 /*
  * After a crash, a consumer may wait for ever for the acknowledgement of a
  * message that is gone, which blocks a partition of keys.  Stop counting such
- * messages, and replace the consumer if we may change the queue.  Return 1 if a
- * consumer was replaced, 0 if none was, and -1 on error.
+ * messages, and repair the consumer if we may change the queue.  Return 1 if a
+ * consumer was repaired, 0 if none was, and -1 on error.
  */
 int	jet_correct_in_flight_counts(struct jet *q);
 /*

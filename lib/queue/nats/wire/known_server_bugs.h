@@ -17,6 +17,8 @@
  *   to cancel: jet_cancel().
  * - After removals out of order, a search by subject can miss a message:
  *   jet_still_stores_delivered().
+ * - A crash can undo the removal of acknowledged messages:
+ *   stores_only_earlier_deliveries().
  * - A redelivery to an expired or abandoned pull request is lost for ack-wait:
  *   pull_send_long_poll(), pull_cancel_requests().
  * - A redelivery that exceeds a request's max_bytes is skipped, and another
