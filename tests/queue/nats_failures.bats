@@ -211,6 +211,32 @@ crash() {
 	assert_eq "$(qdepth $url/q)" 0
 }
 
+@test "nats: a number that a crash freed is not acknowledged before its reuse" {
+	local stream=store1/jetstream/\$G/streams/dsqueue-q
+	! server_from 10 || skip 'only NATS 2.9 keeps a finished message'
+	start_single
+	qctl create $url/q partitions=1 ack-wait=1s
+	qpush -k k $url/q finished
+	end_server
+	cp -a "$stream/msgs" only-first
+	again
+	qpush -k k $url/q lost
+	assert_eq "$(qpop $url/q)" finished
+	# The server may stop before it has saved a lease.
+	while qpop -W 1500ms -l 1h $url/q >receipt; do
+		end_server
+		again
+	done
+	end_server
+	rm -r "$stream/msgs"
+	mv only-first "$stream/msgs"
+	again
+	assert_eq "$(consumer main-1 .num_ack_pending)" 1
+	run -1 qpop $url/q
+	assert_eq "$(qpush --print-seq -k k $url/q new)" 2
+	assert_eq "$(qdepth $url/q)" 1
+}
+
 @test "nats: a consumer does not take a new queue for the one that was removed" {
 	start_single
 	qctl create $url/q partitions=1

@@ -239,6 +239,16 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	done
 }
 
+@test "pipe: qpop does not await a sleeping job that only looks held back" {
+	qpush q stored
+	mkfifo finished
+	# The first command leads its group, and holds both ends of the pipe.
+	spawn bash -c 'set -m
+	    { read <finished; } 5</dev/stdout | { qpop -a q; echo >finished; }'
+	wait_status 0
+	assert_file "$spawn_out" stored
+}
+
 @test "pipe: a name on one side only gets a message with both forms" {
 	run -0 pipeline 'qpush q a | qpop'
 	assert_file statuses '0 64'
