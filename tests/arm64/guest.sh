@@ -22,6 +22,8 @@ mount /dev/vdb /src
 mount -t 9p results /results
 chown -R user /src /home
 ldconfig
+# The packages were only unpacked, so dpkg would report each of them as missing.
+rm /usr/bin/dpkg-query
 hostname guest
 ip link set lo up
 
