@@ -646,7 +646,12 @@ pass_time() { run -1 qpop -W "$1" nothing; }
 		run -0 qctl $cmd $urls/old
 		assert_match "$stderr" 'run qctl set replicas=3'
 	done
-	wait_until 20 leader dsqaside-old
+	# NATS 2.15 removes the other replicas in the background.
+	is_on_one_server() {
+		api STREAM.INFO.dsqaside-old | jq -e '.cluster |
+		    .leader != null and .replicas == null and .desired == null'
+	}
+	wait_until 20 is_on_one_server
 	local n
 	n=$(leader dsqaside-old)
 	kill -STOP "${server_pids[n]}"
