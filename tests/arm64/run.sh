@@ -2,7 +2,7 @@
 # run.sh [COMMAND]: cross-compile this tree with the gcc of Debian 13, and run a shell
 # command in it on an emulated arm64 machine.  The default is "make demo check".
 # `make arm64` calls this; it needs root, and exits as the command does.  The demo
-# takes minutes, and the tests about an hour.
+# takes minutes, and the tests one to two hours.
 #
 # The machine has one core of a Raspberry Pi 5, Debian's kernel with 16 KiB pages,
 # ext4, and no network.  The command runs as an ordinary user.  The guest's clock
